@@ -73,7 +73,7 @@ func (s *Service) notAdmitted(d *broker.Delivery, taken time.Duration) settlemen
 		return release
 	}
 	now, owner := s.cfg.Base.Now(), session{service: s}
-	event.LetGo(s.cfg.Observer, event.Released{
+	event.Release(s.cfg.Observer, event.Released{
 		Seq: d.Headers.Seq, Attempt: d.Headers.Attempt(), Delivered: s.cfg.Base.Offset(d.ReceivedAt), At: now, Admission: now - taken,
 	}, owner.parkedFor(d))
 	return released

@@ -228,7 +228,7 @@ func (s *session) parkedFor(d *broker.Delivery) string {
 
 func (s *session) reportReleased(d *broker.Delivery) {
 	base := s.service.cfg.Base
-	event.LetGo(s.service.cfg.Observer, event.Released{
+	event.Release(s.service.cfg.Observer, event.Released{
 		Seq: d.Headers.Seq, Attempt: d.Headers.Attempt(), Delivered: base.Offset(d.ReceivedAt), At: base.Now(),
 	}, s.parkedFor(d))
 }

@@ -35,8 +35,8 @@ func newRepublisher(cfg *Config) *republisher {
 	r := &republisher{base: base, observer: cfg.Observer, links: links, waiting: map[uint64]chan broker.Settlement{}}
 	r.producer = broker.NewProducer(broker.ProducerConfig{
 		Driver: cfg.Driver, Name: "spillway-republisher", Window: window, Backoff: broker.Reconnect, Settled: r.settled,
-		Flow:        event.Flow{Links: links, Base: base, Role: "republisher"},
-		Linked:      func(why error) { links.Linked(event.LinkOf("republisher", name, base.Now(), why)) },
+		Flow:        event.Flow{Links: links, Clock: base, Role: "republisher"},
+		OnConnState: func(why error) { links.Linked(event.LinkOf("republisher", name, base.Now(), why)) },
 		Reconnected: func() { links.Reconnected("republisher", base.Now()) },
 	})
 	return r

@@ -44,7 +44,7 @@ func BenchmarkSession(b *testing.B) {
 		defer close(ended)
 		newSession(s, c, stop).run(b.Context())
 	}()
-	tick, tag, before := time.Tick(time.Millisecond), uint64(0), brokertest.ProcessorTime(b)
+	tick, tag, before := time.Tick(time.Millisecond), uint64(0), brokertest.CPUTime(b)
 	for b.Loop() {
 		<-tick
 		batch := make([]*broker.Delivery, together)
@@ -56,5 +56,5 @@ func BenchmarkSession(b *testing.B) {
 	}
 	close(stop)
 	<-ended
-	b.ReportMetric(float64((brokertest.ProcessorTime(b)-before).Nanoseconds())/1000/float64(tag), "us/msg")
+	b.ReportMetric(float64((brokertest.CPUTime(b)-before).Nanoseconds())/1000/float64(tag), "us/msg")
 }

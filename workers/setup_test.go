@@ -238,8 +238,8 @@ func (b *bench) awaitEnd() {
 		if err != nil {
 			b.Errorf("Run ended with %v", err)
 		}
-	case <-time.After(rabbittest.Patience):
-		b.Fatalf("Run has not ended after %v", rabbittest.Patience)
+	case <-time.After(rabbittest.Timeout):
+		b.Fatalf("Run has not ended after %v", rabbittest.Timeout)
 	}
 }
 

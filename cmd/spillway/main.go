@@ -33,7 +33,7 @@ func main() {
 	if lastscrape.IsChild() { // serves Prometheus's last scrape after the run
 		os.Exit(lastscrape.RunChild())
 	}
-	child.KeepInherited()
+	child.CloseInheritedOnExec()
 	ctx, stop := cli.Signals(context.Background())
 	code := cli.Run(ctx, os.Args[1:], os.Stdout, os.Stderr)
 	stop()

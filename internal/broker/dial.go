@@ -9,7 +9,7 @@ import (
 // DialFirst connects to the first address that accepts a connection. turn counts the calls: each
 // call starts at the next address, which spreads connections over a cluster. If all addresses fail,
 // the error wraps all their errors on one line.
-func FirstOf[A, C any](ctx context.Context, addresses []A, turn *atomic.Uint64, open func(A) (C, error)) (zero C, errs error) {
+func DialFirst[A, C any](ctx context.Context, addresses []A, turn *atomic.Uint64, open func(A) (C, error)) (zero C, errs error) {
 	start := int(turn.Add(1) - 1)
 	for i := range addresses {
 		c, err := open(addresses[(start+i)%len(addresses)])

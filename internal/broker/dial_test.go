@@ -16,7 +16,7 @@ func TestDialFirst_rotatesAddresses(t *testing.T) {
 	var turn atomic.Uint64
 	var got []string
 	for range 4 {
-		one, err := broker.FirstOf(t.Context(), []string{"a", "away", "c"}, &turn, func(address string) (string, error) {
+		one, err := broker.DialFirst(t.Context(), []string{"a", "away", "c"}, &turn, func(address string) (string, error) {
 			if address == "away" {
 				return "", errors.New(address)
 			}
@@ -36,7 +36,7 @@ func TestDialFirst_joinsErrorsUntilCancelled(t *testing.T) {
 	all := []error{errors.New("one"), errors.New("two"), errors.New("three")}
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	_, err := broker.FirstOf(ctx, all, &turn, func(why error) (int, error) {
+	_, err := broker.DialFirst(ctx, all, &turn, func(why error) (int, error) {
 		if errors.Is(why, all[1]) {
 			cancel()
 		}

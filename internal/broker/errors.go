@@ -17,7 +17,7 @@ var (
 	// ErrLoginRefused is returned when the broker rejects the credentials or the virtual host.
 	ErrLoginRefused = errors.New("the broker refused the login")
 	// ErrPermissionDenied is returned when the user lacks a permission that the run needs.
-	ErrRightMissing = errors.New("the broker user lacks a permission")
+	ErrPermissionDenied = errors.New("the broker user lacks a permission")
 	// ErrUnavailable is returned when this broker or this machine cannot provide what a profile
 	// asks for.
 	ErrUnavailable = errors.New("not available here")

@@ -81,7 +81,7 @@ type Header struct {
 }
 
 // Void is the Data of a header that is present but has no value.
-type Nothing struct{}
+type Void struct{}
 
 // Settlement reports the outcome of one publish.
 type Settlement struct {
@@ -115,11 +115,11 @@ type Publisher interface {
 
 // BufferedPublisher is a Publisher that can buffer messages, so that one system call writes
 // several. It suits callers that publish in batches and know where a batch ends.
-type Holder interface {
+type BufferedPublisher interface {
 	Publisher
 	// EnableBuffering makes all publishes wait for Flush, or until the buffer fills. It must be
 	// called before the first Publish.
-	Hold()
+	EnableBuffering()
 	// Flush writes the buffered messages. The publishing goroutine must call it before it blocks on
 	// anything.
 	Flush()
@@ -205,9 +205,9 @@ type Consumer interface {
 
 // PrefetchRaiser is a Consumer on a broker that assigns a queue to one consumer at a time, so that
 // opening a second consumer does not yield more deliveries.
-type Widener interface {
+type PrefetchRaiser interface {
 	// RaisePrefetch increases the prefetch by the given number of messages.
-	Widen(by int)
+	RaisePrefetch(by int)
 }
 
 // Flow observes the broker's backpressure on a publishing connection. Implementations must not

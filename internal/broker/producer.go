@@ -15,18 +15,18 @@ var ErrProducerStopped = errors.New("the producer has stopped")
 
 // ProducerConfig configures a Producer.
 type ProducerConfig struct {
-	Driver  Driver
-	Name    string // connection name shown by the broker
-	Window  int    // maximum unsettled publishes; see Driver.OpenPublisher
-	Hold    bool   // buffer messages until Flush; see BufferedPublisher
-	Backoff Backoff
+	Driver   Driver
+	Name     string // connection name shown by the broker
+	Window   int    // maximum unsettled publishes; see Driver.OpenPublisher
+	Buffered bool   // buffer messages until Flush; see BufferedPublisher
+	Backoff  Backoff
 	// Settled receives the outcome of every publish, in batches. It must be safe for concurrent
 	// use, must not block and must not retain the slice.
 	Settled func([]Settlement)
 	Flow    Flow
 	// OnConnState, if set, is called with the result of each connection attempt (nil on success)
 	// and with the error that ended an open connection.
-	Linked func(why error)
+	OnConnState func(why error)
 	// Reconnected, if set, is called for each epoch after the first.
 	Reconnected func()
 }
@@ -86,8 +86,8 @@ func (p *Producer) open(ctx context.Context) (Publisher, error) {
 	for tries := 0; ; tries++ {
 		epoch, err := p.cfg.Driver.OpenPublisher(ctx, p.cfg.Name, p.cfg.Window, p.cfg.Settled, p.cfg.Flow)
 		p.reportConnState(ctx, err)
-		if h, ok := epoch.(Holder); ok && p.cfg.Hold {
-			h.Hold()
+		if h, ok := epoch.(BufferedPublisher); ok && p.cfg.Buffered {
+			h.EnableBuffering()
 		}
 		if err == nil || !Wait(ctx, p.cfg.Backoff.Delay(tries, rand.Float64())) {
 			return epoch, err
@@ -97,8 +97,8 @@ func (p *Producer) open(ctx context.Context) (Publisher, error) {
 
 // reportConnState calls OnConnState, except for errors caused by the producer's own shutdown.
 func (p *Producer) reportConnState(ctx context.Context, why error) {
-	if p.cfg.Linked != nil && (why == nil || ctx.Err() == nil) {
-		p.cfg.Linked(why)
+	if p.cfg.OnConnState != nil && (why == nil || ctx.Err() == nil) {
+		p.cfg.OnConnState(why)
 	}
 }
 
@@ -159,7 +159,7 @@ func (p *Producer) Flush() {
 	p.mu.Lock()
 	epoch := p.epoch
 	p.mu.Unlock()
-	if h, ok := epoch.(Holder); ok {
+	if h, ok := epoch.(BufferedPublisher); ok {
 		h.Flush()
 	}
 }
@@ -226,7 +226,7 @@ func Wait(ctx context.Context, d time.Duration) bool {
 }
 
 // WithGracePeriod returns a context that is cancelled the given time after ctx is.
-func Outlive(ctx context.Context, by time.Duration) (extended context.Context, release func()) {
+func WithGracePeriod(ctx context.Context, by time.Duration) (extended context.Context, release func()) {
 	extended, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	stop := context.AfterFunc(ctx, func() { time.AfterFunc(by, cancel) })
 	return extended, func() {

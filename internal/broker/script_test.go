@@ -177,7 +177,7 @@ func supervise(t *testing.T, before func(*script), test func(t *testing.T, p *su
 		p := &supervised{script: s, kill: kill, ended: make(chan error, 1), settled: map[uint64][]broker.Outcome{}}
 		p.Producer = broker.NewProducer(broker.ProducerConfig{
 			Driver: s, Name: "p", Window: 7, Backoff: backoff, Settled: p.note, Reconnected: func() { p.reconnected.Add(1) },
-			Linked: func(why error) {
+			OnConnState: func(why error) {
 				p.mu.Lock()
 				defer p.mu.Unlock()
 				p.linked = append(p.linked, why)

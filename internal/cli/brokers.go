@@ -18,7 +18,7 @@ func (f *serverFlags) uriBroker() string {
 	if f == nil {
 		return ""
 	}
-	return open.Named(f.uris)
+	return open.BrokerName(f.uris)
 }
 
 // broker is like uriBroker, but defaults to RabbitMQ.

@@ -160,7 +160,7 @@ func (a *app) comparePairs(cmd *cobra.Command, args []string, f *compareFlags, m
 	}
 	settings := map[string]string{compare.A: "a: " + args[0], compare.B: "b: " + args[1]}
 	err = a.runPairs(cmd.Context(), &f.pairs, "compare", profiles, settings, func(s *compare.Series) error {
-		dirs = []string{s.Folder(compare.A), s.Folder(compare.B)}
+		dirs = []string{s.SideDir(compare.A), s.SideDir(compare.B)}
 		return s.Go(cmd.Context())
 	})
 	return dirs, err

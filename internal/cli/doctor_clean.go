@@ -87,10 +87,10 @@ func (l leftovers) check(removed bool) check {
 	c := check{Area: "servers", Name: "leftovers", Condition: checkOK, Detail: "none"}
 	names, kinds := map[string][]string{}, []string(nil)
 	for _, one := range l.atBroker {
-		if len(names[one.Called]) == 0 {
-			kinds = append(kinds, one.Called)
+		if len(names[one.Label]) == 0 {
+			kinds = append(kinds, one.Label)
 		}
-		names[one.Called] = append(names[one.Called], one.String())
+		names[one.Label] = append(names[one.Label], one.String())
 	}
 	names["schema"], names["database"] = l.schemas, l.databases
 	var lists []string

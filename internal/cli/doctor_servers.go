@@ -149,11 +149,11 @@ func (d *diagnosis) faultAvailable(kind profile.FaultKind) error {
 	case obstacle != "":
 		return fault.Unavailable(obstacle)
 	case kind.Name == profile.FaultCloseConnections && !d.canClose():
-		return fault.Unavailable(injector.NoWayToClose)
+		return fault.Unavailable(injector.CannotCloseConnections)
 	case kind.Service == "":
 		return nil
 	case external:
-		return fault.Unavailable(injector.GivenByAddress(d.serviceOf(kind)))
+		return fault.Unavailable(injector.ExternalServerReason(d.serviceOf(kind)))
 	case d.servers.Control == nil && d.source == nil: // a run would start its own
 		return errNoServersOfOurOwn
 	case d.noFaults != nil:
@@ -169,7 +169,7 @@ func (d *diagnosis) canClose() bool {
 	if d.broker == nil || d.servers.Control != nil && len(d.flags.uris) == 0 {
 		return true
 	}
-	return d.broker.Attach("").Closer(nil, nil) != nil
+	return d.broker.Attach("").ConnectionCloser(nil, nil) != nil
 }
 
 // serviceOf returns the server that a fault targets.
@@ -189,7 +189,7 @@ func (d *diagnosis) clusterAvailable(nodes int) error {
 	case !attached && !d.source.Clusters():
 		return errNoCluster
 	case attached && len(d.servers.Control.Addresses().NodesOf(d.profile.Broker)) < nodes:
-		return fmt.Errorf("%w with `%s`", errSmallStack, stack.StartCluster(d.profile.Broker, nodes))
+		return fmt.Errorf("%w with `%s`", errSmallStack, stack.ClusterCommand(d.profile.Broker, nodes))
 	default:
 		return nil
 	}

@@ -51,7 +51,7 @@ func (f *drillFlags) dir() string {
 
 func (r *drillRunner) series(dir string) *drill.Series {
 	f := r.flags
-	s := &drill.Series{Runner: r, Dir: dir, Again: f.again, Keep: f.keep, ReplayFlags: f.replayFlags(), Progress: r.panel.progress, Log: r.panel.logf}
+	s := &drill.Series{Runner: r, Dir: dir, MaxRepeats: f.again, Keep: f.keep, ReplayFlags: f.replayFlags(), Progress: r.panel.progress, Log: r.panel.logf}
 	if f.out != "" {
 		s.Resume = &drill.Build{Version: version, Revision: revision()}
 	}
@@ -95,7 +95,7 @@ func (r *drillRunner) Run(ctx context.Context, job drill.Job, dir string) drill.
 		trial.attach(&options)
 	}
 	res, err := experiment.Run(ctx, options)
-	o := drill.Of(job.Name, res, err, time.Since(began).Seconds())
+	o := drill.NewOutcome(job.Name, res, err, time.Since(began).Seconds())
 	if res == nil && err != nil {
 		o.ExitCode = exitCode(runError(ctx, err))
 	}

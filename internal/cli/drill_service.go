@@ -55,7 +55,7 @@ func (a *app) drillService(cmd *cobra.Command, args []string, f *drillFlags) err
 		return err
 	}
 	page := filepath.Join(dir, drill.FilePage)
-	if err := experiment.CheckFolder(dir); err != nil {
+	if err := experiment.CheckDir(dir); err != nil {
 		return environmentError(err)
 	}
 	if err := checkWritable(f.files()...); err != nil {
@@ -132,7 +132,7 @@ func (r *suiteRun) readProfile(arg string, stdin io.Reader) (err error) {
 	if r.suite.Profile, err = r.parse(replaced, sets); err != nil {
 		return err
 	}
-	if !r.suite.Profile.Service.Given() {
+	if !r.suite.Profile.Service.Configured() {
 		return usageError(fmt.Errorf("%w: %s defines no service (service.queue); use spillway run, or a built-in drill (see --list)",
 			errFlag, profile.Printable(r.source.Name)))
 	}
@@ -150,7 +150,7 @@ func (r *suiteRun) parse(sets ...[]profile.Set) (*profile.Profile, error) {
 // fails only if the servers do not start.
 func (r *suiteRun) runAll(ctx context.Context, runner *drillRunner, dir string, drills []drill.ServiceDrill) (_ []drill.Outcome, err error) {
 	var servers experiment.Servers
-	if r.suite.Obstacle() == "" {
+	if r.suite.SkipReason() == "" {
 		if servers, err = runner.servers.acquire(ctx, r.suite.Profile); err != nil {
 			return nil, runError(ctx, err)
 		}

@@ -36,7 +36,7 @@ func (t *serviceTrial) attach(o *experiment.Options) {
 		}
 		show(p)
 	}
-	o.Judged = func(_ context.Context, res *result.Result, _ experiment.Left) {
+	o.Judged = func(_ context.Context, res *result.Result, _ experiment.Leftovers) {
 		t.Result, t.Working = res, time.Duration(now.Load()-appliedAt.Load()) < maxIdleGap
 		t.Judge().Align(res)
 	}

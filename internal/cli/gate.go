@@ -234,7 +234,7 @@ func (f *gateFlags) hasUserService() bool {
 		return false // reported when the baseline is used
 	}
 	p, err := readProfile(b.Profile(), nil)
-	return err == nil && p.Service.Given()
+	return err == nil && p.Service.Configured()
 }
 
 func gatedMetrics(paths []string, outside bool) ([]compare.Metric, error) {

@@ -92,7 +92,7 @@ func (a *app) gateProfiles(cmd *cobra.Command, args []string, f *gateFlags) (map
 		return nil, invalidError(fmt.Errorf("%w, %s; accept a new one with --accept REASON", errOtherSettings, d))
 	}
 	if len(f.metrics) == 0 && (both[compare.A].Service.Unchecked() || both[compare.B].Service.Unchecked()) {
-		return nil, invalidError(fmt.Errorf("%w, or choose the metrics to judge with --metric", gate.ErrUntold))
+		return nil, invalidError(fmt.Errorf("%w, or choose the metrics to judge with --metric", gate.ErrNoDoneSignal))
 	}
 	return both, nil
 }
@@ -177,7 +177,7 @@ func (a *app) acceptBaseline(cmd *cobra.Command, args []string, f *gateFlags) er
 	switch err := gate.Accept(f.baseline, profile.Marshal(p), side.Runs, as); {
 	case errors.Is(err, gate.ErrSchema):
 		return invalidError(fmt.Errorf("%w; to start a new baseline without its history, remove that directory", err))
-	case errors.Is(err, gate.ErrUnfit), errors.Is(err, gate.ErrNotOurs):
+	case errors.Is(err, gate.ErrInvalidBaseline), errors.Is(err, gate.ErrNotBaselineDir):
 		return usageError(err)
 	case err != nil:
 		return environmentError(err)

@@ -115,7 +115,7 @@ func (a *app) exportPlan(ctx context.Context, queue string, f *initFlags) (*topo
 	if path.Policies, err = admin.EffectivePolicies(ctx, broker, ""); err != nil && !errors.Is(err, errors.ErrUnsupported) {
 		return nil, environmentError(err)
 	}
-	plan, err := topology.Defined(text, path)
+	plan, err := topology.FromDefinitions(text, path)
 	if err != nil {
 		return nil, usageError(fmt.Errorf("--queue: %w; correct the name, or the virtual host at the end of %s, which is %q", err, f.servers.origin("uri"), broker.Attach("").Scope()))
 	}

@@ -82,7 +82,7 @@ func TestDraft_listsUnassignedQueues(t *testing.T) {
 		"dramatiq": "# Queues without a role: \"line\\nbreak\".\n",
 	} {
 		d := newDraft(must.Get(frameworkOf(name))(t), "default", false)
-		must.Do(t, d.usePlan(must.Get(topology.Defined([]byte(export), topology.Path{Work: "default"}))(t)))
+		must.Do(t, d.usePlan(must.Get(topology.FromDefinitions([]byte(export), topology.Path{Work: "default"}))(t)))
 		text := string(must.Get(d.files())(t)[0].text)
 		wantAll(t, text, want, `parking: "default.XQ"`, "definitions: definitions.json")
 		if strings.Contains(text, "retry: ") != (name == "dramatiq") {

@@ -68,7 +68,7 @@ func (f *instanceFlags) config(getenv func(string) string) instances.Config {
 	if !f.any() {
 		return instances.Config{}
 	}
-	return instances.Config{Load: f.load, Work: f.work, Listen: f.listen, Patience: f.timeout, Token: getenv(tokenVariable), Build: buildID()}
+	return instances.Config{Load: f.load, Work: f.work, Listen: f.listen, Timeout: f.timeout, Token: getenv(tokenVariable), Build: buildID()}
 }
 
 // buildID must match across instances. It includes the architecture, because computed arrival times

@@ -74,9 +74,9 @@ func (a *app) join(ctx context.Context, lead string, f *joinFlags) error {
 		return usageError(fmt.Errorf("--name (default: the host name): %w", err))
 	}
 	err := instances.Join(ctx, instances.Options{
-		Lead: lead, Role: f.role, Name: f.name, Token: a.getenv(tokenVariable), Build: buildID(), Patience: f.timeout, AllowHosts: f.servers.allowHosts,
+		Lead: lead, Role: f.role, Name: f.name, Token: a.getenv(tokenVariable), Build: buildID(), Timeout: f.timeout, AllowHosts: f.servers.allowHosts,
 		Reach: func(p *profile.Profile) (instances.Servers, error) { return a.instanceServers(f.servers, p) },
-		Say:   func(format string, args ...any) { fmt.Fprintf(a.stderr, format+"\n", args...) },
+		Logf:  func(format string, args ...any) { fmt.Fprintf(a.stderr, format+"\n", args...) },
 	})
 	switch {
 	case err == nil:

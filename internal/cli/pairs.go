@@ -111,7 +111,7 @@ func (rn *runner) close() (err error) {
 func (rn *runner) run(ctx context.Context, p *profile.Profile, settings, dir string, hopeless func(dir string) bool) (*result.Result, error) {
 	options := experiment.Options{
 		Profile: p, Servers: rn.servers, RunID: newRunID(time.Now()), Dir: dir, Version: version, Revision: revision(),
-		Keep: experiment.KeepNone, AllowHosts: rn.allowHosts, Files: rn.files, Log: rn.panel, Progress: rn.panel.show, Hopeless: hopeless,
+		Keep: experiment.KeepNone, AllowHosts: rn.allowHosts, Files: rn.files, Log: rn.panel, Progress: rn.panel.show, SkipDrain: hopeless,
 		Instances: rn.instances,
 	}
 	rn.export.add(&options, settings)
@@ -130,7 +130,7 @@ func (rn *runner) checkSameMachine(r *result.Result) error {
 	if rn.first == nil {
 		rn.first = r
 	}
-	if d := compare.Elsewhere(rn.first, r); d != nil {
+	if d := compare.MachineDifference(rn.first, r); d != nil {
 		return usageError(fmt.Errorf("%s and %s %w: %s", rn.first.Dir, r.Dir, errOtherMachine, d))
 	}
 	return nil
@@ -140,8 +140,8 @@ func (rn *runner) checkSameMachine(r *result.Result) error {
 func (rn *runner) series(dir string, n int, profiles map[string]*profile.Profile, settings map[string]string) *compare.Series {
 	s := &compare.Series{Dir: dir, Pairs: n, Profiles: map[string][]byte{}}
 	for side, p := range profiles {
-		profiles[side] = rn.resumed(s.Folder(side), p)
-		s.Profiles[side] = rn.storedProfile(s.Folder(side), profiles[side])
+		profiles[side] = rn.resumed(s.SideDir(side), p)
+		s.Profiles[side] = rn.storedProfile(s.SideDir(side), profiles[side])
 		s.Expected = max(s.Expected, p.Load.Warmup+p.Load.Duration+time.Second)
 	}
 	s.Run = func(ctx context.Context, step compare.Step, dir string) (*result.Result, error) {
@@ -173,7 +173,7 @@ func seriesError(ctx context.Context, err error, dir string) error {
 	switch {
 	case err == nil:
 		return nil
-	case errors.Is(err, compare.ErrOther):
+	case errors.Is(err, compare.ErrOtherProfile):
 		return usageError(err)
 	case errors.Is(context.Cause(ctx), errInterrupted):
 		return &exitError{result.ExitInterrupted, fmt.Errorf("interrupted; run the same command with -o %s to continue", dir)}

@@ -139,7 +139,7 @@ func (f *planFlags) check(flags *pflag.FlagSet) error {
 type planning struct {
 	*plan.Plan
 
-	ask         plan.Ask
+	ask         plan.Request
 	base        *planBase
 	calibration *plan.Calibration // nil for a user's service
 	dir         string            // output directory
@@ -189,10 +189,10 @@ func (f *planFlags) plan() (*planning, error) {
 		return nil, usageError(err)
 	}
 	p := made.base.profile
-	if p.Service.Given() {
-		made.Plan, err = plan.MakeInstances(made.ask, p, runs)
+	if p.Service.Configured() {
+		made.Plan, err = plan.BuildInstances(made.ask, p, runs)
 	} else if made.calibration, err = plan.Calibrate(runs); err == nil {
-		made.Plan, err = plan.Make(made.ask, p, made.calibration)
+		made.Plan, err = plan.Build(made.ask, p, made.calibration)
 	}
 	if err != nil {
 		return nil, planError(err)
@@ -236,8 +236,8 @@ func planError(err error) error {
 	return usageError(err)
 }
 
-func (f *planFlags) request() (*plan.Ask, error) {
-	ask := &plan.Ask{Rate: f.rate, Outage: f.outage, Stacks: f.brokers, Queues: f.queues, Day: f.day, Backlog: f.backlog, Within: f.within}
+func (f *planFlags) request() (*plan.Request, error) {
+	ask := &plan.Request{Rate: f.rate, Outage: f.outage, Stacks: f.brokers, Queues: f.queues, Day: f.day, Backlog: f.backlog, Within: f.within}
 	switch {
 	case !(f.rate > 0) && (f.backlog == 0 || f.rate != 0):
 		return nil, fmt.Errorf("%w: --rate %g: want messages per second above 0, or --backlog", errFlag, f.rate)

@@ -78,7 +78,7 @@ func impliedSets(saved *profile.Workers, set profile.Set) (sets []string) {
 }
 
 // complete fills in the parts of the request that come from the profile.
-func (b *planBase) complete(ask *plan.Ask) error {
+func (b *planBase) complete(ask *plan.Request) error {
 	load := &b.profile.Load
 	if ask.Size != 0 && ask.Size != load.Size && slices.Contains(b.fixed, "load.size") {
 		return fmt.Errorf("%w: --size and --set load.size differ; give one of them", errFlag)
@@ -138,5 +138,5 @@ func recommendedDir(dir string) string {
 	if report.Outcome != sweep.Recommended {
 		return cellDir(dir, report.Choice.Best)
 	}
-	return cellDir(dir, report.Choice.Taken())
+	return cellDir(dir, report.Choice.Winner())
 }

@@ -71,7 +71,7 @@ func (a *app) printKey(f *profile.Field) {
 		head += " (or " + f.Alias + ")"
 	}
 	switch {
-	case f.Need:
+	case f.Required:
 		head += ", required"
 	case f.Default != "":
 		head += " = " + f.Default

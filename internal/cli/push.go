@@ -78,7 +78,7 @@ func (a *app) push(ctx context.Context, args []string, receiver *remoteWriteFlag
 		}
 	}
 	if failure != nil {
-		return environmentError(fmt.Errorf("pushed %d of %s to %s: %w", pushed, result.Runs(len(results)), client.Host(), failure))
+		return environmentError(fmt.Errorf("pushed %d of %s to %s: %w", pushed, result.RunsText(len(results)), client.Host(), failure))
 	}
 	return nil
 }

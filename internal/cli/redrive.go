@@ -144,10 +144,10 @@ func (a *app) redriveOptions(f *redriveFlags) redrive.Options {
 	o := redrive.Options{Filter: f.filter, Rate: f.rate, Limit: f.limit, DryRun: f.dryRun, Remove: f.remove, StopShare: f.stop, IDAt: f.place}
 	o.Skipped = func(why error) { fmt.Fprintf(a.stderr, "skipped %v\n", why) }
 	if f.dryRun {
-		o.Chosen = func(d *broker.Delivery, id string, failedAt time.Time) { a.showParked(d, id, failedAt, f.showBody) }
+		o.OnSelect = func(d *broker.Delivery, id string, failedAt time.Time) { a.showParked(d, id, failedAt, f.showBody) }
 	} else {
 		o.Progress = func(s redrive.Summary) {
-			fmt.Fprintf(a.stderr, "%d of %d moved, %d parked again\n", s.Moved, s.Parked, s.Back)
+			fmt.Fprintf(a.stderr, "%d of %d moved, %d parked again\n", s.Moved, s.Parked, s.NewlyParked)
 		}
 	}
 	return o
@@ -285,17 +285,17 @@ func (a *app) printRedrive(s redrive.Summary, w experiment.Processed, f *redrive
 		done = "removed"
 	}
 	switch {
-	case f.dryRun && s.Whole():
-		fmt.Fprintf(a.stdout, "dry run: %d of %d parked messages would be %s; nothing was changed\n", s.Chosen-s.Skipped, s.Parked, done)
+	case f.dryRun && s.Complete():
+		fmt.Fprintf(a.stdout, "dry run: %d of %d parked messages would be %s; nothing was changed\n", s.Selected-s.Skipped, s.Parked, done)
 		return
 	case f.dryRun:
-		fmt.Fprintf(a.stdout, "dry run, ended after %d of %d parked messages: %d of these would be %s; nothing was changed\n", s.Seen, s.Parked, s.Chosen-s.Skipped, done)
+		fmt.Fprintf(a.stdout, "dry run, ended after %d of %d parked messages: %d of these would be %s; nothing was changed\n", s.Seen, s.Parked, s.Selected-s.Skipped, done)
 		return
 	case f.remove:
 		fmt.Fprintf(a.stdout, "%d of %d parked messages removed\n", s.Moved, s.Parked)
 		return
 	}
-	fmt.Fprintf(a.stdout, "%d of %d parked messages moved back (%d selected); %d were parked during the redrive\n", s.Moved, s.Parked, s.Chosen, s.Back)
+	fmt.Fprintf(a.stdout, "%d of %d parked messages moved back (%d selected); %d were parked during the redrive\n", s.Moved, s.Parked, s.Selected, s.NewlyParked)
 	if f.work {
 		fmt.Fprintf(a.stdout, "processed: %d applied, %d refused, %d duplicates absorbed, %d retries, %d parked again\n",
 			w.Applied, w.Refused, w.Duplicates, w.Retried, w.Parked)
@@ -313,7 +313,7 @@ func (a *app) printUnmatched(s redrive.Summary, f *redriveFlags) {
 		}
 		fmt.Fprintln(a.stderr)
 	}
-	if len(f.filter.ErrorClasses) > 0 && s.Chosen == 0 && s.Seen > 0 {
+	if len(f.filter.ErrorClasses) > 0 && s.Selected == 0 && s.Seen > 0 {
 		fmt.Fprintln(a.stderr, noClassMatched(s, f.filter.ErrorClasses))
 	}
 	if s.Others > 0 {

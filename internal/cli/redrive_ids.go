@@ -98,7 +98,7 @@ func blankComments(text string) (string, error) {
 		trimmed := strings.TrimSpace(line)
 		switch number++; {
 		case len(line) > maxIDLine:
-			return "", &textfile.PlaceError{Line: number, Err: errIDLine}
+			return "", &textfile.PositionError{Line: number, Err: errIDLine}
 		case number < header || trimmed == "" || trimmed == "#" || strings.HasPrefix(trimmed, "# "),
 			header > 0 && (textfile.IsPsqlRule(trimmed) || textfile.IsPsqlFooter(trimmed)):
 			kept.WriteByte('\n')

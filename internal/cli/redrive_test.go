@@ -42,7 +42,7 @@ func TestReadIDs_acceptsEveryFileFormat(t *testing.T) {
 	if err != nil || !slices.Equal(got, []string{"a,b"}) {
 		t.Errorf("an id with a comma: %q, error %v", got, err)
 	}
-	place := new(textfile.PlaceError)
+	place := new(textfile.PositionError)
 	if _, err = parseIDs(strings.NewReader("a,b\n")); !errors.Is(err, errIDColumn) || !errors.As(err, &place) || place.Line != 1 || place.Column != 3 {
 		t.Errorf("two ids on one line: %v", err)
 	}

@@ -62,7 +62,7 @@ func TestSearch_resumesReleasedDirectory(t *testing.T) {
 		if p, err := claim(a, dir, forms()...); err != nil || p.Load.Duration != duration {
 			t.Errorf("load.duration = %v, %v, want %v", p.Load.Duration, err, duration)
 		}
-		if _, err := claim(a, dir, forms("workers.count=3")...); !errors.Is(err, compare.ErrOther) {
+		if _, err := claim(a, dir, forms("workers.count=3")...); !errors.Is(err, compare.ErrOtherProfile) {
 			t.Errorf("another profile: %v, want ErrOther", err)
 		}
 	})
@@ -77,7 +77,7 @@ func TestSweep_resumesReleasedDirectory(t *testing.T) {
 		if p, err := claim(a, filepath.Join(dir, "sweep"), s.Profiles[0]); err != nil || p.Load.Duration != duration {
 			t.Errorf("load.duration = %v, %v, want %v", p.Load.Duration, err, duration)
 		}
-		if _, err := claim(a, filepath.Join(dir, "sweep"), s.Profiles[1]); !errors.Is(err, compare.ErrOther) {
+		if _, err := claim(a, filepath.Join(dir, "sweep"), s.Profiles[1]); !errors.Is(err, compare.ErrOtherProfile) {
 			t.Errorf("another cell: %v, want ErrOther", err)
 		}
 	})

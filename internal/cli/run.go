@@ -171,7 +171,7 @@ func (f *runFlags) check() error {
 // outputDir returns the directory for a run's files, after checking that it is usable.
 func (f *runFlags) outputDir(id string, p *profile.Profile) (string, error) {
 	out := cmp.Or(f.out, filepath.Join("results", id))
-	if err := experiment.CheckFolder(out); err != nil {
+	if err := experiment.CheckDir(out); err != nil {
 		return "", environmentError(err)
 	}
 	return out, f.upload.preflight(out, p, f.maxTime)

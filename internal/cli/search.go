@@ -149,7 +149,7 @@ func (a *app) search(cmd *cobra.Command, arg string, f *searchFlags) error {
 		return err
 	}
 	b.shareRuns(f.instances.config(a.getenv))
-	s.Run, s.Progress, s.Say = b.runProbe, b.panel.progress, b.panel.logf
+	s.Run, s.Progress, s.Logf = b.runProbe, b.panel.progress, b.panel.logf
 	verdict := seriesError(cmd.Context(), searchError(s.Go(cmd.Context())), s.Dir)
 	next := afterSearch(s, newRerun(arg, cmd.Flags(), first), f, verdict == nil)
 	if verdict == nil && !s.Found() {
@@ -243,10 +243,10 @@ func (a *app) outageFault(f *searchFlags, p *profile.Profile, source profile.Sou
 
 // retryDelays returns the delays of the retry queues of a user's service.
 func (a *app) retryDelays(p *profile.Profile) (delays []time.Duration) {
-	if !p.Service.Given() {
+	if !p.Service.Configured() {
 		return nil
 	}
-	plan, err := topology.Defined(a.files.Text(p.Setup.Definitions), settings.Path(p))
+	plan, err := topology.FromDefinitions(a.files.Text(p.Setup.Definitions), settings.Path(p))
 	if err != nil {
 		return nil // validated when the profile was read
 	}

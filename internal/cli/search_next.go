@@ -153,8 +153,8 @@ func afterSearch(s *search.Series, r rerun, f *searchFlags, complete bool) []sea
 	}
 	next := higherLimit(one, r, f)
 	p := one.Try(one.First)
-	if low, _ := one.Answer(); low > 0 && f.goal == forRate && p.Broker == profile.BrokerRabbitMQ && !p.Service.Given() {
-		args := []string{"plan", "--from", s.Dir, "--rate", plainNumber(one.Within(2 * low))}
+	if low, _ := one.Answer(); low > 0 && f.goal == forRate && p.Broker == profile.BrokerRabbitMQ && !p.Service.Configured() {
+		args := []string{"plan", "--from", s.Dir, "--rate", plainNumber(one.Clamp(2 * low))}
 		for _, slo := range f.slos {
 			args = append(args, "--slo", slo)
 		}
@@ -179,7 +179,7 @@ func higherLimit(one *search.Search, r rerun, f *searchFlags) []search.Next {
 	case unbounded && f.goal == forOutage:
 		why, r = "Test longer outages", r.with("longest", (2*f.longest).String())
 	case unbounded:
-		why, r = "Test higher rates", r.set("load.rate="+plainNumber(one.Within(2*low)))
+		why, r = "Test higher rates", r.set("load.rate="+plainNumber(one.Clamp(2*low)))
 	case b != nil && len(b.Set) > 0:
 		if why, r = "Search again with the advised setting", r.set(b.Set...); f.goal == forRate {
 			r = r.set("load.rate=" + plainNumber(high))

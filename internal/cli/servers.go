@@ -133,7 +133,7 @@ func (a *app) servers(ctx context.Context, f serverFlags, p *profile.Profile, lo
 // running.
 func (f *serverFlags) checkInUse(p *profile.Profile) error {
 	switch {
-	case !p.InUse():
+	case !p.ServiceAlreadyRunning():
 		return nil
 	case len(f.uris) == 0:
 		return usageError(fmt.Errorf("%w: the profile measures a service that is already running; give the broker that has %s with --uri", errFlag, profile.Printable(p.Service.Queue)))

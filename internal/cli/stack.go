@@ -188,7 +188,7 @@ func checkStackFlags(f stackFlags) error {
 	if err := checkServices("--services", f.stack.Services); err != nil {
 		return err
 	}
-	if f.stack.Nodes > 1 && !stack.HasClusterOf(f.stack.Services) {
+	if f.stack.Nodes > 1 && !stack.SupportsCluster(f.stack.Services) {
 		return fmt.Errorf("%w: --nodes %d: %s cannot be clustered; only rabbitmq, jetstream and kafka can", errFlag, f.stack.Nodes, strings.Join(f.stack.Services, ", "))
 	}
 	return nil
@@ -239,7 +239,7 @@ func (a *app) stackSupervise(ctx context.Context, f stackFlags) error {
 	}
 	err := stack.Supervise(ctx, o)
 	if err != nil && f.supervisor && !ready {
-		_ = stack.Report(a.stdout, stack.State{}, err) // as above
+		_ = stack.WriteReport(a.stdout, stack.State{}, err) // as above
 	}
 	switch {
 	case err == nil:
@@ -253,7 +253,7 @@ func (a *app) stackSupervise(ctx context.Context, f stackFlags) error {
 
 func (a *app) stackReady(s stack.State, f stackFlags) error {
 	if f.supervisor {
-		return stack.Report(unredacted(a.stdout), s, nil)
+		return stack.WriteReport(unredacted(a.stdout), s, nil)
 	}
 	if err := printState(a.stdout, s, f.asJSON, f.asJSON); err != nil {
 		return err

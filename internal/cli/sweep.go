@@ -260,7 +260,7 @@ func sweepExit(r *sweep.Report) error {
 		return nil
 	case outcome == sweep.Undecided || r.Unmeasured() > 0:
 		return exitWith(result.ExitInvalid)
-	case r.Refused() > 0:
+	case r.Ineligible() > 0:
 		return exitWith(result.ExitMissed)
 	default:
 		return nil

@@ -37,7 +37,7 @@ func (a *app) openUI(ctx context.Context, addr, dir string, p *panel) (*ui, erro
 	}
 	u := &ui{page: live.NewPage(), dir: dir, secrets: secret.From(ctx)}
 	var err error
-	u.server, err = live.Serve(ctx, live.Config{Page: u.page, Addr: addr, Look: web.Live(), Stop: func() { interrupt(ctx) }})
+	u.server, err = live.Serve(ctx, live.Config{Page: u.page, Addr: addr, Assets: web.Live(), Stop: func() { interrupt(ctx) }})
 	if err != nil {
 		return nil, environmentError(fmt.Errorf("--ui %s: %w", addr, err))
 	}
@@ -79,11 +79,11 @@ func (u *ui) finish(res *result.Result, err error) error {
 		return err
 	}
 	u.unregister()
-	end := live.End{Result: res, Folder: u.dir}
+	end := live.End{Result: res, Dir: u.dir}
 	if absolute, absErr := filepath.Abs(u.dir); absErr == nil {
-		end.Folder = absolute
+		end.Dir = absolute
 	}
-	if report := filepath.Join(end.Folder, result.FileReport); isFile(report) {
+	if report := filepath.Join(end.Dir, result.FileReport); isFile(report) {
 		end.Report = report
 	}
 	if res != nil {

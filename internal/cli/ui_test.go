@@ -28,7 +28,7 @@ func TestUI_printsAddressEvenIfQuiet(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			page := live.NewPage()
-			server := must.Get(live.Serve(t.Context(), live.Config{Page: page, Addr: row.addr, Look: web.Page{Script: "draw()"}}))(t)
+			server := must.Get(live.Serve(t.Context(), live.Config{Page: page, Addr: row.addr, Assets: web.Page{Script: "draw()"}}))(t)
 			defer server.Close(t.Context())
 			var out, errs strings.Builder
 			a := &app{stdout: &out, stderr: &errs}

@@ -54,7 +54,7 @@ func (u *uploadFlag) preflight(dir string, p *profile.Profile, maxTime time.Dura
 	if maxTime > 0 {
 		load = min(load, maxTime)
 	}
-	if until := u.to.Until(); !until.IsZero() && until.Before(time.Now().Add(load)) {
+	if until := u.to.Expiry(); !until.IsZero() && until.Before(time.Now().Add(load)) {
 		return usageError(fmt.Errorf("--upload: the URL expires at %s, but the load alone takes %v; presign one with a later expiry",
 			until.Format("2006-01-02 15:04:05 MST"), load))
 	}

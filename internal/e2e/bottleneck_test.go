@@ -7,7 +7,8 @@ import (
 	"spillway/internal/result"
 )
 
-// plantedRun runs a profile with further settings. The tests plant delays that are long enough to decide on a busy machine, too.
+// plantedRun runs a profile with further settings. The tests plant delays that are long enough to
+// decide on a busy machine, too.
 func plantedRun(t *testing.T, yaml string, set ...string) run {
 	t.Helper()
 	args := []string{"run", "-", "--quiet"}
@@ -44,7 +45,7 @@ func TestAdviceRemovesTheBottleneck(t *testing.T) {
 	long(t)
 	const yaml = "load: {rate: 40, duration: 4s}\nworkers: {concurrency: 4, service: {mean: 400ms}}"
 	before := plantedRun(t, yaml)
-	behind, _ := before.Said(result.CodeFellBehind)
+	behind, _ := before.FindingMessage(result.CodeFellBehind)
 	if before.Bottleneck.Name != result.BottleneckConcurrency || !strings.Contains(behind, "in a prefetch buffer") {
 		t.Fatalf("want concurrency and a warning that says where messages waited:\n%s", before.said())
 	}
@@ -58,7 +59,7 @@ func TestSlowHandlersAreNoBottleneck(t *testing.T) {
 	t.Parallel()
 	long(t)
 	r := plantedRun(t, "load: {rate: 40, duration: 4s}\nworkers: {concurrency: 100, prefetch: 100, pool_size: 10, service: {mean: 3s}}")
-	if _, behind := r.Said(result.CodeFellBehind); behind || r.Bottleneck.Named() {
+	if _, behind := r.FindingMessage(result.CodeFellBehind); behind || r.Bottleneck.Named() {
 		t.Errorf("want no bottleneck and no backlog:\n%s", r.said())
 	}
 }

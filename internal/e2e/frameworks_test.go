@@ -24,7 +24,8 @@ type framework struct {
 	settings      []string
 }
 
-// quickJVM leaves out the second JIT compiler, as mvn spring-boot:run does: it takes CPU time that a short run does not get back.
+// quickJVM leaves out the second JIT compiler, as mvn spring-boot:run does: it takes CPU time that
+// a short run does not get back.
 const quickJVM = "service.env.JAVA_TOOL_OPTIONS=-XX:TieredStopAtLevel=1 -XX:+UseSerialGC"
 
 var (
@@ -162,7 +163,8 @@ func buildFramework(t *testing.T, example string) string {
 	return cmp.Or(os.Getenv("SPILLWAY_TEST_EXAMPLES"), filepath.Join(suite.repository, "bin", "frameworks"))
 }
 
-// compareAccount checks that a sound service passes without a diagnosis, with the account that its log has.
+// compareAccount checks that a sound service passes without a diagnosis, with the account that its
+// log has.
 func compareAccount(t *testing.T, r run, log serviceLog, s frameworkScenario) (cells string) {
 	t.Helper()
 	m := r.Messages
@@ -180,8 +182,9 @@ func compareAccount(t *testing.T, r run, log serviceLog, s frameworkScenario) (c
 	return fmt.Sprintf("%s | %d / %d | %d / %d", r.Verdict, m.Applied, log.applied, m.Parked, log.parked)
 }
 
-// compareDeliveries checks the deliveries from the work queue. The log has one line for each, whatever the retries inside the process. The counts
-// are equal unless a process was killed: of the deliveries that it had not acked, some were only prefetched, and never logged.
+// compareDeliveries checks the deliveries from the work queue. The log has one line for each,
+// whatever the retries inside the process. The counts are equal unless a process was killed: of the
+// deliveries that it had not acked, some were only prefetched, and never logged.
 func compareDeliveries(t *testing.T, r run, log serviceLog, queue string) (cell string) {
 	t.Helper()
 	i := slices.IndexFunc(r.Service.Consumers, func(c result.ServiceConsumer) bool { return c.Queue == queue })
@@ -199,9 +202,10 @@ func compareDeliveries(t *testing.T, r run, log serviceLog, queue string) (cell 
 	return cell
 }
 
-// compareStorm checks the peak rate of returns to within 5 %. The service logs a delivery a little after the proxy saw it, so one at the edge of
-// a bin may count on either side. Messages that were unacked at a kill may differ, too: the log has no first delivery of those
-// that were only prefetched, and the new process logs them after they have waited in its prefetch buffer.
+// compareStorm checks the peak rate of returns to within 5 %. The service logs a delivery a little
+// after the proxy saw it, so one at the edge of a bin may count on either side. Messages that were
+// unacked at a kill may differ, too: the log has no first delivery of those that were only
+// prefetched, and the new process logs them after they have waited in its prefetch buffer.
 func compareStorm(t *testing.T, r run, log serviceLog) (cell string) {
 	t.Helper()
 	const bin = time.Second
@@ -238,11 +242,13 @@ func compareAge(t *testing.T, r run, log serviceLog) (cell string) {
 	return fmt.Sprintf("%.2f / %.2f%s", got, log.oldest.Seconds(), note)
 }
 
-// busyMargin is how far two processes may disagree about a time on a busy machine. It is the validity limit of the gap between two samples of ages.
+// busyMargin is how far two processes may disagree about a time on a busy machine. It is the
+// validity limit of the gap between two samples of ages.
 const busyMargin = 2 * time.Second
 
-// onBusyMachine reports whether other programs, such as parallel tests, may have delayed spillway or the service.
+// onBusyMachine reports whether other programs, such as parallel tests, may have delayed spillway
+// or the service.
 func (r run) onBusyMachine() bool {
 	others := r.Process.OthersShareOfMachine
-	return others == nil || *others > 0.25 || slices.ContainsFunc(r.Findings, result.Finding.OfMachine)
+	return others == nil || *others > 0.25 || slices.ContainsFunc(r.Findings, result.Finding.IsHostIssue)
 }

@@ -30,8 +30,8 @@ type several struct {
 	members []*process
 }
 
-// dayAhead is before a command that is to run on a machine whose clock began a day earlier, for which the kernel has a namespace. Who may not make one
-// has the clock that there is.
+// dayAhead is before a command that is to run on a machine whose clock began a day earlier, for
+// which the kernel has a namespace. Who may not make one has the clock that there is.
 func dayAhead() []string {
 	other := []string{"unshare", "--time", "--monotonic", "86400", "--fork", "--kill-child"}
 	if exec.Command(other[0], append(other[1:], "true")...).Run() != nil {
@@ -57,7 +57,8 @@ func (x *several) join(role, name string, env ...string) *process {
 	return start(x.t, call{binary: line[0], args: line[1:], env: append(x.env[:len(x.env):len(x.env)], env...)})
 }
 
-// startSeveral starts a run with as many instances as it wants. Those that publish are the first of its members.
+// startSeveral starts a run with as many instances as it wants. Those that publish are the first of
+// its members.
 func startSeveral(t *testing.T, s shared, loaders, workers int, args ...string) *several {
 	t.Helper()
 	x := startLead(t, s, loaders, workers, args...)
@@ -94,7 +95,8 @@ func samples(r run) map[string]int64 {
 	return all
 }
 
-// forFive is a run that three instances can publish for and two can work for. Chance has a part in it, which follows the seed.
+// forFive is a run that three instances can publish for and two can work for. Chance has a part in
+// it, which follows the seed.
 func forFive() []string {
 	return short(set("load.publishers=3", "workers.fail.transient=0.2", "workers.fail.refused=0.1")...)
 }
@@ -106,8 +108,9 @@ func TestInstancesGiveTheAccountOfOne(t *testing.T) {
 	startSeveral(t, s, 3, 2, forFive()...).endAs(s, one, 50*time.Millisecond)
 }
 
-// endAs waits for the end of a run of three load instances and two work instances. It fails unless the result is that of one process with the same seed,
-// and the clocks were known as well as wanted.
+// endAs waits for the end of a run of three load instances and two work instances. It fails unless
+// the result is that of one process with the same seed, and the clocks were known as well as
+// wanted.
 func (x *several) endAs(s shared, one run, clockError time.Duration) {
 	t := x.t
 	t.Helper()
@@ -197,7 +200,7 @@ func TestALeadTakesNobodyElse(t *testing.T) {
 	x := startLead(t, s, 1, 0, append(short(), "--join-timeout", endless)...)
 	for want, one := range map[string]*process{
 		"the peer has a different token": x.join("load", "a", "SPILLWAY_TOKEN="+strings.Repeat("guess!", 6)),
-		"the run has no work instances":    x.join("work", "b"),
+		"the run has no work instances":  x.join("work", "b"),
 	} {
 		if end := one.wait(); end.code != 6 || !strings.Contains(end.stderr, want) {
 			t.Errorf("exit %d with %q, want 6 with %q", end.code, end.stderr, want)

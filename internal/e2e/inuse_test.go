@@ -22,7 +22,8 @@ import (
 
 const handledMessages = "service.done.sql=select message_id, processed_at from processed_messages where processed_at >= $1"
 
-// inUse are queues and a database that a service has had for long: with a parked message of somebody else's.
+// inUse are queues and a database that a service has had for long: with a parked message of
+// somebody else's.
 type inUse struct {
 	shared
 	channel *amqp.Channel // on the virtual host
@@ -46,7 +47,7 @@ func setUpInUse(t *testing.T) *inUse {
 func (s shared) define(t *testing.T, vhost, file string) *topology.Plan {
 	t.Helper()
 	text := must.Get(os.ReadFile(file))(t)
-	plan := must.Get(topology.Defined(text, topology.Path{Work: "inventory.orders"}))(t)
+	plan := must.Get(topology.FromDefinitions(text, topology.Path{Work: "inventory.orders"}))(t)
 	must.Do(t, s.api(t).Import(t.Context(), vhost, plan.Definitions))
 	return plan
 }

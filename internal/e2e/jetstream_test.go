@@ -15,7 +15,8 @@ func TestARunOnJetStreamAccountsForEveryMessageAndLeavesNothing(t *testing.T) {
 	runOn(t, "jetstream", "SPILLWAY_JETSTREAM", brokertest.Server(t, "SPILLWAY_TEST_JETSTREAM"), "--set", "topology.jitter=true")
 }
 
-// runOn has a short run on a broker. Its environment is that which `spillway stack env` gives: RabbitMQ is there, too.
+// runOn has a short run on a broker. Its environment is that which `spillway stack env` gives:
+// RabbitMQ is there, too.
 func runOn(t *testing.T, name, variable, uri string, more ...string) {
 	t.Helper()
 	s := sharedServers(t)
@@ -32,7 +33,7 @@ func runOn(t *testing.T, name, variable, uri string, more ...string) {
 	}
 	b := must.Get(open.Broker(open.Address{URIs: []string{uri}}))(t)
 	defer b.Close()
-	if product, _, err := b.About(t.Context()); err != nil || r.Environment.Broker.Product != product {
+	if product, _, err := b.ServerInfo(t.Context()); err != nil || r.Environment.Broker.Product != product {
 		t.Errorf("the result says that it was on %+v, and not on %s (%v)", r.Environment.Broker, product, err)
 	}
 	if _, err := b.Attach(admin.ScopeOf(r.Run.ID)).Depth(t.Context(), "inventory.orders"); !errors.Is(err, admin.ErrNotFound) {

@@ -46,7 +46,7 @@ func TestTheLivePageShowsARunAndItsButtonStopsIt(t *testing.T) {
 		"--set", "retry.attempts=100", "--set", fault}, busy...), env: append(s.env(), "CI=")})
 	run.await(livePage)
 	url := livePage.FindStringSubmatch(run.out.String())[1]
-	p := browser.Open(t, url, webtest.Look{})
+	p := browser.Open(t, url, webtest.Display{})
 
 	p.Await(`document.getElementById('fault').textContent === 'fault: workers.fail'`)
 	p.Await(painted + ` === 7`)

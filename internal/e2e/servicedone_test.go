@@ -12,7 +12,8 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// TestAServiceTellsByEventsWhatItHasDone has the broker restart, which must cost no event and double none.
+// TestAServiceTellsByEventsWhatItHasDone has the broker restart, which must cost no event and
+// double none.
 func TestAServiceTellsByEventsWhatItHasDone(t *testing.T) {
 	t.Parallel()
 	long(t)
@@ -26,8 +27,8 @@ func TestAServiceTellsByEventsWhatItHasDone(t *testing.T) {
 	}
 }
 
-// TestAServiceThatTellsNothingIsNotSaidToBeAccountedFor has a service that runs already, and no database. A second run would listen to its events, and is
-// killed.
+// TestAServiceThatTellsNothingIsNotSaidToBeAccountedFor has a service that runs already, and no
+// database. A second run would listen to its events, and is killed.
 func TestAServiceThatTellsNothingIsNotSaidToBeAccountedFor(t *testing.T) {
 	t.Parallel()
 	long(t)
@@ -51,7 +52,7 @@ func TestAServiceThatTellsNothingIsNotSaidToBeAccountedFor(t *testing.T) {
 	p := start(t, call{args: append(args, "-z", "5m", "--set", "service.done={event: {exchange: inventory}}"), env: env})
 	p.awaitOutput("s load ")
 	ofRuns := func() []string {
-		return must.Get(u.api(t).Named(t.Context(), rabbit.KindQueues, path.Base(u.uri), "spillway-"))(t)
+		return must.Get(u.api(t).ListNames(t.Context(), rabbit.KindQueues, path.Base(u.uri), "spillway-"))(t)
 	}
 	if names := ofRuns(); len(names) != 1 {
 		t.Errorf("queues %v are the run's, want one for events", names)

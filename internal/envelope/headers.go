@@ -37,19 +37,19 @@ const (
 // IsReserved reports whether a header belongs to spillway or to the broker, including the routing
 // headers CC and BCC. A copy of the message does not inherit these; all other headers belong to the
 // producer.
-func IsOurs(key string) bool {
+func IsReserved(key string) bool {
 	switch key {
 	case headerRun, headerInstance, headerSeq, headerScheduledAt, headerSentAt, headerRetryAttempt, headerTraceParent, headerErrorClass, headerLastError,
 		headerFirstFailedAt, headerOriginalExchange, headerOriginalRoutingKey, headerSchemaVersion, headerProducer, headerWorkerVersion, headerRedrivenAt,
 		headerDeadline, headerRetriedAt, headerRetryDelay, headerWaitingSince, "CC", "BCC":
 		return true
 	default:
-		return IsBrokers(key)
+		return IsSetByBroker(key)
 	}
 }
 
 // IsSetByBroker reports whether the broker sets a header to record a message's history.
-func IsBrokers(key string) bool {
+func IsSetByBroker(key string) bool {
 	switch key {
 	case headerDeliveryCount, headerAcquiredCount, "x-death":
 		return true
@@ -236,7 +236,7 @@ func (r *HeaderReader) Integer(key string, value int64) {
 // Parse reads a header whose value is encoded as a string, whatever its type, and reports whether
 // it is reserved (see IsReserved).
 func (r *HeaderReader) Parse(key, value string) (reserved bool) {
-	if !IsOurs(key) {
+	if !IsReserved(key) {
 		return false
 	}
 	r.Text(key, value)

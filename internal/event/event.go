@@ -216,13 +216,13 @@ type LinkObserver interface {
 // Flow implements broker.Flow by forwarding the broker's blocked notifications to a LinkObserver.
 type Flow struct {
 	Links LinkObserver
-	Base  *Clock
+	Clock *Clock
 	Role  string // as for LinkObserver
 }
 
 // Blocked implements broker.Flow.
 func (f Flow) Blocked(blocked bool, _ string, at time.Time) {
-	f.Links.Blocked(f.Role, blocked, f.Base.Offset(at))
+	f.Links.Blocked(f.Role, blocked, f.Clock.Offset(at))
 }
 
 // BreakerObserver receives state changes of the circuit breaker. state is "closed", "open" or

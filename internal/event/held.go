@@ -60,11 +60,11 @@ func (h *Held) end(seq int64) {
 }
 
 // ReleaseAll reports every held message as released, and empties h.
-func (h *Held) LetGo(to WorkObserver, at time.Duration) {
+func (h *Held) ReleaseAll(to WorkObserver, at time.Duration) {
 	for _, held := range h.messages {
 		held.last.At = at
 		for range held.n {
-			LetGo(to, held.last, held.parkedFor)
+			Release(to, held.last, held.parkedFor)
 		}
 	}
 	clear(h.messages)
@@ -72,7 +72,7 @@ func (h *Held) LetGo(to WorkObserver, at time.Duration) {
 
 // Release reports that a worker gave up a message before finishing it. If parkedFor is set, it also
 // reports the message as parked, because the broker parks it without notification.
-func LetGo(to WorkObserver, e Released, parkedFor string) {
+func Release(to WorkObserver, e Released, parkedFor string) {
 	to.Released(e)
 	if parkedFor != "" {
 		to.Parked(Parked{Seq: e.Seq, Reason: parkedFor, At: e.At, ByBroker: true})

@@ -68,7 +68,7 @@ func (r *run) assemble() error {
 
 func (r *run) openMonitor() error {
 	err := r.monitor.Open(r.dir, monitor.Sources{
-		Shape: r.load.Shape(), Pool: r.workers.Pool, Depths: r.readyDepths, Viewed: r.faults.Viewed, Waiting: r.polledReady,
+		Shape: r.load.Shape(), Pool: r.workers.Pool, Depths: r.readyDepths, Viewed: r.faults.Viewed, ObserveDepth: r.polledReady,
 	})
 	if meter := r.faults.Meter(); err == nil && meter != nil {
 		r.monitor.WatchStorm(meter)
@@ -78,7 +78,7 @@ func (r *run) openMonitor() error {
 
 // polledReady passes a poll of the work queue's depth to the scaler and the meter.
 func (r *run) polledReady(at time.Duration, ready int) {
-	r.workers.Waiting(at, ready)
+	r.workers.ObserveDepth(at, ready)
 	if r.meter != nil {
 		r.meter.Polled(ready, r.workers.Count())
 	}
@@ -99,10 +99,10 @@ func reportOrder(p part.Part) int {
 func (r *run) addMonitor() (err error) {
 	c := monitor.Config{
 		Run: r.id, Profile: r.o.Profile, Plan: r.plan, Base: r.base, Messages: r.ledger, Gaps: r.gaps, Revised: r.system().polled(),
-		Endpoint: r.o.Metrics, TargetsDir: r.o.Servers.TargetsDir, Persistent: r.o.Servers.Persistent, Page: r.o.Page, Progress: r.o.Progress, Say: r.logf,
+		Endpoint: r.o.Metrics, TargetsDir: r.o.Servers.TargetsDir, Persistent: r.o.Servers.Persistent, Page: r.o.Page, Progress: r.o.Progress, Logf: r.logf,
 	}
 	if r.lead != nil {
-		c.Instances = r.lead.Shown
+		c.Instances = r.lead.Metrics
 	}
 	if r.tracker != nil {
 		c.Stages = func() map[string]float64 { return r.tracker.Totals().Counters(r.hiddenStages()...) }
@@ -123,7 +123,7 @@ func (r *run) addMonitor() (err error) {
 func (r *run) addFaults() error {
 	r.faults = injector.New(injector.Config{
 		Profile: r.o.Profile, Plan: r.plan, Base: r.base, Messages: r.ledger, Links: r.monitor, Changed: r.monitor.Fault, Gaps: r.gaps,
-		Control: r.controlOf, Login: r.broker.About, Depths: r.readyDepths, Broker: r.namespace, DeclaredAt: r.declaredAt,
+		Control: r.controlOf, Login: r.broker.ServerInfo, Depths: r.readyDepths, Broker: r.namespace, DeclaredAt: r.declaredAt,
 		Service: r.service, Tap: r.tap, Database: r.db, BrokerLink: r.brokerLink, DatabaseLink: r.databaseLink,
 	})
 	r.parts = append(r.parts, r.faults)
@@ -148,7 +148,7 @@ func (r *run) addLoad() (err error) {
 		Traced: r.o.Traces.every(),
 	}
 	if r.o.Instances.Load > 0 {
-		c.Elsewhere = r.remotePublishers()
+		c.Remote = r.remotePublishers()
 	}
 	r.load, err = load.New(c)
 	if errors.Is(err, load.ErrDatabase) {
@@ -215,7 +215,7 @@ func (r *run) addWorkers() (err error) {
 		c.Postgres, c.PoolStats = r.databaseConfig(r.db.Schema(), handlerConnections(r.o.Profile), "spillway-worker"), r.db.PoolStats
 	}
 	if r.o.Instances.Work > 0 {
-		c.Elsewhere = r.remoteWorkers(&c)
+		c.NewRemote = r.remoteWorkers(&c)
 	}
 	if r.workers, err = workergroup.NewGroup(c); err != nil {
 		return err
@@ -227,7 +227,7 @@ func (r *run) addWorkers() (err error) {
 
 func (r *run) workerConfig() workergroup.WorkerConfig {
 	c := workergroup.ConfigOf(r.o.Profile, r.plan)
-	c.RunID, c.Version, c.Seed, c.Effect = r.o.RunID, r.o.Version, r.id.Seed, r.calls.OfHandlers(r.o.Profile.Effect)
+	c.RunID, c.Version, c.Seed, c.Effect = r.o.RunID, r.o.Version, r.id.Seed, r.calls.HandlerEffect(r.o.Profile.Effect)
 	c.Traced = r.o.Traces != nil
 	return c
 }
@@ -243,7 +243,7 @@ func (r *run) addTraces() error {
 		server = hosts[0]
 	}
 	r.parts = append(r.parts, traceexport.New(trace.Config{
-		Endpoint: t.To, Every: t.Every, Run: r.o.RunID, Profile: r.o.Profile.Name, Version: r.o.Version, Base: r.base, System: r.o.Servers.Broker.System(), Server: server,
+		Endpoint: t.To, Every: t.Every, Run: r.o.RunID, Profile: r.o.Profile.Name, Version: r.o.Version, Clock: r.base, System: r.o.Servers.Broker.System(), Server: server,
 		Plan: r.plan, Copies: r.o.Profile.Topology.Copies(), Rejects: r.o.Profile.Topology.ParkVia == "reject",
 		Message: func(seq int64, due time.Duration) broker.Message { return r.load.Message(seq, due) }, // the load is created after its observers
 	}))

@@ -52,7 +52,7 @@ func (r *run) audit() {
 // that the drain completed and the retry tiers are empty. Messages still in transit can arrive
 // while the database is read.
 func (r *run) markQuiescent(ctx context.Context) {
-	namespace, moves := r.namespace.(admin.Mover)
+	namespace, moves := r.namespace.(admin.Quiescer)
 	if !moves || !r.Drained {
 		return
 	}
@@ -62,7 +62,7 @@ func (r *run) markQuiescent(ctx context.Context) {
 			return
 		}
 	}
-	namespace.Still(time.Now())
+	namespace.MarkQuiescent(time.Now())
 }
 
 // effectReader is a part that needs the effect rows read by the audit.
@@ -125,13 +125,13 @@ func (r *run) readBroker(ctx context.Context, truth *ledger.Truth) {
 	reading := &queueAudit{run: r, truth: truth, recorded: map[string]int{}}
 	contents, err := r.namespace.Read(ctx, r.plan.QueueNames(), reading.missing)
 	if errors.Is(err, admin.ErrIncomplete) {
-		truth.Silent(err.Error())
+		truth.Inconclusive(err.Error())
 	} else if err != nil {
 		truth.Unaudited(fmt.Sprintf("read the queues: %v", err))
 		return
 	}
 	reading.record(contents.Found)
-	truth.Kept(contents.Kept)
+	truth.Unreadable(contents.Unreadable)
 	truth.QueuesRead()
 	for _, p := range r.parts {
 		if reads, ok := p.(eventReader); ok {
@@ -212,8 +212,8 @@ func (r *run) queuesAtEnd() []result.QueueAtEnd {
 }
 
 // leftovers returns where the run's messages and effects are stored.
-func (r *run) leftovers() Left {
-	l := Left{Vhost: r.namespace.Scope(), Parking: r.plan.Parking, Schema: r.db.Schema()}
+func (r *run) leftovers() Leftovers {
+	l := Leftovers{Vhost: r.namespace.Scope(), Parking: r.plan.Parking, Schema: r.db.Schema()}
 	for _, name := range r.plan.QueueNames() {
 		if name != r.plan.EventsQueue {
 			l.Queues = append(l.Queues, name)

@@ -85,7 +85,7 @@ func (r *run) fillBacklog(gentle, sending context.Context) {
 	b.start.Store(int64(start))
 	r.load.Postpone(start-part.LeadTime, b.offered)
 	r.faults.Postpone(start - part.LeadTime)
-	b.watching.Begin(context.WithoutCancel(sending), b.watch)
+	b.watching.Start(context.WithoutCancel(sending), b.watch)
 }
 
 func (b *backlog) awaitRelease() {
@@ -137,7 +137,7 @@ func (b *backlog) stopWatching(ctx context.Context) {
 	if b == nil {
 		return
 	}
-	b.watching.End()
+	b.watching.Stop()
 	if !b.run.Drained {
 		return
 	}
@@ -166,4 +166,4 @@ func (b *backlog) Report(o *part.Outcome, res *result.Result, f *verdict.Finding
 }
 
 // Close implements part.Part.
-func (b *backlog) Close() { b.watching.End() }
+func (b *backlog) Close() { b.watching.Stop() }

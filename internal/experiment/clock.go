@@ -27,7 +27,7 @@ func (r *run) startClock(ctx context.Context) {
 	if r.backlog != nil { // the workers start later
 		want -= r.workers.Connections()
 	}
-	if have := r.monitor.Gather(gathering, want); have < want && ctx.Err() == nil {
+	if have := r.monitor.AwaitConnections(gathering, want); have < want && ctx.Err() == nil {
 		r.logf("starting the load with %d of %d connections: the rest did not connect within %v", have, want, connectTimeout)
 	}
 	ahead := notice

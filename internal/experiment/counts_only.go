@@ -24,7 +24,7 @@ type messageLog interface {
 	Redriven(seq int64, at time.Duration)
 	Expired(now time.Duration, f func(seq int64))
 	Emptied(at time.Duration)
-	Lies(at time.Duration, where ledger.Lying)
+	SetDepths(at time.Duration, where ledger.QueueDepths)
 	Keep(n int, now time.Duration)
 }
 
@@ -76,7 +76,7 @@ func (c *countsOnly) Redriven(int64, time.Duration) {}
 func (c *countsOnly) Emptied(time.Duration) {}
 
 // SetDepths does nothing.
-func (c *countsOnly) Lies(time.Duration, ledger.Lying) {}
+func (c *countsOnly) SetDepths(time.Duration, ledger.QueueDepths) {}
 
 // Keep does nothing.
 func (c *countsOnly) Keep(int, time.Duration) {}
@@ -109,7 +109,7 @@ func (c *countsOnly) Counts() ledger.Counts {
 // View returns the size of the backlog, without ages.
 func (c *countsOnly) View(now time.Duration) ledger.View {
 	n := c.Counts()
-	return ledger.View{At: now, Patience: ledger.MinPatience, Backlog: int(max(0, n.Confirmed-n.Acked))}
+	return ledger.View{At: now, GracePeriod: ledger.MinGracePeriod, Backlog: int(max(0, n.Confirmed-n.Acked))}
 }
 
 // Span returns 0, because there are no sequence numbers for the audit to check.

@@ -33,13 +33,13 @@ func TestCountsOnly_countsButAuditsNothing(t *testing.T) {
 		t.Errorf("backlog %d after the last ack", v.Backlog)
 	}
 	a := c.Account(ledger.NewTruth(c.Span()))
-	if a.Offered != 5 || a.Shed != 1 || a.Confirmed != 3 || a.Returned != 1 || a.NotAudited != 5 || len(a.Broken(ledger.Allowance{})) != 0 {
+	if a.Offered != 5 || a.Shed != 1 || a.Confirmed != 3 || a.Returned != 1 || a.NotAudited != 5 || len(a.Violations(ledger.Allowance{})) != 0 {
 		t.Errorf("account %+v, want 5 offered, 1 shed, 3 confirmed, 1 returned, none audited", a)
 	}
 	if err := a.Balance(); err != nil {
 		t.Error(err)
 	}
-	if a.Sound() == nil {
+	if a.Validate() == nil {
 		t.Error("an account without observers is valid, want an error")
 	}
 }

@@ -32,7 +32,7 @@ func (r *run) addDiagnosis() error {
 	r.parts = append(r.parts, &diagnoser{
 		Recorder: diagnosis.NewRecorder(r.tap != nil), profile: r.o.Profile, incomplete: r.wireIncomplete, vhost: r.vhost, base: r.base,
 		bad:   func(seq int64) bool { return r.load.Bad(seq) }, // the load is created after its observers
-		exits: func() int { return len(r.service.Ends()) },
+		exits: func() int { return len(r.service.Exits()) },
 	})
 	return nil
 }

@@ -33,7 +33,7 @@ func drainPoll(taken time.Duration) time.Duration {
 func (r *run) drain(ctx context.Context) bool {
 	start := r.OfferedUntil
 	defer func() { r.phases = append(r.phases, phase(part.PhaseDrain, start, r.base.Now())) }()
-	if r.o.Hopeless != nil && r.o.Hopeless(r.dir) {
+	if r.o.SkipDrain != nil && r.o.SkipDrain(r.dir) {
 		r.logf("drain: skipped, because the load phase already decided the result")
 		return false
 	}
@@ -62,7 +62,7 @@ func (r *run) settle(ctx context.Context, what string) bool {
 		}
 		r.logf("%s: %s: %d messages in the work queue, %d unacked, %d in retry tiers, %d unconfirmed", what, why, v.Backlog, v.Held, v.RetryDebt, v.Pending)
 	}
-	return ending != ledger.Going
+	return ending != ledger.Draining
 }
 
 // drainer polls the queues and the ledger until a drain is complete.
@@ -122,12 +122,12 @@ func unresolved(v *ledger.View) int {
 
 // settle polls until the drain is complete, ctx is done, or work remains but all workers have
 // exited.
-func (d *drainer) settle(ctx context.Context) (ledger.Ending, ledger.View) {
-	atTimeout := ledger.Going
+func (d *drainer) settle(ctx context.Context) (ledger.DrainStatus, ledger.View) {
+	atTimeout := ledger.Draining
 	for began := d.now(); ; {
 		unattended := d.unattended.Load()
 		signs := d.poll(ctx)
-		if ending := signs.Ending(); ending != ledger.Going {
+		if ending := signs.Status(); ending != ledger.Draining {
 			return ending, signs.View
 		}
 		if d.restIsParked(ctx, &signs) {
@@ -136,7 +136,7 @@ func (d *drainer) settle(ctx context.Context) (ledger.Ending, ledger.View) {
 		if ctx.Err() == nil { // otherwise the broker was not polled
 			atTimeout = endingAtTimeout(&signs)
 		}
-		if unattended && signs.Work() || !broker.Wait(ctx, drainPoll(d.now()-began)) {
+		if unattended && signs.HasWork() || !broker.Wait(ctx, drainPoll(d.now()-began)) {
 			return atTimeout, signs.View
 		}
 	}
@@ -148,29 +148,30 @@ const idleFor = time.Second
 
 // endingAtTimeout returns Silent if an idle service has settled all remaining messages. Messages
 // that it discarded are not a backlog.
-func endingAtTimeout(s *ledger.Signs) ledger.Ending {
-	if v := &s.View; s.Ready == 0 && !s.Work() && v.Backlog+v.Pending == 0 && s.Still >= idleFor {
+func endingAtTimeout(s *ledger.DrainState) ledger.DrainStatus {
+	if v := &s.View; s.Ready == 0 && !s.HasWork() && v.Backlog+v.Pending == 0 && s.IdleFor >= idleFor {
 		return ledger.Silent
 	}
-	return ledger.Going
+	return ledger.Draining
 }
 
 // peekAfter is how long the drain must make no progress before it peeks into parking queues. Most
 // drains finish sooner.
 const peekAfter = 500 * time.Millisecond
 
-// restIsParked reports whether all work and retry queues are empty, and every unresolved message is in a parking queue.
-func (d *drainer) restIsParked(ctx context.Context, s *ledger.Signs) bool {
-	return d.parked != nil && s.Ready == 0 && !s.Work() && s.Still >= peekAfter && d.parked(ctx) >= unresolved(&s.View)
+// restIsParked reports whether all work and retry queues are empty, and every unresolved message is
+// in a parking queue.
+func (d *drainer) restIsParked(ctx context.Context, s *ledger.DrainState) bool {
+	return d.parked != nil && s.Ready == 0 && !s.HasWork() && s.IdleFor >= peekAfter && d.parked(ctx) >= unresolved(&s.View)
 }
 
 // poll samples the state of the drain. It does not query the broker while the events show
 // outstanding work.
-func (d *drainer) poll(ctx context.Context) ledger.Signs {
+func (d *drainer) poll(ctx context.Context) ledger.DrainState {
 	c := d.messageLog.Counts()
 	moved := c.Delivered + c.Acked + c.Released + c.Confirmed + c.Retried + c.Applied
 	v := d.messageLog.View(d.now())
-	s := ledger.Signs{View: v, Ready: ledger.Unread}
+	s := ledger.DrainState{View: v, Ready: ledger.Unread}
 	if v.Held+v.RetryDebt == 0 && (unresolved(&v) == 0 || moved == d.moved) {
 		if ready, err := d.ready(ctx); err == nil {
 			s.Ready = ready
@@ -182,7 +183,7 @@ func (d *drainer) poll(ctx context.Context) ledger.Signs {
 	if moved != d.moved || s.Ready != 0 {
 		d.since, d.moved = d.now(), moved
 	}
-	s.Still = d.now() - d.since
+	s.IdleFor = d.now() - d.since
 	return s
 }
 
@@ -204,11 +205,11 @@ func (r *run) redriveParked(ctx, hard context.Context) {
 	sum, err := redrive.Run(ctx, redrive.Options{
 		Driver: r.namespace.Driver(0), From: r.plan.Parking, To: r.plan.Work, Rate: cfg.Rate, StopShare: cfg.StopShare,
 		Ready: readyIn(r.namespace, r.plan.Parking), Count: countIn(r.namespace, r.plan.Parking),
-		Moving: func(d *broker.Delivery) {
+		BeforeMove: func(d *broker.Delivery) {
 			r.ledger.Redriven(envelope.Sequence(r.o.RunID, &d.Headers, d.MessageID), r.base.Now())
 		},
 	})
-	r.parts = append(r.parts, &redriveReport{moved: result.Redrive{Parked: sum.Parked, Moved: sum.Moved, Back: sum.Back}, err: err})
+	r.parts = append(r.parts, &redriveReport{moved: result.Redrive{Parked: sum.Parked, Moved: sum.Moved, Back: sum.NewlyParked}, err: err})
 	r.Drained = r.settle(hard, "redrive") && r.Drained
 	r.logf("redrive: %d of %d parked messages moved back", sum.Moved, sum.Parked)
 }

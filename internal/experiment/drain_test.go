@@ -39,11 +39,11 @@ func TestDrainer_resetsIdleTime(t *testing.T) {
 	} {
 		now = step.at
 		step.do()
-		if got := p.poll(t.Context()); got.Still != step.want {
-			t.Errorf("%s: idle for %v, want %v", step.what, got.Still, step.want)
+		if got := p.poll(t.Context()); got.IdleFor != step.want {
+			t.Errorf("%s: idle for %v, want %v", step.what, got.IdleFor, step.want)
 		}
 	}
-	if signs := p.poll(t.Context()); signs.Ending() != ledger.Silent {
+	if signs := p.poll(t.Context()); signs.Status() != ledger.Silent {
 		t.Errorf("%+v: the drain continues, although the message will never be reported", signs)
 	}
 }
@@ -70,7 +70,7 @@ func TestDrainer_endsSoonAfterLastMessage(t *testing.T) {
 // The message was held by a worker that died, so for a moment it is in no queue.
 func TestDrainer_endsWithoutWorkers(t *testing.T) {
 	t.Parallel()
-	for ready, want := range map[int]ledger.Ending{1: ledger.Going, 0: ledger.Silent} {
+	for ready, want := range map[int]ledger.DrainStatus{1: ledger.Draining, 0: ledger.Silent} {
 		synctest.Test(t, func(t *testing.T) {
 			base, messageLog := event.NewClock(), ledger.New(nil, 0, 0)
 			messageLog.Arrived(event.Arrival{})
@@ -84,7 +84,7 @@ func TestDrainer_endsWithoutWorkers(t *testing.T) {
 				return ready, nil
 			}}
 			ending, _ := p.settle(t.Context())
-			if took := base.Now(); ending != want || took > ledger.MinPatience+time.Second {
+			if took := base.Now(); ending != want || took > ledger.MinGracePeriod+time.Second {
 				t.Errorf("with %d at the broker it ended with %v after %v, want %v", ready, ending, took, want)
 			}
 		})

@@ -58,5 +58,5 @@ var databaseTemplate = regexp.MustCompile(`\{\{[^}]*\b(postgres|jdbc)`)
 // statistics are meaningful.
 func usesDatabase(p *profile.Profile) bool {
 	s := &p.Service
-	return !s.Given() || s.Done.SQL != "" || slices.ContainsFunc(slices.Collect(maps.Values(s.Env)), databaseTemplate.MatchString)
+	return !s.Configured() || s.Done.SQL != "" || slices.ContainsFunc(slices.Collect(maps.Values(s.Env)), databaseTemplate.MatchString)
 }

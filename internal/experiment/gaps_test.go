@@ -37,13 +37,13 @@ func TestWarnBehind_ignoresDiscardedMessages(t *testing.T) {
 func TestEndingAtTimeout_ignoresDiscardedMessages(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
-		signs ledger.Signs
-		want  ledger.Ending
+		signs ledger.DrainState
+		want  ledger.DrainStatus
 	}{
-		"discarded":           {ledger.Signs{View: ledger.View{Unreported: 5}, Still: time.Second}, ledger.Silent},
-		"results keep coming": {ledger.Signs{View: ledger.View{Unreported: 5}}, ledger.Going},
-		"some are held":       {ledger.Signs{View: ledger.View{Unreported: 5, Held: 1}, Still: time.Second}, ledger.Going},
-		"some are not seen":   {ledger.Signs{View: ledger.View{Backlog: 5}, Still: time.Second}, ledger.Going},
+		"discarded":           {ledger.DrainState{View: ledger.View{Unreported: 5}, IdleFor: time.Second}, ledger.Silent},
+		"results keep coming": {ledger.DrainState{View: ledger.View{Unreported: 5}}, ledger.Draining},
+		"some are held":       {ledger.DrainState{View: ledger.View{Unreported: 5, Held: 1}, IdleFor: time.Second}, ledger.Draining},
+		"some are not seen":   {ledger.DrainState{View: ledger.View{Backlog: 5}, IdleFor: time.Second}, ledger.Draining},
 	} {
 		if got := endingAtTimeout(&row.signs); got != row.want {
 			t.Errorf("%s: %v, want %v", name, got, row.want)

@@ -15,7 +15,7 @@ func (r *run) awaitInstances(ctx context.Context) error {
 	if c.Load+c.Work == 0 {
 		return nil
 	}
-	c.Clock, c.Say = r.base, r.logf
+	c.Clock, c.Logf = r.base, r.logf
 	profile, files, err := instances.Pack(r.o.Profile, r.o.Files)
 	if err != nil {
 		return environment("pack the profile for other instances: %w", err)
@@ -39,7 +39,7 @@ func (r *run) verifyInstances(ctx context.Context) error {
 	if r.lead == nil {
 		return nil
 	}
-	if err := r.lead.Verify(ctx, instances.Site{Scope: r.namespace.Scope(), Queue: r.plan.WorkQueues()[0], Schema: r.inDatabase.Schema}); err != nil {
+	if err := r.lead.Verify(ctx, instances.Resources{Scope: r.namespace.Scope(), Queue: r.plan.WorkQueues()[0], Schema: r.inDatabase.Schema}); err != nil {
 		return environment("%w", err)
 	}
 	return nil
@@ -72,8 +72,8 @@ func (r *run) remotePublishers() *instances.Publishers {
 
 // remoteWorkers returns a constructor for workers that run in other instances. Each instance uses
 // its own database address.
-func (r *run) remoteWorkers(c *workergroup.GroupConfig) func([]workergroup.WorkerConfig) workergroup.Elsewhere {
-	return func(shares []workergroup.WorkerConfig) workergroup.Elsewhere {
+func (r *run) remoteWorkers(c *workergroup.GroupConfig) func([]workergroup.WorkerConfig) workergroup.Remote {
+	return func(shares []workergroup.WorkerConfig) workergroup.Remote {
 		return r.lead.Workers(instances.WorkersConfig{
 			Shares: shares, Scope: c.Scope, Observer: c.Deps.Observer, Links: c.Deps.Links, Breakers: c.Deps.Breakers,
 			Database: postgres.Config{Schema: c.Postgres.Schema, MaxConns: c.Postgres.MaxConns, ApplicationName: c.Postgres.ApplicationName},

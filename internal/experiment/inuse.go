@@ -60,7 +60,7 @@ func (r *run) planInUse(ctx context.Context, path topology.Path) (*topology.Plan
 }
 
 // lookupDepth returns the depth of the queue named by a profile key.
-func lookupDepth(ctx context.Context, namespace admin.Site, key, queue string) (admin.Depth, error) {
+func lookupDepth(ctx context.Context, namespace admin.Namespace, key, queue string) (admin.Depth, error) {
 	depth, err := namespace.Depth(ctx, queue)
 	switch {
 	case errors.Is(err, admin.ErrNotFound):
@@ -79,13 +79,13 @@ func lookupDepth(ctx context.Context, namespace admin.Site, key, queue string) (
 func (r *run) existingPlan(ctx context.Context, path topology.Path) (*topology.Plan, error) {
 	from, can := r.broker.(admin.Exporter)
 	if !can {
-		return topology.Named(path), nil
+		return topology.FromNames(path), nil
 	}
 	text, err := from.Definitions(ctx)
 	switch {
-	case errors.Is(err, errors.ErrUnsupported), errors.Is(err, broker.ErrRightMissing), errors.Is(err, broker.ErrLoginRefused):
+	case errors.Is(err, errors.ErrUnsupported), errors.Is(err, broker.ErrPermissionDenied), errors.Is(err, broker.ErrLoginRefused):
 		r.logf("using service.retry and service.parking as given, because the broker's definitions cannot be read: %v", err)
-		return topology.Named(path), nil
+		return topology.FromNames(path), nil
 	case err != nil:
 		return nil, environment("broker: %w", err)
 	}
@@ -159,7 +159,7 @@ func (r *run) readParking(ctx context.Context, truth *ledger.Truth) (unread int6
 // It returns 0 if the drain saw all of them complete.
 func (r *run) inProgress(ctx context.Context) (n int64) {
 	t := &r.o.Profile.Topology
-	if r.o.Profile.Service.Done.Given() {
+	if r.o.Profile.Service.Done.Configured() {
 		if r.Drained && t.Management != topology.ManagementNone { // without statistics, unacked messages are unknown
 			return 0
 		}
@@ -196,7 +196,7 @@ func (r *run) removeCommand() string {
 	if at := r.o.Profile.Message.ID; at != "message_id" { // the default
 		words = append(words, "--id-at", at)
 	}
-	if namespace, can := r.namespace.(admin.Addressed); can {
+	if namespace, can := r.namespace.(admin.Addressable); can {
 		at, trust := namespace.Address()
 		at.User = url.User(at.User.Username())
 		words = append(words, "--uri", at.String())

@@ -31,7 +31,7 @@ func (r *run) addInventory() error {
 	if !p.Topology.Copies() {
 		r.parts = append(r.parts, &inventory.DeliveryCounts{})
 	}
-	if p.WatchesOrder() {
+	if p.ChecksOrder() {
 		r.parts = append(r.parts, inventory.NewOrder(p, r.db.OrderBreaches))
 	}
 	if r.plan.Subscriber != "" {

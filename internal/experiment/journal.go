@@ -17,7 +17,8 @@ const maxNamedIDs = 3
 // problem.
 var problemsByCode = map[string]string{"lost": journal.Lost, "duplicate-effects": journal.Duplicated, "missing-effects": journal.WithoutEffect}
 
-// journalPart records the timelines of messages, and saves those of the messages with a problem. It reports after the faults.
+// journalPart records the timelines of messages, and saves those of the messages with a problem. It
+// reports after the faults.
 type journalPart struct {
 	part.None
 	*recorder.Recorder
@@ -29,7 +30,7 @@ type journalPart struct {
 func (r *run) addJournal() error {
 	if !r.o.Unobserved {
 		r.parts = append(r.parts, &journalPart{folder: &r.outputDir, Recorder: recorder.New(recorder.Config{
-			Run: r.o.RunID, Clock: r.base, Start: part.LeadTime, TempDir: r.o.Dir, Service: r.o.Profile.Service.Given(), Redact: r.secrets.Redact,
+			Run: r.o.RunID, Clock: r.base, Start: part.LeadTime, TempDir: r.o.Dir, Service: r.o.Profile.Service.Configured(), Redact: r.secrets.Redact,
 			Key: journal.KeyTemplate(r.o.Profile.Service.Done.Key),
 		})})
 	}

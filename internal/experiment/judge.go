@@ -28,14 +28,14 @@ func (r *run) judge(res *result.Result) {
 	r.warnings(res, f)
 	res.Findings = f.All()
 	res.Bottleneck = bottleneck.Find(res, r.o.Profile)
-	f.Hold(res, r.o.Profile)
+	f.CheckExpectations(res, r.o.Profile)
 	f.Decide(res, r.Interrupted)
 	res.Run.Kept = r.keeps(res.Verdict == result.Pass)
 }
 
 // findBroken records the violated guarantees.
 func (r *run) findBroken(f *verdict.Findings) {
-	for _, err := range r.Account.Broken(r.allowance()) {
+	for _, err := range r.Account.Violations(r.allowance()) {
 		f.Broken(guaranteeCode(err), "%v", err)
 	}
 }
@@ -53,7 +53,7 @@ func guaranteeCode(err error) string {
 
 // findInvalid records the run-level problems that invalidate the measurement.
 func (r *run) findInvalid(f *verdict.Findings) {
-	if err := r.Account.Sound(); err != nil {
+	if err := r.Account.Validate(); err != nil {
 		f.Invalid("account", "%v", err)
 	}
 	if r.OutOfTime {
@@ -83,9 +83,9 @@ func (r *run) warnings(res *result.Result, f *verdict.Findings) {
 		f.Warn("events-not-relayed", "%d refusal events remain in the database, because no relay runs with "+
 			"inbox.events.relay %s", r.Account.Refused, r.o.Profile.Inbox.Events.Relay)
 	}
-	if r.Account.Kept > 0 {
+	if r.Account.Unreadable > 0 {
 		f.Warn("held-by-broker", "the broker holds %d messages until a delay expires or a dead-letter target accepts them; "+
-			"their ids cannot be read, so they count as queued by number only", r.Account.Kept)
+			"their ids cannot be read, so they count as queued by number only", r.Account.Unreadable)
 	}
 	r.system().warn(r, f)
 	if r.Account.Foreign > 0 {
@@ -137,9 +137,9 @@ func behind(offered, done int64, over time.Duration) bool {
 
 // warnStandIn warns if the broker is an emulator of a hosted service.
 func (r *run) warnStandIn(f *verdict.Findings) {
-	if b, can := r.broker.(admin.StandIn); can && b.StandsInFor(r.product) != "" {
+	if b, can := r.broker.(admin.Emulator); can && b.Emulates(r.product) != "" {
 		f.Warn("stand-in", "%[1]s stood in for %[2]s: all rates and latencies are those of %[1]s, which has none of the real service's delayed counts, "+
-			"duplicates and quotas", r.product, b.StandsInFor(r.product))
+			"duplicates and quotas", r.product, b.Emulates(r.product))
 	}
 }
 

@@ -44,7 +44,7 @@ func TestFindInvalid(t *testing.T) {
 type small struct{ admin.Broker }
 
 // Emulates implements admin.Emulator.
-func (small) StandsInFor(product string) string {
+func (small) Emulates(product string) string {
 	return map[string]string{"small": "large"}[product]
 }
 
@@ -125,7 +125,7 @@ func TestWarnBehind_ignoresMessagesInProgress(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			p := &profile.Profile{Workers: profile.Workers{Count: 8, Concurrency: 63, Service: profile.Service{Mean: 8 * time.Second}}}
+			p := &profile.Profile{Workers: profile.Workers{Count: 8, Concurrency: 63, Service: profile.ServiceTime{Mean: 8 * time.Second}}}
 			res := &result.Result{Stages: &result.Stages{Total: new(20.0), Ready: new(12.0), Handler: new(8.0)}}
 			tt.change(p, res)
 			r, f := &run{servers: servers{o: &Options{Profile: p}}}, &verdict.Findings{}
@@ -133,7 +133,7 @@ func TestWarnBehind_ignoresMessagesInProgress(t *testing.T) {
 			r.measured.set(&r.measured.end, reading{taken: true, at: 20 * time.Second, counts: ledger.Counts{Offered: 1000, Applied: tt.applied}})
 			r.warnBehind(res, f)
 			res.Findings = f.All()
-			if said, warned := res.Said(result.CodeFellBehind); warned != (tt.want != "") || !strings.HasSuffix(said, tt.want) {
+			if said, warned := res.FindingMessage(result.CodeFellBehind); warned != (tt.want != "") || !strings.HasSuffix(said, tt.want) {
 				t.Errorf("warning %q, want one that ends with %q", said, tt.want)
 			}
 		})

@@ -73,14 +73,14 @@ type Options struct {
 	Progress   func(Progress)
 	// SkipDrain, if not nil, is called when the load has ended and the series in dir covers it. If
 	// it returns true, the backlog stays in the queues and is counted there.
-	Hopeless func(dir string) bool
-	Page     *live.Page // live view in the browser; nil for none
+	SkipDrain func(dir string) bool
+	Page      *live.Page // live view in the browser; nil for none
 
 	// Hooks for an independent audit; both may be nil. Publishes is an additional observer of the
 	// load. Judged is called after the verdict, before the result is saved or anything is removed.
 	// It may add findings and change the verdict.
 	Publishes event.LoadObserver
-	Judged    func(ctx context.Context, res *result.Result, left Left)
+	Judged    func(ctx context.Context, res *result.Result, left Leftovers)
 }
 
 // Traces configures trace export. One in Every messages is traced regardless of its outcome.
@@ -98,7 +98,7 @@ func (t *Traces) every() int64 {
 }
 
 // Leftovers locates the messages and effects of a finished run.
-type Left struct {
+type Leftovers struct {
 	Vhost   string
 	Queues  []string // may hold messages; excludes the workers' events queue
 	Parking string   // one of Queues

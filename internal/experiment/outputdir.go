@@ -57,7 +57,7 @@ func (r *run) makeDir() error {
 
 // CheckDir checks that a run could write its files to dir, so that a caller can fail before it
 // starts servers. It creates nothing. The error wraps ErrEnvironment.
-func CheckFolder(dir string) error {
+func CheckDir(dir string) error {
 	if err := checkWritable(existingAncestor(dir)); err != nil {
 		return environment("cannot write to results directory %s: %w; %s", dir, err, remedy(dir, err))
 	}

@@ -205,10 +205,10 @@ func TestRemedy_namesOwnerInContainer(t *testing.T) {
 func TestCheckDir(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	if err := CheckFolder(filepath.Join(dir, "results", "run")); err != nil || len(filesOf(t, dir)) != 0 {
+	if err := CheckDir(filepath.Join(dir, "results", "run")); err != nil || len(filesOf(t, dir)) != 0 {
 		t.Errorf("%v, and %v was left, want neither", err, filesOf(t, dir))
 	}
-	if err := CheckFolder("/proc/run"); !errors.Is(err, ErrEnvironment) || !strings.Contains(err.Error(), "cannot write to results directory /proc/run:") {
+	if err := CheckDir("/proc/run"); !errors.Is(err, ErrEnvironment) || !strings.Contains(err.Error(), "cannot write to results directory /proc/run:") {
 		t.Errorf("an unwritable directory gives %v", err)
 	}
 }

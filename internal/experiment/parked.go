@@ -44,13 +44,13 @@ type Parking struct {
 }
 
 // ErrNotRedrivable is returned for a run that cannot be redriven from its results directory.
-var ErrSharded = errors.New("the run cannot be redriven")
+var ErrNotRedrivable = errors.New("the run cannot be redriven")
 
 // ParkingOf returns the parking queue of a kept run.
 func ParkingOf(p *profile.Profile, runID, brokerVersion string, seed uint64, s Servers) (Parking, error) {
-	if p.Service.Given() {
+	if p.Service.Configured() {
 		return Parking{}, fmt.Errorf("%w from its results directory, because its queues belong to your service; use --vhost %s --from %s --to %s instead",
-			ErrSharded, admin.ScopeOf(runID), profile.Printable(cmp.Or(p.Service.Parking, "PARKING-QUEUE")), profile.Printable(p.Service.Queue))
+			ErrNotRedrivable, admin.ScopeOf(runID), profile.Printable(cmp.Or(p.Service.Parking, "PARKING-QUEUE")), profile.Printable(p.Service.Queue))
 	}
 	r := &servers{o: &Options{Profile: p, RunID: runID, Servers: s}}
 	b, err := r.openBroker()
@@ -63,14 +63,14 @@ func ParkingOf(p *profile.Profile, runID, brokerVersion string, seed uint64, s S
 		return Parking{}, fmt.Errorf("topology: %w", err)
 	}
 	if len(plan.Shards) > 0 {
-		return Parking{}, fmt.Errorf("%w: the work queue of run %s is sharded by order, and a redrive would put every message into the first shard", ErrSharded, runID)
+		return Parking{}, fmt.Errorf("%w: the work queue of run %s is sharded by order, and a redrive would put every message into the first shard", ErrNotRedrivable, runID)
 	}
 	return Parking{Servers: s, From: plan.Parking, To: plan.Work, Profile: p, RunID: runID, Seed: seed, plan: plan}, nil
 }
 
 // attach connects to the broker and returns the namespace of the queues. Close the namespace before
 // the broker.
-func (p *Parking) attach(ctx context.Context) (admin.Site, admin.Broker, error) {
+func (p *Parking) attach(ctx context.Context) (admin.Namespace, admin.Broker, error) {
 	effective := p.Profile
 	if effective == nil {
 		effective = &profile.Profile{}
@@ -86,7 +86,7 @@ func (p *Parking) attach(ctx context.Context) (admin.Site, admin.Broker, error) 
 	if err != nil {
 		return nil, nil, err
 	}
-	if _, _, err := b.About(ctx); err != nil {
+	if _, _, err := b.ServerInfo(ctx); err != nil {
 		b.Close()
 		return nil, nil, environment("broker: %w", err)
 	}
@@ -143,7 +143,7 @@ func (p *Parking) Redrive(ctx context.Context, o redrive.Options, work bool) (su
 
 // countIn returns a function that counts a queue's messages by receiving them. It returns nil if
 // the broker's own count is exact.
-func countIn(namespace admin.Site, queue string) func(context.Context) (int, error) {
+func countIn(namespace admin.Namespace, queue string) func(context.Context) (int, error) {
 	if _, approximate := namespace.(admin.Approximate); !approximate {
 		return nil
 	}
@@ -168,8 +168,9 @@ func (p *Parking) checkEffect() error {
 // routeCloseTimeout bounds the removal of what a route has declared, even after an interrupt.
 const routeCloseTimeout = 10 * time.Second
 
-// route sets o.Prepare where the broker needs it, and returns the function that cleans up after the redrive.
-func (p *Parking) route(ctx context.Context, o *redrive.Options, namespace admin.Site) (closeRoute func() error, err error) {
+// route sets o.Prepare where the broker needs it, and returns the function that cleans up after the
+// redrive.
+func (p *Parking) route(ctx context.Context, o *redrive.Options, namespace admin.Namespace) (closeRoute func() error, err error) {
 	redriver, ok := namespace.(admin.Redriver)
 	if !ok && (p.RoutingKey != "" || p.DropUserID) {
 		return nil, environment("--routing-key and --drop-user-id are only supported for RabbitMQ; omit them")
@@ -194,7 +195,7 @@ func (p *Parking) route(ctx context.Context, o *redrive.Options, namespace admin
 	}, nil
 }
 
-func (p *Parking) redriveAndWork(ctx context.Context, o redrive.Options, namespace admin.Site) (sum redrive.Summary, done Processed, err error) {
+func (p *Parking) redriveAndWork(ctx context.Context, o redrive.Options, namespace admin.Namespace) (sum redrive.Summary, done Processed, err error) {
 	db, err := postgres.Open(ctx, postgres.Config{
 		URI: p.Servers.Postgres, Schema: schemaPrefix + p.RunID, MaxConns: handlerConnections(p.Profile) + 1, ApplicationName: "spillway-redrive",
 	})
@@ -218,11 +219,11 @@ func (p *Parking) redriveAndWork(ctx context.Context, o redrive.Options, namespa
 	defer hardStop()
 	var group errgroup.Group
 	group.Go(func() error { return service.Run(serving) })
-	o.Moving = func(d *broker.Delivery) {
+	o.BeforeMove = func(d *broker.Delivery) {
 		adopt(messageLog, envelope.Sequence(p.RunID, &d.Headers, d.MessageID), base.Now())
 	}
 	sum, err = redrive.Run(ctx, o)
-	if ending, _ := r.system().drainer(r).settle(ctx); ending == ledger.Going {
+	if ending, _ := r.system().drainer(r).settle(ctx); ending == ledger.Draining {
 		err = errors.Join(err, context.Cause(ctx))
 	}
 	service.Stop()

@@ -40,7 +40,7 @@ func TestParking_logsInToVhostOfMessages(t *testing.T) {
 func TestParkingOf_explainsRedriveForUserService(t *testing.T) {
 	t.Parallel()
 	_, err := ParkingOf(&profile.Profile{Service: profile.UserService{Queue: "orders", Parking: "given-up"}}, "r1", "4.3.6", 1, Servers{})
-	if want := "--vhost spillway-r1 --from given-up --to orders"; !errors.Is(err, ErrSharded) || !strings.Contains(err.Error(), want) {
+	if want := "--vhost spillway-r1 --from given-up --to orders"; !errors.Is(err, ErrNotRedrivable) || !strings.Contains(err.Error(), want) {
 		t.Errorf("%v, want %q in it", err, want)
 	}
 }

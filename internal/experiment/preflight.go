@@ -92,7 +92,7 @@ func (r *servers) connect(ctx context.Context) error {
 	if err := r.checkHosts(); err != nil {
 		return err
 	}
-	if r.product, r.brokerAt, err = r.broker.About(ctx); err != nil {
+	if r.product, r.brokerAt, err = r.broker.ServerInfo(ctx); err != nil {
 		return environment("broker: %w", err)
 	}
 	if err := r.checkNodes(ctx); err != nil {
@@ -131,7 +131,7 @@ func (r *servers) checkNodes(ctx context.Context) error {
 	}
 	if nodes < need {
 		return environment("%w: the broker has %d of the %d nodes that topology.nodes requires; omit its address, or start a cluster with `%s`",
-			fault.ErrUnavailable, nodes, need, stack.StartCluster(cmp.Or(r.o.Profile.Broker, stack.RabbitMQ), need))
+			fault.ErrUnavailable, nodes, need, stack.ClusterCommand(cmp.Or(r.o.Profile.Broker, stack.RabbitMQ), need))
 	}
 	return nil
 }

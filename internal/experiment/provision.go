@@ -80,11 +80,11 @@ func (r *servers) describeQueues() string {
 	if own := r.broker.Planned(r.o.RunID); len(own) > 0 {
 		scope = own[0].Scope
 	}
-	return r.broker.Attach(scope).Where()
+	return r.broker.Attach(scope).Location()
 }
 
 // readyIn returns a function that polls the number of ready messages in a queue.
-func readyIn(namespace admin.Site, queue string) func(context.Context) (int, error) {
+func readyIn(namespace admin.Namespace, queue string) func(context.Context) (int, error) {
 	return func(ctx context.Context) (int, error) {
 		depth, err := namespace.Depth(ctx, queue)
 		return depth.Ready, err
@@ -109,7 +109,7 @@ func (r *servers) readyDepths(ctx context.Context) (map[string]int, error) {
 // it is killed. That applies with KeepNone, and to queues added to the virtual host of a running
 // service. Call it before creating anything.
 func (r *servers) startWatchdog() error {
-	amongOthers := r.plan.InUse && r.plan.Beside != nil
+	amongOthers := r.plan.InUse && r.plan.Extra != nil
 	if r.o.Keep != KeepNone && !amongOthers || !r.o.Servers.Persistent {
 		return nil
 	}
@@ -131,7 +131,7 @@ func (r *servers) trackCreated() error {
 	if r.watchdog == nil {
 		return nil
 	}
-	return r.watchdog.Track(atBroker(r.namespace.Made())...)
+	return r.watchdog.Track(atBroker(r.namespace.Created())...)
 }
 
 func atBroker(all []admin.Resource) (things []cleanup.Resource) {

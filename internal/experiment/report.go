@@ -73,7 +73,7 @@ func (r *run) messages() result.Messages {
 	a, c := &r.Account, r.ledger.Counts()
 	return result.Messages{
 		Offered: a.Offered, Shed: a.Shed, Confirmed: a.Confirmed, Returned: a.Returned, Nacked: a.Nacked,
-		Unknown: a.Unknown + a.Unanswered - a.OutboxPending, OutboxPending: a.OutboxPending, Publishes: a.Publishes, Republished: a.Republished,
+		Unknown: a.Unknown + a.NoOutcome - a.OutboxPending, OutboxPending: a.OutboxPending, Publishes: a.Publishes, Republished: a.Republished,
 		Delivered: c.Delivered, Redelivered: c.Redelivered, DuplicateDeliveries: c.Duplicates, RetriesScheduled: c.Retried,
 		Applied: a.Applied, Refused: a.Refused, Ignored: a.Ignored, Parked: a.Parked, ParkedByReason: byEveryReason(c.ParkedFor),
 		QueuedAtEnd: a.Queued, Expired: a.Expired, Settled: a.Settled, Lost: a.Lost, DuplicateEffects: a.DuplicateEffects,
@@ -119,7 +119,8 @@ func (r *run) rates() result.Rates {
 	return rates
 }
 
-// doneBetween returns the number of messages that were applied between two readings, or settled where effects are not checked.
+// doneBetween returns the number of messages that were applied between two readings, or settled
+// where effects are not checked.
 func (r *run) doneBetween(start, end *reading) int64 {
 	if r.History == nil {
 		return end.counts.Applied - start.counts.Applied

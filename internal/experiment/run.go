@@ -41,9 +41,9 @@ type run struct {
 // If it returns both a result and an error, the error wraps ErrUnsaved. An error without a result
 // wraps ErrEnvironment if the run could not start, and is an internal error otherwise.
 func Run(ctx context.Context, o Options) (*result.Result, error) {
-	usage := host.Begin()
-	if holder := stack.Holder(o.Servers.Control); holder != 0 {
-		usage.Heads = []int{os.Getpid(), holder}
+	usage := host.NewUsage()
+	if holder := stack.OwnerPID(o.Servers.Control); holder != 0 {
+		usage.RootPIDs = []int{os.Getpid(), holder}
 	}
 	ctx, secrets := collectSecrets(ctx, &o)
 	r := &run{servers: servers{o: &o}, secrets: secrets, id: identityOf(&o), assembly: assembly{usage: usage}, base: event.NewClock()}

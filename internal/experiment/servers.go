@@ -28,8 +28,8 @@ type servers struct {
 
 	brokerLink, databaseLink *fault.Link // nil unless a fault or delay needs one
 
-	namespace  admin.Site // the run's resources on the broker
-	declaredAt time.Time  // when the queues were declared
+	namespace  admin.Namespace // the run's resources on the broker
+	declaredAt time.Time       // when the queues were declared
 	db         database
 	inDatabase cleanup.Resource // the run's schema or database; zero without one
 
@@ -91,7 +91,7 @@ func (r *servers) keeps(passed bool) bool {
 func (r *servers) clean(passed bool) error {
 	switch {
 	case r.keeps(passed):
-		r.logf("kept: %s, %s (`spillway doctor --clean` removes leftovers of runs)", r.namespace.Where(), r.describeSchema())
+		r.logf("kept: %s, %s (`spillway doctor --clean` removes leftovers of runs)", r.namespace.Location(), r.describeSchema())
 		return nil
 	case r.o.Servers.Persistent || r.o.Keep == KeepNone:
 		return r.remove()

@@ -17,7 +17,7 @@ import (
 // serviceConfig returns the settings common to started and running services.
 func (r *run) serviceConfig() (service.Config, error) {
 	ready, err := r.readiness()
-	return service.Config{Command: r.o.Profile.Service.Command, Dir: r.dir, Ready: ready, Say: r.logf}, err
+	return service.Config{Command: r.o.Profile.Service.Command, Dir: r.dir, Ready: ready, Logf: r.logf}, err
 }
 
 // runSetupCommand runs setup.command, if the profile has one, with the service's environment.
@@ -104,18 +104,18 @@ func healthy(ctx context.Context, address string) error {
 // addService adds the user's service in place of the built-in workers, with the parts that watch
 // it.
 func (r *run) addService(vhost *service.Vhost) error {
-	c := service.WatcherConfig{Service: r.service, Done: r.done(), Base: r.base, Observer: r.workObserver(), Plan: r.plan, Lies: r.ledger.Lies}
+	c := service.WatcherConfig{Service: r.service, Done: r.done(), Base: r.base, Observer: r.workObserver(), Plan: r.plan, SetDepths: r.ledger.SetDepths}
 	records, observed := r.ledger.(*ledger.Ledger)
 	if observed && r.tap != nil {
 		c.Left = records.Left
 	}
 	watcher := service.NewWatcher(c)
 	if observed {
-		records.Watch(watcher.Polled)
+		records.SetPoller(watcher.Polled)
 	}
 	r.watcher.Store(watcher)
 	queues := service.NewQueues(service.QueuesConfig{
-		Run: r.o.RunID, Plan: r.plan, Base: r.base, Observer: watcher.Parking(), Lies: watcher.Lies, Site: r.namespace, Vhost: vhost,
+		Run: r.o.RunID, Plan: r.plan, Base: r.base, Observer: watcher.Parking(), SetDepths: watcher.SetDepths, Stats: r.namespace, Vhost: vhost,
 		Peek: r.peek(), Parked: r.baseline.ready[r.plan.Parking],
 	})
 	r.workers = workergroup.GroupOf(r.service)

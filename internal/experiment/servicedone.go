@@ -8,23 +8,23 @@ import (
 func (r *run) done() service.Done {
 	told := &r.o.Profile.Service.Done
 	switch {
-	case !told.Given():
-		return &service.Unchecked{Records: r.ledger}
+	case !told.Configured():
+		return &service.Unchecked{Ledger: r.ledger}
 	case told.SQL == "":
-		queue := r.plan.Beside.Queues[0].Name
+		queue := r.plan.Extra.Queues[0].Name
 		return service.NewEvents(service.EventsConfig{
-			Run: r.o.RunID, From: told.Event, Queue: queue, Driver: r.directDriver(), Header: r.namespace.Header, Ready: readyIn(r.namespace, queue), Span: r.ledger.Span, GoesOn: r.plan.InUse,
+			Run: r.o.RunID, From: told.Event, Queue: queue, Driver: r.directDriver(), Header: r.namespace.Header, Ready: readyIn(r.namespace, queue), Span: r.ledger.Span, KeepsRunning: r.plan.InUse,
 		})
 	}
 	q := r.queries()
-	q.Began, q.Span = r.base.Start(), r.ledger.Span
+	q.Started, q.Span = r.base.Start(), r.ledger.Span
 	return q
 }
 
 // addVersions adds the part that checks the order in which a service applied events, if the profile
 // has a query for it.
 func (r *run) addVersions() error {
-	if p := r.o.Profile; p.Service.Done.Versions != "" && p.WatchesOrder() {
+	if p := r.o.Profile; p.Service.Done.Versions != "" && p.ChecksOrder() {
 		r.parts = append(r.parts, &service.Versions{Queries: r.queries(), Event: r.load.Event, Bad: r.load.Bad, Allowed: p.Expect.OrderViolations})
 	}
 	return nil

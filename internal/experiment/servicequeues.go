@@ -17,8 +17,9 @@ func (r *servers) servicePath() topology.Path {
 	return path
 }
 
-// planDefined plans the import of setup.definitions. followPolicies completes the plan after the import. Without definitions the service
-// declares its own queues, and startDeclaring completes the plan.
+// planDefined plans the import of setup.definitions. followPolicies completes the plan after the
+// import. Without definitions the service declares its own queues, and startDeclaring completes the
+// plan.
 func (r *servers) planDefined(ctx context.Context) (err error) {
 	path := r.servicePath()
 	if r.o.Profile.Hosted() {
@@ -43,14 +44,15 @@ func (r *servers) planDefined(ctx context.Context) (err error) {
 
 func (r *servers) defined(path topology.Path) (*topology.Plan, error) {
 	name := r.o.Profile.Setup.Definitions
-	plan, err := topology.Defined(r.o.Files.Text(name), path)
+	plan, err := topology.FromDefinitions(r.o.Files.Text(name), path)
 	if err != nil {
 		return nil, environment("setup.definitions: %s: %w", profile.Printable(name), err)
 	}
 	return plan, nil
 }
 
-// followPolicies finds the retry and parking queues by the policies that the broker has applied to the imported queues.
+// followPolicies finds the retry and parking queues by the policies that the broker has applied to
+// the imported queues.
 func (r *servers) followPolicies(ctx context.Context) (err error) {
 	if r.plan.Definitions == nil {
 		return nil

@@ -17,7 +17,7 @@ import (
 // serviceAddresses returns the addresses at which the user's service reaches the run's namespace
 // and database.
 func (r *run) serviceAddresses() (*service.Servers, error) {
-	namespace, can := r.namespace.(admin.Addressed)
+	namespace, can := r.namespace.(admin.Addressable)
 	if !can {
 		return nil, environment("service: %w by %s", errors.ErrUnsupported, r.product)
 	}
@@ -28,7 +28,7 @@ func (r *run) serviceAddresses() (*service.Servers, error) {
 	}
 	s := &service.Servers{
 		Broker: *at, Postgres: *database,
-		Trust: service.Trust{CAFile: trust.CAFile, CertFile: trust.CertFile, KeyFile: trust.KeyFile, ServerName: trust.ServerName},
+		TLS: service.TLSConfig{CAFile: trust.CAFile, CertFile: trust.CertFile, KeyFile: trust.KeyFile, ServerName: trust.ServerName},
 	}
 	if hosting, ok := namespace.(admin.Hosting); ok {
 		s.Names = hosting.ClientNames()
@@ -37,11 +37,11 @@ func (r *run) serviceAddresses() (*service.Servers, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.Trust.Moved = moved && trust.ServerName != ""
+	s.TLS.Proxied = moved && trust.ServerName != ""
 	if err := r.startTap(&s.Broker); err != nil {
 		return nil, err
 	}
-	if moved, err = redirect(r.databaseLink, &s.Postgres.Host); err == nil && moved && postgres.ChecksName(database) {
+	if moved, err = redirect(r.databaseLink, &s.Postgres.Host); err == nil && moved && postgres.VerifiesHostname(database) {
 		err = environment("network delays and faults at the database: %w: the service connects to a proxy at %s, which does not match the certificate of %s; "+
 			"set sslmode to verify-ca in the database address", fault.ErrUnavailable, s.Postgres.Host, database.Hostname())
 	}

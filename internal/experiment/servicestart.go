@@ -50,7 +50,7 @@ func (r *servers) checkQueries(ctx context.Context) error {
 type declaredNamespace interface {
 	Depth(ctx context.Context, queue string) (admin.Depth, error)
 	Export(ctx context.Context) ([]byte, error)
-	AddBeside(ctx context.Context) error
+	AddExtra(ctx context.Context) error
 }
 
 // startDeclaring starts a service that declares its own queues, and completes the plan from them.
@@ -71,7 +71,7 @@ func (r *servers) startDeclaring(ctx context.Context, c service.Config) (*servic
 		return nil, fmt.Errorf("%w%s", err, d.explain())
 	}
 	*r.plan = *d.plan // in place, because the namespace shares the pointer
-	if err := namespace.AddBeside(ctx); err != nil {
+	if err := namespace.AddExtra(ctx); err != nil {
 		s.Close()
 		return nil, fmt.Errorf("broker: %w", err)
 	}
@@ -85,7 +85,8 @@ const (
 	exportEvery = 250 * time.Millisecond
 	// routeTimeout is how long a service that is ready has to declare the route of the run's messages.
 	routeTimeout = 5 * time.Second
-	// queueTimeout is how long a service that consumes other queues, and declares nothing new, has to declare its work queue.
+	// queueTimeout is how long a service that consumes other queues, and declares nothing new, has
+	// to declare its work queue.
 	queueTimeout = 20 * time.Second
 	// maxListed limits the names in a message, and maxProbed the queues that are checked for consumers.
 	maxListed = 10
@@ -160,7 +161,8 @@ func (d *declarations) export(ctx context.Context) ([]byte, error) {
 	return text, nil
 }
 
-// missingQueue returns the error for a work queue that is not in the export, and aborts the start if waiting is unlikely to help.
+// missingQueue returns the error for a work queue that is not in the export, and aborts the start
+// if waiting is unlikely to help.
 func (d *declarations) missingQueue(ctx context.Context) error {
 	missing := fmt.Errorf("service.queue: queue %q does not exist", d.path.Work)
 	if d.now().Sub(d.changed) < queueTimeout {

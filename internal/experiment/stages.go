@@ -12,13 +12,14 @@ import (
 	"spillway/workers/inbox"
 )
 
-// newTracker returns the observer that splits the time of messages into stages; nil in a run without observers.
+// newTracker returns the observer that splits the time of messages into stages; nil in a run
+// without observers.
 func (r *run) newTracker() *stages.Tracker {
 	if r.o.Unobserved {
 		return nil
 	}
 	p := r.o.Profile
-	if p.Service.Given() || p.InUse() {
+	if p.Service.Configured() || p.ServiceAlreadyRunning() {
 		return stages.New(stages.Config{Service: !p.Service.Unchecked()})
 	}
 	return stages.New(stages.Config{Sleep: p.Topology.Strategy == profile.StrategySleep})

@@ -44,9 +44,9 @@ type system interface {
 // system returns the system under test of the run's profile.
 func (r *servers) system() system {
 	switch p := r.o.Profile; {
-	case p.InUse():
+	case p.ServiceAlreadyRunning():
 		return runningService{}
-	case p.Service.Given():
+	case p.Service.Configured():
 		return startedService{}
 	default:
 		return builtInWorkers{}

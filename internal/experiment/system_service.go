@@ -24,7 +24,7 @@ func (userService) partsWith(r *run, vhost func() *service.Vhost) []func() error
 }
 
 // unseenFor returns the lag of the broker's count of unacked messages.
-func (userService) unseenFor(*run) time.Duration { return service.StatisticsWithin }
+func (userService) unseenFor(*run) time.Duration { return service.StatisticsLag }
 
 func (userService) gaps(r *run) ledger.Gaps {
 	gaps := ledger.NoHandlers | ledger.NoInternals

@@ -19,13 +19,13 @@ import (
 // newVhost returns the watcher of all queues of a started service, or nil if the broker cannot list
 // queues.
 func (r *run) newVhost() *service.Vhost {
-	namespace, lists := r.namespace.(service.VhostSite)
+	namespace, lists := r.namespace.(service.VhostAdmin)
 	if !lists {
 		return nil
 	}
-	c := service.VhostConfig{Run: r.o.RunID, Site: namespace, Work: r.plan.Work, Named: r.namedQueues(), Load: sync.OnceValue(r.loadRoutes), Unacked: r.exactUnacked}
-	if r.plan.Beside != nil {
-		c.Own = r.plan.Beside.QueueNames()
+	c := service.VhostConfig{Run: r.o.RunID, Admin: namespace, Work: r.plan.Work, Named: r.namedQueues(), Load: sync.OnceValue(r.loadRoutes), Unacked: r.exactUnacked}
+	if r.plan.Extra != nil {
+		c.Own = r.plan.Extra.QueueNames()
 	}
 	return service.NewVhost(c)
 }
@@ -97,7 +97,7 @@ func (r *run) readVhost(ctx context.Context, vhost *service.Vhost, truth *ledger
 		return
 	}
 	reading.record(contents.Found)
-	truth.Kept(contents.Kept)
+	truth.Unreadable(contents.Unreadable)
 	truth.QueuesRead()
 	places := vhost.Unreadable()
 	if slices.ContainsFunc(census, func(q service.Count) bool { return q.Stream }) && r.ledger.Account(truth).Lost > 0 {
@@ -105,13 +105,13 @@ func (r *run) readVhost(ctx context.Context, vhost *service.Vhost, truth *ledger
 		places = vhost.Unreadable()
 	}
 	if len(places) > 0 {
-		truth.Silent("messages that were not found may be in " + strings.Join(places[:min(len(places), maxPlacesNamed)], ", or in "))
+		truth.Inconclusive("messages that were not found may be in " + strings.Join(places[:min(len(places), maxPlacesNamed)], ", or in "))
 	}
 }
 
 // pollForAudit retries after a timeout, because the management API of a busy or restarted broker
 // responds slowly.
-func pollForAudit(ctx context.Context, vhost *service.Vhost) (service.Census, error) {
+func pollForAudit(ctx context.Context, vhost *service.Vhost) (service.Snapshot, error) {
 	const attempts, pause = 4, time.Second
 	for attempt := 1; ; attempt++ {
 		census, err := vhost.Poll(ctx, 0)
@@ -153,7 +153,7 @@ func (a *vhostAudit) classify(queue string, o service.Overlap) {
 	content := o.Content()
 	a.output[queue] = content != service.Copies
 	if content == service.Ambiguous && o.Unhandled > 0 {
-		a.truth.Silent(fmt.Sprintf("queue %q has the ids of %d handled and %d unhandled messages, so the unhandled ones are either parked there or were lost after an output event; "+
+		a.truth.Inconclusive(fmt.Sprintf("queue %q has the ids of %d handled and %d unhandled messages, so the unhandled ones are either parked there or were lost after an output event; "+
 			"if it is a parking queue, name it in service.parking", queue, o.Handled, o.Unhandled))
 	}
 }
@@ -163,10 +163,11 @@ func (a *vhostAudit) isMessage(q *service.Queue, seq int64) bool {
 	return q.OnPath || seq != envelope.NoSeq && !a.output[q.Name] && !a.truth.Handled(seq)
 }
 
-// overlap compares the ids in a queue with the handled messages. If the service reports none, all count as handled.
+// overlap compares the ids in a queue with the handled messages. If the service reports none, all
+// count as handled.
 func (a *vhostAudit) overlap(messages []admin.Stored) service.Overlap {
 	c, unchecked := a.run.ledger.Counts(), a.run.o.Profile.Service.Unchecked()
-	o := service.Overlap{AllHandled: a.truth.AllHandled(), Repeats: c.Republished + c.Redelivered}
+	o := service.Overlap{AllHandled: a.truth.HandledCount(), Repeats: c.Republished + c.Redelivered}
 	if unchecked {
 		o.AllHandled = c.Confirmed - c.Repeated
 		o.Repeats = o.AllHandled // only a queue with nearly all ids is certainly an output

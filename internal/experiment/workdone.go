@@ -62,7 +62,8 @@ func unprocessable(p *profile.Profile, m *result.Messages, invalid int64) int64 
 	return invalid
 }
 
-// expectsParking reports whether the profile makes valid messages fail, or states how many may be parked.
+// expectsParking reports whether the profile makes valid messages fail, or states how many may be
+// parked.
 func expectsParking(p *profile.Profile) bool {
 	fail, remote := p.Workers.Fail, p.Effect.Service
 	failures := fail.Transient + fail.Permanent + fail.Dies + fail.Unknown + remote.Busy + remote.Down + remote.Unclear
@@ -91,7 +92,7 @@ func parkingReasons(m *result.Messages) string {
 
 func parkedRemedy(p *profile.Profile) string {
 	switch {
-	case p.Service.Given():
+	case p.Service.Configured():
 		return "check message.body against the service's log"
 	case p.Effect.Kind != profile.EffectNone:
 		return "check the responses of the effect's service or command"
@@ -126,7 +127,8 @@ func (r *run) heldWithoutAck() int64 {
 	return 0
 }
 
-// stopsService reports whether the run stops a user's service before the audit, so that the broker requeues what it has not acked.
+// stopsService reports whether the run stops a user's service before the audit, so that the broker
+// requeues what it has not acked.
 func (r *run) stopsService() bool { return r.service != nil && !r.plan.InUse }
 
 // ackGrace is how long a user's service has to ack, from its last observed commit until SIGTERM.

@@ -61,12 +61,12 @@ func (e Entry) endsBefore(other Entry) bool {
 
 // Window is the outcome of an entry.
 type Window struct {
-	Kind     string
-	Start    time.Duration // when the injection started
-	End      time.Duration // when the target was verified to be healthy
-	Evidence []Evidence
-	Cut      bool  // the run was stopped before the fault's end
-	Err      error // from Inject or Heal
+	Kind      string
+	Start     time.Duration // when the injection started
+	End       time.Duration // when the target was verified to be healthy
+	Evidence  []Evidence
+	Truncated bool  // the run was stopped before the fault's end
+	Err       error // from Inject or Heal
 }
 
 // HadEffect reports whether any evidence proves an effect.

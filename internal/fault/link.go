@@ -117,7 +117,7 @@ func (l *Link) Listen(host, address string) (port string, err error) {
 
 // ExternalPackets returns the number of packets that passed the proxies created by Listen, and
 // whether there is such a proxy.
-func (l *Link) Others() (packets int64, listening bool) {
+func (l *Link) ExternalPackets() (packets int64, listening bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, m := range l.external {

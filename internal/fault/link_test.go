@@ -160,7 +160,7 @@ func TestLink_countsExternalPackets(t *testing.T) {
 	t.Parallel()
 	l, address := newLink(t)
 	must.Get(call(t, l, address).ask(10))(t)
-	if packets, listening := l.Others(); packets != 0 || listening {
+	if packets, listening := l.ExternalPackets(); packets != 0 || listening {
 		t.Errorf("%d packets, %v, before anybody was invited", packets, listening)
 	}
 	port := must.Get(l.Listen("localhost", address))(t)
@@ -170,7 +170,7 @@ func TestLink_countsExternalPackets(t *testing.T) {
 	}
 	before := dial()
 	before.quick(t, 10, 100*time.Millisecond)
-	packets, listening := l.Others()
+	packets, listening := l.ExternalPackets()
 	if packets < 2 || !listening {
 		t.Errorf("%d packets, %v, after a question and its answer", packets, listening)
 	}
@@ -184,7 +184,7 @@ func TestLink_countsExternalPackets(t *testing.T) {
 		t.Error("a connection was not reset")
 	}
 	release()
-	if more, _ := l.Others(); more < packets+3 { // an answer that was late, with its question, and one that never came
+	if more, _ := l.ExternalPackets(); more < packets+3 { // an answer that was late, with its question, and one that never came
 		t.Errorf("%d packets, after %d before the troubles", more, packets)
 	}
 }

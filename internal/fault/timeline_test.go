@@ -233,7 +233,7 @@ func TestTimeline_healsActiveFaultOnStop(t *testing.T) {
 		defer stop()
 		s.timeline.Run(ctx)
 		want(t, "calls", f.calls, []string{"inject@5s", "heal@7s"})
-		if got := s.timeline.Windows(); len(got) != 1 || got[0].End != 8*sec || got[0].Err != nil || !got[0].Cut {
+		if got := s.timeline.Windows(); len(got) != 1 || got[0].End != 8*sec || got[0].Err != nil || !got[0].Truncated {
 			t.Errorf("windows %+v, want one, healed at 8s in spite of the stop", got)
 		}
 	})

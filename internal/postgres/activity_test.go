@@ -35,7 +35,7 @@ func TestSampler_restrictedRole(t *testing.T) {
 	t.Parallel()
 	superuser, role := restricted(t)
 	config := func(uri, schema, name string) postgres.Config {
-		return postgres.Config{URI: uri, Schema: schema, ApplicationName: name, ConnectTimeout: postgrestest.Patience}
+		return postgres.Config{URI: uri, Schema: schema, ApplicationName: name, ConnectTimeout: postgrestest.Timeout}
 	}
 	session := func(c postgres.Config, sql string) func(string) error {
 		conn := must.Get(postgres.Connect(t.Context(), c))(t)

@@ -34,7 +34,7 @@ func AddressOf(uri, name string) (*url.URL, error) {
 
 // VerifiesHostname reports whether a client that uses an address from AddressOf checks the host
 // against the server's certificate.
-func ChecksName(address *url.URL) bool {
+func VerifiesHostname(address *url.URL) bool {
 	settings := address.Query()
 	return settings.Get("sslmode") == "verify-full" || settings.Get("sslrootcert") == systemRoots
 }

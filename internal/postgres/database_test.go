@@ -185,7 +185,7 @@ func TestAwaitTransactions_ignoresOtherDatabases(t *testing.T) {
 	t.Parallel()
 	server, own := ownDatabase(t, "spillway_test_transactions")
 	write(t, server) // it lasts for the whole test
-	ctx, cancel := context.WithTimeout(t.Context(), postgrestest.Patience)
+	ctx, cancel := context.WithTimeout(t.Context(), postgrestest.Timeout)
 	defer cancel()
 	if err := own.AwaitTransactions(ctx); err != nil {
 		t.Errorf("a transaction in another database: %v", err)

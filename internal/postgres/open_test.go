@@ -29,7 +29,7 @@ func withURI(t *testing.T, change func(*url.URL)) string {
 // without the password.
 func wantRefusal(t *testing.T, uri string, sentinel error, words ...string) {
 	t.Helper()
-	db, err := postgres.Open(t.Context(), postgres.Config{URI: uri, ConnectTimeout: postgrestest.Patience})
+	db, err := postgres.Open(t.Context(), postgres.Config{URI: uri, ConnectTimeout: postgrestest.Timeout})
 	if err == nil {
 		db.Close()
 		t.Fatal("Open took it")

@@ -91,12 +91,12 @@ func (p *pooler) answer(client *pgproto3.Backend, query string, parameters [][]b
 
 func TestOpen_pooler(t *testing.T) {
 	t.Parallel()
-	db, err := postgres.Open(t.Context(), postgres.Config{URI: (&pooler{}).serve(t), Schema: "s", ConnectTimeout: postgrestest.Patience})
+	db, err := postgres.Open(t.Context(), postgres.Config{URI: (&pooler{}).serve(t), Schema: "s", ConnectTimeout: postgrestest.Timeout})
 	if err != nil {
 		t.Fatalf("a pool by session: %v", err)
 	}
 	db.Close()
-	_, err = postgres.Open(t.Context(), postgres.Config{URI: (&pooler{shared: true}).serve(t), Schema: "s", ConnectTimeout: postgrestest.Patience})
+	_, err = postgres.Open(t.Context(), postgres.Config{URI: (&pooler{shared: true}).serve(t), Schema: "s", ConnectTimeout: postgrestest.Timeout})
 	if err == nil || !strings.Contains(err.Error(), "pool_mode=session") {
 		t.Errorf("a pool by transaction: %v, want a refusal that says what helps", err)
 	}

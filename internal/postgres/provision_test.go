@@ -164,7 +164,7 @@ func TestLeftovers_listsUnusedSchemas(t *testing.T) {
 	t.Parallel()
 	prefix := postgrestest.SchemaName()
 	used, watcher := open(t, prefix+"_b"), open(t, "")
-	left := must.Get(postgres.Open(t.Context(), postgres.Config{URI: postgrestest.URI(t), Schema: prefix + "_a", ConnectTimeout: postgrestest.Patience}))(t)
+	left := must.Get(postgres.Open(t.Context(), postgres.Config{URI: postgrestest.URI(t), Schema: prefix + "_a", ConnectTimeout: postgrestest.Timeout}))(t)
 	for _, db := range []*postgres.DB{left, used} {
 		must.Do(t, db.Provision(t.Context(), postgres.Settings{}))
 	}
@@ -191,7 +191,7 @@ func TestProvision_errorNamesMissingGrant(t *testing.T) {
 	exec(t, admin, "create role "+role+" login password 'hush'")
 	t.Cleanup(func() { _, _ = admin.Pool().Exec(context.WithoutCancel(t.Context()), "drop role "+role) })
 	uri := withURI(t, func(u *url.URL) { u.User = url.UserPassword(role, "hush") })
-	db, err := postgres.Open(t.Context(), postgres.Config{URI: uri, Schema: postgrestest.SchemaName(), ConnectTimeout: postgrestest.Patience})
+	db, err := postgres.Open(t.Context(), postgres.Config{URI: uri, Schema: postgrestest.SchemaName(), ConnectTimeout: postgrestest.Timeout})
 	must.Do(t, err)
 	defer db.Close()
 	err = db.Provision(t.Context(), postgres.Settings{})

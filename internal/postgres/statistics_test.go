@@ -72,7 +72,7 @@ func TestPoolStats_wait(t *testing.T) {
 	t.Parallel()
 	db := postgrestest.NewSized(t, postgres.Settings{}, 1)
 	before := db.PoolStats()
-	for hold := 10 * time.Millisecond; db.PoolStats().Waits == before.Waits && hold < postgrestest.Patience; hold *= 2 { // again if we came too late to wait
+	for hold := 10 * time.Millisecond; db.PoolStats().Waits == before.Waits && hold < postgrestest.Timeout; hold *= 2 { // again if we came too late to wait
 		held := must.Get(postgres.Acquire(t.Context(), db.Pool()))(t)
 		if s := db.PoolStats(); s.Acquired != 1 || s.Idle != 0 || s.Max != 1 {
 			t.Errorf("pool is %+v with its one connection held", s)

@@ -30,7 +30,7 @@ func Redact(uri string) string {
 		return redactKeywords(uri)
 	}
 	u, err := url.Parse(uri)
-	if err != nil || address.Torn(uri) {
+	if err != nil || address.NeedsEscaping(uri) {
 		return unreadable
 	}
 	query := settingsOf(u)
@@ -70,7 +70,7 @@ func checkForm(uri string) error {
 	before, _, scheme := strings.Cut(uri, "://")
 	_, err := url.Parse(uri)
 	switch {
-	case isURL(uri) && (err != nil || address.Torn(uri)): // not wrapped: the parser's error would quote the password
+	case isURL(uri) && (err != nil || address.NeedsEscaping(uri)): // not wrapped: the parser's error would quote the password
 		return fmt.Errorf("%w: it cannot be parsed; check its port, and %s", ErrBadURI, address.Hint)
 	case !isURL(uri) && scheme && !strings.Contains(before, "="):
 		return fmt.Errorf("%w: want postgres://user@host:port/database, or host=... dbname=...; other forms are not supported", ErrBadURI)

@@ -85,7 +85,7 @@ func (d *decoder) applyDefault(parent position, v reflect.Value, path string) {
 	switch {
 	case v.Kind() == reflect.Struct:
 		d.section(&node{at: parent}, v, path)
-	case f.Need:
+	case f.Required:
 		d.fail(parent, path, "is required: %s", f.Doc)
 	case v.Kind() == reflect.Slice:
 		d.list(f.defaultList(d.root), v, path)

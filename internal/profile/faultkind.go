@@ -57,7 +57,7 @@ const networkFaults = "network."
 
 // UsesProxy reports whether a run connects to target through a proxy, which adds latency or injects
 // network faults.
-func (p *Profile) Disturbs(target string) bool {
+func (p *Profile) UsesProxy(target string) bool {
 	return p.Network.Delay(target) > 0 ||
 		slices.ContainsFunc(p.Faults, func(f Fault) bool { return strings.HasPrefix(f.Kind, networkFaults) && f.Target == target })
 }
@@ -93,7 +93,7 @@ const (
 type FaultKind struct {
 	Name      string
 	Doc       string
-	Takes     []string   // keys that it accepts in addition to from and for
+	Keys      []string   // keys that it accepts in addition to from and for
 	NeedsFail bool       // requires the fractions under `fail`
 	Service   string     // stack name of the server that the run must control; "" for none
 	Nodes     int        // minimum cluster size; 0 for any
@@ -128,9 +128,9 @@ func FaultKinds() []FaultKind {
 
 func workersFaultKinds() []FaultKind {
 	return []FaultKind{
-		{Name: FaultWorkersFail, Doc: "Handler calls fail with the probabilities in `fail`.", Takes: []string{"fail"}, NeedsFail: true,
+		{Name: FaultWorkersFail, Doc: "Handler calls fail with the probabilities in `fail`.", Keys: []string{"fail"}, NeedsFail: true,
 			Evidence: []Evidence{{Name: "simulated_failures", Doc: "handler calls that the fault made fail"}}},
-		{Name: FaultWorkersKill, Takes: []string{"times", "point"}, Doc: "A worker process is killed when a delivery reaches `point`, and is replaced. `times` is the number of kills.",
+		{Name: FaultWorkersKill, Keys: []string{"times", "point"}, Doc: "A worker process is killed when a delivery reaches `point`, and is replaced. `times` is the number of kills.",
 			Evidence: []Evidence{evidenceRedelivered, evidenceReconnect, evidenceRounds}},
 		{Name: FaultWorkersFreeze, Doc: "A worker process is frozen.",
 			Evidence: []Evidence{evidenceRedelivered, {Name: "silent_seconds", Doc: "`workers.freeze`: time since the frozen process last reported, from 1 s on"}}},
@@ -143,12 +143,12 @@ const serviceFaults = "service."
 func serviceFaultKinds() []FaultKind {
 	ended := []Evidence{{Name: "processes_ended", Doc: "processes of your own service that exited"}}
 	return []FaultKind{
-		{Name: FaultServiceKill, Takes: []string{"times"}, Doc: "A process of your own service is killed and replaced. `times` is the number of kills.",
+		{Name: FaultServiceKill, Keys: []string{"times"}, Doc: "A process of your own service is killed and replaced. `times` is the number of kills.",
 			Evidence: append(ended, evidenceRounds)},
 		{Name: FaultServiceFreeze, Doc: "A process of your own service is frozen.",
 			Evidence: []Evidence{{Name: "processes_frozen", Doc: "frozen processes of your own service"}}},
 		{Name: FaultServiceStop, Doc: "Your own service is stopped gracefully (SIGTERM).", Evidence: ended},
-		{Name: FaultServiceLostAck, Takes: []string{"times", "point"},
+		{Name: FaultServiceLostAck, Keys: []string{"times", "point"},
 			Doc:      "An ack from your own service is dropped and its connection is closed. `times` is the number of repetitions; `point` selects whether the ack must follow a retry.",
 			Evidence: []Evidence{{Name: "acks_dropped", Doc: "acks of your own service that did not reach the broker"}, evidenceRounds}},
 	}
@@ -160,7 +160,7 @@ func databaseFaultKinds() []FaultKind {
 			Evidence: []Evidence{evidenceTransient, evidenceSilence}},
 		{Name: FaultPostgresFreeze, Service: "postgres", Doc: "PostgreSQL's processes are frozen.",
 			Evidence: []Evidence{evidenceTransient, evidenceSilence}},
-		{Name: FaultPoolSqueeze, Takes: []string{"leave"}, Doc: "The workers' connection pool is reduced to `leave` connections.",
+		{Name: FaultPoolSqueeze, Keys: []string{"leave"}, Doc: "The workers' connection pool is reduced to `leave` connections.",
 			Evidence: []Evidence{{Name: "pool_waits", Doc: "callers that had to wait for a pool connection"}}},
 		{Name: FaultHeldSnapshot, Doc: "A long REPEATABLE READ transaction keeps PostgreSQL from removing dead row versions.",
 			Evidence: []Evidence{{Name: "horizon_transactions", Doc: "transactions that started after the oldest one that the snapshot sees as running"},
@@ -180,10 +180,10 @@ func brokerFaultKinds() []FaultKind {
 			Evidence: []Evidence{evidenceBlocked}},
 		{Name: FaultDiskAlarm, Service: "rabbitmq", Doc: "RabbitMQ raises its disk alarm and blocks publishing connections.",
 			Evidence: []Evidence{evidenceBlocked}},
-		{Name: FaultCloseConnections, Takes: []string{"times", "side"}, Doc: "RabbitMQ closes the connections of one `side` or both; Kafka removes the workers from their group. `times` is the number of repetitions.",
+		{Name: FaultCloseConnections, Keys: []string{"times", "side"}, Doc: "RabbitMQ closes the connections of one `side` or both; Kafka removes the workers from their group. `times` is the number of repetitions.",
 			Evidence: []Evidence{evidenceReconnect, {Name: "connections_closed", Doc: "closed connections of your own service"},
 				evidenceRounds}},
-		{Name: FaultOffsetRewind, Takes: []string{"times"}, Doc: "The Kafka consumer group is reset to the start of the work topic. `times` is the number of repetitions.",
+		{Name: FaultOffsetRewind, Keys: []string{"times"}, Doc: "The Kafka consumer group is reset to the start of the work topic. `times` is the number of repetitions.",
 			Evidence: []Evidence{{Name: "duplicates_absorbed", Doc: "deliveries that the inbox recognised as duplicates", Informative: true},
 				{Name: "records_rewound", Doc: "committed records that the group has to consume again"}, evidenceRounds}},
 	}
@@ -203,16 +203,16 @@ func clusterFaultKinds() []FaultKind {
 			Doc: "A node that is not the work queue's leader is killed."},
 		{Name: FaultLeaderLoss, Service: "rabbitmq", Nodes: clusterSize, Evidence: evidence,
 			Doc: "The work queue's leader node is killed."},
-		{Name: FaultPartition, Service: "rabbitmq", Nodes: clusterSize, Takes: []string{"minority"}, Evidence: evidence,
+		{Name: FaultPartition, Service: "rabbitmq", Nodes: clusterSize, Keys: []string{"minority"}, Evidence: evidence,
 			Doc: "One node (`minority`) is partitioned from the others: connections between them are refused. Clients still reach every node."},
 	}
 }
 
 func topologyFaultKinds() []FaultKind {
 	return []FaultKind{
-		{Name: FaultBindingRemoved, Takes: []string{"binding"}, Doc: "A `binding` is removed, so new messages or retries are unroutable.",
+		{Name: FaultBindingRemoved, Keys: []string{"binding"}, Doc: "A `binding` is removed, so new messages or retries are unroutable.",
 			Evidence: []Evidence{{Name: "returned", Doc: "messages from the producer that the broker returned"}, evidenceCopies, evidenceNotEnqueued}},
-		{Name: FaultParkingUnavailable, Takes: []string{"by"}, Doc: "No message can be parked, because the parking queue is unbound or full (`by`).",
+		{Name: FaultParkingUnavailable, Keys: []string{"by"}, Doc: "No message can be parked, because the parking queue is unbound or full (`by`).",
 			Evidence: []Evidence{evidenceCopies, {Name: "dead_letters_held", Doc: "dead letters that the broker was still holding for the parking queue at the end"}, evidenceNotEnqueued}},
 		{Name: FaultPolicyRemoved, Doc: "The policies of the retry tiers are removed, so messages in the tiers are lost.",
 			Evidence: []Evidence{{Name: "overdue_retries", Doc: "messages that, at the end, had been in a retry tier for longer than its delay"}}},
@@ -221,11 +221,11 @@ func topologyFaultKinds() []FaultKind {
 
 func networkFaultKinds() []FaultKind {
 	return []FaultKind{
-		{Name: FaultDelay, Takes: []string{"target", "delay"}, Doc: "Every response from `target` is delayed by `delay`.", Evidence: []Evidence{evidenceSlow, evidenceService}},
-		{Name: FaultJitter, Takes: []string{"target", "delay"}, Doc: "Every response from `target` is delayed by a random time of up to twice `delay`.", Evidence: []Evidence{evidenceSlow, evidenceService}},
-		{Name: FaultReset, Takes: []string{"target"}, Doc: "Connections to `target` are closed as soon as they carry data.",
+		{Name: FaultDelay, Keys: []string{"target", "delay"}, Doc: "Every response from `target` is delayed by `delay`.", Evidence: []Evidence{evidenceSlow, evidenceService}},
+		{Name: FaultJitter, Keys: []string{"target", "delay"}, Doc: "Every response from `target` is delayed by a random time of up to twice `delay`.", Evidence: []Evidence{evidenceSlow, evidenceService}},
+		{Name: FaultReset, Keys: []string{"target"}, Doc: "Connections to `target` are closed as soon as they carry data.",
 			Evidence: []Evidence{evidenceSilence, evidenceReconnect, evidenceTransient, evidenceService}},
-		{Name: FaultBandwidth, Takes: []string{"target", "bandwidth"}, Doc: "Each connection to `target` is limited to `bandwidth` in each direction.", Evidence: []Evidence{evidenceSlow, evidenceService}},
+		{Name: FaultBandwidth, Keys: []string{"target", "bandwidth"}, Doc: "Each connection to `target` is limited to `bandwidth` in each direction.", Evidence: []Evidence{evidenceSlow, evidenceService}},
 	}
 }
 

@@ -10,17 +10,17 @@ import (
 // source of a key's existence, default, range, choices and documentation. Rules that involve
 // several keys are in rules.go.
 type Field struct {
-	Path    string // dotted; "[]" marks the items of a list: "faults[].from"
-	Alias   string // alternative name for the last element of Path; "" for none
-	Doc     string // meaning and special values, shown to users
-	Unit    string // such as "messages/s"; "" for durations and unitless values
-	Default string // in YAML syntax; "" if the key is required or stays empty
-	Need    bool
-	Range   Range    // for numbers, and for durations in seconds
-	Choices []string // allowed values of an enumeration
-	Pattern string   // regular expression that the entire string must match
-	AtMost  string   // path of a key that is the upper bound; the default is lowered to it
-	AtLeast string   // path of a key that is the lower bound; the default is raised to it
+	Path     string // dotted; "[]" marks the items of a list: "faults[].from"
+	Alias    string // alternative name for the last element of Path; "" for none
+	Doc      string // meaning and special values, shown to users
+	Unit     string // such as "messages/s"; "" for durations and unitless values
+	Default  string // in YAML syntax; "" if the key is required or stays empty
+	Required bool
+	Range    Range    // for numbers, and for durations in seconds
+	Choices  []string // allowed values of an enumeration
+	Pattern  string   // regular expression that the entire string must match
+	AtMost   string   // path of a key that is the upper bound; the default is lowered to it
+	AtLeast  string   // path of a key that is the lower bound; the default is raised to it
 }
 
 // Range is the allowed range of a number. Both ends are inclusive unless Above is set.

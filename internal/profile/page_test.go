@@ -132,7 +132,7 @@ func typeName(t reflect.Type) string {
 
 func defaultCell(f *Field) string {
 	switch {
-	case f.Need:
+	case f.Required:
 		return "required"
 	case f.Default == "":
 		return ""

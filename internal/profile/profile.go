@@ -46,7 +46,7 @@ type Profile struct {
 
 // NeedsDatabase reports whether a run of the profile has a database.
 func (p *Profile) NeedsDatabase() bool {
-	if p.InUse() {
+	if p.ServiceAlreadyRunning() {
 		return p.Service.Done.SQL != ""
 	}
 	return p.Inbox.Strategy != InboxNone
@@ -54,8 +54,8 @@ func (p *Profile) NeedsDatabase() bool {
 
 // ServiceAlreadyRunning reports whether the profile targets a service that is already running,
 // whose queues and database are shared with others. The run creates and changes nothing there.
-func (p *Profile) InUse() bool {
-	return p.Service.Given() && len(p.Service.Command) == 0 && p.Topology.Isolation == "predeclared"
+func (p *Profile) ServiceAlreadyRunning() bool {
+	return p.Service.Configured() && len(p.Service.Command) == 0 && p.Topology.Isolation == "predeclared"
 }
 
 // InboxNone is the strategy of runs without a database.
@@ -83,11 +83,11 @@ const (
 )
 
 // Configured reports whether the profile has a user's service.
-func (s *UserService) Given() bool { return s.Queue != "" }
+func (s *UserService) Configured() bool { return s.Queue != "" }
 
 // Unchecked reports whether there is a user's service without service.done, so that its effects
 // cannot be checked.
-func (s *UserService) Unchecked() bool { return s.Given() && !s.Done.Given() }
+func (s *UserService) Unchecked() bool { return s.Configured() && !s.Done.Configured() }
 
 // Done specifies how a run finds out which messages the service has handled: by a query, by events,
 // or not at all.
@@ -100,7 +100,7 @@ type Done struct {
 }
 
 // Configured reports whether a query or an event source is set.
-func (d *Done) Given() bool { return d.SQL != "" || d.Event.Exchange != "" }
+func (d *Done) Configured() bool { return d.SQL != "" || d.Event.Exchange != "" }
 
 // DoneEvent selects the events that a service publishes for handled messages. An empty Exchange
 // means that there are none.
@@ -131,7 +131,7 @@ type Workers struct {
 	RetryPublishTimeout time.Duration `yaml:"retry_publish_timeout"` // for one publish to a tier or parking; default 5s
 	Heartbeat           time.Duration `yaml:"heartbeat"`             // of the workers' connections, whole seconds; default 10s
 	RateLimit           float64       `yaml:"rate_limit"`            // handler calls per second, all workers; 0 (default) is no limit
-	Service             Service       `yaml:"service"`
+	Service             ServiceTime   `yaml:"service"`
 	Fail                Fail          `yaml:"fail"`
 	Breaker             Breaker       `yaml:"breaker"`
 	Adaptive            Adaptive      `yaml:"adaptive"`
@@ -153,7 +153,7 @@ type Scale struct {
 }
 
 // ServiceTime configures the simulated work that a handler does before its transaction.
-type Service struct {
+type ServiceTime struct {
 	Distribution string        `yaml:"distribution"` // "fixed" (default), "uniform", "exponential" or "lognormal"
 	Mean         time.Duration `yaml:"mean"`         // for fixed, exponential and lognormal; default 0
 	Min          time.Duration `yaml:"min"`          // for uniform

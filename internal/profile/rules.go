@@ -223,9 +223,9 @@ func checkBadFields(v *validator) {
 		field := bad.Kind == "missing-field" || bad.Kind == "unknown-schema" || bad.Kind == "out-of-range"
 		_, err := envelope.ParseIDPlace("body:" + bad.Field)
 		switch {
-		case !v.Service.Given() && bad.Field != "":
+		case !v.Service.Configured() && bad.Field != "":
 			v.report(at+"field", "applies only to your own service; spillway knows the fields of its built-in messages")
-		case !v.Service.Given():
+		case !v.Service.Configured():
 		case bad.Kind == "empty-id" && cmp.Or(v.Message.ID, "message_id") == "message_id":
 			v.report(at+"kind", "%s is not possible with message.id: message_id, because the run could not track a message without it; "+
 				"use it only if message.id names another location", bad.Kind)

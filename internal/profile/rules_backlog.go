@@ -13,7 +13,7 @@ func checkBacklog(v *validator) {
 	}
 	limit := int64(v.Topology.MaxLength)
 	v.reject("", []rejection{
-		{"load.backlog", v.Service.Given() && len(v.Service.Command) == 0,
+		{"load.backlog", v.Service.Configured() && len(v.Service.Command) == 0,
 			"needs consumers that the run can stop, but this service is already running; set service.command, or remove load.backlog"},
 		{"load.mode", l.Closed(), "closed cannot follow load.backlog; use open, with load.rate 0 for no further load"},
 		{"load.warmup", l.Warmup > 0, "must be 0s with load.backlog: the measured load starts with the consumers"},

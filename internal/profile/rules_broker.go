@@ -57,10 +57,12 @@ var otherBrokers = map[string]otherBroker{
 
 // FaultKindUnsupported returns why the profile's broker does not support a kind of fault, or "" if
 // it does.
-func (p *Profile) Lacks(kind string) string { return p.LacksFault(Fault{Kind: kind}) }
+func (p *Profile) FaultKindUnsupported(kind string) string {
+	return p.FaultUnsupported(Fault{Kind: kind})
+}
 
 // FaultUnsupported is like FaultKindUnsupported, but also considers the fault's settings.
-func (p *Profile) LacksFault(f Fault) string {
+func (p *Profile) FaultUnsupported(f Fault) string {
 	if why, decided := p.groupFault(f); decided {
 		return why
 	}
@@ -113,7 +115,7 @@ func checkBrokerSupport(v *validator) {
 	})
 	all := append(b.rejections(v), hostedServiceRejections(v, b)...)
 	for i, f := range v.Faults {
-		why := v.LacksFault(f)
+		why := v.FaultUnsupported(f)
 		all = append(all, rejection{fmt.Sprintf("faults.%d.kind", i), why != "", why})
 	}
 	v.reject("", all)

@@ -11,7 +11,7 @@ import (
 // then creates the service's queues from their names alone.
 func (p *Profile) Hosted() bool {
 	_, other := otherBrokers[p.Broker]
-	return other && p.Service.Given()
+	return other && p.Service.Configured()
 }
 
 // The keys of each driver's ClientNames.
@@ -31,7 +31,7 @@ var hostedName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]{0,44}$`)
 // hostedServiceRejections rejects the settings of a user's service that only RabbitMQ supports.
 func hostedServiceRejections(v *validator, b otherBroker) []rejection {
 	s := &v.Service
-	if !s.Given() {
+	if !s.Configured() {
 		return nil
 	}
 	const ownWorkers = "it applies only to spillway's own workers; configure this in your service"
@@ -48,7 +48,7 @@ func hostedServiceRejections(v *validator, b otherBroker) []rejection {
 		{"kafka.membership", v.Kafka.Membership != MembershipAuto, ownWorkers},
 		{"sqs.redrive_policy", v.SQS.RedrivePolicy, ownWorkers},
 		{"sqs.fixed_visibility", v.SQS.FixedVisibility, ownWorkers},
-		{"service.queue", v.Broker == BrokerKafka && v.Disturbs(TargetBroker), "Kafka's clients connect to the addresses that its brokers advertise, " +
+		{"service.queue", v.Broker == BrokerKafka && v.UsesProxy(TargetBroker), "Kafka's clients connect to the addresses that its brokers advertise, " +
 			"so a network fault or delay at the broker would not affect your service; remove the fault or delay"},
 		{"message.headers", v.Broker == BrokerSQS && v.Message.attributes() > sqsMaxAttributes, fmt.Sprintf(
 			"Amazon SQS allows %d message attributes, but the headers, properties and id need %d", sqsMaxAttributes, v.Message.attributes())},

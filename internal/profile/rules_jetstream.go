@@ -5,7 +5,7 @@ func jetStreamRejections(v *validator) []rejection {
 	return append(routingRejections(v, "NATS JetStream"), []rejection{
 		{"topology.max_length", t.MaxLength > 0 && t.Copies(), "a NATS JetStream stream with retry tiers cannot have a length limit; set topology.strategy to " + StrategyDelayedRetry},
 		{"jetstream.max_deliver", v.JetStream.MaxDeliver && t.DeliveryLimit < 0, "topology.delivery_limit is -1, so the server has no limit to enforce; set one"},
-		{"jetstream.max_deliver", v.JetStream.MaxDeliver && v.Service.Given(), "it applies only to spillway's own workers; let your service set MaxDeliver on {{consumer}}"},
+		{"jetstream.max_deliver", v.JetStream.MaxDeliver && v.Service.Configured(), "it applies only to spillway's own workers; let your service set MaxDeliver on {{consumer}}"},
 		{"jetstream.max_ack_pending", v.JetStream.MaxAckPending > 0 && v.Order.Policy == OrderSharded, "a shard has one unacked message at a time; want 0"},
 		{"topology.jitter", t.Strategy == StrategyBackoff && t.Jitter, "BackOff has one delay for each delivery; want false"},
 	}...)

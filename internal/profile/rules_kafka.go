@@ -108,7 +108,7 @@ func checkKafkaKeys(v *validator) {
 	})
 	for i, f := range v.Faults {
 		if f.Kind == FaultOffsetRewind && v.Broker == BrokerRabbitMQ { // checkBrokerSupport covers the other brokers
-			v.report(fmt.Sprintf("faults.%d.kind", i), "%s", v.LacksFault(f))
+			v.report(fmt.Sprintf("faults.%d.kind", i), "%s", v.FaultUnsupported(f))
 		}
 	}
 }

@@ -23,14 +23,14 @@ const (
 const InboxBatch = "batch"
 
 // ChecksOrder reports whether orders have several events, whose sequence the run then checks.
-func (p *Profile) WatchesOrder() bool { return p.Load.Aggregates.Versions > 1 }
+func (p *Profile) ChecksOrder() bool { return p.Load.Aggregates.Versions > 1 }
 
 // Sharded reports whether the orders are partitioned over several work queues.
 func (p *Profile) Sharded() bool { return p.Order.Policy == OrderSharded }
 
 // checkOrderSupport rejects inbox and retry strategies that cannot track or wait for versions.
 func checkOrderSupport(v *validator) {
-	if s := v.Inbox.Strategy; v.WatchesOrder() && s != strategyWithCommit && s != InboxBatch {
+	if s := v.Inbox.Strategy; v.ChecksOrder() && s != strategyWithCommit && s != InboxBatch {
 		v.report("inbox.strategy", "%s does not track event versions, which load.aggregates.versions %d requires; want %s or %s",
 			s, v.Load.Aggregates.Versions, strategyWithCommit, InboxBatch)
 	}
@@ -71,14 +71,14 @@ func checkIneffectiveOrderKeys(v *validator) {
 	o := &v.Order
 	policy := "order.policy is " + o.Policy
 	v.reject(noEffect, []rejection{
-		{"order.policy", o.Policy != OrderNone && !v.WatchesOrder(), "load.aggregates.versions is 1, so no event can overtake another; want 2 or more"},
+		{"order.policy", o.Policy != OrderNone && !v.ChecksOrder(), "load.aggregates.versions is 1, so no event can overtake another; want 2 or more"},
 		{"order.wait", o.Wait != defaultOrderWait && o.Policy != OrderWaitForGap, policy},
 		{"order.waiters", o.Waiters != 100 && o.Policy != OrderWaitForGap, policy},
 		{"order.shards", o.Shards != 2 && o.Policy != OrderSharded, policy},
-		{"load.aggregates.open", v.Load.Aggregates.Open != 100 && !v.WatchesOrder(), "load.aggregates.versions is 1, so every order has one event"},
-		{"load.aggregates.reorder", v.Load.Aggregates.Reorder && (!v.WatchesOrder() || !v.Service.Given()), "it needs a service of your own, and load.aggregates.versions of 2 or more"},
+		{"load.aggregates.open", v.Load.Aggregates.Open != 100 && !v.ChecksOrder(), "load.aggregates.versions is 1, so every order has one event"},
+		{"load.aggregates.reorder", v.Load.Aggregates.Reorder && (!v.ChecksOrder() || !v.Service.Configured()), "it needs a service of your own, and load.aggregates.versions of 2 or more"},
 		{"load.schemas.v3_type", v.Load.Schemas.V3Type != SchemaTypeSame && v.Load.Schemas.V3 == 0, "load.schemas.v3 is 0"},
-		{"expect.order_violations", v.Expect.OrderViolations != nil && !v.WatchesOrder(), "load.aggregates.versions is 1, so no event can overtake another"},
+		{"expect.order_violations", v.Expect.OrderViolations != nil && !v.ChecksOrder(), "load.aggregates.versions is 1, so no event can overtake another"},
 	})
 }
 
@@ -93,7 +93,7 @@ func checkSchemas(v *validator) {
 	if s.V2 < s.V3 {
 		v.report("load.schemas.v2", "%v is below load.schemas.v3, which is %v; with v3_type own, each v3 message needs a v2 message", s.V2, s.V3)
 	}
-	if v.WatchesOrder() {
+	if v.ChecksOrder() {
 		v.report("load.schemas.v3_type", "own repeats events, and with them their versions; set load.aggregates.versions to 1")
 	}
 }

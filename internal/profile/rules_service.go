@@ -33,12 +33,12 @@ func checkWithoutService(v *validator) {
 // checkService reports the missing and invalid settings of a user's service.
 func checkService(v *validator) {
 	s := &v.Service
-	if !s.Given() {
+	if !s.Configured() {
 		checkWithoutService(v)
 		return
 	}
 	v.reject("is required for a service of your own: ", []rejection{
-		{"service.command", len(s.Command) == 0 && !v.InUse(), "the program and its arguments, such as [java, -jar, inventory.jar]; for an already running service, set topology.isolation to predeclared"},
+		{"service.command", len(s.Command) == 0 && !v.ServiceAlreadyRunning(), "the program and its arguments, such as [java, -jar, inventory.jar]; for an already running service, set topology.isolation to predeclared"},
 		{"message.body", v.Message.Body == "", "a file with the message body"},
 		{"message.routing_key", v.Message.RoutingKey == "" && v.Message.Exchange == "" && !v.Hosted(), "the name of a queue, since message.exchange is empty"},
 	})
@@ -94,7 +94,7 @@ func (p *Profile) hasServiceKeys() bool {
 // checkBuiltinOnlyKeys rejects the settings of spillway's workers, queues, retries and inbox in a
 // run of a user's service, which has its own.
 func checkBuiltinOnlyKeys(v *validator) {
-	if !v.Service.Given() {
+	if !v.Service.Configured() {
 		return
 	}
 	const (
@@ -102,7 +102,7 @@ func checkBuiltinOnlyKeys(v *validator) {
 		ofMessages = "applies only to spillway's built-in messages; define those for your service under message"
 	)
 	def, taken := &Profile{}, []string{"nodes", "management"}
-	if v.InUse() {
+	if v.ServiceAlreadyRunning() {
 		taken = append(taken, "isolation", "declare")
 	}
 	for _, s := range []struct {
@@ -160,7 +160,7 @@ func checkBusinessKey(v *validator) {
 		v.report(path, "%v", err)
 	case key.Value == envelope.KeyOrder && v.Load.Aggregates.Versions > 1:
 		v.report(path, "{{order}} is the same for %d messages (load.aggregates.versions); use a key with {{seq}}", v.Load.Aggregates.Versions)
-	case v.InUse() && !key.UniqueToRun():
+	case v.ServiceAlreadyRunning() && !key.UniqueToRun():
 		v.report(path, "is the same in every run, so an already running service may have rows with it; start it with {{run}}, here and in the message, as in {{run}}{{seq}}")
 	}
 }
@@ -168,7 +168,7 @@ func checkBusinessKey(v *validator) {
 // checkRunningService rejects settings that would start, change or disrupt an already running
 // service.
 func checkRunningService(v *validator) {
-	if !v.InUse() {
+	if !v.ServiceAlreadyRunning() {
 		return
 	}
 	const running = "does not apply to an already running service; set service.command to let the run start the service"

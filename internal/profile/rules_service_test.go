@@ -25,8 +25,8 @@ func TestAServiceThatRunsAlreadyIsNeitherStartedNorBroken(t *testing.T) {
 	t.Parallel()
 	const running = sound + "message: {exchange: e, body: b.json}\ntopology: {isolation: predeclared}\nservice: {queue: q"
 	p := parseText(t, running+", retry: [r], parking: p, done: {sql: s}}\nfaults: [{kind: broker.close-connections, side: producer, from: 0s, for: 1s}]\n")
-	if !p.InUse() || !p.NeedsDatabase() || p.Topology.Declare != "none" {
-		t.Errorf("in use %v, database %v, declare %s", p.InUse(), p.NeedsDatabase(), p.Topology.Declare)
+	if !p.ServiceAlreadyRunning() || !p.NeedsDatabase() || p.Topology.Declare != "none" {
+		t.Errorf("in use %v, database %v, declare %s", p.ServiceAlreadyRunning(), p.NeedsDatabase(), p.Topology.Declare)
 	}
 	if p := parseText(t, running+"}\n"); p.NeedsDatabase() {
 		t.Error("it has no query, and needs a database")

@@ -95,7 +95,7 @@ func (v *validator) checkFault(f *Fault, path string) {
 	kind, _ := faultKind(f.Kind)
 	var def Fault
 	setDefaults(&def, "faults.0")
-	v.rejectOtherKeys(f, &def, append([]string{"kind", "from", "for"}, kind.Takes...), path, "does not apply to "+f.Kind)
+	v.rejectOtherKeys(f, &def, append([]string{"kind", "from", "for"}, kind.Keys...), path, "does not apply to "+f.Kind)
 	if kind.Nodes > v.Topology.Nodes && v.valid("topology.nodes") {
 		v.report(path+".kind", "%s needs a cluster; set topology.nodes to %d or more", f.Kind, kind.Nodes)
 	}

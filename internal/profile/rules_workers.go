@@ -89,7 +89,7 @@ const (
 
 // UsesBuiltinEndpoint reports whether the effect is a request to the HTTP endpoint that spillway
 // starts.
-func (e *Effect) OwnService() bool { return e.Kind == EffectHTTP && e.URL == "" }
+func (e *Effect) UsesBuiltinEndpoint() bool { return e.Kind == EffectHTTP && e.URL == "" }
 
 // checkEffect checks the effect's settings against its kind.
 func checkEffect(v *validator) {
@@ -120,7 +120,7 @@ func (v *validator) checkIneffectiveEffectKeys() {
 		{"effect.key", !e.Key && e.Kind != EffectHTTP, kind},
 		{"effect.conflict", e.Conflict != ConflictBusy && (e.Kind != EffectHTTP || !e.Key || e.Via == ViaIntent), "it applies only to http requests that a handler sends with an idempotency key"},
 		{"effect.via", e.Via != ViaHandler && e.Kind != EffectHTTP, kind},
-		{"effect.service", e.Service != def && !e.OwnService(), "the built-in HTTP endpoint is not used"},
+		{"effect.service", e.Service != def && !e.UsesBuiltinEndpoint(), "the built-in HTTP endpoint is not used"},
 	})
 }
 

@@ -98,7 +98,7 @@ func sectionSchema(t reflect.Type, path string) orderedObject {
 // required reports whether a key is required, or is a section with a required key.
 func required(t reflect.Type, path string) bool {
 	if t.Kind() != reflect.Struct {
-		return field(path).Need
+		return field(path).Required
 	}
 	for i := range t.NumField() {
 		if required(t.Field(i).Type, join(path, key(t.Field(i)))) {

@@ -68,7 +68,7 @@ func TestEveryRowIsDocumentedAndEveryNumberHasARange(t *testing.T) {
 		if number && f.Range.High <= f.Range.Low {
 			t.Errorf("%s: has no range", f.Path)
 		}
-		if number && f.Default == "" && !f.Need {
+		if number && f.Default == "" && !f.Required {
 			t.Errorf("%s: has neither a default nor is required", f.Path)
 		}
 	}
@@ -162,7 +162,7 @@ func TestEveryFaultHasAMarkThatProvesSomethingAndKeysThatExist(t *testing.T) {
 		if !proves {
 			t.Errorf("%s: no evidence proves that it had an effect", k.Name)
 		}
-		for _, name := range k.Takes {
+		for _, name := range k.Keys {
 			if field("faults.0."+name) == nil {
 				t.Errorf("%s takes %q, which is no key", k.Name, name)
 			}

@@ -20,12 +20,12 @@ func (s *summary) backlog() {
 		return
 	}
 	s.section("Backlog")
-	s.printf("  %s messages, published in %s before the consumers started\n", NumberText(float64(b.Messages)), SpanText(b.FillSeconds))
+	s.printf("  %s messages, published in %s before the consumers started\n", NumberText(float64(b.Messages)), DurationText(b.FillSeconds))
 	if b.DrainSeconds == nil || b.DrainPerSecond == nil || b.ProcessedPerSecond == nil {
 		s.printf("  the backlog had not drained when the run ended; raise load.duration or drain.timeout, or add consumers\n")
 		return
 	}
-	s.printf("  drained in %s, at %s msg/s", SpanText(*b.DrainSeconds), NumberText(*b.DrainPerSecond))
+	s.printf("  drained in %s, at %s msg/s", DurationText(*b.DrainSeconds), NumberText(*b.DrainPerSecond))
 	if *b.ProcessedPerSecond > *b.DrainPerSecond {
 		s.printf(" (%s msg/s processed, including new arrivals)", NumberText(*b.ProcessedPerSecond))
 	}

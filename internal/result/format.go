@@ -39,7 +39,7 @@ func NumberText(x float64) string {
 }
 
 // DurationText formats seconds in a readable unit: 850 µs, 12.3 ms, 4.56 s, 2 min 5 s.
-func SpanText(seconds float64) string {
+func DurationText(seconds float64) string {
 	switch size := math.Abs(seconds); {
 	case seconds == 0:
 		return "0 s"
@@ -73,7 +73,7 @@ func digits3(x float64) string {
 func PercentText(ratio float64) string { return fmt.Sprintf("%.0f %%", ratio*100) }
 
 // RunsText formats a number of runs: "1 run", "2 runs".
-func Runs(n int) string {
+func RunsText(n int) string {
 	if n == 1 {
 		return "1 run"
 	}
@@ -82,7 +82,7 @@ func Runs(n int) string {
 
 // InstancesText formats instance counts: "3 load instances and 1 work instance". It returns "" if
 // both are 0.
-func Instances(load, work int) string {
+func InstancesText(load, work int) string {
 	var parts []string
 	for _, one := range []struct {
 		role string
@@ -107,14 +107,14 @@ func ValueText(expression string, x float64) string {
 	}
 	path = strings.TrimSpace(path)
 	if strings.Contains(path, "_seconds") && !strings.HasSuffix(path, ".count") && !strings.HasSuffix(path, ".messages") {
-		return SpanText(x)
+		return DurationText(x)
 	}
 	return NumberText(x)
 }
 
 // WriteList writes lines under a title, escaped for a terminal. It writes nothing if there are no
 // lines.
-func List(b *strings.Builder, title string, lines []string) {
+func WriteList(b *strings.Builder, title string, lines []string) {
 	if len(lines) == 0 {
 		return
 	}
@@ -127,7 +127,7 @@ func List(b *strings.Builder, title string, lines []string) {
 // AlignTable formats rows as lines indented by two spaces, with the first column left-aligned and
 // the others right-aligned. All rows must have the same number of cells. Cells are escaped for a
 // terminal.
-func Align(rows [][]string) []string {
+func AlignTable(rows [][]string) []string {
 	first := 0
 	for _, row := range rows {
 		first = max(first, utf8.RuneCountInString(Plain(row[0])))
@@ -173,7 +173,7 @@ func Wrap(text string, width, maxLines int) []string {
 
 // EscapeMarkdown escapes text so that it renders literally, without markup, HTML, mentions or issue
 // links.
-func Markdown(text string) string {
+func EscapeMarkdown(text string) string {
 	var b strings.Builder
 	for _, c := range Plain(text) {
 		switch {

@@ -42,7 +42,7 @@ func (m Measure) Text(r *Result) string {
 	case !ok:
 		return NotMeasured
 	case m.Unit == "":
-		return SpanText(x)
+		return DurationText(x)
 	default:
 		return NumberText(x) + " " + m.Unit
 	}

@@ -92,12 +92,12 @@ type Instance struct {
 }
 
 // OtherInstances describes the other instances that took part, or returns "" if there were none.
-func (r *Run) SharedBy() string {
+func (r *Run) OtherInstances() string {
 	n := map[string]int{}
 	for _, i := range r.Instances {
 		n[i.Role]++
 	}
-	return Instances(n["load"], n["work"])
+	return InstancesText(n["load"], n["work"])
 }
 
 // Environment describes the machine and servers of the run.
@@ -205,12 +205,12 @@ func (r *Result) Measured() bool {
 // Interrupted reports whether the run was interrupted. It checks the findings too, because other
 // failures take precedence in the exit code.
 func (r *Result) Interrupted() bool {
-	_, found := r.Said(CodeInterrupted)
+	_, found := r.FindingMessage(CodeInterrupted)
 	return found || r.Run.ExitCode == ExitInterrupted
 }
 
 // FindingMessage returns the message of the first finding with a code, and whether there is one.
-func (r *Result) Said(code string) (message string, found bool) {
+func (r *Result) FindingMessage(code string) (message string, found bool) {
 	if i := slices.IndexFunc(r.Findings, func(f Finding) bool { return f.Code == code }); i >= 0 {
 		return r.Findings[i].Message, true
 	}
@@ -261,14 +261,14 @@ type Finding struct {
 
 // IsOwnLimit reports whether the finding means that spillway itself, not the system under test, was
 // the bottleneck.
-func (f Finding) OwnLimit() bool {
+func (f Finding) IsOwnLimit() bool {
 	return slices.Contains([]string{"generator-lagged", "publisher-slow", "own-cpu", "goroutines-waited", "threads-waited", "throttled-cpu"}, f.Code)
 }
 
 // IsHostIssue reports whether the finding is about interference by a machine that spillway ran on.
 // Such findings invalidate timings and rates, but not message counts.
-func (f Finding) OfMachine() bool {
-	return f.OwnLimit() || slices.Contains([]string{"clock-stepped", "gc-pauses", "stolen-cpu", "probe-gap", "clocks-apart", "events-late"}, f.Code)
+func (f Finding) IsHostIssue() bool {
+	return f.IsOwnLimit() || slices.Contains([]string{"clock-stepped", "gc-pauses", "stolen-cpu", "probe-gap", "clocks-apart", "events-late"}, f.Code)
 }
 
 // invalidOnlyBy reports whether the run is invalid and all its errors are of one kind. Diagnoses
@@ -288,17 +288,17 @@ func (r *Result) invalidOnlyBy(kind func(Finding) bool, ignored ...string) (only
 
 // InvalidOnlyByHost reports whether host issues are the only reason that the run is invalid. It
 // ignores missed thresholds and expectations, which rest on the invalidated figures.
-func (r *Result) OnlyMachine() bool {
-	return r.invalidOnlyBy(Finding.OfMachine, CodeThreshold, CodeExpectation)
+func (r *Result) InvalidOnlyByHost() bool {
+	return r.invalidOnlyBy(Finding.IsHostIssue, CodeThreshold, CodeExpectation)
 }
 
 // InvalidOnlyByOwnLimit reports whether spillway itself was the bottleneck and the run has no other
 // error. See Finding.IsOwnLimit.
-func (r *Result) OnlyOwnLimit() bool { return r.invalidOnlyBy(Finding.OwnLimit) }
+func (r *Result) InvalidOnlyByOwnLimit() bool { return r.invalidOnlyBy(Finding.IsOwnLimit) }
 
 // InvalidOnlyByCPUSteal reports whether CPU steal is the only reason that the run is invalid. Steal
 // is transient, so a rerun may succeed.
-func (r *Result) OnlyNeighbours() bool {
+func (r *Result) InvalidOnlyByCPUSteal() bool {
 	return r.invalidOnlyBy(func(f Finding) bool { return f.Code == "stolen-cpu" })
 }
 

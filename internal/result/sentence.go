@@ -59,7 +59,7 @@ func (r *Result) accountSentence() string {
 	switch {
 	case r.Verdict == Pass || r.Verdict == Fail:
 		return accounted
-	case r.OnlyMachine():
+	case r.InvalidOnlyByHost():
 		return accounted + ", but timings and rates cannot be trusted"
 	case r.Verdict == Invalid && r.countsValid():
 		return accounted + ", but the measurement cannot be trusted"
@@ -70,7 +70,7 @@ func (r *Result) accountSentence() string {
 
 // countsValid reports whether messages were offered and no finding disputes their counts.
 func (r *Result) countsValid() bool {
-	_, disputed := r.Said("account")
+	_, disputed := r.FindingMessage("account")
 	return r.Messages.Offered > 0 && !disputed
 }
 

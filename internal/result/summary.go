@@ -57,9 +57,9 @@ func (s *summary) verdict() {
 		s.printf("      what to do: %s\n", advice)
 	}
 	s.printf("      run %s, %s, seed %d, spillway %s\n", Plain(cmp.Or(r.Run.ID, "unknown")),
-		SpanText(r.Run.FinishedAt.Sub(r.Run.StartedAt).Truncate(100*time.Millisecond).Seconds()), r.Run.Seed, Plain(cmp.Or(r.Run.Version, "unknown")))
+		DurationText(r.Run.FinishedAt.Sub(r.Run.StartedAt).Truncate(100*time.Millisecond).Seconds()), r.Run.Seed, Plain(cmp.Or(r.Run.Version, "unknown")))
 	e, where := &r.Environment, ""
-	if others := r.Run.SharedBy(); others != "" {
+	if others := r.Run.OtherInstances(); others != "" {
 		where = ", with " + others
 	} else if e.Colocated {
 		where = ", all on one machine"
@@ -81,7 +81,7 @@ func labels(values map[string]string) string {
 
 // Advice returns what to do about a run that host issues invalidated, or "" for any other run.
 func (r *Result) Advice() string {
-	if !r.OnlyMachine() {
+	if !r.InvalidOnlyByHost() {
 		return ""
 	}
 	advice := "rerun when the machine is less busy, or at a lower rate"

@@ -53,14 +53,14 @@ func (s *summary) account() {
 	}
 	if o := s.r.Order; o != nil {
 		s.printf("  order policy %s: %s version regressions, %s version gaps, %s overtaken; %s deferred for up to %s; shards blocked for %s\n", Plain(o.Policy),
-			countText(o.WentBack), countText(o.Skipped), countText(o.Overtaken), countText(o.Waiters), SpanText(o.WaitedSecondsMax), SpanText(o.BlockedSeconds))
+			countText(o.WentBack), countText(o.Skipped), countText(o.Overtaken), countText(o.Waiters), DurationText(o.WaitedSecondsMax), DurationText(o.BlockedSeconds))
 	}
 	if e := s.r.Inbox.Events; e != nil && e.Refused+e.Rows+e.Distinct > 0 {
 		s.printf("  %s refusals: %s events in the outbox, %s at the broker (plus %s duplicates)\n",
 			countText(e.Refused), countText(e.Rows), countText(e.Distinct), countText(e.Duplicates))
 	}
 	if f := s.r.Inbox.Retention; f != nil {
-		s.printf("  %s inbox claims removed in %s purges (longest %s)\n", countText(f.Claims), countText(f.Purges), SpanText(f.LongestSeconds))
+		s.printf("  %s inbox claims removed in %s purges (longest %s)\n", countText(f.Claims), countText(f.Purges), DurationText(f.LongestSeconds))
 	}
 	if e := s.r.Effect; e != nil && e.Service != nil {
 		s.printf("  %s effects at the called service from %s calls: %s duplicated, %s missing\n",
@@ -127,7 +127,7 @@ func (s *summary) latencies() {
 		{"tier delay error", l.DelayError},
 	} {
 		if row.of != nil {
-			rows = append(rows, []string{row.name, SpanText(row.of.P50), SpanText(row.of.P99), SpanText(row.of.P999), SpanText(row.of.Max), countText(row.of.Count)})
+			rows = append(rows, []string{row.name, DurationText(row.of.P50), DurationText(row.of.P99), DurationText(row.of.P999), DurationText(row.of.Max), countText(row.of.Count)})
 		}
 	}
 	s.table(rows)
@@ -135,7 +135,7 @@ func (s *summary) latencies() {
 
 // table writes the header row as a section title, and the other rows below it.
 func (s *summary) table(rows [][]string) {
-	lines, name := Align(rows), rows[0][0]
+	lines, name := AlignTable(rows), rows[0][0]
 	s.section(name + "  " + strings.TrimPrefix(lines[0], "  "+name)) // unindented, with the columns still aligned
 	for _, line := range lines[1:] {
 		s.printf("%s\n", line)
@@ -150,7 +150,7 @@ func (s *summary) ages() {
 	rows := [][]string{{"Oldest-message age", "p50", "p99", "max", "end"}}
 	add := func(name string, of *Age) {
 		if of != nil {
-			rows = append(rows, []string{name, SpanText(of.P50), SpanText(of.P99), SpanText(of.Max), SpanText(of.End)})
+			rows = append(rows, []string{name, DurationText(of.P50), DurationText(of.P99), DurationText(of.Max), DurationText(of.End)})
 		}
 	}
 	add("in the work queue", a.Work)
@@ -201,7 +201,7 @@ func stormOutcome(st *Storm) string {
 		text = "no fault"
 	}
 	if st.RecoverySeconds != nil {
-		text += " after " + SpanText(*st.RecoverySeconds)
+		text += " after " + DurationText(*st.RecoverySeconds)
 	}
 	return text
 }
@@ -212,7 +212,7 @@ func (s *summary) faults() {
 	}
 	s.section("Faults")
 	for _, f := range s.r.Faults {
-		s.printf("  %s from %s to %s: %s\n", Plain(f.Kind), SpanText(f.StartSeconds), SpanText(f.EndSeconds), evidence(f.Evidence))
+		s.printf("  %s from %s to %s: %s\n", Plain(f.Kind), DurationText(f.StartSeconds), DurationText(f.EndSeconds), evidence(f.Evidence))
 		if f.Storm != nil && len(s.r.Faults) > 1 { // a single one is the storm shown above
 			s.printf("    %s, %s deliveries per message\n", stormOutcome(f.Storm), rate(f.Storm.Amplification))
 		}
@@ -250,7 +250,7 @@ func (s *summary) signals() {
 		what string
 	}{{signals.BlockedSeconds, "blocked"}, {signals.BreakerOpenSeconds, "with the breaker open"}, {signals.PoolWaitSeconds, "waiting for database connections"}} {
 		if d.x != nil && *d.x >= 0.001 {
-			parts = append(parts, SpanText(*d.x)+" "+d.what)
+			parts = append(parts, DurationText(*d.x)+" "+d.what)
 		}
 	}
 	if l := signals.ConcurrencyLimit; l != nil {
@@ -279,7 +279,7 @@ func (s *summary) traces() {
 		last = m.Why
 		took := ""
 		if m.Seconds != nil {
-			took = SpanText(*m.Seconds)
+			took = DurationText(*m.Seconds)
 		}
 		s.printf("  %-8s %9s  x-seq %-8d trace %s\n", Plain(m.Why), took, m.Seq, Plain(m.TraceID))
 	}

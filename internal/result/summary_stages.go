@@ -17,10 +17,10 @@ func (s *summary) stages() {
 	rows := [][]string{{"Time from due to done", "share", "mean"}}
 	for _, stage := range st.List() {
 		if x := stage.Seconds; x != nil && *x / *st.Total >= minStageShare {
-			rows = append(rows, []string{stage.Title, PercentText(*x / *st.Total), SpanText(*x)})
+			rows = append(rows, []string{stage.Title, PercentText(*x / *st.Total), DurationText(*x)})
 		}
 	}
-	s.table(append(rows, []string{"total", "", SpanText(*st.Total)}))
+	s.table(append(rows, []string{"total", "", DurationText(*st.Total)}))
 }
 
 // utilization shows how busy the resources were. Conditions that did not occur are left out.
@@ -61,7 +61,7 @@ func databaseText(u *Utilization) string {
 	if u.DatabaseRoundTripSeconds == nil {
 		return ""
 	}
-	text, separator := "database round trip "+SpanText(*u.DatabaseRoundTripSeconds), "; sessions in "
+	text, separator := "database round trip "+DurationText(*u.DatabaseRoundTripSeconds), "; sessions in "
 	for _, w := range u.DatabaseWaits[:min(len(u.DatabaseWaits), maxWaitsShown)] {
 		if w.Sessions >= minWaitSessions {
 			text += fmt.Sprintf("%s%s %.1f", separator, strings.TrimSuffix(w.Type+":"+w.Event, ":"), w.Sessions)

@@ -193,7 +193,7 @@ func TestNumberFormats(t *testing.T) {
 	}
 	for x, want := range map[float64]string{0: "0 s", 0.0000123: "12 µs", 0.00085: "850 µs", 0.0012345: "1.23 ms", 0.0123: "12.3 ms", 0.999: "999 ms", 0.9999: "1.00 s",
 		4.557: "4.56 s", 71.3: "71.3 s", 119.99: "2 min 0 s", 125: "2 min 5 s", 100000: "1,666 min 40 s", -0.5: "-500 ms", -125: "-2 min 5 s", 0.0009999: "1.00 ms"} {
-		if got := SpanText(x); got != want {
+		if got := DurationText(x); got != want {
 			t.Errorf("SpanText(%v) is %s, want %s", x, got, want)
 		}
 	}

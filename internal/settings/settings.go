@@ -138,6 +138,6 @@ func Shares(f profile.Fail) service.Shares {
 }
 
 // ServiceTime returns the distribution of a handler's simulated service time.
-func Service(s profile.Service, seed uint64) (service.Time, error) {
+func ServiceTime(s profile.ServiceTime, seed uint64) (service.Time, error) {
 	return service.NewTime(s.Distribution, s.Mean, s.Min, s.Max, s.Sigma, seed)
 }

@@ -82,9 +82,9 @@ func (a account) closedAbove(path string) string {
 	return ""
 }
 
-// Holder returns the PID of the process that started a stack's servers, or 0 if it is unknown, as
+// OwnerPID returns the PID of the process that started a stack's servers, or 0 if it is unknown, as
 // with containers.
-func Holder(c Control) int {
+func OwnerPID(c Control) int {
 	switch c := c.(type) {
 	case *Stack:
 		return os.Getpid()

@@ -22,8 +22,8 @@ type SupervisorReport struct {
 	Error *failure `json:"error,omitempty"`
 }
 
-// Report writes a SupervisorReport with err, or with state if err is nil.
-func Report(w io.Writer, state State, err error) error {
+// WriteReport writes a SupervisorReport with err, or with state if err is nil.
+func WriteReport(w io.Writer, state State, err error) error {
 	report := SupervisorReport{State: &state}
 	if err != nil {
 		f := toWire(err)

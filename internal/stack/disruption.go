@@ -21,7 +21,7 @@ const (
 	Frozen      Disruption = "frozen"       // SIGSTOP to every process; then SIGCONT
 	MemoryAlarm Disruption = "memory-alarm" // memory watermark set to 0; then restored
 	DiskAlarm   Disruption = "disk-alarm"   // free disk limit set above any disk's size; then restored
-	Apart       Disruption = "apart"        // a RabbitMQ node is partitioned from its peers; then reconnected
+	Partitioned Disruption = "apart"        // a RabbitMQ node is partitioned from its peers; then reconnected
 )
 
 // ErrUnknownDisruption is returned for a disruption that the service does not support.
@@ -48,7 +48,7 @@ const (
 func Disruptions(service string) []Disruption {
 	common := []Disruption{Stopped, Killed, Frozen}
 	if kindOf(service) == RabbitMQ {
-		return append(common, MemoryAlarm, DiskAlarm, Apart)
+		return append(common, MemoryAlarm, DiskAlarm, Partitioned)
 	}
 	return common
 }
@@ -105,7 +105,7 @@ func transitions(c breakable, service string, d Disruption) (enter, leave func(c
 		return signal(syscall.SIGSTOP), signal(syscall.SIGCONT)
 	case MemoryAlarm:
 		return eval(limitMemory, noMemory), eval(limitMemory, memoryWatermark)
-	case Apart:
+	case Partitioned:
 		return peers(isolateNode), peers(rejoinNode)
 	default:
 		return eval(limitDisk, hugeDiskLimit), eval(limitDisk, diskFreeLimit)

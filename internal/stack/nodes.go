@@ -10,9 +10,9 @@ import (
 // clustered lists the brokers of which a stack can have several nodes.
 var clustered = []string{RabbitMQ, JetStream, Kafka}
 
-// HasClusterOf reports whether any of the services is a broker that supports clusters. An empty
+// SupportsCluster reports whether any of the services is a broker that supports clusters. An empty
 // list means the default services.
-func HasClusterOf(services []string) bool {
+func SupportsCluster(services []string) bool {
 	return len(services) == 0 || slices.ContainsFunc(services, func(s string) bool { return slices.Contains(clustered, s) })
 }
 
@@ -55,8 +55,9 @@ func (a Addresses) NodesOf(broker string) (nodes []Node) {
 	return nodes
 }
 
-// StartCluster returns the command that starts a cluster of a broker, with the other servers of a run.
-func StartCluster(broker string, nodes int) string {
+// ClusterCommand returns the command that starts a cluster of a broker, with the other servers of a
+// run.
+func ClusterCommand(broker string, nodes int) string {
 	command := fmt.Sprintf("spillway stack up --nodes %d", nodes)
 	if !slices.Contains(DefaultServices(), broker) {
 		command += " --services " + strings.Join([]string{broker, PostgreSQL, Prometheus}, ",")

@@ -19,7 +19,7 @@ var ErrBadRate = errors.New("the rate is not a finite number above 0")
 // LineError is an error in one line of a file. It has the fields Line, counted from 1, and Err.
 //
 // Deprecated: Print the error of ReadReplay, which names line and column.
-type LineError = textfile.PlaceError
+type LineError = textfile.PositionError
 
 // New returns a process of the given kind, with rate arrivals per second for all of span. Errors
 // wrap ErrUnknownKind, ErrBadRate, ErrBadSpan or ErrTooMany.

@@ -12,7 +12,7 @@ import (
 	"spillway/internal/input/textfile"
 )
 
-// Errors about the layout of a file of arrival times, wrapped in a textfile.PlaceError.
+// Errors about the layout of a file of arrival times, wrapped in a textfile.PositionError.
 var (
 	// ErrWhichColumn is returned when it is unclear which of several columns holds the times.
 	ErrWhichColumn = errors.New(`cannot tell which column holds the arrival times; name it "time" in a header line`)
@@ -49,7 +49,7 @@ func layoutOf(head []textfile.Row, separator rune) (layout, error) {
 		return l, nil
 	}
 	if !l.choose(data) {
-		return l, &textfile.PlaceError{Line: data[0].Line, Err: ErrWhichColumn}
+		return l, &textfile.PositionError{Line: data[0].Line, Err: ErrWhichColumn}
 	}
 	column := make([]string, len(data))
 	for i, row := range data {

@@ -51,7 +51,7 @@ type Recording struct {
 // Times must not decrease. Unordered times usually indicate the wrong column or a clock adjustment,
 // and sorting them would hide that.
 //
-// All problems are returned together, joined, each as a textfile.PlaceError; reading stops after
+// All problems are returned together, joined, each as a textfile.PositionError; reading stops after
 // MaxReplayProblems. They wrap ErrBadTime, ErrTimeRange, ErrMixedTimes, ErrWhichColumn, ErrCounts,
 // ErrOrder, ErrLongSpan, ErrLongReplay, or an error of package textfile. A file without times gives
 // ErrNoTimes.
@@ -204,13 +204,13 @@ func (f *replayFile) fail(err error) {
 
 // endAt records a read error, and adds the line number if the error has none.
 func (f *replayFile) endAt(err error) {
-	if place := new(textfile.PlaceError); !errors.As(err, &place) {
-		err = &textfile.PlaceError{Line: f.line + 1, Err: err}
+	if place := new(textfile.PositionError); !errors.As(err, &place) {
+		err = &textfile.PositionError{Line: f.line + 1, Err: err}
 	}
 	f.problems, f.done = append(f.problems, err), true
 }
 
 // end records a problem that stops the reading, regardless of earlier ones.
 func (f *replayFile) end(err error) {
-	f.problems, f.done = append(f.problems, &textfile.PlaceError{Line: f.line, Err: err}), true
+	f.problems, f.done = append(f.problems, &textfile.PositionError{Line: f.line, Err: err}), true
 }

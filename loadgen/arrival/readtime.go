@@ -12,7 +12,7 @@ import (
 	"spillway/internal/input/textfile"
 )
 
-// Errors about a single time in a file, wrapped in a textfile.PlaceError.
+// Errors about a single time in a file, wrapped in a textfile.PositionError.
 var (
 	// ErrBadTime is returned for a value that is neither a decimal number nor a date with a time of
 	// day.

@@ -126,8 +126,8 @@ func TestATimeThatMayMeanTwoThingsIsAskedFor(t *testing.T) {
 		"an id alone has a name":            {"order_id,value\n1,5\n2,4\n", 2, 0, arrival.ErrWhichColumn},
 		"requests a minute, by name":        {"time,requests\n0,57\n60,61\n", 2, 3, arrival.ErrCounts},
 		"requests a minute, by their steps": {"2026-03-01 12:00,57\n2026-03-01 12:01,61\n2026-03-01 12:02,49\n", 1, 18, arrival.ErrCounts},
-		"a thousand, or one and a half":     {"time,size\n\"1,500\",3\n\"2,250\",4\n", 2, 1, textfile.ErrTwoNumbers},
-		"a decimal comma, or two columns":   {"0,5\n1,5\n", 1, 0, textfile.ErrTwoReadings},
+		"a thousand, or one and a half":     {"time,size\n\"1,500\",3\n\"2,250\",4\n", 2, 1, textfile.ErrAmbiguousNumber},
+		"a decimal comma, or two columns":   {"0,5\n1,5\n", 1, 0, textfile.ErrAmbiguousSeparator},
 		"a month, or a day":                 {"time\n01/02/2026 12:00:00\n", 2, 1, arrival.ErrBadTime},
 		"an error of a spreadsheet":         {"time,size\n0,5\n#N/A,5\n2,5\n", 3, 1, arrival.ErrBadTime},
 		"a first value that is missing":     {"NaN\n0.5\n", 1, 1, arrival.ErrBadTime},
@@ -135,7 +135,7 @@ func TestATimeThatMayMeanTwoThingsIsAskedFor(t *testing.T) {
 		"a sum below the times":             {"time,size\n0,5\n1,6\nTotal,11\n", 4, 1, arrival.ErrBadTime},
 	} {
 		_, err := arrival.ReadReplay(strings.NewReader(row.text))
-		place := new(textfile.PlaceError)
+		place := new(textfile.PositionError)
 		if !errors.Is(err, row.want) || !errors.As(err, &place) || place.Line != row.line || place.Column != row.column {
 			t.Errorf("%s: %v, want line %d, column %d: %v", name, err, row.line, row.column, row.want)
 		}
@@ -187,7 +187,7 @@ func TestReadReplayReportsAllProblemsWithTheirLines(t *testing.T) {
 		if len(got) != many+1 {
 			t.Fatalf("%d problems, want %d and a line that says so", len(got), many)
 		}
-		if last := new(textfile.PlaceError); errors.As(got[many], &last) {
+		if last := new(textfile.PositionError); errors.As(got[many], &last) {
 			t.Errorf("the last line is about line %d, want that reading ended", last.Line)
 		}
 	})
@@ -208,7 +208,7 @@ func checkProblems(t *testing.T, err error, want []problem) {
 		t.Fatalf("%d problems, want %d: %v", len(got), len(want), err)
 	}
 	for i, each := range got {
-		if line, ok := errors.AsType[*textfile.PlaceError](each); !ok || line.Line != want[i].line || !errors.Is(each, want[i].err) {
+		if line, ok := errors.AsType[*textfile.PositionError](each); !ok || line.Line != want[i].line || !errors.Is(each, want[i].err) {
 			t.Errorf("problem %d is %q, want line %d: %v", i, each, want[i].line, want[i].err)
 		}
 	}

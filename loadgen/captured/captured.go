@@ -64,7 +64,7 @@ func IsFile(name string) bool {
 }
 
 // Read parses the contents of a capture file. The bodies may alias file. An error about a line is a
-// *textfile.PlaceError.
+// *textfile.PositionError.
 func Read(file []byte) ([]Message, error) {
 	text, err := textfile.Bytes(file)
 	if err != nil {
@@ -137,13 +137,13 @@ func atLine(number int, err error) error {
 	if err == nil || errors.Is(err, ErrTooMany) {
 		return err
 	}
-	return &textfile.PlaceError{Line: number, Err: err}
+	return &textfile.PositionError{Line: number, Err: err}
 }
 
 // syntaxError returns the position at which a line stops being valid JSON.
 func syntaxError(number int, line []byte) error {
 	err := json.Unmarshal(line, new(json.RawMessage))
-	place := &textfile.PlaceError{Line: number, Err: fmt.Errorf("each line must be a complete JSON document: %w", err)}
+	place := &textfile.PositionError{Line: number, Err: fmt.Errorf("each line must be a complete JSON document: %w", err)}
 	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
 		place.Column = int(syntax.Offset)
 	}

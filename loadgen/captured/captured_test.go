@@ -29,7 +29,7 @@ var wholeMessages = []captured.Message{
 	{Body: []byte(`{"a": "ä"}`), Head: &captured.Head{
 		RoutingKey: "order.created", ContentType: "application/json", CorrelationID: "c-1", Type: "order.created",
 		Own: broker.Own{AppID: "shop", Priority: 4, Headers: []broker.Header{
-			{Key: "beta", Value: "true", Data: true}, {Key: "limits", Value: "[null,7]", Data: []any{nil, int64(7)}}, {Key: "none", Value: "null", Data: broker.Nothing{}},
+			{Key: "beta", Value: "true", Data: true}, {Key: "limits", Value: "[null,7]", Data: []any{nil, int64(7)}}, {Key: "none", Value: "null", Data: broker.Void{}},
 			{Key: "share", Value: "0.5", Data: 0.5}, {Key: "tenant", Value: "a"}, {Key: "tries", Value: "3", Data: int64(3)},
 		}},
 	}},
@@ -116,12 +116,12 @@ func TestWhatIsNoMessageIsNamedByItsLine(t *testing.T) {
 		"a long payload":              {strings.Replace(empty, "/v8=", base64.StdEncoding.EncodeToString(make([]byte, captured.MaxBody+1)), 1), "line 1: has a body of more than 1 MiB"},
 	} {
 		_, err := captured.Read([]byte(row.text))
-		if _, ok := errors.AsType[*textfile.PlaceError](err); !ok || !strings.Contains(err.Error(), row.want) {
+		if _, ok := errors.AsType[*textfile.PositionError](err); !ok || !strings.Contains(err.Error(), row.want) {
 			t.Errorf("%s: %v, want %s", name, err, row.want)
 		}
 	}
 	for text, want := range map[string]error{
-		"\n \n": captured.ErrNone, "": captured.ErrNone, strings.Repeat("1\n", captured.MaxMessages+1): captured.ErrTooMany, "PK\x03\x04zip": textfile.ErrNoText,
+		"\n \n": captured.ErrNone, "": captured.ErrNone, strings.Repeat("1\n", captured.MaxMessages+1): captured.ErrTooMany, "PK\x03\x04zip": textfile.ErrNotText,
 	} {
 		if _, err := captured.Read([]byte(text)); !errors.Is(err, want) {
 			t.Errorf("%.10q: %v, want %v", text, err, want)

@@ -141,7 +141,7 @@ func headersOf(text json.RawMessage) ([]broker.Header, error) {
 		return nil, err
 	}
 	maps.DeleteFunc(table, func(key string, _ any) bool {
-		return envelope.IsBrokers(key) || key == "traceparent" || key == "tracestate"
+		return envelope.IsSetByBroker(key) || key == "traceparent" || key == "tracestate"
 	})
 	var all []broker.Header
 	for _, key := range slices.Sorted(maps.Keys(table)) {
@@ -150,7 +150,7 @@ func headersOf(text json.RawMessage) ([]broker.Header, error) {
 		case string:
 			h.Value = value
 		case nil:
-			h.Value, h.Data = "null", broker.Nothing{}
+			h.Value, h.Data = "null", broker.Void{}
 		default:
 			words, _ := json.Marshal(value) // it was read from JSON
 			h.Value, h.Data = string(words), value

@@ -200,7 +200,7 @@ const marksTimeout = 5 * time.Second
 // lane may claim and republish the same rows first. So a stalled database gets as long as a claim
 // may last, and only then may rows be published twice.
 func (l *lane) write(ctx context.Context, conn *pgx.Conn) error {
-	ctx, release := broker.Outlive(ctx, l.relay.markTimeout)
+	ctx, release := broker.WithGracePeriod(ctx, l.relay.markTimeout)
 	defer release()
 	ctx, cancel := context.WithTimeout(ctx, max(l.relay.markTimeout, l.relay.cfg.Hold))
 	defer cancel()

@@ -40,7 +40,7 @@ select gen_random_uuid(), m, 'stock.refused',
 	relays.Stop()
 	must.Do(t, <-ended)
 	ids := map[string]int{}
-	for _, m := range s.broker.Lying(t, queue) {
+	for _, m := range s.broker.Messages(t, queue) {
 		ids[m.MessageID]++
 	}
 	if len(ids) != n || relays.Kills() != 1 || s.tracker.Counts().Marked != n || s.tracker.Counts().Duplicates == 0 {

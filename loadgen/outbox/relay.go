@@ -162,7 +162,7 @@ func (r *Relay) open(ctx context.Context) broker.Publisher {
 	defer cancel()
 	defer context.AfterFunc(r.stopped, cancel)()
 	for tries := 0; ; tries++ {
-		epoch, err := r.cfg.Driver.OpenPublisher(ctx, r.cfg.Name, r.cfg.Window, r.settled, event.Flow{Links: r.cfg.Links, Base: r.cfg.Base, Role: "relay"})
+		epoch, err := r.cfg.Driver.OpenPublisher(ctx, r.cfg.Name, r.cfg.Window, r.settled, event.Flow{Links: r.cfg.Links, Clock: r.cfg.Base, Role: "relay"})
 		r.reportLink(ctx, err)
 		if err == nil {
 			return epoch

@@ -23,7 +23,7 @@ import (
 const run = "test-run"
 
 // patience bounds every wait of a test.
-const patience = rabbittest.Patience
+const patience = rabbittest.Timeout
 
 // stage is one test's broker and database, with what it observed.
 type stage struct {
@@ -172,7 +172,7 @@ func (s *stage) relayUntilSent() {
 func (s *stage) lying() map[int64]int {
 	s.Helper()
 	found := map[int64]int{}
-	for _, l := range s.broker.Lying(s, s.broker.Plan.Work) {
+	for _, l := range s.broker.Messages(s, s.broker.Plan.Work) {
 		if l.Run != run {
 			s.Errorf("message %d carries run %q", l.Seq, l.Run)
 		}

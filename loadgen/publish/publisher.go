@@ -89,9 +89,9 @@ func New(cfg Config) *Publisher {
 		replays: newRequeue[slot](), timer: time.NewTimer(never),
 	}
 	p.producer = broker.NewProducer(broker.ProducerConfig{
-		Driver: cfg.Driver, Name: cfg.Name, Window: cfg.Window, Hold: true, Backoff: broker.Reconnect, Settled: p.settled,
-		Flow:        event.Flow{Links: cfg.Links, Base: cfg.Base, Role: "producer"},
-		Linked:      func(why error) { cfg.Links.Linked(event.LinkOf("producer", cfg.Name, cfg.Base.Now(), why)) },
+		Driver: cfg.Driver, Name: cfg.Name, Window: cfg.Window, Buffered: true, Backoff: broker.Reconnect, Settled: p.settled,
+		Flow:        event.Flow{Links: cfg.Links, Clock: cfg.Base, Role: "producer"},
+		OnConnState: func(why error) { cfg.Links.Linked(event.LinkOf("producer", cfg.Name, cfg.Base.Now(), why)) },
 		Reconnected: func() { cfg.Links.Reconnected("producer", cfg.Base.Now()) },
 	})
 	return p

@@ -73,7 +73,7 @@ func (x *bench) drainWhileRunning() map[int64]int {
 				x.t.Errorf("Run ended with %v", err)
 			}
 			ended = true
-		case <-time.After(rabbittest.Patience):
+		case <-time.After(rabbittest.Timeout):
 			x.t.Fatal("neither a delivery nor the end")
 		}
 		if ended && len(seen) == len(x.slotBook.arrived) {
@@ -200,7 +200,7 @@ func TestMessagesThatAreToLackAnIDLackItAtTheBroker(t *testing.T) {
 	x.offer(0, 100)
 	x.finish()
 	empty := 0
-	for _, m := range x.Lying(t, x.Plan.Work) {
+	for _, m := range x.Messages(t, x.Plan.Work) {
 		if kind := x.factory.BadKind(m.Seq); (m.MessageID == "") != (kind == publish.EmptyID) {
 			t.Errorf("message %d has the id %q and is %q", m.Seq, m.MessageID, kind)
 		}

@@ -184,7 +184,7 @@ func (x *bench) await() {
 		if err != nil {
 			x.t.Errorf("Run ended with %v", err)
 		}
-	case <-time.After(rabbittest.Patience):
+	case <-time.After(rabbittest.Timeout):
 		x.t.Fatal("Run does not end")
 	}
 }
@@ -193,7 +193,7 @@ func (x *bench) await() {
 func (x *bench) copies() map[int64]int {
 	x.t.Helper()
 	copies := map[int64]int{}
-	for _, m := range x.Lying(x.t, x.Plan.Work) {
+	for _, m := range x.Messages(x.t, x.Plan.Work) {
 		copies[m.Seq]++
 		x.checkID(m.Seq, m.MessageID)
 	}

@@ -59,7 +59,7 @@ func (p *puppet) Publish(_ context.Context, token uint64, m *broker.Message) err
 	return nil
 }
 
-func (p *puppet) Hold() {}
+func (p *puppet) EnableBuffering() {}
 
 func (p *puppet) Flush() {
 	p.mu.Lock()

@@ -36,7 +36,7 @@ func versionAt(ctx context.Context, broker string) (product, version string, err
 		return "", "", err
 	}
 	defer b.Close()
-	return b.About(ctx)
+	return b.ServerInfo(ctx)
 }
 
 // removeQueues removes the queues of a run without a database, which keeps them because it cannot
@@ -54,7 +54,7 @@ func removeQueues(ctx context.Context, p *profile.Profile, id string) error {
 }
 
 // withQueues provisions a run's queues for another program, and removes everything afterwards.
-func withQueues(ctx context.Context, broker string, work func(admin.Site, *topology.Plan) (turn, error)) (figures turn, err error) {
+func withQueues(ctx context.Context, broker string, work func(admin.Namespace, *topology.Plan) (turn, error)) (figures turn, err error) {
 	like, err := runs.Profile("tools/lab/profiles/publish.yaml", "broker="+broker)
 	if err != nil {
 		return nil, err

@@ -121,7 +121,7 @@ func bottleneckTable(planted []plantRuns, calm []*result.Result) string {
 		before, after := p.runs[0].Latency.Sojourn.P95, p.advised.Latency.Sojourn.P95
 		helped := after <= wantAfter*before && p.advised.Verdict == result.Pass
 		rows = append(rows, []string{
-			p.name, strings.Join(answers, ", "), "`" + strings.Join(p.advice, " ") + "`", result.SpanText(before), result.SpanText(after), verdict(helped),
+			p.name, strings.Join(answers, ", "), "`" + strings.Join(p.advice, " ") + "`", result.DurationText(before), result.DurationText(after), verdict(helped),
 		})
 	}
 	alarms := 0
@@ -129,7 +129,7 @@ func bottleneckTable(planted []plantRuns, calm []*result.Result) string {
 		if r.Bottleneck.Named() {
 			alarms++
 		}
-		rows = append(rows, []string{"nothing: " + calmRuns[i].name, r.Bottleneck.Name, "", result.SpanText(r.Latency.Sojourn.P95), "", ""})
+		rows = append(rows, []string{"nothing: " + calmRuns[i].name, r.Bottleneck.Name, "", result.DurationText(r.Latency.Sojourn.P95), "", ""})
 	}
 	e, total := all[0].Environment, len(all)-len(calm)
 	return evidence.Table(measuredOn(all[0].Run.StartedAt, e.Host.CPUs, e.Broker.Version, e.Postgres.Version)+".", rows) + fmt.Sprintf(

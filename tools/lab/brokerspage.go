@@ -28,7 +28,7 @@ func (s *study) page() (string, error) {
 	table, notes := s.table()
 	var b strings.Builder
 	err = text.Execute(&b, map[string]any{
-		"Brokers": enumerate(namesOf(s.brokers)), "Absent": enumerate(s.absent), "Runs": result.Runs(s.turns), "Account": s.account(),
+		"Brokers": enumerate(namesOf(s.brokers)), "Absent": enumerate(s.absent), "Runs": result.RunsText(s.turns), "Account": s.account(),
 		"Table": evidence.Table(s.measured(), table), "Notes": notes, "Leased": enumerate(s.leased()), "Early": enumerate(s.early()),
 		"Command": failsAlways.command(s.brokers[len(s.brokers)-1]), "Mistakes": s.mistakes(),
 	})
@@ -181,7 +181,7 @@ func (s *study) measured() string {
 	for _, c := range s.cells {
 		for _, r := range c.runs {
 			all++
-			if slices.ContainsFunc(r.Findings, result.Finding.OfMachine) {
+			if slices.ContainsFunc(r.Findings, result.Finding.IsHostIssue) {
 				busy++
 			}
 			note(&days, r.Run.StartedAt.UTC().Format(time.DateOnly))

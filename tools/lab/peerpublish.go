@@ -29,7 +29,7 @@ var natsRate = regexp.MustCompile(`([\d,]+) msgs/sec`)
 // measureNATSBench runs nats bench against a work queue, with the same headers as spillway's
 // messages, since the server parses and stores them.
 func measureNATSBench(ctx context.Context) (turn, error) {
-	return withQueues(ctx, natsBench.broker, func(site admin.Site, plan *topology.Plan) (turn, error) {
+	return withQueues(ctx, natsBench.broker, func(site admin.Namespace, plan *topology.Plan) (turn, error) {
 		subject := site.Scope() + "." + strings.ReplaceAll(plan.Work, ".", "-") + "." + envelope.TypeOrderCreated
 		arguments := headerFlags{"--no-context", "bench", "js", "pub", "async", subject, "--stream", site.Scope(),
 			"--size", peerSize, "--batch", peerWindow, "--msgs", "200000", "--no-progress"}
@@ -93,7 +93,7 @@ func measureKafkaPerfTest(ctx context.Context) (turn, error) {
 	}
 	defer os.RemoveAll(dir)
 	file := filepath.Join(dir, "producer.properties")
-	return withQueues(ctx, kafkaPerfTest.broker, func(site admin.Site, plan *topology.Plan) (turn, error) {
+	return withQueues(ctx, kafkaPerfTest.broker, func(site admin.Namespace, plan *topology.Plan) (turn, error) {
 		record := kafkaRecord(site.Scope())
 		text, err := producerProperties(kafkaPerfTest.server(), record)
 		if err == nil {

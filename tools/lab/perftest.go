@@ -79,7 +79,7 @@ func measurePerfTest(ctx context.Context, warmup int, flags []string) (turn, err
 	if err != nil {
 		return nil, errAddress
 	}
-	return withQueues(ctx, perfTest.broker, func(site admin.Site, _ *topology.Plan) (turn, error) {
+	return withQueues(ctx, perfTest.broker, func(site admin.Namespace, _ *topology.Plan) (turn, error) {
 		cmd := perfTest.command(ctx, "--message-properties", perfTestProperties(site.Scope()), "--quorum-queue", "--queue", "peer", "--flag", "persistent", "--flag", "mandatory", "--size", peerSize,
 			"--confirm", peerWindow, "--qos", peerWindow, "--multi-ack-every", "100", "--metrics-format", "default", "--time", strconv.Itoa(warmup+10))
 		cmd.Args = append(cmd.Args, flags...)

@@ -132,7 +132,7 @@ func (s *setting) miss(f *planFigure) (share float64, ok bool) {
 		return math.Inf(1), true
 	}
 	median := stats.Median(measured)
-	from, to := predicted.Between()
+	from, to := predicted.Range()
 	if nearest := min(max(median, from), to); nearest != median {
 		return (nearest - median) / math.Abs(median), true
 	}
@@ -192,7 +192,7 @@ func (f *planFigure) summaryOf(all []setting) []string {
 		if share >= largest {
 			largest, where = share, s.name
 		}
-		if from, to := s.predicted[f.path].Between(); from != to {
+		if from, to := s.predicted[f.path].Range(); from != to {
 			intervals++
 		}
 	}

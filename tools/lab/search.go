@@ -77,7 +77,7 @@ func compareSearch(ctx context.Context, q *question) (*searched, error) {
 func (s *searched) runAround(ctx context.Context, middle float64) error {
 	for turn := 1; turn <= runsEach+1; turn++ {
 		for k := -stepsEach; k <= stepsEach; k++ {
-			at := s.around.Within(middle * math.Pow(step, float64(k)))
+			at := s.around.Clamp(middle * math.Pow(step, float64(k)))
 			if turn > runsEach && !s.around.Split(at) {
 				continue
 			}

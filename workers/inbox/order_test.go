@@ -165,7 +165,7 @@ func (b *bench) drive(events []inbox.Claim) map[event.Result]int {
 	}
 	var mu sync.Mutex
 	counts, left := map[event.Result]int{}, len(events)
-	deadline := time.Now().Add(postgrestest.Patience)
+	deadline := time.Now().Add(postgrestest.Timeout)
 	var callers sync.WaitGroup
 	for range 16 {
 		callers.Go(func() {

@@ -31,7 +31,7 @@ func newBatch(tb testing.TB, pool *pgxpool.Pool, o inbox.BatchOptions) *inbox.Ba
 	tb.Helper()
 	b := inbox.NewBatch(pool, o)
 	tb.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), postgrestest.Patience) // the test's own is done by now
+		ctx, cancel := context.WithTimeout(context.Background(), postgrestest.Timeout) // the test's own is done by now
 		defer cancel()
 		must.Do(tb, b.Close(ctx))
 	})

@@ -68,7 +68,7 @@ type Row struct {
 	NoData string         // why there is nothing to compare; if set, the numbers are 0
 
 	ValuesA, ValuesB []float64    // one per run
-	SplitA, SplitB   *stats.Parts // nil unless the side's values are bimodal
+	SplitA, SplitB   *stats.Modes // nil unless the side's values are bimodal
 }
 
 // Change is the verdict on one metric.
@@ -102,7 +102,7 @@ func (r Row) Change() Change {
 }
 
 // MinMeanPairs is the number of pairs that Row.Mean needs.
-const FewestPairs = 4
+const MinMeanPairs = 4
 
 // Mean returns confidence bounds for the geometric mean of the pairs' ratios, by Student's t on
 // their logarithms. below and above are the error probabilities of the two bounds. It detects a
@@ -119,7 +119,7 @@ func (r Row) Mean(below, above float64) (low, high float64) {
 			return 0, math.Inf(1)
 		}
 	}
-	if len(logs) < FewestPairs {
+	if len(logs) < MinMeanPairs {
 		return 0, math.Inf(1)
 	}
 	low, high = stats.MeanBounds(logs, below, above)

@@ -224,14 +224,14 @@ func TestTheAnswerComesFirst(t *testing.T) {
 func TestRunsOfSeveralMachinesAreNoLikeSides(t *testing.T) {
 	t.Parallel()
 	a, b := side("a", 6, 40, 1), side("b", 6, 40, 2)
-	if c := compared(t, a, b, Options{}); len(c.Environments) > 0 || Elsewhere(a.Runs[0], b.Runs[5]) != nil {
+	if c := compared(t, a, b, Options{}); len(c.Environments) > 0 || MachineDifference(a.Runs[0], b.Runs[5]) != nil {
 		t.Errorf("one machine: %v", c.Environments)
 	}
 	a.Runs[3].Environment.Host.CPUs, b.Runs[5].Environment.Host.CPUs = 8, 8
 	if c := compared(t, a, b, Options{}); len(c.Environments) != 1 || !c.Environments[0].OtherMachine() {
 		t.Errorf("two machines: %v", c.Environments)
 	}
-	if d := Elsewhere(a.Runs[0], b.Runs[5]); d == nil || d.String() != "host.cpus: 2 vs 8" {
+	if d := MachineDifference(a.Runs[0], b.Runs[5]); d == nil || d.String() != "host.cpus: 2 vs 8" {
 		t.Errorf("a run from elsewhere: %v", d)
 	}
 }

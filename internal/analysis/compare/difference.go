@@ -143,7 +143,7 @@ func environments(a, b []*result.Result) []Difference {
 
 // MachineDifference returns a difference that shows that two runs are from different machines, or
 // nil.
-func Elsewhere(a, b *result.Result) *Difference {
+func MachineDifference(a, b *result.Result) *Difference {
 	for _, d := range environments([]*result.Result{a}, []*result.Result{b}) {
 		if d.OtherMachine() {
 			return &d

@@ -20,7 +20,7 @@ const (
 )
 
 // ErrOtherProfile is returned when a directory holds runs of a different profile.
-var ErrOther = errors.New("holds runs of another profile; use another directory, or remove this one")
+var ErrOtherProfile = errors.New("holds runs of another profile; use another directory, or remove this one")
 
 // Series runs two variants in pairs and stores the results. It can be killed and resumed, since
 // runs that have a result are not repeated. Its directory is therefore tied to the two profiles,
@@ -63,7 +63,7 @@ func Order(pairs int) []Step {
 }
 
 // SideDir returns the directory of one side's runs.
-func (s *Series) Folder(side string) string { return filepath.Join(s.Dir, side) }
+func (s *Series) SideDir(side string) string { return filepath.Join(s.Dir, side) }
 
 // Go performs the runs that have no result yet. It returns the first error of a run,
 // ErrOtherProfile, or a file system error.
@@ -79,7 +79,7 @@ func (s *Series) Go(ctx context.Context) error {
 // returns ErrOtherProfile or a file system error.
 func (s *Series) Loop() (Loop, error) {
 	for _, side := range []string{A, B} {
-		if err := Claim(s.Folder(side), s.Profiles[side]); err != nil {
+		if err := Claim(s.SideDir(side), s.Profiles[side]); err != nil {
 			return Loop{}, err
 		}
 	}
@@ -87,7 +87,7 @@ func (s *Series) Loop() (Loop, error) {
 	spent, timed := time.Duration(0), 0 // excluding stored runs
 	run := func(ctx context.Context, step Step) (*result.Result, error) {
 		defer func() { done++ }()
-		dir := filepath.Join(s.Folder(step.Side), fmt.Sprintf("%02d", step.Pair))
+		dir := filepath.Join(s.SideDir(step.Side), fmt.Sprintf("%02d", step.Pair))
 		return Once(ctx, dir, func(ctx context.Context, dir string) (*result.Result, error) {
 			each := s.Expected
 			if timed > 0 {
@@ -120,7 +120,7 @@ func Claim(dir string, text []byte) error {
 	existing, err := os.ReadFile(file)
 	switch {
 	case err == nil && !profile.Same(existing, text):
-		return fmt.Errorf("%s %w", dir, ErrOther)
+		return fmt.Errorf("%s %w", dir, ErrOtherProfile)
 	case err == nil:
 		return nil
 	case !errors.Is(err, fs.ErrNotExist):
@@ -140,7 +140,7 @@ const (
 )
 
 func giveUp(attempts int, r *result.Result) bool {
-	return attempts >= triesNeighbours || attempts >= tries && !r.OnlyNeighbours()
+	return attempts >= triesNeighbours || attempts >= tries && !r.InvalidOnlyByCPUSteal()
 }
 
 // Once returns the stored result in dir if it is valid, and otherwise performs the run. A run that

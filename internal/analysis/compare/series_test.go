@@ -67,7 +67,7 @@ func TestAKilledSeriesGoesOnWhereItWas(t *testing.T) {
 		t.Errorf("%s, want %s, each once", got, want)
 	}
 	s.Profiles[B] = []byte("name: c")
-	if err := s.Go(t.Context()); !errors.Is(err, ErrOther) {
+	if err := s.Go(t.Context()); !errors.Is(err, ErrOtherProfile) {
 		t.Errorf("another profile in the same folder: %v", err)
 	}
 }
@@ -81,7 +81,7 @@ func TestAFolderStaysThatOfItsProfileAfterAnUpdate(t *testing.T) {
 	for _, c := range []struct {
 		text string
 		want error
-	}{{text, nil}, {text + "workers: {count: 2}\n", nil}, {text + "workers: {count: 3}\n", ErrOther}} {
+	}{{text, nil}, {text + "workers: {count: 2}\n", nil}, {text + "workers: {count: 3}\n", ErrOtherProfile}} {
 		if err := Claim(dir, []byte(c.text)); !errors.Is(err, c.want) {
 			t.Errorf("%q: %v, want %v", c.text, err, c.want)
 		}

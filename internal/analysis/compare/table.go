@@ -21,13 +21,13 @@ func (c *Comparison) Text(w io.Writer) error {
 	if c.Paired {
 		test = "paired sign test"
 	}
-	fmt.Fprintf(&b, "A  %s, %s\nB  %s, %s\n\n", result.Plain(c.A.Name), result.Runs(len(c.A.Runs)), result.Plain(c.B.Name), result.Runs(len(c.B.Runs)))
-	for _, line := range result.Align(c.cells()) {
+	fmt.Fprintf(&b, "A  %s, %s\nB  %s, %s\n\n", result.Plain(c.A.Name), result.RunsText(len(c.A.Runs)), result.Plain(c.B.Name), result.RunsText(len(c.B.Runs)))
+	for _, line := range result.AlignTable(c.cells()) {
 		fmt.Fprintln(&b, line)
 	}
 	fmt.Fprintf(&b, "\n  Values are medians, and the change is shown with its %s. p is from the %s, Holm-adjusted. ~ means not significant.\n", c.Interval(), test)
-	result.List(&b, "Settings that differ", differenceTexts(c.Settings))
-	result.List(&b, "Warnings", c.Warnings)
+	result.WriteList(&b, "Settings that differ", differenceTexts(c.Settings))
+	result.WriteList(&b, "Warnings", c.Warnings)
 	if len(c.Absent) > 0 {
 		fmt.Fprintf(&b, "\nNo run has %s.\n", strings.Join(c.Absent, ", "))
 	}
@@ -70,7 +70,7 @@ func (c *Comparison) certainty() string {
 	case tooFew != "":
 		return "none, because " + tooFew
 	}
-	runs := fmt.Sprintf("%d and %s", len(c.A.Runs), result.Runs(len(c.B.Runs)))
+	runs := fmt.Sprintf("%d and %s", len(c.A.Runs), result.RunsText(len(c.B.Runs)))
 	if c.Paired {
 		runs = fmt.Sprintf("%d pairs", len(c.A.Runs))
 	}

@@ -68,7 +68,7 @@ func withUnits(all []Difference) (out []Difference) {
 	for _, d := range all {
 		path := index.ReplaceAllString(d.Path, "[]$1")
 		if i := slices.IndexFunc(fields, func(f profile.Field) bool { return f.Path == path }); i >= 0 {
-			if path != d.Path && !fields[i].Need && (d.A == absent || d.B == absent) {
+			if path != d.Path && !fields[i].Required && (d.A == absent || d.B == absent) {
 				continue
 			}
 			d.Unit = fields[i].Unit

@@ -35,10 +35,10 @@ func (c *Comparison) bimodal() (out []string) {
 	for _, row := range c.Rows {
 		for _, side := range []struct {
 			of    Side
-			parts *stats.Parts
+			parts *stats.Modes
 		}{{c.A, row.SplitA}, {c.B, row.SplitB}} {
 			if side.parts != nil {
-				out = append(out, fmt.Sprintf("%s of %s: %s", row.Metric.Path, side.of.Name, Groups(*side.parts)))
+				out = append(out, fmt.Sprintf("%s of %s: %s", row.Metric.Path, side.of.Name, BimodalText(*side.parts)))
 			}
 		}
 	}
@@ -46,7 +46,7 @@ func (c *Comparison) bimodal() (out []string) {
 }
 
 // BimodalText describes the two groups of a bimodal sample.
-func Groups(p stats.Parts) string {
+func BimodalText(p stats.Modes) string {
 	return fmt.Sprintf("the runs form two groups, and %d of %d are %.1f times as high as the rest", p.High, p.Low+p.High, p.Ratio)
 }
 
@@ -60,11 +60,11 @@ func (c *Comparison) TooFew() string {
 		}
 		return ""
 	}
-	if stats.CanTell(n, m, metrics) {
+	if stats.CanDetect(n, m, metrics) {
 		return ""
 	}
 	needed := 1
-	for !stats.CanTell(needed, needed, metrics) {
+	for !stats.CanDetect(needed, needed, metrics) {
 		needed++
 	}
 	return fmt.Sprintf("%d and %d runs are too few for statistical significance: at least %d of each are needed", n, m, needed)

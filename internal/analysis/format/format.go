@@ -1,5 +1,5 @@
 // Package format formats the percentages, counts, rates and sizes in answers and reports. Durations
-// and other numbers are formatted by result.SpanText and result.NumberText.
+// and other numbers are formatted by result.DurationText and result.NumberText.
 package format
 
 import (

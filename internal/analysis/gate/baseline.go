@@ -35,10 +35,11 @@ var (
 	ErrExpired = errors.New("has expired; accept a new one with --accept REASON")
 	// ErrNoReason is returned by Accept if no reason is given.
 	ErrNoReason = errors.New("accepting a baseline requires a reason")
-	// ErrUnfit is returned by Accept for runs that cannot serve as a baseline.
-	ErrUnfit = errors.New("cannot serve as a baseline")
-	// ErrNotOurs is returned by Accept for a directory with runs that do not belong to a baseline.
-	ErrNotOurs = errors.New("already exists and is not part of a baseline: choose another directory")
+	// ErrInvalidBaseline is returned by Accept for runs that cannot serve as a baseline.
+	ErrInvalidBaseline = errors.New("cannot serve as a baseline")
+	// ErrNotBaselineDir is returned by Accept for a directory with runs that do not belong to a
+	// baseline.
+	ErrNotBaselineDir = errors.New("already exists and is not part of a baseline: choose another directory")
 )
 
 // Baseline is the reference for candidates: a profile and, optionally, results recorded with it.
@@ -103,7 +104,7 @@ func (b *Baseline) Runs() (compare.Side, error) {
 }
 
 // Accept writes a new baseline to dir and moves the previous acceptance to its history. It fills in
-// Medians and Runs from runs, which may be empty. It returns ErrNoReason, ErrUnfit, ErrNotOurs,
+// Medians and Runs from runs, which may be empty. It returns ErrNoReason, ErrUnfit, ErrNotBaselineDir,
 // ErrSchema or a file system error.
 func Accept(dir string, profile []byte, runs []*result.Result, as Acceptance) error {
 	if as.Reason == "" {
@@ -115,7 +116,7 @@ func Accept(dir string, profile []byte, runs []*result.Result, as Acceptance) er
 			why = "it is a duplicate"
 		}
 		if why != "" {
-			return fmt.Errorf("run %s %w: %s", r.Run.ID, ErrUnfit, why)
+			return fmt.Errorf("run %s %w: %s", r.Run.ID, ErrInvalidBaseline, why)
 		}
 	}
 	next, err := replace(dir)
@@ -164,7 +165,7 @@ func replace(dir string) (*Baseline, error) {
 	switch {
 	case errors.Is(err, ErrNoBaseline):
 		if _, err := os.Lstat(runs); err == nil {
-			return nil, fmt.Errorf("%s %w", runs, ErrNotOurs)
+			return nil, fmt.Errorf("%s %w", runs, ErrNotBaselineDir)
 		}
 		return &Baseline{Schema: Schema, History: []Acceptance{}, Dir: dir}, os.MkdirAll(dir, 0o755)
 	case err != nil:
@@ -178,7 +179,7 @@ func replace(dir string) (*Baseline, error) {
 // medians returns the medians of the gated metrics that every run has.
 func medians(runs []*result.Result) map[string]float64 {
 	out := map[string]float64{}
-	metrics := Gated(Outside(runs))
+	metrics := Gated(IsUserService(runs))
 	for _, t := range tails {
 		metrics = append(metrics, compare.Metric{Path: t.path})
 	}

@@ -13,7 +13,7 @@ import (
 // Parameters of the sequential test. From firstLook pairs on, each pair is an interim look at which
 // the gate may stop; see Report.Settled.
 const (
-	firstLook    = compare.FewestPairs
+	firstLook    = compare.MinMeanPairs
 	defaultPairs = 10   // from here on, the rank-based test decides
 	minRankPairs = 8    // minimum for that test if no more pairs will come
 	passRisk     = 0.02 // probability per look of passing a regression beyond the limit
@@ -45,7 +45,7 @@ func (p Policy) check(row *compare.Row, metrics int) Check {
 	case tooMuch:
 		c.Status, c.Reason = inconclusive, fmt.Sprintf("worse by %s, which is not significant", c.size(c.Worse))
 	case row.SplitB != nil && row.SplitA == nil && high > c.Allowed:
-		c.Status, c.Reason = inconclusive, "in the candidate, "+compare.Groups(*row.SplitB)
+		c.Status, c.Reason = inconclusive, "in the candidate, "+compare.BimodalText(*row.SplitB)
 	case high < c.Allowed:
 		c.Sure = true
 	case pairs > 0 && pairs < minRankPairs:
@@ -81,7 +81,7 @@ func (c *Check) size(share float64) string {
 	case c.Tail:
 		return result.ValueText(c.Name, share*c.scale)
 	case c.ByWait:
-		return result.SpanText(share * c.Row.A)
+		return result.DurationText(share * c.Row.A)
 	default:
 		return format.Magnitude(share)
 	}
@@ -89,7 +89,7 @@ func (c *Check) size(share float64) string {
 
 // inconclusive returns the status of a metric that cannot be decided.
 func (p Policy) inconclusive(m compare.Metric) Status {
-	if m.Counted && !p.Asked {
+	if m.Counted && !p.Explicit {
 		return Noisy
 	}
 	return Undecided

@@ -37,7 +37,7 @@ type Policy struct {
 	// Explicit is set if the user chose the metrics. Otherwise a count that is too noisy, such as
 	// CPU time on a shared machine or WAL bytes on a shared server, is reported but not judged.
 	// Times are always judged.
-	Asked bool
+	Explicit bool
 }
 
 // Default returns the default policy. Ten pairs on a small machine can detect a 5 % change in a
@@ -111,7 +111,7 @@ func Gated(userService bool) []compare.Metric {
 }
 
 // IsUserService reports whether the runs measured a user's service.
-func Outside(runs []*result.Result) bool {
+func IsUserService(runs []*result.Result) bool {
 	if len(runs) == 0 {
 		return false
 	}
@@ -132,7 +132,7 @@ func Judge(name string, c *compare.Comparison, p Policy, at time.Time) *Report {
 	var own []Check // shown last
 	for i := range c.Rows {
 		check := p.check(&c.Rows[i], len(c.Rows))
-		if !strings.HasPrefix(check.Name, ownCosts) || p.Asked || p.OwnCost {
+		if !strings.HasPrefix(check.Name, ownCosts) || p.Explicit || p.OwnCost {
 			r.Checks = append(r.Checks, check)
 			continue
 		}
@@ -216,7 +216,7 @@ func orSet(d *compare.Difference) string {
 
 // ErrNoDoneSignal explains that a gate has nothing to judge because a user's service does not
 // report completed messages.
-var ErrUntold = errors.New("spillway cannot see which messages the service has completed; set service.done.sql or service.done.event in its profile")
+var ErrNoDoneSignal = errors.New("spillway cannot see which messages the service has completed; set service.done.sql or service.done.event in its profile")
 
 // ownCosts is the path prefix of spillway's own resource use.
 const ownCosts = "process."
@@ -236,7 +236,7 @@ func (c *Check) markInfo(why string) {
 func missing(c *compare.Comparison) (checks []Check) {
 	reason := "no run of either side has it"
 	if slices.ContainsFunc(slices.Concat(c.A.Runs, c.B.Runs), func(r *result.Result) bool { return r.Messages.Settled > 0 }) {
-		reason += ": " + ErrUntold.Error()
+		reason += ": " + ErrNoDoneSignal.Error()
 	}
 	decisive := slices.Concat(Gated(false), Gated(true))
 	for _, path := range c.Absent {

@@ -34,7 +34,7 @@ func judged(t *testing.T, was, now []*result.Result, paired bool) *Report {
 func judgedBy(t *testing.T, p Policy, was, now []*result.Result, paired bool) *Report {
 	t.Helper()
 	c, err := compare.Of(compare.Side{Name: "the baseline", Runs: was}, compare.Side{Name: "the candidate", Runs: now},
-		compare.Options{Metrics: Gated(Outside(now)), IfPresent: true, Paired: paired})
+		compare.Options{Metrics: Gated(IsUserService(now)), IfPresent: true, Paired: paired})
 	if err != nil && !errors.Is(err, compare.ErrNoUsableRuns) {
 		t.Fatal(err)
 	}
@@ -372,7 +372,7 @@ func TestWhatSpillwayItselfTakesDecidesNothingAboutAService(t *testing.T) {
 			t.Errorf("%s: %s, settled %v after %d pairs: %s\n%s", name, r.Status, r.Settled(), pairs, r.Headline(), strings.Join(r.notes(), "\n"))
 		}
 		policy := Default()
-		policy.Asked = true
+		policy.Explicit = true
 		if r := judgedBy(t, policy, was, now, true); r.Settled() && r.Status == Pass {
 			t.Errorf("%s: it decides nothing though somebody asked for it", name)
 		}

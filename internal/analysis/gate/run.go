@@ -64,10 +64,10 @@ func (g Gate) settled(baseline, candidate compare.Side) bool {
 func (g Gate) Judge(baseline, candidate compare.Side, paired bool) (*Report, error) {
 	baseline.Name, candidate.Name = "the baseline", "the candidate"
 	policy, metrics := g.Policy, g.Metrics
-	if policy.Asked = len(metrics) > 0; !policy.Asked {
-		metrics = Gated(Outside(candidate.Runs))
+	if policy.Explicit = len(metrics) > 0; !policy.Explicit {
+		metrics = Gated(IsUserService(candidate.Runs))
 	}
-	c, err := compare.Of(baseline, candidate, compare.Options{Metrics: metrics, IfPresent: !policy.Asked, Paired: paired})
+	c, err := compare.Of(baseline, candidate, compare.Options{Metrics: metrics, IfPresent: !policy.Explicit, Paired: paired})
 	if err != nil && !errors.Is(err, compare.ErrNoUsableRuns) && !c.Broke(candidate) { // otherwise the report describes the problem
 		return nil, err
 	}

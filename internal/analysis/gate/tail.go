@@ -46,7 +46,7 @@ func (p Policy) tails(c *compare.Comparison) (checks []Check) {
 			continue
 		}
 		check := p.tail(c, t)
-		if p.Asked && check.Status != Unknown {
+		if p.Explicit && check.Status != Unknown {
 			check.markInfo("--metric does not name it")
 		}
 		checks = append(checks, check)

@@ -180,10 +180,10 @@ func (r *Report) Text(w io.Writer) error {
 		fmt.Fprintf(&b, "%s\n", result.Plain(words))
 	}
 	fmt.Fprintln(&b)
-	for _, line := range result.Align(r.cells()) {
+	for _, line := range result.AlignTable(r.cells()) {
 		fmt.Fprintln(&b, line)
 	}
-	result.List(&b, "Notes", r.notes())
+	result.WriteList(&b, "Notes", r.notes())
 	_, err := io.WriteString(w, b.String())
 	return err
 }
@@ -191,13 +191,13 @@ func (r *Report) Text(w io.Writer) error {
 // Markdown writes the report for a CI job summary or a pull request comment.
 func (r *Report) Markdown(w io.Writer) error {
 	var b strings.Builder
-	fmt.Fprintf(&b, "**%s**\n\n", result.Markdown(r.Headline()))
+	fmt.Fprintf(&b, "**%s**\n\n", result.EscapeMarkdown(r.Headline()))
 	if words := r.Certainty(); words != "" {
-		fmt.Fprintf(&b, "%s\n\n", result.Markdown(words))
+		fmt.Fprintf(&b, "%s\n\n", result.EscapeMarkdown(words))
 	}
 	for i, row := range r.cells() {
 		for k := range row {
-			row[k] = result.Markdown(row[k])
+			row[k] = result.EscapeMarkdown(row[k])
 		}
 		fmt.Fprintf(&b, "| %s |\n", strings.Join(row, " | "))
 		if i == 0 {
@@ -207,7 +207,7 @@ func (r *Report) Markdown(w io.Writer) error {
 	if notes := r.notes(); len(notes) > 0 {
 		fmt.Fprintln(&b)
 		for _, note := range notes {
-			fmt.Fprintf(&b, "- %s\n", result.Markdown(note))
+			fmt.Fprintf(&b, "- %s\n", result.EscapeMarkdown(note))
 		}
 	}
 	_, err := io.WriteString(w, b.String())

@@ -60,7 +60,7 @@ func count(runs []*result.Result, expression string) outcomes {
 func unmetExpectations(runs []*result.Result) outcomes {
 	o := outcomes{runs: len(runs)}
 	for _, r := range runs {
-		if message, found := r.Said(result.CodeExpectation); found {
+		if message, found := r.FindingMessage(result.CodeExpectation); found {
 			o.missed, o.example = o.missed+1, message
 		}
 	}

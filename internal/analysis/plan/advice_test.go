@@ -20,7 +20,7 @@ func single(t *testing.T, sets ...string) *profile.Profile {
 }
 
 // planSingle plans for such consumers from two calm runs. sets are given as with --set.
-func planSingle(t *testing.T, req plan.Ask, sets ...string) *plan.Plan {
+func planSingle(t *testing.T, req plan.Request, sets ...string) *plan.Plan {
 	t.Helper()
 	for _, set := range sets {
 		path, _, _ := strings.Cut(set, "=")
@@ -54,7 +54,7 @@ func TestMake_onlyASaturatedServerIsALimit(t *testing.T) {
 		r, p := measured("far"), single(t)
 		r.Rates.Applied, r.Bottleneck = result.Number(33), row.bottleneck
 		r.Dir = folder(t, "1,33,0,30,closed,", "2,33,0,60,closed,", "3,33,0,90,closed,", "4,33,0,120,closed,")
-		made := planned(t, plan.Ask{Rate: 400}, p, calibrated(t, plan.Run{Result: r, Profile: p}))
+		made := planned(t, plan.Request{Rate: 400}, p, calibrated(t, plan.Run{Result: r, Profile: p}))
 		if made.Asked.Stacks != row.stacks || made.Met != row.bottleneck.Server() || !made.Met && made.Undecided == "" {
 			t.Errorf("%s: %s on %d brokers, want %d", name, made.Verdict(), made.Asked.Stacks, row.stacks)
 		}
@@ -66,7 +66,7 @@ func TestPredict_followsDelaysAndPool(t *testing.T) {
 	t.Parallel()
 	goodput := func(what string, measuredWith, sets []string, want float64) {
 		c := from(t, single(t, measuredWith...), "one")
-		f := must.Get(plan.Play(single(t, append(sets, "load.rate=1000", "load.duration=10s")...), c, 0, plan.FinalEvents))(t)
+		f := must.Get(plan.Simulate(single(t, append(sets, "load.rate=1000", "load.duration=10s")...), c, 0, plan.FinalEvents))(t)
 		near(t, what, *f.Result.Rates.Applied, want, 0.05)
 	}
 	goodput("three round trips of 50 ms", nil, []string{"network.database_delay=50ms"}, 4/0.155)
@@ -84,10 +84,10 @@ func TestCalibrate_takesDatabaseTimeFromStages(t *testing.T) {
 
 func TestMake_ignoredKeyIsNeverGood(t *testing.T) {
 	t.Parallel()
-	if made := planSingle(t, plan.Ask{Rate: 20}); made.Certainty.Level != plan.Good {
+	if made := planSingle(t, plan.Request{Rate: 20}); made.Certainty.Level != plan.Good {
 		t.Errorf("%+v, want good", made.Certainty)
 	}
-	wantText(t, planSingle(t, plan.Ask{Rate: 20}, "load.sku_draw.hot_share=0.5"), "Confidence: poor", "the plan ignores load.sku_draw.hot_share=0.5")
+	wantText(t, planSingle(t, plan.Request{Rate: 20}, "load.sku_draw.hot_share=0.5"), "Confidence: poor", "the plan ignores load.sku_draw.hot_share=0.5")
 }
 
 func TestMake_starvedRunIsADoubt(t *testing.T) {
@@ -95,13 +95,13 @@ func TestMake_starvedRunIsADoubt(t *testing.T) {
 	r, p := measured("starved"), single(t)
 	r.Findings = []result.Finding{{Severity: result.Warning, Code: "generator-lagged"}}
 	c := calibrated(t, plan.Run{Result: measured("calm"), Profile: p}, plan.Run{Result: r, Profile: p})
-	wantText(t, planned(t, plan.Ask{Rate: 20}, p, c), "Confidence: fair", "short of CPU in 1 run")
+	wantText(t, planned(t, plan.Request{Rate: 20}, p, c), "Confidence: fair", "short of CPU in 1 run")
 }
 
 func TestMake_unevenHandlersGetASmallPrefetch(t *testing.T) {
 	t.Parallel()
 	uneven := []string{"workers.service.distribution=lognormal", "workers.service.sigma=1", "workers.service.mean=400ms", "workers.handler_timeout=1m"}
-	req := plan.Ask{Rate: 35, SLOs: slo(t, "latency_seconds.sojourn.p99<3500ms")}
+	req := plan.Request{Rate: 35, SLOs: slo(t, "latency_seconds.sojourn.p99<3500ms")}
 	small, large := planSingle(t, req, uneven...), planSingle(t, req, append(uneven, "workers.prefetch=10")...)
 	if workers := number(t, small, "workers.count"); !small.Met || number(t, small, "workers.prefetch") != 1 || workers > 20 {
 		t.Errorf("want prefetch 1 and at most 20 workers:\n%s", text(t, small))
@@ -114,7 +114,7 @@ func TestMake_unevenHandlersGetASmallPrefetch(t *testing.T) {
 func TestMake_keepsWhatIsSet(t *testing.T) {
 	t.Parallel()
 	sets := []string{"workers.count=3", "retry.attempts=3", "retry.max_age=10s", "topology.time_scale=0.5", "topology.tiers=[1s, 1m]"}
-	made := planSingle(t, plan.Ask{Rate: 5, Outage: 2 * time.Minute, SLOs: slo(t, "oldest_age_seconds.unsettled.max<140s")}, sets...)
+	made := planSingle(t, plan.Request{Rate: 5, Outage: 2 * time.Minute, SLOs: slo(t, "oldest_age_seconds.unsettled.max<140s")}, sets...)
 	for _, set := range made.Sets() {
 		path, _, _ := strings.Cut(set, "=")
 		if !slices.Contains(sets, set) && slices.ContainsFunc(sets, func(given string) bool { return strings.HasPrefix(given, path+"=") }) {
@@ -126,7 +126,7 @@ func TestMake_keepsWhatIsSet(t *testing.T) {
 
 func TestMake_badDaySlowsTheHandlersWork(t *testing.T) {
 	t.Parallel()
-	made := planSingle(t, plan.Ask{Rate: 20}, "workers.service.mean=1s")
+	made := planSingle(t, plan.Request{Rate: 20}, "workers.service.mean=1s")
 	near(t, "utilisation if 10 % slower", *made.Pessimistic.Utilisation, 1.1**made.Simulated.Utilisation, 0.001)
 	wantText(t, made, "workers.count=24 ", "at no more than 95 % utilisation", "database connections: 24",
 		"with one worker fewer: met at the measured speed, but if 10 % slower, utilisation is 96 %, above 95 %")
@@ -137,7 +137,7 @@ func TestMake_advisesOnlyWhatRuns(t *testing.T) {
 	r := measured("one")
 	r.Environment.Postgres.Settings = map[string]string{"max_connections": "100"}
 	p := single(t, "workers.service.mean=8s")
-	made := planned(t, plan.Ask{Rate: 50}, p, calibrated(t, plan.Run{Result: r, Profile: single(t)}))
+	made := planned(t, plan.Request{Rate: 50}, p, calibrated(t, plan.Run{Result: r, Profile: single(t)}))
 	if workers := number(t, made, "workers.count"); !made.Met || workers > 256 || *made.Connections > 80 || number(t, made, "workers.concurrency") != 2 {
 		t.Errorf("want at most 256 workers of 2 handlers, on a pool:\n%s", text(t, made))
 	}
@@ -158,16 +158,16 @@ func TestMake_missedHasAReason(t *testing.T) {
 		"handlers exceed workers.handler_timeout=10s":    {0.05, slow[:1]},
 		"a run would reject these settings":              {20, []string{"workers.service.mean=1s", "workers.scale.most=4"}},
 	} {
-		wantText(t, planSingle(t, plan.Ask{Rate: row.rate}, row.sets...), "MISSED", want)
+		wantText(t, planSingle(t, plan.Request{Rate: row.rate}, row.sets...), "MISSED", want)
 	}
-	wantText(t, planSingle(t, plan.Ask{Rate: 0.05}, slow...), "MET  0.05 msg/s", "workers.prefetch=1 ")
-	wantText(t, planSingle(t, plan.Ask{Rate: 0.05, Outage: 2 * time.Minute}), "MET  0.05 msg/s")
+	wantText(t, planSingle(t, plan.Request{Rate: 0.05}, slow...), "MET  0.05 msg/s", "workers.prefetch=1 ")
+	wantText(t, planSingle(t, plan.Request{Rate: 0.05, Outage: 2 * time.Minute}), "MET  0.05 msg/s")
 }
 
 func TestMake_backlog(t *testing.T) {
 	t.Parallel()
 	const work = "workers.service.mean=195ms" // five messages a second for each worker
-	now := planSingle(t, plan.Ask{Backlog: 180_000}, work)
+	now := planSingle(t, plan.Request{Backlog: 180_000}, work)
 	if len(now.Drain) != 5 || now.Drain[0].Workers != 4 || number(t, now, "workers.count") != 4 {
 		t.Fatalf("want the measured workers and four doublings:\n%s", text(t, now))
 	}
@@ -175,13 +175,13 @@ func TestMake_backlog(t *testing.T) {
 		near(t, "drain seconds", *row.Seconds, 180_000/(5*float64(row.Workers)), 0.03)
 	}
 	// 200/s for the backlog and 50/s of new messages, if 10 % slower.
-	within := planSingle(t, plan.Ask{Backlog: 180_000, Rate: 50, Within: 15 * time.Minute}, work)
+	within := planSingle(t, plan.Request{Backlog: 180_000, Rate: 50, Within: 15 * time.Minute}, work)
 	near(t, "workers", number(t, within, "workers.count"), 56, 0.03)
 	if !within.Met || within.Drain[0].Seconds != nil || *within.Pessimistic.DrainSeconds > 920 {
 		t.Errorf("want it met, and never with four workers:\n%s", text(t, within))
 	}
-	wantText(t, planSingle(t, plan.Ask{Backlog: 180_000, Within: time.Minute}, work, "workers.rate_limit=100"), "MISSED", "not within 60.0 s", "workers.rate_limit=100")
-	wantText(t, planSingle(t, plan.Ask{Backlog: 180_000, Within: time.Minute}, "workers.service.mean=20ms"), "UNDECIDED", "untested rate")
+	wantText(t, planSingle(t, plan.Request{Backlog: 180_000, Within: time.Minute}, work, "workers.rate_limit=100"), "MISSED", "not within 60.0 s", "workers.rate_limit=100")
+	wantText(t, planSingle(t, plan.Request{Backlog: 180_000, Within: time.Minute}, "workers.service.mean=20ms"), "UNDECIDED", "untested rate")
 }
 
 func TestCheck_theRunDecides(t *testing.T) {
@@ -190,7 +190,7 @@ func TestCheck_theRunDecides(t *testing.T) {
 	r := measured("slow")
 	r.Rates.Applied = result.Number(10)
 	c := calibrated(t, plan.Run{Result: r, Profile: single(t)})
-	req := plan.Ask{Rate: 40, SLOs: slo(t, "latency_seconds.sojourn.p99<1s"), Stacks: 1, Queues: 1}
+	req := plan.Request{Rate: 40, SLOs: slo(t, "latency_seconds.sojourn.p99<1s"), Stacks: 1, Queues: 1}
 	for want, row := range map[string]struct{ goodput, p99 float64 }{
 		"MET  40 msg/s": {42, 0.2},
 		"because latency_seconds.sojourn.p99<1s is missed: measured 12.0 s": {42, 12},
@@ -229,7 +229,7 @@ func TestCheck_smallBacklog(t *testing.T) {
 	p, drain := single(t), 6000.0
 	made := &plan.Plan{Settings: []plan.Setting{{Path: "workers.count", Value: "2"}}}
 	made.Asked.Stacks, made.Asked.Queues, made.Asked.Backlog, made.Asked.Arrivals, made.Simulated.DrainSeconds = 1, 1, 180_000, "poisson", &drain
-	check := must.Get(plan.NewCheck(made, plan.Ask{Backlog: 180_000, Rate: 2, Stacks: 1, Queues: 1}, p, nil, 3*time.Second))(t)
+	check := must.Get(plan.NewCheck(made, plan.Request{Backlog: 180_000, Rate: 2, Stacks: 1, Queues: 1}, p, nil, 3*time.Second))(t)
 	if !slices.Contains(check.Sets, "load.backlog=200") || !slices.Contains(check.Sets, "load.duration=1m40s") {
 		t.Errorf("settings %v, want a backlog of 200, and 200 messages on top", check.Sets)
 	}

@@ -41,7 +41,7 @@ type Plan struct {
 	Next         []Next        `json:"next"`
 }
 
-func newPlan(req Ask) *Plan {
+func newPlan(req Request) *Plan {
 	return &Plan{
 		Schema: Schema, Command: "plan",
 		Asked: Asked{

@@ -72,7 +72,7 @@ func (pl *planner) drainTable() error {
 		p := *pl.p
 		other := pl.with(pl.c, &p)
 		other.resize(sizing{workers, p.Workers.Concurrency, pl.spare})
-		f, err := Play(&p, pl.c, 0, searchEvents)
+		f, err := Simulate(&p, pl.c, 0, searchEvents)
 		if err != nil {
 			return err
 		}

@@ -45,7 +45,7 @@ type Calibration struct {
 	Hardware string        // description of the measured machine and servers
 	Inbox    string        // inbox.strategy of the runs
 	Used     []string      // ids of the runs
-	LeftOut  []string      // excluded runs, with the reasons
+	Excluded []string      // excluded runs, with the reasons
 	Size     int           // body size of the first run, in bytes
 
 	unstalled      sim.Times        // Database without stalls; empty if none were recorded
@@ -77,20 +77,20 @@ func Calibrate(runs []Run) (*Calibration, error) {
 	var lacking error
 	for _, r := range runs {
 		id := r.Result.Run.ID
-		if r.Profile.Service.Given() {
+		if r.Profile.Service.Configured() {
 			return nil, fmt.Errorf("%w: run %s measured %w", ErrNoRun, id, errOwnService)
 		}
 		if r.Profile.Broker != profile.BrokerRabbitMQ {
 			return nil, fmt.Errorf("%w: run %s was on %w", ErrNoRun, id, errOtherBroker)
 		}
 		if why := c.exclusionReason(r); why != "" {
-			c.LeftOut = append(c.LeftOut, id+": "+why)
+			c.Excluded = append(c.Excluded, id+": "+why)
 			continue
 		}
 		mean, err := c.add(r)
 		if errors.Is(err, ErrNoMetric) {
 			lacking = fmt.Errorf("result %s %w", id, err)
-			c.LeftOut = append(c.LeftOut, id+" "+err.Error())
+			c.Excluded = append(c.Excluded, id+" "+err.Error())
 			continue
 		}
 		if err != nil {
@@ -100,7 +100,7 @@ func Calibrate(runs []Run) (*Calibration, error) {
 		c.Used = append(c.Used, id)
 	}
 	if len(c.Used) == 0 {
-		return nil, cmp.Or(lacking, fmt.Errorf("%w: %s", ErrNoRun, strings.Join(c.LeftOut, "; ")))
+		return nil, cmp.Or(lacking, fmt.Errorf("%w: %s", ErrNoRun, strings.Join(c.Excluded, "; ")))
 	}
 	c.Spread = (slices.Max(means) - slices.Min(means)) / slices.Min(means)
 	c.countStalls()

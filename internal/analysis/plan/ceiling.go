@@ -196,7 +196,7 @@ func bottlenecks(all []throughput) []string {
 	}
 	out := make([]string, len(kinds))
 	for i, kind := range kinds {
-		out[i] = fmt.Sprintf("%s, up to %s (%s)", result.Runs(runs[kind]), format.Rate(maxRate[kind]), kind)
+		out[i] = fmt.Sprintf("%s, up to %s (%s)", result.RunsText(runs[kind]), format.Rate(maxRate[kind]), kind)
 	}
 	return out
 }

@@ -18,7 +18,7 @@ type Certainty struct {
 	Margin      float64  `json:"margin"` // fraction by which handlers and servers may be slower than measured
 	Reasons     []string `json:"reasons"`
 	Calibration []string `json:"calibration"` // ids of the runs used
-	LeftOut     []string `json:"left_out"`    // excluded runs, with the reasons
+	Excluded    []string `json:"left_out"`    // excluded runs, with the reasons
 	Hardware    string   `json:"hardware"`    // that the plan applies to
 	Bottlenecks []string `json:"bottlenecks"` // of the runs used
 	Ignored     []string `json:"ignored"`     // settings that are not modelled
@@ -78,7 +78,7 @@ func (c *Certainty) grade() {
 func (pl *planner) certainty(f *Forecast) {
 	c := pl.c
 	out := Certainty{
-		Margin: c.margin(), Reasons: append([]string{}, pl.plan.Certainty.Reasons...), Calibration: c.Used, LeftOut: append([]string{}, c.LeftOut...),
+		Margin: c.margin(), Reasons: append([]string{}, pl.plan.Certainty.Reasons...), Calibration: c.Used, Excluded: append([]string{}, c.Excluded...),
 		Hardware: c.Hardware, Bottlenecks: bottlenecks(c.throughputs), Ignored: append(append([]string{}, f.Missing...), ignored(pl.p, c.measured)...),
 	}
 	out.addRunCaveats(c.throughputs)
@@ -122,12 +122,12 @@ func (c *Certainty) addRunCaveats(runs []throughput) {
 func (c *Certainty) addCPUCaveat(runs []throughput) {
 	starved := 0
 	for _, t := range runs {
-		if slices.ContainsFunc(t.Result.Findings, result.Finding.OwnLimit) {
+		if slices.ContainsFunc(t.Result.Findings, result.Finding.IsOwnLimit) {
 			starved++
 		}
 	}
 	if starved > 0 {
-		c.addCaveat("spillway was short of CPU in %s, so the system may be faster than measured", result.Runs(starved))
+		c.addCaveat("spillway was short of CPU in %s, so the system may be faster than measured", result.RunsText(starved))
 	}
 }
 
@@ -170,7 +170,7 @@ func (f *Forecast) findUncertain(p *profile.Profile, c *Calibration, events floa
 	}
 	f.uncertain = map[string]string{}
 	for _, m := range f.Measures() {
-		from, to := m.Between()
+		from, to := m.Range()
 		other := numberAt(slow.Result, m.Path)
 		switch {
 		case all != "":
@@ -186,10 +186,10 @@ func (f *Forecast) findUncertain(p *profile.Profile, c *Calibration, events floa
 
 // borderline returns the objectives that hold in only some of the simulated runs.
 func (f *Forecast) borderline(slos []profile.Threshold) (open []string) {
-	if f.Least == nil {
+	if f.Min == nil {
 		return nil
 	}
-	low, high := judge(slos, f.Least), judge(slos, f.Greatest)
+	low, high := judge(slos, f.Min), judge(slos, f.Max)
 	for i := range slos {
 		if low[i].OK != high[i].OK {
 			open = append(open, low[i].Expression)

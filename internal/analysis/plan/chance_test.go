@@ -38,7 +38,7 @@ func TestAPlanSaysWhatARunShows(t *testing.T) {
 			for _, m := range f.Measures() {
 				told[m.Path] = m
 			}
-			if from, to := told["oldest_age_seconds.unsettled.max"].Between(); len(p.Faults) == 0 && from == to {
+			if from, to := told["oldest_age_seconds.unsettled.max"].Range(); len(p.Faults) == 0 && from == to {
 				t.Errorf("the oldest message of a calm load is told to be %v s old, although chance decides", from)
 			}
 			others := otherRuns(t, p, c)
@@ -58,7 +58,7 @@ func TestAPlanSaysWhatARunShows(t *testing.T) {
 func otherRuns(t *testing.T, p *profile.Profile, c *plan.Calibration) (runs []*result.Result) {
 	t.Helper()
 	for turn := range 40 {
-		run := must.Get(plan.Play(p, c, 1000+turn, plan.FinalEvents))(t)
+		run := must.Get(plan.Simulate(p, c, 1000+turn, plan.FinalEvents))(t)
 		runs = append(runs, run.Result)
 	}
 	return runs
@@ -66,7 +66,7 @@ func otherRuns(t *testing.T, p *profile.Profile, c *plan.Calibration) (runs []*r
 
 // unlike counts the runs that are not as told: within 15 % of a number, or between two ends.
 func unlike(runs []*result.Result, path string, m plan.Measure, known bool) (wrong int) {
-	from, to := m.Between()
+	from, to := m.Range()
 	if from == to {
 		from, to = 0.85*from, 1.15*to
 	}
@@ -99,9 +99,9 @@ func TestChanceIsNamed(t *testing.T) {
 	t.Parallel()
 	p := settings(t, "workers.concurrency=8")
 	c := from(t, p, "one", "two")
-	c.Stalls = sim.Stalls{Lengths: sim.Same(200 * time.Millisecond), Between: 30 * time.Second}
+	c.Stalls = sim.Stalls{Lengths: sim.Constant(200 * time.Millisecond), Between: 30 * time.Second}
 	for bound, left := range map[string]bool{"170ms": true, "5s": false} {
-		made := planned(t, plan.Ask{Rate: 200, Size: p.Load.Size, SLOs: slo(t, "oldest_age_seconds.unsettled.max<"+bound)}, p, c)
+		made := planned(t, plan.Request{Rate: 200, Size: p.Load.Size, SLOs: slo(t, "oldest_age_seconds.unsettled.max<"+bound)}, p, c)
 		said := text(t, made)
 		if got := strings.Contains(said, "oldest_age_seconds.unsettled.max<"+bound+" holds in some simulated runs"); got != left || left == (made.Certainty.Level == plan.Good) {
 			t.Errorf("chance is named: %v, want %v, in\n%s", got, left, said)
@@ -154,7 +154,7 @@ func TestStallsAreNotCountedTwice(t *testing.T) {
 	t.Parallel()
 	p := settings(t, "load.rate=400", "workers.concurrency=8")
 	c := from(t, p, "one")
-	c.Ceiling, c.Stalls = 300, sim.Stalls{Lengths: sim.Same(200 * time.Millisecond), Between: 800 * time.Millisecond}
+	c.Ceiling, c.Stalls = 300, sim.Stalls{Lengths: sim.Constant(200 * time.Millisecond), Between: 800 * time.Millisecond}
 	f := must.Get(plan.Predict(p, c, plan.FinalEvents))(t)
 	near(t, "effects per second", *f.Result.Rates.Applied, 300, 0.1)
 }

@@ -21,8 +21,8 @@ func (pl *planner) fillPlan() error {
 		return err
 	}
 	plan.Simulated, plan.Formulas = pl.figures(pl.found), formulas
-	if f := pl.found; f.Least != nil {
-		plan.Least, plan.Greatest = pl.figures(&Forecast{Result: f.Least, Outcome: f.Outcome}), pl.figures(&Forecast{Result: f.Greatest, Outcome: f.Outcome})
+	if f := pl.found; f.Min != nil {
+		plan.Least, plan.Greatest = pl.figures(&Forecast{Result: f.Min, Outcome: f.Outcome}), pl.figures(&Forecast{Result: f.Max, Outcome: f.Outcome})
 	}
 	plan.Differences = plan.differences()
 	if pl.p.NeedsDatabase() {
@@ -157,10 +157,10 @@ func (p *Plan) differences() []string {
 		of   func(*Figures) *float64
 		show func(float64) string
 	}{
-		{"oldest age", func(f *Figures) *float64 { return f.OldestAgeMaxSeconds }, result.SpanText},
+		{"oldest age", func(f *Figures) *float64 { return f.OldestAgeMaxSeconds }, result.DurationText},
 		{"backlog", func(f *Figures) *float64 { return f.BacklogMessages }, format.Count[float64]},
 		{"peak retry rate", func(f *Figures) *float64 { return f.PeakReturnsPerSecond }, format.Count[float64]},
-		{"drain time", func(f *Figures) *float64 { return f.DrainSeconds }, result.SpanText},
+		{"drain time", func(f *Figures) *float64 { return f.DrainSeconds }, result.DurationText},
 	} {
 		simulated, formula := row.of(&p.Simulated), row.of(&p.Formulas)
 		if simulated == nil || formula == nil {

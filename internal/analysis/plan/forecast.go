@@ -22,7 +22,7 @@ type Forecast struct {
 
 	// Min and Max hold the range of each metric over the simulated runs. They are nil if only one
 	// run was simulated.
-	Least, Greatest *result.Result
+	Min, Max *result.Result
 }
 
 // predicted lists the path prefixes that a forecast fills in. All other counters are zero, and such
@@ -63,7 +63,7 @@ func Predict(p *profile.Profile, c *Calibration, events float64) (*Forecast, err
 }
 
 func predict(p *profile.Profile, c *Calibration, events, runs float64) (*Forecast, error) {
-	first, err := Play(p, c, 0, events)
+	first, err := Simulate(p, c, 0, events)
 	if err != nil {
 		return nil, err
 	}
@@ -73,7 +73,7 @@ func predict(p *profile.Profile, c *Calibration, events, runs float64) (*Forecas
 	}
 	all := []*result.Result{first.Result}
 	for replicate := 1; replicate < n; replicate++ {
-		f, err := Play(p, c, replicate, events)
+		f, err := Simulate(p, c, replicate, events)
 		if err != nil {
 			return nil, err
 		}
@@ -86,17 +86,17 @@ func predict(p *profile.Profile, c *Calibration, events, runs float64) (*Forecas
 // Simulate simulates one run. The same replicate number gives the same run. Like real runs,
 // replicates of a seeded profile share their messages. events limits the size of the simulation;
 // see sim.RunSlice.
-func Play(p *profile.Profile, c *Calibration, replicate int, events float64) (*Forecast, error) {
+func Simulate(p *profile.Profile, c *Calibration, replicate int, events float64) (*Forecast, error) {
 	if p.Seed == 0 {
 		own := *p
 		own.Seed = uint64(replicate) + 1
 		p = &own
 	}
-	if p.Service.Given() {
-		return nil, fmt.Errorf("profile %s %w: it is for %w", p.Name, ErrAsk, errOwnService)
+	if p.Service.Configured() {
+		return nil, fmt.Errorf("profile %s %w: it is for %w", p.Name, ErrRequest, errOwnService)
 	}
 	if p.Broker != profile.BrokerRabbitMQ {
-		return nil, fmt.Errorf("profile %s %w: it is for %w", p.Name, ErrAsk, errOtherBroker)
+		return nil, fmt.Errorf("profile %s %w: it is for %w", p.Name, ErrRequest, errOtherBroker)
 	}
 	s, err := systemOf(p, c.forNetwork(p))
 	if err != nil {
@@ -114,7 +114,7 @@ func Play(p *profile.Profile, c *Calibration, replicate int, events float64) (*F
 func (s *system) resultOf(p *profile.Profile, o *sim.Outcome) *result.Result {
 	r := &result.Result{}
 	r.Messages = result.Messages{
-		Offered: o.Offered, Applied: o.Applied, Refused: o.Refused, Parked: o.ParkedInAll(), Delivered: o.Deliveries,
+		Offered: o.Offered, Applied: o.Applied, Refused: o.Refused, Parked: o.TotalParked(), Delivered: o.Deliveries,
 		RetriesScheduled: o.Retries, QueuedAtEnd: o.Left, ParkedByReason: make(map[string]int64),
 	}
 	for reason, n := range o.Parked {
@@ -201,7 +201,7 @@ func (s *system) worstStorm(o *sim.Outcome, loadEnd time.Duration) result.Storm 
 			Synchronisation: result.Number(m.Synchronisation), DebtMax: result.Number(float64(m.DebtMax)),
 			AreaMessages: result.Number(m.AreaMessages), Outcome: string(m.Outcome),
 		}
-		if m.Back() {
+		if m.HasRecovered() {
 			found.RecoverySeconds = result.Seconds(m.Recovery)
 		}
 		if worst.Outcome == "" || worst.RecoverySeconds != nil && (found.RecoverySeconds == nil || *found.RecoverySeconds > *worst.RecoverySeconds) {
@@ -234,11 +234,11 @@ type Measure struct {
 
 // Range returns the range to report. Both ends equal Value unless the runs vary by more than 15 %.
 // The upper end is infinite for an event that may never happen.
-func (m Measure) Between() (from, to float64) { return reportedRange(m.Value, m.Least, m.Greatest) }
+func (m Measure) Range() (from, to float64) { return reportedRange(m.Value, m.Least, m.Greatest) }
 
 // Text formats the range with its unit.
 func (m Measure) Text() string {
-	from, to := m.Between()
+	from, to := m.Range()
 	return rangeText(from, to, func(x float64) string { return result.ValueText(m.Path, x) })
 }
 
@@ -247,7 +247,7 @@ func (f *Forecast) Measures() []Measure {
 	out := []Measure{}
 	for _, path := range result.Paths() {
 		if x := numberAt(f.Result, path); x != nil && Predicts(path) {
-			out = append(out, Measure{path, *x, numberAt(f.Least, path), numberAt(f.Greatest, path), f.uncertain[path]})
+			out = append(out, Measure{path, *x, numberAt(f.Min, path), numberAt(f.Max, path), f.uncertain[path]})
 		}
 	}
 	return out

@@ -15,7 +15,7 @@ import (
 // instancePlanner builds a plan for a user's service. Its handlers cannot be observed, so nothing
 // is simulated: throughput is interpolated between the measured instance counts.
 type instancePlanner struct {
-	req  Ask
+	req  Request
 	p    *profile.Profile
 	runs []throughput
 	plan *Plan
@@ -23,12 +23,12 @@ type instancePlanner struct {
 
 // BuildInstances plans service.count for a user's service. With runs at only one count the plan is
 // undecided, and Plan.Measure describes the missing run. Errors wrap ErrRequest or ErrNoRun.
-func MakeInstances(req Ask, p *profile.Profile, runs []Run) (*Plan, error) {
+func BuildInstances(req Request, p *profile.Profile, runs []Run) (*Plan, error) {
 	if err := req.check(); err != nil {
 		return nil, err
 	}
 	if req.Outage > 0 || req.Day != nil || req.Stacks > 1 || req.Queues > 1 || req.Disk > 0 || req.Memory > 0 {
-		return nil, fmt.Errorf("%w: your own service supports only --rate, --slo, --backlog and --within; use `spillway search --for outage` to test outages", ErrAsk)
+		return nil, fmt.Errorf("%w: your own service supports only --rate, --slo, --backlog and --within; use `spillway search --for outage` to test outages", ErrRequest)
 	}
 	if len(p.Service.Command) == 0 {
 		return nil, fmt.Errorf("%w: without service.command, spillway does not know how many instances ran; `spillway search` finds the rate that they sustain", ErrNoRun)
@@ -52,18 +52,18 @@ var loadKeys = []string{"service.count", "seed", "faults", "drain", "load.rate",
 // read keeps the runs of the same service on the same hardware, and the highest throughput at each
 // count.
 func (ip *instancePlanner) read(runs []Run) error {
-	c := Certainty{Margin: minMargin, Reasons: []string{}, LeftOut: []string{}}
+	c := Certainty{Margin: minMargin, Reasons: []string{}, Excluded: []string{}}
 	for _, r := range runs {
 		t := throughputOf(r)
 		if why := ip.exclusionReason(t); why != "" {
-			c.LeftOut = append(c.LeftOut, r.Result.Run.ID+": "+why)
+			c.Excluded = append(c.Excluded, r.Result.Run.ID+": "+why)
 			continue
 		}
 		ip.runs, c.Calibration = append(ip.runs, t), append(c.Calibration, r.Result.Run.ID)
 		ip.addRow(InstanceRow{r.Profile.Service.Count, t.rate, t.saturated(), r.Result.Run.ID})
 	}
 	if len(ip.runs) == 0 {
-		return fmt.Errorf("%w: %s", ErrNoRun, shortened(c.LeftOut))
+		return fmt.Errorf("%w: %s", ErrNoRun, shortened(c.Excluded))
 	}
 	slices.SortFunc(ip.plan.Instances, func(a, b InstanceRow) int { return a.Count - b.Count })
 	c.Hardware, c.Bottlenecks = hardwareOf(ip.runs[0].Result), bottlenecks(ip.runs)
@@ -75,7 +75,7 @@ func (ip *instancePlanner) read(runs []Run) error {
 // exclusionReason returns why a run is excluded, or "" if it is used.
 func (ip *instancePlanner) exclusionReason(t throughput) string {
 	switch {
-	case !t.Profile.Service.Given():
+	case !t.Profile.Service.Configured():
 		return "it measured the built-in workers"
 	case !t.Result.Measured() || t.Result.BrokeGuarantee():
 		return "it is invalid, was interrupted, or broke a guarantee"

@@ -32,25 +32,25 @@ func TestMakeInstances(t *testing.T) {
 	drained.Result.Dir = folder(t, "1,80,,900,,", "2,70,,800,,", "3,90,,700,,", "4,80,,600,,")
 	quick := slo(t, "latency_seconds.sojourn.p99<1s")
 	for name, row := range map[string]struct {
-		ask  plan.Ask
+		ask  plan.Request
 		runs []plan.Run
 		says []string
 	}{
-		"between the counts":       {plan.Ask{Rate: 200}, []plan.Run{one, four}, []string{"MET", "service.count=3 ", "Confidence: fair", "only one run at each count"}},
-		"a rate from the series":   {plan.Ask{Rate: 60}, []plan.Run{drained, four}, []string{"MET", "80   saturated"}},
-		"beyond them":              {plan.Ask{Rate: 800}, []plan.Run{one, four}, []string{"UNDECIDED", "service.count=10 ", "more than 400 msg/s"}},
-		"no gain":                  {plan.Ask{Rate: 200}, []plan.Run{one, serviceRun(t, 4, 500, 103)}, []string{"MISSED", "more instances do not help"}},
-		"one count":                {plan.Ask{Rate: 50}, []plan.Run{one}, []string{"UNDECIDED", "all runs have service.count=1"}},
-		"another configuration":    {plan.Ask{Rate: 50}, []plan.Run{one, other}, []string{"UNDECIDED", "differs from the first run in service.env"}},
-		"never saturated":          {plan.Ask{Rate: 60}, []plan.Run{serviceRun(t, 1, 50, 50), serviceRun(t, 2, 100, 100)}, []string{"MET", "fewer instances may be enough"}},
-		"an unmeasured objective":  {plan.Ask{Rate: 200, SLOs: quick}, []plan.Run{one, four}, []string{"UNDECIDED", "open    latency"}},
-		"an objective a run meets": {plan.Ask{Rate: 200, SLOs: quick}, []plan.Run{one, four, serviceRun(t, 4, 200, 200)}, []string{"MET", "service.count=4 "}},
-		"a backlog":                {plan.Ask{Backlog: 180_000, Within: 15 * time.Minute}, []plan.Run{one, four}, []string{"MET", "drained in 10 min 0 s with service.count=3"}},
+		"between the counts":       {plan.Request{Rate: 200}, []plan.Run{one, four}, []string{"MET", "service.count=3 ", "Confidence: fair", "only one run at each count"}},
+		"a rate from the series":   {plan.Request{Rate: 60}, []plan.Run{drained, four}, []string{"MET", "80   saturated"}},
+		"beyond them":              {plan.Request{Rate: 800}, []plan.Run{one, four}, []string{"UNDECIDED", "service.count=10 ", "more than 400 msg/s"}},
+		"no gain":                  {plan.Request{Rate: 200}, []plan.Run{one, serviceRun(t, 4, 500, 103)}, []string{"MISSED", "more instances do not help"}},
+		"one count":                {plan.Request{Rate: 50}, []plan.Run{one}, []string{"UNDECIDED", "all runs have service.count=1"}},
+		"another configuration":    {plan.Request{Rate: 50}, []plan.Run{one, other}, []string{"UNDECIDED", "differs from the first run in service.env"}},
+		"never saturated":          {plan.Request{Rate: 60}, []plan.Run{serviceRun(t, 1, 50, 50), serviceRun(t, 2, 100, 100)}, []string{"MET", "fewer instances may be enough"}},
+		"an unmeasured objective":  {plan.Request{Rate: 200, SLOs: quick}, []plan.Run{one, four}, []string{"UNDECIDED", "open    latency"}},
+		"an objective a run meets": {plan.Request{Rate: 200, SLOs: quick}, []plan.Run{one, four, serviceRun(t, 4, 200, 200)}, []string{"MET", "service.count=4 "}},
+		"a backlog":                {plan.Request{Backlog: 180_000, Within: 15 * time.Minute}, []plan.Run{one, four}, []string{"MET", "drained in 10 min 0 s with service.count=3"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			row.ask.Stacks, row.ask.Queues = 1, 1
-			made := must.Get(plan.MakeInstances(row.ask, row.runs[0].Profile, row.runs))(t)
+			made := must.Get(plan.BuildInstances(row.ask, row.runs[0].Profile, row.runs))(t)
 			wantText(t, made, row.says...)
 			if made.Verdict() != row.says[0] || name == "one count" && !slices.Contains(made.Measure, "service.count=2") {
 				t.Errorf("%s, and to measure %q", made.Verdict(), made.Measure)

@@ -59,7 +59,7 @@ func (pl *planner) firstMissed() (float64, error) {
 	for range bisections {
 		other := *pl.p
 		other.Load.Rate = (good + bad) / 2
-		f, err := Play(&other, pl.c, 0, searchEvents)
+		f, err := Simulate(&other, pl.c, 0, searchEvents)
 		if err != nil {
 			return 0, err
 		}
@@ -142,7 +142,7 @@ func (pl *planner) day() error {
 	p := *pl.p
 	p.Faults, p.Load.Duration = nil, 24*time.Hour
 	p.Load.Shape = []profile.ShapePart{{Kind: "steps", Share: 1, Levels: pl.req.Day}}
-	f, err := Play(&p, pl.c, 0, FinalEvents)
+	f, err := Simulate(&p, pl.c, 0, FinalEvents)
 	if err != nil {
 		return err
 	}

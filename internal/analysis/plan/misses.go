@@ -32,7 +32,7 @@ func (pl *planner) misses(f *Forecast) []string {
 	switch {
 	case overloaded:
 	case f.Result.Messages.QueuedAtEnd > 0:
-		out = append(out, fmt.Sprintf("messages are still queued %s after the load has ended", result.SpanText(pl.p.Drain.Timeout.Seconds())))
+		out = append(out, fmt.Sprintf("messages are still queued %s after the load has ended", result.DurationText(pl.p.Drain.Timeout.Seconds())))
 	case f.Result.RetryStorm.Outcome == result.StormMetastable && end.Ready+end.Unacked > int64(pl.handlers()): // with few messages, goodput alone is noise
 		out = append(out, "goodput does not recover after the outage while the load lasts")
 	}
@@ -48,7 +48,7 @@ func (pl *planner) missesByFormula() []string {
 	timeout := cmp.Or(pl.p.Topology.ConsumerTimeout, defaultConsumerTimeout)
 	if held := pl.longestUnacked(); held >= timeout.Seconds() {
 		out = append(out, fmt.Sprintf("a delivery can stay unacked for %s with workers.prefetch=%d, and the consumer timeout is %s",
-			result.SpanText(held), pl.p.Workers.Prefetch, result.SpanText(timeout.Seconds())))
+			result.DurationText(held), pl.p.Workers.Prefetch, result.DurationText(timeout.Seconds())))
 	}
 	if free := pl.c.freeConnections(); pl.p.NeedsDatabase() && free > 0 && pl.connections() > free {
 		out = append(out, fmt.Sprintf("handlers open %d database connections, too many for max_connections=%d: lower workers.pool_size", pl.connections(), pl.c.maxConnections))
@@ -88,7 +88,7 @@ func missedDrain(drain *float64, within time.Duration) []string {
 	case drain == nil:
 		return []string{"the backlog does not drain"}
 	case within > 0 && *drain > within.Seconds():
-		return []string{fmt.Sprintf("the backlog drains in %s, not within %s", result.SpanText(*drain), result.SpanText(within.Seconds()))}
+		return []string{fmt.Sprintf("the backlog drains in %s, not within %s", result.DurationText(*drain), result.DurationText(within.Seconds()))}
 	default:
 		return nil
 	}

@@ -31,10 +31,10 @@ import (
 )
 
 // ErrRequest is wrapped by errors for an invalid or unsupported request.
-var ErrAsk = errors.New("cannot be planned")
+var ErrRequest = errors.New("cannot be planned")
 
 // Request describes the load and the objectives to plan for.
-type Ask struct {
+type Request struct {
 	Rate   float64 // total messages per second
 	Size   int     // body size in bytes
 	Outage time.Duration
@@ -56,7 +56,7 @@ type Ask struct {
 }
 
 // fixed reports whether the user has set the key, one of its parents, or one of its children.
-func (r *Ask) fixed(path string) bool {
+func (r *Request) fixed(path string) bool {
 	return slices.ContainsFunc(r.Fixed, func(set string) bool { return below(path, set) || below(set, path) })
 }
 
@@ -72,7 +72,7 @@ const (
 
 // planner holds the state for building one plan.
 type planner struct {
-	req   Ask
+	req   Request
 	c     *Calibration
 	slow  *Calibration     // c, slowed by the margin
 	given *profile.Profile // before the plan's changes
@@ -87,7 +87,7 @@ type planner struct {
 // Build returns the plan for a request. p holds the initial settings, usually those of a measured
 // run. Errors wrap ErrRequest, ErrNoMetric or a simulation error. Objectives that cannot be met are
 // not an error.
-func Make(req Ask, p *profile.Profile, c *Calibration) (*Plan, error) {
+func Build(req Request, p *profile.Profile, c *Calibration) (*Plan, error) {
 	if err := cmp.Or(req.check(), req.checkObjectives()); err != nil {
 		return nil, err
 	}
@@ -110,7 +110,7 @@ func Make(req Ask, p *profile.Profile, c *Calibration) (*Plan, error) {
 // choose finds the settings, and reports whether the runs show that the servers can deliver the
 // throughput they need. An outage's backlog drains as fast as the servers allow, so it is planned
 // at the highest measured rate, unless the plan then fails.
-func choose(req Ask, p *profile.Profile, c *Calibration) (w *planner, measured bool, err error) {
+func choose(req Request, p *profile.Profile, c *Calibration) (w *planner, measured bool, err error) {
 	if req.Outage > 0 && !c.saturated() {
 		if w, err = find(req, p, c.cappedAtMaxRate()); err != nil || w.plan.Met {
 			return w, true, err
@@ -133,7 +133,7 @@ func (pl *planner) peak() float64 {
 // find searches for settings within the calibration's server limit; without a limit the servers
 // keep up with any rate. If tiers were shortened for an objective on the oldest message and still
 // miss it, they only add retries, so find restores them.
-func find(req Ask, p *profile.Profile, c *Calibration) (*planner, error) {
+func find(req Request, p *profile.Profile, c *Calibration) (*planner, error) {
 	w, err := findWith(req, p, c, false)
 	if err != nil || len(w.p.Topology.Tiers) == len(p.Topology.Tiers) || met(w.found.judge(agesOf(req.SLOs))) {
 		return w, err
@@ -141,7 +141,7 @@ func find(req Ask, p *profile.Profile, c *Calibration) (*planner, error) {
 	return findWith(req, p, c, true)
 }
 
-func findWith(req Ask, p *profile.Profile, c *Calibration, keepTiers bool) (*planner, error) {
+func findWith(req Request, p *profile.Profile, c *Calibration, keepTiers bool) (*planner, error) {
 	own := *p
 	w := &planner{req: req, c: c, slow: c.slower(1 + c.margin()), given: p, p: &own, plan: newPlan(req), keepTiers: keepTiers}
 	w.stacks()
@@ -169,51 +169,51 @@ func (pl *planner) pessimistic() *planner { return pl.with(pl.slow, slowerWork(p
 // maxOutage bounds a simulation's memory: it keeps ten steps per second for four times the outage.
 const maxOutage = 24 * time.Hour
 
-func (r *Ask) check() error {
+func (r *Request) check() error {
 	switch {
 	case !(r.Rate > 0 || r.Rate == 0 && r.Backlog != 0) || math.IsInf(r.Rate, 0):
-		return fmt.Errorf("%w: invalid rate of %v messages per second", ErrAsk, r.Rate)
+		return fmt.Errorf("%w: invalid rate of %v messages per second", ErrRequest, r.Rate)
 	case r.Outage < 0 || r.Size < 0 || r.Stacks < 1 || r.Queues < 1:
-		return fmt.Errorf("%w: --outage must not be negative, and --brokers and --queues must be 1 or more", ErrAsk)
+		return fmt.Errorf("%w: --outage must not be negative, and --brokers and --queues must be 1 or more", ErrRequest)
 	case r.Outage > maxOutage:
-		return fmt.Errorf("%w: an outage of %v exceeds the maximum of %v", ErrAsk, r.Outage, maxOutage)
+		return fmt.Errorf("%w: an outage of %v exceeds the maximum of %v", ErrRequest, r.Outage, maxOutage)
 	default:
 		return cmp.Or(r.checkBacklog(), r.checkFixed())
 	}
 }
 
-func (r *Ask) checkBacklog() error {
+func (r *Request) checkBacklog() error {
 	switch {
 	case r.Backlog < 0 || r.Within < 0:
-		return fmt.Errorf("%w: --backlog and --within must not be negative", ErrAsk)
+		return fmt.Errorf("%w: --backlog and --within must not be negative", ErrRequest)
 	case r.Within > 0 && r.Backlog == 0:
-		return fmt.Errorf("%w: --within needs --backlog", ErrAsk)
+		return fmt.Errorf("%w: --within needs --backlog", ErrRequest)
 	case r.Backlog > 0 && (r.Outage > 0 || r.Day != nil || len(r.SLOs) > 0):
-		return fmt.Errorf("%w: --backlog cannot be combined with --outage, --day or --slo; use --within as its objective", ErrAsk)
+		return fmt.Errorf("%w: --backlog cannot be combined with --outage, --day or --slo; use --within as its objective", ErrRequest)
 	default:
 		return nil
 	}
 }
 
 // checkFixed rejects a --set of a key that the request itself determines.
-func (r *Ask) checkFixed() error {
+func (r *Request) checkFixed() error {
 	for _, key := range [][2]string{
 		{"load.rate", "--rate"}, {"load.backlog", "--backlog"}, {"load.mode", "--rate"}, {"load.shape", "--day"}, {"faults", "--outage"}, {"thresholds", "--slo"},
 	} {
 		if r.fixed(key[0]) {
-			return fmt.Errorf("%w: --set %s; use %s, or --predict for a whole profile", ErrAsk, key[0], key[1])
+			return fmt.Errorf("%w: --set %s; use %s, or --predict for a whole profile", ErrRequest, key[0], key[1])
 		}
 	}
 	return nil
 }
 
-func (r *Ask) checkObjectives() error {
+func (r *Request) checkObjectives() error {
 	for _, t := range r.SLOs {
 		if !Predicts(t.Path) {
 			return fmt.Errorf("%q %w: a plan does not predict it", t.Path, ErrNoMetric)
 		}
 		if t.Path == drainPath {
-			return fmt.Errorf("%w: --slo %s; use --backlog and --within", ErrAsk, t.Path)
+			return fmt.Errorf("%w: --slo %s; use --backlog and --within", ErrRequest, t.Path)
 		}
 		if r.Outage == 0 && strings.HasPrefix(t.Path, "retry_storm.") {
 			return fmt.Errorf("%q %w: there is no retry storm without --outage", t.Path, ErrNoMetric)

@@ -65,10 +65,10 @@ func from(t *testing.T, p *profile.Profile, ids ...string) *plan.Calibration {
 }
 
 // planned makes a plan, for one broker with one queue if nothing else is asked.
-func planned(t *testing.T, req plan.Ask, p *profile.Profile, c *plan.Calibration) *plan.Plan {
+func planned(t *testing.T, req plan.Request, p *profile.Profile, c *plan.Calibration) *plan.Plan {
 	t.Helper()
 	req.Stacks, req.Queues = max(1, req.Stacks), max(1, req.Queues)
-	return must.Get(plan.Make(req, p, c))(t)
+	return must.Get(plan.Build(req, p, c))(t)
 }
 
 func text(t *testing.T, p *plan.Plan) string {
@@ -95,7 +95,7 @@ func TestAPlanForAnOutage(t *testing.T) {
 	p := settings(t, "workers.concurrency=8", "workers.prefetch=50", "workers.ack_batch=16")
 	c := from(t, p, "one", "two")
 	c.Ceiling = 25_000
-	made := planned(t, plan.Ask{
+	made := planned(t, plan.Request{
 		Rate: 8000, Size: 2000, Outage: 10 * time.Minute, SLOs: slo(t, "oldest_age_seconds.unsettled.max<15m"), Disk: 50e9,
 	}, p, c)
 	if runtime.GOARCH == "amd64" { // the same seed gives the same answer on one architecture
@@ -136,7 +136,7 @@ func TestABreakerNeedsNoTiers(t *testing.T) {
 	p := settings(t, "workers.concurrency=8", "workers.breaker.enabled=true")
 	c := from(t, p, "one")
 	c.Ceiling = 25_000
-	made := planned(t, plan.Ask{
+	made := planned(t, plan.Request{
 		Rate: 1000, Outage: time.Minute, SLOs: slo(t, "retry_storm.recovery_seconds<30s"),
 	}, p, c)
 	if !made.Met || *made.Simulated.DrainSeconds > 30 {
@@ -165,7 +165,7 @@ func number(t *testing.T, p *plan.Plan, path string) float64 {
 func TestAnObjectiveThatNothingMeetsIsMissed(t *testing.T) {
 	t.Parallel()
 	p := settings(t)
-	made := planned(t, plan.Ask{Rate: 50, Outage: time.Minute, SLOs: slo(t, "oldest_age_seconds.unsettled.max<30s")}, p, from(t, p, "one"))
+	made := planned(t, plan.Request{Rate: 50, Outage: time.Minute, SLOs: slo(t, "oldest_age_seconds.unsettled.max<30s")}, p, from(t, p, "one"))
 	if made.Met || made.Objectives[0].OK {
 		t.Errorf("an age below 30 s is met through an outage of a minute: %+v", made.Objectives)
 	}
@@ -175,7 +175,7 @@ func TestADayShowsWhenFewerWorkersDo(t *testing.T) {
 	t.Parallel()
 	p := settings(t, "workers.concurrency=1", "workers.service.mean=995ms") // so that three messages a second keep three handlers busy
 	c := calibrated(t, plan.Run{Result: measured("one"), Profile: settings(t)})
-	made := planned(t, plan.Ask{Rate: 3, Day: []float64{0.25, 1, 0.5}}, p, c)
+	made := planned(t, plan.Request{Rate: 3, Day: []float64{0.25, 1, 0.5}}, p, c)
 	if len(made.Day) != 3 || made.Day[0].Workers >= made.Day[1].Workers || made.Day[1].FromSeconds != 8*3600 {
 		t.Fatalf("the day is %+v", made.Day)
 	}
@@ -187,11 +187,11 @@ func TestAQuietEndIsNothingLeft(t *testing.T) {
 	t.Parallel()
 	p := settings(t, "workers.concurrency=8")
 	c := from(t, p, "one")
-	made := planned(t, plan.Ask{Rate: 1, Day: []float64{1, 0.5, 0}}, p, c)
+	made := planned(t, plan.Request{Rate: 1, Day: []float64{1, 0.5, 0}}, p, c)
 	if len(made.Day) != 3 || made.Day[2].OldestSeconds != 0 {
 		t.Errorf("a day with a quiet evening: %+v", made)
 	}
-	made = planned(t, plan.Ask{Rate: 0.01, Outage: 10 * time.Second}, p, c)
+	made = planned(t, plan.Request{Rate: 0.01, Outage: 10 * time.Second}, p, c)
 	if *made.Simulated.BacklogMessages != 0 {
 		t.Errorf("an outage without a message: %+v", made)
 	}
@@ -202,7 +202,7 @@ func TestTheFormulasCountTheHandlersOwnWork(t *testing.T) {
 	p := settings(t, "workers.concurrency=8", "workers.service.mean=40ms")
 	c := calibrated(t, plan.Run{Result: measured("one"), Profile: settings(t, "workers.concurrency=8")})
 	c.Ceiling = 25_000
-	made := planned(t, plan.Ask{Rate: 1000, Arrivals: "constant"}, p, c)
+	made := planned(t, plan.Request{Rate: 1000, Arrivals: "constant"}, p, c)
 	near(t, "the oldest age by the formulas", *made.Formulas.OldestAgeMaxSeconds, *made.Simulated.OldestAgeMaxSeconds, 0.05)
 }
 
@@ -216,7 +216,7 @@ func TestTheFormulasCountTheWaitForRetries(t *testing.T) {
 		{"workers.fail.transient=0.2", "topology.tiers=[2s]", "topology.jitter=false"},
 		{"workers.fail.transient=0.2", "topology.strategy=requeue"},
 	} {
-		made := planned(t, plan.Ask{Rate: 1000}, settings(t, sets...), c)
+		made := planned(t, plan.Request{Rate: 1000}, settings(t, sets...), c)
 		got, least, greatest := *made.Formulas.OldestAgeMaxSeconds, *made.Least.OldestAgeMaxSeconds, *made.Greatest.OldestAgeMaxSeconds
 		if got > 1.35*greatest || least > 1.35*got || len(made.Differences) > 0 {
 			t.Errorf("%v: the oldest message is %v s old by the formulas, %v s to %v s simulated; %q", sets, got, least, greatest, made.Differences)
@@ -229,7 +229,7 @@ func TestAMillionMessagesASecondNeedAFleet(t *testing.T) {
 	p := settings(t)
 	c := from(t, p, "one")
 	c.Ceiling = 2000
-	made := planned(t, plan.Ask{Rate: 1e6, Size: p.Load.Size, SLOs: slo(t, "oldest_age_seconds.work.p99<1s")}, p, c)
+	made := planned(t, plan.Request{Rate: 1e6, Size: p.Load.Size, SLOs: slo(t, "oldest_age_seconds.work.p99<1s")}, p, c)
 	if !made.Met || made.Asked.Stacks != 632 || made.Settings[0].Reason != "one was saturated at 2,000 msg/s" {
 		t.Errorf("met %v on %d brokers, since %s", made.Met, made.Asked.Stacks, made.Settings[0].Reason)
 	}
@@ -242,7 +242,7 @@ func TestWhatWasNotMeasuredDecidesNothing(t *testing.T) {
 	calm := measured("calm")
 	calm.Rates.Applied = result.Number(120)
 	c := calibrated(t, plan.Run{Result: calm, Profile: p})
-	made := planned(t, plan.Ask{Rate: 90, Outage: time.Minute, SLOs: slo(t, "retry_storm.recovery_seconds<45s")}, p, c)
+	made := planned(t, plan.Request{Rate: 90, Outage: time.Minute, SLOs: slo(t, "retry_storm.recovery_seconds<45s")}, p, c)
 	if made.Met || made.Objectives[0].OK || made.Certainty.Level != plan.Poor {
 		t.Errorf("met %v, objectives %+v, %s", made.Met, made.Objectives, made.Certainty.Level)
 	}
@@ -265,7 +265,7 @@ func TestWhatWasNeverPressedToItsLimitBoundsNothing(t *testing.T) {
 		"a calm run alone":                  {{Result: measured("calm"), Profile: p}},
 		"one that did less under more load": {{Result: measured("calm"), Profile: p}, {Result: held, Profile: p}},
 	} {
-		made := planned(t, plan.Ask{Rate: 1400, Size: p.Load.Size}, p, calibrated(t, runs...))
+		made := planned(t, plan.Request{Rate: 1400, Size: p.Load.Size}, p, calibrated(t, runs...))
 		if made.Met || made.Asked.Stacks != 1 || made.Certainty.Level != plan.Poor || !strings.Contains(made.Undecided, "more than 1,200 msg/s from one broker") {
 			t.Errorf("%s: met %v on %d brokers, %s, undecided: %s", name, made.Met, made.Asked.Stacks, made.Certainty.Level, made.Undecided)
 		}
@@ -277,7 +277,7 @@ func TestBodiesOfAnotherSizeAreADoubt(t *testing.T) {
 	p := settings(t)
 	c := from(t, p, "one", "two")
 	for size, doubts := range map[int]int{p.Load.Size: 0, 5 * p.Load.Size / 4: 0, 4 * p.Load.Size: 1} {
-		made := planned(t, plan.Ask{Rate: 100, Size: size}, p, c)
+		made := planned(t, plan.Request{Rate: 100, Size: size}, p, c)
 		if got := made.Certainty.Reasons; len(got) != doubts {
 			t.Errorf("%d bytes where %d were measured: %q, want %d doubts", size, p.Load.Size, got, doubts)
 		}
@@ -300,7 +300,7 @@ func TestACeilingComesFromABacklog(t *testing.T) {
 	full.Dir = folder(t, "1,900,0,0,closed,", "2,2500,0,900,closed,", "3,3010,0,900,closed,", "4,2990,0,800,closed,", "5,3000,0,700,closed,", "6,10,0,700,closed,postgres.stop")
 	c := calibrated(t, plan.Run{Result: measured("calm"), Profile: p}, plan.Run{Result: full, Profile: p})
 	near(t, "ceiling", c.Ceiling, 3000, 0)
-	made := planned(t, plan.Ask{Rate: 4000}, p, c)
+	made := planned(t, plan.Request{Rate: 4000}, p, c)
 	if made.Asked.Stacks != 2 || len(made.Limits) != 2 || made.Limits[0].RatePerSecond != 6000 {
 		t.Errorf("4000/s on servers that do 3000/s: %d of them, limits %+v", made.Asked.Stacks, made.Limits)
 	}
@@ -313,7 +313,7 @@ func TestQueuesShareTheirServers(t *testing.T) {
 	c := from(t, p, "one")
 	c.Ceiling = 3000
 	for queues, want := range map[int]float64{1: 3000, 2: 3000, 4: 3000} {
-		made := planned(t, plan.Ask{Rate: 1500, Queues: queues}, p, c)
+		made := planned(t, plan.Request{Rate: 1500, Queues: queues}, p, c)
 		near(t, "limit of broker and database", made.Limits[0].RatePerSecond, want, 0.001)
 		near(t, "utilisation", *made.Simulated.Utilisation, 0.5, 0.001)
 	}
@@ -329,8 +329,8 @@ func TestOnlyLikeHardwareIsUsed(t *testing.T) {
 	c := calibrated(t, plan.Run{Result: invalid, Profile: p}, plan.Run{Result: measured("one"), Profile: p}, plan.Run{Result: other, Profile: p},
 		plan.Run{Result: measured("single rows"), Profile: settings(t, "inbox.strategy=transaction")},
 		plan.Run{Result: measured("far"), Profile: settings(t, "network.broker_delay=10ms")}, plan.Run{Result: empty, Profile: p})
-	if !slices.Equal(c.Used, []string{"one", "far"}) || len(c.LeftOut) != 4 {
-		t.Errorf("used %v, left out %v", c.Used, c.LeftOut)
+	if !slices.Equal(c.Used, []string{"one", "far"}) || len(c.Excluded) != 4 {
+		t.Errorf("used %v, left out %v", c.Used, c.Excluded)
 	}
 	if _, err := plan.Calibrate([]plan.Run{{Result: invalid, Profile: p}}); !errors.Is(err, plan.ErrNoRun) {
 		t.Errorf("only an invalid result: %v, want ErrNoRun", err)
@@ -346,7 +346,7 @@ func TestAnObjectiveOnWhatIsNotPredictedIsNoPlan(t *testing.T) {
 	p := settings(t)
 	c := from(t, p, "one")
 	for _, text := range []string{"messages.lost==0", "signals.reconnects<=3", "latency_seconds.confirm.p99<1s", "retry_storm.recovery_seconds<60s"} {
-		if _, err := plan.Make(plan.Ask{Rate: 100, SLOs: slo(t, text), Stacks: 1, Queues: 1}, p, c); !errors.Is(err, plan.ErrNoMetric) {
+		if _, err := plan.Build(plan.Request{Rate: 100, SLOs: slo(t, text), Stacks: 1, Queues: 1}, p, c); !errors.Is(err, plan.ErrNoMetric) {
 			t.Errorf("%s: %v, want ErrNoMetric", text, err)
 		}
 	}
@@ -360,8 +360,8 @@ func TestAnObjectiveOnWhatIsNotPredictedIsNoPlan(t *testing.T) {
 func TestAnOutageOfMoreThanADayIsRefused(t *testing.T) {
 	t.Parallel()
 	p := settings(t)
-	_, err := plan.Make(plan.Ask{Rate: 100, Outage: 25 * time.Hour, Stacks: 1, Queues: 1}, p, from(t, p, "one"))
-	if !errors.Is(err, plan.ErrAsk) || !strings.Contains(err.Error(), "exceeds the maximum of 24h0m0s") {
+	_, err := plan.Build(plan.Request{Rate: 100, Outage: 25 * time.Hour, Stacks: 1, Queues: 1}, p, from(t, p, "one"))
+	if !errors.Is(err, plan.ErrRequest) || !strings.Contains(err.Error(), "exceeds the maximum of 24h0m0s") {
 		t.Errorf("%v, want the longest that is possible", err)
 	}
 }
@@ -387,7 +387,7 @@ func TestMessagesArriveAtRandomUnlessToldOtherwise(t *testing.T) {
 	p := settings(t, "workers.concurrency=1", "workers.service.mean=45ms", "workers.service.distribution=fixed")
 	c := calibrated(t, plan.Run{Result: measured("one"), Profile: settings(t)}, plan.Run{Result: measured("two"), Profile: settings(t)})
 	for arrivals, workers := range map[string]float64{"": 2, "constant": 1} {
-		made := planned(t, plan.Ask{Rate: 12, SLOs: slo(t, "latency_seconds.sojourn.p99<250ms"), Arrivals: arrivals}, p, c)
+		made := planned(t, plan.Request{Rate: 12, SLOs: slo(t, "latency_seconds.sojourn.p99<250ms"), Arrivals: arrivals}, p, c)
 		if got := number(t, made, "workers.count"); !made.Met || got != workers {
 			t.Errorf("arrivals %q: met %v with %v workers, want %v", made.Asked.Arrivals, made.Met, got, workers)
 		}
@@ -402,7 +402,7 @@ func TestNothingIsMadeWorseForWhatNothingMeets(t *testing.T) {
 	for bound, ceiling := range map[string]float64{"30.0 s": 0, "45.0 s": 60} {
 		c := from(t, p, "one")
 		c.Ceiling = ceiling
-		made := planned(t, plan.Ask{Rate: 40, Outage: 30 * time.Second, SLOs: slo(t, "oldest_age_seconds.unsettled.max<"+strings.ReplaceAll(bound, " ", ""))}, p, c)
+		made := planned(t, plan.Request{Rate: 40, Outage: 30 * time.Second, SLOs: slo(t, "oldest_age_seconds.unsettled.max<"+strings.ReplaceAll(bound, " ", ""))}, p, c)
 		for _, s := range made.Settings {
 			if s.Path == "topology.tiers" {
 				t.Errorf("%s: tiers are changed in vain: %+v", bound, s)
@@ -422,11 +422,11 @@ func TestRunsThatAreFarApartAreADoubt(t *testing.T) {
 	t.Parallel()
 	p, slow := settings(t), measured("slow")
 	slow.Latency.Service = &result.Latency{Count: 36000, Min: 0.006, Mean: 0.015, P50: 0.0135, P90: 0.024, P95: 0.027, P99: 0.036, P999: 0.06, Max: 0.12}
-	alone := planned(t, plan.Ask{Rate: 100, Size: p.Load.Size}, p, from(t, p, "one"))
+	alone := planned(t, plan.Request{Rate: 100, Size: p.Load.Size}, p, from(t, p, "one"))
 	if said := text(t, alone); alone.Certainty.Margin != 0.2 || !strings.Contains(said, "Confidence: fair\n  - there is only one run") {
 		t.Errorf("one run: planned for %v more, in\n%s", alone.Certainty.Margin, said)
 	}
-	made := planned(t, plan.Ask{Rate: 100, Size: p.Load.Size}, p, calibrated(t, plan.Run{Result: measured("one"), Profile: p}, plan.Run{Result: slow, Profile: p}))
+	made := planned(t, plan.Request{Rate: 100, Size: p.Load.Size}, p, calibrated(t, plan.Run{Result: measured("one"), Profile: p}, plan.Run{Result: slow, Profile: p}))
 	if said := text(t, made); made.Certainty.Margin != 0.5 || !strings.Contains(said, "Confidence: fair\n  - database time differs by 200 %") {
 		t.Errorf("planned for %v more, in\n%s", made.Certainty.Margin, said)
 	}
@@ -435,7 +435,7 @@ func TestRunsThatAreFarApartAreADoubt(t *testing.T) {
 func TestABatchIsNeverMadeSmaller(t *testing.T) {
 	t.Parallel()
 	p := settings(t, "workers.concurrency=8") // with batches of 256 at most
-	made := planned(t, plan.Ask{Rate: 400}, p, from(t, p, "one"))
+	made := planned(t, plan.Request{Rate: 400}, p, from(t, p, "one"))
 	for _, s := range made.Settings {
 		if s.Path == "inbox.batch.size" {
 			t.Errorf("%+v", s)
@@ -447,8 +447,8 @@ func TestARunCountsOnce(t *testing.T) {
 	t.Parallel()
 	p := settings(t)
 	one := plan.Run{Result: measured("one"), Profile: p}
-	if c := calibrated(t, one, one); len(c.Used) != 1 || len(c.LeftOut) != 1 || !strings.Contains(c.LeftOut[0], "it is a duplicate") {
-		t.Errorf("used %v, left out %v", c.Used, c.LeftOut)
+	if c := calibrated(t, one, one); len(c.Used) != 1 || len(c.Excluded) != 1 || !strings.Contains(c.Excluded[0], "it is a duplicate") {
+		t.Errorf("used %v, left out %v", c.Used, c.Excluded)
 	}
 }
 
@@ -482,7 +482,7 @@ func TestACurveIsThatOfAllHandlersOnTheSameServers(t *testing.T) {
 	}
 	workers := func(queues int, work string) float64 {
 		p := settings(t, "workers.concurrency=8", "workers.service.mean="+work, "workers.service.distribution=fixed")
-		made := planned(t, plan.Ask{Rate: 1000, Queues: queues}, p, c)
+		made := planned(t, plan.Request{Rate: 1000, Queues: queues}, p, c)
 		return number(t, made, "workers.count") * float64(queues)
 	}
 	one, eight, less := workers(1, "50ms"), workers(8, "50ms"), workers(1, "5ms")
@@ -497,7 +497,7 @@ func TestABacklogOnDiskHasTheLogBesideIt(t *testing.T) {
 	t.Parallel()
 	p := settings(t)
 	c := from(t, p, "one")
-	made := planned(t, plan.Ask{Rate: 26_000. / 60, Size: 16_000, Outage: time.Minute, Disk: 1.01e9}, p, c)
+	made := planned(t, plan.Request{Rate: 26_000. / 60, Size: 16_000, Outage: time.Minute, Disk: 1.01e9}, p, c)
 	near(t, "bytes on disk", *made.Simulated.DiskBytes, 1.01e9, 0.1)
 	near(t, "seconds until the disk is full", *made.Alarms.DiskSeconds, 60, 0.15)
 }

@@ -94,7 +94,7 @@ func (pl *planner) retries() {
 	}
 	if attempts > pl.p.Retry.Attempts && !pl.req.fixed("retry.attempts") {
 		pl.p.Retry.Attempts = attempts
-		pl.set("retry.attempts", strconv.Itoa(attempts), fmt.Sprintf("with fewer, messages are parked before an outage of %s is over", result.SpanText(pl.req.Outage.Seconds())))
+		pl.set("retry.attempts", strconv.Itoa(attempts), fmt.Sprintf("with fewer, messages are parked before an outage of %s is over", result.DurationText(pl.req.Outage.Seconds())))
 	}
 	if age := pl.req.Outage + 2*pl.p.Topology.LongestDelay(); pl.p.Retry.MaxAge < age && !pl.req.fixed("retry.max_age") {
 		pl.p.Retry.MaxAge = age.Round(time.Minute) + time.Minute
@@ -129,7 +129,7 @@ func (pl *planner) shortenTiers() {
 		return
 	case tooOld(), pl.keepTiers:
 		pl.p.Topology.Tiers = tiers
-		pl.plan.Notes = append(pl.plan.Notes, fmt.Sprintf("no retry tier keeps the oldest message below %s through an outage of %s, so the tiers are unchanged", result.SpanText(bound), result.SpanText(pl.req.Outage.Seconds())))
+		pl.plan.Notes = append(pl.plan.Notes, fmt.Sprintf("no retry tier keeps the oldest message below %s through an outage of %s, so the tiers are unchanged", result.DurationText(bound), result.DurationText(pl.req.Outage.Seconds())))
 		return
 	}
 	names := make([]string, len(pl.p.Topology.Tiers))

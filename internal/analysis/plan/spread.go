@@ -22,7 +22,7 @@ func (f *Forecast) aggregate(runs []*result.Result) error {
 			return fmt.Errorf("compare simulated runs: %w", err)
 		}
 	}
-	for at, into := range map[int]**result.Result{0: &f.Least, len(runs) / 2: &f.Result, len(runs) - 1: &f.Greatest} {
+	for at, into := range map[int]**result.Result{0: &f.Min, len(runs) / 2: &f.Result, len(runs) - 1: &f.Max} {
 		data, err := json.Marshal(ranked(documents, at))
 		if err == nil {
 			*into = &result.Result{}

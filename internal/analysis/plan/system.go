@@ -34,7 +34,7 @@ func systemOf(p *profile.Profile, c *Calibration) (*system, error) {
 	if err != nil {
 		return nil, err
 	}
-	work, err := settings.Service(p.Workers.Service, p.Seed)
+	work, err := settings.ServiceTime(p.Workers.Service, p.Seed)
 	if err != nil {
 		return nil, err
 	}
@@ -52,7 +52,7 @@ func systemOf(p *profile.Profile, c *Calibration) (*system, error) {
 		// The broker returns credit once the queue's nodes have replicated the ack, which takes as
 		// long as a confirm.
 		RoundTrip: c.Confirm, Publish: c.Confirm, Stalls: c.Stalls,
-		Work: work, Slots: w.Service.Slots, Timeout: w.HandlerTimeout, Service: c.commits(), Failing: sim.Same(max(minCallTime, c.Confirm)),
+		Work: work, Slots: w.Service.Slots, Timeout: w.HandlerTimeout, Service: c.commits(), Failing: sim.Constant(max(minCallTime, c.Confirm)),
 		Capacity: c.speed(p), Fail: settings.Shares(w.Fail),
 		Budget: settings.Budget(&p.Retry, queues.Tiers), Tokens: settings.Tokens(p.Retry.Tokens), Breaker: settings.Breaker(w.Breaker),
 		Return: returnModeOf(p.Topology.Strategy), Drain: p.Drain.Timeout, Step: sampling, Bin: storm.BinWidth(queues.ShortestTier()),
@@ -94,7 +94,7 @@ func returnModeOf(strategy string) sim.ReturnMode {
 	case topology.DelayedRetry:
 		return sim.ByBroker
 	case topology.Requeue:
-		return sim.AtOnce
+		return sim.Immediately
 	case topology.Sleep:
 		return sim.AfterSleep
 	default:
@@ -103,7 +103,7 @@ func returnModeOf(strategy string) sim.ReturnMode {
 }
 
 func noReplay(file string, _ time.Duration) (arrival.Shape, error) {
-	return nil, fmt.Errorf("%w: arrivals replayed from %q are not supported; use a load shape", ErrAsk, file)
+	return nil, fmt.Errorf("%w: arrivals replayed from %q are not supported; use a load shape", ErrRequest, file)
 }
 
 // addFaults adds the faults that are modelled. Fault offsets in a profile count from the end of the

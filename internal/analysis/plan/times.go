@@ -33,7 +33,7 @@ func databaseTimes(r Run) (sim.Times, error) {
 		database, pool = database+pool, 0
 	}
 	if pool > minMargin*database || workVaries(r.Profile) { // the difference of two distributions is then mostly noise
-		return sim.Same(seconds(database)), nil
+		return sim.Constant(seconds(database)), nil
 	}
 	return left, nil
 }
@@ -87,7 +87,7 @@ const maxDraws = 1 << 18
 // withoutWork subtracts the simulated work from service times, quantile by quantile. It repeats the
 // run's own random draws, because the sampling error of new ones would exceed the database time.
 func withoutWork(total sim.Times, r Run) (sim.Times, error) {
-	work, err := settings.Service(r.Profile.Workers.Service, r.Result.Run.Seed)
+	work, err := settings.ServiceTime(r.Profile.Workers.Service, r.Result.Run.Seed)
 	if err != nil || work.IsZero() {
 		return total, err
 	}
@@ -104,14 +104,14 @@ func withoutWork(total sim.Times, r Run) (sim.Times, error) {
 	}
 	if workVaries(r.Profile) { // histogram rounding of the longest times exceeds the database time
 		slices.Sort(left)
-		return sim.Same(left[len(left)/2]), nil
+		return sim.Constant(left[len(left)/2]), nil
 	}
 	return left, nil
 }
 
 // ownWork draws n unsorted samples of a handler's work time. It returns nil if handlers do no work.
 func ownWork(p *profile.Profile, n int) (sim.Times, error) {
-	work, err := settings.Service(p.Workers.Service, 1)
+	work, err := settings.ServiceTime(p.Workers.Service, 1)
 	if err != nil || work.IsZero() {
 		return nil, err
 	}

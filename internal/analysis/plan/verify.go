@@ -65,7 +65,7 @@ func (c Comparison) Cells() []string {
 type Check struct {
 	Sets []string // --set arguments that turn the plan's initial profile into this run
 
-	req      Ask
+	req      Request
 	plan     *Plan
 	p        *profile.Profile
 	forecast *Forecast // nil for a user's service
@@ -90,15 +90,15 @@ func (p *Plan) Verifiable() bool {
 // NewCheck prepares and predicts a run of one of the plan's work queues. req, p and c are as for
 // Build; c is nil for a user's service. length is the load duration after the outage, or until the
 // backlog has drained; 0 selects a default.
-func NewCheck(plan *Plan, req Ask, p *profile.Profile, c *Calibration, length time.Duration) (*Check, error) {
+func NewCheck(plan *Plan, req Request, p *profile.Profile, c *Calibration, length time.Duration) (*Check, error) {
 	if !plan.Verifiable() {
-		return nil, fmt.Errorf("%w: there are no settings to verify", ErrAsk)
+		return nil, fmt.Errorf("%w: there are no settings to verify", ErrRequest)
 	}
 	k := &Check{req: req, plan: plan}
 	k.Sets = append(plan.Sets(), k.load(p, length)...)
 	var err error
 	if k.p, err = withSets(p, k.Sets); err != nil {
-		return nil, fmt.Errorf("the verification run %w: %w", ErrAsk, err)
+		return nil, fmt.Errorf("the verification run %w: %w", ErrRequest, err)
 	}
 	if c != nil {
 		k.forecast, err = Predict(k.p, c, FinalEvents)
@@ -190,7 +190,7 @@ func (k *Check) Judge(r *result.Result, directory string) {
 // markTested removes the warnings about rates that the run has reached.
 func (k *Check) markTested() {
 	reached, workers := k.req.Rate, k.p.Workers.Count
-	if k.p.Service.Given() {
+	if k.p.Service.Configured() {
 		workers = k.p.Service.Count
 	}
 	for i := range k.plan.Drain {
@@ -203,7 +203,7 @@ func (k *Check) markTested() {
 
 func (k *Check) describe() string {
 	l := &k.p.Load
-	text := fmt.Sprintf("%s for %s", format.Rate(l.Rate), result.SpanText(l.Duration.Seconds()))
+	text := fmt.Sprintf("%s for %s", format.Rate(l.Rate), result.DurationText(l.Duration.Seconds()))
 	if l.Backlog > 0 {
 		text = fmt.Sprintf("a backlog of %s messages, and %s", format.Count(l.Backlog), text)
 	}

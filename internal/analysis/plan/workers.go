@@ -194,7 +194,7 @@ func (pl *planner) try() ([]string, error) {
 	if misses := pl.missesByFormula(); len(misses) > 0 {
 		return misses, nil
 	}
-	f, err := Play(pl.p, pl.c, 0, searchEvents)
+	f, err := Simulate(pl.p, pl.c, 0, searchEvents)
 	if err == nil && f.Outcome.Events < fewEvents && len(pl.req.SLOs) > 0 {
 		f, err = predict(pl.p, pl.c, searchEvents, minRuns)
 	}

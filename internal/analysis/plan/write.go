@@ -72,7 +72,7 @@ func (p *Plan) Headline() string {
 		question += ", arriving at random"
 	}
 	if a.OutageSeconds > 0 {
-		question += ", with a database outage of " + result.SpanText(a.OutageSeconds)
+		question += ", with a database outage of " + result.DurationText(a.OutageSeconds)
 	}
 	return question + ": " + p.advice()
 }
@@ -85,7 +85,7 @@ func (p *Plan) advice() string {
 		}
 	}
 	if drain := p.Simulated.DrainSeconds; p.Asked.Backlog > 0 && drain != nil {
-		advice = "drained in " + result.SpanText(*drain) + " with " + advice
+		advice = "drained in " + result.DurationText(*drain) + " with " + advice
 	}
 	switch {
 	case p.Met && p.Asked.Backlog > 0:
@@ -184,7 +184,7 @@ func (t *writer) drain(p *Plan) {
 	for _, row := range p.Drain {
 		drain, note := "never", "untested rate"
 		if row.Seconds != nil {
-			drain = result.SpanText(*row.Seconds)
+			drain = result.DurationText(*row.Seconds)
 		}
 		if row.Measured {
 			note = ""
@@ -239,14 +239,14 @@ func (p *Plan) Expected() [][]string {
 	if p.Asked.RatePerSecond > 0 {
 		row("utilisation", format.Percent, func(f *Figures) *float64 { return f.Utilisation })
 	}
-	row("sojourn p99", result.SpanText, func(f *Figures) *float64 { return f.SojournP99Seconds })
-	row("oldest message age", result.SpanText, func(f *Figures) *float64 { return f.OldestAgeMaxSeconds })
+	row("sojourn p99", result.DurationText, func(f *Figures) *float64 { return f.SojournP99Seconds })
+	row("oldest message age", result.DurationText, func(f *Figures) *float64 { return f.OldestAgeMaxSeconds })
 	if p.Asked.OutageSeconds > 0 {
 		row("backlog after the outage", format.Count[float64], func(f *Figures) *float64 { return f.BacklogMessages })
 	}
 	row("backlog on disk", format.Bytes, func(f *Figures) *float64 { return f.DiskBytes })
 	row("peak retries/s", format.Count[float64], func(f *Figures) *float64 { return f.PeakReturnsPerSecond })
-	row("drain time", result.SpanText, func(f *Figures) *float64 { return f.DrainSeconds })
+	row("drain time", result.DurationText, func(f *Figures) *float64 { return f.DrainSeconds })
 	row("parked", format.Count[float64], func(f *Figures) *float64 { return f.Parked })
 	if len(rows) == 1 {
 		return nil
@@ -278,15 +278,15 @@ func (t *writer) limits(p *Plan) {
 		t.line("  above %15s  %s", format.Rate(l.RatePerSecond), l.What)
 	}
 	if s := p.Alarms.DiskSeconds; s != nil {
-		t.line("  an outage of %s triggers the broker's disk alarm", result.SpanText(*s))
+		t.line("  an outage of %s triggers the broker's disk alarm", result.DurationText(*s))
 	}
 	if s := p.Alarms.MemorySeconds; s != nil {
-		t.line("  an outage of %s triggers the broker's memory alarm", result.SpanText(*s))
+		t.line("  an outage of %s triggers the broker's memory alarm", result.DurationText(*s))
 	}
 	for _, v := range p.Variants {
 		drained := ""
 		if s := v.Figures.DrainSeconds; s != nil && *v.Figures.Utilisation < 1 { // otherwise it drained only after the load ended
-			drained = " (drain time " + result.SpanText(*s) + ")"
+			drained = " (drain time " + result.DurationText(*s) + ")"
 		}
 		t.line("  %s: %s%s", v.Name, profile.Printable(v.Outcome), drained)
 	}
@@ -299,7 +299,7 @@ func (t *writer) day(p *Plan) {
 	t.line("\n%-10s%14s%14s%10s%18s", "From", "msg/s", "utilisation", "workers", "oldest message")
 	for _, h := range p.Day {
 		minutes := int(h.FromSeconds) / 60
-		t.line("  %02d:%02d   %14s%14s%10d%18s", minutes/60, minutes%60, result.NumberText(h.RatePerSecond), format.Percent(h.Utilisation), h.Workers, result.SpanText(h.OldestSeconds))
+		t.line("  %02d:%02d   %14s%14s%10d%18s", minutes/60, minutes%60, result.NumberText(h.RatePerSecond), format.Percent(h.Utilisation), h.Workers, result.DurationText(h.OldestSeconds))
 	}
 }
 
@@ -311,7 +311,7 @@ func (t *writer) basis(p *Plan) {
 	for _, b := range c.Bottlenecks {
 		t.line("  %s", profile.Printable(b))
 	}
-	for _, left := range c.LeftOut {
+	for _, left := range c.Excluded {
 		t.line("  excluded: %s", profile.Printable(left))
 	}
 }

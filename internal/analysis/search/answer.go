@@ -31,9 +31,9 @@ func (s *Series) Text(w io.Writer) error {
 	case len(started) == 0:
 		fmt.Fprintln(&b, noRun)
 	case len(started) > 1:
-		fmt.Fprintf(&b, "\n%s\n", strings.Join(result.Align(curve(started)), "\n"))
+		fmt.Fprintf(&b, "\n%s\n", strings.Join(result.AlignTable(curve(started)), "\n"))
 	}
-	result.List(&b, "Notes", s.notes())
+	result.WriteList(&b, "Notes", s.notes())
 	_, err := io.WriteString(w, b.String())
 	return err
 }
@@ -109,7 +109,7 @@ func (s *Search) confidence(low, high float64) string {
 		passed, failed := s.votes(high)
 		ends = append(ends, fmt.Sprintf("%s failed %s", s.Value(high), times(failed, passed+failed)))
 	}
-	return fmt.Sprintf("Based on %s: %s.", result.Runs(len(s.Probes)), strings.Join(ends, ", "))
+	return fmt.Sprintf("Based on %s: %s.", result.RunsText(len(s.Probes)), strings.Join(ends, ", "))
 }
 
 func times(n, of int) string {
@@ -130,7 +130,7 @@ func (s *Search) table(b *strings.Builder) {
 		rows, outcomes = s.rateRows()
 	}
 	b.WriteString("\n")
-	for i, line := range result.Align(rows) {
+	for i, line := range result.AlignTable(rows) {
 		fmt.Fprintf(b, "%s  %s\n", line, result.Plain(outcomes[i]))
 	}
 }
@@ -139,8 +139,8 @@ func (s *Search) rateRows() (rows [][]string, outcomes []string) {
 	rows, outcomes = [][]string{{"offered/s", "goodput/s", "sojourn p50", "p95", "p99", "runs", "bottleneck"}}, []string{"outcome"}
 	for _, p := range s.points() {
 		rows = append(rows, []string{
-			result.NumberText(p.Rate), orDash(p.Goodput, result.NumberText), orDash(p.P50, result.SpanText), orDash(p.P95, result.SpanText),
-			orDash(p.P99, result.SpanText), strconv.Itoa(len(p.Dirs)), nameOf(p.Bottleneck),
+			result.NumberText(p.Rate), orDash(p.Goodput, result.NumberText), orDash(p.P50, result.DurationText), orDash(p.P95, result.DurationText),
+			orDash(p.P99, result.DurationText), strconv.Itoa(len(p.Dirs)), nameOf(p.Bottleneck),
 		})
 		outcomes = append(outcomes, s.Verdict(Probe{Holds: p.Holds, Because: p.Because}))
 	}

@@ -92,7 +92,7 @@ func (s *Search) lengthen(r *result.Result, at float64) (handler time.Duration, 
 func measuredHandlerTime(r *result.Result, p *profile.Profile) time.Duration {
 	var seconds float64
 	switch l := r.Latency; {
-	case l.Service != nil && !p.Service.Given():
+	case l.Service != nil && !p.Service.Configured():
 		seconds = l.Service.Mean
 	case l.Service != nil:
 		seconds = l.Service.Min

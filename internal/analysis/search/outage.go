@@ -65,7 +65,7 @@ func (g Outage) Try(seconds float64) *profile.Profile {
 // throughout and moved up the tiers.
 func (g Outage) longestWait(outage time.Duration) (wait time.Duration) {
 	delays, scale, reached := g.Profile.Topology.Tiers, g.Profile.Topology.TimeScale, 0.0
-	if g.Profile.Service.Given() {
+	if g.Profile.Service.Configured() {
 		delays, scale = g.Delays, 1
 	}
 	for _, nominal := range delays {
@@ -146,7 +146,7 @@ func netDrained(s *result.Series, after float64) []float64 {
 }
 
 // Value implements Goal.
-func (Outage) Value(at float64) string { return result.SpanText(at) }
+func (Outage) Value(at float64) string { return result.DurationText(at) }
 
 // Verdict implements Goal.
 func (Outage) Verdict(p Probe) string {
@@ -154,11 +154,11 @@ func (Outage) Verdict(p Probe) string {
 	case !p.Holds:
 		return p.Because
 	case p.Rest != nil:
-		return "survived, the backlog needs " + result.SpanText(*p.Rest) + " more to drain"
+		return "survived, the backlog needs " + result.DurationText(*p.Rest) + " more to drain"
 	case p.Back == nil:
 		return "survived"
 	default:
-		return "survived, recovered after " + result.SpanText(*p.Back)
+		return "survived, recovered after " + result.DurationText(*p.Back)
 	}
 }
 

@@ -27,7 +27,7 @@ type Rate struct {
 // rate. It tries no rate at which even the longest run would have too few messages.
 func ForRate(p *profile.Profile, fixed Fixed) *Search {
 	q := Rate{Profile: p, Fixed: fixed}
-	minRate := new(Search).Within(minMessages / q.longest().Seconds())
+	minRate := new(Search).Clamp(minMessages / q.longest().Seconds())
 	return &Search{Goal: q, First: max(p.Load.Rate, minRate), Min: minRate, Slow: minMessages / defaultLoad.Seconds(), Close: rateResolution}
 }
 
@@ -98,7 +98,7 @@ const minSeconds = 8
 
 // Judge implements Goal.
 func (g Rate) Judge(r *result.Result, s *result.Series, slos []profile.Threshold, at float64) (Probe, error) {
-	if r.OnlyOwnLimit() {
+	if r.InvalidOnlyByOwnLimit() {
 		return Probe{At: at, Run: r.Run.ID, Own: true, Because: "spillway's own limit: " + r.FirstError()}, nil
 	}
 	p, err := meets(r, slos, at)
@@ -117,7 +117,7 @@ func (g Rate) Judge(r *result.Result, s *result.Series, slos []profile.Threshold
 		p.Own, p.Behind = true, false
 		p.Because = fmt.Sprintf("spillway's own limit: it was short of CPU (%s), and published too slowly", p.Strain)
 	}
-	if message, found := r.Said(result.CodeExpectation); found {
+	if message, found := r.FindingMessage(result.CodeExpectation); found {
 		p.fail("%s", message)
 	}
 	p.Clear = trend.Low > clearGrowth || p.Holds && len(slos) == 0 && trend.High < maxGrowth

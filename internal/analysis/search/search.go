@@ -92,11 +92,11 @@ func (s *Search) Next() (at float64, more bool) {
 	case s.Max > 0 && low >= s.Max:
 		return 0, false
 	case math.IsInf(high, 1):
-		return s.Within(low * stride), true
+		return s.Clamp(low * stride), true
 	case low == 0 && high > s.Min && !s.futile(high):
-		return s.Within(high / stride), true
+		return s.Clamp(high / stride), true
 	case low > 0 && high/low > s.Close:
-		return s.Within(math.Sqrt(low * high)), true
+		return s.Clamp(math.Sqrt(low * high)), true
 	default:
 		return s.retest(low, high)
 	}
@@ -118,7 +118,7 @@ func (s *Search) behind(at float64) bool {
 }
 
 // Clamp rounds a value to three significant digits and limits it to the bounds.
-func (s *Search) Within(at float64) float64 {
+func (s *Search) Clamp(at float64) float64 {
 	at, _ = strconv.ParseFloat(strconv.FormatFloat(at, 'g', digits, 64), 64) // a formatted float always parses
 	at = max(s.Min, at)
 	if s.Max > 0 {
@@ -255,7 +255,7 @@ func meets(r *result.Result, slos []profile.Threshold, at float64) (Probe, error
 		return p, fmt.Errorf("run %s %w: %s", r.Run.ID, ErrUndecided, cmp.Or(r.FirstError(), "its measurement is invalid"))
 	}
 	p.Goodput, p.Bottleneck = cmp.Or(r.Rates.Settled, r.Rates.Applied), r.Bottleneck
-	if i := slices.IndexFunc(r.Findings, result.Finding.OwnLimit); i >= 0 { // expect.busy_machine makes it a warning
+	if i := slices.IndexFunc(r.Findings, result.Finding.IsOwnLimit); i >= 0 { // expect.busy_machine makes it a warning
 		p.Strain = r.Findings[i].Code
 	}
 	if l := r.Latency.Sojourn; l != nil {

@@ -25,7 +25,7 @@ type Series struct {
 	Run func(ctx context.Context, job Job) (*result.Result, *result.Series, error)
 	// Progress is called before each run, and Logf after it. Both may be nil.
 	Progress func(step string, done, total int, left time.Duration)
-	Say      func(format string, args ...any)
+	Logf     func(format string, args ...any)
 
 	BrokenDir string // of the run that broke a guarantee; set by Go
 
@@ -141,7 +141,7 @@ func (s *Series) runDir(one *Search, at float64) string {
 }
 
 func (s *Series) logf(format string, args ...any) {
-	if s.Say != nil {
-		s.Say(format, args...)
+	if s.Logf != nil {
+		s.Logf(format, args...)
 	}
 }

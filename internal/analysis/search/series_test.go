@@ -41,7 +41,7 @@ func (y *system) search(t *testing.T, p *profile.Profile, fixed search.Fixed, sl
 }
 
 func consumers(rate float64, duration, handler time.Duration) *profile.Profile {
-	return &profile.Profile{Load: profile.Load{Rate: rate, Duration: duration}, Workers: profile.Workers{Service: profile.Service{Mean: handler}}}
+	return &profile.Profile{Load: profile.Load{Rate: rate, Duration: duration}, Workers: profile.Workers{Service: profile.ServiceTime{Mean: handler}}}
 }
 
 func TestSlowConsumersGetLongerRuns(t *testing.T) {

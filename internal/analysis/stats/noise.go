@@ -51,7 +51,7 @@ func quantile(sorted []float64, share float64) float64 {
 }
 
 // Modes describes a bimodal sample, as arises when something affects only some of the runs.
-type Parts struct {
+type Modes struct {
 	Low, High int     // number of values in each group
 	Ratio     float64 // of the groups' medians
 }
@@ -65,7 +65,7 @@ const (
 )
 
 // Split returns the two groups of a bimodal sample, or nil if the sample is not bimodal.
-func Split(values []float64) *Parts {
+func Split(values []float64) *Modes {
 	sorted := slices.Sorted(slices.Values(values))
 	n := len(sorted)
 	if n < minSplit {
@@ -80,7 +80,7 @@ func Split(values []float64) *Parts {
 	if at == 0 || math.IsInf(widest, 1) {
 		return nil
 	}
-	parts := &Parts{at, n - at, Median(sorted[at:]) / Median(sorted[:at])}
+	parts := &Modes{at, n - at, Median(sorted[at:]) / Median(sorted[:at])}
 	spread := max(sorted[at-1]/sorted[0], sorted[n-1]/sorted[at])
 	if parts.Ratio <= minModeRatio || math.Log(widest) <= minGap*math.Log(spread) {
 		return nil

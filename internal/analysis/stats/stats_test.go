@@ -130,7 +130,7 @@ func TestTheLeastNumberOfRunsIsWhereATestCanSpeak(t *testing.T) {
 			t.Errorf("%d measures: with %d pairs p is at best %v, with one fewer %v", metrics, n, p, fewer)
 		}
 	}
-	if CanTell(3, 3, 1) || !CanTell(4, 4, 1) || CanTell(5, 5, 8) || !CanTell(6, 6, 8) || CanTell(0, 9, 1) {
+	if CanDetect(3, 3, 1) || !CanDetect(4, 4, 1) || CanDetect(5, 5, 8) || !CanDetect(6, 6, 8) || CanDetect(0, 9, 1) {
 		t.Error("CanTell is not where the rank-sum test can first reach p = 0.05")
 	}
 }

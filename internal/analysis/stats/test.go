@@ -35,7 +35,7 @@ func MinPairs(metrics int) int {
 
 // CanDetect reports whether the rank-sum test of n and m runs can reach significance in one of
 // several metrics, after Holm's correction. Its p-value is at least 2 n! m! / (n + m)!.
-func CanTell(n, m, metrics int) bool {
+func CanDetect(n, m, metrics int) bool {
 	ways := 1.0
 	for i := 1; i <= m; i++ {
 		ways *= float64(n+i) / float64(i)

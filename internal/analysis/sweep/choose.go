@@ -62,7 +62,7 @@ func (r *Report) regret(group []int) {
 	}
 	for _, i := range group {
 		row := &r.Rows[i]
-		row.Unbeaten = r.matchesBest(row) || !slices.ContainsFunc(group, func(other int) bool { return r.dominates(r.Rows[other].regrets, row.regrets) })
+		row.ParetoOptimal = r.matchesBest(row) || !slices.ContainsFunc(group, func(other int) bool { return r.dominates(r.Rows[other].regrets, row.regrets) })
 	}
 }
 
@@ -125,8 +125,8 @@ func (r *Report) Contested() []Objective {
 
 // options returns the settings that are eligible under every condition.
 func (r *Report) options() (all []option) {
-	conditions := len(r.split(IsGiven))
-	for _, rows := range r.split(func(a profile.Axis) bool { return !IsGiven(a) }) {
+	conditions := len(r.split(IsCondition))
+	for _, rows := range r.split(func(a profile.Axis) bool { return !IsCondition(a) }) {
 		if len(rows) < conditions || slices.ContainsFunc(rows, func(i int) bool { return !r.Rows[i].Eligible }) {
 			continue
 		}

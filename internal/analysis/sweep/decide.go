@@ -103,7 +103,7 @@ func (r *Report) Settled(c *compare.Comparison) bool {
 	if len(c.Broken) > 0 {
 		return true
 	}
-	if len(c.A.Runs) < compare.FewestPairs || len(c.Rows) == 0 {
+	if len(c.A.Runs) < compare.MinMeanPairs || len(c.Rows) == 0 {
 		return false
 	}
 	_, verdict := r.decided(c)
@@ -144,21 +144,21 @@ const (
 func (r *Report) Outcome() (Outcome, int) {
 	c := r.Choice
 	switch {
-	case !slices.ContainsFunc(r.Axes, func(a profile.Axis) bool { return !IsGiven(a) }):
+	case !slices.ContainsFunc(r.Axes, func(a profile.Axis) bool { return !IsCondition(a) }):
 		return Mapped, 0
 	case c == nil:
 		return None, 0
 	case c.RunnerUp == nil && r.Unmeasured() == 0:
 		return Recommended, c.Best
-	case c.Final == nil || c.Final.Broken || c.Final.Verdict == compare.Undecided && c.Final.Tie == nil || slices.Contains(c.Final.Missed, c.Taken()):
+	case c.Final == nil || c.Final.Broken || c.Final.Verdict == compare.Undecided && c.Final.Tie == nil || slices.Contains(c.Final.Missed, c.Winner()):
 		return Undecided, c.Best
 	default:
-		return Recommended, c.Taken()
+		return Recommended, c.Winner()
 	}
 }
 
 // Winner returns the index of the cell that won the final, or Best if there was no winner.
-func (c *Choice) Taken() int {
+func (c *Choice) Winner() int {
 	switch {
 	case c.Final != nil && c.Final.Tie != nil:
 		return c.Final.Tie.Cheaper
@@ -178,7 +178,7 @@ func (r *Report) shown() int {
 // Settings returns a cell's settings, without its conditions, as --set arguments with secrets
 // masked.
 func (r *Report) Settings(cell int) []string {
-	return r.words(r.Rows[cell].Cell, func(a profile.Axis) bool { return !IsGiven(a) })
+	return r.words(r.Rows[cell].Cell, func(a profile.Axis) bool { return !IsCondition(a) })
 }
 
 // Broken reports whether any run broke a guarantee.
@@ -190,7 +190,7 @@ func (r *Report) Broken() bool {
 func (r *Report) Unmeasured() int { return r.count(func(row Row) bool { return row.Runs == 0 }) }
 
 // Ineligible returns the number of cells that cannot be recommended, for any reason.
-func (r *Report) Refused() int { return r.count(func(row Row) bool { return !row.Eligible }) }
+func (r *Report) Ineligible() int { return r.count(func(row Row) bool { return !row.Eligible }) }
 
 func (r *Report) count(of func(Row) bool) (n int) {
 	for _, row := range r.Rows {
@@ -203,9 +203,9 @@ func (r *Report) count(of func(Row) bool) (n int) {
 
 // settingsText formats a cell's settings, and conditionsText its conditions. Either may be empty.
 func (r *Report) settingsText(c Cell) string {
-	return r.name(c, func(a profile.Axis) bool { return !IsGiven(a) })
+	return r.name(c, func(a profile.Axis) bool { return !IsCondition(a) })
 }
-func (r *Report) conditionsText(c Cell) string { return r.name(c, IsGiven) }
+func (r *Report) conditionsText(c Cell) string { return r.name(c, IsCondition) }
 
 func (r *Report) name(c Cell, of func(profile.Axis) bool) string {
 	return strings.Join(r.words(c, of), " ")

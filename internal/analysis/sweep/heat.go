@@ -74,7 +74,7 @@ func (r *Report) Shade(cell, k int) int {
 }
 
 // IsRecommended reports whether a cell has the recommended settings.
-func (r *Report) Taken(cell int) bool {
+func (r *Report) IsRecommended(cell int) bool {
 	outcome, best := r.Outcome()
 	return outcome == Recommended && r.settingsText(r.Rows[cell].Cell) == r.settingsText(r.Rows[best].Cell)
 }

@@ -87,7 +87,7 @@ func producerSettings() []string {
 
 // IsCondition reports whether an axis is a condition, such as a load, a network delay or a fault. A
 // recommendation must hold under each of its values.
-func IsGiven(a profile.Axis) bool {
+func IsCondition(a profile.Axis) bool {
 	return !slices.Contains(producerSettings(), a.Key) &&
 		slices.ContainsFunc(conditionSections(), func(section string) bool { return strings.HasPrefix(a.Key+".", section+".") })
 }

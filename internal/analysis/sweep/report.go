@@ -44,10 +44,10 @@ type Row struct {
 	Broken   bool       `json:"guarantee_broken"`
 	Notes    []string   `json:"notes"` // problems in its runs
 	// ParetoOptimal is set if no other cell of the same condition dominates this one.
-	Unbeaten   bool               `json:"unbeaten"`
-	Dir        string             `json:"directory"`  // of its runs, relative to that of the sweep
-	Retries    *Retries           `json:"retries"`    // null unless the sweep varies retries, or has a fault
-	Bottleneck *result.Bottleneck `json:"bottleneck"` // of the first run that names one; null for runs of an earlier release
+	ParetoOptimal bool               `json:"unbeaten"`
+	Dir           string             `json:"directory"`  // of its runs, relative to that of the sweep
+	Retries       *Retries           `json:"retries"`    // null unless the sweep varies retries, or has a fault
+	Bottleneck    *result.Bottleneck `json:"bottleneck"` // of the first run that names one; null for runs of an earlier release
 
 	failed  bool      // a run failed the profile's checks or broke a guarantee
 	regrets []float64 // per objective, the factor behind the best cell of the same condition
@@ -76,7 +76,7 @@ func Read(name string, axes []profile.Axis, repeat int, cells []Cell, runs [][]*
 		}
 		r.Rows = append(r.Rows, row)
 	}
-	for _, group := range r.split(IsGiven) {
+	for _, group := range r.split(IsCondition) {
 		r.regret(group)
 	}
 	r.choose()
@@ -101,7 +101,7 @@ func (r *Report) Behind() []bool {
 			out[i] = o.loss > minLoss+farBehind
 		}
 	}
-	for _, setting := range r.split(func(a profile.Axis) bool { return !IsGiven(a) }) {
+	for _, setting := range r.split(func(a profile.Axis) bool { return !IsCondition(a) }) {
 		if slices.ContainsFunc(setting, func(i int) bool { return r.Rows[i].failed }) {
 			for _, i := range setting {
 				out[i] = true

@@ -81,7 +81,7 @@ func TestWhatMayNotBeTakenIsNeverRecommendedAndAlwaysSaid(t *testing.T) {
 		"a run without samples": {&result.Result{Verdict: result.Pass, Rates: measured(900, 1, 1).Rates}, "cell 1: no samples of latency_seconds.sojourn.p99"},
 	} {
 		r := read([]profile.Axis{prefetch}, row.bad, good, measured(300, 30, 1))
-		if r.Choice.Best != 1 || *r.Choice.RunnerUp != 2 || r.Rows[0].Unbeaten || r.Table()[1][len(r.Table()[0])-1] != "!" {
+		if r.Choice.Best != 1 || *r.Choice.RunnerUp != 2 || r.Rows[0].ParetoOptimal || r.Table()[1][len(r.Table()[0])-1] != "!" {
 			t.Errorf("%s: chosen %+v of %+v", name, r.Choice, r.Rows)
 		}
 		if notes := strings.Join(r.Notes(), "\n"); !strings.Contains(notes, row.note) {
@@ -108,8 +108,8 @@ func TestWhatIsRecommendedIsGoodUnderEveryCircumstance(t *testing.T) {
 		t.Errorf("%+v, want cell 3 against cell 5 by the sojourn", c)
 	}
 	for i, want := range []bool{true, false, false, true, false, false} {
-		if r.Rows[i].Unbeaten != want {
-			t.Errorf("cell %d: unbeaten %v", i+1, r.Rows[i].Unbeaten)
+		if r.Rows[i].ParetoOptimal != want {
+			t.Errorf("cell %d: unbeaten %v", i+1, r.Rows[i].ParetoOptimal)
 		}
 	}
 	if r := read([]profile.Axis{delay}, measured(500, 10, 1), measured(500, 20, 1)); r.Headline() != "MEASURED  mine: only conditions were varied, so there is no setting to recommend" {

@@ -28,7 +28,7 @@ type Series struct {
 	Run func(ctx context.Context, job Job) (*result.Result, error)
 	// Progress is called before each run, and Logf for other events. Both may be nil.
 	Progress func(step string, done, total int, left time.Duration)
-	Say      func(format string, args ...any)
+	Logf     func(format string, args ...any)
 
 	pace  *Pace
 	start time.Time
@@ -91,7 +91,7 @@ func (s *Series) rounds(ctx context.Context) (*Report, error) {
 			continue
 		}
 		if !s.pace.Fits(step, time.Since(s.start), s.Budget, s.Pairs) {
-			s.logf("the budget is exhausted; skipping %s", result.Runs(len(steps)))
+			s.logf("the budget is exhausted; skipping %s", result.RunsText(len(steps)))
 			break
 		}
 		if s.Progress != nil {
@@ -207,7 +207,7 @@ func (s *Series) pair(ctx context.Context, c *Choice, n int) (map[string]*result
 }
 
 func (s *Series) logf(format string, args ...any) {
-	if s.Say != nil {
-		s.Say(format, args...)
+	if s.Logf != nil {
+		s.Logf(format, args...)
 	}
 }

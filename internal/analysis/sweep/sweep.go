@@ -67,7 +67,7 @@ func Cells(axes []profile.Axis, sample int, seed uint64) ([]Cell, error) {
 // divide returns the indices of the setting axes and of the condition axes.
 func divide(axes []profile.Axis) (choice, conditions []int) {
 	for i, a := range axes {
-		if IsGiven(a) {
+		if IsCondition(a) {
 			conditions = append(conditions, i)
 		} else {
 			choice = append(choice, i)

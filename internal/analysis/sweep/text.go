@@ -76,14 +76,14 @@ func (r *Report) Text(w io.Writer) error {
 		fmt.Fprintf(&b, "  %s\n", result.Plain(line))
 	}
 	b.WriteString("\n")
-	for _, line := range result.Align(r.Table()) {
+	for _, line := range result.AlignTable(r.Table()) {
 		fmt.Fprintln(&b, line)
 	}
 	b.WriteString("\n")
 	for _, line := range r.Legend() {
 		fmt.Fprintf(&b, "  %s\n", line)
 	}
-	result.List(&b, "Notes", r.Notes())
+	result.WriteList(&b, "Notes", r.Notes())
 	_, err := io.WriteString(w, b.String())
 	return err
 }
@@ -97,7 +97,7 @@ func (r *Report) Legend() []string {
 	if r.count(func(row Row) bool { return row.mark() == "*" }) > 0 {
 		lines = append(lines, "* Pareto-optimal: under the same conditions, no other cell is better in one metric without being worse in another.")
 	}
-	if r.Refused() > 0 {
+	if r.Ineligible() > 0 {
 		lines = append(lines, "! Not eligible: the cell failed, or has no valid run. See the notes.")
 	}
 	return lines
@@ -197,7 +197,7 @@ func (r *Report) Table() [][]string {
 			cells = append(cells, orDash(row.Medians[k], o.Text))
 		}
 		if x := row.Retries; x != nil {
-			cells = append(cells, orDash(x.Recovery, result.SpanText), orDash(x.PeakReturns, result.NumberText), orDash(x.Parked, result.NumberText))
+			cells = append(cells, orDash(x.Recovery, result.DurationText), orDash(x.PeakReturns, result.NumberText), orDash(x.Parked, result.NumberText))
 		}
 		if bottlenecks {
 			cells = append(cells, cmp.Or(row.bottleneck(), "-"))
@@ -227,7 +227,7 @@ func (r *Row) mark() string {
 	switch {
 	case !r.Eligible:
 		return "!"
-	case r.Unbeaten:
+	case r.ParetoOptimal:
 		return "*"
 	default:
 		return ""
@@ -258,7 +258,7 @@ func (r *Report) JSON(w io.Writer) error {
 	if a.Outcome, cell = r.Outcome(); a.Outcome == Recommended {
 		a.Recommended = map[string]string{}
 		for i, v := range r.Rows[cell].Cell {
-			if !IsGiven(r.Axes[i]) {
+			if !IsCondition(r.Axes[i]) {
 				a.Recommended[r.Axes[i].Key] = r.Axes[i].Values[v]
 			}
 		}
@@ -282,7 +282,7 @@ func (r *Report) CSV(w io.Writer) error {
 	lines := [][]string{append(head, "runs", "eligible", "unbeaten", "retry_storm.recovery_seconds", "retry_storm.peak_returns_per_second", "messages.parked", "bottleneck")}
 	for _, row := range r.Rows {
 		line := slices.Concat(r.values(row.Cell), texts(row.Medians))
-		line = append(line, strconv.Itoa(row.Runs), strconv.FormatBool(row.Eligible), strconv.FormatBool(row.Unbeaten))
+		line = append(line, strconv.Itoa(row.Runs), strconv.FormatBool(row.Eligible), strconv.FormatBool(row.ParetoOptimal))
 		x := cmp.Or(row.Retries, &Retries{})
 		lines = append(lines, slices.Concat(line, texts([]*float64{x.Recovery, x.PeakReturns, x.Parked}), []string{row.bottleneck()}))
 	}

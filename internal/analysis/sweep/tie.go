@@ -120,7 +120,7 @@ const tieSteps = 2
 // tie returns the tie for a final without a winner, or nil if the final is too inconclusive to
 // count as one.
 func (r *Report) tie(c *compare.Comparison, f *Final) *Tie {
-	if f.Verdict != compare.Undecided || f.Broken || len(f.Missed) > 0 || f.Pairs < compare.FewestPairs || !f.equivalent && f.Pairs < stats.MinPairs(1) {
+	if f.Verdict != compare.Undecided || f.Broken || len(f.Missed) > 0 || f.Pairs < compare.MinMeanPairs || !f.equivalent && f.Pairs < stats.MinPairs(1) {
 		return nil
 	}
 	tie := r.cheaper(r.Choice.Best, *r.Choice.RunnerUp)

@@ -26,7 +26,7 @@ type Broker interface {
 	// as those of a management API.
 	Hosts() (messages, others []string)
 	// ServerInfo logs in and returns the product and version that the broker reports.
-	About(ctx context.Context) (product, version string, err error)
+	ServerInfo(ctx context.Context) (product, version string, err error)
 	// Plan builds the topology for the settings on a broker of the given version, without
 	// contacting the broker. The error wraps broker.ErrUnavailable for a setting that this version
 	// lacks, and errors.ErrUnsupported for one that no version supports.
@@ -50,15 +50,15 @@ type Broker interface {
 	Check(ctx context.Context) []Check
 	// Provision creates the topology of a run and verifies that no other client uses it. On error
 	// it leaves nothing behind.
-	Provision(ctx context.Context, runID string, p *topology.Plan) (Site, error)
+	Provision(ctx context.Context, runID string, p *topology.Plan) (Namespace, error)
 	// Attach returns an existing namespace. An empty scope selects the one in the address.
-	Attach(scope string) Site
+	Attach(scope string) Namespace
 	Close()
 }
 
 // Namespace is one run's resources on a broker: its virtual host, streams or topics. It is safe for
 // concurrent use.
-type Site interface {
+type Namespace interface {
 	Breakable
 
 	// Driver returns the driver for publishing and consuming. A heartbeat of 0 selects the default.
@@ -66,7 +66,7 @@ type Site interface {
 	// Scope returns the name that isolates the run from others: a virtual host or a prefix.
 	Scope() string
 	// Location describes, for users, what stays on the broker if the namespace is not removed.
-	Where() string
+	Location() string
 	// Depth returns the current depth of a queue. The error wraps ErrNotFound if the queue does not
 	// exist.
 	Depth(ctx context.Context, queue string) (Depth, error)
@@ -87,7 +87,7 @@ type Site interface {
 	Header(d *broker.Delivery, name string) string
 	// Created returns the resources that the run created in a shared scope. It is empty if Planned
 	// covers everything.
-	Made() []Resource
+	Created() []Resource
 	Remove(ctx context.Context) error
 	Close() // leaves the resources on the broker
 }
@@ -123,7 +123,7 @@ func (r Resource) String() string {
 // "virtual host".
 type Leftover struct {
 	Resource
-	Called string
+	Label string
 }
 
 // Depth is the number of ready messages and consumers of a queue.
@@ -156,8 +156,8 @@ func (m *Stored) Sequence(run string) int64 {
 
 // Contents is the result of reading queues.
 type Contents struct {
-	Found map[string][]Stored // by queue
-	Kept  int64               // further messages that the broker holds but does not deliver
+	Found      map[string][]Stored // by queue
+	Unreadable int64               // further messages that the broker holds but does not deliver
 }
 
 // ErrNotFound is wrapped when a queue, an exchange or a scope does not exist.
@@ -171,7 +171,7 @@ type Breakable interface {
 	// FillParking makes the parking queue reject messages as if it were full.
 	FillParking() Disruption
 	// RemoveDelays removes the message TTL from the retry tiers.
-	ForgetDelays() Disruption
+	RemoveDelays() Disruption
 	// Stuck returns the number of messages that the broker holds because it cannot forward them, or
 	// 0 if it does not report that.
 	Stuck(ctx context.Context) int64
@@ -180,20 +180,20 @@ type Breakable interface {
 	// prefixes, or all of the run's connections if there are no prefixes, and reports whether it
 	// closed any. It returns nil if connections cannot be closed. eval runs code inside a broker
 	// that spillway started, and is nil for any other.
-	Closer(beginnings []string, eval func(ctx context.Context, code string) error) func(context.Context) (bool, error)
+	ConnectionCloser(beginnings []string, eval func(ctx context.Context, code string) error) func(context.Context) (bool, error)
 
 	// CloseExternalClients closes the connections of external clients in the run's own scope, such
 	// as the user's service, and returns how many it closed.
-	CloseGuests(ctx context.Context) (int, error)
+	CloseExternalClients(ctx context.Context) (int, error)
 
 	// Leader returns the node that leads the work queue.
 	Leader(ctx context.Context) (string, error)
 	// CheckHealth returns nil if every node sees all others and all replicas of the work queue are
 	// online.
-	Whole(ctx context.Context) error
+	CheckHealth(ctx context.Context) error
 	// NodesDown returns the number of nodes that are down, according to the node that sees the
 	// most.
-	Missing(ctx context.Context) int
+	NodesDown(ctx context.Context) int
 }
 
 // Target selects the queues that a fault applies to.
@@ -223,12 +223,12 @@ func (t Target) Queues(p *topology.Plan) (names []string) {
 
 // Disruption is a fault that lasts from Inject until release is called.
 type Disruption struct {
-	Hold func(ctx context.Context) (release func(context.Context) error, err error)
-	Ping func(ctx context.Context) error // returns nil once the broker has recovered
+	Inject func(ctx context.Context) (release func(context.Context) error, err error)
+	Ping   func(ctx context.Context) error // returns nil once the broker has recovered
 }
 
 // ErrInUse is wrapped when the run's resources already exist, or another client uses its queues.
-var ErrOccupied = errors.New("already in use")
+var ErrInUse = errors.New("already in use")
 
 // ErrExclusive is wrapped when a queue is accessible only to the connection that declared it.
 var ErrExclusive = errors.New("the queue is exclusive to another connection")
@@ -240,14 +240,14 @@ type Exporter interface {
 }
 
 // Emulator is a Broker whose server may be a local emulator of a hosted service.
-type StandIn interface {
+type Emulator interface {
 	// Emulates returns the service that a product, as named by ServerInfo, emulates, or "" if it is
 	// no emulator.
-	StandsInFor(product string) string
+	Emulates(product string) string
 }
 
 // Addressable is a Namespace that external clients can connect to.
-type Addressed interface {
+type Addressable interface {
 	// Address returns the URL, with user and password, and the TLS settings, which are zero if TLS
 	// is not used.
 	Address() (*url.URL, TLS)
@@ -256,7 +256,7 @@ type Addressed interface {
 // Hosting is a Namespace that can host the queues of a user's service, as planned by
 // topology.Hosted.
 type Hosting interface {
-	Addressed
+	Addressable
 	// ClientNames returns the names under which the service's client finds the queues, keyed by
 	// profile.ServiceNames.
 	ClientNames() map[string]string
@@ -264,10 +264,10 @@ type Hosting interface {
 
 // Quiescer is a Namespace in which a message that moves between queues is briefly in neither, so
 // that Read has to wait for messages in transit.
-type Mover interface {
+type Quiescer interface {
 	// MarkQuiescent declares that no message has left one queue for another since the given time,
 	// and that none will. Read then skips the wait if no message is missing.
-	Still(since time.Time)
+	MarkQuiescent(since time.Time)
 }
 
 // Peeker is a Namespace whose messages can be inspected without side effects while other clients

@@ -15,12 +15,12 @@ type Approximate interface {
 
 // MaxCountAge is how far an approximate count is assumed to lag at most. Amazon documents at least
 // a minute for SQS.
-const CountsSettle = 70 * time.Second
+const MaxCountAge = 70 * time.Second
 
 // CountAge returns how stale the counts of a namespace may be.
-func CountAge(s Site) time.Duration {
+func CountAge(s Namespace) time.Duration {
 	if _, approximate := s.(Approximate); approximate {
-		return CountsSettle
+		return MaxCountAge
 	}
 	return 0
 }

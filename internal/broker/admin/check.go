@@ -18,14 +18,14 @@ func (c Check) Passed(format string, args ...any) Check {
 }
 
 // Unmet returns the check as failed, with a fix and a formatted detail.
-func (c Check) Missing(fix, format string, args ...any) Check {
+func (c Check) Unmet(fix, format string, args ...any) Check {
 	c.Detail, c.Fix = fmt.Sprintf(format, args...), fix
 	return c
 }
 
 // ReachabilityChecks turns the results of ServerInfo into checks, for a broker that only has to
 // respond.
-func Answers(product, version string, err error) []Check {
+func ReachabilityChecks(product, version string, err error) []Check {
 	c := Check{Name: "answers"}
 	if err != nil {
 		return []Check{c.Failed(err, "")}
@@ -34,4 +34,4 @@ func Answers(product, version string, err error) []Check {
 }
 
 // Failed returns the check as failed, with err as its detail.
-func (c Check) Failed(err error, fix string) Check { return c.Missing(fix, "%v", err) }
+func (c Check) Failed(err error, fix string) Check { return c.Unmet(fix, "%v", err) }

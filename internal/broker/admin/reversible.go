@@ -10,7 +10,7 @@ import (
 
 // Reversible builds a Disruption.Inject from a change and its inverse. If inject fails, restore is
 // called immediately, because the broker may have applied a change that it did not acknowledge.
-func Hold(inject, restore func(context.Context) error) func(context.Context) (func(context.Context) error, error) {
+func Reversible(inject, restore func(context.Context) error) func(context.Context) (func(context.Context) error, error) {
 	restore = retryUntilDone(restore)
 	return func(ctx context.Context) (func(context.Context) error, error) {
 		err := inject(ctx)

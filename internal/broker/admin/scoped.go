@@ -10,12 +10,12 @@ import (
 // Scoped implements part of Broker for drivers that keep all of a run's resources in one scope.
 // Drivers embed it.
 type Scoped struct {
-	Usual string                  // the scope in the address
-	Open  func(scope string) Site // returns an existing namespace
+	Default string                       // the scope in the address
+	Open    func(scope string) Namespace // returns an existing namespace
 }
 
 // Attach implements Broker.
-func (s Scoped) Attach(scope string) Site { return s.Open(cmp.Or(scope, s.Usual)) }
+func (s Scoped) Attach(scope string) Namespace { return s.Open(cmp.Or(scope, s.Default)) }
 
 // Planned implements Broker.
 func (Scoped) Planned(runID string) []Resource { return []Resource{{Scope: ScopeOf(runID)}} }

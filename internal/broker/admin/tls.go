@@ -22,7 +22,7 @@ type TLS struct {
 var ErrBadTLS = errors.New("invalid TLS settings")
 
 // IsSet reports whether any setting differs from the default.
-func (t TLS) Given() bool { return t != TLS{} }
+func (t TLS) IsSet() bool { return t != TLS{} }
 
 // Load reads the files. Clone the result for each connection.
 func (t TLS) Load() (*tls.Config, error) {

@@ -10,21 +10,21 @@ import (
 
 // Unsupported returns the error for a setting that a broker does not support. why should name the
 // closest alternative.
-func Refuse(product, setting, why string) error {
+func Unsupported(product, setting, why string) error {
 	return fmt.Errorf("%s: %w by %s: %s", setting, errors.ErrUnsupported, product, why)
 }
 
 // RejectRabbitMQOnly returns an error if a plan uses a feature that only RabbitMQ has, such as a
 // subscriber queue, or dead-lettering to anywhere but the parking queue.
-func RefuseRabbitMQs(product string, plan *topology.Plan) error {
+func RejectRabbitMQOnly(product string, plan *topology.Plan) error {
 	if plan.Definitions != nil {
-		return Refuse(product, "setup.definitions", "definitions are specific to RabbitMQ")
+		return Unsupported(product, "setup.definitions", "definitions are specific to RabbitMQ")
 	}
 	if plan.Hosted {
 		return nil
 	}
 	if plan.Subscriber != "" {
-		return Refuse(product, "topology.subscriber", "a work queue cannot copy messages to a subscriber; remove the setting")
+		return Unsupported(product, "topology.subscriber", "a work queue cannot copy messages to a subscriber; remove the setting")
 	}
 	tiers := plan.TierQueues()
 	for i := range plan.Queues {
@@ -33,14 +33,14 @@ func RefuseRabbitMQs(product string, plan *topology.Plan) error {
 		deadLetters, _, _ := q.DeadLetterTo()
 		switch {
 		case held != "" && held != topology.DelayAll:
-			return Refuse(product, "topology.delayed_retry_type", "the broker delays every requeued message; use "+topology.DelayAll)
+			return Unsupported(product, "topology.delayed_retry_type", "the broker delays every requeued message; use "+topology.DelayAll)
 		case q.Name == plan.Work && deadLetters == plan.Retry:
-			return Refuse(product, "topology.delivery_limit_to retry", "use "+topology.ToParking)
+			return Unsupported(product, "topology.delivery_limit_to retry", "use "+topology.ToParking)
 		case !slices.ContainsFunc(tiers, func(t topology.TierQueue) bool { return t.Queue == q.Name }):
 		case q.TTL() == 0:
-			return Refuse(product, "topology.strategy "+topology.MessageTTL, "use "+topology.TTLTiers)
+			return Unsupported(product, "topology.strategy "+topology.MessageTTL, "use "+topology.TTLTiers)
 		case deadLetters != "":
-			return Refuse(product, "topology.return_via "+topology.ViaExchange, "use "+topology.ViaQueue)
+			return Unsupported(product, "topology.return_via "+topology.ViaExchange, "use "+topology.ViaQueue)
 		}
 	}
 	return nil

@@ -33,7 +33,7 @@ func testDepth(t testing.TB, r *run) {
 // keeps its publisher open: RabbitMQ may garbage-collect the counters of a closed channel before
 // its statistics have read them (rabbit_core_metrics_gc).
 func testTraffic(t testing.TB, r *run) {
-	p := r.publisher(t, defaultWindow, &Answers{})
+	p := r.publisher(t, defaultWindow, &Settlements{})
 	for i, m := range r.orders(8) {
 		must.Do(t, p.Publish(r.ctx, uint64(i), m))
 	}
@@ -80,7 +80,7 @@ func testUnreachable(t testing.TB, r *run) {
 	at := "u:secret@" + porttest.Closed(t)
 	b := r.subject.Open(t, Options{Server: &stack.Addresses{AMQP: "amqp://" + at, JetStream: "nats://" + at, Kafka: "kafka://" + at, SQS: "sqs+http://" + at}})
 	defer b.Close()
-	_, _, err := b.About(r.ctx)
+	_, _, err := b.ServerInfo(r.ctx)
 	if !errors.Is(err, broker.ErrUnreachable) || strings.Contains(err.Error(), "secret") || !strings.Contains(err.Error(), "connection refused") {
 		t.Errorf("got %v, want %v with its cause", err, broker.ErrUnreachable)
 	}
@@ -90,7 +90,7 @@ func testWrongPassword(t testing.TB, r *run) {
 	const wrong = "not-the-password"
 	b := r.subject.Open(t, Options{Password: wrong})
 	defer b.Close()
-	_, _, err := b.About(r.ctx)
+	_, _, err := b.ServerInfo(r.ctx)
 	if !errors.Is(err, broker.ErrLoginRefused) || strings.Contains(err.Error(), wrong) {
 		t.Errorf("a login with a wrong password: %v", err)
 	}
@@ -98,7 +98,7 @@ func testWrongPassword(t testing.TB, r *run) {
 
 // testFailedProvision provisions the same id again, which succeeds only if nothing was left behind.
 func testFailedProvision(t testing.TB, r *run) {
-	_, version, err := r.broker.About(r.ctx)
+	_, version, err := r.broker.ServerInfo(r.ctx)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -106,7 +106,7 @@ func testFailedProvision(t testing.TB, r *run) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.subject.Spoil(invalid)
+	r.subject.Invalidate(invalid)
 	id := r.id + "-again"
 	if _, err := r.broker.Provision(r.ctx, id, invalid); err == nil {
 		t.Fatal("Provision succeeded with an invalid plan")

@@ -28,7 +28,7 @@ func Publish(b *testing.B, driver broker.Driver, exchange string) {
 		Body:      make([]byte, 512),
 	}
 	b.ReportAllocs()
-	before := ProcessorTime(b)
+	before := CPUTime(b)
 	b.ResetTimer()
 	for i := range b.N {
 		slots <- struct{}{}
@@ -39,12 +39,12 @@ func Publish(b *testing.B, driver broker.Driver, exchange string) {
 		slots <- struct{}{}
 	}
 	b.ReportMetric(float64(b.N)/b.Elapsed().Seconds(), "msg/s")
-	b.ReportMetric(float64((ProcessorTime(b)-before).Nanoseconds())/1000/float64(b.N), "us/msg")
+	b.ReportMetric(float64((CPUTime(b)-before).Nanoseconds())/1000/float64(b.N), "us/msg")
 	must.Do(b, p.Close(b.Context()))
 }
 
 // CPUTime returns the user and system CPU time of this process.
-func ProcessorTime(b *testing.B) time.Duration {
+func CPUTime(b *testing.B) time.Duration {
 	b.Helper()
 	var used syscall.Rusage
 	must.Do(b, syscall.Getrusage(syscall.RUSAGE_SELF, &used))

@@ -33,7 +33,7 @@ type Subject struct {
 	// Open validates the options and does not connect.
 	Open func(t testing.TB, o Options) admin.Broker
 	// Invalidate changes a plan so that Provision fails after creating most of it.
-	Spoil func(p *topology.Plan)
+	Invalidate func(p *topology.Plan)
 	// Lease is how long an unresponsive consumer keeps its deliveries, in the cases that wait for
 	// that. It is 0 if the broker has no such setting and relies on the connection.
 	Lease time.Duration
@@ -53,7 +53,7 @@ type Options struct {
 
 const (
 	// Timeout limits every case. Only a hang takes that long.
-	Patience = 5 * time.Minute
+	Timeout = 5 * time.Minute
 	// expectedFailureTimeout limits a case that is expected to fail.
 	expectedFailureTimeout = 20 * time.Second
 )
@@ -85,7 +85,7 @@ func Run(t *testing.T, s Subject) {
 						r.expectFailure(t, p, why)
 						return
 					}
-					p.test(t, r.withTimeout(t, Patience))
+					p.test(t, r.withTimeout(t, Timeout))
 				})
 			}
 		})
@@ -104,7 +104,7 @@ func (r *run) expectFailure(t *testing.T, p testCase, why string) {
 
 // run is a provisioned topology and the state needed to test it.
 type run struct {
-	admin.Site
+	admin.Namespace
 	subject *Subject
 	broker  admin.Broker
 	plan    *topology.Plan
@@ -131,7 +131,7 @@ func (r *run) withTimeout(t *testing.T, d time.Duration) *run {
 // the broker rejects the topology and all of the group's cases are listed as unsupported.
 func (s *Subject) provision(t *testing.T, group caseGroup, c *column) *run {
 	r := &run{subject: s, id: "ports-" + strings.ToLower(rand.Text()), hosts: &recordingDialer{}, next: &atomic.Int64{}}
-	o := Options{Dial: r.hosts.dial, Lease: 2 * Patience}
+	o := Options{Dial: r.hosts.dial, Lease: 2 * Timeout}
 	if group.shortLease {
 		o.Lease = s.Lease
 	}
@@ -140,11 +140,11 @@ func (s *Subject) provision(t *testing.T, group caseGroup, c *column) *run {
 		at := r.server.Addresses()
 		o.Server = &at
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), Patience)
+	ctx, cancel := context.WithTimeout(t.Context(), Timeout)
 	defer cancel()
 	r.broker = s.Open(t, o)
 	t.Cleanup(r.broker.Close)
-	_, version, err := r.broker.About(ctx)
+	_, version, err := r.broker.ServerInfo(ctx)
 	must.Do(t, err)
 	r.plan, err = r.broker.Plan(version, group.settings(c.strategy))
 	if errors.Is(err, errors.ErrUnsupported) && group.allUnsupported(c.unsupported) {
@@ -152,13 +152,13 @@ func (s *Subject) provision(t *testing.T, group caseGroup, c *column) *run {
 		return nil
 	}
 	must.Do(t, err)
-	r.Site = must.Get(r.broker.Provision(ctx, r.id, r.plan))(t)
+	r.Namespace = must.Get(r.broker.Provision(ctx, r.id, r.plan))(t)
 	t.Cleanup(func() {
 		if r.server != nil { // the server is deleted with its data
 			r.Close()
 			return
 		}
-		removing, cancel := context.WithTimeout(context.WithoutCancel(ctx), Patience)
+		removing, cancel := context.WithTimeout(context.WithoutCancel(ctx), Timeout)
 		defer cancel()
 		if err := r.Remove(removing); err != nil {
 			t.Errorf("remove: %v", err)
@@ -185,7 +185,7 @@ func (s *Subject) start(t *testing.T) *stack.Stack {
 
 // empty drains the work queues and the parking queue.
 func (r *run) empty(t *testing.T) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(t.Context()), Patience)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(t.Context()), Timeout)
 	defer cancel()
 	one := *r
 	one.ctx = ctx

@@ -148,7 +148,7 @@ func (r *run) checkParked(t testing.TB, m *broker.Message) {
 	if d.MessageID != m.MessageID || d.Headers.Seq != m.Headers.Seq || !bytes.Equal(d.Body, m.Body) {
 		t.Errorf("parked message = %+v", d)
 	}
-	if ago := time.Since(r.DiedAt(d)); ago.Abs() > Patience {
+	if ago := time.Since(r.DiedAt(d)); ago.Abs() > Timeout {
 		t.Errorf("it was parked %v ago", ago)
 	}
 	r.awaitReady(t, r.plan.Work, 0)
@@ -288,7 +288,7 @@ func (r *run) ungated(t testing.TB) *run {
 	b := r.subject.Open(t, Options{Lease: r.subject.Lease})
 	t.Cleanup(b.Close)
 	one := *r
-	one.Site = b.Attach(r.Scope())
+	one.Namespace = b.Attach(r.Scope())
 	return &one
 }
 

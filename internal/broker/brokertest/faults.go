@@ -36,7 +36,7 @@ func (r *run) disrupt(t testing.TB, d stack.Disruption) (release func()) {
 // testWindowFull fills the window while the server sends no confirms.
 func testWindowFull(t testing.TB, r *run) {
 	const window = 2
-	var got Answers
+	var got Settlements
 	p := r.publisher(t, window, &got)
 	release := r.disrupt(t, stack.Frozen)
 	r.send(t, p, window)
@@ -90,7 +90,7 @@ func testFrozenServer(t testing.TB, r *run) {
 
 // sendToFrozen returns how many messages were sent before the connection ended, at most three.
 func (r *run) sendToFrozen(t testing.TB) (sent int) {
-	var got Answers
+	var got Settlements
 	p, err := r.Driver(r.heartbeat).OpenPublisher(r.ctx, "test", defaultWindow, got.Settled, nil)
 	if err != nil {
 		t.Log(err)
@@ -154,7 +154,7 @@ func testKilledServer(t testing.TB, r *run) {
 // settlements, whose tokens are the sequence numbers.
 func (r *run) killUnderLoad(t testing.TB) (confirmed []broker.Settlement) {
 	const enough = 200
-	var got Answers
+	var got Settlements
 	p, sent := r.publisher(t, defaultWindow, &got), make(chan int, 1)
 	go func() {
 		n := 0

@@ -59,7 +59,7 @@ func (r *run) parked(n int) []*broker.Message {
 }
 
 // publisher opens a publisher, which is aborted when the test ends.
-func (r *run) publisher(t testing.TB, window int, got *Answers) broker.Publisher {
+func (r *run) publisher(t testing.TB, window int, got *Settlements) broker.Publisher {
 	t.Helper()
 	p := must.Get(r.Driver(r.heartbeat).OpenPublisher(r.ctx, "test", window, got.Settled, nil))(t)
 	t.Cleanup(func() {
@@ -72,7 +72,7 @@ func (r *run) publisher(t testing.TB, window int, got *Answers) broker.Publisher
 // publish publishes the messages and returns their outcomes.
 func (r *run) publish(t testing.TB, window int, messages ...*broker.Message) []broker.Outcome {
 	t.Helper()
-	var got Answers
+	var got Settlements
 	p := r.publisher(t, window, &got)
 	for i, m := range messages {
 		must.Do(t, p.Publish(r.ctx, uint64(i), m))
@@ -129,7 +129,7 @@ func (r *run) consume(t testing.TB, queue string, prefetch int) *consumer {
 
 // closeConsumer closes a consumer gracefully.
 func closeConsumer(c *consumer) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(c.ctx), Patience)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(c.ctx), Timeout)
 	defer cancel()
 	_ = c.Close(ctx) // it may already have ended
 }

@@ -44,8 +44,8 @@ func testReadTier(t testing.TB, r *run) {
 func (r *run) read(t testing.TB, work int) map[string][]admin.Stored {
 	t.Helper()
 	contents := must.Get(r.Read(r.ctx, r.plan.QueueNames(), func(found map[string][]admin.Stored) bool { return len(found[r.plan.Work]) < work }))(t)
-	if contents.Kept != 0 {
-		t.Errorf("Read reports %d unreadable messages, want 0", contents.Kept)
+	if contents.Unreadable != 0 {
+		t.Errorf("Read reports %d unreadable messages, want 0", contents.Unreadable)
 	}
 	return contents.Found
 }
@@ -74,7 +74,7 @@ func testUnroutable(t testing.TB, r *run) {
 
 func testUnbind(t testing.TB, r *run) {
 	unbind := r.Unbind(admin.WorkQueues)
-	restore := must.Get(unbind.Hold(r.ctx))(t)
+	restore := must.Get(unbind.Inject(r.ctx))(t)
 	if err := unbind.Ping(r.ctx); err == nil {
 		t.Error("Ping succeeded while the queue was unbound")
 	}
@@ -177,7 +177,7 @@ func testSettledOnce(t testing.TB, r *run) {
 	const connections, enough = 5, 100
 	confirmed, published := 0, 0
 	for range connections {
-		var got Answers
+		var got Settlements
 		p := r.publisher(t, defaultWindow, &got)
 		ending := make(chan struct{})
 		go func() {

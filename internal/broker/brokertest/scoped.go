@@ -30,19 +30,19 @@ func RunScoped(t *testing.T, column string, open func(t testing.TB, o Options) a
 		t.Run(p.name, func(t *testing.T) {
 			t.Parallel()
 			ns, plan := Provision(t, b, func(s *topology.Settings) { s.Strategy = c.strategy })
-			r := &run{Site: ns, broker: b, plan: plan, id: strings.TrimPrefix(ns.Scope(), admin.ScopePrefix), next: &atomic.Int64{}}
+			r := &run{Namespace: ns, broker: b, plan: plan, id: strings.TrimPrefix(ns.Scope(), admin.ScopePrefix), next: &atomic.Int64{}}
 			if why := c.unsupported[p.name]; why != "" {
 				r.expectFailure(t, p, why)
 				return
 			}
-			p.test(t, r.withTimeout(t, Patience))
+			p.test(t, r.withTimeout(t, Timeout))
 		})
 	}
 }
 
 // Provision creates a run with the default settings, modified by change if it is not nil. The run
 // is removed when the test ends.
-func Provision(t testing.TB, b admin.Broker, change func(*topology.Settings)) (admin.Site, *topology.Plan) {
+func Provision(t testing.TB, b admin.Broker, change func(*topology.Settings)) (admin.Namespace, *topology.Plan) {
 	t.Helper()
 	plan, err := b.Plan("", (&caseGroup{change: change}).settings(""))
 	if err != nil {
@@ -75,7 +75,7 @@ func testStuck(t testing.TB, r *run) {
 		})
 	}
 	unbind := r.Unbind(admin.Parking)
-	release, err := unbind.Hold(r.ctx)
+	release, err := unbind.Inject(r.ctx)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,28 +8,28 @@ import (
 )
 
 // Settlements records the outcomes of publishes by token. The zero value is ready to use.
-type Answers struct {
+type Settlements struct {
 	mu  sync.Mutex // guards all
 	all map[uint64][]broker.Settlement
 }
 
 // Settled is the callback for broker.Driver.OpenPublisher.
-func (a *Answers) Settled(batch []broker.Settlement) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.all == nil {
-		a.all = map[uint64][]broker.Settlement{}
+func (s *Settlements) Settled(batch []broker.Settlement) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.all == nil {
+		s.all = map[uint64][]broker.Settlement{}
 	}
 	for _, one := range batch {
-		a.all[one.Token] = append(a.all[one.Token], one)
+		s.all[one.Token] = append(s.all[one.Token], one)
 	}
 }
 
 // Of returns the first settlement of each publish with that outcome, in any order.
-func (a *Answers) Of(o broker.Outcome) (found []broker.Settlement) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	for _, settlements := range a.all {
+func (s *Settlements) Of(o broker.Outcome) (found []broker.Settlement) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, settlements := range s.all {
 		if settlements[0].Outcome == o {
 			found = append(found, settlements[0])
 		}
@@ -38,21 +38,21 @@ func (a *Answers) Of(o broker.Outcome) (found []broker.Settlement) {
 }
 
 // Count returns the number of settled publishes.
-func (a *Answers) Count() int {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return len(a.all)
+func (s *Settlements) Count() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.all)
 }
 
 // Check fails the test unless each publish was settled exactly once.
-func (a *Answers) Check(t testing.TB, published int) {
+func (s *Settlements) Check(t testing.TB, published int) {
 	t.Helper()
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if len(a.all) != published {
-		t.Errorf("%d of %d publishes were settled", len(a.all), published)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.all) != published {
+		t.Errorf("%d of %d publishes were settled", len(s.all), published)
 	}
-	for token, settlements := range a.all {
+	for token, settlements := range s.all {
 		if len(settlements) != 1 {
 			t.Errorf("publish %d was settled as %v", token, settlements)
 		}

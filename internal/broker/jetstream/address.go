@@ -31,7 +31,7 @@ type endpoint struct {
 
 func parseEndpoint(text string) (endpoint, error) {
 	u, err := url.Parse(text)
-	if err != nil || address.Torn(text) || u.Scheme != schemePlain && u.Scheme != schemeTLS || u.Hostname() == "" || u.Path != "" && u.Path != "/" {
+	if err != nil || address.NeedsEscaping(text) || u.Scheme != schemePlain && u.Scheme != schemeTLS || u.Hostname() == "" || u.Path != "" && u.Path != "/" {
 		return endpoint{}, ErrBadURI // not wrapped: the parser quotes its input
 	}
 	e := endpoint{scheme: u.Scheme, host: u.Hostname(), port: cmp.Or(u.Port(), defaultPort), username: u.User.Username()}

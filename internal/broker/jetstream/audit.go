@@ -21,7 +21,7 @@ const (
 	auditBytes = 8 << 20
 )
 
-// Read implements admin.Site. A message stays in its stream until it is acked, so all can be read,
+// Read implements admin.Namespace. A message stays in its stream until it is acked, so all can be read,
 // including those held by consumers. Streams are read from the start, so a scheduled message that
 // fires meanwhile is found at the end.
 func (ns *namespace) Read(ctx context.Context, queues []string, missing func(map[string][]admin.Stored) bool) (admin.Contents, error) {

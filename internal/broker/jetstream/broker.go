@@ -52,15 +52,15 @@ func Open(c Config, o Options) (*Broker, error) {
 	}
 	o.Lease, o.Replicas = cmp.Or(o.Lease, DefaultLease), cmp.Or(o.Replicas, 1)
 	b := &Broker{driver: driver, options: o, client: &adminClient{driver: driver}}
-	b.Scoped = admin.Scoped{Usual: c.Scope, Open: func(scope string) admin.Site { return b.namespace(scope) }}
+	b.Scoped = admin.Scoped{Default: c.Scope, Open: func(scope string) admin.Namespace { return b.namespace(scope) }}
 	return b, nil
 }
 
 // Hosts implements admin.Broker.
 func (b *Broker) Hosts() (messages, others []string) { return b.driver.Hosts(), nil }
 
-// About implements admin.Broker.
-func (b *Broker) About(ctx context.Context) (product, version string, err error) {
+// ServerInfo implements admin.Broker.
+func (b *Broker) ServerInfo(ctx context.Context) (product, version string, err error) {
 	c, api, err := b.client.open(ctx)
 	if err != nil {
 		return "", "", err
@@ -99,10 +99,12 @@ func (b *Broker) Runs(ctx context.Context) (n int, err error) {
 }
 
 // Check implements admin.Broker.
-func (b *Broker) Check(ctx context.Context) []admin.Check { return admin.Answers(b.About(ctx)) }
+func (b *Broker) Check(ctx context.Context) []admin.Check {
+	return admin.ReachabilityChecks(b.ServerInfo(ctx))
+}
 
 func (b *Broker) namespace(scope string) *namespace {
-	return &namespace{Lacks: Product, client: b.client, driver: b.driver.withScope(scope)}
+	return &namespace{Defaults: Product, client: b.client, driver: b.driver.withScope(scope)}
 }
 
 // Close implements admin.Broker.
@@ -147,7 +149,7 @@ func apiError(c *connection, what string, err error) error {
 	case err == nil:
 		return nil
 	case errors.Is(c.failure(), nats.ErrPermissionViolation):
-		return fmt.Errorf("%s: %w: %w", what, broker.ErrRightMissing, c.failure())
+		return fmt.Errorf("%s: %w: %w", what, broker.ErrPermissionDenied, c.failure())
 	case errors.Is(err, jetstream.ErrStreamNotFound), errors.Is(err, jetstream.ErrConsumerNotFound):
 		return fmt.Errorf("%s: %w", what, admin.ErrNotFound)
 	case errors.Is(err, nats.ErrNoResponders), errors.Is(err, jetstream.ErrJetStreamNotEnabled), errors.Is(err, jetstream.ErrJetStreamNotEnabledForAccount):

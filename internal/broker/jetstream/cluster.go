@@ -217,9 +217,9 @@ func (b *Broker) Nodes(ctx context.Context) (int, error) {
 	return len(servers), nil
 }
 
-// Missing implements admin.Breakable. It counts the servers that accept no connection, since their
+// NodesDown implements admin.Breakable. It counts the servers that accept no connection, since their
 // peers notice a failure only during an election.
-func (ns *namespace) Missing(ctx context.Context) int {
+func (ns *namespace) NodesDown(ctx context.Context) int {
 	return ns.driver.eachServer(ctx, func(*connection) {})
 }
 
@@ -254,13 +254,13 @@ func (ns *namespace) workStream(ctx context.Context) (*jetstream.ClusterInfo, er
 
 var errUnhealthy = errors.New("cluster is unhealthy")
 
-// Whole implements admin.Breakable.
-func (ns *namespace) Whole(ctx context.Context) error {
+// CheckHealth implements admin.Breakable.
+func (ns *namespace) CheckHealth(ctx context.Context) error {
 	at, err := ns.workStream(ctx)
 	if err != nil {
 		return err
 	}
-	if n := ns.Missing(ctx); n > 0 {
+	if n := ns.NodesDown(ctx); n > 0 {
 		return fmt.Errorf("%w: %d servers are unreachable", errUnhealthy, n)
 	}
 	if at == nil {

@@ -30,7 +30,7 @@ import (
 // the same connection. The consumer ends when its queue is deleted.
 func TestCluster_leaderChanges(t *testing.T) {
 	t.Parallel()
-	ctx, cancel := context.WithTimeout(t.Context(), brokertest.Patience)
+	ctx, cancel := context.WithTimeout(t.Context(), brokertest.Timeout)
 	defer cancel()
 	uris := cluster(t)
 	member := &restartedMember{}
@@ -63,7 +63,7 @@ func TestCluster_leaderChanges(t *testing.T) {
 		stepDown(ctx, t, uris[0], "STREAM.LEADER.STEPDOWN."+ns.Scope())
 		l.send(ctx, 100)
 		l.consume(ctx, c)
-		for ns.Whole(ctx) != nil && broker.Wait(ctx, 20*time.Millisecond) {
+		for ns.CheckHealth(ctx) != nil && broker.Wait(ctx, 20*time.Millisecond) {
 			continue
 		}
 		if after := must.Get(ns.Leader(ctx))(t); after == before || after == "" {

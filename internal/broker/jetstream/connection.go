@@ -32,7 +32,7 @@ type connection struct {
 
 // connect connects to the first address that accepts.
 func (d *Driver) connect(ctx context.Context, name string) (*connection, error) {
-	return broker.FirstOf(ctx, d.endpoints, d.next, func(e endpoint) (*connection, error) { return d.connectTo(ctx, e, name) })
+	return broker.DialFirst(ctx, d.endpoints, d.next, func(e endpoint) (*connection, error) { return d.connectTo(ctx, e, name) })
 }
 
 // connectTo connects to one server. A user without a password in the address is tried first as a

@@ -237,7 +237,7 @@ func (c *consumer) onStatus(m *nats.Msg) error {
 // nil.
 func (c *consumer) accept(m *nats.Msg, at time.Time) *broker.Delivery {
 	deliveries := numDelivered(m)
-	if c.queue.ReturnedTooOften(deliveries - 1) {
+	if c.queue.ExceedsDeliveryLimit(deliveries - 1) {
 		c.unreserve(1)
 		c.park(m)
 		c.wake()

@@ -58,11 +58,11 @@ func TestCredentials_replaceUserAndPassword(t *testing.T) {
 	}()
 	file, public := credentials(t)
 	b, err := jetstream.Open(jetstream.Config{
-		URIs: []string{"nats://u:secret@" + listener.Addr().String()}, Credentials: file, DialTimeout: brokertest.Patience,
+		URIs: []string{"nats://u:secret@" + listener.Addr().String()}, Credentials: file, DialTimeout: brokertest.Timeout,
 	}, jetstream.Options{})
 	must.Do(t, err)
 	defer b.Close()
-	if _, _, err := b.About(t.Context()); err == nil {
+	if _, _, err := b.ServerInfo(t.Context()); err == nil {
 		t.Error("login succeeded although the server disconnected")
 	}
 	line := <-received

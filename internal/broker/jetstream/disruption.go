@@ -29,7 +29,7 @@ func (ns *namespace) Unbind(target admin.Target) admin.Disruption {
 			})
 		}
 	}
-	return admin.Disruption{Hold: admin.Hold(bound(false), bound(true)), Ping: ns.checkStreams(target, func(c *jetstream.StreamConfig, subject string) bool {
+	return admin.Disruption{Inject: admin.Reversible(bound(false), bound(true)), Ping: ns.checkStreams(target, func(c *jetstream.StreamConfig, subject string) bool {
 		return slices.Contains(c.Subjects, subject)
 	})}
 }
@@ -53,8 +53,8 @@ func (ns *namespace) FillParking() admin.Disruption {
 		return ns.updateStreams(ctx, admin.Parking, func(c *jetstream.StreamConfig, _ string) { c.MaxBytes = size })
 	}
 	return admin.Disruption{
-		Hold: admin.Hold(fill, restore),
-		Ping: ns.checkStreams(admin.Parking, func(c *jetstream.StreamConfig, _ string) bool { return c.MaxBytes != 1 }),
+		Inject: admin.Reversible(fill, restore),
+		Ping:   ns.checkStreams(admin.Parking, func(c *jetstream.StreamConfig, _ string) bool { return c.MaxBytes != 1 }),
 	}
 }
 

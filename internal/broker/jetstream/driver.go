@@ -86,7 +86,7 @@ func New(c Config) (*Driver, error) {
 	}
 	for i, uri := range c.URIs {
 		e, err := parseEndpoint(uri)
-		if err == nil && (e.scheme == schemeTLS || c.TLS.Given()) {
+		if err == nil && (e.scheme == schemeTLS || c.TLS.IsSet()) {
 			e.scheme = schemeTLS
 			e.tlsConfig, err = c.TLS.Load()
 		}

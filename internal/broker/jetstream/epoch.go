@@ -56,7 +56,7 @@ func (e *epoch) endError() error {
 	case e.closing.Load():
 		return nil
 	case errors.Is(cause, nats.ErrPermissionViolation):
-		return fmt.Errorf("%w: %w: %w", broker.ErrClosed, broker.ErrRightMissing, cause)
+		return fmt.Errorf("%w: %w: %w", broker.ErrClosed, broker.ErrPermissionDenied, cause)
 	case cause != nil:
 		return fmt.Errorf("%w: %w", broker.ErrClosed, cause)
 	default:

@@ -13,7 +13,7 @@ var (
 	_ admin.Peeker  = (*namespace)(nil)
 )
 
-// Address implements admin.Addressed. It returns the first server, from which a client discovers
+// Address implements admin.Addressable. It returns the first server, from which a client discovers
 // the rest of a cluster.
 func (ns *namespace) Address() (*url.URL, admin.TLS) {
 	e := ns.driver.endpoints[0]

@@ -44,7 +44,7 @@ func (b *Broker) idle(ctx context.Context, old func(runID string) bool, since ti
 			return nil, apiError(c, "list consumers of "+name, err)
 		}
 		if !busy {
-			gone = append(gone, admin.Leftover{Resource: admin.Resource{Scope: name}, Called: "scope"})
+			gone = append(gone, admin.Leftover{Resource: admin.Resource{Scope: name}, Label: "scope"})
 		}
 	}
 	return gone, apiError(c, "list streams", streams.Err())

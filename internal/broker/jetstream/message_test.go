@@ -72,7 +72,7 @@ func TestParkedHeader_keepsFirstTimestamp(t *testing.T) {
 	first := parkedHeader(nats.Header{"Nats-Pin-Id": {"x"}, broker.HeaderMessageID: {"m-1"}})
 	second := parkedHeader(first)
 	d := deliveryOf(&queue{}, &nats.Msg{Header: second}, 1, time.Now())
-	if at := admin.Lacks("").DiedAt(d); at.Before(before) || at.After(time.Now()) || !reflect.DeepEqual(first, second) || len(first) != 2 {
+	if at := admin.Defaults("").DiedAt(d); at.Before(before) || at.After(time.Now()) || !reflect.DeepEqual(first, second) || len(first) != 2 {
 		t.Errorf("parked at %v, with %v and then %v", at, first, second)
 	}
 }

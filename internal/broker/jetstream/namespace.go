@@ -12,28 +12,30 @@ import (
 	"spillway/internal/broker/admin"
 )
 
-// namespace is the streams and consumers of one run. It implements admin.Site.
+// namespace is the streams and consumers of one run. It implements admin.Namespace.
 type namespace struct {
-	admin.Lacks // only the system account may close connections, and each message carries its own delay
+	admin.Defaults // only the system account may close connections, and each message carries its own delay
 
 	client *adminClient
 	driver *Driver
 }
 
-var _ admin.Site = (*namespace)(nil)
+var _ admin.Namespace = (*namespace)(nil)
 
-// Driver implements admin.Site.
+// Driver implements admin.Namespace.
 func (ns *namespace) Driver(heartbeat time.Duration) broker.Driver {
 	return ns.driver.WithHeartbeat(heartbeat)
 }
 
-// Scope implements admin.Site. It returns the prefix of the stream names and subjects.
+// Scope implements admin.Namespace. It returns the prefix of the stream names and subjects.
 func (ns *namespace) Scope() string { return ns.driver.scope.name }
 
-// Where implements admin.Site.
-func (ns *namespace) Where() string { return fmt.Sprintf("the streams with the prefix %q", ns.Scope()) }
+// Location implements admin.Namespace.
+func (ns *namespace) Location() string {
+	return fmt.Sprintf("the streams with the prefix %q", ns.Scope())
+}
 
-// Depth implements admin.Site. NumAckPending includes both held and NAKed messages, so every one
+// Depth implements admin.Namespace. NumAckPending includes both held and NAKed messages, so every one
 // that this process does not hold counts as ready, including those of a dead consumer and those
 // waiting for redelivery.
 func (ns *namespace) Depth(ctx context.Context, name string) (admin.Depth, error) {
@@ -53,7 +55,7 @@ func (ns *namespace) Depth(ctx context.Context, name string) (admin.Depth, error
 	return admin.Depth{Ready: int(info.NumPending) + returned, Consumers: max(int(q.consumers.Load()), info.NumWaiting)}, nil
 }
 
-// Remove implements admin.Site.
+// Remove implements admin.Namespace.
 func (ns *namespace) Remove(ctx context.Context) error {
 	c, api, err := ns.client.open(ctx)
 	if err != nil {

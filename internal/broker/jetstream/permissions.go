@@ -36,7 +36,7 @@ func (l *layout) probePermissions(ctx context.Context, c *connection, o Options)
 	err := c.FlushWithContext(ctx)
 	for _, cause := range []error{c.failure(), c.LastError()} { // the callback that sets the first may not have run yet
 		if errors.Is(cause, nats.ErrPermissionViolation) {
-			return fmt.Errorf("%w: %w; allow that subject in the user's permissions", broker.ErrRightMissing, cause)
+			return fmt.Errorf("%w: %w; allow that subject in the user's permissions", broker.ErrPermissionDenied, cause)
 		}
 	}
 	return apiError(c, "check permissions", err)

@@ -35,11 +35,11 @@ func TestConformance_defaultServerWithPullLimit(t *testing.T) {
 func conform(t *testing.T, column, service string, open func(testing.TB, brokertest.Options) admin.Broker) {
 	t.Helper()
 	brokertest.Run(t, brokertest.Subject{
-		Broker:  column,
-		Service: service,
-		Open:    open,
-		Spoil:   func(p *topology.Plan) { p.Queues[len(p.Queues)-1].Intended["message-ttl"] = int64(1) }, // the minimum is 100 ms
-		Lease:   lease,
+		Broker:     column,
+		Service:    service,
+		Open:       open,
+		Invalidate: func(p *topology.Plan) { p.Queues[len(p.Queues)-1].Intended["message-ttl"] = int64(1) }, // the minimum is 100 ms
+		Lease:      lease,
 	})
 }
 
@@ -54,7 +54,7 @@ func openBroker(tb testing.TB, o brokertest.Options) admin.Broker {
 		o.Server = &stack.Addresses{JetStream: server(tb)}
 	}
 	b, err := jetstream.Open(jetstream.Config{
-		URIs: []string{o.Server.JetStream}, Password: o.Password, Dial: o.Dial, DialTimeout: brokertest.Patience, Heartbeat: time.Minute, // tolerates a busy server
+		URIs: []string{o.Server.JetStream}, Password: o.Password, Dial: o.Dial, DialTimeout: brokertest.Timeout, Heartbeat: time.Minute, // tolerates a busy server
 	}, jetstream.Options{Lease: o.Lease})
 	if err != nil {
 		tb.Fatal(err)

@@ -29,7 +29,7 @@ const (
 var minVersion = [2]int{2, 12}
 
 // Provision implements admin.Broker.
-func (b *Broker) Provision(ctx context.Context, runID string, plan *topology.Plan) (admin.Site, error) {
+func (b *Broker) Provision(ctx context.Context, runID string, plan *topology.Plan) (admin.Namespace, error) {
 	if err := errors.Join(check(plan), admin.CheckRunID(runID)); err != nil {
 		return nil, err
 	}
@@ -45,12 +45,12 @@ func (b *Broker) Provision(ctx context.Context, runID string, plan *topology.Pla
 // check rejects a plan that JetStream does not support. Its errors wrap errors.ErrUnsupported and
 // name the closest supported setting.
 func check(plan *topology.Plan) error {
-	if err := admin.RefuseRabbitMQs(Product, plan); err != nil {
+	if err := admin.RejectRabbitMQOnly(Product, plan); err != nil {
 		return err
 	}
 	bounded := func(q topology.Queue) bool { return q.Name == plan.Work && q.MaxLength() > 0 }
 	if len(plan.TierQueues()) > 0 && slices.ContainsFunc(plan.Queues, bounded) {
-		return admin.Refuse(Product, "topology.max_length with topology.strategy "+topology.TTLTiers,
+		return admin.Unsupported(Product, "topology.max_length with topology.strategy "+topology.TTLTiers,
 			"a stream with scheduled messages cannot reject publishes when full; use strategy "+topology.DelayedRetry)
 	}
 	return nil
@@ -80,7 +80,7 @@ func (ns *namespace) create(ctx context.Context, o Options) (created []string, e
 		limitSize(&config, cmp.Or(o.MaxBytes, requiredSize(account, len(streams), o.Replicas)))
 		_, err := api.CreateStream(ctx, config)
 		if errors.Is(err, jetstream.ErrStreamNameAlreadyInUse) {
-			return created, fmt.Errorf("%w: stream %q already exists; choose another run id", admin.ErrOccupied, config.Name)
+			return created, fmt.Errorf("%w: stream %q already exists; choose another run id", admin.ErrInUse, config.Name)
 		}
 		created = append(created, config.Name) // even on error: the request may have taken effect
 		if err != nil {

@@ -12,7 +12,7 @@ import (
 )
 
 func BenchmarkPublish(b *testing.B) {
-	own := must.Get(jetstream.Open(jetstream.Config{URIs: []string{server(b)}, Heartbeat: brokertest.Patience}, jetstream.Options{}))(b)
+	own := must.Get(jetstream.Open(jetstream.Config{URIs: []string{server(b)}, Heartbeat: brokertest.Timeout}, jetstream.Options{}))(b)
 	defer own.Close()
 	plan := must.Get(own.Plan("", rabbittest.Settings("4")))(b)
 	ns := must.Get(own.Provision(b.Context(), "bench-"+strings.ToLower(rand.Text()), plan))(b)

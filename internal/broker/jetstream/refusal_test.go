@@ -60,7 +60,7 @@ func TestServerInfo_oldServer(t *testing.T) {
 		}
 	}()
 	b := must.Get(openAt("nats://" + listener.Addr().String()))(t)
-	if _, _, err := b.About(t.Context()); !errors.Is(err, broker.ErrTooOld) || !strings.Contains(err.Error(), "2.12 or later") {
+	if _, _, err := b.ServerInfo(t.Context()); !errors.Is(err, broker.ErrTooOld) || !strings.Contains(err.Error(), "2.12 or later") {
 		t.Errorf("got %v, want it refused with the version that is needed", err)
 	}
 	b.Close()

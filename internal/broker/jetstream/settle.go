@@ -81,7 +81,7 @@ func (c *consumer) nakAll() error {
 
 // nakPayload returns a NAK with the queue's retry delay, if it has one.
 func (c *consumer) nakPayload(m *nats.Msg) []byte {
-	if pause := c.queue.Pause(numDelivered(m)); pause > 0 {
+	if pause := c.queue.RedeliveryDelay(numDelivered(m)); pause > 0 {
 		return fmt.Appendf(nil, `%s {"delay":%d}`, ackNak, pause)
 	}
 	return ackNak

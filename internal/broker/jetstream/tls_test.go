@@ -32,7 +32,7 @@ func TestTLS(t *testing.T) {
 	unnamed, unmarked := *plain, secure
 	unnamed.Scheme, unmarked.Scheme = "tls", "nats"
 	cert, key := trusted.Issue(t, "client")
-	ctx, cancel := context.WithTimeout(t.Context(), brokertest.Patience) // without a deadline nats.go applies its own short timeout
+	ctx, cancel := context.WithTimeout(t.Context(), brokertest.Timeout) // without a deadline nats.go applies its own short timeout
 	defer cancel()
 	good := admin.TLS{CAFile: trusted.File, CertFile: cert, KeyFile: key, ServerName: "nats.test"}
 	for name, row := range map[string]struct {
@@ -49,10 +49,10 @@ func TestTLS(t *testing.T) {
 		"nats:// with TLS settings, and a server without TLS": {*plain, good, broker.ErrUnreachable},
 	} {
 		b, err := jetstream.Open(jetstream.Config{
-			URIs: []string{row.at.String()}, TLS: row.tls, DialTimeout: brokertest.Patience, Heartbeat: time.Minute,
+			URIs: []string{row.at.String()}, TLS: row.tls, DialTimeout: brokertest.Timeout, Heartbeat: time.Minute,
 		}, jetstream.Options{})
 		must.Do(t, err)
-		if _, _, err := b.About(ctx); !errors.Is(err, row.want) {
+		if _, _, err := b.ServerInfo(ctx); !errors.Is(err, row.want) {
 			t.Errorf("%s: got %v, want %v", name, err, row.want)
 		}
 		b.Close()

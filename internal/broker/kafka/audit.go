@@ -12,7 +12,7 @@ import (
 	"spillway/internal/envelope"
 )
 
-// Read implements admin.Site. Consuming does not remove records, so all of them can be read.
+// Read implements admin.Namespace. Consuming does not remove records, so all of them can be read.
 func (ns *namespace) Read(ctx context.Context, queues []string, missing func(map[string][]admin.Stored) bool) (admin.Contents, error) {
 	contents, err := ns.read(ctx, queues)
 	if l := ns.driver.scope.layout; err == nil && l != nil && l.plan.Hosted && missing(contents.Found) {

@@ -55,17 +55,17 @@ func Open(c Config, t Topics) (*Broker, error) {
 		t.MinReplicas = cmp.Or(t.MinReplicas, 1)
 	}
 	b := &Broker{driver: driver, topics: t, client: &adminClient{driver: driver}}
-	b.Scoped = admin.Scoped{Usual: c.Scope, Open: func(scope string) admin.Site { return b.namespace(scope) }}
+	b.Scoped = admin.Scoped{Default: c.Scope, Open: func(scope string) admin.Namespace { return b.namespace(scope) }}
 	return b, nil
 }
 
 // Hosts implements admin.Broker.
 func (b *Broker) Hosts() (messages, others []string) { return b.driver.Hosts(), nil }
 
-// About implements admin.Broker. Kafka does not report its version, so it is inferred from the
+// ServerInfo implements admin.Broker. Kafka does not report its version, so it is inferred from the
 // supported API versions. About fails, before anything is created, if the cluster advertises a host
 // that is not allowed.
-func (b *Broker) About(ctx context.Context) (product, version string, err error) {
+func (b *Broker) ServerInfo(ctx context.Context) (product, version string, err error) {
 	brokers, err := b.brokers(ctx)
 	if err != nil {
 		return "", "", err
@@ -154,10 +154,12 @@ func (b *Broker) scopes(ctx context.Context) (map[string][]string, error) {
 }
 
 // Check implements admin.Broker.
-func (b *Broker) Check(ctx context.Context) []admin.Check { return admin.Answers(b.About(ctx)) }
+func (b *Broker) Check(ctx context.Context) []admin.Check {
+	return admin.ReachabilityChecks(b.ServerInfo(ctx))
+}
 
 func (b *Broker) namespace(scope string) *namespace {
-	return &namespace{Lacks: Product, client: b.client, driver: b.driver.withScope(scope)}
+	return &namespace{Defaults: Product, client: b.client, driver: b.driver.withScope(scope)}
 }
 
 // Close implements admin.Broker.

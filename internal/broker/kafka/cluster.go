@@ -51,9 +51,9 @@ func (c *adminConn) ping(ctx context.Context, node int32) error {
 	return nil
 }
 
-// Missing implements admin.Breakable. It waits for a failover in progress, then counts the brokers
+// NodesDown implements admin.Breakable. It waits for a failover in progress, then counts the brokers
 // with an offline replica of the work topic.
-func (ns *namespace) Missing(ctx context.Context) int {
+func (ns *namespace) NodesDown(ctx context.Context) int {
 	if _, err := ns.Leader(ctx); err != nil {
 		return 0
 	}
@@ -68,8 +68,8 @@ func (ns *namespace) Missing(ctx context.Context) int {
 	return len(slices.Compact(offline))
 }
 
-// Whole implements admin.Breakable. It returns nil if all replicas of the work topic are in sync.
-func (ns *namespace) Whole(ctx context.Context) error {
+// CheckHealth implements admin.Breakable. It returns nil if all replicas of the work topic are in sync.
+func (ns *namespace) CheckHealth(ctx context.Context) error {
 	return ns.withWorkTopic(ctx, func(_ *adminConn, work *queue, partitions []kmsg.MetadataResponseTopicPartition) error {
 		for _, p := range partitions {
 			if len(p.ISR) < len(p.Replicas) {

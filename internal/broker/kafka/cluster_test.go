@@ -42,18 +42,18 @@ func TestCluster(t *testing.T) {
 	})
 
 	const before, all = 30, 60
-	var got brokertest.Answers
+	var got brokertest.Settlements
 	p := f.publisher(&got, nil)
 	f.publish(p, 0, before, 1)
 	eventually(t, "the first messages are confirmed", func() bool { return got.Count() == before })
-	eventually(t, "all replicas are in sync", func() bool { return f.Whole(t.Context()) == nil })
+	eventually(t, "all replicas are in sync", func() bool { return f.CheckHealth(t.Context()) == nil })
 	c := f.consumer("worker")
 	f.receive(c, before)
 	must.Get(f.Depth(t.Context(), f.plan.Work))(t) // the client now knows the coordinator
 	leader := must.Get(f.Leader(t.Context()))(t)
 	victim := s.Addresses().Nodes[must.Get(strconv.Atoi(leader))(t)-1]
 	seeded := openWith(t, kafka.Config{URIs: []string{victim.Kafka}}, kafka.Topics{})
-	_, _, err := seeded.About(t.Context())
+	_, _, err := seeded.ServerInfo(t.Context())
 	must.Do(t, err)
 	must.Do(t, s.Signal(t.Context(), victim.Service, syscall.SIGKILL))
 	f.publish(p, before, all, 1)
@@ -71,7 +71,7 @@ func TestCluster(t *testing.T) {
 		}
 	})
 	t.Run("the loss of the node is seen", func(t *testing.T) {
-		if missing, now := f.Missing(t.Context()), must.Get(f.Leader(t.Context()))(t); missing != 1 || now == leader || f.Whole(t.Context()) == nil {
+		if missing, now := f.NodesDown(t.Context()), must.Get(f.Leader(t.Context()))(t); missing != 1 || now == leader || f.CheckHealth(t.Context()) == nil {
 			t.Errorf("%d nodes are missing, and the leader went from %s to %s", missing, leader, now)
 		}
 	})

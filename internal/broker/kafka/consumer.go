@@ -158,8 +158,8 @@ func (c *consumer) deliverDue() (next time.Time, pending bool) {
 	return next, pending
 }
 
-// Widen implements broker.Widener.
-func (c *consumer) Widen(by int) {
+// RaisePrefetch implements broker.PrefetchRaiser.
+func (c *consumer) RaisePrefetch(by int) {
 	c.mu.Lock()
 	c.state.prefetch += by
 	c.mu.Unlock()

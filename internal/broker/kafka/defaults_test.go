@@ -21,7 +21,8 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// defaultsWithACLs leaves Kafka at its defaults, except for what a single node needs, and for users with ACLs.
+// defaultsWithACLs leaves Kafka at its defaults, except for what a single node needs, and for users
+// with ACLs.
 const defaultsWithACLs = `offsets.topic.replication.factor=1
 authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
 super.users=User:spillway
@@ -57,8 +58,8 @@ func conformance(t *testing.T, uri string) {
 			o.Server = cmp.Or(o.Server, &stack.Addresses{Kafka: uri})
 			return openBroker(tb, o)
 		},
-		Spoil: func(p *topology.Plan) { p.Queues[len(p.Queues)-1].Intended["message-ttl"] = int64(-5) },
-		Lease: defaultMinLease,
+		Invalidate: func(p *topology.Plan) { p.Queues[len(p.Queues)-1].Intended["message-ttl"] = int64(-5) },
+		Lease:      defaultMinLease,
 	})
 }
 
@@ -95,7 +96,7 @@ func addUser(t *testing.T, uri, name string, onTopics, onGroups []kadm.ACLOperat
 	u.User, u.RawQuery = url.UserPassword(name, password), "sasl=scram-sha-512"
 	b := openWith(t, kafka.Config{URIs: []string{u.String()}}, kafka.Topics{})
 	eventually(t, "the broker knows the user, and so the earlier ACLs", func() bool {
-		_, _, err := b.About(t.Context())
+		_, _, err := b.ServerInfo(t.Context())
 		return err == nil
 	})
 	return u.String()
@@ -139,7 +140,7 @@ func acls(t *testing.T, uri string) {
 	} {
 		t.Run("without "+name, func(t *testing.T) {
 			b := openWith(t, kafka.Config{URIs: []string{addUser(t, uri, name, row.topics, row.groups)}}, kafka.Topics{})
-			wantProvisionError(t, uri, b, name, broker.ErrRightMissing, row.want)
+			wantProvisionError(t, uri, b, name, broker.ErrPermissionDenied, row.want)
 		})
 	}
 	t.Run("the documented ones suffice, and a revoked one is named", func(t *testing.T) {
@@ -157,7 +158,7 @@ func acls(t *testing.T, uri string) {
 		eventually(t, "the consumer ends", func() bool { return c.Err() != nil })
 		_, opening := f.Driver(0).OpenConsumer(t.Context(), "worker", broker.ConsumerOptions{Queue: f.plan.Work, Prefetch: 1})
 		for _, err := range []error{c.Err(), opening} {
-			if !errors.Is(err, broker.ErrRightMissing) || !strings.Contains(err.Error(), "GROUP_AUTHORIZATION_FAILED") {
+			if !errors.Is(err, broker.ErrPermissionDenied) || !strings.Contains(err.Error(), "GROUP_AUTHORIZATION_FAILED") {
 				t.Errorf("got %v, want the broker's reason", err)
 			}
 		}
@@ -211,7 +212,7 @@ func quota(t *testing.T, uri string) {
 	}}))(t)
 	topics, groups := documentedACLs()
 	f := provision(t, openWith(t, kafka.Config{URIs: []string{addUser(t, uri, user, topics, groups)}}, kafka.Topics{}))
-	var got brokertest.Answers
+	var got brokertest.Settlements
 	var flow pauses
 	p := must.Get(f.Driver(heartbeat).OpenPublisher(t.Context(), "test", 10, got.Settled, &flow))(t)
 	f.publish(p, 0, 1, 16*rate)
@@ -222,5 +223,5 @@ func quota(t *testing.T, uri string) {
 		t.Errorf("%d of 2 messages are confirmed (%v), after %v of %q", n, p.Err(), flow.total, flow.reason)
 	}
 	f.consumer("worker")
-	eventually(t, "the consumer is throttled", func() bool { return f.Site.(interface{ FetchThrottled() time.Duration }).FetchThrottled() > 0 })
+	eventually(t, "the consumer is throttled", func() bool { return f.Namespace.(interface{ FetchThrottled() time.Duration }).FetchThrottled() > 0 })
 }

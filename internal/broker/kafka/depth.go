@@ -85,7 +85,7 @@ func (a *adminClient) backlogs(ctx context.Context, q *queue) (all []backlog, er
 	return all, err
 }
 
-// Depth implements admin.Site. Only a consumer knows which records it holds, so every unfinished
+// Depth implements admin.Namespace. Only a consumer knows which records it holds, so every unfinished
 // record that this process does not hold counts as ready, including those of a dead consumer.
 func (ns *namespace) Depth(ctx context.Context, name string) (admin.Depth, error) {
 	l, q, err := ns.driver.scope.queue(ctx, ns.driver, name)

@@ -17,7 +17,7 @@ func (ns *namespace) Unbind(target admin.Target) admin.Disruption {
 	if target == admin.Parking {
 		return ns.FillParking()
 	}
-	return ns.Impossible("unbind a topic")
+	return ns.UnsupportedDisruption("unbind a topic")
 }
 
 // FillParking implements admin.Breakable. It sets max.message.bytes to 0, so that the topic rejects
@@ -30,7 +30,7 @@ func (ns *namespace) FillParking() admin.Disruption {
 			return ns.withParkingTopic(ctx, func(c *adminConn, topic string) error { return c.setMaxMessageBytes(ctx, topic, bytes) })
 		}
 	}
-	return admin.Disruption{Hold: admin.Hold(limited(0), limited(MaxMessage)), Ping: func(ctx context.Context) error {
+	return admin.Disruption{Inject: admin.Reversible(limited(0), limited(MaxMessage)), Ping: func(ctx context.Context) error {
 		return ns.withParkingTopic(ctx, func(c *adminConn, topic string) error { return c.checkMaxMessageBytes(ctx, topic, MaxMessage) })
 	}}
 }

@@ -46,7 +46,7 @@ func apiError(what string, err error) error {
 	case errors.Is(err, kerr.UnknownTopicOrPartition), errors.Is(err, kerr.UnknownTopicID):
 		return fmt.Errorf("%s: %w", what, admin.ErrNotFound)
 	case denied(err):
-		return fmt.Errorf("%s: %w: %w", what, broker.ErrRightMissing, err)
+		return fmt.Errorf("%s: %w: %w", what, broker.ErrPermissionDenied, err)
 	default:
 		return fmt.Errorf("%s: %w", what, err)
 	}

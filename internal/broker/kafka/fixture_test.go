@@ -24,7 +24,7 @@ import (
 func startKafka(t *testing.T, o stack.Options) *stack.Stack {
 	t.Helper()
 	server(t)
-	o.Services, o.Root, o.ReadyTimeout = []string{stack.Kafka}, os.Getenv("SPILLWAY_STACK_ROOT"), brokertest.Patience
+	o.Services, o.Root, o.ReadyTimeout = []string{stack.Kafka}, os.Getenv("SPILLWAY_STACK_ROOT"), brokertest.Timeout
 	s := must.Get(stack.Start(t.Context(), o))(t)
 	t.Cleanup(func() { must.Do(t, s.Close(context.WithoutCancel(t.Context()))) })
 	return s
@@ -44,7 +44,7 @@ func adminOf(t *testing.T, uri string) *kadm.Client {
 // ends.
 func openWith(t *testing.T, c kafka.Config, topics kafka.Topics) *kafka.Broker {
 	t.Helper()
-	c.DialTimeout, c.Heartbeat = brokertest.Patience, time.Minute
+	c.DialTimeout, c.Heartbeat = brokertest.Timeout, time.Minute
 	b := must.Get(kafka.Open(c, topics))(t)
 	t.Cleanup(b.Close)
 	return b
@@ -52,7 +52,7 @@ func openWith(t *testing.T, c kafka.Config, topics kafka.Topics) *kafka.Broker {
 
 // fixture is the topics of one run.
 type fixture struct {
-	admin.Site
+	admin.Namespace
 	t    *testing.T
 	plan *topology.Plan
 }
@@ -66,7 +66,7 @@ func provision(t *testing.T, b admin.Broker) *fixture {
 func (f *fixture) workTopic() string { return f.Scope() + "." + f.plan.Work }
 
 // publisher opens a publisher that is aborted when the test ends.
-func (f *fixture) publisher(got *brokertest.Answers, flow broker.Flow) broker.Publisher {
+func (f *fixture) publisher(got *brokertest.Settlements, flow broker.Flow) broker.Publisher {
 	f.t.Helper()
 	p := must.Get(f.Driver(0).OpenPublisher(f.t.Context(), "test", 1000, got.Settled, flow))(f.t)
 	f.t.Cleanup(func() { p.Abort(); <-p.Done() })
@@ -86,7 +86,7 @@ func (f *fixture) publish(p broker.Publisher, from, to, size int) {
 // fill publishes n messages, and waits for their confirms.
 func (f *fixture) fill(n int) {
 	f.t.Helper()
-	var got brokertest.Answers
+	var got brokertest.Settlements
 	p := f.publisher(&got, nil)
 	f.publish(p, 0, n, 1)
 	must.Do(f.t, p.Close(f.t.Context()))
@@ -106,7 +106,7 @@ func (f *fixture) consumer(name string) broker.Consumer {
 // receive waits for at least n deliveries.
 func (f *fixture) receive(c broker.Consumer, n int) (all []*broker.Delivery) {
 	f.t.Helper()
-	timeout := time.After(brokertest.Patience)
+	timeout := time.After(brokertest.Timeout)
 	for len(all) < n {
 		select {
 		case batch, open := <-c.Deliveries():
@@ -124,7 +124,7 @@ func (f *fixture) receive(c broker.Consumer, n int) (all []*broker.Delivery) {
 
 func eventually(t *testing.T, what string, holds func() bool) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), brokertest.Patience)
+	ctx, cancel := context.WithTimeout(t.Context(), brokertest.Timeout)
 	defer cancel()
 	for !holds() {
 		if !broker.Wait(ctx, 50*time.Millisecond) {

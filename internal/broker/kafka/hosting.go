@@ -32,7 +32,7 @@ func (q *queue) groups() []string {
 	return []string{q.group, q.ownGroup}
 }
 
-// Address implements admin.Addressed: the first bootstrap server.
+// Address implements admin.Addressable: the first bootstrap server.
 func (ns *namespace) Address() (*url.URL, admin.TLS) {
 	e, login := ns.driver.endpoints[0], ns.driver.login
 	at := &url.URL{Scheme: e.scheme, Host: e.address()}

@@ -49,7 +49,7 @@ func (b *Broker) idle(ctx context.Context, old func(runID string) bool, since ti
 			}
 		}
 		if !busy {
-			gone = append(gone, admin.Leftover{Resource: admin.Resource{Scope: scope}, Called: "scope"})
+			gone = append(gone, admin.Leftover{Resource: admin.Resource{Scope: scope}, Label: "scope"})
 		}
 	}
 	return gone, nil

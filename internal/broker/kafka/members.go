@@ -14,10 +14,10 @@ import (
 	"spillway/internal/broker"
 )
 
-// Closer implements admin.Breakable. Kafka has no request that closes a connection. The closest
-// equivalent is to remove consumers from their group: they lose their partitions without a final
-// commit, disconnect and rejoin. Publishers are not affected.
-func (ns *namespace) Closer(prefixes []string, _ func(context.Context, string) error) func(context.Context) (bool, error) {
+// ConnectionCloser implements admin.Breakable. Kafka has no request that closes a connection. The
+// closest equivalent is to remove consumers from their group: they lose their partitions without a
+// final commit, disconnect and rejoin. Publishers are not affected.
+func (ns *namespace) ConnectionCloser(prefixes []string, _ func(context.Context, string) error) func(context.Context) (bool, error) {
 	return func(ctx context.Context) (some bool, err error) {
 		err = ns.eachWorkQueue(ctx, func(c *adminConn, q *queue) error {
 			n, err := c.removeMembers(ctx, q.group, prefixes)

@@ -16,7 +16,7 @@ import (
 )
 
 // longLease outlasts every test, so that no session times out.
-const longLease = 2 * brokertest.Patience
+const longLease = 2 * brokertest.Timeout
 
 func sequences(all []*broker.Delivery) (seqs []int64) {
 	for _, d := range all {
@@ -84,7 +84,7 @@ func (f *fixture) wantRemoved(c broker.Consumer) {
 	f.t.Helper()
 	select {
 	case <-c.Done():
-	case <-time.After(brokertest.Patience):
+	case <-time.After(brokertest.Timeout):
 		f.t.Fatal("the consumer has not ended")
 	}
 	if !errors.Is(c.Err(), kerr.UnknownMemberID) {
@@ -99,7 +99,7 @@ func TestConnectionCloser_removesMembers(t *testing.T) {
 	c := f.consumer("worker-1")
 	f.receive(c, 3)
 	for _, prefix := range []string{"other", "worker"} {
-		if some := must.Get(f.Closer([]string{prefix}, nil)(t.Context()))(t); some != (prefix == "worker") {
+		if some := must.Get(f.ConnectionCloser([]string{prefix}, nil)(t.Context()))(t); some != (prefix == "worker") {
 			t.Fatalf("prefix %s: removed %v", prefix, some)
 		}
 	}
@@ -111,7 +111,7 @@ func TestRewind(t *testing.T) {
 	t.Parallel()
 	uri := server(t)
 	f := provision(t, openWith(t, kafka.Config{URIs: []string{uri}, Lease: longLease}, kafka.Topics{}))
-	rewind := f.Site.(interface {
+	rewind := f.Namespace.(interface {
 		Rewind(context.Context) (int64, error)
 	}).Rewind
 	if n := must.Get(rewind(t.Context()))(t); n != 0 {

@@ -75,7 +75,7 @@ func TestParked_keepsFirstTimestamp(t *testing.T) {
 	}
 	first := park(&broker.Delivery{MessageID: "m-1", Body: []byte("{}")})
 	second := park(first)
-	if at := (admin.Lacks("")).DiedAt(second); at.Before(before) || at.After(time.Now()) || !reflect.DeepEqual(first, second) || second.RoutingKey != "failed" {
+	if at := (admin.Defaults("")).DiedAt(second); at.Before(before) || at.After(time.Now()) || !reflect.DeepEqual(first, second) || second.RoutingKey != "failed" {
 		t.Errorf("parked at %v, as %+v and then %+v", at, first, second)
 	}
 }

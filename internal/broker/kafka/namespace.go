@@ -14,33 +14,35 @@ import (
 	"spillway/internal/broker/admin"
 )
 
-// namespace is the topics and groups of one run. It implements admin.Site.
+// namespace is the topics and groups of one run. It implements admin.Namespace.
 type namespace struct {
-	admin.Lacks // Kafka has no per-queue traffic counters, and consumers apply the delays
+	admin.Defaults // Kafka has no per-queue traffic counters, and consumers apply the delays
 
 	client *adminClient
 	driver *Driver
 }
 
-var _ admin.Site = (*namespace)(nil)
+var _ admin.Namespace = (*namespace)(nil)
 
-// Driver implements admin.Site.
+// Driver implements admin.Namespace.
 func (ns *namespace) Driver(heartbeat time.Duration) broker.Driver {
 	return ns.driver.WithHeartbeat(heartbeat)
 }
 
-// Scope implements admin.Site. It returns the prefix of the topic and group names.
+// Scope implements admin.Namespace. It returns the prefix of the topic and group names.
 func (ns *namespace) Scope() string { return ns.driver.scope.name }
 
-// Where implements admin.Site.
-func (ns *namespace) Where() string { return fmt.Sprintf("the topics with the prefix %q", ns.Scope()) }
+// Location implements admin.Namespace.
+func (ns *namespace) Location() string {
+	return fmt.Sprintf("the topics with the prefix %q", ns.Scope())
+}
 
 // FetchThrottled returns the total delay that quotas have imposed on the consumers of this process.
 func (ns *namespace) FetchThrottled() time.Duration {
 	return time.Duration(ns.driver.observed.fetchThrottled.Load())
 }
 
-// Remove implements admin.Site.
+// Remove implements admin.Namespace.
 func (ns *namespace) Remove(ctx context.Context) error {
 	var all []kmsg.MetadataResponseTopic
 	if err := ns.client.retry(ctx, func(c *adminConn) (err error) {

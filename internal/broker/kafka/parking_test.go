@@ -18,7 +18,7 @@ func TestConsumer_compactsParkingQueue(t *testing.T) {
 	t.Cleanup(b.Close)
 	ns, plan := brokertest.Provision(t, b, nil)
 	const n = 5000
-	var got brokertest.Answers
+	var got brokertest.Settlements
 	p := must.Get(ns.Driver(0).OpenPublisher(t.Context(), "test", n, got.Settled, nil))(t)
 	for i := range n {
 		must.Do(t, p.Publish(t.Context(), uint64(i), &broker.Message{RoutingKey: plan.Parking, MessageID: strconv.Itoa(i)}))
@@ -26,7 +26,7 @@ func TestConsumer_compactsParkingQueue(t *testing.T) {
 	must.Do(t, p.Close(t.Context()))
 	c, err := ns.Driver(0).OpenConsumer(t.Context(), "test", broker.ConsumerOptions{Queue: plan.Parking, Tag: "test", Prefetch: 1})
 	must.Do(t, err)
-	c.(broker.Widener).Widen(n)
+	c.(broker.PrefetchRaiser).RaisePrefetch(n)
 	for seen := 0; seen < n; {
 		batch, open := <-c.Deliveries()
 		if !open {

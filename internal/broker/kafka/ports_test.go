@@ -19,11 +19,11 @@ func TestConformance(t *testing.T) {
 	t.Parallel()
 	server(t) // skip everything without a server, including the fault tests
 	brokertest.Run(t, brokertest.Subject{
-		Broker:  "Kafka",
-		Service: stack.Kafka,
-		Open:    openBroker,
-		Spoil:   func(p *topology.Plan) { p.Queues[len(p.Queues)-1].Intended["message-ttl"] = int64(-5) }, // the minimum is -1
-		Lease:   lease,
+		Broker:     "Kafka",
+		Service:    stack.Kafka,
+		Open:       openBroker,
+		Invalidate: func(p *topology.Plan) { p.Queues[len(p.Queues)-1].Intended["message-ttl"] = int64(-5) }, // the minimum is -1
+		Lease:      lease,
 	})
 }
 
@@ -36,11 +36,11 @@ func TestConformance_shareGroup(t *testing.T) {
 	t.Parallel()
 	server(t)
 	brokertest.Run(t, brokertest.Subject{
-		Broker:  "Kafka, share group",
-		Service: stack.Kafka,
-		Open:    openShared,
-		Spoil:   func(p *topology.Plan) { p.Queues[len(p.Queues)-1].Intended["message-ttl"] = int64(-5) },
-		Lease:   lease,
+		Broker:     "Kafka, share group",
+		Service:    stack.Kafka,
+		Open:       openShared,
+		Invalidate: func(p *topology.Plan) { p.Queues[len(p.Queues)-1].Intended["message-ttl"] = int64(-5) },
+		Lease:      lease,
 	})
 }
 
@@ -72,7 +72,7 @@ func open(tb testing.TB, o brokertest.Options, topics kafka.Topics) admin.Broker
 		uri = o.Server.Kafka
 	}
 	b, err := kafka.Open(kafka.Config{
-		URIs: []string{cmp.Or(uri, server(tb))}, Password: o.Password, Dial: o.Dial, DialTimeout: brokertest.Patience, Heartbeat: time.Minute, // tolerates a busy server
+		URIs: []string{cmp.Or(uri, server(tb))}, Password: o.Password, Dial: o.Dial, DialTimeout: brokertest.Timeout, Heartbeat: time.Minute, // tolerates a busy server
 		Lease: o.Lease,
 	}, topics)
 	if err != nil {

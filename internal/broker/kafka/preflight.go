@@ -67,7 +67,7 @@ func (c *adminConn) checkTopicACLs(ctx context.Context, names []string) error {
 		}
 		missing := slices.DeleteFunc([]kadm.ACLOperation{kadm.OpRead, kadm.OpWrite, kadm.OpDelete}, func(op kadm.ACLOperation) bool { return slices.Contains(allowed, op) })
 		if len(missing) > 0 {
-			return fmt.Errorf("%w: %s on topic %q, where the broker allows %s; %s", broker.ErrRightMissing, namesOf(missing), *t.Topic, namesOf(allowed), grantTopics)
+			return fmt.Errorf("%w: %s on topic %q, where the broker allows %s; %s", broker.ErrPermissionDenied, namesOf(missing), *t.Topic, namesOf(allowed), grantTopics)
 		}
 	}
 	return nil

@@ -23,7 +23,7 @@ import (
 const propagationPoll = 20 * time.Millisecond
 
 // Provision implements admin.Broker.
-func (b *Broker) Provision(ctx context.Context, runID string, plan *topology.Plan) (admin.Site, error) {
+func (b *Broker) Provision(ctx context.Context, runID string, plan *topology.Plan) (admin.Namespace, error) {
 	if err := errors.Join(b.check(plan), b.topics.check(plan), admin.CheckRunID(runID)); err != nil {
 		return nil, err
 	}
@@ -49,13 +49,13 @@ func (b *Broker) check(plan *topology.Plan) error {
 	}
 	for i := range plan.Queues {
 		if held, _, _ := plan.Queues[i].DelayedRetry(); held != "" {
-			return admin.Refuse(Product, "topology.strategy "+topology.DelayedRetry, "it has no delayed delivery; use "+topology.TTLTiers)
+			return admin.Unsupported(Product, "topology.strategy "+topology.DelayedRetry, "it has no delayed delivery; use "+topology.TTLTiers)
 		}
 		if plan.Queues[i].MaxLength() > 0 {
-			return admin.Refuse(Product, "topology.max_length", "a full topic deletes its oldest records instead of rejecting new ones; use 0")
+			return admin.Unsupported(Product, "topology.max_length", "a full topic deletes its oldest records instead of rejecting new ones; use 0")
 		}
 	}
-	return admin.RefuseRabbitMQs(Product, plan)
+	return admin.RejectRabbitMQOnly(Product, plan)
 }
 
 // useShareGroup marks the work queue as read by a share group, and rejects settings that share
@@ -67,15 +67,15 @@ func useShareGroup(plan *topology.Plan) error {
 		held, _, _ := q.DelayedRetry()
 		switch {
 		case held != "":
-			return admin.Refuse(who, "topology.strategy "+topology.DelayedRetry, noDelayHint)
+			return admin.Unsupported(who, "topology.strategy "+topology.DelayedRetry, noDelayHint)
 		case q.SingleActive():
-			return admin.Refuse(who, "order.policy sharded", "several workers consume each partition concurrently; "+consumerGroupHint)
+			return admin.Unsupported(who, "order.policy sharded", "several workers consume each partition concurrently; "+consumerGroupHint)
 		case q.Name == plan.Work:
 			q.Intended[keyGroup] = shareGroup
 		}
 	}
 	if len(plan.TierQueues()) > 0 {
-		return admin.Refuse(who, "topology.strategy "+topology.TTLTiers, noDelayHint)
+		return admin.Unsupported(who, "topology.strategy "+topology.TTLTiers, noDelayHint)
 	}
 	return nil
 }
@@ -153,7 +153,7 @@ func (t *Topics) createError(result *kmsg.CreateTopicsResponseTopic) error {
 	case codeErr == nil:
 		return nil
 	case errors.Is(codeErr, kerr.TopicAlreadyExists):
-		return fmt.Errorf("%w: topic %q already exists; choose another run id", admin.ErrOccupied, result.Topic)
+		return fmt.Errorf("%w: topic %q already exists; choose another run id", admin.ErrInUse, result.Topic)
 	case errors.Is(codeErr, kerr.InvalidReplicationFactor):
 		return fmt.Errorf("%s: %w: %w%s; set kafka.replicas to a number that the cluster accepts", what, broker.ErrUnavailable, codeErr, why)
 	case denied(codeErr):

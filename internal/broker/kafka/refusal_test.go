@@ -98,13 +98,13 @@ func TestBroker_rejectsUnlistedAdvertisedHost(t *testing.T) {
 		c := kafka.Config{URIs: []string{at.String()}, Dial: func(ctx context.Context, network, address string) (net.Conn, error) {
 			dialled <- address
 			return new(net.Dialer).DialContext(ctx, network, actual)
-		}, DialTimeout: brokertest.Patience}
+		}, DialTimeout: brokertest.Timeout}
 		if allowed {
 			c.AllowHosts = []string{"127.0.0.1"}
 		}
 		b, err := kafka.Open(c, kafka.Topics{})
 		must.Do(t, err)
-		_, _, err = b.About(t.Context())
+		_, _, err = b.ServerInfo(t.Context())
 		b.Close()
 		if allowed != (err == nil) || !allowed && (!errors.Is(err, kafka.ErrStranger) || !strings.Contains(err.Error(), "--allow-host 127.0.0.1")) {
 			t.Errorf("allowed %v: %v", allowed, err)

@@ -82,7 +82,7 @@ func TestServerInfo_rejectsOldBroker(t *testing.T) {
 	t.Parallel()
 	b := must.Get(openAt("kafka://" + olderBroker(t)))(t)
 	t.Cleanup(b.Close)
-	if _, _, err := b.About(t.Context()); !errors.Is(err, broker.ErrTooOld) {
+	if _, _, err := b.ServerInfo(t.Context()); !errors.Is(err, broker.ErrTooOld) {
 		t.Error(err)
 	}
 }

@@ -86,7 +86,7 @@ func (a Address) For(p *profile.Profile, runID, prefix string) Address {
 	case p.Kafka.Partitions > 0:
 	case p.Kafka.Group == profile.GroupShare: // with more, one may stay with a dead worker until the group notices
 		a.Run.Kafka.Partitions = 1
-	case p.Service.Given():
+	case p.Service.Configured():
 		a.Run.Kafka.Partitions = p.Service.Count
 	default:
 		a.Run.Kafka.Partitions = max(p.Workers.Count, p.Workers.Scale.Max)
@@ -94,7 +94,7 @@ func (a Address) For(p *profile.Profile, runID, prefix string) Address {
 	if p.StaticMembers() {
 		a.Run.Kafka.Membership = profile.MembershipStatic
 	}
-	if p.Service.Given() {
+	if p.Service.Configured() {
 		a.Run.MessageID = cmp.Or(p.Message.ID, "message_id")
 	}
 	return a
@@ -121,7 +121,7 @@ var drivers = []driver{
 
 // BrokerName returns the broker that the scheme of the first URI belongs to, or "" if the scheme is
 // unknown.
-func Named(uris []string) string {
+func BrokerName(uris []string) string {
 	if len(uris) == 0 {
 		return ""
 	}
@@ -135,7 +135,7 @@ func Named(uris []string) string {
 }
 
 func (a *Address) driver() (driver, error) {
-	name := cmp.Or(a.Broker, Named(a.URIs), drivers[0].name)
+	name := cmp.Or(a.Broker, BrokerName(a.URIs), drivers[0].name)
 	i := slices.IndexFunc(drivers, func(d driver) bool { return d.name == name })
 	if i < 0 {
 		return driver{}, fmt.Errorf("broker %q: %w", name, errors.ErrUnsupported)
@@ -183,7 +183,7 @@ func (a *Address) checkTLS(d driver) error {
 		scheme, _, _ := strings.Cut(strings.ToLower(uri), ":")
 		return scheme != plain && scheme != "http"
 	}
-	if !a.TLS.Given() || d.name == profile.BrokerJetStream || slices.ContainsFunc(slices.Concat(a.URIs, a.Management), usesTLS) { // NATS clients upgrade nats://
+	if !a.TLS.IsSet() || d.name == profile.BrokerJetStream || slices.ContainsFunc(slices.Concat(a.URIs, a.Management), usesTLS) { // NATS clients upgrade nats://
 		return nil
 	}
 	return fmt.Errorf("%w: %s:// is not encrypted, so they would be ignored; use %s://, or remove them", admin.ErrBadTLS, plain, secure)

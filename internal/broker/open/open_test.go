@@ -33,8 +33,8 @@ func TestBroker_opensEveryScheme(t *testing.T) {
 		for _, scheme := range d.schemes {
 			uris := []string{scheme + "://broker.test"}
 			b, err := Broker(Address{URIs: uris})
-			if err != nil || Named(uris) != name {
-				t.Errorf("%s is one of %q, %v; want %s", uris[0], Named(uris), err, name)
+			if err != nil || BrokerName(uris) != name {
+				t.Errorf("%s is one of %q, %v; want %s", uris[0], BrokerName(uris), err, name)
 				continue
 			}
 			if messages, _ := b.Hosts(); len(messages) != 1 || messages[0] != "broker.test" {
@@ -44,7 +44,7 @@ func TestBroker_opensEveryScheme(t *testing.T) {
 		}
 	}
 	for _, uri := range []string{"", "http://broker.test", "broker.test"} {
-		if got := Named([]string{uri}); got != "" {
+		if got := BrokerName([]string{uri}); got != "" {
 			t.Errorf("%q is an address of %s", uri, got)
 		}
 	}

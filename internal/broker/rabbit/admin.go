@@ -176,7 +176,7 @@ func (a *Admin) VerifyPassive(ctx context.Context, p *topology.Plan) error {
 }
 
 // Undeclared returns the plan's exchanges and queues that do not exist.
-func (a *Admin) Missing(ctx context.Context, p *topology.Plan) (topology.Plan, error) {
+func (a *Admin) Undeclared(ctx context.Context, p *topology.Plan) (topology.Plan, error) {
 	var missing topology.Plan
 	for _, e := range p.Exchanges {
 		err := a.VerifyPassive(ctx, &topology.Plan{Exchanges: []topology.Exchange{e}})

@@ -22,7 +22,7 @@ func TestAudit_findsMessagesInTransit(t *testing.T) {
 	t.Parallel()
 	b, got := rabbittest.New(t, func(s *topology.Settings) {
 		s.Tiers = []time.Duration{60 * time.Millisecond, 120 * time.Millisecond, 180 * time.Millisecond}
-	}), &brokertest.Answers{}
+	}), &brokertest.Settlements{}
 	const n = 900
 	tiers := b.Plan.TierQueues()
 	publish(t, openPublisher(t, b.Driver, 500, got.Settled), got, n, func(seq int64) *broker.Message {
@@ -56,12 +56,12 @@ func TestAudit_readsIdleQueues(t *testing.T) {
 	defer server.Close()
 	site := server.Attach(b.Driver.Vhost())
 	defer site.Close()
-	site.(admin.Mover).Still(time.Now())
+	site.(admin.Quiescer).MarkQuiescent(time.Now())
 	for _, lying := range []int{0, 1000} {
 		fill(t, b, b.Plan.Orders, "order.created", lying)
 		contents := must.Get(site.Read(rabbittest.Context(t), b.Plan.QueueNames(), func(map[string][]admin.Stored) bool { return false }))(t)
-		if found, ready := len(contents.Found[b.Plan.Work]), b.Ready(t, b.Plan.Work); found != lying || ready != lying || contents.Kept != 0 {
-			t.Errorf("found %d of %d messages, of which %d are still there, and %d are kept", found, lying, ready, contents.Kept)
+		if found, ready := len(contents.Found[b.Plan.Work]), b.Ready(t, b.Plan.Work); found != lying || ready != lying || contents.Unreadable != 0 {
+			t.Errorf("found %d of %d messages, of which %d are still there, and %d are kept", found, lying, ready, contents.Unreadable)
 		}
 	}
 }
@@ -87,7 +87,7 @@ func TestVerifyPassive_namesMissingResources(t *testing.T) {
 	if err := b.Admin.VerifyPassive(rabbittest.Context(t), b.Plan); !errors.Is(err, admin.ErrNotFound) {
 		t.Errorf("got %v", err)
 	}
-	missing, err := b.Admin.Missing(rabbittest.Context(t), b.Plan)
+	missing, err := b.Admin.Undeclared(rabbittest.Context(t), b.Plan)
 	if err != nil || len(missing.Exchanges) != 0 || len(missing.Queues) != 1 || missing.Queues[0].Name != b.Plan.Work {
 		t.Errorf("missing is %+v (%v)", missing, err)
 	}

@@ -44,7 +44,7 @@ func (s *namespace) Block(queues []string) admin.Disruption {
 		_, err := s.Depth(ctx, queue)
 		return err
 	}
-	return admin.Disruption{Hold: admin.Hold(forEach(s.block), forEach(unblock)), Ping: forEach(exists)}
+	return admin.Disruption{Inject: admin.Reversible(forEach(s.block), forEach(unblock)), Ping: forEach(exists)}
 }
 
 // block sets the overflow behaviour before the limit. A classic queue that gets both at once

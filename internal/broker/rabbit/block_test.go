@@ -42,8 +42,8 @@ func TestBlock(t *testing.T) {
 				return must.Get(b.Management.EffectivePolicies(ctx, b.Driver.Vhost()))(t)["q"]
 			}
 			fill(t, b, "", "q", 5)
-			release := must.Get(blocker.Block([]string{"q"}).Hold(ctx))(t)
-			var got brokertest.Answers
+			release := must.Get(blocker.Block([]string{"q"}).Inject(ctx))(t)
+			var got brokertest.Settlements
 			publish(t, openPublisher(t, b.Driver, 10, got.Settled), &got, 3, func(seq int64) *broker.Message { return message("", "q", seq) })
 			if nacked, ready := len(got.Of(broker.Nacked)), b.Ready(t, "q"); nacked != 3 || ready != 5 {
 				t.Errorf("%d nacked and %d ready, want 3 and the 5 from before", nacked, ready)
@@ -66,7 +66,7 @@ func TestBlock_refusesQueueThatDropsMessages(t *testing.T) {
 	t.Parallel()
 	b, blocker := usersQueue(t, amqp.Table{"x-queue-type": "classic", "x-overflow": "drop-head"})
 	fill(t, b, "", "q", 5)
-	if _, err := blocker.Block([]string{"q"}).Hold(rabbittest.Context(t)); !strings.Contains(fmt.Sprint(err), "x-overflow") || b.Ready(t, "q") != 5 {
+	if _, err := blocker.Block([]string{"q"}).Inject(rabbittest.Context(t)); !strings.Contains(fmt.Sprint(err), "x-overflow") || b.Ready(t, "q") != 5 {
 		t.Errorf("error %v and %d ready, want the argument named and 5", err, b.Ready(t, "q"))
 	}
 }

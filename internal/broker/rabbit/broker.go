@@ -55,7 +55,7 @@ func (b *Broker) Hosts() (messages, others []string) {
 }
 
 // ServerInfo implements admin.Broker.
-func (b *Broker) About(ctx context.Context) (product, version string, err error) {
+func (b *Broker) ServerInfo(ctx context.Context) (product, version string, err error) {
 	return b.driver.Server(ctx)
 }
 
@@ -108,7 +108,7 @@ func (b *Broker) Planned(runID string) []admin.Resource {
 }
 
 // Attach implements admin.Broker.
-func (b *Broker) Attach(scope string) admin.Site {
+func (b *Broker) Attach(scope string) admin.Namespace {
 	driver := b.driver
 	if scope != "" {
 		driver = driver.WithVhost(scope)

@@ -16,11 +16,11 @@ import (
 func TestRabbitMQConformance(t *testing.T) {
 	t.Parallel()
 	brokertest.Run(t, brokertest.Subject{
-		Broker:  "RabbitMQ",
-		Service: stack.RabbitMQ,
-		Open:    openBroker,
-		Spoil:   func(p *topology.Plan) { p.Queues[len(p.Queues)-1].Arguments["x-queue-type"] = "nonsense" },
-		Flush:   flushRegistrations,
+		Broker:     "RabbitMQ",
+		Service:    stack.RabbitMQ,
+		Open:       openBroker,
+		Invalidate: func(p *topology.Plan) { p.Queues[len(p.Queues)-1].Arguments["x-queue-type"] = "nonsense" },
+		Flush:      flushRegistrations,
 	})
 }
 
@@ -29,7 +29,7 @@ func openBroker(tb testing.TB, o brokertest.Options) admin.Broker {
 	config, management := rabbittest.Config(tb), rabbittest.ManagementConfig(tb)
 	config.Password, config.Dial = o.Password, o.Dial
 	if o.Server != nil {
-		config.URIs, management = []string{o.Server.AMQP}, rabbit.ManagementConfig{URL: o.Server.Management, Timeout: rabbittest.Patience}
+		config.URIs, management = []string{o.Server.AMQP}, rabbit.ManagementConfig{URL: o.Server.Management, Timeout: rabbittest.Timeout}
 	}
 	b, err := rabbit.Open(config, management, rabbit.Options{
 		Isolation: topology.IsolationVhost, Declare: topology.DeclarePolicy, Management: topology.ManagementFull,

@@ -30,7 +30,7 @@ type connection struct {
 
 // dial connects to the first address that accepts a connection.
 func (d *Driver) dial(ctx context.Context, name string) (*connection, error) {
-	return broker.FirstOf(ctx, d.endpoints, d.next, func(e endpoint) (*connection, error) { return d.dialTo(ctx, e, name) })
+	return broker.DialFirst(ctx, d.endpoints, d.next, func(e endpoint) (*connection, error) { return d.dialTo(ctx, e, name) })
 }
 
 func (d *Driver) dialTo(ctx context.Context, e endpoint, name string) (*connection, error) {
@@ -144,7 +144,7 @@ func channelError(what string, err error) error {
 	case err == nil:
 		return nil
 	case errors.As(err, &reply) && reply.Code == amqp.AccessRefused:
-		return fmt.Errorf("%s: %w: %s", what, broker.ErrRightMissing, reply.Reason)
+		return fmt.Errorf("%s: %w: %s", what, broker.ErrPermissionDenied, reply.Reason)
 	case errors.As(err, &reply) && reply.Code == amqp.NotFound:
 		return fmt.Errorf("%s: %w: %s", what, admin.ErrNotFound, reply.Reason)
 	case errors.As(err, &reply) && reply.Code == amqp.ResourceLocked:

@@ -25,7 +25,7 @@ func TestPublisher_abortsBlockedSocket(t *testing.T) {
 		"abort":                   broker.Publisher.Abort,
 		"close with a short time": func(p broker.Publisher) { closeWithin(p, 200*time.Millisecond) },
 	} {
-		got, through, config := &brokertest.Answers{}, b.Proxy(t), rabbittest.Config(t)
+		got, through, config := &brokertest.Settlements{}, b.Proxy(t), rabbittest.Config(t)
 		config.URIs, config.Vhost = []string{through.URI}, b.Driver.Vhost()
 		d := must.Get(rabbit.New(config))(t)
 		p := openPublisher(t, d, broker.MaxWindow, got.Settled)
@@ -117,7 +117,7 @@ func TestDial_classifiesRefusals(t *testing.T) {
 		"the name is not known":         {rabbit.Config{URIs: []string{"amqp://guest:secret@no-such-host/"}, Dial: unknown}, broker.ErrUnreachable},
 		"nobody answers":                {rabbit.Config{URIs: []string{silent(t)}, DialTimeout: 300 * time.Millisecond}, broker.ErrUnreachable},
 		"plain where TLS is expected":   {rabbit.Config{URIs: []string{strings.Replace(uri, "amqp:", "amqps:", 1)}, DialTimeout: 2 * time.Second}, broker.ErrUnreachable},
-		"a virtual host that is absent": {rabbit.Config{URIs: []string{uri}, Vhost: "absent", DialTimeout: rabbittest.Patience}, broker.ErrLoginRefused},
+		"a virtual host that is absent": {rabbit.Config{URIs: []string{uri}, Vhost: "absent", DialTimeout: rabbittest.Timeout}, broker.ErrLoginRefused},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -136,14 +136,14 @@ func TestDial_classifiesRefusals(t *testing.T) {
 
 func TestDial_honorsContext(t *testing.T) {
 	t.Parallel()
-	d := must.Get(rabbit.New(rabbit.Config{URIs: []string{silent(t)}, DialTimeout: rabbittest.Patience}))(t)
+	d := must.Get(rabbit.New(rabbit.Config{URIs: []string{silent(t)}, DialTimeout: rabbittest.Timeout}))(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
 	started := time.Now()
 	if _, err := d.OpenPublisher(ctx, "x", 1, nil, nil); !errors.Is(err, broker.ErrUnreachable) {
 		t.Errorf("got %v", err)
 	}
-	if took := time.Since(started); took >= rabbittest.Patience {
+	if took := time.Since(started); took >= rabbittest.Timeout {
 		t.Errorf("it took %v", took)
 	}
 }

@@ -24,8 +24,8 @@ func (s *namespace) Unbind(target admin.Target) admin.Disruption {
 		return err
 	}
 	return admin.Disruption{
-		Hold: admin.Hold(each(bindings, s.admin.Unbind), restore),
-		Ping: func(ctx context.Context) error { return s.checkBindings(ctx, bindings) },
+		Inject: admin.Reversible(each(bindings, s.admin.Unbind), restore),
+		Ping:   func(ctx context.Context) error { return s.checkBindings(ctx, bindings) },
 	}
 }
 
@@ -58,7 +58,7 @@ func (s *namespace) FillParking() admin.Disruption {
 }
 
 // RemoveDelays implements admin.Breakable by deleting the policies of the retry tiers.
-func (s *namespace) ForgetDelays() admin.Disruption {
+func (s *namespace) RemoveDelays() admin.Disruption {
 	return s.changePolicies(policiesOf(s.plan, admin.RetryTiers), func(ctx context.Context, p topology.Policy) error {
 		return s.DeletePolicy(ctx, s.Scope(), p.Name)
 	})
@@ -80,8 +80,8 @@ func policiesOf(p *topology.Plan, target admin.Target) (all []topology.Policy) {
 func (s *namespace) changePolicies(policies []topology.Policy, change func(context.Context, topology.Policy) error) admin.Disruption {
 	restore := each(policies, func(ctx context.Context, p topology.Policy) error { return s.PutPolicy(ctx, s.Scope(), p) })
 	return admin.Disruption{
-		Hold: admin.Hold(each(policies, change), restore),
-		Ping: func(ctx context.Context) error { return s.CheckEffective(ctx, s.Scope(), s.plan) },
+		Inject: admin.Reversible(each(policies, change), restore),
+		Ping:   func(ctx context.Context) error { return s.CheckEffective(ctx, s.Scope(), s.plan) },
 	}
 }
 
@@ -112,11 +112,11 @@ func (s *namespace) Stuck(ctx context.Context) int64 {
 var errDegraded = errors.New("the cluster is degraded")
 
 // CheckHealth implements admin.Breakable.
-func (s *namespace) Whole(ctx context.Context) error {
+func (s *namespace) CheckHealth(ctx context.Context) error {
 	if _, _, err := s.broker.driver.Server(ctx); err != nil {
 		return err
 	}
-	if _, down := s.Management.Missing(ctx); down > 0 {
+	if _, down := s.Management.DownRange(ctx); down > 0 {
 		return fmt.Errorf("%w: a node sees %d nodes as down", errDegraded, down)
 	}
 	q, err := s.Queue(ctx, s.Scope(), s.plan.Work)
@@ -136,8 +136,8 @@ func (s *namespace) Leader(ctx context.Context) (string, error) {
 }
 
 // NodesDown implements admin.Breakable.
-func (s *namespace) Missing(ctx context.Context) int {
-	down, _ := s.Management.Missing(ctx)
+func (s *namespace) NodesDown(ctx context.Context) int {
+	down, _ := s.Management.DownRange(ctx)
 	return down
 }
 
@@ -148,7 +148,7 @@ var errSharedVhost = errors.New("external clients cannot be identified in a virt
 
 // CloseExternalClients implements admin.Breakable. External clients use the run's login, but not
 // spillway's connection names.
-func (s *namespace) CloseGuests(ctx context.Context) (int, error) {
+func (s *namespace) CloseExternalClients(ctx context.Context) (int, error) {
 	if !s.ownVhost {
 		return 0, errSharedVhost
 	}
@@ -171,7 +171,7 @@ func (n *nameFilter) matches(name string) bool {
 
 // ConnectionCloser implements admin.Breakable. In a shared virtual host, the run id in the
 // connection names identifies the run's connections.
-func (s *namespace) Closer(prefixes []string, eval func(ctx context.Context, code string) error) func(context.Context) (bool, error) {
+func (s *namespace) ConnectionCloser(prefixes []string, eval func(ctx context.Context, code string) error) func(context.Context) (bool, error) {
 	if len(prefixes) == 0 && !s.ownVhost { // the virtual host may be shared
 		prefixes = []string{connectionPrefix}
 	}

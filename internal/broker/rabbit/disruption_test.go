@@ -47,12 +47,12 @@ func TestConnectionCloser_closesOnlyOwnConnections(t *testing.T) {
 			t.Errorf("%+v is a guest: %v", c, !want)
 		}
 	}
-	if _, err := shared.CloseGuests(t.Context()); !errors.Is(err, errSharedVhost) {
+	if _, err := shared.CloseExternalClients(t.Context()); !errors.Is(err, errSharedVhost) {
 		t.Errorf("guests of others: %v", err)
 	}
 	for s, want := range map[*namespace]string{own: "Bs = []", shared: "Bs = [" + erlangBinary("spillway") + "], E = " + erlangBinary(" 1a") + ","} {
 		code := ""
-		if _, err := s.Closer(nil, func(_ context.Context, c string) error { code = c; return nil })(t.Context()); err != nil || !strings.Contains(code, want) {
+		if _, err := s.ConnectionCloser(nil, func(_ context.Context, c string) error { code = c; return nil })(t.Context()); err != nil || !strings.Contains(code, want) {
 			t.Errorf("%v, %s; want %s", err, code, want)
 		}
 	}

@@ -103,22 +103,22 @@ func checkTags(ctx context.Context, m *Management) admin.Check {
 	if slices.Contains(tags, "administrator") {
 		return c.Passed("%s", has)
 	}
-	return c.Missing("give the user the administrator tag for topology.isolation vhost, or policymaker for prefix; or set topology.declare to arguments and topology.management to read",
+	return c.Unmet("give the user the administrator tag for topology.isolation vhost, or policymaker for prefix; or set topology.declare to arguments and topology.management to read",
 		"%s", has)
 }
 
 func checkPermissions(ctx context.Context, d *Driver, m *Management) admin.Check {
 	c := admin.Check{Name: "rights"}
-	r, err := m.Rights(ctx, d.Vhost(), d.Username())
+	r, err := m.Permissions(ctx, d.Vhost(), d.Username())
 	fix := fmt.Sprintf("rabbitmqctl set_permissions -p %q %q '.*' '.*' '.*'", d.Vhost(), d.Username())
 	may := fmt.Sprintf("user %q may configure %q, write %q, read %q in virtual host %q", d.Username(), r.Configure, r.Write, r.Read, d.Vhost())
 	switch {
 	case errors.Is(err, admin.ErrNotFound):
-		return c.Missing(fix, "user %q has no permissions in virtual host %q", d.Username(), d.Vhost())
+		return c.Unmet(fix, "user %q has no permissions in virtual host %q", d.Username(), d.Vhost())
 	case err != nil:
 		return c.Failed(err, "give the management user the administrator tag, or check the permissions manually")
 	case r.Configure == "" || r.Write == "" || r.Read == "":
-		return c.Missing(fix, "%s", may)
+		return c.Unmet(fix, "%s", may)
 	default:
 		return c.Passed("%s", may)
 	}
@@ -143,7 +143,7 @@ func checkPlugins(ctx context.Context, m *Management) admin.Check {
 			return c.Passed("rabbitmq_management and rabbitmq_prometheus are enabled on %d nodes", len(nodes))
 		}
 		if time.Since(start) > nodeStatisticsAge || !broker.Wait(ctx, nodeStatisticsPoll) {
-			return c.Missing("rabbitmq-plugins enable rabbitmq_prometheus",
+			return c.Unmet("rabbitmq-plugins enable rabbitmq_prometheus",
 				"node %s lacks the rabbitmq_prometheus plugin, which provides the broker's metrics", nodes[without].Name)
 		}
 	}
@@ -162,7 +162,7 @@ func checkFlags(ctx context.Context, m *Management) admin.Check {
 		}
 	}
 	if len(missing) > 0 {
-		return c.Missing("rabbitmqctl enable_feature_flag all", "%s", strings.Join(missing, "; "))
+		return c.Unmet("rabbitmqctl enable_feature_flag all", "%s", strings.Join(missing, "; "))
 	}
 	return c.Passed("all required flags are enabled")
 }
@@ -175,7 +175,7 @@ func checkAlarms(ctx context.Context, m *Management) admin.Check {
 	}
 	for _, n := range nodes {
 		if n.MemoryAlarm || n.DiskAlarm {
-			return c.Missing("free memory or disk, or raise vm_memory_high_watermark or lower disk_free_limit",
+			return c.Unmet("free memory or disk, or raise vm_memory_high_watermark or lower disk_free_limit",
 				"node %s has an alarm (memory %v, disk %v): publishers are blocked", n.Name, n.MemoryAlarm, n.DiskAlarm)
 		}
 	}

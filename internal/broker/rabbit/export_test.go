@@ -6,7 +6,7 @@ import (
 )
 
 // AddUser makes a user with rights in one virtual host.
-func (m *Management) AddUser(ctx context.Context, name, password, tags, vhost string, r Rights) error {
+func (m *Management) AddUser(ctx context.Context, name, password, tags, vhost string, r Permissions) error {
 	return errors.Join(m.put(ctx, "add a user", map[string]string{"password": password, "tags": tags}, "users", name),
 		m.put(ctx, "give it rights", r, "permissions", vhost, name))
 }

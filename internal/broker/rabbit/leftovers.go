@@ -59,7 +59,7 @@ func (b *Broker) unusedVhosts(ctx context.Context, old func(runID string) bool) 
 			return nil, err
 		}
 		if connections == 0 {
-			gone = append(gone, admin.Leftover{Resource: admin.Resource{Scope: vhost}, Called: "virtual host"})
+			gone = append(gone, admin.Leftover{Resource: admin.Resource{Scope: vhost}, Label: "virtual host"})
 		}
 	}
 	return gone, nil
@@ -74,7 +74,7 @@ func (b *Broker) unusedNames(ctx context.Context, old func(runID string) bool) (
 		if kind == KindPolicies {
 			prefix = policyPrefix + prefix
 		}
-		names, err := b.management.Named(ctx, kind, vhost, prefix)
+		names, err := b.management.ListNames(ctx, kind, vhost, prefix)
 		if err != nil {
 			return nil, err
 		}
@@ -83,7 +83,7 @@ func (b *Broker) unusedNames(ctx context.Context, old func(runID string) bool) (
 			if !old(id) {
 				continue
 			}
-			all = append(all, admin.Leftover{Resource: admin.Resource{Scope: vhost, Kind: kind, Name: name}, Called: "name"})
+			all = append(all, admin.Leftover{Resource: admin.Resource{Scope: vhost, Kind: kind, Name: name}, Label: "name"})
 			if kind == KindQueues {
 				q, err := b.management.Queue(ctx, vhost, name)
 				busy[id] = busy[id] || err != nil || q.Consumers > 0

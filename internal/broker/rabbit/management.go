@@ -58,7 +58,7 @@ func NewManagement(c ManagementConfig) (*Management, error) {
 	secured := false
 	for i, text := range append([]string{c.URL}, c.Others...) {
 		u, err := url.Parse(text)
-		if err != nil || u.Host == "" || address.Torn(text) || (u.Scheme != "http" && u.Scheme != "https") {
+		if err != nil || u.Host == "" || address.NeedsEscaping(text) || (u.Scheme != "http" && u.Scheme != "https") {
 			return nil, fmt.Errorf("management address %d: %w", i+1, ErrBadManagementURL) // not wrapped: the parser's error quotes its input
 		}
 		if i == 0 {
@@ -225,7 +225,7 @@ func (m *Management) statusError(base, method, path string, status int, body []b
 		return fmt.Errorf("%w: management API at %s, user %q (%v): check the password, and that the user has the management tag",
 			broker.ErrLoginRefused, base, m.username, reply.Reason)
 	case http.StatusForbidden:
-		return fmt.Errorf("%w: %s %s, user %q (%v)", broker.ErrRightMissing, method, path, m.username, reply.Reason)
+		return fmt.Errorf("%w: %s %s, user %q (%v)", broker.ErrPermissionDenied, method, path, m.username, reply.Reason)
 	case http.StatusNotFound:
 		return fmt.Errorf("%w: %s %s", admin.ErrNotFound, method, path)
 	default:

@@ -58,7 +58,7 @@ func (m *Management) CreateVhost(ctx context.Context, vhost, user string) error 
 	if err := m.put(ctx, fmt.Sprintf("create virtual host %q", vhost), body, "vhosts", vhost); err != nil {
 		return err
 	}
-	return m.put(ctx, fmt.Sprintf("grant user %q permissions in virtual host %q", user, vhost), Rights{".*", ".*", ".*"}, "permissions", vhost, user)
+	return m.put(ctx, fmt.Sprintf("grant user %q permissions in virtual host %q", user, vhost), Permissions{".*", ".*", ".*"}, "permissions", vhost, user)
 }
 
 // DeleteVhost deletes a virtual host, if it exists, with its contents, and closes its connections.
@@ -96,7 +96,7 @@ const (
 
 // ListNames returns the sorted names of a virtual host's resources of one kind that start with
 // prefix.
-func (m *Management) Named(ctx context.Context, kind, vhost, prefix string) ([]string, error) {
+func (m *Management) ListNames(ctx context.Context, kind, vhost, prefix string) ([]string, error) {
 	return m.names(ctx, fmt.Sprintf("list %s of virtual host %q", kind, vhost), prefix, kind, vhost)
 }
 
@@ -232,7 +232,7 @@ func (m *Management) Nodes(ctx context.Context) ([]Node, error) {
 
 // DownRange asks each configured node how many nodes of the cluster are down, and returns the
 // lowest and highest count. A node that does not respond counts all as down.
-func (m *Management) Missing(ctx context.Context) (lowest, highest int) {
+func (m *Management) DownRange(ctx context.Context) (lowest, highest int) {
 	running := make([]int, len(m.nodes))
 	all := 0
 	for i, n := range m.nodes {
@@ -282,7 +282,7 @@ func (m *Management) Tags(ctx context.Context) ([]string, error) {
 }
 
 // Permissions are the patterns of what a user may configure, write and read in a virtual host.
-type Rights struct {
+type Permissions struct {
 	Configure string `json:"configure"`
 	Write     string `json:"write"`
 	Read      string `json:"read"`
@@ -290,6 +290,6 @@ type Rights struct {
 
 // Permissions returns a user's permissions. admin.ErrNotFound means that the user has none. It
 // needs the administrator tag.
-func (m *Management) Rights(ctx context.Context, vhost, user string) (Rights, error) {
-	return read[Rights](ctx, m, fmt.Sprintf("read the permissions of user %q in virtual host %q", user, vhost), "permissions", vhost, user)
+func (m *Management) Permissions(ctx context.Context, vhost, user string) (Permissions, error) {
+	return read[Permissions](ctx, m, fmt.Sprintf("read the permissions of user %q in virtual host %q", user, vhost), "permissions", vhost, user)
 }

@@ -24,7 +24,7 @@ func (s *namespace) Scope() string { return s.driver.Vhost() }
 func (s *namespace) Address() (*url.URL, admin.TLS) { return s.driver.URL(), s.driver.TLS() }
 
 // Location implements admin.Namespace.
-func (s *namespace) Where() string {
+func (s *namespace) Location() string {
 	switch s.broker.options.Isolation {
 	case topology.IsolationVhost:
 		return fmt.Sprintf("virtual host %q", s.Scope())
@@ -51,7 +51,7 @@ func (s *namespace) Header(d *broker.Delivery, name string) string {
 
 // Created implements admin.Namespace. Queues come first, so that they are deleted before the
 // policies that hold their messages back.
-func (s *namespace) Made() (all []admin.Resource) {
+func (s *namespace) Created() (all []admin.Resource) {
 	for _, q := range s.created.Queues {
 		all = append(all, admin.Resource{Scope: s.Scope(), Kind: KindQueues, Name: q.Name})
 	}
@@ -85,7 +85,7 @@ type statistics struct {
 }
 
 // MarkQuiescent implements admin.Quiescer.
-func (s *namespace) Still(since time.Time) { s.quiescentSince = since }
+func (s *namespace) MarkQuiescent(since time.Time) { s.quiescentSince = since }
 
 // Read implements admin.Namespace.
 func (s *namespace) Read(ctx context.Context, queues []string, missing func(found map[string][]admin.Stored) bool) (admin.Contents, error) {
@@ -97,7 +97,7 @@ func (s *namespace) Read(ctx context.Context, queues []string, missing func(foun
 	}
 	found, err := r.readAll(ctx, queues)
 	// No messages are removed meanwhile, so it does not matter when one became readable.
-	return admin.Contents{Found: found, Kept: int64(max(0, seen.total-count(found)))}, err
+	return admin.Contents{Found: found, Unreadable: int64(max(0, seen.total-count(found)))}, err
 }
 
 // keepReading waits for statistics newer than found if messages are missing, and reports whether to

@@ -62,7 +62,7 @@ func BenchmarkPlainLoop(b *testing.B) {
 		publish()
 	}
 	b.ReportMetric(float64(confirmed.Load()-before)/b.Elapsed().Seconds(), "msg/s")
-	b.ReportMetric(float64(brokertest.ProcessorTime(b).Microseconds())/float64(confirmed.Load()), "us/msg") // of the whole process, over all messages
+	b.ReportMetric(float64(brokertest.CPUTime(b).Microseconds())/float64(confirmed.Load()), "us/msg") // of the whole process, over all messages
 }
 
 func plainChannel(b *testing.B) *amqp.Channel {

@@ -19,7 +19,7 @@ const VhostPrefix = admin.ScopePrefix
 func VhostOf(runID string) string { return admin.ScopeOf(runID) }
 
 // ErrConflictingOptions is wrapped when options exclude each other.
-var ErrImpossible = errors.New("the isolation, declare and management settings conflict")
+var ErrConflictingOptions = errors.New("the isolation, declare and management settings conflict")
 
 // namespace is one run's resources on RabbitMQ. It implements admin.Namespace.
 type namespace struct {
@@ -37,9 +37,9 @@ type namespace struct {
 }
 
 var (
-	_ admin.Site      = (*namespace)(nil)
-	_ admin.Addressed = (*namespace)(nil)
-	_ admin.Mover     = (*namespace)(nil)
+	_ admin.Namespace   = (*namespace)(nil)
+	_ admin.Addressable = (*namespace)(nil)
+	_ admin.Quiescer    = (*namespace)(nil)
 )
 
 func (b *Broker) namespace(driver *Driver, plan *topology.Plan) *namespace {
@@ -48,7 +48,7 @@ func (b *Broker) namespace(driver *Driver, plan *topology.Plan) *namespace {
 
 // Provision implements admin.Broker. It declares the topology, sets its policies, verifies the
 // effective settings, and checks that the queues are empty and unused.
-func (b *Broker) Provision(ctx context.Context, runID string, plan *topology.Plan) (admin.Site, error) {
+func (b *Broker) Provision(ctx context.Context, runID string, plan *topology.Plan) (admin.Namespace, error) {
 	if err := b.check(); err != nil {
 		return nil, err
 	}
@@ -63,7 +63,7 @@ func (b *Broker) Provision(ctx context.Context, runID string, plan *topology.Pla
 // delete it either, so a second permission error is not reported.
 func (s *namespace) undo(ctx context.Context, cause error) error {
 	err := s.Remove(ctx)
-	if errors.Is(cause, broker.ErrRightMissing) && errors.Is(err, broker.ErrRightMissing) {
+	if errors.Is(cause, broker.ErrPermissionDenied) && errors.Is(err, broker.ErrPermissionDenied) {
 		return nil
 	}
 	return err
@@ -72,15 +72,15 @@ func (s *namespace) undo(ctx context.Context, cause error) error {
 func (b *Broker) check() error {
 	switch o := &b.options; {
 	case o.Isolation == topology.IsolationVhost && o.Management != topology.ManagementFull:
-		return fmt.Errorf("%w: isolation vhost creates a virtual host and needs management full; use isolation prefix or predeclared", ErrImpossible)
+		return fmt.Errorf("%w: isolation vhost creates a virtual host and needs management full; use isolation prefix or predeclared", ErrConflictingOptions)
 	case o.Isolation == topology.IsolationVhost && o.Declare == topology.DeclareNone:
-		return fmt.Errorf("%w: a new virtual host has no queues; use declare policy or arguments", ErrImpossible)
+		return fmt.Errorf("%w: a new virtual host has no queues; use declare policy or arguments", ErrConflictingOptions)
 	case o.Isolation == topology.IsolationPredeclared && o.Declare != topology.DeclareNone:
-		return fmt.Errorf("%w: isolation predeclared declares nothing; use declare none", ErrImpossible)
+		return fmt.Errorf("%w: isolation predeclared declares nothing; use declare none", ErrConflictingOptions)
 	case o.Declare == topology.DeclarePolicy && o.Management != topology.ManagementFull:
-		return fmt.Errorf("%w: declare policy sets policies and needs management full; use declare arguments or none", ErrImpossible)
+		return fmt.Errorf("%w: declare policy sets policies and needs management full; use declare arguments or none", ErrConflictingOptions)
 	case o.Management != topology.ManagementNone && b.management == nil:
-		return fmt.Errorf("%w: management %s needs the address of the management API", ErrImpossible, o.Management)
+		return fmt.Errorf("%w: management %s needs the address of the management API", ErrConflictingOptions, o.Management)
 	}
 	return nil
 }
@@ -98,7 +98,7 @@ func (s *namespace) create(ctx context.Context, runID string) error {
 	case s.plan.InUse, s.plan.SelfDeclared:
 		steps = nil
 	}
-	for _, step := range append(steps, s.AddBeside) {
+	for _, step := range append(steps, s.AddExtra) {
 		if err := step(ctx); err != nil {
 			return err
 		}
@@ -119,8 +119,8 @@ func (s *namespace) Export(ctx context.Context) ([]byte, error) {
 }
 
 // AddExtra creates the run's own queues and policies next to the user's queues.
-func (s *namespace) AddBeside(ctx context.Context) error {
-	own := s.plan.Beside
+func (s *namespace) AddExtra(ctx context.Context) error {
+	own := s.plan.Extra
 	if own == nil {
 		return nil
 	}
@@ -149,7 +149,7 @@ func (s *namespace) createVhost(ctx context.Context, runID string) error {
 		return err
 	}
 	if slices.Contains(taken, name) {
-		return fmt.Errorf("%w: virtual host %q already exists: choose another run id", admin.ErrOccupied, name)
+		return fmt.Errorf("%w: virtual host %q already exists: choose another run id", admin.ErrInUse, name)
 	}
 	s.ownVhost = true // set first: the request may fail after the broker has created it
 	s.driver = s.driver.WithVhost(name)
@@ -164,7 +164,7 @@ func (s *namespace) survey(ctx context.Context) error {
 		return nil
 	}
 	var err error
-	if s.missing, err = s.admin.Missing(ctx, s.plan); err != nil {
+	if s.missing, err = s.admin.Undeclared(ctx, s.plan); err != nil {
 		return err
 	}
 	for _, q := range s.plan.Queues {
@@ -176,7 +176,7 @@ func (s *namespace) survey(ctx context.Context) error {
 		}
 	}
 	if s.broker.options.Declare == topology.DeclarePolicy {
-		s.policies, err = s.Named(ctx, KindPolicies, s.Scope(), "")
+		s.policies, err = s.ListNames(ctx, KindPolicies, s.Scope(), "")
 	}
 	return err
 }
@@ -219,7 +219,7 @@ func (s *namespace) checkQueueUnused(ctx context.Context, queue string) error {
 	depth, err := s.admin.Depth(ctx, queue)
 	if err == nil && depth != (admin.Depth{}) {
 		return fmt.Errorf("%w: queue %q at %s holds %d ready messages and has %d consumers: empty it and stop them, or choose another prefix",
-			admin.ErrOccupied, queue, s.driver, depth.Ready, depth.Consumers)
+			admin.ErrInUse, queue, s.driver, depth.Ready, depth.Consumers)
 	}
 	return err
 }

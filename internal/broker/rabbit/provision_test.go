@@ -26,7 +26,7 @@ var shared = rabbit.Options{Isolation: topology.IsolationPrefix, Declare: topolo
 func policies(s *topology.Settings) { s.Declare = topology.DeclarePolicy }
 
 // provision makes a plan in the test's virtual host, or beside it, as a run with these options does.
-func provision(t *testing.T, b *rabbittest.Broker, runID string, plan *topology.Plan, o rabbit.Options) (admin.Site, error) {
+func provision(t *testing.T, b *rabbittest.Broker, runID string, plan *topology.Plan, o rabbit.Options) (admin.Namespace, error) {
 	t.Helper()
 	m := rabbittest.ManagementConfig(t)
 	if o.Management == topology.ManagementNone {
@@ -50,11 +50,11 @@ func TestRemove_keepsExistingResources(t *testing.T) {
 	if err := b.Admin.VerifyPassive(rabbittest.Context(t), before); err != nil {
 		t.Errorf("what was there before is gone: %v", err)
 	}
-	missing, err := b.Admin.Missing(rabbittest.Context(t), plan)
+	missing, err := b.Admin.Undeclared(rabbittest.Context(t), plan)
 	if err != nil || len(missing.Queues) != len(plan.Queues)-1 || len(missing.Exchanges) != len(plan.Exchanges)-1 {
 		t.Errorf("left of ours are %d queues (%v)", len(plan.Queues)-1-len(missing.Queues), err)
 	}
-	if left, err := b.Management.Named(rabbittest.Context(t), rabbit.KindPolicies, b.Driver.Vhost(), ""); err != nil || len(left) != 0 {
+	if left, err := b.Management.ListNames(rabbittest.Context(t), rabbit.KindPolicies, b.Driver.Vhost(), ""); err != nil || len(left) != 0 {
 		t.Errorf("left are the policies %v (%v)", left, err)
 	}
 }
@@ -68,7 +68,7 @@ func TestProvision_refusalKeepsOtherRunsPolicies(t *testing.T) {
 	first := must.Get(provision(t, b, "", plan, shared))(t)
 	t.Cleanup(func() { _ = first.Remove(rabbittest.Context(t)) })
 	openConsumer(t, b, plan.Work, 1)
-	if _, err := provision(t, b, "", plan, shared); !errors.Is(err, admin.ErrOccupied) {
+	if _, err := provision(t, b, "", plan, shared); !errors.Is(err, admin.ErrInUse) {
 		t.Errorf("a second run: %v, want ErrOccupied", err)
 	}
 	if err := b.Management.CheckEffective(rabbittest.Context(t), b.Driver.Vhost(), plan); err != nil {
@@ -97,7 +97,7 @@ func TestProvision_namesOverridingPolicy(t *testing.T) {
 			t.Errorf("%q is not in: %v", part, err)
 		}
 	}
-	missing, err := b.Admin.Missing(rabbittest.Context(t), plan)
+	missing, err := b.Admin.Undeclared(rabbittest.Context(t), plan)
 	if err != nil || len(missing.Queues) != len(plan.Queues) {
 		t.Errorf("the failed provision left something (%v)", err)
 	}
@@ -118,19 +118,19 @@ func TestProvision_ownsExtraQueues(t *testing.T) {
 	general := topology.Policy{Name: "general", Pattern: "^told", ApplyTo: "queues", Priority: 1, Definition: map[string]any{"message-ttl": 1}}
 	must.Do(t, b.Management.PutPolicy(ctx, b.Driver.Vhost(), general))
 	events := topology.Binding{Exchange: b.Plan.Orders, Queue: "told.1", Key: "#"}
-	theirs := must.Get(topology.Defined([]byte(`{"exchanges": [{"name": "`+b.Plan.Orders+`"}], "queues": [{"name": "q"}]}`), topology.Path{Work: "q", Events: events}))(t)
+	theirs := must.Get(topology.FromDefinitions([]byte(`{"exchanges": [{"name": "`+b.Plan.Orders+`"}], "queues": [{"name": "q"}]}`), topology.Path{Work: "q", Events: events}))(t)
 	plan := b.Build(t, func(s *topology.Settings) { s.Declare = topology.DeclareNone })
-	plan.Beside = theirs.Beside
+	plan.Extra = theirs.Extra
 	site := must.Get(provision(t, b, "", plan, rabbit.Options{Isolation: topology.IsolationPredeclared, Declare: topology.DeclareNone, Management: topology.ManagementFull}))(t)
 	if bound, err := b.Management.Bound(ctx, b.Driver.Vhost(), events); err != nil || !bound {
 		t.Errorf("events do not get there: %v", err)
 	}
-	must.Do(t, b.Management.CheckEffective(ctx, b.Driver.Vhost(), plan.Beside))
+	must.Do(t, b.Management.CheckEffective(ctx, b.Driver.Vhost(), plan.Extra))
 	must.Do(t, site.Remove(ctx))
 	if _, err := b.Admin.Depth(ctx, "told.1"); !errors.Is(err, admin.ErrNotFound) {
 		t.Errorf("its queue is left: %v", err)
 	}
-	if left, err := b.Management.Named(ctx, rabbit.KindPolicies, b.Driver.Vhost(), ""); err != nil || !slices.Equal(left, []string{"general"}) {
+	if left, err := b.Management.ListNames(ctx, rabbit.KindPolicies, b.Driver.Vhost(), ""); err != nil || !slices.Equal(left, []string{"general"}) {
 		t.Errorf("left are the policies %v (%v)", left, err)
 	}
 	if err := b.Admin.VerifyPassive(ctx, b.Plan); err != nil {
@@ -149,7 +149,7 @@ func TestProvision_usesPredeclaredQueues(t *testing.T) {
 	}
 	must.Do(t, site.Remove(rabbittest.Context(t)))
 	fill(t, b, plan.Orders, "order.created", 1) // still there
-	if _, err := provision(t, b, "", plan, o); !errors.Is(err, admin.ErrOccupied) {
+	if _, err := provision(t, b, "", plan, o); !errors.Is(err, admin.ErrInUse) {
 		t.Errorf("a queue that is not empty: %v", err)
 	}
 }
@@ -167,7 +167,7 @@ func TestProvision_rejectsConflictingOptions(t *testing.T) {
 		b, err := rabbit.Open(rabbit.Config{URIs: []string{"amqp://localhost"}}, rabbit.ManagementConfig{URL: row.api},
 			rabbit.Options{Isolation: row.isolation, Declare: row.declare, Management: row.management})
 		must.Do(t, err)
-		if _, err := b.Provision(t.Context(), "", &topology.Plan{}); !errors.Is(err, rabbit.ErrImpossible) {
+		if _, err := b.Provision(t.Context(), "", &topology.Plan{}); !errors.Is(err, rabbit.ErrConflictingOptions) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
@@ -181,13 +181,13 @@ func TestProvision_reportsMissingPermissions(t *testing.T) {
 	t.Cleanup(func() {
 		must.Do(t, b.Management.DeleteUser(context.WithoutCancel(t.Context()), user))
 	})
-	must.Do(t, b.Management.AddUser(rabbittest.Context(t), user, "pw", "management", vhost, rabbit.Rights{Configure: "^$", Write: ".*", Read: ".*"}))
+	must.Do(t, b.Management.AddUser(rabbittest.Context(t), user, "pw", "management", vhost, rabbit.Permissions{Configure: "^$", Write: ".*", Read: ".*"}))
 	login := rabbittest.Config(t)
 	login.Username, login.Password, login.Vhost = user, "pw", vhost
 	d := must.Get(rabbit.New(login))(t)
 	own := rabbit.NewAdmin(d)
 	t.Cleanup(own.Close)
-	if err := own.Declare(rabbittest.Context(t), b.Build(t, nil)); !errors.Is(err, broker.ErrRightMissing) {
+	if err := own.Declare(rabbittest.Context(t), b.Build(t, nil)); !errors.Is(err, broker.ErrPermissionDenied) {
 		t.Errorf("declare without the right: %v", err)
 	}
 	config.Username, config.Password = user, "pw"
@@ -195,7 +195,7 @@ func TestProvision_reportsMissingPermissions(t *testing.T) {
 	must.Do(t, err)
 	t.Cleanup(m.Close)
 	err = m.CreateVhost(rabbittest.Context(t), vhost+"-other", user)
-	if !errors.Is(err, broker.ErrRightMissing) && !errors.Is(err, broker.ErrLoginRefused) {
+	if !errors.Is(err, broker.ErrPermissionDenied) && !errors.Is(err, broker.ErrLoginRefused) {
 		t.Errorf("a virtual host without the tag: %v", err)
 	}
 	for _, c := range rabbit.Doctor(rabbittest.Context(t), d, m) {

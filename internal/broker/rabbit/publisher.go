@@ -112,7 +112,7 @@ func (p *publisher) Publish(ctx context.Context, token uint64, m *broker.Message
 }
 
 // EnableBuffering implements broker.BufferedPublisher.
-func (p *publisher) Hold() { p.hold = true }
+func (p *publisher) EnableBuffering() { p.hold = true }
 
 // Flush implements broker.BufferedPublisher.
 func (p *publisher) Flush() { p.conn.socket.release() }
@@ -135,7 +135,7 @@ func fill(o *frame.Publish, m *broker.Message) {
 	case m.Own != nil:
 		o.Baggage = baggageOf(m.Own)
 	case m.Baggage != "":
-		o.Baggage, _ = frame.BaggageOf(m.Baggage, envelope.IsOurs) // parsed successfully on delivery
+		o.Baggage, _ = frame.BaggageOf(m.Baggage, envelope.IsReserved) // parsed successfully on delivery
 	}
 }
 

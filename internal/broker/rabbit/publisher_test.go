@@ -14,7 +14,7 @@ import (
 
 func TestPublisher_returnOverridesConfirm(t *testing.T) {
 	t.Parallel()
-	b, got := rabbittest.New(t, nil), &brokertest.Answers{}
+	b, got := rabbittest.New(t, nil), &brokertest.Settlements{}
 	p := openPublisher(t, b.Driver, 200, got.Settled)
 	publish(t, p, got, 3000, func(seq int64) *broker.Message {
 		if seq%3 == 0 {
@@ -38,7 +38,7 @@ func TestPublisher_returnOverridesConfirm(t *testing.T) {
 
 func TestPublisher_matchesReturnsWithoutID(t *testing.T) {
 	t.Parallel()
-	b, got := rabbittest.New(t, nil), &brokertest.Answers{}
+	b, got := rabbittest.New(t, nil), &brokertest.Settlements{}
 	publish(t, openPublisher(t, b.Driver, 50, got.Settled), got, 100, func(seq int64) *broker.Message {
 		m := message(b.Plan.Orders, "order.created", seq)
 		if m.MessageID = ""; seq%2 == 0 {
@@ -55,7 +55,7 @@ func TestPublisher_matchesReturnsWithoutID(t *testing.T) {
 // answered, and others can have no answer.
 func TestPublisher_lostConnectionSettlesUnknown(t *testing.T) {
 	t.Parallel()
-	b, got := rabbittest.New(t, nil), &brokertest.Answers{}
+	b, got := rabbittest.New(t, nil), &brokertest.Settlements{}
 	way := b.Proxy(t)
 	p := openPublisher(t, way.Driver, 500, got.Settled)
 	const answered, n = 50, 60
@@ -84,7 +84,7 @@ func TestPublisher_lostConnectionSettlesUnknown(t *testing.T) {
 
 func TestPublisher_missingExchangeEndsEpoch(t *testing.T) {
 	t.Parallel()
-	b, got := rabbittest.Empty(t), &brokertest.Answers{}
+	b, got := rabbittest.Empty(t), &brokertest.Settlements{}
 	p := openPublisher(t, b.Driver, 10, got.Settled)
 	publish(t, p, got, 1, func(seq int64) *broker.Message { return message("missing", "k", seq) })
 	<-p.Done()
@@ -98,7 +98,7 @@ func TestPublisher_missingExchangeEndsEpoch(t *testing.T) {
 
 func TestPublisher_slowCallbackLosesNoReturn(t *testing.T) {
 	t.Parallel()
-	b, got := rabbittest.New(t, nil), &brokertest.Answers{}
+	b, got := rabbittest.New(t, nil), &brokertest.Settlements{}
 	const n = 300
 	release := make(chan struct{})
 	p := openPublisher(t, b.Driver, n, func(s []broker.Settlement) {
@@ -115,10 +115,10 @@ func TestPublisher_slowCallbackLosesNoReturn(t *testing.T) {
 
 func TestPublisher_writesBufferOnFullWindowOrFlush(t *testing.T) {
 	t.Parallel()
-	b, got, ctx := rabbittest.New(t, nil), &brokertest.Answers{}, rabbittest.Context(t)
+	b, got, ctx := rabbittest.New(t, nil), &brokertest.Settlements{}, rabbittest.Context(t)
 	const window, n = 10, 25
-	p := openPublisher(t, b.Driver, window, got.Settled).(broker.Holder)
-	p.Hold()
+	p := openPublisher(t, b.Driver, window, got.Settled).(broker.BufferedPublisher)
+	p.EnableBuffering()
 	for token := range uint64(n) {
 		must.Do(t, p.Publish(ctx, token, message(b.Plan.Orders, "order.created", int64(token))))
 	}

@@ -227,14 +227,14 @@ func (r *redriveRoute) declare(ctx context.Context) error {
 	err := a.do(ctx, "declare an exchange", func(ch *amqp.Channel) error {
 		return ch.ExchangeDeclare(r.exchange, amqp.ExchangeFanout, false, true, false, false, nil)
 	})
-	r.declared = !errors.Is(err, broker.ErrRightMissing)
+	r.declared = !errors.Is(err, broker.ErrPermissionDenied)
 	if err == nil {
 		err = r.probe(ctx, r.exchange, "")
 	}
 	if err == nil {
 		err = a.do(ctx, fmt.Sprintf("bind queue %q", r.o.To), func(ch *amqp.Channel) error { return ch.QueueBind(r.o.To, "", r.exchange, false, nil) })
 	}
-	if errors.Is(err, broker.ErrRightMissing) {
+	if errors.Is(err, broker.ErrPermissionDenied) {
 		return fmt.Errorf("%w: it needs a temporary exchange to keep its routing keys and reach only queue %q (%w); give the user configure, write and read "+
 			"permission on %s* and write permission on the queue, or replace the key with --routing-key %[2]q", broker.ErrUnsafeCopy, r.o.To, err, RedrivePrefix)
 	}

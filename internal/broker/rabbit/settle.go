@@ -41,7 +41,7 @@ func (p *publisher) handleFrame(f *frame.Frame) (bool, error) {
 
 // handleConfirm settles the publishes that an ack or nack covers.
 func (p *publisher) handleConfirm(f *frame.Frame, outcome broker.Outcome) error {
-	tag, multiple, err := f.Answer()
+	tag, multiple, err := f.Confirm()
 	if err != nil {
 		return err
 	}

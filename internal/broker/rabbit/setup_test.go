@@ -24,7 +24,7 @@ func message(exchange, key string, seq int64) *broker.Message {
 }
 
 // publish publishes so many messages, and waits until each is settled once.
-func publish(t *testing.T, p broker.Publisher, got *brokertest.Answers, n int, message func(seq int64) *broker.Message) {
+func publish(t *testing.T, p broker.Publisher, got *brokertest.Settlements, n int, message func(seq int64) *broker.Message) {
 	t.Helper()
 	for i := range n {
 		must.Do(t, p.Publish(t.Context(), uint64(i), message(int64(i))))
@@ -46,7 +46,7 @@ func openPublisher(t *testing.T, d *rabbit.Driver, window int, settled func([]br
 // fill publishes n messages and waits for their confirms.
 func fill(t *testing.T, b *rabbittest.Broker, exchange, key string, n int) {
 	t.Helper()
-	var got brokertest.Answers
+	var got brokertest.Settlements
 	p := openPublisher(t, b.Driver, 500, got.Settled)
 	publish(t, p, &got, n, func(seq int64) *broker.Message { return message(exchange, key, seq) })
 	if confirmed := len(got.Of(broker.Confirmed)); confirmed != n {

@@ -39,7 +39,7 @@ func TestTLS_clientCertificateAndServerName(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			d := must.Get(rabbit.New(rabbit.Config{URIs: []string{row.uri}, Vhost: b.Driver.Vhost(), TLS: row.tls, DialTimeout: rabbittest.Patience}))(t)
+			d := must.Get(rabbit.New(rabbit.Config{URIs: []string{row.uri}, Vhost: b.Driver.Vhost(), TLS: row.tls, DialTimeout: rabbittest.Timeout}))(t)
 			if _, _, err := d.Server(rabbittest.Context(t)); !errors.Is(err, row.want) {
 				t.Errorf("got %v, want %v", err, row.want)
 			}

@@ -29,7 +29,7 @@ type endpoint struct {
 // included.
 func parseEndpoint(text string) (endpoint, error) {
 	u, err := amqp.ParseURI(text)
-	if err != nil || address.Torn(text) {
+	if err != nil || address.NeedsEscaping(text) {
 		return endpoint{}, ErrBadURI // not wrapped: the parser quotes its input
 	}
 	return endpoint{URI: u}, nil

@@ -16,7 +16,7 @@ var ErrSkipped = errors.New("selected messages remain parked")
 // checkAll does a dry run over a parking queue that is too long to hold in memory, and returns the
 // first reason to refuse the redrive.
 func checkAll(ctx context.Context, o Options) error {
-	o.DryRun, o.Chosen, o.Skipped, o.Progress = true, nil, nil, nil
+	o.DryRun, o.OnSelect, o.Skipped, o.Progress = true, nil, nil, nil
 	_, err := Run(ctx, o)
 	if errors.Is(err, ErrSkipped) {
 		return nil
@@ -26,7 +26,7 @@ func checkAll(ctx context.Context, o Options) error {
 
 // checking reports whether selected messages are held back until all have been checked.
 func (r *redriver) checking() bool {
-	return r.o.Prepare != nil && !r.checked && !r.sum.Whole() && !r.limited()
+	return r.o.Prepare != nil && !r.checked && !r.sum.Complete() && !r.limited()
 }
 
 // prepare returns the copy of a selected message, or nil if it stays parked.
@@ -68,7 +68,7 @@ func (r *redriver) checkResult() error {
 	if r.refusal == nil || r.checking() {
 		return nil
 	}
-	return fmt.Errorf("nothing was moved, because %d of the %d selected messages failed a check; the first is %w", r.refused, r.sum.Chosen, r.refusal)
+	return fmt.Errorf("nothing was moved, because %d of the %d selected messages failed a check; the first is %w", r.refused, r.sum.Selected, r.refusal)
 }
 
 // copyOf returns the message to publish. A foreign message is copied verbatim. One of spillway's

@@ -13,13 +13,13 @@ import (
 )
 
 // ReadState is the state of a redrive after the parking queue has delivered nothing for a while.
-type Reading struct {
-	Whole  bool // every message that was parked at the start has been seen
-	Full   bool // the reader has reached its prefetch
-	Ending bool // the reader was cancelled
-	Ended  bool // the cancel is complete, and all deliveries in transit have arrived
-	Ready  int  // ready messages in the queue
-	Alone  bool // the broker allows only one reader, so anything undelivered arrived later
+type ReadState struct {
+	Complete   bool // every message that was parked at the start has been seen
+	Full       bool // the reader has reached its prefetch
+	Cancelling bool // the reader was cancelled
+	Cancelled  bool // the cancel is complete, and all deliveries in transit have arrived
+	Ready      int  // ready messages in the queue
+	SoleReader bool // the broker allows only one reader, so anything undelivered arrived later
 }
 
 // Step is what a redrive does next.
@@ -27,26 +27,26 @@ type Step uint8
 
 // Steps.
 const (
-	Wait   Step = iota
-	End         // cancel the reader
-	ReadOn      // open another reader
-	Over        // the unseen messages are gone
+	Wait         Step = iota
+	CancelReader      // cancel the reader
+	OpenReader        // open another reader
+	Done              // the unseen messages are gone
 )
 
 // Next returns the next step. If no message is ready, the unseen ones are either in transit, which
 // can take long on a slow link, or gone: expired or taken by another consumer. Cancelling the
 // reader distinguishes the two, because everything that the broker has sent arrives before the
 // cancel completes. Messages that it was about to send become ready again.
-func (r Reading) Next() Step {
+func (r ReadState) Next() Step {
 	switch {
-	case r.Whole, r.Ending && !r.Ended:
+	case r.Complete, r.Cancelling && !r.Cancelled:
 		return Wait
-	case r.Ended && (r.Ready == 0 || r.Alone):
-		return Over
-	case r.Ended, r.Ready > 0 && r.Full:
-		return ReadOn
+	case r.Cancelled && (r.Ready == 0 || r.SoleReader):
+		return Done
+	case r.Cancelled, r.Ready > 0 && r.Full:
+		return OpenReader
 	case r.Ready == 0:
-		return End
+		return CancelReader
 	default:
 		return Wait
 	}
@@ -56,7 +56,7 @@ func (r Reading) Next() Step {
 func (r *redriver) read(ctx context.Context) error {
 	if sole := r.soleReader(); sole != nil {
 		r.kept = 0
-		sole.Widen(prefetch)
+		sole.RaisePrefetch(prefetch)
 		return nil
 	}
 	c, err := r.o.Driver.OpenConsumer(ctx, "spillway-redrive", broker.ConsumerOptions{Queue: r.o.From, Tag: fmt.Sprintf("redrive-%d", len(r.readers)), Prefetch: prefetch})
@@ -68,11 +68,11 @@ func (r *redriver) read(ctx context.Context) error {
 }
 
 // soleReader returns the current reader if the broker allows only one, and otherwise nil.
-func (r *redriver) soleReader() broker.Widener {
+func (r *redriver) soleReader() broker.PrefetchRaiser {
 	if len(r.readers) == 0 {
 		return nil
 	}
-	reader, _ := r.readers[len(r.readers)-1].(broker.Widener)
+	reader, _ := r.readers[len(r.readers)-1].(broker.PrefetchRaiser)
 	return reader
 }
 
@@ -82,18 +82,18 @@ func (r *redriver) handleIdle(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	state := Reading{Whole: r.sum.Whole(), Full: r.kept == prefetch, Ending: r.cancelling, Ended: r.cancelling && r.incoming == nil, Ready: ready, Alone: r.soleReader() != nil}
+	state := ReadState{Complete: r.sum.Complete(), Full: r.kept == prefetch, Cancelling: r.cancelling, Cancelled: r.cancelling && r.incoming == nil, Ready: ready, SoleReader: r.soleReader() != nil}
 	switch state.Next() {
-	case ReadOn:
+	case OpenReader:
 		return r.read(ctx)
-	case End:
+	case CancelReader:
 		r.cancelling = true
 		go r.readers[len(r.readers)-1].Cancel() //nolint:errcheck // the end of the deliveries tells
-	case Over:
+	case Done:
 		r.sum.Parked = r.sum.Seen
 	case Wait:
 		idle := r.checking() || len(r.selected) == 0 && len(r.free) == window // otherwise the prefetch may be full
-		if idle && !state.Ending && time.Since(r.lastDelivery) > stallTimeout {
+		if idle && !state.Cancelling && time.Since(r.lastDelivery) > stallTimeout {
 			return fmt.Errorf("%w for %v, although %d messages are ready: another consumer holds the queue; stop it and try again", errStalled, stallTimeout, ready)
 		}
 	}
@@ -150,9 +150,9 @@ func (r *redriver) handleBatch(ctx context.Context, from broker.Consumer, all []
 
 // handleMatch removes a message that the filter selected, or queues its copy.
 func (r *redriver) handleMatch(ctx context.Context, from broker.Consumer, d *broker.Delivery, id string, failedAt time.Time) error {
-	r.sum.Chosen++
-	if r.o.Chosen != nil {
-		r.o.Chosen(d, id, failedAt)
+	r.sum.Selected++
+	if r.o.OnSelect != nil {
+		r.o.OnSelect(d, id, failedAt)
 	}
 	if r.o.Remove && !r.o.DryRun {
 		if err := from.Ack(d.Tag, false); err != nil {

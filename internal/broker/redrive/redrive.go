@@ -53,10 +53,10 @@ type Options struct {
 	DiedAt func(d *broker.Delivery) time.Time
 	// OnSelect, if set, is called for each selected message with its id and the time of its first
 	// failure, which is zero if unknown.
-	Chosen func(d *broker.Delivery, id string, failedAt time.Time)
+	OnSelect func(d *broker.Delivery, id string, failedAt time.Time)
 	// BeforeMove, if set, is called before each copy is published, since a worker may receive the
 	// copy immediately.
-	Moving func(d *broker.Delivery)
+	BeforeMove func(d *broker.Delivery)
 	// Prepare addresses and checks the copy of each selected message; see admin.Route. If nil, To
 	// is the routing key.
 	Prepare func(ctx context.Context, d *broker.Delivery, m *broker.Message) error
@@ -73,12 +73,12 @@ type Options struct {
 type Summary struct {
 	Parked       int64 // messages parked at the start
 	Seen         int64 // subset of Parked that was read
-	Chosen       int64 // subset of Seen that the filter selected
+	Selected     int64 // subset of Seen that the filter selected
 	Moved        int64 // confirmed in the work queue and acked in parking, or deleted
 	Skipped      int64 // selected but left parked, for example because of their size
 	Unclassified int64 // seen, without an error class
 	OfClass      int64 // seen, with one of the filter's error classes
-	Back         int64 // messages parked during the redrive
+	NewlyParked  int64 // messages parked during the redrive
 	Others       int   // other consumers of the parking queue; their deliveries are not counted
 	// Absent lists the filter's ids that no message has, sorted. It is nil unless all messages were
 	// seen.
@@ -86,7 +86,7 @@ type Summary struct {
 }
 
 // Complete reports whether every message that was parked at the start has been seen.
-func (s *Summary) Whole() bool { return s.Seen >= s.Parked }
+func (s *Summary) Complete() bool { return s.Seen >= s.Parked }
 
 var (
 	// ErrParkedAgain is returned when the redrive stopped because moved messages were parked again.
@@ -140,7 +140,7 @@ func Run(ctx context.Context, o Options) (Summary, error) {
 			}
 		},
 	})
-	writing, release := broker.Outlive(ctx, drainTimeout)
+	writing, release := broker.WithGracePeriod(ctx, drainTimeout)
 	defer release()
 	producerCtx, stopProducer := context.WithCancel(writing)
 	defer stopProducer()
@@ -177,7 +177,7 @@ func (r *redriver) notReceived(context.Context) (int, error) {
 
 // recordAbsent lists the requested ids that were not found, if all messages were seen.
 func (r *redriver) recordAbsent() {
-	if r.sum.Whole() && !r.limited() {
+	if r.sum.Complete() && !r.limited() {
 		r.sum.Absent = slices.Sorted(maps.Keys(r.absent))
 	}
 }
@@ -282,10 +282,10 @@ func (r *redriver) schedule(next *time.Timer, waiting bool) bool {
 // done reports whether all messages were seen or the limit was reached, and all selected messages
 // were moved.
 func (r *redriver) done() bool {
-	return (r.sum.Whole() || r.limited()) && len(r.selected) == 0 && len(r.free) == window
+	return (r.sum.Complete() || r.limited()) && len(r.selected) == 0 && len(r.free) == window
 }
 
-func (r *redriver) limited() bool { return r.o.Limit > 0 && r.sum.Chosen >= r.o.Limit }
+func (r *redriver) limited() bool { return r.o.Limit > 0 && r.sum.Selected >= r.o.Limit }
 
 // move publishes the next selected message.
 func (r *redriver) move(ctx context.Context) error {
@@ -294,8 +294,8 @@ func (r *redriver) move(ctx context.Context) error {
 	r.selected = r.selected[1:]
 	i := r.free[len(r.free)-1]
 	r.free = r.free[:len(r.free)-1]
-	if r.o.Moving != nil {
-		r.o.Moving(next.Delivery)
+	if r.o.BeforeMove != nil {
+		r.o.BeforeMove(next.Delivery)
 	}
 	next.message.Headers.RedrivenAt = time.Now().UnixMicro()
 	r.inFlight[i] = move{from: next.from, tag: next.Tag, name: next.name, message: next.message}
@@ -351,12 +351,12 @@ func (r *redriver) checkProgress(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	r.sum.Back = max(0, int64(ready)+r.received-r.sum.Parked)
+	r.sum.NewlyParked = max(0, int64(ready)+r.received-r.sum.Parked)
 	if r.o.Progress != nil {
 		r.o.Progress(r.sum)
 	}
-	if r.o.StopShare > 0 && !r.o.Remove && r.sum.Moved >= minSample && float64(r.sum.Back) > r.o.StopShare*float64(r.sum.Moved) {
-		return fmt.Errorf("%w: %d of the %d moved messages; fix the cause of their failure first", ErrParkedAgain, r.sum.Back, r.sum.Moved)
+	if r.o.StopShare > 0 && !r.o.Remove && r.sum.Moved >= minSample && float64(r.sum.NewlyParked) > r.o.StopShare*float64(r.sum.Moved) {
+		return fmt.Errorf("%w: %d of the %d moved messages; fix the cause of their failure first", ErrParkedAgain, r.sum.NewlyParked, r.sum.Moved)
 	}
 	return nil
 }

@@ -146,7 +146,7 @@ func TestRun_requeuesBeforeReturning(t *testing.T) {
 			sum, err := Run(t.Context(), o)
 			l.mu.Lock()
 			defer l.mu.Unlock()
-			if err != nil || sum.Chosen != 10 || l.ready != want || time.Since(began) > time.Minute {
+			if err != nil || sum.Selected != 10 || l.ready != want || time.Since(began) > time.Minute {
 				t.Errorf("given back after %v: %d are ready after %v, want %d; %+v, %v", late, l.ready, time.Since(began), want, sum, err)
 			}
 		})

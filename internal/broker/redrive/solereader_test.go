@@ -25,7 +25,7 @@ func (s *single) OpenConsumer(_ context.Context, _ string, o broker.ConsumerOpti
 	}
 	s.out = make(chan []*broker.Delivery, s.messages)
 	c := &only{single: s, out: s.out}
-	c.Widen(o.Prefetch)
+	c.RaisePrefetch(o.Prefetch)
 	return c, nil
 }
 
@@ -44,7 +44,7 @@ type only struct {
 	once sync.Once
 }
 
-func (c *only) Widen(by int) {
+func (c *only) RaisePrefetch(by int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for c.room += by; c.had < min(c.messages, c.room); c.had++ {

@@ -35,7 +35,7 @@ type endpoint struct {
 
 func parseEndpoint(text string) (endpoint, error) {
 	u, err := url.Parse(text)
-	if err != nil || address.Torn(text) || defaultPorts[u.Scheme] == "" || u.Hostname() == "" || u.Path != "" && u.Path != "/" {
+	if err != nil || address.NeedsEscaping(text) || defaultPorts[u.Scheme] == "" || u.Hostname() == "" || u.Path != "" && u.Path != "/" {
 		return endpoint{}, ErrBadURI // not wrapped: the parser quotes its input
 	}
 	settings, err := url.ParseQuery(u.RawQuery)

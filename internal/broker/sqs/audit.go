@@ -24,17 +24,17 @@ const (
 )
 
 var (
-	_ admin.Mover       = (*namespace)(nil)
+	_ admin.Quiescer    = (*namespace)(nil)
 	_ admin.Approximate = (*namespace)(nil)
 )
 
-// Still implements admin.Mover. It records that no retry is waiting for its delay.
-func (ns *namespace) Still(time.Time) { ns.still.Store(true) }
+// MarkQuiescent implements admin.Quiescer. It records that no retry is waiting for its delay.
+func (ns *namespace) MarkQuiescent(time.Time) { ns.still.Store(true) }
 
 // HiddenFor implements admin.Approximate.
 func (ns *namespace) HiddenFor() time.Duration { return ns.options.Lease }
 
-// Read implements admin.Site. It receives and holds every message, and releases them all at the
+// Read implements admin.Namespace. It receives and holds every message, and releases them all at the
 // end; it never relies on counts instead. While messages are missing, it continues until every
 // hidden message must have become visible. If a delay is too long for that, it waits for the counts
 // to settle and returns them with admin.ErrIncomplete.
@@ -61,7 +61,7 @@ func (ns *namespace) Read(ctx context.Context, queues []string, missing func(fou
 		case over && doubt == "":
 			return admin.Contents{Found: a.found}, nil
 		case over:
-			return admin.Contents{Found: a.found, Kept: a.unread()}, fmt.Errorf("%w: %s", admin.ErrIncomplete, doubt)
+			return admin.Contents{Found: a.found, Unreadable: a.unread()}, fmt.Errorf("%w: %s", admin.ErrIncomplete, doubt)
 		case !broker.Wait(ctx, auditPause):
 			return admin.Contents{}, fmt.Errorf("audit: %w", context.Cause(ctx))
 		}

@@ -23,8 +23,8 @@ func TestAudit_findsUncountedHiddenMessages(t *testing.T) {
 	p.publish(t, p.tier(), 10, nil)
 	dead.Abort()
 	<-dead.Done()
-	if found, contents, err := p.audit(t); found != 50 || contents.Kept != 0 || err != nil {
-		t.Errorf("found %d of 50, %d only counted, %v", found, contents.Kept, err)
+	if found, contents, err := p.audit(t); found != 50 || contents.Unreadable != 0 || err != nil {
+		t.Errorf("found %d of 50, %d only counted, %v", found, contents.Unreadable, err)
 	}
 	p.requireInjected(t, "Lag", "Duplicate")
 }
@@ -33,8 +33,8 @@ func TestAudit_provesLossOnceAllVisible(t *testing.T) {
 	t.Parallel()
 	p := setup{faults: sqstest.Faults{Lag: time.Second, Drop: 3}}.provision(t)
 	p.publish(t, p.tier(), 10, nil)
-	if found, contents, err := p.audit(t); found != 7 || contents.Kept != 0 || err != nil {
-		t.Errorf("found %d, want 7; %d only counted, %v", found, contents.Kept, err)
+	if found, contents, err := p.audit(t); found != 7 || contents.Unreadable != 0 || err != nil {
+		t.Errorf("found %d, want 7; %d only counted, %v", found, contents.Unreadable, err)
 	}
 }
 
@@ -48,8 +48,8 @@ func TestAudit_incompleteDuringDelay(t *testing.T) {
 			t.Parallel()
 			p := setup{faults: sqstest.Faults{Lag: row.lag}, change: longTier}.provision(t)
 			p.publish(t, p.tier(), 10, nil)
-			if found, contents, err := p.audit(t); found != 0 || contents.Kept != row.kept || !errors.Is(err, admin.ErrIncomplete) {
-				t.Errorf("found %d, %d only counted, %v; want 0, %d and %v", found, contents.Kept, err, row.kept, admin.ErrIncomplete)
+			if found, contents, err := p.audit(t); found != 0 || contents.Unreadable != row.kept || !errors.Is(err, admin.ErrIncomplete) {
+				t.Errorf("found %d, %d only counted, %v; want 0, %d and %v", found, contents.Unreadable, err, row.kept, admin.ErrIncomplete)
 			}
 		})
 	}
@@ -59,7 +59,7 @@ func TestAudit_skipsDelayAfterFullDrain(t *testing.T) {
 	t.Parallel()
 	p := setup{change: longTier}.provision(t)
 	p.sent++ // a worker has acked it, and died
-	p.Site.(admin.Mover).Still(time.Now())
+	p.Namespace.(admin.Quiescer).MarkQuiescent(time.Now())
 	if _, _, err := p.audit(t); err != nil {
 		t.Errorf("the loss is not proved: %v", err)
 	}
@@ -82,8 +82,8 @@ func TestAudit_readsBeyondInFlightLimit(t *testing.T) {
 	t.Parallel()
 	p := setup{faults: sqstest.Faults{InFlight: 40, Lag: never}}.provision(t)
 	p.publish(t, p.plan.Parking, 200, nil)
-	if _, contents, err := p.audit(t); len(contents.Found[p.plan.Parking]) != 200 || contents.Kept != 0 || err != nil {
-		t.Errorf("found %d of 200 parked, %d only counted, %v", len(contents.Found[p.plan.Parking]), contents.Kept, err)
+	if _, contents, err := p.audit(t); len(contents.Found[p.plan.Parking]) != 200 || contents.Unreadable != 0 || err != nil {
+		t.Errorf("found %d of 200 parked, %d only counted, %v", len(contents.Found[p.plan.Parking]), contents.Unreadable, err)
 	}
 	p.requireInjected(t, "InFlight")
 }

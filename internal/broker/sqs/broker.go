@@ -37,7 +37,7 @@ type Options struct {
 	// delivery limit.
 	RedrivePolicy bool
 
-	settle time.Duration // shortened by tests; 0 means admin.CountsSettle
+	settle time.Duration // shortened by tests; 0 means admin.MaxCountAge
 }
 
 // Broker implements admin.Broker for one SQS endpoint.
@@ -60,17 +60,17 @@ func Open(c Config, o Options) (*Broker, error) {
 	if err != nil {
 		return nil, err
 	}
-	o.Lease, o.settle = cmp.Or(o.Lease, DefaultLease), cmp.Or(o.settle, admin.CountsSettle)
+	o.Lease, o.settle = cmp.Or(o.Lease, DefaultLease), cmp.Or(o.settle, admin.MaxCountAge)
 	b := &Broker{driver: driver, options: o, client: driver.client("spillway-admin", driver.config.DialTimeout)}
-	b.Scoped = admin.Scoped{Usual: c.Scope, Open: func(scope string) admin.Site { return b.namespace(scope) }}
+	b.Scoped = admin.Scoped{Default: c.Scope, Open: func(scope string) admin.Namespace { return b.namespace(scope) }}
 	return b, nil
 }
 
 // Hosts implements admin.Broker.
 func (b *Broker) Hosts() (messages, others []string) { return b.driver.Hosts(), nil }
 
-// About implements admin.Broker. SQS reports no server version, so it returns the API version.
-func (b *Broker) About(ctx context.Context) (product, version string, err error) {
+// ServerInfo implements admin.Broker. SQS reports no server version, so it returns the API version.
+func (b *Broker) ServerInfo(ctx context.Context) (product, version string, err error) {
 	found, err := call(ctx, b.client, 0, b.client.ListQueues, &api.ListQueuesInput{QueueNamePrefix: aws.String(admin.ScopePrefix), MaxResults: aws.Int32(1)})
 	if err != nil {
 		return "", "", fmt.Errorf("list queues: %w", err)
@@ -95,8 +95,8 @@ func productOf(host, server string) string {
 	}
 }
 
-// StandsInFor implements admin.StandIn.
-func (*Broker) StandsInFor(product string) string {
+// Emulates implements admin.Emulator.
+func (*Broker) Emulates(product string) string {
 	if product == StandIn || product == Emulator {
 		return Product
 	}
@@ -124,10 +124,12 @@ func (b *Broker) Runs(ctx context.Context) (int, error) {
 }
 
 // Check implements admin.Broker.
-func (b *Broker) Check(ctx context.Context) []admin.Check { return admin.Answers(b.About(ctx)) }
+func (b *Broker) Check(ctx context.Context) []admin.Check {
+	return admin.ReachabilityChecks(b.ServerInfo(ctx))
+}
 
 func (b *Broker) namespace(scope string) *namespace {
-	return &namespace{Lacks: Product, client: b.client, driver: b.driver.withScope(scope), options: b.options}
+	return &namespace{Defaults: Product, client: b.client, driver: b.driver.withScope(scope), options: b.options}
 }
 
 // Close implements admin.Broker.

@@ -70,7 +70,7 @@ func TestClient_ignoresEnvironment(t *testing.T) {
 		"sqs+http://KEY:secret@sqs.south-1.queues.test:8080": "Credential=KEY/DAY/south-1/sqs/aws4_request",
 	} {
 		s := &service{status: http.StatusOK, body: "{}"}
-		if _, _, err := s.open(t, uri).About(t.Context()); err != nil {
+		if _, _, err := s.open(t, uri).ServerInfo(t.Context()); err != nil {
 			t.Errorf("%s: %v", uri, err)
 			continue
 		}
@@ -100,9 +100,9 @@ func TestProductOf(t *testing.T) {
 	} {
 		s := &service{status: http.StatusOK, header: http.Header{"Server": {server}}, body: "{}"}
 		b := s.open(t, "sqs+http://queues.test")
-		product, _, err := b.About(t.Context())
-		if err != nil || product != want || b.StandsInFor(product) != sqs.Product {
-			t.Errorf("%q is %q in place of %q, %v; want %q", server, product, b.StandsInFor(product), err, want)
+		product, _, err := b.ServerInfo(t.Context())
+		if err != nil || product != want || b.Emulates(product) != sqs.Product {
+			t.Errorf("%q is %q in place of %q, %v; want %q", server, product, b.Emulates(product), err, want)
 		}
 	}
 	for host, amazon := range map[string]bool{"sqs.eu-west-1.amazonaws.com": true, "SQS.us-east-1.api.aws.": true, "amazonaws.com.test": false} {
@@ -115,7 +115,7 @@ func TestProductOf(t *testing.T) {
 func TestClient_doesNotFollowRedirects(t *testing.T) {
 	t.Parallel()
 	s := &service{status: http.StatusTemporaryRedirect, header: http.Header{"Location": {"http://elsewhere.test/"}}}
-	_, _, err := s.open(t, "sqs+http://queues.test").About(t.Context())
+	_, _, err := s.open(t, "sqs+http://queues.test").ServerInfo(t.Context())
 	if err == nil || strings.Contains(err.Error(), "elsewhere") || !slices.Equal(s.dialled, []string{"queues.test:80"}) {
 		t.Errorf("%v, and dialled were %v", err, s.dialled)
 	}
@@ -132,10 +132,10 @@ func TestClient_errorsIncludeRemedy(t *testing.T) {
 		"an unknown key":       {http.StatusForbidden, "InvalidClientTokenId", broker.ErrLoginRefused, "check key id, secret and region"},
 		"a wrong secret":       {http.StatusForbidden, "SignatureDoesNotMatch", broker.ErrLoginRefused, "check key id, secret and region"},
 		"an expired token":     {http.StatusBadRequest, "ExpiredToken", broker.ErrLoginRefused, "write new credentials"},
-		"a right that is away": {http.StatusForbidden, "AccessDeniedException", broker.ErrRightMissing, "not for you"},
+		"a right that is away": {http.StatusForbidden, "AccessDeniedException", broker.ErrPermissionDenied, "not for you"},
 	} {
 		s := &service{status: row.status, body: `{"__type":"com.amazon.coral.service#` + row.code + `","message":"not for you"}`}
-		_, _, err := s.open(t, "sqs+http://KEY:hush@queues.test").About(t.Context())
+		_, _, err := s.open(t, "sqs+http://KEY:hush@queues.test").ServerInfo(t.Context())
 		if !errors.Is(err, row.want) || !strings.Contains(err.Error(), row.says) || strings.Contains(err.Error(), "hush") {
 			t.Errorf("%s: %v, want %v that says %q", name, err, row.want, row.says)
 		}
@@ -159,7 +159,7 @@ func TestClient_retriesTransientErrors(t *testing.T) {
 		s := &service{status: row.status, body: `{"__type":"com.amazonaws.sqs#` + code + `","message":"later"}`}
 		b := s.open(t, "sqs+http://KEY:hush@queues.test")
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second) // it ends the retries, and must not hide their reason
-		_, _, err := b.About(ctx)
+		_, _, err := b.ServerInfo(ctx)
 		cancel()
 		if err == nil || errors.Is(err, broker.ErrLoginRefused) || !strings.Contains(err.Error(), row.says) {
 			t.Errorf("%s: %v, want %q", code, err, row.says)

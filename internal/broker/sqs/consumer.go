@@ -193,7 +193,7 @@ func (c *consumer) deliver(messages []types.Message) {
 // accept converts a message to a delivery. It parks one that exceeds the delivery limit, and
 // returns nil.
 func (c *consumer) accept(m *message) *broker.Delivery {
-	if c.limits && c.queue.ReturnedTooOften(m.deliveries()-1) {
+	if c.limits && c.queue.ExceedsDeliveryLimit(m.deliveries()-1) {
 		c.unreserve(1)
 		c.parks.add(m)
 		return nil

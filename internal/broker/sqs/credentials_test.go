@@ -35,7 +35,7 @@ func TestCredentials_sendsSessionToken(t *testing.T) {
 		"UTF-16":             "\xff\xfe" + strings.Join(strings.Split(keyJSON, ""), "\x00") + "\x00",
 	} {
 		b := must.Get(openWith(t, uri, text))(t)
-		if _, _, err := b.About(t.Context()); err != nil {
+		if _, _, err := b.ServerInfo(t.Context()); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
 		b.Close()
@@ -47,7 +47,7 @@ func TestCredentials_redactsRejectedToken(t *testing.T) {
 	_, uri := sqstest.Start(t, server(t), sqstest.Faults{Token: "another"})
 	b := must.Get(openWith(t, uri, keyJSON))(t)
 	defer b.Close()
-	if _, _, err := b.About(t.Context()); !errors.Is(err, broker.ErrLoginRefused) || !strings.Contains(err.Error(), "is invalid: xxxxx") {
+	if _, _, err := b.ServerInfo(t.Context()); !errors.Is(err, broker.ErrLoginRefused) || !strings.Contains(err.Error(), "is invalid: xxxxx") {
 		t.Errorf("error %v", err)
 	}
 }

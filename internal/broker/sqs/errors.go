@@ -63,7 +63,7 @@ func (c *client) responseError(err error) error {
 	case code == codeOverLimit:
 		return fmt.Errorf("%w: %s: %s", errOverLimit, code, message)
 	case strings.HasPrefix(code, "AccessDenied"):
-		return fmt.Errorf("%w: %s", broker.ErrRightMissing, message)
+		return fmt.Errorf("%w: %s", broker.ErrPermissionDenied, message)
 	case strings.HasPrefix(code, "ExpiredToken"):
 		return fmt.Errorf("%w at %s (%s: %s): write new credentials to the --credentials file", broker.ErrLoginRefused, c.endpoint, code, message)
 	case status == http.StatusUnauthorized || status == http.StatusForbidden:

@@ -16,7 +16,7 @@ import (
 
 var _ admin.Hosting = (*namespace)(nil)
 
-// Address implements admin.Addressed. It returns the endpoint without the access key.
+// Address implements admin.Addressable. It returns the endpoint without the access key.
 func (ns *namespace) Address() (*url.URL, admin.TLS) {
 	e := ns.driver.endpoint
 	return &url.URL{Scheme: strings.TrimPrefix(e.scheme, "sqs+"), Host: e.address()}, ns.driver.config.TLS

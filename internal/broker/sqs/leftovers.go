@@ -83,7 +83,7 @@ func (b *Broker) idle(ctx context.Context, old func(runID string) bool, since ti
 			return nil, fmt.Errorf("read the tags of queue %q: %w", url, err)
 		}
 		if seen := seenIn(tags.Tags); !seen.IsZero() && seen.Before(since) {
-			gone = append(gone, admin.Leftover{Resource: admin.Resource{Scope: scope}, Called: "scope"})
+			gone = append(gone, admin.Leftover{Resource: admin.Resource{Scope: scope}, Label: "scope"})
 		}
 	}
 	return gone, nil

@@ -81,7 +81,7 @@ func TestParked_keepsFirstTimestamp(t *testing.T) {
 	first := l.parked(received([]byte{0}, headers{broker.HeaderMessageID: "m-1"}))
 	second := l.parked(&types.Message{MessageAttributes: attributesOf(first.text())})
 	d := deliveryOf(&types.Message{Body: aws.String("AA="), MessageAttributes: attributesOf(second.text())}, 1, time.Now())
-	if at := admin.Lacks("").DiedAt(d); at.Before(before) || at.After(time.Now()) || !maps.Equal(first, second) || !bytes.Equal(d.Body, []byte{0}) {
+	if at := admin.Defaults("").DiedAt(d); at.Before(before) || at.After(time.Now()) || !maps.Equal(first, second) || !bytes.Equal(d.Body, []byte{0}) {
 		t.Errorf("parked at %v with body %q, with %v and then %v", at, d.Body, first, second)
 	}
 }

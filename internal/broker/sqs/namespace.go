@@ -16,9 +16,9 @@ import (
 	"spillway/internal/broker/admin"
 )
 
-// namespace is the queues of one run. It implements admin.Site.
+// namespace is the queues of one run. It implements admin.Namespace.
 type namespace struct {
-	admin.Lacks // SQS has neither connections nor routing
+	admin.Defaults // SQS has neither connections nor routing
 
 	client  *client
 	driver  *Driver
@@ -26,18 +26,18 @@ type namespace struct {
 	still   atomic.Bool // no retry is waiting for its delay
 }
 
-var _ admin.Site = (*namespace)(nil)
+var _ admin.Namespace = (*namespace)(nil)
 
-// Driver implements admin.Site.
+// Driver implements admin.Namespace.
 func (ns *namespace) Driver(heartbeat time.Duration) broker.Driver {
 	return ns.driver.WithHeartbeat(heartbeat)
 }
 
-// Scope implements admin.Site. It returns the prefix of the queue names.
+// Scope implements admin.Namespace. It returns the prefix of the queue names.
 func (ns *namespace) Scope() string { return ns.driver.scope.name }
 
-// Where implements admin.Site.
-func (ns *namespace) Where() string {
+// Location implements admin.Namespace.
+func (ns *namespace) Location() string {
 	return fmt.Sprintf("the queues with the prefix %q", ns.Scope()+separator)
 }
 
@@ -77,7 +77,7 @@ func (c *client) queueState(ctx context.Context, q *queue) (current state, err e
 	return current, err
 }
 
-// Depth implements admin.Site. Messages held by dead and by live consumers look the same, so every
+// Depth implements admin.Namespace. Messages held by dead and by live consumers look the same, so every
 // one that this process does not hold counts as ready. The first retry tier reports the delayed
 // messages of all tiers.
 func (ns *namespace) Depth(ctx context.Context, name string) (admin.Depth, error) {
@@ -101,22 +101,22 @@ func (ns *namespace) Depth(ctx context.Context, name string) (admin.Depth, error
 
 // Unbind implements admin.Breakable. It is unsupported.
 func (ns *namespace) Unbind(admin.Target) admin.Disruption {
-	return ns.Impossible("unbind a queue")
+	return ns.UnsupportedDisruption("unbind a queue")
 }
 
 // FillParking implements admin.Breakable. It is unsupported: queues have no length limit.
-func (ns *namespace) FillParking() admin.Disruption { return ns.Impossible("fill a queue") }
+func (ns *namespace) FillParking() admin.Disruption { return ns.UnsupportedDisruption("fill a queue") }
 
 // Stuck implements admin.Breakable. Messages cannot get stuck between queues.
 func (*namespace) Stuck(context.Context) int64 { return 0 }
 
-// Whole implements admin.Breakable.
-func (ns *namespace) Whole(ctx context.Context) error {
+// CheckHealth implements admin.Breakable.
+func (ns *namespace) CheckHealth(ctx context.Context) error {
 	_, err := ns.client.list(ctx, ns.Scope()+separator)
 	return err
 }
 
-// Remove implements admin.Site. It continues after an error and joins all errors.
+// Remove implements admin.Namespace. It continues after an error and joins all errors.
 func (ns *namespace) Remove(ctx context.Context) error {
 	if !strings.HasPrefix(ns.Scope(), admin.ScopePrefix) { // every queue with the prefix is deleted
 		return fmt.Errorf("%q is not the scope of a run: %w", ns.Scope(), admin.ErrNotFound)

@@ -35,7 +35,7 @@ func TestPoll_addsPollersOnlyAfterFullBatches(t *testing.T) {
 	}))
 	defer service.Close()
 	d := must.Get(New(Config{URIs: []string{"sqs+" + service.URL}}))(t)
-	e := &epoch{client: d.client("test", brokertest.Patience)}
+	e := &epoch{client: d.client("test", brokertest.Timeout)}
 	e.ctx, e.end = context.WithCancelCause(t.Context())
 	c := &consumer{epoch: e, unsettled: newUnsettled(1000, &queue{Queue: topology.Queue{Name: "work"}}), out: make(chan []*broker.Delivery, 1000)}
 	c.polls.Go(func() { c.poll(false) })
@@ -45,7 +45,7 @@ func TestPoll_addsPollersOnlyAfterFullBatches(t *testing.T) {
 
 	are := func(what string, want int32) {
 		t.Helper()
-		for deadline := time.Now().Add(brokertest.Patience); asking.Load() != want; time.Sleep(time.Millisecond) {
+		for deadline := time.Now().Add(brokertest.Timeout); asking.Load() != want; time.Sleep(time.Millisecond) {
 			if time.Now().After(deadline) {
 				t.Fatalf("%s: %d requests at a time, want %d", what, asking.Load(), want)
 			}

@@ -38,11 +38,11 @@ func TestConformance_failingRequests(t *testing.T) {
 
 func subject(open func(testing.TB, brokertest.Options) admin.Broker) brokertest.Subject {
 	return brokertest.Subject{
-		Broker:  "Amazon SQS",
-		Service: stack.SQS,
-		Open:    open,
-		Spoil:   func(p *topology.Plan) { p.Queues = append(p.Queues, topology.Queue{Name: "no name"}) }, // a space is not allowed
-		Lease:   lease,
+		Broker:     "Amazon SQS",
+		Service:    stack.SQS,
+		Open:       open,
+		Invalidate: func(p *topology.Plan) { p.Queues = append(p.Queues, topology.Queue{Name: "no name"}) }, // a space is not allowed
+		Lease:      lease,
 	}
 }
 
@@ -58,7 +58,7 @@ func openBroker(tb testing.TB, o brokertest.Options) admin.Broker {
 		uri = o.Server.SQS
 	}
 	b, err := sqs.Open(sqs.Config{
-		URIs: []string{uri}, Password: o.Password, Dial: o.Dial, DialTimeout: brokertest.Patience, Heartbeat: time.Minute, // tolerates a busy server
+		URIs: []string{uri}, Password: o.Password, Dial: o.Dial, DialTimeout: brokertest.Timeout, Heartbeat: time.Minute, // tolerates a busy server
 	}, sqs.Options{Lease: o.Lease})
 	if err != nil {
 		tb.Fatal(err)

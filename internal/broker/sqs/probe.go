@@ -51,7 +51,7 @@ func (ns *namespace) probePermissions(ctx context.Context, q *queue) error {
 	var denied []error
 	note := func(right string) func(any, error) {
 		return func(_ any, err error) {
-			if errors.Is(err, broker.ErrRightMissing) {
+			if errors.Is(err, broker.ErrPermissionDenied) {
 				denied = append(denied, fmt.Errorf("%s on queue %q: %w", right, q.sqsName, err))
 			}
 		}

@@ -22,7 +22,7 @@ func TestProvision_detectsMissingPermission(t *testing.T) {
 		p := setup{faults: sqstest.Faults{Deny: denied}}.open(t)
 		_, err := p.broker.Provision(t.Context(), p.id, p.plan)
 		for _, action := range denied {
-			if !errors.Is(err, broker.ErrRightMissing) || !strings.Contains(err.Error(), "not authorized to perform: sqs:"+strings.TrimSuffix(action, "Batch")) {
+			if !errors.Is(err, broker.ErrPermissionDenied) || !strings.Contains(err.Error(), "not authorized to perform: sqs:"+strings.TrimSuffix(action, "Batch")) {
 				t.Errorf("without %s: %v", action, err)
 			}
 		}

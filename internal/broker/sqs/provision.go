@@ -25,7 +25,7 @@ const (
 )
 
 // Provision implements admin.Broker.
-func (b *Broker) Provision(ctx context.Context, runID string, plan *topology.Plan) (admin.Site, error) {
+func (b *Broker) Provision(ctx context.Context, runID string, plan *topology.Plan) (admin.Namespace, error) {
 	if err := errors.Join(check(plan), admin.CheckRunID(runID)); err != nil {
 		return nil, err
 	}
@@ -35,7 +35,7 @@ func (b *Broker) Provision(ctx context.Context, runID string, plan *topology.Pla
 		return nil, fmt.Errorf("list queues: %w", err)
 	}
 	if len(existing) > 0 { // CreateQueue would succeed for these, as if it had created them
-		return nil, fmt.Errorf("%w: queues with the prefix %q already exist; choose another run id", admin.ErrOccupied, ns.Scope()+separator)
+		return nil, fmt.Errorf("%w: queues with the prefix %q already exist; choose another run id", admin.ErrInUse, ns.Scope()+separator)
 	}
 	l := newLayout(ns.Scope(), "", plan)
 	created, err := ns.createQueues(ctx, l)
@@ -58,7 +58,7 @@ func (b *Broker) Provision(ctx context.Context, runID string, plan *topology.Pla
 // check rejects plans that SQS cannot support. Its errors wrap errors.ErrUnsupported and name the
 // nearest setting that works.
 func check(plan *topology.Plan) error {
-	if err := admin.RefuseRabbitMQs(Product, plan); err != nil {
+	if err := admin.RejectRabbitMQOnly(Product, plan); err != nil {
 		return err
 	}
 	for i := range plan.Queues {
@@ -66,16 +66,16 @@ func check(plan *topology.Plan) error {
 		_, shortest, longest := q.DelayedRetry()
 		switch {
 		case q.MaxLength() > 0:
-			return admin.Refuse(Product, "topology.max_length", "queues have no length limit; use 0")
+			return admin.Unsupported(Product, "topology.max_length", "queues have no length limit; use 0")
 		case q.Name == plan.Parking && q.TTL() > 0:
-			return admin.Refuse(Product, "topology.parking_retention", "the age of a message counts from when it was first sent, not parked; use 0")
+			return admin.Unsupported(Product, "topology.parking_retention", "the age of a message counts from when it was first sent, not parked; use 0")
 		case !isValidDelay(shortest, maxVisibility) || !isValidDelay(longest, maxVisibility):
-			return admin.Refuse(Product, "topology.tiers", fmt.Sprintf("with strategy %s, delays must be whole seconds, up to %v; use such tiers and time_scale 1", topology.DelayedRetry, maxVisibility))
+			return admin.Unsupported(Product, "topology.tiers", fmt.Sprintf("with strategy %s, delays must be whole seconds, up to %v; use such tiers and time_scale 1", topology.DelayedRetry, maxVisibility))
 		}
 	}
 	for _, tier := range plan.TierQueues() {
 		if !isValidDelay(tier.Delay, maxDelay) {
-			return admin.Refuse(Product, "topology.tiers", fmt.Sprintf("delays must be whole seconds, up to %v, but a tier has %v; use such tiers, with time_scale 1 and without jitter", maxDelay, tier.Delay))
+			return admin.Unsupported(Product, "topology.tiers", fmt.Sprintf("delays must be whole seconds, up to %v, but a tier has %v; use such tiers, with time_scale 1 and without jitter", maxDelay, tier.Delay))
 		}
 	}
 	return nil
@@ -137,7 +137,7 @@ func (ns *namespace) redriveTarget(ctx context.Context, parking *queue) (string,
 	}
 	current, err := ns.client.queueState(ctx, parking)
 	if err == nil && current.arn == "" {
-		err = admin.Refuse("this server", "sqs.redrive_policy", "it reports no queue ARN; remove the setting")
+		err = admin.Unsupported("this server", "sqs.redrive_policy", "it reports no queue ARN; remove the setting")
 	}
 	return current.arn, err
 }

@@ -23,7 +23,7 @@ const never = time.Hour
 
 // proxied is a run's queues on ElasticMQ, behind a proxy.
 type proxied struct {
-	admin.Site
+	admin.Namespace
 
 	proxy  *sqstest.Proxy
 	uri    string
@@ -65,7 +65,7 @@ func (s setup) open(t *testing.T) *proxied {
 func (s setup) provision(t *testing.T) *proxied {
 	t.Helper()
 	p := s.open(t)
-	p.Site = must.Get(p.broker.Provision(t.Context(), p.id, p.plan))(t)
+	p.Namespace = must.Get(p.broker.Provision(t.Context(), p.id, p.plan))(t)
 	t.Cleanup(func() {
 		p.proxy.Set(sqstest.Faults{})
 		must.Do(t, p.Remove(context.Background()))
@@ -110,7 +110,7 @@ func (p *proxied) consume(t *testing.T, queue string, prefetch, n int) (c broker
 
 func take(t *testing.T, c broker.Consumer, n int) (got []*broker.Delivery) {
 	t.Helper()
-	for timeout := time.After(brokertest.Patience); len(got) < n; {
+	for timeout := time.After(brokertest.Timeout); len(got) < n; {
 		select {
 		case batch, open := <-c.Deliveries():
 			if !open {

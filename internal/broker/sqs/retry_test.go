@@ -58,7 +58,7 @@ func TestConsumer_retriesFailedDeletes(t *testing.T) {
 
 func TestConsumer_survivesFailedReceive(t *testing.T) {
 	t.Parallel()
-	p := setup{lease: brokertest.Patience}.provision(t)
+	p := setup{lease: brokertest.Timeout}.provision(t)
 	p.publish(t, p.plan.Work, 5, nil)
 	c, got := p.consume(t, p.plan.Work, 10, 5)
 	p.proxy.Set(sqstest.Faults{Throttle: 1, Only: []string{"ReceiveMessage"}})
@@ -82,7 +82,7 @@ func TestConsumer_endsOnRevokedPermission(t *testing.T) {
 	p.proxy.Set(sqstest.Faults{Deny: []string{"DeleteMessageBatch"}})
 	must.Do(t, c.Ack(got[0].Tag, false))
 	<-c.Done()
-	if err := c.Err(); !errors.Is(err, broker.ErrRightMissing) || !strings.Contains(err.Error(), "not authorized to perform: sqs:DeleteMessage") {
+	if err := c.Err(); !errors.Is(err, broker.ErrPermissionDenied) || !strings.Contains(err.Error(), "not authorized to perform: sqs:DeleteMessage") {
 		t.Errorf("error %v", err)
 	}
 }

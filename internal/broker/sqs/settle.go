@@ -59,7 +59,7 @@ func (c *consumer) requeue(tag uint64, multiple bool) {
 	defer c.changeMu.Unlock()
 	var all []change
 	for _, m := range c.take(tag, multiple) {
-		all = append(all, change{m, c.queue.Pause(m.deliveries())})
+		all = append(all, change{m, c.queue.RedeliveryDelay(m.deliveries())})
 	}
 	c.changes.add(all...)
 }

@@ -33,7 +33,7 @@ func TestFromDefinitions_parking(t *testing.T) {
 		"estimate with a PCRE pattern":      {policies: `{"pattern": "^(?!amq)", ` + toA + `}`, unknown: "which policy applies"},
 	} {
 		text := `{` + queues + `, "policies": [` + tt.policies + `], "bindings": [` + tt.bindings + `]}`
-		p := must.Get(Defined([]byte(text), Path{Work: "work", Policies: tt.reported}))(t)
+		p := must.Get(FromDefinitions([]byte(text), Path{Work: "work", Policies: tt.reported}))(t)
 		if p.Parking != tt.want || !strings.Contains(p.ParkingUnknown, tt.unknown) || tt.unknown == "" && p.ParkingUnknown != "" {
 			t.Errorf("%s: parking %q, unknown: %q", name, p.Parking, p.ParkingUnknown)
 		}
@@ -47,16 +47,16 @@ func TestFromDefinitions_target(t *testing.T) {
  "policies": [{"name": "ha", "apply-to": "all", "definition": {"ha-mode": "all", "ha-sync-mode": "automatic"}},
   {"name": "mixed", "apply-to": "all", "definition": {"ha-mode": "all", "max-length": 5}}]}`
 	target := Target{ExchangeTypes: []string{"direct", "fanout", "topic", "headers"}}
-	p := must.Get(Defined([]byte(text), Path{Work: "work", Target: &target}))(t)
+	p := must.Get(FromDefinitions([]byte(text), Path{Work: "work", Target: &target}))(t)
 	const want = `{"bindings":[],"exchanges":[],"policies":[{"apply-to":"classic_queues","definition":{"max-length":5},"name":"mixed"}],`
 	if !strings.HasPrefix(string(p.Definitions), want) || len(p.Omitted) != 3 {
 		t.Errorf("imported %s, omitted %q", p.Definitions, p.Omitted)
 	}
-	if _, err := Defined([]byte(text), Path{Work: "other", Target: &target}); err == nil || !strings.Contains(err.Error(), "a broker that has the plugin") {
+	if _, err := FromDefinitions([]byte(text), Path{Work: "other", Target: &target}); err == nil || !strings.Contains(err.Error(), "a broker that has the plugin") {
 		t.Errorf("an exchange that is needed: got %v", err)
 	}
 	able := Target{ExchangeTypes: append(slices.Clone(target.ExchangeTypes), "x-delayed-message"), Mirroring: true}
-	if p := must.Get(Defined([]byte(text), Path{Work: "work", Target: &able}))(t); len(p.Omitted) > 0 {
+	if p := must.Get(FromDefinitions([]byte(text), Path{Work: "work", Target: &able}))(t); len(p.Omitted) > 0 {
 		t.Errorf("omitted for a broker that supports it: %q", p.Omitted)
 	}
 }
@@ -72,7 +72,7 @@ func TestFromDefinitions_invalidText(t *testing.T) {
 		`{"queues": [` + strings.Repeat("{},", maxObjects) + "{}]}":                   "export only the virtual host",
 		`{"queues": [` + strings.Repeat("0,", maxValues) + "0]}":                      "export only the virtual host",
 	} {
-		if _, err := Defined([]byte(text), Path{Work: "q"}); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := FromDefinitions([]byte(text), Path{Work: "q"}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%.50q: got %v, want %s", text, err, want)
 		}
 	}

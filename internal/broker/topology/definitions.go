@@ -34,7 +34,7 @@ var ErrBadDefinitions = errors.New("unusable definitions")
 // FromDefinitions builds a plan from a RabbitMQ definitions export. The plan lists only the queues
 // of the path and the bindings of the work queue; everything else that the service needs is in
 // Definitions.
-func Defined(text []byte, path Path) (*Plan, error) {
+func FromDefinitions(text []byte, path Path) (*Plan, error) {
 	d, err := readDefinitions(text, path.Work)
 	if err != nil {
 		return nil, err
@@ -58,7 +58,7 @@ func Defined(text []byte, path Path) (*Plan, error) {
 // plan finds the queues of a path. missing are those that the definitions lack.
 func (d *definitions) plan(path Path) (p *Plan, missing []string) {
 	d.usePolicies(path.Policies)
-	p = &Plan{Orders: path.Exchange, Work: path.Work, Parking: path.Parking, Bindings: d.bindingsOf(path.Work), Beside: eventQueuePlan(path.Events)}
+	p = &Plan{Orders: path.Exchange, Work: path.Work, Parking: path.Parking, Bindings: d.bindingsOf(path.Work), Extra: eventQueuePlan(path.Events)}
 	retry := path.Retry
 	if len(retry) == 0 {
 		retry = d.retryQueues(path.Work)
@@ -95,7 +95,7 @@ func (d *definitions) bindingsOf(queue string) (all []Binding) {
 
 // Existing builds a plan for queues that are already in use, from the broker's export.
 func Existing(text []byte, path Path) (*Plan, error) {
-	p, err := Defined(text, path)
+	p, err := FromDefinitions(text, path)
 	if err != nil {
 		return nil, err
 	}
@@ -104,8 +104,8 @@ func Existing(text []byte, path Path) (*Plan, error) {
 }
 
 // FromNames is Existing for when only the queue names are known.
-func Named(path Path) *Plan {
-	p := &Plan{Orders: path.Exchange, Work: path.Work, Parking: path.Parking, Queues: []Queue{{Name: path.Work}}, Beside: eventQueuePlan(path.Events), InUse: true}
+func FromNames(path Path) *Plan {
+	p := &Plan{Orders: path.Exchange, Work: path.Work, Parking: path.Parking, Queues: []Queue{{Name: path.Work}}, Extra: eventQueuePlan(path.Events), InUse: true}
 	for _, name := range path.Retry {
 		p.Queues = append(p.Queues, Queue{Name: name})
 		p.Tiers = append(p.Tiers, Tier{Name: name, Queues: []TierQueue{{Queue: name, RoutingKey: name}}})

@@ -19,7 +19,7 @@ func exampleDefinitions(t *testing.T) []byte {
 
 func TestFromDefinitions_followsDeadLettering(t *testing.T) {
 	t.Parallel()
-	p := must.Get(Defined(exampleDefinitions(t), Path{Exchange: "orders", Work: "inventory.orders"}))(t)
+	p := must.Get(FromDefinitions(exampleDefinitions(t), Path{Exchange: "orders", Work: "inventory.orders"}))(t)
 	if got, want := p.QueueNames(), []string{
 		"inventory.orders", "inventory.orders.retry.2s", "inventory.orders.retry.10s", "inventory.orders.retry.1m", "inventory.orders.parking",
 	}; !slices.Equal(got, want) {
@@ -48,7 +48,7 @@ func TestFromDefinitions_followsExchangeBindings(t *testing.T) {
  "bindings": [{"source": "again", "vhost": "a", "destination": "work", "destination_type": "queue", "routing_key": "order.#.created"},
   {"source": "dead", "vhost": "a", "destination": "lot", "destination_type": "queue", "routing_key": "given-up"},
   {"source": "dead", "vhost": "a", "destination": "other", "destination_type": "queue", "routing_key": "else"}]}`
-	p := must.Get(Defined([]byte(text), Path{Work: "work"}))(t)
+	p := must.Get(FromDefinitions([]byte(text), Path{Work: "work"}))(t)
 	if p.Parking != "lot" || !slices.Equal(p.TierNames(), []string{"wait"}) {
 		t.Errorf("parking %q, tiers %v", p.Parking, p.TierNames())
 	}
@@ -65,7 +65,7 @@ func TestFromDefinitions_dropsDanglingBindings(t *testing.T) {
 	const text = `{"exchanges": [{"name": "celery", "type": "direct"}, {"name": "celery.pidbox", "type": "fanout"}], "queues": [{"name": "celery"}],
  "bindings": [{"source": "celery.pidbox", "destination": "celery@host.celery.pidbox", "destination_type": "queue", "routing_key": ""},
   {"source": "celery", "destination": "celery", "destination_type": "queue", "routing_key": "celery"}]}`
-	p := must.Get(Defined([]byte(text), Path{Work: "celery"}))(t)
+	p := must.Get(FromDefinitions([]byte(text), Path{Work: "celery"}))(t)
 	if sent := string(p.Definitions); strings.Contains(sent, "celery@host") || !strings.Contains(sent, `"destination":"celery"`) {
 		t.Errorf("the broker is given %s", sent)
 	}
@@ -77,7 +77,7 @@ func TestFromDefinitions_knowsBuiltInExchanges(t *testing.T) {
   {"name": "lot", "arguments": {}}, {"name": "other", "arguments": {}}],
  "bindings": [{"source": "amq.direct", "destination": "lot", "destination_type": "queue", "routing_key": "given-up"},
   {"source": "amq.direct", "destination": "other", "destination_type": "queue", "routing_key": "else"}]}`
-	p := must.Get(Defined([]byte(text), Path{Exchange: "amq.topic", Work: "work"}))(t)
+	p := must.Get(FromDefinitions([]byte(text), Path{Exchange: "amq.topic", Work: "work"}))(t)
 	if p.Parking != "lot" || strings.Contains(string(p.Definitions), "amq.topic") {
 		t.Errorf("parking %q; the broker is given %s", p.Parking, p.Definitions)
 	}
@@ -86,8 +86,8 @@ func TestFromDefinitions_knowsBuiltInExchanges(t *testing.T) {
 func TestFromDefinitions_addsEventQueue(t *testing.T) {
 	t.Parallel()
 	events := Binding{Exchange: "inventory", Queue: "mine.1", Key: "reservation.#"}
-	p := must.Get(Defined(exampleDefinitions(t), Path{Work: "inventory.orders", Events: events}))(t)
-	own := p.Beside
+	p := must.Get(FromDefinitions(exampleDefinitions(t), Path{Work: "inventory.orders", Events: events}))(t)
+	own := p.Extra
 	if own == nil || len(own.Queues) != 1 || own.Queues[0].Name != "mine.1" || !slices.Equal(own.Bindings, []Binding{events}) {
 		t.Fatalf("beside the service's queues there is %+v", own)
 	}
@@ -107,12 +107,12 @@ func TestFromDefinitions_errors(t *testing.T) {
 		`no exchange "nowhere" among orders, inventory,`: {Work: "inventory.orders", Exchange: "nowhere"},
 		`no exchange "events" among orders, inventory,`:  {Work: "inventory.orders", Exchange: "orders", Events: Binding{Exchange: "events"}},
 	} {
-		if _, err := Defined(exampleDefinitions(t), path); !errors.Is(err, ErrBadDefinitions) || !strings.Contains(err.Error(), want) {
+		if _, err := FromDefinitions(exampleDefinitions(t), path); !errors.Is(err, ErrBadDefinitions) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%+v: %v, want %s", path, err, want)
 		}
 	}
 	for _, text := range []string{"", "[]", `{"queues": 1}`} {
-		if _, err := Defined([]byte(text), Path{Work: "q"}); !errors.Is(err, ErrBadDefinitions) {
+		if _, err := FromDefinitions([]byte(text), Path{Work: "q"}); !errors.Is(err, ErrBadDefinitions) {
 			t.Errorf("%q: %v", text, err)
 		}
 	}
@@ -125,7 +125,7 @@ func TestExisting_leavesQueuesUnchanged(t *testing.T) {
 		Retry: []string{"inventory.orders.retry.2s", "inventory.orders.retry.10s", "inventory.orders.retry.1m"},
 	}
 	known := must.Get(Existing(exampleDefinitions(t), path))(t)
-	named := Named(path)
+	named := FromNames(path)
 	for _, p := range []*Plan{known, named} {
 		if !p.InUse || p.Definitions != nil || !slices.Equal(p.QueueNames(), named.QueueNames()) || p.Work != path.Work || p.Parking != path.Parking {
 			t.Errorf("%+v", p)
@@ -140,7 +140,7 @@ func TestFromDefinitions_keepsPoliciesOfSingleVhostExport(t *testing.T) {
 	t.Parallel()
 	const text = `{"queues": [{"name": "work", "arguments": {}}, {"name": "lot", "arguments": {}}],
  "policies": [{"vhost": "a", "name": "p", "pattern": "^work$", "apply-to": "queues", "priority": 0, "definition": {"dead-letter-exchange": "", "dead-letter-routing-key": "lot"}}]}`
-	p := must.Get(Defined([]byte(text), Path{Work: "work"}))(t)
+	p := must.Get(FromDefinitions([]byte(text), Path{Work: "work"}))(t)
 	if p.Parking != "lot" || strings.Contains(string(p.Definitions), "vhost") {
 		t.Errorf("parking %q; the broker is given %s", p.Parking, p.Definitions)
 	}

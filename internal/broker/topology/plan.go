@@ -59,7 +59,7 @@ type Plan struct {
 	// the parking queue is read.
 	InUse bool `json:"-"`
 	// Extra is what the run creates in addition to the user's queues; nil if nothing.
-	Beside *Plan `json:"-"`
+	Extra *Plan `json:"-"`
 }
 
 // Exchange is one durable exchange.

@@ -56,14 +56,14 @@ func (q *Queue) Backoff() (delays []time.Duration) {
 }
 
 // ExceedsDeliveryLimit reports whether a message was requeued more often than the queue allows.
-func (q *Queue) ReturnedTooOften(returns int) bool {
+func (q *Queue) ExceedsDeliveryLimit(returns int) bool {
 	limit := q.DeliveryLimit()
 	return limit != Unlimited && int64(returns) > limit
 }
 
 // RedeliveryDelay returns how long a requeued message is delayed after that many deliveries, or 0
 // without delayed retry.
-func (q *Queue) Pause(deliveries int) time.Duration {
+func (q *Queue) RedeliveryDelay(deliveries int) time.Duration {
 	_, minDelay, maxDelay := q.DelayedRetry()
 	return min(minDelay*time.Duration(deliveries), maxDelay)
 }

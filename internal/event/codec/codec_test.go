@@ -85,7 +85,7 @@ func TestWriter_batches(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, done := codec.NewWriter(), make(chan struct{})
 		var passed []string
-		go w.Pass(done, func() {
+		go w.Run(done, func() {
 			batch, first := w.Take(nil)
 			var heard []string
 			if err := readerTo(eventtest.Tape{Calls: &heard}).Read(batch); err != nil {
@@ -142,7 +142,7 @@ func TestReader_truncatedEvent(t *testing.T) {
 		if len(heard) >= len(told) || !slices.Equal(heard, told[:len(heard)]) {
 			t.Fatalf("of %d bytes of %d, heard %q", n, len(whole), heard)
 		}
-		if errors.Is(err, codec.ErrBroken) {
+		if errors.Is(err, codec.ErrMalformed) {
 			broken++
 		}
 	}
@@ -161,7 +161,7 @@ func TestReader_invalidEnum(t *testing.T) {
 		w := codec.NewWriter()
 		tell(w)
 		batch, _ := w.Take(nil)
-		if err := readerTo(eventtest.Tape{Calls: &heard}).Read(batch); !errors.Is(err, codec.ErrBroken) || heard != nil {
+		if err := readerTo(eventtest.Tape{Calls: &heard}).Read(batch); !errors.Is(err, codec.ErrMalformed) || heard != nil {
 			t.Errorf("%s: %v, and heard %q", name, err, heard)
 		}
 	}

@@ -28,7 +28,7 @@ func NewReader(to Observers) *Reader {
 }
 
 // ErrMalformed is returned for input that a Writer cannot have produced.
-var ErrBroken = errors.New("malformed or truncated event data")
+var ErrMalformed = errors.New("malformed or truncated event data")
 
 // Read decodes one batch from Writer.Take and emits its events in order. An error wraps
 // ErrMalformed; the events before the malformed one have been emitted.
@@ -47,7 +47,7 @@ func (r *Reader) Read(batch []byte) error {
 		}
 	}
 	if r.from.malformed {
-		return ErrBroken
+		return ErrMalformed
 	}
 	return nil
 }

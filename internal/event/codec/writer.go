@@ -42,7 +42,7 @@ const linger = 2 * time.Millisecond
 
 // Run calls f, which should call Take, shortly after events arrive. It returns when done is closed,
 // which must happen only after the last event.
-func (w *Writer) Pass(done <-chan struct{}, f func()) {
+func (w *Writer) Run(done <-chan struct{}, f func()) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for {
@@ -78,7 +78,7 @@ func (w *Writer) Take(scratch []byte) (batch []byte, first time.Time) {
 
 // Freeze blocks every later emitter for ever. Call it just before the process is killed, so that
 // the process does nothing that goes unreported.
-func (w *Writer) Hold() {
+func (w *Writer) Freeze() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.frozen = true

@@ -97,7 +97,7 @@ func (w *Watchdog) Stop() error {
 }
 
 // IsChild reports whether this process was started as a watchdog.
-func IsChild() bool { return role.IsOurs() }
+func IsChild() bool { return role.IsCurrent() }
 
 // RunChild is the main function of the watchdog process, and returns its exit code. It prints no
 // errors, because the parent is gone; `spillway doctor` finds what it could not remove.

@@ -38,7 +38,7 @@ func (e *estate) access(t *testing.T) cleanup.Access {
 	t.Helper()
 	return cleanup.Access{
 		Broker: open.Address{
-			URIs: rabbittest.Config(t).URIs, Management: []string{rabbittest.Variable(t, rabbittest.ManagementVariable)}, Timeout: rabbittest.Patience,
+			URIs: rabbittest.Config(t).URIs, Management: []string{rabbittest.Variable(t, rabbittest.ManagementVariable)}, Timeout: rabbittest.Timeout,
 		},
 		Postgres: postgrestest.URI(t),
 	}
@@ -53,7 +53,7 @@ func (e *estate) vhostThere(t *testing.T) bool {
 // queueExists reports whether the topology's work queue exists.
 func (e *estate) queueThere(t *testing.T) bool {
 	t.Helper()
-	found := must.Get(e.broker.Management.Named(rabbittest.Context(t), rabbit.KindQueues, e.broker.Driver.Vhost(), e.broker.Plan.Work))(t)
+	found := must.Get(e.broker.Management.ListNames(rabbittest.Context(t), rabbit.KindQueues, e.broker.Driver.Vhost(), e.broker.Plan.Work))(t)
 	return slices.Contains(found, e.broker.Plan.Work)
 }
 

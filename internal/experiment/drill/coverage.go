@@ -50,7 +50,7 @@ const anyOrder = "any order"
 // orderColumn returns the column of a drill's order policy, or "" if no event can overtake another.
 func orderColumn(p *profile.Profile) string {
 	switch {
-	case !p.WatchesOrder():
+	case !p.ChecksOrder():
 		return ""
 	case p.Order.Policy == profile.OrderNone:
 		return anyOrder

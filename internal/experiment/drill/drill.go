@@ -58,14 +58,14 @@ type Outcome struct {
 
 // Skip returns the outcome of a drill that was not run.
 func Skip(name, reason string) Outcome {
-	o := Of(name, nil, nil, 0)
+	o := NewOutcome(name, nil, nil, 0)
 	o.Status, o.Reasons, o.Attempts = Skipped, []string{reason}, 0
 	return o
 }
 
 // NewOutcome builds the outcome of a drill from its run's result, or from the error that prevented
 // a result.
-func Of(name string, res *result.Result, err error, seconds float64) Outcome {
+func NewOutcome(name string, res *result.Result, err error, seconds float64) Outcome {
 	o := Outcome{Name: name, Seconds: seconds, Evidence: map[string]float64{}, Reasons: []string{}, Attempts: 1, Earlier: []string{}, Notes: []string{}}
 	switch {
 	case res != nil:

@@ -28,11 +28,11 @@ func outcomes() []Outcome {
 		Findings: []result.Finding{{Severity: result.Info, Message: "no reason"}, {Severity: result.Error, Message: "no mark\x1b[31m"}},
 	}
 	return []Outcome{
-		Of("passes", &result.Result{Verdict: result.Pass}, nil, 1),
-		Of("fails", failed, nil, 2),
-		Of("proves nothing", invalid, nil, 3),
-		Of("cannot be had", nil, fmt.Errorf("fault x: %w: no server of ours", fault.ErrUnavailable), 0),
-		Of("does not start", nil, fmt.Errorf("broker: refused"), 0),
+		NewOutcome("passes", &result.Result{Verdict: result.Pass}, nil, 1),
+		NewOutcome("fails", failed, nil, 2),
+		NewOutcome("proves nothing", invalid, nil, 3),
+		NewOutcome("cannot be had", nil, fmt.Errorf("fault x: %w: no server of ours", fault.ErrUnavailable), 0),
+		NewOutcome("does not start", nil, fmt.Errorf("broker: refused"), 0),
 	}
 }
 
@@ -79,7 +79,7 @@ func TestTable_printsLargeCountsInFull(t *testing.T) {
 		Faults:     []result.Fault{{Evidence: map[string]float64{"rounds": 11032}}},
 		Thresholds: []result.ThresholdOutcome{{Expression: "a<1", Observed: &observed}},
 	}
-	table := render(t, Table, []Outcome{Of("large", res, nil, 1)})
+	table := render(t, Table, []Outcome{NewOutcome("large", res, nil, 1)})
 	for _, want := range []string{"rounds 11032,", "a<1: observed 10000"} {
 		if !strings.Contains(table, want) {
 			t.Errorf("no %q in\n%s", want, table)

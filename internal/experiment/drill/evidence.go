@@ -34,7 +34,7 @@ func requireEvidence(why string, names ...string) func(*result.Result) string {
 // fault failed, or else why.
 func requireBlocked(why string) func(*result.Result) string {
 	return func(res *result.Result) string {
-		failure, _ := res.Said(codeFaultFailed)
+		failure, _ := res.FindingMessage(codeFaultFailed)
 		return requireEvidence(cmp.Or(failure, why), blockEvidence...)(res)
 	}
 }

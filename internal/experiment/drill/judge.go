@@ -35,7 +35,8 @@ const (
 	codeNotDrained       = "not-drained"
 )
 
-// Judge decides a trial. It differs from the run's verdict in two ways: messages may still wait for a retry, and only the drill's main fault needs evidence.
+// Judge decides a trial. It differs from the run's verdict in two ways: messages may still wait for
+// a retry, and only the drill's main fault needs evidence.
 func (t *Trial) Judge() Judgement {
 	j := t.decide()
 	j.Warnings = t.findings(func(f result.Finding) bool {
@@ -87,8 +88,9 @@ func (t *Trial) findings(keep func(result.Finding) bool) []result.Finding {
 
 func (t *Trial) diagnoses() []result.Finding { return t.findings(t.fails) }
 
-// fails reports whether a finding is a diagnosis that fails the drill. A run only warns of a requeue loop that ended. A drill tolerates one only while a
-// queue is blocked, since the service then has nowhere else to put the message.
+// fails reports whether a finding is a diagnosis that fails the drill. A run only warns of a
+// requeue loop that ended. A drill tolerates one only while a queue is blocked, since the service
+// then has nowhere else to put the message.
 func (t *Trial) fails(f result.Finding) bool {
 	return f.Severity == result.Error && result.IsDiagnosis(f.Code) || f.Code == result.CodeRequeueLoop && !t.Drill.blocksQueue
 }
@@ -109,7 +111,7 @@ func (t *Trial) invalidReason() string {
 			return t.Drill.stopsServer
 		}
 		judged := []string{result.CodeThreshold, result.CodeExpectation, codeFaultWithoutMark, "fault-missing", "too-few-samples"}
-		return f.Severity == result.Error && !f.OfMachine() && !result.IsDiagnosis(f.Code) && !slices.Contains(judged, f.Code)
+		return f.Severity == result.Error && !f.IsHostIssue() && !result.IsDiagnosis(f.Code) && !slices.Contains(judged, f.Code)
 	})
 	switch {
 	case res.Interrupted():
@@ -142,7 +144,8 @@ func (t *Trial) stuck() (n int64) {
 	return min(n, m.QueuedAtEnd)
 }
 
-// copiesTo returns how many retries the service published to a queue that it consumes. Celery and Dramatiq hold them unacked until they are due.
+// copiesTo returns how many retries the service published to a queue that it consumes. Celery and
+// Dramatiq hold them unacked until they are due.
 func (t *Trial) copiesTo(queue string) (n int64) {
 	for _, route := range publishesOf(t.Result) {
 		if route.RoutingKey == queue {
@@ -164,7 +167,8 @@ func (t *Trial) stalled() string {
 	return what + "the service does not finish them; look for the cause in service-1.log in the drill's directory"
 }
 
-// prefetchOfRetries returns the prefetch of a consumer that held as many deliveries at its end, after publishing as many retries to its own queue; else 0.
+// prefetchOfRetries returns the prefetch of a consumer that held as many deliveries at its end,
+// after publishing as many retries to its own queue; else 0.
 func (t *Trial) prefetchOfRetries() int {
 	if t.Result.Service == nil {
 		return 0

@@ -21,7 +21,7 @@ func trial(t *testing.T, name string, change func(*Trial, *result.Messages, *ver
 	res.Faults = []result.Fault{{Kind: profile.FaultServiceLostAck, StartSeconds: 1, EndSeconds: 4, Evidence: map[string]float64{"acks_dropped": 2, "processes_ended": 1, "copies_refused": 4}}}
 	tr, f := &Trial{Drill: serviceDrill(name), Profile: p, Result: res}, &verdict.Findings{}
 	change(tr, &res.Messages, f)
-	f.Hold(res, p)
+	f.CheckExpectations(res, p)
 	f.Decide(res, false)
 	return tr
 }
@@ -131,7 +131,7 @@ func TestJudge(t *testing.T) {
 		if v := tr.Result.Verdict; row.status == Pass && v != result.Pass || row.status == Fail && v != result.Fail {
 			t.Errorf("%s: the run's verdict is %s", name, v)
 		}
-		o := Of(row.drill, tr.Result, nil, 1)
+		o := NewOutcome(row.drill, tr.Result, nil, 1)
 		tr.Judge().Apply(&o)
 		if o.Status != row.status || (o.ExitCode == result.ExitPass) != (row.status == Pass) || (len(o.Reasons) == 0) != (row.status == Pass) {
 			t.Errorf("%s: outcome %+v", name, o)

@@ -226,7 +226,8 @@ func (d *draws) drawEffect() string {
 	return pick(d, "kind: none", "kind: none", "kind: http, "+service, "kind: http, key: false, "+service, "kind: http, via: intent, "+service)
 }
 
-// expect allows the losses and duplicates that the settings cause. The run and the auditor must agree on their number.
+// expect allows the losses and duplicates that the settings cause. The run and the auditor must
+// agree on their number.
 func (s *setting) expect() string {
 	all := s.rate * (seconds + 1)
 	declared := []string{"busy_machine: true", "confirmed_shortage: any", "shed: any"} // an unroutable message is returned, so the broker never owns it
@@ -276,7 +277,7 @@ func (c *candidate) kind() string {
 // candidatesOn returns the candidates that a broker supports.
 func candidatesOn(broker string) []candidate {
 	on := profile.Profile{Broker: broker}
-	return slices.DeleteFunc(candidates(), func(c candidate) bool { return on.Lacks(c.kind()) != "" })
+	return slices.DeleteFunc(candidates(), func(c candidate) bool { return on.FaultKindUnsupported(c.kind()) != "" })
 }
 
 func candidates() []candidate {

@@ -25,7 +25,8 @@ func replayCommand(name string) string {
 // Build identifies a build of spillway, as results record it.
 type Build struct{ Version, Revision string }
 
-// passedBefore returns the outcome of a random drill that this build has passed in the directory, with the same profile.
+// passedBefore returns the outcome of a random drill that this build has passed in the directory,
+// with the same profile.
 func (s *Series) passedBefore(job Job) (Outcome, bool) {
 	if s.Resume == nil || !IsRandom(job.Name) {
 		return Outcome{}, false
@@ -39,7 +40,7 @@ func (s *Series) passedBefore(job Job) (Outcome, bool) {
 	if err != nil || json.Compact(&then, res.Profile) != nil || !bytes.Equal(then.Bytes(), now) {
 		return Outcome{}, false
 	}
-	o := Of(job.Name, res, nil, res.Run.FinishedAt.Sub(res.Run.StartedAt).Seconds())
+	o := NewOutcome(job.Name, res, nil, res.Run.FinishedAt.Sub(res.Run.StartedAt).Seconds())
 	o.Notes = append(o.Notes, "not repeated: it already passed with the same build and settings")
 	return o, true
 }

@@ -37,7 +37,7 @@ type Runner interface {
 type Series struct {
 	Runner      Runner
 	Dir         string // each drill has a directory in it
-	Again       int    // how often an inconclusive drill may be repeated
+	MaxRepeats  int    // how often an inconclusive drill may be repeated
 	Keep        bool   // the runs leave their queues and schemas for inspection
 	Resume      *Build // random drills that this build has passed in Dir are not run again; nil runs all
 	ReplayFlags string // appended to the command that replays a random drill; starts with a space
@@ -59,7 +59,7 @@ func (s *Series) Run(ctx context.Context, jobs []Job) error {
 	for i := 0; i < len(jobs) && ctx.Err() == nil; i++ {
 		job := jobs[i]
 		if job.Unsupported != nil {
-			s.Outcomes = append(s.Outcomes, Of(job.Name, nil, job.Unsupported, 0))
+			s.Outcomes = append(s.Outcomes, NewOutcome(job.Name, nil, job.Unsupported, 0))
 			continue
 		}
 		if before, ok := s.passedBefore(job); ok {
@@ -70,7 +70,7 @@ func (s *Series) Run(ctx context.Context, jobs []Job) error {
 		s.Progress(stepText(i, len(jobs), job.Name), i, len(jobs), s.timeLeft(jobs[i:]))
 		var err error
 		if s.persistent, err = s.Runner.Prepare(ctx, job.Profile); errors.Is(err, fault.ErrUnavailable) {
-			s.Outcomes = append(s.Outcomes, Of(job.Name, nil, err, 0))
+			s.Outcomes = append(s.Outcomes, NewOutcome(job.Name, nil, err, 0))
 			continue
 		}
 		if err != nil {
@@ -141,7 +141,7 @@ func (s *Series) notStarted(name string, err error, remaining int) error {
 	if len(s.Outcomes) == 0 {
 		return err
 	}
-	o := Of(name, nil, err, 0)
+	o := NewOutcome(name, nil, err, 0)
 	o.ExitCode, o.Attempts = s.Runner.ExitCode(err), 0
 	switch {
 	case remaining == 1:
@@ -156,7 +156,7 @@ func (s *Series) notStarted(name string, err error, remaining int) error {
 // untilConclusive runs a drill, and repeats it up to MaxRepeats times while it is inconclusive.
 func (s *Series) untilConclusive(ctx context.Context, job Job) Outcome {
 	o := s.once(ctx, job)
-	for again := 0; o.Status == Inconclusive && again < s.Again && ctx.Err() == nil; again++ {
+	for again := 0; o.Status == Inconclusive && again < s.MaxRepeats && ctx.Err() == nil; again++ {
 		next := s.once(ctx, job)
 		next.Follow(&o)
 		o = next
@@ -164,7 +164,8 @@ func (s *Series) untilConclusive(ctx context.Context, job Job) Outcome {
 	return o
 }
 
-// timeout ends the load of a built-in drill; the backlog is then drained within the profile's own timeout.
+// timeout ends the load of a built-in drill; the backlog is then drained within the profile's own
+// timeout.
 const timeout = 4 * time.Minute
 
 var errTimeout = fmt.Errorf("the drill timed out after %v", timeout)

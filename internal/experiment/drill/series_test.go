@@ -61,7 +61,7 @@ func TestSeries_reportsProgressAndRepeatsInconclusive(t *testing.T) {
 	random := drill.Job{Name: drill.RandomName(12), Profile: job.Profile}
 	runner := &fakeRunner{statuses: []drill.Status{drill.Inconclusive, drill.Inconclusive, drill.Fail}}
 	s := runner.series()
-	s.Again, s.ReplayFlags = 1, " --broker jetstream"
+	s.MaxRepeats, s.ReplayFlags = 1, " --broker jetstream"
 	must.Do(t, s.Run(t.Context(), []drill.Job{job, random}))
 	if want := []string{"drill 1 of 2: poison, 0/2, 30s", "drill 2 of 2: random-12, 1/2, 12s"}; !slices.Equal(runner.steps, want) {
 		t.Errorf("steps = %q, want %q", runner.steps, want)

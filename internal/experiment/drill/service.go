@@ -99,16 +99,18 @@ func (s *Suite) slowDatabase(from string) []string {
 
 func (s *Suite) planPoison() plan {
 	p := plan{duration: 4 * time.Second, sets: []profile.Set{s.poison()}}
-	if len(s.Profile.Load.Bad) == 0 && s.Profile.InUse() {
+	if len(s.Profile.Load.Bad) == 0 && s.Profile.ServiceAlreadyRunning() {
 		p.skip = "a service that is already running gets only the invalid messages that you choose: set load.bad"
 	}
 	return p
 }
 
-// poisonShare gives a drill about ten invalid messages. More would delay a service that retries them in its handler.
+// poisonShare gives a drill about ten invalid messages. More would delay a service that retries
+// them in its handler.
 const poisonShare = 0.06
 
-// poison returns the profile's kinds of invalid message, scaled to poisonShare, or else a truncated body.
+// poison returns the profile's kinds of invalid message, scaled to poisonShare, or else a truncated
+// body.
 func (s *Suite) poison() profile.Set {
 	kinds := s.Profile.Load.Bad
 	if len(kinds) == 0 {
@@ -177,7 +179,8 @@ func (s *Suite) planParkingUnavailable() plan {
 	return p
 }
 
-// planReordering sends versions 1, 3 and 2 of 40 orders. The load ends with a complete order, so a service that waits for a gap gets every version.
+// planReordering sends versions 1, 3 and 2 of 40 orders. The load ends with a complete order, so a
+// service that waits for a gap gets every version.
 func (s *Suite) planReordering() plan {
 	p := plan{duration: 4 * time.Second, sets: []profile.Set{
 		set("load.rate", "30"), set("load.aggregates", "{versions: 3, open: 10, reorder: true}"),
@@ -195,6 +198,6 @@ func unprovedReordering(res *result.Result) string {
 	if res.Messages.OrderViolations != nil {
 		return ""
 	}
-	why, _ := res.Said("no-known-order")
+	why, _ := res.FindingMessage("no-known-order")
 	return cmp.Or(why, "service.done.versions was not read")
 }

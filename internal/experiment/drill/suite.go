@@ -12,8 +12,8 @@ import (
 	"spillway/internal/result"
 )
 
-// Suite derives the drills of a user's service from its profile. Later drills use what earlier ones saw, so call Settings and Record for each drill in
-// the order of ServiceDrills.
+// Suite derives the drills of a user's service from its profile. Later drills use what earlier ones
+// saw, so call Settings and Record for each drill in the order of ServiceDrills.
 type Suite struct {
 	// Profile is the user's. Its message, service and setup apply to every drill.
 	Profile *profile.Profile
@@ -26,7 +26,8 @@ type Suite struct {
 }
 
 const (
-	// maxRate is a rate that a service sustains on a busy machine, and minRate gives the shortest drill the 100 messages that a run needs.
+	// maxRate is a rate that a service sustains on a busy machine, and minRate gives the shortest
+	// drill the 100 messages that a run needs.
 	minRate, maxRate = 30.0, 50.0
 	// minDrain covers typical reconnect delays and the first retry tiers. A drain ends early when
 	// the queues are empty.
@@ -43,7 +44,7 @@ type plan struct {
 
 // Settings returns the settings that turn the user's profile into a drill, or the reason to skip it.
 func (s *Suite) Settings(d *ServiceDrill) (sets []profile.Set, skip string) {
-	if skip = s.Obstacle(); skip != "" {
+	if skip = s.SkipReason(); skip != "" {
 		return nil, skip
 	}
 	p := d.plan(s)
@@ -71,7 +72,7 @@ func set(path, value string) profile.Set {
 }
 
 // SkipReason returns why all remaining drills must be skipped, or "".
-func (s *Suite) Obstacle() string {
+func (s *Suite) SkipReason() string {
 	if s.Profile.Service.Unchecked() {
 		return "a lost message could not be detected: set service.done.sql or service.done.event"
 	}
@@ -113,7 +114,8 @@ func (s *Suite) warmup() time.Duration {
 	return min(time.Duration(steady.Latency.Sojourn.Max)*time.Second, maxWarmup)
 }
 
-// drainTimeout leaves time for a restart of the service, and for the backlog of one whose profile has a lower rate than the drill.
+// drainTimeout leaves time for a restart of the service, and for the backlog of one whose profile
+// has a lower rate than the drill.
 func (s *Suite) drainTimeout(load time.Duration) time.Duration {
 	timeout := minDrain + 2*s.startup
 	if own := s.Profile.Load.Rate; own > 0 && own < minRate {
@@ -125,7 +127,7 @@ func (s *Suite) drainTimeout(load time.Duration) time.Duration {
 // The methods below return why a drill is skipped, or "" if the service meets the condition.
 
 func (s *Suite) needsStarted() string {
-	if s.Profile.InUse() {
+	if s.Profile.ServiceAlreadyRunning() {
 		return "not safe for a service that is already running: set service.command"
 	}
 	return ""
@@ -185,7 +187,8 @@ func (s *Suite) needsRetries() string {
 	return ""
 }
 
-// outageRoutes returns the routes to which the service published in the database outage, and not under steady load.
+// outageRoutes returns the routes to which the service published in the database outage, and not
+// under steady load.
 func (s *Suite) outageRoutes() []result.ServicePublishes {
 	steady := publishesOf(s.results[steadyLoad])
 	return slices.DeleteFunc(slices.Clone(publishesOf(s.results[databaseOutage])), func(p result.ServicePublishes) bool {

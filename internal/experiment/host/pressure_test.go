@@ -66,7 +66,7 @@ func TestViolations_eachLimit(t *testing.T) {
 
 func codes(of []violation) (out []string) {
 	for _, r := range of {
-		if !(result.Finding{Code: r.code}).OfMachine() {
+		if !(result.Finding{Code: r.code}).IsHostIssue() {
 			panic(r.code + " is not known as a finding about the machine")
 		}
 		out = append(out, r.code)
@@ -165,7 +165,7 @@ func TestViolations_starvationIsOwnLimit(t *testing.T) {
 	found := 0
 	(&pressure{}).addStarvation(func(_ bool, code, _ string, _ ...any) {
 		found++
-		if !(result.Finding{Code: code}).OwnLimit() {
+		if !(result.Finding{Code: code}).IsOwnLimit() {
 			t.Errorf("%s is no limit of spillway's own", code)
 		}
 	})
@@ -177,7 +177,7 @@ func TestViolations_starvationIsOwnLimit(t *testing.T) {
 func TestUsage_Report(t *testing.T) {
 	t.Parallel()
 	o := &part.Outcome{Account: ledger.Account{Offered: 1000}}
-	u, res := Begin(), &result.Result{}
+	u, res := NewUsage(), &result.Result{}
 	u.Measure(t.Context(), time.Second)
 	for began := cpuTime(); cpuTime() < began+10*time.Millisecond; { // something to report
 	}
@@ -211,7 +211,7 @@ func TestUsage_reportsCPUSaturation(t *testing.T) {
 			u, f := &Usage{load: []reading{{at: time.Second}, {at: 2 * time.Second, totals: totals{cpu: row.took}}}}, &verdict.Findings{BusyMachine: true}
 			u.Report(&part.Outcome{ClosedLoad: row.closed}, &result.Result{}, f)
 			found := f.All()
-			if len(found) > 0 != row.want || row.want && (found[0].Code != "own-cpu" || found[0].Severity != result.Warning || !found[0].OfMachine()) {
+			if len(found) > 0 != row.want || row.want && (found[0].Code != "own-cpu" || found[0].Severity != result.Warning || !found[0].IsHostIssue()) {
 				t.Errorf("found %v", found)
 			}
 		})

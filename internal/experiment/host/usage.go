@@ -26,7 +26,7 @@ type Usage struct {
 
 	// RootPIDs are the roots of the run's process trees: this process and the supervisor of its
 	// servers. It is nil with external servers, whose processes cannot be identified.
-	Heads []int
+	RootPIDs []int
 
 	start totals
 
@@ -41,7 +41,7 @@ type reading struct {
 }
 
 // NewUsage starts measuring. Call it before anything else in a run.
-func Begin() *Usage {
+func NewUsage() *Usage {
 	resetPeakRSS()
 	return &Usage{start: readTotals()}
 }
@@ -49,8 +49,8 @@ func Begin() *Usage {
 // Measure implements part.Part.
 func (u *Usage) Measure(_ context.Context, at time.Duration) {
 	now := reading{at, readTotals()}
-	if u.Heads != nil {
-		now.ours = treeTicks(readProcesses(), u.Heads)
+	if u.RootPIDs != nil {
+		now.ours = treeTicks(readProcesses(), u.RootPIDs)
 	}
 	u.mu.Lock()
 	defer u.mu.Unlock()

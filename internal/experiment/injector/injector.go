@@ -91,8 +91,8 @@ type Service interface {
 	Freeze() (release func(), err error)
 	// Halt stops the service and prevents its restart until release is called.
 	Halt() (release func())
-	// Broken returns how many processes Kill and Halt have ended, and how many were frozen.
-	Broken() (ended, frozen int64)
+	// FaultCounts returns how many processes Kill and Halt have ended, and how many were frozen.
+	FaultCounts() (ended, frozen int64)
 }
 
 // Database is the fault interface of the run's database.

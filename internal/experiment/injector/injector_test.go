@@ -286,7 +286,7 @@ type unbound struct {
 func (b *unbound) Unbind(admin.Target) admin.Disruption {
 	return admin.Disruption{
 		Ping: func(context.Context) error { return nil },
-		Hold: func(context.Context) (func(context.Context) error, error) {
+		Inject: func(context.Context) (func(context.Context) error, error) {
 			b.most.Store(max(b.most.Load(), b.now.Add(1)))
 			return func(ctx context.Context) error {
 				broker.Wait(ctx, time.Second)

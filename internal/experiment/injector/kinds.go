@@ -74,11 +74,11 @@ func Unsupported(p *profile.Profile, f profile.Fault) string {
 	t := &p.Topology
 	byPolicy := f.Kind == profile.FaultPolicyRemoved || (f.Kind == profile.FaultParkingUnavailable && f.By == profile.ByLength)
 	switch {
-	case p.LacksFault(f) != "":
-		return p.LacksFault(f)
+	case p.FaultUnsupported(f) != "":
+		return p.FaultUnsupported(f)
 	case family == "postgres" && !p.NeedsDatabase():
 		return "inbox.strategy is none, so the run has no database"
-	case family == "service" && !p.Service.Given():
+	case family == "service" && !p.Service.Configured():
 		return "the profile has no service of your own; see service.queue"
 	case family == "topology" && t.Isolation == topology.IsolationPredeclared:
 		return "topology.isolation is predeclared, and spillway does not change queues that the run did not create; set it to vhost or prefix"

@@ -11,7 +11,7 @@ import (
 // NewLink returns a proxy to the target server that adds the profile's network delay, and that
 // faults can degrade. It returns nil if the profile needs neither.
 func NewLink(ctx context.Context, p *profile.Profile, target string) (*fault.Link, error) {
-	if !p.Disturbs(target) {
+	if !p.UsesProxy(target) {
 		return nil, nil //nolint:nilnil // no link is the usual case, and no error
 	}
 	link := fault.NewLink()
@@ -47,9 +47,9 @@ func (r *Runner) networkFault(f profile.Fault) fault.Fault {
 			h.Counts = r.databaseEvidence
 		}
 	}
-	if _, invited := link.Others(); invited { // the fault targets the service's traffic
+	if _, invited := link.ExternalPackets(); invited { // the fault targets the service's traffic
 		h.Counts = func() []fault.Evidence {
-			packets, _ := link.Others()
+			packets, _ := link.ExternalPackets()
 			return []fault.Evidence{{Name: "service_packets", Value: float64(packets)}}
 		}
 	}

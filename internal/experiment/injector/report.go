@@ -34,7 +34,7 @@ func (r *Runner) findIneffective(o *part.Outcome, f *verdict.Findings) {
 			f.Invalid("fault-failed", "fault %s: %v", w.Kind, w.Err)
 		case !w.HadEffect() && r.Profile.Service.Unchecked() && slices.ContainsFunc(w.Evidence, fromHandlers):
 			f.Warn("fault-unseen", "it is unknown whether fault %s affected the service; set service.done.sql or service.done.event", w.Kind)
-		case !w.HadEffect() && !w.Cut: // a truncated fault may have had no time to take effect
+		case !w.HadEffect() && !w.Truncated: // a truncated fault may have had no time to take effect
 			f.Invalid("fault-without-mark", "fault %s had no effect, so it tested nothing; check that its target is under load%s",
 				w.Kind, evidenceText(w.Evidence))
 		}
@@ -133,7 +133,7 @@ func stormOf(s storm.Storm, gaps ledger.Gaps) result.Storm {
 		out.PeakReturnsPerSecond, out.Synchronisation = result.Number(s.PeakReturnsPerSecond), result.Number(s.Synchronisation)
 		out.AreaMessages = result.Number(s.AreaMessages)
 	}
-	if s.Back() {
+	if s.HasRecovered() {
 		out.RecoverySeconds = result.Seconds(s.Recovery)
 	}
 	return out

@@ -22,7 +22,7 @@ import (
 const minQueueAge = 5 * time.Second
 
 // ExternalServerReason explains why faults cannot be injected into an external server.
-func GivenByAddress(service string) string {
+func ExternalServerReason(service string) string {
 	flag := "--uri"
 	if service == stack.PostgreSQL {
 		flag = "--postgres"
@@ -35,7 +35,7 @@ func GivenByAddress(service string) string {
 func (r *Runner) serverFault(f profile.Fault, service string, d stack.Disruption) *fault.HeldFault {
 	h, control := &fault.HeldFault{Name: f.Kind, Server: service}, r.Control(service)
 	if control == nil {
-		h.Unavailable = GivenByAddress(service)
+		h.Unavailable = ExternalServerReason(service)
 	}
 	h.Hold = func(ctx context.Context) (func(context.Context) error, error) { return control.Hold(ctx, service, d) }
 	return h
@@ -78,10 +78,10 @@ func (r *Runner) pingBroker(ctx context.Context) error {
 func (r *Runner) clusterFault(f profile.Fault) fault.Fault {
 	w, d, leads := &clusterWatch{Runner: r}, stack.Killed, f.Kind == profile.FaultLeaderLoss
 	if f.Kind == profile.FaultPartition {
-		d, leads = stack.Apart, f.Minority == profile.MinorityLeader
+		d, leads = stack.Partitioned, f.Minority == profile.MinorityLeader
 	}
 	h := r.serverFault(f, r.broker(), d)
-	h.Ping, h.Counts, h.NotBefore = r.Broker.Whole, w.counts, r.DeclaredAt.Add(minQueueAge)
+	h.Ping, h.Counts, h.NotBefore = r.Broker.CheckHealth, w.counts, r.DeclaredAt.Add(minQueueAge)
 	h.Hold = beforeRelease(func(ctx context.Context) (func(context.Context) error, error) {
 		node, err := w.choose(ctx, leads)
 		if err != nil {
@@ -118,7 +118,7 @@ func (w *clusterWatch) choose(ctx context.Context, leads bool) (string, error) {
 }
 
 func (w *clusterWatch) sample(ctx context.Context) {
-	w.missing.Store(int64(w.Broker.Missing(ctx)))
+	w.missing.Store(int64(w.Broker.NodesDown(ctx)))
 	if leader, err := w.Broker.Leader(ctx); err == nil && leader != w.before && leader != "" {
 		w.changes.Store(1)
 	}
@@ -132,12 +132,12 @@ func (w *clusterWatch) counts() []fault.Evidence {
 
 // CannotCloseConnections explains why an external broker without the management API cannot close
 // connections.
-const NoWayToClose = "closing connections requires a broker that spillway started, or the management API: set topology.management to full and pass --management"
+const CannotCloseConnections = "closing connections requires a broker that spillway started, or the management API: set topology.management to full and pass --management"
 
 // closeConnections makes the broker close the run's connections. In-flight publishes get no
 // confirm, and unacked deliveries are redelivered.
 func (r *Runner) closeConnections(f profile.Fault) fault.Fault {
-	if f.Side == profile.SideWorkers && r.Profile.Service.Given() {
+	if f.Side == profile.SideWorkers && r.Profile.Service.Configured() {
 		return r.closeServiceConnections(f)
 	}
 	var eval func(ctx context.Context, code string) error
@@ -145,8 +145,8 @@ func (r *Runner) closeConnections(f profile.Fault) fault.Fault {
 		eval = func(ctx context.Context, code string) error { return control.Eval(ctx, stack.RabbitMQ, code) }
 	}
 	c := &fault.Repeated{Name: f.Kind, Times: f.Times, For: f.For, Counts: r.reconnectEvidence, Ping: r.pingBroker}
-	if c.Do = r.Broker.Closer(connectionsOf(f.Side), eval); c.Do == nil {
-		c.Unavailable = NoWayToClose
+	if c.Do = r.Broker.ConnectionCloser(connectionsOf(f.Side), eval); c.Do == nil {
+		c.Unavailable = CannotCloseConnections
 	}
 	return c
 }

@@ -30,7 +30,7 @@ func (r *Runner) serviceFreeze(f profile.Fault) fault.Fault {
 			return func(context.Context) error { release(); return nil }, nil
 		},
 		Counts: func() []fault.Evidence {
-			_, frozen := r.Service.Broken()
+			_, frozen := r.Service.FaultCounts()
 			return []fault.Evidence{{Name: "processes_frozen", Value: float64(frozen)}}
 		},
 	}
@@ -54,7 +54,7 @@ func (r *Runner) closeServiceConnections(f profile.Fault) fault.Fault {
 	return &fault.Repeated{
 		Name: f.Kind, Times: f.Times, For: f.For, Ping: r.Service.Ready,
 		Do: func(ctx context.Context) (bool, error) {
-			n, err := r.Broker.CloseGuests(ctx)
+			n, err := r.Broker.CloseExternalClients(ctx)
 			closed.Add(int64(n))
 			return n > 0, err
 		},
@@ -65,6 +65,6 @@ func (r *Runner) closeServiceConnections(f profile.Fault) fault.Fault {
 }
 
 func (r *Runner) processesEnded() []fault.Evidence {
-	ended, _ := r.Service.Broken()
+	ended, _ := r.Service.FaultCounts()
 	return []fault.Evidence{{Name: "processes_ended", Value: float64(ended)}}
 }

@@ -17,8 +17,9 @@ import (
 	"spillway/internal/profile"
 )
 
-// blockQueues makes the retry queues or the parking queue of a user's service reject publishes. A route through the default exchange cannot be
-// unbound, so a length limit replaces the missing binding.
+// blockQueues makes the retry queues or the parking queue of a user's service reject publishes. A
+// route through the default exchange cannot be unbound, so a length limit replaces the missing
+// binding.
 func (r *Runner) blockQueues(f profile.Fault, target admin.Target) fault.Fault {
 	w := &blockWatch{queues: target.Queues(r.Plan), countsRejects: target == admin.Parking, depths: r.Depths}
 	h := &fault.HeldFault{Name: f.Kind, Counts: w.evidence}
@@ -70,7 +71,8 @@ func (w *blockWatch) Observe(e *wiretap.Event) {
 	}
 }
 
-// mayRoute reports whether a publish can take one of the bindings. A pattern, or the empty key of a fanout or headers exchange, matches every key.
+// mayRoute reports whether a publish can take one of the bindings. A pattern, or the empty key of a
+// fanout or headers exchange, matches every key.
 func mayRoute(bindings []topology.Binding, e *wiretap.Event) bool {
 	return slices.ContainsFunc(bindings, func(b topology.Binding) bool {
 		return b.Exchange == e.Exchange && (b.Key == e.RoutingKey || b.Exchange != "" && (b.Key == "" || strings.ContainsAny(b.Key, "*#")))
@@ -89,7 +91,7 @@ func (w *blockWatch) hold(blocker admin.Blocker) holdFunc {
 			routes = append(routes, bindings...)
 		}
 		w.routes.Store(&routes)
-		unblock, err := blocker.Block(w.queues).Hold(ctx)
+		unblock, err := blocker.Block(w.queues).Inject(ctx)
 		if err != nil {
 			w.routes.Store(nil)
 			return nil, err

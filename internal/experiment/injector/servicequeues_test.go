@@ -23,7 +23,7 @@ type blockable struct {
 
 func (b blockable) Block([]string) admin.Disruption {
 	nothing := func(context.Context) error { return nil }
-	return admin.Disruption{Hold: admin.Hold(func(context.Context) error { b.whileBlocking(); return nil }, nothing), Ping: nothing}
+	return admin.Disruption{Inject: admin.Reversible(func(context.Context) error { b.whileBlocking(); return nil }, nothing), Ping: nothing}
 }
 
 func (blockable) BindingsOf(_ context.Context, queue string) ([]topology.Binding, error) {

@@ -17,14 +17,14 @@ func (r *Runner) bindingRemoved(f profile.Fault) fault.Fault {
 	if f.Binding == profile.BindingRetry {
 		target = admin.RetryTiers
 	}
-	if r.Profile.Service.Given() {
+	if r.Profile.Service.Configured() {
 		return r.blockQueues(f, target)
 	}
 	unbound := r.Broker.Unbind(target)
 	return &fault.HeldFault{
 		Name: f.Kind, Unavailable: Unsupported(r.Profile, f), Ping: unbound.Ping,
 		Hold: func(ctx context.Context) (func(context.Context) error, error) {
-			restore, err := unbound.Hold(ctx)
+			restore, err := unbound.Inject(ctx)
 			if err != nil {
 				return nil, err
 			}
@@ -59,7 +59,7 @@ const confirmPoll = 5 * time.Millisecond
 // parkingUnavailable prevents messages from reaching the parking queue. With park_via reject, the
 // broker holds them and reports their number.
 func (r *Runner) parkingUnavailable(f profile.Fault) fault.Fault {
-	if r.Profile.Service.Given() {
+	if r.Profile.Service.Configured() {
 		return r.blockQueues(f, admin.Parking)
 	}
 	var held atomic.Int64
@@ -69,7 +69,7 @@ func (r *Runner) parkingUnavailable(f profile.Fault) fault.Fault {
 	}
 	return &fault.HeldFault{
 		Name: f.Kind, Unavailable: Unsupported(r.Profile, f), Ping: closed.Ping,
-		Hold: beforeRelease(closed.Hold, func(ctx context.Context) { held.Store(r.Broker.Stuck(ctx)) }),
+		Hold: beforeRelease(closed.Inject, func(ctx context.Context) { held.Store(r.Broker.Stuck(ctx)) }),
 		Counts: func() []fault.Evidence {
 			return []fault.Evidence{
 				{Name: "copies_refused", Value: float64(r.evidence.copiesRefused.Load())},
@@ -100,10 +100,10 @@ func beforeRelease(hold holdFunc, sample func(context.Context)) holdFunc {
 // until the policies are restored.
 func (r *Runner) policyRemoved(f profile.Fault) fault.Fault {
 	var overdue atomic.Int64
-	forgotten := r.Broker.ForgetDelays()
+	forgotten := r.Broker.RemoveDelays()
 	return &fault.HeldFault{
 		Name: f.Kind, Unavailable: Unsupported(r.Profile, f), Ping: forgotten.Ping,
-		Hold: beforeRelease(forgotten.Hold, func(ctx context.Context) { overdue.Store(r.overdueRetries(ctx)) }),
+		Hold: beforeRelease(forgotten.Inject, func(ctx context.Context) { overdue.Store(r.overdueRetries(ctx)) }),
 		Counts: func() []fault.Evidence {
 			return []fault.Evidence{{Name: "overdue_retries", Value: float64(overdue.Load())}}
 		},

@@ -32,7 +32,7 @@ func (l *Lead) accept() {
 func (l *Lead) serveConn(c net.Conn) {
 	k, err := handshake(c, l.tlsConfig, tls.Server)
 	if err != nil {
-		l.cfg.Say("rejected the connection from %v, which has a different token or is not spillway: %v", c.RemoteAddr(), err)
+		l.cfg.Logf("rejected the connection from %v, which has a different token or is not spillway: %v", c.RemoteAddr(), err)
 		return
 	}
 	defer k.close()
@@ -47,7 +47,7 @@ func (l *Lead) serveConn(c net.Conn) {
 	}
 	m := newMember(h, k)
 	if why := l.admit(m); why != "" {
-		l.cfg.Say("%s (%s) was rejected: %s", h.Name, h.Role, why)
+		l.cfg.Logf("%s (%s) was rejected: %s", h.Name, h.Role, why)
 		_ = k.send(order{Refused: why}) // the peer may have disconnected
 		return
 	}
@@ -80,7 +80,7 @@ func (l *Lead) admit(m *member) (refused string) {
 	case l.closing:
 		return "the run is over"
 	case l.begun:
-		l.cfg.Say("%s (%s) joined after the run had started, and waits for it to end", m.Name, m.Role)
+		l.cfg.Logf("%s (%s) joined after the run had started, and waits for it to end", m.Name, m.Role)
 		l.latecomers = append(l.latecomers, m)
 		m.send(order{Late: true})
 		return ""
@@ -91,7 +91,7 @@ func (l *Lead) admit(m *member) (refused string) {
 	case others == want:
 		return fmt.Sprintf("all %d %s instances have already joined", want, m.Role)
 	}
-	l.cfg.Say("%s (%s) joined", m.Name, m.Role)
+	l.cfg.Logf("%s (%s) joined", m.Name, m.Role)
 	l.members = append(l.members, m)
 	m.send(order{Task: l.task})
 	return ""
@@ -117,14 +117,14 @@ func (l *Lead) leave(m *member, why error) {
 	switch {
 	case i < 0, l.closing, isClosed(m.done): // not part of the run, or finished
 	case !l.begun:
-		l.cfg.Say("%s (%s) has left: %v", m.Name, m.Role, why)
+		l.cfg.Logf("%s (%s) has left: %v", m.Name, m.Role, why)
 		l.members = slices.Delete(l.members, i, i+1)
 		if m.failed != "" {
 			l.unfit = why
 		}
 	default:
 		at := l.cfg.Clock.Now()
-		l.cfg.Say("%s (%s) was lost at %.1fs: %v", m.Name, m.Role, at.Seconds(), why)
+		l.cfg.Logf("%s (%s) was lost at %.1fs: %v", m.Name, m.Role, at.Seconds(), why)
 		if l.losses = append(l.losses, loss{m, at, why}); len(l.losses) == 1 {
 			close(l.gone)
 		}

@@ -28,7 +28,7 @@ import (
 // maximum event delay, and peak memory including the audit.
 func BenchmarkLead(b *testing.B) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
-	usage, messages := host.Begin(), int64(b.N)
+	usage, messages := host.NewUsage(), int64(b.N)
 	r := newLeadRun(b, messages)
 	defer r.watch.Close()
 	others := exec.CommandContext(b.Context(), os.Args[0])
@@ -70,12 +70,12 @@ func newLeadRun(b *testing.B, messages int64) *leadRun {
 	r.plan = must.Get(topology.Build(settings.Topology(r.profile)))(b)
 	r.heard = ledger.New(r.plan.TierNames(), 0, 0)
 	c := Config{
-		Listen: "127.0.0.1:0", Token: token, Build: "this", Load: tellers, Work: tellers, Patience: time.Minute, Clock: event.NewClock(),
-		Say: func(string, ...any) {},
+		Listen: "127.0.0.1:0", Token: token, Build: "this", Load: tellers, Work: tellers, Timeout: time.Minute, Clock: event.NewClock(),
+		Logf: func(string, ...any) {},
 	}
 	r.Lead = must.Get(Listen(b.Context(), c))(b)
 	r.watch = must.Get(monitor.New(monitor.Config{
-		Profile: r.profile, Plan: r.plan, Base: c.Clock, Messages: r.heard, Instances: r.Shown, Say: c.Say,
+		Profile: r.profile, Plan: r.plan, Base: c.Clock, Messages: r.heard, Instances: r.Metrics, Logf: c.Logf,
 	}))(b)
 	return r
 }
@@ -87,13 +87,13 @@ func (r *leadRun) run(b *testing.B, usage *host.Usage) time.Duration {
 		Shares: make([]workergroup.WorkerConfig, tellers), Observer: event.Work{r.heard, r.watch.Latencies}, Links: r.watch.Links(), Breakers: r.watch.Breakers(),
 	})
 	publishing := must.Get(load.New(load.Config{
-		Profile: r.profile, Run: "run", Base: r.cfg.Clock, Plan: r.plan, Elsewhere: r.Publishers(r.plan, "", r.watch.Links()),
+		Profile: r.profile, Run: "run", Base: r.cfg.Clock, Plan: r.plan, Remote: r.Publishers(r.plan, "", r.watch.Links()),
 		Observers: func(own ...event.LoadObserver) event.LoadObserver {
 			return append(event.Load{r.heard, r.watch.Latencies}, own...)
 		},
 	}))(b)
 	must.Do(b, r.watch.Open(b.TempDir(), monitor.Sources{
-		Shape: publishing.Shape(), Pool: work.Pool, Viewed: func(ledger.View) {}, Waiting: func(time.Duration, int) {},
+		Shape: publishing.Shape(), Pool: work.Pool, Viewed: func(ledger.View) {}, ObserveDepth: func(time.Duration, int) {},
 	}))
 	defer r.watch.CloseFiles()
 
@@ -140,7 +140,7 @@ func (r *leadRun) audit(b *testing.B, messages int64) {
 	}
 }
 
-// peak returns this process's peak memory since host.Begin, in bytes. getrusage(2) would include
+// peak returns this process's peak memory since host.NewUsage, in bytes. getrusage(2) would include
 // the parent's.
 func peak(b *testing.B) (kB float64) {
 	b.Helper()

@@ -20,12 +20,12 @@ type Options struct {
 	Role, Name string
 	Token      string
 	Build      string
-	Patience   time.Duration // how long to wait for the lead
+	Timeout    time.Duration // how long to wait for the lead
 	AllowHosts []string      // hosts that the lead may direct the workers to call
 	// Reach returns this machine's addresses for the servers of a profile. If it fails, the
 	// instance exits.
 	Reach func(*profile.Profile) (Servers, error)
-	Say   func(format string, args ...any)
+	Logf  func(format string, args ...any)
 
 	dial     func(ctx context.Context, network, address string) (net.Conn, error) // nil uses a net.Dialer
 	newShare func(ctx context.Context, i *instance, s *start) (share, error)      // nil selects by role
@@ -53,7 +53,7 @@ func Join(ctx context.Context, o Options) error {
 		if err := joinRun(ctx, o); !errors.Is(err, errAgain) {
 			return err
 		}
-		o.Patience = readTimeout // the lead is already listening
+		o.Timeout = readTimeout // the lead is already listening
 	}
 }
 
@@ -84,13 +84,13 @@ func joinRun(ctx context.Context, o Options) error {
 	if err := k.send(h); err != nil {
 		return fmt.Errorf("%w: %w", ErrLost, err)
 	}
-	o.Say("joined %s as %s, in the role %s", o.Lead, o.Name, o.Role)
+	o.Logf("joined %s as %s, in the role %s", o.Lead, o.Name, o.Role)
 	return newInstance(o, k, c).serve(ctx)
 }
 
 // connect dials the lead with backoff, until ConnectTimeout.
 func (o *Options) connect(ctx context.Context, settings *tls.Config) (*link, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, o.Patience, ErrNoLead)
+	ctx, cancel := context.WithTimeoutCause(ctx, o.Timeout, ErrNoLead)
 	defer cancel()
 	for tries := 0; ; tries++ {
 		k, err := o.connectOnce(ctx, settings)
@@ -98,7 +98,7 @@ func (o *Options) connect(ctx context.Context, settings *tls.Config) (*link, err
 			return k, err
 		}
 		if tries == 0 {
-			o.Say("no lead at %s yet: %v", o.Lead, err)
+			o.Logf("no lead at %s yet: %v", o.Lead, err)
 		}
 		if broker.Wait(ctx, broker.Reconnect.Delay(tries, rand.Float64())) {
 			continue
@@ -106,7 +106,7 @@ func (o *Options) connect(ctx context.Context, settings *tls.Config) (*link, err
 		if cause := context.Cause(ctx); !errors.Is(cause, ErrNoLead) {
 			return nil, cause
 		}
-		return nil, fmt.Errorf("%w at %s within %v (%w); give the address on which `spillway run --listen` listens", ErrNoLead, o.Lead, o.Patience, err)
+		return nil, fmt.Errorf("%w at %s within %v (%w); give the address on which `spillway run --listen` listens", ErrNoLead, o.Lead, o.Timeout, err)
 	}
 }
 

@@ -26,7 +26,7 @@ var errName = errors.New("want a name of letters, digits, dots, dashes and under
 // Check returns the profile rules for a run with the given numbers of load and work instances.
 func Check(load, work int) profile.Check {
 	return func(p *profile.Profile, report func(path, message string)) {
-		if p.Disturbs(profile.TargetBroker) || p.Disturbs(profile.TargetDatabase) {
+		if p.UsesProxy(profile.TargetBroker) || p.UsesProxy(profile.TargetDatabase) {
 			report("network", "network delays and faults do not apply to other instances; remove them")
 		}
 		if load > 0 {
@@ -48,7 +48,7 @@ func checkLoad(p *profile.Profile, load int, report func(path, message string)) 
 }
 
 func checkWork(p *profile.Profile, report func(path, message string)) {
-	if p.Service.Given() {
+	if p.Service.Configured() {
 		report("service.queue", "your own service consumes the messages; run without work instances")
 	}
 	for i, f := range p.Faults {
@@ -59,7 +59,7 @@ func checkWork(p *profile.Profile, report func(path, message string)) {
 	if p.Effect.Via == profile.ViaIntent || p.Effect.Kind != profile.EffectHTTP { // instances make no HTTP calls
 		return
 	}
-	if u, err := url.Parse(p.Effect.URL); p.Effect.OwnService() || err != nil || address.IsLoopback(u.Hostname()) {
+	if u, err := url.Parse(p.Effect.URL); p.Effect.UsesBuiltinEndpoint() || err != nil || address.IsLoopback(u.Hostname()) {
 		report("effect.url", "this service is local to the lead's machine; give a URL that the work instances can reach")
 	}
 }

@@ -50,8 +50,8 @@ func runEmitters(lead string) {
 	for i := range int64(tellers) {
 		for k, role := range []string{RoleLoad, RoleWork} {
 			o := Options{
-				Lead: address, Role: role, Name: fmt.Sprint(role, "-", i), Token: token, Build: "this", Patience: time.Minute, Reach: reachable,
-				Say: func(string, ...any) {},
+				Lead: address, Role: role, Name: fmt.Sprint(role, "-", i), Token: token, Build: "this", Timeout: time.Minute, Reach: reachable,
+				Logf: func(string, ...any) {},
 				newShare: func(_ context.Context, in *instance, s *start) (share, error) {
 					a := &testShare{instance: in, start: s, stopped: make(chan struct{}), walked: make(chan struct{})}
 					return &emitter{a, i, messages, &told[2*int(i)+k], told}, nil

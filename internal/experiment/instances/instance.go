@@ -56,7 +56,7 @@ type share interface {
 
 func newInstance(o Options, k *link, c *clock) *instance {
 	return &instance{
-		Options: o, link: k, clock: c, events: codec.NewWriter(), usage: host.Begin(), abort: func() {}, over: make(chan struct{}), sendLock: make(chan struct{}, 1),
+		Options: o, link: k, clock: c, events: codec.NewWriter(), usage: host.NewUsage(), abort: func() {}, over: make(chan struct{}), sendLock: make(chan struct{}, 1),
 	}
 }
 
@@ -75,7 +75,7 @@ func (i *instance) serve(ctx context.Context) error {
 		}
 		switch {
 		case o.End:
-			i.Say("the last run is over")
+			i.Logf("the last run is over")
 			return nil
 		case o.Again:
 			return errAgain
@@ -101,7 +101,7 @@ func (i *instance) pause() {
 	i.abort()
 	i.awaitShare()
 	i.share = nil
-	i.Say("the run is over; waiting for the next one")
+	i.Logf("the run is over; waiting for the next one")
 	_ = i.send(report{Idle: true}) // as in serve
 }
 
@@ -115,7 +115,7 @@ func (i *instance) finishAlone(ctx context.Context, lost error) error {
 	if i.share == nil {
 		return err
 	}
-	i.Say("%v; finishing the work in progress, for up to %v", err, readTimeout)
+	i.Logf("%v; finishing the work in progress, for up to %v", err, readTimeout)
 	i.share.Stop()
 	timer := time.AfterFunc(readTimeout, i.abort)
 	defer timer.Stop()
@@ -127,7 +127,7 @@ func (i *instance) finishAlone(ctx context.Context, lost error) error {
 func (i *instance) handle(ctx context.Context, o *order) error {
 	switch {
 	case o.Late:
-		i.Say("the run started without this instance; waiting for it to end")
+		i.Logf("the run started without this instance; waiting for it to end")
 	case o.Pause:
 		i.pause()
 	case o.Task != nil:
@@ -217,7 +217,7 @@ func (i *instance) run(ctx context.Context) {
 	defer close(i.over)
 	working, stop := context.WithCancel(context.WithoutCancel(ctx)) // workers may block until their events are sent
 	var reporters sync.WaitGroup
-	reporters.Go(func() { i.events.Pass(working.Done(), func() { _ = i.send(report{}) }) })
+	reporters.Go(func() { i.events.Run(working.Done(), func() { _ = i.send(report{}) }) })
 	reporters.Go(func() { part.Every(working, heartbeat, func() { _ = i.send(report{Status: i.status()}) }) }) // as in serve
 	reporters.Go(func() {
 		select {
@@ -227,7 +227,7 @@ func (i *instance) run(ctx context.Context) {
 		}
 	})
 	if err := i.share.Run(ctx); err != nil {
-		i.Say("%v", err)
+		i.Logf("%v", err)
 	}
 	stop()
 	reporters.Wait()

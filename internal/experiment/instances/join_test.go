@@ -60,7 +60,7 @@ func TestLead_runsAllShares(t *testing.T) {
 		if all := x.Instances(); len(all) != 5 || all[1].Name != "load-1" || all[1].Offered != 1 || all[4].Role != RoleWork || len(f.All()) != 0 {
 			t.Errorf("instances %+v, findings %v", all, f.All())
 		}
-		if all := x.Shown(); len(all) != 5 || all[1].Name != "load-1" || all[1].Messages != 1 || all[4].Role != RoleWork || all[4].Messages != 1 {
+		if all := x.Metrics(); len(all) != 5 || all[1].Name != "load-1" || all[1].Messages != 1 || all[4].Role != RoleWork || all[4].Messages != 1 {
 			t.Errorf("the metrics show %+v", all)
 		}
 		x.Close()

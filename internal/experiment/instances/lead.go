@@ -23,9 +23,9 @@ type Config struct {
 	Token      string
 	Build      string
 	Load, Work int           // instances per role; with 0, the lead does that role itself
-	Patience   time.Duration // how long to wait for all instances
+	Timeout    time.Duration // how long to wait for all instances
 	Clock      *event.Clock  // of the run
-	Say        func(format string, args ...any)
+	Logf       func(format string, args ...any)
 	Series     *Series // keeps the instances for further runs; nil dismisses them after this one
 }
 
@@ -111,8 +111,8 @@ func (l *Lead) Gather(ctx context.Context, t Task) error {
 }
 
 func (l *Lead) gather(ctx context.Context) error {
-	l.cfg.Say("listening on %v for %s; start them with `spillway join`", l.listener.Addr(), l.wanted())
-	ctx, cancel := context.WithTimeoutCause(ctx, l.cfg.Patience, ErrMissing)
+	l.cfg.Logf("listening on %v for %s; start them with `spillway join`", l.listener.Addr(), l.wanted())
+	ctx, cancel := context.WithTimeoutCause(ctx, l.cfg.Timeout, ErrMissing)
 	defer cancel()
 	for {
 		if all, err := l.begin(); all || err != nil {
@@ -124,12 +124,12 @@ func (l *Lead) gather(ctx context.Context) error {
 			if cause := context.Cause(ctx); !errors.Is(cause, ErrMissing) {
 				return cause
 			}
-			return fmt.Errorf("%w: expected %s; joined within %v: %s", ErrMissing, l.wanted(), l.cfg.Patience, l.present())
+			return fmt.Errorf("%w: expected %s; joined within %v: %s", ErrMissing, l.wanted(), l.cfg.Timeout, l.present())
 		}
 	}
 }
 
-func (l *Lead) wanted() string { return result.Instances(l.cfg.Load, l.cfg.Work) }
+func (l *Lead) wanted() string { return result.InstancesText(l.cfg.Load, l.cfg.Work) }
 
 // present lists the instances that have joined.
 func (l *Lead) present() string {

@@ -107,7 +107,7 @@ func (m *member) releaseHeld(at time.Duration) {
 	m.mu.Lock()
 	work := m.work
 	m.mu.Unlock()
-	m.held.LetGo(work, at)
+	m.held.ReleaseAll(work, at)
 }
 
 // readLoop handles reports until the link is closed, and returns the cause. now reads the run's
@@ -140,7 +140,7 @@ func (m *member) handle(r *report, now func() time.Duration) error {
 		events := m.events
 		m.mu.Unlock()
 		if events == nil {
-			return codec.ErrBroken
+			return codec.ErrMalformed
 		}
 		if err := events.Read(r.Events); err != nil {
 			return err

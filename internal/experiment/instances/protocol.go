@@ -52,7 +52,7 @@ type order struct {
 	Refused string // why the instance is rejected
 	Late    bool   // the run started without it; wait for the end
 	Task    *Task
-	Verify  *Site
+	Verify  *Resources
 	Start   *start
 	Clock   *origin         // the run's clock was set
 	Begin   bool            // start the load

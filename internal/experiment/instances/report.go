@@ -45,7 +45,7 @@ func (l *Lead) Instances() (all []result.Instance) {
 }
 
 // Metrics returns the run's instances for the Prometheus metrics.
-func (l *Lead) Shown() (all []metrics.Instance) {
+func (l *Lead) Metrics() (all []metrics.Instance) {
 	for _, m := range l.all() {
 		m.mu.Lock()
 		s, delay := m.status, m.delay
@@ -98,7 +98,7 @@ func distortsSojourn(clockError time.Duration, sojourn *result.Latency) bool {
 func adderFor(found result.Finding, f *verdict.Findings) func(format string, args ...any) {
 	add := f.Invalid
 	switch {
-	case found.OfMachine():
+	case found.IsHostIssue():
 		add = f.Machine
 	case found.Severity != result.Error:
 		add = f.Warn

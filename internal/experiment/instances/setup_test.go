@@ -103,8 +103,8 @@ func newTestLead(t *testing.T, loaders, workers int) *testLead {
 	must.Do(t, err)
 	x := &testLead{port: newPipeListener(), t: t, task: Task{Run: "run", Profile: text}}
 	x.Lead = newLead(Config{
-		Build: "this", Load: loaders, Work: workers, Patience: time.Minute, Clock: event.NewClock(),
-		Say: func(format string, args ...any) {
+		Build: "this", Load: loaders, Work: workers, Timeout: time.Minute, Clock: event.NewClock(),
+		Logf: func(format string, args ...any) {
 			x.mu.Lock()
 			defer x.mu.Unlock()
 			x.said = append(x.said, fmt.Sprintf(format, args...))
@@ -121,8 +121,8 @@ func reachable(*profile.Profile) (Servers, error) {
 // join has an instance join. change may alter its options.
 func (x *testLead) join(ctx context.Context, role, name string, change func(*Options)) <-chan error {
 	o := Options{
-		Lead: "lead", Role: role, Name: name, Token: token, Build: "this", Patience: time.Minute, dial: x.port.dial,
-		Reach: reachable, Say: func(string, ...any) {},
+		Lead: "lead", Role: role, Name: name, Token: token, Build: "this", Timeout: time.Minute, dial: x.port.dial,
+		Reach: reachable, Logf: func(string, ...any) {},
 		newShare: func(_ context.Context, i *instance, s *start) (share, error) {
 			a := &testShare{instance: i, start: s, last: x.last, stopped: make(chan struct{}), walked: make(chan struct{})}
 			x.mu.Lock()

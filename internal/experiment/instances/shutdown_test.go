@@ -81,7 +81,7 @@ func TestLead_reportsInstanceFindings(t *testing.T) {
 		row.member.addFindings(row.sojourn, f)
 		switch found := f.All(); {
 		case len(found) == 0 && row.want == "":
-		case len(found) != 1 || found[0].Code != row.want || found[0].Severity != result.Error || !found[0].OfMachine() || !strings.Contains(found[0].Message, "a"):
+		case len(found) != 1 || found[0].Code != row.want || found[0].Severity != result.Error || !found[0].IsHostIssue() || !strings.Contains(found[0].Message, "a"):
 			t.Errorf("%s: findings %v, want %q", name, found, row.want)
 		}
 	}

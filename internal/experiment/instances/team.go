@@ -36,7 +36,7 @@ func (t *team) run(ctx context.Context, start func(i int) *start, to codec.Obser
 	}
 	close(t.started)
 	defer context.AfterFunc(ctx, func() { t.send(order{GiveUp: true}) })()
-	bounded, release := broker.Outlive(ctx, giveUpTimeout)
+	bounded, release := broker.WithGracePeriod(ctx, giveUpTimeout)
 	defer release()
 	t.awaitAll(bounded, func(m *member) <-chan struct{} { return m.done })
 }
@@ -115,7 +115,7 @@ func (p *Publishers) Punctuality() (all []load.Punctuality) {
 		m.mu.Lock()
 		one := m.outcome.Punctuality
 		m.mu.Unlock()
-		one.Of, one.Offered = m.Name, m.tally.offered.Load()
+		one.Instance, one.Offered = m.Name, m.tally.offered.Load()
 		all = append(all, one)
 	}
 	return all
@@ -140,7 +140,7 @@ type WorkersConfig struct {
 // Workers returns the work instances. The queues and tables must exist.
 func (l *Lead) Workers(c WorkersConfig) *Workers { return &Workers{l.team(RoleWork), c} }
 
-// Run implements workergroup.Elsewhere.
+// Run implements workergroup.Remote.
 func (w *Workers) Run(ctx context.Context) error {
 	w.run(ctx, func(i int) *start {
 		return &start{Scope: w.cfg.Scope, Workers: &w.cfg.Shares[i], Database: w.cfg.Database}
@@ -148,7 +148,7 @@ func (w *Workers) Run(ctx context.Context) error {
 	return nil
 }
 
-// Synchronise implements workergroup.Elsewhere.
+// Synchronise implements workergroup.Remote.
 func (w *Workers) Synchronise(ctx context.Context) {
 	w.send(order{Clock: w.clock()})
 	w.awaitAll(ctx, func(m *member) <-chan struct{} { return m.synced })
@@ -168,7 +168,7 @@ func (w *Workers) Simulated() (sum int64) {
 	return sum
 }
 
-// Pool implements workergroup.Elsewhere.
+// Pool implements workergroup.Remote.
 func (w *Workers) Pool() (sum postgres.PoolStats) {
 	for _, m := range w.members {
 		sum = sum.Plus(m.state().Pool)
@@ -176,5 +176,5 @@ func (w *Workers) Pool() (sum postgres.PoolStats) {
 	return sum
 }
 
-// Deaths implements workergroup.Elsewhere. The Lead reports lost instances.
+// Deaths implements workergroup.Remote. The Lead reports lost instances.
 func (w *Workers) Deaths() []error { return nil }

@@ -16,7 +16,7 @@ import (
 )
 
 // Resources names what the lead has provisioned, which every member must find on its own servers.
-type Site struct {
+type Resources struct {
 	Scope  string // the broker namespace
 	Queue  string // a work queue
 	Schema string // in the database; "" is none
@@ -25,8 +25,9 @@ type Site struct {
 // verifyTimeout bounds a member's check of its servers.
 const verifyTimeout = 30 * time.Second
 
-// Verify returns when every member has found the run on its servers. The error names those that have not, and wraps ErrUnfit.
-func (l *Lead) Verify(ctx context.Context, s Site) (problems error) {
+// Verify returns when every member has found the run on its servers. The error names those that
+// have not, and wraps ErrUnfit.
+func (l *Lead) Verify(ctx context.Context, s Resources) (problems error) {
 	members := slices.Concat(l.withRole(RoleLoad), l.withRole(RoleWork))
 	for _, m := range members {
 		m.send(order{Verify: &s})
@@ -44,7 +45,7 @@ func (l *Lead) Verify(ctx context.Context, s Site) (problems error) {
 }
 
 // verify checks that the member's addresses lead to the servers of the run.
-func (i *instance) verify(ctx context.Context, s *Site) error {
+func (i *instance) verify(ctx context.Context, s *Resources) error {
 	ctx, cancel := context.WithTimeout(ctx, verifyTimeout)
 	defer cancel()
 	if err := i.verifyBroker(ctx, s); err != nil {
@@ -58,7 +59,7 @@ func (i *instance) verify(ctx context.Context, s *Site) error {
 	return i.send(report{Verified: true})
 }
 
-func (i *instance) verifyBroker(ctx context.Context, s *Site) error {
+func (i *instance) verifyBroker(ctx context.Context, s *Resources) error {
 	b, err := open.Broker(i.servers.Broker.For(i.profile, i.task.Run, i.task.Prefix))
 	if err != nil {
 		return err

@@ -35,12 +35,12 @@ func NewDatabaseStats(ctx context.Context, db *postgres.DB, m *metrics.Metrics) 
 
 // Start implements part.Part.
 func (s *DatabaseStats) Start(hard context.Context) error {
-	s.polling.Begin(hard, func(ctx context.Context) { part.Every(ctx, databaseStatsInterval, func() { s.poll(ctx) }) })
+	s.polling.Start(hard, func(ctx context.Context) { part.Every(ctx, databaseStatsInterval, func() { s.poll(ctx) }) })
 	return nil
 }
 
 // Finish implements part.Part.
-func (s *DatabaseStats) Finish(context.Context) { s.polling.End() }
+func (s *DatabaseStats) Finish(context.Context) { s.polling.Stop() }
 
 // Close implements part.Part.
 func (s *DatabaseStats) Close() { s.db.Close() }
@@ -51,11 +51,11 @@ func (s *DatabaseStats) poll(ctx context.Context) {
 	defer cancel()
 	now, err := s.db.Stats(ctx)
 	if err != nil {
-		s.metrics.DatabaseSilent()
+		s.metrics.DatabaseUnreachable()
 		return
 	}
 	delta := now.Since(s.last)
 	s.last = now
-	s.metrics.Wrote(delta.WALBytes, delta.Commits)
+	s.metrics.AddDatabaseWrites(delta.WALBytes, delta.Commits)
 	s.metrics.SetDatabase(now.DeadTuples, now.LockWaits)
 }

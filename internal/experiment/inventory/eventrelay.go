@@ -78,7 +78,7 @@ func NewEventRelay(cfg EventsConfig) *EventRelay {
 
 // Start implements part.Part.
 func (r *EventRelay) Start(hard context.Context) error {
-	r.working.Begin(hard, func(ctx context.Context) { _ = r.relays.Run(ctx) }) // always nil
+	r.working.Start(hard, func(ctx context.Context) { _ = r.relays.Run(ctx) }) // always nil
 	return nil
 }
 
@@ -93,7 +93,7 @@ func (r *EventRelay) Finish(ctx context.Context) {
 		cancel()
 	}
 	r.relays.Stop()
-	timer := time.AfterFunc(stopTimeout, r.working.End)
+	timer := time.AfterFunc(stopTimeout, r.working.Stop)
 	defer timer.Stop()
 	r.working.Wait()
 }
@@ -150,10 +150,10 @@ func (r *EventRelay) Report(_ *part.Outcome, res *result.Result, f *verdict.Find
 	account, out := r.found.Account(), r.result
 	out.Refused, out.Rows, out.Unsent, out.Distinct, out.Duplicates = account.Refused, account.Rows, account.Unsent, account.Distinct, account.Duplicates
 	res.Inbox.Events = out
-	if err := account.Broken(); err != nil {
+	if err := account.Check(); err != nil {
 		f.Broken("events-mismatch", "%v", err)
 	}
-	part.SkippedRows(out.Relay, f)
+	part.ReportSkippedRows(out.Relay, f)
 }
 
 // Close implements part.Part.

@@ -64,7 +64,7 @@ const (
 // On error, nothing is left open.
 func NewExternalCalls(ctx context.Context, cfg CallsConfig) (*ExternalCalls, error) {
 	e, x := &cfg.Profile.Effect, &ExternalCalls{cfg: cfg}
-	if e.OwnService() {
+	if e.UsesBuiltinEndpoint() {
 		var err error
 		if x.service, err = startRemoteService(e.Service, cfg.Run); err != nil {
 			return nil, fmt.Errorf("effect.service: %w", err)
@@ -94,8 +94,8 @@ func (x *ExternalCalls) url(e *profile.Effect) string {
 // HandlerEffect returns the effect that the workers should perform. It is none if a relay makes the
 // calls, or in a later redrive, when the simulated service has ended with its run. The receiver may
 // be nil.
-func (x *ExternalCalls) OfHandlers(e profile.Effect) profile.Effect {
-	if e.Via == profile.ViaIntent || e.OwnService() && x == nil {
+func (x *ExternalCalls) HandlerEffect(e profile.Effect) profile.Effect {
+	if e.Via == profile.ViaIntent || e.UsesBuiltinEndpoint() && x == nil {
 		return profile.Effect{Kind: profile.EffectNone}
 	}
 	if x != nil {
@@ -116,7 +116,7 @@ func (x *ExternalCalls) Record() func(each func(messageID string, effects int64)
 // Start implements part.Part.
 func (x *ExternalCalls) Start(hard context.Context) error {
 	if x.relay != nil {
-		x.relaying.Begin(hard, func(ctx context.Context) { x.relayErr = x.relay.Run(ctx) })
+		x.relaying.Start(hard, func(ctx context.Context) { x.relayErr = x.relay.Run(ctx) })
 	}
 	return nil
 }
@@ -127,7 +127,7 @@ func (x *ExternalCalls) Finish(ctx context.Context) {
 	if x.relay == nil {
 		return
 	}
-	defer x.relaying.End()
+	defer x.relaying.Stop()
 	ctx, cancel := context.WithTimeout(ctx, x.cfg.Profile.Drain.Timeout)
 	defer cancel()
 	for !x.cfg.Dead() {
@@ -236,7 +236,7 @@ func (x *ExternalCalls) compare() *result.Service {
 		if m&wasApplied == 0 {
 			continue
 		}
-		switch ledger.EffectBeyond(m&wasPerformed != 0, m&isPending != 0) {
+		switch ledger.ExternalStatusOf(m&wasPerformed != 0, m&isPending != 0) {
 		case ledger.EffectPending:
 			out.Pending++
 		case ledger.EffectMissing:

@@ -100,7 +100,7 @@ func (r *intentRelay) runProcess(ctx context.Context) error {
 const role child.Role = "intents"
 
 // IsChild reports whether this process was started as a relay.
-func IsChild() bool { return role.IsOurs() }
+func IsChild() bool { return role.IsCurrent() }
 
 // RunChild is the main function of the relay process. It returns the exit code.
 func RunChild() int {

@@ -39,13 +39,13 @@ type Breaches func(ctx context.Context, each func(postgres.OrderBreach) error) e
 // NewOrder returns an Order for a profile whose events can overtake each other.
 func NewOrder(p *profile.Profile, breaches Breaches) *Order {
 	o := &Order{policy: p.Order.Policy, limit: p.Expect.OrderViolations, breaches: breaches, since: map[int64]time.Duration{}, republished: map[int64]bool{}}
-	o.found.PromisesAll, o.found.PromisesShard = o.policy == profile.OrderWaitForGap, p.Sharded()
+	o.found.RequireEveryVersion, o.found.RequireShardOrder = o.policy == profile.OrderWaitForGap, p.Sharded()
 	return o
 }
 
 // Sent implements event.LoadObserver.
 func (o *Order) Sent(e event.Sent) {
-	if !e.Republish || !o.found.PromisesShard {
+	if !e.Republish || !o.found.RequireShardOrder {
 		return
 	}
 	o.mu.Lock()
@@ -68,7 +68,7 @@ func (o *Order) Parked(e event.Parked) { o.end(e.Seq, e.At) }
 
 // Retried implements event.WorkObserver. A retry blocks its shard until the next attempt.
 func (o *Order) Retried(e event.Retried) {
-	if !o.found.PromisesShard {
+	if !o.found.RequireShardOrder {
 		return
 	}
 	o.mu.Lock()
@@ -139,7 +139,7 @@ func (o *Order) Report(_ *part.Outcome, res *result.Result, f *verdict.Findings)
 		}
 		return
 	}
-	if err := o.found.Broken(limit); err != nil {
+	if err := o.found.Check(limit); err != nil {
 		f.Broken("order-violations", "%v", err)
 	}
 }

@@ -53,12 +53,12 @@ func (r *Retention) recordPurged(seqs []int64) {
 
 // Start implements part.Part.
 func (r *Retention) Start(hard context.Context) error {
-	r.purge.Begin(hard, r.inbox.Run)
+	r.purge.Start(hard, r.inbox.Run)
 	return nil
 }
 
 // Finish implements part.Part. The audit reads the remaining claims from the inbox.
-func (r *Retention) Finish(context.Context) { r.purge.End() }
+func (r *Retention) Finish(context.Context) { r.purge.Stop() }
 
 // Audit implements part.Part.
 func (r *Retention) Audit(_ context.Context, truth *ledger.Truth) error {

@@ -55,13 +55,13 @@ const (
 
 // Start implements part.Part.
 func (s *Subscriber) Start(hard context.Context) error {
-	s.consuming.Begin(hard, s.consume)
+	s.consuming.Start(hard, s.consume)
 	return nil
 }
 
 // Finish implements part.Part. It waits until the queue is drained.
 func (s *Subscriber) Finish(ctx context.Context) {
-	defer s.consuming.End()
+	defer s.consuming.Stop()
 	if s.cfg.Dead() {
 		return
 	}

@@ -68,7 +68,7 @@ func (ld *Load) judgeBad(a *ledger.Account, res *result.Result, f *verdict.Findi
 			parked[kind]++
 		}
 	}
-	if reasons := res.Messages.ParkedByReason; p.Service.Given() { // a service does not report why it parks a message
+	if reasons := res.Messages.ParkedByReason; p.Service.Configured() { // a service does not report why it parks a message
 		for kind, n := range parked {
 			reasons[kind] = n
 			reasons[event.ReasonUnseen] = max(0, reasons[event.ReasonUnseen]-n) // if they were seen in the queue
@@ -76,7 +76,7 @@ func (ld *Load) judgeBad(a *ledger.Account, res *result.Result, f *verdict.Findi
 	}
 	switch {
 	case applied == 0:
-	case p.Service.Given() && p.Service.Done.Effects == "":
+	case p.Service.Configured() && p.Service.Done.Effects == "":
 		f.Warn("bad-not-judged", "the service recorded %d of %d deliberately invalid messages as handled, starting with message %d; "+
 			"set service.done.effects to check whether it rejected them", applied, all, first)
 	default:

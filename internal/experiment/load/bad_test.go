@@ -63,12 +63,12 @@ func TestLoad_judgeBad(t *testing.T) {
 		r.truth.Stored(1, ledger.InParking)
 		r.truth.Effects(2, 0, 1)
 		r.truth.Effects(0, 1, 0) // handled, but rejected
-		r.truth.Idle(0)
+		r.truth.NoEffect(0)
 		if row.applied {
 			r.truth.Effects(3, 1, 0)
 		}
 		if row.service.Unchecked() {
-			r.truth.Unwatched()
+			r.truth.Unchecked()
 		}
 		account := messages.Account(r.truth)
 		res, f := &result.Result{Messages: result.Messages{ParkedByReason: map[string]int64{event.ReasonUnseen: 3}}}, &verdict.Findings{}

@@ -41,7 +41,8 @@ func sampleOf(t *publish.Templates) sample {
 	return s
 }
 
-// isJSON reports whether the content type promises one JSON document, uncompressed. Spring AMQP and Celery put the charset into content_encoding.
+// isJSON reports whether the content type promises one JSON document, uncompressed. Spring AMQP and
+// Celery put the charset into content_encoding.
 func (s *sample) isJSON() bool {
 	return (strings.HasSuffix(s.contentType, "/json") || strings.HasSuffix(s.contentType, "+json")) &&
 		slices.Contains([]string{"", "identity", "utf-8", "utf8", "us-ascii"}, s.encoding)
@@ -62,7 +63,7 @@ func (s *sample) checkTemplate(file string) error {
 		return errEmptyBody
 	}
 	if line, err := s.syntaxError(); err != nil {
-		return &textfile.PlaceError{Line: line, Err: err}
+		return &textfile.PositionError{Line: line, Err: err}
 	}
 	return nil
 }
@@ -70,7 +71,7 @@ func (s *sample) checkTemplate(file string) error {
 // checkCaptured checks the first captured message. line is its line in the file.
 func (s *sample) checkCaptured(line int) error {
 	if _, err := s.syntaxError(); err != nil {
-		return &textfile.PlaceError{Line: line, Err: fmt.Errorf("payload: %w", err)}
+		return &textfile.PositionError{Line: line, Err: fmt.Errorf("payload: %w", err)}
 	}
 	return nil
 }

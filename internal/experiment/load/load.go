@@ -57,8 +57,8 @@ type Config struct {
 	Profile    *profile.Profile
 	Run        string
 	Seed       uint64
-	Share      Share     // this instance's publishers
-	Elsewhere  Elsewhere // publishers in other processes, used instead of local ones; optional
+	Share      Share  // this instance's publishers
+	Remote     Remote // publishers in other processes, used instead of local ones; optional
 	Files      Files
 	Base       *event.Clock
 	Driver     broker.Driver
@@ -91,7 +91,7 @@ func New(cfg Config) (*Load, error) {
 	}
 	var err error
 	switch {
-	case cfg.Elsewhere != nil:
+	case cfg.Remote != nil:
 		r.generator, err = r.newRemote()
 	case l.BacklogOnly():
 		r.generator, err = r.newIdle()
@@ -111,8 +111,8 @@ func New(cfg Config) (*Load, error) {
 // set.
 func (ld *Load) Begin() {
 	close(ld.begin)
-	if ld.cfg.Elsewhere != nil {
-		ld.cfg.Elsewhere.Begin()
+	if ld.cfg.Remote != nil {
+		ld.cfg.Remote.Begin()
 	}
 }
 
@@ -202,7 +202,7 @@ func (ld *Load) newGenerator() (*loadgen.Generator, error) {
 // built-in orders.
 func (ld *Load) buildMessages() (publish.Messages, error) {
 	factory, err := ld.factory()
-	if err != nil || !ld.cfg.Profile.Service.Given() {
+	if err != nil || !ld.cfg.Profile.Service.Configured() {
 		return factory, err
 	}
 	own, _ := ld.cfg.Files.templates(ld.cfg.Profile) // validated when the profile was read

@@ -36,12 +36,12 @@ func BenchmarkOffer(b *testing.B) {
 		},
 	}))(b)
 	defer l.Close()
-	before := brokertest.ProcessorTime(b)
+	before := brokertest.CPUTime(b)
 	b.ResetTimer()
 	l.Begin()
 	l.Run(b.Context())
 	b.StopTimer()
-	used := brokertest.ProcessorTime(b) - before
+	used := brokertest.CPUTime(b) - before
 	n := int64(offeredRate * b.N)
 	if c := messages.Counts(); c.Offered != n || c.Publishes != n || c.Confirmed != n {
 		b.Fatalf("%d offered, %d published, %d confirmed; want %d", c.Offered, c.Publishes, c.Confirmed, n)

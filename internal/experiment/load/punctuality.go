@@ -21,7 +21,7 @@ const noCatchUp = "none"
 
 // Punctuality describes the delays that one process's generator and publishers caused themselves.
 type Punctuality struct {
-	Of         string // instance name; "" in a single-instance run
+	Instance   string // instance name; "" in a single-instance run
 	Offered    int64
 	Lag        []time.Duration // due time to hand-over, at p50 and p99; nil without a schedule
 	Publishers int             // those fed directly by a schedule
@@ -47,8 +47,8 @@ func (ld *Load) Punctuality(offered int64) Punctuality {
 // reportPunctuality reports the totals of all processes, and the lag of the slowest.
 func (ld *Load) reportPunctuality(offered int64, res *result.Result, f *verdict.Findings) {
 	all := []Punctuality{}
-	if ld.cfg.Elsewhere != nil {
-		all = ld.cfg.Elsewhere.Punctuality()
+	if ld.cfg.Remote != nil {
+		all = ld.cfg.Remote.Punctuality()
 	} else {
 		all = append(all, ld.Punctuality(offered))
 	}
@@ -83,8 +83,8 @@ func (p *Punctuality) slowRatio() *float64 {
 // starvation, the p99 limit temporary starvation.
 func (p *Punctuality) judge(f *verdict.Findings) {
 	of := ""
-	if p.Of != "" {
-		of = " of " + p.Of
+	if p.Instance != "" {
+		of = " of " + p.Instance
 	}
 	if len(p.Lag) > 0 && (p.Lag[0] > maxLagP50 || p.Lag[1] > maxLagP99) {
 		f.Machine("generator-lagged", "the generator%s lagged behind its schedule by %v at p50 (limit %v) and %v at p99 (limit %v); "+

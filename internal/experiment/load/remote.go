@@ -9,7 +9,7 @@ import (
 )
 
 // Remote controls the publishers of a run in other processes. Its methods mirror those of Load.
-type Elsewhere interface {
+type Remote interface {
 	// Run makes them publish, and passes their events to observer. It returns when every message
 	// has its final outcome, or some time after ctx is done.
 	Run(ctx context.Context, observer event.LoadObserver) error
@@ -24,12 +24,12 @@ type Elsewhere interface {
 
 // remoteGenerator adapts a Remote to the generator interface.
 type remoteGenerator struct {
-	Elsewhere
+	Remote
 	observer event.LoadObserver
 }
 
 // Run implements generator.
-func (e remoteGenerator) Run(ctx context.Context) error { return e.Elsewhere.Run(ctx, e.observer) }
+func (e remoteGenerator) Run(ctx context.Context) error { return e.Remote.Run(ctx, e.observer) }
 
 // newRemote prepares the messages and the shape, which the run needs even though other processes
 // publish.
@@ -45,5 +45,5 @@ func (ld *Load) newRemote() (generator, error) {
 		}
 		ld.shape = shape
 	}
-	return remoteGenerator{ld.cfg.Elsewhere, ld.observer}, nil
+	return remoteGenerator{ld.cfg.Remote, ld.observer}, nil
 }

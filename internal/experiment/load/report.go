@@ -26,7 +26,7 @@ func (ld *Load) Report(o *part.Outcome, res *result.Result, f *verdict.Findings)
 		res.Publish.SentEachSecond = ld.sent.until(o.OfferedUntil)
 	}
 	ld.reportPunctuality(o.Account.Offered, res, f)
-	part.SkippedRows(res.Publish.Relay, f)
+	part.ReportSkippedRows(res.Publish.Relay, f)
 	ld.judgeBad(&o.Account, res, f)
 	if text := ld.cfg.Files.bodyWarning(ld.cfg.Profile); text != "" {
 		f.Warn("literal-values", "%s", text)

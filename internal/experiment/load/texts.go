@@ -27,7 +27,7 @@ func textFiles(p *profile.Profile) []namedFile {
 // readTexts reads the profile's text files, and validates them as far as is possible before the
 // run.
 func (all Files) readTexts(p *profile.Profile, dir string, report func(path, message string)) {
-	complete := p.Service.Given()
+	complete := p.Service.Configured()
 	for _, f := range textFiles(p) {
 		readFile := readText
 		switch {
@@ -48,7 +48,7 @@ func (all Files) readTexts(p *profile.Profile, dir string, report func(path, mes
 		return
 	}
 	if p.Setup.Definitions != "" {
-		if _, err := topology.Defined(all.Text(p.Setup.Definitions), settings.Path(p)); err != nil {
+		if _, err := topology.FromDefinitions(all.Text(p.Setup.Definitions), settings.Path(p)); err != nil {
 			report("setup.definitions", fmt.Sprintf("%s: %v", profile.Printable(p.Setup.Definitions), err))
 		}
 	}

@@ -14,7 +14,8 @@ import (
 	"spillway/internal/result"
 )
 
-// resultRetention is how long the result of an earlier run stays on /metrics: twice Prometheus's default scrape interval.
+// resultRetention is how long the result of an earlier run stays on /metrics: twice Prometheus's
+// default scrape interval.
 const resultRetention = 2 * time.Minute
 
 // closeTimeout bounds the shutdown of the server.
@@ -56,9 +57,9 @@ func (e *Endpoint) export(c *Config, run prometheus.Gatherer) (end func(*result.
 		if e.server, err = metrics.Serve(context.Background(), e, e.Addr); err != nil {
 			return nil, fmt.Errorf("metrics: %w", err)
 		}
-		c.Say("metrics: http://%s/metrics", e.server.Addr())
+		c.Logf("metrics: http://%s/metrics", e.server.Addr())
 	}
-	e.persistent, e.logf = c.Persistent, c.Say
+	e.persistent, e.logf = c.Persistent, c.Logf
 	if err := e.announce(c.TargetsDir, c.Run.ID); err != nil {
 		return nil, err
 	}
@@ -108,7 +109,8 @@ func (e *Endpoint) Gather() ([]*dto.MetricFamily, error) {
 	return all.Gather()
 }
 
-// Close lets Prometheus scrape the last values and stops serving. Call it after the last run, before its servers stop.
+// Close lets Prometheus scrape the last values and stops serving. Call it after the last run,
+// before its servers stop.
 func (e *Endpoint) Close() {
 	if e == nil || e.server == nil {
 		return

@@ -56,7 +56,7 @@ type Config struct {
 
 	Page     *live.Page     // nil for none
 	Progress func(Progress) // nil for none
-	Say      func(format string, args ...any)
+	Logf     func(format string, args ...any)
 }
 
 // Messages is the part of the ledger that the Monitor uses.
@@ -68,11 +68,11 @@ type Messages interface {
 
 // Sources connects the Monitor to other parts of the run.
 type Sources struct {
-	Shape   arrival.Shape                                     // nil without a schedule
-	Pool    func() postgres.PoolStats                         // the handlers' connection pool
-	Depths  func(ctx context.Context) (map[string]int, error) // ready messages by queue
-	Viewed  func(ledger.View)                                 // called with each sample of the ages
-	Waiting func(at time.Duration, ready int)                 // called with each poll of the work queue's depth
+	Shape        arrival.Shape                                     // nil without a schedule
+	Pool         func() postgres.PoolStats                         // the handlers' connection pool
+	Depths       func(ctx context.Context) (map[string]int, error) // ready messages by queue
+	Viewed       func(ledger.View)                                 // called with each sample of the ages
+	ObserveDepth func(at time.Duration, ready int)                 // called with each poll of the work queue's depth
 }
 
 // New returns a Monitor and starts exporting the run's metrics.
@@ -129,10 +129,10 @@ func (m *Monitor) Fault(kind string, active bool, at time.Duration) {
 	m.Metrics.SetFault(kind, m.series.fault(kind, active))
 	m.cfg.Page.Fault(kind, active, at.Seconds())
 	if active {
-		m.cfg.Say("fault: %s started at %.1fs", kind, at.Seconds())
+		m.cfg.Logf("fault: %s started at %.1fs", kind, at.Seconds())
 		return
 	}
-	m.cfg.Say("fault: %s healed at %.1fs", kind, at.Seconds())
+	m.cfg.Logf("fault: %s healed at %.1fs", kind, at.Seconds())
 }
 
 // Flush writes buffered latencies to disk, for a run that may be killed soon.

@@ -60,7 +60,7 @@ func TestReport_busyMachineOnlyWarns(t *testing.T) {
 	codes := map[string]result.Severity{}
 	for _, found := range res.Findings {
 		codes[found.Code] = found.Severity
-		if !found.OfMachine() {
+		if !found.IsHostIssue() {
 			t.Errorf("busy_machine downgrades %s, but OfMachine does not know it", found.Code)
 		}
 	}

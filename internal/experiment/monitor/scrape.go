@@ -61,7 +61,7 @@ func (e *Endpoint) watchedByOthers() bool {
 	if e.target != "" {
 		own = 1
 	}
-	return len(e.server.Prometheuses()) > own
+	return len(e.server.Scrapers()) > own
 }
 
 // mustWait reports whether process pid must wait for the final scrape itself, instead of leaving a
@@ -77,7 +77,7 @@ func (e *Endpoint) handOver() {
 	if e.target == "" && e.server.Scrapes() < regularScrapes {
 		return
 	}
-	if !e.mustWait(os.Getpid()) && lastscrape.Leave(e.server, e, e.target, lastscrape.DefaultTimeout) == nil {
+	if !e.mustWait(os.Getpid()) && lastscrape.Start(e.server, e, e.target, lastscrape.DefaultTimeout) == nil {
 		e.target = "" // the child removes it
 		return
 	}

@@ -94,7 +94,7 @@ func (w *seriesWriter) show(p Progress) {
 func (w *seriesWriter) Measured(d depths) {
 	m, p := w.Metrics, w.cfg.Plan
 	ready := readyIn(d.Ready, p.WorkQueues())
-	w.from.Waiting(d.At, ready)
+	w.from.ObserveDepth(d.At, ready)
 	if ready == 0 {
 		w.cfg.Messages.Emptied(d.At)
 	}

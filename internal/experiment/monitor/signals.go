@@ -162,7 +162,7 @@ func (e *linkErrors) Linked(link event.Link) {
 
 // AwaitConnections waits until n clients have connected or failed to, or ctx is done. It returns
 // how many have. Only one goroutine may call it.
-func (e *linkErrors) Gather(ctx context.Context, n int) (known int) {
+func (e *linkErrors) AwaitConnections(ctx context.Context, n int) (known int) {
 	for {
 		e.mu.Lock()
 		known = len(e.links)

@@ -53,12 +53,12 @@ func TestAwaitConnections(t *testing.T) {
 			time.Sleep(time.Second)
 			troubles.Linked(event.LinkOf("worker", "w1", 0, errors.New("refused")))
 		}()
-		if n, after := troubles.Gather(t.Context(), 2), time.Since(began); n != 2 || after != 2*time.Second {
+		if n, after := troubles.AwaitConnections(t.Context(), 2), time.Since(began); n != 2 || after != 2*time.Second {
 			t.Errorf("%d after %v, want 2 after 2s", n, after)
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		if n := troubles.Gather(ctx, 3); n != 2 || ctx.Err() == nil {
+		if n := troubles.AwaitConnections(ctx, 3); n != 2 || ctx.Err() == nil {
 			t.Errorf("%d of 3 (%v), want 2 when the time is over", n, ctx.Err())
 		}
 	})

@@ -25,7 +25,7 @@ type Background struct {
 }
 
 // Start runs work in a goroutine. Its context is cancelled when ctx is done or Stop is called.
-func (b *Background) Begin(ctx context.Context, work func(ctx context.Context)) {
+func (b *Background) Start(ctx context.Context, work func(ctx context.Context)) {
 	ctx, b.stop = context.WithCancel(ctx)
 	b.over = make(chan struct{})
 	go func() {
@@ -35,7 +35,7 @@ func (b *Background) Begin(ctx context.Context, work func(ctx context.Context)) 
 }
 
 // Stop cancels the goroutine and waits for it. It does nothing before Start.
-func (b *Background) End() {
+func (b *Background) Stop() {
 	if b.stop != nil {
 		b.stop()
 	}

@@ -11,16 +11,16 @@ func TestBackground_Stop(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var b Background
-		b.End() // before Start
+		b.Stop() // before Start
 		ended := false
-		b.Begin(t.Context(), func(ctx context.Context) {
+		b.Start(t.Context(), func(ctx context.Context) {
 			<-ctx.Done()
 			time.Sleep(time.Second) // simulates cleanup
 			ended = true
 		})
-		if b.End(); !ended {
+		if b.Stop(); !ended {
 			t.Error("Stop did not wait for the goroutine")
 		}
-		b.End()
+		b.Stop()
 	})
 }

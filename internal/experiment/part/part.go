@@ -95,7 +95,7 @@ func RelaySummary(c outbox.Counts, kills int64, skipped int64) *result.Relay {
 
 // ReportSkippedRows records a violated guarantee if the relay skipped outbox rows. relay may be
 // nil.
-func SkippedRows(relay *result.Relay, f *verdict.Findings) {
+func ReportSkippedRows(relay *result.Relay, f *verdict.Findings) {
 	if relay != nil && relay.Skipped > 0 {
 		f.Broken("rows-skipped", "the relay skipped %d outbox rows: it published later rows but never these", relay.Skipped)
 	}

@@ -15,7 +15,7 @@ import (
 type Done interface {
 	// Poll returns handled messages: all new ones, and possibly some that it has returned before.
 	// The last poll comes after the service has exited, and must not omit any.
-	Look(ctx context.Context, last bool) ([]Row, error)
+	Poll(ctx context.Context, last bool) ([]Row, error)
 	// Audit adds every effect to truth.
 	Audit(ctx context.Context, truth *ledger.Truth) error
 	// Report adds the findings about this source, and adjusts the result to what the source can

@@ -100,7 +100,7 @@ func CheckEnvironment(p *profile.Profile, report func(path, message string)) {
 			valid = false
 		}
 	}
-	if !valid || !p.Service.Given() || p.InUse() {
+	if !valid || !p.Service.Configured() || p.ServiceAlreadyRunning() {
 		return
 	}
 	for _, target := range []struct {
@@ -110,7 +110,7 @@ func CheckEnvironment(p *profile.Profile, report func(path, message string)) {
 		{profile.TargetBroker, []string{servers.prefix(), servers.prefix() + "_port"}},
 		{profile.TargetDatabase, []string{"postgres", "postgres_port", "jdbc"}},
 	} {
-		if p.Disturbs(target.name) && !slices.ContainsFunc(target.addresses, func(name string) bool { return t.used[name] }) {
+		if p.UsesProxy(target.name) && !slices.ContainsFunc(target.addresses, func(name string) bool { return t.used[name] }) {
 			report("service.env", fmt.Sprintf("the profile disturbs the network to the %s, which affects the service only if it connects to the run's address; put {{%s}} into a variable",
 				target.name, strings.Join(target.addresses, "}} or {{")))
 		}

@@ -15,7 +15,7 @@ func TestEnvironment(t *testing.T) {
 	t.Setenv("DATABASE_URL", "postgres://production")
 	servers := &Servers{
 		Broker:   url.URL{Scheme: "amqp", User: url.UserPassword("u", "p/w"), Host: "h:1", Path: "/spillway-1"},
-		Trust:    Trust{CAFile: "/ca.pem", CertFile: "/c.pem", KeyFile: "/c.key", ServerName: "broker.test", Moved: true},
+		TLS:      TLSConfig{CAFile: "/ca.pem", CertFile: "/c.pem", KeyFile: "/c.key", ServerName: "broker.test", Proxied: true},
 		Postgres: url.URL{Scheme: "postgresql", User: url.UserPassword("v", "q&r"), Host: "i:2", Path: "/spillway_1", RawQuery: "sslmode=verify-ca&sslrootcert=%2Fa%20b.pem"},
 	}
 	env, err := Environment(map[string]string{
@@ -52,7 +52,7 @@ func TestCheckEnvironment_unknownValue(t *testing.T) {
 
 func TestEnvironment_rejectsUnusableAddresses(t *testing.T) {
 	t.Parallel()
-	behindProxy := &Servers{Broker: url.URL{Host: "127.0.0.1:1"}, Trust: Trust{ServerName: "broker.test", Moved: true}, Postgres: url.URL{Host: "h"}}
+	behindProxy := &Servers{Broker: url.URL{Host: "127.0.0.1:1"}, TLS: TLSConfig{ServerName: "broker.test", Proxied: true}, Postgres: url.URL{Host: "h"}}
 	onSocket := &Servers{Postgres: url.URL{Scheme: "postgresql", User: url.User("u"), Path: "/d", RawQuery: "host=%2Frun%2Fpg&port=5432"}}
 	for name, row := range map[string]struct {
 		servers *Servers

@@ -35,14 +35,14 @@ type Events struct {
 
 // EventsConfig configures Events.
 type EventsConfig struct {
-	Run    string
-	From   profile.DoneEvent
-	Queue  string // collects the events
-	Driver broker.Driver
-	Header func(d *broker.Delivery, name string) string // returns a header of a delivery
-	Ready  func(ctx context.Context) (int, error)       // returns the depth of Queue
-	Span   func() int64                                 // exceeds every sequence sent so far
-	GoesOn bool                                         // the service keeps running after the run, with other traffic
+	Run          string
+	From         profile.DoneEvent
+	Queue        string // collects the events
+	Driver       broker.Driver
+	Header       func(d *broker.Delivery, name string) string // returns a header of a delivery
+	Ready        func(ctx context.Context) (int, error)       // returns the depth of Queue
+	Span         func() int64                                 // exceeds every sequence sent so far
+	KeepsRunning bool                                         // the service keeps running after the run, with other traffic
 }
 
 // NewEvents returns an Events. It connects on the first poll.
@@ -65,7 +65,7 @@ const (
 var errNoProgress = fmt.Errorf("no event arrived for %v", drainTimeout)
 
 // Poll implements Done. A message counts as handled when its event arrives.
-func (e *Events) Look(ctx context.Context, last bool) ([]Row, error) {
+func (e *Events) Poll(ctx context.Context, last bool) ([]Row, error) {
 	if last {
 		return e.drain(ctx)
 	}
@@ -108,12 +108,12 @@ func (e *Events) drain(ctx context.Context) (rows []Row, err error) {
 	lastEvent := time.Now()
 	for quiet := 0; quiet < quietPolls; quiet++ {
 		before, ready := e.read, 0
-		some, err := e.Look(ctx, false)
+		some, err := e.Poll(ctx, false)
 		rows = append(rows, some...)
 		if err == nil {
 			ready, err = e.cfg.Ready(ctx)
 		}
-		progressed := e.read > before && !e.cfg.GoesOn
+		progressed := e.read > before && !e.cfg.KeepsRunning
 		if progressed {
 			lastEvent = time.Now()
 		}
@@ -187,7 +187,7 @@ const maxKeys = 5
 func (e *Events) Audit(_ context.Context, truth *ledger.Truth) error {
 	e.effects.each(func(seq, n int64) { truth.Effects(seq, n, 0) })
 	if e.known == 0 {
-		truth.Silent(fmt.Sprintf("exchange %q had no event about any message of this run", e.cfg.From.Exchange))
+		truth.Inconclusive(fmt.Sprintf("exchange %q had no event about any message of this run", e.cfg.From.Exchange))
 	}
 	if e.unread != nil {
 		return fmt.Errorf("events of exchange %q: %w", e.cfg.From.Exchange, e.unread)

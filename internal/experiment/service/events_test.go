@@ -97,7 +97,7 @@ func (x *exchange) publish(t *testing.T, all ...testEvent) {
 // end drains the queue, and returns the account and the finding codes.
 func (x *exchange) end(t *testing.T) (seqs []int64, a ledger.Account, codes []string) {
 	t.Helper()
-	rows := must.Get(x.events.Look(t.Context(), true))(t)
+	rows := must.Get(x.events.Poll(t.Context(), true))(t)
 	for _, r := range rows {
 		seqs = append(seqs, r.Seq)
 	}
@@ -119,7 +119,7 @@ func TestEvents(t *testing.T) {
 	x.events.cfg.Driver = proxy.Driver
 	x.publish(t, testEvent{"a", about("r", 0), "done"}, testEvent{"a", about("r", 0), "done"}, testEvent{"b", about("r", 1), "done"})
 	eventually(t, "three events", func() bool {
-		_, err := x.events.Look(t.Context(), false) // a busy broker may be late
+		_, err := x.events.Poll(t.Context(), false) // a busy broker may be late
 		return err == nil && x.events.read == 3
 	})
 	proxy.Cut()
@@ -153,7 +153,7 @@ func TestEvents_noKnownMessage(t *testing.T) {
 func TestEvents_drainEndsWhileServiceKeepsRunning(t *testing.T) {
 	t.Parallel()
 	x := open(t, 1)
-	x.events.cfg.GoesOn = true
+	x.events.cfg.KeepsRunning = true
 	x.publish(t, testEvent{"a", about("r", 0), "done"})
 	p := must.Get(x.Driver.OpenPublisher(t.Context(), "others", 1000, func([]broker.Settlement) {}, nil))(t)
 	defer p.Abort()
@@ -164,7 +164,7 @@ func TestEvents_drainEndsWhileServiceKeepsRunning(t *testing.T) {
 		for i := uint64(0); broker.Wait(ctx, quietInterval/2) && p.Publish(ctx, i, theirs.message()) == nil; i++ {
 		}
 	})
-	rows, err := x.events.Look(ctx, true)
+	rows, err := x.events.Poll(ctx, true)
 	cancel()
 	others.Wait()
 	if err != nil || len(rows) != 1 {

@@ -14,7 +14,7 @@ func (s *Service) Ready(ctx context.Context) error {
 }
 
 // FaultCounts returns how many processes were stopped by Kill or Halt, and how many were frozen.
-func (s *Service) Broken() (ended, frozen int64) {
+func (s *Service) FaultCounts() (ended, frozen int64) {
 	return s.faulted.recordExit.Load(), s.faulted.frozen.Load()
 }
 
@@ -46,7 +46,7 @@ func (s *Service) Kill() bool {
 }
 
 // ErrNotRunning is returned by Freeze when no process is running.
-var ErrNobody = errors.New("no process of the service is running")
+var ErrNotRunning = errors.New("no process of the service is running")
 
 // Freeze sends SIGSTOP to one process and its children, until release is called. If freezes of a
 // process overlap, the last release resumes it.
@@ -55,7 +55,7 @@ func (s *Service) Freeze() (release func(), err error) {
 	defer s.mu.Unlock()
 	p := s.nextTarget()
 	if p == nil {
-		return nil, ErrNobody
+		return nil, ErrNotRunning
 	}
 	group := -p.cmd.Process.Pid
 	if err := syscall.Kill(group, syscall.SIGSTOP); err != nil {

@@ -27,7 +27,7 @@ type Queries struct {
 	Pool     *pgxpool.Pool
 	Settled  func(ctx context.Context) error // waits for open transactions that could still add rows
 	Span     func() int64                    // exceeds every sequence sent so far
-	Began    time.Time                       // start of the run; no message was handled earlier
+	Started  time.Time                       // start of the run; no message was handled earlier
 	Shared   bool                            // the run does not own the database, which may hold years of other rows
 
 	retired sparse.Table[bool] // messages that Poll no longer returns
@@ -59,7 +59,7 @@ const (
 )
 
 // Poll implements Done. At is zero if the query has no time column, or its times are implausible.
-func (q *Queries) Look(ctx context.Context, last bool) ([]Row, error) {
+func (q *Queries) Poll(ctx context.Context, last bool) ([]Row, error) {
 	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
 	q.polls++
@@ -101,7 +101,7 @@ func (q *Queries) retire(rows []Row, span int64) {
 func (q *Queries) since(deep bool) time.Time {
 	switch {
 	case !q.matched && q.Shared && !deep: // only deep polls scan a large table for rows in another zone
-		return q.Began.Add(-maxSkew)
+		return q.Started.Add(-maxSkew)
 	case q.newest.IsZero():
 		return q.earliest()
 	case deep:
@@ -114,7 +114,7 @@ func (q *Queries) since(deep bool) time.Time {
 // earliest returns a time before every row of the run.
 func (q *Queries) earliest() time.Time {
 	if q.Shared {
-		return q.Began.Add(-maxZoneError - maxSkew)
+		return q.Started.Add(-maxZoneError - maxSkew)
 	}
 	return time.Unix(0, 0)
 }
@@ -124,7 +124,7 @@ func (q *Queries) checkTimes(rows []Row, now time.Time) {
 	for i := range rows {
 		at := rows[i].At
 		q.matched = true
-		if q.offset == 0 && !at.IsZero() && (at.Before(q.Began.Add(-maxSkew)) || at.After(now.Add(maxSkew))) {
+		if q.offset == 0 && !at.IsZero() && (at.Before(q.Started.Add(-maxSkew)) || at.After(now.Add(maxSkew))) {
 			q.offset = at.Sub(now)
 		}
 		switch {
@@ -147,7 +147,7 @@ func (q *Queries) Audit(ctx context.Context, truth *ledger.Truth) error {
 			known = known || seq != envelope.NoSeq
 			truth.Effects(seq, n, 0)
 			if idle {
-				truth.Idle(seq)
+				truth.NoEffect(seq)
 			}
 		})
 	}
@@ -156,7 +156,7 @@ func (q *Queries) Audit(ctx context.Context, truth *ledger.Truth) error {
 	}
 	q.audited = true
 	if others && !known {
-		truth.Silent("service.done.sql returned no message of this run; " + q.keyHint())
+		truth.Inconclusive("service.done.sql returned no message of this run; " + q.keyHint())
 	}
 	return nil
 }
@@ -177,7 +177,7 @@ func (q *Queries) keyHint() string {
 // be recent.
 func (q *Queries) effects(ctx context.Context, span int64, each func(seq, n int64, idle bool)) (others bool, err error) {
 	var rows, effects perMessage
-	match, recent := q.Key.Matcher(q.Run), q.Began.Add(-maxSkew)
+	match, recent := q.Key.Matcher(q.Run), q.Started.Add(-maxSkew)
 	err = q.read(ctx, func(tx pgx.Tx) error {
 		err := q.handled(ctx, tx, q.earliest(), func(key string, at time.Time) {
 			if seq := match(key); !q.Shared || at.After(recent) || seq >= 0 && seq < span {

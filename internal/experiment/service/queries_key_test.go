@@ -18,7 +18,7 @@ func ordersOf(t *testing.T, key, query string) (q *Queries, insert func(values s
 	t.Helper()
 	pool := postgrestest.New(t, postgres.Settings{}).Pool()
 	must.Get(pool.Exec(t.Context(), `create table placed (id bigint, at timestamptz default clock_timestamp())`))(t)
-	q = &Queries{Run: "r", SQL: query, Key: must.Get(envelope.ParseKey(key))(t), Pool: pool, Began: time.Now(), Span: func() int64 { return 10 }}
+	q = &Queries{Run: "r", SQL: query, Key: must.Get(envelope.ParseKey(key))(t), Pool: pool, Started: time.Now(), Span: func() int64 { return 10 }}
 	must.Do(t, q.Check(t.Context()))
 	return q, func(values string) { must.Get(pool.Exec(t.Context(), "insert into placed "+values))(t) }
 }
@@ -36,12 +36,12 @@ func TestQueries_Poll_businessKeys(t *testing.T) {
 		q, insert := ordersOf(t, row.key, row.query)
 		for _, seq := range []string{"0", "7"} {
 			insert("values (" + seq + "), (" + seq + "), (10), (-1), (null), (9000000000000000000)")
-			rows := must.Get(q.Look(t.Context(), false))(t)
+			rows := must.Get(q.Poll(t.Context(), false))(t)
 			if len(rows) != 2 || rows[0].Seq != int64(seq[0]-'0') || rows[0].At.IsZero() == row.timed {
 				t.Errorf("%s: %v, want only message %s, twice", row.query, rows, seq)
 			}
 			for range 2 * deepEvery {
-				must.Get(q.Look(t.Context(), false))(t)
+				must.Get(q.Poll(t.Context(), false))(t)
 			}
 		}
 		got := map[int64]int64{}
@@ -64,7 +64,7 @@ func TestQueries_ignoresTimesInAnotherZone(t *testing.T) {
 			insert("values (99, now() - interval '1 h')") // a foreign row from before the run
 			for i, seq := range []string{"0", "1"} {
 				insert("values (" + seq + ", now() + interval '" + shift + "')")
-				if rows := must.Get(q.Look(t.Context(), shared && i == 0))(t); len(rows) != i+1 || !rows[i].At.IsZero() {
+				if rows := must.Get(q.Poll(t.Context(), shared && i == 0))(t); len(rows) != i+1 || !rows[i].At.IsZero() {
 					t.Errorf("%s: %v, want message %s without a time", shift, rows, seq)
 				}
 			}

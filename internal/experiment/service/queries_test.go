@@ -29,7 +29,7 @@ func inboxOf(t *testing.T, run string, start time.Time) *Queries {
 	}
 	execute(`insert into handled select id, at from handled order by at limit 1`)
 	execute(`insert into handled values (gen_random_uuid(), $1)`, start)
-	return &Queries{Run: run, SQL: "select id, at from handled where at >= $1", Pool: db.Pool(), Began: start, Span: func() int64 { return 3 }}
+	return &Queries{Run: run, SQL: "select id, at from handled where at >= $1", Pool: db.Pool(), Started: start, Span: func() int64 { return 3 }}
 }
 
 func TestQueries(t *testing.T) {
@@ -38,7 +38,7 @@ func TestQueries(t *testing.T) {
 	d := inboxOf(t, "r", start)
 	must.Do(t, d.Check(t.Context()))
 	d.newest = start.Add(90 * time.Second)
-	late, err := d.Look(t.Context(), false)
+	late, err := d.Poll(t.Context(), false)
 	if err != nil || len(late) != 1 || late[0].Seq != 2 || late[0].At.Sub(start).Round(time.Second) != 2*time.Minute {
 		t.Errorf("since then %v, %v", late, err)
 	}
@@ -78,7 +78,7 @@ func TestQueries_Check(t *testing.T) {
 		}
 	}
 	d.SQL = "delete from handled returning id, at"
-	if _, err := d.Look(t.Context(), false); err == nil || !strings.Contains(err.Error(), "read-only") {
+	if _, err := d.Poll(t.Context(), false); err == nil || !strings.Contains(err.Error(), "read-only") {
 		t.Errorf("a query that writes: %v", err)
 	}
 }

@@ -34,27 +34,27 @@ type Queues struct {
 
 // QueuesConfig configures Queues.
 type QueuesConfig struct {
-	Run      string
-	Plan     *topology.Plan
-	Base     *event.Clock
-	Observer event.WorkObserver
-	Lies     func(at time.Duration, depths ledger.Lying) // receives the queue depths
-	Site     Site
-	Vhost    *Vhost // nil for a running service, of which only the plan's queues are watched
+	Run       string
+	Plan      *topology.Plan
+	Base      *event.Clock
+	Observer  event.WorkObserver
+	SetDepths func(at time.Duration, depths ledger.QueueDepths) // receives the queue depths
+	Stats     QueueStats
+	Vhost     *Vhost // nil for a running service, of which only the plan's queues are watched
 
 	Peek   func(ctx context.Context, queue string) ([]admin.Stored, error) // see admin.Peeker; nil if a peek counts as a delivery
 	Parked int                                                             // depth of the parking queue before the run
 }
 
 // QueueStats is the part of admin.Namespace that reports on queues.
-type Site interface {
+type QueueStats interface {
 	Depth(ctx context.Context, queue string) (admin.Depth, error)
 	Traffic(ctx context.Context, queue string) (admin.Traffic, error)
 }
 
 // NewQueues returns a Queues. Polling begins with Start.
 func NewQueues(cfg QueuesConfig) *Queues {
-	cfg.Lies(0, ledger.Lying{}) // so that tiers are not assumed empty before the first poll
+	cfg.SetDepths(0, ledger.QueueDepths{}) // so that tiers are not assumed empty before the first poll
 	if cfg.Vhost != nil && cfg.Peek != nil {
 		cfg.Peek = cfg.Vhost.Peek
 	}
@@ -77,7 +77,7 @@ const queuesInterval = time.Second
 
 // Start implements part.Part.
 func (q *Queues) Start(hard context.Context) error {
-	q.polling.Begin(hard, func(ctx context.Context) {
+	q.polling.Start(hard, func(ctx context.Context) {
 		for {
 			start := time.Now()
 			q.poll(ctx)
@@ -92,7 +92,7 @@ func (q *Queues) Start(hard context.Context) error {
 // Finish implements part.Part. The service has exited, so this poll sees the last messages that it
 // parked.
 func (q *Queues) Finish(ctx context.Context) {
-	q.polling.End()
+	q.polling.Stop()
 	q.parking.nextPeek = time.Time{}
 	q.poll(ctx)
 }
@@ -101,7 +101,7 @@ func (q *Queues) Finish(ctx context.Context) {
 // message cannot be declared lost.
 func (q *Queues) Audit(_ context.Context, truth *ledger.Truth) error {
 	if why := q.cfg.Plan.ParkingUnknown; why != "" && q.cfg.Vhost == nil {
-		truth.Silent("missing messages may have been dead-lettered, since " + why + "; name their queue in service.parking")
+		truth.Inconclusive("missing messages may have been dead-lettered, since " + why + "; name their queue in service.parking")
 	}
 	return nil
 }
@@ -138,13 +138,13 @@ func (q *Queues) poll(ctx context.Context) {
 	if err != nil {
 		return
 	}
-	parked, err := q.parking.poll(ctx, q.cfg.Site)
+	parked, err := q.parking.poll(ctx, q.cfg.Stats)
 	if err != nil {
 		return
 	}
 	depths.Parked = q.parking.unidentified
 	now := q.cfg.Base.Now()
-	q.cfg.Lies(now, depths) // first, so that the messages below do not also count as unidentified
+	q.cfg.SetDepths(now, depths) // first, so that the messages below do not also count as unidentified
 	for _, seq := range parked {
 		q.cfg.Observer.Parked(event.Parked{Seq: seq, Attempt: 1, Reason: event.ReasonUnseen, At: now})
 	}
@@ -152,7 +152,7 @@ func (q *Queues) poll(ctx context.Context) {
 
 // countAll counts the messages in all work and retry queues of the virtual host. It also sets
 // q.parking.queue, if that queue can be peeked into.
-func (q *Queues) countAll(ctx context.Context) (depths ledger.Lying, err error) {
+func (q *Queues) countAll(ctx context.Context) (depths ledger.QueueDepths, err error) {
 	snapshot, err := q.cfg.Vhost.Poll(ctx, listEvery)
 	if err != nil {
 		return depths, err
@@ -179,22 +179,22 @@ func (q *Queues) countAll(ctx context.Context) (depths ledger.Lying, err error) 
 }
 
 // count counts the messages in the work queue and the tiers of the plan.
-func (q *Queues) count(ctx context.Context) (depths ledger.Lying, err error) {
-	work, err := q.cfg.Site.Depth(ctx, q.cfg.Plan.Work)
+func (q *Queues) count(ctx context.Context) (depths ledger.QueueDepths, err error) {
+	work, err := q.cfg.Stats.Depth(ctx, q.cfg.Plan.Work)
 	if err != nil {
 		return depths, err
 	}
 	depths.Ready, depths.Tiers = work.Ready, map[string]int{}
 	for _, tier := range q.cfg.Plan.Tiers {
 		for _, one := range tier.Queues {
-			depth, err := q.cfg.Site.Depth(ctx, one.Queue)
+			depth, err := q.cfg.Stats.Depth(ctx, one.Queue)
 			if err != nil {
 				return depths, err
 			}
 			depths.Tiers[tier.Name] += depth.Ready
 		}
 	}
-	if traffic, err := q.cfg.Site.Traffic(ctx, q.cfg.Plan.Work); err == nil { // without statistics, unacked messages are unknown
+	if traffic, err := q.cfg.Stats.Traffic(ctx, q.cfg.Plan.Work); err == nil { // without statistics, unacked messages are unknown
 		depths.Held = traffic.Unacked
 	}
 	return depths, nil
@@ -218,7 +218,7 @@ const maxFailedPeeks = 3
 
 // poll returns the sequences of newly parked messages, with envelope.NoSeq for each that will never
 // be identified.
-func (p *parking) poll(ctx context.Context, stats Site) (parked []int64, err error) {
+func (p *parking) poll(ctx context.Context, stats QueueStats) (parked []int64, err error) {
 	if p.queue == "" {
 		return nil, nil
 	}

@@ -58,7 +58,7 @@ func (n *peekableBroker) park(run string, sequences ...int64) {
 type queuesRecorder struct {
 	event.NopWork
 	parked []int64
-	where  ledger.Lying
+	where  ledger.QueueDepths
 }
 
 func (h *queuesRecorder) Parked(e event.Parked) { h.parked = append(h.parked, e.Seq) }
@@ -66,7 +66,7 @@ func (h *queuesRecorder) Parked(e event.Parked) { h.parked = append(h.parked, e.
 func watching(site *peekableBroker) (*Queues, *queuesRecorder) {
 	h := &queuesRecorder{}
 	return NewQueues(QueuesConfig{
-		Run: "r", Base: event.NewClock(), Observer: h, Lies: func(_ time.Duration, w ledger.Lying) { h.where = w }, Site: site, Peek: site.Peek,
+		Run: "r", Base: event.NewClock(), Observer: h, SetDepths: func(_ time.Duration, w ledger.QueueDepths) { h.where = w }, Stats: site, Peek: site.Peek,
 		Plan: &topology.Plan{Work: "work", Parking: "lot", Tiers: []topology.Tier{{Name: "5s", Queues: []topology.TierQueue{{Queue: "a"}, {Queue: "b"}}}}},
 	}), h
 }

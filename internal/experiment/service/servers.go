@@ -15,16 +15,16 @@ import (
 type Servers struct {
 	Broker   url.URL           // with user, password and virtual host
 	Names    map[string]string // of the queues, see admin.Hosting; nil with RabbitMQ
-	Trust    Trust             // for the broker
+	TLS      TLSConfig         // for the broker
 	Postgres url.URL           // a libpq URI with credentials, database and TLS settings; a Unix socket is a parameter
 }
 
 // TLSConfig holds the TLS settings for the broker. The zero value means no TLS.
-type Trust struct {
+type TLSConfig struct {
 	CAFile, CertFile, KeyFile string // PEM; "" is none
 
 	ServerName string // the name in the broker's certificate
-	Moved      bool   // the address is a proxy's, so it does not match ServerName
+	Proxied    bool   // the address is a proxy's, so it does not match ServerName
 }
 
 // values returns the template values for service.env, by name.
@@ -39,7 +39,7 @@ func (s *Servers) values() map[string]string {
 	brokerPassword, _ := s.Broker.User.Password()
 	for suffix, value := range map[string]string{
 		"": s.Broker.String(), "_host": s.Broker.Hostname(), "_port": s.Broker.Port(), "_user": s.Broker.User.Username(), "_password": brokerPassword,
-		"_cacertfile": s.Trust.CAFile, "_certfile": s.Trust.CertFile, "_keyfile": s.Trust.KeyFile, "_server_name": s.Trust.ServerName,
+		"_cacertfile": s.TLS.CAFile, "_certfile": s.TLS.CertFile, "_keyfile": s.TLS.KeyFile, "_server_name": s.TLS.ServerName,
 	} {
 		values[s.prefix()+suffix] = value
 	}
@@ -97,9 +97,9 @@ var errUnreachable = errors.New("is unreachable with these settings")
 
 // validate returns an error if the service cannot connect with the template values that it uses.
 func (s *Servers) validate(used map[string]bool) error {
-	if s.Trust.Moved && !used[s.prefix()+"_server_name"] {
+	if s.TLS.Proxied && !used[s.prefix()+"_server_name"] {
 		return fmt.Errorf("service.env: the broker %w: its certificate is for %s, but the service connects to a proxy at %s; configure the service to expect the name {{%s_server_name}}",
-			errUnreachable, s.Trust.ServerName, s.Broker.Host, s.prefix())
+			errUnreachable, s.TLS.ServerName, s.Broker.Host, s.prefix())
 	}
 	if s.Postgres.Host == "" && used["jdbc"] {
 		return fmt.Errorf("service.env: the database %w: {{jdbc}} needs a host, and the address names a Unix socket", errUnreachable)

@@ -35,9 +35,9 @@ type Config struct {
 	Dir     string   // directory for the logs
 	// Ready is the readiness probe. Its error describes what is still missing.
 	Ready func(ctx context.Context) error
-	Say   func(format string, args ...any)
+	Logf  func(format string, args ...any)
 	// StartTimeout bounds the wait for readiness; 0 means readyTimeout.
-	Within time.Duration
+	StartTimeout time.Duration
 }
 
 // Service supervises the processes of the user's service, and restarts any that exits unexpectedly.
@@ -95,7 +95,7 @@ func Start(ctx context.Context, cfg Config) (*Service, error) {
 }
 
 func (s *Service) awaitReady(ctx context.Context) error {
-	timeout := cmp.Or(s.cfg.Within, readyTimeout)
+	timeout := cmp.Or(s.cfg.StartTimeout, readyTimeout)
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	for {
@@ -200,14 +200,14 @@ func (s *Service) forget(i int) {
 }
 
 func (s *Service) recordExit(how string) {
-	s.cfg.Say("%s", how)
+	s.cfg.Logf("%s", how)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.exits = append(s.exits, how)
 }
 
 // Exits describes each unexpected exit of a process.
-func (s *Service) Ends() []string {
+func (s *Service) Exits() []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return append([]string(nil), s.exits...)

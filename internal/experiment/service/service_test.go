@@ -32,7 +32,7 @@ func program(t *testing.T, script string) Config {
 			}
 			return nil
 		},
-		Say: t.Logf,
+		Logf: t.Logf,
 	}
 }
 
@@ -68,8 +68,8 @@ func TestService_Stop(t *testing.T) {
 	cfg := program(t, healthyScript)
 	s := begin(t, cfg)
 	s.Stop()
-	if err := s.Run(t.Context()); err != nil || countInLog(cfg.Dir, "bye") != 1 || len(s.Ends()) > 0 {
-		t.Errorf("%v; ends %v", err, s.Ends())
+	if err := s.Run(t.Context()); err != nil || countInLog(cfg.Dir, "bye") != 1 || len(s.Exits()) > 0 {
+		t.Errorf("%v; ends %v", err, s.Exits())
 	}
 }
 
@@ -77,7 +77,7 @@ func TestStart_neverReady(t *testing.T) {
 	t.Parallel()
 	try := func(t *testing.T, script string, within time.Duration, want string) error {
 		cfg := program(t, script)
-		cfg.Within = within
+		cfg.StartTimeout = within
 		if _, err := Start(t.Context(), cfg); err == nil || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), "service-1.log") {
 			return fmt.Errorf("%w, want %s and the log", err, want)
 		}
@@ -112,7 +112,7 @@ func TestService_restartsAfterCrash(t *testing.T) {
 	s := begin(t, cfg)
 	must.Do(t, os.WriteFile(filepath.Join(cfg.Dir, "full"), nil, 0o600))
 	eventually(t, "a second life", func() bool { return countInLog(cfg.Dir, "ready") > 1 })
-	if ends := s.Ends(); len(ends) == 0 || !strings.Contains(ends[0], "exit status 1: out of memory") {
+	if ends := s.Exits(); len(ends) == 0 || !strings.Contains(ends[0], "exit status 1: out of memory") {
 		t.Errorf("ends %v", ends)
 	}
 }
@@ -127,8 +127,8 @@ func TestService_leavesNoProcess(t *testing.T) {
 	s.Stop()
 	hard, stop := context.WithTimeout(t.Context(), 200*time.Millisecond)
 	defer stop()
-	if err := s.Run(hard); err != nil || len(s.Ends()) != 1 {
-		t.Errorf("%v; ends %v", err, s.Ends())
+	if err := s.Run(hard); err != nil || len(s.Exits()) != 1 {
+		t.Errorf("%v; ends %v", err, s.Exits())
 	}
 	eventually(t, "the end of its child", func() bool { return errors.Is(syscall.Kill(number, 0), syscall.ESRCH) })
 }
@@ -142,7 +142,7 @@ func TestService_recoversFromFaults(t *testing.T) {
 	}
 	eventually(t, "its second life", func() bool { return countInLog(cfg.Dir, "ready") == 2 })
 	release, releaseLast := s.Halt(), s.Halt()
-	eventually(t, "its end", func() bool { ended, _ := s.Broken(); return ended == 2 })
+	eventually(t, "its end", func() bool { ended, _ := s.FaultCounts(); return ended == 2 })
 	if s.Kill() {
 		t.Error("it runs while it is halted")
 	}
@@ -163,8 +163,8 @@ func TestService_recoversFromFaults(t *testing.T) {
 	if thawLast(); isStopped(number) {
 		t.Error("it stands still after the last fault")
 	}
-	if _, frozen := s.Broken(); frozen != 2 || len(s.Ends()) > 0 {
-		t.Errorf("%d frozen, ends %v", frozen, s.Ends())
+	if _, frozen := s.FaultCounts(); frozen != 2 || len(s.Exits()) > 0 {
+		t.Errorf("%d frozen, ends %v", frozen, s.Exits())
 	}
 }
 

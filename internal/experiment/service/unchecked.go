@@ -13,7 +13,7 @@ import (
 // Unchecked implements Done for a profile without service.done. The audit then knows only whether a
 // message has left the queues, and during the run only how many have.
 type Unchecked struct {
-	Records Records
+	Ledger Ledger
 
 	lastActivity time.Duration // when messages were last seen queued or being published
 	confirmed    int64
@@ -22,12 +22,12 @@ type Unchecked struct {
 
 // StatisticsLag is how far the broker's statistics may lag: channels report every 5 s, and when
 // they close.
-const StatisticsWithin = 6 * time.Second
+const StatisticsLag = 6 * time.Second
 
 // Ledger is the part of ledger.Ledger that Unchecked uses.
-type Records interface {
+type Ledger interface {
 	Counts() ledger.Counts
-	Lies(at time.Duration, depths ledger.Lying)
+	SetDepths(at time.Duration, depths ledger.QueueDepths)
 	Keep(n int, now time.Duration)
 }
 
@@ -41,31 +41,32 @@ type departures struct {
 // SetDepths passes queue depths on to the ledger. Unacked messages appear late in the statistics,
 // so one is assumed to be unacked until the queues have been idle for StatisticsLag. Only one
 // goroutine may call it, and not concurrently with Report.
-func (u *Unchecked) Lies(at time.Duration, depths ledger.Lying) {
-	n, c := depths.Waiting(), u.Records.Counts()
+func (u *Unchecked) SetDepths(at time.Duration, depths ledger.QueueDepths) {
+	n, c := depths.Waiting(), u.Ledger.Counts()
 	confirmed := c.Confirmed - c.Repeated
 	u.left = append(u.left, departures{at, confirmed - int64(n) - c.Parked})
 	if n > 0 || confirmed != u.confirmed {
 		u.lastActivity, u.confirmed = at, confirmed
 	}
-	if at-u.lastActivity < StatisticsWithin {
+	if at-u.lastActivity < StatisticsLag {
 		depths.Held = max(depths.Held, 1)
 	}
-	depths.Unwatched, depths.Parked = true, 0 // Keep counts parked messages as done
-	u.Records.Lies(at, depths)
-	u.Records.Keep(n, at)
+	depths.CountsOnly, depths.Parked = true, 0 // Keep counts parked messages as done
+	u.Ledger.SetDepths(at, depths)
+	u.Ledger.Keep(n, at)
 }
 
 // Poll implements Done.
-func (*Unchecked) Look(context.Context, bool) ([]Row, error) { return nil, nil }
+func (*Unchecked) Poll(context.Context, bool) ([]Row, error) { return nil, nil }
 
 // Audit implements Done.
 func (*Unchecked) Audit(_ context.Context, truth *ledger.Truth) error {
-	truth.Unwatched()
+	truth.Unchecked()
 	return nil
 }
 
-// Report implements Done. Without a history from the wire, the settled rate comes from the depths of the queues.
+// Report implements Done. Without a history from the wire, the settled rate comes from the depths
+// of the queues.
 func (u *Unchecked) Report(o *part.Outcome, res *result.Result, f *verdict.Findings) {
 	r := &res.Rates
 	for _, p := range res.Phases {

@@ -20,27 +20,29 @@ type spyLedger struct {
 
 func (k *spyLedger) Counts() ledger.Counts { return k.counts }
 
-func (k *spyLedger) Lies(_ time.Duration, depths ledger.Lying) { k.held = append(k.held, depths.Held) }
+func (k *spyLedger) SetDepths(_ time.Duration, depths ledger.QueueDepths) {
+	k.held = append(k.held, depths.Held)
+}
 
 func (k *spyLedger) Keep(n int, _ time.Duration) { k.left = append(k.left, n) }
 
 func TestUnchecked_countsDepartures(t *testing.T) {
 	t.Parallel()
 	k := &spyLedger{Ledger: ledger.New(nil, 0, 0)}
-	u := &Unchecked{Records: k}
+	u := &Unchecked{Ledger: k}
 	for _, seen := range []struct {
 		at                time.Duration
 		confirmed, parked int64
-		where             ledger.Lying
+		where             ledger.QueueDepths
 	}{
-		{time.Second, 5, 0, ledger.Lying{Ready: 2, Held: 1}},
-		{2 * time.Second, 10, 0, ledger.Lying{Ready: 2, Held: 1, Tiers: map[string]int{"5s": 4}, Parked: 2}},
-		{4 * time.Second, 60, 2, ledger.Lying{Parked: 9}},
-		{9 * time.Second, 60, 2, ledger.Lying{}},
-		{10 * time.Second, 60, 2, ledger.Lying{}}, // by now the statistics would show an unacked message
+		{time.Second, 5, 0, ledger.QueueDepths{Ready: 2, Held: 1}},
+		{2 * time.Second, 10, 0, ledger.QueueDepths{Ready: 2, Held: 1, Tiers: map[string]int{"5s": 4}, Parked: 2}},
+		{4 * time.Second, 60, 2, ledger.QueueDepths{Parked: 9}},
+		{9 * time.Second, 60, 2, ledger.QueueDepths{}},
+		{10 * time.Second, 60, 2, ledger.QueueDepths{}}, // by now the statistics would show an unacked message
 	} {
 		k.counts = ledger.Counts{Confirmed: seen.confirmed, Parked: seen.parked}
-		u.Lies(seen.at, seen.where)
+		u.SetDepths(seen.at, seen.where)
 	}
 	if left, held := []int{3, 7, 0, 0, 0}, []int{1, 1, 1, 1, 0}; !slices.Equal(k.left, left) || !slices.Equal(k.held, held) {
 		t.Errorf("left on the path %v, held %v; want %v and %v", k.left, k.held, left, held)

@@ -27,7 +27,7 @@ type Vhost struct {
 	mu           sync.Mutex // guards all below, and is held during a poll
 	layout       admin.Layout
 	listedAt     time.Time
-	last         Census
+	last         Snapshot
 	polledAt     time.Time
 	pollDuration time.Duration         // duration of the last poll
 	transient    map[string]bool       // exclusive and auto-delete queues that had or expected messages at the last poll
@@ -38,7 +38,7 @@ type Vhost struct {
 // VhostConfig configures a Vhost.
 type VhostConfig struct {
 	Run     string
-	Site    VhostSite
+	Admin   VhostAdmin
 	Work    string                  // the queue that the profile names
 	Named   map[string]ledger.Place // queues with a fixed role; they need not exist
 	Own     []string                // spillway's own queues, which are ignored
@@ -47,14 +47,14 @@ type VhostConfig struct {
 }
 
 // VhostAdmin is the part of admin.Namespace that a Vhost uses.
-type VhostSite interface {
-	Site
+type VhostAdmin interface {
+	QueueStats
 	admin.Lister
 	admin.Peeker
 }
 
 // Snapshot holds the counts of all queues of the virtual host at one poll.
-type Census []Count
+type Snapshot []Count
 
 // Count is the number of messages in one queue.
 type Count struct {
@@ -92,14 +92,15 @@ func (v *Vhost) Observe(e *wiretap.Event) {
 	}
 }
 
-// A listing is three requests to the management API. It is repeated after listEvery, or after listAfterDeclare if a queue was declared.
+// A listing is three requests to the management API. It is repeated after listEvery, or after
+// listAfterDeclare if a queue was declared.
 const (
 	listEvery        = 5 * time.Second
 	listAfterDeclare = 500 * time.Millisecond
 )
 
 // Poll counts the messages in every queue. maxAge bounds the age of the list of queues.
-func (v *Vhost) Poll(ctx context.Context, maxAge time.Duration) (Census, error) {
+func (v *Vhost) Poll(ctx context.Context, maxAge time.Duration) (Snapshot, error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	start := time.Now()
@@ -136,7 +137,7 @@ func (v *Vhost) list(ctx context.Context, maxAge time.Duration) error {
 	if !due {
 		return nil
 	}
-	layout, err := v.cfg.Site.Layout(ctx)
+	layout, err := v.cfg.Admin.Layout(ctx)
 	if err != nil {
 		return err
 	}
@@ -156,13 +157,13 @@ func (v *Vhost) evidence() *evidence {
 func (v *Vhost) count(ctx context.Context, q admin.Queue, exact map[string]int) (c Count, err error) {
 	if q.Exclusive {
 		c.Unreadable = "is exclusive"
-		c.Unacked, err = v.cfg.Site.Total(ctx, q.Name)
+		c.Unacked, err = v.cfg.Admin.Total(ctx, q.Name)
 		return c, err
 	}
-	depth, err := v.cfg.Site.Depth(ctx, q.Name)
-	if errors.Is(err, broker.ErrRightMissing) || errors.Is(err, admin.ErrExclusive) {
+	depth, err := v.cfg.Admin.Depth(ctx, q.Name)
+	if errors.Is(err, broker.ErrPermissionDenied) || errors.Is(err, admin.ErrExclusive) {
 		c.Unreadable = "denies access"
-		c.Unacked, err = v.cfg.Site.Total(ctx, q.Name)
+		c.Unacked, err = v.cfg.Admin.Total(ctx, q.Name)
 		return c, err
 	}
 	if err != nil {
@@ -179,10 +180,10 @@ func (v *Vhost) count(ctx context.Context, q admin.Queue, exact map[string]int) 
 		c.Unacked = exact[q.Name]
 	case q.AutoDelete:
 		var total int
-		total, err = v.cfg.Site.Total(ctx, q.Name)
+		total, err = v.cfg.Admin.Total(ctx, q.Name)
 		c.Unacked = max(0, total-c.Ready)
 	case depth.Consumers > 0:
-		traffic, _ := v.cfg.Site.Traffic(ctx, q.Name) // without statistics, unacked messages are unknown
+		traffic, _ := v.cfg.Admin.Traffic(ctx, q.Name) // without statistics, unacked messages are unknown
 		c.Unacked = traffic.Unacked
 	}
 	return c, err
@@ -213,7 +214,7 @@ func (v *Vhost) Peek(ctx context.Context, queue string) ([]admin.Stored, error) 
 	v.mu.Lock()
 	v.peeked[queue] = peekResult{}
 	v.mu.Unlock()
-	return v.cfg.Site.Peek(ctx, queue)
+	return v.cfg.Admin.Peek(ctx, queue)
 }
 
 // Pending returns what a drain has to wait for: the ready messages on the path, and all others in
@@ -231,7 +232,7 @@ func (v *Vhost) Pending(ctx context.Context) (path, others int, err error) {
 	return path, others, err
 }
 
-func (c Census) pending() (path, others int) {
+func (c Snapshot) pending() (path, others int) {
 	for _, q := range c {
 		switch {
 		case q.Role == ledger.InParking, q.Stream:
@@ -256,7 +257,7 @@ func (v *Vhost) Parked(ctx context.Context) map[int64]struct{} {
 			continue
 		}
 		if v.peeked[q.Name].depth != q.Ready {
-			found, _ := v.cfg.Site.Peek(ctx, q.Name) // the audit finds what this misses
+			found, _ := v.cfg.Admin.Peek(ctx, q.Name) // the audit finds what this misses
 			p := peekResult{depth: q.Ready}
 			for _, m := range found {
 				p.sequences = append(p.sequences, m.Sequence(v.cfg.Run))
@@ -289,7 +290,8 @@ func (v *Vhost) Unreadable() (places []string) {
 	return places
 }
 
-// DeadLettering returns the queues whose dead letters have a route to a queue, as of the last poll. A nil Vhost knows none.
+// DeadLettering returns the queues whose dead letters have a route to a queue, as of the last poll.
+// A nil Vhost knows none.
 func (v *Vhost) DeadLettering() map[string]bool {
 	if v == nil {
 		return nil

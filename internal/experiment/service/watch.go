@@ -37,13 +37,13 @@ type Watcher struct {
 
 // WatcherConfig configures a Watcher.
 type WatcherConfig struct {
-	Service  *Service
-	Done     Done
-	Base     *event.Clock
-	Observer event.WorkObserver
-	Plan     *topology.Plan                              // the service's queues
-	Lies     func(at time.Duration, depths ledger.Lying) // see ledger.Ledger.SetDepths
-	Left     func(seq int64, expected bool)              // see ledger.Ledger.Left; nil without a proxy
+	Service   *Service
+	Done      Done
+	Base      *event.Clock
+	Observer  event.WorkObserver
+	Plan      *topology.Plan                                    // the service's queues
+	SetDepths func(at time.Duration, depths ledger.QueueDepths) // see ledger.Ledger.SetDepths
+	Left      func(seq int64, expected bool)                    // see ledger.Ledger.Left; nil without a proxy
 }
 
 // message is the state of a message that has no result yet. Times are 0 until the event has
@@ -118,19 +118,19 @@ func (p parkingObserver) Parked(e event.Parked) {
 }
 
 // SetDepths passes the broker's queue depths on to the ledger.
-func (w *Watcher) Lies(at time.Duration, depths ledger.Lying) {
+func (w *Watcher) SetDepths(at time.Duration, depths ledger.QueueDepths) {
 	if w.unchecked != nil && !w.Polled().Wire {
-		w.unchecked.Lies(at, depths)
+		w.unchecked.SetDepths(at, depths)
 		return
 	}
-	w.cfg.Lies(at, depths)
+	w.cfg.SetDepths(at, depths)
 }
 
-// Polled returns what the ledger cannot know from events; see ledger.Ledger.Watch.
-func (w *Watcher) Polled() ledger.Polled {
+// Polled returns what the ledger cannot know from events; see ledger.Ledger.SetPoller.
+func (w *Watcher) Polled() ledger.PollState {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	p := ledger.Polled{Wire: w.onWire(), Unreported: len(w.wire.unreported), Working: w.wire.working, Copied: w.wire.copied}
+	p := ledger.PollState{Wire: w.onWire(), Unreported: len(w.wire.unreported), Working: w.wire.working, Copied: w.wire.copied}
 	if !w.polledAt.IsZero() && w.unchecked == nil {
 		p.Lag = time.Since(w.polledAt)
 	}
@@ -151,7 +151,7 @@ func pauseAfter(took time.Duration) time.Duration { return min(pauseFactor*took,
 
 // Start implements part.Part.
 func (w *Watcher) Start(hard context.Context) error {
-	w.polling.Begin(hard, func(ctx context.Context) {
+	w.polling.Start(hard, func(ctx context.Context) {
 		for {
 			start := time.Now()
 			w.poll(ctx, false)
@@ -165,7 +165,7 @@ func (w *Watcher) Start(hard context.Context) error {
 
 // Finish implements part.Part. The service has exited, so this poll sees its last results.
 func (w *Watcher) Finish(ctx context.Context) {
-	w.polling.End()
+	w.polling.Stop()
 	w.awaitDisconnect(ctx)
 	w.CheckConnected()
 	w.poll(ctx, true)
@@ -175,7 +175,7 @@ func (w *Watcher) Finish(ctx context.Context) {
 // audit.
 func (w *Watcher) poll(ctx context.Context, last bool) {
 	start := time.Now()
-	rows, err := w.cfg.Done.Look(ctx, last)
+	rows, err := w.cfg.Done.Poll(ctx, last)
 	w.pollSucceeded, w.firstErr = w.pollSucceeded || err == nil, cmp.Or(w.firstErr, err)
 	for _, r := range rows {
 		w.handled(r)
@@ -270,7 +270,7 @@ func (w *Watcher) resolve(m *message, problems ledger.Problem, o *part.Outcome) 
 
 // Report implements part.Part.
 func (w *Watcher) Report(o *part.Outcome, res *result.Result, f *verdict.Findings) {
-	for _, how := range w.cfg.Service.Ends() {
+	for _, how := range w.cfg.Service.Exits() {
 		f.Warn("service-ended", "%s", how)
 	}
 	if !w.pollSucceeded && w.firstErr != nil {
@@ -285,6 +285,6 @@ func (w *Watcher) Report(o *part.Outcome, res *result.Result, f *verdict.Finding
 
 // Close implements part.Part.
 func (w *Watcher) Close() {
-	w.polling.End()
+	w.polling.Stop()
 	w.cfg.Done.Close()
 }

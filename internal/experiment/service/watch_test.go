@@ -18,7 +18,7 @@ type fakeDone struct {
 	poll func(ctx context.Context) ([]Row, error)
 }
 
-func (d *fakeDone) Look(ctx context.Context, _ bool) ([]Row, error) { return d.poll(ctx) }
+func (d *fakeDone) Poll(ctx context.Context, _ bool) ([]Row, error) { return d.poll(ctx) }
 func (*fakeDone) Close()                                            {}
 
 // workTotals sums the work events.

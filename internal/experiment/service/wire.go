@@ -21,7 +21,7 @@ type wire struct {
 
 	unreported      map[int64]*message // settled with the broker, and neither done, parked nor in a known tier
 	lastHandled     time.Duration      // latest delivery among the messages that are done
-	working, copied time.Duration      // see ledger.Polled
+	working, copied time.Duration      // see ledger.PollState
 	acked           []int64            // if effects are not checked: messages to resolve, in ack order
 }
 
@@ -115,7 +115,8 @@ func (w *Watcher) delivered(e *wiretap.Event, m *message, at time.Duration) {
 	}
 }
 
-// settled handles the end of a delivery: an ack, also an automatic one, a reject, or the loss of its channel.
+// settled handles the end of a delivery: an ack, also an automatic one, a reject, or the loss of
+// its channel.
 func (w *Watcher) settled(e *wiretap.Event, m *message, at, delivered time.Duration) {
 	if !w.wire.routes.delays(e.Queue) { // a delay queue only forwards the message
 		m.settled = at
@@ -261,7 +262,8 @@ func (w *Watcher) connections() int {
 	return w.wire.connected
 }
 
-// CheckConnected marks the wire as incomplete if no connection has passed the proxy. Call it when the service must have connected.
+// CheckConnected marks the wire as incomplete if no connection has passed the proxy. Call it when
+// the service must have connected.
 func (w *Watcher) CheckConnected() {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -29,7 +29,7 @@ func play(t *testing.T, mode, steps string) *scenario {
 	t.Helper()
 	s := &scenario{ledger: ledger.New([]string{"5s"}, 0, 0), delivered: map[string]time.Time{}}
 	cfg := WatcherConfig{
-		Base: event.NewClock(), Observer: s.ledger, Lies: s.ledger.Lies, Left: s.ledger.Left,
+		Base: event.NewClock(), Observer: s.ledger, SetDepths: s.ledger.SetDepths, Left: s.ledger.Left,
 		Plan: &topology.Plan{Work: "work", Tiers: []topology.Tier{{Name: "5s", Queues: []topology.TierQueue{{Queue: "retry", Delay: 5 * time.Second}}}}},
 		Done: &fakeDone{poll: func(context.Context) ([]Row, error) { return s.rows, nil }},
 	}
@@ -37,11 +37,11 @@ func play(t *testing.T, mode, steps string) *scenario {
 	case "outside":
 		cfg.Left = nil
 	case "unchecked":
-		cfg.Done = &Unchecked{Records: s.ledger}
+		cfg.Done = &Unchecked{Ledger: s.ledger}
 	}
 	s.Watcher = NewWatcher(cfg)
-	s.ledger.Watch(s.Polled)
-	s.Lies(0, ledger.Lying{})
+	s.ledger.SetPoller(s.Polled)
+	s.SetDepths(0, ledger.QueueDepths{})
 	load := event.Load{s.ledger, s.Watcher}
 	load.Arrived(event.Arrival{})
 	load.Settled(event.Settled{Outcome: broker.Confirmed, Final: true})

@@ -46,15 +46,15 @@ func (t *Traces) Report(o *part.Outcome, res *result.Result, f *verdict.Findings
 		}
 	})
 	res.Traces = &result.Traces{
-		Every: t.cfg.Every, Made: sum.Made, LeftOut: sum.LeftOut, UnsentSpans: sum.Unsent, Messages: make([]result.TracedMessage, len(sum.Named)),
+		Every: t.cfg.Every, Made: sum.Traced, LeftOut: sum.Dropped, UnsentSpans: sum.Unsent, Messages: make([]result.TracedMessage, len(sum.Examples)),
 	}
-	for i, m := range sum.Named {
+	for i, m := range sum.Examples {
 		res.Traces.Messages[i] = result.TracedMessage{Why: m.Why, Seq: m.Seq, MessageID: m.MessageID, TraceID: m.TraceID, Reason: m.Reason}
 		if m.Took > 0 {
 			res.Traces.Messages[i].Seconds = result.Seconds(m.Took)
 		}
 	}
 	if sum.Unsent > 0 {
-		f.Warn("traces-unsent", "%v did not accept %d of %d spans: %v", t.cfg.Endpoint, sum.Unsent, sum.Sent+sum.Unsent, sum.Why)
+		f.Warn("traces-unsent", "%v did not accept %d of %d spans: %v", t.cfg.Endpoint, sum.Unsent, sum.Sent+sum.Unsent, sum.Err)
 	}
 }

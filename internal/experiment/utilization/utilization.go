@@ -74,7 +74,7 @@ const sampleTimeout = 5 * time.Second
 
 // Start implements part.Part.
 func (m *Meter) Start(hard context.Context) error {
-	m.sampling.Begin(hard, func(ctx context.Context) {
+	m.sampling.Start(hard, func(ctx context.Context) {
 		var group sync.WaitGroup
 		group.Go(func() { m.every(ctx, levelInterval, m.sampleLevels) })
 		if m.cfg.Flow != nil {
@@ -162,10 +162,10 @@ func (m *Meter) Measure(_ context.Context, at time.Duration) {
 }
 
 // Finish implements part.Part.
-func (m *Meter) Finish(context.Context) { m.sampling.End() }
+func (m *Meter) Finish(context.Context) { m.sampling.Stop() }
 
 // Close implements part.Part.
-func (m *Meter) Close() { m.sampling.End() }
+func (m *Meter) Close() { m.sampling.Stop() }
 
 // Report implements part.Part.
 func (m *Meter) Report(_ *part.Outcome, res *result.Result, _ *verdict.Findings) {

@@ -22,7 +22,7 @@ import (
 const role child.Role = "worker"
 
 // IsChild reports whether this process was started as a worker process.
-func IsChild() bool { return role.IsOurs() }
+func IsChild() bool { return role.IsCurrent() }
 
 // RunChild is the main function of a worker process, and returns its exit code.
 func RunChild() int {

@@ -24,7 +24,7 @@ type Group struct {
 	workers   *profile.Workers
 	poolStats func() postgres.PoolStats // for the pool in this process
 
-	remote    Elsewhere  // same as runner; nil for in-process workers
+	remote    Remote     // same as runner; nil for in-process workers
 	processes *Processes // same as runner; nil unless they are child processes
 	service   *Service   // same as runner; nil unless they are in-process
 	scaler    *scaler    // nil without autoscaling
@@ -40,7 +40,7 @@ type runner interface {
 }
 
 // Remote runs workers in other processes.
-type Elsewhere interface {
+type Remote interface {
 	runner
 	// Synchronise waits until the processes have adopted the run's clock, or ctx is done.
 	Synchronise(ctx context.Context)
@@ -59,7 +59,7 @@ type GroupConfig struct {
 
 	// NewRemote creates workers in other instances, one share each. If it is nil, worker processes
 	// are children of this one.
-	Elsewhere func(shares []WorkerConfig) Elsewhere
+	NewRemote func(shares []WorkerConfig) Remote
 
 	// For child processes, which open their own connections.
 	Broker   open.Address
@@ -73,8 +73,8 @@ type GroupConfig struct {
 func NewGroup(c GroupConfig) (*Group, error) {
 	g := &Group{workers: &c.Workers.Workers, poolStats: c.PoolStats}
 	if n := c.Workers.Workers.Processes; n > 0 {
-		if c.Elsewhere != nil {
-			g.remote = c.Elsewhere(c.Workers.split(n))
+		if c.NewRemote != nil {
+			g.remote = c.NewRemote(c.Workers.split(n))
 		} else {
 			g.processes = newProcesses(&c)
 			g.remote = g.processes
@@ -89,20 +89,20 @@ func NewGroup(c GroupConfig) (*Group, error) {
 }
 
 // External is a user's service, which can only be run and stopped.
-type Others interface {
+type External interface {
 	Run(ctx context.Context) error
 	Stop()
 }
 
 // external adapts an External to runner. It cannot simulate failures.
-type external struct{ Others }
+type external struct{ External }
 
 func (external) Open(service.Shares) {}
 func (external) Close()              {}
 func (external) Simulated() int64    { return 0 }
 
 // GroupOf returns a Group that runs a user's service.
-func GroupOf(w Others) *Group { return &Group{runner: external{w}, workers: &profile.Workers{}} }
+func GroupOf(w External) *Group { return &Group{runner: external{w}, workers: &profile.Workers{}} }
 
 // Run runs the workers until Stop is called and their deliveries are settled. Cancelling ctx aborts
 // them.
@@ -149,7 +149,7 @@ func (g *Group) Freeze(ctx context.Context) (silent func() time.Duration, releas
 }
 
 // ObserveDepth passes the number of ready messages to the autoscaler. The monitor calls it.
-func (g *Group) Waiting(at time.Duration, ready int) { g.scaler.observe(at, ready) }
+func (g *Group) ObserveDepth(at time.Duration, ready int) { g.scaler.observe(at, ready) }
 
 // Count returns the current number of workers. Call it only from the goroutine that calls
 // ObserveDepth.

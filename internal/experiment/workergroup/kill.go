@@ -42,14 +42,14 @@ func (p *Processes) nextSlot() *slot {
 }
 
 // ErrNoProcess is returned by Freeze when no worker process is running.
-var ErrNobody = errors.New("no worker process is running")
+var ErrNoProcess = errors.New("no worker process is running")
 
 // Freeze sends SIGSTOP to the process of the next slot, once it is consuming. silent returns how
 // long it has not reported (see silence), and release resumes it.
 func (p *Processes) Freeze(ctx context.Context) (silent func() time.Duration, release func() error, err error) {
 	c := p.nextSlot().awaitConsuming(ctx)
 	if c == nil {
-		return nil, nil, ErrNobody
+		return nil, nil, ErrNoProcess
 	}
 	c.freezing.Lock()
 	defer c.freezing.Unlock()

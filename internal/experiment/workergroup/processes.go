@@ -138,7 +138,7 @@ func (p *Processes) runOnce(ctx context.Context, s *slot, first bool) (killed bo
 	err = errors.Join(p.readReports(s, c, &held), c.wait())
 	p.charge(c)
 	s.vacate()
-	held.LetGo(p.deps.Observer, p.deps.Base.Now())
+	held.ReleaseAll(p.deps.Observer, p.deps.Base.Now())
 	return c.killed.Load(), err
 }
 

@@ -72,7 +72,7 @@ func newReporter(w io.Writer) *reporter {
 // forever. The process is about to be killed, and must not settle a message with the broker without
 // the parent knowing the result.
 func (r *reporter) sendLast(at reached) {
-	r.Hold()
+	r.Freeze()
 	_ = r.flush(report{Reached: &at}) // fails only if the parent is gone
 }
 
@@ -90,5 +90,5 @@ func (r *reporter) flush(with report) error {
 
 // run sends events as they occur, until done is closed.
 func (r *reporter) run(done <-chan struct{}) {
-	r.Pass(done, func() { _ = r.flush(report{}) }) // as in sendLast
+	r.Run(done, func() { _ = r.flush(report{}) }) // as in sendLast
 }

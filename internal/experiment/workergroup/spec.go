@@ -62,7 +62,7 @@ func ConfigOf(p *profile.Profile, plan *topology.Plan) WorkerConfig {
 	if p.Topology.ParkVia == "reject" {
 		c.Park = workers.ParkByReject
 	}
-	if p.WatchesOrder() {
+	if p.ChecksOrder() {
 		c.Order = p.Order
 	}
 	return c
@@ -107,7 +107,7 @@ func (s *Service) Command() *effect.Command {
 // NewService creates the workers of one process.
 func NewService(s *WorkerConfig, in Deps) (*Service, error) {
 	w := &s.Workers
-	times, err := settings.Service(w.Service, s.Seed)
+	times, err := settings.ServiceTime(w.Service, s.Seed)
 	if err != nil {
 		return nil, fmt.Errorf("service time: %w", err)
 	}

@@ -10,10 +10,10 @@ import (
 // Hint explains how to percent-encode names and passwords in a URI.
 const Hint = "in user, password and names write / as %2F, ? as %3F, # as %23, @ as %40 and % as %25"
 
-// Torn reports whether a URI would be split in the wrong place because it contains an unencoded
-// reserved character. Parsers accept such a URI: amqp://user:12/34@host yields the host "user" and
-// the path "34@host", so printing those leaks the password.
-func Torn(uri string) bool {
+// NeedsEscaping reports whether a URI would be split in the wrong place because it contains an
+// unencoded reserved character. Parsers accept such a URI: amqp://user:12/34@host yields the host
+// "user" and the path "34@host", so printing those leaks the password.
+func NeedsEscaping(uri string) bool {
 	_, rest, _ := strings.Cut(uri, "://")
 	end := strings.IndexAny(rest, "/?#")
 	if end < 0 {

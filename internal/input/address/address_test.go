@@ -28,7 +28,7 @@ func TestTorn(t *testing.T) {
 		"host=h password=a/b@c":                   false,
 		"":                                        false,
 	} {
-		if got := address.Torn(uri); got != want {
+		if got := address.NeedsEscaping(uri); got != want {
 			t.Errorf("Torn(%q) = %v", uri, got)
 		}
 	}

@@ -12,7 +12,7 @@ var (
 	ErrNumber = errors.New("uses points and commas inconsistently; use one decimal mark in all numbers")
 	// ErrAmbiguousNumber is returned for 1,500 or 1.500 when the decimal mark is unknown, so that the
 	// number could be 1500 or 1.5.
-	ErrTwoNumbers = errors.New("can be read as")
+	ErrAmbiguousNumber = errors.New("can be read as")
 )
 
 // Numbers parses the numbers of one column, which share a decimal mark: a point as in 1,200.75, or
@@ -51,7 +51,7 @@ func (n *Numbers) Plain(text string) (string, error) {
 	switch {
 	case mark == 0 && n.Mark == 0:
 		whole := withoutMarks.Replace(digits)
-		return "", fmt.Errorf("%s %w %s and as %s; write one of these", text, ErrTwoNumbers, whole, strings.Replace(digits, ",", ".", 1)+"0")
+		return "", fmt.Errorf("%s %w %s and as %s; write one of these", text, ErrAmbiguousNumber, whole, strings.Replace(digits, ",", ".", 1)+"0")
 	case mark == 0:
 		mark = n.Mark
 	case n.Mark == 0:

@@ -25,7 +25,7 @@ var (
 	// ErrQuotes is returned for unbalanced quotes.
 	ErrQuotes = errors.New("unbalanced quotation mark; put one at each end of a quoted cell, and double each one inside it")
 	// ErrAmbiguousSeparator is returned when a table's commas could be separators or decimal marks.
-	ErrTwoReadings = errors.New("may be two cells or a number with a decimal comma; begin the file with a line sep=, for cells, or sep=; for numbers")
+	ErrAmbiguousSeparator = errors.New("may be two cells or a number with a decimal comma; begin the file with a line sep=, for cells, or sep=; for numbers")
 )
 
 // Table reads delimited rows as spreadsheets, databases and people write them: separated by commas,
@@ -47,24 +47,24 @@ type Row struct {
 	Cells []string // trimmed
 
 	table  *Table
-	places []PlaceError // cell positions; set only in a clone
+	places []PositionError // cell positions; set only in a clone
 }
 
 // Clone returns a copy that stays valid after Next.
 func (r *Row) Clone() Row {
-	kept := Row{Line: r.Line, Cells: slices.Clone(r.Cells), places: make([]PlaceError, len(r.Cells))}
+	kept := Row{Line: r.Line, Cells: slices.Clone(r.Cells), places: make([]PositionError, len(r.Cells))}
 	for i := range r.Cells {
 		kept.places[i] = r.place(i)
 	}
 	return kept
 }
 
-func (r *Row) place(cell int) PlaceError {
+func (r *Row) place(cell int) PositionError {
 	if r.places != nil {
 		return r.places[cell]
 	}
 	line, column := r.table.rows.FieldPos(cell)
-	return PlaceError{Line: line + r.table.skipped, Column: column}
+	return PositionError{Line: line + r.table.skipped, Column: column}
 }
 
 // NewTable returns a Table that reads from any encoding that Text accepts. Next reports errors.
@@ -137,7 +137,7 @@ func trim(cells []string) (content bool) {
 // At wraps err with the position of a cell (0-based).
 func (r *Row) At(cell int, err error) error {
 	if cell >= len(r.Cells) {
-		return &PlaceError{Line: r.Line, Err: err}
+		return &PositionError{Line: r.Line, Err: err}
 	}
 	place := r.place(cell)
 	place.Err = err
@@ -149,7 +149,7 @@ func (t *Table) translateError(row *Row, err error) error {
 	var parse *csv.ParseError
 	switch {
 	case errors.Is(err, errLongRow):
-		t.err = &PlaceError{Line: max(row.Line, t.last+1), Err: ErrQuotes}
+		t.err = &PositionError{Line: max(row.Line, t.last+1), Err: ErrQuotes}
 		return t.err
 	case !errors.As(err, &parse):
 		t.err = err
@@ -158,9 +158,9 @@ func (t *Table) translateError(row *Row, err error) error {
 	trim(row.Cells)
 	row.Line = parse.StartLine + t.skipped
 	if parse.StartLine != parse.Line { // parsing failed far past the stray quote
-		return &PlaceError{Line: row.Line, Err: ErrQuotes}
+		return &PositionError{Line: row.Line, Err: ErrQuotes}
 	}
-	return &PlaceError{Line: row.Line, Column: parse.Column, Err: ErrQuotes}
+	return &PositionError{Line: row.Line, Column: parse.Column, Err: ErrQuotes}
 }
 
 var errLongRow = fmt.Errorf("row is longer than %d bytes", maxRow)
@@ -218,7 +218,7 @@ func separatorOf(sample string) (rune, error) {
 	case best != 0:
 		return rune(best), nil
 	case open > 0 && !single:
-		return ',', &PlaceError{Line: open, Err: ErrTwoReadings}
+		return ',', &PositionError{Line: open, Err: ErrAmbiguousSeparator}
 	case open > 0:
 		return ';', nil
 	default:

@@ -59,15 +59,15 @@ func TestTable_errorPosition(t *testing.T) {
 		line, column int
 		want         error
 	}{
-		"whole numbers that may be one":   {"\n0,512\n1,480\n", 2, 0, textfile.ErrTwoReadings},
-		"the same, longer than is looked": {strings.Repeat("0,512\n", 20_000), 1, 0, textfile.ErrTwoReadings},
+		"whole numbers that may be one":   {"\n0,512\n1,480\n", 2, 0, textfile.ErrAmbiguousSeparator},
+		"the same, longer than is looked": {strings.Repeat("0,512\n", 20_000), 1, 0, textfile.ErrAmbiguousSeparator},
 		"a mark within a cell":            {"a,b\n1,5\" disk\n", 2, 4, textfile.ErrQuotes},
 		"a mark that is never closed":     {"a,b\n1,\"x\n2,y\n", 2, 0, textfile.ErrQuotes},
 		"the same in a long file":         {"a,b\n1,\"x\n" + strings.Repeat("2,"+strings.Repeat("y", 1000)+"\n", 2000), 2, 0, textfile.ErrQuotes},
 		"a line without end":              {"a,b\n" + strings.Repeat("x", 100_000), 2, 0, textfile.ErrLongLine},
 	} {
 		_, err := rows(row.text)
-		place := new(textfile.PlaceError)
+		place := new(textfile.PositionError)
 		if !errors.Is(err, row.want) || !errors.As(err, &place) || place.Line != row.line || place.Column != row.column {
 			t.Errorf("%s: %v, want line %d, column %d: %v", name, err, row.line, row.column, row.want)
 		}

@@ -21,17 +21,17 @@ import (
 )
 
 // ErrNotText is returned for a known binary format.
-var ErrNoText = errors.New("is not plain text")
+var ErrNotText = errors.New("is not plain text")
 
 // PositionError is an error at a position in a file.
-type PlaceError struct {
+type PositionError struct {
 	Line   int // 1-based
 	Column int // in bytes, 1-based; 0 means the whole line
 	Err    error
 }
 
 // Error implements error.
-func (e *PlaceError) Error() string {
+func (e *PositionError) Error() string {
 	if e.Column == 0 {
 		return fmt.Sprintf("line %d: %v", e.Line, e.Err)
 	}
@@ -39,7 +39,7 @@ func (e *PlaceError) Error() string {
 }
 
 // Unwrap returns the underlying error.
-func (e *PlaceError) Unwrap() error { return e.Err }
+func (e *PositionError) Unwrap() error { return e.Err }
 
 // Text returns a reader that converts UTF-8, UTF-16 or UTF-32 to UTF-8 without a byte order mark,
 // and CRLF or CR line endings to LF. Invalid UTF-8 is passed through for the caller to handle.
@@ -48,7 +48,7 @@ func Text(from io.Reader) io.Reader {
 	in := bufio.NewReader(from)
 	head, _ := in.Peek(magicBytes) // Read returns the error again
 	if kind := binaryFormat(head); kind != "" {
-		return errReader{fmt.Errorf("%w but %s", ErrNoText, kind)}
+		return errReader{fmt.Errorf("%w but %s", ErrNotText, kind)}
 	}
 	if bytes.HasPrefix(head, []byte(bomUTF8)) {
 		_, _ = in.Discard(len(bomUTF8)) // cannot fail: already peeked
@@ -202,7 +202,7 @@ func (l *lineReader) Read(p []byte) (int, error) {
 		l.line++
 		l.rest, l.err = l.from.ReadSlice('\n')
 		if errors.Is(l.err, bufio.ErrBufferFull) {
-			l.rest, l.err = nil, &PlaceError{Line: l.line, Err: ErrLongLine}
+			l.rest, l.err = nil, &PositionError{Line: l.line, Err: ErrLongLine}
 		}
 		if len(l.rest) > 0 {
 			l.rest = l.rewrite(l.rest)

@@ -48,7 +48,7 @@ func TestText_keepsShortAndInvalidInput(t *testing.T) {
 func TestText_rejectsBinaryFormats(t *testing.T) {
 	t.Parallel()
 	_, err := textfile.Bytes([]byte("PK\x03\x04\x14\x00"))
-	if !errors.Is(err, textfile.ErrNoText) || !strings.Contains(err.Error(), "save the sheet as CSV") {
+	if !errors.Is(err, textfile.ErrNotText) || !strings.Contains(err.Error(), "save the sheet as CSV") {
 		t.Errorf("error %v, want that it is a workbook, and what to do", err)
 	}
 }

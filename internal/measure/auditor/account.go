@@ -92,7 +92,7 @@ const commonFigures = 11
 
 // Diff compares the account with the run's own. It returns a readable line with the figures that
 // differ, or "" if none does.
-func (a *Account) Against(r *result.Result) string {
+func (a *Account) Diff(r *result.Result) string {
 	theirs := figuresOf(r)
 	a.resolveUnaudited(theirs, r.Messages.NotAudited)
 	var parts []string

@@ -43,16 +43,16 @@ func TestAccount_precedence(t *testing.T) {
 	theirs := result.Result{Messages: result.Messages{
 		Offered: 12, Confirmed: 8, Applied: 2, Refused: 1, Ignored: 1, Parked: 1, QueuedAtEnd: 2, Lost: 1, NotAudited: 1, DuplicateEffects: 1, MissingEffects: 1,
 	}, Publish: result.Publish{OrdersWithoutEvent: new(int64(1))}}
-	if differs := a.Against(&theirs); differs != "" {
+	if differs := a.Diff(&theirs); differs != "" {
 		t.Errorf("the same account differs: %s", differs)
 	}
 	theirs.Messages.QueuedAtEnd, theirs.Messages.Lost, theirs.Messages.NotAudited = 1, 0, 3
-	if differs := a.Against(&theirs); differs != "" {
+	if differs := a.Diff(&theirs); differs != "" {
 		t.Errorf("what the run could not audit differs: %s", differs)
 	}
 	theirs.Messages.Confirmed, theirs.Messages.QueuedAtEnd, theirs.Messages.NotAudited = 7, 2, 0
 	const other = "confirmed: 8 and not 7 (x-seq [0 1 2 3 4]), lost: 2 and not 0 (x-seq [7 8 9])"
-	if differs := a.Against(&theirs); differs != other {
+	if differs := a.Diff(&theirs); differs != other {
 		t.Errorf("got  %s\nwant %s", differs, other)
 	}
 }
@@ -69,7 +69,7 @@ func TestAccount_downstreamEffects(t *testing.T) {
 	}
 	const want = "duplicates at the service: 2 and not 0 (x-seq [3]), missing at the service: 1 and not 0 (x-seq [4]), " +
 		"pending at the service: 1 and not 0 (x-seq [5])"
-	if got := b.account(0).Against(&theirs); got != want {
+	if got := b.account(0).Diff(&theirs); got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}
 }

@@ -70,7 +70,7 @@ func foundTwice(t *testing.T, want book, r Run, read func(book, context.Context,
 // publish waits until the broker has taken every message.
 func publish(t *testing.T, d broker.Driver, all []*broker.Message) {
 	t.Helper()
-	var got brokertest.Answers
+	var got brokertest.Settlements
 	p := must.Get(d.OpenPublisher(t.Context(), "test", len(all), got.Settled, nil))(t)
 	for i, m := range all {
 		must.Do(t, p.Publish(t.Context(), uint64(i), m))

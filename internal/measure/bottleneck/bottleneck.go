@@ -83,7 +83,7 @@ func (m *run) findings() (found []*finding, unexplained string) {
 		return []*finding{f}, ""
 	}
 	consumer := workerRules
-	if m.p.Service.Given() {
+	if m.p.Service.Configured() {
 		consumer = serviceRules
 	}
 	retryDelay := m.wait.retry

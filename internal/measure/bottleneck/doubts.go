@@ -18,7 +18,7 @@ func (m *run) doubts(f *finding) (doubts []string) {
 		doubts = append(doubts, shortage+", which may be the real cause.")
 	}
 	for _, code := range []string{result.CodeDisconnected, "broker-throttled"} {
-		if _, found := m.r.Said(code); found && !slices.Contains(f.names, result.BottleneckBrokerAlarm) {
+		if _, found := m.r.FindingMessage(code); found && !slices.Contains(f.names, result.BottleneckBrokerAlarm) {
 			doubts = append(doubts, "The warning "+code+" may explain the waits.")
 		}
 	}
@@ -56,7 +56,7 @@ func (m *run) faultWindows(f *finding) (kinds []string) {
 // cpuShortage describes a shortage of CPU time, or returns "" if there was none.
 func (m *run) cpuShortage() string {
 	for _, f := range m.r.Findings {
-		if f.OwnLimit() || f.Code == "stolen-cpu" {
+		if f.IsOwnLimit() || f.Code == "stolen-cpu" {
 			return "Spillway itself was short of CPU (" + f.Code + ")"
 		}
 	}

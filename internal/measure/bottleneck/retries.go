@@ -17,7 +17,7 @@ func metastable(m *run) *finding {
 		return nil
 	}
 	a := advice{text: "Set a retry budget that all messages share."}
-	if ratio := m.p.Retry.Tokens.Ratio; !m.p.Service.Given() && (ratio == 0 || ratio > retryBudget) {
+	if ratio := m.p.Retry.Tokens.Ratio; !m.p.Service.Configured() && (ratio == 0 || ratio > retryBudget) {
 		a.put("retry.tokens.ratio", retryBudget)
 		a.put("retry.tokens.floor", 1)
 	}
@@ -67,7 +67,7 @@ func retryDelays(m *run) *finding {
 		evidence: fmt.Sprintf("%s of the attempts fail and are retried, and a message spends %s in retry delays on average.", percent(m.retried), span(m.wait.retry)),
 		advice:   advice{text: "Fix the failures. Shorter delays lower the latency, but make the retry storm after an outage larger."},
 	}
-	if !m.p.Service.Given() {
+	if !m.p.Service.Configured() {
 		const shorter = 4
 		var tiers []string
 		for _, t := range m.p.Topology.Tiers {

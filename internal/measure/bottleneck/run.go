@@ -50,7 +50,7 @@ func newRun(r *result.Result, p *profile.Profile) *run {
 	if m.ready = value(m.u.ReadyMean); m.u.ReadyMean == nil { // polls of a very distant broker time out
 		m.ready = m.done * value(r.Stages.Ready) // Little's law
 	}
-	_, fellBehind := r.Said(result.CodeFellBehind)
+	_, fellBehind := r.FindingMessage(result.CodeFellBehind)
 	m.behind = fellBehind || r.Messages.Shed > 0
 	m.service, m.roundTrip = latency(r.Latency.Service).Mean, latency(r.Latency.Confirm).P50
 	m.roundTripMean = latency(r.Latency.Confirm).Mean
@@ -74,7 +74,7 @@ func (m *run) splitTime() {
 	if p.Workers.Service.Slots > 0 {
 		hidden += max(0, handler-simulatedWork(p)/(1-m.retried))
 	}
-	if p.Service.Given() {
+	if p.Service.Configured() {
 		handler = orZero(s.Unseen)
 		if m.behind || p.Load.Backlog > 0 { // time in its prefetch buffer is indistinguishable from work
 			hidden = max(0, handler-fastestWork(m.r))
@@ -165,7 +165,7 @@ func simulatedWork(p *profile.Profile) float64 {
 	if s.Distribution == "uniform" {
 		t = (s.Min + s.Max) / 2
 	}
-	if p.Effect.OwnService() && p.Effect.Via == profile.ViaHandler {
+	if p.Effect.UsesBuiltinEndpoint() && p.Effect.Via == profile.ViaHandler {
 		t += p.Effect.Service.Time
 	}
 	return t.Seconds()

@@ -63,7 +63,7 @@ func serviceCapacity(m *run) *finding {
 		advice:   advice{text: "Raise its concurrency and its prefetch together, or run more instances. That helps unless they share a limit."},
 	}
 	instances := max(1, m.p.Service.Count)
-	if !m.p.InUse() {
+	if !m.p.ServiceAlreadyRunning() {
 		f.advice.raise("service.count", instances, float64(instances)*m.target()/m.done)
 	}
 	switch {

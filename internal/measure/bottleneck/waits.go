@@ -56,7 +56,7 @@ func InProgress(r *result.Result, p *profile.Profile, rate float64) float64 {
 	transit := finite(latency(r.Latency.Confirm).Min)
 	work := fastestWork(r) // in a user's service, any longer time may be waiting
 	capacity := rate * work
-	if !p.Service.Given() {
+	if !p.Service.Configured() {
 		w := &p.Workers
 		work = max(work, simulatedWork(p))
 		if r.Stages != nil && w.Service.Slots == 0 {
@@ -77,7 +77,7 @@ func fastestWork(r *result.Result) float64 {
 
 // keptUp returns the evidence for a run without a bottleneck.
 func (m *run) keptUp() string {
-	if m.p.Service.Given() {
+	if m.p.Service.Configured() {
 		return "The service kept up: " + Waits(m.r) + ". Waits inside it cannot be observed."
 	}
 	text := "No queue built up: " + Waits(m.r) + "."
@@ -94,4 +94,4 @@ func (m *run) nothingSaturated() string {
 
 func percent(share float64) string { return fmt.Sprintf("%.0f %%", 100*share) }
 func number(x float64) string      { return result.NumberText(x) }
-func span(seconds float64) string  { return result.SpanText(seconds) }
+func span(seconds float64) string  { return result.DurationText(seconds) }

@@ -118,4 +118,4 @@ func clause(text string) string { return strings.ReplaceAll(text, "; ", ", ") }
 
 func number(n int64) string { return result.NumberText(float64(n)) }
 
-func span(d time.Duration) string { return result.SpanText(d.Seconds()) }
+func span(d time.Duration) string { return result.DurationText(d.Seconds()) }

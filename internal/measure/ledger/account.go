@@ -16,7 +16,7 @@ const maxSamples = 10
 type Account struct {
 	Offered, Shed                        int64
 	Confirmed, Returned, Nacked, Unknown int64 // per id: confirmed if it ever was, otherwise its last outcome
-	Unanswered                           int64 // offered without an outcome: the producer stopped first
+	NoOutcome                            int64 // offered without an outcome: the producer stopped first
 	OutboxPending                        int64 // of NoOutcome: still unsent in the outbox
 	Publishes, Republished               int64
 
@@ -36,7 +36,7 @@ type Account struct {
 	Unacked          int64 // of Overlaps: handled, but still in the work queue
 	WithoutEffect    int64 // of Applied: known to have had no effect
 	Foreign          int64 // rows and messages without a sequence number of this run
-	Kept             int64 // of Queued: held by the broker, countable but unreadable
+	Unreadable       int64 // of Queued: held by the broker, countable but unreadable
 	UnreadParked     int64 // of Parked: growth of a running service's parking queue, ids unread
 	UnreadQueued     int64 // of Queued: growth of its other queues, ids unread
 	Unaudited        []string
@@ -103,15 +103,15 @@ type absent struct {
 //
 // Messages that may or may not be lost are counted as NotAudited.
 func (a *Account) creditUnreadable(waiting *absent, t *Truth) {
-	a.Kept = min(t.unreadable, waiting.confirmed+waiting.others)
-	missing := waiting.confirmed + waiting.others - a.Kept
-	minLost, maxLost := max(0, waiting.confirmed-a.Kept), min(waiting.confirmed, missing)
-	elsewhere := min(t.unreadable-a.Kept, a.Lost-waiting.confirmed)
+	a.Unreadable = min(t.unreadable, waiting.confirmed+waiting.others)
+	missing := waiting.confirmed + waiting.others - a.Unreadable
+	minLost, maxLost := max(0, waiting.confirmed-a.Unreadable), min(waiting.confirmed, missing)
+	elsewhere := min(t.unreadable-a.Unreadable, a.Lost-waiting.confirmed)
 	doubtful := maxLost - minLost + elsewhere
-	if t.unreadable > a.Kept+elsewhere {
-		a.Kept, doubtful = a.Kept-waiting.confirmed, doubtful+waiting.confirmed
+	if t.unreadable > a.Unreadable+elsewhere {
+		a.Unreadable, doubtful = a.Unreadable-waiting.confirmed, doubtful+waiting.confirmed
 	}
-	a.Queued += a.Kept
+	a.Queued += a.Unreadable
 	a.NeverSent += missing - maxLost - waiting.others
 	a.Lost += minLost - waiting.confirmed - elsewhere
 	a.NotAudited += doubtful
@@ -128,7 +128,7 @@ func (a *Account) creditUnreadable(waiting *absent, t *Truth) {
 }
 
 // OnlyCounted returns the number of parked and queued messages whose ids are unknown.
-func (a *Account) OnlyCounted() int64 { return a.Kept + a.UnreadParked + a.UnreadQueued }
+func (a *Account) OnlyCounted() int64 { return a.Unreadable + a.UnreadParked + a.UnreadQueued }
 
 // creditUnread reclassifies lost messages as parked or queued, up to the number of unread messages
 // in a running service's queues.
@@ -144,9 +144,9 @@ func (a *Account) creditUnread(t *Truth) {
 // settle reclassifies lost messages as settled, or as queued up to the number of unreadable
 // messages at the broker.
 func (a *Account) settle(t *Truth) {
-	a.Kept = min(t.unreadable, a.Lost)
-	a.Queued += a.Kept
-	a.Settled, a.Lost, a.LostSamples = a.Lost-a.Kept, 0, nil
+	a.Unreadable = min(t.unreadable, a.Lost)
+	a.Queued += a.Unreadable
+	a.Settled, a.Lost, a.LostSamples = a.Lost-a.Unreadable, 0, nil
 }
 
 // doubtAbsences withdraws the conclusions that rest on not finding something, if a place could not
@@ -187,7 +187,7 @@ func (a *Account) outcomeCount(o broker.Outcome) *int64 {
 	case broker.Unknown:
 		return &a.Unknown
 	default:
-		return &a.Unanswered
+		return &a.NoOutcome
 	}
 }
 
@@ -290,7 +290,7 @@ func sample(samples []int64, seq int64) []int64 {
 //	offered = applied + refused + ignored + parked + queued + expired + settled + lost + not audited + never sent
 //	publishes = offered - shed - no outcome + republished, if no id without an outcome was written
 func (a *Account) Balance() error {
-	outcomes := a.Shed + a.Confirmed + a.Returned + a.Nacked + a.Unknown + a.Unanswered
+	outcomes := a.Shed + a.Confirmed + a.Returned + a.Nacked + a.Unknown + a.NoOutcome
 	if outcomes != a.Offered {
 		return fmt.Errorf("%w: %d messages offered, but the publish outcomes add up to %d", ErrUnbalanced, a.Offered, outcomes)
 	}
@@ -298,9 +298,9 @@ func (a *Account) Balance() error {
 	if finalStates != a.Offered {
 		return fmt.Errorf("%w: %d messages offered, but the final states add up to %d", ErrUnbalanced, a.Offered, finalStates)
 	}
-	if first := a.Publishes - a.Republished; first > a.Offered-a.Shed || first < a.Offered-a.Shed-a.Unanswered {
+	if first := a.Publishes - a.Republished; first > a.Offered-a.Shed || first < a.Offered-a.Shed-a.NoOutcome {
 		return fmt.Errorf("%w: %d first publishes for %d messages offered, %d shed, %d without an outcome",
-			ErrUnbalanced, first, a.Offered, a.Shed, a.Unanswered)
+			ErrUnbalanced, first, a.Offered, a.Shed, a.NoOutcome)
 	}
 	return nil
 }

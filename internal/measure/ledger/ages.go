@@ -28,7 +28,7 @@ type View struct {
 
 	Unreported int // settled by a user's service, but not known to be done or parked
 
-	Patience time.Duration // how long a message may have no events and be in no queue before it is given up
+	GracePeriod time.Duration // how long a message may have no events and be in no queue before it is given up
 }
 
 // View scans every page that may hold an unsettled message. It is designed to be called about ten
@@ -73,7 +73,7 @@ func (l *Ledger) activate(pages ...*page) {
 
 func (l *Ledger) view(now time.Duration, total pageSummary) View {
 	v := View{
-		At: now, Patience: l.gracePeriod, Work: age(now, total.ready), Unsettled: age(now, total.unsettled), Backlog: total.backlog, Held: total.held,
+		At: now, GracePeriod: l.gracePeriod, Work: age(now, total.ready), Unsettled: age(now, total.unsettled), Backlog: total.backlog, Held: total.held,
 		Pending: total.inFlight, Tiers: make(map[string]time.Duration, len(l.tiers)), InTier: make(map[string]int, len(l.tiers)),
 	}
 	for i, name := range l.tiers {
@@ -97,10 +97,10 @@ func age(now, since time.Duration) time.Duration {
 }
 
 // DrainState is the input for deciding whether the queues have drained.
-type Signs struct {
-	View  View
-	Ready int           // messages ready in the work queues and tiers; Unread if the broker did not respond
-	Still time.Duration // time since the last progress
+type DrainState struct {
+	View    View
+	Ready   int           // messages ready in the work queues and tiers; Unread if the broker did not respond
+	IdleFor time.Duration // time since the last progress
 }
 
 // Unread is a count that could not be read.
@@ -110,14 +110,14 @@ const Unread = -1
 // up. It exceeds the time a dead letter takes from an expired tier to the work queue, during which
 // no queue shows it. If the broker delays redeliveries, that delay is added: no queue shows those
 // messages either, and a worker that released a message or died with it reports no delay.
-const MinPatience = 3 * time.Second
+const MinGracePeriod = 3 * time.Second
 
 // DrainStatus is the progress of a drain.
-type Ending uint8
+type DrainStatus uint8
 
 const (
 	// Draining: work is left, or it is too early to know.
-	Going Ending = iota
+	Draining DrainStatus = iota
 	// Settled: every message is settled, and the queues are empty.
 	Settled
 	// Silent: the queues are empty and no worker holds a message, but some messages were never
@@ -126,21 +126,21 @@ const (
 )
 
 // HasWork reports whether work is known to be left for the workers.
-func (s *Signs) Work() bool { return s.Ready > 0 || s.View.Held+s.View.RetryDebt > 0 }
+func (s *DrainState) HasWork() bool { return s.Ready > 0 || s.View.Held+s.View.RetryDebt > 0 }
 
 // Status is the single definition of "drained", shared by the drain, the redrive and the processing
 // of parked messages. Zero ready messages is not enough: a worker may hold a message, or it may
 // await its next attempt where no queue shows it.
-func (s *Signs) Ending() Ending {
+func (s *DrainState) Status() DrainStatus {
 	v := &s.View
 	switch {
-	case s.Work():
-		return Going
+	case s.HasWork():
+		return Draining
 	case v.Backlog+v.Pending+v.Unreported == 0:
 		return Settled
-	case s.Ready == 0 && s.Still >= v.Patience:
+	case s.Ready == 0 && s.IdleFor >= v.GracePeriod:
 		return Silent
 	default:
-		return Going
+		return Draining
 	}
 }

@@ -7,17 +7,17 @@ const Unknown time.Duration = -1
 
 // QueueDepths are the broker's message counts, for consumers that report only completed messages.
 // The counts carry no ids, so the records have all of these messages in the work queue.
-type Lying struct {
+type QueueDepths struct {
 	Ready  int            // in the work queue
 	Held   int            // unacked; the ledger's grace period exceeds this count's staleness
 	Tiers  map[string]int // waiting for their next attempt, by nominal tier
 	Parked int            // parked messages that no event has reported
 
-	Unwatched bool // completions are not reported either: only the counts are known
+	CountsOnly bool // completions are not reported either: only the counts are known
 }
 
 // Waiting returns the number of messages that are ready, held or in a tier.
-func (d *Lying) Waiting() int {
+func (d *QueueDepths) Waiting() int {
 	n := d.Ready + d.Held
 	for _, tier := range d.Tiers {
 		n += tier
@@ -29,21 +29,21 @@ func (d *Lying) Waiting() int {
 // unfinished messages are considered gone. If effects are unchecked, no message is ever reported as
 // finished and the consumers always hold some, so messages are gone as soon as the queues are
 // empty. After the first call, Emptied has no effect, because it covers only the work queue.
-func (l *Ledger) Lies(at time.Duration, d Lying) {
+func (l *Ledger) SetDepths(at time.Duration, d QueueDepths) {
 	if d.Waiting() > 0 {
 		l.lastQueued.Store(int64(at))
 	}
 	l.depths.Store(&d)
 	before := at - l.gracePeriod
-	if time.Duration(l.lastQueued.Load()) <= before || d.Unwatched && d.Waiting() == d.Held {
+	if time.Duration(l.lastQueued.Load()) <= before || d.CountsOnly && d.Waiting() == d.Held {
 		l.emptied.Store(int64(before))
 	}
 }
 
 // distribute moves messages from the view's backlog to the places where the broker counted them.
-func (v *View) distribute(d *Lying) {
+func (v *View) distribute(d *QueueDepths) {
 	take := func(n int) int {
-		if !d.Unwatched {
+		if !d.CountsOnly {
 			n = min(n, v.Backlog) // the excess is not from this run, or already done
 		}
 		v.Backlog = max(0, v.Backlog-n)

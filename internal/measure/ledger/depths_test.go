@@ -12,7 +12,7 @@ import (
 // broker.
 func counted(n int64) bundle {
 	b := bundle{ledger.New([]string{"5s", "30s"}, 0, 6*time.Second)}
-	b.Lies(0, ledger.Lying{})
+	b.SetDepths(0, ledger.QueueDepths{})
 	for seq := range n {
 		b.confirmed(seq, 0)
 	}
@@ -22,7 +22,7 @@ func counted(n int64) bundle {
 func TestLedger_SetDepths(t *testing.T) {
 	t.Parallel()
 	b := counted(10)
-	b.Lies(time.Second, ledger.Lying{Ready: 2, Held: 3, Tiers: map[string]int{"5s": 1, "30s": 2}, Parked: 2})
+	b.SetDepths(time.Second, ledger.QueueDepths{Ready: 2, Held: 3, Tiers: map[string]int{"5s": 1, "30s": 2}, Parked: 2})
 	v := b.View(time.Second)
 	if v.Backlog != 2 || v.Held != 3 || v.RetryDebt != 3 || v.InTier["5s"] != 1 || v.InTier["30s"] != 2 {
 		t.Errorf("%+v, want what was counted", v)
@@ -36,7 +36,7 @@ func TestLedger_SetDepths(t *testing.T) {
 	if v := b.View(time.Second); v.Backlog+v.Held+v.RetryDebt != 0 {
 		t.Errorf("%+v: more are waiting than there are, of which one was parked", v)
 	}
-	b.Lies(2*time.Second, ledger.Lying{})
+	b.SetDepths(2*time.Second, ledger.QueueDepths{})
 	b.Parked(event.Parked{Seq: 9, At: time.Second})
 	if v := b.View(3 * time.Second); v.Unsettled != 0 || v.Parking != 2*time.Second {
 		t.Errorf("%+v, want one parked 2 s ago and nothing else", v)
@@ -46,25 +46,25 @@ func TestLedger_SetDepths(t *testing.T) {
 func TestSetDepths_gracePeriod(t *testing.T) {
 	t.Parallel()
 	b := counted(1)
-	signs := func(at time.Duration) ledger.Ending {
+	signs := func(at time.Duration) ledger.DrainStatus {
 		b.Emptied(at) // an empty work queue alone must not end the drain
-		s := ledger.Signs{View: b.View(at), Still: at - 2*time.Second}
-		return s.Ending()
+		s := ledger.DrainState{View: b.View(at), IdleFor: at - 2*time.Second}
+		return s.Status()
 	}
-	b.Lies(2*time.Second, ledger.Lying{Ready: 1})
+	b.SetDepths(2*time.Second, ledger.QueueDepths{Ready: 1})
 	for _, step := range []struct {
 		what string
 		at   time.Duration
 		held int
-		want ledger.Ending
+		want ledger.DrainStatus
 	}{
-		{"the service holds it, but the statistics lag", 7 * time.Second, 0, ledger.Going},
-		{"the statistics have caught up", 8 * time.Second, 1, ledger.Going},
-		{"the service still holds it", 20 * time.Second, 1, ledger.Going},
+		{"the service holds it, but the statistics lag", 7 * time.Second, 0, ledger.Draining},
+		{"the statistics have caught up", 8 * time.Second, 1, ledger.Draining},
+		{"the service still holds it", 20 * time.Second, 1, ledger.Draining},
 		{"the service released it, and may have moved it", 22 * time.Second, 0, ledger.Silent},
 		{"no queue has shown it for nine seconds", 30 * time.Second, 0, ledger.Settled},
 	} {
-		b.Lies(step.at, ledger.Lying{Held: step.held})
+		b.SetDepths(step.at, ledger.QueueDepths{Held: step.held})
 		if got := signs(step.at); got != step.want {
 			t.Errorf("%s: %v, want %v", step.what, got, step.want)
 		}
@@ -87,7 +87,7 @@ func TestAccount_unreadQueues(t *testing.T) {
 			t.Errorf("%+v: %+v, %v", row, a, a.Balance())
 		}
 	}
-	truth.Unwatched()
+	truth.Unchecked()
 	truth.Unread(1, 2)
 	if a := b.Account(truth); a.Parked != 1 || a.Queued != 2 || a.Settled != 3 || a.Balance() != nil {
 		t.Errorf("unwatched: %+v", a)
@@ -97,11 +97,11 @@ func TestAccount_unreadQueues(t *testing.T) {
 func TestSetDepths_uncheckedEffects(t *testing.T) {
 	t.Parallel()
 	b := counted(5)
-	b.Lies(20*time.Second, ledger.Lying{Ready: 1, Held: 2, Tiers: map[string]int{"5s": 3}, Unwatched: true})
+	b.SetDepths(20*time.Second, ledger.QueueDepths{Ready: 1, Held: 2, Tiers: map[string]int{"5s": 3}, CountsOnly: true})
 	if v := b.View(20 * time.Second); v.Unsettled != 20*time.Second || v.Held != 2 || v.RetryDebt != 3 {
 		t.Errorf("%+v, want what the broker says", v)
 	}
-	b.Lies(21*time.Second, ledger.Lying{Held: 2, Unwatched: true})
+	b.SetDepths(21*time.Second, ledger.QueueDepths{Held: 2, CountsOnly: true})
 	if v := b.View(21 * time.Second); v.Unsettled != 0 || v.Held != 2 {
 		t.Errorf("%+v, want all gone but what the service has now", v)
 	}

@@ -95,7 +95,7 @@ func (e *Events) Account() EventsAccount {
 // there are no other events. Otherwise it returns an error that wraps ErrEvents and lists the
 // counts. An unpublished row also fails the check: its event is not lost, but no subscriber has
 // received the refusal.
-func (a *EventsAccount) Broken() error {
+func (a *EventsAccount) Check() error {
 	equal := a.Refused == a.Rows && a.Rows == a.Distinct
 	if equal && a.RefusedWithoutRow+a.RowsWithoutRefusal+a.SentWithoutEvent+a.EventsWithoutRow == 0 {
 		return nil

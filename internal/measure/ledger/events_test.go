@@ -68,7 +68,7 @@ func TestEvents_Account(t *testing.T) {
 		if got != row.want {
 			t.Errorf("%s: account %+v, want %+v", name, got, row.want)
 		}
-		if err := got.Broken(); (err == nil) != row.fine || err != nil && !errors.Is(err, ledger.ErrEvents) {
+		if err := got.Check(); (err == nil) != row.fine || err != nil && !errors.Is(err, ledger.ErrEvents) {
 			t.Errorf("%s: broken: %v, want none: %v", name, err, row.fine)
 		}
 	}
@@ -82,8 +82,8 @@ func TestOrder_Violations(t *testing.T) {
 		names string
 	}{
 		"states must not go backwards":           {ledger.Order{}, 1, "[1]"},
-		"no version may be skipped":              {ledger.Order{PromisesAll: true}, 3, "[1 2 3]"},
-		"none may be overtaken in its own shard": {ledger.Order{PromisesShard: true}, 2, "[1 4]"},
+		"no version may be skipped":              {ledger.Order{RequireEveryVersion: true}, 3, "[1 2 3]"},
+		"none may be overtaken in its own shard": {ledger.Order{RequireShardOrder: true}, 2, "[1 4]"},
 	} {
 		o := row.order
 		o.Changed(1, true)
@@ -93,11 +93,11 @@ func TestOrder_Violations(t *testing.T) {
 		if got := o.Violations(); got != row.want {
 			t.Errorf("%s: %d violations, want %d", name, got, row.want)
 		}
-		err := o.Broken(row.want - 1)
+		err := o.Check(row.want - 1)
 		if !errors.Is(err, ledger.ErrOrder) || !strings.HasSuffix(err.Error(), "x-seq "+row.names) {
 			t.Errorf("%s: got %v, want it to name %s", name, err, row.names)
 		}
-		if err := o.Broken(row.want); err != nil {
+		if err := o.Check(row.want); err != nil {
 			t.Errorf("%s: what is allowed is %v", name, err)
 		}
 	}

@@ -105,7 +105,7 @@ func (s state) absent(m mark) bool {
 
 // absence returns how the account classified an absent message.
 func (a *Account) absence(s state, t *Truth) Problem {
-	queued := a.Kept + a.UnreadQueued
+	queued := a.Unreadable + a.UnreadQueued
 	switch {
 	case a.Settled > 0:
 		return 0

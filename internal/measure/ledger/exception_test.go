@@ -28,8 +28,8 @@ func TestExceptions(t *testing.T) {
 		absent ledger.Problem
 	}{
 		"every place was read":          {func(*ledger.Truth) {}, ledger.Lost},
-		"a place is unreadable":         {func(t *ledger.Truth) { t.Silent("a stream") }, ledger.NotAudited},
-		"the broker may keep it":        {func(t *ledger.Truth) { t.Kept(1) }, ledger.NotAudited},
+		"a place is unreadable":         {func(t *ledger.Truth) { t.Inconclusive("a stream") }, ledger.NotAudited},
+		"the broker may keep it":        {func(t *ledger.Truth) { t.Unreadable(1) }, ledger.NotAudited},
 		"a running service has parked":  {func(t *ledger.Truth) { t.Unread(1, 0) }, ledger.Parked},
 		"a running service is not done": {func(t *ledger.Truth) { t.Unread(0, 1) }, ledger.Stuck},
 	} {

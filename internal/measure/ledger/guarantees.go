@@ -35,7 +35,7 @@ type Allowance struct {
 // Violations returns an error for each guarantee that is violated beyond the allowance. Each wraps
 // its sentinel and lists sample sequence numbers. If a place could not be read, absence proves
 // nothing, but a duplicate effect still does.
-func (a *Account) Broken(allowed Allowance) []error {
+func (a *Account) Violations(allowed Allowance) []error {
 	var errs []error
 	add := func(found, allowance int64, guarantee error, samples []int64) {
 		if found > allowance {
@@ -49,7 +49,7 @@ func (a *Account) Broken(allowed Allowance) []error {
 }
 
 // Validate returns an error if the account cannot be trusted.
-func (a *Account) Sound() error {
+func (a *Account) Validate() error {
 	if len(a.Unaudited) > 0 {
 		return fmt.Errorf("%w: %s", ErrUnaudited, strings.Join(a.Unaudited, "; "))
 	}

@@ -41,7 +41,7 @@ func TestKeep_skipsDrainedMessages(t *testing.T) {
 		b.confirmed(seq, time.Duration(seq/5)*time.Minute)
 	}
 	now := time.Minute + time.Second
-	b.Lies(now, ledger.Lying{Unwatched: true}) // the first five are gone
+	b.SetDepths(now, ledger.QueueDepths{CountsOnly: true}) // the first five are gone
 	if b.Keep(2, now); b.View(now).Backlog != 2 {
 		t.Errorf("%d are left, want 2", b.View(now).Backlog)
 	}

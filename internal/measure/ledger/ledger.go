@@ -53,10 +53,10 @@ type Ledger struct {
 	keepNext int64        // first sequence number that Keep has not visited
 	emptied  atomic.Int64 // offset in ns; messages ready before it have left the queue
 
-	depths     atomic.Pointer[Lying] // nil if workers report every message
-	lastQueued atomic.Int64          // offset in ns at which the broker last counted a waiting message
+	depths     atomic.Pointer[QueueDepths] // nil if workers report every message
+	lastQueued atomic.Int64                // offset in ns at which the broker last counted a waiting message
 
-	polled func() Polled // nil without a user's service
+	polled func() PollState // nil without a user's service
 }
 
 // New returns an empty ledger. tiers are the nominal names of the retry tiers. retention is the
@@ -67,7 +67,7 @@ func New(tiers []string, retention, delayed time.Duration) *Ledger {
 	for i, name := range tiers {
 		index[name] = uint16(i)
 	}
-	l := &Ledger{tiers: tiers, tier: index, gracePeriod: MinPatience + delayed, parking: parkingQueue{reasons: map[string]int64{}, retention: retention}}
+	l := &Ledger{tiers: tiers, tier: index, gracePeriod: MinGracePeriod + delayed, parking: parkingQueue{reasons: map[string]int64{}, retention: retention}}
 	l.counts.retriedTo = make([]atomic.Int64, len(tiers)+1)
 	l.pages.Store(new([]*page))
 	return l

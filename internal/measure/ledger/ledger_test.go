@@ -162,8 +162,8 @@ func TestAccount_lostAfterFailedReplay(t *testing.T) {
 				truth.Effects(seq, 1, 0)
 			}
 			a := b.Account(truth)
-			if a.Lost != 1 || a.Confirmed != max(1, others) || a.Sound() != nil {
-				t.Errorf("%v: %d confirmed, %d lost, %v; want %d and 1", o, a.Confirmed, a.Lost, a.Sound(), max(1, others))
+			if a.Lost != 1 || a.Confirmed != max(1, others) || a.Validate() != nil {
+				t.Errorf("%v: %d confirmed, %d lost, %v; want %d and 1", o, a.Confirmed, a.Lost, a.Validate(), max(1, others))
 			}
 			if v := b.View(time.Second); v.Backlog+v.Held != 0 || v.Unsettled != 0 {
 				t.Errorf("%v: a lost message is still outstanding: %+v", o, v)
@@ -311,7 +311,7 @@ func TestAccount_conservesUnderAnyInterleaving(t *testing.T) {
 		want[fillTruth(truth, seq)]++
 	}
 	a := b.Account(truth)
-	must.Do(t, a.Sound())
+	must.Do(t, a.Validate())
 	if a.Offered != messages || a.Applied != want["applied"] || a.Refused != want["refused"] || a.Parked != want["parked"] ||
 		a.Queued != want["queued"] || a.Expired != want["expired"] {
 		t.Fatalf("account %+v, want %v", a, want)
@@ -418,11 +418,11 @@ func TestAccount_Violations(t *testing.T) {
 			truth := ledger.NewTruth(b.Span())
 			tt.tell(truth)
 			a := b.Account(truth)
-			broken := a.Broken(ledger.Allowance{})
+			broken := a.Violations(ledger.Allowance{})
 			if (tt.want == nil) != (len(broken) == 0) || len(broken) > 1 || !errors.Is(errors.Join(broken...), tt.want) || a.NotAudited != tt.notAudited {
 				t.Fatalf("broken %v, %d not audited; want %v and %d", broken, a.NotAudited, tt.want, tt.notAudited)
 			}
-			if allowed := a.Broken(ledger.Allowance{Lost: 1, DuplicateEffects: 1, MissingEffects: 1}); allowed != nil {
+			if allowed := a.Violations(ledger.Allowance{Lost: 1, DuplicateEffects: 1, MissingEffects: 1}); allowed != nil {
 				t.Fatalf("declared, yet reported: %v", allowed)
 			}
 		})
@@ -451,7 +451,7 @@ func TestAccount_overlap(t *testing.T) {
 	truth.Effects(0, 1, 0)
 	truth.Stored(0, ledger.InParking)
 	a := b.Account(truth)
-	if a.Applied != 1 || a.Parked != 0 || a.Overlaps != 1 || len(a.Broken(ledger.Allowance{})) != 0 {
+	if a.Applied != 1 || a.Parked != 0 || a.Overlaps != 1 || len(a.Violations(ledger.Allowance{})) != 0 {
 		t.Fatalf("account %+v", a)
 	}
 }
@@ -480,14 +480,14 @@ func TestAccount_unreadableMessages(t *testing.T) {
 		b.Retried(event.Retried{Seq: 0, Attempt: 1, Tier: "5s", Delay: time.Minute})
 		b.Released(event.Released{Seq: 1, At: 0}) // its handler died, and the delivery limit took it
 		truth := ledger.NewTruth(b.Span())
-		truth.Kept(tt.kept)
+		truth.Unreadable(tt.kept)
 		a := b.Account(truth)
 		if a.Lost != tt.lost || a.Queued != tt.queued || a.NotAudited != tt.notAudited || a.Balance() != nil {
 			t.Errorf("%s: lost %d, queued %d, not audited %d, balance %v; want %d, %d, %d and none", tt.name, a.Lost, a.Queued, a.NotAudited, a.Balance(),
 				tt.lost, tt.queued, tt.notAudited)
 		}
-		if valid := a.Sound() == nil; valid != (tt.notAudited == 0) {
-			t.Errorf("%s: Validate: %v", tt.name, a.Sound())
+		if valid := a.Validate() == nil; valid != (tt.notAudited == 0) {
+			t.Errorf("%s: Validate: %v", tt.name, a.Validate())
 		}
 	}
 }
@@ -500,7 +500,7 @@ func TestValidate_unauditedPlace(t *testing.T) {
 	truth.Effects(0, 1, 0)
 	truth.Unaudited("the parking queue")
 	a := b.Account(truth)
-	if err := a.Sound(); !errors.Is(err, ledger.ErrUnaudited) {
+	if err := a.Validate(); !errors.Is(err, ledger.ErrUnaudited) {
 		t.Fatalf("Validate: %v, want ErrUnaudited", err)
 	}
 }
@@ -646,14 +646,14 @@ func TestAccount_inconclusive(t *testing.T) {
 	b.confirmed(0, 0)
 	b.confirmed(1, 0)
 	truth := ledger.NewTruth(b.Span())
-	truth.Silent("no effects reported")
+	truth.Inconclusive("no effects reported")
 	truth.Stored(0, ledger.InParking)
 	a := b.Account(truth)
-	if a.Lost != 0 || a.NotAudited != 1 || a.Parked != 1 || !errors.Is(a.Sound(), ledger.ErrUnaudited) {
+	if a.Lost != 0 || a.NotAudited != 1 || a.Parked != 1 || !errors.Is(a.Validate(), ledger.ErrUnaudited) {
 		t.Errorf("account %+v", a)
 	}
 	truth.Stored(1, ledger.InWork)
-	if a := b.Account(truth); a.Queued != 1 || a.Sound() != nil {
+	if a := b.Account(truth); a.Queued != 1 || a.Validate() != nil {
 		t.Errorf("nothing is missing, but the account is invalid: %+v", a)
 	}
 }
@@ -665,13 +665,13 @@ func TestAccount_uncheckedEffects(t *testing.T) {
 		b.confirmed(seq, 0)
 	}
 	truth := ledger.NewTruth(b.Span())
-	truth.Unwatched()
+	truth.Unchecked()
 	truth.Stored(0, ledger.InParking)
 	truth.Stored(1, ledger.InTier)
-	truth.Kept(1)
+	truth.Unreadable(1)
 	a := b.Account(truth)
-	if a.Settled != 2 || a.Parked != 1 || a.Queued != 2 || a.Lost != 0 || a.Absent != 3 || a.Sound() != nil || len(a.Broken(ledger.Allowance{})) > 0 {
-		t.Errorf("account %+v: %v", a, a.Sound())
+	if a.Settled != 2 || a.Parked != 1 || a.Queued != 2 || a.Lost != 0 || a.Absent != 3 || a.Validate() != nil || len(a.Violations(ledger.Allowance{})) > 0 {
+		t.Errorf("account %+v: %v", a, a.Validate())
 	}
 	truth.Unaudited("a queue")
 	if a := b.Account(truth); a.Settled != 0 || a.NotAudited != 2 || a.Balance() != nil {

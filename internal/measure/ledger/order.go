@@ -8,8 +8,8 @@ type Order struct {
 	Skipped   int64 // changes that skipped versions
 	Overtaken int64 // reached their shard in order, but were ignored because a later one was handled first
 
-	PromisesAll   bool // no version may be skipped
-	PromisesShard bool // no message may be overtaken within its shard
+	RequireEveryVersion bool // no version may be skipped
+	RequireShardOrder   bool // no message may be overtaken within its shard
 
 	samples []int64
 }
@@ -21,7 +21,7 @@ func (o *Order) Changed(seq int64, backwards bool) {
 	} else {
 		o.Skipped++
 	}
-	if backwards || o.PromisesAll {
+	if backwards || o.RequireEveryVersion {
 		o.samples = sample(o.samples, seq)
 	}
 }
@@ -30,7 +30,7 @@ func (o *Order) Changed(seq int64, backwards bool) {
 // order.
 func (o *Order) Ignored(seq int64) {
 	o.Overtaken++
-	if o.PromisesShard {
+	if o.RequireShardOrder {
 		o.samples = sample(o.samples, seq)
 	}
 }
@@ -39,10 +39,10 @@ func (o *Order) Ignored(seq int64) {
 // always counts.
 func (o *Order) Violations() int64 {
 	n := o.Backwards
-	if o.PromisesAll {
+	if o.RequireEveryVersion {
 		n += o.Skipped
 	}
-	if o.PromisesShard {
+	if o.RequireShardOrder {
 		n += o.Overtaken
 	}
 	return n
@@ -50,7 +50,7 @@ func (o *Order) Violations() int64 {
 
 // Check returns an error if there are more violations than allowed. It wraps ErrOrder and lists
 // sample sequence numbers.
-func (o *Order) Broken(allowed int64) error {
+func (o *Order) Check(allowed int64) error {
 	n := o.Violations()
 	if n <= allowed {
 		return nil

@@ -60,8 +60,8 @@ func (t *Truth) queueCounts() []QueueCount {
 // Handled reports whether a message was applied, refused or ignored.
 func (t *Truth) Handled(seq int64) bool { return t.marks.At(seq)&markHandled != 0 }
 
-// AllHandled returns the number of handled messages.
-func (t *Truth) AllHandled() (n int64) {
+// HandledCount returns the number of handled messages.
+func (t *Truth) HandledCount() (n int64) {
 	for _, m := range t.marks.All() {
 		if m&markHandled != 0 {
 			n++

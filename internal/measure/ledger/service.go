@@ -2,8 +2,8 @@ package ledger
 
 import "time"
 
-// Polled is what the poller of a user's service knows in addition to the events it has reported.
-type Polled struct {
+// PollState is what the poller of a user's service knows in addition to the events it has reported.
+type PollState struct {
 	Wire bool          // deliveries and acks are reported as they happen
 	Lag  time.Duration // since the last poll for results started; 0 if it failed
 
@@ -13,8 +13,8 @@ type Polled struct {
 	Copied     time.Duration // age of the oldest that it has republished or rejected
 }
 
-// Watch sets the source of PollState for a user's service. Call it before the first View.
-func (l *Ledger) Watch(polled func() Polled) { l.polled = polled }
+// SetPoller sets the source of PollState for a user's service. Call it before the first View.
+func (l *Ledger) SetPoller(polled func() PollState) { l.polled = polled }
 
 // Left records that a user's service settled a delivery with the broker, so no queue is known to
 // hold the message. Its record stays open if a result or a redelivery is expected.
@@ -23,8 +23,8 @@ func (l *Ledger) Left(seq int64, expected bool) {
 }
 
 // complete adds the broker's counts and the poll results to the view of a user's service.
-func (l *Ledger) complete(v *View, d *Lying) {
-	var p Polled
+func (l *Ledger) complete(v *View, d *QueueDepths) {
+	var p PollState
 	if l.polled != nil {
 		p = l.polled()
 	}
@@ -39,7 +39,7 @@ func (l *Ledger) complete(v *View, d *Lying) {
 
 // addUnreported assigns unreported messages to the places where the broker counts more than the
 // records do.
-func (v *View) addUnreported(p *Polled, d *Lying) {
+func (v *View) addUnreported(p *PollState, d *QueueDepths) {
 	v.Unreported = p.Unreported
 	take := func(counted, known int) int {
 		n := min(max(0, counted-known), v.Unreported)

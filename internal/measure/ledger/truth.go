@@ -131,7 +131,7 @@ func (t *Truth) Expirable(seq int64) { t.mark(seq, markExpirable) }
 
 // Unreadable records how many messages the broker holds that cannot be read, because they await the
 // broker's own delay or a dead-letter target. Their ids are unknown.
-func (t *Truth) Kept(n int64) { t.unreadable = n }
+func (t *Truth) Unreadable(n int64) { t.unreadable = n }
 
 // Unread records by how many messages a running service's parking queue and other queues grew
 // during the run. These queues are counted, not read.
@@ -143,11 +143,11 @@ func (t *Truth) Unaudited(what string) { t.unaudited = append(t.unaudited, what)
 // Inconclusive records why a missing message need not be lost: the source of effects knows no
 // message at all, or a place cannot be read. Unlike Unaudited, it has no effect if every message is
 // found.
-func (t *Truth) Silent(why string) { t.inconclusive = append(t.inconclusive, why) }
+func (t *Truth) Inconclusive(why string) { t.inconclusive = append(t.inconclusive, why) }
 
 // Unchecked records that the run does not check effects. A message that is not found is then only
 // known to have left the queues.
-func (t *Truth) Unwatched() { t.unchecked = true }
+func (t *Truth) Unchecked() { t.unchecked = true }
 
 // UnreadDatabase records that claims and effects could not be read, so their absence proves
 // nothing.
@@ -165,7 +165,7 @@ func (t *Truth) Found(seq int64) bool {
 func (t *Truth) Span() int64 { return t.span }
 
 // NoEffect records that a message counted as applied had no effect.
-func (t *Truth) Idle(seq int64) {
+func (t *Truth) NoEffect(seq int64) {
 	if t.known(seq) {
 		t.add(seq, markNoEffect)
 	}
@@ -200,11 +200,11 @@ func (t *Truth) add(seq int64, m mark) { t.marks.Set(seq, t.marks.At(seq)|m) }
 func (t *Truth) known(seq int64) bool { return seq >= 0 && seq < t.span }
 
 // ExternalStatus is the status of an applied message's side effect outside the database.
-type Beyond uint8
+type ExternalStatus uint8
 
 const (
 	// EffectDone: the downstream has performed the effect.
-	EffectHad Beyond = iota
+	EffectDone ExternalStatus = iota
 	// EffectPending: a row requests the effect, and a relay will perform it.
 	EffectPending
 	// EffectMissing: the effect was not performed, and nothing requests it.
@@ -213,10 +213,10 @@ const (
 
 // ExternalStatusOf returns the status, given whether the downstream has the effect and whether a
 // row still requests it. A call can succeed before its row is marked.
-func EffectBeyond(done, pending bool) Beyond {
+func ExternalStatusOf(done, pending bool) ExternalStatus {
 	switch {
 	case done:
-		return EffectHad
+		return EffectDone
 	case pending:
 		return EffectPending
 	default:

@@ -156,8 +156,8 @@ func gauges(m *metrics.Metrics) {
 	m.SetPoolWait(400 * ms)
 	m.SetPoolWait(750 * ms)
 	m.SetOfferedRate(1200)
-	m.Wrote(4096, 3)
-	m.Wrote(-1, -1) // a server that was restarted may count anew
+	m.AddDatabaseWrites(4096, 3)
+	m.AddDatabaseWrites(-1, -1) // a server that was restarted may count anew
 	m.SetDatabase(16, 17)
 	m.SetRetryStorm(21)
 	m.SetResult(failedRun())

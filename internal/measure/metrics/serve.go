@@ -58,11 +58,11 @@ func Serve(ctx context.Context, g prometheus.Gatherer, addr string) (*Server, er
 	if err != nil {
 		return nil, fmt.Errorf("serve metrics on %s: %w", addr, err)
 	}
-	return Take(listener, g, nil), nil
+	return ServeListener(listener, g, nil), nil
 }
 
 // ServeListener serves g on an open listener. WaitScrape waits for the known scrapers; see Handoff.
-func Take(listener net.Listener, g prometheus.Gatherer, known []string) *Server {
+func ServeListener(listener net.Listener, g prometheus.Gatherer, known []string) *Server {
 	s := &Server{listener: listener, stopped: make(chan struct{}), changed: make(chan struct{}), scrapers: make(map[string]scraper, len(known))}
 	for _, who := range known {
 		s.scrapers[who] = scraper{prometheus: true}
@@ -78,11 +78,11 @@ func Take(listener net.Listener, g prometheus.Gatherer, known []string) *Server 
 
 // Handoff returns a duplicate of the listener for another process, and the known Prometheus
 // servers. The caller must close the file.
-func (s *Server) Leave() (port *os.File, known []string, err error) {
+func (s *Server) Handoff() (port *os.File, known []string, err error) {
 	if port, err = duplicate(s.listener.(*net.TCPListener)); err != nil {
 		return nil, nil, fmt.Errorf("hand off the metrics port: %w", err)
 	}
-	return port, s.Prometheuses(), nil
+	return port, s.Scrapers(), nil
 }
 
 // duplicate is listener.File, except that the socket stays non-blocking when os/exec passes the
@@ -102,7 +102,7 @@ func duplicate(listener *net.TCPListener) (*os.File, error) {
 }
 
 // Scrapers returns every Prometheus server that has scraped, by host and user agent.
-func (s *Server) Prometheuses() (known []string) {
+func (s *Server) Scrapers() (known []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for who, one := range s.scrapers {

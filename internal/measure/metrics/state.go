@@ -130,8 +130,8 @@ func (s *state) SetPoolWait(sum time.Duration) { s.poolWait.set(sum) }
 // Forgotten counts claims that the inbox has deleted.
 func (s *state) Forgotten(n int) { s.forgotten.Add(float64(n)) }
 
-// Wrote adds the server's WAL bytes and commits since the last call.
-func (s *state) Wrote(walBytes, commits int64) {
+// AddDatabaseWrites adds the server's WAL bytes and commits since the last call.
+func (s *state) AddDatabaseWrites(walBytes, commits int64) {
 	s.wal.Add(float64(max(0, walBytes)))
 	s.commits.Add(float64(max(0, commits)))
 }
@@ -147,7 +147,7 @@ func (s *state) SetDatabase(deadTuples, lockWaits int64) {
 }
 
 // DatabaseUnreachable marks the database gauges as unknown.
-func (s *state) DatabaseSilent() {
+func (s *state) DatabaseUnreachable() {
 	s.dead.Set(math.NaN())
 	s.waiting.Set(math.NaN())
 }

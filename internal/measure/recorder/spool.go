@@ -128,7 +128,7 @@ func (s *spool) write(data []byte) error {
 			return err
 		}
 	}
-	if _, err := (journal.Reserving{File: s.file, Reserve: s.reserve}).Write(data); err != nil {
+	if _, err := (journal.ReserveWriter{File: s.file, Reserve: s.reserve}).Write(data); err != nil {
 		return err
 	}
 	s.size += int64(len(data))

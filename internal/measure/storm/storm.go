@@ -99,7 +99,7 @@ func AnalyseAll(s Series, windows []Window) []Storm {
 		}
 		w.Next = nextAfter(w, windows)
 		out[i] = s.analyse(w, calm)
-		if calm.from == calm.until && out[i].Back() {
+		if calm.from == calm.until && out[i].HasRecovered() {
 			calm = interval{w.End + out[i].Recovery, w.Next}
 		}
 	}
@@ -127,7 +127,7 @@ func nextAfter(w Window, all []Window) (next time.Duration) {
 }
 
 // HasRecovered reports whether the system ended within its bounds, so that Recovery is meaningful.
-func (s Storm) Back() bool { return s.Outcome == Stable || s.Outcome == Recovered }
+func (s Storm) HasRecovered() bool { return s.Outcome == Stable || s.Outcome == Recovered }
 
 // analyse measures one window against the bounds from the calm period.
 func (s Series) analyse(w Window, calm interval) Storm {

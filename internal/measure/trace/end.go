@@ -10,16 +10,16 @@ import (
 
 // Summary is the result of tracing a run.
 type Summary struct {
-	Made    int64   // messages with a trace
-	LeftOut int64   // messages skipped for lack of memory or time
-	Sent    int64   // spans
-	Unsent  int64   // spans that the receiver did not accept
-	Why     error   // why spans were not accepted
-	Named   []Named // up to ten each of the lost, slowest and parked messages
+	Traced   int64     // messages with a trace
+	Dropped  int64     // messages skipped for lack of memory or time
+	Sent     int64     // spans
+	Unsent   int64     // spans that the receiver did not accept
+	Err      error     // why spans were not accepted
+	Examples []Example // up to ten each of the lost, slowest and parked messages
 }
 
 // Example is a traced message that is worth looking up.
-type Named struct {
+type Example struct {
 	Why                string // Lost, Slowest or Parked
 	Seq                int64
 	MessageID, TraceID string
@@ -54,8 +54,8 @@ func (r *Recorder) End(finalState func(seq int64, reported bool) string) Summary
 	sum.addExamples(&r.cfg, r.traceOpen(ctx, Parked, func(seq int64, n *step) bool { return finalState(seq, n.marks&reportedParked != 0) == Parked }))
 	r.traceOpen(ctx, Sampled, func(seq int64, _ *step) bool { return r.sampled(seq) })
 	r.flush()
-	sum.Made, sum.LeftOut = r.traced.Load(), r.dropped.Load()
-	sum.Sent, sum.Unsent, sum.Why = r.exporter.state()
+	sum.Traced, sum.Dropped = r.traced.Load(), r.dropped.Load()
+	sum.Sent, sum.Unsent, sum.Err = r.exporter.state()
 	return sum
 }
 
@@ -120,10 +120,10 @@ func (r *Recorder) enqueue(ctx context.Context, m *message) bool {
 func (s *Summary) addExamples(cfg *Config, all []message) {
 	for _, m := range all {
 		id := traceOf(cfg, &m).ID
-		out := Named{Why: m.why, Seq: m.seq, MessageID: cfg.Message(m.seq, m.due).MessageID, TraceID: hex.EncodeToString(id[:]), Took: m.took}
+		out := Example{Why: m.why, Seq: m.seq, MessageID: cfg.Message(m.seq, m.due).MessageID, TraceID: hex.EncodeToString(id[:]), Took: m.took}
 		if i := slices.IndexFunc(m.steps, func(n step) bool { return n.kind == parked }); m.why == Parked && i >= 0 { // unless no event reported it
 			out.Took, out.Reason = m.steps[i].from-m.due, m.steps[i].reason()
 		}
-		s.Named = append(s.Named, out)
+		s.Examples = append(s.Examples, out)
 	}
 }

@@ -60,7 +60,7 @@ func ParseEndpoint(text string, getenv func(string) string) (Endpoint, error) {
 }
 
 func parse(text string) (*url.URL, error) {
-	if address.Torn(text) || strings.ContainsAny(text, "@?#") {
+	if address.NeedsEscaping(text) || strings.ContainsAny(text, "@?#") {
 		return nil, errCredentials
 	}
 	scheme, _, _ := strings.Cut(text, "://")

@@ -89,11 +89,11 @@ func TestExporter_failingReceiverDoesNotBlock(t *testing.T) {
 			if took := time.Since(startedAt); took > 2*time.Minute {
 				t.Errorf("the end took %v", took)
 			}
-			if sum.Unsent == 0 || sum.Why == nil || !strings.Contains(sum.Why.Error(), c.why) {
-				t.Errorf("%d spans unsent: %v; want %q", sum.Unsent, sum.Why, c.why)
+			if sum.Unsent == 0 || sum.Err == nil || !strings.Contains(sum.Err.Error(), c.why) {
+				t.Errorf("%d spans unsent: %v; want %q", sum.Unsent, sum.Err, c.why)
 			}
-			if sum.Made+sum.LeftOut != 10_000 {
-				t.Errorf("%d traces and %d left out of 10,000", sum.Made, sum.LeftOut)
+			if sum.Traced+sum.Dropped != 10_000 {
+				t.Errorf("%d traces and %d left out of 10,000", sum.Traced, sum.Dropped)
 			}
 		})
 	}
@@ -162,8 +162,8 @@ func TestRecorder_memoryBound(t *testing.T) { //nolint:paralleltest // see above
 	if took, limit := heap()-before, int64(trace.Memory/trace.Shards*filled); took > limit {
 		t.Errorf("the steps take %d KiB, want at most %d", took>>10, limit>>10)
 	}
-	if sum := r.End(asReported); sum.LeftOut < more {
-		t.Errorf("%d messages reported as dropped, want at least %d", sum.LeftOut, more)
+	if sum := r.End(asReported); sum.Dropped < more {
+		t.Errorf("%d messages reported as dropped, want at least %d", sum.Dropped, more)
 	}
 }
 

@@ -25,7 +25,7 @@ type Config struct {
 	Every    int64 // sample every n-th message; at least 1
 
 	Run, Profile, Version string // Version is spillway's
-	Base                  *event.Clock
+	Clock                 *event.Clock
 	System                string // the broker, as named by OpenTelemetry's messaging conventions
 	Server                string // the broker's host; "" if there are several
 	Plan                  *topology.Plan

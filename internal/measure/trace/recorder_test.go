@@ -34,7 +34,7 @@ func TestRecorder_twoRetryTiers(t *testing.T) {
 	attempt(r, 200, 2, 5020*time.Millisecond, event.Transient)
 	r.Retried(event.Retried{Seq: 200, Attempt: 2, Tier: "30s", Delay: 30 * time.Second, At: 5027 * time.Millisecond})
 	attempt(r, 200, 3, 35_030*time.Millisecond, event.Applied)
-	if sum := r.End(asReported); sum.Made != 1 || sum.Sent != 12 || sum.Unsent != 0 || sum.Why != nil {
+	if sum := r.End(asReported); sum.Traced != 1 || sum.Sent != 12 || sum.Unsent != 0 || sum.Err != nil {
 		t.Errorf("summary %+v", sum)
 	}
 	spans := to.Traces()[idOf(200, time.Second)]
@@ -101,7 +101,7 @@ func TestRecorder_selection(t *testing.T) {
 		return asReported(seq, reported)
 	})
 	var got []string
-	for _, n := range sum.Named {
+	for _, n := range sum.Examples {
 		got = append(got, fmt.Sprintf("%s %d %v %s", n.Why, n.Seq, n.Took, n.Reason))
 		if n.TraceID != idOf(n.Seq, time.Second+time.Duration(n.Seq)*time.Millisecond) || to.Traces()[n.TraceID] == nil {
 			t.Errorf("message %d is named with trace %s, which there is not", n.Seq, n.TraceID)
@@ -116,8 +116,8 @@ func TestRecorder_selection(t *testing.T) {
 	if !slices.Equal(got, want) {
 		t.Errorf("named are\n%q, want\n%q", got, want)
 	}
-	if traces := to.Traces(); len(traces) != 15 || sum.Made != 15 || traces[idOf(100, 1100*time.Millisecond)] == nil || traces[idOf(41, 1041*time.Millisecond)] != nil {
-		t.Errorf("%d traces, of %d made; want those of 0, 100, 200 and the twelve above", len(traces), sum.Made)
+	if traces := to.Traces(); len(traces) != 15 || sum.Traced != 15 || traces[idOf(100, 1100*time.Millisecond)] == nil || traces[idOf(41, 1041*time.Millisecond)] != nil {
+		t.Errorf("%d traces, of %d made; want those of 0, 100, 200 and the twelve above", len(traces), sum.Traced)
 	}
 	lost := lines(to.Traces()[idOf(40, 1040*time.Millisecond)])
 	if want := []string{
@@ -217,8 +217,8 @@ func TestRecorder_outcomes(t *testing.T) {
 			t.Parallel()
 			r, to := receive(t)
 			c.happens(r)
-			if sum := r.End(asReported); sum.Made != 1 {
-				t.Errorf("%d messages have a trace, want 1", sum.Made)
+			if sum := r.End(asReported); sum.Traced != 1 {
+				t.Errorf("%d messages have a trace, want 1", sum.Traced)
 			}
 			spans := to.Traces()[idOf(0, due)]
 			if got := lines(spans); !slices.Equal(got, c.want) {
@@ -240,8 +240,8 @@ func TestRecorder_slotCollision(t *testing.T) {
 	publish(r, second, 2*time.Second)
 	r.Handled(event.Handled{Seq: first, Attempt: 1, Delivered: 1010 * time.Millisecond, Started: 3 * time.Second, Finished: 3010 * time.Millisecond, Result: event.Applied})
 	attempt(r, second, 1, 4*time.Second, event.Refused)
-	if sum := r.End(asReported); sum.Made != 2 || sum.LeftOut != 0 {
-		t.Errorf("%d traces were made and %d left out, want 2", sum.Made, sum.LeftOut)
+	if sum := r.End(asReported); sum.Traced != 2 || sum.Dropped != 0 {
+		t.Errorf("%d traces were made and %d left out, want 2", sum.Traced, sum.Dropped)
 	}
 	const path = "orders:order.created"
 	for id, want := range map[string][]string{

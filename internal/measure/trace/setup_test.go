@@ -22,7 +22,7 @@ func configOf(tb testing.TB, url string) trace.Config {
 	tb.Helper()
 	to := must.Get(trace.ParseEndpoint(url, func(string) string { return "" }))(tb)
 	return trace.Config{
-		Endpoint: to, Every: 100, Run: run, Profile: "steady", Version: "1.2.3", Base: event.ClockAt(epoch), System: "rabbitmq", Server: "broker.test", Copies: true,
+		Endpoint: to, Every: 100, Run: run, Profile: "steady", Version: "1.2.3", Clock: event.ClockAt(epoch), System: "rabbitmq", Server: "broker.test", Copies: true,
 		Plan: &topology.Plan{
 			Queues: []topology.Queue{{Name: "work"}, {Name: "again.5s.1", Intended: map[string]any{"dead-letter-routing-key": "order.retry"}}},
 			Orders: "orders", Work: "work", Retry: "again", DeadLetter: "dlx", ParkingKey: "failed",

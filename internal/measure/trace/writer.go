@@ -103,7 +103,7 @@ func (w *writer) write(m *message) {
 }
 
 func traceOf(cfg *Config, m *message) envelope.Trace {
-	return envelope.Identity{Run: cfg.Run, Seq: m.seq}.UUID(cfg.Base.Wall(m.due)).Trace()
+	return envelope.Identity{Run: cfg.Run, Seq: m.seq}.UUID(cfg.Clock.Wall(m.due)).Trace()
 }
 
 // start returns when the step started.
@@ -162,7 +162,7 @@ type span struct {
 
 // add encodes the create span, or a child of it.
 func (s *spans) add(p span, more ...attribute.KeyValue) {
-	to := max(p.from, min(p.to, s.cfg.Base.Now())) // a message may still wait in its tier
+	to := max(p.from, min(p.to, s.cfg.Clock.Now())) // a message may still wait in its tier
 	out := &s.writer.spans
 	s.buffered++
 	defer out.end(out.begin(scopeSpans))
@@ -178,8 +178,8 @@ func (s *spans) add(p span, more ...attribute.KeyValue) {
 	out.fixed32(spanFlags, flags)
 	out.text(spanName, p.name)
 	out.number(spanKind, uint64(p.kind))
-	out.fixed64(spanStart, uint64(s.cfg.Base.Wall(p.from).UnixNano()))
-	out.fixed64(spanEnd, uint64(s.cfg.Base.Wall(to).UnixNano()))
+	out.fixed64(spanStart, uint64(s.cfg.Clock.Wall(p.from).UnixNano()))
+	out.fixed64(spanEnd, uint64(s.cfg.Clock.Wall(to).UnixNano()))
 	out.attributes(spanAttributes, p.attrs...)
 	if p.kind != tracepb.Span_SPAN_KIND_INTERNAL {
 		*out = append(*out, s.attrs...)

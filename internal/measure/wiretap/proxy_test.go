@@ -83,7 +83,7 @@ func newLink(t *testing.T) *link {
 	l.ends[fromService] = must.Get(net.Dial("tcp", l.address()))(t).(*net.TCPConn)
 	l.ends[fromBroker] = must.Get(upstream.Accept())(t).(*net.TCPConn)
 	for _, end := range l.ends {
-		must.Do(t, end.SetDeadline(time.Now().Add(rabbittest.Patience)))
+		must.Do(t, end.SetDeadline(time.Now().Add(rabbittest.Timeout)))
 		t.Cleanup(func() { _ = end.Close() })
 	}
 	return l
@@ -229,7 +229,7 @@ func TestConnectionFailsWhenTheBrokerIsDown(t *testing.T) {
 	if !errors.Is(err, syscall.ECONNRESET) {
 		must.Do(t, err)
 		defer client.Close()
-		must.Do(t, client.SetDeadline(time.Now().Add(rabbittest.Patience)))
+		must.Do(t, client.SetDeadline(time.Now().Add(rabbittest.Timeout)))
 		expectReset(t, client)
 	}
 	p.Close()

@@ -28,7 +28,7 @@ type live struct {
 
 func dial(t *testing.T, uri, vhost string) (*amqp.Connection, *amqp.Channel) {
 	t.Helper()
-	conn := must.Get(amqp.DialConfig(uri, amqp.Config{Vhost: vhost, Heartbeat: rabbittest.Patience, Dial: amqp.DefaultDial(rabbittest.Patience)}))(t)
+	conn := must.Get(amqp.DialConfig(uri, amqp.Config{Vhost: vhost, Heartbeat: rabbittest.Timeout, Dial: amqp.DefaultDial(rabbittest.Timeout)}))(t)
 	t.Cleanup(func() { _ = conn.Close() })
 	return conn, must.Get(conn.Channel())(t)
 }

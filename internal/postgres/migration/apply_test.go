@@ -24,11 +24,11 @@ type database struct {
 func newDatabase(t *testing.T, uri string) *database {
 	t.Helper()
 	d := &database{t: t, name: postgrestest.SchemaName()}
-	d.server = must.Get(postgres.Open(t.Context(), postgres.Config{URI: uri, ConnectTimeout: postgrestest.Patience}))(t)
+	d.server = must.Get(postgres.Open(t.Context(), postgres.Config{URI: uri, ConnectTimeout: postgrestest.Timeout}))(t)
 	t.Cleanup(d.server.Close)
 	must.Do(t, d.server.CreateDatabase(t.Context(), d.name))
 	t.Cleanup(d.drop)
-	d.config = postgres.Config{URI: must.Get(postgres.InDatabase(uri, d.name))(t), ConnectTimeout: postgrestest.Patience}
+	d.config = postgres.Config{URI: must.Get(postgres.InDatabase(uri, d.name))(t), ConnectTimeout: postgrestest.Timeout}
 	return d
 }
 

@@ -19,9 +19,10 @@ import (
 const Variable = "SPILLWAY_TEST_POSTGRES"
 
 // Timeout bounds every wait of a test; nothing takes that long unless it hangs.
-const Patience = 2 * time.Minute
+const Timeout = 2 * time.Minute
 
-// URI returns the address of the test server. It fails the test when there is none: an absent server is not a pass.
+// URI returns the address of the test server. It fails the test when there is none: an absent
+// server is not a pass.
 func URI(tb testing.TB) string {
 	tb.Helper()
 	uri := os.Getenv(Variable)
@@ -54,7 +55,7 @@ func NewSized(tb testing.TB, s postgres.Settings, maxConns int) *postgres.DB {
 // test ends, whatever it provisioned is dropped and the pool is closed.
 func Open(tb testing.TB, c postgres.Config) *postgres.DB {
 	tb.Helper()
-	c.ConnectTimeout = cmp.Or(c.ConnectTimeout, Patience)
+	c.ConnectTimeout = cmp.Or(c.ConnectTimeout, Timeout)
 	db, err := postgres.Open(tb.Context(), c)
 	if err != nil {
 		tb.Fatalf("open the test's database: %v", err)
@@ -65,7 +66,7 @@ func Open(tb testing.TB, c postgres.Config) *postgres.DB {
 			return
 		}
 		// The test's own context is done by now.
-		ctx, cancel := context.WithTimeout(context.Background(), Patience)
+		ctx, cancel := context.WithTimeout(context.Background(), Timeout)
 		defer cancel()
 		if err := db.Drop(ctx); err != nil {
 			tb.Errorf("drop the test's schema: %v", err)
@@ -78,9 +79,9 @@ func Open(tb testing.TB, c postgres.Config) *postgres.DB {
 func Eventually(tb testing.TB, what string, condition func() bool) {
 	tb.Helper()
 	pause := time.Millisecond
-	for limit := time.Now().Add(Patience); !condition(); pause = min(2*pause, 20*time.Millisecond) {
+	for limit := time.Now().Add(Timeout); !condition(); pause = min(2*pause, 20*time.Millisecond) {
 		if time.Now().After(limit) {
-			tb.Fatalf("timed out after %v: %s", Patience, what)
+			tb.Fatalf("timed out after %v: %s", Timeout, what)
 		}
 		time.Sleep(pause)
 	}

@@ -12,13 +12,13 @@ var ErrLowDisk = errors.New("the disk is nearly full")
 
 // ReserveWriter writes to a file as long as Reserve bytes stay free on its disk. Each write costs
 // an extra system call, so buffer them.
-type Reserving struct {
+type ReserveWriter struct {
 	File    *os.File
 	Reserve uint64
 }
 
 // Write implements io.Writer.
-func (r Reserving) Write(p []byte) (int, error) {
+func (r ReserveWriter) Write(p []byte) (int, error) {
 	var disk syscall.Statfs_t
 	known := syscall.Fstatfs(int(r.File.Fd()), &disk) == nil && disk.Blocks > 0 // some file systems report no size
 	if known && disk.Bavail*uint64(disk.Bsize) < r.Reserve+uint64(len(p)) {

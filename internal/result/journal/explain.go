@@ -68,7 +68,7 @@ func Summarise(res *result.Result) (*Summary, error) {
 	m := &res.Messages
 	if problems := problemsOf(m); problems != "" {
 		why := "spillway writes none with --observers off or when it is killed, and earlier versions wrote none"
-		if finding, ok := res.Said(CodeUnsaved); ok {
+		if finding, ok := res.FindingMessage(CodeUnsaved); ok {
 			why = finding
 		}
 		return nil, fmt.Errorf("%w: %s has no %s, although its result counts %s: %s; repeat the run from its %s",

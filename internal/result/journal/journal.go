@@ -139,9 +139,9 @@ func (p *Problem) dueSentence() string {
 	if p.FirstDueSeconds == nil || p.LastDueSeconds == nil {
 		return "The due time of " + all + " was not recorded"
 	}
-	when := "at " + result.SpanText(*p.FirstDueSeconds)
+	when := "at " + result.DurationText(*p.FirstDueSeconds)
 	if *p.LastDueSeconds > *p.FirstDueSeconds {
-		when = "from " + result.SpanText(*p.FirstDueSeconds) + " to " + result.SpanText(*p.LastDueSeconds)
+		when = "from " + result.DurationText(*p.FirstDueSeconds) + " to " + result.DurationText(*p.LastDueSeconds)
 	}
 	if p.DueUnknown > 0 {
 		when += " (the due time of " + count(p.DueUnknown) + " was not recorded)"

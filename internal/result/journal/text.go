@@ -34,7 +34,7 @@ func (s *Summary) Text(dir string) string {
 	var p page
 	if s.Messages == 0 {
 		p.line("Run %s: none of %s messages was found lost, duplicated, stuck or parked.", s.Run, count(s.Offered))
-		result.List(&p.Builder, "Notes", s.Notes)
+		result.WriteList(&p.Builder, "Notes", s.Notes)
 		return p.String()
 	}
 	p.line("Run %s: %s of %s messages had a problem.", s.Run, count(s.Messages), count(s.Offered))
@@ -51,7 +51,7 @@ func (s *Summary) Text(dir string) string {
 			p.line("    and %s more", count(more))
 		}
 	}
-	result.List(&p.Builder, "Notes", s.Notes)
+	result.WriteList(&p.Builder, "Notes", s.Notes)
 	if example != "" {
 		p.line("")
 		p.line("List:     %s", filepath.Join(dir, FileMessages))
@@ -76,7 +76,7 @@ func (e *Explanation) Text() string {
 	if e.Log != nil {
 		e.Log.print(&p)
 	}
-	result.List(&p.Builder, "Notes", e.Notes)
+	result.WriteList(&p.Builder, "Notes", e.Notes)
 	return p.String()
 }
 

@@ -41,7 +41,7 @@ func writeFile(path string, write func(io.Writer) error) error {
 	if err != nil {
 		return err
 	}
-	w := bufio.NewWriterSize(Reserving{File: file, Reserve: resultReserve}, 256<<10)
+	w := bufio.NewWriterSize(ReserveWriter{File: file, Reserve: resultReserve}, 256<<10)
 	if err = write(w); err == nil {
 		err = w.Flush()
 	}

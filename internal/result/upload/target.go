@@ -71,4 +71,4 @@ func signatureExpiry(q url.Values) (time.Time, error) {
 func (t *Target) Host() string { return t.url.Hostname() }
 
 // Expiry returns when the URL expires, or the zero time if it does not say.
-func (t *Target) Until() time.Time { return t.expiry }
+func (t *Target) Expiry() time.Time { return t.expiry }

@@ -39,8 +39,8 @@ func TestParse_readsExpiry(t *testing.T) {
 		"https://user:word@files.test/o": {},
 		"http://127.0.0.1:9000/b/o":      {},
 	} {
-		if got := must.Get(Parse(text))(t); !got.Until().Equal(want) {
-			t.Errorf("%s: until %v, want %v", text, got.Until(), want)
+		if got := must.Get(Parse(text))(t); !got.Expiry().Equal(want) {
+			t.Errorf("%s: until %v, want %v", text, got.Expiry(), want)
 		}
 	}
 }

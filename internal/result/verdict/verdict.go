@@ -122,7 +122,7 @@ func (f *Findings) Decide(res *result.Result, interrupted bool) {
 }
 
 // CheckExpectations checks res against the profile's thresholds and its expect section.
-func (f *Findings) Hold(res *result.Result, p *profile.Profile) {
+func (f *Findings) CheckExpectations(res *result.Result, p *profile.Profile) {
 	res.Thresholds = result.Evaluate(p.ParsedThresholds(), res)
 	for _, t := range res.Thresholds {
 		if !t.OK {

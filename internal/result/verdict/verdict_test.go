@@ -88,7 +88,7 @@ func TestExpectations_nameQueues(t *testing.T) {
 	t.Parallel()
 	var f Findings
 	res := result.Result{Messages: result.Messages{QueuedAtEnd: 3, Queues: []result.QueueAtEnd{{Name: "orders", Role: result.RoleWork, Messages: 3}}}}
-	f.Hold(&res, &profile.Profile{Expect: profile.Expect{Queued: new(int64)}})
+	f.CheckExpectations(&res, &profile.Profile{Expect: profile.Expect{Queued: new(int64)}})
 	f.Append(result.CodeExpectation, "!")
 	if got, want := f.All()[0].Message, "queued_at_end is 3, expected at most 0; 3 in orders (work)!"; got != want {
 		t.Errorf("got %q, want %q", got, want)

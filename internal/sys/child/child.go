@@ -91,7 +91,7 @@ type Role string
 func (r Role) variable() string { return "SPILLWAY_" + strings.ToUpper(string(r)) + "_PROCESS" }
 
 // IsCurrent reports whether this process was started for the role.
-func (r Role) IsOurs() bool { return os.Getenv(r.variable()) != "" }
+func (r Role) IsCurrent() bool { return os.Getenv(r.variable()) != "" }
 
 // Command returns a command that starts a process for the role, whose name appears in process
 // listings. The caller is responsible for stopping it.
@@ -130,7 +130,7 @@ const firstInherited = 3
 // leaking to child processes. A shell passes down pipes and locks (`3>&1`, `flock`), which a server
 // that outlives its caller would hold for as long as it runs. Call it before starting any process;
 // descriptors passed explicitly still reach the child. It does nothing on a system without /dev/fd.
-func KeepInherited() {
+func CloseInheritedOnExec() {
 	open, _ := os.ReadDir("/dev/fd") // a partial listing is still useful
 	for _, entry := range open {
 		if fd, err := strconv.Atoi(entry.Name()); err == nil && fd >= firstInherited {

@@ -40,7 +40,7 @@ const textOf = `document.querySelector(%q).textContent`
 var shown = map[string]func(t *testing.T, b *webtest.Browser){
 	"hostile texts are shown as they are": func(t *testing.T, b *webtest.Browser) {
 		s := played(t)
-		p := b.Open(t, s.URL(), webtest.Look{})
+		p := b.Open(t, s.URL(), webtest.Display{})
 		p.Await(`document.querySelectorAll('canvas').length === 7`)
 		for selector, want := range map[string]string{"#identity": "run-1 · note=" + hostile, "#words": hostile} {
 			if got := webtest.Eval[string](p, fmt.Sprintf(textOf, selector)); got != want {
@@ -50,7 +50,7 @@ var shown = map[string]func(t *testing.T, b *webtest.Browser){
 		if legends := webtest.Eval[[]string](p, `[...document.querySelectorAll('.legend .name')].map((e) => e.textContent)`); !slices.Contains(legends, "in tier "+hostile) {
 			t.Errorf("legends %q lack the tier", legends)
 		}
-		s.Finish(End{Error: hostile, Folder: "/tmp/" + hostile})
+		s.Finish(End{Error: hostile, Dir: "/tmp/" + hostile})
 		p.Await(`!document.getElementById('verdict').hidden`)
 		if got := webtest.Eval[string](p, fmt.Sprintf(textOf, "#verdict")); !strings.Contains(got, "No result: "+hostile) || !strings.Contains(got, "/tmp/"+hostile) {
 			t.Errorf("the verdict is %q", got)
@@ -67,7 +67,7 @@ var shown = map[string]func(t *testing.T, b *webtest.Browser){
 			labels[fmt.Sprintf("more-%02d", i)] = "x"
 		}
 		s.Begin(Run{ID: "run-1", Name: "outage", Labels: labels, PlannedSeconds: 60})
-		p := b.Open(t, s.URL(), webtest.Look{})
+		p := b.Open(t, s.URL(), webtest.Display{})
 		p.Await(`document.querySelectorAll('#identity bdi').length === 10`)
 		p.Screenshot("live-labels")
 		// Where the parts stand: each behind the one before it, or on a later line.
@@ -89,7 +89,7 @@ var shown = map[string]func(t *testing.T, b *webtest.Browser){
 			step.Tiers, step.StormReturns = []int{0, 0}, &rate
 			s.Add(step)
 		}
-		p := b.Open(t, s.URL(), webtest.Look{})
+		p := b.Open(t, s.URL(), webtest.Display{})
 		p.Await(`document.getElementById('tiles').textContent.includes('Retry storm size813/speak so far; now 40/s')`)
 		s.Finish(End{Result: &result.Result{OldestAge: result.OldestAges{Unsettled: &result.Age{Max: 26.4}}, RetryStorm: result.Storm{SizePerSecond: new(813.0)}}})
 		p.Await(`!document.getElementById('verdict').hidden`)
@@ -99,12 +99,12 @@ var shown = map[string]func(t *testing.T, b *webtest.Browser){
 			t.Errorf("tiles = %q, want %q", got, want)
 		}
 	},
-	"light, on a laptop": isForEverybody(webtest.Look{}),
-	"dark, on a phone":   isForEverybody(webtest.Look{Width: 360, Dark: true}),
+	"light, on a laptop": isForEverybody(webtest.Display{}),
+	"dark, on a phone":   isForEverybody(webtest.Display{Width: 360, Dark: true}),
 	// As at the end of the run of a service that tells nothing of what it has done.
 	"effects that nobody checked are no numbers": func(t *testing.T, b *webtest.Browser) {
 		s := played(t)
-		p := b.Open(t, s.URL(), webtest.Look{})
+		p := b.Open(t, s.URL(), webtest.Display{})
 		p.Await(`document.querySelector('[data-key=applied] dd')?.textContent === '–'`)
 		s.Finish(End{Result: &result.Result{Verdict: result.Pass, Messages: result.Messages{Offered: 60, Settled: 60}}})
 		p.Await(`document.querySelector('[data-key=settled] dd')?.textContent === '60'`)
@@ -117,7 +117,7 @@ var shown = map[string]func(t *testing.T, b *webtest.Browser){
 	"a page that loses its connection comes back": func(t *testing.T, b *webtest.Browser) {
 		s := played(t)
 		link := newLink(t, s.listener.Addr().String())
-		p := b.Open(t, strings.Replace(s.URL(), s.listener.Addr().String(), link.Addr().String(), 1), webtest.Look{})
+		p := b.Open(t, strings.Replace(s.URL(), s.listener.Addr().String(), link.Addr().String(), 1), webtest.Display{})
 		p.Await(`document.querySelector('[data-key=offered] dd')?.textContent === '60'`)
 		link.cut()
 		p.Await(`!document.getElementById('trouble').hidden`)
@@ -145,7 +145,7 @@ func TestThePageInABrowser(t *testing.T) {
 
 // isForEverybody looks at the page while a run goes on and at its end. Colours do not depend on the
 // width, so two looks have all of both.
-func isForEverybody(look webtest.Look) func(*testing.T, *webtest.Browser) {
+func isForEverybody(look webtest.Display) func(*testing.T, *webtest.Browser) {
 	return func(t *testing.T, b *webtest.Browser) {
 		s := played(t)
 		p := b.Open(t, s.URL(), look)

@@ -56,7 +56,7 @@ type End struct {
 	Result   *result.Result `json:"result"`   // null when there is none
 	Sentence string         `json:"sentence"` // one-line summary
 	Error    string         `json:"error"`    // why there is no result
-	Folder   string         `json:"folder"`   // absolute path of the run's directory
+	Dir      string         `json:"folder"`   // absolute path of the run's directory
 	Report   string         `json:"report"`   // absolute path of the report; "" without one
 }
 

@@ -32,10 +32,10 @@ var Labels = pprof.Labels("part", "live")
 
 // Config configures a Server.
 type Config struct {
-	Page *Page
-	Addr string // host:port; an empty host is loopback, and port 0 is any free port
-	Look web.Page
-	Stop func() // called by the page's stop button
+	Page   *Page
+	Addr   string // host:port; an empty host is loopback, and port 0 is any free port
+	Assets web.Page
+	Stop   func() // called by the page's stop button
 }
 
 // Server serves a page. Call Serve, and Close when done.
@@ -98,8 +98,8 @@ func (c Config) routes() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /{$}", text("text/html", document))
 	mux.HandleFunc("GET /icon.svg", text("image/svg+xml", icon))
-	mux.HandleFunc("GET /style.css", text("text/css", c.Look.Style))
-	mux.HandleFunc("GET /live.js", text("text/javascript", c.Look.Script))
+	mux.HandleFunc("GET /style.css", text("text/css", c.Assets.Style))
+	mux.HandleFunc("GET /live.js", text("text/javascript", c.Assets.Script))
 	mux.Handle("GET /events", limitConcurrency(maxStreams, http.HandlerFunc(c.Page.stream)))
 	mux.HandleFunc("POST /stop", func(w http.ResponseWriter, _ *http.Request) {
 		c.Stop()

@@ -35,7 +35,7 @@ func serve(t *testing.T, addr string) *site {
 	var err error
 	s.Server, err = Serve(t.Context(), Config{
 		Page: s.Page, Addr: addr, Stop: func() { s.stops.Add(1) },
-		Look: web.Live(),
+		Assets: web.Live(),
 	})
 	must.Do(t, err)
 	t.Cleanup(func() {

@@ -20,8 +20,8 @@ func TestPagesInABrowser(t *testing.T) {
 		t.Parallel()
 		address := saved(t, 60)
 		// Colours do not depend on the width, so that two looks have all of both.
-		isForEverybody(t, browser.Open(t, address, webtest.Look{Dark: true, Width: 360}), "report-phone")
-		p := browser.Open(t, address, webtest.Look{})
+		isForEverybody(t, browser.Open(t, address, webtest.Display{Dark: true, Width: 360}), "report-phone")
+		p := browser.Open(t, address, webtest.Display{})
 		t.Logf("drawn after %v", p.DrawnAfter()) // before anything is clicked
 		if got := p.Requests(); len(got) != 1 {
 			t.Errorf("requests %q, want the page alone", got)
@@ -45,7 +45,7 @@ func TestPagesInABrowser(t *testing.T) {
 	})
 	t.Run("a report whose log has one interval, which makes no line", func(t *testing.T) {
 		t.Parallel()
-		p := browser.Open(t, saved(t, 5), webtest.Look{})
+		p := browser.Open(t, saved(t, 5), webtest.Display{})
 		p.Screenshot("report-short")
 		const teal = `(() => { const c = document.querySelectorAll('#charts canvas')[2], { data } = c.getContext('2d').getImageData(0, 0, c.width, c.height);
 			let n = 0; for (let i = 0; i < data.length; i += 4) n += data[i] === 0 && data[i + 1] === 133 && data[i + 2] === 106; return n; })()`
@@ -61,14 +61,14 @@ func TestPagesInABrowser(t *testing.T) {
 		t.Run("the answer of "+name, func(t *testing.T) {
 			t.Parallel()
 			dir := answerDir(t, answer)
-			look := webtest.Look{Dark: true, Width: 360}
+			look := webtest.Display{Dark: true, Width: 360}
 			if name == "outage" || name == "compare" { // their figures are those of search and gate
-				look = webtest.Look{}
+				look = webtest.Display{}
 			}
 			isForEverybody(t, browser.Open(t, file(t, render(t, dir, dir)), look), name)
 		})
 	}
-	for name, look := range map[string]webtest.Look{"sweep": {}, "sweep-phone": {Width: 360, Dark: true}} {
+	for name, look := range map[string]webtest.Display{"sweep": {}, "sweep-phone": {Width: 360, Dark: true}} {
 		t.Run("the heat map of a "+name, func(t *testing.T) {
 			t.Parallel()
 			p := browser.Open(t, file(t, sweepPage(t)), look)
@@ -104,7 +104,7 @@ func findsFaults(t *testing.T, browser *webtest.Browser) {
 	t.Helper()
 	p := browser.Open(t, file(t, `<!doctype html><html lang="en"><title>bad</title><main><h1>Bad</h1>
 		<p style="color:#aaa">pale</p><button></button><img src="missing.png" alt="">
-		<script>console.error("said so"); throw new Error("thrown")</script></main>`), webtest.Look{})
+		<script>console.error("said so"); throw new Error("thrown")</script></main>`), webtest.Display{})
 	problems, violations := strings.Join(p.Problems(), "\n"), strings.Join(p.Violations(), "\n")
 	for _, want := range []string{"console: \"said so\"", "exception: Error: thrown", "a request failed: net::ERR_FILE_NOT_FOUND"} {
 		if !strings.Contains(problems, want) {

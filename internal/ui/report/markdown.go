@@ -19,25 +19,25 @@ import (
 func Markdown(w io.Writer, runs ...*Run) error {
 	var b strings.Builder
 	for _, r := range runs {
-		b.WriteString("**" + r.Result.Verdict.Word() + "** " + result.Markdown(r.Result.Run.Name+": "+r.Result.Sentence()) + "  \n")
+		b.WriteString("**" + r.Result.Verdict.Word() + "** " + result.EscapeMarkdown(r.Result.Run.Name+": "+r.Result.Sentence()) + "  \n")
 		bottleneck := bottleneckOf(r.Result.Bottleneck)
 		for _, s := range slices.Insert(reasons(r.Result), 0, strings.TrimSpace("Bottleneck: "+bottleneck.Name+". "+bottleneck.Text)) {
-			b.WriteString("- " + result.Markdown(s) + "\n")
+			b.WriteString("- " + result.EscapeMarkdown(s) + "\n")
 		}
 		b.WriteString("\n")
 	}
 	b.WriteString("|  |")
 	for i, r := range runs {
-		b.WriteString(" " + result.Markdown(r.Result.Run.ID) + " |")
+		b.WriteString(" " + result.EscapeMarkdown(r.Result.Run.ID) + " |")
 		if i > 0 {
 			b.WriteString(" difference |")
 		}
 	}
 	b.WriteString("\n|---|" + strings.Repeat("--:|", max(0, 2*len(runs)-1)) + "\n")
 	for _, row := range append(padDifferenceColumns(environmentDiffs(runs)), figureRows(runs)...) {
-		b.WriteString("| " + result.Markdown(row.Name) + " |")
+		b.WriteString("| " + result.EscapeMarkdown(row.Name) + " |")
 		for _, cell := range row.Cells {
-			b.WriteString(" " + result.Markdown(cell) + " |")
+			b.WriteString(" " + result.EscapeMarkdown(cell) + " |")
 		}
 		b.WriteString("\n")
 	}

@@ -158,7 +158,7 @@ func drainSection(a *plan.Plan) section {
 	for _, r := range a.Drain {
 		drain, rate := "never", "untested"
 		if r.Seconds != nil {
-			drain = result.SpanText(*r.Seconds)
+			drain = result.DurationText(*r.Seconds)
 		}
 		if r.Measured {
 			rate = "reached in a run"
@@ -181,10 +181,10 @@ func planLimits(a *plan.Plan) (lines []string) {
 		lines = append(lines, "Above "+format.Rate(l.RatePerSecond)+": "+l.What+".")
 	}
 	if s := a.Alarms.DiskSeconds; s != nil {
-		lines = append(lines, "An outage of "+result.SpanText(*s)+" triggers the broker's disk alarm.")
+		lines = append(lines, "An outage of "+result.DurationText(*s)+" triggers the broker's disk alarm.")
 	}
 	if s := a.Alarms.MemorySeconds; s != nil {
-		lines = append(lines, "An outage of "+result.SpanText(*s)+" triggers the broker's memory alarm.")
+		lines = append(lines, "An outage of "+result.DurationText(*s)+" triggers the broker's memory alarm.")
 	}
 	for _, v := range a.Variants {
 		lines = append(lines, sentence(v.Name+": "+v.Outcome))
@@ -196,7 +196,7 @@ func daySection(day []plan.Hour) section {
 	g := &grid{Head: []string{"from", "msg/s", "utilization", "workers needed", "oldest message"}}
 	for _, h := range day {
 		minutes := int(h.FromSeconds) / 60
-		g.Rows = append(g.Rows, cells(fmt.Sprintf("%02d:%02d", minutes/60, minutes%60), result.NumberText(h.RatePerSecond), format.Share(h.Utilisation), strconv.Itoa(h.Workers), result.SpanText(h.OldestSeconds)))
+		g.Rows = append(g.Rows, cells(fmt.Sprintf("%02d:%02d", minutes/60, minutes%60), result.NumberText(h.RatePerSecond), format.Share(h.Utilisation), strconv.Itoa(h.Workers), result.DurationText(h.OldestSeconds)))
 	}
 	return section{Title: "Over a day", Table: g}
 }
@@ -206,5 +206,5 @@ func planBasis(c *plan.Certainty) []string {
 	if len(c.Calibration) > 0 {
 		lines = append(lines, "Runs: "+strings.Join(c.Calibration, ", "))
 	}
-	return slices.DeleteFunc(slices.Concat(lines, c.Bottlenecks, prefixed("Excluded: ", c.LeftOut)), func(line string) bool { return line == "" })
+	return slices.DeleteFunc(slices.Concat(lines, c.Bottlenecks, prefixed("Excluded: ", c.Excluded)), func(line string) bool { return line == "" })
 }

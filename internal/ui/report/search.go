@@ -57,7 +57,7 @@ func rateTiles(r *search.RateReport) []tile {
 		}
 		t := tile{Name: name, Value: result.NumberText(*rate), Unit: "msg/s"}
 		if i := slices.IndexFunc(r.Rates, func(p search.RatePoint) bool { return p.Rate == *rate }); i >= 0 {
-			t.Statistic = "p99 " + orUnmeasured(r.Rates[i].P99, result.SpanText)
+			t.Statistic = "p99 " + orUnmeasured(r.Rates[i].P99, result.DurationText)
 		}
 		tiles = append(tiles, t)
 	}
@@ -102,7 +102,7 @@ func ratePlots(r *search.RateReport) []plotView {
 		base.marks = append(base.marks, mark{*r.BottleneckRate, "bottleneck: " + r.Bottleneck.Name})
 	}
 	latency, goodput := base, base
-	latency.title, latency.y = "Latency", axis{title: "sojourn (log scale)", format: result.SpanText, log: true}
+	latency.title, latency.y = "Latency", axis{title: "sojourn (log scale)", format: result.DurationText, log: true}
 	latency.lines = []plotLine{
 		line("p50", "teal", func(p *search.RatePoint) *float64 { return p.P50 }),
 		line("p95", "blue", func(p *search.RatePoint) *float64 { return p.P95 }),
@@ -122,7 +122,7 @@ func rateTable(rates []search.RatePoint, links linker) *grid {
 		if p.Own {
 			row[1] = cell{Text: "not offered", Class: "warn"}
 		}
-		row = append(row, cells(orUnmeasured(p.Goodput, result.NumberText), orUnmeasured(p.P50, result.SpanText), orUnmeasured(p.P95, result.SpanText), orUnmeasured(p.P99, result.SpanText), bottleneckName(p.Bottleneck))...)
+		row = append(row, cells(orUnmeasured(p.Goodput, result.NumberText), orUnmeasured(p.P50, result.DurationText), orUnmeasured(p.P95, result.DurationText), orUnmeasured(p.P99, result.DurationText), bottleneckName(p.Bottleneck))...)
 		g.Rows = append(g.Rows, append(row, links.runs(p.Dirs...), cell{Text: p.Because, Class: "prose"}))
 	}
 	return g
@@ -151,14 +151,14 @@ func outagePage(r *search.OutageReport, links linker) *answerPage {
 		slices.SortStableFunc(l.Probes, func(a, b search.OutageProbe) int { return cmp.Compare(a.Outage, b.Outage) })
 		if i := slices.IndexFunc(l.Probes, func(p search.OutageProbe) bool { return !p.Holds && p.Bottleneck.Named() }); i >= 0 && p.Bottleneck == nil {
 			p.Bottleneck = bottleneckOf(l.Probes[i].Bottleneck)
-			p.Bottleneck.Where = " with an outage of " + result.SpanText(l.Probes[i].Outage) + " at " + format.Rate(l.Rate)
+			p.Bottleneck.Where = " with an outage of " + result.DurationText(l.Probes[i].Outage) + " at " + format.Rate(l.Rate)
 		}
 		t := tile{Name: "survived at " + format.Rate(l.Rate), Value: "none", Statistic: "no tested outage failed"}
 		if l.Survived > 0 {
-			t.Value = result.SpanText(l.Survived)
+			t.Value = result.DurationText(l.Survived)
 		}
 		if l.Missed != nil {
-			t.Statistic = result.SpanText(*l.Missed) + " failed"
+			t.Statistic = result.DurationText(*l.Missed) + " failed"
 		}
 		p.Tiles = append(p.Tiles, t)
 		p.add(section{Title: r.Fault + " at " + format.Rate(l.Rate), Plots: views(recoveryPlot(&l)), Table: outageTable(l.Probes, links), Text: []string{
@@ -194,7 +194,7 @@ func recoveryPlot(l *search.LoadReport) plot {
 		x: axis{title: "length of the outage (s)", format: result.NumberText}, y: axis{title: "recovery (s)", format: result.NumberText},
 	}
 	if l.Survived > 0 {
-		p.marks = []mark{{l.Survived, "survived: " + result.SpanText(l.Survived)}}
+		p.marks = []mark{{l.Survived, "survived: " + result.DurationText(l.Survived)}}
 	}
 	return p
 }
@@ -204,10 +204,10 @@ func outageTable(probes []search.OutageProbe, links linker) *grid {
 	for _, p := range probes {
 		recovery := "not seen"
 		if p.Back != nil {
-			recovery = result.SpanText(*p.Back)
+			recovery = result.DurationText(*p.Back)
 		}
 		g.Rows = append(g.Rows, []cell{
-			{Text: result.SpanText(p.Outage)}, outcomeCell(p.Holds, "survived"), {Text: recovery}, {Text: bottleneckName(p.Bottleneck)}, links.runs(p.Dir), {Text: p.Because, Class: "prose"},
+			{Text: result.DurationText(p.Outage)}, outcomeCell(p.Holds, "survived"), {Text: recovery}, {Text: bottleneckName(p.Bottleneck)}, links.runs(p.Dir), {Text: p.Because, Class: "prose"},
 		})
 	}
 	return g

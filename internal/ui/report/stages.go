@@ -69,7 +69,7 @@ func stagesOf(r *result.Result) *stagesView {
 	}
 	v := &stagesView{Sentence: "The stages were not measured: no message of the measured load is known to have been processed.", NoWaits: result.NotMeasured}
 	if s := r.Stages; s != nil && s.Total != nil {
-		v.Sentence = fmt.Sprintf("A message took %s from due to done, on average over %s processed messages.", result.SpanText(*s.Total), format.Count(s.Messages))
+		v.Sentence = fmt.Sprintf("A message took %s from due to done, on average over %s processed messages.", result.DurationText(*s.Total), format.Count(s.Messages))
 		v.Stages = stageRows(s)
 	}
 	u := r.Utilization
@@ -91,7 +91,7 @@ func stageRows(s *result.Stages) []stageRow {
 	for _, stage := range s.List() {
 		r := stageRow{Key: stage.Key, Title: stage.Title, Mean: result.NotMeasured}
 		if stage.Seconds != nil {
-			r.Mean = result.SpanText(*stage.Seconds)
+			r.Mean = result.DurationText(*stage.Seconds)
 		}
 		if stage.Seconds != nil && s.Total != nil && *s.Total > 0 {
 			share := *stage.Seconds / *s.Total
@@ -111,7 +111,7 @@ func gauges(u *result.Utilization) []gauge {
 	}
 	roundTrip := result.NotMeasured
 	if u.DatabaseRoundTripSeconds != nil {
-		roundTrip = result.SpanText(*u.DatabaseRoundTripSeconds)
+		roundTrip = result.DurationText(*u.DatabaseRoundTripSeconds)
 	}
 	return []gauge{
 		ratio("handlers busy", u.Handlers),
@@ -198,13 +198,13 @@ func (c columns) markdown(b *strings.Builder, title string, runs []*Run, missing
 	}
 	b.WriteString("\n| " + title + " |")
 	for _, r := range runs {
-		b.WriteString(" " + result.Markdown(r.Result.Run.ID) + " |")
+		b.WriteString(" " + result.EscapeMarkdown(r.Result.Run.ID) + " |")
 	}
 	b.WriteString("\n|---|" + strings.Repeat("---|", len(runs)) + "\n")
 	for _, row := range c {
-		b.WriteString("| " + result.Markdown(row.name) + " |")
+		b.WriteString("| " + result.EscapeMarkdown(row.name) + " |")
 		for i, r := range runs {
-			b.WriteString(" " + result.Markdown(cmp.Or(row.cells[i], missing(r.Result))) + " |")
+			b.WriteString(" " + result.EscapeMarkdown(cmp.Or(row.cells[i], missing(r.Result))) + " |")
 		}
 		b.WriteString("\n")
 	}

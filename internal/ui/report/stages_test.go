@@ -42,7 +42,7 @@ func TestReportShowsBottleneckAndStages(t *testing.T) {
 		t.Error("a text became markup")
 	}
 	md := written(t, report.Markdown, run)
-	contains(t, md, result.Markdown("Bottleneck: prefetch. Handlers are idle."), "| ready in the queue | 1.50 s (75.0 %) ███████████████ |",
+	contains(t, md, result.EscapeMarkdown("Bottleneck: prefetch. Handlers are idle."), "| ready in the queue | 1.50 s (75.0 %) ███████████████ |",
 		"| connection pool | not measured |", "| handlers busy | 19.0 % |", " transactionid | 3.50 |")
 	if strings.Contains(md, "<script") {
 		t.Error("a text became markup in Markdown")

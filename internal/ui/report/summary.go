@@ -38,7 +38,7 @@ func summary(run *Run) []string {
 // sojournSentence reports the latency of processed messages, and how many messages that excludes.
 func sojournSentence(r *result.Result) string {
 	m, s := &r.Messages, r.Latency.Sojourn
-	within := fmt.Sprintf("within %s of being due, 99 %% within %s.", result.SpanText(s.P50), result.SpanText(s.P99))
+	within := fmt.Sprintf("within %s of being due, 99 %% within %s.", result.DurationText(s.P50), result.DurationText(s.P99))
 	never := m.Offered - m.Applied - m.Refused - m.Ignored - m.Settled - m.NotAudited
 	var missing []string
 	if never > 0 {
@@ -83,7 +83,7 @@ func reasons(r *result.Result) []string {
 }
 
 func faultSentence(f result.Fault) string {
-	what := fmt.Sprintf("The fault %s lasted %s", f.Kind, result.SpanText(f.EndSeconds-f.StartSeconds))
+	what := fmt.Sprintf("The fault %s lasted %s", f.Kind, result.DurationText(f.EndSeconds-f.StartSeconds))
 	if f.Storm == nil {
 		return what + "."
 	}
@@ -92,7 +92,7 @@ func faultSentence(f result.Fault) string {
 		return what + "; ages and retries stayed within their bounds."
 	case result.StormRecovered:
 		if f.Storm.RecoverySeconds != nil {
-			return what + "; the system recovered " + result.SpanText(*f.Storm.RecoverySeconds) + " after it ended."
+			return what + "; the system recovered " + result.DurationText(*f.Storm.RecoverySeconds) + " after it ended."
 		}
 		return what + "; the system recovered."
 	case result.StormMetastable:

@@ -108,7 +108,7 @@ func heatCellOf(r *sweep.Report, cell, k int) heatCell {
 	if shade := r.Shade(cell, k); shade != sweep.NoShade {
 		out.Class = fmt.Sprintf("h%d", shade)
 	}
-	if r.Taken(cell) {
+	if r.IsRecommended(cell) {
 		out.Class += " taken"
 	}
 	return out

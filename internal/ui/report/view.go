@@ -139,7 +139,7 @@ func latencyRows(l *result.Latencies) []row {
 		{"tier delay error", "delay_error", l.DelayError},
 	} {
 		if of.l != nil {
-			out = append(out, row{of.name, definitionID(of.key), []string{result.SpanText(of.l.P50), result.SpanText(of.l.P90), result.SpanText(of.l.P99), result.SpanText(of.l.P999), result.SpanText(of.l.Max), format.Count(of.l.Count)}})
+			out = append(out, row{of.name, definitionID(of.key), []string{result.DurationText(of.l.P50), result.DurationText(of.l.P90), result.DurationText(of.l.P99), result.DurationText(of.l.P999), result.DurationText(of.l.Max), format.Count(of.l.Count)}})
 		}
 	}
 	return out
@@ -154,7 +154,7 @@ func traceRows(t *result.Traces) []row {
 	for _, m := range t.Messages {
 		took := "–"
 		if m.Seconds != nil {
-			took = result.SpanText(*m.Seconds)
+			took = result.DurationText(*m.Seconds)
 		}
 		why := m.Why
 		if m.Reason != "" {
@@ -172,10 +172,10 @@ func stormRows(r *result.Result) []row {
 		s := cmp.Or(f.Storm, &result.Storm{Outcome: "no retries"})
 		recovery := "–"
 		if s.RecoverySeconds != nil {
-			recovery = result.SpanText(*s.RecoverySeconds)
+			recovery = result.DurationText(*s.RecoverySeconds)
 		}
 		out = append(out, row{f.Kind, "", []string{
-			result.SpanText(f.StartSeconds) + " to " + result.SpanText(f.EndSeconds), cmp.Or(s.Outcome, result.NotMeasured), recovery, optionalNumber(s.Amplification), optionalNumber(s.BaselinePerSecond),
+			result.DurationText(f.StartSeconds) + " to " + result.DurationText(f.EndSeconds), cmp.Or(s.Outcome, result.NotMeasured), recovery, optionalNumber(s.Amplification), optionalNumber(s.BaselinePerSecond),
 			optionalNumber(s.PeakReturnsPerSecond), optionalNumber(s.Synchronisation), optionalNumber(s.DebtMax), optionalNumber(s.AreaMessages),
 		}})
 	}
@@ -203,11 +203,11 @@ func (l *rowList) add(name string, parts ...string) {
 func facts(r *result.Result) []row {
 	var out rowList
 	out.add("run", r.Run.ID)
-	out.add("duration", result.SpanText(r.Run.FinishedAt.Sub(r.Run.StartedAt).Seconds()))
+	out.add("duration", result.DurationText(r.Run.FinishedAt.Sub(r.Run.StartedAt).Seconds()))
 	out.add("seed", strconv.FormatUint(r.Run.Seed, 10))
 	out = append(out, environmentRows(r)...)
 	if fsync := r.Environment.Host.FsyncSeconds; fsync != nil {
-		out.add("disk", "a small write with fsync takes", result.SpanText(*fsync))
+		out.add("disk", "a small write with fsync takes", result.DurationText(*fsync))
 	}
 	for _, key := range slices.Sorted(maps.Keys(r.Run.Labels)) {
 		out.add("label "+key, r.Run.Labels[key])
@@ -229,7 +229,7 @@ func environmentRows(r *result.Result) []row {
 	if e.Colocated {
 		out.add("shared", "load, workers, broker and database on one machine")
 	}
-	out.add("instances", r.Run.SharedBy())
+	out.add("instances", r.Run.OtherInstances())
 	for _, key := range slices.Sorted(maps.Keys(e.Postgres.Settings)) {
 		out.add("PostgreSQL "+key, e.Postgres.Settings[key])
 	}

@@ -32,7 +32,8 @@ func faults(t *testing.T, n int) func() any {
 	}
 }
 
-// queues looks for the path of a service among those of others, which have their retry queues, bindings and policies, too.
+// queues looks for the path of a service among those of others, which have their retry queues,
+// bindings and policies, too.
 func queues(t *testing.T, n int) func() any {
 	t.Helper()
 	type table = map[string]any
@@ -49,7 +50,7 @@ func queues(t *testing.T, n int) func() any {
 	}
 	text := must.Get(json.Marshal(all))(t)
 	return func() any {
-		p := must.Get(topology.Defined(text, topology.Path{Exchange: "orders", Work: "work-0"}))(t)
+		p := must.Get(topology.FromDefinitions(text, topology.Path{Exchange: "orders", Work: "work-0"}))(t)
 		if p.ShortestTier() != time.Second {
 			t.Errorf("retry queues %v, want one", p.Tiers)
 		}

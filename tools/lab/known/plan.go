@@ -50,8 +50,8 @@ func (s planned) find(source *rand.Rand) (Verdict, int, error) {
 	if err != nil {
 		return Undecided, calibrationRuns, err
 	}
-	ask := plan.Ask{Rate: serversDo * (0.1 + 0.45*source.Float64()), SLOs: []profile.Threshold{slo}, Stacks: 1, Queues: 1}
-	made, err := plan.Make(ask, p, measured)
+	ask := plan.Request{Rate: serversDo * (0.1 + 0.45*source.Float64()), SLOs: []profile.Threshold{slo}, Stacks: 1, Queues: 1}
+	made, err := plan.Build(ask, p, measured)
 	if err != nil || !made.Met {
 		return Undecided, calibrationRuns, err
 	}
@@ -81,7 +81,7 @@ func (planned) meets(p *profile.Profile, slo profile.Threshold) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	f, err := plan.Play(p, truth, 0, simulated)
+	f, err := plan.Simulate(p, truth, 0, simulated)
 	if err != nil {
 		return false, err
 	}

@@ -71,7 +71,7 @@ func play(asked *search.Search, source *rand.Rand) error {
 		try := asked.Try(job.At)
 		try.Seed = source.Uint64()
 		speed := 1 + straysSpeed*source.NormFloat64()
-		forecast, err := plan.Play(try, &plan.Calibration{Database: sim.Same(time.Duration(float64(withDatabase) * speed)), Confirm: time.Millisecond}, 0, simulated)
+		forecast, err := plan.Simulate(try, &plan.Calibration{Database: sim.Constant(time.Duration(float64(withDatabase) * speed)), Confirm: time.Millisecond}, 0, simulated)
 		if err != nil {
 			return nil, nil, err
 		}

@@ -40,7 +40,7 @@ const (
 	// ByBroker has the broker delay each message individually.
 	ByBroker
 	// Immediately requeues the message at the head of the work queue.
-	AtOnce
+	Immediately
 	// AfterSleep blocks the handler for the delay and then requeues like Immediately.
 	AfterSleep
 )
@@ -150,7 +150,7 @@ const TimesLevels = 4096
 type Times []time.Duration
 
 // Constant returns a distribution with a single value.
-func Same(d time.Duration) Times { return Times{d} }
+func Constant(d time.Duration) Times { return Times{d} }
 
 // draw returns one of the durations.
 func (t Times) draw(from *rand.PCG) time.Duration {

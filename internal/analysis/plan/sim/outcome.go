@@ -69,7 +69,7 @@ type Step struct {
 }
 
 // TotalParked returns the number of messages parked for any reason.
-func (o *Outcome) ParkedInAll() int64 {
+func (o *Outcome) TotalParked() int64 {
 	sum := int64(0)
 	for _, n := range o.Parked {
 		sum += n

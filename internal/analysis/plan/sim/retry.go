@@ -91,7 +91,7 @@ func (s *simulation) fail(n int32, h *slot, class retry.Class) (sleeps bool) {
 		s.busy += d.Delay
 		s.events.add(event{s.now + d.Delay, tagOf(sleeperWakes, int(n), 0)})
 		return true
-	case AtOnce:
+	case Immediately:
 		s.ready.pushFirst(queued{s.now, h.message})
 	default:
 		s.wait(h.message, d)

@@ -203,7 +203,7 @@ func (s *simulation) finish() {
 	s.sample(s.now + s.c.Step)
 	o := s.out
 	o.End = s.now
-	o.Left = o.Offered - o.Applied - o.Refused - o.ParkedInAll()
+	o.Left = o.Offered - o.Applied - o.Refused - o.TotalParked()
 	o.Busy = float64(s.busy) / (float64(len(s.slots)) * float64(max(s.now, 1)))
 	if b := s.gate.breaker; b != nil {
 		o.BreakerOpens, o.BreakerOpen = int64(b.Opens()), b.OpenFor(s.now)

@@ -53,7 +53,7 @@ func TestPoolAndRateLimitBoundThroughput(t *testing.T) {
 		"two connections": {func(c *sim.Config) { c.Pool = 2 }, 10},
 		"a rate limit":    {func(c *sim.Config) { c.RateLimit = 100 }, 20},
 		"failed attempts count against the limit": {func(c *sim.Config) {
-			c.RateLimit, c.Fail, c.Return = 100, service.Shares{Transient: 0.2}, sim.AtOnce
+			c.RateLimit, c.Fail, c.Return = 100, service.Shares{Transient: 0.2}, sim.Immediately
 		}, 25},
 		"new messages take half of the handlers": {func(c *sim.Config) { c.Load = flat(t, 400, time.Minute) }, 5},
 	} {
@@ -72,7 +72,7 @@ func calm(tb testing.TB) sim.Config {
 	return sim.Config{
 		Seed: 1, Load: flat(tb, 400, time.Minute), Arrivals: arrival.Constant,
 		Workers: 2, Prefetch: 50, Concurrency: 4, AckBatch: 16, AckInterval: 5 * time.Millisecond,
-		Service: sim.Same(10 * time.Millisecond), Failing: sim.Same(2 * time.Millisecond), Budget: tiers(10),
+		Service: sim.Constant(10 * time.Millisecond), Failing: sim.Constant(2 * time.Millisecond), Budget: tiers(10),
 		DeadLetter: 80 * time.Microsecond, Drain: time.Hour, Step: 100 * time.Millisecond,
 	}
 }
@@ -113,7 +113,7 @@ func TestRandomArrivalsWaitAsErlangSays(t *testing.T) {
 func TestAMessageHasOneFate(t *testing.T) {
 	t.Parallel()
 	for name, way := range map[string]sim.ReturnMode{
-		"tiers": sim.ByTier, "one shared queue": sim.BySharedQueue, "held by the broker": sim.ByBroker, "at once": sim.AtOnce, "asleep": sim.AfterSleep,
+		"tiers": sim.ByTier, "one shared queue": sim.BySharedQueue, "held by the broker": sim.ByBroker, "at once": sim.Immediately, "asleep": sim.AfterSleep,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -124,7 +124,7 @@ func TestAMessageHasOneFate(t *testing.T) {
 			c.Budget.Tiers[0].Routes = []retry.Route{{Key: "5s", Delay: 50 * time.Millisecond}}
 			c.Outages = []sim.Outage{{From: 20 * time.Second, For: time.Second}}
 			o := run(t, c)
-			if o.Left != 0 || o.Applied+o.Refused+o.ParkedInAll() != 24_000 {
+			if o.Left != 0 || o.Applied+o.Refused+o.TotalParked() != 24_000 {
 				t.Errorf("applied %d, refused %d, parked %v, left %d of 24000", o.Applied, o.Refused, o.Parked, o.Left)
 			}
 			if o.Deliveries != o.Offered+o.Retries {
@@ -143,7 +143,7 @@ func TestAnOutageBehindABreakerIsABacklog(t *testing.T) {
 	c.Outages = []sim.Outage{{From: time.Minute, For: time.Minute}}
 	c.Breaker = &breaker.Settings{FailureRatio: 0.5, Window: 5 * time.Second, MinSamples: 20, OpenFor: time.Second, Probes: 3}
 	o := run(t, c)
-	if o.Left != 0 || o.ParkedInAll() != 0 || o.Retries > 1200 {
+	if o.Left != 0 || o.TotalParked() != 0 || o.Retries > 1200 {
 		t.Errorf("left %d, parked %v, %d retries; want every message applied, and retries only until half of 5 s had failed", o.Left, o.Parked, o.Retries)
 	}
 	within(t, "backlog at the end of the outage", float64(o.Steps[1199].Ready+o.Steps[1199].Unacked), 400*60, 0.02)
@@ -164,7 +164,7 @@ func TestAnOutageWithoutABreakerComesBackFromTheTiers(t *testing.T) {
 	c.Load = flat(t, 100, 20*time.Minute) // an eighth of what the handlers get through: nothing waits for them
 	c.Outages = []sim.Outage{{From: time.Minute, For: 10 * time.Minute}}
 	o := run(t, c)
-	if o.Left != 0 || o.ParkedInAll() != 0 {
+	if o.Left != 0 || o.TotalParked() != 0 {
 		t.Errorf("left %d, parked %v", o.Left, o.Parked)
 	}
 	end := o.Steps[6599]
@@ -250,7 +250,7 @@ func TestWhatCannotBeIsRefused(t *testing.T) {
 		"acks beyond prefetch": func(c *sim.Config) { c.AckBatch = 51 },
 		"acks never sent":      func(c *sim.Config) { c.AckInterval = 0 },
 		"no steps":             func(c *sim.Config) { c.Step = 0 },
-		"stalls without end":   func(c *sim.Config) { c.Stalls.Lengths = sim.Same(time.Second) },
+		"stalls without end":   func(c *sim.Config) { c.Stalls.Lengths = sim.Constant(time.Second) },
 		"capacity unknown":     func(c *sim.Config) { c.Capacity = math.NaN() },
 		"no service time":      func(c *sim.Config) { c.Service = nil },
 		"unknown arrivals":     func(c *sim.Config) { c.Arrivals = "uneven" },
@@ -308,7 +308,7 @@ func TestImpatientHandlersKeepAnOverloadAlive(t *testing.T) {
 	c := calm(t)
 	work := must.Get(service.NewTime(service.Fixed, 10*time.Millisecond, 0, 0, 0, 1))(t)
 	c.Load, c.Workers, c.Concurrency = flat(t, 380, time.Minute), 4, 16
-	c.Work, c.Slots, c.Service = work, 4, sim.Same(time.Millisecond)
+	c.Work, c.Slots, c.Service = work, 4, sim.Constant(time.Millisecond)
 	patient := run(t, c)
 	within(t, "longest sojourn, ms", float64(patient.Sojourn.Max())/1e6, 11, 0.02)
 	c.Budget.Tiers = c.Budget.Tiers[:1]

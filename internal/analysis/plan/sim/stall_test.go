@@ -28,7 +28,7 @@ func TestServersThatStandStillHoldUpWhoNeedsThem(t *testing.T) {
 	for work, share := range map[time.Duration]float64{0: 0.025, 200 * time.Millisecond: 0.05} {
 		c := calm(t)
 		c.Load, c.Concurrency, c.Prefetch = flat(t, 400, 20*time.Minute), 100, 200 // enough for all that come in a stall
-		c.Stalls = sim.Stalls{Lengths: sim.Same(100 * time.Millisecond), Between: 1900 * time.Millisecond}
+		c.Stalls = sim.Stalls{Lengths: sim.Constant(100 * time.Millisecond), Between: 1900 * time.Millisecond}
 		var err error
 		if c.Work, err = service.NewTime(service.Fixed, work, 0, 0, 0, 1); err != nil {
 			t.Fatal(err)
@@ -45,7 +45,7 @@ func TestAMessageIsOldBeforeTheBrokerHasWrittenIt(t *testing.T) {
 	t.Parallel()
 	c := calm(t)
 	c.Load = flat(t, 5, 2*time.Minute) // the handlers have hardly ever something to commit
-	c.Stalls = sim.Stalls{Lengths: sim.Same(time.Second), Between: 9 * time.Second}
+	c.Stalls = sim.Stalls{Lengths: sim.Constant(time.Second), Between: 9 * time.Second}
 	oldest := time.Duration(0)
 	for _, s := range run(t, c).Steps {
 		if s.Ready+s.Unacked == 0 {

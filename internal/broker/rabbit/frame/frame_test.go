@@ -143,13 +143,13 @@ func TestFrame_parsesConfirms(t *testing.T) {
 		"many nacks": {120, 3, frame.Nack, true},
 	} {
 		f := split(t, raw(0, 60, 0, c.method, 0, 0, 0, 0, 0, 1, 0, 2, c.flags))[0]
-		tag, many, err := f.Answer()
+		tag, many, err := f.Confirm()
 		if f.Kind() != c.kind || tag != 65538 || many != c.many || err != nil {
 			t.Errorf("%s: kind %d, tag %d, multiple %v, %v", name, f.Kind(), tag, many, err)
 		}
 	}
 	if f := split(t, raw(0, 60, 0, 80, 1))[0]; f.Kind() == frame.Ack {
-		if _, _, err := f.Answer(); !errors.Is(err, frame.ErrMalformed) {
+		if _, _, err := f.Confirm(); !errors.Is(err, frame.ErrMalformed) {
 			t.Errorf("a short answer: %v", err)
 		}
 	}
@@ -158,7 +158,7 @@ func TestFrame_parsesConfirms(t *testing.T) {
 func TestAppendAckAndNack_parseAsConfirms(t *testing.T) {
 	t.Parallel()
 	f := split(t, frame.AppendAck(nil, 1, 77, true))[0]
-	if tag, many, err := f.Answer(); f.Kind() != frame.Ack || tag != 77 || !many || err != nil {
+	if tag, many, err := f.Confirm(); f.Kind() != frame.Ack || tag != 77 || !many || err != nil {
 		t.Errorf("ack: %d %v %v", tag, many, err)
 	}
 	reject := split(t, frame.AppendReject(nil, 1, 9, true))[0]
@@ -238,7 +238,7 @@ func FuzzFrame(f *testing.F) {
 			}
 			switch one.Kind() {
 			case frame.Ack, frame.Nack:
-				_, _, err = one.Answer()
+				_, _, err = one.Confirm()
 			case frame.Deliver, frame.Return:
 				err = route.Read(&one)
 			default:

@@ -58,7 +58,7 @@ func (f *Frame) Kind() Kind {
 }
 
 // Confirm parses an Ack or Nack frame.
-func (f *Frame) Answer() (tag uint64, multiple bool, err error) {
+func (f *Frame) Confirm() (tag uint64, multiple bool, err error) {
 	if len(f.Payload) < 4+8+1 {
 		return 0, false, malformed("truncated ack or nack")
 	}

@@ -49,7 +49,7 @@ func (b *Broker) SecureProxy(tb testing.TB, secure *tls.Config) *Proxy {
 	}
 	p.URI = at.String()
 	config := Config(tb)
-	config.URIs, config.Vhost, config.DialTimeout = []string{p.URI}, b.Driver.Vhost(), 2*Patience // so that a hanging graceful close fails the test
+	config.URIs, config.Vhost, config.DialTimeout = []string{p.URI}, b.Driver.Vhost(), 2*Timeout // so that a hanging graceful close fails the test
 	p.Driver = must.Get(rabbit.New(config))(tb)
 	p.serving.Go(p.serve)
 	tb.Cleanup(func() {

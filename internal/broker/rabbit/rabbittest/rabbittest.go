@@ -30,7 +30,7 @@ const (
 // Timeout limits every wait in a test; only a hang takes that long. It is shorter than the two or
 // three heartbeats (see Config) after which RabbitMQ drops a silent client, so the broker never
 // closes a connection that the code under test should have closed.
-const Patience = 100 * time.Second
+const Timeout = 100 * time.Second
 
 // Broker is one test's virtual host.
 type Broker struct {
@@ -103,7 +103,7 @@ func Variable(tb testing.TB, name string) string {
 // Context returns a context that expires after Timeout, or is cancelled in the test's cleanup.
 func Context(tb testing.TB) context.Context {
 	tb.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), Patience)
+	ctx, cancel := context.WithTimeout(context.Background(), Timeout)
 	tb.Cleanup(cancel)
 	return ctx
 }
@@ -115,9 +115,9 @@ const minPollInterval, maxPollInterval = 5 * time.Millisecond, 100 * time.Millis
 func Eventually(tb testing.TB, what string, condition func() bool) {
 	tb.Helper()
 	pause := minPollInterval
-	for limit := time.Now().Add(Patience); !condition(); pause = min(pause*5/4, maxPollInterval) {
+	for limit := time.Now().Add(Timeout); !condition(); pause = min(pause*5/4, maxPollInterval) {
 		if time.Now().After(limit) {
-			tb.Fatalf("timed out after %v waiting until: %s", Patience, what)
+			tb.Fatalf("timed out after %v waiting until: %s", Timeout, what)
 		}
 		time.Sleep(pause)
 	}
@@ -126,7 +126,7 @@ func Eventually(tb testing.TB, what string, condition func() bool) {
 // Config returns the configuration for the test server, with timeouts that tolerate a busy machine.
 func Config(tb testing.TB) rabbit.Config {
 	tb.Helper()
-	return rabbit.Config{URIs: []string{Variable(tb, URIVariable)}, DialTimeout: Patience, Heartbeat: time.Minute}
+	return rabbit.Config{URIs: []string{Variable(tb, URIVariable)}, DialTimeout: Timeout, Heartbeat: time.Minute}
 }
 
 // ManagementConfig returns the configuration for the test server's management API.
@@ -134,12 +134,12 @@ func ManagementConfig(tb testing.TB) rabbit.ManagementConfig {
 	tb.Helper()
 	at := must.Get(url.Parse(Variable(tb, URIVariable)))(tb)
 	password, _ := at.User.Password()
-	return rabbit.ManagementConfig{URL: Variable(tb, ManagementVariable), Username: at.User.Username(), Password: password, Timeout: Patience}
+	return rabbit.ManagementConfig{URL: Variable(tb, ManagementVariable), Username: at.User.Username(), Password: password, Timeout: Timeout}
 }
 
 func (b *Broker) remove(tb testing.TB, vhost string) {
 	tb.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), Patience)
+	ctx, cancel := context.WithTimeout(context.Background(), Timeout)
 	defer cancel()
 	b.Admin.Close()
 	if err := b.Management.DeleteVhost(ctx, vhost); err != nil {
@@ -156,7 +156,7 @@ func (b *Broker) Ready(tb testing.TB, queue string) int {
 }
 
 // Messages returns the messages in a queue without removing them. The queue must have no consumers.
-func (b *Broker) Lying(tb testing.TB, queue string) []admin.Stored {
+func (b *Broker) Messages(tb testing.TB, queue string) []admin.Stored {
 	tb.Helper()
 	found := must.Get(b.Admin.ReadAll(Context(tb), []string{queue}, nil))(tb)
 	return found[queue]

@@ -18,7 +18,7 @@ const sink child.Role = "sink"
 
 // IsSink reports whether this process was started by Sink. A package that uses Sink must check it
 // first in TestMain.
-func IsSink() bool { return sink.IsOurs() }
+func IsSink() bool { return sink.IsCurrent() }
 
 // Sink starts a process that confirms and discards every message immediately, and returns its URI.
 // It allows measuring a publisher's cost at rates that no broker sustains. It has one virtual host

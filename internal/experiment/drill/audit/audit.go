@@ -29,7 +29,7 @@ func Attach(o *experiment.Options) {
 	log := auditor.NewLog(filepath.Join(o.Dir, publishLog))
 	servers, id, path := o.Servers, o.RunID, filepath.Join(o.Dir, publishLog)
 	o.Publishes = log
-	o.Judged = func(ctx context.Context, res *result.Result, left experiment.Left) {
+	o.Judged = func(ctx context.Context, res *result.Result, left experiment.Leftovers) {
 		err := log.Close()
 		where, addressErr := auditedRun(servers, left)
 		if err == nil {
@@ -44,12 +44,12 @@ func Attach(o *experiment.Options) {
 			noteNoAccount(res, err)
 			return
 		}
-		noteAccount(res, account.String(), account.Against(res))
+		noteAccount(res, account.String(), account.Diff(res))
 	}
 }
 
 // auditedRun returns the location of the run's messages, as standard client URLs.
-func auditedRun(s experiment.Servers, left experiment.Left) (auditor.Run, error) {
+func auditedRun(s experiment.Servers, left experiment.Leftovers) (auditor.Run, error) {
 	a := &s.Broker
 	r := auditor.Run{
 		Postgres: s.Postgres, Schema: left.Schema, Scope: left.Vhost, Queues: left.Queues, Parking: left.Parking, Record: left.Record,
@@ -105,7 +105,7 @@ func addressOf(a *open.Address) (address string, secure *tls.Config, err error) 
 	if at.User == nil && a.Password != "" { // a token
 		at.User = url.User(a.Password)
 	}
-	if a.TLS.Given() || strings.HasSuffix(at.Scheme, "tls") || strings.HasSuffix(at.Scheme, "https") {
+	if a.TLS.IsSet() || strings.HasSuffix(at.Scheme, "tls") || strings.HasSuffix(at.Scheme, "https") {
 		secure, err = a.TLS.Load()
 	}
 	return at.String(), secure, err

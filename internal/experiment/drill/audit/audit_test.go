@@ -26,7 +26,7 @@ func TestNoteAccount(t *testing.T) {
 	} {
 		res := &result.Result{Verdict: result.Pass}
 		c.note(res)
-		o := drill.Of("random-5", res, nil, 1)
+		o := drill.NewOutcome("random-5", res, nil, 1)
 		if o.ExitCode != c.code || len(o.Notes)+len(o.Reasons) != 1 || Disagrees(&o) != (c.code == result.ExitInternal) {
 			t.Errorf("%s: %+v, want exit %d", c.name, o, c.code)
 		}
@@ -35,7 +35,7 @@ func TestNoteAccount(t *testing.T) {
 
 func TestAuditedRun(t *testing.T) {
 	t.Parallel()
-	left := experiment.Left{Vhost: "a/b"}
+	left := experiment.Leftovers{Vhost: "a/b"}
 	rabbits, err := auditedRun(experiment.Servers{Broker: open.Address{
 		URIs: []string{"amqp://u:p@127.0.0.1:1/x"}, Management: []string{"http://127.0.0.1:2"}, Password: "other",
 	}}, left)
@@ -44,7 +44,7 @@ func TestAuditedRun(t *testing.T) {
 	}
 	for uri, secure := range map[string]bool{"nats://127.0.0.1:1": false, "tls://127.0.0.1:1": true, "kafka://u:p@127.0.0.1:1": false, "kafka+tls://127.0.0.1:1": true, "sqs+http://127.0.0.1:1?region=r": false,
 		"sqs+https://id:secret@127.0.0.1:1": true} {
-		name := open.Named([]string{uri})
+		name := open.BrokerName([]string{uri})
 		other, err := auditedRun(experiment.Servers{Broker: open.Address{
 			Broker: name, URIs: []string{uri}, Credentials: "user.creds", AllowHosts: []string{"h"},
 		}}, left)

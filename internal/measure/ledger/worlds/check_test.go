@@ -23,7 +23,7 @@ func (w *world) checkView() error {
 	want := ledger.View{At: w.now}
 	for i := range w.messages {
 		m := &w.messages[i]
-		if m.tangled || m.unreported != 0 && w.emptied <= m.unreported+got.Patience {
+		if m.tangled || m.unreported != 0 && w.emptied <= m.unreported+got.GracePeriod {
 			return nil // its place is ambiguous, or not knowable yet
 		}
 		w.place(&want, i, m)
@@ -82,7 +82,7 @@ func (w *world) place(v *ledger.View, seq int, m *message) {
 
 // checkDrainStatus compares the drain status with the messages that are really left.
 func (w *world) checkDrainStatus(v ledger.View) error {
-	signs := ledger.Signs{View: v, Ready: w.count(work, tier), Still: w.now - w.moved}
+	signs := ledger.DrainState{View: v, Ready: w.count(work, tier), IdleFor: w.now - w.moved}
 	left, waiting, tangled, unreported := false, false, false, false
 	for i := range w.copies {
 		c := &w.copies[i]
@@ -94,17 +94,17 @@ func (w *world) checkDrainStatus(v ledger.View) error {
 		m := &w.messages[i]
 		waiting = waiting || !m.final && (!m.known || w.visibility != inside)
 		tangled = tangled || m.tangled
-		unreported = unreported || m.unreported != 0 && w.emptied <= m.unreported+v.Patience
+		unreported = unreported || m.unreported != 0 && w.emptied <= m.unreported+v.GracePeriod
 	}
-	ending := signs.Ending()
+	ending := signs.Status()
 	if w.visibility != inside && waiting { // a drain starts only after the producer has finished
 		return nil
 	}
-	if ending != ledger.Going && left && !tangled {
+	if ending != ledger.Draining && left && !tangled {
 		return fmt.Errorf("nothing is left, says the drain, and there is %+v", w.copies)
 	}
-	soon := w.visibility != inside && w.now < w.busy+2*v.Patience
-	if ending == ledger.Going && len(w.copies) == w.count(inParking, inTransit) && !waiting && !unreported && !tangled && !soon {
+	soon := w.visibility != inside && w.now < w.busy+2*v.GracePeriod
+	if ending == ledger.Draining && len(w.copies) == w.count(inParking, inTransit) && !waiting && !unreported && !tangled && !soon {
 		return fmt.Errorf("the drain goes on, and nothing is left: %+v", v)
 	}
 	return nil
@@ -132,10 +132,10 @@ func (w *world) audit() error {
 	}
 	truth := ledger.NewTruth(int64(len(w.messages)))
 	if w.visibility == byCount {
-		truth.Unwatched()
+		truth.Unchecked()
 	}
 	readable := w.readQueues(truth)
-	truth.Kept(int64(len(w.copies) - readable))
+	truth.Unreadable(int64(len(w.copies) - readable))
 	for i := range w.messages {
 		m := &w.messages[i]
 		if m.applied || m.refused || m.ignored {
@@ -143,19 +143,19 @@ func (w *world) audit() error {
 			truth.Effects(int64(i), number(m.applied), number(m.refused))
 			truth.Ignored(int64(i), number(m.ignored))
 		}
-		if got := ledger.EffectBeyond(m.intent.had, m.intent.written && !m.intent.marked); m.applied && got == ledger.EffectMissing {
+		if got := ledger.ExternalStatusOf(m.intent.had, m.intent.written && !m.intent.marked); m.applied && got == ledger.EffectMissing {
 			return fmt.Errorf("the effect of message %d is missing, and its row is %+v", i, m.intent)
 		}
 	}
 	w.ledger.Expired(w.now, truth.Expirable)
 	a := w.ledger.Account(truth)
 	got := account{
-		a.Offered, a.Shed, a.Confirmed, a.Returned, a.Nacked, a.Unknown, a.Unanswered,
+		a.Offered, a.Shed, a.Confirmed, a.Returned, a.Nacked, a.Unknown, a.NoOutcome,
 		a.Applied, a.Refused, a.Ignored, a.Parked, a.Queued, a.Expired, a.Lost + a.Settled, a.NeverSent,
 	}
 	want, copies, tangled := w.truth()
 	if a.NotAudited > 0 && (copies > 0 || w.crashes) { // the account must report these as inconclusive
-		if short := want.lost + want.queued - got.lost - got.queued; short != a.NotAudited || got.lost > want.lost || a.Sound() == nil {
+		if short := want.lost + want.queued - got.lost - got.queued; short != a.NotAudited || got.lost > want.lost || a.Validate() == nil {
 			return fmt.Errorf("%+v with %d not audited, want %+v", got, a.NotAudited, want)
 		}
 		got.lost, got.queued = want.lost, want.queued

@@ -52,12 +52,12 @@ func (w *world) poll() {
 	if !w.late || w.now >= w.counted+countInterval {
 		w.held, w.counted = w.unacked(), w.now
 	}
-	where := ledger.Lying{Ready: w.count(work), Held: w.held, Tiers: map[string]int{"retry": w.count(tier)}}
+	where := ledger.QueueDepths{Ready: w.count(work), Held: w.held, Tiers: map[string]int{"retry": w.count(tier)}}
 	if w.visibility == byCount {
-		w.unchecked.Lies(w.now, where)
+		w.unchecked.SetDepths(w.now, where)
 	} else {
 		w.pollResults()
-		w.ledger.Lies(w.now, where)
+		w.ledger.SetDepths(w.now, where)
 	}
 	for i := range w.copies {
 		if c := &w.copies[i]; c.where == inParking && !w.knownParked[c.seq] {

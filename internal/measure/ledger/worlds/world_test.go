@@ -121,11 +121,11 @@ func newWorld(config [3]byte) *world {
 		delayed = longest
 	}
 	if w.visibility = visibilityOf(config[2]); w.visibility != inside {
-		w.returned, w.rejected, w.retention, delayed = false, false, 0, service.StatisticsWithin
+		w.returned, w.rejected, w.retention, delayed = false, false, 0, service.StatisticsLag
 	}
 	w.ledger = ledger.New([]string{"retry"}, w.retention, delayed)
 	if w.visibility != inside {
-		w.outside = outside{late: config[2]/32%2 == 0, unchecked: service.Unchecked{Records: w.ledger}, done: map[int]bool{}, knownParked: map[int]bool{}}
+		w.outside = outside{late: config[2]/32%2 == 0, unchecked: service.Unchecked{Ledger: w.ledger}, done: map[int]bool{}, knownParked: map[int]bool{}}
 		w.poll()
 	}
 	return w
@@ -351,7 +351,7 @@ func (w *world) handle(which, choice byte) {
 	default:
 		w.released++
 		w.logf("worker %d lets go of message %d", c.worker, c.seq)
-		event.LetGo(o, event.Released{Seq: int64(c.seq), At: w.now}, c.parkedFor())
+		event.Release(o, event.Released{Seq: int64(c.seq), At: w.now}, c.parkedFor())
 		w.back(c)
 	}
 }
@@ -456,7 +456,7 @@ func (w *world) kill(which, choice byte) {
 		}
 	}
 	w.copies = left
-	w.workers[worker].LetGo(w.ledger, w.now)
+	w.workers[worker].ReleaseAll(w.ledger, w.now)
 }
 
 func (w *world) redrive(which byte) {
@@ -490,13 +490,13 @@ func (w *world) redriveAll(chance uint32) error {
 				seen++
 			}
 		default:
-			reading := redrive.Reading{Ending: ending, Ended: ending && len(sent) == 0, Ready: len(ready)}
+			reading := redrive.ReadState{Cancelling: ending, Cancelled: ending && len(sent) == 0, Ready: len(ready)}
 			switch reading.Next() {
-			case redrive.End:
+			case redrive.CancelReader:
 				ending = true
-			case redrive.ReadOn:
+			case redrive.OpenReader:
 				ending = false
-			case redrive.Over:
+			case redrive.Done:
 				if n := w.count(inParking); n > 0 {
 					return fmt.Errorf("the redrive is over, and %d of %d messages have not come yet", n, total)
 				}

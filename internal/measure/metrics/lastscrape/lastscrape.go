@@ -48,8 +48,8 @@ var valuesFormat = expfmt.NewFormat(expfmt.TypeProtoDelim)
 
 // Start starts the child with the current values of g. The server can then be closed; its port
 // stays open until the last scrape or the timeout.
-func Leave(s *metrics.Server, g prometheus.Gatherer, target string, timeout time.Duration) error {
-	port, known, err := s.Leave()
+func Start(s *metrics.Server, g prometheus.Gatherer, target string, timeout time.Duration) error {
+	port, known, err := s.Handoff()
 	if err != nil {
 		return err
 	}
@@ -106,7 +106,7 @@ func decode(text []byte) (families []*dto.MetricFamily, err error) {
 }
 
 // IsChild reports whether this process is the child.
-func IsChild() bool { return role.IsOurs() }
+func IsChild() bool { return role.IsCurrent() }
 
 // RunChild runs the child, and returns its exit code.
 func RunChild() int {
@@ -133,7 +133,7 @@ func serve(in io.Reader, port *os.File) error {
 		return err
 	}
 	_ = port.Close() // the listener has its own copy
-	server := metrics.Take(listener, prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) { return families, nil }), req.Known)
+	server := metrics.ServeListener(listener, prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) { return families, nil }), req.Known)
 	ctx, cancel := context.WithTimeout(context.Background(), req.Timeout)
 	defer cancel()
 	err = server.WaitFirstScrape(ctx)

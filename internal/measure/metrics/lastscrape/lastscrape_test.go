@@ -32,11 +32,11 @@ func TestChild_servesUntilScraped(t *testing.T) {
 	must.Do(t, os.WriteFile(target, nil, 0o600))
 	scrape(t, address, "one")
 	scrape(t, address, "two")
-	if known := server.Prometheuses(); len(known) != 2 {
+	if known := server.Scrapers(); len(known) != 2 {
 		t.Errorf("known are %q, want two", known)
 	}
 	verdict.Set(7)
-	must.Do(t, errors.Join(lastscrape.Leave(server, registry, target, 2*patience), server.Close(t.Context())))
+	must.Do(t, errors.Join(lastscrape.Start(server, registry, target, 2*patience), server.Close(t.Context())))
 	verdict.Set(8) // nobody hears of it any more
 	if got := scrape(t, address, "one"); !strings.Contains(got, "\nverdict 7\n") {
 		t.Errorf("after the end there is\n%s", got)
@@ -53,7 +53,7 @@ func TestChild_removesTargetOnTimeout(t *testing.T) {
 	registry, target := prometheus.NewRegistry(), filepath.Join(t.TempDir(), "target.json")
 	server := must.Get(metrics.Serve(t.Context(), registry, "127.0.0.1:0"))(t)
 	must.Do(t, os.WriteFile(target, nil, 0o600))
-	must.Do(t, errors.Join(lastscrape.Leave(server, registry, target, time.Millisecond), server.Close(t.Context())))
+	must.Do(t, errors.Join(lastscrape.Start(server, registry, target, time.Millisecond), server.Close(t.Context())))
 	awaitRemoval(t, target)
 }
 

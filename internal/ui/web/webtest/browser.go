@@ -50,8 +50,8 @@ func Start(tb testing.TB) *Browser {
 	return &Browser{ctx}
 }
 
-// Look is the emulated display. The zero value is a laptop with a light theme.
-type Look struct {
+// Display is the emulated display. The zero value is a laptop with a light theme.
+type Display struct {
 	Dark  bool
 	Width int64 // of the window in pixels; 0 is 1100. Phones have about 360
 }
@@ -74,7 +74,7 @@ const notes = `(() => {
 })()`
 
 // Open loads a URL in a new tab, which closes when the test ends.
-func (b *Browser) Open(tb testing.TB, url string, look Look) *Page {
+func (b *Browser) Open(tb testing.TB, url string, look Display) *Page {
 	tb.Helper()
 	ctx, cancel := chromedp.NewContext(b.ctx)
 	tb.Cleanup(cancel)

@@ -10,7 +10,7 @@ WEB := internal/ui/web/node_modules/.package-lock.json
 LINT := go run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0 run ./...
 
 .DEFAULT_GOAL := help
-.PHONY: help build needs install uninstall package web setup bench calibrate bench-self peers bench-memory growth gate-builds answers gate-power check-bottlenecks check-search validate-plan validate-plan-drawn study study-brokers test test-needs test-all test-java test-again verify schema released metrics dashboards lint vuln fmt fmt-check tidy-check api api-data smoke drills drills-random drills-nightly drills-jetstream frameworks-nightly compose-nightly workflows-nightly machines-nightly kube clean
+.PHONY: help build needs install uninstall package web setup bench calibrate bench-self peers bench-memory growth gate-builds answers gate-power check-bottlenecks check-search validate-plan validate-plan-drawn study study-brokers test test-needs test-all test-java test-again verify schema reference released metrics dashboards lint vuln fmt fmt-check tidy-check api api-data smoke drills drills-random drills-nightly drills-jetstream frameworks-nightly compose-nightly workflows-nightly machines-nightly kube clean
 
 help:
 	@awk -F ':.*## ' '/^##@ / {printf "\n%s\n", substr($$0, 5)} /^[a-z-]+:.*## / {printf "  %-20s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -112,12 +112,15 @@ api: ## fail when the public Go packages break a release: apidiff, and a program
 	go test -C tools/api -count=1 .
 
 verify: $(WEB) ## fail when a generated file is out of date, and name the command that updates it
-	go test -count=1 -run 'IsTheCommittedOne$$|^TestThePageOfMetrics|^TestTheDashboardsAre|^TestReleasedNames' ./grafana ./internal/cli ./internal/measure/metrics ./internal/profile ./internal/ui/web
+	go test -count=1 -run 'IsTheCommittedOne$$|^TestThePageOfMetrics|^TestTheDashboardsAre|^TestReleasedNames' ./grafana ./internal/cli ./internal/measure/metrics ./internal/profile ./internal/result/verdict ./internal/ui/web ./profiles
 
 ##@ Regenerate files
 
 schema: ## regenerate the profile schema, docs/profile.md and the table of faults
 	go test ./internal/profile -count=1 -update
+
+reference: schema ## regenerate docs/commands.md, docs/profile.md and docs/findings.md
+	go test ./internal/cli ./internal/result/verdict -count=1 -run PageIsTheCommittedOne -update
 
 released: ## add new names (flags, keys, metrics, codes) to the list of released names
 	go test ./internal/cli -count=1 -run TestReleasedNames -update

@@ -1,14 +1,9 @@
 package cli
 
 import (
-	"errors"
 	"flag"
 	"fmt"
-	"go/ast"
-	"go/parser"
-	"go/token"
 	"os"
-	"path/filepath"
 	"reflect"
 	"regexp"
 	"slices"
@@ -189,71 +184,18 @@ func metricLines(t *testing.T) (lines []string) {
 	return lines
 }
 
-// findingLines collects finding codes from the source that evaluates a run: the first string
-// literal passed to one of the functions below, and those that guaranteeCode returns.
+var findingRow = regexp.MustCompile("(?m)^\\| `([a-z-]+)` \\|")
+
+// findingLines lists the codes of docs/findings.md, which a test of package verdict holds to the
+// codes that the source emits.
 func findingLines(t *testing.T) (lines []string) {
 	t.Helper()
-	files, err := filepath.Glob("../experiment/*.go")
-	parts, partsErr := filepath.Glob("../experiment/*/*.go")
-	if files = append(files, parts...); errors.Join(err, partsErr) != nil || len(files) == 0 {
-		t.Fatalf("no code to read: %v", errors.Join(err, partsErr))
-	}
-	for _, file := range files {
-		if strings.HasSuffix(file, "_test.go") { // a code that only a test names is not offered
-			continue
-		}
-		tree := must.Get(parser.ParseFile(token.NewFileSet(), file, nil, parser.SkipObjectResolution))(t)
-		ast.Inspect(tree, func(n ast.Node) bool {
-			switch n := n.(type) {
-			case *ast.CallExpr:
-				if slices.Contains([]string{"Broken", "Invalid", "Machine", "Missed", "Warn", "Info", "invalid", "found", "add"}, calledName(n)) {
-					lines = append(lines, firstCode(n.Args)...)
-				}
-			case *ast.FuncDecl:
-				if n.Name.Name == "guaranteeCode" {
-					ast.Inspect(n.Body, func(n ast.Node) bool {
-						if r, isReturn := n.(*ast.ReturnStmt); isReturn {
-							lines = append(lines, firstCode(r.Results)...)
-						}
-						return true
-					})
-				}
-			}
-			return true
-		})
-	}
-	for _, code := range append(result.DiagnosisCodes(), result.CodeExpectation, result.CodeThreshold, result.CodeInterrupted, result.CodeFellBehind, result.CodeAuditor) {
-		lines = append(lines, "finding "+code)
+	page := must.Get(os.ReadFile("../../docs/findings.md"))(t)
+	for _, row := range findingRow.FindAllSubmatch(page, -1) {
+		lines = append(lines, "finding "+string(row[1]))
 	}
 	slices.Sort(lines)
 	return slices.Compact(lines)
-}
-
-// calledName returns the unqualified name of the called function or method, or "" if it has none.
-func calledName(call *ast.CallExpr) string {
-	switch f := call.Fun.(type) {
-	case *ast.Ident:
-		return f.Name
-	case *ast.SelectorExpr:
-		return f.Sel.Name
-	default:
-		return ""
-	}
-}
-
-var findingCode = regexp.MustCompile(`^"([a-z]+(-[a-z]+)*)"$`)
-
-// firstCode returns the line for the first string literal in args, if that is a finding code.
-func firstCode(args []ast.Expr) []string {
-	for _, arg := range args {
-		if text, isText := arg.(*ast.BasicLit); isText && text.Kind == token.STRING {
-			if code := findingCode.FindStringSubmatch(text.Value); code != nil {
-				return []string{"finding " + code[1]}
-			}
-			return nil
-		}
-	}
-	return nil
 }
 
 // exitLines lists the exit codes with their meanings.

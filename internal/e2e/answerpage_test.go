@@ -11,7 +11,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-func TestComparisonHasAPageAndOneLineForEachRun(t *testing.T) {
+func TestCompare_writesPageAndOneLinePerRun(t *testing.T) {
 	t.Parallel()
 	long(t)
 	const markup, token = "<img src=x>", "correct-horse-battery-staple"
@@ -26,7 +26,7 @@ func TestComparisonHasAPageAndOneLineForEachRun(t *testing.T) {
 	end := spillway(t, call{args: args, env: append(sharedServers(t).env(), "SPILLWAY_REMOTE_WRITE_TOKEN="+token)})
 	page := filepath.Join(dir, result.FileReport)
 	if end.code != result.ExitInvalid || !strings.Contains(end.stdout, page) {
-		t.Fatalf("exit %d, want %d for too few pairs, and the page's path\n%s", end.code, result.ExitInvalid, end.said())
+		t.Fatalf("exit %d, want %d for too few pairs, and the page's path\n%s", end.code, result.ExitInvalid, end.output())
 	}
 	if steps := regexp.MustCompile(`(?m)^pair 1 of 1\b`).FindAllString(end.stdout, -1); len(steps) != 2 || regexp.MustCompile("s load |provision: |\x1b").MatchString(end.stdout) {
 		t.Errorf("want one line for each of 2 runs:\n%s", end.stdout)
@@ -44,6 +44,6 @@ func TestComparisonHasAPageAndOneLineForEachRun(t *testing.T) {
 	}
 	must.Do(t, os.Remove(page))
 	if again := spillway(t, call{args: []string{"report", dir}}); again.code != 0 || string(must.Get(os.ReadFile(page))(t)) != html {
-		t.Errorf("report renders another page: exit %d\n%s", again.code, again.said())
+		t.Errorf("report renders another page: exit %d\n%s", again.code, again.output())
 	}
 }

@@ -25,7 +25,7 @@ func (s shared) request(t *testing.T, method, path string, body any) []byte {
 	takeSlot(t, false)
 	broker := must.Get(url.Parse(s.uri))(t)
 	content := must.Get(json.Marshal(body))(t)
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(t.Context()), patience) // also used while cleaning up
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(t.Context()), waitTimeout) // also used while cleaning up
 	defer cancel()
 	request := must.Get(http.NewRequestWithContext(ctx, method, s.management+path, bytes.NewReader(content)))(t)
 	password, _ := broker.User.Password()
@@ -40,23 +40,23 @@ func (s shared) request(t *testing.T, method, path string, body any) []byte {
 	return answer
 }
 
-// rights are the patterns of what a user may configure, write and read.
-type rights struct {
+// permissions holds a RabbitMQ user's configure, write and read patterns.
+type permissions struct {
 	Configure string `json:"configure"`
 	Write     string `json:"write"`
 	Read      string `json:"read"`
 }
 
-// everything is the right to all.
-var everything = rights{".*", ".*", ".*"}
+var allPermissions = permissions{".*", ".*", ".*"}
 
-// brokerUser makes a user with rights in the default virtual host, and returns the servers as that user sees them.
-func (s shared) brokerUser(t *testing.T, tags string, may rights) (seen shared, password string) {
+// brokerUser creates a user with permissions in the default virtual host, and returns the servers
+// with that user's credentials.
+func (s shared) brokerUser(t *testing.T, tags string, perms permissions) (seen shared, password string) {
 	t.Helper()
 	name, password := "e2e-"+strings.ToLower(rand.Text()), rand.Text()
 	s.request(t, http.MethodPut, "/api/users/"+name, map[string]string{"password": password, "tags": tags})
 	t.Cleanup(func() { s.request(t, http.MethodDelete, "/api/users/"+name, nil) })
-	s.request(t, http.MethodPut, "/api/permissions/%2F/"+name, may)
+	s.request(t, http.MethodPut, "/api/permissions/%2F/"+name, perms)
 	broker := must.Get(url.Parse(s.uri))(t)
 	broker.User = url.UserPassword(name, password)
 	seen = s
@@ -64,14 +64,14 @@ func (s shared) brokerUser(t *testing.T, tags string, may rights) (seen shared, 
 	return seen, password
 }
 
-// vhost makes a virtual host that the tests' own user may use, and returns the servers with it in the address.
+// vhost creates a virtual host for the tests' own user, and returns the servers with it in the URI.
 func (s shared) vhost(t *testing.T) (seen shared, name string) {
 	t.Helper()
 	name = "e2e-" + strings.ToLower(rand.Text())
 	broker := must.Get(url.Parse(s.uri))(t)
 	s.request(t, http.MethodPut, "/api/vhosts/"+name, nil)
 	t.Cleanup(func() { s.request(t, http.MethodDelete, "/api/vhosts/"+name, nil) })
-	s.request(t, http.MethodPut, "/api/permissions/"+name+"/"+broker.User.Username(), everything)
+	s.request(t, http.MethodPut, "/api/permissions/"+name+"/"+broker.User.Username(), allPermissions)
 	broker.Path = "/" + name
 	seen = s
 	seen.uri = broker.String()
@@ -107,22 +107,25 @@ func (s shared) channel(t *testing.T, vhost string) *amqp.Channel {
 	return must.Get(conn.Channel())(t)
 }
 
-// depth returns what the broker says of a queue.
+// depth returns the queue's state from a passive declare.
 func depth(t *testing.T, channel *amqp.Channel, queue string) amqp.Queue {
 	t.Helper()
 	return must.Get(channel.QueueDeclarePassive(queue, true, false, false, false, nil))(t)
 }
 
-// awaitReady returns when so many messages are ready in a queue: what a reader has given back is there again a little after its end.
+// awaitReady waits until n messages are ready in a queue. Messages that a consumer requeues
+// reappear shortly after it exits.
 func awaitReady(t *testing.T, channel *amqp.Channel, queue string, n int) {
 	t.Helper()
 	eventually(t, queue+" to have its messages", func() bool { return depth(t, channel, queue).Messages >= n })
 }
 
-// databaseRights is held while rights on the database change. PostgreSQL keeps them in one row, and refuses the later of two changes at the same time.
-var databaseRights sync.Mutex
+// databasePrivilegesMu serialises changes to database privileges. PostgreSQL stores them in one
+// row, and fails the later of two concurrent updates.
+var databasePrivilegesMu sync.Mutex
 
-// role makes a database user without any right but to log in, and returns the servers as that user sees them.
+// role creates a database user that can only log in, and returns the servers with that user's
+// credentials.
 func (s shared) role(t *testing.T) (seen shared, password string) {
 	t.Helper()
 	name, password := "e2e_"+strings.ToLower(rand.Text()), rand.Text()
@@ -134,8 +137,8 @@ func (s shared) role(t *testing.T) (seen shared, password string) {
 			t.Error(err)
 			return
 		}
-		databaseRights.Lock()
-		defer databaseRights.Unlock()
+		databasePrivilegesMu.Lock()
+		defer databasePrivilegesMu.Unlock()
 		_, err = end.Exec(context.Background(), "drop owned by "+name+"; drop role "+name)
 		if err != nil {
 			t.Error(err)
@@ -149,13 +152,13 @@ func (s shared) role(t *testing.T) (seen shared, password string) {
 	return seen, password
 }
 
-// grantCreate lets a role make schemas.
+// grantCreate lets a role create schemas.
 func (s shared) grantCreate(t *testing.T, to shared) {
 	t.Helper()
 	role := must.Get(url.Parse(to.postgres))(t)
 	database := strings.TrimPrefix(role.Path, "/")
-	databaseRights.Lock()
-	defer databaseRights.Unlock()
+	databasePrivilegesMu.Lock()
+	defer databasePrivilegesMu.Unlock()
 	must.Get(s.connect(t).Exec(t.Context(), "grant create on database "+database+" to "+role.User.Username()))(t)
 }
 
@@ -168,15 +171,15 @@ func (s shared) database(t *testing.T, name string) shared {
 	return s
 }
 
-// discard removes what a run that did not pass has kept on the servers.
+// discard removes the resources that a run kept because it did not pass.
 func (s shared) discard(t *testing.T, runID string) {
 	t.Helper()
 	if err := s.api(t).DeleteVhost(t.Context(), rabbit.VhostPrefix+runID); err != nil {
 		t.Error(err)
 	}
 	name, db := pgx.Identifier{"spillway_" + runID}.Sanitize(), s.connect(t)
-	for _, made := range []string{"schema if exists " + name + " cascade", "database if exists " + name + " with (force)"} {
-		if _, err := db.Exec(t.Context(), "drop "+made); err != nil {
+	for _, created := range []string{"schema if exists " + name + " cascade", "database if exists " + name + " with (force)"} {
+		if _, err := db.Exec(t.Context(), "drop "+created); err != nil {
 			t.Error(err)
 		}
 	}

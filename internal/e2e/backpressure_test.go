@@ -11,8 +11,8 @@ import (
 	"spillway/internal/result"
 )
 
-// fullDatabase is a short run of the profile of that name: what it can do in a second is far below what is offered. The database is far away from its start
-// to its end, however long that takes.
+// fullDatabase runs the full-database profile briefly, at a rate far above its capacity. The
+// database delay applies to the entire run, however long it takes.
 func fullDatabase(t *testing.T, rate, duration, delay string, sets ...string) run {
 	t.Helper()
 	s := sharedServers(t)
@@ -20,28 +20,31 @@ func fullDatabase(t *testing.T, rate, duration, delay string, sets ...string) ru
 	return runProfile(t, s.call(append(args, set(sets...)...)...), 0)
 }
 
-func TestABoundedQueueHandsItsBacklogToTheProducer(t *testing.T) {
+func TestBoundedQueue_appliesBackpressure(t *testing.T) {
 	t.Parallel()
 	long(t)
-	// The queue takes more than the hundred messages that a measurement needs, whatever the database can do.
+	// The queue accepts more than the 100 messages that a valid measurement needs, however slow the
+	// database is.
 	r := fullDatabase(t, "120", "3s", "20ms", "topology.max_length=100", "load.confirm_window=10", "load.shed_after=500ms")
 	m := r.Messages
-	// Ten publishes are under way at most. More refusals than that are of a queue that stayed full, and of publishes that were tried again.
+	// At most 10 publishes are in flight, so more nacks mean that the queue stayed full and
+	// publishes were retried.
 	if r.Signals.Nacks <= 10 || m.Republished != r.Signals.Nacks || m.Shed == 0 || m.Applied != m.Confirmed || m.Confirmed != m.Offered-m.Shed {
 		t.Errorf("%d publishes refused; account %+v", r.Signals.Nacks, m)
 	}
 }
 
-func TestWorkersFollowTheQueueAndHandlersTheirServiceTime(t *testing.T) {
+func TestWorkers_autoscaleAndAdaptConcurrency(t *testing.T) {
 	t.Parallel()
 	long(t)
 	r := fullDatabase(t, "110", "1s", "50ms", "load.shed_after=1m", "workers.scale={most: 4, depth: 3}", "workers.adaptive={enabled: true, target: 300ms}")
-	if most := r.Signals.WorkersMax; most == nil {
+	if peak := r.Signals.WorkersMax; peak == nil {
 		t.Error("nobody told how many workers there were")
-	} else if *most != 4 {
-		t.Errorf("workers went up to %d, want 4", *most)
+	} else if *peak != 4 {
+		t.Errorf("workers went up to %d, want 4", *peak)
 	}
-	// 4 workers have 32 handlers. With these the last in the line for the row would wait for almost two seconds; 4 take the 300 ms.
+	// 4 workers have 32 handlers, the last of which would wait almost 2 s for the row lock. A
+	// concurrency of 4 meets the 300 ms target.
 	if l := r.Signals.ConcurrencyLimit; l == nil || l.Min != 1 || l.Max < 3 || l.Max > 10 {
 		t.Errorf("the limit was %+v, want it to grow from 1 to some 4", l)
 	}
@@ -50,22 +53,22 @@ func TestWorkersFollowTheQueueAndHandlersTheirServiceTime(t *testing.T) {
 	}
 }
 
-// TestAFailureOutlastsItsCauseUnlessRetriesHaveABudget runs the two profiles that say so; each has its outcome among its thresholds.
-func TestAFailureOutlastsItsCauseUnlessRetriesHaveABudget(t *testing.T) {
+// Both profiles assert their expected outcome in their thresholds.
+func TestMetastableFailure_endsWithRetryBudget(t *testing.T) {
 	t.Parallel()
 	long(t)
 	s := sharedServers(t)
 	for _, name := range []string{"metastable", "metastable-cured"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			takesLittle(t) // 30 messages a second
+			skipSlot(t) // 30 messages a second
 			runProfile(t, call{args: []string{"run", name}, env: s.env()}, 0)
 		})
 	}
 }
 
-// TestAStarvedGeneratorIsNotTakenForASlowBroker lets a run have no processor for a second of its load.
-func TestAStarvedGeneratorIsNotTakenForASlowBroker(t *testing.T) {
+// The test suspends the run for one second of its load.
+func TestStarvedGenerator_invalidatesRun(t *testing.T) {
 	t.Parallel()
 	long(t)
 	s, dir := sharedServers(t), filepath.Join(t.TempDir(), "out")

@@ -7,8 +7,8 @@ import (
 	"spillway/internal/result"
 )
 
-// plantedRun runs a profile with further settings. The tests plant delays that are long enough to
-// decide on a busy machine, too.
+// plantedRun runs a profile with extra settings. The planted delays are long enough to dominate on
+// a busy machine.
 func plantedRun(t *testing.T, yaml string, set ...string) run {
 	t.Helper()
 	args := []string{"run", "-", "--quiet"}
@@ -18,7 +18,7 @@ func plantedRun(t *testing.T, yaml string, set ...string) run {
 	return runProfile(t, call{args: args, stdin: "name: planted\n" + yaml}, result.ExitPass)
 }
 
-func TestPlantedBottleneckIsNamed(t *testing.T) {
+func TestBottleneck_identifiesPlantedCause(t *testing.T) {
 	t.Parallel()
 	long(t)
 	for name, yaml := range map[string]string{
@@ -34,20 +34,20 @@ workers: {rate_limit: 25}`,
 			t.Parallel()
 			r := plantedRun(t, yaml)
 			if r.Bottleneck.Name != name || len(r.Bottleneck.Set) == 0 || !strings.Contains(r.stdout, "Bottleneck: "+name+".") {
-				t.Errorf("want %s with a setting, got %+v\n%s", name, r.Bottleneck, r.said())
+				t.Errorf("want %s with a setting, got %+v\n%s", name, r.Bottleneck, r.output())
 			}
 		})
 	}
 }
 
-func TestAdviceRemovesTheBottleneck(t *testing.T) {
+func TestBottleneck_adviceRemovesIt(t *testing.T) {
 	t.Parallel()
 	long(t)
 	const yaml = "load: {rate: 40, duration: 4s}\nworkers: {concurrency: 4, service: {mean: 400ms}}"
 	before := plantedRun(t, yaml)
 	behind, _ := before.FindingMessage(result.CodeFellBehind)
 	if before.Bottleneck.Name != result.BottleneckConcurrency || !strings.Contains(behind, "in a prefetch buffer") {
-		t.Fatalf("want concurrency and a warning that says where messages waited:\n%s", before.said())
+		t.Fatalf("want concurrency and a warning that says where messages waited:\n%s", before.output())
 	}
 	after := plantedRun(t, yaml, before.Bottleneck.Set...)
 	if was, is := before.Latency.Sojourn.P95, after.Latency.Sojourn.P95; is > was/2 {
@@ -55,11 +55,11 @@ func TestAdviceRemovesTheBottleneck(t *testing.T) {
 	}
 }
 
-func TestSlowHandlersAreNoBottleneck(t *testing.T) {
+func TestBottleneck_ignoresSlowHandlers(t *testing.T) {
 	t.Parallel()
 	long(t)
 	r := plantedRun(t, "load: {rate: 40, duration: 4s}\nworkers: {concurrency: 100, prefetch: 100, pool_size: 10, service: {mean: 3s}}")
 	if _, behind := r.FindingMessage(result.CodeFellBehind); behind || r.Bottleneck.Named() {
-		t.Errorf("want no bottleneck and no backlog:\n%s", r.said())
+		t.Errorf("want no bottleneck and no backlog:\n%s", r.output())
 	}
 }

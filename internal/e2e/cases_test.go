@@ -14,7 +14,8 @@ import (
 	"spillway/profiles"
 )
 
-// fieldCase is a kind of failure that users of a similar tool or library reported in public, and what guards against it here.
+// fieldCase is a kind of failure that users of a similar tool or library reported in public, and
+// what guards against it here.
 type fieldCase struct {
 	failure string
 	seenIn  string // issues of the other project, or our own runs
@@ -27,7 +28,7 @@ var fieldCases = []fieldCase{
 		failure: "the broker dies while confirms are pending, and the producer waits for ever",
 		seenIn:  "rabbitmq-perf-test#53",
 		tests: []string{
-			"TestPublisher_lostConnectionSettlesUnknown", "TestConnectionsCutUnderLoadLoseNothing", "TestAKilledBrokerKeepsWhatItConfirmed",
+			"TestPublisher_lostConnectionSettlesUnknown", "TestConnectionsCutUnderLoadLoseNothing", "TestFaults_killedBrokerKeepsConfirmedMessages",
 		},
 		drill: "broker-kill",
 	},
@@ -52,7 +53,7 @@ var fieldCases = []fieldCase{
 		failure: "under an alarm, publish and close block for ever",
 		seenIn:  "amqp091-go#111, #178, #329",
 		tests: []string{
-			"TestAHardStopIsBoundedWhileTheSocketIsBlocked", "TestFastConn_closeTimesOutOnFullSocket", "TestABrokerUnderAlarmBlocksAndLosesNothing",
+			"TestAHardStopIsBoundedWhileTheSocketIsBlocked", "TestFastConn_closeTimesOutOnFullSocket", "TestFaults_alarmBlocksAndLosesNothing",
 		},
 		drill: "memory-alarm",
 	},
@@ -71,13 +72,13 @@ var fieldCases = []fieldCase{
 		seenIn:  "celery#9867",
 		tests: []string{
 			"TestBuild_rejectsDeliveryLimitToRetry", "TestAllProblemsAreReportedAtOnceInOrder",
-			"TestADeliveryLimitThatLeadsIntoATierLosesMessages", // made on purpose, the account shows the loss
+			"TestDeliveryLimit_intoRetryTierLosesMessages", // made on purpose, the account shows the loss
 		},
 	},
 	{
 		failure: "from RabbitMQ 4.3 on, a nack never counts towards the delivery limit; workers reject unless topology.return_by says otherwise",
 		seenIn:  "our own runs",
-		tests:   []string{"TestEveryStrategyBringsWhatFailedBack"},
+		tests:   []string{"TestRetryStrategies"},
 	},
 	{
 		failure: "the consumer timeout cancels the consumer; after a late ack the broker delivers to it again, and nobody reads",
@@ -97,15 +98,15 @@ var fieldCases = []fieldCase{
 	},
 }
 
-func TestEveryCaseFromTheFieldIsHeldByTestsThatExist(t *testing.T) {
+func TestFieldCases_nameExistingTests(t *testing.T) {
 	t.Parallel()
-	there := testsOf(t, suite.repository)
+	exists := testsOf(t, suite.repository)
 	for _, c := range fieldCases {
 		if len(c.tests) == 0 {
 			t.Errorf("no test guards against: %s (%s)", c.failure, c.seenIn)
 		}
 		for _, name := range c.tests {
-			if !there[name] {
+			if !exists[name] {
 				t.Errorf("%s is no test; it should guard against: %s (%s)", name, c.failure, c.seenIn)
 			}
 		}
@@ -119,10 +120,10 @@ var testFunc = regexp.MustCompile(`(?m)^func (Test[A-Za-z0-9_]+)\(`)
 
 func testsOf(t *testing.T, root string) map[string]bool {
 	t.Helper()
-	there := map[string]bool{}
+	exists := map[string]bool{}
 	err := filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
 		switch {
-		case errors.Is(err, fs.ErrNotExist): // somebody has removed it meanwhile
+		case errors.Is(err, fs.ErrNotExist): // removed concurrently
 			return nil
 		case err != nil:
 			return err
@@ -133,10 +134,10 @@ func testsOf(t *testing.T, root string) map[string]bool {
 		}
 		data, err := os.ReadFile(path)
 		for _, name := range testFunc.FindAllStringSubmatch(string(data), -1) {
-			there[name[1]] = true
+			exists[name[1]] = true
 		}
 		return err
 	})
 	must.Do(t, err)
-	return there
+	return exists
 }

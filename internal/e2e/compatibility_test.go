@@ -28,9 +28,9 @@ func TestKeyFormat(t *testing.T) {
 			args := short(set(effect, "drain.timeout=1s")...)
 			quoted := spillway(t, sharedServers(t).call(append(args, "--quiet", "-o", t.TempDir())...))
 			if !strings.Contains(quoted.stdout, "set effect.key_format: bare") || accepted.Load() != 0 {
-				t.Errorf("%d calls accepted, want none and a finding that names the setting:\n%s", accepted.Load(), quoted.said())
+				t.Errorf("%d calls accepted, want none and a finding that names the setting:\n%s", accepted.Load(), quoted.output())
 			}
-			if r := beyond(t, 0, effect, "effect.key_format=bare"); r.Messages.Applied != shortOffers || accepted.Load() < shortOffers {
+			if r := runWithEffect(t, 0, effect, "effect.key_format=bare"); r.Messages.Applied != shortOffers || accepted.Load() < shortOffers {
 				t.Errorf("%d applied, %d calls accepted, want %d", r.Messages.Applied, accepted.Load(), shortOffers)
 			}
 		})
@@ -43,8 +43,8 @@ func TestConflictNamesSetting(t *testing.T) {
 	long(t)
 	url := serve(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusConflict) })
 	effect := "effect={kind: http, url: '" + url + "'}"
-	beyond(t, 3, effect, "expect.parked=0").finding(t, "effect-conflict")
-	if r := beyond(t, 0, effect, "effect.conflict=refused"); r.Messages.Refused != shortOffers {
+	runWithEffect(t, 3, effect, "expect.parked=0").finding(t, "effect-conflict")
+	if r := runWithEffect(t, 0, effect, "effect.conflict=refused"); r.Messages.Refused != shortOffers {
 		t.Errorf("%d refused, want %d", r.Messages.Refused, shortOffers)
 	}
 }

@@ -14,7 +14,8 @@ import (
 	"spillway/internal/result"
 )
 
-// dashboardRanges are time ranges with the step that Grafana gives a half-width panel in a window of 1,920 pixels, at a minimum step of 1 s.
+// dashboardRanges are time ranges with the step that Grafana gives a half-width panel in a window
+// of 1,920 pixels, at a minimum step of 1 s.
 var dashboardRanges = []dashboardRange{
 	{5 * time.Minute, time.Second}, {time.Hour, 5 * time.Second}, {6 * time.Hour, 20 * time.Second}, {7 * 24 * time.Hour, 10 * time.Minute},
 }
@@ -29,7 +30,8 @@ var topRow = []struct{ title, path string }{
 	{"Inbox throughput", "inbox.applied_per_second"},
 }
 
-// interpolate replaces Grafana's variables. The profiles of the runs are chosen, and all brokers and instances.
+// interpolate replaces Grafana's variables. The profiles of the runs are chosen, and all brokers
+// and instances.
 func interpolate(query string, length, step time.Duration, runs ...run) string {
 	var ids, profiles []string
 	for _, r := range runs {
@@ -42,8 +44,9 @@ func interpolate(query string, length, step time.Duration, runs ...run) string {
 	).Replace(query)
 }
 
-// ask runs the i-th query of a panel as Grafana would, in a range that ends a fifth of its length after the last of the runs.
-func (p prometheus) ask(t *testing.T, panel boardPanel, i int, in dashboardRange, runs ...run) []line {
+// queryPanel runs the i-th query of a panel as Grafana would, in a range that ends a fifth of its
+// length after the last of the runs.
+func (p prometheus) queryPanel(t *testing.T, panel boardPanel, i int, in dashboardRange, runs ...run) []line {
 	t.Helper()
 	target, end := panel.Targets[i], runs[len(runs)-1].Run.FinishedAt.Add(in.length/5)
 	query := interpolate(target.Expr, in.length, in.step, runs...)
@@ -65,8 +68,8 @@ func (p prometheus) at(t *testing.T, query string, at time.Time) []line {
 	return numbers(answer.Result)
 }
 
-// checkFinalValues compares the overview's top row, the table of runs and the trend with result.json. The runs are in their order,
-// and each has a commit of its own.
+// checkFinalValues compares the overview's top row, the table of runs and the trend with
+// result.json. The runs are in their order, and each has a commit of its own.
 func (p prometheus) checkFinalValues(t *testing.T, passed, failed run) {
 	t.Helper()
 	if lost, _, _ := failed.Lookup("messages.lost"); passed.Verdict != result.Pass || failed.Verdict != result.Fail || lost == 0 {
@@ -84,22 +87,22 @@ func (p prometheus) checkFinalValues(t *testing.T, passed, failed run) {
 				}
 			}
 			// Grafana merges cells into one row only if their labels are equal.
-			row := p.ask(t, table, 0, in, r)
+			row := p.queryPanel(t, table, 0, in, r)
 			cell := func(column int) []line {
-				return slices.DeleteFunc(p.ask(t, table, column, in, passed, failed), func(l line) bool { return len(row) != 1 || !maps.Equal(l.labels, row[0].labels) })
+				return slices.DeleteFunc(p.queryPanel(t, table, column, in, passed, failed), func(l line) bool { return len(row) != 1 || !maps.Equal(l.labels, row[0].labels) })
 			}
 			verdict := float64(i + 1)
-			check("Verdict", p.ask(t, overview.panel(t, "Verdict"), 0, in, r), verdict)
+			check("Verdict", p.queryPanel(t, overview.panel(t, "Verdict"), 0, in, r), verdict)
 			check("the table's verdict", cell(0), verdict)
 			for j, m := range topRow {
 				want := knownValue(t, r, m.path)
-				check(m.title, p.ask(t, overview.panel(t, m.title), 0, in, r), want...)
+				check(m.title, p.queryPanel(t, overview.panel(t, m.title), 0, in, r), want...)
 				check("the table's "+m.title, cell(1+j), want...)
-				check("the trend of "+m.title, slices.DeleteFunc(p.ask(t, sideBySide.panel(t, m.title+" by commit"), 0, in, passed, failed), func(l line) bool {
+				check("the trend of "+m.title, slices.DeleteFunc(p.queryPanel(t, sideBySide.panel(t, m.title+" by commit"), 0, in, passed, failed), func(l line) bool {
 					return !strings.HasPrefix(l.labels["commit"], r.Run.Labels["commit"]+" ")
 				}), want...)
 			}
-			check("Lost or duplicated", p.ask(t, overview.panel(t, "Lost or duplicated"), 0, in, r), knownValue(t, r, "messages.lost")...)
+			check("Lost or duplicated", p.queryPanel(t, overview.panel(t, "Lost or duplicated"), 0, in, r), knownValue(t, r, "messages.lost")...)
 			check("the table's lost", cell(1+len(topRow)), knownValue(t, r, "messages.lost")...)
 		}
 	}
@@ -118,7 +121,8 @@ func knownValue(t *testing.T, r run, path string) []float64 {
 	return []float64{value}
 }
 
-// checkGraphs runs every query of the dashboards at every range. A peak must be as high as at a step of one second.
+// checkGraphs runs every query of the dashboards at every range. A peak must be as high as at a
+// step of one second.
 func (p prometheus) checkGraphs(t *testing.T, r run, dashboards ...board) {
 	t.Helper()
 	highest := func(lines []line) float64 {
@@ -133,9 +137,9 @@ func (p prometheus) checkGraphs(t *testing.T, r run, dashboards ...board) {
 	for _, b := range dashboards {
 		for _, panel := range b.Panels {
 			for i, target := range panel.Targets {
-				want := highest(p.ask(t, panel, i, dashboardRanges[0], r))
+				want := highest(p.queryPanel(t, panel, i, dashboardRanges[0], r))
 				for _, in := range dashboardRanges[1:] {
-					got := highest(p.ask(t, panel, i, in, r))
+					got := highest(p.queryPanel(t, panel, i, in, r))
 					if slices.Contains(fourMeasures, panel.Title) && got <= 0 {
 						t.Errorf("%s, %s, range %v: no value above 0: %s", b.Title, panel.Title, in.length, target.Expr)
 					}

@@ -21,8 +21,9 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// disturbed has a fault of each family, so that every metric moves. What is parked and what finds no place comes early: the alerts clear 15 s later.
-// Messages fail for longer than parking is away, since a busy broker is slow to take it away.
+// disturbed has a fault of each family, so that every metric changes. Parking and its outage come
+// early, because the alerts take 15 s to clear. Messages fail for longer than parking is
+// unavailable, because a busy broker is slow to apply that fault.
 const disturbed = `name: disturbed
 load: {rate: 100, warmup: 3s, duration: 23500ms, confirm_window: 20, shed_after: 300ms, sku_draw: {hot_share: 0.1}}
 workers: {fail: {transient: 0.05}, breaker: {enabled: true, window: 500ms, min_samples: 5, open_for: 300ms}}
@@ -38,7 +39,8 @@ faults:
 expect: {shed: any, confirmed_shortage: any}
 `
 
-// relayed goes over an outbox into an inbox that forgets. The broker is some way off, so that there is always something in the outbox.
+// relayed publishes through an outbox into an inbox with retention. The broker delay keeps the
+// outbox from being empty.
 const relayed = `name: relayed
 load: {rate: 100, warmup: 0s, duration: ` + endless + `}
 network: {broker_delay: 100ms}
@@ -57,11 +59,12 @@ faults: [{kind: workers.kill, point: before-commit, times: 3, from: 0s, for: 2s}
 thresholds: [messages.lost==0]
 `
 
-// startInstances starts a run that others share. It has the addresses of the stack, as they have, and so does not announce itself to Prometheus.
-func (o *ownStack) startInstances(t *testing.T, metricsAddr string) *several {
+// startInstances starts a run with two instances. Like them, it is given the stack's addresses, so
+// it does not register with Prometheus.
+func (o *ownStack) startInstances(t *testing.T, metricsAddr string) *instanceRun {
 	t.Helper()
 	args := []string{"run", "steady", "-r", "100", "-z", endless, "--metrics-addr", metricsAddr}
-	return startSeveral(t, leaseFrom(t, o.env()), 1, 1, slices.Concat(args, set("thresholds=[]"), fewQueues, busy)...)
+	return startWithInstances(t, stackServers(t, o.env()), 1, 1, slices.Concat(args, set("thresholds=[]"), fewQueues, busy)...)
 }
 
 // addTarget has the stack's Prometheus scrape an address until the test ends.
@@ -74,8 +77,9 @@ func (o *ownStack) addTarget(t *testing.T, name, address string) {
 	t.Cleanup(func() { os.Remove(file) })
 }
 
-// discoveredAddress returns a free address that the stack's Prometheus is already polling, so that a run there is scraped from its start however long
-// discovery takes. Its host is a loopback address that no other test binds, so the port stays free.
+// discoveredAddress returns a free address that the stack's Prometheus is already polling, so that
+// a run there is scraped from its start however long discovery takes. Its host is a loopback
+// address that no other test binds, so the port stays free.
 func (o *ownStack) discoveredAddress(t *testing.T, p prometheus) string {
 	t.Helper()
 	server := httptest.NewUnstartedServer(http.NotFoundHandler())
@@ -89,7 +93,8 @@ func (o *ownStack) discoveredAddress(t *testing.T, p prometheus) string {
 	return address
 }
 
-// awaitFreeAddress waits for the process that serves a run's last scrape to end. Until then, the next run would take another port.
+// awaitFreeAddress waits for the process that serves a run's last scrape to end. Until then, the
+// next run would take another port.
 func awaitFreeAddress(t *testing.T, address string) {
 	t.Helper()
 	eventually(t, address+" to be free", func() bool {
@@ -98,19 +103,19 @@ func awaitFreeAddress(t *testing.T, address string) {
 	})
 }
 
-// TestDashboardsAndAlertsShowRunsAsTheyWere runs four loads into a real Prometheus, and then asks it everything
-// that Grafana would.
-func TestDashboardsAndAlertsShowRunsAsTheyWere(t *testing.T) {
+// TestDashboardsAndAlerts runs four loads against a real Prometheus, then sends every query that
+// Grafana would.
+func TestDashboardsAndAlerts(t *testing.T) {
 	t.Parallel()
 	long(t)
-	servers := takeWatchedStack(t)
+	servers := takePrometheusStack(t)
 	s := screen{prometheus: prometheus{stackValues(t, servers.env())("SPILLWAY_PROMETHEUS")}}
 	receiver := startReceiver(t, "", t.TempDir(), receiverFlag)
 	env := append(servers.env(), "SPILLWAY_REMOTE_WRITE="+receiver.address)
 	address := servers.discoveredAddress(t, s.prometheus)
 	s.runs = append(s.runs, runProfile(t, call{args: []string{"run", "-", "--metrics-addr", address, "--label", "commit=abc", "--label", "settings=workers.count=4"}, env: env, stdin: disturbed}, 0))
 	awaitFreeAddress(t, address)
-	together, dir := servers.startInstances(t, address), filepath.Join(t.TempDir(), "out") // beside the next
+	together, dir := servers.startInstances(t, address), filepath.Join(t.TempDir(), "out") // concurrently with the next
 	relaying := start(t, call{args: append([]string{"run", "-", "-o", dir}, busy...), env: servers.env(), stdin: relayed})
 	s.runs = append(s.runs,
 		s.interruptWhenScraped(relaying, dir, "spillway_inbox_forgotten_total", "spillway_relay_lag_seconds_count"),
@@ -123,7 +128,7 @@ func TestDashboardsAndAlertsShowRunsAsTheyWere(t *testing.T) {
 		eventually(t, "the last values", func() bool { return len(s.show(t, `spillway_verdict{run_id="$run"} == 1`, r)) == 1 })
 	}
 	t.Run("every query of every panel has data", s.everyQuery)
-	t.Run("panels show what the result says", s.theResult)
+	t.Run("panels show what the result says", s.checkAgainstResult)
 	t.Run("final values at every range", func(t *testing.T) { s.checkFinalValues(t, s.runs[0], failed) })
 	t.Run("graphs at every range", func(t *testing.T) { s.checkGraphs(t, s.runs[0], slices.Collect(maps.Values(boards(t)))...) })
 	t.Run("unknown before the audit", func(t *testing.T) { s.checkUnknownBeforeAudit(t, failed) })
@@ -141,32 +146,34 @@ func TestDashboardsAndAlertsShowRunsAsTheyWere(t *testing.T) {
 	t.Run("alerts", s.alerts)
 }
 
-// screen asks as Grafana would for a run.
+// screen queries Prometheus as Grafana does.
 type screen struct {
 	prometheus
 	runs []run
 }
 
-// interruptWhenScraped ends a run once Prometheus has seen each series of the counters increase three times, which is enough for a rate.
+// interruptWhenScraped ends a run once Prometheus has seen each series of the counters increase
+// three times, which is enough for a rate.
 func (s screen) interruptWhenScraped(p *process, dir string, counters ...string) run {
 	p.t.Helper()
 	p.awaitValidSample()
 	for _, name := range counters {
-		query := fmt.Sprintf(`min(changes(%s{run_id=%q}[%s])) >= 3`, name, p.said(runLine.String()), endless)
+		query := fmt.Sprintf(`min(changes(%s{run_id=%q}[%s])) >= 3`, name, p.capture(runLine.String()), endless)
 		eventually(p.t, query, func() bool { return len(s.now(p.t, query)) == 1 })
 	}
 	p.signal(syscall.SIGINT)
 	return readRun(p.t, p.wait(), dir, 130)
 }
 
-// show returns what a query of a dashboard gives for a run, over its whole length. All brokers and instances are chosen.
+// show returns the result of a dashboard query over an entire run, with all brokers and instances
+// selected.
 func (s screen) show(t *testing.T, query string, r run) []line {
 	t.Helper()
 	until := r.Run.FinishedAt.Add(lastScrape)
 	return s.during(t, interpolate(query, until.Sub(r.Run.StartedAt), time.Second, r), r.Run.StartedAt, until)
 }
 
-// lastScrape is how long after the end of a run its last values come at most.
+// lastScrape is the maximum delay of a run's final values after its end.
 const lastScrape = 10 * time.Second
 
 // boards are the dashboards as Grafana reads them, by title.
@@ -203,7 +210,8 @@ type boardPanel struct {
 	}
 }
 
-// everyQuery wants data for one of the runs at least: only one has an outbox, and only one has other instances. What a legend names has to be in the labels.
+// everyQuery requires data for at least one run, because only one has an outbox and only one has
+// instances. Every label in a legend must exist.
 func (s screen) everyQuery(t *testing.T) {
 	placeholder, values := regexp.MustCompile(`{{(\w+)}}`), regexp.MustCompile(`^label_values\((.+), (\w+)\)$`)
 	queries, series := 0, 0
@@ -245,9 +253,10 @@ func (s screen) everyQuery(t *testing.T) {
 	}
 }
 
-// theResult holds panels to result.json: what was counted exactly, a quantile to the width of its bucket, and a level that
-// moves to what it does in the seconds between two scrapes, one of which may fail on a busy machine.
-func (s screen) theResult(t *testing.T) {
+// checkAgainstResult compares panels with result.json. Counts must be exact. A quantile may differ
+// by its bucket width, and a gauge by its change between two scrapes, one of which may fail on a
+// busy machine.
+func (s screen) checkAgainstResult(t *testing.T) {
 	overview, r := boards(t)["Run overview"], s.runs[0]
 	last := func(l line) float64 { return l.last() }
 	highest := func(l line) float64 { return slices.Max(l.values) }
@@ -278,7 +287,7 @@ func (s screen) theResult(t *testing.T) {
 				got = row.of(l)
 			}
 		}
-		if !(math.Abs(got-want) <= row.tolerance) { // NaN is none of both
+		if !(math.Abs(got-want) <= row.tolerance) { // also catches NaN
 			t.Errorf("panel %q %s shows %v, and %s is %v", row.panel, row.label, got, row.path, want)
 		}
 	}
@@ -287,7 +296,7 @@ func (s screen) theResult(t *testing.T) {
 	}
 }
 
-// query returns the first one of a panel.
+// query returns a panel's first query.
 func (b board) query(t *testing.T, panel string) string {
 	t.Helper()
 	return b.panel(t, panel).Targets[0].Expr
@@ -304,7 +313,7 @@ func (b board) panel(t *testing.T, title string) boardPanel {
 	return boardPanel{}
 }
 
-// everyMetric wants each one of METRICS.md to have been above 0 in one of the runs.
+// everyMetric checks that each metric in METRICS.md was above 0 in some run.
 func (s screen) everyMetric(t *testing.T) {
 	page := must.Get(os.ReadFile(filepath.Join(suite.repository, "METRICS.md")))(t)
 	rows := regexp.MustCompile("(?m)^\\| `(spillway_\\w+)` \\| (\\w+)").FindAllStringSubmatch(string(page), -1)
@@ -325,8 +334,8 @@ func (s screen) everyMetric(t *testing.T) {
 	}
 }
 
-// alerts wants every rule to be evaluated without an error, its expression to select the run's series when its bounds are
-// lifted, and the two main ones to have fired and to be over.
+// alerts checks that every rule evaluates without an error and, without its thresholds, selects the
+// run's series. The two main alerts must have fired and cleared.
 func (s screen) alerts(t *testing.T) {
 	var rules struct {
 		Groups []struct {

@@ -14,38 +14,39 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// defect is a name that a test gives to $DEFECT, and the change of the code that stands behind it. Where defect.Is(name) is false the
-// changed code does what the code in the repository does.
+// defect is a source patch that $DEFECT enables by name. Where defect.Is(name) is false, the
+// patched code behaves like the original.
 type defect struct{ name, file, from, to string }
 
-// The guarantees of the path under test, each broken in the way that a real defect would break it. One build has them all.
+// defects break each guarantee of the path under test as a real bug would. One build contains all
+// of them.
 var defects = []defect{
 	{ // lets every delivery of a message through to its effect
 		"no-claim", "workers/inbox/transaction.go", "if !claimed {", `if !defect.Is("no-claim") && !claimed {`,
 	},
 	{ // a worker that acks first and is killed before it has published the copy, for one message in five
 		"ack-before-retry",
-		"workers/settle.go", "	at, ok := s.deliver(ctx, &m)\n	if !ok {\n		return release\n	}\n	s.cfg.Observer.Retried(",
+		"workers/settle.go", "	at, ok := s.publishCopy(ctx, &m)\n	if !ok {\n		return release\n	}\n	s.cfg.Observer.Retried(",
 		"	if defect.Is(\"ack-before-retry\") && d.Headers.Seq%5 == 0 {\n		return ack\n	}\n" +
-			"	at, ok := s.deliver(ctx, &m)\n	if !ok {\n		return release\n	}\n	s.cfg.Observer.Retried(",
+			"	at, ok := s.publishCopy(ctx, &m)\n	if !ok {\n		return release\n	}\n	s.cfg.Observer.Retried(",
 	},
 	{ // claims the id and commits without the effect, for one message in five
 		"no-effect", "workers/inbox/transaction.go", "	last.Queue(sqlLogEffect,",
 		"	if defect.Is(\"no-effect\") && c.Seq%5 == 0 {\n		last.Queue(sqlCommit).Exec(committed)\n" +
 			"		return result, conn.SendBatch(ctx, &last).Close()\n	}\n	last.Queue(sqlLogEffect,",
 	},
-	{ // believes the confirm that RabbitMQ sends for a message without a route
+	{ // trusts the confirm that RabbitMQ sends for an unroutable message
 		"returned-is-confirmed", "internal/broker/rabbit/settle.go", "outcome, reason = broker.Returned, why\n",
 		"outcome, reason = broker.Returned, why\n		if defect.Is(\"returned-is-confirmed\") {\n			outcome = broker.Confirmed\n		}\n",
 	},
-	{ // applies an event whose order has come further
+	{ // applies a stale event
 		"overtaken-applied", "workers/inbox/order.go", "	case version <= reached:\n", "	case !defect.Is(\"overtaken-applied\") && version <= reached:\n",
 	},
-	{ // applies an event without those before it
+	{ // applies an event before its predecessors
 		"early-applied", "workers/inbox/order.go",
 		"	case o == Gapless && version > reached+1:\n", "	case !defect.Is(\"early-applied\") && o == Gapless && version > reached+1:\n",
 	},
-	{ // returns a failed message to its shard, in place of trying it again without letting go of it
+	{ // requeues a failed message to its shard instead of retrying it in place
 		"shard-left", "workers/settle.go", "	if s.cfg.InPlace {\n", "	if !defect.Is(\"shard-left\") && s.cfg.InPlace {\n",
 	},
 	{ // leaves the parking lot out of the audit
@@ -56,7 +57,7 @@ var defects = []defect{
 		"effects-not-read", "internal/experiment/audit.go", "			truth.Effects(e.Seq, int64(e.Applied), int64(e.Refused))\n",
 		"			if !defect.Is(\"effects-not-read\") {\n				truth.Effects(e.Seq, int64(e.Applied), int64(e.Refused))\n			}\n",
 	},
-	{ // takes rows of the inventory's outbox for confirmed without publishing them, one in three
+	{ // marks one in three of the inventory's outbox rows as confirmed without publishing
 		"marked-unpublished", "loadgen/outbox/lane.go", "	if err := s.publish(uint64(token), &w.message); err != nil {",
 		"	if defect.Is(\"marked-unpublished\") && !r.cfg.Source.orders && w.id[15]%3 == 0 {\n" +
 			"		r.settled([]broker.Settlement{{Token: uint64(token), Outcome: broker.Confirmed, At: time.Now()}})\n		return\n	}\n" +
@@ -107,8 +108,8 @@ var defective = sync.OnceValues(func() (binary string, err error) {
 	return buildChanged("spillway-defects", ".", "./cmd/spillway", files)
 })
 
-// buildChanged builds a program with other texts of some files of this repository. The compiler reads them in place of the files
-// (go help build, -overlay), so the tree stays as it is.
+// buildChanged builds a program with some source files replaced by an overlay (go help build,
+// -overlay), so the tree is not modified.
 func buildChanged(name, tree, program string, files map[string]string) (binary string, err error) {
 	binary = filepath.Join(suite.scratch, name)
 	dir := binary + "-files"
@@ -134,8 +135,8 @@ func buildChanged(name, tree, program string, files map[string]string) (binary s
 	return binary, build(filepath.Join(suite.repository, tree), program, binary, "-overlay="+list)
 }
 
-// apply puts the defect into its file, with what that has to import. A text that is not there means that the code has moved on: the defect
-// must follow.
+// apply patches the defect into its file and adds the imports. If the text to replace is missing,
+// the source has changed and the defect must be updated.
 func (d defect) apply(files map[string]string, imports string) error {
 	text, changed := files[d.file]
 	if !changed {
@@ -152,8 +153,8 @@ func (d defect) apply(files map[string]string, imports string) error {
 	return nil
 }
 
-// with returns the same servers for a spillway that has a defect.
-func (s shared) with(t *testing.T, name string) shared {
+// withDefect returns the same servers for a spillway that has a defect.
+func (s shared) withDefect(t *testing.T, name string) shared {
 	t.Helper()
 	if !slices.ContainsFunc(defects, func(d defect) bool { return d.name == name }) {
 		t.Fatalf("there is no defect %q", name)
@@ -163,39 +164,39 @@ func (s shared) with(t *testing.T, name string) shared {
 	return s
 }
 
-// Every scenario here is also run with the code as it is, by the test that is named beside it, and breaks nothing there:
-// what is found here is the defect's fault.
-func TestABrokenGuaranteeIsFound(t *testing.T) {
+// The test named above each row runs the same scenario without the defect and passes, so the defect
+// is the cause of the finding.
+func TestAudit_detectsBrokenGuarantees(t *testing.T) {
 	t.Parallel()
 	s := sharedServers(t)
 	for name, row := range map[string]struct {
 		defect   string
 		scenario func(t *testing.T, s shared, want int) run
 		finding  string // its code
-		names    string // and what its message names
+		names    string // substring of its message
 	}{
-		// TestRedeliveriesChangeNothing
-		"the claim removed from the inbox": {"no-claim", withRedeliveries, "duplicate-effects", "duplicate effects"},
-		// TestTransientFailuresAreRetriedUntilApplied
-		"an ack before the retry is published, and the worker killed": {"ack-before-retry", withFailures, "lost", "lost"},
-		// TestSteadyAccountsForEveryMessageAndLeavesNothing
-		"an effect dropped after the claim":   {"no-effect", steadily, "missing-effects", "missing effects"},
-		"effects that the audit did not read": {"effects-not-read", steadily, "missing-effects", "missing effects"},
-		// TestMessagesWithoutARouteAreReturnedAndNeverTakenForSent
-		"a returned publish counted as confirmed": {"returned-is-confirmed", withoutARoute, "lost", "lost"},
-		// TestPoisonIsParkedOnTheFirstAttempt
-		"a parking lot that the audit did not read": {"parking-not-read", poisonous, "lost", "lost"},
-		// TestEventsOutOfTurnComeToWhatTheirPolicyPromises
-		"an overtaken event that is applied": {"overtaken-applied", outOfTurn("ignore-stale"), "order-violations", "went back"},
-		"an early event that does not wait":  {"early-applied", outOfTurn("wait-for-gap"), "order-violations", "skipped versions"},
-		"a retry that leaves its shard":      {"shard-left", outOfTurn("sharded"), "order-violations", "overtaken in their shard"},
+		// TestInbox_absorbsRedeliveries
+		"the claim removed from the inbox": {"no-claim", runWithRedeliveries, "duplicate-effects", "duplicate effects"},
+		// TestRetry_appliesAfterTransientFailures
+		"an ack before the retry is published, and the worker killed": {"ack-before-retry", runWithFailures, "lost", "lost"},
+		// TestSteady_accountsForEveryMessage
+		"an effect dropped after the claim":   {"no-effect", runSteady, "missing-effects", "missing effects"},
+		"effects that the audit did not read": {"effects-not-read", runSteady, "missing-effects", "missing effects"},
+		// TestRun_countsUnroutableAsReturned
+		"a returned publish counted as confirmed": {"returned-is-confirmed", runUnroutable, "lost", "lost"},
+		// TestPoison_parksOnFirstAttempt
+		"a parking lot that the audit did not read": {"parking-not-read", runPoison, "lost", "lost"},
+		// TestOrderPolicies
+		"an overtaken event that is applied": {"overtaken-applied", outOfOrder("ignore-stale"), "order-violations", "went back"},
+		"an early event that does not wait":  {"early-applied", outOfOrder("wait-for-gap"), "order-violations", "skipped versions"},
+		"a retry that leaves its shard":      {"shard-left", outOfOrder("sharded"), "order-violations", "overtaken in their shard"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			if row.defect != "no-effect" {
 				long(t)
 			}
-			r := row.scenario(t, s.with(t, row.defect), 4)
+			r := row.scenario(t, s.withDefect(t, row.defect), 4)
 			if message := r.finding(t, row.finding); !strings.Contains(message, row.names) {
 				t.Errorf("finding %q does not name %q", message, row.names)
 			}

@@ -110,8 +110,9 @@ func TestDiagnoses(t *testing.T) {
 	}
 }
 
-// TestMissingAcksAreFoundAmongDuplicates has a service that acks each message once, and forgets to ack its duplicate.
-func TestMissingAcksAreFoundAmongDuplicates(t *testing.T) {
+// TestDiagnoses_unackedDuplicates has a service that acks each message once, and forgets to ack its
+// duplicate.
+func TestDiagnoses_unackedDuplicates(t *testing.T) {
 	t.Parallel()
 	long(t)
 	r := runDefective(t, "unlimited-prefetch, forgets-duplicates", 3, "publish.replay={share: 0.2, after: 100ms}", "drain.timeout=5s")
@@ -120,7 +121,7 @@ func TestMissingAcksAreFoundAmongDuplicates(t *testing.T) {
 	}
 }
 
-func TestTheSoundExampleHasNoDiagnosis(t *testing.T) {
+func TestDiagnoses_noneForHealthyService(t *testing.T) {
 	t.Parallel()
 	long(t)
 	args := slices.Concat(inventoryExample(t), []string{"-r", "50", "-z", "4s"}, set(

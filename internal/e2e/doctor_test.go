@@ -13,48 +13,48 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// checked is one line of `doctor --json`.
-type checked struct{ Area, Name, Condition, Detail, Fix string }
+// doctorCheck is one line of `doctor --json`.
+type doctorCheck struct{ Area, Name, Condition, Detail, Fix string }
 
-// doctor asks the doctor, and returns its checks by "area: name".
-func doctor(t *testing.T, env []string, want int, args ...string) map[string]checked {
+// doctor runs spillway doctor and returns its checks by "area: name".
+func doctor(t *testing.T, env []string, want int, args ...string) map[string]doctorCheck {
 	t.Helper()
 	end := spillway(t, call{args: append([]string{"doctor", "--json"}, args...), env: env})
 	if end.code != want {
-		t.Errorf("exit %d, want %d\n%s", end.code, want, end.said())
+		t.Errorf("exit %d, want %d\n%s", end.code, want, end.output())
 	}
-	var report struct{ Checks []checked }
+	var report struct{ Checks []doctorCheck }
 	if err := json.Unmarshal([]byte(end.stdout), &report); err != nil {
-		t.Fatalf("%v in %s", err, end.said())
+		t.Fatalf("%v in %s", err, end.output())
 	}
-	all := map[string]checked{}
+	all := map[string]doctorCheck{}
 	for _, c := range report.Checks {
 		all[c.Area+": "+c.Name] = c
 	}
 	return all
 }
 
-// leaseFrom returns the servers of the stack that an environment leads to.
-func leaseFrom(t *testing.T, env []string) shared {
+// stackServers returns the servers of the stack that env selects.
+func stackServers(t *testing.T, env []string) shared {
 	t.Helper()
 	value := stackValues(t, env)
 	return shared{uri: value("SPILLWAY_URI"), management: withoutUser(t, value("SPILLWAY_MANAGEMENT")), postgres: value("SPILLWAY_POSTGRES")}
 }
 
-// stackValues returns the values by name that the stack tells of itself.
+// stackValues returns a lookup function for the output of `spillway stack env`.
 func stackValues(t *testing.T, env []string) func(name string) string {
 	t.Helper()
 	end := spillway(t, call{args: []string{"stack", "env"}, env: env})
 	return func(name string) string {
 		found := regexp.MustCompile(name + `='?([^'\s]+)`).FindStringSubmatch(end.stdout)
 		if found == nil {
-			t.Fatalf("no %s in %s", name, end.said())
+			t.Fatalf("no %s in %s", name, end.output())
 		}
 		return found[1]
 	}
 }
 
-func TestDoctorFindsAllThatIsNeeded(t *testing.T) {
+func TestDoctor_passesOnHealthyServers(t *testing.T) {
 	t.Parallel()
 	all := doctor(t, sharedServers(t).env(), 0)
 	for _, name := range []string{
@@ -70,11 +70,11 @@ func TestDoctorFindsAllThatIsNeeded(t *testing.T) {
 	}
 }
 
-func TestDoctorNamesWhatIsMissingAndTheProfileSaysWhatIsNeeded(t *testing.T) {
+func TestDoctor_reportsUnmetProfileRequirements(t *testing.T) {
 	t.Parallel()
 	s := sharedServers(t)
 	role, _ := s.role(t)
-	user, _ := s.brokerUser(t, "monitoring", rights{"", ".*", ".*"})
+	user, _ := s.brokerUser(t, "monitoring", permissions{"", ".*", ".*"})
 	user.postgres = role.postgres
 	all := doctor(t, user.env(), 6, "--profile", "outage")
 	for name, fix := range map[string]string{
@@ -88,16 +88,16 @@ func TestDoctorNamesWhatIsMissingAndTheProfileSaysWhatIsNeeded(t *testing.T) {
 	}
 }
 
-func TestDoctorCleansUpAfterRunsThatAreGoneAndOnlyThose(t *testing.T) {
+func TestDoctor_cleansOnlyFinishedRuns(t *testing.T) {
 	t.Parallel()
 	long(t)
 	env := takeStack(t).env()
-	s := leaseFrom(t, env)
+	s := stackServers(t, env)
 	const gone, busy, foreign = "20200102t030405-ab12", "20200102t030406-ab12", "production"
 	for _, name := range []string{gone, busy, foreign} {
-		s.leftover(t, name)
+		s.createLeftovers(t, name)
 	}
-	s.hold(t, rabbit.VhostPrefix+busy)
+	s.holdConnection(t, rabbit.VhostPrefix+busy)
 	for _, queue := range []string{"spillway-" + gone + ".inventory.orders", "spillway.orders", "orders"} { // in the default virtual host
 		s.request(t, http.MethodPut, "/api/queues/%2F/"+queue, map[string]any{"durable": true})
 	}
@@ -133,8 +133,8 @@ func TestDoctorCleansUpAfterRunsThatAreGoneAndOnlyThose(t *testing.T) {
 	}
 }
 
-// leftover makes what a run leaves behind.
-func (s shared) leftover(t *testing.T, runID string) {
+// createLeftovers creates the virtual host and schema that a run would leave behind.
+func (s shared) createLeftovers(t *testing.T, runID string) {
 	t.Helper()
 	api := s.api(t)
 	must.Do(t, api.CreateVhost(t.Context(), rabbit.VhostPrefix+runID, api.Username()))
@@ -142,8 +142,9 @@ func (s shared) leftover(t *testing.T, runID string) {
 	must.Get(s.connect(t).Exec(t.Context(), "create schema "+schema+"; comment on schema "+schema+" is 'made by spillway for one run'"))(t)
 }
 
-// hold keeps a connection to a virtual host open until the test is over, and returns when the broker shows it.
-func (s shared) hold(t *testing.T, vhost string) {
+// holdConnection keeps a connection to a virtual host open until the test is over, and returns when
+// the broker shows it.
+func (s shared) holdConnection(t *testing.T, vhost string) {
 	t.Helper()
 	driver := must.Get(rabbit.New(rabbit.Config{URIs: []string{s.uri}, Vhost: vhost}))(t)
 	link := must.Get(driver.OpenPublisher(t.Context(), "e2e", 1, func([]broker.Settlement) {}, nil))(t)

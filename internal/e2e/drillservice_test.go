@@ -23,14 +23,14 @@ func drillExample(t *testing.T, env []string, want int, changes []change, flags 
 	end := p.wait()
 	t.Log(end.stdout)
 	if end.code != want {
-		t.Fatalf("exit %d, want %d\n%s", end.code, want, end.said())
+		t.Fatalf("exit %d, want %d\n%s", end.code, want, end.output())
 	}
 	var document struct{ Drills []drill.Outcome }
 	must.Do(t, json.Unmarshal(must.Get(os.ReadFile(file))(t), &document))
 	return document.Drills, dir
 }
 
-func TestDrillsPassOnASoundService(t *testing.T) {
+func TestDrill_passesOnHealthyService(t *testing.T) {
 	t.Parallel()
 	long(t)
 	outcomes, dir := drillExample(t, sharedServers(t).env(), 0, nil, "--only", "crash-before-ack,broker-restart,retry-queue-unavailable")
@@ -45,7 +45,7 @@ func TestDrillsPassOnASoundService(t *testing.T) {
 	}
 }
 
-func TestDrillNamesADefectAndItsCommandsWork(t *testing.T) {
+func TestDrill_reportsDefectWithWorkingCommands(t *testing.T) {
 	t.Parallel()
 	long(t)
 	env := sharedServers(t).env()
@@ -57,7 +57,7 @@ func TestDrillNamesADefectAndItsCommandsWork(t *testing.T) {
 	}
 	details := strings.Fields(o.Details)[1:]
 	if end := spillway(t, call{args: details}); end.code != 0 || !strings.Contains(end.stdout, details[2]) {
-		t.Errorf("%s: exit %d\n%s", o.Details, end.code, end.said())
+		t.Errorf("%s: exit %d\n%s", o.Details, end.code, end.output())
 	}
 	again := runProfile(t, call{args: strings.Fields(o.Reproduce)[1:], env: env}, 4)
 	sharedServers(t).discard(t, again.Run.ID)

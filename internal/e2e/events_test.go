@@ -9,16 +9,18 @@ import (
 	"spillway/internal/result"
 )
 
-// refusing is a short run in which three messages of ten are refused, so that their events go out.
-func refusing(t *testing.T, s shared, want int, more ...string) run {
+// runWithRefusals performs a short run in which 30 % of the messages are refused and produce
+// events.
+func runWithRefusals(t *testing.T, s shared, want int, more ...string) run {
 	t.Helper()
-	args := short(slices.Concat(briefly(want), set("workers.fail.refused=0.3"), more)...)
+	args := short(slices.Concat(shortDrain(want), set("workers.fail.refused=0.3"), more)...)
 	return runProfile(t, s.call(args...), want)
 }
 
-// dying are relays that claim one row at a time and die often: several at once, each replaced. One claim in ten ends between a confirm and its mark, which
-// leaves a copy, and one more while the confirm is on its way; of some seventy claims it cannot be that none does.
-var dying = set("inbox.events.relays=2", "inbox.events.batch=1", "inbox.events.kill_share=0.15")
+// dyingRelays configures concurrent relays that claim one row at a time, die often and are
+// replaced. One claim in ten dies between confirm and mark, which leaves a duplicate, and another
+// while the confirm is in flight. About 70 claims make a duplicate practically certain.
+var dyingRelays = set("inbox.events.relays=2", "inbox.events.batch=1", "inbox.events.kill_share=0.15")
 
 // wantEvents fails unless some messages were refused, and each has one row and one event by its id.
 func (r run) wantEvents(t *testing.T) *result.Events {
@@ -40,35 +42,35 @@ func (r run) wantEvents(t *testing.T) *result.Events {
 	return e
 }
 
-func TestEveryRefusalIsToldOnce(t *testing.T) {
+func TestEvents_onePerRefusal(t *testing.T) {
 	t.Parallel()
 	long(t)
 	s := sharedServers(t)
 	for _, strategy := range []string{"statement", "batch"} { // and transaction below
 		t.Run(strategy, func(t *testing.T) {
 			t.Parallel()
-			r := refusing(t, s, 0, "--set", "inbox.strategy="+strategy)
+			r := runWithRefusals(t, s, 0, "--set", "inbox.strategy="+strategy)
 			r.noErrors(t)
 			if e := r.wantEvents(t); e.Duplicates != 0 || e.Relay.Kills != 0 {
 				t.Errorf("%+v, relays %+v; want no copies and no deaths", e, e.Relay)
 			}
-			s.nothingLeft(t, r.Run.ID)
+			s.checkCleanedUp(t, r.Run.ID)
 		})
 	}
 }
 
-// TestRelaysThatDieTellARefusalTwiceAndNeverNotAtAll runs by prefix, and leaves nothing.
-func TestRelaysThatDieTellARefusalTwiceAndNeverNotAtAll(t *testing.T) {
+// The run uses prefix isolation, and must clean up.
+func TestEvents_atLeastOnceWhenRelaysDie(t *testing.T) {
 	t.Parallel()
 	long(t)
 	s, vhost := sharedServers(t).vhost(t)
-	r := refusing(t, s, 0, slices.Concat(dying, byPrefix("arguments", "read"), set("topology.prefix=mine", "inbox.strategy=transaction"))...)
+	r := runWithRefusals(t, s, 0, slices.Concat(dyingRelays, byPrefix("arguments", "read"), set("topology.prefix=mine", "inbox.strategy=transaction"))...)
 	r.noErrors(t)
 	e := r.wantEvents(t)
 	if e.Duplicates == 0 || e.Relay.Duplicates == 0 || e.Relay.Kills == 0 {
 		t.Errorf("%+v, relays %+v; want deaths, and copies for them", e, e.Relay)
 	}
-	s.nothingLeft(t, r.Run.ID)
+	s.checkCleanedUp(t, r.Run.ID)
 	if queues := s.queues(t, vhost); len(queues) != 0 {
 		t.Errorf("queues are %v, want none left", queues)
 	}
@@ -79,15 +81,15 @@ func TestRelaysThatDieTellARefusalTwiceAndNeverNotAtAll(t *testing.T) {
 	}
 }
 
-// TestEventsWithoutARouteAreNeverMarkedSent runs on a topology of others in which nothing is bound to the exchange of events:
-// every publish of one is returned, and confirmed too.
-func TestEventsWithoutARouteAreNeverMarkedSent(t *testing.T) {
+// The topology is predeclared, and nothing is bound to its events exchange, so every event is both
+// returned and confirmed.
+func TestEvents_unroutableStayUnsent(t *testing.T) {
 	t.Parallel()
 	long(t)
 	s, vhost := sharedServers(t).vhost(t)
 	prefix := s.predeclare(t, vhost, "--set", "inbox.events.relay=on")
 	s.request(t, http.MethodDelete, "/api/bindings/"+vhost+"/e/"+prefix+".inventory.events/q/"+prefix+".inventory.events/stock.*", nil)
-	r := refusing(t, s, 4, predeclared(prefix)...)
+	r := runWithRefusals(t, s, 4, predeclared(prefix)...)
 	e := r.Inbox.Events
 	if e == nil || e.Refused == 0 || e.Rows != e.Refused || e.Unsent != e.Rows || e.Distinct != 0 {
 		t.Errorf("events %+v, want a row for each refusal, and all of them unsent", e)
@@ -98,19 +100,19 @@ func TestEventsWithoutARouteAreNeverMarkedSent(t *testing.T) {
 	s.discard(t, r.Run.ID)
 }
 
-func TestEventsThatNobodyRelaysAreSaid(t *testing.T) {
+func TestEvents_warnsWithoutRelay(t *testing.T) {
 	t.Parallel()
 	long(t)
 	s := sharedServers(t)
-	r := refusing(t, s, 0, "--set", "inbox.events.relay=off")
+	r := runWithRefusals(t, s, 0, "--set", "inbox.events.relay=off")
 	r.noErrors(t)
 	if message := r.finding(t, "events-not-relayed"); r.Inbox.Events != nil || !strings.Contains(message, "inbox.events.relay off") {
 		t.Errorf("events %+v, finding %q", r.Inbox.Events, message)
 	}
 }
 
-// The same scenarios are run with the code as it is by the tests above, and break nothing there.
-func TestARefusalThatIsNotToldIsFound(t *testing.T) {
+// The tests above run the same scenarios without the defects, and pass.
+func TestEvents_auditDetectsMissingEvent(t *testing.T) {
 	t.Parallel()
 	long(t)
 	s := sharedServers(t)
@@ -131,7 +133,7 @@ func TestARefusalThatIsNotToldIsFound(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			r := refusing(t, s.with(t, row.defect), 4, "--set", "inbox.strategy="+row.strategy)
+			r := runWithRefusals(t, s.withDefect(t, row.defect), 4, "--set", "inbox.strategy="+row.strategy)
 			message := r.finding(t, "events-mismatch")
 			if e := r.Inbox.Events; e == nil || !row.off(e) || r.Verdict != result.Fail {
 				t.Errorf("verdict %q, events %+v, finding %q", r.Verdict, e, message)

@@ -10,11 +10,11 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-const exampleFolder = "examples/inventory"
+const exampleDir = "examples/inventory"
 
-// habits are what the example service does in another way when its first argument names it: defects that teams have had, and other ways to tell of its
-// work. One build has them all.
-var habits = []defect{
+// variants are alternative behaviours of the example service, selected by its first argument:
+// defects seen in production, and other ways to report finished work. One build contains all.
+var variants = []defect{
 	{"acks-early", "consume.go", "	ctx = context.WithoutCancel(ctx)", "	if is(\"acks-early\") {\n		ackFirst(d)\n	}\n	ctx = context.WithoutCancel(ctx)"},
 	{"never-acks", "consume.go", "	order, err := readOrder(d)\n", "	if is(\"never-acks\") {\n		d.Acknowledger = quiet{}\n	}\n	order, err := readOrder(d)\n"},
 	{"acks-late", "consume.go", "		return d.Ack(false)\n", "		if is(\"acks-late\") {\n			return ackLate(*d)\n		}\n		return d.Ack(false)\n"},
@@ -34,7 +34,7 @@ var habits = []defect{
 	},
 }
 
-const habitsCode = `package main
+const variantsCode = `package main
 
 import (
 	"fmt"
@@ -88,27 +88,28 @@ func idOf(d *amqp.Delivery) string {
 }
 `
 
-// exampleBinary builds the example service with its habits, once for all tests.
+// exampleBinary builds the example service with its variants, once for all tests.
 var exampleBinary = sync.OnceValues(func() (binary string, err error) {
-	files := map[string]string{exampleFolder + "/habits.go": habitsCode}
-	for _, h := range habits {
-		h.file = exampleFolder + "/" + h.file
+	files := map[string]string{exampleDir + "/habits.go": variantsCode}
+	for _, h := range variants {
+		h.file = exampleDir + "/" + h.file
 		if err := h.apply(files, ""); err != nil {
 			return "", err
 		}
 	}
-	return buildChanged("service", exampleFolder, ".", files)
+	return buildChanged("service", exampleDir, ".", files)
 })
 
-// change is a text of the example's folder in place of another.
+// change is a text replacement in a file of the example.
 type change struct{ file, from, to string }
 
-// inventoryExample makes a copy of the example's folder, changed, with the program in it, and returns the arguments that run it.
+// inventoryExample copies the example's directory, applies the changes, links the binary into it,
+// and returns the arguments that run it.
 func inventoryExample(t *testing.T, changes ...change) []string {
 	t.Helper()
 	binary := must.Get(exampleBinary())(t)
 	dir := t.TempDir()
-	must.Do(t, os.CopyFS(dir, os.DirFS(filepath.Join(suite.repository, exampleFolder))))
+	must.Do(t, os.CopyFS(dir, os.DirFS(filepath.Join(suite.repository, exampleDir))))
 	for _, c := range changes {
 		path := filepath.Join(dir, c.file)
 		text, err := os.ReadFile(path)
@@ -122,13 +123,13 @@ func inventoryExample(t *testing.T, changes ...change) []string {
 	return append([]string{"run", filepath.Join(dir, "spillway.yaml"), "-r", "100", "-z", "6s"}, set("service.command=["+service+"]", "drain.timeout=60s")...)
 }
 
-// having returns the same arguments for a service with a habit.
-func having(habit string, args []string) []string {
+// withVariant returns args with the service's variant selected.
+func withVariant(variant string, args []string) []string {
 	service := filepath.Join(filepath.Dir(args[1]), "service")
-	return append(args, set("service.command=["+service+", "+habit+"]")...)
+	return append(args, set("service.command=["+service+", "+variant+"]")...)
 }
 
-// badOrders ask for no units in one order of four, which is a bad message.
+// badOrders makes one order in four invalid, with a count of 0.
 var badOrders = change{"order.json", "{{int 1 5}}", "{{int 0 3}}"}
 
 // someParked lets a run with badOrders pass without a fault.

@@ -11,12 +11,13 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// TestListedIDsAreThoseThatOtherInstancesPublished compares messages.csv with the parking queue. The lead derives the ids from due times.
-func TestListedIDsAreThoseThatOtherInstancesPublished(t *testing.T) {
+// TestExplain_listsIDsOfOtherInstances compares messages.csv with the parking queue. The lead
+// derives the ids from due times.
+func TestExplain_listsIDsOfOtherInstances(t *testing.T) {
 	t.Parallel()
 	long(t)
 	s := sharedServers(t)
-	x := startSeveral(t, s, 1, 1, short("--keep", "--set", "expect.parked=any", "--set", "workers.fail.permanent=0.2")...)
+	x := startWithInstances(t, s, 1, 1, short("--keep", "--set", "expect.parked=any", "--set", "workers.fail.permanent=0.2")...)
 	r := readRun(t, x.lead.wait(), x.dir, result.ExitPass)
 	defer s.discard(t, r.Run.ID)
 	var listed, parked []string

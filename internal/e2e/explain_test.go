@@ -29,13 +29,13 @@ func wantExplanation(t *testing.T, args []string, wants ...string) {
 	for _, want := range wants {
 		var found bool
 		if _, rest, found = strings.Cut(rest, want); !found || end.code != 0 {
-			t.Fatalf("exit %d, want 0 and %q in\n%s", end.code, want, end.said())
+			t.Fatalf("exit %d, want 0 and %q in\n%s", end.code, want, end.output())
 		}
 	}
 	t.Log(end.stdout)
 }
 
-func TestExplainFollowsAMessageThatAWorkerProcessLost(t *testing.T) {
+func TestExplain_messageLostByWorkerProcess(t *testing.T) {
 	t.Parallel()
 	s := sharedServers(t)
 	args := inProcesses("-r", "80", "-z", "2s", "--set", "workers.ack=auto", "--set", "faults=[{kind: workers.kill, point: before-commit, from: 0s, for: 2s}]")
@@ -111,7 +111,7 @@ drain: {timeout: 20s}
 faults: [{kind: network.reset, target: database, from: 1s, for: 2s}]
 `
 
-func TestExplainFollowsAMessageThatAServiceLost(t *testing.T) {
+func TestExplain_messageLostByService(t *testing.T) {
 	t.Parallel()
 	long(t)
 	s, dir := sharedServers(t), t.TempDir()

@@ -10,8 +10,9 @@ import (
 	"spillway/internal/result"
 )
 
-// breaking is the text of a profile with a load and faults. No message is given up for a server that takes long to come back.
-func breaking(load string, faults ...string) string {
+// faultProfile returns a profile with a load and faults. It sheds no message while a server is slow
+// to recover.
+func faultProfile(load string, faults ...string) string {
 	return fmt.Sprintf(`name: broken
 load: {%s, warmup: 0s, shed_after: 3m}
 inbox: {strategy: batch}
@@ -21,23 +22,23 @@ faults: [%s]
 `, load, strings.Join(faults, ", "))
 }
 
-// broken offers a hundred messages a second to servers that it may break, until all faults are healed. Whatever happens to the servers, nothing is lost
-// or applied twice, and each fault has to prove that it had an effect.
-func broken(t *testing.T, faults []string, args ...string) run {
+// runWithServerFaults offers 100 msg/s to an exclusive stack until all faults are healed. No
+// message may be lost or applied twice, and each fault must have evidence of an effect.
+func runWithServerFaults(t *testing.T, faults []string, args ...string) run {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "out")
 	args = slices.Concat([]string{"run", "-", "-o", dir}, busy, args)
-	p := start(t, call{args: args, env: takeStack(t).env(), stdin: breaking("rate: 100, duration: 10m", faults...)})
-	p.endWhenHealed(len(faults))
+	p := start(t, call{args: args, env: takeStack(t).env(), stdin: faultProfile("rate: 100, duration: 10m", faults...)})
+	p.interruptWhenHealed(len(faults))
 	r := readRun(t, p.wait(), dir, 130)
-	r.lostNothing(t)
+	r.checkNoLoss(t)
 	if len(r.Faults) != len(faults) {
 		t.Errorf("%d faults of %d were carried out", len(r.Faults), len(faults))
 	}
 	return r
 }
 
-func (r run) lostNothing(t *testing.T) {
+func (r run) checkNoLoss(t *testing.T) {
 	t.Helper()
 	r.noErrors(t)
 	m := r.Messages
@@ -59,13 +60,13 @@ func (r run) fault(t *testing.T, kind string) result.Fault {
 	return r.Faults[i]
 }
 
-// evidence returns one mark of it.
+// evidence returns one evidence value of the run's fault of a kind.
 func (r run) evidence(t *testing.T, kind, mark string) float64 {
 	t.Helper()
 	return r.fault(t, kind).Evidence[mark]
 }
 
-// quantile reads a latency that has to be there.
+// quantile reads a latency, and fails the test if it has no samples.
 func quantile(t *testing.T, s *result.Latency, of func(*result.Latency) float64) float64 {
 	t.Helper()
 	if s == nil {
@@ -76,15 +77,16 @@ func quantile(t *testing.T, s *result.Latency, of func(*result.Latency) float64)
 
 func p99(l *result.Latency) float64 { return l.P99 }
 
-// TestAFrozenBrokerShowsInAcceptanceAndNotInConfirm stops the broker for 3 s in 12, with three messages of 1,200 under way, so that they are behind p99, as
-// are those of a few stalls of the machine. The messages that were due meanwhile waited, though few were under way: the latency from the due instant says so,
-// that from the sending does not. Afterwards the late ones come in below the bound.
-func TestAFrozenBrokerShowsInAcceptanceAndNotInConfirm(t *testing.T) {
+// The broker is frozen for 3 s of 12. Only 3 of 1,200 messages are in flight, so they stay beyond
+// p99, even with a few stalls of the machine. Messages due during the freeze wait unsent: that
+// shows in the latency from the due time, but not in the latency from sending. Afterwards they
+// catch up within the rate limit.
+func TestFaults_frozenBrokerShowsInAcceptanceLatency(t *testing.T) {
 	t.Parallel()
 	long(t)
-	profile := breaking("rate: 100, duration: 12s, confirm_window: 3", "{kind: broker.freeze, from: 3s, for: 3s}")
+	profile := faultProfile("rate: 100, duration: 12s, confirm_window: 3", "{kind: broker.freeze, from: 3s, for: 3s}")
 	r := runProfile(t, call{args: []string{"run", "-"}, env: takeStack(t).env(), stdin: profile}, 0)
-	r.lostNothing(t)
+	r.checkNoLoss(t)
 	acceptance, confirm := quantile(t, r.Latency.Acceptance, p99), quantile(t, r.Latency.Confirm, p99)
 	if acceptance < 2.5 || confirm > acceptance/2 { // a busy machine adds to both
 		t.Errorf("p99 of acceptance is %v s and of confirm %v s, want at least 2.5 s, and much less", acceptance, confirm)
@@ -92,17 +94,17 @@ func TestAFrozenBrokerShowsInAcceptanceAndNotInConfirm(t *testing.T) {
 	if silent := r.evidence(t, "broker.freeze", "silent_seconds"); silent < 2.5 {
 		t.Errorf("silent for %v s, want about 3", silent)
 	}
-	// Late messages are sent a quarter faster than they were due.
+	// Late messages are sent at 125 % of the offered rate.
 	if each := r.Publish.SentEachSecond; len(each) < 10 || slices.Max(each) > 100*5/4+10 {
 		t.Errorf("in the seconds of the load %v messages were sent, want 125 at most, and some that had waited for the broker", each)
 	}
 }
 
-// TestABrokerUnderAlarmBlocksAndLosesNothing raises the memory alarm, and then the disk alarm. The run ends.
-func TestABrokerUnderAlarmBlocksAndLosesNothing(t *testing.T) {
+// The memory alarm is followed by the disk alarm, and the run must terminate.
+func TestFaults_alarmBlocksAndLosesNothing(t *testing.T) {
 	t.Parallel()
 	long(t)
-	r := broken(t, []string{"{kind: broker.memory-alarm, from: 500ms, for: 3s}", "{kind: broker.disk-alarm, from: 4s, for: 3s}"})
+	r := runWithServerFaults(t, []string{"{kind: broker.memory-alarm, from: 500ms, for: 3s}", "{kind: broker.disk-alarm, from: 4s, for: 3s}"})
 	for _, kind := range []string{"broker.memory-alarm", "broker.disk-alarm"} {
 		f := r.fault(t, kind)
 		if blocked := f.Evidence["blocked_seconds"]; blocked < 1 || blocked > f.EndSeconds-f.StartSeconds {
@@ -111,15 +113,16 @@ func TestABrokerUnderAlarmBlocksAndLosesNothing(t *testing.T) {
 	}
 }
 
-// TestConnectionsClosedByTheBrokerLoseNothing closes them several times. Messages whose answer was lost are published again under the
-// same id; those whose ack was lost come again and change nothing; the delivery limit counts each return. The broker is some way off, so that there are
-// always some of both. The virtual host is one that others use, too, so that only the names tell which connections are the run's.
-func TestConnectionsClosedByTheBrokerLoseNothing(t *testing.T) {
+// The broker closes the connections several times. Messages whose confirm was lost are republished
+// with the same id. Those whose ack was lost are redelivered without effect, and count towards the
+// delivery limit. The broker delay ensures that both cases occur. The virtual host is shared, so
+// only their names identify the run's connections.
+func TestFaults_closedConnectionsLoseNothing(t *testing.T) {
 	t.Parallel()
 	long(t)
-	r := broken(t, []string{"{kind: broker.close-connections, from: 500ms, for: 6s, times: 5}"}, set("expect.parked=0", "network.broker_delay=20ms", "topology.isolation=prefix")...)
+	r := runWithServerFaults(t, []string{"{kind: broker.close-connections, from: 500ms, for: 6s, times: 5}"}, set("expect.parked=0", "network.broker_delay=20ms", "topology.isolation=prefix")...)
 	rounds, reconnects := r.evidence(t, "broker.close-connections", "rounds"), r.evidence(t, "broker.close-connections", "reconnects")
-	if rounds != 5 || reconnects < 10 { // a publisher, two workers and the republisher each time, but for those who are still on their way back
+	if rounds != 5 || reconnects < 10 { // publisher, 2 workers and republisher per round, less those still reconnecting
 		t.Errorf("%v rounds and %v reconnects, want 5 and at least 10", rounds, reconnects)
 	}
 	m := r.Messages
@@ -131,11 +134,10 @@ func TestConnectionsClosedByTheBrokerLoseNothing(t *testing.T) {
 	}
 }
 
-// TestServersThatStopOrFreezeLoseNothing breaks one after the other.
-func TestServersThatStopOrFreezeLoseNothing(t *testing.T) {
+func TestFaults_stoppedOrFrozenServersLoseNothing(t *testing.T) {
 	t.Parallel()
 	long(t)
-	r := broken(t, []string{
+	r := runWithServerFaults(t, []string{
 		"{kind: postgres.freeze, from: 1s, for: 2s}", "{kind: postgres.stop, from: 4s, for: 1s}", "{kind: broker.restart, from: 6s, for: 1s}",
 	})
 	for _, kind := range []string{"postgres.freeze", "broker.restart"} {
@@ -145,17 +147,17 @@ func TestServersThatStopOrFreezeLoseNothing(t *testing.T) {
 	}
 }
 
-// TestAClusterThatIsCutAndLosesItsLeaderLosesNothing runs on three nodes of its own, with publishers and workers on each of
-// them. The larger part and the new leader go on, and what the smaller part held back is answered later. It runs beside no other
-// test: three brokers take what a small machine has.
-func TestAClusterThatIsCutAndLosesItsLeaderLosesNothing(t *testing.T) { //nolint:paralleltest // see above
+// The run starts three nodes, each with publishers and workers. The majority and the new leader
+// continue, and publishes held by the minority are settled later. The test is not parallel, because
+// three brokers saturate a small machine.
+func TestCluster_survivesPartitionAndLeaderLoss(t *testing.T) { //nolint:paralleltest // see above
 	long(t)
 	breakCluster(t, []string{"{kind: broker.partition, from: 1s, for: 4s}", "{kind: broker.leader-loss, from: 5s, for: 4s}"})
 }
 
-// TestAClusterOfJetStreamThatLosesItsLeaderLosesNothing has the leader away for less than the 4 to 9 s that an election takes the others. It comes back only
-// after that. Nobody takes a message meanwhile.
-func TestAClusterOfJetStreamThatLosesItsLeaderLosesNothing(t *testing.T) {
+// The leader is down for less than the 4 to 9 s that an election takes, and is restarted only after
+// the election. No publish is accepted meanwhile.
+func TestCluster_jetStreamSurvivesLeaderLoss(t *testing.T) {
 	t.Parallel()
 	long(t)
 	r := breakCluster(t, []string{"{kind: broker.leader-loss, from: 1s, for: 2s}"}, set("broker=jetstream", "workers.fail.transient=0.05", "topology.time_scale=0.1")...)
@@ -167,7 +169,8 @@ func TestAClusterOfJetStreamThatLosesItsLeaderLosesNothing(t *testing.T) {
 	}
 }
 
-// breakCluster breaks three nodes of a run's own, until all faults are healed. Nothing is lost, and another node leads after each fault.
+// breakCluster runs faults on a private three-node cluster until all are healed. Nothing may be
+// lost, and each fault must change the leader.
 func breakCluster(t *testing.T, faults []string, args ...string) run {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "out")
@@ -178,9 +181,9 @@ workers: {count: 3, heartbeat: 2s}
 topology: {nodes: 3, delivery_limit: -1, jitter: false}
 faults: [%s]
 `, strings.Join(faults, ", "))})
-	p.endWhenHealed(len(faults))
+	p.interruptWhenHealed(len(faults))
 	r := readRun(t, p.wait(), dir, 130)
-	r.lostNothing(t)
+	r.checkNoLoss(t)
 	if r.Messages.Parked != 0 {
 		t.Errorf("%d messages are parked", r.Messages.Parked)
 	}

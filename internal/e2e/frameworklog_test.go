@@ -70,7 +70,8 @@ func dueTime(t *testing.T, id string) time.Time {
 	return time.UnixMilli(must.Get(strconv.ParseInt(strings.ReplaceAll(id[:13], "-", ""), 16, 64))(t))
 }
 
-// peakReturns returns the highest rate of returns in one bin. A positive margin widens each bin on both sides, and a negative one narrows it.
+// peakReturns returns the highest rate of returns in one bin. A positive margin widens each bin on
+// both sides, and a negative one narrows it.
 func (l serviceLog) peakReturns(bin, margin time.Duration) float64 {
 	peak, end := 0, time.Duration(0)
 	for _, at := range l.returns {

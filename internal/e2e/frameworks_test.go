@@ -109,7 +109,7 @@ func skipUnlessNightly(t *testing.T) {
 	}
 }
 
-// frameworkMatrix runs each sound set-up in each scenario, and logs the table of outcomes.
+// frameworkMatrix runs each healthy set-up in each scenario, and logs the table of outcomes.
 func frameworkMatrix(t *testing.T, frameworks []framework, scenarios []frameworkScenario) {
 	t.Helper()
 	rows := make([]string, len(frameworks)*len(scenarios))
@@ -126,7 +126,7 @@ func frameworkMatrix(t *testing.T, frameworks []framework, scenarios []framework
 				cells := []string{f.name, s.name, compareAccount(t, r, log, s), compareDeliveries(t, r, log, f.queue), compareStorm(t, r, log), compareAge(t, r, log)}
 				rows[i*len(scenarios)+j] = "| " + strings.Join(cells, " | ") + " |\n"
 				if t.Failed() {
-					t.Log(r.said())
+					t.Log(r.output())
 				}
 			})
 		}
@@ -163,8 +163,8 @@ func buildFramework(t *testing.T, example string) string {
 	return cmp.Or(os.Getenv("SPILLWAY_TEST_EXAMPLES"), filepath.Join(suite.repository, "bin", "frameworks"))
 }
 
-// compareAccount checks that a sound service passes without a diagnosis, with the account that its
-// log has.
+// compareAccount checks that a healthy service passes without a diagnosis, and that the account
+// matches its log.
 func compareAccount(t *testing.T, r run, log serviceLog, s frameworkScenario) (cells string) {
 	t.Helper()
 	m := r.Messages
@@ -189,7 +189,7 @@ func compareDeliveries(t *testing.T, r run, log serviceLog, queue string) (cell 
 	t.Helper()
 	i := slices.IndexFunc(r.Service.Consumers, func(c result.ServiceConsumer) bool { return c.Queue == queue })
 	if i < 0 {
-		t.Fatalf("no consumer of %s in %+v\n%s", queue, r.Service, r.said())
+		t.Fatalf("no consumer of %s in %+v\n%s", queue, r.Service, r.output())
 	}
 	c := r.Service.Consumers[i]
 	if unlogged := c.Deliveries - log.deliveries; unlogged < 0 || unlogged > c.Released || r.Messages.Delivered != c.Deliveries {

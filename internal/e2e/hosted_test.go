@@ -13,7 +13,8 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// drillHosted runs one drill on an example for another broker, whose address is in a variable of the tests.
+// drillHosted runs one drill on an example for another broker, whose address is in a variable of
+// the tests.
 func drillHosted(t *testing.T, example, variable, name string, want int, settings ...string) drill.Outcome {
 	t.Helper()
 	uri, dir := brokertest.Server(t, variable), t.TempDir()
@@ -22,7 +23,7 @@ func drillHosted(t *testing.T, example, variable, name string, want int, setting
 	c := call{args: slices.Concat(args, set(settings...)), dir: buildFramework(t, example), env: []string{"SPILLWAY_POSTGRES=" + sharedServers(t).postgres}}
 	c.env = append(c.env, "PATH="+filepath.Join(c.dir, "venv", "bin")+string(os.PathListSeparator)+os.Getenv("PATH"))
 	if end := spillway(t, c); end.code != want {
-		t.Fatalf("exit %d, want %d\n%s", end.code, want, end.said())
+		t.Fatalf("exit %d, want %d\n%s", end.code, want, end.output())
 	}
 	var document struct{ Drills []drill.Outcome }
 	must.Do(t, json.Unmarshal(must.Get(os.ReadFile(file))(t), &document))

@@ -30,8 +30,8 @@ thresholds:
   - messages.lots==0
 `
 
-// TestAnUnsoundProfileBeginsNothing: every problem is told at once, no server is started and no file written.
-func TestAnUnsoundProfileBeginsNothing(t *testing.T) {
+// All problems are reported at once, no server is started and no file is written.
+func TestRun_rejectsInvalidProfile(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	file := filepath.Join(dir, "bad.yaml")
@@ -64,7 +64,7 @@ func TestAnUnsoundProfileBeginsNothing(t *testing.T) {
 	}
 }
 
-func TestFlagsThatMakeNoSenseAreUsageErrorsBeforeAnythingIsStarted(t *testing.T) {
+func TestRun_rejectsInvalidFlags(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
 		args []string
@@ -86,11 +86,11 @@ func TestFlagsThatMakeNoSenseAreUsageErrorsBeforeAnythingIsStarted(t *testing.T)
 			t.Parallel()
 			dir := t.TempDir()
 			end := spillway(t, call{args: append([]string{"run", "steady"}, row.args...), dir: dir, env: []string{"XDG_CACHE_HOME=" + dir}})
-			if end.code != 2 || !strings.Contains(end.stderr, row.want) || strings.Contains(end.said(), "pass-word") {
-				t.Errorf("exit %d with %q, want 2 with %q", end.code, end.said(), row.want)
+			if end.code != 2 || !strings.Contains(end.stderr, row.want) || strings.Contains(end.output(), "pass-word") {
+				t.Errorf("exit %d with %q, want 2 with %q", end.code, end.output(), row.want)
 			}
-			if left, err := os.ReadDir(dir); err != nil || len(left) != 0 || strings.Contains(end.said(), "ready after") {
-				t.Errorf("%v %v: something was started\n%s", left, err, end.said())
+			if left, err := os.ReadDir(dir); err != nil || len(left) != 0 || strings.Contains(end.output(), "ready after") {
+				t.Errorf("%v %v: something was started\n%s", left, err, end.output())
 			}
 		})
 	}

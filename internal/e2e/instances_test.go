@@ -17,21 +17,21 @@ import (
 	"spillway/internal/result"
 )
 
-// sharedSecret is how the instances of these tests know each other.
+// sharedSecret is the token that authenticates instances.
 var sharedSecret = "SPILLWAY_TOKEN=" + strings.Repeat("secret", 6)
 
-// several is a run of several instances, all on this machine.
-type several struct {
-	t       *testing.T
-	lead    *process
-	dir     string
-	at      string   // where the lead waits
-	env     []string // of all
-	members []*process
+// instanceRun is a run of several instances, all on this machine.
+type instanceRun struct {
+	t        *testing.T
+	lead     *process
+	dir      string
+	leadAddr string
+	env      []string // of lead and members
+	members  []*process
 }
 
-// dayAhead is before a command that is to run on a machine whose clock began a day earlier, for
-// which the kernel has a namespace. Who may not make one has the clock that there is.
+// dayAhead returns a command prefix that shifts the monotonic clock by a day, using a time
+// namespace. It returns nil without the permission to create one.
 func dayAhead() []string {
 	other := []string{"unshare", "--time", "--monotonic", "86400", "--fork", "--kill-child"}
 	if exec.Command(other[0], append(other[1:], "true")...).Run() != nil {
@@ -40,26 +40,25 @@ func dayAhead() []string {
 	return other
 }
 
-// startLead starts a run that waits for so many others.
-func startLead(t *testing.T, s shared, loaders, workers int, args ...string) *several {
+// startLead starts a run that waits for the given numbers of instances.
+func startLead(t *testing.T, s shared, loaders, workers int, args ...string) *instanceRun {
 	t.Helper()
-	x := &several{t: t, dir: filepath.Join(t.TempDir(), "out"), env: append(s.env(), sharedSecret)}
+	x := &instanceRun{t: t, dir: filepath.Join(t.TempDir(), "out"), env: append(s.env(), sharedSecret)}
 	args = append(args, "-o", x.dir, "--load-instances", fmt.Sprint(loaders), "--work-instances", fmt.Sprint(workers))
-	x.lead = start(t, call{env: append(slices.Clip(x.env), "SPILLWAY_LISTEN=127.0.0.1:0"), args: args}) // unless a flag says otherwise
-	x.at = x.lead.said(`listening on (\S+) for`)
+	x.lead = start(t, call{env: append(slices.Clip(x.env), "SPILLWAY_LISTEN=127.0.0.1:0"), args: args}) // a flag overrides the address
+	x.leadAddr = x.lead.capture(`listening on (\S+) for`)
 	return x
 }
 
 // join starts another instance.
-func (x *several) join(role, name string, env ...string) *process {
+func (x *instanceRun) join(role, name string, env ...string) *process {
 	x.t.Helper()
-	line := append(dayAhead(), suite.binary, "join", x.at, "--role", role, "--name", name)
+	line := append(dayAhead(), suite.binary, "join", x.leadAddr, "--role", role, "--name", name)
 	return start(x.t, call{binary: line[0], args: line[1:], env: append(x.env[:len(x.env):len(x.env)], env...)})
 }
 
-// startSeveral starts a run with as many instances as it wants. Those that publish are the first of
-// its members.
-func startSeveral(t *testing.T, s shared, loaders, workers int, args ...string) *several {
+// startWithInstances starts a lead and its instances. Load instances come first in members.
+func startWithInstances(t *testing.T, s shared, loaders, workers int, args ...string) *instanceRun {
 	t.Helper()
 	x := startLead(t, s, loaders, workers, args...)
 	for i := range loaders + workers {
@@ -72,15 +71,15 @@ func startSeveral(t *testing.T, s shared, loaders, workers int, args ...string) 
 	return x
 }
 
-// said waits for words of a process and returns what stands in their brackets.
-func (p *process) said(words string) string {
+// capture waits for output that matches a regexp, and returns the first submatch.
+func (p *process) capture(words string) string {
 	p.t.Helper()
 	pattern := regexp.MustCompile(words)
 	p.await(pattern)
 	return pattern.FindStringSubmatch(p.out.String() + p.err.String())[1]
 }
 
-// samples returns how many there are in each histogram.
+// samples returns the sample count of each histogram.
 func samples(r run) map[string]int64 {
 	all := map[string]int64{}
 	for name, l := range map[string]*result.Latency{
@@ -95,30 +94,29 @@ func samples(r run) map[string]int64 {
 	return all
 }
 
-// forFive is a run that three instances can publish for and two can work for. Chance has a part in
-// it, which follows the seed.
-func forFive() []string {
+// fiveInstanceArgs returns a seeded run for three load instances and two work instances.
+func fiveInstanceArgs() []string {
 	return short(set("load.publishers=3", "workers.fail.transient=0.2", "workers.fail.refused=0.1")...)
 }
 
-func TestInstancesGiveTheAccountOfOne(t *testing.T) {
+func TestInstances_matchSingleProcess(t *testing.T) {
 	t.Parallel()
 	s := sharedServers(t)
-	one := runProfile(t, call{args: forFive(), env: s.env()}, 0)
-	startSeveral(t, s, 3, 2, forFive()...).endAs(s, one, 50*time.Millisecond)
+	one := runProfile(t, call{args: fiveInstanceArgs(), env: s.env()}, 0)
+	startWithInstances(t, s, 3, 2, fiveInstanceArgs()...).checkMatches(s, one, 50*time.Millisecond)
 }
 
-// endAs waits for the end of a run of three load instances and two work instances. It fails unless
-// the result is that of one process with the same seed, and the clocks were known as well as
-// wanted.
-func (x *several) endAs(s shared, one run, clockError time.Duration) {
+// checkMatches waits for a run with three load instances and two work instances. Its result must
+// match that of one process with the same seed, and each clock offset must be known to within
+// clockError.
+func (x *instanceRun) checkMatches(s shared, one run, clockError time.Duration) {
 	t := x.t
 	t.Helper()
 	r := readRun(t, x.lead.wait(), x.dir, 0)
 	r.noErrors(t)
 	for _, m := range x.members {
 		if end := m.wait(); end.code != 0 {
-			t.Errorf("an instance ended with exit %d:\n%s", end.code, end.said())
+			t.Errorf("an instance ended with exit %d:\n%s", end.code, end.output())
 		}
 	}
 	if words := "with 3 load instances and 2 work instances"; !strings.Contains(r.stdout, words) {
@@ -148,16 +146,16 @@ func (x *several) endAs(s shared, one run, clockError time.Duration) {
 	if len(r.Run.Instances) != 5 || offered != shortOffers {
 		t.Errorf("%d instances have offered %d, want 5 and %d", len(r.Run.Instances), offered, shortOffers)
 	}
-	s.nothingLeft(t, r.Run.ID)
+	s.checkCleanedUp(t, r.Run.ID)
 }
 
-func TestAKilledInstanceEndsTheRunAndLosesNothing(t *testing.T) {
+func TestInstances_killedInstanceEndsRunWithoutLoss(t *testing.T) {
 	t.Parallel()
 	long(t)
 	s := sharedServers(t)
-	x := startSeveral(t, s, 1, 2, slices.Concat(short(), []string{"-r", "50", "-z", endless})...)
+	x := startWithInstances(t, s, 1, 2, slices.Concat(short(), []string{"-r", "50", "-z", endless})...)
 	x.lead.awaitSecond(1)
-	late := x.join("work", "work-3") // as one that its machine starts again
+	late := x.join("work", "work-3") // as after a restart of its machine
 	late.awaitOutput("the run started without this instance")
 	x.members[2].signal(syscall.SIGKILL)
 	r := readRun(t, x.lead.wait(), x.dir, 5)
@@ -169,17 +167,17 @@ func TestAKilledInstanceEndsTheRunAndLosesNothing(t *testing.T) {
 	}
 	for _, m := range slices.Concat(x.members[:2], []*process{late}) {
 		if end := m.wait(); end.code != 0 {
-			t.Errorf("an instance ended with exit %d:\n%s", end.code, end.said())
+			t.Errorf("an instance ended with exit %d:\n%s", end.code, end.output())
 		}
 	}
 	s.discard(t, r.Run.ID)
 }
 
-func TestWithoutWorkersARunEndsWithWhatIsQueued(t *testing.T) {
+func TestInstances_drainStopsWithoutWorkers(t *testing.T) {
 	t.Parallel()
 	long(t)
 	s := sharedServers(t)
-	x := startSeveral(t, s, 0, 1, slices.Concat(short(), []string{"-r", "50", "-z", endless}, set("workers.service.mean=5s"))...)
+	x := startWithInstances(t, s, 0, 1, slices.Concat(short(), []string{"-r", "50", "-z", endless}, set("workers.service.mean=5s"))...)
 	x.lead.awaitSecond(1)
 	x.members[0].signal(syscall.SIGKILL)
 	r := readRun(t, x.lead.wait(), x.dir, 5)
@@ -193,7 +191,7 @@ func TestWithoutWorkersARunEndsWithWhatIsQueued(t *testing.T) {
 	s.discard(t, r.Run.ID)
 }
 
-func TestALeadTakesNobodyElse(t *testing.T) {
+func TestLead_rejectsUnexpectedInstances(t *testing.T) {
 	t.Parallel()
 	long(t)
 	s := sharedServers(t)
@@ -211,18 +209,18 @@ func TestALeadTakesNobodyElse(t *testing.T) {
 	if all := r.Run.Instances; len(all) != 1 || all[0].Name != "c" {
 		t.Errorf("instances %+v, want only c", all)
 	}
-	s.nothingLeft(t, r.Run.ID)
+	s.checkCleanedUp(t, r.Run.ID)
 }
 
-func TestALeadDoesNotBeginAlone(t *testing.T) {
+func TestLead_timesOutWithoutInstances(t *testing.T) {
 	t.Parallel()
 	long(t)
-	takesLittle(t)
+	skipSlot(t)
 	s := sharedServers(t)
 	x := startLead(t, s, 1, 0, append(short(), "--join-timeout", "1s")...)
 	const want = "instances are missing: expected 1 load instance; joined within 1s: none"
 	if end := x.lead.wait(); end.code != 6 || !strings.Contains(end.stderr, want) {
 		t.Errorf("the lead ended with exit %d and %q, want 6 and %q", end.code, end.stderr, want)
 	}
-	s.nothingLeft(t, x.lead.said(`run (\S+):`))
+	s.checkCleanedUp(t, x.lead.capture(`run (\S+):`))
 }

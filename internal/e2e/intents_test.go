@@ -15,9 +15,9 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// TestARelayThatIsKilledCallsAgainUnderTheSameKey kills the process between calls and their notes. Another takes its place, and has the rows that
-// were left once their lease is over; the service knows the calls that had come to it.
-func TestARelayThatIsKilledCallsAgainUnderTheSameKey(t *testing.T) {
+// The relay is killed after a call and before recording it. Its replacement claims the remaining
+// rows when their lease expires, and the service deduplicates the repeated calls.
+func TestIntentRelay_reusesKeyAfterKill(t *testing.T) {
 	t.Parallel()
 	long(t)
 	s := sharedServers(t)
@@ -36,7 +36,8 @@ func TestARelayThatIsKilledCallsAgainUnderTheSameKey(t *testing.T) {
 	}
 }
 
-// blockNotes makes every update of had_at wait for an advisory lock, which the session that runs it keeps. Claims and inserts are not blocked.
+// blockNotes makes every update of had_at wait for an advisory lock, which the session that runs it
+// keeps. Claims and inserts are not blocked.
 const blockNotes = `
 select pg_advisory_lock('effect_intent'::regclass::oid::bigint);
 create function block_note() returns trigger language plpgsql as $$
@@ -49,8 +50,8 @@ create trigger block_note before update of had_at on effect_intent for each row 
 // blockedNotes selects the backends that wait for that lock.
 const blockedNotes = `from pg_locks where locktype = 'advisory' and objid = 'effect_intent'::regclass and not granted`
 
-// killRelayAfterACall kills the relay when it has noted some effects, and the note of another is blocked: the service has responded to that call,
-// and nothing records it.
+// killRelayAfterACall kills the relay when it has recorded some effects and is blocked on recording
+// another: the service has responded to that call, but the database does not show it.
 func killRelayAfterACall(t *testing.T, s shared, p *process) {
 	t.Helper()
 	db := s.connect(t)
@@ -61,16 +62,17 @@ func killRelayAfterACall(t *testing.T, s shared, p *process) {
 			return found
 		})
 	}
-	exec("set search_path to " + pgx.Identifier{"spillway_" + p.said(runLine.String())}.Sanitize())
+	exec("set search_path to " + pgx.Identifier{"spillway_" + p.capture(runLine.String())}.Sanitize())
 	await("noted effects", "select count(had_at) >= 16 from effect_intent")
 	exec(blockNotes)
 	await("a blocked note", "select count(*) > 0 "+blockedNotes)
-	relays := slices.DeleteFunc(below(t, p.cmd.Process.Pid), func(child proc) bool { return !strings.HasPrefix(child.arguments, "spillway intents") })
+	relays := slices.DeleteFunc(descendants(t, p.cmd.Process.Pid), func(child proc) bool { return !strings.HasPrefix(child.arguments, "spillway intents") })
 	if len(relays) != 1 {
 		t.Fatalf("relays: %v, want one", relays)
 	}
 	must.Do(t, syscall.Kill(relays[0].pid, syscall.SIGKILL))
-	// A backend that waits for a lock does not notice that its client is gone, and would commit the note.
-	exec(fmt.Sprintf("select pg_terminate_backend(pid, %d) %s", patience.Milliseconds(), blockedNotes))
+	// A backend that waits for a lock does not notice that its client is gone, and would commit the
+	// note.
+	exec(fmt.Sprintf("select pg_terminate_backend(pid, %d) %s", waitTimeout.Milliseconds(), blockedNotes))
 	exec("select pg_advisory_unlock_all()")
 }

@@ -7,21 +7,22 @@ import (
 	"testing"
 )
 
-// byPrefix are the settings of a run in a virtual host that it shares with others.
+// byPrefix returns the flags for prefix isolation in a shared virtual host.
 func byPrefix(declare, management string) []string {
 	return []string{
 		"--set", "topology.isolation=prefix", "--set", "topology.declare=" + declare, "--set", "topology.management=" + management,
 	}
 }
 
-// predeclared are the settings of a run on a topology that is there already.
+// predeclared returns the flags for a run on an existing topology.
 func predeclared(prefix string) []string {
 	return []string{
 		"--set", "topology.isolation=predeclared", "--set", "topology.declare=none", "--set", "topology.prefix=" + prefix,
 	}
 }
 
-// predeclare makes a topology for others to use, as a run leaves it with --keep, and returns its prefix. The run has one message, which measures nothing.
+// predeclare creates a topology by a run with --keep, and returns its prefix. That run has one
+// message, so it is invalid.
 func (s shared) predeclare(t *testing.T, vhost string, more ...string) string {
 	t.Helper()
 	const prefix = "theirs"
@@ -35,14 +36,14 @@ func (s shared) predeclare(t *testing.T, vhost string, more ...string) string {
 	return prefix
 }
 
-// unbind takes the bindings of the work queue away.
+// unbind deletes the work queue's binding.
 func (s shared) unbind(t *testing.T, vhost, prefix string) {
 	t.Helper()
 	path := "/api/bindings/" + vhost + "/e/" + prefix + ".orders/q/" + prefix + ".inventory.orders/order.*"
 	s.request(t, http.MethodDelete, path, nil)
 }
 
-func TestARunByPrefixRemovesItsOwnQueuesAndNoOther(t *testing.T) {
+func TestIsolation_prefixRemovesOnlyOwnQueues(t *testing.T) {
 	t.Parallel()
 	long(t)
 	s, vhost := sharedServers(t).vhost(t)
@@ -67,7 +68,7 @@ func TestARunByPrefixRemovesItsOwnQueuesAndNoOther(t *testing.T) {
 	}
 }
 
-func TestARunWithoutManagementIsNotAuditedAndNeverPasses(t *testing.T) {
+func TestRun_invalidWithoutManagementAPI(t *testing.T) {
 	t.Parallel()
 	long(t)
 	s, _ := sharedServers(t).vhost(t)
@@ -82,7 +83,7 @@ func TestARunWithoutManagementIsNotAuditedAndNeverPasses(t *testing.T) {
 	sharedServers(t).discard(t, r.Run.ID)
 }
 
-func TestARunOnAPredeclaredTopologyLeavesItAsItWas(t *testing.T) {
+func TestIsolation_predeclaredKeepsTopology(t *testing.T) {
 	t.Parallel()
 	long(t)
 	s, vhost := sharedServers(t).vhost(t)
@@ -96,14 +97,14 @@ func TestARunOnAPredeclaredTopologyLeavesItAsItWas(t *testing.T) {
 	if r.Messages.Applied != shortOffers {
 		t.Errorf("account %+v, want all applied", r.Messages)
 	}
-	s.nothingLeft(t, r.Run.ID)
+	s.checkCleanedUp(t, r.Run.ID)
 }
 
-func TestMessagesWithoutARouteAreReturnedAndNeverTakenForSent(t *testing.T) {
+func TestRun_countsUnroutableAsReturned(t *testing.T) {
 	t.Parallel()
 	long(t)
 	s := sharedServers(t)
-	r := withoutARoute(t, s, 5) // no confirm latency is recorded for what was returned, so nothing was measured
+	r := runUnroutable(t, s, 5) // no confirm latency is recorded for what was returned, so nothing was measured
 	m := r.Messages
 	if m.Returned != m.Offered || m.Confirmed != 0 || m.Lost != 0 || m.Applied != 0 {
 		t.Errorf("account %+v, want all returned", m)

@@ -57,9 +57,9 @@ func TestJetStream_serverSettings(t *testing.T) {
 			t.Parallel()
 			r := runProfile(t, onNATS(t, fmt.Sprintf(row.uri, jetstreamtest.Start(t, row.jetstream, row.config)), row.flags...), 0)
 			if r.noErrors(t); r.Messages.Applied != shortOffers {
-				t.Errorf("%d applied, want %d\n%s", r.Messages.Applied, shortOffers, r.said())
+				t.Errorf("%d applied, want %d\n%s", r.Messages.Applied, shortOffers, r.output())
 			}
-			if stored := must.Get(os.ReadFile(filepath.Join(r.dir, "result.json")))(t); strings.Contains(r.said()+string(stored), token) {
+			if stored := must.Get(os.ReadFile(filepath.Join(r.dir, "result.json")))(t); strings.Contains(r.output()+string(stored), token) {
 				t.Error("the token is in the output or the result")
 			}
 		})
@@ -92,7 +92,7 @@ func TestJetStream_refusedBeforeTheLoad(t *testing.T) {
 			t.Parallel()
 			end := spillway(t, onNATS(t, "nats://u:p@"+jetstreamtest.Start(t, "", row.config), row.flags...))
 			if end.code != 6 || !strings.Contains(end.stderr, row.want) {
-				t.Errorf("exit %d, want 6 and %q\n%s", end.code, row.want, end.said())
+				t.Errorf("exit %d, want 6 and %q\n%s", end.code, row.want, end.output())
 			}
 		})
 	}
@@ -108,7 +108,7 @@ func TestJetStream_fullStreamIsNoLoss(t *testing.T) {
 	t.Parallel()
 	r := runProfile(t, onSharedNATS(t, "jetstream.max_bytes=10000", "workers.rate_limit=5", "workers.prefetch=1", "workers.ack_batch=1", "workers.concurrency=1", "drain.timeout=200ms"), 5)
 	if !strings.Contains(r.finding(t, "account"), "discards its oldest messages above 10000 bytes") || r.Messages.Lost != 0 {
-		t.Errorf("%d lost\n%s", r.Messages.Lost, r.said())
+		t.Errorf("%d lost\n%s", r.Messages.Lost, r.output())
 	}
 }
 
@@ -117,7 +117,8 @@ func TestJetStream_backoff(t *testing.T) {
 	r := runProfile(t, onSharedNATS(t, "topology.strategy=backoff", "topology.tiers=[1s, 3s]", "topology.time_scale=1", "workers.fail.transient=0.4",
 		"retry.attempts=3", "expect.parked=any"), 0)
 	r.noErrors(t)
-	// A message that fails twice waits for both delays. Linear delays would be 3 s, and a NAK would bring it back at once.
+	// A message that fails twice waits for both delays. Linear delays would be 3 s, and a NAK would
+	// bring it back at once.
 	if slowest := r.Latency.Sojourn.Max; slowest < 4 || r.Messages.Applied+r.Messages.Parked != shortOffers {
 		t.Errorf("the slowest took %v s, want 4 or more; account %+v", slowest, r.Messages)
 	}
@@ -144,7 +145,7 @@ func TestJetStream_maxAckPending(t *testing.T) {
 	}
 }
 
-func TestTLSFlagsAreNeverIgnored(t *testing.T) {
+func TestTLS_rejectsFlagsForPlaintextURI(t *testing.T) {
 	t.Parallel()
 	ca := tlstest.New(t).File
 	for uri, want := range map[string]string{
@@ -158,7 +159,7 @@ func TestTLSFlagsAreNeverIgnored(t *testing.T) {
 			args = append(args, "--uri", uri)
 		}
 		if end := spillway(t, call{args: args}); end.code != 2 || !strings.Contains(end.stderr, "--tls-ca") || !strings.Contains(end.stderr, want) {
-			t.Errorf("%q: exit %d, want 2 and %q\n%s", uri, end.code, want, end.said())
+			t.Errorf("%q: exit %d, want 2 and %q\n%s", uri, end.code, want, end.output())
 		}
 	}
 }

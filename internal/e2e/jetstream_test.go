@@ -10,20 +10,20 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-func TestARunOnJetStreamAccountsForEveryMessageAndLeavesNothing(t *testing.T) {
+func TestJetStream_accountsForEveryMessage(t *testing.T) {
 	t.Parallel()
 	runOn(t, "jetstream", "SPILLWAY_JETSTREAM", brokertest.Server(t, "SPILLWAY_TEST_JETSTREAM"), "--set", "topology.jitter=true")
 }
 
-// runOn has a short run on a broker. Its environment is that which `spillway stack env` gives:
-// RabbitMQ is there, too.
+// runOn performs a short run on a broker. As with `spillway stack env`, the environment also has
+// RabbitMQ's address.
 func runOn(t *testing.T, name, variable, uri string, more ...string) {
 	t.Helper()
 	s := sharedServers(t)
 	args := append(short("--broker", name, "--set", "expect.parked=any", "--set", "workers.fail={transient: 0.2, permanent: 0.05}"), more...)
 	r := runProfile(t, call{args: args, env: append(s.env(), variable+"="+uri)}, 0)
 	r.noErrors(t)
-	r.stagesAddUp(t)
+	r.checkStagesAddUp(t)
 	m := r.Messages
 	if m.Offered != shortOffers || m.Applied+m.Parked != m.Offered || m.Parked == 0 || m.RetriesScheduled == 0 {
 		t.Errorf("of %d messages %d are applied and %d parked after %d retries", m.Offered, m.Applied, m.Parked, m.RetriesScheduled)

@@ -15,11 +15,11 @@ func drillOnKafka(t *testing.T, name string, sets ...string) run {
 	file := filepath.Join(suite.repository, "profiles", "drills", name+".yaml")
 	args := slices.Concat([]string{"run", file, "--broker", "kafka"}, fewQueues, set("load.rate=100", "load.warmup=0s", "load.duration=3s"), set(sets...))
 	r := runProfile(t, call{args: args, env: env}, 0)
-	r.lostNothing(t)
+	r.checkNoLoss(t)
 	return r
 }
 
-func TestKafkaOffsetRewindIsAbsorbed(t *testing.T) {
+func TestKafka_offsetRewindIsAbsorbed(t *testing.T) {
 	t.Parallel()
 	r := drillOnKafka(t, "offset-rewind", "faults.0.from=1s", "faults.0.for=1s", "thresholds=[]")
 	if rewound := r.evidence(t, "broker.offset-rewind", "records_rewound"); rewound == 0 || float64(r.Messages.DuplicateDeliveries) < rewound {
@@ -27,13 +27,13 @@ func TestKafkaOffsetRewindIsAbsorbed(t *testing.T) {
 	}
 }
 
-func TestKafkaKillDrillUsesStaticMembers(t *testing.T) {
+func TestKafka_killDrillUsesStaticMembers(t *testing.T) {
 	t.Parallel()
 	r := drillOnKafka(t, "crash-after-commit", "faults.0.times=3", "faults.0.for=2s", "thresholds=[faults.0.evidence.rounds>=3, messages.duplicate_deliveries>=3]")
 	r.finding(t, "static-members")
 }
 
-func TestKafkaCloseConnectionsRemovesMembers(t *testing.T) {
+func TestKafka_closeConnectionsRemovesMembers(t *testing.T) {
 	t.Parallel()
 	r := drillOnKafka(t, "reorder-none", "faults.0.times=1", "faults.0.for=1s", "thresholds=[signals.reconnects>=1]")
 	r.finding(t, "members-removed")
@@ -41,7 +41,7 @@ func TestKafkaCloseConnectionsRemovesMembers(t *testing.T) {
 
 // An early ack must be committed before the work ends. A periodic commit would come too late, and
 // the drill would lose nothing.
-func TestKafkaEarlyAckLosesMessages(t *testing.T) {
+func TestKafka_earlyAckLosesMessages(t *testing.T) {
 	t.Parallel()
 	env := append(sharedServers(t).env(), "SPILLWAY_KAFKA="+brokertest.Server(t, "SPILLWAY_TEST_KAFKA"))
 	file := filepath.Join(suite.repository, "profiles", "drills", "ack-before-commit.yaml")

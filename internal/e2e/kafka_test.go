@@ -6,12 +6,12 @@ import (
 	"spillway/internal/broker/brokertest"
 )
 
-func TestARunOnKafkaAccountsForEveryMessageAndLeavesNothing(t *testing.T) {
+func TestKafka_accountsForEveryMessage(t *testing.T) {
 	t.Parallel()
 	runOn(t, "kafka", "SPILLWAY_KAFKA", brokertest.Server(t, "SPILLWAY_TEST_KAFKA"))
 }
 
-func TestARunOnAShareGroupOfKafkaAccountsForEveryMessageAndLeavesNothing(t *testing.T) {
+func TestKafka_shareGroupAccountsForEveryMessage(t *testing.T) {
 	t.Parallel()
 	runOn(t, "kafka", "SPILLWAY_KAFKA", brokertest.Server(t, "SPILLWAY_TEST_KAFKA"), "--set", "kafka.group=share", "--set", "topology.strategy=requeue")
 }

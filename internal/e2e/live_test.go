@@ -17,14 +17,14 @@ import (
 	"spillway/internal/ui/web/webtest"
 )
 
-// livePage is the line that tells the address.
+// livePage matches the line with the page's URL.
 var livePage = regexp.MustCompile(`(?m)^live page: (http://127\.0\.0\.1:\d+/\S+/)$`)
 
-// painted is how many canvases have more than one colour.
+// painted counts the canvases with more than one colour.
 const painted = `[...document.querySelectorAll('canvas')].filter((c) =>
 	new Set(new Uint32Array(c.getContext('2d').getImageData(0, 0, c.width, c.height).data.buffer)).size > 2).length`
 
-// shownNumber is what the page says of a key of the account.
+// shownNumber returns the value that the page shows for a key of the account.
 func shownNumber(t *testing.T, p *webtest.Page, key string) int64 {
 	t.Helper()
 	text := webtest.Eval[string](p, fmt.Sprintf(`document.querySelector('[data-key=%s] dd').textContent`, key))
@@ -35,7 +35,7 @@ func shownNumber(t *testing.T, p *webtest.Page, key string) int64 {
 	return n
 }
 
-func TestTheLivePageShowsARunAndItsButtonStopsIt(t *testing.T) {
+func TestLivePage_showsAndStopsRun(t *testing.T) {
 	t.Parallel()
 	browser, s := webtest.Start(t), sharedServers(t)
 	dir := filepath.Join(t.TempDir(), "out")
@@ -68,7 +68,7 @@ func TestTheLivePageShowsARunAndItsButtonStopsIt(t *testing.T) {
 	if r.finding(t, "interrupted") == "" || r.Messages.Applied+r.Messages.Refused != r.Messages.Offered || r.Messages.Refused == 0 {
 		t.Errorf("account %+v, want all that was offered applied or refused", r.Messages)
 	}
-	sameAsResult(t, p, r)
+	checkPageMatchesResult(t, p, r)
 	if problems := p.Problems(); len(problems) > 0 {
 		t.Errorf("problems: %q", problems)
 	}
@@ -79,8 +79,8 @@ func TestTheLivePageShowsARunAndItsButtonStopsIt(t *testing.T) {
 	}
 }
 
-// sameAsResult holds every number of the page's account to result.json.
-func sameAsResult(t *testing.T, p *webtest.Page, r run) {
+// checkPageMatchesResult compares every number of the page's account with result.json.
+func checkPageMatchesResult(t *testing.T, p *webtest.Page, r run) {
 	t.Helper()
 	data := must.Get(json.Marshal(r.Messages))(t)
 	var messages map[string]any
@@ -102,11 +102,11 @@ func sameAsResult(t *testing.T, p *webtest.Page, r run) {
 	}
 }
 
-func TestInCIThereIsNoLivePage(t *testing.T) {
+func TestLivePage_offInCI(t *testing.T) {
 	t.Parallel()
-	nobody := "amqp://u:p@" + porttest.Closed(t) + "/" // so that the run ends soon
-	end := spillway(t, call{args: []string{"run", "steady", "--ui", "-o", t.TempDir(), "--uri", nobody}, env: append(sharedServers(t).env(), "CI=true")})
+	closedURI := "amqp://u:p@" + porttest.Closed(t) + "/" // so that the run ends soon
+	end := spillway(t, call{args: []string{"run", "steady", "--ui", "-o", t.TempDir(), "--uri", closedURI}, env: append(sharedServers(t).env(), "CI=true")})
 	if end.code != 6 || !strings.Contains(end.stdout, "live page: off, since $CI is set") {
-		t.Errorf("exit %d\n%s", end.code, end.said())
+		t.Errorf("exit %d\n%s", end.code, end.output())
 	}
 }

@@ -5,8 +5,9 @@ import (
 	"testing"
 )
 
-// TestLostAcksDoubleOnlyWithoutIdempotence gives the service one message at a time, so each closed connection causes exactly one redelivery.
-func TestLostAcksDoubleOnlyWithoutIdempotence(t *testing.T) {
+// TestLostAcks_duplicateOnlyWithoutIdempotence gives the service one message at a time, so each
+// closed connection causes exactly one redelivery.
+func TestLostAcks_duplicateOnlyWithoutIdempotence(t *testing.T) {
 	t.Parallel()
 	long(t)
 	const dropped = 3

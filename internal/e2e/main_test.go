@@ -1,11 +1,11 @@
-// Package e2e holds tests of the whole program: the binary is built once and run as a person would run it, against real
-// servers. It has no code of its own.
+// Package e2e tests the entire program: the binary is built once and run against real servers, as a
+// user would run it. The package contains only tests.
 //
-// Runs that need no fault of a server share the servers of SPILLWAY_TEST_URI, SPILLWAY_TEST_MANAGEMENT and
-// SPILLWAY_TEST_POSTGRES, each with a virtual host and schema of its own. Those that stop or kill servers have a stack of
-// their own (see takeStack), or start one as `spillway run` does.
+// Runs without server faults share the servers of SPILLWAY_TEST_URI, SPILLWAY_TEST_MANAGEMENT and
+// SPILLWAY_TEST_POSTGRES, each with its own virtual host and schema. Tests that stop or kill
+// servers lease an exclusive stack (see takeStack), or let `spillway run` start one.
 //
-// With -short only the main paths are tested: see long.
+// With -short, only the main paths are tested: see long.
 package e2e
 
 import (
@@ -23,10 +23,11 @@ import (
 	"spillway/internal/stack"
 )
 
-// suite is what all tests share. It is written by TestMain before the first test and read only after that.
+// suite is the state that all tests share. TestMain writes it before the first test; it is
+// read-only after that.
 var suite struct {
-	repository string // folder with go.mod
-	binary     string // cmd/spillway of this very tree
+	repository string // directory with go.mod
+	binary     string // cmd/spillway, built from this tree
 	scratch    string // temporary directory, also for the programs that tests build
 
 	servers stack.Candidate // where stacks get their servers
@@ -37,7 +38,7 @@ func TestMain(m *testing.M) { os.Exit(testMain(m)) }
 func testMain(m *testing.M) int {
 	flag.Parse()
 	if parallel := flag.Lookup("test.parallel"); parallel.Value.String() == strconv.Itoa(runtime.GOMAXPROCS(0)) {
-		_ = parallel.Value.Set(strconv.Itoa(max(begunAtOnce, runtime.GOMAXPROCS(0)))) // a number is never refused
+		_ = parallel.Value.Set(strconv.Itoa(max(maxParallel, runtime.GOMAXPROCS(0)))) // a number is always valid
 	}
 	dir, err := os.MkdirTemp("", "spillway-e2e-")
 	if err != nil {
@@ -52,7 +53,7 @@ func testMain(m *testing.M) int {
 	for _, p := range ownStacks {
 		p.stack <- nil
 	}
-	slots.free = places()
+	slots.free = slotCount()
 	code := m.Run()
 	if err := stopOwnStacks(); err != nil {
 		fmt.Fprintln(os.Stderr, err)
@@ -88,8 +89,8 @@ func long(t *testing.T) {
 	}
 }
 
-// build makes the binary of a program in a source tree. Without tables for debuggers it is linked sooner, and without cgo it shares the
-// build cache with `make build`.
+// build compiles a program in a source tree. Omitting DWARF speeds up linking, and disabling cgo
+// shares the build cache with `make build`.
 func build(tree, program, binary string, flags ...string) error {
 	args := append([]string{"build", "-buildvcs=false", "-ldflags=-w", "-o", binary}, flags...)
 	cmd := exec.Command("go", append(args, program)...)

@@ -12,7 +12,8 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// TestFourMeasuresAgree runs with retries and without a fault, and compares terminal, series and report with result.json.
+// TestFourMeasuresAgree runs with retries and without a fault, and compares terminal, series and
+// report with result.json.
 func TestFourMeasuresAgree(t *testing.T) {
 	t.Parallel()
 	args := append([]string{"run", "steady", "-r", "200", "-z", "2s"},

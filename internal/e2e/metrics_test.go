@@ -14,10 +14,10 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// metricsLine says where a run serves its metrics.
+// metricsLine matches the line with a run's metrics URL.
 var metricsLine = regexp.MustCompile(`(?m)^metrics: (http://\S+)$`)
 
-// metricsPage reads the run's metrics while it goes on.
+// metricsPage scrapes the metrics of a run in progress.
 func metricsPage(t *testing.T, p *process) string {
 	t.Helper()
 	address := metricsLine.FindStringSubmatch(p.out.String())
@@ -35,7 +35,8 @@ func metricsPage(t *testing.T, p *process) string {
 	return string(page)
 }
 
-// awaitMetric polls the run's metrics until the sum over the series that have the name, and the label if it is not "", is at least want.
+// awaitMetric polls the run's metrics until the sum over the series that have the name, and the
+// label if it is not "", is at least want.
 func (p *process) awaitMetric(name, label string, want float64) {
 	p.t.Helper()
 	p.await(metricsLine)
@@ -52,7 +53,8 @@ func metricSum(t *testing.T, page, name, label string) (sum float64) {
 	return sum
 }
 
-// awaitValidSample returns when the run has recorded the 100 confirm latencies without which its result is invalid.
+// awaitValidSample returns when the run has recorded the 100 confirm latencies without which its
+// result is invalid.
 func (p *process) awaitValidSample() {
 	p.t.Helper()
 	p.awaitMetric("spillway_confirm_latency_seconds_count", "", 100)

@@ -19,17 +19,18 @@ import (
 // databaseOutage works on shared servers.
 const databaseOutage = "faults=[{kind: network.reset, target: database, from: 1s, for: 1500ms}]"
 
-// observed runs the example for 3 s at 50 messages a second.
-func observed(t *testing.T, habit string, exit int, sets ...string) run {
+// runObserved runs the example for 3 s at 50 messages a second.
+func runObserved(t *testing.T, variant string, exit int, sets ...string) run {
 	t.Helper()
 	s := sharedServers(t)
 	args := slices.Concat(inventoryExample(t), []string{"-r", "50", "-z", "3s"}, set("faults=[]"), set(sets...))
-	r := runProfile(t, call{args: having(habit, args), env: s.env()}, exit)
+	r := runProfile(t, call{args: withVariant(variant, args), env: s.env()}, exit)
 	s.discard(t, r.Run.ID)
 	return r
 }
 
-// loggedTries returns the deliveries in the service's own log, and the most repeated ones in one of its seconds.
+// loggedTries returns the deliveries in the service's own log, and the most repeated ones in one of
+// its seconds.
 func loggedTries(t *testing.T, r run) (tries, peak int64) {
 	t.Helper()
 	seen, again := map[string]bool{}, map[string]int64{"": 0}
@@ -44,16 +45,16 @@ func loggedTries(t *testing.T, r run) (tries, peak int64) {
 	return tries, slices.Max(slices.Collect(maps.Values(again)))
 }
 
-// known returns the cells of a column of the series that are not empty.
-func known(t *testing.T, r run, column string) []float64 {
+// columnValues returns the cells of a column of the series that are not empty.
+func columnValues(t *testing.T, r run, column string) []float64 {
 	t.Helper()
 	return slices.DeleteFunc(must.Get(result.ReadSeries(r.dir))(t).Numbers[column], math.IsNaN)
 }
 
-func TestRequeueLoopMatchesTheLogOfTheService(t *testing.T) {
+func TestObserve_requeueLoopMatchesServiceLog(t *testing.T) {
 	t.Parallel()
 	long(t)
-	r := observed(t, "requeues", 3, databaseOutage, "service.env.LOG_TRIES=yes", "service.env.PREFETCH=1", "thresholds=[messages.retries_scheduled==0]")
+	r := runObserved(t, "requeues", 3, databaseOutage, "service.env.LOG_TRIES=yes", "service.env.PREFETCH=1", "thresholds=[messages.retries_scheduled==0]")
 	tries, peak := loggedTries(t, r)
 	m, size := r.Messages, number(r.RetryStorm.SizePerSecond)
 	t.Logf("log: %d deliveries, peak %d/s; result: %d deliveries, peak %v/s", tries, peak, m.Delivered, size)
@@ -64,36 +65,36 @@ func TestRequeueLoopMatchesTheLogOfTheService(t *testing.T) {
 	if peak == 0 || math.Abs(size-float64(peak)) > max(0.05*float64(peak), prefetched) {
 		t.Errorf("storm size %v/s, and %d/s in the log", size, peak)
 	}
-	if r.Latency.Service != nil || r.Signals.BreakerOpenSeconds != nil || len(known(t, r, "duplicates")) > 0 {
+	if r.Latency.Service != nil || r.Signals.BreakerOpenSeconds != nil || len(columnValues(t, r, "duplicates")) > 0 {
 		t.Error("handler times, breaker or absorbed duplicates are reported, which the wire does not show")
 	}
 }
 
-func TestSlowDoneQueryDoesNotAgeMessages(t *testing.T) {
+func TestObserve_slowDoneQueryDoesNotAgeMessages(t *testing.T) {
 	t.Parallel()
 	for _, mode := range []string{"wire", "outside"} {
 		t.Run(mode, func(t *testing.T) {
 			t.Parallel()
 			long(t)
-			r := observed(t, "none", 0, "service.observe="+mode,
+			r := runObserved(t, "none", 0, "service.observe="+mode,
 				"service.done.sql=select message_id, processed_at from processed_messages, (select pg_sleep(0.1)) s where processed_at >= $1")
 			longest, ages := r.Latency.Sojourn.Max, r.OldestAge
 			t.Logf("longest sojourn %v s, oldest age %v s, %v applied/s", longest, ages.Unsettled.Max, number(r.Rates.Applied))
 			if highest := max(ages.Unsettled.Max, ages.Work.Max); highest > longest || ages.Unsettled.Max < longest-0.15 {
 				t.Errorf("oldest ages %+v and %+v, longest sojourn %v s", ages.Unsettled, ages.Work, longest)
 			}
-			if highest := slices.Max(known(t, r, "oldest_unsettled_seconds")); highest > longest {
+			if highest := slices.Max(columnValues(t, r, "oldest_unsettled_seconds")); highest > longest {
 				t.Errorf("the series has an age of %v s, longest sojourn %v s", highest, longest)
 			}
 			load := r.Phases[0]
-			if rate, least := number(r.Rates.Applied), 50*(3-longest)/(load.EndSeconds-load.StartSeconds)*0.9; rate < least {
-				t.Errorf("%v applied a second, want at least %v", rate, least)
+			if rate, minRate := number(r.Rates.Applied), 50*(3-longest)/(load.EndSeconds-load.StartSeconds)*0.9; rate < minRate {
+				t.Errorf("%v applied a second, want at least %v", rate, minRate)
 			}
 		})
 	}
 }
 
-func TestWhatIsNotSeenFromOutsideIsNull(t *testing.T) {
+func TestObserve_unobservedValuesAreNull(t *testing.T) {
 	t.Parallel()
 	s := sharedServers(t)
 	for name, setting := range map[string]string{
@@ -103,7 +104,7 @@ func TestWhatIsNotSeenFromOutsideIsNull(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			long(t)
-			r := observed(t, "none", 3, setting, "thresholds=[messages.retries_scheduled<1, retry_storm.amplification<2, messages.applied==150]")
+			r := runObserved(t, "none", 3, setting, "thresholds=[messages.retries_scheduled<1, retry_storm.amplification<2, messages.applied==150]")
 			if ok := r.Thresholds; ok[0].OK || ok[1].OK || !ok[2].OK {
 				t.Errorf("thresholds %+v, want only that on applied messages met", ok)
 			}
@@ -116,7 +117,7 @@ func TestWhatIsNotSeenFromOutsideIsNull(t *testing.T) {
 				t.Errorf("messages %v, storm %v; want no deliveries, retries or size", m, stored.Storm)
 			}
 			for _, column := range []string{"delivered", "retried", "returned_from_retry", "acked", "storm_returns_per_second"} {
-				if cells := known(t, r, column); len(cells) > 0 {
+				if cells := columnValues(t, r, column); len(cells) > 0 {
 					t.Errorf("%s = %v, want empty cells", column, cells)
 				}
 			}
@@ -130,10 +131,10 @@ func TestWhatIsNotSeenFromOutsideIsNull(t *testing.T) {
 	}
 }
 
-func TestDiscardedMessagesAreNoBacklog(t *testing.T) {
+func TestObserve_discardedMessagesAreNotBacklog(t *testing.T) {
 	t.Parallel()
 	long(t)
-	r := observed(t, "discards", 4, databaseOutage)
+	r := runObserved(t, "discards", 4, databaseOutage)
 	drain := r.Phases[1]
 	t.Logf("%d lost, oldest age %v s, drain until %v s, outcome %s", r.Messages.Lost, r.OldestAge.Unsettled.Max, drain.EndSeconds, r.RetryStorm.Outcome)
 	if age := r.OldestAge.Unsettled; r.Messages.Lost == 0 || age.End != 0 || age.Max > drain.EndSeconds-3 || r.RetryStorm.Outcome == result.StormRecovered {
@@ -141,13 +142,14 @@ func TestDiscardedMessagesAreNoBacklog(t *testing.T) {
 	}
 }
 
-// The broker lists a connection up to 5 s late, so the load lasts until the fault is over. What is offered after that needs a new connection.
-func TestConnectionsAreClosedThroughTheProxy(t *testing.T) {
+// The broker lists a connection up to 5 s late, so the load lasts until the fault is over. What is
+// offered after that needs a new connection.
+func TestObserve_closesProxiedConnections(t *testing.T) {
 	t.Parallel()
 	long(t)
 	s, dir := sharedServers(t), filepath.Join(t.TempDir(), "out")
 	fault := set("faults=[{kind: broker.close-connections, side: workers, from: 2s, for: 1s}]")
-	p := start(t, call{args: having("none", slices.Concat(inventoryExample(t), []string{"-r", "50", "-z", endless, "-o", dir}, fault, busy)), env: s.env()})
+	p := start(t, call{args: withVariant("none", slices.Concat(inventoryExample(t), []string{"-r", "50", "-z", endless, "-o", dir}, fault, busy)), env: s.env()})
 	p.await(regexp.MustCompile(`(?s)fault: \S+ healed(.*\ds load ){2}`))
 	p.signal(syscall.SIGINT)
 	r := readRun(t, p.wait(), dir, result.ExitInterrupted)
@@ -157,10 +159,10 @@ func TestConnectionsAreClosedThroughTheProxy(t *testing.T) {
 	}
 }
 
-func TestAcksGiveTheSettledRate(t *testing.T) {
+func TestObserve_settledRateFromAcks(t *testing.T) {
 	t.Parallel()
 	long(t)
-	r := observed(t, "none", 0, "service.done={}")
+	r := runObserved(t, "none", 0, "service.done={}")
 	oldest := r.OldestAge.Unsettled.Max
 	t.Logf("%v settled/s, oldest age %v s", number(r.Rates.Settled), oldest)
 	if m, rate := r.Messages, number(r.Rates.Settled); m.Settled != 150 || m.Delivered != 150 || r.Rates.Applied != nil || rate > 52 || rate < 45*(3-oldest)/3 {

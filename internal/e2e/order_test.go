@@ -2,30 +2,31 @@ package e2e
 
 import "testing"
 
-// outOfTurn is a run in which events about one order overtake each other, since one attempt in five fails, under an order policy.
-func outOfTurn(policy string) func(t *testing.T, s shared, want int) run {
+// outOfOrder returns a scenario for an order policy. One attempt in five fails, so events about one
+// order overtake each other.
+func outOfOrder(policy string) func(t *testing.T, s shared, want int) run {
 	sets := []string{
 		"load.aggregates={versions: 10, open: 10}", "order.policy=" + policy, "workers.fail.transient=0.2",
 		"topology.delivery_limit=-1", "retry.attempts=100", "inbox.strategy=transaction",
 	}
-	if policy == "sharded" { // with more to do than time, so that a message which let go of its shard finds others waiting there
+	if policy == "sharded" { // overloaded, so that a message which releases its shard is overtaken
 		sets = append(sets, "topology.strategy=sleep", "topology.time_scale=0.1", "workers.concurrency=1", "workers.count=4", "order.shards=4",
 			"workers.service.mean=40ms")
 	}
 	return func(t *testing.T, s shared, want int) run {
 		t.Helper()
-		return runProfile(t, s.call(short(append(set(sets...), briefly(want)...)...)...), want)
+		return runProfile(t, s.call(short(append(set(sets...), shortDrain(want)...)...)...), want)
 	}
 }
 
-func TestEventsOutOfTurnComeToWhatTheirPolicyPromises(t *testing.T) {
+func TestOrderPolicies(t *testing.T) {
 	t.Parallel()
 	long(t)
 	s := sharedServers(t)
 	for _, policy := range []string{"none", "ignore-stale", "wait-for-gap", "sharded"} {
 		t.Run(policy, func(t *testing.T) {
 			t.Parallel()
-			r := outOfTurn(policy)(t, s, 0)
+			r := outOfOrder(policy)(t, s, 0)
 			r.noErrors(t)
 			m, o := r.Messages, r.Order
 			if m.Applied+m.Ignored != m.Offered || m.RetriesScheduled < 10 || o == nil || m.OrderViolations == nil || o.Policy != policy {
@@ -40,7 +41,7 @@ func TestEventsOutOfTurnComeToWhatTheirPolicyPromises(t *testing.T) {
 			if (policy == "wait-for-gap") != (o.Waiters > 0 && o.WaitedSecondsMax > 0) || (policy == "sharded") != (o.Blocks > 0 && o.BlockedSeconds > 0) {
 				t.Errorf("the cost is %+v", o)
 			}
-			s.nothingLeft(t, r.Run.ID)
+			s.checkCleanedUp(t, r.Run.ID)
 		})
 	}
 }

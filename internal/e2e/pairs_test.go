@@ -18,8 +18,8 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// TestPairsAreRunOnceAndComparedAgain has both sides replay a recording.
-func TestPairsAreRunOnceAndComparedAgain(t *testing.T) {
+// TestCompare_reusesFinishedPairs has both sides replay a recording.
+func TestCompare_reusesFinishedPairs(t *testing.T) {
 	t.Parallel()
 	long(t)
 	s := sharedServers(t)
@@ -27,14 +27,14 @@ func TestPairsAreRunOnceAndComparedAgain(t *testing.T) {
 	for i := range 200 {
 		fmt.Fprintf(&arrivals, "%.3f\n", float64(i)/200)
 	}
-	dir, profile := filepath.Join(t.TempDir(), "pairs"), replaying(t, arrivals.String())
+	dir, profile := filepath.Join(t.TempDir(), "pairs"), replayProfile(t, arrivals.String())
 	text, err := os.ReadFile(profile)
 	slower := filepath.Join(filepath.Dir(profile), "slower.yaml")
 	must.Do(t, errors.Join(err, os.WriteFile(slower, append(text, "workers: {service: {mean: 60ms}}\n"...), 0o600)))
 	args := slices.Concat([]string{"compare", "--run", profile, slower, "--pairs", "1", "-o", dir, "--set", "load.duration=1s"}, busy)
 	first := spillway(t, call{args: args, env: s.env()})
 	if first.code != 5 || !strings.Contains(first.stdout, "1 pair is too few for statistical significance") || !strings.Contains(first.stdout, "workers.service.mean: 0s vs 60ms") {
-		t.Fatalf("exit %d\n%s", first.code, first.said())
+		t.Fatalf("exit %d\n%s", first.code, first.output())
 	}
 	before, err := result.Read(filepath.Join(dir, "b", "01"))
 	if err != nil || before.Messages.Applied != 200 {
@@ -42,19 +42,19 @@ func TestPairsAreRunOnceAndComparedAgain(t *testing.T) {
 	}
 	again := spillway(t, call{args: args, env: s.env()})
 	if _, table, found := strings.Cut(again.stdout, "A  "); again.code != 5 || !found || !strings.Contains(first.stdout, table) {
-		t.Errorf("the same runs compare differently: exit %d\n%s\nbefore\n%s", again.code, again.said(), first.stdout)
+		t.Errorf("the same runs compare differently: exit %d\n%s\nbefore\n%s", again.code, again.output(), first.stdout)
 	}
 	if after, err := result.Read(filepath.Join(dir, "b", "01")); err != nil || after.Run.ID != before.Run.ID {
 		t.Errorf("a run that was there was made again: %v", err)
 	}
 	other := spillway(t, call{args: append(args, "--set", "workers.prefetch=300"), env: s.env()})
 	if other.code != 2 || !strings.Contains(other.stderr, "holds runs of another profile") {
-		t.Errorf("another profile in the same folder: exit %d\n%s", other.code, other.said())
+		t.Errorf("another profile in the same folder: exit %d\n%s", other.code, other.output())
 	}
 }
 
-// TestAGateRunsPairsAndEndsWithTheOneThatBreaksAGuarantee has a candidate whose failures bring events about one order out of turn.
-func TestAGateRunsPairsAndEndsWithTheOneThatBreaksAGuarantee(t *testing.T) {
+// The candidate's transient failures reorder the events about one order.
+func TestGate_stopsAtBrokenGuarantee(t *testing.T) {
 	t.Parallel()
 	s := sharedServers(t)
 	work := t.TempDir()
@@ -68,11 +68,11 @@ expect: {order_violations: 0, busy_machine: true}
 `
 	must.Do(t, os.WriteFile(file, []byte(ordered), 0o600))
 	if end := spillway(t, call{args: []string{"gate", "--baseline", baseline, "--accept", "a test", file}}); end.code != 0 {
-		t.Fatalf("accept: exit %d\n%s", end.code, end.said())
+		t.Fatalf("accept: exit %d\n%s", end.code, end.output())
 	}
 	end := spillway(t, call{args: []string{"gate", "--baseline", baseline, "--set", "workers.fail.transient=0.2", "-o", runs}, env: s.env()})
 	if end.code != 4 || !strings.Contains(end.stdout, "FAIL  ordered: broken guarantee; guarantees: events were applied to their order out of sequence") {
-		t.Errorf("exit %d\n%s", end.code, end.said())
+		t.Errorf("exit %d\n%s", end.code, end.output())
 	}
 	for side, want := range map[string]int{"a": 0, "b": 4} {
 		if r, err := result.Read(filepath.Join(runs, side, "01")); err != nil || r.Run.ExitCode != want {
@@ -84,7 +84,8 @@ expect: {order_violations: 0, busy_machine: true}
 	}
 }
 
-// blockLaterSchemas makes every CREATE SCHEMA of a database but the first wait for an advisory lock, which the session that runs it keeps.
+// blockLaterSchemas makes every CREATE SCHEMA of a database but the first wait for an advisory
+// lock, which the session that runs it keeps.
 const blockLaterSchemas = `
 select pg_advisory_lock(1);
 create sequence public.schemas;
@@ -96,7 +97,8 @@ begin
 end $$;
 create event trigger block_later_schemas on ddl_command_start when tag in ('CREATE SCHEMA') execute function public.block_later_schemas()`
 
-// blockSecondRun returns the servers with a new database, in which the setup of the second run blocks until release. That step has no timeout.
+// blockSecondRun returns the servers with a new database, in which the setup of the second run
+// blocks until release. That step has no timeout.
 func (s shared) blockSecondRun(t *testing.T) (blocking shared, release func()) {
 	t.Helper()
 	takeSlot(t, false)
@@ -109,9 +111,9 @@ func (s shared) blockSecondRun(t *testing.T) (blocking shared, release func()) {
 	return blocking, func() { must.Get(db.Exec(t.Context(), "select pg_advisory_unlock_all()"))(t) }
 }
 
-// TestASweepThatIsInterruptedGoesOnWhereItWas looks at the distance to the servers as well: no answer comes sooner than that. The first run is over and the
-// second is blocked when the sweep is interrupted.
-func TestASweepThatIsInterruptedGoesOnWhereItWas(t *testing.T) {
+// The sweep is interrupted when the first run has finished and the second is blocked. The test also
+// checks that no response is faster than the configured network delay.
+func TestSweep_resumesAfterInterrupt(t *testing.T) {
 	t.Parallel()
 	long(t)
 	s, release := sharedServers(t).blockSecondRun(t)
@@ -131,15 +133,15 @@ func TestASweepThatIsInterruptedGoesOnWhereItWas(t *testing.T) {
 		t.Errorf("no link to the dashboard in\n%s", end.stderr)
 	}
 	if end.code != 130 || !strings.Contains(end.stderr, "run the same command with -o "+dir+" to continue") {
-		t.Fatalf("exit %d\n%s", end.code, end.said())
+		t.Fatalf("exit %d\n%s", end.code, end.output())
 	}
 	release()
-	made, err := filepath.Glob(results)
-	if err != nil || len(made) == 0 {
-		t.Fatalf("%v, %v", made, err)
+	created, err := filepath.Glob(results)
+	if err != nil || len(created) == 0 {
+		t.Fatalf("%v, %v", created, err)
 	}
 	before := map[string]string{}
-	for _, path := range made {
+	for _, path := range created {
 		if r, err := result.Read(path); err == nil && r.Measured() {
 			before[path] = r.Run.ID
 		}
@@ -153,7 +155,7 @@ func TestASweepThatIsInterruptedGoesOnWhereItWas(t *testing.T) {
 		} `json:"cells"`
 	}
 	if err := json.Unmarshal([]byte(again.stdout), &report); err != nil || again.code != 5 || report.Outcome != "undecided" || len(report.Cells) != 2 {
-		t.Fatalf("one pair decides nothing: exit %d, %v\n%s", again.code, err, again.said())
+		t.Fatalf("one pair decides nothing: exit %d, %v\n%s", again.code, err, again.output())
 	}
 	for path, id := range before {
 		r, err := result.Read(path)

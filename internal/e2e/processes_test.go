@@ -13,16 +13,16 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// proc is one process. Number and start time together name it for good.
+// proc is one process, uniquely identified by its pid and start time.
 type proc struct {
 	pid, parent int
 	state       string // "T" for a stopped one
-	began       uint64 // clock ticks since boot
+	startTime   uint64 // clock ticks since boot
 	name        string
 	arguments   string
 }
 
-// processes lists all that this machine runs; those that end meanwhile are left out.
+// processes lists this machine's processes, except those that exit meanwhile.
 func processes(t *testing.T) []proc {
 	t.Helper()
 	var all []proc
@@ -36,13 +36,13 @@ func processes(t *testing.T) []proc {
 	return all
 }
 
-// below returns the processes that a process has started, and those that these have, and so on.
-func below(t *testing.T, pid int) []proc {
+// descendants returns all direct and indirect children of a process.
+func descendants(t *testing.T, pid int) []proc {
 	t.Helper()
 	family := map[int]bool{pid: true}
 	all := processes(t)
-	slices.SortFunc(all, func(a, b proc) int { // parents begin before their children
-		return cmp.Or(cmp.Compare(a.began, b.began), a.pid-b.pid)
+	slices.SortFunc(all, func(a, b proc) int { // parents start before their children
+		return cmp.Or(cmp.Compare(a.startTime, b.startTime), a.pid-b.pid)
 	})
 	var found []proc
 	for _, p := range all {
@@ -60,17 +60,18 @@ func alive(t *testing.T, some []proc) []proc {
 	now := processes(t)
 	var left []proc
 	for _, p := range some {
-		if slices.ContainsFunc(now, func(q proc) bool { return p.pid == q.pid && p.began == q.began }) {
+		if slices.ContainsFunc(now, func(q proc) bool { return p.pid == q.pid && p.startTime == q.startTime }) {
 			left = append(left, p)
 		}
 	}
 	return left
 }
 
-// servers checks that a process runs all that a run starts, epmd included, and returns them.
+// servers returns the descendants of a process, and checks that they include every server that a
+// run starts, and epmd.
 func servers(t *testing.T, pid int) []proc {
 	t.Helper()
-	found := below(t, pid)
+	found := descendants(t, pid)
 	for _, name := range []string{"beam.smp", "epmd", "postgres", "prometheus"} {
 		if !slices.ContainsFunc(found, func(p proc) bool { return p.name == name }) {
 			t.Fatalf("no %s among %v", name, found)
@@ -79,11 +80,12 @@ func servers(t *testing.T, pid int) []proc {
 	return found
 }
 
-// frozen returns how many of a stack's servers are stopped by a signal. A server is the child of a keeper.
+// frozen returns how many of a stack's servers are stopped by a signal. A server is the child of a
+// keeper.
 func (o *ownStack) frozen(t *testing.T) int {
 	t.Helper()
 	keepers, n := map[int]bool{}, 0
-	for _, p := range below(t, o.cmd.Process.Pid) {
+	for _, p := range descendants(t, o.cmd.Process.Pid) {
 		keepers[p.pid] = p.parent == o.cmd.Process.Pid
 		if keepers[p.parent] && p.state == "T" {
 			n++

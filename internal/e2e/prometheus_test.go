@@ -16,7 +16,7 @@ import (
 // prometheus is the HTTP API of a stack's Prometheus.
 type prometheus struct{ address string }
 
-// line is one series of an answer, without the samples that are no number.
+// line is one series of a query result, without NaN and infinite samples.
 type line struct {
 	labels map[string]string
 	values []float64
@@ -46,7 +46,7 @@ func (l *line) UnmarshalJSON(text []byte) error {
 	return nil
 }
 
-// during returns what a query gives in each second of a stretch; series without a number are left out.
+// during runs a range query with a step of 1 s, and omits series without finite samples.
 func (p prometheus) during(t *testing.T, query string, from, until time.Time) []line {
 	t.Helper()
 	var answer struct{ Result []line }
@@ -56,7 +56,7 @@ func (p prometheus) during(t *testing.T, query string, from, until time.Time) []
 	return numbers(answer.Result)
 }
 
-// now returns what a query gives at this moment.
+// now runs an instant query at the current time.
 func (p prometheus) now(t *testing.T, query string) []line {
 	t.Helper()
 	var answer struct{ Result []line }
@@ -73,7 +73,7 @@ func numbers(lines []line) (some []line) {
 	return some
 }
 
-// get asks and fails the test when Prometheus refuses, as it does with a query that does not parse.
+// get sends a request, and fails the test on an error response, such as for an invalid query.
 func (p prometheus) get(t *testing.T, path string, values url.Values, data any) {
 	t.Helper()
 	response, err := http.Get(p.address + path + "?" + values.Encode())

@@ -11,8 +11,8 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// proxy stands between a run and a server, so that a test can cut every connection at once, as a network does. accept, if
-// set, makes the server's side of a connection out of the raw one, for TLS.
+// proxy is a TCP proxy that lets a test cut all connections to a server at once. If set, accept
+// wraps each accepted connection, for TLS.
 type proxy struct {
 	uri      string // the server's, with the proxy's address
 	listener net.Listener
@@ -95,12 +95,12 @@ func (p *proxy) keep(c net.Conn, open bool) {
 	}
 }
 
-// cut ends every connection and returns how many there were.
+// cut closes all connections and returns their number.
 func (p *proxy) cut() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for c := range p.open {
-		_ = c.Close() // that is the point
+		_ = c.Close()
 	}
 	return len(p.open)
 }

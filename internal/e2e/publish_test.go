@@ -2,26 +2,27 @@ package e2e
 
 import "testing"
 
-// placed is how many orders a run in a mode of publishing has.
+// placed is the number of orders in runPublishMode.
 const placed = 400
 
-// mode runs a short steady load in a mode of publishing, with deaths between the two steps.
-func mode(t *testing.T, name string, more ...string) run {
+// runPublishMode performs a short run in a publish mode, with kills between the two steps of a
+// publish.
+func runPublishMode(t *testing.T, name string, more ...string) run {
 	t.Helper()
 	s := sharedServers(t)
 	args := append([]string{"-z", "2s", "--set", "load.warmup=0s", "--set", "publish.mode=" + name, "--set", "publish.kill_share=0.03"}, more...)
 	r := runProfile(t, call{args: short(args...), env: s.env()}, 0)
 	r.noErrors(t)
-	s.nothingLeft(t, r.Run.ID)
+	s.checkCleanedUp(t, r.Run.ID)
 	if lag := r.Latency.ScheduleLag; lag == nil || lag.Count != placed {
 		t.Errorf("schedule lag is %+v, want one sample for each of %d messages", lag, placed)
 	}
 	return r
 }
 
-func TestAnOutboxLosesNothingWhateverDies(t *testing.T) {
+func TestOutbox_survivesKills(t *testing.T) {
 	t.Parallel()
-	r := mode(t, "outbox", "--set", "load.arrivals=poisson", "--set", "publish.outbox.relays=2", "--set", "publish.outbox.batch=16",
+	r := runPublishMode(t, "outbox", "--set", "load.arrivals=poisson", "--set", "publish.outbox.relays=2", "--set", "publish.outbox.batch=16",
 		"--set", "publish.kill_share=0.1") // however many rows are claimed together
 	p, m := r.Publish, r.Messages
 	if m.Offered != placed || m.Confirmed != placed || m.Applied != placed || m.OutboxPending != 0 {
@@ -33,8 +34,8 @@ func TestAnOutboxLosesNothingWhateverDies(t *testing.T) {
 	if p.Relay.Kills == 0 || p.Relay.Skipped != 0 {
 		t.Errorf("relays: %+v, want deaths and nothing skipped", p.Relay)
 	}
-	if most := *p.Relay.PendingMax; most < 1 || most > placed {
-		t.Errorf("%d rows were pending at most, of %d", most, placed)
+	if peak := *p.Relay.PendingMax; peak < 1 || peak > placed {
+		t.Errorf("%d rows were pending at most, of %d", peak, placed)
 	}
 	if m.Publishes-m.Republished != placed || m.DuplicateEffects != 0 {
 		t.Errorf("%d publishes, %d again, %d duplicate effects", m.Publishes, m.Republished, m.DuplicateEffects)
@@ -44,10 +45,10 @@ func TestAnOutboxLosesNothingWhateverDies(t *testing.T) {
 	}
 }
 
-func TestADualWriteThatCommitsFirstLeavesOrdersWithoutEvents(t *testing.T) {
+func TestDualWrite_commitFirstLosesEvents(t *testing.T) {
 	t.Parallel()
 	long(t)
-	r := mode(t, "db-first", "--set", "expect.shed=any", "--set", "expect.confirmed_shortage=any")
+	r := runPublishMode(t, "db-first", "--set", "expect.shed=any", "--set", "expect.confirmed_shortage=any")
 	p, m := r.Publish, r.Messages
 	if *p.Orders != placed || *p.OrdersWithoutEvent == 0 || *p.OrdersWithoutEvent != m.Shed || *p.EventsWithoutOrder != 0 {
 		t.Errorf("%d orders, %d without an event, %d shed, %d events without an order", *p.Orders, *p.OrdersWithoutEvent, m.Shed, *p.EventsWithoutOrder)
@@ -57,10 +58,10 @@ func TestADualWriteThatCommitsFirstLeavesOrdersWithoutEvents(t *testing.T) {
 	}
 }
 
-func TestADualWriteThatPublishesFirstLeavesEventsWithoutOrders(t *testing.T) {
+func TestDualWrite_publishFirstLosesOrders(t *testing.T) {
 	t.Parallel()
 	long(t)
-	r := mode(t, "publish-first")
+	r := runPublishMode(t, "publish-first")
 	p, m := r.Publish, r.Messages
 	if *p.EventsWithoutOrder == 0 || *p.Orders+*p.EventsWithoutOrder != placed || *p.OrdersWithoutEvent != 0 || m.Applied != placed {
 		t.Errorf("%d orders, %d events without one, %d orders without an event, %d applied", *p.Orders, *p.EventsWithoutOrder,
@@ -68,8 +69,9 @@ func TestADualWriteThatPublishesFirstLeavesEventsWithoutOrders(t *testing.T) {
 	}
 }
 
-// TestAShapedLoadIsOfferedToTheMessage runs parts of every kind, sizes and keys by distribution, into an inbox in batches.
-func TestAShapedLoadIsOfferedToTheMessage(t *testing.T) {
+// TestLoad_shapeOffersExactCount runs parts of every kind, sizes and keys by distribution, into an
+// inbox in batches.
+func TestLoad_shapeOffersExactCount(t *testing.T) {
 	t.Parallel()
 	long(t)
 	s := sharedServers(t)
@@ -80,17 +82,18 @@ func TestAShapedLoadIsOfferedToTheMessage(t *testing.T) {
 		"--set", "inbox.strategy=batch",
 	)}, 0)
 	r.noErrors(t)
-	// Of the five half seconds: a ramp 0.5, a spike 0.5 + 0.2 x 1, steps 0.4, a whole sine 1, flat 0.1, each times 100.
+	// Of the five half seconds: a ramp 0.5, a spike 0.5 + 0.2 x 1, steps 0.4, a whole sine 1, flat
+	// 0.1, each times 100.
 	const offered = 50 + 70 + 40 + 100 + 10
 	m := r.Messages
 	if m.Offered != offered || m.Applied != offered || m.DuplicateEffects+m.MissingEffects+m.Lost != 0 {
 		t.Errorf("offered %d, applied %d, want %d: %+v", m.Offered, m.Applied, offered, m)
 	}
-	s.nothingLeft(t, r.Run.ID)
+	s.checkCleanedUp(t, r.Run.ID)
 }
 
-// TestAPoisonedRowOfABatchParksAlone: the database cannot hold the number of units that some orders ask for.
-func TestAPoisonedRowOfABatchParksAlone(t *testing.T) {
+// Some orders have a count that is out of range for the database.
+func TestBatch_parksOnlyPoisonMessage(t *testing.T) {
 	t.Parallel()
 	long(t)
 	s := sharedServers(t)
@@ -104,5 +107,5 @@ func TestAPoisonedRowOfABatchParksAlone(t *testing.T) {
 		t.Errorf("parked %d, of these for a constraint %d, applied %d of 300, %d retries", m.Parked, m.ParkedByReason["constraint"],
 			m.Applied, m.RetriesScheduled)
 	}
-	s.nothingLeft(t, r.Run.ID)
+	s.checkCleanedUp(t, r.Run.ID)
 }

@@ -43,8 +43,8 @@ func startReceiver(t *testing.T, config, data string, flags ...string) prometheu
 	return prometheus{address}
 }
 
-// holdsRun checks what a Prometheus has of a run against result.json.
-func holdsRun(t *testing.T, p prometheus, r run) {
+// checkStoredRun checks what a Prometheus has of a run against result.json.
+func checkStoredRun(t *testing.T, p prometheus, r run) {
 	t.Helper()
 	last := func(metric, labels string) string {
 		return fmt.Sprintf(`last_over_time(spillway_%s{run_id=%q,label_note="a \"b\" \\"%s}[1h])`, metric, r.Run.ID, labels)
@@ -74,10 +74,10 @@ func holdsRun(t *testing.T, p prometheus, r run) {
 	}
 }
 
-func wantExit(t *testing.T, end ended, code int, text string) {
+func wantExit(t *testing.T, end exitResult, code int, text string) {
 	t.Helper()
-	if end.code != code || !strings.Contains(end.said(), text) {
-		t.Errorf("exit %d, want %d and %q in\n%s", end.code, code, text, end.said())
+	if end.code != code || !strings.Contains(end.output(), text) {
+		t.Errorf("exit %d, want %d and %q in\n%s", end.code, code, text, end.output())
 	}
 }
 
@@ -87,7 +87,7 @@ func shortRunTo(t *testing.T, url string) run {
 		"--label", `note=a "b" \`, "--remote-write", url), 0)
 }
 
-func TestRunReachesPrometheusLivePushedAndBackfilled(t *testing.T) {
+func TestRemoteWrite_livePushedAndBackfilled(t *testing.T) {
 	t.Parallel()
 	long(t)
 	live := startReceiver(t, "", t.TempDir(), receiverFlag)
@@ -98,7 +98,7 @@ func TestRunReachesPrometheusLivePushedAndBackfilled(t *testing.T) {
 	pushed := startReceiver(t, "", t.TempDir(), receiverFlag)
 	wantExit(t, spillway(t, call{args: []string{"push", r.dir, "--remote-write", pushed.address}}), 0, r.Run.ID+": pushed")
 	for _, p := range []prometheus{live, pushed} {
-		holdsRun(t, p, r)
+		checkStoredRun(t, p, r)
 		if left := p.now(t, `{run_id!=""}`); len(left) > 0 {
 			t.Errorf("%d series are not stale, such as %v", len(left), left[0])
 		}
@@ -113,17 +113,17 @@ func TestRunReachesPrometheusLivePushedAndBackfilled(t *testing.T) {
 	if out, err := exec.Command(promtool, "tsdb", "create-blocks-from", "openmetrics", text, data).CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	holdsRun(t, startReceiver(t, "", data), r)
+	checkStoredRun(t, startReceiver(t, "", data), r)
 }
 
-func TestRemediesForAFailingReceiverWork(t *testing.T) {
+func TestRemoteWrite_suggestedRemediesWork(t *testing.T) {
 	t.Parallel()
 	long(t)
 	r := shortRunTo(t, "http://"+porttest.Closed(t))
 	if strings.Count(r.stderr, "dropped") != 1 || !strings.Contains(r.stderr, "spillway push") {
 		t.Errorf("want one warning, got\n%s", r.stderr)
 	}
-	push := func(p prometheus, dir string) ended {
+	push := func(p prometheus, dir string) exitResult {
 		return spillway(t, call{args: []string{"push", dir}, env: []string{"SPILLWAY_REMOTE_WRITE=" + p.address}})
 	}
 	old := filepath.Join(suite.repository, "internal/result/testdata")

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// pythonPackages installs what the example service in Python needs, and returns the folder.
+// pythonPackages installs the Python example's dependencies, and returns their directory.
 func pythonPackages(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -18,13 +18,14 @@ func pythonPackages(t *testing.T) string {
 	return dir
 }
 
-// TestTheExampleInPythonLosesNothing runs its profile from where people do, for a shorter time. The outage sends messages through a retry queue.
-func TestTheExampleInPythonLosesNothing(t *testing.T) {
+// The example's profile is shortened and run from the repository root, as users run it. The outage
+// sends messages through a retry queue.
+func TestPythonExample_losesNothing(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
 		t.Skip("needs Python: run make test-all")
 	}
-	env := takeStack(t).env() // first: to install packages takes processor time, which others measure with
+	env := takeStack(t).env() // take a slot first: installing packages uses CPU time that other tests need
 	env = append(env, "PYTHONPATH="+pythonPackages(t))
 	r := runProfile(t, call{dir: suite.repository, env: env, args: []string{
 		"run", "examples/inventory-python/spillway.yaml", "-r", "50", "-z", "4s", "--set", "service.count=2", "--set", "faults=[{kind: postgres.stop, from: 1s, for: 1s}]",

@@ -25,7 +25,8 @@ type planted struct {
 	crash   string // a file that ends one of its processes, once it exists
 }
 
-// leakyWrapper prints all that it was given. The first process that finds the file $CRASH ends with a secret as its last words.
+// leakyWrapper prints its environment and arguments. The first process that finds the file $CRASH
+// exits with a secret as its last output.
 const leakyWrapper = `#!/bin/sh
 env; echo "$@"; cat "$0.encoded"
 case "$LITERAL_DB" in *xxxxx*) exit 9 ;; esac
@@ -84,10 +85,10 @@ func (p *planted) search(t *testing.T, outputs map[string]string) {
 
 func filesIn(t *testing.T, dir string) map[string]string {
 	t.Helper()
-	return everythingTold(t, run{dir: dir})
+	return allOutputs(t, run{dir: dir})
 }
 
-func TestNoSecretReachesAnyOutput(t *testing.T) {
+func TestSecrets_redactedInAllOutputs(t *testing.T) {
 	t.Parallel()
 	s := sharedServers(t)
 	p, storage, collector := plantSecrets(t, s), newStorage(t), tracetest.Start(t)
@@ -103,11 +104,11 @@ func TestNoSecretReachesAnyOutput(t *testing.T) {
 	outputs := map[string]string{"the metrics": metricsPage(t, running)}
 	running.signal(os.Interrupt)
 	r := readRun(t, running.wait(), dir, 130)
-	if said := r.finding(t, "service-ended"); strings.Count(said, "xxxxx") < 3 {
-		t.Errorf("want the service's last words with three masks: %s", said)
+	if text := r.finding(t, "service-ended"); strings.Count(text, "xxxxx") < 3 {
+		t.Errorf("want the service's last words with three masks: %s", text)
 	}
 	outputs["the traces"] = fmt.Sprint(collector.Traces())
-	maps.Copy(outputs, everythingTold(t, r))
+	maps.Copy(outputs, allOutputs(t, r))
 	maps.Copy(outputs, storage.files(t))
 	if log := outputs[filepath.Join(dir, "service-1.log")]; !strings.Contains(log, "LICENCE=xxxxx\n") {
 		t.Errorf("the service's log lacks its masked environment:\n%s", log)
@@ -118,17 +119,17 @@ func TestNoSecretReachesAnyOutput(t *testing.T) {
 	if early.code != 6 {
 		t.Errorf("a service that ends at once: exit %d, want 6", early.code)
 	}
-	outputs["the error of an early end"] = early.said()
+	outputs["the error of an early end"] = early.output()
 	for _, args := range [][]string{
 		{"report", dir, "--format", "markdown"}, slices.Concat([]string{"profile", "show"}, p.args[1:]), slices.Concat(p.args, []string{"--set", "nonsense=a://b:" + p.secrets["upload"] + "@c"}),
 	} {
-		outputs[strings.Join(args[:2], " ")] = spillway(t, call{args: args, env: p.env}).said()
+		outputs[strings.Join(args[:2], " ")] = spillway(t, call{args: args, env: p.env}).output()
 	}
 	p.search(t, outputs)
 }
 
-// TestABaselineHasNoSecretsAndStillRuns has a service that ends if it gets a masked password.
-func TestABaselineHasNoSecretsAndStillRuns(t *testing.T) {
+// TestSecrets_redactedBaselineStillRuns has a service that ends if it gets a masked password.
+func TestSecrets_redactedBaselineStillRuns(t *testing.T) {
 	t.Parallel()
 	long(t)
 	p := plantSecrets(t, sharedServers(t))
@@ -136,17 +137,17 @@ func TestABaselineHasNoSecretsAndStillRuns(t *testing.T) {
 	gate := slices.Concat([]string{"gate", "--baseline", baseline}, p.args[1:])
 	accepted := spillway(t, call{args: slices.Concat(gate, []string{"--accept", "a test"}), env: p.env})
 	if accepted.code != 0 {
-		t.Fatalf("accept: exit %d\n%s", accepted.code, accepted.said())
+		t.Fatalf("accept: exit %d\n%s", accepted.code, accepted.output())
 	}
 	gated := spillway(t, call{args: slices.Concat(gate, []string{"--pairs", "1", "-o", runs}), env: p.env})
 	if _, err := os.Stat(filepath.Join(runs, "a", "01", "result.json")); err != nil {
-		t.Errorf("the baseline did not run: %v\n%s", err, gated.said())
+		t.Errorf("the baseline did not run: %v\n%s", err, gated.output())
 	}
 	alone := spillway(t, call{args: []string{"run", filepath.Join(baseline, "profile.yaml"), "-o", filepath.Join(t.TempDir(), "out")}, env: p.env})
-	if !strings.Contains(alone.said(), "service.env.LITERAL_DB") {
-		t.Errorf("a run of the saved profile does not name the masked key:\n%s", alone.said())
+	if !strings.Contains(alone.output(), "service.env.LITERAL_DB") {
+		t.Errorf("a run of the saved profile does not name the masked key:\n%s", alone.output())
 	}
-	outputs := map[string]string{"accept": accepted.said(), "gate": gated.said()}
+	outputs := map[string]string{"accept": accepted.output(), "gate": gated.output()}
 	maps.Copy(outputs, filesIn(t, baseline))
 	maps.Copy(outputs, filesIn(t, runs))
 	p.search(t, outputs)

@@ -16,14 +16,16 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// shop is a user's topology: work and audit subscribe to the exchange shop, and work dead-letters through dlx to dlq.
+// shop is a user's topology: work and audit subscribe to the exchange shop, and work dead-letters
+// through dlx to dlq.
 type shop struct {
 	shared
 	*amqp.Channel
 	name string // of the virtual host
 }
 
-// newShop declares it. With a deadLetterKey, dlq is bound by that alone; without, by the keys of orders.
+// newShop declares it. With a deadLetterKey, dlq is bound by that alone; without, by the keys of
+// orders.
 func newShop(t *testing.T, queueType, deadLetterKey string, byPolicy bool) *shop {
 	t.Helper()
 	long(t)
@@ -74,12 +76,13 @@ func (s *shop) park(t *testing.T, n int, m amqp.Publishing) {
 	awaitReady(t, s.Channel, "dlq", n)
 }
 
-// redrive runs the command, and checks its exit code, its output, what stays in dlq, and that it leaves no exchange.
+// redrive runs the command, and checks its exit code, its output, what stays in dlq, and that it
+// leaves no exchange.
 func (s *shop) redrive(t *testing.T, as shared, code int, want string, left int, args ...string) {
 	t.Helper()
 	end := spillway(t, call{args: append([]string{"redrive", "--vhost", s.name, "--from", "dlq", "--to", "work"}, args...), env: as.env()})
-	if got := depth(t, s.Channel, "dlq").Messages; end.code != code || !strings.Contains(end.said(), want) || got != left {
-		t.Fatalf("redrive %v: exit %d with %d parked, want %d with %d and %q\n%s", args, end.code, got, code, left, want, end.said())
+	if got := depth(t, s.Channel, "dlq").Messages; end.code != code || !strings.Contains(end.output(), want) || got != left {
+		t.Fatalf("redrive %v: exit %d with %d parked, want %d with %d and %q\n%s", args, end.code, got, code, left, want, end.output())
 	}
 	if names := s.names(t, "/api/exchanges/"+s.name); slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(name, rabbit.RedrivePrefix) }) {
 		t.Errorf("exchanges left: %q", names)
@@ -87,10 +90,10 @@ func (s *shop) redrive(t *testing.T, as shared, code int, want string, left int,
 }
 
 // user returns the servers as a new user sees them.
-func (s *shop) user(t *testing.T, tags string, may rights) shared {
+func (s *shop) user(t *testing.T, tags string, perms permissions) shared {
 	t.Helper()
-	user, _ := s.brokerUser(t, tags, rights{"^$", "^$", "^$"})
-	s.request(t, http.MethodPut, "/api/permissions/"+s.name+"/"+must.Get(url.Parse(user.uri))(t).User.Username(), may)
+	user, _ := s.brokerUser(t, tags, permissions{"^$", "^$", "^$"})
+	s.request(t, http.MethodPut, "/api/permissions/"+s.name+"/"+must.Get(url.Parse(user.uri))(t).User.Username(), perms)
 	if management := must.Get(url.Parse(user.management))(t); management.User != nil {
 		management.User = nil
 		user.management = management.String()
@@ -178,7 +181,7 @@ func TestRedriveForeign_WarnsOfQueueThatDropsHead(t *testing.T) {
 		must.Get(s.QueueDeclare(queue, true, false, false, false, row.arguments))(t)
 		end := spillway(t, call{args: []string{"redrive", "--vhost", s.name, "--from", "dlq", "--to", queue, "--dry-run"}, env: s.env()})
 		if end.code != 0 || strings.Contains(end.stderr, "discards its oldest messages") != row.warned {
-			t.Errorf("%s: exit %d, want a warning: %t\n%s", queue, end.code, row.warned, end.said())
+			t.Errorf("%s: exit %d, want a warning: %t\n%s", queue, end.code, row.warned, end.output())
 		}
 	}
 }
@@ -204,15 +207,15 @@ func TestRedriveForeign_NeedsPermissions(t *testing.T) {
 	must.Do(t, s.Publish("shop", "order.paid", false, false, amqp.Publishing{UserId: s.login(t)}))
 	s.reject(t, 1)
 	const own = `^spillway\.redrive\.`
-	documented, narrow := rights{own, own + `|^amq\.default$|^work$`, own + "|^dlq$"}, s.user(t, "", rights{"^$", `^amq\.default$`, "^dlq$"})
+	documented, narrow := permissions{own, own + `|^amq\.default$|^work$`, own + "|^dlq$"}, s.user(t, "", permissions{"^$", `^amq\.default$`, "^dlq$"})
 	s.redrive(t, narrow, 6, "needs a temporary exchange", 1)
-	s.redrive(t, s.user(t, "", rights{own, "^work$", documented.Read}), 6, "needs a temporary exchange", 1)
+	s.redrive(t, s.user(t, "", permissions{own, "^work$", documented.Read}), 6, "needs a temporary exchange", 1)
 	s.redrive(t, s.user(t, "", documented), 6, "impersonator tag", 1)
 	s.redrive(t, s.user(t, "impersonator", documented), 0, "1 of 1", 0)
 	if d := s.reject(t, 1); d.UserId != s.login(t) {
 		t.Errorf("user_id %q", d.UserId)
 	}
-	s.redrive(t, narrow, 0, "warning: could not check", 0, "--routing-key", "work", "--drop-user-id")
+	s.redrive(t, narrow, 0, "warning: could not check whether", 0, "--routing-key", "work", "--drop-user-id")
 	if d := s.reject(t, 1); d.UserId != "" {
 		t.Errorf("user_id %q", d.UserId)
 	}

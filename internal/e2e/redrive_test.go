@@ -11,9 +11,9 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// TestARedriveMovesWhatIsChosenAndItsWorkersApplyIt has a run that leaves its parking lot: two messages in five fail for good, and the threshold that
-// nothing is parked is missed.
-func TestARedriveMovesWhatIsChosenAndItsWorkersApplyIt(t *testing.T) {
+// Two messages in five fail permanently, so the run misses its threshold on parking and keeps its
+// parking lot.
+func TestRedrive_movesSelectedMessages(t *testing.T) {
 	t.Parallel()
 	long(t)
 	s := sharedServers(t)
@@ -27,29 +27,30 @@ func TestARedriveMovesWhatIsChosenAndItsWorkersApplyIt(t *testing.T) {
 		awaitReady(t, lot, parkingLot, n)
 		end := spillway(t, call{args: append([]string{"redrive", r.dir}, more...), env: s.env()})
 		if end.code != want {
-			t.Fatalf("redrive %v: exit %d, want %d\n%s", more, end.code, want, end.said())
+			t.Fatalf("redrive %v: exit %d, want %d\n%s", more, end.code, want, end.output())
 		}
-		return end.said()
+		return end.output()
 	}
 	dry := redrive(0, "--dry-run")
 	if lines := strings.Count(dry, " class \"permanent\" "); lines != n || strings.Contains(dry, "sku") || !strings.Contains(dry, "nothing was") {
 		t.Errorf("a dry run with %d lines of %d parked messages:\n%.2000s", lines, n, dry)
 	}
-	if said := redrive(0, "--dry-run", "--show-body", "--limit", "1"); !strings.Contains(said, "sku") {
-		t.Errorf("no body in %q", said)
+	if text := redrive(0, "--dry-run", "--show-body", "--limit", "1"); !strings.Contains(text, "sku") {
+		t.Errorf("no body in %q", text)
 	}
-	if said := redrive(0, "--error-class", "transient"); !strings.Contains(said, "0 of ") {
-		t.Errorf("a class that no message has: %q", said)
+	if text := redrive(0, "--error-class", "transient"); !strings.Contains(text, "0 of ") {
+		t.Errorf("a class that no message has: %q", text)
 	}
 	id, _, _ := strings.Cut(dry, " ")
-	if said := redrive(0, "--id", strings.Trim(id, `"`)); !strings.Contains(said, "1 of ") {
-		t.Errorf("one id: %q", said)
+	if text := redrive(0, "--id", strings.Trim(id, `"`)); !strings.Contains(text, "1 of ") {
+		t.Errorf("one id: %q", text)
 	}
 	n-- // it waits for workers
-	// The profile's workers fail these for good each time, so all come back: that is what the bound is for. The rate gives them time for it.
-	said := redrive(3, "--rate", "10", "--work")
-	if !strings.Contains(said, "parked again") {
-		t.Errorf("a redrive in vain: %q", said)
+	// These messages always fail permanently, so all are parked again and the redrive must stop.
+	// The low rate gives them time to return.
+	text := redrive(3, "--rate", "10", "--work")
+	if !strings.Contains(text, "parked again") {
+		t.Errorf("a redrive in vain: %q", text)
 	}
 	separateUsers(t, s, rabbit.VhostOf(r.Run.ID), func(t *testing.T) { awaitReady(t, lot, parkingLot, n-10) })
 	s.discard(t, r.Run.ID)
@@ -57,7 +58,8 @@ func TestARedriveMovesWhatIsChosenAndItsWorkersApplyIt(t *testing.T) {
 
 const parkingLot = "inventory.orders.parking"
 
-// separateUsers is what operators want: who looks at what failed may not write, and who may bring it back may write to the default exchange alone.
+// separateUsers checks least privilege: inspecting needs no write permission, and moving needs it
+// on the default exchange only.
 func separateUsers(t *testing.T, s shared, vhost string, allAreBack func(t *testing.T)) {
 	t.Helper()
 	for name, row := range map[string]struct {
@@ -70,23 +72,23 @@ func separateUsers(t *testing.T, s shared, vhost string, allAreBack func(t *test
 		"a reader does not move":    {"^$", nil, 6, "access to exchange 'amq.default'"},
 		"a mover moves to the work": {`^amq\.default$`, []string{"--limit", "10"}, 0, "10 of "},
 	} {
-		t.Run(name, func(t *testing.T) { // in no order, and each leaves the others enough
-			user, _ := s.brokerUser(t, "", rights{"^$", "^$", "^$"})
+		t.Run(name, func(t *testing.T) { // in any order; each leaves enough messages for the others
+			user, _ := s.brokerUser(t, "", permissions{"^$", "^$", "^$"})
 			user.management = ""
 			at := must.Get(url.Parse(user.uri))(t)
-			s.request(t, http.MethodPut, "/api/permissions/"+vhost+"/"+at.User.Username(), rights{"^$", row.write, "parking$"})
+			s.request(t, http.MethodPut, "/api/permissions/"+vhost+"/"+at.User.Username(), permissions{"^$", row.write, "parking$"})
 			allAreBack(t)
 			args := append([]string{"redrive", "--from", parkingLot, "--to", "inventory.orders", "--vhost", vhost}, row.args...)
 			end := spillway(t, call{args: args, env: user.env()})
-			if end.code != row.code || !strings.Contains(end.said(), row.want) {
-				t.Errorf("exit %d, want %d and %q\n%.2000s", end.code, row.code, row.want, end.said())
+			if end.code != row.code || !strings.Contains(end.output(), row.want) {
+				t.Errorf("exit %d, want %d and %q\n%.2000s", end.code, row.code, row.want, end.output())
 			}
 		})
 	}
 }
 
-// What somebody else's services wrote on a message goes with it, and a mistyped queue costs nothing.
-func TestARedriveOfForeignMessagesKeepsWhatIsOnThem(t *testing.T) {
+// Properties set by other services are preserved, and a mistyped queue name loses nothing.
+func TestRedrive_preservesForeignProperties(t *testing.T) {
 	t.Parallel()
 	long(t)
 	s := sharedServers(t)
@@ -102,18 +104,18 @@ func TestARedriveOfForeignMessagesKeepsWhatIsOnThem(t *testing.T) {
 		},
 	})
 	lot := s.channel(t, vhost)
-	redrive := func(from, to string) ended {
+	redrive := func(from, to string) exitResult {
 		awaitReady(t, lot, "lot", 1)
 		return spillway(t, call{args: []string{"redrive", "--vhost", vhost, "--from", from, "--to", to}, env: s.env()})
 	}
 	if end := redrive("no-such", "work"); end.code != 6 || !strings.Contains(end.stderr, "no-such") {
-		t.Errorf("from a queue that is not there: exit %d\n%s", end.code, end.said())
+		t.Errorf("from a queue that is not there: exit %d\n%s", end.code, end.output())
 	}
-	if end := redrive("lot", "elsewhere"); end.code != 6 || !strings.Contains(end.said(), "refused the message") {
-		t.Errorf("to a queue that is not there: exit %d\n%s", end.code, end.said())
+	if end := redrive("lot", "elsewhere"); end.code != 6 || !strings.Contains(end.output(), "refused the message") {
+		t.Errorf("to a queue that is not there: exit %d\n%s", end.code, end.output())
 	}
-	if end := redrive("lot", "work"); end.code != 0 || !strings.Contains(end.said(), "1 of 1") {
-		t.Fatalf("exit %d\n%s", end.code, end.said())
+	if end := redrive("lot", "work"); end.code != 0 || !strings.Contains(end.output(), "1 of 1") {
+		t.Fatalf("exit %d\n%s", end.code, end.output())
 	}
 	var got []struct {
 		Payload    string         `json:"payload"`
@@ -131,8 +133,9 @@ func TestARedriveOfForeignMessagesKeepsWhatIsOnThem(t *testing.T) {
 	}
 }
 
-// TestARedriveAsAPhaseAppliesWhatAnOutageParked has --max-time end in the middle of the redrive, seconds after all was offered: that cuts nothing short.
-func TestARedriveAsAPhaseAppliesWhatAnOutageParked(t *testing.T) {
+// --max-time expires during the redrive, seconds after the load has ended, which must not cut the
+// run short.
+func TestRedrive_phaseAppliesParkedMessages(t *testing.T) {
 	t.Parallel()
 	long(t)
 	s := sharedServers(t)
@@ -146,5 +149,5 @@ func TestARedriveAsAPhaseAppliesWhatAnOutageParked(t *testing.T) {
 	if m.Applied != m.Offered || m.Parked+m.Lost+m.DuplicateEffects != 0 {
 		t.Errorf("account %+v, want all applied in the end", m)
 	}
-	s.nothingLeft(t, r.Run.ID)
+	s.checkCleanedUp(t, r.Run.ID)
 }

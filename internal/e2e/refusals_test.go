@@ -15,20 +15,20 @@ import (
 // runLine is the first line of a run, with its id.
 var runLine = regexp.MustCompile(`(?m)^run (\S+): `)
 
-// refusal is a call that must end with exit 6 before any load, in one sentence.
+// refusal is a call that must exit with 6 and a one-line error before any load.
 type refusal struct {
 	servers shared
 	args    []string
 	env     []string
-	want    []string // which, where and what to do
+	want    []string // what failed, where, and the remedy
 }
 
-// check makes the call and returns what it said.
-func (r refusal) check(t *testing.T) ended {
+// check runs the call and returns its output.
+func (r refusal) check(t *testing.T) exitResult {
 	t.Helper()
 	end := spillway(t, call{args: append([]string{"run", "steady", "-r", "100", "-z", "1s"}, r.args...), env: append(r.servers.env(), r.env...)})
 	if end.code != 6 || strings.Contains(end.stdout, "s load ") {
-		t.Errorf("exit %d, want 6 before any load\n%s", end.code, end.said())
+		t.Errorf("exit %d, want 6 before any load\n%s", end.code, end.output())
 	}
 	if sentences := strings.Count(strings.TrimSpace(end.stderr), "\n") + 1; sentences != 1 {
 		t.Errorf("%d lines, want one sentence:\n%s", sentences, end.stderr)
@@ -41,13 +41,13 @@ func (r refusal) check(t *testing.T) ended {
 	return end
 }
 
-func TestServersThatCannotBeUsedAreNamedAndNothingIsLeft(t *testing.T) {
+func TestRun_reportsUnusableServers(t *testing.T) {
 	t.Parallel()
 	s := sharedServers(t)
 	dead := porttest.Closed(t)
 	with := func(change func(*shared)) shared { c := s; change(&c); return c }
-	noConfigure, brokerPassword := s.brokerUser(t, "administrator", rights{"^$", ".*", ".*"})
-	noTags, _ := s.brokerUser(t, "", everything)
+	noConfigure, brokerPassword := s.brokerUser(t, "administrator", permissions{"^$", ".*", ".*"})
+	noTags, _ := s.brokerUser(t, "", allPermissions)
 	noCreate, databasePassword := s.role(t)
 	ownUser := []string{"--set", "topology.isolation=prefix", "--set", "topology.declare=arguments", "--set", "topology.management=none"}
 	for name, row := range map[string]refusal{
@@ -97,21 +97,21 @@ func TestServersThatCannotBeUsedAreNamedAndNothingIsLeft(t *testing.T) {
 			t.Parallel()
 			end := row.check(t)
 			for _, secret := range []string{"pass-word", brokerPassword, databasePassword} {
-				if strings.Contains(end.said(), secret) {
-					t.Errorf("a password is told: %s", end.said())
+				if strings.Contains(end.output(), secret) {
+					t.Errorf("a password is told: %s", end.output())
 				}
 			}
 			if id := runLine.FindStringSubmatch(end.stdout); id == nil {
 				t.Errorf("no run id in %q", end.stdout)
 			} else {
-				s.nothingLeft(t, id[1])
+				s.checkCleanedUp(t, id[1])
 			}
 		})
 	}
 }
 
-// TestAForeignHostIsRefusedWithoutAWordToIt gives an address that spillway does not know for one of this machine. Whoever asks there comes to the test.
-func TestAForeignHostIsRefusedWithoutAWordToIt(t *testing.T) {
+// The test uses an address that spillway treats as remote, but that reaches the test's listener.
+func TestRun_refusesRemoteHostWithoutConnecting(t *testing.T) {
 	t.Parallel()
 	s := sharedServers(t)
 	const foreign = "0.0.0.0"
@@ -128,15 +128,16 @@ func TestAForeignHostIsRefusedWithoutAWordToIt(t *testing.T) {
 			row := refusal{servers: s, want: []string{`host "` + foreign + `"`, "--allow-host " + foreign}}
 			change(&row.servers, net.JoinHostPort(foreign, port))
 			row.check(t)
-			if !firstToCome(t, host, net.JoinHostPort(foreign, port)) {
+			if !isFirstConnection(t, host, net.JoinHostPort(foreign, port)) {
 				t.Error("the host was asked")
 			}
 		})
 	}
 }
 
-// firstToCome connects to an address, and reports whether nobody had done so before.
-func firstToCome(t *testing.T, host net.Listener, address string) bool {
+// isFirstConnection connects to an address, and reports whether that was the listener's first
+// connection.
+func isFirstConnection(t *testing.T, host net.Listener, address string) bool {
 	t.Helper()
 	own := must.Get(net.Dial("tcp4", address))(t)
 	defer own.Close()
@@ -145,7 +146,7 @@ func firstToCome(t *testing.T, host net.Listener, address string) bool {
 	return first.RemoteAddr().String() == own.LocalAddr().String()
 }
 
-func TestAResultsFolderThatCannotBeWrittenIsSaidBeforeTheLoad(t *testing.T) {
+func TestRun_reportsUnwritableResultsDir(t *testing.T) {
 	t.Parallel()
 	s := sharedServers(t)
 	file := filepath.Join(t.TempDir(), "file")
@@ -161,14 +162,14 @@ func TestAResultsFolderThatCannotBeWrittenIsSaidBeforeTheLoad(t *testing.T) {
 	}
 }
 
-func TestARunThatCouldNotStartLeavesNoFolder(t *testing.T) {
+func TestRun_failedStartLeavesNoDir(t *testing.T) {
 	t.Parallel()
 	dir, at := filepath.Join(t.TempDir(), "run"), porttest.Closed(t)
 	end := spillway(t, call{args: []string{
 		"run", "steady", "--uri", "amqp://guest@" + at + "/", "--postgres", "postgres://postgres@" + at + "/postgres", "-o", dir,
 	}})
 	if end.code != 6 {
-		t.Errorf("exit %d, want 6: %s", end.code, end.said())
+		t.Errorf("exit %d, want 6: %s", end.code, end.output())
 	}
 	if _, err := os.Stat(dir); !os.IsNotExist(err) {
 		t.Errorf("the folder is there: %v", err)

@@ -7,8 +7,9 @@ import (
 	"spillway/internal/experiment/drill"
 )
 
-// The example keeps no versions, so its message carries one as the count, and the query decides what the service is said to have kept.
-func TestReorderingDrillFindsAnOldVersion(t *testing.T) {
+// The example stores no versions, so the message carries its version as the count, and the query
+// determines which version the service appears to have kept.
+func TestDrill_reorderingDetectsStaleVersion(t *testing.T) {
 	t.Parallel()
 	long(t)
 	for name, row := range map[string]struct {

@@ -12,8 +12,8 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// replaying writes a profile that takes its arrivals from a file beside it.
-func replaying(t *testing.T, arrivals string) (profile string) {
+// replayProfile writes a profile that replays arrivals from a file in the same directory.
+func replayProfile(t *testing.T, arrivals string) (profile string) {
 	t.Helper()
 	dir := t.TempDir()
 	profile = filepath.Join(dir, "p.yaml")
@@ -26,9 +26,9 @@ func replaying(t *testing.T, arrivals string) (profile string) {
 	return profile
 }
 
-// TestARecordingIsReplayedToTheMessage offers 120 messages in the first half of a second, none in the next three and a half, and 60 in the
-// fifth second; what the file has after that is left out.
-func TestARecordingIsReplayedToTheMessage(t *testing.T) {
+// TestReplay_offersExactArrivals offers 120 messages in the first half of a second, none in the
+// next three and a half, and 60 in the fifth second; what the file has after that is left out.
+func TestReplay_offersExactArrivals(t *testing.T) {
 	t.Parallel()
 	long(t)
 	s := sharedServers(t)
@@ -39,11 +39,11 @@ func TestARecordingIsReplayedToTheMessage(t *testing.T) {
 	for i := range 90 {
 		fmt.Fprintf(&file, "%.3f,512\n", 1004+float64(i)/60)
 	}
-	r := runProfile(t, call{args: []string{"run", replaying(t, file.String())}, env: s.env()}, 0)
+	r := runProfile(t, call{args: []string{"run", replayProfile(t, file.String())}, env: s.env()}, 0)
 	if m := r.Messages; m.Offered != 180 || m.Applied != 180 || m.Lost != 0 {
 		t.Errorf("account %+v, want the 180 of the first five seconds", m)
 	}
-	// A machine that is busy for seconds sends some of them late, and says so; none is sent early.
+	// A busy machine may send some messages late, which the result reports. None is sent early.
 	if sent := r.Publish.SentEachSecond; len(sent) < 4 || sent[0]+sent[1]+sent[2]+sent[3] > 120 {
 		t.Errorf("sent each second: %v, want 120 in the first four", sent)
 	} else if sent[0]+sent[1]+sent[2]+sent[3] < 120 && r.Signals.CatchUp.Late == 0 {
@@ -58,27 +58,27 @@ func TestARecordingIsReplayedToTheMessage(t *testing.T) {
 	}
 }
 
-func TestABadRecordingIsToldByItsLines(t *testing.T) {
+func TestReplay_reportsInvalidLine(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct{ file, says string }{
 		"a word":       {"1.0\nsoon\n2.0\n", "line 2"},
 		"it goes back": {"1.0\n0.5\n", "line 2"},
 		"nothing":      {"# none\n", "no arrival times"},
 	} {
-		for _, verb := range [][]string{{"profile", "validate"}, {"run"}} {
-			p := start(t, call{args: append(verb, replaying(t, row.file))})
+		for _, subcommand := range [][]string{{"profile", "validate"}, {"run"}} {
+			p := start(t, call{args: append(subcommand, replayProfile(t, row.file))})
 			e := p.wait()
-			if e.code != 2 || !strings.Contains(e.said(), "load.shape.0.file") || !strings.Contains(e.said(), row.says) {
-				t.Errorf("%s, %v: exit %d with %q", name, verb, e.code, e.said())
+			if e.code != 2 || !strings.Contains(e.output(), "load.shape.0.file") || !strings.Contains(e.output(), row.says) {
+				t.Errorf("%s, %v: exit %d with %q", name, subcommand, e.code, e.output())
 			}
 		}
 	}
 }
 
-func TestTwoRecordingsOfOneNameAreRefused(t *testing.T) {
+func TestReplay_rejectsConflictingFileNames(t *testing.T) {
 	t.Parallel()
-	end := spillway(t, call{args: []string{"compare", "--run", replaying(t, "1\n2\n"), replaying(t, "1\n3\n")}})
+	end := spillway(t, call{args: []string{"compare", "--run", replayProfile(t, "1\n2\n"), replayProfile(t, "1\n3\n")}})
 	if end.code != 2 || !strings.Contains(end.stderr, "give the changed file a new name") {
-		t.Errorf("exit %d\n%s", end.code, end.said())
+		t.Errorf("exit %d\n%s", end.code, end.output())
 	}
 }

@@ -14,7 +14,7 @@ import (
 	"spillway/loadgen/publish"
 )
 
-func TestSteadyAccountsForEveryMessageAndLeavesNothing(t *testing.T) {
+func TestSteady_accountsForEveryMessage(t *testing.T) {
 	t.Parallel()
 	s := sharedServers(t)
 	r := runProfile(t, call{args: []string{"run", "steady", "-r", "300", "-z", "2s", "--set", "load.warmup=1s", "--set", "thresholds=[]"}, env: s.env()}, 0)
@@ -38,7 +38,7 @@ func TestSteadyAccountsForEveryMessageAndLeavesNothing(t *testing.T) {
 	if r.Latency.Acceptance.P50 < r.Latency.Confirm.P50 {
 		t.Error("acceptance, from the due time, is shorter than confirm, from sending")
 	}
-	s.nothingLeft(t, r.Run.ID)
+	s.checkCleanedUp(t, r.Run.ID)
 	for _, name := range []string{"profile.yaml", "series.csv", "latency/confirm.hlog", "latency/acceptance.hlog", "latency/sojourn.hlog"} {
 		if info, err := os.Stat(filepath.Join(r.dir, name)); err != nil || info.Size() == 0 {
 			t.Errorf("%s: %v, want a file with something in it", name, err)
@@ -46,49 +46,51 @@ func TestSteadyAccountsForEveryMessageAndLeavesNothing(t *testing.T) {
 	}
 	again := spillway(t, call{args: []string{"profile", "validate", filepath.Join(r.dir, "profile.yaml")}})
 	if again.code != 0 {
-		t.Errorf("the effective profile is not sound: %s", again.said())
+		t.Errorf("the effective profile is not sound: %s", again.output())
 	}
 }
 
-func TestPoisonIsParkedOnTheFirstAttempt(t *testing.T) {
+func TestPoison_parksOnFirstAttempt(t *testing.T) {
 	t.Parallel()
 	s := sharedServers(t)
-	r := poisonous(t, s, 0)
+	r := runPoison(t, s, 0)
 	r.noErrors(t)
 	m := r.Messages
 	const offered = poisonOffers
-	made, total := badMade(offered), int64(0)
-	for _, kind := range slices.Sorted(maps.Keys(made)) {
-		total += made[kind]
-		if m.ParkedByReason[kind] != made[kind] || made[kind] == 0 {
-			t.Errorf("%d are parked as %s, %d were made", m.ParkedByReason[kind], kind, made[kind])
+	created, total := badMessageCounts(offered), int64(0)
+	for _, kind := range slices.Sorted(maps.Keys(created)) {
+		total += created[kind]
+		if m.ParkedByReason[kind] != created[kind] || created[kind] == 0 {
+			t.Errorf("%d are parked as %s, %d were made", m.ParkedByReason[kind], kind, created[kind])
 		}
 	}
-	if len(made) != 4 || m.Parked != total || m.Applied != offered-total || m.Confirmed != offered {
+	if len(created) != 4 || m.Parked != total || m.Applied != offered-total || m.Confirmed != offered {
 		t.Errorf("parked %d, applied %d, confirmed %d; made bad are %d of %d", m.Parked, m.Applied, m.Confirmed, total, int(offered))
 	}
 	if m.RetriesScheduled != 0 || m.RetriesPerMessage["0"] != m.Offered || m.Delivered != m.Offered {
 		t.Errorf("retries %d, %v, deliveries %d; want one attempt for each of %d", m.RetriesScheduled, m.RetriesPerMessage, m.Delivered, m.Offered)
 	}
-	s.nothingLeft(t, r.Run.ID)
+	s.checkCleanedUp(t, r.Run.ID)
 }
 
-// badMade counts the bad messages by kind that the profile poison makes with the seed 7.
-func badMade(offered int64) map[string]int64 {
+// badMessageCounts returns the number of invalid messages by kind that the poison profile generates
+// with seed 7.
+func badMessageCounts(offered int64) map[string]int64 {
 	f := publish.Factory{Seed: 7, CountMin: 1, CountMax: 5, Bad: []publish.Bad{
 		{Kind: publish.BadJSON, Share: 0.02}, {Kind: publish.MissingField, Share: 0.02},
 		{Kind: publish.UnknownSchema, Share: 0.01}, {Kind: publish.EmptyID, Share: 0.01},
 	}}
-	made := map[string]int64{}
+	created := map[string]int64{}
 	for seq := range offered {
 		if kind := f.BadKind(seq); kind != "" {
-			made[kind]++
+			created[kind]++
 		}
 	}
-	return made
+	return created
 }
 
-// outage shortens both profiles: PostgreSQL is stopped for 5 s, from 2 s into the load. It recovers when all has been offered.
+// outage shortens an outage profile: PostgreSQL is stopped for 5 s, starting 2 s into the load. It
+// recovers when the load has been offered.
 func outage(profile string) []string {
 	plain := []string{
 		"run", profile, "-r", "100", "-z", "8s", "--set", "load.warmup=1s", "--set", "faults.0.from=2s", "--set", "faults.0.for=5s",
@@ -97,7 +99,7 @@ func outage(profile string) []string {
 	return slices.Concat(plain, busy)
 }
 
-func TestOutageWithoutABreakerStormsAndRecovers(t *testing.T) {
+func TestOutage_stormsAndRecoversWithoutBreaker(t *testing.T) {
 	t.Parallel()
 	r := runProfile(t, call{args: outage("outage"), env: takeStack(t).env()}, 0)
 	r.noErrors(t)
@@ -119,7 +121,7 @@ func TestOutageWithoutABreakerStormsAndRecovers(t *testing.T) {
 	}
 }
 
-func TestOutageBehindABreakerBurnsNoAttempts(t *testing.T) {
+func TestOutage_breakerSavesAttempts(t *testing.T) {
 	t.Parallel()
 	long(t)
 	args := append(outage("outage-breaker"), set("workers.breaker.open_for=7s", "workers.breaker.window=500ms")...) // longer than the outage: no probe in it
@@ -145,8 +147,9 @@ func number(x *float64) float64 {
 	return *x
 }
 
-// noAttemptsWhileOpen looks at the seconds during which the breaker was open throughout: no handler started, so no more messages came to an
-// end, or back from a retry, than there were handlers at work when it opened, and no more than the prefetch was held.
+// noAttemptsWhileOpen checks the seconds in which the breaker was continuously open. No handler may
+// start in them, so the messages that finish or return from a retry are bounded by the handlers
+// active when it opened. Unacked messages are bounded by the prefetch.
 func noAttemptsWhileOpen(t *testing.T, r run) {
 	t.Helper()
 	rows := series(t, r)
@@ -168,12 +171,12 @@ func noAttemptsWhileOpen(t *testing.T, r run) {
 		t.Errorf("with the breaker open %d messages were applied, retried or parked and %d came back, want at most the %d that were being handled",
 			ended, returned, handlersOfAll)
 	}
-	if open == 0 || held == 0 { // a busy machine leaves rows out
+	if open == 0 || held == 0 { // a busy machine skips rows
 		t.Errorf("open for %d whole seconds with %d held: the fault is missing", open, held)
 	}
 }
 
-// What the profile's two workers hold, and handle, at most.
+// Total prefetch and concurrency of the profile's two workers.
 const (
 	prefetchOfAll = 2 * 50
 	handlersOfAll = 2 * 8

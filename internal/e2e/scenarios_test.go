@@ -7,83 +7,87 @@ import (
 	"testing"
 )
 
-// The scenarios: each runs against the shared servers, with a defect where the caller has chosen one (see shared.with), and returns a
-// result whose exit code is the wanted one.
+// Each scenario runs against the shared servers, with the caller's defect if any (see
+// shared.withDefect), and checks that the run exits with the wanted code.
 
-// briefly keeps a run that is to lose something from waiting a minute for it. Another may need that on a busy machine.
-func briefly(want int) []string {
+// shortDrain keeps a run that is expected to lose messages from waiting a minute for them. A
+// passing run may need that minute on a busy machine.
+func shortDrain(want int) []string {
 	if want == 0 {
 		return nil
 	}
 	return set("drain.timeout=8s")
 }
 
-// plainly is the inbox of one transaction a message, which the mutations of the inbox break; the profile's own works in batches.
-var plainly = []string{"--set", "inbox.strategy=transaction"}
+// transactionInbox selects one transaction per message, which is the strategy that the inbox
+// defects patch. The profile's default is batches.
+var transactionInbox = []string{"--set", "inbox.strategy=transaction"}
 
-// steadily is an undisturbed run.
-func steadily(t *testing.T, s shared, want int) run {
+// runSteady performs a run without faults.
+func runSteady(t *testing.T, s shared, want int) run {
 	t.Helper()
-	return runProfile(t, s.call(short(append(briefly(want), plainly...)...)...), want)
+	return runProfile(t, s.call(short(append(shortDrain(want), transactionInbox...)...)...), want)
 }
 
-// withFailures lets one attempt in five fail, so that messages travel through the tiers, each of which has three queues as it has by default. The inbox is
-// the one that works in a single statement; the other scenarios use the plain transaction.
-func withFailures(t *testing.T, s shared, want int) run {
+// runWithFailures fails one attempt in five, so that messages pass through the retry tiers, with
+// the default three queues each. It uses the single-statement inbox; the other scenarios use the
+// transaction inbox.
+func runWithFailures(t *testing.T, s shared, want int) run {
 	t.Helper()
-	args := short(append(briefly(want), set("topology.jitter=true", "workers.fail.transient=0.2", "inbox.strategy=statement")...)...)
+	args := short(append(shortDrain(want), set("topology.jitter=true", "workers.fail.transient=0.2", "inbox.strategy=statement")...)...)
 	return runProfile(t, s.call(args...), want)
 }
 
-// withRedeliveries cuts every connection to the broker in the middle of the load. No ack is sent before that, since none of
-// their batches can be full or due: what is in the database by then comes again. It interrupts the load once the clients have reconnected.
-func withRedeliveries(t *testing.T, s shared, want int) run {
+// runWithRedeliveries cuts all broker connections during the load. No ack batch is full or due
+// before that, so every committed message is redelivered. It interrupts the load once the clients
+// have reconnected.
+func runWithRedeliveries(t *testing.T, s shared, want int) run {
 	t.Helper()
 	p := newProxy(t, s.uri, nil)
 	s.uri = p.uri
 	dir := filepath.Join(t.TempDir(), "out")
 	args := short("-r", "100", "-z", endless, "--set", "workers.prefetch=1000", "--set", "workers.ack_batch=1000", "--set", "workers.ack_interval=60s", "-o", dir)
-	args = append(args, plainly...)
-	began := start(t, s.call(args...))
-	began.awaitValidSample()
-	began.awaitMetric("spillway_handled_total", `result="applied"`, 100)
+	args = append(args, transactionInbox...)
+	running := start(t, s.call(args...))
+	running.awaitValidSample()
+	running.awaitMetric("spillway_handled_total", `result="applied"`, 100)
 	if n := p.cut(); n < 4 { // a publisher, two workers, their republisher
 		t.Errorf("%d connections were cut, want 4 or more", n)
 	}
-	began.awaitMetric("spillway_reconnects_total", "", 3)
-	began.awaitMetric("spillway_deliveries_total", `redelivered="true"`, 1)
-	began.signal(syscall.SIGINT)
-	r := readRun(t, began.wait(), dir, want)
+	running.awaitMetric("spillway_reconnects_total", "", 3)
+	running.awaitMetric("spillway_deliveries_total", `redelivered="true"`, 1)
+	running.signal(syscall.SIGINT)
+	r := readRun(t, running.wait(), dir, want)
 	if r.Messages.Redelivered == 0 {
 		t.Errorf("nothing was redelivered, so nothing was tested: %+v", r.Messages)
 	}
 	return r
 }
 
-// withoutARoute takes the work queue's binding away before the load: every publish is returned.
-func withoutARoute(t *testing.T, s shared, want int) run {
+// runUnroutable deletes the work queue's binding before the load, so every publish is returned.
+func runUnroutable(t *testing.T, s shared, want int) run {
 	t.Helper()
 	s, vhost := s.vhost(t)
 	prefix := s.predeclare(t, vhost)
 	s.unbind(t, vhost, prefix)
-	return runProfile(t, s.call(short(append(predeclared(prefix), briefly(want)...)...)...), want)
+	return runProfile(t, s.call(short(append(predeclared(prefix), shortDrain(want)...)...)...), want)
 }
 
-// poisonous is a run with bad messages, always the same ones.
-func poisonous(t *testing.T, s shared, want int) run {
+// runPoison performs a run with a fixed set of invalid messages.
+func runPoison(t *testing.T, s shared, want int) run {
 	t.Helper()
 	args := []string{"run", "poison", "-r", "400", "-z", "1500ms", "--set", "seed=7", "--set", "load.warmup=250ms"}
-	return runProfile(t, s.call(slices.Concat(args, fewQueues, briefly(want))...), want)
+	return runProfile(t, s.call(slices.Concat(args, fewQueues, shortDrain(want))...), want)
 }
 
-// poisonOffers is how many messages a poisonous run has.
+// poisonOffers is the number of messages in runPoison.
 const poisonOffers = 700
 
-func TestRedeliveriesChangeNothing(t *testing.T) {
+func TestInbox_absorbsRedeliveries(t *testing.T) {
 	t.Parallel()
 	long(t)
 	s := sharedServers(t)
-	r := withRedeliveries(t, s, 130)
+	r := runWithRedeliveries(t, s, 130)
 	r.noErrors(t)
 	m := r.Messages
 	if m.Applied != m.Offered || m.Confirmed != m.Offered || m.Lost+m.DuplicateEffects+m.MissingEffects+m.QueuedAtEnd != 0 {
@@ -95,13 +99,13 @@ func TestRedeliveriesChangeNothing(t *testing.T) {
 	if r.Signals.Reconnects < 3 {
 		t.Errorf("%d reconnects, want publisher and both workers", r.Signals.Reconnects)
 	}
-	s.nothingLeft(t, r.Run.ID)
+	s.checkCleanedUp(t, r.Run.ID)
 }
 
-func TestTransientFailuresAreRetriedUntilApplied(t *testing.T) {
+func TestRetry_appliesAfterTransientFailures(t *testing.T) {
 	t.Parallel()
 	s := sharedServers(t)
-	r := withFailures(t, s, 0)
+	r := runWithFailures(t, s, 0)
 	r.noErrors(t)
 	m := r.Messages
 	if m.Applied != m.Offered || m.Parked+m.Lost+m.DuplicateEffects+m.QueuedAtEnd != 0 {
@@ -116,5 +120,5 @@ func TestTransientFailuresAreRetriedUntilApplied(t *testing.T) {
 	if messages != m.Offered || retries != m.RetriesScheduled || retries < 3 || retries > 71 || m.Delivered != m.Offered+retries {
 		t.Errorf("retries per message %v, scheduled %d, delivered %d of %d", m.RetriesPerMessage, m.RetriesScheduled, m.Delivered, m.Offered)
 	}
-	s.nothingLeft(t, r.Run.ID)
+	s.checkCleanedUp(t, r.Run.ID)
 }

@@ -15,17 +15,17 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-func TestPasswordsAppearNowhere(t *testing.T) {
+func TestPasswords_absentFromAllOutputs(t *testing.T) {
 	t.Parallel()
 	admin := sharedServers(t)
-	s, brokerPassword := admin.brokerUser(t, "administrator", everything)
+	s, brokerPassword := admin.brokerUser(t, "administrator", allPermissions)
 	role, databasePassword := admin.role(t)
 	s.postgres = role.postgres
 	admin.grantCreate(t, role)
 
 	dir := filepath.Join(t.TempDir(), "out")
-	// A threshold that is missed, so that findings and what is kept are told too.
-	storage, signature := newStorage(t), brokerPassword // which is looked for anyway
+	// The threshold is missed, so that the output includes findings and kept resources.
+	storage, signature := newStorage(t), brokerPassword // a secret that is searched for anyway
 	p := start(t, call{args: short("-z", "5m", "--set", "thresholds=[messages.offered==1]", "-o", dir), env: append(s.env(),
 		"SPILLWAY_UPLOAD="+storage.URL+"/run.tar.gz?Signature="+signature)})
 	p.awaitSecond(2)
@@ -33,8 +33,8 @@ func TestPasswordsAppearNowhere(t *testing.T) {
 	arguments := must.Get(os.ReadFile(filepath.Join("/proc", strconv.Itoa(p.cmd.Process.Pid), "cmdline")))(t)
 	p.signal(syscall.SIGINT)
 	r := readRun(t, p.wait(), dir, 3)
-	told := everythingTold(t, r)
-	for what, text := range told {
+	outputs := allOutputs(t, r)
+	for what, text := range outputs {
 		for _, secret := range []string{brokerPassword, databasePassword} {
 			if strings.Contains(text, secret) {
 				t.Errorf("a password is in %s", what)
@@ -46,21 +46,21 @@ func TestPasswordsAppearNowhere(t *testing.T) {
 	}
 	uploaded := storage.files(t)
 	for name, text := range uploaded {
-		if told[filepath.Join(dir, strings.TrimPrefix(name, r.Run.ID))] != text {
+		if outputs[filepath.Join(dir, strings.TrimPrefix(name, r.Run.ID))] != text {
 			t.Errorf("%s was uploaded, and is not in the folder", name)
 		}
 	}
-	if len(uploaded) != len(told)-1 { // the output is no file
-		t.Errorf("%d files were uploaded, want %d", len(uploaded), len(told)-1)
+	if len(uploaded) != len(outputs)-1 { // the console output is not a file
+		t.Errorf("%d files were uploaded, want %d", len(uploaded), len(outputs)-1)
 	}
 	admin.discard(t, r.Run.ID)
 }
 
-func TestAPasswordFromAFileIsUsedAndNotTold(t *testing.T) {
+func TestPasswords_fromFile(t *testing.T) {
 	t.Parallel()
 	long(t)
 	admin := sharedServers(t)
-	s, password := admin.brokerUser(t, "administrator", everything)
+	s, password := admin.brokerUser(t, "administrator", allPermissions)
 	address := must.Get(url.Parse(s.uri))(t)
 	name := address.User.Username()
 	address.User = nil
@@ -68,18 +68,18 @@ func TestAPasswordFromAFileIsUsedAndNotTold(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "password")
 	must.Do(t, os.WriteFile(file, []byte(password+"\n"), 0o600))
 	r := runProfile(t, call{args: short("--username", name, "--password-file", file), env: s.env()}, 0)
-	for what, text := range everythingTold(t, r) {
+	for what, text := range allOutputs(t, r) {
 		if strings.Contains(text, password) {
 			t.Errorf("the password is in %s", what)
 		}
 	}
-	admin.nothingLeft(t, r.Run.ID)
+	admin.checkCleanedUp(t, r.Run.ID)
 }
 
-func TestServersOfOurOwnHaveNoPasswordAmongTheirArguments(t *testing.T) {
+func TestPasswords_absentFromServerArguments(t *testing.T) {
 	t.Parallel()
 	long(t)
-	own := takeWatchedStack(t)
+	own := takePrometheusStack(t)
 	env := own.env()
 	shown := spillway(t, call{args: []string{"stack", "status", "--json", "--show-secrets"}, env: env})
 	passwords := map[string]bool{}
@@ -87,7 +87,7 @@ func TestServersOfOurOwnHaveNoPasswordAmongTheirArguments(t *testing.T) {
 		passwords[found[1]] = true
 	}
 	if len(passwords) == 0 {
-		t.Fatalf("no passwords in %s", shown.said())
+		t.Fatalf("no passwords in %s", shown.output())
 	}
 	for _, p := range servers(t, own.cmd.Process.Pid) {
 		for password := range passwords {
@@ -98,24 +98,24 @@ func TestServersOfOurOwnHaveNoPasswordAmongTheirArguments(t *testing.T) {
 	}
 	hidden := spillway(t, call{args: []string{"stack", "status"}, env: env})
 	for password := range passwords {
-		if strings.Contains(hidden.said(), password) {
+		if strings.Contains(hidden.output(), password) {
 			t.Error("stack status shows a password unasked")
 		}
 	}
 }
 
-// everythingTold is what a run printed and wrote, by where.
-func everythingTold(t *testing.T, r run) map[string]string {
+// allOutputs returns a run's console output and files, by name.
+func allOutputs(t *testing.T, r run) map[string]string {
 	t.Helper()
-	told := map[string]string{"the output": r.said()}
+	outputs := map[string]string{"the output": r.output()}
 	err := filepath.WalkDir(r.dir, func(path string, entry os.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
 			return err
 		}
 		data, err := os.ReadFile(path)
-		told[path] = string(data)
+		outputs[path] = string(data)
 		return err
 	})
 	must.Do(t, err)
-	return told
+	return outputs
 }

@@ -25,8 +25,8 @@ import (
 type shared struct {
 	uri, management, postgres string
 
-	binary string // that calls run; "" is the suite's
-	defect string // that it has; "" for none
+	binary string // to run; "" is the suite's
+	defect string // to enable; "" for none
 }
 
 func sharedServers(t *testing.T) shared {
@@ -41,8 +41,8 @@ func sharedServers(t *testing.T) shared {
 	return s
 }
 
-// withoutUser takes the credentials out of the management API's address, so that those of the broker's count: tests log
-// in as users of several kinds.
+// withoutUser strips the credentials from the management API's URL, so that the broker URI's apply:
+// tests log in as different users.
 func withoutUser(t *testing.T, address string) string {
 	t.Helper()
 	u := must.Get(url.Parse(address))(t)
@@ -50,8 +50,8 @@ func withoutUser(t *testing.T, address string) string {
 	return u.String()
 }
 
-// env gives the addresses to a call as a person with passwords would: not on the command line.
-// An empty variable is none.
+// env passes the addresses in the environment, which keeps passwords off the command line. An empty
+// variable counts as unset.
 func (s shared) env() []string {
 	return []string{"SPILLWAY_URI=" + s.uri, "SPILLWAY_MANAGEMENT=" + s.management, "SPILLWAY_POSTGRES=" + s.postgres}
 }
@@ -72,8 +72,8 @@ func (s shared) api(t *testing.T) *rabbit.Management {
 	return m
 }
 
-// nothingLeft fails when the run's virtual host or schema is still there.
-func (s shared) nothingLeft(t *testing.T, runID string) {
+// checkCleanedUp fails when the run's virtual host or schema is still there.
+func (s shared) checkCleanedUp(t *testing.T, runID string) {
 	t.Helper()
 	vhosts, err := s.api(t).ListVhosts(t.Context(), rabbit.VhostPrefix+runID)
 	if err != nil || len(vhosts) > 0 {
@@ -87,7 +87,7 @@ func (s shared) nothingLeft(t *testing.T, runID string) {
 func (s shared) schemas(t *testing.T, prefix string) []string {
 	t.Helper()
 	conn := s.connect(t)
-	defer conn.Close(context.Background()) // this is asked again and again until it holds
+	defer conn.Close(context.Background()) // callers poll this
 	rows, err := conn.Query(t.Context(), "select nspname::text from pg_namespace where starts_with(nspname, $1)", prefix)
 	must.Do(t, err)
 	return must.Get(pgx.CollectRows(rows, pgx.RowTo[string]))(t)
@@ -96,51 +96,51 @@ func (s shared) schemas(t *testing.T, prefix string) []string {
 func (s shared) connect(t *testing.T) *pgx.Conn {
 	t.Helper()
 	conn := must.Get(pgx.Connect(t.Context(), s.postgres))(t)
-	t.Cleanup(func() { _ = conn.Close(context.Background()) }) // a closed server is as good
+	t.Cleanup(func() { _ = conn.Close(context.Background()) }) // the server may be down
 	return conn
 }
 
-// ownStack is a stack whose servers a test may break: a stopped server is stopped for all who use it.
+// ownStack is a stack that one test uses exclusively, so that it can stop or kill the servers.
 type ownStack struct {
 	cmd   *exec.Cmd
-	end   io.Closer // its standard input: the stack ends with it, also when this process is killed
-	cache string    // folder in which it is registered, so that nobody else finds it
+	end   io.Closer // its stdin; the stack stops on EOF, even if this process is killed
+	cache string    // private cache directory in which it is registered
 
-	targets string // folder where its Prometheus looks for runs; "" without one
+	targets string // Prometheus file discovery directory; "" without Prometheus
 }
 
-// place is where a stack is while no test has it: nil there until a test has needed it.
-type place struct {
+// stackPool holds one idle stack, which is nil until a test first needs it.
+type stackPool struct {
 	services string
 	stack    chan *ownStack
 }
 
-// Two tests may break servers at once. More would starve each other on a small machine. Hardly a test looks at Prometheus, which takes processor time
-// whether or not anybody does, so only one stack has it.
+// Two tests may inject server faults at once; more would starve each other on a small machine. Only
+// one stack has Prometheus, which uses CPU time even when idle and which few tests query.
 var (
-	plain     = place{"rabbitmq,postgres", make(chan *ownStack, 1)}
-	watched   = place{"rabbitmq,postgres,prometheus", make(chan *ownStack, 1)}
-	ownStacks = []place{plain, watched}
+	plainPool      = stackPool{"rabbitmq,postgres", make(chan *ownStack, 1)}
+	prometheusPool = stackPool{"rabbitmq,postgres,prometheus", make(chan *ownStack, 1)}
+	ownStacks      = []stackPool{plainPool, prometheusPool}
 )
 
-// takeStack returns a stack that is the test's own until it is over. What runs of earlier tests have left on it is gone.
+// takeStack leases a stack until the test ends, after removing the leftovers of earlier tests.
 func takeStack(t *testing.T) *ownStack {
 	t.Helper()
 	select {
-	case s := <-plain.stack:
-		return plain.let(t, s)
-	case s := <-watched.stack:
-		return watched.let(t, s)
+	case s := <-plainPool.stack:
+		return plainPool.lease(t, s)
+	case s := <-prometheusPool.stack:
+		return prometheusPool.lease(t, s)
 	}
 }
 
-// takeWatchedStack is takeStack for one with a Prometheus.
-func takeWatchedStack(t *testing.T) *ownStack {
+// takePrometheusStack is takeStack for one with a Prometheus.
+func takePrometheusStack(t *testing.T) *ownStack {
 	t.Helper()
-	return watched.let(t, <-watched.stack)
+	return prometheusPool.lease(t, <-prometheusPool.stack)
 }
 
-func (p place) let(t *testing.T, s *ownStack) *ownStack {
+func (p stackPool) lease(t *testing.T, s *ownStack) *ownStack {
 	t.Helper()
 	t.Cleanup(func() { p.stack <- s })
 	used := s != nil
@@ -149,7 +149,7 @@ func (p place) let(t *testing.T, s *ownStack) *ownStack {
 	}
 	takeSlot(t, true)
 	if used {
-		servers := leaseFrom(t, s.env())
+		servers := stackServers(t, s.env())
 		for _, vhost := range servers.vhosts(t) {
 			servers.discard(t, strings.TrimPrefix(vhost, rabbit.VhostPrefix))
 		}
@@ -189,7 +189,8 @@ func startOwnStack(services string) (*ownStack, error) {
 	return s, nil
 }
 
-// sourceFlags select the servers that this user has installed. With an empty cache directory, spillway would otherwise download them again.
+// sourceFlags select the servers that this user has installed. With an empty cache directory,
+// spillway would otherwise download them again.
 func sourceFlags() []string {
 	if suite.servers.Root != "" {
 		return []string{"--root", suite.servers.Root}
@@ -197,8 +198,9 @@ func sourceFlags() []string {
 	return []string{"--source", string(suite.servers.Source)}
 }
 
-// openTempDir creates a directory that the servers can enter: those of root run as nobody. Its path is short enough for a socket, whose limit
-// is 108 bytes; that of t.TempDir contains the test's name.
+// openTempDir creates a directory that the servers can enter: those of root run as nobody. Its path
+// is short enough for a socket, whose limit is 108 bytes; that of t.TempDir contains the test's
+// name.
 func openTempDir() (string, error) {
 	dir, err := os.MkdirTemp("", "spw-")
 	if err != nil {
@@ -207,7 +209,7 @@ func openTempDir() (string, error) {
 	return dir, os.Chmod(dir, 0o755)
 }
 
-// stop ends the stack, and fails when it has left a socket.
+// stop stops the stack, and returns an error if it leaves a socket behind.
 func (o *ownStack) stop() error {
 	err := errors.Join(o.end.Close(), o.cmd.Wait())
 	left, globErr := filepath.Glob(filepath.Join(o.cache, "spillway", "*.sock"))

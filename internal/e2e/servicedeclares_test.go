@@ -26,7 +26,8 @@ service:
 setup: {sql: [schema.sql]}
 `
 
-// declaringService returns a run of a service that declares its own queues, with the columns of its table and the template of its messages.
+// declaringService returns a run of a service that declares its own queues, with the columns of its
+// table and the template of its messages.
 func declaringService(t *testing.T, columns, body string, settings ...string) call {
 	t.Helper()
 	dir := t.TempDir()
@@ -42,8 +43,9 @@ const (
 	arrayBody = `[["{{id}}", {{int 1 5}}], {}, {}]`
 )
 
-// TestAServiceDeclaresItsOwnQueues names a parking queue that is declared with the first bad message, and a retry queue that never is.
-func TestAServiceDeclaresItsOwnQueues(t *testing.T) {
+// TestService_declaresOwnQueues names a parking queue that is declared with the first bad message,
+// and a retry queue that never is.
+func TestService_declaresOwnQueues(t *testing.T) {
 	t.Parallel()
 	long(t)
 	r := runProfile(t, declaringService(t, idAndTime, arrayBody, "service.parking=orders.error", "service.retry=[orders.retry]",
@@ -54,7 +56,7 @@ func TestAServiceDeclaresItsOwnQueues(t *testing.T) {
 	}
 }
 
-func TestEventsOfADeclaredExchangeAreRead(t *testing.T) {
+func TestService_eventsOfDeclaredExchange(t *testing.T) {
 	t.Parallel()
 	long(t)
 	r := runProfile(t, declaringService(t, idAndTime, arrayBody, "service.done={event: {exchange: shop.events}}", "message.id=body:/0/0"), 0)
@@ -63,8 +65,9 @@ func TestEventsOfADeclaredExchangeAreRead(t *testing.T) {
 	}
 }
 
-// TestAProtobufBodyCarriesTheID has the id in field 1, with its length of 36 bytes, and then an unknown field that is not UTF-8.
-func TestAProtobufBodyCarriesTheID(t *testing.T) {
+// TestService_idInProtobufBody has the id in field 1, with its length of 36 bytes, and then an
+// unknown field that is not UTF-8.
+func TestService_idInProtobufBody(t *testing.T) {
 	t.Parallel()
 	long(t)
 	r := runProfile(t, declaringService(t, idAndTime, "\x0a\x24{{id}}\x12\x05\xff\xfe\x00\r\n", "message.properties={content_type: application/x-protobuf}"), 0)
@@ -73,7 +76,7 @@ func TestAProtobufBodyCarriesTheID(t *testing.T) {
 	}
 }
 
-func TestAFailedStartSaysWhatWasDeclared(t *testing.T) {
+func TestService_failedStartReportsDeclarations(t *testing.T) {
 	t.Parallel()
 	long(t)
 	for setting, want := range map[string]string{
@@ -84,7 +87,7 @@ func TestAFailedStartSaysWhatWasDeclared(t *testing.T) {
 		t.Run(setting, func(t *testing.T) {
 			t.Parallel()
 			if end := spillway(t, declaringService(t, idAndTime, arrayBody, setting)); end.code != 6 || !strings.Contains(end.stderr, want) {
-				t.Errorf("exit %d, want 6 and %q:\n%s", end.code, want, end.said())
+				t.Errorf("exit %d, want 6 and %q:\n%s", end.code, want, end.output())
 			}
 		})
 	}

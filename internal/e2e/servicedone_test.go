@@ -12,34 +12,33 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// TestAServiceTellsByEventsWhatItHasDone has the broker restart, which must cost no event and
-// double none.
-func TestAServiceTellsByEventsWhatItHasDone(t *testing.T) {
+// The broker restarts, which must neither lose nor duplicate an event.
+func TestService_doneByEvents(t *testing.T) {
 	t.Parallel()
 	long(t)
 	env := takeStack(t).env()
 	args := append(inventoryExample(t), "-z", "3s", "--set", "service.done={event: {exchange: inventory}}", "--set", "load.shed_after=3m",
 		"--set", "faults=[{kind: broker.restart, from: 1s, for: 1s}]")
-	r := runProfile(t, call{args: having("tells-all", args), env: env}, 0)
+	r := runProfile(t, call{args: withVariant("tells-all", args), env: env}, 0)
 	r.noErrors(t)
 	if m := r.Messages; m.Offered != 300 || m.Applied != 300 || m.DuplicateEffects != 0 || r.Latency.Sojourn == nil || r.Latency.Sojourn.Count != 300 {
 		t.Errorf("account %+v, sojourn %+v; want 300 applied", m, r.Latency.Sojourn)
 	}
 }
 
-// TestAServiceThatTellsNothingIsNotSaidToBeAccountedFor has a service that runs already, and no
-// database. A second run would listen to its events, and is killed.
-func TestAServiceThatTellsNothingIsNotSaidToBeAccountedFor(t *testing.T) {
+// The service is already running, and the run has no database. A second run subscribes to its
+// events and is killed.
+func TestService_uncheckedWithoutDoneSignal(t *testing.T) {
 	t.Parallel()
 	long(t)
 	u, dir := setUpInUse(t), filepath.Join(t.TempDir(), "load")
 	env := []string{"SPILLWAY_URI=" + u.uri, "SPILLWAY_MANAGEMENT=" + u.management}
 	if end := spillway(t, call{args: []string{"init", "--running", "--queue", "inventory.orders", dir}, env: env}); end.code != 0 {
-		t.Fatalf("exit %d: %s", end.code, end.said())
+		t.Fatalf("exit %d: %s", end.code, end.output())
 	}
 	must.Do(t, os.Rename(filepath.Join(u.example, "order.json"), filepath.Join(dir, "message.json")))
 	u.serve(t)
-	args := []string{"run", filepath.Join(dir, "spillway.yaml"), "-r", "50", "-z", "6s", "--set", someParked} // rates take several looks, one a second
+	args := []string{"run", filepath.Join(dir, "spillway.yaml"), "-r", "50", "-z", "6s", "--set", someParked} // rates need several polls, one per second
 	r := runProfile(t, call{args: args, env: env}, 0)
 	r.finding(t, "effects-not-checked")
 	if m := r.Messages; m.Settled+m.Parked != 300 || m.Parked < 36 || m.Applied != 0 || r.Rates.Applied != nil || r.Rates.Settled == nil {

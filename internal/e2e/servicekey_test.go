@@ -9,8 +9,9 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// TestABusinessKeyFindsDoubleEffects has a table with nothing but an integer order id, and a service that is not idempotent.
-func TestABusinessKeyFindsDoubleEffects(t *testing.T) {
+// TestBusinessKey_detectsDuplicateEffects has a table with nothing but an integer order id, and a
+// service that is not idempotent.
+func TestBusinessKey_detectsDuplicateEffects(t *testing.T) {
 	t.Parallel()
 	long(t)
 	r := runProfile(t, declaringService(t, "id integer", `[[{{seq}}, 1], {}, {}]`,
@@ -22,8 +23,8 @@ func TestABusinessKeyFindsDoubleEffects(t *testing.T) {
 	sharedServers(t).discard(t, r.Run.ID)
 }
 
-// TestRowsInAnotherTimeZoneGiveAFinding also has a text key that is unique to the run.
-func TestRowsInAnotherTimeZoneGiveAFinding(t *testing.T) {
+// TestBusinessKey_reportsTimeZoneOffset also has a text key that is unique to the run.
+func TestBusinessKey_reportsTimeZoneOffset(t *testing.T) {
 	t.Parallel()
 	long(t)
 	r := runProfile(t, declaringService(t, "id text, at timestamp default (clock_timestamp() at time zone 'America/Bogota')", `[["order-{{run}}-{{seq}}", 1], {}, {}]`,
@@ -34,13 +35,14 @@ func TestRowsInAnotherTimeZoneGiveAFinding(t *testing.T) {
 	if rate := r.Rates.Applied; rate != nil && *rate <= 0 {
 		t.Errorf("%v applied a second, want a true rate or none", *rate)
 	}
-	if s := r.Latency.Sojourn; s != nil && s.Max > patience.Seconds() {
+	if s := r.Latency.Sojourn; s != nil && s.Max > waitTimeout.Seconds() {
 		t.Errorf("sojourn %+v", s)
 	}
 }
 
-// TestKeysOfAnEarlierRunAreNotCounted runs twice against a service that runs already, whose table has no time.
-func TestKeysOfAnEarlierRunAreNotCounted(t *testing.T) {
+// TestBusinessKey_ignoresEarlierRun runs twice against a service that runs already, whose table has
+// no time.
+func TestBusinessKey_ignoresEarlierRun(t *testing.T) {
 	t.Parallel()
 	long(t)
 	u, dir := setUpInUse(t), t.TempDir()

@@ -9,12 +9,12 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// TestCapturedAndBrokenMessagesReachAService has a service that goes by the id in a header, and does not look at the version of an order.
-func TestCapturedAndBrokenMessagesReachAService(t *testing.T) {
+// The service reads the id from a header, and ignores an order's version.
+func TestService_capturedAndInvalidMessages(t *testing.T) {
 	t.Parallel()
 	long(t)
 	s := sharedServers(t)
-	args := having("goes-by-header", inventoryExample(t))
+	args := withVariant("goes-by-header", inventoryExample(t))
 	const messages = `{"order_id": "a", "sku": "sku-1", "count": 1, "version": "v1"}
 {"routing_key":"order.created","properties":{"correlation_id":"c","headers":{"tries":3,"list":[1,{"a":null}],"x-event-id":"old"}},` +
 		`"payload":"{\"order_id\": \"b\", \"sku\": \"sku-2\", \"count\": 2, \"version\": 1}","payload_encoding":"string"}`

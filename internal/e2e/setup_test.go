@@ -11,14 +11,16 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// shortExample returns the arguments for a run of the example of one second without faults, and the directory of its profile.
+// shortExample returns the arguments for a run of the example of one second without faults, and the
+// directory of its profile.
 func shortExample(t *testing.T, changes ...change) (args []string, dir string) {
 	t.Helper()
 	args = slices.Concat(inventoryExample(t, changes...), []string{"-r", "150", "-z", "1s"}, set("faults=[]", "load.warmup=0s"))
 	return args, filepath.Dir(args[1])
 }
 
-// The Down part would drop the inbox. The directory lies outside that of the profile, so its kept copy has another name.
+// The Down part would drop the inbox. The directory lies outside that of the profile, so its kept
+// copy has another name.
 func TestSetup_migrationDirectoryTwiceIntoOneOutput(t *testing.T) {
 	t.Parallel()
 	long(t)
@@ -32,15 +34,15 @@ func TestSetup_migrationDirectoryTwiceIntoOneOutput(t *testing.T) {
 	args = slices.Concat(args, busy, []string{"-o", out}, set("setup.sql=["+must.Get(filepath.Rel(dir, migrations))(t)+"]", "setup.command=[sh, -c, 'echo prefetch $PREFETCH']"))
 	for range 2 {
 		r := readRun(t, spillway(t, sharedServers(t).call(args...)), out, 0)
-		if r.Messages.Applied != 150 || !strings.Contains(r.said(), "skipped statements for roles that do not exist (1, first at 10_owner.sql: line 2)") {
-			t.Errorf("%d applied\n%s", r.Messages.Applied, r.said())
+		if r.Messages.Applied != 150 || !strings.Contains(r.output(), "skipped statements for roles that do not exist (1, first at 10_owner.sql: line 2)") {
+			t.Errorf("%d applied\n%s", r.Messages.Applied, r.output())
 		}
 	}
 	if log := string(must.Get(os.ReadFile(filepath.Join(out, "service-setup.log")))(t)); log != "prefetch 16\n" {
 		t.Errorf("setup.command wrote %q", log)
 	}
 	if end := spillway(t, call{args: []string{"profile", "validate", filepath.Join(out, "profile.yaml")}}); end.code != 0 || !strings.Contains(end.stdout, "goose, ") {
-		t.Errorf("the kept profile: exit %d\n%s", end.code, end.said())
+		t.Errorf("the kept profile: exit %d\n%s", end.code, end.output())
 	}
 }
 
@@ -49,12 +51,13 @@ func TestSetup_failedCommand(t *testing.T) {
 	args, _ := shortExample(t)
 	end := spillway(t, sharedServers(t).call(slices.Concat(args, set("setup.command=[sh, -c, 'echo dirty version 3; exit 1']"))...))
 	if end.code != 6 || !strings.Contains(end.stderr, "setup.command: sh failed: exit status 1") || !strings.Contains(end.stderr, "\n  dirty version 3") {
-		t.Errorf("exit %d\n%s", end.code, end.said())
+		t.Errorf("exit %d\n%s", end.code, end.output())
 	}
 }
 
-// oldExport makes the example's definitions those of a whole RabbitMQ 3 broker. The policy of the work queue has a pattern that Go cannot
-// compile, and one of a higher priority matches every name but applies to classic queues only.
+// oldExport makes the example's definitions those of a whole RabbitMQ 3 broker. The policy of the
+// work queue has a pattern that Go cannot compile, and one of a higher priority matches every name
+// but applies to classic queues only.
 var oldExport = []change{
 	{"definitions.json", `^inventory\\.orders$`, `^inventory\\.orders(?!\\.)`},
 	{"definitions.json", `"policies": [`, `"users": [{"name": "app", "password": "hunter2"}], "policies": [

@@ -9,29 +9,30 @@ import (
 	"time"
 )
 
-// together is how many tests use spillway at once. They wait for servers and for the end of loads of some hundred messages a second; more of
-// them would starve each other on two processors.
-const together = 5
+// maxSlots is the number of tests that run spillway concurrently. They mostly wait for servers and
+// for loads of a few hundred msg/s; more would starve each other on two CPUs.
+const maxSlots = 5
 
-// togetherBesideOthers is the same on a machine that somebody else keeps busy: brokers that have half a processor each take seconds for a message.
-const togetherBesideOthers = 3
+// maxSlotsOnBusyMachine replaces maxSlots if other programs keep the machine busy: a broker with
+// half a CPU takes seconds per message.
+const maxSlotsOnBusyMachine = 3
 
-// lookAtMachine is for how long the machine is looked at before the first test, when nothing of ours runs.
-const lookAtMachine = 500 * time.Millisecond
+// cpuSampleDuration is how long CPU usage is sampled before the first test.
+const cpuSampleDuration = 500 * time.Millisecond
 
-// places returns how many tests may use spillway at once on this machine as it is now.
-func places() int {
-	idle, all := processorTime()
-	time.Sleep(lookAtMachine)
-	idleNow, allNow := processorTime()
+// slotCount returns the number of slots for the machine's current load.
+func slotCount() int {
+	idle, all := cpuTime()
+	time.Sleep(cpuSampleDuration)
+	idleNow, allNow := cpuTime()
 	if spent := allNow - all; spent > 0 && 4*(idleNow-idle) < spent {
-		return togetherBesideOthers
+		return maxSlotsOnBusyMachine
 	}
-	return together
+	return maxSlots
 }
 
-// processorTime returns how long all processors were idle, and how long there were any, in the kernel's ticks; zeros where it does not say.
-func processorTime() (idle, all int64) {
+// cpuTime returns the idle and total time of all CPUs in kernel ticks, or zeros if unavailable.
+func cpuTime() (idle, all int64) {
 	stat, err := os.ReadFile("/proc/stat")
 	if err != nil {
 		return 0, 0
@@ -47,20 +48,22 @@ func processorTime() (idle, all int64) {
 	return idle, all
 }
 
-// begunAtOnce is how many tests have begun and not ended, at most: those beyond together wait for a slot, or for servers that only one may use.
-const begunAtOnce = 200
+// maxParallel is the maximum number of started tests. Those beyond maxSlots wait for a slot or for
+// an exclusive stack.
+const maxParallel = 200
 
-// slots let so many tests use spillway. Those that have servers of their own go first, so that these are not idle.
+// slots is a semaphore for tests that run spillway. Tests with exclusive servers have priority, so
+// that those servers are not idle.
 var slots = struct {
 	sync.Mutex
 	free  int
-	first int             // tests waiting that go first
-	held  map[string]bool // by the name of the test
+	first int             // number of waiting priority tests
+	held  map[string]bool // by test name
 }{held: map[string]bool{}}
 
 var slotFreed = sync.NewCond(&slots.Mutex)
 
-// takeSlot returns when the test has a slot, which it keeps to its end. Its subtests use the same.
+// takeSlot blocks until the test has a slot, which it holds until it ends. Subtests share it.
 func takeSlot(t *testing.T, first bool) {
 	t.Helper()
 	slots.Lock()
@@ -88,8 +91,8 @@ func takeSlot(t *testing.T, first bool) {
 	})
 }
 
-// takesLittle lets a test that keeps no server busy go on without a slot.
-func takesLittle(t *testing.T) {
+// skipSlot lets a test with negligible load run without a slot.
+func skipSlot(t *testing.T) {
 	t.Helper()
 	slots.Lock()
 	defer slots.Unlock()

@@ -19,10 +19,11 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// patience bounds every wait of these tests; nothing here takes half of it on two busy cores.
-const patience = 3 * time.Minute
+// waitTimeout bounds every wait in these tests. None takes half of it on two busy cores.
+const waitTimeout = 3 * time.Minute
 
-// endless is the duration of a load, fault or timeout that a test acts on. It exceeds patience, so the state lasts until the test ends it.
+// endless is the duration of a load, fault or timeout that a test acts on. It exceeds waitTimeout,
+// so the state lasts until the test ends it.
 const endless = "10m"
 
 // call is one command line of spillway.
@@ -31,7 +32,7 @@ type call struct {
 	args   []string // after the program's name
 	env    []string // NAME=value, over a clean environment
 	stdin  string
-	dir    string // working folder; "" is a fresh one
+	dir    string // working directory; "" creates a temporary one
 }
 
 // process is a running call.
@@ -43,15 +44,15 @@ type process struct {
 	done chan struct{}
 }
 
-// ended is what became of a call.
-type ended struct {
+// exitResult is the exit code and output of a finished call.
+type exitResult struct {
 	code           int
 	stdout, stderr string
 }
 
-func (e ended) said() string { return e.stdout + e.stderr }
+func (e exitResult) output() string { return e.stdout + e.stderr }
 
-// start begins a call; the test ends it at the latest.
+// start starts a call, which is killed when the test ends.
 func start(t *testing.T, c call) *process {
 	t.Helper()
 	takeSlot(t, false)
@@ -70,13 +71,14 @@ func start(t *testing.T, c call) *process {
 		_ = p.cmd.Wait() // the code is read from the state
 	}()
 	t.Cleanup(func() {
-		_ = p.cmd.Process.Kill() // it has ended in a test that passed
+		_ = p.cmd.Process.Kill() // already exited if the test passed
 		<-p.done
 	})
 	return p
 }
 
-// cleanEnvironment is this process's without what spillway would read. Its TMPDIR is removed with the suite: comparisons leave a lock file there.
+// cleanEnvironment returns this process's environment without the variables that spillway reads.
+// Its TMPDIR is removed with the suite, because comparisons leave a lock file there.
 func cleanEnvironment() []string {
 	var env []string
 	for _, line := range os.Environ() {
@@ -88,18 +90,18 @@ func cleanEnvironment() []string {
 }
 
 // wait returns when the process has ended.
-func (p *process) wait() ended {
+func (p *process) wait() exitResult {
 	p.t.Helper()
 	select {
 	case <-p.done:
-	case <-time.After(patience):
+	case <-time.After(waitTimeout):
 		p.t.Fatalf("%v does not end:\n%s%s", p.cmd.Args, p.out.String(), p.err.String())
 	}
 	code := p.cmd.ProcessState.ExitCode()
 	if status, ok := p.cmd.ProcessState.Sys().(syscall.WaitStatus); ok && status.Signaled() {
 		code = 128 + int(status.Signal())
 	}
-	return ended{code: code, stdout: p.out.String(), stderr: p.err.String()}
+	return exitResult{code: code, stdout: p.out.String(), stderr: p.err.String()}
 }
 
 // awaitOutput returns when the text has been printed.
@@ -108,8 +110,8 @@ func (p *process) awaitOutput(text string) {
 	p.await(regexp.MustCompile(regexp.QuoteMeta(text)))
 }
 
-// awaitSecond returns when the line of a second of the run, 1 to 9, has been printed, or of a later one: which tenth it
-// shows, and whether one is left out, depends on the machine.
+// awaitSecond waits for the progress line of second n (1 to 9) or later. Which tenth a line shows,
+// and whether one is skipped, depends on the machine.
 func (p *process) awaitSecond(n int) {
 	p.t.Helper()
 	p.await(regexp.MustCompile(fmt.Sprintf(`(?m)^ *([%d-9]|\d\d)\.\ds `, n)))
@@ -132,8 +134,9 @@ func (p *process) await(pattern *regexp.Regexp) {
 	})
 }
 
-// endWhenHealed lets a load go on until so many faults are healed, which takes as long as the machine needs, and ends it as Ctrl-C does.
-func (p *process) endWhenHealed(faults int) {
+// interruptWhenHealed waits until the given number of faults are healed, however long the machine
+// needs, and then sends SIGINT.
+func (p *process) interruptWhenHealed(faults int) {
 	p.t.Helper()
 	p.await(regexp.MustCompile(fmt.Sprintf(`(?s)(fault: \S+ healed.*){%d}`, faults)))
 	p.signal(syscall.SIGINT)
@@ -144,8 +147,8 @@ func (p *process) signal(s os.Signal) {
 	must.Do(p.t, p.cmd.Process.Signal(s))
 }
 
-// spillway makes one call and returns when it has ended.
-func spillway(t *testing.T, c call) ended {
+// spillway runs a call to completion.
+func spillway(t *testing.T, c call) exitResult {
 	t.Helper()
 	return start(t, c).wait()
 }
@@ -153,7 +156,7 @@ func spillway(t *testing.T, c call) ended {
 // eventually waits for a condition.
 func eventually(t *testing.T, what string, condition func() bool) {
 	t.Helper()
-	deadline := time.After(patience)
+	deadline := time.After(waitTimeout)
 	tick := time.Tick(50 * time.Millisecond)
 	for !condition() {
 		select {
@@ -166,13 +169,13 @@ func eventually(t *testing.T, what string, condition func() bool) {
 
 // run is a run of a profile and its result.
 type run struct {
-	ended
+	exitResult
 	dir string
 	*result.Result
 }
 
-// runProfile runs a profile to its end and reads the result, which must be there, with the exit code in it. These tests hold
-// accounts and verdicts to what they must be, on a machine that others may keep busy.
+// runProfile runs a profile to completion and reads its result, which must contain the exit code.
+// These tests check accounts and verdicts, so the run tolerates a busy machine.
 func runProfile(t *testing.T, c call, want int) run {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "out")
@@ -180,29 +183,30 @@ func runProfile(t *testing.T, c call, want int) run {
 	return readRun(t, spillway(t, c), dir, want)
 }
 
-// busy are the flags of a run that need not be a measurement.
+// busy are the flags that let a run be valid on a busy machine.
 var busy = []string{"--set", "expect.busy_machine=true"}
 
 // readRun reads the result of a run that has ended.
-func readRun(t *testing.T, end ended, dir string, want int) run {
+func readRun(t *testing.T, end exitResult, dir string, want int) run {
 	t.Helper()
 	if end.code != want {
-		t.Fatalf("exit %d, want %d\n%s", end.code, want, end.said())
+		t.Fatalf("exit %d, want %d\n%s", end.code, want, end.output())
 	}
 	res, err := result.Read(filepath.Join(dir, "result.json"))
 	if err != nil {
-		t.Fatalf("%v\n%s", err, end.said())
+		t.Fatalf("%v\n%s", err, end.output())
 	}
 	if res.Run.ExitCode != want {
 		t.Errorf("result.json says exit %d, the process %d", res.Run.ExitCode, want)
 	}
-	if strings.Contains(end.said(), "starting the load with ") {
-		t.Errorf("the load waited for connections that nobody makes:\n%s", end.said())
+	if strings.Contains(end.output(), "starting the load with ") {
+		t.Errorf("the load waited for connections that nobody makes:\n%s", end.output())
 	}
 	return run{end, dir, res}
 }
 
-// dueAt returns how many messages are due at a constant rate over the whole length of the run. A load that is cut short offers no more.
+// dueAt returns the number of messages due at a constant rate over the run's entire duration: an
+// upper bound for an interrupted load.
 func (r run) dueAt(rate float64) int64 {
 	return int64(rate * r.Run.FinishedAt.Sub(r.Run.StartedAt).Seconds())
 }
@@ -218,7 +222,7 @@ func (r run) finding(t *testing.T, code string) string {
 			return f.Message
 		}
 	}
-	t.Fatalf("no finding %q in %+v\n%s", code, r.Findings, r.said())
+	t.Fatalf("no finding %q in %+v\n%s", code, r.Findings, r.output())
 	return ""
 }
 
@@ -248,7 +252,7 @@ func (b *buffer) Write(p []byte) (int, error) {
 	return b.b.Write(p)
 }
 
-// close makes a buffer a reader that has gone: its process writes to a closed pipe.
+// close simulates a reader that has exited, so the process writes to a closed pipe.
 func (b *buffer) close() {
 	b.mu.Lock()
 	defer b.mu.Unlock()

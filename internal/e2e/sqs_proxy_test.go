@@ -35,7 +35,7 @@ func onSQS(sets ...string) []string {
 // countsStayZero is a lag that no test outlasts.
 const countsStayZero = time.Hour
 
-func TestSQSLateCountsLoseNoMessageOfAKilledWorker(t *testing.T) {
+func TestSQS_killedWorkerLosesNothingWithStaleCounts(t *testing.T) {
 	t.Parallel()
 	env := behindProxy(t, sqstest.Faults{Lag: countsStayZero})
 	args := slices.Concat([]string{"run", "steady", "--broker", "sqs", "-r", "50", "-z", "4s"}, set("load.warmup=0s", "thresholds=[]",
@@ -45,12 +45,12 @@ func TestSQSLateCountsLoseNoMessageOfAKilledWorker(t *testing.T) {
 	if m := r.Messages; m.Applied != m.Offered {
 		t.Errorf("account %+v, want all applied", m)
 	}
-	if said := r.finding(t, "adapted"); !strings.Contains(said, "workers.heartbeat=2s") || !strings.Contains(r.stderr, "steady adapted to sqs: workers.heartbeat=2s") {
-		t.Errorf("the adaptation is not reported: %s\n%s", said, r.said())
+	if text := r.finding(t, "adapted"); !strings.Contains(text, "workers.heartbeat=2s") || !strings.Contains(r.stderr, "steady adapted to sqs: workers.heartbeat=2s") {
+		t.Errorf("the adaptation is not reported: %s\n%s", text, r.output())
 	}
 }
 
-func TestSQSLossIsFoundAmongDuplicates(t *testing.T) {
+func TestSQS_detectsLossAmongDuplicates(t *testing.T) {
 	t.Parallel()
 	env := behindProxy(t, sqstest.Faults{Lag: countsStayZero, Drop: 5, Duplicate: 0.2})
 	r := runProfile(t, call{args: onSQS("workers.fail.transient=0.5", "retry.attempts=50", "drain.timeout=2s", "expect.queued=any"), env: env}, result.ExitBroken)
@@ -60,7 +60,7 @@ func TestSQSLossIsFoundAmongDuplicates(t *testing.T) {
 	}
 }
 
-func TestSQSRedriveMovesWhatNoCountShows(t *testing.T) {
+func TestSQS_redriveIgnoresStaleCounts(t *testing.T) {
 	t.Parallel()
 	env := behindProxy(t, sqstest.Faults{Lag: countsStayZero})
 	args := append(onSQS("workers.fail.permanent=0.2", "expect.parked=any", "redrive={rate: 200, stop_share: 0}"), "--keep")
@@ -71,7 +71,7 @@ func TestSQSRedriveMovesWhatNoCountShows(t *testing.T) {
 	}
 	end := spillway(t, call{args: []string{"redrive", r.dir}, env: env})
 	if want := fmt.Sprintf("%[1]d of %[1]d parked messages moved back", r.Messages.Parked); end.code != 0 || !strings.Contains(end.stdout, want) {
-		t.Errorf("want %q:\n%s", want, end.said())
+		t.Errorf("want %q:\n%s", want, end.output())
 	}
 }
 
@@ -84,7 +84,7 @@ func removeSQSRun(t *testing.T, r run) {
 	must.Get(sharedServers(t).connect(t).Exec(t.Context(), "DROP SCHEMA IF EXISTS "+pgx.Identifier{"spillway_" + r.Run.ID}.Sanitize()+" CASCADE"))(t)
 }
 
-func TestSQSThrottlingIsRetriedAndNamedAndTheTokenStaysSecret(t *testing.T) {
+func TestSQS_retriesThrottlingAndRedactsToken(t *testing.T) {
 	t.Parallel()
 	const token = "made-up/session+token=="
 	key := filepath.Join(t.TempDir(), "key.json")
@@ -94,10 +94,10 @@ func TestSQSThrottlingIsRetriedAndNamedAndTheTokenStaysSecret(t *testing.T) {
 	if m := r.Messages; m.Applied != m.Offered || m.Redelivered != 0 || m.Overlaps != 0 {
 		t.Errorf("account %+v, want each delivered once", m)
 	}
-	if said := r.finding(t, "broker-throttled") + r.finding(t, "broker-retries"); !strings.Contains(said, "RequestThrottled") || !strings.Contains(said, "InternalError") {
-		t.Errorf("the causes are not named: %s", said)
+	if text := r.finding(t, "broker-throttled") + r.finding(t, "broker-retries"); !strings.Contains(text, "RequestThrottled") || !strings.Contains(text, "InternalError") {
+		t.Errorf("the causes are not named: %s", text)
 	}
-	written := r.said()
+	written := r.output()
 	must.Do(t, filepath.WalkDir(r.dir, func(path string, d fs.DirEntry, err error) error {
 		if err == nil && !d.IsDir() {
 			written += string(must.Get(os.ReadFile(path))(t))
@@ -109,10 +109,10 @@ func TestSQSThrottlingIsRetriedAndNamedAndTheTokenStaysSecret(t *testing.T) {
 	}
 }
 
-func TestSQSAMissingRightEndsTheRunBeforeTheLoad(t *testing.T) {
+func TestSQS_missingPermissionFailsBeforeLoad(t *testing.T) {
 	t.Parallel()
 	end := spillway(t, call{args: onSQS(), env: behindProxy(t, sqstest.Faults{Deny: []string{"ChangeMessageVisibilityBatch"}})})
 	if end.code != result.ExitEnvironment || !strings.Contains(end.stderr, "not authorized to perform: sqs:ChangeMessageVisibility") {
-		t.Errorf("exit %d, want %d with the server's words:\n%s", end.code, result.ExitEnvironment, end.said())
+		t.Errorf("exit %d, want %d with the server's words:\n%s", end.code, result.ExitEnvironment, end.output())
 	}
 }

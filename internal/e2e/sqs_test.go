@@ -6,7 +6,7 @@ import (
 	"spillway/internal/broker/brokertest"
 )
 
-func TestARunOnSQSAccountsForEveryMessageAndLeavesNothing(t *testing.T) {
+func TestSQS_accountsForEveryMessage(t *testing.T) {
 	t.Parallel()
 	runOn(t, "sqs", "SPILLWAY_SQS", brokertest.Server(t, "SPILLWAY_TEST_SQS"), "--set", "topology.tiers=[1s, 2s]")
 }

@@ -10,16 +10,16 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// staged are the arguments of 3 s at 60 messages a second, for one worker with 8 handlers of 20 ms.
-func staged(sets ...string) []string {
+// stageArgs are the arguments of 3 s at 60 messages a second, for one worker with 8 handlers of 20 ms.
+func stageArgs(sets ...string) []string {
 	return slices.Concat([]string{"run", "steady", "-r", "60", "-z", "3s"}, set(
 		"thresholds=[]", "inbox.strategy=statement", "workers.count=1", "workers.concurrency=8", "workers.prefetch=8", "workers.ack_batch=1",
 		"workers.service.mean=20ms",
 	), set(sets...))
 }
 
-// stagesAddUp compares the stages with the sojourn time, whose histogram has three digits.
-func (r run) stagesAddUp(t *testing.T) {
+// checkStagesAddUp compares the stages with the sojourn time, whose histogram has three digits.
+func (r run) checkStagesAddUp(t *testing.T) {
 	t.Helper()
 	sum := 0.0
 	for _, stage := range r.Stages.List() {
@@ -34,7 +34,8 @@ func (r run) stagesAddUp(t *testing.T) {
 	}
 }
 
-// atLeast checks lower bounds, which a busy machine cannot break. Since stages add up, time in the right one is not in another.
+// atLeast checks lower bounds, which a busy machine cannot break. Since stages add up, time in the
+// right one is not in another.
 func (r run) atLeast(t *testing.T, bounds map[string]float64) {
 	t.Helper()
 	for path, want := range bounds {
@@ -79,8 +80,8 @@ func TestStages_builtInWorkers(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			r := runProfile(t, call{args: staged(c.sets...), env: sharedServers(t).env()}, 0)
-			r.stagesAddUp(t)
+			r := runProfile(t, call{args: stageArgs(c.sets...), env: sharedServers(t).env()}, 0)
+			r.checkStagesAddUp(t)
 			r.atLeast(t, c.atLeast)
 			if retries := r.Messages.RetriesScheduled; retries == 0 && *r.Stages.RetryDelay+*r.Stages.Unseen > 1e-6 {
 				t.Errorf("retry delay %v s and %v s unseen, without a retry", *r.Stages.RetryDelay, *r.Stages.Unseen)
@@ -97,8 +98,8 @@ func TestStages_userService(t *testing.T) {
 	for _, mode := range []string{"wire", "outside"} {
 		t.Run(mode, func(t *testing.T) {
 			t.Parallel()
-			r := observed(t, "", 0, "service.observe="+mode)
-			r.stagesAddUp(t)
+			r := runObserved(t, "", 0, "service.observe="+mode)
+			r.checkStagesAddUp(t)
 			r.atLeast(t, map[string]float64{"stages_seconds.broker": 1e-5, "stages_seconds.unseen": 0, "utilization.database_round_trip_seconds": 1e-6})
 			s, u, wire := r.Stages, r.Utilization, mode == "wire"
 			if s.Handler != nil || s.Database != nil || u.Handlers != nil || (s.Ready != nil) != wire || (u.Prefetch != nil) != wire || u.DatabaseWaits == nil {
@@ -110,9 +111,9 @@ func TestStages_userService(t *testing.T) {
 
 func TestStages_acrossInstances(t *testing.T) {
 	t.Parallel()
-	x := startSeveral(t, sharedServers(t), 1, 1, slices.Concat(staged("workers.concurrency=1", "workers.prefetch=1", "workers.service.mean=25ms"), busy)...)
+	x := startWithInstances(t, sharedServers(t), 1, 1, slices.Concat(stageArgs("workers.concurrency=1", "workers.prefetch=1", "workers.service.mean=25ms"), busy)...)
 	r := readRun(t, x.lead.wait(), x.dir, 0)
-	r.stagesAddUp(t)
+	r.checkStagesAddUp(t)
 	r.atLeast(t, map[string]float64{
 		"stages_seconds.broker": 1e-5, "stages_seconds.ready": 0.1, "stages_seconds.handler": 0.024, "stages_seconds.database": 1e-5,
 		"utilization.handlers": 0.1, "utilization.confirm_window": 1e-6,
@@ -129,8 +130,8 @@ func TestStages_roleWithoutStatistics(t *testing.T) {
 	defer func() { must.Get(admin.Exec(t.Context(), "drop database "+name+" with (force)"))(t) }()
 	must.Get(s.database(t, name).connect(t).Exec(t.Context(), "revoke select on pg_stat_activity from public"))(t)
 
-	r := runProfile(t, call{args: staged("thresholds=[stages_seconds.handler>19ms, utilization.handlers<=1]"), env: role.database(t, name).env()}, 0)
-	r.stagesAddUp(t)
+	r := runProfile(t, call{args: stageArgs("thresholds=[stages_seconds.handler>19ms, utilization.handlers<=1]"), env: role.database(t, name).env()}, 0)
+	r.checkStagesAddUp(t)
 	if u := r.Utilization; u.DatabaseWaits != nil || !strings.Contains(r.stdout, "wait events are unknown: the role may not read pg_stat_activity") {
 		t.Errorf("waits = %v, want null and the reason:\n%s", u.DatabaseWaits, r.stdout)
 	}

@@ -19,14 +19,16 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// oneRunsServers lets one test at a time run with servers that the run starts itself: beside those of takeStack.
-var oneRunsServers sync.Mutex
+// runOwnedServersMu allows one test at a time whose run starts its own servers, in addition to
+// those of takeStack.
+var runOwnedServersMu sync.Mutex
 
-// alone returns the environment and flags of a run that finds no stack and starts its own servers.
-func alone(t *testing.T) (env, flags []string) {
+// withoutStack returns the environment and flags of a run that finds no stack and starts its own
+// servers.
+func withoutStack(t *testing.T) (env, flags []string) {
 	t.Helper()
-	oneRunsServers.Lock()
-	t.Cleanup(oneRunsServers.Unlock)
+	runOwnedServersMu.Lock()
+	t.Cleanup(runOwnedServersMu.Unlock)
 	takeSlot(t, true)
 	return []string{"XDG_CACHE_HOME=" + shortTempDir(t)}, sourceFlags()
 }
@@ -39,10 +41,10 @@ func shortTempDir(t *testing.T) string {
 	return dir
 }
 
-// TestAKilledRunLeavesNoServerAndTheNextRunWorks has the workers in processes of their own, which leave nothing either.
-func TestAKilledRunLeavesNoServerAndTheNextRunWorks(t *testing.T) {
+// The workers run in separate processes, which must also exit.
+func TestStop_killLeavesNoServers(t *testing.T) {
 	t.Parallel()
-	env, flags := alone(t)
+	env, flags := withoutStack(t)
 	p := start(t, call{args: slices.Concat([]string{"run", "steady", "-r", "100", "-z", "5m", "--set", "workers.processes=2"}, fewQueues, flags), env: env})
 	p.awaitOutput("s load ")
 	workers, started := p.twoWorkers(), servers(t, p.cmd.Process.Pid)
@@ -57,7 +59,7 @@ func TestAKilledRunLeavesNoServerAndTheNextRunWorks(t *testing.T) {
 	t.Run("a second Ctrl-C aborts the next one at once and leaves nothing", func(t *testing.T) { abort(t, env, flags) })
 }
 
-// twoWorkers returns the processes of a run's workers when both have begun.
+// twoWorkers waits for a run's two worker processes, and returns them.
 func (p *process) twoWorkers() (found []proc) {
 	p.t.Helper()
 	eventually(p.t, "two worker processes", func() bool {
@@ -67,7 +69,8 @@ func (p *process) twoWorkers() (found []proc) {
 	return found
 }
 
-// abort runs a load whose drain lasts until the second signal: the backlog of 3 s takes the workers 10 minutes.
+// abort runs a load whose drain lasts until the second signal: the backlog of 3 s takes the workers
+// 10 minutes.
 func abort(t *testing.T, env, flags []string) {
 	t.Helper()
 	dir := t.TempDir()
@@ -81,18 +84,18 @@ func abort(t *testing.T, env, flags []string) {
 	eventually(t, "what is known at the first one", func() bool { _, err := result.Read(dir); return err == nil })
 	p.signal(syscall.SIGINT)
 	if end := p.wait(); end.code != 130 {
-		t.Errorf("exit %d, want 130\n%s", end.code, end.said())
+		t.Errorf("exit %d, want 130\n%s", end.code, end.output())
 	}
 	eventually(t, "the end of all servers", func() bool { return len(alive(t, started)) == 0 })
-	known := must.Get(result.Read(dir))(t) // saved before the drain, for those who are killed in it
+	known := must.Get(result.Read(dir))(t) // saved before the drain, in case the run is killed
 	// After a drain the queues would have been read.
 	if m := known.Messages; known.Verdict != result.Invalid || !known.Interrupted() || m.Offered < 100 || m.Applied == 0 || m.Lost != 0 || m.NotAudited == 0 {
 		t.Errorf("saved: %s, account %+v; want what was known of an interrupted run", known.Verdict, m)
 	}
 }
 
-// TestAClosedTerminalInTheLoadDrainsAuditsAndSaves has the workers in processes of their own, which end in order.
-func TestAClosedTerminalInTheLoadDrainsAuditsAndSaves(t *testing.T) {
+// The workers run in separate processes, which must shut down gracefully.
+func TestStop_hangupDrainsAuditsAndSaves(t *testing.T) {
 	t.Parallel()
 	if signal.Ignored(syscall.SIGHUP) { // under nohup; a child inherits an ignored signal, but not a handler
 		signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP)
@@ -115,10 +118,10 @@ func TestAClosedTerminalInTheLoadDrainsAuditsAndSaves(t *testing.T) {
 	if m.Offered == 0 || m.Offered > r.dueAt(200) || m.Applied != m.Offered || m.Confirmed != m.Offered || m.Lost+m.QueuedAtEnd+m.Shed != 0 {
 		t.Errorf("account %+v, want all that was offered until the signal applied", m)
 	}
-	s.nothingLeft(t, r.Run.ID)
+	s.checkCleanedUp(t, r.Run.ID)
 }
 
-func TestAnInterruptedSearchTellsWhatItKnows(t *testing.T) {
+func TestSearch_printsPartialAnswerOnInterrupt(t *testing.T) {
 	t.Parallel()
 	long(t)
 	s, _ := sharedServers(t).blockSecondRun(t)
@@ -129,11 +132,11 @@ func TestAnInterruptedSearchTellsWhatItKnows(t *testing.T) {
 	end := p.wait()
 	// On a busy machine messages may wait longer and longer even at this rate.
 	if answer := regexp.MustCompile(`(?s)sustained.*Based on 1 run: .*Continue the search`); end.code != 130 || !answer.MatchString(end.stdout) {
-		t.Errorf("exit %d, want 130 and %v in\n%s", end.code, answer, end.said())
+		t.Errorf("exit %d, want 130 and %v in\n%s", end.code, answer, end.output())
 	}
 }
 
-func TestCtrlCWhileTheDatabaseIsStoppedBringsItBackAndDrains(t *testing.T) {
+func TestStop_interruptHealsFaultAndDrains(t *testing.T) {
 	t.Parallel()
 	env := takeStack(t).env()
 	dir := t.TempDir()
@@ -149,18 +152,18 @@ func TestCtrlCWhileTheDatabaseIsStoppedBringsItBackAndDrains(t *testing.T) {
 	if len(r.Faults) != 1 || r.Faults[0].EndSeconds-r.Faults[0].StartSeconds >= 4*60 {
 		t.Errorf("faults %+v, want one that was healed before its time", r.Faults)
 	}
-	leaseFrom(t, env).connect(t) // the database is there again
+	stackServers(t, env).connect(t) // the database is up again
 }
 
-func TestCtrlCWhileTheServersStartEndsTheRunWithoutServers(t *testing.T) {
+func TestStop_interruptDuringStartupLeavesNoServers(t *testing.T) {
 	t.Parallel()
-	env, _ := alone(t)
+	env, _ := withoutStack(t)
 	dir := filepath.Join(t.TempDir(), "out")
 	p := start(t, call{args: []string{"run", "steady", "-o", dir, "--source", "host"}, env: append(env, "PATH="+hangingBrokerPath(t))})
 	p.awaitOutput("ready after")
 	var started []proc
 	eventually(t, "the broker that hangs", func() bool {
-		started = below(t, p.cmd.Process.Pid)
+		started = descendants(t, p.cmd.Process.Pid)
 		return slices.ContainsFunc(started, func(c proc) bool { return c.name == "sleep" })
 	})
 	p.signal(syscall.SIGINT)
@@ -168,12 +171,13 @@ func TestCtrlCWhileTheServersStartEndsTheRunWithoutServers(t *testing.T) {
 	if left := alive(t, started); len(left) > 0 {
 		t.Errorf("left: %v", left)
 	}
-	if _, err := os.Stat(dir); end.code != 130 || err == nil || strings.Contains(end.said(), "s load ") {
-		t.Errorf("exit %d, want 130 before any load; the folder of results: %v\n%s", end.code, err, end.said())
+	if _, err := os.Stat(dir); end.code != 130 || err == nil || strings.Contains(end.output(), "s load ") {
+		t.Errorf("exit %d, want 130 before any load; the folder of results: %v\n%s", end.code, err, end.output())
 	}
 }
 
-// hangingBrokerPath returns a PATH with the installed servers, except that RabbitMQ is a stub that never becomes ready.
+// hangingBrokerPath returns a PATH with the installed servers, except that RabbitMQ is a stub that
+// never becomes ready.
 func hangingBrokerPath(t *testing.T) string {
 	t.Helper()
 	dirs := []string{filepath.Join(shortTempDir(t), "bin")}

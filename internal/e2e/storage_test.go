@@ -12,22 +12,22 @@ import (
 	"testing"
 )
 
-// storage takes what a run uploads.
+// storage receives a run's upload.
 type storage struct {
 	*httptest.Server
-	taken chan map[string]string // the files of an archive, by their paths in it
+	uploads chan map[string]string // the files of an archive, by their paths in it
 }
 
 func newStorage(t *testing.T) *storage {
 	t.Helper()
-	s := &storage{taken: make(chan map[string]string, 1)}
+	s := &storage{uploads: make(chan map[string]string, 1)}
 	s.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		files, err := unpack(r.Body)
 		if err != nil || r.Method != http.MethodPut {
 			t.Errorf("%s of no archive: %v", r.Method, err)
 			w.WriteHeader(http.StatusBadRequest)
 		}
-		s.taken <- files
+		s.uploads <- files
 	}))
 	t.Cleanup(s.Close)
 	return s
@@ -55,11 +55,11 @@ func unpack(archive io.Reader) (map[string]string, error) {
 	}
 }
 
-// files returns what a run that is over has uploaded.
+// files returns the files that a finished run uploaded.
 func (s *storage) files(t *testing.T) map[string]string {
 	t.Helper()
 	select {
-	case files := <-s.taken:
+	case files := <-s.uploads:
 		return files
 	default:
 		t.Fatal("nothing was uploaded")

@@ -2,22 +2,23 @@ package e2e
 
 import "testing"
 
-// atMostOnce is the dead-lettering that can lose; on a path where nothing breaks it does not.
+// atMostOnce selects lossy dead-lettering, which loses nothing without a fault.
 const atMostOnce = "topology.dead_letter_strategy=at-most-once"
 
-// failing is a short run in which one attempt in five fails.
-func failing(t *testing.T, s shared, sets ...string) run {
+// runWithRetries is a short run in which one attempt in five fails.
+func runWithRetries(t *testing.T, s shared, sets ...string) run {
 	t.Helper()
-	usual := []string{"workers.fail.transient=0.2", "topology.delivery_limit=-1"}
-	return runProfile(t, s.call(short(set(append(usual, sets...)...)...)...), 0)
+	defaults := []string{"workers.fail.transient=0.2", "topology.delivery_limit=-1"}
+	return runProfile(t, s.call(short(set(append(defaults, sets...)...)...)...), 0)
 }
 
-// TestEveryStrategyBringsWhatFailedBack holds the account to be the same whichever way messages come back: by a copy in a queue, or by
-// the broker, which then counts the attempts and not the message.
+// TestRetryStrategies checks that the account is the same however messages return: as a copy
+// through a queue, or requeued by the broker, which then counts the attempts instead of the
+// message.
 //
-// RabbitMQ 4.3 counts a nacked message as given out and not as failed, so its delivery limit never ends what is nacked. That is why the workers reject
-// where the count matters.
-func TestEveryStrategyBringsWhatFailedBack(t *testing.T) {
+// RabbitMQ 4.3 counts a nacked message as acquired but not as failed, so its delivery limit never
+// applies to nacks. Workers therefore reject where the count matters.
+func TestRetryStrategies(t *testing.T) {
 	t.Parallel()
 	long(t)
 	s := sharedServers(t)
@@ -27,7 +28,8 @@ func TestEveryStrategyBringsWhatFailedBack(t *testing.T) {
 		nacked bool // or rejected
 		parked bool
 	}{
-		// An early ack loses nothing either, as long as nobody is killed: see TestAnEarlyAckLosesWhatAKilledWorkerHeld.
+		// An early ack loses nothing either, as long as nobody is killed: see
+		// TestWorkerProcesses_earlyAckLosesMessagesOnKill.
 		"four shards of each tier, acked by the broker": {sets: []string{"topology.shards=4", "workers.ack=auto"}, copied: true},
 		"classic queues, acked on delivery":             {sets: []string{"topology.queue_type=classic", atMostOnce, "workers.ack=on-delivery"}, copied: true},
 		"one queue for all delays, acked before the commit": {
@@ -42,7 +44,7 @@ func TestEveryStrategyBringsWhatFailedBack(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			r := failing(t, s, row.sets...)
+			r := runWithRetries(t, s, row.sets...)
 			m := r.Messages
 			if m.Lost+m.DuplicateEffects+m.MissingEffects != 0 || m.Applied+m.Parked != m.Offered || (m.Parked > 0) != row.parked {
 				t.Errorf("account %+v", m)
@@ -53,14 +55,14 @@ func TestEveryStrategyBringsWhatFailedBack(t *testing.T) {
 			if failed := m.ByDeliveryCount["0"] == m.Offered; !row.copied && (failed == row.nacked || m.ByAcquiredCount["1"] < 10 || m.ByAcquiredCount["0"] != m.Offered) {
 				t.Errorf("deliveries by delivery count %v, by acquired count %v", m.ByDeliveryCount, m.ByAcquiredCount)
 			}
-			s.nothingLeft(t, r.Run.ID)
+			s.checkCleanedUp(t, r.Run.ID)
 		})
 	}
 }
 
-// TestWhatADrainThatIsCutLeavesIsQueuedAndPending has half of the messages wait in the broker, which shows them to nobody, and effects in a row that the
-// relay has not come to.
-func TestWhatADrainThatIsCutLeavesIsQueuedAndPending(t *testing.T) {
+// Half of the messages wait in the broker's delayed retry, where they cannot be read, and some
+// effects are intent rows that the relay has not reached.
+func TestDrain_timeoutLeavesQueuedAndPending(t *testing.T) {
 	t.Parallel()
 	long(t)
 	s := sharedServers(t)
@@ -77,15 +79,15 @@ func TestWhatADrainThatIsCutLeavesIsQueuedAndPending(t *testing.T) {
 	r.finding(t, "held-by-broker")
 }
 
-// TestARetryThroughTheExchangeReachesTheNeighbour shows the fan-out leak in numbers.
-func TestARetryThroughTheExchangeReachesTheNeighbour(t *testing.T) {
+// TestRetry_viaExchangeLeaksToSubscriber shows the fan-out leak in numbers.
+func TestRetry_viaExchangeLeaksToSubscriber(t *testing.T) {
 	t.Parallel()
 	long(t)
 	s := sharedServers(t)
 	for via, leaks := range map[string]bool{"queue": false, "exchange": true} {
 		t.Run(via, func(t *testing.T) {
 			t.Parallel()
-			r := failing(t, s, "topology.subscriber=true", "topology.return_via="+via)
+			r := runWithRetries(t, s, "topology.subscriber=true", "topology.return_via="+via)
 			m, b := r.Messages, r.Subscriber
 			leaked := int64(0)
 			if leaks {
@@ -98,26 +100,26 @@ func TestARetryThroughTheExchangeReachesTheNeighbour(t *testing.T) {
 	}
 }
 
-// TestADeliveryLimitThatLeadsIntoATierLosesMessages is refused unless a profile declares the loss: the broker takes a message that
-// came round, from queue to tier to queue without a rejection, for one that would go round for ever, and drops it.
-func TestADeliveryLimitThatLeadsIntoATierLosesMessages(t *testing.T) {
+// This topology is refused unless the profile expects the loss. The broker treats a message that
+// goes from queue to tier to queue without a rejection as a dead-letter cycle, and drops it.
+func TestDeliveryLimit_intoRetryTierLosesMessages(t *testing.T) {
 	t.Parallel()
 	long(t)
 	s := sharedServers(t)
 	cycle := []string{"topology.delivery_limit_to=retry", "topology.delivery_limit=2", atMostOnce, "workers.fail={dies: 0.2}"}
-	m := failing(t, s, append(cycle, "expect.lost=1000")...).Messages
-	if m.Lost < 10 || m.Applied+m.Lost != m.Offered { // a fifth of 150, as it is drawn
+	m := runWithRetries(t, s, append(cycle, "expect.lost=1000")...).Messages
+	if m.Lost < 10 || m.Applied+m.Lost != m.Offered { // about a fifth of 150
 		t.Errorf("%d lost and %d applied of %d; want every message whose handler dies to be lost", m.Lost, m.Applied, m.Offered)
 	}
 }
 
-// TestWhatTheBrokerParksIsKnown has handlers die over one message in ten each time that it comes, until the broker takes it to the parking lot and tells
-// nobody. There it expires within the run.
-func TestWhatTheBrokerParksIsKnown(t *testing.T) {
+// Handlers die on every delivery of one message in ten, until the broker silently dead-letters it
+// to the parking lot, where it expires during the run.
+func TestDeliveryLimit_parkedMessagesAreCounted(t *testing.T) {
 	t.Parallel()
 	long(t)
 	s := sharedServers(t)
-	r := failing(t, s, "topology.delivery_limit=1", "topology.parking_retention=100ms", "workers.fail={dies: 0.1}", "inbox.strategy=transaction", "expect.parked=any")
+	r := runWithRetries(t, s, "topology.delivery_limit=1", "topology.parking_retention=100ms", "workers.fail={dies: 0.1}", "inbox.strategy=transaction", "expect.parked=any")
 	m := r.Messages
 	if gone := m.ParkedByReason["delivery-limit"]; gone == 0 || m.Lost != 0 || m.Expired == 0 || m.Parked+m.Expired != gone || m.Applied+gone != m.Offered {
 		t.Errorf("account %+v", m)

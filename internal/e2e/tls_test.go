@@ -20,31 +20,32 @@ type authority struct {
 	server          *tls.Config
 }
 
-// serverName is what the servers' certificate carries: a name that is not the address.
+// serverName is the name in the servers' certificate, which differs from their address.
 const serverName = "servers.test"
 
 func newAuthority(t *testing.T) authority {
 	t.Helper()
-	made := tlstest.New(t)
-	a := authority{file: made.File, server: made.Server(t, serverName, "localhost")}
+	created := tlstest.New(t)
+	a := authority{file: created.File, server: created.Server(t, serverName, "localhost")}
 	a.server.ClientAuth = tls.RequireAndVerifyClientCert
-	a.clientCert, a.key = made.Issue(t, "client")
+	a.clientCert, a.key = created.Issue(t, "client")
 	return a
 }
 
-// accept is the server's side of a connection that is TLS from its first byte.
+// accept performs the server handshake of an implicit TLS connection.
 func (a authority) accept(raw net.Conn) (net.Conn, error) {
 	conn := tls.Server(raw, a.server)
 	err := conn.Handshake()
 	if err != nil {
-		_, _ = io.Copy(io.Discard, raw) // until the client has gone: a connection that is closed first may take the reason from it
+		_, _ = io.Copy(io.Discard, raw) // closing first could hide the TLS alert from the client
 	}
 	return conn, err
 }
 
 var errNoTLS = errors.New("the client did not ask for TLS")
 
-// acceptPostgres answers PostgreSQL's SSLRequest (protocol 3.0, "SSLRequest": length 8, code 80877103) and goes on in TLS.
+// acceptPostgres answers PostgreSQL's SSLRequest (protocol 3.0, "SSLRequest": length 8, code
+// 80877103) and goes on in TLS.
 func (a authority) acceptPostgres(raw net.Conn) (net.Conn, error) {
 	var request [8]byte
 	if _, err := io.ReadFull(raw, request[:]); err != nil {
@@ -59,7 +60,7 @@ func (a authority) acceptPostgres(raw net.Conn) (net.Conn, error) {
 	return a.accept(raw)
 }
 
-// behindTLS returns the servers as they look behind proxies that end TLS before them.
+// behindTLS returns the servers behind TLS-terminating proxies.
 func (s shared) behindTLS(t *testing.T, a authority) shared {
 	t.Helper()
 	s.uri = strings.Replace(newProxy(t, s.uri, a.accept).uri, "amqp:", "amqps:", 1)
@@ -73,7 +74,7 @@ func (s shared) behindTLS(t *testing.T, a authority) shared {
 	return s
 }
 
-func TestTLSToAllServersWithAnOwnAuthorityAndClientCertificates(t *testing.T) {
+func TestTLS_privateCAAndClientCertificates(t *testing.T) {
 	t.Parallel()
 	long(t)
 	a := newAuthority(t)
@@ -84,10 +85,10 @@ func TestTLSToAllServersWithAnOwnAuthorityAndClientCertificates(t *testing.T) {
 	if r.noErrors(t); r.Messages.Applied != shortOffers {
 		t.Errorf("account %+v, want all applied", r.Messages)
 	}
-	plain.nothingLeft(t, r.Run.ID)
+	plain.checkCleanedUp(t, r.Run.ID)
 }
 
-func TestTLSThatCannotBeTrustedIsRefused(t *testing.T) {
+func TestTLS_rejectsUntrustedCertificates(t *testing.T) {
 	t.Parallel()
 	long(t)
 	a, other := newAuthority(t), newAuthority(t)

@@ -18,8 +18,9 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// TestTracesFollowMessagesToTheirEnd samples one message in ten, and looks for the others that must have a trace by name.
-func TestTracesFollowMessagesToTheirEnd(t *testing.T) {
+// One message in ten is sampled. The unsampled messages that the result names must also have a
+// trace.
+func TestTraces_coverMessageLifecycle(t *testing.T) {
 	t.Parallel()
 	long(t)
 	s := sharedServers(t)
@@ -46,26 +47,27 @@ func TestTracesFollowMessagesToTheirEnd(t *testing.T) {
 				} else if seq%10 == 0 {
 					sampled++
 				}
-				if has(spans, "wait in tier 50ms") && has(spans, "wait in tier 100ms") && tracetest.Text(spans[0], "spillway.end") == "applied" {
+				if hasSpan(spans, "wait in tier 50ms") && hasSpan(spans, "wait in tier 100ms") && tracetest.Text(spans[0], "spillway.end") == "applied" {
 					twoTiers++
 				}
 			}
 			if sampled != shortOffers/10 || twoTiers == 0 {
 				t.Errorf("%d messages were sampled, want %d; %d went through both tiers", sampled, shortOffers/10, twoTiers)
 			}
-			named(t, r, traces)
-			sameInTheParkingLot(t, s, r, traces)
+			checkExampleTraces(t, r, traces)
+			checkParkedTraceparents(t, s, r, traces)
 			s.discard(t, r.Run.ID)
 		})
 	}
 }
 
-func has(spans []*tracepb.Span, name string) bool {
+func hasSpan(spans []*tracepb.Span, name string) bool {
 	return slices.ContainsFunc(spans, func(s *tracepb.Span) bool { return s.Name == name })
 }
 
-// named looks for the traces that the result and the report name: some are of messages that nobody had sampled.
-func named(t *testing.T, r run, traces map[string][]*tracepb.Span) {
+// checkExampleTraces checks that the traces named in the result and the report were exported,
+// including some of unsampled messages.
+func checkExampleTraces(t *testing.T, r run, traces map[string][]*tracepb.Span) {
 	t.Helper()
 	page := must.Get(os.ReadFile(filepath.Join(r.dir, "report.html")))(t)
 	unsampled := map[string]int{}
@@ -82,10 +84,11 @@ func named(t *testing.T, r run, traces map[string][]*tracepb.Span) {
 	}
 }
 
-// sameInTheParkingLot compares the header of parked messages, which a service of somebody's own would go by, with their traces.
-func sameInTheParkingLot(t *testing.T, s shared, r run, traces map[string][]*tracepb.Span) {
+// checkParkedTraceparents compares the traceparent header of parked messages, which a user's
+// service would follow, with their traces.
+func checkParkedTraceparents(t *testing.T, s shared, r run, traces map[string][]*tracepb.Span) {
 	t.Helper()
-	var lying []struct {
+	var stored []struct {
 		Properties struct {
 			Headers struct {
 				Parent string `json:"traceparent"`
@@ -95,10 +98,10 @@ func sameInTheParkingLot(t *testing.T, s shared, r run, traces map[string][]*tra
 	vhost := rabbit.VhostOf(r.Run.ID)
 	awaitReady(t, s.channel(t, vhost), parkingLot, int(r.Messages.Parked))
 	answer := s.request(t, http.MethodPost, "/api/queues/"+vhost+"/"+parkingLot+"/get", map[string]any{"count": 100, "ackmode": "ack_requeue_true", "encoding": "auto"})
-	if err := json.Unmarshal(answer, &lying); err != nil || len(lying) == 0 {
+	if err := json.Unmarshal(answer, &stored); err != nil || len(stored) == 0 {
 		t.Fatalf("no parked messages: %v, %s", err, answer)
 	}
-	for _, m := range lying {
+	for _, m := range stored {
 		parent := m.Properties.Headers.Parent
 		if spans := traces[parent[3:35]]; len(spans) == 0 || hex.EncodeToString(spans[0].SpanId) != parent[36:52] {
 			t.Errorf("a parked message says %s, and has the trace %v", parent, spans)

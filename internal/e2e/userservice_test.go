@@ -12,9 +12,9 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// TestAServiceOfOnesOwnIsAccountedFor has an outage of the database that lasts longer than the first retry queue's delay.
-// The password is that of a broker to which nobody asks it to go, such as the one of init.
-func TestAServiceOfOnesOwnIsAccountedFor(t *testing.T) {
+// The database outage outlasts the first retry queue's delay. SPILLWAY_PASSWORD is set for another
+// broker, such as the one given to init, and must not be used.
+func TestService_accountsForEveryMessage(t *testing.T) {
 	t.Parallel()
 	to := tracetest.Start(t)
 	env := append(takeStack(t).env(), "SPILLWAY_PASSWORD=of-another")
@@ -58,8 +58,8 @@ func TestAServiceOfOnesOwnIsAccountedFor(t *testing.T) {
 	}
 }
 
-// TestANetworkIsBrokenForAServiceOfOnesOwn has TLS on the way, whose certificates have to fit the proxy's addresses.
-func TestANetworkIsBrokenForAServiceOfOnesOwn(t *testing.T) {
+// The connections use TLS, whose certificates must verify at the proxy's addresses.
+func TestService_networkFaultsOverTLS(t *testing.T) {
 	t.Parallel()
 	long(t)
 	a := newAuthority(t)
@@ -67,7 +67,7 @@ func TestANetworkIsBrokenForAServiceOfOnesOwn(t *testing.T) {
 	const address = "{{amqp}}?cacertfile={{amqp_cacertfile}}&certfile={{amqp_certfile}}&keyfile={{amqp_keyfile}}&server_name_indication={{amqp_server_name}}"
 	r := runProfile(t, call{env: s.env(), args: append(inventoryExample(t),
 		"--tls-ca", a.file, "--tls-cert", a.clientCert, "--tls-key", a.key, "--tls-server-name", serverName,
-		"-r", "50", "-z", "8s", // its messages take three ways that are encrypted
+		"-r", "50", "-z", "8s", // each message crosses three encrypted connections
 		"--set", `service.env={AMQP_URL: "`+address+`", DATABASE_URL: "{{postgres}}"}`, "--set", "network.database_delay=2ms",
 		"--set", "faults=[{kind: network.delay, from: 1s, for: 1s, delay: 50ms}, {kind: network.reset, target: database, from: 3s, for: 1s}, "+
 			"{kind: postgres.held-snapshot, from: 3s, for: 2s}, {kind: broker.close-connections, side: workers, from: 6s, for: 1s}]",
@@ -85,20 +85,20 @@ func TestANetworkIsBrokenForAServiceOfOnesOwn(t *testing.T) {
 	}
 }
 
-// TestDefectsOfAServiceAreFound plants one defect at a time that teams have had.
-func TestDefectsOfAServiceAreFound(t *testing.T) {
+// Each case plants one defect seen in production.
+func TestService_detectsDefects(t *testing.T) {
 	t.Parallel()
 	long(t)
 	for name, row := range map[string]struct {
-		habit   string
+		variant string
 		changes []change
 		args    []string
-		breaks  bool // a server
+		breaks  bool // injects server faults
 		exit    int
 		finding string
 	}{
 		"it acks before the commit": { // each of the kills that finds the database frozen loses what the handlers hold
-			habit: "acks-early", breaks: true,
+			variant: "acks-early", breaks: true,
 			args: set("faults=[{kind: postgres.freeze, from: 1s, for: 4s}, {kind: service.kill, from: 2s, for: 3s, times: 3}]"),
 			exit: 4, finding: "lost",
 		},
@@ -108,7 +108,7 @@ func TestDefectsOfAServiceAreFound(t *testing.T) {
 			exit:    4, finding: "duplicate-effects",
 		},
 		"it parks nothing": {
-			habit: "parks-nothing", changes: []change{badOrders}, args: slices.Concat([]string{"-z", "3s"}, set("faults=[]", "drain.timeout=5s")),
+			variant: "parks-nothing", changes: []change{badOrders}, args: slices.Concat([]string{"-z", "3s"}, set("faults=[]", "drain.timeout=5s")),
 			exit: 3, finding: "expectation",
 		},
 	} {
@@ -118,24 +118,25 @@ func TestDefectsOfAServiceAreFound(t *testing.T) {
 			env := s.env()
 			if row.breaks {
 				env = takeStack(t).env()
-				s = leaseFrom(t, env)
+				s = stackServers(t, env)
 			}
 			args := append(inventoryExample(t, row.changes...), row.args...)
-			r := runProfile(t, call{args: having(row.habit, args), env: env}, row.exit)
+			r := runProfile(t, call{args: withVariant(row.variant, args), env: env}, row.exit)
 			t.Log(r.finding(t, row.finding))
 			s.discard(t, r.Run.ID)
 		})
 	}
 }
 
-// TestARequeueLoopMissesTheAmplificationThreshold keeps the database stopped until the loop has turned often enough, on a machine of any speed.
-func TestARequeueLoopMissesTheAmplificationThreshold(t *testing.T) {
+// TestService_requeueLoopMissesAmplificationThreshold keeps the database stopped until the loop has
+// turned often enough, on a machine of any speed.
+func TestService_requeueLoopMissesAmplificationThreshold(t *testing.T) {
 	t.Parallel()
 	long(t)
 	env, dir := takeStack(t).env(), filepath.Join(t.TempDir(), "out")
 	args := slices.Concat(inventoryExample(t), []string{"-r", "15", "-z", endless, "-o", dir}, busy,
 		set("faults=[{kind: postgres.stop, from: 1s, for: 9m}]", "thresholds=[retry_storm.amplification<2]"))
-	p := start(t, call{args: having("requeues", args), env: env})
+	p := start(t, call{args: withVariant("requeues", args), env: env})
 	p.await(metricsLine)
 	eventually(t, "three redeliveries for each message", func() bool {
 		page := metricsPage(t, p)
@@ -145,15 +146,15 @@ func TestARequeueLoopMissesTheAmplificationThreshold(t *testing.T) {
 	p.signal(os.Interrupt)
 	r := readRun(t, p.wait(), dir, 3)
 	t.Log(r.finding(t, "threshold"))
-	leaseFrom(t, env).discard(t, r.Run.ID)
+	stackServers(t, env).discard(t, r.Run.ID)
 }
 
-// TestThePageOfAServiceLeadsToAVerdict does what docs/service.md says, with the example for the user's service: its queues are at a broker, and its program lies
-// in the folder from which spillway is called.
-func TestThePageOfAServiceLeadsToAVerdict(t *testing.T) {
+// The test follows docs/service.md with the example as the user's service: its queues exist on a
+// broker, and its binary is in spillway's working directory.
+func TestService_documentedWalkthrough(t *testing.T) {
 	t.Parallel()
 	long(t)
-	blocks := firstVerdict(t)
+	blocks := walkthroughBlocks(t)
 	example := filepath.Dir(inventoryExample(t, change{"definitions.json", `"routing_key": "order.created"`, `"routing_key": "order.*"`})[1])
 	s, vhost := sharedServers(t).vhost(t)
 	s.define(t, vhost, filepath.Join(example, "definitions.json"))
@@ -161,7 +162,7 @@ func TestThePageOfAServiceLeadsToAVerdict(t *testing.T) {
 	must.Do(t, os.Symlink(filepath.Join(example, "service"), filepath.Join(here, "inventory")))
 	write := call{dir: here, args: strings.Fields(strings.Replace(command(t, blocks, "init"), "amqp://localhost", s.uri, 1)), env: []string{"SPILLWAY_MANAGEMENT=" + s.management}}
 	if end := spillway(t, write); end.code != 0 {
-		t.Fatalf("exit %d: %s", end.code, end.said())
+		t.Fatalf("exit %d: %s", end.code, end.output())
 	}
 	load := filepath.Join(here, "load")
 	text := must.Get(os.ReadFile(filepath.Join(load, "spillway.yaml")))(t)
@@ -175,29 +176,29 @@ func TestThePageOfAServiceLeadsToAVerdict(t *testing.T) {
 	}
 	validate := call{dir: here, args: strings.Fields(command(t, blocks, "profile validate"))}
 	if missing := spillway(t, validate); missing.code != 2 || strings.Count(missing.stderr, "is required") != 1 {
-		t.Errorf("want the command named as missing: exit %d: %s", missing.code, missing.said())
+		t.Errorf("want the command named as missing: exit %d: %s", missing.code, missing.output())
 	}
 	if again := spillway(t, write); again.code != 2 || !strings.Contains(again.stderr, "already exists") {
-		t.Errorf("a second time: exit %d: %s", again.code, again.said())
+		t.Errorf("a second time: exit %d: %s", again.code, again.output())
 	}
 
 	schema := must.Get(os.ReadFile(filepath.Join(example, "schema.sql")))(t)
 	for name, text := range map[string]string{
-		"message.json": beginning(t, blocks, "{"), "spillway.yaml": beginning(t, blocks, "name: "), "schema.sql": string(schema),
+		"message.json": blockWithPrefix(t, blocks, "{"), "spillway.yaml": blockWithPrefix(t, blocks, "name: "), "schema.sql": string(schema),
 	} {
 		must.Do(t, os.WriteFile(filepath.Join(load, name), []byte(text), 0o600))
 	}
 	if end := spillway(t, validate); end.code != 0 {
-		t.Errorf("exit %d: %s", end.code, end.said())
+		t.Errorf("exit %d: %s", end.code, end.output())
 	}
 	r := runProfile(t, call{dir: here, args: append(strings.Fields(command(t, blocks, "run")), "-z", "2s"), env: sharedServers(t).env()}, 0)
-	if want := strings.Replace(strings.TrimSpace(beginning(t, blocks, "PASS ")), "3,000", "200", 1); !strings.Contains(r.stdout, want) {
+	if want := strings.Replace(strings.TrimSpace(blockWithPrefix(t, blocks, "PASS ")), "3,000", "200", 1); !strings.Contains(r.stdout, want) {
 		t.Errorf("it does not say %q:\n%s", want, r.stdout)
 	}
 }
 
-// firstVerdict returns the indented blocks of the section on init --uri.
-func firstVerdict(t *testing.T) (blocks []string) {
+// walkthroughBlocks returns the indented blocks of the section on init --uri.
+func walkthroughBlocks(t *testing.T) (blocks []string) {
 	t.Helper()
 	page := must.Get(os.ReadFile(filepath.Join(suite.repository, "docs", "service.md")))(t)
 	sections := strings.Split(string(page), "\n## ")
@@ -208,8 +209,8 @@ func firstVerdict(t *testing.T) (blocks []string) {
 	return blocks
 }
 
-// beginning returns the first block that begins with a text.
-func beginning(t *testing.T, blocks []string, with string) string {
+// blockWithPrefix returns the first block that begins with a text.
+func blockWithPrefix(t *testing.T, blocks []string, with string) string {
 	t.Helper()
 	i := slices.IndexFunc(blocks, func(b string) bool { return strings.HasPrefix(b, with) })
 	if i < 0 {
@@ -218,14 +219,14 @@ func beginning(t *testing.T, blocks []string, with string) string {
 	return blocks[i]
 }
 
-// command returns the first command line of a verb, without the program's name.
-func command(t *testing.T, blocks []string, verb string) string {
+// command returns the first command line with a subcommand, without the program's name.
+func command(t *testing.T, blocks []string, subcommand string) string {
 	t.Helper()
 	for _, line := range strings.Split(strings.Join(blocks, ""), "\n") {
-		if rest, is := strings.CutPrefix(line, "spillway "); is && strings.HasPrefix(rest, verb+" ") {
+		if rest, is := strings.CutPrefix(line, "spillway "); is && strings.HasPrefix(rest, subcommand+" ") {
 			return rest
 		}
 	}
-	t.Fatalf("the page has no command %q", verb)
+	t.Fatalf("the page has no command %q", subcommand)
 	return ""
 }

@@ -8,13 +8,14 @@ import (
 	"spillway/internal/result"
 )
 
-// short is a run of three quarters of a second with nothing wrong, and with no threshold of its own. What it draws is the same each time.
+// short returns the arguments of a seeded run of 750 ms, without faults or thresholds.
 func short(more ...string) []string {
 	plain := []string{"run", "steady", "-r", "200", "-z", "625ms"}
 	return slices.Concat(plain, set("load.warmup=125ms", "thresholds=[]", "seed=11"), fewQueues, busy, more)
 }
 
-// fewQueues are the flags of a run that needs no more than two delays of retries. Each queue costs the broker more than a hundred messages.
+// fewQueues limits a run to two retry queues. Each queue costs the broker more than 100 messages
+// do.
 var fewQueues = set("topology.tiers=[50ms, 100ms]", "topology.jitter=false")
 
 // set returns flags that set keys of the profile.
@@ -38,9 +39,9 @@ func TestVerdictsAndExitCodes(t *testing.T) {
 		args    []string
 		code    int
 		verdict result.Verdict
-		found   map[string]string // code of a finding by what its message names
+		found   map[string]string // finding code by substring of its message
 	}{
-		"a fault that left no mark tested nothing": { // the load goes on for so long that a late fault still finds some
+		"a fault that left no mark tested nothing": { // the load is long enough to overlap a late fault
 			short("-r", "30", "-z", "4s", "--set", `faults=[{kind: workers.fail, from: 0s, for: 500ms, fail: {transient: 1e-9}}]`),
 			5, result.Invalid, map[string]string{"workers.fail": "fault-without-mark"},
 		},
@@ -79,13 +80,13 @@ func TestVerdictsAndExitCodes(t *testing.T) {
 	}
 }
 
-// withoutDatabase leaves a broker alone in the environment.
+// withoutDatabase returns the environment with only the broker's addresses.
 func (s shared) withoutDatabase() []string {
 	return slices.DeleteFunc(s.env(), func(pair string) bool { return strings.HasPrefix(pair, "SPILLWAY_POSTGRES=") })
 }
 
-// TestARunWithoutADatabaseIsNeverAPass gives no database: one that the run asked for would be started, and named.
-func TestARunWithoutADatabaseIsNeverAPass(t *testing.T) {
+// No database is given: if the run needed one, it would start one and report it.
+func TestRun_invalidWithoutDatabase(t *testing.T) {
 	t.Parallel()
 	long(t)
 	s := sharedServers(t)
@@ -106,9 +107,9 @@ func TestARunWithoutADatabaseIsNeverAPass(t *testing.T) {
 	}
 }
 
-// TestAClosedLoadIsMarkedInItsResult offers on real servers and with a database: only the schedule is missing. Confirms take half a second, so that the two
-// windows, which are full at once, are not filled thousands of times.
-func TestAClosedLoadIsMarkedInItsResult(t *testing.T) {
+// The run has real servers and a database; only the schedule is missing. Confirms take 500 ms, so
+// that the two confirm windows, which fill immediately, are not refilled thousands of times.
+func TestRun_flagsClosedLoopLoad(t *testing.T) {
 	t.Parallel()
 	long(t)
 	s := sharedServers(t)
@@ -126,8 +127,7 @@ func TestAClosedLoadIsMarkedInItsResult(t *testing.T) {
 	}
 }
 
-// TestARunWithoutObserversSaysSoAndProvesNothing counts, and has no latency.
-func TestARunWithoutObserversSaysSoAndProvesNothing(t *testing.T) {
+func TestRun_notAuditedWithoutObservers(t *testing.T) {
 	t.Parallel()
 	long(t)
 	s := sharedServers(t)

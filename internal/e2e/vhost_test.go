@@ -30,7 +30,8 @@ setup: {definitions: definitions.json, sql: [schema.sql]}
 drain: {timeout: 60s}
 `
 
-// shapesRun returns the arguments that send 100 messages to a shape of testdata/shapes. The definitions have the work queue, and retry queues with a tier each.
+// shapesRun returns the arguments that send 100 messages to a shape of testdata/shapes. The
+// definitions have the work queue, and retry queues with a tier each.
 func shapesRun(t *testing.T, shape string, retryQueues int) []string {
 	t.Helper()
 	queues := []string{`{"name": "orders", "durable": true, "auto_delete": false, "arguments": {}}`}
@@ -50,10 +51,10 @@ func shapesRun(t *testing.T, shape string, retryQueues int) []string {
 	return []string{"run", filepath.Join(dir, "spillway.yaml"), "--keep=false"}
 }
 
-// fates is the part of an account that the shapes differ in.
-type fates struct{ applied, parked, queued, lost, notAudited int64 }
+// finalStates is the part of an account that the shapes differ in.
+type finalStates struct{ applied, parked, queued, lost, notAudited int64 }
 
-func TestAccountCoversTheVirtualHost(t *testing.T) {
+func TestAccount_coversVirtualHost(t *testing.T) {
 	t.Parallel()
 	const cutShort = "drain.timeout=4s"
 	for _, tt := range []struct {
@@ -61,25 +62,25 @@ func TestAccountCoversTheVirtualHost(t *testing.T) {
 		retryQueues int
 		sets        []string
 		exit        int
-		want        fates
+		want        finalStates
 		queues      string // the prefix of "name role" of every queue that has messages
 		unreadable  string // in the finding
 		drained     bool
 	}{
-		{shape: "error-queue", sets: []string{"thresholds=[messages.parked<=10]"}, want: fates{applied: 90, parked: 10}, queues: "errors parking", drained: true},
-		{shape: "delay-chain", sets: []string{cutShort}, exit: 3, want: fates{applied: 90, queued: 10}},
-		{shape: "long-delay", retryQueues: 28, sets: []string{cutShort}, exit: 3, want: fates{applied: 90, queued: 10}, queues: "retry.27 retry"},
-		{shape: "held", want: fates{applied: 100}, drained: true},
-		{shape: "two-inputs", sets: []string{cutShort, "message.routing_key=second"}, exit: 3, want: fates{queued: 100}, queues: "second work"},
-		{shape: "in-a-row", sets: []string{cutShort}, exit: 3, want: fates{applied: 90, queued: 10}, queues: "second work"},
-		{shape: "downstream", want: fates{applied: 100}, drained: true},
-		{shape: "events", exit: 4, want: fates{applied: 90, lost: 10}, drained: true},
-		{shape: "refusal-events", exit: 5, want: fates{applied: 90, notAudited: 10}, unreadable: `queue "events" has the ids of 10 handled and 10 unhandled`},
-		{shape: "subscriber", sets: []string{cutShort, "message.exchange=amq.direct"}, exit: 4, want: fates{applied: 10, lost: 90}},
-		{shape: "empty-exclusive", sets: []string{cutShort}, exit: 4, want: fates{applied: 90, lost: 10}},
-		{shape: "stream", sets: []string{cutShort}, exit: 5, want: fates{applied: 90, notAudited: 10}, unreadable: `queue "errors", which is a stream`},
-		{shape: "exclusive", sets: []string{cutShort}, exit: 5, want: fates{applied: 90, notAudited: 10}, unreadable: `queue "private", which was deleted`},
-		{shape: "auto-delete", sets: []string{cutShort}, exit: 5, want: fates{applied: 90, notAudited: 10}, unreadable: `queue "temporary", which was deleted`},
+		{shape: "error-queue", sets: []string{"thresholds=[messages.parked<=10]"}, want: finalStates{applied: 90, parked: 10}, queues: "errors parking", drained: true},
+		{shape: "delay-chain", sets: []string{cutShort}, exit: 3, want: finalStates{applied: 90, queued: 10}},
+		{shape: "long-delay", retryQueues: 28, sets: []string{cutShort}, exit: 3, want: finalStates{applied: 90, queued: 10}, queues: "retry.27 retry"},
+		{shape: "held", want: finalStates{applied: 100}, drained: true},
+		{shape: "two-inputs", sets: []string{cutShort, "message.routing_key=second"}, exit: 3, want: finalStates{queued: 100}, queues: "second work"},
+		{shape: "in-a-row", sets: []string{cutShort}, exit: 3, want: finalStates{applied: 90, queued: 10}, queues: "second work"},
+		{shape: "downstream", want: finalStates{applied: 100}, drained: true},
+		{shape: "events", exit: 4, want: finalStates{applied: 90, lost: 10}, drained: true},
+		{shape: "refusal-events", exit: 5, want: finalStates{applied: 90, notAudited: 10}, unreadable: `queue "events" has the ids of 10 handled and 10 unhandled`},
+		{shape: "subscriber", sets: []string{cutShort, "message.exchange=amq.direct"}, exit: 4, want: finalStates{applied: 10, lost: 90}},
+		{shape: "empty-exclusive", sets: []string{cutShort}, exit: 4, want: finalStates{applied: 90, lost: 10}},
+		{shape: "stream", sets: []string{cutShort}, exit: 5, want: finalStates{applied: 90, notAudited: 10}, unreadable: `queue "errors", which is a stream`},
+		{shape: "exclusive", sets: []string{cutShort}, exit: 5, want: finalStates{applied: 90, notAudited: 10}, unreadable: `queue "private", which was deleted`},
+		{shape: "auto-delete", sets: []string{cutShort}, exit: 5, want: finalStates{applied: 90, notAudited: 10}, unreadable: `queue "temporary", which was deleted`},
 	} {
 		t.Run(tt.shape, func(t *testing.T) {
 			t.Parallel()
@@ -88,18 +89,18 @@ func TestAccountCoversTheVirtualHost(t *testing.T) {
 			}
 			r := runProfile(t, sharedServers(t).call(append(shapesRun(t, tt.shape, tt.retryQueues), set(tt.sets...)...)...), tt.exit)
 			m := r.Messages
-			if got := (fates{m.Applied, m.Parked, m.QueuedAtEnd, m.Lost, m.NotAudited}); got != tt.want || m.Overlaps != 0 {
-				t.Errorf("account %+v with %d overlaps, want %+v and none\n%s", got, m.Overlaps, tt.want, r.said())
+			if got := (finalStates{m.Applied, m.Parked, m.QueuedAtEnd, m.Lost, m.NotAudited}); got != tt.want || m.Overlaps != 0 {
+				t.Errorf("account %+v with %d overlaps, want %+v and none\n%s", got, m.Overlaps, tt.want, r.output())
 			}
 			checkQueues(t, m.Queues, tt.queues, m.Parked+m.QueuedAtEnd)
 			if tt.unreadable != "" && !strings.Contains(r.finding(t, "account"), tt.unreadable) {
 				t.Errorf("%q is not in the finding: %s", tt.unreadable, r.finding(t, "account"))
 			}
 			if tt.drained && slices.ContainsFunc(r.Findings, func(f result.Finding) bool { return f.Code == "not-drained" }) {
-				t.Errorf("the drain timed out\n%s", r.said())
+				t.Errorf("the drain timed out\n%s", r.output())
 			}
-			if tt.shape == "error-queue" && strings.Contains(r.said(), "the queues are empty, but") {
-				t.Errorf("the drain did not find the parked messages\n%s", r.said())
+			if tt.shape == "error-queue" && strings.Contains(r.output(), "the queues are empty, but") {
+				t.Errorf("the drain did not find the parked messages\n%s", r.output())
 			}
 		})
 	}

@@ -22,13 +22,13 @@ func firstVerdictLine(r run) string {
 	return ""
 }
 
-func TestPassMeansThatTheWorkWasDone(t *testing.T) {
+func TestVerdict_passRequiresCompletedWork(t *testing.T) {
 	t.Parallel()
 	const accounted = "every one of 120 messages is accounted for"
 	unreadable := change{"order.json", `"sku"`, `"article"`}
 	const noEffects = "service.done.effects=select message_id, count(*) from reservations where false group by 1"
 	for name, row := range map[string]struct {
-		habit   string
+		variant string
 		changes []change
 		sets    []string
 		exit    int
@@ -45,10 +45,10 @@ func TestPassMeansThatTheWorkWasDone(t *testing.T) {
 			sets: []string{"load.bad=[{kind: bad-json, share: 1}]"}, line: "PASS  inventory: " + accounted + "; 120 parked",
 		},
 		"it acks late": {
-			habit: "acks-late", sets: []string{"service.env.PREFETCH=1000"}, line: "PASS  inventory: " + accounted + "; 0 parked",
+			variant: "acks-late", sets: []string{"service.env.PREFETCH=1000"}, line: "PASS  inventory: " + accounted + "; 0 parked",
 		},
 		"it never acks": {
-			habit: "never-acks", sets: []string{"service.env.PREFETCH=1000"},
+			variant: "never-acks", sets: []string{"service.env.PREFETCH=1000"},
 			exit: 3, line: "FAIL  inventory: 120 applied messages were never acked and returned to the work queue when the service stopped; " + accounted + "; 0 parked",
 		},
 		"it handles messages without an effect": {
@@ -64,7 +64,7 @@ func TestPassMeansThatTheWorkWasDone(t *testing.T) {
 			}
 			s := sharedServers(t)
 			args := slices.Concat(inventoryExample(t, row.changes...), []string{"-r", "120", "-z", "1s"}, set("faults=[]"), set(row.sets...))
-			r := runProfile(t, call{args: having(cmp.Or(row.habit, "none"), args), env: s.env()}, row.exit)
+			r := runProfile(t, call{args: withVariant(cmp.Or(row.variant, "none"), args), env: s.env()}, row.exit)
 			if got := firstVerdictLine(r); got != row.line {
 				t.Errorf("got  %s\nwant %s", got, row.line)
 			}
@@ -73,7 +73,7 @@ func TestPassMeansThatTheWorkWasDone(t *testing.T) {
 	}
 }
 
-func TestAMemberOnOtherServersEndsTheRunBeforeTheLoad(t *testing.T) {
+func TestLead_rejectsMemberOnOtherServers(t *testing.T) {
 	t.Parallel()
 	s := sharedServers(t)
 	refused := func(t *testing.T, role, variable, want string, args ...string) {
@@ -81,16 +81,16 @@ func TestAMemberOnOtherServersEndsTheRunBeforeTheLoad(t *testing.T) {
 		x := startLead(t, s, 1-workers, workers, short(args...)...)
 		member, lead := x.join(role, "stray", variable).wait(), x.lead.wait()
 		if lead.code != 6 || member.code != 6 || !strings.Contains(lead.stderr, want) {
-			t.Errorf("the lead ended with %d and the member with %d, want 6 and %q:\n%s%s", lead.code, member.code, want, lead.said(), member.said())
+			t.Errorf("the lead ended with %d and the member with %d, want 6 and %q:\n%s%s", lead.code, member.code, want, lead.output(), member.output())
 		}
-		s.nothingLeft(t, x.lead.said(`run (\S+):`))
+		s.checkCleanedUp(t, x.lead.capture(`run (\S+):`))
 	}
 	t.Run("another database", func(t *testing.T) {
 		refused(t, "work", "SPILLWAY_POSTGRES="+s.emptyDatabase(t).postgres, "stray: database: the run's schema is missing")
 	})
 	t.Run("another broker", func(t *testing.T) {
 		long(t)
-		other := "SPILLWAY_URI=" + leaseFrom(t, takeStack(t).env()).uri
+		other := "SPILLWAY_URI=" + stackServers(t, takeStack(t).env()).uri
 		refused(t, "load", other, "stray: broker: ")                                      // it lacks the virtual host
 		refused(t, "load", other, "stray: broker: ", set("topology.isolation=prefix")...) // it lacks the queue
 	})

@@ -13,7 +13,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// inProcesses returns the arguments of a short run whose two workers live in a process each.
+// inProcesses returns the arguments of a short run with two worker processes.
 func inProcesses(more ...string) []string {
 	return short(append([]string{
 		"--set", "workers.processes=2", "--set", "workers.concurrency=8", "--set", "inbox.strategy=transaction", "--set", "topology.delivery_limit=-1",
@@ -23,12 +23,11 @@ func inProcesses(more ...string) []string {
 // workerProcesses returns the children of a run.
 func workerProcesses(t *testing.T, pid int) []proc {
 	t.Helper()
-	return slices.DeleteFunc(below(t, pid), func(p proc) bool { return !strings.HasPrefix(p.arguments, "spillway worker") })
+	return slices.DeleteFunc(descendants(t, pid), func(p proc) bool { return !strings.HasPrefix(p.arguments, "spillway worker") })
 }
 
-// TestWorkersInProcessesOfTheirOwnTellAllThatOthersTell gives the password of the database in the environment alone: the address that reaches the
-// processes has none.
-func TestWorkersInProcessesOfTheirOwnTellAllThatOthersTell(t *testing.T) {
+// The database password is only in the environment: the URI that the processes receive has none.
+func TestWorkerProcesses_reportAllEvents(t *testing.T) {
 	t.Parallel()
 	long(t)
 	s := sharedServers(t)
@@ -49,11 +48,12 @@ func TestWorkersInProcessesOfTheirOwnTellAllThatOthersTell(t *testing.T) {
 	if p := r.Latency.Sojourn; p.Min <= 0 || p.Max > r.Phases[len(r.Phases)-1].EndSeconds {
 		t.Errorf("sojourn %+v: the processes' clocks do not agree", p)
 	}
-	s.nothingLeft(t, r.Run.ID)
+	s.checkCleanedUp(t, r.Run.ID)
 }
 
-// TestKilledWorkersAreReplacedAndLoseNothing kills both processes at each point, with time between for new ones to begin.
-func TestKilledWorkersAreReplacedAndLoseNothing(t *testing.T) {
+// TestWorkerProcesses_replacedAfterKill kills both processes at each point, with time between for
+// new ones to begin.
+func TestWorkerProcesses_replacedAfterKill(t *testing.T) {
 	t.Parallel()
 	long(t)
 	s := sharedServers(t)
@@ -74,10 +74,10 @@ func TestKilledWorkersAreReplacedAndLoseNothing(t *testing.T) {
 	if len(r.Faults) != 3 || m.DuplicateDeliveries < 4 {
 		t.Errorf("%d faults, %d duplicates absorbed, want one for each kill after a commit or a retry", len(r.Faults), m.DuplicateDeliveries)
 	}
-	s.nothingLeft(t, r.Run.ID)
+	s.checkCleanedUp(t, r.Run.ID)
 }
 
-func TestAnEarlyAckLosesWhatAKilledWorkerHeld(t *testing.T) {
+func TestWorkerProcesses_earlyAckLosesMessagesOnKill(t *testing.T) {
 	t.Parallel()
 	long(t)
 	s := sharedServers(t)
@@ -96,7 +96,7 @@ func TestAnEarlyAckLosesWhatAKilledWorkerHeld(t *testing.T) {
 	}
 }
 
-func TestAWorkerProcessThatDiesUnaskedMakesTheRunInvalid(t *testing.T) {
+func TestWorkerProcesses_unexpectedExitInvalidatesRun(t *testing.T) {
 	t.Parallel()
 	long(t)
 	s := sharedServers(t)
@@ -125,11 +125,11 @@ func TestAWorkerProcessThatDiesUnaskedMakesTheRunInvalid(t *testing.T) {
 	s.discard(t, r.Run.ID)
 }
 
-func TestAFrozenWorkerProcessTrapsMessagesUntilTheBrokerGivesItUp(t *testing.T) {
+func TestWorkerProcesses_frozenHoldsMessagesUntilTimeout(t *testing.T) {
 	t.Parallel()
 	long(t)
 	s := sharedServers(t)
-	takesLittle(t) // 30 messages a second
+	skipSlot(t) // 30 messages a second
 	r := runProfile(t, call{args: inProcesses("-r", "30", "-z", "12s", "--set", "workers.heartbeat=2s", "--set", "faults=[{kind: workers.freeze, from: 0s, for: 10s}]"), env: s.env()}, 0)
 	r.noErrors(t)
 	if m := r.Messages; m.Applied != m.Offered || m.Redelivered == 0 {
@@ -138,5 +138,5 @@ func TestAFrozenWorkerProcessTrapsMessagesUntilTheBrokerGivesItUp(t *testing.T) 
 	if age := r.OldestAge.Unsettled; age == nil || age.Max < 2 {
 		t.Errorf("oldest %+v, want the trapped messages to show", age)
 	}
-	s.nothingLeft(t, r.Run.ID)
+	s.checkCleanedUp(t, r.Run.ID)
 }

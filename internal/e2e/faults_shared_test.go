@@ -14,15 +14,15 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// harassed runs a profile with faults that need no server of their own, on the shared ones, and holds that each of them left the
-// marks of its row.
-func harassed(t *testing.T, text string) run {
+// runWithSharedFaults runs a profile whose faults are safe on the shared servers, and checks that
+// each fault reports only the evidence that its kind declares.
+func runWithSharedFaults(t *testing.T, text string) run {
 	t.Helper()
 	s := sharedServers(t)
 	stdin := "name: harassed\ntopology: {time_scale: 0.02, jitter: false}\n" + text
 	r := runProfile(t, call{args: []string{"run", "-"}, env: s.env(), stdin: stdin}, 0)
 	r.noErrors(t)
-	s.nothingLeft(t, r.Run.ID)
+	s.checkCleanedUp(t, r.Run.ID)
 	if r.Messages.DuplicateEffects+r.Messages.MissingEffects != 0 {
 		t.Errorf("account %+v", r.Messages)
 	}
@@ -41,11 +41,11 @@ func harassed(t *testing.T, text string) run {
 	return r
 }
 
-// TestADatabaseThatIsHeldUpLosesNothing has messages that come close together: one that comes alone finds the only connection idle.
-func TestADatabaseThatIsHeldUpLosesNothing(t *testing.T) {
+// Messages must arrive in bursts: a lone message would find the only connection idle.
+func TestFaults_databaseContentionLosesNothing(t *testing.T) {
 	t.Parallel()
 	long(t)
-	r := harassed(t, `load: {rate: 300, duration: 9s, warmup: 0s, arrivals: poisson, sku_draw: {hot_share: 0.2}}
+	r := runWithSharedFaults(t, `load: {rate: 300, duration: 9s, warmup: 0s, arrivals: poisson, sku_draw: {hot_share: 0.2}}
 faults:
   - {kind: postgres.pool-squeeze, from: 500ms, for: 1500ms}
   - {kind: postgres.held-snapshot, from: 3s, for: 1500ms}
@@ -64,10 +64,10 @@ faults:
 	}
 }
 
-func TestATopologyTakenApartLosesNothing(t *testing.T) {
+func TestFaults_brokenTopologyLosesNothing(t *testing.T) {
 	t.Parallel()
 	long(t)
-	r := harassed(t, `load: {rate: 100, duration: 10s, warmup: 0s, bad: [{kind: bad-json, share: 0.1}]}
+	r := runWithSharedFaults(t, `load: {rate: 100, duration: 10s, warmup: 0s, bad: [{kind: bad-json, share: 0.1}]}
 faults:
   - {kind: topology.binding-removed, from: 500ms, for: 1s}
   - {kind: topology.parking-unavailable, from: 3s, for: 1500ms}
@@ -88,11 +88,11 @@ expect: {confirmed_shortage: any}
 	}
 }
 
-// TestTiersWithoutAPolicyLoseWhatLiesInThem: it is the broker's way, so the profile declares it, and the account has to find it.
-func TestTiersWithoutAPolicyLoseWhatLiesInThem(t *testing.T) {
+// This loss is the broker's behaviour, so the profile expects it and the account must detect it.
+func TestFaults_removedPolicyLosesRetries(t *testing.T) {
 	t.Parallel()
 	long(t)
-	r := harassed(t, `load: {rate: 100, duration: 5s, warmup: 0s}
+	r := runWithSharedFaults(t, `load: {rate: 100, duration: 5s, warmup: 0s}
 workers: {fail: {transient: 0.5}} # there are always some in the tiers
 drain: {timeout: 8s}
 faults: [{kind: topology.policy-removed, from: 2s, for: 1s}]
@@ -107,11 +107,11 @@ expect: {lost: 500, queued: any, confirmed_shortage: any} # on a busy machine th
 	}
 }
 
-// TestANetworkThatIsSlowOrBreaksLosesNothing breaks the connections of the relays of events, too, and lets their claims be late.
-func TestANetworkThatIsSlowOrBreaksLosesNothing(t *testing.T) {
+// The faults also reset the event relays' connections and delay their claims.
+func TestFaults_badNetworkLosesNothing(t *testing.T) {
 	t.Parallel()
 	long(t)
-	r := harassed(t, `load: {rate: 100, duration: 14s, warmup: 0s}
+	r := runWithSharedFaults(t, `load: {rate: 100, duration: 14s, warmup: 0s}
 workers: {fail: {refused: 0.3}}
 inbox: {events: {batch: 16}}
 faults:
@@ -141,10 +141,10 @@ faults:
 	}
 }
 
-func TestAKilledBrokerKeepsWhatItConfirmed(t *testing.T) {
+func TestFaults_killedBrokerKeepsConfirmedMessages(t *testing.T) {
 	t.Parallel()
 	long(t)
-	r := broken(t, []string{"{kind: broker.kill, from: 1s, for: 1s}"})
+	r := runWithServerFaults(t, []string{"{kind: broker.kill, from: 1s, for: 1s}"})
 	if silent := r.evidence(t, "broker.kill", "silent_seconds"); silent < 1 {
 		t.Errorf("the broker was silent for %v s, want 1 and more", silent)
 	}
@@ -153,8 +153,8 @@ func TestAKilledBrokerKeepsWhatItConfirmed(t *testing.T) {
 	}
 }
 
-// TestWhatAKilledRunHasBrokenIsMendedByTheStacksSupervisor kills a run while the broker is frozen by it, for an hour.
-func TestWhatAKilledRunHasBrokenIsMendedByTheStacksSupervisor(t *testing.T) {
+// The run is killed during a one-hour freeze of the servers.
+func TestSupervisor_healsFaultsOfKilledRun(t *testing.T) {
 	t.Parallel()
 	long(t)
 	own := takeStack(t)
@@ -164,7 +164,7 @@ load: {rate: 100, duration: 2h}
 topology: {jitter: false}
 faults: [{kind: broker.freeze, from: 0s, for: 1h}, {kind: postgres.freeze, from: 0s, for: 1h}]
 `})
-	s := leaseFrom(t, env)
+	s := stackServers(t, env)
 	eventually(t, "two frozen servers", func() bool { return own.frozen(t) == 2 })
 	p.signal(syscall.SIGKILL)
 	p.wait()
@@ -175,32 +175,32 @@ faults: [{kind: broker.freeze, from: 0s, for: 1h}, {kind: postgres.freeze, from:
 	}
 }
 
-func TestADrillPassesAndLeavesNothing(t *testing.T) {
+func TestDrill_passesAndCleansUp(t *testing.T) {
 	t.Parallel()
 	env := takeStack(t).env()
 	end := spillway(t, call{args: append([]string{"drill", "poison", "-o", t.TempDir()}, set("load.duration=4s")...), env: env})
 	if end.code != 0 || !regexp.MustCompile(`(?im)^.*(poison.*\bpass|\bpass.*poison)`).MatchString(end.stdout) {
-		t.Errorf("exit %d, want 0 and a pass\n%s", end.code, end.said())
+		t.Errorf("exit %d, want 0 and a pass\n%s", end.code, end.output())
 	}
-	s := leaseFrom(t, env)
+	s := stackServers(t, env)
 	if left := append(s.vhosts(t), s.schemas(t, "spillway_")...); len(left) > 0 {
 		t.Errorf("left: %v", left)
 	}
 }
 
-// TestAKilledDrillLeavesNothing kills a drill while it holds the broker's alarm, over which nobody can publish. A run that is
-// killed leaves what it made for a look; after a drill there is nothing to look at.
-func TestAKilledDrillLeavesNothing(t *testing.T) {
+// The drill is killed during a memory alarm, which blocks all publishers. A killed run keeps its
+// resources for inspection, but a killed drill does not.
+func TestDrill_cleansUpWhenKilled(t *testing.T) {
 	t.Parallel()
 	env := takeStack(t).env()
-	s := leaseFrom(t, env)
+	s := stackServers(t, env)
 	held := set("load.duration="+endless, "faults.0.from=0s", "faults.0.for="+endless)
 	p := start(t, call{args: append([]string{"drill", "memory-alarm", "-o", t.TempDir()}, held...), env: env})
 	p.awaitOutput("fault: broker.memory-alarm started")
 	if len(s.vhosts(t))+len(s.schemas(t, "spillway_")) != 2 {
 		t.Fatal("the drill has not made a virtual host and a schema yet")
 	}
-	started := below(t, p.cmd.Process.Pid)
+	started := descendants(t, p.cmd.Process.Pid)
 	p.signal(syscall.SIGKILL)
 	p.wait()
 	eventually(t, "nothing left", func() bool {
@@ -208,7 +208,7 @@ func TestAKilledDrillLeavesNothing(t *testing.T) {
 	})
 }
 
-// vhosts returns those of runs.
+// vhosts returns the virtual hosts that runs created.
 func (s shared) vhosts(t *testing.T) []string {
 	t.Helper()
 	return must.Get(s.api(t).ListVhosts(t.Context(), rabbit.VhostPrefix))(t)

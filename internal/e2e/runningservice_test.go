@@ -22,13 +22,13 @@ import (
 
 const handledMessages = "service.done.sql=select message_id, processed_at from processed_messages where processed_at >= $1"
 
-// inUse are queues and a database that a service has had for long: with a parked message of
-// somebody else's.
+// inUse holds the existing queues and database of a running service, including one parked message
+// that is not the run's.
 type inUse struct {
 	shared
 	channel *amqp.Channel // on the virtual host
-	example string        // folder of the service
-	reader  string        // address of the database, for a user who may only read
+	example string        // directory of the service
+	reader  string        // database URI of a read-only user
 }
 
 func setUpInUse(t *testing.T) *inUse {
@@ -43,7 +43,7 @@ func setUpInUse(t *testing.T) *inUse {
 	return u
 }
 
-// define makes the queues of the example in a virtual host.
+// define declares the example's queues in a virtual host.
 func (s shared) define(t *testing.T, vhost, file string) *topology.Plan {
 	t.Helper()
 	text := must.Get(os.ReadFile(file))(t)
@@ -54,7 +54,7 @@ func (s shared) define(t *testing.T, vhost, file string) *topology.Plan {
 
 func (u *inUse) setUpDatabase(t *testing.T, name string) {
 	t.Helper()
-	reader, _ := u.role(t) // it can go when the database has gone
+	reader, _ := u.role(t) // dropped after the database
 	server, quoted := u.connect(t), pgx.Identifier{name}.Sanitize()
 	must.Get(server.Exec(t.Context(), "create database "+quoted))(t)
 	t.Cleanup(func() {
@@ -67,52 +67,52 @@ func (u *inUse) setUpDatabase(t *testing.T, name string) {
 	must.Get(u.connect(t).PgConn().Exec(t.Context(), text).ReadAll())(t)
 }
 
-// serve starts the service, as its owner does.
+// serve starts the service outside spillway.
 func (u *inUse) serve(t *testing.T) {
 	t.Helper()
 	cmd := exec.Command(filepath.Join(u.example, "service"))
 	cmd.Env = []string{"AMQP_URL=" + u.uri, "DATABASE_URL=" + u.postgres, "PREFETCH=16"}
 	must.Do(t, cmd.Start())
 	t.Cleanup(func() {
-		_ = cmd.Process.Kill() // it has nothing to lose
+		_ = cmd.Process.Kill()
 		_ = cmd.Wait()
 	})
 	eventually(t, "a consumer", func() bool { return depth(t, u.channel, "inventory.orders").Consumers > 0 })
 }
 
-func TestAServiceThatRunsAlreadyIsMeasuredAndLeftAlone(t *testing.T) {
+func TestRunningService_isMeasuredAndLeftIntact(t *testing.T) {
 	t.Parallel()
 	long(t)
 	u := setUpInUse(t)
 	broker := []string{"SPILLWAY_URI=" + u.uri, "SPILLWAY_MANAGEMENT=" + u.management}
 	dir := filepath.Join(t.TempDir(), "load")
 	if end := spillway(t, call{args: []string{"init", "--running", "--queue", "inventory.orders", dir}, env: broker}); end.code != 0 {
-		t.Fatalf("exit %d: %s", end.code, end.said())
+		t.Fatalf("exit %d: %s", end.code, end.output())
 	}
 	must.Do(t, os.Rename(filepath.Join(u.example, "order.json"), filepath.Join(dir, "message.json")))
 	args := []string{"run", filepath.Join(dir, "spillway.yaml"), "-r", "100", "-z", "3s", "--set", handledMessages}
-	whole := append(slices.Clone(broker), "SPILLWAY_POSTGRES="+u.reader)
-	u.refused(t, call{args: args, env: whole}, 6, `queue "inventory.orders" has no consumer; start the service first`)
+	fullEnv := append(slices.Clone(broker), "SPILLWAY_POSTGRES="+u.reader)
+	u.refused(t, call{args: args, env: fullEnv}, 6, `queue "inventory.orders" has no consumer; start the service first`)
 	u.serve(t)
 	must.Get(u.channel.QueueDeclare("mine", false, false, true, false, nil))(t)
-	u.refused(t, call{args: append(slices.Clone(args), "--set", "service.queue=mine"), env: whole}, 6, `queue "mine" is exclusive`)
-	u.refused(t, call{args: append(slices.Clone(args), "--set", "service.parking=none"), env: whole}, 6, `service.parking: there is no queue "none"`)
+	u.refused(t, call{args: append(slices.Clone(args), "--set", "service.queue=mine"), env: fullEnv}, 6, `queue "mine" is exclusive`)
+	u.refused(t, call{args: append(slices.Clone(args), "--set", "service.parking=none"), env: fullEnv}, 6, `service.parking: there is no queue "none"`)
 	u.refused(t, call{args: args}, 2, "give the broker that has inventory.orders with --uri")
 	u.refused(t, call{args: args, env: broker}, 2, "give its address with --postgres")
 
-	r := runProfile(t, call{args: append(slices.Clone(args), "--set", someParked), env: whole}, 0)
+	r := runProfile(t, call{args: append(slices.Clone(args), "--set", someParked), env: fullEnv}, 0)
 	r.noErrors(t)
 	m := r.Messages
 	if m.Applied+m.Parked != 300 || m.Parked < 40 || m.Parked > 110 || r.Latency.Sojourn == nil || r.Latency.Sojourn.Count != m.Applied {
 		t.Errorf("account %+v, want 300 applied or parked, the latter one in four", m)
 	}
 	awaitReady(t, u.channel, "inventory.orders.parking", int(m.Parked)+1)
-	if lying := int64(depth(t, u.channel, "inventory.orders.parking").Messages); lying != m.Parked+1 || r.Run.Kept {
-		t.Errorf("%d messages are parked, want the run's %d and one of others; kept %v", lying, m.Parked, r.Run.Kept)
+	if stored := int64(depth(t, u.channel, "inventory.orders.parking").Messages); stored != m.Parked+1 || r.Run.Kept {
+		t.Errorf("%d messages are parked, want the run's %d and one of others; kept %v", stored, m.Parked, r.Run.Kept)
 	}
 	major, minor, _ := rabbit.MajorMinor(r.Environment.Broker.Version)
-	looks := major > 4 || major == 4 && minor >= 3
-	if counted := slices.ContainsFunc(r.Findings, func(f result.Finding) bool { return f.Code == "not-read" }); counted == looks {
+	canPeek := major > 4 || major == 4 && minor >= 3
+	if counted := slices.ContainsFunc(r.Findings, func(f result.Finding) bool { return f.Code == "not-read" }); counted == canPeek {
 		t.Errorf("RabbitMQ %s: parked messages were only counted: %v", r.Environment.Broker.Version, counted)
 	}
 	_, command, _ := strings.Cut(r.finding(t, "left-behind"), "to remove them: spillway ")
@@ -120,16 +120,16 @@ func TestAServiceThatRunsAlreadyIsMeasuredAndLeftAlone(t *testing.T) {
 	password, _ := at.User.Password()
 	end := spillway(t, call{args: strings.Fields(command), env: []string{"SPILLWAY_PASSWORD=" + password}})
 	if want := fmt.Sprintf("%d of %d parked messages removed", m.Parked, m.Parked+1); end.code != 0 || !strings.Contains(end.stdout, want) {
-		t.Errorf("%s: exit %d, want %q: %s", command, end.code, want, end.said())
+		t.Errorf("%s: exit %d, want %q: %s", command, end.code, want, end.output())
 	}
 	eventually(t, "that of others to be back", func() bool { return depth(t, u.channel, "inventory.orders.parking").Messages == 1 })
 }
 
-// refused holds a call to an exit code and a sentence, before any load.
+// refused checks that a call fails before any load, with an exit code and a message.
 func (u *inUse) refused(t *testing.T, c call, code int, want string) {
 	t.Helper()
 	end := spillway(t, c)
 	if end.code != code || !strings.Contains(end.stderr, want) || strings.Contains(end.stderr, "ready after") {
-		t.Errorf("exit %d: %s\nwant %d: %s", end.code, end.said(), code, want)
+		t.Errorf("exit %d: %s\nwant %d: %s", end.code, end.output(), code, want)
 	}
 }

@@ -60,7 +60,7 @@ linters:
 
   # Considered and rejected:
   #   contextcheck    cleanup outlives its caller's context on purpose, and has its own timeout
-  #   err113          every error would need a sentinel, also those that no caller tells apart
+  #   err113          every error would need a sentinel, also those that no caller distinguishes
   #   exhaustive      a default branch says what happens to the rest; the zero value is invalid by design
   #   exhaustruct     the zero value of an options field means its default, and says so
   #   gochecknoglobals  tables, and bounds that Go has no constants for, look mutable to it; reassign watches writes
@@ -98,12 +98,12 @@ linters:
         - pattern: ^log\.(Fatal|Panic).*$
           msg: return an error
         - pattern: ^fmt\.Print.*$
-          msg: print to the writer that was handed in
+          msg: print to the writer that was passed in
 
     gocritic:
       enabled-tags: [diagnostic, performance]
       disabled-checks:
-        - filepathJoin # paths inside a Debian tree are written whole
+        - filepathJoin # paths inside a Debian tree are written in full
         - sloppyReassign # `if err = f()` where err is a named result
         - hugeParam # events and options travel by value on purpose: they are copied, never shared
         - rangeValCopy # the same
@@ -303,11 +303,10 @@ linters:
       - { linters: [gocritic], path: _test\.go$, text: stringXbytes } # texts print better when they differ
       - { linters: [thelper], path: ^internal/broker/brokertest/ } # its functions are tests, and no helpers
       - { linters: [thelper], source: 'func\(\w+ \*testing\.' } # a function literal is a case of its test, not a helper
-      - { linters: [paralleltest], path: ^internal/broker/producer_test\.go$ } # its inBubble calls t.Parallel
       # The second schema of dashboards is for Grafana 13 on; files for provisioning are read in the first by all versions.
       - { linters: [staticcheck], path: ^grafana/, text: "SA1019: .*Prefer using dashboardv2" }
       # Names: a list of problems is an error by its method, and Debian is a name.
-      - { linters: [errname], path: ^internal/profile/words\.go$, text: Problems }
+      - { linters: [errname], path: ^internal/profile/problem\.go$, text: Problems }
       - { linters: [staticcheck], path: ^internal/stack/, source: '"Debian ', text: ST1005 }
       - { linters: [unparam], path: ^internal/profile/field\.go$, text: above } # from and above are a pair
 

@@ -49,7 +49,7 @@ func TestWait_endsOnTimeoutOrCancel(t *testing.T) {
 		if broker.Wait(ctx, time.Hour) || time.Since(began) != time.Second {
 			t.Errorf("a wait that the context ended after 1s took %v", time.Since(began))
 		}
-		for range 100 { // both ready: the end of the context wins
+		for range 100 { // both ready: cancellation wins
 			if broker.Wait(ctx, 0) {
 				t.Fatal("a wait under an ended context reported true")
 			}

@@ -8,7 +8,7 @@ import (
 	"spillway/internal/envelope"
 )
 
-// table is the headers of a message.
+// table holds the headers of a message.
 type table map[string]string
 
 func (t table) Text(key, value string) { t[key] = value }
@@ -20,7 +20,7 @@ func FuzzForeignHeaderRoundTrip(f *testing.F) {
 		f.Add(text, text)
 	}
 	f.Fuzz(func(t *testing.T, key, value string) {
-		key = "their " + key // which none of spillway's begins with
+		key = "their " + key // none of spillway's headers has this prefix
 		want := table{key: value, "tenant": "a", broker.HeaderMessageID: "m-1"}
 		var d broker.Delivery
 		var r broker.HeaderReader

@@ -72,8 +72,8 @@ func TestProducer_closesGracefully(t *testing.T) {
 	})
 }
 
-// TestProducer_closeWhileDisconnected holds the stop of a run whose broker is away: Run must not go
-// on until it is back, nor a publish wait for it.
+// TestProducer_closeWhileDisconnected stops a run whose broker is unreachable: neither Run nor a
+// publish may wait for it to return.
 func TestProducer_closeWhileDisconnected(t *testing.T) {
 	t.Parallel()
 	for name, how := range map[string]func(*script){

@@ -180,7 +180,7 @@ func TestProducer_cancelledWaitSettlesNothing(t *testing.T) {
 	supervise(t, away, func(t *testing.T, p *supervised) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		// Two: one waits for the epoch, the other for its turn behind it.
+		// Two publishes: one waits for the epoch, and the other queues behind it.
 		results := make(chan error, 2)
 		for token := range uint64(2) {
 			go func() { results <- p.Publish(ctx, token, &broker.Message{}) }()

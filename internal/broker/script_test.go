@@ -16,8 +16,8 @@ import (
 
 var errRefused = errors.New("refused")
 
-// script is a driver that does what a test says; the real one has tests on a real broker. It serves
-// the supervision alone.
+// script is a fake driver that the test controls. It is only for testing supervision; real drivers
+// are tested against real brokers.
 type script struct {
 	opened chan *epoch // every epoch that was opened
 
@@ -62,7 +62,8 @@ func (s *script) OpenConsumer(context.Context, string, broker.ConsumerOptions) (
 	return nil, errRefused
 }
 
-// epoch confirms at once what it is given, unless it is told to keep it open, to refuse it or to block.
+// epoch confirms every publish immediately, unless it is set to leave it unsettled, refuse it or
+// block.
 type epoch struct {
 	window  int
 	settled func([]broker.Settlement)
@@ -72,8 +73,8 @@ type epoch struct {
 	keep    bool
 	refuse  bool
 	block   bool
-	writers int // inside Publish, now
-	most    int // inside Publish, at most
+	writers int // current number of callers inside Publish
+	most    int // maximum number of callers inside Publish
 	wrote   []uint64
 
 	once    sync.Once
@@ -93,7 +94,7 @@ func (e *epoch) Publish(ctx context.Context, token uint64, _ *broker.Message) er
 		e.writers--
 		e.mu.Unlock()
 	}()
-	time.Sleep(time.Millisecond) // on the bubble's clock: lets two writers meet if they can
+	time.Sleep(time.Millisecond) // on the synctest clock: gives two writers a chance to overlap
 	if block {
 		defer context.AfterFunc(ctx, e.Abort)()
 		<-e.done
@@ -113,7 +114,7 @@ func (e *epoch) Publish(ctx context.Context, token uint64, _ *broker.Message) er
 	return nil
 }
 
-// end settles what is open as Unknown, as the port demands, and then closes Done.
+// end settles unsettled publishes as Unknown, as the interface requires, and then closes Done.
 func (e *epoch) end() {
 	e.once.Do(func() {
 		e.mu.Lock()
@@ -128,7 +129,7 @@ func (e *epoch) end() {
 func (e *epoch) Done() <-chan struct{} { return e.done }
 func (e *epoch) Err() error            { return nil }
 
-// Abort does not block: the epoch is over a moment later.
+// Abort does not block: the epoch ends shortly afterwards.
 func (e *epoch) Abort() {
 	e.aborted.Store(true)
 	go func() {
@@ -149,7 +150,7 @@ func (e *epoch) set(change func(*epoch)) {
 	change(e)
 }
 
-// supervised is a producer that runs on a script, and what was settled.
+// supervised is a producer running on a script, with its settlements.
 type supervised struct {
 	*broker.Producer
 	script      *script
@@ -164,8 +165,8 @@ type supervised struct {
 
 var backoff = broker.Backoff{Min: 100 * time.Millisecond, Max: 800 * time.Millisecond}
 
-// supervise runs a producer in a bubble, and closes it after the test. before changes the script
-// first; nil does not.
+// supervise runs a producer in a synctest bubble, and closes it after the test. If before is not
+// nil, it configures the script first.
 func supervise(t *testing.T, before func(*script), test func(t *testing.T, p *supervised)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -196,7 +197,7 @@ func supervise(t *testing.T, before func(*script), test func(t *testing.T, p *su
 	})
 }
 
-// away is a script whose broker cannot be reached.
+// away makes a script's broker unreachable.
 func away(s *script) { s.away = true }
 
 func (p *supervised) note(batch []broker.Settlement) {
@@ -213,7 +214,7 @@ func (p *supervised) publish(t *testing.T, token uint64) {
 	must.Do(t, p.Publish(t.Context(), token, &broker.Message{}))
 }
 
-// publishing is a publish under way, and what it will return.
+// publishing is a publish in progress, and its eventual result.
 func (p *supervised) publishing(t *testing.T, token uint64) <-chan error {
 	t.Helper()
 	returned := make(chan error, 1)
@@ -221,7 +222,7 @@ func (p *supervised) publishing(t *testing.T, token uint64) <-chan error {
 	return returned
 }
 
-// want checks how publishes are settled, each once.
+// want checks the outcomes of publishes, and that each is settled once.
 func (p *supervised) want(t *testing.T, outcome broker.Outcome, tokens ...uint64) {
 	t.Helper()
 	for _, token := range tokens {

@@ -186,8 +186,8 @@ func metricLines(t *testing.T) (lines []string) {
 
 var findingRow = regexp.MustCompile("(?m)^\\| `([a-z-]+)` \\|")
 
-// findingLines lists the codes of docs/findings.md, which a test of package verdict holds to the
-// codes that the source emits.
+// findingLines lists the codes of docs/findings.md, which a test in package verdict compares with
+// the codes that the source emits.
 func findingLines(t *testing.T) (lines []string) {
 	t.Helper()
 	page := must.Get(os.ReadFile("../../docs/findings.md"))(t)

@@ -26,7 +26,7 @@ func TestFindField(t *testing.T) {
 	}
 }
 
-// FuzzFindField holds it to what IDPlace.Find reads.
+// FuzzFindField checks the result against IDPlace.Find.
 func FuzzFindField(f *testing.F) {
 	f.Add("/a", []byte(`{"a": "x"}`))
 	f.Add("/a/b", []byte(` {"a" : {"c":1,"b" :"\u00e4" }}`))

@@ -11,7 +11,7 @@ import (
 	"spillway/internal/envelope"
 )
 
-// entries is a table of a client library, written by Headers.
+// entries is a client library's header table, written by Headers.
 type entries map[string]any
 
 func (e entries) Text(key, value string)          { e[key] = value }
@@ -49,7 +49,7 @@ func TestHeaders_roundTrip(t *testing.T) {
 	}
 }
 
-// TestHeaders_writesAllFields sets every field: one that Write forgets is missed here.
+// TestHeaders_writesAllFields sets every field, so that it fails if Write omits one.
 func TestHeaders_writesAllFields(t *testing.T) {
 	t.Parallel()
 	h := full()
@@ -151,7 +151,7 @@ func TestCutRunes(t *testing.T) {
 	}
 }
 
-// FuzzParseHeaders reads a table whose values are of a type that the fuzzer picks for each header.
+// FuzzParseHeaders parses a table in which the fuzzer picks the type of each value.
 func FuzzParseHeaders(f *testing.F) {
 	f.Add("text", int64(7), uint8(0), uint8(1))
 	f.Add("\xff", int64(math.MaxInt64), uint8(3), uint8(9))

@@ -10,7 +10,7 @@ import (
 	"spillway/internal/envelope"
 )
 
-// moment is any instant with a fraction of a millisecond.
+// moment is an arbitrary instant with a fraction of a millisecond.
 var moment = time.Date(2026, 3, 4, 5, 6, 7, 891234567, time.UTC)
 
 func TestMessageID_roundTrips(t *testing.T) {
@@ -33,7 +33,7 @@ func TestMessageID_roundTrips(t *testing.T) {
 	}
 }
 
-// TestMessageID_knownValue holds the layout: ids in stored inboxes and results must stay readable.
+// TestMessageID_knownValue pins the layout: ids in stored inboxes and results must stay readable.
 func TestMessageID_knownValue(t *testing.T) {
 	t.Parallel()
 	got := envelope.Identity{Run: "r", Instance: 0xabc, Seq: 0x12_3456_789a}.MessageID(time.UnixMilli(0x0123_4567_89ab))
@@ -100,7 +100,7 @@ func TestParseMessageID_rejectsInvalidText(t *testing.T) {
 	}
 }
 
-// derived returns the id that an event of the type has, caused by a message.
+// derived returns the id of the event of the given type that a message causes.
 func derived(messageID, eventType string) string {
 	id, _ := envelope.ParseUUID(messageID)
 	return id.Derived(eventType).String()
@@ -146,7 +146,7 @@ func FuzzParseMessageID(f *testing.F) {
 		if instance < 0 || instance > envelope.MaxInstance || seq < 0 || seq > envelope.MaxSeq {
 			t.Fatalf("%q: instance %d, seq %d are out of range", id, instance, seq)
 		}
-		// What was read must be what an id of it says in the same places.
+		// Encoding the parsed values must reproduce the same parts of the id.
 		again := envelope.Identity{Instance: instance, Seq: seq}.MessageID(time.UnixMilli(0))
 		if again[15:18] != id[15:18] || again[26:] != id[26:] {
 			t.Fatalf("%q was read as instance %d, seq %d, whose id is %q", id, instance, seq, again)

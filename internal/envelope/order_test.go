@@ -43,7 +43,7 @@ func TestAppendJSON_padsToExactSize(t *testing.T) {
 	}
 }
 
-// TestAppendJSON_escapesStrings compares with encoding/json: both must read what this writes.
+// TestAppendJSON_escapesStrings compares with encoding/json: both decoders must read the output.
 func TestAppendJSON_escapesStrings(t *testing.T) {
 	t.Parallel()
 	for _, hostile := range []string{
@@ -68,8 +68,8 @@ func TestAppendJSON_escapesStrings(t *testing.T) {
 	}
 }
 
-// TestMinSize_fitsLongestBody takes the longest that a profile can ask for: ids are 36 bytes, the last
-// sequence has 13 digits, SKUs are numbered to a million and counts go to a million.
+// TestMinSize_fitsLongestBody uses the longest body that a profile allows: ids are 36 bytes, the
+// last sequence has 13 digits, and SKU numbers and counts go up to a million.
 func TestMinSize_fitsLongestBody(t *testing.T) {
 	t.Parallel()
 	number := fmt.Sprint(envelope.MaxSeq)

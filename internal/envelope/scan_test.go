@@ -30,7 +30,7 @@ func TestScan_readsOwnBodies(t *testing.T) {
 
 func TestScan_fallsBackOnOtherInput(t *testing.T) {
 	t.Parallel()
-	for name, change := range map[string][2]string{ // from what it is sure of
+	for name, change := range map[string][2]string{ // edits to a body that the fast path accepts
 		"an escape":                     {`req-1`, `re\u0071-1`},
 		"a byte outside ASCII":          {`req-1`, `räq-1`},
 		"another case":                  {`"producer"`, `"Producer"`},
@@ -80,7 +80,8 @@ func TestScan_parsesTimestampsLikeEncodingJSON(t *testing.T) {
 	}
 }
 
-// FuzzScan holds the shortcut against encoding/json: what it reads, that reads the same.
+// FuzzScan checks the fast path against encoding/json: both must decode the same from any input
+// that the fast path accepts.
 func FuzzScan(f *testing.F) {
 	f.Add(sample())
 	f.Add([]byte(` { "id" : "a" , "data":{ } ,"aggregate":{"version":12},"schema_version": 0 } `))
@@ -107,7 +108,7 @@ func BenchmarkDecode(b *testing.B) {
 	body := sample()
 	b.ReportAllocs()
 	for b.Loop() {
-		if _, err := Decode(body); err != nil { // package must would take longer than what is measured
+		if _, err := Decode(body); err != nil { // package must would cost more than the measured call
 			b.Fatal(err)
 		}
 	}

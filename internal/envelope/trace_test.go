@@ -43,8 +43,8 @@ func TestTrace_uniquePerMessageAndRun(t *testing.T) {
 	}
 }
 
-// TestTrace_ratioSamplingIsUniform samples as TraceIDRatioBased of OpenTelemetry for Go does, by
-// the last eight bytes.
+// TestTrace_ratioSamplingIsUniform samples by the last eight bytes, like TraceIDRatioBased in
+// OpenTelemetry for Go.
 func TestTrace_ratioSamplingIsUniform(t *testing.T) {
 	t.Parallel()
 	const n, ratio = 10_000, 1.0 / 16

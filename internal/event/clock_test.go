@@ -81,8 +81,8 @@ func TestClock_Restart(t *testing.T) {
 	})
 }
 
-// TestClock_keepsMonotonicReading anchors at a time that kept it: without, a stepped wall clock
-// would bend Now.
+// TestClock_keepsMonotonicReading anchors at a time with a monotonic reading. Without one, a step
+// of the wall clock would skew Now.
 func TestClock_keepsMonotonicReading(t *testing.T) {
 	t.Parallel()
 	start := event.NewClock().Start()
@@ -119,7 +119,7 @@ func TestDrift_ignoresStall(t *testing.T) {
 	})
 }
 
-// TestDrift_steadyClock holds that the machine's own two clocks are compared alike.
+// TestDrift_steadyClock checks that the machine's wall and monotonic clocks show no drift.
 func TestDrift_steadyClock(t *testing.T) {
 	t.Parallel()
 	if drift := event.NewClock().Drift(time.Now); drift.Abs() > 100*time.Millisecond {
@@ -154,7 +154,7 @@ func TestClock_Correct(t *testing.T) {
 	})
 }
 
-// TestJoinClock holds what ids and headers of messages are made of.
+// TestJoinClock checks the times that message ids and headers are built from.
 func TestJoinClock(t *testing.T) {
 	t.Parallel()
 	base := event.NewClock()

@@ -11,7 +11,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// holding is a fault that notes what is done with it.
+// holding is a fake fault that records its calls.
 func holding(calls *[]string, well func() error, releaseErr error) *fault.HeldFault {
 	return &fault.HeldFault{
 		Name: "h", Counts: func() []fault.Evidence { return []fault.Evidence{{Name: "m", Value: 1}} },

@@ -11,7 +11,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// echo serves lines back until the test is over, and returns its address.
+// echo starts a line echo server that runs until the test ends, and returns its address.
 func echo(t *testing.T) string {
 	t.Helper()
 	listener := must.Get(new(net.ListenConfig).Listen(t.Context(), "tcp4", "127.0.0.1:0"))(t)
@@ -56,7 +56,7 @@ func call(t *testing.T, l *fault.Link, address string) *caller {
 	return talk(t, conn, err)
 }
 
-// talk makes a caller of what dialling has returned.
+// talk wraps the result of a dial in a caller.
 func talk(t *testing.T, conn net.Conn, err error) *caller {
 	t.Helper()
 	must.Do(t, err)
@@ -64,7 +64,7 @@ func talk(t *testing.T, conn net.Conn, err error) *caller {
 	return &caller{conn, bufio.NewReader(conn)}
 }
 
-// ask sends a line of n bytes and returns how long the answer took.
+// ask sends a line of n bytes and returns the round-trip time.
 func (c *caller) ask(n int) (time.Duration, error) {
 	started := time.Now()
 	line := append(make([]byte, n-1), '\n')
@@ -75,7 +75,8 @@ func (c *caller) ask(n int) (time.Duration, error) {
 	return time.Since(started), err
 }
 
-// quick asks until an answer takes less than a bound: a busy machine may be slow by itself.
+// quick retries until a round trip is faster than a limit, since a busy machine adds delays of its
+// own.
 func (c *caller) quick(t *testing.T, n int, bound time.Duration) {
 	t.Helper()
 	for tries, took := 0, bound; took >= bound; tries++ {
@@ -184,7 +185,7 @@ func TestLink_countsExternalPackets(t *testing.T) {
 		t.Error("a connection was not reset")
 	}
 	release()
-	if more, _ := l.ExternalPackets(); more < packets+3 { // an answer that was late, with its question, and one that never came
+	if more, _ := l.ExternalPackets(); more < packets+3 { // a request with its late response, and a request without one
 		t.Errorf("%d packets, after %d before the troubles", more, packets)
 	}
 }

@@ -20,7 +20,7 @@ func TestRepeated_spreadsRounds(t *testing.T) {
 		five := func() []fault.Evidence { return []fault.Evidence{{Name: "reconnects", Value: 5}} }
 		c := &fault.Repeated{Times: 4, For: 8 * time.Second, Counts: five, Do: func(context.Context) (bool, error) {
 			at = append(at, time.Since(started))
-			return len(at) > 1, nil // nothing is known yet at first
+			return len(at) > 1, nil // the first round finds no target
 		}}
 		must.Do(t, errors.Join(c.Available(), c.Inject(t.Context())))
 		time.Sleep(8 * time.Second)
@@ -50,10 +50,10 @@ func TestRepeated_failsWithTooFewRounds(t *testing.T) {
 			asked := 0
 			c := &fault.Repeated{Times: 4, For: 8 * time.Second, Do: func(context.Context) (bool, error) {
 				asked++
-				return asked <= 2, nil // then there is nothing any more
+				return asked <= 2, nil // later rounds find no target
 			}}
 			must.Do(t, c.Inject(ctx))
-			time.Sleep(3 * time.Second) // two of the four
+			time.Sleep(3 * time.Second) // two of the four rounds
 			if row.cut {
 				stop()
 			}
@@ -64,8 +64,7 @@ func TestRepeated_failsWithTooFewRounds(t *testing.T) {
 	}
 }
 
-// TestRepeated_countsLateRound holds what a busy machine needs: the last round takes longer than
-// what is left of the window.
+// TestRepeated_countsLateRound covers a busy machine: the last round outlasts the window.
 func TestRepeated_countsLateRound(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -21,7 +21,7 @@ var (
 	errHeal   = errors.New("it would not mend")
 )
 
-// scripted is a fault that takes its time and remembers when it was called.
+// scripted is a slow fault that records when it was called.
 type scripted struct {
 	name               string
 	inject, heal       error
@@ -75,7 +75,7 @@ func (s *scripted) Evidence() []fault.Evidence {
 	return s.marks()
 }
 
-// stage is a timeline and what it announced.
+// stage is a timeline and the events that it emitted.
 type stage struct {
 	base     *event.Clock
 	timeline *fault.Timeline
@@ -84,7 +84,7 @@ type stage struct {
 	changes []string
 }
 
-// loadEnd is when the load of a stage is over: long after most faults.
+// loadEnd is when a stage's load ends: long after most faults.
 const loadEnd = 20 * sec
 
 func newStage(entries ...fault.Entry) *stage {
@@ -190,7 +190,8 @@ func TestTimeline_waitsForSameServer(t *testing.T) {
 	})
 }
 
-// TestTimeline_skipsFaultAfterLoad has one that heals right before the load's end, and one at the end.
+// TestTimeline_skipsFaultAfterLoad covers a fault that heals just before the load ends, and one
+// that heals exactly then.
 func TestTimeline_skipsFaultAfterLoad(t *testing.T) {
 	t.Parallel()
 	for healed, wanted := range map[time.Duration][]string{
@@ -253,7 +254,7 @@ func TestTimeline_skipsPendingFaultOnStop(t *testing.T) {
 	})
 }
 
-// TestTimeline_skipsAllAfterEarlyStop holds also for a fault whose time is over already.
+// TestTimeline_skipsAllAfterEarlyStop includes a fault that is already overdue.
 func TestTimeline_skipsAllAfterEarlyStop(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

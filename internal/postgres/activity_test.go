@@ -55,7 +55,7 @@ func TestSampler_restrictedRole(t *testing.T) {
 	holder := session(config(role, "own", ""), "begin; select pg_advisory_xact_lock(1)")
 	waiter := session(config(role, "own", "spillway-worker"), "select 1")
 	session(config(role, "own", ""), "select 1")             // idle
-	session(config(role, "own", "spillway-orders"), "begin") // no handler
+	session(config(role, "own", "spillway-orders"), "begin") // not a handler
 	locked := make(chan error, 1)
 	go func() { locked <- waiter("select pg_advisory_xact_lock(1)") }()
 	postgrestest.Eventually(t, "the role sees its own sessions", func() bool {

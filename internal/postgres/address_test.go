@@ -45,8 +45,8 @@ func TestAddressOf_includesLoginAndTLS(t *testing.T) {
 	}
 }
 
-// TestAddressOf_includesTLSFromEnvironment, since a service does not get our environment, and may
-// work in another folder.
+// TestAddressOf_includesTLSFromEnvironment matters because a service does not inherit our
+// environment, and may run in another directory.
 func TestAddressOf_includesTLSFromEnvironment(t *testing.T) {
 	file := tlstest.New(t).File
 	folder := filepath.Dir(file)
@@ -81,13 +81,13 @@ func TestOpen_tls(t *testing.T) {
 	})
 }
 
-// fakeTLSServer is fakeServer behind TLS, with a version that is taken. It returns the address
-// without parameters.
+// fakeTLSServer is fakeServer behind TLS, with a supported version. It returns the address without
+// parameters.
 func fakeTLSServer(t *testing.T, secure *tls.Config) string {
 	t.Helper()
 	l := listen(t)
 	serve(t, l, func(conn net.Conn) {
-		if _, err := pgproto3.NewBackend(conn, conn).ReceiveStartupMessage(); err != nil { // the request for TLS
+		if _, err := pgproto3.NewBackend(conn, conn).ReceiveStartupMessage(); err != nil { // the SSLRequest
 			_ = conn.Close()
 			return
 		}

@@ -15,7 +15,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// wantClass checks code and class of an error that a real server gave.
+// wantClass checks the code and class of an error from a real server.
 func wantClass(t *testing.T, err error, code string, class postgres.Class) {
 	t.Helper()
 	var state interface{ SQLState() string }
@@ -30,7 +30,7 @@ func wantClass(t *testing.T, err error, code string, class postgres.Class) {
 func TestClassify_serverErrors(t *testing.T) {
 	t.Parallel()
 	db := postgrestest.New(t, postgres.Settings{SKUs: 2, InitialStock: 10})
-	update(t, begin(t, db.Pool()), 1) // locked from now on
+	update(t, begin(t, db.Pool()), 1) // locked from here on
 	const insert = `insert into inbox (message_id, seq, instance) values ('00000000-0000-7000-8000-000000000001', 0, 0)`
 	for _, c := range []struct {
 		name, setup, sql, code string
@@ -70,9 +70,9 @@ func TestClassify_deadlock(t *testing.T) {
 	update(t, two, 1)
 	crossed := make(chan error, 1)
 	go func() { crossed <- tryUpdate(t.Context(), one, 1) }()
-	second := tryUpdate(t.Context(), two, 0) // the server ends one of the two, whichever it likes
+	second := tryUpdate(t.Context(), two, 0) // the server aborts either of the two
 	if second != nil {
-		_ = two.Rollback(t.Context()) // lets the other go on
+		_ = two.Rollback(t.Context()) // unblocks the other
 	}
 	if err := errors.Join(second, <-crossed); err == nil {
 		t.Fatal("neither transaction was ended")

@@ -23,19 +23,19 @@ func openAt(t *testing.T, uri string) *postgres.DB {
 	return postgrestest.Open(t, postgres.Config{URI: uri, MaxConns: 3})
 }
 
-// withoutDatabase opens the server, and sees to it that it has no database of the name, which no
-// other test has, before and after the test.
+// withoutDatabase connects to the server, and drops the named database before and after the test.
+// The name must be unique to the test.
 func withoutDatabase(t *testing.T, name string) *postgres.DB {
 	t.Helper()
 	server := openAt(t, postgrestest.URI(t))
-	must.Do(t, server.DropDatabase(t.Context(), name)) // of a test that was killed
+	must.Do(t, server.DropDatabase(t.Context(), name)) // left by a test that was killed
 	t.Cleanup(func() {
 		must.Do(t, server.DropDatabase(context.WithoutCancel(t.Context()), name))
 	})
 	return server
 }
 
-// ownDatabase makes a database with such a name, and opens it and the one beside it.
+// ownDatabase creates the named database, and opens both it and the server's existing one.
 func ownDatabase(t *testing.T, name string) (server, own *postgres.DB) {
 	t.Helper()
 	server = withoutDatabase(t, name)
@@ -69,7 +69,8 @@ func TestCreateDatabase_lifecycle(t *testing.T) {
 	}
 }
 
-// blockCreation locks the template, so that every CREATE DATABASE of the server waits until release.
+// blockCreation locks the template, so that every CREATE DATABASE on the server waits until
+// release.
 func blockCreation(t *testing.T, server *postgres.DB) (release func()) {
 	t.Helper()
 	tx := must.Get(server.Pool().Begin(t.Context()))(t)
@@ -82,7 +83,8 @@ func blockCreation(t *testing.T, server *postgres.DB) (release func()) {
 // sqlCreating reports whether a statement that creates the database $1 is running.
 const sqlCreating = `select exists (select from pg_stat_activity where state = 'active' and starts_with(query, 'create database "' || $1 || '"'))`
 
-// TestCreateDatabase_marksDespiteInterruption, since one without the mark would stay for ever.
+// TestCreateDatabase_marksDespiteInterruption matters because an unmarked database would never be
+// cleaned up.
 func TestCreateDatabase_marksDespiteInterruption(t *testing.T) {
 	t.Parallel()
 	const name = "spillway_test_interrupted"
@@ -102,7 +104,8 @@ func TestCreateDatabase_marksDespiteInterruption(t *testing.T) {
 	}
 }
 
-// TestDropDatabase_partlyDropped has the limit that PostgreSQL sets before it removes one.
+// TestDropDatabase_partlyDropped sets the connection limit of -2, as PostgreSQL does before it
+// drops a database.
 func TestDropDatabase_partlyDropped(t *testing.T) {
 	t.Parallel()
 	const name = "spillway_test_half"
@@ -118,8 +121,8 @@ func TestDropDatabase_partlyDropped(t *testing.T) {
 	}
 }
 
-// TestDropDatabase_creatorKilled cuts the connection, as the end of a process does, while the
-// server makes the database.
+// TestDropDatabase_creatorKilled cuts the connection, as a process exit does, while the server
+// creates the database.
 func TestDropDatabase_creatorKilled(t *testing.T) {
 	t.Parallel()
 	const name = "spillway_test_killed"
@@ -173,7 +176,7 @@ func TestInDatabase(t *testing.T) {
 	}
 }
 
-// write begins a transaction that has written something, as far as the server can tell.
+// write begins a transaction that the server regards as having written.
 func write(t *testing.T, db *postgres.DB) pgx.Tx {
 	t.Helper()
 	tx := begin(t, db.Pool())
@@ -194,13 +197,13 @@ func TestAwaitTransactions_ignoresOtherDatabases(t *testing.T) {
 	began := scan[time.Time](t, own, `select clock_timestamp()`)
 	ended := make(chan error, 1)
 	go func() { ended <- own.AwaitTransactions(ctx) }()
-	steps := map[int64]bool{} // of its looks, by when they began
+	steps := map[int64]bool{} // start times of the polls' statements
 	postgrestest.Eventually(t, "a transaction that is under way is looked at again", func() bool {
 		const last = `select coalesce(max(query_start), $1) from pg_stat_activity where datname = current_database() and query_start > $1 and query like $2`
 		steps[scan[time.Time](t, own, last, began, "%pg_prepared_xacts%").UnixMicro()] = true
-		return len(steps) > 4 // none, and the first look's three: to parse, to bind and to execute
+		return len(steps) > 4 // one for no statement, and three for the first poll: parse, bind and execute
 	})
-	write(t, own) // it began later, and lasts for the whole test, too
+	write(t, own) // it starts later, and also lasts for the whole test
 	must.Do(t, tx.Commit(t.Context()))
 	must.Do(t, <-ended)
 }

@@ -17,7 +17,7 @@ import (
 	"spillway/internal/testutil/porttest"
 )
 
-// withURI returns the test server's address after a change.
+// withURI returns the test server's address with a change applied.
 func withURI(t *testing.T, change func(*url.URL)) string {
 	t.Helper()
 	u := must.Get(url.Parse(postgrestest.URI(t)))(t)
@@ -25,8 +25,8 @@ func withURI(t *testing.T, change func(*url.URL)) string {
 	return u.String()
 }
 
-// wantRefusal opens by the address and checks that it fails as one sentence with the sentinel,
-// without the password.
+// wantRefusal checks that opening the address fails with the sentinel, in one sentence and without
+// the password.
 func wantRefusal(t *testing.T, uri string, sentinel error, words ...string) {
 	t.Helper()
 	db, err := postgres.Open(t.Context(), postgres.Config{URI: uri, ConnectTimeout: postgrestest.Timeout})
@@ -50,12 +50,12 @@ func wantRefusal(t *testing.T, uri string, sentinel error, words ...string) {
 func TestOpen_connectionRefused(t *testing.T) {
 	t.Parallel()
 	address := porttest.Closed(t)
-	wantRefusal(t, "postgres://u:hush@"+address+"/d", postgres.ErrUnreachable, address, "refused") // not that the time is over
+	wantRefusal(t, "postgres://u:hush@"+address+"/d", postgres.ErrUnreachable, address, "refused") // rather than a timeout
 }
 
 func TestOpen_timeout(t *testing.T) {
 	t.Parallel()
-	l := listen(t) // the kernel accepts, nobody answers
+	l := listen(t) // the kernel accepts, but nothing responds
 	_, err := postgres.Open(t.Context(), postgres.Config{
 		URI: "postgres://u@" + l.Addr().String() + "/d?sslmode=disable", ConnectTimeout: 50 * time.Millisecond,
 	})
@@ -76,7 +76,7 @@ func TestOpen_unknownDatabase(t *testing.T) {
 	wantRefusal(t, uri, postgres.ErrNoDatabase, `"spillway_nowhere"`, "create it")
 }
 
-// TestOpen_serverErrors holds the answers that a healthy server does not give.
+// TestOpen_serverErrors covers responses that a healthy server does not send.
 func TestOpen_serverErrors(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
@@ -105,7 +105,7 @@ func TestOpen_serverWithoutTLS(t *testing.T) {
 	t.Parallel()
 	l := listen(t)
 	serve(t, l, func(conn net.Conn) {
-		_, _ = pgproto3.NewBackend(conn, conn).ReceiveStartupMessage() // the request for TLS
+		_, _ = pgproto3.NewBackend(conn, conn).ReceiveStartupMessage() // the SSLRequest
 		_, _ = conn.Write([]byte("N"))
 		_ = conn.Close()
 	})
@@ -168,8 +168,8 @@ func refusal(code string) pgproto3.BackendMessage {
 	return &pgproto3.ErrorResponse{Severity: "FATAL", SeverityUnlocalized: "FATAL", Code: code, Message: "made up"}
 }
 
-// fakeServer answers each connection's startup with the message, and with a ready session unless it
-// is an error. It returns the address, and ends with the test.
+// fakeServer responds to each connection's startup with the message, followed by a ready session
+// unless it is an error. It returns the address, and stops when the test ends.
 func fakeServer(t *testing.T, answer pgproto3.BackendMessage) string {
 	t.Helper()
 	l := listen(t)
@@ -194,7 +194,7 @@ func serve(t *testing.T, l net.Listener, handle func(net.Conn)) {
 	t.Cleanup(func() { _ = l.Close(); <-done })
 }
 
-// greet plays one session until the client ends it.
+// greet serves one session until the client ends it.
 func greet(conn net.Conn, answer pgproto3.BackendMessage) {
 	defer func() { _ = conn.Close() }()
 	backend := pgproto3.NewBackend(conn, conn)
@@ -213,8 +213,8 @@ func greet(conn net.Conn, answer pgproto3.BackendMessage) {
 	receive(backend) // Terminate
 }
 
-// receive returns the client's next message, or nil when it is gone. It answers pings: a pool sends
-// one when connecting took over a second.
+// receive returns the client's next message, or nil once it has disconnected. It responds to pings:
+// a pool sends one when connecting took over a second.
 func receive(backend *pgproto3.Backend) pgproto3.FrontendMessage {
 	for backend.Flush() == nil {
 		message, err := backend.Receive()

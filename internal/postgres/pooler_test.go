@@ -12,9 +12,9 @@ import (
 	"spillway/internal/postgres/postgrestest"
 )
 
-// pooler plays what stands in between: its processes are not those that a client was told of, and
-// it takes few parameters at the start (pgbouncer refuses those that it does not keep track of).
-// Shared, it has one session for all.
+// pooler is a fake connection pooler: its backend PIDs differ from those reported to the client,
+// and it accepts few startup parameters (pgbouncer rejects those that it does not track). In shared
+// mode, all clients use one session.
 type pooler struct {
 	mu     sync.Mutex // guards path
 	path   string
@@ -71,7 +71,7 @@ func (p *pooler) greet(conn net.Conn) {
 	}
 }
 
-// answer takes every parameter for a search_path, and says what that is, or which process it is.
+// answer treats every parameter as a search_path, and responds with that path or the backend PID.
 func (p *pooler) answer(client *pgproto3.Backend, query string, parameters [][]byte) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -87,7 +87,7 @@ func TestProvision_rejectsMessagesOfOtherRun(t *testing.T) {
 	}
 }
 
-// prepared opens a database whose schema is there already.
+// prepared opens a database whose schema already exists.
 func prepared(t *testing.T) *postgres.DB {
 	t.Helper()
 	db := open(t, postgrestest.SchemaName())

@@ -13,10 +13,10 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// width is that of partitions, so great that no test begins in one and ends in the next.
+// width is the partition width, large enough that no test spans two partitions.
 const width = 1000 * time.Hour
 
-// claimAt puts one claim into the inbox whose id starts with the time.
+// claimAt inserts one inbox claim, whose id starts with the given time.
 func claimAt(t *testing.T, db *postgres.DB, seq int64, at time.Time) {
 	t.Helper()
 	exec(t, db, fmt.Sprintf(`insert into inbox (message_id, seq, instance) values ('%s', %d, 0)`, idAt(at, seq), seq))
@@ -27,7 +27,7 @@ func idAt(at time.Time, seq int64) string {
 	return fmt.Sprintf("%s-%s-7000-8000-%012x", ms[:8], ms[8:], seq)
 }
 
-// sequences returns what a stream of sequences gives, in order.
+// sequences collects a stream of sequence numbers, in order.
 func sequences(t *testing.T, read func(context.Context, func(int64) error) error) (seqs []int64) {
 	t.Helper()
 	err := read(t.Context(), func(seq int64) error {
@@ -63,9 +63,9 @@ func TestRollPartitions(t *testing.T) {
 	now := time.Now()
 	this := now.Truncate(width)
 	claimAt(t, db, 1, now)
-	claimAt(t, db, 2, this.Add(2*width)) // in the last but one of those ahead
-	claimAt(t, db, 3, this.Add(-width))  // in the rest: it comes too late for its own
-	claimAt(t, db, 4, this.Add(3*width)) // the last
+	claimAt(t, db, 2, this.Add(2*width)) // in the second to last partition ahead
+	claimAt(t, db, 3, this.Add(-width))  // in the default partition: too late for its own
+	claimAt(t, db, 4, this.Add(3*width)) // in the last partition
 	var gone []int64
 	roll := func(at time.Time, keep time.Duration) (int64, error) {
 		return db.RollPartitions(t.Context(), at, at.Add(-keep), width, func(seqs []int64) { gone = append(gone, seqs...) })
@@ -73,21 +73,21 @@ func TestRollPartitions(t *testing.T) {
 	if n, err := roll(now, width); err != nil || n != 0 {
 		t.Errorf("purged %d, %v; want nothing: every claim is fresh", n, err)
 	}
-	// All of the first partition is older than a width two widths after its end.
+	// Two widths on, the whole first partition is older than one width.
 	if n, err := roll(this.Add(2*width), width); err != nil || n != 2 || !slices.Equal(gone, []int64{1, 3}) {
 		t.Errorf("purged %d: %v, %v; want 1 with its partition and 3 by its claim's age", n, gone, err)
 	}
 	if got := sequences(t, db.Claims); !slices.Equal(got, []int64{2, 4}) {
 		t.Errorf("kept %v, want 2 and 4", got)
 	}
-	claimAt(t, db, 5, this.Add(5*width)) // ahead of the second roll
+	claimAt(t, db, 5, this.Add(5*width)) // in a partition that the second roll created ahead
 	claimAt(t, db, 6, now)               // its partition is gone
 	if got := sequences(t, db.Claims); !slices.Equal(got, []int64{2, 4, 5, 6}) {
 		t.Errorf("kept %v", got)
 	}
 }
 
-// When the database was away for long, claims have come for whose time there was no partition yet.
+// After a long database outage, there are claims for times that had no partition yet.
 func TestRollPartitions_continuesAfterLatePartition(t *testing.T) {
 	t.Parallel()
 	db := postgrestest.New(t, postgres.Settings{InboxPartition: width})

@@ -33,7 +33,7 @@ func TestStatistics_Since(t *testing.T) {
 func TestStats_countsWrites(t *testing.T) {
 	t.Parallel()
 	db := postgrestest.New(t, postgres.Settings{SKUs: 100, InitialStock: 5})
-	exec(t, db, `alter table stock set (autovacuum_enabled = false)`) // or dead tuples may be gone before they are seen
+	exec(t, db, `alter table stock set (autovacuum_enabled = false)`) // otherwise dead tuples may be removed before they are seen
 	before := stats(t, db)
 	const writes = 20
 	for range writes {
@@ -46,9 +46,9 @@ func TestStats_countsWrites(t *testing.T) {
 	postgrestest.Eventually(t, "dead tuples to be reported", func() bool { return stats(t, db).DeadTuples > 0 })
 }
 
-// A counter's row must find room in its own page, and no index must care, or every update pays for
-// an index entry. Each row is updated once: further rounds need the first versions pruned, which
-// other tests' open transactions prevent.
+// A counter's row must fit in its own page, and no index may cover the updated column, or every
+// update pays for an index entry. Each row is updated once: further rounds need the first versions
+// pruned, which other tests' open transactions prevent.
 func TestStock_updatesAreHOT(t *testing.T) {
 	t.Parallel()
 	const skus = 2000
@@ -72,7 +72,7 @@ func TestPoolStats_wait(t *testing.T) {
 	t.Parallel()
 	db := postgrestest.NewSized(t, postgres.Settings{}, 1)
 	before := db.PoolStats()
-	for hold := 10 * time.Millisecond; db.PoolStats().Waits == before.Waits && hold < postgrestest.Timeout; hold *= 2 { // again if we came too late to wait
+	for hold := 10 * time.Millisecond; db.PoolStats().Waits == before.Waits && hold < postgrestest.Timeout; hold *= 2 { // retry if the connection was released before anything waited
 		held := must.Get(postgres.Acquire(t.Context(), db.Pool()))(t)
 		if s := db.PoolStats(); s.Acquired != 1 || s.Idle != 0 || s.Max != 1 {
 			t.Errorf("pool is %+v with its one connection held", s)

@@ -62,8 +62,8 @@ func TestStream_callbackMayQuery(t *testing.T) {
 	}))
 }
 
-// fillOutbox writes six orders. The rows of 0, 1, 4 and 5 were written a minute ago, and 4 and 5
-// are marked sent later; 1 was tried in vain; order 5 has no row, and row 9 has no order.
+// fillOutbox writes six orders. Rows 0, 1 and 4 were written a minute ago; 3, 4 and 9 are marked
+// sent; 1 has two failed attempts; order 5 has no row, and row 9 has no order.
 const fillOutbox = `
 insert into orders (id, seq, instance, sku, count, placed_at) select gen_random_uuid(), i, 7, 'a', 1, now() from generate_series(0, 5) i;
 insert into outbox (id, seq, instance, type, routing_key, correlation_id, trace_parent, scheduled_at, body, created_at, tries, sent_at)

@@ -65,7 +65,7 @@ func TestDurationsAreWrittenWithoutZeroParts(t *testing.T) {
 	}
 }
 
-// FuzzParse holds that no text makes Parse panic, and that what it accepts survives being written out.
+// FuzzParse checks that Parse never panics, and that any accepted profile survives a round trip.
 func FuzzParse(f *testing.F) {
 	for _, seed := range []string{sound, full, "", "a: [", "name: 'x\n\nload: {a: {b: [c, {d: e}]}}", "? a\n: b", "- - - a", "a: |\n  b\n c", "\t", "a: &x *x", "--- !t\n%", "name: \"\\ud800\"", "{name: a, load: {rate: 1, duration: 1}, labels: {x: y}}"} {
 		f.Add([]byte(seed), "topology.tiers", "[1s,2s]")

@@ -10,20 +10,20 @@ import (
 	"spillway/internal/envelope"
 )
 
-// sound is the shortest profile without a problem. Tests append to it.
+// sound is the shortest valid profile. Tests append to it.
 const sound = "name: a\nload: {rate: 100, duration: 20s}\n"
 
-// ordered has events that can overtake each other, and sharded keeps them apart; the latter lacks
-// its workers.
+// ordered has events that can be reordered, and sharded adds the sharded policy but no workers
+// section.
 const (
 	ordered = "name: a\nload: {rate: 100, duration: 20s, aggregates: {versions: 3}}\n"
 	sharded = ordered + "order: {policy: sharded}\ntopology: {strategy: sleep}\n"
 )
 
-// owned has a service of the user's own; what follows is more keys of its messages.
+// owned has a user's service. Tests append further message keys.
 const owned = sound + "service: {queue: q, command: [x], done: {sql: s}}\nsetup: {definitions: d.json}\nmessage: {exchange: e, body: b.json, "
 
-// spoilt is the same with bad messages, which follow.
+// spoilt is the same with a list of bad messages, which tests complete.
 const spoilt = "name: a\nservice: {queue: q, command: [x], done: {sql: s}}\nsetup: {definitions: d.json}\nmessage: {exchange: e, body: b.json}\n" +
 	"load: {rate: 100, duration: 20s, bad: ["
 
@@ -46,7 +46,7 @@ func problemsOf(t *testing.T, text string, sets ...Set) Problems {
 	return problems
 }
 
-// refused wants each of some texts to be refused behind this beginning, in these words.
+// refused checks that each text, appended to beginning, is rejected with the expected words.
 func refused(t *testing.T, beginning string, want map[string]string) {
 	t.Helper()
 	for text, words := range want {
@@ -158,7 +158,7 @@ faults:
 	}
 }
 
-// mistakes has one row per kind of mistake: the profile, and words that its problem must hold.
+// mistakes has one row per kind of mistake: the profile, and words that its error must contain.
 func TestValuesAreTakenAsPeopleWriteThem(t *testing.T) {
 	t.Parallel()
 	const text = "name: a\nload: {rate: \"5\", duration: 1m 30 s, warmup: 90 s, size: 2 kB}\nworkers: {count: '3', breaker: {enabled: True}}\n"

@@ -9,8 +9,8 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// TestARecordedProfileHasTheDefaultsOfLaterKeys takes keys away, as a version would have written
-// the profile that did not have them yet.
+// TestARecordedProfileHasTheDefaultsOfLaterKeys removes keys, to simulate a profile written by a
+// version that predates them.
 func TestARecordedProfileHasTheDefaultsOfLaterKeys(t *testing.T) {
 	t.Parallel()
 	p, err := Parse(Source{Data: []byte(`

@@ -102,8 +102,8 @@ func TestTheFaultKindsAreKnownByName(t *testing.T) {
 	}
 }
 
-// TestTheTableOfFaultsIsTheCommittedOne holds docs/faults.md to the table, from which its middle is
-// made.
+// TestTheTableOfFaultsIsTheCommittedOne checks docs/faults.md against the table, from which its
+// middle part is generated.
 func TestTheTableOfFaultsIsTheCommittedOne(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join("..", "..", "docs", "faults.md")
@@ -124,12 +124,12 @@ func TestTheTableOfFaultsIsTheCommittedOne(t *testing.T) {
 	}
 }
 
-// tableOfFaults lists the faults, and after them what each count of their evidence means.
+// tableOfFaults lists the faults, followed by the meaning of each evidence count.
 func tableOfFaults() string {
 	var b strings.Builder
 	b.WriteString("| fault | what happens |\n|---|---|\n")
-	var counts []string               // in the order in which they are first used
-	meanings := map[string][]string{} // of a count; several where it depends on the fault
+	var counts []string               // in order of first use
+	meanings := map[string][]string{} // per count; several if the meaning depends on the fault
 	for _, k := range FaultKinds() {
 		fmt.Fprintf(&b, "| `%s` | %s |\n", k.Name, k.Doc)
 		for _, m := range k.Evidence {

@@ -203,7 +203,7 @@ p.yaml:8:5: thresholds.4: "cured" is not a retry storm outcome; want one of stab
 	}
 }
 
-// sample is a result of an outage with every kind of value in it.
+// sample is the result of an outage run, with every kind of value.
 func sample() *Result {
 	start := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	return &Result{

@@ -15,7 +15,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// seriesOf returns what a run with these seconds leaves.
+// seriesOf returns the series that a run with these seconds writes.
 func seriesOf(t *testing.T, rows ...Row) string {
 	t.Helper()
 	return golden.Written(t, func(to io.Writer) error {

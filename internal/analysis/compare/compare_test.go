@@ -16,7 +16,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// side makes n runs with a handler time of so many milliseconds.
+// side returns n runs with the given service time in milliseconds.
 func side(name string, n int, handler float64, seed uint64) Side {
 	return Side{Name: name, Runs: resulttest.Runs(n, handler, seed)}
 }
@@ -130,8 +130,8 @@ func TestAMachineThatSlowsDownIsTold(t *testing.T) {
 	}
 }
 
-// TestOnlyNeighboursSayHowMuchTheMachineStrays has a machine that changes by half at every third
-// pair, which is left out.
+// TestOnlyNeighboursSayHowMuchTheMachineStrays shifts the machine's timings by 50 % after every
+// third pair, which is excluded.
 func TestOnlyNeighboursSayHowMuchTheMachineStrays(t *testing.T) {
 	t.Parallel()
 	a, b := side("a", 18, 40, 1), side("b", 18, 40, 2)
@@ -220,7 +220,7 @@ func TestTheAnswerComesFirst(t *testing.T) {
 	}
 }
 
-// TestRunsOfSeveralMachinesAreNoLikeSides has both sides made partly on a larger machine.
+// TestRunsOfSeveralMachinesAreNoLikeSides has some runs of each side come from a larger machine.
 func TestRunsOfSeveralMachinesAreNoLikeSides(t *testing.T) {
 	t.Parallel()
 	a, b := side("a", 6, 40, 1), side("b", 6, 40, 2)
@@ -244,7 +244,7 @@ func TestLoadTakesRunsInOrderAndRefusesOtherVersions(t *testing.T) {
 		r.Run.Seed = uint64(i + 1)
 	}
 	resulttest.Write(t, dir, runs)
-	must.Do(t, os.Mkdir(filepath.Join(dir, "04"), 0o755)) // cut off before its result
+	must.Do(t, os.Mkdir(filepath.Join(dir, "04"), 0o755)) // interrupted before it wrote its result
 	all, err := Load(dir)
 	if err != nil || len(all.Runs) != 3 || all.Runs[0].Run.Seed != 1 || all.Runs[2].Run.Seed != 3 {
 		t.Fatalf("%d runs, %v", len(all.Runs), err)
@@ -261,7 +261,7 @@ func TestLoadTakesRunsInOrderAndRefusesOtherVersions(t *testing.T) {
 	}
 }
 
-// of returns the runs of a side with a profile, which take their arrivals from these files.
+// of returns the runs of a side with the given profile and replay files.
 func of(profile string, files ...result.Replay) []*result.Result {
 	return []*result.Result{{Profile: []byte(profile), Run: result.Run{Replays: files}}}
 }
@@ -288,7 +288,7 @@ func TestProfilesOfOtherVersionsDifferInWhatTheyMean(t *testing.T) {
 	}
 }
 
-// TestALaterKeyThatBothSidesHaveIsCompared reads what a later version has written on both sides.
+// TestALaterKeyThatBothSidesHaveIsCompared reads results that a later version wrote on both sides.
 func TestALaterKeyThatBothSidesHaveIsCompared(t *testing.T) {
 	t.Parallel()
 	a, b := of(`{"load": {"colour": "red"}}`), of(`{"load": {"colour": "blue"}}`)

@@ -15,10 +15,10 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// recorder stands for what makes runs: it writes results and notes their order.
+// recorder is a fake runner: it writes results and records their order.
 type recorder struct {
 	made     []string
-	verdicts map[string][]result.Verdict // by folder, one for each try; a pass when there is none left
+	verdicts map[string][]result.Verdict // by directory, one per attempt; a pass once they are used up
 	failAt   int
 }
 
@@ -72,8 +72,8 @@ func TestAKilledSeriesGoesOnWhereItWas(t *testing.T) {
 	}
 }
 
-// TestAFolderStaysThatOfItsProfileAfterAnUpdate has the profile as a later version writes it, with
-// a further key at its default.
+// TestAFolderStaysThatOfItsProfileAfterAnUpdate uses the profile as a later version writes it, with
+// an additional key at its default.
 func TestAFolderStaysThatOfItsProfileAfterAnUpdate(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

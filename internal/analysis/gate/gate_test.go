@@ -41,13 +41,13 @@ func judgedBy(t *testing.T, p Policy, was, now []*result.Result, paired bool) *R
 	return Judge(now[0].Run.Name, c, p, noon)
 }
 
-// loses makes a run one that broke a guarantee.
+// loses marks a run as having violated a guarantee.
 func loses(r *result.Result) {
 	r.Verdict, r.Run.ExitCode = result.Fail, 4
 	r.Findings = []result.Finding{{Severity: result.Warning, Message: "busy"}, {Severity: result.Error, Code: "lost", Message: "2 messages lost"}}
 }
 
-// surprise makes a run one whose account is not what its profile expects.
+// surprise marks a run as having an account that its profile does not expect.
 func surprise(r *result.Result) {
 	r.Verdict, r.Run.ExitCode = result.Fail, 3
 	r.Findings = []result.Finding{{Severity: result.Error, Code: result.CodeExpectation, Message: "parked is 900, expected exactly 0"}}
@@ -83,7 +83,7 @@ func TestAGateOfAServiceThatTellsNothingSaysWhatToSet(t *testing.T) {
 	}
 }
 
-// TestBenchstatReadsEveryRun reads the file as benchstat does, with the package that it does it with.
+// TestBenchstatReadsEveryRun parses the file with benchfmt, the package that benchstat uses.
 func TestBenchstatReadsEveryRun(t *testing.T) {
 	t.Parallel()
 	was, now := resulttest.Runs(10, 40, 1), resulttest.Runs(10, 44, 2)
@@ -122,7 +122,7 @@ func TestTheSameAgainPasses(t *testing.T) {
 	golden.Equal(t, "same.txt", golden.Written(t, judged(t, resulttest.Runs(10, 40, 1), resulttest.Runs(10, 40, 2), true).Text))
 }
 
-// slower makes the handlers of a run take so many times as long, as more work or a neighbour does.
+// slower multiplies a run's service time by a factor, as extra work or a noisy neighbour would.
 func slower(r *result.Result, times float64) {
 	r.Latency.Service.P50 *= times
 	*r.Rates.Applied /= times
@@ -131,8 +131,8 @@ func slower(r *result.Result, times float64) {
 func TestWhatTheGateSays(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
-		change func(was, now *result.Result, i int) // of each of ten pairs
-		apart  bool                                 // recorded runs, no pairs
+		change func(was, now *result.Result, i int) // applied to each of ten pairs
+		apart  bool                                 // recorded runs, unpaired
 		want   Status
 		says   string
 	}{
@@ -235,7 +235,7 @@ func TestWhatTheGateSays(t *testing.T) {
 		"recorded on the same machine before an update": {func(was, now *result.Result, _ int) {
 			was.Environment.Host.Kernel, now.Environment.Host.Kernel = "6.1.0-13", "6.1.0-15"
 			was.Environment.Host.MemoryBytes, now.Environment.Host.MemoryBytes = 8200<<20, 8190<<20
-			now.Process.GOMAXPROCS = 2 // which the older version did not tell
+			now.Process.GOMAXPROCS = 2 // the older version did not record it
 		}, true, Pass, "no worse"},
 		"recorded on a machine with half the memory": {func(was, now *result.Result, _ int) {
 			was.Environment.Host.MemoryBytes, now.Environment.Host.MemoryBytes = 4<<30, 8<<30
@@ -312,8 +312,8 @@ func TestWhatNeitherSideMeetsIsSaidToDecideNothing(t *testing.T) {
 	}
 }
 
-// ownService makes runs those of a service of the user's own, whose messages take so many
-// milliseconds from due to done. Where up has a +, a run took longer by a share, and else less.
+// ownService turns runs into runs of a user's service, with a median sojourn of wait milliseconds.
+// A run is slower by share where up has a +, and faster otherwise.
 func ownService(runs []*result.Result, wait, share float64, up string) []*result.Result {
 	for i, r := range runs {
 		r.Profile, r.Latency.Service, r.Rates.Applied = json.RawMessage(`{"name":"busy","service":{"queue":"orders"}}`), nil, result.Number(300)
@@ -328,7 +328,7 @@ func ownService(runs []*result.Result, wait, share float64, up string) []*result
 
 func TestAWaitIsWorseByAShareAndByATime(t *testing.T) {
 	t.Parallel()
-	const calm, apart = 0, 0.045 // neighbouring runs of a side differ by 9 %
+	const calm, apart = 0, 0.045 // consecutive runs of a side differ by 9 %
 	for name, row := range map[string]struct {
 		least          time.Duration
 		was, now, runs float64
@@ -404,7 +404,8 @@ func TestHistoryGrowsByARowAndKeepsItsColumns(t *testing.T) {
 	}
 }
 
-// TestAHistoryThatWasSavedElsewhereGrows adds a row to what editors and spreadsheets make of a history.
+// TestAHistoryThatWasSavedElsewhereGrows appends a row to history files as editors and spreadsheets
+// save them.
 func TestAHistoryThatWasSavedElsewhereGrows(t *testing.T) {
 	t.Parallel()
 	r := judged(t, resulttest.Runs(10, 40, 1), resulttest.Runs(10, 44, 2), true)
@@ -440,7 +441,7 @@ func TestCheckHistoryRejects(t *testing.T) {
 	const name = "latency_seconds.service.p50"
 	for variant, c := range map[string]struct {
 		text string
-		size int64 // to which the file is extended; 0 leaves it
+		size int64 // the file is extended to this size; 0 leaves it unchanged
 		want error
 	}{
 		"no header":                      {text: "a title\n1,2,3\n", want: ErrOtherColumns},
@@ -524,7 +525,7 @@ func TestNamesFromOutsideCannotDrawInAReport(t *testing.T) {
 	}
 }
 
-// TestAGateEndsWhenMorePairsWouldHardlyChangeIt looks at a gate after so many pairs.
+// TestAGateEndsWhenMorePairsWouldHardlyChangeIt checks a gate after a given number of pairs.
 func TestAGateEndsWhenMorePairsWouldHardlyChangeIt(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
@@ -542,7 +543,7 @@ func TestAGateEndsWhenMorePairsWouldHardlyChangeIt(t *testing.T) {
 		"a threshold that the candidate misses at last": {7, 40, func(now []*result.Result) { now[6].Thresholds[0].OK = false }, false, Pass},
 	} {
 		was, now := resulttest.Runs(row.pairs, 40, 3), resulttest.Runs(row.pairs, row.handler, 5)
-		for i, r := range slices.Concat(was, now) { // counts stray less than times
+		for i, r := range slices.Concat(was, now) { // counts vary less than timings
 			r.Inbox.WALBytesPerMessage, r.Process.CPUMicrosecondsPerMessage = result.Number(700+float64(i%5)), result.Number(310+float64(i%3))
 		}
 		if row.change != nil {

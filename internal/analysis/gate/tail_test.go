@@ -15,12 +15,12 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// storm is the tails of a run with one fault. A recovery below 0 is none.
+// storm is the tail metrics of a run with one fault. A negative recovery means no recovery.
 type storm struct{ p99, age, size, recovery float64 }
 
 var calmStorm = storm{p99: 1.1, age: 1.2, size: 50, recovery: 0.9}
 
-// stormRuns returns runs whose tails vary by a standard deviation of their logarithm.
+// stormRuns returns runs whose tail metrics have log-normal noise with the given sigma.
 func stormRuns(n int, s storm, sigma float64, seed uint64) []*result.Result {
 	source := rand.New(rand.NewPCG(seed, 7))
 	runs := resulttest.Runs(n, 40, seed)
@@ -59,7 +59,7 @@ func TestTails(t *testing.T) {
 		if r.Status != c.want || !strings.Contains(r.Headline(), c.says) {
 			t.Errorf("%s: %s\nwant %s: ...%s", name, r.Headline(), c.want, c.says)
 		}
-		must.Get(json.Marshal(r.Answer("")))(t) // no infinite number
+		must.Get(json.Marshal(r.Answer("")))(t) // fails on an infinite number
 	}
 }
 
@@ -123,8 +123,8 @@ func TestOwnCost_decidesOnlyIfAskedFor(t *testing.T) {
 	}
 }
 
-// Five misses against none in ten pairs have p = 0.033 or less. That fails one threshold, but is
-// chance among several.
+// Five misses against none in ten pairs give p = 0.033 or less. That fails a single threshold, but
+// is not significant among several.
 func TestThresholds_correctedForTheirNumber(t *testing.T) {
 	t.Parallel()
 	all := []string{"messages.retries_scheduled==0", "messages.parked==0", "messages.shed==0", "messages.nacked==0"}

@@ -19,7 +19,7 @@ func single(t *testing.T, sets ...string) *profile.Profile {
 	return settings(t, append([]string{"inbox.strategy=transaction", "workers.count=4", "workers.concurrency=1", "workers.prefetch=10", "workers.ack_batch=10"}, sets...)...)
 }
 
-// planSingle plans for such consumers from two calm runs. sets are given as with --set.
+// planSingle plans for those consumers from two calm runs. sets uses the syntax of --set.
 func planSingle(t *testing.T, req plan.Request, sets ...string) *plan.Plan {
 	t.Helper()
 	for _, set := range sets {
@@ -141,7 +141,7 @@ func TestMake_advisesOnlyWhatRuns(t *testing.T) {
 	if workers := number(t, made, "workers.count"); !made.Met || workers > 256 || *made.Connections > 80 || number(t, made, "workers.concurrency") != 2 {
 		t.Errorf("want at most 256 workers of 2 handlers, on a pool:\n%s", text(t, made))
 	}
-	single(t, made.Sets()...) // fails if a run refuses them
+	single(t, made.Sets()...) // fails if a run would reject them
 }
 
 func TestMake_missedHasAReason(t *testing.T) {
@@ -166,7 +166,7 @@ func TestMake_missedHasAReason(t *testing.T) {
 
 func TestMake_backlog(t *testing.T) {
 	t.Parallel()
-	const work = "workers.service.mean=195ms" // five messages a second for each worker
+	const work = "workers.service.mean=195ms" // five messages per second per worker
 	now := planSingle(t, plan.Request{Backlog: 180_000}, work)
 	if len(now.Drain) != 5 || now.Drain[0].Workers != 4 || number(t, now, "workers.count") != 4 {
 		t.Fatalf("want the measured workers and four doublings:\n%s", text(t, now))
@@ -174,7 +174,7 @@ func TestMake_backlog(t *testing.T) {
 	for _, row := range now.Drain {
 		near(t, "drain seconds", *row.Seconds, 180_000/(5*float64(row.Workers)), 0.03)
 	}
-	// 200/s for the backlog and 50/s of new messages, if 10 % slower.
+	// 200/s for the backlog plus 50/s of new messages, with a margin of 10 %.
 	within := planSingle(t, plan.Request{Backlog: 180_000, Rate: 50, Within: 15 * time.Minute}, work)
 	near(t, "workers", number(t, within, "workers.count"), 56, 0.03)
 	if !within.Met || within.Drain[0].Seconds != nil || *within.Pessimistic.DrainSeconds > 920 {
@@ -213,7 +213,7 @@ func TestCheck_theRunDecides(t *testing.T) {
 
 func TestPredict_saysWhatItCannotKnow(t *testing.T) {
 	t.Parallel()
-	for rate, unsure := range map[string]bool{"20": false, "39.5": true} { // of 40/s
+	for rate, unsure := range map[string]bool{"20": false, "39.5": true} { // the capacity is 40/s
 		p := single(t, "seed=1", "load.arrivals=constant", "load.duration=30s", "workers.service.mean=95ms", "load.rate="+rate)
 		for _, m := range must.Get(plan.Predict(p, from(t, single(t), "one"), plan.FinalEvents))(t).Measures() {
 			if m.Path == "latency_seconds.sojourn.p50" && (m.Unsure != "") != unsure {
@@ -223,7 +223,7 @@ func TestPredict_saysWhatItCannotKnow(t *testing.T) {
 	}
 }
 
-// A run is invalid with fewer than 100 confirms, whatever --verify-for says.
+// A run with fewer than 100 confirms is invalid, regardless of --verify-for.
 func TestCheck_smallBacklog(t *testing.T) {
 	t.Parallel()
 	p, drain := single(t), 6000.0

@@ -15,8 +15,8 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// TestAPlanSaysWhatARunShows holds what is told of a measure, be it a number or two ends, to other
-// runs.
+// TestAPlanSaysWhatARunShows checks each predicted measure, a number or a range, against
+// independent runs.
 func TestAPlanSaysWhatARunShows(t *testing.T) {
 	t.Parallel()
 	const stopped = "faults=[{kind: postgres.stop, from: 5s, for: 8s}]"
@@ -54,7 +54,7 @@ func TestAPlanSaysWhatARunShows(t *testing.T) {
 	}
 }
 
-// otherRuns are none of those that a prediction is made of.
+// otherRuns returns runs that the prediction is not based on.
 func otherRuns(t *testing.T, p *profile.Profile, c *plan.Calibration) (runs []*result.Result) {
 	t.Helper()
 	for turn := range 40 {
@@ -64,7 +64,8 @@ func otherRuns(t *testing.T, p *profile.Profile, c *plan.Calibration) (runs []*r
 	return runs
 }
 
-// unlike counts the runs that are not as told: within 15 % of a number, or between two ends.
+// unlike counts the runs that miss the prediction: more than 15 % from a number, or outside a
+// range.
 func unlike(runs []*result.Result, path string, m plan.Measure, known bool) (wrong int) {
 	from, to := m.Range()
 	if from == to {
@@ -94,7 +95,8 @@ func TestAMeasureIsToldAsOneNumberOrTwoEnds(t *testing.T) {
 	}
 }
 
-// TestChanceIsNamed asks for a bound in the middle of where chance moves the oldest message.
+// TestChanceIsNamed sets a limit in the middle of the range over which the oldest age varies by
+// chance.
 func TestChanceIsNamed(t *testing.T) {
 	t.Parallel()
 	p := settings(t, "workers.concurrency=8")
@@ -112,7 +114,7 @@ func TestChanceIsNamed(t *testing.T) {
 	}
 }
 
-// TestStallsAreFoundInTheLogsOfARun has servers that stood still for 100 ms in one of two intervals.
+// TestStallsAreFoundInTheLogsOfARun uses servers that stalled for 100 ms in one of two intervals.
 func TestStallsAreFoundInTheLogsOfARun(t *testing.T) {
 	t.Parallel()
 	for name, usual := range map[string]time.Duration{"acceptance": 2 * time.Millisecond, "service": 4500 * time.Microsecond} { // see measured
@@ -149,7 +151,7 @@ func TestStallsAreFoundInTheLogsOfARun(t *testing.T) {
 	}
 }
 
-// TestStallsAreNotCountedTwice has servers that were seen to do 300/s, stalls and all.
+// TestStallsAreNotCountedTwice uses servers with a measured throughput of 300/s, stalls included.
 func TestStallsAreNotCountedTwice(t *testing.T) {
 	t.Parallel()
 	p := settings(t, "load.rate=400", "workers.concurrency=8")
@@ -159,7 +161,7 @@ func TestStallsAreNotCountedTwice(t *testing.T) {
 	near(t, "effects per second", *f.Result.Rates.Applied, 300, 0.1)
 }
 
-// keepTimes writes two intervals of such times into the folder of a run.
+// keepTimes writes two intervals of latencies to a run directory. The first has a 100 ms stall.
 func keepTimes(t *testing.T, r *result.Result, name string, usual time.Duration) {
 	t.Helper()
 	dir, start := filepath.Join(r.Dir, result.DirLatency), time.Unix(1_800_000_000, 0)

@@ -12,8 +12,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// serviceRun returns a run in which instances of a user's service were offered a rate, and handled
-// another.
+// serviceRun returns a run of a user's service with the given offered and handled rates.
 func serviceRun(t *testing.T, count int, offered, handled float64, sets ...profile.Set) plan.Run {
 	t.Helper()
 	text := fmt.Sprintf(`{name: mine, load: {rate: %v, duration: 10s, arrivals: poisson}, message: {exchange: orders, body: order.json},

@@ -24,7 +24,7 @@ import (
 	"spillway/profiles"
 )
 
-// settings returns the profile steady, whose handlers wait for a batch, with changes.
+// settings returns the built-in profile steady with overrides. Its handlers wait for a batch.
 func settings(t *testing.T, sets ...string) *profile.Profile {
 	t.Helper()
 	source := must.Get(profiles.Resolve("steady"))(t)
@@ -54,7 +54,7 @@ func calibrated(t *testing.T, runs ...plan.Run) *plan.Calibration {
 	return must.Get(plan.Calibrate(runs))(t)
 }
 
-// from calibrates by calm runs of a profile.
+// from returns a calibration from calm runs of a profile.
 func from(t *testing.T, p *profile.Profile, ids ...string) *plan.Calibration {
 	t.Helper()
 	runs := make([]plan.Run, len(ids))
@@ -64,7 +64,7 @@ func from(t *testing.T, p *profile.Profile, ids ...string) *plan.Calibration {
 	return calibrated(t, runs...)
 }
 
-// planned makes a plan, for one broker with one queue if nothing else is asked.
+// planned builds a plan, by default for one broker with one queue.
 func planned(t *testing.T, req plan.Request, p *profile.Profile, c *plan.Calibration) *plan.Plan {
 	t.Helper()
 	req.Stacks, req.Queues = max(1, req.Stacks), max(1, req.Queues)
@@ -89,7 +89,7 @@ func near(t *testing.T, what string, got, want, share float64) {
 	}
 }
 
-// The plan that the documentation shows: text and JSON are goldens.
+// This is the plan that the documentation shows. Its text and JSON are golden files.
 func TestAPlanForAnOutage(t *testing.T) {
 	t.Parallel()
 	p := settings(t, "workers.concurrency=8", "workers.prefetch=50", "workers.ack_batch=16")
@@ -98,7 +98,7 @@ func TestAPlanForAnOutage(t *testing.T) {
 	made := planned(t, plan.Request{
 		Rate: 8000, Size: 2000, Outage: 10 * time.Minute, SLOs: slo(t, "oldest_age_seconds.unsettled.max<15m"), Disk: 50e9,
 	}, p, c)
-	if runtime.GOARCH == "amd64" { // the same seed gives the same answer on one architecture
+	if runtime.GOARCH == "amd64" { // the same seed gives the same result on one architecture
 		golden.Equal(t, "outage.txt", text(t, made))
 		golden.Equal(t, "outage.json", golden.Written(t, func(w io.Writer) error {
 			e := json.NewEncoder(w)
@@ -113,8 +113,8 @@ func TestAPlanForAnOutage(t *testing.T) {
 	}
 }
 
-// TestDocsShowARecordedAnswer holds the example of docs/plan.md to the golden file. The page leaves
-// lines out, and changes none.
+// TestDocsShowARecordedAnswer checks the example in docs/plan.md against the golden file. The page
+// may omit lines, but not change them.
 func TestDocsShowARecordedAnswer(t *testing.T) {
 	t.Parallel()
 	page, answer := must.Get(os.ReadFile("../../../docs/plan.md"))(t), must.Get(os.ReadFile("testdata/outage.txt"))(t)
@@ -142,8 +142,8 @@ func TestABreakerNeedsNoTiers(t *testing.T) {
 	if !made.Met || *made.Simulated.DrainSeconds > 30 {
 		t.Errorf("met %v, drained after %v s", made.Met, *made.Simulated.DrainSeconds)
 	}
-	// 60,000 messages within 30 s, beside the load, are 3,000/s: 18 handlers of 6 ms, the margin
-	// included.
+	// 60,000 messages within 30 s, on top of the load, come to 3,000/s: 18 handlers of 6 ms,
+	// including the margin.
 	if got := number(t, made, "workers.count"); got != 3 {
 		t.Errorf("%v workers of 8 handlers, want 3", got)
 	}
@@ -182,7 +182,7 @@ func TestADayShowsWhenFewerWorkersDo(t *testing.T) {
 	near(t, "utilisation at night", made.Day[0].Utilisation, made.Day[1].Utilisation/4, 0.001)
 }
 
-// A simulation ends with its last message, and what is asked may lie beyond.
+// A simulation ends with its last message, which may be before the requested time.
 func TestAQuietEndIsNothingLeft(t *testing.T) {
 	t.Parallel()
 	p := settings(t, "workers.concurrency=8")
@@ -206,7 +206,8 @@ func TestTheFormulasCountTheHandlersOwnWork(t *testing.T) {
 	near(t, "the oldest age by the formulas", *made.Formulas.OldestAgeMaxSeconds, *made.Simulated.OldestAgeMaxSeconds, 0.05)
 }
 
-// The oldest message of a calm load is the one that failed most often, and waited in the tiers for it.
+// Under a calm load, the oldest message is the one that failed most often and so waited in the
+// retry tiers.
 func TestTheFormulasCountTheWaitForRetries(t *testing.T) {
 	t.Parallel()
 	c := calibrated(t, plan.Run{Result: measured("one"), Profile: settings(t, "workers.concurrency=8")})
@@ -235,7 +236,7 @@ func TestAMillionMessagesASecondNeedAFleet(t *testing.T) {
 	}
 }
 
-// After the outage the servers would have to do nearly twice what any result shows.
+// After the outage the servers would need nearly twice the highest measured throughput.
 func TestWhatWasNotMeasuredDecidesNothing(t *testing.T) {
 	t.Parallel()
 	p := settings(t, "workers.breaker.enabled=true")
@@ -254,8 +255,8 @@ func TestWhatWasNotMeasuredDecidesNothing(t *testing.T) {
 	}
 }
 
-// TestWhatWasNeverPressedToItsLimitBoundsNothing asks for more than a calm run was offered, and a
-// run with a backlog did less than that for a reason of its own.
+// TestWhatWasNeverPressedToItsLimitBoundsNothing requests a higher rate than a calm run was
+// offered. A run with a backlog had a lower throughput than the calm one, for an unrelated reason.
 func TestWhatWasNeverPressedToItsLimitBoundsNothing(t *testing.T) {
 	t.Parallel()
 	p := settings(t)
@@ -284,7 +285,7 @@ func TestBodiesOfAnotherSizeAreADoubt(t *testing.T) {
 	}
 }
 
-// folder is that of a run with such a series.
+// folder returns a run directory whose series has the given rows.
 func folder(t *testing.T, rows ...string) string {
 	t.Helper()
 	dir, text := t.TempDir(), "elapsed_seconds,applied,refused,ready,breaker_state,fault\n"+strings.Join(rows, "\n")+"\n"
@@ -294,7 +295,7 @@ func folder(t *testing.T, rows ...string) string {
 
 func TestACeilingComesFromABacklog(t *testing.T) {
 	t.Parallel()
-	p := settings(t) // 128 handlers of 5 ms would get through 25,600/s
+	p := settings(t) // 128 handlers of 5 ms would process 25,600/s
 	full := measured("full")
 	full.Bottleneck.Name = result.BottleneckDatabase
 	full.Dir = folder(t, "1,900,0,0,closed,", "2,2500,0,900,closed,", "3,3010,0,900,closed,", "4,2990,0,800,closed,", "5,3000,0,700,closed,", "6,10,0,700,closed,postgres.stop")
@@ -306,7 +307,7 @@ func TestACeilingComesFromABacklog(t *testing.T) {
 	}
 }
 
-// Two queues on one broker share what it gets through; two brokers do not.
+// Two queues on one broker share its throughput; two brokers do not.
 func TestQueuesShareTheirServers(t *testing.T) {
 	t.Parallel()
 	p := settings(t)
@@ -340,7 +341,7 @@ func TestOnlyLikeHardwareIsUsed(t *testing.T) {
 	}
 }
 
-// A forecast has zeros where it knows nothing. None may meet an objective.
+// Unknown values in a forecast are zero. They must not satisfy an objective.
 func TestAnObjectiveOnWhatIsNotPredictedIsNoPlan(t *testing.T) {
 	t.Parallel()
 	p := settings(t)
@@ -375,13 +376,13 @@ func TestAForecastOfTheOutageProfile(t *testing.T) {
 	if r.Messages.Offered != 18_000 || r.Messages.Applied != 18_000 || r.RetryStorm.Outcome != result.StormRecovered || len(f.Missing) > 0 {
 		t.Errorf("%+v, storm %+v, missing %v", r.Messages, r.RetryStorm, f.Missing)
 	}
-	// The last to fail waits in the tier of 6 s, jitter included 7.2 s.
+	// The last message to fail waits in the 6 s tier, or 7.2 s with jitter.
 	near(t, "recovery, s", *r.RetryStorm.RecoverySeconds, 7.2, 0.05)
 	near(t, "oldest, s", r.OldestAge.Unsettled.Max, 15+7, 0.05)
 }
 
-// TestMessagesArriveAtRandomUnlessToldOtherwise has a load that one worker does only when messages
-// come in step.
+// TestMessagesArriveAtRandomUnlessToldOtherwise uses a load that one worker sustains only if
+// arrivals are evenly spaced.
 func TestMessagesArriveAtRandomUnlessToldOtherwise(t *testing.T) {
 	t.Parallel()
 	p := settings(t, "workers.concurrency=1", "workers.service.mean=45ms", "workers.service.distribution=fixed")
@@ -394,8 +395,8 @@ func TestMessagesArriveAtRandomUnlessToldOtherwise(t *testing.T) {
 	}
 }
 
-// TestNothingIsMadeWorseForWhatNothingMeets asks for messages that are never as old as the outage
-// is long, and for some that are hardly older, where the servers take a minute to catch up.
+// TestNothingIsMadeWorseForWhatNothingMeets sets two unreachable limits on message age: the length
+// of the outage, and slightly more than that with servers that take a minute to catch up.
 func TestNothingIsMadeWorseForWhatNothingMeets(t *testing.T) {
 	t.Parallel()
 	p := settings(t)
@@ -417,7 +418,8 @@ func TestNothingIsMadeWorseForWhatNothingMeets(t *testing.T) {
 	}
 }
 
-// TestRunsThatAreFarApartAreADoubt has one whose handlers took three times as long with the database.
+// TestRunsThatAreFarApartAreADoubt includes a run whose handlers spent three times as long in the
+// database.
 func TestRunsThatAreFarApartAreADoubt(t *testing.T) {
 	t.Parallel()
 	p, slow := settings(t), measured("slow")
@@ -434,7 +436,7 @@ func TestRunsThatAreFarApartAreADoubt(t *testing.T) {
 
 func TestABatchIsNeverMadeSmaller(t *testing.T) {
 	t.Parallel()
-	p := settings(t, "workers.concurrency=8") // with batches of 256 at most
+	p := settings(t, "workers.concurrency=8") // the maximum batch size is 256
 	made := planned(t, plan.Request{Rate: 400}, p, from(t, p, "one"))
 	for _, s := range made.Settings {
 		if s.Path == "inbox.batch.size" {
@@ -452,11 +454,11 @@ func TestARunCountsOnce(t *testing.T) {
 	}
 }
 
-// backlogs are runs with a backlog, by their number of handlers, each of which had 50 ms of work
-// beside some 5 ms with the database.
+// backlogs returns runs with a backlog, by number of handlers. Each handler had 50 ms of work plus
+// about 5 ms in the database.
 func backlogs(t *testing.T, rates map[int]float64) (runs []plan.Run) {
 	t.Helper()
-	for _, handlers := range slices.Sorted(maps.Keys(rates)) { // in another order, sums differ in their last digits
+	for _, handlers := range slices.Sorted(maps.Keys(rates)) { // the order of summation affects the last digits
 		r := measured(strconv.Itoa(handlers))
 		if r.Bottleneck.Name = result.BottleneckConcurrency; handlers == slices.Max(slices.Collect(maps.Keys(rates))) {
 			r.Bottleneck.Name = result.BottleneckDatabase
@@ -473,7 +475,7 @@ func backlogs(t *testing.T, rates map[int]float64) (runs []plan.Run) {
 }
 
 // TestACurveIsThatOfAllHandlersOnTheSameServers plans for one queue and for eight, and for handlers
-// with less to do than those that were measured.
+// with less work than the measured ones.
 func TestACurveIsThatOfAllHandlersOnTheSameServers(t *testing.T) {
 	t.Parallel()
 	c := calibrated(t, backlogs(t, map[int]float64{8: 145, 16: 290, 32: 570, 64: 1130, 128: 2200})...)
@@ -491,7 +493,7 @@ func TestACurveIsThatOfAllHandlersOnTheSameServers(t *testing.T) {
 	}
 }
 
-// TestABacklogOnDiskHasTheLogBesideIt has the measured case: 26,000 messages of 16,000 bytes took
+// TestABacklogOnDiskHasTheLogBesideIt uses a measured case: 26,000 messages of 16,000 bytes took
 // 1.01 GB.
 func TestABacklogOnDiskHasTheLogBesideIt(t *testing.T) {
 	t.Parallel()

@@ -54,8 +54,8 @@ func TestASearchForAnOutageBeginsWithTheProfiles(t *testing.T) {
 	}
 }
 
-// after is a run with an outage from 5 s to 10 s and load until 40 s: what came of it, and how many
-// of 100 arrivals a second were applied after it.
+// after returns a run with an outage from 5 s to 10 s and load until 40 s. It takes the outcome,
+// the recovery time, and how many of the 100 arrivals per second were applied after the outage.
 func after(outcome string, back float64, applied float64) (*result.Result, *result.Series) {
 	r := &result.Result{Verdict: result.Pass, RetryStorm: result.Storm{Outcome: outcome}}
 	if back >= 0 {
@@ -115,8 +115,8 @@ func TestAnOutageIsSurvivedWhenTheLoadGoesOnWithoutIt(t *testing.T) {
 	}
 }
 
-// TestABacklogIsSmallerWhenItIsByMoreThanChance has workers that do next to nothing more than comes
-// in, and others that do.
+// TestABacklogIsSmallerWhenItIsByMoreThanChance covers workers that barely exceed the arrival rate,
+// and workers that clearly do.
 func TestABacklogIsSmallerWhenItIsByMoreThanChance(t *testing.T) {
 	t.Parallel()
 	r, s := after("undecided", -1, 100)
@@ -129,7 +129,7 @@ func TestABacklogIsSmallerWhenItIsByMoreThanChance(t *testing.T) {
 		s.Numbers["applied"][i] = 0
 	}
 	p, err := search.Outage{}.Judge(r, s, nil, 5)
-	if err != nil || !p.Holds || p.Rest == nil || *p.Rest != 70 { // 1000 messages less 10 in each of 30 seconds, at 10 a second
+	if err != nil || !p.Holds || p.Rest == nil || *p.Rest != 70 { // 1000 messages, minus 10 in each of 30 seconds, draining at 10 per second
 		t.Errorf("%+v, %v; want the rest gone in 70 s", p, err)
 	}
 	if said := (search.Outage{}).Verdict(p); said != "survived, the backlog needs 70.0 s more to drain" {
@@ -137,8 +137,8 @@ func TestABacklogIsSmallerWhenItIsByMoreThanChance(t *testing.T) {
 	}
 }
 
-// series is a load of 20 s whose oldest message in the work queue ages by so much a second. Another
-// one waits in a retry tier all the time.
+// series returns 20 s of load in which the age of the work queue's oldest message grows at the
+// given rate. Another message waits in a retry tier throughout.
 func series(growth float64) *result.Series {
 	s := &result.Series{Numbers: map[string][]float64{}, Words: map[string][]string{}}
 	for i := range 20 {
@@ -217,8 +217,8 @@ func TestOnlyAQueueThatGrowsFastIsHopeless(t *testing.T) {
 	}
 }
 
-// TestMessagesThatPileUpBeforeTheBrokerAreNotSustained has an empty work queue all the time, as
-// workers get everything that is published.
+// TestMessagesThatPileUpBeforeTheBrokerAreNotSustained keeps the work queue empty throughout, since
+// workers receive everything that is published.
 func TestMessagesThatPileUpBeforeTheBrokerAreNotSustained(t *testing.T) {
 	t.Parallel()
 	for more, want := range map[float64]string{0: "", 30: "publishers fall behind: confirm wait grows by 0.30 s per second"} {
@@ -247,7 +247,7 @@ func TestARunThatSaysNothingTellsWhy(t *testing.T) {
 	}
 }
 
-// TestATierOfMinutesIsNotWaitedFor has one message in a hundred thousand in it when the drain ends.
+// TestATierOfMinutesIsNotWaitedFor leaves one message in 100,000 in the tier when the drain ends.
 func TestATierOfMinutesIsNotWaitedFor(t *testing.T) {
 	t.Parallel()
 	none := int64(0)
@@ -268,8 +268,8 @@ func TestATierOfMinutesIsNotWaitedFor(t *testing.T) {
 	}
 }
 
-// TestOneMessageWithoutAConfirmDecidesNothingAlone has a run that is calm but for the account,
-// which another run may not confirm.
+// TestOneMessageWithoutAConfirmDecidesNothingAlone uses a run that is calm except for its account,
+// which a second run may not reproduce.
 func TestOneMessageWithoutAConfirmDecidesNothingAlone(t *testing.T) {
 	t.Parallel()
 	r := &result.Result{Verdict: result.Pass}
@@ -282,8 +282,8 @@ func TestOneMessageWithoutAConfirmDecidesNothingAlone(t *testing.T) {
 	}
 }
 
-// TestNoiseIsNotGrowth has a flat series whose noise leaves room for a slope far above the limit.
-// Only growth that is certain may fail a rate, and the run is not clear, so that it is repeated.
+// TestNoiseIsNotGrowth uses a flat series whose noise is consistent with a slope far above the
+// limit. Only significant growth may fail a rate, so the run is inconclusive and is repeated.
 func TestNoiseIsNotGrowth(t *testing.T) {
 	t.Parallel()
 	s := series(0)
@@ -303,8 +303,8 @@ func TestNoiseIsNotGrowth(t *testing.T) {
 	}
 }
 
-// The rows are those of a real run at 77 msg/s with four workers that process 70. The first depth
-// was not known yet.
+// The rows are from a real run at 77 msg/s with four workers that process 70 msg/s. The first depth
+// was still unknown.
 func TestGrowthInPrefetchBuffers(t *testing.T) {
 	t.Parallel()
 	s := &result.Series{Words: map[string][]string{"phase": slices.Repeat([]string{"load"}, 10)}, Numbers: map[string][]float64{

@@ -16,7 +16,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// play carries a search out with a judge, and returns its answer.
+// play runs a search with a judge, and returns its answer.
 func play(s *search.Search, holds func(at float64) bool) (low, high float64) {
 	for at, more := s.Next(); more; at, more = s.Next() {
 		s.Probes = append(s.Probes, search.Probe{At: at, Holds: holds(at)})
@@ -114,16 +114,16 @@ func TestASearchFollowsTheOneBefore(t *testing.T) {
 	}
 }
 
-// TestASearchAgreesWithAFineSweep holds searches to the answer of runs at every rate in steps of 5
-// %, both on a machine whose capacity is 1 % more or less from run to run, and where a neighbour
-// spoils one run in fifty. make check-search does the same with real runs.
+// TestASearchAgreesWithAFineSweep checks searches against a sweep of all rates in steps of 5 %. For
+// both, capacity varies by 1 % between runs, and a noisy neighbour disturbs one run in fifty. make
+// check-search does the same with real runs.
 func TestASearchAgreesWithAFineSweep(t *testing.T) {
 	t.Parallel()
 	const seeds, step = 2000, 1.05
 	far, most := 0, 0
 	for seed := range seeds {
 		source := rand.New(rand.NewPCG(1, uint64(seed)))
-		capacity := 1000 * math.Exp2(4*source.Float64()-2) // the search begins at up to four times too much or too little
+		capacity := 1000 * math.Exp2(4*source.Float64()-2) // the search starts up to four times too high or too low
 		holds := func(rate float64) bool {
 			now := capacity * (1 + 0.01*source.NormFloat64())
 			if source.IntN(50) == 0 {
@@ -149,7 +149,7 @@ func TestASearchAgreesWithAFineSweep(t *testing.T) {
 	}
 }
 
-// rates is a search for a rate that has ended.
+// rates is a finished rate search.
 func rates() []*search.Search {
 	s := search.ForRate(&profile.Profile{Name: "mine", Load: profile.Load{Rate: 1200, Duration: 10 * time.Second}}, search.Fixed{})
 	probe := func(at, goodput, p99 float64, dir, bottleneck string) search.Probe {
@@ -170,8 +170,8 @@ func rates() []*search.Search {
 	return []*search.Search{s}
 }
 
-// outages are searches at three loads, of which the second was interrupted before its second run,
-// and the last had none.
+// outages are searches at three loads. The second was interrupted before its second run, and the
+// last has no runs.
 func outages() []*search.Search {
 	all := make([]*search.Search, 3)
 	for i, rate := range []float64{500, 1000, 2000} {
@@ -196,8 +196,8 @@ func TestAnswerGoldens(t *testing.T) {
 	}
 }
 
-// TestAnswerWithoutASustainedRate has an objective that nothing can meet, and a machine that can
-// offer nothing.
+// TestAnswerWithoutASustainedRate covers an objective that no rate meets, and a machine that cannot
+// offer any rate.
 func TestAnswerWithoutASustainedRate(t *testing.T) {
 	t.Parallel()
 	for want, probe := range map[string]search.Probe{

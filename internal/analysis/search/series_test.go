@@ -17,7 +17,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// system is consumers with a known capacity. It records the runs that a search asks for.
+// system simulates consumers with a known capacity. It records the runs that a search requests.
 type system struct {
 	capacity float64
 	handler  time.Duration
@@ -128,8 +128,8 @@ func TestBrokenGuaranteeEndsASearch(t *testing.T) {
 	}
 }
 
-// TestDocsShowRecordedAnswer holds the example of docs/search.md to a golden file. The page leaves
-// lines out, and changes none.
+// TestDocsShowRecordedAnswer checks the example in docs/search.md against a golden file. The page
+// may omit lines, but not change them.
 func TestDocsShowRecordedAnswer(t *testing.T) {
 	t.Parallel()
 	page, answer := string(must.Get(os.ReadFile("../../../docs/search.md"))(t)), string(must.Get(os.ReadFile("testdata/rates.txt"))(t))
@@ -146,7 +146,7 @@ func TestDocsShowRecordedAnswer(t *testing.T) {
 	}
 }
 
-// TestBusyMachineIsNotTheSystemsLimit has runs that count although spillway lagged, as with
+// TestBusyMachineIsNotTheSystemsLimit uses runs that are valid although spillway lagged, as with
 // expect.busy_machine.
 func TestBusyMachineIsNotTheSystemsLimit(t *testing.T) {
 	t.Parallel()

@@ -16,10 +16,10 @@ func near(t *testing.T, what string, got, want, within float64) {
 	}
 }
 
-// The data of the tests are from: Hollander and Wolfe, Nonparametric Statistical Methods (1973),
-// page 69 (permeability of membranes), whose p is that which R 4 gives for them with wilcox.test;
-// Darwin's maize, as in Fisher, The Design of Experiments (1935), table 3: 13 of 15 plants that
-// were crossed are taller, and R 4 gives for that with binom.test what is wanted here.
+// The test data have two sources. Hollander and Wolfe, Nonparametric Statistical Methods (1973),
+// page 69 (permeability of membranes): the expected p-value is from wilcox.test in R 4. Darwin's
+// maize, in Fisher, The Design of Experiments (1935), table 3: 13 of 15 crossed plants are taller,
+// and the expected result is from binom.test in R 4.
 func TestTestsAgreeWithPublishedValues(t *testing.T) {
 	t.Parallel()
 	term := []float64{0.80, 0.83, 1.89, 1.04, 1.45, 1.38, 1.91, 1.64, 0.73, 1.46}
@@ -30,7 +30,7 @@ func TestTestsAgreeWithPublishedValues(t *testing.T) {
 	near(t, "sign test of the maize", SignTest(maize), 0.007385, 0.0000005)
 }
 
-// The p of the 60 values is that of SciPy 1.17 (mannwhitneyu, with correction for continuity).
+// The p-value for the 60 values is from SciPy 1.17 (mannwhitneyu, with continuity correction).
 func TestTheRankSumOfManyValues(t *testing.T) {
 	t.Parallel()
 	var a, b []float64
@@ -40,9 +40,9 @@ func TestTheRankSumOfManyValues(t *testing.T) {
 	near(t, "Mann-Whitney of 60 and 60", MannWhitney(a, b), 0.03810, 1e-4)
 }
 
-// TestTheRankSumCountsEveryWayToDealOutTheValues holds it, for sides of any size and equal values,
-// to its definition: of all ways to deal the values out, the share in which the sides lie at least
-// so far apart.
+// TestTheRankSumCountsEveryWayToDealOutTheValues checks the rank-sum test against its definition,
+// for any sample sizes and with ties: the p-value is the fraction of all splits of the values in
+// which the sides are at least as far apart.
 func TestTheRankSumCountsEveryWayToDealOutTheValues(t *testing.T) {
 	t.Parallel()
 	source := rand.New(rand.NewPCG(4, 4))
@@ -58,8 +58,8 @@ func TestTheRankSumCountsEveryWayToDealOutTheValues(t *testing.T) {
 	}
 }
 
-// dealt returns the share of the ways to choose n of the values in which more, or fewer, of the
-// pairs of a chosen one and another are in order, at least as far from half as for the first n.
+// dealt returns the exact two-sided p-value: the fraction of the ways to choose n of the values
+// whose U statistic is at least as far from its mean as that of the first n.
 func dealt(all []float64, n int) float64 {
 	distance := func(chosen uint) float64 {
 		u := 0.0
@@ -86,7 +86,7 @@ func dealt(all []float64, n int) float64 {
 
 // The tables are Fisher's own: the lady tasting tea, from The Design of Experiments (1935), and
 // convictions among the twins of criminals, from Statistical Methods for Research Workers (14th
-// edition, 1970, page 96). The p are those that R 4 gives for them with fisher.test.
+// edition, 1970, page 96). The p-values are from fisher.test in R 4.
 func TestFishersTestAgreesWithPublishedValues(t *testing.T) {
 	t.Parallel()
 	near(t, "Fisher of the tea", Fisher(3, 1, 1, 3), 0.4857, 0.00005)
@@ -108,8 +108,8 @@ func TestTestsWithoutADifferenceSayOne(t *testing.T) {
 	}
 }
 
-// The p are of the example in Holm, A Simple Sequentially Rejective Multiple Test Procedure (1979),
-// in the form of Wright, Adjusted P-Values for Simultaneous Inference (1992).
+// The p-values are from the example in Holm, A Simple Sequentially Rejective Multiple Test
+// Procedure (1979), in the form of Wright, Adjusted P-Values for Simultaneous Inference (1992).
 func TestHolmCorrectsEachInItsPlace(t *testing.T) {
 	t.Parallel()
 	got := Holm([]float64{0.01, 0.04, 0.03, 0.005})
@@ -135,8 +135,8 @@ func TestTheLeastNumberOfRunsIsWhereATestCanSpeak(t *testing.T) {
 	}
 }
 
-// The data are those of Sen, Estimates of the Regression Coefficient Based on Kendall's Tau (1968),
-// section 6: slope 4, and at 93 % from 3.71 to 4.38.
+// The data are from Sen, Estimates of the Regression Coefficient Based on Kendall's Tau (1968),
+// section 6: slope 4, with a 93 % interval from 3.71 to 4.38.
 func TestTheSlopeAgreesWithSen(t *testing.T) {
 	t.Parallel()
 	const zOf93 = 1.8119
@@ -146,8 +146,8 @@ func TestTheSlopeAgreesWithSen(t *testing.T) {
 	near(t, "upper bound", got.High, 4.38, 0.005)
 }
 
-// TestTheTrendOfALongSeries is found although one value in five is far off. Between all of its
-// points there are 26 million slopes.
+// TestTheTrendOfALongSeries uses a series in which one value in five is an outlier. It has 26
+// million pairwise slopes.
 func TestTheTrendOfALongSeries(t *testing.T) {
 	t.Parallel()
 	const trend, seconds = 0.01, 7200
@@ -163,7 +163,7 @@ func TestTheTrendOfALongSeries(t *testing.T) {
 	}
 }
 
-// TestManyRunsAreComparedAsFewAre also where there are too many to take every ratio.
+// TestManyRunsAreComparedAsFewAre covers samples too large to compute every pairwise ratio.
 func TestManyRunsAreComparedAsFewAre(t *testing.T) {
 	t.Parallel()
 	a, b := make([]float64, 1000), make([]float64, 1000)
@@ -183,7 +183,7 @@ func TestASlopeNeedsTwoPlaces(t *testing.T) {
 	}
 }
 
-// The levels are those of tables of the binomial distribution: 1 - 2 / 2^6 for six runs.
+// The confidence levels are from tables of the binomial distribution: 1 - 2 / 2^6 for six runs.
 func TestTheMedianLiesBetweenTwoOfTheRuns(t *testing.T) {
 	t.Parallel()
 	few, six := MedianInterval([]float64{1, 2, 3, 4, 5}), MedianInterval([]float64{6, 1, 5, 2, 4, 3})
@@ -195,8 +195,8 @@ func TestTheMedianLiesBetweenTwoOfTheRuns(t *testing.T) {
 	near(t, "level of ten runs", MedianLevel(10), 0.978516, 1e-6)
 }
 
-// The data are those of Student, The Probable Error of a Mean (1908): hours of sleep gained by ten
-// patients. R 4 gives their interval with t.test, from 0.7001 to 2.4599 at 95 %.
+// The data are from Student, The Probable Error of a Mean (1908): hours of sleep gained by ten
+// patients. In R 4, t.test gives a 95 % interval from 0.7001 to 2.4599.
 func TestMeanBoundsAgreeWithStudent(t *testing.T) {
 	t.Parallel()
 	low, high := MeanBounds([]float64{1.2, 2.4, 1.3, 1.3, 0, 1, 1.8, 0.8, 4.6, 1.4}, 0.025, 0.025)
@@ -228,8 +228,8 @@ func TestABootstrapLeavesItsValuesAsTheyAre(t *testing.T) {
 	}
 }
 
-// TestBoundsAreRightAsOftenAsTheySay draws few runs and many from a distribution with a long tail,
-// as times have it.
+// TestBoundsAreRightAsOftenAsTheySay draws small and large samples from a long-tailed distribution,
+// which is typical of timings.
 func TestBoundsAreRightAsOftenAsTheySay(t *testing.T) {
 	t.Parallel()
 	source := rand.New(rand.NewPCG(7, 7))
@@ -267,8 +267,8 @@ func TestARatioOverZero(t *testing.T) {
 	}
 }
 
-// TestTheNoiseIsWhatTheGateSees holds the noise against its definition: of many gates without a
-// change, 95 % stay within it.
+// TestTheNoiseIsWhatTheGateSees checks the noise against its definition: 95 % of gates without a
+// change stay within it.
 func TestTheNoiseIsWhatTheGateSees(t *testing.T) {
 	t.Parallel()
 	source := rand.New(rand.NewPCG(3, 3))

@@ -12,7 +12,7 @@ import (
 	"spillway/internal/testutil/golden"
 )
 
-// measured is a run that passed, with its goodput, sojourn in milliseconds and commits for each
+// measured returns a passed run with the given goodput, sojourn in milliseconds and commits per
 // message.
 func measured(goodput, sojourn, commits float64) *result.Result {
 	return &result.Result{
@@ -24,7 +24,7 @@ func measured(goodput, sojourn, commits float64) *result.Result {
 	}
 }
 
-// fails is a run with a verdict and what decided it.
+// fails returns a run with the given verdict and its cause.
 func fails(verdict result.Verdict, exit int, message string) *result.Result {
 	r := measured(500, 20, 1)
 	r.Verdict, r.Run.ExitCode = verdict, exit
@@ -34,7 +34,7 @@ func fails(verdict result.Verdict, exit int, message string) *result.Result {
 
 var prefetch = profile.Axis{Key: "workers.prefetch", Values: []string{"1", "16", "256"}}
 
-// read is a report of one run for each cell.
+// read returns a report with one run per cell.
 func read(axes []profile.Axis, runs ...*result.Result) *Report {
 	each := make([][]*result.Result, len(runs))
 	for i, r := range runs {
@@ -42,7 +42,7 @@ func read(axes []profile.Axis, runs ...*result.Result) *Report {
 			each[i] = []*result.Result{r}
 		}
 	}
-	cells, _ := Cells(axes, 0, 1) // they are few
+	cells, _ := Cells(axes, 0, 1) // too few cells to fail
 	return Read("mine", axes, 1, cells, each, nil)
 }
 
@@ -95,8 +95,8 @@ func TestWhatMayNotBeTakenIsNeverRecommendedAndAlwaysSaid(t *testing.T) {
 	}
 }
 
-// TestWhatIsRecommendedIsGoodUnderEveryCircumstance has a prefetch that is best on a short way and
-// starves on a long one.
+// TestWhatIsRecommendedIsGoodUnderEveryCircumstance uses a prefetch that is best with a short round
+// trip and starves with a long one.
 func TestWhatIsRecommendedIsGoodUnderEveryCircumstance(t *testing.T) {
 	t.Parallel()
 	delay := profile.Axis{Key: "network.broker_delay", Values: []string{"0s", "10ms"}}
@@ -117,7 +117,8 @@ func TestWhatIsRecommendedIsGoodUnderEveryCircumstance(t *testing.T) {
 	}
 }
 
-// final is six pairs in which the runner-up's sojourn is so many times that of the best, give or take.
+// final decides a report from six pairs, in which the runner-up's sojourn is the best's multiplied
+// by the given factors.
 func final(t *testing.T, r *Report, times ...float64) {
 	t.Helper()
 	var a, b compare.Side
@@ -128,7 +129,7 @@ func final(t *testing.T, r *Report, times ...float64) {
 	decide(t, r, a, b, r.Objectives[r.Choice.By])
 }
 
-// decide lets a report decide by the runs of its final, held against each other by some objectives.
+// decide compares the runs of the final by the given objectives, and has the report decide.
 func decide(t *testing.T, r *Report, a, b compare.Side, by ...Objective) {
 	t.Helper()
 	metrics := make([]compare.Metric, len(by))
@@ -142,7 +143,7 @@ func decide(t *testing.T, r *Report, a, b compare.Side, by ...Objective) {
 	r.Decide(c)
 }
 
-// closeRace is a report whose second cell is the best, and the third next to it.
+// closeRace returns a report whose second cell is the best, with the third close behind.
 func closeRace() *Report {
 	return read([]profile.Axis{prefetch}, measured(200, 900, 1), measured(500, 20, 1), measured(500, 30, 1))
 }
@@ -170,7 +171,7 @@ func TestAFinalWhoseRunBrokeAGuaranteeRecommendsNothing(t *testing.T) {
 func TestAFinalistThatMissesWhatIsAskedForIsNotTaken(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
-		missed int // of the sides
+		missed int // index of the side that misses
 		want   Outcome
 	}{
 		"the best misses it": {0, Undecided}, "the other one does": {1, Recommended},
@@ -216,8 +217,8 @@ func TestTheFinalDecides(t *testing.T) {
 	}
 }
 
-// TestTheNextMeasureDecidesWhereTheFirstDoesNot has a setting that was first for its goodput. In
-// the final as much is done by both, and by the other one sooner.
+// TestTheNextMeasureDecidesWhereTheFirstDoesNot uses a setting that led on goodput. In the final
+// both have the same goodput, and the other has the lower latency.
 func TestTheNextMeasureDecidesWhereTheFirstDoesNot(t *testing.T) {
 	t.Parallel()
 	r := read([]profile.Axis{prefetch}, measured(200, 900, 1), measured(500, 30, 1), measured(470, 20, 1))
@@ -269,7 +270,7 @@ func TestWhatIsFarBehindIsNotRunAgain(t *testing.T) {
 	}
 }
 
-// TestWhatIsLeftToDoIsSaid where no setting is recommended.
+// TestWhatIsLeftToDoIsSaid covers reports that recommend no setting.
 func TestWhatIsLeftToDoIsSaid(t *testing.T) {
 	t.Parallel()
 	late := func() *result.Result { return fails(result.Fail, 3, "latency_seconds.sojourn.p99<1ms does not hold") }
@@ -301,7 +302,7 @@ func TestWhatIsLeftToDoIsSaid(t *testing.T) {
 
 func TestReportsForPeopleAndPrograms(t *testing.T) {
 	t.Parallel()
-	// docs/sweep.md shows this answer with its command, so a profile has to take every combination.
+	// docs/sweep.md shows this answer with its command, so a profile must accept every combination.
 	prefetch := profile.Axis{Key: "workers.prefetch", Values: []string{"16", "64", "256"}}
 	concurrency := profile.Axis{Key: "workers.concurrency", Values: []string{"1", "8"}}
 	r := read([]profile.Axis{prefetch, concurrency},

@@ -15,7 +15,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// seriesOf returns a sweep of one axis, and the directories of the runs that it has asked for.
+// seriesOf returns a sweep of one axis, and the directories of the runs that it requested.
 func seriesOf(t *testing.T, axis profile.Axis, run func(Job) *result.Result) (*Series, *[]string) {
 	t.Helper()
 	s := &Series{Name: "mine", Axes: []profile.Axis{axis}, Repeat: 2, Pairs: 8, StopEarly: true}
@@ -31,8 +31,8 @@ func seriesOf(t *testing.T, axis profile.Axis, run func(Job) *result.Result) (*S
 	return s, &dirs
 }
 
-// TestTieTakesTheCheapestLevelSetting has a cheapest setting that starves, and a next one that is
-// only the third best.
+// TestTieTakesTheCheapestLevelSetting covers a cheapest setting that starves, and a second cheapest
+// that is only third best.
 func TestTieTakesTheCheapestLevelSetting(t *testing.T) {
 	t.Parallel()
 	axis := profile.Axis{Key: "workers.prefetch", Values: []string{"256", "64", "8", "1"}}
@@ -114,8 +114,8 @@ func TestRetryTiers(t *testing.T) {
 	golden.Equal(t, "tiers.txt", golden.Written(t, must.Get(s.Go(t.Context()))(t).Text))
 }
 
-// TestDocsShowRecordedAnswer holds the example of docs/sweep.md to a golden file. The page leaves
-// lines out, and changes none.
+// TestDocsShowRecordedAnswer checks the example in docs/sweep.md against a golden file. The page
+// may omit lines, but not change them.
 func TestDocsShowRecordedAnswer(t *testing.T) {
 	t.Parallel()
 	page, answer := string(must.Get(os.ReadFile("../../../docs/sweep.md"))(t)), string(must.Get(os.ReadFile("testdata/recommended.txt"))(t))

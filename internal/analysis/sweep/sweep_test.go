@@ -9,7 +9,7 @@ import (
 	"spillway/internal/profile"
 )
 
-// axes makes axes with so many values each.
+// axes returns axes with the given numbers of values.
 func axes(sizes ...int) []profile.Axis {
 	out := make([]profile.Axis, len(sizes))
 	for i, n := range sizes {
@@ -112,7 +112,7 @@ func TestASampleOfTheWholeGridIsTheGridAndOneThatMissesValuesIsRefused(t *testin
 	}
 }
 
-// paceOf is the pace of cells that load for 10 s each.
+// paceOf returns the pace of cells with 10 s of load each.
 func paceOf(cells int) *Pace {
 	profiles := make([]*profile.Profile, cells)
 	for i := range profiles {

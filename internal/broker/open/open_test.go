@@ -53,7 +53,7 @@ func TestBroker_opensEveryScheme(t *testing.T) {
 	}
 }
 
-// TestAddress_serializesAllFields goes both ways: workers get theirs by gob, a watchdog by JSON.
+// TestAddress_serializesAllFields covers both encodings: gob for workers, and JSON for a watchdog.
 func TestAddress_serializesAllFields(t *testing.T) {
 	t.Parallel()
 	sent := Address{

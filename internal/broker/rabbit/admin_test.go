@@ -15,9 +15,9 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// TestAudit_findsMessagesInTransit has messages whose delays end while they are read. On its way to
-// the next queue one is in none, on a slow disk for long, so the audit is told that some are
-// missing.
+// TestAudit_findsMessagesInTransit uses messages whose delays expire during the audit. A message in
+// transit is in no queue, for a long time on a slow disk, so the test reports to the audit that
+// some are missing.
 func TestAudit_findsMessagesInTransit(t *testing.T) {
 	t.Parallel()
 	b, got := rabbittest.New(t, func(s *topology.Settings) {
@@ -47,8 +47,8 @@ func TestAudit_findsMessagesInTransit(t *testing.T) {
 	}
 }
 
-// TestAudit_readsIdleQueues though it looks less often, as nothing moves between them any more and
-// no message is missing.
+// TestAudit_readsIdleQueues checks that all queues are read although the audit polls less often,
+// since nothing moves between them and no message is missing.
 func TestAudit_readsIdleQueues(t *testing.T) {
 	t.Parallel()
 	b := rabbittest.New(t, nil)
@@ -70,7 +70,7 @@ func TestAudit_honorsContext(t *testing.T) {
 	t.Parallel()
 	b := rabbittest.New(t, nil)
 	fill(t, b, b.Plan.Orders, "order.created", 100)
-	hog := openConsumer(t, b, b.Plan.Work, 1) // a foreign consumer that keeps one and lets the rest be ready
+	hog := openConsumer(t, b, b.Plan.Work, 1) // a foreign consumer that holds one message and leaves the rest ready
 	<-hog.Deliveries()
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
@@ -91,7 +91,7 @@ func TestVerifyPassive_namesMissingResources(t *testing.T) {
 	if err != nil || len(missing.Exchanges) != 0 || len(missing.Queues) != 1 || missing.Queues[0].Name != b.Plan.Work {
 		t.Errorf("missing is %+v (%v)", missing, err)
 	}
-	for range 2 { // what is gone is no error
+	for range 2 { // already deleted, which is not an error
 		must.Do(t, b.Admin.Delete(rabbittest.Context(t), b.Plan))
 	}
 }

@@ -15,7 +15,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// usersQueue declares the queue "q" with a policy, and returns a site that knows nothing about it.
+// usersQueue declares the queue "q" with a policy, and returns a namespace that is unaware of it.
 func usersQueue(t *testing.T, arguments amqp.Table) (*rabbittest.Broker, admin.Blocker) {
 	t.Helper()
 	b := rabbittest.Empty(t)

@@ -10,8 +10,8 @@ import (
 	"spillway/internal/broker"
 )
 
-// TestConsumer_repeatedCancelsDoNotBlock stands in for the library, which reads nothing while it
-// hands a cancel over.
+// TestConsumer_repeatedCancelsDoNotBlock simulates the library, which stops reading while it
+// delivers a cancel notification.
 func TestConsumer_repeatedCancelsDoNotBlock(t *testing.T) {
 	t.Parallel()
 	c := &consumer{

@@ -38,9 +38,9 @@ func openBroker(tb testing.TB, o brokertest.Options) admin.Broker {
 	return b
 }
 
-// flushRegistrations spares the test a wait: RabbitMQ 4.3 writes the registration of a new quorum
-// queue some seconds late. Killed before that, it comes back with an empty queue, confirmed
-// messages or not (ran, 4.3.6).
+// flushRegistrations saves the test a wait: RabbitMQ 4.3 persists the registration of a new quorum
+// queue a few seconds late. If killed before then, it restarts with an empty queue, even if
+// messages were confirmed (observed on 4.3.6).
 func flushRegistrations(ctx context.Context, server stack.Control) error {
 	return server.Eval(ctx, stack.RabbitMQ, "[ok = dets:sync(T) || T <- dets:all()].")
 }

@@ -12,8 +12,8 @@ import (
 	"spillway/internal/broker/topology"
 )
 
-// BenchmarkDeadLetters finds how fast the broker moves expired messages from a tier to the work
-// queue when nobody else asks anything of it.
+// BenchmarkDeadLetters measures how fast an otherwise idle broker moves expired messages from a
+// tier to the work queue.
 func BenchmarkDeadLetters(b *testing.B) {
 	for _, strategy := range []string{topology.AtLeastOnce, topology.AtMostOnce} {
 		for _, shards := range []int{1, 4} {
@@ -33,7 +33,7 @@ func benchmarkDeadLetters(b *testing.B, broker *rabbittest.Broker) {
 	if ready() > 0 {
 		b.Fatal("messages came back before all were published")
 	}
-	// From the first tenth to the last: the shards begin and end at different times.
+	// Measure from the first tenth to the last: the shards start and finish at different times.
 	await := func(share float64) (int, time.Time) {
 		for {
 			if n := ready(); float64(n) >= share*float64(b.N) {
@@ -51,8 +51,8 @@ func benchmarkDeadLetters(b *testing.B, broker *rabbittest.Broker) {
 	b.ReportMetric(float64(last-first)/ended.Sub(start).Seconds(), "dead-letters/s")
 }
 
-// fillTier publishes n messages that expire at once, behind one in each queue that does not: a
-// quorum queue lets messages expire only at its head.
+// fillTier publishes n messages that expire immediately, behind one per queue that does not: a
+// quorum queue expires messages only at its head.
 func fillTier(ch *amqp.Channel, queues []topology.TierQueue, n int) error {
 	message := amqp.Publishing{Body: make([]byte, 512), DeliveryMode: amqp.Persistent}
 	var waiting []*amqp.DeferredConfirmation
@@ -77,7 +77,7 @@ func fillTier(ch *amqp.Channel, queues []topology.TierQueue, n int) error {
 	return nil
 }
 
-// takeHeads takes the messages that do not expire, so that all others do.
+// takeHeads removes the messages that do not expire, so that all others do.
 func takeHeads(ch *amqp.Channel, queues []topology.TierQueue) error {
 	for _, q := range queues {
 		if _, ok, err := ch.Get(q.Queue, true); err != nil || !ok {

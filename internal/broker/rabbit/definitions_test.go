@@ -21,7 +21,7 @@ func TestEffectivePolicies(t *testing.T) {
  "policies": [{"name": "pcre", "pattern": "^p\\.(?!amq)", "apply-to": "queues", "priority": 1, "definition": {"max-length": 1}},
   {"name": "classic", "pattern": "^p\\.", "apply-to": "queues", "priority": 2, "definition": {"max-length": 2, "queue-mode": "lazy"}}]}`)))
 	got := must.Get(b.Management.EffectivePolicies(ctx, b.Driver.Vhost()))(t)
-	if got["p.quorum"]["max-length"] != "1" || got["p.classic"]["max-length"] != "2" { // quorum queues pass over a policy with queue-mode
+	if got["p.quorum"]["max-length"] != "1" || got["p.classic"]["max-length"] != "2" { // quorum queues ignore a policy with queue-mode
 		t.Errorf("got %v", got)
 	}
 }

@@ -84,7 +84,7 @@ func TestDial_failsOverToNextAddress(t *testing.T) {
 	}
 }
 
-// silent takes connections and never answers.
+// silent accepts connections and never responds.
 func silent(t *testing.T) (uri string) {
 	t.Helper()
 	listener := must.Get(net.Listen("tcp", "127.0.0.1:0"))(t)
@@ -92,9 +92,9 @@ func silent(t *testing.T) (uri string) {
 	return "amqp://guest:secret@" + listener.Addr().String()
 }
 
-// TestDial_reportsImmediateDisconnect has one that ended before the library had asked for anything,
-// as it is when the broker misses a client certificate: TLS 1.3 tells that only after the
-// handshake.
+// TestDial_reportsImmediateDisconnect covers a connection that closes before the library's first
+// request. That happens when a required client certificate is missing, which TLS 1.3 reports only
+// after the handshake.
 func TestDial_reportsImmediateDisconnect(t *testing.T) {
 	t.Parallel()
 	why := errors.New("remote error: tls: certificate required")

@@ -17,8 +17,8 @@ import (
 	"spillway/internal/testutil/tlstest"
 )
 
-// listenForCertificates opens a TLS listener at which the common name of a client certificate is
-// the user, and returns its address.
+// listenForCertificates opens a TLS listener that takes the user name from the client certificate's
+// common name, and returns its address.
 func listenForCertificates(t *testing.T, server *stack.Stack, a *tlstest.Authority) string {
 	t.Helper()
 	dir := must.Get(os.MkdirTemp("", "certificates"))(t) // the server runs as another user, who cannot enter t.TempDir

@@ -14,7 +14,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// fakeFastChannel makes deliveries of channel 1 as a consumer does.
+// fakeFastChannel assembles the deliveries of channel 1 as a consumer does.
 type fakeFastChannel struct {
 	incoming
 	got []*broker.Delivery
@@ -23,7 +23,7 @@ type fakeFastChannel struct {
 func (t *fakeFastChannel) handleFrame(f *frame.Frame) (bool, error) { return t.incoming.handleFrame(f) }
 func (t *fakeFastChannel) endOfRead(at time.Time)                   { t.got = append(t.got, t.batch(at)...) }
 
-// deliver appends the frames of a delivery: those of a publish, with another method.
+// deliver appends the frames of a delivery, which differ from a publish only in the method.
 func deliver(dst []byte, channel uint16, tag uint64, body []byte) []byte {
 	method := append([]byte{0, 60, 0, 60, 1, 'c'}, 0, 0, 0, 0, 0, 0, byte(tag>>8), byte(tag), 0)
 	method = append(method, "\x06orders\x01k"...)
@@ -96,7 +96,7 @@ func TestFastConn_failsOnMalformedFrame(t *testing.T) {
 	w, far := connPair(t)
 	w.opened.Store(1)
 	w.setFastChannel(&fakeFastChannel{})
-	_, _ = far.Write([]byte{1, 0, 1, 0, 0, 0, 1, 'x', 'y'}) // no end octet
+	_, _ = far.Write([]byte{1, 0, 1, 0, 0, 0, 1, 'x', 'y'}) // no frame-end octet
 	if _, err := w.Read(make([]byte, 64)); err == nil {
 		t.Error("it was taken for a frame")
 	}
@@ -115,7 +115,7 @@ func TestFastConn_detectsChannelNumber(t *testing.T) {
 	}
 }
 
-// source is a connection from which as many bytes come as are asked for, up to a bound.
+// source is a connection that fills every read, up to a limit.
 type source struct {
 	net.Conn
 	limit int

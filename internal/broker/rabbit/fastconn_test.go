@@ -33,7 +33,7 @@ func tcpPair(t *testing.T) (near, far net.Conn) {
 	return near, far
 }
 
-// patience bounds every wait; nothing takes that long unless it hangs.
+// patience is the timeout of every wait; only a hang takes that long.
 const patience = 2 * time.Minute
 
 // eventually waits for a condition.
@@ -47,7 +47,7 @@ func eventually(t *testing.T, what string, condition func() bool) {
 	}
 }
 
-// connPair returns a fastConn, which ends with the test, and its far end.
+// connPair returns a fastConn, which is closed when the test ends, and its peer.
 func connPair(t *testing.T) (w *fastConn, far net.Conn) {
 	t.Helper()
 	near, far := tcpPair(t)
@@ -68,8 +68,8 @@ func TestFastConn_keepsWriteOrder(t *testing.T) {
 	go func() {
 		for i := range chunks {
 			one := chunk(i)
-			_, _ = w.Write(one) // what is lost is missing at the far end
-			clear(one)          // the fastConn must have taken a copy
+			_, _ = w.Write(one) // a failed write shows as missing bytes at the peer
+			clear(one)          // the fastConn must have copied it
 		}
 	}()
 	got := make([]byte, want.Len())
@@ -79,8 +79,8 @@ func TestFastConn_keepsWriteOrder(t *testing.T) {
 	}
 }
 
-// TestFastConn_keepsOrderOnFullSocket: who lets go of them writes what the socket takes, and the
-// flusher the rest.
+// TestFastConn_keepsOrderOnFullSocket covers both writers: the caller of release writes what the
+// socket accepts, and the flusher writes the rest.
 func TestFastConn_keepsOrderOnFullSocket(t *testing.T) {
 	t.Parallel()
 	near, far := tcpPair(t)
@@ -90,7 +90,7 @@ func TestFastConn_keepsOrderOnFullSocket(t *testing.T) {
 	const chunks, size = 10_000, 1 << 10 // 10 MB, more than a socket holds
 	go func() {
 		for i := range chunks {
-			_ = w.send(t.Context(), bytes.Repeat([]byte{byte(i)}, size), true) // what is lost is missing at the far end
+			_ = w.send(t.Context(), bytes.Repeat([]byte{byte(i)}, size), true) // a failed send shows as missing bytes at the peer
 			if i%3 == 0 || i == chunks-1 {
 				w.release()
 			}
@@ -114,7 +114,7 @@ func TestFastConn_keepsOrderOnFullSocket(t *testing.T) {
 
 func TestFastConn_closeFlushes(t *testing.T) {
 	t.Parallel()
-	eventually(t, "the last bytes come", func() bool { // they have a short time for it, in which a busy machine may do nothing
+	eventually(t, "the last bytes come", func() bool { // the flush has a short deadline, which a busy machine may miss
 		w, far := connPair(t)
 		_, _ = w.Write([]byte("last"))
 		_ = w.Close()
@@ -203,8 +203,8 @@ func TestFastConn_writesHeldBytesTogether(t *testing.T) {
 	}
 }
 
-// blockedConn returns a fastConn whose far end does not read, and on which a Write blocks; the
-// channel gives the error that ends that.
+// blockedConn returns a fastConn whose peer does not read, with a Write blocked on it. The channel
+// receives that Write's error.
 func blockedConn(t *testing.T) (*fastConn, <-chan error) {
 	t.Helper()
 	w, _ := connPair(t)
@@ -248,7 +248,7 @@ func TestFastConn_closeTimesOutOnFullSocket(t *testing.T) {
 	t.Parallel()
 	w, ended := blockedConn(t)
 	started := time.Now()
-	_ = w.Close() // the socket is closed already by the failed flush
+	_ = w.Close() // the failed flush has already closed the socket
 	<-ended
 	if took := time.Since(started); took > patience {
 		t.Errorf("it took %v", took)
@@ -282,7 +282,7 @@ func TestFastConn_readExtendsIdleDeadline(t *testing.T) {
 		const idle = 8 * time.Second
 		w.setIdleTimeout(idle)
 		go func() {
-			for range 6 { // together longer than the bound, each one shorter
+			for range 6 { // each gap is shorter than the idle timeout, their sum longer
 				time.Sleep(idle / 2)
 				_, _ = far.Write(heartbeat)
 			}

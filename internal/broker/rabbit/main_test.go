@@ -9,7 +9,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	if stack.IsChild() { // of a server that tests break
+	if stack.IsChild() { // helper process of a server that a test started
 		os.Exit(stack.RunChild())
 	}
 	leaktest.Main(m)

@@ -12,8 +12,8 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// TestManagement_survivesClosedIdleConnection holds what no real server can be made to do on time:
-// the connection is closed just when a second request has been sent on it.
+// TestManagement_survivesClosedIdleConnection covers a race that a real server cannot reproduce on
+// demand: the connection closes just after a second request is sent on it.
 func TestManagement_survivesClosedIdleConnection(t *testing.T) {
 	t.Parallel()
 	type connection struct{}

@@ -11,7 +11,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// TestPeek_hasNoSideEffects looks more often than a message may fail.
+// TestPeek_hasNoSideEffects peeks more often than the delivery limit allows a message to fail.
 func TestPeek_hasNoSideEffects(t *testing.T) {
 	t.Parallel()
 	b := rabbittest.New(t, func(s *topology.Settings) { s.DeliveryLimit = 2 })
@@ -25,10 +25,10 @@ func TestPeek_hasNoSideEffects(t *testing.T) {
 	const n = 100
 	fill(t, b, b.Plan.Orders, "order.created", n)
 	looks := 0
-	rabbittest.Eventually(t, "four looks have seen everything", func() bool { // a look has a time, in which a busy broker may not tell it all
+	rabbittest.Eventually(t, "four looks have seen everything", func() bool { // a peek has a timeout, within which a busy broker may not deliver everything
 		found, err := look.Peek(rabbittest.Context(t), b.Plan.Work)
 		if errors.Is(err, errors.ErrUnsupported) {
-			return true // of which nothing is worn, either
+			return true // an unsupported peek has no side effects either
 		}
 		must.Do(t, err)
 		seen := map[int64]bool{}

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// tokens collects what an answer finds.
+// tokens returns the tokens that a confirm settles.
 func tokens(p *pending, tag uint64, multiple bool) (found []uint64) {
 	p.settle(tag, multiple, func(s slot) { found = append(found, s.token) })
 	return found
@@ -56,7 +56,8 @@ func TestPending_withdrawsLastPublish(t *testing.T) {
 	}
 }
 
-// TestPending_settlesOnceInAnyOrder compares with a plain map, for random answers around a stuck head.
+// TestPending_settlesOnceInAnyOrder compares with a plain map, for random confirms behind a stuck
+// head.
 func TestPending_settlesOnceInAnyOrder(t *testing.T) {
 	t.Parallel()
 	random := rand.New(rand.NewPCG(1, 2))
@@ -87,7 +88,7 @@ func TestPending_settlesOnceInAnyOrder(t *testing.T) {
 	}
 }
 
-// BenchmarkPending adds and answers publishes fifty at a time, with a window of 200 open.
+// BenchmarkPending adds and settles publishes fifty at a time, with 200 in flight.
 func BenchmarkPending(b *testing.B) {
 	var p pending
 	found := 0

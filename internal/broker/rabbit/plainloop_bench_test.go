@@ -13,11 +13,11 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// BenchmarkPlainLoop publishes to a quorum queue and consumes from it as common Go tools do: a
-// connection for each side, NotifyPublish for the confirms, one ack for each delivery. It measures
-// nothing beside. `make bench-self` compares spillway with it.
+// BenchmarkPlainLoop publishes to a quorum queue and consumes from it as common Go tools do: one
+// connection per side, NotifyPublish for confirms, and one ack per delivery. It has no measurement
+// overhead. `make bench-self` compares spillway with it.
 func BenchmarkPlainLoop(b *testing.B) {
-	const window, warmup = 200, time.Second // as many unconfirmed messages as unacked ones
+	const window, warmup = 200, time.Second // window limits both unconfirmed and unacked messages
 	producer, consumer := plainChannel(b), plainChannel(b)
 	queue := "spillway-plain-" + rand.Text()
 	must.Get(producer.QueueDeclare(queue, true, false, false, false, amqp.Table{amqp.QueueTypeArg: amqp.QueueTypeQuorum}))(b)
@@ -72,8 +72,8 @@ func plainChannel(b *testing.B) *amqp.Channel {
 	return must.Get(conn.Channel())(b)
 }
 
-// plainMessage has the properties and headers of spillway's own messages, with what can be constant
-// left constant.
+// plainMessage has the properties and headers of spillway's own messages, with constant values
+// where possible.
 func plainMessage(body []byte) amqp.Publishing {
 	now := time.Now()
 	return amqp.Publishing{

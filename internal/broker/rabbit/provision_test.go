@@ -20,12 +20,13 @@ import (
 	"spillway/internal/testutil/porttest"
 )
 
-// shared is a virtual host that is not the run's own.
+// shared is a virtual host that the run does not own.
 var shared = rabbit.Options{Isolation: topology.IsolationPrefix, Declare: topology.DeclarePolicy, Management: topology.ManagementFull}
 
 func policies(s *topology.Settings) { s.Declare = topology.DeclarePolicy }
 
-// provision makes a plan in the test's virtual host, or beside it, as a run with these options does.
+// provision provisions a plan as a run with these options does, in the test's virtual host or a
+// separate one.
 func provision(t *testing.T, b *rabbittest.Broker, runID string, plan *topology.Plan, o rabbit.Options) (admin.Namespace, error) {
 	t.Helper()
 	m := rabbittest.ManagementConfig(t)
@@ -59,8 +60,8 @@ func TestRemove_keepsExistingResources(t *testing.T) {
 	}
 }
 
-// Two runs with the same prefix: the second is refused, and must not take the first one's settings
-// with it.
+// Two runs with the same prefix: the second is refused, and must not delete the first one's
+// settings.
 func TestProvision_refusalKeepsOtherRunsPolicies(t *testing.T) {
 	t.Parallel()
 	b := rabbittest.Empty(t)
@@ -111,7 +112,7 @@ func TestProvision_checksArguments(t *testing.T) {
 	must.Do(t, site.Remove(rabbittest.Context(t)))
 }
 
-// TestProvision_ownsExtraQueues has a policy of their owner that would let messages go.
+// TestProvision_ownsExtraQueues uses a user's policy that would expire the messages in them.
 func TestProvision_ownsExtraQueues(t *testing.T) {
 	t.Parallel()
 	b, ctx := rabbittest.New(t, nil), rabbittest.Context(t)
@@ -253,8 +254,7 @@ func TestManagement_reportsUnusableAPI(t *testing.T) {
 	}
 }
 
-// awaitPlugins waits for what a node says of itself. One that has just started tells of its plugins
-// some seconds late.
+// awaitPlugins waits until the node reports its plugins, which takes a few seconds after it starts.
 func awaitPlugins(t *testing.T, b *rabbittest.Broker) {
 	t.Helper()
 	rabbittest.Eventually(t, "the node tells of its plugins", func() bool {

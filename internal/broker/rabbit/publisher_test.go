@@ -51,8 +51,8 @@ func TestPublisher_matchesReturnsWithoutID(t *testing.T) {
 	}
 }
 
-// TestPublisher_lostConnectionSettlesUnknown has the broker close it when some publishes are
-// answered, and others can have no answer.
+// TestPublisher_lostConnectionSettlesUnknown has the broker close the connection when some
+// publishes are confirmed and others cannot be.
 func TestPublisher_lostConnectionSettlesUnknown(t *testing.T) {
 	t.Parallel()
 	b, got := rabbittest.New(t, nil), &brokertest.Settlements{}
@@ -105,7 +105,7 @@ func TestPublisher_slowCallbackLosesNoReturn(t *testing.T) {
 		<-release
 		got.Settled(s)
 	})
-	// Longer than the 5 s after which the library drops a notification that finds its channel full.
+	// Longer than the 5 s after which the library drops a notification if its channel is full.
 	time.AfterFunc(6*time.Second, func() { close(release) })
 	publish(t, p, got, n, func(seq int64) *broker.Message { return message(b.Plan.Orders, "nobody", seq) })
 	if returned := len(got.Of(broker.Returned)); returned != n {

@@ -23,7 +23,7 @@ func message(exchange, key string, seq int64) *broker.Message {
 	}
 }
 
-// publish publishes so many messages, and waits until each is settled once.
+// publish publishes the given number of messages, and waits until each is settled once.
 func publish(t *testing.T, p broker.Publisher, got *brokertest.Settlements, n int, message func(seq int64) *broker.Message) {
 	t.Helper()
 	for i := range n {
@@ -52,7 +52,7 @@ func fill(t *testing.T, b *rabbittest.Broker, exchange, key string, n int) {
 	if confirmed := len(got.Of(broker.Confirmed)); confirmed != n {
 		t.Fatalf("%d of %d messages were confirmed", confirmed, n)
 	}
-	_ = p.Close(rabbittest.Context(t)) // everything is answered
+	_ = p.Close(rabbittest.Context(t)) // everything is settled
 }
 
 func openConsumer(t *testing.T, b *rabbittest.Broker, queue string, prefetch int) broker.Consumer {
@@ -65,9 +65,9 @@ func openConsumer(t *testing.T, b *rabbittest.Broker, queue string, prefetch int
 	return c
 }
 
-// closeWithin ends an epoch by force when the time is over.
+// closeWithin closes an epoch, and aborts it after the timeout.
 func closeWithin(p broker.Publisher, d time.Duration) {
 	ctx, cancel := context.WithTimeout(context.Background(), d)
 	defer cancel()
-	_ = p.Close(ctx) // the time-out is what the test wants
+	_ = p.Close(ctx) // the test expects the timeout
 }

@@ -10,8 +10,8 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// TestTraffic_countsFreshDeliveriesAsUnacked though the statistics do not say so yet. A real server
-// has them in time, now and then.
+// TestTraffic_countsFreshDeliveriesAsUnacked covers statistics that lag behind. It uses a fake,
+// because a real server's are sometimes up to date.
 func TestTraffic_countsFreshDeliveriesAsUnacked(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {

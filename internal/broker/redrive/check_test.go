@@ -14,8 +14,8 @@ import (
 	"spillway/internal/envelope"
 )
 
-// queue is a parking queue that keeps to the prefetch, and takes back what a closed consumer has
-// not acked.
+// queue is a fake parking queue that honours the prefetch, and requeues a closed consumer's unacked
+// messages.
 type queue struct {
 	lot
 	waiting []int

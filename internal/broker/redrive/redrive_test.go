@@ -15,25 +15,25 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// lot is a parking lot that has handed out all of its messages: none is ready, and they come when
-// the consumer is cancelled, as on a thin link.
+// lot is a fake parking queue that has dispatched all its messages: none is ready, and they arrive
+// only when the consumer is cancelled, as on a slow link.
 type lot struct {
 	messages int
-	held     int                // of them, which the broker has not sent when the first consumer ends: they are ready again then
-	late     time.Duration      // until what the reader gave back is ready
-	arrived  func(token uint64) // hears of copies; their confirms come when answer is closed
+	held     int                // messages still unsent when the first consumer ends; they become ready again
+	late     time.Duration      // delay until requeued messages are ready
+	arrived  func(token uint64) // called for each copy; confirms follow when answer is closed
 	answer   chan struct{}
 
 	mu    sync.Mutex
 	acked []uint64
-	ready int // what a passive declare tells
+	ready int // as reported by a passive declare
 }
 
 func (l *lot) OpenConsumer(context.Context, string, broker.ConsumerOptions) (broker.Consumer, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	r := &reader{lot: l, out: make(chan []*broker.Delivery, l.messages)}
-	r.give(l.messages-l.ready, l.messages) // nothing for the first one: see options
+	r.give(l.messages-l.ready, l.messages) // nothing for the first consumer: see options
 	l.ready = 0
 	return r, nil
 }
@@ -108,7 +108,7 @@ func (w *writer) Err() error                  { return nil }
 func (w *writer) Close(context.Context) error { w.Abort(); return nil }
 func (w *writer) Abort()                      { w.once.Do(func() { close(w.done) }) }
 
-// options redrive the messages of a lot, of which all are ready before there is a consumer.
+// options returns options that redrive a lot. All its messages are ready until a consumer opens.
 func (l *lot) options() Options {
 	first := true
 	return Options{Driver: l, From: "lot", To: "work", Rate: 1e6, Ready: func(context.Context) (int, error) {
@@ -153,7 +153,7 @@ func TestRun_requeuesBeforeReturning(t *testing.T) {
 	}
 }
 
-// The broker has all copies when Ctrl-C comes, and says so later.
+// The broker has all copies when Ctrl-C arrives, but confirms them later.
 func TestRun_cancelLeavesNoDuplicates(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -11,16 +11,17 @@ import (
 	"spillway/internal/broker"
 )
 
-// single is a parking lot that gives all its messages to one consumer, as a partition of Kafka does.
+// single is a fake parking queue that delivers all its messages to one consumer, like a Kafka
+// partition.
 type single struct {
 	lot
-	room int // of that consumer; below 0 it is somebody else's
+	room int // that consumer's capacity; negative if another client holds the queue
 	had  int
 	out  chan []*broker.Delivery
 }
 
 func (s *single) OpenConsumer(_ context.Context, _ string, o broker.ConsumerOptions) (broker.Consumer, error) {
-	if s.room != 0 { // the second one gets nothing
+	if s.room != 0 { // a second consumer receives nothing
 		return &only{single: s, out: make(chan []*broker.Delivery)}, nil
 	}
 	s.out = make(chan []*broker.Delivery, s.messages)

@@ -15,7 +15,7 @@ func (b *Broker) Idle(ctx context.Context, old func(runID string) bool, since ti
 // ProductOf exposes productOf.
 func ProductOf(host, server string) string { return productOf(host, server) }
 
-// WithSettle returns the options with another time for counts to settle.
+// WithSettle returns the options with a different settling time for counts.
 func (o Options) WithSettle(d time.Duration) Options {
 	o.settle = d
 	return o

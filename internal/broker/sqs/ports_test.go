@@ -17,7 +17,7 @@ const lease = 2 * time.Second
 
 func TestConformance(t *testing.T) {
 	t.Parallel()
-	server(t) // else nothing of it can be tested, accidents neither
+	server(t) // skip everything without a server, including the fault tests
 	brokertest.Run(t, subject(openBroker))
 }
 

@@ -125,8 +125,8 @@ func take(t *testing.T, c broker.Consumer, n int) (got []*broker.Delivery) {
 	return got
 }
 
-// audit reads all queues, and misses messages until it has found all that were sent. It returns the
-// number of distinct ones.
+// audit reads all queues, and reports messages as missing until it has found all that were sent. It
+// returns the number of distinct ones.
 func (p *proxied) audit(t *testing.T) (found int64, contents admin.Contents, err error) {
 	t.Helper()
 	distinct := func(all map[string][]admin.Stored) int64 {

@@ -28,7 +28,7 @@ func standard() Settings {
 	}
 }
 
-// build returns the plan of changed standard settings.
+// build returns the plan for the standard settings with changes applied.
 func build(t *testing.T, change func(*Settings)) *Plan {
 	t.Helper()
 	s := standard()

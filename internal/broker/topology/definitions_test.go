@@ -59,7 +59,7 @@ func TestFromDefinitions_followsExchangeBindings(t *testing.T) {
 	}
 }
 
-// A worker of Celery has such a queue of its own, which takes commands.
+// Each Celery worker has a queue like this for control commands.
 func TestFromDefinitions_dropsDanglingBindings(t *testing.T) {
 	t.Parallel()
 	const text = `{"exchanges": [{"name": "celery", "type": "direct"}, {"name": "celery.pidbox", "type": "fanout"}], "queues": [{"name": "celery"}],

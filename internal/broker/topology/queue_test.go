@@ -8,7 +8,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// TestQueue_accessors reads the plan as it is made, and as it was stored.
+// TestQueue_accessors reads both a newly built plan and a stored one.
 func TestQueue_accessors(t *testing.T) {
 	t.Parallel()
 	made := build(t, func(s *Settings) {

@@ -12,10 +12,10 @@ import (
 	"spillway/internal/measure/ledger"
 )
 
-// perReport is how many messages a report is of: those of 2 ms at 25,000 a second.
+// perReport is the number of messages in a report: 2 ms at 25,000 msg/s.
 const perReport = 50
 
-// message tells what becomes of a message on a path where nothing breaks.
+// message emits the events of one message on the happy path.
 func message(seq int64, o eventtest.Observer) {
 	due := time.Duration(seq) * 40 * time.Microsecond
 	sent, confirmed := due+21*time.Microsecond, due+913*time.Microsecond
@@ -29,7 +29,7 @@ func message(seq int64, o eventtest.Observer) {
 	})
 }
 
-// observers are those of a run that keep something of every message.
+// observers returns the observers of a run that keep state per message.
 func observers() codec.Observers {
 	l, s := ledger.New(nil, 0, 0), latency.NewSet()
 	return codec.Observers{Load: event.Load{l, s}, Work: event.Work{l, s}}
@@ -49,7 +49,8 @@ func BenchmarkWrite(b *testing.B) {
 	b.ReportMetric(float64(size)/float64(max(1, seq)), "B/message")
 }
 
-// BenchmarkRead also tells ledger and latencies, which BenchmarkTell does alone.
+// BenchmarkRead includes notifying the ledger and the latencies, which BenchmarkTell measures
+// alone.
 func BenchmarkRead(b *testing.B) {
 	w := codec.NewWriter()
 	reports := make([][]byte, 1000)
@@ -70,7 +71,7 @@ func BenchmarkRead(b *testing.B) {
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N*len(reports)*perReport), "ns/message")
 }
 
-// BenchmarkTell is what there is to do without another process.
+// BenchmarkTell measures the in-process cost, without the codec.
 func BenchmarkTell(b *testing.B) {
 	to, seq := observers(), int64(0)
 	o := struct {

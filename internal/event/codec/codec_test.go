@@ -19,7 +19,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// anything returns a random value, of a closed set one that is in it.
+// anything returns a random value of a type. For an enum, the value is a valid member.
 func anything(t *testing.T, of reflect.Type, chance *rand.Rand) reflect.Value {
 	t.Helper()
 	switch {
@@ -41,7 +41,7 @@ func anything(t *testing.T, of reflect.Type, chance *rand.Rand) reflect.Value {
 	return v
 }
 
-// tellAll tells each observer the same random event of every kind.
+// tellAll sends each observer the same random event of every kind.
 func tellAll(t *testing.T, chance *rand.Rand, to ...eventtest.Observer) {
 	t.Helper()
 	kinds := reflect.TypeFor[eventtest.Observer]()
@@ -70,7 +70,7 @@ func TestRoundTrip(t *testing.T) {
 	for round := range 200 {
 		tellAll(t, chance, w, eventtest.Tape{Calls: &told})
 		if round%3 == 0 {
-			continue // they travel with the next
+			continue // these events join the next batch
 		}
 		scratch, _ = w.Take(scratch)
 		must.Do(t, r.Read(scratch))
@@ -178,7 +178,7 @@ func FuzzRead(f *testing.F) {
 		if readerTo(eventtest.Tape{Calls: &heard}).Read(data) != nil {
 			return
 		}
-		// What can be read is what somebody may have written.
+		// Any input that decodes must survive a round trip.
 		w := codec.NewWriter()
 		must.Do(t, readerTo(w).Read(data))
 		batch, _ := w.Take(nil)

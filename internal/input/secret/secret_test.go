@@ -64,7 +64,7 @@ func TestMask_keepsOtherText(t *testing.T) {
 	}
 }
 
-// encodings returns a value as libraries write it.
+// encodings returns the forms in which libraries encode a value.
 func encodings(value string) []string {
 	quoted, _ := json.Marshal(value)
 	var every strings.Builder

@@ -11,7 +11,7 @@ import (
 	"spillway/internal/input/textfile"
 )
 
-// rows reads a table to its end, each row as its line and its cells.
+// rows reads a whole table, and returns each row's line number and cells.
 func rows(text string) (all []string, err error) {
 	table := textfile.NewTable(textfile.WithoutComments(strings.NewReader(text)))
 	for {

@@ -53,7 +53,7 @@ func TestText_rejectsBinaryFormats(t *testing.T) {
 	}
 }
 
-// utf16 and utf32 write characters of the first plane.
+// utf16 and utf32 encode characters of the Basic Multilingual Plane.
 func utf16(text string, big bool) string {
 	var b strings.Builder
 	for _, c := range text {

@@ -60,7 +60,7 @@ func (d *database) want(query, want string) {
 	}
 }
 
-// newRole creates a role as somebody else would.
+// newRole creates a role that spillway does not own.
 func newRole(t *testing.T, options string) string {
 	t.Helper()
 	server := postgrestest.Open(t, postgres.Config{URI: postgrestest.URI(t), Schema: postgrestest.SchemaName()})

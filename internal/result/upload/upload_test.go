@@ -24,12 +24,12 @@ import (
 
 func TestMain(m *testing.M) { leaktest.Main(m) }
 
-// signed is a query as S3 has it. The object's name is beside it, with a character that must stay
-// as it is written.
+// signed is an object name with an S3 presigned query. The name has an escape that must be
+// preserved.
 const signed = "/runs%2F1.tar.gz?X-Amz-Algorithm=AWS4-HMAC-SHA256&X-Amz-Credential=ID%2F20300101&X-Amz-Date=20300101T000000Z&X-Amz-Expires=60" +
 	"&X-Amz-SignedHeaders=host&X-Amz-Signature=secret"
 
-// files are those of a folder, by their paths.
+// files is the content of a directory, by path.
 var files = map[string]string{"result.json": "{}\n", "latency/confirm.hlog": strings.Repeat("a,b\n", 50_000), "stack-logs/empty.log": ""}
 
 func folder(t *testing.T) string {
@@ -42,11 +42,11 @@ func folder(t *testing.T) string {
 	return dir
 }
 
-// storage answers a PUT that is as S3 wants it, and every other with 501.
+// storage is a fake S3 that accepts a valid PUT, and responds to anything else with 501.
 type storage struct {
 	*httptest.Server
 	asked atomic.Int64
-	last  atomic.Pointer[[]byte] // what it was given last, whole
+	last  atomic.Pointer[[]byte] // the last complete body received
 }
 
 func newStorage(t *testing.T, answer func(w http.ResponseWriter, r *http.Request, try int64)) *storage {
@@ -66,7 +66,7 @@ func newStorage(t *testing.T, answer func(w http.ResponseWriter, r *http.Request
 	return s
 }
 
-// take reads what comes, as a storage does that has no more to say.
+// take reads the body and responds with an empty success.
 func (s *storage) take(_ http.ResponseWriter, r *http.Request, _ int64) {
 	if text, err := io.ReadAll(r.Body); err == nil {
 		s.last.Store(&text)
@@ -80,7 +80,7 @@ func (s *storage) target(t *testing.T) *Target {
 	return to
 }
 
-// unpack returns what an archive holds.
+// unpack returns the contents of an archive.
 func unpack(t *testing.T, archive []byte) map[string]string {
 	t.Helper()
 	all := map[string]string{}
@@ -121,7 +121,7 @@ func TestSend_retriesBusyStorage(t *testing.T) {
 			w.WriteHeader(http.StatusServiceUnavailable)
 		case 2:
 			_, _ = io.CopyN(io.Discard, r.Body, 10)
-			panic(http.ErrAbortHandler) // the connection is lost in the middle
+			panic(http.ErrAbortHandler) // the connection drops midway
 		default:
 			s.take(w, r, try)
 		}
@@ -149,7 +149,7 @@ func TestSend_errorHasReasonButNoURL(t *testing.T) {
 		"a storage that is asked": {http.StatusTooManyRequests, "SlowDown", maxAttempts, "the server responded 429 Too Many Requests (SlowDown)"},
 	} {
 		s := newStorage(t, func(w http.ResponseWriter, _ *http.Request, _ int64) {
-			w.Header().Set("Location", "/elsewhere") // which the storage would not know
+			w.Header().Set("Location", "/elsewhere") // a path that the storage would reject
 			w.WriteHeader(row.status)
 			if row.code != "" {
 				_, _ = io.WriteString(w, "<Error><Code>"+row.code+"</Code><SignatureProvided>secret</SignatureProvided></Error>")
@@ -177,7 +177,7 @@ func TestSend_stopsOnCancel(t *testing.T) {
 	ctx, end := context.WithCancelCause(t.Context())
 	stopped := errors.New("stopped")
 	s := newStorage(t, func(_ http.ResponseWriter, r *http.Request, _ int64) {
-		_, _ = io.Copy(io.Discard, r.Body) // before that nobody hears of the end of a connection
+		_, _ = io.Copy(io.Discard, r.Body) // the server notices a closed connection only after reading the body
 		end(stopped)
 		<-r.Context().Done()
 	})

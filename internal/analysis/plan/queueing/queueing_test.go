@@ -16,9 +16,9 @@ func near(t *testing.T, what string, got, want, within float64) {
 	}
 }
 
-// The sizing example that telephony texts share: 360 calls in half an hour of 240 s each, 55
-// agents. 23.9 % wait, 8.2 s on average (I. Angus, An introduction to Erlang B and Erlang C,
-// Telemanagement 187, 2001, has the method; the values are those of the usual calculators). Three
+// The standard sizing example of telephony texts: 360 calls of 240 s each in half an hour, and 55
+// agents. 23.9 % wait, and the mean wait is 8.2 s (the method is in I. Angus, An introduction to
+// Erlang B and Erlang C, Telemanagement 187, 2001; the values are from common calculators). Three
 // servers under a load of 2: 4/9 (L. Kleinrock, Queueing Systems I, 1975, section 3.5).
 func TestErlangCAgreesWithPublishedExamples(t *testing.T) {
 	t.Parallel()
@@ -32,7 +32,7 @@ func TestErlangCAgreesWithPublishedExamples(t *testing.T) {
 	near(t, "wait of the 86.68th percentile, seconds", calls.WaitQuantile(0.8668), 20, 0.05)
 }
 
-// The formula of Pollaczek and Khinchine is exact for one server: W = ρ S (1 + V) / (2 (1 - ρ)).
+// The Pollaczek-Khinchine formula is exact for one server: W = ρ S (1 + V) / (2 (1 - ρ)).
 func TestTheWaitOfOneHandlerIsThatOfPollaczekAndKhinchine(t *testing.T) {
 	t.Parallel()
 	for _, v := range []float64{0, 0.5, 1, 4} {

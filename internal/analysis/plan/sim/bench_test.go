@@ -9,7 +9,7 @@ import (
 	"spillway/workers/breaker"
 )
 
-// busy is 10,000 msg/s for an hour, ten minutes of it without a database.
+// busy is 10,000 msg/s for an hour, with a database outage of ten minutes.
 func busy(b *testing.B, span time.Duration) sim.Config {
 	b.Helper()
 	c := calm(b)
@@ -20,7 +20,7 @@ func busy(b *testing.B, span time.Duration) sim.Config {
 	return c
 }
 
-// BenchmarkEvents reports how many events a second one core takes in turn.
+// BenchmarkEvents reports how many events per second one core processes.
 func BenchmarkEvents(b *testing.B) {
 	cases := map[string]func(*sim.Config){
 		"calm":   func(c *sim.Config) { c.Outages = nil },
@@ -45,7 +45,8 @@ func BenchmarkEvents(b *testing.B) {
 	}
 }
 
-// BenchmarkOutageOfAnHour is the whole hour, once: go test -bench OutageOfAnHour -benchtime 1x.
+// BenchmarkOutageOfAnHour simulates the full hour. Run it once: go test -bench OutageOfAnHour
+// -benchtime 1x.
 func BenchmarkOutageOfAnHour(b *testing.B) {
 	c := busy(b, time.Hour)
 	for b.Loop() {

@@ -18,7 +18,7 @@ import (
 	"spillway/workers/service"
 )
 
-// exponential returns service times of M/M/c.
+// exponential returns exponentially distributed service times, as in M/M/c.
 func exponential(mean time.Duration) sim.Times {
 	times := make(sim.Times, sim.TimesLevels)
 	for i := range times {
@@ -32,7 +32,8 @@ func flat(tb testing.TB, rate float64, span time.Duration) arrival.Shape {
 	return must.Get(arrival.NewFlat(rate, span))(tb)
 }
 
-// tiers is the usual backoff: 5 s, 30 s and 5 min, each in three queues with neighbouring delays.
+// tiers is a typical backoff: 5 s, 30 s and 5 min, each in three queues with slightly different
+// delays.
 func tiers(attempts int) retry.Budget {
 	b := retry.Budget{Attempts: attempts, UnknownAttempts: 3}
 	for _, d := range []time.Duration{5 * time.Second, 30 * time.Second, 5 * time.Minute} {
@@ -66,7 +67,7 @@ func TestPoolAndRateLimitBoundThroughput(t *testing.T) {
 	}
 }
 
-// calm is 400 msg/s for eight handlers of 10 ms: half of what they get through.
+// calm is 400 msg/s for eight handlers of 10 ms: half their capacity.
 func calm(tb testing.TB) sim.Config {
 	tb.Helper()
 	return sim.Config{
@@ -153,7 +154,7 @@ func TestAnOutageBehindABreakerIsABacklog(t *testing.T) {
 			drained = i
 		}
 	}
-	// 24,000 messages at 800 - 400 per second, once a probe has found the database.
+	// 24,000 messages drain at 800 - 400 per second, once a probe has reached the database.
 	within(t, "drain time, s", float64(drained)/10-120, queueing.DrainTime(24_000, 800, 400), 0.05)
 	within(t, "time with the breaker open, s", o.BreakerOpen.Seconds(), 58, 0.02)
 }
@@ -161,7 +162,7 @@ func TestAnOutageBehindABreakerIsABacklog(t *testing.T) {
 func TestAnOutageWithoutABreakerComesBackFromTheTiers(t *testing.T) {
 	t.Parallel()
 	c := calm(t)
-	c.Load = flat(t, 100, 20*time.Minute) // an eighth of what the handlers get through: nothing waits for them
+	c.Load = flat(t, 100, 20*time.Minute) // an eighth of the handlers' capacity, so nothing queues
 	c.Outages = []sim.Outage{{From: time.Minute, For: 10 * time.Minute}}
 	o := run(t, c)
 	if o.Left != 0 || o.TotalParked() != 0 {
@@ -173,7 +174,8 @@ func TestAnOutageWithoutABreakerComesBackFromTheTiers(t *testing.T) {
 	for _, s := range o.Steps {
 		oldest = max(oldest, s.Age)
 	}
-	// The last to come back failed shortly before the end and waits in the longest tier, 6 min.
+	// The last message to return failed shortly before the end and waits in the longest tier, 6
+	// min.
 	within(t, "greatest age, min", oldest.Minutes(), 16, 0.03)
 }
 
@@ -266,10 +268,10 @@ func TestWhatCannotBeIsRefused(t *testing.T) {
 func TestASliceTellsOfTheWhole(t *testing.T) {
 	t.Parallel()
 	c := calm(t)
-	c.Load, c.Workers = flat(t, 2_000, 100*time.Second), 10 // which get through 4,000/s
+	c.Load, c.Workers = flat(t, 2_000, 100*time.Second), 10 // a capacity of 4,000/s
 	c.Outages = []sim.Outage{{From: 20 * time.Second, For: 20 * time.Second}}
 	whole := run(t, c)
-	for _, n := range []float64{5, 20} { // whole workers, and parts of one
+	for _, n := range []float64{5, 20} { // whole workers, and fractions of one
 		slice := must.Get(sim.RunSlice(c, n))(t)
 		if slice.Slices != n || slice.Events > whole.Events/int64(n)*2 {
 			t.Errorf("%v slices and %d events of %d, want %v and as much fewer", slice.Slices, slice.Events, whole.Events, n)
@@ -283,8 +285,8 @@ func TestASliceTellsOfTheWhole(t *testing.T) {
 	}
 }
 
-// What messages share is divided too: 100 retries a second, a breaker's samples, the commits of one
-// database.
+// Shared resources are divided too: 100 retries per second, a breaker's samples, and the commits of
+// one database.
 func TestASliceHasItsShareOfWhatIsShared(t *testing.T) {
 	t.Parallel()
 	c := calm(t)
@@ -301,8 +303,8 @@ func TestASliceHasItsShareOfWhatIsShared(t *testing.T) {
 	within(t, "seconds for 80000 commits", slice.End.Seconds(), 160, 0.01)
 }
 
-// A service with 4 slots of 10 ms gets through 400/s. Above that callers lose patience, and what
-// they ask for is done for nothing.
+// A service with 4 slots of 10 ms has a capacity of 400/s. Above that, callers time out and the
+// work on their requests is wasted.
 func TestImpatientHandlersKeepAnOverloadAlive(t *testing.T) {
 	t.Parallel()
 	c := calm(t)
@@ -321,7 +323,7 @@ func TestImpatientHandlersKeepAnOverloadAlive(t *testing.T) {
 	for _, s := range last {
 		applied += s.Applied
 	}
-	if applied > 380 { // in two seconds, half of what arrives
+	if applied > 380 { // over two seconds: half of the arrivals
 		t.Errorf("%d messages applied in the last 2 s, 40 s after the trouble; want an overload that outlasts it", applied)
 	}
 }

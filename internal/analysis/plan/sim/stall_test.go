@@ -9,7 +9,7 @@ import (
 	"spillway/workers/service"
 )
 
-// longerThan returns the share of messages that took longer.
+// longerThan returns the fraction of messages that took longer than the given time.
 func longerThan(o *sim.Outcome, d time.Duration) float64 {
 	longer := int64(0)
 	for _, bar := range o.Sojourn.Distribution() {
@@ -20,14 +20,13 @@ func longerThan(o *sim.Outcome, d time.Duration) float64 {
 	return float64(longer) / float64(o.Sojourn.TotalCount())
 }
 
-// Servers that stand still for 100 ms in every 2 s hold up a twentieth of what they are asked for,
-// half of that for 50 ms or longer. A handler with work of its own asks them twice, at different
-// times.
+// Servers that stall for 100 ms every 2 s delay a twentieth of all requests, half of those by 50 ms
+// or more. A handler with work of its own makes two requests, at different times.
 func TestServersThatStandStillHoldUpWhoNeedsThem(t *testing.T) {
 	t.Parallel()
 	for work, share := range map[time.Duration]float64{0: 0.025, 200 * time.Millisecond: 0.05} {
 		c := calm(t)
-		c.Load, c.Concurrency, c.Prefetch = flat(t, 400, 20*time.Minute), 100, 200 // enough for all that come in a stall
+		c.Load, c.Concurrency, c.Prefetch = flat(t, 400, 20*time.Minute), 100, 200 // enough for all arrivals during a stall
 		c.Stalls = sim.Stalls{Lengths: sim.Constant(100 * time.Millisecond), Between: 1900 * time.Millisecond}
 		var err error
 		if c.Work, err = service.NewTime(service.Fixed, work, 0, 0, 0, 1); err != nil {
@@ -44,7 +43,7 @@ func TestServersThatStandStillHoldUpWhoNeedsThem(t *testing.T) {
 func TestAMessageIsOldBeforeTheBrokerHasWrittenIt(t *testing.T) {
 	t.Parallel()
 	c := calm(t)
-	c.Load = flat(t, 5, 2*time.Minute) // the handlers have hardly ever something to commit
+	c.Load = flat(t, 5, 2*time.Minute) // the handlers rarely have anything to commit
 	c.Stalls = sim.Stalls{Lengths: sim.Constant(time.Second), Between: 9 * time.Second}
 	oldest := time.Duration(0)
 	for _, s := range run(t, c).Steps {

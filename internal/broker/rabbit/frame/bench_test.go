@@ -34,7 +34,7 @@ func BenchmarkAppendPublish(b *testing.B) {
 	b.SetBytes(int64(len(out)))
 }
 
-// forgetful hears a table and keeps nothing.
+// forgetful receives a table's fields and discards them.
 type forgetful struct{}
 
 func (forgetful) Text(string, string)   {}

@@ -12,13 +12,13 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// bag collects what a table says.
+// bag collects the fields of a table.
 type bag map[string]any
 
 func (b bag) Text(key, value string)          { b[key] = value }
 func (b bag) Integer(key string, value int64) { b[key] = value }
 
-// split cuts a stream into its frames and fails on a rest.
+// split cuts a stream into frames, and fails on trailing bytes.
 func split(t *testing.T, b []byte) (all []frame.Frame) {
 	t.Helper()
 	for len(b) > 0 {
@@ -70,7 +70,7 @@ func TestAppendPublish_roundTrips(t *testing.T) {
 	}
 }
 
-// named returns a header without what it keeps for copies.
+// named returns a header without the data that it retains for copies.
 func named(h frame.Header) frame.Header {
 	return frame.Header{
 		Size: h.Size, ContentType: h.ContentType, CorrelationID: h.CorrelationID, MessageID: h.MessageID, Type: h.Type,
@@ -225,7 +225,7 @@ func TestSplit_rejectsMalformedFrames(t *testing.T) {
 	}
 }
 
-// FuzzFrame reads whatever comes, as every kind of frame.
+// FuzzFrame parses arbitrary input as every kind of frame.
 func FuzzFrame(f *testing.F) {
 	f.Add(frame.AppendPublish(nil, 1, 4096, &frame.Publish{MessageID: "m", Headers: func(f *frame.Fields) { f.Text("k", "v") }, Body: []byte("b")}))
 	f.Add(frame.AppendAck(nil, 1, 1, true))

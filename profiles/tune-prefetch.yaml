@@ -5,8 +5,8 @@ description: >-
   Compares prefetch values for eight workers that each handle one message at a time. The mean
   service time is 20 ms, and utilisation is 70%. If the prefetch is too small, a worker idles while
   its ack and the next delivery are in transit. If it is too large, messages wait behind a slow one
-  while another worker is idle. The minimum depends on the latency to the broker, so each value runs
-  with and without 10 ms of added latency.
+  while another worker is idle. The smallest sufficient prefetch depends on the latency to the
+  broker, so each value runs with and without 10 ms of added latency.
 
 load:
   rate: 280

@@ -1,7 +1,8 @@
-# How much does the broker take from one publisher? (make study-brokers)
+# What is the maximum publish rate of one publisher? (make study-brokers)
 name: study-full-speed
 description: >-
-  One publisher sends all that the broker confirms, while workers handle what they can. What they have not done a second later is left.
+  One publisher sends as fast as the broker confirms, while the workers consume. Any backlog that
+  remains 1 s after the load ends stays in the queue.
 
 load: {mode: closed, warmup: 1s, duration: 2s}
 workers: {count: 2, prefetch: 256, concurrency: 64, ack_batch: 64}

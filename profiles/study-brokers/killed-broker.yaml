@@ -1,10 +1,11 @@
-# What does a crash of the broker cost? (make study-brokers)
+# What does a broker crash cost? (make study-brokers)
 name: study-killed-broker
 description: >-
-  The broker is killed by SIGKILL under load, and started again after a second. Messages are sent when it is back. Whatever it had confirmed
-  has to be there. The message that waits longest tells how long the outage was for those who use it.
+  The broker is killed (SIGKILL) under load and restarted after 1 s. Messages that are due during
+  the outage are sent after the restart. Every confirmed message must survive. The maximum sojourn
+  shows how long the outage lasted for clients.
 
-load: {rate: 300, duration: 6s, shed_after: 1m}   # spillway kills no broker whose queues are younger than 5 s
+load: {rate: 300, duration: 6s, shed_after: 1m}   # the kill waits until the queues are 5 s old
 workers: {count: 2, prefetch: 50, concurrency: 8, ack_batch: 16, heartbeat: 2s, handler_timeout: 6s}
 topology: {delivery_limit: -1}
 faults:

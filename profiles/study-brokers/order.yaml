@@ -1,10 +1,11 @@
-# Do events about one order stay in turn? (make study-brokers)
+# Are the events of one order processed in sequence? (make study-brokers)
 name: study-order
 description: >-
-  There are ten events about each order, 20 ms apart. Four workers handle one event at a time, in 12 ms on average and at random, so that a
-  later event can be done first if another worker has it. Nothing fails.
+  Each order has ten events, 20 ms apart. Four workers each handle one event at a time. Service
+  times are exponentially distributed with a mean of 12 ms, so an event on one worker can overtake
+  an earlier event on another. No attempt fails.
 
-load: {rate: 150, duration: 3s, aggregates: {versions: 10, open: 3}}
+load: {rate: 150, duration: 3s, aggregates: {versions: 10, open: 3}}   # three orders are interleaved
 workers: {count: 4, prefetch: 10, concurrency: 1, service: {distribution: exponential, mean: 12ms}}
-topology: {tiers: [1s], jitter: false}   # for runs in which something does
+topology: {tiers: [1s], jitter: false}   # for runs that set workers.fail.transient
 expect: {busy_machine: true}

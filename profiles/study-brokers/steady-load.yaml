@@ -1,7 +1,7 @@
-# How long does a message take when nothing is wrong? (make study-brokers)
+# What is the latency without faults? (make study-brokers)
 name: study-steady-load
 description: >-
-  1,200 messages a second, far less than a small machine can do, and nothing broken.
+  The load is 1,200 msg/s, far below the capacity of a small machine. No fault is injected.
 
 load: {rate: 1200, warmup: 1s, duration: 3s}
 workers: {count: 2, prefetch: 256, concurrency: 64, ack_batch: 64}

@@ -1,7 +1,8 @@
-# What does an outage of the database cost? (make study-brokers)
+# What does a database outage cost? (make study-brokers)
 name: study-stopped-database
 description: >-
-  PostgreSQL is stopped for 3 s under load. Each message fails meanwhile, and waits for its next attempt at the broker: for 1 s, then for 3 s.
+  PostgreSQL is stopped for 3 s under load. Every attempt fails during the outage, and the message
+  waits in a retry tier: first for 1 s, then for 3 s.
 
 load: {rate: 300, duration: 5s}
 workers: {count: 2, prefetch: 50, concurrency: 8, ack_batch: 16}

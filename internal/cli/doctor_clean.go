@@ -26,7 +26,7 @@ const minLeftoverAge = time.Minute
 type leftovers struct {
 	atBroker  []admin.Leftover
 	schemas   []string
-	databases []string // of runs with a user's service
+	databases []string // databases of runs with a user's service
 }
 
 // leftovers lists the leftovers on the reachable servers. Set certain if they will be removed.

@@ -115,7 +115,7 @@ type drillServers struct {
 	flags serverFlags
 	panel *panel
 
-	nodes   int // of the current broker; 0 if there is none
+	nodes   int // node count of the current broker; 0 if there is none
 	servers experiment.Servers
 	stop    func() error // nil if there is nothing to stop
 }

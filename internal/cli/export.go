@@ -41,7 +41,7 @@ type exporter struct {
 	labels   map[string]string
 	grafana  *url.URL // nil without --grafana
 	started  time.Time
-	runIDs   []string // of the runs that were added
+	runIDs   []string // ids of the runs that were added
 }
 
 // newExporter validates the flags. Call stopServing before the servers stop, and close after the

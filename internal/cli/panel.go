@@ -44,7 +44,7 @@ type panel struct {
 	interrupted <-chan struct{}
 
 	page    *live.Page // also receives the log; may be nil; set before the run starts
-	address string     // of the live page; set with page
+	address string     // address of the live page; set with page
 
 	drawn    int      // lines on the screen; run owns this and the next two
 	last     []string // the panel's current lines

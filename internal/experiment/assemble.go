@@ -145,7 +145,7 @@ func (r *run) addLoad() (err error) {
 		Profile: r.o.Profile, Run: r.o.RunID, Seed: r.id.Seed, Files: r.o.Files, Base: r.base, Driver: r.namespace.Driver(0), Plan: r.plan,
 		Postgres:  func(conns int) postgres.Config { return r.databaseConfig(r.db.Schema(), conns, "spillway-orders") },
 		Observers: r.loadObserver, Unobserved: r.o.Unobserved, Links: r.monitor.Links(), Latencies: r.monitor.Latencies, Metrics: r.monitor.Metrics,
-		Traced: r.o.Traces.every(),
+		TraceEvery: r.o.Traces.every(),
 	}
 	if r.o.Instances.Load > 0 {
 		c.Remote = r.remotePublishers()

@@ -29,7 +29,7 @@ type Link struct {
 	mu           sync.Mutex                  // guards all below
 	proxies      map[string]*toxiproxy.Proxy // by upstream address; those created by Listen have unique names
 	degradations map[string]Degradation      // active degradations by name; also applied to new proxies
-	external     []*meter                    // of the proxies created by Listen
+	external     []*meter                    // meters of the proxies created by Listen
 }
 
 // disableLogging keeps toxics from writing to standard error. Some use zerolog's global logger

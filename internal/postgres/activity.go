@@ -24,7 +24,7 @@ type Wait struct{ Type, Event string }
 
 // Activity is one sample of sessions.
 type Activity struct {
-	RoundTrip time.Duration // of a statement that does no work; 0 if it failed
+	RoundTrip time.Duration // round-trip time of a statement that does no work; 0 if it failed
 	Waits     []Wait        // one for each session that is not idle
 }
 

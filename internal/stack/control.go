@@ -201,7 +201,7 @@ type Control interface {
 type Status struct {
 	Service string `json:"service"`
 	Running bool   `json:"running"`
-	PID     int    `json:"pid,omitempty"` // of its keeper; 0 when stopped, and for containers
+	PID     int    `json:"pid,omitempty"` // process id of its keeper; 0 when stopped, and for containers
 	Version string `json:"version,omitempty"`
 }
 

@@ -15,7 +15,7 @@ import (
 type dataDir struct {
 	dir   string
 	id    string
-	owner account // of the servers' directories
+	owner account // owner of the servers' directories
 	lock  *os.File
 }
 

@@ -23,9 +23,9 @@ type score struct {
 	missed    bool    // some question missed its target
 }
 
-// answers runs the code of gate, sweep, search and plan on simulated runs with a known truth. It
+// checkAnswers runs the code of gate, sweep, search and plan on simulated runs with a known truth. It
 // logs each question and returns one row per command.
-func answers(context.Context, options) (table string, complete bool, err error) {
+func checkAnswers(context.Context, options) (table string, complete bool, err error) {
 	var scores []*score
 	for _, q := range known.Questions() {
 		t, err := ask(&q, max(1, trials/q.Costs))

@@ -12,8 +12,8 @@ import (
 
 // scenario is a run of the study. Each measures one figure, chosen in advance.
 type scenario struct {
-	name    string // of its directories, and for -only
-	file    string // of its profile, below brokerProfiles
+	name    string // names its directories; -only matches it
+	file    string // file name of its profile, below brokerProfiles
 	changes []string
 	native  map[string][]string // by broker: the changes that select its own mechanism
 	only    string              // the one broker that it applies to; "" for all

@@ -31,9 +31,9 @@ var studied = []brokerKind{
 	{key: profile.BrokerSQS, name: "Amazon SQS", standIn: "ElasticMQ"},
 }
 
-// installed returns the servers available on this machine, in the format of `spillway stack up
+// installedServers returns the servers available on this machine, in the format of `spillway stack up
 // --services`. All come from one source.
-func installed(ctx context.Context, _ options) (services string, _ bool, err error) {
+func installedServers(ctx context.Context, _ options) (services string, _ bool, err error) {
 	o := stack.Options{Root: os.Getenv("SPILLWAY_STACK_ROOT"), Services: []string{stack.PostgreSQL, stack.RabbitMQ}}
 	picked, err := stack.Pick(ctx, o)
 	if err != nil {
@@ -69,7 +69,7 @@ type cell struct {
 	failed  error // nil if every run succeeded
 }
 
-const brokersFolder = "results/study-brokers"
+const brokersDir = "results/study-brokers"
 
 var (
 	errOneBroker = errors.New("a comparison needs two brokers: install the server of another one with `bin/spillway stack setup --with jetstream,kafka`, " +
@@ -84,7 +84,7 @@ func brokers(ctx context.Context, o options) (page string, complete bool, err er
 	if err != nil {
 		return "", false, err
 	}
-	s := &study{folder: cmp.Or(o.dir, brokersFolder), turns: max(1, cmp.Or(o.pairs, retryTurns))}
+	s := &study{folder: cmp.Or(o.dir, brokersDir), turns: max(1, cmp.Or(o.pairs, retryTurns))}
 	for _, b := range studied {
 		if os.Getenv(addressVariable(b.key)) != "" {
 			s.brokers = append(s.brokers, b)

@@ -24,16 +24,16 @@ import (
 )
 
 type options struct {
-	only  *regexp.Regexp // names of the settings to measure; nil means all
-	again bool           // discard saved measurements of speed, memory and retries
-	pairs int            // pairs per comparison of speed or brokers; 0 means the default
+	only      *regexp.Regexp // selects the cases to measure by name; nil means all
+	remeasure bool           // discard saved measurements of speed, memory and retries
+	pairs     int            // pairs per comparison of speed or brokers; 0 means the default
 
-	seed    uint64 // of the profiles that plan-drawn draws
+	seed    uint64 // random seed for the profiles that plan-drawn generates
 	servers bool   // only print the extra servers that speed needs
 	dir     string // where a study keeps its runs; "" means its default
 }
 
-// command returns a table, which is written to the page if it is complete.
+// command is a subcommand. It returns a table, which is written to docs/evidence.md if complete.
 type command func(ctx context.Context, o options) (table string, complete bool, err error)
 
 func main() {
@@ -47,15 +47,15 @@ func main() {
 }
 
 var (
-	errUsage     = errors.New("usage: lab answers|bottlenecks|brokers|calibrate|gate|installed|memory|plan|plan-drawn|retries|search|speed [-only NAME,NAME] [-again] [-pairs N] [-o DIR] [-seed N] [-servers]")
-	errNoSetting = errors.New("-only matches none of these names")
-	errMissed    = errors.New("a target was missed or is undecided: see the table")
+	errUsage   = errors.New("usage: lab answers|bottlenecks|brokers|calibrate|gate|installed|memory|plan|plan-drawn|retries|search|speed [-only NAME,NAME] [-again] [-pairs N] [-o DIR] [-seed N] [-servers]")
+	errNoMatch = errors.New("-only matches none of these names")
+	errMissed  = errors.New("a target was missed or is undecided: see the table")
 )
 
 func run(ctx context.Context, args []string) error {
 	commands := map[string]command{
-		"answers": answers, "bottlenecks": checkBottlenecks, "brokers": brokers, "calibrate": calibrateMeasures, "gate": gateErrors, "installed": installed, "memory": memory, "plan": planErrors,
-		"plan-drawn": planDrawn, "retries": retries, "search": searchErrors, "speed": speed,
+		"answers": checkAnswers, "bottlenecks": checkBottlenecks, "brokers": brokers, "calibrate": calibrateMeasures, "gate": gateErrors, "installed": installedServers, "memory": memory, "plan": planErrors,
+		"plan-drawn": planRandom, "retries": retries, "search": searchErrors, "speed": speed,
 	}
 	if len(args) == 0 || commands[args[0]] == nil {
 		return errUsage
@@ -65,7 +65,7 @@ func run(ctx context.Context, args []string) error {
 		return err
 	}
 	if o.servers {
-		fmt.Fprintln(os.Stdout, strings.Join(moreServers(o), ","))
+		fmt.Fprintln(os.Stdout, strings.Join(extraServers(o), ","))
 		return nil
 	}
 	table, complete, err := commands[args[0]](ctx, o)
@@ -84,11 +84,11 @@ func run(ctx context.Context, args []string) error {
 
 func parse(args []string) (o options, err error) {
 	flags := flag.NewFlagSet("lab", flag.ContinueOnError)
-	only := flags.String("only", "", "comma-separated regular expressions that select the settings to measure")
-	flags.BoolVar(&o.again, "again", false, "speed, memory, retries: discard saved measurements")
+	only := flags.String("only", "", "comma-separated regular expressions that select the cases to measure")
+	flags.BoolVar(&o.remeasure, "again", false, "speed, memory, retries: discard saved measurements")
 	flags.IntVar(&o.pairs, "pairs", 0, "speed, brokers: number of measurements of each side")
 	flags.StringVar(&o.dir, "o", "", "bottlenecks, brokers: directory of the runs; existing runs are reused")
-	flags.Uint64Var(&o.seed, "seed", 0, "plan-drawn: seed of the profiles; 0 takes one from the clock")
+	flags.Uint64Var(&o.seed, "seed", 0, "plan-drawn: seed of the random profiles; 0 takes one from the clock")
 	flags.BoolVar(&o.servers, "servers", false, "speed: only print the servers needed besides RabbitMQ, PostgreSQL and Prometheus")
 	if err := flags.Parse(args); err != nil || *only == "" {
 		return o, err
@@ -107,16 +107,16 @@ func pick[T any](o options, all []T, name func(T) string) (picked []T, err error
 		}
 	}
 	if len(picked) == 0 {
-		return nil, fmt.Errorf("%w: %s", errNoSetting, strings.Join(names, ", "))
+		return nil, fmt.Errorf("%w: %s", errNoMatch, strings.Join(names, ", "))
 	}
 	return picked, nil
 }
 
-var notInNames = regexp.MustCompile(`[^a-z0-9]+`)
+var nonSlugChars = regexp.MustCompile(`[^a-z0-9]+`)
 
 // slug turns words into a file name.
 func slug(words string) string {
-	return strings.Trim(notInNames.ReplaceAllString(strings.ToLower(words), "-"), "-")
+	return strings.Trim(nonSlugChars.ReplaceAllString(strings.ToLower(words), "-"), "-")
 }
 
 func percent(share float64) string { return fmt.Sprintf("%.1f %%", 100*share) }

@@ -77,8 +77,8 @@ func (b *benchmark) leftOut(why string) (lines [][]string) {
 	return lines
 }
 
-// moreServers returns the extra servers that the peers need, as `spillway stack` names them.
-func moreServers(o options) (names []string) {
+// extraServers returns the extra servers that the peers need, as `spillway stack` names them.
+func extraServers(o options) (names []string) {
 	wanted, _ := pick(o, benchmarks(), benchmark.String) // the command itself reports an unknown name
 	for _, b := range wanted {
 		if b.peer != nil && b.peer.broker != profile.BrokerRabbitMQ && b.peer.installed() {

@@ -28,7 +28,7 @@ func TestAPeerThatIsMissingIsNamedAndNoWin(t *testing.T) {
 		if why := b.missing(); why != missing {
 			t.Errorf("%s: %q, want %q", step, why, missing)
 		}
-		if more := strings.Join(moreServers(options{}), ","); more != servers {
+		if more := strings.Join(extraServers(options{}), ","); more != servers {
 			t.Errorf("%s: it takes the servers %q, want %q", step, more, servers)
 		}
 	}

@@ -18,8 +18,8 @@ import (
 
 const drawnProfiles = 10
 
-// planDrawn predicts profiles that are drawn from a seed, and then runs each once.
-func planDrawn(ctx context.Context, o options) (table string, complete bool, err error) {
+// planRandom generates random profiles from a seed, predicts their results, and runs each once.
+func planRandom(ctx context.Context, o options) (table string, complete bool, err error) {
 	seed := cmp.Or(o.seed, uint64(time.Now().Unix()))
 	all, err := pick(o, drawSettings(seed), func(s setting) string { return s.name })
 	if err != nil {

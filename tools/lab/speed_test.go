@@ -51,7 +51,7 @@ func TestSidesTakeTurnsAndAnInterruptedMeasurementGoesOn(t *testing.T) {
 		{"another program", "two+dirty", false, "ABBAAB"}, {"which may have changed", "two+dirty", false, "ABBAAB"},
 	} {
 		order = ""
-		r, err := b.measure(t.Context(), options{again: step.again}, record{Program: step.program}, 3)
+		r, err := b.measure(t.Context(), options{remeasure: step.again}, record{Program: step.program}, 3)
 		if err != nil || order != step.want || len(r.Turns) != 3 {
 			t.Errorf("%s: %s, %v; want %s", step.why, order, err, step.want)
 		}
@@ -223,7 +223,7 @@ func TestAnUnknownNameGetsThoseThatThereAre(t *testing.T) {
 	for only, want := range map[string]int{"": len(benchmarks()), "inbox,relay": 3, "speed": 0} {
 		o := must.Get(parse([]string{"-only", only}))(t)
 		picked, err := pick(o, benchmarks(), benchmark.String)
-		if len(picked) != want || want == 0 && (!errors.Is(err, errNoSetting) || !strings.Contains(err.Error(), "plain-loop")) {
+		if len(picked) != want || want == 0 && (!errors.Is(err, errNoMatch) || !strings.Contains(err.Error(), "plain-loop")) {
 			t.Errorf("%q: %v, %v; want %d", only, picked, err, want)
 		}
 	}

@@ -50,7 +50,7 @@ func (b *benchmark) measure(ctx context.Context, o options, now record, wanted i
 	if err != nil {
 		return nil, err
 	}
-	if kept == nil || kept.Program != now.Program || strings.Contains(now.Program, "+dirty") || o.again {
+	if kept == nil || kept.Program != now.Program || strings.Contains(now.Program, "+dirty") || o.remeasure {
 		kept = &now
 		if b.peer != nil && b.peer.broker != profile.BrokerRabbitMQ {
 			product, version, err := versionAt(ctx, b.peer.broker)

@@ -8,7 +8,7 @@ const buckets = 10
 
 // window counts results over a sliding time window.
 type window struct {
-	width time.Duration // of one bucket, above 0
+	width time.Duration // width of one bucket, above 0
 	ring  [buckets]bucket
 }
 

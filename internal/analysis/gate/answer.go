@@ -5,7 +5,7 @@ import "spillway/internal/analysis/compare"
 // Answer is the output of `gate --json` and the content of answer.json.
 type Answer struct {
 	Command   string              `json:"command"` // "gate"
-	Name      string              `json:"name"`    // of the profile
+	Name      string              `json:"name"`    // name of the profile
 	Status    Status              `json:"status"`
 	Headline  string              `json:"headline"`
 	Certainty string              `json:"certainty"` // "" unless the gate passed or failed

@@ -58,11 +58,11 @@ type Acceptance struct {
 	At       time.Time          `json:"at"`
 	Until    time.Time          `json:"until"` // when it expires
 	Reason   string             `json:"reason"`
-	Name     string             `json:"name"` // of the profile
+	Name     string             `json:"name"` // name of the profile
 	Version  string             `json:"version"`
 	Revision string             `json:"revision"`
 	Runs     int                `json:"runs"`    // recorded runs; with 0, the profile is run in pairs with the candidate
-	Medians  map[string]float64 `json:"medians"` // of the recorded runs, by path
+	Medians  map[string]float64 `json:"medians"` // medians of the recorded runs, by path
 }
 
 // Open reads the baseline in dir. It returns ErrNoBaseline, ErrSchema or a file system error.

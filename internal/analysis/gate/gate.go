@@ -86,7 +86,7 @@ type Check struct {
 
 // Report is the result of a gate.
 type Report struct {
-	Name       string // of the profile
+	Name       string // name of the profile
 	At         time.Time
 	Status     Status
 	Checks     []Check

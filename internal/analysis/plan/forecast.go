@@ -16,7 +16,7 @@ import (
 // in.
 type Forecast struct {
 	Result    *result.Result
-	Outcome   *sim.Outcome      // of the first simulated run
+	Outcome   *sim.Outcome      // outcome of the first simulated run
 	Missing   []string          // settings and faults of the profile that the model ignores
 	uncertain map[string]string // why a prediction is uncertain, by metric path
 

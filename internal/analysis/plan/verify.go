@@ -16,7 +16,7 @@ import (
 
 // Verification compares a real run of the plan's settings with the prediction for that run.
 type Verification struct {
-	Directory  string       `json:"directory"` // of the run, relative to answer.json
+	Directory  string       `json:"directory"` // directory of the run, relative to answer.json
 	Run        string       `json:"run"`       // description of the run
 	Met        bool         `json:"met"`
 	Misses     []string     `json:"misses"`

@@ -18,8 +18,8 @@ const (
 
 // Summary is the text of a result.
 type Summary struct {
-	Name     string   `json:"name"`      // of the profile
-	Dir      string   `json:"directory"` // of all runs
+	Name     string   `json:"name"`      // name of the profile
+	Dir      string   `json:"directory"` // directory of all runs
 	Headline string   `json:"headline"`
 	Details  []string `json:"details"` // lines below the headline: confidence, knee, bottleneck
 	Notes    []string `json:"notes"`   // what the search changed in the profile
@@ -62,7 +62,7 @@ type RatePoint struct {
 	P95        *float64           `json:"sojourn_p95_seconds"`
 	P99        *float64           `json:"sojourn_p99_seconds"`
 	Bottleneck *result.Bottleneck `json:"bottleneck"`
-	Dirs       []string           `json:"directories"` // of its runs, relative to that of the search
+	Dirs       []string           `json:"directories"` // directories of its runs, relative to that of the search
 }
 
 // RateProbe is one run.

@@ -60,7 +60,7 @@ type Probe struct {
 	Strain  string   // code of a CPU shortage finding in an otherwise valid run, or ""
 	Behind  bool     // rate: the backlog grew
 
-	Dir           string   // of the run, relative to Series.Dir
+	Dir           string   // directory of the run, relative to Series.Dir
 	Goodput       *float64 // nil without samples, like the percentiles
 	P50, P95, P99 *float64 // sojourn time in seconds
 	Bottleneck    *result.Bottleneck

@@ -20,14 +20,14 @@ var ErrBroken = errors.New("a guarantee was broken")
 type Series struct {
 	Searches []*Search // at least one
 	SLOs     []profile.Threshold
-	Dir      string // of all runs: by load if there are several, then by value and number
+	Dir      string // directory of all runs: by load if there are several, then by value and number
 	// Run performs a run, or reads its stored result.
 	Run func(ctx context.Context, job Job) (*result.Result, *result.Series, error)
 	// Progress is called before each run, and Logf after it. Both may be nil.
 	Progress func(step string, done, total int, left time.Duration)
 	Logf     func(format string, args ...any)
 
-	BrokenDir string // of the run that broke a guarantee; set by Go
+	BrokenDir string // directory of the run that broke a guarantee; set by Go
 
 	runs     int           // so far
 	overhead time.Duration // total time of those runs beyond their load
@@ -37,7 +37,7 @@ type Series struct {
 type Job struct {
 	Search *Search
 	At     float64
-	Dir    string // of the run; its parent has all runs of the same profile
+	Dir    string // directory of the run; its parent has all runs of the same profile
 }
 
 // Go runs the searches in order. Their probes are kept even on error. It returns the first error

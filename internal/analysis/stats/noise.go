@@ -53,7 +53,7 @@ func quantile(sorted []float64, share float64) float64 {
 // Modes describes a bimodal sample, as arises when something affects only some of the runs.
 type Modes struct {
 	Low, High int     // number of values in each group
-	Ratio     float64 // of the groups' medians
+	Ratio     float64 // ratio of the groups' medians
 }
 
 // Criteria for a bimodal sample.

@@ -17,8 +17,8 @@ const Schema = "spillway.sweep/1"
 type Report struct {
 	Schema     string         `json:"schema"`
 	Command    string         `json:"command"`
-	Dir        string         `json:"directory"` // of all runs
-	Name       string         `json:"name"`      // of the profile
+	Dir        string         `json:"directory"` // directory of all runs
+	Name       string         `json:"name"`      // name of the profile
 	Axes       []profile.Axis `json:"axes"`
 	Repeat     int            `json:"repeat"`
 	Objectives []Objective    `json:"objectives"` // only those with samples in some run
@@ -45,7 +45,7 @@ type Row struct {
 	Notes    []string   `json:"notes"` // problems in its runs
 	// ParetoOptimal is set if no other cell of the same condition dominates this one.
 	ParetoOptimal bool               `json:"unbeaten"`
-	Dir           string             `json:"directory"`  // of its runs, relative to that of the sweep
+	Dir           string             `json:"directory"`  // directory of its runs, relative to that of the sweep
 	Retries       *Retries           `json:"retries"`    // null unless the sweep varies retries, or has a fault
 	Bottleneck    *result.Bottleneck `json:"bottleneck"` // of the first run that names one; null for runs of an earlier release
 

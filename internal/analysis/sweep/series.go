@@ -14,7 +14,7 @@ import (
 
 // Series runs a sweep: rounds over all cells, followed by a final between two of them.
 type Series struct {
-	Name      string // of the profile
+	Name      string // name of the profile
 	Axes      []profile.Axis
 	Cells     []Cell
 	Profiles  []*profile.Profile // by cell
@@ -39,7 +39,7 @@ type Series struct {
 type Job struct {
 	Cell    int // index
 	Profile *profile.Profile
-	Dir     string // of the run; its parent has all runs of the same profile
+	Dir     string // directory of the run; its parent has all runs of the same profile
 }
 
 // Errors returned by Check.

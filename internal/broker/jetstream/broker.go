@@ -26,7 +26,7 @@ const Product = "NATS JetStream"
 // Options configures the streams and consumers of a run.
 type Options struct {
 	Lease    time.Duration // AckWait; 0 means DefaultLease
-	Replicas int           // of each stream; 0 means 1
+	Replicas int           // replica count of each stream; 0 means 1
 	MaxBytes int64         // of each stream; 0 means unlimited, unless the account requires a limit
 
 	MaxAckPending int  // of the work queue's consumer; 0 means unlimited

@@ -13,14 +13,14 @@ import (
 
 var errNotRestored = errors.New("stream configuration has not been restored")
 
-// Unbind implements admin.Breakable. It removes the queues' subjects from their streams until it is
-// released.
+// Unbind implements admin.Breakable. It removes the queues' subjects from their streams.
+// Releasing the fault restores them, and Ping fails until then.
 func (ns *namespace) Unbind(target admin.Target) admin.Disruption {
-	bound := func(yes bool) func(context.Context) error {
+	setBound := func(bound bool) func(context.Context) error {
 		return func(ctx context.Context) error {
 			return ns.updateStreams(ctx, target, func(c *jetstream.StreamConfig, subject string) {
 				c.Subjects = slices.DeleteFunc(c.Subjects, func(one string) bool { return one == subject || one == ns.unusedSubject(c.Name) })
-				if yes {
+				if bound {
 					c.Subjects = append(c.Subjects, subject)
 				}
 				if len(c.Subjects) == 0 { // without subjects the server would default to the stream name
@@ -29,7 +29,7 @@ func (ns *namespace) Unbind(target admin.Target) admin.Disruption {
 			})
 		}
 	}
-	return admin.Disruption{Inject: admin.Reversible(bound(false), bound(true)), Ping: ns.checkStreams(target, func(c *jetstream.StreamConfig, subject string) bool {
+	return admin.Disruption{Inject: admin.Reversible(setBound(false), setBound(true)), Ping: ns.checkStreams(target, func(c *jetstream.StreamConfig, subject string) bool {
 		return slices.Contains(c.Subjects, subject)
 	})}
 }
@@ -40,17 +40,17 @@ func (ns *namespace) unusedSubject(stream string) string { return ns.Scope() + "
 // FillParking implements admin.Breakable. With MaxBytes 1 and DiscardNew, the stream rejects every
 // publish and keeps its messages.
 func (ns *namespace) FillParking() admin.Disruption {
-	size := int64(-1) // MaxBytes before the fault
+	oldMaxBytes := int64(-1) // MaxBytes before the fault
 	fill := func(ctx context.Context) error {
 		return ns.updateStreams(ctx, admin.Parking, func(c *jetstream.StreamConfig, _ string) {
 			if c.MaxBytes != 1 {
-				size = c.MaxBytes
+				oldMaxBytes = c.MaxBytes
 			}
 			c.MaxBytes, c.Discard = 1, jetstream.DiscardNew
 		})
 	}
 	restore := func(ctx context.Context) error {
-		return ns.updateStreams(ctx, admin.Parking, func(c *jetstream.StreamConfig, _ string) { c.MaxBytes = size })
+		return ns.updateStreams(ctx, admin.Parking, func(c *jetstream.StreamConfig, _ string) { c.MaxBytes = oldMaxBytes })
 	}
 	return admin.Disruption{
 		Inject: admin.Reversible(fill, restore),
@@ -106,8 +106,8 @@ func (ns *namespace) eachStream(ctx context.Context, target admin.Target, do fun
 	return nil
 }
 
-// Stuck implements admin.Breakable. Consumers park messages themselves, so the count covers only
-// this process.
+// Stuck implements admin.Breakable. It counts the messages that could not be parked. Consumers park
+// messages themselves, so the count covers only this process.
 func (ns *namespace) Stuck(ctx context.Context) (n int64) {
 	c, _, err := ns.client.open(ctx)
 	if err != nil {
@@ -118,7 +118,7 @@ func (ns *namespace) Stuck(ctx context.Context) (n int64) {
 		return 0
 	}
 	for _, name := range l.plan.WorkQueues() {
-		l.queues[name].unparked.Range(func(any, any) bool {
+		l.queues[name].parkFailed.Range(func(any, any) bool {
 			n++
 			return true
 		})

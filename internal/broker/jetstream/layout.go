@@ -35,7 +35,7 @@ type queue struct {
 	delay    time.Duration // set for a retry tier
 
 	consumers, held atomic.Int64 // consumers and unsettled deliveries in this process
-	unparked        sync.Map     // stream sequences of the messages that this process failed to park
+	parkFailed      sync.Map     // stream sequences of the messages that this process failed to park
 }
 
 func newLayout(scope string, plan *topology.Plan) *layout {

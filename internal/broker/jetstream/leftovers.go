@@ -20,7 +20,7 @@ func (b *Broker) Leftovers(ctx context.Context, old func(runID string) bool, _ b
 }
 
 // idle returns the scopes of old runs with no activity after since and no pending pull requests.
-func (b *Broker) idle(ctx context.Context, old func(runID string) bool, since time.Time) (gone []admin.Leftover, err error) {
+func (b *Broker) idle(ctx context.Context, old func(runID string) bool, since time.Time) (leftovers []admin.Leftover, err error) {
 	c, api, err := b.client.open(ctx)
 	if err != nil {
 		return nil, err
@@ -44,10 +44,10 @@ func (b *Broker) idle(ctx context.Context, old func(runID string) bool, since ti
 			return nil, apiError(c, "list consumers of "+name, err)
 		}
 		if !busy {
-			gone = append(gone, admin.Leftover{Resource: admin.Resource{Scope: name}, Label: "scope"})
+			leftovers = append(leftovers, admin.Leftover{Resource: admin.Resource{Scope: name}, Label: "scope"})
 		}
 	}
-	return gone, apiError(c, "list streams", streams.Err())
+	return leftovers, apiError(c, "list streams", streams.Err())
 }
 
 func after(s jetstream.SequenceInfo, since time.Time) bool {

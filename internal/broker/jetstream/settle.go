@@ -118,9 +118,9 @@ const (
 func (c *consumer) park(m *nats.Msg) {
 	ack := ackOK
 	if c.copyToParking(m) {
-		c.queue.unparked.Delete(streamSeq(m))
+		c.queue.parkFailed.Delete(streamSeq(m))
 	} else {
-		c.queue.unparked.Store(streamSeq(m), nil)
+		c.queue.parkFailed.Store(streamSeq(m), nil)
 		ack = fmt.Appendf(nil, `%s {"delay":%d}`, ackNak, parkRetryDelay)
 	}
 	_ = c.conn.Publish(m.Reply, ack) // fails only if the connection has ended, which also redelivers

@@ -36,7 +36,7 @@ func (laneBalancer) Balance(b *kgo.ConsumerBalancer, topics map[string]int32) kg
 	for _, partitions := range topics {
 		n = max(n, partitions)
 	}
-	owners, since := make([]int, n), make([]int32, n) // per lane: the owning member and its generation
+	owners, generations := make([]int, n), make([]int32, n) // per lane: the owning member and its group generation
 	for lane := range owners {
 		owners[lane] = noOwner
 	}
@@ -44,15 +44,15 @@ func (laneBalancer) Balance(b *kgo.ConsumerBalancer, topics map[string]int32) kg
 	b.EachMember(func(_ *kmsg.JoinGroupResponseMember, m *kmsg.ConsumerMemberMetadata) {
 		for _, owned := range m.OwnedPartitions {
 			for _, lane := range owned.Partitions {
-				if lane < n && (owners[lane] == noOwner || m.Generation > since[lane]) {
-					owners[lane], since[lane] = i, m.Generation
+				if lane < n && (owners[lane] == noOwner || m.Generation > generations[lane]) {
+					owners[lane], generations[lane] = i, m.Generation
 				}
 			}
 		}
 		i++
 	})
 	plan := b.NewPlan()
-	for lane, member := range divide(owners, i) {
+	for lane, member := range assignLanes(owners, i) {
 		for topic, partitions := range topics {
 			if int32(lane) < partitions {
 				plan.AddPartition(&b.Members()[member], topic, int32(lane))
@@ -109,29 +109,29 @@ func (l laneBalancer) ParseSyncAssignment(encoded []byte) (map[string][]int32, e
 // noOwner marks an unassigned lane.
 const noOwner = -1
 
-// divide assigns each lane to a member, so that the members' counts differ by at most one. It moves
+// assignLanes gives each lane to a member, so that the members' counts differ by at most one. It moves
 // only as many lanes as that requires.
-func divide(owners []int, members int) []int {
+func assignLanes(owners []int, members int) []int {
 	quota, extra := len(owners)/members, len(owners)%members
-	has, to := make([]int, members), slices.Repeat([]int{noOwner}, len(owners))
+	counts, assigned := make([]int, members), slices.Repeat([]int{noOwner}, len(owners))
 	for lane, owner := range owners {
 		switch {
 		case owner == noOwner:
 			continue
-		case has[owner] == quota && extra > 0:
+		case counts[owner] == quota && extra > 0:
 			extra--
-		case has[owner] >= quota:
+		case counts[owner] >= quota:
 			continue
 		}
-		has[owner]++
-		to[lane] = owner
+		counts[owner]++
+		assigned[lane] = owner
 	}
-	for lane := range to {
-		if to[lane] == noOwner {
-			emptiest := slices.Index(has, slices.Min(has))
-			has[emptiest]++
-			to[lane] = emptiest
+	for lane := range assigned {
+		if assigned[lane] == noOwner {
+			emptiest := slices.Index(counts, slices.Min(counts))
+			counts[emptiest]++
+			assigned[lane] = emptiest
 		}
 	}
-	return to
+	return assigned
 }

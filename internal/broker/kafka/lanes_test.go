@@ -20,7 +20,7 @@ func TestDivide_balancedAndSticky(t *testing.T) {
 		for i := range owners {
 			owners[i] = random.IntN(members+1) - 1
 		}
-		to := divide(owners, members)
+		to := assignLanes(owners, members)
 		has, had := make([]int, members), make([]int, members)
 		for lane, member := range to {
 			has[member]++
@@ -36,7 +36,7 @@ func TestDivide_balancedAndSticky(t *testing.T) {
 				t.Errorf("%v became %v: lane %d has moved, and its owner had only %d", owners, to, lane, had[owner])
 			}
 		}
-		if again := divide(to, members); !slices.Equal(again, to) {
+		if again := assignLanes(to, members); !slices.Equal(again, to) {
 			t.Errorf("the balanced assignment %v became %v", to, again)
 		}
 	}

@@ -22,7 +22,7 @@ func (b *Broker) Leftovers(ctx context.Context, old func(runID string) bool, _ b
 }
 
 // idle returns the scopes of old runs that have no consumers and no records newer than since.
-func (b *Broker) idle(ctx context.Context, old func(runID string) bool, since time.Time) (gone []admin.Leftover, err error) {
+func (b *Broker) idle(ctx context.Context, old func(runID string) bool, since time.Time) (leftovers []admin.Leftover, err error) {
 	scopes, err := b.scopes(ctx)
 	if err != nil {
 		return nil, err
@@ -49,8 +49,8 @@ func (b *Broker) idle(ctx context.Context, old func(runID string) bool, since ti
 			}
 		}
 		if !busy {
-			gone = append(gone, admin.Leftover{Resource: admin.Resource{Scope: scope}, Label: "scope"})
+			leftovers = append(leftovers, admin.Leftover{Resource: admin.Resource{Scope: scope}, Label: "scope"})
 		}
 	}
-	return gone, nil
+	return leftovers, nil
 }

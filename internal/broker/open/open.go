@@ -57,7 +57,7 @@ type Run struct {
 	ID        string // run id; part of connection names
 	MessageID string // where user-defined messages carry their id; "" for spillway's own
 
-	Heartbeat time.Duration     // of the workers; 0 is the default
+	Heartbeat time.Duration     // heartbeat interval of the workers; 0 is the default
 	Kafka     profile.Kafka     // topic settings
 	JetStream profile.JetStream // stream and consumer settings
 	SQS       profile.SQS       // which SQS features to use

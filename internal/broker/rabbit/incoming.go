@@ -12,7 +12,7 @@ import (
 // incoming assembles deliveries and returned messages from frames. The goroutine that reads the
 // fastConn owns it.
 type incoming struct {
-	route      frame.Route      // of the current delivery
+	route      frame.Route      // route of the current delivery
 	current    *broker.Delivery // the delivery being assembled; nil between deliveries
 	remaining  uint64           // body bytes still to be read
 	headerRead bool             // its content header has been read

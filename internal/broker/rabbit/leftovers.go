@@ -45,7 +45,7 @@ func (b *Broker) unused(ctx context.Context, old func(runID string) bool) ([]adm
 	return append(vhosts, names...), err
 }
 
-func (b *Broker) unusedVhosts(ctx context.Context, old func(runID string) bool) (gone []admin.Leftover, err error) {
+func (b *Broker) unusedVhosts(ctx context.Context, old func(runID string) bool) (leftovers []admin.Leftover, err error) {
 	all, err := b.management.ListVhosts(ctx, VhostPrefix)
 	if err != nil {
 		return nil, err
@@ -59,10 +59,10 @@ func (b *Broker) unusedVhosts(ctx context.Context, old func(runID string) bool) 
 			return nil, err
 		}
 		if connections == 0 {
-			gone = append(gone, admin.Leftover{Resource: admin.Resource{Scope: vhost}, Label: "virtual host"})
+			leftovers = append(leftovers, admin.Leftover{Resource: admin.Resource{Scope: vhost}, Label: "virtual host"})
 		}
 	}
-	return gone, nil
+	return leftovers, nil
 }
 
 // unusedNames returns the resources of old prefix-isolated runs, except runs with a queue that has

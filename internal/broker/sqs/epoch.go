@@ -39,7 +39,7 @@ func (d *Driver) begin(ctx context.Context, name string, verify func(context.Con
 		c.close()
 		return nil, nil, err
 	}
-	d.enter(l)
+	d.retainScope(l)
 	e := &epoch{client: c, scope: d.scope, closeTimeout: d.config.DialTimeout, done: make(chan struct{})}
 	e.ctx, e.end = context.WithCancelCause(context.Background())
 	return e, l, nil
@@ -69,7 +69,7 @@ func (e *epoch) ended() bool { return e.ctx.Err() != nil }
 // finish signals that the epoch has ended. No request may be in flight.
 func (e *epoch) finish() {
 	e.client.close()
-	e.scope.leave()
+	e.scope.release()
 	close(e.done)
 }
 

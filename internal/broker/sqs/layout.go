@@ -27,7 +27,7 @@ type queue struct {
 
 	sqsName string        // last element of url
 	url     string        // identifies the queue; never dialled
-	delay   time.Duration // of a retry tier
+	delay   time.Duration // delay of a retry tier
 	to      *queue        // where its messages are stored: the work queue for a retry tier, otherwise itself
 
 	consumers, held atomic.Int64 // this process's consumers, and their unsettled deliveries

@@ -17,15 +17,16 @@ import (
 )
 
 const (
-	// seenEvery is how often a process tags a run as active. SQS does not list publishers or
+	// tagInterval is how often a process tags a run as active. SQS does not list publishers or
 	// consumers.
-	seenEvery = 20 * time.Second
-	// idleFor is the age of that tag at which a run counts as abandoned. It allows for clock skew.
-	idleFor = 3 * time.Minute
+	tagInterval = 20 * time.Second
+	// minIdle is the age of that tag at which a run counts as abandoned. It allows for clock skew.
+	minIdle = 3 * time.Minute
 )
 
-// enter marks the run as active until the last epoch of this process has called leave.
-func (d *Driver) enter(l *layout) {
+// retainScope counts an opened publisher or consumer. The run is tagged as active while this
+// process has at least one.
+func (d *Driver) retainScope(l *layout) {
 	s := d.scope
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -34,7 +35,8 @@ func (d *Driver) enter(l *layout) {
 	}
 }
 
-func (s *scope) leave() {
+// release counts a closed publisher or consumer, and stops the tagging after the last one.
+func (s *scope) release() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.epochs--; s.epochs == 0 {
@@ -48,7 +50,7 @@ func (d *Driver) startTagging(l *layout) (stop func()) {
 	c, parking := d.client("spillway-at-work", d.config.DialTimeout), l.queues[l.plan.Parking]
 	var tagging sync.WaitGroup
 	tagging.Go(func() {
-		for more := true; more; more = broker.Wait(ctx, seenEvery) {
+		for more := true; more; more = broker.Wait(ctx, tagInterval) {
 			_, _ = call(ctx, c, 0, c.TagQueue, &api.TagQueueInput{QueueUrl: &parking.url, Tags: seenNow()}) // best effort: the next one may succeed
 		}
 	})
@@ -61,11 +63,11 @@ func (d *Driver) startTagging(l *layout) (stop func()) {
 
 // Leftovers implements admin.Broker.
 func (b *Broker) Leftovers(ctx context.Context, old func(runID string) bool, _ bool) ([]admin.Leftover, error) {
-	return b.idle(ctx, old, time.Now().Add(-idleFor))
+	return b.idle(ctx, old, time.Now().Add(-minIdle))
 }
 
 // idle returns the scopes of runs that have not been active since the given time.
-func (b *Broker) idle(ctx context.Context, old func(runID string) bool, since time.Time) (gone []admin.Leftover, err error) {
+func (b *Broker) idle(ctx context.Context, old func(runID string) bool, since time.Time) (leftovers []admin.Leftover, err error) {
 	scopes, err := b.scopes(ctx)
 	if err != nil {
 		return nil, err
@@ -82,9 +84,9 @@ func (b *Broker) idle(ctx context.Context, old func(runID string) bool, since ti
 		if err != nil {
 			return nil, fmt.Errorf("read the tags of queue %q: %w", url, err)
 		}
-		if seen := seenIn(tags.Tags); !seen.IsZero() && seen.Before(since) {
-			gone = append(gone, admin.Leftover{Resource: admin.Resource{Scope: scope}, Label: "scope"})
+		if seen := lastSeen(tags.Tags); !seen.IsZero() && seen.Before(since) {
+			leftovers = append(leftovers, admin.Leftover{Resource: admin.Resource{Scope: scope}, Label: "scope"})
 		}
 	}
-	return gone, nil
+	return leftovers, nil
 }

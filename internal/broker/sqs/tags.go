@@ -72,8 +72,8 @@ func seenNow() map[string]string {
 	return map[string]string{tagSeen: time.Now().UTC().Format(time.RFC3339Nano)}
 }
 
-// seenIn returns when a run was last active, or zero without a valid tag.
-func seenIn(tags map[string]string) time.Time {
+// lastSeen returns when a run was last active, or zero without a valid tag.
+func lastSeen(tags map[string]string) time.Time {
 	at, err := time.Parse(time.RFC3339Nano, tags[tagSeen])
 	if err != nil {
 		return time.Time{}

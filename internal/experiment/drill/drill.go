@@ -35,7 +35,7 @@ const (
 type Outcome struct {
 	Name     string             `json:"name"`
 	Status   Status             `json:"status"`
-	ExitCode int                `json:"exit_code"` // of its run alone
+	ExitCode int                `json:"exit_code"` // exit code of its run alone
 	Seconds  float64            `json:"seconds"`
 	Reasons  []string           `json:"reasons"`  // why it did not pass; empty when it did
 	Attempts int                `json:"attempts"` // number of runs, of which this is the last; 0 if it was not run

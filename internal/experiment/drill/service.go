@@ -13,7 +13,7 @@ import (
 
 // ServiceDrill is one drill of the suite for a user's service.
 type ServiceDrill struct {
-	Name string // of its directory, and for --only
+	Name string // names its directory; --only matches it
 	Doc  string
 
 	plan func(*Suite) plan

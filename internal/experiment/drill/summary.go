@@ -12,7 +12,7 @@ import (
 
 // Report is the outcome of a service's suite.
 type Report struct {
-	Name   string // of the profile
+	Name   string // name of the profile
 	Drills []Outcome
 	Page   string // path of the HTML page; "" if there is none
 }

@@ -24,7 +24,7 @@ type Config struct {
 	Build      string
 	Load, Work int           // instances per role; with 0, the lead does that role itself
 	Timeout    time.Duration // how long to wait for all instances
-	Clock      *event.Clock  // of the run
+	Clock      *event.Clock  // clock of the run
 	Logf       func(format string, args ...any)
 	Series     *Series // keeps the instances for further runs; nil dismisses them after this one
 }

@@ -33,8 +33,8 @@ type Task struct {
 	Profile []byte            // YAML
 	Files   map[string][]byte // the files that the profile names
 	Seed    uint64
-	Prefix  string // of the run's names at the broker
-	Traced  int64  // see load.Config
+	Prefix  string // prefix of the run's names at the broker
+	Traced  int64  // see load.Config.TraceEvery
 }
 
 // start tells an instance where the provisioned run is and what its share is. The instance then

@@ -21,7 +21,7 @@ import (
 // intentTask is the configuration that the relay process reads from stdin.
 type intentTask struct {
 	Postgres postgres.Config // for the run's schema; Dial is not transmitted
-	URL      string          // of the service
+	URL      string          // URL of the service
 	Key      bool            // whether calls carry the message's id as their idempotency key
 	BareKey  bool            // whether that key is sent without quotes
 }
@@ -33,7 +33,7 @@ type intentTask struct {
 type intentRelay struct {
 	task   intentTask
 	deaths atomic.Int64
-	stderr atomic.Pointer[child.Tail] // of the current or last process
+	stderr atomic.Pointer[child.Tail] // stderr tail of the current or last process
 }
 
 // Deaths returns how many processes exited unexpectedly.

@@ -29,7 +29,7 @@ func (ld *Load) Fill(gentle, sending context.Context) (offered, confirmed int64)
 			Window: l.ConfirmWindow, ShedAfter: l.ShedAfter, Observer: window, Links: ld.cfg.Links,
 		})
 		publishers[i] = p
-		ld.filling.Go(func() { _ = p.Run(sending) }) // as in Run
+		ld.prefill.Go(func() { _ = p.Run(sending) }) // as in Run
 	}
 	defer func() {
 		for _, p := range publishers {

@@ -23,8 +23,8 @@ type keptDefinitions struct {
 }
 
 type origin struct {
-	Original string `json:"original_sha256"` // of the original file
-	Parts    string `json:"parts_sha256"`    // of the rest of the copy, as compact JSON
+	Original string `json:"original_sha256"` // hash of the original file
+	Parts    string `json:"parts_sha256"`    // hash of the rest of the copy, as compact JSON
 }
 
 var checksumPattern = regexp.MustCompile(`^[0-9a-f]{64}$`)

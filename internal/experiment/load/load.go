@@ -28,20 +28,20 @@ import (
 )
 
 // Load offers the messages of a run, on a schedule or as fast as the broker accepts them, and
-// audits the orders behind them.
+// audits the order rows that were written with them.
 type Load struct {
 	part.None
 
 	cfg        Config
 	begin      chan struct{} // closed by Begin
 	generator  generator
-	filling    sync.WaitGroup // the publishers of the backlog
+	prefill    sync.WaitGroup // the publishers of the backlog
 	messages   publish.Messages
 	orders     *publish.Factory // each message's order, and which messages are invalid
-	truth      *ledger.Truth    // set by Audit
+	truth      *ledger.Truth    // what the audit found in the database and queues; set by Audit
 	observer   event.LoadObserver
 	shape      arrival.Shape        // nil without a schedule
-	lag        *latency.Recorder    // of the generator itself
+	lag        *latency.Recorder    // schedule lag of the generator
 	sent       *sentPerSecond       // nil without observers
 	catchUps   []*publish.CatchUp   // one per sink
 	publishers []*publish.Publisher // those fed directly by the schedule
@@ -60,22 +60,22 @@ type Config struct {
 	Share      Share  // this instance's publishers
 	Remote     Remote // publishers in other processes, used instead of local ones; optional
 	Files      Files
-	Base       *event.Clock
+	Base       *event.Clock // the run's clock
 	Driver     broker.Driver
 	Plan       *topology.Plan
 	Postgres   func(conns int) postgres.Config                    // configures a separate pool on the run's schema
 	Observers  func(own ...event.LoadObserver) event.LoadObserver // combines the run's observers with the load's own
-	Unobserved bool
+	Unobserved bool                                               // disables the load's own observers
 	Links      event.LinkObserver
 	Latencies  *latency.Set
 	Metrics    *metrics.Metrics
-	Traced     int64 // one in this many messages is marked as sampled; 0 means all
+	TraceEvery int64 // one in this many messages is marked as sampled; 0 means all
 }
 
 // generator is a load with or without a schedule; see loadgen.Generator and publish.Closed.
 type generator interface {
 	Run(ctx context.Context) error
-	Walked() <-chan struct{}
+	Walked() <-chan struct{} // closed when the schedule has ended or was stopped
 	Stop()
 }
 
@@ -120,7 +120,7 @@ func (ld *Load) Begin() {
 // every message has its final outcome, or when ctx is done.
 func (ld *Load) Run(ctx context.Context) {
 	_ = ld.generator.Run(ctx) // fails only when ctx is done, and counts unsent messages
-	ld.filling.Wait()
+	ld.prefill.Wait()
 }
 
 // Connections returns the number of connections to the broker.
@@ -137,7 +137,7 @@ func (ld *Load) Connections() int {
 	}
 }
 
-// Walked is closed when the schedule has ended or was stopped.
+// Walked returns a channel that is closed when the schedule has ended or was stopped.
 func (ld *Load) Walked() <-chan struct{} { return ld.generator.Walked() }
 
 // Stop ends the schedule. Messages already offered still get their outcome.
@@ -159,8 +159,8 @@ func (ld *Load) Close() {
 	}
 }
 
-// newClosed builds the closed-loop load, which keeps every window full. It has no schedule, and so
-// no catch-up policy.
+// newClosed builds the closed-loop load, which keeps each publisher's confirm window full. It has
+// no schedule, and so no catch-up policy.
 func (ld *Load) newClosed() (*publish.Closed, error) {
 	messages, err := ld.buildMessages()
 	if err != nil {
@@ -225,7 +225,7 @@ func (ld *Load) factory() (*publish.Factory, error) {
 		Base: ld.cfg.Base, Run: ld.cfg.Run, Seed: ld.cfg.Seed, Exchange: ld.cfg.Plan.Orders, Size: size, Keys: keys,
 		CountMin: l.CountMin, CountMax: l.CountMax,
 	}
-	ld.messages, ld.orders, f.Traced = f, f, ld.cfg.Traced
+	ld.messages, ld.orders, f.Traced = f, f, ld.cfg.TraceEvery
 	f.Versions, f.Open, f.Reorder = l.Aggregates.Versions, l.Aggregates.Open, l.Aggregates.Reorder
 	f.Schemas = publish.Schemas{V2: l.Schemas.V2, V3: l.Schemas.V3, Own: l.Schemas.V3Type == profile.SchemaTypeOwn}
 	if len(ld.cfg.Plan.Shards) > 0 {

@@ -73,7 +73,7 @@ func (ld *Load) readOutbox(ctx context.Context, truth *ledger.Truth) error {
 // probe samples. It is safe for concurrent use.
 type sentPerSecond struct {
 	event.NopLoad
-	start   time.Duration // of the measured load
+	start   time.Duration // start of the measured load
 	seconds []atomic.Int64
 }
 

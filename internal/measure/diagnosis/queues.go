@@ -31,7 +31,7 @@ type queue struct {
 	counts result.ServiceConsumer
 
 	consumers int
-	prefetch  int  // of the newest consumer
+	prefetch  int  // prefetch of the newest consumer
 	consumed  bool // it has had a consumer, and not only basic.get
 	unlimited bool // it has delivered to a consumer without a prefetch limit
 

@@ -17,7 +17,7 @@ type Account struct {
 	Offered, Shed                        int64
 	Confirmed, Returned, Nacked, Unknown int64 // per id: confirmed if it ever was, otherwise its last outcome
 	NoOutcome                            int64 // offered without an outcome: the producer stopped first
-	OutboxPending                        int64 // of NoOutcome: still unsent in the outbox
+	OutboxPending                        int64 // subset of NoOutcome: still unsent in the outbox
 	Publishes, Republished               int64
 
 	// The final states. Each id has the first one that applies.
@@ -33,12 +33,12 @@ type Account struct {
 	DuplicateEffects int64 // effects beyond the first, over all ids
 	MissingEffects   int64 // ids claimed in the inbox with no effect
 	Overlaps         int64 // ids found in two places, such as applied and parked
-	Unacked          int64 // of Overlaps: handled, but still in the work queue
-	WithoutEffect    int64 // of Applied: known to have had no effect
+	Unacked          int64 // subset of Overlaps: handled, but still in the work queue
+	WithoutEffect    int64 // subset of Applied: known to have had no effect
 	Foreign          int64 // rows and messages without a sequence number of this run
-	Unreadable       int64 // of Queued: held by the broker, countable but unreadable
-	UnreadParked     int64 // of Parked: growth of a running service's parking queue, ids unread
-	UnreadQueued     int64 // of Queued: growth of its other queues, ids unread
+	Unreadable       int64 // subset of Queued: held by the broker, countable but unreadable
+	UnreadParked     int64 // subset of Parked: growth of a running service's parking queue, ids unread
+	UnreadQueued     int64 // subset of Queued: growth of its other queues, ids unread
 	Unaudited        []string
 	NotAudited       int64 // ids not found while a place was unreadable: possibly lost
 	Absent           int64 // ids not found: the lost ones, and unconfirmed ones last seen waiting at the broker

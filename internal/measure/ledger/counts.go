@@ -16,7 +16,7 @@ type counters struct {
 	offered, shed, first, republished      atomic.Int64
 	_                                      [cacheLine]byte
 	outcomes                               [broker.Unknown + 1]atomic.Int64
-	repeated                               atomic.Int64 // of the confirmed outcomes
+	repeated                               atomic.Int64 // subset of the confirmed outcomes
 	_                                      [cacheLine]byte
 	firstDeliveries, redelivered, distinct atomic.Int64
 	returned, released, acked              atomic.Int64
@@ -37,7 +37,7 @@ type Counts struct {
 	Offered, Shed                        int64
 	Publishes, Republished               int64 // writes by the producer; Republished excludes each message's first
 	Confirmed, Returned, Nacked, Unknown int64 // outcomes, per publish
-	Repeated                             int64 // of Confirmed: the message was already confirmed once
+	Repeated                             int64 // subset of Confirmed: the message was already confirmed once
 	Delivered, Redelivered, Distinct     int64
 	Returns                              int64 // deliveries of retried messages
 	Applied, Refused, Duplicates         int64

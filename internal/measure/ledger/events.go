@@ -29,7 +29,7 @@ const (
 type EventsAccount struct {
 	Refused    int64 // messages with a refusal in the effect log
 	Rows       int64 // events in the outbox
-	Unsent     int64 // of Rows: not marked sent
+	Unsent     int64 // subset of Rows: not marked sent
 	Distinct   int64 // distinct event ids at the broker
 	Duplicates int64 // extra copies at the broker, which are allowed
 

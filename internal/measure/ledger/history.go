@@ -10,7 +10,7 @@ type History struct {
 	// time. Ages are then only upper bounds, and are not reported.
 	Undated bool
 
-	width   time.Duration // of a slot
+	width   time.Duration // width of a slot
 	slots   []slot        // indexed by finish time
 	open    time.Duration // earliest due time of the unfinished messages
 	longest time.Duration // maximum time from due to finish

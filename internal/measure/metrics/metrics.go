@@ -30,8 +30,8 @@ type Options struct {
 	RunID    string            // constant label of every series
 	Profile  string            // constant label of every series
 	Broker   string            // constant label of every series, as named in profiles
-	Version  string            // of this build
-	Revision string            // of this build
+	Version  string            // version of this build
+	Revision string            // revision of this build
 	Tiers    []string          // nominal names of the retry tiers, a closed set
 	Faults   []string          // kinds of faults, a closed set
 	Labels   map[string]string // the user's labels; on every series unless too long, see runLabels

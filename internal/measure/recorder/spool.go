@@ -53,7 +53,7 @@ type spool struct {
 	// The writing goroutine owns these until stop returns.
 	file    *os.File
 	size    int64
-	lengths []int32 // of the blocks in the file
+	lengths []int32 // lengths of the blocks in the file
 	err     error   // after which nothing more is written
 
 	mu   sync.Mutex

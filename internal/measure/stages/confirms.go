@@ -12,7 +12,7 @@ const ringSize = 4096
 type confirms struct {
 	ring    [ringSize]slot
 	pending time.Duration // the transits that wait in the ring
-	sum     time.Duration // of n confirm latencies
+	sum     time.Duration // sum of n confirm latencies
 	n       int64
 }
 

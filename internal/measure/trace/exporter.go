@@ -29,7 +29,7 @@ type exporter struct {
 	mu      sync.Mutex // guards all below
 	sent    int64      // spans
 	unsent  int64
-	lastErr error // of the last batch that failed
+	lastErr error // error of the last batch that failed
 	failing bool  // the latest batch failed, or the first has no response yet
 }
 

@@ -19,7 +19,7 @@ var errFrameType = errors.New("a frame has an unknown type")
 type session struct {
 	tracker  *tracker
 	id       int
-	at       time.Time // of the read that is being parsed
+	at       time.Time // time of the read that is being parsed
 	streams  [2]stream // by direction
 	channels map[uint16]*channel
 	charged  int // memory of the streams

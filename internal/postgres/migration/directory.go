@@ -33,7 +33,7 @@ var (
 type directory struct {
 	root    string
 	script  *Script
-	data    map[string][]byte // of the files read so far
+	data    map[string][]byte // contents of the files read so far
 	bytes   int
 	entries int
 }

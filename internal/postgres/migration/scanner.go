@@ -30,7 +30,7 @@ type item struct {
 	kind   itemKind
 	text   string
 	line   int
-	offset int    // of a statement, in the text
+	offset int    // offset of a statement, in the text
 	tokens tokens // those outside parentheses; valid until the next item
 }
 

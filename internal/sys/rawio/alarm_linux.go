@@ -15,7 +15,7 @@ type kernelAlarm struct {
 	raw   syscall.RawConn       // of file
 	ready func(fd uintptr) bool // a.expired, cached because each method value allocates
 
-	end time.Time // of the current sleep
+	end time.Time // end of the current sleep
 	err error     // from setting the timer
 }
 

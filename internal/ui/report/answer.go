@@ -108,7 +108,7 @@ type answerPage struct {
 	Verdict    string
 	Class      string // good, bad or warn
 	Headline   string
-	Name       string // of the profile, unless the headline has it
+	Name       string // name of the profile, unless the headline has it
 	Details    []string
 	Bottleneck *bottleneckView
 	Tiles      []tile

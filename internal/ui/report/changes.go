@@ -6,13 +6,13 @@ import (
 	"slices"
 )
 
-// change is one metric of a comparison. Its numbers are ratios of the second side to the first.
+// change is one metric of a comparison. Its numbers are ratios B/A of the two sets of runs.
 type change struct {
-	name, outcome, class string
-	median               *float64 // nil without data
-	low, high            *float64 // of the interval; nil if there is none
-	pairs                []float64
-	limit                *float64 // the metric fails beyond it; nil for none
+	name, outcome, class string    // class is the outcome's CSS class
+	median               *float64  // nil without data
+	low, high            *float64  // bounds of the confidence interval; nil if there is none
+	pairs                []float64 // one ratio per pair of runs
+	limit                *float64  // the metric fails beyond it; nil for none
 }
 
 // changesView is a forest plot: each change with its interval, on one axis. Positions are
@@ -26,7 +26,7 @@ type changesView struct {
 type changeRow struct {
 	Name, Outcome, Class string
 	Median, Limit        *float64
-	Interval, Beyond     *extent
+	Interval, Beyond     *extent // Beyond is the shaded region past the limit
 	Pairs                []float64
 }
 
@@ -35,7 +35,8 @@ const (
 	maxRatio     = 10   // larger changes are drawn at the edge
 )
 
-// changePosition compresses large changes, so that a limit of 2 % and a fivefold wait are both visible.
+// changePosition compresses large changes, so that a limit of 2 % and a fivefold increase are both
+// visible.
 func changePosition(ratio float64) float64 {
 	compress := func(ratio float64) float64 { return math.Asinh(math.Log(ratio) / linearChange) }
 	const halfWidth = 0.48 // leaves room for a dot at the edge

@@ -37,7 +37,7 @@ type line struct {
 	Hidden bool   `json:"hidden,omitempty"`
 	Step   bool   `json:"step,omitempty"`
 
-	column string // of series.csv
+	column string // column of series.csv
 }
 
 // window is a shaded part of the time axis.

@@ -69,7 +69,7 @@ type diffTable struct {
 // row is a line of a table.
 type row struct {
 	Name   string
-	Anchor string // of its definition; "" for none
+	Anchor string // anchor of its definition; "" for none
 	Cells  []string
 }
 

@@ -68,7 +68,7 @@ type connection struct {
 }
 
 type channel struct {
-	tag           uint64             // of the last publish
+	tag           uint64             // delivery tag of the last publish
 	inFlight      map[uint64]publish // by tag; nil without confirm mode
 	firstDelivery bool               // the broker's next content header belongs to a delivery without the redelivered flag
 }

@@ -65,7 +65,7 @@ type Step struct {
 	Unacked int64         // held by workers
 	Waiting int64         // in retry tiers
 	WorkAge time.Duration // time in the work queue of the message at its head
-	Age     time.Duration // of the oldest unsettled message, since it was due
+	Age     time.Duration // age of the oldest unsettled message, since it was due
 }
 
 // TotalParked returns the number of messages parked for any reason.

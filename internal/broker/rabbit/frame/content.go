@@ -41,7 +41,7 @@ func keep(last *string, s string) {
 
 // Header is a parsed content header. Its strings are substrings of Raw.
 type Header struct {
-	Size          uint64 // of the body, in bytes
+	Size          uint64 // size of the body, in bytes
 	ContentType   string
 	CorrelationID string
 	MessageID     string

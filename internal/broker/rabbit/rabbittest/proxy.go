@@ -17,7 +17,7 @@ import (
 type Proxy struct {
 	// Driver reaches the test's virtual host through the proxy.
 	Driver *rabbit.Driver
-	URI    string // of the proxy, with the server's default virtual host
+	URI    string // URI of the proxy, with the server's default virtual host
 
 	listener net.Listener
 	backend  string

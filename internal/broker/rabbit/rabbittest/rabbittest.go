@@ -39,7 +39,7 @@ type Broker struct {
 	Admin      *rabbit.Admin
 	Plan       *topology.Plan // already declared
 
-	uri string // of the server
+	uri string // URI of the server
 }
 
 // New creates a virtual host and declares the topology of Settings in it, modified by change unless

@@ -69,7 +69,7 @@ type sinkConnection struct {
 	response  []byte // to the last read
 	published uint64 // tag of the last complete message
 	confirmed uint64
-	channel   uint16 // of the messages
+	channel   uint16 // channel of the messages
 	remaining uint64 // body bytes of the current message still to be read
 }
 

@@ -64,7 +64,7 @@ type Client struct {
 	last    int64 // the latest timestamp of a live sample
 	total   int   // samples that were queued
 	dropped int
-	cause   error // of the latest failed attempt
+	cause   error // error of the latest failed attempt
 }
 
 // New returns a client. It fails for an invalid URL, and does not contact the receiver.

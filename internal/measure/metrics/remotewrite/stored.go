@@ -19,7 +19,7 @@ type Run struct {
 	// Missing names the files that were not found, and whose series are therefore absent.
 	Missing []string
 
-	labels []*dto.LabelPair // of every series
+	labels []*dto.LabelPair // labels of every series
 	times  []int64          // Unix milliseconds, ascending: the start, each row of series.csv, and the end
 	tracks []track
 }

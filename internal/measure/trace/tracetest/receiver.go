@@ -22,7 +22,7 @@ type Receiver struct {
 
 	mu      sync.Mutex // guards the next two
 	spans   []*tracepb.Span
-	headers http.Header // of the last request
+	headers http.Header // headers of the last request
 }
 
 // Start starts a receiver that stops when the test ends.

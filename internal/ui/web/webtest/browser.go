@@ -53,7 +53,7 @@ func Start(tb testing.TB) *Browser {
 // Display is the emulated display. The zero value is a laptop with a light theme.
 type Display struct {
 	Dark  bool
-	Width int64 // of the window in pixels; 0 is 1100. Phones have about 360
+	Width int64 // width of the window in pixels; 0 is 1100. Phones have about 360
 }
 
 const (

@@ -29,12 +29,13 @@ func anchors(text string) (names []string) {
 	return names
 }
 
-// TestEveryLinkLeadsSomewhere looks at the pages, and at the names of pages in code, profiles and scripts.
+// TestEveryLinkLeadsSomewhere checks the links in pages, and the page names in code, profiles and
+// scripts.
 func TestEveryLinkLeadsSomewhere(t *testing.T) {
 	t.Parallel()
 	seen, headings := 0, map[string][]string{}
 	err := filepath.WalkDir("..", func(path string, entry fs.DirEntry, err error) error {
-		if errors.Is(err, fs.ErrNotExist) { // results of other tests come and go
+		if errors.Is(err, fs.ErrNotExist) { // other tests create and delete results concurrently
 			return nil
 		}
 		if err != nil {
@@ -53,7 +54,7 @@ func TestEveryLinkLeadsSomewhere(t *testing.T) {
 		if err != nil {
 			return err
 		}
-		if bytes.Contains(data, []byte("docs/")) { // few have it, and the expression is slow
+		if bytes.Contains(data, []byte("docs/")) { // few files match, and the regexp is slow
 			for _, name := range page.FindAllString(string(data), -1) {
 				if _, err := os.Stat(filepath.Join("..", name)); err != nil {
 					t.Errorf("%s names %s, which does not exist", path, name)
@@ -74,7 +75,7 @@ func TestEveryLinkLeadsSomewhere(t *testing.T) {
 	}
 }
 
-// checkLink follows a link of a page. The headings of pages are kept by their paths.
+// checkLink follows a page's link. Headings are cached by page path.
 func checkLink(t *testing.T, headings map[string][]string, from, to string) {
 	t.Helper()
 	if strings.Contains(to, "://") || strings.HasPrefix(to, "mailto:") {

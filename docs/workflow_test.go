@@ -16,20 +16,20 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// job is what a workflow makes of a repository, as its runner sees it.
+// job is a workflow's job, as its runner sees it.
 type job struct {
 	steps     []step
-	artifacts []string          // patterns, with ** for any folders
+	artifacts []string          // patterns; ** matches any directories
 	variables map[string]string // what the user fills in
 }
 
-// step is a script. One after a failure is left out, unless it is always run.
+// step is a script. It is skipped after a failure, unless it is marked to always run.
 type step struct {
 	shell, script string
 	always        bool
 }
 
-// gitHubJob reads a workflow of GitHub Actions. What an action does is a script here, too.
+// gitHubJob parses a GitHub Actions workflow. Each action is emulated by a script.
 func gitHubJob(t *testing.T) job {
 	t.Helper()
 	var file struct {
@@ -109,13 +109,13 @@ func readYAML(t *testing.T, name string, into any, options ...yaml.DecodeOption)
 	}
 }
 
-// workflows are the examples, by the service that runs them.
+// workflows are the examples, by CI service.
 var workflows = map[string]func(*testing.T) job{"GitHub": gitHubJob, "GitLab": gitLabJob}
 
-// server is a folder that stands for the service: repositories lie in it as OWNER/NAME.
+// server is a directory that emulates the CI service. It stores repositories as OWNER/NAME.
 type server string
 
-// newServer has the user's repository, with these files.
+// newServer returns a server that hosts the user's repository with the given files.
 func newServer(t *testing.T, files map[string]string) server {
 	t.Helper()
 	s := server(t.TempDir())
@@ -139,7 +139,7 @@ func (server) git(t *testing.T, args ...string) string {
 	return strings.TrimSpace(string(output))
 }
 
-// outcome is what is left of a job.
+// outcome is the result of a job.
 type outcome struct {
 	code      int // of the first step that failed
 	log       string
@@ -147,7 +147,8 @@ type outcome struct {
 	artifacts []string
 }
 
-// run does a job as a runner does: in an empty folder, with the runner's environment and not with ours.
+// run executes a job like a runner: in an empty directory, with the runner's environment instead of
+// the test's.
 func (s server) run(t *testing.T, j job, environment ...string) (o outcome) {
 	t.Helper()
 	workspace, home := t.TempDir(), t.TempDir()
@@ -177,7 +178,7 @@ func (s server) run(t *testing.T, j job, environment ...string) (o outcome) {
 		}
 	}
 	found := must.Get(bash("bash -O globstar -O nullglob", "for path in "+strings.Join(j.artifacts, " ")+"; do test ! -s \"$path\" || echo \"$path\"; done"))(t)
-	text, _ := os.ReadFile(summary) // there when a step has written it
+	text, _ := os.ReadFile(summary) // exists only if a step wrote it
 	o.summary, o.artifacts = string(bytes.TrimSpace(text)), strings.Fields(found)
 	return o
 }
@@ -235,13 +236,14 @@ func TestWorkflows_buildBothSides(t *testing.T) {
 	}
 }
 
-// serviceProfile is a service whose workers are busy all the time, with a handler of this length.
+// serviceProfile returns the profile of a saturated service with the given handler duration.
 func serviceProfile(mean string) string {
 	return "name: service\nload: {rate: 250, warmup: 1s, duration: 4s}\n" +
 		"workers: {count: 1, concurrency: 8, service: {mean: " + mean + "}}\nexpect: {busy_machine: true}\n"
 }
 
-// TestAWorkflowStopsASlowerServiceAlone runs whole jobs. Only the caches are ours, so that each needs no download.
+// TestAWorkflowStopsASlowerServiceAlone runs complete jobs. They share only the test's caches, to
+// avoid downloads.
 func TestAWorkflowStopsASlowerServiceAlone(t *testing.T) { //nolint:paralleltest // it measures
 	if os.Getenv("NIGHTLY") == "" {
 		t.Skip("it takes ten minutes, so it has a target of its own: make workflows-nightly")
@@ -281,7 +283,8 @@ func TestAWorkflowStopsASlowerServiceAlone(t *testing.T) { //nolint:paralleltest
 	}
 }
 
-// withSpillway puts the commit that is tested on the server, and its address into the job, as a user does.
+// withSpillway puts the commit under test on the server, and its address into the job, as a user
+// would.
 func (s server) withSpillway(t *testing.T, j job, service string) job {
 	t.Helper()
 	top := s.git(t, "rev-parse", "--show-toplevel")
@@ -291,7 +294,7 @@ func (s server) withSpillway(t *testing.T, j job, service string) job {
 	return j
 }
 
-// ourCaches are where Go's modules and builds are, and the root of the servers.
+// ourCaches are the locations of Go's module and build caches, and of the server root.
 func ourCaches(t *testing.T) []string {
 	t.Helper()
 	cache := must.Get(os.UserCacheDir())(t)

@@ -23,11 +23,11 @@ var update = flag.Bool("update", false, "write the dashboards instead of compari
 const folder = "dashboards"
 
 func TestMain(m *testing.M) {
-	plugins.RegisterDefaultPlugins() // what reads panels and queries of each kind
+	plugins.RegisterDefaultPlugins() // decoders for each kind of panel and query
 	m.Run()
 }
 
-// made are the dashboards of the code.
+// made are the dashboards that the code generates.
 var made = sync.OnceValues(grafana.Files)
 
 func files(t *testing.T) map[string][]byte {
@@ -43,7 +43,7 @@ func TestTheDashboardsAreThoseOfTheCode(t *testing.T) {
 		if *update {
 			must.Do(t, os.WriteFile(path, want, 0o644))
 		}
-		if got, _ := os.ReadFile(path); string(got) != string(want) { // a missing one differs too
+		if got, _ := os.ReadFile(path); string(got) != string(want) { // a missing file also counts as different
 			t.Errorf("grafana/%s is out of date: run `make dashboards`", path)
 		}
 	}
@@ -55,14 +55,14 @@ func TestTheDashboardsAreThoseOfTheCode(t *testing.T) {
 	}
 }
 
-// TestTheDashboardsHaveGrafanasSchema reads them strictly: an unknown, missing or wrongly typed
-// field fails.
+// TestTheDashboardsHaveGrafanasSchema decodes strictly: an unknown, missing or wrongly typed field
+// fails.
 func TestTheDashboardsHaveGrafanasSchema(t *testing.T) {
 	t.Parallel()
 	uids := map[string]string{}
 	for name, text := range files(t) {
 		var d dashboard.Dashboard
-		if err := d.UnmarshalJSONStrict(text); err.Error() != "" { // an empty list of errors is no nil
+		if err := d.UnmarshalJSONStrict(text); err.Error() != "" { // an empty error list is not nil
 			t.Errorf("%s: %v", name, err)
 			continue
 		}
@@ -76,8 +76,8 @@ func TestTheDashboardsHaveGrafanasSchema(t *testing.T) {
 	}
 }
 
-// TestTheReaderChoosesThePrometheus: a board that is imported into a Grafana with other data
-// sources asks only the chosen one.
+// TestTheReaderChoosesThePrometheus checks that a dashboard imported into a Grafana with several
+// data sources queries only the selected one.
 func TestTheReaderChoosesThePrometheus(t *testing.T) {
 	t.Parallel()
 	source := regexp.MustCompile(`"datasource": \{\s*"type": "([^"]*)",\s*"uid": "([^"]*)"`)
@@ -120,8 +120,8 @@ type shown struct {
 	}
 }
 
-// TestEveryPanelExplainsItself: a title, a sentence on how to read it, and titles and units on the
-// axes.
+// TestEveryPanelExplainsItself requires a title, a sentence on how to read the panel, and axis
+// titles and units.
 func TestEveryPanelExplainsItself(t *testing.T) {
 	t.Parallel()
 	for name, text := range files(t) {
@@ -146,8 +146,8 @@ func TestEveryPanelExplainsItself(t *testing.T) {
 	}
 }
 
-// TestEveryQueryIsOfKnownMetricsAndKeepsRunsApart holds names to the page of metrics, which is made
-// from the registry.
+// TestEveryQueryIsOfKnownMetricsAndKeepsRunsApart checks names against the metrics page, which is
+// generated from the registry.
 func TestEveryQueryIsOfKnownMetricsAndKeepsRunsApart(t *testing.T) {
 	t.Parallel()
 	page := must.Get(os.ReadFile("../METRICS.md"))(t)

@@ -25,7 +25,7 @@ func TestTheListIsTheCommittedOne(t *testing.T) {
 	}
 }
 
-// parsed returns a profile of those that of knows.
+// parsed looks up a profile with of, and parses it.
 func parsed(t *testing.T, of func(name string) (profile.Source, error), name string) *profile.Profile {
 	t.Helper()
 	source := must.Get(of(name))(t)
@@ -45,7 +45,7 @@ func TestEveryProfileIsSoundAndDescribed(t *testing.T) {
 	}
 }
 
-// An editor marks what the schema refuses, also where the program takes it.
+// An editor flags whatever the schema rejects, even if spillway accepts it.
 func TestEditorsAcceptEveryProfile(t *testing.T) {
 	t.Parallel()
 	text := must.Get(jsonschema.UnmarshalJSON(bytes.NewReader(profile.Schema())))(t)
@@ -127,8 +127,8 @@ func TestANameStandsForTheDrillsThatBeginWithIt(t *testing.T) {
 	}
 }
 
-// TestProfilesToCompareDifferInWhatIsCompared holds two profiles against each other without their
-// texts, what they expect, and the one thing.
+// TestProfilesToCompareDifferInWhatIsCompared compares two profiles, ignoring their texts, their
+// expectations and the setting under comparison.
 func TestProfilesToCompareDifferInWhatIsCompared(t *testing.T) {
 	t.Parallel()
 	for names, without := range map[[2]string]func(*profile.Profile){

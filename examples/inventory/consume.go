@@ -13,20 +13,21 @@ import (
 
 const workQueue = "inventory.orders"
 
-// Bounds of what waits for a lock, or for a server that does not answer.
+// Timeouts for operations that wait for a lock or an unresponsive server.
 const (
 	handleTimeout = 10 * time.Second
 	retryTimeout  = 5 * time.Second
 )
 
-// serve works on one pair of connections, until ctx ends or one of them is lost.
+// serve runs the workers and the relay on one pair of connections, until ctx is done or a
+// connection is lost.
 func serve(ctx context.Context, s settings, db *pgxpool.Pool, handled *counter) error {
 	incoming, err := amqp.Dial(s.broker)
 	if err != nil {
 		return err
 	}
 	defer incoming.Close()
-	outgoing, err := amqp.Dial(s.broker) // the broker may block a connection that publishes: deliveries need their own
+	outgoing, err := amqp.Dial(s.broker) // the broker may block a publishing connection, so deliveries use another
 	if err != nil {
 		return err
 	}
@@ -40,7 +41,8 @@ func serve(ctx context.Context, s settings, db *pgxpool.Pool, handled *counter) 
 	return group.Wait()
 }
 
-// work is one worker: a channel of its own, and one message at a time. What it holds when it returns goes back to the queue.
+// work runs one worker, which handles one message at a time on its own channel. When it returns,
+// its unacked messages are requeued.
 func work(ctx context.Context, incoming, outgoing *amqp.Connection, prefetch int, db *pgxpool.Pool, handled *counter) error {
 	retries, err := newPublisher(outgoing)
 	if err != nil {
@@ -75,9 +77,10 @@ func work(ctx context.Context, incoming, outgoing *amqp.Connection, prefetch int
 	}
 }
 
-// handle works on one delivery and settles it. An error means that the broker could not be told, so the message comes again.
+// handle processes one delivery and settles it. An error means that it could not be settled, so the
+// broker redelivers it.
 func handle(ctx context.Context, d *amqp.Delivery, db *pgxpool.Pool, retries *publisher) error {
-	ctx = context.WithoutCancel(ctx) // what has begun is finished
+	ctx = context.WithoutCancel(ctx) // finish the message even during shutdown
 	order, err := readOrder(d)
 	if err == nil {
 		err = reserve(ctx, db, &order)
@@ -86,7 +89,7 @@ func handle(ctx context.Context, d *amqp.Delivery, db *pgxpool.Pool, retries *pu
 	case err == nil:
 		return d.Ack(false)
 	case errors.Is(err, errBadMessage):
-		return d.Reject(false) // to the parking lot
+		return d.Reject(false) // dead-lettered to the parking queue
 	}
 	tier := nextTier(d)
 	if tier == "" {
@@ -97,5 +100,5 @@ func handle(ctx context.Context, d *amqp.Delivery, db *pgxpool.Pool, retries *pu
 	if err := retries.publish(ctx, "", tier, retryOf(d, err)); err != nil {
 		return fmt.Errorf("retry: %w", err)
 	}
-	return d.Ack(false) // only now: a copy too many is harmless, a lost message is not
+	return d.Ack(false) // ack last: a duplicate is harmless, a lost message is not
 }

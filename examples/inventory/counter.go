@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// counter tells at the end how fast messages were handled.
+// counter measures the throughput, which is reported at exit.
 type counter struct {
 	n     atomic.Int64
 	first time.Time
@@ -18,7 +18,7 @@ func (c *counter) add() {
 	}
 }
 
-// String is called when nobody adds any more.
+// String must not be called concurrently with add.
 func (c *counter) String() string {
 	n := c.n.Load()
 	if n == 0 {

@@ -1,7 +1,8 @@
-// Command inventory reserves stock for orders. It consumes order.created events from RabbitMQ, and keeps reservations in
-// PostgreSQL. A message may be delivered several times; its reservation is made once.
+// Command inventory reserves stock for orders. It consumes order.created events from RabbitMQ, and
+// stores reservations in PostgreSQL. A message may be delivered several times, but its reservation
+// is made once.
 //
-// It is an example of a service to put under load, and knows nothing of the tool that does it.
+// It is an example of a service under test, and does not depend on the load generator.
 package main
 
 import (
@@ -18,7 +19,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// Pauses between two tries to connect: short after the first failure, longer after each further one.
+// Reconnect backoff: it starts at minPause and grows with each failure.
 const (
 	minPause = 100 * time.Millisecond
 	maxPause = 5 * time.Second
@@ -28,8 +29,8 @@ const (
 type settings struct {
 	broker   string // AMQP address
 	database string // PostgreSQL address
-	workers  int    // messages that are handled at once
-	prefetch int    // messages that each worker holds
+	workers  int    // messages handled concurrently
+	prefetch int    // unacked messages per worker
 }
 
 func main() {
@@ -64,7 +65,7 @@ func run(ctx context.Context) error {
 		if ctx.Err() != nil {
 			break
 		}
-		if time.Since(began) > maxPause { // it worked for a while
+		if time.Since(began) > maxPause { // the connection was healthy, so reset the backoff
 			pause = minPause
 		}
 		log.Printf("connecting again in %v: %v", pause, err)
@@ -100,7 +101,7 @@ func number(name string, usual int) (int, error) {
 	return n, nil
 }
 
-// wait returns after a time, or when ctx ends.
+// wait sleeps for d, or until ctx is done.
 func wait(ctx context.Context, d time.Duration) {
 	select {
 	case <-ctx.Done():

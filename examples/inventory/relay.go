@@ -17,7 +17,8 @@ const (
 	relayBatch = 100
 )
 
-// relay publishes what the outbox holds. An event is deleted after its confirm, so it may be published twice, with the same id.
+// relay publishes the events in the outbox. An event is deleted after its confirm, so it may be
+// published twice, with the same id.
 func relay(ctx context.Context, c *amqp.Connection, db *pgxpool.Pool) error {
 	ch, err := c.Channel()
 	if err != nil {
@@ -29,10 +30,10 @@ func relay(ctx context.Context, c *amqp.Connection, db *pgxpool.Pool) error {
 	}
 	for ctx.Err() == nil {
 		n, err := relayOnce(ctx, ch, db)
-		if ch.IsClosed() { // also while there was nothing to publish
+		if ch.IsClosed() { // checked even if there was nothing to publish
 			return amqp.ErrClosed
 		}
-		if err != nil || n < relayBatch { // the database may be away: the next time will do
+		if err != nil || n < relayBatch { // the database may be down; retry at the next poll
 			wait(ctx, relayEvery)
 		}
 	}
@@ -63,7 +64,7 @@ func relayOnce(ctx context.Context, ch *amqp.Channel, db *pgxpool.Pool) (n int, 
 
 var errRefused = errors.New("the broker has refused it")
 
-// publishAll returns nil when the broker has all events.
+// publishAll returns nil once the broker has confirmed all events.
 func publishAll(ctx context.Context, ch *amqp.Channel, all []event) error {
 	var confirms []*amqp.DeferredConfirmation
 	for _, e := range all {

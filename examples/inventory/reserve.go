@@ -12,7 +12,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 )
 
-// order is an event that asks for stock.
+// order is an event that requests stock.
 type order struct {
 	messageID string
 	OrderID   string `json:"order_id"`
@@ -20,7 +20,7 @@ type order struct {
 	Count     int    `json:"count"`
 }
 
-// errBadMessage marks a message that no later attempt can handle.
+// errBadMessage marks a permanent failure, which is not retried.
 var errBadMessage = errors.New("bad message")
 
 func readOrder(d *amqp.Delivery) (order, error) {
@@ -34,11 +34,11 @@ func readOrder(d *amqp.Delivery) (order, error) {
 	return o, nil
 }
 
-// errSeen ends the transaction of a message whose reservation was made before.
+// errSeen rolls back the transaction of a duplicate message.
 var errSeen = errors.New("seen before")
 
-// reserve takes the stock and notes the message in one transaction, so both happen or neither. Without enough stock it notes a refusal, which the
-// relay publishes.
+// reserve decrements the stock and records the message in one transaction. If the stock is
+// insufficient, it records a refusal, which the relay publishes.
 func reserve(ctx context.Context, db *pgxpool.Pool, o *order) error {
 	ctx, cancel := context.WithTimeout(ctx, handleTimeout)
 	defer cancel()
@@ -56,7 +56,8 @@ func reserve(ctx context.Context, db *pgxpool.Pool, o *order) error {
 		if err != nil {
 			return err
 		}
-		// Last, so that its time is that of the commit. The unique key makes sure that a message counts once.
+		// This comes last, so that its timestamp is close to the commit. The unique key
+		// deduplicates messages.
 		noted, err := tx.Exec(ctx, `INSERT INTO processed_messages (message_id) VALUES ($1) ON CONFLICT DO NOTHING`, o.messageID)
 		if err == nil && noted.RowsAffected() == 0 {
 			return errSeen
@@ -67,7 +68,7 @@ func reserve(ctx context.Context, db *pgxpool.Pool, o *order) error {
 	switch {
 	case errors.Is(err, errSeen):
 		return nil
-	case errors.As(err, &refused) && refused.Code[:2] == "22": // data that the database can never take
+	case errors.As(err, &refused) && refused.Code[:2] == "22": // data that the database will always reject
 		return fmt.Errorf("%w: %w", errBadMessage, err)
 	default:
 		return err

@@ -9,13 +9,13 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 )
 
-// tiers are the queues in which a message waits for its next attempt, one after the other. Their delays are in definitions.json. What fails after
-// the last one is parked.
+// tiers are the retry queues, in the order of attempts. Their delays are in definitions.json. A
+// message that fails after the last one is parked.
 var tiers = []string{"inventory.orders.retry.2s", "inventory.orders.retry.10s", "inventory.orders.retry.1m"}
 
 const attemptHeader = "x-attempt"
 
-// nextTier returns where a failed delivery has to wait, "" when it has had all of its attempts.
+// nextTier returns the retry queue for a failed delivery, or "" if its attempts are exhausted.
 func nextTier(d *amqp.Delivery) string {
 	if n := failures(d); n < len(tiers) {
 		return tiers[n]
@@ -28,7 +28,7 @@ func failures(d *amqp.Delivery) int {
 	return max(0, int(n))
 }
 
-// retryOf is the copy of a failed delivery: the same message, so the same id, with one more failure.
+// retryOf copies a failed delivery, with the same id and an incremented failure count.
 func retryOf(d *amqp.Delivery, why error) amqp.Publishing {
 	headers := maps.Clone(d.Headers)
 	if headers == nil {
@@ -43,7 +43,7 @@ func retryOf(d *amqp.Delivery, why error) amqp.Publishing {
 	}
 }
 
-// publisher publishes one message at a time, and knows what became of it.
+// publisher publishes one message at a time, and waits for its confirm.
 type publisher struct {
 	ch       *amqp.Channel
 	returned chan amqp.Return
@@ -62,7 +62,8 @@ func newPublisher(c *amqp.Connection) (*publisher, error) {
 
 func (p *publisher) close() { _ = p.ch.Close() }
 
-// publish returns nil when a queue has the message. The broker sends a return before the confirm of the same message.
+// publish returns nil once the message is in a queue. The broker sends a return before the confirm
+// of the same message.
 func (p *publisher) publish(ctx context.Context, exchange, key string, m amqp.Publishing) error {
 	confirm, err := p.ch.PublishWithDeferredConfirmWithContext(ctx, exchange, key, true, false, m)
 	if err != nil {

@@ -11,7 +11,8 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// TestAlertRules lets promtool, which comes with the stack's Prometheus, play each alert's traffic.
+// TestAlertRules runs each alert's test series through promtool, which ships with the stack's
+// Prometheus.
 func TestAlertRules(t *testing.T) {
 	t.Parallel()
 	picked := installed(t, Prometheus)

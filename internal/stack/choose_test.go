@@ -13,7 +13,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// These tests set the cache folder of the whole process, so they cannot run side by side.
+// These tests set the process-wide cache directory, so they cannot run in parallel.
 
 func TestChoose_attachesToRunningStack(t *testing.T) {
 	s := newShell(t)
@@ -79,7 +79,7 @@ func TestChoose_composeHasNoCluster(t *testing.T) {
 	}
 	path := t.TempDir()
 	t.Setenv("PATH", path)
-	writeProgram(t, filepath.Join(path, "docker"), "#!/bin/sh\n") // an engine that answers
+	writeProgram(t, filepath.Join(path, "docker"), "#!/bin/sh\n") // a responsive engine
 	if _, err := Choose(t.Context(), o); !errors.Is(err, ErrNoCluster) || !errors.Is(err, ErrUnavailable) || strings.Contains(err.Error(), "\n") {
 		t.Errorf("with one: %v, want %v in one line", err, ErrNoCluster)
 	}
@@ -88,7 +88,7 @@ func TestChoose_composeHasNoCluster(t *testing.T) {
 func TestChoose_composeWithJetStream(t *testing.T) {
 	path := t.TempDir()
 	t.Setenv("PATH", path)
-	writeProgram(t, filepath.Join(path, "docker"), "#!/bin/sh\n") // an engine that answers
+	writeProgram(t, filepath.Join(path, "docker"), "#!/bin/sh\n") // a responsive engine
 	picked, err := Pick(t.Context(), Options{Source: SourceCompose, Services: []string{JetStream, PostgreSQL}})
 	if err != nil || picked.Source != SourceCompose {
 		t.Errorf("got %v, %v; want containers", picked, err)

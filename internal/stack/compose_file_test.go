@@ -18,7 +18,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// repository is the folder with docker-compose.yml.
+// repository is the directory that contains docker-compose.yml.
 const repository = "../.."
 
 // loadProject reads docker-compose.yml as docker compose does: schema, interpolation, included
@@ -34,8 +34,8 @@ func load(t *testing.T, file string, with ...cli.ProjectOptionsFn) *types.Projec
 	return must.Get(o.LoadProject(t.Context()))(t)
 }
 
-// moved are other ports than the usual ones, and another password: what does not follow them is
-// written in two places.
+// moved has non-default ports and another password, to expose values that are hard-coded in a
+// second place.
 var moved = []string{
 	"SPILLWAY_AMQP_PORT=1001", "SPILLWAY_MANAGEMENT_PORT=1002", "SPILLWAY_RABBITMQ_METRICS_PORT=1003", "SPILLWAY_POSTGRES_PORT=1004",
 	"SPILLWAY_PROMETHEUS_PORT=1005", "SPILLWAY_GRAFANA_PORT=1006", "SPILLWAY_JETSTREAM_PORT=1007", "SPILLWAY_KAFKA_PORT=1008", "SPILLWAY_SQS_PORT=1009", "SPILLWAY_PASSWORD=other",
@@ -49,7 +49,7 @@ func TestComposeFile_optionalBrokersNeedProfile(t *testing.T) {
 	}
 }
 
-// TestComposeFile_portsMatchAddresses reads what a stack of containers writes for compose.
+// TestComposeFile_portsMatchAddresses uses the settings that a container stack writes for compose.
 func TestComposeFile_portsMatchAddresses(t *testing.T) {
 	t.Parallel()
 	c, _ := recorded(t, AllServices()...)
@@ -67,7 +67,7 @@ func TestComposeFile_portsMatchAddresses(t *testing.T) {
 			t.Error("the NATS server has another password")
 		}
 	}
-	for service, address := range map[string]string{Kafka: a.Kafka, SQS: strings.TrimPrefix(a.SQS, "sqs+")} { // they have one port inside and outside
+	for service, address := range map[string]string{Kafka: a.Kafka, SQS: strings.TrimPrefix(a.SQS, "sqs+")} { // same port inside and outside the container
 		u, err := url.Parse(address)
 		port, _ := strconv.ParseUint(u.Port(), 10, 16)
 		if want := published(project, service, uint32(port)); err != nil || u.Host != want || want == "" {
@@ -87,7 +87,7 @@ func TestComposeFile_portsMatchAddresses(t *testing.T) {
 	}
 }
 
-// published returns where a port of a service can be reached; "" for nowhere.
+// published returns the host address of a service's port, or "" if it is not published.
 func published(project *types.Project, service string, target uint32) string {
 	for _, port := range project.Services[service].Ports {
 		if port.Target == target {
@@ -106,13 +106,13 @@ func TestComposeFile_mountsExist(t *testing.T) {
 	for name, service := range project.Services {
 		for _, v := range service.Volumes {
 			if v.Type == types.VolumeTypeVolume && v.Source == "" {
-				continue // it ends with its container, by down --volumes
+				continue // removed with its container by down --volumes
 			}
 			if _, err := os.Stat(v.Source); v.Type != types.VolumeTypeBind || err != nil {
 				t.Errorf("%s mounts %s: %v", name, v.Source, err)
 			}
 		}
-		if service.Image == project.Services["spillway"].Image { // it is built here, and is a command that ends
+		if service.Image == project.Services["spillway"].Image { // built locally, and a one-shot command
 			if service.User == "" || strings.HasPrefix(service.User, "0") || !service.ReadOnly {
 				t.Errorf("%s runs as %q", name, service.User)
 			}
@@ -130,8 +130,8 @@ func TestComposeFile_mountsExist(t *testing.T) {
 	}
 }
 
-// TestComposeFile_loopbackOnly looks at published ports, and at what the services in the host's network
-// listen on.
+// TestComposeFile_loopbackOnly checks published ports, and the listen addresses of services on the
+// host network.
 func TestComposeFile_loopbackOnly(t *testing.T) {
 	t.Parallel()
 	project := loadProject(t)
@@ -193,7 +193,7 @@ func read(t *testing.T, path string) string {
 	return string(text)
 }
 
-// mountedAt returns what lies at a path of a container; "" when nothing is mounted there.
+// mountedAt returns what is mounted at a container path, or "" for nothing.
 func mountedAt(service types.ServiceConfig, path string) string {
 	for _, v := range service.Volumes {
 		if rest, inside := strings.CutPrefix(path, v.Target); inside {
@@ -203,7 +203,8 @@ func mountedAt(service types.ServiceConfig, path string) string {
 	return ""
 }
 
-// TestComposeFile_prometheusMounts holds each path in its configuration to a mount or a config.
+// TestComposeFile_prometheusMounts checks that each path in the configuration has a mount or a
+// config.
 func TestComposeFile_prometheusMounts(t *testing.T) {
 	t.Parallel()
 	service := loadProject(t).Services["prometheus"]

@@ -17,9 +17,8 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// dockerScript stands in for docker on the PATH. It writes down what it is called with; "up"
-// returns when the test has put a server on the published port. Containers there are none: what an
-// engine does is not tested.
+// dockerScript is a fake docker on the PATH that records its arguments. "up" returns once the test
+// has started a server on the published port. There are no containers: the engine is not tested.
 const dockerScript = `#!/bin/sh
 cd "$(dirname "$0")"
 echo "$*" >>calls
@@ -31,7 +30,7 @@ case " $* " in
 esac
 `
 
-// scripted is a shell whose machine has an engine.
+// scripted is a shell with a fake container engine.
 type scripted struct {
 	*shell
 	bin string
@@ -53,11 +52,11 @@ func newScripted(t *testing.T) *scripted {
 }
 
 func (s *scripted) calls() string {
-	text, _ := os.ReadFile(filepath.Join(s.bin, "calls")) // there from the start
+	text, _ := os.ReadFile(filepath.Join(s.bin, "calls")) // exists from the start
 	return string(text)
 }
 
-// serve is the container: it answers on the port that the environment file names, if not at once.
+// serve simulates the container. After a delay, it responds on the port from the environment file.
 func (s *scripted) serve() {
 	port := ""
 	for port == "" {

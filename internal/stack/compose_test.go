@@ -14,8 +14,8 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// recorded is a compose project whose docker only writes down what it is called with. No engine is
-// needed, and none is tested.
+// recorded is a compose project whose docker only records its arguments. No engine is needed or
+// tested.
 func recorded(t *testing.T, services ...string) (*Compose, *[][]string) {
 	t.Helper()
 	c := must.Get(newCompose(t.Context(), t.TempDir(), Options{Services: services}))(t)
@@ -29,10 +29,10 @@ func recorded(t *testing.T, services ...string) (*Compose, *[][]string) {
 	return c, &recorder.calls
 }
 
-// recorder stands in for docker.
+// recorder is a fake docker.
 type recorder struct {
 	calls  [][]string
-	stream string // what a followed command prints
+	stream string // output of a followed command
 }
 
 func (r *recorder) run(_ context.Context, args ...string) ([]byte, error) {
@@ -45,7 +45,7 @@ func (r *recorder) follow(_ context.Context, args ...string) (io.ReadCloser, err
 	return io.NopCloser(strings.NewReader(r.stream)), nil
 }
 
-// dying is an engine whose broker ends at the start.
+// dying is an engine whose broker exits at startup.
 type dying struct{ recorder }
 
 func (*dying) run(_ context.Context, args ...string) ([]byte, error) {

@@ -19,10 +19,10 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// cycles is how often a service is ended and brought back; more are for the hunt after a rare failure.
+// cycles is the number of restarts per service. Raise it to reproduce a rare failure.
 var cycles = flag.Int("cycles", 2, "stops and starts of each service under open connections")
 
-// leave puts something into a server that keeps data, and returns what looks for it at the same
+// leave stores data in a persistent server, and returns a function that checks for it at the same
 // address.
 func leave(t *testing.T, s *Stack, name string) (look func()) {
 	t.Helper()
@@ -59,10 +59,10 @@ func askJetStream(t *testing.T, s *Stack, subject, body string) string {
 	return string(response.Data)
 }
 
-// cycleOnce ends a service under its clients, by a stop and by a kill in turn, and brings it back.
-// Servers that end first leave their ends of connections behind, in TIME_WAIT and FIN_WAIT, on
-// ports that they need again. Nor may a reserved port's quiet socket, or a client that dials
-// without pause, keep them from it.
+// cycleOnce stops or kills a service, alternately, while clients are connected, and restarts it. A
+// server that closes first leaves sockets in TIME_WAIT and FIN_WAIT on ports that it needs again.
+// Neither those, nor a reserved port's idle socket, nor a client that keeps dialling may prevent
+// the restart.
 func cycleOnce(t *testing.T, s *Stack, name string, cycle int) {
 	t.Helper()
 	closeClients := openClients(t, s, name)
@@ -82,7 +82,7 @@ func cycleOnce(t *testing.T, s *Stack, name string, cycle int) {
 		t.Errorf("cycle %d: it answers after its end", cycle)
 	}
 	left := lingering(t, s.services[name].ports.ports)
-	if left == 0 && (name != SQS || cycle%2 == 1) { // ElasticMQ resets its connections when it is asked to end
+	if left == 0 && (name != SQS || cycle%2 == 1) { // ElasticMQ resets its connections on a graceful stop
 		t.Errorf("cycle %d: no connection outlived the server, so nothing was tried", cycle)
 	}
 	if err := s.Start(t.Context(), name); err != nil {
@@ -93,7 +93,7 @@ func cycleOnce(t *testing.T, s *Stack, name string, cycle int) {
 	closeClients()
 }
 
-// openClients holds some connections to every port that clients of the service use.
+// openClients keeps a few connections open to each client port of the service.
 func openClients(t *testing.T, s *Stack, name string) func() {
 	t.Helper()
 	const each = 5
@@ -120,7 +120,7 @@ func openClients(t *testing.T, s *Stack, name string) func() {
 	}
 	return func() {
 		for _, c := range open {
-			_ = c.Close() // its server has been away
+			_ = c.Close() // its server was down
 		}
 	}
 }
@@ -129,7 +129,7 @@ type closer func() error
 
 func (c closer) Close() error { return c() }
 
-// keepAlive asks once and keeps the connection.
+// keepAlive sends one request and keeps the connection open.
 func keepAlive(t *testing.T, address string) io.Closer {
 	t.Helper()
 	u := must.Get(url.Parse(address))(t)
@@ -140,7 +140,7 @@ func keepAlive(t *testing.T, address string) io.Closer {
 	return connection
 }
 
-// dialAgainAndAgain is a crowd of clients that lost their server. How a dial fails is no matter.
+// dialAgainAndAgain simulates many clients that keep reconnecting. Dial errors are ignored.
 func dialAgainAndAgain(t *testing.T, ports []int) (stop func()) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
@@ -153,18 +153,18 @@ func dialAgainAndAgain(t *testing.T, ports []int) (stop func()) {
 					c.Close()
 				}
 			}
-			time.Sleep(20 * time.Millisecond) // what a server takes in costs it more than the client
+			time.Sleep(20 * time.Millisecond) // a connection costs the server more than the client
 		}
 	}()
 	return func() { cancel(); <-done }
 }
 
-// clientPorts are those that clients know; the others are between the server and its helpers.
+// clientPorts are the ports that clients use. The others are between the server and its helpers.
 func clientPorts(s *service) []int {
 	return s.ports.ports[:min(len(s.ports.ports), rabbitDistribution)]
 }
 
-// lingering counts the ends of connections on the servers' ports that the kernel still holds.
+// lingering counts the sockets on the servers' ports that the kernel still holds.
 func lingering(t *testing.T, ports []int) int {
 	t.Helper()
 	text := must.Get(os.ReadFile("/proc/net/tcp"))(t)

@@ -14,7 +14,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// nextExit waits for news; the bound is there for a broken build only.
+// nextExit waits for the next exit. The timeout only guards against a hang.
 func nextExit(t *testing.T, events <-chan Exit) Exit {
 	t.Helper()
 	select {
@@ -29,7 +29,7 @@ func nextExit(t *testing.T, events <-chan Exit) Exit {
 	return Exit{}
 }
 
-// killServer is what the kernel does to a server that takes too much memory.
+// killServer simulates the kernel's OOM killer.
 func killServer(t *testing.T, first int) {
 	t.Helper()
 	below := descendants(first)

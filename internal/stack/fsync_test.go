@@ -22,7 +22,7 @@ func TestConfiguration_fsync(t *testing.T) {
 		want []string
 	}{
 		{Options{Services: []string{Kafka, JetStream, PostgreSQL}}, nil},
-		{Options{Fsync: true}, nil}, // quorum queues wait by themselves
+		{Options{Fsync: true}, nil}, // quorum queues always fsync
 		{Options{Fsync: true, Services: []string{Kafka, PostgreSQL, JetStream}}, []string{Kafka, JetStream}},
 	} {
 		if got := row.o.synced(); !slices.Equal(got, row.want) {

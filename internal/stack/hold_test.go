@@ -16,11 +16,11 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// patient is a stack whose troubles are noted down; what servers make of them is tested with real ones.
+// patient is a fake stack that records disruptions. Their effect is tested with real servers.
 type patient struct {
 	managed
-	fails error         // of a release
-	slow  chan struct{} // closed when troubles may begin; nil for at once
+	fails error         // returned by a release
+	slow  chan struct{} // disruptions block until it is closed; nil for no delay
 
 	mu    sync.Mutex // guards calls
 	calls []string
@@ -52,7 +52,7 @@ func (p *patient) Hold(_ context.Context, service string, d Disruption) (Release
 	}, nil
 }
 
-// supervised serves a patient's socket until the test is over.
+// supervised serves a patient's socket until the test ends.
 func supervised(t *testing.T, p *patient) *Remote {
 	t.Helper()
 	socket := filepath.Join(shortTempDir(t), "s.sock")
@@ -87,8 +87,8 @@ func TestHold_releaseError(t *testing.T) {
 	}
 }
 
-// TestHold_cancelDuringStart stops some, since which of two ends of the connection the client sees
-// first is by chance.
+// TestHold_cancelDuringStart cancels several times, because the client can observe the end of the
+// connection in two ways, in random order.
 func TestHold_cancelDuringStart(t *testing.T) {
 	t.Parallel()
 	p := &patient{slow: make(chan struct{})}
@@ -123,8 +123,7 @@ func TestHold_unsupportedDisruption(t *testing.T) {
 	}
 }
 
-// TestHold_releasedWhenClientDies closes the connection as the kernel does for a process that was
-// killed.
+// TestHold_releasedWhenClientDies closes the connection as the kernel does for a killed process.
 func TestHold_releasedWhenClientDies(t *testing.T) {
 	t.Parallel()
 	p := &patient{}

@@ -21,11 +21,12 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// machineVariable makes the test binary install Prometheus, with its value as sharedDir: the real
-// one may have servers.
+// machineVariable makes the test binary install Prometheus. Its value replaces sharedDir, because
+// the real one may already contain servers.
 const machineVariable = "SPILLWAY_TEST_SHARED_DIR"
 
-// installMain is the main function then. Its argument is "try", "install", or a root to install from.
+// installMain is the main function in that mode. Its argument is "try", "install", or a root to
+// install from.
 func installMain() int {
 	sharedDir = os.Getenv(machineVariable)
 	syscall.Umask(0o077)
@@ -61,7 +62,7 @@ func newMachine(t *testing.T) *machine {
 	return m
 }
 
-// openTempDir is a temporary directory that the servers of root can enter.
+// openTempDir returns a temporary directory that is accessible to servers started by root.
 func openTempDir(t *testing.T) string {
 	t.Helper()
 	dir := shortTempDir(t)
@@ -95,7 +96,7 @@ func (m *machine) expect(argument string, succeeds bool, parts ...string) {
 	}
 }
 
-// has checks the entries of the root beside its lock.
+// has checks the root's entries, apart from its lock.
 func (m *machine) has(want ...string) {
 	m.t.Helper()
 	got := must.Get(fs.Glob(os.DirFS(m.root()), "*"))(m.t)
@@ -104,7 +105,7 @@ func (m *machine) has(want ...string) {
 	}
 }
 
-// held starts an installation, and returns when the mirror holds its download.
+// held starts an installation, and returns once its download is blocked at the mirror.
 func (m *machine) held() *exec.Cmd {
 	m.t.Helper()
 	before, cmd := m.mirror.Downloads.Load(), m.command("install")
@@ -141,7 +142,7 @@ func TestInstall_rejectsOlderServer(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t)
 	m.offer("2.53.3")
-	debiantest.Write(t, filepath.Join(m.cache, "spillway/root-trixie"), stubFiles) // what an earlier version fell back to
+	debiantest.Write(t, filepath.Join(m.cache, "spillway/root-trixie"), stubFiles) // an earlier version's fallback
 	must.Do(t, exec.Command("chmod", "-R", "a+rX", m.cache).Run())
 	for _, argument := range []string{"try", "install"} {
 		m.expect(argument, false, "does not offer prometheus (>= 3)", "--root "+filepath.Join(m.cache, "spillway/root-trixie"))
@@ -207,7 +208,7 @@ func TestInstall_unusableCache(t *testing.T) {
 	m.cache = good + ":c"
 	m.expect("install", false, "the path contains ':'", "XDG_CACHE_HOME")
 	m.cache = good
-	must.Do(t, os.WriteFile(m.cache, nil, 0o755)) // unlike a mode, this stops root too
+	must.Do(t, os.WriteFile(m.cache, nil, 0o755)) // unlike permissions, this stops root too
 	must.Do(t, os.Chmod(m.cache, 0o755))
 	m.expect("install", false, "cannot write to "+m.root(), "XDG_CACHE_HOME")
 	if err := checkSpace(t.TempDir(), 1<<40); err == nil || !strings.Contains(err.Error(), "MB free, and 1099511627776 MB are needed") {
@@ -215,7 +216,7 @@ func TestInstall_unusableCache(t *testing.T) {
 	}
 }
 
-// TestInstall_copiesDebootstrapRootOnce has the real Prometheus, as its package installs it, and
+// TestInstall_copiesDebootstrapRootOnce uses the real Prometheus, laid out as in its package, and
 // starts the copy.
 func TestInstall_copiesDebootstrapRootOnce(t *testing.T) {
 	t.Parallel()

@@ -23,8 +23,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// TestKafkaAndSQSServers does with the servers that run on Java what TestStack_allServers does with
-// the others.
+// TestKafkaAndSQSServers is TestStack_allServers for the servers that run on Java.
 func TestKafkaAndSQSServers(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
@@ -56,7 +55,7 @@ func TestKafkaAndSQSServers(t *testing.T) {
 	}
 }
 
-// TestElasticMQ_detectsAnotherServer: it has no password that would tell.
+// ElasticMQ has no password that would reveal a foreign server.
 func TestElasticMQ_detectsAnotherServer(t *testing.T) {
 	t.Parallel()
 	for id, want := range map[string]error{"mine": nil, "other": errAnotherServer} {
@@ -93,7 +92,7 @@ func freezeServer(t *testing.T, s *Stack, name string) {
 	})
 }
 
-// leaveRecord puts a record into a new topic, and returns what looks for it.
+// leaveRecord writes a record to a new topic, and returns a function that checks for it.
 func leaveRecord(t *testing.T, s *Stack) (look func()) {
 	t.Helper()
 	client := joinKafka(t, s)
@@ -119,7 +118,7 @@ func leaveRecord(t *testing.T, s *Stack) (look func()) {
 	}
 }
 
-// joinKafka returns a client that is connected.
+// joinKafka returns a connected client.
 func joinKafka(t *testing.T, s *Stack, options ...kgo.Opt) *kgo.Client {
 	t.Helper()
 	k := s.services[Kafka].server.(*kafka)

@@ -9,8 +9,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// TestJetStream_replacesContainerSettings: both have one configuration, which is written for the
-// container.
+// Native and container servers share one configuration, which is written for the container.
 func TestJetStream_replacesContainerSettings(t *testing.T) {
 	t.Parallel()
 	text := must.Get(configuration("nats.conf", false))(t)
@@ -28,7 +27,7 @@ func TestJetStream_replacesContainerSettings(t *testing.T) {
 	}
 }
 
-// TestJetStream_clusterRoutes reads the settings of the second of three.
+// TestJetStream_clusterRoutes checks the settings of the second of three nodes.
 func TestJetStream_clusterRoutes(t *testing.T) {
 	t.Parallel()
 	text := must.Get(configuration("nats.conf", false))(t)

@@ -11,7 +11,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// deadStack makes what a killed stack leaves: a folder with data, and a lock file that nobody holds.
+// deadStack creates what a killed stack leaves behind: a data directory and an unlocked lock file.
 func deadStack(t *testing.T, parent, id string) string {
 	t.Helper()
 	dir := filepath.Join(parent, id)
@@ -49,15 +49,15 @@ func TestLock_heldUntilClosed(t *testing.T) {
 		t.Errorf("a second lock gives %v, want %v", err, errLocked)
 	}
 	must.Do(t, first.Close())
-	again, err := waitLock(t.Context(), path, func() {}) // a process that is being started has a copy for an instant
+	again, err := waitLock(t.Context(), path, func() {}) // a forked child briefly holds a copy of the descriptor
 	if err != nil {
 		t.Fatalf("a lock after the release: %v", err)
 	}
 	again.Close()
 }
 
-// TestLockMachine_sharedByUsers is not parallel, since it sets TMPDIR. To its owner a read-only
-// file is what it is to another user.
+// TestLockMachine_sharedByUsers is not parallel, because it sets TMPDIR. A read-only file simulates
+// another user's file.
 func TestLockMachine_sharedByUsers(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
 	first := must.Get(LockMachine(t.Context(), func() {}))(t)

@@ -14,7 +14,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// tree makes empty files below a folder.
+// tree creates empty files below a directory.
 func tree(t *testing.T, files ...string) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -39,7 +39,7 @@ func TestLocate_namedRootNeedsServers(t *testing.T) {
 	for _, row := range []struct {
 		root     string
 		services []string
-		want     string // end of the error; "" for none
+		want     string // suffix of the error; "" for none
 	}{
 		{dir, nil, "has no postgres"},
 		{dir, []string{RabbitMQ, Prometheus}, ""},
@@ -101,12 +101,13 @@ func TestClosedAbove(t *testing.T) {
 	}
 }
 
-// TestDirectoriesUnderSudo is not parallel, since it sets variables. Number 1 is "daemon" everywhere.
+// TestDirectoriesUnderSudo is not parallel, because it sets environment variables. ID 1 is "daemon"
+// everywhere.
 func TestDirectoriesUnderSudo(t *testing.T) {
 	t.Setenv("SUDO_UID", "1")
 	t.Setenv("SUDO_GID", "1")
 	t.Setenv("XDG_CACHE_HOME", "")
-	wantCache := must.Get(ownCacheDir())(t) // the variables mean nothing to an ordinary user
+	wantCache := must.Get(ownCacheDir())(t) // the variables are ignored for a non-root user
 	wantWork, wantOwner := wantCache, os.Geteuid()
 	if os.Geteuid() == 0 {
 		wantCache, wantWork, wantOwner = filepath.Join(must.Get(user.LookupId("1"))(t).HomeDir, ".cache/spillway"), sharedDir, 1

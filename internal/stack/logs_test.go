@@ -32,14 +32,14 @@ func TestLog_readsFromOffset(t *testing.T) {
 	}
 }
 
-// TestLog_offsetThroughSupervisor asks an engine that only writes down what it is called with.
+// TestLog_offsetThroughSupervisor uses a fake engine that only records its arguments.
 func TestLog_offsetThroughSupervisor(t *testing.T) {
 	t.Parallel()
 	c, calls := recorded(t, RabbitMQ)
 	socket := filepath.Join(shortTempDir(t), "s")
 	listener := must.Get(net.Listen("unix", socket))(t)
 	server := httptest.NewUnstartedServer(newSupervisor(c, SuperviseOptions{}).routes())
-	_ = server.Listener.Close() // the one that it has made itself
+	_ = server.Listener.Close() // httptest's default listener
 	server.Listener = listener
 	server.Start()
 	defer server.Close()

@@ -18,12 +18,12 @@ import (
 	"spillway/internal/testutil/leaktest"
 )
 
-// executable is the spillway binary that the tests call; TestMain builds it, or is told where it is.
+// executable is the spillway binary under test. TestMain builds it, unless it is given a path.
 var executable = os.Getenv(executableVariable)
 
 const executableVariable = "SPILLWAY_TEST_EXECUTABLE"
 
-// atOnce is how many tests run side by side: most of them wait for servers.
+// atOnce is the number of parallel tests. Most of them wait for servers.
 const atOnce = 4
 
 func TestMain(m *testing.M) {
@@ -35,7 +35,7 @@ func TestMain(m *testing.M) {
 	}
 	flag.Parse()
 	if parallel := flag.Lookup("test.parallel"); parallel.Value.String() == strconv.Itoa(runtime.GOMAXPROCS(0)) {
-		_ = parallel.Value.Set(strconv.Itoa(max(atOnce, runtime.GOMAXPROCS(0)))) // a number is never refused
+		_ = parallel.Value.Set(strconv.Itoa(max(atOnce, runtime.GOMAXPROCS(0)))) // cannot fail for a number
 	}
 	made := ""
 	if executable == "" {

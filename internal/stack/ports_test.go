@@ -27,11 +27,11 @@ func TestReservedPorts(t *testing.T) {
 		seen[p] = true
 	}
 	address := net.JoinHostPort("127.0.0.1", strconv.Itoa(r.ports[0]))
-	for round := range 2 { // as a server that is stopped and started
+	for round := range 2 { // simulates a server restart
 		if _, err := bindExclusive(r.ports[0]); !errors.Is(err, unix.EADDRINUSE) {
 			t.Errorf("round %d: a second reservation gives %v, want %v", round, err, unix.EADDRINUSE)
 		}
-		eventually(t, func() bool { // no server is there, but a process that is being started may have a copy of the last one's socket for an instant
+		eventually(t, func() bool { // no server is listening, but a forked child may briefly hold a copy of the last one's socket
 			connection, err := net.Dial("tcp4", address)
 			if err == nil {
 				connection.Close()

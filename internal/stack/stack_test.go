@@ -25,7 +25,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// start brings a stack up and closes it with the test.
+// start starts a stack, and closes it when the test ends.
 func start(t *testing.T, o Options) *Stack {
 	t.Helper()
 	picked := installed(t, o.services()...)
@@ -40,8 +40,8 @@ func start(t *testing.T, o Options) *Stack {
 	return s
 }
 
-// installed returns the source that has the services. It fails, and does not skip, where they are
-// missing: absence must not pass for success.
+// installed returns the source that has the services. If they are missing it fails rather than
+// skips, so that their absence cannot pass for success.
 func installed(t *testing.T, services ...string) Candidate {
 	t.Helper()
 	picked, err := Pick(t.Context(), Options{Services: services, Root: os.Getenv("SPILLWAY_STACK_ROOT")})
@@ -58,8 +58,8 @@ func connect(t *testing.T, uri string) *pgx.Conn {
 	return connection
 }
 
-// TestStack_allServers has one for all that can be seen of it, since RabbitMQ takes many seconds to
-// start. What ends servers comes last.
+// TestStack_allServers shares one stack among all checks, because RabbitMQ takes many seconds to
+// start. Checks that stop servers come last.
 func TestStack_allServers(t *testing.T) {
 	t.Parallel()
 	services := DefaultServices()
@@ -70,7 +70,7 @@ func TestStack_allServers(t *testing.T) {
 	t.Run("is up when Start returns, on loopback alone", func(t *testing.T) { checkListeners(t, s) })
 	t.Run("has neither root rights nor secrets in arguments", func(t *testing.T) { checkProcesses(t, s) })
 	t.Run("has a PostgreSQL that is durable", func(t *testing.T) { checkDurability(t, s) })
-	t.Run("tells and breaks", func(t *testing.T) { // side by side, since these wait
+	t.Run("tells and breaks", func(t *testing.T) { // in parallel, because these wait
 		for name, check := range map[string]func(*testing.T, *Stack){
 			"RabbitMQ is among Prometheus's targets": awaitTargets,
 			"quorum queues report every second":      awaitReports,
@@ -98,7 +98,7 @@ func TestStack_allServers(t *testing.T) {
 	t.Run("replaces a lost port", func(t *testing.T) { losePort(t, s) })
 }
 
-// awaitTargets waits until Prometheus reads RabbitMQ as a whole, and by queue.
+// awaitTargets waits until Prometheus scrapes RabbitMQ's aggregated and per-queue metrics.
 func awaitTargets(t *testing.T, s *Stack) {
 	t.Helper()
 	eventually(t, func() bool {
@@ -150,8 +150,8 @@ func troubleBroker(t *testing.T, s *Stack) {
 	}
 }
 
-// eventually asks until the condition holds. Its bound is for a broken build only, so it suits the
-// busiest machine.
+// eventually polls until the condition holds. Its timeout only guards against a hang, so it
+// suffices on the busiest machine.
 func eventually(t *testing.T, holds func() bool) {
 	t.Helper()
 	deadline := time.Now().Add(2 * time.Minute)
@@ -163,10 +163,11 @@ func eventually(t *testing.T, holds func() bool) {
 	}
 }
 
-// listening returns the addresses of the processes' listening TCP sockets, of which one has the port.
+// listening returns the addresses of the processes' listening TCP sockets, one of which has the
+// given port.
 func listening(t *testing.T, port int, pids []int) []*net.TCPAddr {
 	t.Helper()
-	// Only their own user may see the descriptors of processes; root in a container may not.
+	// Only a process's own user may read its descriptors; root in a container may not.
 	cmd := exec.Command("sh", "-c", `for pid; do readlink /proc/$pid/fd/*; done`, "sh")
 	for _, pid := range pids {
 		cmd.Args = append(cmd.Args, strconv.Itoa(pid))
@@ -218,7 +219,7 @@ func checkListeners(t *testing.T, s *Stack) {
 		}
 	}
 	for service, version := range s.Versions() {
-		eventually(t, func() bool { // an answer may come too late on a busy machine
+		eventually(t, func() bool { // a response may time out on a busy machine
 			got, err := probe(t.Context(), service, s.Addresses())
 			return err == nil && got == version && version != ""
 		})
@@ -249,7 +250,7 @@ func checkProcesses(t *testing.T, s *Stack) {
 		t.Errorf("%d processes and %d passwords were found", len(pids), len(secrets))
 	}
 	for _, pid := range pids {
-		status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid)) // empty for one that has ended meanwhile
+		status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid)) // empty if the process has exited meanwhile
 		line, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))
 		if strings.Contains(string(status), "\nUid:\t0\t") {
 			t.Errorf("process %d runs as root: %q", pid, line)
@@ -290,7 +291,7 @@ func freezeAndThaw(t *testing.T, s *Stack) {
 	})
 }
 
-// patience is what a busy server may take to let a client in. The libraries give up after seconds.
+// patience is the connect timeout for a busy server. The libraries' defaults are only seconds.
 const patience = time.Minute
 
 func joinNATS(t *testing.T, s *Stack) *nats.Conn {
@@ -309,7 +310,7 @@ func joinRabbitMQ(t *testing.T, s *Stack) *amqp.Connection {
 
 func TestUnknownServicesAreRefused(t *testing.T) {
 	t.Parallel()
-	s := &Stack{} // holds none
+	s := &Stack{} // has no services
 	if err := s.Stop(t.Context(), PostgreSQL); !errors.Is(err, ErrUnknownService) {
 		t.Errorf("stopping what the stack does not hold gives %v, want %v", err, ErrUnknownService)
 	}
@@ -336,7 +337,8 @@ func TestStart_readyTimeoutLeavesNothing(t *testing.T) {
 	}
 }
 
-// losePort gives PostgreSQL a port that a stranger has, who hangs up on everybody.
+// losePort gives PostgreSQL a port that is taken by another listener, which closes every
+// connection.
 func losePort(t *testing.T, s *Stack) {
 	t.Helper()
 	stranger := must.Get(net.Listen("tcp4", "127.0.0.1:0"))(t)

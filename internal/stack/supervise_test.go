@@ -21,13 +21,13 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// shell is a person at a prompt: the binary with a cache folder of its own and the real root.
+// shell runs the binary as a user would, with its own cache directory and the real root.
 type shell struct {
 	t     *testing.T
 	cache string
-	root  string     // that has all servers
-	path  string     // PATH, where it is another one
-	files []*os.File // open for commands, from descriptor 3 on
+	root  string     // contains all servers
+	path  string     // overrides PATH if set
+	files []*os.File // inherited by commands, from descriptor 3 on
 }
 
 func newShell(t *testing.T) *shell {
@@ -35,10 +35,10 @@ func newShell(t *testing.T) *shell {
 	return &shell{t: t, cache: openTempDir(t), root: installed(t, DefaultServices()...).Root}
 }
 
-// shortTempDir is short enough for the path of a socket.
+// shortTempDir returns a directory that is short enough for a socket path.
 func shortTempDir(t *testing.T) string {
 	t.Helper()
-	dir := must.Get(os.MkdirTemp("", "cache"))(t) // t.TempDir would hold the test's whole name
+	dir := must.Get(os.MkdirTemp("", "cache"))(t) // t.TempDir would include the full test name
 	t.Cleanup(func() { os.RemoveAll(dir) })
 	return dir
 }
@@ -53,7 +53,8 @@ func (s *shell) command(args ...string) *exec.Cmd {
 	return cmd
 }
 
-// cleanEnvironment is this process's without what spillway would read: every flag is also a variable.
+// cleanEnvironment returns the environment without spillway's variables, since every flag is also a
+// variable.
 func cleanEnvironment() []string {
 	return slices.DeleteFunc(os.Environ(), func(line string) bool { return strings.HasPrefix(line, "SPILLWAY_") })
 }
@@ -91,7 +92,7 @@ func (s *shell) hold(stdin io.Reader, args ...string) (*exec.Cmd, State) {
 	return cmd, state
 }
 
-// allGone counts a zombie as gone: the first process of a container may never reap it.
+// allGone counts a zombie as gone: a container's PID 1 may never reap it.
 func allGone(pids []int) func() bool {
 	return func() bool {
 		return !slices.ContainsFunc(pids, func(pid int) bool {
@@ -101,15 +102,15 @@ func allGone(pids []int) func() bool {
 	}
 }
 
-// TestKeeper_cleansUpAfterKill freezes the servers first: then none of their processes can end by
-// itself.
+// TestKeeper_cleansUpAfterKill freezes the servers first, so that none of their processes can exit
+// by itself.
 func TestKeeper_cleansUpAfterKill(t *testing.T) {
 	t.Parallel()
 	s := newShell(t)
 	s.cache = filepath.Join(s.cache, "o'a $b é") // the servers must start there
 	cmd, state := s.hold(nil)
 	pids := descendants(cmd.Process.Pid)
-	if len(pids) < 10 { // four keepers, four servers, PostgreSQL's and Erlang's own
+	if len(pids) < 10 { // four keepers, four servers, and PostgreSQL's and Erlang's children
 		t.Fatalf("the stack has processes %v only", pids)
 	}
 	data := filepath.Dir(state.Addresses.TargetsDir)
@@ -207,7 +208,7 @@ func TestDetach_lifecycle(t *testing.T) {
 	}
 }
 
-// checkRemote drives a stack over its socket.
+// checkRemote controls a stack over its socket.
 func checkRemote(t *testing.T, socket string) *Remote {
 	t.Helper()
 	remote, ok, err := attachTo(t.Context(), socket)
@@ -238,9 +239,9 @@ func checkRemote(t *testing.T, socket string) *Remote {
 	return remote
 }
 
-// writeProgram writes a script. Nothing is started meanwhile: a child would have the file open for
-// writing until it has become its own program, and for as long the kernel refuses to start the
-// script (ETXTBSY).
+// writeProgram writes a script while no process is being started. A forked child would hold the
+// file open for writing until its exec, and until then the kernel refuses to run the script
+// (ETXTBSY).
 func writeProgram(t *testing.T, path, text string) {
 	t.Helper()
 	syscall.ForkLock.RLock()

@@ -11,7 +11,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// usersProfile has much that a drill must not take over.
+// usersProfile has many settings that a drill must not inherit.
 var usersProfile = profile.Source{Name: "spillway.yaml", Data: []byte(`name: inventory
 load: {rate: 3000, duration: 1h, warmup: 1m, shape: [{kind: ramp}]}
 publish: {replay: {share: 0.5}}

@@ -24,9 +24,9 @@ func TestAccount_precedence(t *testing.T) {
 		2:  {offered: true, confirmed: true, claimed: true, refused: 1, queued: true},
 		3:  {offered: true, confirmed: true, claimed: true, ignored: 1},
 		4:  {offered: true, confirmed: true, parked: true, queued: true},
-		5:  {offered: true, queued: true},                   // its answer never came
-		6:  {offered: true},                                 // returned, and nowhere
-		7:  {offered: true, confirmed: true, claimed: true}, // and without an effect
+		5:  {offered: true, queued: true},                   // its confirm never arrived
+		6:  {offered: true},                                 // returned, and in no queue
+		7:  {offered: true, confirmed: true, claimed: true}, // claimed, but without an effect
 		8:  {offered: true, confirmed: true},
 		9:  {offered: true, confirmed: true},
 		10: {offered: true, ordered: true},
@@ -108,13 +108,13 @@ func TestReadTopics(t *testing.T) {
 	put := func(exchange, key, run string, seq int64) {
 		all = append(all, &broker.Message{Exchange: exchange, RoutingKey: key, Headers: envelope.Headers{Run: run, Seq: seq}})
 	}
-	for seq := range int64(8) { // of which the last four are left
+	for seq := range int64(8) { // the last four stay in the queue
 		put(plan.Orders, envelope.TypeOrderCreated, "r", seq)
 	}
 	put(plan.Retry, plan.TierQueues()[0].RoutingKey, "r", 12)
 	put(plan.DeadLetter, plan.ParkingKey, "r", 13)
 	put(plan.Orders, envelope.TypeOrderCreated, "another run", 14)
-	put(plan.Events, "stock.refused", "r", 15) // which says nothing of where the message is
+	put(plan.Events, "stock.refused", "r", 15) // an event does not reveal the message's location
 	publish(t, site.Driver(0), all)
 	finish(t, site.Driver(0), plan.Work, func(seq int64) bool { return seq < 4 })
 
@@ -141,7 +141,7 @@ func TestReadTopics_skipsFinishedShareRecords(t *testing.T) {
 	foundTwice(t, book{}, r, book.readTopics)
 }
 
-// finish acks some of the nine messages in a queue, the last of them first.
+// finish acks some of the nine messages in a queue, in reverse order.
 func finish(t *testing.T, d broker.Driver, queue string, is func(seq int64) bool) {
 	t.Helper()
 	c := must.Get(d.OpenConsumer(t.Context(), "test", broker.ConsumerOptions{Queue: queue, Tag: "test", Prefetch: 9}))(t)

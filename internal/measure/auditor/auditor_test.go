@@ -23,7 +23,7 @@ func TestAudit_tablesAndQueues(t *testing.T) {
 	must.Get(db.Pool().Exec(t.Context(), `
 insert into effect_log (seq, instance, message_id, kind, sku, count) values (0, 0, gen_random_uuid(), 'reserved', 'a', 1), (0, 0, gen_random_uuid(), 'reserved', 'a', 1);
 insert into inbox (message_id, seq, instance) values (gen_random_uuid(), 0, 0), (gen_random_uuid(), 1, 0)`))(t)
-	const copies = 1_000 // which must not take as many looks: there is no time for them
+	const copies = 1_000 // one poll per copy would take too long
 	all := func() bool { return b.Ready(t, b.Plan.Work) == copies && b.Ready(t, b.Plan.Parking) == 1 }
 	b.Tamper(t, func(c *amqp.Channel) (err error) {
 		put := func(queue string, seq int64) {

@@ -17,7 +17,7 @@ func TestReadSQS(t *testing.T) {
 	r.SQS = uri
 	want := book{1: {queued: true}, 2: {confirmed: true}, 3: {parked: true}, 6: {queued: true, parked: true}}
 	foundTwice(t, want, r, func(found book, ctx context.Context, r Run) (int64, error) {
-		found[2] = &message{confirmed: true} // it waits for its delay, and nobody can read it before
+		found[2] = &message{confirmed: true} // unreadable until its delay expires
 		held, err := found.readSQS(ctx, r)
 		return held - 1, err
 	})

@@ -33,7 +33,7 @@ func TestReadStreams(t *testing.T) {
 	}
 }
 
-// lay leaves messages in all queues of a new run. It takes the broker over.
+// lay puts messages into all queues of a new run. It takes ownership of the broker.
 func lay(t *testing.T, b admin.Broker) Run {
 	t.Helper()
 	t.Cleanup(b.Close)
@@ -46,17 +46,17 @@ func lay(t *testing.T, b admin.Broker) Run {
 	put(plan.Retry, plan.TierQueues()[0].RoutingKey, "r", 2)
 	put(plan.DeadLetter, plan.ParkingKey, "r", 3)
 	put(plan.Orders, plan.Key(envelope.TypeOrderCreated, "o"), "another run", 4)
-	put(plan.Events, "stock.refused", "r", 5) // which says nothing of where the message is
+	put(plan.Events, "stock.refused", "r", 5) // an event does not reveal the message's location
 	put(plan.Orders, plan.Key(envelope.TypeOrderCreated, "o"), "r", 6)
 	put(plan.DeadLetter, plan.ParkingKey, "r", 6)
 	publish(t, site.Driver(0), all)
 	return Run{Scope: site.Scope(), ID: "r", Queues: append(plan.WorkQueues(), plan.TierQueues()[0].Queue, plan.Parking), Parking: plan.Parking}
 }
 
-// audited has a retry tier that nothing leaves.
+// audited configures a retry tier whose delay outlasts the test.
 func audited(s *topology.Settings) { s.Tiers, s.Events = []time.Duration{15 * time.Minute}, true }
 
-// foundTwice reads what lies at a broker, and then what the first reading has left.
+// foundTwice reads the queued messages twice, to check that reading does not consume them.
 func foundTwice(t *testing.T, want book, r Run, read func(book, context.Context, Run) (int64, error)) {
 	t.Helper()
 	for range 2 {
@@ -67,7 +67,7 @@ func foundTwice(t *testing.T, want book, r Run, read func(book, context.Context,
 	}
 }
 
-// publish waits until the broker has taken every message.
+// publish waits until the broker has confirmed every message.
 func publish(t *testing.T, d broker.Driver, all []*broker.Message) {
 	t.Helper()
 	var got brokertest.Settlements

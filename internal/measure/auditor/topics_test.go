@@ -16,7 +16,7 @@ func TestWithRetry(t *testing.T) {
 		if asked < 3 {
 			return 0, kerr.CoordinatorNotAvailable
 		}
-		return 7, kerr.GroupIDNotFound // which is an answer
+		return 7, kerr.GroupIDNotFound // a valid response, so not retried
 	}
 	if got, err := withRetry(t.Context(), ask); got != 7 || asked != 3 || !errors.Is(err, kerr.GroupIDNotFound) {
 		t.Errorf("asked %d times, %d, %v", asked, got, err)

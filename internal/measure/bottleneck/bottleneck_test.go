@@ -12,7 +12,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// A change turns the calm result into another.
+// A change modifies the calm result.
 type change func(r *result.Result)
 
 // calm is 100 msg/s for 10 s through 16 handlers of 10 ms.
@@ -36,8 +36,8 @@ func finding(code string) change {
 	return func(r *result.Result) { r.Findings = append(r.Findings, result.Finding{Code: code}) }
 }
 
-// queued lets only half of the load get done, with handlers that are busy for a share of the time
-// and attempts of some seconds.
+// queued completes only half of the load, with the given handler utilisation and attempt duration
+// in seconds.
 func queued(busy, service float64) change {
 	return func(r *result.Result) {
 		finding(result.CodeFellBehind)(r)
@@ -47,7 +47,8 @@ func queued(busy, service float64) change {
 	}
 }
 
-// inDatabase spends all of an attempt in the database, whose round trip takes some seconds.
+// inDatabase spends each attempt entirely in the database, with the given round-trip time in
+// seconds.
 func inDatabase(roundTrip float64, waits ...result.DatabaseWait) change {
 	return func(r *result.Result) {
 		r.Stages.Handler, r.Stages.Database = new(0.0), new(r.Latency.Service.Mean)
@@ -285,7 +286,7 @@ func TestFind(t *testing.T) {
 	}
 }
 
-// checkWithoutEachMeasure makes one measure at a time null: the answer must still be whole.
+// checkWithoutEachMeasure sets one measure at a time to null. The result must still be complete.
 func checkWithoutEachMeasure(t *testing.T, r *result.Result, p *profile.Profile) {
 	t.Helper()
 	if r.Stages == nil {

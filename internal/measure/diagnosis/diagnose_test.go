@@ -45,8 +45,8 @@ var steps = map[string]wiretap.Event{
 
 var epoch = time.Unix(1_000_000, 0)
 
-// play records a script. Events are 1 ms apart. "wait" lets 5 s pass, "replay" is a duplicate
-// publish, and "stop" begins to stop the service.
+// play records a script. Events are 1 ms apart. "wait" advances 5 s, "replay" is a duplicate
+// publish, and "stop" starts the service's shutdown.
 func play(t *testing.T, onWire bool, script string) *Recorder {
 	t.Helper()
 	r, now, deliveredAt := NewRecorder(onWire), epoch, epoch

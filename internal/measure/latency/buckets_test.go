@@ -19,7 +19,7 @@ func TestBuckets_cumulative(t *testing.T) {
 	for _, d := range []time.Duration{500 * time.Microsecond, 2 * time.Millisecond, 3 * time.Millisecond, 20 * time.Millisecond} {
 		r.Record(d)
 	}
-	must.Do(t, r.Interval(time.Now(), time.Now())) // those of ended intervals count too
+	must.Do(t, r.Interval(time.Now(), time.Now())) // samples of finished intervals count too
 	r.Record(2 * time.Second)
 	atMost, count, sum := r.Buckets(bounds)
 	if !slices.Equal(atMost, []uint64{1, 3, 4}) || count != 5 {
@@ -30,7 +30,7 @@ func TestBuckets_cumulative(t *testing.T) {
 	}
 }
 
-// TestBuckets_fullRange puts a sample at some 90 lengths, each in a bucket of its own.
+// TestBuckets_fullRange records about 90 durations, each in its own bucket.
 func TestBuckets_fullRange(t *testing.T) {
 	t.Parallel()
 	r := latency.NewRecorder("x")
@@ -40,7 +40,7 @@ func TestBuckets_fullRange(t *testing.T) {
 	for d := 4.0; d < float64(latency.Max); d *= 1.37 {
 		r.Record(time.Duration(d))
 		total += time.Duration(d)
-		bounds = append(bounds, time.Duration(d*1.002)) // a recorded value is at most 0.1 % above
+		bounds = append(bounds, time.Duration(d*1.002)) // a recorded value is at most 0.1 % too high
 		want = append(want, uint64(len(want)+1))
 	}
 	atMost, count, sum := r.Buckets(bounds)

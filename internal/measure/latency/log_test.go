@@ -20,8 +20,8 @@ import (
 
 var began = time.Date(2026, 1, 2, 3, 4, 5, 250e6, time.UTC)
 
-// written runs a set with two samples in the first second, none in the second, one in a last half,
-// and returns the folder of its logs.
+// written records two samples in the first second, none in the second, and one in a final half
+// second. It returns the log directory.
 func written(t *testing.T) (*latency.Set, string) {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "latency")
@@ -65,7 +65,7 @@ func TestLog_roundTrip(t *testing.T) {
 	}
 }
 
-// holdsIntervals reads the log as any reader of the format does.
+// holdsIntervals parses the log as any reader of the format would.
 func holdsIntervals(t *testing.T, text []byte) {
 	t.Helper()
 	reader := hdrhistogram.NewHistogramLogReader(bytes.NewReader(text))

@@ -30,7 +30,7 @@ func summary(t *testing.T, r *latency.Recorder) latency.Summary {
 	return s
 }
 
-// near holds a value to one part in a thousand, the precision of three digits.
+// near compares to within 0.1 %, the precision of three significant digits.
 func near(t *testing.T, what string, got, want float64) {
 	t.Helper()
 	if math.Abs(got-want) > want*0.001 {
@@ -202,7 +202,7 @@ func BenchmarkRecord(b *testing.B) {
 	})
 }
 
-// A live page asks this of four recorders twice a second.
+// The live page calls this on four recorders twice a second.
 func BenchmarkLately(b *testing.B) {
 	r := latency.NewRecorder("confirm")
 	for i := range 5000 {

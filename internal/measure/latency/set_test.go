@@ -22,7 +22,7 @@ func TestSet_durations(t *testing.T) {
 	for _, row := range []struct {
 		name  string
 		event func(*latency.Set)
-		want  map[string]float64 // milliseconds by recorder; every other one stays empty
+		want  map[string]float64 // milliseconds by recorder; all others stay empty
 	}{
 		{"a first publish lags behind its due instant",
 			func(s *latency.Set) { s.Sent(event.Sent{Scheduled: 100 * ms, At: 102 * ms}) },

@@ -47,7 +47,7 @@ func histogram(t *testing.T, families []*dto.MetricFamily, name string) *dto.His
 	return nil
 }
 
-// native reads the counts by index out of spans and differences.
+// native decodes the counts by index from spans and deltas.
 func native(h *dto.Histogram) map[int]int64 {
 	out := map[int]int64{}
 	index, next, count := 0, 0, int64(0)

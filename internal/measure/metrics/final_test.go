@@ -24,7 +24,7 @@ func failedRun() *result.Result {
 	return res
 }
 
-// finalValues returns the series of the result by name and the value of entry or verdict.
+// finalValues returns the result's series, keyed by name and by the entry or verdict label.
 func finalValues(t *testing.T, g prometheus.Gatherer) map[string]float64 {
 	t.Helper()
 	values := map[string]float64{}

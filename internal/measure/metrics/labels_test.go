@@ -15,8 +15,8 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// A profile may have 100 labels of 4 kB; on each of some hundred series they would make a page of
-// 100 MB.
+// A profile may have 100 labels of 4 kB. Repeated on a few hundred series, they would produce a 100
+// MB page.
 func TestLabels_longOnlyOnRunInfo(t *testing.T) {
 	t.Parallel()
 	o, reg := options(noCounts), prometheus.NewRegistry()
@@ -44,8 +44,7 @@ func TestLabels_longOnlyOnRunInfo(t *testing.T) {
 	}
 }
 
-// TestLabels_sanitised parses the page as Prometheus would, so that a quote that ends a value too
-// early, or a line too many, does not pass.
+// TestLabels_sanitised parses the page as Prometheus would, to catch an unescaped quote or newline.
 func TestLabels_sanitised(t *testing.T) {
 	t.Parallel()
 	o, reg := options(noCounts), prometheus.NewRegistry()

@@ -47,7 +47,7 @@ func options(counts func() ledger.Counts) metrics.Options {
 
 func noCounts() ledger.Counts { return ledger.Counts{} }
 
-// observers are the metrics of a run with the ledger and the recorders that they show.
+// observers are a run's metrics, with the ledger and the recorders that they export.
 type observers struct {
 	*metrics.Metrics
 	event.Load
@@ -68,8 +68,8 @@ func gather(t *testing.T, reg prometheus.Gatherer) []*dto.MetricFamily {
 	return must.Get(reg.Gather())(t)
 }
 
-// value returns what the series of an instrument with these label values holds: a counter's or
-// gauge's value, a histogram's sum.
+// value returns the value of an instrument's series with the given label values. For a histogram,
+// that is its sum.
 func value(t *testing.T, families []*dto.MetricFamily, name string, labels ...string) float64 {
 	t.Helper()
 	for _, f := range families {
@@ -96,7 +96,7 @@ func has(s *dto.Metric, labels []string) bool {
 	return found == len(labels)/2
 }
 
-// run plays a small run with everything in it, 1 s long.
+// run simulates a run of 1 s with every kind of event.
 func run(m observers) {
 	m.SetPhase("load")
 	m.Arrived(event.Arrival{})
@@ -157,13 +157,13 @@ func gauges(m *metrics.Metrics) {
 	m.SetPoolWait(750 * ms)
 	m.SetOfferedRate(1200)
 	m.AddDatabaseWrites(4096, 3)
-	m.AddDatabaseWrites(-1, -1) // a server that was restarted may count anew
+	m.AddDatabaseWrites(-1, -1) // a restarted server may reset its counters
 	m.SetDatabase(16, 17)
 	m.SetRetryStorm(21)
 	m.SetResult(failedRun())
 }
 
-// shown is what the series hold after run.
+// shown are the expected series values after run.
 var shown = []struct {
 	name   string
 	labels []string
@@ -238,7 +238,8 @@ var shown = []struct {
 	{"spillway_instance_event_delay_seconds", []string{"instance", "a"}, 0.003},
 }
 
-// TestMetrics_allSeries also holds that every instrument moves, and that the names pass the linter.
+// TestMetrics_allSeries also checks that every instrument changes, and that the names pass the
+// linter.
 func TestMetrics_allSeries(t *testing.T) {
 	t.Parallel()
 	m, reg := setup(t)

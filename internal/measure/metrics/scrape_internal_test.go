@@ -75,7 +75,7 @@ func TestWaitScrape_waitsForPrometheus(t *testing.T) {
 	}
 }
 
-// deaf is a client that went away.
+// deaf is a client that has disconnected.
 type deaf struct{ http.ResponseWriter }
 
 func (deaf) Write([]byte) (int, error) { return 0, http.ErrHandlerTimeout }

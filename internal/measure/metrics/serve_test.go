@@ -17,7 +17,8 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// serve starts a server on addr, on any free port when addr is empty, and closes it with the test.
+// serve starts a server on addr, or on any free port if addr is empty. It is closed when the test
+// ends.
 func serve(t *testing.T, g prometheus.Gatherer, addr string) *metrics.Server {
 	t.Helper()
 	if addr == "" {
@@ -30,7 +31,7 @@ func serve(t *testing.T, g prometheus.Gatherer, addr string) *metrics.Server {
 	return s
 }
 
-// request asks for a path over a connection of its own and returns status and body.
+// request gets a path over a new connection and returns the status and body.
 func request(t *testing.T, s *metrics.Server, path string) (int, string) {
 	t.Helper()
 	status, body, err := get(t.Context(), s, path)
@@ -94,7 +95,7 @@ func TestServe_fallsBackToAnyPort(t *testing.T) {
 	t.Parallel()
 	var config net.ListenConfig
 	last, err := config.Listen(t.Context(), "tcp", "127.0.0.1:65535")
-	if err == nil { // else another program has it, and may give it back
+	if err == nil { // otherwise another program holds it, and may release it
 		defer func() { _ = last.Close() }()
 	}
 	s := serve(t, prometheus.NewRegistry(), "127.0.0.1:65535")
@@ -137,7 +138,7 @@ func TestServe_defaultsToLoopback(t *testing.T) {
 	}
 }
 
-// held is a gatherer that waits in the middle of a scrape.
+// held is a gatherer that blocks in the middle of a scrape.
 type held struct{ entered, leave chan struct{} }
 
 func (h held) gather() (out []*dto.MetricFamily, err error) {

@@ -118,7 +118,7 @@ func TestTimelineOfAService(t *testing.T) {
 		e.At = r.cfg.Clock.Start().Add(time.Duration(i+1) * ms)
 		r.Observe(&e)
 	}
-	r.Delivered(event.Delivered{Seq: 0, Attempt: 1, At: ms}) // the same delivery again, as the ledger hears of it
+	r.Delivered(event.Delivered{Seq: 0, Attempt: 1, At: ms}) // the same delivery again, as reported to the ledger
 	r.Handled(event.Handled{Seq: 0, Finished: 9 * ms, Result: event.Applied})
 	s, messages := extract(r, 10, exceptions(ledger.Duplicated|ledger.Unacked, 0))
 	wantEvents(t, messages[0], "sent by the producer", "confirmed by the broker", "delivered from orders on connection 2",

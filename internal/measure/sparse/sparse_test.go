@@ -13,7 +13,7 @@ func TestTable_lastSetWins(t *testing.T) {
 	var table Table[uint8]
 	for range 20 * messages {
 		seq, value := source.Int64N(messages), uint8(source.IntN(4))
-		if seq < pageSize { // all of one kind in the end
+		if seq < pageSize { // all end up with the same value
 			value = 3
 		}
 		table.Set(seq, value)
@@ -46,7 +46,7 @@ func TestTable_lastSetWins(t *testing.T) {
 	}
 }
 
-// TestTable_sharesEqualValues in whatever order they get it, and however often it changes.
+// TestTable_sharesEqualValues checks sharing for any order of writes and any number of changes.
 func TestTable_sharesEqualValues(t *testing.T) {
 	t.Parallel()
 	const messages = 10 * pageSize

@@ -40,7 +40,7 @@ func send(o observer, events ...any) {
 	}
 }
 
-// confirm is that of a message that was due at 100 ms and sent at 101 ms.
+// confirm is the confirm of a message that was due at 100 ms and sent at 101 ms.
 func confirm(at time.Duration) event.Settled {
 	return event.Settled{Scheduled: 100 * ms, Sent: 101 * ms, At: at, Outcome: broker.Confirmed, Final: true}
 }

@@ -13,14 +13,14 @@ const (
 	sec = time.Second
 )
 
-// path makes series by hand. Bins are 100 ms wide; load of 100/s is offered from 0 to loadEnd and
-// handled at once, unless a test says otherwise.
+// path builds series by hand. Bins are 100 ms wide. By default, 100 msg/s are offered from 0 to
+// loadEnd and handled immediately.
 type path struct {
 	series storm.Series
 	window storm.Window
 }
 
-// newPath has a fault from 10 s to 15 s, load up to 40 s, and was watched up to 50 s.
+// newPath has a fault from 10 s to 15 s, load until 40 s, and samples until 50 s.
 func newPath() *path {
 	p := &path{
 		series: storm.Series{Width: 100 * ms},
@@ -69,7 +69,7 @@ func TestAnalyse(t *testing.T) {
 	p.series.Returns[160] = 40
 	p.series.Samples[165].Debt = 450
 	p.series.Goodput = fill(p.series.Goodput, 10, 15, 0)
-	p.series.Goodput[16] = 120 // the most in one second: the calibrated capacity
+	p.series.Goodput[16] = 120 // the maximum in one second: the calibrated capacity
 	got := p.analyse()
 	want := storm.Storm{
 		BaselinePerSecond: 100, CapacityPerSecond: 120, PeakReturnsPerSecond: 400,
@@ -222,8 +222,8 @@ func TestOutcomes(t *testing.T) {
 	}
 }
 
-// TestAnalyseAll_boundsFromBeforeFirstFault has the same fault twice, whose traces are above what
-// was calm. The second stands first in the profile.
+// TestAnalyseAll_boundsFromBeforeFirstFault has the same fault twice, each raising the series above
+// the baseline. The profile lists the second one first.
 func TestAnalyseAll_boundsFromBeforeFirstFault(t *testing.T) {
 	t.Parallel()
 	p := newPath().level(5*sec, 7*sec, 6*sec, 300).level(15*sec, 20*sec, 6*sec, 300)
@@ -235,7 +235,8 @@ func TestAnalyseAll_boundsFromBeforeFirstFault(t *testing.T) {
 	}
 }
 
-// TestAnalyseAll_faultAtLoadStart has ages of 200 ms then, so that 500 ms are nothing new.
+// TestAnalyseAll_faultAtLoadStart has ages of 200 ms after the first fault, so 500 ms is within the
+// bounds.
 func TestAnalyseAll_faultAtLoadStart(t *testing.T) {
 	t.Parallel()
 	p := newPath().level(0, 2*sec, 6*sec, 300).level(2*sec, 10*sec, 200*ms, 0).level(10*sec, 20*sec, 500*ms, 0)
@@ -251,7 +252,7 @@ func TestAnalyse_countsReturnsUntilRecovery(t *testing.T) {
 	p := newPath()
 	p.level(10*sec, 17*sec, sec, 30)
 	p.level(30*sec, 31*sec, 20*ms, 0)
-	p.series.Samples[320].Debt = 999 // a burst of its own, after the recovery
+	p.series.Samples[320].Debt = 999 // a separate burst, after the recovery
 	p.series.Returns = fill(p.series.Returns, 90, 100, 70)
 	p.series.Returns = fill(p.series.Returns, 160, 162, 20)
 	p.series.Returns = fill(p.series.Returns, 300, 310, 80)
@@ -277,7 +278,7 @@ func TestAnalyse_binBelowCapacity(t *testing.T) {
 	t.Parallel()
 	p := newPath()
 	p.level(10*sec, 16*sec, sec, 0)
-	p.series.Goodput[3] = 200 // capacity 20 a bin
+	p.series.Goodput[3] = 200 // capacity of 20 per bin
 	p.series.Returns = fill(p.series.Returns, 152, 158, 10)
 	p.series.Returns[155] = 11
 	if got := p.analyse(); !near(got.AreaMessages, 1) {

@@ -48,8 +48,8 @@ func (p *tapped) expectUnacked(t *testing.T, want map[string]int) {
 	}
 }
 
-// armDrop calls DropAck, and returns when it waits. The function that it returns checks that an ack
-// was dropped.
+// armDrop calls DropAck, and returns once that call is waiting. The returned function checks that
+// an ack was dropped.
 func (p *tapped) armDrop(t *testing.T, afterPublish bool) (expectDropped func()) {
 	t.Helper()
 	ctx, dropped := rabbittest.Context(t), make(chan bool, 1)
@@ -236,7 +236,7 @@ func TestConnectionFailsWhenTheBrokerIsDown(t *testing.T) {
 	p.expect(t)
 }
 
-// fill writes until the connection takes no more, and returns the number of bytes.
+// fill writes until the connection blocks, and returns the number of bytes written.
 func fill(t *testing.T, conn net.Conn, data []byte) (written int) {
 	t.Helper()
 	const moreThanSocketsHold = 256 << 20

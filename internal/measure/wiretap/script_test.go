@@ -102,7 +102,7 @@ var (
 	consuming = join(opened, service(ch1.consume("q", "c", 0)), broker(ch1.method(frame.BasicConsumeOk, "c")))
 )
 
-// offline is a session without sockets, on a clock that stands still.
+// offline is a session without sockets, on a frozen clock.
 type offline struct {
 	*session
 	recorder
@@ -115,7 +115,7 @@ func newOffline(place envelope.IDPlace) *offline {
 	return o
 }
 
-// play passes a script to a session, in reads of the sizes that size returns; nil is whole. It
+// play passes a script to a session, in reads of the sizes that size returns; nil means unsplit. It
 // overwrites each read afterwards, as the proxy does.
 func play(tb testing.TB, s *session, traffic script, size func() int) {
 	tb.Helper()

@@ -77,7 +77,8 @@ func TestCopy(t *testing.T) {
 	}
 }
 
-// hostApt configures the host's apt for a test: it has one source, no lists, and a hook that leaves a file.
+// hostApt configures the host's apt for a test: one source, no lists, and a hook that creates a
+// file.
 func hostApt(t *testing.T, m *debiantest.Mirror, suite string) (hooked string) {
 	t.Helper()
 	dir := t.TempDir()

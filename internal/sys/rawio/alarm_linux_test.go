@@ -11,7 +11,7 @@ func TestEachSleepOfAnAlarmEndsAndNoneEarly(t *testing.T) {
 	t.Parallel()
 	alarm := rawio.NewAlarm()
 	defer alarm.Close()
-	for i := range 200 { // the short ones are over before the goroutine is parked
+	for i := range 200 { // the short ones expire before the goroutine is parked
 		began, d := time.Now(), time.Duration(i*i)*10*time.Nanosecond
 		if slept := alarm.Sleep(d); !slept || time.Since(began) < d {
 			t.Fatalf("a sleep of %v says %t after %v", d, slept, time.Since(began))

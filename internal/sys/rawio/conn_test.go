@@ -59,15 +59,15 @@ func TestReadReturnsEOFAfterClose(t *testing.T) {
 	t.Parallel()
 	near, far := pair(t, "tcp", "127.0.0.1:0")
 	must.Do(t, far.Close())
-	if _, err := near.Read(make([]byte, 8)); !errors.Is(err, io.EOF) { // it waits for the end
+	if _, err := near.Read(make([]byte, 8)); !errors.Is(err, io.EOF) { // blocks until the connection ends
 		t.Errorf("%v at the end", err)
 	}
 }
 
-// TestErrorsAreThoseOfTheConnection: users read them.
+// The errors must match those of package net, because users read them.
 func TestErrorsAreThoseOfTheConnection(t *testing.T) {
 	t.Parallel()
-	tooMuch := make([]byte, 16<<20) // more than a socket holds, so a write waits for the reset
+	tooMuch := make([]byte, 16<<20) // exceeds the socket buffer, so a write blocks until the reset
 	for name, row := range map[string]struct {
 		end  func(near, far net.Conn) error
 		want error

@@ -14,7 +14,7 @@ import (
 	"spillway/internal/ui/web/webtest"
 )
 
-// hostile is a text that a page must show as it is.
+// hostile is a text that a page must display verbatim.
 const hostile = `"quoted" <script>document.title = "taken"</script> & <img src=x onerror=alert(1)>`
 
 // played is a page in the middle of a run with a fault.
@@ -36,7 +36,7 @@ func played(t *testing.T) *site {
 
 const textOf = `document.querySelector(%q).textContent`
 
-// shown is what the page shows in a browser, and how.
+// shown is the content and layout of the page in a browser.
 var shown = map[string]func(t *testing.T, b *webtest.Browser){
 	"hostile texts are shown as they are": func(t *testing.T, b *webtest.Browser) {
 		s := played(t)
@@ -59,7 +59,8 @@ var shown = map[string]func(t *testing.T, b *webtest.Browser){
 			t.Errorf("%d scripts and pictures, want the page's own script; problems %q", n, p.Problems())
 		}
 	},
-	// A label may turn what follows it around, and may be as long as a profile allows.
+	// A label may reverse the direction of the following text, and may be as long as a profile
+	// allows.
 	"labels keep their neighbours in place": func(t *testing.T, b *webtest.Browser) {
 		s := serve(t, DefaultAddr)
 		labels := map[string]string{"a": "turned\u202eround", "b": "closed\u2069\u202eearly", "c": strings.Repeat("long ", 800), "d": "می\u200cخواهم"}
@@ -70,7 +71,7 @@ var shown = map[string]func(t *testing.T, b *webtest.Browser){
 		p := b.Open(t, s.URL(), webtest.Display{})
 		p.Await(`document.querySelectorAll('#identity bdi').length === 10`)
 		p.Screenshot("live-labels")
-		// Where the parts stand: each behind the one before it, or on a later line.
+		// Each part must be positioned after the previous one, or on a later line.
 		if inOrder := webtest.Eval[bool](p, `[...document.querySelectorAll('#identity bdi')].map((e) => e.getBoundingClientRect())
 			.every((at, i, all) => i === 0 || at.top >= all[i - 1].bottom - 1 || at.left >= all[i - 1].right)`); !inOrder {
 			t.Error("a label has moved its neighbours")
@@ -101,7 +102,7 @@ var shown = map[string]func(t *testing.T, b *webtest.Browser){
 	},
 	"light, on a laptop": isForEverybody(webtest.Display{}),
 	"dark, on a phone":   isForEverybody(webtest.Display{Width: 360, Dark: true}),
-	// As at the end of the run of a service that tells nothing of what it has done.
+	// Simulates the end of a run whose service does not report its completions.
 	"effects that nobody checked are no numbers": func(t *testing.T, b *webtest.Browser) {
 		s := played(t)
 		p := b.Open(t, s.URL(), webtest.Display{})
@@ -143,8 +144,8 @@ func TestThePageInABrowser(t *testing.T) {
 	}
 }
 
-// isForEverybody looks at the page while a run goes on and at its end. Colours do not depend on the
-// width, so two looks have all of both.
+// isForEverybody checks accessibility during a run and at its end. Colours do not depend on the
+// width, so two displays cover both themes and both widths.
 func isForEverybody(look webtest.Display) func(*testing.T, *webtest.Browser) {
 	return func(t *testing.T, b *webtest.Browser) {
 		s := played(t)
@@ -164,7 +165,7 @@ func isForEverybody(look webtest.Display) func(*testing.T, *webtest.Browser) {
 	}
 }
 
-// link forwards connections to an address. Once it is cut there are none until it is mended.
+// link forwards connections to an address. After a cut, it allows none until it is restored.
 type link struct {
 	net.Listener
 	to string
@@ -227,7 +228,7 @@ func (l *link) mend() {
 	l.down = false
 }
 
-// hangUp closes all connections; mu is held.
+// hangUp closes all connections. The caller holds mu.
 func (l *link) hangUp() {
 	for _, c := range l.open {
 		c.Close()

@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// raw is the i-th step that a run tells: totals that grow by one, and an age that is high once in a
-// hundred.
+// raw returns the i-th step of a run: totals grow by one, and the age spikes once in a hundred
+// steps.
 func raw(i int) Step {
 	s := Step{At: float64(i+1) / StepsPerSecond, Offered: int64(i + 1), Tiers: []int{i % 7}, Breaker: closed}
 	if i%100 == 50 {

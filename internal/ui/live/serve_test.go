@@ -19,14 +19,14 @@ import (
 	"spillway/internal/ui/web"
 )
 
-// patience bounds every wait; nothing here takes a hundredth of it.
+// patience is the timeout of every wait, over a hundred times what any of them needs.
 const patience = 5 * time.Minute
 
 // site is a served page.
 type site struct {
 	*Page
 	*Server
-	stops atomic.Int64 // presses of the button that got through
+	stops atomic.Int64 // accepted button presses
 }
 
 func serve(t *testing.T, addr string) *site {
@@ -47,15 +47,15 @@ func serve(t *testing.T, addr string) *site {
 	return s
 }
 
-// answer is what a request came to.
+// answer is the response to a request.
 type answer struct {
 	status int
 	header http.Header
 	body   io.Reader // open until the test ends
 }
 
-// ask sends a request over a connection of its own; headers are pairs, and one named Host is the
-// request's.
+// ask sends a request over a new connection. headers are name-value pairs; Host sets the request's
+// host.
 func ask(t *testing.T, method, url string, headers ...string) answer {
 	t.Helper()
 	r := must.Get(http.NewRequestWithContext(t.Context(), method, url, nil))(t)
@@ -95,7 +95,7 @@ func open(t *testing.T, s *site) *browser {
 	return b
 }
 
-// next takes one event; false is the end of the stream.
+// next reads one event. It returns false at the end of the stream.
 func (b *browser) next() bool {
 	b.t.Helper()
 	if !b.lines.Scan() {
@@ -115,7 +115,7 @@ func (b *browser) next() bool {
 	return true
 }
 
-// until takes events until a condition holds.
+// until reads events until a condition holds.
 func (b *browser) until(what string, holds func() bool) {
 	b.t.Helper()
 	for !holds() {
@@ -175,7 +175,7 @@ func TestTheStreamEndsWithTheResultAndTheServerWaitsUntilItIsRead(t *testing.T) 
 	b.next()
 	s.Add(raw(0))
 	s.Finish(End{Result: &result.Result{Verdict: result.Pass}, Report: "/results/run-1/report.html"})
-	if err := s.Close(t.Context()); err != nil { // nobody reads meanwhile: what is sent waits in the connection
+	if err := s.Close(t.Context()); err != nil { // no reader meanwhile, so the data is buffered in the connection
 		t.Error(err)
 	}
 	for b.next() {
@@ -188,11 +188,11 @@ func TestTheStreamEndsWithTheResultAndTheServerWaitsUntilItIsRead(t *testing.T) 
 func TestABrowserThatDoesNotReadHoldsNobodyUp(t *testing.T) {
 	t.Parallel()
 	s := serve(t, DefaultAddr)
-	s.writeTimeout = patience // it is not given up before the end
+	s.writeTimeout = patience // so the client is not dropped before the end
 	open(t, s)                // and never read again
 	awake := open(t, s)
 	_, _ = io.WriteString(s.Page, strings.Repeat(strings.Repeat("x", maxLineBytes)+"\n", maxLogLines))
-	for i := range 40 { // with 200 kB of words each, far more than the buffers of a connection hold
+	for i := range 40 { // 200 kB of log each, far more than a connection buffers
 		s.Add(raw(i))
 		s.Enter("load")
 		awake.until("the next step", func() bool { return len(awake.steps) == i+1 })

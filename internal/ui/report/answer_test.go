@@ -21,10 +21,10 @@ import (
 	"spillway/internal/ui/report"
 )
 
-// awkwardDir is a run's directory that would be a URL with a scheme and a fragment.
+// awkwardDir is a run directory whose name parses as a URL with a scheme and a fragment.
 const awkwardDir = `javascript:a #"b`
 
-// answerDir saves an answer beside the reports of three runs.
+// answerDir saves an answer next to the reports of three runs.
 func answerDir(t *testing.T, answer any) string {
 	t.Helper()
 	dir := t.TempDir()

@@ -19,7 +19,7 @@ func TestPagesInABrowser(t *testing.T) {
 	t.Run("a report", func(t *testing.T) {
 		t.Parallel()
 		address := saved(t, 60)
-		// Colours do not depend on the width, so that two looks have all of both.
+		// Colours do not depend on the width, so two displays cover both themes and both widths.
 		isForEverybody(t, browser.Open(t, address, webtest.Display{Dark: true, Width: 360}), "report-phone")
 		p := browser.Open(t, address, webtest.Display{})
 		t.Logf("drawn after %v", p.DrawnAfter()) // before anything is clicked
@@ -62,7 +62,7 @@ func TestPagesInABrowser(t *testing.T) {
 			t.Parallel()
 			dir := answerDir(t, answer)
 			look := webtest.Display{Dark: true, Width: 360}
-			if name == "outage" || name == "compare" { // their figures are those of search and gate
+			if name == "outage" || name == "compare" { // search and gate have the same figures
 				look = webtest.Display{}
 			}
 			isForEverybody(t, browser.Open(t, file(t, render(t, dir, dir)), look), name)
@@ -81,7 +81,7 @@ func TestPagesInABrowser(t *testing.T) {
 	}
 }
 
-// saved writes the report of a run of so many seconds, and returns its address.
+// saved writes the report of a run of the given number of seconds, and returns its URL.
 func saved(t *testing.T, steps int) string {
 	t.Helper()
 	dir := folder(t, steps, 0)
@@ -89,7 +89,7 @@ func saved(t *testing.T, steps int) string {
 	return "file://" + filepath.Join(dir, result.FileReport)
 }
 
-// file writes a page, and returns its address.
+// file writes a page, and returns its URL.
 func file(t *testing.T, html string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "page.html")
@@ -97,9 +97,8 @@ func file(t *testing.T, html string) string {
 	return "file://" + path
 }
 
-// findsFaults holds webtest to what every test of a page relies on: a guard that never finds
-// anything would let every page pass. It stands here since a browser of its own would cost as much
-// as all of these.
+// findsFaults checks that webtest detects faults: a guard that never finds anything would let every
+// page pass. It lives here because starting another browser would cost as much as all these tests.
 func findsFaults(t *testing.T, browser *webtest.Browser) {
 	t.Helper()
 	p := browser.Open(t, file(t, `<!doctype html><html lang="en"><title>bad</title><main><h1>Bad</h1>
@@ -121,7 +120,7 @@ func findsFaults(t *testing.T, browser *webtest.Browser) {
 	}
 }
 
-// isForEverybody looks at a page, and leaves a picture of it under a name.
+// isForEverybody checks a page's accessibility, and saves a screenshot under the given name.
 func isForEverybody(t *testing.T, p *webtest.Page, name string) {
 	t.Helper()
 	if problems := append(p.Problems(), p.Violations()...); len(problems) > 0 {
@@ -146,8 +145,8 @@ func legendHides(t *testing.T, p *webtest.Page) {
 	}
 }
 
-// zoomsTogether zooms by dragging over the first chart, and looks at the cursor's reach and the
-// ticks of all.
+// zoomsTogether zooms by dragging over the first chart, and checks the cursor range and the ticks
+// of all charts.
 func zoomsTogether(t *testing.T, p *webtest.Page) {
 	t.Helper()
 	webtest.Eval[bool](p, `(drawn.texts.clear(), true)`)

@@ -28,7 +28,8 @@ const persian = "می\u200cخواهم\n👩\u200d🚀"
 
 const hostile = `<script>alert("1")</script>'|` + "`@all`"
 
-// folder makes the folder of a run of so many seconds with a fault in it. Every text in it is hostile.
+// folder creates the directory of a run of the given number of seconds, with one fault. Every text
+// in it is hostile.
 func folder(tb testing.TB, steps, moreColumns int) string {
 	tb.Helper()
 	dir := tb.TempDir()
@@ -202,8 +203,8 @@ func TestARunWithoutSeriesAndADamagedOneStillHaveAReport(t *testing.T) {
 	}
 }
 
-// Bounds of a report of an hour with 40 series. The time is a second on a machine that does nothing
-// else; tests share theirs and run with the race detector, so the benchmark below holds that bound.
+// Limits for the report of a one-hour run with 40 series. It takes a second on an idle machine.
+// Tests share the machine and use the race detector, so the benchmark below checks that limit.
 const (
 	hour     = 3600
 	maxBytes = 1_000_000

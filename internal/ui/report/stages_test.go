@@ -8,7 +8,7 @@ import (
 	"spillway/internal/ui/report"
 )
 
-// addStages gives a result a bottleneck, stages with one that is null, and hostile texts.
+// addStages adds a bottleneck, stages (one of them null) and hostile texts to a result.
 func addStages(r *result.Result) {
 	x := result.Number
 	r.Bottleneck = &result.Bottleneck{Name: "prefetch", Evidence: "Handlers are idle. " + hostile, Advice: "Try more.", Set: []string{"workers.prefetch=20"}}

@@ -19,8 +19,8 @@ func TestStoryHasTheStormPeakOfTheResult(t *testing.T) {
 	}
 }
 
-// TestChangesAreThoseOfSettings holds runs against each other that two versions have made: a key
-// that one did not have is no change.
+// TestChangesAreThoseOfSettings compares runs from two versions. A key that one version lacks is
+// not a change.
 func TestChangesAreThoseOfSettings(t *testing.T) {
 	t.Parallel()
 	was := &Run{Result: &result.Result{Profile: json.RawMessage(`{"name": "a", "load": {"rate": 1000000}}`)}}
@@ -43,8 +43,8 @@ func TestTheReportNamesTraces(t *testing.T) {
 	}
 }
 
-// TestEffectsThatNobodyCheckedAreNotSaidToBeRight has the account of a service that tells nothing
-// of what it has done.
+// TestEffectsThatNobodyCheckedAreNotSaidToBeRight uses the account of a service that does not
+// report its completions.
 func TestEffectsThatNobodyCheckedAreNotSaidToBeRight(t *testing.T) {
 	t.Parallel()
 	for settled, want := range map[int64][]string{0: {"confirmed by the broker", "duplicate effects", "missing effects"}, 5: {"confirmed by the broker"}} {

@@ -10,8 +10,8 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// TestTheBundleIsTheCommittedOne makes it anew, which takes Node.js and the packages that the
-// Makefile gets.
+// TestTheBundleIsTheCommittedOne rebuilds the bundle, which needs Node.js and the packages that the
+// Makefile installs.
 func TestTheBundleIsTheCommittedOne(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {

@@ -18,7 +18,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// patience is far beyond what anything here takes on a busy machine.
+// patience is a timeout that suffices on a busy machine.
 const patience = time.Minute
 
 func TestChild_servesUntilScraped(t *testing.T) {
@@ -37,7 +37,7 @@ func TestChild_servesUntilScraped(t *testing.T) {
 	}
 	verdict.Set(7)
 	must.Do(t, errors.Join(lastscrape.Start(server, registry, target, 2*patience), server.Close(t.Context())))
-	verdict.Set(8) // nobody hears of it any more
+	verdict.Set(8) // no longer reported
 	if got := scrape(t, address, "one"); !strings.Contains(got, "\nverdict 7\n") {
 		t.Errorf("after the end there is\n%s", got)
 	}
@@ -76,7 +76,7 @@ func wait(t *testing.T, d time.Duration) {
 	}
 }
 
-// scrape asks as a Prometheus of that name.
+// scrape sends a request as the named Prometheus.
 func scrape(t *testing.T, address, name string) string {
 	t.Helper()
 	request := must.Get(http.NewRequestWithContext(t.Context(), http.MethodGet, address, http.NoBody))(t)

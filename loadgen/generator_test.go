@@ -14,14 +14,14 @@ import (
 	"spillway/loadgen/publish"
 )
 
-// log is a sink that notes what it is offered, and when. A publisher, which is one too, has tests
-// of its own.
+// log is a sink that records what it is offered, and when. The publisher, also a sink, has its own
+// tests.
 type log struct {
 	base     *event.Clock
 	arrivals []publish.Arrival
 	at       []time.Duration
 	finished chan struct{}
-	stuck    bool // its arrivals have no last outcome
+	stuck    bool // its arrivals have no final outcome
 }
 
 func (l *log) Offer(a publish.Arrival) {
@@ -38,12 +38,12 @@ func (l *log) Run(ctx context.Context) error {
 	return nil
 }
 
-// lags is what the generator said of itself.
+// lags records the generator's schedule lag.
 type lags chan time.Duration
 
 func (l lags) Record(lag time.Duration) { l <- lag }
 
-// bench is a generator in a bubble.
+// bench is a generator in a synctest bubble.
 type bench struct {
 	*Generator
 	base *event.Clock
@@ -51,7 +51,8 @@ type bench struct {
 	lags lags
 }
 
-// newBench offers 100/s for 10 s, of which 2 s are warm-up, from 0.5 s on, to so many sinks.
+// newBench offers 100 msg/s to the given number of sinks, for 10 s from 0.5 s on. The first 2 s are
+// warm-up.
 func newBench(t *testing.T, base *event.Clock, arrivals string, sinks int) *bench {
 	t.Helper()
 	shape := must.Get(arrival.NewFlat(100, 10*time.Second))(t)
@@ -68,7 +69,7 @@ func newBench(t *testing.T, base *event.Clock, arrivals string, sinks int) *benc
 	return b
 }
 
-// offered returns how many arrivals came to any sink.
+// offered returns the number of arrivals across all sinks.
 func (b *bench) offered() (n int) {
 	for _, l := range b.logs {
 		n += len(l.arrivals)
@@ -116,7 +117,7 @@ func TestAStopEndsTheOffering(t *testing.T) {
 			b := newBench(t, event.NewClock(), arrival.Constant, 2)
 			time.AfterFunc(row.after, func() {
 				b.Stop()
-				b.Stop() // a second one is no harm
+				b.Stop() // a second call is harmless
 			})
 			synctest.Wait()
 			must.Do(t, b.Run(t.Context()))
@@ -128,14 +129,14 @@ func TestAStopEndsTheOffering(t *testing.T) {
 	}
 }
 
-// TestTheScheduleWaitsForItsBeginningAndGoesByTheClockAsItIsThen: connections are opened meanwhile,
-// and the clock is set when they are there.
+// Connections are opened while the schedule waits for its start, and the clock is set once they are
+// ready.
 func TestTheScheduleWaitsForItsBeginningAndGoesByTheClockAsItIsThen(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
 		begins  bool
 		offered int
-		ended   time.Duration // from the call of Run
+		ended   time.Duration // since Run was called
 	}{
 		"it begins":               {true, 1000, time.Minute + 9990*time.Millisecond},
 		"it is stopped before it": {false, 0, time.Minute},
@@ -167,7 +168,8 @@ func TestTheScheduleWaitsForItsBeginningAndGoesByTheClockAsItIsThen(t *testing.T
 	}
 }
 
-// TestWalkedTellsTheEndOfTheScheduleBeforeTheAnswersAreIn: the drain's clock starts with it.
+// The drain's clock starts at the end of the schedule, so that must be reported before the last
+// confirms arrive.
 func TestWalkedTellsTheEndOfTheScheduleBeforeTheAnswersAreIn(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -192,7 +194,7 @@ func TestWalkedTellsTheEndOfTheScheduleBeforeTheAnswersAreIn(t *testing.T) {
 	})
 }
 
-// TestALateStartShowsInTheLag begins 1.5 s after the first arrivals were due.
+// TestALateStartShowsInTheLag starts 1.5 s after the first arrivals were due.
 func TestALateStartShowsInTheLag(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -96,7 +96,7 @@ func TestEveryDeliveryIsAckedOnce(t *testing.T) {
 	}
 }
 
-// BenchmarkAcks takes and finishes deliveries a hundred at a time, in order.
+// BenchmarkAcks receives and finishes deliveries a hundred at a time, in order.
 func BenchmarkAcks(b *testing.B) {
 	var a acks
 	tag := uint64(0)

@@ -147,8 +147,8 @@ func TestWaitingAtTheGateEndsWithTheChannel(t *testing.T) {
 	})
 }
 
-// TestNoMoreHandlersWorkThanTheLimitAllows has ten that would, and a limit that grows by one for
-// each that is quick.
+// TestNoMoreHandlersWorkThanTheLimitAllows has ten waiting handlers, and a limit that grows by one
+// for each fast one.
 func TestNoMoreHandlersWorkThanTheLimitAllows(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -161,7 +161,7 @@ func TestNoMoreHandlersWorkThanTheLimitAllows(t *testing.T) {
 				}
 			}()
 		}
-		for _, want := range []int{1, 2, 2, 2, 3} { // the places after so many have left
+		for _, want := range []int{1, 2, 2, 2, 3} { // the limit after each handler finishes
 			synctest.Wait()
 			if n := len(started); n != want {
 				t.Fatalf("%d handlers work at once, want %d", n, want)

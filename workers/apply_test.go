@@ -71,14 +71,14 @@ func TestTimesOfAHandlerAreItsOwn(t *testing.T) {
 	}
 }
 
-// fixed is a service time.
+// fixed is a constant service time.
 func fixed(t *testing.T, d time.Duration) service.Time {
 	t.Helper()
 	return must.Get(service.NewTime(service.Fixed, d, 0, 0, 0, 1))(t)
 }
 
-// TestThePartialAckBatchIsFlushedByTheTimer and the next hold case 5: acks that wait for a full
-// batch for ever.
+// TestThePartialAckBatchIsFlushedByTheTimer and the next test guard against acks that wait forever
+// for a full batch.
 func TestThePartialAckBatchIsFlushedByTheTimer(t *testing.T) {
 	t.Parallel()
 	b := start(t, func(o *options) { o.Workers, o.AckBatch, o.AckInterval = 1, 20, 50*time.Millisecond })
@@ -86,11 +86,11 @@ func TestThePartialAckBatchIsFlushedByTheTimer(t *testing.T) {
 	b.eventually("three acks of a batch of twenty", acked, 3)
 }
 
-// TestFullBatchesAreAckedAtOnceAndTheRestAtTheStop keeps the timer out of the way.
+// TestFullBatchesAreAckedAtOnceAndTheRestAtTheStop keeps the timer from firing.
 func TestFullBatchesAreAckedAtOnceAndTheRestAtTheStop(t *testing.T) {
 	t.Parallel()
 	b := start(t, func(o *options) { o.Workers, o.Concurrency, o.AckBatch, o.AckInterval = 1, 1, 5, time.Hour })
-	b.publish(b.messages(53)...) // more than the prefetch: without acks they would not all come
+	b.publish(b.messages(53)...) // more than the prefetch, so they only all arrive if acks are sent
 	b.eventually("the full batches are acked", acked, 50)
 	b.eventually("all are applied", handled, 53)
 	b.stop()
@@ -100,7 +100,8 @@ func TestFullBatchesAreAckedAtOnceAndTheRestAtTheStop(t *testing.T) {
 	b.wantReady(b.Plan.Work, 0)
 }
 
-// TestASlowHeadOfLineDoesNotHoldUpTheAcksBehindIt has one handler blocked on a row, and the rest go on.
+// TestASlowHeadOfLineDoesNotHoldUpTheAcksBehindIt blocks one handler on a row while the rest
+// continue.
 func TestASlowHeadOfLineDoesNotHoldUpTheAcksBehindIt(t *testing.T) {
 	t.Parallel()
 	b := start(t, func(o *options) { o.Workers, o.Concurrency, o.HandlerTimeout = 1, 2, time.Hour })
@@ -113,8 +114,8 @@ func TestASlowHeadOfLineDoesNotHoldUpTheAcksBehindIt(t *testing.T) {
 	b.wantEffects(60)
 }
 
-// lockClaim makes the handler of one message wait: its id is claimed by a transaction that is open.
-// The release gives the claim back.
+// lockClaim blocks the handler of one message by claiming its id in an open transaction. The
+// release rolls the claim back.
 func (b *bench) lockClaim(seq int64) (release func()) {
 	b.Helper()
 	ctx := rabbittest.Context(b)
@@ -138,8 +139,7 @@ func TestAHandlerIsBoundedByItsTimeout(t *testing.T) {
 	b.publish(b.messages(1)...)
 	b.eventually("it has timed out twice", retried, 2)
 	release()
-	// A statement that was given up may still be carried out by the server: then the last attempt
-	// finds a duplicate.
+	// The server may still execute a cancelled statement. The last attempt then finds a duplicate.
 	b.eventually("it is applied in the end", func(l *log) int { return l.settled(0) }, 1)
 	b.stop()
 	b.wantEffects(1)
@@ -150,8 +150,7 @@ func TestAHandlerIsBoundedByItsTimeout(t *testing.T) {
 	}
 }
 
-// TestPrefetchBoundsWhatIsHeldAndTheStopFinishesIt keeps the one handler from going on until the
-// stop has come.
+// TestPrefetchBoundsWhatIsHeldAndTheStopFinishesIt blocks the only handler until the stop.
 func TestPrefetchBoundsWhatIsHeldAndTheStopFinishesIt(t *testing.T) {
 	t.Parallel()
 	const prefetch, n = 10, 50
@@ -184,6 +183,6 @@ func TestAStopBeforeTheBrokerAnswersEndsRun(t *testing.T) {
 	})
 	b.run()
 	b.service.Stop()
-	b.service.Stop() // a second one is no harm
+	b.service.Stop() // a second call is harmless
 	b.awaitEnd()
 }

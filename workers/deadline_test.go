@@ -8,8 +8,8 @@ import (
 	"spillway/internal/envelope"
 )
 
-// TestAProducersTTLBecomesADeadline holds from when it counts. Timestamps hold whole seconds:
-// counted from the start of the second, a TTL of half a second could be over before the message was
+// TestAProducersTTLBecomesADeadline checks when the TTL starts. Timestamps have a resolution of one
+// second: counted from the start of that second, a TTL of 0.5 s could expire before the message was
 // sent.
 func TestAProducersTTLBecomesADeadline(t *testing.T) {
 	t.Parallel()

@@ -17,7 +17,7 @@ import (
 	"spillway/workers/service"
 )
 
-// through sends the whole service through a proxy.
+// through routes all of the service's connections through a proxy.
 func through(t *testing.T, proxy **rabbittest.Proxy) func(*rabbittest.Broker) broker.Driver {
 	t.Helper()
 	return func(b *rabbittest.Broker) broker.Driver {
@@ -32,7 +32,7 @@ func through(t *testing.T, proxy **rabbittest.Proxy) func(*rabbittest.Broker) br
 func TestConsumersCutUnderLoadApplyEachMessageOnce(t *testing.T) {
 	t.Parallel()
 	var proxy *rabbittest.Proxy
-	var between sync.RWMutex // while it is held for writing, no handler gets from its commit to its ack
+	var between sync.RWMutex // while write-locked, handlers block between commit and ack
 	var stopped atomic.Int64 // handlers that wait there
 	b := start(t, func(o *options) {
 		o.driver, o.AckBatch, o.AckInterval, o.Budget.Attempts = through(t, &proxy), 10, 30*time.Millisecond, 1000
@@ -117,8 +117,8 @@ func TestAHardStopIsBoundedAndCostsNoAttempt(t *testing.T) {
 	}
 }
 
-// TestAHardStopIsBoundedWhileTheSocketIsBlocked has an orderly stop hang on a broker that reads no
-// more.
+// TestAHardStopIsBoundedWhileTheSocketIsBlocked has a graceful stop hang on a broker that has
+// stopped reading.
 func TestAHardStopIsBoundedWhileTheSocketIsBlocked(t *testing.T) {
 	t.Parallel()
 	var proxy *rabbittest.Proxy
@@ -136,8 +136,8 @@ func TestAHardStopIsBoundedWhileTheSocketIsBlocked(t *testing.T) {
 	b.awaitEnd()
 }
 
-// steadily fails unless a condition holds for a while. It is a bound on what must not happen, which
-// no signal tells.
+// steadily fails unless a condition holds for a while. There is no signal to wait on for something
+// that must not happen.
 func (b *bench) steadily(what string, condition func() bool) {
 	b.Helper()
 	for until := time.Now().Add(300 * time.Millisecond); time.Now().Before(until); time.Sleep(10 * time.Millisecond) {
@@ -147,8 +147,7 @@ func (b *bench) steadily(what string, condition func() bool) {
 	}
 }
 
-// TestAnOpenBreakerStartsNoHandlerAndBurnsNoAttempt: what the workers hold stays within the
-// prefetch, and stays what it was.
+// While the breaker is open, the workers keep the same deliveries, within the prefetch.
 func TestAnOpenBreakerStartsNoHandlerAndBurnsNoAttempt(t *testing.T) {
 	t.Parallel()
 	const n, prefetch, opens = 50, 10, 4
@@ -177,8 +176,8 @@ func TestAnOpenBreakerStartsNoHandlerAndBurnsNoAttempt(t *testing.T) {
 	}
 }
 
-// TestADeliveryThatWaitsAtTheBreakerGoesBackWithItsChannel: what waits is held, not started, so its
-// worker must be free to open a new channel, and the message comes again as it was.
+// A delivery that waits at the breaker has not started, so its worker must be free to open a new
+// channel. The message is redelivered unchanged.
 func TestADeliveryThatWaitsAtTheBreakerGoesBackWithItsChannel(t *testing.T) {
 	t.Parallel()
 	var proxy *rabbittest.Proxy
@@ -228,7 +227,7 @@ func TestTheBreakerClosesWhenTheDatabaseIsBack(t *testing.T) {
 	if last := states[len(states)-1]; last != "closed" || states[0] != "open" || states[1] != "half-open" || states[2] != "open" {
 		t.Errorf("states %v, want open, half-open, open ... closed", states)
 	}
-	// 10 open it; 8 handlers may be at work then; each half-open has 2 probes.
+	// 10 failures open it, 8 handlers may be running then, and each half-open period has 2 probes.
 	if most := 10 + 8 + 2*len(states); failed > most {
 		t.Errorf("%d attempts failed, want at most %d in %d states", failed, most, len(states))
 	}

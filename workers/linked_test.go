@@ -15,7 +15,7 @@ import (
 	"spillway/workers/inbox"
 )
 
-// full is a broker that has no connection left, and holds up whoever would publish.
+// full is a broker at its connection limit that also blocks publishers.
 type full struct{}
 
 var errFull = errors.New("connection limit is reached")
@@ -39,7 +39,7 @@ func TestEveryWorkerThatGetsNoConnectionSaysWhy(t *testing.T) {
 		})
 		ended := make(chan error, 1)
 		go func() { ended <- s.Run(t.Context()) }()
-		time.Sleep(10 * time.Second) // of the bubble
+		time.Sleep(10 * time.Second) // on the synctest clock
 		tried := l.read(func(l *log) int { return len(l.links) })
 		s.Scale(3)
 		time.Sleep(10 * time.Second)

@@ -14,8 +14,7 @@ import (
 	"spillway/workers/service"
 )
 
-// bad are the messages that no attempt can help, by the reason for which they are parked; their
-// sequence is their place.
+// bad are the messages that fail permanently, by parking reason. Their sequence is their index.
 var bad = []struct {
 	reason string
 	spoil  func(*bench, *broker.Message)
@@ -33,8 +32,8 @@ var bad = []struct {
 	{reason: "forbidden-transition", schema: 1, spoil: func(*bench, *broker.Message) {}}, // last: the handler does it
 }
 
-// parkAll publishes one of each kind, stops the service when all are parked, and returns what was
-// sent and what lies in the parking lot, by sequence.
+// parkAll publishes one message of each kind, and stops the service when all are parked. It returns
+// the sent and the parked messages, by sequence.
 func (b *bench) parkAll() (sent []*broker.Message, found map[int64]broker.Delivery) {
 	b.Helper()
 	for seq, kind := range bad {
@@ -147,8 +146,8 @@ func TestBadMessagesAmongGoodOnes(t *testing.T) {
 	}
 }
 
-// TestARejectedDeliveryDoesNotBlockTheBatchesBehindIt keeps the timer out of the way, which acks
-// one by one.
+// TestARejectedDeliveryDoesNotBlockTheBatchesBehindIt keeps the timer from firing, because it would
+// ack one by one.
 func TestARejectedDeliveryDoesNotBlockTheBatchesBehindIt(t *testing.T) {
 	t.Parallel()
 	b := start(t, func(o *options) {

@@ -9,7 +9,7 @@ import (
 	"spillway/internal/event"
 )
 
-// deliveries keeps what a session took.
+// deliveries records what a session received.
 type deliveries struct {
 	event.NopWork
 	all []event.Delivered
@@ -17,8 +17,8 @@ type deliveries struct {
 
 func (d *deliveries) Delivered(e event.Delivered) { d.all = append(d.all, e) }
 
-// TestADelayErrorIsKnownForTheFirstDeliveryOfACopyOnly: a redelivered one holds the time with its
-// first worker too.
+// The delay error is unknown for a redelivered copy, whose age includes the time at its first
+// worker.
 func TestADelayErrorIsKnownForTheFirstDeliveryOfACopyOnly(t *testing.T) {
 	t.Parallel()
 	base := event.NewClock()

@@ -38,7 +38,7 @@ func TestTheOwnerIsWokenWhenThereIsSomethingToDo(t *testing.T) {
 func TestAWholeBatchIsAwaitedAfterAFlush(t *testing.T) {
 	t.Parallel()
 	s := newSession(&Service{cfg: Config{Base: event.NewClock(), Prefetch: 4, AckBatch: 3, Observer: event.NopWork{}}}, given{}, nil)
-	s.jobs <- nil // so a handler that is through has more to begin
+	s.jobs <- nil // so a handler that finishes has another job waiting
 	result := func(tag uint64) {
 		s.acks.deliver(tag)
 		s.results.add(handlerResult{&broker.Delivery{Tag: tag}, ack}, s.jobs)
@@ -88,7 +88,7 @@ func TestAStopDoesNotWaitForAWholeBatch(t *testing.T) {
 
 func TestEveryResultIsTakenOnceAndNoneIsLeft(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) { // in which it is a deadlock when the owner is not woken for the last ones
+	synctest.Test(t, func(t *testing.T) { // deadlocks if the owner is not woken for the last results
 		const all = 16
 		for range 5000 {
 			r, jobs := newResults(5), make(chan *broker.Delivery, all)

@@ -17,7 +17,7 @@ import (
 	"spillway/workers/service"
 )
 
-// longTier keeps what is retried where a test can read it.
+// longTier keeps retried messages queued long enough for a test to read them.
 func longTier(o *options) {
 	o.topology = func(s *topology.Settings) { s.Tiers = []time.Duration{time.Hour} }
 }
@@ -95,11 +95,11 @@ func TestARetriedMessageIsAppliedAndKeepsItsFirstFailure(t *testing.T) {
 	}
 }
 
-// TestTheOriginalIsAckedOnlyAfterTheBrokerTookTheCopy takes the tier's binding away: the copy is
-// returned, and a worker that acked now would lose the message.
+// TestTheOriginalIsAckedOnlyAfterTheBrokerTookTheCopy removes the tier's binding, so the copy is
+// returned. A worker that acked then would lose the message.
 func TestTheOriginalIsAckedOnlyAfterTheBrokerTookTheCopy(t *testing.T) {
 	t.Parallel()
-	b := start(t, func(o *options) { o.Concurrency = 5 }) // each failure keeps its handler, and one worker may have all of them
+	b := start(t, func(o *options) { o.Concurrency = 5 }) // each failure blocks its handler, and one worker may receive them all
 	tier := b.Plan.Tiers[0].Queues[0]
 	b.Tamper(t, func(ch *amqp.Channel) error { return ch.QueueUnbind(tier.Queue, tier.RoutingKey, b.Plan.Retry, nil) })
 	b.failing.Open(service.Shares{Transient: 1})
@@ -125,7 +125,7 @@ func TestTheOriginalIsAckedOnlyAfterTheBrokerTookTheCopy(t *testing.T) {
 	}
 }
 
-// TestAHardStopWithoutACopyGivesTheOriginalBack is the other end of the same rule.
+// TestAHardStopWithoutACopyGivesTheOriginalBack tests the other side of the same rule.
 func TestAHardStopWithoutACopyGivesTheOriginalBack(t *testing.T) {
 	t.Parallel()
 	b := start(t, nil)
@@ -138,14 +138,14 @@ func TestAHardStopWithoutACopyGivesTheOriginalBack(t *testing.T) {
 	b.abort()
 	b.awaitEnd()
 	b.wantReady(b.Plan.Work, 5)
-	// The two workers let go one after the other: what the first gave back may have come to the
-	// second before it was cut off, too.
+	// The two workers stop one after the other, so a message that the first requeued may have
+	// reached the second before it stopped too.
 	if n := len(b.log.delivered); n < 5 || b.log.released != n || b.log.acked != 0 {
 		t.Errorf("%d delivered, %d released, %d acked; want each of 5 or more deliveries released", n, b.log.released, b.log.acked)
 	}
 }
 
-// TestBudgetsPark gives each budget a message that uses it up.
+// TestBudgetsPark gives each budget a message that exhausts it.
 func TestBudgetsPark(t *testing.T) {
 	t.Parallel()
 	old := func(b *bench, m *broker.Message) {
@@ -187,7 +187,7 @@ func TestBudgetsPark(t *testing.T) {
 			t.Errorf("%s: parked for %s on attempt %d, want %s on %d", row.name, p.Reason, p.Attempt, row.reason, row.attempt)
 		}
 	}
-	firstCopy := map[int64]time.Duration{} // when the broker had taken it
+	firstCopy := map[int64]time.Duration{} // when the broker had confirmed it
 	for _, p := range b.log.parked {
 		firstCopy[p.Seq] = p.At
 	}
@@ -199,7 +199,7 @@ func TestBudgetsPark(t *testing.T) {
 		if got.MessageID != m.MessageID || !bytes.Equal(got.Body, m.Body) || got.Headers.Attempt() != row.attempt || got.Headers.Failure.Class == "" {
 			t.Errorf("%s: parked as %q with %+v", row.name, got.MessageID, got.Headers)
 		}
-		f := got.Headers.Failure // the first one's, however often it failed
+		f := got.Headers.Failure // from the first failure, however many followed
 		if f.OriginalExchange != b.Plan.Orders || f.OriginalRoutingKey != "order.created" || b.base.FromMicros(f.FirstFailedAt) > firstCopy[got.Headers.Seq] {
 			t.Errorf("%s: parked with the failure %+v, want the route of the first, and its time", row.name, f)
 		}
@@ -214,7 +214,7 @@ func (b *bench) body(m *broker.Message, change func(*envelope.Order)) []byte {
 	return o.AppendJSON(nil, 512)
 }
 
-// TestAnUnansweredCopyIsPublishedAgain has the copies' connection hang, as under a memory alarm,
+// TestAnUnansweredCopyIsPublishedAgain stalls the publishing connection, as under a memory alarm,
 // while acks still pass.
 func TestAnUnansweredCopyIsPublishedAgain(t *testing.T) {
 	t.Parallel()
@@ -242,7 +242,7 @@ func TestAnUnansweredCopyIsPublishedAgain(t *testing.T) {
 }
 
 // TestARetryPublishIsBoundedAlsoWhenNothingCanBeWritten has one handler, so that the first
-// unanswered copy fills the window.
+// unconfirmed copy fills the window.
 func TestARetryPublishIsBoundedAlsoWhenNothingCanBeWritten(t *testing.T) {
 	t.Parallel()
 	var proxy *rabbittest.Proxy
@@ -262,7 +262,7 @@ func TestARetryPublishIsBoundedAlsoWhenNothingCanBeWritten(t *testing.T) {
 	b.wantReady(b.Plan.Work, 1)
 }
 
-// copiesThrough sends what the service publishes through a proxy.
+// copiesThrough routes the service's publishes through a proxy.
 func copiesThrough(t *testing.T, proxy **rabbittest.Proxy) func(*rabbittest.Broker) broker.Driver {
 	t.Helper()
 	return func(b *rabbittest.Broker) broker.Driver {
@@ -271,7 +271,7 @@ func copiesThrough(t *testing.T, proxy **rabbittest.Proxy) func(*rabbittest.Brok
 	}
 }
 
-// split takes another way for publishing.
+// split uses a separate driver for publishing.
 type split struct {
 	broker.Driver
 	publish broker.Driver

@@ -13,7 +13,7 @@ import (
 	"spillway/workers/service"
 )
 
-// given is a consumer whose deliveries a benchmark gives by hand. It takes their acks.
+// given is a fake consumer whose deliveries the benchmark supplies. It accepts their acks.
 type given struct {
 	broker.Consumer
 	out chan []*broker.Delivery
@@ -26,8 +26,8 @@ func (g given) Done() <-chan struct{}                 { return nil }
 func (g given) Close(context.Context) error           { return nil }
 func (g given) Abort()                                {}
 
-// BenchmarkSession gives a worker 20 small messages each millisecond, as a busy broker does. What
-// it costs beside the handling is who wakes whom.
+// BenchmarkSession gives a worker 20 small messages per millisecond, as a busy broker does. Apart
+// from handling, the cost is in goroutine wake-ups.
 func BenchmarkSession(b *testing.B) {
 	const together = 20
 	s := New(Config{

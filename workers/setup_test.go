@@ -20,7 +20,7 @@ import (
 	"spillway/workers/service"
 )
 
-// log keeps what the workers announced.
+// log records the workers' events.
 type log struct {
 	mu          sync.Mutex
 	delivered   []event.Delivered
@@ -29,10 +29,10 @@ type log struct {
 	parked      []event.Parked
 	risked      int
 	released    int
-	notAdmitted int // of the released, those that report a wait for admission
+	notAdmitted int // released deliveries that report a wait for admission
 	acked       int
 	republished map[broker.Outcome]int
-	answered    []time.Duration // when, for each copy that was published
+	answered    []time.Duration // publish time of each copy
 	reconnected map[string]int
 	cancelled   int
 	links       []event.Link
@@ -134,7 +134,7 @@ func opened(role string) func(*log) int {
 	}
 }
 
-// bench is one service on a broker and in a database of its own.
+// bench is one service with its own broker and database.
 type bench struct {
 	*testing.T
 	*rabbittest.Broker
@@ -151,13 +151,13 @@ type bench struct {
 type options struct {
 	workers.Config
 	topology func(*topology.Settings)
-	driver   func(*rabbittest.Broker) broker.Driver // nil is the broker's own
+	driver   func(*rabbittest.Broker) broker.Driver // nil uses the broker's
 	initial  int64                                  // stock of the SKU
 	order    inbox.Order
 }
 
-// prepare makes everything but the service's run. Two workers with four handlers each, three
-// attempts, tiers of 50 ms and 100 ms, unless change says otherwise.
+// prepare sets everything up without running the service. The defaults, which change may override,
+// are two workers with four handlers each, three attempts, and tiers of 50 ms and 100 ms.
 func prepare(t *testing.T, change func(*options)) *bench {
 	t.Helper()
 	o := options{initial: 1_000_000, topology: func(s *topology.Settings) {
@@ -181,7 +181,7 @@ func prepare(t *testing.T, change func(*options)) *bench {
 	return b
 }
 
-// complete fills in what belongs to the test's own servers.
+// complete fills in the settings of the test's servers.
 func (b *bench) complete(o *options) {
 	o.Driver = b.Driver
 	if o.driver != nil {
@@ -202,7 +202,7 @@ func (b *bench) complete(o *options) {
 	}
 }
 
-// start is prepare, and run.
+// start calls prepare and run.
 func start(t *testing.T, change func(*options)) *bench {
 	t.Helper()
 	b := prepare(t, change)
@@ -218,13 +218,13 @@ func (b *bench) run() {
 		defer close(over)
 		b.ended <- b.service.Run(ctx)
 	}()
-	b.Cleanup(func() { // before the servers go
+	b.Cleanup(func() { // before the servers are cleaned up
 		abort()
 		<-over
 	})
 }
 
-// stop is the orderly stop.
+// stop shuts the service down gracefully.
 func (b *bench) stop() {
 	b.Helper()
 	b.service.Stop()
@@ -243,17 +243,17 @@ func (b *bench) awaitEnd() {
 	}
 }
 
-// eventually waits until a number of the log reaches at least want.
+// eventually waits until a number from the log reaches at least want.
 func (b *bench) eventually(what string, f func(*log) int, want int) {
 	b.Helper()
 	rabbittest.Eventually(b, what, func() bool { return b.log.read(f) >= want })
 }
 
-// message returns a sound message.
+// message returns a valid message.
 func (b *bench) message(seq int64) *broker.Message {
 	now := b.base.Now()
 	due := b.base.Wall(now)
-	id := envelope.Identity{Run: "run", Seq: seq}.MessageID(b.base.Start()) // the same however often it is made
+	id := envelope.Identity{Run: "run", Seq: seq}.MessageID(b.base.Start()) // deterministic
 	o := envelope.Order{
 		ID: id, Type: envelope.TypeOrderCreated, SchemaVersion: envelope.SchemaVersion, OccurredAt: due, Producer: "producer",
 		CorrelationID: "req", CausationID: "cmd", Aggregate: envelope.Aggregate{Type: "order", ID: "order-1", Version: 1},
@@ -266,7 +266,7 @@ func (b *bench) message(seq int64) *broker.Message {
 	}
 }
 
-// messages returns n sound messages from seq 0.
+// messages returns n valid messages from seq 0.
 func (b *bench) messages(n int64) (all []*broker.Message) {
 	for seq := range n {
 		all = append(all, b.message(seq))
@@ -316,7 +316,7 @@ func (b *bench) take(queue string, n int) (all []broker.Delivery) {
 	return all
 }
 
-// effects returns how many effects each sequence has.
+// effects returns the number of effects per sequence.
 func (b *bench) effects() map[int64]int {
 	b.Helper()
 	found := map[int64]int{}
@@ -342,7 +342,8 @@ func (b *bench) wantEffects(n int64) {
 	}
 }
 
-// wantReady fails unless the queue holds n ready messages; it is asked when nothing consumes any more.
+// wantReady fails unless the queue holds n ready messages. Call it after all consumers have
+// stopped.
 func (b *bench) wantReady(queue string, n int) {
 	b.Helper()
 	got := -1

@@ -21,7 +21,7 @@ func instants(p arrival.Process) []time.Duration {
 	}
 }
 
-// level returns the arrivals at one rate.
+// level returns arrivals at a constant rate.
 func level(t *testing.T, kind string, rate float64, span time.Duration, seed uint64) arrival.Process {
 	t.Helper()
 	return process(t, must(arrival.NewFlat(rate, span)), kind, seed)
@@ -117,7 +117,7 @@ func TestPoissonGapsAreExponential(t *testing.T) {
 			gaps[i], last = (due[i] - last).Seconds(), due[i]
 		}
 		d := kolmogorov(gaps, func(x float64) float64 { return 1 - math.Exp(-rate*x) })
-		if limit := 1.95 / math.Sqrt(n); d > limit { // 1.95: one true sample in a thousand is farther away
+		if limit := 1.95 / math.Sqrt(n); d > limit { // 1.95 is the critical value for p = 0.001
 			t.Errorf("seed %d: gaps are %.4f away from exponential, limit %.4f", seed, d, limit)
 		}
 	}

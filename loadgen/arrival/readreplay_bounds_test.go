@@ -32,7 +32,7 @@ func TestAReplayIsReadWithinItsBounds(t *testing.T) {
 	}
 }
 
-// The chance of this is one in 2^53 an arrival, too rare for a seed.
+// The probability is 2^-53 per arrival, too low to reproduce with a seed.
 func TestADrawOnTheEndDoesNotFallIntoAPauseBehindIt(t *testing.T) {
 	t.Parallel()
 	flat := must.Get(NewFlat(8, time.Second))(t)

@@ -43,8 +43,8 @@ func TestAReplayInASequenceKeepsItsInstants(t *testing.T) {
 		want   []time.Duration
 	}{
 		{"after whole arrivals", 2, []time.Duration{0, 500 * ms, s, 1300 * ms, 1300 * ms, 1300*ms + 1, 1800*ms + 1}},
-		// Two and a half arrivals before it have begun a third; the half is over when the flat
-		// shape has offered another.
+		// The preceding 2.5 arrivals have started a third. Its remaining half ends when the flat
+		// shape has offered another half.
 		{"after half an arrival", 2.5, []time.Duration{0, 400 * ms, 800 * ms, s, 1300 * ms, 1300 * ms, 1550*ms + 1}},
 	} {
 		t.Run(row.name, func(t *testing.T) {
@@ -142,7 +142,7 @@ func TestATimeThatMayMeanTwoThingsIsAskedFor(t *testing.T) {
 	}
 }
 
-// problem is what was found in a line.
+// problem is an error found in a line.
 type problem struct {
 	line int
 	err  error

@@ -10,7 +10,7 @@ import (
 	"spillway/loadgen/arrival"
 )
 
-// must returns the shape of a constructor that is not meant to fail.
+// must returns the shape from a constructor that must not fail.
 func must(shape arrival.Shape, err error) arrival.Shape {
 	if err != nil {
 		panic(err)
@@ -27,7 +27,7 @@ func process(t *testing.T, shape arrival.Shape, kind string, seed uint64) arriva
 	return p
 }
 
-// outside is a shape of another package: r(t) = 300 t^2 for two seconds.
+// outside is a shape defined in another package: r(t) = 300 t^2 for two seconds.
 type outside struct{ total float64 }
 
 func (outside) Rate(t time.Duration) float64     { return 300 * t.Seconds() * t.Seconds() }
@@ -37,7 +37,7 @@ func (outside) Invert(n float64) time.Duration {
 	return time.Duration(math.Cbrt(n/100)*1e9 + 1e-6)
 }
 
-// shapes returns one of each, with the number of arrivals it has on paper.
+// shapes returns one shape of each kind, with its theoretical number of arrivals.
 func shapes() []row {
 	const s = time.Second
 	return []row{
@@ -70,7 +70,7 @@ type row struct {
 	want  int64
 }
 
-// eachShape runs a test on one of each.
+// eachShape runs a test on each kind of shape.
 func eachShape(t *testing.T, test func(*testing.T, row)) {
 	t.Helper()
 	for _, row := range shapes() {
@@ -115,8 +115,7 @@ func TestConstantArrivalsAreDueWhereTheIntegralPassesTheirNumber(t *testing.T) {
 	})
 }
 
-// The integral of what Invert returns is n, but for what arrives within a nanosecond and roundings
-// of n itself.
+// Integral(Invert(n)) is n, apart from the arrivals within one nanosecond and the rounding of n.
 func TestTheInverseUndoesTheIntegral(t *testing.T) {
 	t.Parallel()
 	eachShape(t, func(t *testing.T, row row) {
@@ -147,11 +146,11 @@ func TestTheIntegralUndoesTheInverse(t *testing.T) {
 		for i := range 5000 {
 			at := row.shape.Span() * time.Duration(i) / 5000
 			rate := row.shape.Rate(at)
-			if rate < 1e-3 { // as many arrivals before many instants
+			if rate < 1e-3 { // the integral is flat here, so its inverse is ambiguous
 				continue
 			}
-			// Two nanoseconds, and what the roundings of some 20,000 arrivals make of the time at
-			// this rate.
+			// Two nanoseconds, plus the rounding error of about 20,000 arrivals converted to time
+			// at this rate.
 			tolerance := 2 + 5e-11*1e9/rate
 			if got := row.shape.Invert(row.shape.Integral(at)); math.Abs(float64(got-at)) > tolerance {
 				t.Fatalf("Invert(Integral(%s)) = %s, at a rate of %v/s", at, got, rate)
@@ -171,14 +170,14 @@ func TestTheIntegralIsThatOfTheRate(t *testing.T) {
 				continue
 			}
 			at := time.Duration(i+1) * step
-			if got := row.shape.Integral(at); math.Abs(got-sum) > 1 { // a border may lie within a step, of half a millisecond at most
+			if got := row.shape.Integral(at); math.Abs(got-sum) > 1 { // a boundary may fall within a step, which is at most 0.5 ms
 				t.Fatalf("the rates up to %s add up to %v, the integral is %v", at, sum, got)
 			}
 		}
 	})
 }
 
-// Chi-square over sixty equal bins: the arrivals of a bin against the integral over it.
+// Chi-square test over 60 equal bins, comparing each bin's arrivals with the integral over it.
 func TestPoissonArrivalsFollowTheLocalRate(t *testing.T) {
 	t.Parallel()
 	eachShape(t, func(t *testing.T, row row) {
@@ -213,7 +212,7 @@ func TestPoissonArrivalsFollowTheLocalRate(t *testing.T) {
 	})
 }
 
-// chiSquareLimit returns what one true sample in a thousand exceeds (Wilson and Hilferty's cube root).
+// chiSquareLimit returns the critical value for p = 0.001 (Wilson-Hilferty approximation).
 func chiSquareLimit(freedom float64) float64 {
 	v := 2 / (9 * freedom)
 	return freedom * math.Pow(1-v+3.0902*math.Sqrt(v), 3)
@@ -246,7 +245,7 @@ func TestTheSeedDecidesPoissonInstants(t *testing.T) {
 	}
 }
 
-// An arrival of 1.9 expected ones may come at any time of the whole span.
+// With 1.9 expected arrivals, an arrival may occur anywhere in the span.
 func TestAFractionOfAnArrivalStillCountsForTheTimeOfTheOthers(t *testing.T) {
 	t.Parallel()
 	shape := must(arrival.NewSteps([]float64{1, 1}, 1900*time.Millisecond))
@@ -265,7 +264,7 @@ func TestAFractionOfAnArrivalStillCountsForTheTimeOfTheOthers(t *testing.T) {
 	}
 }
 
-// wobbling is another package's shape whose inverse is worse than it says.
+// wobbling is another package's shape whose inverse is less accurate than it claims.
 type wobbling struct{ outside }
 
 func (wobbling) Span() time.Duration            { return 10 }

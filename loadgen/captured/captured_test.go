@@ -13,7 +13,7 @@ import (
 	"spillway/loadgen/captured"
 )
 
-// Messages as RabbitMQ 4.3 writes them down: the management API, and the plugin rabbitmq_tracing.
+// Messages as recorded by RabbitMQ 4.3's management API and its rabbitmq_tracing plugin.
 const (
 	fromQueue = `{"payload_bytes":11,"redelivered":false,"exchange":"orders","routing_key":"order.created","message_count":2,"properties":` +
 		`{"type":"order.created","app_id":"shop","message_id":"m-1","correlation_id":"c-1","priority":4,"delivery_mode":2,"headers":` +

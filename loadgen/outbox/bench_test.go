@@ -44,7 +44,7 @@ func BenchmarkDirect(b *testing.B) {
 	b.ReportMetric(float64(b.N)/b.Elapsed().Seconds(), "rows/s")
 }
 
-// BenchmarkRelay relays rows that lie in the outbox, until all are confirmed and marked as sent.
+// BenchmarkRelay relays the rows of a filled outbox, until all are confirmed and marked as sent.
 func BenchmarkRelay(b *testing.B) {
 	rabbit, base := rabbittest.New(b, nil), event.NewClock()
 	db := postgrestest.NewSized(b, postgres.Settings{}, outbox.RelayConnections(1, outbox.DefaultLanes))
@@ -70,7 +70,7 @@ func BenchmarkRelay(b *testing.B) {
 	b.ReportMetric(float64(b.N)/b.Elapsed().Seconds(), "rows/s")
 }
 
-// fill writes b.N rows as the writers would leave them, but for the sequence all alike.
+// fill inserts b.N rows as the writers would. They differ only in their sequence.
 func fill(b *testing.B, db *postgres.DB, f *publish.Factory, due time.Duration) {
 	b.Helper()
 	var m broker.Message

@@ -93,7 +93,7 @@ func TestANackedRowIsPublishedAgainUnderTheSameID(t *testing.T) {
 	const n = 60
 	s.write(0, n)
 	cfg := s.relayConfig()
-	cfg.Batch, cfg.Window = 5, 2 // so slow that the queue's limit is seen
+	cfg.Batch, cfg.Window = 5, 2 // slow enough to hit the queue's limit
 	r := s.start(cfg)
 	s.await("the queue refuses", func() bool { return s.tracker.Counts().Nacked > 0 })
 	s.take(n)
@@ -113,7 +113,7 @@ func TestAConnectionCutAgainAndAgainSkipsNothing(t *testing.T) {
 	cfg := s.relayConfig()
 	cfg.Driver = proxy.Driver
 	var first sync.Once
-	cfg.Kill = func(outbox.Point) bool { // before anything is published: what the first cut hits has no answer
+	cfg.Kill = func(outbox.Point) bool { // stall before any publish, so the first cut hits unconfirmed messages
 		first.Do(func() { proxy.Stall(true) })
 		return false
 	}
@@ -149,7 +149,7 @@ func TestAClaimIsLetGoWhenTheBrokerDoesNotRead(t *testing.T) {
 	cfg := s.relayConfig()
 	cfg.Driver, cfg.Hold, cfg.Batch = proxy.Driver, 300*time.Millisecond, n
 	var claimed atomic.Bool
-	cfg.Kill = func(at outbox.Point) bool { // the claim stands, nothing is published: now the broker stops reading
+	cfg.Kill = func(at outbox.Point) bool { // rows are claimed but not published: the broker stops reading here
 		if at == outbox.AfterClaim {
 			proxy.Stall(true)
 			claimed.Store(true)
@@ -200,15 +200,15 @@ func TestMarksAreWrittenAlsoWhenTheClaimsTransactionIsGone(t *testing.T) {
 	s.wantLying(n, n)
 }
 
-// TestAClaimIsKeptWhileTheDatabaseStandsStill has the marks wait for a lock, for longer than they
-// may after a hard stop.
+// TestAClaimIsKeptWhileTheDatabaseStandsStill blocks the marks on a lock for longer than their
+// timeout after a hard stop.
 func TestAClaimIsKeptWhileTheDatabaseStandsStill(t *testing.T) {
 	t.Parallel()
 	s := newStage(t)
 	const n = 40
 	s.write(0, n)
 	still := must.Get(s.db.Pool().Begin(s.context()))(t)
-	defer still.Rollback(context.Background()) // it is over, unless the test has failed
+	defer still.Rollback(context.Background()) // already finished, unless the test failed
 	cfg, stands := s.relayConfig(), false
 	cfg.Lanes, cfg.Batch = 1, n
 	cfg.Kill = func(at outbox.Point) bool { // one lane, one goroutine
@@ -249,7 +249,7 @@ func TestWhatIsConfirmedIsMarkedAlsoAfterAHardStop(t *testing.T) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	cfg := s.relayConfig()
-	cfg.Kill = func(at outbox.Point) bool { // the first answers are in, and nothing is marked
+	cfg.Kill = func(at outbox.Point) bool { // the first confirms have arrived, and nothing is marked
 		if at == outbox.AfterConfirm {
 			cancel()
 		}
@@ -266,7 +266,7 @@ func TestWhatIsConfirmedIsMarkedAlsoAfterAHardStop(t *testing.T) {
 	}
 }
 
-// take consumes and acks what comes to the work queue, until each of n messages has come.
+// take consumes and acks from the work queue until each of n messages has arrived.
 func (s *stage) take(n int) {
 	s.Helper()
 	consumer, err := s.broker.Driver.OpenConsumer(s.context(), "test", broker.ConsumerOptions{

@@ -41,7 +41,7 @@ func (s *stage) gap() (orders, events map[int64]bool) {
 	return orders, events
 }
 
-// dieForEveryTenth is a process that dies between the two writes of every tenth order.
+// dieForEveryTenth simulates a crash between the two writes of every tenth order.
 func dieForEveryTenth(seq int64) bool { return seq%10 == 0 }
 
 func TestADualWriteLosesWhatDiesBetweenItsSteps(t *testing.T) {
@@ -76,7 +76,7 @@ func TestADualWriteLosesWhatDiesBetweenItsSteps(t *testing.T) {
 	}
 }
 
-// wantAnnounced fails unless each of n arrivals was announced once, and the rest but those shed has
+// wantAnnounced fails unless each of n arrivals was reported once, and each that was not shed has
 // one final outcome.
 func (s *stage) wantAnnounced(n, shed int64) {
 	s.Helper()

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// NewRelay returns a relay that nobody replaces when it dies, and what stops it. It loses no claim
-// to a database that is merely slow.
+// NewRelay returns a relay that is not restarted when it dies, and a function that stops it. It
+// does not lose a claim just because the database is slow.
 func NewRelay(cfg RelayConfig) (*Relay, func()) {
 	stopped, stop := context.WithCancel(context.Background())
 	r := newRelay(stopped, cfg)
@@ -14,5 +14,5 @@ func NewRelay(cfg RelayConfig) (*Relay, func()) {
 	return r, stop
 }
 
-// MarkWithin bounds the writing of outcomes after a hard stop.
+// MarkWithin sets the timeout for writing outcomes after a hard stop.
 func (r *Relay) MarkWithin(d time.Duration) { r.markTimeout = d }

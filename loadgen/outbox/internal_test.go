@@ -9,7 +9,7 @@ import (
 
 var noon = time.Unix(1_800_000_000, 0)
 
-// due returns rows that fell due so long before noon.
+// due returns rows that were due the given durations before noon.
 func due(ages ...time.Duration) (rows []row) {
 	for _, a := range ages {
 		rows = append(rows, row{due: noon.Add(-a)})
@@ -21,10 +21,10 @@ func TestTheFloor(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		name  string
-		begin time.Duration // the scan start before, before noon
+		begin time.Duration // initial scan start, as a time before noon
 		sweep bool
 		rows  []row
-		want  time.Duration // the scan start after, before noon
+		want  time.Duration // resulting scan start, as a time before noon
 	}{
 		{"rises to the oldest row taken", time.Hour, false, due(time.Minute, 2*time.Minute, time.Second), 2 * time.Minute},
 		{"stays behind the present by the slack when young rows are taken", time.Hour, false, due(time.Millisecond), scanSlack},
@@ -78,8 +78,8 @@ func TestOneSweepAtATime(t *testing.T) {
 	}
 }
 
-// TestOnlyTheFirstConfirmOfARowIsItsAcceptance plays a lost claim: a second relay publishes the row
-// and marks it before the first one has its answer.
+// TestOnlyTheFirstConfirmOfARowIsItsAcceptance simulates a lost claim: a second relay publishes and
+// marks the row before the first one receives its confirm.
 func TestOnlyTheFirstConfirmOfARowIsItsAcceptance(t *testing.T) {
 	t.Parallel()
 	b, row := NewRelayTracker(), id{1}

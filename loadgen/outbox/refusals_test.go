@@ -53,7 +53,7 @@ select gen_random_uuid(), m, 'stock.refused',
 	s.wantRefusal(queue)
 }
 
-// wantRefusal looks at one event.
+// wantRefusal checks one event.
 func (s *stage) wantRefusal(queue string) {
 	s.Helper()
 	consumer := must.Get(s.broker.Driver.OpenConsumer(s.context(), "test", broker.ConsumerOptions{Queue: queue, Tag: "t", Prefetch: 1}))(s)

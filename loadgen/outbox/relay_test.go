@@ -40,7 +40,7 @@ func TestARelayThatDiesAtAnyPointSkipsNothing(t *testing.T) {
 		t.Run(name(at), func(t *testing.T) {
 			t.Parallel()
 			s := newStage(t)
-			const n, deaths = 500, 8 // more rows than are marked before the last death
+			const n, deaths = 500, 8 // more rows than are marked before the last crash
 			s.write(0, n)
 			for i := range int64(deaths) {
 				cfg := s.relayConfig()

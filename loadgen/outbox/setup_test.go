@@ -22,7 +22,7 @@ import (
 
 const run = "test-run"
 
-// patience bounds every wait of a test.
+// patience is the timeout of every wait.
 const patience = rabbittest.Timeout
 
 // stage is one test's broker and database, with what it observed.
@@ -36,13 +36,13 @@ type stage struct {
 	seen    *seen
 }
 
-// newStage makes a virtual host with the topology and a schema with the tables.
+// newStage creates a virtual host with the topology and a schema with the tables.
 func newStage(t *testing.T) *stage {
 	t.Helper()
 	return newStageOn(t, nil)
 }
 
-// newStageOn is newStage with a topology of the test's own.
+// newStageOn is newStage with a custom topology.
 func newStageOn(t *testing.T, change func(*topology.Settings)) *stage {
 	t.Helper()
 	b := rabbittest.New(t, change)
@@ -51,7 +51,7 @@ func newStageOn(t *testing.T, change func(*topology.Settings)) *stage {
 	return s
 }
 
-// newTables makes a schema with the tables, for what needs no broker.
+// newTables creates a schema with the tables, for tests that need no broker.
 func newTables(t *testing.T) *stage {
 	t.Helper()
 	s := &stage{
@@ -64,7 +64,7 @@ func newTables(t *testing.T) *stage {
 	return s
 }
 
-// relayConfig is a relay on the orders' outbox, which nothing wakes.
+// relayConfig configures a relay on the orders' outbox, without wake-ups.
 func (s *stage) relayConfig() outbox.RelayConfig {
 	return outbox.RelayConfig{
 		Name: "relay", Driver: s.broker.Driver, Pool: s.db.Pool(), Source: outbox.Orders(s.broker.Plan.Orders, run), RelayTracker: s.tracker,
@@ -118,13 +118,13 @@ func (s *stage) start(cfg outbox.RelayConfig) *relaying {
 	return r
 }
 
-// end waits until the relay ended by itself, or ends it.
+// end waits for the relay to exit, or stops it.
 func (r *relaying) end(s *stage) error {
 	s.Helper()
 	return s.endOf(r.done)
 }
 
-// endOf waits for what Run returns.
+// endOf waits for the result of Run.
 func (s *stage) endOf(run <-chan error) error {
 	s.Helper()
 	select {
@@ -136,7 +136,7 @@ func (s *stage) endOf(run <-chan error) error {
 	}
 }
 
-// stop ends the relay in an orderly way.
+// stop shuts the relay down gracefully.
 func (r *relaying) stop(s *stage) {
 	s.Helper()
 	r.stopRelay()
@@ -150,10 +150,10 @@ func (s *stage) await(what string, condition func() bool) {
 	rabbittest.Eventually(s, what, condition)
 }
 
-// unsent returns how many rows are not marked.
+// unsent returns the number of unmarked rows.
 func (s *stage) unsent() int64 { return s.rows("sent_at is null") }
 
-// rows counts those that a condition holds for.
+// rows counts the rows that match a condition.
 func (s *stage) rows(where string) (n int64) {
 	s.Helper()
 	must.Do(s, s.db.Pool().QueryRow(s.context(), `select count(*) from outbox where `+where).Scan(&n))
@@ -168,7 +168,8 @@ func (s *stage) relayUntilSent() {
 	r.stop(s)
 }
 
-// lying returns how often each sequence lies in the work queue, and fails for one of another run.
+// lying returns the number of copies of each sequence in the work queue. It fails on a message of
+// another run.
 func (s *stage) lying() map[int64]int {
 	s.Helper()
 	found := map[int64]int{}
@@ -204,7 +205,7 @@ func (s *stage) exec(query string, args ...any) {
 	}
 }
 
-// seen keeps what was announced.
+// seen records the reported events.
 type seen struct {
 	event.NopLinks
 
@@ -215,11 +216,11 @@ type seen struct {
 	again    map[int64]int
 	outcomes map[int64][]broker.Outcome
 	finals   map[int64]int
-	accepted map[int64]int // confirms that are not marked as those of a replay
+	accepted map[int64]int // confirms that are not marked as replays
 	written  map[int64]int
 	refused  map[int64]error // by the database
 	lags     []time.Duration
-	repeated int // confirms told as duplicates
+	repeated int // confirms reported as duplicates
 	warmups  int
 }
 
@@ -277,7 +278,7 @@ func (s *seen) relayed(e outbox.Relayed) {
 	})
 }
 
-// countdown lets a relay die the n-th time it comes to a point.
+// countdown kills a relay the n-th time it reaches a point.
 func countdown(at outbox.Point, n int64) func(outbox.Point) bool {
 	var left atomic.Int64
 	left.Store(n)

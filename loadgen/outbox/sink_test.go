@@ -19,7 +19,7 @@ func (s *stage) sinkConfig() outbox.Config {
 	return cfg
 }
 
-// offer hands n arrivals to a sink and runs it to its end.
+// offer passes n arrivals to a sink and runs it to completion.
 func (s *stage) offer(to loadgen.Sink, n int64) {
 	s.Helper()
 	go func() {
@@ -118,7 +118,7 @@ func TestAHardStopShedsWhatIsNotWrittenAndLeavesTheRestInTheTable(t *testing.T) 
 		t.Errorf("the sink ended with %v", err)
 	}
 	release()
-	// A writer that was stopped inside its statement cannot know what became of it.
+	// A writer that is stopped during its statement cannot know the outcome.
 	if got := int64(s.seen.sheds()) + k.Unresolved(); got != 50 || k.Unresolved() > int64(cfg.Writer.Writers) {
 		t.Errorf("%d shed and %d unresolved, want 50 together", s.seen.sheds(), k.Unresolved())
 	}

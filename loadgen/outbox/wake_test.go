@@ -27,16 +27,16 @@ func (s *stage) wakes() *outbox.Notifier {
 	return n
 }
 
-// neverPoll is an interval that no test lives to see.
+// neverPoll is a poll interval longer than any test.
 const neverPoll = time.Hour
 
-// startResting starts a relay that only wake-ups make look, and waits until it has found nothing.
-// It has one lane: another that began later would find a row without them.
+// startResting starts a relay that polls only on wake-ups, and waits for its first empty poll. It
+// has one lane, because another that started later would find a row without a wake-up.
 func (s *stage) startResting(n *outbox.Notifier) *relaying {
 	s.Helper()
 	cfg := s.relayConfig()
 	cfg.Lanes, cfg.Poll, cfg.Wake = 1, neverPoll, n.Wake()
-	watch, err := s.db.Pool().Acquire(s.context()) // before the lane: what runs on its connection would be seen in place of its last statement
+	watch, err := s.db.Pool().Acquire(s.context()) // before the lane starts: a query on its connection would hide its last statement
 	must.Do(s, err)
 	defer watch.Release()
 	r := s.start(cfg)
@@ -68,7 +68,7 @@ func TestPollingFindsARowWhoseWakeUpWasLost(t *testing.T) {
 	s := newStage(t)
 	n := s.wakes()
 	cfg := s.relayConfig()
-	cfg.Wake = n.Wake() // and nobody hints
+	cfg.Wake = n.Wake() // without a hint
 	r := s.start(cfg)
 	s.write(0, 20)
 	s.await("every row is sent", func() bool { return s.unsent() == 0 })

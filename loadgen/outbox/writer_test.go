@@ -24,7 +24,7 @@ type writing struct {
 	done chan error
 }
 
-// startWriter offers n orders, due now, to a writer that nobody finishes.
+// startWriter offers n orders, due now, to a writer, and leaves it running.
 func (s *stage) startWriter(cfg outbox.WriterConfig, n int64) *writing {
 	w := &writing{outbox.NewWriter(cfg), make(chan error, 1)}
 	go func() { w.done <- w.Run(s.context()) }()
@@ -34,7 +34,7 @@ func (s *stage) startWriter(cfg outbox.WriterConfig, n int64) *writing {
 	return w
 }
 
-// end says that no more come, and waits for the writer's end.
+// end signals the end of the input, and waits for the writer to exit.
 func (w *writing) end(s *stage) {
 	s.Helper()
 	w.Finish()
@@ -50,7 +50,7 @@ func (s *stage) count(query string, args ...any) (n int64) {
 	return n
 }
 
-// lockOrders keeps every writer from writing until the release, which may be called twice.
+// lockOrders blocks all writers until the release, which may be called twice.
 func (s *stage) lockOrders() (release func()) {
 	s.Helper()
 	tx := must.Get(s.db.Pool().Begin(s.context()))(s)
@@ -60,7 +60,7 @@ func (s *stage) lockOrders() (release func()) {
 	return release
 }
 
-// blocked returns how many backends of the test wait for a lock.
+// blocked returns the number of the test's backends that wait for a lock.
 func (s *stage) blocked() int64 {
 	s.Helper()
 	return s.count(`select count(*) from pg_stat_activity where starts_with(application_name, $1) and wait_event_type = 'Lock'`,
@@ -72,7 +72,7 @@ func TestOrderAndEventAreWrittenTogetherAndOnce(t *testing.T) {
 	s := newTables(t)
 	const n = 300
 	s.write(0, n)
-	s.write(0, n) // the same orders again, as after a COMMIT whose answer was lost
+	s.write(0, n) // the same orders again, as after a COMMIT whose response was lost
 	if got := s.count(`select count(*) from orders o join outbox e using (id, seq, instance) where o.placed_at = e.scheduled_at and sku like 'SKU-%' and count between 1 and 3`); got != n {
 		t.Errorf("%d orders with their events, want %d", got, n)
 	}
@@ -100,8 +100,8 @@ func TestOrdersThatWaitShareATransaction(t *testing.T) {
 	s.await("a writer waits for the table, and every order was admitted", func() bool { return s.blocked() > 0 && admitted.Load() == n })
 	release()
 	w.end(s)
-	// Two wait for the table at most, and one for a writer. The next takes all that came after them
-	// but the last order, which may be on its way.
+	// At most two wait for the table, and one for a writer. The next takes all later orders except
+	// the last, which may still be in transit.
 	if got := s.count(`select count(distinct xmin::text) from orders`); got > 5 {
 		t.Errorf("%d transactions for %d orders, want at most 5", got, n)
 	}
@@ -208,8 +208,8 @@ func TestADatabaseThatTakesNoOrderAtAllSaysWhyOfEach(t *testing.T) {
 	}
 }
 
-// TestTheRelayedMessageIsTheOneOfADirectPublish compares what comes out of the queue with what the
-// factory makes, for good messages and for each kind of spoilt one.
+// TestTheRelayedMessageIsTheOneOfADirectPublish compares the queued message with the factory's, for
+// valid messages and for each kind of invalid one.
 func TestTheRelayedMessageIsTheOneOfADirectPublish(t *testing.T) {
 	t.Parallel()
 	s := newStage(t)
@@ -217,7 +217,7 @@ func TestTheRelayedMessageIsTheOneOfADirectPublish(t *testing.T) {
 		s.factory.Bad = append(s.factory.Bad, publish.Bad{Kind: kind, Share: 0.2})
 	}
 	const n = 100
-	var at atomic.Int64 // the same due instant for all, so that the test can make the message again
+	var at atomic.Int64 // the same due time for all, so that the test can rebuild the message
 	at.Store(int64(s.base.Now()))
 	w := outbox.NewWriter(s.writerConfig())
 	for seq := range int64(n) {
@@ -264,8 +264,8 @@ func (s *seen) sheds() int {
 	return len(s.shed)
 }
 
-// BenchmarkWriter writes orders with their events as fast as 16 writers can, each order in a
-// transaction of its own.
+// BenchmarkWriter writes orders with their events as fast as 16 writers can, one transaction per
+// order.
 func BenchmarkWriter(b *testing.B) {
 	const writers = 16
 	db := postgrestest.NewSized(b, postgres.Settings{}, writers)

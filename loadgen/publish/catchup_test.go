@@ -26,8 +26,8 @@ func TestArrivalsOnTimePassAtOnce(t *testing.T) {
 	})
 }
 
-// TestAfterAPauseTheRateStaysUnderTheBound makes up for a pause of 2 s at 1000/s: without the bound
-// the 2000 would go out in one burst, and would measure the pause.
+// TestAfterAPauseTheRateStaysUnderTheBound catches up after a pause of 2 s at 1000 msg/s. Without
+// the limit, the 2000 messages would be sent in one burst, and would measure the pause.
 func TestAfterAPauseTheRateStaysUnderTheBound(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -43,14 +43,14 @@ func TestAfterAPauseTheRateStaysUnderTheBound(t *testing.T) {
 				t.Fatal("refused")
 			}
 			sent++
-			if allowed := int(time.Since(resumed).Seconds()*rate*CatchUpBound) + 11; sent > allowed { // a burst of 10 ms and the first
+			if allowed := int(time.Since(resumed).Seconds()*rate*CatchUpBound) + 11; sent > allowed { // a burst of 10 ms, plus the first message
 				t.Fatalf("%d sent within %v of the pause's end, want at most %d", sent, time.Since(resumed), allowed)
 			}
 			if time.Since(due) < LateAfter {
 				break
 			}
 		}
-		// 2000 late and 240 a second more than the rate: about 8.3 s.
+		// Catching up on 2000 messages at 240 msg/s above the rate takes about 8.3 s.
 		if took := time.Since(resumed); took < 8*time.Second || took > 8500*time.Millisecond {
 			t.Errorf("caught up after %v, want a little over 8s", took)
 		}

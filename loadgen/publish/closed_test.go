@@ -12,7 +12,7 @@ import (
 	"spillway/loadgen/random"
 )
 
-// sheet keeps when messages were announced and sent.
+// sheet records when messages were offered and sent.
 type sheet struct {
 	*slotBook
 	base     *event.Clock
@@ -31,8 +31,8 @@ func (s *sheet) Sent(e event.Sent) {
 	s.change(func() { s.started[e.Seq] = e.At })
 }
 
-// closed fills windows of 10 for 10 s, of which 2 s are warm-up, from 0.5 s on. Each publish is
-// confirmed after a latency, 0 is never: a window of w carries w/latency messages a second.
+// closed fills windows of 10 for 10 s from 0.5 s on. The first 2 s are warm-up. Each publish is
+// confirmed after latency, or never if that is 0, so a window of w carries w/latency msg/s.
 func closed(publishers int, latency time.Duration, change func(*publish.ClosedConfig)) (*publish.Closed, *sheet) {
 	base := event.NewClock()
 	s := &sheet{newBook(), base, map[int64]event.Arrival{}, map[int64]time.Duration{}, map[int64]time.Duration{}}
@@ -123,8 +123,8 @@ func TestStopEndsAClosedLoadAndWhatWasSentIsAwaited(t *testing.T) {
 	})
 }
 
-// TestInstancesOfAClosedLoadNeverTakeTheSameSequence lets two offer 10,000 messages each, which is
-// more than two pages of the ledger.
+// TestInstancesOfAClosedLoadNeverTakeTheSameSequence has two instances offer 10,000 messages each,
+// which is more than two ledger pages.
 func TestInstancesOfAClosedLoadNeverTakeTheSameSequence(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

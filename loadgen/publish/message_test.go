@@ -21,7 +21,7 @@ var base = event.ClockAt(time.Date(2026, 1, 2, 3, 4, 5, 678901234, time.UTC))
 func factory() *publish.Factory {
 	keys, err := random.UniformKeys(3)
 	if err != nil {
-		panic(err) // three keys are a good number
+		panic(err) // three keys are enough
 	}
 	return &publish.Factory{
 		Keys: keys,
@@ -171,8 +171,7 @@ func TestSharesOfBadMessagesAreKept(t *testing.T) {
 	}
 }
 
-// TestABadMessageLeavesTheGoodOnesAlone: the draws of SKU and count must not move when bad messages
-// are mixed in.
+// The SKU and count draws must not change when invalid messages are mixed in.
 func TestAShareOfBadMessagesDoesNotChangeTheGoodOnes(t *testing.T) {
 	t.Parallel()
 	mixed := factory()
@@ -184,7 +183,7 @@ func TestAShareOfBadMessagesDoesNotChangeTheGoodOnes(t *testing.T) {
 	}
 }
 
-// TestTheScratchIsUsedAgain: a publisher makes millions of bodies in one buffer.
+// A publisher builds millions of bodies, so it must reuse one buffer.
 func TestTheScratchIsUsedAgain(t *testing.T) {
 	t.Parallel()
 	f := factory()
@@ -216,8 +215,8 @@ func TestTheHeadOfAMessageIsAllButItsBody(t *testing.T) {
 	}
 }
 
-// events makes the first n messages of a factory and reads their bodies; what cannot be read has
-// the fields of before its schema was judged.
+// events builds a factory's first n messages and decodes their bodies. An invalid body keeps the
+// fields decoded before its schema was checked.
 func events(t *testing.T, f *publish.Factory, n int64) []envelope.Order {
 	t.Helper()
 	all := make([]envelope.Order, n)
@@ -284,7 +283,7 @@ func TestSchemasHaveTheirShares(t *testing.T) {
 	}
 }
 
-// BenchmarkMake makes 600-byte messages.
+// BenchmarkMake builds 600-byte messages.
 func BenchmarkMake(b *testing.B) {
 	f := factory()
 	var m broker.Message

@@ -29,12 +29,12 @@ func TestEveryArrivalEndsWithOneOutcome(t *testing.T) {
 	}
 }
 
-// TestNackedMessagesAreRepublishedUntilThereIsRoom fills a queue that refuses beyond its length,
-// and then makes room.
+// TestNackedMessagesAreRepublishedUntilThereIsRoom fills a queue that rejects publishes beyond its
+// maximum length, and then drains it.
 func TestNackedMessagesAreRepublishedUntilThereIsRoom(t *testing.T) {
 	t.Parallel()
 	x := start(t, rabbittest.New(t, func(s *topology.Settings) { s.MaxLength = 20 }), nil)
-	const n = 300 // three windows: the queue takes more than its limit of those that come together
+	const n = 300 // three windows: the queue overshoots its limit when messages arrive together
 	x.offer(0, n)
 	x.Finish()
 	rabbittest.Eventually(t, "messages are refused, and refused again", func() bool {
@@ -82,8 +82,8 @@ func (x *bench) drainWhileRunning() map[int64]int {
 	}
 }
 
-// keepOffering offers at a steady pace until the test has seen enough, and returns the first
-// sequence that is left.
+// keepOffering offers at a steady rate until the test has seen enough, and returns the next unused
+// sequence.
 func (x *bench) keepOffering(next int64, enough <-chan struct{}) int64 {
 	ticker := time.Tick(time.Millisecond)
 	for {
@@ -108,8 +108,8 @@ func TestAConnectionThatTheBrokerClosesLosesNothing(t *testing.T) {
 	x.wantAll(100)
 }
 
-// TestConnectionsCutUnderLoadLoseNothing cuts the first while publishes have no answer, and the
-// others at any moment.
+// TestConnectionsCutUnderLoadLoseNothing cuts the first connection while publishes are in flight,
+// and the others at any moment.
 func TestConnectionsCutUnderLoadLoseNothing(t *testing.T) {
 	t.Parallel()
 	b := rabbittest.New(t, nil)
@@ -146,8 +146,8 @@ func TestAReturnedMessageIsFinalAndNeverCountsAsConfirmed(t *testing.T) {
 	}
 }
 
-// TestAHardStopIsBoundedWhileTheSocketIsBlocked fills the socket of a broker that reads no more:
-// the write hangs, and the library looks at no context there.
+// TestAHardStopIsBoundedWhileTheSocketIsBlocked fills the socket of a broker that has stopped
+// reading. The write blocks, and the library ignores the context there.
 func TestAHardStopIsBoundedWhileTheSocketIsBlocked(t *testing.T) {
 	t.Parallel()
 	b := rabbittest.New(t, nil)
@@ -157,7 +157,7 @@ func TestAHardStopIsBoundedWhileTheSocketIsBlocked(t *testing.T) {
 	x.offer(0, 1)
 	rabbittest.Eventually(t, "the publisher is connected", func() bool { return x.slotBook.count(broker.Confirmed) == 1 })
 	proxy.Stall(true)
-	const n = 400 // 100 MB, more than any socket holds
+	const n = 400 // 100 MB, more than any socket buffer
 	x.offer(1, n)
 	sent := 0
 	rabbittest.Eventually(t, "the publisher is stuck in a write", func() bool {

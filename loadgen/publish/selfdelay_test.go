@@ -10,7 +10,7 @@ import (
 	"spillway/loadgen/publish"
 )
 
-// busy is an observer that takes its time with every publish, and so stands for a publisher's own work.
+// busy is an observer that delays every publish, to simulate a publisher's own overhead.
 type busy struct {
 	event.NopLoad
 	work time.Duration
@@ -18,24 +18,23 @@ type busy struct {
 
 func (b busy) Sent(event.Sent) { time.Sleep(b.work) }
 
-// TestWhatAPublisherIsLateByItselfIsToldFromWhatItWaitsFor offers 20,000 messages a second for a
-// tenth of one.
+// TestWhatAPublisherIsLateByItselfIsToldFromWhatItWaitsFor offers 20,000 msg/s for 100 ms.
 func TestWhatAPublisherIsLateByItselfIsToldFromWhatItWaitsFor(t *testing.T) {
 	t.Parallel()
 	const n, interval = 2000, 50 * time.Microsecond
 	for name, tt := range map[string]struct {
-		work, hold, answers time.Duration // for each publish; by the connection, once; by the broker
+		work, hold, answers time.Duration // delays: per publish; in the connection, once; in the broker
 		window              int
 		policy              string
 		slow                int64
 	}{
 		"it can follow":                       {work: 45 * time.Microsecond, window: n, policy: publish.Burst},
-		"it has more to do than time":         {work: 80 * time.Microsecond, window: n, policy: publish.Burst, slow: 333}, // 30 µs later each
+		"it has more to do than time":         {work: 80 * time.Microsecond, window: n, policy: publish.Burst, slow: 333}, // each 30 µs later than the last
 		"the broker answers late":             {answers: 80 * time.Microsecond, window: 1, policy: publish.Burst},
 		"the connection takes nothing":        {hold: time.Second, window: n, policy: publish.Burst},
 		"the same, and it catches up slowly":  {hold: time.Second, window: n, policy: publish.Bounded},
 		"the same, and what is late is shed":  {hold: time.Second, window: n, policy: publish.Shed},
-		"it sheds, with more to do than time": {work: 80 * time.Microsecond, window: n, policy: publish.Shed, slow: 625}, // from 10 ms on 3 of 8
+		"it sheds, with more to do than time": {work: 80 * time.Microsecond, window: n, policy: publish.Shed, slow: 625}, // 3 of every 8, from 10 ms on
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -15,7 +15,7 @@ import (
 	"spillway/loadgen/random"
 )
 
-// slotBook keeps what the publisher announced, by sequence.
+// slotBook records the publisher's events, by sequence.
 type slotBook struct {
 	event.NopLinks
 
@@ -26,7 +26,7 @@ type slotBook struct {
 	outcomes    map[int64][]broker.Outcome
 	finals      map[int64]int
 	again       int // sends that are marked as republished
-	early       int // answers that came before their send was announced
+	early       int // results that were reported before their send
 	reconnected int
 	flow        []string
 }
@@ -74,7 +74,7 @@ func (b *slotBook) change(f func()) {
 	f()
 }
 
-// count returns how many answers of a kind were seen.
+// count returns the number of results of a kind.
 func (b *slotBook) count(o broker.Outcome) (n int) {
 	b.change(func() {
 		for _, all := range b.outcomes {
@@ -93,8 +93,8 @@ func (b *slotBook) read(f func(*slotBook) int) (n int) {
 	return n
 }
 
-// balance fails unless each of n arrivals was shed without ever being sent, or sent, with one
-// answer for each send; and, after an orderly end, with a final one as the last.
+// balance fails unless each of n arrivals was either shed and never sent, or sent with one result
+// per send. After a graceful stop, the last result must be final.
 func (b *slotBook) balance(t *testing.T, n int, orderly bool) {
 	t.Helper()
 	b.mu.Lock()
@@ -129,7 +129,7 @@ func (b *slotBook) balance(t *testing.T, n int, orderly bool) {
 
 func isFinal(o broker.Outcome) bool { return o == broker.Confirmed || o == broker.Returned }
 
-// bench is one publisher before a broker of its own.
+// bench is one publisher with its own broker.
 type bench struct {
 	*rabbittest.Broker
 	*publish.Publisher
@@ -163,14 +163,14 @@ func start(t *testing.T, b *rabbittest.Broker, change func(*publish.Config)) *be
 	return x
 }
 
-// offer hands in messages [from, until), due now.
+// offer submits messages [from, until), due now.
 func (x *bench) offer(from, until int64) {
 	for seq := from; seq < until; seq++ {
 		x.Offer(publish.Arrival{Seq: seq, Scheduled: x.base.Now()})
 	}
 }
 
-// finish waits for the orderly end.
+// finish waits for the graceful stop.
 func (x *bench) finish() {
 	x.t.Helper()
 	x.Finish()
@@ -189,7 +189,7 @@ func (x *bench) await() {
 	}
 }
 
-// copies counts the copies of each message that lie in the work queue.
+// copies counts the copies of each message in the work queue.
 func (x *bench) copies() map[int64]int {
 	x.t.Helper()
 	copies := map[int64]int{}
@@ -200,7 +200,7 @@ func (x *bench) copies() map[int64]int {
 	return copies
 }
 
-// checkID fails unless an id is the one of its sequence.
+// checkID fails unless an id matches its sequence.
 func (x *bench) checkID(seq int64, id string) {
 	x.t.Helper()
 	if _, got, err := envelope.ParseMessageID(id); err != nil || got != seq {
@@ -218,8 +218,8 @@ func (x *bench) leaveUnanswered(p *rabbittest.Proxy) {
 	rabbittest.Eventually(x.t, "the others are sent", func() bool { return x.slotBook.read(func(b *slotBook) int { return len(b.sent) }) == 100 })
 }
 
-// wantAll ends a publisher whose connection was broken, and fails unless each of n messages is
-// confirmed and in the queue, some of them after an unanswered publish.
+// wantAll stops a publisher whose connection was broken. It fails unless each of n messages is
+// confirmed and queued, some of them after a publish with an unknown outcome.
 func (x *bench) wantAll(n int) {
 	x.t.Helper()
 	x.finish()

@@ -16,9 +16,9 @@ import (
 	"spillway/loadgen/random"
 )
 
-// puppet is a driver whose every answer a test gives by hand, on a bubble's clock: what a real
-// broker does only at moments that nobody can choose. It holds messages until the publisher says
-// that no more follow, as the real one may, and longer than that one ever does.
+// puppet is a fake driver whose publishes the test settles by hand, on the synctest clock, to
+// reproduce timings that cannot be forced on a real broker. It buffers messages until the publisher
+// signals that no more follow. The real driver may do so too, but never for as long.
 type puppet struct {
 	mu      sync.Mutex
 	settled func([]broker.Settlement)
@@ -29,7 +29,7 @@ type puppet struct {
 	done    chan struct{}
 	once    sync.Once
 	hold    time.Duration // how long the first publish blocks
-	answers time.Duration // after which every publish is confirmed; 0 leaves that to the test
+	answers time.Duration // confirm latency of every publish; 0 leaves confirms to the test
 }
 
 type written struct {
@@ -96,7 +96,7 @@ func (p *puppet) answer(i int, o broker.Outcome) {
 	p.settled([]broker.Settlement{{Token: token, Outcome: o, At: time.Now()}})
 }
 
-// puppeteer runs a publisher on a puppet, unless a change gives it another driver.
+// puppeteer runs a publisher on a puppet, unless a change sets another driver.
 func puppeteer(t *testing.T, window int, changes ...func(*publish.Config)) (*puppet, *publish.Publisher, *slotBook, *event.Clock, <-chan error) {
 	t.Helper()
 	d, b, now := &puppet{done: make(chan struct{})}, newBook(), event.NewClock()
@@ -308,7 +308,7 @@ func TestTheHardStopShedsWhatWaits(t *testing.T) {
 	})
 }
 
-// TestArrivalsBeyondTheBacklogAreShedAtOnce offers to a publisher that nobody runs.
+// TestArrivalsBeyondTheBacklogAreShedAtOnce offers to a publisher that is not running.
 func TestArrivalsBeyondTheBacklogAreShedAtOnce(t *testing.T) {
 	t.Parallel()
 	b := &counter{}
@@ -322,7 +322,7 @@ func TestArrivalsBeyondTheBacklogAreShedAtOnce(t *testing.T) {
 	}
 }
 
-// counter counts arrivals; one goroutine tells it.
+// counter counts arrivals. It is not safe for concurrent use.
 type counter struct {
 	event.NopLoad
 	arrived, shed int

@@ -8,7 +8,7 @@ import (
 	"spillway/loadgen/random"
 )
 
-// drawn is how many draws a distribution is judged by.
+// drawn is the sample size for testing a distribution.
 const drawn = 100_000
 
 func size(s random.Size, err error) random.Size {
@@ -27,8 +27,8 @@ func keys(k random.Keys, err error) random.Keys {
 
 func hot(share float64, k random.Keys) random.Keys { return keys(k.WithHot(share)) }
 
-// checkChiSquare holds counts against odds, for samples of which one in a thousand may fail when
-// they are true. Cells that expect less than ten are taken together.
+// checkChiSquare tests counts against probabilities at p = 0.001. Cells with an expected count
+// below ten are merged.
 func checkChiSquare(t *testing.T, counts []int, odds func(i int) float64) {
 	t.Helper()
 	total := 0
@@ -73,7 +73,7 @@ func TestADrawDependsOnSeedAndSequenceOnly(t *testing.T) {
 	}
 }
 
-// A change here makes every stored seed mean another run.
+// A change here would make every stored seed produce a different run.
 func TestDrawsStayWhatTheyWere(t *testing.T) {
 	t.Parallel()
 	s, k := size(random.UniformSize(0, 1_000_000)), keys(random.UniformKeys(1_000_000))
@@ -86,8 +86,8 @@ func TestDrawsStayWhatTheyWere(t *testing.T) {
 	}
 }
 
-// Draws that follow each other, those of neighbouring seeds, and size and key of one message know
-// nothing of each other: pairs of them fill a 16 x 16 table evenly.
+// Consecutive draws, draws of neighbouring seeds, and the size and key of one message are
+// independent: their pairs fill a 16 x 16 table evenly.
 func TestDrawsAreIndependent(t *testing.T) {
 	t.Parallel()
 	s, k := size(random.UniformSize(0, 15)), keys(random.UniformKeys(16))

@@ -86,7 +86,8 @@ func TestLognormalSizesBeyondABoundAreTheBound(t *testing.T) {
 	if least, most := slices.Min(all), slices.Max(all); least != 500 || most != 4000 {
 		t.Errorf("sizes from %d to %d, want 500 to 4000", least, most)
 	}
-	// ln 2 = 0.6931 is 0.6931 standard deviations: 24.4 % lie below. ln 4 is 1.3863: 8.28 % above.
+	// ln 2 = 0.6931 is 0.6931 standard deviations: 24.4 % are below. ln 4 is 1.3863: 8.28 % are
+	// above.
 	if got := at(500); math.Abs(got-0.2441) > 0.004 {
 		t.Errorf("%.4f of the sizes are the least, want 0.2441", got)
 	}
@@ -103,7 +104,7 @@ func TestWeightedSizesComeInProportion(t *testing.T) {
 	t.Parallel()
 	list := []random.Weight{{512, 90}, {65_536, 0.5}, {4096, 9.5}}
 	s := size(random.WeightedSize(list))
-	list[0].Bytes = 7 // a copy was taken
+	list[0].Bytes = 7 // the input was copied
 	index := map[int]int{512: 0, 65_536: 1, 4096: 2}
 	counts := make([]int, 4)
 	for _, bytes := range sizes(s, 2) {

@@ -17,16 +17,16 @@ import (
 	"k8s.io/client-go/util/keyutil"
 )
 
-// cluster is Kubernetes without a node.
+// cluster is a Kubernetes control plane without a node.
 type cluster struct {
 	t      *testing.T
-	folder string // what its servers write
+	folder string // files that its servers write
 	client client.CoreV1Interface
 }
 
 const apiServer = "https://127.0.0.1:6443"
 
-// startCluster starts etcd, the API server, and the controllers of Jobs and of what a deletion leaves.
+// startCluster starts etcd, the API server, the Job controller and the garbage collector.
 func startCluster(t *testing.T) *cluster {
 	t.Helper()
 	c := &cluster{t: t, folder: t.TempDir()}
@@ -47,9 +47,9 @@ users: [{name: admin, user: {token: %q}}]
 	c.serve("etcd", "--data-dir", filepath.Join(c.folder, "etcd"), "--unsafe-no-fsync")
 	c.serve("kube-apiserver", "--etcd-servers", "http://127.0.0.1:2379", "--bind-address", "127.0.0.1", "--cert-dir", c.folder,
 		"--token-auth-file", c.write("tokens.csv", token+",admin,1,system:masters\n"),
-		// It wants to be found at another address than 127.0.0.1. No pod looks for it.
+		// It refuses to advertise 127.0.0.1. No pod uses the address.
 		"--advertise-address", "10.0.0.1", "--endpoint-reconciler-type", "none",
-		// Service accounts have a controller of their own, and the pods do without.
+		// Service accounts need another controller, and the pods do not use them.
 		"--disable-admission-plugins", "ServiceAccount", "--service-account-issuer", apiServer,
 		"--service-account-key-file", accounts, "--service-account-signing-key-file", accounts)
 	c.await("the API server", func() error {
@@ -77,7 +77,8 @@ func (c *cluster) write(name, text string) string {
 	return path
 }
 
-// serve starts a server that ends with the test. If the test fails, it shows what the server said last.
+// serve starts a server, and stops it when the test ends. If the test fails, it logs the server's
+// last output.
 func (c *cluster) serve(name string, args ...string) {
 	c.t.Helper()
 	var said bytes.Buffer
@@ -94,7 +95,7 @@ func (c *cluster) serve(name string, args ...string) {
 	})
 }
 
-// try returns what a command of kubectl prints.
+// try returns the output of a kubectl command.
 func (c *cluster) try(args ...string) (string, error) {
 	cmd := exec.CommandContext(c.t.Context(), "kubectl", args...)
 	cmd.Env = append(os.Environ(), "HOME="+c.folder, "KUBECONFIG="+filepath.Join(c.folder, "kubeconfig"))
@@ -107,7 +108,7 @@ func (c *cluster) try(args ...string) (string, error) {
 	return string(out), err
 }
 
-// kubectl is try for a command that has to succeed.
+// kubectl is try for a command that must succeed.
 func (c *cluster) kubectl(args ...string) string {
 	c.t.Helper()
 	out, err := c.try(args...)
@@ -117,7 +118,7 @@ func (c *cluster) kubectl(args ...string) string {
 	return out
 }
 
-// await asks until there is no error, for a minute.
+// await polls for up to a minute until there is no error.
 func (c *cluster) await(what string, ask func() error) {
 	c.t.Helper()
 	end := time.Now().Add(time.Minute)
@@ -133,7 +134,7 @@ func (c *cluster) await(what string, ask func() error) {
 	}
 }
 
-// fail ends the test, with what the cluster knows.
+// fail ends the test, and logs the cluster's state.
 func (c *cluster) fail(err error) {
 	c.t.Helper()
 	objects, silence := c.try("get", "jobs,pods,events")

@@ -11,24 +11,25 @@ import (
 	"syscall"
 )
 
-// containerVariable is how a process knows that it is to become a container, and which.
+// containerVariable tells a process to become a container, and specifies which.
 const containerVariable = "KUBE_CONTAINER"
 
-// container is a process with files, a host name and a user of its own. It shares the network of the node.
+// container is a process with its own file system, host name and user. It shares the node's
+// network.
 type container struct {
-	Root     string // folder that it sees as /
+	Root     string // its root directory
 	ReadOnly bool
-	Mounts   []mount // what else it sees
+	Mounts   []mount // additional mounts
 	Host     string
 	User     int
-	Groups   []int // the first is the user's own
+	Groups   []int // the first is the primary group
 	Args     []string
 	Env      []string
 }
 
 type mount struct{ From, To string }
 
-// command returns the process. It begins as this program, which then becomes that of the container.
+// command returns the process. It starts as this program, which then execs the container's.
 func (c container) command(ctx context.Context) (*exec.Cmd, error) {
 	text, err := json.Marshal(c)
 	if err != nil {
@@ -43,7 +44,7 @@ func (c container) command(ctx context.Context) (*exec.Cmd, error) {
 	return cmd, nil
 }
 
-// enterContainer makes this process that of the container. It returns only with an error.
+// enterContainer turns this process into the container's. It returns only on error.
 func enterContainer() error {
 	var c container
 	if err := json.Unmarshal([]byte(os.Getenv(containerVariable)), &c); err != nil {
@@ -78,7 +79,7 @@ func (c container) mount() error {
 	return syscall.Mount("", c.Root, "", syscall.MS_REMOUNT|syscall.MS_BIND|syscall.MS_RDONLY, "")
 }
 
-// bind shows a file or folder at its place below the root.
+// bind mounts a file or directory at its path below the root.
 func (m mount) bind(root string) error {
 	place := filepath.Join(root, m.To)
 	info, err := os.Stat(m.From)

@@ -1,7 +1,8 @@
-// Package kube applies deploy/kubernetes as a user does, and looks at what the user then sees. The cluster is small enough for any Linux machine, without a
-// container engine: etcd, the API server and the controllers are the real ones, and a node of our own starts each container as a process.
+// Package kube applies deploy/kubernetes as a user would, and checks what the user then sees. The
+// cluster is small enough for any Linux machine and needs no container engine: etcd, the API server
+// and the controllers are real, and a fake node starts each container as a process.
 //
-// `make kube` runs it. It is a module of its own, so that spillway has none of its dependencies.
+// `make kube` runs it. It is a separate module, so that spillway has none of its dependencies.
 package kube
 
 import (
@@ -19,7 +20,8 @@ import (
 	"testing"
 )
 
-// TestMain is the beginning of three processes: the one that is called, the tests, which it starts in namespaces, and each container.
+// TestMain is the entry point of three kinds of process: the initial one, the tests that it starts
+// in namespaces, and each container.
 func TestMain(m *testing.M) {
 	var err error
 	switch {
@@ -32,7 +34,7 @@ func TestMain(m *testing.M) {
 			os.Exit(m.Run())
 		}
 	}
-	var tests *exec.ExitError // they have said themselves what is wrong
+	var tests *exec.ExitError // the tests have already reported the failure
 	if err != nil && !errors.As(err, &tests) {
 		fmt.Fprintln(os.Stderr, err)
 	}
@@ -41,8 +43,9 @@ func TestMain(m *testing.M) {
 	}
 }
 
-// runApart runs this program again, with processes, mounts and a network of its own. Nothing but 127.0.0.1 is in that network, so every port is free, and nobody else
-// reaches it. All that the tests start ends with them, and they end with this process.
+// runApart re-executes this program in new PID, mount and network namespaces. That network has only
+// 127.0.0.1, so every port is free and unreachable from outside. Everything that the tests start
+// exits with them, and they exit with this process.
 func runApart() error {
 	if err := findPrograms(); err != nil {
 		return err
@@ -54,7 +57,7 @@ func runApart() error {
 		return err
 	}
 	defer os.RemoveAll(folder)
-	runtime.LockOSThread() // Pdeathsig is about the thread
+	runtime.LockOSThread() // Pdeathsig is tied to the thread
 	tests := exec.CommandContext(ctx, "/proc/self/exe", os.Args[1:]...)
 	tests.Env = append(os.Environ(), "TMPDIR="+folder)
 	tests.Stdout, tests.Stderr = os.Stdout, os.Stderr
@@ -66,7 +69,7 @@ func runApart() error {
 	return tests.Run()
 }
 
-// findPrograms looks for the parts of Kubernetes, in the folder that KUBERNETES names, too.
+// findPrograms locates the Kubernetes binaries, also searching the directory in $KUBERNETES.
 func findPrograms() error {
 	if folder := os.Getenv("KUBERNETES"); folder != "" {
 		folder, err := filepath.Abs(folder)
@@ -91,7 +94,7 @@ func findPrograms() error {
 	return nil
 }
 
-// furnish gives the namespaces of the tests what those of a machine have.
+// furnish sets up the tests' namespaces like those of a real machine.
 func furnish() error {
 	if err := syscall.Mount("proc", "/proc", "proc", 0, ""); err != nil {
 		return fmt.Errorf("mount /proc: %w", err)

@@ -24,16 +24,16 @@ import (
 
 const nodeName = "node"
 
-// node is the machine on which all pods run, in the place of a scheduler and a kubelet. It does what the manifests of spillway need. Limits of memory and
-// network policies are not in force.
+// node runs all pods, replacing the scheduler and the kubelet. It implements only what spillway's
+// manifests need. Memory limits and network policies are not enforced.
 type node struct {
 	client  client.CoreV1Interface
-	folder  string         // has one for each pod, and one for each claim
+	folder  string         // has a subdirectory for each pod and each claim
 	running sync.WaitGroup // the watch, and containers
-	ended   sync.Map       // names of pods whose container has ended, so that nothing more comes into their logs
+	ended   sync.Map       // names of pods whose container has exited, so their logs are complete
 }
 
-// startNode makes a node known to the cluster, and runs every pod that comes.
+// startNode registers a node with the cluster, and runs every new pod.
 func startNode(t *testing.T, client client.CoreV1Interface) *node {
 	t.Helper()
 	n := &node{client: client, folder: t.TempDir()}
@@ -52,7 +52,7 @@ func startNode(t *testing.T, client client.CoreV1Interface) *node {
 	if err != nil {
 		t.Fatalf("make a node: %v", err)
 	}
-	pods, err := client.Pods("").Watch(t.Context(), metav1.ListOptions{ResourceVersion: "0"}) // at once, also with an old etcd
+	pods, err := client.Pods("").Watch(t.Context(), metav1.ListOptions{ResourceVersion: "0"}) // immediately, even with an old etcd
 	if err != nil {
 		t.Fatalf("watch pods: %v", err)
 	}
@@ -71,7 +71,7 @@ func startNode(t *testing.T, client client.CoreV1Interface) *node {
 	return n
 }
 
-// run takes a pod, runs its container, and tells the cluster how it fares.
+// run binds a pod, runs its container, and reports its status to the cluster.
 func (n *node) run(ctx context.Context, p *corev1.Pod) error {
 	here := &corev1.Binding{ObjectMeta: metav1.ObjectMeta{Name: p.Name}, Target: corev1.ObjectReference{Kind: "Node", Name: nodeName}}
 	if err := n.client.Pods(p.Namespace).Bind(ctx, here, metav1.CreateOptions{}); err != nil {
@@ -95,7 +95,7 @@ func (n *node) run(ctx context.Context, p *corev1.Pod) error {
 		return err
 	}
 	told := n.tell(ctx, p, corev1.PodRunning, corev1.ContainerState{Running: &corev1.ContainerStateRunning{StartedAt: metav1.Now()}})
-	_ = cmd.Wait() // its state says how it went
+	_ = cmd.Wait() // the process state has the result
 	n.ended.Store(p.Name, true)
 	code, phase := cmd.ProcessState.ExitCode(), corev1.PodSucceeded
 	if status := cmd.ProcessState.Sys().(syscall.WaitStatus); status.Signaled() {
@@ -121,10 +121,10 @@ func (n *node) tell(ctx context.Context, p *corev1.Pod, phase corev1.PodPhase, s
 	return err
 }
 
-// log is the file with what the container of a pod has printed.
+// log returns the path of a pod's container log.
 func (n *node) log(pod string) string { return filepath.Join(n.folder, pod, "log") }
 
-// serveLog answers the API server, which asks for `kubectl logs`.
+// serveLog handles the API server's requests for `kubectl logs`.
 func (n *node) serveLog(w http.ResponseWriter, r *http.Request) {
 	pod := r.PathValue("pod")
 	log, err := os.Open(n.log(pod))
@@ -138,7 +138,7 @@ func (n *node) serveLog(w http.ResponseWriter, r *http.Request) {
 	}
 	defer log.Close()
 	for {
-		_, ended := n.ended.Load(pod) // asked before the rest is read
+		_, ended := n.ended.Load(pod) // checked before the rest is read
 		_, err := io.Copy(w, log)
 		err = errors.Join(err, http.NewResponseController(w).Flush())
 		if ended || err != nil || r.FormValue("follow") != "true" {

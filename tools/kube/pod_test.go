@@ -15,13 +15,13 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// What the Dockerfile says of spillway's image, which has nothing but the program.
+// Settings from the Dockerfile of spillway's image, which contains only the binary.
 const (
 	program    = "/spillway"
 	workFolder = "/work"
 )
 
-// container reads from a pod, and from what it refers to, how its container is to run.
+// container builds a pod's container from the pod and the objects that it refers to.
 func (n *node) container(ctx context.Context, p *corev1.Pod) (container, error) {
 	spec, user := p.Spec.Containers[0], p.Spec.SecurityContext
 	if user == nil || user.RunAsUser == nil || user.RunAsGroup == nil || user.FSGroup == nil {
@@ -29,7 +29,7 @@ func (n *node) container(ctx context.Context, p *corev1.Pod) (container, error) 
 	}
 	c := container{
 		Root: filepath.Join(n.folder, p.Name, "root"),
-		Host: cmp.Or(p.Spec.Hostname, p.Name), // an indexed Job gives the first
+		Host: cmp.Or(p.Spec.Hostname, p.Name), // an indexed Job sets the first
 		User: int(*user.RunAsUser), Groups: []int{int(*user.RunAsGroup), int(*user.FSGroup)},
 	}
 	if s := spec.SecurityContext; s != nil && s.ReadOnlyRootFilesystem != nil {
@@ -55,7 +55,7 @@ func (n *node) container(ctx context.Context, p *corev1.Pod) (container, error) 
 	return c, err
 }
 
-// environment returns the variables of a container, and that of the image.
+// environment returns the variables of a container, including the image's.
 func (n *node) environment(ctx context.Context, namespace string, spec corev1.Container) (map[string]string, error) {
 	env := map[string]string{"HOME": workFolder}
 	for _, from := range spec.EnvFrom {
@@ -79,7 +79,7 @@ func (n *node) environment(ctx context.Context, namespace string, spec corev1.Co
 	return env, nil
 }
 
-// mounts returns the image, the pod's volumes, and what every container has.
+// mounts returns the image, the pod's volumes, and the mounts that every container has.
 func (n *node) mounts(ctx context.Context, p *corev1.Pod) ([]mount, error) {
 	image, err := filepath.Abs("bin/spillway")
 	if err != nil {
@@ -102,7 +102,8 @@ func (n *node) mounts(ctx context.Context, p *corev1.Pod) ([]mount, error) {
 	return all, nil
 }
 
-// writeHosts lists the Services, in the place of a DNS server: all pods have one address.
+// writeHosts lists the Services in a hosts file, instead of running a DNS server. All pods share
+// one address.
 func (n *node) writeHosts(ctx context.Context, namespace, path string) error {
 	services, err := n.client.Services(namespace).List(ctx, metav1.ListOptions{})
 	if err != nil {
@@ -115,10 +116,10 @@ func (n *node) writeHosts(ctx context.Context, namespace, path string) error {
 	return os.WriteFile(path, []byte(line+"\n"), 0o644)
 }
 
-// claim is the folder of a claim, which outlives the pods.
+// claim returns the directory of a claim, which outlives the pods.
 func (n *node) claim(name string) string { return filepath.Join(n.folder, "claims", name) }
 
-// volume fills the folder of a volume and returns it. Its group is that of the pod's files.
+// volume populates a volume's directory and returns it. Its group is the pod's fsGroup.
 func (n *node) volume(ctx context.Context, p *corev1.Pod, v corev1.Volume) (string, error) {
 	folder, files := filepath.Join(n.folder, p.Name, "volumes", v.Name), map[string]string{}
 	if c := v.PersistentVolumeClaim; c != nil {

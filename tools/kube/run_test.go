@@ -17,13 +17,14 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 )
 
-// ownProfile is a short run, whatever the machine is busy with.
+// ownProfile is a short run that tolerates a busy machine.
 const ownProfile = `name: own
 load: {rate: 200, duration: 3s}
 expect: {busy_machine: true}
 `
 
-// TestTheManifestsGiveARunItsVerdict runs the Jobs twice, as docs/instances.md says: a run that passes, with a profile of one's own, and one that misses a threshold.
+// TestTheManifestsGiveARunItsVerdict runs the Jobs twice, following docs/instances.md: a passing
+// run with a custom profile, and one that misses a threshold.
 func TestTheManifestsGiveARunItsVerdict(t *testing.T) {
 	t.Parallel()
 	access := startServers(t)
@@ -45,17 +46,19 @@ func TestTheManifestsGiveARunItsVerdict(t *testing.T) {
       - SPILLWAY_RATE=200
       - SPILLWAY_DURATION=3s
       - SPILLWAY_SET=thresholds=[messages.applied==1], expect.busy_machine=true`})
-	// A Job that failed is never tried again. One that is to be tried again has not failed yet.
+	// A failed Job is never retried. One that will be retried is not marked as failed yet.
 	c.kubectl("wait", "job/spillway", "--for=condition=failed", "--timeout=30s")
 	missed.expect(t, "3", "FAIL  steady: threshold messages.applied==1 does not hold; every one of 600 messages is accounted for", "messages.applied==1, observed 600")
 }
 
-// startServers starts RabbitMQ and PostgreSQL, and returns the lines of access.env that lead to them.
+// startServers starts RabbitMQ and PostgreSQL, and returns the access.env lines with their
+// addresses.
 func startServers(t *testing.T) string {
 	t.Helper()
-	// The usual socket may be that of a stack outside, which cannot be reached from here.
+	// The default socket may belong to a stack outside the namespaces, which is unreachable from
+	// here.
 	cmd := exec.CommandContext(t.Context(), "bin/spillway", "stack", "up", "--json", "--services", "rabbitmq,postgres", "--socket", filepath.Join(t.TempDir(), "stack"))
-	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) } // then it removes their data
+	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) } // so that it removes their data
 	cmd.WaitDelay = time.Minute
 	cmd.Stderr = t.Output()
 	out, err := cmd.StdoutPipe()
@@ -84,7 +87,7 @@ func (c *cluster) run(access string, changes map[string]string) (s seen) {
 	folder := c.manifests(access, changes)
 	c.kubectl("delete", "jobs", "--all", "--cascade=foreground", "--timeout=1m")
 	c.kubectl("apply", "-k", folder)
-	c.await("the log of the lead", func() (err error) { // until its container has begun
+	c.await("the log of the lead", func() (err error) { // until its container has started
 		if s.log, err = c.try("logs", "--follow", "job/spillway"); err == nil && s.log == "" {
 			err = errors.New("it is empty")
 		}
@@ -101,7 +104,8 @@ func (c *cluster) run(access string, changes map[string]string) (s seen) {
 	return s
 }
 
-// manifests returns a copy of deploy/kubernetes with access to the servers, and changed where its comments say how.
+// manifests returns a copy of deploy/kubernetes with access to the servers, edited as its comments
+// describe.
 func (c *cluster) manifests(access string, changes map[string]string) string {
 	c.t.Helper()
 	folder := c.t.TempDir()
@@ -126,7 +130,8 @@ func (c *cluster) manifests(access string, changes map[string]string) string {
 	return folder
 }
 
-// checkService looks whom the Service leads to, since the node does not: there all pods have one address.
+// checkService checks the Service's selector. The node ignores it, because all pods share one
+// address.
 func (c *cluster) checkService() {
 	c.t.Helper()
 	pods := c.client.Pods("spillway")

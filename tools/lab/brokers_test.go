@@ -16,12 +16,12 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// fourBrokers are three of the study, and one that another server stands in for.
+// fourBrokers are three brokers of the study, and one that is emulated.
 func fourBrokers() []brokerKind {
 	return append(slices.Clone(studied[:3]), brokerKind{key: profile.BrokerSQS, name: "Pigeons", standIn: "PigeonMQ"})
 }
 
-// studyOf returns a study of all scenarios. It wants to be called in the folder of the repository.
+// studyOf returns a study of all scenarios. It must be called in the repository's root directory.
 func studyOf(t *testing.T, brokers []brokerKind) *study {
 	t.Helper()
 	s := &study{folder: "runs", brokers: brokers, turns: retryTurns}
@@ -29,7 +29,8 @@ func studyOf(t *testing.T, brokers []brokerKind) *study {
 	return s
 }
 
-// pretend gives each cell its runs, all the same but for what is said of a scenario on a broker.
+// pretend gives each cell fake runs. They are identical apart from the changes for a scenario and
+// broker.
 func (s *study) pretend(n int, special func(r *result.Result, scenario, broker string, turn int)) {
 	for _, c := range s.cells {
 		c.runs = nil
@@ -51,7 +52,7 @@ func (s *study) pretend(n int, special func(r *result.Result, scenario, broker s
 	}
 }
 
-// usual are results as the brokers would give them.
+// usual are typical results of the brokers.
 func usual(r *result.Result, scenario, broker string, turn int) {
 	again := int64(turn)
 	r.Environment.Broker.Synced = new(broker == "RabbitMQ")
@@ -127,7 +128,7 @@ func TestThePageOfBrokersTellsWhatWasProvedOnly(t *testing.T) {
 				r.Messages.Lost, r.Messages.QueuedAtEnd = 3, 2
 			}
 			if scenario == "full-speed" {
-				r.Messages.QueuedAtEnd = 9000 // which it is to leave
+				r.Messages.QueuedAtEnd = 9000 // expected in this scenario
 			}
 		}, []string{"with 5 runs each. In 40 runs, Kafka lost 3 messages, left 2 queued, and had 0 duplicate effects.\n"}, []string{"No run of the table"}},
 		"a busy machine": {5, func(r *result.Result, scenario, broker string, _ int) {
@@ -172,7 +173,7 @@ func TestThePageOfBrokersIsReadInFiveMinutes(t *testing.T) {
 	}
 }
 
-// TestEachBrokerHasItsPartInTheStudy knows every run that a broker may do without.
+// TestEachBrokerHasItsPartInTheStudy lists every run that a broker may skip.
 func TestEachBrokerHasItsPartInTheStudy(t *testing.T) {
 	t.Chdir("../..")
 	for _, c := range studyOf(t, studied).cells {
@@ -181,7 +182,7 @@ func TestEachBrokerHasItsPartInTheStudy(t *testing.T) {
 		case c.only != "":
 			lacks = c.broker.key != c.only
 		case c.scenario == &crashed:
-			lacks = c.broker.key == "sqs" // its server has its queues in memory only
+			lacks = c.broker.key == "sqs" // its server keeps queues in memory only
 		}
 		if (c.profile == nil) != lacks || lacks && c.why == "" {
 			t.Errorf("%s on %s: lacks it for %q, want %v", c.name, c.broker.name, c.why, lacks)

@@ -33,7 +33,7 @@ func TestTheKindsAreMixedEvenly(t *testing.T) {
 	}
 }
 
-// TestGatesOverQuietRunsAreRight draws gates from made runs with 1 % of noise.
+// TestGatesOverQuietRunsAreRight draws gates from synthetic runs with 1 % noise.
 func TestGatesOverQuietRunsAreRight(t *testing.T) {
 	t.Parallel()
 	longer := resulttest.Runs(18, 40, 4)
@@ -49,7 +49,8 @@ func TestGatesOverQuietRunsAreRight(t *testing.T) {
 	}
 }
 
-// TestThePageAsksForWhatTheToolAsksFor, since a change of the tool reaches the page only when somebody makes the runs again.
+// A change to the tool reaches the page only when the runs are repeated, so the two can drift
+// apart.
 func TestThePageAsksForWhatTheToolAsksFor(t *testing.T) {
 	t.Parallel()
 	page := must.Get(os.ReadFile("../../docs/evidence.md"))(t)
@@ -60,7 +61,8 @@ func TestThePageAsksForWhatTheToolAsksFor(t *testing.T) {
 	}
 }
 
-// TestAMachineThatChangesWithinTheHourIsNoNoise has a machine that gets slower by half between the first run and the last.
+// TestAMachineThatChangesWithinTheHourIsNoNoise simulates a machine that slows down by half between
+// the first run and the last.
 func TestAMachineThatChangesWithinTheHourIsNoNoise(t *testing.T) {
 	t.Parallel()
 	all := resulttest.Runs(60, 40, 1)
@@ -78,7 +80,7 @@ func TestAMachineThatChangesWithinTheHourIsNoNoise(t *testing.T) {
 
 func TestTheRunsOfAGateWereMadeNextToEachOther(t *testing.T) {
 	t.Parallel()
-	runs := resulttest.Runs(60, 40, 1) // one a minute
+	runs := resulttest.Runs(60, 40, 1) // one per minute
 	drawn := neighbours(rand.New(rand.NewPCG(1, 2)), runs, 20)
 	if from, to := drawn[0].Run.StartedAt, drawn[19].Run.StartedAt; len(drawn) != 20 || to.Sub(from) > 24*time.Minute {
 		t.Errorf("%d runs from %v to %v", len(drawn), from, to)

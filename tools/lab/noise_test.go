@@ -17,7 +17,7 @@ func TestANoisyMachineIsToldWhatItWouldTake(t *testing.T) {
 		row     row
 		turns   []turn
 		planned int
-		want    string // the end of what is said
+		want    string // suffix of the message
 	}{
 		"an interval twice too wide takes four times the pairs": {row{wanted: atMost, bound: 3}, six, 10,
 			`speed: 2x (1 to 4) after 6 pairs. This is too noisy for 10 pairs to decide "at most 3x". ` +

@@ -17,7 +17,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// TestAPeerThatIsMissingIsNamedAndNoWin goes through all that it takes to measure with nats bench.
+// TestAPeerThatIsMissingIsNamedAndNoWin covers every prerequisite for measuring with nats bench.
 func TestAPeerThatIsMissingIsNamedAndNoWin(t *testing.T) {
 	t.Chdir(t.TempDir())
 	t.Setenv("SPILLWAY_TEST_JETSTREAM", "")
@@ -53,7 +53,7 @@ func TestASideThatMissesItsRateIsNotCompared(t *testing.T) {
 }
 
 func TestAPeerHasItsOwnEnvironment(t *testing.T) {
-	t.Setenv("RATE", "1") // PerfTest would take it for --rate
+	t.Setenv("RATE", "1") // PerfTest would parse it as --rate
 	cmd := perfTest.command(t.Context(), "--time", "15")
 	if want := []string{"java", "-cp", "bin/peers/perf-test/*", "com.rabbitmq.perf.PerfTest", "--time", "15"}; !slices.Equal(cmd.Args, want) {
 		t.Errorf("%q, want %q", cmd.Args, want)
@@ -125,7 +125,7 @@ func TestPerfTestIsMeasuredWhenJavaHasCompiledIt(t *testing.T) {
 	if got, err := perSecond(exec.Command("sh", "-c", script), secondsBefore); !errors.Is(err, errNoFigure) || strings.Count(err.Error(), "gone") != 3 || strings.Count(err.Error(), "time 1") != 3 {
 		t.Errorf("it fails: %v, %v; want all that it said", got, err)
 	}
-	for started := time.Now(); processorSeconds(os.Getpid()) == 0; { // it is told in hundredths
+	for started := time.Now(); processorSeconds(os.Getpid()) == 0; { // reported in hundredths
 		if time.Since(started) > 10*time.Second {
 			t.Fatal("this process takes no processor time")
 		}
@@ -147,7 +147,8 @@ func TestKafkasOwnClientHasAsManyMessagesOpenAsSpillway(t *testing.T) {
 	}
 }
 
-// TestKafkasOwnToolSendsAsMuchAsSpillway holds the size to what 2,000 batches of a run had on their way: 896 bytes a record.
+// TestKafkasOwnToolSendsAsMuchAsSpillway compares the size with that measured on the wire for 2,000
+// batches of a run: 896 bytes per record.
 func TestKafkasOwnToolSendsAsMuchAsSpillway(t *testing.T) {
 	t.Parallel()
 	if got := kafkaRecord("spillway-20261224t120000-abcd"); got < 830 || got > 896 {

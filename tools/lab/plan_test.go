@@ -43,7 +43,7 @@ func compared(name, path string, predicted float64, measured ...float64) setting
 	return s
 }
 
-// left returns a setting whose predictions leave chance room between 80 and 150.
+// left returns a setting whose predictions range from 80 to 150.
 func left(s setting) setting {
 	least, greatest := 80.0, 150.0
 	for path, m := range s.predicted {
@@ -64,7 +64,7 @@ func TestTheTableTellsEveryMiss(t *testing.T) {
 			"| near (a) | goodput | 101 | 100 (90 to 120) | +1 % |", "| goodput | 3 | 0 | 1 % | 15 %: met | 50 % (far) |",
 			"| drain time | 0 | 0 | not measured |",
 		}},
-		// A recovery that was predicted and did not come is the worst of misses, and has no number to be wrong by.
+		// A predicted recovery that never happened is the worst miss, and has no numeric error.
 		{[]setting{compared("hoped", recovery, 7, 0, 0, 6), compared("feared", recovery, 0, 7), compared("known", recovery, 0, 0), compared("close", recovery, 0.22, 0.2)}, []string{
 			"| hoped (a) | drain time | 7.00 s | 6.00 s, 1 of 3 runs | missed |",
 			"| feared (a) | drain time | - | 7.00 s | missed |",

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// turnsOf makes turns of two sides; the second always does 100 a second.
+// turnsOf builds turns of two sides. The second always has a rate of 100/s.
 func turnsOf(rates ...float64) (turns []turn) {
 	for _, rate := range rates {
 		turns = append(turns, turn{"a msg/s": rate, "b msg/s": 100})

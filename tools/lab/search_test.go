@@ -10,7 +10,8 @@ import (
 	"spillway/internal/result"
 )
 
-// found is a setting of which searches found these rates, and whose limit lies between 700 and 735 by the runs around them.
+// found returns a setting whose searches found the given rates. The surrounding runs put its limit
+// between 700 and 735.
 func found(rates ...float64) *searched {
 	s := &searched{question: &question{name: "some handlers"}, around: &search.Search{Goal: search.Rate{}}, run: &result.Result{}}
 	for _, rate := range rates {
@@ -36,7 +37,7 @@ func TestTheWorstSearchCounts(t *testing.T) {
 func TestWithoutALimitThereIsNothingToCompare(t *testing.T) {
 	t.Parallel()
 	s := found(700)
-	s.around.Probes = s.around.Probes[:2*runsEach] // every rate held
+	s.around.Probes = s.around.Probes[:2*runsEach] // every rate was sustained
 	if !math.IsInf(s.maxError(), 1) {
 		t.Errorf("without a limit the search is %v apart", s.maxError())
 	}

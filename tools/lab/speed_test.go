@@ -170,7 +170,7 @@ func TestASampleBelongsToTheObserverOnItsStack(t *testing.T) {
 	}
 }
 
-// TestEveryObserverIsInTheCode keeps a renamed one from counting as nothing.
+// TestEveryObserverIsInTheCode keeps a renamed observer from being counted as zero.
 func TestEveryObserverIsInTheCode(t *testing.T) {
 	t.Parallel()
 	for _, observed := range []string{

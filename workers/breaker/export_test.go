@@ -1,4 +1,4 @@
 package breaker
 
-// TicketGeneration shows a ticket's generation to the model in the tests.
+// TicketGeneration exposes a ticket's generation to the test model.
 func TicketGeneration(t Ticket) uint64 { return t.generation }

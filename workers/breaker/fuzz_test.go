@@ -8,14 +8,14 @@ import (
 	"spillway/workers/breaker"
 )
 
-// model plays random callers against a breaker and checks what must always hold.
+// model runs random callers against a breaker and checks its invariants.
 type model struct {
 	t         *testing.T
 	b         *breaker.Breaker
 	now       time.Duration
 	gen       uint64
-	started   []breaker.Ticket // handlers that run now, of any generation
-	out       int              // of them, probes of this generation
+	started   []breaker.Ticket // running handlers, of any generation
+	out       int              // running probes of this generation
 	succeeded int              // probes of this generation
 }
 
@@ -71,7 +71,7 @@ func (m *model) end(op byte, success bool) {
 	}
 }
 
-// checkStep holds a result to the changes of state that it may cause.
+// checkStep checks that a result caused only permitted state transitions.
 func (m *model) checkStep(before breaker.State, probe, success bool) {
 	after := m.b.State(m.now)
 	switch {
@@ -95,7 +95,7 @@ func (m *model) cancel(op byte) {
 	}
 }
 
-// take removes one running handler, and says whether it is a probe of this generation.
+// take removes one running handler, and reports whether it is a probe of this generation.
 func (m *model) take(op byte) (ticket breaker.Ticket, probe, ok bool) {
 	m.settle()
 	if len(m.started) == 0 {
@@ -108,7 +108,7 @@ func (m *model) take(op byte) (ticket breaker.Ticket, probe, ok bool) {
 	return ticket, current && m.b.State(m.now) == breaker.HalfOpen, true
 }
 
-// settle starts the counts anew when a generation has begun.
+// settle resets the counts when a new generation has started.
 func (m *model) settle() {
 	m.b.State(m.now)
 	if m.gen != m.b.Generation() {

@@ -15,10 +15,10 @@ import (
 	"spillway/workers/effect"
 )
 
-// patience bounds every wait; nothing takes that long unless it hangs.
+// patience is the timeout of every wait. Only a hang reaches it.
 const patience = 2 * time.Minute
 
-// shell gives deliveries to a script, which reads them by itself.
+// shell passes deliveries to a script, which reads them itself.
 func shell(t *testing.T, script string) *effect.Command {
 	t.Helper()
 	c := effect.NewCommand([]string{"/bin/sh", "-c", script})
@@ -26,7 +26,7 @@ func shell(t *testing.T, script string) *effect.Command {
 	return c
 }
 
-// each makes a script that does the same for every line, which it has in $line.
+// each builds a script that runs the same commands for every line, available as $line.
 func each(do string) string { return "while read -r line; do " + do + "; done" }
 
 var delivery = effect.Call{MessageID: "m-1", Attempt: 3, Body: []byte("{\"id\": \"m-1\",\n \"note\": \"a\\tb\"}")}
@@ -81,7 +81,7 @@ func TestACommandStaysForTheNextDelivery(t *testing.T) {
 
 func TestDeliveriesAtOnceHaveACommandEach(t *testing.T) {
 	t.Parallel()
-	c := shell(t, `read -r line; read -r never`) // it answers nobody, so all of them are at work at once
+	c := shell(t, `read -r line; read -r never`) // it never responds, so all deliveries are in progress at once
 	ctx, cancel := context.WithCancel(t.Context())
 	var all sync.WaitGroup
 	for range 4 {
@@ -123,10 +123,10 @@ func TestWhatACommandCanDoWrongIsClassedAndMended(t *testing.T) {
 				got = c.Do(ctx, delivery)
 				return got, got.Outcome == row.outcome && got.Err != nil && strings.Contains(got.Err.Error(), row.reason)
 			}
-			for range 2 { // the second delivery has a child of its own
+			for range 2 { // the second delivery gets a new child
 				var got effect.Answer
 				right := false
-				for try := 0; !right && try < 10; try++ { // on a busy machine the first ones may not have come to their fault
+				for try := 0; !right && try < 10; try++ { // on a busy machine, early tries may time out before their fault
 					within := patience
 					if row.counts.Silent > 0 {
 						within >>= 9 - try
@@ -169,7 +169,7 @@ func TestACommandIsToldNoSecret(t *testing.T) {
 
 func TestNothingOfACommandOutlivesItsClose(t *testing.T) {
 	t.Parallel()
-	// It does not read on, so the end of its input does not reach it, and it has a child of its own.
+	// The script stops reading, so it never sees EOF, and it has its own child.
 	c := shell(t, `read -r line; sleep 1000 & echo "permanent $! "; wait`)
 	got := c.Do(t.Context(), delivery)
 	fields := strings.Fields(got.Err.Error())

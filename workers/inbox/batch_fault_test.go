@@ -12,8 +12,8 @@ import (
 	"spillway/workers/inbox"
 )
 
-// underWay starts n calls that share a batch, and returns once it waits for the stock's row, which
-// it does until released.
+// underWay starts n calls that share a batch, and returns once the batch is blocked on the stock
+// row. It stays blocked until released.
 func (b *bench) underWay(ctx context.Context, n int) (all []<-chan outcome, release func()) {
 	b.Helper()
 	release = b.lockStock()
@@ -57,7 +57,7 @@ func TestACallerThatLeavesABatchUnderWayDoesNotKnow(t *testing.T) {
 	}
 	release()
 	b.wantResults([]outcome{<-stayer}, event.Applied)
-	b.wantState(state{claims: 2, reservedRows: 2, available: 1996, reserved: 4}) // its neighbour took it along
+	b.wantState(state{claims: 2, reservedRows: 2, available: 1996, reserved: 4}) // applied with the rest of its batch
 }
 
 func TestABatchThatEveryCallerHasLeftIsCutOff(t *testing.T) {

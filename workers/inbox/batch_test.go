@@ -21,7 +21,8 @@ import (
 // long is a linger that no test waits for.
 const long = time.Hour
 
-// setupBatch returns a batch inbox on a database of its own, with a connection to spare for looking on.
+// setupBatch returns a batch inbox on its own database, with a spare connection for the test's
+// queries.
 func setupBatch(t *testing.T, s postgres.Settings, o inbox.BatchOptions) (*bench, *inbox.Batch) {
 	t.Helper()
 	db := postgrestest.NewSized(t, s, o.Lanes+4)
@@ -29,8 +30,8 @@ func setupBatch(t *testing.T, s postgres.Settings, o inbox.BatchOptions) (*bench
 	return &bench{T: t, db: db, inbox: batch}, batch
 }
 
-// setupPoorBatch is setupBatch with a pool whose only connection is taken until it is released, so
-// that nothing can be sent before.
+// setupPoorBatch is setupBatch with a pool whose only connection is held, so that nothing can be
+// sent until it is released.
 func setupPoorBatch(t *testing.T, s postgres.Settings, o inbox.BatchOptions) (b *bench, batch *inbox.Batch, release func()) {
 	t.Helper()
 	db := postgrestest.NewSized(t, s, 1)
@@ -40,8 +41,9 @@ func setupPoorBatch(t *testing.T, s postgres.Settings, o inbox.BatchOptions) (b 
 	return &bench{T: t, db: db, inbox: batch}, batch, conn.Release
 }
 
-// together applies the claims at once, in this order of arrival, and returns what came of each. The
-// batch must be as large as they are many and linger, so that they share a statement.
+// together applies the claims concurrently, arriving in the given order, and returns their
+// outcomes. The batch size must equal their number, and the batch must linger, so that they share a
+// statement.
 func (b *bench) together(claims ...inbox.Claim) []outcome {
 	b.Helper()
 	all := make([]<-chan outcome, len(claims))
@@ -59,7 +61,7 @@ func (b *bench) together(claims ...inbox.Claim) []outcome {
 	return out
 }
 
-// wantResults checks the results of calls that must have none but these.
+// wantResults checks that the calls had exactly the given results.
 func (b *bench) wantResults(got []outcome, want ...event.Result) {
 	b.Helper()
 	for i := range want {
@@ -193,7 +195,7 @@ func TestStockGoesToTheEarlierArrivalAndALaterSmallerOneMayFit(t *testing.T) {
 	}
 }
 
-// TestABatchDecidesAsOneByOneWould holds the statement against a plain loop.
+// TestABatchDecidesAsOneByOneWould compares the statement with a plain loop.
 func TestABatchDecidesAsOneByOneWould(t *testing.T) {
 	t.Parallel()
 	const skus, size, rounds, stock = 3, 40, 6, 60
@@ -205,7 +207,7 @@ func TestABatchDecidesAsOneByOneWould(t *testing.T) {
 	}
 	for round := range rounds {
 		claims, want := make([]inbox.Claim, size), make([]event.Result, size)
-		for i, seq := range random.Perm(size) { // the order of ids is not that of arrival
+		for i, seq := range random.Perm(size) { // id order differs from arrival order
 			c := order(int64(round*size+seq), random.IntN(skus+1), 1+random.IntN(9)) // the last SKU does not exist
 			c.Refuse = random.IntN(10) == 0
 			claims[i], want[i] = c, event.Refused
@@ -279,7 +281,7 @@ func TestACopyIsJudgedByItsOwnContentWhenTheFirstIsPoisoned(t *testing.T) {
 	b.wantState(state{claims: 2, reservedRows: 2, available: 1997, reserved: 3})
 }
 
-// TestManyLanesNeverLockEachOtherOut also delivers every message twice, to different lanes as it comes.
+// TestManyLanesNeverLockEachOtherOut also delivers every message twice, to arbitrary lanes.
 func TestManyLanesNeverLockEachOtherOut(t *testing.T) {
 	t.Parallel()
 	const callers, each, skus, stock = 64, 12, 12, 100_000
@@ -324,7 +326,7 @@ func TestTheSameIdsInOppositeOrdersDoNotLockEachOtherOut(t *testing.T) {
 		up[i], down[size-1-i] = claim(int64(i)), claim(int64(i))
 	}
 	middle := must.Get(one.db.Pool().Begin(t.Context()))(t)
-	defer func() { _ = middle.Rollback(context.Background()) }() // it has ended, unless the test has failed
+	defer func() { _ = middle.Rollback(context.Background()) }() // already finished, unless the test failed
 	must.Get(middle.Exec(t.Context(), `insert into inbox (message_id, seq, instance) values ($1, $2, 0)`, up[size/2].MessageID, up[size/2].Seq))(t)
 	var first, second []outcome
 	var both sync.WaitGroup

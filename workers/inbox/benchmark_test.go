@@ -20,22 +20,22 @@ import (
 	"spillway/workers/inbox"
 )
 
-// The load of the benchmarks: as many callers and connections for every strategy.
+// The benchmark load. Every strategy gets the same number of callers and connections.
 const (
 	benchCallers = 1024
 	benchConns   = 16
 	benchLanes   = 4
 	benchLinger  = time.Millisecond
-	// benchWarmup is how many messages come before the measured ones. The server plans a statement
-	// anew for the first five times on a connection, which in a short benchmark is most of it.
+	// benchWarmup is the number of warm-up messages. The server replans a statement for its first
+	// five executions on a connection, which would dominate a short benchmark.
 	benchWarmup = 12 * inbox.DefaultBatchSize
-	// benchGCPercent lets the collector wait longer than usual: messages that were made ready are a
-	// heap that no service has.
+	// benchGCPercent makes the garbage collector run less often, because the prepared messages form
+	// a heap that no real service has.
 	benchGCPercent = 400
 )
 
-// BenchmarkApply measures first-time effects over 1000 SKUs and on a hot one, the strategies from
-// the same callers on the same pool.
+// BenchmarkApply measures first-time effects over 1000 SKUs and on one hot SKU. All strategies use
+// the same callers and the same pool.
 func BenchmarkApply(b *testing.B) {
 	for _, skus := range []int{1000, 1} {
 		for _, callers := range []int{256, 1024} {
@@ -49,12 +49,12 @@ func BenchmarkApply(b *testing.B) {
 	}
 }
 
-// BenchmarkBatchAndItsSQL lets the batch strategy take turns with a bare loop, which sends the same
-// statement with arrays that are ready: what the strategy would do if gathering messages and
-// handing results back cost nothing. A disk differs more from one second to the next than these two
-// do, so a turn of b.N messages should take a second, and both use one schema.
+// BenchmarkBatchAndItsSQL alternates between the batch strategy and a bare loop that sends the same
+// statement with prebuilt arrays. The loop shows what the strategy would achieve if batching
+// messages and returning results were free. Disk speed varies more from second to second than the
+// two differ, so a turn of b.N messages should take a second, and both use one schema.
 func BenchmarkBatchAndItsSQL(b *testing.B) {
-	const skus, turns = 1000, 4 // of each side, after one that warms up
+	const skus, turns = 1000, 4 // per side, after one warm-up turn
 	defer debug.SetGCPercent(debug.SetGCPercent(benchGCPercent))
 	pool := benchDB(b, skus).Pool()
 	batch := newBatch(b, pool, inbox.BatchOptions{Lanes: benchLanes, Linger: benchLinger})
@@ -79,8 +79,7 @@ func BenchmarkBatchAndItsSQL(b *testing.B) {
 	b.ReportMetric(float64(turns*b.N)/took[1].Seconds(), "sql-msg/s")
 }
 
-// BenchmarkRetention shows what it costs the batch strategy that the inbox forgets claims after a
-// second.
+// BenchmarkRetention measures what a claim retention of one second costs the batch strategy.
 func BenchmarkRetention(b *testing.B) {
 	for _, policy := range []string{inbox.RetainAll, inbox.RetainDelete, inbox.RetainPartitions} {
 		b.Run(policy, func(b *testing.B) { benchmarkRetention(b, policy) })
@@ -113,8 +112,8 @@ func benchmarkRetention(b *testing.B, policy string) {
 	}
 }
 
-// dueNow gives each message the id of one that is due when it is applied: a claim is as old as its
-// id says.
+// dueNow gives each message an id whose due time is when it is applied, because a claim's age is
+// derived from its id.
 type dueNow struct{ inbox.Inbox }
 
 func (d dueNow) Apply(ctx context.Context, c inbox.Claim) (event.Result, error) {
@@ -160,7 +159,7 @@ func benchmarkApply(b *testing.B, apply inbox.Inbox, skus, callers int) {
 	b.ReportMetric(float64(b.N)/b.Elapsed().Seconds(), "msg/s")
 }
 
-// feed applies the claims, each caller one after the other.
+// feed applies the claims. Each caller works sequentially.
 func feed(b *testing.B, apply inbox.Inbox, callers int, claims []inbox.Claim) {
 	b.Helper()
 	var next atomic.Int64
@@ -178,7 +177,7 @@ func feed(b *testing.B, apply inbox.Inbox, callers int, claims []inbox.Claim) {
 	all.Wait()
 }
 
-// arrays are the bare loop's messages, as many as a full batch of the strategy has.
+// arrays are the bare loop's messages for one full batch.
 type arrays struct {
 	ids, refusals        []pgtype.UUID
 	seqs                 []int64

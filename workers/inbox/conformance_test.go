@@ -40,7 +40,7 @@ func TestTheIdDecidesNotTheRest(t *testing.T) {
 	})
 }
 
-// count applies n claims at once and counts the results.
+// count applies n claims concurrently and counts the results.
 func (b *bench) count(n int, c func(i int) inbox.Claim) map[event.Result]int {
 	b.Helper()
 	var mu sync.Mutex
@@ -101,8 +101,8 @@ func (b *bench) refusalEvent() (e refusalEvent) {
 	return e
 }
 
-// wantRefusal checks that the claim is refused, with one event that says why, and with an id that a
-// second attempt would give again.
+// wantRefusal checks that the claim is refused, with one event that gives the reason and whose id
+// is the same on a second attempt.
 func (b *bench) wantRefusal(c inbox.Claim, reason string) {
 	b.Helper()
 	b.want(c, event.Refused)
@@ -245,7 +245,7 @@ func TestNewKnowsItsStrategies(t *testing.T) {
 func TestNoneAppliesNothingAndNeedsNoPool(t *testing.T) {
 	t.Parallel()
 	box := must.Get(inbox.New(inbox.StrategyNone, nil, inbox.BatchOptions{}))(t)
-	for range 2 { // the second is no duplicate: nothing was claimed
+	for range 2 { // the second is not a duplicate: nothing was claimed
 		if got, err := box.Apply(t.Context(), inbox.Claim{MessageID: "no uuid", Refuse: true}); got != event.Applied || err != nil {
 			t.Errorf("Apply answered %v, %v; want applied", got, err)
 		}

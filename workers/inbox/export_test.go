@@ -1,9 +1,9 @@
 package inbox
 
-// SQLApplyBatch is the batch's statement, for the loop that it is held against.
+// SQLApplyBatch is the batch's statement, for the benchmark's bare loop.
 const SQLApplyBatch = sqlApplyBatch
 
-// Waiting returns how many calls are in the queue.
+// Waiting returns the number of queued calls.
 func (b *Batch) Waiting() int {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -78,9 +78,9 @@ func TestAFailureAfterTheClaimLeavesNothingHalfDone(t *testing.T) {
 	t.Parallel()
 	conform(t, plenty, func(b *bench) {
 		must.Get(b.db.Pool().Exec(b.Context(), `alter table effect_log add constraint spoilt check (seq <> 1)`))(b)
-		// A lane gives its connection back after its answer, and may look once more while the test
-		// has that one, and open another: nothing is thrown away as long as all are there in the
-		// end.
+		// A lane releases its connection after responding. It may poll once more while the test
+		// holds that connection, and open another. None was discarded as long as all are in the
+		// pool at the end.
 		thrownAway := func() int64 {
 			s := b.db.PoolStats()
 			return s.Opened - int64(s.Idle)
@@ -136,13 +136,13 @@ func TestAnAnswerLostBeforeTheCommitChangesNothing(t *testing.T) {
 	b.wantState(state{claims: 2, reservedRows: 2, available: 1996, reserved: 4})
 }
 
-// cutter is a proxy to the test server that swallows the answer to one round trip and then cuts the
+// cutter is a proxy to the test server that drops the response to one round trip and then cuts the
 // connection.
 type cutter struct {
 	uri string
-	// after counts down at the end of each answer of the server; the answer at which it comes to 0
-	// is swallowed. Below 1 it is not armed. Answers to a ping do not count: the pool sends one
-	// when a connection has lain idle for a second.
+	// after is decremented at the end of each server response, and the response that takes it to 0
+	// is dropped. Below 1 it is disarmed. Ping responses do not count: the pool pings a connection
+	// that has been idle for a second.
 	after   atomic.Int64
 	serving sync.WaitGroup
 }
@@ -153,7 +153,7 @@ func startCutter(t *testing.T) *cutter {
 	server := u.Host
 	l := must.Get(net.Listen("tcp", "127.0.0.1:0"))(t)
 	query := u.Query()
-	query.Set("sslmode", "disable") // the proxy must read the answers
+	query.Set("sslmode", "disable") // the proxy must parse the responses
 	u.Host, u.RawQuery = l.Addr().String(), query.Encode()
 	c := &cutter{uri: u.String()}
 	c.serving.Go(func() {
@@ -165,14 +165,14 @@ func startCutter(t *testing.T) *cutter {
 			c.serving.Go(func() { c.serve(client, server) })
 		}
 	})
-	t.Cleanup(func() { // the pool, which is made later, is closed by now
+	t.Cleanup(func() { // the pool, which is created later, is closed by now
 		_ = l.Close()
 		c.serving.Wait()
 	})
 	return c
 }
 
-// serve passes one connection on until either side ends it, or it is cut.
+// serve forwards one connection until either side closes it, or it is cut.
 func (c *cutter) serve(client net.Conn, address string) {
 	defer func() { _ = client.Close() }()
 	server, err := net.Dial("tcp", address)
@@ -195,8 +195,8 @@ func (c *cutter) serve(client net.Conn, address string) {
 	}
 }
 
-// readAnswer reads the server's messages up to one that ends an answer: ReadyForQuery, or a request
-// for the password. ping says that it answers a query without a statement.
+// readAnswer reads server messages up to the end of a response: ReadyForQuery, or a password
+// request. ping reports whether it is the response to an empty query.
 func readAnswer(r io.Reader) (answer []byte, ping bool, err error) {
 	for {
 		header := make([]byte, 5) // type, and length without the type

@@ -16,7 +16,7 @@ import (
 	"spillway/workers/inbox"
 )
 
-// conformInOrder runs a test once for each strategy that watches the order of events.
+// conformInOrder runs a test once for each strategy that checks the order of events.
 func conformInOrder(t *testing.T, o inbox.Order, test func(*bench)) {
 	t.Helper()
 	for _, name := range []string{inbox.StrategyTransaction, inbox.StrategyBatch} {
@@ -30,7 +30,7 @@ func conformInOrder(t *testing.T, o inbox.Order, test func(*bench)) {
 	}
 }
 
-// version returns the claim of an order's event, whose sequence is 100 times the order's number and
+// version returns the claim of an order's event. Its sequence is 100 times the order's number, plus
 // the version.
 func version(order, v int64) inbox.Claim {
 	c := claim(100*order + v)
@@ -38,7 +38,7 @@ func version(order, v int64) inbox.Claim {
 	return c
 }
 
-// breaches returns what the order log has of changes that did not go to the next version.
+// breaches returns the changes in the order log that did not advance to the next version.
 func (b *bench) breaches() (all []postgres.OrderBreach) {
 	b.Helper()
 	must.Do(b, b.db.OrderBreaches(b.Context(), func(o postgres.OrderBreach) error { all = append(all, o); return nil }))
@@ -71,7 +71,7 @@ func TestNewestOnlyIgnoresWhatWasOvertaken(t *testing.T) {
 		b.want(version(1, 3), event.Applied)
 		b.want(version(1, 2), event.Ignored)
 		b.want(version(1, 2), event.Duplicate)
-		b.want(version(2, 1), event.Applied) // another order has a state of its own
+		b.want(version(2, 1), event.Applied) // another order has its own state
 		b.wantBreaches(postgres.OrderBreach{Seq: 103, Before: 1, Version: 3})
 		b.wantState(state{claims: 4, reservedRows: 3, available: 1994, reserved: 6})
 	})
@@ -124,9 +124,9 @@ func TestVersionsOfOneBatchFollowEachOther(t *testing.T) {
 	}
 }
 
-// Many events of few orders come at once, in any order, each twice, from as many callers as there
-// are connections. Whatever the interleaving, states rise, nothing locks up, and with Gapless
-// nothing is left out.
+// Many events of a few orders arrive concurrently, in any order and each twice, from one caller per
+// connection. Under any interleaving, states only advance, nothing deadlocks, and Gapless skips
+// nothing.
 func TestOrderHoldsUnderContention(t *testing.T) {
 	t.Parallel()
 	const orders, versions = 5, 10
@@ -155,11 +155,11 @@ func TestOrderHoldsUnderContention(t *testing.T) {
 	}
 }
 
-// drive applies all events from 16 callers, early ones again until it is their turn, and counts the
+// drive applies all events from 16 callers, retrying early ones until their turn, and counts the
 // results.
 func (b *bench) drive(events []inbox.Claim) map[event.Result]int {
 	b.Helper()
-	queue := make(chan inbox.Claim, len(events)) // room for all, so that putting one back never waits
+	queue := make(chan inbox.Claim, len(events)) // capacity for all, so that requeueing never blocks
 	for _, e := range events {
 		queue <- e
 	}

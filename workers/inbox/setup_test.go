@@ -31,7 +31,7 @@ func newBatch(tb testing.TB, pool *pgxpool.Pool, o inbox.BatchOptions) *inbox.Ba
 	tb.Helper()
 	b := inbox.NewBatch(pool, o)
 	tb.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), postgrestest.Timeout) // the test's own is done by now
+		ctx, cancel := context.WithTimeout(context.Background(), postgrestest.Timeout) // the test's context is cancelled by now
 		defer cancel()
 		must.Do(tb, b.Close(ctx))
 	})
@@ -45,7 +45,7 @@ type bench struct {
 	inbox inbox.Inbox
 }
 
-// conform runs a test once per strategy, each in a schema of its own.
+// conform runs a test once per strategy, each in its own schema.
 func conform(t *testing.T, s postgres.Settings, test func(*bench)) {
 	t.Helper()
 	for name, build := range strategies {
@@ -75,7 +75,7 @@ func (b *bench) want(c inbox.Claim, want event.Result) {
 	}
 }
 
-// state is what the tables hold in all.
+// state holds the totals of the tables.
 type state struct {
 	claims, reservedRows, refusedRows, events int
 	available, reserved                       int64
@@ -105,7 +105,7 @@ func (b *bench) wantState(want state) {
 	}
 }
 
-// lockStock holds the row of SKU 0, so that an Apply stops after its claim. The release may be
+// lockStock locks the row of SKU 0, so that an Apply blocks after its claim. The release may be
 // called twice.
 func (b *bench) lockStock() (release func()) {
 	b.Helper()

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// spend takes n tokens at a time and returns how many there were.
+// spend tries to take n tokens at the given time, and returns how many it got.
 func spend(t *Tokens, now time.Duration, n int) (got int) {
 	for range n {
 		if t.Spend(now) {

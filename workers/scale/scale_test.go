@@ -42,8 +42,8 @@ func setup() *scale.Limit {
 	return scale.NewLimit(scale.LimitSettings{Target: 100 * ms, Min: 2, Max: 20})
 }
 
-// rounds lets as many calls as there are places work side by side, again and again, each for as
-// long as took says.
+// rounds repeatedly runs as many concurrent calls as the limit allows. took gives the duration of
+// each.
 func rounds(l *scale.Limit, n int, from time.Duration, took func(places int) time.Duration) (now time.Duration) {
 	now = from
 	for range n {
@@ -99,8 +99,8 @@ func TestALimitThatNobodyMeetsStays(t *testing.T) {
 	}
 }
 
-// TestItFindsTheCapacityOfAServiceThatGetsSlower has a service that does 8 calls at once in 80 ms
-// each: more only wait for each other.
+// TestItFindsTheCapacityOfAServiceThatGetsSlower simulates a service that handles 8 concurrent
+// calls in 80 ms each. Further calls only queue.
 func TestItFindsTheCapacityOfAServiceThatGetsSlower(t *testing.T) {
 	t.Parallel()
 	l := setup()

@@ -19,7 +19,7 @@ import (
 	"spillway/loadgen/captured"
 )
 
-// ofFiles are inputs that lie in files.
+// ofFiles are inputs that are stored in files.
 func ofFiles() []input {
 	return []input{
 		{name: "rows of an arrival trace", usual: 100_000, keeps: 12, begin: trace},
@@ -52,7 +52,7 @@ func messages(t *testing.T, n int) func() any {
 	}
 }
 
-// page makes the report of a run from its series and its logs.
+// page builds a run's report from its series and its logs.
 func page(t *testing.T, n int) func() any {
 	t.Helper()
 	dir := t.TempDir()
@@ -74,7 +74,8 @@ func page(t *testing.T, n int) func() any {
 	}
 }
 
-// writeLogs writes the latencies of so many seconds. Each interval has the same samples, which are encoded once.
+// writeLogs writes latency logs for the given number of seconds. Each interval has the same
+// samples, which are encoded once.
 func writeLogs(t *testing.T, dir string, seconds int) {
 	t.Helper()
 	const every = 5 // seconds
@@ -101,7 +102,7 @@ func writeLogs(t *testing.T, dir string, seconds int) {
 	}
 }
 
-// judge has a search judge a run whose load took so many seconds.
+// judge has a search judge a run whose load lasted the given number of seconds.
 func judge(t *testing.T, n int) func() any {
 	t.Helper()
 	s := &result.Series{Numbers: map[string][]float64{}, Words: map[string][]string{}}

@@ -1,5 +1,6 @@
-// Package growth gives the parts of spillway ten times as much as usual, and holds them to what that may cost: processor time, memory that is taken on
-// the way, and memory that is kept. It needs no server, and holds tests only.
+// Package growth gives the parts of spillway ten times their typical input, and checks limits on
+// the cost: CPU time, allocated memory and retained memory. It needs no server, and contains only
+// tests.
 package growth
 
 import (
@@ -16,34 +17,38 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// full is for `make growth`. In other tests the inputs are shorter and only memory counts, since others use the machine, too.
+// full is for `make growth`. Otherwise the inputs are smaller and only memory is checked, because
+// the machine is shared.
 var full = flag.Bool("full", false, "take inputs as long as usual, and hold them to their processor time, too")
 
 const (
-	times = 10      // by how much each input grows
-	most  = 11      // how many times more that may cost
-	slack = 1 << 20 // bytes that may be taken and kept once for all: some parts have bounds that the usual input does not reach
-	// pairs is how often processor times are compared at least with -full. Their median counts, since a machine changes its speed.
+	times = 10      // factor by which each input grows
+	most  = 11      // maximum factor by which the cost may grow
+	slack = 1 << 20 // fixed allowance in bytes, allocated or retained: some parts have limits that the typical input does not reach
+	// pairs is the minimum number of CPU time comparisons with -full. Their median is used, because
+	// a machine's speed varies.
 	pairs = 15
-	// Short times stray more, so they get more pairs: until these have taken pairsTake of processor time, or are mostPairs.
+	// Short times are noisier, so they get more pairs: until those have used pairsTake of CPU time,
+	// up to mostPairs.
 	pairsTake = 15 * time.Second
 	mostPairs = 100
 )
 
-// input is something of which users may bring much.
+// input is a kind of input that users may supply in large amounts.
 type input struct {
 	name  string
-	usual int // how much of it there is
-	keeps int // bytes that each more of it may keep in memory: 0 where that has a bound
+	usual int // typical size
+	keeps int // bytes that each additional item may retain; 0 if memory is bounded
 
-	// begin makes so much of it, and returns the work that is measured. What that returns is in use when it is over.
+	// begin creates an input of size n, and returns the work to measure. The work's result counts
+	// as retained.
 	begin func(t *testing.T, n int) (work func() any)
 }
 
-// cost is what some input took.
+// cost is the resources that an input used.
 type cost struct {
 	cpu   time.Duration
-	taken int // bytes, those that were given back included
+	taken int // bytes allocated, including those freed
 	kept  int // bytes that are still in use
 }
 
@@ -76,7 +81,8 @@ func TestTenTimesTheInputCostsTenTimesAsMuch(t *testing.T) { //nolint:parallelte
 	}
 }
 
-// longer returns for each pair how many times the processor time of the usual input ten times as much of it takes.
+// longer returns, for each pair, the ratio of the CPU time of the tenfold input to that of the
+// typical input.
 func (in *input) longer(t *testing.T) (ratios []float64) {
 	t.Helper()
 	for spent := time.Duration(0); len(ratios) < pairs || spent < pairsTake && len(ratios) < mostPairs; {
@@ -95,7 +101,7 @@ func (in *input) measure(t *testing.T, n int) cost {
 	kept := work()
 	cpu, after := processorTime()-began, memory()
 	runtime.KeepAlive(kept)
-	runtime.KeepAlive(work) // which has the input
+	runtime.KeepAlive(work) // it references the input
 	return cost{cpu, int(after.TotalAlloc - before.TotalAlloc), max(0, int(after.HeapAlloc)-int(before.HeapAlloc))}
 }
 
@@ -105,7 +111,8 @@ func check(t *testing.T, errs ...error) {
 	must.Do(t, errors.Join(errs...))
 }
 
-// excess says what ten times the input takes too much of, against the usual input; "" for nothing.
+// excess describes the limits that the tenfold input exceeds relative to the typical input, or
+// returns "".
 func (in *input) excess(usual, more cost, longer float64) string {
 	switch {
 	case longer > most:
@@ -119,15 +126,15 @@ func (in *input) excess(usual, more cost, longer float64) string {
 	}
 }
 
-// memory returns what is in use, and nothing else.
+// memory returns the memory statistics after garbage is collected.
 func memory() (m runtime.MemStats) {
 	runtime.GC()
-	runtime.GC() // pools let go of what they have only now
+	runtime.GC() // pools are only emptied by the second collection
 	runtime.ReadMemStats(&m)
 	return m
 }
 
-// processorTime returns that of this process so far; 0 when the system does not say.
+// processorTime returns this process's CPU time so far, or 0 if it is unavailable.
 func processorTime() time.Duration {
 	var used syscall.Rusage
 	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &used)

@@ -32,8 +32,8 @@ func faults(t *testing.T, n int) func() any {
 	}
 }
 
-// queues looks for the path of a service among those of others, which have their retry queues,
-// bindings and policies, too.
+// queues finds a service's path among those of other services, which also have retry queues,
+// bindings and policies.
 func queues(t *testing.T, n int) func() any {
 	t.Helper()
 	type table = map[string]any

@@ -20,9 +20,9 @@ import (
 	"spillway/internal/ui/report"
 )
 
-// ofResults are inputs of verbs that read what runs have left.
+// ofResults are inputs of subcommands that read results.
 func ofResults() []input {
-	const aResult = 20_000 // bytes of one that was read
+	const aResult = 20_000 // bytes per loaded result
 	return []input{
 		{name: "runs on each side of a comparison", usual: 50, keeps: 2 * aResult, begin: comparison},
 		{name: "runs in a baseline", usual: 50, keeps: aResult, begin: baseline},
@@ -32,7 +32,7 @@ func ofResults() []input {
 	}
 }
 
-// runsOf makes the results of n runs, which differ as runs do.
+// runsOf builds the results of n runs, with realistic variation.
 func runsOf(n int, seed uint64) []*result.Result { return resulttest.Runs(n, 40, seed) }
 
 func folderOf(t *testing.T, n int, seed uint64) string {
@@ -70,7 +70,7 @@ func baseline(t *testing.T, n int) func() any {
 	}
 }
 
-// history adds a row to one that is there.
+// history appends a row to an existing history.
 func history(t *testing.T, n int) func() any {
 	t.Helper()
 	const revision = "0a1b2c3"
@@ -86,7 +86,7 @@ func history(t *testing.T, n int) func() any {
 	}
 }
 
-// reports writes the runs in each format that takes so many.
+// reports writes the runs in each format that supports that many.
 func reports(t *testing.T, n int) func() any {
 	t.Helper()
 	dir := folderOf(t, n, 1)
@@ -104,7 +104,7 @@ func reports(t *testing.T, n int) func() any {
 	}
 }
 
-// sweeping reads a sweep of two axes, tells how long the rest of it would take, and prints it.
+// sweeping reads a sweep with two axes, estimates its remaining time, and prints it.
 func sweeping(t *testing.T, n int) func() any {
 	t.Helper()
 	axes := []profile.Axis{{Key: "workers.prefetch"}, {Key: "workers.count"}}

@@ -12,7 +12,7 @@ import (
 	"spillway/internal/ui/live"
 )
 
-// ofRuns are inputs of a run while it goes on.
+// ofRuns are inputs of a run in progress.
 func ofRuns() []input {
 	return []input{
 		{name: "messages, one of them never settled", usual: 100_000, keeps: 1, begin: run(0)},
@@ -28,7 +28,8 @@ const (
 	viewEvery = 100              // messages, so that there are ten views a second
 )
 
-// run has the observers of a run hear of messages, and then makes the account of them. One in so many is parked, 0 for none.
+// run reports messages to a run's observers, and then computes the account. Every n-th message is
+// parked, or none for 0.
 func run(parked int64) func(*testing.T, int) func() any {
 	return func(t *testing.T, n int) func() any {
 		return func() any {
@@ -41,7 +42,7 @@ func run(parked int64) func(*testing.T, int) func() any {
 				load.Settled(event.Settled{Seq: seq, Scheduled: at, Sent: at, At: at + interval, Outcome: broker.Confirmed, Final: true})
 				work.Delivered(event.Delivered{Seq: seq, Attempt: 1, At: at + interval})
 				switch {
-				case seq == 0: // nobody ever hears of it again
+				case seq == 0: // it has no further events
 				case parked > 0 && seq%parked == 0:
 					work.Parked(event.Parked{Seq: seq, Attempt: 1, Reason: "permanent", At: at + interval})
 				default:
@@ -59,7 +60,7 @@ func run(parked int64) func(*testing.T, int) func() any {
 	}
 }
 
-// truthOf is what an audit finds of these messages.
+// truthOf returns what an audit would find for these messages.
 func truthOf(n, parked, span int64) *ledger.Truth {
 	truth := ledger.NewTruth(span)
 	for seq := int64(1); seq < n; seq++ {
@@ -94,7 +95,7 @@ func retries(_ *testing.T, n int) func() any {
 	}
 }
 
-// samples has a recorder of storms hear of the state of a path.
+// samples feeds samples of a path's state to a storm recorder.
 func samples(_ *testing.T, n int) func() any {
 	return func() any {
 		r := storm.NewRecorder(time.Second)

@@ -13,7 +13,7 @@ import (
 	"spillway/tools/lab/evidence"
 )
 
-// cells returns the row of an input. Excess is what it takes too much of.
+// cells returns the row of an input. excess describes the limits that it exceeds.
 func (in *input) cells(usual, more cost, ratios []float64, excess string) []string {
 	found, verdict := stats.MedianInterval(ratios), "met"
 	if excess != "" {

@@ -6,7 +6,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// asked is how often each question is asked here; make answers asks more often.
+// asked is the number of repetitions per question. `make answers` uses more.
 const asked = 60
 
 func TestAnswersAreRightAsOftenAsTheyHaveToBe(t *testing.T) {

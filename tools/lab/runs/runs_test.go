@@ -10,7 +10,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// leave writes what a run of steady with these changes leaves in a folder.
+// leave writes the output of a steady run with the given changes to a directory.
 func leave(t *testing.T, r *result.Result, changes ...string) (dir string) {
 	t.Helper()
 	dir = t.TempDir()

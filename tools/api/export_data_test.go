@@ -16,7 +16,8 @@ import (
 
 const (
 	modulePath = "spillway"
-	// entrySuffix follows the package path in the name of a zip entry, as in the files of apidiff -m -w.
+	// entrySuffix follows the package path in the name of a zip entry, as in the files of apidiff
+	// -m -w.
 	entrySuffix = ".x"
 )
 

@@ -28,8 +28,8 @@ const (
 	viewEvery = 100              // messages, so that there are ten views a second
 )
 
-// run reports messages to a run's observers, and then computes the account. Every n-th message is
-// parked, or none for 0.
+// run reports messages to a run's observers, and then computes the account. It parks one in every
+// `parked` messages, or none for 0.
 func run(parked int64) func(*testing.T, int) func() any {
 	return func(t *testing.T, n int) func() any {
 		return func() any {

@@ -37,7 +37,7 @@ func TestChild_servesUntilScraped(t *testing.T) {
 	}
 	verdict.Set(7)
 	must.Do(t, errors.Join(lastscrape.Start(server, registry, target, 2*patience), server.Close(t.Context())))
-	verdict.Set(8) // no longer reported
+	verdict.Set(8) // after the snapshot, so not served
 	if got := scrape(t, address, "one"); !strings.Contains(got, "\nverdict 7\n") {
 		t.Errorf("after the end there is\n%s", got)
 	}

@@ -23,8 +23,8 @@ type score struct {
 	missed    bool    // some question missed its target
 }
 
-// checkAnswers runs the code of gate, sweep, search and plan on simulated runs with a known truth. It
-// logs each question and returns one row per command.
+// checkAnswers runs the code of gate, sweep, search and plan on simulated runs with a known truth.
+// It logs each question and returns one row per command.
 func checkAnswers(context.Context, options) (table string, complete bool, err error) {
 	var scores []*score
 	for _, q := range known.Questions() {

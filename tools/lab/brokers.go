@@ -31,8 +31,8 @@ var studied = []brokerKind{
 	{key: profile.BrokerSQS, name: "Amazon SQS", standIn: "ElasticMQ"},
 }
 
-// installedServers returns the servers available on this machine, in the format of `spillway stack up
-// --services`. All come from one source.
+// installedServers returns the servers available on this machine, in the format of `spillway stack
+// up --services`. All come from one source.
 func installedServers(ctx context.Context, _ options) (services string, _ bool, err error) {
 	o := stack.Options{Root: os.Getenv("SPILLWAY_STACK_ROOT"), Services: []string{stack.PostgreSQL, stack.RabbitMQ}}
 	picked, err := stack.Pick(ctx, o)

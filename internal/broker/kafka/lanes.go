@@ -109,8 +109,8 @@ func (l laneBalancer) ParseSyncAssignment(encoded []byte) (map[string][]int32, e
 // noOwner marks an unassigned lane.
 const noOwner = -1
 
-// assignLanes gives each lane to a member, so that the members' counts differ by at most one. It moves
-// only as many lanes as that requires.
+// assignLanes gives each lane to a member, so that the members' counts differ by at most one. It
+// moves only as many lanes as that requires.
 func assignLanes(owners []int, members int) []int {
 	quota, extra := len(owners)/members, len(owners)%members
 	counts, assigned := make([]int, members), slices.Repeat([]int{noOwner}, len(owners))

@@ -22,8 +22,8 @@ var variants = []defect{
 	{"discards", "consume.go", "	tier := nextTier(d)\n", "	if is(\"discards\") {\n		return d.Ack(false)\n	}\n	tier := nextTier(d)\n"},
 	{"requeues", "consume.go", "	tier := nextTier(d)\n", "	if is(\"requeues\") {\n		return d.Nack(false, true)\n	}\n	tier := nextTier(d)\n"},
 	{
-		"parks-nothing", "consume.go", "		return d.Reject(false) // to the parking lot\n",
-		"		if !is(\"parks-nothing\") {\n			return d.Reject(false) // to the parking lot\n		}\n",
+		"parks-nothing", "consume.go", "	case errors.Is(err, errBadMessage):\n",
+		"	case !is(\"parks-nothing\") && errors.Is(err, errBadMessage):\n",
 	},
 	{"parks-nothing", "retry.go", "	return \"\"\n", "	if is(\"parks-nothing\") {\n		return tiers[0]\n	}\n	return \"\"\n"},
 	{"tells-all", "reserve.go", "`INSERT INTO reservations (", "told()+`INSERT INTO reservations ("},

@@ -15,7 +15,7 @@ export SPILLWAY_TEST_EXECUTABLE=$PWD/bin/spillway CGO_ENABLED=1
 mapfile -t packages < <(grep -rlE 'SPILLWAY_TEST_(KAFKA|SQS)' --include='*_test.go' . | xargs -n1 dirname | sort -u)
 failed=0 # one failure does not hide another
 for package in "${packages[@]}"; do
-	only=(-run 'Kafka|SQS')
+	only=(-run '(?i)kafka|sqs')
 	[[ $package != ./internal/broker/@(kafka|sqs) ]] || only=()
 	go test -vet=off -race -shuffle=on -count=1 -timeout 15m "${only[@]}" "$package" || failed=1
 done

@@ -39,7 +39,7 @@ func (p *panel) progress(step string, done, total int, left time.Duration) {
 }
 
 // routine matches the log lines that healthy runs have.
-var routine = regexp.MustCompile(`^(provision: |service: |setup\.command: |traces: |drain: left out|backlog: (stopping|publishing|\d))`)
+var routine = regexp.MustCompile(`^(provision: |service: |setup\.command: |traces: |drain: skipped|backlog: (stopping|publishing|\d))`)
 
 // isNoise reports whether a log line of one run among several is routine, or was shown for an
 // earlier run.

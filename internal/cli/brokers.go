@@ -82,9 +82,9 @@ func (a *app) login(f *serverFlags) (username, password, credentials string, err
 // managementOf returns the management API addresses for the broker. $SPILLWAY_MANAGEMENT belongs to
 // $SPILLWAY_URI, so it is ignored if --uri names a different host.
 func (a *app) managementOf(f *serverFlags) []string {
-	there := hostsOf(splitList(a.getenv(variablePrefix + "URI")))
-	same := func(host string) bool { return slices.Contains(there, host) }
-	if f.variable("management") != "" && f.explicit("uri") && len(there) > 0 && !slices.ContainsFunc(hostsOf(f.uris), same) {
+	envHosts := hostsOf(splitList(a.getenv(variablePrefix + "URI")))
+	same := func(host string) bool { return slices.Contains(envHosts, host) }
+	if f.variable("management") != "" && f.explicit("uri") && len(envHosts) > 0 && !slices.ContainsFunc(hostsOf(f.uris), same) {
 		return nil
 	}
 	return f.management

@@ -64,8 +64,8 @@ func isOldRun(name string, now time.Time) bool {
 	if parts == nil {
 		return false
 	}
-	began, err := time.Parse("20060102t150405", parts[1])
-	return err == nil && now.Sub(began) >= minLeftoverAge
+	started, err := time.Parse("20060102t150405", parts[1])
+	return err == nil && now.Sub(started) >= minLeftoverAge
 }
 
 // remove deletes the leftovers, continuing after errors.

@@ -144,10 +144,10 @@ var (
 
 func (d *diagnosis) faultAvailable(kind profile.FaultKind) error {
 	external := map[string]bool{"": false, stack.PostgreSQL: d.flags.postgres != "", stack.RabbitMQ: len(d.flags.uris) > 0}[kind.Service]
-	obstacle := injector.Unsupported(d.profile, profile.Fault{Kind: kind.Name})
+	unsupported := injector.Unsupported(d.profile, profile.Fault{Kind: kind.Name})
 	switch {
-	case obstacle != "":
-		return fault.Unavailable(obstacle)
+	case unsupported != "":
+		return fault.Unavailable(unsupported)
 	case kind.Name == profile.FaultCloseConnections && !d.canClose():
 		return fault.Unavailable(injector.CannotCloseConnections)
 	case kind.Service == "":

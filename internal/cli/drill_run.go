@@ -81,9 +81,9 @@ func (r *drillRunner) Prepare(ctx context.Context, p *profile.Profile) (persiste
 func (r *drillRunner) ExitCode(err error) int { return exitCode(err) }
 
 func (r *drillRunner) Run(ctx context.Context, job drill.Job, dir string) drill.Outcome {
-	began := time.Now()
+	started := time.Now()
 	options := experiment.Options{
-		Profile: job.Profile, Servers: r.servers.servers, RunID: newRunID(began), Dir: dir, Version: version, Revision: revision(),
+		Profile: job.Profile, Servers: r.servers.servers, RunID: newRunID(started), Dir: dir, Version: version, Revision: revision(),
 		Keep: keepPolicy(r.flags.keep, experiment.KeepNone), AllowHosts: r.flags.servers.allowHosts, Files: r.app.files, Log: r.panel, Progress: r.panel.show,
 	}
 	r.export.add(&options, job.Name)
@@ -95,7 +95,7 @@ func (r *drillRunner) Run(ctx context.Context, job drill.Job, dir string) drill.
 		trial.attach(&options)
 	}
 	res, err := experiment.Run(ctx, options)
-	o := drill.NewOutcome(job.Name, res, err, time.Since(began).Seconds())
+	o := drill.NewOutcome(job.Name, res, err, time.Since(started).Seconds())
 	if res == nil && err != nil {
 		o.ExitCode = exitCode(runError(ctx, err))
 	}

@@ -91,7 +91,7 @@ func TestNewestKept_picksRunWithParkedMessages(t *testing.T) {
 	if _, err := newestKept(dir); exitCode(err) != result.ExitUsage || !strings.Contains(err.Error(), "name the parking queue") {
 		t.Errorf("without any: %v", err)
 	}
-	began := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
+	started := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	for i, r := range []struct {
 		folder string
 		kept   bool
@@ -99,7 +99,7 @@ func TestNewestKept_picksRunWithParkedMessages(t *testing.T) {
 	}{{"old", true, 5}, {"drill-1/db-outage-long", true, 5}, {"removed", false, 5}, {"empty", true, 0}} {
 		dir := filepath.Join(dir, r.folder)
 		if err := errors.Join(os.MkdirAll(dir, 0o755), result.Write(dir, &result.Result{
-			Schema: result.Schema, Run: result.Run{StartedAt: began.Add(time.Duration(i) * time.Hour), Kept: r.kept}, Messages: result.Messages{Parked: r.parked},
+			Schema: result.Schema, Run: result.Run{StartedAt: started.Add(time.Duration(i) * time.Hour), Kept: r.kept}, Messages: result.Messages{Parked: r.parked},
 		})); err != nil {
 			t.Fatal(err)
 		}

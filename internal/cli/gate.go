@@ -287,12 +287,12 @@ func gateExit(s gate.Status, undecided string) error {
 // ratioFlag is a flag value such as 5% or 0.05.
 type ratioFlag float64
 
-func (s *ratioFlag) String() string { return strconv.FormatFloat(100*float64(*s), 'f', -1, 64) + "%" }
-func (s *ratioFlag) Type() string   { return "ratio" }
+func (f *ratioFlag) String() string { return strconv.FormatFloat(100*float64(*f), 'f', -1, 64) + "%" }
+func (f *ratioFlag) Type() string   { return "ratio" }
 
 var errRatio = errors.New("want a percentage or ratio such as 5% or 0.05")
 
-func (s *ratioFlag) Set(text string) error {
+func (f *ratioFlag) Set(text string) error {
 	number, percent := strings.CutSuffix(strings.TrimSpace(text), "%")
 	x, err := strconv.ParseFloat(number, 64)
 	if percent {
@@ -301,6 +301,6 @@ func (s *ratioFlag) Set(text string) error {
 	if err != nil || !(x >= 0 && x <= 1) {
 		return errRatio
 	}
-	*s = ratioFlag(x)
+	*f = ratioFlag(x)
 	return nil
 }

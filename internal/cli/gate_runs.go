@@ -206,7 +206,7 @@ func unlistedCopies(dir string) []string {
 // copyFiles copies the files that a profile refers to into its baseline, which needs them to run,
 // and removes obsolete copies.
 func (a *app) copyFiles(dir string, p *profile.Profile, copies []string) error {
-	there := slices.DeleteFunc(load.Names(p), func(name string) bool { return !fileExists(filepath.Join(dir, name)) }) // may be the user's own
+	existing := slices.DeleteFunc(load.Names(p), func(name string) bool { return !fileExists(filepath.Join(dir, name)) }) // may be the user's own
 	kept, err := a.files.Keep(dir, p)
 	if err != nil {
 		return err
@@ -219,7 +219,7 @@ func (a *app) copyFiles(dir string, p *profile.Profile, copies []string) error {
 		return err
 	}
 	for _, name := range load.Names(kept) {
-		if !slices.Contains(there, name) {
+		if !slices.Contains(existing, name) {
 			copies = append(copies, name)
 		}
 	}

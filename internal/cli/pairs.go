@@ -63,14 +63,14 @@ func (a *app) newRunner(ctx context.Context, f serverFlags, export *exporter, qu
 		return nil, errors.Join(runError(ctx, environmentError(err)), b.close())
 	}
 	b.release = append(b.release, lock.Close)
-	neediest := profiles[0]
+	merged := profiles[0]
 	for _, p := range profiles[1:] {
-		if p.Broker != neediest.Broker {
+		if p.Broker != merged.Broker {
 			return nil, errors.Join(usageError(errTwoBrokers), b.close())
 		}
-		neediest = mergeRequirements(neediest, p)
+		merged = mergeRequirements(merged, p)
 	}
-	servers, stop, err := a.servers(ctx, f, neediest, b.panel)
+	servers, stop, err := a.servers(ctx, f, merged, b.panel)
 	if err != nil {
 		return nil, errors.Join(runError(ctx, err), b.close())
 	}

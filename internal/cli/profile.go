@@ -132,7 +132,7 @@ Exit codes:
 
 		ValidArgsFunction: completeProfiles,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			unsound := false
+			invalid := false
 			for _, arg := range args {
 				err := interruptibleErr(a, func() error { return a.validateOne(arg, sets, cmd.InOrStdin()) })
 				if errors.Is(err, errAborted) {
@@ -140,10 +140,10 @@ Exit codes:
 				}
 				if err != nil {
 					fmt.Fprintln(a.stderr, err)
-					unsound = true
+					invalid = true
 				}
 			}
-			if unsound {
+			if invalid {
 				return exitWith(result.ExitUsage)
 			}
 			return nil

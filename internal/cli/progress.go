@@ -156,17 +156,17 @@ type aboveStatus struct {
 	to   io.Writer
 }
 
-func (w aboveStatus) Write(p []byte) (int, error) {
+func (a aboveStatus) Write(p []byte) (int, error) {
 	if len(p) == 0 {
 		return 0, nil
 	}
-	l := w.line
+	l := a.line
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.text != "" && !l.midLine {
 		l.draw("")
 	}
-	n, err := w.to.Write(p)
+	n, err := a.to.Write(p)
 	if l.midLine = p[len(p)-1] != '\n'; l.text != "" && !l.midLine {
 		l.draw(l.text)
 	}

@@ -114,7 +114,7 @@ Exit codes:
 // traces returns the trace configuration, or nil without --otlp.
 func (f *runFlags) traces(getenv func(string) string) (*experiment.Traces, error) {
 	if f.otlp == "" {
-		return nil, nil //nolint:nilnil // without traces there is nothing to say
+		return nil, nil //nolint:nilnil // without traces there is no exporter
 	}
 	if f.every < 1 {
 		return nil, usageError(fmt.Errorf("%w: --otlp-every %d: want 1 or more", errFlag, f.every))
@@ -134,8 +134,8 @@ func (f *runFlags) traces(getenv func(string) string) (*experiment.Traces, error
 func (f *runFlags) labelOverrides(p *profile.Profile) map[string]string {
 	labels := maps.Clone(f.export.labels)
 	maps.DeleteFunc(labels, func(name, _ string) bool {
-		_, there := p.Labels[name]
-		return f.servers.overridden("label", f.sets, "labels."+name+"=") || there && f.servers.overridden("label", f.sets, "labels=")
+		_, exists := p.Labels[name]
+		return f.servers.overridden("label", f.sets, "labels."+name+"=") || exists && f.servers.overridden("label", f.sets, "labels=")
 	})
 	return labels
 }

@@ -75,14 +75,14 @@ func probeSettings(s *search.Search, p *profile.Profile, at float64) string {
 // printSearch prints the findings so far, also after an error, and saves them if there are any
 // runs.
 func (a *app) printSearch(ctx context.Context, s *search.Series, next []search.Next, asJSON bool) (err error) {
-	answer, page, begun := s.Report(next), "", len(s.Searches[0].Probes) > 0
-	if begun {
+	answer, page, started := s.Report(next), "", len(s.Searches[0].Probes) > 0
+	if started {
 		page, err = saveAnswer(ctx, s.Dir, answer)
 	}
 	if asJSON {
 		return errors.Join(printJSON(a.stdout, answer), err)
 	}
-	if err = errors.Join(s.Text(a.stdout), err); begun {
+	if err = errors.Join(s.Text(a.stdout), err); started {
 		printResults(a.stdout, s.Dir, page)
 		for _, n := range next {
 			printNextCommand(a.stdout, n.Why, n.Command)

@@ -255,9 +255,9 @@ type hiddenService struct {
 	service string
 }
 
-func (w hiddenService) Versions() map[string]string {
-	known := maps.Clone(w.Control.Versions())
-	delete(known, w.service)
+func (h hiddenService) Versions() map[string]string {
+	known := maps.Clone(h.Control.Versions())
+	delete(known, h.service)
 	return known
 }
 

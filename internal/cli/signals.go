@@ -58,17 +58,17 @@ var errAborted = errors.New("interrupted")
 // then keeps running until the process exits, so it may only read and print. Work that needs
 // cleanup must watch its context instead.
 func interruptible[T any](a *app, f func() (T, error)) (T, error) {
-	type answer struct {
+	type outcome struct {
 		value T
 		err   error
 	}
-	answers := make(chan answer, 1) // f must not block if it was abandoned
+	results := make(chan outcome, 1) // f must not block if it was abandoned
 	go func() {
 		value, err := f()
-		answers <- answer{value, err}
+		results <- outcome{value, err}
 	}()
 	select {
-	case got := <-answers:
+	case got := <-results:
 		return got.value, got.err
 	case <-a.interrupted:
 		var none T

@@ -55,13 +55,13 @@ func inCI(value string) bool {
 
 // announce prints the page's URL, even with --quiet, since the page is unreachable without it.
 func (a *app) announce(s *live.Server, p *panel) {
-	say := p.logf
+	logf := p.logf
 	if p.quiet {
-		say = func(format string, args ...any) { fmt.Fprintf(a.stderr, format+"\n", args...) }
+		logf = func(format string, args ...any) { fmt.Fprintf(a.stderr, format+"\n", args...) }
 	}
-	say("live page: %s", s.URL())
+	logf("live page: %s", s.URL())
 	if s.Exposed() {
-		say("warning: other machines can reach the live page, which is not encrypted: anyone with its URL can watch and stop this run")
+		logf("warning: other machines can reach the live page, which is not encrypted: anyone with its URL can watch and stop this run")
 	}
 }
 

@@ -47,7 +47,7 @@ func (u *uploadFlag) preflight(dir string, p *profile.Profile, maxTime time.Dura
 	if u.to == nil {
 		return nil
 	}
-	if there, _ := os.ReadDir(dir); len(there) > 0 { // the run reports an unreadable directory
+	if existing, _ := os.ReadDir(dir); len(existing) > 0 { // the run reports an unreadable directory
 		return usageError(fmt.Errorf("--upload sends the entire directory, and %s is not empty; choose a new one with -o", dir))
 	}
 	load := p.Load.Warmup + p.Load.Duration

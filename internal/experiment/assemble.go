@@ -177,8 +177,8 @@ func (r *run) loadObserver(more ...event.LoadObserver) event.LoadObserver {
 	all := append(event.Load{r.ledger, r.monitor.Latencies, r.tracker}, r.faults.LoadObservers()...)
 	all = append(all, more...)
 	for _, p := range r.parts {
-		if hears, ok := p.(event.LoadObserver); ok {
-			all = append(all, hears)
+		if observer, ok := p.(event.LoadObserver); ok {
+			all = append(all, observer)
 		}
 	}
 	if r.o.Publishes != nil {
@@ -194,8 +194,8 @@ func (r *run) workObserver() event.WorkObserver {
 	}
 	all := append(event.Work{r.ledger, r.monitor.Latencies, r.tracker}, r.faults.WorkObservers()...)
 	for _, p := range r.parts {
-		if hears, ok := p.(event.WorkObserver); ok {
-			all = append(all, hears)
+		if observer, ok := p.(event.WorkObserver); ok {
+			all = append(all, observer)
 		}
 	}
 	return all

@@ -146,8 +146,8 @@ type eventReader interface {
 	QueueRead()
 }
 
-func (r *run) readEvents(lying map[string][]admin.Stored, reads eventReader, truth *ledger.Truth) {
-	for _, m := range lying[r.plan.EventsQueue] {
+func (r *run) readEvents(stored map[string][]admin.Stored, reads eventReader, truth *ledger.Truth) {
+	for _, m := range stored[r.plan.EventsQueue] {
 		reads.Stored(m.Run, m.MessageID, truth)
 	}
 	reads.QueueRead()

@@ -64,20 +64,20 @@ func (r *run) prepareBacklog(ctx context.Context) error {
 
 // fillBacklog publishes the backlog, starts the consumers, and postpones the schedule and the
 // faults to that time.
-func (r *run) fillBacklog(gentle, sending context.Context) {
+func (r *run) fillBacklog(graceful, sending context.Context) {
 	b := r.backlog
 	if b == nil {
 		return
 	}
 	r.logf("backlog: publishing %d messages", r.o.Profile.Load.Backlog)
 	r.monitor.Enter(part.PhaseWarmup)
-	b.offered, b.confirmed = r.load.Fill(gentle, sending)
+	b.offered, b.confirmed = r.load.Fill(graceful, sending)
 	b.filled = r.base.Now()
 	r.logf("backlog: %d messages confirmed, starting the consumers", b.confirmed)
 	close(b.released)
 	if b.resume != nil {
 		b.resume()
-		if err := r.service.AwaitResumed(gentle); err != nil && gentle.Err() == nil {
+		if err := r.service.AwaitResumed(graceful); err != nil && graceful.Err() == nil {
 			r.logf("backlog: the service did not become ready after its restart: %v", err)
 		}
 	}

@@ -14,27 +14,27 @@ const (
 	connectTimeout = 15 * time.Second
 	// clockNotice is how long before the first message the clock is set. Worker processes receive
 	// the new time within 3 ms.
-	notice = 10 * time.Millisecond
+	clockNotice = 10 * time.Millisecond
 )
 
 // startClock sets the run's clock once all clients have connected. The first messages then include
 // no connection setup in their latency, and the schedule starts at the same offset in every run and
 // every process.
 func (r *run) startClock(ctx context.Context) {
-	gathering, cancel := context.WithTimeout(ctx, connectTimeout)
+	connecting, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
 	want := r.load.Connections() + r.system().connections(r)
 	if r.backlog != nil { // the workers start later
 		want -= r.workers.Connections()
 	}
-	if have := r.monitor.AwaitConnections(gathering, want); have < want && ctx.Err() == nil {
+	if have := r.monitor.AwaitConnections(connecting, want); have < want && ctx.Err() == nil {
 		r.logf("starting the load with %d of %d connections: the rest did not connect within %v", have, want, connectTimeout)
 	}
-	ahead := notice
+	ahead := clockNotice
 	if r.lead != nil {
 		ahead = part.LeadTime // other machines need longer, and no clock may be negative
 	}
 	start := r.alignClock(ctx, part.LeadTime-ahead)
 	r.base.Restart(start, start)
-	r.workers.Synchronise(gathering)
+	r.workers.Synchronise(connecting)
 }

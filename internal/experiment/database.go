@@ -34,18 +34,18 @@ type database interface {
 }
 
 // openDatabase connects to the run's database, if the profile needs one.
-func (r *servers) openDatabase(ctx context.Context) (database, error) {
-	if !r.o.Profile.NeedsDatabase() {
+func (srv *servers) openDatabase(ctx context.Context) (database, error) {
+	if !srv.o.Profile.NeedsDatabase() {
 		return noDatabase{}, nil
 	}
-	return r.system().openDatabase(ctx, r)
+	return srv.system().openDatabase(ctx, srv)
 }
 
 // databaseConfig returns the connection settings for the run's database.
-func (r *servers) databaseConfig(schema string, conns int, name string) postgres.Config {
-	c := postgres.Config{URI: r.o.Servers.Postgres, Schema: schema, MaxConns: conns, ApplicationName: name}
-	if r.databaseLink != nil {
-		c.Dial = r.databaseLink.Dial
+func (srv *servers) databaseConfig(schema string, conns int, name string) postgres.Config {
+	c := postgres.Config{URI: srv.o.Servers.Postgres, Schema: schema, MaxConns: conns, ApplicationName: name}
+	if srv.databaseLink != nil {
+		c.Dial = srv.databaseLink.Dial
 	}
 	return c
 }

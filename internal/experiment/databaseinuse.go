@@ -13,8 +13,8 @@ import (
 // databaseInUse is the database of a service that is already running. The run only reads from it.
 type databaseInUse struct{ *serviceDatabase }
 
-func (r *servers) openDatabaseInUse(ctx context.Context) (database, error) {
-	d := &serviceDatabase{run: r, config: r.databaseConfig("", serviceConnections, "spillway")}
+func (srv *servers) openDatabaseInUse(ctx context.Context) (database, error) {
+	d := &serviceDatabase{run: srv, config: srv.databaseConfig("", serviceConnections, "spillway")}
 	var err error
 	if d.DB, err = postgres.Open(ctx, d.config); err != nil {
 		return nil, environment("database: %w", err)

@@ -124,7 +124,7 @@ func unresolved(v *ledger.View) int {
 // exited.
 func (d *drainer) settle(ctx context.Context) (ledger.DrainStatus, ledger.View) {
 	atTimeout := ledger.Draining
-	for began := d.now(); ; {
+	for start := d.now(); ; {
 		unattended := d.unattended.Load()
 		signs := d.poll(ctx)
 		if ending := signs.Status(); ending != ledger.Draining {
@@ -136,7 +136,7 @@ func (d *drainer) settle(ctx context.Context) (ledger.DrainStatus, ledger.View) 
 		if ctx.Err() == nil { // otherwise the broker was not polled
 			atTimeout = endingAtTimeout(&signs)
 		}
-		if unattended && signs.HasWork() || !broker.Wait(ctx, drainPoll(d.now()-began)) {
+		if unattended && signs.HasWork() || !broker.Wait(ctx, drainPoll(d.now()-start)) {
 			return atTimeout, signs.View
 		}
 	}

@@ -31,8 +31,8 @@ func (r *run) environment() result.Environment {
 }
 
 // nodes returns the size of the cluster, or nil if it is unknown.
-func (r *servers) nodes(ctx context.Context) *int64 {
-	nodes, err := r.broker.Nodes(ctx)
+func (srv *servers) nodes(ctx context.Context) *int64 {
+	nodes, err := srv.broker.Nodes(ctx)
 	if err != nil {
 		return nil
 	}
@@ -42,12 +42,12 @@ func (r *servers) nodes(ctx context.Context) *int64 {
 
 // synced reports whether the broker syncs a message to disk before it confirms. It returns nil if
 // that is unknown.
-func (r *servers) synced() *bool {
-	name := r.o.Profile.Broker
-	if known := r.o.Profile.Synced(); known != nil {
+func (srv *servers) synced() *bool {
+	name := srv.o.Profile.Broker
+	if known := srv.o.Profile.Synced(); known != nil {
 		return known
 	}
-	if c := r.controlOf(name); c != nil {
+	if c := srv.controlOf(name); c != nil {
 		return new(slices.Contains(c.Addresses().Synced, name))
 	}
 	return nil

@@ -32,7 +32,7 @@ func (r *run) execute(ctx context.Context) error {
 	defer stopWatching()
 	alive, died := context.WithCancel(ctx)
 	defer died()
-	gentle, cancel := r.offerContext(alive)
+	graceful, cancel := r.offerContext(alive)
 	defer cancel()
 
 	finishParts, err := r.startParts(ctx)
@@ -42,22 +42,22 @@ func (r *run) execute(ctx context.Context) error {
 
 	sending, giveUp := context.WithCancel(hard)
 	defer giveUp()
-	var serving, loading, aside errgroup.Group
-	aside.Go(func() error { r.serverExits.follow(watching, &r.servers, died); return nil })
-	aside.Go(func() error { r.watchInstances(watching, died); return nil })
+	var serving, loading, background errgroup.Group
+	background.Go(func() error { r.serverExits.follow(watching, &r.servers, died); return nil })
+	background.Go(func() error { r.watchInstances(watching, died); return nil })
 	serving.Go(func() error { r.backlog.awaitRelease(); return r.system().serve(hard, r) })
 	loading.Go(func() error { r.load.Run(sending); return nil })
-	r.startClock(gentle)
-	aside.Go(func() error { r.monitor.Run(watching); return nil })
+	r.startClock(graceful)
+	background.Go(func() error { r.monitor.Run(watching); return nil })
 	finishEarly := r.saveWhenInterrupted(ctx)
-	r.fillBacklog(gentle, sending)
+	r.fillBacklog(graceful, sending)
 	r.load.Begin()
-	aside.Go(func() error {
+	background.Go(func() error {
 		r.measured.follow(watching, r.loadStart()-r.base.Now(), r.load.Walked(), r.read)
 		return nil
 	})
 
-	r.offer(gentle, sending, giveUp, &loading)
+	r.offer(graceful, sending, giveUp, &loading)
 	if !r.serverExits.any() && r.drain(hard) { // a dead server cannot drain
 		r.redriveParked(alive, hard)
 	}
@@ -67,7 +67,7 @@ func (r *run) execute(ctx context.Context) error {
 	r.stopWorkers(hardStop, &serving)
 	finishParts()
 	stopWatching()
-	err = aside.Wait()
+	err = background.Wait()
 	finishEarly()
 	r.monitor.CloseFiles()
 	return err
@@ -102,18 +102,18 @@ func (r *run) offerContext(ctx context.Context) (context.Context, context.Cancel
 // offer runs the faults concurrently with the load, which has already started. It returns when
 // every publish has a final outcome and every fault is healed. Cancelling sending abandons the
 // unconfirmed messages.
-func (r *run) offer(gentle, sending context.Context, giveUp context.CancelFunc, loading *errgroup.Group) {
-	stop := context.AfterFunc(gentle, r.load.Stop)
+func (r *run) offer(graceful, sending context.Context, giveUp context.CancelFunc, loading *errgroup.Group) {
+	stop := context.AfterFunc(graceful, r.load.Stop)
 	defer stop()
 	var breaking, bounding errgroup.Group
-	breaking.Go(func() error { r.faults.Run(gentle); return nil })
+	breaking.Go(func() error { r.faults.Run(graceful); return nil })
 
 	loadStart := r.loadStart()
 	r.monitor.Enter(part.PhaseWarmup)
 	entering := time.AfterFunc(loadStart-r.base.Now(), func() { r.monitor.Enter(part.PhaseLoad) })
 	defer entering.Stop()
 
-	bounding.Go(func() error { r.boundConfirms(gentle, sending, giveUp); return nil })
+	bounding.Go(func() error { r.boundConfirms(graceful, sending, giveUp); return nil })
 	_ = loading.Wait()
 	giveUp()
 	_ = bounding.Wait()
@@ -125,9 +125,9 @@ func (r *run) offer(gentle, sending context.Context, giveUp context.CancelFunc, 
 // boundConfirms gives the publishers drain.timeout, from the end of the load, to get a final
 // outcome for every message. An unreachable broker thus cannot block the run forever. --max-time
 // counts as exceeded only if it expired before the schedule ended.
-func (r *run) boundConfirms(gentle, sending context.Context, giveUp context.CancelFunc) {
+func (r *run) boundConfirms(graceful, sending context.Context, giveUp context.CancelFunc) {
 	<-r.load.Walked() // also closed when the load is stopped early
-	r.OutOfTime = errors.Is(context.Cause(gentle), errOutOfTime)
+	r.OutOfTime = errors.Is(context.Cause(graceful), errOutOfTime)
 	r.OfferedUntil = r.base.Now()
 	r.monitor.Enter(part.PhaseDrain)
 	if r.serverExits.any() || broker.Wait(sending, r.o.Profile.Drain.Timeout) {
@@ -135,7 +135,8 @@ func (r *run) boundConfirms(gentle, sending context.Context, giveUp context.Canc
 	}
 }
 
-// loadStart returns when the measured load starts on the run's clock: after the warm-up, or after the backlog is published.
+// loadStart returns when the measured load starts on the run's clock: after the warm-up, or after
+// the backlog is published.
 func (r *run) loadStart() time.Duration {
 	if r.backlog != nil {
 		return time.Duration(r.backlog.start.Load())

@@ -24,7 +24,7 @@ func (r *run) awaitInstances(ctx context.Context) error {
 		return environment("%w", err)
 	}
 	r.parts = append(r.parts, r.lead)
-	err = r.lead.Gather(ctx, instances.Task{
+	err = r.lead.AwaitMembers(ctx, instances.Task{
 		Run: r.o.RunID, Profile: profile, Files: files, Seed: r.id.Seed, Prefix: r.prefix(), Traced: r.o.Traces.every(),
 	})
 	if err != nil {
@@ -62,10 +62,10 @@ func (r *run) watchInstances(ctx context.Context, died func()) {
 // the run's.
 func (r *run) remotePublishers() *instances.Publishers {
 	publishers := r.lead.Publishers(r.plan, r.namespace.Scope(), r.monitor.Links())
-	here := r.usage.Children
+	localCPU := r.usage.Children
 	r.usage.Children = publishers.CPU
-	if here != nil {
-		r.usage.Children = func() time.Duration { return publishers.CPU() + here() }
+	if localCPU != nil {
+		r.usage.Children = func() time.Duration { return publishers.CPU() + localCPU() }
 	}
 	return publishers
 }

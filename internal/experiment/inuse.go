@@ -135,11 +135,11 @@ func (r *run) readParking(ctx context.Context, truth *ledger.Truth) (unread int6
 		return 0, err
 	}
 	more := depth.Ready - r.baseline.ready[queue]
-	look := r.peek()
-	if look == nil {
+	peek := r.peek()
+	if peek == nil {
 		return int64(max(0, more)), nil
 	}
-	found, err := look(ctx, queue)
+	found, err := peek(ctx, queue)
 	if errors.Is(err, errors.ErrUnsupported) {
 		return int64(max(0, more)), nil
 	}

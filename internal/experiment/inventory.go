@@ -91,8 +91,8 @@ func (r *run) addEventRelay() error {
 }
 
 // checkEffect checks that the effect's command exists, or that its host is allowed.
-func (r *servers) checkEffect() error {
-	e := &r.o.Profile.Effect
+func (srv *servers) checkEffect() error {
+	e := &srv.o.Profile.Effect
 	switch {
 	case e.Kind == profile.EffectCommand:
 		if _, err := exec.LookPath(e.Command[0]); err != nil {
@@ -103,7 +103,7 @@ func (r *servers) checkEffect() error {
 		if err != nil {
 			return environment("effect.url: %w", err)
 		}
-		return CheckHosts([]string{u.Hostname()}, r.o.AllowHosts)
+		return CheckHosts([]string{u.Hostname()}, srv.o.AllowHosts)
 	}
 	return nil
 }

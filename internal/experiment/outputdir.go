@@ -114,20 +114,20 @@ func foreignFile(dir string, text []byte) string {
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
 		}
-		var ours bool
+		var owned bool
 		switch {
 		case err == nil && info.Mode().IsRegular() && info.Size() == 0 && filepath.Ext(name) == ".hlog": // left unflushed by a killed run
-			ours = true
+			owned = true
 		case name == result.FileProfile:
-			ours = isProfileOf(path, text, dir)
+			owned = isProfileOf(path, text, dir)
 		case name == journal.FileMessages:
-			ours = hasMarker(path, messagesMarker)
+			owned = hasMarker(path, messagesMarker)
 		case filepath.Ext(name) == ".log": // a copied log has no marker
-			ours = earlier || !isServerLog(name)
+			owned = earlier || !isServerLog(name)
 		default:
-			ours = hasMarker(path, markers[filepath.Ext(name)])
+			owned = hasMarker(path, markers[filepath.Ext(name)])
 		}
-		if !ours {
+		if !owned {
 			return name
 		}
 	}
@@ -169,15 +169,15 @@ const maxKeptProfile = 16 << 20
 // isProfileOf reports whether the profile at path may be overwritten: it equals text, or it is the
 // profile of the earlier result in dir.
 func isProfileOf(path string, text []byte, dir string) bool {
-	there, err := textfile.ReadFile(path, maxKeptProfile)
-	if err != nil || bytes.Equal(there, text) {
+	existing, err := textfile.ReadFile(path, maxKeptProfile)
+	if err != nil || bytes.Equal(existing, text) {
 		return err == nil
 	}
 	earlier, err := result.Read(dir)
 	if err != nil {
 		return false
 	}
-	p, err := profile.Parse(profile.Source{Data: there}, nil)
+	p, err := profile.Parse(profile.Source{Data: existing}, nil)
 	if err != nil {
 		return false
 	}
@@ -293,8 +293,8 @@ func (r *run) discardDir() {
 		_ = os.Remove(r.dir) // fails unless empty
 	}
 	if r.createdDir {
-		for _, begun := range []string{result.FileSeries, result.DirLatency} {
-			_ = os.RemoveAll(filepath.Join(r.o.Dir, begun)) // best effort
+		for _, name := range []string{result.FileSeries, result.DirLatency} {
+			_ = os.RemoveAll(filepath.Join(r.o.Dir, name)) // best effort
 		}
 		_ = os.Remove(r.o.Dir) // fails unless empty
 	}

@@ -113,15 +113,15 @@ func (p *Parking) Redrive(ctx context.Context, o redrive.Options, work bool) (su
 	defer namespace.Close()
 	o.Driver, o.From, o.To, o.DiedAt, o.Ready = namespace.Driver(0), p.From, p.To, namespace.DiedAt, readyIn(namespace, p.From)
 	o.Header, o.Count = namespace.Header, countIn(namespace, p.From)
-	lot, err := namespace.Depth(ctx, p.From)
+	parking, err := namespace.Depth(ctx, p.From)
 	if err != nil {
 		return redrive.Summary{}, Processed{}, environment("broker: %w", err)
 	}
 	defer func() {
-		sum.Others = lot.Consumers
-		if err == nil && o.Count != nil && int64(lot.Ready) > sum.Parked && p.Warn != nil {
+		sum.Others = parking.Consumers
+		if err == nil && o.Count != nil && int64(parking.Ready) > sum.Parked && p.Warn != nil {
 			p.Warn(fmt.Sprintf("only %d parked messages could be received, but the broker estimates %d: its count is stale, or another consumer holds the rest; "+
-				"try again in a minute", sum.Parked, lot.Ready))
+				"try again in a minute", sum.Parked, parking.Ready))
 		}
 	}()
 	if o.DryRun && !o.Remove {

@@ -66,12 +66,12 @@ func refuse(conn net.Conn, logins chan<- string) {
 		if _, err := io.ReadFull(conn, head); err != nil {
 			return
 		}
-		answer := make([]byte, binary.BigEndian.Uint32(head[3:])+1)
-		if _, err := io.ReadFull(conn, answer); err != nil {
+		resp := make([]byte, binary.BigEndian.Uint32(head[3:])+1)
+		if _, err := io.ReadFull(conn, resp); err != nil {
 			return
 		}
 		if method == "" { // connection.open: class, method and a short string
-			wanted = string(answer[5 : 5+answer[4]])
+			wanted = string(resp[5 : 5+resp[4]])
 		}
 	}
 }

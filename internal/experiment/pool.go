@@ -16,12 +16,12 @@ type twoPools struct {
 	handlers *postgres.DB
 }
 
-func (r *servers) openTwoPools(ctx context.Context, schema string) (database, error) {
-	own, err := postgres.Open(ctx, r.databaseConfig(schema, overheadConnections, "spillway"))
+func (srv *servers) openTwoPools(ctx context.Context, schema string) (database, error) {
+	own, err := postgres.Open(ctx, srv.databaseConfig(schema, overheadConnections, "spillway"))
 	if err != nil {
 		return nil, environment("database: %w", err)
 	}
-	handlers, err := postgres.Open(ctx, r.databaseConfig(schema, handlerConnections(r.o.Profile), "spillway"))
+	handlers, err := postgres.Open(ctx, srv.databaseConfig(schema, handlerConnections(srv.o.Profile), "spillway"))
 	if err != nil {
 		own.Close()
 		return nil, environment("database: %w", err)
@@ -30,21 +30,21 @@ func (r *servers) openTwoPools(ctx context.Context, schema string) (database, er
 }
 
 // Pool returns the handlers' pool.
-func (d twoPools) Pool() *pgxpool.Pool { return d.handlers.Pool() }
+func (p twoPools) Pool() *pgxpool.Pool { return p.handlers.Pool() }
 
 // PoolStats returns the statistics of the handlers' pool.
-func (d twoPools) PoolStats() postgres.PoolStats { return d.handlers.PoolStats() }
+func (p twoPools) PoolStats() postgres.PoolStats { return p.handlers.PoolStats() }
 
 // OpenAll opens the handlers' connections.
-func (d twoPools) OpenAll(ctx context.Context) { d.handlers.OpenAll(ctx) }
+func (p twoPools) OpenAll(ctx context.Context) { p.handlers.OpenAll(ctx) }
 
 // HoldConnections takes connections from the handlers.
-func (d twoPools) HoldConnections(ctx context.Context, leave int) (release func(), err error) {
-	return d.handlers.HoldConnections(ctx, leave)
+func (p twoPools) HoldConnections(ctx context.Context, leave int) (release func(), err error) {
+	return p.handlers.HoldConnections(ctx, leave)
 }
 
 // Close closes both pools.
-func (d twoPools) Close() {
-	d.handlers.Close()
-	d.DB.Close()
+func (p twoPools) Close() {
+	p.handlers.Close()
+	p.DB.Close()
 }

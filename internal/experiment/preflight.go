@@ -75,31 +75,31 @@ func (r *run) makePlan(ctx context.Context) error { return r.system().makePlan(c
 
 // connect connects to the servers and checks them, so that a problem is reported clearly before
 // anything is created.
-func (r *servers) connect(ctx context.Context) error {
-	if err := r.checkEffect(); err != nil {
+func (srv *servers) connect(ctx context.Context) error {
+	if err := srv.checkEffect(); err != nil {
 		return err
 	}
 	var err error
-	if r.brokerLink, err = injector.NewLink(ctx, r.o.Profile, profile.TargetBroker); err != nil {
+	if srv.brokerLink, err = injector.NewLink(ctx, srv.o.Profile, profile.TargetBroker); err != nil {
 		return err
 	}
-	if r.databaseLink, err = injector.NewLink(ctx, r.o.Profile, profile.TargetDatabase); err != nil {
+	if srv.databaseLink, err = injector.NewLink(ctx, srv.o.Profile, profile.TargetDatabase); err != nil {
 		return err
 	}
-	if r.broker, err = r.openBroker(); err != nil {
+	if srv.broker, err = srv.openBroker(); err != nil {
 		return err
 	}
-	if err := r.checkHosts(); err != nil {
+	if err := srv.checkHosts(); err != nil {
 		return err
 	}
-	if r.product, r.brokerAt, err = r.broker.ServerInfo(ctx); err != nil {
+	if srv.product, srv.brokerAt, err = srv.broker.ServerInfo(ctx); err != nil {
 		return environment("broker: %w", err)
 	}
-	if err := r.checkNodes(ctx); err != nil {
+	if err := srv.checkNodes(ctx); err != nil {
 		return err
 	}
-	r.warnOtherRuns(ctx)
-	r.db, err = r.openDatabase(ctx)
+	srv.warnOtherRuns(ctx)
+	srv.db, err = srv.openDatabase(ctx)
 	return err
 }
 
@@ -109,35 +109,35 @@ const manyOtherRuns = 20
 
 // warnOtherRuns warns if the broker holds the queues of many other runs. They accumulate because
 // failed runs are kept for inspection.
-func (r *servers) warnOtherRuns(ctx context.Context) {
-	if !r.o.Servers.Persistent {
+func (srv *servers) warnOtherRuns(ctx context.Context) {
+	if !srv.o.Servers.Persistent {
 		return
 	}
-	others, err := r.broker.Runs(ctx)
+	others, err := srv.broker.Runs(ctx)
 	if err == nil && others >= manyOtherRuns { // later steps report an error that matters
-		r.logf("the broker has the queues of %d other runs, which cost it CPU time; `spillway doctor --clean` removes the unused ones", others)
+		srv.logf("the broker has the queues of %d other runs, which cost it CPU time; `spillway doctor --clean` removes the unused ones", others)
 	}
 }
 
 // checkNodes rejects a cluster that is smaller than the profile needs.
-func (r *servers) checkNodes(ctx context.Context) error {
-	need := r.o.Profile.Topology.Nodes
+func (srv *servers) checkNodes(ctx context.Context) error {
+	need := srv.o.Profile.Topology.Nodes
 	if need <= 1 {
 		return nil
 	}
-	nodes, err := r.broker.Nodes(ctx)
+	nodes, err := srv.broker.Nodes(ctx)
 	if err != nil {
 		return environment("count the broker's nodes: %w", err)
 	}
 	if nodes < need {
 		return environment("%w: the broker has %d of the %d nodes that topology.nodes requires; omit its address, or start a cluster with `%s`",
-			fault.ErrUnavailable, nodes, need, stack.ClusterCommand(cmp.Or(r.o.Profile.Broker, stack.RabbitMQ), need))
+			fault.ErrUnavailable, nodes, need, stack.ClusterCommand(cmp.Or(srv.o.Profile.Broker, stack.RabbitMQ), need))
 	}
 	return nil
 }
 
-func (r *servers) openBroker() (admin.Broker, error) {
-	b, err := open.Broker(r.brokerAddress())
+func (srv *servers) openBroker() (admin.Broker, error) {
+	b, err := open.Broker(srv.brokerAddress())
 	if err != nil {
 		return nil, environment("broker: %w", err)
 	}
@@ -145,29 +145,29 @@ func (r *servers) openBroker() (admin.Broker, error) {
 }
 
 // brokerAddress returns the broker's address, dialling through the fault proxy if there is one.
-func (r *servers) brokerAddress() open.Address {
-	a := r.o.Servers.Broker.For(r.o.Profile, r.o.RunID, r.prefix())
-	if r.brokerLink != nil {
-		a.Dial = r.brokerLink.Dial
+func (srv *servers) brokerAddress() open.Address {
+	a := srv.o.Servers.Broker.For(srv.o.Profile, srv.o.RunID, srv.prefix())
+	if srv.brokerLink != nil {
+		a.Dial = srv.brokerLink.Dial
 	}
 	return a
 }
 
 // checkHosts rejects remote servers that were not explicitly allowed.
-func (r *servers) checkHosts() error {
-	messages, others := r.broker.Hosts()
+func (srv *servers) checkHosts() error {
+	messages, others := srv.broker.Hosts()
 	hosts := slices.Concat(messages, others)
-	if r.o.Profile.NeedsDatabase() {
-		database, err := postgres.Hosts(r.o.Servers.Postgres)
+	if srv.o.Profile.NeedsDatabase() {
+		database, err := postgres.Hosts(srv.o.Servers.Postgres)
 		if err != nil {
 			return environment("database: %w", err)
 		}
-		if len(database) == 0 && r.databaseLink != nil {
+		if len(database) == 0 && srv.databaseLink != nil {
 			return environment("network delays and faults at the database: %w: its address is a Unix socket; specify a TCP host", fault.ErrUnavailable)
 		}
 		hosts = append(hosts, database...)
 	}
-	return CheckHosts(hosts, r.o.AllowHosts)
+	return CheckHosts(hosts, srv.o.AllowHosts)
 }
 
 // CheckHosts returns an error for the first host that is neither loopback nor in allowed. The error
@@ -182,18 +182,18 @@ func CheckHosts(hosts, allowed []string) error {
 	return nil
 }
 
-func (r *servers) topologySettings() topology.Settings {
-	s := settings.Topology(r.o.Profile)
-	s.Prefix = r.prefix()
+func (srv *servers) topologySettings() topology.Settings {
+	s := settings.Topology(srv.o.Profile)
+	s.Prefix = srv.prefix()
 	return s
 }
 
 // prefix returns the prefix of queue and exchange names. With isolation by prefix, it defaults to
 // one derived from the run id.
-func (r *servers) prefix() string {
-	t := &r.o.Profile.Topology
+func (srv *servers) prefix() string {
+	t := &srv.o.Profile.Topology
 	if t.Isolation == "prefix" && t.Prefix == "" {
-		return "spillway-" + r.o.RunID
+		return "spillway-" + srv.o.RunID
 	}
 	return t.Prefix
 }

@@ -114,14 +114,14 @@ func (r *run) measure(ctx context.Context) (*result.Result, error) {
 func (r *run) finish(res *result.Result) error {
 	r.monitor.ShowVerdict(res)
 	passed := res.Verdict == result.Pass
-	var aside sync.WaitGroup
-	aside.Go(func() {
+	var background sync.WaitGroup
+	background.Go(func() {
 		if err := r.clean(passed); err != nil {
 			r.logf("clean up: %v", err)
 		}
 	})
 	err := r.save(res)
-	aside.Wait()
+	background.Wait()
 	return err
 }
 

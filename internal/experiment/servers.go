@@ -40,29 +40,29 @@ type servers struct {
 	logEnds     map[string]string // end positions of the server logs at the start of the run
 }
 
-func (r *servers) logf(format string, args ...any) {
-	fmt.Fprintf(r.o.Log, format+"\n", args...)
+func (srv *servers) logf(format string, args ...any) {
+	fmt.Fprintf(srv.o.Log, format+"\n", args...)
 }
 
 // close closes the connections. It is safe to call at any step.
-func (r *servers) close() {
-	if r.service != nil {
-		r.service.Close()
+func (srv *servers) close() {
+	if srv.service != nil {
+		srv.service.Close()
 	}
-	if r.tap != nil {
-		r.tap.Close()
+	if srv.tap != nil {
+		srv.tap.Close()
 	}
-	if r.namespace != nil {
-		r.namespace.Close()
+	if srv.namespace != nil {
+		srv.namespace.Close()
 	}
-	if r.db != nil {
-		r.db.Close()
+	if srv.db != nil {
+		srv.db.Close()
 	}
-	if r.broker != nil {
-		r.broker.Close()
+	if srv.broker != nil {
+		srv.broker.Close()
 	}
-	r.stopWatchdog()
-	for _, link := range []*fault.Link{r.brokerLink, r.databaseLink} {
+	srv.stopWatchdog()
+	for _, link := range []*fault.Link{srv.brokerLink, srv.databaseLink} {
 		if link != nil {
 			link.Close()
 		}
@@ -70,8 +70,8 @@ func (r *servers) close() {
 }
 
 // controlOf returns the stack that runs the named server, or nil for an external server.
-func (r *servers) controlOf(service string) stack.Control {
-	if c := r.o.Servers.Control; c != nil && c.Versions()[service] != "" {
+func (srv *servers) controlOf(service string) stack.Control {
+	if c := srv.o.Servers.Control; c != nil && c.Versions()[service] != "" {
 		return c
 	}
 	return nil
@@ -82,27 +82,27 @@ const cleanTimeout = 30 * time.Second
 
 // keeps reports whether the run's resources stay on the servers. That requires servers that outlive
 // the run.
-func (r *servers) keeps(passed bool) bool {
-	return !r.plan.InUse && r.o.Servers.Persistent && (r.o.Keep == KeepAll || (r.o.Keep == KeepFailed && !passed))
+func (srv *servers) keeps(passed bool) bool {
+	return !srv.plan.InUse && srv.o.Servers.Persistent && (srv.o.Keep == KeepAll || (srv.o.Keep == KeepFailed && !passed))
 }
 
 // clean removes the run's resources, or logs where they are kept. Temporary servers need no cleanup
 // unless KeepNone is set, as it is for drills that share them.
-func (r *servers) clean(passed bool) error {
+func (srv *servers) clean(passed bool) error {
 	switch {
-	case r.keeps(passed):
-		r.logf("kept: %s, %s (`spillway doctor --clean` removes leftovers of runs)", r.namespace.Location(), r.describeSchema())
+	case srv.keeps(passed):
+		srv.logf("kept: %s, %s (`spillway doctor --clean` removes leftovers of runs)", srv.namespace.Location(), srv.describeSchema())
 		return nil
-	case r.o.Servers.Persistent || r.o.Keep == KeepNone:
-		return r.remove()
+	case srv.o.Servers.Persistent || srv.o.Keep == KeepNone:
+		return srv.remove()
 	default:
 		return nil
 	}
 }
 
 // describeSchema describes the run's schema or database.
-func (r *servers) describeSchema() string {
-	switch made := r.inDatabase; {
+func (srv *servers) describeSchema() string {
+	switch made := srv.inDatabase; {
 	case made.Schema != "":
 		return fmt.Sprintf("schema %q", made.Schema)
 	case made.Database != "":
@@ -113,13 +113,13 @@ func (r *servers) describeSchema() string {
 }
 
 // remove deletes the run's topology and schema.
-func (r *servers) remove() error {
+func (srv *servers) remove() error {
 	ctx, cancel := context.WithTimeout(context.Background(), cleanTimeout)
 	defer cancel()
 	var database error
 	var dropping sync.WaitGroup
-	dropping.Go(func() { database = r.db.Drop(ctx) })
-	queues := r.namespace.Remove(ctx)
+	dropping.Go(func() { database = srv.db.Drop(ctx) })
+	queues := srv.namespace.Remove(ctx)
 	dropping.Wait()
 	return errors.Join(queues, database)
 }

@@ -90,13 +90,13 @@ func healthy(ctx context.Context, address string) error {
 	if err != nil {
 		return err
 	}
-	answer, err := healthClient.Do(request)
+	resp, err := healthClient.Do(request)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = answer.Body.Close() }() // only the status matters
-	if answer.StatusCode/100 != 2 {
-		return fmt.Errorf("%w: %s returned %s", errNotHealthy, address, answer.Status)
+	defer func() { _ = resp.Body.Close() }() // only the status matters
+	if resp.StatusCode/100 != 2 {
+		return fmt.Errorf("%w: %s returned %s", errNotHealthy, address, resp.Status)
 	}
 	return nil
 }

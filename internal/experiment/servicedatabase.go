@@ -28,8 +28,8 @@ type serviceDatabase struct {
 // serviceConnections is the size of the run's own pool, for the watcher, statistics and faults.
 const serviceConnections = 3
 
-func (r *servers) openServiceDatabase(ctx context.Context, name string) (database, error) {
-	d := &serviceDatabase{run: r, name: name, config: r.databaseConfig("", serviceConnections, "spillway")}
+func (srv *servers) openServiceDatabase(ctx context.Context, name string) (database, error) {
+	d := &serviceDatabase{run: srv, name: name, config: srv.databaseConfig("", serviceConnections, "spillway")}
 	d.config.Dial = nil // network faults apply to the service, not to its watcher
 	var err error
 	if d.DB, err = postgres.Open(ctx, d.config); err != nil {
@@ -40,10 +40,10 @@ func (r *servers) openServiceDatabase(ctx context.Context, name string) (databas
 
 // queries returns the queries that find the messages that the service has handled.
 func (d *serviceDatabase) queries() *service.Queries {
-	told := &d.run.o.Profile.Service.Done
-	key, _ := envelope.ParseKey(told.Key) // validated with the profile
+	done := &d.run.o.Profile.Service.Done
+	key, _ := envelope.ParseKey(done.Key) // validated with the profile
 	return &service.Queries{
-		Run: d.run.o.RunID, SQL: told.SQL, Effects: told.Effects, Versions: told.Versions, Key: key,
+		Run: d.run.o.RunID, SQL: done.SQL, Effects: done.Effects, Versions: done.Versions, Key: key,
 		Pool: d.Pool(), Settled: d.AwaitTransactions, Shared: d.run.plan.InUse,
 	}
 }

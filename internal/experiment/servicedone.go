@@ -6,14 +6,14 @@ import (
 
 // done returns the source that reports which messages the user's service has handled.
 func (r *run) done() service.Done {
-	told := &r.o.Profile.Service.Done
+	done := &r.o.Profile.Service.Done
 	switch {
-	case !told.Configured():
+	case !done.Configured():
 		return &service.Unchecked{Ledger: r.ledger}
-	case told.SQL == "":
+	case done.SQL == "":
 		queue := r.plan.Extra.Queues[0].Name
 		return service.NewEvents(service.EventsConfig{
-			Run: r.o.RunID, From: told.Event, Queue: queue, Driver: r.directDriver(), Header: r.namespace.Header, Ready: readyIn(r.namespace, queue), Span: r.ledger.Span, KeepsRunning: r.plan.InUse,
+			Run: r.o.RunID, From: done.Event, Queue: queue, Driver: r.directDriver(), Header: r.namespace.Header, Ready: readyIn(r.namespace, queue), Span: r.ledger.Span, KeepsRunning: r.plan.InUse,
 		})
 	}
 	q := r.queries()

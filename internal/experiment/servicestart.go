@@ -14,16 +14,16 @@ import (
 
 // startAndCheck starts the service and waits until it is ready, the plan has its queues, and the
 // queries match its tables. On error, the service is stopped.
-func (r *servers) startAndCheck(ctx context.Context, c service.Config) (*service.Service, error) {
+func (srv *servers) startAndCheck(ctx context.Context, c service.Config) (*service.Service, error) {
 	start := service.Start
-	if r.plan.SelfDeclared {
-		start = r.startDeclaring
+	if srv.plan.SelfDeclared {
+		start = srv.startDeclaring
 	}
 	s, err := start(ctx, c)
 	if err != nil {
 		return nil, environment("%w", err)
 	}
-	if err := r.checkQueries(ctx); err != nil {
+	if err := srv.checkQueries(ctx); err != nil {
 		s.Close()
 		return nil, environment("%w", err)
 	}
@@ -31,9 +31,9 @@ func (r *servers) startAndCheck(ctx context.Context, c service.Config) (*service
 }
 
 // checkQueries checks service.done again, since the service may have created its tables only now.
-func (r *servers) checkQueries(ctx context.Context) error {
-	db, own := r.db.(*serviceDatabase)
-	if !own || r.o.Profile.Service.Done.SQL == "" {
+func (srv *servers) checkQueries(ctx context.Context) error {
+	db, own := srv.db.(*serviceDatabase)
+	if !own || srv.o.Profile.Service.Done.SQL == "" {
 		return nil
 	}
 	err := db.queries().Check(ctx)
@@ -54,14 +54,14 @@ type declaredNamespace interface {
 }
 
 // startDeclaring starts a service that declares its own queues, and completes the plan from them.
-func (r *servers) startDeclaring(ctx context.Context, c service.Config) (*service.Service, error) {
-	namespace, ok := r.namespace.(declaredNamespace)
+func (srv *servers) startDeclaring(ctx context.Context, c service.Config) (*service.Service, error) {
+	namespace, ok := srv.namespace.(declaredNamespace)
 	if !ok {
 		return nil, fmt.Errorf("a service that declares its own queues: %w by this broker", errors.ErrUnsupported)
 	}
 	starting, abort := context.WithCancelCause(ctx)
 	defer abort(nil)
-	d := &declarations{namespace: namespace, path: r.servicePath(), keys: r.o.Files.RoutingKeys(r.o.Profile), ready: c.Ready, abort: abort, now: time.Now}
+	d := &declarations{namespace: namespace, path: srv.servicePath(), keys: srv.o.Files.RoutingKeys(srv.o.Profile), ready: c.Ready, abort: abort, now: time.Now}
 	c.Ready = d.poll
 	s, err := service.Start(starting, c)
 	if err != nil {
@@ -70,13 +70,13 @@ func (r *servers) startDeclaring(ctx context.Context, c service.Config) (*servic
 		}
 		return nil, fmt.Errorf("%w%s", err, d.explain())
 	}
-	*r.plan = *d.plan // in place, because the namespace shares the pointer
+	*srv.plan = *d.plan // in place, because the namespace shares the pointer
 	if err := namespace.AddExtra(ctx); err != nil {
 		s.Close()
 		return nil, fmt.Errorf("broker: %w", err)
 	}
-	r.declaredAt = time.Now()
-	r.logf("service: declared %s", d.summary())
+	srv.declaredAt = time.Now()
+	srv.logf("service: declared %s", d.summary())
 	return s, nil
 }
 

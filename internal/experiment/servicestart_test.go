@@ -46,15 +46,15 @@ func TestDeclarations_abortHopelessStart(t *testing.T) {
 		"nothing is consumed yet": {"order", "order", 0, time.Minute, ""},
 	} {
 		ctx, abort := context.WithCancelCause(t.Context())
-		began := time.Now()
-		now := began
+		start := time.Now()
+		now := start
 		d := &declarations{
 			namespace: fixedSite{consumers: row.consumers}, path: topology.Path{Work: row.queue}, keys: []string{row.key},
 			ready: func(context.Context) error { return nil }, abort: abort, now: func() time.Time { return now },
 		}
-		for ; now.Sub(began) <= row.after; now = now.Add(time.Second) {
+		for ; now.Sub(start) <= row.after; now = now.Add(time.Second) {
 			if ctx.Err() != nil || d.poll(ctx) == nil {
-				t.Fatalf("%s: the start ended after %v: %v", name, now.Sub(began), context.Cause(ctx))
+				t.Fatalf("%s: the start ended after %v: %v", name, now.Sub(start), context.Cause(ctx))
 			}
 		}
 		if err := context.Cause(ctx); (err == nil) != (row.want == "") || err != nil && !strings.Contains(err.Error()+d.explain(), row.want) {

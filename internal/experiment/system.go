@@ -42,8 +42,8 @@ type system interface {
 }
 
 // system returns the system under test of the run's profile.
-func (r *servers) system() system {
-	switch p := r.o.Profile; {
+func (srv *servers) system() system {
+	switch p := srv.o.Profile; {
 	case p.ServiceAlreadyRunning():
 		return runningService{}
 	case p.Service.Configured():

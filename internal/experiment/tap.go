@@ -79,7 +79,7 @@ func (r *run) alignClock(ctx context.Context, lead time.Duration) time.Time {
 	if !broker.Wait(ctx, wait) {
 		return time.Now().Add(-lead)
 	}
-	if aligned := start.Add(wait); time.Since(aligned) < lead+notice { // otherwise the first messages would be late
+	if aligned := start.Add(wait); time.Since(aligned) < lead+clockNotice { // otherwise the first messages would be late
 		return aligned
 	}
 	return time.Now().Add(-lead)
@@ -89,8 +89,8 @@ func (r *run) alignClock(ctx context.Context, lead time.Duration) time.Time {
 type wireObservers []wiretap.Observer
 
 // Observe implements wiretap.Observer.
-func (all wireObservers) Observe(e *wiretap.Event) {
-	for _, o := range all {
+func (w wireObservers) Observe(e *wiretap.Event) {
+	for _, o := range w {
 		o.Observe(e)
 	}
 }

@@ -65,11 +65,11 @@ func (s *Sampler) Sample(ctx context.Context) (a Activity, err error) {
 			return a, err
 		}
 	}
-	began := time.Now()
+	start := time.Now()
 	if err := s.conn.Exec(ctx, "begin").Close(); err != nil {
 		return a, fmt.Errorf("begin: %w", err)
 	}
-	a.RoundTrip = time.Since(began)
+	a.RoundTrip = time.Since(start)
 	rows := s.conn.ExecParams(ctx, s.query, s.params, nil, nil, nil).Read()
 	if err := s.conn.Exec(ctx, "rollback").Close(); err != nil {
 		return a, fmt.Errorf("roll back: %w", err)

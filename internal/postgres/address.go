@@ -62,12 +62,12 @@ const systemRoots = "system"
 func tlsSettings(uri string) url.Values {
 	given, settings := parameters(uri), url.Values{}
 	for _, key := range tlsKeys {
-		value, there := given[key.name]
-		if !there {
+		value, ok := given[key.name]
+		if !ok {
 			value = os.Getenv(key.variable)
 		}
-		if whole, err := filepath.Abs(value); err == nil && key.isFile && value != "" && value != systemRoots {
-			value = whole
+		if abs, err := filepath.Abs(value); err == nil && key.isFile && value != "" && value != systemRoots {
+			value = abs
 		}
 		if value != "" {
 			settings.Set(key.name, value)
@@ -106,7 +106,7 @@ func parameters(uri string) map[string]string {
 	for name, values := range settingsOf(u) {
 		all[name] = values[len(values)-1]
 	}
-	if _, there := all["sslmode"]; !there && all["ssl"] == "true" { // JDBC's parameter, which libpq accepts in URIs
+	if _, ok := all["sslmode"]; !ok && all["ssl"] == "true" { // JDBC's parameter, which libpq accepts in URIs
 		all["sslmode"] = "require"
 	}
 	return all

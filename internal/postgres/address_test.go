@@ -77,7 +77,7 @@ func TestOpen_tls(t *testing.T) {
 	})
 	t.Run("a server that the CA does not know has answered", func(t *testing.T) {
 		t.Parallel()
-		wantRefusal(t, uri+"?sslmode=verify-full&sslrootcert="+tlstest.New(t).File, postgres.ErrRefused, "x509", "certificates")
+		wantRefusal(t, uri+"?sslmode=verify-full&sslrootcert="+tlstest.New(t).File, postgres.ErrHandshake, "x509", "certificates")
 	})
 }
 

@@ -45,7 +45,7 @@ func Classify(err error) Class {
 	if code := sqlState(err); code != "" {
 		return classifyCode(code)
 	}
-	if errors.Is(err, ErrNoConnection) || lostConnection(err) || outOfTime(err) {
+	if errors.Is(err, ErrNoConnection) || lostConnection(err) || timedOut(err) {
 		return Transient
 	}
 	return Unknown
@@ -88,7 +88,7 @@ func missedPartition(err error) bool {
 }
 
 // timedOut reports whether err is a deadline or a cancelled context, including the handler's own.
-func outOfTime(err error) bool {
+func timedOut(err error) bool {
 	return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) || pgconn.Timeout(err)
 }
 

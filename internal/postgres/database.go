@@ -16,18 +16,18 @@ import (
 // server reaches (PostgreSQL 18 allows at most 262,143), because CREATE DATABASE sets it
 // atomically. A comment would need a second statement, and a run killed in between would leave an
 // unmarked database.
-const ownLimit = 1_000_003
+const markerConnLimit = 1_000_003
 
 // sqlCreate returns the statement that creates a database. It copies template0, which never has
 // connections.
 func sqlCreate(name string) string {
-	return fmt.Sprintf("create database %s template template0 connection limit %d", pgx.Identifier{name}.Sanitize(), ownLimit)
+	return fmt.Sprintf("create database %s template template0 connection limit %d", pgx.Identifier{name}.Sanitize(), markerConnLimit)
 }
 
 // sqlIsOwn tests whether a run created the database d. Earlier versions marked theirs with a
-// comment, like a schema. An interrupted drop leaves -2 in place of the limit, and such a database
+// comment, like a schema. An interrupted drop leaves -2 instead of the limit, and such a database
 // can only be dropped.
-var sqlIsOwn = fmt.Sprintf("(d.datconnlimit in (%d, -2) or shobj_description(d.oid, 'pg_database') = '%s')", ownLimit, mark)
+var sqlIsOwn = fmt.Sprintf("(d.datconnlimit in (%d, -2) or shobj_description(d.oid, 'pg_database') = '%s')", markerConnLimit, mark)
 
 // createTimeout bounds CREATE DATABASE, which cannot be interrupted.
 const createTimeout = 30 * time.Second
@@ -44,7 +44,7 @@ func (db *DB) CreateDatabase(ctx context.Context, name string) error {
 	_, err := db.pool.Exec(ctx, sqlCreate(name))
 	if sqlState(err) == "42501" {
 		user, _ := login(db.uri)
-		return fmt.Errorf("%w: %s, user %q may not create a database for the run: ALTER USER %s CREATEDB", ErrRightMissing, place(db.uri), user, pgx.Identifier{user}.Sanitize())
+		return fmt.Errorf("%w: %s, user %q may not create a database for the run: ALTER USER %s CREATEDB", ErrPermissionDenied, serverName(db.uri), user, pgx.Identifier{user}.Sanitize())
 	}
 	if sqlState(err) == "25006" {
 		return fmt.Errorf("%w, but the run has to create a database there; give the address of a primary, with a user who may write", db.readOnly())
@@ -59,12 +59,12 @@ func (db *DB) CreateDatabase(ctx context.Context, name string) error {
 // terminates its sessions. It leaves any other database alone, and a missing one is not an error.
 // It waits for a CREATE DATABASE in progress, whose client may have been killed.
 func (db *DB) DropDatabase(ctx context.Context, name string) error {
-	err := db.awaitMade(ctx, name)
-	ours := false
+	err := db.awaitCreated(ctx, name)
+	owned := false
 	if err == nil {
-		err = db.pool.QueryRow(ctx, "select exists (select from pg_database d where datname = $1 and "+sqlIsOwn+")", name).Scan(&ours)
+		err = db.pool.QueryRow(ctx, "select exists (select from pg_database d where datname = $1 and "+sqlIsOwn+")", name).Scan(&owned)
 	}
-	if ours {
+	if owned {
 		_, err = db.pool.Exec(ctx, "drop database if exists "+pgx.Identifier{name}.Sanitize()+" with (force)")
 	}
 	if err != nil {
@@ -98,11 +98,11 @@ select r.rolname from pg_roles r, shobj_description(r.oid, 'pg_authid') as mark
 	return nil
 }
 
-func (db *DB) awaitMade(ctx context.Context, name string) error {
+func (db *DB) awaitCreated(ctx context.Context, name string) error {
 	const query = `select exists (select from pg_stat_activity where state = 'active' and query = $1)`
 	for {
-		making, err := value[bool](ctx, db.pool, "check for CREATE DATABASE in progress", query, sqlCreate(name))
-		if err != nil || !making {
+		creating, err := value[bool](ctx, db.pool, "check for CREATE DATABASE in progress", query, sqlCreate(name))
+		if err != nil || !creating {
 			return err
 		}
 		if !wait(ctx, awaitPoll) {
@@ -147,7 +147,7 @@ func InDatabase(uri, name string) (string, error) {
 // ErrReadOnly is returned when the server or the user is read-only.
 var ErrReadOnly = errors.New("the database is read-only")
 
-func (db *DB) readOnly() error { return fmt.Errorf("%w: %s", ErrReadOnly, place(db.uri)) }
+func (db *DB) readOnly() error { return fmt.Errorf("%w: %s", ErrReadOnly, serverName(db.uri)) }
 
 // CheckPrimary rejects a standby, which shows commits late. A read-only user is sufficient.
 func (db *DB) CheckPrimary(ctx context.Context) error {

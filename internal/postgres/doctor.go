@@ -35,29 +35,29 @@ func (db *DB) Doctor(ctx context.Context) []Check {
 	var (
 		version, database, user string
 		standby, mayCreate      bool
-		room                    int // connections available to ordinary users
-		taken                   int // all client sessions except the one that runs this query
+		capacity                int // connections available to ordinary users
+		used                    int // all client sessions except the one that runs this query
 	)
-	if err := db.pool.QueryRow(ctx, sqlDoctor).Scan(&version, &standby, &database, &user, &mayCreate, &room, &taken); err != nil {
-		detail := fmt.Sprintf("%s does not respond: %v", place(db.uri), rootCause(err))
+	if err := db.pool.QueryRow(ctx, sqlDoctor).Scan(&version, &standby, &database, &user, &mayCreate, &capacity, &used); err != nil {
+		detail := fmt.Sprintf("%s does not respond: %v", serverName(db.uri), rootCause(err))
 		return []Check{verdict("answers", false, detail, "check that it is running and accepts connections")}
 	}
-	takes, may := "accepts writes", "may"
+	accepts, may := "accepts writes", "may"
 	if standby {
-		takes = "is a read-only standby"
+		accepts = "is a read-only standby"
 	}
 	if !mayCreate {
 		may = "may not"
 	}
 	stat := db.pool.Stat()
-	own := int(stat.TotalConns()) - 1 // included in inUse, but available to this pool
-	need, free := int(stat.MaxConns()), room-max(0, taken-own)
+	own := int(stat.TotalConns()) - 1 // included in used, but available to this pool
+	need, free := int(stat.MaxConns()), capacity-max(0, used-own)
 	return []Check{
 		verdict("version", major(version) >= MinVersion, "PostgreSQL "+version, fmt.Sprintf("use PostgreSQL %d or later", MinVersion)),
-		verdict("primary", !standby, "the server "+takes, "give the address of the primary, or add target_session_attrs=read-write"),
+		verdict("primary", !standby, "the server "+accepts, "give the address of the primary, or add target_session_attrs=read-write"),
 		verdict("create schemas", mayCreate, fmt.Sprintf("user %q %s create schemas in database %q", user, may, database),
 			fmt.Sprintf("GRANT CREATE ON DATABASE %s TO %s", pgx.Identifier{database}.Sanitize(), pgx.Identifier{user}.Sanitize())),
-		verdict("connections", free >= need, fmt.Sprintf("%d needed, %d free of %d", need, free, room),
+		verdict("connections", free >= need, fmt.Sprintf("%d needed, %d free of %d", need, free, capacity),
 			"raise max_connections, close other clients, or run fewer workers"),
 	}
 }

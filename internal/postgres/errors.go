@@ -22,7 +22,7 @@ var (
 	ErrUnreachable = errors.New("PostgreSQL cannot be reached")
 	// ErrHandshake is returned when the server responded but no session was established, for
 	// example because it lacks the TLS that the address requires, or does not know a parameter.
-	ErrRefused = errors.New("the PostgreSQL handshake failed")
+	ErrHandshake = errors.New("the PostgreSQL handshake failed")
 	// ErrShared is returned for a pooler that shares a session among clients, so that session
 	// settings such as the run's schema do not persist.
 	ErrShared = errors.New("PostgreSQL is behind a pooler that shares sessions")
@@ -30,7 +30,7 @@ var (
 	// address.
 	ErrLoginRefused = errors.New("PostgreSQL refused the login")
 	// ErrPermissionDenied is returned when the user lacks a privilege that the run needs.
-	ErrRightMissing = errors.New("the PostgreSQL user lacks a privilege")
+	ErrPermissionDenied = errors.New("the PostgreSQL user lacks a privilege")
 	// ErrNoDatabase is returned when the server has no database of that name.
 	ErrNoDatabase = errors.New("the PostgreSQL database does not exist")
 	// ErrFull is returned when the server has no free connections.
@@ -66,23 +66,23 @@ func openError(uri string, err error) error {
 	cause := rootCause(err)
 	switch code := sqlState(err); {
 	case code == "28P01" || code == "28000":
-		return fmt.Errorf("%w: %s, user %q: %w; check user, password and pg_hba.conf", ErrLoginRefused, place(uri), user, cause)
+		return fmt.Errorf("%w: %s, user %q: %w; check user, password and pg_hba.conf", ErrLoginRefused, serverName(uri), user, cause)
 	case code == "3D000":
-		return fmt.Errorf("%w: %s has no database %q: %w; create it or name another", ErrNoDatabase, place(uri), database, cause)
+		return fmt.Errorf("%w: %s has no database %q: %w; create it or name another", ErrNoDatabase, serverName(uri), database, cause)
 	case code == "42501":
-		return fmt.Errorf("%w: %s, user %q: %w; GRANT CONNECT ON DATABASE to it", ErrRightMissing, place(uri), user, cause)
+		return fmt.Errorf("%w: %s, user %q: %w; GRANT CONNECT ON DATABASE to it", ErrPermissionDenied, serverName(uri), user, cause)
 	case strings.HasPrefix(code, "53"):
-		return fmt.Errorf("%w: %s: %w; close other clients or raise max_connections", ErrFull, place(uri), cause)
-	case code == "" && !answered(err), strings.HasPrefix(code, "57P"):
-		return fmt.Errorf("%w: %s: %w; check that it is running and accepts connections%s", ErrUnreachable, place(uri), cause, variables())
+		return fmt.Errorf("%w: %s: %w; close other clients or raise max_connections", ErrFull, serverName(uri), cause)
+	case code == "" && !responded(err), strings.HasPrefix(code, "57P"):
+		return fmt.Errorf("%w: %s: %w; check that it is running and accepts connections%s", ErrUnreachable, serverName(uri), cause, envHint())
 	default:
-		return fmt.Errorf("%w: %s: %w; check the sslmode, certificates and other parameters of the address%s", ErrRefused, place(uri), cause, variables())
+		return fmt.Errorf("%w: %s: %w; check the sslmode, certificates and other parameters of the address%s", ErrHandshake, serverName(uri), cause, envHint())
 	}
 }
 
 // responded reports whether a server responded: the error is not a DNS failure, a network error, a
 // timeout or EOF.
-func answered(err error) bool {
+func responded(err error) bool {
 	var name *net.DNSError
 	var network *net.OpError
 	silence := errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
@@ -91,7 +91,7 @@ func answered(err error) bool {
 
 // envHint returns a suffix for an error message that lists the PG* connection variables that are
 // set, since they may be meant for another project. It returns "" if there are none.
-func variables() string {
+func envHint() string {
 	var names []string
 	for _, name := range [...]string{
 		"PGHOST", "PGPORT", "PGSERVICE", "PGSERVICEFILE", "PGCONNECT_TIMEOUT", "PGOPTIONS", "PGTZ", "PGTARGETSESSIONATTRS", "PGSSLMODE", "PGSSLROOTCERT",
@@ -111,9 +111,9 @@ func variables() string {
 // whose password masking is only best effort, unless that is about an unreadable file.
 func badURI(uri string, err error) error {
 	if file, ok := errors.AsType[*fs.PathError](err); ok {
-		return fmt.Errorf("%w: %s: %w%s", ErrBadURI, Redact(uri), file, variables())
+		return fmt.Errorf("%w: %s: %w%s", ErrBadURI, Redact(uri), file, envHint())
 	}
-	return fmt.Errorf("%w: %s; check its syntax, port, sslmode and the files that it names%s", ErrBadURI, Redact(uri), variables())
+	return fmt.Errorf("%w: %s; check its syntax, port, sslmode and the files that it names%s", ErrBadURI, Redact(uri), envHint())
 }
 
 // sqlState returns the five-character code of the server's error; "" when the server sent none.

@@ -32,7 +32,7 @@ func (db *DB) HoldConnections(ctx context.Context, leave int) (release func(), e
 // beginOutsidePool starts a transaction on a new connection outside the pool, and runs one
 // statement in it, which may block. The server rolls it back when the connection closes, for
 // whatever reason.
-func (db *DB) beside(ctx context.Context, options pgx.TxOptions, sql string, args ...any) (*pgx.Conn, error) {
+func (db *DB) beginOutsidePool(ctx context.Context, options pgx.TxOptions, sql string, args ...any) (*pgx.Conn, error) {
 	conn, err := pgx.ConnectConfig(ctx, db.pool.Config().ConnConfig)
 	if err != nil {
 		return nil, openError(db.uri, err)
@@ -62,7 +62,7 @@ type Horizon struct {
 
 // HoldSnapshot begins a REPEATABLE READ transaction and takes its snapshot.
 func (db *DB) HoldSnapshot(ctx context.Context) (*Snapshot, error) {
-	conn, err := db.beside(ctx, pgx.TxOptions{IsoLevel: pgx.RepeatableRead, AccessMode: pgx.ReadOnly}, `select pg_current_snapshot()`)
+	conn, err := db.beginOutsidePool(ctx, pgx.TxOptions{IsoLevel: pgx.RepeatableRead, AccessMode: pgx.ReadOnly}, `select pg_current_snapshot()`)
 	if err != nil {
 		return nil, fmt.Errorf("hold a snapshot: %w", err)
 	}
@@ -99,7 +99,7 @@ type RowLock struct{ conn *pgx.Conn }
 
 // LockRow locks the stock row of one SKU, waiting until ctx is done.
 func (db *DB) LockRow(ctx context.Context, sku string) (*RowLock, error) {
-	conn, err := db.beside(ctx, pgx.TxOptions{}, `select from stock where sku = $1 for update`, sku)
+	conn, err := db.beginOutsidePool(ctx, pgx.TxOptions{}, `select from stock where sku = $1 for update`, sku)
 	if err != nil {
 		return nil, fmt.Errorf("lock the stock of %s: %w", sku, err)
 	}

@@ -91,7 +91,7 @@ func Open(ctx context.Context, c Config) (*DB, error) {
 	}
 	db := &DB{pool: pool, uri: c.URI, schema: c.Schema}
 	db.filled.Store(&PoolStats{})
-	if err := db.greet(ctx, pc.ConnConfig.ConnectTimeout); err != nil {
+	if err := db.checkServer(ctx, pc.ConnConfig.ConnectTimeout); err != nil {
 		pool.Close()
 		return nil, err
 	}
@@ -138,7 +138,7 @@ func (c *Config) pool() (*pgxpool.Config, error) {
 	}
 	if searchPath != "" { // not a startup parameter, which poolers reject or drop (pgbouncer: ignore_startup_parameters)
 		pc.ConnConfig.AfterConnect = func(ctx context.Context, conn *pgconn.PgConn) error {
-			_, err := ask(ctx, conn, sqlSetPath, searchPath)
+			_, err := queryText(ctx, conn, sqlSetPath, searchPath)
 			return err
 		}
 	}
@@ -149,16 +149,16 @@ func (c *Config) pool() (*pgxpool.Config, error) {
 const sqlSetPath = "select set_config('search_path', $1, false)"
 
 // queryText returns the single value of a query as text.
-func ask(ctx context.Context, conn *pgconn.PgConn, query string, parameters ...string) (string, error) {
+func queryText(ctx context.Context, conn *pgconn.PgConn, query string, parameters ...string) (string, error) {
 	values := make([][]byte, len(parameters))
 	for i, p := range parameters {
 		values[i] = []byte(p)
 	}
-	answer := conn.ExecParams(ctx, query, values, nil, nil, nil).Read()
-	if answer.Err != nil || len(answer.Rows) == 0 {
-		return "", answer.Err
+	res := conn.ExecParams(ctx, query, values, nil, nil, nil).Read()
+	if res.Err != nil || len(res.Rows) == 0 {
+		return "", res.Err
 	}
-	return string(answer.Rows[0][0]), nil
+	return string(res.Rows[0][0]), nil
 }
 
 // applicationName puts the schema first, so that Leftovers can detect a schema in use from its
@@ -172,7 +172,7 @@ func applicationName(schema, name string) string {
 }
 
 // checkServer opens the first connection, and checks the server's version and the session.
-func (db *DB) greet(ctx context.Context, timeout time.Duration) error {
+func (db *DB) checkServer(ctx context.Context, timeout time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	conn, err := db.pool.Acquire(ctx)
@@ -182,7 +182,7 @@ func (db *DB) greet(ctx context.Context, timeout time.Duration) error {
 	defer conn.Release()
 	version := conn.Conn().PgConn().ParameterStatus("server_version")
 	if major(version) < MinVersion {
-		return fmt.Errorf("%w: %s runs version %q; use %d or later", ErrTooOld, place(db.uri), version, MinVersion)
+		return fmt.Errorf("%w: %s runs version %q; use %d or later", ErrTooOld, serverName(db.uri), version, MinVersion)
 	}
 	if db.schema == "" {
 		return nil
@@ -193,7 +193,7 @@ func (db *DB) greet(ctx context.Context, timeout time.Duration) error {
 // checkSession verifies that this session's search_path is not shared. Behind a transaction-mode
 // pooler, tables would be created in the wrong schema.
 func (db *DB) checkSession(ctx context.Context, conn *pgx.Conn) error {
-	process, err := ask(ctx, conn.PgConn(), "select pg_backend_pid()")
+	process, err := queryText(ctx, conn.PgConn(), "select pg_backend_pid()")
 	if err != nil {
 		return openError(db.uri, err)
 	}
@@ -206,14 +206,14 @@ func (db *DB) checkSession(ctx context.Context, conn *pgx.Conn) error {
 	}
 	defer func() { _ = other.Close(ctx) }() // it has written nothing
 	path := ""
-	if _, err = ask(ctx, other.PgConn(), sqlSetPath, "pg_catalog"); err == nil {
-		path, err = ask(ctx, conn.PgConn(), "select current_setting('search_path')")
+	if _, err = queryText(ctx, other.PgConn(), sqlSetPath, "pg_catalog"); err == nil {
+		path, err = queryText(ctx, conn.PgConn(), "select current_setting('search_path')")
 	}
 	switch {
 	case err != nil:
 		return openError(db.uri, err)
 	case path != pgx.Identifier{db.schema}.Sanitize():
-		return fmt.Errorf("%w: %s; connect to PostgreSQL directly, or use session pooling (pgbouncer: pool_mode=session)", ErrShared, place(db.uri))
+		return fmt.Errorf("%w: %s; connect to PostgreSQL directly, or use session pooling (pgbouncer: pool_mode=session)", ErrShared, serverName(db.uri))
 	default:
 		return nil
 	}
@@ -232,7 +232,7 @@ select current_setting('max_connections')::int - current_setting('superuser_rese
 
 // freeConnsDivisor limits OpenAll to a fraction of the server's free connections: the run's other
 // pools need some, and so may other runs.
-const share = 8
+const freeConnsDivisor = 8
 
 // OpenAll opens the pool's connections concurrently, so that the first work does not wait for them.
 // PoolStats does not count these waits. Call it before the pool is used. Connections that the
@@ -242,7 +242,7 @@ func (db *DB) OpenAll(ctx context.Context) {
 	if err := db.pool.QueryRow(ctx, sqlFree).Scan(&free); err != nil {
 		return
 	}
-	db.open(ctx, min(int(db.pool.Stat().MaxConns()), max(0, free/share)))
+	db.open(ctx, min(int(db.pool.Stat().MaxConns()), max(0, free/freeConnsDivisor)))
 	s := db.pool.Stat()
 	db.filled.Store(&PoolStats{Wait: s.EmptyAcquireWaitTime(), Waits: s.EmptyAcquireCount()})
 }
@@ -274,7 +274,7 @@ func (db *DB) Schema() string { return db.schema }
 // Ping checks the server on a connection of the pool, waiting for a free one until ctx is done.
 func (db *DB) Ping(ctx context.Context) error {
 	if err := db.pool.Ping(ctx); err != nil {
-		return fmt.Errorf("ping %s: %w", place(db.uri), err)
+		return fmt.Errorf("ping %s: %w", serverName(db.uri), err)
 	}
 	return nil
 }

@@ -89,9 +89,9 @@ func TestOpen_serverErrors(t *testing.T) {
 		{"a version that is no number is too old", version("unknown"), postgres.ErrTooOld, "use 14 or later"},
 		{"a wrong password is a refused login", refusal("28P01"), postgres.ErrLoginRefused, "check user, password"},
 		{"a client that pg_hba.conf shuts out is a refused login", refusal("28000"), postgres.ErrLoginRefused, "pg_hba.conf"},
-		{"no right to connect is a missing right", refusal("42501"), postgres.ErrRightMissing, "GRANT CONNECT"},
+		{"no right to connect is a missing right", refusal("42501"), postgres.ErrPermissionDenied, "GRANT CONNECT"},
 		{"no connection left is a full server", refusal("53300"), postgres.ErrFull, "raise max_connections"},
-		{"a parameter that the server does not know is the address's fault", refusal("42704"), postgres.ErrRefused, "other parameters"},
+		{"a parameter that the server does not know is the address's fault", refusal("42704"), postgres.ErrHandshake, "other parameters"},
 		{"a server that is starting is not reached", refusal("57P03"), postgres.ErrUnreachable, "made up"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -109,7 +109,7 @@ func TestOpen_serverWithoutTLS(t *testing.T) {
 		_, _ = conn.Write([]byte("N"))
 		_ = conn.Close()
 	})
-	wantRefusal(t, "postgres://u:hush@"+l.Addr().String()+"/d?sslmode=require", postgres.ErrRefused, "TLS", "sslmode")
+	wantRefusal(t, "postgres://u:hush@"+l.Addr().String()+"/d?sslmode=require", postgres.ErrHandshake, "TLS", "sslmode")
 }
 
 // TestOpen_errorNamesEnvironmentVariables is not parallel, since it sets them.

@@ -42,7 +42,7 @@ func (db *DB) Provision(ctx context.Context, s Settings) error {
 		return nil
 	}
 	if sqlState(err) == "42501" {
-		return db.rightMissing(err)
+		return db.permissionError(err)
 	}
 	return fmt.Errorf("provision schema %q: %w", db.schema, err)
 }
@@ -54,7 +54,7 @@ func (db *DB) provision(ctx context.Context, tx pgx.Tx, s Settings) error {
 	if err := migrate(ctx, tx); err != nil {
 		return err
 	}
-	if err := db.refuseMessages(ctx, tx); err != nil {
+	if err := db.checkNoMessages(ctx, tx); err != nil {
 		return err
 	}
 	if s.InboxPartition > 0 {
@@ -89,7 +89,7 @@ func (db *DB) createSchema(ctx context.Context, tx pgx.Tx) error {
 
 // checkNoMessages rejects tables that hold another run's messages, which the audit would count as
 // this run's.
-func (db *DB) refuseMessages(ctx context.Context, tx pgx.Tx) error {
+func (db *DB) checkNoMessages(ctx context.Context, tx pgx.Tx) error {
 	var used bool
 	const query = `select exists (select from inbox) or exists (select from effect_log) or exists (select from orders)`
 	if err := tx.QueryRow(ctx, query).Scan(&used); err != nil {
@@ -115,10 +115,10 @@ func seed(ctx context.Context, tx pgx.Tx, s Settings) error {
 	return err
 }
 
-func (db *DB) rightMissing(err error) error {
+func (db *DB) permissionError(err error) error {
 	user, database := login(db.uri)
 	return fmt.Errorf("%w: %s, user %q: %w; GRANT CREATE ON DATABASE %s TO %s, or prepare an empty schema that it owns",
-		ErrRightMissing, place(db.uri), user, rootCause(err),
+		ErrPermissionDenied, serverName(db.uri), user, rootCause(err),
 		pgx.Identifier{database}.Sanitize(), pgx.Identifier{user}.Sanitize())
 }
 

@@ -195,7 +195,7 @@ func TestProvision_errorNamesMissingGrant(t *testing.T) {
 	must.Do(t, err)
 	defer db.Close()
 	err = db.Provision(t.Context(), postgres.Settings{})
-	if !errors.Is(err, postgres.ErrRightMissing) || !strings.Contains(err.Error(), "GRANT CREATE ON DATABASE") || strings.Contains(err.Error(), "hush") {
+	if !errors.Is(err, postgres.ErrPermissionDenied) || !strings.Contains(err.Error(), "GRANT CREATE ON DATABASE") || strings.Contains(err.Error(), "hush") {
 		t.Errorf("error is %v, want ErrRightMissing with what to grant", err)
 	}
 	for _, check := range db.Doctor(t.Context()) {

@@ -48,7 +48,7 @@ func partitionInbox(ctx context.Context, tx pgx.Tx, now time.Time, width time.Du
 	if _, err := tx.Exec(ctx, sqlPartitionInbox); err != nil {
 		return fmt.Errorf("partition the inbox: %w", err)
 	}
-	for _, from := range ahead(now, width) {
+	for _, from := range partitionBounds(now, width) {
 		if err := addPartition(ctx, tx, from, width); err != nil {
 			return err
 		}
@@ -57,7 +57,7 @@ func partitionInbox(ctx context.Context, tx pgx.Tx, now time.Time, width time.Du
 }
 
 // partitionBounds returns the lower bounds of the partitions that should exist.
-func ahead(now time.Time, width time.Duration) []time.Time {
+func partitionBounds(now time.Time, width time.Duration) []time.Time {
 	bounds := make([]time.Time, partitionsAhead+1)
 	for i := range bounds {
 		bounds[i] = now.Truncate(width).Add(time.Duration(i) * width)
@@ -69,8 +69,8 @@ func ahead(now time.Time, width time.Duration) []time.Time {
 // TABLE ... PARTITION OF would block claims.
 func addPartition(ctx context.Context, tx pgx.Tx, from time.Time, width time.Duration) error {
 	name := pgx.Identifier{partitionPrefix + strconv.FormatInt(from.UnixMilli(), 10)}.Sanitize()
-	var there bool
-	if err := tx.QueryRow(ctx, `select to_regclass($1) is not null`, name).Scan(&there); err != nil || there {
+	var ok bool
+	if err := tx.QueryRow(ctx, `select to_regclass($1) is not null`, name).Scan(&ok); err != nil || ok {
 		return err
 	}
 	_, err := tx.Exec(ctx, fmt.Sprintf(`create table %s (like inbox including all); alter table inbox attach partition %[1]s for values from ('%s') to ('%s')`,
@@ -128,7 +128,7 @@ func (db *DB) RollPartitions(ctx context.Context, now, t time.Time, width time.D
 		gone(seqs)
 		n += int64(len(seqs))
 	}
-	late, err := db.purgeRest(ctx, t)
+	late, err := db.purgeDefault(ctx, t)
 	if err != nil {
 		return n, err
 	}
@@ -140,8 +140,8 @@ func (db *DB) RollPartitions(ctx context.Context, now, t time.Time, width time.D
 // long ago, the default partition may already hold claims of a range. That partition cannot be
 // attached, and its claims are purged from the default one.
 func (db *DB) addPartitions(ctx context.Context, now time.Time, width time.Duration) error {
-	for _, from := range ahead(now, width) {
-		err := db.briefly(ctx, func(tx pgx.Tx) error { return addPartition(ctx, tx, from, width) })
+	for _, from := range partitionBounds(now, width) {
+		err := db.withLockTimeout(ctx, func(tx pgx.Tx) error { return addPartition(ctx, tx, from, width) })
 		if err != nil && sqlState(err) != checkViolation {
 			return err
 		}
@@ -154,7 +154,7 @@ func (db *DB) addPartitions(ctx context.Context, now time.Time, width time.Durat
 const checkViolation = "23514"
 
 // withLockTimeout runs a transaction that waits at most purgeLockTimeout for a lock.
-func (db *DB) briefly(ctx context.Context, work func(pgx.Tx) error) error {
+func (db *DB) withLockTimeout(ctx context.Context, work func(pgx.Tx) error) error {
 	err := pgx.BeginFunc(ctx, db.pool, func(tx pgx.Tx) error {
 		if _, err := tx.Exec(ctx, `set local lock_timeout = '`+purgeLockTimeout+`'`); err != nil {
 			return err
@@ -186,7 +186,7 @@ func (db *DB) partitionsBefore(ctx context.Context, t time.Time) (names []string
 // dropPartition drops a partition, and returns the sequences that it held.
 func (db *DB) dropPartition(ctx context.Context, name string) (seqs []int64, err error) {
 	table := pgx.Identifier{name}.Sanitize()
-	err = db.briefly(ctx, func(tx pgx.Tx) error {
+	err = db.withLockTimeout(ctx, func(tx pgx.Tx) error {
 		if seqs, err = column[int64](ctx, tx, `select seq from `+table); err == nil {
 			_, err = tx.Exec(ctx, `drop table `+table)
 		}
@@ -200,7 +200,7 @@ func (db *DB) dropPartition(ctx context.Context, name string) (seqs []int64, err
 
 // purgeDefault deletes from the default partition by claim time, since the ids there are already
 // expired.
-func (db *DB) purgeRest(ctx context.Context, t time.Time) ([]int64, error) {
+func (db *DB) purgeDefault(ctx context.Context, t time.Time) ([]int64, error) {
 	seqs, err := column[int64](ctx, db.pool, `delete from inbox_rest where claimed_at < $1 returning seq`, t)
 	if err != nil {
 		return nil, fmt.Errorf("purge the inbox: %w", err)

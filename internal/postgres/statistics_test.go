@@ -141,9 +141,9 @@ func TestDoctor_poolTooLarge(t *testing.T) {
 	t.Parallel()
 	db := postgrestest.Open(t, postgres.Config{URI: postgrestest.URI(t), MaxConns: 100000})
 	checks := db.Doctor(t.Context())
-	room := checks[len(checks)-1]
-	if room.OK || !strings.Contains(room.Detail, "100000 needed") || room.Fix == "" {
-		t.Errorf("check %+v", room)
+	capacity := checks[len(checks)-1]
+	if capacity.OK || !strings.Contains(capacity.Detail, "100000 needed") || capacity.Fix == "" {
+		t.Errorf("check %+v", capacity)
 	}
 }
 

@@ -115,7 +115,7 @@ func configuredHosts(c *pgconn.Config) []string {
 func isSocket(host string) bool { return strings.HasPrefix(host, "/") || strings.HasPrefix(host, "@") }
 
 // serverName describes the server for a message: "PostgreSQL at host:port".
-func place(uri string) string {
+func serverName(uri string) string {
 	c, err := pgconn.ParseConfig(uri)
 	if err != nil {
 		return "PostgreSQL at " + unreadable

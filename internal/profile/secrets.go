@@ -108,24 +108,24 @@ func (p *Profile) mapTexts(f textMapper) *Profile {
 
 // apply updates v in place. It copies slices and maps first, since the original profile shares
 // them.
-func (f textMapper) apply(v reflect.Value, path, name string) {
+func (m textMapper) apply(v reflect.Value, path, name string) {
 	switch v.Kind() {
 	case reflect.String:
-		v.SetString(f(path, name, v.String()))
+		v.SetString(m(path, name, v.String()))
 	case reflect.Struct:
 		if axis, is := v.Addr().Interface().(*Axis); is {
-			f.applyToList(reflect.ValueOf(&axis.Values).Elem(), join(path, "values"), axis.Key)
+			m.applyToList(reflect.ValueOf(&axis.Values).Elem(), join(path, "values"), axis.Key)
 			return
 		}
 		for i := range v.NumField() {
-			f.apply(v.Field(i), join(path, key(v.Type().Field(i))), "")
+			m.apply(v.Field(i), join(path, key(v.Type().Field(i))), "")
 		}
 	case reflect.Slice:
-		f.applyToList(v, path, name)
+		m.applyToList(v, path, name)
 	case reflect.Map:
 		texts := maps.Clone(v.Interface().(map[string]string))
 		for _, name := range slices.Sorted(maps.Keys(texts)) {
-			texts[name] = f(join(path, name), name, texts[name])
+			texts[name] = m(join(path, name), name, texts[name])
 		}
 		v.Set(reflect.ValueOf(texts))
 	}
@@ -133,7 +133,7 @@ func (f textMapper) apply(v reflect.Value, path, name string) {
 
 // applyToList treats an item that follows a flag, as in [migrate, --password, hunter2], as the
 // flag's value.
-func (f textMapper) applyToList(v reflect.Value, path, name string) {
+func (m textMapper) applyToList(v reflect.Value, path, name string) {
 	if v.Len() == 0 {
 		return
 	}
@@ -143,7 +143,7 @@ func (f textMapper) applyToList(v reflect.Value, path, name string) {
 		if i > 0 && isFlag(v.Index(i-1)) && !isFlag(v.Index(i)) {
 			itemName = v.Index(i - 1).String()
 		}
-		f.apply(items.Index(i), join(path, strconv.Itoa(i)), itemName)
+		m.apply(items.Index(i), join(path, strconv.Itoa(i)), itemName)
 	}
 	v.Set(items)
 }

@@ -23,8 +23,8 @@ const cacheRemedy = "set XDG_CACHE_HOME to another directory"
 // sudo it is that of the invoking user, who will look there without sudo. It may not exist yet.
 func CacheDir() (string, error) {
 	if caller := callerAccount(); caller.uid != os.Getuid() && os.Getenv("XDG_CACHE_HOME") == "" {
-		if person, err := user.LookupId(strconv.Itoa(caller.uid)); err == nil {
-			return filepath.Join(person.HomeDir, ".cache", "spillway"), nil
+		if invoker, err := user.LookupId(strconv.Itoa(caller.uid)); err == nil {
+			return filepath.Join(invoker.HomeDir, ".cache", "spillway"), nil
 		}
 	}
 	return ownCacheDir()

@@ -77,7 +77,7 @@ func eachRecord(text []byte, visit func(*record) error) (found bool, err error) 
 
 var errNotRecord = errors.New("is not a captured message, unlike those before it; put each body on its own line")
 
-// recordOf decodes one record. The error is errNoRecord for a document that does not resemble one.
+// recordOf decodes one record. The error is errNotRecord for a document that does not resemble one.
 func recordOf(document []byte) (*record, error) {
 	var f fields
 	if json.Unmarshal(document, &f) != nil || !f.resembleRecord() {

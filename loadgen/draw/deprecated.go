@@ -35,11 +35,11 @@ func Fixed(bytes int) Size { return random.Fixed(bytes) }
 func FixedSize(bytes int) (Size, error) { return random.UniformSize(bytes, bytes) }
 
 // UniformSize calls [random.UniformSize].
-func UniformSize(least, most int) (Size, error) { return random.UniformSize(least, most) }
+func UniformSize(minSize, maxSize int) (Size, error) { return random.UniformSize(minSize, maxSize) }
 
 // LognormalSize calls [random.LognormalSize].
-func LognormalSize(median, sigma float64, least, most int) (Size, error) {
-	return random.LognormalSize(median, sigma, least, most)
+func LognormalSize(median, sigma float64, minSize, maxSize int) (Size, error) {
+	return random.LognormalSize(median, sigma, minSize, maxSize)
 }
 
 // WeightedSize calls [random.WeightedSize].

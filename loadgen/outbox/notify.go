@@ -114,10 +114,10 @@ const disconnectTimeout = time.Second
 // leak.
 func keepConnected(ctx context.Context, pool *pgxpool.Pool, session func(*pgx.Conn) error) {
 	for tries := 0; ctx.Err() == nil; tries++ {
-		borrowed, err := pool.Acquire(ctx)
+		pooled, err := pool.Acquire(ctx)
 		if err == nil {
 			started := time.Now()
-			conn := borrowed.Hijack()
+			conn := pooled.Hijack()
 			err = session(conn)
 			closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), disconnectTimeout)
 			_ = conn.Close(closing) // broken or not needed any more

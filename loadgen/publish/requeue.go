@@ -26,28 +26,28 @@ type waiting[T any] struct {
 func newRequeue[T any]() *requeue[T] { return &requeue[T]{wake: make(chan struct{}, 1)} }
 
 // add adds a message that is due after wait.
-func (q *requeue[T]) add(item T, wait time.Duration) {
-	q.mu.Lock()
-	heap.Push(&q.heap, waiting[T]{item, time.Now().Add(wait)})
-	q.mu.Unlock()
+func (r *requeue[T]) add(item T, wait time.Duration) {
+	r.mu.Lock()
+	heap.Push(&r.heap, waiting[T]{item, time.Now().Add(wait)})
+	r.mu.Unlock()
 	select {
-	case q.wake <- struct{}{}:
+	case r.wake <- struct{}{}:
 	default: // a wake-up is already pending
 	}
 }
 
 // take returns a due message. If there is none, it returns the time until the next is due, or never
 // if the queue is empty.
-func (q *requeue[T]) take() (item T, wait time.Duration, ok bool) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	if len(q.heap) == 0 {
+func (r *requeue[T]) take() (item T, wait time.Duration, ok bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if len(r.heap) == 0 {
 		return item, never, false
 	}
-	if wait = time.Until(q.heap[0].due); wait > 0 {
+	if wait = time.Until(r.heap[0].due); wait > 0 {
 		return item, wait, false
 	}
-	return heap.Pop(&q.heap).(waiting[T]).item, 0, true
+	return heap.Pop(&r.heap).(waiting[T]).item, 0, true
 }
 
 // never is an infinite wait.

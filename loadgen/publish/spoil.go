@@ -27,9 +27,9 @@ func (b *Bad) Spoil(body []byte) ([]byte, error) {
 	case b.Kind == EmptyID && b.Field == nil: // the id is not in the body
 		return body, nil
 	}
-	field, there := envelope.FindField(body, b.Field)
+	field, found := envelope.FindField(body, b.Field)
 	switch {
-	case !there:
+	case !found:
 		return body, fmt.Errorf("%w /%s", errNoField, strings.Join(b.Field, "/"))
 	case b.Kind == UnknownSchema:
 		return unknownVersion(body, field)

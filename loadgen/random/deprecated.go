@@ -5,7 +5,7 @@ import "slices"
 // Bounds returns the smallest and the largest size that can be drawn, in bytes.
 //
 // Deprecated: It exists for users of package draw.
-func (s Size) Bounds() (least, most int) {
+func (s Size) Bounds() (minSize, maxSize int) {
 	if s.kind == weightedSize {
 		return slices.Min(s.sizes), slices.Max(s.sizes)
 	}

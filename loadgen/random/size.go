@@ -43,16 +43,16 @@ func Fixed(bytes int) Size {
 	return Size{min: bytes, max: bytes}
 }
 
-// UniformSize returns uniformly distributed sizes from least to most bytes, inclusive.
+// UniformSize returns uniformly distributed sizes from minSize to maxSize bytes, inclusive.
 //
-//	P(b) = 1 / (most - least + 1)
+//	P(b) = 1 / (maxSize - minSize + 1)
 //
 // Errors wrap ErrBadSize.
-func UniformSize(least, most int) (Size, error) {
-	if err := checkBytes(least, most); err != nil {
+func UniformSize(minSize, maxSize int) (Size, error) {
+	if err := checkBytes(minSize, maxSize); err != nil {
 		return Size{}, err
 	}
-	return Size{kind: uniformSize, min: least, max: most}, nil
+	return Size{kind: uniformSize, min: minSize, max: maxSize}, nil
 }
 
 // LognormalSize returns lognormally distributed sizes, which are typical of documents and API
@@ -69,20 +69,20 @@ func UniformSize(least, most int) (Size, error) {
 //	       median
 //
 // With sigma 1, 1% of bodies exceed 10 times the median, and 0.1% exceed 22 times. Sizes are
-// rounded to a byte and clamped to [least, most], as a producer's own limit would do. Clamping
+// rounded to a byte and clamped to [minSize, maxSize], as a producer's own limit would do. Clamping
 // preserves the median but shifts the mean. The median must be within the bounds. Errors wrap
 // ErrBadSize.
-func LognormalSize(median, sigma float64, least, most int) (Size, error) {
-	if err := checkBytes(least, most); err != nil {
+func LognormalSize(median, sigma float64, minSize, maxSize int) (Size, error) {
+	if err := checkBytes(minSize, maxSize); err != nil {
 		return Size{}, err
 	}
-	if !(median >= float64(least) && median <= float64(most) && median > 0) {
-		return Size{}, fmt.Errorf("%w: median %v; want %d to %d bytes", ErrBadSize, median, least, most)
+	if !(median >= float64(minSize) && median <= float64(maxSize) && median > 0) {
+		return Size{}, fmt.Errorf("%w: median %v; want %d to %d bytes", ErrBadSize, median, minSize, maxSize)
 	}
 	if err := positive("sigma", sigma); err != nil {
 		return Size{}, fmt.Errorf("%w: %w", ErrBadSize, err)
 	}
-	return Size{kind: lognormalSize, min: least, max: most, location: math.Log(median), sigma: sigma}, nil
+	return Size{kind: lognormalSize, min: minSize, max: maxSize, location: math.Log(median), sigma: sigma}, nil
 }
 
 // WeightedSize returns sizes from a list.
@@ -113,9 +113,9 @@ func WeightedSize(list []Weight) (Size, error) {
 	return s, nil
 }
 
-func checkBytes(least, most int) error {
-	if least < 0 || least > most || most > MaxBytes {
-		return fmt.Errorf("%w: %d to %d bytes is not within 0 to %d", ErrBadSize, least, most, MaxBytes)
+func checkBytes(minSize, maxSize int) error {
+	if minSize < 0 || minSize > maxSize || maxSize > MaxBytes {
+		return fmt.Errorf("%w: %d to %d bytes is not within 0 to %d", ErrBadSize, minSize, maxSize, MaxBytes)
 	}
 	return nil
 }

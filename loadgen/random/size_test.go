@@ -83,8 +83,8 @@ func TestLognormalSizesBeyondABoundAreTheBound(t *testing.T) {
 		}
 		return n / drawn
 	}
-	if least, most := slices.Min(all), slices.Max(all); least != 500 || most != 4000 {
-		t.Errorf("sizes from %d to %d, want 500 to 4000", least, most)
+	if minSize, maxSize := slices.Min(all), slices.Max(all); minSize != 500 || maxSize != 4000 {
+		t.Errorf("sizes from %d to %d, want 500 to 4000", minSize, maxSize)
 	}
 	// ln 2 = 0.6931 is 0.6931 standard deviations: 24.4 % are below. ln 4 is 1.3863: 8.28 % are
 	// above.

@@ -69,10 +69,10 @@ func withQueues(ctx context.Context, broker string, work func(admin.Namespace, *
 	if err != nil {
 		return nil, err
 	}
-	site, err := b.Provision(ctx, id, plan)
+	namespace, err := b.Provision(ctx, id, plan)
 	if err != nil {
 		return nil, err
 	}
-	defer func() { err = errors.Join(err, site.Remove(context.WithoutCancel(ctx))) }()
-	return work(site, plan)
+	defer func() { err = errors.Join(err, namespace.Remove(context.WithoutCancel(ctx))) }()
+	return work(namespace, plan)
 }

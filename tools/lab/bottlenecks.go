@@ -60,17 +60,17 @@ func checkBottlenecks(ctx context.Context, o options) (table string, complete bo
 	return bottleneckTable(planted, calm), o.only == nil, nil
 }
 
-func (m *plantRuns) measure(ctx context.Context, dir string, p plant) error {
+func (pr *plantRuns) measure(ctx context.Context, dir string, p plant) error {
 	for i, size := range p.sizes {
 		r, err := runBottleneck(ctx, filepath.Join(dir, fmt.Sprintf("%s-%d", p.name, i+1)), i+1, strings.Fields(size))
 		if err != nil {
 			return err
 		}
-		m.runs = append(m.runs, r)
+		pr.runs = append(pr.runs, r)
 	}
 	var err error
-	m.advice = slices.Concat(m.runs[0].Bottleneck.Set, strings.Fields(p.remedy))
-	m.advised, err = runBottleneck(ctx, filepath.Join(dir, p.name+"-advised"), 1, slices.Concat(strings.Fields(p.sizes[0]), m.advice))
+	pr.advice = slices.Concat(pr.runs[0].Bottleneck.Set, strings.Fields(p.remedy))
+	pr.advised, err = runBottleneck(ctx, filepath.Join(dir, p.name+"-advised"), 1, slices.Concat(strings.Fields(p.sizes[0]), pr.advice))
 	return err
 }
 

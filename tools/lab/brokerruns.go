@@ -17,8 +17,8 @@ type scenario struct {
 	changes []string
 	native  map[string][]string // by broker: the changes that select its own mechanism
 	only    string              // the one broker that it applies to; "" for all
-	happens string              // table row: the event
-	tells   string              // table row: the figure
+	event   string              // table row: the event
+	label   string              // table row: the figure
 	figure  figure
 	ofSpeed bool // it measures speed, so an emulator is left out
 }
@@ -75,8 +75,8 @@ var (
 	median  = at("latency_seconds.sojourn.p50", less)
 	repeats = at("messages.duplicate_deliveries", less)
 
-	// outOfTurn is the share of changes that reverted an order to an earlier version.
-	outOfTurn = figure{
+	// outOfOrder is the share of changes that reverted an order to an earlier version.
+	outOfOrder = figure{
 		func(r *result.Result) (float64, bool) {
 			if r.Order == nil || r.Messages.Applied == 0 {
 				return 0, false
@@ -102,35 +102,35 @@ var (
 var (
 	failsAlways = scenario{
 		name: "failing-message", file: "failing-message", native: nativeLimit, figure: untilParked,
-		happens: "Poison message", tells: "parked after",
+		event: "Poison message", label: "parked after",
 	}
 	retrying = scenario{
 		name: "retries", file: "retries", native: nativeDelay, figure: at("latency_seconds.sojourn.p99", less),
-		happens: "Retry after 2 s", tells: "sojourn p99",
+		event: "Retry after 2 s", label: "sojourn p99",
 	}
 	killed = scenario{
 		name: "killed-worker", file: "killed-worker", native: nativeAck, figure: longest,
-		happens: "Worker killed", tells: "maximum sojourn",
+		event: "Worker killed", label: "maximum sojourn",
 	}
 	inOrder = scenario{
-		name: "order", file: "order", native: nativeAck, figure: outOfTurn,
-		happens: "Four workers, ten events per order", tells: "out of order",
+		name: "order", file: "order", native: nativeAck, figure: outOfOrder,
+		event: "Four workers, ten events per order", label: "out of order",
 	}
 	crashed = scenario{
 		name: "killed-broker", file: "killed-broker", native: nativeAck, figure: longest,
-		happens: "Broker killed, restarted after 1 s", tells: "maximum sojourn",
+		event: "Broker killed, restarted after 1 s", label: "maximum sojourn",
 	}
-	away = scenario{
+	databaseDown = scenario{
 		name: "stopped-database", file: "stopped-database", native: nativeDelay, figure: longest, ofSpeed: true,
-		happens: "Database down for 3 s", tells: "maximum sojourn",
+		event: "Database down for 3 s", label: "maximum sojourn",
 	}
-	calm = scenario{
+	steadyLoad = scenario{
 		name: "steady-load", file: "steady-load", native: nativeAck, figure: at("latency_seconds.sojourn.p99", less), ofSpeed: true,
-		happens: "Steady load", tells: "sojourn p99",
+		event: "Steady load", label: "sojourn p99",
 	}
 	flooded = scenario{
 		name: "full-speed", file: "full-speed", native: nativeAck, figure: at("rates.confirmed_per_second", more), ofSpeed: true,
-		happens: "One publisher at full speed", tells: "confirmed msg/s",
+		event: "One publisher at full speed", label: "confirmed msg/s",
 	}
 )
 
@@ -139,25 +139,25 @@ var (
 	autoAck   = killed.with("automatic-acks", "workers.ack=auto", "expect.lost=500") // all that are offered
 	retried   = inOrder.with("order-retries", "workers.fail.transient=0.1")
 	keptOrder = retried.with("order-shards", "order.policy=sharded", "order.shards=4", "topology.strategy=sleep", "topology.tiers=[20ms]")
-	ownTTL    = away.with("own-ttl", "topology.strategy=message-ttl").onlyOn(profile.BrokerRabbitMQ)
+	ownTTL    = databaseDown.with("own-ttl", "topology.strategy=message-ttl").onlyOn(profile.BrokerRabbitMQ)
 
 	fewPending     = retrying.with("max-ack-pending", "jetstream.max_ack_pending=50").onlyOn(profile.BrokerJetStream)
 	longVisibility = scenario{name: "slow-handler", file: "slow-handler", only: profile.BrokerSQS}
 	lowVisibility  = longVisibility.with("short-visibility", "workers.heartbeat=2s")
 )
 
-func (c scenario) onlyOn(broker string) scenario {
-	c.only = broker
-	return c
+func (s scenario) onlyOn(broker string) scenario {
+	s.only = broker
+	return s
 }
 
-func (c scenario) with(name string, changes ...string) scenario {
-	c.name, c.changes = name, append(slices.Clone(c.changes), changes...)
-	return c
+func (s scenario) with(name string, changes ...string) scenario {
+	s.name, s.changes = name, append(slices.Clone(s.changes), changes...)
+	return s
 }
 
 func tableOfBrokers() []*scenario {
-	return []*scenario{&failsAlways, &retrying, &killed, &inOrder, &crashed, &away, &calm, &flooded}
+	return []*scenario{&failsAlways, &retrying, &killed, &inOrder, &crashed, &databaseDown, &steadyLoad, &flooded}
 }
 
 func scenarios() []*scenario {
@@ -165,14 +165,14 @@ func scenarios() []*scenario {
 }
 
 // on returns the profile for a broker, or why the broker cannot run it.
-func (c *scenario) on(b brokerKind) (p *profile.Profile, why string, err error) {
-	if c.only != "" && c.only != b.key {
-		return nil, "it applies only to " + c.only, nil
+func (s *scenario) on(b brokerKind) (p *profile.Profile, why string, err error) {
+	if s.only != "" && s.only != b.key {
+		return nil, "it applies only to " + s.only, nil
 	}
-	if c.ofSpeed && b.standIn != "" {
+	if s.ofSpeed && b.standIn != "" {
 		return nil, fmt.Sprintf("%s emulates %s; its speed and ordering differ from the service's, so speed is left out", b.standIn, b.name), nil
 	}
-	p, err = runs.Profile(brokerProfiles+c.file+".yaml", slices.Concat(c.native[b.key], c.changes, []string{"broker=" + b.key})...)
+	p, err = runs.Profile(brokerProfiles+s.file+".yaml", slices.Concat(s.native[b.key], s.changes, []string{"broker=" + b.key})...)
 	if refused, is := errors.AsType[profile.Problems](err); is {
 		return nil, refused[0].Message, nil
 	}
@@ -180,9 +180,9 @@ func (c *scenario) on(b brokerKind) (p *profile.Profile, why string, err error) 
 }
 
 // command returns the command line of the scenario.
-func (c *scenario) command(b brokerKind) string {
-	line := "spillway run " + brokerProfiles + c.file + ".yaml --broker " + b.key
-	for _, change := range slices.Concat(c.native[b.key], c.changes) {
+func (s *scenario) command(b brokerKind) string {
+	line := "spillway run " + brokerProfiles + s.file + ".yaml --broker " + b.key
+	for _, change := range slices.Concat(s.native[b.key], s.changes) {
 		line += " --set " + profile.ShellWord(change)
 	}
 	return line

@@ -52,7 +52,7 @@ func installedServers(ctx context.Context, _ options) (services string, _ bool, 
 
 // study is the runs of scenarios on brokers.
 type study struct {
-	folder  string
+	dir     string
 	brokers []brokerKind // that have a server
 	absent  []string     // names of the others
 	turns   int
@@ -84,7 +84,7 @@ func brokers(ctx context.Context, o options) (page string, complete bool, err er
 	if err != nil {
 		return "", false, err
 	}
-	s := &study{folder: cmp.Or(o.dir, brokersDir), turns: max(1, cmp.Or(o.pairs, retryTurns))}
+	s := &study{dir: cmp.Or(o.dir, brokersDir), turns: max(1, cmp.Or(o.pairs, retryTurns))}
 	for _, b := range studied {
 		if os.Getenv(addressVariable(b.key)) != "" {
 			s.brokers = append(s.brokers, b)
@@ -136,7 +136,7 @@ func (s *study) measure(ctx context.Context, run func(context.Context, string, *
 			if c.profile == nil || c.failed != nil {
 				continue
 			}
-			r, err := run(ctx, filepath.Join(s.folder, fmt.Sprint(turn+1), c.side()), c.profile)
+			r, err := run(ctx, filepath.Join(s.dir, fmt.Sprint(turn+1), c.side()), c.profile)
 			if ctx.Err() != nil {
 				return errStopped
 			}

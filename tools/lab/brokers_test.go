@@ -24,7 +24,7 @@ func fourBrokers() []brokerKind {
 // studyOf returns a study of all scenarios. It must be called in the repository's root directory.
 func studyOf(t *testing.T, brokers []brokerKind) *study {
 	t.Helper()
-	s := &study{folder: "runs", brokers: brokers, turns: retryTurns}
+	s := &study{dir: "runs", brokers: brokers, turns: retryTurns}
 	must.Do(t, s.plan(scenarios()))
 	return s
 }
@@ -159,8 +159,8 @@ func TestThePageOfBrokersIsReadInFiveMinutes(t *testing.T) {
 	s.pretend(retryTurns, usual)
 	page := s.written(t)
 	t.Log(page)
-	if n := len(regexp.MustCompile(`[\p{L}\p{N}]\S*`).FindAllString(page, -1)); n > 900 || strings.Count(page, "\n**") != len(beliefs()) {
-		t.Errorf("%d words, want at most 900, with %d mistakes:\n%s", n, len(beliefs()), page)
+	if n := len(regexp.MustCompile(`[\p{L}\p{N}]\S*`).FindAllString(page, -1)); n > 900 || strings.Count(page, "\n**") != len(knownMistakes()) {
+		t.Errorf("%d words, want at most 900, with %d mistakes:\n%s", n, len(knownMistakes()), page)
 	}
 	links := regexp.MustCompile(`\]\(([^)]*)\)`).FindAllStringSubmatch(page, -1)
 	if len(links) <= len(tableOfBrokers()) {

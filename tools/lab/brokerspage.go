@@ -53,10 +53,10 @@ func (s *study) table() (rows [][]string, notes []string) {
 	rows = [][]string{append([]string{""}, namesOf(s.brokers)...)}
 	for _, c := range tableOfBrokers() {
 		cells := s.of(c)
-		if !showSomething(cells) {
+		if !hasEffect(cells) {
 			continue
 		}
-		row, best := []string{fmt.Sprintf("[%s](../%s%s.yaml): %s", c.happens, brokerProfiles, c.file, c.tells)}, ahead(cells)
+		row, best := []string{fmt.Sprintf("[%s](../%s%s.yaml): %s", c.event, brokerProfiles, c.file, c.label)}, leaders(cells)
 		for _, one := range cells {
 			text := spread(one.values(&c.figure), s.turns, c.figure.text)
 			if slices.Contains(best, one) {
@@ -73,21 +73,21 @@ func (s *study) table() (rows [][]string, notes []string) {
 	return rows, slices.Compact(notes)
 }
 
-// showSomething reports whether two brokers can be compared. If all figures are 0, the load did not
+// hasEffect reports whether two brokers can be compared. If all figures are 0, the load did not
 // trigger the effect.
-func showSomething(cells []*cell) bool {
-	measured, something := 0, false
+func hasEffect(cells []*cell) bool {
+	measured, nonzero := 0, false
 	for _, c := range cells {
 		values := c.values(&c.figure)
 		measured += min(1, len(values))
-		something = something || slices.ContainsFunc(values, func(x float64) bool { return x != 0 })
+		nonzero = nonzero || slices.ContainsFunc(values, func(x float64) bool { return x != 0 })
 	}
-	return measured > 1 && something
+	return measured > 1 && nonzero
 }
 
-// ahead returns the cells whose runs were all better than every run of the other cells. It returns
+// leaders returns the cells whose runs were all better than every run of the other cells. It returns
 // none if there is no such gap, or runs are missing.
-func ahead(cells []*cell) []*cell {
+func leaders(cells []*cell) []*cell {
 	figures, order := map[*cell][]float64{}, []*cell(nil)
 	for _, c := range cells {
 		if c.profile == nil {

@@ -10,17 +10,17 @@ import (
 type mistake struct {
 	belief     string
 	wrong      *scenario
-	tells      string // label of the figure
+	label      string // label of the figure
 	figure     figure // of both runs; lower is better
 	right      *scenario
 	difference string
 }
 
-func beliefs() []mistake {
+func knownMistakes() []mistake {
 	return []mistake{
 		{"Automatic acks are safe", &autoAck, "Messages lost with one killed worker", lost, &killed, "With an ack after the commit"},
-		{"Retries keep the order", &retried, "Out of order when one attempt in ten fails", outOfTurn, &keptOrder, "With `order.policy=sharded`"},
-		{"Each message waits for its own TTL", &ownTTL, "Retry delay error (p99)", late, &away, "With a queue for each delay"},
+		{"Retries keep the order", &retried, "Out of order when one attempt in ten fails", outOfOrder, &keptOrder, "With `order.policy=sharded`"},
+		{"Each message waits for its own TTL", &ownTTL, "Retry delay error (p99)", late, &databaseDown, "With a queue for each delay"},
 		{"A waiting retry blocks no other message", &fewPending, "Median sojourn with MaxAckPending 50", median, &retrying, "Without that limit"},
 		{"A message has one handler at a time", &lowVisibility, "Duplicates of 100 with a 7 s handler and a 6 s visibility timeout", repeats, &longVisibility, "With 30 s"},
 	}
@@ -29,22 +29,22 @@ func beliefs() []mistake {
 // mistakes describes each belief that the runs disprove, with the affected brokers and the commands
 // for both runs.
 func (s *study) mistakes() (texts []string) {
-	for _, m := range beliefs() {
+	for _, m := range knownMistakes() {
 		var where []string
 		var commands string
-		var mended []float64
+		var fixed []float64
 		right := s.of(m.right)
 		for i, c := range s.of(m.wrong) {
 			if len(right) == 0 || !below(right[i].values(&m.figure), c.values(&m.figure)) {
 				continue
 			}
 			where = append(where, c.broker.name+" "+spread(c.values(&m.figure), s.turns, m.figure.text))
-			mended = slices.Concat(mended, right[i].values(&m.figure))
+			fixed = slices.Concat(fixed, right[i].values(&m.figure))
 			commands = m.wrong.command(c.broker) + "\n    " + m.right.command(c.broker)
 		}
 		if where != nil {
-			texts = append(texts, fmt.Sprintf("**%s.** %s: %s. %s: %s.\n\n    %s", m.belief, m.tells, strings.Join(where, ", "),
-				m.difference, spread(mended, len(mended), m.figure.text), commands))
+			texts = append(texts, fmt.Sprintf("**%s.** %s: %s. %s: %s.\n\n    %s", m.belief, m.label, strings.Join(where, ", "),
+				m.difference, spread(fixed, len(fixed), m.figure.text), commands))
 		}
 	}
 	return texts

@@ -29,11 +29,11 @@ var natsRate = regexp.MustCompile(`([\d,]+) msgs/sec`)
 // measureNATSBench runs nats bench against a work queue, with the same headers as spillway's
 // messages, since the server parses and stores them.
 func measureNATSBench(ctx context.Context) (turn, error) {
-	return withQueues(ctx, natsBench.broker, func(site admin.Namespace, plan *topology.Plan) (turn, error) {
-		subject := site.Scope() + "." + strings.ReplaceAll(plan.Work, ".", "-") + "." + envelope.TypeOrderCreated
-		arguments := headerFlags{"--no-context", "bench", "js", "pub", "async", subject, "--stream", site.Scope(),
+	return withQueues(ctx, natsBench.broker, func(namespace admin.Namespace, plan *topology.Plan) (turn, error) {
+		subject := namespace.Scope() + "." + strings.ReplaceAll(plan.Work, ".", "-") + "." + envelope.TypeOrderCreated
+		arguments := headerFlags{"--no-context", "bench", "js", "pub", "async", subject, "--stream", namespace.Scope(),
 			"--size", peerSize, "--batch", peerWindow, "--msgs", "200000", "--no-progress"}
-		likeOurs(site.Scope()).WriteHeaders(&arguments)
+		sampleMessage(namespace.Scope()).WriteHeaders(&arguments)
 		cmd := natsBench.command(ctx, arguments...)
 		cmd.Env = append(cmd.Env, "NATS_URL="+natsBench.server()) // arguments are visible to other users
 		return rate(cmd, natsRate)
@@ -49,8 +49,8 @@ func (f *headerFlags) Text(key, value string) { *f = append(*f, "--header="+key+
 // Integer implements envelope.HeaderWriter.
 func (f *headerFlags) Integer(key string, value int64) { f.Text(key, strconv.FormatInt(value, 10)) }
 
-// likeOurs returns a message with the same headers as those of a run.
-func likeOurs(run string) *broker.Message {
+// sampleMessage returns a message with the same headers as those of a run.
+func sampleMessage(run string) *broker.Message {
 	now := time.Now()
 	id := envelope.Identity{Run: run, Seq: 100_000}.UUID(now)
 	return &broker.Message{
@@ -77,7 +77,7 @@ func (s *size) Integer(key string, value int64) { s.Text(key, strconv.FormatInt(
 // of spillway's messages including theirs.
 func kafkaRecord(run string) int {
 	var headers size
-	likeOurs(run).WriteHeaders(&headers)
+	sampleMessage(run).WriteHeaders(&headers)
 	body, _ := strconv.Atoi(peerSize)
 	return body + int(headers)
 }
@@ -93,8 +93,8 @@ func measureKafkaPerfTest(ctx context.Context) (turn, error) {
 	}
 	defer os.RemoveAll(dir)
 	file := filepath.Join(dir, "producer.properties")
-	return withQueues(ctx, kafkaPerfTest.broker, func(site admin.Namespace, plan *topology.Plan) (turn, error) {
-		record := kafkaRecord(site.Scope())
+	return withQueues(ctx, kafkaPerfTest.broker, func(namespace admin.Namespace, plan *topology.Plan) (turn, error) {
+		record := kafkaRecord(namespace.Scope())
 		text, err := producerProperties(kafkaPerfTest.server(), record)
 		if err == nil {
 			err = os.WriteFile(file, []byte(text), 0o600)
@@ -102,7 +102,7 @@ func measureKafkaPerfTest(ctx context.Context) (turn, error) {
 		if err != nil {
 			return nil, err
 		}
-		return rate(kafkaPerfTest.command(ctx, "--command-config", file, "--topic", site.Scope()+"."+plan.Work,
+		return rate(kafkaPerfTest.command(ctx, "--command-config", file, "--topic", namespace.Scope()+"."+plan.Work,
 			"--record-size", strconv.Itoa(record), "--throughput", "-1", "--num-records", "800000", "--warmup-records", "300000"), kafkaRate)
 	})
 }

@@ -79,11 +79,11 @@ func measurePerfTest(ctx context.Context, warmup int, flags []string) (turn, err
 	if err != nil {
 		return nil, errAddress
 	}
-	return withQueues(ctx, perfTest.broker, func(site admin.Namespace, _ *topology.Plan) (turn, error) {
-		cmd := perfTest.command(ctx, "--message-properties", perfTestProperties(site.Scope()), "--quorum-queue", "--queue", "peer", "--flag", "persistent", "--flag", "mandatory", "--size", peerSize,
+	return withQueues(ctx, perfTest.broker, func(namespace admin.Namespace, _ *topology.Plan) (turn, error) {
+		cmd := perfTest.command(ctx, "--message-properties", perfTestProperties(namespace.Scope()), "--quorum-queue", "--queue", "peer", "--flag", "persistent", "--flag", "mandatory", "--size", peerSize,
 			"--confirm", peerWindow, "--qos", peerWindow, "--multi-ack-every", "100", "--metrics-format", "default", "--time", strconv.Itoa(warmup+10))
 		cmd.Args = append(cmd.Args, flags...)
-		cmd.Env = append(cmd.Env, "URI="+address.JoinPath(site.Scope()).String()) // with the virtual host; arguments are visible to other users
+		cmd.Env = append(cmd.Env, "URI="+address.JoinPath(namespace.Scope()).String()) // with the virtual host; arguments are visible to other users
 		return perSecond(cmd, warmup)
 	})
 }
@@ -98,7 +98,7 @@ func (p *properties) Text(key, value string) { *p = append(*p, key+"="+value) }
 func (p *properties) Integer(key string, value int64) { p.Text(key, strconv.FormatInt(value, 10)) }
 
 func perfTestProperties(run string) string {
-	m := likeOurs(run)
+	m := sampleMessage(run)
 	all := properties{"messageId=" + m.MessageID, "correlationId=" + m.CorrelationID, "type=" + m.Type, "contentType=" + m.ContentType,
 		"timestamp=" + m.Timestamp.Format(time.RFC3339)}
 	m.Headers.Write(&all)
@@ -107,8 +107,8 @@ func perfTestProperties(run string) string {
 
 // perSecond runs a command that writes a line each second.
 func perSecond(cmd *exec.Cmd, warmup int) (turn, error) {
-	var status, complained strings.Builder // two, since both are written at once
-	cmd.Stderr = &complained
+	var status, stderr strings.Builder // two, since both are written at once
+	cmd.Stderr = &stderr
 	output, err := cmd.StdoutPipe()
 	if err != nil {
 		return nil, err
@@ -120,7 +120,7 @@ func perSecond(cmd *exec.Cmd, warmup int) (turn, error) {
 	ended := cmd.Wait()
 	figures, err := figuresOfSeconds(seen, warmup)
 	if err = errors.Join(err, ended); err != nil {
-		return nil, fmt.Errorf("%w\n%s%s", err, status.String(), complained.String())
+		return nil, fmt.Errorf("%w\n%s%s", err, status.String(), stderr.String())
 	}
 	return figures, nil
 }

@@ -45,9 +45,9 @@ func compared(name, path string, predicted float64, measured ...float64) setting
 
 // left returns a setting whose predictions range from 80 to 150.
 func left(s setting) setting {
-	least, greatest := 80.0, 150.0
+	low, greatest := 80.0, 150.0
 	for path, m := range s.predicted {
-		m.Least, m.Greatest = &least, &greatest
+		m.Least, m.Greatest = &low, &greatest
 		s.predicted[path] = m
 	}
 	return s

@@ -45,7 +45,7 @@ func questions() []question {
 	}
 }
 
-func (q *question) folder() string { return filepath.Join(searchDir, slug(q.name)) }
+func (q *question) dir() string { return filepath.Join(searchDir, slug(q.name)) }
 
 // search returns the search that the program would build.
 func (q *question) search() (*search.Search, error) {
@@ -70,7 +70,7 @@ func databaseStopped(seconds float64) string {
 
 // ask runs `spillway search` from a starting value. It reuses runs that are in the directory.
 func (q *question) ask(ctx context.Context, start float64) (a answer, err error) {
-	args := []string{"search", searchedProfile, "--json", "-o", filepath.Join(q.folder(), fmt.Sprintf("from-%g", start))}
+	args := []string{"search", searchedProfile, "--json", "-o", filepath.Join(q.dir(), fmt.Sprintf("from-%g", start))}
 	changes := slices.Concat(always, q.changes)
 	if q.outage {
 		args = append(args, "--for", "outage", "--longest", longestOutage.String())

@@ -90,7 +90,7 @@ func (s *searched) runAround(ctx context.Context, middle float64) error {
 }
 
 func (s *searched) runAt(ctx context.Context, at float64, turn int) error {
-	dir := filepath.Join(s.folder(), fmt.Sprintf("%g-%d", at, turn))
+	dir := filepath.Join(s.dir(), fmt.Sprintf("%g-%d", at, turn))
 	r, err := runs.Make(ctx, dir, s.around.Try(at))
 	if err != nil {
 		return err

@@ -61,12 +61,12 @@ func benchmarks() []benchmark {
 		},
 		{
 			name:  "goodput",
-			sides: strategies(func(strategy string) side { return wholePath(strategy, 1000) }),
+			sides: strategies(func(strategy string) side { return endToEnd(strategy, 1000) }),
 			rows:  []row{{measure: "whole path, batch against transaction", ours: "batch effects/s", against: "transaction effects/s", wanted: atLeast, bound: 2, digits: 2}},
 		},
 		{
 			name:  "goodput-one-sku",
-			sides: strategies(func(strategy string) side { return wholePath(strategy, 1) }),
+			sides: strategies(func(strategy string) side { return endToEnd(strategy, 1) }),
 			rows:  []row{{measure: "whole path, all messages for one SKU", ours: "batch effects/s", against: "transaction effects/s", wanted: atLeast, bound: 3, digits: 2}},
 		},
 		{
@@ -101,9 +101,9 @@ func retention(policy string) side {
 	return goBenchmark(policy, "./workers/inbox", "Retention/"+policy, "150000x")
 }
 
-// wholePath measures goodput from publish to commit. Batching handlers wait for their batch, so it
+// endToEnd measures goodput from publish to commit. Batching handlers wait for their batch, so it
 // needs more of them.
-func wholePath(strategy string, skus int) side {
+func endToEnd(strategy string, skus int) side {
 	changes := []string{"inbox.strategy=" + strategy, fmt.Sprintf("load.skus=%d", skus)}
 	if strategy == "batch" {
 		changes = append(changes, "inbox.batch.lanes=4", "workers.concurrency=256")

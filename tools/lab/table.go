@@ -79,10 +79,10 @@ func (r *record) dateAndSetup() (date, setup string) {
 }
 
 // commonSetup returns the setup of most records.
-func (m records) commonSetup() (common string) {
+func (rs records) commonSetup() (common string) {
 	count := map[string]int{}
-	for _, name := range slices.Sorted(maps.Keys(m)) {
-		_, setup := m[name].dateAndSetup()
+	for _, name := range slices.Sorted(maps.Keys(rs)) {
+		_, setup := rs[name].dateAndSetup()
 		if count[setup]++; count[setup] > count[common] {
 			common = setup
 		}
@@ -91,9 +91,9 @@ func (m records) commonSetup() (common string) {
 }
 
 // caption says when the records with a setup were measured.
-func (m records) caption(setup string) string {
+func (rs records) caption(setup string) string {
 	var dates []string
-	for _, r := range m {
+	for _, r := range rs {
 		if date, own := r.dateAndSetup(); own == setup {
 			dates = append(dates, date)
 		}

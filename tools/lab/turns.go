@@ -120,8 +120,8 @@ func spread(values []float64, turns int, text func(float64) string) string {
 		return "-"
 	}
 	status := text(stats.Median(values))
-	if least, peak := text(slices.Min(values)), text(slices.Max(values)); least != peak {
-		status += fmt.Sprintf(" (%s to %s)", least, peak)
+	if low, peak := text(slices.Min(values)), text(slices.Max(values)); low != peak {
+		status += fmt.Sprintf(" (%s to %s)", low, peak)
 	}
 	if len(values) < turns {
 		status += fmt.Sprintf(", %d of %d runs", len(values), turns)

@@ -20,9 +20,9 @@ func (c *Comparison) warn() {
 		c.Warnings = append(c.Warnings, "the environments differ in "+d.String())
 	}
 	for _, s := range []Side{c.A, c.B} {
-		if calm := slices.DeleteFunc(slices.Clone(s.Runs), onBusyMachine); len(calm) < len(s.Runs) {
+		if quiet := slices.DeleteFunc(slices.Clone(s.Runs), onBusyMachine); len(quiet) < len(s.Runs) {
 			c.Warnings = append(c.Warnings, fmt.Sprintf("%d of %d runs of %s allowed a busy machine (expect.busy_machine), so their times are unreliable",
-				len(s.Runs)-len(calm), len(s.Runs), s.Name))
+				len(s.Runs)-len(quiet), len(s.Runs), s.Name))
 		}
 	}
 	c.Warnings = append(c.Warnings, c.bimodal()...)

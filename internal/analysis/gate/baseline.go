@@ -111,7 +111,7 @@ func Accept(dir string, profile []byte, runs []*result.Result, as Acceptance) er
 		return ErrNoReason
 	}
 	for i, r := range runs {
-		why := unfit(r)
+		why := unusableReason(r)
 		if slices.ContainsFunc(runs[:i], func(other *result.Result) bool { return other.Run.ID == r.Run.ID }) {
 			why = "it is a duplicate"
 		}
@@ -145,8 +145,8 @@ func (b *Baseline) write() error {
 	return os.WriteFile(filepath.Join(b.Dir, fileBaseline), append(data, '\n'), 0o644)
 }
 
-// unfit returns why a run cannot be part of a baseline, or "" if it can.
-func unfit(r *result.Result) string {
+// unusableReason returns why a run cannot be part of a baseline, or "" if it can.
+func unusableReason(r *result.Result) string {
 	switch {
 	case r.BrokeGuarantee():
 		return "it broke a guarantee: " + cmp.Or(r.FirstError(), "see its exit code")

@@ -10,10 +10,10 @@ import (
 	"spillway/internal/result"
 )
 
-// Parameters of the sequential test. From firstLook pairs on, each pair is an interim look at which
+// Parameters of the sequential test. From firstCheck pairs on, each pair is an interim look at which
 // the gate may stop; see Report.Settled.
 const (
-	firstLook    = compare.MinMeanPairs
+	firstCheck   = compare.MinMeanPairs
 	defaultPairs = 10   // from here on, the rank-based test decides
 	minRankPairs = 8    // minimum for that test if no more pairs will come
 	passRisk     = 0.02 // probability per look of passing a regression beyond the limit
@@ -36,10 +36,10 @@ func (p Policy) check(row *compare.Row, metrics int) Check {
 	tooMuch, pairs := c.Worse > c.Allowed, len(row.Ratios)
 	switch {
 	case tooMuch && c.Clear:
-		c.Status, c.Sure = Fail, low > 0
+		c.Status, c.Conclusive = Fail, low > 0
 		c.Reason = fmt.Sprintf("worse by %s (limit %s)", c.size(c.Worse), c.size(c.Allowed))
 	case high < minEffect:
-		c.Sure = true // regardless of noise
+		c.Conclusive = true // regardless of noise
 	case row.Noise > maxNoise:
 		c.Status, c.Reason = inconclusive, fmt.Sprintf("run-to-run noise is %s, above the %s of --max-noise", format.Magnitude(row.Noise), format.Magnitude(maxNoise))
 	case tooMuch:
@@ -47,7 +47,7 @@ func (p Policy) check(row *compare.Row, metrics int) Check {
 	case row.SplitB != nil && row.SplitA == nil && high > c.Allowed:
 		c.Status, c.Reason = inconclusive, "in the candidate, "+compare.BimodalText(*row.SplitB)
 	case high < c.Allowed:
-		c.Sure = true
+		c.Conclusive = true
 	case pairs > 0 && pairs < minRankPairs:
 		c.Status, c.Reason = inconclusive, fmt.Sprintf("%d pairs cannot show whether it is worse by more than %s", pairs, c.size(c.Allowed))
 	}
@@ -126,16 +126,16 @@ func (r *Report) Settled() bool {
 	switch {
 	case r.Status == Broken:
 		return true
-	case !r.Comparison.Paired || pairs < firstLook || r.Status != Pass && r.Status != Fail:
+	case !r.Comparison.Paired || pairs < firstCheck || r.Status != Pass && r.Status != Fail:
 		return false
 	case pairs >= defaultPairs:
 		return true
 	}
 	for _, c := range r.Checks {
-		if c.Sure && c.Status == Fail {
+		if c.Conclusive && c.Status == Fail {
 			return true
 		}
-		if !c.Sure && r.Status == Pass {
+		if !c.Conclusive && r.Status == Pass {
 			return false
 		}
 	}

@@ -70,16 +70,16 @@ var order = []Status{Pass, Undecided, Fail, Invalid, Broken}
 
 // Check is one criterion of the gate.
 type Check struct {
-	Name    string
-	Status  Status
-	Reason  string       // may be empty for a pass
-	Row     *compare.Row // nil unless the check is a metric
-	Worse   float64      // regression, 0.1 for 10 %; negative is an improvement
-	Allowed float64      // limit for Worse
-	Clear   bool         // the change is statistically significant
-	ByWait  bool         // Allowed is Policy.MinWaitEffect, as a fraction
-	Sure    bool         // more runs are unlikely to change Status
-	Tail    bool         // Worse and Allowed are fractions of scale
+	Name       string
+	Status     Status
+	Reason     string       // may be empty for a pass
+	Row        *compare.Row // nil unless the check is a metric
+	Worse      float64      // regression, 0.1 for 10 %; negative is an improvement
+	Allowed    float64      // limit for Worse
+	Clear      bool         // the change is statistically significant
+	ByWait     bool         // Allowed is Policy.MinWaitEffect, as a fraction
+	Conclusive bool         // more runs are unlikely to change Status
+	Tail       bool         // Worse and Allowed are fractions of scale
 
 	scale float64 // the baseline's value of a tail, plus the offset of its floor
 }
@@ -157,7 +157,7 @@ func worst(checks []Check) Status {
 func guarantee(c *compare.Comparison) Check {
 	broken := slices.DeleteFunc(slices.Clone(c.Broken), func(b compare.Breach) bool { return b.Side != c.B.Name })
 	if len(broken) == 0 {
-		return Check{Name: "guarantees", Status: Pass, Sure: true}
+		return Check{Name: "guarantees", Status: Pass, Conclusive: true}
 	}
 	first := broken[0].Run
 	reason := fmt.Sprintf("%s (run %s", cmp.Or(first.FirstError(), "see its exit code"), first.Run.ID)
@@ -169,7 +169,7 @@ func guarantee(c *compare.Comparison) Check {
 
 // comparability rejects a comparison that cannot isolate the effect of the change.
 func comparability(c *compare.Comparison) Check {
-	check := Check{Name: "comparable", Status: Pass, Sure: true}
+	check := Check{Name: "comparable", Status: Pass, Conclusive: true}
 	reject := func(format string, args ...any) Check {
 		check.Status, check.Reason = Invalid, fmt.Sprintf(format, args...)
 		return check
@@ -192,8 +192,8 @@ func comparability(c *compare.Comparison) Check {
 			return reject("the baseline was recorded on another machine (%s): run both on the same one", d)
 		}
 	}
-	if pairs := len(c.A.Runs); c.Paired && pairs < firstLook {
-		return reject("%s: at least %d valid pairs are needed, and %d to find a small change", compare.TooFewPairs(pairs), firstLook, defaultPairs)
+	if pairs := len(c.A.Runs); c.Paired && pairs < firstCheck {
+		return reject("%s: at least %d valid pairs are needed, and %d to find a small change", compare.TooFewPairs(pairs), firstCheck, defaultPairs)
 	}
 	if words := c.TooFew(); words != "" && !c.Paired {
 		return reject("%s", words)
@@ -228,7 +228,7 @@ func (c *Check) markInfo(why string) {
 	if c.Status == Fail {
 		reason = c.Reason + "; " + why
 	}
-	c.Status, c.Reason, c.Sure = Info, reason, true
+	c.Status, c.Reason, c.Conclusive = Info, reason, true
 }
 
 // missing returns a check for each required metric that no run has. Counts are optional, since some

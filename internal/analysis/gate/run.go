@@ -52,7 +52,7 @@ func (g Gate) RunSeries(ctx context.Context, s *compare.Series) (*Report, error)
 }
 
 func (g Gate) settled(baseline, candidate compare.Side) bool {
-	if len(candidate.Runs) < firstLook { // only a broken guarantee decides this early
+	if len(candidate.Runs) < firstCheck { // only a broken guarantee decides this early
 		return slices.ContainsFunc(candidate.Runs, (*result.Result).BrokeGuarantee)
 	}
 	r, err := g.Judge(baseline, candidate, true)

@@ -72,12 +72,12 @@ func (p Policy) tail(c *compare.Comparison, t tail) Check {
 	low, high := shifted.Mean(tailMeanRisk, passRisk)
 	check.Clear = check.Worse > 0 && (low > 1 || shifted.P/2 < tailOrderRisk)
 	if check.Worse <= check.Allowed {
-		check.Sure = high-1 < check.Allowed
+		check.Conclusive = high-1 < check.Allowed
 		return check
 	}
 	values := fmt.Sprintf("%s, up from %s", result.ValueText(t.path, row.B), result.ValueText(t.path, row.A))
 	if check.Clear {
-		check.Status, check.Sure = Fail, true
+		check.Status, check.Conclusive = Fail, true
 		check.Reason = fmt.Sprintf("%s (limit +%s)", values, check.size(check.Allowed))
 	} else {
 		check.Status, check.Reason = Undecided, values+", which is not significant"
@@ -120,7 +120,7 @@ func recoveries(runs []*result.Result) (out []float64) {
 // unknown returns the check for a tail that some runs lack. It affects the verdict only if just the
 // candidate lacks it.
 func (t tail) unknown(c *compare.Comparison, missingA, missingB int) Check {
-	check := Check{Name: t.path, Status: Unknown, Tail: true, Sure: true}
+	check := Check{Name: t.path, Status: Unknown, Tail: true, Conclusive: true}
 	everywhere := missingA == len(c.A.Runs) && missingB == len(c.B.Runs)
 	switch {
 	case everywhere && t.path == pathRecovery && len(c.B.Runs[0].Faults) == 0:

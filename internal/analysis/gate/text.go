@@ -31,7 +31,7 @@ func (r *Report) reason() string {
 		}); c != nil {
 			return fmt.Sprintf("%s is worse by %s, within the %s allowed", c.Name, c.size(c.Worse), c.size(c.Allowed))
 		}
-		if i := slices.IndexFunc(r.Checks, func(c Check) bool { return c.Row == nil && !c.Sure }); i >= 0 {
+		if i := slices.IndexFunc(r.Checks, func(c Check) bool { return c.Row == nil && !c.Conclusive }); i >= 0 {
 			return r.Checks[i].Name + ": " + r.Checks[i].Reason
 		}
 		words := fmt.Sprintf("no worse than its baseline in %d metrics", r.metrics())
@@ -73,7 +73,7 @@ func (r *Report) Certainty() string {
 	case Fail:
 		return "Confidence: " + r.evidence(of)
 	case Pass:
-		if r.Settled() && !slices.ContainsFunc(r.Checks, func(c Check) bool { return !c.Sure }) {
+		if r.Settled() && !slices.ContainsFunc(r.Checks, func(c Check) bool { return !c.Conclusive }) {
 			return fmt.Sprintf("Confidence: high after %s; a regression beyond the limits has at most a %.0f %% chance of such a result", of, 100*passRisk)
 		}
 		return fmt.Sprintf("Confidence: based on the medians of %s; run-to-run noise is up to %s", of, format.Magnitude(r.noise()))

@@ -86,7 +86,7 @@ func (c thresholdCounts) check(p float64) Check {
 		summary += ": " + c.candidate.example
 	}
 	more := c.candidate.missed*c.baseline.runs > c.baseline.missed*c.candidate.runs
-	check.Sure = !more
+	check.Conclusive = !more
 	switch {
 	case c.candidate.empty > 0:
 		check.Status, check.Reason = Invalid, fmt.Sprintf("no samples in %d of %d runs", c.candidate.empty, c.candidate.runs)

@@ -74,7 +74,7 @@ func (c *Calibration) commits() sim.Times {
 func Calibrate(runs []Run) (*Calibration, error) {
 	c := &Calibration{}
 	var means []float64
-	var lacking error
+	var missing error
 	for _, r := range runs {
 		id := r.Result.Run.ID
 		if r.Profile.Service.Configured() {
@@ -89,7 +89,7 @@ func Calibrate(runs []Run) (*Calibration, error) {
 		}
 		mean, err := c.add(r)
 		if errors.Is(err, ErrNoMetric) {
-			lacking = fmt.Errorf("result %s %w", id, err)
+			missing = fmt.Errorf("result %s %w", id, err)
 			c.Excluded = append(c.Excluded, id+" "+err.Error())
 			continue
 		}
@@ -100,7 +100,7 @@ func Calibrate(runs []Run) (*Calibration, error) {
 		c.Used = append(c.Used, id)
 	}
 	if len(c.Used) == 0 {
-		return nil, cmp.Or(lacking, fmt.Errorf("%w: %s", ErrNoRun, strings.Join(c.Excluded, "; ")))
+		return nil, cmp.Or(missing, fmt.Errorf("%w: %s", ErrNoRun, strings.Join(c.Excluded, "; ")))
 	}
 	c.Spread = (slices.Max(means) - slices.Min(means)) / slices.Min(means)
 	c.countStalls()

@@ -107,31 +107,31 @@ func NewCheck(plan *Plan, req Request, p *profile.Profile, c *Calibration, lengt
 }
 
 // Length returns how long the load of the check lasts.
-func (k *Check) Length() time.Duration { return k.p.Load.Warmup + k.p.Load.Duration }
+func (ch *Check) Length() time.Duration { return ch.p.Load.Warmup + ch.p.Load.Duration }
 
 // load returns the --set arguments for the load, omitting keys that the user has set.
-func (k *Check) load(p *profile.Profile, length time.Duration) (sets []string) {
-	asked := &k.plan.Asked
+func (ch *Check) load(p *profile.Profile, length time.Duration) (sets []string) {
+	asked := &ch.plan.Asked
 	queues := float64(asked.Stacks * asked.Queues)
-	rate, warmup, backlog, faults := k.req.Rate/queues, checkWarmup, 0.0, "[]"
+	rate, warmup, backlog, faults := ch.req.Rate/queues, checkWarmup, 0.0, "[]"
 	defaultLength := max(checkFor, seconds(checkHandlerTimes*meanWork(p)))
 	switch {
-	case k.req.Backlog > 0:
-		drain := *k.plan.Simulated.DrainSeconds
-		k.part = min(1, max(cmp.Or(length, defaultLength).Seconds()/drain, checkMessages*queues/float64(k.req.Backlog))) // a run with too few messages is invalid
-		backlog, warmup = math.Ceil(k.part*float64(k.req.Backlog)/queues), 0
-		length = seconds(drainReserve*k.part*drain) + checkWarmup
+	case ch.req.Backlog > 0:
+		drain := *ch.plan.Simulated.DrainSeconds
+		ch.part = min(1, max(cmp.Or(length, defaultLength).Seconds()/drain, checkMessages*queues/float64(ch.req.Backlog))) // a run with too few messages is invalid
+		backlog, warmup = math.Ceil(ch.part*float64(ch.req.Backlog)/queues), 0
+		length = seconds(drainReserve*ch.part*drain) + checkWarmup
 		if rate > 0 { // only new messages have confirm latencies
 			length = max(length, seconds(min(checkMessages/rate, checkLongest.Seconds())))
 		}
-	case k.req.Outage > 0:
-		faults = fmt.Sprintf("[{kind: %s, from: %s, for: %s}]", profile.FaultPostgresStop, checkBeforeOutage, k.req.Outage)
-		length = checkBeforeOutage + k.req.Outage + cmp.Or(length, loadAfter*k.req.Outage+defaultLength)
+	case ch.req.Outage > 0:
+		faults = fmt.Sprintf("[{kind: %s, from: %s, for: %s}]", profile.FaultPostgresStop, checkBeforeOutage, ch.req.Outage)
+		length = checkBeforeOutage + ch.req.Outage + cmp.Or(length, loadAfter*ch.req.Outage+defaultLength)
 	default:
 		length = cmp.Or(length, max(defaultLength, seconds(min(checkMessages/rate, checkLongest.Seconds()))))
 	}
-	thresholds := make([]string, len(k.req.SLOs))
-	for i, t := range k.req.SLOs {
+	thresholds := make([]string, len(ch.req.SLOs))
+	for i, t := range ch.req.SLOs {
 		thresholds[i] = strconv.Quote(t.Text)
 	}
 	sets = []string{
@@ -140,12 +140,12 @@ func (k *Check) load(p *profile.Profile, length time.Duration) (sets []string) {
 		"thresholds=[" + strings.Join(thresholds, ", ") + "]", "expect.parked=any", "seed=1", // the prediction has the same messages as the run
 		"drain.timeout=" + max(p.Drain.Timeout, p.Topology.LongestDelay()+defaultLength).Round(time.Second).String(),
 	}
-	if k.req.Size > 0 && k.req.Size != p.Load.Size {
-		sets = append(sets, "load.size="+strconv.Itoa(k.req.Size))
+	if ch.req.Size > 0 && ch.req.Size != p.Load.Size {
+		sets = append(sets, "load.size="+strconv.Itoa(ch.req.Size))
 	}
 	return slices.DeleteFunc(sets, func(set string) bool {
 		path, _, _ := strings.Cut(set, "=")
-		return k.req.fixed(path)
+		return ch.req.fixed(path)
 	})
 }
 
@@ -154,20 +154,20 @@ func (k *Check) load(p *profile.Profile, length time.Duration) (sets []string) {
 const drainReserve = 1.3
 
 // Judge compares the run with the prediction and sets the plan's verdict from the run.
-func (k *Check) Judge(r *result.Result, directory string) {
-	v := &Verification{Directory: directory, Run: k.describe(), Rows: k.rows(r), Bottleneck: r.Bottleneck.String()}
-	outcomes := result.Evaluate(k.req.SLOs, r)
-	v.Misses = append(k.misses(r, v.Rows), missedObjectives(outcomes, "measured")...)
+func (ch *Check) Judge(r *result.Result, directory string) {
+	v := &Verification{Directory: directory, Run: ch.describe(), Rows: ch.rows(r), Bottleneck: r.Bottleneck.String()}
+	outcomes := result.Evaluate(ch.req.SLOs, r)
+	v.Misses = append(ch.misses(r, v.Rows), missedObjectives(outcomes, "measured")...)
 	v.Met = len(v.Misses) == 0
-	plan, c := k.plan, &k.plan.Certainty
+	plan, c := ch.plan, &ch.plan.Certainty
 	c.Reasons = slices.DeleteFunc(c.Reasons, func(reason string) bool { return reason == plan.Undecided })
 	undecided := plan.Undecided
 	plan.Verification, plan.Met, plan.Undecided, plan.Misses = v, v.Met, "", v.Misses
 	for i := range plan.Objectives {
 		plan.Objectives[i].OK = outcomes[i].OK
 	}
-	if v.Met && k.req.Queues == 1 {
-		k.markTested()
+	if v.Met && ch.req.Queues == 1 {
+		ch.markTested()
 	}
 	for _, row := range v.Rows {
 		if share, ok := row.Deviation(); ok && math.Abs(share) > pointTolerance {
@@ -182,45 +182,45 @@ func (k *Check) Judge(r *result.Result, directory string) {
 	default:
 		c.Level = Good
 	}
-	if v.Met && undecided != "" && k.req.Queues > 1 { // the run had only a share of the servers' load
+	if v.Met && undecided != "" && ch.req.Queues > 1 { // the run had only a share of the servers' load
 		plan.markUndecided(undecided)
 	}
 }
 
 // markTested removes the warnings about rates that the run has reached.
-func (k *Check) markTested() {
-	reached, workers := k.req.Rate, k.p.Workers.Count
-	if k.p.Service.Configured() {
-		workers = k.p.Service.Count
+func (ch *Check) markTested() {
+	reached, workers := ch.req.Rate, ch.p.Workers.Count
+	if ch.p.Service.Configured() {
+		workers = ch.p.Service.Count
 	}
-	for i := range k.plan.Drain {
-		if row := &k.plan.Drain[i]; row.Workers <= workers {
+	for i := range ch.plan.Drain {
+		if row := &ch.plan.Drain[i]; row.Workers <= workers {
 			row.Measured, reached = true, max(reached, row.RatePerSecond)
 		}
 	}
-	k.plan.Limits = slices.DeleteFunc(k.plan.Limits, func(l Limit) bool { return l.What == untested && l.RatePerSecond < reached })
+	ch.plan.Limits = slices.DeleteFunc(ch.plan.Limits, func(l Limit) bool { return l.What == untested && l.RatePerSecond < reached })
 }
 
-func (k *Check) describe() string {
-	l := &k.p.Load
+func (ch *Check) describe() string {
+	l := &ch.p.Load
 	text := fmt.Sprintf("%s for %s", format.Rate(l.Rate), result.DurationText(l.Duration.Seconds()))
 	if l.Backlog > 0 {
 		text = fmt.Sprintf("a backlog of %s messages, and %s", format.Count(l.Backlog), text)
 	}
-	if n := k.plan.Asked.Stacks * k.plan.Asked.Queues; n > 1 {
+	if n := ch.plan.Asked.Stacks * ch.plan.Asked.Queues; n > 1 {
 		text += fmt.Sprintf(", on one of the %d work queues", n)
 	}
 	return text
 }
 
 // rows returns the figures to compare: the default ones, and the metric of each objective.
-func (k *Check) rows(r *result.Result) []Comparison {
-	if k.req.Backlog > 0 {
+func (ch *Check) rows(r *result.Result) []Comparison {
+	if ch.req.Backlog > 0 {
 		row := Comparison{Name: "drain time", Path: drainPath, Measured: numberAt(r, drainPath)}
-		if k.forecast != nil {
-			row.Predicted, row.Unsure = numberAt(k.forecast.Result, drainPath), k.forecast.uncertain[drainPath]
-		} else if total := k.plan.Simulated.DrainSeconds; total != nil {
-			row.Predicted = result.Number(k.part * *total)
+		if ch.forecast != nil {
+			row.Predicted, row.Unsure = numberAt(ch.forecast.Result, drainPath), ch.forecast.uncertain[drainPath]
+		} else if total := ch.plan.Simulated.DrainSeconds; total != nil {
+			row.Predicted = result.Number(ch.part * *total)
 		}
 		return []Comparison{row}
 	}
@@ -229,21 +229,21 @@ func (k *Check) rows(r *result.Result) []Comparison {
 		{Name: "sojourn p50", Path: "latency_seconds.sojourn.p50"},
 		{Name: "sojourn p99", Path: "latency_seconds.sojourn.p99"},
 	}
-	if k.req.Outage > 0 {
+	if ch.req.Outage > 0 {
 		rows = append(rows, Comparison{Name: "oldest message", Path: "oldest_age_seconds.unsettled.max"}, Comparison{Name: "recovery", Path: "retry_storm.recovery_seconds"})
 	}
-	for _, t := range k.req.SLOs {
+	for _, t := range ch.req.SLOs {
 		if !slices.ContainsFunc(rows, func(row Comparison) bool { return row.Path == t.Path }) && t.Word == "" {
 			rows = append(rows, Comparison{Name: t.Path, Path: t.Path})
 		}
 	}
 	for i := range rows {
 		row := &rows[i]
-		if row.Measured = numberAt(r, row.Path); k.forecast != nil {
-			row.Predicted, row.Unsure = numberAt(k.forecast.Result, row.Path), k.forecast.uncertain[row.Path]
+		if row.Measured = numberAt(r, row.Path); ch.forecast != nil {
+			row.Predicted, row.Unsure = numberAt(ch.forecast.Result, row.Path), ch.forecast.uncertain[row.Path]
 		}
 	}
-	if k.forecast == nil {
+	if ch.forecast == nil {
 		rows[0].Predicted, rows[0].Measured = r.Rates.Offered, cmp.Or(r.Rates.Applied, r.Rates.Settled)
 	}
 	return rows
@@ -254,11 +254,11 @@ const minGoodputRatio = 0.95
 
 // misses returns the implicit objectives that the run missed. The first row is the drain time or
 // the goodput.
-func (k *Check) misses(r *result.Result, rows []Comparison) []string {
+func (ch *Check) misses(r *result.Result, rows []Comparison) []string {
 	out := []string{}
 	switch first := rows[0]; {
-	case k.req.Backlog > 0:
-		out = append(out, missedDrain(k.fullDrain(r, first), k.req.Within)...)
+	case ch.req.Backlog > 0:
+		out = append(out, missedDrain(ch.fullDrain(r, first), ch.req.Within)...)
 	case first.Predicted != nil && (first.Measured == nil || *first.Measured < minGoodputRatio**first.Predicted):
 		out = append(out, fmt.Sprintf("the run did not keep up: goodput was %s/s, not %s/s", first.Cells()[2], first.Cells()[1]))
 	}
@@ -275,12 +275,12 @@ func (k *Check) misses(r *result.Result, rows []Comparison) []string {
 
 // fullDrain extrapolates the drain time of the full backlog from the part that was run. It returns
 // nil if that part did not drain under load.
-func (k *Check) fullDrain(r *result.Result, row Comparison) *float64 {
+func (ch *Check) fullDrain(r *result.Result, row Comparison) *float64 {
 	if row.Measured == nil || row.Predicted == nil || r.Backlog.OutlastedLoad && *row.Measured > drainReserve**row.Predicted {
 		return nil
 	}
-	if k.part == 1 {
+	if ch.part == 1 {
 		return row.Measured
 	}
-	return result.Number(*k.plan.Simulated.DrainSeconds * *row.Measured / *row.Predicted)
+	return result.Number(*ch.plan.Simulated.DrainSeconds * *row.Measured / *row.Predicted)
 }

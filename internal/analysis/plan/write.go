@@ -31,17 +31,17 @@ func Write(w io.Writer, p *Plan) error {
 
 type writer struct{ strings.Builder }
 
-func (t *writer) line(format string, args ...any) { fmt.Fprintf(t, format+"\n", args...) }
+func (w *writer) line(format string, args ...any) { fmt.Fprintf(w, format+"\n", args...) }
 
 // table writes rows with the first column aligned left and the others right.
-func (t *writer) table(rows [][]string) {
+func (w *writer) table(rows [][]string) {
 	widths := make([]int, len(rows[0]))
 	for _, row := range rows {
 		for i, cell := range row {
 			widths[i] = max(widths[i], utf8.RuneCountInString(cell))
 		}
 	}
-	t.line("")
+	w.line("")
 	for n, row := range rows {
 		text := fmt.Sprintf("  %-*s", widths[0], row[0])
 		if n == 0 {
@@ -50,7 +50,7 @@ func (t *writer) table(rows [][]string) {
 		for i, cell := range row[1:] {
 			text += fmt.Sprintf("%*s", widths[i+1]+3, cell)
 		}
-		t.line("%s", strings.TrimRight(text, " "))
+		w.line("%s", strings.TrimRight(text, " "))
 	}
 }
 
@@ -103,25 +103,25 @@ func (p *Plan) advice() string {
 	}
 }
 
-func (t *writer) answer(p *Plan) {
-	t.line("%s  %s", p.Verdict(), p.Headline())
+func (w *writer) answer(p *Plan) {
+	w.line("%s  %s", p.Verdict(), p.Headline())
 	for _, miss := range p.Misses {
 		objective := slices.ContainsFunc(p.Objectives, func(o result.ThresholdOutcome) bool { return strings.HasPrefix(miss, o.Expression) })
 		if !objective || p.Verification != nil { // objectives are listed below
-			t.line("  because %s", profile.Printable(miss))
+			w.line("  because %s", profile.Printable(miss))
 		}
 	}
-	t.objectives(p)
-	t.line("Confidence: %s", p.Certainty.Level)
+	w.objectives(p)
+	w.line("Confidence: %s", p.Certainty.Level)
 	for _, reason := range p.Certainty.Reasons {
-		t.line("  - %s", profile.Printable(reason))
+		w.line("  - %s", profile.Printable(reason))
 	}
 	if p.Verification == nil && p.Verifiable() {
-		t.line("Not verified: these settings have not been run.")
+		w.line("Not verified: these settings have not been run.")
 	}
 }
 
-func (t *writer) verification(v *Verification) {
+func (w *writer) verification(v *Verification) {
 	if v == nil {
 		return
 	}
@@ -129,36 +129,36 @@ func (t *writer) verification(v *Verification) {
 	if !v.Met {
 		word = "Refuted"
 	}
-	t.line("%s by a run: %s.", word, v.Run)
+	w.line("%s by a run: %s.", word, v.Run)
 	rows := [][]string{{"Verification", "predicted", "measured", "error"}}
 	for _, row := range v.Rows {
 		rows = append(rows, row.Cells())
 	}
-	t.table(rows)
-	t.line("  %s", profile.Printable(v.Bottleneck))
+	w.table(rows)
+	w.line("  %s", profile.Printable(v.Bottleneck))
 }
 
-func (t *writer) settings(p *Plan) {
+func (w *writer) settings(p *Plan) {
 	if len(p.Settings) == 0 {
 		return
 	}
-	t.line("\nSettings")
+	w.line("\nSettings")
 	for _, s := range p.Settings {
 		name := s.Value
 		if s.Path != "" {
 			name = "--set " + profile.ShellWord(s.Path+"="+s.Value)
 		}
-		t.line("  %-33s  %s", name, s.Reason)
+		w.line("  %-33s  %s", name, s.Reason)
 	}
 	if p.Connections != nil {
-		t.line("  database connections: %s", format.Count(*p.Connections))
+		w.line("  database connections: %s", format.Count(*p.Connections))
 	}
 	for _, note := range p.Notes {
-		t.line("  %s", note)
+		w.line("  %s", note)
 	}
 }
 
-func (t *writer) instances(p *Plan) {
+func (w *writer) instances(p *Plan) {
 	if len(p.Instances) == 0 {
 		return
 	}
@@ -170,10 +170,10 @@ func (t *writer) instances(p *Plan) {
 		}
 		rows = append(rows, []string{format.Count(row.Count), result.NumberText(row.RatePerSecond), state})
 	}
-	t.table(rows)
+	w.table(rows)
 }
 
-func (t *writer) drain(p *Plan) {
+func (w *writer) drain(p *Plan) {
 	if len(p.Drain) == 0 {
 		return
 	}
@@ -191,10 +191,10 @@ func (t *writer) drain(p *Plan) {
 		}
 		rows = append(rows, []string{format.Count(row.Workers), drain, result.NumberText(row.RatePerSecond), row.LimitedBy, note})
 	}
-	t.table(rows)
+	w.table(rows)
 }
 
-func (t *writer) objectives(p *Plan) {
+func (w *writer) objectives(p *Plan) {
 	for _, o := range p.Objectives {
 		status, observed := "missed", "no value"
 		switch {
@@ -205,7 +205,7 @@ func (t *writer) objectives(p *Plan) {
 		}
 		switch {
 		case o.Observed == nil && len(p.Instances) > 0:
-			t.line("  %-7s %s", status, profile.Printable(o.Expression))
+			w.line("  %-7s %s", status, profile.Printable(o.Expression))
 			continue
 		case o.Observed != nil:
 			observed = result.ValueText(o.Expression, *o.Observed)
@@ -214,7 +214,7 @@ func (t *writer) objectives(p *Plan) {
 		case strings.HasPrefix(o.Expression, "retry_storm."):
 			observed = "no retry storm"
 		}
-		t.line("  %-7s %s, expected %s", status, profile.Printable(o.Expression), observed)
+		w.line("  %-7s %s, expected %s", status, profile.Printable(o.Expression), observed)
 	}
 }
 
@@ -260,59 +260,59 @@ func (p *Plan) Expected() [][]string {
 	return rows
 }
 
-func (t *writer) expected(p *Plan) {
+func (w *writer) expected(p *Plan) {
 	if rows := p.Expected(); rows != nil {
-		t.table(rows)
+		w.table(rows)
 	}
 	for _, d := range p.Differences {
-		t.line("  two estimates disagree: %s", d)
+		w.line("  two estimates disagree: %s", d)
 	}
 }
 
-func (t *writer) limits(p *Plan) {
+func (w *writer) limits(p *Plan) {
 	if len(p.Limits) == 0 {
 		return
 	}
-	t.line("\nWhat breaks first")
+	w.line("\nWhat breaks first")
 	for _, l := range p.Limits {
-		t.line("  above %15s  %s", format.Rate(l.RatePerSecond), l.What)
+		w.line("  above %15s  %s", format.Rate(l.RatePerSecond), l.What)
 	}
 	if s := p.Alarms.DiskSeconds; s != nil {
-		t.line("  an outage of %s triggers the broker's disk alarm", result.DurationText(*s))
+		w.line("  an outage of %s triggers the broker's disk alarm", result.DurationText(*s))
 	}
 	if s := p.Alarms.MemorySeconds; s != nil {
-		t.line("  an outage of %s triggers the broker's memory alarm", result.DurationText(*s))
+		w.line("  an outage of %s triggers the broker's memory alarm", result.DurationText(*s))
 	}
 	for _, v := range p.Variants {
 		drained := ""
 		if s := v.Figures.DrainSeconds; s != nil && *v.Figures.Utilisation < 1 { // otherwise it drained only after the load ended
 			drained = " (drain time " + result.DurationText(*s) + ")"
 		}
-		t.line("  %s: %s%s", v.Name, profile.Printable(v.Outcome), drained)
+		w.line("  %s: %s%s", v.Name, profile.Printable(v.Outcome), drained)
 	}
 }
 
-func (t *writer) day(p *Plan) {
+func (w *writer) day(p *Plan) {
 	if len(p.Day) == 0 {
 		return
 	}
-	t.line("\n%-10s%14s%14s%10s%18s", "From", "msg/s", "utilisation", "workers", "oldest message")
+	w.line("\n%-10s%14s%14s%10s%18s", "From", "msg/s", "utilisation", "workers", "oldest message")
 	for _, h := range p.Day {
 		minutes := int(h.FromSeconds) / 60
-		t.line("  %02d:%02d   %14s%14s%10d%18s", minutes/60, minutes%60, result.NumberText(h.RatePerSecond), format.Percent(h.Utilisation), h.Workers, result.DurationText(h.OldestSeconds))
+		w.line("  %02d:%02d   %14s%14s%10d%18s", minutes/60, minutes%60, result.NumberText(h.RatePerSecond), format.Percent(h.Utilisation), h.Workers, result.DurationText(h.OldestSeconds))
 	}
 }
 
-func (t *writer) basis(p *Plan) {
+func (w *writer) basis(p *Plan) {
 	c := &p.Certainty
-	t.line("\nBased on")
-	t.line("  %s", profile.Printable(c.Hardware))
-	t.line("  runs %s", profile.Printable(shortened(c.Calibration)))
+	w.line("\nBased on")
+	w.line("  %s", profile.Printable(c.Hardware))
+	w.line("  runs %s", profile.Printable(shortened(c.Calibration)))
 	for _, b := range c.Bottlenecks {
-		t.line("  %s", profile.Printable(b))
+		w.line("  %s", profile.Printable(b))
 	}
 	for _, left := range c.Excluded {
-		t.line("  excluded: %s", profile.Printable(left))
+		w.line("  excluded: %s", profile.Printable(left))
 	}
 }
 

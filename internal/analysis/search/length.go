@@ -34,39 +34,39 @@ const (
 type Fixed struct{ Duration, Warmup bool }
 
 // handlerTime returns the mean service time, from the profile or the first run. It is 0 if unknown.
-func (g Rate) handlerTime() time.Duration {
-	s := g.Profile.Workers.Service
+func (rt Rate) handlerTime() time.Duration {
+	s := rt.Profile.Workers.Service
 	if s.Distribution == "uniform" {
-		return max(g.measured, (s.Min+s.Max)/2)
+		return max(rt.measured, (s.Min+s.Max)/2)
 	}
-	return max(g.measured, s.Mean)
+	return max(rt.measured, s.Mean)
 }
 
 // needed returns the load duration that a rate needs, without any upper limit.
-func (g Rate) needed(at float64) time.Duration {
-	seconds := max(minMessages/at, (handlersPerLoad * g.handlerTime()).Seconds(), defaultLoad.Seconds())
+func (rt Rate) needed(at float64) time.Duration {
+	seconds := max(minMessages/at, (handlersPerLoad * rt.handlerTime()).Seconds(), defaultLoad.Seconds())
 	return time.Duration(math.Ceil(seconds)) * time.Second
 }
 
 // longest returns the longest load duration that the search may use.
-func (g Rate) longest() time.Duration {
-	if g.Fixed.Duration {
-		return g.Profile.Load.Duration
+func (rt Rate) longest() time.Duration {
+	if rt.Fixed.Duration {
+		return rt.Profile.Load.Duration
 	}
-	return max(g.Profile.Load.Duration, maxLoad)
+	return max(rt.Profile.Load.Duration, maxLoad)
 }
 
 // duration returns the load duration of a run at a rate.
-func (g Rate) duration(at float64) time.Duration {
-	return min(max(g.Profile.Load.Duration, g.needed(at)), g.longest())
+func (rt Rate) duration(at float64) time.Duration {
+	return min(max(rt.Profile.Load.Duration, rt.needed(at)), rt.longest())
 }
 
 // warmup returns the warm-up that slow handlers need, in whole seconds, and at least the profile's.
-func (g Rate) warmup() time.Duration {
-	if g.Fixed.Warmup {
-		return g.Profile.Load.Warmup
+func (rt Rate) warmup() time.Duration {
+	if rt.Fixed.Warmup {
+		return rt.Profile.Load.Warmup
 	}
-	return max(g.Profile.Load.Warmup, min((handlersPerWarmup*g.handlerTime()).Truncate(time.Second), maxWarmup))
+	return max(rt.Profile.Load.Warmup, min((handlersPerWarmup*rt.handlerTime()).Truncate(time.Second), maxWarmup))
 }
 
 // lengthen takes the handler time from the first run of a rate search. It reports whether that run
@@ -104,24 +104,24 @@ func measuredHandlerTime(r *result.Result, p *profile.Profile) time.Duration {
 
 // lengthNotes describes how the runs at the given rates differ from the profile, and whether they
 // were too short.
-func (g Rate) lengthNotes(rates []float64) (notes []string) {
-	own, longest, handler := g.Profile.Load, g.duration(slices.Min(rates)), g.handlerTime()
+func (rt Rate) lengthNotes(rates []float64) (notes []string) {
+	own, longest, handler := rt.Profile.Load, rt.duration(slices.Min(rates)), rt.handlerTime()
 	if longest > own.Duration {
 		why := fmt.Sprintf("%v and %d messages", defaultLoad, minMessages)
 		if handlersPerLoad*handler > defaultLoad {
 			why = fmt.Sprintf("%d messages and %d times the handler time of %v", minMessages, handlersPerLoad, handler)
 		}
 		to := longest.String()
-		if g.duration(slices.Max(rates)) < longest {
+		if rt.duration(slices.Max(rates)) < longest {
 			to = "at most " + to
 		}
 		notes = append(notes, fmt.Sprintf("load.duration was raised from %v to %s: a run needs %s. --set load.duration=... overrides this.", own.Duration, to, why))
 	}
-	if warmup := g.Try(rates[0]).Load.Warmup; warmup > own.Warmup {
+	if warmup := rt.Try(rates[0]).Load.Warmup; warmup > own.Warmup {
 		notes = append(notes, fmt.Sprintf("load.warmup was raised from %v to %v, so that handlers and retry tiers are full before the measurement.", own.Warmup, warmup))
 	}
-	if want := handlersPerLoad * handler; want > g.longest() {
-		notes = append(notes, fmt.Sprintf("Runs of %v are short for handlers of %v, so the limit may be inaccurate. Use --set load.duration=%v.", g.longest(), handler, want))
+	if want := handlersPerLoad * handler; want > rt.longest() {
+		notes = append(notes, fmt.Sprintf("Runs of %v are short for handlers of %v, so the limit may be inaccurate. Use --set load.duration=%v.", rt.longest(), handler, want))
 	}
 	return notes
 }

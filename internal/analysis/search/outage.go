@@ -53,20 +53,20 @@ const (
 
 // Try implements Goal. The load continues for three times the outage, and at least until the last
 // message that failed in it can have returned from its tier.
-func (g Outage) Try(seconds float64) *profile.Profile {
-	p, f := *g.Profile, g.Fault
+func (o Outage) Try(seconds float64) *profile.Profile {
+	p, f := *o.Profile, o.Fault
 	f.From, f.For = leadIn, time.Duration(seconds*float64(time.Second))
 	p.Faults = []profile.Fault{f}
-	p.Load.Duration = leadIn + f.For + restartTime + max(loadAfterFactor*(f.For+restartTime), g.longestWait(f.For)) + recoveryHold
+	p.Load.Duration = leadIn + f.For + restartTime + max(loadAfterFactor*(f.For+restartTime), o.longestWait(f.For)) + recoveryHold
 	return &p
 }
 
 // longestWait returns how long a message can stay in its tier after the outage, if it failed
 // throughout and moved up the tiers.
-func (g Outage) longestWait(outage time.Duration) (wait time.Duration) {
-	delays, scale, reached := g.Profile.Topology.Tiers, g.Profile.Topology.TimeScale, 0.0
-	if g.Profile.Service.Configured() {
-		delays, scale = g.Delays, 1
+func (o Outage) longestWait(outage time.Duration) (wait time.Duration) {
+	delays, scale, reached := o.Profile.Topology.Tiers, o.Profile.Topology.TimeScale, 0.0
+	if o.Profile.Service.Configured() {
+		delays, scale = o.Delays, 1
 	}
 	for _, nominal := range delays {
 		if reached > float64(outage) {
@@ -80,7 +80,7 @@ func (g Outage) longestWait(outage time.Duration) (wait time.Duration) {
 }
 
 // Judge implements Goal.
-func (g Outage) Judge(r *result.Result, s *result.Series, slos []profile.Threshold, at float64) (Probe, error) {
+func (o Outage) Judge(r *result.Result, s *result.Series, slos []profile.Threshold, at float64) (Probe, error) {
 	p, err := meets(r, slos, at)
 	if err != nil {
 		return p, err
@@ -163,14 +163,14 @@ func (Outage) Verdict(p Probe) string {
 }
 
 // Sentence implements Goal.
-func (g Outage) Sentence(low, high float64, _ bool) string {
-	what := fmt.Sprintf("%s at %s", g.Fault.Kind, Rate{}.Value(g.Profile.Load.Rate))
+func (o Outage) Sentence(low, high float64, _ bool) string {
+	what := fmt.Sprintf("%s at %s", o.Fault.Kind, Rate{}.Value(o.Profile.Load.Rate))
 	switch {
 	case low == 0:
-		return fmt.Sprintf("No tested outage was survived (%s; the shortest was %s)", what, g.Value(high))
+		return fmt.Sprintf("No tested outage was survived (%s; the shortest was %s)", what, o.Value(high))
 	case math.IsInf(high, 1):
-		return fmt.Sprintf("Longest survived outage: at least %s (%s; no tested outage failed)", g.Value(low), what)
+		return fmt.Sprintf("Longest survived outage: at least %s (%s; no tested outage failed)", o.Value(low), what)
 	default:
-		return fmt.Sprintf("Longest survived outage: %s (%s; %s failed)", g.Value(low), what, g.Value(high))
+		return fmt.Sprintf("Longest survived outage: %s (%s; %s failed)", o.Value(low), what, o.Value(high))
 	}
 }

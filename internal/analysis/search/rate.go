@@ -37,16 +37,16 @@ const rateResolution = 1.05
 // Try implements Goal. It clears expect.parked, because the number of bad messages depends on the
 // rate, and expect.queued, because messages may still be in a long tier at the end. Whether
 // handlers keep up shows during the load, so the drain is short and there is no redrive.
-func (g Rate) Try(at float64) *profile.Profile {
-	p := g.unlengthened(at)
-	p.Load.Duration, p.Load.Warmup = g.duration(at), max(p.Load.Warmup, g.warmup())
-	p.Drain.Timeout = min(g.Profile.Drain.Timeout, max(maxDrain, handlersPerWarmup*g.handlerTime()))
+func (rt Rate) Try(at float64) *profile.Profile {
+	p := rt.unlengthened(at)
+	p.Load.Duration, p.Load.Warmup = rt.duration(at), max(p.Load.Warmup, rt.warmup())
+	p.Drain.Timeout = min(rt.Profile.Drain.Timeout, max(maxDrain, handlersPerWarmup*rt.handlerTime()))
 	return p
 }
 
 // unlengthened is like Try but does not lengthen runs for slow consumers.
-func (g Rate) unlengthened(at float64) *profile.Profile {
-	p := *g.Profile
+func (rt Rate) unlengthened(at float64) *profile.Profile {
+	p := *rt.Profile
 	p.Load.Rate, p.Expect.Parked, p.Expect.Queued = at, nil, nil
 	p.Load.Warmup = max(p.Load.Warmup, retryWarmup(&p))
 	p.Drain.Timeout, p.Redrive.Rate = min(p.Drain.Timeout, maxDrain), 0
@@ -97,7 +97,7 @@ const clearGrowth = 0.1
 const minSeconds = 8
 
 // Judge implements Goal.
-func (g Rate) Judge(r *result.Result, s *result.Series, slos []profile.Threshold, at float64) (Probe, error) {
+func (rt Rate) Judge(r *result.Result, s *result.Series, slos []profile.Threshold, at float64) (Probe, error) {
 	if r.InvalidOnlyByOwnLimit() {
 		return Probe{At: at, Run: r.Run.ID, Own: true, Because: "spillway's own limit: " + r.FirstError()}, nil
 	}
@@ -105,7 +105,7 @@ func (g Rate) Judge(r *result.Result, s *result.Series, slos []profile.Threshold
 	if err != nil {
 		return p, err
 	}
-	trend, seconds := g.trend(s, at)
+	trend, seconds := rt.trend(s, at)
 	if seconds < minSeconds {
 		return p, fmt.Errorf("run %s %w: it has %d s of samples, and a trend needs %d s; use a longer --set load.duration", r.Run.ID, ErrUndecided, seconds, minSeconds)
 	}
@@ -125,8 +125,8 @@ func (g Rate) Judge(r *result.Result, s *result.Series, slos []profile.Threshold
 }
 
 // Hopeless implements Goal.
-func (g Rate) Hopeless(s *result.Series, at float64) bool {
-	trend, seconds := g.trend(s, at)
+func (rt Rate) Hopeless(s *result.Series, at float64) bool {
+	trend, seconds := rt.trend(s, at)
 	return seconds >= minSeconds && trend.Low > clearGrowth
 }
 
@@ -145,10 +145,10 @@ type trend struct {
 
 // trend returns the wait whose growth has the highest lower bound, and the number of seconds of
 // load sampled.
-func (g Rate) trend(s *result.Series, rate float64) (steepest trend, seconds int) {
+func (rt Rate) trend(s *result.Series, rate float64) (steepest trend, seconds int) {
 	times, ages := loadSamples(s, "oldest_work_seconds", 0)
 	steepest = trend{stats.Slope(times, ages), queueWait}
-	for _, other := range []trend{g.forHandler(s, rate), forBroker(s, rate)} {
+	for _, other := range []trend{rt.forHandler(s, rate), forBroker(s, rate)} {
 		if other.Low > steepest.Low {
 			steepest = other
 		}
@@ -158,13 +158,13 @@ func (g Rate) trend(s *result.Series, rate float64) (steepest trend, seconds int
 
 // forHandler derives a trend from the messages that wait for a handler, in the work queue or in a
 // prefetch buffer. The queue alone shows nothing until the buffers are full.
-func (g Rate) forHandler(s *result.Series, rate float64) trend {
+func (rt Rate) forHandler(s *result.Series, rate float64) trend {
 	var times, waiting []float64
 	readyAt, ready := loadSamples(s, "ready", 0)
 	unackedAt, unacked := loadSamples(s, "unacked", 0)
 	for i, at := range readyAt {
-		if j, known := slices.BinarySearch(unackedAt, at); known && g.Profile != nil { // a row may lack either count
-			w := &g.Profile.Workers
+		if j, known := slices.BinarySearch(unackedAt, at); known && rt.Profile != nil { // a row may lack either count
+			w := &rt.Profile.Workers
 			times, waiting = append(times, at), append(waiting, max(0, ready[i]+unacked[j]-float64(max(w.Count, w.Scale.Max)*w.Concurrency)))
 		}
 	}
@@ -221,17 +221,17 @@ func (Rate) Verdict(p Probe) string {
 }
 
 // Sentence implements Goal.
-func (g Rate) Sentence(low, high float64, own bool) string {
+func (rt Rate) Sentence(low, high float64, own bool) string {
 	switch {
 	case low == 0 && own:
-		return fmt.Sprintf("Maximum sustained rate: unknown (spillway cannot offer %s on this machine; give it more CPUs, or a machine of its own)", g.Value(high))
+		return fmt.Sprintf("Maximum sustained rate: unknown (spillway cannot offer %s on this machine; give it more CPUs, or a machine of its own)", rt.Value(high))
 	case low == 0:
-		return fmt.Sprintf("No tested rate was sustained (the lowest was %s)", g.Value(high))
+		return fmt.Sprintf("No tested rate was sustained (the lowest was %s)", rt.Value(high))
 	case math.IsInf(high, 1):
-		return fmt.Sprintf("Maximum sustained rate: at least %s (no tested rate failed)", g.Value(low))
+		return fmt.Sprintf("Maximum sustained rate: at least %s (no tested rate failed)", rt.Value(low))
 	case own:
-		return fmt.Sprintf("Maximum sustained rate: at least %s (spillway cannot offer %s on this machine; the system's limit is unknown)", g.Value(low), g.Value(high))
+		return fmt.Sprintf("Maximum sustained rate: at least %s (spillway cannot offer %s on this machine; the system's limit is unknown)", rt.Value(low), rt.Value(high))
 	default:
-		return fmt.Sprintf("Maximum sustained rate: %s (%s failed)", g.Value(low), g.Value(high))
+		return fmt.Sprintf("Maximum sustained rate: %s (%s failed)", rt.Value(low), rt.Value(high))
 	}
 }

@@ -148,8 +148,8 @@ func (r *Report) options() (all []option) {
 func (r *Report) decisive(a, b option) int {
 	largest, by := 0.0, 0
 	for k, o := range r.Objectives {
-		if apart := o.Weight * math.Abs(o.steps(b.regrets[k]/a.regrets[k])); apart > largest {
-			largest, by = apart, k
+		if distance := o.Weight * math.Abs(o.steps(b.regrets[k]/a.regrets[k])); distance > largest {
+			largest, by = distance, k
 		}
 	}
 	return by

@@ -151,8 +151,8 @@ func (r *Report) Margin() []string {
 		pairs = "1 pair"
 	}
 	words := fmt.Sprintf("Final, %s of runs: %s had %s %s compared with %s", pairs, r.settingsText(second), format.Change(f.Ratio.Mid-1), by.Name, r.settingsText(first))
-	if given := r.conditionsText(first); given != "" {
-		words += " at " + given
+	if conditions := r.conditionsText(first); conditions != "" {
+		words += " at " + conditions
 	}
 	if f.bounds != "" {
 		words += " (" + f.bounds + ")"

@@ -150,8 +150,8 @@ type Stored struct {
 
 // Sequence returns the message's sequence number in the run, or envelope.NoSeq if it does not
 // belong to the run.
-func (m *Stored) Sequence(run string) int64 {
-	return envelope.Sequence(run, &envelope.Headers{Run: m.Run, Seq: m.Seq}, m.MessageID)
+func (s *Stored) Sequence(run string) int64 {
+	return envelope.Sequence(run, &envelope.Headers{Run: s.Run, Seq: s.Seq}, s.MessageID)
 }
 
 // Contents is the result of reading queues.

@@ -87,7 +87,7 @@ func testDelayedRetry(t testing.TB, r *run) {
 }
 
 // overtake requeues many messages, and then publishes one that must not wait for them.
-func (r *run) overtake(t testing.TB, c *consumer) (asAsked bool) {
+func (r *run) overtake(t testing.TB, c *consumer) (onSchedule bool) {
 	r.fill(t, r.orders(100)...)
 	returned, since := c.receive(t, 100), time.Now()
 	for _, d := range returned {
@@ -96,10 +96,10 @@ func (r *run) overtake(t testing.TB, c *consumer) (asAsked bool) {
 	m := r.order()
 	r.fill(t, m)
 	all := c.receive(t, 101)
-	asAsked = all[0].Headers.Seq == m.Headers.Seq
+	onSchedule = all[0].Headers.Seq == m.Headers.Seq
 	for _, d := range all {
-		asAsked = (d.Headers.Seq == m.Headers.Seq || checkOnTime(t, d, since, r.short().Delay)) && asAsked
+		onSchedule = (d.Headers.Seq == m.Headers.Seq || checkOnTime(t, d, since, r.short().Delay)) && onSchedule
 	}
 	c.ack(t, all[100], true)
-	return asAsked
+	return onSchedule
 }

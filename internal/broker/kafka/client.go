@@ -53,7 +53,7 @@ func (a *adminClient) retry(ctx context.Context, do func(*adminConn) error) erro
 			return err
 		}
 		switch cause := context.Cause(c.ctx); {
-		case errors.Is(cause, ErrStranger):
+		case errors.Is(cause, ErrHostNotAllowed):
 			return cause
 		case errors.Is(cause, errReplaced):
 		case cause == nil && networkError(err):

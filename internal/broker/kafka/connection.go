@@ -171,13 +171,13 @@ func (c *connection) unreachable() (since time.Time, why error) {
 // concurrently, so that a frozen one does not hide the others.
 func (c *connection) probe(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
-	var asking sync.WaitGroup
-	defer asking.Wait()
+	var requests sync.WaitGroup
+	defer requests.Wait()
 	defer cancel()
 	brokers := append(c.DiscoveredBrokers(), c.SeedBrokers()...)
 	results := make(chan error, len(brokers))
 	for _, b := range brokers {
-		asking.Go(func() {
+		requests.Go(func() {
 			_, err := b.Request(ctx, kmsg.NewPtrApiVersionsRequest())
 			results <- err
 		})
@@ -195,7 +195,7 @@ func (c *connection) probe(ctx context.Context) error {
 func (c *connection) loginError(err error) error {
 	e := c.driver.endpoints[0]
 	switch cause := context.Cause(c.ctx); {
-	case errors.Is(cause, ErrStranger):
+	case errors.Is(cause, ErrHostNotAllowed):
 		return cause
 	case errors.Is(err, kerr.SaslAuthenticationFailed), errors.Is(err, kerr.UnsupportedSaslMechanism), errors.Is(err, kerr.IllegalSaslState):
 		return fmt.Errorf("%w at %s (%w): check the user, the password and ?sasl= in the address", broker.ErrLoginRefused, e, err)

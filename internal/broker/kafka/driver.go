@@ -169,16 +169,16 @@ func (d *Driver) Hosts() []string {
 // checkHost rejects a host that is neither configured nor allowed. A cluster can advertise any host
 // to its clients.
 func (d *Driver) checkHost(host string) error {
-	given := slices.ContainsFunc(d.endpoints, func(e endpoint) bool {
+	configured := slices.ContainsFunc(d.endpoints, func(e endpoint) bool {
 		return e.host == host || address.IsLoopback(e.host) && address.IsLoopback(host)
 	})
-	if given || slices.Contains(d.config.AllowHosts, host) {
+	if configured || slices.Contains(d.config.AllowHosts, host) {
 		return nil
 	}
 	return fmt.Errorf("%w: the cluster advertises %q; pass --allow-host %s if that is intended, or correct advertised.listeners",
-		ErrStranger, host, host)
+		ErrHostNotAllowed, host, host)
 }
 
 // ErrHostNotAllowed is wrapped when the cluster advertises a host that is neither configured nor
 // allowed.
-var ErrStranger = errors.New("broker host not allowed")
+var ErrHostNotAllowed = errors.New("broker host not allowed")

@@ -82,8 +82,8 @@ type incomplete struct{ *kgo.BalancePlan }
 const incompleteMark = "incomplete"
 
 // IntoSyncAssignment implements kgo.IntoSyncAssignment.
-func (p incomplete) IntoSyncAssignment() []kmsg.SyncGroupRequestGroupAssignment {
-	all := p.BalancePlan.IntoSyncAssignment()
+func (in incomplete) IntoSyncAssignment() []kmsg.SyncGroupRequestGroupAssignment {
+	all := in.BalancePlan.IntoSyncAssignment()
 	for i := range all {
 		var one kmsg.ConsumerMemberAssignment
 		_ = one.ReadFrom(all[i].MemberAssignment) // it has just been encoded

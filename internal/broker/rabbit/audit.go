@@ -46,54 +46,54 @@ func (a *Admin) ReadAll(ctx context.Context, queues []string, more func(found ma
 	return (&audit{admin: a, more: more}).readAll(ctx, queues)
 }
 
-func (r *audit) readAll(ctx context.Context, queues []string) (map[string][]admin.Stored, error) {
+func (a *audit) readAll(ctx context.Context, queues []string) (map[string][]admin.Stored, error) {
 	for _, name := range queues {
-		r.queues = append(r.queues, &auditQueue{name: name})
+		a.queues = append(a.queues, &auditQueue{name: name})
 	}
-	if r.isEmpty(ctx) {
-		return r.found(), nil
+	if a.isEmpty(ctx) {
+		return a.found(), nil
 	}
 	var err error
-	if r.conn, err = r.admin.driver.dial(ctx, "spillway audit"); err != nil {
+	if a.conn, err = a.admin.driver.dial(ctx, "spillway audit"); err != nil {
 		return nil, fmt.Errorf("audit: %w", err)
 	}
-	stop := context.AfterFunc(ctx, r.conn.abort)
+	stop := context.AfterFunc(ctx, a.conn.abort)
 	defer stop()
-	found, err := r.run(ctx)
-	if closeErr := r.conn.close(ctx); err == nil {
+	found, err := a.run(ctx)
+	if closeErr := a.conn.close(ctx); err == nil {
 		err = closeErr // the messages are requeued only once the connection is closed
 	}
-	r.wait()
+	a.wait()
 	if ctx.Err() != nil { // cancellation aborted the connection, which causes various errors
 		err = context.Cause(ctx)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("audit: %w", err)
 	}
-	r.awaitRequeue(ctx)
+	a.awaitRequeue(ctx)
 	return found, nil
 }
 
 // isEmpty reports whether there is nothing to read: no message is missing, in transit or in any
 // queue.
-func (r *audit) isEmpty(ctx context.Context) bool {
-	if !r.isComplete() || !broker.Wait(ctx, time.Until(r.arrived)) {
+func (a *audit) isEmpty(ctx context.Context) bool {
+	if !a.isComplete() || !broker.Wait(ctx, time.Until(a.arrived)) {
 		return false
 	}
-	ready, err := r.ready(ctx)
+	ready, err := a.ready(ctx)
 	return err == nil && ready == 0
 }
 
 // isComplete reports whether it is known that no message is missing.
-func (r *audit) isComplete() bool { return r.complete != nil && r.complete(r.found()) }
+func (a *audit) isComplete() bool { return a.complete != nil && a.complete(a.found()) }
 
 // awaitRequeue waits until as many messages are ready as were read.
-func (r *audit) awaitRequeue(ctx context.Context) {
+func (a *audit) awaitRequeue(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, auditRequeueTimeout)
 	defer cancel()
 	for {
-		ready, err := r.ready(ctx)
-		if err != nil || int64(ready) >= r.read.Load() || !broker.Wait(ctx, auditPoll) {
+		ready, err := a.ready(ctx)
+		if err != nil || int64(ready) >= a.read.Load() || !broker.Wait(ctx, auditPoll) {
 			return
 		}
 	}
@@ -135,19 +135,19 @@ type auditReader struct {
 
 // run reads until the queues are empty, stops the consumers, checks the depths again, and requeues
 // everything.
-func (r *audit) run(ctx context.Context) (map[string][]admin.Stored, error) {
+func (a *audit) run(ctx context.Context) (map[string][]admin.Stored, error) {
 	for {
-		if err := r.readUntilQuiet(ctx); err != nil {
+		if err := a.readUntilQuiet(ctx); err != nil {
 			return nil, err
 		}
-		if r.more != nil && r.more(r.found()) {
-			r.complete = nil // a message that arrives now has moved, so the queues are not quiescent
+		if a.more != nil && a.more(a.found()) {
+			a.complete = nil // a message that arrives now has moved, so the queues are not quiescent
 			continue
 		}
-		if err := r.stopReaders(); err != nil {
+		if err := a.stopReaders(); err != nil {
 			return nil, err
 		}
-		ready, err := r.ready(ctx)
+		ready, err := a.ready(ctx)
 		if err != nil {
 			return nil, err
 		}
@@ -155,27 +155,27 @@ func (r *audit) run(ctx context.Context) (map[string][]admin.Stored, error) {
 			break
 		}
 	}
-	return r.found(), r.requeue()
+	return a.found(), a.requeue()
 }
 
-func (r *audit) readUntilQuiet(ctx context.Context) error {
-	if _, err := r.ready(ctx); err != nil {
+func (a *audit) readUntilQuiet(ctx context.Context) error {
+	if _, err := a.ready(ctx); err != nil {
 		return err
 	}
 	before, quiet := int64(-1), 0
 	for quiet < auditQuietPolls {
-		if err := r.addReaders(); err != nil {
+		if err := a.addReaders(); err != nil {
 			return err
 		}
 		if !broker.Wait(ctx, auditPoll) {
 			return context.Cause(ctx)
 		}
-		ready, err := r.ready(ctx)
+		ready, err := a.ready(ctx)
 		if err != nil {
 			return err
 		}
-		switch now := r.read.Load(); {
-		case ready == 0 && time.Now().After(r.arrived) && r.isComplete():
+		switch now := a.read.Load(); {
+		case ready == 0 && time.Now().After(a.arrived) && a.isComplete():
 			return nil
 		case ready == 0 && now == before:
 			quiet++
@@ -188,42 +188,42 @@ func (r *audit) readUntilQuiet(ctx context.Context) error {
 
 // addReaders ensures that every queue with ready messages has a consumer below its prefetch. Empty
 // queues get none, since a connection has only 2,047 channels.
-func (r *audit) addReaders() error {
-	for _, q := range r.queues {
+func (a *audit) addReaders() error {
+	for _, q := range a.queues {
 		if !q.waiting || q.current != nil && q.current.received.Load() < broker.MaxPrefetch {
 			continue
 		}
-		if err := r.addReader(q); err != nil {
+		if err := a.addReader(q); err != nil {
 			return channelError(fmt.Sprintf("read queue %q", q.name), err)
 		}
 	}
 	return nil
 }
 
-func (r *audit) addReader(q *auditQueue) error {
-	channel, err := r.conn.Channel()
+func (a *audit) addReader(q *auditQueue) error {
+	channel, err := a.conn.Channel()
 	if err != nil {
 		return err
 	}
 	if err := channel.Qos(broker.MaxPrefetch, 0, false); err != nil {
 		return err
 	}
-	reader := &auditReader{channel: channel, tag: fmt.Sprintf("audit-%d", len(r.readers)), done: make(chan struct{})}
+	reader := &auditReader{channel: channel, tag: fmt.Sprintf("audit-%d", len(a.readers)), done: make(chan struct{})}
 	deliveries, err := channel.Consume(q.name, reader.tag, false, false, false, false, nil)
 	if err != nil {
 		return err
 	}
 	q.current, q.consumed = reader, true
-	r.readers = append(r.readers, reader)
-	go r.collect(q, reader, deliveries)
+	a.readers = append(a.readers, reader)
+	go a.collect(q, reader, deliveries)
 	return nil
 }
 
-func (r *audit) collect(q *auditQueue, reader *auditReader, deliveries <-chan amqp.Delivery) {
+func (a *audit) collect(q *auditQueue, reader *auditReader, deliveries <-chan amqp.Delivery) {
 	defer close(reader.done)
 	run := "" // most messages share a run id; keep one copy of the string
 	for d := range deliveries {
-		m := storedOf(&d, r.admin.driver.config.ID)
+		m := storedOf(&d, a.admin.driver.config.ID)
 		if m.Run != run {
 			run = m.Run
 		}
@@ -232,7 +232,7 @@ func (r *audit) collect(q *auditQueue, reader *auditReader, deliveries <-chan am
 		q.stored = append(q.stored, m)
 		q.mu.Unlock()
 		reader.received.Add(1)
-		r.read.Add(1)
+		a.read.Add(1)
 	}
 }
 
@@ -252,10 +252,10 @@ func storedOf(d *amqp.Delivery, place *envelope.IDPlace) admin.Stored {
 }
 
 // ready returns the total number of ready messages in the queues.
-func (r *audit) ready(ctx context.Context) (int, error) {
+func (a *audit) ready(ctx context.Context) (int, error) {
 	total := 0
-	for _, q := range r.queues {
-		depth, err := r.admin.Depth(ctx, q.name)
+	for _, q := range a.queues {
+		depth, err := a.admin.Depth(ctx, q.name)
 		if err != nil && (!q.consumed || !errors.Is(err, admin.ErrNotFound)) { // an auto-delete queue is deleted with its reader
 			return 0, err
 		}
@@ -267,11 +267,11 @@ func (r *audit) ready(ctx context.Context) (int, error) {
 
 // stopReaders cancels the consumers and waits for deliveries in transit. The channels stay open, so
 // the messages stay unacked.
-func (r *audit) stopReaders() error {
-	for _, q := range r.queues {
+func (a *audit) stopReaders() error {
+	for _, q := range a.queues {
 		q.current = nil
 	}
-	for _, reader := range r.readers {
+	for _, reader := range a.readers {
 		select {
 		case <-reader.done: // stopped in an earlier round, or its channel closed
 			if reader.channel.IsClosed() {
@@ -288,9 +288,9 @@ func (r *audit) stopReaders() error {
 	return nil
 }
 
-func (r *audit) found() map[string][]admin.Stored {
-	found := make(map[string][]admin.Stored, len(r.queues))
-	for _, q := range r.queues {
+func (a *audit) found() map[string][]admin.Stored {
+	found := make(map[string][]admin.Stored, len(a.queues))
+	for _, q := range a.queues {
 		q.mu.Lock()
 		found[q.name] = q.stored
 		q.mu.Unlock()
@@ -300,8 +300,8 @@ func (r *audit) found() map[string][]admin.Stored {
 
 // requeue returns the held messages with basic.nack. RabbitMQ 4.3 does not count that as a failed
 // delivery, unlike closing the channel.
-func (r *audit) requeue() error {
-	for _, reader := range r.readers {
+func (a *audit) requeue() error {
+	for _, reader := range a.readers {
 		if reader.received.Load() == 0 {
 			continue
 		}
@@ -313,8 +313,8 @@ func (r *audit) requeue() error {
 }
 
 // wait waits for the readers to exit. The connection must be closed first.
-func (r *audit) wait() {
-	for _, reader := range r.readers {
+func (a *audit) wait() {
+	for _, reader := range a.readers {
 		<-reader.done
 	}
 }

@@ -28,29 +28,29 @@ var (
 // Block implements admin.Blocker with a length limit of 0. Only one policy applies to a queue, so
 // the limit is in a policy of the highest priority that repeats the effective one. The user's
 // policies are never changed, and apply again when that one is deleted.
-func (s *namespace) Block(queues []string) admin.Disruption {
+func (ns *namespace) Block(queues []string) admin.Disruption {
 	forEach := func(do func(ctx context.Context, queue string) error) func(context.Context) error {
 		return func(ctx context.Context) error {
-			if s.Management == nil {
+			if ns.Management == nil {
 				return errNoManagement
 			}
 			return concurrently(ctx, queues, func(_ int, queue string) error { return do(ctx, queue) })
 		}
 	}
 	unblock := func(ctx context.Context, queue string) error {
-		return s.DeletePolicy(ctx, s.Scope(), blockPolicyPrefix+queue)
+		return ns.DeletePolicy(ctx, ns.Scope(), blockPolicyPrefix+queue)
 	}
 	exists := func(ctx context.Context, queue string) error {
-		_, err := s.Depth(ctx, queue)
+		_, err := ns.Depth(ctx, queue)
 		return err
 	}
-	return admin.Disruption{Inject: admin.Reversible(forEach(s.block), forEach(unblock)), Ping: forEach(exists)}
+	return admin.Disruption{Inject: admin.Reversible(forEach(ns.block), forEach(unblock)), Ping: forEach(exists)}
 }
 
 // block sets the overflow behaviour before the limit. A classic queue that gets both at once
 // applies the limit first, and drops its messages.
-func (s *namespace) block(ctx context.Context, queue string) error {
-	definition, err := s.policyToExtend(ctx, queue)
+func (ns *namespace) block(ctx context.Context, queue string) error {
+	definition, err := ns.policyToExtend(ctx, queue)
 	if err != nil {
 		return fmt.Errorf("block queue %q: %w", queue, err)
 	}
@@ -59,10 +59,10 @@ func (s *namespace) block(ctx context.Context, queue string) error {
 	}
 	apply := func(key string, value any) error {
 		definition[key] = value
-		if err := s.PutPolicy(ctx, s.Scope(), policy); err != nil {
+		if err := ns.PutPolicy(ctx, ns.Scope(), policy); err != nil {
 			return err
 		}
-		_, err := s.Depth(ctx, queue) // the queue responds after it has applied the policy
+		_, err := ns.Depth(ctx, queue) // the queue responds after it has applied the policy
 		return err
 	}
 	if err := apply("overflow", "reject-publish"); err != nil {
@@ -72,8 +72,8 @@ func (s *namespace) block(ctx context.Context, queue string) error {
 }
 
 // policyToExtend returns the effective policy of a queue, with the JSON types of its values.
-func (s *namespace) policyToExtend(ctx context.Context, queue string) (map[string]any, error) {
-	q, err := s.describe(ctx, queue)
+func (ns *namespace) policyToExtend(ctx context.Context, queue string) (map[string]any, error) {
+	q, err := ns.describe(ctx, queue)
 	if err != nil {
 		return nil, err
 	}
@@ -100,10 +100,10 @@ type queueWithPolicy struct {
 
 // describe finds a queue in the list of all queues, because only the list has the policy of a new
 // classic queue (RabbitMQ 4.3). Version 3.10 reports it only with statistics.
-func (s *namespace) describe(ctx context.Context, queue string) (*queueWithPolicy, error) {
+func (ns *namespace) describe(ctx context.Context, queue string) (*queueWithPolicy, error) {
 	for _, query := range []string{"?disable_stats=true&", "?"} {
 		var all []queueWithPolicy
-		if err := s.do(ctx, http.MethodGet, path(KindQueues, s.Scope())+query+"columns=name,type,arguments,effective_policy_definition", nil, &all); err != nil {
+		if err := ns.do(ctx, http.MethodGet, path(KindQueues, ns.Scope())+query+"columns=name,type,arguments,effective_policy_definition", nil, &all); err != nil {
 			return nil, err
 		}
 		if i := slices.IndexFunc(all, func(q queueWithPolicy) bool { return q.Name == queue && q.Policy != nil }); i >= 0 {
@@ -114,14 +114,14 @@ func (s *namespace) describe(ctx context.Context, queue string) (*queueWithPolic
 }
 
 // BindingsOf implements admin.Blocker.
-func (s *namespace) BindingsOf(ctx context.Context, queue string) ([]topology.Binding, error) {
-	if s.Management == nil {
+func (ns *namespace) BindingsOf(ctx context.Context, queue string) ([]topology.Binding, error) {
+	if ns.Management == nil {
 		return nil, errNoManagement
 	}
 	listed, err := read[[]struct {
 		Source string `json:"source"`
 		Key    string `json:"routing_key"`
-	}](ctx, s.Management, fmt.Sprintf("list the bindings of queue %q", queue), KindQueues, s.Scope(), queue, "bindings")
+	}](ctx, ns.Management, fmt.Sprintf("list the bindings of queue %q", queue), KindQueues, ns.Scope(), queue, "bindings")
 	bindings := make([]topology.Binding, len(listed))
 	for i, b := range listed {
 		bindings[i] = topology.Binding{Exchange: b.Source, Queue: queue, Key: b.Key}

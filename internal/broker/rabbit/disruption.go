@@ -14,18 +14,18 @@ import (
 )
 
 // Unbind implements admin.Breakable.
-func (s *namespace) Unbind(target admin.Target) admin.Disruption {
-	queues := target.Queues(s.plan)
-	bindings := slices.DeleteFunc(slices.Clone(s.plan.Bindings), func(b topology.Binding) bool { return !slices.Contains(queues, b.Queue) })
+func (ns *namespace) Unbind(target admin.Target) admin.Disruption {
+	queues := target.Queues(ns.plan)
+	bindings := slices.DeleteFunc(slices.Clone(ns.plan.Bindings), func(b topology.Binding) bool { return !slices.Contains(queues, b.Queue) })
 	restore := func(ctx context.Context) (err error) {
 		for _, b := range bindings {
-			err = errors.Join(err, s.admin.Bind(ctx, b))
+			err = errors.Join(err, ns.admin.Bind(ctx, b))
 		}
 		return err
 	}
 	return admin.Disruption{
-		Inject: admin.Reversible(each(bindings, s.admin.Unbind), restore),
-		Ping:   func(ctx context.Context) error { return s.checkBindings(ctx, bindings) },
+		Inject: admin.Reversible(each(bindings, ns.admin.Unbind), restore),
+		Ping:   func(ctx context.Context) error { return ns.checkBindings(ctx, bindings) },
 	}
 }
 
@@ -33,13 +33,13 @@ var errNotBound = errors.New("the binding does not exist")
 
 // checkBindings checks that the bindings exist. Without the management API it checks only that the
 // broker responds.
-func (s *namespace) checkBindings(ctx context.Context, bindings []topology.Binding) error {
-	if s.Management == nil {
-		_, _, err := s.broker.driver.Server(ctx)
+func (ns *namespace) checkBindings(ctx context.Context, bindings []topology.Binding) error {
+	if ns.Management == nil {
+		_, _, err := ns.broker.driver.Server(ctx)
 		return err
 	}
 	return each(bindings, func(ctx context.Context, b topology.Binding) error {
-		bound, err := s.Bound(ctx, s.Scope(), b)
+		bound, err := ns.Bound(ctx, ns.Scope(), b)
 		if err == nil && !bound {
 			err = errNotBound
 		}
@@ -48,19 +48,19 @@ func (s *namespace) checkBindings(ctx context.Context, bindings []topology.Bindi
 }
 
 // FillParking implements admin.Breakable by setting max-length to 0 in the queue's policy.
-func (s *namespace) FillParking() admin.Disruption {
-	policies := policiesOf(s.plan, admin.Parking)
-	return s.changePolicies(policies, func(ctx context.Context, p topology.Policy) error {
+func (ns *namespace) FillParking() admin.Disruption {
+	policies := policiesOf(ns.plan, admin.Parking)
+	return ns.changePolicies(policies, func(ctx context.Context, p topology.Policy) error {
 		p.Definition = maps.Clone(p.Definition)
 		p.Definition["max-length"] = int64(0)
-		return s.PutPolicy(ctx, s.Scope(), p)
+		return ns.PutPolicy(ctx, ns.Scope(), p)
 	})
 }
 
 // RemoveDelays implements admin.Breakable by deleting the policies of the retry tiers.
-func (s *namespace) RemoveDelays() admin.Disruption {
-	return s.changePolicies(policiesOf(s.plan, admin.RetryTiers), func(ctx context.Context, p topology.Policy) error {
-		return s.DeletePolicy(ctx, s.Scope(), p.Name)
+func (ns *namespace) RemoveDelays() admin.Disruption {
+	return ns.changePolicies(policiesOf(ns.plan, admin.RetryTiers), func(ctx context.Context, p topology.Policy) error {
+		return ns.DeletePolicy(ctx, ns.Scope(), p.Name)
 	})
 }
 
@@ -77,11 +77,11 @@ func policiesOf(p *topology.Plan, target admin.Target) (all []topology.Policy) {
 
 // changePolicies returns a disruption that applies change to each policy and restores them on
 // release.
-func (s *namespace) changePolicies(policies []topology.Policy, change func(context.Context, topology.Policy) error) admin.Disruption {
-	restore := each(policies, func(ctx context.Context, p topology.Policy) error { return s.PutPolicy(ctx, s.Scope(), p) })
+func (ns *namespace) changePolicies(policies []topology.Policy, change func(context.Context, topology.Policy) error) admin.Disruption {
+	restore := each(policies, func(ctx context.Context, p topology.Policy) error { return ns.PutPolicy(ctx, ns.Scope(), p) })
 	return admin.Disruption{
 		Inject: admin.Reversible(each(policies, change), restore),
-		Ping:   func(ctx context.Context) error { return s.CheckEffective(ctx, s.Scope(), s.plan) },
+		Ping:   func(ctx context.Context) error { return ns.CheckEffective(ctx, ns.Scope(), ns.plan) },
 	}
 }
 
@@ -98,11 +98,11 @@ func each[T any](all []T, do func(context.Context, T) error) func(context.Contex
 }
 
 // Stuck implements admin.Breakable.
-func (s *namespace) Stuck(ctx context.Context) int64 {
-	if s.Management == nil {
+func (ns *namespace) Stuck(ctx context.Context) int64 {
+	if ns.Management == nil {
 		return 0
 	}
-	q, err := s.Queue(ctx, s.Scope(), s.plan.Work)
+	q, err := ns.Queue(ctx, ns.Scope(), ns.plan.Work)
 	if err != nil {
 		return 0
 	}
@@ -112,32 +112,32 @@ func (s *namespace) Stuck(ctx context.Context) int64 {
 var errDegraded = errors.New("the cluster is degraded")
 
 // CheckHealth implements admin.Breakable.
-func (s *namespace) CheckHealth(ctx context.Context) error {
-	if _, _, err := s.broker.driver.Server(ctx); err != nil {
+func (ns *namespace) CheckHealth(ctx context.Context) error {
+	if _, _, err := ns.broker.driver.Server(ctx); err != nil {
 		return err
 	}
-	if _, down := s.Management.DownRange(ctx); down > 0 {
+	if _, down := ns.Management.DownRange(ctx); down > 0 {
 		return fmt.Errorf("%w: a node sees %d nodes as down", errDegraded, down)
 	}
-	q, err := s.Queue(ctx, s.Scope(), s.plan.Work)
+	q, err := ns.Queue(ctx, ns.Scope(), ns.plan.Work)
 	if err != nil {
 		return err
 	}
 	if len(q.Online) < len(q.Members) || q.Leader == "" {
-		return fmt.Errorf("%w: queue %q has %d of %d members online, and leader %q", errDegraded, s.plan.Work, len(q.Online), len(q.Members), q.Leader)
+		return fmt.Errorf("%w: queue %q has %d of %d members online, and leader %q", errDegraded, ns.plan.Work, len(q.Online), len(q.Members), q.Leader)
 	}
 	return nil
 }
 
 // Leader implements admin.Breakable.
-func (s *namespace) Leader(ctx context.Context) (string, error) {
-	q, err := s.Queue(ctx, s.Scope(), s.plan.Work)
+func (ns *namespace) Leader(ctx context.Context) (string, error) {
+	q, err := ns.Queue(ctx, ns.Scope(), ns.plan.Work)
 	return q.Leader, err
 }
 
 // NodesDown implements admin.Breakable.
-func (s *namespace) NodesDown(ctx context.Context) int {
-	down, _ := s.Management.DownRange(ctx)
+func (ns *namespace) NodesDown(ctx context.Context) int {
+	down, _ := ns.Management.DownRange(ctx)
 	return down
 }
 
@@ -148,15 +148,15 @@ var errSharedVhost = errors.New("external clients cannot be identified in a virt
 
 // CloseExternalClients implements admin.Breakable. External clients use the run's login, but not
 // spillway's connection names.
-func (s *namespace) CloseExternalClients(ctx context.Context) (int, error) {
-	if !s.ownVhost {
+func (ns *namespace) CloseExternalClients(ctx context.Context) (int, error) {
+	if !ns.ownVhost {
 		return 0, errSharedVhost
 	}
-	return s.closeWhere(ctx, s.Scope(), s.isExternal)
+	return ns.closeWhere(ctx, ns.Scope(), ns.isExternal)
 }
 
-func (s *namespace) isExternal(c client) bool {
-	return c.User == s.driver.Username() && !strings.HasPrefix(c.Own, connectionPrefix)
+func (ns *namespace) isExternal(c client) bool {
+	return c.User == ns.driver.Username() && !strings.HasPrefix(c.Own, connectionPrefix)
 }
 
 // nameFilter selects connections by name.
@@ -171,17 +171,17 @@ func (n *nameFilter) matches(name string) bool {
 
 // ConnectionCloser implements admin.Breakable. In a shared virtual host, the run id in the
 // connection names identifies the run's connections.
-func (s *namespace) ConnectionCloser(prefixes []string, eval func(ctx context.Context, code string) error) func(context.Context) (bool, error) {
-	if len(prefixes) == 0 && !s.ownVhost { // the virtual host may be shared
+func (ns *namespace) ConnectionCloser(prefixes []string, eval func(ctx context.Context, code string) error) func(context.Context) (bool, error) {
+	if len(prefixes) == 0 && !ns.ownVhost { // the virtual host may be shared
 		prefixes = []string{connectionPrefix}
 	}
-	wanted := nameFilter{prefixes, s.driver.connectionName("")}
+	wanted := nameFilter{prefixes, ns.driver.connectionName("")}
 	switch {
 	case eval != nil:
-		return func(ctx context.Context) (bool, error) { return true, eval(ctx, closeScript(s.Scope(), &wanted)) }
-	case s.Management != nil && s.broker.options.Management == topology.ManagementFull:
+		return func(ctx context.Context) (bool, error) { return true, eval(ctx, closeScript(ns.Scope(), &wanted)) }
+	case ns.Management != nil && ns.broker.options.Management == topology.ManagementFull:
 		return func(ctx context.Context) (bool, error) {
-			n, err := s.closeWhere(ctx, s.Scope(), func(c client) bool { return wanted.matches(c.Own) })
+			n, err := ns.closeWhere(ctx, ns.Scope(), func(c client) bool { return wanted.matches(c.Own) })
 			return n > 0, err
 		}
 	default:

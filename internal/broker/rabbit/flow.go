@@ -9,15 +9,15 @@ import (
 // InFlow reports whether flow control throttles any connection whose name has one of the prefixes.
 // known is false without the management API, and until it has the state of such a connection; it
 // collects statistics every 5 s by default.
-func (s *namespace) InFlow(ctx context.Context, prefixes ...string) (flow, known bool, err error) {
-	if s.Management == nil {
+func (ns *namespace) InFlow(ctx context.Context, prefixes ...string) (flow, known bool, err error) {
+	if ns.Management == nil {
 		return false, false, nil
 	}
 	type connection struct {
 		Name  string `json:"user_provided_name"`
 		State string `json:"state"`
 	}
-	all, err := read[[]connection](ctx, s.Management, fmt.Sprintf("list the connections of virtual host %q", s.Scope()), "vhosts", s.Scope(), "connections")
+	all, err := read[[]connection](ctx, ns.Management, fmt.Sprintf("list the connections of virtual host %q", ns.Scope()), "vhosts", ns.Scope(), "connections")
 	for _, c := range all {
 		for _, prefix := range prefixes {
 			if c.State != "" && strings.HasPrefix(c.Name, prefix) {

@@ -28,15 +28,15 @@ type listedQueue struct {
 const delayedExchange = "x-delayed-message"
 
 // Layout implements admin.Lister.
-func (s *namespace) Layout(ctx context.Context) (admin.Layout, error) {
-	if s.Management == nil {
+func (ns *namespace) Layout(ctx context.Context) (admin.Layout, error) {
+	if ns.Management == nil {
 		return admin.Layout{}, errNoManagement
 	}
-	queues, err := s.listQueues(ctx, s.Scope())
+	queues, err := ns.listQueues(ctx, ns.Scope())
 	if err != nil {
 		return admin.Layout{}, err
 	}
-	routes, err := s.listRoutes(ctx, s.Scope())
+	routes, err := ns.listRoutes(ctx, ns.Scope())
 	if err != nil {
 		return admin.Layout{}, err
 	}
@@ -59,11 +59,11 @@ const (
 )
 
 // Total implements admin.Lister.
-func (s *namespace) Total(ctx context.Context, queue string) (int, error) {
-	if s.Management == nil {
+func (ns *namespace) Total(ctx context.Context, queue string) (int, error) {
+	if ns.Management == nil {
 		return 0, errNoManagement
 	}
-	return s.total(ctx, s.Scope(), queue)
+	return ns.total(ctx, ns.Scope(), queue)
 }
 
 func (m *Management) total(ctx context.Context, vhost, queue string) (int, error) {

@@ -185,7 +185,7 @@ func (m *Management) Traffic(ctx context.Context, vhost, queue string) (admin.Tr
 			Delivered   int64 `json:"deliver_get"`
 			Redelivered int64 `json:"redeliver"`
 			Acked       int64 `json:"ack"`
-			Unasked     int64 `json:"deliver_no_ack"`
+			AutoAcked   int64 `json:"deliver_no_ack"`
 		} `json:"message_stats"`
 	}](ctx, m, op, KindQueues, vhost, queue)
 	if err == nil && q.Unacked == 0 && q.Consumers > 0 {
@@ -196,7 +196,7 @@ func (m *Management) Traffic(ctx context.Context, vhost, queue string) (admin.Tr
 		q.Unacked = now.Unacked
 	}
 	s := &q.Stats
-	return admin.Traffic{Published: s.Published, Delivered: s.Delivered, Redelivered: s.Redelivered, Acked: s.Acked + s.Unasked, Unacked: q.Unacked}, err
+	return admin.Traffic{Published: s.Published, Delivered: s.Delivered, Redelivered: s.Redelivered, Acked: s.Acked + s.AutoAcked, Unacked: q.Unacked}, err
 }
 
 // queueTotalsQuery requests a queue's own totals instead of statistics. The queue emits every 5 s

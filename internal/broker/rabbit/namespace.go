@@ -13,23 +13,23 @@ import (
 )
 
 // Driver implements admin.Namespace.
-func (s *namespace) Driver(heartbeat time.Duration) broker.Driver {
-	return s.driver.WithHeartbeat(heartbeat)
+func (ns *namespace) Driver(heartbeat time.Duration) broker.Driver {
+	return ns.driver.WithHeartbeat(heartbeat)
 }
 
 // Scope implements admin.Namespace. It returns the virtual host.
-func (s *namespace) Scope() string { return s.driver.Vhost() }
+func (ns *namespace) Scope() string { return ns.driver.Vhost() }
 
 // Address implements admin.Addressable.
-func (s *namespace) Address() (*url.URL, admin.TLS) { return s.driver.URL(), s.driver.TLS() }
+func (ns *namespace) Address() (*url.URL, admin.TLS) { return ns.driver.URL(), ns.driver.TLS() }
 
 // Location implements admin.Namespace.
-func (s *namespace) Location() string {
-	switch s.broker.options.Isolation {
+func (ns *namespace) Location() string {
+	switch ns.broker.options.Isolation {
 	case topology.IsolationVhost:
-		return fmt.Sprintf("virtual host %q", s.Scope())
+		return fmt.Sprintf("virtual host %q", ns.Scope())
 	case topology.IsolationPrefix:
-		return fmt.Sprintf("the names that start with %q in virtual host %q", s.broker.options.Prefix+".", s.Scope())
+		return fmt.Sprintf("the names that start with %q in virtual host %q", ns.broker.options.Prefix+".", ns.Scope())
 	default:
 		return "the predeclared queues"
 	}
@@ -37,29 +37,29 @@ func (s *namespace) Location() string {
 
 // Depth implements admin.Namespace. It uses a passive declare, which is current, whereas the
 // management API's statistics are seconds old.
-func (s *namespace) Depth(ctx context.Context, queue string) (admin.Depth, error) {
-	return s.admin.Depth(ctx, queue)
+func (ns *namespace) Depth(ctx context.Context, queue string) (admin.Depth, error) {
+	return ns.admin.Depth(ctx, queue)
 }
 
 // DiedAt implements admin.Namespace.
-func (s *namespace) DiedAt(d *broker.Delivery) time.Time { return frame.FirstDeath(d.Baggage) }
+func (ns *namespace) DiedAt(d *broker.Delivery) time.Time { return frame.FirstDeath(d.Baggage) }
 
 // Header implements admin.Namespace.
-func (s *namespace) Header(d *broker.Delivery, name string) string {
+func (ns *namespace) Header(d *broker.Delivery, name string) string {
 	return frame.TextOf(d.Baggage, name)
 }
 
 // Created implements admin.Namespace. Queues come first, so that they are deleted before the
 // policies that hold their messages back.
-func (s *namespace) Created() (all []admin.Resource) {
-	for _, q := range s.created.Queues {
-		all = append(all, admin.Resource{Scope: s.Scope(), Kind: KindQueues, Name: q.Name})
+func (ns *namespace) Created() (all []admin.Resource) {
+	for _, q := range ns.created.Queues {
+		all = append(all, admin.Resource{Scope: ns.Scope(), Kind: KindQueues, Name: q.Name})
 	}
-	for _, e := range s.created.Exchanges {
-		all = append(all, admin.Resource{Scope: s.Scope(), Kind: KindExchanges, Name: e.Name})
+	for _, e := range ns.created.Exchanges {
+		all = append(all, admin.Resource{Scope: ns.Scope(), Kind: KindExchanges, Name: e.Name})
 	}
-	for _, p := range s.created.Policies {
-		all = append(all, admin.Resource{Scope: s.Scope(), Kind: KindPolicies, Name: p.Name})
+	for _, p := range ns.created.Policies {
+		all = append(all, admin.Resource{Scope: ns.Scope(), Kind: KindPolicies, Name: p.Name})
 	}
 	return all
 }
@@ -85,14 +85,14 @@ type statistics struct {
 }
 
 // MarkQuiescent implements admin.Quiescer.
-func (s *namespace) MarkQuiescent(since time.Time) { s.quiescentSince = since }
+func (ns *namespace) MarkQuiescent(since time.Time) { ns.quiescentSince = since }
 
 // Read implements admin.Namespace.
-func (s *namespace) Read(ctx context.Context, queues []string, missing func(found map[string][]admin.Stored) bool) (admin.Contents, error) {
-	seen := &statistics{namespace: s, queues: queues}
-	r := &audit{admin: s.admin, more: func(found map[string][]admin.Stored) bool { return seen.keepReading(ctx, found, missing) }}
-	if !s.quiescentSince.IsZero() {
-		r.arrived = s.quiescentSince.Add(auditQuietPolls * auditPoll)
+func (ns *namespace) Read(ctx context.Context, queues []string, missing func(found map[string][]admin.Stored) bool) (admin.Contents, error) {
+	seen := &statistics{namespace: ns, queues: queues}
+	r := &audit{admin: ns.admin, more: func(found map[string][]admin.Stored) bool { return seen.keepReading(ctx, found, missing) }}
+	if !ns.quiescentSince.IsZero() {
+		r.arrived = ns.quiescentSince.Add(auditQuietPolls * auditPoll)
 		r.complete = func(found map[string][]admin.Stored) bool { return !missing(found) }
 	}
 	found, err := r.readAll(ctx, queues)
@@ -129,9 +129,9 @@ func count(found map[string][]admin.Stored) (n int) {
 }
 
 // Traffic implements admin.Namespace.
-func (s *namespace) Traffic(ctx context.Context, queue string) (admin.Traffic, error) {
-	if s.Management == nil {
+func (ns *namespace) Traffic(ctx context.Context, queue string) (admin.Traffic, error) {
+	if ns.Management == nil {
 		return admin.Traffic{}, errNoManagement
 	}
-	return s.Management.Traffic(ctx, s.Scope(), queue)
+	return ns.Management.Traffic(ctx, ns.Scope(), queue)
 }

@@ -23,8 +23,8 @@ const (
 var errPeekUnsupported = fmt.Errorf("%w before RabbitMQ 4.3: requeueing a message counts as a failed delivery", errors.ErrUnsupported)
 
 // Peek implements admin.Peeker.
-func (s *namespace) Peek(ctx context.Context, queue string) ([]admin.Stored, error) {
-	found, err := s.admin.peek(ctx, queue)
+func (ns *namespace) Peek(ctx context.Context, queue string) ([]admin.Stored, error) {
+	found, err := ns.admin.peek(ctx, queue)
 	if err != nil {
 		return nil, fmt.Errorf("peek at queue %q: %w", queue, err)
 	}
@@ -66,11 +66,11 @@ func (a *Admin) peek(ctx context.Context, queue string) ([]admin.Stored, error) 
 }
 
 // hold reads until want messages have arrived or peekTimeout expires.
-func (r *audit) hold(ctx context.Context, want int) error {
-	if err := r.addReaders(); err != nil {
+func (a *audit) hold(ctx context.Context, want int) error {
+	if err := a.addReaders(); err != nil {
 		return err
 	}
-	for start := time.Now(); r.read.Load() < int64(want) && time.Since(start) < peekTimeout; {
+	for start := time.Now(); a.read.Load() < int64(want) && time.Since(start) < peekTimeout; {
 		if !broker.Wait(ctx, peekPoll) {
 			return context.Cause(ctx)
 		}

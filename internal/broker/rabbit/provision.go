@@ -61,8 +61,8 @@ func (b *Broker) Provision(ctx context.Context, runID string, plan *topology.Pla
 
 // undo removes what was created before a failure. A user who may not create a resource may not
 // delete it either, so a second permission error is not reported.
-func (s *namespace) undo(ctx context.Context, cause error) error {
-	err := s.Remove(ctx)
+func (ns *namespace) undo(ctx context.Context, cause error) error {
+	err := ns.Remove(ctx)
 	if errors.Is(cause, broker.ErrPermissionDenied) && errors.Is(err, broker.ErrPermissionDenied) {
 		return nil
 	}
@@ -87,18 +87,18 @@ func (b *Broker) check() error {
 
 // create runs the provisioning steps in the order that leaves the least behind on failure. Policies
 // precede queues, so that a queue never exists without its settings.
-func (s *namespace) create(ctx context.Context, runID string) error {
-	if err := s.createVhost(ctx, runID); err != nil {
+func (ns *namespace) create(ctx context.Context, runID string) error {
+	if err := ns.createVhost(ctx, runID); err != nil {
 		return err
 	}
-	steps := []func(context.Context) error{s.survey, s.setPolicies, s.declare, s.checkUnused, s.checkEffective}
+	steps := []func(context.Context) error{ns.survey, ns.setPolicies, ns.declare, ns.checkUnused, ns.checkEffective}
 	switch {
-	case s.plan.Definitions != nil:
-		steps = []func(context.Context) error{s.importDefinitions}
-	case s.plan.InUse, s.plan.SelfDeclared:
+	case ns.plan.Definitions != nil:
+		steps = []func(context.Context) error{ns.importDefinitions}
+	case ns.plan.InUse, ns.plan.SelfDeclared:
 		steps = nil
 	}
-	for _, step := range append(steps, s.AddExtra) {
+	for _, step := range append(steps, ns.AddExtra) {
 		if err := step(ctx); err != nil {
 			return err
 		}
@@ -106,134 +106,134 @@ func (s *namespace) create(ctx context.Context, runID string) error {
 	return nil
 }
 
-func (s *namespace) importDefinitions(ctx context.Context) error {
-	return s.Import(ctx, s.Scope(), s.plan.Definitions)
+func (ns *namespace) importDefinitions(ctx context.Context) error {
+	return ns.Import(ctx, ns.Scope(), ns.plan.Definitions)
 }
 
 // Export returns the definitions of the run's virtual host.
-func (s *namespace) Export(ctx context.Context) ([]byte, error) {
-	if s.Management == nil {
+func (ns *namespace) Export(ctx context.Context) ([]byte, error) {
+	if ns.Management == nil {
 		return nil, errNoManagement
 	}
-	return s.Definitions(ctx, s.Scope())
+	return ns.Definitions(ctx, ns.Scope())
 }
 
 // AddExtra creates the run's own queues and policies next to the user's queues.
-func (s *namespace) AddExtra(ctx context.Context) error {
-	own := s.plan.Extra
+func (ns *namespace) AddExtra(ctx context.Context) error {
+	own := ns.plan.Extra
 	if own == nil {
 		return nil
 	}
-	if s.broker.options.Management == topology.ManagementFull {
-		s.created.Policies = append(s.created.Policies, own.Policies...)
+	if ns.broker.options.Management == topology.ManagementFull {
+		ns.created.Policies = append(ns.created.Policies, own.Policies...)
 		for _, policy := range own.Policies {
-			if err := s.PutPolicy(ctx, s.Scope(), policy); err != nil {
+			if err := ns.PutPolicy(ctx, ns.Scope(), policy); err != nil {
 				return err
 			}
 		}
 	}
-	s.created.Queues = append(s.created.Queues, own.Queues...)
-	if err := s.admin.Declare(ctx, own); err != nil || s.broker.options.Management != topology.ManagementFull {
+	ns.created.Queues = append(ns.created.Queues, own.Queues...)
+	if err := ns.admin.Declare(ctx, own); err != nil || ns.broker.options.Management != topology.ManagementFull {
 		return err
 	}
-	return s.CheckEffective(ctx, s.Scope(), own)
+	return ns.CheckEffective(ctx, ns.Scope(), own)
 }
 
-func (s *namespace) createVhost(ctx context.Context, runID string) error {
-	if s.broker.options.Isolation != topology.IsolationVhost {
+func (ns *namespace) createVhost(ctx context.Context, runID string) error {
+	if ns.broker.options.Isolation != topology.IsolationVhost {
 		return nil
 	}
 	name := VhostOf(runID)
-	taken, err := s.ListVhosts(ctx, name)
+	taken, err := ns.ListVhosts(ctx, name)
 	if err != nil {
 		return err
 	}
 	if slices.Contains(taken, name) {
 		return fmt.Errorf("%w: virtual host %q already exists: choose another run id", admin.ErrInUse, name)
 	}
-	s.ownVhost = true // set first: the request may fail after the broker has created it
-	s.driver = s.driver.WithVhost(name)
-	s.admin = NewAdmin(s.driver)
-	return s.CreateVhost(ctx, name, s.driver.Username())
+	ns.ownVhost = true // set first: the request may fail after the broker has created it
+	ns.driver = ns.driver.WithVhost(name)
+	ns.admin = NewAdmin(ns.driver)
+	return ns.CreateVhost(ctx, name, ns.driver.Username())
 }
 
 // survey finds what already exists in a shared virtual host, and checks that it is unused before
 // anything is changed.
-func (s *namespace) survey(ctx context.Context) error {
-	if s.ownVhost || s.broker.options.Declare == topology.DeclareNone {
+func (ns *namespace) survey(ctx context.Context) error {
+	if ns.ownVhost || ns.broker.options.Declare == topology.DeclareNone {
 		return nil
 	}
 	var err error
-	if s.missing, err = s.admin.Undeclared(ctx, s.plan); err != nil {
+	if ns.missing, err = ns.admin.Undeclared(ctx, ns.plan); err != nil {
 		return err
 	}
-	for _, q := range s.plan.Queues {
-		if slices.ContainsFunc(s.missing.Queues, func(m topology.Queue) bool { return m.Name == q.Name }) {
+	for _, q := range ns.plan.Queues {
+		if slices.ContainsFunc(ns.missing.Queues, func(m topology.Queue) bool { return m.Name == q.Name }) {
 			continue
 		}
-		if err := s.checkQueueUnused(ctx, q.Name); err != nil {
+		if err := ns.checkQueueUnused(ctx, q.Name); err != nil {
 			return err
 		}
 	}
-	if s.broker.options.Declare == topology.DeclarePolicy {
-		s.policies, err = s.ListNames(ctx, KindPolicies, s.Scope(), "")
+	if ns.broker.options.Declare == topology.DeclarePolicy {
+		ns.policies, err = ns.ListNames(ctx, KindPolicies, ns.Scope(), "")
 	}
 	return err
 }
 
-func (s *namespace) setPolicies(ctx context.Context) error {
-	if s.broker.options.Declare != topology.DeclarePolicy {
+func (ns *namespace) setPolicies(ctx context.Context) error {
+	if ns.broker.options.Declare != topology.DeclarePolicy {
 		return nil
 	}
-	for _, policy := range s.plan.Policies {
-		if !slices.Contains(s.policies, policy.Name) {
-			s.created.Policies = append(s.created.Policies, policy)
+	for _, policy := range ns.plan.Policies {
+		if !slices.Contains(ns.policies, policy.Name) {
+			ns.created.Policies = append(ns.created.Policies, policy)
 		}
 	}
-	return concurrently(ctx, s.plan.Policies, func(_ int, policy topology.Policy) error { return s.PutPolicy(ctx, s.Scope(), policy) })
+	return concurrently(ctx, ns.plan.Policies, func(_ int, policy topology.Policy) error { return ns.PutPolicy(ctx, ns.Scope(), policy) })
 }
 
 // declare declares the plan and records what did not exist before. Nothing needs recording in the
 // run's own virtual host.
-func (s *namespace) declare(ctx context.Context) error {
-	if s.broker.options.Declare == topology.DeclareNone {
-		return s.admin.VerifyPassive(ctx, s.plan)
+func (ns *namespace) declare(ctx context.Context) error {
+	if ns.broker.options.Declare == topology.DeclareNone {
+		return ns.admin.VerifyPassive(ctx, ns.plan)
 	}
-	s.created.Exchanges, s.created.Queues = s.missing.Exchanges, s.missing.Queues
-	return s.admin.Declare(ctx, s.plan)
+	ns.created.Exchanges, ns.created.Queues = ns.missing.Exchanges, ns.missing.Queues
+	return ns.admin.Declare(ctx, ns.plan)
 }
 
-func (s *namespace) checkUnused(ctx context.Context) error {
-	if s.ownVhost {
+func (ns *namespace) checkUnused(ctx context.Context) error {
+	if ns.ownVhost {
 		return nil
 	}
-	for _, q := range s.plan.Queues {
-		if err := s.checkQueueUnused(ctx, q.Name); err != nil {
+	for _, q := range ns.plan.Queues {
+		if err := ns.checkQueueUnused(ctx, q.Name); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (s *namespace) checkQueueUnused(ctx context.Context, queue string) error {
-	depth, err := s.admin.Depth(ctx, queue)
+func (ns *namespace) checkQueueUnused(ctx context.Context, queue string) error {
+	depth, err := ns.admin.Depth(ctx, queue)
 	if err == nil && depth != (admin.Depth{}) {
 		return fmt.Errorf("%w: queue %q at %s holds %d ready messages and has %d consumers: empty it and stop them, or choose another prefix",
-			admin.ErrInUse, queue, s.driver, depth.Ready, depth.Consumers)
+			admin.ErrInUse, queue, ns.driver, depth.Ready, depth.Consumers)
 	}
 	return err
 }
 
-func (s *namespace) checkEffective(ctx context.Context) error {
-	if s.broker.options.Management == topology.ManagementNone {
+func (ns *namespace) checkEffective(ctx context.Context) error {
+	if ns.broker.options.Management == topology.ManagementNone {
 		return nil
 	}
-	return s.CheckEffective(ctx, s.Scope(), s.plan)
+	return ns.CheckEffective(ctx, ns.Scope(), ns.plan)
 }
 
 // NotAudited implements admin.Namespace. With the management API, everything is audited.
-func (s *namespace) NotAudited() []string {
-	if s.broker.options.Management != topology.ManagementNone || s.plan.InUse { // for queues in use, the run reports the gaps itself
+func (ns *namespace) NotAudited() []string {
+	if ns.broker.options.Management != topology.ManagementNone || ns.plan.InUse { // for queues in use, the run reports the gaps itself
 		return nil
 	}
 	return []string{
@@ -244,18 +244,18 @@ func (s *namespace) NotAudited() []string {
 }
 
 // Close implements admin.Namespace. It closes the admin connection.
-func (s *namespace) Close() { s.admin.Close() }
+func (ns *namespace) Close() { ns.admin.Close() }
 
 // Remove deletes only what Provision created: the virtual host, or the queues, exchanges and
 // policies that did not exist before. It continues after an error and returns all errors joined.
-func (s *namespace) Remove(ctx context.Context) error {
-	defer s.Close()
-	if s.ownVhost {
-		return s.DeleteVhost(ctx, s.Scope())
+func (ns *namespace) Remove(ctx context.Context) error {
+	defer ns.Close()
+	if ns.ownVhost {
+		return ns.DeleteVhost(ctx, ns.Scope())
 	}
-	problems := []error{s.admin.Delete(ctx, &s.created)}
-	for _, policy := range s.created.Policies {
-		problems = append(problems, s.DeletePolicy(ctx, s.Scope(), policy.Name))
+	problems := []error{ns.admin.Delete(ctx, &ns.created)}
+	for _, policy := range ns.created.Policies {
+		problems = append(problems, ns.DeletePolicy(ctx, ns.Scope(), policy.Name))
 	}
 	return errors.Join(problems...)
 }

@@ -46,13 +46,13 @@ type redriveRoute struct {
 var _ admin.Redriver = (*namespace)(nil)
 
 // RedriveRoute implements admin.Redriver.
-func (s *namespace) RedriveRoute(o admin.RouteOptions) admin.Route {
+func (ns *namespace) RedriveRoute(o admin.RouteOptions) admin.Route {
 	if o.Warn == nil {
 		o.Warn = func(string) {}
 	}
 	return &redriveRoute{
-		ns: s, o: o, exchange: RedrivePrefix + strings.ToLower(rand.Text()), checked: map[string]error{},
-		deadLetters: deadLetterCheck{management: s.Management, vhost: s.Scope(), queue: o.To},
+		ns: ns, o: o, exchange: RedrivePrefix + strings.ToLower(rand.Text()), checked: map[string]error{},
+		deadLetters: deadLetterCheck{management: ns.Management, vhost: ns.Scope(), queue: o.To},
 	}
 }
 

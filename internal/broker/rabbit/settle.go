@@ -73,18 +73,18 @@ func (p *publisher) recordReturn(d *broker.Delivery) {
 }
 
 // takeReturn removes the recorded return of one publish, if any, and returns its reason.
-func (a *confirms) takeReturn(id identity) (reason string, ok bool) {
-	if len(a.returned) == 0 {
+func (c *confirms) takeReturn(id identity) (reason string, ok bool) {
+	if len(c.returned) == 0 {
 		return "", false
 	}
-	reasons := a.returned[id]
+	reasons := c.returned[id]
 	switch len(reasons) {
 	case 0:
 		return "", false
 	case 1:
-		delete(a.returned, id)
+		delete(c.returned, id)
 	default:
-		a.returned[id] = reasons[1:]
+		c.returned[id] = reasons[1:]
 	}
 	return reasons[0], true
 }

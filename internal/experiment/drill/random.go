@@ -282,7 +282,7 @@ func candidatesOn(broker string) []candidate {
 
 func candidates() []candidate {
 	inProcess := func(s setting) bool { return s.processes == 0 }
-	apart := func(s setting) bool { return s.processes > 0 }
+	multiProcess := func(s setting) bool { return s.processes > 0 }
 	return []candidate{
 		{family: "database", yaml: "kind: postgres.stop", fits: always, slow: true},
 		{family: "database", yaml: "kind: postgres.freeze", fits: always},
@@ -306,10 +306,10 @@ func candidates() []candidate {
 		{family: "broker", yaml: "kind: network.reset, target: broker", fits: inProcess},
 		{family: "broker", yaml: "kind: network.bandwidth, target: broker, bandwidth: 131072", fits: inProcess},
 		{family: "workers", yaml: "kind: workers.fail, fail: {transient: 0.5}", fits: always},
-		{family: "workers", yaml: "kind: workers.kill, point: after-commit, times: 2", fits: apart},
+		{family: "workers", yaml: "kind: workers.kill, point: after-commit, times: 2", fits: multiProcess},
 		{family: "workers", yaml: "kind: workers.kill, point: before-commit, times: 2", fits: func(s setting) bool { return s.processes > 0 && s.strategy == "transaction" }},
 		{family: "workers", yaml: "kind: workers.kill, point: after-retry, times: 2", fits: func(s setting) bool { return s.processes > 0 && s.transient > 0 && s.copies() }},
-		{family: "workers", yaml: "kind: workers.freeze", fits: apart},
+		{family: "workers", yaml: "kind: workers.freeze", fits: multiProcess},
 	}
 }
 

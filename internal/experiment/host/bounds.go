@@ -45,7 +45,7 @@ type violation struct{ code, message string }
 
 // violations checks the pressure against the limits. A closed-loop load is meant to saturate the
 // CPUs, so only GC pauses and steal time count against it.
-func (s *pressure) violations(closed bool) []violation {
+func (pr *pressure) violations(closed bool) []violation {
 	var found []violation
 	add := func(over bool, code, format string, args ...any) {
 		if over {
@@ -53,42 +53,42 @@ func (s *pressure) violations(closed bool) []violation {
 		}
 	}
 	if !closed {
-		s.addStarvation(add)
+		pr.addStarvation(add)
 	}
-	often := s.pauses >= minPauses && s.pauseP99 > maxPauseP99
-	add(often || s.pauseMax > maxPause, "gc-pauses", "garbage collection paused spillway for %v at p99 "+
-		"(limit %v) and for %v at most (limit %v); each pause added to every latency in progress", s.pauseP99, maxPauseP99, s.pauseMax, maxPause)
-	if verdict.Above(s.steal, maxSteal) {
+	often := pr.pauses >= minPauses && pr.pauseP99 > maxPauseP99
+	add(often || pr.pauseMax > maxPause, "gc-pauses", "garbage collection paused spillway for %v at p99 "+
+		"(limit %v) and for %v at most (limit %v); each pause added to every latency in progress", pr.pauseP99, maxPauseP99, pr.pauseMax, maxPause)
+	if verdict.Above(pr.steal, maxSteal) {
 		add(true, "stolen-cpu", "the hypervisor took %s of the machine's CPU time (steal time, limit %s), so other virtual machines affected the measurement",
-			verdict.Percent(*s.steal), verdict.Percent(maxSteal))
+			verdict.Percent(*pr.steal), verdict.Percent(maxSteal))
 	}
 	return found
 }
 
-func (s *pressure) addStarvation(add func(over bool, code, format string, args ...any)) {
-	machine, procs := s.ofMachine(), s.ofRuntime()
+func (pr *pressure) addStarvation(add func(over bool, code, format string, args ...any)) {
+	machine, procs := pr.ofMachine(), pr.ofRuntime()
 	add(max(machine, procs) > maxOwnCPU, "own-cpu", "spillway used %s of the machine's %d CPUs and %s of its GOMAXPROCS of %d "+
 		"(limit %s of either), so it was the bottleneck itself; give it more CPUs or lower the rate",
-		verdict.Percent(machine), s.cpus, verdict.Percent(procs), s.procs, verdict.Percent(maxOwnCPU))
-	add(s.waitP99 > maxGoroutineWait, "goroutines-waited", "spillway's runnable goroutines waited %v for a CPU at p99 (limit %v), so the latencies "+
-		"include its own scheduling delay; give it more CPUs or lower the rate", s.waitP99, maxGoroutineWait)
-	add(s.threads != nil && s.threads.mean > maxThreadWait, "threads-waited", "spillway's runnable threads waited %v for a CPU on average "+
-		"(limit %v), so the latencies reflect an overloaded machine rather than the servers", s.waitMean(), maxThreadWait)
-	add(verdict.Above(s.throttled, maxThrottled), "throttled-cpu", "the container's CPU limit throttled spillway in %s of the scheduler periods "+
-		"(limit %s), for tens of milliseconds each time; raise or remove the CPU limit", verdict.Percent(s.throttledShare()), verdict.Percent(maxThrottled))
+		verdict.Percent(machine), pr.cpus, verdict.Percent(procs), pr.procs, verdict.Percent(maxOwnCPU))
+	add(pr.waitP99 > maxGoroutineWait, "goroutines-waited", "spillway's runnable goroutines waited %v for a CPU at p99 (limit %v), so the latencies "+
+		"include its own scheduling delay; give it more CPUs or lower the rate", pr.waitP99, maxGoroutineWait)
+	add(pr.threads != nil && pr.threads.mean > maxThreadWait, "threads-waited", "spillway's runnable threads waited %v for a CPU on average "+
+		"(limit %v), so the latencies reflect an overloaded machine rather than the servers", pr.waitMean(), maxThreadWait)
+	add(verdict.Above(pr.throttled, maxThrottled), "throttled-cpu", "the container's CPU limit throttled spillway in %s of the scheduler periods "+
+		"(limit %s), for tens of milliseconds each time; raise or remove the CPU limit", verdict.Percent(pr.throttledShare()), verdict.Percent(maxThrottled))
 }
 
 // throttledShare returns 0 if there is no CPU limit.
-func (s *pressure) throttledShare() float64 {
-	if s.throttled == nil {
+func (pr *pressure) throttledShare() float64 {
+	if pr.throttled == nil {
 		return 0
 	}
-	return *s.throttled
+	return *pr.throttled
 }
 
-func (s *pressure) waitMean() time.Duration {
-	if s.threads == nil {
+func (pr *pressure) waitMean() time.Duration {
+	if pr.threads == nil {
 		return 0
 	}
-	return s.threads.mean
+	return pr.threads.mean
 }

@@ -65,9 +65,9 @@ func parseThrottling(stat string) (l throttling) {
 
 // since returns the share of throttled periods between two readings, or nil if there is no CPU
 // limit.
-func (l throttling) since(before throttling) *float64 {
-	if l.periods <= before.periods || l.stopped < before.stopped {
+func (t throttling) since(before throttling) *float64 {
+	if t.periods <= before.periods || t.stopped < before.stopped {
 		return nil
 	}
-	return result.Number(float64(l.stopped-before.stopped) / float64(l.periods-before.periods))
+	return result.Number(float64(t.stopped-before.stopped) / float64(t.periods-before.periods))
 }

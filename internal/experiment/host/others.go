@@ -54,18 +54,18 @@ func parseProcess(line string) (p process, ok bool) {
 
 // treeTicks returns the CPU time of the given processes and all their descendants.
 func treeTicks(all map[int]process, roots []int) (sum uint64) {
-	ours := map[int]bool{0: false}
+	inTree := map[int]bool{0: false}
 	for _, head := range roots {
-		ours[head] = true
+		inTree[head] = true
 	}
 	var belongs func(number int) bool
 	belongs = func(number int) bool {
-		if known, ok := ours[number]; ok {
+		if known, ok := inTree[number]; ok {
 			return known
 		}
-		ours[number] = false // guards against a cycle
-		ours[number] = belongs(all[number].parent)
-		return ours[number]
+		inTree[number] = false // guards against a cycle
+		inTree[number] = belongs(all[number].parent)
+		return inTree[number]
 	}
 	for number, one := range all {
 		if belongs(number) {
@@ -79,9 +79,9 @@ func treeTicks(all map[int]process, roots []int) (sum uint64) {
 // between two readings. It returns nil if the run's processes are unknown.
 func (t *totals) othersSince(before *totals) *float64 {
 	all := t.machine.total - before.machine.total
-	if !t.machine.known || !before.machine.known || all == 0 || t.ours == 0 || before.ours == 0 {
+	if !t.machine.known || !before.machine.known || all == 0 || t.runTicks == 0 || before.runTicks == 0 {
 		return nil
 	}
 	busy := float64(t.machine.busy - before.machine.busy)
-	return result.Number(max(0, busy-float64(t.ours)+float64(before.ours)) / float64(all))
+	return result.Number(max(0, busy-float64(t.runTicks)+float64(before.runTicks)) / float64(all))
 }

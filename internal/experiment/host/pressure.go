@@ -13,9 +13,9 @@ import (
 
 // Names in runtime/metrics (Go 1.26). All are cumulative since the process started.
 const (
-	pauses   = "/sched/pauses/total/gc:seconds" // stop-the-world GC pauses
-	waitings = "/sched/latencies:seconds"       // time that goroutines spent runnable
-	objects  = "/gc/heap/allocs:objects"        // heap allocations, including freed ones
+	pauses         = "/sched/pauses/total/gc:seconds" // stop-the-world GC pauses
+	schedLatencies = "/sched/latencies:seconds"       // time that goroutines spent runnable
+	objects        = "/gc/heap/allocs:objects"        // heap allocations, including freed ones
 )
 
 // totals is a snapshot of this process's cumulative resource use and scheduling delays.
@@ -27,7 +27,7 @@ type totals struct {
 	threads     schedStats
 	throttling  throttling
 	machine     cpuTimes
-	ours        uint64 // ticks of all processes of the run; 0 if unknown
+	runTicks    uint64 // ticks of all processes of the run; 0 if unknown
 }
 
 // schedStats is the time that this process's threads spent waiting for a CPU, and the number of
@@ -39,7 +39,7 @@ type schedStats struct {
 }
 
 func readTotals() totals {
-	samples := []metrics.Sample{{Name: pauses}, {Name: waitings}, {Name: objects}}
+	samples := []metrics.Sample{{Name: pauses}, {Name: schedLatencies}, {Name: objects}}
 	metrics.Read(samples)
 	return totals{
 		cpu: cpuTime(), pauses: histogramOf(samples[0]), waits: histogramOf(samples[1]), allocations: samples[2].Value.Uint64(),
@@ -102,28 +102,30 @@ type threadWait struct {
 
 // since returns nil if a reading is unknown or no thread ran. The total can be negative, and is
 // then discarded, because an exited thread drops out of the sums.
-func (w schedStats) since(before schedStats) *threadWait {
-	total, runs := w.time-before.time, w.runs-before.runs
-	if !w.known || !before.known || total < 0 || runs <= 0 {
+func (s schedStats) since(before schedStats) *threadWait {
+	total, runs := s.time-before.time, s.runs-before.runs
+	if !s.known || !before.known || total < 0 || runs <= 0 {
 		return nil
 	}
 	return &threadWait{total: total, mean: total / time.Duration(runs)}
 }
 
 // ofMachine and ofRuntime return the process's CPU use as a share of all CPUs and of GOMAXPROCS.
-func (s *pressure) ofMachine() float64 { return s.cpu.Seconds() / (s.span.Seconds() * float64(s.cpus)) }
-func (s *pressure) ofRuntime() float64 {
-	return s.cpu.Seconds() / (s.span.Seconds() * float64(s.procs))
+func (pr *pressure) ofMachine() float64 {
+	return pr.cpu.Seconds() / (pr.span.Seconds() * float64(pr.cpus))
+}
+func (pr *pressure) ofRuntime() float64 {
+	return pr.cpu.Seconds() / (pr.span.Seconds() * float64(pr.procs))
 }
 
 // report writes the pressure into the result.
-func (s *pressure) report(p *result.Process) {
-	p.GOMAXPROCS = s.procs
-	p.CPUShareOfMachine, p.CPUShareOfGOMAXPROCS = result.Number(s.ofMachine()), result.Number(s.ofRuntime())
-	p.GCPauseP99Seconds, p.GCPauseLoadMaxSeconds = result.Seconds(s.pauseP99), result.Seconds(s.pauseMax)
-	p.GoroutineWaitP99Seconds, p.ThrottledRatio, p.StealRatio, p.OthersShareOfMachine = result.Seconds(s.waitP99), s.throttled, s.steal, s.others
-	if w := s.threads; w != nil {
-		p.ThreadWaitMeanSeconds, p.ThreadWaitRatio = result.Seconds(w.mean), result.Number(w.total.Seconds()/s.span.Seconds())
+func (pr *pressure) report(p *result.Process) {
+	p.GOMAXPROCS = pr.procs
+	p.CPUShareOfMachine, p.CPUShareOfGOMAXPROCS = result.Number(pr.ofMachine()), result.Number(pr.ofRuntime())
+	p.GCPauseP99Seconds, p.GCPauseLoadMaxSeconds = result.Seconds(pr.pauseP99), result.Seconds(pr.pauseMax)
+	p.GoroutineWaitP99Seconds, p.ThrottledRatio, p.StealRatio, p.OthersShareOfMachine = result.Seconds(pr.waitP99), pr.throttled, pr.steal, pr.others
+	if w := pr.threads; w != nil {
+		p.ThreadWaitMeanSeconds, p.ThreadWaitRatio = result.Seconds(w.mean), result.Number(w.total.Seconds()/pr.span.Seconds())
 	}
 }
 

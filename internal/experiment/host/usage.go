@@ -50,7 +50,7 @@ func NewUsage() *Usage {
 func (u *Usage) Measure(_ context.Context, at time.Duration) {
 	now := reading{at, readTotals()}
 	if u.RootPIDs != nil {
-		now.ours = treeTicks(readProcesses(), u.RootPIDs)
+		now.runTicks = treeTicks(readProcesses(), u.RootPIDs)
 	}
 	u.mu.Lock()
 	defer u.mu.Unlock()

@@ -19,11 +19,11 @@ type rewinder interface {
 // offsetRewind replays the work queue, as after an operator's offset reset. Only the inbox prevents duplicate effects.
 func (r *Runner) offsetRewind(f profile.Fault) fault.Fault {
 	var rewound atomic.Int64
-	site, can := r.Broker.(rewinder)
+	namespace, can := r.Broker.(rewinder)
 	rewind := &fault.Repeated{
 		Name: f.Kind, Times: f.Times, For: f.For, Ping: r.pingBroker,
 		Do: func(ctx context.Context) (bool, error) {
-			n, err := site.Rewind(ctx)
+			n, err := namespace.Rewind(ctx)
 			rewound.Add(n)
 			return n > 0, err
 		},

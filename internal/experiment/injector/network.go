@@ -47,7 +47,7 @@ func (r *Runner) networkFault(f profile.Fault) fault.Fault {
 			h.Counts = r.databaseEvidence
 		}
 	}
-	if _, invited := link.ExternalPackets(); invited { // the fault targets the service's traffic
+	if _, external := link.ExternalPackets(); external { // the fault targets the service's traffic
 		h.Counts = func() []fault.Evidence {
 			packets, _ := link.ExternalPackets()
 			return []fault.Evidence{{Name: "service_packets", Value: float64(packets)}}

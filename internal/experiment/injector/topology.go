@@ -117,9 +117,9 @@ func (r *Runner) overdueRetries(ctx context.Context) int64 {
 	if err != nil {
 		return 0
 	}
-	lying := 0
+	queued := 0
 	for _, q := range r.Plan.TierQueues() {
-		lying += ready[q.Queue]
+		queued += ready[q.Queue]
 	}
-	return max(0, int64(lying-r.Messages.View(r.Base.Now()).RetryDebt))
+	return max(0, int64(queued-r.Messages.View(r.Base.Now()).RetryDebt))
 }

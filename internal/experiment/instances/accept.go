@@ -79,7 +79,7 @@ func (l *Lead) admit(m *member) (refused string) {
 		return fmt.Sprintf("the lead runs build %s and this instance runs %s; use the same build for all", l.cfg.Build, m.Build)
 	case l.closing:
 		return "the run is over"
-	case l.begun:
+	case l.started:
 		l.cfg.Logf("%s (%s) joined after the run had started, and waits for it to end", m.Name, m.Role)
 		l.latecomers = append(l.latecomers, m)
 		m.send(order{Late: true})
@@ -116,7 +116,7 @@ func (l *Lead) leave(m *member, why error) {
 	}
 	switch {
 	case i < 0, l.closing, isClosed(m.done): // not part of the run, or finished
-	case !l.begun:
+	case !l.started:
 		l.cfg.Logf("%s (%s) has left: %v", m.Name, m.Role, why)
 		l.members = slices.Delete(l.members, i, i+1)
 		if m.failed != "" {

@@ -36,7 +36,7 @@ func BenchmarkLead(b *testing.B) {
 	must.Do(b, others.Start())
 	text, _, err := Pack(r.profile, nil)
 	must.Do(b, err)
-	must.Do(b, r.Gather(b.Context(), Task{Run: "run", Profile: text}))
+	must.Do(b, r.AwaitMembers(b.Context(), Task{Run: "run", Profile: text}))
 	took := r.run(b, usage)
 	for _, lost := range r.losses {
 		b.Error(lost)

@@ -50,7 +50,7 @@ type clock struct {
 	mu          sync.Mutex    // guards all below
 	bounds      offsetBounds  // as of the last exchange
 	at          time.Duration // time of the last exchange
-	begun       bool          // the run's clock is set
+	started     bool          // the run's clock is set
 	startOffset time.Duration // the offset that was assumed when it was set
 	worstError  time.Duration // largest possible error of the run's clock since then
 }
@@ -93,7 +93,7 @@ func (c *clock) learn(proved offsetBounds, now time.Duration, first bool) {
 func (c *clock) start(o origin) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.begun, c.startOffset = true, c.bounds.middle()
+	c.started, c.startOffset = true, c.bounds.middle()
 	c.run.Restart(c.epoch.Add(o.At-c.startOffset), o.Wall)
 	c.worstError = c.bounds.maxError(c.startOffset)
 }
@@ -110,7 +110,7 @@ func (c *clock) follow(ctx context.Context) {
 func (c *clock) correct() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !c.begun {
+	if !c.started {
 		return
 	}
 	c.run.Correct(c.bounds.middle() - c.startOffset)

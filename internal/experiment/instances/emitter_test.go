@@ -107,7 +107,7 @@ func (e *emitter) until(seq int64) int64 {
 func (e *emitter) now() time.Duration {
 	e.clock.mu.Lock()
 	defer e.clock.mu.Unlock()
-	if !e.clock.begun {
+	if !e.clock.started {
 		return 0
 	}
 	return e.clock.run.Now()

@@ -50,7 +50,7 @@ func TestLead_runsAllShares(t *testing.T) {
 		if len(seen) != 3 || len(heard.seqs) != 0 || len(worked.came) != 2 {
 			t.Errorf("heard of messages %v and %d more, and of %d deliveries; want one of each instance", seen, len(heard.seqs), len(worked.came))
 		}
-		for _, a := range x.begun(RoleLoad) {
+		for _, a := range x.started(RoleLoad) {
 			if a.start.Share.Instances != 3 || a.Name != fmt.Sprint("load-", a.start.Share.Instance) {
 				t.Errorf("%s has the share %+v: numbers follow names", a.Name, a.start.Share)
 			}
@@ -92,7 +92,7 @@ func TestLead_rejectsUnsuitableInstance(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				x := newTestLead(t, 1, 0)
 				gathering, slow := make(chan error, 1), make(chan struct{})
-				go func() { gathering <- x.Gather(t.Context(), x.task) }()
+				go func() { gathering <- x.AwaitMembers(t.Context(), x.task) }()
 				first := x.join(t.Context(), RoleLoad, "a", func(o *Options) {
 					reach := o.Reach
 					o.Reach = func(p *profile.Profile) (Servers, error) { <-slow; return reach(p) }
@@ -124,7 +124,7 @@ func TestGather_missingInstances(t *testing.T) {
 		x := newTestLead(t, 2, 1)
 		began := time.Now()
 		first := x.join(t.Context(), RoleLoad, "a", nil)
-		err := x.Gather(t.Context(), x.task)
+		err := x.AwaitMembers(t.Context(), x.task)
 		const want = "instances are missing: expected 2 load instances and 1 work instance; joined within 1m0s: a (load)"
 		if !errors.Is(err, ErrMissing) || err.Error() != want || time.Since(began) != time.Minute {
 			t.Errorf("after %v: %v, want %q", time.Since(began), err, want)
@@ -141,7 +141,7 @@ func TestGather_replacesInstanceOfSameName(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		x := newTestLead(t, 2, 0)
 		gathering := make(chan error, 1)
-		go func() { gathering <- x.Gather(t.Context(), x.task) }()
+		go func() { gathering <- x.AwaitMembers(t.Context(), x.task) }()
 		first := x.join(t.Context(), RoleLoad, "a", nil)
 		synctest.Wait()
 		again := x.join(t.Context(), RoleLoad, "a", nil)
@@ -171,7 +171,7 @@ func TestGather_instanceCannotReachServers(t *testing.T) {
 		bad := x.join(t.Context(), RoleLoad, "b", func(o *Options) {
 			o.Reach = func(*profile.Profile) (Servers, error) { return Servers{}, nil }
 		})
-		if err := x.Gather(t.Context(), x.task); !errors.Is(err, ErrUnfit) || !strings.Contains(err.Error(), "b: "+errNoBroker.Error()) {
+		if err := x.AwaitMembers(t.Context(), x.task); !errors.Is(err, ErrUnfit) || !strings.Contains(err.Error(), "b: "+errNoBroker.Error()) {
 			t.Errorf("the run ended with %v", err)
 		}
 		if err := <-bad; !errors.Is(err, errNoBroker) {

@@ -29,7 +29,7 @@ type Config struct {
 	Series     *Series // keeps the instances for further runs; nil dismisses them after this one
 }
 
-// Lead is the part of a run that coordinates the other instances. Gather waits for them, and
+// Lead is the part of a run that coordinates the other instances. AwaitMembers waits for them, and
 // Publishers and Workers control them.
 type Lead struct {
 	part.None
@@ -43,8 +43,8 @@ type Lead struct {
 	gone      chan struct{} // closed when an instance is lost during the run
 
 	mu         sync.Mutex // guards all below
-	members    []*member  // connected instances; once begun, all of the run, sorted by role and name
-	begun      bool
+	members    []*member  // connected instances; once started, all of the run, sorted by role and name
+	started    bool
 	closing    bool
 	unfit      error     // why an instance cannot do its share
 	latecomers []*member // joined after the start
@@ -66,7 +66,7 @@ func (l loss) String() string {
 	return text
 }
 
-// Listen opens the port. Connections are not accepted until Gather.
+// Listen opens the port. Connections are not accepted until AwaitMembers.
 func Listen(ctx context.Context, c Config) (*Lead, error) {
 	settings, err := tlsConfig(c.Token)
 	if err != nil {
@@ -96,21 +96,21 @@ var (
 	ErrUnfit   = errors.New("an instance cannot take part")
 )
 
-// Gather returns when all instances have joined and accepted the task.
-func (l *Lead) Gather(ctx context.Context, t Task) error {
+// AwaitMembers returns when all instances have joined and accepted the task.
+func (l *Lead) AwaitMembers(ctx context.Context, t Task) error {
 	l.task = &t
 	go l.accept()
 	if !l.cfg.Series.recall() {
-		return l.gather(ctx)
+		return l.awaitJoins(ctx)
 	}
 	// Wait for instances that are reconnecting from the previous run, or they would never learn of
 	// an interrupt.
 	graceful, cancel := withGrace(ctx)
 	defer cancel()
-	return cmp.Or(l.gather(graceful), context.Cause(ctx))
+	return cmp.Or(l.awaitJoins(graceful), context.Cause(ctx))
 }
 
-func (l *Lead) gather(ctx context.Context) error {
+func (l *Lead) awaitJoins(ctx context.Context) error {
 	l.cfg.Logf("listening on %v for %s; start them with `spillway join`", l.listener.Addr(), l.wanted())
 	ctx, cancel := context.WithTimeoutCause(ctx, l.cfg.Timeout, ErrMissing)
 	defer cancel()
@@ -143,7 +143,7 @@ func (l *Lead) present() string {
 	return cmp.Or(strings.Join(names, ", "), "none")
 }
 
-// begin reports whether all instances have joined and are ready. If so, the run has begun: they are
+// begin reports whether all instances have joined and are ready. If so, the run has started: they are
 // numbered in name order, and none can be replaced.
 func (l *Lead) begin() (all bool, err error) {
 	l.mu.Lock()
@@ -160,7 +160,7 @@ func (l *Lead) begin() (all bool, err error) {
 		return false, l.unfit
 	}
 	slices.SortFunc(l.members, func(a, b *member) int { return cmp.Or(cmp.Compare(a.Role, b.Role), cmp.Compare(a.Name, b.Name)) })
-	l.begun = true
+	l.started = true
 	return true, nil
 }
 

@@ -30,7 +30,7 @@ func newTestSeries(t *testing.T) *testSeries {
 			return s.port.Load().dial(ctx, network, address)
 		}
 	})
-	must.Do(t, first.Gather(t.Context(), first.task))
+	must.Do(t, first.AwaitMembers(t.Context(), first.task))
 	first.Close()
 	return s
 }
@@ -49,7 +49,7 @@ func TestSeries_reusesInstance(t *testing.T) {
 		for range 2 {
 			time.Sleep(time.Hour) // far beyond the join timeout
 			x := s.next()
-			must.Do(t, x.Gather(t.Context(), x.task))
+			must.Do(t, x.AwaitMembers(t.Context(), x.task))
 			x.Close()
 		}
 		s.Close()
@@ -65,7 +65,7 @@ func TestSeries_interruptWhileInstancesRejoin(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
 		x := s.next()
-		if err := x.Gather(ctx, x.task); !errors.Is(err, context.Canceled) {
+		if err := x.AwaitMembers(ctx, x.task); !errors.Is(err, context.Canceled) {
 			t.Errorf("Gather = %v, want context.Canceled", err)
 		}
 		x.Close()

@@ -151,7 +151,7 @@ func (x *testLead) gathered(heard event.Load, worked event.Work) (ended map[stri
 		name := fmt.Sprint("work-", i)
 		ended[name] = x.join(x.t.Context(), RoleWork, name, nil)
 	}
-	must.Do(x.t, x.Gather(x.t.Context(), x.task))
+	must.Do(x.t, x.AwaitMembers(x.t.Context(), x.task))
 	publishers := x.Publishers(&topology.Plan{}, "", event.NopLinks{})
 	workers := x.Workers(WorkersConfig{Shares: make([]workergroup.WorkerConfig, x.cfg.Work), Observer: worked, Links: event.NopLinks{}, Breakers: event.Breakers{}})
 	var running sync.WaitGroup
@@ -205,8 +205,8 @@ func (s *testShare) Heal()                         {}
 func (a *testShare) Status(s *status)              { s.Simulated = 3 }
 func (s *testShare) Punctuality() load.Punctuality { return load.Punctuality{Late: 5} }
 
-// begun returns the shares of a role.
-func (x *testLead) begun(role string) (all []*testShare) {
+// started returns the shares of a role.
+func (x *testLead) started(role string) (all []*testShare) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	for _, a := range x.shares {

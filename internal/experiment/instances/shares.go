@@ -32,9 +32,9 @@ func newLoadShare(_ context.Context, i *instance, s *start) (share, error) {
 }
 
 // Run implements share.
-func (p loadShare) Run(ctx context.Context) error {
-	defer p.Load.Close()
-	p.Load.Run(ctx)
+func (s loadShare) Run(ctx context.Context) error {
+	defer s.Load.Close()
+	s.Load.Run(ctx)
 	return nil
 }
 
@@ -48,7 +48,7 @@ func (loadShare) Heal() {}
 func (loadShare) Status(*status) {}
 
 // Punctuality implements share. The lead fills in the name and the message count.
-func (p loadShare) Punctuality() load.Punctuality { return p.Load.Punctuality(0) }
+func (s loadShare) Punctuality() load.Punctuality { return s.Load.Punctuality(0) }
 
 // workShare is the share of a work instance.
 type workShare struct{ *workergroup.Connected }

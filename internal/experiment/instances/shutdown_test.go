@@ -34,7 +34,7 @@ func TestLead_lostInstanceInvalidatesRun(t *testing.T) {
 				<-worked.came
 				<-worked.came
 				began := time.Now()
-				lost := x.begun(RoleWork)[0].instance
+				lost := x.started(RoleWork)[0].instance
 				row.end(lost)
 				<-x.Gone()
 				if took := time.Since(began); took > row.within {
@@ -102,7 +102,7 @@ func TestJoin_stopsGracefullyWithoutLead(t *testing.T) {
 				t.Errorf("%s ended with %v", name, err)
 			}
 		}
-		for _, a := range append(x.begun(RoleLoad), x.begun(RoleWork)...) {
+		for _, a := range append(x.started(RoleLoad), x.started(RoleWork)...) {
 			select {
 			case <-a.stopped:
 			default:
@@ -142,7 +142,7 @@ func TestJoin_interrupted(t *testing.T) {
 		ctx, interrupt := context.WithCancelCause(t.Context())
 		pressed := errors.New("pressed")
 		one := x.join(ctx, RoleLoad, "a", nil)
-		must.Do(t, x.Gather(t.Context(), x.task))
+		must.Do(t, x.AwaitMembers(t.Context(), x.task))
 		interrupt(pressed)
 		if err := <-one; !errors.Is(err, pressed) {
 			t.Errorf("it ended with %v", err)

@@ -33,7 +33,7 @@ func TestJoin_rejectsForbiddenTask(t *testing.T) {
 			x := newTestLead(t, 0, 1)
 			x.task.Profile = []byte("name: a\n" + keys)
 			ended := x.join(t.Context(), RoleWork, "a", func(o *Options) { o.AllowHosts = []string{"allowed.test"} })
-			err := x.Gather(t.Context(), x.task)
+			err := x.AwaitMembers(t.Context(), x.task)
 			x.Close()
 			<-ended
 			if (want == "") != (err == nil) || err != nil && !strings.Contains(err.Error(), want) {

@@ -41,7 +41,7 @@ const (
 	wasPerformed                      // the simulated service performed the effect
 )
 
-func (x *ExternalCalls) mark(seq int64, m callMark) { x.messages.Set(seq, x.messages.At(seq)|m) }
+func (ec *ExternalCalls) mark(seq int64, m callMark) { ec.messages.Set(seq, ec.messages.At(seq)|m) }
 
 // CallsConfig configures ExternalCalls.
 type CallsConfig struct {
@@ -84,9 +84,9 @@ func NewExternalCalls(ctx context.Context, cfg CallsConfig) (*ExternalCalls, err
 	return x, nil
 }
 
-func (x *ExternalCalls) url(e *profile.Effect) string {
-	if x.service != nil {
-		return x.service.URL()
+func (ec *ExternalCalls) url(e *profile.Effect) string {
+	if ec.service != nil {
+		return ec.service.URL()
 	}
 	return e.URL
 }
@@ -94,48 +94,48 @@ func (x *ExternalCalls) url(e *profile.Effect) string {
 // HandlerEffect returns the effect that the workers should perform. It is none if a relay makes the
 // calls, or in a later redrive, when the simulated service has ended with its run. The receiver may
 // be nil.
-func (x *ExternalCalls) HandlerEffect(e profile.Effect) profile.Effect {
-	if e.Via == profile.ViaIntent || e.UsesBuiltinEndpoint() && x == nil {
+func (ec *ExternalCalls) HandlerEffect(e profile.Effect) profile.Effect {
+	if e.Via == profile.ViaIntent || e.UsesBuiltinEndpoint() && ec == nil {
 		return profile.Effect{Kind: profile.EffectNone}
 	}
-	if x != nil {
-		e.URL = x.url(&e)
+	if ec != nil {
+		e.URL = ec.url(&e)
 	}
 	return e
 }
 
 // Record returns an iterator over the messages that had effects at the simulated service, with
 // their number. It returns nil without such a service.
-func (x *ExternalCalls) Record() func(each func(messageID string, effects int64)) {
-	if x == nil || x.service == nil {
+func (ec *ExternalCalls) Record() func(each func(messageID string, effects int64)) {
+	if ec == nil || ec.service == nil {
 		return nil
 	}
-	return func(each func(string, int64)) { x.service.Record(each) }
+	return func(each func(string, int64)) { ec.service.Record(each) }
 }
 
 // Start implements part.Part.
-func (x *ExternalCalls) Start(hard context.Context) error {
-	if x.relay != nil {
-		x.relaying.Start(hard, func(ctx context.Context) { x.relayErr = x.relay.Run(ctx) })
+func (ec *ExternalCalls) Start(hard context.Context) error {
+	if ec.relay != nil {
+		ec.relaying.Start(hard, func(ctx context.Context) { ec.relayErr = ec.relay.Run(ctx) })
 	}
 	return nil
 }
 
 // Finish implements part.Part. It lets the relay perform the remaining effects, for up to
 // drain.timeout, and then stops it.
-func (x *ExternalCalls) Finish(ctx context.Context) {
-	if x.relay == nil {
+func (ec *ExternalCalls) Finish(ctx context.Context) {
+	if ec.relay == nil {
 		return
 	}
-	defer x.relaying.Stop()
-	ctx, cancel := context.WithTimeout(ctx, x.cfg.Profile.Drain.Timeout)
+	defer ec.relaying.Stop()
+	ctx, cancel := context.WithTimeout(ctx, ec.cfg.Profile.Drain.Timeout)
 	defer cancel()
-	for !x.cfg.Dead() {
-		if n, err := effect.Pending(ctx, x.db.Pool()); err == nil && n == 0 {
+	for !ec.cfg.Dead() {
+		if n, err := effect.Pending(ctx, ec.db.Pool()); err == nil && n == 0 {
 			return
 		}
 		if !broker.Wait(ctx, relayPoll) {
-			x.cfg.Undrained()
+			ec.cfg.Undrained()
 			return
 		}
 	}
@@ -143,39 +143,39 @@ func (x *ExternalCalls) Finish(ctx context.Context) {
 
 // Effect records a message that the audit found applied, for comparison with the simulated
 // service's record.
-func (x *ExternalCalls) Effect(e postgres.EffectRow) {
-	if x.service != nil && e.Applied > 0 && e.Seq >= 0 {
-		x.mark(e.Seq, wasApplied)
+func (ec *ExternalCalls) Effect(e postgres.EffectRow) {
+	if ec.service != nil && e.Applied > 0 && e.Seq >= 0 {
+		ec.mark(e.Seq, wasApplied)
 	}
 }
 
 // Audit implements part.Part. It reads the effects that are still pending in the relay.
-func (x *ExternalCalls) Audit(ctx context.Context, truth *ledger.Truth) error {
-	if x.relay == nil {
+func (ec *ExternalCalls) Audit(ctx context.Context, truth *ledger.Truth) error {
+	if ec.relay == nil {
 		return nil
 	}
-	return effect.EachPending(ctx, x.db.Pool(), func(id string) {
+	return effect.EachPending(ctx, ec.db.Pool(), func(id string) {
 		if _, seq, err := envelope.ParseMessageID(id); err == nil && seq < truth.Span() {
-			x.mark(seq, isPending)
+			ec.mark(seq, isPending)
 		}
 	})
 }
 
 // Report implements part.Part. It compares the simulated service's record with the applied
 // messages, under the same limits that the profile sets for database effects.
-func (x *ExternalCalls) Report(_ *part.Outcome, res *result.Result, f *verdict.Findings) {
-	e, allowed := &x.cfg.Profile.Effect, &x.cfg.Profile.Expect
+func (ec *ExternalCalls) Report(_ *part.Outcome, res *result.Result, f *verdict.Findings) {
+	e, allowed := &ec.cfg.Profile.Effect, &ec.cfg.Profile.Expect
 	res.Effect = &result.Effect{Kind: e.Kind}
-	x.reportCommand(res.Effect, f)
-	x.reportRelay(res.Effect, f)
-	if x.service == nil {
+	ec.reportCommand(res.Effect, f)
+	ec.reportRelay(res.Effect, f)
+	if ec.service == nil {
 		if e.Kind == profile.EffectHTTP {
 			f.Warn("remote-not-audited", "effects at %s cannot be audited, so duplicate and missing effects there were not checked", e.URL)
 			suggestHTTPSettings(e, &res.Messages, f)
 		}
 		return
 	}
-	s := x.compare()
+	s := ec.compare()
 	res.Effect.Service = s
 	if s.Duplicates > allowed.DuplicateEffects {
 		f.Broken("remote-duplicates", "the service had %d duplicate effects, allowed %d: repeated calls "+
@@ -186,8 +186,8 @@ func (x *ExternalCalls) Report(_ *part.Outcome, res *result.Result, f *verdict.F
 	}
 }
 
-func (x *ExternalCalls) reportCommand(out *result.Effect, f *verdict.Findings) {
-	c := x.cfg.Command()
+func (ec *ExternalCalls) reportCommand(out *result.Effect, f *verdict.Findings) {
+	c := ec.cfg.Command()
 	if c == nil {
 		return
 	}
@@ -199,40 +199,40 @@ func (x *ExternalCalls) reportCommand(out *result.Effect, f *verdict.Findings) {
 }
 
 // reportRelay reports the relay's crashes, and its last error if effects are still pending.
-func (x *ExternalCalls) reportRelay(out *result.Effect, f *verdict.Findings) {
-	if x.relay == nil {
+func (ec *ExternalCalls) reportRelay(out *result.Effect, f *verdict.Findings) {
+	if ec.relay == nil {
 		return
 	}
-	out.RelayDeaths = new(x.relay.Deaths())
-	if x.relayErr != nil {
-		f.Invalid("relay-died", "%v", x.relayErr)
+	out.RelayDeaths = new(ec.relay.Deaths())
+	if ec.relayErr != nil {
+		f.Invalid("relay-died", "%v", ec.relayErr)
 	}
-	why := x.relay.LastError()
+	why := ec.relay.LastError()
 	if why == "" {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), relayTimeout)
 	defer cancel()
-	if n, err := effect.Pending(ctx, x.db.Pool()); err != nil || n > 0 {
+	if n, err := effect.Pending(ctx, ec.db.Pool()); err != nil || n > 0 {
 		f.Warn("effects-failed", "the relay did not finish the pending effects; last error: %s", why)
-		suggestBareKey(&x.cfg.Profile.Effect, f)
+		suggestBareKey(&ec.cfg.Profile.Effect, f)
 	}
 }
 
 // compare reconciles the simulated service's record with the applied messages. An entry that
 // matches none counts as unapplied.
-func (x *ExternalCalls) compare() *result.Service {
+func (ec *ExternalCalls) compare() *result.Service {
 	out := &result.Service{}
-	out.Calls = x.service.Record(func(id string, effects int64) {
+	out.Calls = ec.service.Record(func(id string, effects int64) {
 		out.Effects += effects
 		out.Duplicates += effects - 1
-		if _, seq, err := envelope.ParseMessageID(id); err == nil && x.messages.At(seq)&wasApplied != 0 {
-			x.mark(seq, wasPerformed)
+		if _, seq, err := envelope.ParseMessageID(id); err == nil && ec.messages.At(seq)&wasApplied != 0 {
+			ec.mark(seq, wasPerformed)
 		} else {
 			out.Unapplied++
 		}
 	})
-	for _, m := range x.messages.All() {
+	for _, m := range ec.messages.All() {
 		if m&wasApplied == 0 {
 			continue
 		}
@@ -248,11 +248,11 @@ func (x *ExternalCalls) compare() *result.Service {
 }
 
 // Close implements part.Part.
-func (x *ExternalCalls) Close() {
-	if x.service != nil {
-		_ = x.service.Close() // it holds only sockets
+func (ec *ExternalCalls) Close() {
+	if ec.service != nil {
+		_ = ec.service.Close() // it holds only sockets
 	}
-	if x.db != nil {
-		x.db.Close()
+	if ec.db != nil {
+		ec.db.Close()
 	}
 }

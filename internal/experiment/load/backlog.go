@@ -16,10 +16,10 @@ import (
 )
 
 // Fill publishes load.backlog as fast as the broker confirms it, on separate connections, and
-// returns how many messages were offered and confirmed. It gives up when gentle is done, or when
+// returns how many messages were offered and confirmed. It gives up when graceful is done, or when
 // nothing is confirmed for load.shed_after. In-flight publishes then continue until sending is
 // done, and Run waits for them. Call it once, before Begin.
-func (ld *Load) Fill(gentle, sending context.Context) (offered, confirmed int64) {
+func (ld *Load) Fill(graceful, sending context.Context) (offered, confirmed int64) {
 	l := &ld.cfg.Profile.Load
 	window := &fillWindow{LoadObserver: ld.cfg.Observers(), open: make(chan struct{}, l.Publishers*l.ConfirmWindow), timeout: l.ShedAfter, warmup: !l.BacklogOnly()}
 	publishers := make([]*publish.Publisher, l.Publishers)
@@ -36,15 +36,15 @@ func (ld *Load) Fill(gentle, sending context.Context) (offered, confirmed int64)
 			p.Finish()
 		}
 	}()
-	broker.Wait(gentle, part.LeadTime-ld.cfg.Base.Now())
+	broker.Wait(graceful, part.LeadTime-ld.cfg.Base.Now())
 	for ; offered < l.Backlog; offered++ {
-		if gentle.Err() != nil || !window.acquire(gentle) {
+		if graceful.Err() != nil || !window.acquire(graceful) {
 			return offered, window.confirmed.Load()
 		}
 		publishers[offered%int64(len(publishers))].Offer(publish.Arrival{Seq: offered, Scheduled: ld.cfg.Base.Now()})
 	}
 	for range cap(window.open) { // all slots are free when the last message has its outcome
-		if !window.acquire(gentle) {
+		if !window.acquire(graceful) {
 			break
 		}
 	}
@@ -116,7 +116,8 @@ func (ld *Load) Postpone(delay time.Duration, firstSeq int64) {
 	}
 }
 
-// postponed is a shape with rate 0 until a delay that becomes known during the run. It is safe for concurrent use.
+// postponed is a shape with rate 0 until a delay that becomes known during the run. It is safe for
+// concurrent use.
 type postponed struct {
 	shape arrival.Shape
 	delay atomic.Int64 // a time.Duration
@@ -164,19 +165,19 @@ func (ld *Load) newIdle() (*idle, error) {
 }
 
 // Run implements generator.
-func (g *idle) Run(ctx context.Context) error {
-	defer g.end()
-	defer context.AfterFunc(ctx, g.end)()
+func (i *idle) Run(ctx context.Context) error {
+	defer i.end()
+	defer context.AfterFunc(ctx, i.end)()
 	select {
-	case <-g.begin:
-		broker.Wait(g.ended, g.duration)
-	case <-g.ended.Done():
+	case <-i.begin:
+		broker.Wait(i.ended, i.duration)
+	case <-i.ended.Done():
 	}
 	return ctx.Err()
 }
 
 // Walked implements generator.
-func (g *idle) Walked() <-chan struct{} { return g.ended.Done() }
+func (i *idle) Walked() <-chan struct{} { return i.ended.Done() }
 
 // Stop implements generator.
-func (g *idle) Stop() { g.end() }
+func (i *idle) Stop() { i.end() }

@@ -51,22 +51,22 @@ var errTooMany = fmt.Errorf("the arrival files have more than %s arrivals in tot
 // resolved against dir. It runs before anything is started, and reports every bad line as a problem
 // of the profile. Profiles that run together share their files, so a name must refer to the same
 // content in each.
-func (all Files) Reader(dir string) profile.Check {
+func (fs Files) Reader(dir string) profile.Check {
 	return func(p *profile.Profile, report func(path, message string)) {
 		for i, span := range settings.Spans(&p.Load) {
 			part := p.Load.Shape[i]
 			if part.Kind != profile.PartReplay || part.File == "" {
 				continue
 			}
-			err := all.read(part.File, dir, all.readArrivals)
+			err := fs.read(part.File, dir, fs.readArrivals)
 			if err == nil {
-				err = all[part.File].checkUnit(span)
+				err = fs[part.File].checkUnit(span)
 			}
 			for _, problem := range splitErrors(err) {
 				report(fmt.Sprintf("load.shape.%d.file", i), fmt.Sprintf("%s: %v", profile.Printable(part.File), problem))
 			}
 		}
-		all.readTexts(p, dir, report)
+		fs.readTexts(p, dir, report)
 	}
 }
 
@@ -91,20 +91,20 @@ func (f File) within(span time.Duration) int {
 
 // Describe returns one line per file on how it was read, including any arrivals that fall after the
 // end of their part.
-func (all Files) Describe(p *profile.Profile) (lines []string) {
+func (fs Files) Describe(p *profile.Profile) (lines []string) {
 	for i, span := range settings.Spans(&p.Load) {
-		if part := p.Load.Shape[i]; part.Kind == profile.PartReplay && len(all[part.File].Times) > 0 {
-			lines = append(lines, profile.Printable(part.File)+": "+all[part.File].describe(span))
+		if part := p.Load.Shape[i]; part.Kind == profile.PartReplay && len(fs[part.File].Times) > 0 {
+			lines = append(lines, profile.Printable(part.File)+": "+fs[part.File].describe(span))
 		}
 	}
-	if messages := all[p.Message.Body].captured; messages != nil {
+	if messages := fs[p.Message.Body].captured; messages != nil {
 		lines = append(lines, profile.Printable(p.Message.Body)+": "+describeCaptured(messages))
 	}
-	if text := all.bodyWarning(p); text != "" {
+	if text := fs.bodyWarning(p); text != "" {
 		lines = append(lines, "warning: "+text)
 	}
 	for _, name := range p.Setup.SQL {
-		if script := all.Script(name); script != nil && !script.Verbatim() {
+		if script := fs.Script(name); script != nil && !script.Verbatim() {
 			lines = append(lines, profile.Printable(name+": "+script.String()))
 		}
 	}
@@ -125,12 +125,12 @@ func (f File) describe(span time.Duration) string {
 
 var errTwoFiles = errors.New("both profiles use this name, for files with different content")
 
-func (all Files) read(name, dir string, readFile func(path string) (File, error)) error {
+func (fs Files) read(name, dir string, readFile func(path string) (File, error)) error {
 	path := name
 	if !filepath.IsAbs(path) {
 		path = filepath.Join(dir, path)
 	}
-	if known, read := all[name]; read {
+	if known, read := fs[name]; read {
 		if known.path == path {
 			return nil
 		}
@@ -141,18 +141,18 @@ func (all Files) read(name, dir string, readFile func(path string) (File, error)
 			err = fmt.Errorf("%w: %s and %s; to compare them, give the changed file a new name, in its profile too; "+
 				"if the first is a gate's baseline and the change is intended, run gate with --accept REASON", errTwoFiles, profile.Printable(known.path), profile.Printable(path))
 		case known.reduced: // the original has the passwords that the service may need
-			all[name] = other
+			fs[name] = other
 		}
 		return err
 	}
 	one, err := readFile(path)
-	all[name] = one
+	fs[name] = one
 	return err
 }
 
 // readArrivals reads a table of arrivals, unless that would exceed maxArrivals.
-func (all Files) readArrivals(path string) (File, error) {
-	capacity := all.remainingCapacity()
+func (fs Files) readArrivals(path string) (File, error) {
+	capacity := fs.remainingCapacity()
 	if capacity <= 0 {
 		return File{path: path, rejected: true}, errTooMany
 	}
@@ -165,9 +165,9 @@ func (all Files) readArrivals(path string) (File, error) {
 
 // remainingCapacity returns how many more arrivals may be read. It is 0 once a file was rejected,
 // so that no further file is read in vain.
-func (all Files) remainingCapacity() int {
+func (fs Files) remainingCapacity() int {
 	capacity := maxArrivals
-	for _, r := range all {
+	for _, r := range fs {
 		if r.rejected {
 			return 0
 		}
@@ -206,8 +206,8 @@ func readReplay(path string) (r File, err error) {
 
 // replayShape returns a shape that replays a file for exactly span. Later arrivals are dropped, and
 // the rate is 0 after the last one.
-func (all Files) replayShape(name string, span time.Duration) (arrival.Shape, error) {
-	times, n := all[name].Times, all[name].within(span)
+func (fs Files) replayShape(name string, span time.Duration) (arrival.Shape, error) {
+	times, n := fs[name].Times, fs[name].within(span)
 	if n == 0 {
 		return nil, fmt.Errorf("%s has no arrival within %v: %w", profile.Printable(name), span, arrival.ErrNoTimes)
 	}
@@ -240,17 +240,17 @@ func filesOf(p *profile.Profile) []namedFile {
 }
 
 // Of returns the files that a profile names, sorted by name.
-func (all Files) Of(p *profile.Profile) []result.Replay {
+func (fs Files) Of(p *profile.Profile) []result.Replay {
 	files := filesOf(p)
-	return slices.DeleteFunc(all.report(), func(r result.Replay) bool {
+	return slices.DeleteFunc(fs.report(), func(r result.Replay) bool {
 		return !slices.ContainsFunc(files, func(f namedFile) bool { return *f.name == r.File })
 	})
 }
 
 // report returns all files that were read, sorted by name.
-func (all Files) report() []result.Replay {
+func (fs Files) report() []result.Replay {
 	out := []result.Replay{}
-	for name, r := range all {
+	for name, r := range fs {
 		out = append(out, result.Replay{File: name, SHA256: r.SHA256, Arrivals: int64(len(r.Times))})
 	}
 	slices.SortFunc(out, func(a, b result.Replay) int { return cmp.Compare(a.File, b.File) })

@@ -22,11 +22,11 @@ var errChanged = errors.New("has changed since it was read")
 // be written to dir. A name inside the profile's directory is kept; any other would point outside
 // dir, so its copy is renamed. Existing files are never overwritten. On error, p is returned
 // unchanged.
-func (all Files) Keep(dir string, p *profile.Profile) (*profile.Profile, error) {
+func (fs Files) Keep(dir string, p *profile.Profile) (*profile.Profile, error) {
 	kept := *p
 	kept.Load.Shape, kept.Setup.SQL = slices.Clone(p.Load.Shape), slices.Clone(p.Setup.SQL)
 	for _, f := range filesOf(&kept) {
-		r, read := all[*f.name]
+		r, read := fs[*f.name]
 		if !read || r.SHA256 == "" {
 			continue
 		}

@@ -19,12 +19,12 @@ import (
 )
 
 // templates parses the message templates. problems is keyed by profile key.
-func (all Files) templates(p *profile.Profile) (t publish.Templates, problems map[string]error) {
+func (fs Files) templates(p *profile.Profile) (t publish.Templates, problems map[string]error) {
 	r, m := templateParser{}, &p.Message
 	t.ID, _ = envelope.ParseIDPlace(m.ID) // validated with the profile
-	t.RoutingKey, t.PartitionKey = all.keys(r, p)
+	t.RoutingKey, t.PartitionKey = fs.keys(r, p)
 	t.Properties, t.Headers = r.named("message.properties", m.Properties), r.named("message.headers", m.Headers)
-	file, err := all[m.Body], error(nil)
+	file, err := fs[m.Body], error(nil)
 	if file.captured != nil {
 		t.Bodies, err = bodiesOf(file.captured, &t)
 	} else if body := r.body(m, file.text); body != nil {
@@ -57,11 +57,11 @@ func (all Files) templates(p *profile.Profile) (t publish.Templates, problems ma
 
 // keys parses the routing key and the partition key; each is nil if unset. Messages for a hosted
 // service need no routing key, and get the queue's name.
-func (all Files) keys(r templateParser, p *profile.Profile) (routing, partition *template.Template) {
+func (fs Files) keys(r templateParser, p *profile.Profile) (routing, partition *template.Template) {
 	m := &p.Message
 	if m.RoutingKey != "" {
 		routing = r.independent("message.routing_key", "routing_key", m.RoutingKey)
-	} else if p.Hosted() && all[m.Body].captured == nil {
+	} else if p.Hosted() && fs[m.Body].captured == nil {
 		routing = r.independent("message.routing_key", "routing_key", p.Service.Queue)
 	}
 	if m.Key != "" {
@@ -71,9 +71,9 @@ func (all Files) keys(r templateParser, p *profile.Profile) (routing, partition 
 }
 
 // RoutingKeys returns the distinct routing keys of a sample of a profile's messages.
-func (all Files) RoutingKeys(p *profile.Profile) (keys []string) {
+func (fs Files) RoutingKeys(p *profile.Profile) (keys []string) {
 	const samples = 1000
-	t, _ := all.templates(p) // validated when the profile was read
+	t, _ := fs.templates(p) // validated when the profile was read
 	m := testMessage()
 	for m.Seq = 0; m.Seq < samples && len(t.Bodies) > 0; m.Seq++ {
 		key := ""
@@ -105,27 +105,27 @@ func checkFirst(t *publish.Templates, file string, messages []captured.Message) 
 // templateParser parses templates, and collects their errors by profile key.
 type templateParser map[string]error
 
-func (r templateParser) parse(key, name, text string, f template.Format) *template.Template {
+func (p templateParser) parse(key, name, text string, f template.Format) *template.Template {
 	parsed, err := template.Parse(name, text, f)
 	if err != nil {
-		r[key] = err
+		p[key] = err
 	}
 	return parsed
 }
 
 // independent parses a template other than the body. Its random values are seeded by its key, so
 // they do not change when other templates are added.
-func (r templateParser) independent(key, name, text string) *template.Template {
-	parsed := r.parse(key, name, text, template.Plain)
+func (p templateParser) independent(key, name, text string) *template.Template {
+	parsed := p.parse(key, name, text, template.Plain)
 	if parsed == nil {
 		return nil
 	}
 	return parsed.Independent(key)
 }
 
-func (r templateParser) named(key string, texts map[string]string) (all []publish.Named) {
+func (p templateParser) named(key string, texts map[string]string) (all []publish.Named) {
 	for _, name := range slices.Sorted(maps.Keys(texts)) {
-		all = append(all, publish.Named{Name: name, Text: r.independent(key+"."+name, name, texts[name])})
+		all = append(all, publish.Named{Name: name, Text: p.independent(key+"."+name, name, texts[name])})
 	}
 	return all
 }
@@ -137,7 +137,7 @@ var (
 
 // body parses the body template. JSON and XML are normalised to UTF-8; other formats are used byte
 // for byte.
-func (r templateParser) body(m *profile.Message, raw []byte) *template.Template {
+func (p templateParser) body(m *profile.Message, raw []byte) *template.Template {
 	kind := m.Properties["content_type"]
 	text, err := textfile.Bytes(raw)
 	format := template.FormatOf(kind, string(text))
@@ -146,13 +146,13 @@ func (r templateParser) body(m *profile.Message, raw []byte) *template.Template 
 	}
 	switch {
 	case len(text) > captured.MaxBody:
-		r["message.body"] = errLongBody
+		p["message.body"] = errLongBody
 		return nil
 	case captured.AreRecords(text):
-		r["message.body"] = errRecords
+		p["message.body"] = errRecords
 		return nil
 	}
-	return r.parse("message.body", m.Body, string(text), format)
+	return p.parse("message.body", m.Body, string(text), format)
 }
 
 var errNoID = errors.New(`write "{{id}}" as the value of that field`)
@@ -274,9 +274,9 @@ func literalValues(messages []captured.Message, id envelope.IDPlace) string {
 }
 
 // bodyWarning describes a likely mistake in message.body, or returns "".
-func (all Files) bodyWarning(p *profile.Profile) string {
+func (fs Files) bodyWarning(p *profile.Profile) string {
 	id, _ := envelope.ParseIDPlace(p.Message.ID) // validated with the profile
-	if text := literalValues(all[p.Message.Body].captured, id); text != "" {
+	if text := literalValues(fs[p.Message.Body].captured, id); text != "" {
 		return profile.Printable(p.Message.Body) + ": " + text
 	}
 	return ""

@@ -29,7 +29,7 @@ type remoteGenerator struct {
 }
 
 // Run implements generator.
-func (e remoteGenerator) Run(ctx context.Context) error { return e.Remote.Run(ctx, e.observer) }
+func (g remoteGenerator) Run(ctx context.Context) error { return g.Remote.Run(ctx, g.observer) }
 
 // newRemote prepares the messages and the shape, which the run needs even though other processes
 // publish.

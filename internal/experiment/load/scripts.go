@@ -62,13 +62,13 @@ func keptScript(script *migration.Script) map[string][]byte {
 }
 
 // Script returns the parsed script of an entry of setup.sql.
-func (all Files) Script(name string) *migration.Script { return all[name].script }
+func (fs Files) Script(name string) *migration.Script { return fs[name].script }
 
 // checkOneDatabase reports entries of setup.sql that connect to different databases.
-func (all Files) checkOneDatabase(p *profile.Profile, report func(path, message string)) {
+func (fs Files) checkOneDatabase(p *profile.Profile, report func(path, message string)) {
 	first := ""
 	for i, name := range p.Setup.SQL {
-		switch script := all.Script(name); {
+		switch script := fs.Script(name); {
 		case script == nil, script.Database == "", script.Database == first:
 		case first == "":
 			first = script.Database

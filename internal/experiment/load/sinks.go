@@ -220,22 +220,22 @@ type rejectedOrders struct {
 }
 
 // add records a rejected order.
-func (u *rejectedOrders) add(seq int64, why error) {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	if u.orders == 0 {
-		u.first, u.err = seq, why
+func (r *rejectedOrders) add(seq int64, why error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.orders == 0 {
+		r.first, r.err = seq, why
 	}
-	u.orders++
+	r.orders++
 }
 
 // warn reports the rejected orders with the database's error. The profile's expect section decides
 // whether they fail the run.
-func (u *rejectedOrders) warn(f *verdict.Findings, offered int64) {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	if u.orders > 0 {
+func (r *rejectedOrders) warn(f *verdict.Findings, offered int64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.orders > 0 {
 		f.Warn("orders-refused", "the database rejected %d of %d orders, and the others were written; the error for message %d was: %v",
-			u.orders, offered, u.first, u.err)
+			r.orders, offered, r.first, r.err)
 	}
 }

@@ -26,7 +26,7 @@ func textFiles(p *profile.Profile) []namedFile {
 
 // readTexts reads the profile's text files, and validates them as far as is possible before the
 // run.
-func (all Files) readTexts(p *profile.Profile, dir string, report func(path, message string)) {
+func (fs Files) readTexts(p *profile.Profile, dir string, report func(path, message string)) {
 	complete := p.Service.Configured()
 	for _, f := range textFiles(p) {
 		readFile := readText
@@ -38,21 +38,21 @@ func (all Files) readTexts(p *profile.Profile, dir string, report func(path, mes
 		case strings.HasPrefix(f.key, "setup.sql."):
 			readFile = readScript
 		}
-		for _, problem := range splitErrors(all.read(*f.name, dir, readFile)) {
+		for _, problem := range splitErrors(fs.read(*f.name, dir, readFile)) {
 			complete = false
 			report(f.key, fmt.Sprintf("%s: %v", profile.Printable(*f.name), problem))
 		}
 	}
-	all.checkOneDatabase(p, report)
+	fs.checkOneDatabase(p, report)
 	if !complete {
 		return
 	}
 	if p.Setup.Definitions != "" {
-		if _, err := topology.FromDefinitions(all.Text(p.Setup.Definitions), settings.Path(p)); err != nil {
+		if _, err := topology.FromDefinitions(fs.Text(p.Setup.Definitions), settings.Path(p)); err != nil {
 			report("setup.definitions", fmt.Sprintf("%s: %v", profile.Printable(p.Setup.Definitions), err))
 		}
 	}
-	_, problems := all.templates(p)
+	_, problems := fs.templates(p)
 	for _, key := range slices.Sorted(maps.Keys(problems)) {
 		report(key, problems[key].Error())
 	}
@@ -100,10 +100,10 @@ func readCaptured(path string) (File, error) {
 }
 
 // Text returns the content of a text file, normalised to UTF-8.
-func (all Files) Text(name string) []byte {
-	text, err := textfile.Bytes(all[name].text)
+func (fs Files) Text(name string) []byte {
+	text, err := textfile.Bytes(fs[name].text)
 	if err != nil { // the caller's parser reports it
-		return all[name].text
+		return fs[name].text
 	}
 	return text
 }

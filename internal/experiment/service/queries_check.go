@@ -50,7 +50,7 @@ func (q *Queries) Check(ctx context.Context) error {
 		return fmt.Errorf("service.done.effects: %w", err)
 	case len(found.Fields) != 2 || len(found.ParamOIDs) > 0:
 		return fmt.Errorf("service.done.effects %w: the message id or service.done.key, and the number of its effects", errQuery)
-	case q.lacksKey(found):
+	case q.missingKey(found):
 		return fmt.Errorf("service.done.effects %w", errNumberID)
 	}
 	return nil
@@ -82,15 +82,15 @@ func (q *Queries) checkColumns(found *pgconn.StatementDescription) error {
 		return errNoZone
 	case n < 1, n > 2, n == 2 && found.Fields[1].DataTypeOID != pgtype.TimestamptzOID, len(found.ParamOIDs) > 1:
 		return fmt.Errorf("%w: the message id or service.done.key, and optionally its time (timestamptz); its only parameter may be $1, the earliest time to return", errQuery)
-	case q.lacksKey(found):
+	case q.missingKey(found):
 		return errNumberID
 	default:
 		return nil
 	}
 }
 
-// lacksKey reports whether the first column is a number, although message ids are expected.
-func (q *Queries) lacksKey(found *pgconn.StatementDescription) bool {
+// missingKey reports whether the first column is a number, although message ids are expected.
+func (q *Queries) missingKey(found *pgconn.StatementDescription) bool {
 	return q.Key.Value == "" && isNumber(found.Fields[0])
 }
 

@@ -232,8 +232,8 @@ func (v *Vhost) Pending(ctx context.Context) (path, others int, err error) {
 	return path, others, err
 }
 
-func (c Snapshot) pending() (path, others int) {
-	for _, q := range c {
+func (s Snapshot) pending() (path, others int) {
+	for _, q := range s {
 		switch {
 		case q.Role == ledger.InParking, q.Stream:
 		case q.OnPath:

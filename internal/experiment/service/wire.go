@@ -193,10 +193,10 @@ func (w *Watcher) stored(e *wiretap.Event, m *message, at time.Duration) {
 
 // handled records that a message took effect. Its delivery must be known by then, since the proxy
 // reports a delivery before forwarding it.
-func (s *wire) handled(seq int64, m *message) {
-	s.lastHandled = max(s.lastHandled, m.delivered)
-	if m.attempt == 0 && s.incomplete == "" {
-		s.incomplete = fmt.Sprintf("message %d took effect, but its delivery did not pass the proxy", seq)
+func (w *wire) handled(seq int64, m *message) {
+	w.lastHandled = max(w.lastHandled, m.delivered)
+	if m.attempt == 0 && w.incomplete == "" {
+		w.incomplete = fmt.Sprintf("message %d took effect, but its delivery did not pass the proxy", seq)
 	}
 }
 

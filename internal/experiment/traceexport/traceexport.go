@@ -35,11 +35,11 @@ func (t *Traces) Audit(_ context.Context, truth *ledger.Truth) error {
 
 // Report implements part.Part. It exports the traces that depend on the audit.
 func (t *Traces) Report(o *part.Outcome, res *result.Result, f *verdict.Findings) {
-	sum := t.End(func(seq int64, told bool) string {
+	sum := t.End(func(seq int64, reported bool) string {
 		switch found := t.truth.Found(seq); {
 		case !found && o.Account.Lost > 0:
 			return trace.Lost
-		case !found && told, t.truth.Parked(seq):
+		case !found && reported, t.truth.Parked(seq):
 			return trace.Parked
 		default:
 			return ""

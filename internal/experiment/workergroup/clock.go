@@ -50,8 +50,8 @@ func bothClocks() (now time.Time, clock time.Duration, ok bool) {
 		if !readable {
 			return time.Time{}, 0, false
 		}
-		if apart := time.Since(before); apart < closest {
-			closest, now, clock = apart, before.Add(apart/2), read
+		if elapsed := time.Since(before); elapsed < closest {
+			closest, now, clock = elapsed, before.Add(elapsed/2), read
 		}
 	}
 	return now, clock, true

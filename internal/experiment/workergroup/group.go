@@ -241,6 +241,6 @@ func (s *scaler) report() *int64 {
 	if s == nil {
 		return nil
 	}
-	most := int64(s.peak)
-	return &most
+	peak := int64(s.peak)
+	return &peak
 }

@@ -69,7 +69,7 @@ func (p *Processes) Freeze(ctx context.Context) (silent func() time.Duration, re
 	return silent, release, nil
 }
 
-// startTimeout bounds the wait for a new process to consume, which takes seconds on a busy machine.
+// consumeTimeout bounds the wait for a new process to consume, which takes seconds on a busy machine.
 const (
 	consumeTimeout = 30 * time.Second
 	consumePoll    = 20 * time.Millisecond

@@ -66,29 +66,29 @@ func start() (*process, error) {
 }
 
 // wait waits for the process to exit. It returns nil after a clean exit or a deliberate kill.
-func (c *process) wait() error {
-	err := <-c.ended
-	_ = c.out.Close()
-	_ = c.in.Close()
-	if err == nil || c.killed.Load() {
+func (p *process) wait() error {
+	err := <-p.ended
+	_ = p.out.Close()
+	_ = p.in.Close()
+	if err == nil || p.killed.Load() {
 		return nil
 	}
-	return fmt.Errorf("%w: %w: %s", ErrDied, err, c.stderr.String())
+	return fmt.Errorf("%w: %w: %s", ErrDied, err, p.stderr.String())
 }
 
-func (c *process) kill() { _ = c.cmd.Process.Kill() } // it may have exited already
+func (p *process) kill() { _ = p.cmd.Process.Kill() } // it may have exited already
 
-func (c *process) killOnPurpose() {
-	c.killed.Store(true)
-	c.kill()
+func (p *process) killOnPurpose() {
+	p.killed.Store(true)
+	p.kill()
 }
 
 // reach kills a process that has reached the armed point. The process is blocked for good, so it is
 // killed even if the caller that armed it has stopped waiting.
-func (c *process) reach(r reached) {
-	c.killOnPurpose()
+func (p *process) reach(r reached) {
+	p.killOnPurpose()
 	select {
-	case c.arrived <- r:
+	case p.arrived <- r:
 	default: // already signalled
 	}
 }

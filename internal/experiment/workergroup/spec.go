@@ -213,14 +213,14 @@ func limitOf(w *profile.Workers) *scale.LimitSettings {
 }
 
 // split distributes the workers over n processes as evenly as possible.
-func (s *WorkerConfig) split(n int) []WorkerConfig {
+func (c *WorkerConfig) split(n int) []WorkerConfig {
 	out := make([]WorkerConfig, n)
-	first := s.First
+	first := c.First
 	for i := range out {
-		out[i] = *s
-		out[i].Workers.Count = s.Workers.Count/n + min(1, max(0, s.Workers.Count%n-i))
-		out[i].Workers.RateLimit = s.Workers.RateLimit * float64(out[i].Workers.Count) / float64(s.Workers.Count)
-		out[i].Tokens.Floor = s.Tokens.Floor * float64(out[i].Workers.Count) / float64(s.Workers.Count)
+		out[i] = *c
+		out[i].Workers.Count = c.Workers.Count/n + min(1, max(0, c.Workers.Count%n-i))
+		out[i].Workers.RateLimit = c.Workers.RateLimit * float64(out[i].Workers.Count) / float64(c.Workers.Count)
+		out[i].Tokens.Floor = c.Tokens.Floor * float64(out[i].Workers.Count) / float64(c.Workers.Count)
 		out[i].First = first
 		first += out[i].Workers.Count
 	}

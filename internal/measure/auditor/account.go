@@ -21,25 +21,25 @@ type figure struct {
 // account computes the totals. A message counts under the first place that has it: effect log,
 // parking queue, other queues. One that is in none is lost if the broker confirmed any publish of
 // it, unless it is among the held messages, which the broker has but does not deliver.
-func (b book) account(held int64) *Account {
-	a, missing := &Account{}, b.missing()
+func (ev evidence) account(held int64) *Account {
+	a, missing := &Account{}, ev.missing()
 	late := min(held, int64(len(missing)))
-	a.count(b, "offered", func(m *message) bool { return m.offered })
-	a.count(b, "confirmed", func(m *message) bool { return m.confirmed })
-	a.count(b, "applied", func(m *message) bool { return m.applied > 0 })
-	a.count(b, "refused", func(m *message) bool { return m.applied == 0 && m.refused > 0 })
-	a.count(b, "ignored", func(m *message) bool { return m.applied+m.refused == 0 && m.ignored > 0 })
-	a.count(b, "parked", func(m *message) bool { return m.rows() == 0 && m.parked })
-	a.count(b, "queued", func(m *message) bool { return m.rows() == 0 && !m.parked && m.queued })
+	a.count(ev, "offered", func(m *message) bool { return m.offered })
+	a.count(ev, "confirmed", func(m *message) bool { return m.confirmed })
+	a.count(ev, "applied", func(m *message) bool { return m.applied > 0 })
+	a.count(ev, "refused", func(m *message) bool { return m.applied == 0 && m.refused > 0 })
+	a.count(ev, "ignored", func(m *message) bool { return m.applied+m.refused == 0 && m.ignored > 0 })
+	a.count(ev, "parked", func(m *message) bool { return m.rows() == 0 && m.parked })
+	a.count(ev, "queued", func(m *message) bool { return m.rows() == 0 && !m.parked && m.queued })
 	a.figures[len(a.figures)-1].n += late
 	a.add("expired", 0, nil) // the auditor assumes a parking queue without a TTL
 	a.add("lost", int64(len(missing))-late, missing)
-	a.sum(b, "duplicate effects", func(m *message) int64 { return max(0, m.rows()-1) })
-	a.count(b, "missing effects", func(m *message) bool { return m.claimed && m.rows() == 0 })
-	a.count(b, "orders without an event", func(m *message) bool { return m.ordered && !m.confirmed && !m.unsent })
-	a.sum(b, "duplicates at the service", func(m *message) int64 { return max(0, m.effects-1) })
-	a.count(b, "missing at the service", func(m *message) bool { return m.applied > 0 && m.effects == 0 && !m.intended })
-	a.count(b, "pending at the service", func(m *message) bool { return m.applied > 0 && m.effects == 0 && m.intended })
+	a.sum(ev, "duplicate effects", func(m *message) int64 { return max(0, m.rows()-1) })
+	a.count(ev, "missing effects", func(m *message) bool { return m.claimed && m.rows() == 0 })
+	a.count(ev, "orders without an event", func(m *message) bool { return m.ordered && !m.confirmed && !m.unsent })
+	a.sum(ev, "duplicates at the service", func(m *message) int64 { return max(0, m.effects-1) })
+	a.count(ev, "missing at the service", func(m *message) bool { return m.applied > 0 && m.effects == 0 && !m.intended })
+	a.count(ev, "pending at the service", func(m *message) bool { return m.applied > 0 && m.effects == 0 && m.intended })
 	return a
 }
 
@@ -47,12 +47,12 @@ func (b book) account(held int64) *Account {
 func (m *message) rows() int64 { return m.applied + m.refused + m.ignored }
 
 // missing returns the confirmed messages that were not found.
-func (b book) missing() []int64 {
-	return b.filter(func(m *message) bool { return m.confirmed && m.rows() == 0 && !m.parked && !m.queued })
+func (ev evidence) missing() []int64 {
+	return ev.filter(func(m *message) bool { return m.confirmed && m.rows() == 0 && !m.parked && !m.queued })
 }
 
-func (b book) filter(match func(*message) bool) (ids []int64) {
-	for seq, m := range b {
+func (ev evidence) filter(match func(*message) bool) (ids []int64) {
+	for seq, m := range ev {
 		if match(m) {
 			ids = append(ids, seq)
 		}
@@ -65,12 +65,12 @@ func (a *Account) add(name string, n int64, ids []int64) {
 	a.figures = append(a.figures, figure{name, n, ids})
 }
 
-func (a *Account) count(b book, name string, match func(*message) bool) {
+func (a *Account) count(b evidence, name string, match func(*message) bool) {
 	ids := b.filter(match)
 	a.add(name, int64(len(ids)), ids)
 }
 
-func (a *Account) sum(b book, name string, of func(*message) int64) {
+func (a *Account) sum(b evidence, name string, of func(*message) int64) {
 	n := int64(0)
 	for _, m := range b {
 		n += of(m)

@@ -18,7 +18,7 @@ import (
 
 func TestAccount_precedence(t *testing.T) {
 	t.Parallel()
-	b := book{
+	b := evidence{
 		0:  {offered: true, confirmed: true, claimed: true, applied: 1},
 		1:  {offered: true, confirmed: true, claimed: true, applied: 2, parked: true},
 		2:  {offered: true, confirmed: true, claimed: true, refused: 1, queued: true},
@@ -59,7 +59,7 @@ func TestAccount_precedence(t *testing.T) {
 
 func TestAccount_downstreamEffects(t *testing.T) {
 	t.Parallel()
-	b := book{3: {applied: 1}, 4: {applied: 1}, 5: {applied: 1, intended: true}, 0xab00000001: {applied: 1}}
+	b := evidence{3: {applied: 1}, 4: {applied: 1}, 5: {applied: 1, intended: true}, 0xab00000001: {applied: 1}}
 	b.readRecord(Run{Record: func(each func(string, int64)) {
 		each("01936f1e-7c00-7000-8abc-de0000000003", 3)
 		each("01936f1e-7c00-7000-8abc-deab00000001", 1)
@@ -85,7 +85,7 @@ func TestLog_recordsEveryOutcome(t *testing.T) {
 	l.Settled(event.Settled{Seq: 1, Outcome: broker.Returned, Replay: true})
 	l.Settled(event.Settled{Seq: 2, Outcome: broker.Unknown})
 	must.Do(t, l.Close())
-	b := book{}
+	b := evidence{}
 	if err := b.readLog(path); err != nil || len(b) != 3 || !b[0].offered || b[0].confirmed || !b[1].confirmed || b[2].confirmed {
 		t.Errorf("%v, %+v", err, b)
 	}
@@ -119,8 +119,8 @@ func TestReadTopics(t *testing.T) {
 	finish(t, site.Driver(0), plan.Work, func(seq int64) bool { return seq < 4 })
 
 	r := Run{Kafka: uri, Scope: site.Scope(), ID: "r", Queues: append(plan.WorkQueues(), plan.TierQueues()[0].Queue, plan.Parking), Parking: plan.Parking}
-	want := book{4: {queued: true}, 5: {queued: true}, 6: {queued: true}, 7: {queued: true}, 12: {queued: true}, 13: {parked: true}}
-	foundTwice(t, want, r, book.readTopics)
+	want := evidence{4: {queued: true}, 5: {queued: true}, 6: {queued: true}, 7: {queued: true}, 12: {queued: true}, 13: {parked: true}}
+	foundTwice(t, want, r, evidence.readTopics)
 }
 
 func TestReadTopics_skipsFinishedShareRecords(t *testing.T) {
@@ -129,16 +129,16 @@ func TestReadTopics_skipsFinishedShareRecords(t *testing.T) {
 	b := must.Get(kafka.Open(kafka.Config{URIs: []string{uri}}, kafka.Topics{Share: true}))(t)
 	t.Cleanup(b.Close)
 	site, plan := brokertest.Provision(t, b, func(s *topology.Settings) { s.Strategy = topology.Requeue })
-	all, lying := make([]*broker.Message, 9), book{}
+	all, lying := make([]*broker.Message, 9), evidence{}
 	for seq := range int64(len(all)) {
 		all[seq] = &broker.Message{Exchange: plan.Orders, RoutingKey: envelope.TypeOrderCreated, Headers: envelope.Headers{Run: "r", Seq: seq}}
 		lying[seq] = &message{queued: true}
 	}
 	publish(t, site.Driver(0), all)
 	r := Run{Kafka: uri, Scope: site.Scope(), ID: "r", Queues: []string{plan.Work, plan.Parking}, Parking: plan.Parking}
-	foundTwice(t, lying, r, book.readTopics)
+	foundTwice(t, lying, r, evidence.readTopics)
 	finish(t, site.Driver(0), plan.Work, func(int64) bool { return true })
-	foundTwice(t, book{}, r, book.readTopics)
+	foundTwice(t, evidence{}, r, evidence.readTopics)
 }
 
 // finish acks some of the nine messages in a queue, in reverse order.

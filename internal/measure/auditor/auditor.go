@@ -45,7 +45,7 @@ const readTimeout = time.Minute
 func Audit(ctx context.Context, r Run) (*Account, error) {
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
-	b := book{}
+	b := evidence{}
 	if err := errors.Join(b.readLog(r.Log), b.readTables(ctx, r)); err != nil {
 		return nil, fmt.Errorf("auditor: %w", err)
 	}
@@ -65,8 +65,8 @@ func Audit(ctx context.Context, r Run) (*Account, error) {
 	return b.account(held), nil
 }
 
-// book holds the evidence for each message, by sequence number.
-type book map[int64]*message
+// evidence holds the evidence for each message, by sequence number.
+type evidence map[int64]*message
 
 // message is the evidence for one message.
 type message struct {
@@ -80,18 +80,18 @@ type message struct {
 }
 
 // foundIn records that a message was found in a queue.
-func (b book) foundIn(r Run, queue string, seq int64) {
-	m := b.at(seq)
+func (ev evidence) foundIn(r Run, queue string, seq int64) {
+	m := ev.at(seq)
 	m.parked = m.parked || queue == r.Parking
 	m.queued = m.queued || queue != r.Parking
 }
 
 // at returns the message with a sequence number, adding it if needed.
-func (b book) at(seq int64) *message {
-	m := b[seq]
+func (ev evidence) at(seq int64) *message {
+	m := ev[seq]
 	if m == nil {
 		m = &message{}
-		b[seq] = m
+		ev[seq] = m
 	}
 	return m
 }

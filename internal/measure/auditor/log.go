@@ -63,7 +63,7 @@ func (l *Log) Close() error {
 }
 
 // readLog reads a file that a Log has written.
-func (b book) readLog(path string) error {
+func (ev evidence) readLog(path string) error {
 	file, err := os.Open(path)
 	if err != nil {
 		return err
@@ -76,7 +76,7 @@ func (b book) readLog(path string) error {
 		if err != nil {
 			return fmt.Errorf("%s: %w", path, err)
 		}
-		m := b.at(seq)
+		m := ev.at(seq)
 		m.offered = m.offered || word == offered
 		m.confirmed = m.confirmed || word == broker.Confirmed.String()
 	}

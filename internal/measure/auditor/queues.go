@@ -31,7 +31,7 @@ const (
 // readQueues records the messages in RabbitMQ's queues, and leaves them there. If confirmed
 // messages are missing, it also returns how many the broker holds without delivering them: delayed,
 // or in transit to a queue that rejects them.
-func (b book) readQueues(ctx context.Context, r Run) (held int64, err error) {
+func (ev evidence) readQueues(ctx context.Context, r Run) (held int64, err error) {
 	conn, err := amqp.DialConfig(r.AMQP, amqp.Config{TLSClientConfig: r.TLS, Properties: amqp.Table{"connection_name": "spillway auditor"}})
 	if err != nil {
 		return 0, err
@@ -45,9 +45,9 @@ func (b book) readQueues(ctx context.Context, r Run) (held int64, err error) {
 		}
 		open = append(open, one)
 	}
-	n, err := b.consume(ctx, r, open, quietPolls)
-	if err == nil && len(b.missing()) > 0 {
-		held, err = b.waitForHeld(ctx, r, open, n)
+	n, err := ev.consume(ctx, r, open, quietPolls)
+	if err == nil && len(ev.missing()) > 0 {
+		held, err = ev.waitForHeld(ctx, r, open, n)
 	}
 	for _, one := range open { // RabbitMQ 4.3 does not count a nack as a failed delivery
 		err = errors.Join(err, one.channel.Nack(0, true, true))
@@ -75,7 +75,7 @@ func read(conn *amqp.Connection, queue string) (one reader, err error) {
 }
 
 // consume records deliveries until quiet consecutive polls find nothing, and returns their number.
-func (b book) consume(ctx context.Context, r Run, open []reader, quiet int) (n int64, err error) {
+func (ev evidence) consume(ctx context.Context, r Run, open []reader, quiet int) (n int64, err error) {
 	ticker := time.Tick(pollInterval)
 	detail := ""
 	for empty := 0; empty < quiet; empty++ {
@@ -85,7 +85,7 @@ func (b book) consume(ctx context.Context, r Run, open []reader, quiet int) (n i
 			return n, fmt.Errorf("%w%s", ctx.Err(), detail)
 		}
 		for _, one := range open {
-			received := b.drain(r, one)
+			received := ev.drain(r, one)
 			state, err := one.channel.QueueDeclarePassive(one.queue, true, false, false, false, nil)
 			if err != nil {
 				return n, fmt.Errorf("queue %s: %w", one.queue, err)
@@ -99,7 +99,7 @@ func (b book) consume(ctx context.Context, r Run, open []reader, quiet int) (n i
 }
 
 // drain records the deliveries that a reader has received so far.
-func (b book) drain(r Run, one reader) (n int64) {
+func (ev evidence) drain(r Run, one reader) (n int64) {
 	idle := time.NewTimer(deliveryTimeout)
 	defer idle.Stop()
 	for ; ; idle.Reset(deliveryTimeout) {
@@ -113,7 +113,7 @@ func (b book) drain(r Run, one reader) (n int64) {
 			if run, _ := d.Headers["x-run"].(string); !numbered || run != r.ID {
 				continue
 			}
-			b.foundIn(r, one.queue, seq)
+			ev.foundIn(r, one.queue, seq)
 		case <-idle.C:
 			return n
 		}
@@ -123,8 +123,8 @@ func (b book) drain(r Run, one reader) (n int64) {
 // waitForHeld keeps consuming until the broker's counts are fresh, because delayed messages may
 // arrive meanwhile. It returns by how much the counts exceed the deliveries: the n earlier ones,
 // and any new ones.
-func (b book) waitForHeld(ctx context.Context, r Run, open []reader, n int64) (int64, error) {
-	more, err := b.consume(ctx, r, open, int(statisticsLag/pollInterval))
+func (ev evidence) waitForHeld(ctx context.Context, r Run, open []reader, n int64) (int64, error) {
+	more, err := ev.consume(ctx, r, open, int(statisticsLag/pollInterval))
 	if err != nil {
 		return 0, err
 	}

@@ -29,14 +29,14 @@ const visibilityTimeout = 120
 // readSQS records the messages in SQS queues, and then makes them visible again. If confirmed
 // messages are missing, it also returns how many SQS holds without delivering them yet. That count
 // can lag by a minute, so it is trusted only after countsLag.
-func (b book) readSQS(ctx context.Context, r Run) (held int64, err error) {
+func (ev evidence) readSQS(ctx context.Context, r Run) (held int64, err error) {
 	client, err := connectSQS(r)
 	if err != nil {
 		return 0, err
 	}
 	for settled := time.Now().Add(countsLag); ; {
 		last := time.Now().After(settled)
-		if held, err = b.readAllSQS(ctx, r, client); err != nil || held == 0 || last {
+		if held, err = ev.readAllSQS(ctx, r, client); err != nil || held == 0 || last {
 			return held, err
 		}
 	}
@@ -49,7 +49,7 @@ const (
 )
 
 // readAllSQS reads each queue once, which takes a second or more.
-func (b book) readAllSQS(ctx context.Context, r Run, client *sqs.Client) (held int64, err error) {
+func (ev evidence) readAllSQS(ctx context.Context, r Run, client *sqs.Client) (held int64, err error) {
 	all, err := client.ListQueues(ctx, &sqs.ListQueuesInput{QueueNamePrefix: aws.String(r.Scope + "_")})
 	if err != nil {
 		return 0, err
@@ -62,13 +62,13 @@ func (b book) readAllSQS(ctx context.Context, r Run, client *sqs.Client) (held i
 		if i < 0 {
 			continue
 		}
-		kept, err := b.readQueue(ctx, r, client, at, r.Queues[i])
+		kept, err := ev.readQueue(ctx, r, client, at, r.Queues[i])
 		if err != nil {
 			return 0, fmt.Errorf("queue %s: %w", name, err)
 		}
 		held += kept
 	}
-	if len(b.missing()) == 0 {
+	if len(ev.missing()) == 0 {
 		return 0, nil
 	}
 	return held, nil
@@ -129,7 +129,7 @@ func sqsKey(user *url.Userinfo, path string) (aws.Credentials, error) {
 
 // readQueue receives until a one-second poll is empty, and returns how many undelivered messages
 // remain.
-func (b book) readQueue(ctx context.Context, r Run, client *sqs.Client, at, queue string) (kept int64, err error) {
+func (ev evidence) readQueue(ctx context.Context, r Run, client *sqs.Client, at, queue string) (kept int64, err error) {
 	var receipts []*string
 	for {
 		got, err := client.ReceiveMessage(ctx, &sqs.ReceiveMessageInput{
@@ -148,7 +148,7 @@ func (b book) readQueue(ctx context.Context, r Run, client *sqs.Client, at, queu
 				continue
 			}
 			if seq, err := strconv.ParseInt(headers["x-seq"], 10, 64); err == nil && headers["x-run"] == r.ID {
-				b.foundIn(r, queue, seq)
+				ev.foundIn(r, queue, seq)
 			}
 		}
 	}

@@ -15,8 +15,8 @@ func TestReadSQS(t *testing.T) {
 	b := must.Get(sqs.Open(sqs.Config{URIs: []string{uri}}, sqs.Options{}))(t)
 	r := lay(t, b)
 	r.SQS = uri
-	want := book{1: {queued: true}, 2: {confirmed: true}, 3: {parked: true}, 6: {queued: true, parked: true}}
-	foundTwice(t, want, r, func(found book, ctx context.Context, r Run) (int64, error) {
+	want := evidence{1: {queued: true}, 2: {confirmed: true}, 3: {parked: true}, 6: {queued: true, parked: true}}
+	foundTwice(t, want, r, func(found evidence, ctx context.Context, r Run) (int64, error) {
 		found[2] = &message{confirmed: true} // unreadable until its delay expires
 		held, err := found.readSQS(ctx, r)
 		return held - 1, err

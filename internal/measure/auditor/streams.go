@@ -17,7 +17,7 @@ import (
 
 // readStreams records the messages in JetStream's streams, and leaves them there. A message stays
 // in its stream until it is acked, and is readable even while delivered, so held is always 0.
-func (b book) readStreams(ctx context.Context, r Run) (held int64, err error) {
+func (ev evidence) readStreams(ctx context.Context, r Run) (held int64, err error) {
 	conn, err := connectToNATS(r)
 	if err != nil {
 		return 0, err
@@ -29,7 +29,7 @@ func (b book) readStreams(ctx context.Context, r Run) (held int64, err error) {
 	}
 	all := api.StreamNames(ctx, jetstream.WithStreamListSubject(r.Scope+".>"))
 	for name := range all.Name() {
-		if err := b.readStream(ctx, r, api, name); err != nil {
+		if err := ev.readStream(ctx, r, api, name); err != nil {
 			return 0, fmt.Errorf("stream %s: %w", name, err)
 		}
 	}
@@ -72,7 +72,7 @@ func credentialsOf(file string) (nats.Option, error) {
 
 // readStream reads the messages in order. A message whose delay expires meanwhile reappears at the
 // end.
-func (b book) readStream(ctx context.Context, r Run, api jetstream.JetStream, name string) error {
+func (ev evidence) readStream(ctx context.Context, r Run, api jetstream.JetStream, name string) error {
 	stream, err := api.Stream(ctx, name)
 	if err != nil {
 		return err
@@ -85,18 +85,18 @@ func (b book) readStream(ctx context.Context, r Run, api jetstream.JetStream, na
 		if err != nil {
 			return err
 		}
-		b.readMessage(r, m)
+		ev.readMessage(r, m)
 		next = m.Sequence + 1
 	}
 }
 
 // readMessage records a message of the run. The second token of its subject is its queue name, with
 // dots replaced by dashes.
-func (b book) readMessage(r Run, m *jetstream.RawStreamMsg) {
+func (ev evidence) readMessage(r Run, m *jetstream.RawStreamMsg) {
 	words := strings.SplitN(m.Subject, ".", 3)
 	i := slices.IndexFunc(r.Queues, func(queue string) bool { return strings.ReplaceAll(queue, ".", "-") == words[1] })
 	seq, err := strconv.ParseInt(m.Header.Get("x-seq"), 10, 64)
 	if i >= 0 && err == nil && m.Header.Get("x-run") == r.ID {
-		b.foundIn(r, r.Queues[i], seq)
+		ev.foundIn(r, r.Queues[i], seq)
 	}
 }

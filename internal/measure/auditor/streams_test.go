@@ -25,10 +25,10 @@ func TestReadStreams(t *testing.T) {
 	b := must.Get(jetstream.Open(jetstream.Config{URIs: []string{uri}}, jetstream.Options{}))(t)
 	r := lay(t, b)
 	r.NATS = uri
-	want := book{1: {queued: true}, 2: {queued: true}, 3: {parked: true}, 6: {queued: true, parked: true}}
-	foundTwice(t, want, r, book.readStreams)
+	want := evidence{1: {queued: true}, 2: {queued: true}, 3: {parked: true}, 6: {queued: true, parked: true}}
+	foundTwice(t, want, r, evidence.readStreams)
 	r.Credentials = filepath.Join(t.TempDir(), "user.creds")
-	if _, err := (book{}).readStreams(t.Context(), r); !errors.Is(err, fs.ErrNotExist) {
+	if _, err := (evidence{}).readStreams(t.Context(), r); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("with a credentials file that is not there: %v", err)
 	}
 }
@@ -57,10 +57,10 @@ func lay(t *testing.T, b admin.Broker) Run {
 func audited(s *topology.Settings) { s.Tiers, s.Events = []time.Duration{15 * time.Minute}, true }
 
 // foundTwice reads the queued messages twice, to check that reading does not consume them.
-func foundTwice(t *testing.T, want book, r Run, read func(book, context.Context, Run) (int64, error)) {
+func foundTwice(t *testing.T, want evidence, r Run, read func(evidence, context.Context, Run) (int64, error)) {
 	t.Helper()
 	for range 2 {
-		found := book{}
+		found := evidence{}
 		if held, err := read(found, t.Context(), r); err != nil || held != 0 || !reflect.DeepEqual(found, want) {
 			t.Fatalf("%v, %d held, found %+v, want %+v", err, held, found, want)
 		}

@@ -10,7 +10,7 @@ import (
 )
 
 // readTables records the database's rows for each message.
-func (b book) readTables(ctx context.Context, r Run) error {
+func (ev evidence) readTables(ctx context.Context, r Run) error {
 	db, err := pgx.Connect(ctx, r.Postgres)
 	if err != nil {
 		return err
@@ -33,11 +33,11 @@ func (b book) readTables(ctx context.Context, r Run) error {
 		{"effect_intent", `select distinct seq, 1 from effect_intent join effect_log using (message_id) where had_at is null`,
 			func(m *message) { m.intended = true }},
 	} {
-		if err := each(ctx, db, q.table, q.query, []any{&seq, &rows}, func() { q.note(b.at(seq)) }); err != nil {
+		if err := each(ctx, db, q.table, q.query, []any{&seq, &rows}, func() { q.note(ev.at(seq)) }); err != nil {
 			return fmt.Errorf("table %s: %w", q.table, err)
 		}
 	}
-	b.readRecord(r)
+	ev.readRecord(r)
 	return nil
 }
 
@@ -61,14 +61,14 @@ func each(ctx context.Context, db *pgx.Conn, table, query string, into []any, vi
 
 // readRecord records the effects at the downstream. A message id ends with its sequence number, in
 // ten hexadecimal digits.
-func (b book) readRecord(r Run) {
+func (ev evidence) readRecord(r Run) {
 	if r.Record == nil {
 		return
 	}
 	r.Record(func(id string, effects int64) {
 		digits := strings.ReplaceAll(id, "-", "")
 		if seq, err := strconv.ParseInt(digits[max(0, len(digits)-10):], 16, 64); err == nil {
-			b.at(seq).effects += effects
+			ev.at(seq).effects += effects
 		}
 	})
 }

@@ -25,7 +25,7 @@ import (
 // readTopics records the Kafka records that their groups have not finished, and leaves them there.
 // A group has finished everything before its committed offset, and the later offsets listed in the
 // commit's metadata.
-func (b book) readTopics(ctx context.Context, r Run) (held int64, err error) {
+func (ev evidence) readTopics(ctx context.Context, r Run) (held int64, err error) {
 	options, err := optionsOf(r)
 	if err != nil {
 		return 0, err
@@ -57,7 +57,7 @@ func (b book) readTopics(ctx context.Context, r Run) (held int64, err error) {
 	if err != nil {
 		return 0, err
 	}
-	return 0, b.readUpTo(ctx, r, append(options, kgo.ConsumePartitions(from)), to, finished)
+	return 0, ev.readUpTo(ctx, r, append(options, kgo.ConsumePartitions(from)), to, finished)
 }
 
 // finishedBy returns the records that the queues' groups have finished. Not every queue has a
@@ -153,7 +153,7 @@ func finishedAfter(offset int64, metadata string) (all []int64) {
 }
 
 // readUpTo reads partitions from their start to the given end offsets.
-func (b book) readUpTo(ctx context.Context, r Run, options []kgo.Opt, to map[string]int64, finished map[string]bool) error {
+func (ev evidence) readUpTo(ctx context.Context, r Run, options []kgo.Opt, to map[string]int64, finished map[string]bool) error {
 	if len(to) == 0 {
 		return nil
 	}
@@ -173,7 +173,7 @@ func (b book) readUpTo(ctx context.Context, r Run, options []kgo.Opt, to map[str
 				delete(to, partition)
 			}
 			if !finished[recordKey(m.Topic, m.Partition, m.Offset)] {
-				b.readFromTopic(r, m)
+				ev.readFromTopic(r, m)
 			}
 		})
 	}
@@ -181,7 +181,7 @@ func (b book) readUpTo(ctx context.Context, r Run, options []kgo.Opt, to map[str
 }
 
 // readFromTopic records a message of the run.
-func (b book) readFromTopic(r Run, m *kgo.Record) {
+func (ev evidence) readFromTopic(r Run, m *kgo.Record) {
 	headers := map[string]string{}
 	for _, h := range m.Headers {
 		headers[h.Key] = string(h.Value)
@@ -189,7 +189,7 @@ func (b book) readFromTopic(r Run, m *kgo.Record) {
 	i := slices.IndexFunc(r.Queues, func(queue string) bool { return m.Topic == r.Scope+"."+queue })
 	seq, err := strconv.ParseInt(headers["x-seq"], 10, 64)
 	if i >= 0 && err == nil && headers["x-run"] == r.ID {
-		b.foundIn(r, r.Queues[i], seq)
+		ev.foundIn(r, r.Queues[i], seq)
 	}
 }
 

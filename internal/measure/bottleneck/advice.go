@@ -43,44 +43,44 @@ func (a *advice) sentence(set []string) string {
 // target returns the message rate that advice is sized for: the offered rate with headroom. A
 // closed load or a backlog uses all available capacity, so there the advice at least doubles the
 // achieved rate.
-func (m *run) target() float64 {
+func (r *run) target() float64 {
 	switch {
-	case m.p.Load.Closed():
-		return 2 * m.done
-	case m.p.Load.Backlog > 0:
-		return max(2*m.done, m.offered/targetUtilization)
+	case r.p.Load.Closed():
+		return 2 * r.done
+	case r.p.Load.Backlog > 0:
+		return max(2*r.done, r.offered/targetUtilization)
 	}
-	return m.offered / targetUtilization
+	return r.offered / targetUtilization
 }
 
-func (m *run) targetAttempts() float64 { return m.target() / (1 - m.retried) }
+func (r *run) targetAttempts() float64 { return r.target() / (1 - r.retried) }
 
 // size advises raising every worker limit that is too low for the target, if an attempt takes
 // service seconds. Raising only the bottleneck would often just move it to the next limit.
-func (m *run) size(service float64) advice {
-	return m.sizeWith(service, finite(m.roundTrip)+m.p.Workers.AckInterval.Seconds())
+func (r *run) size(service float64) advice {
+	return r.sizeWith(service, finite(r.roundTrip)+r.p.Workers.AckInterval.Seconds())
 }
 
 // sizeWith applies Little's law to each limit: slots = rate x holding time. A prefetch slot is held
 // for an additional transit seconds.
-func (m *run) sizeWith(service, transit float64) (a advice) {
-	w, rate, workers := &m.p.Workers, m.targetAttempts(), m.workers()
+func (r *run) sizeWith(service, transit float64) (a advice) {
+	w, rate, workers := &r.p.Workers, r.targetAttempts(), r.workers()
 	if math.IsNaN(service) { // no attempt has finished
-		service = simulatedWork(m.p)
+		service = simulatedWork(r.p)
 	}
 	if w.RateLimit > 0 {
 		a.raise("workers.rate_limit", int(w.RateLimit), rate)
 	}
 	if workers < float64(w.Count) {
-		workers = float64(a.raise("kafka.partitions", m.p.Kafka.Partitions, float64(w.Count)))
+		workers = float64(a.raise("kafka.partitions", r.p.Kafka.Partitions, float64(w.Count)))
 	}
 	concurrency := a.raise("workers.concurrency", w.Concurrency, rate*service/workers)
 	a.raise("workers.prefetch", w.Prefetch, max(float64(concurrency), rate*(service+transit)/workers))
-	if !m.p.NeedsDatabase() || m.p.Inbox.Strategy == strategyBatch {
+	if !r.p.NeedsDatabase() || r.p.Inbox.Strategy == strategyBatch {
 		return a
 	}
-	processes, limit := float64(max(1, w.Processes)), m.connectionLimit()
-	connections := min(rate*min(m.databaseTime(), service), limit) / processes
+	processes, limit := float64(max(1, w.Processes)), r.connectionLimit()
+	connections := min(rate*min(r.databaseTime(), service), limit) / processes
 	switch {
 	case w.PoolSize > 0:
 		a.raise("workers.pool_size", w.PoolSize, connections)
@@ -92,31 +92,31 @@ func (m *run) sizeWith(service, transit float64) (a advice) {
 
 // connectionLimit returns how many database connections advice may use: half of the server's, which
 // has other clients.
-func (m *run) connectionLimit() float64 {
-	n, err := strconv.Atoi(m.r.Environment.Postgres.Settings["max_connections"])
+func (r *run) connectionLimit() float64 {
+	n, err := strconv.Atoi(r.r.Environment.Postgres.Settings["max_connections"])
 	if err != nil {
 		n = 100 // PostgreSQL's default
 	}
 	return float64(n / 2)
 }
 
-func (m *run) lowerPrefetch(n int) (a advice) {
+func (r *run) lowerPrefetch(n int) (a advice) {
 	a.put("workers.prefetch", n)
-	if m.p.Workers.AckBatch > n {
+	if r.p.Workers.AckBatch > n {
 		a.put("workers.ack_batch", n)
 	}
 	return a
 }
 
 // valid returns the settings, or none if they fail the profile's validation.
-func (m *run) valid(set []string) []string {
+func (r *run) valid(set []string) []string {
 	var sets []profile.Set
 	for _, text := range set {
 		key, value, _ := strings.Cut(text, "=")
 		sets = append(sets, profile.Set{Path: key, Value: value})
 	}
 	if len(sets) > 0 {
-		if _, err := profile.Parse(profile.Source{Data: profile.MarshalWithSecrets(m.p)}, sets); err == nil {
+		if _, err := profile.Parse(profile.Source{Data: profile.MarshalWithSecrets(r.p)}, sets); err == nil {
 			return set
 		}
 	}

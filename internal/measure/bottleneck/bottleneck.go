@@ -78,21 +78,21 @@ func unclear(evidence, advice string) *result.Bottleneck {
 
 // findings applies the rules of each path on which messages waited. unexplained names the path with
 // the longest wait, if no rule fits it.
-func (m *run) findings() (found []*finding, unexplained string) {
-	if f := metastable(m); f != nil { // few messages finish then, so the stages are unreliable
+func (r *run) findings() (found []*finding, unexplained string) {
+	if f := metastable(r); f != nil { // few messages finish then, so the stages are unreliable
 		return []*finding{f}, ""
 	}
 	consumer := workerRules
-	if m.p.Service.Configured() {
+	if r.p.Service.Configured() {
 		consumer = serviceRules
 	}
-	retryDelay := m.wait.retry
-	if m.retried < material { // a few retries are normal, however long their delay
+	retryDelay := r.wait.retry
+	if r.retried < material { // a few retries are normal, however long their delay
 		retryDelay = 0
 	}
-	longest := max(m.wait.publish, m.wait.consume, retryDelay)
+	longest := max(r.wait.publish, r.wait.consume, retryDelay)
 	waited := func(wait float64) bool {
-		return wait >= max(minWait, material*longest) && (m.behind || wait >= material*m.work)
+		return wait >= max(minWait, material*longest) && (r.behind || wait >= material*r.work)
 	}
 	for _, path := range []struct {
 		name  string
@@ -102,16 +102,16 @@ func (m *run) findings() (found []*finding, unexplained string) {
 	}{
 		// A closed load publishes as fast as it can, so if the consumers keep up, its limit is
 		// before the queue.
-		{"before the queue", m.wait.publish, waited(m.wait.publish) || m.p.Load.Closed() && !waited(m.wait.consume), publisherRules},
-		{"for the consumers", m.wait.consume, waited(m.wait.consume), consumer},
+		{"before the queue", r.wait.publish, waited(r.wait.publish) || r.p.Load.Closed() && !waited(r.wait.consume), publisherRules},
+		{"for the consumers", r.wait.consume, waited(r.wait.consume), consumer},
 		{"in retry delays", retryDelay, waited(retryDelay), []rule{retryDelays}},
 	} {
 		if !path.check {
 			continue
 		}
-		if f := first(m, path.rules); f != nil {
+		if f := first(r, path.rules); f != nil {
 			found = append(found, f)
-		} else if path.wait == longest && path.wait >= m.work || m.p.Load.Closed() {
+		} else if path.wait == longest && path.wait >= r.work || r.p.Load.Closed() {
 			unexplained = path.name
 		}
 	}
@@ -144,19 +144,19 @@ func merge(found []*finding) *finding {
 }
 
 // conclude checks a finding against the reasons to doubt it, and builds the result.
-func (m *run) conclude(f *finding, unexplained string) *result.Bottleneck {
-	doubts := m.doubts(f)
+func (r *run) conclude(f *finding, unexplained string) *result.Bottleneck {
+	doubts := r.doubts(f)
 	if unexplained != "" {
 		doubts = append(doubts, "Messages waited even longer "+unexplained+", where nothing is saturated on average.")
 	}
-	if len(m.faultWindows(f)) > 0 { // the advice would rest on the same mixed figures
+	if len(r.faultWindows(f)) > 0 { // the advice would rest on the same mixed figures
 		f.advice = advice{}
 	}
-	set := m.valid(f.advice.set)
+	set := r.valid(f.advice.set)
 	b := &result.Bottleneck{Advice: f.advice.sentence(set), Set: set, Candidates: []string{}}
 	if len(f.names) == 1 && !f.unsure && len(doubts) == 0 {
 		b.Name = f.names[0]
-		b.Evidence = sentences(append([]string{f.evidence}, m.notes(b)...)...)
+		b.Evidence = sentences(append([]string{f.evidence}, r.notes(b)...)...)
 		return b
 	}
 	b.Name, b.Candidates = result.BottleneckUnclear, append(b.Candidates, f.names...)

@@ -39,12 +39,12 @@ func rowLock(m *run) *finding {
 
 // rowsContended reports whether, on average, at least one session and most busy sessions wait for a
 // row lock.
-func (m *run) rowsContended() bool {
-	return m.sessions.locked >= 1 && m.sessions.locked >= dominant*m.sessions.all
+func (r *run) rowsContended() bool {
+	return r.sessions.locked >= 1 && r.sessions.locked >= dominant*r.sessions.all
 }
 
-func (m *run) lockEvidence() string {
-	return fmt.Sprintf("On average %s of %s busy database sessions wait for a row lock.", number(m.sessions.locked), number(m.sessions.all))
+func (r *run) lockEvidence() string {
+	return fmt.Sprintf("On average %s of %s busy database sessions wait for a row lock.", number(r.sessions.locked), number(r.sessions.all))
 }
 
 // inflated is the ratio of mean to fastest attempt time that indicates queueing. A server reaches
@@ -71,18 +71,18 @@ func databaseServer(m *run) *finding {
 
 // serverContended reports whether most sessions are active, and at least one per CPU. The CPU count
 // of a remote server is unknown, and assumed.
-func (m *run) serverContended() bool {
+func (r *run) serverContended() bool {
 	const assumedCPUs = 8
 	cpus := assumedCPUs
-	if e := &m.r.Environment; e.Colocated {
+	if e := &r.r.Environment; e.Colocated {
 		cpus = max(2, e.Host.CPUs)
 	}
-	return m.sessions.active >= float64(cpus) && m.sessions.active >= dominant*m.sessions.all
+	return r.sessions.active >= float64(cpus) && r.sessions.active >= dominant*r.sessions.all
 }
 
 // topWait returns the most frequent wait event. There must be at least one.
-func (m *run) topWait() string {
-	w := m.u.DatabaseWaits[0]
+func (r *run) topWait() string {
+	w := r.u.DatabaseWaits[0]
 	return "mostly " + strings.TrimSuffix(w.Type+":"+w.Event, ":")
 }
 
@@ -106,21 +106,21 @@ func pool(m *run) *finding {
 
 // poolLimits reports whether more connections would raise throughput. Batch lanes are always busy
 // under load, and are a limit only if the batches are full.
-func (m *run) poolLimits() bool {
-	if b := &m.p.Inbox.Batch; m.p.Inbox.Strategy == strategyBatch {
-		return m.attempts*m.databaseTime() >= saturated*float64(b.Lanes*b.Size)
+func (r *run) poolLimits() bool {
+	if b := &r.p.Inbox.Batch; r.p.Inbox.Strategy == strategyBatch {
+		return r.attempts*r.databaseTime() >= saturated*float64(b.Lanes*b.Size)
 	}
 	return true
 }
 
-func (m *run) poolTime() float64 { return m.service * orZero(m.u.PoolWait) }
+func (r *run) poolTime() float64 { return r.service * orZero(r.u.PoolWait) }
 
 // databaseDistance returns the round-trip time to a remote database, or 0 for a nearby one. On this
 // machine and without an injected delay, a long round trip is a wait for a CPU.
-func (m *run) databaseDistance() float64 {
+func (r *run) databaseDistance() float64 {
 	const nearby = 0.001 // seconds
-	trip := orZero(m.u.DatabaseRoundTripSeconds)
-	if trip < nearby || m.r.Environment.Colocated && m.delay(profile.TargetDatabase) < material*trip {
+	trip := orZero(r.u.DatabaseRoundTripSeconds)
+	if trip < nearby || r.r.Environment.Colocated && r.delay(profile.TargetDatabase) < material*trip {
 		return 0
 	}
 	return trip
@@ -147,19 +147,19 @@ func distantDatabase(m *run) *finding {
 
 // doubtDatabase adds the database as a candidate to a finding whose advice would increase its load,
 // unless it is known to have spare capacity.
-func (m *run) doubtDatabase(f *finding) {
+func (r *run) doubtDatabase(f *finding) {
 	const caveat = "More concurrency helps only if the database has spare capacity."
 	switch {
-	case m.databaseTrips()*m.databaseDistance() > dominant*m.databaseTime(): // the time is network latency
-	case m.u.DatabaseWaits == nil:
+	case r.databaseTrips()*r.databaseDistance() > dominant*r.databaseTime(): // the time is network latency
+	case r.u.DatabaseWaits == nil:
 		f.names = append(f.names, result.BottleneckRowLock, result.BottleneckDatabase)
-		f.evidence, f.advice.text = sentences(f.evidence, m.waitsUnknown()), caveat
-	case m.sessions.all > 1 && m.databaseTime() >= inflated*latency(m.r.Latency.Service).Min:
+		f.evidence, f.advice.text = sentences(f.evidence, r.waitsUnknown()), caveat
+	case r.sessions.all > 1 && r.databaseTime() >= inflated*latency(r.r.Latency.Service).Min:
 		f.names, f.advice.text = append(f.names, result.BottleneckDatabase), caveat
-		f.evidence += fmt.Sprintf(" An attempt takes %s in the database (%s), and the fastest took %s.", span(m.databaseTime()), m.topWait(), span(m.r.Latency.Service.Min))
+		f.evidence += fmt.Sprintf(" An attempt takes %s in the database (%s), and the fastest took %s.", span(r.databaseTime()), r.topWait(), span(r.r.Latency.Service.Min))
 	}
 }
 
-func (m *run) waitsUnknown() string {
-	return cmp.Or(strings.Join(m.u.Unknown, " "), "PostgreSQL's wait events are unknown.")
+func (r *run) waitsUnknown() string {
+	return cmp.Or(strings.Join(r.u.Unknown, " "), "PostgreSQL's wait events are unknown.")
 }

@@ -10,43 +10,43 @@ import (
 )
 
 // doubts returns the reasons why a finding may be wrong, as sentences.
-func (m *run) doubts(f *finding) (doubts []string) {
-	if kinds := m.faultWindows(f); len(kinds) > 0 {
+func (r *run) doubts(f *finding) (doubts []string) {
+	if kinds := r.faultWindows(f); len(kinds) > 0 {
 		doubts = append(doubts, fmt.Sprintf("The figures include the time of a fault (%s); run without faults to find the limit.", strings.Join(kinds, ", ")))
 	}
-	if shortage := m.cpuShortage(); shortage != "" && !f.byProfile {
+	if shortage := r.cpuShortage(); shortage != "" && !f.byProfile {
 		doubts = append(doubts, shortage+", which may be the real cause.")
 	}
 	for _, code := range []string{result.CodeDisconnected, "broker-throttled"} {
-		if _, found := m.r.FindingMessage(code); found && !slices.Contains(f.names, result.BottleneckBrokerAlarm) {
+		if _, found := r.r.FindingMessage(code); found && !slices.Contains(f.names, result.BottleneckBrokerAlarm) {
 			doubts = append(doubts, "The warning "+code+" may explain the waits.")
 		}
 	}
 	undelivered := len(f.names) == 0 || slices.Contains(f.names, result.BottleneckPrefetch) || slices.Contains(f.names, result.BottleneckBroker)
-	if n := m.p.JetStream.MaxAckPending; n > 0 && undelivered {
+	if n := r.p.JetStream.MaxAckPending; n > 0 && undelivered {
 		doubts = append(doubts, fmt.Sprintf("JetStream stops delivering while %d messages are unacked (jetstream.max_ack_pending), which is not measured.", n))
 	}
 	if len(f.names) > 0 {
 		return doubts
 	}
-	if len(m.p.Load.Shape) > 0 {
+	if len(r.p.Load.Shape) > 0 {
 		doubts = append(doubts, "Utilizations are averaged over a varying load; run a constant load at the peak rate to find the limit.")
 	}
-	if m.p.Load.Backlog > 0 {
+	if r.p.Load.Backlog > 0 {
 		doubts = append(doubts, "The initial backlog may have drained before the load ended; use a backlog that outlasts the load to find the limit.")
 	}
 	return doubts
 }
 
 // faultWindows returns the kinds of the faults that the finding does not account for.
-func (m *run) faultWindows(f *finding) (kinds []string) {
-	if m.r.RetryStorm.Outcome == result.StormMetastable && slices.Equal(f.names, []string{result.BottleneckRetries}) { // observed after the fault
+func (r *run) faultWindows(f *finding) (kinds []string) {
+	if r.r.RetryStorm.Outcome == result.StormMetastable && slices.Equal(f.names, []string{result.BottleneckRetries}) { // observed after the fault
 		return nil
 	}
-	for _, fault := range m.p.Faults {
+	for _, fault := range r.p.Faults {
 		alarm := fault.Kind == profile.FaultMemoryAlarm || fault.Kind == profile.FaultDiskAlarm
 		named := alarm && slices.Contains(f.names, result.BottleneckBrokerAlarm)
-		if !named && !m.lasting(fault) && !slices.Contains(kinds, fault.Kind) {
+		if !named && !r.lasting(fault) && !slices.Contains(kinds, fault.Kind) {
 			kinds = append(kinds, fault.Kind)
 		}
 	}
@@ -54,27 +54,27 @@ func (m *run) faultWindows(f *finding) (kinds []string) {
 }
 
 // cpuShortage describes a shortage of CPU time, or returns "" if there was none.
-func (m *run) cpuShortage() string {
-	for _, f := range m.r.Findings {
+func (r *run) cpuShortage() string {
+	for _, f := range r.r.Findings {
 		if f.IsOwnLimit() || f.Code == "stolen-cpu" {
 			return "Spillway itself was short of CPU (" + f.Code + ")"
 		}
 	}
-	if others := value(m.r.Process.OthersShareOfMachine); others >= dominant {
+	if others := value(r.r.Process.OthersShareOfMachine); others >= dominant {
 		return "Other programs used " + percent(others) + " of the machine's CPU"
 	}
 	return ""
 }
 
 // notes returns the caveats for a named bottleneck.
-func (m *run) notes(b *result.Bottleneck) (notes []string) {
-	if b.Server() && m.r.Environment.Colocated {
+func (r *run) notes(b *result.Bottleneck) (notes []string) {
+	if b.Server() && r.r.Environment.Colocated {
 		notes = append(notes, "The servers share this machine's CPUs with spillway, so the limit applies to this setup only.")
 	}
-	if m.p.Load.Closed() {
+	if r.p.Load.Closed() {
 		notes = append(notes, "A closed load always saturates something.")
 	}
-	if n := m.p.Load.Backlog; n > 0 {
+	if n := r.p.Load.Backlog; n > 0 {
 		notes = append(notes, fmt.Sprintf("The run started with a backlog of %s messages.", number(float64(n))))
 	}
 	return notes

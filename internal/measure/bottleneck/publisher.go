@@ -36,7 +36,7 @@ func brokerFlow(m *run) *finding {
 	return nil
 }
 
-func (m *run) brokerSaturated(evidence string) *finding {
+func (r *run) brokerSaturated(evidence string) *finding {
 	return &finding{
 		names: []string{result.BottleneckBroker}, evidence: evidence,
 		advice: advice{text: "More clients do not help. Lower the rate, send smaller messages, spread the load over more queues, or give the broker more CPU and faster disks."},
@@ -62,11 +62,11 @@ func confirmWindow(m *run) *finding {
 }
 
 // publishers returns the profile key and the number of connections that have a confirm window.
-func (m *run) publishers() (key string, n int) {
-	if m.r.Publish.Relay != nil {
-		return "publish.outbox.relays", m.p.Publish.Outbox.Relays
+func (r *run) publishers() (key string, n int) {
+	if r.r.Publish.Relay != nil {
+		return "publish.outbox.relays", r.p.Publish.Outbox.Relays
 	}
-	return "load.publishers", m.p.Load.Publishers
+	return "load.publishers", r.p.Load.Publishers
 }
 
 const (
@@ -81,14 +81,14 @@ const (
 // windowOrBroker distinguishes an undersized window from a saturated broker; both fill the window.
 // Network distance makes all round trips equally long, while queueing in the broker makes the
 // median much longer than the fastest.
-func (m *run) windowOrBroker(inFlight float64, window *finding) *finding {
-	fastest := latency(m.r.Latency.Confirm).Min
-	if window.byProfile || inFlight <= smallWindow || fastest >= saturated*m.roundTrip {
+func (r *run) windowOrBroker(inFlight float64, window *finding) *finding {
+	fastest := latency(r.r.Latency.Confirm).Min
+	if window.byProfile || inFlight <= smallWindow || fastest >= saturated*r.roundTrip {
 		return window
 	}
-	queueing := fmt.Sprintf("With %s messages in flight a round trip to the broker takes %s, and the fastest took %s.", number(inFlight), span(m.roundTrip), span(fastest))
-	if inFlight >= largeWindow && fastest <= dominant*m.roundTrip {
-		return m.brokerSaturated(queueing)
+	queueing := fmt.Sprintf("With %s messages in flight a round trip to the broker takes %s, and the fastest took %s.", number(inFlight), span(r.roundTrip), span(fastest))
+	if inFlight >= largeWindow && fastest <= dominant*r.roundTrip {
+		return r.brokerSaturated(queueing)
 	}
 	window.names, window.evidence = append(window.names, result.BottleneckBroker), sentences(window.evidence, queueing)
 	return window

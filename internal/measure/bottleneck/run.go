@@ -64,40 +64,40 @@ func newRun(r *result.Result, p *profile.Profile) *run {
 
 // splitTime sums the stages by path. Stages exclude messages that never finished, so the waits
 // observed during the load serve as a lower bound.
-func (m *run) splitTime() {
-	s, p := m.r.Stages, m.p
+func (r *run) splitTime() {
+	s, p := r.r.Stages, r.p
 	handler, database := orZero(s.Handler), orZero(s.Database)
 	hidden := 0.0 // waits inside the handler
-	if m.sessions.locked > 0 {
-		hidden = database * m.sessions.locked / m.sessions.all
+	if r.sessions.locked > 0 {
+		hidden = database * r.sessions.locked / r.sessions.all
 	}
 	if p.Workers.Service.Slots > 0 {
-		hidden += max(0, handler-simulatedWork(p)/(1-m.retried))
+		hidden += max(0, handler-simulatedWork(p)/(1-r.retried))
 	}
 	if p.Service.Configured() {
 		handler = orZero(s.Unseen)
-		if m.behind || p.Load.Backlog > 0 { // time in its prefetch buffer is indistinguishable from work
-			hidden = max(0, handler-fastestWork(m.r))
+		if r.behind || p.Load.Backlog > 0 { // time in its prefetch buffer is indistinguishable from work
+			hidden = max(0, handler-fastestWork(r.r))
 		}
 	}
 	producing := 0.0 // the producer's own transaction and the relay's claim, which even the fastest message took
-	if m.r.Publish.Orders != nil {
-		producing = min(orZero(s.BeforePublish), max(0, finite(latency(m.r.Latency.Acceptance).Min-latency(m.r.Latency.Confirm).Min)))
+	if r.r.Publish.Orders != nil {
+		producing = min(orZero(s.BeforePublish), max(0, finite(latency(r.r.Latency.Acceptance).Min-latency(r.r.Latency.Confirm).Min)))
 	}
-	m.work = producing + handler + database - hidden
+	r.work = producing + handler + database - hidden
 
-	distance := max(finite(latency(m.r.Latency.Confirm).Min), m.delay(profile.TargetBroker))
+	distance := max(finite(latency(r.r.Latency.Confirm).Min), r.delay(profile.TargetBroker))
 	inBroker := max(0, orZero(s.Broker)-2*distance) // excluding the network round trip
-	blocked := orZero(m.u.BrokerBlocked)
-	m.wait.publish = max(orZero(s.BeforePublish)-producing+inBroker, blocked*blocked*m.seconds/2) // that share of the messages waits for half of the block
-	if m.r.Messages.Shed > 0 {
-		m.wait.publish = max(m.wait.publish, minWait)
+	blocked := orZero(r.u.BrokerBlocked)
+	r.wait.publish = max(orZero(s.BeforePublish)-producing+inBroker, blocked*blocked*r.seconds/2) // that share of the messages waits for half of the block
+	if r.r.Messages.Shed > 0 {
+		r.wait.publish = max(r.wait.publish, minWait)
 	}
-	ready := max(orZero(s.Ready), finite(m.ready/max(m.offered, m.done))) // Little's law
-	m.wait.consume = ready + orZero(s.Prefetch) + orZero(s.Admission) + orZero(s.Pool) + hidden
-	m.wait.retry = orZero(s.RetryDelay)
-	if p.Topology.MaxLength > 0 && m.r.Signals.Nacks > 0 { // a full queue passes the consumers' wait on to the publisher
-		m.wait.consume, m.wait.publish = m.wait.consume+m.wait.publish, 0
+	ready := max(orZero(s.Ready), finite(r.ready/max(r.offered, r.done))) // Little's law
+	r.wait.consume = ready + orZero(s.Prefetch) + orZero(s.Admission) + orZero(s.Pool) + hidden
+	r.wait.retry = orZero(s.RetryDelay)
+	if p.Topology.MaxLength > 0 && r.r.Signals.Nacks > 0 { // a full queue passes the consumers' wait on to the publisher
+		r.wait.consume, r.wait.publish = r.wait.consume+r.wait.publish, 0
 	}
 }
 
@@ -121,30 +121,30 @@ func countSessions(u *result.Utilization) sessions {
 }
 
 // workers returns the maximum number of built-in workers that received messages.
-func (m *run) workers() float64 {
-	n := m.p.Workers.Count
-	if scaled := m.r.Signals.WorkersMax; scaled != nil {
+func (r *run) workers() float64 {
+	n := r.p.Workers.Count
+	if scaled := r.r.Signals.WorkersMax; scaled != nil {
 		n = max(n, int(*scaled))
 	}
-	if k := &m.p.Kafka; m.p.Broker == profile.BrokerKafka && k.Group != profile.GroupShare && k.Partitions > 0 {
+	if k := &r.p.Kafka; r.p.Broker == profile.BrokerKafka && k.Group != profile.GroupShare && k.Partitions > 0 {
 		n = min(n, k.Partitions)
 	}
 	return float64(n)
 }
 
-func (m *run) handlers() float64 { return m.workers() * float64(m.p.Workers.Concurrency) }
+func (r *run) handlers() float64 { return r.workers() * float64(r.p.Workers.Concurrency) }
 
 // busy returns the share of time in which the handlers of those workers held a message.
-func (m *run) busy() float64 {
-	return min(1, (value(m.u.Handlers)+orZero(m.u.Admission))*max(1, float64(m.p.Workers.Count)/m.workers()))
+func (r *run) busy() float64 {
+	return min(1, (value(r.u.Handlers)+orZero(r.u.Admission))*max(1, float64(r.p.Workers.Count)/r.workers()))
 }
 
 // databaseTime returns the time that an attempt spends in the database.
-func (m *run) databaseTime() float64 { return m.service * orZero(m.u.Database) }
+func (r *run) databaseTime() float64 { return r.service * orZero(r.u.Database) }
 
 // databaseTrips returns the number of database round trips per attempt.
-func (m *run) databaseTrips() float64 {
-	if m.p.Inbox.Strategy == strategyTransaction {
+func (r *run) databaseTrips() float64 {
+	if r.p.Inbox.Strategy == strategyTransaction {
 		return 3
 	}
 	return 1
@@ -173,10 +173,10 @@ func simulatedWork(p *profile.Profile) float64 {
 
 // delay returns the latency that the profile adds to each round trip to a target throughout the
 // load.
-func (m *run) delay(target string) float64 {
-	d := m.p.Network.Delay(target)
-	for _, f := range m.p.Faults {
-		if m.lasting(f) && f.Kind != profile.FaultWorkersFail && f.Target == target {
+func (r *run) delay(target string) float64 {
+	d := r.p.Network.Delay(target)
+	for _, f := range r.p.Faults {
+		if r.lasting(f) && f.Kind != profile.FaultWorkersFail && f.Target == target {
 			d += f.Delay
 		}
 	}
@@ -184,10 +184,10 @@ func (m *run) delay(target string) float64 {
 }
 
 // lasting reports whether a fault spans nearly the entire load, and so acts like a profile setting.
-func (m *run) lasting(f profile.Fault) bool {
+func (r *run) lasting(f profile.Fault) bool {
 	const nearlyAll = 0.9
 	return slices.Contains([]string{profile.FaultDelay, profile.FaultJitter, profile.FaultWorkersFail}, f.Kind) &&
-		min(f.For, m.p.Load.Duration-f.From).Seconds() >= nearlyAll*m.seconds
+		min(f.For, r.p.Load.Duration-f.From).Seconds() >= nearlyAll*r.seconds
 }
 
 func value(x *float64) float64 {

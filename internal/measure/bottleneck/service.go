@@ -40,10 +40,10 @@ func servicePrefetch(m *run) *finding {
 
 // servicePrefetch returns the prefetch of the service's work queue, or 0 if it is unknown or
 // unlimited.
-func (m *run) servicePrefetch() int {
-	if s := m.r.Service; s != nil {
+func (r *run) servicePrefetch() int {
+	if s := r.r.Service; s != nil {
 		for _, c := range s.Consumers {
-			if c.Queue == m.p.Service.Queue && !c.AutoAck {
+			if c.Queue == r.p.Service.Queue && !c.AutoAck {
 				return c.Prefetch
 			}
 		}

@@ -76,20 +76,20 @@ func fastestWork(r *result.Result) float64 {
 }
 
 // keptUp returns the evidence for a run without a bottleneck.
-func (m *run) keptUp() string {
-	if m.p.Service.Configured() {
-		return "The service kept up: " + Waits(m.r) + ". Waits inside it cannot be observed."
+func (r *run) keptUp() string {
+	if r.p.Service.Configured() {
+		return "The service kept up: " + Waits(r.r) + ". Waits inside it cannot be observed."
 	}
-	text := "No queue built up: " + Waits(m.r) + "."
-	if busy := m.busy(); busy >= 0 {
+	text := "No queue built up: " + Waits(r.r) + "."
+	if busy := r.busy(); busy >= 0 {
 		text += " Handlers are busy " + percent(busy) + " of the time."
 	}
 	return text
 }
 
 // nothingSaturated returns the evidence for waits that no rule explains.
-func (m *run) nothingSaturated() string {
-	return sentences(append([]string{"No measured resource is saturated on average, but " + Waits(m.r) + "."}, m.u.Unknown...)...)
+func (r *run) nothingSaturated() string {
+	return sentences(append([]string{"No measured resource is saturated on average, but " + Waits(r.r) + "."}, r.u.Unknown...)...)
 }
 
 func percent(share float64) string { return fmt.Sprintf("%.0f %%", 100*share) }

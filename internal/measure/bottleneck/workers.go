@@ -176,13 +176,13 @@ func concurrency(m *run) *finding {
 
 // handlersFull reports whether there are too few handlers. Slow handlers take much of the load
 // phase to fill up, which lowers their mean utilization, so for them the utilization law decides.
-func (m *run) handlersFull() bool {
-	return m.busy() >= saturated || m.busy() >= dominant && m.service >= material*m.seconds && m.offered*m.service/(1-m.retried) >= m.handlers()
+func (r *run) handlersFull() bool {
+	return r.busy() >= saturated || r.busy() >= dominant && r.service >= material*r.seconds && r.offered*r.service/(1-r.retried) >= r.handlers()
 }
 
 // whileWaiting returns a clause with the number of messages that wait for a handler, or "".
-func (m *run) whileWaiting() string {
-	if n := math.Round(finite(m.ready) + m.attempts*orZero(m.r.Stages.Prefetch)); n >= 2 {
+func (r *run) whileWaiting() string {
+	if n := math.Round(finite(r.ready) + r.attempts*orZero(r.r.Stages.Prefetch)); n >= 2 {
 		return " while " + number(n) + " messages wait"
 	}
 	return ""

@@ -86,12 +86,12 @@ func (r *Recorder) Observe(e *wiretap.Event) {
 	}
 }
 
-func (r *Recorder) ours(e *wiretap.Event) bool {
+func (r *Recorder) inRun(e *wiretap.Event) bool {
 	return e.Seq >= 0 && e.Seq <= r.newest.Load()+maxAhead
 }
 
 func (r *Recorder) delivered(e *wiretap.Event) {
-	if !r.ours(e) {
+	if !r.inRun(e) {
 		return
 	}
 	q := r.queues.delivered(e)
@@ -101,7 +101,7 @@ func (r *Recorder) delivered(e *wiretap.Event) {
 }
 
 func (r *Recorder) settled(e *wiretap.Event) {
-	if !r.ours(e) {
+	if !r.inRun(e) {
 		return
 	}
 	r.queues.settled(e)
@@ -114,7 +114,7 @@ func (r *Recorder) settled(e *wiretap.Event) {
 }
 
 func (r *Recorder) published(e *wiretap.Event) {
-	if !r.ours(e) {
+	if !r.inRun(e) {
 		return
 	}
 	t := r.trails.At(e.Seq)

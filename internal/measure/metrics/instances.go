@@ -50,16 +50,16 @@ func (b *builder) instances(read func() []Instance) {
 }
 
 // Describe implements prometheus.Collector.
-func (s *instances) Describe(to chan<- *prometheus.Desc) {
-	for _, one := range s.all {
+func (in *instances) Describe(to chan<- *prometheus.Desc) {
+	for _, one := range in.all {
 		to <- one.desc
 	}
 }
 
 // Collect implements prometheus.Collector.
-func (s *instances) Collect(to chan<- prometheus.Metric) {
-	for _, i := range s.read() {
-		for _, one := range s.all {
+func (in *instances) Collect(to chan<- prometheus.Metric) {
+	for _, i := range in.read() {
+		for _, one := range in.all {
 			to <- prometheus.MustNewConstMetric(one.desc, one.kind, one.of(&i), i.Name, i.Role)
 		}
 	}

@@ -71,56 +71,56 @@ func (r *Recorder) extract(a Audit, maxListed int64) (*journal.Summary, iter.Seq
 	return s, x.messages
 }
 
-func (x *extraction) visit(seq int64, e *entry) {
-	x.sequences = max(x.sequences, seq+1)
-	problems := x.problems.At(seq)
+func (ex *extraction) visit(seq int64, e *entry) {
+	ex.sequences = max(ex.sequences, seq+1)
+	problems := ex.problems.At(seq)
 	if problems == 0 {
 		return
 	}
 	if e.kind == due {
 		for i := range indexes(problems) {
-			x.due[i].add(e.at, x.faults)
+			ex.due[i].add(e.at, ex.faults)
 		}
 	}
-	if t := x.bySeq[seq]; t != nil {
+	if t := ex.bySeq[seq]; t != nil {
 		kept := *e
-		kept.text, kept.extra = x.publishable(e.text), x.publishable(e.extra)
-		t.add(kept, x.limits)
+		kept.text, kept.extra = ex.publishable(e.text), ex.publishable(e.extra)
+		t.add(kept, ex.limits)
 	}
 }
 
 // publishable masks the secrets in a text and then truncates it. Truncating first could split a
 // secret.
-func (x *extraction) publishable(text string) string {
+func (ex *extraction) publishable(text string) string {
 	if text == "" {
 		return ""
 	}
-	if known, ok := x.texts[text]; ok {
+	if known, ok := ex.texts[text]; ok {
 		return known
 	}
-	if x.textsSize > maxTextsMemory {
+	if ex.textsSize > maxTextsMemory {
 		return "(text not kept)"
 	}
-	shown := x.cfg.Redact(text)
+	shown := ex.cfg.Redact(text)
 	if len(shown) > maxShownText {
 		shown = shown[:maxShownText] + "…"
 	}
 	shown = strings.ToValidUTF8(shown, "\uFFFD")
 	const mapEntry = 64 // bytes, roughly
-	x.texts[text] = shown
-	x.textsSize += len(text) + len(shown) + mapEntry
+	ex.texts[text] = shown
+	ex.textsSize += len(text) + len(shown) + mapEntry
 	return shown
 }
 
-func (x *extraction) summary(offered int64) *journal.Summary {
+func (ex *extraction) summary(offered int64) *journal.Summary {
 	s := &journal.Summary{
-		Schema: journal.Schema, Run: x.cfg.Run, ClockStart: x.cfg.Clock.Wall(0).UTC(),
-		Offered: offered, Sequences: max(x.sequences, offered), Messages: x.total, Listed: int64(len(x.listed)),
+		Schema: journal.Schema, Run: ex.cfg.Run, ClockStart: ex.cfg.Clock.Wall(0).UTC(),
+		Offered: offered, Sequences: max(ex.sequences, offered), Messages: ex.total, Listed: int64(len(ex.listed)),
 	}
 	for i, name := range problemNames {
-		if x.counts[i] > 0 {
-			p := x.due[i].problem(name, x.counts[i])
-			x.addListed(&p, 1<<i)
+		if ex.counts[i] > 0 {
+			p := ex.due[i].problem(name, ex.counts[i])
+			ex.addListed(&p, 1<<i)
 			s.Problems = append(s.Problems, p)
 		}
 	}
@@ -128,16 +128,16 @@ func (x *extraction) summary(offered int64) *journal.Summary {
 }
 
 // addListed adds to the summary of a problem what only timelines show.
-func (x *extraction) addListed(p *journal.Problem, problem ledger.Problem) {
+func (ex *extraction) addListed(p *journal.Problem, problem ledger.Problem) {
 	inFlight := map[string]int64{}
-	for _, t := range x.listed {
+	for _, t := range ex.listed {
 		if t.Problems&problem == 0 {
 			continue
 		}
 		if p.Listed++; p.Listed <= maxFirstIDs {
-			p.FirstIDs = append(p.FirstIDs, x.id(t))
+			p.FirstIDs = append(p.FirstIDs, ex.id(t))
 		}
-		for _, kind := range t.laterFaults(x.faults) {
+		for _, kind := range t.laterFaults(ex.faults) {
 			inFlight[kind]++
 		}
 	}
@@ -145,55 +145,55 @@ func (x *extraction) addListed(p *journal.Problem, problem ledger.Problem) {
 }
 
 // notes returns the limitations of the timelines.
-func (x *extraction) notes(m *result.Messages, onWire bool) []string {
+func (ex *extraction) notes(m *result.Messages, onWire bool) []string {
 	notes := []string{}
 	add := func(condition bool, format string, args ...any) {
 		if condition {
-			notes = append(notes, x.cfg.Redact(fmt.Sprintf(format, args...)))
+			notes = append(notes, ex.cfg.Redact(fmt.Sprintf(format, args...)))
 		}
 	}
 	count := func(n int64) string { return result.NumberText(float64(n)) }
-	listed := int64(len(x.listed))
-	add(listed < x.total, "Only %s of the %s messages with a problem are listed: the first of each problem.", count(listed), count(x.total))
-	add(x.lost.err != nil, "Events of some messages, from sequence number %d on, were not recorded: %v.", x.lost.minSeq, x.lost.err)
-	add(x.cfg.Service && !onWire, "The service was observed from outside, so timelines lack its deliveries, acks and publishes.")
-	if x.blind != nil {
-		add(true, "Some of the service's traffic could not be parsed, so timelines may lack deliveries, acks and publishes: %s.", *x.blind)
+	listed := int64(len(ex.listed))
+	add(listed < ex.total, "Only %s of the %s messages with a problem are listed: the first of each problem.", count(listed), count(ex.total))
+	add(ex.lost.err != nil, "Events of some messages, from sequence number %d on, were not recorded: %v.", ex.lost.minSeq, ex.lost.err)
+	add(ex.cfg.Service && !onWire, "The service was observed from outside, so timelines lack its deliveries, acks and publishes.")
+	if ex.blind != nil {
+		add(true, "Some of the service's traffic could not be parsed, so timelines may lack deliveries, acks and publishes: %s.", *ex.blind)
 	}
 	add(m.Settled > 0, journal.NoteUnchecked)
 	return notes
 }
 
 // id returns the id under which the message was published.
-func (x *extraction) id(t *timeline) string {
+func (ex *extraction) id(t *timeline) string {
 	if t.due == nil {
-		return journal.UnknownTime + "-" + journal.IDSuffix(x.cfg.Run, t.Seq)
+		return journal.UnknownTime + "-" + journal.IDSuffix(ex.cfg.Run, t.Seq)
 	}
-	return envelope.Identity{Run: x.cfg.Run, Seq: t.Seq}.MessageID(x.cfg.Clock.Wall(*t.due))
+	return envelope.Identity{Run: ex.cfg.Run, Seq: t.Seq}.MessageID(ex.cfg.Clock.Wall(*t.due))
 }
 
-func (x *extraction) messages(yield func(*journal.Message) bool) {
-	for _, t := range x.listed {
-		if !yield(x.message(t)) {
+func (ex *extraction) messages(yield func(*journal.Message) bool) {
+	for _, t := range ex.listed {
+		if !yield(ex.message(t)) {
 			return
 		}
 	}
 }
 
-func (x *extraction) message(t *timeline) *journal.Message {
+func (ex *extraction) message(t *timeline) *journal.Message {
 	m := &journal.Message{
-		ID: x.id(t), Seq: t.Seq, Queues: []string{}, Faults: []string{}, Events: t.events(),
-		DueSeconds: optionalSeconds(t.due), ConfirmedSeconds: optionalSeconds(t.confirmed), Incomplete: x.lost.affects(t.Seq) || x.blind != nil,
+		ID: ex.id(t), Seq: t.Seq, Queues: []string{}, Faults: []string{}, Events: t.events(),
+		DueSeconds: optionalSeconds(t.due), ConfirmedSeconds: optionalSeconds(t.confirmed), Incomplete: ex.lost.affects(t.Seq) || ex.blind != nil,
 	}
-	m.Key = x.cfg.Key.Format(x.cfg.Run, t.Seq, m.ID)
+	m.Key = ex.cfg.Key.Format(ex.cfg.Run, t.Seq, m.ID)
 	for i := range indexes(t.Problems) {
 		m.Problems = append(m.Problems, problemNames[i])
 	}
 	for _, queue := range t.Queues {
-		m.Queues = append(m.Queues, x.publishable(queue))
+		m.Queues = append(m.Queues, ex.publishable(queue))
 	}
 	if start, end, ok := m.Span(); ok {
-		m.Faults = journal.ActiveFaults(x.faults, start, end)
+		m.Faults = journal.ActiveFaults(ex.faults, start, end)
 	}
 	return m
 }

@@ -138,11 +138,11 @@ func (r *Recorder) Parked(e event.Parked) {
 // reasons are the parking reasons. A step stores their 1-based index.
 var reasons = retry.Reasons()
 
-func (n *step) reason() string {
-	if n.what == 0 {
+func (s *step) reason() string {
+	if s.what == 0 {
 		return ""
 	}
-	return string(reasons[n.what-1])
+	return string(reasons[s.what-1])
 }
 
 // tier returns the index of a retry tier in the plan, or 255 for an unknown tier.

@@ -39,38 +39,38 @@ const (
 type slotTable [numSlots]slot
 
 // setDue records the message's due time.
-func (u *slotData) setDue(at time.Duration, isWarmup bool) {
-	u.due = at
+func (d *slotData) setDue(at time.Duration, isWarmup bool) {
+	d.due = at
 	if isWarmup {
-		u.marks |= warmup
+		d.marks |= warmup
 	}
 }
 
 // publishStep returns the step of the message's publish.
-func (u *slotData) publishStep() step {
-	return step{kind: published, since: u.due, from: u.sent, to: u.settled, what: uint8(u.outcome), marks: u.marks}
+func (d *slotData) publishStep() step {
+	return step{kind: published, since: d.due, from: d.sent, to: d.settled, what: uint8(d.outcome), marks: d.marks}
 }
 
 // deliveryStep returns the step of its delivery.
-func (u *slotData) deliveryStep() step {
-	return step{kind: delivered, since: u.delivered, from: u.started, to: u.finished, what: uint8(u.result), attempt: 1}
+func (d *slotData) deliveryStep() step {
+	return step{kind: delivered, since: d.delivered, from: d.started, to: d.finished, what: uint8(d.result), attempt: 1}
 }
 
 // steps returns the steps recorded so far.
-func (u *slotData) steps() []step {
-	if u.finished == 0 {
-		return []step{u.publishStep()}
+func (d *slotData) steps() []step {
+	if d.finished == 0 {
+		return []step{d.publishStep()}
 	}
-	return []step{u.publishStep(), u.deliveryStep()}
+	return []step{d.publishStep(), d.deliveryStep()}
 }
 
 // sojourn returns the time from the message's due time to its effect, or 0 if it has no effect or
 // is part of the warm-up.
-func (u *slotData) sojourn() time.Duration {
-	if u.marks&warmup != 0 || u.result != event.Applied && u.result != event.Refused {
+func (d *slotData) sojourn() time.Duration {
+	if d.marks&warmup != 0 || d.result != event.Applied && d.result != event.Refused {
 		return 0
 	}
-	return u.finished - u.due
+	return d.finished - d.due
 }
 
 // lockSlot locks and returns the slot of an open message, or returns nil if the message is not in a

@@ -26,10 +26,10 @@ type step struct {
 }
 
 // setDue records the message's due time.
-func (n *step) setDue(at time.Duration, isWarmup bool) {
-	n.since = at
+func (s *step) setDue(at time.Duration, isWarmup bool) {
+	s.since = at
 	if isWarmup {
-		n.marks |= warmup
+		s.marks |= warmup
 	}
 }
 

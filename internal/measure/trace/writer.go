@@ -107,11 +107,11 @@ func traceOf(cfg *Config, m *message) envelope.Trace {
 }
 
 // start returns when the step started.
-func (n *step) start() time.Duration {
-	if n.kind == delivered {
-		return n.since
+func (s *step) start() time.Duration {
+	if s.kind == delivered {
+		return s.since
 	}
-	return n.from
+	return s.from
 }
 
 // spans builds the spans of one message.

@@ -30,17 +30,17 @@ type consumers struct {
 	cancelled []*consumer          // the last maxCancelled, oldest first
 }
 
-func (all *consumers) count() int { return len(all.starting) + len(all.running) + len(all.cancelled) }
+func (cs *consumers) count() int { return len(cs.starting) + len(cs.running) + len(cs.cancelled) }
 
 // limit returns a consumer's maximum number of unacked deliveries; 0 is unlimited.
-func (all *consumers) limit(one *consumer) int {
+func (cs *consumers) limit(one *consumer) int {
 	if one.autoAck {
 		return 0
 	}
-	return min(cmp.Or(one.prefetch, all.globalPrefetch), cmp.Or(all.globalPrefetch, one.prefetch))
+	return min(cmp.Or(one.prefetch, cs.globalPrefetch), cmp.Or(cs.globalPrefetch, one.prefetch))
 }
 
-func (all *consumers) runningTags() []string { return slices.Sorted(maps.Keys(all.running)) }
+func (cs *consumers) runningTags() []string { return slices.Sorted(maps.Keys(cs.running)) }
 
 // qos follows RabbitMQ (rabbit_channel.erl): a limit per consumer applies only to new consumers,
 // and removes the global limit.
@@ -104,20 +104,20 @@ func (c *channel) start(one *consumer) {
 }
 
 // find returns the consumer of a delivery, or nil.
-func (all *consumers) find(tag string) *consumer {
-	if one := all.running[tag]; one != nil {
+func (cs *consumers) find(tag string) *consumer {
+	if one := cs.running[tag]; one != nil {
 		return one
 	}
-	for _, one := range slices.Backward(all.cancelled) {
+	for _, one := range slices.Backward(cs.cancelled) {
 		if one.tag == tag {
 			return one
 		}
 	}
-	one := all.running[""]
+	one := cs.running[""]
 	if one != nil {
-		delete(all.running, "")
+		delete(cs.running, "")
 		one.tag = strings.Clone(tag)
-		all.running[one.tag] = one
+		cs.running[one.tag] = one
 	}
 	return one
 }

@@ -19,9 +19,9 @@ type content struct {
 	body      []byte
 }
 
-func (in *content) begin(kind Kind, e Event) {
+func (c *content) begin(kind Kind, e Event) {
 	e.Kind = kind
-	in.event, in.awaits = e, frame.TypeHeader
+	c.event, c.awaits = e, frame.TypeHeader
 }
 
 func (c *channel) contentFrame(in *content, f *frame.Frame) error {

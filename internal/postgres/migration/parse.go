@@ -31,7 +31,7 @@ type parser struct {
 	down          bool // within a Down part
 	envsub        bool // goose would substitute environment variables here
 	otherEncoding bool // the file has set client_encoding
-	begun         int  // line of a BEGIN without COMMIT so far
+	beginLine     int  // line of a BEGIN without COMMIT so far
 	connection    connection
 	problems      []error
 }
@@ -203,9 +203,9 @@ func (p *parser) trackSession(it item) {
 	case ts.startsWith("SELECT") && strings.HasSuffix(it.text, emptySearchPath): // dbmate and Rails strip a dump's header
 		p.unit().dump = true
 	case ts.startsWith("BEGIN", "START TRANSACTION"):
-		p.begun = it.line
+		p.beginLine = it.line
 	case ts.startsWith("COMMIT", "END", "ABORT", "ROLLBACK") && !ts.contains("TO", "AND CHAIN"):
-		p.begun = 0
+		p.beginLine = 0
 	}
 }
 
@@ -220,8 +220,8 @@ func (p *parser) finish() {
 		s.tool = pgDump
 	}
 	if s.tool == plain || s.tool == pgDump {
-		if p.begun > 0 && len(p.problems) == 0 { // psql would roll it back; a migration tool commits it
-			p.report(p.begun, errNotCommitted)
+		if p.beginLine > 0 && len(p.problems) == 0 { // psql would roll it back; a migration tool commits it
+			p.report(p.beginLine, errNotCommitted)
 		}
 		// In one transaction, the dump of a large schema would take more locks than the server has.
 		p.unit().autocommit = p.unit().autocommit || p.unit().dump

@@ -112,16 +112,16 @@ type apt struct {
 	options []string
 }
 
-// newApt prepares the directory. borrowed names the entries of Dir::Etc to take from the host, such
+// newApt prepares the directory. fromHost names the entries of Dir::Etc to take from the host, such
 // as "sourcelist".
-func newApt(ctx context.Context, dir, config string, borrowed ...string) (apt, error) {
+func newApt(ctx context.Context, dir, config string, fromHost ...string) (apt, error) {
 	a := apt{dir: dir, options: []string{"-qq", "-o", "Dir=" + dir, "-o", "Dir::State::status=" + filepath.Join(dir, "status")}}
 	for _, sub := range []string{"etc/apt/trusted.gpg.d", "etc/apt/preferences.d", "var/lib/apt/lists/partial", "var/cache/apt/archives/partial"} {
 		if err := os.MkdirAll(filepath.Join(dir, sub), 0o755); err != nil {
 			return a, err
 		}
 	}
-	for _, name := range borrowed {
+	for _, name := range fromHost {
 		assignment, err := output(ctx, exec.CommandContext(ctx, "apt-config", "shell", "path", "Dir::Etc::"+name+"/f"))
 		if err != nil {
 			return a, err

@@ -19,8 +19,8 @@ func Main(m *testing.M, options ...goleak.Option) { goleak.VerifyTestMain(waitin
 type waitingRun struct{ *testing.M }
 
 // Run implements goleak.TestingM.
-func (p waitingRun) Run() int {
-	code := p.M.Run()
+func (r waitingRun) Run() int {
+	code := r.M.Run()
 	for limit := time.Now().Add(gracePeriod); code == 0 && goleak.Find() != nil && time.Now().Before(limit); {
 		continue // Find has waited
 	}

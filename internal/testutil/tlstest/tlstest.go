@@ -24,7 +24,7 @@ import (
 type Authority struct {
 	File string // its own certificate, PEM
 
-	folder      string
+	dir         string
 	certificate *x509.Certificate
 	key         *ecdsa.PrivateKey
 }
@@ -32,7 +32,7 @@ type Authority struct {
 // New creates an authority whose files are removed with the test.
 func New(tb testing.TB) *Authority {
 	tb.Helper()
-	a := &Authority{folder: tb.TempDir()}
+	a := &Authority{dir: tb.TempDir()}
 	a.certificate = &x509.Certificate{IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign}
 	a.File, _, a.key = a.sign(tb, "authority", a.certificate)
 	return a
@@ -85,7 +85,7 @@ func (a *Authority) sign(tb testing.TB, name string, c *x509.Certificate) (certF
 
 func (a *Authority) write(tb testing.TB, name, kind string, der []byte) string {
 	tb.Helper()
-	file := filepath.Join(a.folder, name)
+	file := filepath.Join(a.dir, name)
 	must.Do(tb, os.WriteFile(file, pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}), 0o600))
 	return file
 }

@@ -179,10 +179,10 @@ func guard(next http.Handler, host, token string) http.Handler {
 		h.Set("Referrer-Policy", "no-referrer")
 		h.Set("X-Content-Type-Options", "nosniff")
 		h.Set("Cache-Control", "no-store")
-		switch given, _, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/"); {
+		switch presented, _, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/"); {
 		case !trustedHost(r.Host, host):
 			http.Error(w, fmt.Sprintf("host %q is not allowed: open the page by its IP address, or allow the name with --ui=NAME:PORT", r.Host), http.StatusForbidden)
-		case subtle.ConstantTimeCompare([]byte(given), []byte(token)) != 1:
+		case subtle.ConstantTimeCompare([]byte(presented), []byte(token)) != 1:
 			http.Error(w, "missing or invalid token: open the full URL that spillway printed", http.StatusNotFound)
 		case r.URL.Path == "/"+token: // the trailing slash is easily lost in copying, and relative URLs need it
 			http.Redirect(w, r, "/"+token+"/", http.StatusSeeOther)
@@ -194,7 +194,7 @@ func guard(next http.Handler, host, token string) http.Handler {
 
 // trustedHost reports whether a Host header is safe from DNS rebinding: an IP address, localhost,
 // or the name that the user specified. The port may differ, as with an SSH tunnel.
-func trustedHost(header, given string) bool {
+func trustedHost(header, allowed string) bool {
 	name, _, err := net.SplitHostPort(header)
 	if err != nil {
 		name = header
@@ -203,5 +203,5 @@ func trustedHost(header, given string) bool {
 	if _, err := netip.ParseAddr(name); err == nil {
 		return true
 	}
-	return strings.EqualFold(name, "localhost") || strings.EqualFold(name, given)
+	return strings.EqualFold(name, "localhost") || strings.EqualFold(name, allowed)
 }

@@ -144,7 +144,7 @@ func (c *timeChart) fill(s *result.Series) bool {
 	var columns [][]float64
 	for _, l := range c.Series {
 		ys := s.Numbers[l.column]
-		if !anyKnown(ys) || c.optional && !everHappened(ys) {
+		if !anyKnown(ys) || c.optional && !anyPositive(ys) {
 			continue
 		}
 		if c.rate {
@@ -157,7 +157,7 @@ func (c *timeChart) fill(s *result.Series) bool {
 	return len(lines) > 0 && len(xs) > 0
 }
 
-func everHappened(ys []float64) bool {
+func anyPositive(ys []float64) bool {
 	return slices.ContainsFunc(ys, func(y float64) bool { return y > 0 })
 }
 
@@ -213,7 +213,7 @@ func breakerChart(states []string, xs []float64) (chart, bool) {
 	return chart{
 		Title: "Circuit breaker", States: names, YTitle: "state", Height: 130, Data: chartData(xs, [][]float64{ys}),
 		Series: []line{{Label: "state", Colour: "purple", Step: true}},
-	}, everHappened(ys)
+	}, anyPositive(ys)
 }
 
 // otherCharts draws the columns that no other chart has, so that a new series is never hidden.

@@ -12,11 +12,11 @@ import (
 
 // Standard deviations of runs of the profile gate, on two CPUs shared with the servers.
 const (
-	straysGoodput     = 0.015
-	straysHandler     = 0.011
-	straysCPU         = 0.035
-	straysAllocations = 0.002
-	straysWAL         = 0.049
+	noiseGoodput     = 0.015
+	noiseHandler     = 0.011
+	noiseCPU         = 0.035
+	noiseAllocations = 0.002
+	noiseWAL         = 0.049
 )
 
 // change describes a gate's candidate and the machine. Shares are relative to the baseline.
@@ -36,10 +36,10 @@ type sides interface {
 }
 
 func gates() []Question {
-	ask := func(known string, runs sides, want gate.Status, least float64) Question {
-		return Question{Command: "`gate`", Known: known, Costs: 1, Min: least, Max: 0.01, answer: func(source *rand.Rand) (Verdict, int, error) {
-			said, pairs, err := decide(runs, source)
-			switch said {
+	ask := func(known string, runs sides, want gate.Status, minShare float64) Question {
+		return Question{Command: "`gate`", Known: known, Costs: 1, Min: minShare, Max: 0.01, answer: func(source *rand.Rand) (Verdict, int, error) {
+			status, pairs, err := decide(runs, source)
+			switch status {
 			case want:
 				return Right, 2 * pairs, err
 			case gate.Pass, gate.Fail:
@@ -65,7 +65,7 @@ func gates() []Question {
 }
 
 func (c change) one(source *rand.Rand, candidate bool) *result.Result {
-	strays := func(x, by float64) float64 { return x * max(0.01, 1+by*c.noise*source.NormFloat64()) }
+	noisy := func(x, by float64) float64 { return x * max(0.01, 1+by*c.noise*source.NormFloat64()) }
 	handler, wal, cpu := 0.040, 700.0, 310.0
 	if candidate {
 		handler, wal, cpu = handler*(1+c.handler), wal*(1+c.wal), cpu*(1+c.cpu)
@@ -76,11 +76,11 @@ func (c change) one(source *rand.Rand, candidate bool) *result.Result {
 	return &result.Result{
 		Schema: result.Schema, Verdict: result.Pass, Profile: json.RawMessage(`{"name":"gate"}`), Run: result.Run{Name: "gate"},
 		Messages:   result.Messages{Offered: 5400, Applied: 5400},
-		Rates:      result.Rates{Applied: result.Number(strays(32/handler, straysGoodput))},
-		Latency:    result.Latencies{Service: &result.Latency{Count: 5400, P50: strays(handler, straysHandler)}},
+		Rates:      result.Rates{Applied: result.Number(noisy(32/handler, noiseGoodput))},
+		Latency:    result.Latencies{Service: &result.Latency{Count: 5400, P50: noisy(handler, noiseHandler)}},
 		RetryStorm: result.Storm{Amplification: result.Number(1)},
-		Inbox:      result.Inbox{WALBytesPerMessage: result.Number(strays(wal, straysWAL)), CommitsPerMessage: result.Number(1)},
-		Process:    result.Process{CPUMicrosecondsPerMessage: result.Number(strays(cpu, straysCPU)), AllocationsPerMessage: result.Number(strays(90, straysAllocations))},
+		Inbox:      result.Inbox{WALBytesPerMessage: result.Number(noisy(wal, noiseWAL)), CommitsPerMessage: result.Number(1)},
+		Process:    result.Process{CPUMicrosecondsPerMessage: result.Number(noisy(cpu, noiseCPU)), AllocationsPerMessage: result.Number(noisy(90, noiseAllocations))},
 	}
 }
 

@@ -12,8 +12,8 @@ import (
 
 // The simulated servers: their capacity, and how much two runs on them differ.
 const (
-	serversDo  = 300.0 // effects per second
-	straysRuns = 0.05
+	serversDo = 300.0 // effects per second
+	noiseRuns = 0.05
 )
 
 // planned is a load to plan workers for, with its objective.
@@ -35,18 +35,18 @@ func plans() []Question {
 
 // find plans for up to about half of the servers' capacity, from one light run and one overload. A
 // plan is right if its workers meet the objective on the true servers, and half of them do not.
-func (s planned) find(source *rand.Rand) (Verdict, int, error) {
+func (pl planned) find(source *rand.Rand) (Verdict, int, error) {
 	const calibrationRuns = 2
-	slo, err := profile.ParseThreshold(s.slo)
+	slo, err := profile.ParseThreshold(pl.slo)
 	if err != nil {
 		return Undecided, 0, err
 	}
-	p, err := steady(s.sets...)
+	p, err := steady(pl.sets...)
 	if err != nil {
 		return Undecided, 0, err
 	}
-	strays := func() float64 { return 1 + straysRuns*source.NormFloat64() }
-	measured, err := servers(strays(), strays())
+	noisy := func() float64 { return 1 + noiseRuns*source.NormFloat64() }
+	measured, err := servers(noisy(), noisy())
 	if err != nil {
 		return Undecided, calibrationRuns, err
 	}
@@ -56,20 +56,20 @@ func (s planned) find(source *rand.Rand) (Verdict, int, error) {
 		return Undecided, calibrationRuns, err
 	}
 	for _, setting := range made.Settings {
-		s.sets = append(s.sets, setting.Path+"="+setting.Value)
+		pl.sets = append(pl.sets, setting.Path+"="+setting.Value)
 	}
-	if p, err = steady(s.sets...); err != nil {
+	if p, err = steady(pl.sets...); err != nil {
 		return Undecided, calibrationRuns, err
 	}
 	p.Load.Rate, p.Load.Arrivals, p.Seed = ask.Rate, "poisson", source.Uint64()
-	do, err := s.meets(p, slo)
+	do, err := pl.meets(p, slo)
 	if err != nil || !do {
 		return Wrong, calibrationRuns, err
 	}
 	if p.Workers.Count /= 2; p.Workers.Count == 0 {
 		return Right, calibrationRuns, nil
 	}
-	if do, err = s.meets(p, slo); do {
+	if do, err = pl.meets(p, slo); do {
 		return Undecided, calibrationRuns, err
 	}
 	return Right, calibrationRuns, err
@@ -96,9 +96,9 @@ func servers(calm, full float64) (*plan.Calibration, error) {
 		return nil, err
 	}
 	measured := make([]plan.Run, 2)
-	for i, strays := range []float64{calm, full} {
+	for i, noisy := range []float64{calm, full} {
 		r := &result.Result{Verdict: result.Pass, Run: result.Run{ID: fmt.Sprint(i)}}
-		ms := strays / 1000
+		ms := noisy / 1000
 		r.Latency.Service = &result.Latency{Count: 5400, Min: 2 * ms, Mean: 5 * ms, P50: 4.5 * ms, P90: 8 * ms, P95: 9 * ms, P99: 12 * ms, P999: 20 * ms, Max: 40 * ms}
 		r.Latency.Confirm = &result.Latency{Count: 5400, P50: 2 * ms}
 		r.Rates = result.Rates{Offered: result.Number(serversDo / 3), Confirmed: result.Number(serversDo / 3), Applied: result.Number(serversDo / 3)}

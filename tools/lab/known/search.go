@@ -25,7 +25,7 @@ type searched struct {
 
 const (
 	withDatabase = 2 * time.Millisecond // handler time besides its work
-	straysSpeed  = 0.01                 // variation of the machine's speed between runs
+	noiseSpeed   = 0.01                 // variation of the machine's speed between runs
 	asClose      = 1.1                  // tolerated error of a search
 )
 
@@ -70,7 +70,7 @@ func play(asked *search.Search, source *rand.Rand) error {
 	series := search.Series{Searches: []*search.Search{asked}, Run: func(_ context.Context, job search.Job) (*result.Result, *result.Series, error) {
 		try := asked.Try(job.At)
 		try.Seed = source.Uint64()
-		speed := 1 + straysSpeed*source.NormFloat64()
+		speed := 1 + noiseSpeed*source.NormFloat64()
 		forecast, err := plan.Simulate(try, &plan.Calibration{Database: sim.Constant(time.Duration(float64(withDatabase) * speed)), Confirm: time.Millisecond}, 0, simulated)
 		if err != nil {
 			return nil, nil, err

@@ -17,15 +17,15 @@ type cell struct{ goodput, sojourn float64 }
 
 const (
 	settings     = 16
-	straysWait   = 0.10 // of the 99th percentile of the sojourn
+	noiseWait    = 0.10 // of the 99th percentile of the sojourn
 	repeats      = 2
 	maxFinals    = 8 // pairs
 	sweepGoodput = 0.015
 )
 
 func sweeps() []Question {
-	ask := func(known string, one, others cell, least float64) Question {
-		return Question{Command: "`sweep`", Known: known, Costs: 5, Min: least, Max: 0.02, answer: func(source *rand.Rand) (Verdict, int, error) {
+	ask := func(known string, one, others cell, minShare float64) Question {
+		return Question{Command: "`sweep`", Known: known, Costs: 5, Min: minShare, Max: 0.02, answer: func(source *rand.Rand) (Verdict, int, error) {
 			best := source.IntN(settings)
 			cells := slices.Repeat([]cell{others}, settings)
 			cells[best] = one
@@ -56,7 +56,7 @@ func sweeps() []Question {
 func (c cell) run(source *rand.Rand) *result.Result {
 	return &result.Result{
 		Verdict: result.Pass, Rates: result.Rates{Applied: result.Number(c.goodput * (1 + sweepGoodput*source.NormFloat64()))},
-		Latency: result.Latencies{Sojourn: &result.Latency{Count: 5000, P99: c.sojourn * math.Exp(straysWait*source.NormFloat64())}},
+		Latency: result.Latencies{Sojourn: &result.Latency{Count: 5000, P99: c.sojourn * math.Exp(noiseWait*source.NormFloat64())}},
 	}
 }
 

@@ -55,13 +55,13 @@ func (s *simulation) report(t breaker.Ticket, of retry.Class) {
 const noFailure retry.Class = 0
 
 // class returns the failure class of the attempt. down specifies whether the database is down now.
-func (h *slot) class(down bool) retry.Class {
+func (s *slot) class(down bool) retry.Class {
 	switch {
-	case !h.down && !down && (h.result == service.None || h.result == service.Refused):
+	case !s.down && !down && (s.result == service.None || s.result == service.Refused):
 		return noFailure
-	case h.result == service.Permanent:
+	case s.result == service.Permanent:
 		return retry.Permanent
-	case h.result == service.Unknown:
+	case s.result == service.Unknown:
 		return retry.Unknown
 	default:
 		return retry.Transient

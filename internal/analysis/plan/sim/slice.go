@@ -75,9 +75,9 @@ type scaledShape struct {
 	by float64
 }
 
-func (t scaledShape) Rate(at time.Duration) float64     { return t.Shape.Rate(at) / t.by }
-func (t scaledShape) Integral(to time.Duration) float64 { return t.Shape.Integral(to) / t.by }
-func (t scaledShape) Invert(n float64) time.Duration    { return t.Shape.Invert(n * t.by) }
+func (s scaledShape) Rate(at time.Duration) float64     { return s.Shape.Rate(at) / s.by }
+func (s scaledShape) Integral(to time.Duration) float64 { return s.Shape.Integral(to) / s.by }
+func (s scaledShape) Invert(n float64) time.Duration    { return s.Shape.Invert(n * s.by) }
 
 // multiply scales the outcome of a slice to the full system. Events and the histogram are not
 // scaled.

@@ -18,17 +18,17 @@ type Route struct {
 
 // Read parses a Deliver or Return frame. It reuses unchanged strings, so a stream of messages
 // shares one copy of them.
-func (to *Route) Read(f *Frame) error {
+func (rt *Route) Read(f *Frame) error {
 	r := reader{rest: f.View()[4:]} // aliases the payload, so store strings only with keep
 	if f.Kind() == Return {
-		to.Tag, to.Redelivered, to.Code = 0, false, int(r.uint(2))
-		keep(&to.Text, r.short())
+		rt.Tag, rt.Redelivered, rt.Code = 0, false, int(r.uint(2))
+		keep(&rt.Text, r.short())
 	} else {
 		r.short() // consumer tag; there is only one consumer
-		to.Tag, to.Redelivered, to.Code, to.Text = r.uint(8), r.octet()&1 != 0, 0, ""
+		rt.Tag, rt.Redelivered, rt.Code, rt.Text = r.uint(8), r.octet()&1 != 0, 0, ""
 	}
-	keep(&to.Exchange, r.short())
-	keep(&to.RoutingKey, r.short())
+	keep(&rt.Exchange, r.short())
+	keep(&rt.RoutingKey, r.short())
 	return r.err
 }
 

@@ -14,9 +14,9 @@ func TextOf(raw, name string) string {
 type textFinder struct{ name, text string }
 
 // Text implements Sink.
-func (w *textFinder) Text(key, value string) {
-	if key == w.name {
-		w.text = value
+func (f *textFinder) Text(key, value string) {
+	if key == f.name {
+		f.text = value
 	}
 }
 

@@ -28,7 +28,7 @@ type series struct {
 type index map[string]*series
 
 // get returns the series with a name, the given labels, and more labels.
-func (x index) get(name string, pairs []*dto.LabelPair, more ...label) *series {
+func (ix index) get(name string, pairs []*dto.LabelPair, more ...label) *series {
 	key := append(make([]byte, 0, 256), name...)
 	for _, p := range pairs {
 		key = append(append(append(append(key, 0xff), p.GetName()...), 0xff), p.GetValue()...) // 0xff is not in UTF-8
@@ -36,10 +36,10 @@ func (x index) get(name string, pairs []*dto.LabelPair, more ...label) *series {
 	for _, l := range more {
 		key = append(append(append(append(key, 0xff), l.name...), 0xff), l.value...)
 	}
-	s := x[string(key)]
+	s := ix[string(key)]
 	if s == nil {
 		s = newSeries(name, pairs, more)
-		x[string(key)] = s
+		ix[string(key)] = s
 	}
 	return s
 }
@@ -60,11 +60,11 @@ func byName(a, b label) int { return strings.Compare(a.name, b.name) }
 
 // flatten returns the samples that a scrape would store. Histograms are in the classic form, since
 // a receiver without native histograms fails a request that has one.
-func (x index) flatten(families []*dto.MetricFamily, at int64) (samples []Sample) {
+func (ix index) flatten(families []*dto.MetricFamily, at int64) (samples []Sample) {
 	for _, f := range families {
 		for _, m := range f.GetMetric() {
 			add := func(suffix string, value float64, more ...label) {
-				samples = append(samples, Sample{x.get(f.GetName()+suffix, m.GetLabel(), more...), at, value})
+				samples = append(samples, Sample{ix.get(f.GetName()+suffix, m.GetLabel(), more...), at, value})
 			}
 			switch {
 			case m.Counter != nil:

@@ -74,18 +74,18 @@ const notes = `(() => {
 })()`
 
 // Open loads a URL in a new tab, which closes when the test ends.
-func (b *Browser) Open(tb testing.TB, url string, look Display) *Page {
+func (b *Browser) Open(tb testing.TB, url string, display Display) *Page {
 	tb.Helper()
 	ctx, cancel := chromedp.NewContext(b.ctx)
 	tb.Cleanup(cancel)
 	must.Do(tb, chromedp.Do(ctx)) // opens the tab, which must outlive the timeout
 	p := &Page{tb: tb, ctx: ctx}
 	must.Do(tb, chromedp.Listen(ctx, p.onEvent))
-	if look.Width == 0 {
-		look.Width = laptopWidth
+	if display.Width == 0 {
+		display.Width = laptopWidth
 	}
-	scheme := map[bool]string{false: "light", true: "dark"}[look.Dark]
-	p.do(chromedp.EmulateViewport(look.Width, windowHeight), chromedp.Func(func(ctx context.Context, t *chromedp.Target) error {
+	scheme := map[bool]string{false: "light", true: "dark"}[display.Dark]
+	p.do(chromedp.EmulateViewport(display.Width, windowHeight), chromedp.Func(func(ctx context.Context, t *chromedp.Target) error {
 		_, err := cdp.Call(ctx, t, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{
 			Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}},
 		})

@@ -186,9 +186,9 @@ var (
 )
 
 // checkMetricData returns an error if a run lacks an explicitly requested metric.
-func checkMetricData(c *compare.Comparison, asked []string) error {
+func checkMetricData(c *compare.Comparison, requested []string) error {
 	for _, row := range c.Rows {
-		if len(asked) > 0 && row.NoData != "" {
+		if len(requested) > 0 && row.NoData != "" {
 			return fmt.Errorf("%s %w: %s", row.Metric.Path, errNoData, row.NoData)
 		}
 	}

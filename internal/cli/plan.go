@@ -139,41 +139,41 @@ func (f *planFlags) check(flags *pflag.FlagSet) error {
 type planning struct {
 	*plan.Plan
 
-	ask         plan.Request
+	req         plan.Request
 	base        *planBase
 	calibration *plan.Calibration // nil for a user's service
 	dir         string            // output directory
 }
 
 func (a *app) plan(ctx context.Context, f *planFlags) error {
-	made, err := interruptible(a, f.plan)
+	pl, err := interruptible(a, f.plan)
 	if err != nil {
 		return err
 	}
-	if fileExists(filepath.Join(made.dir, result.FileResult)) || holdsOtherAnswer(made.dir) {
-		return usageError(fmt.Errorf("%w: -o %s holds a run or the result of another command; choose another directory", errFlag, profile.Printable(made.dir)))
+	if fileExists(filepath.Join(pl.dir, result.FileResult)) || holdsOtherAnswer(pl.dir) {
+		return usageError(fmt.Errorf("%w: -o %s holds a run or the result of another command; choose another directory", errFlag, profile.Printable(pl.dir)))
 	}
 	var verdict error
 	switch {
-	case f.verify && made.Verifiable():
-		verdict = a.verify(ctx, f, made)
+	case f.verify && pl.Verifiable():
+		verdict = a.verify(ctx, f, pl)
 	case f.verify:
 		a.warn("--verify: the plan recommends no settings, so nothing is run")
 	}
 	switch {
-	case verdict != nil, made.Met:
-	case made.Undecided != "":
+	case verdict != nil, pl.Met:
+	case pl.Undecided != "":
 		verdict = exitWith(result.ExitInvalid)
 	default:
 		verdict = exitWith(result.ExitMissed)
 	}
-	made.Next = f.next(made)
-	return withWriteError(verdict, a.printPlan(ctx, f, made))
+	pl.Next = f.next(pl)
+	return withWriteError(verdict, a.printPlan(ctx, f, pl))
 }
 
 // plan reads the runs and computes the plan.
 func (f *planFlags) plan() (*planning, error) {
-	ask, err := f.request()
+	req, err := f.request()
 	if err != nil {
 		return nil, usageError(err)
 	}
@@ -181,23 +181,23 @@ func (f *planFlags) plan() (*planning, error) {
 	if err != nil {
 		return nil, err
 	}
-	made := &planning{ask: *ask, dir: cmp.Or(f.out, filepath.Join("results", "plan-"+newRunID(time.Now())))}
-	if made.base, err = newPlanBase(runs[0], f.sets); err != nil {
+	pl := &planning{req: *req, dir: cmp.Or(f.out, filepath.Join("results", "plan-"+newRunID(time.Now())))}
+	if pl.base, err = newPlanBase(runs[0], f.sets); err != nil {
 		return nil, err
 	}
-	if err := made.base.complete(&made.ask); err != nil {
+	if err := pl.base.complete(&pl.req); err != nil {
 		return nil, usageError(err)
 	}
-	p := made.base.profile
+	p := pl.base.profile
 	if p.Service.Configured() {
-		made.Plan, err = plan.BuildInstances(made.ask, p, runs)
-	} else if made.calibration, err = plan.Calibrate(runs); err == nil {
-		made.Plan, err = plan.Build(made.ask, p, made.calibration)
+		pl.Plan, err = plan.BuildInstances(pl.req, p, runs)
+	} else if pl.calibration, err = plan.Calibrate(runs); err == nil {
+		pl.Plan, err = plan.Build(pl.req, p, pl.calibration)
 	}
 	if err != nil {
 		return nil, planError(err)
 	}
-	return made, nil
+	return pl, nil
 }
 
 func holdsOtherAnswer(dir string) bool {
@@ -207,21 +207,21 @@ func holdsOtherAnswer(dir string) bool {
 
 // printPlan saves and prints the answer. Without -o, a directory that cannot be written is only a
 // warning.
-func (a *app) printPlan(ctx context.Context, f *planFlags, made *planning) error {
-	page, saveErr := saveAnswer(ctx, made.dir, made.Plan)
+func (a *app) printPlan(ctx context.Context, f *planFlags, pl *planning) error {
+	page, saveErr := saveAnswer(ctx, pl.dir, pl.Plan)
 	if saveErr != nil && f.out == "" {
 		a.warn("the plan was not saved: %v", saveErr)
 		saveErr = nil
 	}
 	if f.json {
-		return errors.Join(saveErr, printJSON(a.stdout, made.Plan))
+		return errors.Join(saveErr, printJSON(a.stdout, pl.Plan))
 	}
-	err := plan.Write(a.stdout, made.Plan)
+	err := plan.Write(a.stdout, pl.Plan)
 	if page != "" {
 		fmt.Fprintf(a.stdout, "\nReport:  %s\n", result.Plain(page))
 	}
 	fmt.Fprint(a.stdout, "\nNext\n")
-	for _, next := range made.Next {
+	for _, next := range pl.Next {
 		fmt.Fprintf(a.stdout, "  # %s\n  %s\n", next.Why, result.Plain(next.Command))
 	}
 	return errors.Join(saveErr, err)
@@ -237,7 +237,7 @@ func planError(err error) error {
 }
 
 func (f *planFlags) request() (*plan.Request, error) {
-	ask := &plan.Request{Rate: f.rate, Outage: f.outage, Stacks: f.brokers, Queues: f.queues, Day: f.day, Backlog: f.backlog, Within: f.within}
+	req := &plan.Request{Rate: f.rate, Outage: f.outage, Stacks: f.brokers, Queues: f.queues, Day: f.day, Backlog: f.backlog, Within: f.within}
 	switch {
 	case !(f.rate > 0) && (f.backlog == 0 || f.rate != 0):
 		return nil, fmt.Errorf("%w: --rate %g: want messages per second above 0, or --backlog", errFlag, f.rate)
@@ -248,21 +248,21 @@ func (f *planFlags) request() (*plan.Request, error) {
 	if err != nil {
 		return nil, err
 	}
-	ask.SLOs = slos
+	req.SLOs = slos
 	for _, level := range f.day {
 		if !(level >= 0) {
 			return nil, fmt.Errorf("%w: --day %g: want a fraction of the rate, 0 or more", errFlag, level)
 		}
 	}
 	size, err := parseBytesFlag("--size", f.size)
-	ask.Size = int(size)
+	req.Size = int(size)
 	if err == nil {
-		ask.Disk, err = parseBytesFlag("--disk", f.disk)
+		req.Disk, err = parseBytesFlag("--disk", f.disk)
 	}
 	if err == nil {
-		ask.Memory, err = parseBytesFlag("--memory", f.memory)
+		req.Memory, err = parseBytesFlag("--memory", f.memory)
 	}
-	return ask, err
+	return req, err
 }
 
 // parseBytesFlag parses a size with an optional unit. It returns 0 for "".

@@ -23,18 +23,18 @@ import (
 const verifyOverhead = 5 * time.Second
 
 // verify runs the plan's settings and judges the plan by that run. On error the plan is unchanged.
-func (a *app) verify(ctx context.Context, f *planFlags, made *planning) error {
+func (a *app) verify(ctx context.Context, f *planFlags, pl *planning) error {
 	check, err := interruptible(a, func() (*plan.Check, error) {
-		return plan.NewCheck(made.Plan, made.ask, made.base.profile, made.calibration, f.verifyFor)
+		return plan.NewCheck(pl.Plan, pl.req, pl.base.profile, pl.calibration, f.verifyFor)
 	})
 	if err != nil {
 		return planError(err)
 	}
-	source, err := a.profileSource(made.base.file, nil)
+	source, err := a.profileSource(pl.base.file, nil)
 	if err != nil {
 		return err
 	}
-	p, err := a.profileToRun(source, overrides{servers: &f.servers, sets: slices.Concat(made.base.sets, check.Sets)})
+	p, err := a.profileToRun(source, overrides{servers: &f.servers, sets: slices.Concat(pl.base.sets, check.Sets)})
 	if err != nil {
 		return err
 	}
@@ -46,11 +46,11 @@ func (a *app) verify(ctx context.Context, f *planFlags, made *planning) error {
 	if err != nil {
 		return err
 	}
-	name := freeVerifyName(made.dir)
-	dir := filepath.Join(made.dir, name)
+	name := freeVerifyName(pl.dir)
+	dir := filepath.Join(pl.dir, name)
 	res, err := compare.Once(ctx, dir, func(ctx context.Context, dir string) (*result.Result, error) {
 		runner.panel.progress("verifying the plan", 0, 1, check.Length()+verifyOverhead)
-		return runner.run(ctx, p, strings.Join(made.Sets(), " "), dir, nil)
+		return runner.run(ctx, p, strings.Join(pl.Sets(), " "), dir, nil)
 	})
 	closeErr := runner.close()
 	switch {
@@ -78,26 +78,26 @@ func freeVerifyName(dir string) string {
 }
 
 // next returns the commands to run after a plan.
-func (f *planFlags) next(made *planning) []plan.Next {
+func (f *planFlags) next(pl *planning) []plan.Next {
 	servers, slos := f.servers.explicitFlags(), formatFlags("slo", f.slos...)
-	switch v := made.Verification; {
+	switch v := pl.Verification; {
 	case v != nil && v.Met && f.backlog == 0:
-		ran := profile.ShellWord(filepath.Join(made.dir, v.Directory, result.FileProfile))
+		ran := profile.ShellWord(filepath.Join(pl.dir, v.Directory, result.FileProfile))
 		return []plan.Next{{Why: "Find the highest rate that these settings sustain", Command: "spillway search " + ran + slos + servers}}
 	case v != nil:
-		return []plan.Next{{Why: "See where the time went in that run", Command: "spillway report " + profile.ShellWord(filepath.Join(made.dir, v.Directory))}}
-	case len(made.Measure) > 0:
-		out := filepath.Join(made.dir, "run")
-		run := "spillway run " + profile.ShellWord(made.base.file) + formatFlags("set", made.Measure...) + formatFlags("out", out) + servers
+		return []plan.Next{{Why: "See where the time went in that run", Command: "spillway report " + profile.ShellWord(filepath.Join(pl.dir, v.Directory))}}
+	case len(pl.Measure) > 0:
+		out := filepath.Join(pl.dir, "run")
+		run := "spillway run " + profile.ShellWord(pl.base.file) + formatFlags("set", pl.Measure...) + formatFlags("out", out) + servers
 		return []plan.Next{{Why: "Measure with a different number of instances", Command: run}, {Why: "Plan again", Command: f.command(out)}}
-	case made.Verifiable():
+	case pl.Verifiable():
 		return []plan.Next{{Why: "Run these settings and compare", Command: f.command() + " --verify" + servers}}
 	default:
-		sets := slices.Concat(made.base.sets, made.Sets(), []string{"faults=[]", "load.backlog=0"})
+		sets := slices.Concat(pl.base.sets, pl.Sets(), []string{"faults=[]", "load.backlog=0"})
 		if f.rate > 0 {
-			sets = append(sets, "load.rate="+strconv.FormatFloat(f.rate/float64(made.Asked.Stacks*made.Asked.Queues), 'f', -1, 64))
+			sets = append(sets, "load.rate="+strconv.FormatFloat(f.rate/float64(pl.Asked.Stacks*pl.Asked.Queues), 'f', -1, 64))
 		}
-		search := "spillway search " + profile.ShellWord(made.base.file) + formatFlags("set", sets...)
+		search := "spillway search " + profile.ShellWord(pl.base.file) + formatFlags("set", sets...)
 		if f.outage > 0 {
 			search += " --for outage --longest " + f.outage.String()
 		}

@@ -24,7 +24,7 @@ func TestParking_logsInToVhostOfMessages(t *testing.T) {
 			URIs: []string{"amqp://localhost"}, Timeout: time.Minute,
 			Dial: func(context.Context, string, string) (net.Conn, error) {
 				client, server := net.Pipe()
-				go refuse(server, logins)
+				go rejectLogin(server, logins)
 				return client, nil
 			},
 		}}}
@@ -47,7 +47,7 @@ func TestParkingOf_explainsRedriveForUserService(t *testing.T) {
 
 // rejectLogin is a fake broker that sends the requested virtual host to logins and closes the
 // connection. It sends "" if the client did not get that far.
-func refuse(conn net.Conn, logins chan<- string) {
+func rejectLogin(conn net.Conn, logins chan<- string) {
 	defer func() { _ = conn.Close() }()
 	wanted := ""
 	defer func() { logins <- wanted }()

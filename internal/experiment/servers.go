@@ -102,11 +102,11 @@ func (srv *servers) clean(passed bool) error {
 
 // describeSchema describes the run's schema or database.
 func (srv *servers) describeSchema() string {
-	switch made := srv.inDatabase; {
-	case made.Schema != "":
-		return fmt.Sprintf("schema %q", made.Schema)
-	case made.Database != "":
-		return fmt.Sprintf("database %q", made.Database)
+	switch created := srv.inDatabase; {
+	case created.Schema != "":
+		return fmt.Sprintf("schema %q", created.Schema)
+	case created.Database != "":
+		return fmt.Sprintf("database %q", created.Database)
 	default:
 		return "no database of its own"
 	}

@@ -11,16 +11,16 @@ import (
 )
 
 // fixedNamespace has one queue, "orders".
-type fixedSite struct {
+type fixedNamespace struct {
 	declaredNamespace
 	consumers int
 }
 
-func (fixedSite) Export(context.Context) ([]byte, error) {
+func (fixedNamespace) Export(context.Context) ([]byte, error) {
 	return []byte(`{"queues": [{"name": "orders"}]}`), nil
 }
 
-func (s fixedSite) Depth(_ context.Context, queue string) (admin.Depth, error) {
+func (s fixedNamespace) Depth(_ context.Context, queue string) (admin.Depth, error) {
 	switch queue {
 	case "orders":
 		return admin.Depth{Consumers: s.consumers}, nil
@@ -49,7 +49,7 @@ func TestDeclarations_abortHopelessStart(t *testing.T) {
 		start := time.Now()
 		now := start
 		d := &declarations{
-			namespace: fixedSite{consumers: row.consumers}, path: topology.Path{Work: row.queue}, keys: []string{row.key},
+			namespace: fixedNamespace{consumers: row.consumers}, path: topology.Path{Work: row.queue}, keys: []string{row.key},
 			ready: func(context.Context) error { return nil }, abort: abort, now: func() time.Time { return now },
 		}
 		for ; now.Sub(start) <= row.after; now = now.Add(time.Second) {
@@ -68,7 +68,7 @@ func TestDeclarations_doNotCacheReadiness(t *testing.T) {
 	t.Parallel()
 	var down error
 	now := time.Now()
-	d := &declarations{namespace: fixedSite{}, path: topology.Path{Work: "orders"}, ready: func(context.Context) error { return down }, now: func() time.Time { return now }}
+	d := &declarations{namespace: fixedNamespace{}, path: topology.Path{Work: "orders"}, ready: func(context.Context) error { return down }, now: func() time.Time { return now }}
 	if err := d.poll(t.Context()); err != nil {
 		t.Fatal(err)
 	}

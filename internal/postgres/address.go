@@ -60,9 +60,9 @@ const systemRoots = "system"
 // tlsSettings returns the TLS parameters of an address, with defaults from the environment. File
 // paths are made absolute.
 func tlsSettings(uri string) url.Values {
-	given, settings := parameters(uri), url.Values{}
+	params, settings := parameters(uri), url.Values{}
 	for _, key := range tlsKeys {
-		value, ok := given[key.name]
+		value, ok := params[key.name]
 		if !ok {
 			value = os.Getenv(key.variable)
 		}

@@ -134,17 +134,17 @@ func (d *decoder) validate(p *Profile, checks []Check) {
 func (v *validator) checkBounds(f Field) {
 	for _, b := range []struct {
 		other, words string
-		breached     func(mine, other int64) bool
+		breached     func(own, other int64) bool
 	}{
-		{f.AtMost, "above", func(mine, other int64) bool { return mine > other }},
-		{f.AtLeast, "below", func(mine, other int64) bool { return mine < other }},
+		{f.AtMost, "above", func(own, other int64) bool { return own > other }},
+		{f.AtLeast, "below", func(own, other int64) bool { return own < other }},
 	} {
 		if b.other == "" || !v.valid(f.Path) || !v.valid(b.other) {
 			continue
 		}
-		mine, other := fieldAt(v.Profile, f.Path), fieldAt(v.Profile, b.other)
-		if b.breached(mine.Int(), other.Int()) {
-			v.report(f.Path, "%v is %s %s, which is %v", mine.Interface(), b.words, b.other, other.Interface())
+		own, other := fieldAt(v.Profile, f.Path), fieldAt(v.Profile, b.other)
+		if b.breached(own.Int(), other.Int()) {
+			v.report(f.Path, "%v is %s %s, which is %v", own.Interface(), b.words, b.other, other.Interface())
 		}
 	}
 }

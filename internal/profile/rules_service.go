@@ -75,10 +75,10 @@ func (v *validator) checkMessageID() {
 		return
 	}
 	const taken = "conflicts with message.id, which writes the message id there; remove this key"
-	if _, given := v.Message.Headers[place.Header]; given {
+	if _, exists := v.Message.Headers[place.Header]; exists {
 		v.report(join("message.headers", place.Header), taken)
 	}
-	if _, given := v.Message.Properties["correlation_id"]; given && place.Correlation {
+	if _, exists := v.Message.Properties["correlation_id"]; exists && place.Correlation {
 		v.report("message.properties.correlation_id", taken)
 	}
 }

@@ -47,8 +47,8 @@ func removeQueues(ctx context.Context, p *profile.Profile, id string) error {
 		return err
 	}
 	defer b.Close()
-	for _, made := range b.Planned(id) {
-		err = errors.Join(err, b.Delete(ctx, made))
+	for _, resource := range b.Planned(id) {
+		err = errors.Join(err, b.Delete(ctx, resource))
 	}
 	return err
 }

@@ -68,7 +68,7 @@ func (pl *planner) drainTable() error {
 	if pl.req.Backlog == 0 {
 		return nil
 	}
-	for _, workers := range tableCounts(pl.given.Workers.Count, pl.p.Workers.Count, maximum("workers.count")) {
+	for _, workers := range tableCounts(pl.original.Workers.Count, pl.p.Workers.Count, maximum("workers.count")) {
 		p := *pl.p
 		other := pl.with(pl.c, &p)
 		other.resize(sizing{workers, p.Workers.Concurrency, pl.spare})

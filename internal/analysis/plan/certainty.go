@@ -85,7 +85,7 @@ func (pl *planner) certainty(f *Forecast) {
 	if c.Spread > maxMargin && c.Spread*c.Database.Mean().Seconds() > minMargin*meanWork(pl.p) {
 		out.addCaveat("database time differs by %s between the runs: some ran near saturation or on a busy machine", format.Percent(c.Spread))
 	}
-	if asked, measured := float64(pl.req.Size), float64(c.Size); asked > 0 && max(asked, measured) > sizeTolerance*min(asked, measured) {
+	if requested, measured := float64(pl.req.Size), float64(c.Size); requested > 0 && max(requested, measured) > sizeTolerance*min(requested, measured) {
 		out.addCaveat("the runs used bodies of %d bytes: the requested %d bytes affect only the disk estimate, not the speed of handlers and servers", c.Size, pl.req.Size)
 	}
 	if windowFills(pl.p, c) {

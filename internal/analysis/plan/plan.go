@@ -72,12 +72,12 @@ const (
 
 // planner holds the state for building one plan.
 type planner struct {
-	req   Request
-	c     *Calibration
-	slow  *Calibration     // c, slowed by the margin
-	given *profile.Profile // before the plan's changes
-	p     *profile.Profile // the planned profile of one queue
-	plan  *Plan
+	req      Request
+	c        *Calibration
+	slow     *Calibration     // c, slowed by the margin
+	original *profile.Profile // before the plan's changes
+	p        *profile.Profile // the planned profile of one queue
+	plan     *Plan
 
 	found     *Forecast // for the chosen settings
 	keepTiers bool      // shorter tiers were tried and did not help
@@ -143,7 +143,7 @@ func find(req Request, p *profile.Profile, c *Calibration) (*planner, error) {
 
 func findWith(req Request, p *profile.Profile, c *Calibration, keepTiers bool) (*planner, error) {
 	own := *p
-	w := &planner{req: req, c: c, slow: c.slower(1 + c.margin()), given: p, p: &own, plan: newPlan(req), keepTiers: keepTiers}
+	w := &planner{req: req, c: c, slow: c.slower(1 + c.margin()), original: p, p: &own, plan: newPlan(req), keepTiers: keepTiers}
 	w.stacks()
 	w.c, w.slow = w.c.shared(req.Queues), w.slow.shared(req.Queues)
 	w.load()

@@ -50,7 +50,7 @@ const maxFactor = 16
 // scenario. If there is none, it returns one that keeps up, if possible. Concurrency is raised only
 // when the maximum of workers.count is not enough.
 func (pl *planner) search(scenario func(*planner) *planner) (best sizing, found bool, err error) {
-	best = sizing{1, pl.given.Workers.Concurrency, 1}
+	best = sizing{1, pl.original.Workers.Concurrency, 1}
 	pl.resize(best)
 	limit := maximum("workers.count")
 	needed := scenario(pl).lowerBound() * best.concurrency
@@ -65,18 +65,18 @@ func (pl *planner) search(scenario func(*planner) *planner) (best sizing, found 
 	}
 	best.spare = pl.spares(best.concurrency)[0]
 	pl.resize(best)
-	best.workers = pl.clamp(max(pl.pessimistic().lowerBound(), pl.given.Workers.Count))
+	best.workers = pl.clamp(max(pl.pessimistic().lowerBound(), pl.original.Workers.Count))
 	return best, false, nil
 }
 
 // maxConcurrency returns the maximum number of handlers that the plan may give a worker.
 func (pl *planner) maxConcurrency() int {
-	given := &pl.given.Workers
+	original := &pl.original.Workers
 	switch {
-	case pl.req.fixed("workers.concurrency"), pl.req.fixed("workers.count"), pl.given.Sharded():
-		return given.Concurrency
+	case pl.req.fixed("workers.concurrency"), pl.req.fixed("workers.count"), pl.original.Sharded():
+		return original.Concurrency
 	case pl.req.fixed("workers.prefetch"):
-		return given.Prefetch
+		return original.Prefetch
 	default:
 		return maximum("workers.concurrency")
 	}
@@ -155,7 +155,7 @@ func (pl *planner) lowerBound() int {
 		return max(pl.workersFor(pl.p.Load.Rate), pl.workersFor(maxUtilisation*(pl.p.Load.Rate+draining)))
 	}
 	if pl.req.Backlog > 0 { // without an objective, the question is how long the present workers take
-		return max(pl.workersFor(pl.p.Load.Rate), pl.given.Workers.Count)
+		return max(pl.workersFor(pl.p.Load.Rate), pl.original.Workers.Count)
 	}
 	return pl.workersFor(pl.p.Load.Rate)
 }
@@ -177,7 +177,7 @@ func (pl *planner) minWorkers() int {
 // clamp returns the nearest number of workers that the plan may recommend.
 func (pl *planner) clamp(workers int) int {
 	if pl.req.fixed("workers.count") {
-		return pl.given.Workers.Count
+		return pl.original.Workers.Count
 	}
 	return min(max(workers, pl.minWorkers()), maximum("workers.count"))
 }
@@ -206,7 +206,7 @@ func (pl *planner) try() ([]string, error) {
 
 // resize applies a sizing and derives prefetch, ack batch and pool size from it.
 func (pl *planner) resize(s sizing) {
-	p, given := &pl.p.Workers, &pl.given.Workers
+	p, original := &pl.p.Workers, &pl.original.Workers
 	p.Count, p.Concurrency, pl.spare = s.workers, s.concurrency, s.spare
 	if !pl.req.fixed("workers.prefetch") {
 		// The buffer must cover the messages that a worker finishes while an ack is batched and in
@@ -214,10 +214,10 @@ func (pl *planner) resize(s sizing) {
 		inFlight := float64(p.Concurrency) / pl.handlerSeconds() * (pl.c.Confirm + p.AckInterval).Seconds()
 		p.Prefetch = min(maximum("workers.prefetch"), p.Concurrency+int(math.Ceil(float64(s.spare)*inFlight)))
 		if pl.req.fixed("workers.ack_batch") {
-			p.Prefetch = max(p.Prefetch, given.AckBatch)
+			p.Prefetch = max(p.Prefetch, original.AckBatch)
 		}
 	}
-	p.AckBatch, p.PoolSize = min(given.AckBatch, p.Prefetch), given.PoolSize
+	p.AckBatch, p.PoolSize = min(original.AckBatch, p.Prefetch), original.PoolSize
 	if free := pl.c.freeConnections(); p.PoolSize == 0 && free > 0 && pl.connections() > free && !pl.req.fixed("workers.pool_size") {
 		p.PoolSize = max(1, min(free/pl.req.Queues, pl.poolNeeded())/max(1, p.Processes))
 	}
@@ -235,37 +235,37 @@ func (pl *planner) poolNeeded() int {
 
 // addWorkerSettings adds the workers' settings to the plan.
 func (pl *planner) addWorkerSettings(reason string) {
-	p, given := &pl.p.Workers, &pl.given.Workers
+	p, original := &pl.p.Workers, &pl.original.Workers
 	add := func(path string, value int, reason string) {
 		if pl.req.fixed(path) {
 			reason = "as given with --set"
 		}
 		pl.set(path, strconv.Itoa(value), reason)
 	}
-	if pl.req.Backlog > 0 && pl.req.Within == 0 && p.Count == given.Count {
+	if pl.req.Backlog > 0 && pl.req.Within == 0 && p.Count == original.Count {
 		reason = "as measured; use --within to size the workers for a drain time"
 	}
 	if pl.totalQueues() > 1 {
 		reason = "for each work queue: " + reason
 	}
 	add("workers.count", p.Count, reason)
-	if p.Concurrency == given.Concurrency {
+	if p.Concurrency == original.Concurrency {
 		add("workers.concurrency", p.Concurrency, "handlers per worker, as measured")
 	} else {
-		add("workers.concurrency", p.Concurrency, fmt.Sprintf("raised from %d, since a profile has at most %d workers", given.Concurrency, maximum("workers.count")))
+		add("workers.concurrency", p.Concurrency, fmt.Sprintf("raised from %d, since a profile has at most %d workers", original.Concurrency, maximum("workers.count")))
 	}
 	if pl.spare == 0 {
 		add("workers.prefetch", p.Prefetch, "one message per handler, so that none waits behind a slow one")
 	} else {
 		add("workers.prefetch", p.Prefetch, "one message per handler, plus enough to cover an ack's round trip")
 	}
-	if p.AckBatch != given.AckBatch || pl.c.measured != nil && p.AckBatch < pl.c.measured.Workers.AckBatch {
+	if p.AckBatch != original.AckBatch || pl.c.measured != nil && p.AckBatch < pl.c.measured.Workers.AckBatch {
 		add("workers.ack_batch", p.AckBatch, "must not exceed the prefetch")
 	}
-	if p.PoolSize != given.PoolSize {
+	if p.PoolSize != original.PoolSize {
 		add("workers.pool_size", p.PoolSize, fmt.Sprintf("one connection per handler would exceed max_connections=%d", pl.c.maxConnections))
 	}
-	if limit := given.Scale.Max; limit > 0 && limit < p.Count && !pl.req.fixed("workers.scale.most") {
+	if limit := original.Scale.Max; limit > 0 && limit < p.Count && !pl.req.fixed("workers.scale.most") {
 		add("workers.scale.most", p.Count, "must not be below workers.count")
 	}
 }

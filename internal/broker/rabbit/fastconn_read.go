@@ -135,7 +135,7 @@ func (fc *fastConn) dispatchAll() error {
 
 func (fc *fastConn) dispatch(channel *numberedChannel, f *frame.Frame) error {
 	if channel != nil && f.Channel == channel.number {
-		if taken, err := channel.handleFrame(f); taken || err != nil {
+		if handled, err := channel.handleFrame(f); handled || err != nil {
 			return err
 		}
 	}

@@ -32,11 +32,11 @@ func (p *publisher) handleFrame(f *frame.Frame) (bool, error) {
 	case frame.Nack:
 		return true, p.handleConfirm(f, broker.Nacked)
 	}
-	taken, err := p.confirms.returns.handleFrame(f)
+	handled, err := p.confirms.returns.handleFrame(f)
 	for _, d := range p.confirms.returns.batch(time.Time{}) {
 		p.recordReturn(d)
 	}
-	return taken, err
+	return handled, err
 }
 
 // handleConfirm settles the publishes that an ack or nack covers.

@@ -51,7 +51,7 @@ func (e *estate) vhostThere(t *testing.T) bool {
 }
 
 // queueExists reports whether the topology's work queue exists.
-func (e *estate) queueThere(t *testing.T) bool {
+func (e *estate) queueExists(t *testing.T) bool {
 	t.Helper()
 	found := must.Get(e.broker.Management.ListNames(rabbittest.Context(t), rabbit.KindQueues, e.broker.Driver.Vhost(), e.broker.Plan.Work))(t)
 	return slices.Contains(found, e.broker.Plan.Work)
@@ -75,7 +75,7 @@ func TestWatchdog_removesOnlyTrackedResources(t *testing.T) {
 		if err := start(t, e.access(t), vhost, schema).Stop(); err != nil {
 			t.Errorf("it ended with %v", err)
 		}
-		if !e.vhostThere(t) || !e.queueThere(t) || !e.schemaThere(t) {
+		if !e.vhostThere(t) || !e.queueExists(t) || !e.schemaThere(t) {
 			t.Error("something is gone")
 		}
 	})
@@ -84,7 +84,7 @@ func TestWatchdog_removesOnlyTrackedResources(t *testing.T) {
 		if err := start(t, e.access(t), queue).Abandon(); err != nil {
 			t.Errorf("its work ended with %v", err)
 		}
-		if e.queueThere(t) || !e.vhostThere(t) || !e.schemaThere(t) {
+		if e.queueExists(t) || !e.vhostThere(t) || !e.schemaThere(t) {
 			t.Error("want the queue gone, and all else there")
 		}
 	})

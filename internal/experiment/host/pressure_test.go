@@ -14,7 +14,7 @@ import (
 )
 
 // atLimits returns a pressure on two CPUs with every figure at its limit.
-func atTheBounds() pressure {
+func atLimits() pressure {
 	steal := maxSteal
 	return pressure{
 		span: 10 * time.Second, cpus: 2, procs: 2, cpu: 16 * time.Second, pauses: minPauses, pauseP99: maxPauseP99, pauseMax: maxPause,
@@ -52,7 +52,7 @@ func TestViolations_eachLimit(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			s := atTheBounds()
+			s := atLimits()
 			row.change(&s)
 			if got := codes(s.violations(false)); !slices.Equal(got, row.open) {
 				t.Errorf("open-loop load: got %v, want %v", got, row.open)
@@ -76,7 +76,7 @@ func codes(of []violation) (out []string) {
 
 func TestViolations_nameValueAndLimit(t *testing.T) {
 	t.Parallel()
-	s := atTheBounds()
+	s := atLimits()
 	s.cpu = 19 * time.Second
 	want := "spillway used 95 % of the machine's 2 CPUs and 95 % of its GOMAXPROCS of 2 (limit 80 % of either), " +
 		"so it was the bottleneck itself; give it more CPUs or lower the rate"

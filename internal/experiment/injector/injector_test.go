@@ -235,9 +235,9 @@ func (c *control) Hold(_ context.Context, service string, d stack.Disruption) (s
 }
 
 // healthyDatabase responds to every ping.
-type well struct{ Database }
+type healthyDatabase struct{ Database }
 
-func (well) Ping(context.Context) error { return nil }
+func (healthyDatabase) Ping(context.Context) error { return nil }
 
 // Killing the broker must also wait for minQueueAge.
 func TestServerFault_disruptsStack(t *testing.T) {
@@ -250,7 +250,7 @@ func TestServerFault_disruptsStack(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			held, declared := &control{}, time.Now()
 			r := New(Config{
-				Profile: &profile.Profile{}, Plan: &topology.Plan{}, Control: func(string) stack.Control { return held }, Database: well{}, DeclaredAt: declared,
+				Profile: &profile.Profile{}, Plan: &topology.Plan{}, Control: func(string) stack.Control { return held }, Database: healthyDatabase{}, DeclaredAt: declared,
 				Login: func(context.Context) (product, version string, err error) { return "", "", nil },
 			})
 			f := builders[kind](r, profile.Fault{Kind: kind})

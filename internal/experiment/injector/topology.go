@@ -42,10 +42,10 @@ func (r *Runner) bindingRemoved(f profile.Fault) fault.Fault {
 // awaitConfirms waits until the broker has responded to as many publishes as have been sent so far.
 // On a busy machine returns arrive late, but they belong to the fault that is about to end.
 func (r *Runner) awaitConfirms(ctx context.Context) error {
-	made := r.Messages.Counts().Publishes
+	publishes := r.Messages.Counts().Publishes
 	for {
 		c := r.Messages.Counts()
-		if c.Confirmed+c.Returned+c.Nacked+c.Unknown >= made {
+		if c.Confirmed+c.Returned+c.Nacked+c.Unknown >= publishes {
 			return nil
 		}
 		if !broker.Wait(ctx, confirmPoll) {

@@ -87,8 +87,8 @@ type Publishers struct {
 
 // Publishers returns the load instances. The queues must exist.
 func (l *Lead) Publishers(plan *topology.Plan, scope string, links event.LinkObserver) *Publishers {
-	asked := topology.Plan{Orders: plan.Orders, Shards: plan.Shards}
-	return &Publishers{team: l.team(RoleLoad), plan: asked, scope: scope, links: links, walked: make(chan struct{})}
+	requested := topology.Plan{Orders: plan.Orders, Shards: plan.Shards}
+	return &Publishers{team: l.team(RoleLoad), plan: requested, scope: scope, links: links, walked: make(chan struct{})}
 }
 
 // Run implements load.Remote.

@@ -24,30 +24,30 @@ const (
 )
 
 // recordingListener records the probe's samples.
-type ear struct {
+type recordingListener struct {
 	mu     sync.Mutex
 	views  []time.Duration
 	depths []depths
 }
 
-func (e *ear) Viewed(v ledger.View) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	e.views = append(e.views, v.At)
+func (l *recordingListener) Viewed(v ledger.View) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.views = append(l.views, v.At)
 }
 
-func (e *ear) Measured(d depths) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	e.depths = append(e.depths, d)
+func (l *recordingListener) Measured(d depths) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.depths = append(l.depths, d)
 }
 
 func view(now time.Duration) ledger.View { return ledger.View{At: now} }
 
 // run samples for the given time on the synctest clock.
-func run(t *testing.T, span time.Duration, cfg probeConfig) (*ear, *ages) {
+func run(t *testing.T, span time.Duration, cfg probeConfig) (*recordingListener, *ages) {
 	t.Helper()
-	heard := &ear{}
+	heard := &recordingListener{}
 	cfg.Base, cfg.Listen = event.NewClock(), heard
 	p := newProbe(cfg)
 	ctx, cancel := context.WithTimeout(t.Context(), span)
@@ -85,7 +85,7 @@ func TestProbe_detectsRevertedClockStep(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		base := event.NewClock()
-		p := newProbe(probeConfig{Base: base, View: view, Listen: &ear{}, Wall: func() time.Time {
+		p := newProbe(probeConfig{Base: base, View: view, Listen: &recordingListener{}, Wall: func() time.Time {
 			switch now := time.Now(); base.Now() {
 			case 300 * ms:
 				return now.Add(2 * time.Second)

@@ -17,7 +17,7 @@ import (
 )
 
 // validMonitor returns a monitor without findings.
-func trusted() *Monitor {
+func validMonitor() *Monitor {
 	m := &Monitor{
 		signals: newSignals(), Latencies: latency.NewSet(), probe: newProbe(probeConfig{}),
 		cfg: Config{Base: event.NewClock(), Messages: ledger.New(nil, 0, 0), Profile: &profile.Profile{}},
@@ -40,7 +40,7 @@ func TestReport_invalidMeasurements(t *testing.T) {
 		"a wall clock that was set":       {func(m *Monitor) { setClock(m, -time.Hour) }, "clock-stepped"},
 		"one that was set by very little": {func(m *Monitor) { setClock(m, maxClockDrift/2) }, ""},
 	} {
-		m, f := trusted(), &verdict.Findings{}
+		m, f := validMonitor(), &verdict.Findings{}
 		tt.spoil(m)
 		m.Report(&part.Outcome{}, &result.Result{}, f)
 		if found := f.All(); (len(found) > 0) != (tt.code != "") || len(found) > 0 && found[0].Code != tt.code {
@@ -51,7 +51,7 @@ func TestReport_invalidMeasurements(t *testing.T) {
 
 func TestReport_busyMachineOnlyWarns(t *testing.T) {
 	t.Parallel()
-	m, f, res := trusted(), &verdict.Findings{BusyMachine: true}, &result.Result{}
+	m, f, res := validMonitor(), &verdict.Findings{BusyMachine: true}, &result.Result{}
 	setClock(m, -time.Hour)
 	m.Report(&part.Outcome{}, res, f)
 	if f.Decide(res, false); res.Verdict != result.Pass {

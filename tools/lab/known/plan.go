@@ -51,11 +51,11 @@ func (pl planned) find(source *rand.Rand) (Verdict, int, error) {
 		return Undecided, calibrationRuns, err
 	}
 	ask := plan.Request{Rate: serversDo * (0.1 + 0.45*source.Float64()), SLOs: []profile.Threshold{slo}, Stacks: 1, Queues: 1}
-	made, err := plan.Build(ask, p, measured)
-	if err != nil || !made.Met {
+	built, err := plan.Build(ask, p, measured)
+	if err != nil || !built.Met {
 		return Undecided, calibrationRuns, err
 	}
-	for _, setting := range made.Settings {
+	for _, setting := range built.Settings {
 		pl.sets = append(pl.sets, setting.Path+"="+setting.Value)
 	}
 	if p, err = steady(pl.sets...); err != nil {

@@ -82,7 +82,7 @@ func atRabbitMQ(r *auditor.Run, a *open.Address) error {
 		return errNoAddress
 	}
 	broker.Path, broker.RawPath = "/"+r.Scope, "/"+url.PathEscape(r.Scope)
-	if _, given := broker.User.Password(); !given { // the same defaults as the run's client
+	if _, hasPassword := broker.User.Password(); !hasPassword { // the same defaults as the run's client
 		broker.User = url.UserPassword(cmp.Or(broker.User.Username(), "guest"), "guest")
 	}
 	broker.User = userOf(broker.User, a.Username, a.Password)

@@ -28,7 +28,7 @@ import (
 	"spillway/internal/postgres"
 )
 
-// assembly holds the parts of a run.
+// assembly holds the parts of a run: the components that each own one concern (see part.Part).
 type assembly struct {
 	parts   []part.Part // in reporting order; includes the parts below
 	usage   *host.Usage
@@ -38,10 +38,10 @@ type assembly struct {
 	faults  *injector.Runner
 	calls   *inventory.ExternalCalls // nil without external effects
 	lead    *instances.Lead          // nil in a single-instance run
-	tracker *stages.Tracker          // nil without observers, as is meter
+	tracker *stages.Tracker          // nil with Options.Unobserved, as is meter
 	meter   *utilization.Meter
 
-	watcher    atomic.Pointer[service.Watcher] // user's service only; scrapes read it during assembly
+	watcher    atomic.Pointer[service.Watcher] // nil with built-in workers; atomic because scrapes read it during assembly
 	unattended atomic.Bool                     // all workers have exited, so the queues cannot drain
 }
 
@@ -161,7 +161,7 @@ func (r *run) addLoad() (err error) {
 	return nil
 }
 
-// newMessageLog returns the ledger, or plain counters in a run without observers.
+// newMessageLog returns the ledger, or plain counters with Options.Unobserved.
 func (r *run) newMessageLog() messageLog {
 	if r.o.Unobserved {
 		return &countsOnly{}
@@ -169,7 +169,7 @@ func (r *run) newMessageLog() messageLog {
 	return ledger.New(r.plan.TierNames(), r.o.Profile.Topology.ParkingRetention, r.system().unseenFor(r)).WithLateCounts(admin.CountAge(r.namespace))
 }
 
-// loadObserver returns all observers of load events. extra are the load's own observers.
+// loadObserver returns all observers of load events. more are the load's own observers.
 func (r *run) loadObserver(more ...event.LoadObserver) event.LoadObserver {
 	if r.o.Unobserved {
 		return r.ledger

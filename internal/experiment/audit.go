@@ -16,8 +16,8 @@ import (
 )
 
 // auditTimeout returns the timeout for auditing the given number of messages. The database returns
-// ten million rows a minute; this allows five times as long, plus a fixed time for a busy server to
-// respond.
+// ten million rows a minute; the timeout allows five times as long, plus a fixed time for a busy
+// server to respond.
 func auditTimeout(messages int64) time.Duration {
 	const atLeast, each = 5 * time.Minute, 30 * time.Microsecond
 	return atLeast + time.Duration(messages)*each
@@ -68,8 +68,9 @@ func (r *run) markQuiescent(ctx context.Context) {
 // effectReader is a part that needs the effect rows read by the audit.
 type effectReader interface{ Effect(e postgres.EffectRow) }
 
-// readInbox reads claims before effects. A transaction that commits in between then appears as an
-// effect without a claim, and never as a claim without an effect.
+// readInbox reads the inbox's claims (its deduplication rows) before the effects. A transaction
+// that commits in between then appears as an effect without a claim, and never as a claim without
+// an effect.
 func (r *run) readInbox(ctx context.Context, truth *ledger.Truth) {
 	var readers []effectReader
 	for _, p := range r.parts {
@@ -193,7 +194,8 @@ func (a *queueAudit) missing(found map[string][]admin.Stored) bool {
 	return account.Absent > 0
 }
 
-// queuesAtEnd returns where the parked and queued messages are; nil if that is unknown.
+// queuesAtEnd returns the queues that hold the parked and queued messages, or nil if they are
+// unknown.
 func (r *run) queuesAtEnd() []result.QueueAtEnd {
 	a := &r.Account
 	counts := a.Queues

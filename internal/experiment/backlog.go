@@ -18,8 +18,8 @@ const (
 	// caughtUpWithin is how much of the concurrent load may be in the work queue when the backlog
 	// counts as drained. A queue under load is never empty for long.
 	caughtUpWithin = 100 * time.Millisecond
-	// ageSampleWait lets the monitor sample message ages once more after the drain. Otherwise its
-	// last sample would be the age of the backlog.
+	// ageSampleWait lets the monitor sample message ages once more after the drain. Otherwise the
+	// monitor's last sample would be the age of the backlog.
 	ageSampleWait = 250 * time.Millisecond
 )
 
@@ -30,16 +30,16 @@ type backlog struct {
 
 	run      *run
 	released chan struct{} // closed when spillway's workers may start
-	resume   func()        // restarts the user's service; nil without one
+	resume   func()        // restarts the user's service; nil with built-in workers
 	start    atomic.Int64  // when consumers and measured load started, on the run's clock
 
 	filled             time.Duration // when the backlog was published, on the run's clock
-	offered, confirmed int64         // counts at that time
+	offered, confirmed int64         // message counts when the backlog was published
 
 	watching part.Background // owns the fields below until it stops
-	resolved int64           // all sequences below it are handled or parked
-	drained  time.Duration   // on the run's clock; 0 until drained
-	onTop    int64           // scheduled messages confirmed by that time
+	resolved int64           // all lower sequence numbers are handled or parked
+	drained  time.Duration   // when the backlog had drained, on the run's clock; 0 until then
+	onTop    int64           // messages of the concurrent load that were confirmed by then
 }
 
 // prepareBacklog adds the backlog part. It stops a user's service, which has declared its queues
@@ -63,7 +63,7 @@ func (r *run) prepareBacklog(ctx context.Context) error {
 }
 
 // fillBacklog publishes the backlog, starts the consumers, and postpones the schedule and the
-// faults to that time.
+// faults until the consumers have started. See execute for the two contexts.
 func (r *run) fillBacklog(graceful, sending context.Context) {
 	b := r.backlog
 	if b == nil {

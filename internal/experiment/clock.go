@@ -8,9 +8,9 @@ import (
 )
 
 const (
-	// connectTimeout bounds the wait for the initial connections. Every first attempt has an
-	// outcome within it. Failed connections are not waited for; the finding never-connected reports
-	// them.
+	// connectTimeout bounds the wait for the initial connections. Every first attempt succeeds or
+	// fails within this time. Failed connections are not waited for; the finding never-connected
+	// reports them.
 	connectTimeout = 15 * time.Second
 	// clockNotice is how long before the first message the clock is set. Worker processes receive
 	// the new time within 3 ms.

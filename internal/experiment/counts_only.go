@@ -10,8 +10,8 @@ import (
 	"spillway/internal/measure/ledger"
 )
 
-// messageLog tracks the messages of a run. It is the ledger, or countsOnly in a run without
-// observers.
+// messageLog tracks the messages of a run. It is the ledger, which records each message, or
+// countsOnly with Options.Unobserved.
 type messageLog interface {
 	event.LoadObserver
 	event.WorkObserver

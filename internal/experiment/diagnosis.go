@@ -14,8 +14,8 @@ import (
 	"spillway/internal/result/verdict"
 )
 
-// diagnoser is the part that diagnoses defects of a user's service. Its recorder observes the wire
-// and the load.
+// diagnoser is the part that diagnoses defects of a user's service. Its recorder observes the load
+// and the wire: the service's AMQP traffic, as seen by the run's proxy.
 type diagnoser struct {
 	part.None
 	*diagnosis.Recorder
@@ -37,7 +37,7 @@ func (r *run) addDiagnosis() error {
 	return nil
 }
 
-// recorder returns the evidence about a user's service; nil in a run without one.
+// recorder returns the evidence about a user's service, or nil in a run with built-in workers.
 func (r *run) recorder() *diagnosis.Recorder {
 	for _, p := range r.parts {
 		if d, ok := p.(*diagnoser); ok {

@@ -78,8 +78,8 @@ type drainer struct {
 	shared     bool         // the queues may also hold messages of other producers
 	unattended *atomic.Bool // whether all workers have exited
 
-	since time.Duration // time of the last progress
-	moved int64         // number of progress events at that time
+	since time.Duration // when the drain last made progress
+	moved int64         // total of the event counters at the last progress
 }
 
 // planDrainer returns a drainer for the plan's queues.
@@ -87,7 +87,7 @@ func (r *run) planDrainer() *drainer {
 	return &drainer{now: r.base.Now, messageLog: r.ledger, since: r.base.Now(), unattended: &r.unattended, ready: r.readyInPlan}
 }
 
-// readyInPlan returns the ready messages in the plan's work queues and tiers.
+// readyInPlan returns the number of ready messages in the plan's work queues and retry tiers.
 func (r *run) readyInPlan(ctx context.Context) (total int, err error) {
 	ready, err := r.readyDepths(ctx)
 	delete(ready, r.plan.Parking)
@@ -147,7 +147,7 @@ func (d *drainer) settle(ctx context.Context) (ledger.DrainStatus, ledger.View) 
 const idleFor = time.Second
 
 // endingAtTimeout returns Silent if an idle service has settled all remaining messages. Messages
-// that it discarded are not a backlog.
+// that the service discarded are not a backlog.
 func endingAtTimeout(s *ledger.DrainState) ledger.DrainStatus {
 	if v := &s.View; s.Ready == 0 && !s.HasWork() && v.Backlog+v.Pending == 0 && s.IdleFor >= idleFor {
 		return ledger.Silent
@@ -219,7 +219,7 @@ type redriveReport struct {
 	part.None
 
 	moved result.Redrive
-	err   error // why it stopped early
+	err   error // why the redrive stopped early; nil if it completed
 }
 
 // Report implements part.Part.

@@ -18,7 +18,7 @@ func (r *run) environment() result.Environment {
 	ctx, cancel := context.WithTimeout(context.Background(), statisticsTimeout)
 	defer cancel()
 	version, _ := r.db.Version(ctx)   // unknown if the database is down
-	settings, _ := r.db.Settings(ctx) // likewise
+	settings, _ := r.db.Settings(ctx) // also unknown if the database is down
 	machine := r.usage.Host()
 	machine.FsyncSeconds = host.FsyncSeconds(r.o.Dir)
 	return result.Environment{

@@ -25,6 +25,13 @@ var errOutOfTime = errors.New("--max-time expired")
 
 // execute runs the workers, the load and the faults until the drain ends. Cancelling ctx only stops
 // the offered load; the later steps are bounded by their own timeouts.
+//
+// The steps use these contexts:
+//
+//   - hard ignores an interrupt. Cancelling it aborts the workers.
+//   - alive ends on an interrupt, or when a server or an instance dies.
+//   - graceful ends with alive or when --max-time expires, and stops the load.
+//   - sending ends when the run abandons its unconfirmed messages.
 func (r *run) execute(ctx context.Context) error {
 	hard, hardStop := context.WithCancel(context.WithoutCancel(ctx))
 	defer hardStop()
@@ -126,7 +133,7 @@ func (r *run) offer(graceful, sending context.Context, giveUp context.CancelFunc
 // outcome for every message. An unreachable broker thus cannot block the run forever. --max-time
 // counts as exceeded only if it expired before the schedule ended.
 func (r *run) boundConfirms(graceful, sending context.Context, giveUp context.CancelFunc) {
-	<-r.load.Walked() // also closed when the load is stopped early
+	<-r.load.Walked() // the channel is also closed when the load is stopped early
 	r.OutOfTime = errors.Is(context.Cause(graceful), errOutOfTime)
 	r.OfferedUntil = r.base.Now()
 	r.monitor.Enter(part.PhaseDrain)

@@ -10,8 +10,8 @@ import (
 	"spillway/internal/result"
 )
 
-// gaps returns what the run is currently known to be unable to measure. It is safe for concurrent
-// use.
+// gaps returns the measurements that are so far known to be unavailable in this run, such as
+// deliveries to a service that cannot be observed. It is safe for concurrent use.
 func (r *run) gaps() ledger.Gaps {
 	gaps := r.system().gaps(r)
 	if r.o.Unobserved {

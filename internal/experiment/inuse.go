@@ -123,8 +123,8 @@ func (r *run) readInUse(ctx context.Context, truth *ledger.Truth) {
 	truth.Unread(parked, r.inProgress(ctx))
 }
 
-// readParking records the run's messages in the parking queue, and returns how many more may be
-// there unread.
+// readParking records the run's messages in the parking queue, and returns how many more the queue
+// may hold whose ids were not read.
 func (r *run) readParking(ctx context.Context, truth *ledger.Truth) (unread int64, err error) {
 	queue := r.plan.Parking
 	if queue == "" {

@@ -17,8 +17,8 @@ const maxNamedIDs = 3
 // problem.
 var problemsByCode = map[string]string{"lost": journal.Lost, "duplicate-effects": journal.Duplicated, "missing-effects": journal.WithoutEffect}
 
-// journalPart records the timelines of messages, and saves those of the messages with a problem. It
-// reports after the faults.
+// journalPart records the timelines of messages, and saves the timelines of messages with a
+// problem. It reports after the fault injector.
 type journalPart struct {
 	part.None
 	*recorder.Recorder

@@ -94,9 +94,10 @@ func (r *run) warnings(res *result.Result, f *verdict.Findings) {
 }
 
 const (
-	// keptUp is the share of the offered load that must be processed during the load phase.
+	// minProcessedShare is the share of the offered load that must be processed during the load
+	// phase.
 	keptUp = 0.9
-	// keptUpWithin is how much of the load may be in progress at any time. In a short run, the
+	// maxInProgress is how much of the load may be in progress at any time. In a short run, the
 	// latest messages have had no time to complete.
 	keptUpWithin = time.Second
 )

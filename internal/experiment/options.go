@@ -1,9 +1,9 @@
 // Package experiment executes one run: preflight, provision, warm-up, load with faults, drain,
-// audit and save. It wires the parts together and makes no decisions about messages; the verdict
-// follows from the ledger and the thresholds.
+// audit and save. It wires the run's components (see part.Part) together and makes no decisions
+// about messages; the verdict follows from the ledger and the thresholds.
 //
 // When the caller's context is cancelled, the load stops immediately, the backlog drains for up to
-// drain.timeout, and the run is audited and saved as usual. By default, a run that passes or that
+// drain.timeout, and the run is audited and saved normally. By default, a run that passes or that
 // fails before its load leaves nothing on the servers.
 package experiment
 
@@ -36,8 +36,8 @@ var ErrUnsaved = errors.New("not saved")
 // Servers holds the addresses of a run's servers.
 type Servers struct {
 	Broker     open.Address
-	Postgres   string        // URI
-	Control    stack.Control // their stack; nil for external servers
+	Postgres   string        // connection URI
+	Control    stack.Control // controls servers that spillway started; nil for external servers
 	TargetsDir string        // file discovery directory of the stack's Prometheus, or ""
 	Persistent bool          // the servers outlive the run
 }
@@ -49,7 +49,7 @@ type Keep int
 const (
 	KeepFailed Keep = iota // runs that did not pass or were killed
 	KeepAll
-	KeepNone // not even killed runs
+	KeepNone // no runs, not even killed ones
 )
 
 // Options configures a run.
@@ -66,7 +66,7 @@ type Options struct {
 	Unobserved bool             // disables ledger, recorders and metrics to measure their overhead
 	AllowHosts []string         // non-loopback hosts that may receive load
 	Metrics    *Endpoint        // exports the metrics; nil for none
-	Traces     *Traces          // nil for none
+	Traces     *Traces          // nil disables tracing
 	Instances  instances.Config // other instances that publish or consume for this run
 	MaxTime    time.Duration    // stops the load and starts the drain; 0 is no limit
 	Log        io.Writer        // receives one line per step
@@ -101,9 +101,9 @@ func (t *Traces) every() int64 {
 type Leftovers struct {
 	Vhost   string
 	Queues  []string // may hold messages; excludes the workers' events queue
-	Parking string   // one of Queues
+	Parking string   // the parking queue, which is also in Queues
 	Schema  string
-	Record  func(each func(messageID string, effects int64)) // effects at the HTTP service; nil unless it is built in
+	Record  func(each func(messageID string, effects int64)) // iterates over the effects at the built-in HTTP service; nil if that is not used
 }
 
 // Progress is the per-second snapshot for the terminal panel.

@@ -200,7 +200,7 @@ func stripFileNames(settings map[string]any) {
 	setup, _ := settings["setup"].(map[string]any)
 	delete(setup, "definitions")
 	scripts, _ := setup["sql"].([]any)
-	clear(scripts) // their number is still compared
+	clear(scripts) // the number of scripts is still compared
 	load, _ := settings["load"].(map[string]any)
 	shape, _ := load["shape"].([]any)
 	for _, part := range shape {
@@ -210,7 +210,7 @@ func stripFileNames(settings map[string]any) {
 	}
 }
 
-// isServerLog reports whether name is that of a log which a run copies from a server or one of its
+// isServerLog reports whether name belongs to a log that a run copies from a server or one of its
 // nodes.
 func isServerLog(name string) bool {
 	service, _, _ := strings.Cut(strings.TrimSuffix(filepath.Base(name), ".log"), "-")
@@ -224,8 +224,9 @@ func (r *run) replaceEarlier() error {
 		return nil
 	}
 	logs, _ := fs.Glob(os.DirFS(r.o.Dir), result.DirStackLogs+"/*.log") // the pattern is valid
-	old, _ := fs.Glob(os.DirFS(r.o.Dir), service.Logs)                  // likewise
-	// These may not be overwritten: this run writes its report later, and may have no journal.
+	old, _ := fs.Glob(os.DirFS(r.o.Dir), service.Logs)                  // the pattern is valid
+	// Remove files that the move may not replace: this run writes its report later, and may have no
+	// journal.
 	old = append(old, result.FileReport, journal.FileMessages, journal.FileTimelines)
 	for _, name := range append(old, slices.DeleteFunc(logs, func(name string) bool { return !isServerLog(name) })...) {
 		if err := os.Remove(filepath.Join(r.o.Dir, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {

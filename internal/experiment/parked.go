@@ -24,14 +24,16 @@ import (
 	"spillway/internal/result"
 )
 
-// Parking describes a parking queue to redrive, either of a kept run or of any other topology.
+// Parking describes a parking queue (a dead-letter queue) whose messages are to be redriven: moved
+// back to the work queue. The queue belongs to a run that was kept on the servers, or to any other
+// topology.
 type Parking struct {
 	Servers Servers
-	Vhost   string // "" selects that of the run or of the address
+	Vhost   string // "" selects the run's virtual host, or the one in the broker address
 	From    string // the parking queue
 	To      string // the work queue
 
-	RoutingKey string            // replaces the original key of every message; "" keeps it
+	RoutingKey string            // replaces the original key of every message; "" keeps the original
 	DropUserID bool              // removes the property user_id
 	Warn       func(text string) // receives warnings; nil discards them
 
@@ -182,7 +184,7 @@ func (p *Parking) route(ctx context.Context, o *redrive.Options, namespace admin
 	if p.plan != nil && p.To == p.plan.Work { // the plan sets a dead-letter-routing-key
 		key = cmp.Or(key, p.To)
 	}
-	parked, _ := o.Ready(ctx) // the redrive repeats this and reports any error
+	parked, _ := o.Ready(ctx) // the redrive polls again and reports any error
 	if o.Limit > 0 {
 		parked = min(parked, int(o.Limit))
 	}

@@ -49,7 +49,7 @@ func handlerConnections(p *profile.Profile) int {
 	if p.Workers.PoolSize > 0 {
 		return p.Workers.PoolSize
 	}
-	if p.Inbox.Strategy == inbox.StrategyBatch { // only the lanes use the database
+	if p.Inbox.Strategy == inbox.StrategyBatch { // only the batch writers (lanes) use the database
 		return p.Inbox.Batch.Lanes
 	}
 	n := max(1, p.Workers.Processes)

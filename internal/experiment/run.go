@@ -20,7 +20,7 @@ import (
 // the steps proceed. The parts do their own synchronisation.
 type run struct {
 	servers      // connections and created resources
-	outputDir    // where its files are written
+	outputDir    // where the run's files are written
 	part.Outcome // filled in as the run proceeds
 
 	secrets  *secret.Set

@@ -49,7 +49,7 @@ func (r *run) copyServerLogs() {
 	if err := r.o.Servers.Control.CopyLogs(dir, r.logEnds); err != nil {
 		r.logf("stack logs: %v", err)
 	}
-	logs, _ := os.ReadDir(dir) // missing if none were copied
+	logs, _ := os.ReadDir(dir) // the directory is missing if no logs were copied
 	for _, log := range logs {
 		if err := r.secrets.RedactFile(filepath.Join(dir, log.Name())); err != nil {
 			r.logf("stack logs: %v", err)

@@ -26,15 +26,15 @@ type servers struct {
 	brokerAt string
 	plan     *topology.Plan
 
-	brokerLink, databaseLink *fault.Link // nil unless a fault or delay needs one
+	brokerLink, databaseLink *fault.Link // fault proxies; nil unless a fault or network delay needs them
 
 	namespace  admin.Namespace // the run's resources on the broker
 	declaredAt time.Time       // when the queues were declared
 	db         database
-	inDatabase cleanup.Resource // the run's schema or database; zero without one
+	inDatabase cleanup.Resource // the run's own schema or database; zero if it has neither
 
 	service     *service.Service  // the user's service; nil with built-in workers
-	tap         *wiretap.Proxy    // proxy in front of the broker; nil unless observing the wire
+	tap         *wiretap.Proxy    // proxy that observes the service's AMQP traffic; may be nil
 	watchdog    *cleanup.Watchdog // nil if a killed run may leave its resources
 	serverExits serverExits
 	logEnds     map[string]string // end positions of the server logs at the start of the run

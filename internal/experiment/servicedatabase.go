@@ -81,7 +81,7 @@ func (d *serviceDatabase) fill(ctx context.Context) error {
 	}
 	err = d.queries().Check(ctx)
 	if isUndefinedTable(err) {
-		return nil // the service may create them; checked again when it is ready
+		return nil // the service may create the tables; checked again when it is ready
 	}
 	return err
 }
@@ -92,7 +92,8 @@ func isUndefinedTable(err error) bool {
 	return ok && refused.Code == undefinedTable
 }
 
-// applyScripts runs setup.sql, and returns the search_path that it left set. The profile's queries may rely on that.
+// applyScripts runs setup.sql, and returns the search_path that the scripts left set, on which the
+// profile's queries may rely.
 func (d *serviceDatabase) applyScripts(ctx context.Context, own postgres.Config) (searchPath string, err error) {
 	session := migration.NewSession(migration.Target{
 		Connect:  func(ctx context.Context) (*pgconn.PgConn, error) { return postgres.Connect(ctx, own) },
@@ -136,5 +137,5 @@ func (d *serviceDatabase) OrderBreaches(context.Context, func(postgres.OrderBrea
 	return nil
 }
 
-// Commits returns 0, because the number is unknown.
+// Commits returns 0, because the number of the service's commits is unknown.
 func (d *serviceDatabase) Commits(context.Context) (int64, error) { return 0, nil }

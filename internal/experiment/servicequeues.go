@@ -70,7 +70,8 @@ func (srv *servers) followPolicies(ctx context.Context) (err error) {
 	return nil
 }
 
-// effectivePolicies returns nil if the broker does not report them.
+// effectivePolicies returns the policies that apply to the queues, or nil if the broker does not
+// report them.
 func (srv *servers) effectivePolicies(ctx context.Context, scope string) (topology.Policies, error) {
 	policies, err := admin.EffectivePolicies(ctx, srv.broker, scope)
 	switch {

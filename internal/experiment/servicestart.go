@@ -106,7 +106,7 @@ type declarations struct {
 	polled            time.Time
 	pending           error // result of the last poll
 	queues, exchanges []string
-	changed           time.Time      // when they last changed
+	changed           time.Time      // when queues or exchanges last changed
 	readySince        time.Time      // zero until the service is ready
 	plan              *topology.Plan // nil until everything is declared
 }
@@ -136,7 +136,7 @@ func (d *declarations) check(ctx context.Context) error {
 	if d.readySince.IsZero() {
 		d.readySince = d.now()
 	}
-	text, err := d.export(ctx) // again, for what it declared just before it became ready
+	text, err := d.export(ctx) // again, for what the service declared just before it became ready
 	if err != nil {
 		return err
 	}

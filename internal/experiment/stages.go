@@ -12,8 +12,8 @@ import (
 	"spillway/workers/inbox"
 )
 
-// newTracker returns the observer that splits the time of messages into stages; nil in a run
-// without observers.
+// newTracker returns the observer that splits the time of messages into stages, or nil with
+// Options.Unobserved.
 func (r *run) newTracker() *stages.Tracker {
 	if r.o.Unobserved {
 		return nil
@@ -42,7 +42,7 @@ type flowReporter interface {
 	InFlow(ctx context.Context, prefixes ...string) (flow, known bool, err error)
 }
 
-// wiredMeter is the meter of a service that is observed on the wire.
+// wiredMeter is the meter of a service whose AMQP traffic the run's proxy observes.
 type wiredMeter struct {
 	*utilization.Meter
 	wiretap.Observer

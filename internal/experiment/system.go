@@ -22,9 +22,10 @@ type system interface {
 	parts(r *run) []func() error
 	// unseenFor returns how long a message may be missing from all queue counts.
 	unseenFor(r *run) time.Duration
-	// gaps returns what is currently known to be unmeasurable.
+	// gaps returns the measurements that are so far known to be unavailable.
 	gaps(r *run) ledger.Gaps
-	// polled reports whether results are observed after a delay, so that they need a history.
+	// polled reports whether results are found by polling, and so after a delay. Their actual times
+	// then come from history.
 	polled() bool
 	// connections returns how many broker connections the load waits for, in addition to its own.
 	connections(r *run) int
@@ -35,7 +36,7 @@ type system interface {
 	// readDatabase and readQueues audit the servers.
 	readDatabase(ctx context.Context, r *run, truth *ledger.Truth)
 	readQueues(ctx context.Context, r *run, truth *ledger.Truth)
-	// history returns when each message completed, or nil if events report that promptly.
+	// history returns when each message completed, or nil if events report completions promptly.
 	history(r *run) *ledger.History
 	// warn adds the warnings specific to this kind of system.
 	warn(r *run, f *verdict.Findings)

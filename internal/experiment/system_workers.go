@@ -49,7 +49,7 @@ func (builtInWorkers) start(context.Context, *run) error { return nil }
 func (builtInWorkers) parts(r *run) []func() error {
 	return []func() error{
 		r.addMonitor,
-		r.addInventory, // some of its parts observe the workers
+		r.addInventory, // some inventory parts observe the workers
 		r.addFaults,
 		r.addTraces, // observes the load and the workers
 		r.addJournal,

@@ -13,7 +13,9 @@ import (
 	"spillway/internal/profile"
 )
 
-// startTap starts the wire observer in front of the broker, if the profile and the address allow it, and points the address at it.
+// startTap starts the wire observer, a proxy that reads the AMQP traffic between the service and
+// the broker, and points address at the proxy. It does nothing if the profile or the address rules
+// that out.
 func (r *run) startTap(address *url.URL) error {
 	wire, err := observesWire(r.o.Profile.Service.Observe, address.Scheme)
 	if !wire {
@@ -66,10 +68,10 @@ func (r *run) wireIncomplete() string {
 	return r.tap.Incomplete()
 }
 
-// alignClock returns the start time for the run's clock, which lies lead in the past. If the
-// service is observed on the wire, it first waits until that start falls on a whole second of the
-// wall clock. The rows of the series and the bins of a retry storm then match the seconds in the
-// service's own log.
+// alignClock returns the start time for the run's clock, which is the duration lead before now. If
+// the service is observed on the wire, it first waits until that start falls on a whole second of
+// the wall clock. The rows of the series and the bins of a retry storm then match the seconds in
+// the service's own log.
 func (r *run) alignClock(ctx context.Context, lead time.Duration) time.Time {
 	start := time.Now().Add(-lead)
 	if r.tap == nil {

@@ -30,7 +30,7 @@ func (r *run) newVhost() *service.Vhost {
 	return service.NewVhost(c)
 }
 
-// vhost returns the watcher created by newVhost, or nil if there is none.
+// vhost returns the watcher created by newVhost, or nil if the run has none.
 func (r *run) vhost() *service.Vhost {
 	for _, p := range r.parts {
 		if queues, is := p.(*service.Queues); is {
@@ -44,7 +44,7 @@ func (r *run) vhost() *service.Vhost {
 // inferred, so that evidence from the run can override them.
 func (r *run) namedQueues() map[string]ledger.Place {
 	p := &r.o.Profile.Service
-	named := map[string]ledger.Place{r.plan.Work + service.DramatiqDelay: ledger.InTier} // although the service consumes it
+	named := map[string]ledger.Place{r.plan.Work + service.DramatiqDelay: ledger.InTier} // a retry queue, although the service consumes it
 	for _, name := range p.Retry {
 		named[name] = ledger.InTier
 	}

@@ -27,7 +27,7 @@ func (r *run) findUndone(res *result.Result, f *verdict.Findings) {
 		f.Missed(result.CodeExpectation, "%s valid messages were parked without a fault or failure setting%s; %s, or allow it with the threshold messages.parked<=%d",
 			result.NumberText(float64(n)), parkingReasons(m), parkedRemedy(p), m.Parked)
 	}
-	if !r.stopsService() || p.Service.Unchecked() || len(r.Account.Unaudited) > 0 { // the number is then unknown, not 0
+	if !r.stopsService() || p.Service.Unchecked() || len(r.Account.Unaudited) > 0 { // the unacked count is then unknown, not 0
 		return
 	}
 	m.Unacked = &r.Account.Unacked
@@ -56,7 +56,7 @@ func unprocessable(p *profile.Profile, m *result.Messages, invalid int64) int64 
 	if p.Load.Schemas.V3 > 0 {
 		invalid += m.ParkedByReason[string(retry.UnknownSchema)]
 	}
-	if invalid > 0 || m.Confirmed < m.Offered { // later events of the same order wait for these and time out
+	if invalid > 0 || m.Confirmed < m.Offered { // later events of the same order wait for the missing ones and time out
 		invalid += m.ParkedByReason[string(retry.VersionMissing)]
 	}
 	return invalid
@@ -105,8 +105,8 @@ func parkedRemedy(p *profile.Profile) string {
 // allows that many.
 //
 // After a drain timeout, a fault or a replay, the work queue may also hold duplicates that the
-// service had not reached yet. Unless every applied message is back in the queue, it then counts
-// only held: those that the wire showed the idle service holding.
+// service had not reached yet. Unless every applied message is back in the queue, the result is
+// then held: the number of messages that the proxy saw the idle service holding.
 func neverAcked(p *profile.Profile, m *result.Messages, drained bool, held int64) int64 {
 	n := *m.Unacked
 	if duplicates := !drained || len(p.Faults) > 0 || p.Publish.Replay.Share > 0; duplicates && n < m.Applied {

@@ -66,7 +66,7 @@ type Window struct {
 	End       time.Duration // when the target was verified to be healthy
 	Evidence  []Evidence
 	Truncated bool  // the run was stopped before the fault's end
-	Err       error // from Inject or Heal
+	Err       error // error from Inject or Heal
 }
 
 // HadEffect reports whether any evidence proves an effect.

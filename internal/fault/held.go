@@ -16,7 +16,7 @@ type HeldFault struct {
 	// Unavailable is the reason why the fault is not supported, phrased to follow "is not available
 	// here: "; "" if it is supported.
 	Unavailable string
-	Server      string    // the stack's server that it disrupts; "" for none. See Entry
+	Server      string    // the stack's server that the fault disrupts, or ""; see Entry.Server
 	NotBefore   time.Time // earliest time of injection; zero for none
 	// Hold starts the fault and returns a function that ends it. After an error, nothing is held.
 	Hold func(ctx context.Context) (release func(ctx context.Context) error, err error)

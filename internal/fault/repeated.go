@@ -20,8 +20,8 @@ type Repeated struct {
 	// Ping checks the target once. It must succeed before the first round and after the last; nil
 	// if there is nothing to check.
 	Ping func(ctx context.Context) error
-	// Do performs the action once, and reports whether it found a target. It is retried until it
-	// does.
+	// Do performs the action once, and reports whether it found a target. Do is retried until it
+	// finds one.
 	Do    func(ctx context.Context) (bool, error)
 	Times int           // number of rounds, spread evenly over the window
 	For   time.Duration // length of the window
@@ -32,7 +32,7 @@ type Repeated struct {
 	end     context.CancelFunc
 	stopped func() bool   // reports whether the run was stopped
 	ended   chan struct{} // closed after the last round
-	err     error         // from a round; read only after ended is closed
+	err     error         // error of a failed round; read only after ended is closed
 }
 
 // overrun bounds how long overdue rounds may continue after the window. On a busy machine a round

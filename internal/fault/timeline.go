@@ -21,7 +21,7 @@ const healTimeout = 60 * time.Second
 // second.
 const lateEvidence = 3 * time.Second
 
-// evidencePoll is the polling interval during that wait.
+// evidencePoll is the polling interval while waiting for late evidence.
 const evidencePoll = 20 * time.Millisecond
 
 // Timeline injects and heals faults on a schedule.
@@ -34,7 +34,7 @@ type Timeline struct {
 	started atomic.Int64 // number of faults started
 
 	mu      sync.Mutex // guards all below
-	windows []*Window  // by entry; nil if it was not started
+	windows []*Window  // by entry; nil for an entry that was not started
 	tooLate []string
 }
 

@@ -122,7 +122,7 @@ func Tokens(t profile.Tokens) retry.TokenSettings {
 	return retry.TokenSettings{Ratio: t.Ratio, Floor: t.Floor, Defer: t.Over == profile.OverDefer}
 }
 
-// Breaker returns the settings of the breaker, nil for none.
+// Breaker returns the settings of the circuit breaker, or nil if it is disabled.
 func Breaker(b profile.Breaker) *breaker.Settings {
 	if !b.Enabled {
 		return nil

@@ -28,8 +28,8 @@ import (
 
 // Access holds the addresses of the servers. Both are optional.
 type Access struct {
-	Broker   open.Address // no broker if it has no URIs
-	Postgres string       // URI; "" for none
+	Broker   open.Address // without URIs, there is no broker
+	Postgres string       // connection URI; "" if there is no database
 }
 
 // Resource is one resource to remove. Exactly one field is set.
@@ -57,7 +57,7 @@ const role child.Role = "watchdog"
 
 // Start starts a watchdog process. Use Track to register resources.
 func Start(a Access) (*Watchdog, error) {
-	cmd, err := role.Command() // it exits on its own
+	cmd, err := role.Command() // the watchdog exits on its own
 	if err != nil {
 		return nil, fmt.Errorf("watchdog: %w", err)
 	}
@@ -151,7 +151,7 @@ func retry(ctx context.Context, do func(context.Context) error) error {
 func (a *Access) remove(ctx context.Context, t Resource) error {
 	switch {
 	case t.Group != 0:
-		_ = syscall.Kill(-t.Group, syscall.SIGKILL) // it may have exited already
+		_ = syscall.Kill(-t.Group, syscall.SIGKILL) // the group may have exited already
 		return nil
 	case t.Schema != "":
 		return a.inDatabase(ctx, func(db *postgres.DB) error { return db.DropLeftover(ctx, t.Schema) })

@@ -59,7 +59,7 @@ func orderColumn(p *profile.Profile) string {
 	}
 }
 
-// Cover adds a drill.
+// Cover counts each fault of a drill against each of the drill's settings.
 func (c *Coverage) Cover(p *profile.Profile) {
 	if c.cells == nil {
 		c.cells = map[string]map[string]int{}

@@ -28,20 +28,20 @@ const (
 	Pass         Status = "pass"
 	Fail         Status = "fail"
 	Inconclusive Status = "inconclusive"
-	Skipped      Status = "skipped" // its fault is unsupported on this machine or these servers
+	Skipped      Status = "skipped" // the drill's fault is unsupported on this machine or these servers
 )
 
 // Outcome is the report of one drill.
 type Outcome struct {
 	Name     string             `json:"name"`
 	Status   Status             `json:"status"`
-	ExitCode int                `json:"exit_code"` // exit code of its run alone
+	ExitCode int                `json:"exit_code"` // exit code of this drill's run alone
 	Seconds  float64            `json:"seconds"`
-	Reasons  []string           `json:"reasons"`  // why it did not pass; empty when it did
-	Attempts int                `json:"attempts"` // number of runs, of which this is the last; 0 if it was not run
+	Reasons  []string           `json:"reasons"`  // why the drill did not pass; empty if it did
+	Attempts int                `json:"attempts"` // number of runs, of which this is the last; 0 if the drill was not run
 	Earlier  []string           `json:"earlier"`  // status and reasons of each earlier attempt, in order
 	Notes    []string           `json:"notes"`    // further information, such as next steps
-	Evidence map[string]float64 `json:"evidence"` // evidence that its faults occurred
+	Evidence map[string]float64 `json:"evidence"` // evidence that the drill's faults occurred
 	Messages *result.Messages   `json:"messages"` // null without a result
 	RunID    string             `json:"run_id"`
 	Folder   string             `json:"folder"` // directory of the run's files

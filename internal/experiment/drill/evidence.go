@@ -20,7 +20,8 @@ func evidence(res *result.Result, names ...string) (sum int64) {
 	return sum
 }
 
-// requireEvidence returns a check that yields why if a run has none of the named evidence.
+// requireEvidence returns a check for ServiceDrill.unproved. The check returns the reason why if a
+// run has none of the named evidence, and "" otherwise.
 func requireEvidence(why string, names ...string) func(*result.Result) string {
 	return func(res *result.Result) string {
 		if evidence(res, names...) > 0 {
@@ -30,8 +31,8 @@ func requireEvidence(why string, names ...string) func(*result.Result) string {
 	}
 }
 
-// requireBlocked returns a check that a queue rejected a message. It yields the reason that the
-// fault failed, or else why.
+// requireBlocked returns a check that a queue rejected a message. If none did, the check returns
+// the fault's error, or else the reason why.
 func requireBlocked(why string) func(*result.Result) string {
 	return func(res *result.Result) string {
 		failure, _ := res.FindingMessage(codeFaultFailed)
@@ -39,8 +40,8 @@ func requireBlocked(why string) func(*result.Result) string {
 	}
 }
 
-// requireImpact returns a check that yields why if the run's only fault was skipped or had no
-// effect.
+// requireImpact returns a check that returns the reason why if the run's only fault was skipped or
+// had no effect.
 func requireImpact(why string) func(*result.Result) string {
 	return func(res *result.Result) string {
 		if len(res.Faults) == 0 || hasFinding(res, codeFaultWithoutMark, "fault-unseen") {

@@ -23,7 +23,7 @@ type Trial struct {
 type Judgement struct {
 	Status   Status
 	Summary  string           // one line
-	Failures []result.Finding // of a failed drill, the diagnoses first
+	Failures []result.Finding // findings that failed the drill, diagnoses first
 	Warnings []result.Finding
 }
 
@@ -167,8 +167,9 @@ func (t *Trial) stalled() string {
 	return what + "the service does not finish them; look for the cause in service-1.log in the drill's directory"
 }
 
-// prefetchOfRetries returns the prefetch of a consumer that held as many deliveries at its end,
-// after publishing as many retries to its own queue; else 0.
+// prefetchOfRetries returns the prefetch limit of a consumer that was blocked by its own retries,
+// or 0 if there is none. Such a consumer ended with a full prefetch window, and the service
+// published at least that many retries to its queue.
 func (t *Trial) prefetchOfRetries() int {
 	if t.Result.Service == nil {
 		return 0
@@ -181,8 +182,8 @@ func (t *Trial) prefetchOfRetries() int {
 	return 0
 }
 
-// maxPoisonDeliveries is more than a backoff allows during a drill: one that doubles from 0.1 s
-// needs 50 s for that many.
+// maxPoisonDeliveries is more deliveries of one message than a backoff allows during a drill: a
+// delay that doubles from 0.1 s needs 50 s for 10 deliveries.
 const maxPoisonDeliveries = 10
 
 // looping describes poison messages that loop through a retry queue, or returns "".
@@ -199,7 +200,8 @@ func (t *Trial) looping() string {
 		count(m.QueuedAtEnd, "message"), number(each))
 }
 
-// minRecoveryLoad is the load after a fault, in seconds, that a service needs to show its recovery.
+// minRecoveryLoad is how many seconds of load must follow a fault for a service to show its
+// recovery.
 const minRecoveryLoad = 3
 
 // notRecovered describes a service that also parks or retries the messages that arrive after the

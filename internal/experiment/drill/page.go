@@ -15,7 +15,8 @@ const FilePage = "drills.html"
 //go:embed page.html
 var pageTemplate string
 
-// HTML writes the report as one page without scripts. Its links to the reports of the runs are relative, so the directory can be moved.
+// HTML writes the report as one page without scripts. Its links to the reports of the runs are
+// relative, so the directory can be moved.
 func (r *Report) HTML(w io.Writer) error {
 	classes := map[string]string{string(Pass): "good", string(Fail): "bad", string(Inconclusive): "warn", string(result.Invalid): "warn", string(Skipped): "hint"}
 	t, err := template.New(FilePage).Funcs(template.FuncMap{

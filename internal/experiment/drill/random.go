@@ -167,7 +167,7 @@ func (d *draws) drawRetries(s *setting) {
 		}
 	case profile.StrategyDelayedRetry:
 		s.returnBy = pick(d, profile.ReturnByReject, profile.ReturnByNack)
-	case profile.StrategyRequeue: // it returns immediately, and would loop for as long as a fault lasts
+	case profile.StrategyRequeue: // a requeued message returns immediately, and would loop for as long as a fault lasts
 		s.attempts = min(s.attempts, 20)
 	}
 }
@@ -246,7 +246,7 @@ func (s *setting) expect() string {
 // keyless reports whether handlers call a service without an idempotency key.
 func (s *setting) keyless() bool { return strings.Contains(s.effect, "key: false") }
 
-// manyAttempts is more than any drill has time for.
+// manyAttempts is more retry attempts than any drill has time for.
 const manyAttempts = 1000
 
 // defaultWorkShards is the default of order.shards.

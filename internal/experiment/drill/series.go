@@ -17,7 +17,7 @@ import (
 type Job struct {
 	Name        string
 	Profile     *profile.Profile
-	Unsupported error  // why its broker cannot run it; nil if it can
+	Unsupported error  // why the broker cannot run the drill; nil if it can
 	Trial       *Trial // nil for a built-in drill
 }
 
@@ -36,7 +36,7 @@ type Runner interface {
 // start.
 type Series struct {
 	Runner      Runner
-	Dir         string // each drill has a directory in it
+	Dir         string // parent of the drills' directories
 	MaxRepeats  int    // how often an inconclusive drill may be repeated
 	Keep        bool   // the runs leave their queues and schemas for inspection
 	Resume      *Build // random drills that this build has passed in Dir are not run again; nil runs all
@@ -46,11 +46,11 @@ type Series struct {
 	Log      func(format string, args ...any)
 
 	Outcomes []Outcome
-	Coverage Coverage // of drills that passed or failed
+	Coverage Coverage // covers the drills that passed or failed
 
 	persistent bool
 	runs       int
-	overhead   time.Duration // of all runs, beyond their load
+	overhead   time.Duration // total time that the runs took beyond their load
 }
 
 // Run runs built-in drills. It stops at a drill whose servers cannot be started, since later drills

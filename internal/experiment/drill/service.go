@@ -13,7 +13,7 @@ import (
 
 // ServiceDrill is one drill of the suite for a user's service.
 type ServiceDrill struct {
-	Name string // names its directory; --only matches it
+	Name string // directory name, and the name for --only
 	Doc  string
 
 	plan func(*Suite) plan
@@ -24,14 +24,14 @@ type ServiceDrill struct {
 
 	poisons     bool // some messages are invalid
 	blocksQueue bool // a retry or parking queue rejects publishes
-	stopsServer bool // its fault can fail for reasons that are not the service's
-	mustRecover bool // its load outlasts the fault long enough to show recovery
+	stopsServer bool // the fault can fail for reasons unrelated to the service
+	mustRecover bool // the load outlasts the fault long enough to show recovery
 }
 
 // Title returns the name with spaces for dashes.
 func (d *ServiceDrill) Title() string { return strings.ReplaceAll(d.Name, "-", " ") }
 
-// The drills whose results later ones use.
+// Names of the drills whose results later drills use.
 const (
 	steadyLoad     = "steady-load"
 	poisonMessage  = "poison-message"
@@ -73,8 +73,8 @@ func (s *Suite) planDuplicates() plan {
 	return plan{skip: s.needsEffectCounts(), duration: 4 * time.Second, sets: []profile.Set{set("publish.replay", "{share: 0.2, after: 500ms}")}}
 }
 
-// planCrash drops acks if the wire is observed. Otherwise it only kills the service, which still
-// exposes early acks.
+// planCrash drops acks if the run's proxy observes the service's AMQP traffic (the wire). Otherwise
+// it only kills the service, which still exposes early acks.
 func (s *Suite) planCrash() plan {
 	if s.needsWire() != "" {
 		return plan{

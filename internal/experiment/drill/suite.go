@@ -15,12 +15,12 @@ import (
 // Suite derives the drills of a user's service from its profile. Later drills use what earlier ones
 // saw, so call Settings and Record for each drill in the order of ServiceDrills.
 type Suite struct {
-	// Profile is the user's. Its message, service and setup apply to every drill.
+	// Profile is the user's profile. Its message, service and setup apply to every drill.
 	Profile *profile.Profile
 	// OwnBroker and OwnDatabase report whether spillway started that server, and so may stop it.
 	OwnBroker, OwnDatabase bool
 
-	results map[string]*result.Result // by drill
+	results map[string]*result.Result // by drill name
 	startup time.Duration             // time that the steady load spent outside its phases
 	aborted string                    // why the remaining drills are skipped
 }
@@ -170,8 +170,8 @@ func (s *Suite) needsOwnBroker() string {
 	return ""
 }
 
-// needsRetries relies on the database outage, if that drill ran and its publishes were observed.
-// Parked copies do not count as retries.
+// needsRetries judges by the result of the database-outage drill, if that drill ran and the
+// service's publishes were observed. Parked copies do not count as retries.
 func (s *Suite) needsRetries() string {
 	outage := s.results[databaseOutage]
 	if outage == nil || outage.Service == nil || outage.Service.Observed != result.ObservedWire || outage.Service.Incomplete != "" {

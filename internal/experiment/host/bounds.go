@@ -78,7 +78,7 @@ func (pr *pressure) addStarvation(add func(over bool, code, format string, args 
 		"(limit %s), for tens of milliseconds each time; raise or remove the CPU limit", verdict.Percent(pr.throttledShare()), verdict.Percent(maxThrottled))
 }
 
-// throttledShare returns 0 if there is no CPU limit.
+// throttledShare returns the share of throttled periods, or 0 if there is no CPU limit.
 func (pr *pressure) throttledShare() float64 {
 	if pr.throttled == nil {
 		return 0

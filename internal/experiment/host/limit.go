@@ -14,7 +14,8 @@ import (
 // the quota is exhausted (Documentation/scheduler/sched-bwc.rst).
 type throttling struct{ periods, stopped uint64 }
 
-// readThrottling returns zeros if there is no CPU limit. root is "/" except in tests.
+// readThrottling reads the cgroup's counters, which are zero if there is no CPU limit. root is "/"
+// except in tests.
 func readThrottling(root string) throttling {
 	groups, err := os.ReadFile(filepath.Join(root, "proc/self/cgroup"))
 	if err != nil {

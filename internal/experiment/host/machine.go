@@ -54,7 +54,7 @@ type cpuTimes struct {
 	known              bool
 }
 
-// Indexes of the numbers in that line (proc(5)).
+// Indexes of the fields in the first line of /proc/stat (proc(5)).
 const idleField, diskWaitField, stealField = 3, 4, 7
 
 func readCPU() cpuTimes {

@@ -72,7 +72,7 @@ func histogramOf(s metrics.Sample) metrics.Float64Histogram {
 type pressure struct {
 	span        time.Duration
 	cpus, procs int           // NumCPU and GOMAXPROCS
-	cpu         time.Duration // all threads of this process
+	cpu         time.Duration // CPU time of all threads of this process
 	pauses      uint64        // number of stop-the-world GC pauses
 	pauseP99    time.Duration
 	pauseMax    time.Duration
@@ -100,8 +100,8 @@ type threadWait struct {
 	mean  time.Duration // per wake-up
 }
 
-// since returns nil if a reading is unknown or no thread ran. The total can be negative, and is
-// then discarded, because an exited thread drops out of the sums.
+// since returns the wait between two readings, or nil if a reading is unknown or no thread ran. The
+// total can be negative, and is then discarded, because an exited thread drops out of the sums.
 func (s schedStats) since(before schedStats) *threadWait {
 	total, runs := s.time-before.time, s.runs-before.runs
 	if !s.known || !before.known || total < 0 || runs <= 0 {
@@ -110,7 +110,8 @@ func (s schedStats) since(before schedStats) *threadWait {
 	return &threadWait{total: total, mean: total / time.Duration(runs)}
 }
 
-// ofMachine and ofRuntime return the process's CPU use as a share of all CPUs and of GOMAXPROCS.
+// shareOfMachine and shareOfGOMAXPROCS return the process's CPU use as a share of all CPUs and of
+// GOMAXPROCS.
 func (pr *pressure) ofMachine() float64 {
 	return pr.cpu.Seconds() / (pr.span.Seconds() * float64(pr.cpus))
 }

@@ -44,7 +44,7 @@ type Config struct {
 	Base     *event.Clock
 	Messages Messages
 	Links    Links
-	Gaps     func() ledger.Gaps                               // what is currently known to be unmeasurable; may be nil
+	Gaps     func() ledger.Gaps                               // returns the measurements known to be unavailable; may be nil
 	Changed  func(kind string, active bool, at time.Duration) // called when a fault starts or is healed
 
 	// Targets of faults.
@@ -54,9 +54,9 @@ type Config struct {
 	Broker                   admin.Breakable
 	DeclaredAt               time.Time // when the queues were declared
 	Database                 Database
-	Service                  Service        // the user's service; unused without one
-	Tap                      *wiretap.Proxy // nil unless that service is observed on the wire
-	BrokerLink, DatabaseLink *fault.Link    // nil unless a fault or delay needs one
+	Service                  Service        // the user's service; unused with built-in workers
+	Tap                      *wiretap.Proxy // proxy that observes the service's AMQP traffic (the wire); may be nil
+	BrokerLink, DatabaseLink *fault.Link    // fault proxies; nil unless a fault or network delay needs them
 }
 
 // Messages is the part of the ledger that the Runner reads.

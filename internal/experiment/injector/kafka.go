@@ -16,7 +16,8 @@ type rewinder interface {
 	Rewind(ctx context.Context) (records int64, err error)
 }
 
-// offsetRewind replays the work queue, as after an operator's offset reset. Only the inbox prevents duplicate effects.
+// offsetRewind replays the work queue, as after an operator's offset reset. Only the inbox prevents
+// duplicate effects.
 func (r *Runner) offsetRewind(f profile.Fault) fault.Fault {
 	var rewound atomic.Int64
 	namespace, can := r.Broker.(rewinder)

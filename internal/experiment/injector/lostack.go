@@ -10,7 +10,8 @@ import (
 	"spillway/internal/profile"
 )
 
-// lostAcks drops acks of the user's service and closes their connections. To the broker, that is a crash between commit and ack.
+// lostAcks drops acks of the user's service and closes their connections. To the broker, that is a
+// crash between commit and ack.
 type lostAcks struct {
 	fault.Repeated
 	tap        *wiretap.Proxy

@@ -16,7 +16,7 @@ func NewLink(ctx context.Context, p *profile.Profile, target string) (*fault.Lin
 	}
 	link := fault.NewLink()
 	if delay := p.Network.Delay(target); delay > 0 {
-		if _, err := link.Hold(ctx, "distance", fault.Degradation{Delay: delay}); err != nil { // until the link is closed
+		if _, err := link.Hold(ctx, "distance", fault.Degradation{Delay: delay}); err != nil { // the delay lasts until the link is closed
 			return nil, err
 		}
 	}

@@ -61,9 +61,9 @@ func evidenceText(evidence []fault.Evidence) string {
 	return " (" + strings.Join(pairs, ", ") + ")"
 }
 
-// storms analyses each fault window. It also returns the worst storm: that with the largest area,
-// then the longest recovery. The worst storm's amplification and size cover the whole run, even
-// without faults.
+// storms analyses the retry storm of each fault window. It also returns the worst storm: the one
+// with the largest area, then the longest recovery. The worst storm's amplification and size cover
+// the whole run, even without faults.
 func (r *Runner) storms(o *part.Outcome, res *result.Result) ([]result.Fault, result.Storm) {
 	amplification, gaps := r.amplification(), r.Gaps()
 	worst := result.Storm{Amplification: amplification}
@@ -95,8 +95,9 @@ func (r *Runner) storms(o *part.Outcome, res *result.Result) ([]result.Fault, re
 	return faults, worst
 }
 
-// analyse measures the storm of each window. For a user's service it takes ages from the history.
-// Those also fall when messages are lost, so a run with losses never counts as recovered.
+// analyse measures the storm of each window. For a user's service it takes message ages from the
+// history. These ages also fall when messages are lost, so a run with losses never counts as
+// recovered.
 func (r *Runner) analyse(o *part.Outcome, windows []storm.Window) []storm.Storm {
 	series := r.storm.Series()
 	if o.History == nil {

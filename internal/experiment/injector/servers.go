@@ -98,8 +98,8 @@ var errNoLeader = errors.New("no node of the stack is the leader of the work que
 type clusterWatch struct {
 	*Runner
 	before  string       // the leader before the fault
-	missing atomic.Int64 // nodes
-	changes atomic.Int64 // 0 or 1
+	missing atomic.Int64 // nodes that were down just before the fault was released
+	changes atomic.Int64 // 1 if the leader changed, else 0
 }
 
 // choose returns the leader of the work queue if leads is set, and otherwise the first other node.

@@ -48,9 +48,9 @@ type blockWatch struct {
 	depths        func(ctx context.Context) (map[string]int, error)
 
 	routes      atomic.Pointer[[]topology.Binding] // bindings to the queues; nil outside the fault
-	blocked     atomic.Bool                        // all queues are blocked, which can take a while
-	refused     atomic.Int64                       // nacked or returned
-	unconfirmed atomic.Int64                       // sent without a confirm
+	blocked     atomic.Bool                        // set once all queues are blocked, which can take a while
+	refused     atomic.Int64                       // publishes that were nacked or returned
+	unconfirmed atomic.Int64                       // messages sent to the queues without a confirm
 	missing     atomic.Int64                       // unconfirmed messages that did not arrive
 }
 

@@ -57,7 +57,7 @@ func (r *Runner) awaitConfirms(ctx context.Context) error {
 const confirmPoll = 5 * time.Millisecond
 
 // parkingUnavailable prevents messages from reaching the parking queue. With park_via reject, the
-// broker holds them and reports their number.
+// broker holds the messages and reports their number.
 func (r *Runner) parkingUnavailable(f profile.Fault) fault.Fault {
 	if r.Profile.Service.Configured() {
 		return r.blockQueues(f, admin.Parking)

@@ -86,7 +86,7 @@ func (l *Lead) admit(m *member) (refused string) {
 		return ""
 	case want == 0:
 		return "the run has no " + m.Role + " instances"
-	case same >= 0: // it died and reconnected before that was noticed
+	case same >= 0: // the instance died, and reconnected before the lead noticed
 		l.replace(same)
 	case others == want:
 		return fmt.Sprintf("all %d %s instances have already joined", want, m.Role)
@@ -104,8 +104,8 @@ func (l *Lead) replace(i int) {
 	l.members = slices.Delete(l.members, i, i+1)
 }
 
-// leave handles a closed link. During the run the instance is lost, unless it had finished its
-// share.
+// leave handles a closed connection. During the run the instance counts as lost, unless it had
+// finished its share of the work.
 func (l *Lead) leave(m *member, why error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -22,7 +22,7 @@ type Options struct {
 	Build      string
 	Timeout    time.Duration // how long to wait for the lead
 	AllowHosts []string      // hosts that the lead may direct the workers to call
-	// Reach returns this machine's addresses for the servers of a profile. If it fails, the
+	// Reach returns this machine's addresses for the servers of a profile. If Reach fails, the
 	// instance exits.
 	Reach func(*profile.Profile) (Servers, error)
 	Logf  func(format string, args ...any)
@@ -44,7 +44,7 @@ var (
 	ErrLost    = errors.New("lost the connection to the lead")
 )
 
-// errAgain ends a run that the lead follows with another.
+// errAgain signals that the lead has another run for this instance to join.
 var errAgain = errors.New("another run follows")
 
 // Join connects to the lead, does its share of each run, and returns when the last run has ended.
@@ -88,7 +88,7 @@ func joinRun(ctx context.Context, o Options) error {
 	return newInstance(o, k, c).serve(ctx)
 }
 
-// connect dials the lead with backoff, until ConnectTimeout.
+// connect dials the lead with backoff, for up to Timeout.
 func (o *Options) connect(ctx context.Context, settings *tls.Config) (*link, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, o.Timeout, ErrNoLead)
 	defer cancel()

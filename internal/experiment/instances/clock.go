@@ -48,11 +48,11 @@ type clock struct {
 	run   *event.Clock
 
 	mu          sync.Mutex    // guards all below
-	bounds      offsetBounds  // as of the last exchange
+	bounds      offsetBounds  // bounds of the clock offset at the last exchange
 	at          time.Duration // time of the last exchange
 	started     bool          // the run's clock is set
-	startOffset time.Duration // the offset that was assumed when it was set
-	worstError  time.Duration // largest possible error of the run's clock since then
+	startOffset time.Duration // offset that was assumed when the run's clock was set
+	worstError  time.Duration // largest possible error of the run's clock since it was set
 }
 
 // newClock measures the initial offset.

@@ -17,8 +17,8 @@ import (
 	"spillway/workers/service"
 )
 
-// instance is the joining side of the protocol. One goroutine handles the lead's orders; others run
-// the share.
+// instance is the joining side of the protocol. One goroutine handles the lead's orders (protocol
+// commands); others run the instance's share of the work.
 type instance struct {
 	Options
 	link   *link
@@ -31,7 +31,7 @@ type instance struct {
 	files   load.Files
 	servers Servers
 
-	share share         // nil before the start
+	share share         // nil before the Start order
 	abort func()        // cancels the share
 	over  chan struct{} // closed when the share has ended and was reported
 
@@ -47,7 +47,7 @@ type share interface {
 	Stop()
 	// Walked is closed when the schedule has ended. It is nil for a share without one.
 	Walked() <-chan struct{}
-	// Fail overrides the default failure shares until Heal.
+	// Fail overrides the default fractions of simulated handler failures until Heal.
 	Fail(window service.Shares)
 	Heal()
 	Status(s *status)
@@ -83,7 +83,7 @@ func (i *instance) serve(ctx context.Context) error {
 			return fmt.Errorf("%w: %s", ErrRefused, o.Refused)
 		}
 		if err := i.handle(serving, &o); err != nil {
-			_ = i.send(report{Failed: err.Error()}) // as above
+			_ = i.send(report{Failed: err.Error()}) // the share's error matters more
 			return err
 		}
 	}
@@ -102,7 +102,7 @@ func (i *instance) pause() {
 	i.awaitShare()
 	i.share = nil
 	i.Logf("the run is over; waiting for the next one")
-	_ = i.send(report{Idle: true}) // as in serve
+	_ = i.send(report{Idle: true}) // serve detects a lost lead
 }
 
 // finishAlone stops the share gracefully after the lead is lost.
@@ -144,7 +144,7 @@ func (i *instance) handle(ctx context.Context, o *order) error {
 	return nil
 }
 
-// Server addresses are never sent by the lead.
+// Errors for missing server addresses, which the lead never sends.
 var (
 	errNoBroker   = errors.New("no broker address: set --uri or $SPILLWAY_URI")
 	errNoDatabase = errors.New("no database address: set --postgres or $SPILLWAY_POSTGRES")
@@ -196,7 +196,7 @@ func (i *instance) start(ctx context.Context, s *start) error {
 func (i *instance) control(o *order) {
 	if o.Clock != nil {
 		i.clock.start(*o.Clock)
-		_ = i.send(report{InTime: true}) // as in serve
+		_ = i.send(report{InTime: true}) // serve detects a lost lead
 	}
 	switch {
 	case o.Begin:
@@ -218,11 +218,11 @@ func (i *instance) run(ctx context.Context) {
 	working, stop := context.WithCancel(context.WithoutCancel(ctx)) // workers may block until their events are sent
 	var reporters sync.WaitGroup
 	reporters.Go(func() { i.events.Run(working.Done(), func() { _ = i.send(report{}) }) })
-	reporters.Go(func() { part.Every(working, heartbeat, func() { _ = i.send(report{Status: i.status()}) }) }) // as in serve
+	reporters.Go(func() { part.Every(working, heartbeat, func() { _ = i.send(report{Status: i.status()}) }) }) // serve detects a lost lead
 	reporters.Go(func() {
 		select {
 		case <-i.share.Walked():
-			_ = i.send(report{Walked: true}) // as in serve
+			_ = i.send(report{Walked: true}) // serve detects a lost lead
 		case <-working.Done():
 		}
 	})
@@ -231,7 +231,7 @@ func (i *instance) run(ctx context.Context) {
 	}
 	stop()
 	reporters.Wait()
-	_ = i.send(report{Status: i.status(), Done: i.outcome()}) // as in serve
+	_ = i.send(report{Status: i.status(), Done: i.outcome()}) // serve detects a lost lead
 }
 
 // send writes a report, together with all buffered events.

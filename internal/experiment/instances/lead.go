@@ -35,7 +35,7 @@ type Lead struct {
 	part.None
 
 	cfg       Config
-	epoch     time.Time // zero point of its clock
+	epoch     time.Time // zero point of the lead's clock readings
 	tlsConfig *tls.Config
 	listener  net.Listener
 	task      *Task
@@ -47,7 +47,7 @@ type Lead struct {
 	started    bool
 	closing    bool
 	unfit      error     // why an instance cannot do its share
-	latecomers []*member // joined after the start
+	latecomers []*member // instances that joined after the start
 	losses     []loss
 }
 

@@ -37,7 +37,7 @@ func (c *deadlineConn) Read(b []byte) (int, error) {
 
 func (c *deadlineConn) Write(b []byte) (int, error) {
 	if !c.closing.Load() {
-		_ = c.Conn.SetWriteDeadline(time.Now().Add(writeTimeout)) // as in Read
+		_ = c.Conn.SetWriteDeadline(time.Now().Add(writeTimeout)) // if this fails, so does the write
 	}
 	return c.Conn.Write(b)
 }
@@ -85,4 +85,4 @@ func translateTimeout(err error) error {
 func (l *link) close() { _ = l.conn.Close() } // nothing is left to send
 
 // abort closes the link immediately.
-func (l *link) abort() { _ = l.conn.NetConn().Close() } // as in close
+func (l *link) abort() { _ = l.conn.NetConn().Close() } // nothing is left to send

@@ -20,17 +20,17 @@ type member struct {
 	verified, synced, walked, done, idle chan struct{} // closed on the corresponding report
 
 	mu       sync.Mutex    // guards all below
-	ready    bool          // it has accepted the task
-	failed   string        // why it cannot do its share; "" if it can
-	events   *codec.Reader // nil until it is started
-	work     event.Work    // observers of its workers
+	ready    bool          // the instance has accepted the task
+	failed   string        // why the instance cannot do its share; "" if it can
+	events   *codec.Reader // nil until the instance is started
+	work     event.Work    // observers of the instance's workers
 	status   status
-	delay    time.Duration // transit time of its latest events
+	delay    time.Duration // transit time of the instance's latest events
 	maxDelay time.Duration // maximum of delay
 	outcome  outcome
 
 	tally tally
-	held  event.Held // messages unacked at its workers; owned by readLoop
+	held  event.Held // messages unacked at the instance's workers; owned by readLoop
 }
 
 // tally counts the events that an instance reports.
@@ -101,8 +101,8 @@ func (m *member) start(s *start, to codec.Observers) {
 	m.send(order{Start: s})
 }
 
-// releaseHeld reports the unacked messages of its workers as released. The broker requeues them
-// when the connections close, which the instance can no longer report.
+// releaseHeld reports the unacked messages of the instance's workers as released. The broker
+// requeues them when the connections close, which the instance can no longer report.
 func (m *member) releaseHeld(at time.Duration) {
 	m.mu.Lock()
 	work := m.work

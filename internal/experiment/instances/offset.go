@@ -13,7 +13,7 @@ func boundsFromExchange(sent, leadTime, received time.Duration) offsetBounds {
 }
 
 // driftDivisor bounds the drift between two machines' clocks to 1/10,000 of the elapsed time.
-// Quartz clocks stay within a tenth of that.
+// Quartz clocks stay within a tenth of this bound.
 const driftDivisor = 10_000
 
 // widen returns the bounds that still hold after some time has passed.

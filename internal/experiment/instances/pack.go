@@ -34,7 +34,8 @@ func Pack(p *profile.Profile, files load.Files) (text []byte, named map[string][
 	return marshal(kept), named, err
 }
 
-// marshal omits all secrets except those in messages, which other instances have to publish.
+// marshal serialises a profile. It omits all secrets except those in messages, which other
+// instances have to publish.
 func marshal(p *profile.Profile) []byte {
 	sent := p.Redacted()
 	sent.Message = p.Message
@@ -53,7 +54,7 @@ func unpack(text []byte, named map[string][]byte) (*profile.Profile, load.Files,
 		if dir, err = os.MkdirTemp("", "spillway-"); err != nil {
 			return nil, nil, err
 		}
-		defer func() { _ = os.RemoveAll(dir) }() // as in Pack
+		defer func() { _ = os.RemoveAll(dir) }() // best effort
 		if err := write(dir, named); err != nil {
 			return nil, nil, err
 		}

@@ -13,8 +13,8 @@ import (
 
 // Roles of instances.
 const (
-	RoleLoad = "load" // it publishes
-	RoleWork = "work" // it consumes
+	RoleLoad = "load" // the instance publishes
+	RoleWork = "work" // the instance consumes
 )
 
 // The types below are the wire protocol. gob matches fields by name, so do not rename them. An
@@ -34,7 +34,7 @@ type Task struct {
 	Files   map[string][]byte // the files that the profile names
 	Seed    uint64
 	Prefix  string // prefix of the run's names at the broker
-	Traced  int64  // see load.Config.TraceEvery
+	Traced  int64  // trace sampling interval in messages; see load.Config.TraceEvery
 }
 
 // start tells an instance where the provisioned run is and what its share is. The instance then
@@ -44,13 +44,14 @@ type start struct {
 	Plan     topology.Plan // only the fields that publishers use
 	Share    load.Share
 	Workers  *workergroup.WorkerConfig // for a work instance; nil otherwise
-	Database postgres.Config           // for a work instance, without an address; the zero value is none
+	Database postgres.Config           // for a work instance; has no address, and is zero without a database
 }
 
-// order is a message from the lead. The zero value is a heartbeat.
+// order is a command from the lead, unrelated to the orders of the workload. The zero value is a
+// heartbeat.
 type order struct {
 	Refused string // why the instance is rejected
-	Late    bool   // the run started without it; wait for the end
+	Late    bool   // the run started without this instance; wait for the end
 	Task    *Task
 	Verify  *Resources
 	Start   *start
@@ -58,9 +59,9 @@ type order struct {
 	Begin   bool            // start the load
 	Stop    bool            // finish the work in progress
 	GiveUp  bool            // abort the work in progress
-	Fail    *service.Shares // override the default failure shares
-	Heal    bool            // restore them
-	Measure time.Duration   // start or end of the measured load; 0 is none
+	Fail    *service.Shares // override the default fractions of simulated failures
+	Heal    bool            // restore the default fractions
+	Measure time.Duration   // time at which the measured load started or ended; 0 if unset
 	End     bool            // the run is over or cancelled
 	Pause   bool            // like End, but stay connected for further runs
 	Again   bool            // after Pause: join the next run
@@ -70,20 +71,20 @@ type order struct {
 type report struct {
 	Events   []byte        // see codec.Writer
 	First    time.Duration // when the first event was observed, on the run's clock
-	Ready    bool          // it has accepted the task
-	Verified bool          // it has found the Resources
-	Failed   string        // why it cannot do its share
+	Ready    bool          // the instance has accepted the task
+	Verified bool          // the instance has found the Resources
+	Failed   string        // why the instance cannot do its share
 	Status   *status
-	InTime   bool     // its clock is synchronised
-	Walked   bool     // its schedule has ended
-	Done     *outcome // its share is done, and no event follows
-	Idle     bool     // after Pause: its share has ended
+	InTime   bool     // the instance's clock is synchronised
+	Walked   bool     // the instance's schedule has ended
+	Done     *outcome // the instance's share is done, and no event follows
+	Idle     bool     // after Pause: the instance's share has ended
 }
 
 // status is a snapshot of an instance's counters.
 type status struct {
 	Pool      postgres.PoolStats
-	Simulated int64 // attempts that the failure model failed
+	Simulated int64 // number of simulated handler failures
 	CPU       time.Duration
 	WrongBy   time.Duration // largest possible clock error so far
 }
@@ -91,5 +92,5 @@ type status struct {
 // outcome is an instance's final report about itself.
 type outcome struct {
 	Punctuality load.Punctuality
-	Findings    []result.Finding // about its process and its machine
+	Findings    []result.Finding // about the instance's process and machine
 }

@@ -12,7 +12,7 @@ import (
 // The zero value is ready to use. Its runs must not overlap. Call Close after the last one.
 type Series struct {
 	addr string    // the first lead's address, in case its port was chosen automatically
-	idle []*member // of the latest run
+	idle []*member // members of the latest run
 }
 
 // recall asks the idle instances to join the new lead, and reports whether there were any.
@@ -51,7 +51,7 @@ func dismiss(all []*member, o order) {
 		case <-idle:
 		case <-m.over:
 		case <-timer.C:
-			timer.Reset(0) // for the others
+			timer.Reset(0) // do not wait for the remaining members either
 			m.link.abort()
 		}
 	}

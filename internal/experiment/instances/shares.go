@@ -11,7 +11,7 @@ import (
 	"spillway/workers/service"
 )
 
-// loadShare is the share of a load instance.
+// loadShare is a load instance's share of the run: its publishers.
 type loadShare struct{ *load.Load }
 
 func newLoadShare(_ context.Context, i *instance, s *start) (share, error) {
@@ -50,11 +50,11 @@ func (loadShare) Status(*status) {}
 // Punctuality implements share. The lead fills in the name and the message count.
 func (s loadShare) Punctuality() load.Punctuality { return s.Load.Punctuality(0) }
 
-// workShare is the share of a work instance.
+// workShare is a work instance's share of the run: its workers.
 type workShare struct{ *workergroup.Connected }
 
 func newWorkShare(ctx context.Context, i *instance, s *start) (share, error) {
-	if err := i.checkEffect(&s.Workers.Effect); err != nil { // it may differ from the profile's
+	if err := i.checkEffect(&s.Workers.Effect); err != nil { // the workers' effect may differ from the profile's
 		return nil, err
 	}
 	driver, err := open.Driver(i.servers.Broker.For(i.profile, i.task.Run, i.task.Prefix), s.Scope, s.Workers.Workers.Heartbeat)

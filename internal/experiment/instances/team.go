@@ -18,7 +18,7 @@ import (
 type team struct {
 	lead    *Lead
 	members []*member
-	started chan struct{} // closed when all were sent Start, which must precede other orders
+	started chan struct{} // closed when all members were sent Start, which must precede other orders
 }
 
 func (l *Lead) team(role string) team {
@@ -131,7 +131,7 @@ type Workers struct {
 type WorkersConfig struct {
 	Shares   []workergroup.WorkerConfig // one for each instance
 	Scope    string
-	Database postgres.Config // without its address; the zero value is none
+	Database postgres.Config // has no address; zero without a database
 	Observer event.WorkObserver
 	Links    event.LinkObserver
 	Breakers event.BreakerObserver

@@ -19,7 +19,7 @@ import (
 type Resources struct {
 	Scope  string // the broker namespace
 	Queue  string // a work queue
-	Schema string // in the database; "" is none
+	Schema string // database schema; "" if the run has none
 }
 
 // verifyTimeout bounds a member's check of its servers.

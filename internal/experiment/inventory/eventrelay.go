@@ -31,9 +31,9 @@ type EventRelay struct {
 	relays  *outbox.Relays
 	working part.Background
 
-	found  ledger.Events  // found by the audit
+	found  ledger.Events  // events that the audit found
 	result *result.Events // nil until the rows were read
-	read   bool           // the queue was read as well
+	read   bool           // the audit has also read the event queue
 }
 
 // EventsConfig configures an EventRelay.
@@ -52,8 +52,8 @@ type EventsConfig struct {
 }
 
 const (
-	// eventsWindow is the maximum number of unconfirmed events per relay. It is at the knee; see
-	// load.confirm_window.
+	// eventsWindow is the maximum number of unconfirmed events per relay. It is at the knee of the
+	// throughput curve; see load.confirm_window.
 	eventsWindow = 256
 	// stopTimeout bounds the graceful stop of the relays.
 	stopTimeout = 10 * time.Second
@@ -78,7 +78,7 @@ func NewEventRelay(cfg EventsConfig) *EventRelay {
 
 // Start implements part.Part.
 func (r *EventRelay) Start(hard context.Context) error {
-	r.working.Start(hard, func(ctx context.Context) { _ = r.relays.Run(ctx) }) // always nil
+	r.working.Start(hard, func(ctx context.Context) { _ = r.relays.Run(ctx) }) // the error is always nil
 	return nil
 }
 
@@ -138,7 +138,7 @@ func (r *EventRelay) Stored(run, messageID string, truth *ledger.Truth) {
 	r.found.Stored(id.Bytes)
 }
 
-// QueueRead marks the event queue as completely read. Without it, Report reports nothing.
+// QueueRead marks the event queue as completely read. Unless it is called, Report reports nothing.
 func (r *EventRelay) QueueRead() { r.read = true }
 
 // Report implements part.Part. It reconciles refusals, rows and events. An incomplete audit

@@ -29,14 +29,14 @@ type ExternalCalls struct {
 	relaying part.Background
 
 	relayErr error                  // why the relay did not finish
-	messages sparse.Table[callMark] // by sequence; see Effect
+	messages sparse.Table[callMark] // flags by sequence number; see Effect
 }
 
 // callMark is a set of flags about a message's external effect.
 type callMark uint8
 
 const (
-	wasApplied   callMark = 1 << iota // the audit found it applied
+	wasApplied   callMark = 1 << iota // the audit found the message applied
 	isPending                         // still pending in the relay at the end
 	wasPerformed                      // the simulated service performed the effect
 )
@@ -48,7 +48,7 @@ type CallsConfig struct {
 	Run       string // run id
 	Profile   *profile.Profile
 	Postgres  func(conns int) postgres.Config // configures the relay's pool on the run's schema
-	Command   func() *effect.Command          // the command that handlers pass deliveries to; nil for none
+	Command   func() *effect.Command          // returns the command that handlers pass deliveries to, or nil
 	Dead      func() bool                     // whether a server has died, so that draining is pointless
 	Undrained func()                          // called if effects are left at the drain timeout
 }
@@ -250,7 +250,7 @@ func (ec *ExternalCalls) compare() *result.Service {
 // Close implements part.Part.
 func (ec *ExternalCalls) Close() {
 	if ec.service != nil {
-		_ = ec.service.Close() // it holds only sockets
+		_ = ec.service.Close() // the service holds only sockets
 	}
 	if ec.db != nil {
 		ec.db.Close()

@@ -23,7 +23,7 @@ func suggestHTTPSettings(e *profile.Effect, m *result.Messages, f *verdict.Findi
 	}
 }
 
-// suggestBareKey is for a run whose calls kept failing.
+// suggestBareKey suggests an unquoted idempotency key, for a run whose calls kept failing.
 func suggestBareKey(e *profile.Effect, f *verdict.Findings) {
 	if e.Key && e.KeyFormat == profile.KeyQuoted && !e.UsesBuiltinEndpoint() {
 		f.Warn("effect-key-format", "calls to the service failed. The Idempotency-Key header is sent in double quotes: "+

@@ -68,7 +68,7 @@ const intentTimeout = 5 * time.Second
 // runProcess runs one process. It returns nil when ctx is done, and an error if the process dies
 // first.
 func (r *intentRelay) runProcess(ctx context.Context) error {
-	cmd, err := role.Command() // closing its stdin stops it gracefully
+	cmd, err := role.Command() // closing the child's stdin stops it gracefully
 	if err != nil {
 		return fmt.Errorf("intents: %w", err)
 	}
@@ -89,7 +89,7 @@ func (r *intentRelay) runProcess(ctx context.Context) error {
 		return fmt.Errorf("intents: the relay exited unexpectedly: %w: %s", errors.Join(err, sendErr), stderr.String())
 	case <-ctx.Done():
 	}
-	_ = in.Close() // it may just have died
+	_ = in.Close() // the child may just have died
 	late := time.AfterFunc(intentTimeout, func() { child.KillGroup(cmd) })
 	defer late.Stop()
 	<-ended //nolint:errcheck // it was told to end, or killed since it was late: neither is a failure

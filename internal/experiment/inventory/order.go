@@ -25,7 +25,7 @@ type Order struct {
 	policy   string
 	limit    *int64 // allowed violations; nil uses the policy's guarantee
 	breaches Breaches
-	found    ledger.Order // found by the audit
+	found    ledger.Order // order violations that the audit found
 
 	mu          sync.Mutex              // guards all below
 	since       map[int64]time.Duration // start of each current wait, by sequence

@@ -16,8 +16,8 @@ import (
 	"spillway/workers/inbox"
 )
 
-// Retention is the part that purges old claims from the inbox. It remembers them for the audit,
-// which must find a claim without an effect even after it was purged.
+// Retention is the part that purges old claims (deduplication rows) from the inbox. It remembers
+// them for the audit, which must find a claim without an effect even after the claim was purged.
 type Retention struct {
 	part.None
 

@@ -31,10 +31,10 @@ type remoteService struct {
 	run string // id of the run
 
 	mu      sync.Mutex           // guards all below
-	calls   int64                // whatever the response
-	own     sparse.Table[record] // the run's messages, by sequence
+	calls   int64                // number of calls, whatever the response
+	own     sparse.Table[record] // effects of the run's messages, by sequence
 	keys    map[string]bool      // keys of other calls that had their effect
-	effects map[string]int64     // other messages, by id
+	effects map[string]int64     // effects of other messages, by id
 }
 
 // record holds the effects of one of the run's messages. The idempotency key is the message id.
@@ -57,7 +57,7 @@ func startRemoteService(s profile.Remote, run string) (*remoteService, error) {
 	}
 	r := &remoteService{settings: s, run: run, address: listener.Addr().String(), keys: map[string]bool{}, effects: map[string]int64{}}
 	r.server = &http.Server{Handler: r, ReadHeaderTimeout: headerTimeout}
-	go func() { _ = r.server.Serve(listener) }() // until Close
+	go func() { _ = r.server.Serve(listener) }() // serves until Close
 	return r, nil
 }
 

@@ -42,10 +42,10 @@ func NewSubscriber(cfg SubscriberConfig) *Subscriber {
 }
 
 const (
-	// SubscriberName is the name of its connection, which counts as a worker's.
+	// SubscriberName is the name of the subscriber's connection, which counts as a worker's.
 	SubscriberName = "spillway-subscriber"
-	// subscriberPrefetch is at the knee, as for the workers of the fast profiles, so that counting
-	// never slows the broker.
+	// subscriberPrefetch is at the knee of the throughput curve, as for the workers of the fast
+	// profiles, so that counting never slows the broker.
 	subscriberPrefetch = 200
 	// subscriberQuiet is how long the queue must stay empty and idle to count as drained. It is
 	// longer than the broker takes to deliver a message that it has written.

@@ -29,7 +29,7 @@ func (ld *Load) Fill(graceful, sending context.Context) (offered, confirmed int6
 			Window: l.ConfirmWindow, ShedAfter: l.ShedAfter, Observer: window, Links: ld.cfg.Links,
 		})
 		publishers[i] = p
-		ld.prefill.Go(func() { _ = p.Run(sending) }) // as in Run
+		ld.prefill.Go(func() { _ = p.Run(sending) }) // fails only when sending is done
 	}
 	defer func() {
 		for _, p := range publishers {
@@ -160,7 +160,7 @@ type idle struct {
 func (ld *Load) newIdle() (*idle, error) {
 	g := &idle{begin: ld.begin, duration: ld.cfg.Profile.Load.Duration}
 	g.ended, g.end = context.WithCancel(context.Background())
-	_, err := ld.buildMessages() // for the backlog
+	_, err := ld.buildMessages() // the backlog needs the messages
 	return g, err
 }
 

@@ -60,7 +60,7 @@ func (ld *Load) judgeBad(a *ledger.Account, res *result.Result, f *verdict.Findi
 		}
 		all++
 		switch {
-		case ld.truth.TookEffect(seq), ld.truth.Settled(seq): // what left the queues may have taken effect
+		case ld.truth.TookEffect(seq), ld.truth.Settled(seq): // a message that left the queues may have taken effect
 			if applied++; applied == 1 {
 				first = seq
 			}
@@ -71,7 +71,7 @@ func (ld *Load) judgeBad(a *ledger.Account, res *result.Result, f *verdict.Findi
 	if reasons := res.Messages.ParkedByReason; p.Service.Configured() { // a service does not report why it parks a message
 		for kind, n := range parked {
 			reasons[kind] = n
-			reasons[event.ReasonUnseen] = max(0, reasons[event.ReasonUnseen]-n) // if they were seen in the queue
+			reasons[event.ReasonUnseen] = max(0, reasons[event.ReasonUnseen]-n) // only messages seen in the queue were counted as unseen
 		}
 	}
 	switch {

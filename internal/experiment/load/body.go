@@ -29,7 +29,7 @@ func sampleOf(t *publish.Templates) sample {
 	}
 	for _, p := range t.Properties {
 		switch {
-		case p.Text == nil: // its error is reported elsewhere
+		case p.Text == nil: // the template's error is reported elsewhere
 		case p.Name == "content_type":
 			s.contentType = p.Text.Text(m)
 		case p.Name == "content_encoding":
@@ -85,7 +85,7 @@ func (s *sample) syntaxError() (line int, err error) {
 	if !ok {
 		return 0, nil
 	}
-	at := max(0, min(int(syntax.Offset), len(bytes.TrimRight(s.body, " \t\r\n")))-1) // of the offending byte, or the last one
+	at := max(0, min(int(syntax.Offset), len(bytes.TrimRight(s.body, " \t\r\n")))-1) // index of the offending byte, or of the last byte
 	before, rest := s.body[:at], s.body[at:]
 	remedy, comma := "correct it", bytes.TrimRight(before, " \t\r\n")
 	switch {

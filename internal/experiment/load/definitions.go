@@ -15,7 +15,7 @@ import (
 type keptDefinitions struct {
 	Origin *origin `json:"spillway,omitempty"`
 
-	// In the order of topology.UsedParts.
+	// These fields are in the order of topology.UsedParts.
 	Bindings  json.RawMessage `json:"bindings"`
 	Exchanges json.RawMessage `json:"exchanges"`
 	Policies  json.RawMessage `json:"policies"`

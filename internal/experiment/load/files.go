@@ -28,21 +28,22 @@ type Files map[string]File
 type File struct {
 	arrival.Recording
 	SHA256 string // hexadecimal; identifies the input when a run is repeated
-	text   []byte // unless it holds arrival times
+	text   []byte // raw content; nil for a file of arrival times
 
-	captured []captured.Message // of a file of captured messages
-	script   *migration.Script  // of an entry of setup.sql
+	captured []captured.Message // set for a file of captured messages
+	script   *migration.Script  // set for an entry of setup.sql
 
 	// For files whose stored copy differs from the original.
-	definitions bool                            // it is setup.definitions
+	definitions bool                            // the file is setup.definitions
 	reread      func(path string) (File, error) // reads a file of the same kind
-	reduced     bool                            // it is such a copy, and SHA256 is that of the original
+	reduced     bool                            // the file is such a stored copy, and SHA256 is the original's
 
 	path     string
-	rejected bool // it would have exceeded maxArrivals
+	rejected bool // the file would have exceeded maxArrivals
 }
 
-// maxArrivals bounds the total of all files: twice the limit of one file, or 160 MB.
+// maxArrivals bounds the number of arrivals in all files together: twice the limit of one file, or
+// 160 MB.
 const maxArrivals = 2 * arrival.MaxReplay
 
 var errTooMany = fmt.Errorf("the arrival files have more than %s arrivals in total; use shorter ones", result.NumberText(maxArrivals))

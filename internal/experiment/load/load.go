@@ -40,11 +40,11 @@ type Load struct {
 	orders     *publish.Factory // each message's order, and which messages are invalid
 	truth      *ledger.Truth    // what the audit found in the database and queues; set by Audit
 	observer   event.LoadObserver
-	shape      arrival.Shape        // nil without a schedule
+	shape      arrival.Shape        // nil for a load without a schedule
 	lag        *latency.Recorder    // schedule lag of the generator
-	sent       *sentPerSecond       // nil without observers
+	sent       *sentPerSecond       // nil with Config.Unobserved
 	catchUps   []*publish.CatchUp   // one per sink
-	publishers []*publish.Publisher // those fed directly by the schedule
+	publishers []*publish.Publisher // publishers that the schedule feeds directly
 	db         *postgres.DB         // the load side's own pool; nil in mode direct
 	outbox     *outbox.Sink         // nil except in mode outbox
 	pending    peak                 // unconfirmed outbox rows
@@ -57,7 +57,7 @@ type Config struct {
 	Profile    *profile.Profile
 	Run        string
 	Seed       uint64
-	Share      Share  // this instance's publishers
+	Share      Share  // selects this instance's publishers
 	Remote     Remote // publishers in other processes, used instead of local ones; optional
 	Files      Files
 	Base       *event.Clock // the run's clock

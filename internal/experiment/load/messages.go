@@ -198,7 +198,8 @@ func checkVersion(t *publish.Templates) error {
 	return nil
 }
 
-// numbersIn renders all parts of a message, and returns a function that reports whether they contain a number.
+// numbersIn renders all parts of a message, and returns a function that reports whether they
+// contain a number.
 func numbersIn(t *publish.Templates, m *template.Message) func(n int64) bool {
 	rendered := t.Bodies[0].Text.Append(nil, m)
 	for _, part := range slices.Concat(t.Properties, t.Headers, []publish.Named{{Text: t.RoutingKey}, {Text: t.PartitionKey}}) {

@@ -11,8 +11,8 @@ import (
 // Validity limits. Beyond them, the run may have measured the generator instead of the system under
 // test.
 const (
-	maxLagP50    = 10 * time.Millisecond // due time to hand-over; above it, constant starvation (typically 0.05 ms)
-	maxLagP99    = 50 * time.Millisecond // above it, temporary starvation (typically 0.2 to 25 ms)
+	maxLagP50    = 10 * time.Millisecond // lag from due time to hand-over; more means constant starvation (typically 0.05 ms)
+	maxLagP99    = 50 * time.Millisecond // more means temporary starvation (typically 0.2 to 25 ms)
 	maxSlowRatio = 0.01                  // share of messages that their publisher alone delayed by publish.SlowAfter
 )
 
@@ -23,8 +23,8 @@ const noCatchUp = "none"
 type Punctuality struct {
 	Instance   string // instance name; "" in a single-instance run
 	Offered    int64
-	Lag        []time.Duration // due time to hand-over, at p50 and p99; nil without a schedule
-	Publishers int             // those fed directly by a schedule
+	Lag        []time.Duration // lag from due time to hand-over, at p50 and p99; nil without a schedule
+	Publishers int             // number of publishers that a schedule feeds directly
 	Slow       int64           // messages that the publishers' own work made late
 	Late       int64           // late arrivals seen by the catch-up policy
 	Bursts     int64

@@ -10,12 +10,12 @@ import (
 
 // Remote controls the publishers of a run in other processes. Its methods mirror those of Load.
 type Remote interface {
-	// Run makes them publish, and passes their events to observer. It returns when every message
-	// has its final outcome, or some time after ctx is done.
+	// Run makes the remote publishers publish, and passes their events to observer. It returns when
+	// every message has its final outcome, or some time after ctx is done.
 	Run(ctx context.Context, observer event.LoadObserver) error
-	// Begin starts their schedules, based on the run's clock as it is now.
+	// Begin starts the publishers' schedules, based on the current origin of the run's clock.
 	Begin()
-	// Walked is closed when all their schedules have ended.
+	// Walked is closed when the schedules of all publishers have ended.
 	Walked() <-chan struct{}
 	Stop()
 	// Punctuality returns the timing of each process.

@@ -9,7 +9,8 @@ import (
 	"spillway/internal/profile"
 )
 
-// readScript reads a file or a directory of setup.sql. The checksum of a directory covers the names and contents of the files that run.
+// readScript reads a file or a directory of setup.sql. The checksum of a directory covers the names
+// and contents of the files that run.
 func readScript(path string) (File, error) {
 	script, err := migration.Read(path)
 	if err != nil {
@@ -38,9 +39,9 @@ var maskedNotePattern = regexp.MustCompile(fmt.Sprintf(maskedNote, "([0-9a-f]{64
 
 // originalSum returns the checksum of SQL, or that of the original if it is a masked copy.
 func originalSum(data []byte) (sum string, masked bool) {
-	const tail = 512 // more than the note
+	const tail = 512 // bytes; longer than maskedNote
 	if bytes.Contains(data[max(0, len(data)-tail):], []byte("-- spillway masked")) {
-		text := bytes.ReplaceAll(data, []byte("\r\n"), []byte("\n")) // git may have converted it
+		text := bytes.ReplaceAll(data, []byte("\r\n"), []byte("\n")) // git may have converted the line endings
 		m := maskedNotePattern.FindSubmatch(text[max(0, len(text)-tail):])
 		if len(m) == 3 && checksum(text[:len(text)-len(m[0])]) == string(m[2]) {
 			return string(m[1]), true

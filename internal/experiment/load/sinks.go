@@ -30,7 +30,7 @@ const (
 // Share selects the publishers that belong to one of several spillway instances. The zero value
 // selects all. A message is the same whichever instance publishes it.
 type Share struct {
-	Instance  int // from 0
+	Instance  int // index, starting at 0
 	Instances int
 }
 
@@ -110,7 +110,8 @@ var ErrDatabase = errors.New("database")
 // connectTimeout bounds the opening of the pool.
 const connectTimeout = 5 * time.Second
 
-// openOrders opens the load side's own pool on the run's schema, so that writers and relays do not wait for handlers.
+// openOrders opens the load side's own pool on the run's schema, so that writers and relays do not
+// wait for handlers.
 func (ld *Load) openOrders() (*postgres.DB, error) {
 	o := &ld.cfg.Profile.Publish.Outbox
 	ctx, cancel := context.WithTimeout(context.Background(), connectTimeout)
@@ -168,7 +169,7 @@ func (ld *Load) crashes(n uint64) bool {
 // killSalt makes crashes independent of other draws from the same seed and sequence.
 const killSalt = 0x6b696c6c
 
-// replaySalt does the same for the replays.
+// replaySalt makes replays independent of other draws from the same seed and sequence.
 const replaySalt = 0x7265706c
 
 // secondStep marks publishes that follow a database write. Their lateness is not the generator's.
@@ -213,10 +214,10 @@ func (ld *Load) relayed(e outbox.Relayed) {
 // rejectedOrders counts the orders that the database rejected permanently, and keeps the first
 // error. It is safe for concurrent use.
 type rejectedOrders struct {
-	mu     sync.Mutex // guards all
+	mu     sync.Mutex // guards all below
 	orders int64
-	first  int64 // sequence of the first
-	err    error // error of the first
+	first  int64 // sequence of the first rejected order
+	err    error // error of the first rejected order
 }
 
 // add records a rejected order.

@@ -102,7 +102,7 @@ func readCaptured(path string) (File, error) {
 // Text returns the content of a text file, normalised to UTF-8.
 func (fs Files) Text(name string) []byte {
 	text, err := textfile.Bytes(fs[name].text)
-	if err != nil { // the caller's parser reports it
+	if err != nil { // the caller's parser reports the error
 		return fs[name].text
 	}
 	return text

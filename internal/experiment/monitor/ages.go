@@ -8,8 +8,8 @@ import (
 	"spillway/internal/result"
 )
 
-// ages holds the samples of the oldest message's age in each place. The probe's goroutine owns it
-// until Run returns.
+// ages holds the samples of the oldest message's age in each kind of queue. The probe's goroutine
+// owns it until Run returns.
 type ages struct {
 	work, retry, parking, unsettled samples
 	times                           samples // when the samples of work were taken

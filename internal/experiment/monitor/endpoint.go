@@ -28,15 +28,15 @@ type Endpoint struct {
 	Addr string                                  // host:port; "" is metrics.DefaultAddr
 	Push func(prometheus.Gatherer) (stop func()) // called for each run; may be nil
 
-	// The goroutine that starts the runs owns these.
+	// The goroutine that starts the runs owns the next four fields.
 	server     *metrics.Server
-	target     string // file that announces the server to the stack's Prometheus; "" without one
+	target     string // file that announces the server to the stack's Prometheus; "" if not announced
 	persistent bool   // the servers of the latest run outlive the command
 	logf       func(format string, args ...any)
 
 	mu      sync.Mutex // guards all below
 	latest  prometheus.Gatherer
-	result  *finished // of the latest run; nil until it has one
+	result  *finished // result of the latest run; nil until the run has one
 	earlier []finished
 }
 

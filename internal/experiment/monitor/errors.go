@@ -23,7 +23,8 @@ const (
 // localPort matches the ephemeral port in a network error, which differs for each connection.
 var localPort = regexp.MustCompile(`:\d+->`)
 
-// Errors counts the handlers' errors by text and class. It is a part.Part and an event.WorkObserver, and is safe for concurrent use.
+// Errors counts the handlers' errors by text and class. It is a part.Part and an
+// event.WorkObserver, and is safe for concurrent use.
 type Errors struct {
 	part.None
 	event.NopWork
@@ -72,7 +73,8 @@ func (e *Errors) Report(_ *part.Outcome, res *result.Result, _ *verdict.Findings
 	}
 }
 
-// redacted returns the counts by publishable text. Texts are masked before they are truncated, which could split a secret.
+// redacted returns the counts by publishable text. Texts are masked before they are truncated,
+// which could split a secret.
 func (e *Errors) redacted() map[errorKey]int64 {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -2,7 +2,8 @@ package monitor
 
 import "spillway/internal/measure/ledger"
 
-// columnGaps lists the series columns that each gap leaves empty.
+// columnGaps lists the series columns that stay empty for each gap: a kind of measurement that is
+// unavailable in a run.
 var columnGaps = []struct {
 	gaps    ledger.Gaps
 	columns []string

@@ -45,7 +45,7 @@ type Config struct {
 	Plan       *topology.Plan
 	Base       *event.Clock
 	Messages   Messages
-	Gaps       func() ledger.Gaps // what is currently known to be unmeasurable; may be nil
+	Gaps       func() ledger.Gaps // returns the measurements known to be unavailable; may be nil
 	Revised    bool               // rewrite the series after the audit
 	Endpoint   *Endpoint          // exports the metrics; nil for none
 	TargetsDir string             // Prometheus file discovery directory, or ""
@@ -54,8 +54,8 @@ type Config struct {
 	Instances func() []metrics.Instance // nil in a single-instance run
 	Stages    func() map[string]float64 // seconds by stage; nil for a run without observers
 
-	Page     *live.Page     // nil for none
-	Progress func(Progress) // nil for none
+	Page     *live.Page     // nil without a live page
+	Progress func(Progress) // called once a second; may be nil
 	Logf     func(format string, args ...any)
 }
 
@@ -68,7 +68,7 @@ type Messages interface {
 
 // Sources connects the Monitor to other parts of the run.
 type Sources struct {
-	Shape        arrival.Shape                                     // nil without a schedule
+	Shape        arrival.Shape                                     // nil for a load without a schedule
 	Pool         func() postgres.PoolStats                         // the handlers' connection pool
 	Depths       func(ctx context.Context) (map[string]int, error) // ready messages by queue
 	Viewed       func(ledger.View)                                 // called with each sample of the ages

@@ -12,9 +12,9 @@ import (
 
 // Validity limits. A run that violates one is invalid.
 const (
-	maxProbeGap   = 2 * time.Second        // between two age samples, normally 100 ms apart
-	maxClockDrift = 100 * time.Millisecond // of the wall clock, which TTLs and server logs use
-	minSamples    = 100                    // confirm latencies; with fewer, the p99 is the maximum
+	maxProbeGap   = 2 * time.Second        // time between two age samples, normally 100 ms
+	maxClockDrift = 100 * time.Millisecond // drift of the wall clock, which TTLs and server logs use
+	minSamples    = 100                    // number of confirm latencies; with fewer, the p99 is the maximum
 )
 
 // Report implements part.Part.

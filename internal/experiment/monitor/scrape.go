@@ -46,7 +46,7 @@ func (e *Endpoint) announce(dir, runID string) error {
 // withdraw removes the target from the stack's Prometheus.
 func (e *Endpoint) withdraw() {
 	if e.target != "" {
-		_ = os.Remove(e.target) // best effort: it is removed with the stack anyway
+		_ = os.Remove(e.target) // best effort: the file is removed with the stack anyway
 		e.target = ""
 	}
 }
@@ -78,7 +78,7 @@ func (e *Endpoint) handOver() {
 		return
 	}
 	if !e.mustWait(os.Getpid()) && lastscrape.Start(e.server, e, e.target, lastscrape.DefaultTimeout) == nil {
-		e.target = "" // the child removes it
+		e.target = "" // the child removes the file
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), scrapeTimeout)

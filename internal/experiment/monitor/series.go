@@ -30,11 +30,11 @@ type seriesWriter struct {
 	rows *result.SeriesWriter
 	logs *latency.Logs
 
-	confirms *latency.Window // this and the next two are owned by the probe's goroutine
+	confirms *latency.Window // the probe's goroutine owns the fields from here to rotated
 	storm    stormRates
 	lastView ledger.View
 
-	lastSecond time.Duration // in whole seconds; this and the next two likewise
+	lastSecond time.Duration // time of the last row, in whole seconds
 	lastStep   time.Duration // index of the live page's last step
 	rotated    time.Duration // when the latency logs were last rotated
 

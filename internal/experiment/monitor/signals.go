@@ -27,7 +27,7 @@ type signals struct {
 	mu           sync.Mutex     // guards all below
 	blocked      stopwatch      // runs while any connection is blocked
 	blockedLinks map[string]int // number of blocked connections, by role
-	breaker      stopwatch      // runs while open or half-open
+	breaker      stopwatch      // runs while the breaker is open or half-open
 	breakerState string
 }
 
@@ -125,7 +125,7 @@ type linkErrors struct {
 // linkState is the state of one client's connection.
 type linkState struct {
 	role   string
-	opened bool          // at least once
+	opened bool          // the client has connected at least once
 	reason string        // current error; "" while connected
 	since  time.Duration // start of the current outage
 	last   time.Duration // time of the latest attempt

@@ -12,14 +12,15 @@ type StormMeter interface {
 	Flush(end time.Duration) float64
 }
 
-// WatchStorm sets the source of the retry storm size, which is unknown without one. Call it between Open and Run.
+// WatchStorm sets the source of the retry storm size, which is otherwise unknown. Call it between
+// Open and Run.
 func (m *Monitor) WatchStorm(meter StormMeter) { m.series.storm.meter = meter }
 
 // stormRates holds the peak rate of returns for each output. The probe's goroutine owns it.
 type stormRates struct {
 	meter     StormMeter // nil if returns are not measured
-	row, step float64    // since the last row of the series, and the last step of the live page
-	peak      float64    // over the whole run
+	row, step float64    // peaks since the last row of the series, and since the last step of the live page
+	peak      float64    // peak over the whole run
 }
 
 func (s *stormRates) poll(now time.Duration) {
@@ -42,7 +43,8 @@ func (s *stormRates) take(rate *float64) *float64 {
 	return &taken
 }
 
-// flushStorm adds a last, shorter row and step if the storm peaked after the last full second. The probe must have stopped.
+// flushStorm adds a last, shorter row and step if the storm peaked after the last full second. The
+// probe must have stopped.
 func (w *seriesWriter) flushStorm(v ledger.View) {
 	s := &w.storm
 	if s.meter == nil {

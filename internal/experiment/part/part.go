@@ -28,8 +28,8 @@ type Part interface {
 	Measure(ctx context.Context, at time.Duration)
 	// Finish completes outstanding work after the workers have stopped.
 	Finish(ctx context.Context)
-	// Audit adds what the part finds on the servers to truth. An error marks the audit as
-	// incomplete.
+	// Audit adds what the part finds on the servers to truth, the stored state against which the
+	// ledger is reconciled. An error marks the audit as incomplete.
 	Audit(ctx context.Context, truth *ledger.Truth) error
 	// Report fills in the part's keys of the result and records its findings.
 	Report(o *Outcome, res *result.Result, f *verdict.Findings)

@@ -9,7 +9,7 @@ import (
 // message, and more only for messages with several events.
 type effects struct {
 	seed  maphash.Seed
-	first []uint64           // by sequence: hash of the first event's id; 0 is none
+	first []uint64           // hash of the first event's id, by sequence; 0 if there is no event
 	more  map[int64][]uint64 // hashes of further events
 }
 

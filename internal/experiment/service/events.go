@@ -29,8 +29,8 @@ type Events struct {
 	effects effects
 	keys    []string // up to maxKeys routing keys of events about this run's messages
 
-	read, foreign, withoutSubject int64 // all events; those about other messages; those with nothing at From.ID
-	known, withoutEventID         int64 // events about this run's messages; those of them without a message_id
+	read, foreign, withoutSubject int64 // counts of all events, of events about other messages, and of events without From.ID
+	known, withoutEventID         int64 // counts of events about this run's messages, and of those without a message_id
 }
 
 // EventsConfig configures Events.
@@ -41,7 +41,7 @@ type EventsConfig struct {
 	Driver       broker.Driver
 	Header       func(d *broker.Delivery, name string) string // returns a header of a delivery
 	Ready        func(ctx context.Context) (int, error)       // returns the depth of Queue
-	Span         func() int64                                 // exceeds every sequence sent so far
+	Span         func() int64                                 // returns a bound above every sequence sent so far
 	KeepsRunning bool                                         // the service keeps running after the run, with other traffic
 }
 

@@ -67,7 +67,7 @@ func (s *Service) Freeze() (release func(), err error) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		if p.freezes--; p.freezes == 0 {
-			_ = syscall.Kill(group, syscall.SIGCONT) // it may have exited
+			_ = syscall.Kill(group, syscall.SIGCONT) // the process may have exited
 		}
 	}, nil
 }

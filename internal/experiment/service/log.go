@@ -60,7 +60,7 @@ func (l *log) String() string {
 }
 
 func (l *log) close() {
-	_ = l.Flush() // as in String
+	_ = l.Flush() // logFile never fails
 	l.file.close()
 }
 

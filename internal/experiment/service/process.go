@@ -18,7 +18,7 @@ type process struct {
 	exited   <-chan error
 	watchdog *cleanup.Watchdog // kills the group if spillway is killed
 
-	faulted atomic.Bool // a fault stopped it
+	faulted atomic.Bool // a fault stopped the process
 	freezes int         // active Freeze calls; guarded by Service.mu
 }
 

@@ -20,13 +20,13 @@ import (
 // transactions.
 type Queries struct {
 	Run      string
-	SQL      string       // see profile.Done
-	Effects  string       // see profile.Done; optional
-	Versions string       // see profile.Done; optional
+	SQL      string       // service.done.sql; see profile.Done
+	Effects  string       // service.done.effects; optional
+	Versions string       // service.done.versions; optional
 	Key      envelope.Key // format of the first column of SQL and Effects
 	Pool     *pgxpool.Pool
 	Settled  func(ctx context.Context) error // waits for open transactions that could still add rows
-	Span     func() int64                    // exceeds every sequence sent so far
+	Span     func() int64                    // returns a bound above every sequence sent so far
 	Started  time.Time                       // start of the run; no message was handled earlier
 	Shared   bool                            // the run does not own the database, which may hold years of other rows
 
@@ -47,7 +47,7 @@ const pollTimeout = 5 * time.Second
 const (
 	overlap     = time.Second
 	deepOverlap = 30 * time.Second
-	deepEvery   = 20 // polls
+	deepEvery   = 20 // polls per deep poll
 )
 
 const (
@@ -67,7 +67,7 @@ func (q *Queries) Poll(ctx context.Context, last bool) ([]Row, error) {
 	match, span := q.Key.Matcher(q.Run), int64(0)
 	err := q.read(ctx, func(tx pgx.Tx) error {
 		return q.handled(ctx, tx, q.since(last || q.polls%deepEvery == 0), func(key string, at time.Time) {
-			if span == 0 { // only now, so that it covers every row of the snapshot
+			if span == 0 { // read after the query has started, so that it covers every row of the snapshot
 				span = q.Span()
 			}
 			if seq := match(key); seq >= 0 && seq < span && !q.retired.At(seq) {

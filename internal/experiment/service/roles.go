@@ -15,24 +15,27 @@ type Queue struct {
 	admin.Queue
 
 	Role ledger.Place
-	// OnPath means that a message in this queue with a known id is that message: the queue is
-	// named, is an input, returns messages to one, or receives their dead letters. Elsewhere the id
-	// may belong to an output event.
+	// OnPath means that the queue is on the path of the load's messages, so that a message in it
+	// with a known id is that message. Such a queue is named in the profile, is an input, returns
+	// messages to an input, or receives an input's dead letters. Elsewhere the id may belong to an
+	// output event.
 	OnPath bool
-	// Subscriber means that nothing consumes the queue, and the load reaches it only together with a work queue. Its copies prove nothing.
+	// Subscriber means that nothing consumes the queue, and the load reaches it only together with
+	// a work queue. Its copies prove nothing.
 	Subscriber bool
 }
 
 // evidence is the input from which the roles of queues are inferred.
 type evidence struct {
 	layout   admin.Layout
-	named    map[string]ledger.Place // by the profile or the plan
-	consumed map[string]bool         // it had a consumer at some time
+	named    map[string]ledger.Place // roles given by the profile or the plan
+	consumed map[string]bool         // queues that had a consumer at some time
 	work     string                  // the queue that the profile names
 	load     []Route
 }
 
-// queues gives each queue its role: work if it had a consumer, retry if its dead letters reach a work or retry queue, else parking.
+// queues gives each queue its role: work if it had a consumer, retry if its dead letters reach a
+// work or retry queue, else parking.
 func (e *evidence) queues() []Queue {
 	all := make([]Queue, len(e.layout.Queues))
 	byName := make(map[string]*Queue, len(all))
@@ -79,7 +82,8 @@ func (e *evidence) markInputs(byName map[string]*Queue) {
 	}
 }
 
-// followDeadLetters takes one step along every dead-letter route, and reports whether that changed a queue.
+// followDeadLetters takes one step along every dead-letter route, and reports whether that changed
+// a queue.
 func (e *evidence) followDeadLetters(all []Queue, byName map[string]*Queue) (changed bool) {
 	for i := range all {
 		from := &all[i]
@@ -100,7 +104,8 @@ func (e *evidence) followDeadLetters(all []Queue, byName map[string]*Queue) (cha
 	return changed
 }
 
-// joinPath puts a retry queue on the path to which it returns messages, and a parking queue on the path whose dead letters it takes.
+// joinPath puts a retry queue on the path to which it returns messages, and a parking queue on the
+// path whose dead letters it takes.
 func joinPath(from, to *Queue) (changed bool) {
 	switch {
 	case !from.OnPath && to.OnPath && from.Role == ledger.InTier && to.Role != ledger.InParking:
@@ -120,7 +125,7 @@ const minEvents = 10
 // Overlap compares the ids in a parking queue off the path with the messages that were handled.
 type Overlap struct {
 	Handled, Unhandled int64 // distinct ids in the queue
-	AllHandled         int64 // messages of the run
+	AllHandled         int64 // handled messages of the whole run
 	Repeats            int64 // repeated publishes and deliveries, each of which can leave a parked copy of a handled message
 }
 
@@ -129,7 +134,7 @@ type Content uint8
 
 // Kinds of content.
 const (
-	// Copies: parked messages. Repeats explain the handled ones among them.
+	// Copies means parked messages. Overlap.Repeats explains the handled ones among them.
 	Copies Content = iota
 	// OutputEvents: the service publishes an event for every message. An event about an unhandled
 	// message does not mean that it was parked.

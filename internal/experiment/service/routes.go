@@ -12,9 +12,9 @@ import (
 // delivered each message.
 type routes struct {
 	plan   *topology.Plan
-	bits   map[string]uint64    // by queue; more than 64 queues share them
-	inputs uint64               // queues from which some message had its first delivery
-	seen   sparse.Table[uint64] // queues that have delivered each message; those behind an input queue only since its last return
+	bits   map[string]uint64    // bit of each queue; with more than 64 queues, bits are shared
+	inputs uint64               // bit set of the queues from which some message had its first delivery
+	seen   sparse.Table[uint64] // bit set of the queues that delivered each message; a return to an input queue clears all but the inputs
 }
 
 func newRoutes(plan *topology.Plan) *routes { return &routes{plan: plan, bits: map[string]uint64{}} }
@@ -24,7 +24,7 @@ type hop uint8
 
 const (
 	hopFirst  hop = iota
-	hopReturn     // the same queue has delivered it before
+	hopReturn     // the same queue has delivered the message before
 	hopOnward     // from a delay queue that the service consumes, or from the next service's queue
 )
 

@@ -15,13 +15,13 @@ import (
 type Servers struct {
 	Broker   url.URL           // with user, password and virtual host
 	Names    map[string]string // names of the queues, see admin.Hosting; nil with RabbitMQ
-	TLS      TLSConfig         // for the broker
+	TLS      TLSConfig         // TLS settings for the broker
 	Postgres url.URL           // a libpq URI with credentials, database and TLS settings; a Unix socket is a parameter
 }
 
 // TLSConfig holds the TLS settings for the broker. The zero value means no TLS.
 type TLSConfig struct {
-	CAFile, CertFile, KeyFile string // PEM; "" is none
+	CAFile, CertFile, KeyFile string // PEM files; "" if unset
 
 	ServerName string // the name in the broker's certificate
 	Proxied    bool   // the address is a proxy's, so it does not match ServerName

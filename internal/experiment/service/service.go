@@ -45,12 +45,12 @@ type Service struct {
 	cfg         Config
 	logs        []*log
 	ready       chan struct{} // closed when the load may begin
-	earlyExits  chan error    // exits before that
+	earlyExits  chan error    // receives exits that happen before ready is closed
 	supervisors sync.WaitGroup
 
 	mu        sync.Mutex
 	stopping  chan struct{} // closed by Stop; guarded by mu
-	processes []*process    // by index; nil while down; guarded by mu
+	processes []*process    // by index; an entry is nil while its process is down; guarded by mu
 	exits     []string      // unexpected exits; guarded by mu
 	next      int           // target of the next fault; guarded by mu
 	halts     int           // active Halt calls; guarded by mu
@@ -257,4 +257,4 @@ func (s *Service) each(do func(*process)) {
 
 func kill(p *process) { child.KillGroup(p.cmd) }
 
-func terminate(p *process) { _ = syscall.Kill(-p.cmd.Process.Pid, syscall.SIGTERM) } // it may have exited
+func terminate(p *process) { _ = syscall.Kill(-p.cmd.Process.Pid, syscall.SIGTERM) } // the process may have exited

@@ -23,7 +23,7 @@ type Versions struct {
 
 	Queries *Queries
 	Event   func(seq int64) (order, version int64) // returns a message's order and version
-	Bad     func(seq int64) bool                   // whether load.bad made it invalid
+	Bad     func(seq int64) bool                   // reports whether load.bad made a message invalid
 	Allowed *int64                                 // expect.order_violations; nil allows none
 
 	read            bool
@@ -34,7 +34,8 @@ type Versions struct {
 // orderNumber finds {{order}} at the end of an order's id.
 var orderNumber = regexp.MustCompile(`[0-9]+$`)
 
-// Audit implements part.Part. An order without a row is not compared: the service may delete cancelled ones.
+// Audit implements part.Part. An order without a row is not compared: the service may delete
+// cancelled ones.
 func (v *Versions) Audit(ctx context.Context, truth *ledger.Truth) error {
 	newest := v.newestHandled(truth)
 	var kept sparse.Table[int64] // by order: one more than the highest version among its rows

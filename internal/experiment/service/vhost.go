@@ -19,7 +19,7 @@ import (
 type Vhost struct {
 	cfg VhostConfig
 
-	wire     sync.Mutex      // guards the next three; never held during I/O
+	wire     sync.Mutex      // guards the next three fields, which the proxy updates; never held during I/O
 	consumed map[string]bool // queues that had a consumer
 	carried  map[string]bool // queues that delivered a message of the run
 	declared bool            // the service has declared a queue since the last listing
@@ -31,7 +31,7 @@ type Vhost struct {
 	polledAt     time.Time
 	pollDuration time.Duration         // duration of the last poll
 	transient    map[string]bool       // exclusive and auto-delete queues that had or expected messages at the last poll
-	deleted      map[string]bool       // those that were gone at the next poll
+	deleted      map[string]bool       // transient queues that were gone at the next poll
 	peeked       map[string]peekResult // queues that the run itself has consumed
 }
 
@@ -42,8 +42,8 @@ type VhostConfig struct {
 	Work    string                  // the queue that the profile names
 	Named   map[string]ledger.Place // queues with a fixed role; they need not exist
 	Own     []string                // spillway's own queues, which are ignored
-	Load    func() []Route          // called from the first poll on
-	Unacked func() map[string]int   // exact counts by queue, or nil if only the broker's statistics have them
+	Load    func() []Route          // returns the load's routes; not called before the first poll
+	Unacked func() map[string]int   // returns exact counts by queue, or nil if only the broker's statistics have them
 }
 
 // VhostAdmin is the part of admin.Namespace that a Vhost uses.
@@ -61,7 +61,7 @@ type Count struct {
 	Queue
 
 	Ready, Unacked int
-	Unreadable     string // why its messages cannot be read; "" if they can
+	Unreadable     string // why the queue's messages cannot be read; "" if they can
 }
 
 // peekResult is the result of the last peek into a queue.
@@ -75,7 +75,8 @@ func NewVhost(cfg VhostConfig) *Vhost {
 	return &Vhost{cfg: cfg, consumed: map[string]bool{}, carried: map[string]bool{}, transient: map[string]bool{}, deleted: map[string]bool{}, peeked: map[string]peekResult{}}
 }
 
-// Observe implements wiretap.Observer. The wire also shows consumers between two polls, and basic.get.
+// Observe implements wiretap.Observer. Unlike polling, the proxy also sees consumers that exist
+// only between two polls, and basic.get.
 func (v *Vhost) Observe(e *wiretap.Event) {
 	if e.Kind != wiretap.Declared && e.Kind != wiretap.Consuming && e.Kind != wiretap.Delivered {
 		return

@@ -16,8 +16,9 @@ import (
 )
 
 // Watcher is the part that reports the service's work as the events that spillway's own workers
-// would emit. It polls Done for the messages that took effect. With a proxy, it also translates the
-// deliveries, acks and publishes on the wire (see Observe).
+// would emit. It polls Done for the messages that took effect. If the service's AMQP traffic (the
+// wire) passes the run's proxy, the Watcher also translates its deliveries, acks and publishes; see
+// Observe.
 type Watcher struct {
 	part.None
 	event.NopLoad
@@ -29,7 +30,7 @@ type Watcher struct {
 	firstErr      error // first error of a poll
 
 	mu       sync.Mutex         // guards all below; held while events are reported, to keep their order
-	open     map[int64]*message // by sequence, until they are added to history
+	open     map[int64]*message // messages by sequence, until they are added to history
 	history  *ledger.History
 	polledAt time.Time // start of the last poll; zero if it failed
 	wire     wire
@@ -51,8 +52,8 @@ type WatcherConfig struct {
 type message struct {
 	due, sent time.Duration
 	warmup    bool
-	parked    time.Duration // when it was found in the parking queue
-	delivery                // the latest one on the wire
+	parked    time.Duration // when the message was found in the parking queue
+	delivery                // the latest delivery that the proxy saw
 }
 
 // NewWatcher returns a watcher, which must receive the events of the load.
@@ -65,7 +66,7 @@ func NewWatcher(cfg WatcherConfig) *Watcher {
 func (w *Watcher) Arrived(e event.Arrival) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.unchecked == nil || w.onWire() { // else nothing would ever remove it
+	if w.unchecked == nil || w.onWire() { // otherwise nothing would ever remove the entry
 		w.open[e.Seq] = &message{due: e.Scheduled, warmup: e.Warmup}
 	}
 }
@@ -203,10 +204,10 @@ func (w *Watcher) handled(r Row) {
 	w.history.Undated = w.history.Undated || !dated
 	w.cfg.Observer.Handled(event.Handled{
 		Seq: r.Seq, Attempt: max(1, m.attempt), Scheduled: m.due, SentAt: m.sent, Finished: at, Result: event.Applied,
-		Warmup: m.warmup || !dated, // either keeps it out of the latencies
+		Warmup: m.warmup || !dated, // either condition keeps the message out of the latencies
 	})
 	if w.cfg.Left == nil {
-		w.cfg.Observer.Acked(1, now) // not published, but a run without a ledger drains by it
+		w.cfg.Observer.Acked(1, now) // the ack is not reported, but a run without a ledger needs it to drain
 		return
 	}
 	w.wire.handled(r.Seq, m)

@@ -12,14 +12,14 @@ import (
 	"spillway/internal/measure/wiretap"
 )
 
-// wire is the watcher's state of the service's broker connections.
+// wire is the watcher's state of the service's broker connections, as seen by the run's proxy.
 type wire struct {
 	routes *routes
 
 	connects, connected int    // total and current connections
 	incomplete          string // why some traffic was not seen
 
-	unreported      map[int64]*message // settled with the broker, and neither done, parked nor in a known tier
+	unreported      map[int64]*message // messages settled with the broker, but neither done, parked nor in a known retry tier
 	lastHandled     time.Duration      // latest delivery among the messages that are done
 	working, copied time.Duration      // see ledger.PollState
 	acked           []int64            // if effects are not checked: messages to resolve, in ack order
@@ -36,8 +36,8 @@ type delivery struct {
 	delivered time.Duration
 	settled   time.Duration // when the service last settled any delivery of the message
 	held      bool
-	copied    bool // republished or rejected since the delivery
-	retried   bool // and that was reported as a retry
+	copied    bool // the message was republished or rejected since this delivery
+	retried   bool // a retry was reported for this delivery
 }
 
 // onWire reports whether deliveries are known. The caller holds mu.
@@ -165,7 +165,7 @@ func (w *Watcher) leave(seq int64, m *message) {
 func (w *Watcher) published(e *wiretap.Event, m *message, at time.Duration) {
 	if m.attempt > 0 && !m.retried {
 		m.copied = true
-		if !m.held { // it was acked before
+		if !m.held { // the service acked the message before publishing the copy
 			w.leave(e.Seq, m)
 		}
 	}
@@ -183,11 +183,11 @@ func (w *Watcher) stored(e *wiretap.Event, m *message, at time.Duration) {
 	}
 	m.retried = true
 	w.cfg.Observer.Retried(event.Retried{Seq: e.Seq, Attempt: m.attempt, Tier: tier, Delay: delay, At: at})
-	if delay == 0 { // the ledger cannot tell when it returns
+	if delay == 0 { // the ledger cannot tell when the message returns
 		w.leave(e.Seq, m)
 		return
 	}
-	m.copied = false // the ledger follows it from here
+	m.copied = false // the ledger tracks the message from here
 	delete(w.wire.unreported, e.Seq)
 }
 

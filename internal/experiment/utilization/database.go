@@ -20,7 +20,7 @@ type databaseSamples struct {
 	err        error // first error
 	hidden     bool  // a sample had hidden sessions, so all are unreliable
 	trips      int
-	roundTrips []time.Duration // reservoir sample
+	roundTrips []time.Duration // reservoir sample of the round-trip times
 }
 
 // maxRoundTrips bounds the memory of a long run.

@@ -40,7 +40,8 @@ func rejected(t *profile.Topology, c *ledger.Counts) (n int64) {
 	return n
 }
 
-// WirePrefetch tracks the prefetch limits of a service's consumers on one queue. It is safe for concurrent use.
+// WirePrefetch tracks the prefetch limits of a service's consumers on one queue. It is safe for
+// concurrent use.
 type WirePrefetch struct {
 	queue   string
 	unacked func() map[string]int

@@ -1,7 +1,7 @@
 // Package utilization is the part of a run that reports where the time went: the stages of its
-// messages, and how busy each resource was during the measured load. Package stages sums exactly
-// whatever has events; the rest is sampled here. A source that fails leaves its measure null and
-// never fails the run.
+// messages, and how busy each resource was during the measured load. Package stages computes exact
+// sums for everything that emits events; the rest is sampled here. A source that fails leaves its
+// measure null and never fails the run.
 package utilization
 
 import (
@@ -24,10 +24,10 @@ type Config struct {
 	Hidden  func() []stages.Stage // stages currently known to be unobservable
 	Redact  func(string) string   // masks secrets in the text of an error
 
-	Workers     int // at the start
+	Workers     int // number of workers at the start
 	Concurrency int // handlers per worker
 	PoolSize    int // connections of all handlers
-	Window      int // unconfirmed publishes of all publishers
+	Window      int // maximum unconfirmed publishes of all publishers
 
 	Blocked  func(now time.Duration) time.Duration // total time the publishers were blocked
 	Prefetch func(workers int) (float64, bool)     // unacked deliveries / their limit; false without a limit

@@ -103,7 +103,7 @@ func (t *taskRunner) handleCommands(commands *gob.Decoder, end context.CancelFun
 			t.service.Close()
 		case o.Clock != nil:
 			t.base.Restart(o.Clock.localStart(), o.Clock.Wall)
-			_ = t.flush(report{InTime: true}) // as in prepare
+			_ = t.flush(report{InTime: true}) // fails only if the parent is gone
 		default:
 			t.armed.Store(&o.Arm)
 		}

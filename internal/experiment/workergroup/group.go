@@ -22,11 +22,11 @@ type Group struct {
 
 	runner    runner
 	workers   *profile.Workers
-	poolStats func() postgres.PoolStats // for the pool in this process
+	poolStats func() postgres.PoolStats // statistics of the pool in this process
 
 	remote    Remote     // same as runner; nil for in-process workers
-	processes *Processes // same as runner; nil unless they are child processes
-	service   *Service   // same as runner; nil unless they are in-process
+	processes *Processes // same as runner; nil unless the workers are child processes
+	service   *Service   // same as runner; nil unless the workers are in-process
 	scaler    *scaler    // nil without autoscaling
 }
 
@@ -66,7 +66,7 @@ type GroupConfig struct {
 	Scope    string          // the run's namespace on the broker
 	Postgres postgres.Config // an empty URI means no database
 
-	PoolStats func() postgres.PoolStats // for the pool in this process; nil without a database
+	PoolStats func() postgres.PoolStats // statistics of the pool in this process; nil without a database
 }
 
 // NewGroup creates the workers. Run starts them.
@@ -128,7 +128,7 @@ func (g *Group) Synchronise(ctx context.Context) {
 // Stop makes the workers stop consuming, finish their deliveries and exit.
 func (g *Group) Stop() { g.runner.Stop() }
 
-// Fail overrides the configured failure shares until Heal is called.
+// Fail overrides the configured fractions of simulated handler failures until Heal is called.
 func (g *Group) Fail(window service.Shares) { g.runner.Open(window) }
 
 // Heal restores the configured failure shares.

@@ -12,8 +12,9 @@ import (
 	"spillway/workers/service"
 )
 
-// KillAt sends SIGKILL to the process of the next slot as soon as one of its deliveries reaches the
-// given point. It returns false if there is no process to kill, and an error if ctx is done first.
+// KillAt sends SIGKILL to the next worker process, in round-robin order, as soon as one of its
+// deliveries reaches the given point. It returns false if there is no process to kill, and an error
+// if ctx is done first.
 func (p *Processes) KillAt(ctx context.Context, at workers.Point) (bool, error) {
 	s := p.nextSlot()
 	c := s.process()
@@ -61,7 +62,7 @@ func (p *Processes) Freeze(ctx context.Context) (silent func() time.Duration, re
 	release = func() error {
 		c.freezing.Lock()
 		defer c.freezing.Unlock()
-		if c.freezes--; c.freezes > 0 { // another fault holds it
+		if c.freezes--; c.freezes > 0 { // another fault keeps the process frozen
 			return nil
 		}
 		return c.cmd.Process.Signal(syscall.SIGCONT)

@@ -23,16 +23,16 @@ type process struct {
 	stderr   child.Tail
 	last     status // latest status; guarded by the slot's mutex
 
-	arrived    chan reached  // capacity 1: only one point is armed at a time
+	arrived    chan reached  // signals that the armed kill point was reached; only one is armed at a time
 	over       chan struct{} // closed when the process has exited
 	ended      chan error    // receives the exit error
 	killed     atomic.Bool   // killed deliberately
 	reportedAt atomic.Int64  // time of the last report or the start, on the run's clock
 	consuming  atomic.Bool   // one of its workers has started consuming
-	clockSet   chan struct{} // closed when it has adopted the run's clock
+	clockSet   chan struct{} // closed when the process has adopted the run's clock
 
-	freezing sync.Mutex // held while suspending or resuming it
-	freezes  int        // faults that keep it suspended; guarded by freezing
+	freezing sync.Mutex // held while suspending or resuming the process
+	freezes  int        // number of faults that keep the process suspended; guarded by freezing
 }
 
 // start starts a worker process.
@@ -76,7 +76,7 @@ func (p *process) wait() error {
 	return fmt.Errorf("%w: %w: %s", ErrDied, err, p.stderr.String())
 }
 
-func (p *process) kill() { _ = p.cmd.Process.Kill() } // it may have exited already
+func (p *process) kill() { _ = p.cmd.Process.Kill() } // the process may have exited already
 
 func (p *process) killOnPurpose() {
 	p.killed.Store(true)
@@ -134,7 +134,7 @@ func (s *slot) vacate() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.exited.add(&s.current.last)
-	s.exited.Pool.Acquired, s.exited.Pool.Idle, s.exited.Pool.Max = 0, 0, 0 // its connections are closed
+	s.exited.Pool.Acquired, s.exited.Pool.Idle, s.exited.Pool.Max = 0, 0, 0 // the process's connections are closed
 	s.current = nil
 }
 

@@ -27,7 +27,7 @@ type Task struct {
 // command is a message from the parent.
 type command struct {
 	Stop bool            // finish the deliveries and exit
-	Arm  workers.Point   // block and report the next delivery at this point; "" disarms
+	Arm  workers.Point   // kill point: block and report the next delivery that reaches it; "" disarms
 	Fail *service.Shares // overrides the failure shares
 	Heal bool            // restores the failure shares
 
@@ -59,7 +59,7 @@ type reached struct {
 type reporter struct {
 	*codec.Writer
 
-	mu      sync.Mutex   // guards the next two
+	mu      sync.Mutex   // guards the next two fields
 	encoder *gob.Encoder // encodes reports
 	scratch []byte
 }
@@ -90,5 +90,5 @@ func (r *reporter) flush(with report) error {
 
 // run sends events as they occur, until done is closed.
 func (r *reporter) run(done <-chan struct{}) {
-	r.Run(done, func() { _ = r.flush(report{}) }) // as in sendLast
+	r.Run(done, func() { _ = r.flush(report{}) }) // fails only if the parent is gone
 }

@@ -34,7 +34,7 @@ type WorkerConfig struct {
 	RunID       string
 	Version     string // spillway's version
 	Seed        uint64
-	MeasureFrom time.Duration // messages due before it are warm-up
+	MeasureFrom time.Duration // messages due before this time are warm-up
 	Queue       string
 	Shards      []string // replaces Queue; see workers.Config
 	Routes      workers.Routes
@@ -76,7 +76,7 @@ type Deps struct {
 	Observer event.WorkObserver
 	Links    event.LinkObserver
 	Breakers event.BreakerObserver
-	Reached  func(workers.Point, int64) // may be nil
+	Reached  func(workers.Point, int64) // called when a delivery reaches a kill point; may be nil
 }
 
 // Service is the workers of one process, with their failure model.
@@ -84,7 +84,7 @@ type Service struct {
 	*workers.Service
 	*workers.Failing
 	inbox  inbox.Inbox
-	effect effect.Effect // nil for none
+	effect effect.Effect // nil without an external effect
 }
 
 // Run runs the workers like workers.Service.Run, and then closes the effect and the inbox.

@@ -27,8 +27,9 @@ const (
 	HeaderDiedAt = "x-died-at"
 )
 
-// WriteHeaders writes the message's properties and headers to w. m.Baggage must come from a
-// HeaderReader. It is written first, so that the message's own values override it.
+// WriteHeaders writes the message's properties and headers to w. m.Baggage, the unknown headers of
+// a copied delivery, must come from a HeaderReader. It is written first, so that the message's own
+// values override it.
 func (m *Message) WriteHeaders(w envelope.HeaderWriter) {
 	for key, value := range unpackHeaders(m.Baggage) {
 		w.Text(key, value)
@@ -59,8 +60,8 @@ func (m *Message) WriteHeaders(w envelope.HeaderWriter) {
 	}
 }
 
-// FindID returns the id of a stored message on a broker that has headers but no properties. A nil
-// place means spillway's own message format.
+// FindID returns the id of a stored message on a broker that has headers but no properties. place
+// is where a user's messages carry their id; nil means spillway's own message format.
 func FindID(place *envelope.IDPlace, header func(name string) string, body []byte) string {
 	if place == nil {
 		return header(HeaderMessageID)

@@ -54,7 +54,7 @@ type Message struct {
 	Timestamp     time.Time     // whole seconds on the wire
 	Expiration    time.Duration // per-message TTL; 0 is none
 	Headers       envelope.Headers
-	Baggage       string // of the delivery being copied, so that the copy is complete; "" for none
+	Baggage       string // Delivery.Baggage, if this message is a copy; "" for none
 	Own           *Own   // extra properties and headers of a user-defined message; nil for none
 	Body          []byte
 	// Verbatim publishes the properties and headers of a delivery as they arrived, from its Baggage
@@ -141,7 +141,7 @@ type Delivery struct {
 	Timestamp     time.Time
 	Expiration    time.Duration
 	Headers       envelope.Headers
-	Baggage       string // driver-specific encoding of the headers and properties without a field here
+	Baggage       string // headers and properties that have no field here, in a driver-specific encoding
 	Native        any    // the client library's message if Baggage is incomplete; see Message.Verbatim
 	Body          []byte
 	ReceivedAt    time.Time // monotonic

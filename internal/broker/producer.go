@@ -31,12 +31,12 @@ type ProducerConfig struct {
 	Reconnected func()
 }
 
-// Producer publishes through successive epochs. When an epoch ends, it reconnects with backoff
-// until Run returns. Publishes that were in flight settle as Unknown; the caller decides whether to
-// republish them.
+// Producer publishes through successive epochs, each a Publisher on a new connection. When an epoch
+// ends, the Producer reconnects with backoff until Run returns. Publishes that were in flight
+// settle as Unknown; the caller decides whether to republish them.
 type Producer struct {
 	cfg  ProducerConfig
-	turn chan struct{} // held by the writing goroutine; a channel, so that waiting can be cancelled
+	turn chan struct{} // write lock; a channel, so that waiting for it can be cancelled
 
 	// stopped is cancelled by Close and when Run returns, so that Publish does not wait for an
 	// epoch that will never open.
@@ -147,14 +147,14 @@ func (p *Producer) Publish(ctx context.Context, token uint64, m *Message) error 
 	if err != nil {
 		return err
 	}
-	if err := epoch.Publish(ctx, token, m); err != nil { // the broker may have received it
+	if err := epoch.Publish(ctx, token, m); err != nil { // the broker may have received the message
 		p.cfg.Settled([]Settlement{{Token: token, Outcome: Unknown, At: time.Now(), Reason: err.Error()}})
 	}
 	return nil
 }
 
-// Flush writes the buffered messages; see ProducerConfig.Buffer. Messages buffered in an epoch that
-// has ended settle as Unknown.
+// Flush writes the buffered messages; see ProducerConfig.Buffered. Messages buffered in an epoch
+// that has ended settle as Unknown.
 func (p *Producer) Flush() {
 	p.mu.Lock()
 	epoch := p.epoch

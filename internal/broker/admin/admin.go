@@ -33,7 +33,8 @@ type Broker interface {
 	Plan(version string, s topology.Settings) (*topology.Plan, error)
 	// Nodes returns the size of the cluster.
 	Nodes(ctx context.Context) (int, error)
-	// Runs returns the number of runs that have their own scope on the broker.
+	// Runs returns the number of runs that have their own scope (a virtual host or a name prefix)
+	// on the broker.
 	Runs(ctx context.Context) (int, error)
 	// Planned returns the resources that Provision creates first, which must be deleted if the run
 	// dies while provisioning.
@@ -41,9 +42,9 @@ type Broker interface {
 	// Delete removes a resource that a run created, with its contents. It is not an error if the
 	// resource does not exist.
 	Delete(ctx context.Context, r Resource) error
-	// Leftovers returns the unused resources that earlier runs left behind. old reports whether the
-	// run with that id started long enough ago to have ended. With certain, Leftovers may take
-	// seconds, on brokers that are slow to report their clients.
+	// Leftovers returns the unused resources that earlier runs left behind. isOld reports whether
+	// the run with that id started long enough ago to have ended. If certain is set, Leftovers
+	// waits until the broker has reported all its clients, which takes seconds on some brokers.
 	Leftovers(ctx context.Context, old func(runID string) bool, certain bool) ([]Leftover, error)
 	// Check tests everything that a run needs from the broker and returns all results, passed and
 	// failed.
@@ -74,8 +75,8 @@ type Namespace interface {
 	// statistics, which are seconds old.
 	Traffic(ctx context.Context, queue string) (Traffic, error)
 	// Read returns every message in the queues without removing any. If the broker may be holding
-	// messages that cannot be read, Read calls missing to learn whether any are still expected. All
-	// consumers must have stopped.
+	// messages that cannot be read, Read calls missing, which reports whether the caller expects
+	// more than were found. All consumers must have stopped.
 	Read(ctx context.Context, queues []string, missing func(found map[string][]Stored) bool) (Contents, error)
 	// NotAudited returns one sentence for each thing that cannot be verified with the user's
 	// permissions.
@@ -134,16 +135,16 @@ type Depth struct {
 
 // Traffic holds the message counters of a queue.
 type Traffic struct {
-	Published   int64 // by clients; excludes messages that the broker moved there
+	Published   int64 // published by clients; excludes messages that the broker moved there
 	Delivered   int64
 	Redelivered int64 // subset of Delivered
 	Acked       int64 // subset of Delivered; includes auto-acked deliveries
-	Unacked     int   // when the statistics were collected
+	Unacked     int   // as of the broker's latest statistics
 }
 
 // Stored identifies a message found in a queue. It holds nothing else, since there may be millions.
 type Stored struct {
-	Seq       int64 // from its headers; envelope.NoSeq if absent
+	Seq       int64 // sequence number from the headers; envelope.NoSeq if absent
 	Run       string
 	MessageID string
 }
@@ -179,7 +180,7 @@ type Breakable interface {
 	// ConnectionCloser returns a function that closes the connections whose names have one of the
 	// prefixes, or all of the run's connections if there are no prefixes, and reports whether it
 	// closed any. It returns nil if connections cannot be closed. eval runs code inside a broker
-	// that spillway started, and is nil for any other.
+	// that spillway started, and is nil for any other broker.
 	ConnectionCloser(beginnings []string, eval func(ctx context.Context, code string) error) func(context.Context) (bool, error)
 
 	// CloseExternalClients closes the connections of external clients in the run's own scope, such
@@ -241,8 +242,8 @@ type Exporter interface {
 
 // Emulator is a Broker whose server may be a local emulator of a hosted service.
 type Emulator interface {
-	// Emulates returns the service that a product, as named by ServerInfo, emulates, or "" if it is
-	// no emulator.
+	// Emulates returns the service that a product, as named by ServerInfo, emulates, or "" if the
+	// product is not an emulator.
 	Emulates(product string) string
 }
 

@@ -6,7 +6,7 @@ import "fmt"
 type Check struct {
 	Name     string
 	OK       bool
-	Optional bool   // the run works without it
+	Optional bool   // a run works even if this check fails
 	Detail   string // what was found, one sentence
 	Fix      string // what to do; "" when OK
 }

@@ -18,7 +18,7 @@ type Layout struct {
 	// Route returns the queues that a publish is certain to reach. Exchanges that route by anything
 	// but the key are left out.
 	Route func(exchange, key string) []string
-	// Delaying names the exchanges that hold messages themselves, where they cannot be read.
+	// Delaying names the delayed-message exchanges, which hold messages that cannot be read.
 	Delaying []string
 }
 

@@ -7,7 +7,7 @@ import (
 )
 
 // Redriver is a Namespace whose queues may have any topology, so that the route of a redriven
-// message has to be determined.
+// message (one moved from parking back to a work queue) has to be determined.
 type Redriver interface {
 	// RedriveRoute returns the route to a queue. It opens no connection.
 	RedriveRoute(o RouteOptions) Route

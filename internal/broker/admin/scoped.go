@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// Scoped implements part of Broker for drivers that keep all of a run's resources in one scope.
-// Drivers embed it.
+// Scoped implements part of Broker for drivers that keep all of a run's resources in one scope,
+// such as a name prefix. Drivers embed it.
 type Scoped struct {
 	Default string                       // the scope in the address
 	Open    func(scope string) Namespace // returns an existing namespace

@@ -25,11 +25,12 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// Subject is a driver under test. The test binary also acts as the keeper of the servers that the
-// suite disrupts, so its TestMain must start with stack.IsChild, as cmd/spillway does.
+// Subject is a driver under test. The test binary also acts as the keeper (the supervising process)
+// of the servers that the suite disrupts, so its TestMain must start with stack.IsChild, as
+// cmd/spillway does.
 type Subject struct {
-	Broker  string // its name in columns.go
-	Service string // its server's name in a stack; "" skips the groups that disrupt a server
+	Broker  string // the broker's name in columns.go
+	Service string // the server's service name in a stack; "" skips the groups that disrupt a server
 	// Open validates the options and does not connect.
 	Open func(t testing.TB, o Options) admin.Broker
 	// Invalidate changes a plan so that Provision fails after creating most of it.

@@ -19,7 +19,7 @@ type testCase struct {
 type caseGroup struct {
 	name       string
 	change     func(*topology.Settings) // changes the default settings; may be nil
-	disrupts   bool                     // disrupts its server, so it needs a private one
+	disrupts   bool                     // the cases disrupt the server, so they need a private one
 	shortLease bool                     // consumers become unresponsive, so the lease must be short
 	cases      []testCase
 }

@@ -182,9 +182,9 @@ func testConsumerChurn(t testing.TB, r *run) {
 // consumerPool is a set of consumers that share a queue.
 type consumerPool struct {
 	*run
-	mu   sync.Mutex // guards left
+	mu   sync.Mutex // guards unhandled
 	left map[int64]bool
-	done chan struct{} // closed when left is empty
+	done chan struct{} // closed when unhandled is empty
 }
 
 func (c *consumerPool) isDone() bool {
@@ -282,7 +282,8 @@ func testLeaseExpiry(t testing.TB, r *run) {
 	r.awaitReady(t, r.plan.Work, 0)
 }
 
-// ungated returns a copy of the run whose connections bypass the gate.
+// ungated returns a copy of the run whose connections bypass the gate, the lock with which a test
+// blocks their writes.
 func (r *run) ungated(t testing.TB) *run {
 	t.Helper()
 	b := r.subject.Open(t, Options{Lease: r.subject.Lease})
@@ -311,7 +312,7 @@ func (r *run) consumeOne(t testing.TB) (c *consumer, d *broker.Delivery) {
 
 // testOrdering uses two consumers on one shard. The broker may pick either.
 func testOrdering(t testing.TB, r *run) {
-	versions := r.orders(5) // of one order
+	versions := r.orders(5) // five versions of one order
 	r.fill(t, versions...)
 	var queue string
 	r.waitFor(t, "all versions to be in one shard", func() bool {

@@ -44,7 +44,7 @@ func (r *run) retries(tier topology.TierQueue, messages ...*broker.Message) []*b
 	return copies
 }
 
-// short returns the queue of the shortest retry tier, and long that of the longest.
+// short returns the queue of the shortest retry tier.
 func (r *run) short() topology.TierQueue { return r.plan.Tiers[0].Queues[0] }
 
 func (r *run) long() topology.TierQueue { return r.plan.Tiers[len(r.plan.Tiers)-1].Queues[0] }
@@ -131,7 +131,7 @@ func (r *run) consume(t testing.TB, queue string, prefetch int) *consumer {
 func closeConsumer(c *consumer) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(c.ctx), Timeout)
 	defer cancel()
-	_ = c.Close(ctx) // it may already have ended
+	_ = c.Close(ctx) // the consumer may already have ended
 }
 
 // abortConsumer ends a consumer as a process crash would.
@@ -154,7 +154,7 @@ func (c *consumer) next() *broker.Delivery {
 		}
 	}
 	d := *c.buffered[0]
-	c.buffered[0].Recycle() // as a worker does; exposes a driver that still uses it
+	c.buffered[0].Recycle() // as a worker does; exposes a driver that still uses the delivery
 	c.buffered = c.buffered[1:]
 	return &d
 }
@@ -175,7 +175,7 @@ func (c *consumer) ack(t testing.TB, d *broker.Delivery, multiple bool) {
 	must.Do(t, c.Ack(d.Tag, multiple))
 }
 
-// pending returns the number of deliveries that have arrived and not been received.
+// pending returns the number of deliveries that have arrived but were not yet returned by next.
 func (c *consumer) pending() int {
 	select {
 	case batch := <-c.Deliveries():

@@ -27,9 +27,9 @@ const Product = "NATS JetStream"
 type Options struct {
 	Lease    time.Duration // AckWait; 0 means DefaultLease
 	Replicas int           // replica count of each stream; 0 means 1
-	MaxBytes int64         // of each stream; 0 means unlimited, unless the account requires a limit
+	MaxBytes int64         // size limit per stream; 0 means unlimited, unless the account requires a limit
 
-	MaxAckPending int  // of the work queue's consumer; 0 means unlimited
+	MaxAckPending int  // limit on the work queue's unacked messages; 0 means unlimited
 	MaxDeliver    bool // the server, not the workers, enforces the work queue's delivery limit
 }
 

@@ -98,9 +98,9 @@ func (q *queue) consumerInfo(ctx context.Context, c *connection, api jetstream.J
 	return info, apiError(c, fmt.Sprintf("get consumer info of queue %q", q.Name), err)
 }
 
-// unreplicated returns errNotLeader for a queue with replicas. A member that has not yet joined the
-// consumer's Raft group responds without cluster information, and with zero for every count (NATS
-// 2.15, jetstream_api.go).
+// unreplicated returns errNotLeader if the queue has replicas. It is called for a response without
+// cluster information: a member that has not yet joined the consumer's Raft group sends one, with
+// zero for every count (NATS 2.15, jetstream_api.go).
 func (q *queue) unreplicated(ctx context.Context, api jetstream.JetStream) error {
 	stream, err := api.Stream(ctx, q.stream)
 	if err == nil && stream.CachedInfo().Config.Replicas > 1 {
@@ -186,7 +186,8 @@ func ackFloor(ctx context.Context, c *connection, api jetstream.JetStream, q *qu
 	return info.AckFloor.Stream, nil
 }
 
-// eachServer connects to every address, calls each, and returns the number of failed connections.
+// eachServer connects to every address, passes each connection to the callback, and returns the
+// number of failed connections.
 func (d *Driver) eachServer(ctx context.Context, each func(*connection)) (failed int) {
 	for _, e := range d.endpoints {
 		c, err := d.connectTo(ctx, e, "spillway-admin")

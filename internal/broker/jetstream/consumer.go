@@ -15,8 +15,9 @@ import (
 	"spillway/internal/broker"
 )
 
-// consumer is one consuming epoch. Whenever deliveries are settled, it sends pull requests up to
-// the prefetch limit. run handles incoming messages; settling happens on the caller's goroutine.
+// consumer is one consuming epoch: a broker.Consumer for the lifetime of one connection. Whenever
+// deliveries are settled, it sends pull requests up to the prefetch limit. run handles incoming
+// messages; settling happens on the caller's goroutine.
 type consumer struct {
 	epoch
 	*unsettled
@@ -100,7 +101,8 @@ func (d *Driver) consume(ctx context.Context, conn *connection, o broker.Consume
 	return c, nil
 }
 
-// pull requests messages up to the prefetch limit. run notices a failed connection.
+// pull requests messages up to the prefetch limit. It ignores errors, because run notices a failed
+// connection.
 func (c *consumer) pull() {
 	c.pullMu.Lock()
 	defer c.pullMu.Unlock()
@@ -127,7 +129,7 @@ func (c *consumer) run() {
 		case m := <-c.in:
 			if err := c.deliver(m); err != nil {
 				c.end(err)
-				<-c.conn.closed // the owner closes it
+				<-c.conn.closed // the consumer's owner closes the connection
 				c.abandon()
 				return
 			}

@@ -31,7 +31,7 @@ type queue struct {
 	stream   string
 	subject  string        // prefix; a message's subject appends its routing key
 	consumer string        // durable name, shared by all workers
-	exchange string        // the exchange bound to it, or ""
+	exchange string        // the exchange that the queue is bound to, or ""
 	delay    time.Duration // set for a retry tier
 
 	consumers, held atomic.Int64 // consumers and unsettled deliveries in this process
@@ -115,7 +115,7 @@ func (q *queue) origin(subject string) (exchange, key string) {
 	return q.exchange, key
 }
 
-// scope caches the layout of one run.
+// scope caches the layout of one run. Its name is the prefix of the run's streams and subjects.
 type scope struct {
 	name string
 

@@ -26,7 +26,7 @@ const (
 // headers builds message headers and reuses its buffers. It is not safe for concurrent use.
 type headers struct {
 	all    nats.Header
-	values []string // backs the values of all
+	values []string // backing array for the values in the header map
 }
 
 // build returns the headers of a message. They are valid until the next call.

@@ -35,9 +35,9 @@ func (ns *namespace) Location() string {
 	return fmt.Sprintf("the streams with the prefix %q", ns.Scope())
 }
 
-// Depth implements admin.Namespace. NumAckPending includes both held and NAKed messages, so every one
-// that this process does not hold counts as ready, including those of a dead consumer and those
-// waiting for redelivery.
+// Depth implements admin.Namespace. NumAckPending includes both held and NAKed messages, so every
+// message that this process does not hold counts as ready, including those of a dead consumer and
+// those waiting for redelivery.
 func (ns *namespace) Depth(ctx context.Context, name string) (admin.Depth, error) {
 	c, api, err := ns.client.open(ctx)
 	if err != nil {

@@ -34,7 +34,7 @@ func (l *layout) probePermissions(ctx context.Context, c *connection, o Options)
 	ctx, cancel := context.WithTimeout(ctx, c.closeTimeout)
 	defer cancel()
 	err := c.FlushWithContext(ctx)
-	for _, cause := range []error{c.failure(), c.LastError()} { // the callback that sets the first may not have run yet
+	for _, cause := range []error{c.failure(), c.LastError()} { // the async error callback may not have set c.failure yet
 		if errors.Is(cause, nats.ErrPermissionViolation) {
 			return fmt.Errorf("%w: %w; allow that subject in the user's permissions", broker.ErrPermissionDenied, cause)
 		}

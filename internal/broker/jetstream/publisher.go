@@ -16,8 +16,8 @@ import (
 	"spillway/internal/broker"
 )
 
-// publisher is one publishing epoch. Publish gives each message a numbered reply subject, and run
-// matches the replies to their publishes.
+// publisher is one publishing epoch: a broker.Publisher for the lifetime of one connection. Publish
+// gives each message a numbered reply subject, and run matches the replies to their publishes.
 type publisher struct {
 	epoch
 	layout  *layout
@@ -33,7 +33,7 @@ type publisher struct {
 
 	mu        sync.Mutex
 	slotFreed sync.Cond         // signalled when the window has space or the epoch ends
-	pending   map[uint64]uint64 // tokens by number; guarded by mu
+	pending   map[uint64]uint64 // caller's token by publish number; guarded by mu
 	stopped   bool              // no more publishes are accepted; guarded by mu
 }
 
@@ -183,8 +183,8 @@ func (p *publisher) run() {
 	close(p.done)
 }
 
-// expire settles pending publishes up to a number as unknown. It returns the number of the latest
-// publish.
+// expire settles the pending publishes numbered up to upTo as unknown. It returns the number of the
+// latest publish.
 func (p *publisher) expire(upTo uint64, reason string) (last uint64) {
 	p.mu.Lock()
 	var rest []broker.Settlement

@@ -9,7 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// shareBacklogs returns the backlog of each partition of a queue that a share group reads.
+// shareBacklogs returns the backlog of each partition of a queue that a share group (KIP-932)
+// reads.
 func (c *adminConn) shareBacklogs(ctx context.Context, q *queue) ([]backlog, error) {
 	before, err := c.bounds(ctx, q.topic)
 	if err != nil {

@@ -27,7 +27,7 @@ const Product = "Apache Kafka"
 // Topics configures the topics of a run.
 type Topics struct {
 	Share       bool          // the workers form a share group instead of a consumer group
-	Partitions  int           // of the work topic and each retry tier; caps a consumer group's active members; 0 means 1
+	Partitions  int           // partitions per work or retry topic; caps a consumer group's active members; 0 means 1
 	Replicas    int           // replication factor; 0 means the cluster default
 	MinReplicas int           // min.insync.replicas; 0 means the cluster default
 	Retention   time.Duration // retention.ms, which also deletes unread records; 0 means unlimited
@@ -63,8 +63,8 @@ func Open(c Config, t Topics) (*Broker, error) {
 func (b *Broker) Hosts() (messages, others []string) { return b.driver.Hosts(), nil }
 
 // ServerInfo implements admin.Broker. Kafka does not report its version, so it is inferred from the
-// supported API versions. About fails, before anything is created, if the cluster advertises a host
-// that is not allowed.
+// supported API versions. ServerInfo fails, before anything is created, if the cluster advertises a
+// host that is not allowed.
 func (b *Broker) ServerInfo(ctx context.Context) (product, version string, err error) {
 	brokers, err := b.brokers(ctx)
 	if err != nil {

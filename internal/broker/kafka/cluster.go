@@ -20,7 +20,7 @@ const pingTimeout = 5 * time.Second
 
 // Leader implements admin.Breakable and returns a node id. Each partition has its own leader.
 // Leader prefers the one that is also the group coordinator, whose loss hurts most, and otherwise
-// returns that of the first partition. It waits for a failover in progress.
+// returns the leader of the first partition. It waits for a failover in progress.
 func (ns *namespace) Leader(ctx context.Context) (node string, err error) {
 	err = ns.withWorkTopic(ctx, func(c *adminConn, work *queue, partitions []kmsg.MetadataResponseTopicPartition) error {
 		coordinator := c.admin.FindGroupCoordinators(ctx, work.group)[work.group]

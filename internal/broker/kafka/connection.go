@@ -92,8 +92,8 @@ func (c *connection) close() {
 	c.Client.CloseAllowingRebalance()
 }
 
-// closeAfter runs last, bounded by ctx and DialTimeout, then closes the connection and waits for
-// done. role names the client in the error.
+// closeAfter runs the final step, bounded by ctx and DialTimeout, then closes the connection and
+// waits for done. role names the client in the error.
 func (c *connection) closeAfter(ctx context.Context, role string, last func(context.Context) error, done <-chan struct{}) error {
 	ctx, cancel := context.WithTimeout(ctx, c.driver.config.DialTimeout)
 	defer cancel()
@@ -147,7 +147,7 @@ func handshakeTLS(ctx context.Context, plain net.Conn, config *tls.Config, host 
 	return conn, nil
 }
 
-// recordDial tracks since when all dials have failed.
+// recordDial records the result of a dial, to track how long all dials have been failing.
 func (c *connection) recordDial(err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -12,21 +12,21 @@ import (
 	"spillway/internal/broker"
 )
 
-// consumer is one epoch as a member of a consumer group. groupState holds its state and makes all
-// decisions. Around it, poll fetches records, run delivers them, commitLoop commits offsets, and
-// franz-go's callbacks assign and revoke partitions.
+// consumer is one epoch (the lifetime of one client) as a member of a consumer group. groupState
+// holds its state and makes all decisions. Around that state, poll fetches records, run delivers
+// them, commitLoop commits offsets, and franz-go's callbacks assign and revoke partitions.
 type consumer struct {
 	*epoch
 	committing chan struct{} // semaphore: an older commit must not overtake a newer one
 	pauseMu    sync.Mutex    // held while partitions are paused or resumed
-	instance   *string       // its group.instance.id; nil for a dynamic member
+	instance   *string       // group.instance.id; nil for a dynamic member
 
 	state      *groupState        // guarded by mu
 	assignment map[string][]int32 // latest assignment if it was complete, else nil; guarded by mu
 }
 
 // OpenConsumer implements broker.Driver. It returns when all partitions of the group are assigned
-// and the consumer can fetch its own, or after joinTimeout.
+// and the consumer can fetch from its share of them, or after joinTimeout.
 func (d *Driver) OpenConsumer(ctx context.Context, name string, o broker.ConsumerOptions) (broker.Consumer, error) {
 	if err := o.Check(); err != nil {
 		return nil, err
@@ -138,8 +138,8 @@ func (c *consumer) run() {
 	c.shutdown(c)
 }
 
-// deliverDue delivers the records that are due. It returns when the next one is due, or false if no
-// timer is needed.
+// deliverDue delivers the records that are due. It returns the time at which the next one is due,
+// or false if no timer is needed.
 func (c *consumer) deliverDue() (next time.Time, pending bool) {
 	c.mu.Lock()
 	if c.cancelled {

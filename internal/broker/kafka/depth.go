@@ -114,8 +114,8 @@ func (ns *namespace) Depth(ctx context.Context, name string) (admin.Depth, error
 	return depth, nil
 }
 
-// ready implements reader. For its own partitions the consumer is more current than the committed
-// offsets.
+// ready implements reader. For the partitions assigned to the consumer, its state is more current
+// than the committed offsets.
 func (c *consumer) ready(topic string, b *backlog, unfinished int64) int64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -9,8 +9,8 @@ import (
 	"spillway/internal/broker"
 )
 
-// epoch is the part that consumer and shareConsumer have in common: delivery to the worker, and
-// shutdown.
+// epoch is the part that consumer and shareConsumer have in common: one client connection, delivery
+// to the worker, and shutdown.
 type epoch struct {
 	conn       *connection
 	layout     *layout
@@ -92,7 +92,7 @@ func (e *epoch) deliver(batch []*broker.Delivery, ack func(tag uint64, multiple 
 	}
 }
 
-// settle removes deliveries from open and calls with for each, holding e.mu.
+// settle removes deliveries from open and calls apply for each, holding e.mu.
 func settle[M any](e *epoch, open *broker.Unsettled[M], what string, tag uint64, multiple bool, with func(M)) error {
 	if e.conn.ended() {
 		return fmt.Errorf("%s: %w", what, broker.ErrClosed)

@@ -36,7 +36,7 @@ func (c *consumer) groupOptions(lease time.Duration) []kgo.Opt {
 	options := []kgo.Opt{
 		kgo.ConsumerGroup(c.queue.group), kgo.ConsumeTopics(c.layout.topics(c.queue)...), kgo.Balancers(balancer), kgo.DisableAutoCommit(),
 		kgo.SessionTimeout(lease), kgo.HeartbeatInterval(min(lease/10, time.Second)), kgo.BlockRebalanceOnPoll(),
-		kgo.RetryTimeout(max(lease, retryTimeout)), // a new coordinator restarts the sessions, so heartbeats are worth retrying for longer than one
+		kgo.RetryTimeout(max(lease, retryTimeout)), // a new coordinator restarts the sessions, so retrying heartbeats beyond one session timeout is useful
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchMaxWait(fetchMaxWait), kgo.FetchMaxBytes(fetchMaxBytes),
 		kgo.OnOffsetsFetched(c.assigned), kgo.OnPartitionsRevoked(c.revoked), kgo.WithHooks(groupErrorHook{c.conn}, fetchThrottle{c.conn.driver.observed}),
 	}
@@ -167,7 +167,7 @@ func (c *consumer) drop(client *kgo.Client, revoking []*partition) {
 		}
 	}
 	c.mu.Unlock()
-	if len(paused) > 0 { // they may be assigned again
+	if len(paused) > 0 { // the partitions may be assigned again
 		client.ResumeFetchPartitions(paused)
 	}
 }

@@ -95,8 +95,8 @@ func (g *groupState) next() (first *partition, at time.Time, pending bool) {
 
 func (g *groupState) hasCapacity() bool { return g.open.Len() < g.prefetch }
 
-// nextDue returns when the next record is due, or false if none is waiting or the prefetch limit is
-// reached.
+// nextDue returns the time at which the next record is due, or false if none is waiting or the
+// prefetch limit is reached.
 func (g *groupState) nextDue() (at time.Time, pending bool) {
 	if g.hasCapacity() {
 		_, at, pending = g.next()

@@ -15,7 +15,8 @@ var _ admin.Hosting = (*namespace)(nil)
 
 // host adapts the groups to a user's service. Spring Kafka reads a retry or dead-letter topic in a
 // group with the topic's suffix, which here equals the topic name; other frameworks read retries in
-// the work queue's group. A dead letter stays parked even if a handler has logged and committed it.
+// the work queue's group. The parking queue gets a separate group, so that a dead letter stays
+// parked even if a handler has logged and committed it.
 func (l *layout) host() {
 	for _, tier := range l.plan.TierQueues() {
 		q := l.queues[tier.Queue]

@@ -12,7 +12,7 @@ import (
 // only count partitions, and may give a consumer tiers but no work. The assignment is sticky and
 // cooperative.
 type laneBalancer struct {
-	kgo.GroupBalancer                                                    // cooperative-sticky, which encodes the member metadata
+	kgo.GroupBalancer                                                    // the cooperative-sticky balancer, which encodes the member metadata
 	synced            func(assignment map[string][]int32, complete bool) // receives this member's assignments; may be nil
 }
 
@@ -76,7 +76,7 @@ func (laneBalancer) Balance(b *kgo.ConsumerBalancer, topics map[string]int32) kg
 }
 
 // incomplete is a plan with unassigned partitions. It marks the user data of each assignment, so
-// that the members know.
+// that the members know that another rebalance follows.
 type incomplete struct{ *kgo.BalancePlan }
 
 const incompleteMark = "incomplete"
@@ -86,7 +86,7 @@ func (in incomplete) IntoSyncAssignment() []kmsg.SyncGroupRequestGroupAssignment
 	all := in.BalancePlan.IntoSyncAssignment()
 	for i := range all {
 		var one kmsg.ConsumerMemberAssignment
-		_ = one.ReadFrom(all[i].MemberAssignment) // it has just been encoded
+		_ = one.ReadFrom(all[i].MemberAssignment) // cannot fail: the assignment has just been encoded
 		one.UserData = []byte(incompleteMark)
 		all[i].MemberAssignment = one.AppendTo(nil)
 	}

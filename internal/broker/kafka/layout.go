@@ -26,7 +26,7 @@ type reader interface {
 	source() *queue
 	// ready returns how many of a partition's unfinished records are waiting for delivery.
 	ready(topic string, of *backlog, unfinished int64) int64
-	stuck() int64 // number of messages that it failed to park
+	stuck() int64 // number of messages that the reader failed to park
 }
 
 // queue is one queue of a plan.
@@ -36,7 +36,7 @@ type queue struct {
 	topic       string
 	group       string        // the group that reads the topic
 	ownGroup    string        // a second group that may read the retry topic of a user's service, or ""
-	exchange    string        // the exchange bound to it, or ""
+	exchange    string        // the exchange that the queue is bound to, or ""
 	delay       time.Duration // set for a retry tier
 	partitioned bool          // has several partitions, for concurrent consumers
 	shareGroup  bool          // read by a share group
@@ -157,7 +157,7 @@ func (l *layout) eachReader(do func(reader)) {
 	}
 }
 
-// scope caches the layout of one run.
+// scope caches the layout of one run. Its name is the prefix of the run's topics and groups.
 type scope struct {
 	name string
 

@@ -23,7 +23,7 @@ type partition struct {
 	delivered int64      // records before this offset have been delivered, by any member
 	inherited commitMeta // the previous owner's metadata on records not yet fetched
 
-	changes, committed int  // a commit is due while they differ
+	changes, committed int  // change count, and its value at the last commit; a commit is due while they differ
 	revoking           bool // moving to another member; no more deliveries
 	dropped            bool // no longer assigned; settling has no effect
 	paused             bool // fetching is paused
@@ -45,8 +45,8 @@ type record struct {
 type state uint8
 
 const (
-	waiting state = iota // for delivery
-	held                 // by the worker
+	waiting state = iota // waiting for delivery
+	held                 // delivered to the worker and not settled
 	parking              // being copied to the parking queue
 	done
 )
@@ -149,7 +149,7 @@ func (p *partition) requeueStuck(offset int64, due time.Time) {
 	p.requeue(offset, due)
 }
 
-// nextDue returns when the next waiting record is due, or false if there is none.
+// nextDue returns the time at which the next waiting record is due, or false if there is none.
 func (p *partition) nextDue() (at time.Time, pending bool) {
 	if p.revoking {
 		return at, false

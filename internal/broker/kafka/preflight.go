@@ -95,7 +95,7 @@ func (c *adminConn) checkGroup(ctx context.Context, group string) error {
 	}
 	what := fmt.Sprintf("join group %q", group)
 	switch {
-	case errors.Is(err, kerr.UnknownMemberID), errors.Is(err, kerr.InconsistentGroupProtocol): // the latter for an existing share group
+	case errors.Is(err, kerr.UnknownMemberID), errors.Is(err, kerr.InconsistentGroupProtocol): // an existing share group causes InconsistentGroupProtocol
 		return nil
 	case denied(err):
 		return fmt.Errorf("%w (allow Read on groups with the prefix spillway-)", apiError(what, err))

@@ -12,8 +12,8 @@ import (
 	"spillway/internal/broker"
 )
 
-// publisher is one publishing epoch. franz-go batches and retries the records as an idempotent
-// producer, and run reports their outcomes.
+// publisher is one publishing epoch: a broker.Publisher for the lifetime of one client. franz-go
+// batches and retries the records as an idempotent producer, and run reports their outcomes.
 type publisher struct {
 	conn            *connection
 	layout          *layout

@@ -27,8 +27,8 @@ const finalEpoch = -1
 // next advances the epoch after a response.
 func (s *shareSession) next() { s.epoch = max(1, s.epoch+1) }
 
-// exchange sends a broker the pending acknowledgements and lock renewals, and fetches records up to
-// the capacity. The broker waits at most wait for the first record.
+// exchange sends a broker the pending acknowledgements and lock renewals, and fetches as many
+// records as the prefetch limit allows. wait is how long the broker may wait for the first record.
 func (s *shareConsumer) exchange(session *shareSession, wait time.Duration) (acquired []*acquiredRecord, err error) {
 	leads := func(partition int32) bool { return s.leaders[partition] == session.node }
 	s.mu.Lock()

@@ -13,10 +13,11 @@ import (
 	"spillway/internal/broker"
 )
 
-// shareConsumer is one epoch as a member of a share group. franz-go's share consumer settles a
-// complete fetch before it starts the next, so every message waits for the slowest in its batch.
-// This one acquires records whenever the prefetch limit allows. shareState holds its state and
-// makes all decisions. Around it, run talks to the brokers and heartbeatLoop keeps the membership.
+// shareConsumer is one epoch (the lifetime of one client) as a member of a share group. franz-go's
+// share consumer settles a complete fetch before it starts the next, so every message waits for the
+// slowest in its batch. shareConsumer instead acquires records whenever the prefetch limit allows.
+// shareState holds its state and makes all decisions. Around that state, run talks to the brokers
+// and heartbeatLoop keeps the membership.
 //
 // Any error ends the epoch, and the brokers redeliver its records to other members.
 type shareConsumer struct {
@@ -237,7 +238,7 @@ func (s *shareConsumer) republish(rec *acquiredRecord) {
 func (s *shareConsumer) Close(ctx context.Context) error {
 	return s.conn.closeAfter(ctx, "consumer", func(ctx context.Context) error {
 		_ = s.Cancel()
-		if err := s.conn.Flush(ctx); err != nil { // waits for copies
+		if err := s.conn.Flush(ctx); err != nil { // waits until republished copies are confirmed
 			return err
 		}
 		s.mu.Lock()

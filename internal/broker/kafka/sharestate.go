@@ -29,7 +29,7 @@ type shareState struct {
 type acquiredRecord struct {
 	partition     int32
 	offset        int64
-	deliveryCount int // the broker's count, including this delivery
+	deliveryCount int // the broker's delivery count, including this delivery
 	redeliveries  int // earlier deliveries, including those of records that this one is a copy of
 	message       *broker.Delivery
 	ack           ackType // set when settled
@@ -154,7 +154,7 @@ func (s *shareState) takeAcks(leads func(partition int32) bool) (all []*acquired
 		}
 		return match
 	})
-	s.inFlight = slices.Clone(all) // the caller sorts all
+	s.inFlight = slices.Clone(all) // a copy, because the caller sorts the result
 	return all
 }
 

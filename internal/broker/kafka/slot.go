@@ -13,7 +13,7 @@ import (
 type slot struct {
 	writer
 	record  *kgo.Record
-	promise func(*kgo.Record, error) // franz-go's promise
+	promise func(*kgo.Record, error) // callback that franz-go calls with the produce result
 	token   uint64
 	at      time.Time // time of the publish; zero while the slot is free
 }

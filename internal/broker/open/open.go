@@ -31,18 +31,18 @@ import (
 // Address has everything needed to connect to a broker. All of it except Dial is serialised for
 // other processes.
 type Address struct {
-	Broker     string   // name in profiles; "" infers it from the URIs, or else is RabbitMQ
-	URIs       []string // for messages; at least one
+	Broker     string   // broker name as in profiles; "" infers it from the URIs, defaulting to RabbitMQ
+	URIs       []string // addresses for publishing and consuming; at least one
 	Management []string // URLs of the management API, if the broker has one; optional
 
-	Username    string // overrides the one in the URIs unless empty
-	Password    string // overrides the one in the URIs unless empty
-	Credentials string // credentials file that replaces both, if the broker supports one
+	Username    string // overrides the user in the URIs unless empty
+	Password    string // overrides the password in the URIs unless empty
+	Credentials string // file that replaces user and password, if the broker supports one
 	TLS         admin.TLS
-	Scope       string   // whose queues are used; "" is the scope in the URIs
+	Scope       string   // virtual host or name prefix of the queues; "" is the one in the URIs
 	AllowHosts  []string // further hosts to which a cluster may redirect its clients
 
-	Timeout time.Duration // for a login or one request; 0 is the driver's default
+	Timeout time.Duration // limits a login or one request; 0 is the driver's default
 	// Dial opens the sockets that carry messages, for example through a proxy. nil dials directly.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error) `json:"-"`
 
@@ -84,7 +84,7 @@ func (a Address) For(p *profile.Profile, runID, prefix string) Address {
 	}
 	switch a.Run.Kafka = p.Kafka; {
 	case p.Kafka.Partitions > 0:
-	case p.Kafka.Group == profile.GroupShare: // with more, one may stay with a dead worker until the group notices
+	case p.Kafka.Group == profile.GroupShare: // with more partitions, one may stay with a dead worker until the group notices
 		a.Run.Kafka.Partitions = 1
 	case p.Service.Configured():
 		a.Run.Kafka.Partitions = p.Service.Count
@@ -102,8 +102,8 @@ func (a Address) For(p *profile.Profile, runID, prefix string) Address {
 
 // driver describes a supported broker.
 type driver struct {
-	name    string   // in profiles
-	system  string   // in traces: messaging.system of OpenTelemetry
+	name    string   // broker name in profiles
+	system  string   // OpenTelemetry messaging.system in traces
 	schemes []string // URI schemes: plaintext, then TLS
 	open    func(*Address) (admin.Broker, error)
 	// management returns the default management API URLs for the URIs. It is nil if the broker has

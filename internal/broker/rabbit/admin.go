@@ -39,7 +39,7 @@ func (a *Admin) Close() {
 
 // operation is one request to the broker.
 type operation struct {
-	what string // prefix of its error
+	what string // description, which prefixes the operation's error
 	do   func(*amqp.Channel) error
 }
 

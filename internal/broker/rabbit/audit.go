@@ -106,7 +106,7 @@ type audit struct {
 	more   func(found map[string][]admin.Stored) bool
 	queues []*auditQueue
 
-	// These are set only if messages no longer move between the queues.
+	// complete and arrived are set only if messages no longer move between the queues.
 	complete func(found map[string][]admin.Stored) bool // reports that no message is missing
 	arrived  time.Time                                  // when the last message in transit has arrived
 
@@ -117,8 +117,8 @@ type audit struct {
 // auditQueue holds the messages found in one queue.
 type auditQueue struct {
 	name     string
-	waiting  bool         // it had ready messages at the last poll
-	consumed bool         // it has had a reader
+	waiting  bool         // the queue had ready messages at the last poll
+	consumed bool         // the queue has had a reader
 	current  *auditReader // the reader that is still below its prefetch
 	mu       sync.Mutex
 	stored   []admin.Stored // guarded by mu

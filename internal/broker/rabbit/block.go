@@ -26,8 +26,8 @@ var (
 )
 
 // Block implements admin.Blocker with a length limit of 0. Only one policy applies to a queue, so
-// the limit is in a policy of the highest priority that repeats the effective one. The user's
-// policies are never changed, and apply again when that one is deleted.
+// the limit is in a blocking policy of the highest priority that repeats the effective settings.
+// The user's policies are never changed, and apply again when the blocking policy is deleted.
 func (ns *namespace) Block(queues []string) admin.Disruption {
 	forEach := func(do func(ctx context.Context, queue string) error) func(context.Context) error {
 		return func(ctx context.Context) error {

@@ -16,9 +16,9 @@ import (
 
 var errPrefetchExceeded = errors.New("the broker delivered more messages than the prefetch allows")
 
-// consumer is one consuming epoch. Its channel uses the fastConn's fast path: this package reads
-// deliveries and writes acks. The client library opens the channel, starts and cancels the
-// consumer, and reports when it ends.
+// consumer is one consuming epoch: a broker.Consumer for the lifetime of one connection. Its
+// channel uses the fastConn's fast path: this package reads deliveries and writes acks. The client
+// library opens the channel, starts and cancels the consumer, and reports when it ends.
 type consumer struct {
 	epoch
 	channel *amqp.Channel
@@ -118,14 +118,15 @@ func (c *consumer) closeDeliveries() {
 	close(c.out)
 }
 
-// run waits for the deliveries to stop and then for the epoch to end. The library's channel in
-// carries no deliveries, which take the fast path, but is closed when they stop.
+// run waits for the deliveries to stop and then for the epoch to end. The library's delivery
+// channel stays empty, because deliveries take the fast path, but is closed when they stop.
 func (c *consumer) run(in <-chan amqp.Delivery) {
 	for range in {
 		continue
 	}
-	// The library closes in for three reasons: the broker cancelled the consumer (sent on cancels
-	// first), the channel closed (marked closed first), or the broker confirmed our Cancel.
+	// The library closes its delivery channel for three reasons: the broker cancelled the consumer
+	// (sent on cancels first), the AMQP channel closed (marked closed first), or the broker
+	// confirmed our Cancel.
 	select {
 	case _, cancelled := <-c.cancels: // cancels is closed when the channel closes
 		if cancelled {

@@ -28,12 +28,12 @@ type deadLetterCheck struct {
 	vhost, queue string
 
 	loaded    bool
-	err       error                    // from load
+	err       error                    // result of load
 	exchange  string                   // the queue's dead-letter exchange; "" for none, or the default exchange
-	key       *string                  // its dead-letter-routing-key; nil for none
-	dropsHead bool                     // it discards its oldest messages at its length limit
-	maxLength int                      // that limit in messages; 0 if it is only in bytes
-	exchanges map[string]exchangeRoute // the existing exchanges reachable from it
+	key       *string                  // the queue's dead-letter-routing-key; nil for none
+	dropsHead bool                     // the queue discards its oldest messages at its length limit
+	maxLength int                      // length limit in messages; 0 if the limit is only in bytes
+	exchanges map[string]exchangeRoute // existing exchanges reachable from the dead-letter exchange
 }
 
 // exchangeRoute is how an exchange routes.
@@ -78,7 +78,7 @@ func (c *deadLetterCheck) load(ctx context.Context) error {
 	defer cancel()
 	e, err := c.readQueue(ctx)
 	if errors.Is(err, admin.ErrNotFound) {
-		return nil // publishing reports that
+		return nil // the publish will report the missing queue
 	}
 	if err != nil {
 		return err
@@ -86,7 +86,7 @@ func (c *deadLetterCheck) load(ctx context.Context) error {
 	all := settings{}
 	for _, source := range e.sources() { // arguments come last, and override the policy
 		maps.Copy(all, source)
-		if n, err := strconv.Atoi(source["max-length"]); err == nil { // except here: the lower limit applies
+		if n, err := strconv.Atoi(source["max-length"]); err == nil { // for max-length, the lower limit applies instead
 			c.maxLength = min(n, cmp.Or(c.maxLength, n))
 		}
 	}

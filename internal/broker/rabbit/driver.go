@@ -38,11 +38,11 @@ const (
 // Config specifies the broker's addresses and credentials.
 type Config struct {
 	URIs        []string      // at least one; connections use them round-robin, with failover
-	Username    string        // overrides the one in the URIs unless empty
-	Password    string        // overrides the one in the URIs unless empty
-	Vhost       string        // overrides the one in the URIs unless empty
+	Username    string        // overrides the user in the URIs unless empty
+	Password    string        // overrides the password in the URIs unless empty
+	Vhost       string        // overrides the virtual host in the URIs unless empty
 	TLS         TLS           // for amqps URIs; unset fields come from the URI's parameters
-	DialTimeout time.Duration // for TCP, TLS and login together, and for a graceful close; 0 is 10 s
+	DialTimeout time.Duration // bounds TCP, TLS and login together, and a graceful close; 0 is 10 s
 	Heartbeat   time.Duration // 0 is 10 s; whole seconds, at least 2
 	// Run, if set, is appended to connection names, to distinguish runs that share a virtual host.
 	Run string

@@ -18,11 +18,11 @@ import (
 
 const (
 	// policyStatsTimeout is how long a policy may take to appear on a broker that reports it only
-	// in statistics (RabbitMQ 3.10). These are updated every 5 s, and a new queue took up to 13 s
-	// to appear in them.
+	// in statistics (RabbitMQ 3.10). Statistics are updated every 5 s, and a new queue took up to
+	// 13 s to appear in them.
 	policyStatsTimeout = 25 * time.Second
-	// policyMetadataTimeout is the same for a broker that responds from its metadata, which a
-	// policy reaches within milliseconds.
+	// policyMetadataTimeout is how long a policy may take to appear on a broker that responds from
+	// its metadata, which a policy reaches within milliseconds.
 	policyMetadataTimeout = 2 * time.Second
 	effectivePoll         = 100 * time.Millisecond
 	// maxDifferences limits how many differences an ErrPolicyDiffers lists.
@@ -54,8 +54,8 @@ func (s *settings) UnmarshalJSON(b []byte) error {
 	return nil
 }
 
-// ignoredKeys place replicas and do not change what happens to a message. The queue type is
-// compared on its own.
+// ignoredKeys are not compared: they place replicas and do not change what happens to a message.
+// The queue type is compared separately.
 var ignoredKeys = []string{"queue-type", "quorum-initial-group-size", "quorum-target-group-size", "queue-leader-locator"}
 
 // effective holds the settings in effect on one queue, by source.
@@ -66,9 +66,9 @@ type effective struct {
 	stale     bool     // the policy came from statistics, or is absent
 }
 
-// effective queries without statistics first, since a new queue has none for some seconds. Newer
-// brokers (4.3.6) include the policy in that response; older ones (3.10.8) report it only in
-// statistics.
+// effective returns the settings in effect on a queue. It queries without statistics first, since a
+// new queue has none for some seconds. Newer brokers (4.3.6) include the policy in that response;
+// older ones (3.10.8) report it only in statistics.
 func (m *Management) effective(ctx context.Context, vhost, queue string) (effective, error) {
 	at := path(KindQueues, vhost, queue)
 	var e effective
@@ -105,7 +105,7 @@ func (e *effective) sources() []settings {
 func (m *Management) CheckEffective(ctx context.Context, vhost string, p *topology.Plan) error {
 	started := time.Now()
 	for {
-		waited := time.Since(started) // before the request: a busy broker may respond more slowly than a policy applies
+		waited := time.Since(started) // measured before the request: a busy broker may respond more slowly than a policy applies
 		found, stale, err := m.differences(ctx, vhost, p)
 		if err != nil || len(found) == 0 {
 			return err

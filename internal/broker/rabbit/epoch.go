@@ -76,7 +76,7 @@ func (e *epoch) endError(cause *amqp.Error) error {
 }
 
 // closeAfterChannel closes the connection after the broker closed only the channel, for example
-// because an exchange does not exist. An epoch ends with either.
+// because an exchange does not exist. An epoch ends when either of the two closes.
 func (e *epoch) closeAfterChannel() {
 	ctx, cancel := context.WithTimeout(context.Background(), closeAfterChannelTimeout)
 	defer cancel()

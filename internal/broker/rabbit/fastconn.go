@@ -16,8 +16,8 @@ const (
 	// of 128 messages of 1 KiB: enough to keep the flusher busy, yet small enough that a publish
 	// that has returned is about to be sent.
 	writeBufferLimit = 128 << 10
-	// holdLimit is the number of held bytes that are written without waiting for release, so that
-	// the broker can start on them. It is about sixty messages of 1 KiB.
+	// holdLimit is the number of held bytes (see send) that are written without waiting for
+	// release, so that the broker can start on them. It is about sixty messages of 1 KiB.
 	holdLimit = writeBufferLimit / 2
 	// closeFlushTimeout limits how long Close tries to write the last bytes (usually a close-ok) to
 	// a full socket.
@@ -53,7 +53,7 @@ type fastConn struct {
 	data    sync.Cond // signalled when the flusher has work
 	space   sync.Cond // signalled when pending was taken or the fastConn failed
 	pending []byte    // bytes that the flusher has not taken yet; guarded by mu
-	due     bool      // pending should be written now; guarded by mu
+	due     bool      // the pending bytes should be written now; guarded by mu
 	writing bool      // the flusher is writing a batch; guarded by mu
 	closing bool      // guarded by mu
 	err     error     // the first failure; guarded by mu

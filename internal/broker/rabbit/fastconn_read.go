@@ -29,7 +29,7 @@ type fastChannel interface {
 
 // inbound is the read side of a fastConn. The reading goroutine owns it.
 type inbound struct {
-	buffer     []byte      // read from the socket
+	buffer     []byte      // bytes read from the socket
 	unread     []byte      // the part of buffer that is not parsed yet
 	frame      frame.Frame // the current frame; a field, because a local would escape to the heap
 	forLibrary []byte      // bytes for the library, which reads them in pieces

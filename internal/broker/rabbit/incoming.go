@@ -15,9 +15,9 @@ type incoming struct {
 	route      frame.Route      // route of the current delivery
 	current    *broker.Delivery // the delivery being assembled; nil between deliveries
 	remaining  uint64           // body bytes still to be read
-	headerRead bool             // its content header has been read
+	headerRead bool             // the current delivery's content header has been read
 	finished   []*broker.Delivery
-	headers    envelope.HeaderReader // of the current delivery; a field, because a local would escape to the heap
+	headers    envelope.HeaderReader // headers of the current delivery; a field, because a local would escape to the heap
 	arena      arena
 }
 
@@ -100,7 +100,7 @@ type arena struct{ bytes []byte }
 const (
 	arenaChunkSize = 32 << 10
 	// A body above maxArenaBody bytes is allocated separately. At most maxPrealloc bytes are
-	// allocated on the strength of the size in a header; a larger body grows as it arrives.
+	// preallocated from the size that a header declares; a larger body grows as it arrives.
 	maxArenaBody = arenaChunkSize / 8
 	maxPrealloc  = 1 << 20
 )

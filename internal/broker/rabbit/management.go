@@ -37,7 +37,7 @@ var ErrManagement = errors.New("the management API failed")
 type ManagementConfig struct {
 	URL      string   // http or https, with or without credentials in it
 	Others   []string // URLs of the other nodes, for failover; they use the credentials of URL
-	Username string   // overrides the one in the URL unless empty
+	Username string   // overrides the user in the URL unless empty
 	Password string
 	TLS      TLS           // for https
 	Timeout  time.Duration // per request; 0 is 15 s
@@ -95,9 +95,9 @@ func NewManagement(c ManagementConfig) (*Management, error) {
 // error does not quote the address, which may contain a password.
 var ErrBadManagementURL = errors.New("not an http:// or https:// URL; " + address.Hint)
 
-// managementNode is one address.
+// managementNode is the management API address of one cluster node.
 type managementNode struct {
-	base string // without credentials, without trailing slash
+	base string // URL without credentials or trailing slash
 	host string
 }
 

@@ -68,8 +68,8 @@ const (
 	// statisticsAge is the maximum age of a queue's statistics, which are updated every 5 s by
 	// default.
 	statisticsAge = 6 * time.Second
-	// maxStatisticsPolls limits how often they are polled. The broker drops every silent connection
-	// within a minute.
+	// maxStatisticsPolls limits how many times a Read polls the statistics. The broker drops every
+	// silent connection within a minute.
 	maxStatisticsPolls = 12
 )
 
@@ -81,7 +81,7 @@ type statistics struct {
 	queues []string
 	polls  int
 	total  int // messages in all queues; 0 before the first poll
-	held   int // of these, unacked by any consumer, including the audit
+	held   int // subset of total that is unacked by any consumer, including the audit
 }
 
 // MarkQuiescent implements admin.Quiescer.
@@ -96,7 +96,7 @@ func (ns *namespace) Read(ctx context.Context, queues []string, missing func(fou
 		r.complete = func(found map[string][]admin.Stored) bool { return !missing(found) }
 	}
 	found, err := r.readAll(ctx, queues)
-	// No messages are removed meanwhile, so it does not matter when one became readable.
+	// No messages are removed meanwhile, so it does not matter when a message became readable.
 	return admin.Contents{Found: found, Unreadable: int64(max(0, seen.total-count(found)))}, err
 }
 

@@ -8,7 +8,7 @@ package rabbit
 // entries behind the oldest unconfirmed one. That is at most what the broker accepts while it
 // delays one confirm.
 type pending struct {
-	ring []slot // its length is a power of two
+	ring []slot // length is a power of two
 	head uint64 // tag of the oldest entry; 0 before the first publish
 	next uint64 // tag of the next publish
 	open int    // number of unconfirmed publishes

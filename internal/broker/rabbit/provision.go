@@ -26,9 +26,9 @@ type namespace struct {
 	*Management    // nil without the management API
 	broker         *Broker
 	plan           *topology.Plan
-	driver         *Driver // for the run's virtual host, like admin
+	driver         *Driver // connects to the run's virtual host, as does admin
 	admin          *Admin
-	created        topology.Plan // what did not exist before, and Remove deletes
+	created        topology.Plan // resources that the run created; Remove deletes them
 	ownVhost       bool          // the run created the virtual host
 	quiescentSince time.Time     // see MarkQuiescent; owned by the caller of Read
 
@@ -151,7 +151,7 @@ func (ns *namespace) createVhost(ctx context.Context, runID string) error {
 	if slices.Contains(taken, name) {
 		return fmt.Errorf("%w: virtual host %q already exists: choose another run id", admin.ErrInUse, name)
 	}
-	ns.ownVhost = true // set first: the request may fail after the broker has created it
+	ns.ownVhost = true // set first: the request may fail after the broker has created the virtual host
 	ns.driver = ns.driver.WithVhost(name)
 	ns.admin = NewAdmin(ns.driver)
 	return ns.CreateVhost(ctx, name, ns.driver.Username())

@@ -14,10 +14,10 @@ import (
 	"spillway/internal/envelope"
 )
 
-// publisher is one publishing epoch. Its channel uses the fastConn's fast path: Publish writes the
-// frames and records the publish as pending, and the goroutine that reads the fastConn matches the
-// confirms (see settle.go). The client library opens the channel, keeps the connection alive and
-// reports when it ends.
+// publisher is one publishing epoch: a broker.Publisher for the lifetime of one connection. Its
+// channel uses the fastConn's fast path: Publish writes the frames and records the publish as
+// pending, and the goroutine that reads the fastConn matches the confirms (see settle.go). The
+// client library opens the channel, keeps the connection alive and reports when it ends.
 type publisher struct {
 	epoch
 	frameMax int // negotiated maximum frame size, in bytes
@@ -106,7 +106,7 @@ func (p *publisher) Publish(ctx context.Context, token uint64, m *broker.Message
 		if p.withdraw(token) {
 			return fmt.Errorf("publish to exchange %q: %w: %w", m.Exchange, broker.ErrClosed, err)
 		}
-		// The epoch ended and settled it as Unknown. An error would report it twice.
+		// The epoch ended and settled the publish as Unknown. An error would report it twice.
 	}
 	return nil
 }

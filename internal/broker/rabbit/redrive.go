@@ -35,12 +35,12 @@ type redriveRoute struct {
 	ns       *namespace
 	o        admin.RouteOptions
 	exchange string // the fanout exchange
-	declared bool   // it may exist, and Close deletes it
+	declared bool   // the exchange may exist, so Close deletes it
 
 	frameMax    int // in bytes; 0 until readLimits has run
 	major       int // the broker's major version; 0 if unknown
 	deadLetters deadLetterCheck
-	checked     map[string]error // results of once, by what was checked
+	checked     map[string]error // cached results of the method once, by check name
 }
 
 var _ admin.Redriver = (*namespace)(nil)
@@ -207,7 +207,7 @@ func (r *redriveRoute) checkPermissions(ctx context.Context, m *broker.Message, 
 	if !m.Verbatim || !present || user == r.ns.driver.Username() {
 		return nil
 	}
-	// The permission is the same for every other name, so one probe is enough.
+	// The permission is the same for every user_id but the login's own, so one probe is enough.
 	if err := r.once("user_id", func() error { return r.probe(ctx, "", cmp.Or(user, "-")) }); !isPreconditionFailed(err) {
 		return err
 	}
@@ -254,7 +254,7 @@ func (r *redriveRoute) probe(ctx context.Context, exchange, user string) error {
 			return err
 		}
 		if !ch.IsClosed() {
-			return nil // nacked, so it passed the checks
+			return nil // a nack means that the probe passed the broker's checks
 		}
 		if reply := <-closed; reply != nil {
 			return reply
@@ -278,7 +278,7 @@ func (r *redriveRoute) Close(ctx context.Context) error {
 func verbatimHeader(m *broker.Message) string {
 	content, err := frame.SplitContent(m.Baggage)
 	if err != nil {
-		return m.Baggage // it came from the broker, so let the broker validate it
+		return m.Baggage // the header came from the broker, so let the broker validate it
 	}
 	stamped := content.HasHeader(envelope.HeaderRedrivenAt)
 	content.EditHeaders(func(key string) (string, bool) { return key, !envelope.IsDeliveryCount(key) }, func(f *frame.Fields) {

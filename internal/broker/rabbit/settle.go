@@ -20,7 +20,7 @@ type confirms struct {
 	// batch is appended to under the publisher's mu until the epoch ends. It is reported and
 	// emptied under reportMu.
 	batch    []broker.Settlement
-	returned map[identity][]string // reasons; allocated lazily; guarded by the publisher's mu
+	returned map[identity][]string // reply texts of returned messages; allocated lazily; guarded by the publisher's mu
 	returns  incoming              // owned by the reading goroutine
 }
 

@@ -21,7 +21,7 @@ var ErrBadURI = errors.New("not an AMQP URI: want amqp://user:password@host:port
 // endpoint is one broker address with credentials.
 type endpoint struct {
 	amqp.URI
-	trust  TLS         // the settings behind secure; zero for plaintext
+	trust  TLS         // the settings that tlsConfig was built from; zero for plaintext
 	secure *tls.Config // nil for plaintext
 }
 

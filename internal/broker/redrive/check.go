@@ -42,7 +42,7 @@ func (r *redriver) prepare(ctx context.Context, d *broker.Delivery, id string) (
 		return m, nil
 	case !unsafe && !errors.Is(err, broker.ErrTooLarge):
 		return nil, err
-	case unsafe && !r.checked: // otherwise it arrived after the check, and others have moved
+	case unsafe && !r.checked: // after the check, other messages may have moved, so an unsafe one is only skipped
 		if r.refused++; r.refusal == nil {
 			r.refusal = fmt.Errorf("%s: %w", nameOf(id, r.sum.Seen), err)
 		}
@@ -71,9 +71,9 @@ func (r *redriver) checkResult() error {
 	return fmt.Errorf("nothing was moved, because %d of the %d selected messages failed a check; the first is %w", r.refused, r.sum.Selected, r.refusal)
 }
 
-// copyOf returns the message to publish. A foreign message is copied verbatim. One of spillway's
-// gets a new retry budget: no retries, no deadline, and an age that counts from the move. It keeps
-// its failure history.
+// copyOf returns the message to publish. A foreign message, one that spillway did not publish, is
+// copied verbatim. One of spillway's gets a new retry budget: no retries, no deadline, and an age
+// that counts from the move. It keeps its failure history.
 func (r *redriver) copyOf(d *broker.Delivery) *broker.Message {
 	m := &broker.Message{
 		RoutingKey: r.o.To, MessageID: d.MessageID, CorrelationID: d.CorrelationID, Type: d.Type, ContentType: d.ContentType,

@@ -15,7 +15,7 @@ import (
 // ReadState is the state of a redrive after the parking queue has delivered nothing for a while.
 type ReadState struct {
 	Complete   bool // every message that was parked at the start has been seen
-	Full       bool // the reader has reached its prefetch
+	Full       bool // the reader (a consumer of the parking queue) has reached its prefetch
 	Cancelling bool // the reader was cancelled
 	Cancelled  bool // the cancel is complete, and all deliveries in transit have arrived
 	Ready      int  // ready messages in the queue
@@ -195,7 +195,7 @@ const (
 // awaitRequeue waits until the messages that were not moved are ready again, which happens some
 // time after the connections close. Otherwise the next command could miss them.
 func (r *redriver) awaitRequeue(ctx context.Context) {
-	if r.o.Count != nil { // an approximate count would not show it
+	if r.o.Count != nil { // an approximate count would not show the requeue
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, requeueTimeout)
@@ -221,8 +221,8 @@ type Filter struct {
 	ErrorClasses []string            // classes of the last failure: transient, permanent, unknown
 	IDs          map[string]struct{} // message ids; there may be as many as messages
 	Run          string              // run that published the message; "" matches all
-	OlderThan    time.Duration       // first failed longer ago; 0 is any
-	YoungerThan  time.Duration       // first failed more recently; 0 is any
+	OlderThan    time.Duration       // minimum time since the first failure; 0 is any
+	YoungerThan  time.Duration       // maximum time since the first failure; 0 is any
 }
 
 // Matches reports whether the filter selects a message at time now. failedAt is its first failure;

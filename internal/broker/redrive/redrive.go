@@ -201,8 +201,8 @@ type redriver struct {
 	selected     []selection         // selected and not yet published
 	stopping     bool                // refused copies are not retried
 	checked      bool                // checkAll has passed
-	refusal      error               // the first reason to move nothing
-	refused      int64               // messages with such a reason
+	refusal      error               // the first failed check, which prevents any move
+	refused      int64               // number of messages that failed a check
 	inFlight     [window]move
 	free         []int
 }

@@ -123,7 +123,7 @@ func (a *audit) collect() map[string][]admin.Stored {
 }
 
 // conclusion reports whether further waiting is pointless. doubt explains why a message that was
-// not received may still exist, and is "" if none can.
+// not received may still exist, and is "" if no such message can exist.
 func (a *audit) conclusion(waited time.Duration) (over bool, doubt string) {
 	lease := time.Duration(0)
 	for _, r := range a.readers {
@@ -165,8 +165,8 @@ func (a *audit) unblock(ctx context.Context, wanted, last bool) (more bool, err 
 			return wanted && len(r.held) > 0
 		}
 		// The in-flight limit may show in neither errors nor counts, so release once before
-		// concluding that a message is absent. Not with a redrive policy, though: it counts every
-		// receive.
+		// concluding that a message is absent. Skip that on a queue with a redrive policy, which
+		// counts every receive.
 		return len(r.found) > r.released && (r.overLimit || wanted && !r.counts.redrives && (last || r.counts.ready > 0))
 	}
 	more = slices.ContainsFunc(a.readers, blocked)
@@ -186,5 +186,5 @@ func (a *audit) unblock(ctx context.Context, wanted, last bool) (more bool, err 
 func (a *audit) releaseAll(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, releaseTimeout)
 	defer cancel()
-	_ = a.each(func(r *reader) error { return r.release(ctx) }) // on error they reappear after auditHold
+	_ = a.each(func(r *reader) error { return r.release(ctx) }) // on error, the messages reappear after auditHold
 }

@@ -17,7 +17,7 @@ const (
 // unless eager is set. It is safe for concurrent use.
 type batcher[T any] struct {
 	maxConcurrent int         // concurrent requests; 1 preserves order
-	size          func(T) int // in bytes; nil if size is irrelevant
+	size          func(T) int // size of an item in bytes; nil if size is irrelevant
 	send          func([]T)   // performs one request and returns when it has completed or failed
 	// eager also sends partial batches concurrently. Publishers set it, because waiting would count
 	// as confirm latency.

@@ -37,7 +37,7 @@ type Options struct {
 	// delivery limit.
 	RedrivePolicy bool
 
-	settle time.Duration // shortened by tests; 0 means admin.MaxCountAge
+	settle time.Duration // wait for approximate counts to settle; tests shorten it; 0 means admin.MaxCountAge
 }
 
 // Broker implements admin.Broker for one SQS endpoint.

@@ -26,8 +26,8 @@ const (
 	maxPolls = 4
 )
 
-// consumer is one consuming epoch. It receives as many messages as its prefetch allows, and settles
-// them in batches.
+// consumer is one consuming epoch: a broker.Consumer for the lifetime of one client. It receives as
+// many messages as its prefetch allows, and settles them in batches.
 type consumer struct {
 	*epoch
 	*unsettled
@@ -46,7 +46,7 @@ type consumer struct {
 	deliverMu    sync.Mutex              // held while tags are assigned and delivered, to keep them in order
 	out          chan []*broker.Delivery // capacity is the prefetch: at worst one batch per unsettled delivery
 	noMore       chan struct{}           // closed with out
-	changeMu     sync.Mutex              // held while choosing whose visibility timeout to change
+	changeMu     sync.Mutex              // held while visibility changes are chosen and queued
 }
 
 // OpenConsumer implements broker.Driver.
@@ -90,7 +90,7 @@ func (c *consumer) start() {
 		close(c.noMore)
 		<-c.ctx.Done()
 		renewing.Wait()
-		c.parks.flush() // fails immediately, as do the next two
+		c.parks.flush() // the requests fail immediately, here and in the next two flushes
 		c.deletes.flush()
 		c.changes.flush()
 		c.abandon()
@@ -103,7 +103,7 @@ func (c *consumer) start() {
 // when a response is less than half full: a request costs the same for one message as for ten.
 func (c *consumer) poll(extra bool) {
 	limit := maxBatch
-	if c.queue.SingleActive() { // in a larger batch, the first could be redelivered after the others
+	if c.queue.SingleActive() { // in a larger batch, the first message could be redelivered after the others
 		limit = 1
 	}
 	wait := time.Duration(0) // long-poll only after an empty response: during one, ElasticMQ sorts the whole queue on every send
@@ -138,8 +138,9 @@ func (c *consumer) addPoller() {
 	})
 }
 
-// survives reports whether the epoch continues after a receive. A transient error leaves its
-// deliveries valid, so it ends the epoch only when receives have failed for a full lease.
+// survives reports whether the epoch continues after a receive. A transient error leaves the
+// deliveries valid, so it ends the epoch only when receives have failed for a full visibility
+// timeout.
 func (c *consumer) survives(err error, failingSince *time.Time) bool {
 	switch {
 	case err == nil:

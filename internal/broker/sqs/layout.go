@@ -28,7 +28,7 @@ type queue struct {
 	sqsName string        // last element of url
 	url     string        // identifies the queue; never dialled
 	delay   time.Duration // delay of a retry tier
-	to      *queue        // where its messages are stored: the work queue for a retry tier, otherwise itself
+	to      *queue        // the queue that stores the messages: the work queue for a retry tier, otherwise this one
 
 	consumers, held atomic.Int64 // this process's consumers, and their unsettled deliveries
 }
@@ -76,13 +76,13 @@ func (l *layout) route(exchange, key string) *queue {
 // isTier reports whether q is a retry tier, which has no SQS queue of its own.
 func (q *queue) isTier() bool { return q.to != q }
 
-// scope is a driver's state for one run.
+// scope is a driver's state for one run. Its name is the prefix of the run's queues.
 type scope struct {
 	name string
 
 	mu          sync.Mutex // guards the fields below
 	layout      *layout    // nil until loaded
-	epochs      int        // open in this process
+	epochs      int        // publishers and consumers open in this process
 	stopTagging func()     // stops the liveness tagging
 }
 

@@ -37,7 +37,7 @@ func (l *layout) headersOf(m *broker.Message, q *queue) headers {
 	h := headers{}
 	m.WriteHeaders(h)
 	exchange, key := m.Exchange, m.RoutingKey
-	if q.isTier() { // it returns directly to the work queue, as through RabbitMQ's default exchange
+	if q.isTier() { // a retry returns directly to the work queue, as through RabbitMQ's default exchange
 		exchange, key = "", l.plan.Work
 	}
 	h.sentTo(exchange, key)

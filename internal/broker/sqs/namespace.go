@@ -45,7 +45,7 @@ func (ns *namespace) Location() string {
 type state struct {
 	ready, hidden, delayed int           // message counts; hidden are in flight, or requeued with a delay
 	lease                  time.Duration // visibility timeout
-	redrives               bool          // it has a redrive policy
+	redrives               bool          // the queue has a redrive policy
 	arn                    string
 }
 
@@ -77,9 +77,9 @@ func (c *client) queueState(ctx context.Context, q *queue) (current state, err e
 	return current, err
 }
 
-// Depth implements admin.Namespace. Messages held by dead and by live consumers look the same, so every
-// one that this process does not hold counts as ready. The first retry tier reports the delayed
-// messages of all tiers.
+// Depth implements admin.Namespace. Messages held by dead and by live consumers look the same, so
+// every message that this process does not hold counts as ready. The first retry tier reports the
+// delayed messages of all tiers.
 func (ns *namespace) Depth(ctx context.Context, name string) (admin.Depth, error) {
 	l, q, err := ns.driver.scope.queue(ctx, ns.client, name)
 	if err != nil {

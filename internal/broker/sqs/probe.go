@@ -18,7 +18,7 @@ const (
 	// creationWait is the delay that Amazon requires between CreateQueue and the first use of the
 	// queue.
 	creationWait = time.Second
-	// creationTimeout bounds the wait for a queue that still does not exist then.
+	// creationTimeout bounds the wait for a queue that still does not exist after creationWait.
 	creationTimeout = 20 * time.Second
 	creationPoll    = 200 * time.Millisecond
 )

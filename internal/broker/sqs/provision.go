@@ -34,7 +34,7 @@ func (b *Broker) Provision(ctx context.Context, runID string, plan *topology.Pla
 	if err != nil {
 		return nil, fmt.Errorf("list queues: %w", err)
 	}
-	if len(existing) > 0 { // CreateQueue would succeed for these, as if it had created them
+	if len(existing) > 0 { // CreateQueue would succeed for existing queues, as if it had created them
 		return nil, fmt.Errorf("%w: queues with the prefix %q already exist; choose another run id", admin.ErrInUse, ns.Scope()+separator)
 	}
 	l := newLayout(ns.Scope(), "", plan)

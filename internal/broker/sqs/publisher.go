@@ -17,8 +17,8 @@ import (
 	"spillway/internal/broker/admin"
 )
 
-// publisher is one publishing epoch. Publish batches messages, and the response to a batch settles
-// each of them.
+// publisher is one publishing epoch: a broker.Publisher for the lifetime of one client. Publish
+// batches messages, and the response to a batch settles each of them.
 type publisher struct {
 	*epoch
 	layout  *layout
@@ -44,7 +44,8 @@ type publish struct {
 	size  int
 }
 
-// maxSends limits concurrent batches to one queue. Ten messages take about as long as one.
+// maxSends limits concurrent batches to one queue. A batch of ten messages takes about as long as a
+// batch of one.
 const maxSends = 16
 
 // OpenPublisher implements broker.Driver. The publisher counts as blocked while one of its requests

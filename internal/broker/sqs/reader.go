@@ -32,10 +32,10 @@ const (
 // reader audits one queue.
 type reader struct {
 	client *client
-	id     *envelope.IDPlace // of a user's messages; nil for spillway's own
+	id     *envelope.IDPlace // location of the id in a user's messages; nil for spillway's own
 	queue  *queue
 
-	counts    state // after the last read
+	counts    state // the queue's counts after the last read
 	overLimit bool  // the last read ended at the in-flight limit
 	released  int   // len(found) at the last release
 	rotated   bool  // a FIFO queue was read to its end
@@ -64,7 +64,8 @@ func (r *reader) read(ctx context.Context) (err error) {
 	return err
 }
 
-// receiveAll ends with a short poll, since only that reports the in-flight limit.
+// receiveAll receives until the queue is empty. It ends with a short poll, since only a short poll
+// reports the in-flight limit.
 func (r *reader) receiveAll(ctx context.Context) error {
 	problems := make([]error, auditPolls)
 	var polls sync.WaitGroup
@@ -99,7 +100,7 @@ func (r *reader) receive(ctx context.Context, wait time.Duration) (more bool, er
 			r.seen[id] = true
 			r.found = append(r.found, r.stored(&m))
 		}
-		if !r.queue.SingleActive() { // there may be millions, and none is copied
+		if !r.queue.SingleActive() { // keep only the receipt: there may be millions of messages, and none is copied
 			m = types.Message{ReceiptHandle: m.ReceiptHandle}
 		}
 		r.held = append(r.held, &message{Message: &m})

@@ -26,7 +26,8 @@ const (
 	// maxAttempts limits the attempts of a request that is throttled or fails at the server. The
 	// backoffs add up to about 5 s.
 	maxAttempts = 10
-	// maxConnectionRetries is lower, so that epochs end when the server is down.
+	// maxConnectionRetries limits the retries after connection errors. It is lower than
+	// maxAttempts, so that publishers and consumers end when the server is down.
 	maxConnectionRetries = 2
 )
 
@@ -61,13 +62,13 @@ type request struct {
 	aws.RetryerV2
 
 	client  *client
-	sends   bool        // without a response the outcome is unknown, and only the publisher may repeat it
+	sends   bool        // the request publishes: without a response its outcome is unknown, and only the publisher may repeat it
 	timer   *time.Timer // cancels the request; every response resets it
 	timeout time.Duration
 
 	connectionErrors int
 	throttled        bool
-	last             error // the last response, if it was retried
+	last             error // the last error response, if it was retried
 }
 
 // IsErrorRetryable implements aws.Retryer.
@@ -193,7 +194,7 @@ type pressure struct {
 	flow broker.Flow
 
 	mu        sync.Mutex
-	throttled int // requests
+	throttled int // number of requests that are being throttled
 }
 
 func (p *pressure) change(by int, reason string) {

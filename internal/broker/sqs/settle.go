@@ -84,13 +84,13 @@ func (c *consumer) renew() {
 	}
 }
 
-// change applies visibility changes. It retries for one lease, after which another consumer has the
-// messages.
+// change applies visibility changes. It retries for one visibility timeout, after which another
+// consumer has the messages.
 func (c *consumer) change(batch []change) {
 	c.endIfFatal(c.client.changeVisibility(c.ctx, c.queue, c.lease, batch))
 }
 
-// delete deletes finished messages, and retries as change does.
+// delete deletes finished messages. It retries for one visibility timeout.
 func (c *consumer) delete(batch []*message) {
 	c.endIfFatal(c.client.deleteMessages(c.ctx, c.queue, c.lease, batch))
 }

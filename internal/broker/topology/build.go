@@ -197,8 +197,8 @@ func (b *builder) workSettings(p *Plan) map[string]any {
 	return s
 }
 
-// tierSettings removes the delivery limit: a tier has no consumers, but an audit reads and requeues
-// all its messages.
+// tierSettings returns the settings of a retry tier. They disable the delivery limit: a tier has no
+// consumers, but an audit reads and requeues all its messages.
 func (b *builder) tierSettings(p *Plan, q TierQueue) map[string]any {
 	s := map[string]any{
 		keyDeadLetterExchange: "",
@@ -217,8 +217,8 @@ func (b *builder) tierSettings(p *Plan, q TierQueue) map[string]any {
 	return s
 }
 
-// parkingSettings is never empty, so that the parking queue has its own policy and no general
-// policy applies to it.
+// parkingSettings returns the settings of the parking queue. They are never empty, so that the
+// queue has its own policy and no general policy applies to it.
 func (b *builder) parkingSettings() map[string]any {
 	s := b.eventsSettings()
 	if r := b.settings.ParkingRetention; r > 0 {
@@ -227,8 +227,8 @@ func (b *builder) parkingSettings() map[string]any {
 	return s
 }
 
-// eventsSettings keeps every event however often the audit reads it. It is parkingSettings without
-// the retention.
+// eventsSettings returns settings that keep every event however often the audit reads it. They are
+// parkingSettings without the retention.
 func (b *builder) eventsSettings() map[string]any {
 	s := map[string]any{keyOverflow: "reject-publish"}
 	b.putDeliveryLimit(s, Unlimited)

@@ -17,7 +17,7 @@ type definitions struct {
 	Bindings  []definedBinding  `json:"bindings"`
 	Policies  []definedPolicy   `json:"policies"`
 
-	items map[string][]map[string]any // the same with all fields, except the virtual host name
+	items map[string][]map[string]any // the same objects by kind, with all their fields except the virtual host name
 
 	queueIndex    map[string]int    // index in Queues, by name
 	exchangeTypes map[string]string // exchange types, by name

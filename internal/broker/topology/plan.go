@@ -27,14 +27,14 @@ type Plan struct {
 	Retry      string     `json:"retry"`       // exchange that workers publish retries to, with a TierQueue's RoutingKey
 	DeadLetter string     `json:"dead_letter"` // exchange for parking, with ParkingKey
 	Work       string     `json:"work"`        // queue that workers consume
-	Parking    string     `json:"parking"`     // queue without consumers
+	Parking    string     `json:"parking"`     // holds the messages that were given up on; has no consumers
 	ParkingKey string     `json:"parking_key"`
 	Tiers      []Tier     `json:"tiers"`
 	// Shards are the work queues if messages are partitioned by order id. Work is then the first
 	// shard.
 	Shards []string `json:"shards,omitempty"`
 
-	// Both are "" in a plan without events.
+	// Events and EventsQueue are "" in a plan without events.
 	Events      string `json:"events,omitempty"`       // exchange for the workers' events, keyed by type
 	EventsQueue string `json:"events_queue,omitempty"` // collects the events; has no consumers
 
@@ -44,8 +44,8 @@ type Plan struct {
 	// are then plain queues without a delay.
 	Hosted bool `json:"hosted,omitempty"`
 
-	// Definitions are those of a user's service, which the broker imports unchanged. If nil, the
-	// plan itself is declared.
+	// Definitions is the RabbitMQ export of a user's service, which the broker imports unchanged.
+	// If nil, the plan itself is declared.
 	Definitions []byte `json:"-"`
 	// Omitted lists what was removed from Definitions, one phrase each.
 	Omitted []string `json:"-"`

@@ -11,11 +11,11 @@ import (
 // Retry strategies: how a failed message returns to the work queue.
 const (
 	TTLTiers     = "ttl-tiers"     // a copy waits in a queue whose TTL is the delay; one queue per delay
-	DelayedRetry = "delayed-retry" // it is requeued, and the broker delays it (RabbitMQ 4.3.1 and later)
-	Requeue      = "requeue"       // it is requeued and redelivered immediately
-	Sleep        = "sleep"         // the handler sleeps for the delay, then requeues it
+	DelayedRetry = "delayed-retry" // the message is requeued, and the broker delays it (RabbitMQ 4.3.1 and later)
+	Requeue      = "requeue"       // the message is requeued and redelivered immediately
+	Sleep        = "sleep"         // the handler sleeps for the delay, then requeues the message
 	MessageTTL   = "message-ttl"   // a copy with a per-message TTL waits in one queue shared by all delays
-	Backoff      = "backoff"       // it stays unacked until the broker redelivers it (JetStream's BackOff)
+	Backoff      = "backoff"       // the message stays unacked until the broker redelivers it (JetStream's BackOff)
 )
 
 // Strategies returns every strategy, in the order in which they are reported.

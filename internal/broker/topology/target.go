@@ -10,7 +10,7 @@ import (
 // Target describes what the broker that imports the definitions supports.
 type Target struct {
 	ExchangeTypes []string
-	Mirroring     bool // of classic queues, which RabbitMQ 4.0 removed
+	Mirroring     bool // classic queue mirroring, which RabbitMQ 4.0 removed
 }
 
 // dropUnsupported removes what the target would reject and the run does not need, and describes
@@ -54,7 +54,7 @@ func (d *definitions) dropUnsupportedPolicies(t Target) (omitted []string) {
 			return false
 		}
 		if _, forExchanges := definition["alternate-exchange"]; slices.Contains(keys, "ha-mode") && !forExchanges {
-			policy["apply-to"] = "classic_queues" // with ha-mode, it applied to no other type
+			policy["apply-to"] = "classic_queues" // with ha-mode, the policy applied only to classic queues
 		}
 		for _, key := range keys {
 			delete(definition, key)

@@ -19,7 +19,7 @@ type Route struct {
 // Read parses a Deliver or Return frame. It reuses unchanged strings, so a stream of messages
 // shares one copy of them.
 func (rt *Route) Read(f *Frame) error {
-	r := reader{rest: f.View()[4:]} // aliases the payload, so store strings only with keep
+	r := reader{rest: f.View()[4:]} // aliases the payload, so store strings only with cloneIfChanged
 	if f.Kind() == Return {
 		rt.Tag, rt.Redelivered, rt.Code = 0, false, int(r.uint(2))
 		keep(&rt.Text, r.short())

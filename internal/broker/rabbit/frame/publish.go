@@ -41,7 +41,7 @@ type Publish struct {
 	Timestamp     time.Time     // whole seconds on the wire; zero is left out
 	Expiration    time.Duration // whole milliseconds on the wire, at least one; 0 is left out
 	Headers       func(*Fields) // writes the headers; nil for none
-	Baggage       Baggage       // of a copy
+	Baggage       Baggage       // properties and headers that a copy keeps from its original
 	Raw           string        // a complete content header that replaces the properties above; "" for none
 	Body          []byte
 

@@ -4,9 +4,9 @@ import "encoding/binary"
 
 // Flag bits of ack, nack and reject.
 const (
-	flagMultiple    = 1 // of ack and nack
-	flagRequeue     = 1 // of reject
-	flagNackRequeue = 2 // of nack; bit 0 is multiple
+	flagMultiple    = 1 // in basic.ack and basic.nack
+	flagRequeue     = 1 // in basic.reject
+	flagNackRequeue = 2 // in basic.nack, where bit 0 is multiple
 )
 
 // AppendAck appends a basic.ack.

@@ -34,7 +34,7 @@ const Timeout = 100 * time.Second
 
 // Broker is one test's virtual host.
 type Broker struct {
-	Driver     *rabbit.Driver // for the virtual host
+	Driver     *rabbit.Driver // connects to the test's virtual host
 	Management *rabbit.Management
 	Admin      *rabbit.Admin
 	Plan       *topology.Plan // already declared

@@ -66,7 +66,7 @@ func RunSink() int {
 // sinkConnection is the server side of an AMQP connection.
 type sinkConnection struct {
 	net.Conn
-	response  []byte // to the last read
+	response  []byte // bytes to send in response to the last read
 	published uint64 // tag of the last complete message
 	confirmed uint64
 	channel   uint16 // channel of the messages

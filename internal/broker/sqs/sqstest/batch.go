@@ -51,7 +51,7 @@ func listOf(value any) []any {
 // maxDelay is the longest valid delay of a message, in seconds.
 const maxDelay = 900
 
-// drops reports whether a message is one of the first delayed ones, which are lost.
+// drops reports whether to drop a message: the first Faults.Drop delayed messages are lost.
 func (p *Proxy) drops(f *Faults, entry object) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()

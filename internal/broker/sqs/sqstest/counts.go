@@ -13,7 +13,7 @@ const countInFlight = "ApproximateNumberOfMessagesNotVisible"
 
 var countNames = []string{"ApproximateNumberOfMessages", countInFlight, "ApproximateNumberOfMessagesDelayed"}
 
-// queue is one that was created through the proxy.
+// queue holds the sampled counts of a queue that was created through the proxy.
 type queue struct {
 	created time.Time
 	samples []sample // the oldest first; never empty

@@ -26,8 +26,8 @@ import (
 // Faults configure a Proxy. The zero value forwards everything unchanged. Shares are from 0 to 1.
 type Faults struct {
 	Lag         time.Duration // age of the approximate counts of a queue
-	Fresh       time.Duration // how long a new queue does not exist
-	InFlight    int           // maximum of received messages per queue; 0 is no limit
+	Fresh       time.Duration // how long a new queue is reported as not existing
+	InFlight    int           // maximum in-flight messages per queue; 0 is no limit
 	Duplicate   float64       // share of messages that a standard queue stores twice
 	Drop        int           // number of delayed messages that are confirmed and not stored
 	FailEntries float64       // share of the entries of deletes and visibility changes that fail
@@ -156,7 +156,7 @@ func (p *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	w.Header().Set("Content-Type", contentType)
 	w.WriteHeader(out.status)
-	_ = json.NewEncoder(w).Encode(out.body) // the client has gone
+	_ = json.NewEncoder(w).Encode(out.body) // fails only if the client has gone
 }
 
 const contentType = "application/x-amz-json-1.0"

@@ -21,16 +21,16 @@ import (
 
 // Config configures a Generator.
 type Config struct {
-	Base     *event.Clock
+	Base     *event.Clock    // the run's clock; all times are offsets on it
 	Begin    <-chan struct{} // closed when Base is valid and the schedule may start; nil starts at once. Sinks connect earlier
 	Start    time.Duration   // start of the schedule, as an offset on Base
 	Warmup   time.Duration   // arrivals before Start + Warmup are warm-up
 	Shape    arrival.Shape   // the offered rate over time, warm-up included
 	Arrivals string          // arrival process; see arrival.FromShape
 	Seed     uint64
-	Sinks    map[int]Sink // this process's sinks by 0-based index; at least one
-	Of       int          // number of sinks across all processes; arrivals go to them round-robin
-	Lag      Lag
+	Sinks    map[int]Sink       // this process's sinks by 0-based index; at least one
+	Of       int                // total number of sinks in all processes, as in "sink i of Of"; arrivals go round-robin
+	Lag      Lag                // records how late each arrival was offered
 	Alarm    func() rawio.Alarm // see rawio.NewAlarm; nil uses the runtime's timer
 }
 
@@ -102,8 +102,9 @@ func (g *Generator) Postpone(delay time.Duration, firstSeq int64) {
 	g.firstSeq = firstSeq
 }
 
-// Walked returns a channel that is closed after the last arrival, when the schedule has ended or
-// the generator was stopped.
+// Walked returns a channel that is closed when the generator has walked through its schedule, that
+// is, after it has offered the last arrival or was stopped. Messages may still be in flight; Run
+// waits for those.
 func (g *Generator) Walked() <-chan struct{} { return g.walked }
 
 // Stop stops offering arrivals. Those already offered still reach their final outcome. It may be

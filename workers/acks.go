@@ -25,8 +25,8 @@ const (
 	AckAuto
 )
 
-// Point is a step in the handling of a delivery at which one system has acted and the other does
-// not know it yet.
+// Point is a step in the handling of a delivery at which a worker can be killed, between two
+// operations that are not atomic together, such as the COMMIT and the ack.
 type Point string
 
 // Points at which a worker can be killed.
@@ -53,8 +53,8 @@ type earlyAck struct {
 	done chan struct{}
 }
 
-// ackNow asks the session goroutine to ack a delivery, and returns when the ack is written or the
-// channel has ended.
+// ackNow asks the session goroutine (see session) to ack a delivery, and returns when the ack is
+// written or the channel has ended.
 func (s *session) ackNow(channel context.Context, tag uint64, seq int64) {
 	req := earlyAck{tag, seq, make(chan struct{})}
 	select {
@@ -78,8 +78,9 @@ func (s *session) ackEarly(req earlyAck) {
 	close(req.done)
 }
 
-// flushAcks makes an early ack reach the broker before the work goes on. Left to the next periodic
-// commit, it would arrive after the work is done and not be early at all.
+// flushAcks makes an early ack reach the broker before the work goes on, for drivers that commit
+// acks periodically. Left to the next such commit, the ack would arrive after the work is done and
+// not be early at all.
 func (s *session) flushAcks() {
 	if consumer, ok := s.consumer.(broker.AckFlusher); ok {
 		// The driver bounds the wait, and its next periodic commit repeats a failed one.

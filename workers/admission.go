@@ -19,10 +19,10 @@ import (
 type admission struct {
 	base     *event.Clock
 	observer event.BreakerObserver
-	rate     *rate.Limiter // nil for no limit
+	rate     *rate.Limiter // nil without a rate limit
 
 	mu      sync.Mutex       // guards the fields below
-	breaker *breaker.Breaker // nil for none
+	breaker *breaker.Breaker // nil without a circuit breaker
 	state   breaker.State
 	permits *permits      // nil for no adaptive limit
 	changed chan struct{} // closed and replaced whenever a waiter may have become admissible
@@ -49,7 +49,8 @@ type permits struct {
 	seen  Concurrency
 }
 
-// Concurrency reports the minimum, maximum and current value of the adaptive limit.
+// Concurrency holds the lowest and highest values that the adaptive limit has had so far, and its
+// current value (Now).
 type Concurrency struct {
 	Min, Max, Now int
 

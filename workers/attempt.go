@@ -79,16 +79,16 @@ func (s *Service) notAdmitted(d *broker.Delivery, taken time.Duration) settlemen
 	return released
 }
 
-// handled is the outcome of one handler call.
+// handled is the outcome of one handler call. class is 0 unless the call failed.
 type handled struct {
 	result event.Result
-	class  retry.Class  // set for a failure
+	class  retry.Class  // the kind of failure
 	reason retry.Reason // set for a permanent failure
 	err    error
 	// simulated is true if the failure model injected the failure.
 	simulated bool
 	dead      bool            // the handler crashed
-	order     *envelope.Order // set for a failure, as far as it could be decoded
+	order     *envelope.Order // for a failure: the message, as far as it could be decoded
 
 	applying time.Duration // when the inbox was called; 0 if it was not, or if it has no database
 	poolWait time.Duration
@@ -127,7 +127,8 @@ func (s *Service) handle(ctx context.Context, d *broker.Delivery) handled {
 	return out
 }
 
-// work waits for the service time, applies the failure model, and then applies the message.
+// work waits for the service time, applies the failure model (see Failing), and then applies the
+// message.
 func (s *Service) work(ctx context.Context, d *broker.Delivery, o *envelope.Order) handled {
 	seq, attempt := d.Headers.Seq, d.Headers.Attempt()
 	if t := s.cfg.ServiceTime.Draw(seq, attempt); t > 0 && !broker.Wait(ctx, s.capacity.Call(s.cfg.Base.Now(), t)) {
@@ -242,8 +243,8 @@ var (
 	errSimulatedUnknown   = errors.New("simulated: an error of no known class")
 )
 
-// Failing is the failure model. It has default failure shares, which a fault window can override
-// temporarily. It is safe for concurrent use.
+// Failing is the failure model, which makes handlers fail with given probabilities (shares). A
+// fault can override the default shares between Open and Close. It is safe for concurrent use.
 type Failing struct {
 	defaults  service.Shares
 	seed      uint64

@@ -26,7 +26,7 @@ type session struct {
 	earlyAcks  chan earlyAck
 	dispatched int                // deliveries that are queued in jobs or being handled
 	waiting    []*broker.Delivery // not yet dispatched; the prefetch does not limit deliveries that are acked early
-	ending     bool               // stopping: waiting for the last result
+	ending     bool               // the worker is stopping, and waits for the last result
 }
 
 func newSession(s *Service, c broker.Consumer, stopping <-chan struct{}) *session {
@@ -93,7 +93,7 @@ func (s *session) loop() {
 	deliveries, stopping := s.consumer.Deliveries(), s.stopping
 	for {
 		more := deliveries
-		if len(s.waiting) > 0 { // backpressure: leave them with the broker
+		if len(s.waiting) > 0 { // backpressure: leave further deliveries with the broker
 			more = nil
 		}
 		select {
@@ -200,7 +200,7 @@ func (s *session) settle(v handlerResult) {
 		}
 	case requeue:
 		if s.acks.remove(v.delivery.Tag) {
-			_ = s.consumer.Reject(v.delivery.Tag, true) // likewise
+			_ = s.consumer.Reject(v.delivery.Tag, true) // an error ends the channel, as above
 		}
 		s.reportReleased(v.delivery)
 	case requeueRetry:

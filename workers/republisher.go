@@ -26,7 +26,7 @@ type republisher struct {
 	next     atomic.Uint64
 
 	mu      sync.Mutex
-	waiting map[uint64]chan broker.Settlement // one per in-flight publish, so at most one per handler
+	waiting map[uint64]chan broker.Settlement // one channel per in-flight publish, so at most one per handler
 }
 
 func newRepublisher(cfg *Config) *republisher {

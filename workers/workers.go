@@ -36,7 +36,7 @@ import (
 
 // Config configures a [Pool]. The caller validates it; docs/profile.md lists the ranges.
 type Config struct {
-	Base        *event.Clock
+	Base        *event.Clock // the run's clock; all times are offsets on it
 	Driver      broker.Driver
 	Version     string        // build version, for the failure metadata
 	MeasureFrom time.Duration // messages scheduled before this offset are warm-up, however late they are handled
@@ -47,7 +47,7 @@ type Config struct {
 	Shards      []string // replaces Queue: worker i consumes from Shards[i % len(Shards)]
 	Workers     int
 	MaxWorkers  int // upper limit for Scale; values below Workers mean Workers
-	First       int // index of the first worker, if workers are spread over several processes
+	First       int // index of this process's first worker, if workers are spread over several processes
 	Prefetch    int
 	Concurrency int           // handlers per worker, at most Prefetch
 	AckBatch    int           // number of finished deliveries that triggers a flush, at most Prefetch
@@ -58,31 +58,32 @@ type Config struct {
 	RetryPublishTimeout time.Duration
 	RateLimit           float64              // handler starts per second, 0 for none
 	Limit               *scale.LimitSettings // adaptive limit on concurrent handlers across all workers; nil for none
-	Breaker             *breaker.Settings    // nil for none
+	Breaker             *breaker.Settings    // circuit breaker; nil for none
 	Inbox               inbox.Inbox
 	Effect              effect.Effect // external side effect that precedes the inbox; nil for none
 	ServiceTime         service.Time
-	Slots               int // concurrent calls of the simulated service, across all workers; 0 for no limit
-	Failing             *Failing
-	Budget              *retry.Budget
-	Tokens              retry.TokenSettings
+	Slots               int                 // concurrent calls of the simulated service, across all workers; 0 for no limit
+	Failing             *Failing            // simulated handler failures
+	Budget              *retry.Budget       // retry budget of each message
+	Tokens              retry.TokenSettings // retry budget that all messages share
 	Routes              Routes
 	Park                Park
 	DeliveryLimit       int // number of requeues after which the broker parks a message; 0 for none
 	RetryBy             RetryBy
-	Sleep               bool // the handler waits for the retry delay before it requeues a message
+	Sleep               bool // the handler sleeps for the retry delay before it requeues a message
 	InPlace             bool // with Sleep: the handler retries instead of requeueing, which preserves order
 	WaitLimits          WaitLimits
 	Expire              bool // a retry copy carries its delay as a per-message TTL
 
 	AtPoint func(p Point, seq int64) // called whenever a delivery reaches a Point, and may block; optional
 
-	Observer event.WorkObserver
-	Links    event.LinkObserver
-	Breakers event.BreakerObserver
+	Observer event.WorkObserver    // receives the events of each delivery
+	Links    event.LinkObserver    // receives connection events
+	Breakers event.BreakerObserver // receives the circuit breaker's state changes
 }
 
-// WaitLimits limits how long an event waits for its predecessors.
+// WaitLimits limits how long an event that arrives early waits for the missing versions of its
+// order.
 type WaitLimits struct {
 	Wait  time.Duration // maximum wait; 0 for no wait
 	Ahead int64         // an event waits only if at most this many versions are missing
@@ -95,7 +96,7 @@ type Pool = Service
 type Service struct {
 	cfg         Config
 	admission   *admission
-	capacity    *service.SharedCapacity // nil for no limit
+	capacity    *service.SharedCapacity // capacity of the simulated service; nil for no limit
 	republisher *republisher
 	tokens      *retry.Tokens
 	stopping    context.Context // cancelled by Stop
@@ -133,7 +134,7 @@ func (s *Service) Run(ctx context.Context) error {
 	}
 	err := group.Wait()
 	unlink()
-	_ = republishing.Wait() // its only error is the cancellation of link
+	_ = republishing.Wait() // the only possible error is the cancellation of link
 	return err
 }
 

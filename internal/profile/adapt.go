@@ -121,10 +121,11 @@ func replaceCloseWithKill(a *adapter) {
 	}
 }
 
-// shortHeartbeat is the minimum of workers.heartbeat.
+// shortHeartbeat is the lowest value that workers.heartbeat allows.
 const shortHeartbeat = 2 * time.Second
 
-// shortenLease ensures that a dead worker's messages are redelivered before the load ends.
+// shortenLease lowers the heartbeat, and with it the lease (see LeaseOf), so that a dead worker's
+// messages are redelivered before the load ends.
 func shortenLease(a *adapter) {
 	lease := LeaseOf(shortHeartbeat)
 	timeoutFits := a.Workers.HandlerTimeout <= lease || !a.setByUser("workers.handler_timeout")

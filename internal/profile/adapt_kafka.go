@@ -10,7 +10,8 @@ import (
 // its group and fetch its offsets before it receives a record.
 const rejoinTime = time.Second
 
-// spaceKills extends the window of repeated kills, and the load by the same amount.
+// spaceKills extends the window of repeated kills to rejoinTime per kill, and the load by the same
+// amount.
 func spaceKills(a *adapter) {
 	for i, f := range a.Faults {
 		window := time.Duration(f.Times) * rejoinTime

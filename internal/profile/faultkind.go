@@ -107,7 +107,7 @@ type Evidence struct {
 	Informative bool // records what was done, but does not prove an effect
 }
 
-// Evidence shared by several faults.
+// Evidence counters that several faults share.
 var (
 	evidenceTransient   = Evidence{Name: "transient_failures", Doc: "attempts that failed with a transient database error"}
 	evidenceSilence     = Evidence{Name: "silent_seconds", Doc: "time without a response to a publish (for database faults: without a completed handler call), counting gaps of 0.25 s or more"}

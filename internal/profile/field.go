@@ -63,7 +63,7 @@ func (r Range) contains(x float64) bool {
 // Fields returns a copy of the key table, in the field order of Profile.
 func Fields() []Field { return append([]Field(nil), table...) }
 
-// field returns the row of a concrete path such as "faults.0.from", or nil.
+// field returns the key table's row for a concrete path such as "faults.0.from", or nil.
 func field(path string) *Field {
 	want := tablePath(path)
 	for i := range table {
@@ -84,7 +84,8 @@ func (f *Field) defaultList(at position) *node {
 	return list
 }
 
-// tablePath converts a concrete path to the path of its row: "tiers.0" becomes "tiers[]".
+// tablePath converts a concrete path to the path of its row in the key table: "tiers.0" becomes
+// "tiers[]".
 func tablePath(path string) string {
 	parts := strings.Split(path, ".")
 	out := parts[0]

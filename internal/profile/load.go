@@ -7,7 +7,7 @@ import "time"
 type Load struct {
 	Mode          string        `yaml:"mode"`           // "open" (default), or "closed": no schedule, the window is always full
 	Rate          float64       `yaml:"rate"`           // messages per second in total, above 0; required in mode open, ignored in mode closed
-	Duration      time.Duration `yaml:"duration"`       // of the measured load; required
+	Duration      time.Duration `yaml:"duration"`       // length of the measured load; required
 	Warmup        time.Duration `yaml:"warmup"`         // audited, but excluded from rates and latencies; default 0
 	Backlog       int64         `yaml:"backlog"`        // messages that are published and confirmed before any consumer starts; default 0
 	Arrivals      string        `yaml:"arrivals"`       // "constant" (default) or "poisson"
@@ -82,7 +82,7 @@ type Sizes struct {
 // SizeWeight is one entry of a weighted list of sizes.
 type SizeWeight struct {
 	Bytes  int     `yaml:"bytes"`
-	Weight float64 `yaml:"weight"` // relative to the others
+	Weight float64 `yaml:"weight"` // frequency, relative to the other weights
 }
 
 // SKUDraw is the distribution of orders over SKUs.
@@ -109,7 +109,7 @@ type Schemas struct {
 // Bad makes a fraction of the messages invalid in one way.
 type Bad struct {
 	Kind  string  `yaml:"kind"`  // "bad-json", "missing-field", "unknown-schema", "empty-id" or "out-of-range"
-	Share float64 `yaml:"share"` // of all messages, above 0; the shares add up to at most 1
+	Share float64 `yaml:"share"` // fraction of all messages, above 0; the shares add up to at most 1
 	Field string  `yaml:"field"` // for the user's service: path of the body field to corrupt
 }
 
@@ -131,8 +131,8 @@ type Replay struct {
 type Outbox struct {
 	Writers int           `yaml:"writers"` // concurrent transactions; default 1
 	Gather  int           `yaml:"gather"`  // maximum orders per transaction; default 64
-	Relays  int           `yaml:"relays"`  // each with a connection to the broker; default 1
-	Lanes   int           `yaml:"lanes"`   // concurrent claims per relay; default 2
+	Relays  int           `yaml:"relays"`  // number of relays, each with its own broker connection; default 1
+	Lanes   int           `yaml:"lanes"`   // batches that each relay claims concurrently; default 2
 	Batch   int           `yaml:"batch"`   // maximum rows per claim; default 512
 	Poll    time.Duration `yaml:"poll"`    // poll interval without notifications; default 100ms
 }

@@ -117,8 +117,8 @@ func distance(a, b string) int {
 // Problem is one validation error in a profile.
 type Problem struct {
 	File    string // file name, or the override: "--set load.rate=abc"
-	Line    int    // from 1; 0 for the command line
-	Column  int    // from 1, in characters; 0 for the command line
+	Line    int    // 1-based; 0 for the command line
+	Column  int    // 1-based, in characters; 0 for the command line
 	Path    string // the key, dotted; "" for the file as a whole
 	Message string // the value, and what is wrong with it
 }

@@ -17,12 +17,12 @@ type Profile struct {
 	Name        string            `yaml:"name"`        // letters, digits, dashes; required
 	Description string            `yaml:"description"` // what the profile shows, in a paragraph
 	Labels      map[string]string `yaml:"labels"`      // free text, copied to the result
-	Seed        uint64            `yaml:"seed"`        // of all random choices; 0 (default) derives one from the clock
+	Seed        uint64            `yaml:"seed"`        // seed of all random choices; 0 (default) derives one from the clock
 	Broker      string            `yaml:"broker"`      // BrokerRabbitMQ (default), BrokerJetStream, BrokerKafka or BrokerSQS
 	Adapted     []string          `yaml:"adapted"`     // what ParseAdapted has changed for the broker, and why
 	Load        Load              `yaml:"load"`
 	Publish     Publish           `yaml:"publish"`
-	Message     Message           `yaml:"message"` // this and the next two are for the user's service
+	Message     Message           `yaml:"message"` // Message, Service and Setup apply only to a user's service
 	Service     UserService       `yaml:"service"`
 	Setup       Setup             `yaml:"setup"`
 	Workers     Workers           `yaml:"workers"`
@@ -119,17 +119,17 @@ type Setup struct {
 
 // Workers configures spillway's built-in consumers.
 type Workers struct {
-	Count               int           `yaml:"count"`                 // each with its own connection; default 2
-	Processes           int           `yaml:"processes"`             // child processes, at most count; 0 (default) runs them in-process
+	Count               int           `yaml:"count"`                 // number of workers, each with its own connection; default 2
+	Processes           int           `yaml:"processes"`             // child processes, at most count; 0 (default) runs the workers in-process
 	Ack                 string        `yaml:"ack"`                   // "after-commit" (default), "before-commit", "on-delivery" or "auto"
 	Prefetch            int           `yaml:"prefetch"`              // unacked deliveries per worker, 1 to 65535; default 50
 	Concurrency         int           `yaml:"concurrency"`           // concurrent handlers per worker; default 8, at most prefetch
 	PoolSize            int           `yaml:"pool_size"`             // database connections per process; 0 (default) is one per handler
 	AckBatch            int           `yaml:"ack_batch"`             // acks per flush; default 16, at most prefetch
-	AckInterval         time.Duration `yaml:"ack_interval"`          // a partial batch is flushed after this; default 5ms
+	AckInterval         time.Duration `yaml:"ack_interval"`          // maximum time before a partial batch is flushed; default 5ms
 	HandlerTimeout      time.Duration `yaml:"handler_timeout"`       // default 10s
-	RetryPublishTimeout time.Duration `yaml:"retry_publish_timeout"` // for one publish to a tier or parking; default 5s
-	Heartbeat           time.Duration `yaml:"heartbeat"`             // of the workers' connections, whole seconds; default 10s
+	RetryPublishTimeout time.Duration `yaml:"retry_publish_timeout"` // for one publish to a retry tier or the parking queue; default 5s
+	Heartbeat           time.Duration `yaml:"heartbeat"`             // heartbeat interval, in whole seconds; default 10s
 	RateLimit           float64       `yaml:"rate_limit"`            // handler calls per second, all workers; 0 (default) is no limit
 	Service             ServiceTime   `yaml:"service"`
 	Fail                Fail          `yaml:"fail"`
@@ -180,7 +180,7 @@ type Breaker struct {
 	FailureRatio   float64       `yaml:"failure_ratio"`    // opens at this share of transient failures, above 0 to 1; default 0.5
 	Window         time.Duration `yaml:"window"`           // sliding window; default 5s
 	MinSamples     int           `yaml:"min_samples"`      // minimum calls in the window; default 20
-	OpenFor        time.Duration `yaml:"open_for"`         // then half-open; default 1s
+	OpenFor        time.Duration `yaml:"open_for"`         // time until the breaker becomes half-open; default 1s
 	HalfOpenProbes int           `yaml:"half_open_probes"` // probe calls while half-open; all must succeed; default 3
 }
 
@@ -204,20 +204,20 @@ type Remote struct {
 	Unclear float64       `yaml:"unclear"` // 500 after the effect; default 0
 }
 
-// Inbox is the idempotent inbox.
+// Inbox configures the idempotent inbox, which deduplicates messages in PostgreSQL.
 type Inbox struct {
 	Strategy     string    `yaml:"strategy"`      // "transaction" (default), "statement", "batch" or "none"
 	Batch        Batch     `yaml:"batch"`         // for the batch strategy
 	InitialStock int64     `yaml:"initial_stock"` // units of each SKU at the start; default 1000000000
-	Events       Events    `yaml:"events"`        // of refusals
-	Retention    Retention `yaml:"retention"`     // of claims
+	Events       Events    `yaml:"events"`        // outgoing events for business refusals
+	Retention    Retention `yaml:"retention"`     // purging of old message ids
 }
 
 // Retention sets how long the inbox keeps message ids. A duplicate that arrives later is applied
 // again.
 type Retention struct {
 	Policy        string        `yaml:"policy"`         // "none" (default: kept forever), "delete" or "partitions"
-	Keep          time.Duration `yaml:"keep"`           // from a message's scheduled time; default 168h
+	Keep          time.Duration `yaml:"keep"`           // retention period, from a message's scheduled time; default 168h
 	Every         time.Duration `yaml:"every"`          // purge interval and partition width; default 1m
 	ReplayHorizon time.Duration `yaml:"replay_horizon"` // how long a message may still be republished; default 24h
 }
@@ -225,7 +225,7 @@ type Retention struct {
 // Events configures the relays that publish refusal events from the inbox's outbox table.
 type Events struct {
 	Relay     string  `yaml:"relay"`      // "auto" (default: if refusals are possible), "on" or "off"
-	Relays    int     `yaml:"relays"`     // each with a connection to the broker; default 1
+	Relays    int     `yaml:"relays"`     // number of relays, each with its own broker connection; default 1
 	Batch     int     `yaml:"batch"`      // maximum rows per claim; default 512
 	KillShare float64 `yaml:"kill_share"` // probability of a crash per relay step; default 0
 }
@@ -240,9 +240,9 @@ type Batch struct {
 
 // Retry is the retry budget of each message.
 type Retry struct {
-	Attempts        int           `yaml:"attempts"`         // attempts of a transient failure before parking, 1 to 1000; default 10
-	UnknownAttempts int           `yaml:"unknown_attempts"` // attempts of an unknown error, at most attempts; default 3, or attempts when lower
-	MaxAge          time.Duration `yaml:"max_age"`          // from occurred_at (or a redrive); default 1h
+	Attempts        int           `yaml:"attempts"`         // maximum attempts for a transient failure, 1 to 1000; default 10
+	UnknownAttempts int           `yaml:"unknown_attempts"` // maximum attempts for an unclassified error; default 3, at most attempts
+	MaxAge          time.Duration `yaml:"max_age"`          // age limit, counted from occurred_at or a redrive; default 1h
 	Tokens          Tokens        `yaml:"tokens"`           // budget shared by all messages
 }
 
@@ -261,7 +261,8 @@ type Order struct {
 	Shards  int           `yaml:"shards"`  // for sharded: number of work queues; default 2
 }
 
-// Topology is the exchanges and queues under test.
+// Topology describes the exchanges and queues under test. A retry tier is a queue in which failed
+// messages wait for their next attempt; the parking queue keeps those that are given up on.
 type Topology struct {
 	Nodes              int             `yaml:"nodes"`                // minimum cluster size, 1 (default) to 5
 	Isolation          string          `yaml:"isolation"`            // "vhost" (default), "prefix" or "predeclared"
@@ -275,22 +276,22 @@ type Topology struct {
 	DelayedRetryType   string          `yaml:"delayed_retry_type"`   // for delayed-retry: "all" (default), "failed" or "returned"
 	Shards             int             `yaml:"shards"`               // for ttl-tiers: queues per delay, 1 (default) to 16
 	DeadLetterStrategy string          `yaml:"dead_letter_strategy"` // "at-least-once" (default) or "at-most-once"
-	DeliveryLimit      int             `yaml:"delivery_limit"`       // of the work queue, 1 to 1000, or -1 for none; default 8
+	DeliveryLimit      int             `yaml:"delivery_limit"`       // maximum returns to the work queue, 1 to 1000, or -1 for no limit; default 8
 	DeliveryLimitTo    string          `yaml:"delivery_limit_to"`    // "parking" (default), or "retry", which loses messages
 	ConsumerTimeout    time.Duration   `yaml:"consumer_timeout"`     // maximum time unacked; 0 (default) uses the broker's setting
-	MaxLength          int             `yaml:"max_length"`           // of the work queue; 0 (default) is none
+	MaxLength          int             `yaml:"max_length"`           // length limit of the work queue; 0 (default) is no limit
 	ReturnVia          string          `yaml:"return_via"`           // "queue" (default) or "exchange"
 	ParkVia            string          `yaml:"park_via"`             // "publish" (default) or "reject"
 	ParkingRetention   time.Duration   `yaml:"parking_retention"`    // message TTL of the parking queue; 0 (default) keeps forever
 	Tiers              []time.Duration `yaml:"tiers"`                // nominal delays, increasing; default 5s, 30s, 5m
 	Jitter             bool            `yaml:"jitter"`               // split each tier into sub-tiers at 0.8, 1.0 and 1.2 of its delay; default true
-	TimeScale          float64         `yaml:"time_scale"`           // every tier delay is multiplied by it, above 0 to 1; default 1
+	TimeScale          float64         `yaml:"time_scale"`           // factor for every tier's delay, above 0 to 1; default 1
 }
 
 // Kafka configures topics and consumers when the broker is Kafka.
 type Kafka struct {
 	Group       string        `yaml:"group"`        // GroupConsumer (default) or GroupShare
-	Partitions  int           `yaml:"partitions"`   // of the work queue and each retry tier; 0 (default) is one per worker
+	Partitions  int           `yaml:"partitions"`   // partitions per work queue and retry tier; 0 (default) is one per worker
 	Replicas    int           `yaml:"replicas"`     // replication factor; 0 (default) is the cluster's default
 	MinReplicas int           `yaml:"min_replicas"` // min.insync.replicas; 0 (default) is the cluster's default
 	Retention   time.Duration `yaml:"retention"`    // 0 (default) keeps messages forever
@@ -300,15 +301,15 @@ type Kafka struct {
 
 // JetStream configures streams and consumers when the broker is NATS JetStream.
 type JetStream struct {
-	MaxBytes      int64 `yaml:"max_bytes"`       // of each stream; 0 (default) is no limit, unless the account requires one
-	MaxAckPending int   `yaml:"max_ack_pending"` // of the work queue; 0 (default) is no limit
+	MaxBytes      int64 `yaml:"max_bytes"`       // size limit per stream; 0 (default) is no limit, unless the account requires one
+	MaxAckPending int   `yaml:"max_ack_pending"` // unacked messages of the work queue; 0 (default) is no limit
 	MaxDeliver    bool  `yaml:"max_deliver"`     // the server enforces topology.delivery_limit; default false
 }
 
 // Network is the latency that is added for the entire run.
 type Network struct {
 	BrokerDelay   time.Duration `yaml:"broker_delay"`   // added to each round trip; 0 (default) adds none
-	DatabaseDelay time.Duration `yaml:"database_delay"` // likewise
+	DatabaseDelay time.Duration `yaml:"database_delay"` // like BrokerDelay, for the database
 }
 
 // Drain configures the phase after the load, in which the backlog is worked off.

@@ -239,7 +239,8 @@ func checkBadFields(v *validator) {
 	}
 }
 
-// shareTolerance allows for ten shares of 0.1, whose sum in floating point may be above 1.
+// shareTolerance absorbs rounding errors: in floating point, ten shares of 0.1 may add up to more
+// than 1.
 const shareTolerance = 1e-9
 
 // checkShareSum rejects shares that add up to more than 1.

@@ -14,8 +14,8 @@ const (
 	BrokerSQS       = "sqs"
 )
 
-// LeaseOf returns how long a broker that does not track connections waits before it considers a
-// worker dead: three heartbeats.
+// LeaseOf returns a worker's lease: how long a broker that does not track connections waits before
+// it considers the worker dead. That is three heartbeats.
 func LeaseOf(heartbeat time.Duration) time.Duration { return 3 * heartbeat }
 
 // noSubstitute marks an unsupported fault for which the broker has nothing comparable.

@@ -14,7 +14,7 @@ func (p *Profile) Hosted() bool {
 	return other && p.Service.Configured()
 }
 
-// The keys of each driver's ClientNames.
+// The service.env placeholders of each broker. They are the keys of its driver's ClientNames.
 var (
 	jetStreamNames = []string{"queue", "parking", "stream", "consumer", "credentials"}
 	kafkaNames     = []string{"queue", "parking", "retry", "group", "bootstrap_servers", "security_protocol", "sasl_mechanism"}
@@ -25,7 +25,8 @@ var (
 // broker. It returns nil for RabbitMQ.
 func ServiceNames(broker string) []string { return otherBrokers[broker].names }
 
-// hostedName matches the queue names that all of these brokers accept after the run's prefix.
+// hostedName matches the queue names that JetStream, Kafka and SQS all accept after the run's
+// prefix.
 var hostedName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]{0,44}$`)
 
 // hostedServiceRejections rejects the settings of a user's service that only RabbitMQ supports.
@@ -73,7 +74,7 @@ const sqsMaxAttributes = 10
 
 // attributes returns how many attributes a message has on SQS.
 func (m *Message) attributes() int {
-	n := len(m.Headers) + len(m.Properties) + 1 // message-id
+	n := len(m.Headers) + len(m.Properties) + 1 // plus one for the message id
 	if m.ID == "correlation_id" || strings.HasPrefix(m.ID, "header:") {
 		n++
 	}

@@ -38,8 +38,8 @@ func (p *Profile) StaticMembers() bool {
 	})
 }
 
-// keepUnusedKafkaDefaults gives profiles of other brokers the values that all releases have stored
-// for them, so that their baselines stay comparable.
+// keepUnusedKafkaDefaults sets kafka.replicas and kafka.min_replicas to at least 1 if the broker is
+// not Kafka. All releases have stored 1 for such profiles, so their baselines stay comparable.
 func (p *Profile) keepUnusedKafkaDefaults() {
 	if k := &p.Kafka; p.Broker != BrokerKafka {
 		k.Replicas, k.MinReplicas = max(k.Replicas, 1), max(k.MinReplicas, 1)
@@ -68,7 +68,7 @@ func kafkaRejections(v *validator) []rejection {
 	t, k := &v.Topology, &v.Kafka
 	all := append(routingRejections(v, "Kafka"), rejection{"topology.strategy", t.Strategy == StrategyDelayedRetry, "Kafka cannot delay a redelivery; want " + StrategyTTLTiers})
 	if k.Group == GroupShare {
-		all = slices.DeleteFunc(all, func(r rejection) bool { return r.key == "topology.strategy" }) // it would suggest a strategy that share groups lack
+		all = slices.DeleteFunc(all, func(r rejection) bool { return r.key == "topology.strategy" }) // the generic message suggests a strategy that share groups lack
 		all = append(all, shareGroupRejections(v)...)
 	}
 	return append(all, []rejection{

@@ -54,7 +54,7 @@ func checkService(v *validator) {
 	}
 }
 
-// envTemplate matches the templates of service.env.
+// envTemplate matches the service.env placeholders whose values may contain a secret.
 var envTemplate = regexp.MustCompile(`\{\{\s*(postgres|jdbc|amqp|broker|secret_access_key|session_token|env\b)`)
 
 // checkSetupCommand rejects placeholders in arguments, because their values would expose a password

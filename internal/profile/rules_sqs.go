@@ -39,7 +39,7 @@ const (
 	sqsMaxDelay, sqsMaxVisibility = 15 * time.Minute, 12 * time.Hour
 	// sqsMaxBody leaves space for headers in a message of 1 MiB.
 	sqsMaxBody = 1_000_000
-	// sqsMaxReceiveCount is the maximum of a redrive policy.
+	// sqsMaxReceiveCount is the highest maxReceiveCount that a redrive policy allows.
 	sqsMaxReceiveCount = 1000
 )
 

@@ -10,7 +10,7 @@ import (
 )
 
 // checkSweep decodes each value of each axis separately, as --set would apply it. Combinations of
-// values are validated later, when a cell is parsed.
+// values (the sweep's cells) are validated later, when each is parsed.
 func checkSweep(v *validator) {
 	first := map[string]int{}
 	for i, axis := range v.Sweep.Vary {
@@ -88,7 +88,7 @@ func (n *node) clone() *node {
 	return &out
 }
 
-// minDelay is the resolution of the proxy's delay.
+// minDelay is the resolution of the network proxy's delay.
 const minDelay = time.Millisecond
 
 // checkNetworkDelays rejects delays that the proxy cannot apply, or that would miss some workers.

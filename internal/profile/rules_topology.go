@@ -123,8 +123,8 @@ func setDefaults(item any, path string) {
 	newDecoder(&node{}).section(&node{}, reflect.ValueOf(item).Elem(), path)
 }
 
-// checkFaultOverlap rejects overlapping faults of the same kind, whose evidence could not be told
-// apart.
+// checkFaultOverlap rejects overlapping faults of the same kind, because their evidence (see
+// Evidence) would be indistinguishable.
 func checkFaultOverlap(v *validator) {
 	for i, a := range v.Faults {
 		for k, b := range v.Faults[:i] {

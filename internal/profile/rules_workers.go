@@ -31,8 +31,8 @@ func checkAck(v *validator) {
 	}
 }
 
-// checkBackpressure checks the slots, the adaptive limit and autoscaling. Their state is in the
-// memory of one process, so they do not support worker processes.
+// checkBackpressure checks workers.service.slots, the adaptive limit and autoscaling. Their state
+// is in the memory of one process, so they do not support worker processes.
 func checkBackpressure(v *validator) {
 	w := &v.Workers
 	if w.Processes > 0 && w.Service.Slots > 0 && v.valid("workers.service.slots") {
@@ -131,7 +131,8 @@ func checkWithoutEffect(v *validator) {
 	}
 }
 
-// checkPool rejects a pool without a database, and a squeeze that leaves the entire pool.
+// checkPool rejects a pool size without a database, and a postgres.pool-squeeze fault that takes no
+// connection from the pool.
 func checkPool(v *validator) {
 	size := v.Workers.PoolSize
 	v.reject(noEffect, []rejection{{"workers.pool_size", size > 0 && !v.NeedsDatabase(), "inbox.strategy is none, so there is no database"}})

@@ -70,7 +70,7 @@ func RedactRecorded(document []byte) []byte {
 	newDecoder(&node{}).value(treeOf(written), reflect.ValueOf(p).Elem(), "") // as in Recorded
 	p.mapTexts(func(_, name, text string) string {
 		if masked := secret.Mask(name, text); masked != text {
-			if secret.Mask("", text) == masked { // otherwise it is secret only under this name
+			if secret.Mask("", text) == masked { // otherwise the text is a secret only under this name
 				name = ""
 			}
 			document = replaceValue(document, name, text, masked)

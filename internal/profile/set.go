@@ -12,7 +12,7 @@ import (
 type Set struct {
 	Path  string // dotted, such as "faults.0.for"; the index after the last item appends
 	Value string // YAML, with lists in brackets; strings are taken literally
-	Words string // its name in problems, such as "--rate abc"; default `--set path=value`
+	Words string // the override's name in problems, such as "--rate abc"; default `--set path=value`
 }
 
 // ParseSet reads "path=value". The value may hold further equal signs, and may be empty.
@@ -49,7 +49,8 @@ type setter struct {
 	at  position
 }
 
-// into sets the path rest below n. n is located at path and decodes to type t.
+// into applies the override below n. rest holds the remaining elements of its path; n is located at
+// path and decodes to type t.
 func (s *setter) into(n *node, t reflect.Type, rest []string, path string) {
 	if len(rest) == 0 {
 		s.replace(n, t, path)

@@ -125,8 +125,8 @@ func treeOf(value any) *node {
 	}
 }
 
-// overlay merges the recorded values into the complete profile, and adds keys that it lacks to
-// unknown.
+// overlay merges the recorded values in written into the complete profile. Keys that complete lacks
+// are added to unknown.
 func overlay(complete, written any, path string, unknown map[string]any) any {
 	if written == nil {
 		return complete

@@ -17,7 +17,7 @@ import (
 type node struct {
 	kind    nodeKind
 	at      position
-	text    string // of scalars, as written, without quotes
+	text    string // a scalar's text as written, without quotes
 	entries []entry
 	items   []*node
 }
@@ -185,7 +185,7 @@ const (
 	// maxNesting limits the depth of a profile, whose structs are five levels deep. The parser's
 	// time and memory are quadratic in the depth: 100,000 open brackets take over a minute.
 	maxNesting = 32
-	// maxIndent bounds the indentation, and by it the depth of block mappings.
+	// maxIndent limits the indentation, and therefore the depth of block mappings.
 	maxIndent = 256
 	// maxKeys and maxTokens are needed in addition to maxBytes: 190,000 short keys fit into
 	// maxBytes and take the parser two and a half minutes. The largest valid profile has about
@@ -215,10 +215,10 @@ func checkTokens(file string, tokens token.Tokens) Problems {
 
 // tokenChecker tracks the nesting of a token stream.
 type tokenChecker struct {
-	line    int // of the last token
+	line    int // line of the last token
 	onLine  int // block markers on that line: "- - - a" nests three deep
-	open    int // flow brackets
-	keys    int // colons
+	open    int // number of unclosed flow brackets
+	keys    int // number of keys so far, counted by their colons
 	started bool
 }
 

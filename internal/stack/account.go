@@ -29,8 +29,8 @@ func callerAccount() account {
 	return a
 }
 
-// serverAccount returns the user that servers run as: that of this process, or user nobody for
-// root. PostgreSQL refuses to run as root, and initdb as a user without a name.
+// serverAccount returns the user that servers run as: this process's user or, under root, the user
+// "nobody". PostgreSQL refuses to run as root, and initdb refuses a user without a name.
 func serverAccount() account {
 	if os.Geteuid() != 0 {
 		return ownAccount()

@@ -14,20 +14,21 @@ import (
 	"syscall"
 )
 
-// Remote is a client for a stack that a supervisor runs. It implements Control over the
-// supervisor's socket. The stack outlives any run.
+// Remote is a client for a stack that a supervisor process runs (see Supervise). It implements
+// Control over the supervisor's socket. The stack outlives any run.
 type Remote struct {
 	socket string
 	client *http.Client
 	state  State // as of Attach; addresses and versions do not change after that
 }
 
-// Attach finds the registered stack. Without one it returns false and no error. It writes nothing.
+// Attach connects to the registered stack: the one whose supervisor listens on the socket in
+// CacheDir. If there is none, it returns false and no error. It writes nothing.
 func Attach(ctx context.Context) (*Remote, bool, error) {
 	cache, err := CacheDir()
 	socket := filepath.Join(cache, socketName)
 	if err != nil || len(socket) > socketPathMax || !exists(socket) { // no supervisor can be listening
-		return nil, false, nil //nolint:nilerr // a start reports the directory that it cannot have
+		return nil, false, nil //nolint:nilerr // starting a stack reports the unusable directory
 	}
 	return attachTo(ctx, socket)
 }
@@ -110,7 +111,7 @@ func (r *Remote) Hold(ctx context.Context, service string, d Disruption) (Releas
 	}, nil
 }
 
-// readRelease reads the result of a release.
+// readRelease reads the supervisor's response to the release of a disruption.
 func readRelease(response io.Reader) error {
 	var f failure
 	if err := json.NewDecoder(response).Decode(&f); err != nil {

@@ -17,8 +17,9 @@ type Selection struct {
 	Close func(ctx context.Context) error
 }
 
-// Choose returns the registered stack, or else starts one from the source that Pick returns. There
-// is no fallback if that fails: it would measure different servers.
+// Choose returns the running stack that Attach finds, or else starts one from the source that Pick
+// returns. If the start fails, there is no fallback to another source, which would measure
+// different servers.
 func Choose(ctx context.Context, o Options) (*Selection, error) {
 	if err := o.CheckRoot(); err != nil {
 		return nil, err
@@ -52,7 +53,7 @@ func Pick(ctx context.Context, o Options) (Candidate, error) {
 	if err := o.CheckRoot(); err != nil {
 		return Candidate{}, err
 	}
-	var reasons error // in one line
+	var reasons error // why each source is unusable, on one line
 	for _, s := range sources() {
 		c := s.candidate(ctx, o)
 		switch {
@@ -92,7 +93,7 @@ const Remedy = "put the servers on PATH (see docs/servers.md), start a Docker en
 type Candidate struct {
 	Source Source
 	Detail string // description, if usable
-	Err    error  // why it is not usable, or nil
+	Err    error  // why the source is unusable, or nil
 
 	Root    string // the directory of SourceRoot, as --root takes it
 	Pending bool   // a start would first download or copy servers

@@ -41,8 +41,9 @@ func (c *cluster) discovery() string {
   {cluster_partition_handling, pause_minority}`, strings.Join(c.names, "', '"))
 }
 
-// epmd is the name server of the nodes, and outlives each of them. The one that Erlang would start
-// is a daemon, which a keeper could not kill on macOS.
+// epmd is the Erlang port mapper, the name server of RabbitMQ's nodes. It outlives each of them.
+// Erlang would otherwise start it as a daemon, which a keeper (see RunChild) could not kill on
+// macOS.
 type epmd struct{ base }
 
 func (*epmd) addresses(*Addresses) {}

@@ -20,7 +20,7 @@ import (
 var composeFiles embed.FS
 
 const (
-	// engineTimeout bounds a query to the engine, which takes seconds on a busy machine.
+	// engineTimeout bounds a query to the Docker engine, which takes seconds on a busy machine.
 	engineTimeout = 30 * time.Second
 	// composeStopSeconds is a container's grace period before the engine kills it, like stopGrace.
 	composeStopSeconds = 20
@@ -39,7 +39,7 @@ type Compose struct {
 	dir       string // holds the compose file, its mounts and the environment file with ports and password
 	lock      *os.File
 	services  []string
-	synced    []string // see Addresses
+	synced    []string // see Addresses.Synced
 	addresses Addresses
 	versions  map[string]string // fixed after StartCompose
 	engine    engine
@@ -229,7 +229,7 @@ func TakeDownLeftovers(ctx context.Context) (int, error) {
 	return cleanComposeLeftovers(ctx, cache)
 }
 
-// cleanComposeLeftovers takes down the abandoned projects, and counts them.
+// cleanComposeLeftovers removes the projects whose spillway has died, and returns their number.
 func cleanComposeLeftovers(ctx context.Context, cache string) (cleaned int, err error) {
 	err = eachAbandoned(cache, projectLocks, func(lock *os.File) error {
 		dir := strings.TrimSuffix(lock.Name(), ".lock")

@@ -17,8 +17,8 @@ import (
 type engine interface {
 	// run returns the command's output. An error includes its last lines.
 	run(ctx context.Context, args ...string) ([]byte, error)
-	// follow streams the standard output of a command that ends with ctx. Closing it stops the
-	// command and waits for it.
+	// follow streams the standard output of a command that ends with ctx. Closing the stream stops
+	// the command and waits for it.
 	follow(ctx context.Context, args ...string) (io.ReadCloser, error)
 }
 
@@ -28,9 +28,9 @@ type docker struct{}
 // dockerGrace is how long a docker command may take to exit after its context is cancelled.
 const dockerGrace = 5 * time.Second
 
-// command runs in its own session, so that Ctrl-C reaches only spillway, which then stops the
-// containers gracefully. Cancellation signals the process group, since compose is a child of
-// docker.
+// command returns a docker command that runs in its own session, so that Ctrl-C reaches only
+// spillway, which then stops the containers gracefully. Cancellation signals the process group,
+// since compose is a child of docker.
 func (docker) command(ctx context.Context, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, "docker", args...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
@@ -78,8 +78,9 @@ func (f *followed) Close() error {
 	return nil
 }
 
-// arguments returns the command line for `docker`. The profiles start nothing, because `up` names
-// its services, but without them `down` would skip the containers that have one.
+// arguments returns the command line for `docker`. It enables the compose profiles of all optional
+// services. That starts nothing, because `up` names its services, but `down` would otherwise skip
+// their containers.
 func (c *Compose) arguments(subcommand ...string) []string {
 	line := []string{"compose", "--project-name", c.project, "--env-file", c.environmentFile(), "--file", filepath.Join(c.dir, "compose.yml")}
 	for _, profile := range optionalServices() {

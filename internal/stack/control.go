@@ -47,7 +47,7 @@ const (
 )
 
 var (
-	// ErrNoRoot is returned when the specified root is invalid or lacks a server.
+	// ErrNoRoot is returned when the directory in Options.Root is invalid or lacks a server.
 	ErrNoRoot = errors.New("no stack root")
 	// ErrNoServers is returned when the host lacks a requested server.
 	ErrNoServers = errors.New("server not installed")
@@ -68,10 +68,10 @@ var (
 // source.
 type Options struct {
 	Services     []string      // names from AllServices; empty means DefaultServices
-	Nodes        int           // of RabbitMQ, JetStream and Kafka, up to MaxNodes; 0 means 1. Compose supports only 1
+	Nodes        int           // cluster size of RabbitMQ, JetStream and Kafka, up to MaxNodes; 0 means 1. Compose supports only 1
 	Fsync        bool          // JetStream and Kafka fsync a message before they confirm it
 	Source       Source        // SourceAuto by default
-	Root         string        // read-only stack root; empty means the one in WorkDir. Ignored for other sources
+	Root         string        // read-only directory with installed servers; empty means the one in WorkDir. Only for SourceRoot
 	ReadyTimeout time.Duration // per server; 0 means two minutes
 	Progress     io.Writer     // one line for each step; nil means silent
 
@@ -86,7 +86,7 @@ const rabbitTool = "rabbitmqctl"
 // RabbitMQ's initial limits, which are restored after an alarm. They are valid both in its
 // configuration and as Erlang terms.
 const (
-	memoryWatermark = "0.6"      // of the machine's memory
+	memoryWatermark = "0.6"      // fraction of the machine's memory
 	diskFreeLimit   = "50000000" // bytes
 )
 
@@ -101,7 +101,7 @@ type Addresses struct {
 	Postgres   string `json:"postgres,omitempty"`    // postgres://user:password@127.0.0.1:port/postgres
 	Prometheus string `json:"prometheus,omitempty"`  // http://127.0.0.1:port
 	TargetsDir string `json:"targets_dir,omitempty"` // directory that Prometheus reads targets from (file_sd JSON)
-	Nodes      []Node `json:"nodes,omitempty"`       // cluster nodes, of which the fields above address the first; empty for single servers
+	Nodes      []Node `json:"nodes,omitempty"`       // cluster nodes; the fields above address the first one. Empty for single servers
 
 	Synced []string `json:"synced,omitempty"` // services configured to fsync a message before they confirm it
 }
@@ -201,7 +201,7 @@ type Control interface {
 type Status struct {
 	Service string `json:"service"`
 	Running bool   `json:"running"`
-	PID     int    `json:"pid,omitempty"` // process id of its keeper; 0 when stopped, and for containers
+	PID     int    `json:"pid,omitempty"` // process id of the server's keeper (see RunChild); 0 when stopped, and for containers
 	Version string `json:"version,omitempty"`
 }
 

@@ -44,7 +44,7 @@ func Detach(ctx context.Context, o SuperviseOptions) (State, error) {
 		return State{}, err
 	}
 	o.Stack.Source = picked.Source
-	if err := Install(ctx, o.Stack); err != nil { // here, where the caller sees its progress
+	if err := Install(ctx, o.Stack); err != nil { // in this process, so that the caller sees the progress
 		return State{}, err
 	}
 	log, err := os.OpenFile(socket+".log", os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o600)
@@ -52,7 +52,7 @@ func Detach(ctx context.Context, o SuperviseOptions) (State, error) {
 		return State{}, fmt.Errorf("open the supervisor's log: %w", err)
 	}
 	defer log.Close()
-	if err := callerAccount().own(log.Name()); err != nil { // or the caller could not write to it again without sudo
+	if err := callerAccount().own(log.Name()); err != nil { // otherwise the caller could not write to the log again without sudo
 		return State{}, fmt.Errorf("set the owner of the supervisor's log: %w", err)
 	}
 	if o.Stack.Root != "" { // the supervisor has another working directory
@@ -104,7 +104,7 @@ func launchSupervisor(ctx context.Context, cmd *exec.Cmd) (State, error) {
 	if err := cmd.Start(); err != nil {
 		return State{}, fmt.Errorf("start the supervisor: %w", err)
 	}
-	interrupt := context.AfterFunc(ctx, func() { _ = cmd.Process.Signal(syscall.SIGTERM) }) // it may have exited already
+	interrupt := context.AfterFunc(ctx, func() { _ = cmd.Process.Signal(syscall.SIGTERM) }) // the supervisor may have exited already
 	defer interrupt()
 	var report SupervisorReport
 	line, err := bufio.NewReader(output).ReadBytes('\n')

@@ -13,14 +13,15 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// sharedDir is root's WorkDir. Every user can run the servers that are installed there. Tests
-// change it.
+// sharedDir is the WorkDir of the root user. Every user can run the servers that are installed
+// there. It is a variable so that tests can change it.
 var sharedDir = "/var/cache/spillway"
 
 const cacheRemedy = "set XDG_CACHE_HOME to another directory"
 
 // CacheDir returns spillway's directory in the user's cache, which holds the control socket. Under
-// sudo it is that of the invoking user, who will look there without sudo. It may not exist yet.
+// sudo it is in the invoking user's cache, so that later commands find it without sudo. It may not
+// exist yet.
 func CacheDir() (string, error) {
 	if caller := callerAccount(); caller.uid != os.Getuid() && os.Getenv("XDG_CACHE_HOME") == "" {
 		if invoker, err := user.LookupId(strconv.Itoa(caller.uid)); err == nil {
@@ -60,8 +61,8 @@ func openWorkDir(name string) (string, error) {
 		return "", err
 	}
 	dir := filepath.Join(work, name)
-	// The first two separate the entries of a library path. RabbitMQ treats the others as wildcards
-	// (4.3.6).
+	// ':' and ';' separate the entries of a library path. RabbitMQ (4.3.6) treats the other
+	// characters as wildcards.
 	if i := strings.IndexAny(dir, `:;*?[{\`); i >= 0 {
 		return "", fmt.Errorf("servers cannot run in %s, since the path contains %q; %s", dir, dir[i], cacheRemedy)
 	}

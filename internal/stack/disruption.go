@@ -35,12 +35,12 @@ type Release func(ctx context.Context) error
 // ready timeout.
 const releaseTimeout = readyTimeoutDefault + 30*time.Second
 
-// Erlang calls that raise and clear an alarm, the same that rabbitmqctl makes.
+// Erlang calls that raise and clear an alarm. rabbitmqctl makes the same calls.
 const (
 	limitMemory = "vm_memory_monitor:set_vm_memory_high_watermark(%s)."
 	limitDisk   = "rabbit_disk_monitor:set_disk_free_limit(%s)."
 
-	noMemory      = "0.0"              // share of the machine's memory, so any use raises the alarm
+	noMemory      = "0.0"              // fraction of the machine's memory; any use raises the alarm
 	hugeDiskLimit = "1000000000000000" // bytes, more free space than a disk has
 )
 

@@ -12,8 +12,8 @@ type Exit struct {
 	Err     error // how it exited; never nil
 }
 
-// exitBuffer is more exits than a run sees before it gives up. Further ones are dropped without
-// blocking.
+// exitBuffer is the capacity of a subscriber's channel. A run aborts after fewer exits than this,
+// so further ones are dropped without blocking.
 const exitBuffer = 16
 
 // exits broadcasts to all subscribers. The zero value has none. It is safe for concurrent use.
@@ -46,7 +46,7 @@ func (e *exits) publish(one Exit) {
 	for events := range e.subscribers {
 		select {
 		case events <- one:
-		default: // full: the subscriber has enough to give up
+		default: // the buffer is full; see exitBuffer
 		}
 	}
 }

@@ -63,14 +63,16 @@ func install(ctx context.Context, o Options) (*location, error) {
 	return l, nil
 }
 
-// installer adds trees to a root whose lock it holds.
+// installer adds trees to a root whose lock it holds. A root is the directory that servers are
+// installed into, and a tree is its subdirectory for one installation.
 type installer struct {
 	root     string
-	scratch  string // in the root, so that a finished tree can be renamed; removed afterwards
+	scratch  string // inside the root, so that a finished tree can be renamed into place; removed afterwards
 	progress *lineWriter
 }
 
-// withInstaller locks the root, and calls do with what is still missing then.
+// withInstaller locks the root, and calls do with the services that are still missing once it holds
+// the lock.
 func withInstaller(ctx context.Context, o Options, do func(*installer, *location) error) error {
 	root, err := openWorkDir(rootName)
 	if err != nil {

@@ -11,7 +11,8 @@ import (
 	"syscall"
 )
 
-// childVariable is the environment variable that makes this program a keeper, and holds its childSpec.
+// childVariable is the environment variable that holds a childSpec and makes this program a keeper:
+// the parent process of one server, which kills the server when spillway exits.
 const childVariable = "SPILLWAY_STACK_CHILD"
 
 // childSpec specifies what a keeper runs. It holds no secret, because the owner of a process can
@@ -19,9 +20,9 @@ const childVariable = "SPILLWAY_STACK_CHILD"
 type childSpec struct {
 	Dir  string   `json:"dir"`  // working directory
 	Argv []string `json:"argv"` // the server and its arguments, absolute path first
-	Env  []string `json:"env"`  // its complete environment
-	UID  int      `json:"uid"`  // user that a keeper started by root becomes
-	GID  int      `json:"gid"`  // its group; supplementary groups are dropped
+	Env  []string `json:"env"`  // the server's complete environment
+	UID  int      `json:"uid"`  // user to switch to if the keeper starts as root
+	GID  int      `json:"gid"`  // group to switch to; supplementary groups are dropped
 }
 
 const (
@@ -64,7 +65,7 @@ func RunChild() int {
 // processes.
 func keep(spec childSpec) (int, error) {
 	runtime.LockOSThread()              // the server's parent-death signal follows the thread that starts it
-	signals := make(chan os.Signal, 64) // more than a person can send before the first is forwarded
+	signals := make(chan os.Signal, 64) // the buffer holds more than a user can send before the first is forwarded
 	signal.Notify(signals, forwarded...)
 	attributes, err := becomeKeeper(spec)
 	if err != nil {
@@ -80,7 +81,7 @@ func keep(spec childSpec) (int, error) {
 		}
 	}()
 	go func() {
-		_, _ = os.NewFile(lifelineFD, "lifeline").Read(make([]byte, 1)) // nothing is ever written: it returns at EOF
+		_, _ = os.NewFile(lifelineFD, "lifeline").Read(make([]byte, 1)) // nothing is ever written, so the read returns at EOF
 		killDescendants(os.Getpid())
 	}()
 	code := reap(pid)
@@ -88,7 +89,7 @@ func keep(spec childSpec) (int, error) {
 	return code, nil
 }
 
-// becomeKeeper prepares this process, and returns the attributes of the server's.
+// becomeKeeper prepares this process, and returns the attributes for the server's process.
 func becomeKeeper(spec childSpec) (*syscall.SysProcAttr, error) {
 	syscall.CloseOnExec(lifelineFD)
 	syscall.CloseOnExec(lockFD)
@@ -108,8 +109,8 @@ func limitOpenFiles() {
 	var limit syscall.Rlimit
 	if syscall.Setrlimit(syscall.RLIMIT_NOFILE, &syscall.Rlimit{Cur: openFiles, Max: openFiles}) != nil &&
 		syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit) == nil {
-		limit.Cur = min(limit.Cur, openFiles)                // Go has raised it to the maximum, but only for this process
-		_ = syscall.Setrlimit(syscall.RLIMIT_NOFILE, &limit) // a server that runs out of files logs that
+		limit.Cur = min(limit.Cur, openFiles)                // Go has raised the soft limit to the maximum, but only for this process
+		_ = syscall.Setrlimit(syscall.RLIMIT_NOFILE, &limit) // a server that runs out of files logs the problem
 	}
 }
 

@@ -14,17 +14,19 @@ import (
 	"spillway/internal/sys/child"
 )
 
-// process is one keeper and, through it, a server.
+// process is a running server together with its keeper, the parent process that supervises it (see
+// RunChild).
 type process struct {
 	cmd           *exec.Cmd
-	lifeline      *os.File      // write end; closing it makes the keeper kill the server
-	stopRequested atomic.Bool   // its exit is expected
+	lifeline      *os.File      // write end of a pipe; closing it makes the keeper kill the server
+	stopRequested atomic.Bool   // the exit is expected
 	exited        chan struct{} // closed when the process is gone and reaped
 	err           error         // exit status; read only after exited is closed
 }
 
 // launch starts this program as the keeper of a server, in its own session, so that Ctrl-C reaches
-// only spillway. Output goes to log. The keeper keeps held open until it exits.
+// only spillway. Output goes to log. The keeper inherits the file held and holds it open until it
+// exits.
 func launch(name string, spec childSpec, log, held *os.File) (*process, error) {
 	executable, err := os.Executable()
 	if err != nil {

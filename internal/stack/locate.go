@@ -11,15 +11,16 @@ import (
 	"spillway/internal/stack/debian"
 )
 
-// rootName is the directory in WorkDir that servers are installed into.
+// rootName is the root: the directory in WorkDir that servers are installed into. It has one
+// subdirectory, called a tree, per installation.
 const rootName = "root"
 
-// location holds where a source has the programs of some services, and what must be installed
-// first.
+// location records where a source has the programs of the requested services, and what must be
+// installed first.
 type location struct {
 	programs programs
 	root     string // directory of the root; "" for programs on PATH
-	suite    string // its Debian release
+	suite    string // the root's Debian release
 
 	system   string   // a root made by debootstrap that has to be copied; "" for none
 	packages []string // services whose packages have to be downloaded
@@ -111,7 +112,7 @@ func (l *location) inDefaultRoots(services []string, own string) error {
 
 // debootstrapped returns the roots of a suite that earlier versions created, with or without sudo.
 func debootstrapped(suite string) (found []string) {
-	cache, _ := CacheDir()    // without a home there is none
+	cache, _ := CacheDir()    // "" without a home directory
 	other, _ := ownCacheDir() // as above
 	for _, dir := range []string{sharedDir, cache, other} {
 		if root := filepath.Join(dir, "root-"+suite); dir != "" && exists(filepath.Join(root, "usr")) {
@@ -150,8 +151,8 @@ func (l *location) inRoots(services []string, own string, roots ...string) {
 	}
 }
 
-// treesOf returns the trees of a root: one for each installation. A root made by debootstrap is a
-// single one.
+// treesOf returns the trees of a root, one per installation. A root made by debootstrap counts as a
+// single tree.
 func treesOf(root string) []string {
 	if exists(filepath.Join(root, "usr")) {
 		return []string{root}
@@ -159,10 +160,11 @@ func treesOf(root string) []string {
 	return debian.Glob(root, debian.Suite+"-*")
 }
 
-// copyOf returns the tree in the user's own root that stands for a root made by debootstrap, whose
-// programs need a chroot. Its name changes when servers are added to the original.
+// copyOf returns the path, in the user's own root, of the tree that is a copy of a debootstrap
+// root. The original's programs would need a chroot. The name changes when servers are added to the
+// original.
 func copyOf(system, own string) string {
-	packages, _ := os.ReadFile(filepath.Join(system, "var/lib/dpkg/status")) // without it the path alone counts
+	packages, _ := os.ReadFile(filepath.Join(system, "var/lib/dpkg/status")) // if the file is missing, the name does not depend on it
 	jars := strings.Join(debian.Glob(system, jarsParent+"/*"), "\n")
 	return filepath.Join(own, fmt.Sprintf("copy-%.4x", sha256.Sum256(slices.Concat([]byte(system+jars), packages))))
 }

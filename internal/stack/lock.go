@@ -36,8 +36,8 @@ func tryLock(path string) (*os.File, error) {
 	return f, nil
 }
 
-// eachAbandoned calls do with every free lock in dir that matches a pattern; its owner is dead. It
-// stops at the first error.
+// eachAbandoned calls do with every lock in dir that matches pattern and is free, which means that
+// its owner has died. It stops at the first error.
 func eachAbandoned(dir, pattern string, do func(lock *os.File) error) error {
 	for _, path := range debian.Glob(dir, pattern) {
 		lock, err := tryLock(path)
@@ -64,7 +64,7 @@ func LockMachine(ctx context.Context, waiting func()) (io.Closer, error) {
 	if err != nil {
 		return nil, err
 	}
-	_ = lock.Chmod(0o644) // for other users; fails unless we own it, and then its owner has done this
+	_ = lock.Chmod(0o644) // lets other users lock the file; only its owner can do this, and then already has
 	return lock, nil
 }
 

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// tailBytes bounds how much of a log tail reads.
+	// tailBytes is the maximum number of bytes that tail reads from a log.
 	tailBytes = 64 << 10
 	// tailWidth bounds the length of a line: Erlang writes an entire crash report on one.
 	tailWidth = 300
@@ -61,7 +61,8 @@ type logSource interface {
 	LogEnd(ctx context.Context, service string) (string, error)
 }
 
-// logEnds omits a service whose position is unavailable, so its entire log is copied.
+// logEnds returns the current end position of each service's log. It omits a service whose position
+// is unavailable, so that its entire log is copied.
 func logEnds(ctx context.Context, services []string, s logSource) map[string]string {
 	ends := map[string]string{}
 	for _, service := range services {

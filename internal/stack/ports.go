@@ -97,7 +97,7 @@ func (r *reservation) release() {
 		return
 	}
 	for _, socket := range r.sockets {
-		_ = unix.Close(socket) // it was never connected, so nothing can be lost
+		_ = unix.Close(socket) // the socket was never connected, so nothing can be lost
 	}
 	r.sockets = nil
 }

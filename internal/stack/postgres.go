@@ -30,11 +30,12 @@ func (p *postgres) prepare(ports []int) error {
 // whose initdb failed is discarded.
 func (p *postgres) initialised() bool { return exists(p.data.path(PostgreSQL, "data", "PG_VERSION")) }
 
-// cLocale is valid everywhere. With an invalid one PostgreSQL refuses to start on macOS.
+// cLocale selects a locale that exists everywhere. With an invalid locale, PostgreSQL refuses to
+// start on macOS.
 var cLocale = []string{"LC_ALL=C"}
 
-// initdb runs its arguments at low priority. From PostgreSQL 16 on, it avoids /dev/shm, as the
-// server does.
+// initdb is a shell script that runs the initdb command in its arguments at low priority. From
+// PostgreSQL 16 on, it avoids /dev/shm, as the server does.
 const initdb = `"$1" --help | grep -q -e --set && set -- "$@" --set=dynamic_shared_memory_type=mmap
 exec nice "$@"`
 
@@ -77,7 +78,7 @@ func freeSharedMemory() {
 	var key, id int
 	if lines := strings.Split(string(text), "\n"); len(lines) > 6 {
 		if _, err := fmt.Sscan(lines[6], &key, &id); err == nil {
-			_, _ = unix.SysvShmCtl(id, unix.IPC_RMID, nil) // it may be gone already
+			_, _ = unix.SysvShmCtl(id, unix.IPC_RMID, nil) // the segment may be gone already
 		}
 		_ = os.Remove(lockFile) // its PID may have been reused by the next start
 	}

@@ -49,7 +49,8 @@ func probe(ctx context.Context, service string, a Addresses) (string, error) {
 // overview. A node accepts logins before its plugins have started; an overview request at that
 // point fails and logs a crash report.
 func probeRabbitMQ(ctx context.Context, a Addresses) (string, error) {
-	// RabbitMQ before 4.1 lacks this check, so there the other two must suffice.
+	// RabbitMQ before 4.1 lacks this health check; there, the AMQP connection and the overview must
+	// suffice.
 	if _, err := get(ctx, a.Management+"/api/health/checks/is-in-service"); err != nil && !errors.Is(err, errNotFound) {
 		return "", fmt.Errorf("management: %w", err)
 	}

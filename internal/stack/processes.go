@@ -10,8 +10,8 @@ import (
 const (
 	// freezePoll is how often processes are polled until they have stopped.
 	freezePoll = 5 * time.Millisecond
-	// freezeTimeout bounds that wait: a thread stops only when it next gets a CPU and its pending
-	// disk I/O has completed.
+	// freezeTimeout bounds the wait for processes to stop: a thread stops only when it next gets a
+	// CPU and its pending disk I/O has completed.
 	freezeTimeout = 30 * time.Second
 )
 
@@ -31,7 +31,7 @@ func descendants(pid int) []int {
 func signalDescendants(pid int, signal syscall.Signal) []int {
 	all := descendants(pid)
 	for _, p := range all {
-		_ = syscall.Kill(p, signal) // one that has just ended needs no signal
+		_ = syscall.Kill(p, signal) // a process that has just exited needs no signal
 	}
 	return all
 }

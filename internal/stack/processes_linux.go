@@ -12,12 +12,12 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// adoptOrphans makes this process the parent of descendants that lose theirs, and returns the
-// attributes of a server that dies with it. Its new name keeps `killall -9 spillway` from killing
-// the process that cleans up.
+// adoptOrphans makes this process the parent of orphaned descendants, and returns the attributes of
+// a server that dies with it. It also renames this process to "keeper", so that `killall -9
+// spillway` spares the process that cleans up.
 func adoptOrphans() *syscall.SysProcAttr {
 	_ = unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)  // every kernel since 3.4 has it
-	_ = os.WriteFile("/proc/self/comm", []byte("keeper"), 0) // with the old name it works as well
+	_ = os.WriteFile("/proc/self/comm", []byte("keeper"), 0) // the keeper also works if the rename fails
 	return &syscall.SysProcAttr{Setsid: true, Pdeathsig: syscall.SIGKILL}
 }
 

@@ -11,18 +11,18 @@ import (
 	"spillway/internal/stack/debian"
 )
 
-// requirement is what a service runs on.
+// requirement lists the package and programs that a service needs.
 type requirement struct {
 	depends  string   // Debian's package, with the oldest version that is accepted
-	programs []string // by name
+	programs []string // names of the executables
 }
 
 // java is Debian's headless JRE. A versioned package would be 40 MB smaller, but no Debian release
 // keeps one for long.
 var java = requirement{"default-jre-headless (>= 2:1.17)", []string{"java"}}
 
-// requirements names no package with a version in its name: Debian testing has one major version at
-// a time.
+// requirements holds each service's requirement. It avoids packages with a version in their name,
+// because Debian testing has only one major version at a time.
 var requirements = map[string]requirement{
 	RabbitMQ:   {"rabbitmq-server (>= 4.3)", []string{"rabbitmq-server", "erl", "epmd"}},
 	PostgreSQL: {"postgresql (>= 18)", []string{"postgres", "initdb"}},
@@ -58,11 +58,11 @@ func warn(o Options, versions map[string]string) {
 // atLeast reports whether a version such as "3.5.3+ds1" is major.minor or later.
 func atLeast(version string, major, minor int) bool {
 	var have [2]int
-	_, _ = fmt.Sscanf(version, "%d.%d", &have[0], &have[1]) // what is missing stays 0
+	_, _ = fmt.Sscanf(version, "%d.%d", &have[0], &have[1]) // missing parts stay 0
 	return slices.Compare(have[:], []int{major, minor}) >= 0
 }
 
-// programs has the absolute paths of programs by name, and those of directories of jars by jarsOf.
+// programs maps program names to absolute paths, and the names from jarsOf to directories of jars.
 type programs map[string]string
 
 // find adds the programs of a service from the first directories of a PATH that have them. It

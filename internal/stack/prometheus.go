@@ -16,7 +16,8 @@ type prometheus struct {
 	version string // set by readVersion
 }
 
-// targetsDir is the directory of a stack that runs write their targets to. It belongs to the caller.
+// targetsDir is the stack's subdirectory to which runs write their scrape targets. The user who
+// started spillway owns it.
 const targetsDir = "targets"
 
 // readVersion runs the program with --version, since flags and configuration depend on it.
@@ -56,8 +57,9 @@ func (p *prometheus) config(text string) string {
 // ones, which a flag enables.
 const bothHistograms = "always_scrape_classic_histograms: true"
 
-// histograms returns the equivalent for this version: from 3.9 on a key replaces the flag, and
-// before 3.0 there are only classic histograms (prometheus.io/docs/specs/native_histograms).
+// histograms returns the equivalent of bothHistograms for this version: from 3.9 on a key replaces
+// the flag, and before 3.0 there are only classic histograms
+// (prometheus.io/docs/specs/native_histograms).
 func (p *prometheus) histograms() string {
 	switch {
 	case atLeast(p.version, 3, 9):

@@ -17,8 +17,8 @@ import (
 type rabbitmq struct {
 	base
 	cluster *cluster
-	node    int      // its number in the cluster, from 0
-	layout  []string // variables that name the links to its scripts and plugins
+	node    int      // 0-based index in the cluster
+	layout  []string // environment variables that point to the linked scripts and plugins
 }
 
 // Positions in base.ports.
@@ -105,10 +105,10 @@ func (r *rabbitmq) settings() string {
 
 func (r *rabbitmq) spec() childSpec { return r.command(r.environment(), r.programs["rabbitmq-server"]) }
 
-// evaluate queries a node with erl_call, which takes milliseconds but exits with 0 whatever the
-// result. If erl_call is missing, it uses rabbitmqctl, which starts its own Erlang VM: a second of
-// CPU time, which would affect a run, and several seconds of delay on a busy machine. Each client
-// has a unique name, since the node refuses a duplicate.
+// evaluate is a shell script that queries a node with erl_call, which takes milliseconds but exits
+// with 0 whatever the result. If erl_call is missing, it uses rabbitmqctl, which starts its own
+// Erlang VM: a second of CPU time, which would affect a run, and several seconds of delay on a busy
+// machine. Each client has a unique name, since the node refuses a duplicate.
 const evaluate = `command -v erl_call >/dev/null || exec "$2" eval "$1"
 answer=$(printf '%s\n' "$1" | erl_call -h "eval-$$" -sname "$RABBITMQ_NODENAME" -e) || exit
 printf '%s\n' "$answer"
@@ -155,8 +155,8 @@ func mnesiaBase(dir string) string {
 	return dir
 }
 
-// arguments load the settings and start Erlang under the node's name. Otherwise RabbitMQ starts a
-// second VM to look for epmd, which takes half a second (4.3.6).
+// arguments returns the Erlang flags that load the settings and start the VM under the node's name.
+// Otherwise RabbitMQ starts a second VM to look for epmd, which takes half a second (4.3.6).
 func (r *rabbitmq) arguments() string {
 	port := r.port(rabbitDistribution)
 	return "-start_epmd false -config settings.config -sname " + r.cluster.names[r.node] +

@@ -17,7 +17,7 @@ type server interface {
 	// setup returns a command to run to completion before the first start, or false if none is
 	// needed.
 	setup() (childSpec, bool)
-	// spec returns the command for the keeper to start.
+	// spec returns the server's command, which its keeper (see RunChild) starts.
 	spec() childSpec
 	// eval returns a command that evaluates Erlang expressions on the running server, or false if
 	// the server does not support that.
@@ -31,7 +31,7 @@ type server interface {
 	addresses(a *Addresses)
 }
 
-// newServer creates a service that has no nodes, and its directory.
+// newServer creates the server and directory of a service that does not support clusters.
 func (s *Stack) newServer(service string) (server, error) {
 	b, err := s.newBase(service)
 	if err != nil {
@@ -68,7 +68,8 @@ func (*base) setup() (childSpec, bool)   { return childSpec{}, false }
 func (*base) stopSignal() syscall.Signal { return syscall.SIGTERM }
 func (b *base) addresses(a *Addresses)   { a.add(b.service, b.password, b.ports...) }
 
-// confirm suffices for servers with a password, which no other server would accept.
+// confirm does nothing by default. A server with a password is verified by the login, which no
+// other server would accept.
 func (*base) confirm(context.Context) error { return nil }
 
 // eval is the default for servers that do not run on Erlang.

@@ -28,12 +28,12 @@ const (
 type service struct {
 	server  server
 	data    *dataDir
-	timeout time.Duration // for readiness
+	timeout time.Duration // how long the server may take to become ready
 	reserve func(n int) (*reservation, error)
 	onExit  func(Exit) // called when the server exits unexpectedly
 
 	operation sync.Mutex   // serialises starts and stops
-	ports     *reservation // owned by firstStart, and by release at the end
+	ports     *reservation // used only by firstStart, and by release at the end
 
 	mu      sync.Mutex // guards the fields below
 	process *process   // nil before the first start
@@ -87,7 +87,8 @@ func (s *service) up(ctx context.Context) error {
 	s.mu.Unlock()
 	version, err := s.waitReady(ctx, p)
 	if err != nil {
-		// Kill it: a keeper that has only just started could miss a graceful stop signal.
+		// Kill the server: a keeper (see RunChild) that has only just started could miss a graceful
+		// stop signal.
 		return s.explain(errors.Join(err, s.kill(p)))
 	}
 	s.mu.Lock()
@@ -216,7 +217,7 @@ func (s *service) release() { s.ports.release() }
 // down requests a graceful shutdown, and kills the server after stopGrace or when ctx ends.
 func (s *service) down(ctx context.Context, p *process) error {
 	p.stopRequested.Store(true)
-	_ = p.cmd.Process.Signal(s.server.stopSignal()) // it may have exited already
+	_ = p.cmd.Process.Signal(s.server.stopSignal()) // the keeper may have exited already
 	if p.exitsWithin(ctx, stopGrace) {
 		return nil
 	}
@@ -228,7 +229,7 @@ var errUnkillable = errors.New("still running after SIGKILL")
 // kill makes the keeper kill every process of the server, and waits until they have exited.
 func (s *service) kill(p *process) error {
 	p.stopRequested.Store(true)
-	_ = p.lifeline.Close() // it may be closed already
+	_ = p.lifeline.Close() // the pipe may be closed already
 	if p.exitsWithin(context.Background(), killGrace) {
 		return nil
 	}

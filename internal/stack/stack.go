@@ -24,10 +24,10 @@ type Stack struct {
 	data     *dataDir
 	services map[string]*service // fixed after Start
 	names    []string            // service names in display order
-	synced   []string            // see Addresses
-	epmd     *service            // the name server of RabbitMQ's nodes; nil without any
-	routes   *reservation        // the route ports of a JetStream cluster; nil without one
-	quorum   *reservation        // the controller ports of a Kafka cluster; nil without one
+	synced   []string            // see Addresses.Synced
+	epmd     *service            // the name server of RabbitMQ's nodes; nil without RabbitMQ
+	routes   *reservation        // route ports of a JetStream cluster; nil if there is no such cluster
+	quorum   *reservation        // controller ports of a Kafka cluster; nil if there is no such cluster
 	exits    exits
 }
 

@@ -12,9 +12,10 @@ import (
 	"time"
 )
 
-// State describes a registered stack. It contains credentials.
+// State describes a registered stack: one that a supervisor process runs and that Attach can find.
+// It contains credentials.
 type State struct {
-	PID       int       `json:"pid"` // the supervisor
+	PID       int       `json:"pid"` // process id of the supervisor
 	StartedAt time.Time `json:"started_at"`
 	EndsAt    time.Time `json:"ends_at,omitzero"` // when its TTL expires; zero for never
 	Source    Source    `json:"source"`
@@ -31,7 +32,7 @@ type SuperviseOptions struct {
 	TTL      time.Duration // time to live; 0 means none
 	Socket   string        // control socket; empty means the one that Attach uses
 	Lifeline io.Reader     // the stack stops when this reaches EOF; nil for none. A blocked read is abandoned
-	Ready    func(State)   // called once when all is up; may be nil
+	Ready    func(State)   // called once when all services are ready; may be nil
 }
 
 const (
@@ -120,7 +121,7 @@ func socketPath(path string) (string, error) {
 	return path, makeDir(filepath.Dir(path), callerAccount())
 }
 
-// register takes the lock that goes with a socket.
+// register acquires the socket's lock file, which only one supervisor can hold.
 func register(ctx context.Context, socket string) (*os.File, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, successionWait, ErrAlreadyUp)
 	defer cancel()
@@ -128,7 +129,7 @@ func register(ctx context.Context, socket string) (*os.File, error) {
 	if err != nil {
 		return nil, fmt.Errorf("register the stack: %w", err)
 	}
-	if err := callerAccount().own(lock.Name()); err != nil { // or the caller could never again start one without sudo
+	if err := callerAccount().own(lock.Name()); err != nil { // otherwise the caller could never again start a stack without sudo
 		return nil, errors.Join(fmt.Errorf("register the stack: %w", err), lock.Close())
 	}
 	return lock, nil
@@ -142,7 +143,7 @@ type supervisor struct {
 	ends    time.Time
 	down    chan struct{} // shutdown request; capacity 1, further requests are dropped
 	closed  chan struct{} // closed by finish
-	result  error         // of closing the stack; read only after closed is closed
+	result  error         // result of closing the stack; read only after closed is closed
 	server  *http.Server
 }
 
@@ -205,7 +206,7 @@ func listenPrivately(ctx context.Context, socket string) (net.Listener, error) {
 	if err := errors.Join(os.Chmod(socket, 0o600), callerAccount().own(socket)); err != nil {
 		return nil, errors.Join(fmt.Errorf("set the permissions of the control socket: %w", err), listener.Close())
 	}
-	listener.(*net.UnixListener).SetUnlinkOnClose(false) // by then the next supervisor may have its socket there
+	listener.(*net.UnixListener).SetUnlinkOnClose(false) // by the time of Close, the next supervisor may have its socket there
 	return listener, nil
 }
 

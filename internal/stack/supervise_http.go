@@ -9,8 +9,8 @@ import (
 	"os"
 )
 
-// The control socket uses HTTP, which provides framing and errors, and works with curl
-// --unix-socket.
+// routes returns the handler of the control socket. The socket uses HTTP, which provides framing
+// and errors, and works with curl --unix-socket.
 func (s *supervisor) routes() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /state", func(w http.ResponseWriter, r *http.Request) { writeJSON(w, s.state(r.Context())) })
@@ -71,7 +71,7 @@ func (s *supervisor) logEnd(w http.ResponseWriter, r *http.Request) {
 		writeResult(w, err)
 		return
 	}
-	_, _ = io.WriteString(w, end) // as above
+	_, _ = io.WriteString(w, end) // fails only if the client is gone
 }
 
 type wireExit struct {
@@ -90,7 +90,7 @@ func (s *supervisor) exits(w http.ResponseWriter, r *http.Request) {
 				events = nil // keep the stream open: its end means that the supervisor is gone
 				continue
 			}
-			_ = lines.Encode(wireExit{one.Service, one.Err.Error()}) // the next flush fails too
+			_ = lines.Encode(wireExit{one.Service, one.Err.Error()}) // after an error, the next flush fails too
 		case <-r.Context().Done():
 			return
 		case <-s.closed:
@@ -165,5 +165,5 @@ func writeResult(w http.ResponseWriter, err error) {
 	}
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(http.StatusConflict)
-	_ = json.NewEncoder(w).Encode(toWire(err)) // as above
+	_ = json.NewEncoder(w).Encode(toWire(err)) // fails only if the client is gone
 }

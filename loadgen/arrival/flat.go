@@ -103,7 +103,7 @@ func NewSteps(rates []float64, span time.Duration) (Shape, error) {
 		return nil, fmt.Errorf("steps for %s: %w", span, err)
 	}
 	if len(rates) > MaxParts {
-		return nil, fmt.Errorf("%w: more than %d steps", ErrBadShape, MaxParts) // and i x span below stays an int64
+		return nil, fmt.Errorf("%w: more than %d steps", ErrBadShape, MaxParts) // the limit also prevents an overflow in boundary
 	}
 	steps := make([]step, len(rates))
 	boundary := func(i int) time.Duration { return time.Duration(int64(span) * int64(i) / int64(len(rates))) }

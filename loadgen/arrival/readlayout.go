@@ -88,7 +88,7 @@ func (l *layout) readHeader(head []textfile.Row) {
 	case slices.ContainsFunc(head[words-1].Cells, isTime):
 		l.begin = words
 	default:
-		for l.begin = 1; l.begin < words && l.width > 1 && filled(head[l.begin-1].Cells) == 1; l.begin++ { // titles
+		for l.begin = 1; l.begin < words && l.width > 1 && filled(head[l.begin-1].Cells) == 1; l.begin++ { // skip title rows
 		}
 	}
 	l.names = slices.Clone(head[l.begin-1].Cells)

@@ -25,7 +25,7 @@ const (
 type Recording struct {
 	Times  []time.Duration // non-decreasing offsets from the first arrival, for NewReplay
 	Column string          // the time column, such as: column 2, "time"
-	Unit   string          // the unit in which they were read, such as: milliseconds
+	Unit   string          // the unit in which the times were read, such as: milliseconds
 	// Guessed is true if the file does not indicate the unit of its numbers, so seconds were
 	// assumed.
 	Guessed bool
@@ -82,7 +82,7 @@ type replayFile struct {
 	maxTimes    int
 	line        int // line number of the last row
 	first       instant
-	known       bool // first is set
+	known       bool // whether first is set
 	times       []time.Duration
 	last        time.Duration
 	moments     int  // number of distinct times
@@ -122,7 +122,7 @@ func (f *replayFile) read() {
 }
 
 // next returns the next row. An unbalanced quote is an error only up to the time column, since logs
-// often have some after it.
+// often have such quotes in later columns.
 func (f *replayFile) next() (textfile.Row, error) {
 	row, err := f.table.Next()
 	for err == nil && f.isDecoration(&row) {
@@ -138,8 +138,8 @@ func (f *replayFile) next() (textfile.Row, error) {
 	return row, err
 }
 
-// isDecoration reports whether a row is psql's rule or footer. Further down, dashes are a missing
-// value.
+// isDecoration reports whether a row is psql's footer, or its line of dashes below the header.
+// Further down, dashes are a missing value.
 func (f *replayFile) isDecoration(row *textfile.Row) bool {
 	first := row.Cells[0]
 	return len(row.Cells) == 1 && (f.belowHeader && textfile.IsPsqlRule(first) || textfile.IsPsqlFooter(first))
@@ -172,7 +172,7 @@ func (f *replayFile) addArrival(text string) error {
 	if !f.known {
 		f.first, f.known = at, true
 	}
-	if at.seconds-f.first.seconds > int64(MaxSpan/time.Second) { // both within +-2^38: years have four digits
+	if at.seconds-f.first.seconds > int64(MaxSpan/time.Second) { // no overflow: years have four digits, so both are within +-2^38
 		return fmt.Errorf("%w: %q", ErrLongSpan, text)
 	}
 	due := time.Duration(at.seconds-f.first.seconds)*time.Second + time.Duration(at.nanos-f.first.nanos)

@@ -42,7 +42,7 @@ type notation struct {
 // unit is the unit of numeric times.
 type unit struct {
 	name   string
-	digits int // number of digits below one second
+	digits int // decimal digits below one second: 3 for milliseconds
 	words  []string
 }
 

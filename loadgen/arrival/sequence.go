@@ -17,7 +17,7 @@ type placed struct {
 
 	start  time.Duration
 	before *big.Rat // arrivals expected before the part
-	count  float64  // the same, as a float
+	count  float64  // before, as a float
 }
 
 type sequence struct {

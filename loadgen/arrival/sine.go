@@ -12,7 +12,7 @@ type sine struct {
 
 	mean, amplitude float64 // messages per second
 	period          time.Duration
-	perPeriod       float64 // arrivals
+	perPeriod       float64 // arrivals per period
 }
 
 // NewSine returns a rate that oscillates around a mean. It starts at the mean, rising.

@@ -30,7 +30,7 @@ type Message struct {
 type Head struct {
 	RoutingKey                       string
 	ContentType, CorrelationID, Type string
-	Own                              broker.Own // read-only
+	Own                              broker.Own // the message's remaining properties and its headers, which spillway passes on; read-only
 }
 
 // Limits on a file, whose messages are kept in memory.
@@ -94,7 +94,7 @@ func Read(file []byte) ([]Message, error) {
 // reader collects the messages of a file.
 type reader struct {
 	all    []Message
-	values int // in the headers so far, see maxHeaderValues
+	values int // number of header values so far; see maxHeaderValues
 }
 
 // line adds the messages of a line.

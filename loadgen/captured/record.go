@@ -152,7 +152,7 @@ func headersOf(text json.RawMessage) ([]broker.Header, error) {
 		case nil:
 			h.Value, h.Data = "null", broker.Void{}
 		default:
-			words, _ := json.Marshal(value) // it was read from JSON
+			words, _ := json.Marshal(value) // cannot fail: the value was decoded from JSON
 			h.Value, h.Data = string(words), value
 		}
 		all = append(all, h)

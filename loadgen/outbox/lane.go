@@ -17,8 +17,8 @@ import (
 // mark.
 type lane struct {
 	relay    *Relay
-	rows     []row // sized for a full batch; a claim fills a prefix
-	claimed  time.Duration
+	rows     []row          // sized for a full batch; a claim fills a prefix
+	claimed  time.Duration  // when the current batch was claimed
 	open     sync.WaitGroup // in-flight publishes
 	outcomes rowOutcomes
 	pending  bool // outcomes have not been written yet
@@ -94,7 +94,8 @@ func (l *lane) runBatch(ctx context.Context, s *session) (n int, err error) {
 	return n, l.batch(ctx, s, conn, l.rows[:n])
 }
 
-// claim claims rows from the scan start or, in a sweep, from the beginning of the table.
+// claim claims rows from the scan start (see scanStart) or, in a sweep, from the beginning of the
+// table.
 func (l *lane) claim(ctx context.Context, conn *pgx.Conn) (n int, err error) {
 	r, started := l.relay, time.Now()
 	from, sweep := r.scanStart.claim(started)
@@ -152,7 +153,7 @@ func (l *lane) batch(ctx context.Context, s *session, conn *pgxpool.Conn, rows [
 func (l *lane) die(s *session, conn *pgxpool.Conn) error {
 	s.epoch.Abort()
 	l.open.Wait()
-	_ = conn.Hijack().PgConn().Conn().Close() // removed from the pool and closed without a Terminate message
+	_ = conn.Hijack().PgConn().Conn().Close() // removes the connection from the pool, and closes it without a Terminate message
 	return ErrKilled
 }
 
@@ -174,7 +175,8 @@ func (l *lane) publish(ctx context.Context, s *session, rows []row) {
 	}
 }
 
-// send publishes one row. The event precedes the write: once written, the confirm may overtake it.
+// send publishes one row. It reports the Sent event before it writes the message, because the
+// confirm could otherwise be reported first.
 func (l *lane) send(s *session, i, token int) {
 	r, w := l.relay, &l.rows[i]
 	r.slots[token] = rowRef{l, i}
@@ -186,7 +188,7 @@ func (l *lane) send(s *session, i, token int) {
 		r.cfg.Load.Sent(event.Sent{Seq: w.seq, Scheduled: scheduled, At: w.sent, Republish: again, Relayed: true, Warmup: warmup})
 	}
 	l.open.Add(1)
-	if err := s.publish(uint64(token), &w.message); err != nil { // the broker may have received it
+	if err := s.publish(uint64(token), &w.message); err != nil { // the broker may still have received the message
 		r.settled([]broker.Settlement{{Token: uint64(token), Outcome: broker.Unknown, At: time.Now(), Reason: err.Error()}})
 	}
 }
@@ -221,5 +223,5 @@ func (l *lane) writePending(ctx context.Context) {
 		return // the rows stay unsent and are published again
 	}
 	defer conn.Release()
-	_ = l.write(ctx, conn.Conn()) // likewise
+	_ = l.write(ctx, conn.Conn()) // on failure, too, the rows are published again
 }

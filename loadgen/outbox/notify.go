@@ -120,10 +120,10 @@ func keepConnected(ctx context.Context, pool *pgxpool.Pool, session func(*pgx.Co
 			conn := pooled.Hijack()
 			err = session(conn)
 			closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), disconnectTimeout)
-			_ = conn.Close(closing) // broken or not needed any more
+			_ = conn.Close(closing) // the connection is broken or not needed any more
 			cancel()
 			if time.Since(started) > databaseBackoff.Max {
-				tries = 0 // it was healthy for a while
+				tries = 0 // the connection was healthy for a while
 			}
 		}
 		if err == nil || !broker.Wait(ctx, databaseBackoff.Delay(tries, rand.Float64())) {

@@ -46,7 +46,7 @@ type Config struct {
 }
 
 // Connections returns the maximum number of database connections that a Sink uses: one per writer
-// and lane, two for notifications, and one for the drain.
+// and lane (see RelayConfig.Lanes), two for notifications, and one for the drain.
 func Connections(writers, relays, lanes int) int { return writers + relays*lanes + 3 }
 
 // RelayConnections returns the maximum number of database connections that standalone relays use:

@@ -39,18 +39,18 @@ type RelayConfig struct {
 	Pool         *pgxpool.Pool // each lane uses one connection per batch
 	Source       Source
 	RelayTracker *RelayTracker // shared by the relays of one table
-	Base         *event.Clock
-	// MeasureFrom is the offset at which the warm-up ends.
+	Base         *event.Clock  // the run's clock; all times are offsets on it
+	// MeasureFrom is the offset on Base at which the warm-up ends.
 	MeasureFrom time.Duration
-	Window      int           // maximum number of in-flight publishes across all lanes, 1 to 1000
-	Batch       int           // maximum number of rows per claim, at least 1
-	Lanes       int           // concurrent claims: one lane publishes while another waits for confirms and marks
-	Poll        time.Duration // poll interval of an idle lane that is not woken
-	Hold        time.Duration // timeout for a claim's confirms, and again for its marks; the connection is then closed
-	Wake        <-chan struct{}
+	Window      int                // maximum number of in-flight publishes across all lanes, 1 to 1000
+	Batch       int                // maximum number of rows per claim, at least 1
+	Lanes       int                // concurrent claims: one lane publishes while another waits for confirms and marks
+	Poll        time.Duration      // poll interval of an idle lane that is not woken
+	Hold        time.Duration      // how long a claim may wait for its confirms, and again for its marks; the connection is then closed
+	Wake        <-chan struct{}    // wakes an idle lane before its next poll; see Notifier.Wake
 	Load        event.LoadObserver // receives Sent and Settled for the run's own messages
 	Relayed     func(Relayed)      // called concurrently for each confirmed row; must not block
-	Links       event.LinkObserver
+	Links       event.LinkObserver // receives connection events
 	// Kill, if not nil, is called at every Point. Returning true crashes the relay there: its
 	// broker and database connections are cut without cleanup. It must be safe for concurrent use.
 	Kill func(Point) bool
@@ -66,7 +66,7 @@ type Relayed struct {
 	// so it is immune to clock skew.
 	Lag       time.Duration
 	Warmup    bool
-	Duplicate bool // confirmed before; the lag is that of the later confirm
+	Duplicate bool // the row was confirmed before; Lag refers to the later confirm
 
 	Table string
 	Seq   int64         // -1 for an event that is not one of the run's messages
@@ -91,7 +91,7 @@ const SkipGrace = 5 * time.Second
 type Relay struct {
 	cfg       RelayConfig
 	scanStart scanStart
-	slots     []rowRef // indexed by token
+	slots     []rowRef // the in-flight publishes, indexed by their tokens
 	free      chan int // indices of free slots
 	lanes     []*lane
 

@@ -29,7 +29,7 @@ const (
 // for concurrent use.
 type scanStart struct {
 	mu   sync.Mutex
-	at   time.Time // server's clock
+	at   time.Time // the scan start, by the server's clock
 	next time.Time // next sweep, by our clock; the zero time means immediately
 }
 

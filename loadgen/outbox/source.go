@@ -25,7 +25,7 @@ type Source struct {
 	key      string // routing key of a source whose rows carry none
 	claim    string // SQL; $1 is the minimum due time, $2 the maximum number of rows
 	scan     func(*Source, pgx.CollectableRow, *row) error
-	orders   bool // its rows are the run's own messages, with sequence numbers
+	orders   bool // the rows are the run's own messages, with sequence numbers
 }
 
 // Orders is the outbox of the orders service. Its events go to the exchange under the routing key
@@ -78,15 +78,15 @@ type id = [16]byte
 // publish and its settlement, when the settling goroutine does.
 type row struct {
 	id      id
-	due     time.Time // server's clock
+	due     time.Time // when the row may be published, by the server's clock
 	tries   int
-	age     time.Duration // at the time of the claim
+	age     time.Duration // the row's age at the time of the claim
 	seq     int64         // envelope.NoSeq for a message that is not the run's own
-	micros  int64         // x-scheduled-at
+	micros  int64         // scheduled time in microseconds, as in the x-scheduled-at header
 	message broker.Message
 
 	sent      time.Duration
-	outcome   broker.Outcome // 0 until it is published
+	outcome   broker.Outcome // 0 until the row is published
 	duplicate bool           // an earlier publish of the row was already confirmed
 }
 

@@ -25,7 +25,7 @@ type RelayTracker struct {
 // entry is one row that was published.
 type entry struct {
 	open      int  // in-flight publishes; more than one only after a lost claim
-	confirmed bool // at least once
+	confirmed bool // the broker has confirmed the row at least once
 	marked    bool // marked as sent; deleted once nothing is in flight
 	last      broker.Outcome
 }
@@ -36,8 +36,8 @@ func NewRelayTracker() *RelayTracker { return &RelayTracker{rows: make(map[id]en
 // Counts holds the counters of one table's relays.
 type Counts struct {
 	Claims      int64 // batches with at least one row
-	Claimed     int64 // rows in them
-	Published   int64 // publishes
+	Claimed     int64 // rows in those batches
+	Published   int64 // all publishes, including repeated ones
 	Republished int64 // publishes of a row that had been published before
 	Duplicates  int64 // publishes of a row that was already confirmed, so the broker has it twice
 	Overlaps    int64 // publishes of a row that another relay had in flight; only after a lost claim

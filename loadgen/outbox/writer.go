@@ -21,7 +21,7 @@ import (
 // WriterConfig configures a Writer.
 type WriterConfig struct {
 	Pool      *pgxpool.Pool // one connection for each writer
-	Base      *event.Clock
+	Base      *event.Clock  // the run's clock; all times are offsets on it
 	Factory   *publish.Factory
 	Writers   int              // number of concurrent transactions
 	Gather    int              // maximum number of orders per transaction, at least 1
@@ -106,7 +106,7 @@ func (w *Writer) Run(ctx context.Context) error {
 func (w *Writer) pace(ctx context.Context, admitted chan<- publish.Arrival) {
 	for a := range w.backlog {
 		if ctx.Err() == nil && w.cfg.CatchUp.Wait(ctx, a.Scheduled, w.cfg.Base.Now()-a.Scheduled) {
-			admitted <- a // never blocks for good: dispatch receives until the channel is closed
+			admitted <- a // never blocks forever: dispatch receives until the channel is closed
 		} else {
 			w.shed(a)
 		}
@@ -120,7 +120,7 @@ func (w *Writer) dispatch(ctx context.Context, admitted <-chan publish.Arrival, 
 	defer timer.Stop()
 	for a := range admitted {
 		waiting := []publish.Arrival{a}
-		for len(waiting) < w.cfg.Gather && len(admitted) > 0 { // this is the only receiver
+		for len(waiting) < w.cfg.Gather && len(admitted) > 0 { // the receive cannot block: this goroutine is the only receiver
 			waiting = append(waiting, <-admitted)
 		}
 		for len(waiting) > 0 {

@@ -14,7 +14,7 @@ import (
 
 // ClosedConfig configures a Closed load.
 type ClosedConfig struct {
-	Base       *event.Clock
+	Base       *event.Clock    // the run's clock; all times are offsets on it
 	Begin      <-chan struct{} // closed when Base is valid and the load may start; nil starts at once. Publishers connect earlier
 	Start      time.Duration   // offset of the first message on Base
 	Warmup     time.Duration   // messages before Start + Warmup are warm-up
@@ -45,9 +45,9 @@ func NewClosed(cfg ClosedConfig) *Closed {
 	return c
 }
 
-// blockBits is the log2 of the number of consecutive sequence numbers that an instance uses, so
-// that instances never collide. A block is one page of the ledger, so each page belongs to one
-// instance.
+// blockBits is the log2 of the size of a block: a range of consecutive sequence numbers that only
+// one instance uses, so that instances never collide. A block is one page of the ledger (the run's
+// record of every message), so each page belongs to one instance.
 const blockBits = 12
 
 // sequence returns the next sequence number. Each of n instances uses every n-th block.
@@ -68,8 +68,9 @@ func (c *Closed) Run(ctx context.Context) error {
 	return group.Wait()
 }
 
-// Walked returns a channel that is closed when the load has ended. A publisher that has just
-// started a message may still report it afterwards.
+// Walked returns a channel that is closed when the load has stopped offering messages, at the end
+// of its span or after Stop. It mirrors loadgen.Generator.Walked. A publisher that has just started
+// a message may still report it afterwards.
 func (c *Closed) Walked() <-chan struct{} { return c.ended.Done() }
 
 // Stop stops offering messages. Those already offered still reach their final outcome. It may be

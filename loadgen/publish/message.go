@@ -32,9 +32,9 @@ type Bad struct {
 // message's body need not be kept in memory. New fields must preserve this: no clock, no counter,
 // no shared random source. It is safe for concurrent use.
 type Factory struct {
-	Base     *event.Clock
-	Run      string
-	Instance int
+	Base     *event.Clock // the run's clock; all times are offsets on it
+	Run      string       // run id
+	Instance int          // index of this generator instance
 	Seed     uint64
 	Exchange string
 	Size     random.Size // body bytes
@@ -50,7 +50,8 @@ type Factory struct {
 	// Key returns the routing key for an event type and an order id. If nil, the key is the event
 	// type.
 	Key func(event, order string) string
-	// Traced marks one message in Traced as sampled in its traceparent header; 0 marks all.
+	// Traced is the trace sampling interval: one message in every Traced is marked as sampled in
+	// its traceparent header. 0 marks all.
 	Traced int64
 
 	// SKUs are the names that Order returns for Keys. Messages do not use them.
@@ -69,7 +70,7 @@ const producerName = "spillway-loadgen"
 type draws struct {
 	sku   int
 	count int
-	bad   *Bad // the zero Bad means a valid message
+	bad   *Bad // notBad for a valid message
 }
 
 func (f *Factory) draw(seq int64) draws {
@@ -201,7 +202,7 @@ type ids struct{ message, trace, request, command, order, sku string }
 
 // idsOf builds the identifiers from a message id, a sequence number, and the order and SKU numbers.
 func idsOf(id envelope.UUID, traced bool, seq, about int64, skuNumber int) ids {
-	var buf [192]byte // enough for all of them with the longest numbers
+	var buf [192]byte // enough for all identifiers with the longest numbers
 	all := id.Append(buf[:0])
 	trace := len(all)
 	all = id.Trace().AppendParent(all, traced)
@@ -236,8 +237,8 @@ func (f *Factory) body(o *envelope.Order, scratch []byte, size int, bad string) 
 // Schemas holds the fractions of messages with schema versions 2 and 3.
 type Schemas struct {
 	V2, V3 float64
-	// Own publishes version 3 under a separate type, in addition to the same event in version 2. V2
-	// must then be at least V3.
+	// Own gives version 3 messages their own event type. Each is then published in addition to the
+	// same event in version 2, so V2 must be at least V3.
 	Own bool
 }
 

@@ -26,14 +26,14 @@ import (
 type Config struct {
 	Name      string // connection name
 	Driver    broker.Driver
-	Base      *event.Clock
+	Base      *event.Clock // the run's clock; all times are offsets on it
 	Factory   Messages
-	Window    int           // maximum number of unconfirmed messages, 1 to 1000
-	ShedAfter time.Duration // an arrival that waited this long for a slot is shed
-	CatchUp   *CatchUp      // policy for late arrivals
-	Replay    Replay        // the zero value replays nothing
-	Observer  event.LoadObserver
-	Links     event.LinkObserver
+	Window    int                // maximum number of unconfirmed messages, 1 to 1000
+	ShedAfter time.Duration      // an arrival that waited this long for a window slot is shed (dropped and counted)
+	CatchUp   *CatchUp           // policy for late arrivals
+	Replay    Replay             // the zero value replays nothing
+	Observer  event.LoadObserver // receives the events of each message
+	Links     event.LinkObserver // receives connection events
 }
 
 // Messages builds the messages of a run: Factory for spillway's own orders, Templates for the
@@ -290,7 +290,8 @@ func (p *Publisher) sendAt(ctx context.Context, i int, now time.Duration) {
 	s.tries++
 	a, sent, again := s.arrival, s.sent, s.tries > 1
 	p.body = p.cfg.Factory.Make(&p.message, p.body, a.Seq, a.Scheduled, sent)
-	// The event precedes the write: once written, the confirm may overtake it.
+	// Report the Sent event before the write, because the confirm could otherwise be reported
+	// first.
 	p.cfg.Observer.Sent(event.Sent{Seq: a.Seq, Scheduled: a.Scheduled, At: sent, Republish: again, Warmup: a.Warmup})
 	p.unflushed = true
 	if err := p.producer.Publish(ctx, uint64(i), &p.message); err != nil { // caused by our own shutdown, so no reason is reported

@@ -57,7 +57,7 @@ const never = time.Duration(math.MaxInt64)
 // that nacks or has just crashed.
 var republishBackoff = broker.Backoff{Min: 20 * time.Millisecond, Max: 2 * time.Second}
 
-// republishDelay returns the wait after the given number of tries, at least 1.
+// republishDelay returns the backoff after the given number of tries, which must be at least 1.
 func republishDelay(tries int) time.Duration {
 	return republishBackoff.Delay(tries-1, rand.Float64())
 }

@@ -18,8 +18,8 @@ var (
 	errNoNumber       = errors.New("the field is not a number")
 )
 
-// Spoil corrupts a user's body, in place if possible. It returns an error if the body cannot be
-// made invalid in this way.
+// Spoil corrupts a user's message body as b specifies, in place if possible. It returns an error if
+// the body cannot be made invalid in that way.
 func (b *Bad) Spoil(body []byte) ([]byte, error) {
 	switch {
 	case b.Kind == BadJSON:
@@ -52,7 +52,7 @@ func truncate(body []byte) ([]byte, error) {
 // without removes a field from its object or array, with one adjacent comma.
 func without(body []byte, f envelope.Field) []byte {
 	end := f.End
-	if body[f.Begin] != ',' { // it is the first element
+	if body[f.Begin] != ',' { // the field is the first element
 		if rest := bytes.TrimLeft(body[end:], " \t\r\n"); rest[0] == ',' {
 			end = len(body) - len(rest) + 1
 		}

@@ -18,14 +18,14 @@ type Templates struct {
 
 	Bodies       []Body             // used round-robin; at least one
 	RoutingKey   *template.Template // if nil, captured messages keep their key and others have none
-	PartitionKey *template.Template // ordering key on a partitioned broker; nil for none
+	PartitionKey *template.Template // Kafka's record key, which selects the partition; nil for none
 	Properties   []Named            // by their names in profiles; they override those of captured messages
 	Headers      []Named            // names must differ from the headers of captured messages
-	ID           envelope.IDPlace   // where the id goes in addition to its property; the template handles a body field
+	ID           envelope.IDPlace   // where the id goes in addition to the message id property; the template handles a body field
 }
 
-// Body is a body to send. Of holds the routing key and properties that were captured with it, or is
-// nil.
+// Body is the template of one message body. Of is the head of the captured message that the body
+// came from, with its routing key, properties and headers. It is nil if only the body is known.
 type Body struct {
 	Text *template.Template
 	Of   *captured.Head

@@ -113,7 +113,7 @@ func (k Keys) among(n int, seed uint64, seq int64) int {
 type zipf struct {
 	s         float64
 	n         float64
-	low, high float64 // H at the start of the area of key 1, cut to h(1), and at the end of that of key n
+	low, high float64 // range of the sampled area: H(1.5) - h(1) to H(n + 0.5)
 	sure      float64 // a point at most this far below its key is accepted without computing more
 }
 

@@ -16,11 +16,11 @@ const (
 // Size is a distribution of body sizes. The zero value draws 0 bytes.
 type Size struct {
 	kind     sizeKind
-	min, max int     // bytes
-	location float64 // lognormal: logarithm of the median
-	sigma    float64 // lognormal
-	sizes    []int   // weighted: bytes
-	upTo     []float64
+	min, max int       // bytes
+	location float64   // lognormal: logarithm of the median
+	sigma    float64   // lognormal: standard deviation of the logarithm
+	sizes    []int     // weighted: bytes
+	upTo     []float64 // weighted: cumulative weights
 }
 
 type sizeKind int

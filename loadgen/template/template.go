@@ -35,7 +35,7 @@ type Template struct{ parts []part }
 type part struct {
 	text  string
 	value value
-	draw  uint64 // salt that makes the random values of one message independent
+	draw  uint64 // salt that makes the random values within one message independent
 }
 
 // Parse parses a template. Errors refer to it by name.

@@ -38,8 +38,8 @@ type Command struct {
 	lastErr                          atomic.Pointer[error] // why the last call without a valid response failed
 }
 
-// CommandCounts counts the child processes that were started, exited on their own, timed out, and
-// gave an invalid response.
+// CommandCounts counts the child processes that were started (Started), exited on their own (Died),
+// timed out (Silent), and gave an invalid response (Garbled).
 type CommandCounts struct{ Started, Died, Silent, Garbled int64 }
 
 // Errors of a single call of a command.
@@ -202,8 +202,8 @@ type commandProcess struct {
 	in      io.WriteCloser
 	out     *os.File
 	lines   *bufio.Reader
-	stderr  child.Tail    // end of its standard error
-	exited  chan struct{} // closed when it has exited
+	stderr  child.Tail    // end of the child's standard error
+	exited  chan struct{} // closed when the child has exited
 	waitErr error         // result of Wait; valid once exited is closed
 	once    sync.Once
 }

@@ -39,7 +39,7 @@ const (
 	Unknown
 )
 
-// Answer is the outcome of a call, with an error for any outcome but Done.
+// Answer is the result of a call: its outcome, with an error for any outcome but Done.
 type Answer struct {
 	Outcome Outcome
 	Err     error

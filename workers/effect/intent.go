@@ -15,9 +15,9 @@ import (
 	"spillway/internal/broker"
 )
 
-// Relay performs the effects that handlers have recorded as intents. Each row of effect_intent is
-// committed with its message's inbox claim, so there is exactly one per applied message. The relay
-// retries each call, with the same idempotency key, until it succeeds.
+// Relay performs the effects that handlers have recorded as intents, which are rows of the table
+// effect_intent. Each row is committed with its message's inbox claim, so there is exactly one per
+// applied message. The relay retries each call, with the same idempotency key, until it succeeds.
 type Relay struct {
 	pool   *pgxpool.Pool
 	effect Effect
@@ -28,8 +28,8 @@ const (
 	relayCallers    = 8                      // concurrent calls; enough for 1,000 per second at a latency of a few milliseconds
 	relayBatch      = 16                     // rows per claim
 	relayPoll       = 50 * time.Millisecond  // poll interval of an idle caller
-	relayLease      = 10 * time.Second       // after this, another caller may claim an unmarked row
-	callTimeout     = relayLease / 4         // per call
+	relayLease      = 10 * time.Second       // how long a claim lasts; another caller may then claim an unmarked row
+	callTimeout     = relayLease / 4         // timeout of one call
 	relayBackoffMin = 100 * time.Millisecond // delay before a row's first retry; it doubles with each one
 	relayBackoffMax = 5 * time.Second        // maximum retry delay
 )
@@ -37,9 +37,9 @@ const (
 // RelayConnections is the maximum number of database connections that a relay uses.
 const RelayConnections = relayCallers + 1
 
-// NewRelay returns a relay from the run's schema, which the pool has as its search_path. Nothing
-// happens until Run. The optional callbacks receive the error of each failed call or claim, from
-// many goroutines; all are retried.
+// NewRelay returns a relay for the intents in the pool's search_path, which must be the run's
+// schema. Nothing happens until Run. The optional callbacks receive the error of each failed call
+// or claim, from many goroutines; all are retried.
 func NewRelay(pool *pgxpool.Pool, e Effect, failed ...func(why error)) *Relay {
 	return &Relay{pool: pool, effect: e, onFail: &failed}
 }

@@ -22,7 +22,8 @@ const (
 	// MaxBatchSize limits one commit's locks, its memory on the server, and the number of messages
 	// that a failure affects.
 	MaxBatchSize = 10_000
-	// DefaultBatchLanes lets one batch be collected and sent while another waits for its commit.
+	// DefaultBatchLanes is the default number of concurrent batches (lanes). It lets one batch be
+	// collected and sent while another waits for its commit.
 	DefaultBatchLanes = 2
 )
 
@@ -90,7 +91,7 @@ type call struct {
 	claim   Claim
 	key     key
 	arrived time.Time
-	flight  *flight // nil while it waits in the queue; guarded by Batch.mu
+	flight  *flight // the call's batch; nil while the call is queued; guarded by Batch.mu
 	// finished is set by whichever ends the call first: the lane with an outcome, or the caller by
 	// cancelling.
 	finished atomic.Bool
@@ -173,7 +174,7 @@ func (b *Batch) enqueue(ctx context.Context, one *call) error {
 func (b *Batch) await(ctx context.Context, one *call) outcome {
 	select {
 	case o := <-one.done:
-		outcomes.Put(one.done) // it is empty, since a lane completes a call only once
+		outcomes.Put(one.done) // the channel is empty, since a lane completes a call only once
 		return o
 	case <-ctx.Done():
 	}

@@ -11,7 +11,8 @@ import (
 	"spillway/internal/postgres"
 )
 
-// flight is an in-flight batch. Its lane owns it; callers only call leave.
+// flight is an in-flight batch. The goroutine that sends it (its lane) owns it; callers only call
+// leave.
 type flight struct {
 	calls   []*call
 	order   Order

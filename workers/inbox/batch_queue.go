@@ -9,8 +9,9 @@ import (
 	"spillway/internal/postgres"
 )
 
-// dispatch starts a lane if a batch is due and a lane is free. If none is due, it arms the linger
-// timer. The caller holds mu.
+// dispatch starts a lane (a goroutine that sends batches) if a batch is due and fewer than
+// BatchOptions.Lanes are running. If no batch is due, it arms the linger timer. The caller holds
+// mu.
 func (b *Batch) dispatch() {
 	if !b.due() {
 		b.armTimer()

@@ -46,7 +46,8 @@ const (
 // ErrUnknownStrategy is returned by New for an unknown strategy name.
 var ErrUnknownStrategy = errors.New("unknown inbox strategy")
 
-// Claim is one message to apply.
+// Claim is one message to apply. To claim a message is to insert its id into the inbox table, which
+// succeeds only once.
 type Claim struct {
 	MessageID     string // a UUID; the deduplication key
 	Seq           int64  // -1 for a message without a sequence number from this run
@@ -84,7 +85,7 @@ func ApplyTimed(ctx context.Context, i Inbox, c Claim) (result event.Result, wai
 	}
 }
 
-// Option configures New. BatchOptions is one, and replaces all options before it.
+// Option configures New. BatchOptions implements it, and replaces all options before it.
 type Option interface{ apply(*BatchOptions) }
 
 func (o BatchOptions) apply(to *BatchOptions) { *to = o }

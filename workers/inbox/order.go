@@ -10,16 +10,17 @@ import (
 	"spillway/internal/postgres"
 )
 
-// Order is the inbox's policy for out-of-order events of one aggregate. An aggregate's current
-// version is a row that is updated in the message's transaction, so the policy holds across
-// workers, crashes and redeliveries.
+// Order is the inbox's policy for out-of-order events of one aggregate (the entity that events are
+// about, here a customer's order). An aggregate's current version is a row that is updated in the
+// message's transaction, so the policy holds across workers, crashes and redeliveries.
 type Order uint8
 
 // Order policies.
 const (
-	// Unwatched ignores versions. It is the zero value, and has no overhead.
+	// Unwatched does not track versions. It is the zero value, and has no overhead.
 	Unwatched Order = iota
-	// AsTheyCome applies every event and records its version, so that regressions can be detected.
+	// AsTheyCome applies every event in order of arrival and records its version, so that
+	// regressions can be detected.
 	AsTheyCome
 	// NewestOnly ignores an event whose version the aggregate has already reached. State never
 	// regresses, but versions can be skipped.

@@ -18,15 +18,15 @@ const (
 
 // RetentionConfig configures a Retention.
 type RetentionConfig struct {
-	DB     *postgres.DB  // on the run's schema; one connection is used
-	Policy string        // RetainDelete, or RetainPartitions for an inbox created with partitions of width Every
-	Keep   time.Duration // a claim is purged this long after its message was due
-	Every  time.Duration // interval between purges
-	Gone   func(seqs []int64)
+	DB     *postgres.DB       // connected to the run's schema; one connection is used
+	Policy string             // RetainDelete, or RetainPartitions for an inbox created with partitions of width Every
+	Keep   time.Duration      // a claim is purged this long after its message was due
+	Every  time.Duration      // interval between purges
+	Gone   func(seqs []int64) // called with the sequence numbers of purged claims
 }
 
-// Retention purges old claims from the inbox. A message that is redelivered after its claim was
-// purged is applied again.
+// Retention purges old claims (the ids of handled messages) from the inbox. A message that is
+// redelivered after its claim was purged is applied again.
 type Retention struct {
 	cfg RetentionConfig
 
@@ -36,12 +36,12 @@ type Retention struct {
 
 // RetentionCounts holds the counters and durations of the purges.
 type RetentionCounts struct {
-	Purges    int64 // completed purges
-	Claims    int64 // purged claims
-	Postponed int64 // purges that were deferred, at least in part, because the inbox was in use
-	Failed    int64 // purges that failed
-	Busy      time.Duration
-	Longest   time.Duration
+	Purges    int64         // completed purges
+	Claims    int64         // purged claims
+	Postponed int64         // purges that were deferred, at least in part, because the inbox was in use
+	Failed    int64         // purges that failed
+	Busy      time.Duration // total duration of all purges
+	Longest   time.Duration // duration of the longest purge
 }
 
 // NewRetention returns a Retention. Call Run to start purging.

@@ -22,14 +22,14 @@ const (
 	sqlCommit   = `commit`
 	sqlRollback = `rollback`
 
-	// sqlClaim inserts the id or, when it is there, no row. Against a concurrent claim of the same
-	// id it waits until the other commits (no row) or rolls back (a row), so two can never both
-	// insert.
+	// sqlClaim inserts the message id, or no row if the id exists. It waits for a concurrent claim
+	// of the same id until that commits (no row is inserted) or rolls back (the row is inserted),
+	// so two claims never both succeed.
 	sqlClaim = `insert into inbox (message_id, seq, instance) values ($1, $2, $3) on conflict (message_id) do nothing`
 
-	// sqlReserve moves units from available to reserved, or no row when there are too few or no
-	// such SKU. The row stays locked until COMMIT, so it comes as late in the transaction as it
-	// can.
+	// sqlReserve moves units from available to reserved. It updates no row if there are too few
+	// units or the SKU does not exist. The row stays locked until COMMIT, so the statement comes as
+	// late in the transaction as possible.
 	sqlReserve = `
 update stock
    set available = available - $2::bigint, reserved = reserved + $2::bigint, updated_at = clock_timestamp()
@@ -99,7 +99,8 @@ func (t transaction) beginAndClaim(ctx context.Context, conn *pgx.Conn, c *Claim
 	return claimed, reached, err
 }
 
-// reserve moves the stock, or refuses.
+// reserve reserves the claim's units. It returns Refused if the stock is too low or Claim.Refuse is
+// set.
 func reserve(ctx context.Context, conn *pgx.Conn, c *Claim) (event.Result, error) {
 	if c.Refuse {
 		return event.Refused, nil

@@ -90,7 +90,8 @@ func (t *Tokens) slot(now time.Duration) *tokenCount {
 	return s
 }
 
-// Over returns the decision that replaces the retry d when no token is available.
+// Over returns the decision that replaces the retry d when the shared budget (see Tokens) is
+// exhausted.
 func (b *Budget) Over(d Decision, s TokenSettings) Decision {
 	if !s.Defer {
 		return park(BudgetExhausted)

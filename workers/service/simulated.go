@@ -72,8 +72,8 @@ func pick(u float64, parts ...part) SimulatedResult {
 // computed and burns no CPU time, so its capacity is the same on every machine. It is safe for
 // concurrent use; nil means unlimited capacity.
 type SharedCapacity struct {
-	mu   sync.Mutex // guards free
-	free []time.Duration
+	mu   sync.Mutex      // guards free
+	free []time.Duration // when each slot is next free
 }
 
 // NewSharedCapacity returns an idle service with the given number of slots, or nil for 0.

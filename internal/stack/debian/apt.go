@@ -42,7 +42,7 @@ func Supported() error {
 
 // Archive is an apt with the package lists of Suite. It writes only below its directory.
 type Archive struct {
-	Mirror string // without credentials
+	Mirror string // the mirror's URL, without credentials
 	apt    apt
 }
 
@@ -89,8 +89,8 @@ func (a *Archive) Download(ctx context.Context, depends []string) ([]string, err
 	return Glob(a.apt.dir, "var/cache/apt/archives/*.deb"), nil
 }
 
-// privateConfig keeps apt from reading the host's configuration, whose hooks change the host. A
-// mirror may be the snapshot of an earlier day.
+// privateConfig keeps apt from reading the host's configuration, whose hooks change the host. It
+// accepts expired package lists, because a mirror may be a snapshot from an earlier day.
 const privateConfig = `Dir::Etc::Main "/dev/null";
 Dir::Etc::Parts "/dev/null";
 Acquire::Languages "none";
@@ -128,8 +128,8 @@ func newApt(ctx context.Context, dir, config string, fromHost ...string) (apt, e
 		}
 		a.options = append(a.options, "-o", "Dir::Etc::"+name+"="+strings.Trim(strings.TrimPrefix(assignment, "path="), "'\n"))
 	}
-	// With an empty status no package counts as installed. A proxy in the configuration may have a
-	// password.
+	// With an empty status file, no package counts as installed. apt.conf is private, because a
+	// proxy URL in it may have a password.
 	return a, errors.Join(a.write("status", nil, 0o644), a.write("apt.conf", []byte(config), 0o600))
 }
 
@@ -155,7 +155,7 @@ func output(ctx context.Context, cmd *exec.Cmd) (string, error) {
 		return "", context.Cause(ctx)
 	case err != nil:
 		lines := strings.Split(strings.TrimSpace(credentials.ReplaceAllString(stderr.String(), "//")), "\n")
-		lines = slices.DeleteFunc(lines, func(line string) bool { return strings.Contains(line, "unsandboxed") }) // never the cause
+		lines = slices.DeleteFunc(lines, func(line string) bool { return strings.Contains(line, "unsandboxed") }) // this warning is never the cause
 		return "", fmt.Errorf("%s: %w\n  %s", cmd.Args[0], err, strings.Join(lines[:min(len(lines), errorLines)], "\n  "))
 	default:
 		return stdout.String(), nil

@@ -28,7 +28,7 @@ const (
 var listIndexes = []string{"indextargets", "--format", "$(ORIGIN)|$(SUITE)|$(COMPONENT)|$(REPO_URI)", "Created-By: Packages"}
 
 // findMirror returns the URL of a Debian mirror and the keys that sign it. A Debian host whose apt
-// has lists knows both.
+// has fetched its package lists provides both.
 func findMirror(ctx context.Context, dir, config string) (mirror string, keyring []byte, err error) {
 	if mirror = os.Getenv(mirrorVariable); mirror == "" {
 		indexes, _ := output(ctx, exec.CommandContext(ctx, "apt-get", listIndexes...)) // on failure, queryHostArchive retries and reports the error
@@ -48,15 +48,15 @@ func findMirror(ctx context.Context, dir, config string) (mirror string, keyring
 	return mirror, keyring, nil
 }
 
-// queryHostArchive fills in the mirror or the keyring, whichever is empty, from private lists of
-// the host's own archive. A container has no lists. Ubuntu has neither, but offers the keys as a
-// package, and its debootstrap names a default mirror.
+// queryHostArchive fills in the mirror or the keyring, whichever is empty, from a private copy of
+// the host's package lists; a container has no lists of its own. Ubuntu has neither mirror nor
+// keyring, but offers the keys as a package, and its debootstrap names a default mirror.
 func queryHostArchive(ctx context.Context, dir, config, mirror string, keyring []byte) (string, []byte, error) {
 	host, err := newApt(ctx, dir, config, "sourcelist", "sourceparts", "trusted", "trustedparts", "netrc", "netrcparts")
 	if err != nil {
 		return "", nil, err
 	}
-	_, updateErr := host.get(ctx, "update", "-o", "APT::Update::Error-Mode=any") // it may be that of an unrelated repository
+	_, updateErr := host.get(ctx, "update", "-o", "APT::Update::Error-Mode=any") // the error may come from an unrelated repository
 	if keyring == nil {
 		if keyring, err = host.fileOf(ctx, "debian-archive-keyring", keyringPath); err != nil {
 			return "", nil, cmp.Or(updateErr, err)

@@ -14,8 +14,8 @@ import (
 	"strings"
 )
 
-// marker is the file that distinguishes a tree from an installed system. It holds the name of the
-// suite.
+// marker is the file that distinguishes a tree (a directory of unpacked packages) from an installed
+// system. It holds the name of the suite.
 const marker = "suite"
 
 // IsTree reports whether Unpack or Copy made dir.
@@ -109,9 +109,9 @@ var programs = []string{
 	"usr/lib/erlang/erts-*/bin/*", "usr/lib/postgresql/*/bin/*", "usr/lib/jvm/java-*/bin/java", "usr/bin/*", "usr/sbin/*",
 }
 
-// launcher replaces a program. It starts the loader through a link with the program's name, so that
-// process lists show that name. --argv0 (glibc 2.33) lets PostgreSQL find its other files. OpenSSL
-// must not load the host's modules.
+// launcher is the shell script that replaces a program. It starts the loader through a link with
+// the program's name, so that process lists show that name. --argv0 (glibc 2.33) lets PostgreSQL
+// find its other files. OpenSSL must not load the host's modules.
 const launcher = `#!/bin/sh
 top=${0%%/*}/%[1]s
 export OPENSSL_CONF=/dev/null OPENSSL_MODULES="$top/%[2]s/ossl-modules"

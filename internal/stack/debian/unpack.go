@@ -58,10 +58,10 @@ func (t tree) addPackage(ctx context.Context, deb string) error {
 		return err
 	}
 	if err := t.addArchive(tar.NewReader(stream)); err != nil {
-		_, _ = stream.Close(), cmd.Wait() // it fails on the closed pipe, which is not the cause
+		_, _ = stream.Close(), cmd.Wait() // dpkg-deb fails on the closed pipe, which is not the cause
 		return err
 	}
-	_, err = io.Copy(io.Discard, stream) // padding
+	_, err = io.Copy(io.Discard, stream) // drain the tar padding
 	return errors.Join(err, cmd.Wait())
 }
 

@@ -101,7 +101,7 @@ func Build(t *testing.T, deb, control string, files map[string]string) string {
 	t.Helper()
 	dir := t.TempDir()
 	write(t, filepath.Join(dir, "DEBIAN/control"), control)
-	must.Do(t, os.Chmod(filepath.Join(dir, "DEBIAN"), 0o755)) // dpkg-deb refuses less
+	must.Do(t, os.Chmod(filepath.Join(dir, "DEBIAN"), 0o755)) // dpkg-deb rejects stricter permissions
 	Write(t, dir, files)
 	if output, err := exec.CommandContext(t.Context(), "dpkg-deb", "-Znone", "--build", dir, deb).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, output)

@@ -30,8 +30,8 @@ type board struct {
 	description  string
 	timeRange    string // default time range; "" is 5 minutes
 	refresh      string // refresh interval; "" is 5 seconds
-	multiRun     bool   // shows several runs
-	hasInstances bool   // has a variable to select the instances of a run
+	multiRun     bool   // the board shows several runs at once
+	hasInstances bool   // the board has a variable that selects the instances of a run
 	rows         []row
 }
 

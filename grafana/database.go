@@ -3,7 +3,7 @@ package grafana
 import "github.com/grafana/grafana-foundation-sdk/go/units"
 
 const (
-	databaseSeen   = "spillway_postgres_wal_bytes_total{@}" // stays 0 when the run does not read the database's statistics
+	databaseSeen   = "spillway_postgres_wal_bytes_total{@}" // selects a series that stays 0 when the run does not read the database's statistics
 	ownWorkersOnly = "Measured only with spillway's own workers and database, and not sent by spillway push."
 )
 

@@ -26,14 +26,14 @@ func overview() board {
 	}
 }
 
-// narrow is the width of the first number in a line of five.
+// narrowWidth is the width of the first stat panel in a line of five.
 const narrow = gridWidth - 4*numberWidth
 
-// audited is 1 once the run has a verdict. Older versions of spillway export an account of zeros
-// before that.
+// audited is a query that returns 1 once the run has a verdict. Older versions of spillway export
+// message counts of zero before that.
 const audited = "(max(last_over_time(spillway_verdict{@}[$__range])) > 0)"
 
-// headline is the verdict and the four measures.
+// headline returns the stat panels of the verdict and the four headline metrics.
 func headline() []panel {
 	panels := []panel{number{
 		title: "Verdict", width: narrow, expr: verdictOf("max", "{@"), names: verdictNames(),
@@ -83,7 +83,7 @@ func details() []panel {
 	}
 }
 
-// amplification reads its counters with final or peak.
+// amplification returns the query for deliveries per distinct message. read is final or peak.
 func amplification(read func(selector string) string) string {
 	return "sum(" + read("spillway_deliveries_total{@}") + ") / (sum(" + read("spillway_distinct_deliveries_total{@}") + ") > 0)"
 }

@@ -24,19 +24,20 @@ const (
 	numberWidth  = 5
 )
 
-// series is one query. Its legend may name labels in {{braces}}; @ in a selector is the run.
+// series is one query. Its legend may name labels in {{braces}}. An @ in a selector stands for the
+// matchers of the selected run.
 type series struct{ legend, expr string }
 
 // graph is a time series panel.
 type graph struct {
 	title       string
-	description string // what it shows, and how to read it
+	description string // what the graph shows, and how to read it
 	axis        string // title of the axis, with its unit in words
-	unit        string // one of package units
+	unit        string // a constant of package units
 	stacked     bool
 	limit       float64 // critical threshold, drawn as a line; 0 for none
-	empty       string  // replaces "No data", and explains why
-	needs       string  // selector of a series that stays 0 in runs that do not measure this; the graph is then empty
+	empty       string  // text that replaces "No data" and gives the reason
+	needs       string  // selector of a series that stays 0 in runs without this metric; the graph is then empty
 	series      []series
 }
 
@@ -74,8 +75,8 @@ func (g graph) build(source common.DataSourceRef) cog.Builder[dashboard.Panel] {
 	return p
 }
 
-// number is a stat panel. It uses an instant query, since the steps of a range query could miss a
-// final value.
+// statPanel shows a single number. It uses an instant query, since the steps of a range query could
+// miss a final value.
 type number struct {
 	title       string
 	description string
@@ -86,13 +87,13 @@ type number struct {
 	names       []name // value mappings
 }
 
-// step is a colour threshold. The first one also applies to all lower values.
+// threshold is the value from which a colour applies. The first one also covers all lower values.
 type step struct {
 	colour string
 	from   float64
 }
 
-// name maps a value to a text and a colour.
+// valueName maps a value, which is its index in a list, to a text and a colour.
 type name struct{ text, colour string }
 
 func (n number) build(source common.DataSourceRef) cog.Builder[dashboard.Panel] {
@@ -127,7 +128,8 @@ func mapping(names []name) dashboard.ValueMapping {
 	return dashboard.ValueMapping{ValueMap: m}
 }
 
-// steps leaves the first threshold without a value, as Grafana requires.
+// thresholds builds the SDK's threshold configuration. It leaves the first threshold without a
+// value, as Grafana requires.
 func steps(levels ...step) cog.Builder[dashboard.ThresholdsConfig] {
 	out := make([]dashboard.Threshold, len(levels))
 	for i, l := range levels {

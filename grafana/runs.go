@@ -6,7 +6,8 @@ import (
 	"github.com/grafana/grafana-foundation-sdk/go/units"
 )
 
-// selectedRuns is the unclosed selector of a multi-run board.
+// selectedRuns selects the runs of a multi-run board. It lacks its closing brace, so that callers
+// can add matchers.
 const selectedRuns = `{run_id=~"$runs"`
 
 // sideBySide has a row and a line for each run, and a bar for each commit.
@@ -43,8 +44,8 @@ func sideBySide() board {
 	}
 }
 
-// perRun keeps a run's own labels, whatever they are, and drops those of the scrape and of single
-// metrics. Rows with equal labels are merged.
+// perRun is an aggregation that keeps a run's own labels, whatever they are, and drops those of the
+// scrape and of single metrics. Rows with equal labels are merged.
 const perRun = "max without (job, instance, verdict, entry, version, revision, goversion) "
 
 // finalOfEach is the final value of a gauge for each run. matchers is empty or begins with a comma.

@@ -23,7 +23,7 @@ type table struct {
 // heading is the column of a label. Its cells link to a URL, if there is one.
 type heading struct{ label, title, link string }
 
-// column is the result of a query. Steps and names are those of a number.
+// column is the result of a query. thresholds and names work as in a statPanel.
 type column struct {
 	title, unit, expr string
 	steps             []step
@@ -71,7 +71,7 @@ func (c column) properties() []dashboard.DynamicConfigValue {
 type bars struct {
 	title, description, unit string
 	label                    string
-	height, order            string // instant queries by that label: the bars, and what sorts them from left to right
+	height, order            string // instant queries, grouped by label: the bars' heights, and their sort key from left to right
 	empty                    string // as in graph
 }
 

@@ -6,7 +6,7 @@ package result
 // caught up with the ongoing load. Times count from the start of the consumers. The drain figures
 // are null if it did not drain.
 type Backlog struct {
-	Messages           int64    `json:"messages"`             // confirmed when the consumers started
+	Messages           int64    `json:"messages"`             // messages confirmed when the consumers started
 	FillSeconds        float64  `json:"fill_seconds"`         // time to publish them
 	DrainSeconds       *float64 `json:"drain_seconds"`        // time to drain
 	DrainPerSecond     *float64 `json:"drain_per_second"`     // Messages / DrainSeconds: how fast the queue shrank

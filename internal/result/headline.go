@@ -6,8 +6,8 @@ const NotMeasured = "not measured"
 // Measure is one of the four measures that lead the terminal summary, the report and the live page.
 type Measure struct {
 	Name      string `json:"name"`
-	Path      string `json:"path"`      // into result.json
-	Unit      string `json:"unit"`      // of a rate; "" for a duration, whose text includes its unit
+	Path      string `json:"path"`      // path in result.json
+	Unit      string `json:"unit"`      // unit of a rate; "" for a duration, whose text includes its unit
 	Statistic string `json:"statistic"` // how the run is reduced to one number
 }
 

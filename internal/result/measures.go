@@ -21,21 +21,21 @@ type Messages struct {
 	Nacked              int64            `json:"nacked"`               // rejected by the broker
 	Unknown             int64            `json:"unknown"`              // no confirm or nack; may have arrived
 	Publishes           int64            `json:"publishes"`            // writes by the producer
-	Republished         int64            `json:"republished"`          // of these, repeats of a message
+	Republished         int64            `json:"republished"`          // publishes that repeated a message
 	Delivered           int64            `json:"delivered"`            // deliveries to workers
-	Redelivered         int64            `json:"redelivered"`          // of these, flagged as redelivered
+	Redelivered         int64            `json:"redelivered"`          // deliveries flagged as redelivered
 	Applied             int64            `json:"applied"`              // a first-time effect is in the database
 	Refused             int64            `json:"refused"`              // a business refusal is in the database
 	Ignored             int64            `json:"ignored"`              // superseded by a later event, or of an unknown type
 	DuplicateDeliveries int64            `json:"duplicate_deliveries"` // deliveries that the inbox absorbed
-	RetriesScheduled    int64            `json:"retries_scheduled"`    // copies confirmed in a tier, or requeues if topology.strategy makes no copy
+	RetriesScheduled    int64            `json:"retries_scheduled"`    // retry copies confirmed in a tier, or requeues if topology.strategy makes no copy
 	Parked              int64            `json:"parked"`
-	ParkedValid         *int64           `json:"parked_valid"` // of these, not made invalid by the profile; null in older results
+	ParkedValid         *int64           `json:"parked_valid"` // parked messages that the profile did not make invalid; null in older results
 	ParkedByReason      map[string]int64 `json:"parked_by_reason"`
 	QueuedAtEnd         int64            `json:"queued_at_end"`            // in the work queue or a tier
 	OnlyCounted         *int64           `json:"only_counted"`             // parked or queued, known by queue depth and not by id; null in older results
 	Queues              []QueueAtEnd     `json:"queues" result:"nullable"` // where parked and queued messages are; null if the queues were not read
-	Expired             int64            `json:"expired"`                  // by the parking queue's TTL
+	Expired             int64            `json:"expired"`                  // removed by the parking queue's TTL
 	Settled             int64            `json:"settled"`                  // left the queues of a service whose effects are not checked
 	Lost                int64            `json:"lost"`                     // confirmed, but not found by the audit
 	NotAudited          int64            `json:"not_audited"`              // not found by an incomplete audit; possibly lost
@@ -60,9 +60,9 @@ type Order struct {
 
 	Waits            int64   `json:"waits"`       // times an event was deferred until its predecessors arrived
 	Waiters          int64   `json:"waiters"`     // distinct events that were deferred
-	WaitersMax       int64   `json:"waiters_max"` // concurrently
+	WaitersMax       int64   `json:"waiters_max"` // maximum number of events deferred at once
 	WaitedSeconds    float64 `json:"waited_seconds"`
-	WaitedSecondsMax float64 `json:"waited_seconds_max"` // by a single event
+	WaitedSecondsMax float64 `json:"waited_seconds_max"` // longest wait of a single event
 	Blocks           int64   `json:"blocks"`             // times a shard was blocked by a retry
 	BlockedSeconds   float64 `json:"blocked_seconds"`    // sum over all shards
 }
@@ -137,9 +137,9 @@ type Storm struct {
 	Amplification        *float64 `json:"amplification"`           // deliveries per distinct message
 	BaselinePerSecond    *float64 `json:"baseline_per_second"`     // arrivals before the fault
 	PeakReturnsPerSecond *float64 `json:"peak_returns_per_second"` // from tiers, in the peak bin
-	SizePerSecond        *float64 `json:"size_per_second"`         // like the peak; for a run, over its full length, with or without a fault
+	SizePerSecond        *float64 `json:"size_per_second"`         // like PeakReturnsPerSecond; for a run, over its full length, with or without a fault
 	Synchronisation      *float64 `json:"synchronisation"`         // peak bin over mean bin
-	DebtMax              *float64 `json:"debt_max"`                // messages in tiers
+	DebtMax              *float64 `json:"debt_max"`                // maximum number of messages in tiers
 	AreaMessages         *float64 `json:"area_messages"`           // arrivals above capacity, over time
 	RecoverySeconds      *float64 `json:"recovery_seconds"`        // from the end of the fault; null without recovery
 	Outcome              string   `json:"outcome"`                 // a Storm* constant; "" without a fault
@@ -156,19 +156,19 @@ type Inbox struct {
 	WALBytes           *float64   `json:"wal_bytes"`
 	WALBytesPerMessage *float64   `json:"wal_bytes_per_message"`
 	DeadTuples         *float64   `json:"dead_tuples"`
-	Events             *Events    `json:"events"`    // null when no relay publishes them, or when they could not be audited
+	Events             *Events    `json:"events"`    // null when no relay publishes refusal events, or when they could not be audited
 	Retention          *Retention `json:"retention"` // null if the inbox is never purged
 }
 
 // Retention describes the purges of the inbox.
 type Retention struct {
 	Policy         string  `json:"policy"`          // delete or partitions
-	Purges         int64   `json:"purges"`          // completed
+	Purges         int64   `json:"purges"`          // completed purges
 	Claims         int64   `json:"claims"`          // claims removed
 	Postponed      int64   `json:"postponed"`       // purges at least partly deferred because the inbox was in use
 	Failed         int64   `json:"failed"`          // purges that failed in the database
-	BusySeconds    float64 `json:"busy_seconds"`    // spent purging
-	LongestSeconds float64 `json:"longest_seconds"` // of a single purge
+	BusySeconds    float64 `json:"busy_seconds"`    // total time spent purging
+	LongestSeconds float64 `json:"longest_seconds"` // duration of the longest purge
 }
 
 // Events accounts for the outgoing events of business refusals. The run fails unless Refused, Rows
@@ -176,7 +176,7 @@ type Retention struct {
 type Events struct {
 	Refused    int64  `json:"refused"`    // messages with a refusal in the effect log
 	Rows       int64  `json:"rows"`       // events in the outbox
-	Unsent     int64  `json:"unsent"`     // of these, not marked sent
+	Unsent     int64  `json:"unsent"`     // rows that are not marked as sent
 	Distinct   int64  `json:"distinct"`   // events at the broker, by id
 	Duplicates int64  `json:"duplicates"` // extra copies at the broker
 	Relay      *Relay `json:"relay"`
@@ -185,7 +185,7 @@ type Events struct {
 // Redrive counts what the redrive phase moved.
 type Redrive struct {
 	Parked int64 `json:"parked"` // messages parked at its start
-	Moved  int64 `json:"moved"`  // of these, moved to the work queue
+	Moved  int64 `json:"moved"`  // parked messages that were moved to the work queue
 	Back   int64 `json:"back"`   // messages parked during the redrive
 }
 
@@ -205,7 +205,7 @@ type Publish struct {
 type Relay struct {
 	Batches    int64 `json:"batches"`     // claims with at least one row
 	Published  int64 `json:"published"`   // writes to the broker
-	Duplicates int64 `json:"duplicates"`  // of these, rows that were already confirmed
+	Duplicates int64 `json:"duplicates"`  // writes of rows that were already confirmed
 	LostClaims int64 `json:"lost_claims"` // claims whose transaction ended before the rows were marked
 	Kills      int64 `json:"kills"`       // relays killed by the profile
 	Skipped    int64 `json:"skipped"`     // rows overtaken by later rows and left unsent; must be 0
@@ -222,11 +222,11 @@ type Signals struct {
 	BreakerOpenSeconds *float64 `json:"breaker_open_seconds"`
 	PoolWaitSeconds    *float64 `json:"pool_wait_seconds"`
 	Nacks              int64    `json:"nacks"`    // nacked publishes of the producer, repeats included
-	Unknowns           int64    `json:"unknowns"` // its publishes with no confirm or nack, repeats included
+	Unknowns           int64    `json:"unknowns"` // publishes of the producer with no confirm or nack, repeats included
 	CatchUp            CatchUp  `json:"catch_up"`
 
 	ConcurrencyLimit *ConcurrencyLimit `json:"concurrency_limit"` // null without an adaptive limit
-	WorkersMax       *int64            `json:"workers_max"`       // concurrent; null if the worker count is fixed
+	WorkersMax       *int64            `json:"workers_max"`       // maximum number of concurrent workers; null if the worker count is fixed
 }
 
 // ConcurrencyLimit is the range of the adaptive limit on concurrent handlers.
@@ -251,39 +251,39 @@ type Process struct {
 	MaxRSSBytes               int64    `json:"max_rss_bytes"`           // since the run started (Linux) or the process did (elsewhere)
 	GCPauseMaxSeconds         *float64 `json:"gc_pause_max_seconds"`    // since the process started
 
-	// Over the measured load; null, and GOMAXPROCS 0, if the run ended before it. The validity
-	// limits are in docs/measurement.md.
+	// The following fields cover the measured load. They are null, and GOMAXPROCS is 0, if the run
+	// ended before it. The validity limits are in docs/measurement.md.
 	GOMAXPROCS              int      `json:"gomaxprocs"`
 	CPUShareOfMachine       *float64 `json:"cpu_share_of_machine"`    // own CPU time / capacity of all CPUs
 	CPUShareOfGOMAXPROCS    *float64 `json:"cpu_share_of_gomaxprocs"` // own CPU time / capacity of GOMAXPROCS CPUs
-	GCPauseP99Seconds       *float64 `json:"gc_pause_p99_seconds"`    // of stop-the-world pauses
+	GCPauseP99Seconds       *float64 `json:"gc_pause_p99_seconds"`    // p99 of stop-the-world pauses
 	GCPauseLoadMaxSeconds   *float64 `json:"gc_pause_load_max_seconds"`
 	GoroutineWaitP99Seconds *float64 `json:"goroutine_wait_p99_seconds"` // from runnable to running
 	ThreadWaitMeanSeconds   *float64 `json:"thread_wait_mean_seconds"`   // run queue wait per time slice; null when unknown
 	ThreadWaitRatio         *float64 `json:"thread_wait_ratio"`          // mean number of threads waiting for a CPU
-	ThrottledRatio          *float64 `json:"throttled_ratio"`            // throttled / all periods of a CPU limit; null without one
-	StealRatio              *float64 `json:"steal_ratio"`                // of the machine; null when unknown
-	OthersShareOfMachine    *float64 `json:"others_share_of_machine"`    // CPU used by other than spillway and its servers; null when unknown
+	ThrottledRatio          *float64 `json:"throttled_ratio"`            // throttled / all periods of a CPU limit; null without a limit
+	StealRatio              *float64 `json:"steal_ratio"`                // share of the machine's CPU time taken by the hypervisor; null when unknown
+	OthersShareOfMachine    *float64 `json:"others_share_of_machine"`    // CPU used by programs other than spillway and its servers; null when unknown
 
-	// Over the whole run.
+	// The following fields cover the entire run.
 	GeneratorLagP50Seconds *float64 `json:"generator_lag_p50_seconds"` // due to handoff, independent of the broker; null without a schedule
 	GeneratorLagP99Seconds *float64 `json:"generator_lag_p99_seconds"`
-	PublisherSlowRatio     *float64 `json:"publisher_slow_ratio"`  // share of messages 50 ms late or shed due to the publisher alone; null without one
-	ProbeGapMaxSeconds     *float64 `json:"probe_gap_max_seconds"` // between two samples of the ages
+	PublisherSlowRatio     *float64 `json:"publisher_slow_ratio"`  // share of messages 50 ms late or shed due to the publisher alone; null if no schedule feeds a publisher
+	ProbeGapMaxSeconds     *float64 `json:"probe_gap_max_seconds"` // longest gap between two samples of the ages
 	ClockDriftSeconds      *float64 `json:"clock_drift_seconds"`   // maximum lead of the wall clock over the monotonic clock; negative if behind
 }
 
 // Subscriber counts what a second service, bound to the orders exchange, received.
 type Subscriber struct {
 	Deliveries int64 `json:"deliveries"`
-	Retries    int64 `json:"retries"` // of these, retries meant only for the inventory workers
+	Retries    int64 `json:"retries"` // deliveries that were retries meant only for the inventory workers
 }
 
 // Effect describes side effects outside the database.
 type Effect struct {
 	Kind    string   `json:"kind"`    // http or command
-	Service *Service `json:"service"` // from its own records; null unless it is spillway's
-	Command *Command `json:"command"` // null without one
+	Service *Service `json:"service"` // from the called service's own records; null unless that service is spillway's
+	Command *Command `json:"command"` // null unless handlers run a command
 	// RelayDeaths is the number of effect relay processes that exited early; null without such a
 	// relay.
 	RelayDeaths *int64 `json:"relay_deaths"`

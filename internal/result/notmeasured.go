@@ -14,7 +14,7 @@ func (r *Result) counted(path string) bool { return !slices.Contains(r.NotMeasur
 
 // MarshalJSON writes null for the counts that were not measured.
 func (r *Result) MarshalJSON() ([]byte, error) {
-	type plain Result // without this method
+	type plain Result // the same fields without this method, to avoid recursion
 	var out bytes.Buffer
 	err := r.encodeAt(&out, reflect.ValueOf((*plain)(r)).Elem(), "")
 	return out.Bytes(), err

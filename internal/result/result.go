@@ -32,19 +32,19 @@ type Result struct {
 	Messages    Messages           `json:"messages"`
 	Rates       Rates              `json:"rates"`
 	Latency     Latencies          `json:"latency_seconds"`
-	Stages      *Stages            `json:"stages_seconds"` // null in results of earlier releases, like the next two
+	Stages      *Stages            `json:"stages_seconds"` // null in results of earlier releases, like Utilization and Bottleneck
 	Utilization *Utilization       `json:"utilization"`
 	Bottleneck  *Bottleneck        `json:"bottleneck"`
 	OldestAge   OldestAges         `json:"oldest_age_seconds"`
 	Backlog     *Backlog           `json:"backlog"` // null without load.backlog
 	RetryStorm  Storm              `json:"retry_storm"`
-	Errors      *Errors            `json:"errors"`  // null where the handlers cannot be seen
+	Errors      *Errors            `json:"errors"`  // null if the handlers cannot be observed
 	Service     *UserService       `json:"service"` // null without a user's service
 	Inbox       Inbox              `json:"inbox"`
 	Order       *Order             `json:"order"`      // null when no event could overtake another
 	Redrive     *Redrive           `json:"redrive"`    // null without a redrive phase
-	Subscriber  *Subscriber        `json:"subscriber"` // null without one
-	Effect      *Effect            `json:"effect"`     // outside the database; null if there are none
+	Subscriber  *Subscriber        `json:"subscriber"` // null without a second subscriber
+	Effect      *Effect            `json:"effect"`     // side effects outside the database; null if there are none
 	Publish     Publish            `json:"publish"`
 	Signals     Signals            `json:"signals"`
 	Process     Process            `json:"process"`
@@ -59,7 +59,7 @@ type Result struct {
 // Run identifies a run.
 type Run struct {
 	ID         string            `json:"id"`
-	Name       string            `json:"name"` // of the profile
+	Name       string            `json:"name"` // name of the profile
 	StartedAt  time.Time         `json:"started_at"`
 	FinishedAt time.Time         `json:"finished_at"`
 	Labels     map[string]string `json:"labels"`
@@ -67,7 +67,7 @@ type Run struct {
 	Revision   string            `json:"revision"`
 	Seed       uint64            `json:"seed"` // the effective seed, never 0
 	ExitCode   int               `json:"exit_code"`
-	Kept       bool              `json:"kept"`      // its virtual host and schema were left on the servers
+	Kept       bool              `json:"kept"`      // the run's virtual host and schema were left on the servers
 	LoadMode   string            `json:"load_mode"` // "open" or "closed" (no schedule); "" in older results
 	Instances  []Instance        `json:"instances"`
 	Replays    []Replay          `json:"replays"` // files of replayed arrival times
@@ -77,13 +77,13 @@ type Run struct {
 type Replay struct {
 	File     string `json:"file"` // as the profile names it
 	SHA256   string `json:"sha256"`
-	Arrivals int64  `json:"arrivals"` // in the file; the run may have ended before the last
+	Arrivals int64  `json:"arrivals"` // arrivals in the file; the run may have ended before the last
 }
 
 // Instance is a spillway process that took part in the run.
 type Instance struct {
-	ID      int    `json:"id"`      // from 0
-	Offered int64  `json:"offered"` // messages
+	ID      int    `json:"id"`      // 0-based
+	Offered int64  `json:"offered"` // messages that this instance offered
 	Name    string `json:"name"`    // "" in a single-instance run
 	Role    string `json:"role"`    // "load" or "work"; "" in a single-instance run
 
@@ -152,7 +152,7 @@ type Fault struct {
 // Traces describes the traces that were exported.
 type Traces struct {
 	Every       int64           `json:"every"`        // one in this many messages is sampled, whatever its outcome
-	Made        int64           `json:"made"`         // messages with a trace
+	Made        int64           `json:"made"`         // number of messages with a trace
 	LeftOut     int64           `json:"left_out"`     // messages whose trace was dropped for lack of capacity or time
 	UnsentSpans int64           `json:"unsent_spans"` // spans that the receiver did not accept
 	Messages    []TracedMessage `json:"messages"`     // up to ten each of the lost, slowest and parked

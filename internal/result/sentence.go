@@ -21,7 +21,7 @@ func (r *Result) Sentence() string {
 func (r *Result) parkedSentence() string {
 	m := &r.Messages
 	parked := countText(m.Parked) + " parked"
-	if m.NotAudited > 0 { // some of those may be parked
+	if m.NotAudited > 0 { // some unaudited messages may be parked
 		parked = "at least " + parked
 	}
 	if m.ParkedValid != nil && *m.ParkedValid > 0 && len(r.Faults) > 0 {

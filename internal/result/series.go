@@ -19,12 +19,12 @@ const ElapsedColumn = "elapsed_seconds"
 type Row struct {
 	Elapsed           float64  `csv:"elapsed_seconds"`
 	Phase             string   `csv:"phase"`
-	Offered           int64    `csv:"offered"`             // became due
-	Sent              int64    `csv:"sent"`                // written, republishes included
-	Confirmed         int64    `csv:"confirmed"`           // outcome of a publish
-	Delivered         int64    `csv:"delivered"`           // to workers
+	Offered           int64    `csv:"offered"`             // messages that became due
+	Sent              int64    `csv:"sent"`                // publishes, republishes included
+	Confirmed         int64    `csv:"confirmed"`           // publishes that were confirmed
+	Delivered         int64    `csv:"delivered"`           // deliveries to workers
 	Applied           *float64 `csv:"applied"`             // first-time effects (goodput); nil if effects are not checked
-	Retried           int64    `csv:"retried"`             // copies confirmed in a tier
+	Retried           int64    `csv:"retried"`             // retry copies confirmed in a tier
 	ReturnedFromRetry int64    `csv:"returned_from_retry"` // deliveries with an attempt above 1
 	Parked            int64    `csv:"parked"`
 	Shed              int64    `csv:"shed"`       // due but not sent
@@ -37,17 +37,17 @@ type Row struct {
 	OldestUnsettled   *float64 `csv:"oldest_unsettled_seconds"`
 	InFlight          *float64 `csv:"in_flight"` // published, unconfirmed
 	BreakerState      string   `csv:"breaker_state"`
-	Fault             string   `csv:"fault"`    // active kinds, joined by "+"
-	Returned          int64    `csv:"returned"` // outcome of a publish
-	Nacked            int64    `csv:"nacked"`   // outcome of a publish
-	Unknown           int64    `csv:"unknown"`  // outcome of a publish
+	Fault             string   `csv:"fault"`    // kinds of the active faults, joined by "+"
+	Returned          int64    `csv:"returned"` // publishes returned as unroutable
+	Nacked            int64    `csv:"nacked"`   // publishes that were nacked
+	Unknown           int64    `csv:"unknown"`  // publishes with no confirm or nack
 	Refused           int64    `csv:"refused"`  // business refusals committed
 	Acked             int64    `csv:"acked"`    // deliveries settled
 	OldestParking     *float64 `csv:"oldest_parking_seconds"`
-	BlockedSecs       *float64 `csv:"blocked_seconds"` // of this second
+	BlockedSecs       *float64 `csv:"blocked_seconds"` // time blocked by the broker during this second
 
 	StormReturns *float64 `csv:"storm_returns_per_second"` // the highest return rate of any storm bin in this second
-	ConfirmP50   *float64 `csv:"confirm_p50_seconds"`      // of the confirms in this second; nil without any, and in the warm-up
+	ConfirmP50   *float64 `csv:"confirm_p50_seconds"`      // latency of the confirms in this second; nil without any, and in the warm-up
 	ConfirmP99   *float64 `csv:"confirm_p99_seconds"`
 }
 

@@ -28,8 +28,8 @@ var ErrSeries = errors.New("invalid series file")
 // Series holds the columns of series.csv by name, all of the same length. Unknown columns from
 // later builds are kept.
 type Series struct {
-	Names   []string             // in file order
-	Numbers map[string][]float64 // NaN is unknown
+	Names   []string             // column names in file order
+	Numbers map[string][]float64 // NaN means unknown
 	Words   map[string][]string  // non-numeric columns, such as phase and fault
 }
 

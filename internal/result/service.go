@@ -20,12 +20,12 @@ type UserService struct {
 // ServiceConsumer counts the run's messages that a service consumed from one queue.
 type ServiceConsumer struct {
 	Queue      string `json:"queue"`
-	Prefetch   int    `json:"prefetch"` // the first one; 0 is unlimited
+	Prefetch   int    `json:"prefetch"` // the first prefetch limit seen; 0 is unlimited
 	AutoAck    bool   `json:"auto_ack"`
 	Deliveries int64  `json:"deliveries"`
 	Acked      int64  `json:"acked"`
-	Requeued   int64  `json:"requeued"` // by nack or reject
-	Rejected   int64  `json:"rejected"` // without requeue
+	Requeued   int64  `json:"requeued"` // requeued by a nack or a reject
+	Rejected   int64  `json:"rejected"` // nacked or rejected without requeue
 	Released   int64  `json:"released"` // unacked when their channel closed
 }
 

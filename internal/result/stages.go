@@ -9,7 +9,7 @@ type Stages struct {
 
 	BeforePublish *float64 `json:"before_publish"` // due to sent: confirm window, blocked connection, outbox
 	Broker        *float64 `json:"broker"`         // sent to confirmed, or to delivered if that came first
-	Ready         *float64 `json:"ready"`          // from then, or from the end of a retry delay, to the delivery
+	Ready         *float64 `json:"ready"`          // from the end of Broker, or of a retry delay, to the delivery
 	Prefetch      *float64 `json:"prefetch"`       // delivered, waiting for a free handler
 	Admission     *float64 `json:"admission"`      // waiting for the rate limit, the concurrency limit or the breaker
 	Pool          *float64 `json:"pool"`           // waiting for a database connection, or for a batch to start
@@ -21,7 +21,7 @@ type Stages struct {
 
 // Stage is one row of Stages.
 type Stage struct {
-	Key     string // in result.json
+	Key     string // key in result.json
 	Title   string
 	Seconds *float64
 }

@@ -8,7 +8,7 @@ import (
 // The footer fits an 80 by 24 terminal, including the links that a command prints after it.
 const (
 	footerWidth    = 78 // columns after the indent
-	maxTextLines   = 11 // of reason and bottleneck together
+	maxTextLines   = 11 // lines for the reason and the bottleneck together
 	maxReasonLines = 6
 )
 

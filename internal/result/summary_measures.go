@@ -213,7 +213,7 @@ func (s *summary) faults() {
 	s.section("Faults")
 	for _, f := range s.r.Faults {
 		s.printf("  %s from %s to %s: %s\n", Plain(f.Kind), DurationText(f.StartSeconds), DurationText(f.EndSeconds), evidence(f.Evidence))
-		if f.Storm != nil && len(s.r.Faults) > 1 { // a single one is the storm shown above
+		if f.Storm != nil && len(s.r.Faults) > 1 { // the storm of a single fault is already shown above
 			s.printf("    %s, %s deliveries per message\n", stormOutcome(f.Storm), rate(f.Storm.Amplification))
 		}
 	}

@@ -9,7 +9,8 @@ import (
 	"spillway/tools/lab/known"
 )
 
-// trials is the number of simulations per question, divided by its cost.
+// trials is the number of simulations of a question with a cost of 1. Costlier questions get
+// proportionally fewer.
 const trials = 600
 
 // score sums up the answers of one spillway command.

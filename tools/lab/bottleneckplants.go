@@ -4,12 +4,12 @@ import "spillway/internal/result"
 
 const bottleneckProfile = "tools/lab/profiles/bottleneck.yaml"
 
-// plant is one bottleneck in three sizes. Each size is a space-separated list of overrides for
-// bottleneckProfile.
+// plant is a deliberately injected bottleneck, in three sizes. Each size is a space-separated list
+// of overrides for bottleneckProfile.
 type plant struct {
 	name   string
 	sizes  [3]string
-	remedy string // overrides that follow the advice, if it names no profile key
+	remedy string // overrides that follow the advice, if the advice names no profile key
 }
 
 // plants are sized so that the limit is half to three quarters of the offered 100 msg/s, which
@@ -67,7 +67,7 @@ var plants = []plant{
 	}},
 }
 
-// calmRun has no bottleneck, but something that could be mistaken for one.
+// controlRun has no bottleneck, but something that could be mistaken for one.
 type calmRun struct{ name, changes string }
 
 var calmRuns = []calmRun{

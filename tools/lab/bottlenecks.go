@@ -21,11 +21,11 @@ const (
 
 var errNoBottleneck = errors.New("the result has no bottleneck or no sojourn times")
 
-// plantRuns are the runs of one plant.
+// plantRuns are the runs of one injected bottleneck.
 type plantRuns struct {
 	name    string
 	runs    []*result.Result
-	advice  []string // from the first run
+	advice  []string // overrides that the first run advised
 	advised *result.Result
 }
 

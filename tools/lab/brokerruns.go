@@ -10,17 +10,17 @@ import (
 	"spillway/tools/lab/runs"
 )
 
-// scenario is a run of the study. Each measures one figure, chosen in advance.
+// scenario is one experiment of the broker study. Each measures one figure, chosen in advance.
 type scenario struct {
-	name    string // names its directories; -only matches it
+	name    string // names the scenario's directories; -only matches it
 	file    string // file name of its profile, below brokerProfiles
 	changes []string
-	native  map[string][]string // by broker: the changes that select its own mechanism
-	only    string              // the one broker that it applies to; "" for all
-	event   string              // table row: the event
-	label   string              // table row: the figure
+	native  map[string][]string // by broker: the overrides that select that broker's native mechanism
+	only    string              // the one broker that the scenario applies to; "" for all
+	event   string              // what happens, for the table row
+	label   string              // name of the figure, for the table row
 	figure  figure
-	ofSpeed bool // it measures speed, so an emulator is left out
+	ofSpeed bool // the scenario measures speed, so emulators are omitted
 }
 
 // plainCommit makes Kafka's workers commit only an offset, as an ordinary consumer does.

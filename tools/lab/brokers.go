@@ -20,7 +20,7 @@ import (
 // brokerKind is a broker's name in profiles, and its display name.
 type brokerKind struct {
 	key, name string
-	standIn   string // the emulator that replaces it, whose speed is not representative; "" for none
+	standIn   string // name of the emulator that replaces the broker, whose speed is not representative; "" for none
 }
 
 // studied are the brokers of the study.
@@ -50,11 +50,11 @@ func installedServers(ctx context.Context, _ options) (services string, _ bool, 
 	return strings.Join(o.Services, ",") + "\n", false, nil
 }
 
-// study is the runs of scenarios on brokers.
+// study holds the runs of each scenario on each broker.
 type study struct {
 	dir     string
-	brokers []brokerKind // that have a server
-	absent  []string     // names of the others
+	brokers []brokerKind // brokers that have a server
+	absent  []string     // names of the brokers without a server
 	turns   int
 	cells   []*cell
 }
@@ -123,9 +123,9 @@ func (s *study) plan(picked []*scenario) error {
 	return nil
 }
 
-// measure makes the runs that the directory lacks, one per cell in each round. Every second round
-// runs in reverse, so that machine drift affects all equally. A cell whose run fails is abandoned,
-// and the others continue.
+// measure performs the runs that the directory lacks, one per cell (a scenario on a broker) in each
+// round. Every second round runs in reverse, so that machine drift affects all cells equally. A
+// cell whose run fails is abandoned, and the others continue.
 func (s *study) measure(ctx context.Context, run func(context.Context, string, *profile.Profile) (*result.Result, error)) error {
 	for turn := range s.turns {
 		inTurn := slices.Clone(s.cells)

@@ -11,7 +11,8 @@ import (
 	"spillway/tools/lab/runs"
 )
 
-// tappedLoad is a load under which spillway is compared with an independent observer.
+// tappedLoad is a load under which spillway is compared with an independent observer, the proxy in
+// package tap.
 type tappedLoad struct {
 	name    string
 	changes []string // overrides for the profile calibrate
@@ -27,7 +28,8 @@ func tappedLoads() []tappedLoad {
 	}
 }
 
-// calibrateMeasures prints its table and does not write the page.
+// calibrateMeasures compares spillway's measures with the observer's. Its table is printed, and not
+// written to docs/evidence.md.
 func calibrateMeasures(ctx context.Context, o options) (table string, complete bool, err error) {
 	wanted, err := pick(o, tappedLoads(), func(c tappedLoad) string { return c.name })
 	if err != nil {

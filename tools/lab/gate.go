@@ -29,15 +29,15 @@ const (
 
 // gateCase is a profile and a regression that the gate must detect.
 type gateCase struct {
-	dir               string // below gateDir
-	same, changed     string // names of its rows
+	dir               string // directory of the runs, below gateDir
+	same, changed     string // names of the case's two table rows
 	settings          []string
 	change            string
 	unchanged, slowed int // number of runs
 }
 
 var gateCases = []gateCase{
-	{"", "no change", "handler 10 % slower", []string{"load.duration=6s", "expect.busy_machine=true"}, "workers.service.mean=44ms", 60, 40}, // instead of 40 ms
+	{"", "no change", "handler 10 % slower", []string{"load.duration=6s", "expect.busy_machine=true"}, "workers.service.mean=44ms", 60, 40}, // the unchanged handler takes 40 ms
 	{
 		"retries", "with retries, no change", "with retries, tier of 1.5 s instead of 300 ms", []string{
 			"load.rate=100", "load.warmup=0s", "load.duration=3s", "expect.busy_machine=true", "thresholds=[]", "topology.tiers=[300ms]", "topology.jitter=false",
@@ -53,7 +53,7 @@ type gateSample struct {
 	was, is []*result.Result
 }
 
-// gateErrors measures how often a gate is wrong. It makes real runs of each case, unchanged and
+// gateErrors measures how often a gate is wrong. It performs real runs of each case, unchanged and
 // changed, and feeds many samples of them to the gate's own loop.
 func gateErrors(ctx context.Context, _ options) (table string, complete bool, err error) {
 	samples := make([]gateSample, len(gateCases))

@@ -69,7 +69,7 @@ func run(ctx context.Context, args []string) error {
 		return nil
 	}
 	table, complete, err := commands[args[0]](ctx, o)
-	fmt.Fprint(os.Stdout, table) // even if it is incomplete
+	fmt.Fprint(os.Stdout, table) // print the table even if it is incomplete
 	if err != nil {
 		return err
 	}

@@ -39,8 +39,8 @@ func untilUsable(ctx context.Context, measure func() (turn, error)) (figures tur
 	return figures, err
 }
 
-// runOnce makes a run, and returns its result and the CPU time of its process. watch, if not nil,
-// runs concurrently.
+// runOnce performs a run, and returns its result and the CPU time of its process. watch, if not
+// nil, runs concurrently.
 func runOnce(ctx context.Context, p *profile.Profile, watch func(*os.Process, string), flags ...string) (*result.Result, time.Duration, error) {
 	dir, err := os.MkdirTemp("", "spillway-lab-")
 	if err != nil {
@@ -56,7 +56,7 @@ func runOnce(ctx context.Context, p *profile.Profile, watch func(*os.Process, st
 	if watch != nil {
 		watch(cmd.Process, dir)
 	}
-	ended := cmd.Wait() // not 0 where nothing is audited
+	ended := cmd.Wait() // a run without an audit exits with a non-zero code
 	r, err := result.Read(dir)
 	if err != nil {
 		return nil, 0, fmt.Errorf("%w\n%s", errors.Join(err, ended), output.Bytes())
@@ -97,7 +97,7 @@ const (
 	maxUneven = 0.005 // tolerated deviation of one second from the rate
 )
 
-// figuresOfRun returns the figures for the rows. used is the CPU time.
+// figuresOfRun returns the figures of a run that table rows use. used is the CPU time.
 func figuresOfRun(p *profile.Profile, r *result.Result, used time.Duration) turn {
 	offered, confirmed := float64(r.Messages.Offered), float64(r.Messages.Confirmed)
 	figures := turn{"us/msg": float64(used.Microseconds()) / confirmed}

@@ -50,8 +50,8 @@ func memory(ctx context.Context, o options) (table string, complete bool, err er
 var errNoMemory = errors.New("this system does not report process memory, or the run ended early")
 
 func measureMemory(ctx context.Context) (turn, error) {
-	// Two workers keep up with the publisher, so no backlog adds to the memory. follow ends the
-	// load.
+	// Two workers keep up with the publisher, so no backlog adds to the memory. sampleMemory ends
+	// the load.
 	p, err := runs.Profile("tools/lab/profiles/closed.yaml", "load.duration=24h", "workers.count=2")
 	if err != nil {
 		return nil, err
@@ -83,12 +83,12 @@ func follow(process *os.Process, dir string) [][]float64 {
 	ticker := time.Tick(time.Second)
 	for range ticker {
 		now := resident(process.Pid)
-		if now == 0 { // it has ended
+		if now == 0 { // the process has exited
 			break
 		}
 		offered := offeredSoFar(dir)
 		if offered >= memoryMillions*million {
-			_ = process.Signal(os.Interrupt) // fails if it has ended
+			_ = process.Signal(os.Interrupt) // fails if the process has exited
 			break
 		}
 		seen[offered/million] = append(seen[offered/million], now)
@@ -96,8 +96,8 @@ func follow(process *os.Process, dir string) [][]float64 {
 	return seen
 }
 
-// resident returns the memory of a process in bytes, the second field of proc_pid_statm(5); 0
-// without one.
+// residentBytes returns the resident memory of a process, the second field of proc_pid_statm(5), or
+// 0 if that cannot be read.
 func resident(pid int) float64 {
 	data, err := os.ReadFile(filepath.Join("/proc", fmt.Sprint(pid), "statm"))
 	if err != nil {
@@ -112,7 +112,7 @@ func resident(pid int) float64 {
 
 func offeredSoFar(dir string) (sum int) {
 	series, err := result.ReadSeries(dir)
-	if err != nil { // it does not exist yet
+	if err != nil { // the series does not exist yet
 		return 0
 	}
 	for _, n := range series.Numbers["offered"] {

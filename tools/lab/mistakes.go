@@ -11,7 +11,7 @@ type mistake struct {
 	belief     string
 	wrong      *scenario
 	label      string // label of the figure
-	figure     figure // of both runs; lower is better
+	figure     figure // figure compared between both runs; lower is better
 	right      *scenario
 	difference string
 }

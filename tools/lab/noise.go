@@ -12,11 +12,13 @@ import (
 // undecided grades a value that meets its bound while one end of its interval does not.
 const undecided = "**undecided**"
 
-// maxTurns is the most that are worth suggesting: against PerfTest they take about two hours.
+// maxRounds is the highest number of rounds worth suggesting: against PerfTest they take about two
+// hours.
 const maxTurns = 200
 
-// turnsToDecide estimates the turns needed until the interval, which narrows with their square
-// root, excludes the bound. It is 0 if it already does, and above maxTurns if that is hopeless.
+// roundsToDecide estimates the rounds needed until the interval, which narrows with their square
+// root, excludes the bound. It is 0 if the interval already does, and above maxRounds if that is
+// hopeless.
 func (r *row) turnsToDecide(value stats.Interval, turns int) int {
 	if r.wanted == "" || r.exact || turns < minTurns {
 		return 0
@@ -32,8 +34,8 @@ func (r *row) turnsToDecide(value stats.Interval, turns int) int {
 	return int(math.Ceil(min(float64(turns)*tooWide*tooWide, maxTurns+1)))
 }
 
-// tooNoisy returns a warning for each row that the planned turns are unlikely to decide, with the
-// time that it would take.
+// tooNoisy returns a warning for each row that the planned rounds are unlikely to decide, with the
+// time that deciding it would take.
 func (b *benchmark) tooNoisy(turns []turn, planned int, each time.Duration) (sentences []string) {
 	for _, r := range b.rows {
 		value, err := r.value(turns)

@@ -17,7 +17,8 @@ import (
 	"spillway/tools/lab/tap"
 )
 
-// observation has the four measures of a run, from the wire and the effect log alone.
+// observation holds the four headline measures of a run, derived only from the wire and the effect
+// log.
 type observation struct {
 	age                    float64 // seconds
 	confirmP50, confirmP99 float64 // milliseconds
@@ -27,7 +28,8 @@ type observation struct {
 
 var errNoTap = errors.New("the tap needs a broker address like amqp://host:port, without TLS")
 
-// observeRun runs a profile through a tap, and removes what the run leaves on the servers.
+// observeRun runs a profile through a tap (a timing proxy), and removes what the run leaves on the
+// servers.
 func observeRun(ctx context.Context, p *profile.Profile) (r *result.Result, seen *observation, err error) {
 	r, log, err := runTapped(ctx, p)
 	if err != nil {
@@ -41,7 +43,7 @@ func observeRun(ctx context.Context, p *profile.Profile) (r *result.Result, seen
 	}
 	defer db.Close()
 	defer func() { err = errors.Join(err, db.Drop(cleanup)) }()
-	if m := &r.Messages; m.Applied != m.Offered { // the effect log has no age for the others
+	if m := &r.Messages; m.Applied != m.Offered { // the effect log has no age for messages that were not applied
 		return nil, nil, fmt.Errorf("%w: %d of %d messages were applied", errUnusable, m.Applied, m.Offered)
 	}
 	var started time.Time
@@ -68,7 +70,7 @@ select to_timestamp(min(due)), max(done - due),
        count(*) filter (where done < (select min(due) from times) + $1::float8) / $1::float8
   from times`
 
-// runTapped keeps the run's queues and schema.
+// runTapped runs a profile through the tap, and keeps the run's queues and schema.
 func runTapped(ctx context.Context, p *profile.Profile) (*result.Result, tap.Log, error) {
 	address, err := url.Parse(os.Getenv(addressVariable(profile.BrokerRabbitMQ)))
 	if err != nil || address.Scheme != "amqp" || address.Port() == "" {
@@ -79,7 +81,7 @@ func runTapped(ctx context.Context, p *profile.Profile) (*result.Result, tap.Log
 		return nil, tap.Log{}, err
 	}
 	defer os.RemoveAll(dir)
-	wire, err := tap.Listen(context.WithoutCancel(ctx), address.Host) // an interrupted run still drains through it
+	wire, err := tap.Listen(context.WithoutCancel(ctx), address.Host) // an interrupted run still drains through the tap
 	if err != nil {
 		return nil, tap.Log{}, err
 	}

@@ -17,9 +17,9 @@ const peersDir = "bin/peers"
 // peer is a broker's standard benchmark tool.
 type peer struct {
 	name   string
-	file   string // in peersDir: the program, or the directory of its jars
+	file   string // path in peersDir: the program, or the directory of its jars
 	class  string // main class, for jars
-	broker string // as profiles name it
+	broker string // the broker's name in profiles
 }
 
 var (

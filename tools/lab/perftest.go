@@ -105,9 +105,10 @@ func perfTestProperties(run string) string {
 	return strings.Join(all, ",")
 }
 
-// perSecond runs a command that writes a line each second.
+// measurePerSecond runs a command that reports a line each second, and returns its rate and its CPU
+// time per message.
 func perSecond(cmd *exec.Cmd, warmup int) (turn, error) {
-	var status, stderr strings.Builder // two, since both are written at once
+	var status, stderr strings.Builder // separate buffers, since stdout and stderr are written concurrently
 	cmd.Stderr = &stderr
 	output, err := cmd.StdoutPipe()
 	if err != nil {
@@ -141,7 +142,7 @@ func readSeconds(output io.Reader, used func() float64) (all []second) {
 	return all
 }
 
-// secondsBefore are discarded as JVM start-up and JIT compilation.
+// warmupSeconds are discarded as JVM start-up and JIT compilation.
 const secondsBefore = 5
 
 func figuresOfSeconds(all []second, warmup int) (turn, error) {

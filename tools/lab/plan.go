@@ -35,12 +35,12 @@ const allowedMiss = 0.15
 
 type planFigure struct {
 	name   string
-	path   string // into result.json
-	outage bool   // only settings with an outage have it
+	path   string // path in result.json
+	outage bool   // only settings with an outage have this figure
 }
 
-// planErrors compares plans with runs. It makes two calibration runs, predicts other settings from
-// them, and then runs every setting.
+// planErrors compares plans with runs. It performs two calibration runs, predicts other settings
+// from them, and then runs every setting.
 func planErrors(ctx context.Context, o options) (table string, complete bool, err error) {
 	all, err := pick(o, planSettings(), func(s setting) string { return s.name })
 	if err != nil {
@@ -79,7 +79,7 @@ func planPaths() (paths []string) {
 	return paths
 }
 
-// calibrate makes the runs that the predictions are based on.
+// calibrate performs the runs that the predictions are based on.
 func calibrate(ctx context.Context, dir string, settings []setting) (*plan.Calibration, error) {
 	var measured []plan.Run
 	for _, s := range settings {

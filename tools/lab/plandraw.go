@@ -26,8 +26,8 @@ func drawnCalibrations() []setting {
 	return []setting{{name: "calm", changes: at(drawnCalibrationRate / 3)}, {name: "busy", changes: at(drawnCalibrationRate)}}
 }
 
-// Features of a drawn profile. Each profile has the one of its number, so that all occur, and
-// others by chance.
+// Features of a randomly drawn profile. Profile i always has feature i, so that every feature
+// occurs, and has the others by chance.
 const (
 	withBrokerDelay = iota
 	withDatabaseDelay
@@ -62,7 +62,7 @@ type drawing struct {
 	changes []string
 	words   []string
 
-	databaseSeconds float64 // of a message
+	databaseSeconds float64 // database time per message
 }
 
 func (d *drawing) set(words string, changes ...string) {

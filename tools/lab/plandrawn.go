@@ -48,8 +48,8 @@ func planRandom(ctx context.Context, o options) (table string, complete bool, er
 	return drawnTable(caption, all, results), o.only == nil, nil
 }
 
-// drawnFigures returns the figures of a run that are compared. With a backlog, the median depends
-// on how fast that was published.
+// drawnFigures returns the figures of a run that are compared. With a backlog, the drain time
+// replaces the median sojourn, which depends on how fast the backlog was published.
 func drawnFigures(r *result.Result) []plan.Comparison {
 	figures := []plan.Comparison{
 		{Name: "goodput/s", Path: "rates.applied_per_second"},

@@ -24,7 +24,7 @@ var planned = []string{
 // setting is a configuration to predict.
 type setting struct {
 	name    string
-	what    string // description
+	what    string // describes the setting in tables
 	changes []string
 
 	predicted map[string]plan.Measure // by the paths of the figures
@@ -53,7 +53,7 @@ const (
 	failing = "faults=[{kind: workers.fail, from: 5s, for: 8s, fail: {transient: 1}}]"
 )
 
-// planSettings are those to predict. None was calibrated on.
+// planSettings returns the settings to predict. None of them is used for calibration.
 func planSettings() []setting {
 	return []setting{
 		{name: "even", what: "messages evenly spaced", changes: []string{"load.rate=500", "load.arrivals=constant"}},

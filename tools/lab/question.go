@@ -95,7 +95,7 @@ func (q *question) ask(ctx context.Context, start float64) (a answer, err error)
 // answer is what a search found.
 type answer struct {
 	holds  float64 // the highest value that passed
-	misses float64 // the lowest that failed; 0 if none did
+	misses float64 // the lowest value that failed; 0 if none did
 	runs   int
 }
 

@@ -12,16 +12,16 @@ import (
 
 const (
 	retryDetails = "results/baselines/study-retry.md" // has a table of all settings
-	// retryTurns is how often each setting is measured. With five runs on each side, chance puts
-	// all of one below all of the other in 1 of 126 comparisons.
+	// retryRounds is how often each setting is measured. With five runs on each side, all runs of
+	// one side fall below all runs of the other by chance in 1 of 126 comparisons.
 	retryTurns = 5
 	// serviceRate is the capacity of the service that the handlers call after an outage, in calls
 	// per second: 6 at once, 20 ms each.
 	serviceRate = 300
 )
 
-// retryStudies compare settings with the first of their list. The table of the first study goes to
-// the page.
+// retryStudies returns the studies, each of which compares its settings with its first one. The
+// table of the first study goes to docs/evidence.md.
 func retryStudies() []benchmark {
 	strategies := func(load int) (all []side) {
 		for _, strategy := range []string{"ttl-tiers", "delayed-retry", "message-ttl", "sleep", "requeue"} {
@@ -38,7 +38,7 @@ func retryStudies() []benchmark {
 			afterOutage("at-most-once dead-lettering", 80, "topology.dead_letter_strategy=at-most-once"),
 			afterOutage("no jitter", 80, "topology.jitter=false"),
 			afterOutage("four shards", 80, "topology.shards=4"),
-			afterOutage("three nodes", 80, "topology.nodes=3"), // of one machine: what replicas cost elsewhere is not known from it
+			afterOutage("three nodes", 80, "topology.nodes=3"), // all on one machine, so the result does not show what replicas cost elsewhere
 			afterOutage("1 ms to the broker", 80, delayed),
 		}},
 		{name: "together", sides: []side{
@@ -69,7 +69,7 @@ var retryFigures = []struct{ name, format, figure string }{
 	{"deliveries/message", "%.2f", "retry_storm.amplification"},
 	{"peak returns/s", "%.0f", "retry_storm.peak_returns_per_second"},
 	{"late by (p99), s", "%.1f", "latency_seconds.delay_error.p99"},
-	{"dead letters/s", "%.0f", "dead-letters/s"}, // of a Go benchmark
+	{"dead letters/s", "%.0f", "dead-letters/s"}, // reported by a Go benchmark
 }
 
 // retrySide returns a side that runs a profile of the study, with changes.
@@ -130,7 +130,7 @@ func retryTable(sides []side, measured *record) string {
 		measured.Measured, len(measured.Turns)), lines)
 }
 
-// retryCell is bold if all runs lie on one side of all those of the first setting.
+// retryCell formats a cell. It is bold if its runs do not overlap with those of the first setting.
 func retryCell(format string, values, first []float64, turns int) string {
 	text := spread(values, turns, func(x float64) string { return fmt.Sprintf(format, x) })
 	if below(values, first) || below(first, values) {

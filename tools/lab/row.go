@@ -14,27 +14,28 @@ import (
 	"spillway/internal/analysis/stats"
 )
 
-// row is a figure, or the ratio or difference of two, with its target.
+// row is a line of a benchmark's table: a figure, or the ratio or difference of two, with its
+// target.
 type row struct {
 	measure string
-	ours    string // key into a turn
+	ours    string // key of the figure in a round
 	against string // key of the divisor; "" for none
 	minus   bool   // subtract against instead of dividing
 	wanted  string // atLeast, atMost, or "" without a bound
 	bound   float64
 	digits  int // decimal places
 
-	// summary reduces the values of all turns; nil means the median. The unfavourable end of its
+	// summary reduces the values of all rounds; nil means the median. The unfavourable end of its
 	// interval must meet the bound.
 	summary func([]float64) stats.Interval
 	exact   bool // judge the value itself, not its interval
-	turns   int  // minimum needed to judge; 0 means minTurns
+	turns   int  // minimum number of rounds needed to judge; 0 means minRounds
 }
 
 const (
 	atLeast = "at least"
 	atMost  = "at most"
-	// minTurns is the sample size that a 95 % interval of the median needs: with five values, even
+	// minRounds is the sample size that a 95 % interval of the median needs: with five values, even
 	// the full range covers the median in only 94 % of cases.
 	minTurns = 6
 )
@@ -58,7 +59,7 @@ func (r *row) cells(turns []turn) ([]string, error) {
 	return []string{r.measure, r.result(value, len(turns)), r.target(value, len(turns)), sides}, nil
 }
 
-// value summarises all turns. A side that measured zero is an error, not a win for the other.
+// value summarises all rounds. A side that measured zero is an error, not a win for the other.
 func (r *row) value(turns []turn) (stats.Interval, error) {
 	var values []float64
 	for _, t := range turns {

@@ -22,7 +22,7 @@ const searchDir = "results/check-search"
 const (
 	step           = 1.05
 	stepsEach      = 3
-	runsEach       = 2   // per value; a third breaks a tie
+	runsEach       = 2   // runs per value; a third breaks a tie
 	maxSearchError = 0.1 // tolerated relative error of a search
 )
 

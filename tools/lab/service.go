@@ -13,11 +13,11 @@ import (
 	"spillway/tools/lab/runs"
 )
 
-// exampleService has the messages and the service of these measurements.
+// exampleService is the profile that defines the messages and the service of these measurements.
 const exampleService = "examples/inventory/spillway.yaml"
 
-// ofService returns overrides for that profile. The run gets a copy of the profile elsewhere, so
-// paths are relative to the repository.
+// serviceOverrides returns overrides for exampleService. The run gets a copy of the profile
+// elsewhere, so paths are relative to the repository.
 func ofService(changes ...string) []string {
 	const dir = "examples/inventory/"
 	return append(changes, "faults=[]", "message.body="+dir+"order.json", "setup.definitions="+dir+"definitions.json", "setup.sql=["+dir+"schema.sql]")

@@ -111,10 +111,11 @@ func endToEnd(strategy string, skus int) side {
 	return spillway(strategy, "backlog", changes...)
 }
 
-// speedFile holds the raw data of the page's table.
+// speedFile holds the raw data of the speed table in docs/evidence.md.
 const speedFile = "results/baselines/speed.json"
 
-// speed writes the page itself, because that also keeps the rows that were not measured this time.
+// speed measures the benchmarks. It writes docs/evidence.md itself, so that the rows that were not
+// measured this time are kept.
 func speed(ctx context.Context, o options) (table string, complete bool, err error) {
 	wanted, err := pick(o, benchmarks(), benchmark.String)
 	if err != nil {

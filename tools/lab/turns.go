@@ -19,19 +19,21 @@ type benchmark struct {
 	name  string
 	sides []side
 	rows  []row
-	times float64 // turns per requested pair; 0 means 1
+	times float64 // rounds per requested pair; 0 means 1
 	peer  *peer   // external program that is one of the sides; nil for none
 }
 
 func (b benchmark) String() string { return b.name }
 
-// side is measured once in each turn.
+// side is one of the programs or configurations that a benchmark compares. It is measured once in
+// each round.
 type side struct {
 	name    string
 	measure func(ctx context.Context) (turn, error)
 }
 
-// turn has the figures of one turn, by side and unit, as in "spillway msg/s".
+// round holds the figures of one round of measurements, keyed by side and unit, as in "spillway
+// msg/s". A side returns its own figures keyed by unit alone.
 type turn map[string]float64
 
 // record is the saved result of a benchmark.
@@ -42,7 +44,7 @@ type record struct {
 	Turns    []turn `json:"turns"`
 }
 
-// measure returns the figures of the given number of turns. It reuses saved turns of the same
+// measure returns the figures of the given number of rounds. It reuses saved rounds of the same
 // build.
 func (b *benchmark) measure(ctx context.Context, o options, now record, wanted int) (*record, error) {
 	path := filepath.Join("results/lab", b.name+".json") // ignored by Git, or the build would count as modified
@@ -80,7 +82,8 @@ func (b *benchmark) measure(ctx context.Context, o options, now record, wanted i
 	return kept, nil
 }
 
-// turn measures each side once, in the order A B, B A, so that machine drift affects all equally.
+// measureRound measures each side once, in the order A B, B A, so that machine drift affects all
+// sides equally.
 func (b *benchmark) turn(ctx context.Context, n int) (turn, error) {
 	sides, all := slices.Clone(b.sides), turn{}
 	if n%2 == 1 {
@@ -98,7 +101,7 @@ func (b *benchmark) turn(ctx context.Context, n int) (turn, error) {
 	return all, nil
 }
 
-// valuesOf returns a figure of all turns that have it.
+// valuesOf returns a figure from all rounds that have it.
 func valuesOf(turns []turn, figure string) (values []float64) {
 	for _, t := range turns {
 		if x, has := t[figure]; has {
@@ -108,8 +111,8 @@ func valuesOf(turns []turn, figure string) (values []float64) {
 	return values
 }
 
-// below reports whether every value of the first list is less than every value of the second. Each
-// needs retryTurns values.
+// allBelow reports whether every value of the first list is less than every value of the second.
+// Each list needs retryRounds values.
 func below(low, high []float64) bool {
 	return min(len(low), len(high)) >= retryTurns && slices.Max(low) < slices.Min(high)
 }

@@ -13,7 +13,7 @@ type Answer struct {
 	Command     string    `json:"command"`     // "compare"
 	Comparisons []Summary `json:"comparisons"` // the first side compared with each of the others
 	Next        string    `json:"next"`        // suggested command; may be empty
-	NextWhy     string    `json:"next_why"`    // when or why to run it
+	NextWhy     string    `json:"next_why"`    // when or why to run Next
 }
 
 // Summary is the JSON form of a Comparison.
@@ -21,7 +21,7 @@ type Summary struct {
 	Headline  string       `json:"headline"`
 	Certainty string       `json:"certainty"`
 	Paired    bool         `json:"paired"`
-	Broken    bool         `json:"guarantee_broken"` // by a run of either side
+	Broken    bool         `json:"guarantee_broken"` // a run of either side broke a guarantee
 	A         SideSummary  `json:"a"`
 	B         SideSummary  `json:"b"`
 	Interval  string       `json:"interval"` // label of the rows' bounds, such as "98 % interval"

@@ -36,15 +36,15 @@ type Options struct {
 	Paired    bool // the k-th runs of both sides ran back to back
 }
 
-// Comparison compares side B with side A.
+// Comparison compares side B with side A. A side is the set of runs of one variant.
 type Comparison struct {
 	A, B         Side // the runs that were used
 	Broken       []Breach
 	Paired       bool
 	Rows         []Row
 	Absent       []string     // metrics omitted because no run has them
-	Settings     []Difference // between the profiles
-	Environments []Difference // between machines and servers
+	Settings     []Difference // differences between the profiles
+	Environments []Difference // differences between the machines and servers
 	Warnings     []string
 
 	pairs []int // 0-based indices of the pairs that were used
@@ -64,7 +64,7 @@ type Row struct {
 	Ratio  stats.Interval // B / A: the median over pairs, or over all combinations if unpaired
 	Ratios []float64      // B / A of each pair; nil if unpaired
 	P      float64        // p-value, adjusted within its family: times or counts
-	Noise  float64        // deviation of Ratio from 1 in an A/A comparison; 0.02 is 2 %
+	Noise  float64        // deviation of Ratio from 1 when a side is compared with itself (A/A); 0.02 is 2 %
 	NoData string         // why there is nothing to compare; if set, the numbers are 0
 
 	ValuesA, ValuesB []float64    // one per run
@@ -171,7 +171,7 @@ func sameRun(a, b Side) error {
 	return nil
 }
 
-// noteBroken records the runs that broke a guarantee, before any run is excluded.
+// recordBroken records the runs that broke a guarantee, before any run is excluded.
 func (c *Comparison) noteBroken() {
 	for _, s := range []Side{c.A, c.B} {
 		before := len(c.Broken)

@@ -17,7 +17,7 @@ import (
 
 // Difference is a setting or a property of the environment in which two sides differ.
 type Difference struct {
-	Path string // in the environment or the profile
+	Path string // dotted path in the environment or the profile
 	A, B string // multiple values are joined with " or "
 	Unit string // set if the values are plain numbers
 }
@@ -50,8 +50,8 @@ func Settings(a, b []*result.Result) []Difference {
 	return append(withUnits(out), differences(both(unknownA, unknownB), both(unknownB, unknownA))...)
 }
 
-// settingsOf returns the settings of a side's profiles, with the keys that only a later version
-// knows in unknown.
+// settingsOf returns the settings of a side's profiles. Keys that this build does not know are
+// returned separately, in unknown.
 func settingsOf(runs []*result.Result) (settings, unknown values) {
 	settings, unknown = values{}, values{}
 	for i, r := range runs {
@@ -166,7 +166,7 @@ func environmentOf(runs []*result.Result) values {
 	out := values{}
 	for i, r := range runs {
 		if i == 0 || !reflect.DeepEqual(r.Environment, runs[i-1].Environment) {
-			text, _ := json.Marshal(r.Environment) // it was decoded from JSON
+			text, _ := json.Marshal(r.Environment) // cannot fail: the value was decoded from JSON
 			var tree any
 			_ = json.Unmarshal(text, &tree)
 			out.add("", tree)
@@ -219,7 +219,7 @@ func (v values) add(path string, node any) {
 		}
 		return
 	}
-	text, _ := json.Marshal(node) // came from JSON
+	text, _ := json.Marshal(node) // cannot fail: the value was decoded from JSON
 	if value := strings.Trim(string(text), `"`); !slices.Contains(v[path], value) {
 		v[path] = append(v[path], value)
 	}

@@ -10,7 +10,7 @@ import (
 
 // Loop performs pairs of runs in the sequence given by Order. It stores nothing; see Series.
 type Loop struct {
-	Pairs int // maximum
+	Pairs int // maximum number of pairs
 	// Budget limits the total time. A pair is not started if, judging by the longest one so far, it
 	// would exceed the budget. 0 means no limit.
 	Budget time.Duration

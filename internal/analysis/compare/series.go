@@ -27,7 +27,7 @@ var ErrOtherProfile = errors.New("holds runs of another profile; use another dir
 // which are written there before the first run.
 type Series struct {
 	Dir      string            // holds a/01, b/01, b/02 and so on
-	Profiles map[string][]byte // by side, as the runs will write them
+	Profiles map[string][]byte // profile of each side, as the runs will write it
 	Pairs    int
 	// Budget limits the total time, as in Loop.
 	Budget time.Duration
@@ -45,7 +45,7 @@ type Series struct {
 // Step is one run of a series.
 type Step struct {
 	Side string
-	Pair int // from 1
+	Pair int // 1-based
 }
 
 // Order returns the sequence of runs for a number of pairs: A B, B A, A B and so on, so that drift
@@ -75,8 +75,8 @@ func (s *Series) Go(ctx context.Context) error {
 	return err
 }
 
-// Loop claims the directories and returns a loop that reads each run from there, or performs it. It
-// returns ErrOtherProfile or a file system error.
+// Loop claims the directories (see Claim) and returns a loop that reads each run from there, or
+// performs it. It returns ErrOtherProfile or a file system error.
 func (s *Series) Loop() (Loop, error) {
 	for _, side := range []string{A, B} {
 		if err := Claim(s.SideDir(side), s.Profiles[side]); err != nil {
@@ -84,7 +84,7 @@ func (s *Series) Loop() (Loop, error) {
 		}
 	}
 	loopStart, done := time.Now(), 0
-	spent, timed := time.Duration(0), 0 // excluding stored runs
+	spent, timed := time.Duration(0), 0 // total duration and number of the runs performed, excluding stored ones
 	run := func(ctx context.Context, step Step) (*result.Result, error) {
 		defer func() { done++ }()
 		dir := filepath.Join(s.SideDir(step.Side), fmt.Sprintf("%02d", step.Pair))
@@ -101,7 +101,7 @@ func (s *Series) Loop() (Loop, error) {
 	return Loop{Pairs: s.Pairs, Budget: s.Budget, Settled: s.Settled, Run: run}, nil
 }
 
-// report calls Progress for the step that is starting. each is the expected duration of a run.
+// report calls Progress for the step that is starting. perRun is the expected duration of a run.
 func (s *Series) report(step Step, done int, each, elapsed time.Duration) {
 	if s.Progress == nil {
 		return

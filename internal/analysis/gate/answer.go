@@ -14,10 +14,10 @@ type Answer struct {
 	Candidate compare.SideSummary `json:"candidate"`
 	Interval  string              `json:"interval"` // label of the metrics' bounds
 	Metrics   []MetricAnswer      `json:"metrics"`
-	Checks    []CheckAnswer       `json:"checks"` // other than metrics: guarantees, comparability, thresholds
+	Checks    []CheckAnswer       `json:"checks"` // checks other than metrics: guarantees, comparability, thresholds
 	Notes     []string            `json:"notes"`
 	Next      string              `json:"next"`     // suggested command; may be empty
-	NextWhy   string              `json:"next_why"` // when or why to run it
+	NextWhy   string              `json:"next_why"` // when or why to run Next
 }
 
 // MetricAnswer is one metric: A is the baseline, B the candidate, and Outcome a Status.
@@ -25,9 +25,9 @@ type MetricAnswer struct {
 	compare.RowSummary
 
 	WorseBy string   `json:"worse_by"` // as in the table, such as "+4.50 s" or "-0.2 %"
-	Allowed string   `json:"allowed"`  // in the same format
+	Allowed string   `json:"allowed"`  // the limit for WorseBy, in the same format
 	Limit   *float64 `json:"limit"`    // worst allowed value of B; null if the metric is not judged
-	Judged  *float64 `json:"judged"`   // for a tail, the value of B compared with Limit; otherwise null
+	Judged  *float64 `json:"judged"`   // for a tail (worst-case) metric, the value of B compared with Limit; otherwise null
 }
 
 // CheckAnswer is a check other than a metric.

@@ -56,7 +56,7 @@ type Baseline struct {
 // Acceptance records when and why a baseline was accepted.
 type Acceptance struct {
 	At       time.Time          `json:"at"`
-	Until    time.Time          `json:"until"` // when it expires
+	Until    time.Time          `json:"until"` // when the baseline expires
 	Reason   string             `json:"reason"`
 	Name     string             `json:"name"` // name of the profile
 	Version  string             `json:"version"`
@@ -104,8 +104,8 @@ func (b *Baseline) Runs() (compare.Side, error) {
 }
 
 // Accept writes a new baseline to dir and moves the previous acceptance to its history. It fills in
-// Medians and Runs from runs, which may be empty. It returns ErrNoReason, ErrUnfit, ErrNotBaselineDir,
-// ErrSchema or a file system error.
+// Medians and Runs from runs, which may be empty. It returns ErrNoReason, ErrInvalidBaseline,
+// ErrNotBaselineDir, ErrSchema or a file system error.
 func Accept(dir string, profile []byte, runs []*result.Result, as Acceptance) error {
 	if as.Reason == "" {
 		return ErrNoReason

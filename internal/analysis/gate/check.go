@@ -10,14 +10,14 @@ import (
 	"spillway/internal/result"
 )
 
-// Parameters of the sequential test. From firstCheck pairs on, each pair is an interim look at which
-// the gate may stop; see Report.Settled.
+// Parameters of the sequential test. From firstCheck pairs on, each pair is followed by an interim
+// analysis at which the gate may stop; see Report.Settled.
 const (
 	firstCheck   = compare.MinMeanPairs
-	defaultPairs = 10   // from here on, the rank-based test decides
-	minRankPairs = 8    // minimum for that test if no more pairs will come
-	passRisk     = 0.02 // probability per look of passing a regression beyond the limit
-	failRisk     = 0.01 // probability per look of failing an unchanged candidate
+	defaultPairs = 10   // from this many pairs on, the rank-based test decides
+	minRankPairs = 8    // pairs that the rank-based test needs if no more will come
+	passRisk     = 0.02 // probability per analysis of passing a regression beyond the limit
+	failRisk     = 0.01 // probability per analysis of failing an unchanged candidate
 )
 
 // check judges one metric. metrics is their total number.
@@ -39,7 +39,7 @@ func (p Policy) check(row *compare.Row, metrics int) Check {
 		c.Status, c.Conclusive = Fail, low > 0
 		c.Reason = fmt.Sprintf("worse by %s (limit %s)", c.size(c.Worse), c.size(c.Allowed))
 	case high < minEffect:
-		c.Conclusive = true // regardless of noise
+		c.Conclusive = true // the change is within the limit regardless of noise
 	case row.Noise > maxNoise:
 		c.Status, c.Reason = inconclusive, fmt.Sprintf("run-to-run noise is %s, above the %s of --max-noise", format.Magnitude(row.Noise), format.Magnitude(maxNoise))
 	case tooMuch:
@@ -67,7 +67,8 @@ func (p Policy) minEffect(m compare.Metric) float64 {
 // it is.
 const sojournPrefix = "latency_seconds.sojourn"
 
-// wait returns MinWaitEffect as a fraction of the baseline's sojourn time, or 0 for other metrics.
+// waitAllowance returns MinWaitEffect as a fraction of the baseline's sojourn time, or 0 for other
+// metrics.
 func (p Policy) wait(row *compare.Row) float64 {
 	if !strings.HasPrefix(row.Metric.Path, sojournPrefix) || row.A == 0 {
 		return 0

@@ -10,12 +10,12 @@ import (
 	"spillway/internal/result"
 )
 
-// copyName matches the names that copies get when the original's name is taken: they end in the
-// first digits of a checksum.
+// copyName matches the name that a file gets when it is copied into a baseline's directory and its
+// original name is taken: the name ends in the first digits of a checksum.
 var copyName = regexp.MustCompile(`^[^/]*-[0-9a-f]{8}(\.[^./]+)?$`)
 
-// IsCopyName reports whether only a copy has such a name. Baselines of earlier releases do not list
-// their copies.
+// IsCopyName reports whether name has the form that spillway gives only to its copies. Baselines of
+// earlier releases do not list their copies.
 func IsCopyName(name string) bool { return copyName.MatchString(name) }
 
 // UpdateCopies adds files that spillway copied into the baseline's directory to its list, and

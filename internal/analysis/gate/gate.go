@@ -31,7 +31,7 @@ type Policy struct {
 	MinEffect        float64       // for times and rates
 	MinCountedEffect float64       // for per-message counts, which have little noise
 	MinWaitEffect    time.Duration // for sojourn time; both this and MinEffect must be exceeded
-	MinTailEffect    float64       // for tail latency, oldest age, storm size and recovery, on top of each floor
+	MinTailEffect    float64       // for tail latency, oldest age, storm size and recovery, on top of each tail's absolute floor
 	OwnCost          bool          // judge spillway's own CPU time and allocations, to compare its builds
 	MaxNoise         float64       // a noisier metric is undecided
 	// Explicit is set if the user chose the metrics. Otherwise a count that is too noisy, such as
@@ -58,7 +58,7 @@ const (
 	Pass      Status = "pass"
 	Noisy     Status = "noisy"     // a count that is too noisy to judge; see Policy.Explicit
 	Info      Status = "info"      // shown but not judged
-	Unknown   Status = "unknown"   // a tail without values to compare
+	Unknown   Status = "unknown"   // a tail (worst-case metric) without values to compare
 	Undecided Status = "undecided" // measured, but inconclusive
 	Fail      Status = "fail"
 	Invalid   Status = "invalid" // no usable data
@@ -79,7 +79,7 @@ type Check struct {
 	Clear      bool         // the change is statistically significant
 	ByWait     bool         // Allowed is Policy.MinWaitEffect, as a fraction
 	Conclusive bool         // more runs are unlikely to change Status
-	Tail       bool         // Worse and Allowed are fractions of scale
+	Tail       bool         // the metric is a tail; Worse and Allowed are then fractions of scale
 
 	scale float64 // the baseline's value of a tail, plus the offset of its floor
 }
@@ -129,7 +129,7 @@ func Judge(name string, c *compare.Comparison, p Policy, at time.Time) *Report {
 	r := &Report{Comparison: c, At: at, Name: name}
 	r.Checks = append(r.Checks, guarantee(c), comparability(c))
 	r.Checks = append(r.Checks, missing(c)...)
-	var own []Check // shown last
+	var own []Check // checks of spillway's own cost, which are shown last
 	for i := range c.Rows {
 		check := p.check(&c.Rows[i], len(c.Rows))
 		if !strings.HasPrefix(check.Name, ownCosts) || p.Explicit || p.OwnCost {
@@ -221,8 +221,8 @@ var ErrNoDoneSignal = errors.New("spillway cannot see which messages the service
 // ownCosts is the path prefix of spillway's own resource use.
 const ownCosts = "process."
 
-// markInfo keeps a check's figures but removes its verdict. A check that would have failed gets why
-// added to its reason.
+// markInfo keeps a check's figures but removes its verdict. If the check would have failed, why is
+// appended to its reason.
 func (c *Check) markInfo(why string) {
 	reason := ""
 	if c.Status == Fail {

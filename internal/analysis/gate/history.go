@@ -126,7 +126,7 @@ var errUTF16 = errors.New("is saved as UTF-16; save it as CSV in UTF-8")
 type history struct {
 	text      []byte
 	head      []string // nil for a new file
-	isMetric  []bool   // for each column of head
+	isMetric  []bool   // whether each column of head is a metric
 	separator rune
 	numbers   textfile.Numbers
 }

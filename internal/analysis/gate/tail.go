@@ -13,7 +13,7 @@ import (
 // it, plus a floor.
 type tail struct {
 	path  string
-	floor float64 // in the metric's unit
+	floor float64 // absolute increase that is always allowed, in the metric's unit
 }
 
 const pathRecovery = "retry_storm.recovery_seconds"
@@ -26,7 +26,7 @@ var tails = []tail{
 }
 
 // A tail is significantly worse if either of two tests shows it. These are the false-failure
-// probabilities per tail and look.
+// probabilities per tail and interim analysis.
 const (
 	tailMeanRisk  = 0.001 // by Student's t
 	tailOrderRisk = 0.004 // by the sign test: 8 of 8 pairs, 11 of 12, or 13 of 15

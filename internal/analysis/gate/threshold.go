@@ -40,7 +40,7 @@ func thresholds(c *compare.Comparison) []Check {
 // outcomes counts the runs of a side by the outcome of a threshold.
 type outcomes struct {
 	missed, empty, runs int
-	example             string // of a miss, if the name does not describe it
+	example             string // message of one miss, if the check's name does not describe it
 }
 
 func count(runs []*result.Result, expression string) outcomes {

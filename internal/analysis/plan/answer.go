@@ -15,7 +15,7 @@ type Plan struct {
 	Schema      string                    `json:"schema"`
 	Asked       Asked                     `json:"asked"`
 	Met         bool                      `json:"met"`       // every objective holds in the simulation
-	Undecided   string                    `json:"undecided"` // the missing measurement; "" if the plan is met or missed
+	Undecided   string                    `json:"undecided"` // describes the missing measurement; "" if the plan is met or missed
 	Objectives  []result.ThresholdOutcome `json:"objectives"`
 	Settings    []Setting                 `json:"settings"`
 	Notes       []string                  `json:"notes"` // problems that no setting can fix
@@ -24,7 +24,7 @@ type Plan struct {
 	Greatest    Figures                   `json:"greatest"` // upper end of that range
 	Formulas    Figures                   `json:"formulas"`
 	Pessimistic Figures                   `json:"pessimistic"` // simulated, with handlers and servers slower by Certainty.Margin
-	Differences []string                  `json:"differences"` // between simulation and formulas
+	Differences []string                  `json:"differences"` // disagreements between simulation and formulas
 	Limits      []Limit                   `json:"limits"`      // in ascending order of rate
 	Alarms      Alarms                    `json:"alarms"`
 	Variants    []Variant                 `json:"variants"`
@@ -33,7 +33,7 @@ type Plan struct {
 
 	Command      string        `json:"command"`              // "plan"
 	Misses       []string      `json:"misses"`               // why the plan is missed
-	Connections  *int          `json:"database_connections"` // opened by the handlers, per database
+	Connections  *int          `json:"database_connections"` // connections that the handlers open, per database
 	Drain        []DrainRow    `json:"drain"`                // backlog drain time by number of workers
 	Instances    []InstanceRow `json:"instances"`            // measured throughput of a user's service
 	Measure      []string      `json:"measure"`              // --set arguments for the missing run of a user's service
@@ -96,7 +96,7 @@ type Asked struct {
 	SizeBytes     int     `json:"size_bytes"`
 	OutageSeconds float64 `json:"outage_seconds"`
 	Arrivals      string  `json:"arrivals"` // poisson or constant
-	Stacks        int     `json:"stacks"`   // as planned; exceeds the request if the load needs more
+	Stacks        int     `json:"stacks"`   // broker and database pairs, as planned; exceeds the request if the load needs more
 	Queues        int     `json:"queues"`
 	Backlog       int64   `json:"backlog_messages"`
 	WithinSeconds float64 `json:"within_seconds"` // maximum drain time; 0 means no objective
@@ -111,12 +111,12 @@ type Setting struct {
 
 // Figures are the predicted values of a plan.
 type Figures struct {
-	Utilisation          *float64 `json:"utilisation"` // of handlers or servers, whichever is higher, without the outage
+	Utilisation          *float64 `json:"utilisation"` // utilisation of handlers or servers, whichever is higher, without the outage
 	OldestAgeMaxSeconds  *float64 `json:"oldest_age_max_seconds"`
-	BacklogMessages      *float64 `json:"backlog_messages"` // at the end of the outage, in all queues
+	BacklogMessages      *float64 `json:"backlog_messages"` // backlog at the end of the outage, in all queues
 	DiskBytes            *float64 `json:"disk_bytes"`       // backlog size on one node, summed over stacks
 	PeakReturnsPerSecond *float64 `json:"peak_returns_per_second"`
-	DrainSeconds         *float64 `json:"drain_seconds"` // of the backlog, or after the outage; null if it never drains
+	DrainSeconds         *float64 `json:"drain_seconds"` // time to drain the backlog or recover from the outage; null if it never drains
 	SojournP99Seconds    *float64 `json:"sojourn_p99_seconds"`
 	Parked               *float64 `json:"parked"`
 }
@@ -147,23 +147,23 @@ type Hour struct {
 	FromSeconds   float64 `json:"from_seconds"`
 	RatePerSecond float64 `json:"rate_per_second"`
 	Utilisation   float64 `json:"utilisation"`
-	Workers       int     `json:"workers"` // needed in this interval, per queue
+	Workers       int     `json:"workers"` // workers needed in this interval, per queue
 	OldestSeconds float64 `json:"oldest_age_max_seconds"`
 }
 
 // DrainRow is the backlog drain time for a number of workers, or of instances of a user's service.
 type DrainRow struct {
 	Workers       int      `json:"workers"`
-	Seconds       *float64 `json:"seconds"`         // null if they do not keep up with new messages
+	Seconds       *float64 `json:"seconds"`         // null if the workers do not keep up with new messages
 	RatePerSecond float64  `json:"rate_per_second"` // throughput, including new messages
 	LimitedBy     string   `json:"limited_by"`
-	Measured      bool     `json:"measured"` // a run has reached that rate
+	Measured      bool     `json:"measured"` // a run has reached RatePerSecond
 }
 
 // InstanceRow is the highest throughput that a number of instances of a user's service reached.
 type InstanceRow struct {
 	Count         int     `json:"count"`
 	RatePerSecond float64 `json:"rate_per_second"`
-	Saturated     bool    `json:"saturated"` // false if they kept up and may have spare capacity
+	Saturated     bool    `json:"saturated"` // false if the instances kept up and may have spare capacity
 	Run           string  `json:"run"`       // run id
 }

@@ -37,7 +37,7 @@ type Run struct {
 type Calibration struct {
 	Database sim.Times     // from the end of a handler's work to COMMIT, in the fastest run
 	Confirm  time.Duration // median confirm latency, in the fastest run
-	Stalls   sim.Stalls    // of broker and database, over all runs
+	Stalls   sim.Stalls    // pauses of broker and database, over all runs
 	Ceiling  float64       // effects per second of a saturated broker or database; 0 if no run saturated one
 	Curve    *queueing.USL // throughput by number of handlers; nil without enough distinct counts
 	Seen     float64       // highest effects per second in any run
@@ -52,8 +52,8 @@ type Calibration struct {
 	logged         time.Duration    // time covered by the stall records
 	queues         int              // queues that share these servers; 0 means one
 	atLeast        bool             // Ceiling is only a lower bound; see cappedAtMaxRate
-	brokerDelay    time.Duration    // the part of Confirm that is network.broker_delay
-	distance       time.Duration    // the part of Database that is network.database_delay
+	brokerDelay    time.Duration    // part of Confirm that is due to network.broker_delay
+	distance       time.Duration    // part of Database that is due to network.database_delay
 	measured       *profile.Profile // profile of the run that Database comes from
 	maxConnections int              // the database's max_connections; 0 if unknown
 	throughputs    []throughput     // one per run

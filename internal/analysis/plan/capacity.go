@@ -11,7 +11,7 @@ import (
 // bound is one limit on the attempts per second of a queue.
 type bound struct {
 	name    string
-	reached string // describes what happens at that rate
+	reached string // describes what happens when the limit is reached
 	rate    float64
 }
 

@@ -16,7 +16,7 @@ import (
 type throughput struct {
 	Run
 
-	rate       float64 // effects per second, while backlogged if it was, else over the load
+	rate       float64 // effects per second: while backlogged if the run was, otherwise over the entire load
 	backlogged bool
 }
 
@@ -81,7 +81,7 @@ func (c *Calibration) findCeiling() {
 			c.Ceiling = max(c.Ceiling, t.rate)
 		}
 	}
-	if c.Seen > (1+minMargin)*c.Ceiling { // another run clearly exceeded it
+	if c.Seen > (1+minMargin)*c.Ceiling { // another run clearly exceeded the ceiling
 		c.Ceiling = 0
 		return
 	}

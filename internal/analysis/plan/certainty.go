@@ -19,7 +19,7 @@ type Certainty struct {
 	Reasons     []string `json:"reasons"`
 	Calibration []string `json:"calibration"` // ids of the runs used
 	Excluded    []string `json:"left_out"`    // excluded runs, with the reasons
-	Hardware    string   `json:"hardware"`    // that the plan applies to
+	Hardware    string   `json:"hardware"`    // machine and servers that the plan applies to
 	Bottlenecks []string `json:"bottlenecks"` // bottlenecks of the runs used
 	Ignored     []string `json:"ignored"`     // settings that are not modelled
 }

@@ -48,7 +48,8 @@ const messageBytes = 400
 // after they are written to segment files.
 const logBytes = 512 << 20
 
-// disk returns the bytes that a backlog occupies on one node, summed over stacks.
+// disk returns the bytes that a backlog occupies on one node, summed over all stacks (broker and
+// database pairs).
 func (pl *planner) disk(backlog float64) *float64 {
 	return result.Number(backlog*float64(pl.req.Size+messageBytes) + float64(pl.plan.Asked.Stacks)*logBytes)
 }

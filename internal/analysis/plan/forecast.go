@@ -225,7 +225,7 @@ func seriesOf(o *sim.Outcome) storm.Series {
 // Measure is one predicted metric. Min and Max are its range over the simulated runs. They are null
 // if only one run was simulated, or if the event may never happen.
 type Measure struct {
-	Path     string   `json:"path"` // in result.json
+	Path     string   `json:"path"` // path in result.json
 	Value    float64  `json:"value"`
 	Least    *float64 `json:"least"`
 	Greatest *float64 `json:"greatest"`

@@ -34,7 +34,7 @@ func BuildInstances(req Request, p *profile.Profile, runs []Run) (*Plan, error) 
 		return nil, fmt.Errorf("%w: without service.command, spillway does not know how many instances ran; `spillway search` finds the rate that they sustain", ErrNoRun)
 	}
 	f := &instancePlanner{req: req, p: p, plan: newPlan(req)}
-	f.plan.Asked.SizeBytes = 0 // the profile's template decides
+	f.plan.Asked.SizeBytes = 0 // the profile's message template determines the size
 	if err := f.read(runs); err != nil {
 		return nil, err
 	}
@@ -194,8 +194,8 @@ func (ip *instancePlanner) fastest() InstanceRow {
 	return slices.MaxFunc(ip.plan.Instances, func(a, b InstanceRow) int { return cmp.Compare(a.RatePerSecond, b.RatePerSecond) })
 }
 
-// witness returns the run with the fewest instances that met every objective at the requested rate
-// or above, with comparable arrivals. It returns nil if there is none.
+// bestPassingRun returns the run with the fewest instances that met every objective at the
+// requested rate or above, with comparable arrivals. It returns nil if there is none.
 func (ip *instancePlanner) witness() (best *throughput) {
 	for i, t := range ip.runs {
 		alike := t.Profile.Load.Arrivals == "poisson" || ip.plan.Asked.Arrivals != "poisson"

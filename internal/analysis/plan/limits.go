@@ -77,7 +77,7 @@ func (pl *planner) firstMissed() (float64, error) {
 const metadataBytes = 32
 
 // alarms computes when a growing backlog triggers the broker's disk and memory alarms. The load is
-// divided evenly among the stacks.
+// divided evenly among the stacks (broker and database pairs).
 func (pl *planner) alarms() {
 	rate := pl.req.Rate / float64(pl.plan.Asked.Stacks)
 	if pl.req.Disk > 0 {

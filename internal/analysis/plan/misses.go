@@ -65,7 +65,7 @@ func (pl *planner) longestUnacked() float64 {
 	p := &pl.p.Workers
 	times, err := pl.handlerTimes()
 	if err != nil {
-		return 0 // the simulation reports it
+		return 0 // the simulation reports the error
 	}
 	waiting := max(0, float64(p.Count*p.Prefetch)/pl.capacity()-pl.handlerSeconds())
 	return waiting + min(slices.Max(times), p.HandlerTimeout).Seconds()

@@ -75,11 +75,11 @@ type planner struct {
 	req      Request
 	c        *Calibration
 	slow     *Calibration     // c, slowed by the margin
-	original *profile.Profile // before the plan's changes
+	original *profile.Profile // the profile before the plan's changes
 	p        *profile.Profile // the planned profile of one queue
 	plan     *Plan
 
-	found     *Forecast // for the chosen settings
+	found     *Forecast // forecast for the chosen settings
 	keepTiers bool      // shorter tiers were tried and did not help
 	spare     int       // extra prefetch beyond the handlers, in ack round trips
 }
@@ -245,7 +245,7 @@ func (pl *planner) totalQueues() float64 { return float64(pl.plan.Asked.Stacks *
 // Timing of the simulated load around the outage.
 const (
 	beforeOutage = 30 * time.Second // long enough for a baseline age
-	loadAfter    = 3                // times the outage, long enough to reveal a metastable storm
+	loadAfter    = 3                // multiple of the outage; long enough to reveal a metastable storm
 	settling     = time.Minute
 	drainFor     = 12 * time.Hour
 )

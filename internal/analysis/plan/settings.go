@@ -23,9 +23,9 @@ func (pl *planner) retrying() bool { return pl.req.Outage > 0 && !pl.p.Workers.B
 // queueing.
 type retryPattern struct {
 	oldest   time.Duration // maximum age at the first attempt after the outage
-	last     time.Duration // from the end of the outage until all have returned
-	returns  int           // retries during the outage, for a message from its start
-	fromLast int           // of those, from the last tier; at least 1
+	last     time.Duration // from the end of the outage until all messages have returned
+	returns  int           // retries during the outage of a message that failed at its start
+	fromLast int           // those retries that return from the last tier; at least 1
 }
 
 // maxAttempts is the maximum of retry.attempts.

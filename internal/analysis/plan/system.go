@@ -60,7 +60,7 @@ func systemOf(p *profile.Profile, c *Calibration) (*system, error) {
 	if p.Topology.DeadLetterStrategy == "at-least-once" {
 		s.DeadLetter = c.brokerLatency() / queueing.DeadLetterPrefetch
 	}
-	if load == nil { // it ends when the backlog has drained
+	if load == nil { // without arrivals, the run ends when the backlog has drained
 		s.Drain += p.Load.Duration
 	}
 	if step := p.Load.Duration / maxSteps; step > sampling && len(p.Faults) == 0 {

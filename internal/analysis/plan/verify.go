@@ -21,13 +21,13 @@ type Verification struct {
 	Met        bool         `json:"met"`
 	Misses     []string     `json:"misses"`
 	Rows       []Comparison `json:"rows"`
-	Bottleneck string       `json:"bottleneck"` // as the run prints it
+	Bottleneck string       `json:"bottleneck"` // the run's bottleneck, as the run prints it
 }
 
 // Comparison is the predicted and the measured value of one figure. Either may be null.
 type Comparison struct {
 	Name      string   `json:"name"`
-	Path      string   `json:"path"` // in result.json
+	Path      string   `json:"path"` // path in result.json
 	Predicted *float64 `json:"predicted"`
 	Measured  *float64 `json:"measured"`
 	Unsure    string   `json:"unsure"` // see Measure

@@ -44,7 +44,8 @@ func (s *Series) started() []*Search {
 	return slices.DeleteFunc(slices.Clone(s.Searches), func(one *Search) bool { return len(one.Probes) == 0 })
 }
 
-// summary uses the first search's headline. The headlines of other loads go into the details.
+// summary returns the text of the result, under the first search's headline. The headlines of other
+// loads go into the details.
 func (s *Series) summary(next []Next) Summary {
 	first := s.Searches[0]
 	out := Summary{Name: first.Try(first.First).Name, Dir: s.Dir, Headline: noRun, Details: []string{}, Notes: s.notes(), Next: append([]Next{}, next...)}

@@ -19,7 +19,7 @@ const (
 	// maxLoad limits the duration that a search chooses by itself. MaxProbes such runs take an
 	// hour.
 	maxLoad = 5 * time.Minute
-	// minMessages is twice the number below which a run is invalid.
+	// minMessages is twice the number of messages below which a run is invalid.
 	minMessages = 200
 )
 
@@ -86,9 +86,9 @@ func (s *Search) lengthen(r *result.Result, at float64) (handler time.Duration, 
 	return q.measured, true
 }
 
-// measuredHandlerTime returns 0 if a run does not show it. The times of a user's service include
-// waits in its prefetch buffer, which grow under overload, so only the fastest message counts
-// there.
+// measuredHandlerTime returns a run's handler time, or 0 if the run does not show it. The times of
+// a user's service include waits in its prefetch buffer, which grow under overload, so only the
+// fastest message counts there.
 func measuredHandlerTime(r *result.Result, p *profile.Profile) time.Duration {
 	var seconds float64
 	switch l := r.Latency; {

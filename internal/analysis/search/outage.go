@@ -15,8 +15,8 @@ import (
 // it caused subside under continued load, and no message is parked because of it.
 type Outage struct {
 	Profile *profile.Profile // sets the load
-	Fault   profile.Fault    // its duration is varied
-	Delays  []time.Duration  // of a user's service's retry queues; built-in tiers are in Profile
+	Fault   profile.Fault    // the fault whose duration is varied
+	Delays  []time.Duration  // delays of the retry queues of a user's service; built-in tiers are in Profile
 }
 
 // Outage durations.
@@ -46,7 +46,7 @@ func ForOutage(q Outage, longest time.Duration) *Search {
 const (
 	leadIn          = 5 * time.Second // before the outage, to establish a baseline
 	restartTime     = 2 * time.Second // until a restarted server responds
-	loadAfterFactor = 3               // times the outage: minimum load before a storm counts as metastable
+	loadAfterFactor = 3               // multiple of the outage: minimum load before a storm counts as metastable
 	recoveryHold    = 5 * time.Second // how long a recovery must last
 	tierJitter      = 0.2             // maximum relative deviation from a tier's delay
 )

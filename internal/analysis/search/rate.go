@@ -184,7 +184,7 @@ func waitGrowth(times, waiting []float64, rate float64) stats.Interval {
 	if len(waiting) < minSeconds {
 		return stats.Exactly(math.NaN())
 	}
-	seconds := make([]float64, len(waiting)) // of load
+	seconds := make([]float64, len(waiting)) // the waiting messages, in seconds of load
 	for i := range waiting {
 		seconds[i] = waiting[i] / rate
 	}

@@ -36,7 +36,7 @@ type Next struct {
 type RateReport struct {
 	Command   string   `json:"command"`
 	For       string   `json:"for"`
-	Sustained float64  `json:"sustained_per_second"` // 0 if none
+	Sustained float64  `json:"sustained_per_second"` // 0 if no rate was sustained
 	Missed    *float64 `json:"missed_per_second"`    // null when every rate was sustained
 	OwnLimit  bool     `json:"own_limit"`            // the failed rate exceeded spillway's own limit on its machine
 	// Knee is the highest sustained rate up to which the sojourn p99 is at most twice that of the
@@ -55,7 +55,7 @@ type RateReport struct {
 type RatePoint struct {
 	Rate       float64            `json:"rate_per_second"`
 	Holds      bool               `json:"holds"`     // most of its runs passed
-	Own        bool               `json:"own_limit"` // spillway could not offer it
+	Own        bool               `json:"own_limit"` // spillway could not offer this rate
 	Because    string             `json:"because"`   // why it failed; "" if it holds
 	Goodput    *float64           `json:"goodput_per_second"`
 	P50        *float64           `json:"sojourn_p50_seconds"`
@@ -86,7 +86,7 @@ type OutageReport struct {
 // LoadReport is the result of an outage search at one load.
 type LoadReport struct {
 	Rate     float64       `json:"rate_per_second"`
-	Survived float64       `json:"survived_seconds"` // 0 if none
+	Survived float64       `json:"survived_seconds"` // 0 if no outage was survived
 	Missed   *float64      `json:"missed_seconds"`   // null when every outage was survived
 	Probes   []OutageProbe `json:"probes"`
 }
@@ -99,7 +99,7 @@ type OutageProbe struct {
 	Rest       *float64           `json:"backlog_seconds"`  // estimated drain time after the load; null if drained or growing
 	Because    string             `json:"because"`
 	Run        string             `json:"run"`
-	Dir        string             `json:"directory"` // relative to that of the search
+	Dir        string             `json:"directory"` // directory of the run, relative to that of the search
 	Bottleneck *result.Bottleneck `json:"bottleneck"`
 }
 

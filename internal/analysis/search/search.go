@@ -66,14 +66,14 @@ type Probe struct {
 	Bottleneck    *result.Bottleneck
 }
 
-// Search is a goal with its bounds and the probes so far.
+// Search is a goal with its bounds and the probes (judged runs) so far.
 type Search struct {
 	Goal
 
 	First    float64 // the first value to test
 	Min, Max float64 // bounds of the tested values; a Max of 0 means none
-	Slow     float64 // values below it need longer runs
-	Close    float64 // ratio of the two ends at which the search stops, above 1
+	Slow     float64 // values below this need longer runs
+	Close    float64 // ratio of the interval's two ends at which the search stops; above 1
 	Probes   []Probe
 }
 
@@ -137,7 +137,7 @@ func (s *Search) retest(low, high float64) (at float64, more bool) {
 	return 0, false
 }
 
-// isClear reports whether a run of the value was clear.
+// isClear reports whether a run of the value had a clear outcome; see Probe.Clear.
 func (s *Search) isClear(at float64) bool {
 	return slices.ContainsFunc(s.Probes, func(p Probe) bool { return p.At == at && p.Clear })
 }
@@ -255,7 +255,7 @@ func meets(r *result.Result, slos []profile.Threshold, at float64) (Probe, error
 		return p, fmt.Errorf("run %s %w: %s", r.Run.ID, ErrUndecided, cmp.Or(r.FirstError(), "its measurement is invalid"))
 	}
 	p.Goodput, p.Bottleneck = cmp.Or(r.Rates.Settled, r.Rates.Applied), r.Bottleneck
-	if i := slices.IndexFunc(r.Findings, result.Finding.IsOwnLimit); i >= 0 { // expect.busy_machine makes it a warning
+	if i := slices.IndexFunc(r.Findings, result.Finding.IsOwnLimit); i >= 0 { // expect.busy_machine makes the finding a warning
 		p.Strain = r.Findings[i].Code
 	}
 	if l := r.Latency.Sojourn; l != nil {

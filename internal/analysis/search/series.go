@@ -29,7 +29,7 @@ type Series struct {
 
 	BrokenDir string // directory of the run that broke a guarantee; set by Go
 
-	runs     int           // so far
+	runs     int           // number of runs so far
 	overhead time.Duration // total time of those runs beyond their load
 }
 

@@ -58,7 +58,7 @@ type Modes struct {
 
 // Criteria for a bimodal sample.
 const (
-	minSplit     = 8   // values; smaller samples often split by chance
+	minSplit     = 8   // minimum number of values; smaller samples often split by chance
 	minPart      = 3   // the smaller group holds at least 1/minPart; a noisy neighbour affects fewer
 	minGap       = 2   // gap between the groups, relative to the wider group
 	minModeRatio = 1.1 // ratio of the groups' medians

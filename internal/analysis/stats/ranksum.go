@@ -18,7 +18,7 @@ func MannWhitney(a, b []float64) float64 {
 	}
 	ranks, sum := doubledRanks(a, b)
 	n, all := len(a), len(ranks)
-	mean := float64(n * (all + 1)) // of doubled ranks
+	mean := float64(n * (all + 1)) // expected sum of the doubled ranks
 	distance := math.Abs(float64(sum) - mean)
 	if distance == 0 {
 		return 1

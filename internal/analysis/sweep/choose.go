@@ -9,18 +9,19 @@ import (
 	"spillway/internal/profile"
 )
 
-// Choice is the best setting and its challenger, with the result of their final.
+// Choice is the best setting and its challenger, with the result of their final: a paired
+// comparison of the two.
 type Choice struct {
-	Best     int    `json:"best"`      // index of the cell
-	RunnerUp *int   `json:"runner_up"` // likewise; null if no other setting is eligible
+	Best     int    `json:"best"`      // index of the best cell
+	RunnerUp *int   `json:"runner_up"` // index of the challenger's cell; null if no other setting is eligible
 	By       int    `json:"by"`        // index of the objective that separates them most
 	Final    *Final `json:"final"`     // null until the final has run
 }
 
-// option is one combination of settings, across all conditions.
+// option is one combination of settings, across all conditions (see IsCondition).
 type option struct {
-	rows    []int     // one per condition, in order
-	regrets []float64 // the maximum over those rows, per objective
+	rows    []int     // row indices, one per condition, in order
+	regrets []float64 // per objective, the maximum regret over those rows; see Objective.regret
 	loss    float64   // weighted sum of the regrets
 }
 
@@ -155,7 +156,7 @@ func (r *Report) decisive(a, b option) int {
 	return by
 }
 
-// widest returns the condition under which b is furthest behind a.
+// widestGap returns the condition under which b is furthest behind a.
 func (r *Report) widest(a, b option, by int) int {
 	behind := func(k int) float64 { return r.Rows[b.rows[k]].regrets[by] / r.Rows[a.rows[k]].regrets[by] }
 	places := make([]int, len(a.rows))

@@ -17,7 +17,7 @@ type Final struct {
 	Pairs    int            `json:"pairs"`
 	Ratio    stats.Interval `json:"ratio"`   // the runner-up's objective over the best's, with its interval
 	P        float64        `json:"p"`       // p-value
-	Verdict  compare.Change `json:"verdict"` // on the runner-up: "worse", "better", or "" for undecided
+	Verdict  compare.Change `json:"verdict"` // verdict on the runner-up: "worse", "better", or "" for undecided
 	Broken   bool           `json:"guarantee_broken"`
 	Missed   []int          `json:"missed"` // indices of the cells with a run that failed the profile's checks
 	Warnings []string       `json:"warnings"`
@@ -32,7 +32,7 @@ type Final struct {
 // guarantees still count.
 func (r *Report) Decide(c *compare.Comparison) {
 	f := &Final{Ratio: stats.Exactly(1), P: 1, Broken: len(c.Broken) > 0, Missed: []int{}, Warnings: append([]string{}, c.Warnings...)}
-	f.Warnings = slices.DeleteFunc(f.Warnings, func(warning string) bool { return warning == c.TooFew() }) // its advice is for compare
+	f.Warnings = slices.DeleteFunc(f.Warnings, func(warning string) bool { return warning == c.TooFew() }) // that warning's advice applies only to the compare command
 	r.Choice.Final = f
 	cells := []int{r.Choice.Best, *r.Choice.RunnerUp}
 	for i, side := range []compare.Side{c.A, c.B} {
@@ -68,7 +68,7 @@ const earlyRisk = 0.01
 // difference, and the row that contributes most. If there is no such objective, it returns the
 // first row and Undecided.
 func (r *Report) decided(c *compare.Comparison) (compare.Row, compare.Change) {
-	sum, losses := 0.0, make([]float64, len(c.Rows)) // of the runner-up against the best
+	sum, losses := 0.0, make([]float64, len(c.Rows)) // weighted losses of the runner-up against the best
 	for i, row := range c.Rows {
 		risk := earlyRisk / float64(2*len(c.Rows))
 		low, high := row.Mean(risk, risk)

@@ -5,10 +5,11 @@ import (
 	"strings"
 )
 
-// Heat is the plane of the first two axes. Further axes are fixed at the values of the best cell.
+// Heat is the layout of a heat map over the first two axes. Further axes are fixed at the values of
+// the best cell.
 type Heat struct {
-	Across, Down  string   // keys; Down is "" with a single axis
-	Columns, Rows []string // values
+	Across, Down  string   // profile keys of the two axes; Down is "" with a single axis
+	Columns, Rows []string // values of the two axes
 	Fixed         string   // values of the other axes; may be empty
 	Cells         [][]int  // cell index by row and column; -1 if not sampled
 }
@@ -30,7 +31,7 @@ func (r *Report) Heat() Heat {
 		fixed = append(fixed, r.Axes[axis].Key+"="+r.Axes[axis].Values[first[axis]])
 	}
 	h.Fixed = strings.Join(fixed, " ")
-	places := make(map[string]int, len(r.Rows)) // of the cells, and one more than their index
+	places := make(map[string]int, len(r.Rows)) // each cell's row index plus 1, so that 0 means absent
 	for i, row := range r.Rows {
 		places[row.Cell.key()] = i + 1
 	}

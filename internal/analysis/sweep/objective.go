@@ -14,7 +14,7 @@ import (
 // Objective is a metric by which settings are ranked.
 type Objective struct {
 	Name  string  `json:"name"`
-	Path  string  `json:"path"`  // in result.json
+	Path  string  `json:"path"`  // path in result.json
 	Alike float64 `json:"alike"` // typical run-to-run variation: 0.05 for 5 %
 	// Weight is the importance of a difference of one Tolerance, relative to the first objective.
 	Weight float64 `json:"weight"`

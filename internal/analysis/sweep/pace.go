@@ -13,8 +13,8 @@ const defaultOverhead = 6 * time.Second
 
 // Pace estimates run durations: the load from the profile, and the overhead from completed runs.
 type Pace struct {
-	loads     []time.Duration         // by cell
-	overheads map[int][]time.Duration // by cell
+	loads     []time.Duration         // duration of the load, by cell index
+	overheads map[int][]time.Duration // time beyond the load in each run, by cell index
 }
 
 // NewPace returns a Pace for the cells' profiles.
@@ -63,7 +63,8 @@ func (p *Pace) quantile(q float64) time.Duration {
 	return all[int(q*float64(len(all)-1))]
 }
 
-// Left estimates the duration of the steps plus a final with the given number of pairs.
+// Left estimates the duration of the steps plus a final (the paired runs of the two finalists) with
+// the given number of pairs.
 func (p *Pace) Left(steps []Step, pairs int) time.Duration {
 	sum, untried := p.Final(pairs), p.quantile(0.5)
 	for _, s := range steps {

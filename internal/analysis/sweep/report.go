@@ -23,7 +23,7 @@ type Report struct {
 	Repeat     int            `json:"repeat"`
 	Objectives []Objective    `json:"objectives"` // only those with samples in some run
 	Rows       []Row          `json:"cells"`
-	LeftOut    int            `json:"runs_left_out"` // skipped for lack of budget
+	LeftOut    int            `json:"runs_left_out"` // runs skipped for lack of budget
 	Choice     *Choice        `json:"choice"`        // null if no cell is eligible
 	RealTime   string         `json:"real_time"`     // the retry delays in production, as a sentence; "" unless the profile scales time
 	Next       []Next         `json:"next"`
@@ -38,16 +38,16 @@ type Next struct {
 // Row holds the results of one cell.
 type Row struct {
 	Cell     Cell       `json:"values"`   // value index per axis
-	Runs     int        `json:"runs"`     // valid runs
+	Runs     int        `json:"runs"`     // number of valid runs
 	Medians  []*float64 `json:"medians"`  // per objective; null without samples
-	Eligible bool       `json:"eligible"` // may be recommended
+	Eligible bool       `json:"eligible"` // the cell may be recommended
 	Broken   bool       `json:"guarantee_broken"`
 	Notes    []string   `json:"notes"` // problems in its runs
 	// ParetoOptimal is set if no other cell of the same condition dominates this one.
 	ParetoOptimal bool               `json:"unbeaten"`
 	Dir           string             `json:"directory"`  // directory of its runs, relative to that of the sweep
 	Retries       *Retries           `json:"retries"`    // null unless the sweep varies retries, or has a fault
-	Bottleneck    *result.Bottleneck `json:"bottleneck"` // of the first run that names one; null for runs of an earlier release
+	Bottleneck    *result.Bottleneck `json:"bottleneck"` // from the first run that names a bottleneck; null for runs of an earlier release
 
 	failed  bool      // a run failed the profile's checks or broke a guarantee
 	regrets []float64 // per objective, the factor behind the best cell of the same condition
@@ -154,7 +154,7 @@ func (r *Row) note(format string, args ...any) {
 	}
 }
 
-// median returns nil when no run has samples.
+// median returns the median of an objective over the runs, or nil if no run has samples.
 func median(o Objective, runs []*result.Result) *float64 {
 	var values []float64
 	for _, run := range runs {

@@ -17,8 +17,8 @@ const keyTiers = "topology.tiers"
 // Retries holds a cell's retry metrics, as medians over its runs. They are shown but not scored.
 type Retries struct {
 	Recovery    *float64 `json:"recovery_seconds"`        // from the end of the fault; null without a fault, or if none was seen
-	PeakReturns *float64 `json:"peak_returns_per_second"` // from retry tiers
-	Parked      *float64 `json:"parked"`                  // messages
+	PeakReturns *float64 `json:"peak_returns_per_second"` // peak rate of returns from retry tiers
+	Parked      *float64 `json:"parked"`                  // number of parked messages
 }
 
 // aboutRetries reports whether a sweep varies how messages are retried, or has a fault that causes
@@ -37,12 +37,12 @@ func retriesOf(runs []*result.Result) *Retries {
 		case storm.RecoverySeconds != nil:
 			recovery = append(recovery, *storm.RecoverySeconds)
 		case storm.Outcome != "":
-			recovery = append(recovery, math.Inf(1)) // leaving it out would flatter the cell
+			recovery = append(recovery, math.Inf(1)) // no recovery; omitting the run would flatter the cell
 		}
 		switch {
 		case storm.PeakReturnsPerSecond != nil:
 			peak = append(peak, *storm.PeakReturnsPerSecond)
-		case storm.SizePerSecond != nil: // the same, without a fault
+		case storm.SizePerSecond != nil: // the same peak, for a run without a fault
 			peak = append(peak, *storm.SizePerSecond)
 		}
 		if n, ok, _ := r.Lookup("messages.parked"); ok {

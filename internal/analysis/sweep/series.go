@@ -12,16 +12,17 @@ import (
 	"spillway/internal/result"
 )
 
-// Series runs a sweep: rounds over all cells, followed by a final between two of them.
+// Series runs a sweep: rounds over all cells, followed by a final, which compares two of them in
+// pairs of runs.
 type Series struct {
 	Name      string // name of the profile
 	Axes      []profile.Axis
 	Cells     []Cell
-	Profiles  []*profile.Profile // by cell
-	Repeat    int                // rounds
-	Pairs     int                // maximum for the final
-	Seed      uint64             // for the run order
-	Budget    time.Duration      // for all runs; 0 means no limit
+	Profiles  []*profile.Profile // profile of each cell
+	Repeat    int                // number of rounds
+	Pairs     int                // maximum number of pairs in the final
+	Seed      uint64             // seed of the run order
+	Budget    time.Duration      // time limit for all runs; 0 means no limit
 	StopEarly bool               // skip runs that are unlikely to change the result
 	Dir       string
 	// Run performs a run, or reads its stored result.
@@ -32,12 +33,12 @@ type Series struct {
 
 	pace  *Pace
 	start time.Time
-	runs  int // so far
+	runs  int // number of runs so far
 }
 
 // Job is one run of a series.
 type Job struct {
-	Cell    int // index
+	Cell    int // index into Series.Cells
 	Profile *profile.Profile
 	Dir     string // directory of the run; its parent has all runs of the same profile
 }
@@ -124,7 +125,7 @@ func (s *Series) run(ctx context.Context, job Job) (*result.Result, error) {
 		return nil, fmt.Errorf("%s: %w", s.Cells[job.Cell].Name(s.Axes), err)
 	}
 	s.runs++
-	s.pace.Add(job.Cell, max(time.Since(start), r.Run.FinishedAt.Sub(r.Run.StartedAt))) // the latter for a stored run
+	s.pace.Add(job.Cell, max(time.Since(start), r.Run.FinishedAt.Sub(r.Run.StartedAt))) // a stored run counts with its recorded duration
 	return r, nil
 }
 
@@ -136,7 +137,7 @@ const finalPasses = 2
 // one pair, the report stays undecided.
 func (s *Series) final(ctx context.Context, report *Report) error {
 	c := report.Choice
-	metrics := contested(report) // before Decide changes the choice
+	metrics := contested(report) // must be read before Decide changes the choice
 	var a, b compare.Side
 	a.Name, b.Name = s.Cells[c.Best].Name(s.Axes), s.Cells[*c.RunnerUp].Name(s.Axes)
 	for i := range finalPasses * s.Pairs {
@@ -153,7 +154,7 @@ func (s *Series) final(ctx context.Context, report *Report) error {
 		}
 		a.Runs, b.Runs = put(a.Runs, pair, runs[compare.A]), put(b.Runs, pair, runs[compare.B])
 		comparison, err := compare.Of(a, b, compare.Options{Metrics: metrics, Paired: true})
-		if err != nil && !errors.Is(err, compare.ErrNoUsableRuns) { // that is an outcome of the final
+		if err != nil && !errors.Is(err, compare.ErrNoUsableRuns) { // having no usable runs is an outcome of the final
 			return err
 		}
 		if report.Decide(comparison); c.Final.Broken {
@@ -196,7 +197,7 @@ func (s *Series) pair(ctx context.Context, c *Choice, n int) (map[string]*result
 			s.Progress(text, s.runs, s.runs+ahead, time.Duration(ahead)*s.pace.Of(cell))
 		}
 		p := *s.Profiles[cell]
-		p.Seed = 0 // each run draws its own
+		p.Seed = 0 // each run draws its own seed
 		r, err := s.run(ctx, Job{cell, &p, filepath.Join(dir, step.Side, fmt.Sprintf("%02d", n))})
 		if err != nil {
 			return nil, err

@@ -123,8 +123,8 @@ func (c Cell) Sets(axes []profile.Axis) []profile.Set {
 
 // Step is one run of a sweep.
 type Step struct {
-	Cell  int // index
-	Round int // from 1
+	Cell  int // index of the cell
+	Round int // 1-based
 }
 
 // Order returns the runs in rounds. Each round has every cell once, in random order, so that drift

@@ -133,7 +133,7 @@ func (r *Report) Reasons() []string {
 	return lines
 }
 
-// Margin describes the result of the final.
+// Margin describes the result of the final, the paired comparison of the two finalists.
 func (r *Report) Margin() []string {
 	if r.Choice == nil || r.Choice.RunnerUp == nil {
 		return nil

@@ -12,10 +12,10 @@ import (
 	"spillway/internal/profile"
 )
 
-// Tie is a final that found no difference.
+// Tie is a final (the paired comparison of the two finalists) that found no difference.
 type Tie struct {
 	Cheaper int    `json:"cheaper"` // index of the recommended cell
-	Because string `json:"because"` // why it counts as cheaper
+	Because string `json:"because"` // why that cell counts as cheaper
 }
 
 // resource is a key for which a lower value saves resources.
@@ -58,7 +58,7 @@ func (r *Report) byResource(a, b *Row) (order int, why string) {
 	for _, res := range resources() {
 		x, errA := strconv.ParseFloat(r.value(a, res.key), 64)
 		y, errB := strconv.ParseFloat(r.value(b, res.key), 64)
-		if errA != nil || errB != nil || x == y || res.key == "workers.pool_size" && min(x, y) == 0 { // 0 is one for each handler
+		if errA != nil || errB != nil || x == y || res.key == "workers.pool_size" && min(x, y) == 0 { // a pool size of 0 means one connection per handler
 			continue
 		}
 		return cmp.Compare(x, y), fmt.Sprintf("a lower %s means %s", res.key, res.saves)
@@ -126,7 +126,7 @@ func (r *Report) tie(c *compare.Comparison, f *Final) *Tie {
 	tie := r.cheaper(r.Choice.Best, *r.Choice.RunnerUp)
 	for _, row := range c.Rows {
 		o := r.Objectives[r.index(row.Metric)]
-		behind := o.steps(row.Ratio.Mid) // the runner-up, where lower is better
+		behind := o.steps(row.Ratio.Mid) // how far the runner-up is behind, if lower is better
 		if o.Metric().HigherIsBetter() != (tie.Cheaper == r.Choice.Best) {
 			behind = -behind
 		}

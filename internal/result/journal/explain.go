@@ -27,7 +27,7 @@ var (
 const (
 	StatusListed    = "listed"     // the message has a problem and a timeline
 	StatusNoProblem = "no-problem" // every message with a problem is listed, and this one is not
-	StatusUnknown   = "unknown"    // it is not listed, and neither are some messages with a problem
+	StatusUnknown   = "unknown"    // the message is not listed, but the list is incomplete
 )
 
 // Explanation is everything that a run's directory records about one message.
@@ -35,8 +35,8 @@ type Explanation struct {
 	Run     string        `json:"run"`
 	Seq     int64         `json:"seq"`
 	Status  string        `json:"status"`
-	Message *Message      `json:"message"` // null unless it is listed
-	Faults  []FaultWindow `json:"faults"`  // active at any time from due to last seen
+	Message *Message      `json:"message"` // null unless the message is listed
+	Faults  []FaultWindow `json:"faults"`  // faults that were active at any time from due to last seen
 	Log     *Log          `json:"log"`     // null without logs of a service
 	Notes   []string      `json:"notes"`
 
@@ -87,7 +87,7 @@ const CodeUnsaved = "timelines-unsaved"
 // NoteUnchecked is the note of a run whose service does not report what it has done.
 const NoteUnchecked = "Without service.done, lost and duplicated messages cannot be detected."
 
-// problemsOf lists the counts of an account that need a follow-up, or returns "" if there are none.
+// problemsOf lists the message counts that need a follow-up, or returns "" if there are none.
 func problemsOf(m *result.Messages) string {
 	var problems []string
 	add := func(n *int64, name string) {
@@ -178,7 +178,7 @@ func parseQuery(run string, keys KeyTemplate, text string) (query, error) {
 		seq, err := strconv.ParseInt(trimmed, 10, 64)
 		return query{seq: seq}, err
 	}
-	const half = 16 // hexadecimal digits
+	const half = 16 // half of an id, in hexadecimal digits
 	digits := compactID(trimmed)
 	switch {
 	case idPrefix.MatchString(digits) && len(digits) < 2*half && !strings.HasPrefix(trimmed, "-"):

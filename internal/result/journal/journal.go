@@ -45,8 +45,8 @@ type Summary struct {
 	ClockStart time.Time `json:"clock_start,omitzero"` // the wall time of second 0
 	Offered    int64     `json:"offered"`
 	Sequences  int64     `json:"sequences"` // one more than the highest sequence number
-	Messages   int64     `json:"messages"`  // with a problem
-	Listed     int64     `json:"listed"`    // of these, in the files
+	Messages   int64     `json:"messages"`  // number of messages with a problem
+	Listed     int64     `json:"listed"`    // how many of Messages are in the files
 	Problems   []Problem `json:"problems"`  // the worst first
 	Notes      []string  `json:"notes"`     // what was not observed or not kept
 }
@@ -55,12 +55,12 @@ type Summary struct {
 type Problem struct {
 	Name            string       `json:"name"`
 	Count           int64        `json:"count"`
-	Listed          int64        `json:"listed"`      // of Count, in the files
-	DueUnknown      int64        `json:"due_unknown"` // of Count; the fields below leave these out
+	Listed          int64        `json:"listed"`      // how many of Count are in the files
+	DueUnknown      int64        `json:"due_unknown"` // how many of Count have no known due time; the fields below exclude them
 	FirstDueSeconds *float64     `json:"first_due_seconds"`
 	LastDueSeconds  *float64     `json:"last_due_seconds"`
-	DueDuring       []FaultCount `json:"due_during"`   // by kind of fault, the highest count first
-	InFlightAt      []FaultCount `json:"in_flight_at"` // the same for listed messages that were due before a fault, and last seen after its start
+	DueDuring       []FaultCount `json:"due_during"`   // messages due during each kind of fault, the highest count first
+	InFlightAt      []FaultCount `json:"in_flight_at"` // like DueDuring, for listed messages that were due before a fault and last seen after its start
 	DueHistogram    Histogram    `json:"due_histogram"`
 	FirstIDs        []string     `json:"first_ids"`
 }
@@ -81,11 +81,11 @@ type Histogram struct {
 // Message is one message with a problem. A time that is unknown is null.
 type Message struct {
 	ID               string   `json:"id"`            // starts with UnknownTime if the due time was not recorded
-	Key              string   `json:"key,omitempty"` // by service.done.key
+	Key              string   `json:"key,omitempty"` // business key, as service.done.key defines it
 	Seq              int64    `json:"seq"`
 	Problems         []string `json:"problems"`
-	Queues           []string `json:"queues"` // where the audit found it
-	Faults           []string `json:"faults"` // active at any time from due to last seen
+	Queues           []string `json:"queues"` // queues in which the audit found the message
+	Faults           []string `json:"faults"` // kinds of the faults that were active at any time from due to last seen
 	DueSeconds       *float64 `json:"due_seconds"`
 	ConfirmedSeconds *float64 `json:"confirmed_seconds"`
 	Incomplete       bool     `json:"incomplete"` // events may be missing without a marker; Summary.Notes says why

@@ -14,7 +14,7 @@ import (
 
 // Limits of the search in a service's logs.
 const (
-	maxLogSize    = 128 << 20 // bytes; a run keeps 32 MiB of each, which is 64 MiB in UTF-16
+	maxLogSize    = 128 << 20 // bytes; a run keeps 32 MiB of each log, which is 64 MiB in UTF-16
 	maxLogLines   = 40
 	maxLineLength = 1000 // bytes shown of a line
 )
@@ -31,17 +31,17 @@ const (
 
 // Log holds the lines of a service's logs that contain the id or the key of a message.
 type Log struct {
-	Key     string    `json:"key,omitempty"` // searched for in addition to the id
-	Files   []string  `json:"files"`         // that were searched
-	Matches int64     `json:"matches"`       // lines
-	Lines   []LogLine `json:"lines"`         // the first of them
+	Key     string    `json:"key,omitempty"` // business key that was searched for in addition to the id
+	Files   []string  `json:"files"`         // files that were searched
+	Matches int64     `json:"matches"`       // number of matching lines
+	Lines   []LogLine `json:"lines"`         // the first maxLogLines matches
 	Notes   []string  `json:"notes"`         // what could not be searched
 }
 
 // LogLine is a line of a log, shortened if it is long.
 type LogLine struct {
 	File string `json:"file"`
-	Line int    `json:"line"` // from 1
+	Line int    `json:"line"` // 1-based
 	Text string `json:"text"`
 }
 

@@ -27,7 +27,7 @@ type reader struct {
 	file    *os.File
 	limit   recordLimit
 	decoder *json.Decoder
-	records int64 // read so far, with the summary
+	records int64 // records read so far, including the summary
 	summary Summary
 }
 

@@ -14,8 +14,8 @@ import (
 // Target is a presigned URL. It grants write access, so messages and errors show only its host.
 type Target struct {
 	url     *url.URL
-	expiry  time.Time     // zero if the URL states none
-	backoff time.Duration // before the first retry; doubles each time
+	expiry  time.Time     // zero if the URL states no expiry
+	backoff time.Duration // delay before the first retry; doubles each time
 }
 
 // Errors for invalid URLs. None includes the URL.

@@ -13,8 +13,8 @@ const maxSteps = 1200
 // still grow.
 type history struct {
 	steps  []Step
-	stride int // added steps per stored step; a power of two
-	open   int // added steps in the last stored one, 1 to stride
+	stride int // number of added steps that are merged into each stored step; a power of two
+	open   int // number of added steps in the last stored step, 1 to stride
 	halved int // times the resolution was halved, which invalidates cursors
 	added  int
 }
@@ -81,7 +81,7 @@ type Step struct {
 	Returned   int64    `json:"returned"`
 	Nacked     int64    `json:"nacked"`
 	Unknown    int64    `json:"unknown"`
-	Delivered  *float64 `json:"delivered"` // null if not measured, like duplicates and retried
+	Delivered  *float64 `json:"delivered"` // null if not measured, like Duplicates and Retried
 	Applied    *float64 `json:"applied"`   // first-time effects; null if they are not reported
 	Refused    int64    `json:"refused"`
 	Duplicates *float64 `json:"duplicates"`
@@ -89,7 +89,7 @@ type Step struct {
 	Parked     int64    `json:"parked"`
 
 	Pending int   `json:"pending"` // messages due and not known to be at the broker
-	Ready   int   `json:"ready"`   // in the work queue
+	Ready   int   `json:"ready"`   // messages in the work queue
 	Unacked int   `json:"unacked"`
 	Tiers   []int `json:"tiers"` // messages per retry tier, in the order of Run.Tiers; read-only
 

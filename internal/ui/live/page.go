@@ -39,7 +39,7 @@ type Run struct {
 	Name           string            `json:"name"`
 	Labels         map[string]string `json:"labels"`
 	StartSeconds   float64           `json:"start_seconds"`   // when the first message is due, on the run's clock
-	PlannedSeconds float64           `json:"planned_seconds"` // warm-up and load
+	PlannedSeconds float64           `json:"planned_seconds"` // planned duration of warm-up and load
 	DrainSeconds   float64           `json:"drain_seconds"`   // the drain timeout
 	Tiers          []string          `json:"tiers"`
 }
@@ -48,16 +48,16 @@ type Run struct {
 type Fault struct {
 	Kind         string   `json:"kind"`
 	StartSeconds float64  `json:"start_seconds"`
-	EndSeconds   *float64 `json:"end_seconds"` // null while it is active
+	EndSeconds   *float64 `json:"end_seconds"` // null while the fault is active
 }
 
 // End is the outcome of a run.
 type End struct {
-	Result   *result.Result `json:"result"`   // null when there is none
+	Result   *result.Result `json:"result"`   // null if the run has no result
 	Sentence string         `json:"sentence"` // one-line summary
 	Error    string         `json:"error"`    // why there is no result
 	Dir      string         `json:"folder"`   // absolute path of the run's directory
-	Report   string         `json:"report"`   // absolute path of the report; "" without one
+	Report   string         `json:"report"`   // absolute path of the report; "" if there is no report
 }
 
 // state is everything but the steps. It is small and rarely changes, so it is sent in full.
@@ -75,11 +75,11 @@ type state struct {
 // Page is one run as browsers see it. Create it with NewPage. It is safe for concurrent use, and a
 // nil Page discards all updates.
 type Page struct {
-	writeTimeout time.Duration // per event; constant once the page is served
+	writeTimeout time.Duration // write timeout per event; constant once the page is served
 
 	mu      sync.Mutex // guards all below
 	state   state
-	changes int // of state
+	changes int // number of changes to state
 	history history
 	changed chan struct{} // closed, and replaced, at each change
 }

@@ -31,11 +31,11 @@ var (
 	ErrNoPage = errors.New("has no page")
 )
 
-// Answer is a saved answer of search, plan, compare or gate.
+// Answer is the saved --json output of search, plan, compare or gate.
 type Answer struct {
 	Command string
 	JSON    []byte
-	goal    string // of a search
+	goal    string // for a search, what it looked for: rate or outage
 	dir     string
 }
 
@@ -149,7 +149,7 @@ type grid struct {
 type cell struct {
 	Text  string
 	Class string // good, bad, warn, or prose for a text that may wrap
-	Links []link // follow the text
+	Links []link // links shown after the text
 }
 
 type link struct{ Text, Href string }

@@ -12,7 +12,7 @@ type change struct {
 	median               *float64  // nil without data
 	low, high            *float64  // bounds of the confidence interval; nil if there is none
 	pairs                []float64 // one ratio per pair of runs
-	limit                *float64  // the metric fails beyond it; nil for none
+	limit                *float64  // ratio beyond which the metric fails; nil if there is no limit
 }
 
 // changesView is a forest plot: each change with its interval, on one axis. Positions are
@@ -43,7 +43,7 @@ func changePosition(ratio float64) float64 {
 	return percentOf(0.5 + halfWidth*compress(max(1.0/maxRatio, min(maxRatio, ratio)))/compress(maxRatio))
 }
 
-// changesOf returns nil if no change has data.
+// changesOf lays out the forest plot. It returns nil if no change has data.
 func changesOf(title string, changes []change) *changesView {
 	if !slices.ContainsFunc(changes, func(c change) bool { return c.median != nil }) {
 		return nil

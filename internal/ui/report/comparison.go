@@ -96,7 +96,7 @@ func gatePage(a *gate.Answer, links linker) *answerPage {
 		c := s.change(&m.RowSummary)
 		if m.Limit != nil && m.A != nil && *m.A > 0 {
 			c.limit = new(*m.Limit / *m.A)
-			if m.Judged != nil { // a tail is judged by its difference, which may fall on the other side of the limit than its ratio
+			if m.Judged != nil { // a tail (worst-case) metric is judged by its difference, which may fall on the other side of the limit than its ratio
 				c.median = new(*m.Judged / *m.A)
 			}
 		}
@@ -129,7 +129,7 @@ type sides struct {
 	nameA, nameB string
 	a, b         compare.SideSummary
 	paired       bool
-	interval     string // such as "98 % interval"
+	interval     string // label of the intervals, such as "98 % interval"
 }
 
 func (s *sides) head() []string {

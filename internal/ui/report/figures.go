@@ -10,7 +10,7 @@ import (
 // Figure is a key metric of a run.
 type Figure struct {
 	Name       string
-	Path       string // in result.json; it also determines the format
+	Path       string // path in result.json; it also determines the format
 	Unit       string // such as messages/s; "" if the formatted value includes it
 	Definition string // a heading, or the first cell of a row, of docs/measurement.md
 }

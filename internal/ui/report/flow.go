@@ -11,7 +11,7 @@ import (
 type finalState struct {
 	Name   string
 	Count  int64
-	Colour string // of page.css
+	Colour string // colour name from page.css
 	Bad    bool   // any count above 0 is a problem
 }
 
@@ -50,7 +50,7 @@ const (
 	rowHeightMin  = 34  // minimum height of a row, for two lines of text
 	flowSpan      = 130 // total thickness of all bands
 	bandHeightMin = 2   // minimum thickness, so that one message in a million is visible
-	flowWidth     = 100 // of the bands' viewBox
+	flowWidth     = 100 // width of the bands' viewBox
 )
 
 // band connects the bar of all messages to the row of one final state.
@@ -58,10 +58,10 @@ type band struct {
 	finalState
 	Count, Share string
 	Path         string // SVG path; "" for none
-	Y            int    // the middle of its row
+	Y            int    // y of the middle of the band's row
 }
 
-// flow is the account as a Sankey diagram.
+// flow shows the final states of all messages as a Sankey diagram.
 type flow struct {
 	Offered string
 	Height  int

@@ -32,8 +32,8 @@ var ErrTooMany = errors.New("too many runs for one page")
 // chartSet is the JSON that the page's script draws.
 type chartSet struct {
 	Windows []window `json:"windows"`
-	Charts  []chart  `json:"charts"` // over time
-	Curves  []chart  `json:"curves"` // by percentile
+	Charts  []chart  `json:"charts"` // charts over time
+	Curves  []chart  `json:"curves"` // charts by percentile
 }
 
 // page is the data of page.html. With several runs, charts and figures compare them with the first.

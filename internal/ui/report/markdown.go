@@ -100,7 +100,7 @@ func settingsOf(r *result.Result) map[string]string {
 // addDefaults fills in the settings that did not exist in the version that recorded the run.
 func addDefaults(settings map[string]string, r *result.Result) {
 	known, _ := profile.Recorded(r.Profile)
-	text, _ := json.Marshal(known) // came from JSON
+	text, _ := json.Marshal(known) // cannot fail: the value was decoded from JSON
 	flatten(text, func(path string, value any) {
 		if _, written := settings[path]; !written {
 			settings[path] = result.Plain(fmt.Sprint(value))

@@ -16,7 +16,7 @@ type plot struct {
 }
 
 type axis struct {
-	title   string // with the unit
+	title   string // includes the unit
 	format  func(float64) string
 	log     bool
 	integer bool // only integers get a tick
@@ -24,7 +24,7 @@ type axis struct {
 
 type plotLine struct {
 	name, colour string
-	dashed       bool // a reference, without dots
+	dashed       bool // marks a reference line, which has no dots
 	points       []point
 }
 
@@ -44,7 +44,7 @@ type mark struct {
 // left corner.
 type plotView struct {
 	Title, XTitle, YTitle string
-	Height, Top           int // pixels: of the area, and above it for the labels of marks
+	Height, Top           int // in pixels: the height of the area, and the space above it for the labels of marks
 	XTicks, YTicks        []tick
 	Marks                 []markView
 	Shade                 *extent

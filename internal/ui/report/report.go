@@ -25,7 +25,7 @@ import (
 type Run struct {
 	Result  *result.Result
 	Series  *result.Series      // nil without series.csv
-	Latency map[string]*History // by the names in latencies; no entry without a log or samples
+	Latency map[string]*History // keyed by the names in latencies; no entry without a log or samples
 	Journal *journal.Summary    // nil without timelines.jsonl
 	Logs    []string            // names of the service's logs
 	Notes   []string            // read errors, shown in the report

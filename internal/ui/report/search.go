@@ -67,7 +67,8 @@ func rateTiles(r *search.RateReport) []tile {
 	return tiles
 }
 
-// knee returns nil unless latency rose at a rate that was still sustained.
+// knee returns the highest rate before latency rose, or nil unless latency rose at a rate that was
+// still sustained.
 func knee(r *search.RateReport) *float64 {
 	if r.Knee == nil || *r.Knee >= r.Sustained {
 		return nil

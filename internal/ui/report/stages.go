@@ -17,7 +17,7 @@ type bottleneckView struct {
 	Name  string
 	Where string // such as " at 400 msg/s"
 	Text  string // evidence and advice
-	Try   string // the advice as flags; "" without any
+	Try   string // the advice as --set flags; "" if no profile key helps
 	Named bool
 }
 
@@ -44,25 +44,26 @@ type stagesView struct {
 	Sentence    string
 	Stages      []stageRow
 	Utilization []gauge
-	Waits       []row  // of the database
-	NoWaits     string // why there are none
+	Waits       []row  // wait events of the database
+	NoWaits     string // why Waits is empty
 	Unknown     []string
 }
 
 // stageRow is one segment of the stacked bar, and one row of the table below it.
 type stageRow struct {
 	Key, Title, Mean, Share string
-	Percent                 float64 // 0 has no segment
+	Percent                 float64 // share of the total; a stage with 0 has no segment
 }
 
 // gauge is one measure of utilization.
 type gauge struct {
 	Name, Value string
-	IsRatio     bool // and measured
+	IsRatio     bool // the value is a ratio, and was measured
 	Percent     float64
 }
 
-// stagesOf returns nil for a result that has neither stages nor utilization.
+// stagesOf builds the latency breakdown. It returns nil for a result that has neither stages nor
+// utilization.
 func stagesOf(r *result.Result) *stagesView {
 	if r.Stages == nil && r.Utilization == nil {
 		return nil

@@ -21,9 +21,9 @@ const (
 
 // change describes a gate's candidate and the machine. Shares are relative to the baseline.
 type change struct {
-	handler   float64 // increase in time
-	wal, cpu  float64 // increase in cost
-	noise     float64 // multiple of a quiet machine's
+	handler   float64 // increase in handler time
+	wal, cpu  float64 // increase in WAL bytes and CPU time per message
+	noise     float64 // noise as a multiple of a quiet machine's
 	disturbed float64 // probability that another process slows a run by a third
 }
 

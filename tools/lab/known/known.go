@@ -18,7 +18,7 @@ const (
 // Question is put to a command many times, each time with different runs.
 type Question struct {
 	Command string
-	Known   string  // the truth
+	Known   string  // describes the known truth
 	Costs   int     // cost of one trial, relative to other questions
 	Min     float64 // required share of right answers
 	Max     float64 // tolerated share of wrong answers
@@ -43,7 +43,7 @@ func Questions() []Question {
 
 // Tally counts the verdicts of many trials.
 type Tally struct {
-	Answers [3]int // by Verdict
+	Answers [3]int // counts, indexed by Verdict
 	Runs    int
 	Trials  int
 }

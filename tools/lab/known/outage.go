@@ -12,7 +12,7 @@ import (
 type survivor struct {
 	busy     float64 // offered load as a share of the handlers' capacity
 	attempts int
-	survives time.Duration // the whole searched range, or 0 for none
+	survives time.Duration // longest survivable outage; longestOutage if all are survived, 0 if none is
 }
 
 // The range of outages that is searched, and the retry tier that decides how soon a message

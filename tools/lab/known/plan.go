@@ -10,7 +10,7 @@ import (
 	"spillway/tools/lab/runs"
 )
 
-// The simulated servers: their capacity, and how much two runs on them differ.
+// The simulated servers: their capacity, and the standard deviation of their speed between runs.
 const (
 	serversDo = 300.0 // effects per second
 	noiseRuns = 0.05

@@ -24,9 +24,9 @@ type searched struct {
 }
 
 const (
-	withDatabase = 2 * time.Millisecond // handler time besides its work
+	withDatabase = 2 * time.Millisecond // handler time spent in the database
 	noiseSpeed   = 0.01                 // variation of the machine's speed between runs
-	asClose      = 1.1                  // tolerated error of a search
+	asClose      = 1.1                  // tolerated error of a search, as a factor
 )
 
 func searches() []Question {

@@ -17,9 +17,9 @@ type cell struct{ goodput, sojourn float64 }
 
 const (
 	settings     = 16
-	noiseWait    = 0.10 // of the 99th percentile of the sojourn
+	noiseWait    = 0.10 // standard deviation of the logarithm of the sojourn p99
 	repeats      = 2
-	maxFinals    = 8 // pairs
+	maxFinals    = 8 // maximum number of pairs in the final
 	sweepGoodput = 0.015
 )
 

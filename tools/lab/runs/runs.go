@@ -1,5 +1,5 @@
-// Package runs executes spillway and caches the results. Each run has its own directory and is made
-// once, so an interrupted measurement resumes.
+// Package runs executes spillway and caches the results. Each run has its own directory and is
+// performed once, so an interrupted measurement resumes.
 package runs
 
 import (

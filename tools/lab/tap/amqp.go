@@ -34,7 +34,7 @@ type stream struct {
 type frame struct {
 	channel uint16
 	method  uint32 // 0 for a content header
-	payload []byte // of a method: its arguments
+	payload []byte // for a method, its arguments
 }
 
 // feed calls visit for each method and content header that data completes.

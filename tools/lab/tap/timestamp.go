@@ -12,7 +12,7 @@ import (
 // that the tap's own wait for a CPU is not missing from the latencies that it measures.
 type timestampReader struct {
 	raw     syscall.RawConn
-	control [64]byte // room for one timestamp
+	control [64]byte // buffer for one timestamp
 }
 
 func newTimestampReader(conn net.Conn) (*timestampReader, error) {
@@ -21,11 +21,12 @@ func newTimestampReader(conn net.Conn) (*timestampReader, error) {
 		return nil, err
 	}
 	return &timestampReader{raw: raw}, raw.Control(func(fd uintptr) {
-		_ = syscall.SetsockoptInt(int(fd), syscall.SOL_SOCKET, syscall.SO_TIMESTAMP, 1) // without it, read uses the clock
+		_ = syscall.SetsockoptInt(int(fd), syscall.SOL_SOCKET, syscall.SO_TIMESTAMP, 1) // if this fails, read uses the current time
 	})
 }
 
-// read also returns when the last of the bytes arrived, or the current time if the kernel does not say.
+// read also returns when the last of the bytes arrived, or the current time if the kernel does not
+// report it.
 func (r *timestampReader) read(p []byte) (n int, at time.Time, err error) {
 	var controlSize int
 	if closed := r.raw.Read(func(fd uintptr) bool {

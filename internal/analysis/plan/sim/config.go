@@ -68,12 +68,12 @@ type Config struct {
 
 	Work     service.Time   // handler work before the transaction
 	Slots    int            // total concurrent Work calls; 0 means no limit
-	Timeout  time.Duration  // for Work; 0 means none
+	Timeout  time.Duration  // limit for Work; 0 means none
 	Service  Times          // database time after Work
-	Failing  Times          // time for a failed attempt, until its copy is confirmed
+	Failing  Times          // time for a failed attempt, until its retry copy is confirmed
 	Capacity float64        // total commits per second; 0 means no limit
-	Stalls   Stalls         // of broker and database together
-	Fail     service.Shares // Dies is not simulated: the broker's delivery limit ends it
+	Stalls   Stalls         // pauses of broker and database together
+	Fail     service.Shares // failure rates; Dies is not simulated, since the broker's delivery limit ends it
 	Outages  []Outage       // sorted and non-overlapping
 
 	Budget     retry.Budget

@@ -13,7 +13,7 @@ type event struct {
 type kind uint64
 
 const (
-	handlerEnds kind = iota // target is a slot
+	handlerEnds kind = iota // target is a slot, which is a running handler
 	creditBack              // target is a worker; amount is the credit
 	acksDue                 // target is a worker
 	tierExpires             // target is a tier

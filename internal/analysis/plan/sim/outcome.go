@@ -28,7 +28,7 @@ type Outcome struct {
 
 	// Drain times of Config.Backlog; 0 if not reached.
 	Emptied time.Duration // the work queue was empty and all earlier deliveries were handled
-	Drained time.Duration // the retries were done too and the queue had caught up, as in a real run
+	Drained time.Duration // the retries were done too, and the queue had caught up, as in a real run
 
 	Sojourn *hdrhistogram.Histogram // from due to effect or refusal, in nanoseconds
 	Step    time.Duration
@@ -58,12 +58,12 @@ func (b Bins) multiply(by float64) {
 // Step is one sampling interval. Counts cover the interval; levels are sampled at one instant in
 // it.
 type Step struct {
-	Arrived int64         // by due time
-	Applied int64         // including refused messages
+	Arrived int64         // messages that became due
+	Applied int64         // messages applied or refused
 	At      time.Duration // when the levels were sampled
-	Ready   int64         // in the work queue
-	Unacked int64         // held by workers
-	Waiting int64         // in retry tiers
+	Ready   int64         // messages in the work queue
+	Unacked int64         // messages held by workers
+	Waiting int64         // messages in retry tiers
 	WorkAge time.Duration // time in the work queue of the message at its head
 	Age     time.Duration // age of the oldest unsettled message, since it was due
 }

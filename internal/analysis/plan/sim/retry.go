@@ -13,10 +13,10 @@ type gate struct {
 	breaker *breaker.Breaker // nil means no breaker
 	blocked bool             // a handler was denied
 	armed   bool             // a gateOpens event is pending
-	turn    int32            // the worker admitted last
+	turn    int32            // index of the worker that was admitted last
 }
 
-// enter asks the breaker for permission to start one handler.
+// allow asks the breaker for permission to start one handler.
 func (s *simulation) enter() (breaker.Ticket, bool) {
 	if s.gate.breaker == nil {
 		return breaker.Ticket{}, true

@@ -71,7 +71,7 @@ type queued struct {
 // eight bytes each.
 type openMessages struct {
 	dues  []time.Duration // ring indexed by sequence number; settled marks finished entries
-	first int64           // the oldest that may be unsettled
+	first int64           // lowest sequence number that may be unsettled
 	next  int64
 }
 

@@ -22,7 +22,7 @@ type simulation struct {
 	now time.Duration
 
 	arrivals  arrival.Process
-	due       time.Duration // due time of the next message; never after the last one
+	due       time.Duration // due time of the next message, or the constant never after the last one
 	enqueueAt time.Duration // when that message reaches the work queue
 	servers   servers
 	events    calendar
@@ -164,7 +164,7 @@ func (s *simulation) nextArrival() {
 		return
 	}
 	if due, ok := s.arrivals.Next(); ok {
-		s.due, s.enqueueAt = due, s.servers.ready(s.now, max(s.now, due+s.c.Publish)) // it cannot overtake the previous message
+		s.due, s.enqueueAt = due, s.servers.ready(s.now, max(s.now, due+s.c.Publish)) // a message cannot overtake the previous one
 	}
 }
 

@@ -28,7 +28,7 @@ func (s Stalls) Share() float64 {
 type servers struct {
 	c      *Stalls
 	rng    *rand.PCG
-	next   time.Duration // start of the next stall; never if there are none
+	next   time.Duration // start of the next stall, or the constant never if there are none
 	stalls []stall       // stalls that may not have ended, in order
 }
 

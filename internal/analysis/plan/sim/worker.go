@@ -12,9 +12,9 @@ type worker struct {
 	held     ring[message] // delivered, but not yet started
 	busy     int32         // running handlers
 	credit   int32         // deliveries that the broker may still send
-	finished int32         // settled, and not yet acked
-	listed   bool          // it is in simulation.round
-	ticking  bool          // its ack timer is armed
+	finished int32         // messages that are settled but not yet acked
+	listed   bool          // the worker is in simulation.round
+	ticking  bool          // the worker's ack timer is armed
 }
 
 // slot is one running handler.
@@ -23,8 +23,8 @@ type slot struct {
 
 	worker int32
 	result service.SimulatedResult
-	down   bool // the database was down when it started
-	pooled bool // it holds a connection of the pool
+	down   bool // the database was down when the handler started
+	pooled bool // the handler holds a connection of the pool
 	ticket breaker.Ticket
 }
 

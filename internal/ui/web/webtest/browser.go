@@ -25,8 +25,8 @@ const timeout = 2 * time.Minute
 // tests may use its pages.
 type Browser struct{ ctx context.Context }
 
-// Start starts a browser, or skips the test with -short. That takes a second of CPU time, so the
-// tests of a package share one browser as subtests.
+// Start starts a browser, or skips the test with -short. Starting takes a second of CPU time, so
+// the tests of a package share one browser as subtests.
 func Start(tb testing.TB) *Browser {
 	tb.Helper()
 	if testing.Short() {
@@ -38,7 +38,7 @@ func Start(tb testing.TB) *Browser {
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath("chromium"), chromedp.DisableGPU,
 		chromedp.Flag("disable-quic", true), chromedp.Flag("disable-component-update", true), chromedp.Flag("hide-scrollbars", true))
 	if os.Geteuid() == 0 {
-		options = append(options, chromedp.NoSandbox) // Chromium refuses to run as root with it
+		options = append(options, chromedp.NoSandbox) // Chromium refuses to run as root with its sandbox
 	}
 	allocator, stop := chromedp.NewExecAllocator(context.Background(), options...)
 	tb.Cleanup(stop)
@@ -61,8 +61,8 @@ const (
 	windowHeight = 800
 )
 
-// notes records the text that a page draws on canvases, which the DOM does not have, and when it
-// last drew any.
+// recordCanvasText is a script that records the text that a page draws on canvases, which the DOM
+// does not have, and when it last drew any.
 const notes = `(() => {
   const write = CanvasRenderingContext2D.prototype.fillText;
   window.drawn = { texts: new Set(), at: 0 };

@@ -24,7 +24,7 @@ type Page struct {
 	tb  testing.TB
 	ctx context.Context
 
-	mu       sync.Mutex // guards both; browser events arrive on another goroutine
+	mu       sync.Mutex // guards problems and requests; browser events arrive on another goroutine
 	problems []string
 	requests []string
 }
@@ -38,7 +38,7 @@ func (p *Page) onEvent(event any) {
 	case *network.EventRequestWillBeSent:
 		p.requests = append(p.requests, e.Request.URL)
 	case *network.EventLoadingFailed:
-		if !e.Canceled { // by the page itself
+		if !e.Canceled { // cancelled means that the page itself aborted the request
 			problem("a request failed: %s", e.ErrorText)
 		}
 	case *network.EventResponseReceived:
@@ -110,7 +110,7 @@ const pollInterval = 50 * time.Millisecond
 // Await waits until an expression in the page is true.
 func (p *Page) Await(expression string) {
 	p.tb.Helper()
-	run(p, chromedp.Poll[any](expression, chromedp.WithPollingInterval(pollInterval), chromedp.WithPollingTimeout(0))) // the timeout limits it
+	run(p, chromedp.Poll[any](expression, chromedp.WithPollingInterval(pollInterval), chromedp.WithPollingTimeout(0))) // run applies its own timeout
 }
 
 // Click clicks the first element that a CSS selector finds.

@@ -81,7 +81,7 @@ type Headers struct {
 	RedrivenAt  int64 // set by a redrive, which resets the retry budget
 	Deadline    int64 // a producer's TTL, kept as a business deadline
 	RetriedAt   int64 // when this copy was written to its retry tier
-	RetryDelay  int64 // the TTL of that tier's queue, in microseconds
+	RetryDelay  int64 // the TTL of the retry tier's queue, in microseconds
 	// WaitingSince is when the message was first deferred to wait for its predecessors; 0 if it is
 	// not waiting.
 	WaitingSince int64

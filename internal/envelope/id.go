@@ -48,8 +48,8 @@ func (i Identity) UUID(scheduled time.Time) (id UUID) {
 	return id
 }
 
-// ParseMessageID reads the sequence and instance back from an id made by MessageID. It returns
-// ErrBadID for anything that is not a version 7 UUID in canonical form.
+// ParseMessageID reads the instance and sequence number from an id that MessageID returned. It
+// returns ErrBadID for anything that is not a version 7 UUID in canonical form.
 func ParseMessageID(text string) (instance int, seq int64, err error) {
 	id, ok := ParseUUID(text)
 	if !ok || id[6]>>4 != 7 || id[8]>>6 != 0b10 {

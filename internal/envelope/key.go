@@ -25,7 +25,7 @@ type Key struct {
 	prefix, suffix string
 }
 
-// Values in a key.
+// Placeholders in a key template.
 const (
 	KeySeq   = "seq"
 	KeyOrder = "order" // the same as the sequence, where each order has one message
@@ -69,7 +69,7 @@ func (k Key) HasRun() bool {
 	return strings.Contains(k.prefix, keyRun) || strings.Contains(k.suffix, keyRun)
 }
 
-// UniqueToRun reports whether other runs have other keys.
+// UniqueToRun reports whether the keys of one run differ from those of every other run.
 func (k Key) UniqueToRun() bool { return k.Value == "" || k.HasRun() }
 
 // Matcher returns a function that maps a key to the sequence number of its message in the run, and

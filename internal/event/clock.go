@@ -19,7 +19,7 @@ type Clock struct {
 type clockStart struct {
 	at         time.Time   // carries a monotonic reading; never passed through UTC(), which strips it
 	wall       time.Time   // the start in wall time, as shared by all processes of the run
-	micros     int64       // wall, since the Unix epoch
+	micros     int64       // wall in microseconds since the Unix epoch
 	correction *correction // nil if uncorrected
 }
 
@@ -33,8 +33,8 @@ type correction struct {
 // apart, and it bounds the error of any measured duration.
 const slewDivisor = 10_000
 
-// ahead returns the correction to add to an uncorrected reading.
-func (c *correction) ahead(reading time.Duration) time.Duration {
+// offsetAt returns the correction to add to an uncorrected reading.
+func (c *correction) offsetAt(reading time.Duration) time.Duration {
 	if c == nil {
 		return 0
 	}
@@ -74,14 +74,14 @@ func (c *Clock) Restart(start, wall time.Time) {
 func (c *Clock) Correct(ahead time.Duration) {
 	start := *c.anchor.Load()
 	reading := time.Since(start.at)
-	start.correction = &correction{since: reading, from: start.correction.ahead(reading), to: ahead}
+	start.correction = &correction{since: reading, from: start.correction.offsetAt(reading), to: ahead}
 	c.anchor.Store(&start)
 }
 
 // Corrected returns the correction that is currently applied.
 func (c *Clock) Corrected() time.Duration {
 	start := c.anchor.Load()
-	return start.correction.ahead(time.Since(start.at))
+	return start.correction.offsetAt(time.Since(start.at))
 }
 
 // Start returns the anchor.
@@ -91,7 +91,7 @@ func (c *Clock) Start() time.Time { return c.anchor.Load().at }
 func (c *Clock) Now() time.Duration {
 	start := c.anchor.Load()
 	reading := time.Since(start.at)
-	return reading + start.correction.ahead(reading)
+	return reading + start.correction.offsetAt(reading)
 }
 
 // Offset converts an instant into an offset from the anchor. It is monotonic when t carries a
@@ -99,7 +99,7 @@ func (c *Clock) Now() time.Duration {
 func (c *Clock) Offset(t time.Time) time.Duration {
 	start := c.anchor.Load()
 	reading := t.Sub(start.at)
-	return reading + start.correction.ahead(reading)
+	return reading + start.correction.offsetAt(reading)
 }
 
 // Micros returns the wall time of an offset in microseconds since the Unix epoch, for headers. It

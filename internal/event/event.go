@@ -158,9 +158,9 @@ type Parked struct {
 type Released struct {
 	Seq       int64
 	Attempt   int
-	Delivered time.Duration // as for Handled
+	Delivered time.Duration // see Handled.Delivered
 	At        time.Duration
-	Admission time.Duration // time spent waiting for admission until then
+	Admission time.Duration // time spent waiting for admission before the release
 }
 
 // ReasonUnseen is the parking reason when it cannot be observed from outside the service. Metrics
@@ -173,8 +173,8 @@ type WorkObserver interface {
 	Handled(Handled)
 	Retried(Retried)
 	Parked(Parked)
-	// Risked reports a delivery that the broker considers settled although its work is not done. If
-	// the worker releases it, it is lost.
+	// Risked reports a delivery that the broker considers settled although its work is not done, as
+	// with auto-ack. If the worker releases the delivery, the message is lost.
 	Risked(seq int64, at time.Duration)
 	// Released reports a delivery that goes back to the work queue, unless it was risked.
 	Released(Released)
@@ -187,7 +187,7 @@ type WorkObserver interface {
 
 // Link is the result of a connection attempt, or the closing of an open connection.
 type Link struct {
-	Role string // as for LinkObserver
+	Role string // see LinkObserver
 	Name string // identifies the client across reconnects
 	At   time.Duration
 	Why  string // broker or network error; "" if connected or closed on purpose
@@ -217,7 +217,7 @@ type LinkObserver interface {
 type Flow struct {
 	Links LinkObserver
 	Clock *Clock
-	Role  string // as for LinkObserver
+	Role  string // see LinkObserver
 }
 
 // Blocked implements broker.Flow.

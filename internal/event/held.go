@@ -14,7 +14,7 @@ type Held struct {
 type copies struct {
 	n         int
 	last      Released // the event to emit, without At
-	parkedFor string   // see Delivered; "" with several copies, where it is ambiguous
+	parkedFor string   // see Delivered.ParkedFor; "" with several copies, where it is ambiguous
 }
 
 // Delivered implements WorkObserver.

@@ -107,7 +107,7 @@ func (r *run) addService(vhost *service.Vhost) error {
 	c := service.WatcherConfig{Service: r.service, Done: r.done(), Base: r.base, Observer: r.workObserver(), Plan: r.plan, SetDepths: r.ledger.SetDepths}
 	records, observed := r.ledger.(*ledger.Ledger)
 	if observed && r.tap != nil {
-		c.Left = records.Left
+		c.Left = records.SettledByService
 	}
 	watcher := service.NewWatcher(c)
 	if observed {

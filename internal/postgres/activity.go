@@ -48,7 +48,8 @@ select coalesce(state, ''), coalesce(wait_event_type, 'CPU'), coalesce(wait_even
 	sqlOthers = sqlActivity + `usesysid is not null and not starts_with(application_name, 'spillway')`
 )
 
-// NewHandlerSampler samples the sessions of the built-in handlers on the config's schema, in this process and in others.
+// NewHandlerSampler samples the sessions of the built-in handlers on the config's schema, in this
+// process and in others.
 func NewHandlerSampler(c Config) *Sampler {
 	params := [][]byte{[]byte(applicationName(c.Schema, "")), []byte(applicationName(c.Schema, "spillway-worker"))}
 	return &Sampler{cfg: c, query: sqlHandlers, params: params}
@@ -74,7 +75,7 @@ func (s *Sampler) Sample(ctx context.Context) (a Activity, err error) {
 	if err := s.conn.Exec(ctx, "rollback").Close(); err != nil {
 		return a, fmt.Errorf("roll back: %w", err)
 	}
-	if denied(rows.Err) {
+	if isPermissionDenied(rows.Err) {
 		return a, ErrActivityDenied
 	}
 	if rows.Err != nil {
@@ -84,8 +85,8 @@ func (s *Sampler) Sample(ctx context.Context) (a Activity, err error) {
 	return a, err
 }
 
-// denied reports whether an error is insufficient_privilege.
-func denied(err error) bool {
+// isPermissionDenied reports whether an error is insufficient_privilege.
+func isPermissionDenied(err error) bool {
 	e, ok := errors.AsType[*pgconn.PgError](err)
 	return ok && e.Code == "42501"
 }
@@ -106,6 +107,6 @@ func waitsOf(rows [][][]byte) (waits []Wait, err error) {
 // Close closes the connection, if there is one.
 func (s *Sampler) Close(ctx context.Context) {
 	if s.conn != nil {
-		_ = s.conn.Close(ctx) // it has written nothing
+		_ = s.conn.Close(ctx) // the connection has written nothing, so the error does not matter
 	}
 }

@@ -137,5 +137,5 @@ func NotSerializable(err error) bool { return sqlState(err) == "40001" }
 // Isolation returns the default isolation level. It is "read committed" unless
 // default_transaction_isolation is set for the server, the database or the user.
 func Isolation(ctx context.Context, pool *pgxpool.Pool) (level string, err error) {
-	return value[string](ctx, pool, "read the isolation level", `select current_setting('default_transaction_isolation')`)
+	return queryValue[string](ctx, pool, "read the isolation level", `select current_setting('default_transaction_isolation')`)
 }

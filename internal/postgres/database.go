@@ -24,10 +24,10 @@ func sqlCreate(name string) string {
 	return fmt.Sprintf("create database %s template template0 connection limit %d", pgx.Identifier{name}.Sanitize(), markerConnLimit)
 }
 
-// sqlIsOwn tests whether a run created the database d. Earlier versions marked theirs with a
-// comment, like a schema. An interrupted drop leaves -2 instead of the limit, and such a database
+// sqlCreatedByRun tests whether a run created the database d. Earlier versions marked theirs with a
+// comment, like a schema. An interrupted drop leaves a connection limit of -2, and such a database
 // can only be dropped.
-var sqlIsOwn = fmt.Sprintf("(d.datconnlimit in (%d, -2) or shobj_description(d.oid, 'pg_database') = '%s')", markerConnLimit, mark)
+var sqlCreatedByRun = fmt.Sprintf("(d.datconnlimit in (%d, -2) or shobj_description(d.oid, 'pg_database') = '%s')", markerConnLimit, schemaComment)
 
 // createTimeout bounds CREATE DATABASE, which cannot be interrupted.
 const createTimeout = 30 * time.Second
@@ -47,7 +47,7 @@ func (db *DB) CreateDatabase(ctx context.Context, name string) error {
 		return fmt.Errorf("%w: %s, user %q may not create a database for the run: ALTER USER %s CREATEDB", ErrPermissionDenied, serverName(db.uri), user, pgx.Identifier{user}.Sanitize())
 	}
 	if sqlState(err) == "25006" {
-		return fmt.Errorf("%w, but the run has to create a database there; give the address of a primary, with a user who may write", db.readOnly())
+		return fmt.Errorf("%w, but the run has to create a database there; give the address of a primary, with a user who may write", db.readOnlyError())
 	}
 	if err != nil {
 		return fmt.Errorf("create database %q: %w", name, err)
@@ -62,7 +62,7 @@ func (db *DB) DropDatabase(ctx context.Context, name string) error {
 	err := db.awaitCreated(ctx, name)
 	owned := false
 	if err == nil {
-		err = db.pool.QueryRow(ctx, "select exists (select from pg_database d where datname = $1 and "+sqlIsOwn+")", name).Scan(&owned)
+		err = db.pool.QueryRow(ctx, "select exists (select from pg_database d where datname = $1 and "+sqlCreatedByRun+")", name).Scan(&owned)
 	}
 	if owned {
 		_, err = db.pool.Exec(ctx, "drop database if exists "+pgx.Identifier{name}.Sanitize()+" with (force)")
@@ -75,13 +75,14 @@ func (db *DB) DropDatabase(ctx context.Context, name string) error {
 
 const roleMarkPrefix = "spillway drops this role with database "
 
-// RoleMark returns the comment for a role that was created for a run's database. DropDatabase drops such roles.
+// RoleMark returns the comment for a role that was created for a run's database. DropDatabase drops
+// such roles.
 func RoleMark(database string) string { return roleMarkPrefix + database }
 
 // dropRoles drops the marked roles whose database is gone. A role that another run's database still
 // depends on is dropped with that database.
 func (db *DB) dropRoles(ctx context.Context) error {
-	roles, err := column[string](ctx, db.pool, `
+	roles, err := queryColumn[string](ctx, db.pool, `
 select r.rolname from pg_roles r, shobj_description(r.oid, 'pg_authid') as mark
  where starts_with(mark, $1) and not exists (select from pg_database d where mark = $1 || d.datname)`, roleMarkPrefix)
 	if err != nil {
@@ -101,7 +102,7 @@ select r.rolname from pg_roles r, shobj_description(r.oid, 'pg_authid') as mark
 func (db *DB) awaitCreated(ctx context.Context, name string) error {
 	const query = `select exists (select from pg_stat_activity where state = 'active' and query = $1)`
 	for {
-		creating, err := value[bool](ctx, db.pool, "check for CREATE DATABASE in progress", query, sqlCreate(name))
+		creating, err := queryValue[bool](ctx, db.pool, "check for CREATE DATABASE in progress", query, sqlCreate(name))
 		if err != nil || !creating {
 			return err
 		}
@@ -114,9 +115,9 @@ func (db *DB) awaitCreated(ctx context.Context, name string) error {
 // LeftoverDatabases returns the databases of earlier runs whose names start with prefix, sorted. It
 // omits those that have a session.
 func (db *DB) LeftoverDatabases(ctx context.Context, prefix string) ([]string, error) {
-	names, err := column[string](ctx, db.pool, `
+	names, err := queryColumn[string](ctx, db.pool, `
 select d.datname from pg_database d
- where starts_with(d.datname, $1) and `+sqlIsOwn+`
+ where starts_with(d.datname, $1) and `+sqlCreatedByRun+`
    and not exists (select from pg_stat_activity a where a.datid = d.oid)
  order by 1`, prefix)
 	if err != nil {
@@ -147,13 +148,13 @@ func InDatabase(uri, name string) (string, error) {
 // ErrReadOnly is returned when the server or the user is read-only.
 var ErrReadOnly = errors.New("the database is read-only")
 
-func (db *DB) readOnly() error { return fmt.Errorf("%w: %s", ErrReadOnly, serverName(db.uri)) }
+func (db *DB) readOnlyError() error { return fmt.Errorf("%w: %s", ErrReadOnly, serverName(db.uri)) }
 
 // CheckPrimary rejects a standby, which shows commits late. A read-only user is sufficient.
 func (db *DB) CheckPrimary(ctx context.Context) error {
-	standby, err := value[bool](ctx, db.pool, "check whether the server is a standby", "select pg_is_in_recovery()")
+	standby, err := queryValue[bool](ctx, db.pool, "check whether the server is a standby", "select pg_is_in_recovery()")
 	if err == nil && standby {
-		return fmt.Errorf("%w: it is a standby, which shows the service's writes late; give the address of its primary, where a read-only user is enough", db.readOnly())
+		return fmt.Errorf("%w: it is a standby, which shows the service's writes late; give the address of its primary, where a read-only user is enough", db.readOnlyError())
 	}
 	return err
 }
@@ -165,21 +166,22 @@ select l.transactionid::text from pg_locks l join pg_stat_activity a using (pid)
  where l.locktype = 'transactionid' and l.mode = 'ExclusiveLock' and a.datname = current_database()
 union all select transaction::text from pg_prepared_xacts where database = current_database()`
 
-// sqlWritingByLocks is the same for a role that may not read pg_stat_activity: a transaction that has written holds a lock on its table.
+// sqlWritingByLocks is sqlWriting for a role that may not read pg_stat_activity: a transaction that
+// has written holds a lock on its table.
 const sqlWritingByLocks = `
 select transactionid::text from pg_locks
  where locktype = 'transactionid' and mode = 'ExclusiveLock'
    and pid in (select pid from pg_locks where database = (select oid from pg_database where datname = current_database()))
 union all select transaction::text from pg_prepared_xacts where database = current_database()`
 
-func (db *DB) writing(ctx context.Context) ([]string, error) {
+func (db *DB) writingTransactions(ctx context.Context) ([]string, error) {
 	if !db.activityDenied.Load() {
-		if ids, err := column[string](ctx, db.pool, sqlWriting); !denied(err) {
+		if ids, err := queryColumn[string](ctx, db.pool, sqlWriting); !isPermissionDenied(err) {
 			return ids, err
 		}
 		db.activityDenied.Store(true)
 	}
-	return column[string](ctx, db.pool, sqlWritingByLocks)
+	return queryColumn[string](ctx, db.pool, sqlWritingByLocks)
 }
 
 // awaitPoll is the polling interval while waiting for other sessions.
@@ -188,12 +190,12 @@ const awaitPoll = 50 * time.Millisecond
 // AwaitTransactions waits for the end of every transaction that is open now and has written in the
 // database.
 func (db *DB) AwaitTransactions(ctx context.Context) error {
-	writing, err := db.writing(ctx)
+	writing, err := db.writingTransactions(ctx)
 	for waited := writing; err == nil && len(waited) > 0; {
 		if !wait(ctx, awaitPoll) {
 			return fmt.Errorf("a transaction is still open: %w", context.Cause(ctx))
 		}
-		if writing, err = db.writing(ctx); err == nil {
+		if writing, err = db.writingTransactions(ctx); err == nil {
 			waited = slices.DeleteFunc(waited, func(id string) bool { return !slices.Contains(writing, id) })
 		}
 	}

@@ -194,13 +194,13 @@ func TestAwaitTransactions_ignoresOtherDatabases(t *testing.T) {
 		t.Errorf("a transaction in another database: %v", err)
 	}
 	tx := write(t, own)
-	began := scan[time.Time](t, own, `select clock_timestamp()`)
+	started := scan[time.Time](t, own, `select clock_timestamp()`)
 	ended := make(chan error, 1)
 	go func() { ended <- own.AwaitTransactions(ctx) }()
 	steps := map[int64]bool{} // start times of the polls' statements
 	postgrestest.Eventually(t, "a transaction that is under way is looked at again", func() bool {
 		const last = `select coalesce(max(query_start), $1) from pg_stat_activity where datname = current_database() and query_start > $1 and query like $2`
-		steps[scan[time.Time](t, own, last, began, "%pg_prepared_xacts%").UnixMicro()] = true
+		steps[scan[time.Time](t, own, last, started, "%pg_prepared_xacts%").UnixMicro()] = true
 		return len(steps) > 4 // one for no statement, and three for the first poll: parse, bind and execute
 	})
 	write(t, own) // it starts later, and also lasts for the whole test

@@ -15,8 +15,8 @@ type Check struct {
 	Fix    string
 }
 
-// sqlDoctor reads all that the checks need. Reserved connections are those that only superusers, or from version 16
-// holders of pg_use_reserved_connections, may use.
+// sqlDoctor reads all that the checks need. Reserved connections are those that only superusers, or
+// from version 16 holders of pg_use_reserved_connections, may use.
 const sqlDoctor = `
 select current_setting('server_version'),
        pg_is_in_recovery(),
@@ -36,33 +36,33 @@ func (db *DB) Doctor(ctx context.Context) []Check {
 		version, database, user string
 		standby, mayCreate      bool
 		capacity                int // connections available to ordinary users
-		used                    int // all client sessions except the one that runs this query
+		inUse                   int // all client sessions except the one that runs this query
 	)
-	if err := db.pool.QueryRow(ctx, sqlDoctor).Scan(&version, &standby, &database, &user, &mayCreate, &capacity, &used); err != nil {
+	if err := db.pool.QueryRow(ctx, sqlDoctor).Scan(&version, &standby, &database, &user, &mayCreate, &capacity, &inUse); err != nil {
 		detail := fmt.Sprintf("%s does not respond: %v", serverName(db.uri), rootCause(err))
-		return []Check{verdict("answers", false, detail, "check that it is running and accepts connections")}
+		return []Check{newCheck("answers", false, detail, "check that it is running and accepts connections")}
 	}
-	accepts, may := "accepts writes", "may"
+	mode, may := "accepts writes", "may"
 	if standby {
-		accepts = "is a read-only standby"
+		mode = "is a read-only standby"
 	}
 	if !mayCreate {
 		may = "may not"
 	}
 	stat := db.pool.Stat()
 	own := int(stat.TotalConns()) - 1 // included in used, but available to this pool
-	need, free := int(stat.MaxConns()), capacity-max(0, used-own)
+	need, free := int(stat.MaxConns()), capacity-max(0, inUse-own)
 	return []Check{
-		verdict("version", major(version) >= MinVersion, "PostgreSQL "+version, fmt.Sprintf("use PostgreSQL %d or later", MinVersion)),
-		verdict("primary", !standby, "the server "+accepts, "give the address of the primary, or add target_session_attrs=read-write"),
-		verdict("create schemas", mayCreate, fmt.Sprintf("user %q %s create schemas in database %q", user, may, database),
+		newCheck("version", major(version) >= MinVersion, "PostgreSQL "+version, fmt.Sprintf("use PostgreSQL %d or later", MinVersion)),
+		newCheck("primary", !standby, "the server "+mode, "give the address of the primary, or add target_session_attrs=read-write"),
+		newCheck("create schemas", mayCreate, fmt.Sprintf("user %q %s create schemas in database %q", user, may, database),
 			fmt.Sprintf("GRANT CREATE ON DATABASE %s TO %s", pgx.Identifier{database}.Sanitize(), pgx.Identifier{user}.Sanitize())),
-		verdict("connections", free >= need, fmt.Sprintf("%d needed, %d free of %d", need, free, capacity),
+		newCheck("connections", free >= need, fmt.Sprintf("%d needed, %d free of %d", need, free, capacity),
 			"raise max_connections, close other clients, or run fewer workers"),
 	}
 }
 
-func verdict(name string, ok bool, detail, fix string) Check {
+func newCheck(name string, ok bool, detail, fix string) Check {
 	if ok {
 		fix = ""
 	}

@@ -16,8 +16,8 @@ type schemaState struct {
 	migrated  bool // has a schema_migration table
 }
 
-// sqlReadSchema describes the schema $1; $2 is the mark. Indexes and TOAST tables are not counted: they come with their
-// tables.
+// sqlReadSchema describes the schema $1; $2 is schemaComment. Indexes and TOAST tables are not
+// counted: they come with their tables.
 const sqlReadSchema = `
 select coalesce(obj_description(n.oid, 'pg_namespace') = $2, false),
        (select count(*) from pg_class c where c.relnamespace = n.oid and c.relkind in ('r', 'p', 'v', 'm', 'S', 'f')),
@@ -27,7 +27,7 @@ select coalesce(obj_description(n.oid, 'pg_namespace') = $2, false),
 
 func readSchema(ctx context.Context, tx pgx.Tx, schema string) (schemaState, error) {
 	var s schemaState
-	err := tx.QueryRow(ctx, sqlReadSchema, schema, mark).Scan(&s.marked, &s.relations, &s.migrated)
+	err := tx.QueryRow(ctx, sqlReadSchema, schema, schemaComment).Scan(&s.marked, &s.relations, &s.migrated)
 	if errors.Is(err, pgx.ErrNoRows) {
 		return schemaState{}, nil
 	}
@@ -80,7 +80,7 @@ func dropSchema(ctx context.Context, tx pgx.Tx, schema string) error {
 }
 
 // sqlLeftovers finds the marked schemas that start with $1 and that no session of the same user is
-// using; $2 is the mark. A session's application_name starts with its schema.
+// using; $2 is schemaComment. A session's application_name starts with its schema.
 const sqlLeftovers = `
 select n.nspname
   from pg_namespace n
@@ -92,7 +92,7 @@ select n.nspname
 // Leftovers returns the schemas of earlier runs whose names start with prefix, sorted. It omits
 // schemas that a session is using, so a run in another process keeps its tables.
 func (db *DB) Leftovers(ctx context.Context, prefix string) ([]string, error) {
-	names, err := column[string](ctx, db.pool, sqlLeftovers, prefix, mark)
+	names, err := queryColumn[string](ctx, db.pool, sqlLeftovers, prefix, schemaComment)
 	if err != nil {
 		return nil, fmt.Errorf("list leftover schemas: %w", err)
 	}

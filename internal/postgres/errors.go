@@ -15,7 +15,8 @@ import (
 
 // Errors caused by the environment. Their text starts the message that a user reads.
 var (
-	// ErrBadURI is returned for an address that cannot be parsed, or that names a file that cannot be read.
+	// ErrBadURI is returned for an address that cannot be parsed, or that names a file that cannot
+	// be read.
 	ErrBadURI = errors.New("invalid PostgreSQL address")
 	// ErrUnreachable is returned when no connection could be established: connection refused,
 	// timeout, DNS failure, or a server that is starting up or shutting down.
@@ -23,9 +24,9 @@ var (
 	// ErrHandshake is returned when the server responded but no session was established, for
 	// example because it lacks the TLS that the address requires, or does not know a parameter.
 	ErrHandshake = errors.New("the PostgreSQL handshake failed")
-	// ErrShared is returned for a pooler that shares a session among clients, so that session
-	// settings such as the run's schema do not persist.
-	ErrShared = errors.New("PostgreSQL is behind a pooler that shares sessions")
+	// ErrSharedSession is returned for a pooler that shares a session among clients, so that
+	// session settings such as the run's schema do not persist.
+	ErrSharedSession = errors.New("PostgreSQL is behind a pooler that shares sessions")
 	// ErrLoginRefused is returned when the server rejected the user, the password or the client's
 	// address.
 	ErrLoginRefused = errors.New("PostgreSQL refused the login")
@@ -37,7 +38,8 @@ var (
 	ErrFull = errors.New("PostgreSQL has no free connections")
 	// ErrTooOld is returned for a server below MinVersion.
 	ErrTooOld = errors.New("PostgreSQL is too old")
-	// ErrSchemaTaken is returned when the schema holds tables that are not spillway's, or messages of another run.
+	// ErrSchemaTaken is returned when the schema holds tables that are not spillway's, or messages
+	// of another run.
 	ErrSchemaTaken = errors.New("the PostgreSQL schema is already in use")
 )
 
@@ -85,8 +87,8 @@ func openError(uri string, err error) error {
 func responded(err error) bool {
 	var name *net.DNSError
 	var network *net.OpError
-	silence := errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
-	return !silence && !errors.As(err, &name) && !(errors.As(err, &network) && network.Op != "remote error") // a TLS alert
+	noResponse := errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
+	return !noResponse && !errors.As(err, &name) && !(errors.As(err, &network) && network.Op != "remote error") // a TLS alert
 }
 
 // envHint returns a suffix for an error message that lists the PG* connection variables that are

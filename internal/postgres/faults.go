@@ -56,8 +56,8 @@ type Snapshot struct {
 
 // Horizon describes what a snapshot held back.
 type Horizon struct {
-	Transactions int64 // age of its xmin, in transactions
-	DeadTuples   int64 // that VACUUM could not remove from stock, or from all tables without a schema
+	Transactions int64 // age of the snapshot's xmin, in transactions
+	DeadTuples   int64 // dead tuples that VACUUM could not remove from stock or, without a schema, from all tables
 }
 
 // HoldSnapshot begins a REPEATABLE READ transaction and takes its snapshot.

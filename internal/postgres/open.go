@@ -98,7 +98,8 @@ func Open(ctx context.Context, c Config) (*DB, error) {
 	return db, nil
 }
 
-// Connect opens one connection outside any pool, for statements that change their session. The caller closes it.
+// Connect opens one connection outside any pool, for statements that change their session. The
+// caller closes it.
 func Connect(ctx context.Context, c Config) (*pgconn.PgConn, error) {
 	pc, err := c.pool()
 	if err != nil {
@@ -204,7 +205,7 @@ func (db *DB) checkSession(ctx context.Context, conn *pgx.Conn) error {
 	if err != nil {
 		return openError(db.uri, err)
 	}
-	defer func() { _ = other.Close(ctx) }() // it has written nothing
+	defer func() { _ = other.Close(ctx) }() // the connection has written nothing, so the error does not matter
 	path := ""
 	if _, err = queryText(ctx, other.PgConn(), sqlSetPath, "pg_catalog"); err == nil {
 		path, err = queryText(ctx, conn.PgConn(), "select current_setting('search_path')")
@@ -213,13 +214,14 @@ func (db *DB) checkSession(ctx context.Context, conn *pgx.Conn) error {
 	case err != nil:
 		return openError(db.uri, err)
 	case path != pgx.Identifier{db.schema}.Sanitize():
-		return fmt.Errorf("%w: %s; connect to PostgreSQL directly, or use session pooling (pgbouncer: pool_mode=session)", ErrShared, serverName(db.uri))
+		return fmt.Errorf("%w: %s; connect to PostgreSQL directly, or use session pooling (pgbouncer: pool_mode=session)", ErrSharedSession, serverName(db.uri))
 	default:
 		return nil
 	}
 }
 
-// major returns the leading number of a version such as "18.6 (Debian 18.6-3)" or "19beta1"; 0 when there is none.
+// major returns the leading number of a version such as "18.6 (Debian 18.6-3)" or "19beta1"; 0 when
+// there is none.
 func major(version string) int {
 	n := 0
 	_, _ = fmt.Sscan(version, &n) // the rest is ignored

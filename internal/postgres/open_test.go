@@ -170,10 +170,10 @@ func refusal(code string) pgproto3.BackendMessage {
 
 // fakeServer responds to each connection's startup with the message, followed by a ready session
 // unless it is an error. It returns the address, and stops when the test ends.
-func fakeServer(t *testing.T, answer pgproto3.BackendMessage) string {
+func fakeServer(t *testing.T, response pgproto3.BackendMessage) string {
 	t.Helper()
 	l := listen(t)
-	serve(t, l, func(conn net.Conn) { greet(conn, answer) })
+	serve(t, l, func(conn net.Conn) { greet(conn, response) })
 	return "postgres://u:hush@" + l.Addr().String() + "/d?sslmode=disable"
 }
 
@@ -195,19 +195,19 @@ func serve(t *testing.T, l net.Listener, handle func(net.Conn)) {
 }
 
 // greet serves one session until the client ends it.
-func greet(conn net.Conn, answer pgproto3.BackendMessage) {
+func greet(conn net.Conn, response pgproto3.BackendMessage) {
 	defer func() { _ = conn.Close() }()
 	backend := pgproto3.NewBackend(conn, conn)
 	if _, err := backend.ReceiveStartupMessage(); err != nil {
 		return
 	}
-	if _, refused := answer.(*pgproto3.ErrorResponse); refused {
-		backend.Send(answer)
+	if _, refused := response.(*pgproto3.ErrorResponse); refused {
+		backend.Send(response)
 		_ = backend.Flush()
 		return
 	}
 	backend.Send(&pgproto3.AuthenticationOk{})
-	backend.Send(answer)
+	backend.Send(response)
 	backend.Send(&pgproto3.BackendKeyData{ProcessID: 1, SecretKey: []byte{0, 0, 0, 1}})
 	backend.Send(&pgproto3.ReadyForQuery{TxStatus: 'I'})
 	receive(backend) // Terminate

@@ -23,8 +23,9 @@ type Settings struct {
 	Intents bool
 }
 
-// mark is the comment on a schema that Provision created. Drop and Leftovers touch no schema without it.
-const mark = "made by spillway for one run"
+// schemaComment marks a schema that Provision created. Drop and Leftovers touch no schema without
+// it.
+const schemaComment = "made by spillway for one run"
 
 // SKU returns the name of the i-th SKU, from 0.
 func SKU(i int) string { return envelope.SKU(i) }
@@ -83,7 +84,7 @@ func (db *DB) createSchema(ctx context.Context, tx pgx.Tx) error {
 		return nil
 	}
 	name := pgx.Identifier{db.schema}.Sanitize()
-	_, err = tx.Exec(ctx, "create schema "+name+"; comment on schema "+name+" is '"+mark+"'")
+	_, err = tx.Exec(ctx, "create schema "+name+"; comment on schema "+name+" is '"+schemaComment+"'")
 	return err
 }
 

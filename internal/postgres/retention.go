@@ -89,18 +89,18 @@ func firstID(t time.Time) string {
 	return id.String()
 }
 
-// Purge deletes the claims of messages that were due before t. It calls gone with the sequences of
-// each deleted batch, and returns the number deleted, even on error.
-func (db *DB) Purge(ctx context.Context, t time.Time, gone func(seqs []int64)) (n int64, err error) {
+// Purge deletes the claims (inbox rows) of messages that were due before t. It calls onDelete with
+// the sequence numbers of each deleted batch, and returns the number deleted, even on error.
+func (db *DB) Purge(ctx context.Context, t time.Time, onDelete func(seqs []int64)) (n int64, err error) {
 	const query = `
 delete from inbox where message_id in (select message_id from inbox where message_id < $1 order by message_id limit $2)
 returning seq`
 	for {
-		seqs, err := column[int64](ctx, db.pool, query, firstID(t), purgeRows)
+		seqs, err := queryColumn[int64](ctx, db.pool, query, firstID(t), purgeRows)
 		if err != nil {
 			return n, fmt.Errorf("purge the inbox: %w", err)
 		}
-		gone(seqs)
+		onDelete(seqs)
 		n += int64(len(seqs))
 		if len(seqs) < purgeRows {
 			return n, nil
@@ -109,10 +109,10 @@ returning seq`
 }
 
 // RollPartitions creates the upcoming partitions, drops those whose ids are all from before t, and
-// deletes equally old claims from the default partition. It calls gone with the sequences of each
-// deleted batch, and returns the number deleted, even on error. After ErrInUse, the next call does
-// the rest.
-func (db *DB) RollPartitions(ctx context.Context, now, t time.Time, width time.Duration, gone func(seqs []int64)) (n int64, err error) {
+// deletes equally old claims from the default partition. It calls onDelete with the sequence
+// numbers of each deleted batch, and returns the number deleted, even on error. After ErrInUse, the
+// next call does the rest.
+func (db *DB) RollPartitions(ctx context.Context, now, t time.Time, width time.Duration, onDelete func(seqs []int64)) (n int64, err error) {
 	if err := db.addPartitions(ctx, now, width); err != nil {
 		return 0, err
 	}
@@ -125,14 +125,14 @@ func (db *DB) RollPartitions(ctx context.Context, now, t time.Time, width time.D
 		if err != nil {
 			return n, err
 		}
-		gone(seqs)
+		onDelete(seqs)
 		n += int64(len(seqs))
 	}
 	late, err := db.purgeDefault(ctx, t)
 	if err != nil {
 		return n, err
 	}
-	gone(late)
+	onDelete(late)
 	return n + int64(len(late)), nil
 }
 
@@ -170,7 +170,7 @@ func (db *DB) withLockTimeout(ctx context.Context, work func(pgx.Tx) error) erro
 // partitionsBefore returns the partitions whose lower bound is at or before t, oldest first.
 func (db *DB) partitionsBefore(ctx context.Context, t time.Time) (names []string, err error) {
 	const query = `select c.relname from pg_inherits i join pg_class c on c.oid = i.inhrelid where i.inhparent = 'inbox'::regclass order by 1`
-	all, err := column[string](ctx, db.pool, query)
+	all, err := queryColumn[string](ctx, db.pool, query)
 	if err != nil {
 		return nil, fmt.Errorf("list the inbox's partitions: %w", err)
 	}
@@ -187,7 +187,7 @@ func (db *DB) partitionsBefore(ctx context.Context, t time.Time) (names []string
 func (db *DB) dropPartition(ctx context.Context, name string) (seqs []int64, err error) {
 	table := pgx.Identifier{name}.Sanitize()
 	err = db.withLockTimeout(ctx, func(tx pgx.Tx) error {
-		if seqs, err = column[int64](ctx, tx, `select seq from `+table); err == nil {
+		if seqs, err = queryColumn[int64](ctx, tx, `select seq from `+table); err == nil {
 			_, err = tx.Exec(ctx, `drop table `+table)
 		}
 		return err
@@ -201,7 +201,7 @@ func (db *DB) dropPartition(ctx context.Context, name string) (seqs []int64, err
 // purgeDefault deletes from the default partition by claim time, since the ids there are already
 // expired.
 func (db *DB) purgeDefault(ctx context.Context, t time.Time) ([]int64, error) {
-	seqs, err := column[int64](ctx, db.pool, `delete from inbox_rest where claimed_at < $1 returning seq`, t)
+	seqs, err := queryColumn[int64](ctx, db.pool, `delete from inbox_rest where claimed_at < $1 returning seq`, t)
 	if err != nil {
 		return nil, fmt.Errorf("purge the inbox: %w", err)
 	}

@@ -52,7 +52,7 @@ func (db *DB) Stats(ctx context.Context) (Statistics, error) {
 		lockWaits = "-1"
 	}
 	err := db.pool.QueryRow(ctx, sqlCounters+lockWaits, db.schema).Scan(&s.WALBytes, &s.Commits, &s.DeadTuples, &s.LockWaits)
-	if denied(err) && lockWaits == sqlLockWaits {
+	if isPermissionDenied(err) && lockWaits == sqlLockWaits {
 		db.activityDenied.Store(true)
 		return db.Stats(ctx)
 	}
@@ -95,7 +95,7 @@ func (db *DB) PoolStats() PoolStats {
 
 // Version returns the server's version, such as "18.6", without the packager's suffix.
 func (db *DB) Version(ctx context.Context) (string, error) {
-	full, err := value[string](ctx, db.pool, "read the server's version", `select current_setting('server_version')`)
+	full, err := queryValue[string](ctx, db.pool, "read the server's version", `select current_setting('server_version')`)
 	version, _, _ := strings.Cut(full, " ")
 	return version, err
 }

@@ -27,7 +27,8 @@ type EffectRow struct {
 // enough for any server.
 const auditMemory = "64MB"
 
-// sqlEffects counts each message's effects. The server groups and sorts, on disk when it must; the client sees a stream.
+// sqlEffects counts each message's effects. The server groups and sorts, on disk when it must; the
+// client sees a stream.
 const sqlEffects = `
 select seq, instance, count(*) filter (where kind = 'reserved'), count(*) filter (where kind = 'refused'),
        count(*) filter (where kind = 'ignored')
@@ -93,7 +94,7 @@ func (db *DB) Refusals(ctx context.Context, each func(RefusalRow) error) error {
 
 // Refused returns how many messages have a refusal in the effect log.
 func (db *DB) Refused(ctx context.Context) (int64, error) {
-	return value[int64](ctx, db.pool, "count refused messages", `select count(distinct message_id) from effect_log where kind = 'refused'`)
+	return queryValue[int64](ctx, db.pool, "count refused messages", `select count(distinct message_id) from effect_log where kind = 'refused'`)
 }
 
 // OrderBreach is an event that was applied out of sequence: Version is not Before+1. Before is the
@@ -121,7 +122,8 @@ func (db *DB) OrderBreaches(ctx context.Context, each func(OrderBreach) error) e
 	return db.stream(ctx, "the order log", sqlOrderBreaches, []any{&b.Seq, &b.Before, &b.Version}, func() error { return each(b) })
 }
 
-// stream runs a query in a transaction of its own and calls each after scanning each row into the targets.
+// stream runs a query in a transaction of its own and calls each after scanning each row into the
+// targets.
 func (db *DB) stream(ctx context.Context, what, query string, targets []any, each func() error) error {
 	if db.schema == "" {
 		return ErrNoSchema
@@ -145,16 +147,16 @@ func (db *DB) stream(ctx context.Context, what, query string, targets []any, eac
 	return nil
 }
 
-// value returns the single value of a query. op prefixes its error.
-func value[T any](ctx context.Context, pool *pgxpool.Pool, doing, query string, args ...any) (v T, err error) {
+// queryValue returns the single value of a query. op prefixes its error.
+func queryValue[T any](ctx context.Context, pool *pgxpool.Pool, op, query string, args ...any) (v T, err error) {
 	if err := pool.QueryRow(ctx, query, args...).Scan(&v); err != nil {
-		return *new(T), fmt.Errorf("%s: %w", doing, err)
+		return *new(T), fmt.Errorf("%s: %w", op, err)
 	}
 	return v, nil
 }
 
-// column returns the single column of a query.
-func column[T any](ctx context.Context, from interface {
+// queryColumn returns the single column of a query.
+func queryColumn[T any](ctx context.Context, from interface {
 	Query(ctx context.Context, query string, args ...any) (pgx.Rows, error)
 }, query string, args ...any) ([]T, error) {
 	rows, _ := from.Query(ctx, query, args...) // CollectRows returns the error
@@ -173,7 +175,8 @@ func (db *DB) Orders(ctx context.Context, each func(seq int64) error) error {
 	return db.sequences(ctx, "orders", `select seq from orders`, each)
 }
 
-// Unsent streams the sequence of every event in the orders' outbox that is not marked as sent, as Orders does.
+// Unsent streams the sequence of every event in the orders' outbox that is not marked as sent, as
+// Orders does.
 func (db *DB) Unsent(ctx context.Context, each func(seq int64) error) error {
 	return db.sequences(ctx, "outbox", `select seq from outbox where sent_at is null`, each)
 }
@@ -188,5 +191,5 @@ select count(*) from %[1]s where sent_at is null and tries = 0
 // a batch, whereas a skipped row stays behind. table is OutboxOrders or OutboxInventory.
 func (db *DB) Skipped(ctx context.Context, table string, grace time.Duration) (int64, error) {
 	query := fmt.Sprintf(sqlSkipped, pgx.Identifier{table}.Sanitize())
-	return value[int64](ctx, db.pool, "count skipped rows of "+table, query, grace.Microseconds())
+	return queryValue[int64](ctx, db.pool, "count skipped rows of "+table, query, grace.Microseconds())
 }

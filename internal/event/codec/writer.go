@@ -15,7 +15,8 @@ import (
 )
 
 // maxBuffered bounds the buffer to 3 s of events at 25,000 msg/s. The bytes are copied twice in
-// transit, so a process holds at most 16 MiB, and the lead at most 8 MiB per instance.
+// transit, so a sending process holds at most 16 MiB, and the lead (the process that collects the
+// events) at most 8 MiB per instance.
 const maxBuffered = 4 << 20
 
 // Writer observes all kinds of event and buffers them, encoded, until Take is called. Emitters

@@ -44,7 +44,7 @@ type WatcherConfig struct {
 	Observer  event.WorkObserver
 	Plan      *topology.Plan                                    // the service's queues
 	SetDepths func(at time.Duration, depths ledger.QueueDepths) // see ledger.Ledger.SetDepths
-	Left      func(seq int64, expected bool)                    // see ledger.Ledger.Left; nil without a proxy
+	Left      func(seq int64, expected bool)                    // see ledger.Ledger.SettledByService; nil without a proxy
 }
 
 // message is the state of a message that has no result yet. Times are 0 until the event has

@@ -29,7 +29,7 @@ func play(t *testing.T, mode, steps string) *scenario {
 	t.Helper()
 	s := &scenario{ledger: ledger.New([]string{"5s"}, 0, 0), delivered: map[string]time.Time{}}
 	cfg := WatcherConfig{
-		Base: event.NewClock(), Observer: s.ledger, SetDepths: s.ledger.SetDepths, Left: s.ledger.Left,
+		Base: event.NewClock(), Observer: s.ledger, SetDepths: s.ledger.SetDepths, Left: s.ledger.SettledByService,
 		Plan: &topology.Plan{Work: "work", Tiers: []topology.Tier{{Name: "5s", Queues: []topology.TierQueue{{Queue: "retry", Delay: 5 * time.Second}}}}},
 		Done: &fakeDone{poll: func(context.Context) ([]Row, error) { return s.rows, nil }},
 	}

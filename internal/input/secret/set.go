@@ -28,8 +28,8 @@ type value struct {
 // Minimum lengths of values, in bytes.
 const (
 	minLength   = 4  // a shorter value would match all over a log; it is masked only by position
-	minDistinct = 6  // of a value that is neither all letters nor all digits
-	minWord     = 16 // of a value that is all letters or all digits
+	minDistinct = 6  // masked everywhere from this length, unless all letters or all digits
+	minWord     = 16 // masked everywhere from this length, even if all letters or all digits
 )
 
 type contextKey struct{}
@@ -117,7 +117,8 @@ func (s *Set) Redact(text string) string { return Mask("", s.replace(text, false
 // redactForeign masks the secrets in the output of another program.
 func (s *Set) redactForeign(text string) string { return s.replace(Mask("", text), true) }
 
-// replace masks the values of the set; all includes those that may be ordinary words.
+// replace masks the values of the set. If all is true, that includes values that may be ordinary
+// words.
 func (s *Set) replace(text string, all bool) string {
 	s.mu.Lock()
 	values := s.values

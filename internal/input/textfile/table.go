@@ -36,7 +36,7 @@ type Table struct {
 	rows      *csv.Reader
 	limit     *limitedReader
 	separator rune
-	skipped   int // lines consumed before rows starts
+	skipped   int // lines consumed before the CSV reader started
 	last      int // line of the last row
 	err       error
 }

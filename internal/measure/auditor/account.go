@@ -19,8 +19,9 @@ type figure struct {
 }
 
 // account computes the totals. A message counts under the first place that has it: effect log,
-// parking queue, other queues. One that is in none is lost if the broker confirmed any publish of
-// it, unless it is among the held messages, which the broker has but does not deliver.
+// parking queue, other queues. A message in none of them is lost if the broker confirmed any
+// publish of it. Up to held such messages count as queued instead: the broker has that many, but
+// does not deliver them.
 func (ev evidence) account(held int64) *Account {
 	a, missing := &Account{}, ev.missing()
 	late := min(held, int64(len(missing)))

@@ -60,7 +60,7 @@ func TestAccount_precedence(t *testing.T) {
 func TestAccount_downstreamEffects(t *testing.T) {
 	t.Parallel()
 	b := evidence{3: {applied: 1}, 4: {applied: 1}, 5: {applied: 1, intended: true}, 0xab00000001: {applied: 1}}
-	b.readRecord(Run{Record: func(each func(string, int64)) {
+	b.readDownstream(Run{Record: func(each func(string, int64)) {
 		each("01936f1e-7c00-7000-8abc-de0000000003", 3)
 		each("01936f1e-7c00-7000-8abc-deab00000001", 1)
 	}})

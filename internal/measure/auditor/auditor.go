@@ -21,16 +21,16 @@ type Run struct {
 	AMQP        string      // address of RabbitMQ, with user, password and virtual host
 	Management  string      // address of its management API, with user and password
 	NATS        string      // NATS address with user and password, instead of AMQP and Management
-	Kafka       string      // Kafka address with user and password, instead of the above
+	Kafka       string      // Kafka address with user and password, instead of AMQP or NATS
 	AllowHosts  []string    // other hosts that the cluster may advertise
-	SQS         string      // SQS address with key id and secret, instead of the above
+	SQS         string      // SQS address with key id and secret, instead of AMQP, NATS or Kafka
 	Credentials string      // credentials file, instead of the credentials in the address; optional
 	TLS         *tls.Config // for addresses that use TLS; nil trusts the system roots
 	Postgres    string      // address of the database
 	Schema      string
 	ID          string   // run id, as in the messages
 	Scope       string   // namespace: the virtual host, or the prefix of subjects, topics or queues
-	Queues      []string // queues that may hold its messages
+	Queues      []string // queues that may hold the run's messages
 	Parking     string   // the parking queue; one of Queues
 	// Record calls each for every message with effects at the downstream that handlers call. It is
 	// nil without a downstream.
@@ -65,17 +65,17 @@ func Audit(ctx context.Context, r Run) (*Account, error) {
 	return b.account(held), nil
 }
 
-// evidence holds the evidence for each message, by sequence number.
+// evidence holds what the auditor has found about each message, by sequence number.
 type evidence map[int64]*message
 
 // message is the evidence for one message.
 type message struct {
-	offered, confirmed        bool  // from the log
-	applied, refused, ignored int64 // rows of the effect log
+	offered, confirmed        bool  // according to the publish log
+	applied, refused, ignored int64 // number of rows of each kind in the effect log
 	claimed                   bool
 	ordered, unsent           bool // its order was written; its event is unsent in the outbox
 	parked, queued            bool
-	effects                   int64 // at the downstream
+	effects                   int64 // number of effects at the downstream
 	intended                  bool  // its downstream effect is requested and pending
 }
 

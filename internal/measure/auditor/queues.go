@@ -39,7 +39,7 @@ func (ev evidence) readQueues(ctx context.Context, r Run) (held int64, err error
 	defer func() { err = errors.Join(err, conn.Close()) }()
 	var open []reader
 	for _, name := range r.Queues {
-		one, err := read(conn, name)
+		one, err := openReader(conn, name)
 		if err != nil {
 			return 0, fmt.Errorf("queue %s: %w", name, err)
 		}
@@ -62,7 +62,7 @@ type reader struct {
 	deliveries <-chan amqp.Delivery
 }
 
-func read(conn *amqp.Connection, queue string) (one reader, err error) {
+func openReader(conn *amqp.Connection, queue string) (one reader, err error) {
 	one.queue = queue
 	if one.channel, err = conn.Channel(); err != nil {
 		return one, err
@@ -74,7 +74,8 @@ func read(conn *amqp.Connection, queue string) (one reader, err error) {
 	return one, err
 }
 
-// consume records deliveries until quiet consecutive polls find nothing, and returns their number.
+// consume records deliveries until the given number of consecutive polls find nothing. It returns
+// the number of deliveries.
 func (ev evidence) consume(ctx context.Context, r Run, open []reader, quiet int) (n int64, err error) {
 	ticker := time.Tick(pollInterval)
 	detail := ""
@@ -128,12 +129,12 @@ func (ev evidence) waitForHeld(ctx context.Context, r Run, open []reader, n int6
 	if err != nil {
 		return 0, err
 	}
-	total, err := messages(ctx, r)
+	total, err := totalMessages(ctx, r)
 	return max(0, total-n-more), err
 }
 
-// messages returns the management API's total for the run's queues, in any state.
-func messages(ctx context.Context, r Run) (total int64, err error) {
+// totalMessages returns the management API's total for the run's queues, in any state.
+func totalMessages(ctx context.Context, r Run) (total int64, err error) {
 	address, err := url.JoinPath(r.Management, "api", "queues", url.PathEscape(r.Scope))
 	if err != nil {
 		return 0, err

@@ -33,17 +33,17 @@ func (ev evidence) readTables(ctx context.Context, r Run) error {
 		{"effect_intent", `select distinct seq, 1 from effect_intent join effect_log using (message_id) where had_at is null`,
 			func(m *message) { m.intended = true }},
 	} {
-		if err := each(ctx, db, q.table, q.query, []any{&seq, &rows}, func() { q.note(ev.at(seq)) }); err != nil {
+		if err := forEachRow(ctx, db, q.table, q.query, []any{&seq, &rows}, func() { q.note(ev.at(seq)) }); err != nil {
 			return fmt.Errorf("table %s: %w", q.table, err)
 		}
 	}
-	ev.readRecord(r)
+	ev.readDownstream(r)
 	return nil
 }
 
-// each calls visit for each row of a query. It skips a table that does not exist because the run
+// forEachRow calls visit for each row of a query. It skips a table that does not exist because the run
 // does not use it.
-func each(ctx context.Context, db *pgx.Conn, table, query string, into []any, visit func()) error {
+func forEachRow(ctx context.Context, db *pgx.Conn, table, query string, into []any, visit func()) error {
 	var exists bool
 	if err := db.QueryRow(ctx, `select to_regclass($1) is not null`, table).Scan(&exists); err != nil || !exists {
 		return err
@@ -59,9 +59,9 @@ func each(ctx context.Context, db *pgx.Conn, table, query string, into []any, vi
 	return err
 }
 
-// readRecord records the effects at the downstream. A message id ends with its sequence number, in
-// ten hexadecimal digits.
-func (ev evidence) readRecord(r Run) {
+// readDownstream records the effects at the downstream. A message id ends with its sequence number,
+// in ten hexadecimal digits.
+func (ev evidence) readDownstream(r Run) {
 	if r.Record == nil {
 		return
 	}

@@ -74,7 +74,7 @@ func finishedBy(ctx context.Context, admin *kadm.Client, r Run, ends map[string]
 		if err != nil && (len(shared) > 0 || kerr.IsRetriable(err)) {
 			return nil, fmt.Errorf("share group of %s: %w", queue, err)
 		}
-		if len(shared) > 0 { // otherwise it has no share group, but may have a consumer group
+		if len(shared) > 0 { // otherwise the queue has no share group, but may have a consumer group
 			shared.Each(func(o kadm.ShareOffset) { markShareFinished(finished, o, ends[recordKey(o.Topic, o.Partition, 0)]) })
 			continue
 		}
@@ -118,8 +118,8 @@ func withRetry[T any](ctx context.Context, request func() (T, error)) (T, error)
 	}
 }
 
-// markShareFinished marks the records of a partition that a share group has finished. If it has
-// finished all of them, it still reports an older start offset.
+// markShareFinished marks the records of a partition that a share group has finished. A group that
+// has finished all of them still reports an older start offset, so a lag of 0 means all.
 func markShareFinished(finished map[string]bool, o kadm.ShareOffset, end int64) {
 	if o.Lag != 0 {
 		end = o.StartOffset

@@ -14,7 +14,7 @@ import (
 // advice is the suggested fix for a finding.
 type advice struct {
 	text string   // complete sentences; may be empty
-	set  []string // key=value
+	set  []string // profile settings, as key=value
 }
 
 func (a *advice) put(key string, value any) { a.set = append(a.set, fmt.Sprintf("%s=%v", key, value)) }
@@ -55,14 +55,15 @@ func (r *run) target() float64 {
 
 func (r *run) targetAttempts() float64 { return r.target() / (1 - r.retried) }
 
-// size advises raising every worker limit that is too low for the target, if an attempt takes
-// service seconds. Raising only the bottleneck would often just move it to the next limit.
+// size advises raising every worker limit that is too low for the target rate, given the service
+// time of an attempt in seconds. Raising only the bottleneck would often just move it to the next
+// limit.
 func (r *run) size(service float64) advice {
 	return r.sizeWith(service, finite(r.roundTrip)+r.p.Workers.AckInterval.Seconds())
 }
 
 // sizeWith applies Little's law to each limit: slots = rate x holding time. A prefetch slot is held
-// for an additional transit seconds.
+// for the service time plus the transit time, both in seconds.
 func (r *run) sizeWith(service, transit float64) (a advice) {
 	w, rate, workers := &r.p.Workers, r.targetAttempts(), r.workers()
 	if math.IsNaN(service) { // no attempt has finished
@@ -90,8 +91,8 @@ func (r *run) sizeWith(service, transit float64) (a advice) {
 	return a
 }
 
-// connectionLimit returns how many database connections advice may use: half of the server's, which
-// has other clients.
+// connectionLimit returns how many database connections advice may use: half of max_connections,
+// because the server has other clients.
 func (r *run) connectionLimit() float64 {
 	n, err := strconv.Atoi(r.r.Environment.Postgres.Settings["max_connections"])
 	if err != nil {

@@ -58,7 +58,7 @@ func databaseServer(m *run) *finding {
 		f := &finding{
 			names: []string{result.BottleneckDatabase},
 			evidence: fmt.Sprintf("Handlers spend %s of their time in the database, with %s sessions active (%s). An attempt takes %s there, and the fastest took %s.",
-				percent(*m.u.Database), number(m.sessions.active), m.topWait(), span(m.databaseTime()), span(m.r.Latency.Service.Min)),
+				percent(*m.u.Database), number(m.sessions.active), m.topWait(), formatSeconds(m.databaseTime()), formatSeconds(m.r.Latency.Service.Min)),
 			advice: advice{text: "More handlers do not help. Commit less often, or give the database more CPU and faster disks."},
 		}
 		if m.p.Inbox.Strategy != strategyBatch {
@@ -93,7 +93,7 @@ func pool(m *run) *finding {
 			names: []string{result.BottleneckPool}, advice: m.size(m.service - m.poolTime()),
 			byProfile: m.databaseTrips()*m.delay(profile.TargetDatabase) >= dominant*m.databaseTime(),
 			evidence: fmt.Sprintf("The database connections are in use %s of the time, for %s per attempt, and handlers spend %s of their time waiting for one.",
-				percent(*m.u.Pool), span(m.databaseTime()), percent(*m.u.PoolWait)),
+				percent(*m.u.Pool), formatSeconds(m.databaseTime()), percent(*m.u.PoolWait)),
 		}
 		if b := &m.p.Inbox.Batch; m.p.Inbox.Strategy == strategyBatch {
 			f.advice.raise("inbox.batch.lanes", b.Lanes, m.targetAttempts()*m.databaseTime()/float64(b.Size))
@@ -139,14 +139,14 @@ func distantDatabase(m *run) *finding {
 		return &finding{
 			names: []string{result.BottleneckDatabaseDistance}, advice: a, byProfile: m.delay(profile.TargetDatabase) >= dominant*trip,
 			evidence: fmt.Sprintf("Handlers are busy %s of the time, mostly with database round trips: each takes %s, and an attempt of %s makes %s of them.",
-				percent(m.busy()), span(trip), span(m.service), number(trips)),
+				percent(m.busy()), formatSeconds(trip), formatSeconds(m.service), number(trips)),
 		}
 	}
 	return nil
 }
 
-// doubtDatabase adds the database as a candidate to a finding whose advice would increase its load,
-// unless it is known to have spare capacity.
+// doubtDatabase adds the database as a candidate to a finding whose advice would increase the
+// database's load, unless the database is known to have spare capacity.
 func (r *run) doubtDatabase(f *finding) {
 	const caveat = "More concurrency helps only if the database has spare capacity."
 	switch {
@@ -156,7 +156,7 @@ func (r *run) doubtDatabase(f *finding) {
 		f.evidence, f.advice.text = sentences(f.evidence, r.waitsUnknown()), caveat
 	case r.sessions.all > 1 && r.databaseTime() >= inflated*latency(r.r.Latency.Service).Min:
 		f.names, f.advice.text = append(f.names, result.BottleneckDatabase), caveat
-		f.evidence += fmt.Sprintf(" An attempt takes %s in the database (%s), and the fastest took %s.", span(r.databaseTime()), r.topWait(), span(r.r.Latency.Service.Min))
+		f.evidence += fmt.Sprintf(" An attempt takes %s in the database (%s), and the fastest took %s.", formatSeconds(r.databaseTime()), r.topWait(), formatSeconds(r.r.Latency.Service.Min))
 	}
 }
 

@@ -46,7 +46,7 @@ func (r *run) faultWindows(f *finding) (kinds []string) {
 	for _, fault := range r.p.Faults {
 		alarm := fault.Kind == profile.FaultMemoryAlarm || fault.Kind == profile.FaultDiskAlarm
 		named := alarm && slices.Contains(f.names, result.BottleneckBrokerAlarm)
-		if !named && !r.lasting(fault) && !slices.Contains(kinds, fault.Kind) {
+		if !named && !r.spansLoad(fault) && !slices.Contains(kinds, fault.Kind) {
 			kinds = append(kinds, fault.Kind)
 		}
 	}

@@ -55,7 +55,7 @@ func confirmWindow(m *run) *finding {
 		return m.windowOrBroker(float64(l.ConfirmWindow*connections), &finding{
 			names: []string{result.BottleneckConfirmWindow}, advice: a, byProfile: m.delay(profile.TargetBroker) >= dominant*m.roundTrip,
 			evidence: fmt.Sprintf("The confirm window of %d is %s full, and a confirm takes %s.",
-				l.ConfirmWindow, percent(*m.u.ConfirmWindow), span(m.roundTrip)),
+				l.ConfirmWindow, percent(*m.u.ConfirmWindow), formatSeconds(m.roundTrip)),
 		})
 	}
 	return nil
@@ -86,7 +86,7 @@ func (r *run) windowOrBroker(inFlight float64, window *finding) *finding {
 	if window.byProfile || inFlight <= smallWindow || fastest >= saturated*r.roundTrip {
 		return window
 	}
-	queueing := fmt.Sprintf("With %s messages in flight a round trip to the broker takes %s, and the fastest took %s.", number(inFlight), span(r.roundTrip), span(fastest))
+	queueing := fmt.Sprintf("With %s messages in flight a round trip to the broker takes %s, and the fastest took %s.", number(inFlight), formatSeconds(r.roundTrip), formatSeconds(fastest))
 	if inFlight >= largeWindow && fastest <= dominant*r.roundTrip {
 		return r.brokerSaturated(queueing)
 	}
@@ -112,7 +112,7 @@ func outboxRelay(m *run) *finding {
 			names: []string{result.BottleneckOutboxRelay}, advice: a,
 			byProfile: 2*m.delay(profile.TargetDatabase)+m.delay(profile.TargetBroker) >= dominant*claim, // claim, publish, mark
 			evidence: fmt.Sprintf("Rows wait %s in the outbox. The relay publishes %s msg/s, in batches of at most %d rows that take %s each.",
-				span(lag), number(rate), o.Batch, span(claim)),
+				formatSeconds(lag), number(rate), o.Batch, formatSeconds(claim)),
 		}
 	}
 	return nil
@@ -130,6 +130,6 @@ func outboxWriters(m *run) *finding {
 	a.raise("publish.outbox.writers", writers, float64(writers)*m.target()/(*m.r.Rates.Confirmed))
 	return &finding{
 		names: []string{result.BottleneckDatabaseDistance, result.BottleneckDatabase}, advice: a,
-		evidence: fmt.Sprintf("Messages wait %s for the producer's own transaction.", span(wait)),
+		evidence: fmt.Sprintf("Messages wait %s for the producer's own transaction.", formatSeconds(wait)),
 	}
 }

@@ -64,7 +64,7 @@ func sleepingRetries(m *run) *finding {
 func retryDelays(m *run) *finding {
 	f := &finding{
 		names: []string{result.BottleneckRetries}, byProfile: true,
-		evidence: fmt.Sprintf("%s of the attempts fail and are retried, and a message spends %s in retry delays on average.", percent(m.retried), span(m.wait.retry)),
+		evidence: fmt.Sprintf("%s of the attempts fail and are retried, and a message spends %s in retry delays on average.", percent(m.retried), formatSeconds(m.wait.retry)),
 		advice:   advice{text: "Fix the failures. Shorter delays lower the latency, but make the retry storm after an outage larger."},
 	}
 	if !m.p.Service.Configured() {

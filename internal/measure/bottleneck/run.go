@@ -25,19 +25,19 @@ type run struct {
 	behind   bool    // the backlog grew, or messages were shed
 
 	service       float64 // how long an attempt holds its handler
-	roundTrip     float64 // to the broker: the median confirm
+	roundTrip     float64 // median confirm latency, taken as the round trip to the broker
 	roundTripMean float64
 	sessions      sessions
 
-	work float64 // per message, without waits
+	work float64 // processing time per message, without waits
 	wait struct{ publish, consume, retry float64 }
 }
 
 // sessions are mean numbers of PostgreSQL sessions.
 type sessions struct {
-	all    float64 // in a statement or a transaction
-	locked float64 // waiting for a row
-	active float64 // running, or waiting for the server's own I/O and internal locks
+	all    float64 // sessions in a statement or a transaction
+	locked float64 // sessions waiting for a row lock
+	active float64 // sessions running, or waiting for the server's own I/O and internal locks
 }
 
 func newRun(r *result.Result, p *profile.Profile) *run {
@@ -76,7 +76,7 @@ func (r *run) splitTime() {
 	}
 	if p.Service.Configured() {
 		handler = orZero(s.Unseen)
-		if r.behind || p.Load.Backlog > 0 { // time in its prefetch buffer is indistinguishable from work
+		if r.behind || p.Load.Backlog > 0 { // time in the service's prefetch buffer is indistinguishable from work
 			hidden = max(0, handler-fastestWork(r.r))
 		}
 	}
@@ -134,7 +134,8 @@ func (r *run) workers() float64 {
 
 func (r *run) handlers() float64 { return r.workers() * float64(r.p.Workers.Concurrency) }
 
-// busy returns the share of time in which the handlers of those workers held a message.
+// busy returns the share of time in which the handlers held a message, over the workers that
+// received messages.
 func (r *run) busy() float64 {
 	return min(1, (value(r.u.Handlers)+orZero(r.u.Admission))*max(1, float64(r.p.Workers.Count)/r.workers()))
 }
@@ -176,15 +177,15 @@ func simulatedWork(p *profile.Profile) float64 {
 func (r *run) delay(target string) float64 {
 	d := r.p.Network.Delay(target)
 	for _, f := range r.p.Faults {
-		if r.lasting(f) && f.Kind != profile.FaultWorkersFail && f.Target == target {
+		if r.spansLoad(f) && f.Kind != profile.FaultWorkersFail && f.Target == target {
 			d += f.Delay
 		}
 	}
 	return d.Seconds()
 }
 
-// lasting reports whether a fault spans nearly the entire load, and so acts like a profile setting.
-func (r *run) lasting(f profile.Fault) bool {
+// spansLoad reports whether a fault spans nearly the entire load, and so acts like a profile setting.
+func (r *run) spansLoad(f profile.Fault) bool {
 	const nearlyAll = 0.9
 	return slices.Contains([]string{profile.FaultDelay, profile.FaultJitter, profile.FaultWorkersFail}, f.Kind) &&
 		min(f.For, r.p.Load.Duration-f.From).Seconds() >= nearlyAll*r.seconds

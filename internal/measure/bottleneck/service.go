@@ -31,7 +31,7 @@ func servicePrefetch(m *run) *finding {
 		return m.windowOrBroker(m.attempts*m.roundTrip, &finding{
 			names: []string{result.BottleneckPrefetch}, byProfile: m.delay(profile.TargetBroker) >= dominant*m.roundTrip,
 			evidence: fmt.Sprintf("The service's prefetch is %d while %s messages are ready. It acks a message after %s, and a round trip to the broker takes %s.",
-				prefetch, number(math.Round(m.ready)), span(inside), span(m.roundTrip)),
+				prefetch, number(math.Round(m.ready)), formatSeconds(inside), formatSeconds(m.roundTrip)),
 			advice: advice{text: fmt.Sprintf("Try a prefetch of %.0f in the service.", math.Ceil(float64(prefetch)*m.target()/m.done))},
 		})
 	}

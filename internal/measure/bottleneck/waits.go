@@ -10,8 +10,8 @@ import (
 	"spillway/internal/result"
 )
 
-// places describe where a message is during each stage.
-var places = map[string]string{
+// stageDescriptions describe where a message is during each stage.
+var stageDescriptions = map[string]string{
 	"before_publish": "before publishing", "broker": "in the broker", "ready": "ready in the queue", "prefetch": "in a prefetch buffer",
 	"admission": "at the rate limit or breaker", "pool": "waiting for a database connection", "handler": "in the handler",
 	"database": "in the database", "retry_delay": "in retry delays", "unseen": "where it could not be observed",
@@ -31,7 +31,7 @@ func Waits(r *result.Result) string {
 			parts = append(parts, percent(share)+" "+place(r, s))
 		}
 	}
-	text := fmt.Sprintf("of a mean %s, messages spent %s", span(total), strings.Join(parts, " and "))
+	text := fmt.Sprintf("of a mean %s, messages spent %s", formatSeconds(total), strings.Join(parts, " and "))
 	if m := &r.Messages; m.WhereQueued() != "" && float64(m.QueuedAtEnd) >= material*float64(m.Offered) {
 		text += ", not counting those that never finished: " + m.WhereQueued()
 	}
@@ -41,7 +41,7 @@ func Waits(r *result.Result) string {
 func place(r *result.Result, s result.Stage) string {
 	switch {
 	case s.Key != "unseen" || r.Service == nil:
-		return cmp.Or(places[s.Key], s.Title)
+		return cmp.Or(stageDescriptions[s.Key], s.Title)
 	case r.Stages.Ready == nil:
 		return "in the queues or the service"
 	default:
@@ -92,6 +92,6 @@ func (r *run) nothingSaturated() string {
 	return sentences(append([]string{"No measured resource is saturated on average, but " + Waits(r.r) + "."}, r.u.Unknown...)...)
 }
 
-func percent(share float64) string { return fmt.Sprintf("%.0f %%", 100*share) }
-func number(x float64) string      { return result.NumberText(x) }
-func span(seconds float64) string  { return result.DurationText(seconds) }
+func percent(share float64) string         { return fmt.Sprintf("%.0f %%", 100*share) }
+func number(x float64) string              { return result.NumberText(x) }
+func formatSeconds(seconds float64) string { return result.DurationText(seconds) }

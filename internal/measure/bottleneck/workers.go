@@ -64,7 +64,7 @@ func breaker(m *run) *finding {
 		return nil
 	}
 	return &finding{
-		unsure: true, byProfile: true, evidence: fmt.Sprintf("The circuit breaker was open for %s.", span(open)),
+		unsure: true, byProfile: true, evidence: fmt.Sprintf("The circuit breaker was open for %s.", formatSeconds(open)),
 		advice: advice{text: "Fix the handler failures; see the run's errors."},
 	}
 }
@@ -96,7 +96,7 @@ func prefetchTooLow(m *run) *finding {
 		f := &finding{
 			names: []string{result.BottleneckPrefetch}, advice: m.sizeWith(m.service, transit), byProfile: m.delay(profile.TargetBroker) >= dominant*transit,
 			evidence: fmt.Sprintf("Handlers are idle %s of the time while %s messages are ready: the prefetch is %d, and the next delivery comes %s after a handler is done.",
-				percent(1-m.busy()), number(math.Round(m.ready)), w.Prefetch, span(transit)),
+				percent(1-m.busy()), number(math.Round(m.ready)), w.Prefetch, formatSeconds(transit)),
 		}
 		return m.windowOrBroker(m.attempts*transit, f)
 	}
@@ -133,7 +133,7 @@ func prefetchTooHigh(m *run) *finding {
 		return &finding{
 			names: []string{result.BottleneckPrefetch}, advice: m.lowerPrefetch(enough), byProfile: simulatedWork(m.p) >= dominant*m.service,
 			evidence: fmt.Sprintf("The prefetch is too high: messages wait %s in a worker's buffer behind slow ones, while handlers are idle %s of the time.",
-				span(buffered), percent(1-m.busy())),
+				formatSeconds(buffered), percent(1-m.busy())),
 		}
 	}
 	return nil
@@ -149,7 +149,7 @@ func adaptiveLimit(m *run) *finding {
 		return &finding{
 			names: []string{result.BottleneckConcurrency}, advice: a, byProfile: simulatedWork(m.p) >= dominant*m.service,
 			evidence: fmt.Sprintf("The adaptive limit throttles handlers %s of the time: an attempt takes %s, and the target is %v.",
-				percent(*m.u.Admission), span(m.service), w.Adaptive.Target),
+				percent(*m.u.Admission), formatSeconds(m.service), w.Adaptive.Target),
 		}
 	}
 	return nil
@@ -166,7 +166,7 @@ func concurrency(m *run) *finding {
 		evidence:  fmt.Sprintf("Handlers are busy %s of the time%s.", percent(m.busy()), m.whileWaiting()),
 	}
 	if m.service > 0 {
-		f.evidence += fmt.Sprintf(" With a concurrency of %s and %s per attempt, they complete at most %s attempts/s.", number(m.handlers()), span(m.service), number(m.handlers()/m.service))
+		f.evidence += fmt.Sprintf(" With a concurrency of %s and %s per attempt, they complete at most %s attempts/s.", number(m.handlers()), formatSeconds(m.service), number(m.handlers()/m.service))
 	}
 	if orZero(m.u.Database)+orZero(m.u.PoolWait) >= dominant {
 		m.doubtDatabase(f)

@@ -44,12 +44,12 @@ const (
 	ackedBeforeConfirm
 	unlimitedPrefetch
 
-	causes
+	numCauses
 )
 
 // kinds has the finding code of each cause, and the problem that it explains. A risk has no
 // problem.
-var kinds = [causes]struct {
+var kinds = [numCauses]struct {
 	code    string
 	problem ledger.Problem
 }{
@@ -83,4 +83,4 @@ var kinds = [causes]struct {
 	unlimitedPrefetch:       {code: result.CodeUnlimitedPrefetch},
 }
 
-func (c cause) ofRoute() bool { return kinds[c].code == result.CodeRetryUnroutable }
+func (c cause) concernsRoute() bool { return kinds[c].code == result.CodeRetryUnroutable }

@@ -31,8 +31,8 @@ type Diagnosis struct {
 	Failing bool   // it explains why the run fails
 }
 
-// crashAt is the number of releases, beyond those caused by faults, that counts as a crash loop.
-const crashAt = 2
+// crashThreshold is the number of releases, beyond those caused by faults, that counts as a crash loop.
+const crashThreshold = 2
 
 // Diagnose returns the defects that the evidence shows, most severe first, and then the risks.
 func (r *Recorder) Diagnose(a Audit) []Diagnosis {
@@ -57,16 +57,16 @@ func (r *Recorder) NeverAcked(exceptions iter.Seq[ledger.Exception]) (n int64) {
 		return 0
 	}
 	for e := range exceptions {
-		if t := r.trails.At(e.Seq); e.Problems&ledger.Unacked != 0 && r.forgotten(&t) {
+		if t := r.trails.At(e.Seq); e.Problems&ledger.Unacked != 0 && r.heldIdle(&t) {
 			n++
 		}
 	}
 	return n
 }
 
-// forgotten reports whether an idle consumer held the message until the end. It excludes the
+// heldIdle reports whether an idle consumer held the message until the end. It excludes the
 // service's own copies, which frameworks hold on purpose until a retry is due.
-func (r *Recorder) forgotten(t *trail) bool {
+func (r *Recorder) heldIdle(t *trail) bool {
 	return t.unsettled() && !t.has(ownCopy) && r.queues.at(t.queue).atStop.idle > 0
 }
 
@@ -75,7 +75,7 @@ type join struct {
 	*Recorder
 
 	audit     Audit
-	groups    [causes]group
+	groups    [numCauses]group
 	waiting   map[string]int64     // stuck messages without a cause of their own, by queue
 	explained map[int64]bool       // looping messages that already have a cause
 	outputs   [maxPlaces + 1]int64 // by route: messages that were published to it, and took effect at their only delivery
@@ -85,18 +85,18 @@ type join struct {
 // group is the messages with one cause.
 type group struct {
 	messages int64
-	bad      int64 // of messages: invalid on purpose
-	handled  int64 // of messages: had an effect
+	bad      int64 // subset of messages: invalid on purpose
+	handled  int64 // subset of messages: had an effect
 	repeats  int64 // total requeues, or the maximum releases of one message
 	queue    *queue
 	route    *route
 	several  bool // the messages span several queues or routes
 }
 
-// outputAt is the number of healthy messages at which their route is taken to carry output events,
-// which reuse the id of the input message. A retry route may have a few: those whose commit
+// outputThreshold is the number of healthy messages at which their route is taken to carry output
+// events, which reuse the id of the input message. A retry route may have a few: those whose commit
 // succeeded but returned an error.
-const outputAt = 10
+const outputThreshold = 10
 
 func (j *join) countOutputs() {
 	for _, t := range j.trails.All() {
@@ -114,14 +114,14 @@ func (j *join) countOutputs() {
 // copied reports whether the service republished the message itself after its last delivery, rather
 // than an output event.
 func (j *join) copied(t *trail) bool {
-	return t.copy == copyNacked || t.copy != noCopy && j.outputs[t.route] < outputAt
+	return t.copy == copyNacked || t.copy != noCopy && j.outputs[t.route] < outputThreshold
 }
 
-func (j *join) note(c cause, seq int64, t *trail) *group {
+func (j *join) addToGroup(c cause, seq int64, t *trail) *group {
 	g := &j.groups[c]
 	q := j.queues.at(t.queue)
 	var r *route
-	if t.route != 0 && c.ofRoute() {
+	if t.route != 0 && c.concernsRoute() {
 		r = j.routes.used[t.route-1]
 	}
 	if g.messages == 0 {
@@ -138,7 +138,7 @@ func (j *join) note(c cause, seq int64, t *trail) *group {
 func (j *join) add(e ledger.Exception) {
 	t := j.trails.At(e.Seq)
 	if e.Problems&ledger.Duplicated != 0 {
-		j.note(j.whyDuplicated(e.Seq, &t), e.Seq, &t)
+		j.addToGroup(j.whyDuplicated(e.Seq, &t), e.Seq, &t)
 	}
 	if e.Problems&ledger.WithoutEffect != 0 && !j.audit.Bad(e.Seq) {
 		j.addWithoutEffect(e.Seq, &t)
@@ -171,9 +171,9 @@ func (j *join) whyDuplicated(seq int64, t *trail) cause {
 
 // addWithoutEffect distinguishes a likely refusal from a message whose first attempt failed.
 func (j *join) addWithoutEffect(seq int64, t *trail) {
-	j.note(withoutEffect, seq, t)
+	j.addToGroup(withoutEffect, seq, t)
 	if t.has(redelivered | retried) {
-		j.note(withoutEffectAfterRetry, seq, t)
+		j.addToGroup(withoutEffectAfterRetry, seq, t)
 	} else {
 		j.refusals++
 	}
@@ -186,7 +186,7 @@ func (j *join) whyLost(seq int64, t *trail) cause {
 		return lostAsDeadLetter
 	case t.has(rejected):
 		return lostByReject
-	case t.has(requeued) && j.loops[seq].requeues >= loopAt:
+	case t.has(requeued) && j.loops[seq].requeues >= loopThreshold:
 		return lostInRequeueLoop
 	case t.has(requeued):
 		return lostAfterRequeue
@@ -218,11 +218,11 @@ func (j *join) whyCopyLost(t *trail) cause {
 	}
 }
 
-func (j *join) crashed(t *trail) bool { return int(t.releases) >= j.audit.Disruptions+crashAt }
+func (j *join) crashed(t *trail) bool { return int(t.releases) >= j.audit.Disruptions+crashThreshold }
 
 // addLooping records a message, and how often it came back.
 func (j *join) addLooping(c cause, seq int64, t *trail) {
-	g := j.note(c, seq, t)
+	g := j.addToGroup(c, seq, t)
 	switch c {
 	case lostInCrashLoop, stuckInCrashLoop, parkedAfterCrashLoop:
 		g.repeats = max(g.repeats, int64(t.releases))
@@ -237,11 +237,11 @@ func (j *join) addLooping(c cause, seq int64, t *trail) {
 func (j *join) addStuck(e ledger.Exception, t *trail) {
 	handled := e.Problems&ledger.Unacked != 0
 	switch {
-	case j.forgotten(t):
-		if g := j.note(heldUnsettled, e.Seq, t); handled {
+	case j.heldIdle(t):
+		if g := j.addToGroup(heldUnsettled, e.Seq, t); handled {
 			g.handled++
 		}
-	case j.loops[e.Seq].requeues >= loopAt && j.loops[e.Seq].last.After(j.audit.Healed):
+	case j.loops[e.Seq].requeues >= loopThreshold && j.loops[e.Seq].last.After(j.audit.Healed):
 		j.addLooping(stuckInRequeueLoop, e.Seq, t)
 	case j.crashed(t):
 		j.addLooping(stuckInCrashLoop, e.Seq, t)
@@ -261,20 +261,20 @@ func (j *join) addWaiting(e ledger.Exception) {
 	}
 }
 
-// addParked finds risks that only a parked message proves: it looped until a delivery limit, or its
-// copy had no confirm.
+// addParked finds risks that only a parked message proves: the message looped until a delivery
+// limit, or its copy had no confirm.
 func (j *join) addParked(seq int64, t *trail) {
 	switch {
-	case t.has(released) && j.crashed(t) && j.audit.Exits >= crashAt:
+	case t.has(released) && j.crashed(t) && j.audit.Exits >= crashThreshold:
 		j.addLooping(parkedAfterCrashLoop, seq, t)
 	case t.has(ackedUnconfirmed) && !t.has(ackedEarly) && j.copied(t):
-		j.note(ackedBeforeConfirm, seq, t)
+		j.addToGroup(ackedBeforeConfirm, seq, t)
 	}
 }
 
 // addStalled finds the queues whose messages wait for a consumer that is gone.
 func (j *join) addStalled() {
-	if held := &j.groups[heldUnsettled]; held.messages > 0 && held.messages == held.handled && j.behind(held) == 0 {
+	if held := &j.groups[heldUnsettled]; held.messages > 0 && held.messages == held.handled && j.countWaiting(held) == 0 {
 		*held = group{} // all work was done; the run reports the missing acks
 	}
 	crashing := j.groups[stuckInCrashLoop].queue
@@ -292,20 +292,20 @@ func (j *join) addStalled() {
 	}
 }
 
-// behind counts the messages that wait in the queue of a group.
-func (j *join) behind(g *group) int64 { return j.waiting[g.queue.counts.Queue] }
+// countWaiting returns the number of messages that wait in the queue of a group.
+func (j *join) countWaiting(g *group) int64 { return j.waiting[g.queue.counts.Queue] }
 
 // addRisks finds unsafe patterns that did no harm in this run.
 func (j *join) addRisks() {
 	for seq, l := range j.loops {
 		if t := j.trails.At(seq); l.hot() && !j.explained[seq] {
-			j.note(hotLoop, seq, &t).repeats += l.requeues
+			j.addToGroup(hotLoop, seq, &t).repeats += l.requeues
 		}
 	}
 	if j.complete() {
 		for seq, t := range j.trails.All() {
 			if t.has(ackedEarly) {
-				j.note(ackedBeforeConfirm, seq, &t)
+				j.addToGroup(ackedBeforeConfirm, seq, &t)
 			}
 		}
 	}
@@ -328,8 +328,8 @@ func (g *group) addQueue(q *queue) {
 
 // diagnoses describes each group that is worth a finding.
 func (j *join) diagnoses() (all []Diagnosis) {
-	for c := unknown + 1; c < causes; c++ {
-		if j.groups[c].messages == 0 || !j.shows(c) {
+	for c := unknown + 1; c < numCauses; c++ {
+		if j.groups[c].messages == 0 || !j.isReportable(c) {
 			continue
 		}
 		kind := kinds[c]
@@ -346,8 +346,8 @@ func rank(d Diagnosis) int {
 	return 1
 }
 
-// shows reports whether a group proves something that no other group reports.
-func (j *join) shows(c cause) bool {
+// isReportable reports whether a group proves something that no other group reports.
+func (j *join) isReportable(c cause) bool {
 	switch c {
 	case withoutEffect: // the profile sets the allowed number of refusals
 		return j.audit.Refusals != nil && j.groups[c].messages > *j.audit.Refusals

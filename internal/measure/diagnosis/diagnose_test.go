@@ -199,7 +199,7 @@ func TestDiagnose(t *testing.T) {
 func TestDiagnose_outputEventIsNotRetryCopy(t *testing.T) {
 	t.Parallel()
 	r := play(t, true, "consume")
-	for seq := range int64(outputAt + 1) {
+	for seq := range int64(outputThreshold + 1) {
 		for _, e := range []wiretap.Event{steps["deliver"], steps["publish"], steps["ack"]} {
 			e.Seq, e.Queue = seq, "orders"
 			r.Observe(&e)
@@ -207,7 +207,7 @@ func TestDiagnose_outputEventIsNotRetryCopy(t *testing.T) {
 	}
 	for want, a := range map[string]Audit{
 		result.CodeAckedWithoutEffect: audit(ledger.Lost),
-		result.CodeRetryUnroutable:    audit(slices.Repeat([]ledger.Problem{ledger.Lost}, outputAt)...),
+		result.CodeRetryUnroutable:    audit(slices.Repeat([]ledger.Problem{ledger.Lost}, outputThreshold)...),
 	} {
 		if got := r.Diagnose(a); len(got) != 1 || got[0].Code != want {
 			t.Errorf("got %q, want %s", lines(got), want)
@@ -218,7 +218,7 @@ func TestDiagnose_outputEventIsNotRetryCopy(t *testing.T) {
 func TestCauses_haveCodeCountAndRemedy(t *testing.T) {
 	t.Parallel()
 	j := &join{}
-	for c := unknown + 1; c < causes; c++ {
+	for c := unknown + 1; c < numCauses; c++ {
 		j.groups[c] = group{messages: 1200, queue: &queue{}}
 		f := result.Finding{Message: j.message(c)}
 		if !result.IsDiagnosis(kinds[c].code) || !strings.HasPrefix(f.Message, "1,200 messages were ") || !strings.Contains(f.Headline(), ": ") ||

@@ -6,12 +6,12 @@ const (
 	// maxLoops bounds the messages whose requeues are counted, to about 5 MiB. A loop shows in the
 	// first ones.
 	maxLoops = 1 << 16
-	// loopAt is the number of requeues at which an unhandled message counts as looping.
-	loopAt = 3
-	// A loop is hot if it has at least hotAt requeues, less than hotInterval apart on average. A
+	// loopThreshold is the number of requeues at which an unhandled message counts as looping.
+	loopThreshold = 3
+	// A loop is hot if it has at least hotThreshold requeues, less than hotInterval apart on average. A
 	// backoff is slower than that.
-	hotAt       = 10
-	hotInterval = 500 * time.Millisecond
+	hotThreshold = 10
+	hotInterval  = 500 * time.Millisecond
 )
 
 // loops counts the requeues of each message that had one.
@@ -35,5 +35,5 @@ func (l loops) add(seq int64, at time.Time) {
 }
 
 func (l loop) hot() bool {
-	return l.requeues >= hotAt && l.last.Sub(l.first) < time.Duration(l.requeues-1)*hotInterval
+	return l.requeues >= hotThreshold && l.last.Sub(l.first) < time.Duration(l.requeues-1)*hotInterval
 }

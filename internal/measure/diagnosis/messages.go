@@ -21,7 +21,7 @@ const (
 
 // texts has the message of each cause. The first "; " starts the remedy. placeholders fills in the
 // names in braces.
-var texts = [causes]string{
+var texts = [numCauses]string{
 	lostByAutoAck:     "{messages} lost from {queue} under auto-ack: the broker forgets a message on delivery, so a failed one never comes back; " + ackAfterCommit,
 	lostByAck:         "{messages} acked and lost from {queue}: the service acks before its commit, or after an error; ack after the commit, and retry or dead-letter a message that fails",
 	lostByReject:      "{messages} rejected and lost from {queue}: the queue has no dead-letter route; " + addDeadLetter,
@@ -70,7 +70,7 @@ func (j *join) placeholders(g *group, c cause) *strings.Replacer {
 		stall = fmt.Sprintf("the prefetch of %d is full, so the broker delivers no more", state.full)
 	}
 	crashes := "closes its channel or connection each time it holds such a message"
-	if j.audit.Exits >= crashAt {
+	if j.audit.Exits >= crashThreshold {
 		crashes = "crashes each time it holds such a message"
 	}
 	return strings.NewReplacer(
@@ -79,10 +79,10 @@ func (j *join) placeholders(g *group, c cause) *strings.Replacer {
 		"{route}", clause(route),
 		"{failure}", clause(failure),
 		"{repeats}", number(g.repeats),
-		"{behind}", when(j.behind(g) > 0, ", with "+number(j.behind(g))+" more waiting"),
+		"{behind}", when(j.countWaiting(g) > 0, ", with "+number(j.countWaiting(g))+" more waiting"),
 		"{retried}", when(retried > 0, ", "+number(retried)+" after a second delivery"),
-		"{idle}", span(state.idle),
-		"{abandoned}", span(state.abandoned),
+		"{idle}", formatDuration(state.idle),
+		"{abandoned}", formatDuration(state.abandoned),
 		"{reason}", when(state.reason != "", " ("+clause(state.reason)+")"),
 		"{stall}", stall,
 		"{crashes}", crashes,
@@ -118,4 +118,4 @@ func clause(text string) string { return strings.ReplaceAll(text, "; ", ", ") }
 
 func number(n int64) string { return result.NumberText(float64(n)) }
 
-func span(d time.Duration) string { return result.DurationText(d.Seconds()) }
+func formatDuration(d time.Duration) string { return result.DurationText(d.Seconds()) }

@@ -23,30 +23,30 @@ const (
 // queues tracks the consumers of each queue.
 type queues struct {
 	byName map[string]*queue
-	used   []*queue // those that had messages of the run, by id - 1
+	used   []*queue // queues that had messages of the run, indexed by id - 1
 }
 
 type queue struct {
-	id     placeID // 0 until it delivers a message of the run
+	id     placeID // 0 until the queue delivers a message of the run
 	counts result.ServiceConsumer
 
 	consumers int
 	prefetch  int  // prefetch of the newest consumer
-	consumed  bool // it has had a consumer, and not only basic.get
-	unlimited bool // it has delivered to a consumer without a prefetch limit
+	consumed  bool // the queue has had a consumer, and not only basic.get
+	unlimited bool // the queue has delivered to a consumer without a prefetch limit
 
 	held     int           // unsettled deliveries of the run's messages
 	active   time.Time     // time of the last delivery or settlement
 	holdMax  time.Duration // the longest time from a delivery to its ack or reject
-	cancel   cancellation  // of the last consumer
-	lastSeen channel       // of the newest consumer
+	cancel   cancellation  // when and why the last consumer stopped
+	lastSeen channel       // channel of the newest consumer
 
 	atStop queueState
 }
 
 type cancellation struct {
 	at     time.Time
-	reason string // the broker's, if it gave one
+	reason string // the broker's reason, if it gave one
 }
 
 // channel identifies an AMQP channel.
@@ -64,8 +64,8 @@ func (c channel) closedBy(e *wiretap.Event) bool {
 
 // queueState is what the consumers of a queue were doing at one time.
 type queueState struct {
-	idle      time.Duration // time since they last settled, while holding deliveries; 0 unless stalled
-	full      int           // their prefetch, if it was exhausted
+	idle      time.Duration // time since the last settlement while deliveries are held; 0 unless stalled
+	full      int           // the prefetch limit, if it was exhausted
 	abandoned time.Duration // time since the last consumer stopped
 	reason    string        // why the last consumer stopped
 }
@@ -113,8 +113,9 @@ func (qs *queues) closed(e *wiretap.Event) {
 	}
 }
 
-// use returns the queue that counts a message of the run.
-func (qs *queues) use(name string) *queue {
+// register returns the queue under which a message of the run is counted, and assigns its id on
+// first use.
+func (qs *queues) register(name string) *queue {
 	q := qs.byName[name]
 	switch {
 	case q != nil && q.id != 0:
@@ -140,7 +141,7 @@ func (qs *queues) at(id placeID) *queue {
 }
 
 func (qs *queues) delivered(e *wiretap.Event) *queue {
-	q := qs.use(e.Queue)
+	q := qs.register(e.Queue)
 	q.counts.Deliveries++
 	q.active = e.At
 	if e.AutoAck {
@@ -153,7 +154,7 @@ func (qs *queues) delivered(e *wiretap.Event) *queue {
 }
 
 func (qs *queues) settled(e *wiretap.Event) {
-	q := qs.use(e.Queue)
+	q := qs.register(e.Queue)
 	q.held, q.active = max(0, q.held-1), e.At
 	switch {
 	case e.Kind == wiretap.Released:

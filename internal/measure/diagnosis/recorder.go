@@ -34,7 +34,7 @@ type Recorder struct {
 	blind       string // why some traffic was not parsed
 	connections int64
 	trails      sparse.Table[trail]
-	republished sparse.Table[bool] // by the producer
+	republished sparse.Table[bool] // whether the producer published the message more than once
 	loops       loops
 	queues      queues
 	routes      routes
@@ -130,8 +130,8 @@ func (r *Recorder) Busy(now time.Time, grace time.Duration) bool {
 	return slices.ContainsFunc(r.queues.used, func(q *queue) bool { return q.held > 0 && !q.stalled(now, grace) })
 }
 
-// Stopping records the state of the consumers before the run stops the service. The deliveries that
-// it releases afterwards are those that it held. grace is as for Busy.
+// Stopping records the state of the consumers just before the run stops the service. Deliveries
+// released after this call count as held at the stop. For grace, see Busy.
 func (r *Recorder) Stopping(now time.Time, grace time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

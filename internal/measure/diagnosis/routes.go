@@ -9,7 +9,7 @@ import (
 // routes counts the service's publishes of the run's messages.
 type routes struct {
 	byAddress map[address]*route
-	used      []*route // by id - 1
+	used      []*route // indexed by id - 1
 }
 
 type address struct{ exchange, key string }
@@ -30,12 +30,12 @@ type route struct {
 	optional                               bool // set if any publish was not mandatory
 
 	lastSeen channel
-	failure  string // why the broker closed that channel
+	failure  string // why the broker closed the lastSeen channel
 }
 
 // count adds a publish or its response, and returns the route.
 func (rs *routes) count(e *wiretap.Event) *route {
-	r := rs.use(address{e.Exchange, e.RoutingKey})
+	r := rs.register(address{e.Exchange, e.RoutingKey})
 	switch e.Kind {
 	case wiretap.Published:
 		r.published++
@@ -51,7 +51,7 @@ func (rs *routes) count(e *wiretap.Event) *route {
 	return r
 }
 
-func (rs *routes) use(a address) *route {
+func (rs *routes) register(a address) *route {
 	if r := rs.byAddress[a]; r != nil {
 		return r
 	}

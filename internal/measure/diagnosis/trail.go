@@ -6,11 +6,11 @@ import "spillway/internal/measure/wiretap"
 // distinct trails low, as sparse.Table requires.
 type trail struct {
 	flags    flag
-	copy     copyState // of the newest copy since the last delivery
-	queue    placeID   // of the last delivery
-	route    placeID   // of that copy
+	copy     copyState // state of the service's newest copy since the last delivery
+	queue    placeID   // queue of the last delivery
+	route    placeID   // route of the newest copy
 	held     uint8     // unsettled deliveries
-	releases uint8     // before the run stopped the service
+	releases uint8     // number of releases before the run stopped the service
 }
 
 type flag uint16
@@ -19,17 +19,17 @@ const (
 	// These describe the last delivery.
 	autoAcked flag = 1 << iota
 	acked
-	rejected // without requeue
+	rejected // rejected without requeue
 	requeued
 	released
-	ownCopy          // it delivered a copy that the service had published
-	ackedUnconfirmed // it was acked while the copy had no confirm
+	ownCopy          // the delivery was a copy that the service had published
+	ackedUnconfirmed // acked while the service's copy had no confirm
 	copiedAfterAck
 
 	// These describe all deliveries.
 	delivered
 	deliveredAgain
-	redelivered // by the broker, after a requeue or a closed channel
+	redelivered // redelivered by the broker, after a requeue or a closed channel
 	retried     // a copy came back
 	ackedEarly  // a copy came back whose original had been acked without a confirm
 	heldAtStop
@@ -37,7 +37,7 @@ const (
 	ofLastDelivery = delivered - 1
 )
 
-// copyState is the fate of a publish by the service.
+// copyState is the outcome of a publish by the service.
 type copyState uint8
 
 const (

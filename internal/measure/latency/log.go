@@ -100,7 +100,7 @@ func (l *Logs) Rotate(now time.Duration) error {
 	all := l.set.All()
 	for i, r := range all {
 		if !r.isAliasOf(all[:i]) {
-			err = errors.Join(err, r.Interval(from, to, l.of(r)...))
+			err = errors.Join(err, r.Interval(from, to, l.logsOf(r)...))
 		}
 	}
 	for _, log := range l.logs { // so that a killed process leaves complete lines
@@ -109,8 +109,8 @@ func (l *Logs) Rotate(now time.Duration) error {
 	return err
 }
 
-// of returns the logs of a recorder, one for each of its names.
-func (l *Logs) of(r *Recorder) (logs []*Log) {
+// logsOf returns the logs of a recorder, one for each of its names.
+func (l *Logs) logsOf(r *Recorder) (logs []*Log) {
 	for i, other := range l.set.All() {
 		if other.samples == r.samples {
 			logs = append(logs, l.logs[i])

@@ -42,16 +42,16 @@ type Recorder struct {
 
 // samples is a recorder's data, which its aliases share.
 type samples struct {
-	mu        *sync.Mutex     // guards the next five; acquired after slow; shared by recorders of one event
-	fresh     []time.Duration // samples that are not in the histogram yet
+	mu        *sync.Mutex     // guards the next five fields; acquired after rotateMu; shared by the recorders of one event
+	buffered  []time.Duration // samples that are not in the histogram yet
 	active    *hdrhistogram.Histogram
 	total     *hdrhistogram.Snapshot // all intervals, including the active one; scrapes read it in place
 	negatives int64
 	overflows int64
 
-	slow  sync.Mutex              // guards the next two
-	spare *hdrhistogram.Histogram // empty; the next active one
-	empty string                  // cached encoding of an empty histogram
+	rotateMu sync.Mutex              // guards the next two fields
+	spare    *hdrhistogram.Histogram // an empty histogram that becomes active at the next swap
+	empty    string                  // cached encoding of an empty histogram
 }
 
 // NewRecorder returns an empty recorder. name is its key in results, and its log's file name.
@@ -70,7 +70,7 @@ func newMutex() *sync.Mutex {
 
 func newRecorder(name string, mu *sync.Mutex) *Recorder {
 	return &Recorder{name, &samples{
-		mu: mu, fresh: make([]time.Duration, 0, batch), active: newHistogram(), total: newHistogram().Export(), spare: newHistogram(),
+		mu: mu, buffered: make([]time.Duration, 0, batchSize), active: newHistogram(), total: newHistogram().Export(), spare: newHistogram(),
 	}}
 }
 
@@ -99,22 +99,22 @@ func (r *Recorder) Record(d time.Duration) {
 	r.mu.Unlock()
 }
 
-// batch is the number of samples that are buffered before they are added to the histogram. The
+// batchSize is the number of samples that are buffered before they are added to the histogram. The
 // counts of all recorders do not fit in the CPU cache together with the messages, so batching
 // improves locality. The saving is smaller than the variation between runs.
-const batch = 256
+const batchSize = 256
 
 // record is Record for a caller that holds the lock.
 func (r *Recorder) record(d time.Duration) {
-	r.fresh = append(r.fresh, d)
-	if len(r.fresh) == batch {
+	r.buffered = append(r.buffered, d)
+	if len(r.buffered) == batchSize {
 		r.flush()
 	}
 }
 
 // flush adds the buffered samples to the histogram. The caller holds mu.
 func (r *Recorder) flush() {
-	for _, d := range r.fresh {
+	for _, d := range r.buffered {
 		switch {
 		case d < 0:
 			r.negatives++
@@ -124,11 +124,11 @@ func (r *Recorder) flush() {
 			r.total.Counts[indexOf(d)]++
 		}
 	}
-	r.fresh = r.fresh[:0]
+	r.buffered = r.buffered[:0]
 }
 
-// lock acquires mu and flushes, so that all samples can be read.
-func (r *Recorder) lock() {
+// lockAndFlush acquires mu and flushes, so that all samples can be read.
+func (r *Recorder) lockAndFlush() {
 	r.mu.Lock()
 	r.flush()
 }
@@ -136,14 +136,14 @@ func (r *Recorder) lock() {
 // Negatives returns the number of negative durations, which indicate a clock error or an unexpected
 // order of events.
 func (r *Recorder) Negatives() int64 {
-	r.lock()
+	r.lockAndFlush()
 	defer r.mu.Unlock()
 	return r.negatives
 }
 
 // Overflows returns how many durations were above Max.
 func (r *Recorder) Overflows() int64 {
-	r.lock()
+	r.lockAndFlush()
 	defer r.mu.Unlock()
 	return r.overflows
 }
@@ -151,8 +151,8 @@ func (r *Recorder) Overflows() int64 {
 // Interval closes the interval between the wall times start and end, and writes it as one line to
 // each log, even if it is empty. Samples recorded meanwhile belong to the next interval.
 func (r *Recorder) Interval(start, end time.Time, logs ...*Log) error {
-	r.slow.Lock()
-	defer r.slow.Unlock()
+	r.rotateMu.Lock()
+	defer r.rotateMu.Unlock()
 	ended := r.swap()
 	if ended.TotalCount() > 0 {
 		defer ended.Reset()
@@ -185,9 +185,9 @@ func (r *Recorder) line(h *hdrhistogram.Histogram, start, end time.Time) (string
 		float64(h.ValueAtPercentile(100))/1e6, encoded), nil
 }
 
-// swap activates the spare histogram and returns the previous one. The caller holds slow.
+// swap activates the spare histogram and returns the previous one. The caller holds rotateMu.
 func (r *Recorder) swap() *hdrhistogram.Histogram {
-	r.lock()
+	r.lockAndFlush()
 	defer r.mu.Unlock()
 	r.active, r.spare = r.spare, r.active
 	return r.spare
@@ -195,7 +195,7 @@ func (r *Recorder) swap() *hdrhistogram.Histogram {
 
 // snapshot returns a copy of all samples.
 func (r *Recorder) snapshot() *hdrhistogram.Histogram {
-	r.lock()
+	r.lockAndFlush()
 	sum := *r.total
 	sum.Counts = slices.Clone(sum.Counts)
 	r.mu.Unlock()

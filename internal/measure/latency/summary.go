@@ -58,7 +58,7 @@ func seconds(ns int64) float64 { return time.Duration(ns).Seconds() }
 // or nil if there are none. It reads the histogram in place, which blocks Record for a few
 // microseconds.
 func (r *Recorder) Recent(shares ...float64) []time.Duration {
-	r.lock()
+	r.lockAndFlush()
 	defer r.mu.Unlock()
 	return quantiles(r.active, shares)
 }
@@ -67,7 +67,7 @@ func (r *Recorder) Recent(shares ...float64) []time.Duration {
 // the total count and the sum. Bounds and sum are exact to the recorder's three digits. It blocks
 // Record for about 40 µs (BenchmarkBuckets).
 func (r *Recorder) Buckets(bounds []time.Duration) (cumulative []uint64, count uint64, sum time.Duration) {
-	r.lock()
+	r.lockAndFlush()
 	defer r.mu.Unlock()
 	counts, from, total := r.total.Counts, 0, 0.0
 	add := func(to int) {

@@ -5,19 +5,19 @@ import "time"
 // Window reads quantiles of the samples that a recorder has received between two calls,
 // independently of log rotation. It is not safe for concurrent use.
 type Window struct {
-	of            *Recorder
+	recorder      *Recorder
 	before, fresh []int64 // the recorder's counts at the last call; a buffer for the difference
 }
 
 // NewWindow returns a window that starts at the recorder's first sample.
-func NewWindow(of *Recorder) *Window { return &Window{of: of} }
+func NewWindow(recorder *Recorder) *Window { return &Window{recorder: recorder} }
 
 // Next returns the quantiles (ascending, 0 to 1) of the samples since the last call, or nil if
 // there are none.
 func (w *Window) Next(quantiles ...float64) []time.Duration {
-	w.of.lock()
-	w.fresh = append(w.fresh[:0], w.of.total.Counts...)
-	w.of.mu.Unlock()
+	w.recorder.lockAndFlush()
+	w.fresh = append(w.fresh[:0], w.recorder.total.Counts...)
+	w.recorder.mu.Unlock()
 	if w.before == nil {
 		w.before = make([]int64, len(w.fresh))
 	}

@@ -38,7 +38,7 @@ type Account struct {
 	Foreign          int64 // rows and messages without a sequence number of this run
 	Unreadable       int64 // subset of Queued: held by the broker, countable but unreadable
 	UnreadParked     int64 // subset of Parked: growth of a running service's parking queue, ids unread
-	UnreadQueued     int64 // subset of Queued: growth of its other queues, ids unread
+	UnreadQueued     int64 // subset of Queued: growth of a running service's other queues, ids unread
 	Unaudited        []string
 	NotAudited       int64 // ids not found while a place was unreadable: possibly lost
 	Absent           int64 // ids not found: the lost ones, and unconfirmed ones last seen waiting at the broker
@@ -49,7 +49,8 @@ type Account struct {
 	LostSamples, DuplicateSamples, MissingSamples []int64
 }
 
-// Account joins the producer's outcomes with the audit's truth. Call it after the last event.
+// Account joins the producer's outcomes with what the audit found on the servers. Call it after the
+// last event.
 func (l *Ledger) Account(t *Truth) Account {
 	c := l.Counts()
 	a := Account{
@@ -63,14 +64,14 @@ func (l *Ledger) Account(t *Truth) Account {
 		if i := int(seq >> pageBits); i < len(pages) {
 			s = pages[i].state(int(seq & (pageSize - 1)))
 		}
-		if s&stateOffered == 0 { // never offered
+		if s&stateOffered == 0 { // the audit found a sequence number that was never offered
 			a.Foreign += int64(bits.OnesCount16(uint16(m &^ markRows)))
 			continue
 		}
 		if t.unchecked && s.outcome() == broker.Confirmed {
 			t.add(seq, markConfirmed)
 		}
-		a.outcome(s, m)
+		a.countOutcome(s, m)
 		a.classify(seq, s, m, t, &waiting)
 	}
 	a.Absent = a.Lost + waiting.others
@@ -81,7 +82,7 @@ func (l *Ledger) Account(t *Truth) Account {
 		a.creditUnreadable(&waiting, t)
 		a.creditUnread(t)
 	}
-	a.doubtAbsences(t)
+	a.withdrawAbsences(t)
 	return a
 }
 
@@ -149,9 +150,9 @@ func (a *Account) settle(t *Truth) {
 	a.Settled, a.Lost, a.LostSamples = a.Lost-a.Unreadable, 0, nil
 }
 
-// doubtAbsences withdraws the conclusions that rest on not finding something, if a place could not
-// be read.
-func (a *Account) doubtAbsences(t *Truth) {
+// withdrawAbsences withdraws the conclusions that rest on not finding something, if a queue or the
+// database could not be read.
+func (a *Account) withdrawAbsences(t *Truth) {
 	inconclusive := len(t.inconclusive) > 0 && a.Lost > 0
 	if inconclusive {
 		a.Unaudited = append(slices.Clip(a.Unaudited), t.inconclusive...)
@@ -165,7 +166,7 @@ func (a *Account) doubtAbsences(t *Truth) {
 	}
 }
 
-func (a *Account) outcome(s state, m mark) {
+func (a *Account) countOutcome(s state, m mark) {
 	if s&stateShed != 0 {
 		a.Shed++
 		return
@@ -209,7 +210,7 @@ func (a *Account) classify(seq int64, s state, m mark, t *Truth, waiting *absent
 	case m&markExpirable != 0 && s.reportedResult() == reportedParked:
 		a.Expired++
 	case s.outcome() == broker.Confirmed:
-		a.lose(seq, s, waiting)
+		a.countLost(seq, s, waiting)
 	default:
 		a.NeverSent++
 		if s.waits() {
@@ -217,10 +218,10 @@ func (a *Account) classify(seq int64, s state, m mark, t *Truth, waiting *absent
 		}
 	}
 	a.check(seq, m)
-	a.pair(s, m, t)
+	a.checkOrderEvent(s, m, t)
 }
 
-func (a *Account) lose(seq int64, s state, waiting *absent) {
+func (a *Account) countLost(seq int64, s state, waiting *absent) {
 	a.Lost++
 	if s.waits() {
 		waiting.confirmed++
@@ -230,9 +231,9 @@ func (a *Account) lose(seq int64, s state, waiting *absent) {
 	a.LostSamples = sample(a.LostSamples, seq)
 }
 
-// pair counts orders without an event, and events without an order. An event pending in the outbox
-// is not missing: a relay will publish it.
-func (a *Account) pair(s state, m mark, t *Truth) {
+// checkOrderEvent counts orders without an event, and events without an order. An event pending in
+// the outbox is not missing: a relay will publish it.
+func (a *Account) checkOrderEvent(s state, m mark, t *Truth) {
 	confirmed := s.outcome() == broker.Confirmed
 	switch {
 	case m&markOrdered != 0:

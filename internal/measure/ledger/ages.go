@@ -24,15 +24,16 @@ type View struct {
 	Backlog   int // in the work queue, according to events
 	Held      int // delivered, unsettled
 	Pending   int // due, not known to be at the broker
-	RetryDebt int // in the tiers
+	RetryDebt int // waiting in the retry tiers
 
 	Unreported int // settled by a user's service, but not known to be done or parked
 
 	GracePeriod time.Duration // how long a message may have no events and be in no queue before it is given up
 }
 
-// View scans every page that may hold an unsettled message. It is designed to be called about ten
-// times a second: an unchanged page costs a few nanoseconds, a changed one about 10 µs.
+// View returns the current snapshot, for which it scans every page that may hold an unsettled
+// message. It is designed to be called about ten times a second: an unchanged page costs a few
+// nanoseconds, a changed one about 10 µs.
 func (l *Ledger) View(now time.Duration) View {
 	return l.view(now, l.scan(now, time.Duration(l.emptied.Load())))
 }
@@ -84,7 +85,7 @@ func (l *Ledger) view(now time.Duration, total pageSummary) View {
 	}
 	v.Parking = age(now, l.parking.oldest(now))
 	if d := l.depths.Load(); d != nil {
-		l.complete(&v, d)
+		l.addServiceState(&v, d)
 	}
 	return v
 }

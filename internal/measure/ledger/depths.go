@@ -44,7 +44,7 @@ func (l *Ledger) SetDepths(at time.Duration, d QueueDepths) {
 func (v *View) distribute(d *QueueDepths) {
 	take := func(n int) int {
 		if !d.CountsOnly {
-			n = min(n, v.Backlog) // the excess is not from this run, or already done
+			n = min(n, v.Backlog) // the excess is not from this run, or is already done
 		}
 		v.Backlog = max(0, v.Backlog-n)
 		return n
@@ -60,8 +60,8 @@ func (v *View) distribute(d *QueueDepths) {
 	v.Held, v.Retry = take(d.Held), Unknown
 }
 
-// Keep records that at most n messages are still outstanding, for consumers that do not report
-// completions. Their ids are unknown, so the oldest messages are marked done. Keep must not be
+// Keep records that at most n messages are still outstanding, for consumers that do not
+// report completions. Their ids are unknown, so the oldest messages are marked done. It must not be
 // called concurrently.
 func (l *Ledger) Keep(n int, now time.Duration) {
 	emptied := time.Duration(l.emptied.Load())

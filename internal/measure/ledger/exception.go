@@ -61,7 +61,7 @@ func (l *Ledger) Exceptions(t *Truth, a Account) iter.Seq[Exception] {
 func (l *Ledger) problems(seq int64, t *Truth, a *Account) Problem {
 	m := t.marks.At(seq)
 	p := m.problems()
-	if t.databaseUnread { // a claim without an effect proves nothing then
+	if t.databaseUnread { // a claim without an effect proves nothing if the database was not read
 		p &^= WithoutEffect
 	}
 	if p == 0 && m&markHandled != 0 { // fast path: avoids locking the page

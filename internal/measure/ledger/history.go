@@ -85,8 +85,8 @@ func (h *History) Age(at time.Duration) time.Duration {
 	return age(at, due)
 }
 
-// MaxAge returns the maximum age of any message, truncated to milliseconds. Unfinished messages age
-// up to until.
+// MaxAge returns the maximum age of any message, truncated to milliseconds. The age of unfinished
+// messages is taken at the given time.
 func (h *History) MaxAge(until time.Duration) time.Duration {
 	return max(h.longest, age(until, h.open)).Truncate(time.Millisecond)
 }

@@ -36,7 +36,7 @@ func TestView_unreportedMessages(t *testing.T) {
 	b.SetPoller(func() ledger.PollState { return ledger.PollState{Wire: true, Unreported: 3, Copied: time.Minute} })
 	for seq := range int64(3) {
 		b.Delivered(event.Delivered{Seq: seq, Attempt: 1})
-		b.Left(seq, true)
+		b.SettledByService(seq, true)
 	}
 	signs := ledger.DrainState{View: b.View(time.Minute)}
 	if v := signs.View; v.Backlog+v.Held != 0 || v.Unsettled != 0 || v.Unreported != 3 || signs.Status() != ledger.Draining {

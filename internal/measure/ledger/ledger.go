@@ -153,7 +153,7 @@ func (l *Ledger) Parked(e event.Parked) {
 // Redriven records that a message is moving from the parking queue back to the work queue. Call it
 // before publishing the copy, which a worker may receive immediately.
 func (l *Ledger) Redriven(seq int64, at time.Duration) {
-	l.parking.leave(seq)
+	l.parking.redrive(seq)
 	l.update(seq, func(r *record) { r.redrive(at) })
 }
 

@@ -69,7 +69,7 @@ func (p *page) update(i int, change func(*record)) (reopened bool) {
 	before := r.closed()
 	change(r)
 	if after := r.closed(); after != before {
-		p.close(after)
+		p.countClosed(after)
 	}
 	return false
 }
@@ -116,9 +116,9 @@ func (p *page) put(i int, s state) {
 	p.compact[i] = s
 }
 
-// close counts a record that has closed or, though that has never been observed, reopened. It
+// countClosed counts a record that has closed or, though that has never been observed, reopened. It
 // compacts the page when the last record closes. The caller holds the lock.
-func (p *page) close(closed bool) {
+func (p *page) countClosed(closed bool) {
 	if !closed {
 		p.closed--
 		return

@@ -12,12 +12,12 @@ import (
 type parkingQueue struct {
 	retention time.Duration // message TTL; 0 for none
 
-	mu      sync.Mutex // guards all below
-	reasons map[string]int64
-	parked  []parking     // in reported order, including those that have left
-	first   int           // index into parked; earlier entries have left
-	present map[int64]int // copies not yet redriven, by sequence number; nil before the first redrive
-	left    map[int64]int // redriven copies that first has not passed yet, by sequence number
+	mu       sync.Mutex // guards all below
+	reasons  map[string]int64
+	parked   []parking     // in reported order, including copies that have left the queue
+	first    int           // index into parked; earlier entries have left
+	present  map[int64]int // copies not yet redriven, by sequence number; nil before the first redrive
+	redriven map[int64]int // redriven copies at or after index first, by sequence number
 }
 
 // parking is one copy in the parking queue.
@@ -36,20 +36,20 @@ func (q *parkingQueue) add(e event.Parked) {
 	}
 }
 
-// leave records that a copy was redriven. The copy may be unknown, if the broker parked it at a
+// redrive records that a copy was redriven. The copy may be unknown, if the broker parked it at a
 // delivery limit that the workers did not know.
-func (q *parkingQueue) leave(seq int64) {
+func (q *parkingQueue) redrive(seq int64) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.present == nil {
-		q.present, q.left = map[int64]int{}, map[int64]int{}
+		q.present, q.redriven = map[int64]int{}, map[int64]int{}
 		for _, p := range q.parked {
 			q.present[p.seq]++
 		}
 	}
 	if q.present[seq] > 0 {
 		q.present[seq]--
-		q.left[seq]++
+		q.redriven[seq]++
 	}
 }
 
@@ -61,8 +61,8 @@ func (q *parkingQueue) oldest(now time.Duration) time.Duration {
 	for ; q.first < len(q.parked); q.first++ {
 		p := q.parked[q.first]
 		switch {
-		case q.left[p.seq] > 0:
-			q.left[p.seq]--
+		case q.redriven[p.seq] > 0:
+			q.redriven[p.seq]--
 		case q.retention == 0 || p.at+q.retention > now:
 			return p.at
 		}

@@ -23,7 +23,7 @@ type QueueCount struct {
 // StoredIn is like Stored, and also records the name of the queue.
 func (t *Truth) StoredIn(queue string, seq int64, where Place) {
 	t.Stored(seq, where)
-	if !t.known(seq) {
+	if !t.inRange(seq) {
 		return
 	}
 	if t.queues[queue] == nil {

@@ -50,7 +50,7 @@ type marks uint8
 const (
 	final     marks = 1 << iota // no further publish follows
 	wasShed                     // never sent
-	delivered                   // at least once
+	delivered                   // delivered at least once
 	counted                     // its retries have been counted
 	risked                      // settled before its work is done: lost if the worker dies
 	awaited                     // settled by a user's service; a result or redelivery may follow
@@ -141,9 +141,9 @@ func (r *record) release(at time.Duration) {
 	}
 }
 
-// leave records that a user's service settled the message with the broker. If it is redelivered, it
-// keeps its earlier times.
-func (r *record) leave(expected bool) {
+// settleByService records that a user's service settled the message with the broker. If it is
+// redelivered, it keeps its earlier times.
+func (r *record) settleByService(expected bool) {
 	if r.reportedResult == reportedNone {
 		r.place = finished
 		r.set(awaited, expected)
@@ -205,7 +205,7 @@ func (r *record) state() state {
 	if r.is(delivered) {
 		s |= stateDelivered
 	}
-	if r.place == waiting || r.place == ready && r.is(delivered) { // the delivery limit may have removed it from there
+	if r.place == waiting || r.place == ready && r.is(delivered) { // the delivery limit may have removed it from the work queue
 		s |= stateWaiting
 	}
 	return s

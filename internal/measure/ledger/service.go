@@ -5,25 +5,26 @@ import "time"
 // PollState is what the poller of a user's service knows in addition to the events it has reported.
 type PollState struct {
 	Wire bool          // deliveries and acks are reported as they happen
-	Lag  time.Duration // since the last poll for results started; 0 if it failed
+	Lag  time.Duration // time since the last poll for results started; 0 if that poll failed
 
-	// With Wire, for messages that are settled with the broker but have no result yet:
+	// The remaining fields are set only with Wire. They describe the messages that are settled with
+	// the broker but have no result yet.
 	Unreported int
 	Working    time.Duration // age of the oldest that the service may still be working on
-	Copied     time.Duration // age of the oldest that it has republished or rejected
+	Copied     time.Duration // age of the oldest that the service has republished or rejected
 }
 
 // SetPoller sets the source of PollState for a user's service. Call it before the first View.
 func (l *Ledger) SetPoller(polled func() PollState) { l.polled = polled }
 
-// Left records that a user's service settled a delivery with the broker, so no queue is known to
-// hold the message. Its record stays open if a result or a redelivery is expected.
-func (l *Ledger) Left(seq int64, expected bool) {
-	l.update(seq, func(r *record) { r.leave(expected) })
+// SettledByService records that a user's service settled a delivery with the broker, so no queue is
+// known to hold the message. Its record stays open if a result or a redelivery is expected.
+func (l *Ledger) SettledByService(seq int64, expected bool) {
+	l.update(seq, func(r *record) { r.settleByService(expected) })
 }
 
-// complete adds the broker's counts and the poll results to the view of a user's service.
-func (l *Ledger) complete(v *View, d *QueueDepths) {
+// addServiceState adds the broker's counts and the poll results to the view of a user's service.
+func (l *Ledger) addServiceState(v *View, d *QueueDepths) {
 	var p PollState
 	if l.polled != nil {
 		p = l.polled()
@@ -34,7 +35,7 @@ func (l *Ledger) complete(v *View, d *QueueDepths) {
 	}
 	v.distribute(d)
 	v.WorkBound = v.Work
-	v.Work, v.Unsettled = max(0, v.Work-p.Lag), max(0, v.Unsettled-p.Lag) // they may have finished since the poll
+	v.Work, v.Unsettled = max(0, v.Work-p.Lag), max(0, v.Unsettled-p.Lag) // the messages may have finished since the poll
 }
 
 // addUnreported assigns unreported messages to the places where the broker counts more than the

@@ -2,10 +2,10 @@ package ledger
 
 import "spillway/internal/measure/sparse"
 
-// Truth is what the servers hold at the end of a run, by sequence number: effects and claims from
-// PostgreSQL, and queued messages from the broker. The audit fills it from one goroutine, and
-// Account reads it once. It takes two bytes per message, and almost nothing for consecutive
-// messages that ended alike.
+// Truth is what the servers hold at the end of a run, by sequence number: effects and claims (ids
+// in the inbox) from PostgreSQL, and queued messages from the broker. The audit fills it from one
+// goroutine, and Account reads it once. It takes two bytes per message, and almost nothing for
+// consecutive messages that ended alike.
 //
 // The zero value is not usable; call NewTruth.
 type Truth struct {
@@ -66,7 +66,7 @@ func NewTruth(span int64) *Truth { return &Truth{span: span, queues: map[string]
 
 // Effects records a message's applied and refused rows in the effect log.
 func (t *Truth) Effects(seq int64, applied, refused int64) {
-	if !t.known(seq) {
+	if !t.inRange(seq) {
 		t.foreign += applied + refused
 		return
 	}
@@ -85,7 +85,7 @@ func (t *Truth) Ignored(seq, rows int64) {
 	if rows == 0 {
 		return
 	}
-	if !t.known(seq) {
+	if !t.inRange(seq) {
 		t.foreign += rows
 		return
 	}
@@ -166,7 +166,7 @@ func (t *Truth) Span() int64 { return t.span }
 
 // NoEffect records that a message counted as applied had no effect.
 func (t *Truth) NoEffect(seq int64) {
-	if t.known(seq) {
+	if t.inRange(seq) {
 		t.add(seq, markNoEffect)
 	}
 }
@@ -188,7 +188,7 @@ func (t *Truth) Parked(seq int64) bool {
 }
 
 func (t *Truth) mark(seq int64, m mark) {
-	if !t.known(seq) {
+	if !t.inRange(seq) {
 		t.foreign++
 		return
 	}
@@ -197,7 +197,7 @@ func (t *Truth) mark(seq int64, m mark) {
 
 func (t *Truth) add(seq int64, m mark) { t.marks.Set(seq, t.marks.At(seq)|m) }
 
-func (t *Truth) known(seq int64) bool { return seq >= 0 && seq < t.span }
+func (t *Truth) inRange(seq int64) bool { return seq >= 0 && seq < t.span }
 
 // ExternalStatus is the status of an applied message's side effect outside the database.
 type ExternalStatus uint8

@@ -65,33 +65,33 @@ func (b *builder) gauges(name, help, label string, values []string) family[prome
 // family holds the series of one instrument by label value. It is immutable, so it is read without
 // a lock.
 type family[T any] struct {
-	of      map[string]T
-	outside T
+	byValue map[string]T
+	other   T
 }
 
 func familyOf[T any](series func(...string) T, values []string) family[T] {
-	f := family[T]{of: make(map[string]T), outside: series(other)}
+	f := family[T]{byValue: make(map[string]T), other: series(other)}
 	for _, v := range values {
-		f.of[v] = series(v)
+		f.byValue[v] = series(v)
 	}
 	return f
 }
 
 // at returns the series of a value, or that of "other" for an unknown value.
 func (f family[T]) at(value string) T {
-	if series, ok := f.of[value]; ok {
+	if series, ok := f.byValue[value]; ok {
 		return series
 	}
-	return f.outside
+	return f.other
 }
 
 // setOneHot sets the gauge of value to 1, and the rest of the family to 0.
 func setOneHot(f family[prometheus.Gauge], value string) {
-	for v, g := range f.of {
+	for v, g := range f.byValue {
 		g.Set(boolValue(v == value))
 	}
-	_, known := f.of[value]
-	f.outside.Set(boolValue(!known))
+	_, known := f.byValue[value]
+	f.other.Set(boolValue(!known))
 }
 
 func boolValue(b bool) float64 {

@@ -9,10 +9,10 @@ import (
 // Instance is another spillway process that publishes or consumes for the run.
 type Instance struct {
 	Name, Role string        // unique as a pair
-	Messages   int64         // that became due at the instance, or were delivered to it
+	Messages   int64         // messages that became due at the instance, or were delivered to it
 	Lag        time.Duration // schedule lag, summed over messages
 	CPU        time.Duration
-	ClockError time.Duration // upper bound
+	ClockError time.Duration // upper bound of the instance's clock error
 	EventDelay time.Duration // age of its latest events on arrival
 }
 
@@ -24,9 +24,9 @@ type instances struct {
 }
 
 type instanceValue struct {
-	desc *prometheus.Desc
-	kind prometheus.ValueType
-	of   func(*Instance) float64
+	desc  *prometheus.Desc
+	kind  prometheus.ValueType
+	value func(*Instance) float64
 }
 
 func (b *builder) instances(read func() []Instance) {
@@ -60,7 +60,7 @@ func (in *instances) Describe(to chan<- *prometheus.Desc) {
 func (in *instances) Collect(to chan<- prometheus.Metric) {
 	for _, i := range in.read() {
 		for _, one := range in.all {
-			to <- prometheus.MustNewConstMetric(one.desc, one.kind, one.of(&i), i.Name, i.Role)
+			to <- prometheus.MustNewConstMetric(one.desc, one.kind, one.value(&i), i.Name, i.Role)
 		}
 	}
 }

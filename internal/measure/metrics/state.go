@@ -11,7 +11,7 @@ import (
 // state holds the instruments that the probe and other parts of the run set explicitly.
 type state struct {
 	offered   prometheus.Gauge
-	pending   prometheus.Gauge // in the outbox
+	pending   prometheus.Gauge // unconfirmed rows in the outbox
 	inFlight  prometheus.Gauge
 	unacked   prometheus.Gauge
 	debt      prometheus.Gauge
@@ -27,8 +27,8 @@ type state struct {
 
 	// PostgreSQL's own statistics.
 	wal, commits prometheus.Counter
-	dead         prometheus.Gauge
-	waiting      prometheus.Gauge
+	deadTuples   prometheus.Gauge
+	lockWaits    prometheus.Gauge
 }
 
 // Places for SetOldestAge and queues for SetDepth, in addition to the tiers.
@@ -68,9 +68,9 @@ func newState(b *builder, o Options) state {
 		wal:       b.counter("postgres_wal_bytes_total", "Write-ahead log written by the entire server since the run started."),
 		commits: b.counter("postgres_commits_total",
 			"Commits in the entire database since the run started. Sessions report them up to 1 s late."),
-		dead: b.gauge("postgres_dead_tuples",
+		deadTuples: b.gauge("postgres_dead_tuples",
 			"Dead row versions in the run's tables, from each table's latest statistics. NaN while the database is unreachable."),
-		waiting: b.gauge("postgres_lock_waits", "Sessions of the run waiting for a lock. NaN while the database is unreachable, or without access to pg_stat_activity."),
+		lockWaits: b.gauge("postgres_lock_waits", "Sessions of the run waiting for a lock. NaN while the database is unreachable, or without access to pg_stat_activity."),
 	}
 }
 
@@ -127,7 +127,7 @@ func (s *state) SetPool(acquired, idle, limit int) {
 // last is ignored, because a counter never decreases.
 func (s *state) SetPoolWait(sum time.Duration) { s.poolWait.set(sum) }
 
-// Forgotten counts claims that the inbox has deleted.
+// Forgotten counts the claims (recorded message ids) that the inbox's retention has deleted.
 func (s *state) Forgotten(n int) { s.forgotten.Add(float64(n)) }
 
 // AddDatabaseWrites adds the server's WAL bytes and commits since the last call.
@@ -138,18 +138,18 @@ func (s *state) AddDatabaseWrites(walBytes, commits int64) {
 
 // SetDatabase sets the run's dead tuples, and its sessions that wait for a lock.
 func (s *state) SetDatabase(deadTuples, lockWaits int64) {
-	s.dead.Set(float64(deadTuples))
+	s.deadTuples.Set(float64(deadTuples))
 	if lockWaits < 0 { // unknown
-		s.waiting.Set(math.NaN())
+		s.lockWaits.Set(math.NaN())
 		return
 	}
-	s.waiting.Set(float64(lockWaits))
+	s.lockWaits.Set(float64(lockWaits))
 }
 
 // DatabaseUnreachable marks the database gauges as unknown.
 func (s *state) DatabaseUnreachable() {
-	s.dead.Set(math.NaN())
-	s.waiting.Set(math.NaN())
+	s.deadTuples.Set(math.NaN())
+	s.lockWaits.Set(math.NaN())
 }
 
 // total is a counter that is set to a running total instead of being incremented.

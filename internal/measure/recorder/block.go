@@ -9,7 +9,7 @@ import (
 // Sizes in bytes.
 const (
 	blockSize    = 64 << 10
-	maxTextSize  = 2 << 10 // of a text before it is redacted; far more than a timeline shows
+	maxTextSize  = 2 << 10 // limit of a text before it is redacted; far more than a timeline shows
 	maxEntrySize = 1 + 5*binary.MaxVarintLen64 + 2*maxTextSize
 )
 
@@ -17,8 +17,8 @@ const (
 const (
 	kindMask   = 1<<5 - 1
 	flagBit    = 1 << 5
-	numberBit  = 1 << 6 // a number follows; otherwise it is that of the previous entry of the kind
-	stringsBit = 1 << 7 // text and extra follow; otherwise they repeat likewise
+	numberBit  = 1 << 6 // a number follows; otherwise it repeats from the previous entry of the same kind
+	stringsBit = 1 << 7 // text and extra follow; otherwise they repeat from the previous entry of the same kind
 )
 
 // block holds encoded entries: a first byte, then sequence and time as differences from the

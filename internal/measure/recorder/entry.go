@@ -15,7 +15,7 @@ type kind uint8
 
 const (
 	due     kind = iota
-	omitted      // number: of entries
+	omitted      // number: how many entries were omitted
 	shed
 	sent // flag: a republish
 	confirmed
@@ -29,7 +29,7 @@ const (
 	done
 
 	wireDelivered // text: the queue, also for the next four; number: the connection; flag: redelivered
-	wireAutoAcked // as wireDelivered
+	wireAutoAcked // the same fields as wireDelivered
 	wireAcked
 	wireRejected // flag: requeued
 	wireReleased

@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	maxFirstIDs    = 5        // of each problem in the summary
+	maxFirstIDs    = 5        // ids listed for each problem in the summary
 	maxShownText   = 500      // bytes of a text in a timeline
 	maxTextsMemory = 32 << 20 // bytes of the distinct texts of all timelines
 )
@@ -36,7 +36,7 @@ type extraction struct {
 	limits    limits
 	due       [len(problemNames)]*dueTimes
 	sequences int64
-	texts     map[string]string // redacted, by their recorded form
+	texts     map[string]string // redacted texts, keyed by their recorded form
 	textsSize int
 	lost      loss
 	blind     *string
@@ -84,14 +84,13 @@ func (ex *extraction) visit(seq int64, e *entry) {
 	}
 	if t := ex.bySeq[seq]; t != nil {
 		kept := *e
-		kept.text, kept.extra = ex.publishable(e.text), ex.publishable(e.extra)
+		kept.text, kept.extra = ex.redact(e.text), ex.redact(e.extra)
 		t.add(kept, ex.limits)
 	}
 }
 
-// publishable masks the secrets in a text and then truncates it. Truncating first could split a
-// secret.
-func (ex *extraction) publishable(text string) string {
+// redact masks the secrets in a text and then truncates it. Truncating first could split a secret.
+func (ex *extraction) redact(text string) string {
 	if text == "" {
 		return ""
 	}
@@ -190,7 +189,7 @@ func (ex *extraction) message(t *timeline) *journal.Message {
 		m.Problems = append(m.Problems, problemNames[i])
 	}
 	for _, queue := range t.Queues {
-		m.Queues = append(m.Queues, ex.publishable(queue))
+		m.Queues = append(m.Queues, ex.redact(queue))
 	}
 	if start, end, ok := m.Span(); ok {
 		m.Faults = journal.ActiveFaults(ex.faults, start, end)

@@ -67,8 +67,8 @@ func (r *Recorder) record(seq int64, e entry) {
 	}
 }
 
-// recordWorker records an event that only built-in workers report first-hand. For a service it is
-// inferred, or the proxy reports it, too.
+// recordWorker records an event that only built-in workers report first-hand. For a user's service
+// it does nothing: there the event is only inferred, or the proxy reports it too.
 func (r *Recorder) recordWorker(seq int64, e entry) {
 	if !r.cfg.Service {
 		r.record(seq, e)

@@ -66,7 +66,8 @@ func selectMessages(exceptions iter.Seq[ledger.Exception], limit int64) *selecti
 	return s
 }
 
-// fairShares divides total equally. What a small demand leaves goes to the larger ones.
+// fairShares divides total equally among the demands. The unused part of a small demand's share
+// goes to the larger ones.
 func fairShares(demands perProblem, total int64) (shares perProblem) {
 	order := slices.SortedFunc(indexes(1<<len(problemNames)-1), func(a, b int) int { return cmp.Compare(demands[a], demands[b]) })
 	for n, i := range order {

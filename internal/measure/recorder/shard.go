@@ -21,7 +21,7 @@ const (
 type shard struct {
 	spool *spool
 
-	mu     sync.Mutex // guards the rest
+	mu     sync.Mutex // guards all below
 	closed bool
 	block  block
 	slots  [slotCount]slot
@@ -41,7 +41,7 @@ func (s *shard) record(seq int64, e *entry) {
 	if s.closed {
 		return
 	}
-	if e.kind == due || e.kind == confirmed { // they are columns of the list, so they are never omitted
+	if e.kind == due || e.kind == confirmed { // these times are columns of the message list, so they are never omitted
 		s.append(seq, e)
 		return
 	}

@@ -50,11 +50,11 @@ type spool struct {
 	stopOnce sync.Once
 	writing  sync.WaitGroup
 
-	// The writing goroutine owns these until stop returns.
+	// The writing goroutine owns the next four fields until stop returns.
 	file    *os.File
 	size    int64
 	lengths []int32 // lengths of the blocks in the file
-	err     error   // after which nothing more is written
+	err     error   // the first write error; nothing is written after it
 
 	mu   sync.Mutex
 	lost loss // guarded by mu

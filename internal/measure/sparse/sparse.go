@@ -20,9 +20,9 @@ type Table[T comparable] struct{ pages []page[T] }
 
 // page holds the values of pageSize messages.
 type page[T comparable] struct {
-	all    T               // the shared value, if each is nil
-	each   []T             // by message
-	counts []valueCount[T] // the distinct values in each
+	shared T               // the value of every message, if values is nil
+	values []T             // one value per message
+	counts []valueCount[T] // how often each distinct value occurs in values
 }
 
 // valueCount is the number of a page's messages that have a value.
@@ -54,7 +54,7 @@ func (t *Table[T]) All() iter.Seq2[int64, T] {
 		var none T
 		for i := range t.pages {
 			p := &t.pages[i]
-			if p.each == nil && p.all == none {
+			if p.values == nil && p.shared == none {
 				continue
 			}
 			for k := range pageSize {
@@ -67,10 +67,10 @@ func (t *Table[T]) All() iter.Seq2[int64, T] {
 }
 
 func (p *page[T]) at(i int) T {
-	if p.each == nil {
-		return p.all
+	if p.values == nil {
+		return p.shared
 	}
-	return p.each[i]
+	return p.values[i]
 }
 
 func (p *page[T]) set(i int, value T) {
@@ -78,23 +78,23 @@ func (p *page[T]) set(i int, value T) {
 	if before == value {
 		return
 	}
-	if p.each == nil {
-		p.each, p.counts = slices.Repeat([]T{p.all}, pageSize), []valueCount[T]{{p.all, pageSize}}
+	if p.values == nil {
+		p.values, p.counts = slices.Repeat([]T{p.shared}, pageSize), []valueCount[T]{{p.shared, pageSize}}
 	}
-	p.each[i] = value
+	p.values[i] = value
 	p.count(before, -1)
 	if p.count(value, 1) == pageSize {
-		*p = page[T]{all: value}
+		*p = page[T]{shared: value}
 	}
 }
 
 // count adds delta to the count of a value, and returns the new count.
-func (p *page[T]) count(value T, more int) int {
+func (p *page[T]) count(value T, delta int) int {
 	free := len(p.counts)
 	for i := range p.counts {
 		k := &p.counts[i]
 		if k.value == value && k.n > 0 {
-			k.n += more
+			k.n += delta
 			return k.n
 		}
 		if k.n == 0 {
@@ -104,6 +104,6 @@ func (p *page[T]) count(value T, more int) int {
 	if free == len(p.counts) {
 		p.counts = append(p.counts, valueCount[T]{})
 	}
-	p.counts[free] = valueCount[T]{value, more}
-	return more
+	p.counts[free] = valueCount[T]{value, delta}
+	return delta
 }

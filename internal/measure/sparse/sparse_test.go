@@ -35,7 +35,7 @@ func TestTable_lastSetWins(t *testing.T) {
 	if !maps.Equal(got, want) {
 		t.Errorf("%d messages have a value, want %d", len(got), len(want))
 	}
-	if table.pages[0].each != nil || table.pages[1].each == nil {
+	if table.pages[0].values != nil || table.pages[1].values == nil {
 		t.Error("only messages that are alike share a value")
 	}
 	for seq := range table.All() {
@@ -57,7 +57,7 @@ func TestTable_sharesEqualValues(t *testing.T) {
 			table.Set(int64(seq), value)
 		}
 		for i := range table.pages {
-			if p := &table.pages[i]; p.each != nil || p.counts != nil || p.all != value {
+			if p := &table.pages[i]; p.values != nil || p.counts != nil || p.shared != value {
 				open++
 			}
 		}

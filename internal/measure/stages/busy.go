@@ -6,21 +6,21 @@ import (
 	"spillway/internal/event"
 )
 
-// Busy is the total time that attempts and publishes took within the window, including those of
-// messages that never took effect.
+// Busy is the total time that attempts and publishes took between Tracker.Begin and Tracker.End,
+// including those of messages that never took effect.
 type Busy struct {
-	Handlers    time.Duration // in attempts, and in scheduling their retries
-	PoolWait    time.Duration // part of Handlers, like the next two
+	Handlers    time.Duration // time in attempts, and in scheduling their retries
+	PoolWait    time.Duration // part of Handlers, as are Database and Failed
 	Database    time.Duration
 	Failed      time.Duration
 	Admission   time.Duration
 	Unconfirmed time.Duration // from each publish to its outcome
 }
 
-// Begin starts the window of Busy.
+// Begin starts the window over which Busy is summed.
 func (t *Tracker) Begin(at time.Duration) { t.from.Store(int64(at)) }
 
-// End ends the window. Work that is reported later still counts with its part inside.
+// End ends the window. Work that is reported later still counts, as far as it overlaps the window.
 func (t *Tracker) End(at time.Duration) { t.until.Store(int64(at)) }
 
 // inWindow returns the overlap of an interval with the window.

@@ -11,7 +11,7 @@ const ringSize = 4096
 // at the shard's mean confirm latency.
 type confirms struct {
 	ring    [ringSize]slot
-	pending time.Duration // the transits that wait in the ring
+	pending time.Duration // sum of the transit times that wait in the ring
 	sum     time.Duration // sum of n confirm latencies
 	n       int64
 }
@@ -19,9 +19,9 @@ type confirms struct {
 // slot holds a confirm latency or a transit.
 type slot struct {
 	length time.Duration
-	lap    uint32 // of the ring, from 1; 0 is an unused slot
+	lap    uint32 // which pass over the ring wrote the slot, from 1; 0 is an unused slot
 	holds  content
-	stage  Stage // of a transit: where the time after the confirm belongs
+	stage  Stage // for a transit: the stage that is charged with the time after the confirm
 }
 
 type content uint8

@@ -13,11 +13,11 @@ const never time.Duration = math.MaxInt64
 // history is the time of one message from its first known delivery on. Its cursor only moves
 // forward, and each move is charged to one stage: spent always adds up to at - first.
 type history struct {
-	first   time.Duration // 0 if no delivery was seen
+	first   time.Duration // time of the first known delivery; 0 if none was seen
 	at      time.Duration // the cursor
 	readyAt time.Duration // while waiting: when it is back in the work queue
-	waiting bool          // it has failed or was released, and has not been delivered since
-	partial bool          // there were attempts before first
+	waiting bool          // the message has failed or was released, and has not been delivered since
+	partial bool          // there were attempts before the first known delivery
 	spent   [numStages]time.Duration
 }
 

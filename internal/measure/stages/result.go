@@ -6,7 +6,8 @@ import (
 	"spillway/internal/result"
 )
 
-// Means returns the stages of a result. The hidden ones are null, and their time is part of Unseen.
+// Means returns the mean time per message in each stage. The hidden stages are null, and their time
+// is part of Unseen.
 func (t Totals) Means(hidden ...Stage) *result.Stages {
 	if t.Messages == 0 {
 		return &result.Stages{}

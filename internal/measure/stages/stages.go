@@ -163,7 +163,7 @@ func (t *Tracker) Released(e event.Released) {
 	s := t.lock(e.Seq)
 	defer s.mu.Unlock()
 	s.busy.Admission += t.inWindow(e.At-e.Admission, e.At)
-	if _, ok := s.histories[e.Seq]; !ok && t.cfg.Service { // it has taken effect
+	if _, ok := s.histories[e.Seq]; !ok && t.cfg.Service { // the message has already taken effect
 		return
 	}
 	h := s.history(e.Seq, e.Attempt, e.Delivered)

@@ -28,10 +28,10 @@ type Recorder struct {
 
 	arrivals, returns, goodput bins
 
-	mu      sync.Mutex // guards all below
-	samples []Sample
-	halved  int // times the samples were halved; each but the last merges 2^halved
-	open    int // number of samples merged into the last one
+	mu       sync.Mutex // guards all below
+	samples  []Sample
+	halvings int // how often the samples were halved; each but the last merges 2^halvings
+	merged   int // number of samples merged into the last one
 }
 
 // NewRecorder returns a recorder with bins of the given width.
@@ -60,23 +60,23 @@ const maxSamples = 1 << 18
 func (r *Recorder) Sample(s Sample) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if last := len(r.samples) - 1; last >= 0 && r.open < 1<<r.halved {
-		r.samples[last] = worse(r.samples[last], s)
-		r.open++
+	if last := len(r.samples) - 1; last >= 0 && r.merged < 1<<r.halvings {
+		r.samples[last] = mergeMax(r.samples[last], s)
+		r.merged++
 		return
 	}
 	if len(r.samples) == maxSamples {
 		for i := range maxSamples / 2 {
-			r.samples[i] = worse(r.samples[2*i], r.samples[2*i+1])
+			r.samples[i] = mergeMax(r.samples[2*i], r.samples[2*i+1])
 		}
 		r.samples = r.samples[:maxSamples/2]
-		r.halved++
+		r.halvings++
 	}
-	r.samples, r.open = append(r.samples, s), 1
+	r.samples, r.merged = append(r.samples, s), 1
 }
 
-// worse merges two samples into their maximums, at the time of the later one.
-func worse(a, b Sample) Sample {
+// mergeMax merges two samples into their maximums, at the time of the later one.
+func mergeMax(a, b Sample) Sample {
 	return Sample{At: b.At, Age: max(a.Age, b.Age), Debt: max(a.Debt, b.Debt)}
 }
 

@@ -19,7 +19,8 @@ type Outcome string
 
 // Outcomes.
 const (
-	// Stable: age and debt stayed within their bounds, during and after the fault.
+	// Stable: the oldest age and the retry debt (messages in retry tiers) stayed within their
+	// bounds, during and after the fault.
 	Stable Outcome = "stable"
 	// Recovered: age and debt returned to their bounds and stayed there.
 	Recovered Outcome = "recovered"
@@ -36,8 +37,8 @@ const (
 	ageFloor     = 250 * time.Millisecond // minimum age bound
 	holdFor      = 5 * time.Second        // time within bounds that counts as recovered
 	loadFactor   = 3                      // times the fault's length: load needed after it to call it metastable
-	goodputBack  = 0.9                    // share of the baseline at which goodput counts as recovered
-	baselineSpan = 10 * time.Second       // before the fault, for the arrival rate
+	goodputShare = 0.9                    // share of the baseline at which goodput counts as recovered
+	baselineSpan = 10 * time.Second       // period before the fault over which the arrival rate is measured
 )
 
 // Window is the interval of a fault. LoadStart and LoadEnd bound the offered load; RunEnd is the
@@ -54,7 +55,7 @@ type Window struct {
 type Storm struct {
 	BaselinePerSecond    float64 // arrivals per second before the fault or, if there were none, from its start
 	CapacityPerSecond    float64 // the run's maximum first-time effects in one second, at least the baseline
-	PeakReturnsPerSecond float64 // in one bin
+	PeakReturnsPerSecond float64 // highest return rate of any bin
 	Synchronisation      float64 // peak bin / mean bin, from the first to the last return; 0 without returns
 	DebtMax              int     // maximum number of messages in tiers
 	AreaMessages         float64 // sum over bins of (fresh + returning - capacity) where positive
@@ -74,7 +75,7 @@ type Series struct {
 // Sample is the state of the system at an instant.
 type Sample struct {
 	At   time.Duration
-	Age  time.Duration // oldest unsettled
+	Age  time.Duration // age of the oldest unsettled message
 	Debt int
 }
 
@@ -133,14 +134,14 @@ func (s Storm) HasRecovered() bool { return s.Outcome == Stable || s.Outcome == 
 func (s Series) analyse(w Window, calm interval) Storm {
 	out := Storm{BaselinePerSecond: s.baseline(w)}
 	out.CapacityPerSecond = max(out.BaselinePerSecond, float64(slices.Max(append([]int{0}, s.Goodput...))))
-	ends := s.recovered(w, s.boundsOf(calm))
+	ends := s.findRecovery(w, s.boundsOf(calm))
 	out.Recovery = max(0, ends.at-w.End)
 	out.Outcome = s.outcome(w, ends, out.BaselinePerSecond)
 	until := ends.at
 	if !ends.found {
 		until = w.RunEnd
 	}
-	s.returns(&out, w.Start, until)
+	s.measureReturns(&out, w.Start, until)
 	for _, sample := range s.between(w.Start, until) {
 		out.DebtMax = max(out.DebtMax, sample.Debt)
 	}
@@ -171,8 +172,8 @@ func (s Series) rate(from, until time.Duration) float64 {
 	return float64(arrivals) / (float64(end-first) * s.Width.Seconds())
 }
 
-// returns measures peak, synchronisation and area over an interval.
-func (s Series) returns(out *Storm, from, until time.Duration) {
+// measureReturns sets the peak, synchronisation and area of out over an interval.
+func (s Series) measureReturns(out *Storm, from, until time.Duration) {
 	bins := s.bins(s.Returns, from, until)
 	peak := slices.Max(append([]int{0}, bins...))
 	out.PeakReturnsPerSecond = float64(peak) / s.Width.Seconds()
@@ -229,16 +230,16 @@ type recovery struct {
 	settled bool // the bounds held from this fault's start until the next fault
 }
 
-// recovered finds the earliest instant after the fault from which the bounds hold for long enough.
-// If they were never exceeded, it keeps checking until the next fault starts, because some effects
-// are delayed.
-func (s Series) recovered(w Window, b bounds) recovery {
+// findRecovery finds the earliest instant after the fault from which the bounds hold for long
+// enough. If they were never exceeded, it keeps checking until the next fault starts, because some
+// effects are delayed.
+func (s Series) findRecovery(w Window, b bounds) recovery {
 	during := s.between(w.Start, w.End)
 	settled := !slices.ContainsFunc(during, func(x Sample) bool { return !b.hold(x) })
 	r := recovery{at: w.End, found: true, settled: settled}
 	after := s.between(w.End, w.RunEnd+1)
 	for _, sample := range after {
-		if r.settled && w.isOver(sample.At) {
+		if r.settled && w.belongsToNext(sample.At) {
 			return r
 		}
 		switch {
@@ -261,8 +262,8 @@ func (s Series) recovered(w Window, b bounds) recovery {
 	}
 }
 
-// isOver reports whether an instant is attributed to the next fault.
-func (w Window) isOver(at time.Duration) bool {
+// belongsToNext reports whether an instant is attributed to the next fault.
+func (w Window) belongsToNext(at time.Duration) bool {
 	return w.Next > 0 && at >= max(w.Next, w.End+holdFor)
 }
 
@@ -272,7 +273,7 @@ func (s Series) outcome(w Window, r recovery, baseline float64) Outcome {
 		return Stable
 	case r.found && r.at <= w.LoadEnd:
 		return Recovered
-	case w.LoadEnd-w.End >= loadFactor*(w.End-w.Start) && s.lastGoodput(w) < goodputBack*baseline:
+	case w.LoadEnd-w.End >= loadFactor*(w.End-w.Start) && s.lastGoodput(w) < goodputShare*baseline:
 		return Metastable // even if it recovered after the load ended
 	case r.found:
 		return Recovered

@@ -19,9 +19,9 @@ func destination(parts ...string) string {
 	return strings.Join(out, ":")
 }
 
-// consumed returns the destination from which an attempt was consumed. A copy returns from its tier
-// with a different routing key.
-func (s *spans) consumed(attempt int) string {
+// consumedFrom returns the destination from which an attempt was consumed. A copy returns from its
+// tier with a different routing key.
+func (s *spans) consumedFrom(attempt int) string {
 	plan := s.cfg.Plan
 	if len(plan.Shards) > 0 { // the queue depends on the key
 		return s.published

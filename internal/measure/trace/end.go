@@ -12,7 +12,7 @@ import (
 type Summary struct {
 	Traced   int64     // messages with a trace
 	Dropped  int64     // messages skipped for lack of memory or time
-	Sent     int64     // spans
+	Sent     int64     // spans that the receiver accepted
 	Unsent   int64     // spans that the receiver did not accept
 	Err      error     // why spans were not accepted
 	Examples []Example // up to ten each of the lost, slowest and parked messages

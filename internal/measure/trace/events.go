@@ -58,7 +58,7 @@ func (r *Recorder) Settled(e event.Settled) {
 		u.setDue(e.Scheduled, e.Warmup)
 		u.sent, u.settled, u.outcome = e.Sent, e.At, e.Outcome
 		u.marks |= m
-		r.release(u, e.Seq)
+		r.unlockSlot(u, e.Seq)
 		return
 	}
 	r.update(u, e.Seq, func(s *shard, first *step) {
@@ -86,11 +86,11 @@ func (r *Recorder) Handled(e event.Handled) {
 	if u != nil && u.finished == 0 && e.Attempt == 1 {
 		u.delivered, u.started, u.finished, u.result = e.Delivered, e.Started, e.Finished, e.Result
 		u.marks |= m
-		r.release(u, e.Seq)
+		r.unlockSlot(u, e.Seq)
 		return
 	}
 	known := r.update(u, e.Seq, func(s *shard, first *step) {
-		if s.has(first, e.Delivered) { // a retry within the same delivery
+		if s.hasDelivery(first, e.Delivered) { // a retry within the same delivery
 			e.Delivered = e.Started
 		}
 		s.add(first, handled(&e))
@@ -109,7 +109,7 @@ func handled(e *event.Handled) step {
 // Released implements event.WorkObserver.
 func (r *Recorder) Released(e event.Released) {
 	r.update(r.lockSlot(e.Seq), e.Seq, func(s *shard, first *step) {
-		if !s.has(first, e.Delivered) { // otherwise Handled has recorded it
+		if !s.hasDelivery(first, e.Delivered) { // otherwise Handled has recorded it
 			s.add(first, step{kind: delivered, since: e.Delivered, to: e.At, attempt: attempt(e.Attempt)})
 		}
 	})
@@ -157,9 +157,9 @@ func (r *Recorder) shard(seq int64) *shard { return &r.shards[seq&(shards-1)] }
 // ended marks a message for which no more events are expected.
 const ended = final | done
 
-// release unlocks a message's slot. If the message has ended and may need a trace, it passes the
-// message on.
-func (r *Recorder) release(u *slot, seq int64) {
+// unlockSlot unlocks a message's slot. If the message has ended and may need a trace, it passes the
+// message to end.
+func (r *Recorder) unlockSlot(u *slot, seq int64) {
 	if u.marks&ended != ended {
 		u.mu.Unlock()
 		return
@@ -177,7 +177,7 @@ func (r *Recorder) release(u *slot, seq int64) {
 
 // update applies change to an open message in its shard, and reports whether the message was found.
 // If u is not nil, it first evicts the message from that slot and unlocks it. An ended message is
-// treated as in release.
+// treated as in unlockSlot.
 func (r *Recorder) update(u *slot, seq int64, change func(*shard, *step)) (known bool) {
 	if u != nil {
 		r.evict(u, seq&(numSlots-1))
@@ -214,7 +214,7 @@ func (r *Recorder) update(u *slot, seq int64, change func(*shard, *step)) (known
 
 // wanted reports whether an ended message may need a trace.
 func (r *Recorder) wanted(seq int64, took time.Duration) bool {
-	return r.slowest.mayHave(took) || r.sampled(seq)
+	return r.slowest.qualifies(took) || r.sampled(seq)
 }
 
 // end queues an ended message for tracing if it is sampled, and keeps it if it is among the

@@ -27,7 +27,7 @@ type exporter struct {
 	abort    context.CancelFunc // cancels the current request, and fails later ones immediately
 
 	mu      sync.Mutex // guards all below
-	sent    int64      // spans
+	sent    int64      // spans that the receiver accepted
 	unsent  int64
 	lastErr error // error of the last batch that failed
 	failing bool  // the latest batch failed, or the first has no response yet
@@ -57,7 +57,7 @@ func (e *exporter) close() {
 // export sends a batch that contains the given number of spans.
 func (e *exporter) export(batch []byte, spans int64) {
 	e.mu.Lock()
-	e.failing = e.failing || e.sent+e.unsent == 0 // until its first response
+	e.failing = e.failing || e.sent+e.unsent == 0 // the receiver counts as failing until its first response
 	e.mu.Unlock()
 	rejected, err := e.send(batch)
 	if err != nil {

@@ -159,7 +159,7 @@ func TestRecorder_memoryBound(t *testing.T) { //nolint:paralleltest // see above
 	for i := range int64(filled*trace.MaxSteps + more) {
 		r.Arrived(event.Arrival{Seq: i/filled*trace.NumSlots + i%filled, Scheduled: time.Second})
 	}
-	if took, limit := heap()-before, int64(trace.Memory/trace.Shards*filled); took > limit {
+	if took, limit := heap()-before, int64(trace.MaxMemory/trace.Shards*filled); took > limit {
 		t.Errorf("the steps take %d KiB, want at most %d", took>>10, limit>>10)
 	}
 	if sum := r.End(asReported); sum.Dropped < more {

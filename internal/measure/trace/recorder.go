@@ -4,9 +4,9 @@
 //
 // Every n-th message is sampled, by sequence number. The slowest, parked and lost messages are
 // traced too, but they are not known in advance. A Recorder therefore keeps compact steps for every
-// open message, bounded by Memory. It builds the trace of a sampled message when that message ends,
-// and the others at the end of the run. Events never wait for the receiver: what does not fit is
-// dropped and counted.
+// open message, bounded by MaxMemory. It builds the trace of a sampled message when that message
+// ends, and the others at the end of the run. Events never wait for the receiver: what does not fit
+// is dropped and counted.
 package trace
 
 import (
@@ -46,7 +46,7 @@ type Recorder struct {
 	slots   *slotTable
 	shards  [shards]shard // messages that are not in a slot
 	slowest slowest
-	traced  atomic.Int64 // traces
+	traced  atomic.Int64 // messages with a trace
 	dropped atomic.Int64 // messages whose trace or steps were dropped
 
 	queue      chan message  // ended messages that await tracing

@@ -19,11 +19,11 @@ type slowest struct {
 	messages []message  // the slowest first
 }
 
-func (s *slowest) mayHave(took time.Duration) bool { return int64(took) > s.bound.Load() }
+func (s *slowest) qualifies(took time.Duration) bool { return int64(took) > s.bound.Load() }
 
 // offer adds a message if it is among the slowest.
 func (s *slowest) offer(m *message) {
-	if !s.mayHave(m.took) {
+	if !s.qualifies(m.took) {
 		return
 	}
 	s.mu.Lock()

@@ -47,8 +47,8 @@ const (
 	byBroker                         // parked by the broker, not a worker
 )
 
-// Memory is the maximum size of the steps of all open messages, in bytes.
-const Memory = 64 << 20
+// MaxMemory is the maximum size of the steps of all open messages, in bytes.
+const MaxMemory = 64 << 20
 
 const (
 	shards    = 64  // each has its own lock; consecutive messages use different shards
@@ -56,7 +56,7 @@ const (
 	slotBytes = 64  // checked by TestStepAndSlotSizes
 	mapBytes  = 40  // per map entry, at the lowest load factor
 	chunkSize = 128 // steps per allocation
-	maxSteps  = (Memory - numSlots*slotBytes) / shards / (stepBytes + mapBytes)
+	maxSteps  = (MaxMemory - numSlots*slotBytes) / shards / (stepBytes + mapBytes)
 )
 
 // shard holds the steps of a subset of the messages. Its chunks contain no pointers, so the garbage
@@ -114,8 +114,8 @@ func (s *shard) add(first *step, n step) {
 	*s.at(i) = n
 }
 
-// has reports whether the message has a delivery that was received at the given time.
-func (s *shard) has(first *step, at time.Duration) bool {
+// hasDelivery reports whether the message has a delivery that was received at the given time.
+func (s *shard) hasDelivery(first *step, at time.Duration) bool {
 	for i := first.next; i != 0; i = s.at(i).next {
 		if n := s.at(i); n.kind == delivered && n.since == at {
 			return true

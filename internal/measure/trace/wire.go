@@ -15,20 +15,20 @@ type wire []byte
 
 // Fields of opentelemetry/proto, version 1.11: trace/v1/trace.proto and common/v1/common.proto.
 const (
-	allResources = 1 // of ExportTraceServiceRequest
+	allResources = 1 // fields of ExportTraceServiceRequest
 
-	resourceField      = 1 // of ResourceSpans
+	resourceField      = 1 // fields of ResourceSpans
 	resourceScopes     = 2
 	resourceSchema     = 3
-	resourceAttributes = 1 // of Resource
+	resourceAttributes = 1 // fields of Resource
 
-	scopeField   = 1 // of ScopeSpans
+	scopeField   = 1 // fields of ScopeSpans
 	scopeSpans   = 2
 	scopeSchema  = 3
-	scopeName    = 1 // of InstrumentationScope
+	scopeName    = 1 // fields of InstrumentationScope
 	scopeVersion = 2
 
-	spanTrace      = 1 // of Span
+	spanTrace      = 1 // fields of Span
 	spanID         = 2
 	spanParent     = 4
 	spanName       = 5
@@ -40,14 +40,14 @@ const (
 	spanStatus     = 15
 	spanFlags      = 16
 
-	linkTrace  = 1 // of Span.Link
+	linkTrace  = 1 // fields of Span.Link
 	linkSpan   = 2
 	linkFlags  = 6
-	statusCode = 3 // of Status
+	statusCode = 3 // fields of Status
 
-	pairKey   = 1 // of KeyValue
+	pairKey   = 1 // fields of KeyValue
 	pairValue = 2
-	valueText = 1 // of AnyValue
+	valueText = 1 // fields of AnyValue
 	valueFlag = 2
 	valueInt  = 3
 )

@@ -25,7 +25,7 @@ type writer struct {
 	cfg             *Config
 	to              *exporter
 	resource, scope wire // shared by all spans
-	spans           wire // not sent yet
+	spans           wire // encoded spans that are not sent yet
 	buffered        int64
 
 	// Scratch space for the current message.
@@ -117,10 +117,10 @@ func (s *step) start() time.Duration {
 // spans builds the spans of one message.
 type spans struct {
 	*writer
-	trace     envelope.Trace // includes the id of the create span
-	key       string         // the producer's routing key
-	published string         // the producer's destination
-	idle      time.Duration  // when its last attempt ended
+	trace          envelope.Trace // includes the id of the create span
+	key            string         // the producer's routing key
+	published      string         // the producer's destination
+	lastAttemptEnd time.Duration  // when its last attempt ended
 }
 
 // flags mark a span as sampled, and its parent as local.
@@ -152,12 +152,12 @@ func (s *spans) routing() []attribute.KeyValue {
 
 // span describes a span to encode. failed is its error.type, or "" on success.
 type span struct {
-	name     string
-	kind     tracepb.Span_SpanKind
-	from, to time.Duration
-	failed   string
-	linked   bool // links to the create span
-	attrs    []attribute.KeyValue
+	name      string
+	kind      tracepb.Span_SpanKind
+	from, to  time.Duration
+	errorType string
+	linked    bool // links to the create span
+	attrs     []attribute.KeyValue
 }
 
 // add encodes the create span, or a child of it.
@@ -185,8 +185,8 @@ func (s *spans) add(p span, more ...attribute.KeyValue) {
 		*out = append(*out, s.attrs...)
 	}
 	out.attributes(spanAttributes, more...)
-	if p.failed != "" {
-		out.attributes(spanAttributes, semconv.ErrorTypeKey.String(p.failed))
+	if p.errorType != "" {
+		out.attributes(spanAttributes, semconv.ErrorTypeKey.String(p.errorType))
 		status := out.begin(spanStatus)
 		out.number(statusCode, uint64(tracepb.Status_STATUS_CODE_ERROR))
 		out.end(status)
@@ -212,10 +212,10 @@ func (s *spans) create(m *message) {
 	p := span{kind: tracepb.Span_SPAN_KIND_PRODUCER, from: first.since, to: first.from, attrs: append(s.routing(),
 		attribute.Int64("spillway.seq", m.seq), attribute.String("spillway.traced", m.why), attribute.String("spillway.end", endOf(m)))}
 	if first.marks&unsent != 0 {
-		p.to, p.failed = first.to, "shed"
+		p.to, p.errorType = first.to, "shed"
 	}
 	if m.why == Lost {
-		p.failed = Lost
+		p.errorType = Lost
 	}
 	if first.marks&truncated != 0 {
 		p.attrs = append(p.attrs, attribute.Bool("spillway.incomplete", true))
@@ -254,7 +254,7 @@ func (s *spans) publish(n *step) {
 	}
 	p := span{kind: tracepb.Span_SPAN_KIND_CLIENT, from: n.from, to: n.to, attrs: s.routing()}
 	if o := broker.Outcome(n.what); o != broker.Confirmed {
-		p.failed = o.String()
+		p.errorType = o.String()
 	}
 	s.operation("publish", s.published, semconv.MessagingOperationTypeSend, p)
 }
@@ -264,21 +264,21 @@ func (s *spans) attempt(n *step) {
 	number := attribute.Int("spillway.attempt", int(n.attempt))
 	wait := span{name: "wait for handler", kind: tracepb.Span_SPAN_KIND_INTERNAL, from: n.since, to: n.from, attrs: []attribute.KeyValue{number}}
 	if n.from == 0 {
-		wait.to, wait.failed = max(n.since, n.to), "released"
+		wait.to, wait.errorType = max(n.since, n.to), "released"
 	}
-	if wait.to > wait.from || wait.failed != "" { // a retry within a delivery has no wait
+	if wait.to > wait.from || wait.errorType != "" { // a retry within a delivery has no wait
 		s.add(wait)
 	}
-	s.idle = max(n.to, wait.to)
+	s.lastAttemptEnd = max(n.to, wait.to)
 	if n.from == 0 {
 		return
 	}
 	result := event.Result(n.what)
 	p := span{kind: tracepb.Span_SPAN_KIND_CONSUMER, from: n.from, to: n.to, attrs: []attribute.KeyValue{number, attribute.String("spillway.result", result.String())}}
 	if result == event.Transient || result == event.Permanent || result == event.UnknownError {
-		p.failed = result.String()
+		p.errorType = result.String()
 	}
-	s.operation("consume", s.consumed(int(n.attempt)), semconv.MessagingOperationTypeProcess, p)
+	s.operation("consume", s.consumedFrom(int(n.attempt)), semconv.MessagingOperationTypeProcess, p)
 }
 
 // retry covers the publish of a copy to a retry tier, and the wait there.
@@ -286,7 +286,7 @@ func (s *spans) retry(n *step) {
 	tier, key := s.cfg.tierOf(n)
 	attrs := attribute.String("spillway.tier", tier)
 	if s.cfg.Copies {
-		s.copied(n, destination(s.cfg.Plan.Retry, key), attrs)
+		s.publishCopy(n, destination(s.cfg.Plan.Retry, key), attrs)
 	}
 	s.add(span{name: "wait in tier " + tier, kind: tracepb.Span_SPAN_KIND_INTERNAL, from: n.from, to: n.to, attrs: []attribute.KeyValue{attrs}})
 }
@@ -299,16 +299,16 @@ func (s *spans) park(n *step) {
 	attrs := attribute.String("spillway.parked", n.reason())
 	if s.cfg.Rejects || n.marks&byBroker != 0 {
 		p := span{kind: tracepb.Span_SPAN_KIND_CLIENT, from: n.from, to: n.from, attrs: []attribute.KeyValue{attrs}}
-		s.operation("reject", s.consumed(int(n.attempt)), semconv.MessagingOperationTypeSettle, p)
+		s.operation("reject", s.consumedFrom(int(n.attempt)), semconv.MessagingOperationTypeSettle, p)
 		return
 	}
-	s.copied(n, destination(s.cfg.Plan.DeadLetter, s.cfg.Plan.ParkingKey), attrs)
+	s.publishCopy(n, destination(s.cfg.Plan.DeadLetter, s.cfg.Plan.ParkingKey), attrs)
 }
 
-// copied covers a publish by a worker, which starts when its handler returns.
-func (s *spans) copied(n *step, to string, attrs attribute.KeyValue) {
-	p := span{kind: tracepb.Span_SPAN_KIND_CLIENT, from: min(s.idle, n.from), to: n.from, attrs: []attribute.KeyValue{attrs}}
-	if s.idle == 0 {
+// publishCopy covers a publish by a worker, which starts when its handler returns.
+func (s *spans) publishCopy(n *step, to string, attrs attribute.KeyValue) {
+	p := span{kind: tracepb.Span_SPAN_KIND_CLIENT, from: min(s.lastAttemptEnd, n.from), to: n.from, attrs: []attribute.KeyValue{attrs}}
+	if s.lastAttemptEnd == 0 {
 		p.from = n.from
 	}
 	s.operation("publish", to, semconv.MessagingOperationTypeSend, p)

@@ -21,21 +21,21 @@ type channel struct {
 	number  uint16
 	charged int
 
-	closing  bool       // the service has closed it, and the broker has not confirmed that yet
+	closing  bool       // the service has closed the channel, and the broker has not confirmed that yet
 	ignored  bool       // the broker discards the service's frames: the channel is closing, or about to fail
-	ended    bool       // it is no longer in the session
+	ended    bool       // the channel has been removed from the session
 	incoming [2]content // by direction
 
 	declares  []bool // whether each outstanding queue.declare is passive
-	lastQueue string // the last one declared, which an empty queue name stands for
+	lastQueue string // the last queue declared, which an empty queue name stands for
 
 	consumers consumers
-	gets      []get // awaiting a response
+	gets      []get // basic.get requests that await a response
 	lastTag   uint64
 	unacked   pending[delivery]
 
 	confirming  bool
-	published   uint64 // since confirm.select
+	published   uint64 // number of publishes since confirm.select
 	unconfirmed pending[publish]
 
 	tx transaction
@@ -107,7 +107,7 @@ func (c *channel) brokerMethod(m *frame.Method) error {
 	case frame.BasicCancel, frame.BasicCancelOk:
 		c.cancel(m.ConsumerTag)
 	case frame.BasicRecoverOk:
-		c.release() // those that were in flight when the service sent basic.recover
+		c.release() // the deliveries that were in flight when the service sent basic.recover
 	case frame.ChannelClose:
 		c.emit(&Event{Kind: ChannelFailed, Seq: envelope.NoSeq, Text: strings.Clone(m.Text)})
 		c.end()
@@ -156,11 +156,11 @@ func (c *channel) end() {
 	c.cancelAll()
 	c.ended = true
 	delete(c.session.channels, c.number)
-	c.recharge()
+	c.updateMemory()
 }
 
-// recharge updates the estimate of the channel's memory.
-func (c *channel) recharge() {
+// updateMemory updates the estimate of the channel's memory.
+func (c *channel) updateMemory() {
 	size := 0
 	if !c.ended {
 		size = channelCost + len(c.declares) + cap(c.incoming[fromService].body) + cap(c.incoming[fromBroker].body)

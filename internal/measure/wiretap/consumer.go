@@ -17,15 +17,15 @@ type consumer struct {
 	tag      string
 	queue    string
 	autoAck  bool
-	prefetch int // its own limit; 0 is none
+	prefetch int // the consumer's own limit; 0 is unlimited
 }
 
 // consumers holds the consumers of one channel.
 type consumers struct {
-	prefetch       int // for each new consumer
-	globalPrefetch int // shared by all consumers
+	prefetch       int // limit of each new consumer
+	globalPrefetch int // limit shared by all consumers
 
-	starting  []*consumer          // until basic.consume-ok
+	starting  []*consumer          // awaiting basic.consume-ok
 	running   map[string]*consumer // by tag; "" holds a no-wait consumer with a generated tag until its first delivery
 	cancelled []*consumer          // the last maxCancelled, oldest first
 }

@@ -12,9 +12,9 @@ var errContentOrder = errors.New("the frames of a message are out of order")
 
 // content is a message between its method frame and its last body frame.
 type content struct {
-	event     Event  // to report when it is complete
+	event     Event  // reported when the message is complete
 	awaits    byte   // the type of its next frame; 0 between messages
-	remaining uint64 // bytes of the body
+	remaining uint64 // body bytes still to come
 	keepsBody bool
 	body      []byte
 }

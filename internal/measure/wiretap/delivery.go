@@ -15,7 +15,7 @@ type delivery struct {
 	seq       int64
 	queue     string
 	at        time.Time
-	publishes uint32 // heldMessage.publishes at that time
+	publishes uint32 // heldMessage.publishes at the time of the delivery
 }
 
 // get is a basic.get.
@@ -99,7 +99,8 @@ func (c *channel) release() {
 	c.unacked.remove(c.unacked.all(), func(_ uint64, d *delivery) { c.settled(Released, d, false) })
 }
 
-// settled emits first, so that the observer knows of every delivery that Unacked no longer counts.
+// settled reports the end of a delivery. It emits the event first, so that the observer knows of
+// every delivery that Proxy.Unacked no longer counts.
 func (c *channel) settled(kind Kind, d *delivery, requeue bool) {
 	c.emit(&Event{Kind: kind, Seq: d.seq, Queue: d.queue, DeliveredAt: d.at, Requeue: requeue})
 	c.tracker.unhold(d)

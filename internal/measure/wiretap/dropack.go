@@ -50,7 +50,7 @@ func (t *tracker) addDrop(afterPublish bool) *drop {
 	return d
 }
 
-// removeDrop reports whether d was still waiting.
+// removeDrop cancels d, and reports whether it was still waiting.
 func (t *tracker) removeDrop(d *drop) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -12,7 +12,7 @@ const smallSlice = 64
 // proportional to their number, even if the oldest is never acked. The zero value is empty.
 type pending[T any] struct {
 	entries []entry[T]
-	head    int // all entries before it are removed
+	head    int // all entries before this index are removed
 	live    int
 }
 
@@ -31,8 +31,8 @@ func (p *pending[T]) add(tag uint64, value T) {
 // all returns the entries, with some removed ones among them.
 func (p *pending[T]) all() []entry[T] { return p.entries[p.head:] }
 
-// covered returns the part of all that an ack refers to, and whether its tag is pending. With
-// multiple, tag 0 is everything.
+// covered returns the entries that an ack refers to, and whether its tag is pending. With multiple,
+// tag 0 is everything.
 func (p *pending[T]) covered(tag uint64, multiple bool) (entries []entry[T], known bool) {
 	all := p.all()
 	if multiple && tag == 0 {
@@ -51,7 +51,8 @@ func (p *pending[T]) covered(tag uint64, multiple bool) (entries []entry[T], kno
 	}
 }
 
-// remove removes a part of all, and calls visit for each entry that was still pending.
+// remove removes entries, a subslice of p.all(), and calls visit for each one that was still
+// pending.
 func (p *pending[T]) remove(entries []entry[T], visit func(tag uint64, value *T)) {
 	for i := range entries {
 		if e := &entries[i]; !e.removed {

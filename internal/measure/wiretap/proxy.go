@@ -22,7 +22,7 @@ const (
 
 // Config configures a Proxy.
 type Config struct {
-	Host     string           // to listen on; it must be a loopback address or name; default 127.0.0.1
+	Host     string           // host to listen on; must be a loopback address or name; default 127.0.0.1
 	Upstream string           // the broker, as host:port
 	Run      string           // the id of the run whose messages are identified
 	ID       envelope.IDPlace // where messages have their id

@@ -26,7 +26,7 @@ const (
 // relay copies the bytes of one connection in both directions.
 type relay struct {
 	session *session
-	conns   [2]*net.TCPConn // by the direction that is read from it
+	conns   [2]*net.TCPConn // indexed by the direction that is read from the connection
 }
 
 // run returns when both directions have ended, or ctx has.

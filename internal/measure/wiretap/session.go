@@ -89,11 +89,11 @@ func (s *session) frame(from direction, f *frame.Frame) error {
 		s.openChannel(f.Channel)
 	}
 	c := s.channels[f.Channel]
-	if c == nil { // the broker has closed it, and discards what the service still sends
+	if c == nil { // the broker has closed the channel, and discards what the service still sends
 		return nil
 	}
 	err := c.frame(from, f, &m)
-	c.recharge()
+	c.updateMemory()
 	return err
 }
 
@@ -137,7 +137,7 @@ func (s *session) eachChannel(visit func(*channel)) {
 	for _, number := range slices.Sorted(maps.Keys(s.channels)) {
 		c := s.channels[number]
 		visit(c)
-		c.recharge()
+		c.updateMemory()
 	}
 }
 
@@ -167,7 +167,7 @@ func (s *session) end(reason string) {
 func (s *session) blind(reason string) {
 	s.tracker.incomplete.CompareAndSwap(nil, &reason)
 	s.emit(&Event{Kind: Blind, Seq: envelope.NoSeq, Text: reason})
-	s.done = true // what becomes of its deliveries is unknown, so none is Released
+	s.done = true // the outcome of the session's deliveries is unknown, so none is Released
 	s.end("")
 }
 

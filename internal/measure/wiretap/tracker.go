@@ -17,17 +17,17 @@ type tracker struct {
 	now         func() time.Time
 	memoryLimit int
 
-	// These two do not need mu, so an observer can read them, and so can a caller that holds an
-	// observer's lock.
+	// incomplete and unacked do not need mu, so an observer can read them, and so can a caller that
+	// holds an observer's lock.
 	incomplete atomic.Pointer[string]
 	unacked    queueCounts
 
 	mu       sync.Mutex // guards all below, and every session
 	observer Observer
-	backlog  []Event // before Attach
-	event    Event   // the one being observed; a field, so that it is not allocated
+	backlog  []Event // events that occurred before Attach
+	event    Event   // the event being observed; a field, so that it is not allocated
 	header   headerSink
-	memory   int // estimated, of all sessions
+	memory   int // estimated memory of all sessions, in bytes
 	names    map[string]string
 	held     map[int64]heldMessage // by sequence number
 	drops    []*drop
@@ -36,7 +36,7 @@ type tracker struct {
 // heldMessage is one of the run's messages with unsettled deliveries.
 type heldMessage struct {
 	deliveries int32
-	publishes  uint32 // by the service, while it was held
+	publishes  uint32 // publishes by the service while it held the message
 }
 
 func newTracker(run string, place envelope.IDPlace) *tracker {
@@ -136,7 +136,7 @@ func (t *tracker) republished(d *delivery) bool { return t.held[d.seq].publishes
 // queueCounts is a number for each queue. It is safe for concurrent use.
 type queueCounts struct {
 	mu     sync.Mutex
-	counts map[string]int // without zeros
+	counts map[string]int // queues with a count of 0 have no entry
 }
 
 func (q *queueCounts) add(queue string, n int) {

@@ -27,8 +27,8 @@ func (c *channel) txMethod(id frame.MethodID) {
 	}
 }
 
-// commit reports at the request and not at tx.commit-ok, since returns and deliveries of the
-// publishes can come before that.
+// commit reports the transaction's events at tx.commit and not at tx.commit-ok, since returns and
+// deliveries of its publishes can arrive before the response.
 func (c *channel) commit() {
 	for i := range c.tx.publishes {
 		c.emitPublished(&c.tx.publishes[i])

@@ -9,7 +9,7 @@ import (
 type annotation struct {
 	kind       annotationKind
 	tool       tool
-	autocommit bool // of annotationUp: the part runs without a transaction
+	autocommit bool // with annotationUp: the Up part runs without a transaction
 }
 
 type annotationKind int

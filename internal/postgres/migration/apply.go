@@ -13,7 +13,7 @@ import (
 // Target is the database that scripts are applied to.
 type Target struct {
 	Connect  func(context.Context) (*pgconn.PgConn, error)
-	Database string // its name
+	Database string // name of the database
 	RoleMark string // the comment for each role that the scripts create, by which it is dropped later
 }
 
@@ -23,7 +23,7 @@ type Session struct {
 	target     Target
 	conn       *pgconn.PgConn // opened lazily
 	watchRoles bool           // a function or DO block may create roles
-	omitted    Omissions      // of the current script
+	omitted    Omissions      // what the current script has skipped
 }
 
 // NewSession returns a session that is not connected yet. The caller closes it.
@@ -112,7 +112,7 @@ func (s *Session) applyUnit(ctx context.Context, u *unit) error {
 
 // applyStatements runs the statements of a unit, and commits a transaction that is open after them.
 func (s *Session) applyStatements(ctx context.Context, u *unit) error {
-	at := place{u.file, 1}
+	at := position{u.file, 1}
 	for i := range u.statements {
 		st := &u.statements[i]
 		at.line = st.line
@@ -161,7 +161,7 @@ func (s *Session) applyStatement(ctx context.Context, st *statement) (reason str
 			return "", err
 		}
 		return "", s.exec(ctx, st.extra)
-	case dumpFrame:
+	case dumpBoilerplate:
 		if err = s.try(ctx, st.sql); slices.Contains(harmlessInDump, sqlState(err)) {
 			return "", nil
 		}
@@ -220,7 +220,7 @@ func sqlState(err error) string {
 
 // locate adds the line to an error, and a remedy if one is known. The line is that of the statement
 // unless the server reports a position.
-func locate(at place, st *statement, err error) error {
+func locate(at position, st *statement, err error) error {
 	failure, ok := errors.AsType[*pgconn.PgError](err)
 	if !ok {
 		return fmt.Errorf("%s: %w", at, err)
@@ -236,7 +236,7 @@ func locate(at place, st *statement, err error) error {
 	}
 	switch {
 	case st.kind == copyIn && failure.Where != "":
-		row, _, _ := strings.Cut(failure.Where, ":") // its values follow
+		row, _, _ := strings.Cut(failure.Where, ":") // the row's values follow the colon
 		return fmt.Errorf("%s: %w, at %s", at, err, row)
 	case isMissingRole(err):
 		return fmt.Errorf("%s: %w; create the role in an earlier file of setup.sql, which lasts only as long as the run's database", at, err)

@@ -13,24 +13,24 @@ type statement struct {
 	extra      string // meaning depends on kind
 	line       int
 	autocommit bool       // cannot run in the session's transaction
-	roles      [][]string // of alterRole
+	roles      [][]string // for alterRole: the lists of roles that the statement affects
 }
 
 type kind uint8
 
 const (
-	ordinary    kind = iota
-	skipped          // extra is the reason
-	copyIn           // extra is the data
-	reconnect        // psql's \connect
-	procedural       // may run a function body, which may create roles
-	createRole       // skipped if the role exists or may not be created
-	alterRole        // runs only if the scripts created all roles in one of its lists
-	privilege        // skipped if a role is missing or the user may not run it
-	setRole          // skipped like privilege
-	ownDatabase      // skipped like privilege; the run's database name goes between sql and extra
-	ownedSchema      // CREATE SCHEMA ... AUTHORIZATION; extra is the statement without the owner
-	dumpFrame        // may fail in a fresh database or on another server version, where psql would carry on
+	ordinary        kind = iota
+	skipped              // extra is the reason
+	copyIn               // extra is the data
+	reconnect            // psql's \connect
+	procedural           // may run a function body, which may create roles
+	createRole           // skipped if the role exists or may not be created
+	alterRole            // runs only if the scripts created all roles in one of its lists
+	privilege            // skipped if a role is missing or the user may not run it
+	setRole              // skipped like privilege
+	ownDatabase          // skipped like privilege; the run's database name goes between sql and extra
+	ownedSchema          // CREATE SCHEMA ... AUTHORIZATION; extra is the statement without the owner
+	dumpBoilerplate      // pg_dump boilerplate that may fail in a fresh database or another version; psql would carry on
 )
 
 var (
@@ -52,7 +52,7 @@ var (
 // classify decides how a statement is applied, or returns an error if it is forbidden.
 func classify(it item, dump bool) (statement, error) {
 	st := statement{sql: it.text, line: it.line, autocommit: needsAutocommit(it)}
-	if err := refusal(it); err != nil {
+	if err := checkForbidden(it); err != nil {
 		return st, err
 	}
 	switch ts := it.tokens; {
@@ -64,13 +64,13 @@ func classify(it item, dump bool) (statement, error) {
 		st.kind = procedural
 	case ts.startsWith("INSERT"):
 	case classifyDatabase(&st, ts), classifyRole(&st, ts), classifyPrivilege(&st, ts):
-	case dump && isDumpFrame(ts):
-		st.kind = dumpFrame
+	case dump && isDumpBoilerplate(ts):
+		st.kind = dumpBoilerplate
 	}
 	return st, nil
 }
 
-func refusal(it item) error {
+func checkForbidden(it item) error {
 	switch ts := it.tokens; {
 	case ts.startsWith("ALTER SYSTEM", "CREATE TABLESPACE", "ALTER TABLESPACE", "DROP TABLESPACE", "PREPARE TRANSACTION"):
 		return errServerWide
@@ -207,9 +207,9 @@ func isServerObject(ts tokens) bool {
 	return on > 0 && !ts.at(on+2).is("TO", "FROM", ",", ".")
 }
 
-// isDumpFrame reports whether pg_dump writes such a statement around the schema: the settings of
-// its own version, what --clean drops, and objects that every database has.
-func isDumpFrame(ts tokens) bool {
+// isDumpBoilerplate reports whether pg_dump writes such a statement around the schema: the settings
+// of its own version, what --clean drops, and objects that every database has.
+func isDumpBoilerplate(ts tokens) bool {
 	return ts.startsWith("SET", "DROP", "CREATE SCHEMA public", `CREATE SCHEMA "public"`, "COMMENT ON EXTENSION", "COMMENT ON SCHEMA", "COMMENT ON POLICY") ||
 		ts.startsWith("ALTER") && ts.contains("DROP") ||
 		ts.startsWith("CREATE OR REPLACE VIEW") && ts.contains("SELECT NULL") // --clean breaks a cycle of views with it

@@ -90,7 +90,7 @@ func (d *directory) migrations() ([]string, error) {
 	}
 	for _, name := range names {
 		if !used[name] && !isDownFile(path.Base(name)) {
-			d.script.omitted.add(omitName, place{file: name})
+			d.script.omitted.add(omitName, position{file: name})
 		}
 	}
 	return ordered, err
@@ -163,9 +163,9 @@ func (d *directory) toolOf(name string) (tool, error) {
 	if err != nil {
 		return "", err
 	}
-	text, _ := textfile.Bytes(data) // reported when the file is parsed
+	text, _ := textfile.Bytes(data) // the error is reported when the file is parsed
 	for s := newScanner(string(text)); ; {
-		it, _ := s.next() // likewise
+		it, _ := s.next() // the error is reported when the file is parsed
 		if it.kind != itemAnnotation {
 			return byName, nil
 		}

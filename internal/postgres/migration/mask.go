@@ -11,8 +11,8 @@ const maskedPassword = secret.Placeholder
 
 // Where SQL has passwords. The first group is what comes before the password.
 var (
-	// rolePassword matches that of a role or a user mapping, also within a string that a DO block
-	// executes.
+	// rolePassword matches the password of a role or a user mapping, also within a string that a DO
+	// block executes.
 	rolePassword = regexp.MustCompile(`(?i)((?:\b(?:create|alter)\s+(?:role|user|group)\b|\boptions\s*\()[^;]*?\b(?:ssl)?password"?\s+)` +
 		`(''[^']+''|e'(?:[^'\\]|''|\\.)+'|'(?:[^']|'')+'|\$\w*\$[^$]+\$\w*\$)`)
 	connectionString = regexp.MustCompile(`(?im)^\\c.*|'[^'\n]*\b(?:host|hostaddr|dbname)=(?:[^'\n]|'')*'`)
@@ -39,7 +39,7 @@ func MaskPasswords(data []byte) []byte {
 			continue
 		}
 		if it.tokens.startsWith("COPY") && it.tokens.contains("FROM STDIN") {
-			_, _ = s.copyData() // Read reports what is wrong with it
+			_, _ = s.copyData() // Read reports malformed data
 		}
 		out.WriteString(mask(text[copied:it.offset]))
 		out.WriteString(text[it.offset:s.pos])

@@ -15,9 +15,9 @@ import (
 type unit struct {
 	file         string
 	statements   []statement
-	autocommit   bool // it runs without a transaction around it
-	dump         bool // it is, or contains, pg_dump output, whose session settings must not outlast it
-	createsRoles bool // CREATE ROLE occurs in it, if only in the body of a function
+	autocommit   bool // the unit runs without a transaction around it
+	dump         bool // the unit is or contains pg_dump output, whose session settings must not outlast it
+	createsRoles bool // the unit contains CREATE ROLE, if only in the body of a function
 }
 
 // parser turns one file into units.
@@ -97,7 +97,7 @@ func inFile(name string, err error) error {
 func (p *parser) unit() *unit { return p.units[len(p.units)-1] }
 
 func (p *parser) report(line int, err error) {
-	p.problems = append(p.problems, fmt.Errorf("%s: %w", place{p.file, line}, err))
+	p.problems = append(p.problems, fmt.Errorf("%s: %w", position{p.file, line}, err))
 }
 
 func (p *parser) run() {
@@ -139,7 +139,7 @@ func (p *parser) annotation(it item) {
 		}
 	case annotationDown:
 		if p.down = true; a.tool == "" { // these tools normally have Down parts
-			p.script.omitted.add(omitDown, place{p.file, it.line})
+			p.script.omitted.add(omitDown, position{p.file, it.line})
 		}
 	case annotationNoTransaction: // applies to the whole file, wherever it appears
 		p.unit().autocommit = true
@@ -162,7 +162,7 @@ func (p *parser) statement(it item) {
 	case err != nil:
 		p.report(it.line, err)
 	case st.kind == skipped:
-		p.script.omitted.add(st.extra, place{p.file, it.line})
+		p.script.omitted.add(st.extra, position{p.file, it.line})
 	default:
 		p.trackDatabase(it, st)
 		u.statements = append(u.statements, st)

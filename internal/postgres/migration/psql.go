@@ -56,7 +56,7 @@ func cutWord(text string) (word, rest string) {
 // that a file fills.
 type connection struct {
 	current string  // "" until the first \connect
-	filled  *string // where the first statement with an effect ran
+	filled  *string // the database in which the first statement with an effect ran
 }
 
 // connectArgument matches the database among the arguments of \connect. pg_dump writes an unusual

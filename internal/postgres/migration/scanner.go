@@ -11,7 +11,7 @@ type scanner struct {
 	text string
 	pos  int
 
-	line, counted int // the line of offset counted
+	line, counted int // line is the line number at the offset counted
 
 	backslashEscapes bool    // standard_conforming_strings is off
 	tokens           []token // reused for each statement
@@ -31,7 +31,7 @@ type item struct {
 	text   string
 	line   int
 	offset int    // offset of a statement, in the text
-	tokens tokens // those outside parentheses; valid until the next item
+	tokens tokens // the tokens outside parentheses; valid until the next item
 }
 
 // maxTokens bounds the tokens that are kept of a statement: the keywords that matter come early.
@@ -95,7 +95,7 @@ func (s *scanner) statement() (item, error) {
 		}
 		end = s.pos
 		t := token{text: s.text[at:end], offset: at - start}
-		if depth.enter(t) && len(s.tokens) < maxTokens {
+		if depth.consume(t) && len(s.tokens) < maxTokens {
 			s.tokens = append(s.tokens, t)
 		}
 	}
@@ -110,8 +110,8 @@ type nesting struct {
 
 func (n *nesting) outermost() bool { return n.parens == 0 && n.blocks == 0 }
 
-// enter consumes the next token and reports whether it is at the top level.
-func (n *nesting) enter(t token) bool {
+// consume tracks the next token and reports whether it is at the top level.
+func (n *nesting) consume(t token) bool {
 	previous := n.previous
 	n.previous = t
 	switch {

@@ -22,14 +22,14 @@ import (
 
 // Limits of one file, or of all files of one directory.
 const (
-	maxBytes      = 64 << 20  // a schema with seed data
+	maxBytes      = 64 << 20  // enough for a schema with seed data
 	maxStatements = 1_000_000 // about 150 MB in memory
-	maxProblems   = 20        // reported at once
+	maxProblems   = 20        // maximum number of problems reported at once
 )
 
 // Script is one SQL file or one migration directory.
 type Script struct {
-	Files    []File // those that are needed, in the order in which they run
+	Files    []File // the files that are applied, in the order in which they run
 	IsDir    bool
 	Database string // named by \connect and replaced by the run's database; "" for none
 
@@ -77,7 +77,7 @@ func Read(path string) (*Script, error) {
 func parseFile(name string, data []byte) (*Script, error) {
 	s := &Script{Files: []File{{Data: data}}, tool: toolByName(name)}
 	if isDownFile(name) {
-		s.omitted.add(omitDown, place{line: 1})
+		s.omitted.add(omitDown, position{line: 1})
 		return s, nil
 	}
 	if problems := s.parse(s.Files[0]); len(problems) > 0 {
@@ -110,13 +110,13 @@ func count(n int, noun string) string {
 	return fmt.Sprintf("%d %s", n, noun)
 }
 
-// place is a position in a script.
-type place struct {
+// position is a file and line in a script.
+type position struct {
 	file string // "" if the script is a single file
 	line int    // 0 for the whole file
 }
 
-func (p place) String() string {
+func (p position) String() string {
 	switch {
 	case p.file == "":
 		return fmt.Sprintf("line %d", p.line)
@@ -142,11 +142,11 @@ type Omissions []omission
 
 type omission struct {
 	reason string
-	first  place
+	first  position
 	count  int
 }
 
-func (o *Omissions) add(reason string, at place) {
+func (o *Omissions) add(reason string, at position) {
 	for i := range *o {
 		if (*o)[i].reason == reason {
 			(*o)[i].count++

@@ -8,7 +8,7 @@ import (
 // token is a word, a quoted name or string, or a single other character.
 type token struct {
 	text   string
-	offset int // in its statement
+	offset int // byte offset in its statement
 }
 
 func (t token) is(keywords ...string) bool {

@@ -53,7 +53,7 @@ func Run(cmd *exec.Cmd) error {
 }
 
 // KillGroup kills a started command and all other members of its process group.
-func KillGroup(cmd *exec.Cmd) { _ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) } // they may have exited already
+func KillGroup(cmd *exec.Cmd) { _ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) } // the processes may have exited already
 
 // tailBytes is how much output a Tail keeps.
 const tailBytes = 4096

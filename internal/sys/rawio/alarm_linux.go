@@ -12,11 +12,11 @@ import (
 // runtime's timer takes 560 µs (sleeps of 0.5 ms in an idle process, Go 1.26, 2 cores).
 type kernelAlarm struct {
 	file  *os.File
-	raw   syscall.RawConn       // of file
+	raw   syscall.RawConn       // raw access to file
 	ready func(fd uintptr) bool // a.expired, cached because each method value allocates
 
 	end time.Time // end of the current sleep
-	err error     // from setting the timer
+	err error     // error from setting the timer
 }
 
 // NewAlarm returns an alarm, or nil if the kernel has no timerfd.

@@ -20,7 +20,7 @@ import (
 
 // limits bounds the memory and time that a client uses.
 type limits struct {
-	queue   int           // samples
+	queue   int           // maximum number of queued samples
 	batch   int           // samples per request
 	request time.Duration // timeout of one attempt
 	retry   time.Duration // timeout of all attempts for one batch of a stored run
@@ -85,7 +85,7 @@ func newClient(o Options, l limits) (*Client, error) {
 	// A redirect could turn the POST into a GET that succeeds, or pass the credentials to another host.
 	client := &http.Client{Transport: t, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	api, err := remote.NewAPI(u.String(), remote.WithAPIPath(""), remote.WithAPIHTTPClient(client),
-		remote.WithAPIBackoff(remote.BackoffConfig{Min: 100 * time.Millisecond, Max: 2 * time.Second})) // until the context ends
+		remote.WithAPIBackoff(remote.BackoffConfig{Min: 100 * time.Millisecond, Max: 2 * time.Second})) // retries until the context ends
 	if err != nil {
 		return nil, err
 	}

@@ -49,7 +49,7 @@ func newSeries(name string, pairs []*dto.LabelPair, more []label) *series {
 	for _, p := range pairs {
 		labels = append(labels, label{p.GetName(), p.GetValue()})
 	}
-	labels = slices.DeleteFunc(labels, func(l label) bool { return l.value == "" }) // the specification forbids them
+	labels = slices.DeleteFunc(labels, func(l label) bool { return l.value == "" }) // the specification forbids empty label values
 	slices.SortFunc(labels, byName)
 	all := append([]label{{"__name__", name}}, labels...)
 	slices.SortFunc(all, byName)

@@ -43,7 +43,7 @@ func (t *transport) RoundTrip(req *http.Request) (*http.Response, error) {
 		}
 		return nil, err
 	}
-	body, _ := io.ReadAll(io.LimitReader(resp.Body, maxResponseBytes)) // the status decides
+	body, _ := io.ReadAll(io.LimitReader(resp.Body, maxResponseBytes)) // the status code alone decides success
 	_ = resp.Body.Close()                                              // read only
 	resp.Body = http.NoBody
 	last.err = responseError(resp.StatusCode, strings.HasPrefix(resp.Header.Get("Content-Type"), "text/html"), string(body))

@@ -53,7 +53,7 @@ func (w *watcher) run(stopping <-chan struct{}) {
 
 func (w *watcher) sample() {
 	at := w.client.timestamp()
-	families, _ := w.gatherer.Gather() // on an error, it returns the families that are valid
+	families, _ := w.gatherer.Gather() // on an error, Gather still returns the valid families
 	samples := w.index.flatten(families, at)
 	w.client.enqueue(append(stale(w.previous, samples, at), samples...))
 	w.previous = samples

@@ -6,11 +6,11 @@ import (
 	"sync/atomic"
 )
 
-// DialFirst connects to the first address that accepts a connection. turn counts the calls: each
+// DialFirst connects to the first address that accepts a connection. calls is a shared counter: each
 // call starts at the next address, which spreads connections over a cluster. If all addresses fail,
 // the error wraps all their errors on one line.
-func DialFirst[A, C any](ctx context.Context, addresses []A, turn *atomic.Uint64, open func(A) (C, error)) (zero C, errs error) {
-	start := int(turn.Add(1) - 1)
+func DialFirst[A, C any](ctx context.Context, addresses []A, calls *atomic.Uint64, open func(A) (C, error)) (zero C, errs error) {
+	start := int(calls.Add(1) - 1)
 	for i := range addresses {
 		c, err := open(addresses[(start+i)%len(addresses)])
 		if err == nil {

@@ -72,21 +72,21 @@ func FindID(place *envelope.IDPlace, header func(name string) string, body []byt
 // HeaderReader parses the headers of a delivery one at a time, in any order. The zero value is
 // ready to use.
 type HeaderReader struct {
-	known  envelope.HeaderReader
-	others []string // unknown headers, encoded by packHeader
+	known   envelope.HeaderReader
+	unknown []string // unknown headers, encoded by packHeader
 }
 
 // Read parses one header.
 func (r *HeaderReader) Read(d *Delivery, key, value string) {
 	if !d.readProperty(key, value) && !r.known.Parse(key, value) {
-		r.others = append(r.others, packHeader(key, value))
+		r.unknown = append(r.unknown, packHeader(key, value))
 	}
 }
 
 // Finish sets d.Headers and d.Baggage from the headers that were not properties.
 func (r *HeaderReader) Finish(d *Delivery) {
-	slices.Sort(r.others)
-	d.Headers, d.Baggage = r.known.Headers(), strings.Join(r.others, "")
+	slices.Sort(r.unknown)
+	d.Headers, d.Baggage = r.known.Headers(), strings.Join(r.unknown, "")
 }
 
 // packHeader encodes a header as one line of a delivery's baggage. Key and value are quoted, so

@@ -35,8 +35,8 @@ type ProducerConfig struct {
 // ends, the Producer reconnects with backoff until Run returns. Publishes that were in flight
 // settle as Unknown; the caller decides whether to republish them.
 type Producer struct {
-	cfg  ProducerConfig
-	turn chan struct{} // write lock; a channel, so that waiting for it can be cancelled
+	cfg       ProducerConfig
+	writeLock chan struct{} // a channel, so that waiting for it can be cancelled
 
 	// stopped is cancelled by Close and when Run returns, so that Publish does not wait for an
 	// epoch that will never open.
@@ -50,7 +50,7 @@ type Producer struct {
 
 // NewProducer returns a producer, which connects when Run is called.
 func NewProducer(cfg ProducerConfig) *Producer {
-	p := &Producer{cfg: cfg, turn: make(chan struct{}, 1), changed: make(chan struct{})}
+	p := &Producer{cfg: cfg, writeLock: make(chan struct{}, 1), changed: make(chan struct{})}
 	p.stopped, p.stop = context.WithCancel(context.Background())
 	return p
 }
@@ -105,7 +105,7 @@ func (p *Producer) reportConnState(ctx context.Context, why error) {
 // serve makes an epoch available to Publish until it ends, and reports whether the producer has
 // stopped.
 func (p *Producer) serve(ctx context.Context, epoch Publisher) (stopped bool) {
-	if !p.install(epoch) {
+	if !p.setEpoch(epoch) {
 		epoch.Abort()
 		<-epoch.Done()
 		return true
@@ -116,7 +116,7 @@ func (p *Producer) serve(ctx context.Context, epoch Publisher) (stopped bool) {
 		epoch.Abort()
 		<-epoch.Done()
 	}
-	p.install(nil)
+	p.setEpoch(nil)
 	if ctx.Err() != nil || p.stopped.Err() != nil {
 		return true
 	}
@@ -134,16 +134,16 @@ func (p *Producer) serve(ctx context.Context, epoch Publisher) (stopped bool) {
 // partially written message, and the outcome is Unknown. Publish is safe for concurrent use.
 func (p *Producer) Publish(ctx context.Context, token uint64, m *Message) error {
 	select {
-	case p.turn <- struct{}{}: // fast path: much cheaper than a select on two channels
+	case p.writeLock <- struct{}{}: // fast path: much cheaper than a select on two channels
 	default:
 		select {
-		case p.turn <- struct{}{}:
+		case p.writeLock <- struct{}{}:
 		case <-ctx.Done():
 			return ctx.Err()
 		}
 	}
-	defer func() { <-p.turn }()
-	epoch, err := p.current(ctx)
+	defer func() { <-p.writeLock }()
+	epoch, err := p.awaitEpoch(ctx)
 	if err != nil {
 		return err
 	}
@@ -177,8 +177,8 @@ func (p *Producer) Close(ctx context.Context) error {
 	return epoch.Close(ctx)
 }
 
-// current returns the open epoch, waiting for one if necessary.
-func (p *Producer) current(ctx context.Context) (Publisher, error) {
+// awaitEpoch returns the open epoch, waiting for one if necessary.
+func (p *Producer) awaitEpoch(ctx context.Context) (Publisher, error) {
 	for {
 		p.mu.Lock()
 		epoch, changed := p.epoch, p.changed
@@ -201,9 +201,9 @@ func (p *Producer) current(ctx context.Context) (Publisher, error) {
 	}
 }
 
-// install sets the current epoch, or clears it if epoch is nil. It returns false, and does not set
+// setEpoch sets the current epoch, or clears it if epoch is nil. It returns false, and does not set
 // the epoch, if the producer has stopped.
-func (p *Producer) install(epoch Publisher) bool {
+func (p *Producer) setEpoch(epoch Publisher) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if epoch != nil && p.stopped.Err() != nil {
@@ -226,9 +226,9 @@ func Wait(ctx context.Context, d time.Duration) bool {
 }
 
 // WithGracePeriod returns a context that is cancelled the given time after ctx is.
-func WithGracePeriod(ctx context.Context, by time.Duration) (extended context.Context, release func()) {
+func WithGracePeriod(ctx context.Context, grace time.Duration) (extended context.Context, release func()) {
 	extended, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	stop := context.AfterFunc(ctx, func() { time.AfterFunc(by, cancel) })
+	stop := context.AfterFunc(ctx, func() { time.AfterFunc(grace, cancel) })
 	return extended, func() {
 		stop()
 		cancel()

@@ -181,7 +181,7 @@ type Breakable interface {
 	// prefixes, or all of the run's connections if there are no prefixes, and reports whether it
 	// closed any. It returns nil if connections cannot be closed. eval runs code inside a broker
 	// that spillway started, and is nil for any other broker.
-	ConnectionCloser(beginnings []string, eval func(ctx context.Context, code string) error) func(context.Context) (bool, error)
+	ConnectionCloser(prefixes []string, eval func(ctx context.Context, code string) error) func(context.Context) (bool, error)
 
 	// CloseExternalClients closes the connections of external clients in the run's own scope, such
 	// as the user's service, and returns how many it closed.

@@ -29,10 +29,10 @@ func RejectRabbitMQOnly(product string, plan *topology.Plan) error {
 	tiers := plan.TierQueues()
 	for i := range plan.Queues {
 		q := &plan.Queues[i]
-		held, _, _ := q.DelayedRetry()
+		delayType, _, _ := q.DelayedRetry()
 		deadLetters, _, _ := q.DeadLetterTo()
 		switch {
-		case held != "" && held != topology.DelayAll:
+		case delayType != "" && delayType != topology.DelayAll:
 			return Unsupported(product, "topology.delayed_retry_type", "the broker delays every requeued message; use "+topology.DelayAll)
 		case q.Name == plan.Work && deadLetters == plan.Retry:
 			return Unsupported(product, "topology.delivery_limit_to retry", "use "+topology.ToParking)

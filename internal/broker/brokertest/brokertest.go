@@ -111,7 +111,7 @@ type run struct {
 	plan    *topology.Plan
 	id      string
 	server  *stack.Stack // private server that may be disrupted; nil for the shared one
-	hosts   *recordingDialer
+	dialer  *recordingDialer
 	next    *atomic.Int64 // source of unique sequence numbers
 
 	// Set per case.
@@ -131,8 +131,8 @@ func (r *run) withTimeout(t *testing.T, d time.Duration) *run {
 // provision creates the topology of a group and removes it when the test ends. It returns nil if
 // the broker rejects the topology and all of the group's cases are listed as unsupported.
 func (s *Subject) provision(t *testing.T, group caseGroup, c *column) *run {
-	r := &run{subject: s, id: "ports-" + strings.ToLower(rand.Text()), hosts: &recordingDialer{}, next: &atomic.Int64{}}
-	o := Options{Dial: r.hosts.dial, Lease: 2 * Timeout}
+	r := &run{subject: s, id: "ports-" + strings.ToLower(rand.Text()), dialer: &recordingDialer{}, next: &atomic.Int64{}}
+	o := Options{Dial: r.dialer.dial, Lease: 2 * Timeout}
 	if group.shortLease {
 		o.Lease = s.Lease
 	}
@@ -204,7 +204,7 @@ func (r *run) empty(t *testing.T) {
 // drain consumes n messages with one multiple ack. RabbitMQ 4.3.6 was seen to lose the last of 300
 // single acks when the connection closed right after them.
 func (r *run) drain(queue string, n int) error {
-	c, err := r.open(queue, n)
+	c, err := r.openConsumer(queue, n)
 	if err != nil {
 		return err
 	}

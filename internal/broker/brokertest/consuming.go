@@ -89,14 +89,14 @@ func testRequeueOnClose(t testing.TB, r *run) {
 // the second consumer may lose its lease too, and receive a message twice.
 func testRequeueOnAbort(t testing.TB, r *run) {
 	r.fill(t, r.orders(10)...)
-	first, left := r.consume(t, r.plan.Work, 10), map[int64]bool{}
+	first, unhandled := r.consume(t, r.plan.Work, 10), map[int64]bool{}
 	for _, d := range first.receive(t, 10) {
-		left[d.Headers.Seq] = true
+		unhandled[d.Headers.Seq] = true
 	}
 	abortConsumer(first)
-	for second := r.consume(t, r.plan.Work, 10); len(left) > 0; {
+	for second := r.consume(t, r.plan.Work, 10); len(unhandled) > 0; {
 		d := second.receive(t, 1)[0]
-		delete(left, d.Headers.Seq)
+		delete(unhandled, d.Headers.Seq)
 		second.ack(t, d, false)
 	}
 }
@@ -159,10 +159,10 @@ func (r *run) checkParked(t testing.TB, m *broker.Message) {
 // every other one aborts without acking anything.
 func testConsumerChurn(t testing.TB, r *run) {
 	const members, messages = 3, 300
-	c := &consumerPool{run: r, left: map[int64]bool{}, done: make(chan struct{})}
+	c := &consumerPool{run: r, unhandled: map[int64]bool{}, done: make(chan struct{})}
 	all := r.orders(messages)
 	for _, m := range all {
-		c.left[m.Headers.Seq] = true
+		c.unhandled[m.Headers.Seq] = true
 	}
 	var group sync.WaitGroup
 	defer group.Wait()
@@ -182,9 +182,9 @@ func testConsumerChurn(t testing.TB, r *run) {
 // consumerPool is a set of consumers that share a queue.
 type consumerPool struct {
 	*run
-	mu   sync.Mutex // guards unhandled
-	left map[int64]bool
-	done chan struct{} // closed when unhandled is empty
+	mu        sync.Mutex // guards unhandled
+	unhandled map[int64]bool
+	done      chan struct{} // closed when unhandled is empty
 }
 
 func (c *consumerPool) isDone() bool {
@@ -199,7 +199,7 @@ func (c *consumerPool) isDone() bool {
 // consumeOnce opens a consumer, receives one batch and acks all but its last delivery, or at least
 // one.
 func (c *consumerPool) consumeOnce(dies bool) error {
-	visitor, err := c.open(c.plan.Work, 20)
+	visitor, err := c.openConsumer(c.plan.Work, 20)
 	if err != nil {
 		return err
 	}
@@ -228,11 +228,11 @@ func (c *consumerPool) consumeOnce(dies bool) error {
 func (c *consumerPool) record(handled []*broker.Delivery) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	before := len(c.left)
+	before := len(c.unhandled)
 	for _, d := range handled {
-		delete(c.left, d.Headers.Seq)
+		delete(c.unhandled, d.Headers.Seq)
 	}
-	if before > 0 && len(c.left) == 0 {
+	if before > 0 && len(c.unhandled) == 0 {
 		close(c.done)
 	}
 }
@@ -264,8 +264,8 @@ func testLeaseExpiry(t testing.TB, r *run) {
 	r.fill(t, r.order())
 	others := r.ungated(t)
 	var gate sync.RWMutex
-	r.hosts.setGate(&gate) // also applies to connections dialled later
-	defer r.hosts.setGate(nil)
+	r.dialer.setGate(&gate) // also applies to connections dialled later
+	defer r.dialer.setGate(nil)
 	first, d := r.withShortHeartbeat().consumeOne(t)
 	gate.Lock()
 	open := sync.OnceFunc(gate.Unlock)
@@ -298,7 +298,7 @@ func (r *run) ungated(t testing.TB) *run {
 func (r *run) consumeOne(t testing.TB) (c *consumer, d *broker.Delivery) {
 	t.Helper()
 	r.waitFor(t, "a consumer to receive the message", func() bool {
-		one, err := r.open(r.plan.Work, 1)
+		one, err := r.openConsumer(r.plan.Work, 1)
 		if err != nil {
 			t.Log(err)
 			return false
@@ -330,29 +330,29 @@ func testOrdering(t testing.TB, r *run) {
 		return d
 	}
 	one, two := r.consume(t, queue, 1), r.consume(t, queue, 1)
-	has, _, d := either(t, one, two)
-	must.Do(t, has.Reject(check(d, 0).Tag, true))
-	has, _, d = either(t, one, two)
-	has.ack(t, check(d, 0), false)
-	has, other, d := either(t, one, two)
+	receiver, _, d := receiveFromEither(t, one, two)
+	must.Do(t, receiver.Reject(check(d, 0).Tag, true))
+	receiver, _, d = receiveFromEither(t, one, two)
+	receiver.ack(t, check(d, 0), false)
+	receiver, other, d := receiveFromEither(t, one, two)
 	check(d, 1)
 	other.checkIdle(t)
-	closeConsumer(has)
+	closeConsumer(receiver)
 	for version := 1; version < len(versions); version++ {
 		other.ack(t, check(other.receive(t, 1)[0], version), false)
 	}
 }
 
-// either waits for the next delivery and returns the consumer that received it.
-func either(t testing.TB, one, two *consumer) (has, other *consumer, d *broker.Delivery) {
+// receiveFromEither waits for the next delivery and returns the consumer that received it.
+func receiveFromEither(t testing.TB, one, two *consumer) (receiver, other *consumer, d *broker.Delivery) {
 	t.Helper()
 	select {
 	case batch := <-one.Deliveries():
-		has, other, one.buffered = one, two, batch
+		receiver, other, one.buffered = one, two, batch
 	case batch := <-two.Deliveries():
-		has, other, two.buffered = two, one, batch
+		receiver, other, two.buffered = two, one, batch
 	case <-one.ctx.Done():
 		t.Fatal("neither consumer received a delivery")
 	}
-	return has, other, has.receive(t, 1)[0]
+	return receiver, other, receiver.receive(t, 1)[0]
 }

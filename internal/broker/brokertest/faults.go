@@ -120,7 +120,7 @@ func testKilledServer(t testing.TB, r *run) {
 	delayed := map[int64]bool{} // by expected sequence number: whether the message is delayed
 	var copies []*broker.Message
 	if len(r.plan.TierQueues()) > 0 {
-		copies = r.retries(r.short(), r.orders(50)...)
+		copies = r.retries(r.shortTier(), r.orders(50)...)
 	}
 	since := time.Now()
 	r.fill(t, copies...)
@@ -133,7 +133,7 @@ func testKilledServer(t testing.TB, r *run) {
 	var c *consumer
 	r.waitFor(t, "the work queue to be available again", func() (back bool) {
 		var err error
-		c, err = r.open(r.plan.Work, defaultWindow)
+		c, err = r.openConsumer(r.plan.Work, defaultWindow)
 		return err == nil
 	})
 	defer closeConsumer(c)
@@ -142,8 +142,8 @@ func testKilledServer(t testing.TB, r *run) {
 		if d == nil {
 			t.Fatalf("%d confirmed messages were not delivered: %v", len(delayed), c.Err())
 		}
-		if took := waited(d, since); delayed[d.Headers.Seq] && took < r.short().Delay {
-			t.Errorf("message %d arrived after %v, want at least %v", d.Headers.Seq, took, r.short().Delay)
+		if took := waited(d, since); delayed[d.Headers.Seq] && took < r.shortTier().Delay {
+			t.Errorf("message %d arrived after %v, want at least %v", d.Headers.Seq, took, r.shortTier().Delay)
 		}
 		delete(delayed, d.Headers.Seq)
 		c.ack(t, d, false)

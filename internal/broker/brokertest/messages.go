@@ -44,10 +44,10 @@ func (r *run) retries(tier topology.TierQueue, messages ...*broker.Message) []*b
 	return copies
 }
 
-// short returns the queue of the shortest retry tier.
-func (r *run) short() topology.TierQueue { return r.plan.Tiers[0].Queues[0] }
+// shortTier returns the queue of the shortest retry tier.
+func (r *run) shortTier() topology.TierQueue { return r.plan.Tiers[0].Queues[0] }
 
-func (r *run) long() topology.TierQueue { return r.plan.Tiers[len(r.plan.Tiers)-1].Queues[0] }
+func (r *run) longTier() topology.TierQueue { return r.plan.Tiers[len(r.plan.Tiers)-1].Queues[0] }
 
 // parked returns messages addressed to the parking queue.
 func (r *run) parked(n int) []*broker.Message {
@@ -109,7 +109,7 @@ type consumer struct {
 	buffered []*broker.Delivery // received and not yet returned by next
 }
 
-func (r *run) open(queue string, prefetch int) (*consumer, error) {
+func (r *run) openConsumer(queue string, prefetch int) (*consumer, error) {
 	tag := fmt.Sprintf("test-%d", r.next.Add(1))
 	c, err := r.Driver(r.heartbeat).OpenConsumer(r.ctx, tag, broker.ConsumerOptions{Queue: queue, Tag: tag, Prefetch: prefetch})
 	if err != nil {
@@ -122,7 +122,7 @@ func (r *run) open(queue string, prefetch int) (*consumer, error) {
 // not lost.
 func (r *run) consume(t testing.TB, queue string, prefetch int) *consumer {
 	t.Helper()
-	c := must.Get(r.open(queue, prefetch))(t)
+	c := must.Get(r.openConsumer(queue, prefetch))(t)
 	t.Cleanup(func() { closeConsumer(c) })
 	return c
 }

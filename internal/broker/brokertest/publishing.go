@@ -34,9 +34,9 @@ func testRead(t testing.TB, r *run) {
 
 // testReadTier leaves its copies in their tier, which is deleted long before they are due.
 func testReadTier(t testing.TB, r *run) {
-	copies := r.retries(r.long(), r.orders(7)...)
+	copies := r.retries(r.longTier(), r.orders(7)...)
 	r.fill(t, copies...)
-	checkStored(t, r.read(t, 0)[r.long().Queue], copies)
+	checkStored(t, r.read(t, 0)[r.longTier().Queue], copies)
 }
 
 // read returns the contents of the queues. work is the expected number of messages in the work
@@ -213,21 +213,21 @@ func testSettledOnce(t testing.TB, r *run) {
 
 func testFullQueue(t testing.TB, r *run) {
 	messages := r.orders(6 * maxLength)
-	var old []int64
+	var confirmed []int64
 	for i, o := range r.publish(t, 1, messages...) { // one at a time, so that the limit takes effect
 		switch o {
 		case broker.Confirmed:
-			old = append(old, messages[i].Headers.Seq)
+			confirmed = append(confirmed, messages[i].Headers.Seq)
 		case broker.Nacked:
 		default:
 			t.Errorf("message %d was %v", i+1, o)
 		}
 	}
-	if len(old) < maxLength || len(old) == len(messages) {
-		t.Errorf("a queue with max length %d accepted %d of %d messages", maxLength, len(old), len(messages))
+	if len(confirmed) < maxLength || len(confirmed) == len(messages) {
+		t.Errorf("a queue with max length %d accepted %d of %d messages", maxLength, len(confirmed), len(messages))
 	}
-	if got := sequences(r.consume(t, r.plan.Work, len(messages)).receive(t, len(old))); !slices.Equal(got, old) {
-		t.Errorf("the queue holds %v, want the confirmed messages %v", got, old)
+	if got := sequences(r.consume(t, r.plan.Work, len(messages)).receive(t, len(confirmed))); !slices.Equal(got, confirmed) {
+		t.Errorf("the queue holds %v, want the confirmed messages %v", got, confirmed)
 	}
 }
 
@@ -251,7 +251,7 @@ func (d *recordingDialer) dial(ctx context.Context, network, address string) (ne
 	if err != nil || gate == nil {
 		return conn, err
 	}
-	return gated{conn, gate}, nil
+	return gatedConn{conn, gate}, nil
 }
 
 // setGate sets the gate for new connections.
@@ -261,14 +261,14 @@ func (d *recordingDialer) setGate(gate *sync.RWMutex) {
 	d.gate = gate
 }
 
-// gated is a connection whose writes block while its gate is locked.
-type gated struct {
+// gatedConn is a connection whose writes block while its gate is locked.
+type gatedConn struct {
 	net.Conn
 	gate *sync.RWMutex
 }
 
 // Write implements net.Conn.
-func (g gated) Write(p []byte) (int, error) {
+func (g gatedConn) Write(p []byte) (int, error) {
 	g.gate.RLock()
 	defer g.gate.RUnlock()
 	return g.Conn.Write(p)
@@ -276,14 +276,14 @@ func (g gated) Write(p []byte) (int, error) {
 
 func testHosts(t testing.TB, r *run) {
 	named, _ := r.broker.Hosts()
-	r.hosts.mu.Lock()
-	defer r.hosts.mu.Unlock()
-	for _, host := range r.hosts.hosts {
+	r.dialer.mu.Lock()
+	defer r.dialer.mu.Unlock()
+	for _, host := range r.dialer.hosts {
 		if !slices.Contains(named, host) {
 			t.Errorf("dialled %s, but Hosts lists only %v", host, named)
 		}
 	}
-	if len(r.hosts.hosts) == 0 {
+	if len(r.dialer.hosts) == 0 {
 		t.Error("no connection was dialled")
 	}
 }

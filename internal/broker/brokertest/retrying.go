@@ -43,7 +43,7 @@ func (r *run) retry(t testing.TB, c *consumer) (onTime bool) {
 	m.Own = &broker.Own{AppID: "shop", Headers: []broker.Header{{Key: "tenant", Value: tenant}}}
 	r.fill(t, m)
 	original := c.receive(t, 1)[0]
-	copies := r.retries(r.short(), m)
+	copies := r.retries(r.shortTier(), m)
 	copies[0].Own, copies[0].Baggage = nil, original.Baggage
 	since := time.Now()
 	r.fill(t, copies...)
@@ -53,11 +53,11 @@ func (r *run) retry(t testing.TB, c *consumer) (onTime bool) {
 		t.Errorf("received copy = %+v, with tenant %q", again, r.Header(again, "tenant"))
 	}
 	c.ack(t, again, false)
-	return checkOnTime(t, again, since, r.short().Delay)
+	return checkOnTime(t, again, since, r.shortTier().Delay)
 }
 
 func testTierBurst(t testing.TB, r *run) {
-	copies := r.retries(r.short(), r.orders(1000)...)
+	copies := r.retries(r.shortTier(), r.orders(1000)...)
 	r.fill(t, copies...)
 	c := r.consume(t, r.plan.Work, len(copies))
 	received := c.receive(t, len(copies))
@@ -70,7 +70,7 @@ func testTierBurst(t testing.TB, r *run) {
 
 // testTierDoesNotBlock leaves its copies in their tier, which is deleted long before they are due.
 func testTierDoesNotBlock(t testing.TB, r *run) {
-	r.fill(t, r.retries(r.long(), r.orders(200)...)...)
+	r.fill(t, r.retries(r.longTier(), r.orders(200)...)...)
 	m := r.order()
 	r.fill(t, m)
 	c := r.consume(t, r.plan.Work, 10)
@@ -98,7 +98,7 @@ func (r *run) overtake(t testing.TB, c *consumer) (onSchedule bool) {
 	all := c.receive(t, 101)
 	onSchedule = all[0].Headers.Seq == m.Headers.Seq
 	for _, d := range all {
-		onSchedule = (d.Headers.Seq == m.Headers.Seq || checkOnTime(t, d, since, r.short().Delay)) && onSchedule
+		onSchedule = (d.Headers.Seq == m.Headers.Seq || checkOnTime(t, d, since, r.shortTier().Delay)) && onSchedule
 	}
 	c.ack(t, all[100], true)
 	return onSchedule

@@ -14,9 +14,9 @@ import (
 	"spillway/internal/broker/topology"
 )
 
-// scoped lists the additional cases for drivers that emulate RabbitMQ features: they park messages
+// scopedCases lists the additional cases for drivers that emulate RabbitMQ features: they park messages
 // themselves, and isolate a run by a name prefix.
-var scoped = []testCase{
+var scopedCases = []testCase{
 	{"Stuck counts messages that cannot be parked", testStuck},
 	{"an idle run is a leftover", testLeftovers},
 }
@@ -26,7 +26,7 @@ func RunScoped(t *testing.T, column string, open func(t testing.TB, o Options) a
 	b := open(t, Options{})
 	t.Cleanup(b.Close)
 	c := columnOf(t, column)
-	for _, p := range scoped {
+	for _, p := range scopedCases {
 		t.Run(p.name, func(t *testing.T) {
 			t.Parallel()
 			ns, plan := Provision(t, b, func(s *topology.Settings) { s.Strategy = c.strategy })
@@ -97,7 +97,7 @@ type idler interface {
 }
 
 func testLeftovers(t testing.TB, r *run) {
-	left := func(since time.Time, old bool) bool {
+	isLeftover := func(since time.Time, old bool) bool {
 		t.Helper()
 		found, err := r.broker.(idler).Idle(r.ctx, func(runID string) bool { return old && runID == r.id }, since)
 		if err != nil {
@@ -106,12 +106,12 @@ func testLeftovers(t testing.TB, r *run) {
 		return len(found) == 1 && found[0].Resource == admin.Resource{Scope: r.Scope()}
 	}
 	before, after := time.Now().Add(-time.Hour), time.Now().Add(time.Hour)
-	if left(before, true) || !left(after, true) || left(after, false) {
-		t.Errorf("leftover: new run %v, idle run %v, recently started run %v; want false, true, false", left(before, true), left(after, true), left(after, false))
+	if isLeftover(before, true) || !isLeftover(after, true) || isLeftover(after, false) {
+		t.Errorf("leftover: new run %v, idle run %v, recently started run %v; want false, true, false", isLeftover(before, true), isLeftover(after, true), isLeftover(after, false))
 	}
 	now := time.Now()
 	r.consume(t, r.plan.Work, 1)
-	r.waitFor(t, "a run with a consumer to stop being a leftover", func() bool { return !left(now, true) })
+	r.waitFor(t, "a run with a consumer to stop being a leftover", func() bool { return !isLeftover(now, true) })
 }
 
 // Refusal is a setting that a broker does not support, and a substring of the advice in its error.

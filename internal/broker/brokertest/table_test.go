@@ -48,7 +48,7 @@ func caseNames() (all []string) {
 func TestColumns_nameExistingCases(t *testing.T) {
 	t.Parallel()
 	all := caseNames()
-	for _, p := range scoped {
+	for _, p := range scopedCases {
 		all = append(all, p.name)
 	}
 	for _, c := range columns {

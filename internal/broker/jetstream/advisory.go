@@ -27,7 +27,7 @@ func (c *consumer) subscribeToAdvisories(ctx context.Context, api jetstream.JetS
 	if err != nil {
 		return apiError(c.conn, "get stream info", err)
 	}
-	sub, err := c.conn.QueueSubscribe(c.queue.advisorySubject(), singleGroup, func(m *nats.Msg) { c.parkExhausted(stream, m.Data) })
+	sub, err := c.conn.QueueSubscribe(c.queue.advisorySubject(), workerGroup, func(m *nats.Msg) { c.parkExhausted(stream, m.Data) })
 	if err != nil {
 		return err
 	}

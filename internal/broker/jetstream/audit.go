@@ -29,17 +29,17 @@ func (ns *namespace) Read(ctx context.Context, queues []string, missing func(map
 	if err != nil {
 		return admin.Contents{}, err
 	}
-	r := &audit{conn: c, scope: ns.Scope(), id: ns.driver.config.ID, found: map[string][]admin.Stored{}, names: map[string]string{}, acked: map[string]uint64{}}
+	r := &audit{conn: c, scope: ns.Scope(), idPlace: ns.driver.config.ID, found: map[string][]admin.Stored{}, queueNames: map[string]string{}, ackFloors: map[string]uint64{}}
 	var streams []string
 	for _, name := range queues {
 		_, q, err := ns.driver.scope.queue(ctx, c, name)
 		if err != nil {
 			return admin.Contents{}, fmt.Errorf("audit: %w", err)
 		}
-		if r.acked[q.consumer], err = ackFloor(ctx, c, api, q); err != nil {
+		if r.ackFloors[q.consumer], err = ackFloor(ctx, c, api, q); err != nil {
 			return admin.Contents{}, fmt.Errorf("audit: %w", err)
 		}
-		r.names[q.consumer], r.found[name] = name, nil
+		r.queueNames[q.consumer], r.found[name] = name, nil
 		if !slices.Contains(streams, q.stream) {
 			streams = append(streams, q.stream)
 		}
@@ -60,13 +60,13 @@ func (ns *namespace) Read(ctx context.Context, queues []string, missing func(map
 
 // audit is the state of one read of several queues.
 type audit struct {
-	conn  *connection
-	scope string
-	id    *envelope.IDPlace
-	names map[string]string // queue name by subject token
-	acked map[string]uint64 // ack floor by subject token
-	found map[string][]admin.Stored
-	run   string // last run id, shared among messages to save memory
+	conn       *connection
+	scope      string
+	idPlace    *envelope.IDPlace
+	queueNames map[string]string // queue name by subject token
+	ackFloors  map[string]uint64 // ack floor by subject token
+	found      map[string][]admin.Stored
+	run        string // last run id, shared among messages to save memory
 }
 
 // read reads a stream with batched direct gets.
@@ -117,8 +117,8 @@ func (a *audit) readBatch(ctx context.Context, replies *nats.Subscription, from 
 
 func (a *audit) add(m *nats.Msg, seq uint64) {
 	token, _, _ := strings.Cut(strings.TrimPrefix(m.Header.Get(jetstream.SubjectHeader), a.scope+"."), ".")
-	name, wanted := a.names[token]
-	if !wanted || seq <= a.acked[token] {
+	name, wanted := a.queueNames[token]
+	if !wanted || seq <= a.ackFloors[token] {
 		return
 	}
 	var known envelope.HeaderReader
@@ -129,6 +129,6 @@ func (a *audit) add(m *nats.Msg, seq uint64) {
 	if h.Run != a.run {
 		a.run = h.Run
 	}
-	id := broker.FindID(a.id, func(name string) string { return unquoted(m.Header.Get(name)) }, m.Data)
+	id := broker.FindID(a.idPlace, func(name string) string { return unquoted(m.Header.Get(name)) }, m.Data)
 	a.found[name] = append(a.found[name], admin.Stored{Seq: h.Seq, Run: a.run, MessageID: id})
 }

@@ -11,7 +11,7 @@ import (
 
 func TestAudit_skipsBelowAckFloor(t *testing.T) {
 	t.Parallel()
-	r := &audit{scope: "run", names: map[string]string{"work": "orders"}, acked: map[string]uint64{"work": 7}, found: map[string][]admin.Stored{}}
+	r := &audit{scope: "run", queueNames: map[string]string{"work": "orders"}, ackFloors: map[string]uint64{"work": 7}, found: map[string][]admin.Stored{}}
 	m := &nats.Msg{Header: nats.Header{jetstream.SubjectHeader: {"run.work.order.created"}}}
 	for seq := range uint64(10) {
 		r.add(m, seq+1)

@@ -78,7 +78,7 @@ func (b *Broker) ServerInfo(ctx context.Context) (product, version string, err e
 func (*Broker) Plan(_ string, s topology.Settings) (*topology.Plan, error) {
 	plan, err := topology.Build(s)
 	if err == nil {
-		err = check(plan)
+		err = checkPlan(plan)
 	}
 	return plan, err
 }

@@ -91,17 +91,17 @@ func (q *queue) consumerInfo(ctx context.Context, c *connection, api jetstream.J
 			return nil, err
 		}
 		if c.clustered() && consumer.CachedInfo().Cluster == nil {
-			err = q.unreplicated(ctx, api)
+			err = q.checkUnreplicated(ctx, api)
 		}
 		return consumer.CachedInfo(), err
 	})
 	return info, apiError(c, fmt.Sprintf("get consumer info of queue %q", q.Name), err)
 }
 
-// unreplicated returns errNotLeader if the queue has replicas. It is called for a response without
+// checkUnreplicated returns errNotLeader if the queue has replicas. It is called for a response without
 // cluster information: a member that has not yet joined the consumer's Raft group sends one, with
 // zero for every count (NATS 2.15, jetstream_api.go).
-func (q *queue) unreplicated(ctx context.Context, api jetstream.JetStream) error {
+func (q *queue) checkUnreplicated(ctx context.Context, api jetstream.JetStream) error {
 	stream, err := api.Stream(ctx, q.stream)
 	if err == nil && stream.CachedInfo().Config.Replicas > 1 {
 		return errNotLeader
@@ -165,11 +165,11 @@ func (c *consumer) onInfo(reply []byte) error {
 	return nil
 }
 
-func leaderOf(at *jetstream.ClusterInfo) string {
-	if at == nil {
+func leaderOf(cluster *jetstream.ClusterInfo) string {
+	if cluster == nil {
 		return ""
 	}
-	return at.Leader
+	return cluster.Leader
 }
 
 // ackFloor returns the stream sequence up to which a queue is fully acked, or 0 on a single server,

@@ -113,7 +113,7 @@ func (c *consumer) pull() {
 		n := min(wanted, c.maxBatch)
 		request := fmt.Appendf(nil, `{"batch":%d}`, n)
 		if c.queue.SingleActive() {
-			request = fmt.Appendf(nil, `{"batch":%d,"group":%q,"id":%q}`, n, singleGroup, c.pin)
+			request = fmt.Appendf(nil, `{"batch":%d,"group":%q,"id":%q}`, n, workerGroup, c.pin)
 		}
 		_ = c.conn.PublishRequest(c.pullSubject, c.inbox, request)
 	}
@@ -122,7 +122,7 @@ func (c *consumer) pull() {
 // run delivers incoming messages and sends in-progress acks, until the connection ends or the
 // JetStream consumer is deleted.
 func (c *consumer) run() {
-	renewal, watch := time.Tick(c.lease/3), c.conn.tickIfClustered(leaderPoll)
+	renewal, leaderTick := time.Tick(c.lease/3), c.conn.tickIfClustered(leaderPoll)
 	drained := c.drained
 	for {
 		select {
@@ -139,7 +139,7 @@ func (c *consumer) run() {
 			for _, m := range c.held() {
 				_ = c.conn.Publish(m.Reply, ackProgress)
 			}
-		case <-watch:
+		case <-leaderTick:
 			c.requestInfo()
 		case <-drained: // everything the server sent is in c.in
 			drained = nil
@@ -205,8 +205,8 @@ func (c *consumer) deliver(first *nats.Msg) (err error) {
 	return err
 }
 
-// shutdown is the status description that a server sends shortly before it stops.
-const shutdown = "Server Shutdown"
+// serverShutdown is the status description that a server sends shortly before it stops.
+const serverShutdown = "Server Shutdown"
 
 // onStatus handles a status message, such as "Consumer Deleted", or an info reply.
 func (c *consumer) onStatus(m *nats.Msg) error {
@@ -218,7 +218,7 @@ func (c *consumer) onStatus(m *nats.Msg) error {
 		c.leader.name = ""
 		c.requestInfo()
 		return nil
-	case description == shutdown, status == statusNoResponders && c.conn.clustered():
+	case description == serverShutdown, status == statusNoResponders && c.conn.clustered():
 		c.leader.name = "" // may concern another server of the cluster; a new leader will follow
 		return nil
 	case status == statusWrongPin: // another client is pinned, or none is
@@ -295,7 +295,7 @@ func (c *consumer) Close(ctx context.Context) error {
 	_ = c.nakAll() // fails only if the connection has ended
 	c.advisories.drain(ctx, c.conn)
 	if c.queue.SingleActive() { // otherwise the next client would wait for PinnedTTL
-		_, _ = c.conn.RequestWithContext(ctx, jetstream.DefaultAPIPrefix+"CONSUMER.UNPIN."+c.queue.stream+"."+c.queue.consumer, fmt.Appendf(nil, `{"group":%q}`, singleGroup))
+		_, _ = c.conn.RequestWithContext(ctx, jetstream.DefaultAPIPrefix+"CONSUMER.UNPIN."+c.queue.stream+"."+c.queue.consumer, fmt.Appendf(nil, `{"group":%q}`, workerGroup))
 	}
 	if last := c.lastReplySubject(); last != "" { // the reply confirms that all earlier acks were processed
 		_, _ = c.conn.RequestWithContext(ctx, last, ackProgress)

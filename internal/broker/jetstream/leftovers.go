@@ -15,12 +15,12 @@ const minIdle = time.Minute
 
 // Leftovers implements admin.Broker. The server reports pending pull requests immediately, so no
 // waiting is needed to be certain.
-func (b *Broker) Leftovers(ctx context.Context, old func(runID string) bool, _ bool) ([]admin.Leftover, error) {
-	return b.idle(ctx, old, time.Now().Add(-minIdle))
+func (b *Broker) Leftovers(ctx context.Context, isOld func(runID string) bool, _ bool) ([]admin.Leftover, error) {
+	return b.idleScopes(ctx, isOld, time.Now().Add(-minIdle))
 }
 
-// idle returns the scopes of old runs with no activity after since and no pending pull requests.
-func (b *Broker) idle(ctx context.Context, old func(runID string) bool, since time.Time) (leftovers []admin.Leftover, err error) {
+// idleScopes returns the scopes of old runs with no activity after since and no pending pull requests.
+func (b *Broker) idleScopes(ctx context.Context, isOld func(runID string) bool, since time.Time) (leftovers []admin.Leftover, err error) {
 	c, api, err := b.client.open(ctx)
 	if err != nil {
 		return nil, err
@@ -29,7 +29,7 @@ func (b *Broker) idle(ctx context.Context, old func(runID string) bool, since ti
 	for info := range streams.Info() {
 		name := info.Config.Name
 		id, ofRun := strings.CutPrefix(name, admin.ScopePrefix)
-		if !ofRun || !old(id) || info.State.LastTime.After(since) || info.Created.After(since) {
+		if !ofRun || !isOld(id) || info.State.LastTime.After(since) || info.Created.After(since) {
 			continue
 		}
 		stream, err := openStream(ctx, c, api, name)
@@ -38,7 +38,7 @@ func (b *Broker) idle(ctx context.Context, old func(runID string) bool, since ti
 		}
 		consumers, busy := stream.ListConsumers(ctx), false
 		for one := range consumers.Info() {
-			busy = busy || one.NumWaiting > 0 || after(one.Delivered, since) || after(one.AckFloor, since)
+			busy = busy || one.NumWaiting > 0 || activeAfter(one.Delivered, since) || activeAfter(one.AckFloor, since)
 		}
 		if err := consumers.Err(); err != nil {
 			return nil, apiError(c, "list consumers of "+name, err)
@@ -50,6 +50,6 @@ func (b *Broker) idle(ctx context.Context, old func(runID string) bool, since ti
 	return leftovers, apiError(c, "list streams", streams.Err())
 }
 
-func after(s jetstream.SequenceInfo, since time.Time) bool {
+func activeAfter(s jetstream.SequenceInfo, since time.Time) bool {
 	return s.Last != nil && s.Last.After(since)
 }

@@ -25,23 +25,23 @@ const (
 
 // headers builds message headers and reuses its buffers. It is not safe for concurrent use.
 type headers struct {
-	all    nats.Header
+	header nats.Header
 	values []string // backing array for the values in the header map
 }
 
 // build returns the headers of a message. They are valid until the next call.
 func (h *headers) build(m *broker.Message) nats.Header {
-	if h.all == nil {
-		h.all = nats.Header{}
+	if h.header == nil {
+		h.header = nats.Header{}
 	}
-	clear(h.all)
+	clear(h.header)
 	h.values = h.values[:0]
 	if original, ok := m.Native.(nats.Header); ok && m.Verbatim {
 		h.copyAll(original, m.Headers.RedrivenAt)
 	} else {
 		m.WriteHeaders(h)
 	}
-	return h.all
+	return h.header
 }
 
 // copyAll writes a verbatim copy without the server's headers. Nats-Msg-Id, for example, would make
@@ -50,7 +50,7 @@ func (h *headers) copyAll(original nats.Header, redrivenAt int64) {
 	h.Integer(envelope.HeaderRedrivenAt, redrivenAt)
 	for key, values := range original {
 		if !strings.HasPrefix(key, serverHeaderPrefix) {
-			h.all[key] = values
+			h.header[key] = values
 		}
 	}
 }
@@ -59,7 +59,7 @@ func (h *headers) copyAll(original nats.Header, redrivenAt int64) {
 func (h *headers) put(key, value string) {
 	h.values = append(h.values, value)
 	n := len(h.values)
-	h.all[key] = h.values[n-1 : n : n]
+	h.header[key] = h.values[n-1 : n : n]
 }
 
 // Text implements envelope.HeaderWriter.

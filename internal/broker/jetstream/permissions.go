@@ -16,7 +16,7 @@ import (
 func (l *layout) probePermissions(ctx context.Context, c *connection, o Options) error {
 	if work := l.queues[l.plan.WorkQueues()[0]]; o.MaxDeliver {
 		_ = c.Publish(jetstream.DefaultAPIPrefix+"STREAM.MSG.DELETE."+work.stream, nil)
-		if sub, err := c.QueueSubscribeSync(work.advisorySubject(), singleGroup); err == nil {
+		if sub, err := c.QueueSubscribeSync(work.advisorySubject(), workerGroup); err == nil {
 			_ = sub.Unsubscribe()
 		}
 	}

@@ -30,7 +30,7 @@ var minVersion = [2]int{2, 12}
 
 // Provision implements admin.Broker.
 func (b *Broker) Provision(ctx context.Context, runID string, plan *topology.Plan) (admin.Namespace, error) {
-	if err := errors.Join(check(plan), admin.CheckRunID(runID)); err != nil {
+	if err := errors.Join(checkPlan(plan), admin.CheckRunID(runID)); err != nil {
 		return nil, err
 	}
 	s := b.namespace(admin.ScopeOf(runID))
@@ -42,9 +42,9 @@ func (b *Broker) Provision(ctx context.Context, runID string, plan *topology.Pla
 	return s, nil
 }
 
-// check rejects a plan that JetStream does not support. Its errors wrap errors.ErrUnsupported and
+// checkPlan rejects a plan that JetStream does not support. Its errors wrap errors.ErrUnsupported and
 // name the closest supported setting.
-func check(plan *topology.Plan) error {
+func checkPlan(plan *topology.Plan) error {
 	if err := admin.RejectRabbitMQOnly(Product, plan); err != nil {
 		return err
 	}
@@ -139,9 +139,9 @@ func (q *queue) addTo(c *jetstream.StreamConfig) {
 	c.MaxAge = q.TTL()
 }
 
-// singleGroup names the priority group of a single-active-consumer queue, and the queue group for
+// workerGroup names the priority group of a single-active-consumer queue, and the queue group for
 // advisories.
-const singleGroup = "workers"
+const workerGroup = "workers"
 
 // consumerConfig returns the config of the consumer that all workers of a queue share. By default
 // the workers enforce the delivery limit, because with MaxDeliver the server leaves the message in
@@ -163,7 +163,7 @@ func (l *layout) consumerConfig(q *queue, o Options) jetstream.ConsumerConfig {
 	}
 	if q.SingleActive() { // one pending delivery preserves the order, even when another client takes over
 		c.MaxAckPending = 1
-		c.PriorityPolicy, c.PriorityGroups, c.PinnedTTL = jetstream.PriorityPolicyPinned, []string{singleGroup}, o.Lease
+		c.PriorityPolicy, c.PriorityGroups, c.PinnedTTL = jetstream.PriorityPolicyPinned, []string{workerGroup}, o.Lease
 	}
 	return c
 }

@@ -27,9 +27,9 @@ type publisher struct {
 	replies chan *nats.Msg // capacity is twice the window, so that late replies to expired publishes cause no drops
 
 	// Owned by the publishing goroutine.
-	headers   headers
-	last      uint64 // number of the last publish
-	lastRoute route  // cached route of the last message
+	headers    headers
+	lastNumber uint64 // number of the last publish
+	lastRoute  route  // cached route of the last message
 
 	mu        sync.Mutex
 	slotFreed sync.Cond         // signalled when the window has space or the epoch ends
@@ -132,9 +132,9 @@ func (p *publisher) add(token uint64) (n uint64, ok bool) {
 	if p.stopped {
 		return 0, false
 	}
-	p.last++
-	p.pending[p.last] = token
-	return p.last, true
+	p.lastNumber++
+	p.pending[p.lastNumber] = token
+	return p.lastNumber, true
 }
 
 // withdraw removes a pending publish. It returns false if it was already settled as unknown.
@@ -157,12 +157,12 @@ func (p *publisher) Close(ctx context.Context) error {
 // run settles publishes until the connection ends, then settles the rest as unknown. In a cluster
 // it also expires those without a reply; a single server always replies.
 func (p *publisher) run() {
-	late, before := p.conn.tickIfClustered(p.conn.responseTimeout), uint64(0)
+	expiryTick, before := p.conn.tickIfClustered(p.conn.responseTimeout), uint64(0)
 	for open := true; open; {
 		select {
 		case m := <-p.replies:
 			p.settle(m)
-		case <-late:
+		case <-expiryTick:
 			before = p.expire(before, "no publish acknowledgement: the stream leader may be down")
 		case <-p.conn.closed: // all received replies are in the channel
 			for len(p.replies) > 0 {
@@ -172,14 +172,14 @@ func (p *publisher) run() {
 		}
 	}
 	p.err = p.endError()
-	lost := "the connection was closed"
+	reason := "the connection was closed"
 	if p.err != nil {
-		lost = p.err.Error()
+		reason = p.err.Error()
 	}
 	p.mu.Lock()
 	p.stopped = true
 	p.mu.Unlock()
-	p.expire(math.MaxUint64, lost)
+	p.expire(math.MaxUint64, reason)
 	close(p.done)
 }
 
@@ -194,7 +194,7 @@ func (p *publisher) expire(upTo uint64, reason string) (last uint64) {
 			rest = append(rest, broker.Settlement{Token: token, Outcome: broker.Unknown, At: time.Now(), Reason: reason})
 		}
 	}
-	last = p.last
+	last = p.lastNumber
 	p.mu.Unlock()
 	if len(rest) > 0 {
 		p.settled(rest)

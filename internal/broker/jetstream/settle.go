@@ -39,7 +39,7 @@ func streamSeq(m *nats.Msg) uint64 {
 
 // Ack implements broker.Consumer.
 func (c *consumer) Ack(tag uint64, multiple bool) error {
-	return c.settle("ack", c.take(tag, multiple), func(*nats.Msg) []byte { return ackOK })
+	return c.settle("ack", c.remove(tag, multiple), func(*nats.Msg) []byte { return ackOK })
 }
 
 // Reject implements broker.Consumer. Without requeue it waits until the parking queue has a copy.
@@ -50,7 +50,7 @@ func (c *consumer) Reject(tag uint64, requeue bool) error {
 	if c.ended() {
 		return fmt.Errorf("reject: %w", broker.ErrClosed)
 	}
-	for _, m := range c.take(tag, false) {
+	for _, m := range c.remove(tag, false) {
 		c.park(m)
 	}
 	c.wake()
@@ -62,9 +62,9 @@ func (c *consumer) Reject(tag uint64, requeue bool) error {
 // AckWait, so the delay counts from the failure.
 func (c *consumer) Nack(tag uint64) error {
 	if c.backoff {
-		return c.settle("nack", c.take(tag, false), func(*nats.Msg) []byte { return ackProgress })
+		return c.settle("nack", c.remove(tag, false), func(*nats.Msg) []byte { return ackProgress })
 	}
-	return c.settle("nack", c.take(tag, false), c.nakPayload)
+	return c.settle("nack", c.remove(tag, false), c.nakPayload)
 }
 
 // NackAll implements broker.Consumer.
@@ -76,7 +76,7 @@ func (c *consumer) NackAll() error {
 }
 
 func (c *consumer) nakAll() error {
-	return c.sendAcks("nack", c.take(^uint64(0), true), c.nakPayload)
+	return c.sendAcks("nack", c.remove(^uint64(0), true), c.nakPayload)
 }
 
 // nakPayload returns a NAK with the queue's retry delay, if it has one.

@@ -49,8 +49,8 @@ func (u *unsettled) add(m *nats.Msg) uint64 {
 	return u.open.Add(m)
 }
 
-// take removes a delivery, or with multiple all up to the tag, in tag order.
-func (u *unsettled) take(tag uint64, multiple bool) (all []*nats.Msg) {
+// remove removes a delivery, or with multiple all up to the tag, in tag order.
+func (u *unsettled) remove(tag uint64, multiple bool) (all []*nats.Msg) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	all = u.open.Take(tag, multiple)
@@ -62,7 +62,7 @@ func (u *unsettled) take(tag uint64, multiple bool) (all []*nats.Msg) {
 }
 
 // abandon drops all deliveries. The server redelivers them after AckWait.
-func (u *unsettled) abandon() { u.take(^uint64(0), true) }
+func (u *unsettled) abandon() { u.remove(^uint64(0), true) }
 
 // held returns all unsettled messages.
 func (u *unsettled) held() []*nats.Msg {

@@ -18,7 +18,7 @@ func (c *adminConn) shareBacklogs(ctx context.Context, q *queue) ([]backlog, err
 	}
 	ends := make(map[int32]int64, len(before))
 	for _, one := range before {
-		ends[one.number] = one.to
+		ends[one.partition] = one.to
 	}
 	offsets, err := c.shareOffsets(ctx, q.group)
 	if err != nil {
@@ -26,8 +26,8 @@ func (c *adminConn) shareBacklogs(ctx context.Context, q *queue) ([]backlog, err
 	}
 	all, err := c.bounds(ctx, q.topic)
 	for i := range all {
-		if offset, has := offsets.Lookup(q.topic, all[i].number); has {
-			all[i].applyShareOffset(&offset, ends[all[i].number])
+		if offset, has := offsets.Lookup(q.topic, all[i].partition); has {
+			all[i].applyShareOffset(&offset, ends[all[i].partition])
 		}
 	}
 	return all, err
@@ -58,6 +58,6 @@ func (b *backlog) applyShareOffset(offset *kadm.ShareOffset, endBefore int64) {
 	case offset.Lag == 0:
 		b.from = max(b.from, endBefore)
 	case offset.Lag > 0: // negative until the first acknowledgement
-		b.done = max(0, b.to-b.from-offset.Lag)
+		b.finishedCount = max(0, b.to-b.from-offset.Lag)
 	}
 }

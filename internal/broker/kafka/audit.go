@@ -22,7 +22,7 @@ func (ns *namespace) Read(ctx context.Context, queues []string, missing func(map
 }
 
 func (ns *namespace) read(ctx context.Context, queues []string) (admin.Contents, error) {
-	r := &audit{id: ns.driver.config.ID, found: map[string][]admin.Stored{}, names: map[string]string{}, pending: map[string]map[int32]*backlog{}}
+	r := &audit{idPlace: ns.driver.config.ID, found: map[string][]admin.Stored{}, queueNames: map[string]string{}, pending: map[string]map[int32]*backlog{}}
 	from := map[string]map[int32]kgo.Offset{}
 	for _, name := range queues {
 		_, q, err := ns.driver.scope.queue(ctx, ns.driver, name)
@@ -33,11 +33,11 @@ func (ns *namespace) read(ctx context.Context, queues []string) (admin.Contents,
 		if err != nil {
 			return admin.Contents{}, fmt.Errorf("audit: %w", err)
 		}
-		r.names[q.topic], r.found[name] = name, nil
+		r.queueNames[q.topic], r.found[name] = name, nil
 		r.pending[q.topic], from[q.topic] = map[int32]*backlog{}, map[int32]kgo.Offset{}
 		for _, one := range all {
 			if one.from < one.to {
-				r.pending[q.topic][one.number], from[q.topic][one.number] = &one, kgo.NewOffset().At(one.from)
+				r.pending[q.topic][one.partition], from[q.topic][one.partition] = &one, kgo.NewOffset().At(one.from)
 				r.remaining++
 			}
 		}
@@ -62,12 +62,12 @@ func (ns *namespace) read(ctx context.Context, queues []string) (admin.Contents,
 
 // audit is the state of one read of several queues.
 type audit struct {
-	names     map[string]string             // queue name by topic
-	pending   map[string]map[int32]*backlog // offsets to read, by topic and partition
-	id        *envelope.IDPlace
-	remaining int // partitions not yet read to their end
-	found     map[string][]admin.Stored
-	run       string // last run id, shared among records to save memory
+	queueNames map[string]string             // queue name by topic
+	pending    map[string]map[int32]*backlog // offsets to read, by topic and partition
+	idPlace    *envelope.IDPlace
+	remaining  int // partitions not yet read to their end
+	found      map[string][]admin.Stored
+	run        string // last run id, shared among records to save memory
 }
 
 // add records a message unless it is finished.
@@ -86,12 +86,12 @@ func (a *audit) add(m *kgo.Record) {
 	for _, h := range m.Headers {
 		known.Parse(h.Key, string(h.Value))
 	}
-	id := broker.FindID(a.id, func(name string) string { return lastHeader(m, name) }, m.Value)
+	id := broker.FindID(a.idPlace, func(name string) string { return lastHeader(m, name) }, m.Value)
 	h := known.Headers()
 	if h.Run != a.run {
 		a.run = h.Run
 	}
-	name := a.names[m.Topic]
+	name := a.queueNames[m.Topic]
 	a.found[name] = append(a.found[name], admin.Stored{Seq: h.Seq, Run: a.run, MessageID: id})
 }
 

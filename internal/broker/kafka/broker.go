@@ -118,7 +118,7 @@ func (b *Broker) brokers(ctx context.Context) (brokers kadm.BrokerDetails, err e
 func (b *Broker) Plan(_ string, s topology.Settings) (*topology.Plan, error) {
 	plan, err := topology.Build(s)
 	if err == nil {
-		err = b.check(plan)
+		err = b.checkPlan(plan)
 	}
 	return plan, err
 }

@@ -56,9 +56,9 @@ func (a *adminClient) retry(ctx context.Context, do func(*adminConn) error) erro
 		case errors.Is(cause, ErrHostNotAllowed):
 			return cause
 		case errors.Is(cause, errReplaced):
-		case cause == nil && networkError(err):
+		case cause == nil && isNetworkError(err):
 			c.end(errReplaced)
-		case cause != nil || !transient(err):
+		case cause != nil || !isTransient(err):
 			return err
 		}
 		if time.Now().After(deadline) || !broker.Wait(ctx, retryPause) {
@@ -67,14 +67,14 @@ func (a *adminClient) retry(ctx context.Context, do func(*adminConn) error) erro
 	}
 }
 
-func networkError(err error) bool {
+func isNetworkError(err error) bool {
 	_, is := errors.AsType[*net.OpError](err)
 	return is || kgo.IsRetryableBrokerErr(err) || errors.Is(err, errNoResponse)
 }
 
-// transient reports whether err is temporary, as during a leader election. It excludes unknown
+// isTransient reports whether err is temporary, as during a leader election. It excludes unknown
 // topics, which Kafka also marks retriable.
-func transient(err error) bool {
+func isTransient(err error) bool {
 	return kerr.IsRetriable(err) && !errors.Is(err, kerr.UnknownTopicOrPartition) && !errors.Is(err, kerr.UnknownTopicID)
 }
 

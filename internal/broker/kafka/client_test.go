@@ -23,7 +23,7 @@ func TestTransient(t *testing.T) {
 		fmt.Errorf("x: %w", kerr.LeaderNotAvailable): true,
 		&kadm.ShardErrors{Errs: []kadm.ShardError{{Err: kerr.CoordinatorNotAvailable}}}: true,
 	} {
-		if got := transient(err); got != want {
+		if got := isTransient(err); got != want {
 			t.Errorf("%v: transient is %v", err, got)
 		}
 	}

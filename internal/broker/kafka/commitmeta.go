@@ -9,16 +9,16 @@ import (
 // commitMeta is the metadata of an offset commit, for the partition's next owner. The offset alone
 // only shows that all earlier records are finished.
 type commitMeta struct {
-	delivered int64      // records before this offset have been delivered
-	done      []span     // finished ranges, sorted and not adjacent
-	returned  []returned // unfinished records that were requeued, sorted
+	delivered int64          // records before this offset have been delivered
+	done      []span         // finished ranges, sorted and not adjacent
+	requeued  []requeueCount // unfinished records that were requeued, sorted
 }
 
 // span is the offset range [from, to).
 type span struct{ from, to int64 }
 
-// returned counts how often a record was requeued.
-type returned struct {
+// requeueCount counts how often a record was requeued.
+type requeueCount struct {
 	offset int64
 	times  int
 }
@@ -47,7 +47,7 @@ func (m *commitMeta) encode(offset int64) string {
 		}
 		end = s.to
 	}
-	for _, r := range m.returned {
+	for _, r := range m.requeued {
 		if !add(fmt.Sprintf(" %d*%d", r.offset-offset, r.times)) {
 			break
 		}
@@ -57,7 +57,7 @@ func (m *commitMeta) encode(offset int64) string {
 
 // parseCommitMeta is the inverse of encode. It returns the zero value for metadata from other
 // clients.
-func parseCommitMeta(offset int64, text string) (n commitMeta) {
+func parseCommitMeta(offset int64, text string) (meta commitMeta) {
 	words := strings.Fields(text)
 	if len(words) == 0 {
 		return commitMeta{}
@@ -66,25 +66,25 @@ func parseCommitMeta(offset int64, text string) (n commitMeta) {
 	if err != nil || delivered < 0 {
 		return commitMeta{}
 	}
-	n.delivered = offset + delivered
+	meta.delivered = offset + delivered
 	end := offset
 	for _, word := range words[1:] {
 		var a, b int64
 		if _, err := fmt.Sscanf(word, "%d+%d", &a, &b); err == nil && a >= 0 && b > 0 && a+b > 0 && end+a+b > end {
-			n.done = append(n.done, span{end + a, end + a + b})
+			meta.done = append(meta.done, span{end + a, end + a + b})
 			end += a + b
 			continue
 		}
 		if _, err := fmt.Sscanf(word, "%d*%d", &a, &b); err != nil || a < 0 || b < 1 {
 			return commitMeta{}
 		}
-		n.returned = append(n.returned, returned{offset + a, int(b)})
+		meta.requeued = append(meta.requeued, requeueCount{offset + a, int(b)})
 	}
-	return n
+	return meta
 }
 
-// finish appends a finished range, which must follow all earlier ones.
-func (m *commitMeta) finish(s span) {
+// addFinished appends a finished range, which must follow all earlier ones.
+func (m *commitMeta) addFinished(s span) {
 	if last := len(m.done) - 1; last >= 0 && m.done[last].to == s.from {
 		m.done[last].to = s.to
 		return
@@ -98,14 +98,14 @@ func (m *commitMeta) lookup(offset int64) (done bool, times int) {
 	for len(m.done) > 0 && m.done[0].to <= offset {
 		m.done = m.done[1:]
 	}
-	for len(m.returned) > 0 && m.returned[0].offset < offset {
-		m.returned = m.returned[1:]
+	for len(m.requeued) > 0 && m.requeued[0].offset < offset {
+		m.requeued = m.requeued[1:]
 	}
 	if len(m.done) > 0 && m.done[0].from <= offset {
 		return true, 0
 	}
-	if len(m.returned) > 0 && m.returned[0].offset == offset {
-		times = m.returned[0].times
+	if len(m.requeued) > 0 && m.requeued[0].offset == offset {
+		times = m.requeued[0].times
 	}
 	if offset < m.delivered { // delivered by an earlier owner, but never settled
 		times++
@@ -113,8 +113,8 @@ func (m *commitMeta) lookup(offset int64) (done bool, times int) {
 	return false, times
 }
 
-// finished returns the number of finished records past the committed offset.
-func (m *commitMeta) finished() (total int64) {
+// countFinished returns the number of finished records past the committed offset.
+func (m *commitMeta) countFinished() (total int64) {
 	for _, s := range m.done {
 		total += s.to - s.from
 	}

@@ -7,14 +7,14 @@ import (
 
 func TestCommitMeta_roundTrip(t *testing.T) {
 	t.Parallel()
-	n := commitMeta{delivered: 20, done: []span{{11, 13}, {15, 16}}, returned: []returned{{10, 1}, {14, 3}}}
+	n := commitMeta{delivered: 20, done: []span{{11, 13}, {15, 16}}, requeued: []requeueCount{{10, 1}, {14, 3}}}
 	text := n.encode(10)
 	if text != "10 1+2 2+1 0*1 4*3" {
 		t.Errorf("it is written as %q", text)
 	}
 	got := parseCommitMeta(10, text)
-	if !reflect.DeepEqual(got, n) || got.finished() != 3 {
-		t.Errorf("it was read as %+v, with %d finished", got, got.finished())
+	if !reflect.DeepEqual(got, n) || got.countFinished() != 3 {
+		t.Errorf("it was read as %+v, with %d finished", got, got.countFinished())
 	}
 	type about struct {
 		done  bool

@@ -94,11 +94,11 @@ func (c *connection) close() {
 
 // closeAfter runs the final step, bounded by ctx and DialTimeout, then closes the connection and
 // waits for done. role names the client in the error.
-func (c *connection) closeAfter(ctx context.Context, role string, last func(context.Context) error, done <-chan struct{}) error {
+func (c *connection) closeAfter(ctx context.Context, role string, finalStep func(context.Context) error, done <-chan struct{}) error {
 	ctx, cancel := context.WithTimeout(ctx, c.driver.config.DialTimeout)
 	defer cancel()
 	defer context.AfterFunc(c.ctx, cancel)()
-	err := last(ctx)
+	err := finalStep(ctx)
 	alreadyEnded := c.ended()
 	if err != nil {
 		c.end(errAborted)

@@ -19,7 +19,7 @@ type consumer struct {
 	*epoch
 	committing chan struct{} // semaphore: an older commit must not overtake a newer one
 	pauseMu    sync.Mutex    // held while partitions are paused or resumed
-	instance   *string       // group.instance.id; nil for a dynamic member
+	instanceID *string       // group.instance.id; nil for a dynamic member
 
 	state      *groupState        // guarded by mu
 	assignment map[string][]int32 // latest assignment if it was complete, else nil; guarded by mu
@@ -40,9 +40,9 @@ func (d *Driver) OpenConsumer(ctx context.Context, name string, o broker.Consume
 	}
 	c := &consumer{epoch: d.newEpoch(l, q, o), committing: make(chan struct{}, 1), state: newGroupState(o.Prefetch, q.DeliveryLimit())}
 	if slices.Contains(l.workQueues(), q) {
-		c.state.plain = d.config.PlainCommits
+		c.state.plainCommits = d.config.PlainCommits
 		if d.config.StaticMembers {
-			c.instance = &name
+			c.instanceID = &name
 		}
 	}
 	if err := c.conn.open(ctx, name, c.groupOptions(d.config.Lease)...); err != nil {
@@ -175,7 +175,7 @@ func (c *consumer) Close(ctx context.Context) error {
 		case <-c.outClosed:
 		case <-ctx.Done():
 		}
-		return c.finish(ctx)
+		return c.commitAndLeave(ctx)
 	}, c.done)
 }
 

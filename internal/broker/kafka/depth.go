@@ -14,14 +14,14 @@ import (
 // backlog is the unfinished part of a partition: the offsets [from, to), except those that meta
 // marks as finished.
 type backlog struct {
-	number   int32
-	from, to int64
-	meta     commitMeta
-	done     int64 // finished records in the range; a share group reports only their number
+	partition     int32
+	from, to      int64
+	meta          commitMeta
+	finishedCount int64 // finished records in the range; a share group reports only their number
 }
 
 // size returns the number of unfinished records.
-func (b *backlog) size() int64 { return max(0, b.to-b.from-b.meta.finished()-b.done) }
+func (b *backlog) size() int64 { return max(0, b.to-b.from-b.meta.countFinished()-b.finishedCount) }
 
 func electionPending(err error) bool {
 	return errors.Is(err, kerr.CoordinatorNotAvailable) || errors.Is(err, kerr.LeaderNotAvailable)
@@ -43,7 +43,7 @@ func (c *adminConn) backlogs(ctx context.Context, q *queue) ([]backlog, error) {
 	all, err := c.bounds(ctx, q.topic)
 	for i := range all {
 		for _, commits := range committed {
-			if done, has := commits.Lookup(q.topic, all[i].number); has && done.At >= all[i].from {
+			if done, has := commits.Lookup(q.topic, all[i].partition); has && done.At >= all[i].from {
 				all[i].from, all[i].meta = done.At, parseCommitMeta(done.At, done.Metadata)
 			}
 		}
@@ -63,7 +63,7 @@ func (c *adminConn) bounds(ctx context.Context, topic string) (all []backlog, er
 		return nil, apiError(fmt.Sprintf("list end offsets of topic %q", topic), err)
 	}
 	for number, end := range ends[topic] {
-		all = append(all, backlog{number: number, from: starts[topic][number].Offset, to: end.Offset})
+		all = append(all, backlog{partition: number, from: starts[topic][number].Offset, to: end.Offset})
 	}
 	return all, nil
 }
@@ -108,7 +108,7 @@ func (ns *namespace) Depth(ctx context.Context, name string) (admin.Depth, error
 	}
 	if depth.Consumers == 0 && q.delay == 0 { // there may be consumers in other processes
 		if c, err := ns.client.open(ctx); err == nil {
-			depth.Consumers, _ = c.members(ctx, q.group) // best effort: the next call tries again
+			depth.Consumers, _ = c.countMembers(ctx, q.group) // best effort: the next call tries again
 		}
 	}
 	return depth, nil
@@ -119,7 +119,7 @@ func (ns *namespace) Depth(ctx context.Context, name string) (admin.Depth, error
 func (c *consumer) ready(topic string, b *backlog, unfinished int64) int64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	p := c.state.find(topic, b.number)
+	p := c.state.find(topic, b.partition)
 	if p == nil || p.next == noOffset {
 		return unfinished
 	}
@@ -130,5 +130,5 @@ func (c *consumer) ready(topic string, b *backlog, unfinished int64) int64 {
 func (s *shareConsumer) ready(_ string, b *backlog, unfinished int64) int64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return max(0, unfinished-s.state.held(b.number))
+	return max(0, unfinished-s.state.held(b.partition))
 }

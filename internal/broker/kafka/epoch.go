@@ -93,13 +93,13 @@ func (e *epoch) deliver(batch []*broker.Delivery, ack func(tag uint64, multiple 
 }
 
 // settle removes deliveries from open and calls apply for each, holding e.mu.
-func settle[M any](e *epoch, open *broker.Unsettled[M], what string, tag uint64, multiple bool, with func(M)) error {
+func settle[M any](e *epoch, open *broker.Unsettled[M], what string, tag uint64, multiple bool, apply func(M)) error {
 	if e.conn.ended() {
 		return fmt.Errorf("%s: %w", what, broker.ErrClosed)
 	}
 	e.mu.Lock()
 	for _, one := range open.Take(tag, multiple) {
-		with(one)
+		apply(one)
 	}
 	e.mu.Unlock()
 	wake(e.wakeup)

@@ -32,8 +32,8 @@ func outcomeOf(err error) (outcome broker.Outcome, reason string) {
 	}
 }
 
-// denied reports whether err is an ACL authorisation failure.
-func denied(err error) bool {
+// isDenied reports whether err is an ACL authorisation failure.
+func isDenied(err error) bool {
 	return errors.Is(err, kerr.TopicAuthorizationFailed) || errors.Is(err, kerr.GroupAuthorizationFailed) || errors.Is(err, kerr.ClusterAuthorizationFailed)
 }
 
@@ -45,7 +45,7 @@ func apiError(what string, err error) error {
 		return nil
 	case errors.Is(err, kerr.UnknownTopicOrPartition), errors.Is(err, kerr.UnknownTopicID):
 		return fmt.Errorf("%s: %w", what, admin.ErrNotFound)
-	case denied(err):
+	case isDenied(err):
 		return fmt.Errorf("%s: %w: %w", what, broker.ErrPermissionDenied, err)
 	default:
 		return fmt.Errorf("%s: %w", what, err)

@@ -9,8 +9,8 @@ import (
 )
 
 // Idle is Leftovers with an explicit cut-off time.
-func (b *Broker) Idle(ctx context.Context, old func(runID string) bool, since time.Time) ([]admin.Leftover, error) {
-	return b.idle(ctx, old, since)
+func (b *Broker) Idle(ctx context.Context, isOld func(runID string) bool, since time.Time) ([]admin.Leftover, error) {
+	return b.idleScopes(ctx, isOld, since)
 }
 
 // ShareGroups returns the share groups of a scope.

@@ -32,16 +32,16 @@ const (
 // groupOptions returns the franz-go options for joining the group.
 func (c *consumer) groupOptions(lease time.Duration) []kgo.Opt {
 	balancer := newLaneBalancer()
-	balancer.synced = c.synced
+	balancer.synced = c.onSynced
 	options := []kgo.Opt{
 		kgo.ConsumerGroup(c.queue.group), kgo.ConsumeTopics(c.layout.topics(c.queue)...), kgo.Balancers(balancer), kgo.DisableAutoCommit(),
 		kgo.SessionTimeout(lease), kgo.HeartbeatInterval(min(lease/10, time.Second)), kgo.BlockRebalanceOnPoll(),
 		kgo.RetryTimeout(max(lease, retryTimeout)), // a new coordinator restarts the sessions, so retrying heartbeats beyond one session timeout is useful
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchMaxWait(fetchMaxWait), kgo.FetchMaxBytes(fetchMaxBytes),
-		kgo.OnOffsetsFetched(c.assigned), kgo.OnPartitionsRevoked(c.revoked), kgo.WithHooks(groupErrorHook{c.conn}, fetchThrottle{c.conn.driver.observed}),
+		kgo.OnOffsetsFetched(c.onAssigned), kgo.OnPartitionsRevoked(c.onRevoked), kgo.WithHooks(groupErrorHook{c.conn}, fetchThrottle{c.conn.driver.observed}),
 	}
-	if c.instance != nil {
-		options = append(options, kgo.InstanceID(*c.instance))
+	if c.instanceID != nil {
+		options = append(options, kgo.InstanceID(*c.instanceID))
 	}
 	return options
 }
@@ -54,9 +54,9 @@ func (e groupErrorHook) OnGroupManageError(err error) { e.conn.end(groupError(er
 
 func groupError(err error) error { return apiError("consumer rejected by its group", err) }
 
-// synced receives the assignment of each rebalance. complete is false while partitions are moving
+// onSynced receives the assignment of each rebalance. complete is false while partitions are moving
 // between members, in which case another rebalance follows.
-func (c *consumer) synced(assignment map[string][]int32, complete bool) {
+func (c *consumer) onSynced(assignment map[string][]int32, complete bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.assignment = nil
@@ -80,8 +80,8 @@ func (c *consumer) checkJoined() {
 	c.markJoined()
 }
 
-// assigned starts newly assigned partitions at their committed offsets.
-func (c *consumer) assigned(_ context.Context, _ *kgo.Client, committed *kmsg.OffsetFetchResponse) error {
+// onAssigned starts newly assigned partitions at their committed offsets.
+func (c *consumer) onAssigned(_ context.Context, _ *kgo.Client, committed *kmsg.OffsetFetchResponse) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, group := range committed.Groups {
@@ -102,9 +102,9 @@ func (c *consumer) assigned(_ context.Context, _ *kgo.Client, committed *kmsg.Of
 	return nil
 }
 
-// revoked commits and drops partitions once the worker has settled their deliveries, or after
+// onRevoked commits and drops partitions once the worker has settled their deliveries, or after
 // revokeTimeout.
-func (c *consumer) revoked(_ context.Context, client *kgo.Client, lost map[string][]int32) {
+func (c *consumer) onRevoked(_ context.Context, client *kgo.Client, lost map[string][]int32) {
 	revoking := c.markRevoking(lost)
 	if len(revoking) == 0 {
 		return
@@ -152,7 +152,7 @@ func (c *consumer) markRevoking(lost map[string][]int32) (revoking []*partition)
 func (c *consumer) hasUnsettled(revoking []*partition) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return !c.closing && c.state.unsettled(revoking)
+	return !c.closing && c.state.hasUnsettled(revoking)
 }
 
 func (c *consumer) drop(client *kgo.Client, revoking []*partition) {
@@ -176,7 +176,7 @@ func (c *consumer) drop(client *kgo.Client, revoking []*partition) {
 func (c *consumer) commitLoop() {
 	for broker.Wait(c.conn.ctx, commitInterval) {
 		err := c.commitNow(c.conn.ctx) // the next commit makes up for a transient error
-		if errors.Is(err, kerr.UnknownMemberID) || errors.Is(err, kerr.FencedInstanceID) || denied(err) {
+		if errors.Is(err, kerr.UnknownMemberID) || errors.Is(err, kerr.FencedInstanceID) || isDenied(err) {
 			c.conn.end(groupError(err))
 		}
 	}
@@ -197,7 +197,7 @@ func (c *consumer) commit(ctx context.Context, client *kgo.Client) error {
 		return nil
 	}
 	request := kmsg.NewPtrOffsetCommitRequest()
-	request.Group, request.InstanceID = c.queue.group, c.instance
+	request.Group, request.InstanceID = c.queue.group, c.instanceID
 	request.MemberID, request.Generation = client.GroupMetadata()
 	topics, covered := map[string]int{}, map[string]map[int32]commit{}
 	for _, one := range all {
@@ -232,8 +232,8 @@ func (c *consumer) commit(ctx context.Context, client *kgo.Client) error {
 	return err
 }
 
-// finish commits everything and leaves the group.
-func (c *consumer) finish(ctx context.Context) error {
+// commitAndLeave commits everything and leaves the group.
+func (c *consumer) commitAndLeave(ctx context.Context) error {
 	c.mu.Lock()
 	c.closing = true
 	c.mu.Unlock()
@@ -290,7 +290,7 @@ func (c *consumer) leave(ctx context.Context) error {
 	for {
 		select {
 		case <-left:
-			if c.instance != nil && ctx.Err() == nil { // franz-go does not leave the group as a static member
+			if c.instanceID != nil && ctx.Err() == nil { // franz-go does not leave the group as a static member
 				return c.sendLeaveGroup(ctx)
 			}
 			return ctx.Err()
@@ -305,7 +305,7 @@ func (c *consumer) sendLeaveGroup(ctx context.Context) error {
 	request, member := kmsg.NewPtrLeaveGroupRequest(), kmsg.NewLeaveGroupRequestMember()
 	request.Group = c.queue.group
 	request.MemberID, _ = c.conn.GroupMetadata()
-	member.MemberID, member.InstanceID = request.MemberID, c.instance
+	member.MemberID, member.InstanceID = request.MemberID, c.instanceID
 	request.Members = append(request.Members, member)
 	_, err := request.RequestWith(ctx, c.conn.Client)
 	return err

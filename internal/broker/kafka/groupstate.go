@@ -10,9 +10,9 @@ import (
 // groupState holds a consumer's partitions and unsettled deliveries. It does no I/O and reads no
 // clock.
 type groupState struct {
-	prefetch int
-	limit    int64 // redeliveries after which a message is parked, or topology.Unlimited
-	plain    bool  // commit without metadata
+	prefetch      int
+	deliveryLimit int64 // redeliveries after which a message is parked, or topology.Unlimited
+	plainCommits  bool  // commit without metadata
 
 	partitions []*partition
 	open       broker.Unsettled[recordRef] // includes deliveries from dropped partitions
@@ -25,7 +25,7 @@ type recordRef struct {
 }
 
 func newGroupState(prefetch int, limit int64) *groupState {
-	return &groupState{prefetch: prefetch, limit: limit}
+	return &groupState{prefetch: prefetch, deliveryLimit: limit}
 }
 
 // assign starts a partition at its committed offset and metadata.
@@ -66,9 +66,9 @@ func (g *groupState) takeDue(now time.Time) (all []*broker.Delivery, overLimit [
 		if !pending || due.After(now) {
 			break
 		}
-		r := p.pick(now)
+		r := p.takeDue(now)
 		at := recordRef{p, r.offset}
-		if g.limit != topology.Unlimited && int64(r.redeliveries) > g.limit {
+		if g.deliveryLimit != topology.Unlimited && int64(r.redeliveries) > g.deliveryLimit {
 			r.state = parking
 			overLimit = append(overLimit, at)
 			continue
@@ -104,8 +104,8 @@ func (g *groupState) nextDue() (at time.Time, pending bool) {
 	return at, pending
 }
 
-// unsettled reports whether any record of the partitions is held by the worker or being parked.
-func (g *groupState) unsettled(of []*partition) bool {
+// hasUnsettled reports whether any record of the partitions is held by the worker or being parked.
+func (g *groupState) hasUnsettled(of []*partition) bool {
 	for _, p := range of {
 		if p.count(func(r *record) bool { return r.state != waiting }) > 0 {
 			return true
@@ -128,10 +128,10 @@ func (g *groupState) commits() (all []commit) {
 		if p.changes == p.committed || p.next == noOffset {
 			continue
 		}
-		offset, n := p.position()
+		offset, meta := p.position()
 		one := commit{partition: p, offset: offset, changes: p.changes}
-		if !g.plain {
-			one.metadata = n.encode(offset)
+		if !g.plainCommits {
+			one.metadata = meta.encode(offset)
 		}
 		all = append(all, one)
 	}

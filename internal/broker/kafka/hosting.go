@@ -13,24 +13,24 @@ import (
 
 var _ admin.Hosting = (*namespace)(nil)
 
-// host adapts the groups to a user's service. Spring Kafka reads a retry or dead-letter topic in a
-// group with the topic's suffix, which here equals the topic name; other frameworks read retries in
-// the work queue's group. The parking queue gets a separate group, so that a dead letter stays
-// parked even if a handler has logged and committed it.
-func (l *layout) host() {
+// adaptToService adapts the groups to a user's service. Spring Kafka reads a retry or dead-letter
+// topic in a group with the topic's suffix, which here equals the topic name; other frameworks read
+// retries in the work queue's group. The parking queue gets a separate group, so that a dead letter
+// stays parked even if a handler has logged and committed it.
+func (l *layout) adaptToService() {
 	for _, tier := range l.plan.TierQueues() {
 		q := l.queues[tier.Queue]
-		q.ownGroup = q.topic
+		q.retryGroup = q.topic
 	}
 	l.queues[l.plan.Parking].group += ".redrive"
 }
 
 // groups returns the groups whose commits finish the queue's records.
 func (q *queue) groups() []string {
-	if q.ownGroup == "" {
+	if q.retryGroup == "" {
 		return []string{q.group}
 	}
-	return []string{q.group, q.ownGroup}
+	return []string{q.group, q.retryGroup}
 }
 
 // Address implements admin.Addressable: the first bootstrap server.
@@ -82,7 +82,7 @@ func (ns *namespace) commitStart(ctx context.Context) error {
 			}
 			var start kadm.Offsets
 			for _, p := range partitions {
-				start.AddOffset(q.topic, p.number, 0, -1)
+				start.AddOffset(q.topic, p.partition, 0, -1)
 			}
 			for _, group := range q.groups() {
 				if err := c.admin.CommitAllOffsets(ctx, group, start); err != nil {
@@ -105,8 +105,8 @@ func (ns *namespace) checkUnnamedTopics(ctx context.Context) error {
 		}
 		unnamed = nil
 		for _, topic := range all {
-			name, own := strings.CutPrefix(*topic.Topic, ns.Scope()+topicSeparator)
-			if !own || ns.driver.scope.layout.queues[name] != nil {
+			name, scoped := strings.CutPrefix(*topic.Topic, ns.Scope()+topicSeparator)
+			if !scoped || ns.driver.scope.layout.queues[name] != nil {
 				continue
 			}
 			ends, err := offsetsOf(ctx, c.admin.ListEndOffsets, *topic.Topic)

@@ -70,19 +70,19 @@ func (laneBalancer) Balance(b *kgo.ConsumerBalancer, topics map[string]int32) kg
 		}
 	}
 	if unassigned > 0 {
-		return incomplete{plan}
+		return incompletePlan{plan}
 	}
 	return plan
 }
 
-// incomplete is a plan with unassigned partitions. It marks the user data of each assignment, so
+// incompletePlan is a plan with unassigned partitions. It marks the user data of each assignment, so
 // that the members know that another rebalance follows.
-type incomplete struct{ *kgo.BalancePlan }
+type incompletePlan struct{ *kgo.BalancePlan }
 
 const incompleteMark = "incomplete"
 
 // IntoSyncAssignment implements kgo.IntoSyncAssignment.
-func (in incomplete) IntoSyncAssignment() []kmsg.SyncGroupRequestGroupAssignment {
+func (in incompletePlan) IntoSyncAssignment() []kmsg.SyncGroupRequestGroupAssignment {
 	all := in.BalancePlan.IntoSyncAssignment()
 	for i := range all {
 		var one kmsg.ConsumerMemberAssignment
@@ -97,11 +97,11 @@ func (in incomplete) IntoSyncAssignment() []kmsg.SyncGroupRequestGroupAssignment
 func (l laneBalancer) ParseSyncAssignment(encoded []byte) (map[string][]int32, error) {
 	var one kmsg.ConsumerMemberAssignment
 	if err := one.ReadFrom(encoded); err == nil && l.synced != nil {
-		own := map[string][]int32{}
+		assignment := map[string][]int32{}
 		for _, t := range one.Topics {
-			own[t.Topic] = t.Partitions
+			assignment[t.Topic] = t.Partitions
 		}
-		l.synced(own, string(one.UserData) != incompleteMark)
+		l.synced(assignment, string(one.UserData) != incompleteMark)
 	}
 	return l.GroupBalancer.ParseSyncAssignment(encoded)
 }

@@ -35,7 +35,7 @@ type queue struct {
 
 	topic       string
 	group       string        // the group that reads the topic
-	ownGroup    string        // a second group that may read the retry topic of a user's service, or ""
+	retryGroup  string        // a second group that may read the retry topic of a user's service, or ""
 	exchange    string        // the exchange that the queue is bound to, or ""
 	delay       time.Duration // set for a retry tier
 	partitioned bool          // has several partitions, for concurrent consumers
@@ -58,7 +58,7 @@ func newLayout(scope string, plan *topology.Plan) *layout {
 		l.queues[b.Queue].exchange = b.Exchange
 	}
 	if plan.Hosted {
-		l.host()
+		l.adaptToService()
 	}
 	return l
 }
@@ -74,9 +74,9 @@ const topicSeparator = "."
 
 // topics returns the topics that a consumer of a queue subscribes to: the queue's own and those of
 // its retry tiers.
-func (l *layout) topics(of *queue) (all []string) {
+func (l *layout) topics(source *queue) (all []string) {
 	for _, q := range l.queues {
-		if q.group == of.group {
+		if q.group == source.group {
 			all = append(all, q.topic)
 		}
 	}

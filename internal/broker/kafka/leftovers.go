@@ -17,18 +17,18 @@ const minIdle = time.Minute
 
 // Leftovers implements admin.Broker. Groups list all their members, so no waiting is needed to be
 // certain.
-func (b *Broker) Leftovers(ctx context.Context, old func(runID string) bool, _ bool) ([]admin.Leftover, error) {
-	return b.idle(ctx, old, time.Now().Add(-minIdle))
+func (b *Broker) Leftovers(ctx context.Context, isOld func(runID string) bool, _ bool) ([]admin.Leftover, error) {
+	return b.idleScopes(ctx, isOld, time.Now().Add(-minIdle))
 }
 
-// idle returns the scopes of old runs that have no consumers and no records newer than since.
-func (b *Broker) idle(ctx context.Context, old func(runID string) bool, since time.Time) (leftovers []admin.Leftover, err error) {
+// idleScopes returns the scopes of old runs that have no consumers and no records newer than since.
+func (b *Broker) idleScopes(ctx context.Context, isOld func(runID string) bool, since time.Time) (leftovers []admin.Leftover, err error) {
 	scopes, err := b.scopes(ctx)
 	if err != nil {
 		return nil, err
 	}
 	for _, scope := range slices.Sorted(maps.Keys(scopes)) {
-		if !old(strings.TrimPrefix(scope, admin.ScopePrefix)) {
+		if !isOld(strings.TrimPrefix(scope, admin.ScopePrefix)) {
 			continue
 		}
 		var newest kadm.ListedOffsets
@@ -37,7 +37,7 @@ func (b *Broker) idle(ctx context.Context, old func(runID string) bool, since ti
 			if newest, err = c.admin.ListMaxTimestampOffsets(ctx, scopes[scope]...); err != nil {
 				return apiError("list latest timestamps of "+scope, err)
 			}
-			members, err = c.members(ctx, scopes[scope]...) // groups are named after their topics
+			members, err = c.countMembers(ctx, scopes[scope]...) // groups are named after their topics
 			return apiError("describe groups of "+scope, err)
 		}); err != nil {
 			return nil, err

@@ -16,9 +16,9 @@ const (
 	headerReturns    = "x-returns" // redelivery count of the record that this one is a copy of
 )
 
-// writer builds a record. It copies the message's data, because franz-go sends the record
+// recordWriter builds a record. It copies the message's data, because franz-go sends the record
 // asynchronously.
-type writer struct {
+type recordWriter struct {
 	headers []kgo.RecordHeader
 	bytes   []byte // backs the key, value and headers
 }
@@ -26,13 +26,13 @@ type writer struct {
 // recordOf converts a message to a record for a topic.
 func recordOf(topic string, m *broker.Message) *kgo.Record {
 	r := &kgo.Record{}
-	new(writer).writeRecord(r, topic, m)
+	new(recordWriter).writeRecord(r, topic, m)
 	return r
 }
 
 // writeRecord fills r from a message. It reuses the writer's buffers, which invalidates the
 // previous record.
-func (w *writer) writeRecord(r *kgo.Record, topic string, m *broker.Message) {
+func (w *recordWriter) writeRecord(r *kgo.Record, topic string, m *broker.Message) {
 	if w.bytes == nil {
 		w.headers, w.bytes = make([]kgo.RecordHeader, 0, 16), make([]byte, 0, len(m.Body)+len(m.Baggage)+512)
 	}
@@ -54,7 +54,7 @@ func (w *writer) writeRecord(r *kgo.Record, topic string, m *broker.Message) {
 
 // copyAll makes r a verbatim copy: with the original's key, and its headers in their order,
 // repeated and null ones included. The timestamp is new, since retention counts from it.
-func (w *writer) copyAll(r, original *kgo.Record, m *broker.Message) {
+func (w *recordWriter) copyAll(r, original *kgo.Record, m *broker.Message) {
 	r.Key = original.Key
 	if original.Value == nil {
 		r.Value = nil
@@ -77,19 +77,19 @@ func (w *writer) copyAll(r, original *kgo.Record, m *broker.Message) {
 }
 
 // clone copies text into the writer's buffer.
-func (w *writer) clone(text string) []byte {
+func (w *recordWriter) clone(text string) []byte {
 	n := len(w.bytes)
 	w.bytes = append(w.bytes, text...)
 	return w.bytes[n:len(w.bytes):len(w.bytes)]
 }
 
 // Text implements envelope.HeaderWriter.
-func (w *writer) Text(key, value string) {
+func (w *recordWriter) Text(key, value string) {
 	w.headers = append(w.headers, kgo.RecordHeader{Key: key, Value: w.clone(value)})
 }
 
 // Integer implements envelope.HeaderWriter.
-func (w *writer) Integer(key string, value int64) {
+func (w *recordWriter) Integer(key string, value int64) {
 	n := len(w.bytes)
 	w.bytes = strconv.AppendInt(w.bytes, value, 10)
 	w.headers = append(w.headers, kgo.RecordHeader{Key: key, Value: w.bytes[n:len(w.bytes):len(w.bytes)]})
@@ -115,9 +115,9 @@ func (l *layout) deliveryOf(q *queue, r *kgo.Record) *broker.Delivery {
 	return d
 }
 
-// parked converts a delivery to a message for the parking queue, stamped with the time it was first
-// parked.
-func parked(d *broker.Delivery, key string) *broker.Message {
+// parkedCopyOf converts a delivery to a message for the parking queue, stamped with the time it was
+// first parked.
+func parkedCopyOf(d *broker.Delivery, key string) *broker.Message {
 	m := copyOf(d, key)
 	if broker.HeaderIn(d.Baggage, broker.HeaderDiedAt) == "" {
 		m.Own = &broker.Own{Headers: []broker.Header{{Key: broker.HeaderDiedAt, Value: strconv.FormatInt(time.Now().UnixMicro(), 10)}}}

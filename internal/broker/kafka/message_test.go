@@ -71,7 +71,7 @@ func TestParked_keepsFirstTimestamp(t *testing.T) {
 	t.Parallel()
 	l, before := testLayout(t), time.Now().Truncate(time.Microsecond)
 	park := func(d *broker.Delivery) *broker.Delivery {
-		return l.deliveryOf(l.queues[l.plan.Parking], recordOf("t", parked(d, "failed")))
+		return l.deliveryOf(l.queues[l.plan.Parking], recordOf("t", parkedCopyOf(d, "failed")))
 	}
 	first := park(&broker.Delivery{MessageID: "m-1", Body: []byte("{}")})
 	second := park(first)
@@ -106,7 +106,7 @@ func TestRecordOf_verbatimKeepsKeyAndHeaders(t *testing.T) {
 	t.Parallel()
 	l := testLayout(t)
 	sent := &kgo.Record{Key: []byte("order-1"), Headers: []kgo.RecordHeader{{Key: "x-sent-at", Value: []byte("noon")}, {Key: "tag", Value: []byte{0}}, {Key: "tag"}}}
-	d := l.deliveryOf(l.work(), recordOf("lot", parked(l.deliveryOf(l.work(), sent), "failed")))
+	d := l.deliveryOf(l.work(), recordOf("lot", parkedCopyOf(l.deliveryOf(l.work(), sent), "failed")))
 	got := recordOf("work", &broker.Message{RoutingKey: "work", Verbatim: true, Native: d.Native, Headers: envelope.Headers{RedrivenAt: 7}})
 	if len(got.Headers) != 6 || !reflect.DeepEqual(got.Headers[1:4], sent.Headers) || string(got.Key) != "order-1" || got.Value != nil {
 		t.Errorf("the copy is %+v", got)

@@ -51,13 +51,13 @@ func (ns *namespace) Remove(ctx context.Context) error {
 	}); err != nil {
 		return err
 	}
-	var own []string
+	var scoped []string
 	for _, topic := range all {
 		if name := *topic.Topic; name == ns.Scope() || strings.HasPrefix(name, ns.Scope()+topicSeparator) {
-			own = append(own, name)
+			scoped = append(scoped, name)
 		}
 	}
-	return ns.delete(ctx, own)
+	return ns.delete(ctx, scoped)
 }
 
 // delete deletes topics and the groups of the same names. A group with dead members remains until
@@ -71,7 +71,7 @@ func (ns *namespace) delete(ctx context.Context, names []string) error {
 
 func (c *adminConn) delete(ctx context.Context, names []string) error {
 	c.removeShareMembers(ctx, names...)
-	if _, err := c.admin.DeleteGroups(ctx, names...); err != nil && !denied(err) { // without the ACL, Kafka expires the groups itself
+	if _, err := c.admin.DeleteGroups(ctx, names...); err != nil && !isDenied(err) { // without the ACL, Kafka expires the groups itself
 		return apiError("delete groups", err)
 	}
 	_ = c.alterGroupConfigs(ctx, true, names...) // fails for consumer groups and on older clusters

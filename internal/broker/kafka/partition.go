@@ -15,13 +15,13 @@ type partition struct {
 	topic  string
 	number int32
 
-	next      int64      // offset after the last fetched record; initially the committed offset, or noOffset
-	records   []record   // fetched records, from the first unfinished one
-	fresh     int        // index of the first undelivered record
-	bytes     int        // body bytes of the undelivered records
-	requeued  []int64    // sorted offsets awaiting redelivery
-	delivered int64      // records before this offset have been delivered, by any member
-	inherited commitMeta // the previous owner's metadata on records not yet fetched
+	next             int64      // offset after the last fetched record; initially the committed offset, or noOffset
+	records          []record   // fetched records, from the first unfinished one
+	firstUndelivered int        // index of the first undelivered record
+	bytes            int        // body bytes of the undelivered records
+	requeued         []int64    // sorted offsets awaiting redelivery
+	delivered        int64      // records before this offset have been delivered, by any member
+	inherited        commitMeta // the previous owner's metadata on records not yet fetched
 
 	changes, committed int  // change count, and its value at the last commit; a commit is due while they differ
 	revoking           bool // moving to another member; no more deliveries
@@ -75,7 +75,7 @@ func (p *partition) trim() {
 		n++
 	}
 	if n > 0 {
-		p.records, p.fresh = p.records[n:], max(0, p.fresh-n)
+		p.records, p.firstUndelivered = p.records[n:], max(0, p.firstUndelivered-n)
 		p.changes++
 	}
 }
@@ -89,9 +89,9 @@ func (p *partition) at(offset int64) *record {
 	return &p.records[i]
 }
 
-// pick takes the first due record, redeliveries first, or returns nil. The pointer is valid until
+// takeDue takes the first due record, redeliveries first, or returns nil. The pointer is valid until
 // the next add.
-func (p *partition) pick(now time.Time) *record {
+func (p *partition) takeDue(now time.Time) *record {
 	if p.revoking {
 		return nil
 	}
@@ -101,24 +101,24 @@ func (p *partition) pick(now time.Time) *record {
 			return r
 		}
 	}
-	r := p.first()
+	r := p.peekUndelivered()
 	if r == nil || r.due.After(now) { // later records are due later
 		return nil
 	}
-	p.fresh, p.bytes = p.fresh+1, p.bytes-len(r.message.Body)
+	p.firstUndelivered, p.bytes = p.firstUndelivered+1, p.bytes-len(r.message.Body)
 	p.delivered, p.changes = max(p.delivered, r.offset+1), p.changes+1
 	return r
 }
 
-// first returns the first undelivered record, or nil.
-func (p *partition) first() *record {
-	for p.fresh < len(p.records) && p.records[p.fresh].state == done { // finished by the previous owner
-		p.fresh++
+// peekUndelivered returns the first undelivered record, or nil.
+func (p *partition) peekUndelivered() *record {
+	for p.firstUndelivered < len(p.records) && p.records[p.firstUndelivered].state == done { // finished by the previous owner
+		p.firstUndelivered++
 	}
-	if p.fresh == len(p.records) {
+	if p.firstUndelivered == len(p.records) {
 		return nil
 	}
-	return &p.records[p.fresh]
+	return &p.records[p.firstUndelivered]
 }
 
 func (p *partition) finish(offset int64) {
@@ -154,7 +154,7 @@ func (p *partition) nextDue() (at time.Time, pending bool) {
 	if p.revoking {
 		return at, false
 	}
-	if r := p.first(); r != nil {
+	if r := p.peekUndelivered(); r != nil {
 		at, pending = r.due, true
 	}
 	for _, offset := range p.requeued {
@@ -167,18 +167,18 @@ func (p *partition) nextDue() (at time.Time, pending bool) {
 
 // buffersAtLeast reports whether the undelivered records reach either limit.
 func (p *partition) buffersAtLeast(records, bytes int) bool {
-	return len(p.records)-p.fresh >= records || p.bytes >= bytes
+	return len(p.records)-p.firstUndelivered >= records || p.bytes >= bytes
 }
 
 // scattered returns the waiting records before the last finished range, if the finished ranges do
 // not all fit in the commit metadata.
 func (p *partition) scattered() (all []int64) {
-	offset, n := p.position()
-	if len(parseCommitMeta(offset, n.encode(offset)).done) == len(n.done) {
+	offset, meta := p.position()
+	if len(parseCommitMeta(offset, meta.encode(offset)).done) == len(meta.done) {
 		return nil
 	}
 	for i := range p.records {
-		if r := &p.records[i]; r.state == waiting && r.offset < n.done[len(n.done)-1].from {
+		if r := &p.records[i]; r.state == waiting && r.offset < meta.done[len(meta.done)-1].from {
 			all = append(all, r.offset)
 		}
 	}
@@ -196,16 +196,16 @@ func (p *partition) count(match func(*record) bool) (n int) {
 }
 
 // position returns the offset and metadata to commit.
-func (p *partition) position() (offset int64, n commitMeta) {
+func (p *partition) position() (offset int64, meta commitMeta) {
 	offset = p.next
 	if len(p.records) > 0 {
 		offset = p.records[0].offset
 	}
-	n.delivered = p.delivered
+	meta.delivered = p.delivered
 	for i := range p.records {
 		r := &p.records[i]
 		if r.state == done {
-			n.finish(span{r.offset, r.offset + 1})
+			meta.addFinished(span{r.offset, r.offset + 1})
 			continue
 		}
 		times := r.redeliveries
@@ -213,18 +213,18 @@ func (p *partition) position() (offset int64, n commitMeta) {
 			times--
 		}
 		if times > 0 {
-			n.returned = append(n.returned, returned{r.offset, times})
+			meta.requeued = append(meta.requeued, requeueCount{r.offset, times})
 		}
 	}
 	for _, s := range p.inherited.done {
 		if s.from = max(s.from, p.next); s.from < s.to {
-			n.finish(s)
+			meta.addFinished(s)
 		}
 	}
-	for _, r := range p.inherited.returned {
+	for _, r := range p.inherited.requeued {
 		if r.offset >= p.next {
-			n.returned = append(n.returned, r)
+			meta.requeued = append(meta.requeued, r)
 		}
 	}
-	return offset, n
+	return offset, meta
 }

@@ -58,7 +58,7 @@ func (c *adminConn) checkTopicACLs(ctx context.Context, names []string) error {
 		return apiError("get authorised topic operations", err)
 	}
 	for _, t := range resp.Topics {
-		if codeErr := kerr.ErrorForCode(t.ErrorCode); denied(codeErr) {
+		if codeErr := kerr.ErrorForCode(t.ErrorCode); isDenied(codeErr) {
 			return fmt.Errorf("%w (%s)", apiError(fmt.Sprintf("describe topic %q", *t.Topic), codeErr), grantTopics)
 		}
 		allowed := kadm.DecodeACLOperations(t.AuthorizedOperations)
@@ -97,7 +97,7 @@ func (c *adminConn) checkGroup(ctx context.Context, group string) error {
 	switch {
 	case errors.Is(err, kerr.UnknownMemberID), errors.Is(err, kerr.InconsistentGroupProtocol): // an existing share group causes InconsistentGroupProtocol
 		return nil
-	case denied(err):
+	case isDenied(err):
 		return fmt.Errorf("%w (allow Read on groups with the prefix spillway-)", apiError(what, err))
 	case errors.Is(err, kerr.InvalidSessionTimeout):
 		return fmt.Errorf("%s: %w: %w (change workers.heartbeat: the session timeout is three times that, now %v)", what, broker.ErrUnavailable, err, lease)

@@ -24,7 +24,7 @@ const propagationPoll = 20 * time.Millisecond
 
 // Provision implements admin.Broker.
 func (b *Broker) Provision(ctx context.Context, runID string, plan *topology.Plan) (admin.Namespace, error) {
-	if err := errors.Join(b.check(plan), b.topics.check(plan), admin.CheckRunID(runID)); err != nil {
+	if err := errors.Join(b.checkPlan(plan), b.topics.check(plan), admin.CheckRunID(runID)); err != nil {
 		return nil, err
 	}
 	s := b.namespace(admin.ScopeOf(runID))
@@ -39,9 +39,9 @@ func (b *Broker) Provision(ctx context.Context, runID string, plan *topology.Pla
 	return s, nil
 }
 
-// check rejects a plan that Kafka does not support, and marks the share group in it. Its errors
+// checkPlan rejects a plan that Kafka does not support, and marks the share group in it. Its errors
 // wrap errors.ErrUnsupported and name the closest supported setting.
-func (b *Broker) check(plan *topology.Plan) error {
+func (b *Broker) checkPlan(plan *topology.Plan) error {
 	if b.topics.Share {
 		if err := useShareGroup(plan); err != nil {
 			return err
@@ -61,21 +61,21 @@ func (b *Broker) check(plan *topology.Plan) error {
 // useShareGroup marks the work queue as read by a share group, and rejects settings that share
 // groups do not support.
 func useShareGroup(plan *topology.Plan) error {
-	const who = Product + "'s share groups"
+	const product = Product + "'s share groups"
 	for i := range plan.Queues {
 		q := &plan.Queues[i]
-		held, _, _ := q.DelayedRetry()
+		delayType, _, _ := q.DelayedRetry()
 		switch {
-		case held != "":
-			return admin.Unsupported(who, "topology.strategy "+topology.DelayedRetry, noDelayHint)
+		case delayType != "":
+			return admin.Unsupported(product, "topology.strategy "+topology.DelayedRetry, noDelayHint)
 		case q.SingleActive():
-			return admin.Unsupported(who, "order.policy sharded", "several workers consume each partition concurrently; "+consumerGroupHint)
+			return admin.Unsupported(product, "order.policy sharded", "several workers consume each partition concurrently; "+consumerGroupHint)
 		case q.Name == plan.Work:
 			q.Intended[keyGroup] = shareGroup
 		}
 	}
 	if len(plan.TierQueues()) > 0 {
-		return admin.Unsupported(who, "topology.strategy "+topology.TTLTiers, noDelayHint)
+		return admin.Unsupported(product, "topology.strategy "+topology.TTLTiers, noDelayHint)
 	}
 	return nil
 }
@@ -156,7 +156,7 @@ func (t *Topics) createError(result *kmsg.CreateTopicsResponseTopic) error {
 		return fmt.Errorf("%w: topic %q already exists; choose another run id", admin.ErrInUse, result.Topic)
 	case errors.Is(codeErr, kerr.InvalidReplicationFactor):
 		return fmt.Errorf("%s: %w: %w%s; set kafka.replicas to a number that the cluster accepts", what, broker.ErrUnavailable, codeErr, why)
-	case denied(codeErr):
+	case isDenied(codeErr):
 		return fmt.Errorf("%w%s (%s)", apiError(what, codeErr), why, grantTopics)
 	default:
 		return fmt.Errorf("%w%s", apiError(what, codeErr), why)
@@ -242,7 +242,7 @@ func (ns *namespace) writePlan(ctx context.Context) error {
 	defer context.AfterFunc(ctx, func() { c.end(errAborted) })() // a record that was sent outlives its context
 	for {
 		err := c.ProduceSync(ctx, &kgo.Record{Topic: ns.Scope(), Value: text}).FirstErr()
-		starting := transient(err) && !errors.Is(err, kerr.NotEnoughReplicas) // a busy broker takes seconds to open a new partition
+		starting := isTransient(err) && !errors.Is(err, kerr.NotEnoughReplicas) // a busy broker takes seconds to open a new partition
 		if !starting || !broker.Wait(ctx, retryPause) {
 			return apiError(fmt.Sprintf("write to topic %q", ns.Scope()), err)
 		}

@@ -114,7 +114,7 @@ func (p *publisher) acquireSlot(ctx context.Context, token uint64) (one *slot) {
 	}
 	last := len(p.free) - 1
 	one, p.free = p.free[last], p.free[:last]
-	one.token, one.at = token, time.Now()
+	one.token, one.publishedAt = token, time.Now()
 	return one
 }
 
@@ -135,15 +135,15 @@ func (p *publisher) run() {
 	for len(p.results) > 0 {
 		p.settle(<-p.results)
 	}
-	lost := "the connection was closed"
+	reason := "the connection was closed"
 	if err := p.conn.failure(); err != nil {
-		lost = err.Error()
+		reason = err.Error()
 	}
 	p.mu.Lock()
 	var rest []broker.Settlement
 	for i := range p.window {
-		if one := &p.window[i]; one.open() {
-			rest = append(rest, broker.Settlement{Token: one.token, Outcome: broker.Unknown, At: time.Now(), Reason: lost})
+		if one := &p.window[i]; one.inUse() {
+			rest = append(rest, broker.Settlement{Token: one.token, Outcome: broker.Unknown, At: time.Now(), Reason: reason})
 		}
 	}
 	p.mu.Unlock()
@@ -218,8 +218,8 @@ func (p *publisher) oldest() (at time.Time, pending bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for i := range p.window {
-		if one := &p.window[i]; one.open() && (!pending || one.at.Before(at)) {
-			at, pending = one.at, true
+		if one := &p.window[i]; one.inUse() && (!pending || one.publishedAt.Before(at)) {
+			at, pending = one.publishedAt, true
 		}
 	}
 	return at, pending

@@ -24,8 +24,8 @@ type shareSession struct {
 // finalEpoch is the share session epoch that closes a session.
 const finalEpoch = -1
 
-// next advances the epoch after a response.
-func (s *shareSession) next() { s.epoch = max(1, s.epoch+1) }
+// advanceEpoch advances the epoch after a response.
+func (s *shareSession) advanceEpoch() { s.epoch = max(1, s.epoch+1) }
 
 // exchange sends a broker the pending acknowledgements and lock renewals, and fetches as many
 // records as the prefetch limit allows. wait is how long the broker may wait for the first record.
@@ -69,14 +69,14 @@ func (s *shareConsumer) request(session *shareSession, request kmsg.Request, wai
 // acknowledge sends a ShareAcknowledge request.
 func (s *shareConsumer) acknowledge(session *shareSession, all []*acquiredRecord, renews bool) error {
 	request := kmsg.NewPtrShareAcknowledgeRequest()
-	request.GroupID, request.MemberID, request.ShareSessionEpoch, request.IsRenewAck = &s.queue.group, &s.member, session.epoch, renews
+	request.GroupID, request.MemberID, request.ShareSessionEpoch, request.IsRenewAck = &s.queue.group, &s.memberID, session.epoch, renews
 	if len(all) > 0 {
 		topic := kmsg.NewShareAcknowledgeRequestTopic()
-		topic.TopicID = s.topic
-		for partition, its := range ackBatches(all) {
+		topic.TopicID = s.topicID
+		for partition, items := range ackBatches(all) {
 			p := kmsg.NewShareAcknowledgeRequestTopicPartition()
 			p.Partition = partition
-			for _, one := range its {
+			for _, one := range items {
 				p.AcknowledgementBatches = append(p.AcknowledgementBatches, kmsg.ShareAcknowledgeRequestTopicPartitionAcknowledgementBatch(one))
 			}
 			topic.Partitions = append(topic.Partitions, p)
@@ -96,7 +96,7 @@ func (s *shareConsumer) acknowledge(session *shareSession, all []*acquiredRecord
 			}
 		}
 	}
-	session.next()
+	session.advanceEpoch()
 	return err
 }
 
@@ -108,16 +108,16 @@ func lockLost(err error) error {
 // fetch sends a ShareFetch request with piggybacked acknowledgements.
 func (s *shareConsumer) fetch(session *shareSession, reads []int32, acks []*acquiredRecord, capacity int, wait time.Duration) ([]*acquiredRecord, error) {
 	request := kmsg.NewPtrShareFetchRequest()
-	request.GroupID, request.MemberID, request.ShareSessionEpoch = &s.queue.group, &s.member, session.epoch
+	request.GroupID, request.MemberID, request.ShareSessionEpoch = &s.queue.group, &s.memberID, session.epoch
 	request.MaxWaitMillis, request.MinBytes, request.MaxBytes = int32(wait.Milliseconds()), 1, fetchMaxBytes
 	request.MaxRecords, request.BatchSize, request.ShareAcquireMode = int32(capacity), int32(capacity), recordLimitMode
-	topic, gone := kmsg.NewShareFetchRequestTopic(), kmsg.NewShareFetchRequestForgottenTopicsData()
-	topic.TopicID, gone.TopicID = s.topic, s.topic
-	if topic.Partitions, gone.Partitions = session.changes(reads, ackBatches(acks)); len(topic.Partitions) > 0 {
+	topic, forgotten := kmsg.NewShareFetchRequestTopic(), kmsg.NewShareFetchRequestForgottenTopicsData()
+	topic.TopicID, forgotten.TopicID = s.topicID, s.topicID
+	if topic.Partitions, forgotten.Partitions = session.changes(reads, ackBatches(acks)); len(topic.Partitions) > 0 {
 		request.Topics = append(request.Topics, topic)
 	}
-	if len(gone.Partitions) > 0 {
-		request.ForgottenTopicsData = append(request.ForgottenTopicsData, gone)
+	if len(forgotten.Partitions) > 0 {
+		request.ForgottenTopicsData = append(request.ForgottenTopicsData, forgotten)
 	}
 	response, err := s.request(session, request, wait)
 	if err != nil {
@@ -127,12 +127,12 @@ func (s *shareConsumer) fetch(session *shareSession, reads []int32, acks []*acqu
 	if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
 		return nil, err
 	}
-	session.next()
+	session.advanceEpoch()
 	session.partitions = map[int32]bool{}
 	for _, partition := range reads {
 		session.partitions[partition] = true
 	}
-	return s.acquired(resp)
+	return s.recordsIn(resp)
 }
 
 // changes returns the partitions to list in a ShareFetch request: those new to the session or with
@@ -147,9 +147,9 @@ func (s *shareSession) changes(reads []int32, acks map[int32][]kmsg.ShareFetchRe
 	}
 	for _, partition := range slices.Sorted(maps.Keys(all)) {
 		wanted := slices.Contains(reads, partition)
-		if its, hasAcks := acks[partition]; hasAcks || wanted && !s.partitions[partition] {
+		if items, hasAcks := acks[partition]; hasAcks || wanted && !s.partitions[partition] {
 			one := kmsg.NewShareFetchRequestTopicPartition()
-			one.Partition, one.PartitionMaxBytes, one.AcknowledgementBatches = partition, fetchMaxBytes, its
+			one.Partition, one.PartitionMaxBytes, one.AcknowledgementBatches = partition, fetchMaxBytes, items
 			listed = append(listed, one)
 		}
 		if !wanted {
@@ -163,9 +163,9 @@ func (s *shareSession) changes(reads []int32, acks map[int32][]kmsg.ShareFetchRe
 // complete batches.
 const recordLimitMode = 1
 
-// acquired returns the records of a response. It tolerates a partition's transient error, as during
+// recordsIn returns the records of a response. It tolerates a partition's transient error, as during
 // a leader election; the next fetch tries again.
-func (s *shareConsumer) acquired(resp *kmsg.ShareFetchResponse) (all []*acquiredRecord, err error) {
+func (s *shareConsumer) recordsIn(resp *kmsg.ShareFetchResponse) (all []*acquiredRecord, err error) {
 	for _, t := range resp.Topics {
 		for i := range t.Partitions {
 			p := &t.Partitions[i]
@@ -176,11 +176,11 @@ func (s *shareConsumer) acquired(resp *kmsg.ShareFetchResponse) (all []*acquired
 				err = codeErr
 				continue
 			}
-			its, readErr := s.read(p)
+			items, readErr := s.read(p)
 			if readErr != nil {
 				return nil, readErr
 			}
-			all = append(all, its...)
+			all = append(all, items...)
 		}
 	}
 	return all, s.tolerate(err)

@@ -43,8 +43,8 @@ func (c *consumer) Reject(tag uint64, requeue bool) error {
 	return err
 }
 
-func (c *consumer) settle(what string, tag uint64, multiple bool, with func(recordRef)) error {
-	return settle(c.epoch, &c.state.open, what, tag, multiple, with)
+func (c *consumer) settle(what string, tag uint64, multiple bool, apply func(recordRef)) error {
+	return settle(c.epoch, &c.state.open, what, tag, multiple, apply)
 }
 
 // parkRetryDelay is the delay before a message that could not be parked is redelivered.
@@ -56,7 +56,7 @@ func (c *consumer) park(at recordRef) {
 	c.mu.Lock()
 	d := at.partition.at(at.offset).message // not nil: only this function finishes a record in state parking
 	c.mu.Unlock()
-	c.conn.Produce(c.conn.ctx, recordOf(parkingQueue.topic, parked(d, c.layout.plan.ParkingKey)), func(_ *kgo.Record, err error) {
+	c.conn.Produce(c.conn.ctx, recordOf(parkingQueue.topic, parkedCopyOf(d, c.layout.plan.ParkingKey)), func(_ *kgo.Record, err error) {
 		c.mu.Lock()
 		if err == nil {
 			at.partition.finish(at.offset)

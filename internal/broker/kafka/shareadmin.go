@@ -110,8 +110,8 @@ func (c *adminConn) checkShareConfig(ctx context.Context, group string) error {
 	return fmt.Errorf("group %q does not have share.auto.offset.reset=earliest", group)
 }
 
-// members returns the total number of members of consumer groups and share groups.
-func (c *adminConn) members(ctx context.Context, groups ...string) (n int, err error) {
+// countMembers returns the total number of members of consumer groups and share groups.
+func (c *adminConn) countMembers(ctx context.Context, groups ...string) (n int, err error) {
 	all, err := c.admin.DescribeGroups(ctx, groups...)
 	if err != nil {
 		return 0, err

@@ -22,8 +22,8 @@ import (
 // Any error ends the epoch, and the brokers redeliver its records to other members.
 type shareConsumer struct {
 	*epoch
-	member        string          // member id
-	topic         [16]byte        // topic id
+	memberID      string
+	topicID       [16]byte
 	leaders       map[int32]int32 // leader by partition
 	left          chan struct{}   // closed after leaving the group cleanly
 	heartbeatCtx  context.Context // cancelled when the consumer leaves the group
@@ -38,7 +38,7 @@ type shareConsumer struct {
 // openShareConsumer returns when the consumer has a partition, or after joinTimeout.
 func (d *Driver) openShareConsumer(ctx context.Context, name string, l *layout, q *queue, o broker.ConsumerOptions) (broker.Consumer, error) {
 	s := &shareConsumer{
-		epoch: d.newEpoch(l, q, o), member: memberID(), leaders: map[int32]int32{}, left: make(chan struct{}), state: newShareState(o.Prefetch, q.DeliveryLimit()),
+		epoch: d.newEpoch(l, q, o), memberID: memberID(), leaders: map[int32]int32{}, left: make(chan struct{}), state: newShareState(o.Prefetch, q.DeliveryLimit()),
 	}
 	s.heartbeatCtx, s.stopHeartbeat = context.WithCancel(s.conn.ctx)
 	if err := s.conn.open(ctx, name, kgo.ConnIdleTimeout(2*d.config.Lease+time.Minute), kgo.WithHooks(fetchThrottle{d.observed})); err != nil { // closing an idle connection would release all locks
@@ -60,7 +60,7 @@ func (s *shareConsumer) loadMetadata(ctx context.Context) error {
 	found, err := topicMetadata(ctx, s.conn.Client, s.queue.topic)
 	for _, t := range found {
 		err = errors.Join(err, kerr.ErrorForCode(t.ErrorCode))
-		s.topic = t.TopicID
+		s.topicID = t.TopicID
 		for _, p := range t.Partitions {
 			err = errors.Join(err, kerr.ErrorForCode(p.ErrorCode))
 			s.leaders[p.Partition] = p.Leader
@@ -206,8 +206,8 @@ func (s *shareConsumer) Reject(tag uint64, requeue bool) error {
 	return err
 }
 
-func (s *shareConsumer) settle(what string, tag uint64, multiple bool, with func(*acquiredRecord)) error {
-	return settle(s.epoch, &s.state.open, what, tag, multiple, with)
+func (s *shareConsumer) settle(what string, tag uint64, multiple bool, apply func(*acquiredRecord)) error {
+	return settle(s.epoch, &s.state.open, what, tag, multiple, apply)
 }
 
 // republish copies a message to the parking queue, or to the end of its own topic to reset the
@@ -217,7 +217,7 @@ func (s *shareConsumer) republish(rec *acquiredRecord) {
 	ack := ackAccept
 	if rec.toParking {
 		ack = ackReject
-		r = recordOf(s.layout.queues[s.layout.plan.Parking].topic, parked(rec.message, s.layout.plan.ParkingKey))
+		r = recordOf(s.layout.queues[s.layout.plan.Parking].topic, parkedCopyOf(rec.message, s.layout.plan.ParkingKey))
 	} else {
 		r = recordOf(s.queue.topic, copyOf(rec.message, rec.message.RoutingKey))
 		r.Headers = append(r.Headers, kgo.RecordHeader{Key: headerReturns, Value: []byte(strconv.Itoa(rec.redeliveries))})

@@ -66,7 +66,7 @@ func (s *shareConsumer) heartbeat(ctx context.Context, memberEpoch int32) (*kmsg
 	ctx, cancel := context.WithTimeout(ctx, s.conn.driver.config.Heartbeat*3/2)
 	defer cancel()
 	request := kmsg.NewPtrShareGroupHeartbeatRequest()
-	request.GroupID, request.MemberID, request.MemberEpoch = s.queue.group, s.member, memberEpoch
+	request.GroupID, request.MemberID, request.MemberEpoch = s.queue.group, s.memberID, memberEpoch
 	if memberEpoch == 0 {
 		request.SubscribedTopicNames = []string{s.queue.topic}
 	}
@@ -84,7 +84,7 @@ func (s *shareConsumer) assign(assignment *kmsg.ShareGroupHeartbeatResponseAssig
 	if assignment != nil {
 		s.assigned = nil
 		for _, t := range assignment.TopicPartitions {
-			if t.TopicID == s.topic {
+			if t.TopicID == s.topicID {
 				s.assigned = append(s.assigned, t.Partitions...)
 			}
 		}

@@ -14,8 +14,8 @@ import (
 // shareState holds a share consumer's acquired records and pending acknowledgements. It does no I/O
 // and reads no clock.
 type shareState struct {
-	prefetch int
-	limit    int64 // redeliveries after which a message is parked, or topology.Unlimited
+	prefetch      int
+	deliveryLimit int64 // redeliveries after which a message is parked, or topology.Unlimited
 
 	open     broker.Unsettled[*acquiredRecord] // held by the worker
 	all      map[*acquiredRecord]struct{}      // all unsettled records, including those being copied or awaiting redelivery
@@ -59,7 +59,7 @@ const (
 )
 
 func newShareState(prefetch int, limit int64) *shareState {
-	return &shareState{prefetch: prefetch, limit: limit, all: map[*acquiredRecord]struct{}{}}
+	return &shareState{prefetch: prefetch, deliveryLimit: limit, all: map[*acquiredRecord]struct{}{}}
 }
 
 // capacity returns how many more deliveries the prefetch limit allows.
@@ -88,7 +88,7 @@ func (s *shareState) accept(acquired []*acquiredRecord, now time.Time) (all []*b
 		switch {
 		case r.message == nil:
 			s.settle(r, ackGap)
-		case s.limit != topology.Unlimited && int64(r.redeliveries) > s.limit:
+		case s.deliveryLimit != topology.Unlimited && int64(r.redeliveries) > s.deliveryLimit:
 			r.toParking = true
 			copies = append(copies, r)
 		case r.deliveryCount > copyAfterDeliveries:
@@ -185,14 +185,14 @@ func ackBatches(all []*acquiredRecord) map[int32][]kmsg.ShareFetchRequestTopicPa
 	slices.SortFunc(all, func(a, b *acquiredRecord) int { return cmp.Compare(a.offset, b.offset) })
 	by := map[int32][]kmsg.ShareFetchRequestTopicPartitionAcknowledgementBatch{}
 	for _, r := range all {
-		its := by[r.partition]
-		if last := len(its) - 1; last >= 0 && its[last].LastOffset == r.offset-1 && its[last].AcknowledgeTypes[0] == int8(r.ack) {
-			its[last].LastOffset = r.offset
+		items := by[r.partition]
+		if last := len(items) - 1; last >= 0 && items[last].LastOffset == r.offset-1 && items[last].AcknowledgeTypes[0] == int8(r.ack) {
+			items[last].LastOffset = r.offset
 			continue
 		}
 		one := kmsg.NewShareFetchRequestTopicPartitionAcknowledgementBatch()
 		one.FirstOffset, one.LastOffset, one.AcknowledgeTypes = r.offset, r.offset, []int8{int8(r.ack)}
-		by[r.partition] = append(its, one)
+		by[r.partition] = append(items, one)
 	}
 	return by
 }

@@ -103,8 +103,8 @@ func TestAckBatches(t *testing.T) {
 		how         int8
 	}
 	got := map[int32][]span{}
-	for partition, its := range told {
-		for _, b := range its {
+	for partition, items := range told {
+		for _, b := range items {
 			got[partition] = append(got[partition], span{b.FirstOffset, b.LastOffset, b.AcknowledgeTypes[0]})
 		}
 	}

@@ -11,14 +11,14 @@ import (
 // slot is an entry in a publisher's window, with the buffers for its record. The next message
 // reuses them, so that a publish does not allocate.
 type slot struct {
-	writer
-	record  *kgo.Record
-	promise func(*kgo.Record, error) // callback that franz-go calls with the produce result
-	token   uint64
-	at      time.Time // time of the publish; zero while the slot is free
+	recordWriter
+	record      *kgo.Record
+	promise     func(*kgo.Record, error) // callback that franz-go calls with the produce result
+	token       uint64
+	publishedAt time.Time // time of the publish; zero while the slot is free
 }
 
-func (s *slot) open() bool { return !s.at.IsZero() }
+func (s *slot) inUse() bool { return !s.publishedAt.IsZero() }
 
 // pack writes a message into the slot's record.
 func (s *slot) pack(topic string, m *broker.Message) *kgo.Record {
@@ -32,8 +32,8 @@ const maxSlotBytes = 16 << 10
 // clear frees the slot. Its buffers are reused only after a confirm, when franz-go is certain not
 // to read them again.
 func (s *slot) clear(confirmed bool) {
-	s.at = time.Time{}
+	s.publishedAt = time.Time{}
 	if !confirmed || cap(s.bytes) > maxSlotBytes {
-		s.writer, s.record = writer{}, &kgo.Record{}
+		s.recordWriter, s.record = recordWriter{}, &kgo.Record{}
 	}
 }

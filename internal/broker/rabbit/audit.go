@@ -43,7 +43,7 @@ const (
 // dead-lettered after it was read. In a queue with delayed retry, a requeued message is delayed
 // again.
 func (a *Admin) ReadAll(ctx context.Context, queues []string, more func(found map[string][]admin.Stored) bool) (map[string][]admin.Stored, error) {
-	return (&audit{admin: a, more: more}).readAll(ctx, queues)
+	return (&audit{admin: a, keepReading: more}).readAll(ctx, queues)
 }
 
 func (a *audit) readAll(ctx context.Context, queues []string) (map[string][]admin.Stored, error) {
@@ -101,12 +101,12 @@ func (a *audit) awaitRequeue(ctx context.Context) {
 
 // audit reads several queues over one connection. The goroutine that runs it owns its fields.
 type audit struct {
-	admin  *Admin
-	conn   *connection
-	more   func(found map[string][]admin.Stored) bool
-	queues []*auditQueue
+	admin       *Admin
+	conn        *connection
+	keepReading func(found map[string][]admin.Stored) bool
+	queues      []*auditQueue
 
-	// complete and arrived are set only if messages no longer move between the queues.
+	// The next two fields are set only if messages no longer move between the queues.
 	complete func(found map[string][]admin.Stored) bool // reports that no message is missing
 	arrived  time.Time                                  // when the last message in transit has arrived
 
@@ -116,12 +116,12 @@ type audit struct {
 
 // auditQueue holds the messages found in one queue.
 type auditQueue struct {
-	name     string
-	waiting  bool         // the queue had ready messages at the last poll
-	consumed bool         // the queue has had a reader
-	current  *auditReader // the reader that is still below its prefetch
-	mu       sync.Mutex
-	stored   []admin.Stored // guarded by mu
+	name      string
+	hasReady  bool         // the queue had ready messages at the last poll
+	hadReader bool         // the queue has had a reader
+	current   *auditReader // the reader that is still below its prefetch
+	mu        sync.Mutex
+	stored    []admin.Stored // guarded by mu
 }
 
 // auditReader is one channel with one consumer, which holds up to broker.MaxPrefetch messages
@@ -140,7 +140,7 @@ func (a *audit) run(ctx context.Context) (map[string][]admin.Stored, error) {
 		if err := a.readUntilQuiet(ctx); err != nil {
 			return nil, err
 		}
-		if a.more != nil && a.more(a.found()) {
+		if a.keepReading != nil && a.keepReading(a.found()) {
 			a.complete = nil // a message that arrives now has moved, so the queues are not quiescent
 			continue
 		}
@@ -190,7 +190,7 @@ func (a *audit) readUntilQuiet(ctx context.Context) error {
 // queues get none, since a connection has only 2,047 channels.
 func (a *audit) addReaders() error {
 	for _, q := range a.queues {
-		if !q.waiting || q.current != nil && q.current.received.Load() < broker.MaxPrefetch {
+		if !q.hasReady || q.current != nil && q.current.received.Load() < broker.MaxPrefetch {
 			continue
 		}
 		if err := a.addReader(q); err != nil {
@@ -213,7 +213,7 @@ func (a *audit) addReader(q *auditQueue) error {
 	if err != nil {
 		return err
 	}
-	q.current, q.consumed = reader, true
+	q.current, q.hadReader = reader, true
 	a.readers = append(a.readers, reader)
 	go a.collect(q, reader, deliveries)
 	return nil
@@ -256,10 +256,10 @@ func (a *audit) ready(ctx context.Context) (int, error) {
 	total := 0
 	for _, q := range a.queues {
 		depth, err := a.admin.Depth(ctx, q.name)
-		if err != nil && (!q.consumed || !errors.Is(err, admin.ErrNotFound)) { // an auto-delete queue is deleted with its reader
+		if err != nil && (!q.hadReader || !errors.Is(err, admin.ErrNotFound)) { // an auto-delete queue is deleted with its reader
 			return 0, err
 		}
-		q.waiting = depth.Ready > 0
+		q.hasReady = depth.Ready > 0
 		total += depth.Ready
 	}
 	return total, nil

@@ -73,7 +73,7 @@ func newConsumer(conn *connection, o broker.ConsumerOptions) (*consumer, <-chan 
 		out:     make(chan []*broker.Delivery, bufferSize(&o)),
 		cancels: channel.NotifyCancel(make(chan string, 1)),
 	}
-	c.number = conn.socket.setFastChannel(c)
+	c.channelNumber = conn.socket.setFastChannel(c)
 	in, err := channel.Consume(o.Queue, o.Tag, o.AutoAck, false, false, false, nil)
 	return c, in, err
 }
@@ -172,22 +172,22 @@ func (c *consumer) Deliveries() <-chan []*broker.Delivery { return c.out }
 
 // Ack implements broker.Consumer.
 func (c *consumer) Ack(tag uint64, multiple bool) error {
-	return c.settle("ack", frame.AppendAck(c.scratch[:0], c.number, tag, multiple))
+	return c.settle("ack", frame.AppendAck(c.scratch[:0], c.channelNumber, tag, multiple))
 }
 
 // Reject implements broker.Consumer.
 func (c *consumer) Reject(tag uint64, requeue bool) error {
-	return c.settle("reject", frame.AppendReject(c.scratch[:0], c.number, tag, requeue))
+	return c.settle("reject", frame.AppendReject(c.scratch[:0], c.channelNumber, tag, requeue))
 }
 
 // Nack implements broker.Consumer.
 func (c *consumer) Nack(tag uint64) error {
-	return c.settle("nack", frame.AppendNack(c.scratch[:0], c.number, tag, false))
+	return c.settle("nack", frame.AppendNack(c.scratch[:0], c.channelNumber, tag, false))
 }
 
 // NackAll implements broker.Consumer.
 func (c *consumer) NackAll() error { // tag 0 with multiple means all unacked messages
-	return c.settle("nack", frame.AppendNack(c.scratch[:0], c.number, 0, true))
+	return c.settle("nack", frame.AppendNack(c.scratch[:0], c.channelNumber, 0, true))
 }
 
 // settle writes a frame that was built in scratch. It blocks while the broker does not read; Abort

@@ -42,8 +42,8 @@ func (d *Driver) dialTo(ctx context.Context, e endpoint, name string) (*connecti
 	}
 	socket := rawio.New(plain)
 	var conn net.Conn = socket
-	if e.secure != nil {
-		client := tls.Client(socket, e.secure.Clone())
+	if e.tlsConfig != nil {
+		client := tls.Client(socket, e.tlsConfig.Clone())
 		if err := client.HandshakeContext(ctx); err != nil {
 			_ = socket.Close()
 			return nil, unreachable(e, fmt.Errorf("TLS: %w", err))
@@ -54,10 +54,10 @@ func (d *Driver) dialTo(ctx context.Context, e endpoint, name string) (*connecti
 }
 
 // login performs the AMQP handshake on a new fastConn. Cancelling ctx closes the socket.
-func (d *Driver) login(ctx context.Context, e endpoint, w *fastConn, name string) (*connection, error) {
+func (d *Driver) login(ctx context.Context, e endpoint, fc *fastConn, name string) (*connection, error) {
 	sasl, _ := e.sasl() // validated by New
-	stop := context.AfterFunc(ctx, w.abort)
-	c, err := amqp.Open(w, amqp.Config{
+	stop := context.AfterFunc(ctx, fc.abort)
+	c, err := amqp.Open(fc, amqp.Config{
 		SASL:       sasl,
 		Vhost:      e.Vhost,
 		Heartbeat:  d.config.Heartbeat,
@@ -67,15 +67,15 @@ func (d *Driver) login(ctx context.Context, e endpoint, w *fastConn, name string
 	})
 	aborted := !stop()
 	if err != nil || aborted {
-		lost := w.failure()
-		w.abort()
+		socketErr := fc.failure()
+		fc.abort()
 		if aborted {
 			return nil, unreachable(e, fmt.Errorf("log in: %w", context.Cause(ctx)))
 		}
-		return nil, loginError(e, err, lost)
+		return nil, loginError(e, err, socketErr)
 	}
-	w.setIdleTimeout(c.Config.Heartbeat * 3 / 2) // three missed heartbeats: the broker sends two per interval
-	return &connection{Connection: c, socket: w, endpoint: e, closeTimeout: d.config.DialTimeout}, nil
+	fc.setIdleTimeout(c.Config.Heartbeat * 3 / 2) // three missed heartbeats: the broker sends two per interval
+	return &connection{Connection: c, socket: fc, endpoint: e, closeTimeout: d.config.DialTimeout}, nil
 }
 
 // connectionName appends the run id to a connection's name.
@@ -96,7 +96,7 @@ func unreachable(e endpoint, err error) error {
 // because the library does not announce the capability to receive an authentication failure. The
 // library reports ErrCredentials whatever closed the socket, so the fastConn's own error decides. A
 // broker that crashes at that moment looks the same.
-func loginError(e endpoint, err, lost error) error {
+func loginError(e endpoint, err, socketErr error) error {
 	var reply *amqp.Error
 	switch {
 	case errors.As(err, &reply) && reply.Server && (reply.Code == amqp.AccessRefused || reply.Code == amqp.NotAllowed):
@@ -105,10 +105,10 @@ func loginError(e endpoint, err, lost error) error {
 		return fmt.Errorf("%w at %s: it does not offer the mechanism %s; check its auth_mechanisms, and auth_mechanism in the address", broker.ErrLoginRefused, e, strings.Join(e.mechanisms(), " or "))
 	case errors.Is(err, amqp.ErrCredentials) && e.mechanisms()[0] == "external":
 		return fmt.Errorf("%w at %s: check that the client certificate names a user in the field that the broker's ssl_cert_login_from specifies", broker.ErrLoginRefused, e)
-	case errors.Is(err, amqp.ErrCredentials) && (errors.Is(lost, io.EOF) || errors.Is(lost, syscall.ECONNRESET)):
+	case errors.Is(err, amqp.ErrCredentials) && (errors.Is(socketErr, io.EOF) || errors.Is(socketErr, syscall.ECONNRESET)):
 		return fmt.Errorf("%w at %s: check user and password; the user guest can log in only from the broker's own machine", broker.ErrLoginRefused, e)
-	case errors.Is(err, amqp.ErrClosed) && lost != nil: // the socket failed before the first request, so only the fastConn has the cause
-		return unreachable(e, lost)
+	case errors.Is(err, amqp.ErrClosed) && socketErr != nil: // the socket failed before the first request, so only the fastConn has the cause
+		return unreachable(e, socketErr)
 	default:
 		return unreachable(e, err)
 	}

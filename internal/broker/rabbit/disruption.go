@@ -24,7 +24,7 @@ func (ns *namespace) Unbind(target admin.Target) admin.Disruption {
 		return err
 	}
 	return admin.Disruption{
-		Inject: admin.Reversible(each(bindings, ns.admin.Unbind), restore),
+		Inject: admin.Reversible(forEachItem(bindings, ns.admin.Unbind), restore),
 		Ping:   func(ctx context.Context) error { return ns.checkBindings(ctx, bindings) },
 	}
 }
@@ -38,7 +38,7 @@ func (ns *namespace) checkBindings(ctx context.Context, bindings []topology.Bind
 		_, _, err := ns.broker.driver.Server(ctx)
 		return err
 	}
-	return each(bindings, func(ctx context.Context, b topology.Binding) error {
+	return forEachItem(bindings, func(ctx context.Context, b topology.Binding) error {
 		bound, err := ns.Bound(ctx, ns.Scope(), b)
 		if err == nil && !bound {
 			err = errNotBound
@@ -78,15 +78,15 @@ func policiesOf(p *topology.Plan, target admin.Target) (all []topology.Policy) {
 // changePolicies returns a disruption that applies change to each policy and restores them on
 // release.
 func (ns *namespace) changePolicies(policies []topology.Policy, change func(context.Context, topology.Policy) error) admin.Disruption {
-	restore := each(policies, func(ctx context.Context, p topology.Policy) error { return ns.PutPolicy(ctx, ns.Scope(), p) })
+	restore := forEachItem(policies, func(ctx context.Context, p topology.Policy) error { return ns.PutPolicy(ctx, ns.Scope(), p) })
 	return admin.Disruption{
-		Inject: admin.Reversible(each(policies, change), restore),
+		Inject: admin.Reversible(forEachItem(policies, change), restore),
 		Ping:   func(ctx context.Context) error { return ns.CheckEffective(ctx, ns.Scope(), ns.plan) },
 	}
 }
 
-// each returns a function that calls do for each item in order, and stops at the first error.
-func each[T any](all []T, do func(context.Context, T) error) func(context.Context) error {
+// forEachItem returns a function that calls do for each item in order, and stops at the first error.
+func forEachItem[T any](all []T, do func(context.Context, T) error) func(context.Context) error {
 	return func(ctx context.Context) error {
 		for _, one := range all {
 			if err := do(ctx, one); err != nil {
@@ -155,8 +155,8 @@ func (ns *namespace) CloseExternalClients(ctx context.Context) (int, error) {
 	return ns.closeWhere(ctx, ns.Scope(), ns.isExternal)
 }
 
-func (ns *namespace) isExternal(c client) bool {
-	return c.User == ns.driver.Username() && !strings.HasPrefix(c.Own, connectionPrefix)
+func (ns *namespace) isExternal(c listedConnection) bool {
+	return c.User == ns.driver.Username() && !strings.HasPrefix(c.ProvidedName, connectionPrefix)
 }
 
 // nameFilter selects connections by name.
@@ -181,7 +181,7 @@ func (ns *namespace) ConnectionCloser(prefixes []string, eval func(ctx context.C
 		return func(ctx context.Context) (bool, error) { return true, eval(ctx, closeScript(ns.Scope(), &wanted)) }
 	case ns.Management != nil && ns.broker.options.Management == topology.ManagementFull:
 		return func(ctx context.Context) (bool, error) {
-			n, err := ns.closeWhere(ctx, ns.Scope(), func(c client) bool { return wanted.matches(c.Own) })
+			n, err := ns.closeWhere(ctx, ns.Scope(), func(c listedConnection) bool { return wanted.matches(c.ProvidedName) })
 			return n > 0, err
 		}
 	default:

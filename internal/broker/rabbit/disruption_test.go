@@ -40,8 +40,8 @@ func TestConnectionCloser_closesOnlyOwnConnections(t *testing.T) {
 	t.Parallel()
 	driver := must.Get(New(Config{URIs: []string{"amqp://run:p@h/v"}, Run: "1a"}))(t)
 	own, shared := &namespace{driver: driver, ownVhost: true}, &namespace{driver: driver}
-	for c, want := range map[client]bool{
-		{User: "run"}: true, {User: "run", Own: "inventory"}: true, {User: "run", Own: "spillway admin"}: false, {User: "monitoring"}: false,
+	for c, want := range map[listedConnection]bool{
+		{User: "run"}: true, {User: "run", ProvidedName: "inventory"}: true, {User: "run", ProvidedName: "spillway admin"}: false, {User: "monitoring"}: false,
 	} {
 		if own.isExternal(c) != want {
 			t.Errorf("%+v is a guest: %v", c, !want)

@@ -91,9 +91,9 @@ func (d *Driver) addEndpoint(uri string) error {
 	override(&e.Password, d.config.Password)
 	override(&e.Vhost, d.config.Vhost)
 	if e.Scheme == "amqps" {
-		e.trust = withURIDefaults(d.config.TLS, e)
-		e.trust.ServerName = cmp.Or(e.trust.ServerName, e.Host)
-		if e.secure, err = e.trust.Load(); err != nil {
+		e.tlsSettings = withURIDefaults(d.config.TLS, e)
+		e.tlsSettings.ServerName = cmp.Or(e.tlsSettings.ServerName, e.Host)
+		if e.tlsConfig, err = e.tlsSettings.Load(); err != nil {
 			return err
 		}
 	}
@@ -149,7 +149,7 @@ func (d *Driver) URL() *url.URL { return d.endpoints[0].fullURL() }
 // is plaintext. ServerName is always set, and paths are absolute, since the client may run in
 // another directory.
 func (d *Driver) TLS() TLS {
-	t := d.endpoints[0].trust
+	t := d.endpoints[0].tlsSettings
 	for _, file := range []*string{&t.CAFile, &t.CertFile, &t.KeyFile} {
 		if abs, err := filepath.Abs(*file); err == nil && *file != "" {
 			*file = abs

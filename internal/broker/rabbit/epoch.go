@@ -22,12 +22,12 @@ const closeAfterChannelTimeout = time.Second
 // epoch is the state common to publisher and consumer: a connection with one channel, and how it
 // ended.
 type epoch struct {
-	conn    *connection
-	number  uint16           // number of the channel, which uses the fastConn's fast path
-	closes  chan *amqp.Error // receives at most one value
-	closing atomic.Bool
-	done    chan struct{}
-	err     error // written before done is closed
+	conn          *connection
+	channelNumber uint16           // number of the channel, which uses the fastConn's fast path
+	closes        chan *amqp.Error // receives at most one value
+	closing       atomic.Bool
+	done          chan struct{}
+	err           error // written before done is closed
 }
 
 // Done implements broker.Publisher and broker.Consumer.

@@ -49,19 +49,19 @@ type fastConn struct {
 	net.Conn          // plain or TLS
 	socket   net.Conn // the underlying TCP connection
 
-	mu      sync.Mutex
-	data    sync.Cond // signalled when the flusher has work
-	space   sync.Cond // signalled when pending was taken or the fastConn failed
-	pending []byte    // bytes that the flusher has not taken yet; guarded by mu
-	due     bool      // the pending bytes should be written now; guarded by mu
-	writing bool      // the flusher is writing a batch; guarded by mu
-	closing bool      // guarded by mu
-	err     error     // the first failure; guarded by mu
+	mu        sync.Mutex
+	dataReady sync.Cond // signalled when the flusher has work
+	space     sync.Cond // signalled when pending was taken or the fastConn failed
+	pending   []byte    // bytes that the flusher has not taken yet; guarded by mu
+	due       bool      // the pending bytes should be written now; guarded by mu
+	writing   bool      // the flusher is writing a batch; guarded by mu
+	closing   bool      // guarded by mu
+	err       error     // the first failure; guarded by mu
 
-	flushed chan struct{} // closed when the flusher exits
-	idle    atomic.Int64  // read timeout in nanoseconds; 0 for none
+	flushed     chan struct{} // closed when the flusher exits
+	idleTimeout atomic.Int64  // read timeout in nanoseconds; 0 for none
 
-	opened      atomic.Uint32 // number of the most recently opened channel
+	lastOpened  atomic.Uint32 // number of the most recently opened channel
 	fastChannel atomic.Pointer[numberedChannel]
 	in          inbound
 }
@@ -74,7 +74,7 @@ func newFastConn(socket, conn net.Conn) *fastConn {
 		pending: make([]byte, 0, writeBufferLimit),
 		flushed: make(chan struct{}),
 	}
-	fc.data.L, fc.space.L = &fc.mu, &fc.mu
+	fc.dataReady.L, fc.space.L = &fc.mu, &fc.mu
 	go fc.flush()
 	return fc
 }
@@ -136,7 +136,7 @@ func (fc *fastConn) writeNow() {
 func (fc *fastConn) wakeFlusher() {
 	if !fc.due && len(fc.pending) > 0 {
 		fc.due = true
-		fc.data.Signal()
+		fc.dataReady.Signal()
 	}
 }
 
@@ -175,7 +175,7 @@ func (fc *fastConn) nextBatch(spare []byte) []byte {
 	defer fc.mu.Unlock()
 	fc.writing = false
 	for !fc.due && !fc.closing && fc.err == nil {
-		fc.data.Wait()
+		fc.dataReady.Wait()
 		fc.mu.Unlock()
 		runtime.Gosched() // a writer usually has more to write; yielding merges it into one system call
 		fc.mu.Lock()
@@ -190,7 +190,7 @@ func (fc *fastConn) nextBatch(spare []byte) []byte {
 }
 
 // setIdleTimeout sets how long the broker may be silent before Read fails.
-func (fc *fastConn) setIdleTimeout(d time.Duration) { fc.idle.Store(int64(d)) }
+func (fc *fastConn) setIdleTimeout(d time.Duration) { fc.idleTimeout.Store(int64(d)) }
 
 // fail records the first error, wakes all waiters and closes the socket.
 func (fc *fastConn) fail(err error) {
@@ -198,7 +198,7 @@ func (fc *fastConn) fail(err error) {
 	if fc.err == nil {
 		fc.err = err
 	}
-	fc.data.Broadcast()
+	fc.dataReady.Broadcast()
 	fc.space.Broadcast()
 	fc.mu.Unlock()
 	_ = fc.socket.Close() // the first error is the cause
@@ -218,7 +218,7 @@ func (fc *fastConn) abort() { fc.fail(net.ErrClosed) }
 func (fc *fastConn) Close() error {
 	fc.mu.Lock()
 	fc.closing = true
-	fc.data.Broadcast()
+	fc.dataReady.Broadcast()
 	fc.space.Broadcast()
 	fc.mu.Unlock()
 	_ = fc.socket.SetWriteDeadline(time.Now().Add(closeFlushTimeout)) // fails only on a closed socket

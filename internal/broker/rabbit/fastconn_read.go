@@ -29,13 +29,13 @@ type fastChannel interface {
 
 // inbound is the read side of a fastConn. The reading goroutine owns it.
 type inbound struct {
-	buffer     []byte      // bytes read from the socket
-	unread     []byte      // the part of buffer that is not parsed yet
-	frame      frame.Frame // the current frame; a field, because a local would escape to the heap
-	forLibrary []byte      // bytes for the library, which reads them in pieces
-	full       bool        // the last read filled the buffer, so there may be more
-	lastSet    time.Time
-	raw        bool // the stream is not AMQP frames; pass it all to the library
+	buffer        []byte      // bytes read from the socket
+	unread        []byte      // the part of buffer that is not parsed yet
+	frame         frame.Frame // the current frame; a field, because a local would escape to the heap
+	forLibrary    []byte      // bytes for the library, which reads them in pieces
+	full          bool        // the last read filled the buffer, so there may be more
+	deadlineSetAt time.Time
+	raw           bool // the stream is not AMQP frames; pass it all to the library
 }
 
 // Read returns the bytes meant for the library. Until there are any, it reads from the socket and
@@ -89,15 +89,15 @@ func (in *inbound) compact() {
 // loop sees only the frames passed to it, and does not run at all while it is stuck writing to a
 // blocked connection.
 func (fc *fastConn) extendDeadline() error {
-	idle := time.Duration(fc.idle.Load())
+	idle := time.Duration(fc.idleTimeout.Load())
 	if idle == 0 {
 		return nil
 	}
 	now := time.Now()
-	if now.Sub(fc.in.lastSet) < idle/idleSteps {
+	if now.Sub(fc.in.deadlineSetAt) < idle/idleSteps {
 		return nil
 	}
-	fc.in.lastSet = now
+	fc.in.deadlineSetAt = now
 	return fc.Conn.SetReadDeadline(now.Add(idle))
 }
 
@@ -153,7 +153,7 @@ type numberedChannel struct {
 // setFastChannel puts the channel that the library opened last on the fast path. It must be called
 // before any confirm or delivery can arrive.
 func (fc *fastConn) setFastChannel(h fastChannel) (number uint16) {
-	number = uint16(fc.opened.Load())
+	number = uint16(fc.lastOpened.Load())
 	fc.fastChannel.Store(&numberedChannel{h, number})
 	return number
 }
@@ -162,6 +162,6 @@ func (fc *fastConn) setFastChannel(h fastChannel) (number uint16) {
 // channel.open always contains complete frames.
 func (fc *fastConn) recordChannelOpen(p []byte) {
 	if f, complete, err := frame.Split(p); err == nil && complete && f.OpensChannel() {
-		fc.opened.Store(uint32(f.Channel))
+		fc.lastOpened.Store(uint32(f.Channel))
 	}
 }

@@ -41,7 +41,7 @@ func deliver(dst []byte, channel uint16, tag uint64, body []byte) []byte {
 func TestFastConn_extractsChannelAtAnySplit(t *testing.T) {
 	t.Parallel()
 	w, far := connPair(t)
-	w.opened.Store(1)
+	w.lastOpened.Store(1)
 	fastChannel := &fakeFastChannel{}
 	if n := w.setFastChannel(fastChannel); n != 1 {
 		t.Fatalf("the fast channel is %d", n)
@@ -94,7 +94,7 @@ func TestFastConn_passesThroughWithoutFastChannel(t *testing.T) {
 func TestFastConn_failsOnMalformedFrame(t *testing.T) {
 	t.Parallel()
 	w, far := connPair(t)
-	w.opened.Store(1)
+	w.lastOpened.Store(1)
 	w.setFastChannel(&fakeFastChannel{})
 	_, _ = far.Write([]byte{1, 0, 1, 0, 0, 0, 1, 'x', 'y'}) // no frame-end octet
 	if _, err := w.Read(make([]byte, 64)); err == nil {

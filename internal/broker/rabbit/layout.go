@@ -40,7 +40,7 @@ func (ns *namespace) Layout(ctx context.Context) (admin.Layout, error) {
 	if err != nil {
 		return admin.Layout{}, err
 	}
-	layout := admin.Layout{Route: routes.certain}
+	layout := admin.Layout{Route: routes.certainQueues}
 	for _, q := range queues {
 		layout.Queues = append(layout.Queues, routes.describe(&q))
 	}
@@ -140,7 +140,7 @@ func (t routeTable) describe(q *listedQueue) admin.Queue {
 	switch {
 	case !deadLetters:
 	case exchange != "":
-		out.DeadLettersTo = t.reached(exchange, func(e *exchangeRoute, binding string) bool { return !keyed || e.matches(binding, key) })
+		out.DeadLettersTo = t.reachableQueues(exchange, func(e *exchangeRoute, binding string) bool { return !keyed || e.matches(binding, key) })
 	case keyed:
 		out.DeadLettersTo = []string{key}
 	default:
@@ -149,19 +149,20 @@ func (t routeTable) describe(q *listedQueue) admin.Queue {
 	return out
 }
 
-// certain returns the queues that a publish reaches through exchanges that route by the key alone.
-func (t routeTable) certain(exchange, key string) []string {
+// certainQueues returns the queues that a publish reaches through exchanges that route by the key
+// alone.
+func (t routeTable) certainQueues(exchange, key string) []string {
 	if exchange == "" {
 		return []string{key}
 	}
-	return t.reached(exchange, func(e *exchangeRoute, binding string) bool {
+	return t.reachableQueues(exchange, func(e *exchangeRoute, binding string) bool {
 		return slices.Contains([]string{"direct", "topic", "fanout"}, e.kind) && e.matches(binding, key)
 	})
 }
 
-// reached returns the queues reachable through the bindings that matches accepts, following
+// reachableQueues returns the queues reachable through the bindings that matches accepts, following
 // exchange-to-exchange bindings and alternate exchanges.
-func (t routeTable) reached(exchange string, matches func(e *exchangeRoute, binding string) bool) (queues []string) {
+func (t routeTable) reachableQueues(exchange string, matches func(e *exchangeRoute, binding string) bool) (queues []string) {
 	visited := map[string]bool{"": true}
 	for next := []string{exchange}; len(next) > 0; next = next[1:] {
 		if visited[next[0]] {

@@ -29,7 +29,7 @@ func TestRouteTable_certain(t *testing.T) {
 		{"topic", "other", []string{"unrouted"}},
 		{"missing", "order.created", nil},
 	} {
-		if got := testRoutes.certain(tt.exchange, tt.key); !slices.Equal(got, tt.want) {
+		if got := testRoutes.certainQueues(tt.exchange, tt.key); !slices.Equal(got, tt.want) {
 			t.Errorf("%q with key %q reaches %q, want %q", tt.exchange, tt.key, got, tt.want)
 		}
 	}

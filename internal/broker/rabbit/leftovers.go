@@ -21,37 +21,37 @@ const connectionStatsDelay = 6 * time.Second
 
 // Leftovers implements admin.Broker. It finds virtual hosts without connections, and the queues,
 // exchanges and policies that prefix-isolated runs left in the virtual host of the address.
-func (b *Broker) Leftovers(ctx context.Context, old func(runID string) bool, certain bool) ([]admin.Leftover, error) {
+func (b *Broker) Leftovers(ctx context.Context, isOld func(runID string) bool, certain bool) ([]admin.Leftover, error) {
 	if b.management == nil {
 		return nil, nil
 	}
-	found, err := b.unused(ctx, old)
+	found, err := b.unused(ctx, isOld)
 	if err != nil || len(found) == 0 || !certain {
 		return found, err
 	}
 	if err := b.awaitStatistics(ctx); err != nil {
 		return nil, err
 	}
-	still, err := b.unused(ctx, old)
+	still, err := b.unused(ctx, isOld)
 	return slices.DeleteFunc(still, func(l admin.Leftover) bool { return !slices.Contains(found, l) }), err
 }
 
-func (b *Broker) unused(ctx context.Context, old func(runID string) bool) ([]admin.Leftover, error) {
-	vhosts, err := b.unusedVhosts(ctx, old)
+func (b *Broker) unused(ctx context.Context, isOld func(runID string) bool) ([]admin.Leftover, error) {
+	vhosts, err := b.unusedVhosts(ctx, isOld)
 	if err != nil {
 		return nil, err
 	}
-	names, err := b.unusedNames(ctx, old)
+	names, err := b.unusedNames(ctx, isOld)
 	return append(vhosts, names...), err
 }
 
-func (b *Broker) unusedVhosts(ctx context.Context, old func(runID string) bool) (leftovers []admin.Leftover, err error) {
+func (b *Broker) unusedVhosts(ctx context.Context, isOld func(runID string) bool) (leftovers []admin.Leftover, err error) {
 	all, err := b.management.ListVhosts(ctx, VhostPrefix)
 	if err != nil {
 		return nil, err
 	}
 	for _, vhost := range all {
-		if !old(strings.TrimPrefix(vhost, VhostPrefix)) {
+		if !isOld(strings.TrimPrefix(vhost, VhostPrefix)) {
 			continue
 		}
 		connections, err := b.management.Connections(ctx, vhost)
@@ -67,7 +67,7 @@ func (b *Broker) unusedVhosts(ctx context.Context, old func(runID string) bool) 
 
 // unusedNames returns the resources of old prefix-isolated runs, except runs with a queue that has
 // a consumer.
-func (b *Broker) unusedNames(ctx context.Context, old func(runID string) bool) (all []admin.Leftover, err error) {
+func (b *Broker) unusedNames(ctx context.Context, isOld func(runID string) bool) (all []admin.Leftover, err error) {
 	busy, vhost := map[string]bool{}, b.driver.Vhost() // busy is keyed by run id
 	for _, kind := range [...]string{KindQueues, KindExchanges, KindPolicies} {
 		prefix := VhostPrefix
@@ -80,7 +80,7 @@ func (b *Broker) unusedNames(ctx context.Context, old func(runID string) bool) (
 		}
 		for _, name := range names {
 			id := runOf(name)
-			if !old(id) {
+			if !isOld(id) {
 				continue
 			}
 			all = append(all, admin.Leftover{Resource: admin.Resource{Scope: vhost, Kind: kind, Name: name}, Label: "name"})
@@ -103,23 +103,23 @@ func runOf(name string) string {
 // awaitStatistics waits until the broker's statistics include every open connection. It opens one
 // itself to verify that statistics are collected.
 func (b *Broker) awaitStatistics(ctx context.Context) error {
-	own, err := b.driver.OpenPublisher(ctx, "spillway doctor", 1, func([]broker.Settlement) {}, nil)
+	probe, err := b.driver.OpenPublisher(ctx, "spillway doctor", 1, func([]broker.Settlement) {}, nil)
 	if err != nil {
 		return err
 	}
-	defer func() { own.Abort(); <-own.Done() }()
+	defer func() { probe.Abort(); <-probe.Done() }()
 	if !broker.Wait(ctx, connectionStatsDelay) {
 		return context.Cause(ctx)
 	}
-	return hasConnections(ctx, b.management, b.driver.Vhost())
+	return checkConnectionStats(ctx, b.management, b.driver.Vhost())
 }
 
 var errNoStatistics = errors.New("the broker keeps no connection statistics, so finished runs cannot be identified; nothing was removed. " +
 	"Delete their resources manually, or enable statistics (management_agent.disable_metrics_collector = false)")
 
-// hasConnections returns an error if the management API reports no connection to a virtual host
+// checkConnectionStats returns an error if the management API reports no connection to a virtual host
 // that is known to have one. Every run would then appear finished.
-func hasConnections(ctx context.Context, m *Management, vhost string) error {
+func checkConnectionStats(ctx context.Context, m *Management, vhost string) error {
 	n, err := m.Connections(ctx, vhost)
 	if err == nil && n == 0 {
 		err = errNoStatistics

@@ -17,7 +17,7 @@ func TestLeftovers_requiresStatistics(t *testing.T) {
 		t.Cleanup(api.Close)
 		m := must.Get(NewManagement(ManagementConfig{URL: api.URL}))(t)
 		t.Cleanup(m.Close)
-		if err := hasConnections(t.Context(), m, "/"); !errors.Is(err, want) {
+		if err := checkConnectionStats(t.Context(), m, "/"); !errors.Is(err, want) {
 			t.Errorf("%s: %v, want %v", answer, err, want)
 		}
 	}

@@ -119,28 +119,28 @@ func (m *Management) DeletePolicy(ctx context.Context, vhost, name string) error
 // Connections returns the number of connections to a virtual host that the API reports. A
 // connection appears with its first statistics, up to 5 s after it was opened.
 func (m *Management) Connections(ctx context.Context, vhost string) (int, error) {
-	all, err := m.clients(ctx, vhost)
+	all, err := m.listConnections(ctx, vhost)
 	return len(all), err
 }
 
-// client is a connection as the API lists it.
-type client struct {
-	Name string `json:"name"`               // assigned by the broker
-	Own  string `json:"user_provided_name"` // set by the client
-	User string `json:"user"`
+// listedConnection is a connection as the API lists it.
+type listedConnection struct {
+	Name         string `json:"name"`               // assigned by the broker
+	ProvidedName string `json:"user_provided_name"` // set by the client
+	User         string `json:"user"`
 }
 
-func (m *Management) clients(ctx context.Context, vhost string) ([]client, error) {
-	return read[[]client](ctx, m, fmt.Sprintf("list the connections of virtual host %q", vhost), "vhosts", vhost, "connections")
+func (m *Management) listConnections(ctx context.Context, vhost string) ([]listedConnection, error) {
+	return read[[]listedConnection](ctx, m, fmt.Sprintf("list the connections of virtual host %q", vhost), "vhosts", vhost, "connections")
 }
 
 // CloseConnections closes the connections that Connections counts, and returns how many it closed.
 func (m *Management) CloseConnections(ctx context.Context, vhost string) (int, error) {
-	return m.closeWhere(ctx, vhost, func(client) bool { return true })
+	return m.closeWhere(ctx, vhost, func(listedConnection) bool { return true })
 }
 
-func (m *Management) closeWhere(ctx context.Context, vhost string, wanted func(client) bool) (closed int, err error) {
-	all, err := m.clients(ctx, vhost)
+func (m *Management) closeWhere(ctx context.Context, vhost string, wanted func(listedConnection) bool) (closed int, err error) {
+	all, err := m.listConnections(ctx, vhost)
 	for _, c := range all {
 		if !wanted(c) {
 			continue

@@ -78,10 +78,10 @@ const (
 // dead worker that the broker has not detected yet.
 type statistics struct {
 	*namespace
-	queues []string
-	polls  int
-	total  int // messages in all queues; 0 before the first poll
-	held   int // subset of total that is unacked by any consumer, including the audit
+	queues  []string
+	polls   int
+	total   int // messages in all queues; 0 before the first poll
+	unacked int // subset of total that is unacked by any consumer, including the audit
 }
 
 // MarkQuiescent implements admin.Quiescer.
@@ -90,20 +90,20 @@ func (ns *namespace) MarkQuiescent(since time.Time) { ns.quiescentSince = since 
 // Read implements admin.Namespace.
 func (ns *namespace) Read(ctx context.Context, queues []string, missing func(found map[string][]admin.Stored) bool) (admin.Contents, error) {
 	seen := &statistics{namespace: ns, queues: queues}
-	r := &audit{admin: ns.admin, more: func(found map[string][]admin.Stored) bool { return seen.keepReading(ctx, found, missing) }}
+	r := &audit{admin: ns.admin, keepReading: func(found map[string][]admin.Stored) bool { return seen.keepReading(ctx, found, missing) }}
 	if !ns.quiescentSince.IsZero() {
 		r.arrived = ns.quiescentSince.Add(auditQuietPolls * auditPoll)
 		r.complete = func(found map[string][]admin.Stored) bool { return !missing(found) }
 	}
 	found, err := r.readAll(ctx, queues)
 	// No messages are removed meanwhile, so it does not matter when a message became readable.
-	return admin.Contents{Found: found, Unreadable: int64(max(0, seen.total-count(found)))}, err
+	return admin.Contents{Found: found, Unreadable: int64(max(0, seen.total-countMessages(found)))}, err
 }
 
 // keepReading waits for statistics newer than found if messages are missing, and reports whether to
 // continue reading. The queues are always read once more after the last poll.
 func (s *statistics) keepReading(ctx context.Context, found map[string][]admin.Stored, missing func(map[string][]admin.Stored) bool) bool {
-	heldByOthers := s.held > count(found)
+	heldByOthers := s.unacked > countMessages(found)
 	if s.Management == nil || s.polls == maxStatisticsPolls || s.polls > 0 && !heldByOthers {
 		return false
 	}
@@ -111,17 +111,17 @@ func (s *statistics) keepReading(ctx context.Context, found map[string][]admin.S
 		return false
 	}
 	s.polls++
-	s.total, s.held = 0, 0
+	s.total, s.unacked = 0, 0
 	for _, name := range s.queues {
 		if q, err := s.Queue(ctx, s.Scope(), name); err == nil {
 			s.total += q.Total
-			s.held += q.Unacked
+			s.unacked += q.Unacked
 		}
 	}
 	return true
 }
 
-func count(found map[string][]admin.Stored) (n int) {
+func countMessages(found map[string][]admin.Stored) (n int) {
 	for _, messages := range found {
 		n += len(messages)
 	}

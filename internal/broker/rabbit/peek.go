@@ -46,7 +46,7 @@ func (a *Admin) peek(ctx context.Context, queue string) ([]admin.Stored, error) 
 	if !nackIsFree(version) {
 		return nil, errors.Join(errPeekUnsupported, conn.close(ctx))
 	}
-	q := &auditQueue{name: queue, waiting: true}
+	q := &auditQueue{name: queue, hasReady: true}
 	r := &audit{admin: a, conn: conn, queues: []*auditQueue{q}}
 	err = r.hold(ctx, min(depth.Ready, broker.MaxPrefetch))
 	if err == nil {

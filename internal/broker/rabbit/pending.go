@@ -47,10 +47,10 @@ func (p *pending) add(s slot) {
 }
 
 func (p *pending) grow() {
-	old := *p
-	p.ring = make([]slot, max(minRing, 2*len(old.ring)))
-	for tag := old.head; tag < old.next; tag++ {
-		*p.at(tag) = *old.at(tag)
+	isOld := *p
+	p.ring = make([]slot, max(minRing, 2*len(isOld.ring)))
+	for tag := isOld.head; tag < isOld.next; tag++ {
+		*p.at(tag) = *isOld.at(tag)
 	}
 }
 

@@ -32,8 +32,8 @@ type namespace struct {
 	ownVhost       bool          // the run created the virtual host
 	quiescentSince time.Time     // see MarkQuiescent; owned by the caller of Read
 
-	missing  topology.Plan // the queues and exchanges that survey did not find
-	policies []string      // names of the policies that survey found
+	missing          topology.Plan // the queues and exchanges that survey did not find
+	existingPolicies []string      // names of the policies that survey found
 }
 
 var (
@@ -49,7 +49,7 @@ func (b *Broker) namespace(driver *Driver, plan *topology.Plan) *namespace {
 // Provision implements admin.Broker. It declares the topology, sets its policies, verifies the
 // effective settings, and checks that the queues are empty and unused.
 func (b *Broker) Provision(ctx context.Context, runID string, plan *topology.Plan) (admin.Namespace, error) {
-	if err := b.check(); err != nil {
+	if err := b.checkOptions(); err != nil {
 		return nil, err
 	}
 	s := b.namespace(b.driver, plan)
@@ -69,7 +69,7 @@ func (ns *namespace) undo(ctx context.Context, cause error) error {
 	return err
 }
 
-func (b *Broker) check() error {
+func (b *Broker) checkOptions() error {
 	switch o := &b.options; {
 	case o.Isolation == topology.IsolationVhost && o.Management != topology.ManagementFull:
 		return fmt.Errorf("%w: isolation vhost creates a virtual host and needs management full; use isolation prefix or predeclared", ErrConflictingOptions)
@@ -120,23 +120,23 @@ func (ns *namespace) Export(ctx context.Context) ([]byte, error) {
 
 // AddExtra creates the run's own queues and policies next to the user's queues.
 func (ns *namespace) AddExtra(ctx context.Context) error {
-	own := ns.plan.Extra
-	if own == nil {
+	extra := ns.plan.Extra
+	if extra == nil {
 		return nil
 	}
 	if ns.broker.options.Management == topology.ManagementFull {
-		ns.created.Policies = append(ns.created.Policies, own.Policies...)
-		for _, policy := range own.Policies {
+		ns.created.Policies = append(ns.created.Policies, extra.Policies...)
+		for _, policy := range extra.Policies {
 			if err := ns.PutPolicy(ctx, ns.Scope(), policy); err != nil {
 				return err
 			}
 		}
 	}
-	ns.created.Queues = append(ns.created.Queues, own.Queues...)
-	if err := ns.admin.Declare(ctx, own); err != nil || ns.broker.options.Management != topology.ManagementFull {
+	ns.created.Queues = append(ns.created.Queues, extra.Queues...)
+	if err := ns.admin.Declare(ctx, extra); err != nil || ns.broker.options.Management != topology.ManagementFull {
 		return err
 	}
-	return ns.CheckEffective(ctx, ns.Scope(), own)
+	return ns.CheckEffective(ctx, ns.Scope(), extra)
 }
 
 func (ns *namespace) createVhost(ctx context.Context, runID string) error {
@@ -176,7 +176,7 @@ func (ns *namespace) survey(ctx context.Context) error {
 		}
 	}
 	if ns.broker.options.Declare == topology.DeclarePolicy {
-		ns.policies, err = ns.ListNames(ctx, KindPolicies, ns.Scope(), "")
+		ns.existingPolicies, err = ns.ListNames(ctx, KindPolicies, ns.Scope(), "")
 	}
 	return err
 }
@@ -186,7 +186,7 @@ func (ns *namespace) setPolicies(ctx context.Context) error {
 		return nil
 	}
 	for _, policy := range ns.plan.Policies {
-		if !slices.Contains(ns.policies, policy.Name) {
+		if !slices.Contains(ns.existingPolicies, policy.Name) {
 			ns.created.Policies = append(ns.created.Policies, policy)
 		}
 	}

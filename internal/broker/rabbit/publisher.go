@@ -75,7 +75,7 @@ func newPublisher(c *connection, window int, settled func([]broker.Settlement)) 
 	}
 	p.space.L = &p.mu
 	p.out.Headers = func(f *frame.Fields) { p.headers.Write(f) }
-	p.number = c.socket.setFastChannel(p)
+	p.channelNumber = c.socket.setFastChannel(p)
 	return p, nil
 }
 
@@ -120,12 +120,12 @@ func (p *publisher) Flush() { p.conn.socket.release() }
 // encode writes the frames of a message to scratch.
 func (p *publisher) encode(m *broker.Message) {
 	p.headers = m.Headers
-	fill(&p.out, m)
-	p.scratch = frame.AppendPublish(p.scratch[:0], p.number, p.frameMax, &p.out)
+	fillPublish(&p.out, m)
+	p.scratch = frame.AppendPublish(p.scratch[:0], p.channelNumber, p.frameMax, &p.out)
 }
 
-// fill sets every field of o except Headers.
-func fill(o *frame.Publish, m *broker.Message) {
+// fillPublish sets every field of o except Headers.
+func fillPublish(o *frame.Publish, m *broker.Message) {
 	o.Exchange, o.RoutingKey, o.ContentType, o.CorrelationID = m.Exchange, m.RoutingKey, m.ContentType, m.CorrelationID
 	o.MessageID, o.Type, o.Timestamp, o.Expiration, o.Body = m.MessageID, m.Type, m.Timestamp, m.Expiration, m.Body
 	o.Baggage, o.Raw = frame.Baggage{}, ""

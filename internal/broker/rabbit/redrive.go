@@ -293,6 +293,6 @@ func verbatimHeader(m *broker.Message) string {
 // AMQP cannot split.
 func headerFrameSize(m *broker.Message) int {
 	out := frame.Publish{Headers: func(f *frame.Fields) { m.Headers.Write(f) }}
-	fill(&out, m)
+	fillPublish(&out, m)
 	return out.HeaderSize()
 }

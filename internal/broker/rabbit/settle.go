@@ -122,13 +122,13 @@ func (p *publisher) end(cause *amqp.Error) {
 	p.confirms.reportMu.Lock()
 	defer p.confirms.reportMu.Unlock()
 	p.err = p.endError(cause)
-	lost := "the connection was closed"
+	reason := "the connection was closed"
 	if p.err != nil {
-		lost = p.err.Error()
+		reason = p.err.Error()
 	}
 	p.mu.Lock()
 	p.finished = true
-	p.pending.settleAll(func(s slot) { p.addSettlement(s, broker.Unknown, lost) })
+	p.pending.settleAll(func(s slot) { p.addSettlement(s, broker.Unknown, reason) })
 	p.mu.Unlock()
 	p.report(time.Now())
 	p.space.Broadcast() // even if nothing was pending

@@ -21,8 +21,8 @@ var ErrBadURI = errors.New("not an AMQP URI: want amqp://user:password@host:port
 // endpoint is one broker address with credentials.
 type endpoint struct {
 	amqp.URI
-	trust  TLS         // the settings that tlsConfig was built from; zero for plaintext
-	secure *tls.Config // nil for plaintext
+	tlsSettings TLS         // the settings that tlsConfig was built from; zero for plaintext
+	tlsConfig   *tls.Config // nil for plaintext
 }
 
 // parseEndpoint reads an AMQP URI by the rules of the RabbitMQ URI specification, query parameters
@@ -53,7 +53,7 @@ func (e endpoint) sasl() (all []amqp.Authentication, err error) {
 		case "amqplain":
 			all = append(all, e.AMQPlainAuth())
 		case "external":
-			if e.trust.CertFile == "" {
+			if e.tlsSettings.CertFile == "" {
 				return nil, fmt.Errorf("%w: auth_mechanism=external needs amqps:// and a client certificate, from --tls-cert and --tls-key", ErrBadTLS)
 			}
 			all = append(all, &amqp.ExternalAuth{})

@@ -26,7 +26,7 @@ func checkAll(ctx context.Context, o Options) error {
 
 // checking reports whether selected messages are held back until all have been checked.
 func (r *redriver) checking() bool {
-	return r.o.Prepare != nil && !r.checked && !r.sum.Complete() && !r.limited()
+	return r.o.Prepare != nil && !r.checked && !r.summary.Complete() && !r.limitReached()
 }
 
 // prepare returns the copy of a selected message, or nil if it stays parked.
@@ -44,12 +44,12 @@ func (r *redriver) prepare(ctx context.Context, d *broker.Delivery, id string) (
 		return nil, err
 	case unsafe && !r.checked: // after the check, other messages may have moved, so an unsafe one is only skipped
 		if r.refused++; r.refusal == nil {
-			r.refusal = fmt.Errorf("%s: %w", nameOf(id, r.sum.Seen), err)
+			r.refusal = fmt.Errorf("%s: %w", nameOf(id, r.summary.Seen), err)
 		}
 	default:
-		r.sum.Skipped++
+		r.summary.Skipped++
 		if r.o.Skipped != nil {
-			r.o.Skipped(fmt.Errorf("%s: %w", nameOf(id, r.sum.Seen), err))
+			r.o.Skipped(fmt.Errorf("%s: %w", nameOf(id, r.summary.Seen), err))
 		}
 	}
 	return nil, nil //nolint:nilnil // no copy is a result, not a failure
@@ -68,7 +68,7 @@ func (r *redriver) checkResult() error {
 	if r.refusal == nil || r.checking() {
 		return nil
 	}
-	return fmt.Errorf("nothing was moved, because %d of the %d selected messages failed a check; the first is %w", r.refused, r.sum.Selected, r.refusal)
+	return fmt.Errorf("nothing was moved, because %d of the %d selected messages failed a check; the first is %w", r.refused, r.summary.Selected, r.refusal)
 }
 
 // copyOf returns the message to publish. A foreign message, one that spillway did not publish, is

@@ -52,8 +52,8 @@ func (r ReadState) Next() Step {
 	}
 }
 
-// read opens a reader, or raises the prefetch of the current one if the broker allows only one.
-func (r *redriver) read(ctx context.Context) error {
+// openReader opens a reader, or raises the prefetch of the current one if the broker allows only one.
+func (r *redriver) openReader(ctx context.Context) error {
 	if sole := r.soleReader(); sole != nil {
 		r.kept = 0
 		sole.RaisePrefetch(prefetch)
@@ -82,17 +82,17 @@ func (r *redriver) handleIdle(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	state := ReadState{Complete: r.sum.Complete(), Full: r.kept == prefetch, Cancelling: r.cancelling, Cancelled: r.cancelling && r.incoming == nil, Ready: ready, SoleReader: r.soleReader() != nil}
+	state := ReadState{Complete: r.summary.Complete(), Full: r.kept == prefetch, Cancelling: r.cancelling, Cancelled: r.cancelling && r.incoming == nil, Ready: ready, SoleReader: r.soleReader() != nil}
 	switch state.Next() {
 	case OpenReader:
-		return r.read(ctx)
+		return r.openReader(ctx)
 	case CancelReader:
 		r.cancelling = true
 		go r.readers[len(r.readers)-1].Cancel() //nolint:errcheck // the end of the deliveries tells
 	case Done:
-		r.sum.Parked = r.sum.Seen
+		r.summary.Parked = r.summary.Seen
 	case Wait:
-		idle := r.checking() || len(r.selected) == 0 && len(r.free) == window // otherwise the prefetch may be full
+		idle := r.checking() || len(r.selected) == 0 && len(r.freeSlots) == window // otherwise the prefetch may be full
 		if idle && !state.Cancelling && time.Since(r.lastDelivery) > stallTimeout {
 			return fmt.Errorf("%w for %v, although %d messages are ready: another consumer holds the queue; stop it and try again", errStalled, stallTimeout, ready)
 		}
@@ -125,17 +125,17 @@ func (r *redriver) receive(ctx context.Context, batch []*broker.Delivery, open b
 func (r *redriver) handleBatch(ctx context.Context, from broker.Consumer, all []*broker.Delivery) error {
 	for _, d := range all {
 		r.received++
-		if r.sum.Seen >= r.sum.Parked || r.limited() {
+		if r.summary.Seen >= r.summary.Parked || r.limitReached() {
 			r.kept++
 			continue
 		}
-		r.sum.Seen++
+		r.summary.Seen++
 		id, failedAt := r.o.idOf(d), r.o.failedAt(d)
 		delete(r.absent, id)
 		if d.Headers.Failure.Class == "" {
-			r.sum.Unclassified++
+			r.summary.Unclassified++
 		} else if slices.Contains(r.o.Filter.ErrorClasses, d.Headers.Failure.Class) {
-			r.sum.OfClass++
+			r.summary.OfClass++
 		}
 		if !r.o.Filter.Matches(d, id, failedAt, time.Now()) {
 			r.kept++
@@ -150,7 +150,7 @@ func (r *redriver) handleBatch(ctx context.Context, from broker.Consumer, all []
 
 // handleMatch removes a message that the filter selected, or queues its copy.
 func (r *redriver) handleMatch(ctx context.Context, from broker.Consumer, d *broker.Delivery, id string, failedAt time.Time) error {
-	r.sum.Selected++
+	r.summary.Selected++
 	if r.o.OnSelect != nil {
 		r.o.OnSelect(d, id, failedAt)
 	}
@@ -158,7 +158,7 @@ func (r *redriver) handleMatch(ctx context.Context, from broker.Consumer, d *bro
 		if err := from.Ack(d.Tag, false); err != nil {
 			return fmt.Errorf("%w: %w", errLost, err)
 		}
-		r.sum.Moved++
+		r.summary.Moved++
 		return nil
 	}
 	m, err := r.prepare(ctx, d, id)
@@ -167,7 +167,7 @@ func (r *redriver) handleMatch(ctx context.Context, from broker.Consumer, d *bro
 		r.kept++
 	}
 	if !stays {
-		r.selected = append(r.selected, selection{from, d, nameOf(id, r.sum.Seen), m})
+		r.selected = append(r.selected, selection{from, d, nameOf(id, r.summary.Seen), m})
 	}
 	return err
 }
@@ -200,7 +200,7 @@ func (r *redriver) awaitRequeue(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, requeueTimeout)
 	defer cancel()
-	for left := max(r.received, r.sum.Parked) - r.sum.Moved; left > 0; {
+	for left := max(r.received, r.summary.Parked) - r.summary.Moved; left > 0; {
 		ready, err := r.o.Ready(ctx)
 		if err != nil || int64(ready) >= left || !broker.Wait(ctx, requeuePollInterval) {
 			return

@@ -112,23 +112,23 @@ const (
 // cancelled. After cancellation it starts no new move, but completes those in flight if the broker
 // confirms them. The summary is valid even with an error.
 func Run(ctx context.Context, o Options) (Summary, error) {
-	r := &redriver{o: o, limit: rate.NewLimiter(rate.Limit(o.Rate), 1), settlements: make(chan broker.Settlement, window), absent: maps.Clone(o.Filter.IDs)}
+	r := &redriver{o: o, limiter: rate.NewLimiter(rate.Limit(o.Rate), 1), settlements: make(chan broker.Settlement, window), absent: maps.Clone(o.Filter.IDs)}
 	count := o.Ready
 	if o.Count != nil {
 		count, r.o.Ready = o.Count, r.notReceived
 	}
 	ready, err := count(ctx)
 	if err != nil {
-		return r.sum, fmt.Errorf("redrive: %w", err)
+		return r.summary, fmt.Errorf("redrive: %w", err)
 	}
-	r.sum.Parked = int64(ready)
+	r.summary.Parked = int64(ready)
 	if ready == 0 {
 		r.recordAbsent()
-		return r.sum, nil
+		return r.summary, nil
 	}
 	if o.Prepare != nil && !o.DryRun && ready > prefetch && (o.Limit == 0 || o.Limit > prefetch) {
 		if err := checkAll(ctx, o); err != nil {
-			return r.sum, err
+			return r.summary, err
 		}
 		r.checked = true
 	}
@@ -158,13 +158,13 @@ func Run(ctx context.Context, o Options) (Summary, error) {
 	stopProducer()
 	_ = publishing.Wait() // the error only reports the cancellation
 	r.awaitRequeue(context.WithoutCancel(ctx))
-	if err == nil && r.sum.Skipped > 0 {
-		err = fmt.Errorf("%w: %d skipped", ErrSkipped, r.sum.Skipped)
+	if err == nil && r.summary.Skipped > 0 {
+		err = fmt.Errorf("%w: %d skipped", ErrSkipped, r.summary.Skipped)
 	}
 	if err != nil {
-		return r.sum, fmt.Errorf("redrive: %w", err)
+		return r.summary, fmt.Errorf("redrive: %w", err)
 	}
-	return r.sum, nil
+	return r.summary, nil
 }
 
 const closeTimeout = 5 * time.Second
@@ -172,13 +172,13 @@ const closeTimeout = 5 * time.Second
 // notReceived replaces an approximate count. It returns the number of messages counted at the start
 // that have not arrived yet.
 func (r *redriver) notReceived(context.Context) (int, error) {
-	return int(max(0, r.sum.Parked-r.received)), nil
+	return int(max(0, r.summary.Parked-r.received)), nil
 }
 
 // recordAbsent lists the requested ids that were not found, if all messages were seen.
 func (r *redriver) recordAbsent() {
-	if r.sum.Complete() && !r.limited() {
-		r.sum.Absent = slices.Sorted(maps.Keys(r.absent))
+	if r.summary.Complete() && !r.limitReached() {
+		r.summary.Absent = slices.Sorted(maps.Keys(r.absent))
 	}
 }
 
@@ -187,9 +187,9 @@ func (r *redriver) recordAbsent() {
 // many it holds.
 type redriver struct {
 	o            Options
-	sum          Summary
+	summary      Summary
 	received     int64 // deliveries, including newly parked messages
-	limit        *rate.Limiter
+	limiter      *rate.Limiter
 	producer     *broker.Producer
 	settlements  chan broker.Settlement
 	readers      []broker.Consumer // the last is active; the others are full of unselected messages
@@ -204,7 +204,7 @@ type redriver struct {
 	refusal      error               // the first failed check, which prevents any move
 	refused      int64               // number of messages that failed a check
 	inFlight     [window]move
-	free         []int
+	freeSlots    []int
 }
 
 // selection is a message that waits to be moved.
@@ -227,21 +227,21 @@ type move struct {
 // run moves messages until it is done or ctx is cancelled. writing outlives ctx by drainTimeout.
 func (r *redriver) run(ctx, writing context.Context) error {
 	for i := range r.inFlight {
-		r.free = append(r.free, i)
+		r.freeSlots = append(r.freeSlots, i)
 	}
-	if err := r.read(ctx); err != nil {
+	if err := r.openReader(ctx); err != nil {
 		return err
 	}
 	idle, progress, next := time.NewTimer(idleAfter), time.NewTicker(progressInterval), time.NewTimer(time.Hour)
 	defer idle.Stop()
 	defer progress.Stop()
 	defer next.Stop()
-	for waiting := false; !r.done(); {
-		waiting = r.schedule(next, waiting)
+	for armed := false; !r.done(); {
+		armed = r.schedule(next, armed)
 		var err error
 		select {
 		case <-next.C:
-			waiting = false
+			armed = false
 			err = r.move(writing)
 		case batch, open := <-r.incoming:
 			err = r.receive(ctx, batch, open)
@@ -271,29 +271,29 @@ func (r *redriver) run(ctx, writing context.Context) error {
 }
 
 // schedule arms the timer for the next move, unless it is armed or there is nothing to move.
-func (r *redriver) schedule(next *time.Timer, waiting bool) bool {
-	if waiting || len(r.selected) == 0 || len(r.free) == 0 || r.checking() {
-		return waiting
+func (r *redriver) schedule(next *time.Timer, armed bool) bool {
+	if armed || len(r.selected) == 0 || len(r.freeSlots) == 0 || r.checking() {
+		return armed
 	}
-	next.Reset(r.limit.Reserve().Delay())
+	next.Reset(r.limiter.Reserve().Delay())
 	return true
 }
 
 // done reports whether all messages were seen or the limit was reached, and all selected messages
 // were moved.
 func (r *redriver) done() bool {
-	return (r.sum.Complete() || r.limited()) && len(r.selected) == 0 && len(r.free) == window
+	return (r.summary.Complete() || r.limitReached()) && len(r.selected) == 0 && len(r.freeSlots) == window
 }
 
-func (r *redriver) limited() bool { return r.o.Limit > 0 && r.sum.Selected >= r.o.Limit }
+func (r *redriver) limitReached() bool { return r.o.Limit > 0 && r.summary.Selected >= r.o.Limit }
 
 // move publishes the next selected message.
 func (r *redriver) move(ctx context.Context) error {
 	next := r.selected[0]
 	r.selected[0] = selection{} // frees the body after the move
 	r.selected = r.selected[1:]
-	i := r.free[len(r.free)-1]
-	r.free = r.free[:len(r.free)-1]
+	i := r.freeSlots[len(r.freeSlots)-1]
+	r.freeSlots = r.freeSlots[:len(r.freeSlots)-1]
 	if r.o.BeforeMove != nil {
 		r.o.BeforeMove(next.Delivery)
 	}
@@ -314,15 +314,15 @@ func (r *redriver) settle(ctx context.Context, s broker.Settlement) error {
 	i := int(s.Token)
 	m := &r.inFlight[i]
 	if s.Outcome == broker.Confirmed {
-		r.free = append(r.free, i)
+		r.freeSlots = append(r.freeSlots, i)
 		if err := m.from.Ack(m.tag, false); err != nil {
 			return fmt.Errorf("%w: %w", errLost, err)
 		}
-		r.sum.Moved++
+		r.summary.Moved++
 		return nil
 	}
 	if r.stopping || m.attempts >= maxAttempts || !broker.Wait(ctx, retryBackoff.Delay(m.attempts-1, rand.Float64())) {
-		r.free = append(r.free, i) // no further settlement will arrive
+		r.freeSlots = append(r.freeSlots, i) // no further settlement will arrive
 		return fmt.Errorf("%w: %s: %s %s after %d attempts", ErrRefused, m.name, s.Outcome, s.Reason, m.attempts)
 	}
 	return r.publish(ctx, i)
@@ -331,7 +331,7 @@ func (r *redriver) settle(ctx context.Context, s broker.Settlement) error {
 // drain waits for all outstanding settlements, so that the original of every confirmed copy is
 // acked.
 func (r *redriver) drain(ctx context.Context) (err error) {
-	for len(r.free) < window {
+	for len(r.freeSlots) < window {
 		select {
 		case s := <-r.settlements:
 			if err = r.settle(ctx, s); err != nil && !errors.Is(err, ErrRefused) {
@@ -351,12 +351,12 @@ func (r *redriver) checkProgress(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	r.sum.NewlyParked = max(0, int64(ready)+r.received-r.sum.Parked)
+	r.summary.NewlyParked = max(0, int64(ready)+r.received-r.summary.Parked)
 	if r.o.Progress != nil {
-		r.o.Progress(r.sum)
+		r.o.Progress(r.summary)
 	}
-	if r.o.StopShare > 0 && !r.o.Remove && r.sum.Moved >= minSample && float64(r.sum.NewlyParked) > r.o.StopShare*float64(r.sum.Moved) {
-		return fmt.Errorf("%w: %d of the %d moved messages; fix the cause of their failure first", ErrParkedAgain, r.sum.NewlyParked, r.sum.Moved)
+	if r.o.StopShare > 0 && !r.o.Remove && r.summary.Moved >= minSample && float64(r.summary.NewlyParked) > r.o.StopShare*float64(r.summary.Moved) {
+		return fmt.Errorf("%w: %d of the %d moved messages; fix the cause of their failure first", ErrParkedAgain, r.summary.NewlyParked, r.summary.Moved)
 	}
 	return nil
 }

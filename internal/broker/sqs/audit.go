@@ -29,7 +29,7 @@ var (
 )
 
 // MarkQuiescent implements admin.Quiescer. It records that no retry is waiting for its delay.
-func (ns *namespace) MarkQuiescent(time.Time) { ns.still.Store(true) }
+func (ns *namespace) MarkQuiescent(time.Time) { ns.quiescent.Store(true) }
 
 // HiddenFor implements admin.Approximate.
 func (ns *namespace) HiddenFor() time.Duration { return ns.options.Lease }
@@ -49,18 +49,18 @@ func (ns *namespace) Read(ctx context.Context, queues []string, missing func(fou
 		if err := a.each(func(r *reader) error { return r.read(ctx) }); err != nil {
 			return admin.Contents{}, fmt.Errorf("audit: %w", err)
 		}
-		wanted := missing(a.collect())
-		over, doubt := a.conclusion(waited)
-		more, err := a.unblock(ctx, wanted, over)
+		anyMissing := missing(a.collect())
+		done, doubt := a.conclusion(waited)
+		more, err := a.unblock(ctx, anyMissing, done)
 		switch {
 		case err != nil:
 			return admin.Contents{}, fmt.Errorf("audit: %w", err)
 		case more:
-		case !wanted:
+		case !anyMissing:
 			return admin.Contents{Found: a.found}, nil
-		case over && doubt == "":
+		case done && doubt == "":
 			return admin.Contents{Found: a.found}, nil
-		case over:
+		case done:
 			return admin.Contents{Found: a.found, Unreadable: a.unread()}, fmt.Errorf("%w: %s", admin.ErrIncomplete, doubt)
 		case !broker.Wait(ctx, auditPause):
 			return admin.Contents{}, fmt.Errorf("audit: %w", context.Cause(ctx))
@@ -70,12 +70,12 @@ func (ns *namespace) Read(ctx context.Context, queues []string, missing func(fou
 
 // audit is one pass over several queues.
 type audit struct {
-	readers []*reader
-	found   map[string][]admin.Stored
-	work    []string      // queues in which messages may be hidden
-	delay   time.Duration // maximum time for which a retry is hidden
-	still   bool          // the run knows of no hidden retry
-	settle  time.Duration
+	readers       []*reader
+	found         map[string][]admin.Stored
+	workQueues    []string      // queues in which messages may be hidden
+	maxRetryDelay time.Duration // maximum time for which a retry is hidden
+	quiescent     bool          // the run knows of no hidden retry
+	countAge      time.Duration
 }
 
 func (ns *namespace) newAudit(ctx context.Context, queues []string) (*audit, error) {
@@ -84,13 +84,13 @@ func (ns *namespace) newAudit(ctx context.Context, queues []string) (*audit, err
 		return nil, err
 	}
 	a := &audit{
-		found: map[string][]admin.Stored{}, work: l.plan.WorkQueues(), delay: l.plan.LongestDelayed(), still: ns.still.Load(), settle: ns.options.settle,
+		found: map[string][]admin.Stored{}, workQueues: l.plan.WorkQueues(), maxRetryDelay: l.plan.LongestDelayed(), quiescent: ns.quiescent.Load(), countAge: ns.options.countAge,
 	}
 	if l.plan.Hosted { // the user's service chooses how long it hides a message
-		a.delay, a.still = maxVisibility, true
+		a.maxRetryDelay, a.quiescent = maxVisibility, true
 	}
 	for _, tier := range l.plan.TierQueues() {
-		a.delay = max(a.delay, tier.Delay)
+		a.maxRetryDelay = max(a.maxRetryDelay, tier.Delay)
 	}
 	for _, name := range queues {
 		q, err := l.queue(name)
@@ -98,7 +98,7 @@ func (ns *namespace) newAudit(ctx context.Context, queues []string) (*audit, err
 			return nil, err
 		}
 		if a.found[name] = nil; !q.isTier() { // a tier's messages are found in the work queue
-			a.readers = append(a.readers, &reader{client: ns.client, id: ns.driver.config.ID, queue: q, seen: map[string]bool{}})
+			a.readers = append(a.readers, &reader{client: ns.client, idPlace: ns.driver.config.ID, queue: q, seen: map[string]bool{}})
 		}
 	}
 	return a, nil
@@ -124,13 +124,13 @@ func (a *audit) collect() map[string][]admin.Stored {
 
 // conclusion reports whether further waiting is pointless. doubt explains why a message that was
 // not received may still exist, and is "" if no such message can exist.
-func (a *audit) conclusion(waited time.Duration) (over bool, doubt string) {
+func (a *audit) conclusion(waited time.Duration) (done bool, doubt string) {
 	lease := time.Duration(0)
 	for _, r := range a.readers {
 		lease = max(lease, r.counts.lease)
 	}
-	hidden := max(lease, a.delay)
-	if a.still && a.unread() == 0 {
+	hidden := max(lease, a.maxRetryDelay)
+	if a.quiescent && a.unread() == 0 {
 		hidden = lease
 	}
 	switch {
@@ -139,7 +139,7 @@ func (a *audit) conclusion(waited time.Duration) (over bool, doubt string) {
 			return true, fmt.Sprintf("queue %q exceeds the in-flight message limit", a.readers[i].queue.sqsName)
 		}
 		return true, ""
-	case waited >= max(a.settle, lease+visibleMargin), waited >= maxAuditWait:
+	case waited >= max(a.countAge, lease+visibleMargin), waited >= maxAuditWait:
 		return true, fmt.Sprintf("%s hides a message for up to %v, the audit has waited %v, and the count of hidden messages (%d) is approximate",
 			Product, hidden, waited.Round(time.Second), a.unread())
 	default:
@@ -150,7 +150,7 @@ func (a *audit) conclusion(waited time.Duration) (over bool, doubt string) {
 // unread estimates the messages in the work queues that were not received.
 func (a *audit) unread() (n int64) {
 	for _, r := range a.readers {
-		if c := r.counts; slices.Contains(a.work, r.queue.Name) && !r.rotated {
+		if c := r.counts; slices.Contains(a.workQueues, r.queue.Name) && !r.rotated {
 			n += int64(max(0, c.ready+c.hidden+c.delayed-len(r.found)))
 		}
 	}
@@ -159,15 +159,15 @@ func (a *audit) unread() (n int64) {
 
 // unblock releases held messages that may keep others from being received, and reports whether
 // there were any. last is true if this would otherwise be the final round.
-func (a *audit) unblock(ctx context.Context, wanted, last bool) (more bool, err error) {
+func (a *audit) unblock(ctx context.Context, anyMissing, last bool) (more bool, err error) {
 	blocked := func(r *reader) bool {
 		if r.queue.SingleActive() {
-			return wanted && len(r.held) > 0
+			return anyMissing && len(r.held) > 0
 		}
 		// The in-flight limit may show in neither errors nor counts, so release once before
 		// concluding that a message is absent. Skip that on a queue with a redrive policy, which
 		// counts every receive.
-		return len(r.found) > r.released && (r.overLimit || wanted && !r.counts.redrives && (last || r.counts.ready > 0))
+		return len(r.found) > r.released && (r.overLimit || anyMissing && !r.counts.hasRedrivePolicy && (last || r.counts.ready > 0))
 	}
 	more = slices.ContainsFunc(a.readers, blocked)
 	return more, a.each(func(r *reader) error {

@@ -23,8 +23,8 @@ const DefaultLease = 30 * time.Second
 // Product is the broker's display name.
 const Product = "Amazon SQS"
 
-// StandIn is the display name of ElasticMQ, which implements the SQS protocol and runs locally.
-const StandIn = "ElasticMQ"
+// ElasticMQ is the display name of the SQS emulator that runs locally.
+const ElasticMQ = "ElasticMQ"
 
 // Emulator is the display name of any other server outside Amazon's domains, such as moto or
 // LocalStack.
@@ -37,7 +37,7 @@ type Options struct {
 	// delivery limit.
 	RedrivePolicy bool
 
-	settle time.Duration // wait for approximate counts to settle; tests shorten it; 0 means admin.MaxCountAge
+	countAge time.Duration // wait for approximate counts to settle; tests shorten it; 0 means admin.MaxCountAge
 }
 
 // Broker implements admin.Broker for one SQS endpoint.
@@ -60,7 +60,7 @@ func Open(c Config, o Options) (*Broker, error) {
 	if err != nil {
 		return nil, err
 	}
-	o.Lease, o.settle = cmp.Or(o.Lease, DefaultLease), cmp.Or(o.settle, admin.MaxCountAge)
+	o.Lease, o.countAge = cmp.Or(o.Lease, DefaultLease), cmp.Or(o.countAge, admin.MaxCountAge)
 	b := &Broker{driver: driver, options: o, client: driver.client("spillway-admin", driver.config.DialTimeout)}
 	b.Scoped = admin.Scoped{Default: c.Scope, Open: func(scope string) admin.Namespace { return b.namespace(scope) }}
 	return b, nil
@@ -88,8 +88,8 @@ func productOf(host, server string) string {
 	switch {
 	case isAmazon(host):
 		return Product
-	case strings.HasPrefix(server, StandIn) || strings.HasPrefix(server, "pekko-http"):
-		return StandIn
+	case strings.HasPrefix(server, ElasticMQ) || strings.HasPrefix(server, "pekko-http"):
+		return ElasticMQ
 	default:
 		return Emulator
 	}
@@ -97,7 +97,7 @@ func productOf(host, server string) string {
 
 // Emulates implements admin.Emulator.
 func (*Broker) Emulates(product string) string {
-	if product == StandIn || product == Emulator {
+	if product == ElasticMQ || product == Emulator {
 		return Product
 	}
 	return ""
@@ -107,7 +107,7 @@ func (*Broker) Emulates(product string) string {
 func (*Broker) Plan(_ string, s topology.Settings) (*topology.Plan, error) {
 	plan, err := topology.Build(s)
 	if err == nil {
-		err = check(plan)
+		err = checkPlan(plan)
 	}
 	return plan, err
 }

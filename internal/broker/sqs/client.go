@@ -21,7 +21,7 @@ type client struct {
 
 	retryer  aws.RetryerV2
 	retries  *retryCounts
-	pressure pressure
+	pressure throttleTracker
 }
 
 const (

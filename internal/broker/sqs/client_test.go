@@ -96,7 +96,7 @@ func TestProductOf(t *testing.T) {
 	t.Parallel()
 	for server, want := range map[string]string{
 		"": sqs.Emulator, "Werkzeug/3.1.3 Python/3.11.2": sqs.Emulator, "amazon.com": sqs.Emulator, // the last two are moto's
-		"ElasticMQ/spillway": sqs.StandIn, "pekko-http/1.3.0": sqs.StandIn,
+		"ElasticMQ/spillway": sqs.ElasticMQ, "pekko-http/1.3.0": sqs.ElasticMQ,
 	} {
 		s := &service{status: http.StatusOK, header: http.Header{"Server": {server}}, body: "{}"}
 		b := s.open(t, "sqs+http://queues.test")

@@ -31,11 +31,11 @@ const (
 type consumer struct {
 	*epoch
 	*unsettled
-	layout  *layout
-	autoAck bool
-	lease   time.Duration // visibility timeout, after which SQS redelivers a message
-	renews  bool          // extend the visibility timeout of held messages
-	limits  bool          // park at the delivery limit, because the queue has no redrive policy
+	layout        *layout
+	autoAck       bool
+	lease         time.Duration // visibility timeout, after which SQS redelivers a message
+	renews        bool          // extend the visibility timeout of held messages
+	enforcesLimit bool          // park at the delivery limit, because the queue has no redrive policy
 
 	deletes *batcher[*message]
 	parks   *batcher[*message]
@@ -45,7 +45,7 @@ type consumer struct {
 	extraPollers atomic.Int32            // pollers in addition to the first
 	deliverMu    sync.Mutex              // held while tags are assigned and delivered, to keep them in order
 	out          chan []*broker.Delivery // capacity is the prefetch: at worst one batch per unsettled delivery
-	noMore       chan struct{}           // closed with out
+	outClosed    chan struct{}           // closed with out
 	changeMu     sync.Mutex              // held while visibility changes are chosen and queued
 }
 
@@ -55,8 +55,8 @@ func (d *Driver) OpenConsumer(ctx context.Context, name string, o broker.Consume
 		return nil, err
 	}
 	var q *queue
-	var current state
-	e, l, err := d.begin(ctx, name, func(ctx context.Context, c *client, l *layout) (err error) {
+	var current queueAttributes
+	e, l, err := d.openEpoch(ctx, name, func(ctx context.Context, c *client, l *layout) (err error) {
 		if q, err = l.queue(o.Queue); err == nil {
 			current, err = c.queueState(ctx, q)
 		}
@@ -67,8 +67,8 @@ func (d *Driver) OpenConsumer(ctx context.Context, name string, o broker.Consume
 	}
 	c := &consumer{
 		epoch: e, unsettled: newUnsettled(o.Prefetch, q), layout: l, autoAck: o.AutoAck, lease: current.lease,
-		renews: !d.config.FixedVisibility, limits: !current.redrives,
-		out: make(chan []*broker.Delivery, o.Prefetch), noMore: make(chan struct{}),
+		renews: !d.config.FixedVisibility, enforcesLimit: !current.hasRedrivePolicy,
+		out: make(chan []*broker.Delivery, o.Prefetch), outClosed: make(chan struct{}),
 	}
 	c.deletes, c.parks, c.changes = newBatcher(maxSends, nil, c.delete), newBatcher(1, (*message).size, c.park), newBatcher(1, nil, c.change)
 	q.consumers.Add(1)
@@ -87,7 +87,7 @@ func (c *consumer) start() {
 	go func() {
 		c.polls.Wait()
 		close(c.out)
-		close(c.noMore)
+		close(c.outClosed)
 		<-c.ctx.Done()
 		renewing.Wait()
 		c.parks.flush() // the requests fail immediately, here and in the next two flushes
@@ -149,7 +149,7 @@ func (c *consumer) survives(err error, failingSince *time.Time) bool {
 	case failingSince.IsZero():
 		*failingSince = time.Now()
 	}
-	return isTransient(err) && time.Since(*failingSince) <= c.lease && broker.Wait(c.ctx, pause(1))
+	return isTransient(err) && time.Since(*failingSince) <= c.lease && broker.Wait(c.ctx, retryDelay(1))
 }
 
 // receive requests up to n messages, delivers them, and returns their number.
@@ -178,7 +178,7 @@ func (c *consumer) deliver(messages []types.Message) {
 	at := time.Now()
 	batch := make([]*broker.Delivery, 0, len(messages))
 	for i := range messages {
-		if d := c.accept(&message{Message: &messages[i], since: at}); d != nil {
+		if d := c.accept(&message{Message: &messages[i], hiddenSince: at}); d != nil {
 			batch = append(batch, d)
 		}
 	}
@@ -194,14 +194,14 @@ func (c *consumer) deliver(messages []types.Message) {
 // accept converts a message to a delivery. It parks one that exceeds the delivery limit, and
 // returns nil.
 func (c *consumer) accept(m *message) *broker.Delivery {
-	if c.limits && c.queue.ExceedsDeliveryLimit(m.deliveries()-1) {
+	if c.enforcesLimit && c.queue.ExceedsDeliveryLimit(m.deliveries()-1) {
 		c.unreserve(1)
 		c.parks.add(m)
 		return nil
 	}
-	d := deliveryOf(m.Message, m.deliveries(), m.since)
+	d := deliveryOf(m.Message, m.deliveries(), m.hiddenSince)
 	if d.Tag = c.add(m); c.autoAck {
-		c.deletes.add(c.take(d.Tag, false)...)
+		c.deletes.add(c.remove(d.Tag, false)...)
 	}
 	return d
 }
@@ -229,7 +229,7 @@ func (c *consumer) Cancel() error {
 func (c *consumer) Close(ctx context.Context) error {
 	return c.closeWhen(ctx, func() {
 		c.stop()
-		<-c.noMore
+		<-c.outClosed
 		c.requeueAll()
 		c.parks.flush() // parking adds deletes and visibility changes
 		c.deletes.flush()

@@ -25,9 +25,9 @@ type epoch struct {
 	done         chan struct{}
 }
 
-// begin opens an epoch with the run's layout. verify makes the first request, which proves that the
+// openEpoch opens an epoch with the run's layout. verify makes the first request, which proves that the
 // server is reachable.
-func (d *Driver) begin(ctx context.Context, name string, verify func(context.Context, *client, *layout) error) (*epoch, *layout, error) {
+func (d *Driver) openEpoch(ctx context.Context, name string, verify func(context.Context, *client, *layout) error) (*epoch, *layout, error) {
 	ctx, cancel := context.WithTimeout(ctx, d.config.DialTimeout)
 	defer cancel()
 	c := d.client(name, d.config.Heartbeat*3/2)

@@ -28,7 +28,7 @@ type queue struct {
 	sqsName string        // last element of url
 	url     string        // identifies the queue; never dialled
 	delay   time.Duration // delay of a retry tier
-	to      *queue        // the queue that stores the messages: the work queue for a retry tier, otherwise this one
+	target  *queue        // the queue that stores the messages: the work queue for a retry tier, otherwise this one
 
 	consumers, held atomic.Int64 // this process's consumers, and their unsettled deliveries
 }
@@ -53,12 +53,12 @@ func newLayout(scope, base string, plan *topology.Plan) *layout {
 		if one.SingleActive() {
 			q.sqsName += fifoSuffix
 		}
-		q.url, q.to = base+q.sqsName, q
+		q.url, q.target = base+q.sqsName, q
 		l.queues[one.Name] = q
 	}
 	for _, tier := range plan.TierQueues() {
 		q := l.queues[tier.Queue]
-		q.delay, q.to = tier.Delay, l.queues[plan.Work]
+		q.delay, q.target = tier.Delay, l.queues[plan.Work]
 	}
 	return l
 }
@@ -74,7 +74,7 @@ func (l *layout) route(exchange, key string) *queue {
 }
 
 // isTier reports whether q is a retry tier, which has no SQS queue of its own.
-func (q *queue) isTier() bool { return q.to != q }
+func (q *queue) isTier() bool { return q.target != q }
 
 // scope is a driver's state for one run. Its name is the prefix of the run's queues.
 type scope struct {

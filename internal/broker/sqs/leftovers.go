@@ -62,18 +62,18 @@ func (d *Driver) startTagging(l *layout) (stop func()) {
 }
 
 // Leftovers implements admin.Broker.
-func (b *Broker) Leftovers(ctx context.Context, old func(runID string) bool, _ bool) ([]admin.Leftover, error) {
-	return b.idle(ctx, old, time.Now().Add(-minIdle))
+func (b *Broker) Leftovers(ctx context.Context, isOld func(runID string) bool, _ bool) ([]admin.Leftover, error) {
+	return b.idleScopes(ctx, isOld, time.Now().Add(-minIdle))
 }
 
-// idle returns the scopes of runs that have not been active since the given time.
-func (b *Broker) idle(ctx context.Context, old func(runID string) bool, since time.Time) (leftovers []admin.Leftover, err error) {
+// idleScopes returns the scopes of runs that have not been active since the given time.
+func (b *Broker) idleScopes(ctx context.Context, isOld func(runID string) bool, since time.Time) (leftovers []admin.Leftover, err error) {
 	scopes, err := b.scopes(ctx)
 	if err != nil {
 		return nil, err
 	}
 	for _, scope := range slices.Sorted(maps.Keys(scopes)) {
-		if !old(strings.TrimPrefix(scope, admin.ScopePrefix)) {
+		if !isOld(strings.TrimPrefix(scope, admin.ScopePrefix)) {
 			continue
 		}
 		url := scopes[scope]

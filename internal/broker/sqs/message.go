@@ -15,9 +15,9 @@ import (
 	"spillway/internal/envelope"
 )
 
-// attribute names the single message attribute, a JSON object with all headers as strings. SQS
+// headersAttribute names the single message attribute, a JSON object with all headers as strings. SQS
 // allows only ten attributes per message, and no empty ones.
-const attribute = "headers"
+const headersAttribute = "headers"
 
 // Headers that this driver adds to those of packages broker and envelope. The leading colon keeps
 // them distinct from all others.
@@ -40,11 +40,11 @@ func (l *layout) headersOf(m *broker.Message, q *queue) headers {
 	if q.isTier() { // a retry returns directly to the work queue, as through RabbitMQ's default exchange
 		exchange, key = "", l.plan.Work
 	}
-	h.sentTo(exchange, key)
+	h.setRoute(exchange, key)
 	return h
 }
 
-func (h headers) sentTo(exchange, key string) {
+func (h headers) setRoute(exchange, key string) {
 	h.Text(headerExchange, exchange)
 	h.Text(headerRoutingKey, key)
 }
@@ -96,7 +96,7 @@ func encode(body []byte, h headers) (text, attributes string) {
 
 // attributesOf returns the attributes of a message with these headers.
 func attributesOf(headers string) map[string]types.MessageAttributeValue {
-	return map[string]types.MessageAttributeValue{attribute: {DataType: aws.String("String"), StringValue: &headers}}
+	return map[string]types.MessageAttributeValue{headersAttribute: {DataType: aws.String("String"), StringValue: &headers}}
 }
 
 // maxAttributes is the SQS limit on attributes per message.
@@ -105,24 +105,24 @@ const maxAttributes = 10
 // withAttributes returns the attributes of m with the headers replaced by h. It returns them
 // unchanged if m is at the attribute limit, or uses the attribute's name for something else.
 func withAttributes(m *types.Message, h headers) map[string]types.MessageAttributeValue {
-	present, ok := m.MessageAttributes[attribute]
+	present, ok := m.MessageAttributes[headersAttribute]
 	if ok && (aws.ToString(present.DataType) != "String" || json.Unmarshal([]byte(aws.ToString(present.StringValue)), new(headers)) != nil) ||
 		!ok && len(m.MessageAttributes) >= maxAttributes {
 		return m.MessageAttributes
 	}
 	all := attributesOf(h.text())
 	for name, value := range m.MessageAttributes {
-		if name != attribute {
+		if name != headersAttribute {
 			all[name] = value
 		}
 	}
 	return all
 }
 
-// verbatim returns the attributes of a verbatim copy.
-func verbatim(original *types.Message, m *broker.Message) map[string]types.MessageAttributeValue {
+// verbatimAttributes returns the attributes of a verbatim copy.
+func verbatimAttributes(original *types.Message, m *broker.Message) map[string]types.MessageAttributeValue {
 	h := headersIn(original)
-	h.sentTo(m.Exchange, m.RoutingKey)
+	h.setRoute(m.Exchange, m.RoutingKey)
 	if _, stamped := h[envelope.HeaderRedrivenAt]; !stamped {
 		h.Integer(envelope.HeaderRedrivenAt, m.Headers.RedrivenAt)
 	}
@@ -132,7 +132,7 @@ func verbatim(original *types.Message, m *broker.Message) map[string]types.Messa
 // headersIn decodes the headers of a message. A foreign message may have none.
 func headersIn(m *types.Message) headers {
 	h := headers{}
-	if value := m.MessageAttributes[attribute].StringValue; value != nil {
+	if value := m.MessageAttributes[headersAttribute].StringValue; value != nil {
 		if json.Unmarshal([]byte(*value), &h) != nil || h == nil {
 			return headers{} // not a JSON object of strings
 		}
@@ -164,11 +164,11 @@ func deliveryOf(m *types.Message, deliveries int, at time.Time) *broker.Delivery
 	return d
 }
 
-// parked returns the headers for a message's copy in the parking queue, including when it was
+// parkedHeaders returns the headers for a message's copy in the parking queue, including when it was
 // parked.
-func (l *layout) parked(m *types.Message) headers {
+func (l *layout) parkedHeaders(m *types.Message) headers {
 	h := headersIn(m)
-	h.sentTo(l.plan.DeadLetter, l.plan.ParkingKey)
+	h.setRoute(l.plan.DeadLetter, l.plan.ParkingKey)
 	if h[broker.HeaderDiedAt] == "" {
 		h.Integer(broker.HeaderDiedAt, time.Now().UnixMicro())
 	}

@@ -32,8 +32,8 @@ func FuzzMessageRoundTrip(f *testing.F) {
 		h := headers{}
 		h.Text("key"+text, text)
 		m := received([]byte(text), h)
-		if !isValidText(*m.Body) || !isValidText(*m.MessageAttributes[attribute].StringValue) {
-			t.Errorf("%q is written as %q with %q, which SQS refuses", text, *m.Body, *m.MessageAttributes[attribute].StringValue)
+		if !isValidText(*m.Body) || !isValidText(*m.MessageAttributes[headersAttribute].StringValue) {
+			t.Errorf("%q is written as %q with %q, which SQS refuses", text, *m.Body, *m.MessageAttributes[headersAttribute].StringValue)
 		}
 		d := deliveryOf(m, 1, time.Now())
 		if got := broker.HeaderIn(d.Baggage, "key"+text); got != text || !bytes.Equal(d.Body, []byte(text)) {
@@ -78,8 +78,8 @@ func TestHeaders_copyKeepsOnlyProducerHeaders(t *testing.T) {
 func TestParked_keepsFirstTimestamp(t *testing.T) {
 	t.Parallel()
 	l, before := testLayout(t), time.Now().Truncate(time.Microsecond)
-	first := l.parked(received([]byte{0}, headers{broker.HeaderMessageID: "m-1"}))
-	second := l.parked(&types.Message{MessageAttributes: attributesOf(first.text())})
+	first := l.parkedHeaders(received([]byte{0}, headers{broker.HeaderMessageID: "m-1"}))
+	second := l.parkedHeaders(&types.Message{MessageAttributes: attributesOf(first.text())})
 	d := deliveryOf(&types.Message{Body: aws.String("AA="), MessageAttributes: attributesOf(second.text())}, 1, time.Now())
 	if at := admin.Defaults("").DiedAt(d); at.Before(before) || at.After(time.Now()) || !maps.Equal(first, second) || !bytes.Equal(d.Body, []byte{0}) {
 		t.Errorf("parked at %v with body %q, with %v and then %v", at, d.Body, first, second)
@@ -109,7 +109,7 @@ func TestVerbatim_keepsForeignAttributes(t *testing.T) {
 		for name := range strings.FieldsSeq(names) {
 			sent.MessageAttributes[name] = number
 		}
-		got := verbatim(sent, &broker.Message{RoutingKey: "work"})
+		got := verbatimAttributes(sent, &broker.Message{RoutingKey: "work"})
 		for name := range sent.MessageAttributes {
 			if !reflect.DeepEqual(got[name], number) || len(got) != want {
 				t.Errorf("attributes %s: the copy has %v", names, got)

@@ -20,10 +20,10 @@ import (
 type namespace struct {
 	admin.Defaults // SQS has neither connections nor routing
 
-	client  *client
-	driver  *Driver
-	options Options
-	still   atomic.Bool // no retry is waiting for its delay
+	client    *client
+	driver    *Driver
+	options   Options
+	quiescent atomic.Bool // no retry is waiting for its delay
 }
 
 var _ admin.Namespace = (*namespace)(nil)
@@ -41,23 +41,23 @@ func (ns *namespace) Location() string {
 	return fmt.Sprintf("the queues with the prefix %q", ns.Scope()+separator)
 }
 
-// state holds a queue's attributes. At Amazon the counts are approximate.
-type state struct {
+// queueAttributes holds a queue's attributes. At Amazon the counts are approximate.
+type queueAttributes struct {
 	ready, hidden, delayed int           // message counts; hidden are in flight, or requeued with a delay
 	lease                  time.Duration // visibility timeout
-	redrives               bool          // the queue has a redrive policy
+	hasRedrivePolicy       bool          // the queue has a redrive policy
 	arn                    string
 }
 
 // queueState fetches the attributes of a queue.
-func (c *client) queueState(ctx context.Context, q *queue) (current state, err error) {
+func (c *client) queueState(ctx context.Context, q *queue) (current queueAttributes, err error) {
 	out, err := call(ctx, c, 0, c.GetQueueAttributes, &api.GetQueueAttributesInput{QueueUrl: &q.url, AttributeNames: []types.QueueAttributeName{
 		types.QueueAttributeNameApproximateNumberOfMessages, types.QueueAttributeNameApproximateNumberOfMessagesNotVisible,
 		types.QueueAttributeNameApproximateNumberOfMessagesDelayed, types.QueueAttributeNameVisibilityTimeout,
 		types.QueueAttributeNameRedrivePolicy, types.QueueAttributeNameQueueArn,
 	}})
 	if err != nil {
-		return state{}, fmt.Errorf("get the attributes of queue %q: %w", q.sqsName, err)
+		return queueAttributes{}, fmt.Errorf("get the attributes of queue %q: %w", q.sqsName, err)
 	}
 	number := func(name types.QueueAttributeName) int {
 		n, failed := strconv.Atoi(out.Attributes[string(name)])
@@ -66,13 +66,13 @@ func (c *client) queueState(ctx context.Context, q *queue) (current state, err e
 		}
 		return n
 	}
-	current = state{
-		ready:    number(types.QueueAttributeNameApproximateNumberOfMessages),
-		hidden:   number(types.QueueAttributeNameApproximateNumberOfMessagesNotVisible),
-		delayed:  number(types.QueueAttributeNameApproximateNumberOfMessagesDelayed),
-		lease:    time.Duration(number(types.QueueAttributeNameVisibilityTimeout)) * time.Second,
-		redrives: out.Attributes[string(types.QueueAttributeNameRedrivePolicy)] != "",
-		arn:      out.Attributes[string(types.QueueAttributeNameQueueArn)],
+	current = queueAttributes{
+		ready:            number(types.QueueAttributeNameApproximateNumberOfMessages),
+		hidden:           number(types.QueueAttributeNameApproximateNumberOfMessagesNotVisible),
+		delayed:          number(types.QueueAttributeNameApproximateNumberOfMessagesDelayed),
+		lease:            time.Duration(number(types.QueueAttributeNameVisibilityTimeout)) * time.Second,
+		hasRedrivePolicy: out.Attributes[string(types.QueueAttributeNameRedrivePolicy)] != "",
+		arn:              out.Attributes[string(types.QueueAttributeNameQueueArn)],
 	}
 	return current, err
 }
@@ -88,7 +88,7 @@ func (ns *namespace) Depth(ctx context.Context, name string) (admin.Depth, error
 	if q.isTier() && name != l.plan.TierQueues()[0].Queue {
 		return admin.Depth{}, nil
 	}
-	current, err := ns.client.queueState(ctx, q.to)
+	current, err := ns.client.queueState(ctx, q.target)
 	switch {
 	case err != nil:
 		return admin.Depth{}, err

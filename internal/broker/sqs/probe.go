@@ -49,24 +49,24 @@ func (ns *namespace) awaitQueues(ctx context.Context, created []*queue) error {
 func (ns *namespace) probePermissions(ctx context.Context, q *queue) error {
 	c, invalid := ns.client, aws.String("probe")
 	var denied []error
-	note := func(right string) func(any, error) {
+	record := func(right string) func(any, error) {
 		return func(_ any, err error) {
 			if errors.Is(err, broker.ErrPermissionDenied) {
 				denied = append(denied, fmt.Errorf("%s on queue %q: %w", right, q.sqsName, err))
 			}
 		}
 	}
-	note("sqs:GetQueueUrl")(call(ctx, c, 0, c.GetQueueUrl, &api.GetQueueUrlInput{QueueName: &q.sqsName}))
-	note("sqs:ListQueueTags")(call(ctx, c, 0, c.ListQueueTags, &api.ListQueueTagsInput{QueueUrl: &q.url}))
-	note("sqs:TagQueue")(call(ctx, c, 0, c.TagQueue, &api.TagQueueInput{QueueUrl: &q.url, Tags: seenNow()}))
-	note("sqs:ReceiveMessage")(call(ctx, c, 0, c.ReceiveMessage, &api.ReceiveMessageInput{QueueUrl: &q.url}))
-	note("sqs:SendMessage")(call(ctx, c, 0, c.SendMessageBatch, &api.SendMessageBatchInput{
+	record("sqs:GetQueueUrl")(call(ctx, c, 0, c.GetQueueUrl, &api.GetQueueUrlInput{QueueName: &q.sqsName}))
+	record("sqs:ListQueueTags")(call(ctx, c, 0, c.ListQueueTags, &api.ListQueueTagsInput{QueueUrl: &q.url}))
+	record("sqs:TagQueue")(call(ctx, c, 0, c.TagQueue, &api.TagQueueInput{QueueUrl: &q.url, Tags: seenNow()}))
+	record("sqs:ReceiveMessage")(call(ctx, c, 0, c.ReceiveMessage, &api.ReceiveMessageInput{QueueUrl: &q.url}))
+	record("sqs:SendMessage")(call(ctx, c, 0, c.SendMessageBatch, &api.SendMessageBatchInput{
 		QueueUrl: &q.url, Entries: []types.SendMessageBatchRequestEntry{{Id: invalid, MessageBody: aws.String("\x00"), DelaySeconds: int32(maxDelay/time.Second) + 1}},
 	}))
-	note("sqs:ChangeMessageVisibility")(call(ctx, c, 0, c.ChangeMessageVisibilityBatch, &api.ChangeMessageVisibilityBatchInput{
+	record("sqs:ChangeMessageVisibility")(call(ctx, c, 0, c.ChangeMessageVisibilityBatch, &api.ChangeMessageVisibilityBatchInput{
 		QueueUrl: &q.url, Entries: []types.ChangeMessageVisibilityBatchRequestEntry{{Id: invalid, ReceiptHandle: invalid}},
 	}))
-	note("sqs:DeleteMessage")(call(ctx, c, 0, c.DeleteMessageBatch, &api.DeleteMessageBatchInput{
+	record("sqs:DeleteMessage")(call(ctx, c, 0, c.DeleteMessageBatch, &api.DeleteMessageBatchInput{
 		QueueUrl: &q.url, Entries: []types.DeleteMessageBatchRequestEntry{{Id: invalid, ReceiptHandle: invalid}},
 	}))
 	return errors.Join(denied...)

@@ -26,7 +26,7 @@ const (
 
 // Provision implements admin.Broker.
 func (b *Broker) Provision(ctx context.Context, runID string, plan *topology.Plan) (admin.Namespace, error) {
-	if err := errors.Join(check(plan), admin.CheckRunID(runID)); err != nil {
+	if err := errors.Join(checkPlan(plan), admin.CheckRunID(runID)); err != nil {
 		return nil, err
 	}
 	ns := b.namespace(admin.ScopeOf(runID))
@@ -55,9 +55,9 @@ func (b *Broker) Provision(ctx context.Context, runID string, plan *topology.Pla
 	return ns, nil
 }
 
-// check rejects plans that SQS cannot support. Its errors wrap errors.ErrUnsupported and name the
+// checkPlan rejects plans that SQS cannot support. Its errors wrap errors.ErrUnsupported and name the
 // nearest setting that works.
-func check(plan *topology.Plan) error {
+func checkPlan(plan *topology.Plan) error {
 	if err := admin.RejectRabbitMQOnly(Product, plan); err != nil {
 		return err
 	}
@@ -82,7 +82,9 @@ func check(plan *topology.Plan) error {
 }
 
 // isValidDelay reports whether a delay is in whole seconds and within the limit.
-func isValidDelay(by, longest time.Duration) bool { return by%time.Second == 0 && by <= longest }
+func isValidDelay(delay, longest time.Duration) bool {
+	return delay%time.Second == 0 && delay <= longest
+}
 
 // createQueues returns the queues that it created, even on error. The parking queue comes first,
 // because it stores the plan and a redrive policy refers to it.

@@ -28,7 +28,7 @@ type publisher struct {
 	// Owned by the publishing goroutine.
 	batchers    map[*queue]*batcher[publish] // by the queue that stores the messages
 	dedupPrefix string                       // prefix of deduplication IDs
-	last        uint64
+	lastDedupID uint64
 
 	settling sync.Mutex // held while settled is called
 
@@ -54,7 +54,7 @@ func (d *Driver) OpenPublisher(ctx context.Context, name string, window int, set
 	if err := broker.CheckWindow(window); err != nil {
 		return nil, err
 	}
-	e, l, err := d.begin(ctx, name, func(ctx context.Context, c *client, l *layout) error {
+	e, l, err := d.openEpoch(ctx, name, func(ctx context.Context, c *client, l *layout) error {
 		q, err := l.queue(l.plan.WorkQueues()[0])
 		if err == nil {
 			_, err = c.queueState(ctx, q)
@@ -79,21 +79,21 @@ func (p *publisher) Publish(ctx context.Context, token uint64, m *broker.Message
 	}
 	q := p.layout.route(m.Exchange, m.RoutingKey)
 	if q == nil {
-		p.refuse(token, broker.Returned, fmt.Sprintf("no queue is bound to key %q of exchange %q", m.RoutingKey, m.Exchange))
+		p.settleUnsent(token, broker.Returned, fmt.Sprintf("no queue is bound to key %q of exchange %q", m.RoutingKey, m.Exchange))
 		return nil
 	}
-	one := p.write(token, m, q)
+	one := p.newPublish(token, m, q)
 	if one.size > maxBytes {
-		p.refuse(token, broker.Nacked, fmt.Sprintf("message has %d bytes with headers, above the limit of %d bytes", one.size, maxBytes))
+		p.settleUnsent(token, broker.Nacked, fmt.Sprintf("message has %d bytes with headers, above the limit of %d bytes", one.size, maxBytes))
 		return nil
 	}
-	p.batcherFor(q.to).add(one)
+	p.batcherFor(q.target).add(one)
 	return nil
 }
 
-// refuse settles a publish without sending it. It does so asynchronously, because the caller may
+// settleUnsent settles a publish without sending it. It does so asynchronously, because the caller may
 // hold a lock that the settled callback needs.
-func (p *publisher) refuse(token uint64, as broker.Outcome, why string) {
+func (p *publisher) settleUnsent(token uint64, as broker.Outcome, why string) {
 	go p.settle([]broker.Settlement{{Token: token, Outcome: as, At: time.Now(), Reason: why}})
 }
 
@@ -129,13 +129,13 @@ func (p *publisher) batcherFor(q *queue) *batcher[publish] {
 	return b
 }
 
-// group is the only message group of a FIFO queue, so one consumer at a time reads the queue.
-const group = "all"
+// fifoGroup is the only message group of a FIFO queue, so one consumer at a time reads the queue.
+const fifoGroup = "all"
 
-func (p *publisher) write(token uint64, m *broker.Message, q *queue) publish {
+func (p *publisher) newPublish(token uint64, m *broker.Message, q *queue) publish {
 	one := publish{token: token, entry: types.SendMessageBatchRequestEntry{DelaySeconds: int32(q.delay / time.Second)}}
 	if original, ok := m.Native.(*types.Message); ok && m.Verbatim {
-		one.entry.MessageBody, one.entry.MessageAttributes = original.Body, verbatim(original, m)
+		one.entry.MessageBody, one.entry.MessageAttributes = original.Body, verbatimAttributes(original, m)
 	} else if p.layout.plan.Hosted {
 		one.entry.MessageBody, one.entry.MessageAttributes = aws.String(string(m.Body)), nativeAttributes(m)
 	} else {
@@ -144,8 +144,8 @@ func (p *publisher) write(token uint64, m *broker.Message, q *queue) publish {
 	}
 	one.size = sizeOf(one.entry.MessageBody, one.entry.MessageAttributes)
 	if q.SingleActive() { // with a reused ID, SQS would drop the message as a duplicate
-		p.last++
-		one.entry.MessageGroupId, one.entry.MessageDeduplicationId = aws.String(group), aws.String(p.dedupPrefix+strconv.FormatUint(p.last, 10))
+		p.lastDedupID++
+		one.entry.MessageGroupId, one.entry.MessageDeduplicationId = aws.String(fifoGroup), aws.String(p.dedupPrefix+strconv.FormatUint(p.lastDedupID, 10))
 	}
 	return one
 }
@@ -198,16 +198,16 @@ func outcomeOf(err error) (outcome broker.Outcome, reason string) {
 
 // readResults records each message's outcome. A batch request succeeds even if some entries fail.
 func readResults(out *api.SendMessageBatchOutput, results []broker.Settlement) {
-	note := func(id *string, outcome broker.Outcome, reason string) {
+	record := func(id *string, outcome broker.Outcome, reason string) {
 		if i, err := strconv.Atoi(aws.ToString(id)); err == nil && i >= 0 && i < len(results) {
 			results[i].Outcome, results[i].Reason = outcome, reason
 		}
 	}
 	for _, one := range out.Successful {
-		note(one.Id, broker.Confirmed, "")
+		record(one.Id, broker.Confirmed, "")
 	}
 	for _, one := range out.Failed {
-		note(one.Id, broker.Nacked, aws.ToString(one.Code)+": "+aws.ToString(one.Message))
+		record(one.Id, broker.Nacked, aws.ToString(one.Code)+": "+aws.ToString(one.Message))
 	}
 }
 

@@ -31,14 +31,14 @@ const (
 
 // reader audits one queue.
 type reader struct {
-	client *client
-	id     *envelope.IDPlace // location of the id in a user's messages; nil for spillway's own
-	queue  *queue
+	client  *client
+	idPlace *envelope.IDPlace // location of the id in a user's messages; nil for spillway's own
+	queue   *queue
 
-	counts    state // the queue's counts after the last read
-	overLimit bool  // the last read ended at the in-flight limit
-	released  int   // len(found) at the last release
-	rotated   bool  // a FIFO queue was read to its end
+	counts    queueAttributes // the queue's counts after the last read
+	overLimit bool            // the last read ended at the in-flight limit
+	released  int             // len(found) at the last release
+	rotated   bool            // a FIFO queue was read to its end
 
 	mu    sync.Mutex      // guards the fields below during a read
 	seen  map[string]bool // by SQS message ID, since a message may be received twice
@@ -109,9 +109,9 @@ func (r *reader) receive(ctx context.Context, wait time.Duration) (more bool, er
 }
 
 func (r *reader) stored(m *types.Message) admin.Stored {
-	if r.id != nil {
+	if r.idPlace != nil {
 		attribute := func(name string) string { return aws.ToString(m.MessageAttributes[name].StringValue) }
-		return admin.Stored{Seq: envelope.NoSeq, MessageID: broker.FindID(r.id, attribute, []byte(aws.ToString(m.Body)))}
+		return admin.Stored{Seq: envelope.NoSeq, MessageID: broker.FindID(r.idPlace, attribute, []byte(aws.ToString(m.Body)))}
 	}
 	all := headersIn(m)
 	var known envelope.HeaderReader
@@ -181,7 +181,7 @@ func (r *reader) moveToTail(ctx context.Context, batch []*message, copies map[st
 	for _, m := range batch {
 		entry := types.SendMessageBatchRequestEntry{
 			Id: aws.String("0"), MessageBody: m.Body, MessageAttributes: m.MessageAttributes,
-			MessageGroupId: aws.String(group), MessageDeduplicationId: aws.String(rand.Text()),
+			MessageGroupId: aws.String(fifoGroup), MessageDeduplicationId: aws.String(rand.Text()),
 		}
 		id, err := r.sendCopy(ctx, entry)
 		if err != nil {

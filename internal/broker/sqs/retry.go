@@ -33,14 +33,14 @@ const (
 
 var backoff = broker.Backoff{Min: 50 * time.Millisecond, Max: time.Second}
 
-func pause(attempt int) time.Duration { return backoff.Delay(attempt-1, rand.Float64()) }
+func retryDelay(attempt int) time.Duration { return backoff.Delay(attempt-1, rand.Float64()) }
 
 // newRetryer returns the SDK's standard retryer without its retry quota: a load test must continue
 // under sustained throttling.
 func newRetryer() aws.RetryerV2 {
 	return retry.NewStandard(func(o *retry.StandardOptions) {
 		o.MaxAttempts, o.RateLimiter = maxAttempts, ratelimit.None
-		o.Backoff = retry.BackoffDelayerFunc(func(attempt int, _ error) (time.Duration, error) { return pause(attempt), nil })
+		o.Backoff = retry.BackoffDelayerFunc(func(attempt int, _ error) (time.Duration, error) { return retryDelay(attempt), nil })
 		o.Retryables = append(o.Retryables, retry.IsErrorRetryableFunc(func(err error) aws.Ternary {
 			if response, ok := errors.AsType[smithy.APIError](err); ok && isThrottle(codeOf(response)) {
 				return aws.TrueTernary
@@ -57,8 +57,8 @@ func isThrottle(code string) bool {
 	return known || code == "KmsThrottled"
 }
 
-// request is the retryer of one request. The SDK calls it from the goroutine of that request.
-type request struct {
+// requestRetryer is the retryer of one request. The SDK calls it from the goroutine of that request.
+type requestRetryer struct {
 	aws.RetryerV2
 
 	client  *client
@@ -72,7 +72,7 @@ type request struct {
 }
 
 // IsErrorRetryable implements aws.Retryer.
-func (r *request) IsErrorRetryable(err error) bool {
+func (r *requestRetryer) IsErrorRetryable(err error) bool {
 	if _, responded := errors.AsType[smithy.APIError](err); !responded {
 		if r.connectionErrors++; r.sends || r.connectionErrors > maxConnectionRetries {
 			return false
@@ -82,7 +82,7 @@ func (r *request) IsErrorRetryable(err error) bool {
 }
 
 // GetRetryToken implements aws.Retryer. The SDK calls it once before each retry.
-func (r *request) GetRetryToken(ctx context.Context, err error) (func(error) error, error) {
+func (r *requestRetryer) GetRetryToken(ctx context.Context, err error) (func(error) error, error) {
 	response, responded := errors.AsType[smithy.APIError](err)
 	if !responded {
 		r.last = nil
@@ -105,7 +105,7 @@ func (r *request) GetRetryToken(ctx context.Context, err error) (func(error) err
 func call[In, Out any](ctx context.Context, c *client, extra time.Duration, do func(context.Context, *In, ...func(*api.Options)) (*Out, error), in *In) (*Out, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	r := &request{RetryerV2: c.retryer, client: c, timeout: c.timeout + extra}
+	r := &requestRetryer{RetryerV2: c.retryer, client: c, timeout: c.timeout + extra}
 	_, r.sends = any(in).(*api.SendMessageBatchInput)
 	r.timer = time.AfterFunc(r.timeout, func() { cancel(errNoResponse) })
 	defer r.timer.Stop()
@@ -133,7 +133,7 @@ func retryEntries[T any](ctx context.Context, c *client, timeout time.Duration, 
 		if err == nil {
 			batch, err = retryable(c, batch, failed)
 		}
-		if !isTransient(err) || time.Now().After(deadline) || !broker.Wait(ctx, pause(attempt)) {
+		if !isTransient(err) || time.Now().After(deadline) || !broker.Wait(ctx, retryDelay(attempt)) {
 			return err
 		}
 	}
@@ -188,16 +188,16 @@ func (b *Broker) Retries() (all []admin.Retries) {
 	return all
 }
 
-// pressure reports a publisher as blocked while any of its requests is throttled. The zero value
+// throttleTracker reports a publisher as blocked while any of its requests is throttled. The zero value
 // reports nothing.
-type pressure struct {
+type throttleTracker struct {
 	flow broker.Flow
 
 	mu        sync.Mutex
 	throttled int // number of requests that are being throttled
 }
 
-func (p *pressure) change(by int, reason string) {
+func (p *throttleTracker) change(by int, reason string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	before := p.throttled > 0

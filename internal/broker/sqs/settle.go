@@ -18,12 +18,12 @@ import (
 // change sets a message's visibility timeout, in whole seconds; 0 requeues it.
 type change struct {
 	*message
-	to time.Duration
+	timeout time.Duration
 }
 
 // Ack implements broker.Consumer. It does not wait for the server.
 func (c *consumer) Ack(tag uint64, multiple bool) error {
-	return c.settle("ack", func() { c.deletes.add(c.take(tag, multiple)...) })
+	return c.settle("ack", func() { c.deletes.add(c.remove(tag, multiple)...) })
 }
 
 // Reject implements broker.Consumer. Without requeue, the message is deleted once the parking queue
@@ -32,7 +32,7 @@ func (c *consumer) Reject(tag uint64, requeue bool) error {
 	if requeue {
 		return c.Nack(tag)
 	}
-	return c.settle("reject", func() { c.parks.add(c.take(tag, false)...) })
+	return c.settle("reject", func() { c.parks.add(c.remove(tag, false)...) })
 }
 
 // Nack implements broker.Consumer. SQS counts every requeue towards the receive count.
@@ -58,7 +58,7 @@ func (c *consumer) requeue(tag uint64, multiple bool) {
 	c.changeMu.Lock()
 	defer c.changeMu.Unlock()
 	var all []change
-	for _, m := range c.take(tag, multiple) {
+	for _, m := range c.remove(tag, multiple) {
 		all = append(all, change{m, c.queue.RedeliveryDelay(m.deliveries())})
 	}
 	c.changes.add(all...)
@@ -73,7 +73,7 @@ func (c *consumer) renew() {
 		case at := <-ticker:
 			c.changeMu.Lock()
 			var all []change
-			for _, m := range c.due(at.Add(-every)) {
+			for _, m := range c.markRenewed(at.Add(-every)) {
 				all = append(all, change{m, c.lease})
 			}
 			c.changes.add(all...)
@@ -99,7 +99,7 @@ func (c *client) changeVisibility(ctx context.Context, q *queue, timeout time.Du
 	return retryEntries(ctx, c, timeout, batch, func(batch []change) ([]types.BatchResultErrorEntry, error) {
 		entries := make([]types.ChangeMessageVisibilityBatchRequestEntry, len(batch))
 		for i, one := range batch {
-			entries[i] = types.ChangeMessageVisibilityBatchRequestEntry{Id: aws.String(strconv.Itoa(i)), ReceiptHandle: one.ReceiptHandle, VisibilityTimeout: int32(one.to / time.Second)}
+			entries[i] = types.ChangeMessageVisibilityBatchRequestEntry{Id: aws.String(strconv.Itoa(i)), ReceiptHandle: one.ReceiptHandle, VisibilityTimeout: int32(one.timeout / time.Second)}
 		}
 		out, err := call(ctx, c, 0, c.ChangeMessageVisibilityBatch, &api.ChangeMessageVisibilityBatchInput{QueueUrl: &q.url, Entries: entries})
 		if err != nil {
@@ -140,7 +140,7 @@ func (c *consumer) park(batch []*message) {
 	parking := c.layout.queues[c.layout.plan.Parking]
 	entries := make([]types.SendMessageBatchRequestEntry, len(batch))
 	for i, m := range batch {
-		entries[i] = types.SendMessageBatchRequestEntry{Id: aws.String(strconv.Itoa(i)), MessageBody: m.Body, MessageAttributes: withAttributes(m.Message, c.layout.parked(m.Message))}
+		entries[i] = types.SendMessageBatchRequestEntry{Id: aws.String(strconv.Itoa(i)), MessageBody: m.Body, MessageAttributes: withAttributes(m.Message, c.layout.parkedHeaders(m.Message))}
 	}
 	out, err := call(c.ctx, c.client, 0, c.client.SendMessageBatch, &api.SendMessageBatchInput{QueueUrl: &parking.url, Entries: entries})
 	results := make([]broker.Settlement, len(batch))

@@ -12,7 +12,7 @@ import (
 // message is a received message.
 type message struct {
 	*types.Message
-	since time.Time // start of its visibility timeout
+	hiddenSince time.Time // start of its visibility timeout
 }
 
 // parkingOverhead bounds the bytes that parking adds to the headers.
@@ -80,8 +80,8 @@ func (u *unsettled) add(m *message) uint64 {
 	return u.open.Add(m)
 }
 
-// take removes a delivery, or with multiple all up to the tag, in their order.
-func (u *unsettled) take(tag uint64, multiple bool) (all []*message) {
+// remove removes a delivery, or with multiple all up to the tag, in their order.
+func (u *unsettled) remove(tag uint64, multiple bool) (all []*message) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	all = u.open.Take(tag, multiple)
@@ -91,17 +91,17 @@ func (u *unsettled) take(tag uint64, multiple bool) (all []*message) {
 }
 
 // abandon drops all deliveries. SQS redelivers them when their visibility timeout expires.
-func (u *unsettled) abandon() { u.take(^uint64(0), true) }
+func (u *unsettled) abandon() { u.remove(^uint64(0), true) }
 
-// due returns the deliveries whose visibility timeout started before the given time, and marks them
-// as renewed.
-func (u *unsettled) due(before time.Time) (all []*message) {
+// markRenewed returns the deliveries whose visibility timeout started before the given time, and
+// marks them as renewed.
+func (u *unsettled) markRenewed(before time.Time) (all []*message) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	now := time.Now()
 	for m := range u.open.All() {
-		if m.since.Before(before) {
-			m.since = now
+		if m.hiddenSince.Before(before) {
+			m.hiddenSince = now
 			all = append(all, m)
 		}
 	}

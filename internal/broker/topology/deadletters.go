@@ -83,7 +83,7 @@ func (d *definitions) deadLetterTargets(name string, bindings map[string][]defin
 	case exchange == "" && keyed:
 		return []string{key}
 	default:
-		return reachableQueues(exchange, bindings, func(b definedBinding) bool { return !keyed || routes(d.exchangeTypes[b.Source], b.Key, key) })
+		return reachableQueues(exchange, bindings, func(b definedBinding) bool { return !keyed || bindingMatches(d.exchangeTypes[b.Source], b.Key, key) })
 	}
 }
 
@@ -106,8 +106,8 @@ func reachableQueues(exchange string, bindings map[string][]definedBinding, matc
 	return slices.Compact(queues)
 }
 
-// routes reports whether a binding on an exchange of that kind matches a key.
-func routes(kind, binding, key string) bool {
+// bindingMatches reports whether a binding on an exchange of that kind matches a key.
+func bindingMatches(kind, binding, key string) bool {
 	switch kind {
 	case "direct":
 		return binding == key

@@ -41,7 +41,7 @@ func FromDefinitions(text []byte, path Path) (*Plan, error) {
 	}
 	p, missing := d.plan(path)
 	if len(missing) > 0 {
-		return nil, fmt.Errorf("%w: there is no queue %q among %s", ErrBadDefinitions, missing[0], d.names())
+		return nil, fmt.Errorf("%w: there is no queue %q among %s", ErrBadDefinitions, missing[0], d.queueNames())
 	}
 	if err := d.checkExchanges(path.Exchange, path.Events.Exchange); err != nil {
 		return nil, err

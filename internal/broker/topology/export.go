@@ -106,9 +106,9 @@ func readDefinitions(text []byte, work string) (*definitions, error) {
 	}
 	d.keepVhost(vhost)
 	d.dropDanglingBindings()
-	own, err := json.Marshal(d.items)
+	filtered, err := json.Marshal(d.items)
 	if err == nil {
-		err = json.Unmarshal(own, d)
+		err = json.Unmarshal(filtered, d)
 	}
 	if err != nil {
 		return nil, invalidJSON(text, err)
@@ -195,7 +195,7 @@ func (d *definitions) queue(name string) (definedQueue, bool) {
 	return d.Queues[i], true
 }
 
-func (d *definitions) names() string {
+func (d *definitions) queueNames() string {
 	names := make([]string, len(d.Queues))
 	for i, q := range d.Queues {
 		names[i] = q.Name

@@ -20,8 +20,8 @@ func BaggageOf(raw string, drop func(key string) bool) (Baggage, error) {
 	if err != nil {
 		return Baggage{}, err
 	}
-	h.others.Fields, err = filterFields(h.others.Fields, drop)
-	return h.others, err
+	h.baggage.Fields, err = filterFields(h.baggage.Fields, drop)
+	return h.baggage, err
 }
 
 // filterFields returns the entries of a table, omitting those for which drop returns true.

@@ -22,18 +22,18 @@ func (rt *Route) Read(f *Frame) error {
 	r := reader{rest: f.View()[4:]} // aliases the payload, so store strings only with cloneIfChanged
 	if f.Kind() == Return {
 		rt.Tag, rt.Redelivered, rt.Code = 0, false, int(r.uint(2))
-		keep(&rt.Text, r.short())
+		cloneIfChanged(&rt.Text, r.short())
 	} else {
 		r.short() // consumer tag; there is only one consumer
 		rt.Tag, rt.Redelivered, rt.Code, rt.Text = r.uint(8), r.octet()&1 != 0, 0, ""
 	}
-	keep(&rt.Exchange, r.short())
-	keep(&rt.RoutingKey, r.short())
+	cloneIfChanged(&rt.Exchange, r.short())
+	cloneIfChanged(&rt.RoutingKey, r.short())
 	return r.err
 }
 
-// keep stores a copy of s in last, unless they are already equal.
-func keep(last *string, s string) {
+// cloneIfChanged stores a copy of s in last, unless they are already equal.
+func cloneIfChanged(last *string, s string) {
 	if *last != s {
 		*last = strings.Clone(s)
 	}
@@ -50,7 +50,7 @@ type Header struct {
 	Expiration    time.Duration // 0 when absent or not a number
 	Raw           string        // the entire payload, for BaggageOf
 
-	others Baggage
+	baggage Baggage
 }
 
 // Read parses the payload of a content header into a zero Header, and passes the message headers to
@@ -72,10 +72,10 @@ func (h *Header) Read(raw string, sink Sink) error {
 		return ""
 	}
 	h.ContentType = text(hasContentType)
-	h.others.ContentEncoding = text(hasContentEncoding)
+	h.baggage.ContentEncoding = text(hasContentEncoding)
 	if has(hasHeaders) {
-		if h.others.Fields = r.long(); r.err == nil {
-			if err := eachField(h.others.Fields, sink); err != nil {
+		if h.baggage.Fields = r.long(); r.err == nil {
+			if err := eachField(h.baggage.Fields, sink); err != nil {
 				return err
 			}
 		}
@@ -84,10 +84,10 @@ func (h *Header) Read(raw string, sink Sink) error {
 		r.take(1)
 	}
 	if has(hasPriority) {
-		h.others.Priority = r.octet()
+		h.baggage.Priority = r.octet()
 	}
 	h.CorrelationID = text(hasCorrelationID)
-	h.others.ReplyTo = text(hasReplyTo)
+	h.baggage.ReplyTo = text(hasReplyTo)
 	h.Expiration = milliseconds(text(hasExpiration))
 	h.MessageID = text(hasMessageID)
 	if has(hasTimestamp) {
@@ -95,7 +95,7 @@ func (h *Header) Read(raw string, sink Sink) error {
 	}
 	h.Type = text(hasType)
 	text(hasUserID)
-	h.others.AppID = text(hasAppID)
+	h.baggage.AppID = text(hasAppID)
 	return r.err
 }
 

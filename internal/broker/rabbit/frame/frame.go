@@ -101,14 +101,14 @@ func (f *Frame) OpensChannel() bool {
 	return f.Type == TypeMethod && len(f.Payload) >= 4 && binary.BigEndian.Uint32(f.Payload) == classChannel<<16|methodOpen
 }
 
-// begin appends a frame head with a placeholder for the size, and returns the frame's offset.
-func begin(dst []byte, kind byte, channel uint16) (out []byte, start int) {
+// beginFrame appends a frame head with a placeholder for the size, and returns the frame's offset.
+func beginFrame(dst []byte, kind byte, channel uint16) (out []byte, start int) {
 	start = len(dst)
 	return append(dst, kind, byte(channel>>8), byte(channel), 0, 0, 0, 0), start
 }
 
-// end appends the end octet and fills the size in.
-func end(dst []byte, start int) []byte {
+// endFrame appends the end octet and fills the size in.
+func endFrame(dst []byte, start int) []byte {
 	binary.BigEndian.PutUint32(dst[start+3:], uint32(len(dst)-start-headSize))
 	return append(dst, endOctet)
 }

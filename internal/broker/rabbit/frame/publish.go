@@ -51,18 +51,18 @@ type Publish struct {
 // AppendPublish appends the frames of one message: method, content header, and body frames of at
 // most maxFrame bytes. Names and ids longer than the 255 bytes of a short string are truncated.
 func AppendPublish(dst []byte, channel uint16, maxFrame int, p *Publish) []byte {
-	dst, start := begin(dst, TypeMethod, channel)
+	dst, start := beginFrame(dst, TypeMethod, channel)
 	dst = appendMethod(dst, methodPublish)
 	dst = append(dst, 0, 0) // reserved
 	dst = appendShort(dst, p.Exchange)
 	dst = appendShort(dst, p.RoutingKey)
-	dst = end(append(dst, mandatory), start)
+	dst = endFrame(append(dst, mandatory), start)
 
-	dst, start = begin(dst, TypeHeader, channel)
+	dst, start = beginFrame(dst, TypeHeader, channel)
 	dst = binary.BigEndian.AppendUint16(dst, classBasic)
 	dst = append(dst, 0, 0) // weight
 	dst = binary.BigEndian.AppendUint64(dst, uint64(len(p.Body)))
-	dst = end(p.appendProperties(dst), start)
+	dst = endFrame(p.appendProperties(dst), start)
 	return appendBody(dst, channel, maxFrame, p.Body)
 }
 
@@ -71,8 +71,8 @@ func appendBody(dst []byte, channel uint16, maxFrame int, body []byte) []byte {
 		part := body[:min(maxPart, len(body))]
 		body = body[len(part):]
 		var start int
-		dst, start = begin(dst, TypeBody, channel)
-		dst = end(append(dst, part...), start)
+		dst, start = beginFrame(dst, TypeBody, channel)
+		dst = endFrame(append(dst, part...), start)
 	}
 	return dst
 }

@@ -25,10 +25,10 @@ func AppendNack(dst []byte, channel uint16, tag uint64, multiple bool) []byte {
 }
 
 func appendSettle(dst []byte, channel, method uint16, tag uint64, flags byte) []byte {
-	dst, start := begin(dst, TypeMethod, channel)
+	dst, start := beginFrame(dst, TypeMethod, channel)
 	dst = appendMethod(dst, method)
 	dst = binary.BigEndian.AppendUint64(dst, tag)
-	return end(append(dst, flags), start)
+	return endFrame(append(dst, flags), start)
 }
 
 func flag(set bool, bit byte) byte {

@@ -110,12 +110,12 @@ func (p *Proxy) forward(server, client net.Conn) {
 	defer func() { _ = server.Close() }()
 	buffer := make([]byte, 32<<10)
 	for {
-		p.await()
+		p.waitWhileStalled()
 		n, err := client.Read(buffer)
 		if err != nil {
 			return
 		}
-		p.await()
+		p.waitWhileStalled()
 		if _, err := server.Write(buffer[:n]); err != nil {
 			_ = client.Close()
 			return
@@ -123,7 +123,7 @@ func (p *Proxy) forward(server, client net.Conn) {
 	}
 }
 
-func (p *Proxy) await() {
+func (p *Proxy) waitWhileStalled() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for p.stalled {

@@ -24,7 +24,7 @@ type sample struct {
 	counts object
 }
 
-func (p *Proxy) created(url string) {
+func (p *Proxy) trackQueue(url string) {
 	zeros := object{}
 	for _, name := range countNames {
 		zeros[name] = "0"
@@ -34,13 +34,13 @@ func (p *Proxy) created(url string) {
 	p.queues[url] = &queue{created: time.Now(), samples: []sample{{counts: zeros}}}
 }
 
-func (p *Proxy) deleted(url string) {
+func (p *Proxy) untrackQueue(url string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	delete(p.queues, url)
 }
 
-func (p *Proxy) younger(url string, age time.Duration) bool {
+func (p *Proxy) isYoungerThan(url string, age time.Duration) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	q := p.queues[url]

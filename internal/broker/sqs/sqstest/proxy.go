@@ -173,7 +173,7 @@ func (p *Proxy) reject(f *Faults, action string, request object, token string) (
 		return failure(http.StatusForbidden, "RequestThrottled", "Request is throttled."), true
 	case p.inject("Unavailable", chosen && chance(f.Unavailable)):
 		return failure(http.StatusServiceUnavailable, "ServiceUnavailable", "The service is unavailable."), true
-	case p.inject("Fresh", p.younger(urlOf(request), f.Fresh)):
+	case p.inject("Fresh", p.isYoungerThan(urlOf(request), f.Fresh)):
 		return failure(http.StatusBadRequest, "QueueDoesNotExist", "The specified queue does not exist."), true
 	default:
 		return response{}, false
@@ -193,9 +193,9 @@ func (p *Proxy) handle(ctx context.Context, f *Faults, action string, request ob
 	}
 	switch action {
 	case "CreateQueue":
-		p.created(urlOf(out.body))
+		p.trackQueue(urlOf(out.body))
 	case "DeleteQueue":
-		p.deleted(urlOf(request))
+		p.untrackQueue(urlOf(request))
 	case "GetQueueAttributes":
 		p.delayCounts(urlOf(request), f.Lag, out.body)
 	}

@@ -60,7 +60,7 @@ func (r *run) assemble() error {
 	r.parts = append(r.parts, r.usage) // last: other findings explain more than a busy machine
 	slices.SortStableFunc(r.parts, func(a, b part.Part) int { return reportOrder(a) - reportOrder(b) })
 	if err := r.faults.Prepare(r.workers); err != nil {
-		return environment("%w", err)
+		return environmentErrorf("%w", err)
 	}
 	r.attachTap()
 	return r.openMonitor()
@@ -68,7 +68,7 @@ func (r *run) assemble() error {
 
 func (r *run) openMonitor() error {
 	err := r.monitor.Open(r.dir, monitor.Sources{
-		Shape: r.load.Shape(), Pool: r.workers.Pool, Depths: r.readyDepths, Viewed: r.faults.Viewed, ObserveDepth: r.polledReady,
+		Shape: r.load.Shape(), Pool: r.workers.Pool, Depths: r.readyDepths, ObserveView: r.faults.ObserveView, ObserveDepth: r.observeReadyDepth,
 	})
 	if meter := r.faults.Meter(); err == nil && meter != nil {
 		r.monitor.WatchStorm(meter)
@@ -76,8 +76,8 @@ func (r *run) openMonitor() error {
 	return err
 }
 
-// polledReady passes a poll of the work queue's depth to the scaler and the meter.
-func (r *run) polledReady(at time.Duration, ready int) {
+// observeReadyDepth passes a poll of the work queue's depth to the scaler and the meter.
+func (r *run) observeReadyDepth(at time.Duration, ready int) {
 	r.workers.ObserveDepth(at, ready)
 	if r.meter != nil {
 		r.meter.Polled(ready, r.workers.Count())
@@ -111,7 +111,7 @@ func (r *run) addMonitor() (err error) {
 	var address *net.OpError
 	var file *fs.PathError
 	if errors.As(err, &address) || errors.As(err, &file) {
-		return environment("%w", err)
+		return environmentErrorf("%w", err)
 	}
 	if err != nil {
 		return err
@@ -152,7 +152,7 @@ func (r *run) addLoad() (err error) {
 	}
 	r.load, err = load.New(c)
 	if errors.Is(err, load.ErrDatabase) {
-		return environment("%w", err)
+		return environmentErrorf("%w", err)
 	}
 	if err != nil {
 		return err

@@ -26,7 +26,7 @@ func auditTimeout(messages int64) time.Duration {
 // audit reads what the servers hold and assigns each message its final state. It runs after all
 // workers have stopped and before anything is removed, even in an interrupted run.
 func (r *run) audit() {
-	r.monitor.Enter(part.PhaseAudit)
+	r.monitor.EnterPhase(part.PhaseAudit)
 	start := r.base.Now()
 	ctx, cancel := context.WithTimeout(context.Background(), auditTimeout(r.ledger.Span()))
 	defer cancel()

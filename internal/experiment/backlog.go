@@ -33,13 +33,13 @@ type backlog struct {
 	resume   func()        // restarts the user's service; nil with built-in workers
 	start    atomic.Int64  // when consumers and measured load started, on the run's clock
 
-	filled             time.Duration // when the backlog was published, on the run's clock
+	filledAt           time.Duration // when the backlog was published, on the run's clock
 	offered, confirmed int64         // message counts when the backlog was published
 
-	watching part.Background // owns the fields below until it stops
-	resolved int64           // all lower sequence numbers are handled or parked
-	drained  time.Duration   // when the backlog had drained, on the run's clock; 0 until then
-	onTop    int64           // messages of the concurrent load that were confirmed by then
+	watching      part.Background // owns the fields below until it stops
+	resolved      int64           // all lower sequence numbers are handled or parked
+	drainedAt     time.Duration   // when the backlog had drained, on the run's clock; 0 until then
+	loadConfirmed int64           // messages of the concurrent load that were confirmed by then
 }
 
 // prepareBacklog adds the backlog part. It stops a user's service, which has declared its queues
@@ -57,7 +57,7 @@ func (r *run) prepareBacklog(ctx context.Context) error {
 	r.logf("backlog: stopping the service")
 	r.backlog.resume = r.service.Pause(ctx)
 	if _, err := r.namespace.Depth(ctx, r.plan.Work); err != nil && ctx.Err() == nil {
-		return environment("load.backlog: queue %q disappeared when the service stopped: %w; declare it durable and without auto-delete", r.plan.Work, err)
+		return environmentErrorf("load.backlog: queue %q disappeared when the service stopped: %w; declare it durable and without auto-delete", r.plan.Work, err)
 	}
 	return nil
 }
@@ -70,9 +70,9 @@ func (r *run) fillBacklog(graceful, sending context.Context) {
 		return
 	}
 	r.logf("backlog: publishing %d messages", r.o.Profile.Load.Backlog)
-	r.monitor.Enter(part.PhaseWarmup)
+	r.monitor.EnterPhase(part.PhaseWarmup)
 	b.offered, b.confirmed = r.load.Fill(graceful, sending)
-	b.filled = r.base.Now()
+	b.filledAt = r.base.Now()
 	r.logf("backlog: %d messages confirmed, starting the consumers", b.confirmed)
 	close(b.released)
 	if b.resume != nil {
@@ -97,7 +97,7 @@ func (b *backlog) awaitRelease() {
 // watch polls until the backlog has drained, and then stops the load unless a schedule or faults
 // remain.
 func (b *backlog) watch(ctx context.Context) {
-	for b.drained == 0 {
+	for b.drainedAt == 0 {
 		if !broker.Wait(ctx, backlogPoll) {
 			return
 		}
@@ -128,7 +128,7 @@ func (b *backlog) poll(ctx context.Context) {
 	}
 	if float64(ready) <= r.o.Profile.Load.Rate*caughtUpWithin.Seconds() {
 		counts := r.ledger.Counts()
-		b.drained, b.onTop = r.base.Now(), max(0, counts.Confirmed-counts.Repeated-b.confirmed)
+		b.drainedAt, b.loadConfirmed = r.base.Now(), max(0, counts.Confirmed-counts.Repeated-b.confirmed)
 	}
 }
 
@@ -143,7 +143,7 @@ func (b *backlog) stopWatching(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, closeTimeout)
 	defer cancel()
-	if b.drained == 0 {
+	if b.drainedAt == 0 {
 		b.poll(ctx)
 	}
 	broker.Wait(ctx, ageSampleWait)
@@ -152,12 +152,12 @@ func (b *backlog) stopWatching(ctx context.Context) {
 // Report implements part.Part.
 func (b *backlog) Report(o *part.Outcome, res *result.Result, f *verdict.Findings) {
 	l := &b.run.o.Profile.Load
-	res.Backlog = &result.Backlog{Messages: b.confirmed, FillSeconds: max(0, b.filled-part.LeadTime).Seconds()}
-	if took := (b.drained - time.Duration(b.start.Load())).Seconds(); took > 0 {
+	res.Backlog = &result.Backlog{Messages: b.confirmed, FillSeconds: max(0, b.filledAt-part.LeadTime).Seconds()}
+	if took := (b.drainedAt - time.Duration(b.start.Load())).Seconds(); took > 0 {
 		res.Backlog.DrainSeconds = result.Number(took)
 		res.Backlog.DrainPerSecond = result.Number(float64(b.confirmed) / took)
-		res.Backlog.ProcessedPerSecond = result.Number(float64(b.confirmed+b.onTop) / took)
-		res.Backlog.OutlastedLoad = !l.BacklogOnly() && b.drained > o.OfferedUntil
+		res.Backlog.ProcessedPerSecond = result.Number(float64(b.confirmed+b.loadConfirmed) / took)
+		res.Backlog.OutlastedLoad = !l.BacklogOnly() && b.drainedAt > o.OfferedUntil
 	}
 	if b.confirmed < l.Backlog && !o.Interrupted && !o.OutOfTime {
 		f.Invalid("backlog-incomplete", "only %d of the %d messages of load.backlog were confirmed when the consumers started; check the "+

@@ -36,12 +36,12 @@ type messageLog interface {
 type countsOnly struct {
 	event.NopLoad
 	event.NopWork
-	shed  atomic.Int64
-	last  outcomes // final outcome of each message
-	early outcomes // outcomes that were followed by a republish
-	saved outcomes // subset of final: failed replays of confirmed messages
-	_     [64]byte // keeps the workers' counter on its own cache line
-	acked atomic.Int64
+	shed          atomic.Int64
+	final         outcomes // final outcome of each message
+	republished   outcomes // outcomes that were followed by a republish
+	failedReplays outcomes // subset of final: failed replays of confirmed messages
+	_             [64]byte // keeps the workers' counter on its own cache line
+	acked         atomic.Int64
 }
 
 // outcomes counts publishes by outcome.
@@ -60,12 +60,12 @@ func (c *countsOnly) Shed(int64, time.Duration) { c.shed.Add(1) }
 // Settled implements event.LoadObserver.
 func (c *countsOnly) Settled(e event.Settled) {
 	if !e.Final {
-		c.early[e.Outcome].Add(1)
+		c.republished[e.Outcome].Add(1)
 		return
 	}
-	c.last[e.Outcome].Add(1)
+	c.final[e.Outcome].Add(1)
 	if e.Replay && e.Outcome != broker.Confirmed {
-		c.saved[e.Outcome].Add(1)
+		c.failedReplays[e.Outcome].Add(1)
 	}
 }
 
@@ -97,8 +97,8 @@ func (c *countsOnly) Acked(n int, _ time.Duration) { c.acked.Add(int64(n)) }
 
 // Counts returns the totals. The offered and published counts are derived from settled publishes.
 func (c *countsOnly) Counts() ledger.Counts {
-	both := func(o broker.Outcome) int64 { return c.last[o].Load() + c.early[o].Load() }
-	first, again, shed, acked := c.last.sum(), c.early.sum(), c.shed.Load(), c.acked.Load()
+	both := func(o broker.Outcome) int64 { return c.final[o].Load() + c.republished[o].Load() }
+	first, again, shed, acked := c.final.sum(), c.republished.sum(), c.shed.Load(), c.acked.Load()
 	return ledger.Counts{
 		Offered: first + shed, Shed: shed, Publishes: first + again, Republished: again,
 		Confirmed: both(broker.Confirmed), Returned: both(broker.Returned), Nacked: both(broker.Nacked), Unknown: both(broker.Unknown),
@@ -119,10 +119,10 @@ func (c *countsOnly) Span() int64 { return 0 }
 // to be republished when the producer stopped is not counted.
 func (c *countsOnly) Account(*ledger.Truth) ledger.Account {
 	n := c.Counts()
-	by := func(o broker.Outcome) int64 { return c.last[o].Load() - c.saved[o].Load() }
+	by := func(o broker.Outcome) int64 { return c.final[o].Load() - c.failedReplays[o].Load() }
 	return ledger.Account{
 		Offered: n.Offered, Shed: n.Shed, Publishes: n.Publishes, Republished: n.Republished,
-		Confirmed: by(broker.Confirmed) + c.saved.sum(), Returned: by(broker.Returned), Nacked: by(broker.Nacked), Unknown: by(broker.Unknown),
+		Confirmed: by(broker.Confirmed) + c.failedReplays.sum(), Returned: by(broker.Returned), Nacked: by(broker.Nacked), Unknown: by(broker.Unknown),
 		NotAudited: n.Offered, Unaudited: []string{"all messages, because the run had no observers"},
 	}
 }

@@ -17,11 +17,11 @@ func (srv *servers) openDatabaseInUse(ctx context.Context) (database, error) {
 	d := &serviceDatabase{run: srv, config: srv.databaseConfig("", serviceConnections, "spillway")}
 	var err error
 	if d.DB, err = postgres.Open(ctx, d.config); err != nil {
-		return nil, environment("database: %w", err)
+		return nil, environmentErrorf("database: %w", err)
 	}
 	if err := d.CheckPrimary(ctx); err != nil {
 		d.Close()
-		return nil, environment("database: %w", err)
+		return nil, environmentErrorf("database: %w", err)
 	}
 	return databaseInUse{d}, nil
 }

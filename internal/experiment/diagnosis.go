@@ -52,7 +52,7 @@ func (d *diagnoser) Report(o *part.Outcome, res *result.Result, f *verdict.Findi
 	d.Missed(d.incomplete())
 	res.Service = d.Summary()
 	audit := diagnosis.Audit{
-		Exceptions: o.Exceptions, Bad: d.bad, Failing: failing(&d.profile.Expect, &o.Account), Refusals: d.profile.Expect.WithoutEffect,
+		Exceptions: o.Exceptions, Bad: d.bad, Failing: exceededProblems(&d.profile.Expect, &o.Account), Refusals: d.profile.Expect.WithoutEffect,
 		Disruptions: disruptions(d.profile.Faults), Healed: d.healed(res.Faults), Exits: d.exits(), DeadLettering: d.vhost().DeadLettering(),
 	}
 	for _, found := range d.Diagnose(audit) {
@@ -73,8 +73,8 @@ func (d *diagnoser) healed(faults []result.Fault) time.Time {
 	return d.base.Start().Add(time.Duration(seconds * float64(time.Second)))
 }
 
-// failing returns the problems whose counts exceed what the profile allows.
-func failing(e *profile.Expect, a *ledger.Account) (problems ledger.Problem) {
+// exceededProblems returns the problems whose counts exceed what the profile allows.
+func exceededProblems(e *profile.Expect, a *ledger.Account) (problems ledger.Problem) {
 	for problem, exceeded := range map[ledger.Problem]bool{
 		ledger.Lost:          a.Lost > e.Lost,
 		ledger.Duplicated:    a.DuplicateEffects > e.DuplicateEffects,

@@ -78,13 +78,13 @@ type drainer struct {
 	shared     bool         // the queues may also hold messages of other producers
 	unattended *atomic.Bool // whether all workers have exited
 
-	since time.Duration // when the drain last made progress
-	moved int64         // total of the event counters at the last progress
+	progressAt time.Duration // when the drain last made progress
+	progress   int64         // total of the event counters at the last progress
 }
 
 // planDrainer returns a drainer for the plan's queues.
 func (r *run) planDrainer() *drainer {
-	return &drainer{now: r.base.Now, messageLog: r.ledger, since: r.base.Now(), unattended: &r.unattended, ready: r.readyInPlan}
+	return &drainer{now: r.base.Now, messageLog: r.ledger, progressAt: r.base.Now(), unattended: &r.unattended, ready: r.readyInPlan}
 }
 
 // readyInPlan returns the number of ready messages in the plan's work queues and retry tiers.
@@ -134,7 +134,7 @@ func (d *drainer) settle(ctx context.Context) (ledger.DrainStatus, ledger.View) 
 			return ledger.Settled, signs.View
 		}
 		if ctx.Err() == nil { // otherwise the broker was not polled
-			atTimeout = endingAtTimeout(&signs)
+			atTimeout = statusAtTimeout(&signs)
 		}
 		if unattended && signs.HasWork() || !broker.Wait(ctx, drainPoll(d.now()-start)) {
 			return atTimeout, signs.View
@@ -146,9 +146,9 @@ func (d *drainer) settle(ctx context.Context) (ledger.DrainStatus, ledger.View) 
 // out.
 const idleFor = time.Second
 
-// endingAtTimeout returns Silent if an idle service has settled all remaining messages. Messages
+// statusAtTimeout returns Silent if an idle service has settled all remaining messages. Messages
 // that the service discarded are not a backlog.
-func endingAtTimeout(s *ledger.DrainState) ledger.DrainStatus {
+func statusAtTimeout(s *ledger.DrainState) ledger.DrainStatus {
 	if v := &s.View; s.Ready == 0 && !s.HasWork() && v.Backlog+v.Pending == 0 && s.IdleFor >= idleFor {
 		return ledger.Silent
 	}
@@ -172,7 +172,7 @@ func (d *drainer) poll(ctx context.Context) ledger.DrainState {
 	moved := c.Delivered + c.Acked + c.Released + c.Confirmed + c.Retried + c.Applied
 	v := d.messageLog.View(d.now())
 	s := ledger.DrainState{View: v, Ready: ledger.Unread}
-	if v.Held+v.RetryDebt == 0 && (unresolved(&v) == 0 || moved == d.moved) {
+	if v.Held+v.RetryDebt == 0 && (unresolved(&v) == 0 || moved == d.progress) {
 		if ready, err := d.ready(ctx); err == nil {
 			s.Ready = ready
 			if d.shared {
@@ -180,10 +180,10 @@ func (d *drainer) poll(ctx context.Context) ledger.DrainState {
 			}
 		}
 	}
-	if moved != d.moved || s.Ready != 0 {
-		d.since, d.moved = d.now(), moved
+	if moved != d.progress || s.Ready != 0 {
+		d.progressAt, d.progress = d.now(), moved
 	}
-	s.IdleFor = d.now() - d.since
+	s.IdleFor = d.now() - d.progressAt
 	return s
 }
 
@@ -199,7 +199,7 @@ func (r *run) redriveParked(ctx, hard context.Context) {
 		r.logf("redrive: skipped, because the run stopped early; parked messages stay parked")
 		return
 	}
-	r.monitor.Enter(part.PhaseRedrive)
+	r.monitor.EnterPhase(part.PhaseRedrive)
 	start := r.base.Now()
 	defer func() { r.phases = append(r.phases, phase(part.PhaseRedrive, start, r.base.Now())) }()
 	sum, err := redrive.Run(ctx, redrive.Options{

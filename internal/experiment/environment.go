@@ -23,7 +23,7 @@ func (r *run) environment() result.Environment {
 	machine.FsyncSeconds = host.FsyncSeconds(r.o.Dir)
 	return result.Environment{
 		Host:      machine,
-		Broker:    result.Broker{Product: r.product, Version: r.brokerAt, Nodes: r.nodes(ctx), Synced: r.synced()},
+		Broker:    result.Broker{Product: r.product, Version: r.brokerVersion, Nodes: r.nodes(ctx), Synced: r.synced()},
 		Postgres:  result.Postgres{Version: version, Settings: settings},
 		Go:        runtime.Version(),
 		Colocated: r.colocated(),

@@ -60,7 +60,7 @@ func (r *run) execute(ctx context.Context) error {
 	r.fillBacklog(graceful, sending)
 	r.load.Begin()
 	background.Go(func() error {
-		r.measured.follow(watching, r.loadStart()-r.base.Now(), r.load.Walked(), r.read)
+		r.measured.follow(watching, r.loadStart()-r.base.Now(), r.load.Walked(), r.takeReading)
 		return nil
 	})
 
@@ -116,8 +116,8 @@ func (r *run) offer(graceful, sending context.Context, giveUp context.CancelFunc
 	breaking.Go(func() error { r.faults.Run(graceful); return nil })
 
 	loadStart := r.loadStart()
-	r.monitor.Enter(part.PhaseWarmup)
-	entering := time.AfterFunc(loadStart-r.base.Now(), func() { r.monitor.Enter(part.PhaseLoad) })
+	r.monitor.EnterPhase(part.PhaseWarmup)
+	entering := time.AfterFunc(loadStart-r.base.Now(), func() { r.monitor.EnterPhase(part.PhaseLoad) })
 	defer entering.Stop()
 
 	bounding.Go(func() error { r.boundConfirms(graceful, sending, giveUp); return nil })
@@ -136,7 +136,7 @@ func (r *run) boundConfirms(graceful, sending context.Context, giveUp context.Ca
 	<-r.load.Walked() // the channel is also closed when the load is stopped early
 	r.OutOfTime = errors.Is(context.Cause(graceful), errOutOfTime)
 	r.OfferedUntil = r.base.Now()
-	r.monitor.Enter(part.PhaseDrain)
+	r.monitor.EnterPhase(part.PhaseDrain)
 	if r.serverExits.any() || broker.Wait(sending, r.o.Profile.Drain.Timeout) {
 		giveUp()
 	}

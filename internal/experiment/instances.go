@@ -18,17 +18,17 @@ func (r *run) awaitInstances(ctx context.Context) error {
 	c.Clock, c.Logf = r.base, r.logf
 	profile, files, err := instances.Pack(r.o.Profile, r.o.Files)
 	if err != nil {
-		return environment("pack the profile for other instances: %w", err)
+		return environmentErrorf("pack the profile for other instances: %w", err)
 	}
 	if r.lead, err = instances.Listen(ctx, c); err != nil {
-		return environment("%w", err)
+		return environmentErrorf("%w", err)
 	}
 	r.parts = append(r.parts, r.lead)
 	err = r.lead.AwaitMembers(ctx, instances.Task{
 		Run: r.o.RunID, Profile: profile, Files: files, Seed: r.id.Seed, Prefix: r.prefix(), Traced: r.o.Traces.every(),
 	})
 	if err != nil {
-		return environment("%w", err)
+		return environmentErrorf("%w", err)
 	}
 	return nil
 }
@@ -39,8 +39,8 @@ func (r *run) verifyInstances(ctx context.Context) error {
 	if r.lead == nil {
 		return nil
 	}
-	if err := r.lead.Verify(ctx, instances.Resources{Scope: r.namespace.Scope(), Queue: r.plan.WorkQueues()[0], Schema: r.inDatabase.Schema}); err != nil {
-		return environment("%w", err)
+	if err := r.lead.Verify(ctx, instances.Resources{Scope: r.namespace.Scope(), Queue: r.plan.WorkQueues()[0], Schema: r.databaseResource.Schema}); err != nil {
+		return environmentErrorf("%w", err)
 	}
 	return nil
 }
@@ -52,7 +52,7 @@ func (r *run) watchInstances(ctx context.Context, died func()) {
 		return
 	}
 	select {
-	case <-r.lead.Gone():
+	case <-r.lead.Lost():
 		died()
 	case <-ctx.Done():
 	}

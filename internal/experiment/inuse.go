@@ -32,7 +32,7 @@ func (r *run) planInUse(ctx context.Context, path topology.Path) (*topology.Plan
 		return nil, err
 	}
 	if work.Consumers == 0 {
-		return nil, environment("service.queue: queue %q has no consumer; start the service first, or set service.command so that the run starts it", path.Work)
+		return nil, environmentErrorf("service.queue: queue %q has no consumer; start the service first, or set service.command so that the run starts it", path.Work)
 	}
 	for _, name := range path.Retry {
 		if _, err := lookupDepth(ctx, namespace, "service.retry", name); err != nil {
@@ -52,7 +52,7 @@ func (r *run) planInUse(ctx context.Context, path topology.Path) (*topology.Plan
 	for _, name := range plan.QueueNames() {
 		depth, err := namespace.Depth(ctx, name)
 		if err != nil {
-			return nil, environment("broker: %w", err)
+			return nil, environmentErrorf("broker: %w", err)
 		}
 		r.baseline.ready[name] = depth.Ready
 	}
@@ -64,11 +64,11 @@ func lookupDepth(ctx context.Context, namespace admin.Namespace, key, queue stri
 	depth, err := namespace.Depth(ctx, queue)
 	switch {
 	case errors.Is(err, admin.ErrNotFound):
-		return depth, environment("%s: there is no queue %q in virtual host %q; correct the name, or the virtual host at the end of the broker address", key, queue, namespace.Scope())
+		return depth, environmentErrorf("%s: there is no queue %q in virtual host %q; correct the name, or the virtual host at the end of the broker address", key, queue, namespace.Scope())
 	case errors.Is(err, admin.ErrExclusive):
-		return depth, environment("%s: queue %q is exclusive, so only the connection that declared it can read it; make the service declare it as non-exclusive", key, queue)
+		return depth, environmentErrorf("%s: queue %q is exclusive, so only the connection that declared it can read it; make the service declare it as non-exclusive", key, queue)
 	case err != nil:
-		return depth, environment("broker: %w", err)
+		return depth, environmentErrorf("broker: %w", err)
 	default:
 		return depth, nil
 	}
@@ -87,14 +87,14 @@ func (r *run) existingPlan(ctx context.Context, path topology.Path) (*topology.P
 		r.logf("using service.retry and service.parking as given, because the broker's definitions cannot be read: %v", err)
 		return topology.FromNames(path), nil
 	case err != nil:
-		return nil, environment("broker: %w", err)
+		return nil, environmentErrorf("broker: %w", err)
 	}
 	if path.Policies, err = r.effectivePolicies(ctx, ""); err != nil {
 		return nil, err
 	}
 	plan, err := topology.Existing(text, path)
 	if err != nil {
-		return nil, environment("broker: %w", err)
+		return nil, environmentErrorf("broker: %w", err)
 	}
 	return plan, nil
 }
@@ -103,9 +103,9 @@ func (r *run) existingPlan(ctx context.Context, path topology.Path) (*topology.P
 // fast.
 const maxPeekDepth = 10_000
 
-// peek returns a function that peeks into the parking queue, or nil if that is unsupported or too
+// peekFunc returns a function that peeks into the parking queue, or nil if that is unsupported or too
 // slow.
-func (r *run) peek() func(ctx context.Context, queue string) ([]admin.Stored, error) {
+func (r *run) peekFunc() func(ctx context.Context, queue string) ([]admin.Stored, error) {
 	if namespace, can := r.namespace.(admin.Peeker); can && r.baseline.ready[r.plan.Parking] <= maxPeekDepth {
 		return namespace.Peek
 	}
@@ -135,7 +135,7 @@ func (r *run) readParking(ctx context.Context, truth *ledger.Truth) (unread int6
 		return 0, err
 	}
 	more := depth.Ready - r.baseline.ready[queue]
-	peek := r.peek()
+	peek := r.peekFunc()
 	if peek == nil {
 		return int64(max(0, more)), nil
 	}

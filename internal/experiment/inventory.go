@@ -58,7 +58,7 @@ func (r *run) connectToSchema(conns int, name string) (*postgres.DB, error) {
 	defer cancel()
 	db, err := postgres.Open(ctx, r.databaseConfig(r.db.Schema(), conns, name))
 	if err != nil {
-		return nil, environment("database: %w", err)
+		return nil, environmentErrorf("database: %w", err)
 	}
 	return db, nil
 }
@@ -96,12 +96,12 @@ func (srv *servers) checkEffect() error {
 	switch {
 	case e.Kind == profile.EffectCommand:
 		if _, err := exec.LookPath(e.Command[0]); err != nil {
-			return environment("effect.command: %w; specify a program that this user can execute", err)
+			return environmentErrorf("effect.command: %w; specify a program that this user can execute", err)
 		}
 	case e.URL != "":
 		u, err := url.Parse(e.URL)
 		if err != nil {
-			return environment("effect.url: %w", err)
+			return environmentErrorf("effect.url: %w", err)
 		}
 		return CheckHosts([]string{u.Hostname()}, srv.o.AllowHosts)
 	}
@@ -127,7 +127,7 @@ func (r *run) addExternalCalls() error {
 		},
 	})
 	if err != nil {
-		return environment("%w", err)
+		return environmentErrorf("%w", err)
 	}
 	r.calls, r.parts = calls, append(r.parts, calls)
 	return nil
@@ -148,7 +148,7 @@ func (r *run) addDatabaseStats() error {
 	stats, err := inventory.NewDatabaseStats(ctx, db, r.monitor.Metrics)
 	r.parts = append(r.parts, stats) // also on error, so that the pool is closed
 	if err != nil {
-		return environment("database: %w", err)
+		return environmentErrorf("database: %w", err)
 	}
 	return nil
 }

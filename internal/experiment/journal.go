@@ -23,13 +23,13 @@ type journalPart struct {
 	part.None
 	*recorder.Recorder
 
-	dir *outputDir // its directory changes if an interrupted run replaces an earlier result
+	output *outputDir // its directory changes if an interrupted run replaces an earlier result
 }
 
 // addJournal adds the part that records the timeline of each message.
 func (r *run) addJournal() error {
 	if !r.o.Unobserved {
-		r.parts = append(r.parts, &journalPart{dir: &r.outputDir, Recorder: recorder.New(recorder.Config{
+		r.parts = append(r.parts, &journalPart{output: &r.outputDir, Recorder: recorder.New(recorder.Config{
 			Run: r.o.RunID, Clock: r.base, Start: part.LeadTime, TempDir: r.o.Dir, Service: r.o.Profile.Service.Configured(), Redact: r.secrets.Redact,
 			Key: journal.KeyTemplate(r.o.Profile.Service.Done.Key),
 		})})
@@ -47,7 +47,7 @@ func (j *journalPart) Report(o *part.Outcome, res *result.Result, f *verdict.Fin
 		return
 	}
 	details := "; run `" + journal.Command(res.Dir) + "`"
-	if err := journal.Write(j.dir.dir, summary, messages); err != nil {
+	if err := journal.Write(j.output.dir, summary, messages); err != nil {
 		f.Warn("timelines-unsaved", "the timelines of the affected messages were not saved: %v", err)
 		details = ""
 	}

@@ -18,14 +18,14 @@ import (
 func (r *run) judge(res *result.Result) {
 	f := &verdict.Findings{BusyMachine: r.o.Profile.Expect.BusyMachine}
 	res.Messages.Queues = r.queuesAtEnd()
-	r.findBroken(f)
+	r.findViolations(f)
 	r.findInvalid(f)
 	r.ClosedLoad, r.MeasuredUntil = r.o.Profile.Load.Closed(), r.measured.endedAt()
 	for _, p := range r.parts {
 		p.Report(&r.Outcome, res, f)
 	}
-	r.findUndone(res, f)
-	r.warnings(res, f)
+	r.findUnfinished(res, f)
+	r.addWarnings(res, f)
 	res.Findings = f.All()
 	res.Bottleneck = bottleneck.Find(res, r.o.Profile)
 	f.CheckExpectations(res, r.o.Profile)
@@ -33,8 +33,8 @@ func (r *run) judge(res *result.Result) {
 	res.Run.Kept = r.keeps(res.Verdict == result.Pass)
 }
 
-// findBroken records the violated guarantees.
-func (r *run) findBroken(f *verdict.Findings) {
+// findViolations records the violated guarantees.
+func (r *run) findViolations(f *verdict.Findings) {
 	for _, err := range r.Account.Violations(r.allowance()) {
 		f.Broken(guaranteeCode(err), "%v", err)
 	}
@@ -64,8 +64,8 @@ func (r *run) findInvalid(f *verdict.Findings) {
 	}
 }
 
-// warnings records the run-level findings that do not affect the verdict.
-func (r *run) warnings(res *result.Result, f *verdict.Findings) {
+// addWarnings records the run-level findings that do not affect the verdict.
+func (r *run) addWarnings(res *result.Result, f *verdict.Findings) {
 	if r.Interrupted {
 		f.Warn(result.CodeInterrupted, "the run was interrupted; the messages offered until then were drained and audited")
 	}
@@ -75,7 +75,7 @@ func (r *run) warnings(res *result.Result, f *verdict.Findings) {
 	}
 	r.warnMaskedSecrets(f)
 	r.warnBehind(res, f)
-	r.warnStandIn(f)
+	r.warnEmulator(f)
 	if !r.Drained {
 		f.Warn("not-drained", "a backlog remained when the drain ended (drain.timeout is %v)", r.o.Profile.Drain.Timeout)
 	}
@@ -96,10 +96,10 @@ func (r *run) warnings(res *result.Result, f *verdict.Findings) {
 const (
 	// minProcessedShare is the share of the offered load that must be processed during the load
 	// phase.
-	keptUp = 0.9
+	minProcessedShare = 0.9
 	// maxInProgress is how much of the load may be in progress at any time. In a short run, the
 	// latest messages have had no time to complete.
-	keptUpWithin = time.Second
+	maxInProgress = time.Second
 )
 
 // warnBehind warns if messages were processed more slowly than they arrived. Such a run can still
@@ -117,7 +117,7 @@ func (r *run) warnBehind(res *result.Result, f *verdict.Findings) {
 		done, _ = r.History.Count(start.at, end.at)
 	}
 	inProgress := int64(bottleneck.InProgress(res, r.o.Profile, float64(offered)/over.Seconds()))
-	if !behind(offered, done+int64(end.waiting-start.waiting)+inProgress, over) {
+	if !behind(offered, done+int64(end.inRetry-start.inRetry)+inProgress, over) {
 		return
 	}
 	perSecond := func(n int64) string { return result.NumberText(float64(n) / over.Seconds()) }
@@ -132,12 +132,12 @@ func completed(c *ledger.Counts) int64 {
 }
 
 func behind(offered, done int64, over time.Duration) bool {
-	underWay := float64(offered) * keptUpWithin.Seconds() / over.Seconds()
-	return float64(done) < keptUp*float64(offered) && float64(offered-done) > underWay
+	underWay := float64(offered) * maxInProgress.Seconds() / over.Seconds()
+	return float64(done) < minProcessedShare*float64(offered) && float64(offered-done) > underWay
 }
 
-// warnStandIn warns if the broker is an emulator of a hosted service.
-func (r *run) warnStandIn(f *verdict.Findings) {
+// warnEmulator warns if the broker is an emulator of a hosted service.
+func (r *run) warnEmulator(f *verdict.Findings) {
 	if b, can := r.broker.(admin.Emulator); can && b.Emulates(r.product) != "" {
 		f.Warn("stand-in", "%[1]s stood in for %[2]s: all rates and latencies are those of %[1]s, which has none of the real service's delayed counts, "+
 			"duplicates and quotas", r.product, b.Emulates(r.product))

@@ -52,7 +52,7 @@ func TestWarnStandIn(t *testing.T) {
 	t.Parallel()
 	for product, want := range map[string]string{"small": "small stood in for large: all rates and latencies are those of small", "large": ""} {
 		r, f := &run{servers: servers{broker: small{}, product: product}}, &verdict.Findings{}
-		r.warnStandIn(f)
+		r.warnEmulator(f)
 		said := ""
 		for _, found := range f.All() {
 			said += found.Message
@@ -85,7 +85,7 @@ func TestWarnBehind(t *testing.T) {
 			end := ledger.Counts{Offered: 100 + tt.offered, Applied: 100 + tt.applied - 1, Parked: tt.parked}
 			end.Handled[event.Ignored] = 1
 			r.measured.set(&r.measured.start, reading{taken: true, at: time.Second, counts: ledger.Counts{Offered: 100, Applied: 100}})
-			r.measured.set(&r.measured.end, reading{taken: true, at: time.Second + tt.over, counts: end, waiting: tt.waiting})
+			r.measured.set(&r.measured.end, reading{taken: true, at: time.Second + tt.over, counts: end, inRetry: tt.waiting})
 			r.warnBehind(&result.Result{}, f)
 			said := ""
 			for _, found := range f.All() {

@@ -18,12 +18,12 @@ type measured struct {
 
 // reading is a snapshot of the cumulative counters.
 type reading struct {
-	taken    bool
-	at       time.Duration
-	counts   ledger.Counts
-	waiting  int // messages in retry tiers
-	database postgres.Statistics
-	known    bool // whether database is valid
+	taken         bool
+	at            time.Duration
+	counts        ledger.Counts
+	inRetry       int // messages in retry tiers
+	database      postgres.Statistics
+	databaseKnown bool // whether database is valid
 }
 
 // follow takes one reading after the warm-up and one when the schedule ends. It takes none if the
@@ -67,14 +67,14 @@ func (m *measured) endedAt() time.Duration {
 // database unreachable.
 const statisticsTimeout = 2 * time.Second
 
-func (r *run) read(ctx context.Context) reading {
-	out := reading{taken: true, at: r.base.Now(), counts: r.ledger.Counts(), waiting: r.ledger.View(r.base.Now()).RetryDebt}
+func (r *run) takeReading(ctx context.Context) reading {
+	out := reading{taken: true, at: r.base.Now(), counts: r.ledger.Counts(), inRetry: r.ledger.View(r.base.Now()).RetryDebt}
 	for _, p := range r.parts {
 		p.Measure(ctx, out.at)
 	}
 	ctx, cancel := context.WithTimeout(ctx, statisticsTimeout)
 	defer cancel()
 	statistics, err := r.db.Stats(ctx)
-	out.database, out.known = statistics, err == nil
+	out.database, out.databaseKnown = statistics, err == nil
 	return out
 }

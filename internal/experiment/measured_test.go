@@ -15,9 +15,9 @@ func TestMeasured_finishesLastReadingAfterCancel(t *testing.T) {
 		} else {
 			over() // during the database query
 		}
-		return reading{taken: true, known: ctx.Err() == nil}
+		return reading{taken: true, databaseKnown: ctx.Err() == nil}
 	})
-	if !m.start.known || !m.end.known {
-		t.Errorf("the database is known at the start: %v, at the end: %v; want both", m.start.known, m.end.known)
+	if !m.start.databaseKnown || !m.end.databaseKnown {
+		t.Errorf("the database is known at the start: %v, at the end: %v; want both", m.start.databaseKnown, m.end.databaseKnown)
 	}
 }

@@ -40,13 +40,13 @@ func (r *run) makeDir() error {
 		r.createdDir = true
 	}
 	if err := os.MkdirAll(r.o.Dir, 0o755); err != nil {
-		return environment("cannot create results directory %s: %w; %s", r.o.Dir, err, remedy(r.o.Dir, err))
+		return environmentErrorf("cannot create results directory %s: %w; %s", r.o.Dir, err, remedy(r.o.Dir, err))
 	}
 	if err := checkWritable(r.o.Dir); err != nil {
-		return environment("cannot write to results directory %s: %w; %s", r.o.Dir, err, remedy(r.o.Dir, err))
+		return environmentErrorf("cannot write to results directory %s: %w; %s", r.o.Dir, err, remedy(r.o.Dir, err))
 	}
 	if name := foreignFile(r.o.Dir, profile.Marshal(r.o.Profile)); name != "" {
-		return environment("results directory %s: %s was not written by a run, or was edited since, and will not be overwritten; choose another directory with -o", r.o.Dir, name)
+		return environmentErrorf("results directory %s: %s was not written by a run, or was edited since, and will not be overwritten; choose another directory with -o", r.o.Dir, name)
 	}
 	r.dir = r.o.Dir
 	if isResult(filepath.Join(r.o.Dir, result.FileResult)) {
@@ -59,7 +59,7 @@ func (r *run) makeDir() error {
 // starts servers. It creates nothing. The error wraps ErrEnvironment.
 func CheckDir(dir string) error {
 	if err := checkWritable(existingAncestor(dir)); err != nil {
-		return environment("cannot write to results directory %s: %w; %s", dir, err, remedy(dir, err))
+		return environmentErrorf("cannot write to results directory %s: %w; %s", dir, err, remedy(dir, err))
 	}
 	return nil
 }

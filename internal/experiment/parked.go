@@ -90,7 +90,7 @@ func (p *Parking) attach(ctx context.Context) (admin.Namespace, admin.Broker, er
 	}
 	if _, _, err := b.ServerInfo(ctx); err != nil {
 		b.Close()
-		return nil, nil, environment("broker: %w", err)
+		return nil, nil, environmentErrorf("broker: %w", err)
 	}
 	return b.Attach(""), b, nil
 }
@@ -117,7 +117,7 @@ func (p *Parking) Redrive(ctx context.Context, o redrive.Options, work bool) (su
 	o.Header, o.Count = namespace.Header, countIn(namespace, p.From)
 	parking, err := namespace.Depth(ctx, p.From)
 	if err != nil {
-		return redrive.Summary{}, Processed{}, environment("broker: %w", err)
+		return redrive.Summary{}, Processed{}, environmentErrorf("broker: %w", err)
 	}
 	defer func() {
 		sum.Others = parking.Consumers
@@ -128,7 +128,7 @@ func (p *Parking) Redrive(ctx context.Context, o redrive.Options, work bool) (su
 	}()
 	if o.DryRun && !o.Remove {
 		if _, err := namespace.Depth(ctx, p.To); errors.Is(err, admin.ErrNotFound) {
-			return redrive.Summary{}, Processed{}, environment("broker: a redrive would move nothing: %w", err)
+			return redrive.Summary{}, Processed{}, environmentErrorf("broker: a redrive would move nothing: %w", err)
 		}
 	}
 	closeRoute, err := p.route(ctx, &o, namespace)
@@ -160,7 +160,7 @@ func countIn(namespace admin.Namespace, queue string) func(context.Context) (int
 func (p *Parking) checkEffect() error {
 	for _, key := range p.Profile.MaskedKeys() {
 		if strings.HasPrefix(key, "effect.") {
-			return environment("--work: %s has %s in place of a secret, so nothing was moved; write the value into the run's %s, or omit --work",
+			return environmentErrorf("--work: %s has %s in place of a secret, so nothing was moved; write the value into the run's %s, or omit --work",
 				key, secret.Placeholder, result.FileProfile)
 		}
 	}
@@ -175,7 +175,7 @@ const routeCloseTimeout = 10 * time.Second
 func (p *Parking) route(ctx context.Context, o *redrive.Options, namespace admin.Namespace) (closeRoute func() error, err error) {
 	redriver, ok := namespace.(admin.Redriver)
 	if !ok && (p.RoutingKey != "" || p.DropUserID) {
-		return nil, environment("--routing-key and --drop-user-id are only supported for RabbitMQ; omit them")
+		return nil, environmentErrorf("--routing-key and --drop-user-id are only supported for RabbitMQ; omit them")
 	}
 	if !ok || o.Remove {
 		return func() error { return nil }, nil
@@ -202,7 +202,7 @@ func (p *Parking) redriveAndWork(ctx context.Context, o redrive.Options, namespa
 		URI: p.Servers.Postgres, Schema: schemaPrefix + p.RunID, MaxConns: handlerConnections(p.Profile) + 1, ApplicationName: "spillway-redrive",
 	})
 	if err != nil {
-		return sum, done, environment("database: %w", err)
+		return sum, done, environmentErrorf("database: %w", err)
 	}
 	defer db.Close()
 	base, messageLog := event.NewClock(), ledger.New(p.plan.TierNames(), 0, p.plan.LongestDelayed())

@@ -45,7 +45,7 @@ func (r *run) partialResult() *result.Result {
 	res := &result.Result{
 		Run: id, Profile: effective, Latency: r.monitor.LatencySummaries(),
 		Environment: result.Environment{
-			Host: r.usage.Host(), Broker: result.Broker{Product: r.product, Version: r.brokerAt}, Go: runtime.Version(), Colocated: r.colocated(),
+			Host: r.usage.Host(), Broker: result.Broker{Product: r.product, Version: r.brokerVersion}, Go: runtime.Version(), Colocated: r.colocated(),
 		},
 		Messages: result.Messages{
 			Offered: c.Offered, Shed: c.Shed, Confirmed: c.Confirmed - c.Repeated, Returned: c.Returned, Nacked: c.Nacked, Unknown: c.Unknown,

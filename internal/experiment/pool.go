@@ -19,12 +19,12 @@ type twoPools struct {
 func (srv *servers) openTwoPools(ctx context.Context, schema string) (database, error) {
 	own, err := postgres.Open(ctx, srv.databaseConfig(schema, overheadConnections, "spillway"))
 	if err != nil {
-		return nil, environment("database: %w", err)
+		return nil, environmentErrorf("database: %w", err)
 	}
 	handlers, err := postgres.Open(ctx, srv.databaseConfig(schema, handlerConnections(srv.o.Profile), "spillway"))
 	if err != nil {
 		own.Close()
-		return nil, environment("database: %w", err)
+		return nil, environmentErrorf("database: %w", err)
 	}
 	return twoPools{DB: own, handlers: handlers}, nil
 }

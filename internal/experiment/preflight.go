@@ -59,7 +59,7 @@ func handlerConnections(p *profile.Profile) int {
 // preflight checks everything that could prevent the run, before anything is created on a server.
 func (r *run) preflight(ctx context.Context) error {
 	if r.o.Profile.Load.Backlog > 0 && r.o.Instances.Load+r.o.Instances.Work > 0 {
-		return environment("load.backlog is not supported with load or work instances; run it in one instance")
+		return environmentErrorf("load.backlog is not supported with load or work instances; run it in one instance")
 	}
 	if err := r.makeDir(); err != nil {
 		return err
@@ -92,8 +92,8 @@ func (srv *servers) connect(ctx context.Context) error {
 	if err := srv.checkHosts(); err != nil {
 		return err
 	}
-	if srv.product, srv.brokerAt, err = srv.broker.ServerInfo(ctx); err != nil {
-		return environment("broker: %w", err)
+	if srv.product, srv.brokerVersion, err = srv.broker.ServerInfo(ctx); err != nil {
+		return environmentErrorf("broker: %w", err)
 	}
 	if err := srv.checkNodes(ctx); err != nil {
 		return err
@@ -127,10 +127,10 @@ func (srv *servers) checkNodes(ctx context.Context) error {
 	}
 	nodes, err := srv.broker.Nodes(ctx)
 	if err != nil {
-		return environment("count the broker's nodes: %w", err)
+		return environmentErrorf("count the broker's nodes: %w", err)
 	}
 	if nodes < need {
-		return environment("%w: the broker has %d of the %d nodes that topology.nodes requires; omit its address, or start a cluster with `%s`",
+		return environmentErrorf("%w: the broker has %d of the %d nodes that topology.nodes requires; omit its address, or start a cluster with `%s`",
 			fault.ErrUnavailable, nodes, need, stack.ClusterCommand(cmp.Or(srv.o.Profile.Broker, stack.RabbitMQ), need))
 	}
 	return nil
@@ -139,7 +139,7 @@ func (srv *servers) checkNodes(ctx context.Context) error {
 func (srv *servers) openBroker() (admin.Broker, error) {
 	b, err := open.Broker(srv.brokerAddress())
 	if err != nil {
-		return nil, environment("broker: %w", err)
+		return nil, environmentErrorf("broker: %w", err)
 	}
 	return b, nil
 }
@@ -160,10 +160,10 @@ func (srv *servers) checkHosts() error {
 	if srv.o.Profile.NeedsDatabase() {
 		database, err := postgres.Hosts(srv.o.Servers.Postgres)
 		if err != nil {
-			return environment("database: %w", err)
+			return environmentErrorf("database: %w", err)
 		}
 		if len(database) == 0 && srv.databaseLink != nil {
-			return environment("network delays and faults at the database: %w: its address is a Unix socket; specify a TCP host", fault.ErrUnavailable)
+			return environmentErrorf("network delays and faults at the database: %w: its address is a Unix socket; specify a TCP host", fault.ErrUnavailable)
 		}
 		hosts = append(hosts, database...)
 	}
@@ -175,7 +175,7 @@ func (srv *servers) checkHosts() error {
 func CheckHosts(hosts, allowed []string) error {
 	for _, host := range hosts {
 		if !address.IsLoopback(host) && !slices.Contains(allowed, host) {
-			return environment("host %q is not on this machine, and a load test can take down a shared server; "+
+			return environmentErrorf("host %q is not on this machine, and a load test can take down a shared server; "+
 				"pass --allow-host %s to confirm", host, host)
 		}
 	}

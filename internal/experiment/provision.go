@@ -47,7 +47,7 @@ func (srv *servers) provision(ctx context.Context) error {
 // createQueues creates the run's resources on the broker.
 func (srv *servers) createQueues(ctx context.Context) (err error) {
 	if srv.namespace, err = srv.broker.Provision(ctx, srv.o.RunID, srv.plan); err != nil {
-		return environment("broker: %w", err)
+		return environmentErrorf("broker: %w", err)
 	}
 	srv.declaredAt = time.Now()
 	if err := srv.trackCreated(); err != nil {
@@ -66,7 +66,7 @@ func (srv *servers) createSchema(ctx context.Context) error {
 		Intents: srv.o.Profile.Effect.Via == profile.ViaIntent,
 	})
 	if err != nil {
-		return environment("database: %w", err)
+		return environmentErrorf("database: %w", err)
 	}
 	if srv.o.Profile.Workers.Processes == 0 { // worker processes open their own pools
 		srv.db.OpenAll(ctx)
@@ -116,11 +116,11 @@ func (srv *servers) startWatchdog() error {
 	access := cleanup.Access{Postgres: srv.o.Servers.Postgres, Broker: srv.o.Servers.Broker}
 	var err error
 	if srv.watchdog, err = cleanup.Start(access); err != nil {
-		return environment("%w", err)
+		return environmentErrorf("%w", err)
 	}
-	resources := atBroker(srv.broker.Planned(srv.o.RunID))
-	if srv.inDatabase != (cleanup.Resource{}) {
-		resources = append(resources, srv.inDatabase)
+	resources := brokerResources(srv.broker.Planned(srv.o.RunID))
+	if srv.databaseResource != (cleanup.Resource{}) {
+		resources = append(resources, srv.databaseResource)
 	}
 	return srv.watchdog.Track(resources...)
 }
@@ -131,10 +131,10 @@ func (srv *servers) trackCreated() error {
 	if srv.watchdog == nil {
 		return nil
 	}
-	return srv.watchdog.Track(atBroker(srv.namespace.Created())...)
+	return srv.watchdog.Track(brokerResources(srv.namespace.Created())...)
 }
 
-func atBroker(all []admin.Resource) (resources []cleanup.Resource) {
+func brokerResources(all []admin.Resource) (resources []cleanup.Resource) {
 	for _, one := range all {
 		resources = append(resources, cleanup.Resource{AtBroker: one})
 	}

@@ -149,7 +149,7 @@ func (r *run) inbox() result.Inbox {
 	applied := r.doneBetween(&start, &end)
 	claims := applied + end.counts.Refused - start.counts.Refused + end.counts.Handled[event.Ignored] - start.counts.Handled[event.Ignored]
 	out.AppliedPerSecond, out.ClaimsPerSecond = per(applied), per(claims)
-	if start.known && end.known {
+	if start.databaseKnown && end.databaseKnown {
 		d := end.database.Since(start.database)
 		out.CommitsPerSecond = per(d.Commits)
 		out.WALBytes, out.DeadTuples = result.Number(float64(d.WALBytes)), result.Number(float64(d.DeadTuples))

@@ -99,7 +99,7 @@ func (r *run) measure(ctx context.Context) (*result.Result, error) {
 		return nil, err
 	}
 	if r.Interrupted && r.nothingOffered() {
-		return nil, environment("interrupted before the first message")
+		return nil, environmentErrorf("interrupted before the first message")
 	}
 	r.audit()
 	r.History = r.system().history(r)
@@ -131,7 +131,7 @@ type environmentError struct{ error }
 
 func (e environmentError) Unwrap() []error { return []error{ErrEnvironment, e.error} }
 
-func environment(format string, args ...any) error {
+func environmentErrorf(format string, args ...any) error {
 	return environmentError{fmt.Errorf(format, args...)}
 }
 

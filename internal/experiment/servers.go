@@ -21,17 +21,17 @@ import (
 type servers struct {
 	o *Options
 
-	broker   admin.Broker
-	product  string
-	brokerAt string
-	plan     *topology.Plan
+	broker        admin.Broker
+	product       string
+	brokerVersion string
+	plan          *topology.Plan
 
 	brokerLink, databaseLink *fault.Link // fault proxies; nil unless a fault or network delay needs them
 
-	namespace  admin.Namespace // the run's resources on the broker
-	declaredAt time.Time       // when the queues were declared
-	db         database
-	inDatabase cleanup.Resource // the run's own schema or database; zero if it has neither
+	namespace        admin.Namespace // the run's resources on the broker
+	declaredAt       time.Time       // when the queues were declared
+	db               database
+	databaseResource cleanup.Resource // the run's own schema or database; zero if it has neither
 
 	service     *service.Service  // the user's service; nil with built-in workers
 	tap         *wiretap.Proxy    // proxy that observes the service's AMQP traffic; may be nil
@@ -102,7 +102,7 @@ func (srv *servers) clean(passed bool) error {
 
 // describeSchema describes the run's schema or database.
 func (srv *servers) describeSchema() string {
-	switch created := srv.inDatabase; {
+	switch created := srv.databaseResource; {
 	case created.Schema != "":
 		return fmt.Sprintf("schema %q", created.Schema)
 	case created.Database != "":

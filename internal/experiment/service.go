@@ -28,7 +28,7 @@ func (r *run) runSetupCommand(ctx context.Context, env []string) error {
 	}
 	r.logf("setup.command: %s", filepath.Base(command[0]))
 	if err := (service.Setup{Command: command, Env: env, Dir: r.dir, Timeout: service.SetupTimeout}).Run(ctx); err != nil {
-		return environment("%w", err)
+		return environmentErrorf("%w", err)
 	}
 	if pool := r.db.Pool(); pool != nil {
 		pool.Reset() // reconnect to pick up changed database settings
@@ -44,7 +44,7 @@ func (r *run) configureProcesses(c *service.Config) error {
 		return err
 	}
 	if c.Env, err = service.Environment(p.Env, servers); err != nil {
-		return environment("%w", err)
+		return environmentErrorf("%w", err)
 	}
 	c.Count = p.Count
 	return nil
@@ -76,7 +76,7 @@ func (r *run) readiness() (func(ctx context.Context) error, error) {
 		err = CheckHosts([]string{u.Hostname()}, r.o.AllowHosts)
 	}
 	if err != nil {
-		return nil, environment("service.ready: %w", err)
+		return nil, environmentErrorf("service.ready: %w", err)
 	}
 	return func(ctx context.Context) error { return healthy(ctx, p.Ready) }, nil
 }
@@ -104,7 +104,7 @@ func healthy(ctx context.Context, address string) error {
 // addService adds the user's service in place of the built-in workers, with the parts that watch
 // it.
 func (r *run) addService(vhost *service.Vhost) error {
-	c := service.WatcherConfig{Service: r.service, Done: r.done(), Base: r.base, Observer: r.workObserver(), Plan: r.plan, SetDepths: r.ledger.SetDepths}
+	c := service.WatcherConfig{Service: r.service, Done: r.doneSource(), Base: r.base, Observer: r.workObserver(), Plan: r.plan, SetDepths: r.ledger.SetDepths}
 	records, observed := r.ledger.(*ledger.Ledger)
 	if observed && r.tap != nil {
 		c.Left = records.SettledByService
@@ -116,7 +116,7 @@ func (r *run) addService(vhost *service.Vhost) error {
 	r.watcher.Store(watcher)
 	queues := service.NewQueues(service.QueuesConfig{
 		Run: r.o.RunID, Plan: r.plan, Base: r.base, Observer: watcher.Parking(), SetDepths: watcher.SetDepths, Stats: r.namespace, Vhost: vhost,
-		Peek: r.peek(), Parked: r.baseline.ready[r.plan.Parking],
+		Peek: r.peekFunc(), Parked: r.baseline.ready[r.plan.Parking],
 	})
 	r.workers = workergroup.GroupOf(r.service)
 	r.parts = append(r.parts, queues, watcher, r.workers) // queues first: the watcher needs the final parked messages

@@ -33,7 +33,7 @@ func (srv *servers) openServiceDatabase(ctx context.Context, name string) (datab
 	d.config.Dial = nil // network faults apply to the service, not to its watcher
 	var err error
 	if d.DB, err = postgres.Open(ctx, d.config); err != nil {
-		return nil, environment("database: %w", err)
+		return nil, environmentErrorf("database: %w", err)
 	}
 	return d, nil
 }
@@ -54,14 +54,14 @@ func (d *serviceDatabase) Provision(ctx context.Context, _ postgres.Settings) er
 	if err := d.CreateDatabase(ctx, d.name); err != nil {
 		return err
 	}
-	err := d.fill(ctx)
+	err := d.initialise(ctx)
 	if err != nil {
 		return errors.Join(err, d.Drop(context.WithoutCancel(ctx)))
 	}
 	return nil
 }
 
-func (d *serviceDatabase) fill(ctx context.Context) error {
+func (d *serviceDatabase) initialise(ctx context.Context) error {
 	own := d.config
 	var err error
 	if own.URI, err = postgres.InDatabase(d.config.URI, d.name); err != nil {

@@ -4,8 +4,8 @@ import (
 	"spillway/internal/experiment/service"
 )
 
-// done returns the source that reports which messages the user's service has handled.
-func (r *run) done() service.Done {
+// doneSource returns the source that reports which messages the user's service has handled.
+func (r *run) doneSource() service.Done {
 	done := &r.o.Profile.Service.Done
 	switch {
 	case !done.Configured():

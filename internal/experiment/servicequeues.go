@@ -35,18 +35,18 @@ func (srv *servers) planDefined(ctx context.Context) (err error) {
 		case err == nil:
 			path.Target = &target
 		case !errors.Is(err, errors.ErrUnsupported): // the import reports what is unsupported
-			return environment("broker: %w", err)
+			return environmentErrorf("broker: %w", err)
 		}
 	}
-	srv.plan, err = srv.defined(path)
+	srv.plan, err = srv.planFromDefinitions(path)
 	return err
 }
 
-func (srv *servers) defined(path topology.Path) (*topology.Plan, error) {
+func (srv *servers) planFromDefinitions(path topology.Path) (*topology.Plan, error) {
 	name := srv.o.Profile.Setup.Definitions
 	plan, err := topology.FromDefinitions(srv.o.Files.Text(name), path)
 	if err != nil {
-		return nil, environment("setup.definitions: %s: %w", profile.Printable(name), err)
+		return nil, environmentErrorf("setup.definitions: %s: %w", profile.Printable(name), err)
 	}
 	return plan, nil
 }
@@ -61,7 +61,7 @@ func (srv *servers) followPolicies(ctx context.Context) (err error) {
 	if path.Policies, err = srv.effectivePolicies(ctx, srv.namespace.Scope()); err != nil {
 		return err
 	}
-	plan, err := srv.defined(path)
+	plan, err := srv.planFromDefinitions(path)
 	if err != nil {
 		return err
 	}
@@ -79,7 +79,7 @@ func (srv *servers) effectivePolicies(ctx context.Context, scope string) (topolo
 		srv.logf("%v; set service.retry and service.parking to name these queues explicitly", err)
 		return nil, nil
 	case err != nil:
-		return nil, environment("broker: %w", err)
+		return nil, environmentErrorf("broker: %w", err)
 	default:
 		return policies, nil
 	}

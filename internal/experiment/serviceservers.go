@@ -19,12 +19,12 @@ import (
 func (r *run) serviceAddresses() (*service.Servers, error) {
 	namespace, can := r.namespace.(admin.Addressable)
 	if !can {
-		return nil, environment("service: %w by %s", errors.ErrUnsupported, r.product)
+		return nil, environmentErrorf("service: %w by %s", errors.ErrUnsupported, r.product)
 	}
 	at, trust := namespace.Address()
-	database, err := postgres.AddressOf(r.o.Servers.Postgres, r.inDatabase.Database)
+	database, err := postgres.AddressOf(r.o.Servers.Postgres, r.databaseResource.Database)
 	if err != nil {
-		return nil, environment("database: %w", err)
+		return nil, environmentErrorf("database: %w", err)
 	}
 	s := &service.Servers{
 		Broker: *at, Postgres: *database,
@@ -42,7 +42,7 @@ func (r *run) serviceAddresses() (*service.Servers, error) {
 		return nil, err
 	}
 	if moved, err = redirect(r.databaseLink, &s.Postgres.Host); err == nil && moved && postgres.VerifiesHostname(database) {
-		err = environment("network delays and faults at the database: %w: the service connects to a proxy at %s, which does not match the certificate of %s; "+
+		err = environmentErrorf("network delays and faults at the database: %w: the service connects to a proxy at %s, which does not match the certificate of %s; "+
 			"set sslmode to verify-ca in the database address", fault.ErrUnavailable, s.Postgres.Host, database.Hostname())
 	}
 	return s, err

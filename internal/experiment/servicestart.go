@@ -21,11 +21,11 @@ func (srv *servers) startAndCheck(ctx context.Context, c service.Config) (*servi
 	}
 	s, err := start(ctx, c)
 	if err != nil {
-		return nil, environment("%w", err)
+		return nil, environmentErrorf("%w", err)
 	}
 	if err := srv.checkQueries(ctx); err != nil {
 		s.Close()
-		return nil, environment("%w", err)
+		return nil, environmentErrorf("%w", err)
 	}
 	return s, nil
 }

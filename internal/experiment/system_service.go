@@ -65,7 +65,7 @@ type startedService struct{ userService }
 
 func (startedService) openDatabase(ctx context.Context, r *servers) (database, error) {
 	name := schemaPrefix + r.o.RunID
-	r.inDatabase = cleanup.Resource{Database: name}
+	r.databaseResource = cleanup.Resource{Database: name}
 	return r.openServiceDatabase(ctx, name)
 }
 

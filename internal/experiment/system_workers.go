@@ -20,22 +20,22 @@ type builtInWorkers struct{}
 
 func (builtInWorkers) openDatabase(ctx context.Context, r *servers) (database, error) {
 	name := schemaPrefix + r.o.RunID
-	r.inDatabase = cleanup.Resource{Schema: name}
+	r.databaseResource = cleanup.Resource{Schema: name}
 	if w := &r.o.Profile.Workers; w.PoolSize > 0 && w.Processes == 0 {
 		return r.openTwoPools(ctx, name)
 	}
 	db, err := postgres.Open(ctx, r.databaseConfig(name, pooledConnections(r.o.Profile), "spillway"))
 	if err != nil {
-		return nil, environment("database: %w", err)
+		return nil, environmentErrorf("database: %w", err)
 	}
 	return db, nil
 }
 
 func (builtInWorkers) makePlan(_ context.Context, r *run) (err error) {
-	r.plan, err = r.broker.Plan(r.brokerAt, r.topologySettings())
+	r.plan, err = r.broker.Plan(r.brokerVersion, r.topologySettings())
 	switch {
 	case errors.Is(err, broker.ErrUnavailable), errors.Is(err, errors.ErrUnsupported):
-		return environment("%w", err)
+		return environmentErrorf("%w", err)
 	case err != nil:
 		return fmt.Errorf("topology: %w", err)
 	default:

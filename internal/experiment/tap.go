@@ -24,7 +24,7 @@ func (r *run) startTap(address *url.URL) error {
 	id, _ := envelope.ParseIDPlace(r.o.Profile.Message.ID) // validated with the profile
 	r.tap, err = wiretap.Listen(wiretap.Config{Host: proxyHost, Upstream: address.Host, Run: r.o.RunID, ID: id})
 	if err != nil {
-		return environment("service.observe: %w", err)
+		return environmentErrorf("service.observe: %w", err)
 	}
 	address.Host = net.JoinHostPort(proxyHost, r.tap.Port())
 	return nil
@@ -34,7 +34,7 @@ func (r *run) startTap(address *url.URL) error {
 func observesWire(mode, scheme string) (bool, error) {
 	plain := scheme == "amqp"
 	if mode == profile.ObserveWire && !plain {
-		return false, environment("service.observe: wire cannot read frames inside TLS; use the broker's amqp:// address, or set service.observe to outside")
+		return false, environmentErrorf("service.observe: wire cannot read frames inside TLS; use the broker's amqp:// address, or set service.observe to outside")
 	}
 	return plain && mode != profile.ObserveOutside, nil
 }

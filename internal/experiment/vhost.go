@@ -79,14 +79,14 @@ func (r *run) exactUnacked() map[string]int {
 
 // readVhost reads the ids in every queue of the run's virtual host.
 func (r *run) readVhost(ctx context.Context, vhost *service.Vhost, truth *ledger.Truth) {
-	census, err := pollForAudit(ctx, vhost)
+	snapshot, err := pollForAudit(ctx, vhost)
 	if err != nil {
 		truth.Unaudited(fmt.Sprintf("read the queues: %v", err))
 		return
 	}
 	reading := &vhostAudit{run: r, truth: truth, queues: map[string]service.Queue{}, recorded: map[string]int{}, output: map[string]bool{}}
 	var names []string
-	for _, q := range census {
+	for _, q := range snapshot {
 		if q.Unreadable == "" && !q.Subscriber {
 			names, reading.queues[q.Name] = append(names, q.Name), q.Queue
 		}
@@ -100,12 +100,12 @@ func (r *run) readVhost(ctx context.Context, vhost *service.Vhost, truth *ledger
 	truth.Unreadable(contents.Unreadable)
 	truth.QueuesRead()
 	places := vhost.Unreadable()
-	if slices.ContainsFunc(census, func(q service.Count) bool { return q.Stream }) && r.ledger.Account(truth).Lost > 0 {
+	if slices.ContainsFunc(snapshot, func(q service.Count) bool { return q.Stream }) && r.ledger.Account(truth).Lost > 0 {
 		_, _ = vhost.Poll(ctx, 0) // a stream's depth lags; on error, keep the last poll
 		places = vhost.Unreadable()
 	}
 	if len(places) > 0 {
-		truth.Inconclusive("messages that were not found may be in " + strings.Join(places[:min(len(places), maxPlacesNamed)], ", or in "))
+		truth.Inconclusive("messages that were not found may be in " + strings.Join(places[:min(len(places), maxListedQueues)], ", or in "))
 	}
 }
 
@@ -114,15 +114,15 @@ func (r *run) readVhost(ctx context.Context, vhost *service.Vhost, truth *ledger
 func pollForAudit(ctx context.Context, vhost *service.Vhost) (service.Snapshot, error) {
 	const attempts, pause = 4, time.Second
 	for attempt := 1; ; attempt++ {
-		census, err := vhost.Poll(ctx, 0)
+		snapshot, err := vhost.Poll(ctx, 0)
 		if !errors.Is(err, broker.ErrUnreachable) || attempt == attempts || !broker.Wait(ctx, pause) {
-			return census, err
+			return snapshot, err
 		}
 	}
 }
 
-// maxPlacesNamed is the maximum number of unreadable queues listed in a finding.
-const maxPlacesNamed = 5
+// maxListedQueues is the maximum number of unreadable queues listed in a finding.
+const maxListedQueues = 5
 
 // vhostAudit records the contents of a virtual host's queues in the audit. In a queue off the
 // message path, the id of a handled message belongs to an output event.

@@ -16,9 +16,9 @@ import (
 	"spillway/workers/retry"
 )
 
-// findUndone fails a run in which all messages are accounted for, but valid ones were parked or
+// findUnfinished fails a run in which all messages are accounted for, but valid ones were parked or
 // applied ones were never acked.
-func (r *run) findUndone(res *result.Result, f *verdict.Findings) {
+func (r *run) findUnfinished(res *result.Result, f *verdict.Findings) {
 	p, m := r.o.Profile, &res.Messages
 	invalid := r.load.InvalidParked(m.Offered)
 	valid := validParked(p, m, invalid)

@@ -90,7 +90,7 @@ func TestFindUndone_unackedIsNullAfterIncompleteAudit(t *testing.T) {
 		r := &run{servers: servers{o: &Options{Profile: &p}, service: &service.Service{}, plan: &topology.Plan{}}, assembly: assembly{load: messages}}
 		r.Account.Unaudited = unaudited
 		var res result.Result
-		r.findUndone(&res, &verdict.Findings{})
+		r.findUnfinished(&res, &verdict.Findings{})
 		if known := res.Messages.Unacked != nil; known != (unaudited == nil) {
 			t.Errorf("unaudited %q: unacked is known: %v", unaudited, known)
 		}

@@ -48,7 +48,7 @@ func (h *HeldFault) Inject(ctx context.Context) error {
 	if !broker.Wait(ctx, time.Until(h.NotBefore)) {
 		return context.Cause(ctx)
 	}
-	if err := checkBefore(ctx, h.Name, h.Ping); err != nil {
+	if err := awaitHealthyBefore(ctx, h.Name, h.Ping); err != nil {
 		return err
 	}
 	var err error
@@ -81,9 +81,9 @@ const (
 	settleTimeout = 15 * time.Second
 )
 
-// checkBefore waits until the target of a fault is healthy. A fault on an unhealthy target would
+// awaitHealthyBefore waits until the target of a fault is healthy. A fault on an unhealthy target would
 // prove nothing.
-func checkBefore(ctx context.Context, kind string, check func(context.Context) error) error {
+func awaitHealthyBefore(ctx context.Context, kind string, check func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, settleTimeout)
 	defer cancel()
 	if err := awaitHealthy(ctx, check); err != nil {

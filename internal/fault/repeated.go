@@ -28,16 +28,16 @@ type Repeated struct {
 	// Counts returns the evidence counters other than the number of rounds.
 	Counts func() []Evidence
 
-	done    atomic.Int64 // rounds that found a target
-	end     context.CancelFunc
+	rounds  atomic.Int64 // rounds that found a target
+	cancel  context.CancelFunc
 	stopped func() bool   // reports whether the run was stopped
 	ended   chan struct{} // closed after the last round
 	err     error         // error of a failed round; read only after ended is closed
 }
 
-// overrun bounds how long overdue rounds may continue after the window. On a busy machine a round
+// maxOverrun bounds how long overdue rounds may continue after the window. On a busy machine a round
 // takes seconds.
-const overrun = 10 * time.Second
+const maxOverrun = 10 * time.Second
 
 // Kind implements Fault.
 func (r *Repeated) Kind() string { return r.Name }
@@ -47,12 +47,12 @@ func (r *Repeated) Available() error { return Unavailable(r.Unavailable) }
 
 // Inject implements Fault. It starts the rounds, the first one immediately.
 func (r *Repeated) Inject(ctx context.Context) error {
-	if err := checkBefore(ctx, r.Name, r.Ping); err != nil {
+	if err := awaitHealthyBefore(ctx, r.Name, r.Ping); err != nil {
 		return err
 	}
 	run := ctx
 	r.stopped = func() bool { return run.Err() != nil }
-	ctx, r.end = context.WithCancel(ctx)
+	ctx, r.cancel = context.WithCancel(ctx)
 	r.ended = make(chan struct{})
 	go func() {
 		defer close(r.ended)
@@ -81,7 +81,7 @@ func (r *Repeated) round(ctx context.Context) error {
 	for {
 		found, err := r.Do(ctx)
 		if found && err == nil {
-			r.done.Add(1)
+			r.rounds.Add(1)
 		}
 		if err != nil && ctx.Err() == nil { // a round cancelled by the end of the window has not failed
 			return err
@@ -96,7 +96,7 @@ var errFewRounds = errors.New("the fault ended before all rounds ran: raise faul
 
 // Heal implements Fault. It ends the rounds and waits until the target is healthy.
 func (r *Repeated) Heal(ctx context.Context) error {
-	if r.end != nil {
+	if r.cancel != nil {
 		if err := r.finish(ctx); err != nil {
 			return err
 		}
@@ -104,17 +104,17 @@ func (r *Repeated) Heal(ctx context.Context) error {
 	return awaitHealthy(ctx, r.Ping)
 }
 
-// finish ends the rounds, after waiting up to overrun for overdue ones.
+// finish ends the rounds, after waiting up to maxOverrun for overdue ones.
 func (r *Repeated) finish(ctx context.Context) error {
-	late, cancel := context.WithTimeout(ctx, overrun)
+	late, cancel := context.WithTimeout(ctx, maxOverrun)
 	defer cancel()
 	select {
 	case <-r.ended:
 	case <-late.Done():
 	}
-	r.end()
+	r.cancel()
 	<-r.ended
-	if n := r.done.Load(); r.err == nil && n < int64(r.Times) && !r.stopped() {
+	if n := r.rounds.Load(); r.err == nil && n < int64(r.Times) && !r.stopped() {
 		return fmt.Errorf("%d of %d rounds: %w", n, r.Times, errFewRounds)
 	}
 	return r.err
@@ -122,5 +122,5 @@ func (r *Repeated) finish(ctx context.Context) error {
 
 // Evidence implements Fault.
 func (r *Repeated) Evidence() []Evidence {
-	return append(r.Counts(), Evidence{Name: "rounds", Value: float64(r.done.Load()), Informative: true})
+	return append(r.Counts(), Evidence{Name: "rounds", Value: float64(r.rounds.Load()), Informative: true})
 }

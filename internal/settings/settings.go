@@ -59,7 +59,7 @@ func Spans(l *profile.Load) []time.Duration {
 
 // shapeOf converts one part, whose levels are relative to rate, to a shape.
 func shapeOf(p profile.ShapePart, rate float64, span time.Duration, replay Replay) (arrival.Shape, error) {
-	of := func(share float64) time.Duration { return time.Duration(float64(span) * share) }
+	fractionOfSpan := func(share float64) time.Duration { return time.Duration(float64(span) * share) }
 	switch p.Kind {
 	case "ramp":
 		return arrival.NewRamp(p.From*rate, p.To*rate, span)
@@ -70,7 +70,7 @@ func shapeOf(p profile.ShapePart, rate float64, span time.Duration, replay Repla
 		}
 		return arrival.NewSteps(rates, span)
 	case "spike":
-		return arrival.NewSpike(p.Level*rate, p.Peak*rate, of(p.At), of(p.Width), span)
+		return arrival.NewSpike(p.Level*rate, p.Peak*rate, fractionOfSpan(p.At), fractionOfSpan(p.Width), span)
 	case "sine":
 		return arrival.NewSine(p.Level*rate, p.Amplitude*rate, time.Duration(float64(span)/p.Cycles), span)
 	case profile.PartReplay:

@@ -114,15 +114,15 @@ const removeTimeout = time.Minute
 
 // serve reads messages until EOF, and then removes the resources unless it was told to stop.
 func serve(in io.Reader) error {
-	words := json.NewDecoder(in)
+	decoder := json.NewDecoder(in)
 	var access Access
-	if err := words.Decode(&access); err != nil {
+	if err := decoder.Decode(&access); err != nil {
 		return fmt.Errorf("read server addresses: %w", err)
 	}
 	var resources []Resource
 	for {
 		var w message
-		if words.Decode(&w) != nil { // the parent died, possibly mid-message
+		if decoder.Decode(&w) != nil { // the parent died, possibly mid-message
 			break
 		}
 		if w.Stopped {
@@ -154,17 +154,17 @@ func (a *Access) remove(ctx context.Context, t Resource) error {
 		_ = syscall.Kill(-t.Group, syscall.SIGKILL) // the group may have exited already
 		return nil
 	case t.Schema != "":
-		return a.inDatabase(ctx, func(db *postgres.DB) error { return db.DropLeftover(ctx, t.Schema) })
+		return a.withDatabase(ctx, func(db *postgres.DB) error { return db.DropLeftover(ctx, t.Schema) })
 	case t.Database != "":
-		return a.inDatabase(ctx, func(db *postgres.DB) error { return db.DropDatabase(ctx, t.Database) })
+		return a.withDatabase(ctx, func(db *postgres.DB) error { return db.DropDatabase(ctx, t.Database) })
 	case len(a.Broker.URIs) == 0:
 		return nil
 	default:
-		return a.atBroker(ctx, t.AtBroker)
+		return a.removeAtBroker(ctx, t.AtBroker)
 	}
 }
 
-func (a *Access) atBroker(ctx context.Context, r admin.Resource) error {
+func (a *Access) removeAtBroker(ctx context.Context, r admin.Resource) error {
 	b, err := open.Broker(a.Broker)
 	if err != nil {
 		return err
@@ -173,7 +173,7 @@ func (a *Access) atBroker(ctx context.Context, r admin.Resource) error {
 	return b.Delete(ctx, r)
 }
 
-func (a *Access) inDatabase(ctx context.Context, do func(*postgres.DB) error) error {
+func (a *Access) withDatabase(ctx context.Context, do func(*postgres.DB) error) error {
 	db, err := postgres.Open(ctx, postgres.Config{URI: a.Postgres, MaxConns: 1, ApplicationName: "spillway-watchdog"})
 	if err != nil {
 		return err

@@ -69,7 +69,7 @@ func NewOutcome(name string, res *result.Result, err error, seconds float64) Out
 	o := Outcome{Name: name, Seconds: seconds, Evidence: map[string]float64{}, Reasons: []string{}, Attempts: 1, Earlier: []string{}, Notes: []string{}}
 	switch {
 	case res != nil:
-		o.read(res)
+		o.fillFromResult(res)
 	case errors.Is(err, fault.ErrUnavailable):
 		o.Status, o.Reasons, o.Attempts = Skipped, []string{err.Error()}, 0
 	case err != nil:
@@ -78,8 +78,8 @@ func NewOutcome(name string, res *result.Result, err error, seconds float64) Out
 	return o
 }
 
-// Follow records the previous attempt of a drill that was repeated.
-func (o *Outcome) Follow(before *Outcome) {
+// RecordPrevious records the previous attempt of a drill that was repeated.
+func (o *Outcome) RecordPrevious(before *Outcome) {
 	summary := string(before.Status)
 	if len(before.Reasons) > 0 {
 		summary += ": " + strings.Join(before.Reasons, "; ")
@@ -88,7 +88,7 @@ func (o *Outcome) Follow(before *Outcome) {
 	o.Earlier = append(slices.Clone(before.Earlier), summary)
 }
 
-func (o *Outcome) read(res *result.Result) {
+func (o *Outcome) fillFromResult(res *result.Result) {
 	o.RunID, o.Folder, o.ExitCode, o.Messages = res.Run.ID, res.Dir, res.Run.ExitCode, &res.Messages
 	for _, f := range res.Faults {
 		for name, value := range f.Evidence {
@@ -113,12 +113,12 @@ func (o *Outcome) read(res *result.Result) {
 	}
 	for _, t := range res.Thresholds {
 		if !t.OK {
-			o.Reasons = append(o.Reasons, missed(t))
+			o.Reasons = append(o.Reasons, missedThresholdText(t))
 		}
 	}
 }
 
-func missed(t result.ThresholdOutcome) string {
+func missedThresholdText(t result.ThresholdOutcome) string {
 	switch {
 	case t.Word != "":
 		return t.Expression + ": observed " + t.Word

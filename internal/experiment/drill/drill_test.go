@@ -91,8 +91,8 @@ func TestOutcome_showsEarlierAttempts(t *testing.T) {
 	t.Parallel()
 	all := outcomes()
 	last := all[0]
-	all[2].Follow(&all[4]) // a third attempt, after two inconclusive ones
-	last.Follow(&all[2])
+	all[2].RecordPrevious(&all[4]) // a third attempt, after two inconclusive ones
+	last.RecordPrevious(&all[2])
 	if want := []string{"inconclusive: broker: refused", "inconclusive: no mark\x1b[31m"}; last.Attempts != 3 || !slices.Equal(last.Earlier, want) {
 		t.Errorf("attempts %d, earlier %q; want 3 and %q", last.Attempts, last.Earlier, want)
 	}

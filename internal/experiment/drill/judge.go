@@ -74,7 +74,7 @@ func (t *Trial) decide() Judgement {
 	if why := t.Drill.unproved(res); why != "" {
 		return Judgement{Status: Skipped, Summary: why}
 	}
-	return Judgement{Status: Pass, Summary: t.Drill.summary(res) + t.leftovers()}
+	return Judgement{Status: Pass, Summary: t.Drill.summary(res) + t.unappliedText()}
 }
 
 var guarantees = []string{"lost", "duplicate-effects", "missing-effects", codeOrderViolations}
@@ -220,8 +220,8 @@ func (t *Trial) notRecovered() string {
 		summaryApplied(res), after*3/4)
 }
 
-// leftovers describes the messages of a passed drill that were not applied.
-func (t *Trial) leftovers() (text string) {
+// unappliedText describes the messages of a passed drill that were not applied.
+func (t *Trial) unappliedText() (text string) {
 	m := &t.Result.Messages
 	if m.Parked > 0 && !t.Drill.poisons {
 		text += "; " + count(m.Parked, "valid message") + " parked" + parkedIn(t.Result)

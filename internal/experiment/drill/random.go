@@ -26,7 +26,7 @@ func Random(seed uint64, broker string) profile.Source {
 		s.retryStrategy = profile.StrategyTTLTiers
 	}
 	if broker == profile.BrokerSQS {
-		s.withVisibility()
+		s.adaptToSQS()
 	}
 	text := &strings.Builder{}
 	fmt.Fprintf(text, `name: random
@@ -53,7 +53,7 @@ topology: {strategy: %s, shards: %d, return_by: %s, tiers: %s, time_scale: %v, j
 drain: {timeout: %s}
 redrive: {rate: %d, stop_share: 0}
 faults:
-`, command, seed|1, broker, s.rate, seconds, s.arrivals, s.versions, s.bad, s.mode, s.killShare, s.replay, s.replayAfter, s.strategy, s.eventsKilled, s.effect,
+`, command, seed|1, broker, s.rate, randomLoadSeconds, s.arrivals, s.versions, s.bad, s.mode, s.killShare, s.replay, s.replayAfter, s.strategy, s.eventsKilled, s.effect,
 		s.workers, s.processes, s.ack, s.prefetch, s.concurrency, s.ackBatch, s.heartbeat, s.transient, s.permanent, s.refused, s.dies, s.breaker,
 		s.order, s.workShards, s.attempts, s.attempts, s.ratio, s.over, s.retryStrategy, s.shards, s.returnBy, s.tiers, s.timeScale, s.jitter, s.deliveryLimit, s.limitTo, s.deadLetters, s.drain, s.redrive)
 	for _, f := range d.faults(s, broker) {
@@ -63,7 +63,7 @@ faults:
 	if s.keyless() { // expect.duplicate_effects alone would also allow duplicates in the database
 		text.WriteString("thresholds: [messages.duplicate_effects==0]\n")
 	}
-	if broker == profile.BrokerKafka && !s.copies() && s.order != profile.OrderSharded {
+	if broker == profile.BrokerKafka && !s.retriesByCopy() && s.order != profile.OrderSharded {
 		fmt.Fprintf(text, "kafka: {group: %s}\n", pick(d, profile.GroupConsumer, profile.GroupShare))
 	}
 	return profile.Source{Name: fmt.Sprintf("random drill, seed %d", seed), Data: []byte(text.String())}
@@ -75,8 +75,8 @@ const (
 	shortDrain = 2 * time.Second
 )
 
-// seconds is the duration of a random drill's load, after one second of warm-up.
-const seconds = 7
+// randomLoadSeconds is the duration of a random drill's load, after one second of warm-up.
+const randomLoadSeconds = 7
 
 // setting holds everything about a random drill except its faults.
 type setting struct {
@@ -144,9 +144,9 @@ func (s *setting) withoutExchanges() {
 	s.returnBy, s.limitTo, s.deadLetters = profile.ReturnByReject, "parking", "at-least-once"
 }
 
-// withVisibility uses delays that Amazon SQS supports, and a visibility timeout that outlasts the
+// adaptToSQS uses delays that Amazon SQS supports, and a visibility timeout that outlasts the
 // handler.
-func (s *setting) withVisibility() {
+func (s *setting) adaptToSQS() {
 	s.tiers, s.timeScale, s.jitter, s.heartbeat = "[1s, 2s, 3s]", 1, false, "4s"
 	if s.order == profile.OrderSharded { // a FIFO queue shows only its first messages, so leftovers could not be audited
 		s.drain = fullDrain
@@ -182,7 +182,7 @@ func (d *draws) drawOrdering(s *setting) {
 	s.versions = 5
 	s.order = pick(d, profile.OrderNone, profile.OrderIgnoreStale, profile.OrderWaitForGap, profile.OrderSharded)
 	switch {
-	case s.order == profile.OrderWaitForGap && (!s.copies() || s.mode != "direct"):
+	case s.order == profile.OrderWaitForGap && (!s.retriesByCopy() || s.mode != "direct"):
 		s.order = profile.OrderIgnoreStale
 	case s.order == profile.OrderWaitForGap:
 		s.permanent, s.attempts, s.over = 0, manyAttempts, profile.OverDefer // a parked event blocks its successors for a minute
@@ -197,7 +197,7 @@ func (d *draws) drawOrdering(s *setting) {
 // drawLossySettings draws settings that inevitably lose messages when a worker dies: an early ack,
 // or a dead-letter cycle.
 func (d *draws) drawLossySettings(s *setting) {
-	if !s.copies() {
+	if !s.retriesByCopy() {
 		return
 	}
 	if s.ack = pick(d, profile.AckAfterCommit, profile.AckBeforeCommit, profile.AckOnDelivery, profile.AckAuto); s.ack == profile.AckBeforeCommit {
@@ -229,7 +229,7 @@ func (d *draws) drawEffect() string {
 // expect allows the losses and duplicates that the settings cause. The run and the auditor must
 // agree on their number.
 func (s *setting) expect() string {
-	all := s.rate * (seconds + 1)
+	all := s.rate * (randomLoadSeconds + 1)
 	declared := []string{"busy_machine: true", "confirmed_shortage: any", "shed: any"} // an unroutable message is returned, so the broker never owns it
 	if s.ack != profile.AckAfterCommit || s.limitTo == "retry" {
 		declared = append(declared, fmt.Sprintf("lost: %d", all))
@@ -252,8 +252,8 @@ const manyAttempts = 1000
 // defaultWorkShards is the default of order.shards.
 const defaultWorkShards = 2
 
-// copies reports whether a retry is a republished copy, which can be lost on its way to a queue.
-func (s *setting) copies() bool {
+// retriesByCopy reports whether a retry is a republished copy, which can be lost on its way to a queue.
+func (s *setting) retriesByCopy() bool {
 	return s.retryStrategy == profile.StrategyTTLTiers || s.retryStrategy == profile.StrategyMessageTTL
 }
 
@@ -300,7 +300,7 @@ func candidates() []candidate {
 		{family: "broker", yaml: "kind: broker.disk-alarm", fits: always},
 		{family: "broker", yaml: "kind: broker.close-connections", fits: always},
 		{family: "broker", yaml: "kind: topology.binding-removed", fits: func(s setting) bool { return s.mode == "direct" && s.order != profile.OrderWaitForGap }},
-		{family: "broker", yaml: "kind: topology.binding-removed, binding: retry", fits: func(s setting) bool { return s.transient > 0 && s.copies() }},
+		{family: "broker", yaml: "kind: topology.binding-removed, binding: retry", fits: func(s setting) bool { return s.transient > 0 && s.retriesByCopy() }},
 		{family: "broker", yaml: "kind: topology.parking-unavailable", fits: func(s setting) bool { return s.permanent > 0 }},
 		{family: "broker", yaml: "kind: network.jitter, target: broker, delay: 20ms", fits: inProcess},
 		{family: "broker", yaml: "kind: network.reset, target: broker", fits: inProcess},
@@ -308,7 +308,7 @@ func candidates() []candidate {
 		{family: "workers", yaml: "kind: workers.fail, fail: {transient: 0.5}", fits: always},
 		{family: "workers", yaml: "kind: workers.kill, point: after-commit, times: 2", fits: multiProcess},
 		{family: "workers", yaml: "kind: workers.kill, point: before-commit, times: 2", fits: func(s setting) bool { return s.processes > 0 && s.strategy == "transaction" }},
-		{family: "workers", yaml: "kind: workers.kill, point: after-retry, times: 2", fits: func(s setting) bool { return s.processes > 0 && s.transient > 0 && s.copies() }},
+		{family: "workers", yaml: "kind: workers.kill, point: after-retry, times: 2", fits: func(s setting) bool { return s.processes > 0 && s.transient > 0 && s.retriesByCopy() }},
 		{family: "workers", yaml: "kind: workers.freeze", fits: multiProcess},
 	}
 }

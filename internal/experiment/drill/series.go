@@ -155,29 +155,29 @@ func (s *Series) notStarted(name string, err error, remaining int) error {
 
 // untilConclusive runs a drill, and repeats it up to MaxRepeats times while it is inconclusive.
 func (s *Series) untilConclusive(ctx context.Context, job Job) Outcome {
-	o := s.once(ctx, job)
+	o := s.runOnce(ctx, job)
 	for again := 0; o.Status == Inconclusive && again < s.MaxRepeats && ctx.Err() == nil; again++ {
-		next := s.once(ctx, job)
-		next.Follow(&o)
+		next := s.runOnce(ctx, job)
+		next.RecordPrevious(&o)
 		o = next
 	}
 	return o
 }
 
-// timeout ends the load of a built-in drill; the backlog is then drained within the profile's own
+// drillTimeout ends the load of a built-in drill; the backlog is then drained within the profile's own
 // timeout.
-const timeout = 4 * time.Minute
+const drillTimeout = 4 * time.Minute
 
-var errTimeout = fmt.Errorf("the drill timed out after %v", timeout)
+var errTimeout = fmt.Errorf("the drill timed out after %v", drillTimeout)
 
-func (s *Series) once(ctx context.Context, job Job) Outcome {
+func (s *Series) runOnce(ctx context.Context, job Job) Outcome {
 	var dropped []string
 	if s.Keep && s.persistent {
 		job.Profile, dropped = withoutRedrive(job.Profile)
 	}
 	if job.Trial == nil { // --set may lengthen the drill of a service, and each of its steps has a timeout
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeoutCause(ctx, timeout, errTimeout)
+		ctx, cancel = context.WithTimeoutCause(ctx, drillTimeout, errTimeout)
 		defer cancel()
 	}
 	o := s.Runner.Run(ctx, job, filepath.Join(s.Dir, job.Name))

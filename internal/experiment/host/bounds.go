@@ -66,7 +66,7 @@ func (pr *pressure) violations(closed bool) []violation {
 }
 
 func (pr *pressure) addStarvation(add func(over bool, code, format string, args ...any)) {
-	machine, procs := pr.ofMachine(), pr.ofRuntime()
+	machine, procs := pr.shareOfMachine(), pr.shareOfGOMAXPROCS()
 	add(max(machine, procs) > maxOwnCPU, "own-cpu", "spillway used %s of the machine's %d CPUs and %s of its GOMAXPROCS of %d "+
 		"(limit %s of either), so it was the bottleneck itself; give it more CPUs or lower the rate",
 		verdict.Percent(machine), pr.cpus, verdict.Percent(procs), pr.procs, verdict.Percent(maxOwnCPU))

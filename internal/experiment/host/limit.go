@@ -12,7 +12,7 @@ import (
 // throttling counts the CPU periods of this process's cgroup, typically a container, and those in
 // which it was throttled. The kernel grants the group a quota for each period, and stops it when
 // the quota is exhausted (Documentation/scheduler/sched-bwc.rst).
-type throttling struct{ periods, stopped uint64 }
+type throttling struct{ periods, throttled uint64 }
 
 // readThrottling reads the cgroup's counters, which are zero if there is no CPU limit. root is "/"
 // except in tests.
@@ -58,7 +58,7 @@ func parseThrottling(stat string) (l throttling) {
 		case "nr_periods":
 			l.periods = n
 		case "nr_throttled":
-			l.stopped = n
+			l.throttled = n
 		}
 	}
 	return l
@@ -67,8 +67,8 @@ func parseThrottling(stat string) (l throttling) {
 // since returns the share of throttled periods between two readings, or nil if there is no CPU
 // limit.
 func (t throttling) since(before throttling) *float64 {
-	if t.periods <= before.periods || t.stopped < before.stopped {
+	if t.periods <= before.periods || t.throttled < before.throttled {
 		return nil
 	}
-	return result.Number(float64(t.stopped-before.stopped) / float64(t.periods-before.periods))
+	return result.Number(float64(t.throttled-before.throttled) / float64(t.periods-before.periods))
 }

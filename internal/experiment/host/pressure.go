@@ -85,10 +85,10 @@ type pressure struct {
 
 // since returns the pressure between two readings.
 func (t *totals) since(before *totals, span time.Duration) pressure {
-	gone, waits := difference(&t.pauses, &before.pauses), difference(&t.waits, &before.waits)
+	gcPauses, waits := difference(&t.pauses, &before.pauses), difference(&t.waits, &before.waits)
 	return pressure{
 		span: span, cpus: runtime.NumCPU(), procs: runtime.GOMAXPROCS(0), cpu: t.cpu - before.cpu,
-		pauses: samples(&gone), pauseP99: quantile(&gone, 0.99), pauseMax: quantile(&gone, 1), waitP99: quantile(&waits, 0.99),
+		pauses: samples(&gcPauses), pauseP99: quantile(&gcPauses, 0.99), pauseMax: quantile(&gcPauses, 1), waitP99: quantile(&waits, 0.99),
 		threads: t.threads.since(before.threads), throttled: t.throttling.since(before.throttling), steal: t.machine.stolenSince(before.machine),
 		others: t.othersSince(before),
 	}
@@ -112,17 +112,17 @@ func (s schedStats) since(before schedStats) *threadWait {
 
 // shareOfMachine and shareOfGOMAXPROCS return the process's CPU use as a share of all CPUs and of
 // GOMAXPROCS.
-func (pr *pressure) ofMachine() float64 {
+func (pr *pressure) shareOfMachine() float64 {
 	return pr.cpu.Seconds() / (pr.span.Seconds() * float64(pr.cpus))
 }
-func (pr *pressure) ofRuntime() float64 {
+func (pr *pressure) shareOfGOMAXPROCS() float64 {
 	return pr.cpu.Seconds() / (pr.span.Seconds() * float64(pr.procs))
 }
 
 // report writes the pressure into the result.
 func (pr *pressure) report(p *result.Process) {
 	p.GOMAXPROCS = pr.procs
-	p.CPUShareOfMachine, p.CPUShareOfGOMAXPROCS = result.Number(pr.ofMachine()), result.Number(pr.ofRuntime())
+	p.CPUShareOfMachine, p.CPUShareOfGOMAXPROCS = result.Number(pr.shareOfMachine()), result.Number(pr.shareOfGOMAXPROCS())
 	p.GCPauseP99Seconds, p.GCPauseLoadMaxSeconds = result.Seconds(pr.pauseP99), result.Seconds(pr.pauseMax)
 	p.GoroutineWaitP99Seconds, p.ThrottledRatio, p.StealRatio, p.OthersShareOfMachine = result.Seconds(pr.waitP99), pr.throttled, pr.steal, pr.others
 	if w := pr.threads; w != nil {

@@ -151,8 +151,8 @@ func TestReadTotals_ownProcess(t *testing.T) {
 	}
 	now := readTotals()
 	s := now.since(&before, time.Since(began))
-	if x == 0 || s.cpu < burnt || s.ofMachine() <= 0 || s.ofMachine() > 1.01 || s.ofRuntime() <= 0 {
-		t.Errorf("%+v: share of the machine %v, of the runtime %v", s, s.ofMachine(), s.ofRuntime())
+	if x == 0 || s.cpu < burnt || s.shareOfMachine() <= 0 || s.shareOfMachine() > 1.01 || s.shareOfGOMAXPROCS() <= 0 {
+		t.Errorf("%+v: share of the machine %v, of the runtime %v", s, s.shareOfMachine(), s.shareOfGOMAXPROCS())
 	}
 	if len(now.waits.Counts) == 0 || len(now.pauses.Counts) == 0 {
 		t.Error("the runtime has no histogram of the names that are asked for")

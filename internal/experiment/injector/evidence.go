@@ -136,7 +136,7 @@ type slowCounter struct {
 	n     atomic.Int64
 }
 
-func (s *slowCounter) took(d time.Duration) {
+func (s *slowCounter) observe(d time.Duration) {
 	if d > s.bound {
 		s.n.Add(1)
 	}
@@ -156,13 +156,13 @@ func (s *slowResponses) Settled(e event.Settled) {
 		return
 	}
 	for _, one := range s.confirms {
-		one.took(e.At - e.Sent)
+		one.observe(e.At - e.Sent)
 	}
 }
 
 // Handled implements event.WorkObserver.
 func (s *slowResponses) Handled(e event.Handled) {
 	for _, one := range s.handlers {
-		one.took(e.Finished - e.Started)
+		one.observe(e.Finished - e.Started)
 	}
 }

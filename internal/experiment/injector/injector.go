@@ -182,8 +182,8 @@ func (r *Runner) Observe(e *wiretap.Event) {
 // reports the peak of the polled values.
 func (r *Runner) Meter() *storm.Meter { return r.meter }
 
-// Viewed records a sample of the oldest message's age and the number of pending retries.
-func (r *Runner) Viewed(v ledger.View) {
+// ObserveView records a sample of the oldest message's age and the number of pending retries.
+func (r *Runner) ObserveView(v ledger.View) {
 	r.debtMax = max(r.debtMax, v.RetryDebt)
 	if len(r.Profile.Faults) > 0 {
 		r.storm.Sample(storm.Sample{At: v.At, Age: v.Unsettled, Debt: v.RetryDebt})

@@ -102,7 +102,7 @@ func TestStorm_peakPendingRetriesWithoutFaults(t *testing.T) {
 		t.Errorf("%d and %d load and work observers, want only the storm meter", len(load), len(work))
 	}
 	for _, debt := range []int{3, 70, 0} {
-		r.Viewed(ledger.View{RetryDebt: debt})
+		r.ObserveView(ledger.View{RetryDebt: debt})
 	}
 	res := &result.Result{}
 	r.Report(&part.Outcome{}, res, &verdict.Findings{})

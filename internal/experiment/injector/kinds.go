@@ -12,17 +12,17 @@ import (
 
 // builders maps each kind of fault to its constructor.
 var builders = map[string]func(*Runner, profile.Fault) fault.Fault{
-	profile.FaultPostgresStop:   databaseIn(stack.Stopped),
-	profile.FaultPostgresFreeze: databaseIn(stack.Frozen),
+	profile.FaultPostgresStop:   databaseFault(stack.Stopped),
+	profile.FaultPostgresFreeze: databaseFault(stack.Frozen),
 	profile.FaultPoolSqueeze:    (*Runner).poolSqueeze,
 	profile.FaultHeldSnapshot:   (*Runner).heldSnapshot,
 	profile.FaultRowLock:        (*Runner).rowLock,
 
-	profile.FaultBrokerRestart:    brokerIn(stack.Stopped),
-	profile.FaultBrokerKill:       brokerIn(stack.Killed),
-	profile.FaultBrokerFreeze:     brokerIn(stack.Frozen),
-	profile.FaultMemoryAlarm:      brokerIn(stack.MemoryAlarm),
-	profile.FaultDiskAlarm:        brokerIn(stack.DiskAlarm),
+	profile.FaultBrokerRestart:    brokerFault(stack.Stopped),
+	profile.FaultBrokerKill:       brokerFault(stack.Killed),
+	profile.FaultBrokerFreeze:     brokerFault(stack.Frozen),
+	profile.FaultMemoryAlarm:      brokerFault(stack.MemoryAlarm),
+	profile.FaultDiskAlarm:        brokerFault(stack.DiskAlarm),
 	profile.FaultCloseConnections: (*Runner).closeConnections,
 	profile.FaultOffsetRewind:     (*Runner).offsetRewind,
 	profile.FaultNodeKill:         (*Runner).clusterFault,

@@ -33,16 +33,16 @@ func (r *Runner) networkFault(f profile.Fault) fault.Fault {
 		link, ping = r.DatabaseLink, r.Database.Ping
 	}
 	h := &fault.HeldFault{Name: f.Kind, Ping: ping}
-	var worse fault.Degradation
+	var degradation fault.Degradation
 	switch f.Kind {
 	case profile.FaultDelay:
-		worse.Delay, h.Counts = f.Delay, r.slowEvidence(f.Target, f.Delay)
+		degradation.Delay, h.Counts = f.Delay, r.slowEvidence(f.Target, f.Delay)
 	case profile.FaultJitter:
-		worse.Delay, worse.Jitter, h.Counts = f.Delay, f.Delay, r.slowEvidence(f.Target, f.Delay)
+		degradation.Delay, degradation.Jitter, h.Counts = f.Delay, f.Delay, r.slowEvidence(f.Target, f.Delay)
 	case profile.FaultBandwidth:
-		worse.Bandwidth, h.Counts = f.Bandwidth, r.slowEvidence(f.Target, slowResponse)
+		degradation.Bandwidth, h.Counts = f.Bandwidth, r.slowEvidence(f.Target, slowResponse)
 	default:
-		worse.Reset, h.Counts = true, r.brokerEvidence
+		degradation.Reset, h.Counts = true, r.brokerEvidence
 		if f.Target == profile.TargetDatabase {
 			h.Counts = r.databaseEvidence
 		}
@@ -53,7 +53,9 @@ func (r *Runner) networkFault(f profile.Fault) fault.Fault {
 			return []fault.Evidence{{Name: "service_packets", Value: float64(packets)}}
 		}
 	}
-	h.Hold = func(ctx context.Context) (func(context.Context) error, error) { return link.Hold(ctx, f.Kind, worse) }
+	h.Hold = func(ctx context.Context) (func(context.Context) error, error) {
+		return link.Hold(ctx, f.Kind, degradation)
+	}
 	return h
 }
 

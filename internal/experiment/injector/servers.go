@@ -41,7 +41,7 @@ func (r *Runner) serverFault(f profile.Fault, service string, d stack.Disruption
 	return h
 }
 
-func databaseIn(d stack.Disruption) func(*Runner, profile.Fault) fault.Fault {
+func databaseFault(d stack.Disruption) func(*Runner, profile.Fault) fault.Fault {
 	return func(r *Runner, f profile.Fault) fault.Fault {
 		h := r.serverFault(f, stack.PostgreSQL, d)
 		h.Ping, h.Counts = r.Database.Ping, r.databaseEvidence
@@ -49,7 +49,7 @@ func databaseIn(d stack.Disruption) func(*Runner, profile.Fault) fault.Fault {
 	}
 }
 
-func brokerIn(d stack.Disruption) func(*Runner, profile.Fault) fault.Fault {
+func brokerFault(d stack.Disruption) func(*Runner, profile.Fault) fault.Fault {
 	return func(r *Runner, f profile.Fault) fault.Fault {
 		h := r.serverFault(f, r.broker(), d)
 		h.Ping, h.Counts = r.pingBroker, r.brokerEvidence
@@ -97,9 +97,9 @@ var errNoLeader = errors.New("no node of the stack is the leader of the work que
 // clusterWatch collects evidence while a node of a cluster is down.
 type clusterWatch struct {
 	*Runner
-	before  string       // the leader before the fault
-	missing atomic.Int64 // nodes that were down just before the fault was released
-	changes atomic.Int64 // 1 if the leader changed, else 0
+	initialLeader string       // the leader before the fault
+	nodesDown     atomic.Int64 // nodes that were down just before the fault was released
+	leaderChanges atomic.Int64 // 1 if the leader changed, else 0
 }
 
 // choose returns the leader of the work queue if leads is set, and otherwise the first other node.
@@ -108,7 +108,7 @@ func (w *clusterWatch) choose(ctx context.Context, leads bool) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	w.before = leader
+	w.initialLeader = leader
 	for _, n := range w.Control(w.broker()).Addresses().NodesOf(w.broker()) {
 		if (n.Name == leader) == leads {
 			return n.Service, nil
@@ -118,16 +118,16 @@ func (w *clusterWatch) choose(ctx context.Context, leads bool) (string, error) {
 }
 
 func (w *clusterWatch) sample(ctx context.Context) {
-	w.missing.Store(int64(w.Broker.NodesDown(ctx)))
-	if leader, err := w.Broker.Leader(ctx); err == nil && leader != w.before && leader != "" {
-		w.changes.Store(1)
+	w.nodesDown.Store(int64(w.Broker.NodesDown(ctx)))
+	if leader, err := w.Broker.Leader(ctx); err == nil && leader != w.initialLeader && leader != "" {
+		w.leaderChanges.Store(1)
 	}
 }
 
 func (w *clusterWatch) counts() []fault.Evidence {
 	return append(w.brokerEvidence(), w.redelivered(),
-		fault.Evidence{Name: "nodes_missing", Value: float64(w.missing.Load())},
-		fault.Evidence{Name: "leader_changes", Value: float64(w.changes.Load()), Informative: true})
+		fault.Evidence{Name: "nodes_missing", Value: float64(w.nodesDown.Load())},
+		fault.Evidence{Name: "leader_changes", Value: float64(w.leaderChanges.Load()), Informative: true})
 }
 
 // CannotCloseConnections explains why an external broker without the management API cannot close

@@ -100,10 +100,10 @@ func beforeRelease(hold holdFunc, sample func(context.Context)) holdFunc {
 // until the policies are restored.
 func (r *Runner) policyRemoved(f profile.Fault) fault.Fault {
 	var overdue atomic.Int64
-	forgotten := r.Broker.RemoveDelays()
+	removal := r.Broker.RemoveDelays()
 	return &fault.HeldFault{
-		Name: f.Kind, Unavailable: Unsupported(r.Profile, f), Ping: forgotten.Ping,
-		Hold: beforeRelease(forgotten.Inject, func(ctx context.Context) { overdue.Store(r.overdueRetries(ctx)) }),
+		Name: f.Kind, Unavailable: Unsupported(r.Profile, f), Ping: removal.Ping,
+		Hold: beforeRelease(removal.Inject, func(ctx context.Context) { overdue.Store(r.overdueRetries(ctx)) }),
 		Counts: func() []fault.Evidence {
 			return []fault.Evidence{{Name: "overdue_retries", Value: float64(overdue.Load())}}
 		},

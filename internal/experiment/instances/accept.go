@@ -54,8 +54,8 @@ func (l *Lead) serveConn(c net.Conn) {
 	go m.writeLoop()
 	err = m.readLoop(l.cfg.Clock.Now, l.notify)
 	m.releaseHeld(l.cfg.Clock.Now())
-	l.leave(m, err)
-	close(m.over)
+	l.handleDisconnect(m, err)
+	close(m.closed)
 }
 
 // admit adds an instance to the run, or returns why it is rejected.
@@ -104,9 +104,9 @@ func (l *Lead) replace(i int) {
 	l.members = slices.Delete(l.members, i, i+1)
 }
 
-// leave handles a closed connection. During the run the instance counts as lost, unless it had
-// finished its share of the work.
-func (l *Lead) leave(m *member, why error) {
+// handleDisconnect handles a closed connection. During the run the instance counts as lost, unless
+// it had finished its share of the work.
+func (l *Lead) handleDisconnect(m *member, why error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	defer l.notify()
@@ -126,7 +126,7 @@ func (l *Lead) leave(m *member, why error) {
 		at := l.cfg.Clock.Now()
 		l.cfg.Logf("%s (%s) was lost at %.1fs: %v", m.Name, m.Role, at.Seconds(), why)
 		if l.losses = append(l.losses, loss{m, at, why}); len(l.losses) == 1 {
-			close(l.gone)
+			close(l.lost)
 		}
 	}
 }

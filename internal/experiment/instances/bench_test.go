@@ -93,7 +93,7 @@ func (r *leadRun) run(b *testing.B, usage *host.Usage) time.Duration {
 		},
 	}))(b)
 	must.Do(b, r.watch.Open(b.TempDir(), monitor.Sources{
-		Shape: publishing.Shape(), Pool: work.Pool, Viewed: func(ledger.View) {}, ObserveDepth: func(time.Duration, int) {},
+		Shape: publishing.Shape(), Pool: work.Pool, ObserveView: func(ledger.View) {}, ObserveDepth: func(time.Duration, int) {},
 	}))
 	defer r.watch.CloseFiles()
 

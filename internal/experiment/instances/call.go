@@ -44,13 +44,13 @@ var (
 	ErrLost    = errors.New("lost the connection to the lead")
 )
 
-// errAgain signals that the lead has another run for this instance to join.
-var errAgain = errors.New("another run follows")
+// errNextRun signals that the lead has another run for this instance to join.
+var errNextRun = errors.New("another run follows")
 
 // Join connects to the lead, does its share of each run, and returns when the last run has ended.
 func Join(ctx context.Context, o Options) error {
 	for {
-		if err := joinRun(ctx, o); !errors.Is(err, errAgain) {
+		if err := joinRun(ctx, o); !errors.Is(err, errNextRun) {
 			return err
 		}
 		o.Timeout = readTimeout // the lead is already listening

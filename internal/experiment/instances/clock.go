@@ -74,13 +74,13 @@ func (c *clock) compare(times int) error {
 			return err
 		}
 		received := time.Since(c.epoch)
-		c.learn(boundsFromExchange(sent, time.Duration(binary.BigEndian.Uint64(reading)), received), received, first)
+		c.updateBounds(boundsFromExchange(sent, time.Duration(binary.BigEndian.Uint64(reading)), received), received, first)
 		first = false
 	}
 	return nil
 }
 
-func (c *clock) learn(proved offsetBounds, now time.Duration, first bool) {
+func (c *clock) updateBounds(proved offsetBounds, now time.Duration, first bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !first {
@@ -98,9 +98,9 @@ func (c *clock) start(o origin) {
 	c.worstError = c.bounds.maxError(c.startOffset)
 }
 
-// follow keeps comparing the clocks until ctx is done, and corrects the run's clock once it is set.
-// A lost lead is detected on the main connection.
-func (c *clock) follow(ctx context.Context) {
+// keepSynchronised keeps comparing the clocks until ctx is done, and corrects the run's clock once
+// it is set. A lost lead is detected on the main connection.
+func (c *clock) keepSynchronised(ctx context.Context) {
 	for broker.Wait(ctx, compareEvery) {
 		_ = c.compare(moreExchanges) // after a failure, the bounds widen with drift
 		c.correct()

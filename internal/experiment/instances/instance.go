@@ -31,9 +31,9 @@ type instance struct {
 	files   load.Files
 	servers Servers
 
-	share share         // nil before the Start order
-	abort func()        // cancels the share
-	over  chan struct{} // closed when the share has ended and was reported
+	share     share         // nil before the Start order
+	abort     func()        // cancels the share
+	shareDone chan struct{} // closed when the share has ended and was reported
 
 	sendLock chan struct{} // lock for send, which keeps events in order
 	scratch  []byte        // guarded by sendLock
@@ -56,7 +56,7 @@ type share interface {
 
 func newInstance(o Options, k *link, c *clock) *instance {
 	return &instance{
-		Options: o, link: k, clock: c, events: codec.NewWriter(), usage: host.NewUsage(), abort: func() {}, over: make(chan struct{}), sendLock: make(chan struct{}, 1),
+		Options: o, link: k, clock: c, events: codec.NewWriter(), usage: host.NewUsage(), abort: func() {}, shareDone: make(chan struct{}), sendLock: make(chan struct{}, 1),
 	}
 }
 
@@ -66,19 +66,19 @@ func (i *instance) serve(ctx context.Context) error {
 	serving, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer i.awaitShare()
 	defer cancel()
-	go i.clock.follow(serving)
+	go i.clock.keepSynchronised(serving)
 	go part.Every(serving, heartbeat, func() { _ = i.send(report{}) }) // the receive loop detects a lost lead
 	for {
 		var o order
 		if err := i.link.receive(&o); err != nil {
-			return i.finishAlone(ctx, err)
+			return i.finishWithoutLead(ctx, err)
 		}
 		switch {
 		case o.End:
 			i.Logf("the last run is over")
 			return nil
 		case o.Again:
-			return errAgain
+			return errNextRun
 		case o.Refused != "":
 			return fmt.Errorf("%w: %s", ErrRefused, o.Refused)
 		}
@@ -92,7 +92,7 @@ func (i *instance) serve(ctx context.Context) error {
 // awaitShare waits until the share has ended.
 func (i *instance) awaitShare() {
 	if i.share != nil {
-		<-i.over
+		<-i.shareDone
 	}
 }
 
@@ -105,8 +105,8 @@ func (i *instance) pause() {
 	_ = i.send(report{Idle: true}) // serve detects a lost lead
 }
 
-// finishAlone stops the share gracefully after the lead is lost.
-func (i *instance) finishAlone(ctx context.Context, lost error) error {
+// finishWithoutLead stops the share gracefully after the lead is lost.
+func (i *instance) finishWithoutLead(ctx context.Context, lost error) error {
 	err := fmt.Errorf("%w, so there is no verdict: %w", ErrLost, lost)
 	if ctx.Err() != nil {
 		err = context.Cause(ctx)
@@ -214,7 +214,7 @@ func (i *instance) control(o *order) {
 
 // run runs the share, and reports its events and outcome.
 func (i *instance) run(ctx context.Context) {
-	defer close(i.over)
+	defer close(i.shareDone)
 	working, stop := context.WithCancel(context.WithoutCancel(ctx)) // workers may block until their events are sent
 	var reporters sync.WaitGroup
 	reporters.Go(func() { i.events.Run(working.Done(), func() { _ = i.send(report{}) }) })

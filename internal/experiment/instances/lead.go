@@ -40,7 +40,7 @@ type Lead struct {
 	listener  net.Listener
 	task      *Task
 	changed   chan struct{} // capacity 1: an instance joined, left or became ready
-	gone      chan struct{} // closed when an instance is lost during the run
+	lost      chan struct{} // closed when an instance is lost during the run
 
 	mu         sync.Mutex // guards all below
 	members    []*member  // connected instances; once started, all of the run, sorted by role and name
@@ -86,7 +86,7 @@ func Listen(ctx context.Context, c Config) (*Lead, error) {
 }
 
 func newLead(c Config, settings *tls.Config, listener net.Listener) *Lead {
-	return &Lead{cfg: c, epoch: time.Now(), tlsConfig: settings, listener: listener, changed: make(chan struct{}, 1), gone: make(chan struct{})}
+	return &Lead{cfg: c, epoch: time.Now(), tlsConfig: settings, listener: listener, changed: make(chan struct{}, 1), lost: make(chan struct{})}
 }
 
 // ErrMissing is wrapped when not all instances join in time, and ErrUnfit when one cannot do its
@@ -111,7 +111,7 @@ func (l *Lead) AwaitMembers(ctx context.Context, t Task) error {
 }
 
 func (l *Lead) awaitJoins(ctx context.Context) error {
-	l.cfg.Logf("listening on %v for %s; start them with `spillway join`", l.listener.Addr(), l.wanted())
+	l.cfg.Logf("listening on %v for %s; start them with `spillway join`", l.listener.Addr(), l.expectedText())
 	ctx, cancel := context.WithTimeoutCause(ctx, l.cfg.Timeout, ErrMissing)
 	defer cancel()
 	for {
@@ -124,15 +124,15 @@ func (l *Lead) awaitJoins(ctx context.Context) error {
 			if cause := context.Cause(ctx); !errors.Is(cause, ErrMissing) {
 				return cause
 			}
-			return fmt.Errorf("%w: expected %s; joined within %v: %s", ErrMissing, l.wanted(), l.cfg.Timeout, l.present())
+			return fmt.Errorf("%w: expected %s; joined within %v: %s", ErrMissing, l.expectedText(), l.cfg.Timeout, l.joinedText())
 		}
 	}
 }
 
-func (l *Lead) wanted() string { return result.InstancesText(l.cfg.Load, l.cfg.Work) }
+func (l *Lead) expectedText() string { return result.InstancesText(l.cfg.Load, l.cfg.Work) }
 
-// present lists the instances that have joined.
-func (l *Lead) present() string {
+// joinedText lists the instances that have joined.
+func (l *Lead) joinedText() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	names := make([]string, len(l.members))
@@ -182,8 +182,8 @@ func (l *Lead) notify() {
 	}
 }
 
-// Gone is closed when an instance is lost during the run.
-func (l *Lead) Gone() <-chan struct{} { return l.gone }
+// Lost is closed when an instance is lost during the run.
+func (l *Lead) Lost() <-chan struct{} { return l.lost }
 
 // closeTimeout bounds the wait for instances to disconnect.
 const closeTimeout = 5 * time.Second

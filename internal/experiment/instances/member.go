@@ -15,7 +15,7 @@ type member struct {
 	hello
 	link   *link
 	orders chan order
-	over   chan struct{} // closed when the link has ended
+	closed chan struct{} // closed when the link has ended
 
 	verified, synced, walked, done, idle chan struct{} // closed on the corresponding report
 
@@ -60,7 +60,7 @@ const orderBuffer = 256
 
 func newMember(h hello, k *link) *member {
 	return &member{
-		hello: h, link: k, orders: make(chan order, orderBuffer), over: make(chan struct{}),
+		hello: h, link: k, orders: make(chan order, orderBuffer), closed: make(chan struct{}),
 		verified: make(chan struct{}), synced: make(chan struct{}), walked: make(chan struct{}), done: make(chan struct{}), idle: make(chan struct{}),
 	}
 }
@@ -69,7 +69,7 @@ func newMember(h hello, k *link) *member {
 func (m *member) send(o order) {
 	select {
 	case m.orders <- o:
-	case <-m.over:
+	case <-m.closed:
 	}
 }
 
@@ -81,7 +81,7 @@ func (m *member) writeLoop() {
 		select {
 		case o = <-m.orders:
 		case <-beat:
-		case <-m.over:
+		case <-m.closed:
 			return
 		}
 		if m.link.send(o) != nil {
@@ -189,8 +189,8 @@ func (m *member) failure() string {
 	return cmp.Or(m.failed, "its connection was closed")
 }
 
-// state returns the instance's latest status.
-func (m *member) state() status {
+// latestStatus returns the instance's latest status.
+func (m *member) latestStatus() status {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.status

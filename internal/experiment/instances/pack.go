@@ -55,7 +55,7 @@ func unpack(text []byte, named map[string][]byte) (*profile.Profile, load.Files,
 			return nil, nil, err
 		}
 		defer func() { _ = os.RemoveAll(dir) }() // best effort
-		if err := write(dir, named); err != nil {
+		if err := writeFiles(dir, named); err != nil {
 			return nil, nil, err
 		}
 	}
@@ -72,8 +72,8 @@ func localFiles(p *profile.Profile, report func(path, message string)) {
 	}
 }
 
-// write stores files in dir. No name can escape it.
-func write(dir string, named map[string][]byte) error {
+// writeFiles stores files in dir. No name can escape it.
+func writeFiles(dir string, named map[string][]byte) error {
 	root, err := os.OpenRoot(dir)
 	if err != nil {
 		return err

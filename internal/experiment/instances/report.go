@@ -36,7 +36,7 @@ func (l *Lead) Measure(_ context.Context, at time.Duration) {
 // Instances returns the run's instances for the result.
 func (l *Lead) Instances() (all []result.Instance) {
 	for i, m := range l.all() {
-		s := m.state()
+		s := m.latestStatus()
 		all = append(all, result.Instance{
 			ID: i, Offered: m.tally.offered.Load(), Name: m.Name, Role: m.Role, CPUSeconds: result.Seconds(s.CPU), ClockErrorSeconds: result.Seconds(s.WrongBy),
 		})

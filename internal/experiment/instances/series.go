@@ -49,7 +49,7 @@ func dismiss(all []*member, o order) {
 		}
 		select {
 		case <-idle:
-		case <-m.over:
+		case <-m.closed:
 		case <-timer.C:
 			timer.Reset(0) // do not wait for the remaining members either
 			m.link.abort()

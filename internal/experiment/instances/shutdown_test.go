@@ -36,7 +36,7 @@ func TestLead_lostInstanceInvalidatesRun(t *testing.T) {
 				began := time.Now()
 				lost := x.started(RoleWork)[0].instance
 				row.end(lost)
-				<-x.Gone()
+				<-x.Lost()
 				if took := time.Since(began); took > row.within {
 					t.Errorf("the lead heard of it after %v, want %v", took, row.within)
 				}
@@ -147,7 +147,7 @@ func TestJoin_interrupted(t *testing.T) {
 		if err := <-one; !errors.Is(err, pressed) {
 			t.Errorf("it ended with %v", err)
 		}
-		<-x.Gone()
+		<-x.Lost()
 		f := &verdict.Findings{}
 		x.Report(&part.Outcome{}, &result.Result{}, f)
 		if found := f.All(); len(found) != 1 || !strings.Contains(found[0].Message, "its last publishes may be missing") {

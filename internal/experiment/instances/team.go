@@ -46,7 +46,7 @@ func (t *team) awaitAll(ctx context.Context, signal func(*member) <-chan struct{
 	for _, m := range t.members {
 		select {
 		case <-signal(m):
-		case <-m.over:
+		case <-m.closed:
 		case <-ctx.Done():
 		}
 	}
@@ -71,7 +71,7 @@ func (t *team) Stop() { t.send(order{Stop: true}) }
 // CPU returns the total CPU time that the instances have reported.
 func (t *team) CPU() (sum time.Duration) {
 	for _, m := range t.members {
-		sum += m.state().CPU
+		sum += m.latestStatus().CPU
 	}
 	return sum
 }
@@ -163,7 +163,7 @@ func (w *Workers) Close() { w.send(order{Heal: true}) }
 // Simulated returns the total number of simulated failures that the instances have reported.
 func (w *Workers) Simulated() (sum int64) {
 	for _, m := range w.members {
-		sum += m.state().Simulated
+		sum += m.latestStatus().Simulated
 	}
 	return sum
 }
@@ -171,7 +171,7 @@ func (w *Workers) Simulated() (sum int64) {
 // Pool implements workergroup.Remote.
 func (w *Workers) Pool() (sum postgres.PoolStats) {
 	for _, m := range w.members {
-		sum = sum.Plus(m.state().Pool)
+		sum = sum.Plus(m.latestStatus().Pool)
 	}
 	return sum
 }

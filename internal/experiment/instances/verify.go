@@ -35,7 +35,7 @@ func (l *Lead) Verify(ctx context.Context, s Resources) (problems error) {
 	for _, m := range members {
 		select {
 		case <-m.verified:
-		case <-m.over:
+		case <-m.closed:
 			problems = errors.Join(problems, fmt.Errorf("%w: %s: %s", ErrUnfit, m.Name, m.failure()))
 		case <-ctx.Done():
 			return context.Cause(ctx)

@@ -31,9 +31,9 @@ type EventRelay struct {
 	relays  *outbox.Relays
 	working part.Background
 
-	found  ledger.Events  // events that the audit found
-	result *result.Events // nil until the rows were read
-	read   bool           // the audit has also read the event queue
+	found     ledger.Events  // events that the audit found
+	result    *result.Events // nil until the rows were read
+	queueRead bool           // the audit has also read the event queue
 }
 
 // EventsConfig configures an EventRelay.
@@ -139,12 +139,12 @@ func (r *EventRelay) Stored(run, messageID string, truth *ledger.Truth) {
 }
 
 // QueueRead marks the event queue as completely read. Unless it is called, Report reports nothing.
-func (r *EventRelay) QueueRead() { r.read = true }
+func (r *EventRelay) QueueRead() { r.queueRead = true }
 
 // Report implements part.Part. It reconciles refusals, rows and events. An incomplete audit
 // invalidates the run elsewhere.
 func (r *EventRelay) Report(_ *part.Outcome, res *result.Result, f *verdict.Findings) {
-	if r.result == nil || !r.read {
+	if r.result == nil || !r.queueRead {
 		return
 	}
 	account, out := r.found.Account(), r.result

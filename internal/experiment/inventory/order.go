@@ -28,7 +28,7 @@ type Order struct {
 	found    ledger.Order // order violations that the audit found
 
 	mu          sync.Mutex              // guards all below
-	since       map[int64]time.Duration // start of each current wait, by sequence
+	waitStarts  map[int64]time.Duration // start of each current wait, by sequence
 	republished map[int64]bool          // published more than once, so its position in a shard proves nothing
 	cost        result.Order
 }
@@ -38,7 +38,7 @@ type Breaches func(ctx context.Context, each func(postgres.OrderBreach) error) e
 
 // NewOrder returns an Order for a profile whose events can overtake each other.
 func NewOrder(p *profile.Profile, breaches Breaches) *Order {
-	o := &Order{policy: p.Order.Policy, limit: p.Expect.OrderViolations, breaches: breaches, since: map[int64]time.Duration{}, republished: map[int64]bool{}}
+	o := &Order{policy: p.Order.Policy, limit: p.Expect.OrderViolations, breaches: breaches, waitStarts: map[int64]time.Duration{}, republished: map[int64]bool{}}
 	o.found.RequireEveryVersion, o.found.RequireShardOrder = o.policy == profile.OrderWaitForGap, p.Sharded()
 	return o
 }
@@ -57,14 +57,14 @@ func (o *Order) Sent(e event.Sent) {
 func (o *Order) Handled(e event.Handled) {
 	switch e.Result {
 	case event.Early:
-		o.wait(e.Seq, e.Finished)
+		o.beginWait(e.Seq, e.Finished)
 	case event.Applied, event.Refused, event.Duplicate, event.Ignored:
-		o.end(e.Seq, e.Finished)
+		o.endWait(e.Seq, e.Finished)
 	}
 }
 
 // Parked implements event.WorkObserver.
-func (o *Order) Parked(e event.Parked) { o.end(e.Seq, e.At) }
+func (o *Order) Parked(e event.Parked) { o.endWait(e.Seq, e.At) }
 
 // Retried implements event.WorkObserver. A retry blocks its shard until the next attempt.
 func (o *Order) Retried(e event.Retried) {
@@ -77,26 +77,26 @@ func (o *Order) Retried(e event.Retried) {
 	o.cost.BlockedSeconds += e.Delay.Seconds()
 }
 
-func (o *Order) wait(seq int64, at time.Duration) {
+func (o *Order) beginWait(seq int64, at time.Duration) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.cost.Waits++
-	if _, known := o.since[seq]; known {
+	if _, known := o.waitStarts[seq]; known {
 		return
 	}
-	o.since[seq] = at
+	o.waitStarts[seq] = at
 	o.cost.Waiters++
-	o.cost.WaitersMax = max(o.cost.WaitersMax, int64(len(o.since)))
+	o.cost.WaitersMax = max(o.cost.WaitersMax, int64(len(o.waitStarts)))
 }
 
-func (o *Order) end(seq int64, at time.Duration) {
+func (o *Order) endWait(seq int64, at time.Duration) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	since, waited := o.since[seq]
+	since, waited := o.waitStarts[seq]
 	if !waited {
 		return
 	}
-	delete(o.since, seq)
+	delete(o.waitStarts, seq)
 	o.cost.WaitedSeconds += (at - since).Seconds()
 	o.cost.WaitedSecondsMax = max(o.cost.WaitedSecondsMax, (at - since).Seconds())
 }

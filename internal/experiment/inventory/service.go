@@ -30,11 +30,11 @@ type remoteService struct {
 
 	run string // id of the run
 
-	mu      sync.Mutex           // guards all below
-	calls   int64                // number of calls, whatever the response
-	own     sparse.Table[record] // effects of the run's messages, by sequence
-	keys    map[string]bool      // keys of other calls that had their effect
-	effects map[string]int64     // effects of other messages, by id
+	mu         sync.Mutex           // guards all below
+	calls      int64                // number of calls, whatever the response
+	runEffects sparse.Table[record] // effects of the run's messages, by sequence
+	keys       map[string]bool      // keys of other calls that had their effect
+	effects    map[string]int64     // effects of other messages, by id
 }
 
 // record holds the effects of one of the run's messages. The idempotency key is the message id.
@@ -44,8 +44,8 @@ type record struct {
 }
 
 const (
-	// bodyBytes is above the largest body that a profile can ask for, 1 MiB.
-	bodyBytes     = 2 << 20
+	// maxBodyBytes is above the largest body that a profile can ask for, 1 MiB.
+	maxBodyBytes  = 2 << 20
 	headerTimeout = 10 * time.Second
 )
 
@@ -85,7 +85,7 @@ func messageID(body io.Reader) (string, error) {
 	var order struct {
 		ID string `json:"id"`
 	}
-	if err := json.NewDecoder(io.LimitReader(body, bodyBytes)).Decode(&order); err != nil {
+	if err := json.NewDecoder(io.LimitReader(body, maxBodyBytes)).Decode(&order); err != nil {
 		return "", err
 	}
 	if order.ID == "" {
@@ -118,12 +118,12 @@ func (r *remoteService) respond(id, key string, draw float64) int {
 // are stored compactly, by sequence.
 func (r *remoteService) apply(id, key string) {
 	if seq := envelope.Sequence(r.run, &envelope.Headers{Seq: envelope.NoSeq}, id); seq != envelope.NoSeq && (key == "" || key == strconv.Quote(id)) {
-		known := r.own.At(seq)
+		known := r.runEffects.At(seq)
 		if key == "" || !known.keyed {
 			known.effects++
 		}
 		known.keyed = known.keyed || key != ""
-		r.own.Set(seq, known)
+		r.runEffects.Set(seq, known)
 		return
 	}
 	if key == "" || !r.keys[key] {
@@ -139,7 +139,7 @@ func (r *remoteService) apply(id, key string) {
 func (r *remoteService) Record(each func(messageID string, effects int64)) (calls int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for seq, known := range r.own.All() {
+	for seq, known := range r.runEffects.All() {
 		each(envelope.Identity{Run: r.run, Seq: seq}.MessageID(time.Unix(0, 0)), int64(known.effects))
 	}
 	for id, n := range r.effects {

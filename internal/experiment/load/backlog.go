@@ -21,7 +21,7 @@ import (
 // done, and Run waits for them. Call it once, before Begin.
 func (ld *Load) Fill(graceful, sending context.Context) (offered, confirmed int64) {
 	l := &ld.cfg.Profile.Load
-	window := &fillWindow{LoadObserver: ld.cfg.Observers(), open: make(chan struct{}, l.Publishers*l.ConfirmWindow), timeout: l.ShedAfter, warmup: !l.BacklogOnly()}
+	window := &fillWindow{LoadObserver: ld.cfg.Observers(), slots: make(chan struct{}, l.Publishers*l.ConfirmWindow), timeout: l.ShedAfter, warmup: !l.BacklogOnly()}
 	publishers := make([]*publish.Publisher, l.Publishers)
 	for i := range publishers {
 		p := publish.New(publish.Config{
@@ -43,7 +43,7 @@ func (ld *Load) Fill(graceful, sending context.Context) (offered, confirmed int6
 		}
 		publishers[offered%int64(len(publishers))].Offer(publish.Arrival{Seq: offered, Scheduled: ld.cfg.Base.Now()})
 	}
-	for range cap(window.open) { // all slots are free when the last message has its outcome
+	for range cap(window.slots) { // all slots are free when the last message has its outcome
 		if !window.acquire(graceful) {
 			break
 		}
@@ -54,7 +54,7 @@ func (ld *Load) Fill(graceful, sending context.Context) (offered, confirmed int6
 // fillWindow limits the in-flight messages of a backlog. It is safe for concurrent use.
 type fillWindow struct {
 	event.LoadObserver
-	open      chan struct{} // one token per message without an outcome
+	slots     chan struct{} // one token per message without an outcome
 	timeout   time.Duration
 	warmup    bool // excludes these publishes, whose window is always full, from a later load's latencies
 	confirmed atomic.Int64
@@ -63,12 +63,12 @@ type fillWindow struct {
 // acquire waits for a free slot. It returns false on timeout or when ctx is done.
 func (w *fillWindow) acquire(ctx context.Context) bool {
 	select {
-	case w.open <- struct{}{}:
+	case w.slots <- struct{}{}:
 		return true
 	default:
 	}
 	select {
-	case w.open <- struct{}{}:
+	case w.slots <- struct{}{}:
 		return true
 	case <-time.After(w.timeout):
 		return false
@@ -93,13 +93,13 @@ func (w *fillWindow) Settled(e event.Settled) {
 	if e.Outcome == broker.Confirmed {
 		w.confirmed.Add(1)
 	}
-	<-w.open
+	<-w.slots
 }
 
 // Shed implements event.LoadObserver.
 func (w *fillWindow) Shed(seq int64, at time.Duration) {
 	w.LoadObserver.Shed(seq, at)
-	<-w.open
+	<-w.slots
 }
 
 // Postpone delays the schedule until after a backlog, and starts its sequences at firstSeq. Call it

@@ -217,7 +217,7 @@ func (ld *Load) factory() (*publish.Factory, error) {
 	if err != nil {
 		return nil, fmt.Errorf("load.sizes: %w", err)
 	}
-	keys, err := keysOf(l)
+	keys, err := skuKeysOf(l)
 	if err != nil {
 		return nil, fmt.Errorf("load.sku_draw: %w", err)
 	}
@@ -253,7 +253,7 @@ func sizeOf(l *profile.Load) (random.Size, error) {
 	}
 }
 
-func keysOf(l *profile.Load) (keys random.Keys, err error) {
+func skuKeysOf(l *profile.Load) (keys random.Keys, err error) {
 	if l.SKUDraw.Distribution == "zipf" {
 		keys, err = random.ZipfKeys(l.SKUDraw.Exponent, l.SKUs)
 	} else {

@@ -255,9 +255,9 @@ func describeCaptured(messages []captured.Message) string {
 	return fmt.Sprintf("%d captured messages, sent in order; %d of them have their own key, properties and headers", len(messages), withHead)
 }
 
-// literalValues returns a warning if captured messages contain template values, which are not
+// literalValuesWarning returns a warning if captured messages contain template values, which are not
 // expanded there, and "" otherwise.
-func literalValues(messages []captured.Message, id envelope.IDPlace) string {
+func literalValuesWarning(messages []captured.Message, id envelope.IDPlace) string {
 	for _, m := range messages {
 		body := m.Body
 		if template.FirstValue(body) == "" {
@@ -277,7 +277,7 @@ func literalValues(messages []captured.Message, id envelope.IDPlace) string {
 // bodyWarning describes a likely mistake in message.body, or returns "".
 func (fs Files) bodyWarning(p *profile.Profile) string {
 	id, _ := envelope.ParseIDPlace(p.Message.ID) // validated with the profile
-	if text := literalValues(fs[p.Message.Body].captured, id); text != "" {
+	if text := literalValuesWarning(fs[p.Message.Body].captured, id); text != "" {
 		return profile.Printable(p.Message.Body) + ": " + text
 	}
 	return ""

@@ -127,7 +127,7 @@ func (ld *Load) outboxConfig(shape arrival.Shape, f *publish.Factory) outbox.Con
 	o, l := &ld.cfg.Profile.Publish.Outbox, &ld.cfg.Profile.Load
 	writer := ld.writerConfig(f, ld.catchUp(shape, 1))
 	writer.Written = func(a publish.Arrival, start time.Duration) {
-		ld.wrote(a, start)
+		ld.recordWrite(a, start)
 		ld.pending.add(1)
 		ld.cfg.Metrics.Queued()
 	}
@@ -135,8 +135,8 @@ func (ld *Load) outboxConfig(shape arrival.Shape, f *publish.Factory) outbox.Con
 	return outbox.Config{Schema: ld.db.Schema(), Writer: writer, Relays: o.Relays, Relay: outbox.RelayConfig{
 		Name: "spillway-relay", Driver: ld.cfg.Driver, Pool: ld.db.Pool(), Source: outbox.Orders(ld.cfg.Plan.Orders, ld.cfg.Run), Base: ld.cfg.Base,
 		MeasureFrom: part.LeadTime + l.Warmup, Window: l.ConfirmWindow, Batch: o.Batch, Lanes: o.Lanes, Poll: o.Poll, Hold: outbox.DefaultHold,
-		Load: ld.observer, Relayed: ld.relayed, Links: ld.cfg.Links,
-		Kill: func(outbox.Point) bool { return ld.crashes(step.Add(1)) },
+		Load: ld.observer, Relayed: ld.recordRelayed, Links: ld.cfg.Links,
+		Kill: func(outbox.Point) bool { return ld.shouldCrash(step.Add(1)) },
 	}}
 }
 
@@ -144,13 +144,13 @@ func (ld *Load) writerConfig(f *publish.Factory, c *publish.CatchUp) outbox.Writ
 	o := &ld.cfg.Profile.Publish.Outbox
 	return outbox.WriterConfig{
 		Pool: ld.db.Pool(), Base: ld.cfg.Base, Factory: f, Writers: o.Writers, Gather: o.Gather, ShedAfter: ld.cfg.Profile.Load.ShedAfter, CatchUp: c,
-		Load: ld.observer, Written: ld.wrote, Refused: ld.rejected.add,
+		Load: ld.observer, Written: ld.recordWrite, Refused: ld.rejected.add,
 	}
 }
 
 func (ld *Load) dualWrite(mode string, shape arrival.Shape, f *publish.Factory) loadgen.Sink {
 	catchUp := ld.catchUp(shape, 1)
-	cfg := outbox.DualConfig{Writer: ld.writerConfig(f, catchUp), Kill: func(seq int64) bool { return ld.crashes(uint64(seq)) }}
+	cfg := outbox.DualConfig{Writer: ld.writerConfig(f, catchUp), Kill: func(seq int64) bool { return ld.shouldCrash(uint64(seq)) }}
 	if mode == modeDBFirst {
 		cfg.Publisher = func(o event.LoadObserver) *publish.Publisher { return ld.publisher(0, f, nil, secondStep{o}) }
 		return outbox.NewDBFirst(cfg)
@@ -160,9 +160,9 @@ func (ld *Load) dualWrite(mode string, shape arrival.Shape, f *publish.Factory) 
 	return outbox.NewPublishFirst(cfg)
 }
 
-// crashes decides at random whether to simulate a crash between the two steps. n is a step count or
+// shouldCrash decides at random whether to simulate a crash between the two steps. n is a step count or
 // a sequence.
-func (ld *Load) crashes(n uint64) bool {
+func (ld *Load) shouldCrash(n uint64) bool {
 	return random.Chance(ld.cfg.Seed^killSalt, n) < ld.cfg.Profile.Publish.KillShare
 }
 
@@ -181,9 +181,9 @@ func (s secondStep) Sent(e event.Sent) {
 	s.LoadObserver.Sent(e)
 }
 
-// wrote records the schedule lag of an order that is committed before its event is published: how
+// recordWrite records the schedule lag of an order that is committed before its event is published: how
 // late the write started.
-func (ld *Load) wrote(a publish.Arrival, start time.Duration) {
+func (ld *Load) recordWrite(a publish.Arrival, start time.Duration) {
 	if !a.Warmup {
 		ld.cfg.Latencies.ScheduleLag.Record(start - a.Scheduled)
 	}
@@ -199,8 +199,8 @@ func (p *peak) add(n int64) {
 	}
 }
 
-// relayed records a confirmed outbox row.
-func (ld *Load) relayed(e outbox.Relayed) {
+// recordRelayed records a confirmed outbox row.
+func (ld *Load) recordRelayed(e outbox.Relayed) {
 	if e.Duplicate {
 		return
 	}

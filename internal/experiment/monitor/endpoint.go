@@ -116,7 +116,7 @@ func (e *Endpoint) Close() {
 		return
 	}
 	if (e.result != nil || len(e.earlier) > 0) && (e.persistent || e.watchedByOthers()) { // otherwise the values would never be queried
-		e.handOver()
+		e.serveFinalScrape()
 	}
 	e.withdraw()
 	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)

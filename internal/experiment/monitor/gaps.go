@@ -34,8 +34,8 @@ func (m *Monitor) gaps() ledger.Gaps {
 	return m.cfg.Gaps()
 }
 
-// unless returns x, or nil if the run has one of the gaps.
-func (m *Monitor) unless(gaps ledger.Gaps, x *float64) *float64 {
+// nilIfUnmeasured returns x, or nil if the run has one of the gaps.
+func (m *Monitor) nilIfUnmeasured(gaps ledger.Gaps, x *float64) *float64 {
 	if m.gaps().Has(gaps) {
 		return nil
 	}

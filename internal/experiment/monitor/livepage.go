@@ -41,9 +41,9 @@ func (w *seriesWriter) stepAt(v ledger.View) live.Step {
 	for i, t := range w.cfg.Plan.Tiers {
 		tiers[i] = v.InTier[t.Name]
 	}
-	count := func(gaps ledger.Gaps, n int64) *float64 { return w.unless(gaps, result.Number(float64(n))) }
+	count := func(gaps ledger.Gaps, n int64) *float64 { return w.nilIfUnmeasured(gaps, result.Number(float64(n))) }
 	return live.Step{
-		At: v.At.Seconds(), Expected: expectedBy(w.from.Shape, v.At-part.LeadTime),
+		At: v.At.Seconds(), Expected: expectedBy(w.sources.Shape, v.At-part.LeadTime),
 		Offered: c.Offered, Shed: c.Shed, Confirmed: c.Confirmed, Returned: c.Returned, Nacked: c.Nacked, Unknown: c.Unknown,
 		Delivered: count(ledger.NoDeliveries, c.Delivered), Applied: w.effects(c.Applied), Refused: c.Refused,
 		Duplicates: count(ledger.NoHandlers, c.Duplicates), Retried: count(ledger.NoDeliveries, c.Retried), Parked: c.Parked,
@@ -55,7 +55,7 @@ func (w *seriesWriter) stepAt(v ledger.View) live.Step {
 			Acceptance: recent(s.Acceptance), AcceptanceUncorrected: recent(s.AcceptanceUncorrected),
 			Sojourn: recent(s.Sojourn), SojournUncorrected: recent(s.SojournUncorrected),
 		},
-		Breaker: w.breakerOr(result.NotMeasured), StormReturns: w.unless(ledger.NoDeliveries, w.storm.take(&w.storm.step)),
+		Breaker: w.breakerOr(result.NotMeasured), StormReturns: w.nilIfUnmeasured(ledger.NoDeliveries, w.storm.readAndReset(&w.storm.step)),
 	}
 }
 

@@ -71,7 +71,7 @@ type Sources struct {
 	Shape        arrival.Shape                                     // nil for a load without a schedule
 	Pool         func() postgres.PoolStats                         // the handlers' connection pool
 	Depths       func(ctx context.Context) (map[string]int, error) // ready messages by queue
-	Viewed       func(ledger.View)                                 // called with each sample of the ages
+	ObserveView  func(ledger.View)                                 // called with each sample of the ages
 	ObserveDepth func(at time.Duration, ready int)                 // called with each poll of the work queue's depth
 }
 
@@ -117,16 +117,16 @@ func (m *Monitor) Open(dir string, s Sources) (err error) {
 // Run samples until ctx is done.
 func (m *Monitor) Run(ctx context.Context) { m.probe.Run(ctx) }
 
-// Enter records that the run has entered a phase.
-func (m *Monitor) Enter(phase string) {
+// EnterPhase records that the run has entered a phase.
+func (m *Monitor) EnterPhase(phase string) {
 	m.Metrics.SetPhase(phase)
 	m.cfg.Page.Enter(phase)
-	m.series.enter(phase)
+	m.series.setPhase(phase)
 }
 
 // Fault records that a fault has started or was healed.
 func (m *Monitor) Fault(kind string, active bool, at time.Duration) {
-	m.Metrics.SetFault(kind, m.series.fault(kind, active))
+	m.Metrics.SetFault(kind, m.series.setFaultActive(kind, active))
 	m.cfg.Page.Fault(kind, active, at.Seconds())
 	if active {
 		m.cfg.Logf("fault: %s started at %.1fs", kind, at.Seconds())

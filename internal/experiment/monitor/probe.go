@@ -29,7 +29,7 @@ type depths struct {
 
 // listener receives the probe's samples. Each method is called by one goroutine.
 type listener interface {
-	Viewed(ledger.View)
+	ObserveView(ledger.View)
 	Measured(depths)
 }
 
@@ -73,7 +73,7 @@ func (p *probe) view() {
 	}
 	v := p.cfg.View(p.cfg.Base.Now())
 	p.ages.add(v)
-	p.cfg.Listen.Viewed(v)
+	p.cfg.Listen.ObserveView(v)
 }
 
 // pollDepths polls the queue depths. An error leaves a gap; link events report an unreachable

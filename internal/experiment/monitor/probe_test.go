@@ -30,7 +30,7 @@ type recordingListener struct {
 	depths []depths
 }
 
-func (l *recordingListener) Viewed(v ledger.View) {
+func (l *recordingListener) ObserveView(v ledger.View) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.views = append(l.views, v.At)

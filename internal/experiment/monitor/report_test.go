@@ -87,8 +87,8 @@ func setClock(m *Monitor, by time.Duration) {
 // until is a listener that stops the probe at its first sample.
 type until func()
 
-func (stop until) Viewed(ledger.View) { stop() }
-func (until) Measured(depths)         {}
+func (stop until) ObserveView(ledger.View) { stop() }
+func (until) Measured(depths)              {}
 
 // An entry that result.json does not have would stay at 0 forever.
 func TestMetrics_accountMatchesResult(t *testing.T) {

@@ -71,9 +71,9 @@ func (e *Endpoint) mustWait(pid int) bool {
 	return e.target == "" || pid == 1 && e.watchedByOthers()
 }
 
-// handOver lets Prometheus scrape the final values. The stack's Prometheus gets them from a child
-// process that stays behind; for any other, this process waits.
-func (e *Endpoint) handOver() {
+// serveFinalScrape lets Prometheus scrape the final values. The stack's Prometheus gets them from a
+// child process that stays behind; for any other, this process waits.
+func (e *Endpoint) serveFinalScrape() {
 	if e.target == "" && e.server.Scrapes() < regularScrapes {
 		return
 	}

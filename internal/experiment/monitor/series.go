@@ -25,10 +25,10 @@ const logInterval = 5 * time.Second
 // series and updates the panel once a second, and rotates the latency logs every logInterval.
 type seriesWriter struct {
 	*Monitor
-	from Sources
-	file *os.File
-	rows *result.SeriesWriter
-	logs *latency.Logs
+	sources Sources
+	file    *os.File
+	rows    *result.SeriesWriter
+	logs    *latency.Logs
 
 	confirms *latency.Window // the probe's goroutine owns the fields from here to rotated
 	storm    stormRates
@@ -67,24 +67,25 @@ func openSeries(m *Monitor, dir string, from Sources) (*seriesWriter, error) {
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("series: %w", err), file.Close())
 	}
-	return &seriesWriter{Monitor: m, from: from, file: file, rows: rows, logs: logs, confirms: latency.NewWindow(m.Latencies.Confirm), phase: part.PhaseWarmup}, nil
+	return &seriesWriter{Monitor: m, sources: from, file: file, rows: rows, logs: logs, confirms: latency.NewWindow(m.Latencies.Confirm), phase: part.PhaseWarmup}, nil
 }
 
-// Viewed implements listener.
-func (w *seriesWriter) Viewed(v ledger.View) {
-	w.from.Viewed(v)
+// ObserveView implements listener.
+func (w *seriesWriter) ObserveView(v ledger.View) {
+	w.sources.ObserveView(v)
 	w.lastView = v
 	w.storm.poll(v.At)
-	w.gauges(v)
+	w.updateGauges(v)
 	w.step(v)
 	if v.At/time.Second > w.lastSecond {
 		w.lastSecond = v.At / time.Second
-		w.show(w.tick(v))
+		w.showProgress(w.tick(v))
 	}
 }
 
-// show updates the panel. It runs without the lock, so that blocked output cannot delay a fault.
-func (w *seriesWriter) show(p Progress) {
+// showProgress updates the panel. It runs without the lock, so that blocked output cannot delay a
+// fault.
+func (w *seriesWriter) showProgress(p Progress) {
 	if w.cfg.Progress != nil {
 		w.cfg.Progress(p)
 	}
@@ -94,7 +95,7 @@ func (w *seriesWriter) show(p Progress) {
 func (w *seriesWriter) Measured(d depths) {
 	m, p := w.Metrics, w.cfg.Plan
 	ready := readyIn(d.Ready, p.WorkQueues())
-	w.from.ObserveDepth(d.At, ready)
+	w.sources.ObserveDepth(d.At, ready)
 	if ready == 0 {
 		w.cfg.Messages.Emptied(d.At)
 	}
@@ -120,7 +121,7 @@ func readyIn(ready map[string]int, queues []string) (n int) {
 	return n
 }
 
-func (w *seriesWriter) gauges(v ledger.View) {
+func (w *seriesWriter) updateGauges(v ledger.View) {
 	m := w.Metrics
 	m.SetOldestAge(metrics.Work, v.Work)
 	m.SetOldestAge(metrics.Retry, v.Retry)
@@ -138,10 +139,10 @@ func (w *seriesWriter) gauges(v ledger.View) {
 func (w *seriesWriter) tick(v ledger.View) Progress {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	pool := w.from.Pool()
+	pool := w.sources.Pool()
 	w.Metrics.SetPool(pool.Acquired, pool.Idle, pool.Max)
 	w.Metrics.SetPoolWait(pool.Wait)
-	w.Metrics.SetOfferedRate(offeredRate(w.from.Shape, v.At, w.phase))
+	w.Metrics.SetOfferedRate(offeredRate(w.sources.Shape, v.At, w.phase))
 	counts := w.cfg.Messages.Counts()
 	before := w.last
 	now := snapshot{at: v.At, counts: counts, blocked: w.BlockedFor(v.At)}
@@ -181,7 +182,7 @@ func (w *seriesWriter) row(v ledger.View, now snapshot) result.Row {
 		RetryDebt: result.Number(float64(v.RetryDebt)), OldestWork: result.Number(v.Work.Seconds()),
 		OldestRetry: secondsOf(v.Retry), OldestParking: result.Number(v.Parking.Seconds()),
 		OldestUnsettled: result.Number(v.Unsettled.Seconds()), BlockedSecs: result.Number((now.blocked - w.last.blocked).Seconds()),
-		BreakerState: w.breakerNow(), Fault: strings.Join(w.faults, "+"), StormReturns: w.storm.take(&w.storm.row),
+		BreakerState: w.breakerNow(), Fault: strings.Join(w.faults, "+"), StormReturns: w.storm.readAndReset(&w.storm.row),
 	}
 	if q := w.confirms.Next(0.5, 0.99); q != nil {
 		row.ConfirmP50, row.ConfirmP99 = result.Seconds(q[0]), result.Seconds(q[1])
@@ -194,7 +195,7 @@ func (w *seriesWriter) row(v ledger.View, now snapshot) result.Row {
 
 // effects returns n, or nil if effects are not observed.
 func (w *seriesWriter) effects(n int64) *float64 {
-	return w.unless(ledger.NoEffects, result.Number(float64(n)))
+	return w.nilIfUnmeasured(ledger.NoEffects, result.Number(float64(n)))
 }
 
 // secondsOf returns an age in seconds, or nil if it is unknown.
@@ -211,16 +212,16 @@ func (w *seriesWriter) recordErr(err error) {
 	}
 }
 
-// enter sets the current phase.
-func (w *seriesWriter) enter(phase string) {
+// setPhase sets the current phase.
+func (w *seriesWriter) setPhase(phase string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.phase = phase
 }
 
-// fault records that a fault has started or was healed, and reports whether any fault of that kind
-// is active. There may be two, on different targets.
-func (w *seriesWriter) fault(kind string, active bool) bool {
+// setFaultActive records that a fault has started or was healed, and reports whether any fault of
+// that kind is active. There may be two, on different targets.
+func (w *seriesWriter) setFaultActive(kind string, active bool) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if active {

@@ -209,18 +209,21 @@ func (e *linkErrors) findDisconnected(loadEnd time.Duration, found func(code, fo
 	e.each(func(l *linkState) bool { return !l.opened }, func(n, of int, are, did, why string) {
 		found("never-connected", "%d of %d %s never %s: %s", n, of, are, did, why)
 	})
-	e.each(func(l *linkState) bool { return l.gone() && l.since+minOutage <= loadEnd }, func(n, of int, are, _, why string) {
+	e.each(func(l *linkState) bool { return l.stayedDisconnected() && l.since+minOutage <= loadEnd }, func(n, of int, are, _, why string) {
 		found("not-reconnected", notReconnected, n, of, are, why)
 	})
 }
 
-// gone reports whether a client lost its connection and failed to reconnect until the end.
-func (l *linkState) gone() bool { return l.opened && l.reason != "" && l.last-l.since >= minOutage }
+// stayedDisconnected reports whether a client lost its connection and failed to reconnect until the
+// end.
+func (l *linkState) stayedDisconnected() bool {
+	return l.opened && l.reason != "" && l.last-l.since >= minOutage
+}
 
 // warn records clients that lost their connection only near or after the end of the load, and the
 // reasons for unconfirmed messages.
 func (e *linkErrors) warn(f *verdict.Findings, loadEnd time.Duration, m *result.Messages) {
-	e.each(func(l *linkState) bool { return l.gone() && l.since+minOutage > loadEnd }, func(n, of int, are, _, why string) {
+	e.each(func(l *linkState) bool { return l.stayedDisconnected() && l.since+minOutage > loadEnd }, func(n, of int, are, _, why string) {
 		f.Warn("not-reconnected", notReconnected, n, of, are, why)
 	})
 	e.mu.Lock()

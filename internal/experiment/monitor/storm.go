@@ -33,8 +33,8 @@ func (s *stormRates) add(rate float64) {
 	s.row, s.step, s.peak = max(s.row, rate), max(s.step, rate), max(s.peak, rate)
 }
 
-// take returns and resets s.row or s.step; nil if returns are not measured.
-func (s *stormRates) take(rate *float64) *float64 {
+// readAndReset returns and resets s.row or s.step; nil if returns are not measured.
+func (s *stormRates) readAndReset(rate *float64) *float64 {
 	if s.meter == nil {
 		return nil
 	}

@@ -21,15 +21,15 @@ func Every(ctx context.Context, interval time.Duration, f func()) {
 // Background runs one goroutine for a part. The zero value is idle.
 type Background struct {
 	stop context.CancelFunc
-	over chan struct{} // closed when the goroutine has returned
+	done chan struct{} // closed when the goroutine has returned
 }
 
 // Start runs work in a goroutine. Its context is cancelled when ctx is done or Stop is called.
 func (b *Background) Start(ctx context.Context, work func(ctx context.Context)) {
 	ctx, b.stop = context.WithCancel(ctx)
-	b.over = make(chan struct{})
+	b.done = make(chan struct{})
 	go func() {
-		defer close(b.over)
+		defer close(b.done)
 		work(ctx)
 	}()
 }
@@ -44,7 +44,7 @@ func (b *Background) Stop() {
 
 // Wait waits for the goroutine without cancelling it.
 func (b *Background) Wait() {
-	if b.over != nil {
-		<-b.over
+	if b.done != nil {
+		<-b.done
 	}
 }

@@ -21,10 +21,10 @@ import (
 // collect in a queue owned by the run, so none is lost between polls. Each is acked once it is
 // recorded.
 type Events struct {
-	cfg      EventsConfig
-	place    envelope.IDPlace
-	consumer broker.Consumer // nil while disconnected
-	unread   error           // why events may remain in the queue
+	cfg       EventsConfig
+	place     envelope.IDPlace
+	consumer  broker.Consumer // nil while disconnected
+	unreadErr error           // why events may remain in the queue
 
 	effects effects
 	keys    []string // up to maxKeys routing keys of events about this run's messages
@@ -121,8 +121,8 @@ func (e *Events) drain(ctx context.Context) (rows []Row, err error) {
 			quiet = -1
 		}
 		if time.Since(lastEvent) > drainTimeout || !broker.Wait(ctx, quietInterval) {
-			e.unread = fmt.Errorf("%d events were left unread in their queue: %w", ready, cmp.Or(err, context.Cause(ctx), errNoProgress))
-			return rows, e.unread
+			e.unreadErr = fmt.Errorf("%d events were left unread in their queue: %w", ready, cmp.Or(err, context.Cause(ctx), errNoProgress))
+			return rows, e.unreadErr
 		}
 	}
 	return append(rows, e.cancelConsumer(ctx)...), nil
@@ -189,8 +189,8 @@ func (e *Events) Audit(_ context.Context, truth *ledger.Truth) error {
 	if e.known == 0 {
 		truth.Inconclusive(fmt.Sprintf("exchange %q had no event about any message of this run", e.cfg.From.Exchange))
 	}
-	if e.unread != nil {
-		return fmt.Errorf("events of exchange %q: %w", e.cfg.From.Exchange, e.unread)
+	if e.unreadErr != nil {
+		return fmt.Errorf("events of exchange %q: %w", e.cfg.From.Exchange, e.unreadErr)
 	}
 	return nil
 }

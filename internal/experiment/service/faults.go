@@ -15,7 +15,7 @@ func (s *Service) Ready(ctx context.Context) error {
 
 // FaultCounts returns how many processes were stopped by Kill or Halt, and how many were frozen.
 func (s *Service) FaultCounts() (ended, frozen int64) {
-	return s.faulted.recordExit.Load(), s.faulted.frozen.Load()
+	return s.faulted.ended.Load(), s.faulted.frozen.Load()
 }
 
 // nextTarget picks the next running process for a fault, round-robin, or nil if none is running.

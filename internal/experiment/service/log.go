@@ -28,10 +28,10 @@ type log struct {
 type logFile struct {
 	tail child.Tail
 
-	mu   sync.Mutex // guards all below
-	file *os.File
-	size int64
-	lost int64
+	mu      sync.Mutex // guards all below
+	file    *os.File
+	size    int64
+	omitted int64
 }
 
 // Logs is the glob pattern of the log files.
@@ -72,15 +72,15 @@ func (l *logFile) Write(p []byte) (int, error) {
 	kept := p[:min(int64(len(p)), maxLog-l.size)]
 	n, _ := l.file.Write(kept)
 	l.size += int64(len(kept))
-	l.lost += int64(len(p) - n)
+	l.omitted += int64(len(p) - n)
 	return len(p), nil
 }
 
 func (l *logFile) close() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.lost > 0 {
-		_, _ = fmt.Fprintf(l.file, "\n(%d more bytes were omitted)\n%s\n", l.lost, l.tail.String())
+	if l.omitted > 0 {
+		_, _ = fmt.Fprintf(l.file, "\n(%d more bytes were omitted)\n%s\n", l.omitted, l.tail.String())
 	}
 	_ = l.file.Close() // a truncated log is evident to its reader
 }

@@ -30,13 +30,13 @@ type Queries struct {
 	Started  time.Time                       // start of the run; no message was handled earlier
 	Shared   bool                            // the run does not own the database, which may hold years of other rows
 
-	retired sparse.Table[bool] // messages that Poll no longer returns
-	known   int64              // Span at the last deep poll
-	newest  time.Time          // time of the run's newest row; zero if there is none or times are unknown
-	offset  time.Duration      // error of the first implausible row time; 0 for none
-	matched bool               // Poll has returned a row
-	polls   int
-	audited bool
+	retired      sparse.Table[bool] // messages that Poll no longer returns
+	deepPollSpan int64              // Span at the last deep poll
+	newest       time.Time          // time of the run's newest row; zero if there is none or times are unknown
+	timeError    time.Duration      // error of the first implausible row time; 0 for none
+	matched      bool               // Poll has returned a row
+	polls        int
+	audited      bool
 }
 
 // pollTimeout bounds a poll during the load, so that it does not starve the service.
@@ -66,7 +66,7 @@ func (q *Queries) Poll(ctx context.Context, last bool) ([]Row, error) {
 	var rows []Row
 	match, span := q.Key.Matcher(q.Run), int64(0)
 	err := q.read(ctx, func(tx pgx.Tx) error {
-		return q.handled(ctx, tx, q.since(last || q.polls%deepEvery == 0), func(key string, at time.Time) {
+		return q.eachHandled(ctx, tx, q.since(last || q.polls%deepEvery == 0), func(key string, at time.Time) {
 			if span == 0 { // read after the query has started, so that it covers every row of the snapshot
 				span = q.Span()
 			}
@@ -89,11 +89,11 @@ func (q *Queries) Poll(ctx context.Context, last bool) ([]Row, error) {
 // one deep poll after it was sent, since the caller may learn late of other instances' publishes.
 func (q *Queries) retire(rows []Row, span int64) {
 	for _, r := range rows {
-		if r.Seq < q.known {
+		if r.Seq < q.deepPollSpan {
 			q.retired.Set(r.Seq, true)
 		}
 	}
-	q.known = span
+	q.deepPollSpan = span
 }
 
 // since returns the value of $1 for a poll. Without usable times, the poll has to read every row
@@ -124,11 +124,11 @@ func (q *Queries) checkTimes(rows []Row, now time.Time) {
 	for i := range rows {
 		at := rows[i].At
 		q.matched = true
-		if q.offset == 0 && !at.IsZero() && (at.Before(q.Started.Add(-maxSkew)) || at.After(now.Add(maxSkew))) {
-			q.offset = at.Sub(now)
+		if q.timeError == 0 && !at.IsZero() && (at.Before(q.Started.Add(-maxSkew)) || at.After(now.Add(maxSkew))) {
+			q.timeError = at.Sub(now)
 		}
 		switch {
-		case q.offset != 0:
+		case q.timeError != 0:
 			rows[i].At, q.newest = time.Time{}, time.Time{}
 		case at.After(now): // a future time would hide the rows until then
 			q.newest = now
@@ -179,7 +179,7 @@ func (q *Queries) effects(ctx context.Context, span int64, each func(seq, n int6
 	var rows, effects perMessage
 	match, recent := q.Key.Matcher(q.Run), q.Started.Add(-maxSkew)
 	err = q.read(ctx, func(tx pgx.Tx) error {
-		err := q.handled(ctx, tx, q.earliest(), func(key string, at time.Time) {
+		err := q.eachHandled(ctx, tx, q.earliest(), func(key string, at time.Time) {
 			if seq := match(key); !q.Shared || at.After(recent) || seq >= 0 && seq < span {
 				rows.add(seq, span, 1)
 			} else if at.IsZero() {
@@ -189,7 +189,7 @@ func (q *Queries) effects(ctx context.Context, span int64, each func(seq, n int6
 		if err != nil {
 			return err
 		}
-		return q.counted(ctx, tx, func(key string, n int64) { effects.add(match(key), span, n) })
+		return q.eachEffectCount(ctx, tx, func(key string, n int64) { effects.add(match(key), span, n) })
 	})
 	if err != nil {
 		return false, err
@@ -198,20 +198,20 @@ func (q *Queries) effects(ctx context.Context, span int64, each func(seq, n int6
 	if !q.Shared { // a shared database may hold years of foreign effects
 		foreign = max(foreign, effects.others)
 	}
-	q.eachOwn(&rows, &effects, each)
+	q.eachOfRun(&rows, &effects, each)
 	if foreign > 0 {
 		each(envelope.NoSeq, foreign, q.Effects != "" && effects.others == 0)
 	}
 	return others || foreign > 0, nil
 }
 
-func (q *Queries) eachOwn(rows, effects *perMessage, each func(seq, n int64, idle bool)) {
-	for seq, n := range rows.own.All() {
-		had := effects.own.At(seq)
+func (q *Queries) eachOfRun(rows, effects *perMessage, each func(seq, n int64, idle bool)) {
+	for seq, n := range rows.bySeq.All() {
+		had := effects.bySeq.At(seq)
 		each(seq, max(n, had), q.Effects != "" && had == 0)
 	}
-	for seq, n := range effects.own.All() {
-		if rows.own.At(seq) == 0 {
+	for seq, n := range effects.bySeq.All() {
+		if rows.bySeq.At(seq) == 0 {
 			each(seq, n, false)
 		}
 	}
@@ -219,7 +219,7 @@ func (q *Queries) eachOwn(rows, effects *perMessage, each func(seq, n int64, idl
 
 // perMessage holds a count per message.
 type perMessage struct {
-	own    sparse.Table[int64] // the run's messages, by sequence
+	bySeq  sparse.Table[int64] // the run's messages, by sequence
 	others int64               // total of all other messages
 }
 
@@ -228,7 +228,7 @@ func (p *perMessage) add(seq, span, n int64) {
 		p.others += n
 		return
 	}
-	p.own.Set(seq, p.own.At(seq)+n)
+	p.bySeq.Set(seq, p.bySeq.At(seq)+n)
 }
 
 // Report implements Done.
@@ -239,8 +239,8 @@ func (q *Queries) Report(o *part.Outcome, res *result.Result, f *verdict.Finding
 	if a := &o.Account; a.Applied == 0 && a.Foreign > 0 {
 		f.Warn("no-known-id", "service.done.sql returned %d rows, but none with an id that this run sent: %s", a.Foreign, q.keyHint())
 	}
-	if q.offset != 0 {
-		f.Warn("row-times-off", "%s", offsetText(q.offset))
+	if q.timeError != 0 {
+		f.Warn("row-times-off", "%s", offsetText(q.timeError))
 	}
 }
 
@@ -271,14 +271,14 @@ func (q *Queries) read(ctx context.Context, f func(pgx.Tx) error) error {
 	return pgx.BeginTxFunc(ctx, q.Pool, pgx.TxOptions{AccessMode: pgx.ReadOnly, IsoLevel: pgx.RepeatableRead}, f)
 }
 
-// handled calls each for every row of service.done.sql. at is zero without a time column.
-func (q *Queries) handled(ctx context.Context, tx pgx.Tx, since time.Time, each func(key string, at time.Time)) error {
+// eachHandled calls each for every row of service.done.sql. at is zero without a time column.
+func (q *Queries) eachHandled(ctx context.Context, tx pgx.Tx, since time.Time, each func(key string, at time.Time)) error {
 	var at time.Time
 	return eachRow(ctx, tx, q.SQL, &at, func(key string) { each(key, at) }, since)
 }
 
-// counted calls each for every row of service.done.effects, if that query is set.
-func (q *Queries) counted(ctx context.Context, tx pgx.Tx, each func(key string, n int64)) error {
+// eachEffectCount calls each for every row of service.done.effects, if that query is set.
+func (q *Queries) eachEffectCount(ctx context.Context, tx pgx.Tx, each func(key string, n int64)) error {
 	if q.Effects == "" {
 		return nil
 	}

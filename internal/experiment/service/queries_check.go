@@ -109,10 +109,10 @@ func (q *Queries) CheckUnused(ctx context.Context) error {
 		}
 	}
 	err := q.read(ctx, func(tx pgx.Tx) error {
-		if err := q.handled(ctx, tx, q.earliest(), func(key string, _ time.Time) { note(key) }); err != nil {
+		if err := q.eachHandled(ctx, tx, q.earliest(), func(key string, _ time.Time) { note(key) }); err != nil {
 			return err
 		}
-		return q.counted(ctx, tx, func(key string, n int64) {
+		return q.eachEffectCount(ctx, tx, func(key string, n int64) {
 			if n > 0 {
 				note(key)
 			}

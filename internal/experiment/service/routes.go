@@ -44,7 +44,7 @@ func (r *routes) bit(queue string) uint64 {
 
 // deliver records a delivery and classifies it.
 func (r *routes) deliver(seq int64, queue string, redelivered bool) hop {
-	if r.delays(queue) {
+	if r.isDelayQueue(queue) {
 		return hopOnward
 	}
 	bit, seen := r.bit(queue), r.seen.At(seq)
@@ -65,9 +65,9 @@ func (r *routes) deliver(seq int64, queue string, redelivered bool) hop {
 
 func (r *routes) isInput(queue string) bool { return r.inputs&r.bits[queue] != 0 }
 
-// delays reports whether queue is a delay queue.
-func (r *routes) delays(queue string) bool {
-	_, _, known := r.retry(queue)
+// isDelayQueue reports whether queue is a delay queue.
+func (r *routes) isDelayQueue(queue string) bool {
+	_, _, known := r.retryTier(queue)
 	return known
 }
 
@@ -75,8 +75,8 @@ func (r *routes) delays(queue string) bool {
 // retry is due.
 const DramatiqDelay = ".DQ"
 
-// retry returns the tier and delay of a retry queue. The delay is 0 if the queue has no fixed one.
-func (r *routes) retry(queue string) (tier string, delay time.Duration, known bool) {
+// retryTier returns the tier and delay of a retry queue. The delay is 0 if the queue has no fixed one.
+func (r *routes) retryTier(queue string) (tier string, delay time.Duration, known bool) {
 	for _, t := range r.plan.Tiers {
 		for _, q := range t.Queues {
 			if q.Queue == queue {

@@ -56,7 +56,7 @@ type Service struct {
 	halts     int           // active Halt calls; guarded by mu
 	halted    chan struct{} // closed while halts is 0; guarded by mu
 
-	faulted struct{ recordExit, frozen atomic.Int64 } // processes hit by faults
+	faulted struct{ ended, frozen atomic.Int64 } // processes hit by faults
 }
 
 // readyTimeout bounds the start: a large Java program on a busy machine takes a minute.
@@ -163,7 +163,7 @@ func (s *Service) supervise(i int, p *process) {
 			s.earlyExits <- fmt.Errorf("the service exited before it was ready: %s (%s)", how, s.logs[i].path)
 			return
 		case p.faulted.Load():
-			s.faulted.recordExit.Add(1)
+			s.faulted.ended.Add(1)
 		default:
 			s.recordExit(fmt.Sprintf("process %d of the service exited unexpectedly: %s (%s)", i+1, how, filepath.Base(s.logs[i].path)))
 			timer := time.NewTimer(pause)

@@ -17,7 +17,7 @@ type Unchecked struct {
 
 	lastActivity time.Duration // when messages were last seen queued or being published
 	confirmed    int64
-	left         []departures
+	samples      []departures
 }
 
 // StatisticsLag is how far the broker's statistics may lag: channels report every 5 s, and when
@@ -44,7 +44,7 @@ type departures struct {
 func (u *Unchecked) SetDepths(at time.Duration, depths ledger.QueueDepths) {
 	n, c := depths.Waiting(), u.Ledger.Counts()
 	confirmed := c.Confirmed - c.Repeated
-	u.left = append(u.left, departures{at, confirmed - int64(n) - c.Parked})
+	u.samples = append(u.samples, departures{at, confirmed - int64(n) - c.Parked})
 	if n > 0 || confirmed != u.confirmed {
 		u.lastActivity, u.confirmed = at, confirmed
 	}
@@ -82,8 +82,8 @@ func (u *Unchecked) Report(o *part.Outcome, res *result.Result, f *verdict.Findi
 // two samples.
 func (u *Unchecked) rate(from, until float64) *float64 {
 	var first, last *departures
-	for i := range u.left {
-		if l := &u.left[i]; l.at.Seconds() >= from && l.at.Seconds() <= until {
+	for i := range u.samples {
+		if l := &u.samples[i]; l.at.Seconds() >= from && l.at.Seconds() <= until {
 			if first == nil {
 				first = l
 			}

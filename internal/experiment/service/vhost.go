@@ -19,7 +19,7 @@ import (
 type Vhost struct {
 	cfg VhostConfig
 
-	wire     sync.Mutex      // guards the next three fields, which the proxy updates; never held during I/O
+	wireMu   sync.Mutex      // guards the next three fields, which the proxy updates; never held during I/O
 	consumed map[string]bool // queues that had a consumer
 	carried  map[string]bool // queues that delivered a message of the run
 	declared bool            // the service has declared a queue since the last listing
@@ -81,8 +81,8 @@ func (v *Vhost) Observe(e *wiretap.Event) {
 	if e.Kind != wiretap.Declared && e.Kind != wiretap.Consuming && e.Kind != wiretap.Delivered {
 		return
 	}
-	v.wire.Lock()
-	defer v.wire.Unlock()
+	v.wireMu.Lock()
+	defer v.wireMu.Unlock()
 	if e.Kind == wiretap.Declared {
 		v.declared = true
 	} else {
@@ -130,11 +130,11 @@ func (v *Vhost) Poll(ctx context.Context, maxAge time.Duration) (Snapshot, error
 }
 
 func (v *Vhost) list(ctx context.Context, maxAge time.Duration) error {
-	v.wire.Lock()
+	v.wireMu.Lock()
 	age := time.Since(v.listedAt)
 	due := age >= maxAge || v.declared && age >= listAfterDeclare
 	v.declared = v.declared && !due
-	v.wire.Unlock()
+	v.wireMu.Unlock()
 	if !due {
 		return nil
 	}
@@ -148,9 +148,9 @@ func (v *Vhost) list(ctx context.Context, maxAge time.Duration) error {
 }
 
 func (v *Vhost) evidence() *evidence {
-	v.wire.Lock()
+	v.wireMu.Lock()
 	consumed := maps.Clone(v.consumed)
-	v.wire.Unlock()
+	v.wireMu.Unlock()
 	return &evidence{layout: v.layout, named: v.cfg.Named, consumed: consumed, work: v.cfg.Work, load: v.cfg.Load()}
 }
 
@@ -201,8 +201,8 @@ func (v *Vhost) noteDeleted(counts map[string]Count) {
 	}
 	clear(v.transient)
 	path, others := v.last.pending()
-	v.wire.Lock()
-	defer v.wire.Unlock()
+	v.wireMu.Lock()
+	defer v.wireMu.Unlock()
 	for _, q := range v.last {
 		if (q.Exclusive || q.AutoDelete) && (q.Ready+q.Unacked > 0 || v.carried[q.Name] && path+others > 0) {
 			v.transient[q.Name] = true

@@ -29,11 +29,11 @@ type Watcher struct {
 	pollSucceeded bool  // a poll has succeeded; the polling goroutine owns it and firstErr
 	firstErr      error // first error of a poll
 
-	mu       sync.Mutex         // guards all below; held while events are reported, to keep their order
-	open     map[int64]*message // messages by sequence, until they are added to history
-	history  *ledger.History
-	polledAt time.Time // start of the last poll; zero if it failed
-	wire     wire
+	mu         sync.Mutex         // guards all below; held while events are reported, to keep their order
+	unresolved map[int64]*message // messages by sequence, until they are added to history
+	history    *ledger.History
+	polledAt   time.Time // start of the last poll; zero if it failed
+	wire       wire
 }
 
 // WatcherConfig configures a Watcher.
@@ -59,7 +59,7 @@ type message struct {
 // NewWatcher returns a watcher, which must receive the events of the load.
 func NewWatcher(cfg WatcherConfig) *Watcher {
 	unchecked, _ := cfg.Done.(*Unchecked)
-	return &Watcher{cfg: cfg, unchecked: unchecked, open: map[int64]*message{}, history: ledger.NewHistory(), wire: newWire(cfg.Plan)}
+	return &Watcher{cfg: cfg, unchecked: unchecked, unresolved: map[int64]*message{}, history: ledger.NewHistory(), wire: newWire(cfg.Plan)}
 }
 
 // Arrived implements event.LoadObserver.
@@ -67,7 +67,7 @@ func (w *Watcher) Arrived(e event.Arrival) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.unchecked == nil || w.onWire() { // otherwise nothing would ever remove the entry
-		w.open[e.Seq] = &message{due: e.Scheduled, warmup: e.Warmup}
+		w.unresolved[e.Seq] = &message{due: e.Scheduled, warmup: e.Warmup}
 	}
 }
 
@@ -75,7 +75,7 @@ func (w *Watcher) Arrived(e event.Arrival) {
 func (w *Watcher) Sent(e event.Sent) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if m := w.open[e.Seq]; m != nil && m.sent == 0 {
+	if m := w.unresolved[e.Seq]; m != nil && m.sent == 0 {
 		m.sent = e.At
 	}
 }
@@ -95,7 +95,7 @@ func (w *Watcher) Shed(seq int64, _ time.Duration) {
 }
 
 func (w *Watcher) forget(seq int64) {
-	delete(w.open, seq)
+	delete(w.unresolved, seq)
 	delete(w.wire.unreported, seq)
 }
 
@@ -111,7 +111,7 @@ type parkingObserver struct {
 func (p parkingObserver) Parked(e event.Parked) {
 	p.w.mu.Lock()
 	defer p.w.mu.Unlock()
-	if m := p.w.open[e.Seq]; m != nil {
+	if m := p.w.unresolved[e.Seq]; m != nil {
 		m.parked = e.At
 		delete(p.w.wire.unreported, e.Seq)
 	}
@@ -193,7 +193,7 @@ func (w *Watcher) poll(ctx context.Context, last bool) {
 func (w *Watcher) handled(r Row) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	m := w.open[r.Seq]
+	m := w.unresolved[r.Seq]
 	if m == nil {
 		return
 	}
@@ -243,12 +243,12 @@ func (w *Watcher) History(o *part.Outcome) *ledger.History {
 		return nil
 	}
 	for e := range o.Exceptions {
-		if m := w.open[e.Seq]; m != nil {
+		if m := w.unresolved[e.Seq]; m != nil {
 			w.resolve(m, e.Problems, o)
 			w.forget(e.Seq)
 		}
 	}
-	for _, m := range w.open {
+	for _, m := range w.unresolved {
 		w.resolve(m, 0, o)
 	}
 	return w.history

@@ -74,7 +74,7 @@ func (w *Watcher) Observe(e *wiretap.Event) {
 }
 
 func (w *Watcher) translate(e *wiretap.Event) {
-	m, at := w.open[e.Seq], w.cfg.Base.Offset(e.At)
+	m, at := w.unresolved[e.Seq], w.cfg.Base.Offset(e.At)
 	if m == nil {
 		m = &message{} // a copy of a resolved message, which is only counted
 	}
@@ -87,7 +87,7 @@ func (w *Watcher) translate(e *wiretap.Event) {
 		w.published(e, m, at)
 	case wiretap.Confirmed:
 		w.cfg.Observer.Republished(broker.Confirmed, at)
-		w.stored(e, m, at)
+		w.reportRetry(e, m, at)
 	case wiretap.Nacked:
 		w.cfg.Observer.Republished(broker.Nacked, at)
 	case wiretap.Returned:
@@ -118,7 +118,7 @@ func (w *Watcher) delivered(e *wiretap.Event, m *message, at time.Duration) {
 // settled handles the end of a delivery: an ack, also an automatic one, a reject, or the loss of
 // its channel.
 func (w *Watcher) settled(e *wiretap.Event, m *message, at, delivered time.Duration) {
-	if !w.wire.routes.delays(e.Queue) { // a delay queue only forwards the message
+	if !w.wire.routes.isDelayQueue(e.Queue) { // a delay queue only forwards the message
 		m.settled = at
 	}
 	input := w.wire.routes.isInput(e.Queue)
@@ -126,7 +126,7 @@ func (w *Watcher) settled(e *wiretap.Event, m *message, at, delivered time.Durat
 	if current {
 		m.held = false
 	}
-	reported := current || input && w.open[e.Seq] == nil
+	reported := current || input && w.unresolved[e.Seq] == nil
 	switch {
 	case e.Kind == wiretap.Released:
 		if reported {
@@ -140,17 +140,17 @@ func (w *Watcher) settled(e *wiretap.Event, m *message, at, delivered time.Durat
 		}
 	case reported:
 		m.copied = m.copied || e.Kind == wiretap.Rejected // the broker may dead-letter it
-		w.leave(e.Seq, m)
+		w.markLeft(e.Seq, m)
 	}
 	if input {
 		w.cfg.Observer.Acked(1, at)
 	}
 }
 
-// leave records that the service has settled a message, and that no queue is known to hold it.
-func (w *Watcher) leave(seq int64, m *message) {
+// markLeft records that the service has settled a message, and that no queue is known to hold it.
+func (w *Watcher) markLeft(seq int64, m *message) {
 	switch {
-	case w.open[seq] == nil:
+	case w.unresolved[seq] == nil:
 		w.cfg.Left(seq, false)
 	case m.retried && !m.copied, m.parked > 0:
 	case w.unchecked != nil && !m.copied:
@@ -166,25 +166,25 @@ func (w *Watcher) published(e *wiretap.Event, m *message, at time.Duration) {
 	if m.attempt > 0 && !m.retried {
 		m.copied = true
 		if !m.held { // the service acked the message before publishing the copy
-			w.leave(e.Seq, m)
+			w.markLeft(e.Seq, m)
 		}
 	}
 	if !e.Confirming {
-		w.stored(e, m, at)
+		w.reportRetry(e, m, at)
 	}
 }
 
-// stored reports a copy as a retry if its route leads to a retry queue.
-func (w *Watcher) stored(e *wiretap.Event, m *message, at time.Duration) {
-	tier, delay, known := w.wire.routes.retry(e.RoutingKey)
-	resolved := w.open[e.Seq] == nil // a service retries a message that took effect if it has missed the response to its commit
+// reportRetry reports a copy as a retry if its route leads to a retry queue.
+func (w *Watcher) reportRetry(e *wiretap.Event, m *message, at time.Duration) {
+	tier, delay, known := w.wire.routes.retryTier(e.RoutingKey)
+	resolved := w.unresolved[e.Seq] == nil // a service retries a message that took effect if it has missed the response to its commit
 	if !known || !resolved && (!m.copied || m.retried) {
 		return
 	}
 	m.retried = true
 	w.cfg.Observer.Retried(event.Retried{Seq: e.Seq, Attempt: m.attempt, Tier: tier, Delay: delay, At: at})
 	if delay == 0 { // the ledger cannot tell when the message returns
-		w.leave(e.Seq, m)
+		w.markLeft(e.Seq, m)
 		return
 	}
 	m.copied = false // the ledger tracks the message from here
@@ -228,7 +228,7 @@ func (w *Watcher) updateAges(at time.Duration) {
 // since.
 func (w *Watcher) resolveAcked(before time.Duration) {
 	for s := &w.wire; len(s.acked) > 0; s.acked = s.acked[1:] {
-		m := w.open[s.acked[0]]
+		m := w.unresolved[s.acked[0]]
 		switch {
 		case m == nil || m.held || m.copied || m.retried:
 		case m.settled >= before:

@@ -44,18 +44,18 @@ type Meter struct {
 	sampling part.Background
 	database databaseSamples // owned by the sampling goroutine until Finish
 
-	mu          sync.Mutex // guards all below
-	measures    int        // calls of Measure: 1 during the measured load
-	span        time.Duration
-	blocked     time.Duration
-	workers     int
-	meanWorkers mean
-	prefetch    mean
-	pool        mean
-	relay       mean
-	ready       mean
-	flow        mean
-	flowErr     error
+	mu           sync.Mutex // guards all below
+	measureCalls int        // calls of Measure: 1 during the measured load
+	span         time.Duration
+	blocked      time.Duration
+	workers      int
+	meanWorkers  mean
+	prefetch     mean
+	pool         mean
+	relay        mean
+	ready        mean
+	flow         mean
+	flowErr      error
 }
 
 // New returns a Meter. Start starts its sampling.
@@ -93,7 +93,7 @@ func (m *Meter) Start(hard context.Context) error {
 func (m *Meter) every(ctx context.Context, interval time.Duration, sample func(context.Context)) {
 	for broker.Wait(ctx, interval/2+rand.N(interval)) {
 		m.mu.Lock()
-		measures := m.measures
+		measures := m.measureCalls
 		m.mu.Unlock()
 		switch measures {
 		case 0:
@@ -144,7 +144,7 @@ func (m *Meter) Polled(ready, workers int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.workers = workers
-	if m.measures == 1 {
+	if m.measureCalls == 1 {
 		m.ready.add(float64(ready))
 	}
 }
@@ -153,7 +153,7 @@ func (m *Meter) Polled(ready, workers int) {
 func (m *Meter) Measure(_ context.Context, at time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.measures++; m.measures == 1 {
+	if m.measureCalls++; m.measureCalls == 1 {
 		m.cfg.Tracker.Begin(at)
 	} else {
 		m.cfg.Tracker.End(at)
@@ -174,7 +174,7 @@ func (m *Meter) Report(_ *part.Outcome, res *result.Result, _ *verdict.Findings)
 	res.Stages = m.cfg.Tracker.Totals().Means(m.cfg.Hidden()...)
 	u := &result.Utilization{Unknown: []string{}}
 	res.Utilization = u
-	if m.measures < 2 || m.span <= 0 {
+	if m.measureCalls < 2 || m.span <= 0 {
 		u.Unknown = append(u.Unknown, "Utilization is unknown: the run ended before its measured load.")
 		return
 	}

@@ -79,7 +79,7 @@ func (t *taskRunner) prepare(ctx context.Context, task *Task) error {
 	if err != nil {
 		return fmt.Errorf("broker: %w", err)
 	}
-	t.base = task.ClockOrigin.join()
+	t.base = task.ClockOrigin.newClock()
 	in := Deps{Base: t.base, Driver: driver, Observer: t, Links: t, Breakers: t, Reached: t.reached}
 	t.service, err = Connect(ctx, &task.WorkerConfig, in, task.Postgres, func() { _ = t.flush(report{}) }) // fails only if the parent is gone
 	return err
@@ -87,11 +87,11 @@ func (t *taskRunner) prepare(ctx context.Context, task *Task) error {
 
 // handleCommands executes the parent's commands. EOF means that the parent is gone, so it calls
 // cancel.
-func (t *taskRunner) handleCommands(commands *gob.Decoder, end context.CancelFunc) {
+func (t *taskRunner) handleCommands(commands *gob.Decoder, cancel context.CancelFunc) {
 	for {
 		var o command
 		if err := commands.Decode(&o); err != nil {
-			end()
+			cancel()
 			return
 		}
 		switch {

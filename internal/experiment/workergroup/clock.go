@@ -23,8 +23,8 @@ func clockOriginOf(b *event.Clock) ClockOrigin {
 	return a
 }
 
-// join returns a clock with this origin.
-func (o ClockOrigin) join() *event.Clock { return event.JoinClock(o.localStart(), o.Wall) }
+// newClock returns a clock with this origin.
+func (o ClockOrigin) newClock() *event.Clock { return event.JoinClock(o.localStart(), o.Wall) }
 
 // localStart returns the origin as a time of this process. Without a shared monotonic clock, it
 // relies on the wall clock.

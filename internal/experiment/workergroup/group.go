@@ -155,7 +155,7 @@ func (g *Group) ObserveDepth(at time.Duration, ready int) { g.scaler.observe(at,
 // ObserveDepth.
 func (g *Group) Count() int {
 	if g.scaler != nil {
-		return g.scaler.now
+		return g.scaler.current
 	}
 	return g.workers.Count
 }
@@ -212,7 +212,7 @@ func (g *Group) Report(_ *part.Outcome, res *result.Result, f *verdict.Findings)
 type scaler struct {
 	decision *scale.Scale
 	service  *Service
-	now      int // number of workers
+	current  int // number of workers
 	peak     int // highest number so far
 }
 
@@ -221,7 +221,7 @@ func newScaler(w *profile.Workers, s *Service) *scaler {
 		return nil
 	}
 	decision := scale.New(scale.Settings{Min: w.Count, Max: w.Scale.Max, Depth: w.Scale.Depth, Hold: w.Scale.Hold})
-	return &scaler{decision: decision, service: s, now: w.Count, peak: w.Count}
+	return &scaler{decision: decision, service: s, current: w.Count, peak: w.Count}
 }
 
 // observe scales the workers for the given number of ready messages.
@@ -229,11 +229,11 @@ func (s *scaler) observe(at time.Duration, ready int) {
 	if s == nil {
 		return
 	}
-	want := s.decision.Want(at, s.now, ready)
-	if want != s.now {
+	want := s.decision.Want(at, s.current, ready)
+	if want != s.current {
 		s.service.Scale(want)
 	}
-	s.now, s.peak = want, max(s.peak, want)
+	s.current, s.peak = want, max(s.peak, want)
 }
 
 // report returns the peak number of workers, or nil without autoscaling.

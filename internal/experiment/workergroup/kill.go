@@ -23,9 +23,9 @@ func (p *Processes) KillAt(ctx context.Context, at workers.Point) (bool, error) 
 	}
 	s.send(command{Arm: at})
 	select {
-	case <-c.arrived:
+	case <-c.reachedPoint:
 		return true, nil
-	case <-c.over:
+	case <-c.exited:
 		return false, nil
 	case <-ctx.Done():
 		s.send(command{})

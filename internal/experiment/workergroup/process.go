@@ -23,13 +23,13 @@ type process struct {
 	stderr   child.Tail
 	last     status // latest status; guarded by the slot's mutex
 
-	arrived    chan reached  // signals that the armed kill point was reached; only one is armed at a time
-	over       chan struct{} // closed when the process has exited
-	ended      chan error    // receives the exit error
-	killed     atomic.Bool   // killed deliberately
-	reportedAt atomic.Int64  // time of the last report or the start, on the run's clock
-	consuming  atomic.Bool   // one of its workers has started consuming
-	clockSet   chan struct{} // closed when the process has adopted the run's clock
+	reachedPoint chan reached  // signals that the armed kill point was reached; only one is armed at a time
+	exited       chan struct{} // closed when the process has exited
+	exitErr      chan error    // receives the exit error
+	killed       atomic.Bool   // killed deliberately
+	reportedAt   atomic.Int64  // time of the last report or the start, on the run's clock
+	consuming    atomic.Bool   // one of its workers has started consuming
+	clockSet     chan struct{} // closed when the process has adopted the run's clock
 
 	freezing sync.Mutex // held while suspending or resuming the process
 	freezes  int        // number of faults that keep the process suspended; guarded by freezing
@@ -41,7 +41,7 @@ func start() (*process, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &process{cmd: cmd, arrived: make(chan reached, 1), over: make(chan struct{}), ended: make(chan error, 1), clockSet: make(chan struct{})}
+	c := &process{cmd: cmd, reachedPoint: make(chan reached, 1), exited: make(chan struct{}), exitErr: make(chan error, 1), clockSet: make(chan struct{})}
 	c.cmd.Stderr = &c.stderr
 	in, err := c.cmd.StdinPipe()
 	if err != nil {
@@ -55,7 +55,7 @@ func start() (*process, error) {
 	c.in, c.commands, c.out = in, gob.NewEncoder(in), read
 	ended, err := child.Start(c.cmd)
 	if err == nil {
-		go func() { c.ended <- <-ended; close(c.over) }()
+		go func() { c.exitErr <- <-ended; close(c.exited) }()
 	}
 	_ = write.Close() // the child has its own copy
 	if err != nil {
@@ -67,7 +67,7 @@ func start() (*process, error) {
 
 // wait waits for the process to exit. It returns nil after a clean exit or a deliberate kill.
 func (p *process) wait() error {
-	err := <-p.ended
+	err := <-p.exitErr
 	_ = p.out.Close()
 	_ = p.in.Close()
 	if err == nil || p.killed.Load() {
@@ -83,12 +83,12 @@ func (p *process) killOnPurpose() {
 	p.kill()
 }
 
-// reach kills a process that has reached the armed point. The process is blocked for good, so it is
-// killed even if the caller that armed it has stopped waiting.
-func (p *process) reach(r reached) {
+// killAtPoint kills a process that has reached the armed point. The process is blocked for good, so
+// it is killed even if the caller that armed it has stopped waiting.
+func (p *process) killAtPoint(r reached) {
 	p.killOnPurpose()
 	select {
-	case p.arrived <- r:
+	case p.reachedPoint <- r:
 	default: // already signalled
 	}
 }
@@ -96,13 +96,13 @@ func (p *process) reach(r reached) {
 // processLinks observes the connections of a worker process.
 type processLinks struct {
 	event.NopLinks
-	of *process
+	process *process
 }
 
 // Linked implements event.LinkObserver.
 func (l processLinks) Linked(e event.Link) {
 	if e.Role == "worker" && e.Why == "" {
-		l.of.consuming.Store(true)
+		l.process.consuming.Store(true)
 	}
 }
 
@@ -172,10 +172,10 @@ func (s *slot) fail(window *service.Shares) {
 	s.send(command{Fail: window, Heal: window == nil})
 }
 
-func (s *slot) setStatus(c *process, reportedAt status) {
+func (s *slot) setStatus(c *process, latest status) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	c.last = reportedAt
+	c.last = latest
 }
 
 func (s *slot) addTo(sum *status) {

@@ -68,16 +68,16 @@ func (p *Processes) Stop() {
 // Synchronise implements Remote.
 func (p *Processes) Synchronise(ctx context.Context) {
 	origin := clockOriginOf(p.deps.Base)
-	var reportedAt []*process
+	var notified []*process
 	for _, s := range p.slots {
 		if c := s.setClock(origin); c != nil {
-			reportedAt = append(reportedAt, c)
+			notified = append(notified, c)
 		}
 	}
-	for _, c := range reportedAt {
+	for _, c := range notified {
 		select {
 		case <-c.clockSet:
-		case <-c.over:
+		case <-c.exited:
 		case <-ctx.Done():
 		}
 	}
@@ -136,7 +136,7 @@ func (p *Processes) runOnce(ctx context.Context, s *slot, first bool) (killed bo
 	}
 	var held event.Held
 	err = errors.Join(p.readReports(s, c, &held), c.wait())
-	p.charge(c)
+	p.addCPUTime(c)
 	s.vacate()
 	held.ReleaseAll(p.deps.Observer, p.deps.Base.Now())
 	return c.killed.Load(), err
@@ -146,7 +146,7 @@ func (p *Processes) runOnce(ctx context.Context, s *slot, first bool) (killed bo
 // sends invalid events.
 func (p *Processes) readReports(s *slot, c *process, held *event.Held) error {
 	events := codec.NewReader(codec.Observers{
-		Work: event.Work{held, p.deps.Observer}, Links: event.Links{processLinks{of: c}, p.deps.Links}, Breakers: event.Breakers{p.deps.Breakers},
+		Work: event.Work{held, p.deps.Observer}, Links: event.Links{processLinks{process: c}, p.deps.Links}, Breakers: event.Breakers{p.deps.Breakers},
 	})
 	reports := gob.NewDecoder(c.out)
 	var r report
@@ -171,7 +171,7 @@ func (p *Processes) handleReport(s *slot, c *process, r *report) {
 		close(c.clockSet)
 	}
 	if r.Reached != nil {
-		c.reach(*r.Reached)
+		c.killAtPoint(*r.Reached)
 	}
 }
 
@@ -195,7 +195,7 @@ func (p *Processes) recordExit(err error) {
 	p.died = append(p.died, err)
 }
 
-func (p *Processes) charge(c *process) {
+func (p *Processes) addCPUTime(c *process) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.cpu += c.cmd.ProcessState.UserTime() + c.cmd.ProcessState.SystemTime()

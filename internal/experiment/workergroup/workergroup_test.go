@@ -36,7 +36,7 @@ func TestWorkerConfig_splitsEvenly(t *testing.T) {
 func TestClockOrigin_joinKeepsTime(t *testing.T) {
 	t.Parallel()
 	base := event.NewClock()
-	joined := clockOriginOf(base).join()
+	joined := clockOriginOf(base).newClock()
 	before := base.Now()
 	now := joined.Now()
 	if after := base.Now(); now < before-time.Millisecond || now > after+time.Millisecond {
@@ -50,25 +50,25 @@ func TestClockOrigin_joinKeepsTime(t *testing.T) {
 func TestProcesses_adoptClock(t *testing.T) {
 	t.Parallel()
 	base := event.NewClock()
-	theirs := clockOriginOf(base).join()
+	theirs := clockOriginOf(base).newClock()
 	start := time.Now().Add(-time.Hour)
 	base.Restart(start, start)
 
 	in, out := io.Pipe()
-	there := &process{commands: gob.NewEncoder(out), clockSet: make(chan struct{}), over: make(chan struct{})}
+	there := &process{commands: gob.NewEncoder(out), clockSet: make(chan struct{}), exited: make(chan struct{})}
 	p := &Processes{deps: Deps{Base: base}, slots: []*slot{{current: there}, {}}}
 	go func() {
 		var o command
 		if err := gob.NewDecoder(in).Decode(&o); err != nil || o.Clock == nil {
 			t.Errorf("command %+v (%v), want a clock", o, err)
-			close(there.over)
+			close(there.exited)
 			return
 		}
 		theirs.Restart(o.Clock.localStart(), o.Clock.Wall)
 		p.handleReport(p.slots[0], there, &report{InTime: true})
 	}()
 	p.Synchronise(t.Context())
-	for who, joined := range map[string]*event.Clock{"a process": theirs, "one that comes later": p.slots[1].task.ClockOrigin.join()} {
+	for who, joined := range map[string]*event.Clock{"a process": theirs, "one that comes later": p.slots[1].task.ClockOrigin.newClock()} {
 		if apart := joined.Start().Sub(base.Start()); apart.Abs() > time.Millisecond || joined.Micros(0) != base.Micros(0) {
 			t.Errorf("%s: starts %v apart", who, apart)
 		}
@@ -82,7 +82,7 @@ func TestClockOrigin_preservesDueTimes(t *testing.T) {
 	const due = 1500 * time.Millisecond
 	for range 1000 {
 		base := event.NewClock()
-		if got := clockOriginOf(base).join().FromMicros(base.Micros(due)); got != due {
+		if got := clockOriginOf(base).newClock().FromMicros(base.Micros(due)); got != due {
 			t.Fatalf("due after %v here, after %v in the other process", due, got)
 		}
 	}
@@ -130,7 +130,7 @@ func TestFreeze_waitsUntilConsuming(t *testing.T) {
 			starting.reportedAt.Store(1) // as at every start
 			s.mu.Unlock()
 			time.Sleep(time.Second)
-			links := processLinks{of: starting}
+			links := processLinks{process: starting}
 			links.Linked(event.Link{Role: "worker", Why: "connection refused"})
 			links.Linked(event.Link{Role: "republisher"})
 			time.Sleep(time.Second)

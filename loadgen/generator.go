@@ -90,7 +90,7 @@ func (g *Generator) Run(ctx context.Context) error {
 	for _, sink := range g.cfg.Sinks {
 		group.Go(func() error { return sink.Run(ctx) })
 	}
-	g.walk(ctx)
+	g.offerAll(ctx)
 	close(g.walked)
 	return group.Wait()
 }
@@ -126,8 +126,8 @@ func (g *Generator) waitForStart(ctx context.Context) bool {
 	}
 }
 
-// walk follows the schedule and offers each arrival to its sink.
-func (g *Generator) walk(ctx context.Context) {
+// offerAll follows the schedule and offers each arrival to its sink.
+func (g *Generator) offerAll(ctx context.Context) {
 	sinks := make([]Sink, g.cfg.Of) // nil for the sinks of other processes
 	for i, sink := range g.cfg.Sinks {
 		sinks[i] = sink
@@ -152,7 +152,7 @@ func (g *Generator) walk(ctx context.Context) {
 			continue
 		}
 		due += g.cfg.Start
-		if !pacer.until(ctx, due) {
+		if !pacer.waitUntil(ctx, due) {
 			return
 		}
 		g.cfg.Lag.Record(g.cfg.Base.Now() - due)

@@ -34,8 +34,8 @@ func (p *pacer) close() {
 	}
 }
 
-// until waits until due. It returns false if the generator is stopped first.
-func (p *pacer) until(ctx context.Context, due time.Duration) bool {
+// waitUntil waits until due. It returns false if the generator is stopped first.
+func (p *pacer) waitUntil(ctx context.Context, due time.Duration) bool {
 	switch wait := due - p.base.Now(); {
 	case wait <= 0:
 		return p.running(ctx)

@@ -18,7 +18,7 @@ func TestThePacerSleepsUntilTheDueInstantAndNoLonger(t *testing.T) {
 		defer p.close()
 		for _, due := range []time.Duration{time.Second, time.Second, 1500 * time.Millisecond, time.Millisecond, 2 * time.Second} {
 			before := base.Now()
-			if !p.until(t.Context(), due) {
+			if !p.waitUntil(t.Context(), due) {
 				t.Fatal("the offering did not end")
 			}
 			if got, want := base.Now(), max(before, due); got != want {
@@ -43,10 +43,10 @@ func TestAStopEndsTheSleepAndLetsNoPastInstantThrough(t *testing.T) {
 				p := newPacer(base, stopped, nil)
 				defer p.close()
 				time.AfterFunc(time.Second, func() { end(stopped, cancel) })
-				if p.until(ctx, time.Hour) || base.Now() != time.Second {
+				if p.waitUntil(ctx, time.Hour) || base.Now() != time.Second {
 					t.Errorf("woken at %v, want false at 1s", base.Now())
 				}
-				if p.until(ctx, 0) {
+				if p.waitUntil(ctx, 0) {
 					t.Error("an instant that is past went through after the stop")
 				}
 			})
@@ -64,7 +64,7 @@ func TestTheAlarmEndsASleepOnTime(t *testing.T) {
 	p := newPacer(base, nil, alarm)
 	for i := range 50 {
 		due := base.Now() + time.Duration(1+i%5)*time.Millisecond
-		if !p.until(t.Context(), due) || base.Now() < due {
+		if !p.waitUntil(t.Context(), due) || base.Now() < due {
 			t.Fatalf("due at %v, woken at %v", due, base.Now())
 		}
 	}
@@ -93,7 +93,7 @@ func TestShortWaitsUseTheAlarm(t *testing.T) {
 		p := newPacer(base, nil, alarm)
 		defer p.close()
 		for _, wait := range []time.Duration{10 * time.Microsecond, 333 * time.Microsecond, time.Millisecond} {
-			p.until(t.Context(), base.Now()+wait)
+			p.waitUntil(t.Context(), base.Now()+wait)
 		}
 		if alarm.sleeps != 3 {
 			t.Errorf("%d of 3 waits used the alarm", alarm.sleeps)

@@ -45,7 +45,7 @@ func newAdmission(cfg *Config) *admission {
 // permits counts the running handlers against an adaptive limit.
 type permits struct {
 	limit *scale.Limit
-	taken int
+	inUse int
 	seen  Concurrency
 }
 
@@ -59,13 +59,13 @@ type Concurrency struct {
 }
 
 // full reports whether the limit is reached. It is false for a nil receiver.
-func (p *permits) full() bool { return p != nil && p.taken >= p.limit.Value() }
+func (p *permits) full() bool { return p != nil && p.inUse >= p.limit.Value() }
 
-func (p *permits) leave(started, now time.Duration, h health) {
+func (p *permits) release(started, now time.Duration, h health) {
 	if h != inconclusive {
 		p.limit.Done(started, now, h == succeeded, p.full())
 	}
-	p.taken--
+	p.inUse--
 	v := p.limit.Value()
 	p.seen = Concurrency{Min: min(p.seen.Min, v), Max: max(p.seen.Max, v), Now: v}
 }
@@ -101,9 +101,9 @@ func healthOf(r event.Result) health {
 // canBlock reports whether enter may ever wait.
 func (a *admission) canBlock() bool { return a.rate != nil || a.breaker != nil || a.permits != nil }
 
-// enter waits for a permit, or until ctx is done. The rate limit comes first, so that no handler
+// acquire waits for a permit, or until ctx is done. The rate limit comes first, so that no handler
 // starts with a permit that was issued before the breaker opened.
-func (a *admission) enter(ctx context.Context) (permit, error) {
+func (a *admission) acquire(ctx context.Context) (permit, error) {
 	if a.rate != nil {
 		if err := a.rate.Wait(ctx); err != nil {
 			return permit{}, err
@@ -116,7 +116,7 @@ func (a *admission) enter(ctx context.Context) (permit, error) {
 		if err := ctx.Err(); err != nil {
 			return permit{}, err
 		}
-		p, ok, wait, changed := a.tryEnter()
+		p, ok, wait, changed := a.tryAcquire()
 		if ok {
 			return p, nil
 		}
@@ -126,7 +126,7 @@ func (a *admission) enter(ctx context.Context) (permit, error) {
 	}
 }
 
-func (a *admission) tryEnter() (p permit, ok bool, wait time.Duration, changed <-chan struct{}) {
+func (a *admission) tryAcquire() (p permit, ok bool, wait time.Duration, changed <-chan struct{}) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	now := a.base.Now()
@@ -136,10 +136,10 @@ func (a *admission) tryEnter() (p permit, ok bool, wait time.Duration, changed <
 	p, ok = permit{admission: a, started: now}, true
 	if a.breaker != nil {
 		p.ticket, ok, wait = a.breaker.Allow(now)
-		a.announce(now)
+		a.reportState(now)
 	}
 	if ok && a.permits != nil {
-		a.permits.taken++
+		a.permits.inUse++
 	}
 	return p, ok, wait, a.changed
 }
@@ -160,8 +160,8 @@ func (a *admission) wait(ctx context.Context, d time.Duration, changed <-chan st
 	return ctx.Err()
 }
 
-// leave returns the permit and reports the handler's result to the breaker and the limit.
-func (p permit) leave(h health) {
+// release returns the permit and reports the handler's result to the breaker and the limit.
+func (p permit) release(h health) {
 	if p.admission == nil {
 		return
 	}
@@ -171,7 +171,7 @@ func (p permit) leave(h health) {
 	now := a.base.Now()
 	opened := a.permits != nil
 	if a.permits != nil {
-		a.permits.leave(p.started, now, h)
+		a.permits.release(p.started, now, h)
 	}
 	if a.breaker != nil {
 		opened = a.updateBreaker(p.ticket, h, now) || opened
@@ -191,7 +191,7 @@ func (a *admission) updateBreaker(t breaker.Ticket, h health, now time.Duration)
 	} else {
 		a.breaker.Done(t, h == succeeded, now)
 	}
-	a.announce(now)
+	a.reportState(now)
 	return before != breaker.Closed || a.breaker.State(now) != before
 }
 
@@ -205,8 +205,8 @@ func (a *admission) concurrency() Concurrency {
 	return a.permits.seen.withDeprecated()
 }
 
-// announce notifies the observer if the breaker's state has changed. The caller holds the lock.
-func (a *admission) announce(now time.Duration) {
+// reportState notifies the observer if the breaker's state has changed. The caller holds the lock.
+func (a *admission) reportState(now time.Duration) {
 	if s := a.breaker.State(now); s != a.state {
 		a.state = s
 		a.observer.BreakerChanged(s.String(), now)

@@ -24,8 +24,8 @@ func openAdmission(t *testing.T, s breaker.Settings) (*admission, *states) {
 	seen := &states{}
 	g := newAdmission(&Config{Base: event.NewClock(), Breakers: seen, Breaker: &s})
 	for range s.MinSamples {
-		p := must.Get(g.enter(t.Context()))(t)
-		p.leave(failing)
+		p := must.Get(g.acquire(t.Context()))(t)
+		p.release(failing)
 	}
 	return g, seen
 }
@@ -39,10 +39,10 @@ func TestNoHandlerStartsWhileTheBreakerIsOpen(t *testing.T) {
 		var started atomic.Int64
 		for range 10 {
 			go func() {
-				p, err := g.enter(t.Context())
+				p, err := g.acquire(t.Context())
 				if err == nil {
 					started.Add(1)
-					p.leave(failing)
+					p.release(failing)
 				}
 			}()
 		}
@@ -61,13 +61,13 @@ func TestExactlyTheProbesStartWhileHalfOpenAndSuccessLetsAllThrough(t *testing.T
 		started, finish := make(chan permit, 10), make(chan struct{})
 		for range 10 {
 			go func() {
-				p, err := g.enter(t.Context())
+				p, err := g.acquire(t.Context())
 				if err != nil {
 					return
 				}
 				started <- p
 				<-finish
-				p.leave(succeeded)
+				p.release(succeeded)
 			}()
 		}
 		time.Sleep(settings.OpenFor + time.Millisecond)
@@ -93,17 +93,17 @@ func TestAWithdrawnProbeGivesItsPlaceToTheNext(t *testing.T) {
 		one.Probes = 1
 		g, _ := openAdmission(t, one)
 		time.Sleep(one.OpenFor)
-		first := must.Get(g.enter(t.Context()))(t)
+		first := must.Get(g.acquire(t.Context()))(t)
 		entered := make(chan error, 1)
 		go func() {
-			_, err := g.enter(t.Context())
+			_, err := g.acquire(t.Context())
 			entered <- err
 		}()
 		synctest.Wait()
 		if len(entered) != 0 {
 			t.Fatal("a second probe started beside the first")
 		}
-		first.leave(inconclusive)
+		first.release(inconclusive)
 		synctest.Wait()
 		if len(entered) != 1 {
 			t.Fatal("the place of the withdrawn probe was not taken")
@@ -122,7 +122,7 @@ func TestNobodyEntersForAChannelThatHasEnded(t *testing.T) {
 			"no breaker":       newAdmission(&Config{Base: event.NewClock()}),
 			"a closed breaker": newAdmission(&Config{Base: event.NewClock(), Breakers: &states{}, Breaker: &one}),
 		} {
-			if _, err := g.enter(ctx); !errors.Is(err, context.Canceled) {
+			if _, err := g.acquire(ctx); !errors.Is(err, context.Canceled) {
 				t.Errorf("%s: enter returned %v", name, err)
 			}
 		}
@@ -136,7 +136,7 @@ func TestWaitingAtTheGateEndsWithTheChannel(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		result := make(chan error, 1)
 		go func() {
-			_, err := g.enter(ctx)
+			_, err := g.acquire(ctx)
 			result <- err
 		}()
 		synctest.Wait()
@@ -156,7 +156,7 @@ func TestNoMoreHandlersWorkThanTheLimitAllows(t *testing.T) {
 		started := make(chan permit, 10)
 		for range 10 {
 			go func() {
-				if p, err := g.enter(t.Context()); err == nil {
+				if p, err := g.acquire(t.Context()); err == nil {
 					started <- p
 				}
 			}()
@@ -166,13 +166,13 @@ func TestNoMoreHandlersWorkThanTheLimitAllows(t *testing.T) {
 			if n := len(started); n != want {
 				t.Fatalf("%d handlers work at once, want %d", n, want)
 			}
-			(<-started).leave(succeeded)
+			(<-started).release(succeeded)
 		}
 		if got := g.concurrency(); got != (Concurrency{Min: 1, Max: 3, Now: 3, Least: 1, Most: 3}) {
 			t.Errorf("the limit has been %+v, want from 1 to 3", got)
 		}
 		for range 5 {
-			(<-started).leave(inconclusive)
+			(<-started).release(inconclusive)
 		}
 		synctest.Wait()
 	})
@@ -184,7 +184,7 @@ func TestTheRateLimitSpacesStarts(t *testing.T) {
 		g := newAdmission(&Config{Base: event.NewClock(), RateLimit: 100})
 		began := time.Now()
 		for range 51 {
-			must.Get(g.enter(t.Context()))(t)
+			must.Get(g.acquire(t.Context()))(t)
 		}
 		if took := time.Since(began); took < 499*time.Millisecond || took > 501*time.Millisecond {
 			t.Fatalf("51 starts at 100 a second took %v, want 500ms", took)

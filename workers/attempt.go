@@ -30,7 +30,7 @@ func (s *Service) attempt(abort, channel context.Context, d *broker.Delivery, co
 
 func (s *Service) attemptOnce(abort, channel context.Context, d *broker.Delivery, commit func()) settlement {
 	taken := s.cfg.Base.Now()
-	permit, err := s.admission.enter(channel)
+	permit, err := s.admission.acquire(channel)
 	if err != nil {
 		return s.notAdmitted(d, taken)
 	}
@@ -45,8 +45,8 @@ func (s *Service) attemptOnce(abort, channel context.Context, d *broker.Delivery
 	// redelivery.
 	h := s.handle(inbox.BeforeCommit(abort, commit), d)
 	finished := s.cfg.Base.Now()
-	permit.leave(healthOf(h.result))
-	if h.dead {
+	permit.release(healthOf(h.result))
+	if h.crashed {
 		return requeue
 	}
 	if abort.Err() != nil && h.class != 0 {
@@ -58,7 +58,7 @@ func (s *Service) attemptOnce(abort, channel context.Context, d *broker.Delivery
 		Conflict: h.class == retry.Transient && postgres.NotSerializable(h.err),
 		Error:    errorText(h.err, d.MessageID),
 		Warmup:   s.cfg.Base.FromMicros(d.Headers.ScheduledAt) < s.cfg.MeasureFrom,
-		Redriven: d.Headers.RedrivenAt != 0, Admission: started - taken, PoolWait: h.poolWait, Database: h.database(finished),
+		Redriven: d.Headers.RedrivenAt != 0, Admission: started - taken, PoolWait: h.poolWait, Database: h.databaseTime(finished),
 	})
 	if h.class == 0 {
 		s.atPoint(AfterCommit, d.Headers.Seq)
@@ -75,7 +75,7 @@ func (s *Service) notAdmitted(d *broker.Delivery, taken time.Duration) settlemen
 	now, owner := s.cfg.Base.Now(), session{service: s}
 	event.Release(s.cfg.Observer, event.Released{
 		Seq: d.Headers.Seq, Attempt: d.Headers.Attempt(), Delivered: s.cfg.Base.Offset(d.ReceivedAt), At: now, Admission: now - taken,
-	}, owner.parkedFor(d))
+	}, owner.parkReason(d))
 	return released
 }
 
@@ -87,19 +87,19 @@ type handled struct {
 	err    error
 	// simulated is true if the failure model injected the failure.
 	simulated bool
-	dead      bool            // the handler crashed
+	crashed   bool            // the handler crashed
 	order     *envelope.Order // for a failure: the message, as far as it could be decoded
 
-	applying time.Duration // when the inbox was called; 0 if it was not, or if it has no database
-	poolWait time.Duration
+	appliedAt time.Duration // when the inbox was called; 0 if it was not, or if it has no database
+	poolWait  time.Duration
 }
 
-// database returns the time that a finished attempt spent in the database.
-func (h *handled) database(finished time.Duration) time.Duration {
-	if h.applying == 0 {
+// databaseTime returns the time that a finished attempt spent in the database.
+func (h *handled) databaseTime(finished time.Duration) time.Duration {
+	if h.appliedAt == 0 {
 		return 0
 	}
-	return max(0, finished-h.applying-h.poolWait)
+	return max(0, finished-h.appliedAt-h.poolWait)
 }
 
 // handle is a worker's business logic: within the handler timeout, it turns one delivery into a
@@ -143,7 +143,7 @@ func (s *Service) work(ctx context.Context, d *broker.Delivery, o *envelope.Orde
 	case service.Unknown:
 		return simulated(failed(retry.Unknown, errSimulatedUnknown))
 	case service.Dies:
-		return handled{dead: true}
+		return handled{crashed: true}
 	}
 	refuse := result == service.Refused
 	if s.cfg.Effect != nil && !refuse {
@@ -170,7 +170,7 @@ func (s *Service) apply(ctx context.Context, d *broker.Delivery, o *envelope.Ord
 	if err != nil {
 		h = databaseFailure(err)
 	}
-	h.applying, h.poolWait = applying, poolWait
+	h.appliedAt, h.poolWait = applying, poolWait
 	return h
 }
 

@@ -153,7 +153,7 @@ func (s *session) record(d *broker.Delivery) {
 		d.Headers.Seq = envelope.Sequence(own, &d.Headers, d.MessageID)
 	}
 	at := s.service.cfg.Base.Offset(d.ReceivedAt)
-	e := event.Delivered{Seq: d.Headers.Seq, Redelivered: d.Redelivered, At: at, ParkedFor: s.parkedFor(d)}
+	e := event.Delivered{Seq: d.Headers.Seq, Redelivered: d.Redelivered, At: at, ParkedFor: s.parkReason(d)}
 	if s.service.cfg.RetryBy != RetryByCopy { // the message's headers do not carry the attempt
 		d.Headers.Retries = max(d.Headers.Retries, d.Returns())
 		e.DeliveryCount, e.AcquiredCount = d.DeliveryCount, d.AcquiredCount
@@ -207,7 +207,7 @@ func (s *session) settle(v handlerResult) {
 		if s.acks.remove(v.delivery.Tag) {
 			s.requeueForRetry(v.delivery.Tag)
 		}
-		if why := s.parkedFor(v.delivery); why != "" { // reported as a retry, but the broker will park it instead
+		if why := s.parkReason(v.delivery); why != "" { // reported as a retry, but the broker will park it instead
 			s.service.cfg.Observer.Parked(event.Parked{Seq: v.delivery.Headers.Seq, Reason: why, At: s.service.cfg.Base.Now(), ByBroker: true})
 		}
 	case release: // stays unacked until the channel ends
@@ -215,10 +215,10 @@ func (s *session) settle(v handlerResult) {
 	}
 }
 
-// parkedFor returns the reason for which the broker will park a message once it is released, or "".
+// parkReason returns the reason for which the broker will park a message once it is released, or "".
 // The broker has forgotten a message that was acked early, and does not count a nack towards the
 // delivery limit.
-func (s *session) parkedFor(d *broker.Delivery) string {
+func (s *session) parkReason(d *broker.Delivery) string {
 	cfg := &s.service.cfg
 	if cfg.DeliveryLimit == 0 || d.DeliveryCount < cfg.DeliveryLimit || cfg.Ack != AckAfterCommit || cfg.RetryBy == RetryByNack {
 		return ""
@@ -230,7 +230,7 @@ func (s *session) reportReleased(d *broker.Delivery) {
 	base := s.service.cfg.Base
 	event.Release(s.service.cfg.Observer, event.Released{
 		Seq: d.Headers.Seq, Attempt: d.Headers.Attempt(), Delivered: base.Offset(d.ReceivedAt), At: base.Now(),
-	}, s.parkedFor(d))
+	}, s.parkReason(d))
 }
 
 // requeueForRetry returns one delivery to its queue. An error ends the channel, which Done reports.

@@ -22,7 +22,7 @@ const wholeSeconds = "Amazon SQS delays a retry by whole seconds"
 func wholeSecondDelays(a *adapter) {
 	budget := a.retryBudget()
 	fractional := func() bool {
-		key, _ := a.Topology.notInSeconds()
+		key, _ := a.Topology.checkSQSDelays()
 		return key != ""
 	}
 	if fractional() && a.Topology.Jitter {

@@ -123,13 +123,13 @@ func quote(s string) string {
 	return strings.TrimSuffix(b.String(), "\n")
 }
 
-// foldAt is the line width of a folded block, and the minimum length of a string that is folded.
-const foldAt = 90
+// foldWidth is the line width of a folded block, and the minimum length of a string that is folded.
+const foldWidth = 90
 
 // canFold reports whether s is long enough to fold and survives folding unchanged, which requires
 // single spaces between words.
 func canFold(s string) bool {
-	if len(s) < foldAt || s != strings.Join(strings.Fields(s), " ") {
+	if len(s) < foldWidth || s != strings.Join(strings.Fields(s), " ") {
 		return false
 	}
 	for _, r := range s {
@@ -145,7 +145,7 @@ func (w *yamlWriter) folded(s string, indent int) {
 	margin := strings.Repeat(" ", indent)
 	line := margin
 	for _, word := range strings.Fields(s) {
-		if len(line) > len(margin) && len(line)+1+len(word) > foldAt {
+		if len(line) > len(margin) && len(line)+1+len(word) > foldWidth {
 			w.WriteString(line + "\n")
 			line = margin
 		}

@@ -49,7 +49,7 @@ func TestALongDescriptionIsFolded(t *testing.T) {
 	t.Parallel()
 	p := parseText(t, sound, Set{Path: "description", Value: strings.TrimSpace(strings.Repeat("some words ", 20))})
 	for _, line := range strings.Split(string(Marshal(p)), "\n") {
-		if len(line) > foldAt+indentStep {
+		if len(line) > foldWidth+indentStep {
 			t.Errorf("a line of %d bytes: %s", len(line), line)
 		}
 	}

@@ -30,9 +30,9 @@ func (p *Profile) Sharded() bool { return p.Order.Policy == OrderSharded }
 
 // checkOrderSupport rejects inbox and retry strategies that cannot track or wait for versions.
 func checkOrderSupport(v *validator) {
-	if s := v.Inbox.Strategy; v.ChecksOrder() && s != strategyWithCommit && s != InboxBatch {
+	if s := v.Inbox.Strategy; v.ChecksOrder() && s != inboxTransaction && s != InboxBatch {
 		v.report("inbox.strategy", "%s does not track event versions, which load.aggregates.versions %d requires; want %s or %s",
-			s, v.Load.Aggregates.Versions, strategyWithCommit, InboxBatch)
+			s, v.Load.Aggregates.Versions, inboxTransaction, InboxBatch)
 	}
 	if v.Order.Policy == OrderWaitForGap && !v.Topology.Copies() {
 		v.report("order.policy", "wait-for-gap holds early events in the retry tiers, and strategy %s has none; set topology.strategy to %s",

@@ -47,7 +47,7 @@ func sqsRejections(v *validator) []rejection {
 	t := &v.Topology
 	wrong, delays := "", ""
 	if v.valid("topology.tiers") && v.valid("topology.time_scale") {
-		wrong, delays = t.notInSeconds()
+		wrong, delays = t.checkSQSDelays()
 	}
 	sizes, largest := v.Load.largestBody()
 	lease := LeaseOf(v.Workers.Heartbeat)
@@ -80,9 +80,9 @@ func (l *Load) largestBody() (key string, bytes int) {
 	}
 }
 
-// notInSeconds checks that Amazon SQS supports the retry delays. If not, it returns the key to
+// checkSQSDelays checks that Amazon SQS supports the retry delays. If not, it returns the key to
 // change and a message with the closest valid setting; otherwise both are "".
-func (t *Topology) notInSeconds() (key, why string) {
+func (t *Topology) checkSQSDelays() (key, why string) {
 	longest, used := sqsMaxDelay, t.Tiers
 	switch {
 	case len(t.Tiers) == 0: // checkTiers rejects this

@@ -21,13 +21,13 @@ const (
 	PointAfterRetry   = "after-retry"
 )
 
-// strategyWithCommit is the inbox strategy that sends COMMIT separately from the effect.
-const strategyWithCommit = "transaction"
+// inboxTransaction is the inbox strategy that sends COMMIT separately from the effect.
+const inboxTransaction = "transaction"
 
 // checkAck rejects before-commit for inbox strategies without a separate COMMIT.
 func checkAck(v *validator) {
-	if v.Workers.Ack == AckBeforeCommit && v.Inbox.Strategy != strategyWithCommit {
-		v.report("workers.ack", "before-commit needs inbox.strategy %s; %s sends the effect and COMMIT together", strategyWithCommit, v.Inbox.Strategy)
+	if v.Workers.Ack == AckBeforeCommit && v.Inbox.Strategy != inboxTransaction {
+		v.report("workers.ack", "before-commit needs inbox.strategy %s; %s sends the effect and COMMIT together", inboxTransaction, v.Inbox.Strategy)
 	}
 }
 
@@ -62,8 +62,8 @@ func checkProcessFaults(v *validator) {
 		case !v.valid(path):
 		case ofProcesses && v.Workers.Processes == 0:
 			v.report(path+".kind", "%s acts on a worker process; set workers.processes to 1 or more", f.Kind)
-		case f.Kind == FaultWorkersKill && f.Point == PointBeforeCommit && v.Inbox.Strategy != strategyWithCommit:
-			v.report(path+".point", "before-commit needs inbox.strategy %s; %s sends the effect and COMMIT together", strategyWithCommit, v.Inbox.Strategy)
+		case f.Kind == FaultWorkersKill && f.Point == PointBeforeCommit && v.Inbox.Strategy != inboxTransaction:
+			v.report(path+".point", "before-commit needs inbox.strategy %s; %s sends the effect and COMMIT together", inboxTransaction, v.Inbox.Strategy)
 		case v.Workers.Processes > 0 && (f.Kind == FaultPoolSqueeze || strings.HasPrefix(f.Kind, networkFaults)):
 			v.report(path+".kind", "%s is not supported with worker processes; set workers.processes to 0", f.Kind)
 		}

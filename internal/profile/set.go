@@ -39,7 +39,7 @@ func (d *decoder) apply(root *node, s Set) {
 		d.fail(a.at, "", "is not valid UTF-8")
 		return
 	}
-	a.into(root, reflect.TypeFor[Profile](), strings.Split(s.Path, "."), "")
+	a.applyBelow(root, reflect.TypeFor[Profile](), strings.Split(s.Path, "."), "")
 }
 
 // setter applies one override to the tree.
@@ -49,18 +49,18 @@ type setter struct {
 	at  position
 }
 
-// into applies the override below n. rest holds the remaining elements of its path; n is located at
+// applyBelow applies the override below n. rest holds the remaining elements of its path; n is located at
 // path and decodes to type t.
-func (s *setter) into(n *node, t reflect.Type, rest []string, path string) {
+func (s *setter) applyBelow(n *node, t reflect.Type, rest []string, path string) {
 	if len(rest) == 0 {
 		s.replace(n, t, path)
 		return
 	}
 	switch t.Kind() {
 	case reflect.Struct:
-		s.intoSection(n, t, rest, path)
+		s.applyToSection(n, t, rest, path)
 	case reflect.Slice:
-		s.intoList(n, t, rest, path)
+		s.applyToList(n, t, rest, path)
 	case reflect.Map:
 		name := strings.Join(rest, ".")
 		if child := s.child(n, name, path); child != nil {
@@ -71,7 +71,7 @@ func (s *setter) into(n *node, t reflect.Type, rest []string, path string) {
 	}
 }
 
-func (s *setter) intoSection(n *node, t reflect.Type, rest []string, path string) {
+func (s *setter) applyToSection(n *node, t reflect.Type, rest []string, path string) {
 	name := canonicalKey(path, rest[0])
 	i, known := fieldIndex(t, name)
 	if !known {
@@ -80,11 +80,11 @@ func (s *setter) intoSection(n *node, t reflect.Type, rest []string, path string
 	}
 	n.resolveAliases(path)
 	if child := s.child(n, name, path); child != nil {
-		s.into(child, t.Field(i).Type, rest[1:], join(path, name))
+		s.applyBelow(child, t.Field(i).Type, rest[1:], join(path, name))
 	}
 }
 
-func (s *setter) intoList(n *node, t reflect.Type, rest []string, path string) {
+func (s *setter) applyToList(n *node, t reflect.Type, rest []string, path string) {
 	if n.kind == null {
 		n.items = field(path).defaultList(s.at).items // start from the default, so that its items can be set by index
 		n.kind, n.at = sequence, s.at
@@ -100,7 +100,7 @@ func (s *setter) intoList(n *node, t reflect.Type, rest []string, path string) {
 	case i == len(n.items):
 		n.items = append(n.items, &node{at: s.at})
 	}
-	s.into(n.items[i], t.Elem(), rest[1:], join(path, rest[0]))
+	s.applyBelow(n.items[i], t.Elem(), rest[1:], join(path, rest[0]))
 }
 
 // child returns the value under key, creating it if necessary. It returns nil if n is not a

@@ -15,8 +15,8 @@ import (
 // account is a numeric user and group ID.
 type account struct{ uid, gid int }
 
-// ownAccount returns the effective IDs of this process.
-func ownAccount() account { return account{os.Geteuid(), os.Getegid()} }
+// processAccount returns the effective IDs of this process.
+func processAccount() account { return account{os.Geteuid(), os.Getegid()} }
 
 // callerAccount returns the user who started spillway. Under sudo that is the invoking user, who
 // can then use the stack without sudo.
@@ -33,7 +33,7 @@ func callerAccount() account {
 // "nobody". PostgreSQL refuses to run as root, and initdb refuses a user without a name.
 func serverAccount() account {
 	if os.Geteuid() != 0 {
-		return ownAccount()
+		return processAccount()
 	}
 	nobody := account{65534, 65534}
 	if u, err := user.Lookup("nobody"); err == nil {
@@ -42,28 +42,28 @@ func serverAccount() account {
 	return nobody
 }
 
-// own changes the owner of a file to the account. It does nothing unless this process is root.
-func (a account) own(path string) error {
+// chown changes the owner of a file to the account. It does nothing unless this process is root.
+func (a account) chown(path string) error {
 	if os.Geteuid() != 0 {
 		return nil
 	}
 	return os.Lchown(path, a.uid, a.gid)
 }
 
-// canEnter returns an error if this process is root and the account cannot reach or execute a path.
-func (a account) canEnter(path string) error {
-	if closed := a.closedAbove(path); closed != "" && os.Geteuid() == 0 {
+// checkAccess returns an error if this process is root and the account cannot reach or execute a path.
+func (a account) checkAccess(path string) error {
+	if closed := a.firstInaccessible(path); closed != "" && os.Geteuid() == 0 {
 		return fmt.Errorf("under root, servers run as user nobody, who has no access to %s; allow it (chmod o+x), or run spillway as an ordinary user", closed)
 	}
 	return nil
 }
 
-// closedAbove returns the path or a parent for which the account lacks execute permission, or "".
+// firstInaccessible returns the path or a parent for which the account lacks execute permission, or "".
 // Paths that do not exist are skipped.
-func (a account) closedAbove(path string) string {
+func (a account) firstInaccessible(path string) string {
 	for ; path != filepath.Dir(path); path = filepath.Dir(path) {
 		if target, err := filepath.EvalSymlinks(path); err == nil && target != path {
-			return cmp.Or(a.closedAbove(target), a.closedAbove(filepath.Dir(path)))
+			return cmp.Or(a.firstInaccessible(target), a.firstInaccessible(filepath.Dir(path)))
 		}
 		info, err := os.Stat(path)
 		if err != nil {
@@ -99,8 +99,8 @@ func OwnerPID(c Control) int {
 // userName is the login of every server that has one.
 const userName = "spillway"
 
-// secret returns a fresh password of 128 random bits, safe in URIs and configuration files.
-func secret() string { return randomHex(16) }
+// newPassword returns a fresh password of 128 random bits, safe in URIs and configuration files.
+func newPassword() string { return randomHex(16) }
 
 func randomHex(n int) string {
 	b := make([]byte, n)

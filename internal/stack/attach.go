@@ -113,11 +113,11 @@ func (r *Remote) Hold(ctx context.Context, service string, d Disruption) (Releas
 
 // readRelease reads the supervisor's response to the release of a disruption.
 func readRelease(response io.Reader) error {
-	var f failure
+	var f wireError
 	if err := json.NewDecoder(response).Decode(&f); err != nil {
 		return fmt.Errorf("%w: %w", errUnexpectedResponse, err)
 	}
-	if f != (failure{}) {
+	if f != (wireError{}) {
 		return fromWire(f)
 	}
 	return nil
@@ -235,7 +235,7 @@ func (r *Remote) send(ctx context.Context, method, path string, content io.Reade
 	if response.StatusCode == http.StatusNotFound {
 		return nil, fmt.Errorf("%w: %s", ErrUnknownService, path)
 	}
-	var f failure
+	var f wireError
 	if err := json.NewDecoder(response.Body).Decode(&f); err != nil {
 		return nil, fmt.Errorf("%w: %s", errUnexpectedResponse, response.Status)
 	}

@@ -154,7 +154,7 @@ func examinePrograms(_ context.Context, o Options) Candidate {
 	if err != nil {
 		return Candidate{Err: err}
 	}
-	return Candidate{Detail: found.String(), Root: found.root, Pending: found.pending()}
+	return Candidate{Detail: found.String(), Root: found.root, Pending: found.needsInstall()}
 }
 
 func examineEngine(ctx context.Context, o Options) Candidate {

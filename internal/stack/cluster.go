@@ -18,7 +18,7 @@ type cluster struct {
 }
 
 func newCluster(d *dataDir, nodes int, epmd *service) *cluster {
-	c := &cluster{cookie: strings.ToUpper(randomHex(10)), password: secret(), epmd: epmd}
+	c := &cluster{cookie: strings.ToUpper(randomHex(10)), password: newPassword(), epmd: epmd}
 	for i := range nodes {
 		name := "spillway-" + d.id
 		if nodes > 1 {
@@ -57,8 +57,8 @@ func (e *epmd) spec() childSpec {
 	return e.command(nil, e.programs["epmd"], "-address", "127.0.0.1", "-port", strconv.Itoa(e.ports[0]))
 }
 
-// confirm only connects: epmd sends no greeting.
-func (e *epmd) confirm(ctx context.Context) error {
+// verify only connects: epmd sends no greeting.
+func (e *epmd) verify(ctx context.Context) error {
 	connection, err := new(net.Dialer).DialContext(ctx, "tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(e.ports[0])))
 	if err != nil {
 		return err

@@ -116,7 +116,7 @@ func (c *Compose) write() error {
 	if err := copyEmbedded(c.dir, len(c.synced) > 0); err != nil {
 		return err
 	}
-	return c.writeEnvironment(reserved.ports, secret())
+	return c.writeEnvironment(reserved.ports, newPassword())
 }
 
 // removeFiles removes the project's directory and lock. No container may be left.

@@ -16,7 +16,7 @@ import (
 
 // Stop stops a container gracefully.
 func (c *Compose) Stop(ctx context.Context, service string) error {
-	c.expect(service, true)
+	c.expectExit(service, true)
 	return c.callOn(ctx, service, "stop", "--timeout", strconv.Itoa(composeStopSeconds))
 }
 
@@ -24,7 +24,7 @@ func (c *Compose) Stop(ctx context.Context, service string) error {
 func (c *Compose) Start(ctx context.Context, service string) error {
 	err := c.callOn(ctx, service, "up", "--detach", "--wait", "--no-recreate")
 	if err == nil {
-		c.expect(service, false) // not earlier: the event of the requested stop may still be in flight
+		c.expectExit(service, false) // not earlier: the event of the requested stop may still be in flight
 	}
 	return err
 }
@@ -39,7 +39,7 @@ func (c *Compose) Signal(ctx context.Context, service string, signal syscall.Sig
 		return c.callOn(ctx, service, "unpause")
 	}
 	if endsServer(signal) {
-		c.expect(service, true)
+		c.expectExit(service, true)
 	}
 	return c.callOn(ctx, service, "kill", "--signal", strconv.Itoa(int(signal)))
 }
@@ -74,7 +74,7 @@ func (c *Compose) CopyLogs(dir string, after map[string]string) error {
 	return copyLogs(dir, c.services, c, after)
 }
 
-func logsOf(service string) []string {
+func logsArguments(service string) []string {
 	return []string{"logs", "--no-color", "--no-log-prefix", service}
 }
 
@@ -83,7 +83,7 @@ func (c *Compose) Log(ctx context.Context, service, after string) (io.ReadCloser
 	if err := c.checkService(service); err != nil {
 		return nil, err
 	}
-	line := logsOf(service)
+	line := logsArguments(service)
 	if after != "" {
 		line = slices.Insert(line, 1, "--since="+after)
 	}
@@ -149,20 +149,20 @@ func (c *Compose) relayEvents(ctx context.Context, stream io.Reader, events chan
 		if lines.Decode(&one) != nil {
 			return
 		}
-		if one.Action == "die" && !c.expected(one.Service) {
+		if one.Action == "die" && !c.exitExpected(one.Service) {
 			sendExit(ctx, events, Exit{one.Service, fmt.Errorf("%w: exit status %s", errContainerExited, one.Attributes["exitCode"])})
 		}
 	}
 }
 
-// expect records whether an exit of the service's container is expected.
-func (c *Compose) expect(service string, end bool) {
+// expectExit records whether an exit of the service's container is expected.
+func (c *Compose) expectExit(service string, end bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.stopping[service] = end
 }
 
-func (c *Compose) expected(service string) bool {
+func (c *Compose) exitExpected(service string) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.closing || c.stopping[service]
@@ -182,7 +182,7 @@ func (c *Compose) exitLogs(ctx context.Context) string {
 		if !slices.Contains(strings.Fields(string(ended)), service) {
 			continue
 		}
-		if log, err := c.call(ctx, logsOf(service)...); err == nil {
+		if log, err := c.call(ctx, logsArguments(service)...); err == nil {
 			fmt.Fprintf(&logs, "\n%s has exited; the end of its log:\n%s", service, lastLines(log, logTail))
 		}
 	}

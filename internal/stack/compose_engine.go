@@ -64,16 +64,16 @@ func (d docker) follow(ctx context.Context, args ...string) (io.ReadCloser, erro
 		cancel()
 		return nil, fmt.Errorf("docker: %w", err)
 	}
-	return &followed{output, func() { cancel(); _ = cmd.Wait() }}, nil // the error is our own cancellation
+	return &commandOutput{output, func() { cancel(); _ = cmd.Wait() }}, nil // the error is our own cancellation
 }
 
-// followed is the output of a running command.
-type followed struct {
+// commandOutput is the output of a running command.
+type commandOutput struct {
 	io.Reader
 	end func()
 }
 
-func (f *followed) Close() error {
+func (f *commandOutput) Close() error {
 	f.end()
 	return nil
 }

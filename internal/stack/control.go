@@ -230,7 +230,7 @@ func (o Options) needed() []string {
 		}
 		all = append(all, service)
 		for i := 1; slices.Contains(clustered, service) && i < o.nodes(); i++ {
-			all = append(all, nodeOf(service, i))
+			all = append(all, nodeServiceName(service, i))
 		}
 	}
 	return all

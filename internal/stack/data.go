@@ -41,7 +41,7 @@ func openData(ctx context.Context, parent, id string) (*dataDir, error) {
 	if d.lock, err = tryLock(d.dir + ".lock"); err != nil {
 		return nil, err
 	}
-	if err := d.mkdir(ownAccount(), 0o711); err != nil {
+	if err := d.mkdir(processAccount(), 0o711); err != nil {
 		return nil, errors.Join(err, d.lock.Close())
 	}
 	return d, nil
@@ -58,7 +58,7 @@ func (d *dataDir) mkdir(owner account, mode fs.FileMode, elements ...string) err
 	if err := os.Mkdir(path, mode); err != nil {
 		return fmt.Errorf("create data directory: %w", err)
 	}
-	return errors.Join(os.Chmod(path, mode), owner.own(path))
+	return errors.Join(os.Chmod(path, mode), owner.chown(path))
 }
 
 // write creates a file that only the servers' user can read. It does not follow symlinks, which
@@ -69,7 +69,7 @@ func (d *dataDir) write(content string, elements ...string) error {
 		return fmt.Errorf("write server file: %w", err)
 	}
 	_, err = file.WriteString(content)
-	return errors.Join(err, file.Close(), d.owner.own(file.Name()))
+	return errors.Join(err, file.Close(), d.owner.chown(file.Name()))
 }
 
 // remove deletes the directory and its lock. All of the stack's processes must have exited.

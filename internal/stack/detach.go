@@ -18,8 +18,8 @@ import (
 // SupervisorReport is the one line that a supervisor prints when its stack is up or has failed.
 // Exactly one field is set.
 type SupervisorReport struct {
-	State *State   `json:"state,omitempty"`
-	Error *failure `json:"error,omitempty"`
+	State *State     `json:"state,omitempty"`
+	Error *wireError `json:"error,omitempty"`
 }
 
 // WriteReport writes a SupervisorReport with err, or with state if err is nil.
@@ -52,7 +52,7 @@ func Detach(ctx context.Context, o SuperviseOptions) (State, error) {
 		return State{}, fmt.Errorf("open the supervisor's log: %w", err)
 	}
 	defer log.Close()
-	if err := callerAccount().own(log.Name()); err != nil { // otherwise the caller could not write to the log again without sudo
+	if err := callerAccount().chown(log.Name()); err != nil { // otherwise the caller could not write to the log again without sudo
 		return State{}, fmt.Errorf("set the owner of the supervisor's log: %w", err)
 	}
 	if o.Stack.Root != "" { // the supervisor has another working directory

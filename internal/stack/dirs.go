@@ -48,7 +48,7 @@ func ownCacheDir() (string, error) {
 // unless XDG_CACHE_HOME names a directory that this user can enter.
 func WorkDir() (string, error) {
 	cache, err := CacheDir()
-	if os.Geteuid() != 0 || err == nil && os.Getenv("XDG_CACHE_HOME") != "" && callerAccount().uid == 0 && serverAccount().closedAbove(cache) == "" {
+	if os.Geteuid() != 0 || err == nil && os.Getenv("XDG_CACHE_HOME") != "" && callerAccount().uid == 0 && serverAccount().firstInaccessible(cache) == "" {
 		return cache, err
 	}
 	return sharedDir, nil
@@ -66,10 +66,10 @@ func openWorkDir(name string) (string, error) {
 	if i := strings.IndexAny(dir, `:;*?[{\`); i >= 0 {
 		return "", fmt.Errorf("servers cannot run in %s, since the path contains %q; %s", dir, dir[i], cacheRemedy)
 	}
-	if err := makeDir(dir, ownAccount()); err != nil {
+	if err := makeDir(dir, processAccount()); err != nil {
 		return "", err
 	}
-	return dir, serverAccount().canEnter(dir)
+	return dir, serverAccount().checkAccess(dir)
 }
 
 // makeDir creates a directory and its missing parents for an owner, and checks that it is writable.
@@ -94,7 +94,7 @@ func mkdirAll(path string, owner account) error {
 	}
 	switch {
 	case err == nil:
-		return errors.Join(os.Chmod(path, 0o755), owner.own(path))
+		return errors.Join(os.Chmod(path, 0o755), owner.chown(path))
 	case errors.Is(err, os.ErrExist):
 		return nil
 	default:

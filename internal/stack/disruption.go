@@ -53,8 +53,8 @@ func Disruptions(service string) []Disruption {
 	return common
 }
 
-// breakable is a stack whose servers this process can stop, start and signal.
-type breakable interface {
+// disruptable is a stack whose servers this process can stop, start and signal.
+type disruptable interface {
 	Control
 	// Stop stops a service gracefully (PostgreSQL: fast shutdown), and kills it after a grace
 	// period. Data and ports are kept. Stopping a stopped service is not an error.
@@ -68,24 +68,24 @@ type breakable interface {
 }
 
 // hold applies a disruption to a service, and rolls it back if that fails.
-func hold(ctx context.Context, c breakable, service string, d Disruption) (Release, error) {
+func hold(ctx context.Context, c disruptable, service string, d Disruption) (Release, error) {
 	if !slices.Contains(Disruptions(service), d) {
 		return nil, fmt.Errorf("%w: %s for %s", ErrUnknownDisruption, d, service)
 	}
 	if _, has := c.Versions()[service]; !has {
 		return nil, fmt.Errorf("%w: %q", ErrUnknownService, service)
 	}
-	enter, leave := transitions(c, service, d)
-	if err := enter(ctx); err != nil {
+	apply, revert := transitions(c, service, d)
+	if err := apply(ctx); err != nil {
 		undo, cancel := context.WithTimeout(context.WithoutCancel(ctx), releaseTimeout)
 		defer cancel()
-		return nil, errors.Join(fmt.Errorf("hold %s %s: %w", service, d, err), leave(undo))
+		return nil, errors.Join(fmt.Errorf("hold %s %s: %w", service, d, err), revert(undo))
 	}
-	return leave, nil
+	return revert, nil
 }
 
 // transitions returns the functions that apply and revert a disruption.
-func transitions(c breakable, service string, d Disruption) (enter, leave func(context.Context) error) {
+func transitions(c disruptable, service string, d Disruption) (apply, revert func(context.Context) error) {
 	start := func(ctx context.Context) error { return c.Start(ctx, service) }
 	signal := func(s syscall.Signal) func(context.Context) error {
 		return func(ctx context.Context) error { return c.Signal(ctx, service, s) }

@@ -6,16 +6,16 @@ import (
 	"strings"
 )
 
-// confirmsEarly lists the brokers that by default confirm a message before it is on disk.
+// confirmsBeforeFsync lists the brokers that by default confirm a message before it is on disk.
 // RabbitMQ's quorum queues always fsync first, and ElasticMQ has no disk.
-var confirmsEarly = []string{JetStream, Kafka}
+var confirmsBeforeFsync = []string{JetStream, Kafka}
 
 // synced lists the services that are configured to fsync before they confirm.
 func (o Options) synced() []string {
 	if !o.Fsync {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(o.services()), func(s string) bool { return !slices.Contains(confirmsEarly, s) })
+	return slices.DeleteFunc(slices.Clone(o.services()), func(s string) bool { return !slices.Contains(confirmsBeforeFsync, s) })
 }
 
 // configuration returns an embedded file from the compose directory. Containers use it unchanged;

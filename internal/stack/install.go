@@ -33,10 +33,10 @@ func Install(ctx context.Context, o Options) error {
 // versions that it offers. It downloads only package lists, and removes them again.
 func TryInstall(ctx context.Context, o Options) error {
 	return withInstaller(ctx, o, func(in *installer, l *location) error {
-		if len(l.packages) == 0 {
+		if len(l.missingPackages) == 0 {
 			return nil
 		}
-		_, err := in.openArchive(ctx, l.packages)
+		_, err := in.openArchive(ctx, l.missingPackages)
 		return err
 	})
 }
@@ -44,7 +44,7 @@ func TryInstall(ctx context.Context, o Options) error {
 // install is Install, and also returns the location of the programs.
 func install(ctx context.Context, o Options) (*location, error) {
 	l, err := locate(o)
-	if err == nil && l.pending() {
+	if err == nil && l.needsInstall() {
 		if err = withInstaller(ctx, o, func(in *installer, l *location) error { return in.addMissing(ctx, l) }); err == nil {
 			l, err = locate(o)
 		}
@@ -52,11 +52,11 @@ func install(ctx context.Context, o Options) (*location, error) {
 	if err != nil {
 		return nil, err
 	}
-	if l.pending() {
-		return nil, fmt.Errorf("%w: the packages of %v lack a program that spillway needs; use --source host or compose", ErrNoServers, l.packages)
+	if l.needsInstall() {
+		return nil, fmt.Errorf("%w: the packages of %v lack a program that spillway needs; use --source host or compose", ErrNoServers, l.missingPackages)
 	}
 	for _, path := range l.programs {
-		if err := serverAccount().canEnter(path); err != nil {
+		if err := serverAccount().checkAccess(path); err != nil {
 			return nil, err
 		}
 	}
@@ -85,7 +85,7 @@ func withInstaller(ctx context.Context, o Options, do func(*installer, *location
 	}
 	defer lock.Close()
 	l, err := locate(o)
-	if err != nil || !l.pending() {
+	if err != nil || !l.needsInstall() {
 		return err
 	}
 	if err = in.prepare(); err != nil {
@@ -104,7 +104,7 @@ func (in *installer) prepare() error {
 	if err := os.RemoveAll(in.scratch); err != nil {
 		return err
 	}
-	if err := errors.Join(checkSpace(in.root, installMegabytes), makeDir(in.scratch, ownAccount())); err != nil {
+	if err := errors.Join(checkSpace(in.root, installMegabytes), makeDir(in.scratch, processAccount())); err != nil {
 		return err
 	}
 	script := filepath.Join(in.scratch, "probe")
@@ -132,14 +132,14 @@ func (in *installer) prepare() error {
 
 func (in *installer) addMissing(ctx context.Context, l *location) error {
 	var err error
-	if l.system != "" {
-		in.progress.printf("copying the servers of %s, once, so that they run without privileges", l.system)
-		err = in.add(copyOf(l.system, in.root), func(tree string) error { return debian.Copy(ctx, l.system, tree) })
+	if l.debootstrapRoot != "" {
+		in.progress.printf("copying the servers of %s, once, so that they run without privileges", l.debootstrapRoot)
+		err = in.add(copyPath(l.debootstrapRoot, in.root), func(tree string) error { return debian.Copy(ctx, l.debootstrapRoot, tree) })
 	}
-	if err == nil && len(l.packages) > 0 {
-		err = in.addPackages(ctx, l.packages)
+	if err == nil && len(l.missingPackages) > 0 {
+		err = in.addPackages(ctx, l.missingPackages)
 	}
-	for _, service := range l.jars {
+	for _, service := range l.missingJars {
 		if err == nil {
 			err = in.addJars(ctx, service)
 		}
@@ -159,8 +159,8 @@ func (in *installer) add(place string, build func(tree string) error) error {
 	return os.Rename(tree, place)
 }
 
-// treeFor returns the path of a new tree.
-func (in *installer) treeFor(contents ...string) string {
+// newTreePath returns the path of a new tree.
+func (in *installer) newTreePath(contents ...string) string {
 	return filepath.Join(in.root, debian.Suite+"-"+strings.Join(contents, "-"))
 }
 
@@ -177,7 +177,7 @@ func (in *installer) addPackages(ctx context.Context, services []string) error {
 		return err
 	}
 	in.progress.printf("  unpacking %d packages", len(debs))
-	if err := in.add(in.treeFor(services...), func(tree string) error { return debian.Unpack(ctx, debs, tree) }); err != nil {
+	if err := in.add(in.newTreePath(services...), func(tree string) error { return debian.Unpack(ctx, debs, tree) }); err != nil {
 		return err
 	}
 	in.progress.printf("  installed in %.0f s", time.Since(started).Seconds())
@@ -213,8 +213,8 @@ func (in *installer) addJars(ctx context.Context, service string) error {
 	if err != nil {
 		return err
 	}
-	in.progress.printf("fetching the jars of %s with Maven into %s, once", jarsOf(service), in.root)
-	return in.add(in.treeFor(jarsOf(service)), func(tree string) error {
-		return fetchJars(ctx, string(list), in.scratch, filepath.Join(tree, jarsParent, jarsOf(service)))
+	in.progress.printf("fetching the jars of %s with Maven into %s, once", jarDirName(service), in.root)
+	return in.add(in.newTreePath(jarDirName(service)), func(tree string) error {
+		return fetchJars(ctx, string(list), in.scratch, filepath.Join(tree, jarsParent, jarDirName(service)))
 	})
 }

@@ -9,8 +9,8 @@ const (
 	elasticMQVersion = "1.7.1"
 )
 
-// jarsOf returns the name of the directory with a service's jars; "" for one that does not run on Java.
-func jarsOf(service string) string {
+// jarDirName returns the name of the directory with a service's jars; "" for one that does not run on Java.
+func jarDirName(service string) string {
 	return map[string]string{Kafka: "kafka-" + kafkaVersion, SQS: "elasticmq-" + elasticMQVersion}[service]
 }
 

@@ -6,12 +6,12 @@ import (
 	"strings"
 )
 
-// runJava returns the spec of a Java server. It uses IPv4, like the rest of the stack, and writes
+// javaSpec returns the spec of a Java server. It uses IPv4, like the rest of the stack, and writes
 // no performance data file that other users could read.
-func (b *base) runJava(heap string, arguments ...string) childSpec {
+func (b *base) javaSpec(heap string, arguments ...string) childSpec {
 	return b.command(nil, append([]string{
 		b.programs["java"], "-Xmx" + heap, "-XX:+UseSerialGC", "-XX:-UsePerfData", "-Djava.net.preferIPv4Stack=true",
-		"-Djava.io.tmpdir=.", "-cp", b.programs[jarsOf(kindOf(b.service))] + "/*",
+		"-Djava.io.tmpdir=.", "-cp", b.programs[jarDirName(kindOf(b.service))] + "/*",
 	}, arguments...)...)
 }
 
@@ -30,13 +30,13 @@ func (e *elasticMQ) prepare(ports []int) error {
 
 func (e *elasticMQ) spec() childSpec {
 	// Only the C1 compiler: a run is over before the optimising one pays off.
-	spec := e.runJava("256m", "-XX:TieredStopAtLevel=1", "-Dconfig.file=elasticmq.conf", "org.elasticmq.server.Main")
+	spec := e.javaSpec("256m", "-XX:TieredStopAtLevel=1", "-Dconfig.file=elasticmq.conf", "org.elasticmq.server.Main")
 	spec.Env = append(spec.Env, "SQS_HOST=127.0.0.1", "SQS_PORT="+strconv.Itoa(e.ports[0]), "SQS_NAME="+e.data.id)
 	return spec
 }
 
-// confirm checks that the Server header has the stack's id, as configured.
-func (e *elasticMQ) confirm(ctx context.Context) error {
+// verify checks that the Server header has the stack's id, as configured.
+func (e *elasticMQ) verify(ctx context.Context) error {
 	header, _, err := getWithHeader(ctx, e.url()+"/health")
 	if err != nil {
 		return err

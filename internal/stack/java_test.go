@@ -62,7 +62,7 @@ func TestElasticMQ_detectsAnotherServer(t *testing.T) {
 		answering := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("Server", "ElasticMQ/"+id) }))
 		port := answering.Listener.Addr().(*net.TCPAddr).Port
 		e := elasticMQ{base{ports: []int{port}, data: &dataDir{id: "mine"}}}
-		if err := e.confirm(t.Context()); !errors.Is(err, want) {
+		if err := e.verify(t.Context()); !errors.Is(err, want) {
 			t.Errorf("a server of %s: %v, want %v", id, err, want)
 		}
 		answering.Close()

@@ -24,14 +24,14 @@ func (s *Stack) planJetStream(nodes int, fsync bool, serve func(server) *service
 	var routes []int
 	if nodes > 1 {
 		var err error
-		if s.routes, err = reservePorts(nodes); err != nil {
+		if s.routePorts, err = reservePorts(nodes); err != nil {
 			return err
 		}
-		routes = s.routes.ports
+		routes = s.routePorts.ports
 	}
-	password := secret()
+	password := newPassword()
 	for i := range nodes {
-		b, err := s.newBase(nodeOf(JetStream, i))
+		b, err := s.newBase(nodeServiceName(JetStream, i))
 		if err != nil {
 			return err
 		}
@@ -95,9 +95,9 @@ func (j *jetstream) addresses(a *Addresses) {
 	}
 }
 
-// confirm creates and deletes a fully replicated stream, which succeeds once the cluster has a
+// verify creates and deletes a fully replicated stream, which succeeds once the cluster has a
 // leader that knows all servers. A single server is confirmed by its password.
-func (j *jetstream) confirm(ctx context.Context) error {
+func (j *jetstream) verify(ctx context.Context) error {
 	if len(j.routes) == 0 {
 		return nil
 	}

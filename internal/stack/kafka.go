@@ -23,14 +23,14 @@ func (s *Stack) planKafka(o Options, serve func(server) *service) error {
 	var quorum []int
 	if o.nodes() > 1 {
 		var err error
-		if s.quorum, err = reservePorts(o.nodes()); err != nil {
+		if s.controllerPorts, err = reservePorts(o.nodes()); err != nil {
 			return err
 		}
-		quorum = s.quorum.ports
+		quorum = s.controllerPorts.ports
 	}
-	password := secret()
+	password := newPassword()
 	for i := range o.nodes() {
-		b, err := s.newBase(nodeOf(Kafka, i))
+		b, err := s.newBase(nodeServiceName(Kafka, i))
 		if err != nil {
 			return err
 		}
@@ -117,7 +117,7 @@ func (k *kafka) setup() (childSpec, bool) {
 		return childSpec{}, false
 	}
 	id := base64.RawURLEncoding.EncodeToString([]byte("spillway" + k.data.id))
-	return k.run(quickCompiler, "kafka.tools.StorageTool", "format", "--cluster-id="+id, "--config=server.properties"), true
+	return k.programSpec(quickCompiler, "kafka.tools.StorageTool", "format", "--cluster-id="+id, "--config=server.properties"), true
 }
 
 // quickCompiler turns off Java's optimising compiler, which costs more CPU time than it saves in a
@@ -126,14 +126,14 @@ const quickCompiler = "-XX:TieredStopAtLevel=1"
 
 func (k *kafka) spec() childSpec {
 	if len(k.quorum) > 0 { // a cluster on one machine is for failovers, not for speed
-		return k.run(quickCompiler, "kafka.Kafka", "server.properties")
+		return k.programSpec(quickCompiler, "kafka.Kafka", "server.properties")
 	}
-	return k.run("kafka.Kafka", "server.properties")
+	return k.programSpec("kafka.Kafka", "server.properties")
 }
 
-// run returns the spec of a Kafka program, at log level INFO: by default it logs only errors.
-func (k *kafka) run(program ...string) childSpec {
-	return k.runJava("512m", append([]string{"-Dlog4j2.level=INFO"}, program...)...)
+// programSpec returns the spec of a Kafka program, at log level INFO: by default it logs only errors.
+func (k *kafka) programSpec(program ...string) childSpec {
+	return k.javaSpec("512m", append([]string{"-Dlog4j2.level=INFO"}, program...)...)
 }
 
 func (k *kafka) addresses(a *Addresses) {
@@ -147,9 +147,9 @@ func (k *kafka) addresses(a *Addresses) {
 	}
 }
 
-// confirm waits until a node knows all brokers of its cluster. A single server is confirmed by its
+// verify waits until a node knows all brokers of its cluster. A single server is confirmed by its
 // password.
-func (k *kafka) confirm(ctx context.Context) error {
+func (k *kafka) verify(ctx context.Context) error {
 	if len(k.quorum) == 0 {
 		return nil
 	}

@@ -52,7 +52,7 @@ func RunChild() int {
 	var spec childSpec
 	code, err := 0, json.Unmarshal([]byte(os.Getenv(childVariable)), &spec)
 	if err == nil {
-		code, err = keep(spec)
+		code, err = runKeeper(spec)
 	}
 	if err != nil {
 		fmt.Fprintf(os.Stderr, "spillway stack: %v\n", err)
@@ -61,9 +61,9 @@ func RunChild() int {
 	return code
 }
 
-// keep runs the server until it exits or the lifeline closes. Then it kills and reaps all remaining
+// runKeeper runs the server until it exits or the lifeline closes. Then it kills and reaps all remaining
 // processes.
-func keep(spec childSpec) (int, error) {
+func runKeeper(spec childSpec) (int, error) {
 	runtime.LockOSThread()              // the server's parent-death signal follows the thread that starts it
 	signals := make(chan os.Signal, 64) // the buffer holds more than a user can send before the first is forwarded
 	signal.Notify(signals, forwarded...)

@@ -27,7 +27,7 @@ type process struct {
 // launch starts this program as the keeper of a server, in its own session, so that Ctrl-C reaches
 // only spillway. Output goes to log. The keeper inherits the file held and holds it open until it
 // exits.
-func launch(name string, spec childSpec, log, held *os.File) (*process, error) {
+func launch(name string, spec childSpec, log, lock *os.File) (*process, error) {
 	executable, err := os.Executable()
 	if err != nil {
 		return nil, fmt.Errorf("find this executable: %w", err)
@@ -47,7 +47,7 @@ func launch(name string, spec childSpec, log, held *os.File) (*process, error) {
 		Env:         []string{childVariable + "=" + string(encoded)},
 		Stdout:      log,
 		Stderr:      log,
-		ExtraFiles:  []*os.File{read, held},
+		ExtraFiles:  []*os.File{read, lock},
 		SysProcAttr: &syscall.SysProcAttr{Setsid: true},
 	}
 	ended, err := child.Start(cmd)

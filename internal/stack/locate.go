@@ -22,12 +22,14 @@ type location struct {
 	root     string // directory of the root; "" for programs on PATH
 	suite    string // the root's Debian release
 
-	system   string   // a root made by debootstrap that has to be copied; "" for none
-	packages []string // services whose packages have to be downloaded
-	jars     []string // services whose jars have to be downloaded
+	debootstrapRoot string   // a root made by debootstrap that has to be copied; "" for none
+	missingPackages []string // services whose packages have to be downloaded
+	missingJars     []string // services whose jars have to be downloaded
 }
 
-func (l *location) pending() bool { return l.system != "" || len(l.packages)+len(l.jars) > 0 }
+func (l *location) needsInstall() bool {
+	return l.debootstrapRoot != "" || len(l.missingPackages)+len(l.missingJars) > 0
+}
 
 func (l *location) String() string {
 	if l.root == "" {
@@ -48,16 +50,16 @@ func locate(o Options) (*location, error) {
 	if err != nil {
 		return nil, err
 	}
-	l, own := &location{programs: programs{}}, filepath.Join(work, rootName)
+	l, ownRoot := &location{programs: programs{}}, filepath.Join(work, rootName)
 	switch {
 	case o.Source == SourceHost:
-		err = l.onPath(o.services(), own)
+		err = l.onPath(o.services(), ownRoot)
 	case o.Root != "":
-		err = l.inNamedRoot(o.Root, o.services(), own)
+		err = l.inNamedRoot(o.Root, o.services(), ownRoot)
 	default:
-		err = l.inDefaultRoots(o.services(), own)
+		err = l.inDefaultRoots(o.services(), ownRoot)
 	}
-	for _, service := range l.jars {
+	for _, service := range l.missingJars {
 		if err == nil {
 			err = findMaven(service)
 		}
@@ -88,7 +90,7 @@ func (l *location) inNamedRoot(root string, services []string, own string) error
 		return fmt.Errorf("%w: %s is not a directory", ErrNoRoot, root)
 	}
 	l.inRoots(services, own, root)
-	if missing := slices.Concat(l.packages, l.jars); len(missing) > 0 {
+	if missing := slices.Concat(l.missingPackages, l.missingJars); len(missing) > 0 {
 		return fmt.Errorf("%w: %s has no %s", ErrNoRoot, root, missing[0])
 	}
 	return nil
@@ -103,7 +105,7 @@ func (l *location) inDefaultRoots(services []string, own string) error {
 	}
 	l.root, l.suite = own, debian.Suite
 	l.inRoots(services, own, roots...)
-	if len(l.packages) > 0 {
+	if len(l.missingPackages) > 0 {
 		l.root = own
 		return debian.Supported()
 	}
@@ -128,7 +130,7 @@ func (l *location) inRoots(services []string, own string, roots ...string) {
 	var trees, owners []string
 	for _, root := range roots {
 		found := treesOf(root)
-		if copied := copyOf(root, own); len(found) == 1 && debian.IsTree(copied) {
+		if copied := copyPath(root, own); len(found) == 1 && debian.IsTree(copied) {
 			found[0] = copied
 		}
 		trees, owners = append(trees, found...), append(owners, slices.Repeat([]string{root}, len(found))...)
@@ -139,14 +141,14 @@ func (l *location) inRoots(services []string, own string, roots ...string) {
 			return l.programs.find(service, []string{filepath.Join(tree, "usr/bin")}) == ""
 		})
 		if i < 0 {
-			l.packages = append(l.packages, service)
+			l.missingPackages = append(l.missingPackages, service)
 			continue
 		}
 		if n == 0 {
 			l.root, l.suite = owners[i], debian.SuiteOf(trees[i])
 		}
 		if !debian.IsTree(trees[i]) {
-			l.system = trees[i]
+			l.debootstrapRoot = trees[i]
 		}
 	}
 }
@@ -160,10 +162,10 @@ func treesOf(root string) []string {
 	return debian.Glob(root, debian.Suite+"-*")
 }
 
-// copyOf returns the path, in the user's own root, of the tree that is a copy of a debootstrap
+// copyPath returns the path, in the user's own root, of the tree that is a copy of a debootstrap
 // root. The original's programs would need a chroot. The name changes when servers are added to the
 // original.
-func copyOf(system, own string) string {
+func copyPath(system, own string) string {
 	packages, _ := os.ReadFile(filepath.Join(system, "var/lib/dpkg/status")) // if the file is missing, the name does not depend on it
 	jars := strings.Join(debian.Glob(system, jarsParent+"/*"), "\n")
 	return filepath.Join(own, fmt.Sprintf("copy-%.4x", sha256.Sum256(slices.Concat([]byte(system+jars), packages))))
@@ -173,7 +175,7 @@ func copyOf(system, own string) string {
 const jarsParent = "opt/spillway"
 
 func (l *location) findJars(service string, trees []string) {
-	name := jarsOf(service)
+	name := jarDirName(service)
 	if name == "" {
 		return
 	}
@@ -183,5 +185,5 @@ func (l *location) findJars(service string, trees []string) {
 			return
 		}
 	}
-	l.jars = append(l.jars, service)
+	l.missingJars = append(l.missingJars, service)
 }

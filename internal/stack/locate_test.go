@@ -35,7 +35,7 @@ const (
 func TestLocate_namedRootNeedsServers(t *testing.T) {
 	t.Parallel()
 	dir := tree(t, rabbitScript, erlang+"erl", erlang+"epmd", "usr/bin/prometheus")
-	jar := jarsParent + "/" + jarsOf(Kafka) + "/kafka.jar"
+	jar := jarsParent + "/" + jarDirName(Kafka) + "/kafka.jar"
 	for _, row := range []struct {
 		root     string
 		services []string
@@ -92,10 +92,10 @@ func TestClosedAbove(t *testing.T) {
 	must.Do(t, os.Symlink(filepath.Join(home, "open"), link))
 	stranger := account{uid: 1 << 20, gid: 1 << 20}
 	for _, path := range []string{filepath.Join(home, "open/absent/deeper"), filepath.Join(link, "absent")} {
-		if got := stranger.closedAbove(path); filepath.Base(got) != filepath.Base(home) {
+		if got := stranger.firstInaccessible(path); filepath.Base(got) != filepath.Base(home) {
 			t.Errorf("%s is closed to a stranger at %q, want %s", path, got, home)
 		}
-		if got := ownAccount().closedAbove(path); got != "" {
+		if got := processAccount().firstInaccessible(path); got != "" {
 			t.Errorf("%s is closed to its owner at %s", path, got)
 		}
 	}

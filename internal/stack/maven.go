@@ -27,7 +27,7 @@ var jarLists embed.FS
 // this machine's mirrors and proxies.
 func findMaven(service string) error {
 	if _, err := exec.LookPath("mvn"); err != nil {
-		return fmt.Errorf("the jars of %s are fetched by Maven, and mvn is not on PATH; install Maven, or use --source compose", jarsOf(service))
+		return fmt.Errorf("the jars of %s are fetched by Maven, and mvn is not on PATH; install Maven, or use --source compose", jarDirName(service))
 	}
 	return nil
 }
@@ -51,7 +51,7 @@ func jarsIn(list string) (jars []jar) {
 // fetchJars creates dir with the jars of a list. Maven's own files go to scratch.
 func fetchJars(ctx context.Context, list, scratch, dir string) error {
 	jars := jarsIn(list)
-	err := makeDir(dir, ownAccount())
+	err := makeDir(dir, processAccount())
 	if err == nil {
 		err = copyByMaven(ctx, jars, scratch, dir)
 	}

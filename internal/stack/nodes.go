@@ -30,9 +30,9 @@ type Node struct {
 	Kafka      string `json:"kafka,omitempty"`      // as in Addresses
 }
 
-// nodeOf returns the name of the service that is a broker's node i, counted from 0: rabbitmq,
+// nodeServiceName returns the name of the service that is a broker's node i, counted from 0: rabbitmq,
 // rabbitmq-2, rabbitmq-3.
-func nodeOf(broker string, i int) string {
+func nodeServiceName(broker string, i int) string {
 	if i == 0 {
 		return broker
 	}

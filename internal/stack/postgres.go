@@ -34,9 +34,9 @@ func (p *postgres) initialised() bool { return exists(p.data.path(PostgreSQL, "d
 // start on macOS.
 var cLocale = []string{"LC_ALL=C"}
 
-// initdb is a shell script that runs the initdb command in its arguments at low priority. From
+// initdbScript is a shell script that runs the initdb command in its arguments at low priority. From
 // PostgreSQL 16 on, it avoids /dev/shm, as the server does.
-const initdb = `"$1" --help | grep -q -e --set && set -- "$@" --set=dynamic_shared_memory_type=mmap
+const initdbScript = `"$1" --help | grep -q -e --set && set -- "$@" --set=dynamic_shared_memory_type=mmap
 exec nice "$@"`
 
 // setup creates the database cluster, at low priority because RabbitMQ takes three times as long to
@@ -45,7 +45,7 @@ func (p *postgres) setup() (childSpec, bool) {
 	if p.initialised() {
 		return childSpec{}, false
 	}
-	return p.command(cLocale, "/bin/sh", "-c", initdb, "sh", p.programs["initdb"],
+	return p.command(cLocale, "/bin/sh", "-c", initdbScript, "sh", p.programs["initdb"],
 		"--pgdata=data",
 		"--username="+userName,
 		"--pwfile=password",

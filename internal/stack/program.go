@@ -8,7 +8,7 @@ func Program(source Source, root, service string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if l.pending() {
+	if l.needsInstall() {
 		return "", ErrNoServers
 	}
 	return l.programs[requirements[service].programs[0]], nil

@@ -23,7 +23,7 @@ const targetsDir = "targets"
 // readVersion runs the program with --version, since flags and configuration depend on it.
 func (p *prometheus) readVersion(ctx context.Context, s *service) error {
 	if err := s.runToEnd(ctx, p.command(nil, p.programs["prometheus"], "--version"), ErrNotReady); err != nil {
-		return s.explain(err)
+		return s.withLogTail(err)
 	}
 	_, after, _ := strings.Cut(tail(s.logPath(), logTail), "version ") // "prometheus, version 3.5.3 (branch: ..."
 	p.version, _, _ = strings.Cut(after, " ")
@@ -91,8 +91,8 @@ func (p *prometheus) listen() string { return "127.0.0.1:" + strconv.Itoa(p.port
 
 var errAnotherServer = errors.New("another server is listening on the port")
 
-// confirm checks the data directory, whose path contains the stack's id.
-func (p *prometheus) confirm(ctx context.Context) error {
+// verify checks the data directory, whose path contains the stack's id.
+func (p *prometheus) verify(ctx context.Context) error {
 	var flags struct {
 		Data map[string]string `json:"data"`
 	}

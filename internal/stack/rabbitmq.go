@@ -105,11 +105,11 @@ func (r *rabbitmq) settings() string {
 
 func (r *rabbitmq) spec() childSpec { return r.command(r.environment(), r.programs["rabbitmq-server"]) }
 
-// evaluate is a shell script that queries a node with erl_call, which takes milliseconds but exits
+// evalScript is a shell script that queries a node with erl_call, which takes milliseconds but exits
 // with 0 whatever the result. If erl_call is missing, it uses rabbitmqctl, which starts its own
 // Erlang VM: a second of CPU time, which would affect a run, and several seconds of delay on a busy
 // machine. Each client has a unique name, since the node refuses a duplicate.
-const evaluate = `command -v erl_call >/dev/null || exec "$2" eval "$1"
+const evalScript = `command -v erl_call >/dev/null || exec "$2" eval "$1"
 answer=$(printf '%s\n' "$1" | erl_call -h "eval-$$" -sname "$RABBITMQ_NODENAME" -e) || exit
 printf '%s\n' "$answer"
 case $answer in "{ok,"*) ;; *) exit 1 ;; esac`
@@ -117,7 +117,7 @@ case $answer in "{ok,"*) ;; *) exit 1 ;; esac`
 // eval runs in the server's own environment, which names node and cookie.
 func (r *rabbitmq) eval(expressions string) (childSpec, bool) {
 	tool := filepath.Join(filepath.Dir(r.programs["rabbitmq-server"]), rabbitTool)
-	return r.command(r.environment(), "/bin/sh", "-c", evaluate, "sh", expressions, tool), true
+	return r.command(r.environment(), "/bin/sh", "-c", evalScript, "sh", expressions, tool), true
 }
 
 // environment sets every file and port, because the script's defaults point into /etc and
@@ -163,9 +163,9 @@ func (r *rabbitmq) arguments() string {
 		" -kernel inet_dist_use_interface {127,0,0,1} inet_dist_listen_min " + port + " inet_dist_listen_max " + port
 }
 
-// confirm checks that a cluster node knows all its peers. A single node is confirmed by its
+// verify checks that a cluster node knows all its peers. A single node is confirmed by its
 // password.
-func (r *rabbitmq) confirm(ctx context.Context) error {
+func (r *rabbitmq) verify(ctx context.Context) error {
 	if len(r.cluster.names) == 1 {
 		return nil
 	}

@@ -24,9 +24,9 @@ type server interface {
 	eval(expressions string) (childSpec, bool)
 	// stopSignal returns the signal for a graceful shutdown.
 	stopSignal() syscall.Signal
-	// confirm verifies that the responses come from this server, not from another one that took its
+	// verify verifies that the responses come from this server, not from another one that took its
 	// port.
-	confirm(ctx context.Context) error
+	verify(ctx context.Context) error
 	// addresses fills in where the server listens.
 	addresses(a *Addresses)
 }
@@ -37,7 +37,7 @@ func (s *Stack) newServer(service string) (server, error) {
 	if err != nil {
 		return nil, err
 	}
-	b.password = secret()
+	b.password = newPassword()
 	switch service {
 	case SQS:
 		return &elasticMQ{b}, nil
@@ -68,9 +68,9 @@ func (*base) setup() (childSpec, bool)   { return childSpec{}, false }
 func (*base) stopSignal() syscall.Signal { return syscall.SIGTERM }
 func (b *base) addresses(a *Addresses)   { a.add(b.service, b.password, b.ports...) }
 
-// confirm does nothing by default. A server with a password is verified by the login, which no
+// verify does nothing by default. A server with a password is verified by the login, which no
 // other server would accept.
-func (*base) confirm(context.Context) error { return nil }
+func (*base) verify(context.Context) error { return nil }
 
 // eval is the default for servers that do not run on Erlang.
 func (*base) eval(string) (childSpec, bool) { return childSpec{}, false }

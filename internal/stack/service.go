@@ -75,7 +75,7 @@ func (s *service) start(ctx context.Context) error {
 func (s *service) up(ctx context.Context) error {
 	if spec, needed := s.server.setup(); needed {
 		if err := s.runToEnd(ctx, spec, fmt.Errorf("%w: setup", ErrNotReady)); err != nil {
-			return s.explain(err)
+			return s.withLogTail(err)
 		}
 	}
 	p, err := s.launch(s.server.spec())
@@ -89,7 +89,7 @@ func (s *service) up(ctx context.Context) error {
 	if err != nil {
 		// Kill the server: a keeper (see RunChild) that has only just started could miss a graceful
 		// stop signal.
-		return s.explain(errors.Join(err, s.kill(p)))
+		return s.withLogTail(errors.Join(err, s.kill(p)))
 	}
 	s.mu.Lock()
 	s.version = version
@@ -144,7 +144,7 @@ func (s *service) waitReady(ctx context.Context, p *process) (string, error) {
 	for {
 		version, err := probe(ctx, s.server.name(), a)
 		if err == nil {
-			err = s.server.confirm(ctx)
+			err = s.server.verify(ctx)
 		}
 		if err == nil {
 			return version, nil
@@ -175,8 +175,8 @@ func exitError(p *process) error {
 	}
 }
 
-// explain adds the service's name and its log tail to an error.
-func (s *service) explain(err error) error {
+// withLogTail adds the service's name and its log tail to an error.
+func (s *service) withLogTail(err error) error {
 	return fmt.Errorf("%s: %w\nthe end of its log:\n%s", s.server.name(), err, tail(s.logPath(), logTail))
 }
 
@@ -211,8 +211,8 @@ func (s *service) eval(ctx context.Context, expressions string) error {
 	return s.runToEnd(ctx, spec, fmt.Errorf("evaluate %s at %s", expressions, s.server.name()))
 }
 
-// release frees the ports. The server must not be started again.
-func (s *service) release() { s.ports.release() }
+// releasePorts frees the ports. The server must not be started again.
+func (s *service) releasePorts() { s.ports.release() }
 
 // down requests a graceful shutdown, and kills the server after stopGrace or when ctx ends.
 func (s *service) down(ctx context.Context, p *process) error {

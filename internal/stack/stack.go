@@ -19,16 +19,16 @@ import (
 // Stack is a set of servers owned by this process. It implements Control. The caller closes it; if
 // the caller dies, the servers die too.
 type Stack struct {
-	suite    string // Debian release of the servers; "" for programs on PATH
-	programs programs
-	data     *dataDir
-	services map[string]*service // fixed after Start
-	names    []string            // service names in display order
-	synced   []string            // see Addresses.Synced
-	epmd     *service            // the name server of RabbitMQ's nodes; nil without RabbitMQ
-	routes   *reservation        // route ports of a JetStream cluster; nil if there is no such cluster
-	quorum   *reservation        // controller ports of a Kafka cluster; nil if there is no such cluster
-	exits    exits
+	suite           string // Debian release of the servers; "" for programs on PATH
+	programs        programs
+	data            *dataDir
+	services        map[string]*service // fixed after Start
+	names           []string            // service names in display order
+	synced          []string            // see Addresses.Synced
+	epmd            *service            // the name server of RabbitMQ's nodes; nil without RabbitMQ
+	routePorts      *reservation        // route ports of a JetStream cluster; nil if there is no such cluster
+	controllerPorts *reservation        // controller ports of a Kafka cluster; nil if there is no such cluster
+	exits           exits
 }
 
 // Start installs missing servers, starts them concurrently, and returns when all are ready. If one
@@ -92,7 +92,7 @@ func (s *Stack) startAll(ctx context.Context, o Options) error {
 		return err
 	}
 	warn(o, s.Versions())
-	return s.watchServers()
+	return s.addScrapeTargets()
 }
 
 // plan creates the requested services without starting them.
@@ -137,7 +137,7 @@ func (s *Stack) planRabbitMQ(nodes int, serve func(server) *service) error {
 	s.epmd = serve(&epmd{names})
 	c := newCluster(s.data, nodes, s.epmd)
 	for i := range nodes {
-		b, err := s.newBase(nodeOf(RabbitMQ, i))
+		b, err := s.newBase(nodeServiceName(RabbitMQ, i))
 		if err != nil {
 			return err
 		}
@@ -146,8 +146,8 @@ func (s *Stack) planRabbitMQ(nodes int, serve func(server) *service) error {
 	return nil
 }
 
-// watchServers adds RabbitMQ's metrics to the Prometheus targets, if the stack has both.
-func (s *Stack) watchServers() error {
+// addScrapeTargets adds RabbitMQ's metrics to the Prometheus targets, if the stack has both.
+func (s *Stack) addScrapeTargets() error {
 	watcher := s.services[Prometheus]
 	if watcher == nil {
 		return nil
@@ -173,16 +173,16 @@ func (s *Stack) Close(context.Context) error {
 		return err // keep the data: a server that cannot be killed still uses it
 	}
 	for _, service := range s.services {
-		service.release()
+		service.releasePorts()
 	}
 	if s.epmd != nil {
 		if err := s.epmd.terminate(); err != nil {
 			return err
 		}
-		s.epmd.release()
+		s.epmd.releasePorts()
 	}
-	s.routes.release()
-	s.quorum.release()
+	s.routePorts.release()
+	s.controllerPorts.release()
 	return s.data.remove()
 }
 

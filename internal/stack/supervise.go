@@ -41,8 +41,8 @@ const (
 	// socketPathMax is Linux's limit on a socket path, less a margin for the terminating zero and
 	// for other systems' shorter limit.
 	socketPathMax = 100
-	// successionWait is how long a new supervisor waits for one that is shutting down.
-	successionWait = 3 * time.Second
+	// handoverTimeout is how long a new supervisor waits for one that is shutting down.
+	handoverTimeout = 3 * time.Second
 	// requestTimeout bounds the reading of a request header, and shutdownTimeout the last responses
 	// of an exiting supervisor. Only a hung client reaches them.
 	requestTimeout  = time.Minute
@@ -51,7 +51,7 @@ const (
 
 // managed is a stack that a supervisor can run: *Stack or *Compose.
 type managed interface {
-	breakable
+	disruptable
 	logSource
 	// Suite returns the Debian release of the servers; "" where it is not known.
 	Suite() string
@@ -123,13 +123,13 @@ func socketPath(path string) (string, error) {
 
 // register acquires the socket's lock file, which only one supervisor can hold.
 func register(ctx context.Context, socket string) (*os.File, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, successionWait, ErrAlreadyUp)
+	ctx, cancel := context.WithTimeoutCause(ctx, handoverTimeout, ErrAlreadyUp)
 	defer cancel()
 	lock, err := waitLock(ctx, socket+".lock", func() {})
 	if err != nil {
 		return nil, fmt.Errorf("register the stack: %w", err)
 	}
-	if err := callerAccount().own(lock.Name()); err != nil { // otherwise the caller could never again start a stack without sudo
+	if err := callerAccount().chown(lock.Name()); err != nil { // otherwise the caller could never again start a stack without sudo
 		return nil, errors.Join(fmt.Errorf("register the stack: %w", err), lock.Close())
 	}
 	return lock, nil
@@ -203,7 +203,7 @@ func listenPrivately(ctx context.Context, socket string) (net.Listener, error) {
 	if err != nil {
 		return nil, fmt.Errorf("control socket: %w", err)
 	}
-	if err := errors.Join(os.Chmod(socket, 0o600), callerAccount().own(socket)); err != nil {
+	if err := errors.Join(os.Chmod(socket, 0o600), callerAccount().chown(socket)); err != nil {
 		return nil, errors.Join(fmt.Errorf("set the permissions of the control socket: %w", err), listener.Close())
 	}
 	listener.(*net.UnixListener).SetUnlinkOnClose(false) // by the time of Close, the next supervisor may have its socket there

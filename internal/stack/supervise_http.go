@@ -48,7 +48,7 @@ func (s *supervisor) hold(w http.ResponseWriter, r *http.Request) {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), releaseTimeout)
 	defer cancel()
-	var result failure
+	var result wireError
 	if err := release(ctx); err != nil {
 		result = toWire(err)
 	}
@@ -112,8 +112,8 @@ func (s *supervisor) shutdown(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// failure is an error on the wire: its text, and the name of the sentinel that it wraps.
-type failure struct {
+// wireError is an error on the wire: its text, and the name of the sentinel that it wraps.
+type wireError struct {
 	Text string `json:"text"`
 	Kind string `json:"kind,omitempty"`
 }
@@ -132,8 +132,8 @@ func wireKinds() map[string]error {
 	}
 }
 
-func toWire(err error) failure {
-	f := failure{Text: err.Error()}
+func toWire(err error) wireError {
+	f := wireError{Text: err.Error()}
 	for kind, sentinel := range wireKinds() {
 		if errors.Is(err, sentinel) {
 			f.Kind = kind
@@ -151,7 +151,7 @@ type remoteError struct {
 func (e *remoteError) Error() string { return e.text }
 func (e *remoteError) Unwrap() error { return e.kind }
 
-func fromWire(f failure) error { return &remoteError{f.Text, wireKinds()[f.Kind]} }
+func fromWire(f wireError) error { return &remoteError{f.Text, wireKinds()[f.Kind]} }
 
 func writeJSON(w http.ResponseWriter, value any) {
 	w.Header().Set("Content-Type", "application/json")

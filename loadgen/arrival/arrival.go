@@ -74,7 +74,7 @@ type Process interface {
 // ErrUnknownKind, ErrNothingOffered, ErrReplayIsNotRandom, ErrTooMany, or an error of the shape
 // constructors.
 func FromShape(shape Shape, kind string, seed uint64) (Process, error) {
-	p, err := adopt(shape)
+	p, err := asPart(shape)
 	if err != nil {
 		return nil, fmt.Errorf("%s arrivals: %w", kind, err)
 	}
@@ -83,11 +83,11 @@ func FromShape(shape Shape, kind string, seed uint64) (Process, error) {
 	}
 	switch {
 	case kind == Constant:
-		return newRegular(p), nil
+		return newConstantProcess(p), nil
 	case kind == Poisson && hasReplay(p):
 		return nil, ErrReplayIsNotRandom
 	case kind == Poisson:
-		return newShaped(p, seed), nil
+		return newPoissonProcess(p, seed), nil
 	default:
 		return nil, fmt.Errorf("%w: %q", ErrUnknownKind, kind)
 	}
@@ -96,14 +96,14 @@ func FromShape(shape Shape, kind string, seed uint64) (Process, error) {
 // hasReplay reports whether p is or contains a replay.
 func hasReplay(p part) bool {
 	if s, ok := p.(*sequence); ok {
-		return slices.ContainsFunc(s.parts, func(each placed) bool { return hasReplay(each.part) })
+		return slices.ContainsFunc(s.parts, func(each placedPart) bool { return hasReplay(each.part) })
 	}
 	_, ok := p.(*replay)
 	return ok
 }
 
-// regular yields the times at which a shape's integral crosses each integer.
-type regular struct {
+// constantProcess yields the times at which a shape's integral crosses each integer.
+type constantProcess struct {
 	segments    []segment // remaining segments, current one first; none is empty
 	next, total int64
 	last        time.Duration
@@ -116,12 +116,12 @@ type segment struct {
 	due         func(k int64) time.Duration // since the start of the part
 }
 
-func newRegular(p part) *regular {
-	parts := []placed{place(p, 0, new(big.Rat))}
+func newConstantProcess(p part) *constantProcess {
+	parts := []placedPart{place(p, 0, new(big.Rat))}
 	if s, ok := p.(*sequence); ok {
 		parts = s.parts
 	}
-	r := &regular{total: floor(p.expected())}
+	r := &constantProcess{total: floor(p.expected())}
 	reached := int64(0)
 	for i := range parts {
 		part := &parts[i]
@@ -137,7 +137,7 @@ func newRegular(p part) *regular {
 }
 
 // Next implements Process.
-func (r *regular) Next() (time.Duration, bool) {
+func (r *constantProcess) Next() (time.Duration, bool) {
 	if r.next == r.total {
 		return 0, false
 	}
@@ -152,7 +152,7 @@ func (r *regular) Next() (time.Duration, bool) {
 }
 
 // Total implements Process.
-func (r *regular) Total() int64 { return r.total }
+func (r *constantProcess) Total() int64 { return r.total }
 
 // stream separates the random numbers of arrivals from other uses of the same seed.
 const stream = 0x61727269_76616c73
@@ -191,9 +191,9 @@ func (o *orderStatistics) uniform() float64 {
 	return float64(o.source.Uint64()>>11+1) / (1 << 53)
 }
 
-// shaped is a Poisson process conditioned on its count. It samples uniformly over a shape's
+// poissonProcess is a Poisson process conditioned on its count. It samples uniformly over a shape's
 // expected arrivals, and maps the samples to times with the inverse of the integral.
-type shaped struct {
+type poissonProcess struct {
 	orderStatistics
 
 	shape Shape
@@ -201,13 +201,13 @@ type shaped struct {
 	last  time.Duration
 }
 
-func newShaped(p part, seed uint64) *shaped {
+func newPoissonProcess(p part, seed uint64) *poissonProcess {
 	width, _ := p.expected().Float64()
-	return &shaped{orderStatistics: newOrderStatistics(floor(p.expected()), width, seed), shape: p, below: math.Nextafter(width, 0)}
+	return &poissonProcess{orderStatistics: newOrderStatistics(floor(p.expected()), width, seed), shape: p, below: math.Nextafter(width, 0)}
 }
 
 // Next implements Process.
-func (s *shaped) Next() (time.Duration, bool) {
+func (s *poissonProcess) Next() (time.Duration, bool) {
 	if s.drawn == s.total {
 		return 0, false
 	}
@@ -217,4 +217,4 @@ func (s *shaped) Next() (time.Duration, bool) {
 }
 
 // Total implements Process.
-func (s *shaped) Total() int64 { return s.total }
+func (s *poissonProcess) Total() int64 { return s.total }

@@ -45,10 +45,10 @@ func New(kind string, rate float64, span time.Duration, seed uint64) (Process, e
 func NewConstant(rate float64, span time.Duration) Process {
 	total, err := totalAt(rate, span)
 	if err != nil {
-		return &regular{}
+		return &constantProcess{}
 	}
 	due := (&flat{rate: rate}).schedule(new(big.Rat))
-	return &regular{total: total, segments: []segment{{until: total, span: span, due: due}}}
+	return &constantProcess{total: total, segments: []segment{{until: total, span: span, due: due}}}
 }
 
 // NewPoisson returns floor(rate x span) Poisson arrivals. Arguments that New rejects give an empty

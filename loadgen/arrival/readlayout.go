@@ -48,7 +48,7 @@ func layoutOf(head []textfile.Row, separator rune) (layout, error) {
 	if len(data) == 0 {
 		return l, nil
 	}
-	if !l.choose(data) {
+	if !l.chooseTimeColumn(data) {
 		return l, &textfile.PositionError{Line: data[0].Line, Err: ErrWhichColumn}
 	}
 	column := make([]string, len(data))
@@ -88,7 +88,7 @@ func (l *layout) readHeader(head []textfile.Row) {
 	case slices.ContainsFunc(head[words-1].Cells, isTime):
 		l.begin = words
 	default:
-		for l.begin = 1; l.begin < words && l.width > 1 && filled(head[l.begin-1].Cells) == 1; l.begin++ { // skip title rows
+		for l.begin = 1; l.begin < words && l.width > 1 && countNonEmpty(head[l.begin-1].Cells) == 1; l.begin++ { // skip title rows
 		}
 	}
 	l.names = slices.Clone(head[l.begin-1].Cells)
@@ -127,7 +127,7 @@ func isUnits(cells []string) bool {
 	return known
 }
 
-func filled(cells []string) (n int) {
+func countNonEmpty(cells []string) (n int) {
 	for _, c := range cells {
 		if c != "" {
 			n++
@@ -137,9 +137,9 @@ func filled(cells []string) (n int) {
 }
 
 // isTime reports whether a column name suggests a time.
-func isTime(name string) bool { return has(name, timeWords) || unitOf(name) != nil }
+func isTime(name string) bool { return hasKeyword(name, timeWords) || unitOf(name) != nil }
 
-func has(name string, some []string) bool {
+func hasKeyword(name string, some []string) bool {
 	return slices.ContainsFunc(words(name), func(word string) bool { return slices.Contains(some, word) })
 }
 
@@ -158,10 +158,10 @@ func words(name string) []string {
 	return strings.FieldsFunc(b.String(), func(c rune) bool { return !unicode.IsLetter(c) })
 }
 
-// choose selects the time column. It prefers one named "time", then one that holds dates, then one
+// chooseTimeColumn selects the time column. It prefers one named "time", then one that holds dates, then one
 // with another time-like name. Otherwise it takes the first column, but returns false if that is
 // named like an id or a count, or if several columns are increasing.
-func (l *layout) choose(data []textfile.Row) bool {
+func (l *layout) chooseTimeColumn(data []textfile.Row) bool {
 	best := 0
 	rising := 0
 	for i := range l.width {
@@ -182,7 +182,7 @@ func (l *layout) choose(data []textfile.Row) bool {
 			rising++
 		}
 	}
-	return best > 0 || l.width == 1 || rising < 2 && !has(l.name(0), idWords) && !has(l.name(0), countWords)
+	return best > 0 || l.width == 1 || rising < 2 && !hasKeyword(l.name(0), idWords) && !hasKeyword(l.name(0), countWords)
 }
 
 // holdsDates reports whether most cells of a column are dates.
@@ -222,7 +222,7 @@ func (l *layout) countColumn(times []string, data []textfile.Row) int {
 		if i == l.column {
 			continue
 		}
-		if has(l.name(i), countWords) {
+		if hasKeyword(l.name(i), countWords) {
 			return i
 		}
 		minStep := time.Second
@@ -258,8 +258,8 @@ func varyingIntegers(numbers []time.Duration, want int) bool {
 	return whole && len(numbers) == want && slices.Min(numbers) != slices.Max(numbers)
 }
 
-// where describes the time column for the user.
-func (l *layout) where() string {
+// describeColumn describes the time column for the user.
+func (l *layout) describeColumn() string {
 	if name := l.name(l.column); name != "" {
 		return fmt.Sprintf("column %d, %.40q", l.column+1, name)
 	}

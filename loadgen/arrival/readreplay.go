@@ -72,24 +72,24 @@ func readReplay(r io.Reader, maxTimes int, maxBytes int64) (Recording, error) {
 	if len(f.problems) > 0 {
 		return Recording{}, errors.Join(f.problems...)
 	}
-	return Recording{Times: f.times, Column: f.where(), Unit: f.unit.name, Guessed: f.guessed, Whole: !f.fractions && !f.points, Moments: f.moments}, nil
+	return Recording{Times: f.times, Column: f.describeColumn(), Unit: f.unit.name, Guessed: f.guessed, Whole: !f.fractions && !f.points, Moments: f.distinctTimes}, nil
 }
 
 // replayFile holds the state of reading one file.
 type replayFile struct {
 	table *textfile.Table
 	layout
-	maxTimes    int
-	line        int // line number of the last row
-	first       instant
-	known       bool // whether first is set
-	times       []time.Duration
-	last        time.Duration
-	moments     int  // number of distinct times
-	fractions   bool // some time has a fraction of a second
-	belowHeader bool // the last row was a header or a title
-	problems    []error
-	done        bool
+	maxTimes      int
+	line          int // line number of the last row
+	first         instant
+	hasFirst      bool // whether first is set
+	times         []time.Duration
+	last          time.Duration
+	distinctTimes int  // number of distinct times
+	fractions     bool // some time has a fraction of a second
+	belowHeader   bool // the last row was a header or a title
+	problems      []error
+	done          bool
 }
 
 // read detects the layout from the first rows, and then parses every row.
@@ -169,8 +169,8 @@ func (f *replayFile) addArrival(text string) error {
 		return err
 	}
 	f.fractions = f.fractions || at.nanos != 0
-	if !f.known {
-		f.first, f.known = at, true
+	if !f.hasFirst {
+		f.first, f.hasFirst = at, true
 	}
 	if at.seconds-f.first.seconds > int64(MaxSpan/time.Second) { // no overflow: years have four digits, so both are within +-2^38
 		return fmt.Errorf("%w: %q", ErrLongSpan, text)
@@ -187,7 +187,7 @@ func (f *replayFile) addArrival(text string) error {
 		return fmt.Errorf("%w: more than %d arrivals", ErrLongReplay, f.maxTimes)
 	}
 	if due != f.last || len(f.times) == 0 {
-		f.moments++
+		f.distinctTimes++
 	}
 	f.times, f.last = append(f.times, due), due
 	return nil

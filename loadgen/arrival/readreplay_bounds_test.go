@@ -38,7 +38,7 @@ func TestADrawOnTheEndDoesNotFallIntoAPauseBehindIt(t *testing.T) {
 	flat := must.Get(NewFlat(8, time.Second))(t)
 	pause := must.Get(NewFlat(0, time.Second))(t)
 	shape := must.Get(NewSequence(flat, pause))(t)
-	p := newShaped(shape.(part), 1)
+	p := newPoissonProcess(shape.(part), 1)
 	p.left = 0
 	if due, ok := p.Next(); !ok || due > time.Second {
 		t.Errorf("due %s, %v; the pause begins at %s", due, ok, time.Second)

@@ -11,8 +11,8 @@ import (
 // longer.
 const MaxParts = 1000
 
-// placed is a part with its position in a sequence.
-type placed struct {
+// placedPart is a part with its position in a sequence.
+type placedPart struct {
 	part
 
 	start  time.Duration
@@ -23,7 +23,7 @@ type placed struct {
 type sequence struct {
 	extent
 
-	parts []placed
+	parts []placedPart
 }
 
 // NewSequence concatenates shapes.
@@ -51,7 +51,7 @@ func NewSequence(shapes ...Shape) (Shape, error) {
 	}
 	s := &sequence{extent: extent{total: new(big.Rat)}}
 	for i, shape := range shapes {
-		p, err := adopt(shape)
+		p, err := asPart(shape)
 		if err != nil {
 			return nil, fmt.Errorf("shape %d of a sequence: %w", i+1, err)
 		}
@@ -81,13 +81,13 @@ func (s *sequence) add(p part) error {
 	return check(s)
 }
 
-func place(p part, start time.Duration, before *big.Rat) placed {
+func place(p part, start time.Duration, before *big.Rat) placedPart {
 	count, _ := before.Float64()
-	return placed{part: p, start: start, before: before, count: count}
+	return placedPart{part: p, start: start, before: before, count: count}
 }
 
 // at returns the part that contains t.
-func (s *sequence) at(t time.Duration) *placed {
+func (s *sequence) at(t time.Duration) *placedPart {
 	after := sort.Search(len(s.parts), func(i int) bool { return s.parts[i].start > t })
 	return &s.parts[max(0, after-1)]
 }

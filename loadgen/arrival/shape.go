@@ -64,8 +64,8 @@ type part interface {
 	expected() *big.Rat
 }
 
-// adopt converts shape to a part, and checks the limits on span and count.
-func adopt(shape Shape) (part, error) {
+// asPart converts shape to a part, and checks the limits on span and count.
+func asPart(shape Shape) (part, error) {
 	p, ok := shape.(part)
 	if !ok {
 		total := new(big.Rat).SetFloat64(shape.Integral(shape.Span()))

@@ -153,7 +153,7 @@ func syntaxError(number int, line []byte) error {
 func (r *reader) add(m Message) error {
 	if m.Head != nil {
 		for _, h := range m.Head.Own.Headers {
-			r.values += 1 + nested(h.Data)
+			r.values += 1 + countNested(h.Data)
 		}
 	}
 	switch {

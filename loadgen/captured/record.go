@@ -146,7 +146,7 @@ func headersOf(text json.RawMessage) ([]broker.Header, error) {
 	var all []broker.Header
 	for _, key := range slices.Sorted(maps.Keys(table)) {
 		h := broker.Header{Key: key}
-		switch value := plain(table[key]).(type) {
+		switch value := headerValue(table[key]).(type) {
 		case string:
 			h.Value = value
 		case nil:
@@ -160,8 +160,8 @@ func headersOf(text json.RawMessage) ([]broker.Header, error) {
 	return all, nil
 }
 
-// plain converts a value to the types of broker.Header, which distinguish integers from floats.
-func plain(value any) any {
+// headerValue converts a value to the types of broker.Header, which distinguish integers from floats.
+func headerValue(value any) any {
 	switch v := value.(type) {
 	case json.Number:
 		if whole, err := v.Int64(); err == nil {
@@ -171,26 +171,26 @@ func plain(value any) any {
 		return fraction
 	case []any:
 		for i := range v {
-			v[i] = plain(v[i])
+			v[i] = headerValue(v[i])
 		}
 	case map[string]any:
 		for key := range v {
-			v[key] = plain(v[key])
+			v[key] = headerValue(v[key])
 		}
 	}
 	return value
 }
 
-// nested returns the number of values inside a list or table, at any depth.
-func nested(value any) (n int) {
+// countNested returns the number of values inside a list or table, at any depth.
+func countNested(value any) (n int) {
 	switch v := value.(type) {
 	case []any:
 		for _, item := range v {
-			n += 1 + nested(item)
+			n += 1 + countNested(item)
 		}
 	case map[string]any:
 		for _, item := range v {
-			n += 1 + nested(item)
+			n += 1 + countNested(item)
 		}
 	}
 	return n

@@ -16,12 +16,12 @@ import (
 // lane is one goroutine that processes batches in sequence: claim, publish, wait for the confirms,
 // mark.
 type lane struct {
-	relay    *Relay
-	rows     []row          // sized for a full batch; a claim fills a prefix
-	claimed  time.Duration  // when the current batch was claimed
-	open     sync.WaitGroup // in-flight publishes
-	outcomes rowOutcomes
-	pending  bool // outcomes have not been written yet
+	relay     *Relay
+	rows      []row          // sized for a full batch; a claim fills a prefix
+	claimedAt time.Duration  // when the current batch was claimed
+	inFlight  sync.WaitGroup // in-flight publishes
+	outcomes  rowOutcomes
+	pending   bool // outcomes have not been written yet
 }
 
 func newLane(r *Relay) *lane { return &lane{relay: r, rows: make([]row, r.cfg.Batch)} }
@@ -55,7 +55,7 @@ var databaseBackoff = broker.Backoff{Min: 20 * time.Millisecond, Max: time.Secon
 
 func (l *lane) running(ctx context.Context, s *session) bool {
 	select {
-	case <-s.epoch.Done():
+	case <-s.publisher.Done():
 		return false
 	default:
 		return !l.relay.killed.Load() && !l.relay.stopping(ctx)
@@ -68,8 +68,8 @@ func (l *lane) sleep(ctx context.Context, s *session, idle *time.Timer, wait tim
 	select {
 	case <-idle.C:
 	case <-wake:
-	case <-l.relay.busy:
-	case <-s.epoch.Done():
+	case <-l.relay.moreRows:
+	case <-s.publisher.Done():
 	case <-l.relay.stopped.Done():
 	case <-ctx.Done():
 	}
@@ -103,7 +103,7 @@ func (l *lane) claim(ctx context.Context, conn *pgx.Conn) (n int, err error) {
 	if err != nil {
 		return 0, err
 	}
-	l.claimed = r.cfg.Base.Now()
+	l.claimedAt = r.cfg.Base.Now()
 	r.scanStart.update(sweep, l.rows[:n], now)
 	if sweep {
 		r.scanStart.swept(time.Now(), time.Since(started))
@@ -113,26 +113,26 @@ func (l *lane) claim(ctx context.Context, conn *pgx.Conn) (n int, err error) {
 		r.cfg.RelayTracker.claimed.Add(int64(n))
 	}
 	if n == len(l.rows) {
-		trySignal(r.busy)
+		trySignal(r.moreRows)
 	}
 	return n, nil
 }
 
 // batch publishes the claimed rows, waits for the broker's responses and writes the outcomes.
 func (l *lane) batch(ctx context.Context, s *session, conn *pgxpool.Conn, rows []row) error {
-	if l.relay.kill(AfterClaim) {
-		return l.die(s, conn)
+	if l.relay.shouldCrash(AfterClaim) {
+		return l.crash(s, conn)
 	}
-	guard := time.AfterFunc(l.relay.cfg.Hold, s.epoch.Abort)
+	guard := time.AfterFunc(l.relay.cfg.Hold, s.publisher.Abort)
 	l.publish(ctx, s, rows)
-	if l.relay.kill(AfterPublish) {
+	if l.relay.shouldCrash(AfterPublish) {
 		guard.Stop()
-		return l.die(s, conn)
+		return l.crash(s, conn)
 	}
-	l.open.Wait() // bounded: closing the publisher settles everything, and guard closes it
+	l.inFlight.Wait() // bounded: closing the publisher settles everything, and guard closes it
 	guard.Stop()
-	if l.relay.kill(AfterConfirm) {
-		return l.die(s, conn)
+	if l.relay.shouldCrash(AfterConfirm) {
+		return l.crash(s, conn)
 	}
 	l.outcomes.classify(rows, rand.Float64)
 	l.pending = true
@@ -141,18 +141,18 @@ func (l *lane) batch(ctx context.Context, s *session, conn *pgxpool.Conn, rows [
 		l.relay.cfg.RelayTracker.lostClaims.Add(1)
 		return err
 	}
-	if l.relay.kill(AfterMark) {
-		return l.die(s, conn)
+	if l.relay.shouldCrash(AfterMark) {
+		return l.crash(s, conn)
 	}
 	return nil
 }
 
-// die cuts the connections, like a process crash. The broker connection goes first: other relays
+// crash cuts the connections, like a process crash. The broker connection goes first: other relays
 // can claim the rows as soon as the database connection is gone, and the rows count as in flight
 // here until the driver has settled them.
-func (l *lane) die(s *session, conn *pgxpool.Conn) error {
-	s.epoch.Abort()
-	l.open.Wait()
+func (l *lane) crash(s *session, conn *pgxpool.Conn) error {
+	s.publisher.Abort()
+	l.inFlight.Wait()
 	_ = conn.Hijack().PgConn().Conn().Close() // removes the connection from the pool, and closes it without a Terminate message
 	return ErrKilled
 }
@@ -164,7 +164,7 @@ func (l *lane) publish(ctx context.Context, s *session, rows []row) {
 		select {
 		case token := <-l.relay.free:
 			l.send(s, i, token)
-		case <-s.epoch.Done():
+		case <-s.publisher.Done():
 			return
 		case <-ctx.Done():
 			return
@@ -187,15 +187,15 @@ func (l *lane) send(s *session, i, token int) {
 		scheduled, warmup := r.schedule(w)
 		r.cfg.Load.Sent(event.Sent{Seq: w.seq, Scheduled: scheduled, At: w.sent, Republish: again, Relayed: true, Warmup: warmup})
 	}
-	l.open.Add(1)
+	l.inFlight.Add(1)
 	if err := s.publish(uint64(token), &w.message); err != nil { // the broker may still have received the message
 		r.settled([]broker.Settlement{{Token: uint64(token), Outcome: broker.Unknown, At: time.Now(), Reason: err.Error()}})
 	}
 }
 
-// marksTimeout limits the writing of outcomes after a hard stop. Each confirmed row that is still
+// defaultMarkTimeout limits the writing of outcomes after a hard stop. Each confirmed row that is still
 // marked avoids one duplicate.
-const marksTimeout = 5 * time.Second
+const defaultMarkTimeout = 5 * time.Second
 
 // write writes the batch's outcomes, which stay pending until it succeeds. If the claim's
 // transaction is lost, they are written in a new one before this lane claims again, but another

@@ -97,7 +97,7 @@ type Relay struct {
 
 	stopped     context.Context // done when the lanes are to finish their batches and Run is to return
 	killed      atomic.Bool
-	busy        chan struct{} // signals that a lane claimed a full batch, so there may be more rows; capacity 1
+	moreRows    chan struct{} // signals that a lane claimed a full batch, so there may be more rows; capacity 1
 	markTimeout time.Duration // timeout for writing outcomes after a hard stop
 }
 
@@ -109,8 +109,8 @@ type rowRef struct {
 
 func newRelay(stopped context.Context, cfg RelayConfig) *Relay {
 	r := &Relay{
-		cfg: cfg, slots: make([]rowRef, cfg.Window), free: make(chan int, cfg.Window), stopped: stopped, busy: make(chan struct{}, 1),
-		markTimeout: marksTimeout,
+		cfg: cfg, slots: make([]rowRef, cfg.Window), free: make(chan int, cfg.Window), stopped: stopped, moreRows: make(chan struct{}, 1),
+		markTimeout: defaultMarkTimeout,
 	}
 	for i := range cfg.Window {
 		r.free <- i
@@ -179,7 +179,7 @@ const closeTimeout = 5 * time.Second
 // serve runs the lanes on one publisher, until it closes or the relay stops.
 func (r *Relay) serve(ctx context.Context, epoch broker.Publisher) {
 	defer context.AfterFunc(ctx, epoch.Abort)()
-	s := &session{epoch: epoch}
+	s := &session{publisher: epoch}
 	var lanes sync.WaitGroup
 	for _, l := range r.lanes {
 		lanes.Go(func() { l.run(ctx, s) })
@@ -197,8 +197,8 @@ func (r *Relay) serve(ctx context.Context, epoch broker.Publisher) {
 
 // session is one broker publisher, which the lanes share.
 type session struct {
-	epoch broker.Publisher
-	mu    sync.Mutex // held while a lane publishes
+	publisher broker.Publisher
+	mu        sync.Mutex // held while a lane publishes
 }
 
 // publish publishes one message. After an error, no settlement follows. It needs no context,
@@ -206,11 +206,11 @@ type session struct {
 func (s *session) publish(token uint64, m *broker.Message) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.epoch.Publish(context.Background(), token, m)
+	return s.publisher.Publish(context.Background(), token, m)
 }
 
-// kill reports whether the relay is to crash at this point.
-func (r *Relay) kill(at Point) bool {
+// shouldCrash reports whether the relay is to crash at this point.
+func (r *Relay) shouldCrash(at Point) bool {
 	if !r.killed.Load() && r.cfg.Kill != nil && r.cfg.Kill(at) {
 		r.killed.Store(true)
 	}
@@ -233,14 +233,14 @@ func (r *Relay) settle(e *broker.Settlement) {
 		r.cfg.Links.Unconfirmed("relay", e.Outcome, e.Reason)
 	}
 	w.duplicate = r.cfg.RelayTracker.settle(w.id, e.Outcome)
-	r.announce(l, w, r.cfg.Base.Offset(e.At))
+	r.reportOutcome(l, w, r.cfg.Base.Offset(e.At))
 	r.free <- int(e.Token)
-	l.open.Done()
+	l.inFlight.Done()
 }
 
-// announce reports an outcome to the observers. Returned is not a final outcome: the row stays
+// reportOutcome reports an outcome to the observers. Returned is not a final outcome: the row stays
 // unsent and is retried.
-func (r *Relay) announce(l *lane, w *row, at time.Duration) {
+func (r *Relay) reportOutcome(l *lane, w *row, at time.Duration) {
 	scheduled, warmup := r.schedule(w)
 	confirmed := w.outcome == broker.Confirmed
 	if r.cfg.Source.orders {
@@ -251,7 +251,7 @@ func (r *Relay) announce(l *lane, w *row, at time.Duration) {
 	}
 	if confirmed && r.cfg.Relayed != nil {
 		r.cfg.Relayed(Relayed{
-			Lag: w.age + at - l.claimed, Warmup: warmup, Duplicate: w.duplicate, Table: r.cfg.Source.table, Seq: w.seq, At: at,
+			Lag: w.age + at - l.claimedAt, Warmup: warmup, Duplicate: w.duplicate, Table: r.cfg.Source.table, Seq: w.seq, At: at,
 		})
 	}
 }
@@ -260,7 +260,7 @@ func (r *Relay) announce(l *lane, w *row, at time.Duration) {
 // is due at its send time.
 func (r *Relay) schedule(w *row) (due time.Duration, warmup bool) {
 	if due = w.sent; r.cfg.Source.orders {
-		due = r.cfg.Base.FromMicros(w.micros)
+		due = r.cfg.Base.FromMicros(w.scheduledMicros)
 	}
 	return due, due < r.cfg.MeasureFrom
 }

@@ -77,13 +77,13 @@ type id = [16]byte
 // row is one claimed row and its outcome. The lane that claimed it owns it, except between a
 // publish and its settlement, when the settling goroutine does.
 type row struct {
-	id      id
-	due     time.Time // when the row may be published, by the server's clock
-	tries   int
-	age     time.Duration // the row's age at the time of the claim
-	seq     int64         // envelope.NoSeq for a message that is not the run's own
-	micros  int64         // scheduled time in microseconds, as in the x-scheduled-at header
-	message broker.Message
+	id              id
+	due             time.Time // when the row may be published, by the server's clock
+	tries           int
+	age             time.Duration // the row's age at the time of the claim
+	seq             int64         // envelope.NoSeq for a message that is not the run's own
+	scheduledMicros int64         // scheduled time in microseconds, as in the x-scheduled-at header
+	message         broker.Message
 
 	sent      time.Duration
 	outcome   broker.Outcome // 0 until the row is published
@@ -103,7 +103,7 @@ func scanOrder(s *Source, from pgx.CollectableRow, r *row) error {
 	}
 	m.MessageID = messageID.String() // "" for null
 	m.Timestamp, m.Headers.ScheduledAt = scheduled, scheduled.UnixMicro()
-	r.age, r.seq, r.micros, r.outcome = time.Duration(age)*time.Microsecond, m.Headers.Seq, m.Headers.ScheduledAt, 0
+	r.age, r.seq, r.scheduledMicros, r.outcome = time.Duration(age)*time.Microsecond, m.Headers.Seq, m.Headers.ScheduledAt, 0
 	r.message = m
 	return nil
 }

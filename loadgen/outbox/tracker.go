@@ -24,7 +24,7 @@ type RelayTracker struct {
 
 // entry is one row that was published.
 type entry struct {
-	open      int  // in-flight publishes; more than one only after a lost claim
+	inFlight  int  // in-flight publishes; more than one only after a lost claim
 	confirmed bool // the broker has confirmed the row at least once
 	marked    bool // marked as sent; deleted once nothing is in flight
 	last      broker.Outcome
@@ -65,8 +65,8 @@ func (t *RelayTracker) Counts() Counts {
 func (t *RelayTracker) publish(row id) (again bool) {
 	t.mu.Lock()
 	e, again := t.rows[row]
-	overlap := e.open > 0
-	e.open++
+	overlap := e.inFlight > 0
+	e.inFlight++
 	t.rows[row] = e
 	t.mu.Unlock()
 	t.published.Add(1)
@@ -90,7 +90,7 @@ func (t *RelayTracker) settle(row id, o broker.Outcome) (before bool) {
 	defer t.mu.Unlock()
 	e := t.rows[row]
 	before = e.confirmed
-	e.open, e.confirmed, e.last = e.open-1, before || o == broker.Confirmed, o
+	e.inFlight, e.confirmed, e.last = e.inFlight-1, before || o == broker.Confirmed, o
 	t.store(row, e)
 	return before
 }
@@ -110,7 +110,7 @@ func (t *RelayTracker) mark(rows []id) {
 // store updates a row's entry, or deletes it if no further outcome is expected. The caller holds
 // mu.
 func (t *RelayTracker) store(row id, e entry) {
-	if e.marked && e.open <= 0 {
+	if e.marked && e.inFlight <= 0 {
 		delete(t.rows, row)
 		return
 	}

@@ -190,7 +190,7 @@ func (w *Writer) send(ctx context.Context, batch []publish.Arrival) error {
 		return err
 	}
 	defer conn.Release()
-	return conn.SendBatch(ctx, w.cfg.pack(batch)).Close()
+	return conn.SendBatch(ctx, w.cfg.statements(batch)).Close()
 }
 
 // shedExpired sheds the arrivals that have exceeded ShedAfter, and returns the rest. The batch is
@@ -242,9 +242,9 @@ type orderBatch struct {
 	bodies                                        [][]byte
 }
 
-// pack builds the statements that write orders. They cannot be reused, because the driver binds
+// statements builds the statements that write orders. They cannot be reused, because the driver binds
 // them to their connection.
-func (c *WriterConfig) pack(batch []publish.Arrival) *pgx.Batch {
+func (c *WriterConfig) statements(batch []publish.Arrival) *pgx.Batch {
 	var p orderBatch
 	var statements pgx.Batch
 	for _, a := range batch {

@@ -12,9 +12,9 @@ import (
 // catches up after a pause. A larger burst would measure the pause, not the broker.
 const CatchUpBound = 1.25
 
-// pacedAt is the limiter's ratio. It is slightly below CatchUpBound, so that neither the initial
+// pacingRatio is the limiter's ratio. It is slightly below CatchUpBound, so that neither the initial
 // burst nor second boundaries push any second above the bound.
-const pacedAt = CatchUpBound - 0.01
+const pacingRatio = CatchUpBound - 0.01
 
 // LateAfter is the lag from which an arrival counts as late: well above timer error, and well below
 // a noticeable pause.
@@ -51,7 +51,7 @@ func (c *CatchUp) Wait(ctx context.Context, due, lag time.Duration) bool {
 		return ctx.Err() == nil
 	}
 	if c.policy == Bounded {
-		c.follow(due)
+		c.updateLimit(due)
 	}
 	if lag < LateAfter {
 		c.behind = false
@@ -80,11 +80,11 @@ func (c *CatchUp) wouldWait() bool { return c != nil && c.policy == Bounded && c
 // pause.
 const minRate = 1
 
-// follow sets the bound from the rate at the arrival's own due time. After a pause or a decline in
+// updateLimit sets the bound from the rate at the arrival's own due time. After a pause or a decline in
 // the shape, the current rate would be wrong.
-func (c *CatchUp) follow(due time.Duration) {
+func (c *CatchUp) updateLimit(due time.Duration) {
 	perSecond := max(minRate, c.rate(due))
-	bound := rate.Limit(perSecond * pacedAt)
+	bound := rate.Limit(perSecond * pacingRatio)
 	if bound != c.limit.Limit() {
 		c.limit.SetLimit(bound)
 		c.limit.SetBurst(max(1, int(perSecond*LateAfter.Seconds())))
@@ -115,8 +115,8 @@ type selfDelay struct {
 	slow   atomic.Int64  // arrivals that were late or shed because of the publisher's own work
 }
 
-// of returns the part of an arrival's lag that the publisher caused.
-func (d *selfDelay) of(lag time.Duration) time.Duration {
+// ownLag returns the part of an arrival's lag that the publisher caused.
+func (d *selfDelay) ownLag(lag time.Duration) time.Duration {
 	if lag < LateAfter {
 		d.waited = 0
 	}
@@ -141,4 +141,4 @@ func (d *selfDelay) record(own time.Duration, shed bool) {
 // Slow returns the number of arrivals that were shed, or sent at least SlowAfter late, although the
 // window had a free slot, the catch-up policy imposed no wait and the connection was not blocked.
 // For these, the publisher was the bottleneck, not the broker. It is safe for concurrent use.
-func (p *Publisher) Slow() int64 { return p.own.slow.Load() }
+func (p *Publisher) Slow() int64 { return p.selfDelay.slow.Load() }

@@ -31,11 +31,11 @@ type ClosedConfig struct {
 // coordinated omission: they count from the send time, and omit the messages that a slow broker
 // kept from being sent.
 type Closed struct {
-	cfg   ClosedConfig
-	next  atomic.Int64
-	ended context.Context // cancelled at the end of the span, or by Stop
-	end   context.CancelFunc
-	bound sync.Once // starts the timer for the end of the span
+	cfg      ClosedConfig
+	next     atomic.Int64
+	ended    context.Context // cancelled at the end of the span, or by Stop
+	end      context.CancelFunc
+	endTimer sync.Once // starts the timer for the end of the span
 }
 
 // NewClosed returns a closed load.
@@ -88,7 +88,7 @@ func (c *Closed) waitForStart(ctx context.Context) bool {
 			return false
 		}
 	}
-	c.bound.Do(func() { time.AfterFunc(c.cfg.Start+c.cfg.Span-c.cfg.Base.Now(), c.end) }) // a stalled broker cannot prolong the load
+	c.endTimer.Do(func() { time.AfterFunc(c.cfg.Start+c.cfg.Span-c.cfg.Base.Now(), c.end) }) // a stalled broker cannot prolong the load
 	return broker.Wait(ctx, c.cfg.Start-c.cfg.Base.Now())
 }
 

@@ -132,7 +132,7 @@ func (f *Factory) Head(m *broker.Message, seq int64, scheduled, sent time.Durati
 // message's bad kind. Fields are set individually because a literal would be built on the stack and
 // then copied.
 func (f *Factory) head(m *broker.Message, order *envelope.Order, seq int64, scheduled, sent time.Duration) (bad string) {
-	content, schema := f.Schemas.of(f.Seed, seq)
+	content, schema := f.Schemas.versionOf(f.Seed, seq)
 	d := f.draw(content)
 	if content != seq {
 		d.bad = f.draw(seq).bad
@@ -145,7 +145,7 @@ func (f *Factory) head(m *broker.Message, order *envelope.Order, seq int64, sche
 	order.CorrelationID, order.CausationID = ids.request, ids.command
 	order.Aggregate.Type, order.Aggregate.ID, order.Aggregate.Version = "order", ids.order, version
 	order.Data.SKU, order.Data.Count = ids.sku, d.count
-	f.Schemas.put(order, schema)
+	f.Schemas.setFields(order, schema)
 	*m = broker.Message{}
 	m.Exchange, m.RoutingKey, m.Key = f.Exchange, f.key(order), ids.order
 	m.MessageID, m.CorrelationID, m.Type, m.ContentType, m.Timestamp = ids.message, ids.request, order.Type, "application/json", due
@@ -201,7 +201,7 @@ func (f *Factory) key(o *envelope.Order) string {
 type ids struct{ message, trace, request, command, order, sku string }
 
 // idsOf builds the identifiers from a message id, a sequence number, and the order and SKU numbers.
-func idsOf(id envelope.UUID, traced bool, seq, about int64, skuNumber int) ids {
+func idsOf(id envelope.UUID, traced bool, seq, orderNumber int64, skuNumber int) ids {
 	var buf [192]byte // enough for all identifiers with the longest numbers
 	all := id.Append(buf[:0])
 	trace := len(all)
@@ -211,7 +211,7 @@ func idsOf(id envelope.UUID, traced bool, seq, about int64, skuNumber int) ids {
 	command := len(all)
 	all = append(append(all, "cmd-"...), all[request+len("req-"):]...)
 	order := len(all)
-	all = strconv.AppendInt(append(all, "order-"...), about, 10)
+	all = strconv.AppendInt(append(all, "order-"...), orderNumber, 10)
 	sku := len(all)
 	text := string(envelope.AppendSKU(all, skuNumber))
 	return ids{text[:trace], text[trace:request], text[request:command], text[command:order], text[order:sku], text[sku:]}
@@ -242,9 +242,9 @@ type Schemas struct {
 	Own bool
 }
 
-// of returns a message's schema version, and the sequence number that determines its content: its
+// versionOf returns a message's schema version, and the sequence number that determines its content: its
 // own, or that of the event that it repeats.
-func (s *Schemas) of(seed uint64, seq int64) (content int64, schema int) {
+func (s *Schemas) versionOf(seed uint64, seq int64) (content int64, schema int) {
 	switch {
 	case s.V2+s.V3 == 0:
 		return seq, envelope.SchemaVersion
@@ -274,8 +274,8 @@ func (s *Schemas) paired(seed uint64, seq int64) (content int64, schema int) {
 	return seq, envelope.SchemaVersion
 }
 
-// put sets the fields of an order that depend on its schema version.
-func (s *Schemas) put(o *envelope.Order, schema int) {
+// setFields sets the fields of an order that depend on its schema version.
+func (s *Schemas) setFields(o *envelope.Order, schema int) {
 	o.SchemaVersion = schema
 	if schema == envelope.SchemaVersionV2 {
 		o.Data.Priority = 1

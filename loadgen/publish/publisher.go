@@ -69,7 +69,7 @@ type Publisher struct {
 	backlog     chan Arrival
 	republishes *requeue[int]  // slots of the messages to republish
 	replays     *requeue[slot] // confirmed messages to replay; they hold no slot while they wait
-	own         selfDelay
+	selfDelay   selfDelay
 
 	// Scratch space of the publishing goroutine.
 	timer     *time.Timer
@@ -105,7 +105,7 @@ func (p *Publisher) Offer(a Arrival) {
 	default:
 		p.shed(a)
 		if p.window.hasFreeSlot() {
-			p.own.slow.Add(1)
+			p.selfDelay.slow.Add(1)
 		}
 	}
 }
@@ -162,7 +162,7 @@ func (p *Publisher) loop(ctx context.Context) {
 		case a, open := <-fresh:
 			if !open {
 				fresh = nil
-				p.window.exhaust()
+				p.window.markExhausted()
 				continue
 			}
 			p.sendOrShed(ctx, a)
@@ -233,14 +233,14 @@ func (p *Publisher) sendOrShed(ctx context.Context, a Arrival) {
 
 // catchUp applies the catch-up policy to an arrival, and reports whether to send it.
 func (p *Publisher) catchUp(ctx context.Context, due, lag time.Duration) bool {
-	own := p.own.of(lag)
+	own := p.selfDelay.ownLag(lag)
 	if lag >= LateAfter && p.cfg.CatchUp.wouldWait() {
 		p.flush()
 	}
 	goes := p.cfg.CatchUp.Wait(ctx, due, lag)
 	if lag >= LateAfter {
-		p.own.record(own, !goes)
-		p.own.waited += p.cfg.Base.Now() - due - lag
+		p.selfDelay.record(own, !goes)
+		p.selfDelay.waited += p.cfg.Base.Now() - due - lag
 	}
 	return goes
 }
@@ -252,7 +252,7 @@ func (p *Publisher) acquireSlot(ctx context.Context, end time.Duration, stopped 
 		return i, true
 	}
 	started := p.cfg.Base.Now()
-	defer func() { p.own.waited += p.cfg.Base.Now() - started }()
+	defer func() { p.selfDelay.waited += p.cfg.Base.Now() - started }()
 	for {
 		wait := p.retry(ctx)
 		p.flush()
@@ -280,7 +280,7 @@ func (p *Publisher) acquireSlot(ctx context.Context, end time.Duration, stopped 
 func (p *Publisher) send(ctx context.Context, i int) {
 	now := p.cfg.Base.Now()
 	p.sendAt(ctx, i, now)
-	p.own.sent(p.cfg.Base.Now() - now)
+	p.selfDelay.sent(p.cfg.Base.Now() - now)
 }
 
 // sendAt is like send, with now as the send time.

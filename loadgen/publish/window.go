@@ -87,7 +87,7 @@ func (w *window) release(settlements []broker.Settlement, finals int) {
 		}
 	}
 	w.open -= finals
-	w.finish()
+	w.closeIfDrained()
 	w.mu.Unlock()
 	select {
 	case w.freed <- struct{}{}:
@@ -98,16 +98,16 @@ func (w *window) release(settlements []broker.Settlement, finals int) {
 // needsRepublish reports whether the broker nacked a message or its outcome is unknown.
 func needsRepublish(o broker.Outcome) bool { return o != broker.Confirmed && o != broker.Returned }
 
-// exhaust signals that no more messages will be started.
-func (w *window) exhaust() {
+// markExhausted signals that no more messages will be started.
+func (w *window) markExhausted() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.exhausted = true
-	w.finish()
+	w.closeIfDrained()
 }
 
-// finish closes drained once; mu is held.
-func (w *window) finish() {
+// closeIfDrained closes drained once; mu is held.
+func (w *window) closeIfDrained() {
 	if w.exhausted && w.open == 0 {
 		w.exhausted = false
 		close(w.drained)

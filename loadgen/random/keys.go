@@ -114,7 +114,7 @@ type zipf struct {
 	s         float64
 	n         float64
 	low, high float64 // range of the sampled area: H(1.5) - h(1) to H(n + 0.5)
-	sure      float64 // a point at most this far below its key is accepted without computing more
+	squeeze   float64 // a point at most this far below its key is accepted without computing more
 }
 
 func newZipf(s float64, n int) *zipf {
@@ -122,7 +122,7 @@ func newZipf(s float64, n int) *zipf {
 	z.low = z.area(1.5) - 1
 	z.high = z.area(z.n + 0.5)
 	// The distance from k to where its accepted area begins grows with k; key 1 is accepted anywhere.
-	z.sure = 2 - z.inverse(z.area(2.5)-z.height(2))
+	z.squeeze = 2 - z.inverse(z.area(2.5)-z.height(2))
 	return z
 }
 
@@ -136,7 +136,7 @@ func (z *zipf) index(seed uint64, seq int64) int {
 		u := z.low + unit(bitsOf(seed, keyStream, seq, attempt))*(z.high-z.low)
 		x := z.inverse(u)
 		k = min(max(math.Round(x), 1), z.n)
-		if k-x <= z.sure || u >= z.area(k+0.5)-z.height(k) {
+		if k-x <= z.squeeze || u >= z.area(k+0.5)-z.height(k) {
 			break
 		}
 	}

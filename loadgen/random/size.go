@@ -15,12 +15,12 @@ const (
 
 // Size is a distribution of body sizes. The zero value draws 0 bytes.
 type Size struct {
-	kind     sizeKind
-	min, max int       // bytes
-	location float64   // lognormal: logarithm of the median
-	sigma    float64   // lognormal: standard deviation of the logarithm
-	sizes    []int     // weighted: bytes
-	upTo     []float64 // weighted: cumulative weights
+	kind       sizeKind
+	min, max   int       // bytes
+	location   float64   // lognormal: logarithm of the median
+	sigma      float64   // lognormal: standard deviation of the logarithm
+	sizes      []int     // weighted: bytes
+	cumulative []float64 // weighted: cumulative weights
 }
 
 type sizeKind int
@@ -105,7 +105,7 @@ func WeightedSize(list []Weight) (Size, error) {
 			return Size{}, fmt.Errorf("%w: %w", ErrBadSize, err)
 		}
 		total += each.Weight
-		s.sizes, s.upTo = append(s.sizes, each.Bytes), append(s.upTo, total)
+		s.sizes, s.cumulative = append(s.sizes, each.Bytes), append(s.cumulative, total)
 	}
 	if math.IsInf(total, 0) {
 		return Size{}, fmt.Errorf("%w: the sum of the weights is not finite", ErrBadSize)
@@ -144,6 +144,6 @@ func (s Size) lognormal(u float64) int {
 }
 
 func (s Size) weighted(u float64) int {
-	last := len(s.upTo) - 1
-	return s.sizes[sort.Search(last, func(i int) bool { return u*s.upTo[last] < s.upTo[i] })]
+	last := len(s.cumulative) - 1
+	return s.sizes[sort.Search(last, func(i int) bool { return u*s.cumulative[last] < s.cumulative[i] })]
 }

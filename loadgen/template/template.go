@@ -46,7 +46,7 @@ func Parse(name, text string, f Format) (*Template, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s", strings.TrimPrefix(err.Error(), "template: "))
 	}
-	if err := unfilled(tree); err != nil {
+	if err := checkUnfilled(tree); err != nil {
 		return nil, err
 	}
 	c := &compiler{format: f}
@@ -60,8 +60,8 @@ func Parse(name, text string, f Format) (*Template, error) {
 	return &c.out, nil
 }
 
-// unfilled returns an error that lists the {{fill "description"}} placeholders left in a draft.
-func unfilled(tree *parse.Tree) error {
+// checkUnfilled returns an error that lists the {{fill "description"}} placeholders left in a draft.
+func checkUnfilled(tree *parse.Tree) error {
 	const maxNamed = 10 // finding a position is linear in the length of the text
 	var left []string
 	for _, node := range tree.Root.Nodes {
@@ -170,11 +170,11 @@ func (c *compiler) action(args []parse.Node) error {
 	}
 	name, ok := args[0].(*parse.IdentifierNode)
 	if !ok {
-		return fmt.Errorf("{{%s}} is not a value. %s", args[0], known())
+		return fmt.Errorf("{{%s}} is not a value. %s", args[0], knownValuesHint())
 	}
 	k, ok := kinds[name.Ident]
 	if !ok {
-		return fmt.Errorf("{{%s}} is unknown. %s", name.Ident, known())
+		return fmt.Errorf("{{%s}} is unknown. %s", name.Ident, knownValuesHint())
 	}
 	v, err := k.build(args[1:], c.format)
 	if err != nil {

@@ -25,20 +25,20 @@ type kind struct {
 }
 
 var kinds = map[string]kind{
-	"id":      {build: plain(appendID)},
-	"seq":     {number: true, build: plain(func(dst []byte, m *Message, _ uint64) []byte { return strconv.AppendInt(dst, m.Seq, 10) })},
-	"order":   {number: true, build: plain(func(dst []byte, m *Message, _ uint64) []byte { return strconv.AppendInt(dst, m.Order, 10) })},
-	"version": {number: true, build: plain(func(dst []byte, m *Message, _ uint64) []byte { return strconv.AppendInt(dst, m.Version, 10) })},
-	"now":     {build: plain(func(dst []byte, m *Message, _ uint64) []byte { return m.Due.UTC().AppendFormat(dst, time.RFC3339Nano) })},
-	"now_ms":  {number: true, build: plain(func(dst []byte, m *Message, _ uint64) []byte { return strconv.AppendInt(dst, m.Due.UnixMilli(), 10) })},
-	"run":     {number: true, build: plain(appendRun)},
-	"sku":     {build: plain(func(dst []byte, m *Message, _ uint64) []byte { return append(dst, m.SKU...) })},
-	"uuid":    {build: plain(appendUUID)},
+	"id":      {build: noArguments(appendID)},
+	"seq":     {number: true, build: noArguments(func(dst []byte, m *Message, _ uint64) []byte { return strconv.AppendInt(dst, m.Seq, 10) })},
+	"order":   {number: true, build: noArguments(func(dst []byte, m *Message, _ uint64) []byte { return strconv.AppendInt(dst, m.Order, 10) })},
+	"version": {number: true, build: noArguments(func(dst []byte, m *Message, _ uint64) []byte { return strconv.AppendInt(dst, m.Version, 10) })},
+	"now":     {build: noArguments(func(dst []byte, m *Message, _ uint64) []byte { return m.Due.UTC().AppendFormat(dst, time.RFC3339Nano) })},
+	"now_ms":  {number: true, build: noArguments(func(dst []byte, m *Message, _ uint64) []byte { return strconv.AppendInt(dst, m.Due.UnixMilli(), 10) })},
+	"run":     {number: true, build: noArguments(appendRun)},
+	"sku":     {build: noArguments(func(dst []byte, m *Message, _ uint64) []byte { return append(dst, m.SKU...) })},
+	"uuid":    {build: noArguments(appendUUID)},
 	"int":     {number: true, build: integer},
 	"pick":    {build: pick},
 }
 
-func known() string {
+func knownValuesHint() string {
 	return "Known values: " + strings.Join(slices.Sorted(maps.Keys(kinds)), ", ")
 }
 
@@ -58,7 +58,7 @@ func FirstValue(text []byte) string {
 	return ""
 }
 
-func plain(v value) func([]parse.Node, Format) (value, error) {
+func noArguments(v value) func([]parse.Node, Format) (value, error) {
 	return func(args []parse.Node, _ Format) (value, error) {
 		if len(args) > 0 {
 			return nil, errors.New("it takes no arguments")

@@ -182,7 +182,7 @@ func (b *Batch) await(ctx context.Context, one *call) outcome {
 	case f == nil:
 		return outcome{err: notSent(context.Cause(ctx))}
 	case one.finished.CompareAndSwap(false, true):
-		f.leave()
+		f.removeWaiter()
 		return outcome{err: fmt.Errorf("%w: %w", postgres.ErrCommitUnknown, context.Cause(ctx))}
 	default: // the lane won the race, so the outcome is imminent
 		return <-one.done
@@ -197,7 +197,7 @@ func notSent(err error) error { return fmt.Errorf("%w: %w", postgres.ErrNoConnec
 // postgres.ErrCommitUnknown, queued callers get postgres.ErrNoConnection, and Close returns ctx's
 // cause. It may be called more than once.
 func (b *Batch) Close(ctx context.Context) error {
-	b.shut()
+	b.closeQueue()
 	defer b.abort(ErrClosed)
 	select {
 	case <-b.idle:

@@ -29,8 +29,8 @@ func newFlight(ctx context.Context, order Order, calls []*call) *flight {
 	return f
 }
 
-// leave records that a caller has stopped waiting. After the last one, the batch is cancelled.
-func (f *flight) leave() {
+// removeWaiter records that a caller has stopped waiting. After the last one, the batch is cancelled.
+func (f *flight) removeWaiter() {
 	if f.waiters.Add(-1) == 0 {
 		f.cancel(errAbandoned)
 	}
@@ -40,7 +40,7 @@ func (f *flight) leave() {
 func (f *flight) complete(one *call, o outcome) {
 	if one.finished.CompareAndSwap(false, true) {
 		one.done <- o
-		f.leave()
+		f.removeWaiter()
 	}
 }
 

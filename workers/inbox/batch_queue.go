@@ -44,14 +44,14 @@ func (b *Batch) armTimer() {
 	b.timerSet = true
 	left := b.o.Linger - time.Since(b.waiting[0].arrived)
 	if b.timer == nil {
-		b.timer = time.AfterFunc(left, b.lingered)
+		b.timer = time.AfterFunc(left, b.onLingerExpired)
 		return
 	}
 	b.timer.Reset(left)
 }
 
-// lingered runs when the timer fires.
-func (b *Batch) lingered() {
+// onLingerExpired runs when the timer fires.
+func (b *Batch) onLingerExpired() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.timerSet = false
@@ -71,8 +71,8 @@ func (b *Batch) withdraw(one *call) *flight {
 	return nil
 }
 
-// shut closes the queue to new calls and sends the queued ones.
-func (b *Batch) shut() {
+// closeQueue closes the queue to new calls and sends the queued ones.
+func (b *Batch) closeQueue() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.closed = true

@@ -70,8 +70,8 @@ const sqlMoveStock = `, demand as (
 // by one, so nothing is copied, and since an element is just a pointer to its call, nothing is
 // allocated. Plain slices cost six allocations per message. It implements pgtype.ArrayGetter.
 type column struct {
-	calls []*call
-	of    func(*call) any
+	calls   []*call
+	element func(*call) any
 }
 
 // Dimensions implements pgtype.ArrayGetter.
@@ -80,10 +80,10 @@ func (c column) Dimensions() []pgtype.ArrayDimension {
 }
 
 // Index implements pgtype.ArrayGetter.
-func (c column) Index(i int) any { return c.of(c.calls[i]) }
+func (c column) Index(i int) any { return c.element(c.calls[i]) }
 
 // IndexType implements pgtype.ArrayGetter.
-func (c column) IndexType() any { return c.of(new(call)) }
+func (c column) IndexType() any { return c.element(new(call)) }
 
 // arguments returns the arrays of sqlApplyBatch, in its order.
 func arguments(calls []*call) []any {

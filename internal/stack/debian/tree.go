@@ -93,7 +93,7 @@ func (t tree) addFile(name string, mode fs.FileMode, content io.Reader) error {
 // addSymlink makes an absolute target relative, so that it stays in the tree.
 func (t tree) addSymlink(name, target string) error {
 	if path.IsAbs(target) {
-		target = toTop(name) + target
+		target = relativeRoot(name) + target
 	}
 	if err := t.MkdirAll(path.Dir(name), 0o755); err != nil {
 		return err
@@ -101,8 +101,8 @@ func (t tree) addSymlink(name, target string) error {
 	return t.Symlink(target, name)
 }
 
-// toTop returns the relative path from the directory of a file to the top of the tree.
-func toTop(name string) string { return "." + strings.Repeat("/..", strings.Count(name, "/")) }
+// relativeRoot returns the relative path from the directory of a file to the top of the tree.
+func relativeRoot(name string) string { return "." + strings.Repeat("/..", strings.Count(name, "/")) }
 
 // programs lists the files that spillway starts, or that start each other.
 var programs = []string{
@@ -149,7 +149,7 @@ func (t tree) wrap(name, loader string) error {
 	if !t.isELF(name) {
 		return nil
 	}
-	script := fmt.Sprintf(launcher, toTop(name), path.Dir(loader), base)
+	script := fmt.Sprintf(launcher, relativeRoot(name), path.Dir(loader), base)
 	return errors.Join(t.Rename(name, name+".elf"), t.addFile(name, 0o755, strings.NewReader(script)),
 		t.addSymlink(path.Join(path.Dir(name), ".loader", base), "/"+loader))
 }

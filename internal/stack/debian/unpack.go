@@ -18,9 +18,9 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// kept matches the files that a tree has: shared libraries and the servers. Perl, Python, systemd
+// keptFiles matches the files that a tree has: shared libraries and the servers. Perl, Python, systemd
 // and manuals are left out.
-var kept = regexp.MustCompile(`^(` + strings.Join([]string{
+var keptFiles = regexp.MustCompile(`^(` + strings.Join([]string{
 	`usr/lib/[^/]+-linux-gnu[^/]*/(ossl-modules/)?[^/]+\.so[^/]*`,
 	`usr/lib/(erlang|rabbitmq|postgresql|jvm)/.+`,
 	`usr/share/postgresql/.+`,
@@ -75,7 +75,7 @@ func (t tree) addArchive(archive *tar.Reader) error {
 			return err
 		}
 		switch name := path.Clean(header.Name); {
-		case !kept.MatchString(name):
+		case !keptFiles.MatchString(name):
 		case header.Typeflag == tar.TypeReg:
 			err = t.addFile(name, header.FileInfo().Mode(), archive)
 		case header.Typeflag == tar.TypeSymlink:
@@ -96,7 +96,7 @@ func Copy(ctx context.Context, system, dir string) error {
 		for _, top := range []string{"usr/lib", "usr/share", "usr/bin", "usr/sbin", "etc", "opt"} {
 			err := fs.WalkDir(os.DirFS(system), top, func(name string, entry fs.DirEntry, err error) error {
 				switch {
-				case !kept.MatchString(name): // so an unreadable directory such as /etc/ssl/private is ignored too
+				case !keptFiles.MatchString(name): // so an unreadable directory such as /etc/ssl/private is ignored too
 					return ctx.Err()
 				case err != nil || entry.IsDir():
 					return err

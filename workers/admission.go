@@ -70,7 +70,7 @@ func (p *permits) release(started, now time.Duration, h health) {
 	p.seen = Concurrency{Min: min(p.seen.Min, v), Max: max(p.seen.Max, v), Now: v}
 }
 
-// permit is the permission to run one handler. The holder calls leave once.
+// permit is the permission to run one handler. The holder calls release once.
 type permit struct {
 	admission *admission // nil if neither a breaker nor a limit needs the result
 	ticket    breaker.Ticket
@@ -98,7 +98,7 @@ func healthOf(r event.Result) health {
 	}
 }
 
-// canBlock reports whether enter may ever wait.
+// canBlock reports whether acquire may ever wait.
 func (a *admission) canBlock() bool { return a.rate != nil || a.breaker != nil || a.permits != nil }
 
 // acquire waits for a permit, or until ctx is done. The rate limit comes first, so that no handler

@@ -90,16 +90,16 @@ type handled struct {
 	crashed   bool            // the handler crashed
 	order     *envelope.Order // for a failure: the message, as far as it could be decoded
 
-	appliedAt time.Duration // when the inbox was called; 0 if it was not, or if it has no database
-	poolWait  time.Duration
+	inboxCalledAt time.Duration // when the inbox was called; 0 if it was not, or if it has no database
+	poolWait      time.Duration
 }
 
 // databaseTime returns the time that a finished attempt spent in the database.
 func (h *handled) databaseTime(finished time.Duration) time.Duration {
-	if h.appliedAt == 0 {
+	if h.inboxCalledAt == 0 {
 		return 0
 	}
-	return max(0, finished-h.appliedAt-h.poolWait)
+	return max(0, finished-h.inboxCalledAt-h.poolWait)
 }
 
 // handle is a worker's business logic: within the handler timeout, it turns one delivery into a
@@ -170,7 +170,7 @@ func (s *Service) apply(ctx context.Context, d *broker.Delivery, o *envelope.Ord
 	if err != nil {
 		h = databaseFailure(err)
 	}
-	h.appliedAt, h.poolWait = applying, poolWait
+	h.inboxCalledAt, h.poolWait = applying, poolWait
 	return h
 }
 

@@ -49,8 +49,8 @@ type setter struct {
 	at  position
 }
 
-// applyBelow applies the override below n. rest holds the remaining elements of its path; n is located at
-// path and decodes to type t.
+// applyBelow applies the override below n. rest holds the remaining elements of its path; n is
+// located at path and decodes to type t.
 func (s *setter) applyBelow(n *node, t reflect.Type, rest []string, path string) {
 	if len(rest) == 0 {
 		s.replace(n, t, path)

@@ -9,7 +9,8 @@ const (
 	elasticMQVersion = "1.7.1"
 )
 
-// jarDirName returns the name of the directory with a service's jars; "" for one that does not run on Java.
+// jarDirName returns the name of the directory with a service's jars; "" for one that does not run
+// on Java.
 func jarDirName(service string) string {
 	return map[string]string{Kafka: "kafka-" + kafkaVersion, SQS: "elasticmq-" + elasticMQVersion}[service]
 }

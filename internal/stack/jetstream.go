@@ -96,7 +96,7 @@ func (j *jetstream) addresses(a *Addresses) {
 }
 
 // verify creates and deletes a fully replicated stream, which succeeds once the cluster has a
-// leader that knows all servers. A single server is confirmed by its password.
+// leader that knows all servers. A single server is verified by its password.
 func (j *jetstream) verify(ctx context.Context) error {
 	if len(j.routes) == 0 {
 		return nil

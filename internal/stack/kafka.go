@@ -147,7 +147,7 @@ func (k *kafka) addresses(a *Addresses) {
 	}
 }
 
-// verify waits until a node knows all brokers of its cluster. A single server is confirmed by its
+// verify waits until a node knows all brokers of its cluster. A single server is verified by its
 // password.
 func (k *kafka) verify(ctx context.Context) error {
 	if len(k.quorum) == 0 {

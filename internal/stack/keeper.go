@@ -61,8 +61,8 @@ func RunChild() int {
 	return code
 }
 
-// runKeeper runs the server until it exits or the lifeline closes. Then it kills and reaps all remaining
-// processes.
+// runKeeper runs the server until it exits or the lifeline closes. Then it kills and reaps all
+// remaining processes.
 func runKeeper(spec childSpec) (int, error) {
 	runtime.LockOSThread()              // the server's parent-death signal follows the thread that starts it
 	signals := make(chan os.Signal, 64) // the buffer holds more than a user can send before the first is forwarded

@@ -25,7 +25,7 @@ type process struct {
 }
 
 // launch starts this program as the keeper of a server, in its own session, so that Ctrl-C reaches
-// only spillway. Output goes to log. The keeper inherits the file held and holds it open until it
+// only spillway. Output goes to log. The keeper inherits lock and holds it open until it
 // exits.
 func launch(name string, spec childSpec, log, lock *os.File) (*process, error) {
 	executable, err := os.Executable()

@@ -171,7 +171,7 @@ func copyPath(system, own string) string {
 	return filepath.Join(own, fmt.Sprintf("copy-%.4x", sha256.Sum256(slices.Concat([]byte(system+jars), packages))))
 }
 
-// jarsParent is the directory in a tree that contains the jarsOf directories.
+// jarsParent is the directory in a tree that contains the jar directories (see jarDirName).
 const jarsParent = "opt/spillway"
 
 func (l *location) findJars(service string, trees []string) {

@@ -62,7 +62,7 @@ func atLeast(version string, major, minor int) bool {
 	return slices.Compare(have[:], []int{major, minor}) >= 0
 }
 
-// programs maps program names to absolute paths, and the names from jarsOf to directories of jars.
+// programs maps program names to absolute paths, and the names from jarDirName to directories of jars.
 type programs map[string]string
 
 // find adds the programs of a service from the first directories of a PATH that have them. It

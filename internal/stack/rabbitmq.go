@@ -163,7 +163,7 @@ func (r *rabbitmq) arguments() string {
 		" -kernel inet_dist_use_interface {127,0,0,1} inet_dist_listen_min " + port + " inet_dist_listen_max " + port
 }
 
-// verify checks that a cluster node knows all its peers. A single node is confirmed by its
+// verify checks that a cluster node knows all its peers. A single node is verified by its
 // password.
 func (r *rabbitmq) verify(ctx context.Context) error {
 	if len(r.cluster.names) == 1 {

@@ -24,7 +24,7 @@ type server interface {
 	eval(expressions string) (childSpec, bool)
 	// stopSignal returns the signal for a graceful shutdown.
 	stopSignal() syscall.Signal
-	// verify verifies that the responses come from this server, not from another one that took its
+	// verify checks that the responses come from this server, not from another one that took its
 	// port.
 	verify(ctx context.Context) error
 	// addresses fills in where the server listens.

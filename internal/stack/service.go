@@ -33,7 +33,7 @@ type service struct {
 	onExit  func(Exit) // called when the server exits unexpectedly
 
 	operation sync.Mutex   // serialises starts and stops
-	ports     *reservation // used only by firstStart, and by release at the end
+	ports     *reservation // used only by firstStart, and by releasePorts at the end
 
 	mu      sync.Mutex // guards the fields below
 	process *process   // nil before the first start

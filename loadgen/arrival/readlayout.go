@@ -158,9 +158,9 @@ func words(name string) []string {
 	return strings.FieldsFunc(b.String(), func(c rune) bool { return !unicode.IsLetter(c) })
 }
 
-// chooseTimeColumn selects the time column. It prefers one named "time", then one that holds dates, then one
-// with another time-like name. Otherwise it takes the first column, but returns false if that is
-// named like an id or a count, or if several columns are increasing.
+// chooseTimeColumn selects the time column. It prefers one named "time", then one that holds dates,
+// then one with another time-like name. Otherwise it takes the first column, but returns false if
+// that is named like an id or a count, or if several columns are increasing.
 func (l *layout) chooseTimeColumn(data []textfile.Row) bool {
 	best := 0
 	rising := 0

@@ -242,8 +242,8 @@ type Schemas struct {
 	Own bool
 }
 
-// versionOf returns a message's schema version, and the sequence number that determines its content: its
-// own, or that of the event that it repeats.
+// versionOf returns a message's schema version, and the sequence number that determines its
+// content: its own, or that of the event that it repeats.
 func (s *Schemas) versionOf(seed uint64, seq int64) (content int64, schema int) {
 	switch {
 	case s.V2+s.V3 == 0:
@@ -261,7 +261,7 @@ func (s *Schemas) versionOf(seed uint64, seq int64) (content int64, schema int) 
 	}
 }
 
-// paired implements of when a version 3 message repeats the preceding event. The even sequence
+// paired implements versionOf when a version 3 message repeats the preceding event. The even sequence
 // number determines both messages of the pair.
 func (s *Schemas) paired(seed uint64, seq int64) (content int64, schema int) {
 	first := seq &^ 1

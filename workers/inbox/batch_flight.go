@@ -12,7 +12,7 @@ import (
 )
 
 // flight is an in-flight batch. The goroutine that sends it (its lane) owns it; callers only call
-// leave.
+// removeWaiter.
 type flight struct {
 	calls   []*call
 	order   Order

@@ -155,7 +155,7 @@ func (s *session) record(d *broker.Delivery) {
 	at := s.service.cfg.Base.Offset(d.ReceivedAt)
 	e := event.Delivered{Seq: d.Headers.Seq, Redelivered: d.Redelivered, At: at, ParkedFor: s.parkReason(d)}
 	if s.service.cfg.RetryBy != RetryByCopy { // the message's headers do not carry the attempt
-		d.Headers.Retries = max(d.Headers.Retries, d.Returns())
+		d.Headers.Retries = max(d.Headers.Retries, d.Redeliveries())
 		e.DeliveryCount, e.AcquiredCount = d.DeliveryCount, d.AcquiredCount
 	}
 	e.Attempt = d.Headers.Attempt()

@@ -50,11 +50,11 @@ func (m *Message) WriteHeaders(w envelope.HeaderWriter) {
 		w.Integer(headerExpiration, max(1, m.Expiration.Milliseconds()))
 	}
 	m.Headers.Write(w)
-	if own := m.Own; own != nil {
-		text(headerContentEncoding, own.ContentEncoding)
-		text(headerReplyTo, own.ReplyTo)
-		text(headerAppID, own.AppID)
-		for _, one := range own.Headers {
+	if extras := m.Extras; extras != nil {
+		text(headerContentEncoding, extras.ContentEncoding)
+		text(headerReplyTo, extras.ReplyTo)
+		text(headerAppID, extras.AppID)
+		for _, one := range extras.Headers {
 			w.Text(one.Key, one.Value)
 		}
 	}

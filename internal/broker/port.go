@@ -54,8 +54,8 @@ type Message struct {
 	Timestamp     time.Time     // whole seconds on the wire
 	Expiration    time.Duration // per-message TTL; 0 is none
 	Headers       envelope.Headers
-	Baggage       string // Delivery.Baggage, if this message is a copy; "" for none
-	Own           *Own   // extra properties and headers of a user-defined message; nil for none
+	Baggage       string  // Delivery.Baggage, if this message is a copy; "" for none
+	Extras        *Extras // extra properties and headers of a user-defined message; nil for none
 	Body          []byte
 	// Verbatim publishes the properties and headers of a delivery as they arrived, from its Baggage
 	// and Native, in place of the fields above. Only Headers.RedrivenAt is added, unless the
@@ -64,8 +64,8 @@ type Message struct {
 	Native   any
 }
 
-// Own holds properties and headers of a user-defined message that spillway does not interpret.
-type Own struct {
+// Extras holds properties and headers of a user-defined message that spillway does not interpret.
+type Extras struct {
 	ContentEncoding, ReplyTo, AppID string
 	Priority                        uint8
 	Headers                         []Header
@@ -147,10 +147,10 @@ type Delivery struct {
 	ReceivedAt    time.Time // monotonic
 }
 
-// Returns returns how many times the broker delivered this message before, however it was requeued.
-// RabbitMQ before 4.3 counts a nack as a failed delivery and has no acquired count; later versions
-// count a nack only as acquired.
-func (d *Delivery) Returns() int { return max(d.DeliveryCount, d.AcquiredCount) }
+// Redeliveries returns how many times the broker delivered this message before, however it was
+// requeued. RabbitMQ before 4.3 counts a nack as a failed delivery and has no acquired count; later
+// versions count a nack only as acquired.
+func (d *Delivery) Redeliveries() int { return max(d.DeliveryCount, d.AcquiredCount) }
 
 // ConsumerOptions configure a Consumer.
 type ConsumerOptions struct {

@@ -205,7 +205,7 @@ func (p *Parking) redriveAndWork(ctx context.Context, o redrive.Options, namespa
 		return sum, done, environmentErrorf("database: %w", err)
 	}
 	defer db.Close()
-	base, messageLog := event.NewClock(), ledger.New(p.plan.TierNames(), 0, p.plan.LongestDelayed())
+	base, messageLog := event.NewClock(), ledger.New(p.plan.TierNames(), 0, p.plan.MaxRedeliveryDelay())
 	r := &run{
 		servers: servers{o: &Options{Profile: p.Profile, RunID: p.RunID, Version: p.Version}, plan: p.plan, namespace: namespace},
 		id:      result.Run{Seed: p.Seed}, base: base, ledger: messageLog,

@@ -61,9 +61,9 @@ func (builtInWorkers) parts(r *run) []func() error {
 
 func (builtInWorkers) unseenFor(r *run) time.Duration {
 	if namespace, ok := r.namespace.(admin.Approximate); ok {
-		return r.plan.LongestDelayed() + namespace.HiddenFor()
+		return r.plan.MaxRedeliveryDelay() + namespace.HiddenFor()
 	}
-	return r.plan.LongestDelayed()
+	return r.plan.MaxRedeliveryDelay()
 }
 
 func (builtInWorkers) gaps(*run) ledger.Gaps { return 0 }

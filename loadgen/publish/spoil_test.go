@@ -84,7 +84,7 @@ func TestAMessageLosesItsIDWhereTheServiceLooksForIt(t *testing.T) {
 		var m broker.Message
 		f.Make(&m, nil, 7, time.Second, time.Second)
 		header := func(name string) string {
-			for _, h := range m.Own.Headers {
+			for _, h := range m.Extras.Headers {
 				if h.Key == name {
 					return "there"
 				}

@@ -62,9 +62,9 @@ func (t *Templates) head(m *broker.Message, seq int64, scheduled time.Duration) 
 	both := string(envelope.AppendSKU(id, d.sku)) // one allocation
 	about = &template.Message{Seed: t.Seed, Seq: seq, ID: both[:len(id)], Due: due, SKU: both[len(id):]}
 	about.Order, about.Version = t.aggregate(seq)
-	own := &broker.Own{}
+	own := &broker.Extras{}
 	*m = broker.Message{
-		Exchange: t.Exchange, MessageID: about.ID, Timestamp: due, Headers: envelope.Headers{Seq: envelope.NoSeq}, Own: own,
+		Exchange: t.Exchange, MessageID: about.ID, Timestamp: due, Headers: envelope.Headers{Seq: envelope.NoSeq}, Extras: own,
 	}
 	if c := t.bodyOf(seq).Of; c != nil {
 		m.RoutingKey, m.ContentType, m.CorrelationID, m.Type, *own = c.RoutingKey, c.ContentType, c.CorrelationID, c.Type, c.Own
@@ -102,15 +102,15 @@ func property(m *broker.Message, name string) *string {
 	case "content_type":
 		return &m.ContentType
 	case "content_encoding":
-		return &m.Own.ContentEncoding
+		return &m.Extras.ContentEncoding
 	case "correlation_id":
 		return &m.CorrelationID
 	case "reply_to":
-		return &m.Own.ReplyTo
+		return &m.Extras.ReplyTo
 	case "type":
 		return &m.Type
 	case "app_id":
-		return &m.Own.AppID
+		return &m.Extras.AppID
 	default: // profiles allow no other name
 		return new(string)
 	}

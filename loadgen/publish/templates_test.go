@@ -42,9 +42,9 @@ func TestAMessageOfTheUsersHasNothingOfOurs(t *testing.T) {
 	if string(m.Body) != string(again.Body) || m.MessageID != again.MessageID {
 		t.Error("published again, it is another message")
 	}
-	if m.RoutingKey != "order.created" || m.ContentType != "application/json" || m.CorrelationID != "c-7" || m.Own.AppID != "shop" ||
-		!slices.Equal(m.Own.Headers, []broker.Header{{Key: "tenant", Value: "t3"}}) || m.Headers != (envelope.Headers{Seq: envelope.NoSeq}) {
-		t.Errorf("message %+v, %+v", m, m.Own)
+	if m.RoutingKey != "order.created" || m.ContentType != "application/json" || m.CorrelationID != "c-7" || m.Extras.AppID != "shop" ||
+		!slices.Equal(m.Extras.Headers, []broker.Header{{Key: "tenant", Value: "t3"}}) || m.Headers != (envelope.Headers{Seq: envelope.NoSeq}) {
+		t.Errorf("message %+v, %+v", m, m.Extras)
 	}
 	if sku, _ := f.Order(7); !bytes.Contains(m.Body, []byte(`"sku": "`+sku+`"`)) {
 		t.Errorf("%s is not in %s", sku, m.Body)
@@ -84,7 +84,7 @@ func TestTheIDOfAMessageIsWhereTheProfileWantsIt(t *testing.T) {
 		var m broker.Message
 		f.Make(&m, nil, 7, time.Second, time.Second)
 		header := func(name string) (text string) {
-			for _, h := range m.Own.Headers {
+			for _, h := range m.Extras.Headers {
 				if h.Key == name {
 					text += h.Value
 				}

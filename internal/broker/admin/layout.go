@@ -18,8 +18,8 @@ type Layout struct {
 	// Route returns the queues that a publish is certain to reach. Exchanges that route by anything
 	// but the key are left out.
 	Route func(exchange, key string) []string
-	// Delaying names the delayed-message exchanges, which hold messages that cannot be read.
-	Delaying []string
+	// DelayedExchanges names the delayed-message exchanges, which hold messages that cannot be read.
+	DelayedExchanges []string
 }
 
 // Queue is one queue of a Layout.

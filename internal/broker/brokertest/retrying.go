@@ -40,11 +40,11 @@ func testTierDelay(t testing.TB, r *run) {
 func (r *run) retry(t testing.TB, c *consumer) (onTime bool) {
 	const tenant = " a\nb"
 	m := r.order()
-	m.Own = &broker.Own{AppID: "shop", Headers: []broker.Header{{Key: "tenant", Value: tenant}}}
+	m.Extras = &broker.Extras{AppID: "shop", Headers: []broker.Header{{Key: "tenant", Value: tenant}}}
 	r.fill(t, m)
 	original := c.receive(t, 1)[0]
 	copies := r.retries(r.shortTier(), m)
-	copies[0].Own, copies[0].Baggage = nil, original.Baggage
+	copies[0].Extras, copies[0].Baggage = nil, original.Baggage
 	since := time.Now()
 	r.fill(t, copies...)
 	c.ack(t, original, false)

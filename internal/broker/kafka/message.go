@@ -69,8 +69,8 @@ func (w *recordWriter) copyAll(r, original *kgo.Record, m *broker.Message) {
 	if !stamped {
 		w.Integer(envelope.HeaderRedrivenAt, m.Headers.RedrivenAt)
 	}
-	if m.Own != nil {
-		for _, h := range m.Own.Headers {
+	if m.Extras != nil {
+		for _, h := range m.Extras.Headers {
 			w.Text(h.Key, h.Value)
 		}
 	}
@@ -120,7 +120,7 @@ func (l *layout) deliveryOf(q *queue, r *kgo.Record) *broker.Delivery {
 func parkedCopyOf(d *broker.Delivery, key string) *broker.Message {
 	m := copyOf(d, key)
 	if broker.HeaderIn(d.Baggage, broker.HeaderDiedAt) == "" {
-		m.Own = &broker.Own{Headers: []broker.Header{{Key: broker.HeaderDiedAt, Value: strconv.FormatInt(time.Now().UnixMicro(), 10)}}}
+		m.Extras = &broker.Extras{Headers: []broker.Header{{Key: broker.HeaderDiedAt, Value: strconv.FormatInt(time.Now().UnixMicro(), 10)}}}
 	}
 	return m
 }

@@ -46,7 +46,7 @@ func (ns *namespace) Layout(ctx context.Context) (admin.Layout, error) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(routes)) {
 		if routes[name].kind == delayedExchange {
-			layout.Delaying = append(layout.Delaying, name)
+			layout.DelayedExchanges = append(layout.DelayedExchanges, name)
 		}
 	}
 	return layout, nil

@@ -132,24 +132,24 @@ func fillPublish(o *frame.Publish, m *broker.Message) {
 	switch {
 	case m.Verbatim:
 		o.Raw = verbatimHeader(m)
-	case m.Own != nil:
-		o.Baggage = baggageOf(m.Own)
+	case m.Extras != nil:
+		o.Baggage = baggageOf(m.Extras)
 	case m.Baggage != "":
 		o.Baggage, _ = frame.BaggageOf(m.Baggage, envelope.IsReserved) // parsed successfully on delivery
 	}
 }
 
 // baggageOf encodes the extra properties and headers of a user-defined message.
-func baggageOf(own *broker.Own) frame.Baggage {
+func baggageOf(extras *broker.Extras) frame.Baggage {
 	var fields frame.Fields
-	for i := range own.Headers {
-		if h := &own.Headers[i]; h.Data == nil {
+	for i := range extras.Headers {
+		if h := &extras.Headers[i]; h.Data == nil {
 			fields.Text(h.Key, h.Value)
 		} else {
 			fields.Value(h.Key, h.Data)
 		}
 	}
-	return frame.Baggage{ContentEncoding: own.ContentEncoding, ReplyTo: own.ReplyTo, AppID: own.AppID, Priority: own.Priority, Fields: fields.String()}
+	return frame.Baggage{ContentEncoding: extras.ContentEncoding, ReplyTo: extras.ReplyTo, AppID: extras.AppID, Priority: extras.Priority, Fields: fields.String()}
 }
 
 // add records a publish, waiting for space in the window. It returns false if the epoch has ended.

@@ -84,7 +84,7 @@ func (ns *namespace) newAudit(ctx context.Context, queues []string) (*audit, err
 		return nil, err
 	}
 	a := &audit{
-		found: map[string][]admin.Stored{}, workQueues: l.plan.WorkQueues(), maxRetryDelay: l.plan.LongestDelayed(), quiescent: ns.quiescent.Load(), countAge: ns.options.countAge,
+		found: map[string][]admin.Stored{}, workQueues: l.plan.WorkQueues(), maxRetryDelay: l.plan.MaxRedeliveryDelay(), quiescent: ns.quiescent.Load(), countAge: ns.options.countAge,
 	}
 	if l.plan.Hosted { // the user's service chooses how long it hides a message
 		a.maxRetryDelay, a.quiescent = maxVisibility, true

@@ -159,9 +159,9 @@ func (p *Plan) TierNames() []string {
 	return names
 }
 
-// LongestDelayed returns the longest time for which the broker delays a redelivery from the work
+// MaxRedeliveryDelay returns the longest time for which the broker delays a redelivery from the work
 // queue, or 0 without delayed retry. A delayed message is not counted as ready.
-func (p *Plan) LongestDelayed() (longest time.Duration) {
+func (p *Plan) MaxRedeliveryDelay() (longest time.Duration) {
 	for _, t := range p.Tiers {
 		for _, q := range t.Queues {
 			longest = max(longest, q.Max)

@@ -46,8 +46,8 @@ func TestTemplates_drawIndependently(t *testing.T) {
 	const n = 1600
 	messages, combinations, ids := firstMessages(t, p, all, n), map[string]int{}, map[string]bool{}
 	for _, m := range messages {
-		combinations[string(m.Body[:1])+m.RoutingKey+m.Type+m.Own.Headers[1].Value]++
-		ids[string(m.Body[1:])], ids[m.CorrelationID], ids[m.Own.Headers[0].Value] = true, true, true
+		combinations[string(m.Body[:1])+m.RoutingKey+m.Type+m.Extras.Headers[1].Value]++
+		ids[string(m.Body[1:])], ids[m.CorrelationID], ids[m.Extras.Headers[0].Value] = true, true, true
 	}
 	for combination, count := range combinations {
 		if count < 60 || count > 140 { // 100 are expected, with a standard deviation of 10

@@ -104,7 +104,7 @@ func TestCaptured_sentInOrderWithRunIDs(t *testing.T) {
 				t.Errorf("%s: message %d is %s, %+v", place, seq, got, m)
 			}
 			headers := map[string]any{}
-			for _, h := range m.Own.Headers {
+			for _, h := range m.Extras.Headers {
 				if _, twice := headers[h.Key]; twice {
 					t.Errorf("%s: message %d has the header %s twice", place, seq, h.Key)
 				}

@@ -285,7 +285,7 @@ func (v *Vhost) Unreadable() (places []string) {
 	for _, name := range slices.Sorted(maps.Keys(v.deleted)) {
 		places = append(places, fmt.Sprintf("queue %q, which was deleted with its consumer (declare it without exclusive and auto-delete)", name))
 	}
-	for _, name := range v.layout.Delaying {
+	for _, name := range v.layout.DelayedExchanges {
 		places = append(places, fmt.Sprintf("exchange %q, which holds delayed messages", name))
 	}
 	return places

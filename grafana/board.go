@@ -143,7 +143,7 @@ func (b board) variables(source common.DataSourceRef) []cog.Builder[dashboard.Va
 
 // faults returns the annotation that shades injected faults.
 func (b board) faults(source common.DataSourceRef) cog.Builder[dashboard.AnnotationQuery] {
-	active := ofRun("max by (kind) (max_over_time(spillway_fault_active{@}[$__interval])) > 0")
+	active := forSelectedRun("max by (kind) (max_over_time(spillway_fault_active{@}[$__interval])) > 0")
 	if b.multiRun {
 		active = "max by (kind) (max_over_time(spillway_fault_active" + selectedRuns + "}[$__interval])) > 0"
 	}
@@ -151,8 +151,8 @@ func (b board) faults(source common.DataSourceRef) cog.Builder[dashboard.Annotat
 		Expr(active).Step(minStep).TitleFormat("{{kind}}").TagKeys("kind")
 }
 
-// ofRun replaces @ in a selector with the matchers of the selected run.
-func ofRun(expr string) string {
+// forSelectedRun replaces @ in a selector with the matchers of the selected run.
+func forSelectedRun(expr string) string {
 	return strings.ReplaceAll(expr, "{@", `{run_id="$run",profile=~"$profile"`)
 }
 
@@ -164,7 +164,7 @@ const minStep = "1s"
 func refID(i int) string { return string(rune('A' + i)) }
 
 func query(source common.DataSourceRef, i int, s series) *prometheus.DataqueryBuilder {
-	return prometheus.NewDataqueryBuilder().Datasource(source).RefId(refID(i)).Expr(ofRun(s.expr)).LegendFormat(s.legend)
+	return prometheus.NewDataqueryBuilder().Datasource(source).RefId(refID(i)).Expr(forSelectedRun(s.expr)).LegendFormat(s.legend)
 }
 
 // rangeQuery sets the minimum step, except for RabbitMQ's own metrics, whose scrape interval

@@ -3,8 +3,8 @@ package grafana
 import "github.com/grafana/grafana-foundation-sdk/go/units"
 
 const (
-	databaseSeen   = "spillway_postgres_wal_bytes_total{@}" // selects a series that stays 0 when the run does not read the database's statistics
-	ownWorkersOnly = "Measured only with spillway's own workers and database, and not sent by spillway push."
+	databaseStatsSeries = "spillway_postgres_wal_bytes_total{@}" // selects a series that stays 0 when the run does not read the database's statistics
+	ownWorkersOnly      = "Measured only with spillway's own workers and database, and not sent by spillway push."
 )
 
 // inboxAndDatabase shows the handlers and PostgreSQL.
@@ -25,7 +25,7 @@ func handlers() []panel {
 		inboxThroughput(),
 		graph{
 			title: "Service time", axis: "handler start to COMMIT, seconds", unit: units.Seconds,
-			empty:       ownWorkersOnly,
+			noDataText:  ownWorkersOnly,
 			description: "Handler time of applied and refused messages. The rest of the sojourn time is waiting.",
 			series: []series{
 				{"p50", quantile(0.5, "spillway_service_seconds")},
@@ -34,7 +34,7 @@ func handlers() []panel {
 		},
 		graph{
 			title: "Connection pool", axis: "connections", unit: units.Short,
-			needs: "spillway_pool_limit_connections{@}", empty: ownWorkersOnly,
+			requiredSeries: "spillway_pool_limit_connections{@}", noDataText: ownWorkersOnly,
 			description: "If all connections are in use and handlers are waiting, the pool is too small or the database is slow.",
 			series: []series{
 				{"{{state}}", `max by (state) (max_over_time(spillway_pool_connections{@,state!="other"}[$__interval]))`},
@@ -44,7 +44,7 @@ func handlers() []panel {
 		},
 		graph{
 			title: "Rows per commit", axis: "claims per commit", unit: units.Short,
-			needs: databaseSeen, empty: ownWorkersOnly,
+			requiredSeries: databaseStatsSeries, noDataText: ownWorkersOnly,
 			description: "The effective batch size. Commits are counted for the entire database, so other workloads lower this figure.",
 			series:      []series{{"claims per commit", `sum(rate(spillway_handled_total{@,result=~"applied|refused"}[$__rate_interval])) / (sum(rate(spillway_postgres_commits_total{@}[$__rate_interval])) > 0)`}},
 		},
@@ -55,25 +55,25 @@ func server() []panel {
 	return []panel{
 		graph{
 			title: "Write-ahead log", axis: "bytes per second", unit: units.BytesPerSecondIEC,
-			needs: databaseSeen, empty: ownWorkersOnly,
+			requiredSeries: databaseStatsSeries, noDataText: ownWorkersOnly,
 			description: "WAL written by the entire server. Spikes after a checkpoint are full-page images.",
 			series:      []series{{"WAL", perSecond("spillway_postgres_wal_bytes_total{@}")}},
 		},
 		graph{
 			title: "Commits", axis: "commits per second", unit: units.Short,
-			needs: databaseSeen, empty: ownWorkersOnly,
+			requiredSeries: databaseStatsSeries, noDataText: ownWorkersOnly,
 			description: "Commits in the entire database.",
 			series:      []series{{"commits", perSecond("spillway_postgres_commits_total{@}")}},
 		},
 		graph{
 			title: "Sessions waiting for a lock", axis: "sessions", unit: units.Short, limit: 5,
-			needs: databaseSeen, empty: ownWorkersOnly,
+			requiredSeries: databaseStatsSeries, noDataText: ownWorkersOnly,
 			description: "Only the run's sessions are counted. If more than a few keep waiting, there is a hot row, or an open transaction holds a lock.",
 			series:      []series{{"waiting", "max(max_over_time(spillway_postgres_lock_waits{@}[$__interval]))"}},
 		},
 		graph{
 			title: "Dead tuples", axis: "tuples", unit: units.Short,
-			needs: databaseSeen, empty: ownWorkersOnly,
+			requiredSeries: databaseStatsSeries, noDataText: ownWorkersOnly,
 			description: "Dead tuples in the run's tables. Autovacuum causes a sawtooth; a steady rise means that a long transaction is blocking it.",
 			series:      []series{{"dead", "max(max_over_time(spillway_postgres_dead_tuples{@}[$__interval]))"}},
 		},

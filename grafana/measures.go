@@ -29,8 +29,8 @@ func measures() []measure {
 }
 
 // verdictNames are the values of verdictOf.
-func verdictNames() []name {
-	return []name{{unknown, "text"}, {"pass", "green"}, {"fail", "red"}, {"invalid", "orange"}}
+func verdictNames() []valueName {
+	return []valueName{{unknown, "text"}, {"pass", "green"}, {"fail", "red"}, {"invalid", "orange"}}
 }
 
 // verdictOf encodes the verdict of the selected runs as a number. The selector lacks its closing
@@ -39,5 +39,5 @@ func verdictOf(aggregate, runs string) string {
 	return oneOf(aggregate, "spillway_verdict"+runs, "verdict", "pass", "fail", "invalid")
 }
 
-// noneIsGood colours a count of messages that should be 0.
-func noneIsGood() []step { return []step{{"green", 0}, {"red", 1}} }
+// zeroIsGood colours a count of messages that should be 0.
+func zeroIsGood() []threshold { return []threshold{{"green", 0}, {"red", 1}} }

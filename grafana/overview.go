@@ -27,7 +27,7 @@ func overview() board {
 }
 
 // narrowWidth is the width of the first stat panel in a line of five.
-const narrow = gridWidth - 4*numberWidth
+const narrowWidth = gridWidth - 4*statWidth
 
 // audited is a query that returns 1 once the run has a verdict. Older versions of spillway export
 // message counts of zero before that.
@@ -35,12 +35,12 @@ const audited = "(max(last_over_time(spillway_verdict{@}[$__range])) > 0)"
 
 // headline returns the stat panels of the verdict and the four headline metrics.
 func headline() []panel {
-	panels := []panel{number{
-		title: "Verdict", width: narrow, expr: verdictOf("max", "{@"), names: verdictNames(),
+	panels := []panel{statPanel{
+		title: "Verdict", width: narrowWidth, expr: verdictOf("max", "{@"), names: verdictNames(),
 		description: "Available after the audit. Invalid means that the measurement cannot be trusted.",
 	}}
 	for _, m := range measures() {
-		panels = append(panels, number{
+		panels = append(panels, statPanel{
 			title: m.title, unit: m.unit, expr: "max(" + final(m.metric+"{@}") + ")",
 			description: m.description + " As in result.json; unknown before the audit, and if the run did not measure it.",
 		})
@@ -50,33 +50,33 @@ func headline() []panel {
 
 func details() []panel {
 	return []panel{
-		number{
-			title: "Phase", width: narrow,
+		statPanel{
+			title: "Phase", width: narrowWidth,
 			expr:        "6 * " + audited + " or " + oneOf("max", "spillway_phase{@", "phase", "warm-up", "load", "drain", "redrive", "audit"),
 			description: "The latest phase. Rates are meaningful during the load; no new messages are offered during the drain.",
-			names: []name{
+			names: []valueName{
 				{"starting", "text"}, {"warm-up", "text"}, {"load", "blue"}, {"drain", "text"}, {"redrive", "text"}, {"audit", "text"}, {"finished", "text"},
 			},
 		},
-		number{
-			title: "Lost or duplicated", steps: noneIsGood(),
+		statPanel{
+			title: "Lost or duplicated", thresholds: zeroIsGood(),
 			description: "Messages that the audit found lost, applied twice, or claimed without an effect. This includes those that the profile declares as expected.",
 			expr: "sum(max by (entry) (" + final(`spillway_account_messages{@,entry=~"lost|duplicate_effects|missing_effects"}`) + "))" +
 				" and max(" + final(`spillway_account_messages{@,entry="lost"}`) + ") and " + audited,
 		},
-		number{
-			title: "Parked", steps: []step{{"green", 0}, {"orange", 1}},
+		statPanel{
+			title: "Parked", thresholds: []threshold{{"green", 0}, {"orange", 1}},
 			description: "Messages that the audit found in the parking lot; they need manual review. Before the audit, this counts park operations, and " +
 				"a message whose delivery was not acked in time is parked twice.",
 			expr: "(max(" + final(`spillway_account_messages{@,entry="parked"}`) + ") and " + audited + ") or sum(" + final("spillway_parked_total{@}") + ") > 0",
 		},
-		number{
+		statPanel{
 			title: "Acceptance p99, entire run", unit: units.Seconds,
 			description: "The time from when a message was due until its confirm, over the run so far. It is estimated from histogram buckets.",
 			expr:        quantileOfRun(0.99, "spillway_acceptance_latency_seconds"),
 		},
-		number{
-			title: "Amplification", unit: units.Short, steps: []step{{"green", 0}, {"orange", 1.5}, {"red", 3}},
+		statPanel{
+			title: "Amplification", unit: units.Short, thresholds: []threshold{{"green", 0}, {"orange", 1.5}, {"red", 3}},
 			description: "Deliveries per distinct message so far. 1 means no retries.",
 			expr:        amplification(final),
 		},
@@ -130,7 +130,7 @@ const (
 
 func stageMeans() panel {
 	return graph{
-		title: "Time from due to done by stage", axis: "mean time, seconds", unit: units.Seconds, stacked: true, empty: noStages,
+		title: "Time from due to done by stage", axis: "mean time, seconds", unit: units.Seconds, stacked: true, noDataText: noStages,
 		description: "Mean time per stage of the messages applied in each step. The stages add up to the mean sojourn time. Time inside your own service is shown as unseen.",
 		series:      []series{{"{{stage}}", meanRate(stageSeconds, "stage") + " / on () group_left () (" + countRate("spillway_sojourn_seconds") + " > 0)"}},
 	}
@@ -138,7 +138,7 @@ func stageMeans() panel {
 
 func stageShares() panel {
 	return graph{
-		title: "Share of each stage", axis: "share of the time from due to done", unit: units.PercentUnit, stacked: true, empty: noStages,
+		title: "Share of each stage", axis: "share of the time from due to done", unit: units.PercentUnit, stacked: true, noDataText: noStages,
 		description: "Messages queue in front of the bottleneck: a growing share of ready or prefetch means that the consumers are falling behind.",
 		series:      []series{{"{{stage}}", meanRate(stageSeconds, "stage") + " / on () group_left () (" + meanRate(stageSeconds) + " > 0)"}},
 	}
@@ -156,7 +156,7 @@ func ages() panel {
 
 func errorShare() panel {
 	return graph{
-		title: "Error ratio", axis: "share of handler calls", unit: units.PercentUnit, needs: handlerErrors, empty: noHandlerErrors,
+		title: "Error ratio", axis: "share of handler calls", unit: units.PercentUnit, requiredSeries: handlerErrors, noDataText: noHandlerErrors,
 		description: "The share of completed handler calls that failed. Transient and unknown errors are retried; permanent ones are parked.",
 		series: []series{{"{{result}}", meanRate(handlerErrors, "result") +
 			" / on () group_left () (" + meanRate("spillway_handled_total{@}") + " > 0)"}},
@@ -166,7 +166,7 @@ func errorShare() panel {
 func messageRetries() panel {
 	return graph{
 		title: "Retries per message", axis: "retries", unit: units.Short,
-		needs: retryReturns, empty: "No retries seen. Those of a service observed from outside are not measured.",
+		requiredSeries: retryReturns, noDataText: "No retries seen. Those of a service observed from outside are not measured.",
 		description: "Retries of the messages completed in each step. A message is parked when it reaches the attempt limit.",
 		series: []series{
 			{"mean", mean("spillway_message_retries")},
@@ -208,7 +208,7 @@ func inboxThroughput() panel {
 func breakerState() panel {
 	return graph{
 		title: "Circuit breaker", axis: "1 while in the state", unit: units.Short, stacked: true,
-		needs: "spillway_breaker_opens_total{@}", empty: "The breaker never opened, or the run has none.",
+		requiredSeries: "spillway_breaker_opens_total{@}", noDataText: "The breaker never opened, or the run has none.",
 		description: "While the breaker is open, no handler starts, and the work queue grows instead of the retry tiers.",
 		series: []series{
 			{"{{state}}", `max by (state) (max_over_time(spillway_breaker_state{@,state!="other"}[$__interval]))`},

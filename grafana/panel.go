@@ -17,11 +17,11 @@ import (
 
 // Sizes of panels, in cells of Grafana's grid.
 const (
-	gridWidth    = 24
-	graphHeight  = 9
-	graphWidth   = 12
-	numberHeight = 4
-	numberWidth  = 5
+	gridWidth   = 24
+	graphHeight = 9
+	graphWidth  = 12
+	statHeight  = 4
+	statWidth   = 5
 )
 
 // series is one query. Its legend may name labels in {{braces}}. An @ in a selector stands for the
@@ -30,15 +30,15 @@ type series struct{ legend, expr string }
 
 // graph is a time series panel.
 type graph struct {
-	title       string
-	description string // what the graph shows, and how to read it
-	axis        string // title of the axis, with its unit in words
-	unit        string // a constant of package units
-	stacked     bool
-	limit       float64 // critical threshold, drawn as a line; 0 for none
-	empty       string  // text that replaces "No data" and gives the reason
-	needs       string  // selector of a series that stays 0 in runs without this metric; the graph is then empty
-	series      []series
+	title          string
+	description    string // what the graph shows, and how to read it
+	axis           string // title of the axis, with its unit in words
+	unit           string // a constant of package units
+	stacked        bool
+	limit          float64 // critical threshold, drawn as a line; 0 for none
+	noDataText     string  // text that replaces "No data" and gives the reason
+	requiredSeries string  // selector of a series that stays 0 in runs without this metric; the graph is then empty
+	series         []series
 }
 
 // maxGapMillis is the longest gap that a line bridges: a late sample leaves a one-second step empty.
@@ -56,19 +56,19 @@ func (g graph) build(source common.DataSourceRef) cog.Builder[dashboard.Panel] {
 		Legend(common.NewVizLegendOptionsBuilder().DisplayMode(common.LegendDisplayModeTable).Placement(common.LegendPlacementBottom).
 			ShowLegend(true).Calcs([]string{"lastNotNull", "max"})).
 		Tooltip(tooltip())
-	if g.empty != "" {
-		p.NoValue(g.empty)
+	if g.noDataText != "" {
+		p.NoValue(g.noDataText)
 	}
 	if g.stacked {
 		p.Stacking(common.NewStackingConfigBuilder().Mode(common.StackingModeNormal)).FillOpacity(40)
 	}
 	if g.limit > 0 {
-		p.Thresholds(steps(step{"green", 0}, step{"red", g.limit})).
+		p.Thresholds(thresholds(threshold{"green", 0}, threshold{"red", g.limit})).
 			ThresholdsStyle(common.NewGraphThresholdsStyleConfigBuilder().Mode(common.GraphThresholdsStyleModeDashed))
 	}
 	for i, s := range g.series {
-		if g.needs != "" {
-			s.expr = ifEver(g.needs, s.expr)
+		if g.requiredSeries != "" {
+			s.expr = ifEver(g.requiredSeries, s.expr)
 		}
 		p.WithTarget(rangeQuery(source, i, s))
 	}
@@ -77,32 +77,32 @@ func (g graph) build(source common.DataSourceRef) cog.Builder[dashboard.Panel] {
 
 // statPanel shows a single number. It uses an instant query, since the steps of a range query could
 // miss a final value.
-type number struct {
+type statPanel struct {
 	title       string
 	description string
 	unit        string // as in graph; "" is an unabbreviated count
 	width       uint32 // 0 is numberWidth
 	expr        string
-	steps       []step // colour thresholds; nil for a single colour
-	names       []name // value mappings
+	thresholds  []threshold // colour thresholds; nil for a single colour
+	names       []valueName // value mappings
 }
 
 // threshold is the value from which a colour applies. The first one also covers all lower values.
-type step struct {
+type threshold struct {
 	colour string
 	from   float64
 }
 
 // valueName maps a value, which is its index in a list, to a text and a colour.
-type name struct{ text, colour string }
+type valueName struct{ text, colour string }
 
-func (n number) build(source common.DataSourceRef) cog.Builder[dashboard.Panel] {
+func (n statPanel) build(source common.DataSourceRef) cog.Builder[dashboard.Panel] {
 	p := stat.NewPanelBuilder().Title(n.title).Description(n.description).Datasource(source).
-		Height(numberHeight).Span(cmp.Or(n.width, numberWidth)).Unit(cmp.Or(n.unit, allDigits)).NoValue(unknown).
+		Height(statHeight).Span(cmp.Or(n.width, statWidth)).Unit(cmp.Or(n.unit, allDigits)).NoValue(unknown).
 		ReduceOptions(common.NewReduceDataOptionsBuilder().Calcs([]string{"lastNotNull"})).
 		GraphMode(common.BigValueGraphModeNone).ColorMode(common.BigValueColorModeValue).Orientation(common.VizOrientationAuto).
 		WithTarget(query(source, 0, series{n.title, n.expr}).Instant()).
-		Thresholds(neutralBelow(n.steps))
+		Thresholds(neutralBelow(n.thresholds))
 	if len(n.names) > 0 {
 		p.Mappings([]dashboard.ValueMapping{mapping(n.names)})
 	}
@@ -116,11 +116,11 @@ const (
 
 // neutralBelow adds a base level without colour. Grafana paints a missing value in the base colour,
 // and unknown must not look green.
-func neutralBelow(levels []step) cog.Builder[dashboard.ThresholdsConfig] {
-	return steps(append([]step{{"text", 0}}, levels...)...)
+func neutralBelow(levels []threshold) cog.Builder[dashboard.ThresholdsConfig] {
+	return thresholds(append([]threshold{{"text", 0}}, levels...)...)
 }
 
-func mapping(names []name) dashboard.ValueMapping {
+func mapping(names []valueName) dashboard.ValueMapping {
 	m := dashboard.NewValueMap()
 	for i, n := range names {
 		m.Options[strconv.Itoa(i)] = dashboard.ValueMappingResult{Text: new(n.text), Color: new(n.colour), Index: new(int32(i))}
@@ -130,7 +130,7 @@ func mapping(names []name) dashboard.ValueMapping {
 
 // thresholds builds the SDK's threshold configuration. It leaves the first threshold without a
 // value, as Grafana requires.
-func steps(levels ...step) cog.Builder[dashboard.ThresholdsConfig] {
+func thresholds(levels ...threshold) cog.Builder[dashboard.ThresholdsConfig] {
 	out := make([]dashboard.Threshold, len(levels))
 	for i, l := range levels {
 		out[i] = dashboard.Threshold{Color: l.colour}

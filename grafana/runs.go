@@ -19,26 +19,26 @@ func sideBySide() board {
 			{"Results", []panel{results()}},
 			{"Trend over commits", trend()},
 			{"Speed", []panel{
-				ofEach("Goodput", "messages per second", units.Short,
+				perRunGraph("Goodput", "messages per second", units.Short,
 					"First-time effects. If goodput is below the offered rate, messages are queueing or being retried.",
 					perSecond("spillway_handled_total"+selectedRuns+`,result="applied"}`, runLabels)),
-				ofEach("Confirm p99", "latency, seconds", units.Seconds,
-					"The time from a publish to its confirm, over the run so far.", quantileOfEach(0.99, "spillway_confirm_latency_seconds")),
-				ofEach("Acceptance p99", "latency, seconds", units.Seconds,
-					"The time from when a message was due until its confirm, over the run so far.", quantileOfEach(0.99, "spillway_acceptance_latency_seconds")),
-				ofEach("Sojourn p99", "latency, seconds", units.Seconds,
-					"The time from when a message was due until its effect, over the run so far.", quantileOfEach(0.99, "spillway_sojourn_seconds")),
+				perRunGraph("Confirm p99", "latency, seconds", units.Seconds,
+					"The time from a publish to its confirm, over the run so far.", quantilePerRun(0.99, "spillway_confirm_latency_seconds")),
+				perRunGraph("Acceptance p99", "latency, seconds", units.Seconds,
+					"The time from when a message was due until its confirm, over the run so far.", quantilePerRun(0.99, "spillway_acceptance_latency_seconds")),
+				perRunGraph("Sojourn p99", "latency, seconds", units.Seconds,
+					"The time from when a message was due until its effect, over the run so far.", quantilePerRun(0.99, "spillway_sojourn_seconds")),
 			}},
 			{"Queues and retries", []panel{
-				ofEach("Ready in the work queue", "messages", units.Short,
-					"The queue depth reported by the broker. Steady growth means that the workers cannot keep up.", levelOfEach("spillway_queue_ready_messages", `,queue="work"`)),
-				ofEach("Oldest unsettled message", "age, seconds", units.Seconds,
-					"The age is measured from the message's due time.", levelOfEach("spillway_oldest_age_seconds", `,place="unsettled"`)),
-				ofEach("Retry returns", "messages per second", units.Short,
-					"Messages returning from a retry. The highest point is the run's retry storm size.", levelOfEach("spillway_retry_storm_per_second", "")),
-				ofEach("Amplification", "deliveries per message", units.Short,
+				perRunGraph("Ready in the work queue", "messages", units.Short,
+					"The queue depth reported by the broker. Steady growth means that the workers cannot keep up.", peakPerRun("spillway_queue_ready_messages", `,queue="work"`)),
+				perRunGraph("Oldest unsettled message", "age, seconds", units.Seconds,
+					"The age is measured from the message's due time.", peakPerRun("spillway_oldest_age_seconds", `,place="unsettled"`)),
+				perRunGraph("Retry returns", "messages per second", units.Short,
+					"Messages returning from a retry. The highest point is the run's retry storm size.", peakPerRun("spillway_retry_storm_per_second", "")),
+				perRunGraph("Amplification", "deliveries per message", units.Short,
 					"Deliveries per distinct message, over the run so far. 1 means no retries.",
-					fmt.Sprintf("%s / (%s > 0)", levelOfEach("spillway_deliveries_total", ""), levelOfEach("spillway_distinct_deliveries_total", ""))),
+					fmt.Sprintf("%s / (%s > 0)", peakPerRun("spillway_deliveries_total", ""), peakPerRun("spillway_distinct_deliveries_total", ""))),
 			}},
 		},
 	}
@@ -48,8 +48,8 @@ func sideBySide() board {
 // scrape and of single metrics. Rows with equal labels are merged.
 const perRun = "max without (job, instance, verdict, entry, version, revision, goversion) "
 
-// finalOfEach is the final value of a gauge for each run. matchers is empty or begins with a comma.
-func finalOfEach(metric, matchers string) string {
+// finalPerRun is the final value of a gauge for each run. matchers is empty or begins with a comma.
+func finalPerRun(metric, matchers string) string {
 	return perRun + "(" + final(metric+selectedRuns+matchers+"}") + ")"
 }
 
@@ -59,10 +59,10 @@ func results() panel {
 	verdict := verdictOf(perRun, selectedRuns)
 	columns := []column{{
 		title: "Verdict", unit: allDigits, names: verdictNames(),
-		expr: verdict + " or 0 * " + finalOfEach("spillway_build_info", ""), // a run without a verdict has a row, too
+		expr: verdict + " or 0 * " + finalPerRun("spillway_build_info", ""), // a run without a verdict has a row, too
 	}}
 	for _, m := range measures() {
-		columns = append(columns, column{title: m.title, unit: m.unit, expr: finalOfEach(m.metric, "")})
+		columns = append(columns, column{title: m.title, unit: m.unit, expr: finalPerRun(m.metric, "")})
 	}
 	return table{
 		title: "Runs", width: gridWidth, sortBy: "Run",
@@ -74,10 +74,10 @@ func results() panel {
 		},
 		columns: append(columns,
 			column{
-				title: "Lost", unit: allDigits, steps: noneIsGood(),
-				expr: finalOfEach("spillway_account_messages", `,entry="lost"`) + " and " + finalOfEach("spillway_verdict", "") + " > 0",
+				title: "Lost", unit: allDigits, thresholds: zeroIsGood(),
+				expr: finalPerRun("spillway_account_messages", `,entry="lost"`) + " and " + finalPerRun("spillway_verdict", "") + " > 0",
 			},
-			column{title: "Finished", unit: "dateTimeAsLocal", expr: "1000 * " + finalOfEach(finishedAt, "")},
+			column{title: "Finished", unit: "dateTimeAsLocal", expr: "1000 * " + finalPerRun(finishedAt, "")},
 		),
 	}
 }
@@ -86,12 +86,12 @@ func results() panel {
 // are equal.
 func trend() []panel {
 	byCommit := func(metric string) string {
-		return fmt.Sprintf(`label_join(%s, "commit", " ", "label_commit", "profile", "broker", "label_settings")`, finalOfEach(metric, `,label_commit!=""`))
+		return fmt.Sprintf(`label_join(%s, "commit", " ", "label_commit", "profile", "broker", "label_settings")`, finalPerRun(metric, `,label_commit!=""`))
 	}
 	var panels []panel
 	for _, m := range measures() {
 		panels = append(panels, bars{
-			title: m.title + " by commit", unit: m.unit, label: "commit", empty: "No run has --label commit=...",
+			title: m.title + " by commit", unit: m.unit, label: "commit", noDataText: "No run has --label commit=...",
 			description: m.description + " Median of the runs with the same commit, profile, broker and settings, in the order of their first runs.",
 			height:      "quantile by (commit) (0.5, " + byCommit(m.metric) + ")",
 			order:       "min by (commit) (" + byCommit(finishedAt) + ")",
@@ -103,18 +103,18 @@ func trend() []panel {
 // runLabels are the labels that distinguish runs.
 const runLabels = "broker, run_id, label_settings"
 
-// ofEach is a graph with a line for each run.
-func ofEach(title, axis, unit, about, expr string) panel {
+// perRunGraph is a graph with a line for each run.
+func perRunGraph(title, axis, unit, about, expr string) panel {
 	return graph{title: title, axis: axis, unit: unit, description: about, series: []series{{"{{broker}}, {{run_id}} {{label_settings}}", expr}}}
 }
 
-// levelOfEach sums the peaks of each run's series. matchers is empty or begins with a comma.
-func levelOfEach(metric, matchers string) string {
+// peakPerRun sums the peaks of each run's series. matchers is empty or begins with a comma.
+func peakPerRun(metric, matchers string) string {
 	return fmt.Sprintf("sum by (%s) (%s)", runLabels, peak(metric+selectedRuns+matchers+"}"))
 }
 
-// quantileOfEach is a quantile of each run's samples up to each step.
-func quantileOfEach(q float64, metric string) string {
+// quantilePerRun is a quantile of each run's samples up to each step.
+func quantilePerRun(q float64, metric string) string {
 	return fmt.Sprintf("histogram_quantile(%[1]v, sum by (%[2]s) (last_over_time(%[3]s%[4]s}[$__interval])))"+
 		" or histogram_quantile(%[1]v, sum by (%[2]s, le) (last_over_time(%[3]s_bucket%[4]s}[$__interval])))", q, runLabels, metric, selectedRuns)
 }

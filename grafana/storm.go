@@ -63,7 +63,7 @@ func delaysAndCauses() []panel {
 		},
 		graph{
 			title: "Failures by class", axis: "handler calls per second", unit: units.Short, stacked: true,
-			needs: handlerErrors, empty: noHandlerErrors,
+			requiredSeries: handlerErrors, noDataText: noHandlerErrors,
 			description: "Transient and unknown errors are retried; permanent ones are parked immediately.",
 			series:      []series{{"{{result}}", perSecond(handlerErrors, "result")}},
 		},

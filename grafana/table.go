@@ -26,8 +26,8 @@ type heading struct{ label, title, link string }
 // column is the result of a query. thresholds and names work as in a statPanel.
 type column struct {
 	title, unit, expr string
-	steps             []step
-	names             []name
+	thresholds        []threshold
+	names             []valueName
 }
 
 func (t table) build(source common.DataSourceRef) cog.Builder[dashboard.Panel] {
@@ -54,7 +54,7 @@ func (t table) build(source common.DataSourceRef) cog.Builder[dashboard.Panel] {
 }
 
 func (c column) properties() []dashboard.DynamicConfigValue {
-	levels, _ := neutralBelow(c.steps).Build() // cannot fail for these values
+	levels, _ := neutralBelow(c.thresholds).Build() // cannot fail for these values
 	all := []dashboard.DynamicConfigValue{
 		{Id: "unit", Value: c.unit},
 		{Id: "noValue", Value: unknown},
@@ -72,12 +72,12 @@ type bars struct {
 	title, description, unit string
 	label                    string
 	height, order            string // instant queries, grouped by label: the bars' heights, and their sort key from left to right
-	empty                    string // as in graph
+	noDataText               string // as in graph
 }
 
 func (b bars) build(source common.DataSourceRef) cog.Builder[dashboard.Panel] {
 	return barchart.NewPanelBuilder().Title(b.title).Description(b.description).Datasource(source).Height(graphHeight).Span(graphWidth).
-		Unit(b.unit).NoValue(b.empty).AxisSoftMin(0).XField(b.label).XTickLabelRotation(-45).XTickLabelMaxLength(12).
+		Unit(b.unit).NoValue(b.noDataText).AxisSoftMin(0).XField(b.label).XTickLabelRotation(-45).XTickLabelMaxLength(12).
 		Orientation(common.VizOrientationVertical).Tooltip(tooltip()).
 		Legend(common.NewVizLegendOptionsBuilder().DisplayMode(common.LegendDisplayModeList).Placement(common.LegendPlacementBottom).ShowLegend(false)).
 		WithTarget(tableQuery(source, 0, b.height)).WithTarget(tableQuery(source, 1, b.order)).

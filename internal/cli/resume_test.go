@@ -56,7 +56,7 @@ func TestSearch_resumesReleasedDirectory(t *testing.T) {
 		forms := func(sets ...string) []*profile.Profile {
 			p := metastable(t, a, append(sets, "drain.timeout=20s")...)
 			p.Thresholds = nil
-			return search.ForRate(p, search.Fixed{}).Forms(30)
+			return search.ForRate(p, search.Fixed{}).ProfileVariants(30)
 		}
 		dir = filepath.Join(dir, "search")
 		if p, err := claim(a, dir, forms()...); err != nil || p.Load.Duration != duration {

@@ -40,7 +40,7 @@ func (rn *runner) runProbe(ctx context.Context, job search.Job) (*result.Result,
 		series, err := result.ReadSeries(dir)
 		return err == nil && job.Search.Hopeless(series, job.At)
 	}
-	forms := job.Search.Forms(job.At)
+	forms := job.Search.ProfileVariants(job.At)
 	res, err := rn.runOnce(ctx, job.Dir, probeSettings(job.Search, forms[0], job.At), hopeless, forms...)
 	if err != nil || res.BrokeGuarantee() {
 		return res, nil, err

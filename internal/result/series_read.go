@@ -30,11 +30,11 @@ var ErrSeries = errors.New("invalid series file")
 type Series struct {
 	Names   []string             // column names in file order
 	Numbers map[string][]float64 // NaN means unknown
-	Words   map[string][]string  // non-numeric columns, such as phase and fault
+	Texts   map[string][]string  // non-numeric columns, such as phase and fault
 }
 
-// Steps returns the number of rows.
-func (s *Series) Steps() int { return len(s.Numbers[ElapsedColumn]) }
+// Len returns the number of rows.
+func (s *Series) Len() int { return len(s.Numbers[ElapsedColumn]) }
 
 // ReadSeries reads the series.csv in a directory. It drops a truncated last line, as left by a
 // crash. Errors wrap ErrSeries or come from the file system.
@@ -131,10 +131,10 @@ func numericColumns() map[string]bool {
 }
 
 func asSeries(head []string, columns []column) *Series {
-	s := &Series{Names: head, Numbers: map[string][]float64{}, Words: map[string][]string{}}
+	s := &Series{Names: head, Numbers: map[string][]float64{}, Texts: map[string][]string{}}
 	for i, name := range head {
 		if c := &columns[i]; c.texts != nil {
-			s.Words[name] = c.texts
+			s.Texts[name] = c.texts
 		} else {
 			s.Numbers[name] = append([]float64{}, c.numbers...)
 		}

@@ -53,8 +53,8 @@ func TestReadSeries_roundTrip(t *testing.T) {
 	text := seriesOf(t, Row{Elapsed: 1, Phase: "warm-up", Offered: 400, Ready: Number(7)}, Row{Elapsed: 2.1, Phase: "load", Offered: 399, Fault: "postgres.stop"})
 	s, err := decodeSeries(strings.NewReader(text + "3,lo")) // a run that died in the middle of a line
 	must.Do(t, err)
-	if s.Steps() != 2 || !slices.Equal(s.Names, SeriesColumns()) || !slices.Equal(s.Numbers["offered"], []float64{400, 399}) ||
-		!slices.Equal(s.Words["phase"], []string{"warm-up", "load"}) || !slices.Equal(s.Words["fault"], []string{"", "postgres.stop"}) {
+	if s.Len() != 2 || !slices.Equal(s.Names, SeriesColumns()) || !slices.Equal(s.Numbers["offered"], []float64{400, 399}) ||
+		!slices.Equal(s.Texts["phase"], []string{"warm-up", "load"}) || !slices.Equal(s.Texts["fault"], []string{"", "postgres.stop"}) {
 		t.Errorf("got %+v", s)
 	}
 	if ready := s.Numbers["ready"]; ready[0] != 7 || !math.IsNaN(ready[1]) {
@@ -66,7 +66,7 @@ func TestReadSeries_roundTrip(t *testing.T) {
 func TestReadSeries_textAfterNumbersMakesTextColumn(t *testing.T) {
 	t.Parallel()
 	s, err := decodeSeries(strings.NewReader("elapsed_seconds,state\n1,\n2,7.5\n3,on\n4,on\n5,1\n"))
-	if err != nil || s.Numbers["state"] != nil || !slices.Equal(s.Words["state"], []string{"", "7.5", "on", "on", "1"}) {
+	if err != nil || s.Numbers["state"] != nil || !slices.Equal(s.Texts["state"], []string{"", "7.5", "on", "on", "1"}) {
 		t.Errorf("%+v, %v", s, err)
 	}
 }
@@ -95,7 +95,7 @@ func FuzzSeries(f *testing.F) {
 			return
 		}
 		for _, name := range s.Names {
-			if len(s.Numbers[name]) != s.Steps() && len(s.Words[name]) != s.Steps() {
+			if len(s.Numbers[name]) != s.Len() && len(s.Texts[name]) != s.Len() {
 				t.Fatalf("column %q is not as long as the others", name)
 			}
 		}

@@ -113,8 +113,8 @@ func (s *summary) latencies() {
 	l := &s.r.Latency
 	rows := [][]string{{"Latency", "p50", "p99", "p99.9", "max", "samples"}}
 	for _, row := range []struct {
-		name string
-		of   *Latency
+		name    string
+		latency *Latency
 	}{
 		{"confirm (from send time)", l.Confirm},
 		{"acceptance (from due time)", l.Acceptance},
@@ -126,8 +126,8 @@ func (s *summary) latencies() {
 		{"relay lag", l.RelayLag},
 		{"tier delay error", l.DelayError},
 	} {
-		if row.of != nil {
-			rows = append(rows, []string{row.name, DurationText(row.of.P50), DurationText(row.of.P99), DurationText(row.of.P999), DurationText(row.of.Max), countText(row.of.Count)})
+		if row.latency != nil {
+			rows = append(rows, []string{row.name, DurationText(row.latency.P50), DurationText(row.latency.P99), DurationText(row.latency.P999), DurationText(row.latency.Max), countText(row.latency.Count)})
 		}
 	}
 	s.table(rows)
@@ -148,9 +148,9 @@ func (s *summary) table(rows [][]string) {
 func (s *summary) ages() {
 	a := &s.r.OldestAge
 	rows := [][]string{{"Oldest-message age", "p50", "p99", "max", "end"}}
-	add := func(name string, of *Age) {
-		if of != nil {
-			rows = append(rows, []string{name, DurationText(of.P50), DurationText(of.P99), DurationText(of.Max), DurationText(of.End)})
+	add := func(name string, age *Age) {
+		if age != nil {
+			rows = append(rows, []string{name, DurationText(age.P50), DurationText(age.P99), DurationText(age.Max), DurationText(age.End)})
 		}
 	}
 	add("in the work queue", a.Work)

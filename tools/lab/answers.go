@@ -29,7 +29,7 @@ type score struct {
 func checkAnswers(context.Context, options) (table string, complete bool, err error) {
 	var scores []*score
 	for _, q := range known.Questions() {
-		t, err := ask(&q, max(1, trials/q.Costs))
+		t, err := ask(&q, max(1, trials/q.Cost))
 		if err != nil {
 			return "", false, fmt.Errorf("%s, %s: %w", q.Command, q.Known, err)
 		}

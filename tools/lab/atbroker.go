@@ -54,7 +54,7 @@ func removeQueues(ctx context.Context, p *profile.Profile, id string) error {
 }
 
 // withQueues provisions a run's queues for another program, and removes everything afterwards.
-func withQueues(ctx context.Context, broker string, work func(admin.Namespace, *topology.Plan) (turn, error)) (figures turn, err error) {
+func withQueues(ctx context.Context, broker string, work func(admin.Namespace, *topology.Plan) (round, error)) (figures round, err error) {
 	like, err := runs.Profile("tools/lab/profiles/publish.yaml", "broker="+broker)
 	if err != nil {
 		return nil, err

@@ -68,9 +68,9 @@ var plants = []plant{
 }
 
 // controlRun has no bottleneck, but something that could be mistaken for one.
-type calmRun struct{ name, changes string }
+type controlRun struct{ name, changes string }
 
-var calmRuns = []calmRun{
+var controlRuns = []controlRun{
 	{"batches at 1,000 msg/s", "load.rate=1000 inbox.strategy=batch workers.prefetch=256 workers.concurrency=64"},
 	{"handlers 60 % busy, rate limit twice the load", "workers.service.mean=95ms workers.service.distribution=exponential workers.rate_limit=200"},
 	{"handlers of 2 s", "workers.service.mean=2s workers.concurrency=150 workers.prefetch=150 inbox.strategy=batch"},

@@ -45,10 +45,10 @@ func checkBottlenecks(ctx context.Context, o options) (table string, complete bo
 		defer os.RemoveAll(dir)
 	}
 	var planted []plantRuns
-	var calm []*result.Result
+	var controls []*result.Result
 	for _, p := range picked {
 		if p.name == calmName {
-			calm, err = runCalm(ctx, dir)
+			controls, err = runControls(ctx, dir)
 		} else {
 			planted = append(planted, plantRuns{name: p.name})
 			err = planted[len(planted)-1].measure(ctx, dir, p)
@@ -57,7 +57,7 @@ func checkBottlenecks(ctx context.Context, o options) (table string, complete bo
 			return "", false, err
 		}
 	}
-	return bottleneckTable(planted, calm), o.only == nil, nil
+	return bottleneckTable(planted, controls), o.only == nil, nil
 }
 
 func (pr *plantRuns) measure(ctx context.Context, dir string, p plant) error {
@@ -74,8 +74,8 @@ func (pr *plantRuns) measure(ctx context.Context, dir string, p plant) error {
 	return err
 }
 
-func runCalm(ctx context.Context, dir string) (all []*result.Result, err error) {
-	for i, c := range calmRuns {
+func runControls(ctx context.Context, dir string) (all []*result.Result, err error) {
+	for i, c := range controlRuns {
 		r, err := runBottleneck(ctx, filepath.Join(dir, fmt.Sprintf("calm-%d", i+1)), i+1, strings.Fields(c.changes))
 		if err != nil {
 			return nil, err
@@ -103,9 +103,9 @@ func runBottleneck(ctx context.Context, dir string, seed int, changes []string) 
 
 // bottleneckTable tabulates and grades the bottlenecks that the runs named. It needs at least one
 // run.
-func bottleneckTable(planted []plantRuns, calm []*result.Result) string {
+func bottleneckTable(planted []plantRuns, controls []*result.Result) string {
 	rows := [][]string{{"planted", "named", "advice", "sojourn p95 before", "after", evidence.TargetColumn}}
-	all, named, wrong := slices.Clone(calm), 0, 0
+	all, named, wrong := slices.Clone(controls), 0, 0
 	for _, p := range planted {
 		var answers []string
 		for _, r := range p.runs {
@@ -125,16 +125,16 @@ func bottleneckTable(planted []plantRuns, calm []*result.Result) string {
 		})
 	}
 	alarms := 0
-	for i, r := range calm {
+	for i, r := range controls {
 		if r.Bottleneck.Named() {
 			alarms++
 		}
-		rows = append(rows, []string{"nothing: " + calmRuns[i].name, r.Bottleneck.Name, "", result.DurationText(r.Latency.Sojourn.P95), "", ""})
+		rows = append(rows, []string{"nothing: " + controlRuns[i].name, r.Bottleneck.Name, "", result.DurationText(r.Latency.Sojourn.P95), "", ""})
 	}
-	e, total := all[0].Environment, len(all)-len(calm)
+	e, total := all[0].Environment, len(all)-len(controls)
 	return evidence.Table(measuredOn(all[0].Run.StartedAt, e.Host.CPUs, e.Broker.Version, e.Postgres.Version)+".", rows) + fmt.Sprintf(
 		"\nNamed correctly: %d of %d. Named wrongly: %d. Named in a run without a bottleneck: %d of %d.\n"+
 			evidence.TargetLine+"at least %g %% correct: %s; none wrong: %s; no false alarm: %s.\n",
-		named, total, wrong, alarms, len(calm),
+		named, total, wrong, alarms, len(controls),
 		100*wantNamed, verdict(float64(named) >= wantNamed*float64(total)), verdict(wrong == 0), verdict(alarms == 0))
 }

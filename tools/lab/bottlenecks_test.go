@@ -14,7 +14,7 @@ func TestPlantsAreValidProfiles(t *testing.T) {
 	for _, p := range plants {
 		all = append(append(all, p.sizes[:]...), p.sizes[0]+" "+p.remedy)
 	}
-	for _, c := range calmRuns {
+	for _, c := range controlRuns {
 		all = append(all, c.changes)
 	}
 	for _, changes := range all {

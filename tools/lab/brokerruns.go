@@ -12,15 +12,15 @@ import (
 
 // scenario is one experiment of the broker study. Each measures one figure, chosen in advance.
 type scenario struct {
-	name    string // names the scenario's directories; -only matches it
-	file    string // file name of its profile, below brokerProfiles
-	changes []string
-	native  map[string][]string // by broker: the overrides that select that broker's native mechanism
-	only    string              // the one broker that the scenario applies to; "" for all
-	event   string              // what happens, for the table row
-	label   string              // name of the figure, for the table row
-	figure  figure
-	ofSpeed bool // the scenario measures speed, so emulators are omitted
+	name          string // names the scenario's directories; -only matches it
+	file          string // file name of its profile, below brokerProfiles
+	changes       []string
+	native        map[string][]string // by broker: the overrides that select that broker's native mechanism
+	only          string              // the one broker that the scenario applies to; "" for all
+	event         string              // what happens, for the table row
+	label         string              // name of the figure, for the table row
+	figure        figure
+	measuresSpeed bool // the scenario measures speed, so emulators are omitted
 }
 
 // plainCommit makes Kafka's workers commit only an offset, as an ordinary consumer does.
@@ -45,19 +45,19 @@ const brokerProfiles = "profiles/study-brokers/"
 
 // figure is a number read from a run.
 type figure struct {
-	of   func(*result.Result) (x float64, known bool)
+	read func(*result.Result) (x float64, known bool)
 	text func(x float64) string
-	good float64 // 1 if lower is better, -1 if higher is, 0 if neither
+	sign float64 // 1 if lower is better, -1 if higher is, 0 if neither
 }
 
 const (
-	less    = 1
-	more    = -1
-	neither = 0
+	lowerIsBetter  = 1
+	higherIsBetter = -1
+	neither        = 0
 )
 
-// at returns the figure at a path of result.json.
-func at(path string, good float64) figure {
+// figureAt returns the figure at a path of result.json.
+func figureAt(path string, good float64) figure {
 	return figure{
 		func(r *result.Result) (float64, bool) {
 			x, known, err := r.Lookup(path)
@@ -69,11 +69,11 @@ func at(path string, good float64) figure {
 
 // Figures of the study.
 var (
-	longest = at("latency_seconds.sojourn.max", less)
-	late    = at("latency_seconds.delay_error.p99", less)
-	lost    = at("messages.lost", less)
-	median  = at("latency_seconds.sojourn.p50", less)
-	repeats = at("messages.duplicate_deliveries", less)
+	longest = figureAt("latency_seconds.sojourn.max", lowerIsBetter)
+	late    = figureAt("latency_seconds.delay_error.p99", lowerIsBetter)
+	lost    = figureAt("messages.lost", lowerIsBetter)
+	median  = figureAt("latency_seconds.sojourn.p50", lowerIsBetter)
+	repeats = figureAt("messages.duplicate_deliveries", lowerIsBetter)
 
 	// outOfOrder is the share of changes that reverted an order to an earlier version.
 	outOfOrder = figure{
@@ -83,7 +83,7 @@ var (
 			}
 			return float64(r.Order.WentBack) / float64(r.Messages.Applied), true
 		},
-		percent, less,
+		percent, lowerIsBetter,
 	}
 	// untilParked is the number of deliveries per parked message, in a run that redelivers no
 	// others.
@@ -105,7 +105,7 @@ var (
 		event: "Poison message", label: "parked after",
 	}
 	retrying = scenario{
-		name: "retries", file: "retries", native: nativeDelay, figure: at("latency_seconds.sojourn.p99", less),
+		name: "retries", file: "retries", native: nativeDelay, figure: figureAt("latency_seconds.sojourn.p99", lowerIsBetter),
 		event: "Retry after 2 s", label: "sojourn p99",
 	}
 	killed = scenario{
@@ -121,15 +121,15 @@ var (
 		event: "Broker killed, restarted after 1 s", label: "maximum sojourn",
 	}
 	databaseDown = scenario{
-		name: "stopped-database", file: "stopped-database", native: nativeDelay, figure: longest, ofSpeed: true,
+		name: "stopped-database", file: "stopped-database", native: nativeDelay, figure: longest, measuresSpeed: true,
 		event: "Database down for 3 s", label: "maximum sojourn",
 	}
 	steadyLoad = scenario{
-		name: "steady-load", file: "steady-load", native: nativeAck, figure: at("latency_seconds.sojourn.p99", less), ofSpeed: true,
+		name: "steady-load", file: "steady-load", native: nativeAck, figure: figureAt("latency_seconds.sojourn.p99", lowerIsBetter), measuresSpeed: true,
 		event: "Steady load", label: "sojourn p99",
 	}
 	flooded = scenario{
-		name: "full-speed", file: "full-speed", native: nativeAck, figure: at("rates.confirmed_per_second", more), ofSpeed: true,
+		name: "full-speed", file: "full-speed", native: nativeAck, figure: figureAt("rates.confirmed_per_second", higherIsBetter), measuresSpeed: true,
 		event: "One publisher at full speed", label: "confirmed msg/s",
 	}
 )
@@ -164,13 +164,13 @@ func scenarios() []*scenario {
 	return append(tableOfBrokers(), &autoAck, &retried, &keptOrder, &ownTTL, &fewPending, &longVisibility, &lowVisibility)
 }
 
-// on returns the profile for a broker, or why the broker cannot run it.
-func (s *scenario) on(b brokerKind) (p *profile.Profile, why string, err error) {
+// profileFor returns the profile for a broker, or why the broker cannot run it.
+func (s *scenario) profileFor(b brokerKind) (p *profile.Profile, why string, err error) {
 	if s.only != "" && s.only != b.key {
 		return nil, "it applies only to " + s.only, nil
 	}
-	if s.ofSpeed && b.standIn != "" {
-		return nil, fmt.Sprintf("%s emulates %s; its speed and ordering differ from the service's, so speed is left out", b.standIn, b.name), nil
+	if s.measuresSpeed && b.emulator != "" {
+		return nil, fmt.Sprintf("%s emulates %s; its speed and ordering differ from the service's, so speed is left out", b.emulator, b.name), nil
 	}
 	p, err = runs.Profile(brokerProfiles+s.file+".yaml", slices.Concat(s.native[b.key], s.changes, []string{"broker=" + b.key})...)
 	if refused, is := errors.AsType[profile.Problems](err); is {

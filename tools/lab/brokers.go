@@ -20,7 +20,7 @@ import (
 // brokerKind is a broker's name in profiles, and its display name.
 type brokerKind struct {
 	key, name string
-	standIn   string // name of the emulator that replaces the broker, whose speed is not representative; "" for none
+	emulator  string // name of the emulator that replaces the broker, whose speed is not representative; "" for none
 }
 
 // studied are the brokers of the study.
@@ -28,7 +28,7 @@ var studied = []brokerKind{
 	{key: profile.BrokerRabbitMQ, name: "RabbitMQ"},
 	{key: profile.BrokerJetStream, name: jetstream.Product},
 	{key: profile.BrokerKafka, name: "Kafka"},
-	{key: profile.BrokerSQS, name: "Amazon SQS", standIn: "ElasticMQ"},
+	{key: profile.BrokerSQS, name: "Amazon SQS", emulator: "ElasticMQ"},
 }
 
 // installedServers returns the servers available on this machine, in the format of `spillway stack
@@ -55,7 +55,7 @@ type study struct {
 	dir     string
 	brokers []brokerKind // brokers that have a server
 	absent  []string     // names of the brokers without a server
-	turns   int
+	rounds  int
 	cells   []*cell
 }
 
@@ -84,7 +84,7 @@ func brokers(ctx context.Context, o options) (page string, complete bool, err er
 	if err != nil {
 		return "", false, err
 	}
-	s := &study{dir: cmp.Or(o.dir, brokersDir), turns: max(1, cmp.Or(o.pairs, retryTurns))}
+	s := &study{dir: cmp.Or(o.dir, brokersDir), rounds: max(1, cmp.Or(o.pairs, retryRounds))}
 	for _, b := range studied {
 		if os.Getenv(addressVariable(b.key)) != "" {
 			s.brokers = append(s.brokers, b)
@@ -101,7 +101,7 @@ func brokers(ctx context.Context, o options) (page string, complete bool, err er
 	}
 	failed := s.measure(ctx, runs.Make)
 	page, err = s.page()
-	if err != nil || failed != nil || o.only != nil || s.turns < retryTurns {
+	if err != nil || failed != nil || o.only != nil || s.rounds < retryRounds {
 		return page, false, errors.Join(failed, err)
 	}
 	if err := runs.Save("results/baselines/study-brokers.json", s.figures()); err != nil {
@@ -113,7 +113,7 @@ func brokers(ctx context.Context, o options) (page string, complete bool, err er
 func (s *study) plan(picked []*scenario) error {
 	for _, c := range picked {
 		for _, b := range s.brokers {
-			p, why, err := c.on(b)
+			p, why, err := c.profileFor(b)
 			if err != nil {
 				return err
 			}
@@ -127,16 +127,16 @@ func (s *study) plan(picked []*scenario) error {
 // round. Every second round runs in reverse, so that machine drift affects all cells equally. A
 // cell whose run fails is abandoned, and the others continue.
 func (s *study) measure(ctx context.Context, run func(context.Context, string, *profile.Profile) (*result.Result, error)) error {
-	for turn := range s.turns {
-		inTurn := slices.Clone(s.cells)
-		if turn%2 == 1 {
-			slices.Reverse(inTurn)
+	for round := range s.rounds {
+		ordered := slices.Clone(s.cells)
+		if round%2 == 1 {
+			slices.Reverse(ordered)
 		}
-		for _, c := range inTurn {
+		for _, c := range ordered {
 			if c.profile == nil || c.failed != nil {
 				continue
 			}
-			r, err := run(ctx, filepath.Join(s.dir, fmt.Sprint(turn+1), c.side()), c.profile)
+			r, err := run(ctx, filepath.Join(s.dir, fmt.Sprint(round+1), c.side()), c.profile)
 			if ctx.Err() != nil {
 				return errStopped
 			}
@@ -157,7 +157,7 @@ func (c *cell) side() string { return c.name + "-" + c.broker.key }
 // values returns a figure from all runs that have it.
 func (c *cell) values(f *figure) (all []float64) {
 	for _, r := range c.runs {
-		if x, known := f.of(r); known {
+		if x, known := f.read(r); known {
 			all = append(all, x)
 		}
 	}

@@ -18,47 +18,47 @@ import (
 
 // fourBrokers are three brokers of the study, and one that is emulated.
 func fourBrokers() []brokerKind {
-	return append(slices.Clone(studied[:3]), brokerKind{key: profile.BrokerSQS, name: "Pigeons", standIn: "PigeonMQ"})
+	return append(slices.Clone(studied[:3]), brokerKind{key: profile.BrokerSQS, name: "Pigeons", emulator: "PigeonMQ"})
 }
 
 // studyOf returns a study of all scenarios. It must be called in the repository's root directory.
 func studyOf(t *testing.T, brokers []brokerKind) *study {
 	t.Helper()
-	s := &study{dir: "runs", brokers: brokers, turns: retryTurns}
+	s := &study{dir: "runs", brokers: brokers, rounds: retryRounds}
 	must.Do(t, s.plan(scenarios()))
 	return s
 }
 
 // pretend gives each cell fake runs. They are identical apart from the changes for a scenario and
 // broker.
-func (s *study) pretend(n int, special func(r *result.Result, scenario, broker string, turn int)) {
+func (s *study) pretend(n int, special func(r *result.Result, scenario, broker string, round int)) {
 	for _, c := range s.cells {
 		c.runs = nil
-		for turn := range n {
+		for round := range n {
 			if c.profile == nil {
 				break
 			}
 			r := &result.Result{
-				Run:         result.Run{Version: "1.2.3", Revision: "0123456789ab", StartedAt: time.Date(2026, 12, 24, 12, turn, 0, 0, time.UTC)},
+				Run:         result.Run{Version: "1.2.3", Revision: "0123456789ab", StartedAt: time.Date(2026, 12, 24, 12, round, 0, 0, time.UTC)},
 				Environment: result.Environment{Host: result.Host{CPUs: 2}, Broker: result.Broker{Version: "4.4"}, Postgres: result.Postgres{Version: "18.6"}},
 				Messages:    result.Messages{Offered: 1000, Applied: 1000, Parked: 20, Redelivered: 80},
-				Rates:       result.Rates{Confirmed: result.Number(10_000 + float64(turn))},
-				Latency:     result.Latencies{Sojourn: &result.Latency{P50: 0.01, P99: 0.02, Max: 1 + float64(turn)/10}, DelayError: &result.Latency{P99: 0.004}},
+				Rates:       result.Rates{Confirmed: result.Number(10_000 + float64(round))},
+				Latency:     result.Latencies{Sojourn: &result.Latency{P50: 0.01, P99: 0.02, Max: 1 + float64(round)/10}, DelayError: &result.Latency{P99: 0.004}},
 				Order:       &result.Order{},
 			}
-			special(r, c.name, c.broker.name, turn)
+			special(r, c.name, c.broker.name, round)
 			c.runs = append(c.runs, r)
 		}
 	}
 }
 
 // usual are typical results of the brokers.
-func usual(r *result.Result, scenario, broker string, turn int) {
-	again := int64(turn)
+func usual(r *result.Result, scenario, broker string, round int) {
+	again := int64(round)
 	r.Environment.Broker.Synced = new(broker == "RabbitMQ")
 	switch {
 	case scenario == "killed-worker" && broker != "RabbitMQ":
-		r.Latency.Sojourn.Max = 6 + float64(turn)/10
+		r.Latency.Sojourn.Max = 6 + float64(round)/10
 	case scenario == "order" && broker != "Kafka":
 		r.Order.WentBack = 80 + again
 	case scenario == "order-retries":
@@ -72,7 +72,7 @@ func usual(r *result.Result, scenario, broker string, turn int) {
 	case scenario == "own-ttl":
 		r.Latency.DelayError.P99 = 2.5
 	case scenario == "full-speed" && broker != "RabbitMQ":
-		*r.Rates.Confirmed += 500 * float64(1+turn)
+		*r.Rates.Confirmed += 500 * float64(1+round)
 	}
 }
 
@@ -87,7 +87,7 @@ func TestThePageOfBrokersTellsWhatWasProvedOnly(t *testing.T) {
 	s.absent = []string{"Doves"}
 	for name, row := range map[string]struct {
 		runs        int
-		special     func(r *result.Result, scenario, broker string, turn int)
+		special     func(r *result.Result, scenario, broker string, round int)
 		has, hasNot []string
 	}{
 		"enough runs": {5, usual, []string{
@@ -110,21 +110,21 @@ func TestThePageOfBrokersTellsWhatWasProvedOnly(t *testing.T) {
 			"\nDoves had no server here.\n",
 		}, nil},
 		"one run too few": {4, usual, []string{"6.15 s (6.00 s to 6.30 s), 4 of 5 runs |"}, []string{"| **", "misconceptions"}},
-		"one broker without a run": {5, func(r *result.Result, scenario, broker string, turn int) {
-			usual(r, scenario, broker, turn)
-			if scenario == "killed-worker" && broker == "Kafka" && turn == 3 {
+		"one broker without a run": {5, func(r *result.Result, scenario, broker string, round int) {
+			usual(r, scenario, broker, round)
+			if scenario == "killed-worker" && broker == "Kafka" && round == 3 {
 				r.Latency.Sojourn = nil
 			}
 		}, []string{"killed-worker.yaml): maximum sojourn | 1.20 s (1.00 s to 1.40 s) | 6.20 s"}, []string{"killed-worker.yaml): maximum sojourn | **"}},
-		"runs that overlap": {5, func(r *result.Result, scenario, broker string, turn int) {
-			usual(r, scenario, broker, turn)
-			if scenario == "killed-worker" && broker == "RabbitMQ" && turn == 3 {
+		"runs that overlap": {5, func(r *result.Result, scenario, broker string, round int) {
+			usual(r, scenario, broker, round)
+			if scenario == "killed-worker" && broker == "RabbitMQ" && round == 3 {
 				r.Latency.Sojourn.Max = 6
 			}
 		}, []string{"killed-worker.yaml): maximum sojourn | 1.20 s (1.00 s to 6.00 s) | 6.20 s"}, []string{"killed-worker.yaml): maximum sojourn | **"}},
 		"a load that changes no order": {5, func(*result.Result, string, string, int) {}, nil, []string{"ten events per order", "keep the order", "heartbeats", "on disk"}},
-		"a loss": {5, func(r *result.Result, scenario, broker string, turn int) {
-			if scenario == "killed-broker" && broker == "Kafka" && turn == 4 {
+		"a loss": {5, func(r *result.Result, scenario, broker string, round int) {
+			if scenario == "killed-broker" && broker == "Kafka" && round == 4 {
 				r.Messages.Lost, r.Messages.QueuedAtEnd = 3, 2
 			}
 			if scenario == "full-speed" {
@@ -156,7 +156,7 @@ func TestThePageOfBrokersTellsWhatWasProvedOnly(t *testing.T) {
 func TestThePageOfBrokersIsReadInFiveMinutes(t *testing.T) {
 	t.Chdir("../..")
 	s := studyOf(t, fourBrokers())
-	s.pretend(retryTurns, usual)
+	s.pretend(retryRounds, usual)
 	page := s.written(t)
 	t.Log(page)
 	if n := len(regexp.MustCompile(`[\p{L}\p{N}]\S*`).FindAllString(page, -1)); n > 900 || strings.Count(page, "\n**") != len(knownMistakes()) {
@@ -177,7 +177,7 @@ func TestThePageOfBrokersIsReadInFiveMinutes(t *testing.T) {
 func TestEachBrokerHasItsPartInTheStudy(t *testing.T) {
 	t.Chdir("../..")
 	for _, c := range studyOf(t, studied).cells {
-		lacks := c.ofSpeed && c.broker.standIn != ""
+		lacks := c.measuresSpeed && c.broker.emulator != ""
 		switch {
 		case c.only != "":
 			lacks = c.broker.key != c.only
@@ -193,7 +193,7 @@ func TestEachBrokerHasItsPartInTheStudy(t *testing.T) {
 func TestAStoppedStudyHasRunsOfAllAndAFailureStopsNobodyElse(t *testing.T) {
 	t.Chdir("../..")
 	s := studyOf(t, studied[:2])
-	s.cells, s.turns = s.cells[:4], 2
+	s.cells, s.rounds = s.cells[:4], 2
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	var order []string

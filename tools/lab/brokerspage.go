@@ -28,15 +28,15 @@ func (s *study) page() (string, error) {
 	table, notes := s.table()
 	var b strings.Builder
 	err = text.Execute(&b, map[string]any{
-		"Brokers": enumerate(namesOf(s.brokers)), "Absent": enumerate(s.absent), "Runs": result.RunsText(s.turns), "Account": s.account(),
-		"Table": evidence.Table(s.measured(), table), "Notes": notes, "Leased": enumerate(s.leased()), "Early": enumerate(s.early()),
+		"Brokers": enumerate(namesOf(s.brokers)), "Absent": enumerate(s.absent), "Runs": result.RunsText(s.rounds), "Account": s.account(),
+		"Table": evidence.Table(s.caption(), table), "Notes": notes, "Leased": enumerate(s.leased()), "Early": enumerate(s.confirmingEarly()),
 		"Command": failsAlways.command(s.brokers[len(s.brokers)-1]), "Mistakes": s.mistakes(),
 	})
 	return b.String(), err
 }
 
-// of returns the cells of a scenario in broker order, or none if it was not selected.
-func (s *study) of(c *scenario) (cells []*cell) {
+// cellsOf returns the cells of a scenario in broker order, or none if it was not selected.
+func (s *study) cellsOf(c *scenario) (cells []*cell) {
 	for _, b := range s.brokers {
 		for _, one := range s.cells {
 			if one.scenario == c && one.broker == b {
@@ -52,13 +52,13 @@ func (s *study) of(c *scenario) (cells []*cell) {
 func (s *study) table() (rows [][]string, notes []string) {
 	rows = [][]string{append([]string{""}, namesOf(s.brokers)...)}
 	for _, c := range tableOfBrokers() {
-		cells := s.of(c)
-		if !hasEffect(cells) {
+		cells := s.cellsOf(c)
+		if !isComparable(cells) {
 			continue
 		}
 		row, best := []string{fmt.Sprintf("[%s](../%s%s.yaml): %s", c.event, brokerProfiles, c.file, c.label)}, leaders(cells)
 		for _, one := range cells {
-			text := spread(one.values(&c.figure), s.turns, c.figure.text)
+			text := spread(one.values(&c.figure), s.rounds, c.figure.text)
 			if slices.Contains(best, one) {
 				text = "**" + text + "**"
 			}
@@ -73,9 +73,9 @@ func (s *study) table() (rows [][]string, notes []string) {
 	return rows, slices.Compact(notes)
 }
 
-// hasEffect reports whether two brokers can be compared. If all figures are 0, the load did not
+// isComparable reports whether two brokers can be compared. If all figures are 0, the load did not
 // trigger the effect.
-func hasEffect(cells []*cell) bool {
+func isComparable(cells []*cell) bool {
 	measured, nonzero := 0, false
 	for _, c := range cells {
 		values := c.values(&c.figure)
@@ -94,15 +94,15 @@ func leaders(cells []*cell) []*cell {
 			continue
 		}
 		values := c.values(&c.figure)
-		if len(values) < retryTurns {
+		if len(values) < retryRounds {
 			return nil
 		}
 		for i := range values {
-			values[i] *= c.figure.good // so that lower is better
+			values[i] *= c.figure.sign // so that lower is better
 		}
 		figures[c], order = values, append(order, c)
 	}
-	of := func(some []*cell) (all []float64) {
+	figuresOf := func(some []*cell) (all []float64) {
 		for _, c := range some {
 			all = append(all, figures[c]...)
 		}
@@ -110,7 +110,7 @@ func leaders(cells []*cell) []*cell {
 	}
 	slices.SortStableFunc(order, func(a, b *cell) int { return cmp.Compare(slices.Max(figures[a]), slices.Max(figures[b])) })
 	for n := 1; n < len(order); n++ {
-		if below(of(order[:n]), of(order[n:])) {
+		if allBelow(figuresOf(order[:n]), figuresOf(order[n:])) {
 			return order[:n]
 		}
 	}
@@ -145,7 +145,7 @@ func (s *study) account() string {
 
 // leased returns the brokers that detect a killed worker only after three heartbeats, of 2 s here.
 func (s *study) leased() (names []string) {
-	for _, c := range s.of(&killed) {
+	for _, c := range s.cellsOf(&killed) {
 		if values := c.values(&longest); len(values) > 0 && slices.Min(values) > 4 {
 			names = append(names, c.broker.name)
 		}
@@ -153,11 +153,11 @@ func (s *study) leased() (names []string) {
 	return names
 }
 
-// early returns the brokers that confirm messages before writing them to disk. Emulators are
+// confirmingEarly returns the brokers that confirm messages before writing them to disk. Emulators are
 // omitted.
-func (s *study) early() (names []string) {
+func (s *study) confirmingEarly() (names []string) {
 	for _, b := range s.brokers {
-		if b.standIn == "" && slices.ContainsFunc(s.cells, func(c *cell) bool {
+		if b.emulator == "" && slices.ContainsFunc(s.cells, func(c *cell) bool {
 			return c.broker == b && slices.ContainsFunc(c.runs, func(r *result.Result) bool {
 				synced := r.Environment.Broker.Synced
 				return synced != nil && !*synced
@@ -169,8 +169,8 @@ func (s *study) early() (names []string) {
 	return names
 }
 
-// measured returns the caption with date, machine and servers.
-func (s *study) measured() string {
+// caption returns the caption with date, machine and servers.
+func (s *study) caption() string {
 	var days, machines, servers, databases, programs []string
 	note := func(all *[]string, text string) {
 		if !slices.Contains(*all, text) {
@@ -186,7 +186,7 @@ func (s *study) measured() string {
 			}
 			note(&days, r.Run.StartedAt.UTC().Format(time.DateOnly))
 			note(&machines, fmt.Sprintf("%d CPUs", r.Environment.Host.CPUs))
-			note(&servers, strings.TrimSpace(cmp.Or(c.broker.standIn, c.broker.name)+" "+versionOf(&c.broker, r)))
+			note(&servers, strings.TrimSpace(cmp.Or(c.broker.emulator, c.broker.name)+" "+versionOf(&c.broker, r)))
 			note(&databases, "PostgreSQL "+r.Environment.Postgres.Version)
 			note(&programs, "spillway "+r.Run.Version+" ("+r.Run.Revision+")")
 		}
@@ -202,7 +202,7 @@ func (s *study) measured() string {
 // versionOf returns the version that the broker reports. For some brokers that is the protocol's,
 // not the server's.
 func versionOf(b *brokerKind, r *result.Result) string {
-	if b.standIn != "" {
+	if b.emulator != "" {
 		return ""
 	}
 	return r.Environment.Broker.Version

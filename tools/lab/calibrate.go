@@ -35,7 +35,7 @@ func calibrateMeasures(ctx context.Context, o options) (table string, complete b
 	if err != nil {
 		return "", false, err
 	}
-	now, err := newRecord(ctx)
+	current, err := newRecord(ctx)
 	if err != nil {
 		return "", false, err
 	}
@@ -57,7 +57,7 @@ func calibrateMeasures(ctx context.Context, o options) (table string, complete b
 			lines = append(lines, append([]string{c.name}, pair.cells()...))
 		}
 	}
-	return evidence.Table(now.Measured, lines), false, nil
+	return evidence.Table(current.Measured, lines), false, nil
 }
 
 // reading is one measure according to spillway and to the observer.

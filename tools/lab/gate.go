@@ -29,11 +29,11 @@ const (
 
 // gateCase is a profile and a regression that the gate must detect.
 type gateCase struct {
-	dir               string // directory of the runs, below gateDir
-	same, changed     string // names of the case's two table rows
-	settings          []string
-	change            string
-	unchanged, slowed int // number of runs
+	dir                        string // directory of the runs, below gateDir
+	unchangedName, changedName string // names of the case's two table rows
+	settings                   []string
+	change                     string
+	unchanged, slowed          int // number of runs
 }
 
 var gateCases = []gateCase{
@@ -50,7 +50,7 @@ var gateCases = []gateCase{
 type gateSample struct {
 	gateCase
 
-	was, is []*result.Result
+	baseline, candidate []*result.Result
 }
 
 // gateErrors measures how often a gate is wrong. It performs real runs of each case, unchanged and
@@ -59,7 +59,7 @@ func gateErrors(ctx context.Context, _ options) (table string, complete bool, er
 	samples := make([]gateSample, len(gateCases))
 	for i, c := range gateCases {
 		samples[i].gateCase = c
-		if samples[i].was, samples[i].is, err = c.runs(ctx); err != nil {
+		if samples[i].baseline, samples[i].candidate, err = c.runs(ctx); err != nil {
 			return "", false, err
 		}
 	}
@@ -68,7 +68,7 @@ func gateErrors(ctx context.Context, _ options) (table string, complete bool, er
 }
 
 func (c gateCase) runs(ctx context.Context) (unchanged, slowed []*result.Result, err error) {
-	for i, slow := range mixed(c.unchanged, c.slowed) {
+	for i, slow := range interleave(c.unchanged, c.slowed) {
 		dir, into, changes := "now", &unchanged, slices.Clone(c.settings)
 		if slow {
 			dir, into, changes = "slowed", &slowed, append(changes, c.change)
@@ -89,14 +89,14 @@ func (c gateCase) runs(ctx context.Context) (unchanged, slowed []*result.Result,
 	return unchanged, slowed, nil
 }
 
-// mixed returns the order of the runs, true for a slowed one. Both kinds are spread evenly, so that
-// machine drift affects both.
-func mixed(unchanged, slowed int) []bool {
+// interleave returns the order of the runs, true for a slowed one. Both kinds are spread evenly, so
+// that machine drift affects both.
+func interleave(unchanged, slowed int) []bool {
 	order := make([]bool, unchanged+slowed)
-	made := 0
+	placed := 0
 	for i := range order {
-		if made*len(order) <= i*slowed && made < slowed {
-			order[i], made = true, made+1
+		if placed*len(order) <= i*slowed && placed < slowed {
+			order[i], placed = true, placed+1
 		}
 	}
 	return order
@@ -107,29 +107,29 @@ func gateTable(samples []gateSample, gates int) (string, error) {
 	rows := [][]string{{"", "gates", "mean pairs", "failed", "undecided", "passed", evidence.TargetColumn}}
 	var caption string
 	for i, s := range samples {
-		same, err := decide(gates, func(source *rand.Rand) (was, is []*result.Result) {
-			return inTurn(neighbours(source, s.was, 2*gatePairs))
+		same, err := decide(gates, func(source *rand.Rand) (baseline, candidate []*result.Result) {
+			return assignSides(neighbours(source, s.baseline, 2*gatePairs))
 		})
 		if err != nil {
 			return "", err
 		}
-		changed, err := decide(gates, func(source *rand.Rand) (was, is []*result.Result) {
-			is = neighbours(source, s.is, gatePairs)
-			return nearest(is, s.was), is
+		changed, err := decide(gates, func(source *rand.Rand) (baseline, candidate []*result.Result) {
+			candidate = neighbours(source, s.candidate, gatePairs)
+			return nearest(candidate, s.baseline), candidate
 		})
 		if err != nil {
 			return "", err
 		}
 		rows = append(rows,
-			gateRow(s.same, same, wantedAlarms(), float64(count(same, gate.Fail)) <= falseAlarms*float64(gates)),
-			gateRow(s.changed, changed, wantedDetections(), float64(count(changed, gate.Fail)) >= detections*float64(gates)))
+			gateRow(s.unchangedName, same, wantedAlarms(), float64(count(same, gate.Fail)) <= falseAlarms*float64(gates)),
+			gateRow(s.changedName, changed, wantedDetections(), float64(count(changed, gate.Fail)) >= detections*float64(gates)))
 		if i > 0 {
-			caption += fmt.Sprintf(" With %s: %d and %d runs.", s.dir, len(s.was), len(s.is))
+			caption += fmt.Sprintf(" With %s: %d and %d runs.", s.dir, len(s.baseline), len(s.candidate))
 			continue
 		}
-		e := s.was[0].Environment
+		e := s.baseline[0].Environment
 		caption = fmt.Sprintf("%s: %d unchanged runs and %d with the slower handler. A gate's noise was %s in goodput and %s in handler time (median).",
-			measuredOn(s.was[0].Run.StartedAt, e.Host.CPUs, e.Broker.Version, e.Postgres.Version), len(s.was), len(s.is),
+			measuredOn(s.baseline[0].Run.StartedAt, e.Host.CPUs, e.Broker.Version, e.Postgres.Version), len(s.baseline), len(s.candidate),
 			format.Magnitude(noise(same, "rates.applied_per_second")), format.Magnitude(noise(same, "latency_seconds.service.p50")))
 	}
 	return evidence.Table(caption, rows), nil
@@ -146,10 +146,10 @@ type decision struct {
 }
 
 // decide runs gates, each on the runs that draw picks with its own fixed seed.
-func decide(gates int, draw func(source *rand.Rand) (was, is []*result.Result)) ([]decision, error) {
+func decide(gates int, draw func(source *rand.Rand) (baseline, candidate []*result.Result)) ([]decision, error) {
 	return inParallel(gates, func(i int) (d decision, err error) {
-		was, is := draw(rand.New(rand.NewPCG(1, uint64(i))))
-		d.Report, d.pairs, err = known.Decide(was, is)
+		baseline, candidate := draw(rand.New(rand.NewPCG(1, uint64(i))))
+		d.Report, d.pairs, err = known.Decide(baseline, candidate)
 		return d, err
 	})
 }
@@ -169,8 +169,8 @@ func neighbours(source *rand.Rand, all []*result.Result, n int) []*result.Result
 	return out
 }
 
-// inTurn assigns runs to the two sides in the gate's order.
-func inTurn(all []*result.Result) (a, b []*result.Result) {
+// assignSides assigns runs to the two sides in the gate's order.
+func assignSides(all []*result.Result) (a, b []*result.Result) {
 	for i, step := range compare.Order(len(all) / 2) {
 		if step.Side == compare.A {
 			a = append(a, all[i])
@@ -219,14 +219,14 @@ func count(all []decision, status gate.Status) (n int) {
 }
 
 func gateRow(name string, all []decision, wanted string, met bool) []string {
-	made := 0
+	pairs := 0
 	for _, d := range all {
-		made += d.pairs
+		pairs += d.pairs
 	}
 	failed, passed := count(all, gate.Fail), count(all, gate.Pass)
 	share := func(n int) string { return fmt.Sprintf("%.2f %%", 100*float64(n)/float64(len(all))) }
 	return []string{
-		name, fmt.Sprint(len(all)), fmt.Sprintf("%.1f", float64(made)/float64(len(all))),
+		name, fmt.Sprint(len(all)), fmt.Sprintf("%.1f", float64(pairs)/float64(len(all))),
 		share(failed), share(len(all) - failed - passed), share(passed), wanted + ": " + verdict(met),
 	}
 }

@@ -16,7 +16,7 @@ import (
 
 func TestTheKindsAreMixedEvenly(t *testing.T) {
 	t.Parallel()
-	order := mixed(60, 40)
+	order := interleave(60, 40)
 	if len(order) != 100 {
 		t.Errorf("%d runs, want 100", len(order))
 	}
@@ -70,7 +70,7 @@ func TestAMachineThatChangesWithinTheHourIsNoNoise(t *testing.T) {
 		r.Latency.Service.P50 *= 1 + float64(i)/120
 	}
 	gates, err := decide(10, func(source *rand.Rand) (was, is []*result.Result) {
-		return inTurn(neighbours(source, all, 2*gatePairs))
+		return assignSides(neighbours(source, all, 2*gatePairs))
 	})
 	must.Do(t, err)
 	if got := noise(gates, "latency_seconds.service.p50"); got > 0.04 {
@@ -85,7 +85,7 @@ func TestTheRunsOfAGateWereMadeNextToEachOther(t *testing.T) {
 	if from, to := drawn[0].Run.StartedAt, drawn[19].Run.StartedAt; len(drawn) != 20 || to.Sub(from) > 24*time.Minute {
 		t.Errorf("%d runs from %v to %v", len(drawn), from, to)
 	}
-	a, b := inTurn(runs[:6])
+	a, b := assignSides(runs[:6])
 	if !slices.Equal(a, []*result.Result{runs[0], runs[3], runs[4]}) || !slices.Equal(b, []*result.Result{runs[1], runs[2], runs[5]}) {
 		t.Error("not in the order A B, B A, A B")
 	}
@@ -102,7 +102,7 @@ func TestGateCases_areValidProfiles(t *testing.T) {
 	for _, c := range gateCases {
 		must.Get(runs.Profile("gate", append(slices.Clone(c.settings), c.change)...))(t)
 		if c.unchanged < 2*gatePairs || c.slowed < gatePairs {
-			t.Errorf("%s: too few runs for a gate of %d pairs", c.same, gatePairs)
+			t.Errorf("%s: too few runs for a gate of %d pairs", c.unchangedName, gatePairs)
 		}
 	}
 }

@@ -15,12 +15,12 @@ import (
 )
 
 // measureRun repeats a run until it is usable, and returns its figures.
-func measureRun(ctx context.Context, name string, changes []string, flags ...string) (turn, error) {
+func measureRun(ctx context.Context, name string, changes []string, flags ...string) (round, error) {
 	p, err := runs.Profile("tools/lab/profiles/"+name+".yaml", changes...)
 	if err != nil {
 		return nil, err
 	}
-	return untilUsable(ctx, func() (turn, error) {
+	return untilUsable(ctx, func() (round, error) {
 		r, used, err := runOnce(ctx, p, nil, flags...)
 		if err != nil {
 			return nil, err
@@ -30,7 +30,7 @@ func measureRun(ctx context.Context, name string, changes []string, flags ...str
 }
 
 // untilUsable retries an unusable measurement a few times.
-func untilUsable(ctx context.Context, measure func() (turn, error)) (figures turn, err error) {
+func untilUsable(ctx context.Context, measure func() (round, error)) (figures round, err error) {
 	for range runs.Tries {
 		if figures, err = measure(); ctx.Err() != nil || !errors.Is(err, errUnusable) {
 			break
@@ -56,22 +56,22 @@ func runOnce(ctx context.Context, p *profile.Profile, watch func(*os.Process, st
 	if watch != nil {
 		watch(cmd.Process, dir)
 	}
-	ended := cmd.Wait() // a run without an audit exits with a non-zero code
+	waitErr := cmd.Wait() // a run without an audit exits with a non-zero code
 	r, err := result.Read(dir)
 	if err != nil {
-		return nil, 0, fmt.Errorf("%w\n%s", errors.Join(err, ended), output.Bytes())
+		return nil, 0, fmt.Errorf("%w\n%s", errors.Join(err, waitErr), output.Bytes())
 	}
 	if !p.NeedsDatabase() {
 		err = removeQueues(ctx, p, r.Run.ID)
 	}
-	return r, cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime(), errors.Join(err, usable(p, r))
+	return r, cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime(), errors.Join(err, checkUsable(p, r))
 }
 
 var errUnusable = errors.New("the run cannot be used")
 
-// usable returns an error if the run's figures are not trustworthy. A run without a database has no
-// audit, and one without observers no timings.
-func usable(p *profile.Profile, r *result.Result) error {
+// checkUsable returns an error if the run's figures are not trustworthy. A run without a database
+// has no audit, and one without observers no timings.
+func checkUsable(p *profile.Profile, r *result.Result) error {
 	for _, f := range r.Findings {
 		expected := f.Code == "too-few-samples" || f.Code == "account" && !p.NeedsDatabase()
 		if f.Severity == result.Error && !expected {
@@ -98,9 +98,9 @@ const (
 )
 
 // figuresOfRun returns the figures of a run that table rows use. used is the CPU time.
-func figuresOfRun(p *profile.Profile, r *result.Result, used time.Duration) turn {
+func figuresOfRun(p *profile.Profile, r *result.Result, used time.Duration) round {
 	offered, confirmed := float64(r.Messages.Offered), float64(r.Messages.Confirmed)
-	figures := turn{"us/msg": float64(used.Microseconds()) / confirmed}
+	figures := round{"us/msg": float64(used.Microseconds()) / confirmed}
 	if rate := r.Rates.Confirmed; rate != nil {
 		figures["msg/s"] = *rate
 		if share := r.Process.CPUShareOfMachine; share != nil { // only during the measured load, without setup and audit
@@ -111,7 +111,7 @@ func figuresOfRun(p *profile.Profile, r *result.Result, used time.Duration) turn
 		figures["steal"] = *steal
 	}
 	if p.NeedsDatabase() {
-		figures["effects/s"] = float64(r.Messages.Applied) / underWay(r)
+		figures["effects/s"] = float64(r.Messages.Applied) / activeSeconds(r)
 	}
 	if lag := r.Latency.ScheduleLag; lag != nil && !p.Load.Closed() {
 		planned := p.Load.Rate * (p.Load.Warmup + p.Load.Duration).Seconds()
@@ -127,8 +127,8 @@ func figuresOfRun(p *profile.Profile, r *result.Result, used time.Duration) turn
 	return figures
 }
 
-// underWay returns the seconds from the first message due to the end of the drain.
-func underWay(r *result.Result) float64 {
+// activeSeconds returns the seconds from the first message due to the end of the drain.
+func activeSeconds(r *result.Result) float64 {
 	var due, drained float64
 	for _, phase := range r.Phases {
 		switch phase.Name {

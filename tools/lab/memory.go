@@ -26,10 +26,10 @@ func memoryBenchmarks() []benchmark {
 		{
 			name: "memory", sides: []side{{"run", measureMemory}},
 			rows: []row{
-				{measure: "peak memory, 10 million messages", ours: "run MB", wanted: atMost, bound: 400, exact: true, turns: 1},
+				{measure: "peak memory, 10 million messages", ours: "run MB", wanted: atMost, bound: 400, exact: true, rounds: 1},
 				{
 					measure: "memory after 10 million messages against 1 million", ours: "run million 10 MB", against: "run million 2 MB",
-					wanted: atMost, bound: 1.1, digits: 2, exact: true, turns: 1,
+					wanted: atMost, bound: 1.1, digits: 2, exact: true, rounds: 1,
 				},
 			},
 		},
@@ -49,7 +49,7 @@ func memory(ctx context.Context, o options) (table string, complete bool, err er
 
 var errNoMemory = errors.New("this system does not report process memory, or the run ended early")
 
-func measureMemory(ctx context.Context) (turn, error) {
+func measureMemory(ctx context.Context) (round, error) {
 	// Two workers keep up with the publisher, so no backlog adds to the memory. sampleMemory ends
 	// the load.
 	p, err := runs.Profile("tools/lab/profiles/closed.yaml", "load.duration=24h", "workers.count=2")
@@ -57,7 +57,7 @@ func measureMemory(ctx context.Context) (turn, error) {
 		return nil, err
 	}
 	var seen [][]float64
-	r, _, err := runOnce(ctx, p, func(process *os.Process, dir string) { seen = follow(process, dir) })
+	r, _, err := runOnce(ctx, p, func(process *os.Process, dir string) { seen = sampleMemory(process, dir) })
 	if err != nil {
 		return nil, err
 	}
@@ -65,8 +65,8 @@ func measureMemory(ctx context.Context) (turn, error) {
 }
 
 // memoryOf returns the peak memory, and the median during each million messages.
-func memoryOf(seen [][]float64, peak int64) (turn, error) {
-	figures := turn{"MB": float64(peak) / megabyte}
+func memoryOf(seen [][]float64, peak int64) (round, error) {
+	figures := round{"MB": float64(peak) / megabyte}
 	for i, levels := range seen {
 		if len(levels) == 0 {
 			return nil, errNoMemory
@@ -76,14 +76,14 @@ func memoryOf(seen [][]float64, peak int64) (turn, error) {
 	return figures, nil
 }
 
-// follow samples the memory of a process once a second, and interrupts it after ten million
+// sampleMemory samples the memory of a process once a second, and interrupts it after ten million
 // messages. It returns the samples of each million.
-func follow(process *os.Process, dir string) [][]float64 {
+func sampleMemory(process *os.Process, dir string) [][]float64 {
 	seen := make([][]float64, memoryMillions)
 	ticker := time.Tick(time.Second)
 	for range ticker {
-		now := resident(process.Pid)
-		if now == 0 { // the process has exited
+		rss := residentBytes(process.Pid)
+		if rss == 0 { // the process has exited
 			break
 		}
 		offered := offeredSoFar(dir)
@@ -91,14 +91,14 @@ func follow(process *os.Process, dir string) [][]float64 {
 			_ = process.Signal(os.Interrupt) // fails if the process has exited
 			break
 		}
-		seen[offered/million] = append(seen[offered/million], now)
+		seen[offered/million] = append(seen[offered/million], rss)
 	}
 	return seen
 }
 
 // residentBytes returns the resident memory of a process, the second field of proc_pid_statm(5), or
 // 0 if that cannot be read.
-func resident(pid int) float64 {
+func residentBytes(pid int) float64 {
 	data, err := os.ReadFile(filepath.Join("/proc", fmt.Sprint(pid), "statm"))
 	if err != nil {
 		return 0

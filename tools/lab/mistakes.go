@@ -33,12 +33,12 @@ func (s *study) mistakes() (texts []string) {
 		var where []string
 		var commands string
 		var fixed []float64
-		right := s.of(m.right)
-		for i, c := range s.of(m.wrong) {
-			if len(right) == 0 || !below(right[i].values(&m.figure), c.values(&m.figure)) {
+		right := s.cellsOf(m.right)
+		for i, c := range s.cellsOf(m.wrong) {
+			if len(right) == 0 || !allBelow(right[i].values(&m.figure), c.values(&m.figure)) {
 				continue
 			}
-			where = append(where, c.broker.name+" "+spread(c.values(&m.figure), s.turns, m.figure.text))
+			where = append(where, c.broker.name+" "+spread(c.values(&m.figure), s.rounds, m.figure.text))
 			fixed = slices.Concat(fixed, right[i].values(&m.figure))
 			commands = m.wrong.command(c.broker) + "\n    " + m.right.command(c.broker)
 		}

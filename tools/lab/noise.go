@@ -14,13 +14,13 @@ const undecided = "**undecided**"
 
 // maxRounds is the highest number of rounds worth suggesting: against PerfTest they take about two
 // hours.
-const maxTurns = 200
+const maxRounds = 200
 
 // roundsToDecide estimates the rounds needed until the interval, which narrows with their square
 // root, excludes the bound. It is 0 if the interval already does, and above maxRounds if that is
 // hopeless.
-func (r *row) turnsToDecide(value stats.Interval, turns int) int {
-	if r.wanted == "" || r.exact || turns < minTurns {
+func (r *row) roundsToDecide(value stats.Interval, rounds int) int {
+	if r.wanted == "" || r.exact || rounds < minRounds {
 		return 0
 	}
 	if r.bound <= value.Low || r.bound >= value.High {
@@ -31,25 +31,25 @@ func (r *row) turnsToDecide(value stats.Interval, turns int) int {
 		end = value.Low
 	}
 	tooWide := (end - value.Mid) / (r.bound - value.Mid)
-	return int(math.Ceil(min(float64(turns)*tooWide*tooWide, maxTurns+1)))
+	return int(math.Ceil(min(float64(rounds)*tooWide*tooWide, maxRounds+1)))
 }
 
 // tooNoisy returns a warning for each row that the planned rounds are unlikely to decide, with the
 // time that deciding it would take.
-func (b *benchmark) tooNoisy(turns []turn, planned int, each time.Duration) (sentences []string) {
+func (b *benchmark) tooNoisy(rounds []round, planned int, each time.Duration) (sentences []string) {
 	for _, r := range b.rows {
-		value, err := r.value(turns)
-		needed := r.turnsToDecide(value, len(turns))
+		value, err := r.value(rounds)
+		needed := r.roundsToDecide(value, len(rounds))
 		if err != nil || needed <= planned { // the table reports the error
 			continue
 		}
-		takes := fmt.Sprintf("a quieter machine, or over %d pairs", maxTurns)
-		if needed <= maxTurns {
+		takes := fmt.Sprintf("a quieter machine, or over %d pairs", maxRounds)
+		if needed <= maxRounds {
 			takes = fmt.Sprintf("a quieter machine, or about %d pairs, %.0f min in all: make bench-self ONLY=%s PAIRS=%.0f",
-				needed, math.Ceil(each.Minutes()*float64(needed)), b.name, math.Ceil(float64(needed)/cmp.Or(b.times, 1)))
+				needed, math.Ceil(each.Minutes()*float64(needed)), b.name, math.Ceil(float64(needed)/cmp.Or(b.roundsPerPair, 1)))
 		}
 		sentences = append(sentences, fmt.Sprintf("%s: %s after %d pairs. This is too noisy for %d pairs to decide %q. It takes %s",
-			r.measure, r.result(value, len(turns)), len(turns), planned, r.targetText(), takes))
+			r.measure, r.result(value, len(rounds)), len(rounds), planned, r.targetText(), takes))
 	}
 	return sentences
 }

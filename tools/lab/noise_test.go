@@ -12,10 +12,10 @@ import (
 
 func TestANoisyMachineIsToldWhatItWouldTake(t *testing.T) {
 	t.Parallel()
-	six := turnsOf(100, 150, 200, 200, 250, 400) // the median is 2, its interval 1 to 4
+	six := roundsOf(100, 150, 200, 200, 250, 400) // the median is 2, its interval 1 to 4
 	for name, line := range map[string]struct {
 		row     row
-		turns   []turn
+		rounds  []round
 		planned int
 		want    string // suffix of the message
 	}{
@@ -31,8 +31,8 @@ func TestANoisyMachineIsToldWhatItWouldTake(t *testing.T) {
 		"there is no interval yet":                {row{wanted: atMost, bound: 3}, six[:5], 10, ""},
 	} {
 		line.row.measure, line.row.ours, line.row.against = "speed", "a msg/s", "b msg/s"
-		b := benchmark{name: "test", rows: []row{line.row}, times: 2}
-		got := strings.Join(b.tooNoisy(line.turns, line.planned, 30*time.Second), "\n")
+		b := benchmark{name: "test", rows: []row{line.row}, roundsPerPair: 2}
+		got := strings.Join(b.tooNoisy(line.rounds, line.planned, 30*time.Second), "\n")
 		if !strings.HasSuffix(got, line.want) || line.want == "" && got != "" {
 			t.Errorf("%s: %q, want %q", name, got, line.want)
 		}
@@ -48,7 +48,7 @@ func TestNoiseIsToldOfBeforeTheSeventhPair(t *testing.T) {
 	rate := 0.0
 	b := benchmark{
 		name: "test", rows: []row{{ours: "a msg/s", wanted: atMost, bound: 4}},
-		sides: []side{{"a", func(context.Context) (turn, error) { rate++; return turn{"msg/s": rate}, nil }}},
+		sides: []side{{"a", func(context.Context) (round, error) { rate++; return round{"msg/s": rate}, nil }}},
 	}
 	must.Get(b.measure(t.Context(), options{}, record{}, 10))(t)
 	early, _, _ := strings.Cut(string(must.Get(os.ReadFile("said"))(t)), "7 of 10")

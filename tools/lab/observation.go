@@ -89,11 +89,11 @@ func runTapped(ctx context.Context, p *profile.Profile) (*result.Result, tap.Log
 	cmd := runs.Command(ctx, dir, p, "--keep")
 	cmd.Env = append(os.Environ(), // not arguments, since the addresses have passwords
 		"SPILLWAY_URI="+address.String(), "SPILLWAY_MANAGEMENT="+os.Getenv(variableManagement), "SPILLWAY_POSTGRES="+os.Getenv(variablePostgres))
-	output, ended := cmd.CombinedOutput()
+	output, runErr := cmd.CombinedOutput()
 	log := wire.Close()
 	r, err := result.Read(dir)
 	if err != nil {
-		return nil, log, fmt.Errorf("%w\n%s", errors.Join(err, ended), output)
+		return nil, log, fmt.Errorf("%w\n%s", errors.Join(err, runErr), output)
 	}
 	return r, log, nil
 }

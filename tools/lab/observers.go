@@ -27,12 +27,12 @@ func observing() benchmark {
 // observers returns a side that runs the closed load with ledger, histograms and metrics on or off.
 // It runs long enough to make setup negligible.
 func observers(on string) side {
-	return side{on, func(ctx context.Context) (turn, error) { return profiled(ctx, observer, "--observers", on) }}
+	return side{on, func(ctx context.Context) (round, error) { return profiled(ctx, observer, "--observers", on) }}
 }
 
 // profiled runs the closed load, and also reports the share of CPU time spent in the matching
 // functions.
-func profiled(ctx context.Context, functions *regexp.Regexp, flags ...string) (turn, error) {
+func profiled(ctx context.Context, functions *regexp.Regexp, flags ...string) (round, error) {
 	dir, err := os.MkdirTemp("", "spillway-lab-")
 	if err != nil {
 		return nil, err

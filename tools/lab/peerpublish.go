@@ -28,8 +28,8 @@ var natsRate = regexp.MustCompile(`([\d,]+) msgs/sec`)
 
 // measureNATSBench runs nats bench against a work queue, with the same headers as spillway's
 // messages, since the server parses and stores them.
-func measureNATSBench(ctx context.Context) (turn, error) {
-	return withQueues(ctx, natsBench.broker, func(namespace admin.Namespace, plan *topology.Plan) (turn, error) {
+func measureNATSBench(ctx context.Context) (round, error) {
+	return withQueues(ctx, natsBench.broker, func(namespace admin.Namespace, plan *topology.Plan) (round, error) {
 		subject := namespace.Scope() + "." + strings.ReplaceAll(plan.Work, ".", "-") + "." + envelope.TypeOrderCreated
 		arguments := headerFlags{"--no-context", "bench", "js", "pub", "async", subject, "--stream", namespace.Scope(),
 			"--size", peerSize, "--batch", peerWindow, "--msgs", "200000", "--no-progress"}
@@ -86,14 +86,14 @@ func kafkaRecord(run string) int {
 var kafkaRate = regexp.MustCompile(`steady state records sent, ([\d.]+) records/sec`)
 
 // measureKafkaPerfTest runs kafka-producer-perf-test against the topic of a work queue.
-func measureKafkaPerfTest(ctx context.Context) (turn, error) {
+func measureKafkaPerfTest(ctx context.Context) (round, error) {
 	dir, err := os.MkdirTemp("", "spillway-lab-")
 	if err != nil {
 		return nil, err
 	}
 	defer os.RemoveAll(dir)
 	file := filepath.Join(dir, "producer.properties")
-	return withQueues(ctx, kafkaPerfTest.broker, func(namespace admin.Namespace, plan *topology.Plan) (turn, error) {
+	return withQueues(ctx, kafkaPerfTest.broker, func(namespace admin.Namespace, plan *topology.Plan) (round, error) {
 		record := kafkaRecord(namespace.Scope())
 		text, err := producerProperties(kafkaPerfTest.server(), record)
 		if err == nil {
@@ -131,12 +131,12 @@ buffer.memory=%d
 }
 
 // rate runs a command, and returns the last number in its output that the pattern captures.
-func rate(cmd *exec.Cmd, pattern *regexp.Regexp) (turn, error) {
+func rate(cmd *exec.Cmd, pattern *regexp.Regexp) (round, error) {
 	output, err := cmd.CombinedOutput()
 	found := pattern.FindAllSubmatch(output, -1)
 	if err != nil || len(found) == 0 {
 		return nil, fmt.Errorf("%w\n%s", errors.Join(errNoFigure, err), output)
 	}
 	perSecond, err := strconv.ParseFloat(strings.ReplaceAll(string(found[len(found)-1][1]), ",", ""), 64)
-	return turn{"msg/s": perSecond}, err
+	return round{"msg/s": perSecond}, err
 }

@@ -31,7 +31,7 @@ var (
 // peerBenchmarks compare spillway with the peers that only publish. Both sides have one publisher,
 // which sends messages of 512 bytes.
 func peerBenchmarks() []benchmark {
-	publishing := func(p *peer, measure func(context.Context) (turn, error), window string) benchmark {
+	publishing := func(p *peer, measure func(context.Context) (round, error), window string) benchmark {
 		return benchmark{
 			name: slug(p.name), peer: p,
 			sides: []side{spillway("spillway", "publish", "broker="+p.broker, "load.confirm_window="+window), {p.name, measure}},

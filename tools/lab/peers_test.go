@@ -45,7 +45,7 @@ func TestAPeerThatIsMissingIsNamedAndNoWin(t *testing.T) {
 func TestASideThatMissesItsRateIsNotCompared(t *testing.T) {
 	t.Parallel()
 	for reached, want := range map[float64]error{940: errUnusable, 960: nil, 1040: nil, 1060: errUnusable} {
-		s := atRate(side{"peer", func(context.Context) (turn, error) { return turn{"msg/s": reached}, nil }}, 1000)
+		s := atRate(side{"peer", func(context.Context) (round, error) { return round{"msg/s": reached}, nil }}, 1000)
 		if _, err := s.measure(t.Context()); !errors.Is(err, want) {
 			t.Errorf("%v of 1000 msg/s: %v, want %v", reached, err, want)
 		}
@@ -92,7 +92,7 @@ func TestPerfTestIsMeasuredWhenJavaHasCompiledIt(t *testing.T) {
 		fmt.Fprintln(&text, "id: test-1, starting consumer #0")
 		for i := range seconds {
 			confirmed := 1000
-			if i < secondsBefore {
+			if i < warmupSeconds {
 				confirmed = 10
 			}
 			fmt.Fprintf(&text, "id: test-1, time %d.000 s, sent: 1010 msg/s, returned: 0 msg/s, confirmed: %d msg/s, nacked: 0 msg/s, received: 990 msg/s, "+
@@ -106,26 +106,26 @@ func TestPerfTestIsMeasuredWhenJavaHasCompiledIt(t *testing.T) {
 		used += 0.1
 		return used
 	}
-	got, err := figuresOfSeconds(readSeconds(output(15), clock), secondsBefore)
+	got, err := figuresOfSeconds(readSeconds(output(15), clock), warmupSeconds)
 	for figure, x := range got {
 		got[figure] = float64(int(x + 0.5))
 	}
-	if want := (turn{"msg/s": 1000, "us/msg": 100}); err != nil || !maps.Equal(got, want) {
+	if want := (round{"msg/s": 1000, "us/msg": 100}); err != nil || !maps.Equal(got, want) {
 		t.Errorf("%v, %v; want %v", got, err, want)
 	}
 	for what, seen := range map[string][]second{
 		"it ended early":               readSeconds(output(9), clock),
 		"nobody tells processor times": readSeconds(output(15), func() float64 { return 0 }),
 	} {
-		if got, err := figuresOfSeconds(seen, secondsBefore); !errors.Is(err, errNoFigure) {
+		if got, err := figuresOfSeconds(seen, warmupSeconds); !errors.Is(err, errNoFigure) {
 			t.Errorf("%s: %v, %v", what, got, err)
 		}
 	}
 	script := "for i in 1 2 3; do echo 'time 1.000 s, sent: 9 msg/s, confirmed: 9 msg/s'; echo gone >&2; done; exit 3"
-	if got, err := perSecond(exec.Command("sh", "-c", script), secondsBefore); !errors.Is(err, errNoFigure) || strings.Count(err.Error(), "gone") != 3 || strings.Count(err.Error(), "time 1") != 3 {
+	if got, err := measurePerSecond(exec.Command("sh", "-c", script), warmupSeconds); !errors.Is(err, errNoFigure) || strings.Count(err.Error(), "gone") != 3 || strings.Count(err.Error(), "time 1") != 3 {
 		t.Errorf("it fails: %v, %v; want all that it said", got, err)
 	}
-	for started := time.Now(); processorSeconds(os.Getpid()) == 0; { // reported in hundredths
+	for started := time.Now(); cpuSeconds(os.Getpid()) == 0; { // reported in hundredths
 		if time.Since(started) > 10*time.Second {
 			t.Fatal("this process takes no processor time")
 		}

@@ -23,7 +23,7 @@ import (
 // load. Both sides are measured over ten seconds of load, after a warm-up.
 func perfTestBenchmarks() (all []benchmark) {
 	const ours, theirs = "spillway load us/msg", "PerfTest us/msg"
-	length := []string{"load.warmup=" + strconv.Itoa(secondsBefore) + "s", "load.duration=10s"}
+	length := []string{"load.warmup=" + strconv.Itoa(warmupSeconds) + "s", "load.duration=10s"}
 	for _, thousands := range []int{1, 3, 10} {
 		rate := 1000 * thousands
 		scheduled := append([]string{"load.rate=" + strconv.Itoa(rate)}, length...)
@@ -37,7 +37,7 @@ func perfTestBenchmarks() (all []benchmark) {
 	}
 	return append(all, benchmark{
 		name: "perftest", peer: &perfTest,
-		sides: []side{spillway("spillway", "closed", append(length, "expect.busy_machine=true")...), perfTestSide(secondsBefore)},
+		sides: []side{spillway("spillway", "closed", append(length, "expect.busy_machine=true")...), perfTestSide(warmupSeconds)},
 		rows: []row{
 			{measure: "CPU per message against PerfTest, closed load", ours: ours, against: theirs, digits: 3},
 			{measure: "messages/s against PerfTest, closed load", ours: "spillway msg/s", against: "PerfTest msg/s", digits: 3},
@@ -48,8 +48,8 @@ func perfTestBenchmarks() (all []benchmark) {
 // atRate repeats a measurement that is more than 5 % off its rate, and then fails: CPU time per
 // message depends on the rate.
 func atRate(s side, rate int) side {
-	return side{s.name, func(ctx context.Context) (turn, error) {
-		return untilUsable(ctx, func() (turn, error) {
+	return side{s.name, func(ctx context.Context) (round, error) {
+		return untilUsable(ctx, func() (round, error) {
 			figures, err := s.measure(ctx)
 			if got := figures["msg/s"]; err == nil && (got < 0.95*float64(rate) || got > 1.05*float64(rate)) {
 				return nil, fmt.Errorf("%w: %s reached %.0f of %d msg/s; use an idle or faster machine", errUnusable, s.name, got, rate)
@@ -63,28 +63,28 @@ func atRate(s side, rate int) side {
 // compilation, and then exceeds the rate to catch up.
 func perfTestWarmup(rate int) int {
 	if rate >= 10_000 {
-		return 3 * secondsBefore
+		return 3 * warmupSeconds
 	}
-	return secondsBefore
+	return warmupSeconds
 }
 
 func perfTestSide(warmup int, flags ...string) side {
-	return side{perfTest.name, func(ctx context.Context) (turn, error) { return measurePerfTest(ctx, warmup, flags) }}
+	return side{perfTest.name, func(ctx context.Context) (round, error) { return measurePerfTest(ctx, warmup, flags) }}
 }
 
 // measurePerfTest has PerfTest publish and consume like the profile closed, with the same
 // properties and headers.
-func measurePerfTest(ctx context.Context, warmup int, flags []string) (turn, error) {
+func measurePerfTest(ctx context.Context, warmup int, flags []string) (round, error) {
 	address, err := url.Parse(perfTest.server())
 	if err != nil {
 		return nil, errAddress
 	}
-	return withQueues(ctx, perfTest.broker, func(namespace admin.Namespace, _ *topology.Plan) (turn, error) {
+	return withQueues(ctx, perfTest.broker, func(namespace admin.Namespace, _ *topology.Plan) (round, error) {
 		cmd := perfTest.command(ctx, "--message-properties", perfTestProperties(namespace.Scope()), "--quorum-queue", "--queue", "peer", "--flag", "persistent", "--flag", "mandatory", "--size", peerSize,
 			"--confirm", peerWindow, "--qos", peerWindow, "--multi-ack-every", "100", "--metrics-format", "default", "--time", strconv.Itoa(warmup+10))
 		cmd.Args = append(cmd.Args, flags...)
 		cmd.Env = append(cmd.Env, "URI="+address.JoinPath(namespace.Scope()).String()) // with the virtual host; arguments are visible to other users
-		return perSecond(cmd, warmup)
+		return measurePerSecond(cmd, warmup)
 	})
 }
 
@@ -107,7 +107,7 @@ func perfTestProperties(run string) string {
 
 // measurePerSecond runs a command that reports a line each second, and returns its rate and its CPU
 // time per message.
-func perSecond(cmd *exec.Cmd, warmup int) (turn, error) {
+func measurePerSecond(cmd *exec.Cmd, warmup int) (round, error) {
 	var status, stderr strings.Builder // separate buffers, since stdout and stderr are written concurrently
 	cmd.Stderr = &stderr
 	output, err := cmd.StdoutPipe()
@@ -117,10 +117,10 @@ func perSecond(cmd *exec.Cmd, warmup int) (turn, error) {
 	if err := cmd.Start(); err != nil {
 		return nil, err
 	}
-	seen := readSeconds(io.TeeReader(output, &status), func() float64 { return processorSeconds(cmd.Process.Pid) })
-	ended := cmd.Wait()
+	seen := readSeconds(io.TeeReader(output, &status), func() float64 { return cpuSeconds(cmd.Process.Pid) })
+	waitErr := cmd.Wait()
 	figures, err := figuresOfSeconds(seen, warmup)
-	if err = errors.Join(err, ended); err != nil {
+	if err = errors.Join(err, waitErr); err != nil {
 		return nil, fmt.Errorf("%w\n%s%s", err, status.String(), stderr.String())
 	}
 	return figures, nil
@@ -143,10 +143,10 @@ func readSeconds(output io.Reader, used func() float64) (all []second) {
 }
 
 // warmupSeconds are discarded as JVM start-up and JIT compilation.
-const secondsBefore = 5
+const warmupSeconds = 5
 
-func figuresOfSeconds(all []second, warmup int) (turn, error) {
-	if len(all) < warmup+secondsBefore {
+func figuresOfSeconds(all []second, warmup int) (round, error) {
+	if len(all) < warmup+warmupSeconds {
 		return nil, errNoFigure
 	}
 	first, last, messages := all[warmup-1], all[len(all)-1], 0.0
@@ -156,18 +156,18 @@ func figuresOfSeconds(all []second, warmup int) (turn, error) {
 	if messages == 0 || last.used <= first.used {
 		return nil, errNoFigure
 	}
-	return turn{"msg/s": messages / (last.at - first.at), "us/msg": 1e6 * (last.used - first.used) / messages}, nil
+	return round{"msg/s": messages / (last.at - first.at), "us/msg": 1e6 * (last.used - first.used) / messages}, nil
 }
 
-// processorSeconds returns the CPU time of a process, or 0 if the system does not report it.
-func processorSeconds(pid int) float64 {
+// cpuSeconds returns the CPU time of a process, or 0 if the system does not report it.
+func cpuSeconds(pid int) float64 {
 	process, err := procfs.NewProc(pid)
 	if err != nil {
 		return 0
 	}
-	now, err := process.Stat()
+	stat, err := process.Stat()
 	if err != nil {
 		return 0
 	}
-	return now.CPUTime()
+	return stat.CPUTime()
 }

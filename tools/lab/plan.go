@@ -19,7 +19,7 @@ import (
 const (
 	planDir     = "results/validate-plan"                // holds the calibration runs
 	planDetails = "results/baselines/plan-validation.md" // has every figure of every setting
-	planTurns   = 5
+	planRounds  = 5
 )
 
 // planFigures are the predicted figures that are validated.
@@ -30,8 +30,8 @@ var planFigures = []planFigure{
 	{"storm peak", "retry_storm.peak_returns_per_second", true},
 }
 
-// allowedMiss is the tolerated median error of a figure.
-const allowedMiss = 0.15
+// allowedError is the tolerated median error of a figure.
+const allowedError = 0.15
 
 type planFigure struct {
 	name   string
@@ -46,7 +46,7 @@ func planErrors(ctx context.Context, o options) (table string, complete bool, er
 	if err != nil {
 		return "", false, err
 	}
-	now, err := newRecord(ctx)
+	current, err := newRecord(ctx)
 	if err != nil {
 		return "", false, err
 	}
@@ -59,17 +59,17 @@ func planErrors(ctx context.Context, o options) (table string, complete bool, er
 	}
 	for i := range all {
 		s := &all[i]
-		b := benchmark{name: "plan-" + s.name, sides: []side{resultSide("run", plannedProfile, planPaths(), slices.Concat(planned, s.changes)...)}}
-		measured, err := b.measure(ctx, o, now, planTurns)
+		b := benchmark{name: "plan-" + s.name, sides: []side{resultSide("run", plannedProfile, planPaths(), slices.Concat(plannedChanges, s.changes)...)}}
+		measured, err := b.measure(ctx, o, current, planRounds)
 		if err != nil {
 			return "", false, err
 		}
-		s.turns = measured.Turns
+		s.rounds = measured.Rounds
 	}
 	if o.only != nil {
 		return detailsOf(all), false, nil
 	}
-	return summaryOf(now.Measured, all), true, os.WriteFile(planDetails, []byte("# Plans and runs\n\n"+detailsOf(all)), 0o644)
+	return summaryOf(current.Measured, all), true, os.WriteFile(planDetails, []byte("# Plans and runs\n\n"+detailsOf(all)), 0o644)
 }
 
 func planPaths() (paths []string) {
@@ -117,14 +117,14 @@ func predict(all []setting, c *plan.Calibration) error {
 	return nil
 }
 
-// miss returns the signed error of a prediction relative to the median of the runs; it is 0 if the
-// median is within the predicted range. It is infinite if only one side has a value, as when a
-// predicted recovery did not happen, and ok is false if neither has. The runs have a value if more
-// than half of them do.
-func (s *setting) miss(f *planFigure) (share float64, ok bool) {
+// relativeError returns the signed error of a prediction relative to the median of the runs; it is
+// 0 if the median is within the predicted range. It is infinite if only one side has a value, as
+// when a predicted recovery did not happen, and ok is false if neither has. The runs have a value
+// if more than half of them do.
+func (s *setting) relativeError(f *planFigure) (share float64, ok bool) {
 	predicted, predictedOK := s.predicted[f.path]
-	measured := valuesOf(s.turns, "run "+f.path)
-	seen := 2*len(measured) > len(s.turns)
+	measured := valuesOf(s.rounds, "run "+f.path)
+	seen := 2*len(measured) > len(s.rounds)
 	switch {
 	case f.outage && !s.hasOutage(), !predictedOK && !seen:
 		return 0, false
@@ -139,7 +139,7 @@ func (s *setting) miss(f *planFigure) (share float64, ok bool) {
 	return 0, true
 }
 
-func missText(format string, share float64) string {
+func errorText(format string, share float64) string {
 	if math.IsInf(share, 0) {
 		return "missed"
 	}
@@ -151,7 +151,7 @@ func detailsOf(all []setting) string {
 	lines := [][]string{{"setting", "measure", "predicted", "measured", "error"}}
 	for _, s := range all {
 		for _, f := range planFigures {
-			share, ok := s.miss(&f)
+			share, ok := s.relativeError(&f)
 			if !ok {
 				continue
 			}
@@ -160,8 +160,8 @@ func detailsOf(all []setting) string {
 			if x, predictedOK := s.predicted[f.path]; predictedOK {
 				predicted = x.Text()
 			}
-			measured := spread(valuesOf(s.turns, "run "+f.path), len(s.turns), text)
-			lines = append(lines, []string{fmt.Sprintf("%s (%s)", s.name, s.what), f.name, predicted, measured, missText("%+.0f %%", share)})
+			measured := spread(valuesOf(s.rounds, "run "+f.path), len(s.rounds), text)
+			lines = append(lines, []string{fmt.Sprintf("%s (%s)", s.name, s.description), f.name, predicted, measured, errorText("%+.0f %%", share)})
 		}
 	}
 	return evidence.Table("Written by `make validate-plan`. *Measured* is the median, minimum and maximum of the runs. "+
@@ -183,7 +183,7 @@ func (f *planFigure) summaryOf(all []setting) []string {
 	var misses []float64
 	largest, where, intervals := 0.0, "-", 0
 	for _, s := range all {
-		share, ok := s.miss(f)
+		share, ok := s.relativeError(f)
 		if !ok {
 			continue
 		}
@@ -196,13 +196,13 @@ func (f *planFigure) summaryOf(all []setting) []string {
 			intervals++
 		}
 	}
-	allowed := fmt.Sprintf("%.0f %%", 100*allowedMiss)
+	allowed := fmt.Sprintf("%.0f %%", 100*allowedError)
 	if len(misses) == 0 {
 		return []string{f.name, "0", "0", "not measured", allowed, "-"}
 	}
 	median := stats.Median(misses)
 	return []string{
-		f.name, fmt.Sprint(len(misses)), fmt.Sprint(intervals), missText("%.0f %%", median), allowed + ": " + verdict(median <= allowedMiss),
-		fmt.Sprintf("%s (%s)", missText("%.0f %%", largest), where),
+		f.name, fmt.Sprint(len(misses)), fmt.Sprint(intervals), errorText("%.0f %%", median), allowed + ": " + verdict(median <= allowedError),
+		fmt.Sprintf("%s (%s)", errorText("%.0f %%", largest), where),
 	}
 }

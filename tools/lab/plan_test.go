@@ -30,14 +30,14 @@ func TestEverySettingIsAProfileThatCanBePredicted(t *testing.T) {
 
 // compared returns a setting with a predicted and a measured number; 0 is none.
 func compared(name, path string, predicted float64, measured ...float64) setting {
-	s := setting{name: name, what: "a", changes: []string{stopped}, predicted: map[string]plan.Measure{}}
+	s := setting{name: name, description: "a", changes: []string{stopped}, predicted: map[string]plan.Measure{}}
 	if predicted != 0 {
 		s.predicted[path] = plan.Measure{Path: path, Value: predicted}
 	}
 	for _, x := range measured {
-		s.turns = append(s.turns, turn{})
+		s.rounds = append(s.rounds, round{})
 		if x != 0 {
-			s.turns[len(s.turns)-1]["run "+path] = x
+			s.rounds[len(s.rounds)-1]["run "+path] = x
 		}
 	}
 	return s

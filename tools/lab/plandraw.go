@@ -49,7 +49,7 @@ func drawSettings(seed uint64) []setting {
 		}
 		d.changes = append(slices.Clone(drawnCommon), fmt.Sprint("seed=", 1+source.IntN(1_000_000)))
 		d.load(d.limits(d.workers()))
-		all[i] = setting{name: fmt.Sprintf("%02d", i+1), what: strings.Join(d.words, ", "), changes: d.changes}
+		all[i] = setting{name: fmt.Sprintf("%02d", i+1), description: strings.Join(d.words, ", "), changes: d.changes}
 	}
 	return all
 }

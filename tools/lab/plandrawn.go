@@ -87,7 +87,7 @@ func compareDrawn(s *setting, r *result.Result) (cells []string, outcome int) {
 		switch share, ok := figure.Deviation(); {
 		case m.Unsure != "":
 			cell, outcome = cell+", unsure: "+m.Unsure, max(outcome, drawnUnsure)
-		case !ok || math.Abs(share) > allowedMiss:
+		case !ok || math.Abs(share) > allowedError:
 			outcome = drawnMissed
 		}
 		cells = append(cells, cell)
@@ -102,7 +102,7 @@ func drawnTable(caption string, all []setting, results []*result.Result) string 
 	for i := range all {
 		cells, outcome := compareDrawn(&all[i], results[i])
 		counts[outcome]++
-		lines = append(lines, slices.Concat([]string{all[i].what}, cells, []string{words[outcome]}))
+		lines = append(lines, slices.Concat([]string{all[i].description}, cells, []string{words[outcome]}))
 	}
 	return evidence.Table(fmt.Sprintf("%s Cells are predicted / measured.\nWithin 15 %%: %d. Flagged as uncertain: %d. Neither: %d.",
 		caption, counts[drawnWithin], counts[drawnUnsure], counts[drawnMissed]), lines)

@@ -14,9 +14,9 @@ func TestDrawSettings_validAndVaried(t *testing.T) {
 		all := ""
 		for _, s := range append(drawSettings(seed), drawnCalibrations()...) {
 			if _, err := s.profile(); err != nil {
-				t.Errorf("seed %d, %s: %v", seed, s.what, err)
+				t.Errorf("seed %d, %s: %v", seed, s.description, err)
 			}
-			all += s.what
+			all += s.description
 		}
 		for _, feature := range []string{"broker ", "database ", "pool ", "limit ", "backlog ", "% fail"} {
 			if !strings.Contains(all, feature) {

@@ -12,9 +12,9 @@ import (
 // plannedProfile is the base profile of all settings.
 const plannedProfile = "steady"
 
-// planned are overrides common to all settings. They make the handlers the bottleneck: 20 ms each,
-// so that 16 of them process about 700 msg/s on any machine.
-var planned = []string{
+// plannedChanges are overrides common to all settings. They make the handlers the bottleneck: 20 ms
+// each, so that 16 of them process about 700 msg/s on any machine.
+var plannedChanges = []string{
 	"seed=7", "thresholds=[]", "load.arrivals=poisson", "load.warmup=0s", "load.duration=30s", "workers.count=2", "workers.concurrency=8",
 	"workers.prefetch=50", "workers.ack_batch=16", "workers.service.mean=20ms", "inbox.strategy=transaction", "topology.tiers=[5s, 30s, 5m]",
 	"topology.time_scale=0.02", "retry.attempts=100", "retry.unknown_attempts=100", "drain.timeout=90s",
@@ -23,12 +23,12 @@ var planned = []string{
 
 // setting is a configuration to predict.
 type setting struct {
-	name    string
-	what    string // describes the setting in tables
-	changes []string
+	name        string
+	description string // describes the setting in tables
+	changes     []string
 
 	predicted map[string]plan.Measure // by the paths of the figures
-	turns     []turn
+	rounds    []round
 }
 
 func (s *setting) hasOutage() bool {
@@ -36,7 +36,7 @@ func (s *setting) hasOutage() bool {
 }
 
 func (s *setting) profile() (*profile.Profile, error) {
-	return runs.Profile(plannedProfile, slices.Concat(planned, s.changes)...)
+	return runs.Profile(plannedProfile, slices.Concat(plannedChanges, s.changes)...)
 }
 
 // calibrations are a light load and an overload.
@@ -56,15 +56,15 @@ const (
 // planSettings returns the settings to predict. None of them is used for calibration.
 func planSettings() []setting {
 	return []setting{
-		{name: "even", what: "messages evenly spaced", changes: []string{"load.rate=500", "load.arrivals=constant"}},
-		{name: "random", what: "the same, at random", changes: []string{"load.rate=500"}},
-		{name: "lognormal", what: "handler times that vary", changes: []string{"load.rate=450", "workers.service.distribution=lognormal", "workers.service.sigma=1"}},
-		{name: "workers", what: "twice the workers", changes: []string{"load.rate=900", "workers.count=4"}},
-		{name: "retries", what: "every fifth attempt fails", changes: []string{"load.rate=400", "workers.fail.transient=0.2"}},
-		{name: "overload", what: "more than the handlers get through, then a drain", changes: []string{"load.rate=1000", "load.duration=15s"}},
-		{name: "failing", what: "all handlers fail for 8 s", changes: []string{"load.rate=300", failing}},
-		{name: "stopped", what: "PostgreSQL is stopped for 8 s", changes: []string{"load.rate=300", stopped}},
-		{name: "breaker", what: "the same behind a breaker", changes: []string{"load.rate=300", stopped, "workers.breaker.enabled=true"}},
-		{name: "one-tier", what: "all handlers fail, one tier without jitter", changes: []string{"load.rate=300", failing, "topology.tiers=[2m]", "topology.jitter=false"}},
+		{name: "even", description: "messages evenly spaced", changes: []string{"load.rate=500", "load.arrivals=constant"}},
+		{name: "random", description: "the same, at random", changes: []string{"load.rate=500"}},
+		{name: "lognormal", description: "handler times that vary", changes: []string{"load.rate=450", "workers.service.distribution=lognormal", "workers.service.sigma=1"}},
+		{name: "workers", description: "twice the workers", changes: []string{"load.rate=900", "workers.count=4"}},
+		{name: "retries", description: "every fifth attempt fails", changes: []string{"load.rate=400", "workers.fail.transient=0.2"}},
+		{name: "overload", description: "more than the handlers get through, then a drain", changes: []string{"load.rate=1000", "load.duration=15s"}},
+		{name: "failing", description: "all handlers fail for 8 s", changes: []string{"load.rate=300", failing}},
+		{name: "stopped", description: "PostgreSQL is stopped for 8 s", changes: []string{"load.rate=300", stopped}},
+		{name: "breaker", description: "the same behind a breaker", changes: []string{"load.rate=300", stopped, "workers.breaker.enabled=true"}},
+		{name: "one-tier", description: "all handlers fail, one tier without jitter", changes: []string{"load.rate=300", failing, "topology.tiers=[2m]", "topology.jitter=false"}},
 	}
 }

@@ -26,9 +26,9 @@ type question struct {
 // 40 ms plus its transaction.
 const searchedProfile = "gate"
 
-// always are overrides common to all questions. Handlers sleep, so a busy machine barely moves the
-// limit and need not invalidate a run.
-var always = []string{"seed=7", "load.duration=10s", "expect.busy_machine=true"}
+// commonChanges are overrides common to all questions. Handlers sleep, so a busy machine barely
+// moves the limit and need not invalidate a run.
+var commonChanges = []string{"seed=7", "load.duration=10s", "expect.busy_machine=true"}
 
 const longestOutage = 20 * time.Second
 
@@ -49,7 +49,7 @@ func (q *question) dir() string { return filepath.Join(searchDir, slug(q.name)) 
 
 // search returns the search that the program would build.
 func (q *question) search() (*search.Search, error) {
-	changes := slices.Concat(always, q.changes)
+	changes := slices.Concat(commonChanges, q.changes)
 	if q.outage {
 		changes = append(changes, databaseStopped(1))
 	}
@@ -71,7 +71,7 @@ func databaseStopped(seconds float64) string {
 // ask runs `spillway search` from a starting value. It reuses runs that are in the directory.
 func (q *question) ask(ctx context.Context, start float64) (a answer, err error) {
 	args := []string{"search", searchedProfile, "--json", "-o", filepath.Join(q.dir(), fmt.Sprintf("from-%g", start))}
-	changes := slices.Concat(always, q.changes)
+	changes := slices.Concat(commonChanges, q.changes)
 	if q.outage {
 		args = append(args, "--for", "outage", "--longest", longestOutage.String())
 		changes = append(changes, databaseStopped(start), "load.duration=30s")

@@ -14,7 +14,7 @@ const (
 	retryDetails = "results/baselines/study-retry.md" // has a table of all settings
 	// retryRounds is how often each setting is measured. With five runs on each side, all runs of
 	// one side fall below all runs of the other by chance in 1 of 126 comparisons.
-	retryTurns = 5
+	retryRounds = 5
 	// serviceRate is the capacity of the service that the handlers call after an outage, in calls
 	// per second: 6 at once, 20 ms each.
 	serviceRate = 300
@@ -87,13 +87,13 @@ func retries(ctx context.Context, o options) (table string, complete bool, err e
 	if err != nil {
 		return "", false, err
 	}
-	now, err := newRecord(ctx)
+	current, err := newRecord(ctx)
 	if err != nil {
 		return "", false, err
 	}
 	var tables []string
 	for _, b := range studies {
-		measured, err := b.measure(ctx, o, now, retryTurns)
+		measured, err := b.measure(ctx, o, current, retryRounds)
 		if err != nil {
 			return "", false, err
 		}
@@ -116,24 +116,24 @@ func retryTable(sides []side, measured *record) string {
 	for _, f := range retryFigures {
 		values := make([][]float64, len(sides))
 		for i, s := range sides {
-			values[i] = valuesOf(measured.Turns, s.name+" "+f.figure)
+			values[i] = valuesOf(measured.Rounds, s.name+" "+f.figure)
 		}
-		if !slices.ContainsFunc(values, func(of []float64) bool { return len(of) > 0 }) {
+		if !slices.ContainsFunc(values, func(sideValues []float64) bool { return len(sideValues) > 0 }) {
 			continue
 		}
 		lines[0] = append(lines[0], f.name)
 		for i := range sides {
-			lines[i+1] = append(lines[i+1], retryCell(f.format, values[i], values[0], len(measured.Turns)))
+			lines[i+1] = append(lines[i+1], retryCell(f.format, values[i], values[0], len(measured.Rounds)))
 		}
 	}
 	return evidence.Table(fmt.Sprintf("%s Median, minimum and maximum of %d runs. **Bold**: no overlap with the first row.",
-		measured.Measured, len(measured.Turns)), lines)
+		measured.Measured, len(measured.Rounds)), lines)
 }
 
 // retryCell formats a cell. It is bold if its runs do not overlap with those of the first setting.
-func retryCell(format string, values, first []float64, turns int) string {
-	text := spread(values, turns, func(x float64) string { return fmt.Sprintf(format, x) })
-	if below(values, first) || below(first, values) {
+func retryCell(format string, values, first []float64, rounds int) string {
+	text := spread(values, rounds, func(x float64) string { return fmt.Sprintf(format, x) })
+	if allBelow(values, first) || allBelow(first, values) {
 		return "**" + text + "**"
 	}
 	return text

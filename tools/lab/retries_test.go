@@ -8,14 +8,14 @@ import (
 func TestOnlyWhatDiffersForCertainIsBold(t *testing.T) {
 	t.Parallel()
 	measured := &record{Measured: "Measured today."}
-	for i := range retryTurns {
+	for i := range retryRounds {
 		x := float64(i)
-		measured.Turns = append(measured.Turns, turn{
+		measured.Rounds = append(measured.Rounds, round{
 			"a oldest_age_seconds.unsettled.max": 1 + x/10, "b oldest_age_seconds.unsettled.max": 2 + x/10, "c oldest_age_seconds.unsettled.max": 1.4 + x/10,
 			"a retry_storm.peak_returns_per_second": 100 + 10*x, "b retry_storm.peak_returns_per_second": 140 - 10*x,
 		})
 	}
-	delete(measured.Turns[0], "c oldest_age_seconds.unsettled.max")
+	delete(measured.Rounds[0], "c oldest_age_seconds.unsettled.max")
 	table := retryTable([]side{{name: "a"}, {name: "b"}, {name: "c"}}, measured)
 	for _, want := range []string{
 		"| setting | oldest message, s | peak returns/s |\n",

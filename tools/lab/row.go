@@ -29,7 +29,7 @@ type row struct {
 	// interval must meet the bound.
 	summary func([]float64) stats.Interval
 	exact   bool // judge the value itself, not its interval
-	turns   int  // minimum number of rounds needed to judge; 0 means minRounds
+	rounds  int  // minimum number of rounds needed to judge; 0 means minRounds
 }
 
 const (
@@ -37,7 +37,7 @@ const (
 	atMost  = "at most"
 	// minRounds is the sample size that a 95 % interval of the median needs: with five values, even
 	// the full range covers the median in only 94 % of cases.
-	minTurns = 6
+	minRounds = 6
 )
 
 func mean(values []float64) stats.Interval     { return stats.Bootstrap(values, stats.Mean) }
@@ -47,22 +47,22 @@ func largest(values []float64) stats.Interval  { return stats.Exactly(slices.Max
 var errNoFigure = errors.New("was not measured")
 
 // cells returns the row for the table.
-func (r *row) cells(turns []turn) ([]string, error) {
-	value, err := r.value(turns)
+func (r *row) cells(rounds []round) ([]string, error) {
+	value, err := r.value(rounds)
 	if err != nil {
 		return nil, err
 	}
 	sides := ""
 	if r.against != "" {
-		sides = amount(stats.Median(valuesOf(turns, r.ours)), r.ours) + ", " + amount(stats.Median(valuesOf(turns, r.against)), r.against)
+		sides = amount(stats.Median(valuesOf(rounds, r.ours)), r.ours) + ", " + amount(stats.Median(valuesOf(rounds, r.against)), r.against)
 	}
-	return []string{r.measure, r.result(value, len(turns)), r.target(value, len(turns)), sides}, nil
+	return []string{r.measure, r.result(value, len(rounds)), r.target(value, len(rounds)), sides}, nil
 }
 
 // value summarises all rounds. A side that measured zero is an error, not a win for the other.
-func (r *row) value(turns []turn) (stats.Interval, error) {
+func (r *row) value(rounds []round) (stats.Interval, error) {
 	var values []float64
-	for _, t := range turns {
+	for _, t := range rounds {
 		x, measured := t[r.ours]
 		if !measured {
 			return stats.Interval{}, fmt.Errorf("%s %w", r.ours, errNoFigure)
@@ -88,20 +88,20 @@ func (r *row) compare(ours, against float64) float64 {
 	return ours / against
 }
 
-func (r *row) result(value stats.Interval, turns int) string {
+func (r *row) result(value stats.Interval, rounds int) string {
 	number := func(x float64) string { return strconv.FormatFloat(x, 'f', r.digits, 64) }
 	text := r.withUnit(number(value.Mid))
-	if turns >= minTurns && value.Low != value.High {
+	if rounds >= minRounds && value.Low != value.High {
 		text += fmt.Sprintf(" (%s to %s)", number(value.Low), number(value.High))
 	}
 	return text
 }
 
-func (r *row) target(value stats.Interval, turns int) string {
+func (r *row) target(value stats.Interval, rounds int) string {
 	switch {
 	case r.wanted == "":
 		return "-"
-	case turns < cmp.Or(r.turns, minTurns):
+	case rounds < cmp.Or(r.rounds, minRounds):
 		return r.targetText() + ": measured too little"
 	case r.exact || !r.meets(value.Mid) || r.meets(value.Low) && r.meets(value.High):
 		return r.targetText() + ": " + verdict(r.meets(value.Mid))

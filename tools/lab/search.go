@@ -20,7 +20,7 @@ const searchDir = "results/check-search"
 // The grid around the answer: three steps of 5 % to either side, so that it contains the limit even
 // if the answer is 10 % off.
 const (
-	step           = 1.05
+	gridFactor     = 1.05
 	stepsEach      = 3
 	runsEach       = 2   // runs per value; a third breaks a tie
 	maxSearchError = 0.1 // tolerated relative error of a search
@@ -75,13 +75,13 @@ func compareSearch(ctx context.Context, q *question) (*searched, error) {
 // runAround runs the grid, judging each run as a search does. Every value runs once before any is
 // repeated, so that machine drift affects all equally.
 func (s *searched) runAround(ctx context.Context, middle float64) error {
-	for turn := 1; turn <= runsEach+1; turn++ {
+	for round := 1; round <= runsEach+1; round++ {
 		for k := -stepsEach; k <= stepsEach; k++ {
-			at := s.around.Clamp(middle * math.Pow(step, float64(k)))
-			if turn > runsEach && !s.around.Split(at) {
+			at := s.around.Clamp(middle * math.Pow(gridFactor, float64(k)))
+			if round > runsEach && !s.around.Tied(at) {
 				continue
 			}
-			if err := s.runAt(ctx, at, turn); err != nil {
+			if err := s.runAt(ctx, at, round); err != nil {
 				return err
 			}
 		}
@@ -89,8 +89,8 @@ func (s *searched) runAround(ctx context.Context, middle float64) error {
 	return nil
 }
 
-func (s *searched) runAt(ctx context.Context, at float64, turn int) error {
-	dir := filepath.Join(s.dir(), fmt.Sprintf("%g-%d", at, turn))
+func (s *searched) runAt(ctx context.Context, at float64, round int) error {
+	dir := filepath.Join(s.dir(), fmt.Sprintf("%g-%d", at, round))
 	r, err := runs.Make(ctx, dir, s.around.Try(at))
 	if err != nil {
 		return err

@@ -18,22 +18,22 @@ const exampleService = "examples/inventory/spillway.yaml"
 
 // serviceOverrides returns overrides for exampleService. The run gets a copy of the profile
 // elsewhere, so paths are relative to the repository.
-func ofService(changes ...string) []string {
+func serviceOverrides(changes ...string) []string {
 	const dir = "examples/inventory/"
 	return append(changes, "faults=[]", "message.body="+dir+"order.json", "setup.definitions="+dir+"definitions.json", "setup.sql=["+dir+"schema.sql]")
 }
 
 // services measure the accuracy and overhead of observing a user's service.
 func services() []benchmark {
-	overload := ofService("load.duration=4s", "load.rate=4000", "drain.timeout=1s", "expect.queued=any")
-	steady := ofService("load.duration=5s")
+	overload := serviceOverrides("load.duration=4s", "load.rate=4000", "drain.timeout=1s", "expect.queued=any")
+	steady := serviceOverrides("load.duration=5s")
 	const wire, outside = "service.observe=wire", "service.observe=outside"
 	with := func(changes []string, more ...string) []string { return slices.Concat(changes, more) }
 	return []benchmark{
 		{
-			name: "service-times", times: 0.6,
+			name: "service-times", roundsPerPair: 0.6,
 			sides: []side{
-				dueToDone("service", exampleService, ofService("load.duration=10s")...),
+				dueToDone("service", exampleService, serviceOverrides("load.duration=10s")...),
 				dueToDone("own workers", "tools/lab/profiles/service.yaml"),
 			},
 			rows: []row{
@@ -41,13 +41,13 @@ func services() []benchmark {
 			},
 		},
 		{
-			name: "service-watched", times: 2.4, // machine drift exceeds the overhead, so pairs are short and many
+			name: "service-watched", roundsPerPair: 2.4, // machine drift exceeds the overhead, so pairs are short and many
 			sides: []side{
-				ofRun("watched", exampleService, with(overload, outside), handled),
-				ofRun("alone", exampleService, with(overload, outside, "service.done=null"), handled),
+				runSide("watched", exampleService, with(overload, outside), handled),
+				runSide("alone", exampleService, with(overload, outside, "service.done=null"), handled),
 			},
 			rows: []row{
-				{measure: "throughput of a service, observed against unobserved", ours: "watched msg/s", against: "alone msg/s", wanted: atLeast, bound: 0.95, digits: 3, exact: true, turns: 5},
+				{measure: "throughput of a service, observed against unobserved", ours: "watched msg/s", against: "alone msg/s", wanted: atLeast, bound: 0.95, digits: 3, exact: true, rounds: 5},
 			},
 		},
 		{
@@ -57,24 +57,24 @@ func services() []benchmark {
 				dueToDone("outside", exampleService, with(steady, outside)...),
 			},
 			rows: []row{
-				{measure: "sojourn p50 of a service, added by the proxy", ours: "wire ms", against: "outside ms", minus: true, wanted: atMost, bound: 0.3, digits: 2, exact: true, turns: 5},
+				{measure: "sojourn p50 of a service, added by the proxy", ours: "wire ms", against: "outside ms", minus: true, wanted: atMost, bound: 0.3, digits: 2, exact: true, rounds: 5},
 			},
 		},
 		{
-			name: "proxy-throughput", times: 2.4, // as for service-watched
+			name: "proxy-throughput", roundsPerPair: 2.4, // as for service-watched
 			sides: []side{
-				ofRun("wire", exampleService, with(overload, wire), handled),
-				ofRun("outside", exampleService, with(overload, outside), handled),
+				runSide("wire", exampleService, with(overload, wire), handled),
+				runSide("outside", exampleService, with(overload, outside), handled),
 			},
 			rows: []row{
-				{measure: "throughput of a service, with the proxy against without", ours: "wire msg/s", against: "outside msg/s", wanted: atLeast, bound: 0.95, digits: 3, exact: true, turns: 5},
+				{measure: "throughput of a service, with the proxy against without", ours: "wire msg/s", against: "outside msg/s", wanted: atLeast, bound: 0.95, digits: 3, exact: true, rounds: 5},
 			},
 		},
 		{
-			name: "templates", times: 0.5,
+			name: "templates", roundsPerPair: 0.5,
 			sides: []side{{"spillway", templates}},
 			rows: []row{
-				{measure: "CPU per message from a template", ours: "spillway us/msg", wanted: atMost, bound: 50, digits: 1, exact: true, turns: 5}, // 20,000/s from one core
+				{measure: "CPU per message from a template", ours: "spillway us/msg", wanted: atMost, bound: 50, digits: 1, exact: true, rounds: 5}, // 20,000/s from one core
 			},
 		},
 	}
@@ -83,11 +83,11 @@ func services() []benchmark {
 // dueToDone returns a side with the median sojourn of a run, in milliseconds.
 func dueToDone(name, profile string, changes ...string) side {
 	const path = "latency_seconds.sojourn.p50"
-	of := resultSide(name, profile, []string{path}, changes...)
-	return side{name, func(ctx context.Context) (turn, error) {
-		figures, err := of.measure(ctx)
+	base := resultSide(name, profile, []string{path}, changes...)
+	return side{name, func(ctx context.Context) (round, error) {
+		figures, err := base.measure(ctx)
 		if x, measured := figures[path]; measured {
-			return turn{"ms": 1000 * x}, err
+			return round{"ms": 1000 * x}, err
 		}
 		return nil, err
 	}}
@@ -98,7 +98,7 @@ var serviceSummary = regexp.MustCompile(`handled \d+ messages, ([\d.]+) a second
 
 // handled returns the throughput that the service itself reports, which is available with and
 // without observation.
-func handled(dir string, _ *result.Result) (turn, error) {
+func handled(dir string, _ *result.Result) (round, error) {
 	log, err := os.ReadFile(filepath.Join(dir, "service-1.log"))
 	if err != nil {
 		return nil, err
@@ -108,13 +108,13 @@ func handled(dir string, _ *result.Result) (turn, error) {
 		return nil, fmt.Errorf("%w\n%s", errNoFigure, log)
 	}
 	rate, err := strconv.ParseFloat(string(status[1]), 64)
-	return turn{"msg/s": rate}, err
+	return round{"msg/s": rate}, err
 }
 
 // templates publishes at the broker's maximum rate. The service is mostly idle, since its CPU time
 // counts, too.
-func templates(ctx context.Context) (turn, error) {
-	p, err := runs.Profile(exampleService, ofService("load={mode: closed, duration: 8s, publishers: 1, confirm_window: 200}",
+func templates(ctx context.Context) (round, error) {
+	p, err := runs.Profile(exampleService, serviceOverrides("load={mode: closed, duration: 8s, publishers: 1, confirm_window: 200}",
 		"service.env.WORKERS=1", "service.env.PREFETCH=1", "drain.timeout=1s", "expect.queued=any")...)
 	if err != nil {
 		return nil, err
@@ -123,5 +123,5 @@ func templates(ctx context.Context) (turn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return turn{"us/msg": float64(used.Microseconds()) / float64(r.Messages.Confirmed)}, nil
+	return round{"us/msg": float64(used.Microseconds()) / float64(r.Messages.Confirmed)}, nil
 }

@@ -50,7 +50,7 @@ func newRecord(ctx context.Context) (r record, err error) {
 // metrics.
 func goBenchmark(name, dir, benchmark, length string) side {
 	pattern := "^Benchmark" + strings.ReplaceAll(benchmark, "/", "$/^") + "$"
-	return side{name, func(ctx context.Context) (turn, error) {
+	return side{name, func(ctx context.Context) (round, error) {
 		output, err := exec.CommandContext(ctx, "go", "test", "-run=^$", "-bench="+pattern, "-benchtime="+length, dir).CombinedOutput()
 		figures := reported(output)
 		if err != nil || len(figures) == 0 {
@@ -60,8 +60,8 @@ func goBenchmark(name, dir, benchmark, length string) side {
 	}}
 }
 
-func reported(output []byte) turn {
-	figures := turn{}
+func reported(output []byte) round {
+	figures := round{}
 	for r := benchfmt.NewReader(bytes.NewReader(output), ""); r.Scan(); {
 		if result, ok := r.Result().(*benchfmt.Result); ok {
 			for _, v := range result.Values {
@@ -77,7 +77,7 @@ func reported(output []byte) turn {
 
 // spillway returns a side that runs one of this directory's profiles, with overrides.
 func spillway(name, profile string, changes ...string) side {
-	return side{name, func(ctx context.Context) (turn, error) { return measureRun(ctx, profile, changes) }}
+	return side{name, func(ctx context.Context) (round, error) { return measureRun(ctx, profile, changes) }}
 }
 
 // effectsInTime is goodput over the offered load, while load was offered.
@@ -85,13 +85,13 @@ const effectsInTime = "effects in time"
 
 // resultSide returns a side that runs a profile with its faults, and looks up paths in result.json.
 func resultSide(name, profile string, paths []string, changes ...string) side {
-	return ofRun(name, profile, changes, func(_ string, r *result.Result) (turn, error) { return numbersAt(r, paths), nil })
+	return runSide(name, profile, changes, func(_ string, r *result.Result) (round, error) { return numbersAt(r, paths), nil })
 }
 
-// ofRun returns a side that runs a profile with its faults, and passes the result and its directory
+// runSide returns a side that runs a profile with its faults, and passes the result and its directory
 // to read.
-func ofRun(name, profile string, changes []string, read func(dir string, r *result.Result) (turn, error)) side {
-	return side{name, func(ctx context.Context) (turn, error) {
+func runSide(name, profile string, changes []string, read func(dir string, r *result.Result) (round, error)) side {
+	return side{name, func(ctx context.Context) (round, error) {
 		p, err := runs.Profile(profile, changes...)
 		if err != nil {
 			return nil, err
@@ -112,8 +112,8 @@ func ofRun(name, profile string, changes []string, read func(dir string, r *resu
 	}}
 }
 
-func numbersAt(r *result.Result, paths []string) turn {
-	numbers := turn{}
+func numbersAt(r *result.Result, paths []string) round {
+	numbers := round{}
 	for _, path := range paths {
 		if x, known, err := r.Lookup(path); err == nil && known {
 			numbers[path] = x

@@ -16,7 +16,9 @@ const defaultPairs = 10
 
 // benchmarks lists everything that `make bench-self` measures.
 func benchmarks() []benchmark {
-	strategies := func(of func(strategy string) side) []side { return []side{of("batch"), of("transaction")} }
+	strategies := func(sideFor func(strategy string) side) []side {
+		return []side{sideFor("batch"), sideFor("transaction")}
+	}
 	return slices.Concat(perfTestBenchmarks(), []benchmark{
 		{
 			name: "plain-loop",
@@ -33,12 +35,12 @@ func benchmarks() []benchmark {
 		traces(),
 		waiting(),
 		{
-			name: "schedule", times: 0.5,
+			name: "schedule", roundsPerPair: 0.5,
 			sides: []side{spillway("spillway", "schedule")},
 			rows: []row{
-				{measure: "schedule lag at 5,000/s, p99", ours: "spillway ms", wanted: atMost, bound: 2, digits: 2, exact: true, turns: 5},
+				{measure: "schedule lag at 5,000/s, p99", ours: "spillway ms", wanted: atMost, bound: 2, digits: 2, exact: true, rounds: 5},
 				{measure: "seconds out of 30 within 0.5 % of 5,000/s", ours: "spillway s", summary: smallest},
-				{measure: "messages offered above or below the plan", ours: "spillway messages", summary: largest, wanted: atMost, bound: 0, exact: true, turns: 5},
+				{measure: "messages offered above or below the plan", ours: "spillway messages", summary: largest, wanted: atMost, bound: 0, exact: true, rounds: 5},
 			},
 		},
 		{
@@ -70,7 +72,7 @@ func benchmarks() []benchmark {
 			rows:  []row{{measure: "whole path, all messages for one SKU", ours: "batch effects/s", against: "transaction effects/s", wanted: atLeast, bound: 3, digits: 2}},
 		},
 		{
-			name: "bare-loop", times: 2, // the difference is small
+			name: "bare-loop", roundsPerPair: 2, // the difference is small
 			sides: []side{goBenchmark("batch", "./workers/inbox", "BatchAndItsSQL", "40000x")},
 			rows:  []row{{measure: "batch inbox against its SQL alone", ours: "batch msg/s", against: "batch sql-msg/s", wanted: atLeast, bound: 0.85, digits: 3}},
 		},
@@ -137,12 +139,12 @@ func speed(ctx context.Context, o options) (table string, complete bool, err err
 // are kept.
 func writeSpeed(measured records, all bool) error {
 	if !all {
-		kept, err := runs.Load[records](speedFile)
-		if err != nil || kept == nil {
+		saved, err := runs.Load[records](speedFile)
+		if err != nil || saved == nil {
 			return cmp.Or(err, errNoFigure)
 		}
-		maps.Copy(*kept, measured)
-		measured = *kept
+		maps.Copy(*saved, measured)
+		measured = *saved
 	}
 	table, err := tableOf(slices.DeleteFunc(benchmarks(), func(b benchmark) bool { return measured[b.name] == nil }), measured)
 	if err == nil {

@@ -24,16 +24,16 @@ import (
 	"spillway/tools/lab/runs"
 )
 
-func TestSidesTakeTurnsAndAnInterruptedMeasurementGoesOn(t *testing.T) {
+func TestMeasure_alternatesSidesAndResumes(t *testing.T) {
 	t.Chdir(t.TempDir())
 	order, limit := "", 3
 	of := func(name string) side {
-		return side{name, func(context.Context) (turn, error) {
+		return side{name, func(context.Context) (round, error) {
 			if len(order) == limit {
 				return nil, context.Canceled
 			}
 			order += name
-			return turn{"msg/s": float64(len(order))}, nil
+			return round{"msg/s": float64(len(order))}, nil
 		}}
 	}
 	b := benchmark{name: "test", sides: []side{of("A"), of("B")}}
@@ -52,7 +52,7 @@ func TestSidesTakeTurnsAndAnInterruptedMeasurementGoesOn(t *testing.T) {
 	} {
 		order = ""
 		r, err := b.measure(t.Context(), options{remeasure: step.again}, record{Program: step.program}, 3)
-		if err != nil || order != step.want || len(r.Turns) != 3 {
+		if err != nil || order != step.want || len(r.Rounds) != 3 {
 			t.Errorf("%s: %s, %v; want %s", step.why, order, err, step.want)
 		}
 	}
@@ -106,7 +106,7 @@ func TestOnlyWhatBelongsToARunIsForgiven(t *testing.T) {
 		p := must.Get(runs.Profile("profiles/" + row.profile + ".yaml"))(t)
 		r := &result.Result{Findings: row.findings, Messages: row.messages}
 		r.Environment.Host.StealRatio = &row.stolen
-		if err := usable(p, r); !errors.Is(err, row.want) {
+		if err := checkUsable(p, r); !errors.Is(err, row.want) {
 			t.Errorf("%s: %v, want %v", name, err, row.want)
 		}
 	}
@@ -119,7 +119,7 @@ func TestTheFiguresOfARun(t *testing.T) {
 	r.Rates.Confirmed, r.Process.CPUShareOfMachine, r.Environment.Host.CPUs = result.Number(5000), result.Number(0.05), 2
 	r.Publish.SentEachSecond = []int64{5000, 4975, 5025, 4974, 5026, 5000}
 	r.Phases = []result.Phase{{Name: "warm-up", EndSeconds: 1}, {Name: "load", StartSeconds: 1, EndSeconds: 2.5}, {Name: "drain", StartSeconds: 2.5, EndSeconds: 5}}
-	for name, want := range map[string]turn{
+	for name, want := range map[string]round{
 		"schedule": {"us/msg": 26, "load us/msg": 20, "msg/s": 5000, "ms": 1.5, "s": 4, "messages": 2},
 		"backlog":  {"us/msg": 26, "load us/msg": 20, "msg/s": 5000, "effects/s": 10_000},
 	} {
@@ -213,7 +213,7 @@ func TestAMillionThatWasNotSeenHasNoMemory(t *testing.T) {
 	if _, err := memoryOf([][]float64{{10e6}, nil}, 59e6); !errors.Is(err, errNoMemory) {
 		t.Errorf("%v", err)
 	}
-	if resident(os.Getpid()) < 1e6 {
+	if residentBytes(os.Getpid()) < 1e6 {
 		t.Error("this process takes no memory")
 	}
 }

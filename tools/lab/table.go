@@ -17,7 +17,7 @@ type records map[string]*record
 
 // measureAll measures the benchmarks whose peer and server are available.
 func measureAll(ctx context.Context, o options, all []benchmark, pairs int) (records, error) {
-	now, err := newRecord(ctx)
+	current, err := newRecord(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -26,7 +26,7 @@ func measureAll(ctx context.Context, o options, all []benchmark, pairs int) (rec
 		if b.missing() != "" {
 			continue
 		}
-		if measured[b.name], err = b.measure(ctx, o, now, max(1, int(cmp.Or(b.times, 1)*float64(pairs)))); err != nil {
+		if measured[b.name], err = b.measure(ctx, o, current, max(1, int(cmp.Or(b.roundsPerPair, 1)*float64(pairs)))); err != nil {
 			return nil, err
 		}
 	}
@@ -45,20 +45,20 @@ func tableOf(all []benchmark, measured records) (string, error) {
 			lines = append(lines, b.leftOut(cmp.Or(b.missing(), "it was not measured"))...)
 			continue
 		}
-		_, own := r.dateAndSetup()
-		mark, known := marks[own]
+		_, recordSetup := r.dateAndSetup()
+		mark, known := marks[recordSetup]
 		if !known {
 			mark = "[^" + b.name + "]"
-			marks[own] = mark
+			marks[recordSetup] = mark
 			notes += "\n" + mark + ": " + r.Measured + "\n"
 		}
 		for _, row := range b.rows {
-			cells, err := row.cells(r.Turns)
+			cells, err := row.cells(r.Rounds)
 			if err != nil {
 				return "", fmt.Errorf("%s: %w", b.name, err)
 			}
 			cells[0] += mark
-			lines = append(lines, append(cells, strconv.Itoa(len(r.Turns)), b.name))
+			lines = append(lines, append(cells, strconv.Itoa(len(r.Rounds)), b.name))
 		}
 		if r.Server != "" && !slices.Contains(servers, r.Server) {
 			servers = append(servers, r.Server)
@@ -94,7 +94,7 @@ func (rs records) commonSetup() (common string) {
 func (rs records) caption(setup string) string {
 	var dates []string
 	for _, r := range rs {
-		if date, own := r.dateAndSetup(); own == setup {
+		if date, recordSetup := r.dateAndSetup(); recordSetup == setup {
 			dates = append(dates, date)
 		}
 	}

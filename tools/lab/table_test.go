@@ -11,11 +11,11 @@ func TestTableOf_marksOtherSetups(t *testing.T) {
 	t.Parallel()
 	rows := func(measure string) []row { return []row{{measure: measure, ours: "spillway ms"}} }
 	all := []benchmark{{name: "a", rows: rows("first")}, {name: "b", rows: rows("second")}, {name: "c", rows: rows("third")}, {name: "d", rows: rows("fourth")}}
-	figures := []turn{{"spillway ms": 7}}
+	figures := []round{{"spillway ms": 7}}
 	got := must.Get(tableOf(all, records{
-		"a": {Measured: "Measured on 2026-01-05 with 2 CPUs: build 1.", Turns: figures},
-		"b": {Measured: "Measured on 2026-01-09 with 8 CPUs: build 2.", Turns: figures, Server: "NATS 2"},
-		"c": {Measured: "Measured on 2026-01-02 with 2 CPUs: build 3.", Turns: figures},
+		"a": {Measured: "Measured on 2026-01-05 with 2 CPUs: build 1.", Rounds: figures},
+		"b": {Measured: "Measured on 2026-01-09 with 8 CPUs: build 2.", Rounds: figures, Server: "NATS 2"},
+		"c": {Measured: "Measured on 2026-01-02 with 2 CPUs: build 3.", Rounds: figures},
 	}))(t)
 	for _, want := range []string{
 		"Measured from 2026-01-02 to 2026-01-05 with 2 CPUs. Other brokers: NATS 2.\n\n",

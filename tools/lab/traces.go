@@ -25,7 +25,7 @@ func traces() benchmark {
 var traceMaker = regexp.MustCompile(`^(spillway/internal/(measure/trace|experiment/traceexport)|net/http\.\(\*(Transport|persistConn)\))\.`)
 
 // traced sends the traces to this process, whose CPU time does not count.
-func traced(ctx context.Context) (turn, error) {
+func traced(ctx context.Context) (round, error) {
 	receiver := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { _, _ = io.Copy(io.Discard, r.Body) }))
 	defer receiver.Close()
 	return profiled(ctx, traceMaker, "--otlp", receiver.URL)

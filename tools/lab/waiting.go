@@ -22,12 +22,12 @@ func waiting() benchmark {
 	}
 }
 
-func measureWaiting(ctx context.Context) (turn, error) {
+func measureWaiting(ctx context.Context) (round, error) {
 	p, err := runs.Profile("steady", "load.duration=5s")
 	if err != nil {
 		return nil, err
 	}
-	return untilUsable(ctx, func() (turn, error) {
+	return untilUsable(ctx, func() (round, error) {
 		started := time.Now()
 		r, _, err := runOnce(ctx, p, nil)
 		if err != nil {
@@ -39,13 +39,13 @@ func measureWaiting(ctx context.Context) (turn, error) {
 
 // waitsOf splits the wall time of a run's process into phases. A result counts as finished when its
 // audit ends.
-func waitsOf(r *result.Result, started, ended time.Time) turn {
+func waitsOf(r *result.Result, started, ended time.Time) round {
 	phases := map[string]result.Phase{}
 	for _, phase := range r.Phases {
 		phases[phase.Name] = phase
 	}
 	load, drain, audit := phases["load"], phases["drain"], phases["audit"]
-	return turn{
+	return round{
 		"beside s": ended.Sub(started).Seconds() - (load.EndSeconds - load.StartSeconds),
 		"before s": r.Run.FinishedAt.Sub(started).Seconds() - (audit.EndSeconds - load.StartSeconds),
 		"drain s":  drain.EndSeconds - load.EndSeconds,

@@ -133,7 +133,7 @@ func (r Row) Mean(below, above float64) (low, high float64) {
 // returns a comparison, without rows but with the broken guarantees.
 func Of(a, b Side, o Options) (*Comparison, error) {
 	c := &Comparison{A: a, B: b, Paired: o.Paired, Settings: Settings(a.Runs, b.Runs), Environments: environments(a.Runs, b.Runs)}
-	c.noteBroken()
+	c.recordBroken()
 	if err := sameRun(a, b); err != nil {
 		return c, err
 	}
@@ -152,7 +152,7 @@ func Of(a, b Side, o Options) (*Comparison, error) {
 			c.Absent = append(c.Absent, m.Path)
 		}
 	}
-	c.correct()
+	c.adjustPValues()
 	c.warn()
 	return c, nil
 }
@@ -172,7 +172,7 @@ func sameRun(a, b Side) error {
 }
 
 // recordBroken records the runs that broke a guarantee, before any run is excluded.
-func (c *Comparison) noteBroken() {
+func (c *Comparison) recordBroken() {
 	for _, s := range []Side{c.A, c.B} {
 		before := len(c.Broken)
 		for _, r := range s.Runs {
@@ -295,22 +295,22 @@ func controlRatios(pairs []int, a, b []float64) (out []float64) {
 	return out
 }
 
-// correct adjusts the p-values for multiple comparisons. Times and counts are separate families:
+// adjustPValues adjusts the p-values for multiple comparisons. Times and counts are separate families:
 // noisy neighbours affect only the times, and adding a count should not weaken the test of a time.
-func (c *Comparison) correct() {
+func (c *Comparison) adjustPValues() {
 	for _, counted := range []bool{false, true} {
-		var of []*Row
+		var family []*Row
 		for i := range c.Rows {
 			if row := &c.Rows[i]; row.NoData == "" && row.Metric.Counted == counted {
-				of = append(of, row)
+				family = append(family, row)
 			}
 		}
-		p := make([]float64, len(of))
-		for i, row := range of {
+		p := make([]float64, len(family))
+		for i, row := range family {
 			p[i] = row.P
 		}
-		for i, corrected := range stats.Holm(p) {
-			of[i].P = corrected
+		for i, adjusted := range stats.Holm(p) {
+			family[i].P = adjusted
 		}
 	}
 }

@@ -40,14 +40,14 @@ const absent = "nothing"
 // default. A key that this build does not know is compared only if both sides have it, because its
 // default is unknown. Referenced files are compared by content.
 func Settings(a, b []*result.Result) []Difference {
-	other := func(r *result.Result) bool { return !sameProfile(r, a[0]) }
-	if len(a) > 0 && len(b) > 0 && !slices.ContainsFunc(a, other) && !slices.ContainsFunc(b, other) {
+	differs := func(r *result.Result) bool { return !sameProfile(r, a[0]) }
+	if len(a) > 0 && len(b) > 0 && !slices.ContainsFunc(a, differs) && !slices.ContainsFunc(b, differs) {
 		return nil // skips parsing
 	}
 	settingsA, unknownA := settingsOf(a)
 	settingsB, unknownB := settingsOf(b)
 	out := differences(settingsA, settingsB, "name", "description", "adapted", "labels", "seed", "fault_order", "thresholds", "expect", "sweep")
-	return append(withUnits(out), differences(both(unknownA, unknownB), both(unknownB, unknownA))...)
+	return append(withUnits(out), differences(intersect(unknownA, unknownB), intersect(unknownB, unknownA))...)
 }
 
 // settingsOf returns the settings of a side's profiles. Keys that this build does not know are
@@ -58,10 +58,10 @@ func settingsOf(runs []*result.Result) (settings, unknown values) {
 		if i > 0 && sameProfile(r, runs[i-1]) {
 			continue
 		}
-		known, further := profile.Recorded(r.Profile)
+		known, unknownKeys := profile.Recorded(r.Profile)
 		nameByContent(known, r.Run.Replays)
 		settings.add("", readable(known, reflect.TypeFor[profile.Profile]()))
-		for path, value := range further {
+		for path, value := range unknownKeys {
 			unknown.add(path, value)
 		}
 	}
@@ -103,8 +103,8 @@ func renamed(value any, names map[string]string) any {
 	return value
 }
 
-// both returns the entries of v whose paths are also in other.
-func both(v, other values) values {
+// intersect returns the entries of v whose paths are also in other.
+func intersect(v, other values) values {
 	out := values{}
 	for path := range other {
 		if found, ok := v[path]; ok {
@@ -127,7 +127,7 @@ const (
 // may be lower than the machine's CPU count.
 func environments(a, b []*result.Result) []Difference {
 	envA, envB := environmentOf(a), environmentOf(b)
-	out := differences(both(envA, envB), both(envB, envA), "host.steal_ratio", "host.fsync_seconds")
+	out := differences(intersect(envA, envB), intersect(envB, envA), "host.steal_ratio", "host.fsync_seconds")
 	out = slices.DeleteFunc(out, func(d Difference) bool { return d.Path == pathMemory && similarMemory(a, b) })
 	if i := slices.IndexFunc(out, func(d Difference) bool { return d.Path == pathProduct }); i >= 0 { // versions of different products are not comparable
 		out[i] = Difference{Path: pathProduct, A: brokers(a), B: brokers(b)}

@@ -89,11 +89,11 @@ func (s *Series) Loop() (Loop, error) {
 		defer func() { done++ }()
 		dir := filepath.Join(s.SideDir(step.Side), fmt.Sprintf("%02d", step.Pair))
 		return Once(ctx, dir, func(ctx context.Context, dir string) (*result.Result, error) {
-			each := s.Expected
+			perRun := s.Expected
 			if timed > 0 {
-				each = spent / time.Duration(timed)
+				perRun = spent / time.Duration(timed)
 			}
-			s.report(step, done, each, time.Since(loopStart))
+			s.report(step, done, perRun, time.Since(loopStart))
 			defer func(start time.Time) { spent, timed = spent+time.Since(start), timed+1 }(time.Now())
 			return s.Run(ctx, step, dir)
 		})
@@ -102,13 +102,13 @@ func (s *Series) Loop() (Loop, error) {
 }
 
 // report calls Progress for the step that is starting. perRun is the expected duration of a run.
-func (s *Series) report(step Step, done int, each, elapsed time.Duration) {
+func (s *Series) report(step Step, done int, perRun, elapsed time.Duration) {
 	if s.Progress == nil {
 		return
 	}
-	left := each * time.Duration(2*s.Pairs-done)
+	left := perRun * time.Duration(2*s.Pairs-done)
 	if s.Budget > 0 {
-		left = min(left, max(each, s.Budget-elapsed))
+		left = min(left, max(perRun, s.Budget-elapsed))
 	}
 	s.Progress(step, done, left)
 }
@@ -135,12 +135,12 @@ func Claim(dir string, text []byte) error {
 // Maximum attempts at a run that turns out invalid. Most causes persist, but noisy neighbours on
 // the host come and go within minutes.
 const (
-	tries           = 2
-	triesNeighbours = 6
+	maxAttempts         = 2
+	maxAttemptsCPUSteal = 6
 )
 
 func giveUp(attempts int, r *result.Result) bool {
-	return attempts >= triesNeighbours || attempts >= tries && !r.InvalidOnlyByCPUSteal()
+	return attempts >= maxAttemptsCPUSteal || attempts >= maxAttempts && !r.InvalidOnlyByCPUSteal()
 }
 
 // Once returns the stored result in dir if it is valid, and otherwise performs the run. A run that

@@ -55,8 +55,8 @@ func readableList(list []any, item reflect.Type) any {
 	}
 }
 
-// index matches a list index in a path.
-var index = regexp.MustCompile(`\.\d+(\.|$)`)
+// listIndex matches a list index in a path.
+var listIndex = regexp.MustCompile(`\.\d+(\.|$)`)
 
 // withUnits adds each setting's unit. For a list item that only one side has, it keeps just the
 // required fields, since the others are mostly defaults.
@@ -66,7 +66,7 @@ func withUnits(all []Difference) (out []Difference) {
 	}
 	fields := profile.Fields()
 	for _, d := range all {
-		path := index.ReplaceAllString(d.Path, "[]$1")
+		path := listIndex.ReplaceAllString(d.Path, "[]$1")
 		if i := slices.IndexFunc(fields, func(f profile.Field) bool { return f.Path == path }); i >= 0 {
 			if path != d.Path && !fields[i].Required && (d.A == absent || d.B == absent) {
 				continue

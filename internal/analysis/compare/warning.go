@@ -13,8 +13,8 @@ import (
 
 // warn adds the warnings that qualify the results.
 func (c *Comparison) warn() {
-	if words := c.TooFew(); words != "" {
-		c.Warnings = append(c.Warnings, words)
+	if warning := c.TooFew(); warning != "" {
+		c.Warnings = append(c.Warnings, warning)
 	}
 	for _, d := range c.Environments {
 		c.Warnings = append(c.Warnings, "the environments differ in "+d.String())
@@ -34,11 +34,11 @@ func (c *Comparison) warn() {
 func (c *Comparison) bimodal() (out []string) {
 	for _, row := range c.Rows {
 		for _, side := range []struct {
-			of    Side
-			parts *stats.Modes
+			side  Side
+			modes *stats.Modes
 		}{{c.A, row.SplitA}, {c.B, row.SplitB}} {
-			if side.parts != nil {
-				out = append(out, fmt.Sprintf("%s of %s: %s", row.Metric.Path, side.of.Name, BimodalText(*side.parts)))
+			if side.modes != nil {
+				out = append(out, fmt.Sprintf("%s of %s: %s", row.Metric.Path, side.side.Name, BimodalText(*side.modes)))
 			}
 		}
 	}

@@ -106,8 +106,8 @@ func (b *Baseline) Runs() (compare.Side, error) {
 // Accept writes a new baseline to dir and moves the previous acceptance to its history. It fills in
 // Medians and Runs from runs, which may be empty. It returns ErrNoReason, ErrInvalidBaseline,
 // ErrNotBaselineDir, ErrSchema or a file system error.
-func Accept(dir string, profile []byte, runs []*result.Result, as Acceptance) error {
-	if as.Reason == "" {
+func Accept(dir string, profile []byte, runs []*result.Result, acceptance Acceptance) error {
+	if acceptance.Reason == "" {
 		return ErrNoReason
 	}
 	for i, r := range runs {
@@ -123,8 +123,8 @@ func Accept(dir string, profile []byte, runs []*result.Result, as Acceptance) er
 	if err != nil {
 		return err
 	}
-	as.Runs, as.Medians = len(runs), medians(runs)
-	next.Accepted = as
+	acceptance.Runs, acceptance.Medians = len(runs), medians(runs)
+	next.Accepted = acceptance
 	for i, r := range runs {
 		run := filepath.Join(dir, dirRuns, fmt.Sprintf("%02d", i+1))
 		if err := os.MkdirAll(run, 0o755); err != nil {
@@ -161,7 +161,7 @@ func unusableReason(r *result.Result) string {
 // removes only the previous baseline's runs.
 func replace(dir string) (*Baseline, error) {
 	runs := filepath.Join(dir, dirRuns)
-	before, err := Open(dir)
+	previous, err := Open(dir)
 	switch {
 	case errors.Is(err, ErrNoBaseline):
 		if _, err := os.Lstat(runs); err == nil {
@@ -171,8 +171,8 @@ func replace(dir string) (*Baseline, error) {
 	case err != nil:
 		return nil, err
 	default:
-		before.History = append([]Acceptance{before.Accepted}, before.History...)
-		return before, os.RemoveAll(runs)
+		previous.History = append([]Acceptance{previous.Accepted}, previous.History...)
+		return previous, os.RemoveAll(runs)
 	}
 }
 

@@ -27,29 +27,29 @@ func (p Policy) check(row *compare.Row, metrics int) Check {
 		c.Status, c.Reason = Invalid, row.NoData
 		return c
 	}
-	wait := p.wait(row)
+	wait := p.waitAllowance(row)
 	minEffect, maxNoise := max(p.minEffect(row.Metric), wait), max(p.MaxNoise, wait/2)
 	c.Worse, c.Allowed = worse(row), max(minEffect, 2*row.Noise)
 	inconclusive := p.inconclusive(row.Metric)
 	low, high := bounds(row, metrics)
-	c.Clear, c.ByWait = low > 0 || significant(row), wait > 0 && c.Allowed == wait
+	c.Significant, c.LimitIsWait = low > 0 || significant(row), wait > 0 && c.Allowed == wait
 	tooMuch, pairs := c.Worse > c.Allowed, len(row.Ratios)
 	switch {
-	case tooMuch && c.Clear:
+	case tooMuch && c.Significant:
 		c.Status, c.Conclusive = Fail, low > 0
-		c.Reason = fmt.Sprintf("worse by %s (limit %s)", c.size(c.Worse), c.size(c.Allowed))
+		c.Reason = fmt.Sprintf("worse by %s (limit %s)", c.formatShare(c.Worse), c.formatShare(c.Allowed))
 	case high < minEffect:
 		c.Conclusive = true // the change is within the limit regardless of noise
 	case row.Noise > maxNoise:
 		c.Status, c.Reason = inconclusive, fmt.Sprintf("run-to-run noise is %s, above the %s of --max-noise", format.Magnitude(row.Noise), format.Magnitude(maxNoise))
 	case tooMuch:
-		c.Status, c.Reason = inconclusive, fmt.Sprintf("worse by %s, which is not significant", c.size(c.Worse))
+		c.Status, c.Reason = inconclusive, fmt.Sprintf("worse by %s, which is not significant", c.formatShare(c.Worse))
 	case row.SplitB != nil && row.SplitA == nil && high > c.Allowed:
 		c.Status, c.Reason = inconclusive, "in the candidate, "+compare.BimodalText(*row.SplitB)
 	case high < c.Allowed:
 		c.Conclusive = true
 	case pairs > 0 && pairs < minRankPairs:
-		c.Status, c.Reason = inconclusive, fmt.Sprintf("%d pairs cannot show whether it is worse by more than %s", pairs, c.size(c.Allowed))
+		c.Status, c.Reason = inconclusive, fmt.Sprintf("%d pairs cannot show whether it is worse by more than %s", pairs, c.formatShare(c.Allowed))
 	}
 	return c
 }
@@ -69,19 +69,19 @@ const sojournPrefix = "latency_seconds.sojourn"
 
 // waitAllowance returns MinWaitEffect as a fraction of the baseline's sojourn time, or 0 for other
 // metrics.
-func (p Policy) wait(row *compare.Row) float64 {
+func (p Policy) waitAllowance(row *compare.Row) float64 {
 	if !strings.HasPrefix(row.Metric.Path, sojournPrefix) || row.A == 0 {
 		return 0
 	}
 	return p.MinWaitEffect.Seconds() / row.A
 }
 
-// size formats a fraction of the baseline, in the metric's unit if the limit is absolute.
-func (c *Check) size(share float64) string {
+// formatShare formats a fraction of the baseline, in the metric's unit if the limit is absolute.
+func (c *Check) formatShare(share float64) string {
 	switch {
 	case c.Tail:
 		return result.ValueText(c.Name, share*c.scale)
-	case c.ByWait:
+	case c.LimitIsWait:
 		return result.DurationText(share * c.Row.A)
 	default:
 		return format.Magnitude(share)

@@ -65,21 +65,21 @@ const (
 	Broken    Status = "broken"  // a run broke a guarantee
 )
 
-// order lists the statuses that affect the verdict, by increasing severity.
-var order = []Status{Pass, Undecided, Fail, Invalid, Broken}
+// statusOrder lists the statuses that affect the verdict, by increasing severity.
+var statusOrder = []Status{Pass, Undecided, Fail, Invalid, Broken}
 
 // Check is one criterion of the gate.
 type Check struct {
-	Name       string
-	Status     Status
-	Reason     string       // may be empty for a pass
-	Row        *compare.Row // nil unless the check is a metric
-	Worse      float64      // regression, 0.1 for 10 %; negative is an improvement
-	Allowed    float64      // limit for Worse
-	Clear      bool         // the change is statistically significant
-	ByWait     bool         // Allowed is Policy.MinWaitEffect, as a fraction
-	Conclusive bool         // more runs are unlikely to change Status
-	Tail       bool         // the metric is a tail; Worse and Allowed are then fractions of scale
+	Name        string
+	Status      Status
+	Reason      string       // may be empty for a pass
+	Row         *compare.Row // nil unless the check is a metric
+	Worse       float64      // regression, 0.1 for 10 %; negative is an improvement
+	Allowed     float64      // limit for Worse
+	Significant bool         // the change is statistically significant
+	LimitIsWait bool         // Allowed is Policy.MinWaitEffect, as a fraction
+	Conclusive  bool         // more runs are unlikely to change Status
+	Tail        bool         // the metric is a tail; Worse and Allowed are then fractions of scale
 
 	scale float64 // the baseline's value of a tail, plus the offset of its floor
 }
@@ -128,18 +128,18 @@ func IsUserService(runs []*result.Result) bool {
 func Judge(name string, c *compare.Comparison, p Policy, at time.Time) *Report {
 	r := &Report{Comparison: c, At: at, Name: name}
 	r.Checks = append(r.Checks, guarantee(c), comparability(c))
-	r.Checks = append(r.Checks, missing(c)...)
-	var own []Check // checks of spillway's own cost, which are shown last
+	r.Checks = append(r.Checks, missingMetrics(c)...)
+	var ownCostChecks []Check // checks of spillway's own cost, which are shown last
 	for i := range c.Rows {
 		check := p.check(&c.Rows[i], len(c.Rows))
-		if !strings.HasPrefix(check.Name, ownCosts) || p.Explicit || p.OwnCost {
+		if !strings.HasPrefix(check.Name, ownCostPrefix) || p.Explicit || p.OwnCost {
 			r.Checks = append(r.Checks, check)
 			continue
 		}
 		check.markInfo("it is spillway's own cost, which only --own-cost judges")
-		own = append(own, check)
+		ownCostChecks = append(ownCostChecks, check)
 	}
-	r.Checks = slices.Concat(r.Checks, p.tails(c), own, thresholds(c))
+	r.Checks = slices.Concat(r.Checks, p.tails(c), ownCostChecks, thresholds(c))
 	r.Status = worst(r.Checks)
 	return r
 }
@@ -147,9 +147,9 @@ func Judge(name string, c *compare.Comparison, p Policy, at time.Time) *Report {
 func worst(checks []Check) Status {
 	weight := 0
 	for _, c := range checks {
-		weight = max(weight, slices.Index(order, c.Status))
+		weight = max(weight, slices.Index(statusOrder, c.Status))
 	}
-	return order[weight]
+	return statusOrder[weight]
 }
 
 // guarantee fails if the candidate broke a guarantee. One that only the baseline broke appears in
@@ -180,7 +180,7 @@ func comparability(c *compare.Comparison) Check {
 		}
 	}
 	if d := OtherLoad(c.Settings); d != nil {
-		return reject("the baseline has different settings (%s): accept a new one%s", d, orSet(d))
+		return reject("the baseline has different settings (%s): accept a new one%s", d, setFlagHint(d))
 	}
 	for _, d := range slices.Concat(c.Environments, c.Settings) {
 		if d.OtherBroker() {
@@ -195,8 +195,8 @@ func comparability(c *compare.Comparison) Check {
 	if pairs := len(c.A.Runs); c.Paired && pairs < firstCheck {
 		return reject("%s: at least %d valid pairs are needed, and %d to find a small change", compare.TooFewPairs(pairs), firstCheck, defaultPairs)
 	}
-	if words := c.TooFew(); words != "" && !c.Paired {
-		return reject("%s", words)
+	if tooFew := c.TooFew(); tooFew != "" && !c.Paired {
+		return reject("%s", tooFew)
 	}
 	if len(c.Rows) == 0 {
 		return reject("no run of either side has any of the metrics")
@@ -204,11 +204,11 @@ func comparability(c *compare.Comparison) Check {
 	return check
 }
 
-// orSet suggests the flag that gives the candidate the baseline's value, if that is a number or a
+// setFlagHint suggests the flag that gives the candidate the baseline's value, if that is a number or a
 // duration.
-func orSet(d *compare.Difference) string {
-	_, noNumber := strconv.ParseFloat(d.A, 64)
-	if _, noDuration := time.ParseDuration(d.A); noNumber != nil && noDuration != nil {
+func setFlagHint(d *compare.Difference) string {
+	_, numberErr := strconv.ParseFloat(d.A, 64)
+	if _, durationErr := time.ParseDuration(d.A); numberErr != nil && durationErr != nil {
 		return ""
 	}
 	return fmt.Sprintf(", or run with --set %s=%s", d.Path, d.A)
@@ -218,8 +218,8 @@ func orSet(d *compare.Difference) string {
 // report completed messages.
 var ErrNoDoneSignal = errors.New("spillway cannot see which messages the service has completed; set service.done.sql or service.done.event in its profile")
 
-// ownCosts is the path prefix of spillway's own resource use.
-const ownCosts = "process."
+// ownCostPrefix is the path prefix of spillway's own resource use.
+const ownCostPrefix = "process."
 
 // markInfo keeps a check's figures but removes its verdict. If the check would have failed, why is
 // appended to its reason.
@@ -231,9 +231,9 @@ func (c *Check) markInfo(why string) {
 	c.Status, c.Reason, c.Conclusive = Info, reason, true
 }
 
-// missing returns a check for each required metric that no run has. Counts are optional, since some
-// setups cannot measure them.
-func missing(c *compare.Comparison) (checks []Check) {
+// missingMetrics returns a check for each required metric that no run has. Counts are optional,
+// since some setups cannot measure them.
+func missingMetrics(c *compare.Comparison) (checks []Check) {
 	reason := "no run of either side has it"
 	if slices.ContainsFunc(slices.Concat(c.A.Runs, c.B.Runs), func(r *result.Result) bool { return r.Messages.Settled > 0 }) {
 		reason += ": " + ErrNoDoneSignal.Error()

@@ -30,10 +30,10 @@ func (r *Report) Benchmarks(w io.Writer) error {
 	}
 	for _, side := range []struct {
 		name string
-		of   compare.Side
+		runs compare.Side
 	}{{"baseline", r.Comparison.A}, {"candidate", r.Comparison.B}} {
 		fmt.Fprintf(&b, "side: %s\n", side.name)
-		for _, run := range side.of.Runs {
+		for _, run := range side.runs.Runs {
 			fmt.Fprintf(&b, "Benchmark%s %d", benchmarkName(r.Name), max(1, run.Messages.Applied))
 			for _, c := range r.Checks {
 				if c.Row == nil {
@@ -172,7 +172,7 @@ func openHistory(path string) (*history, error) {
 		case err != nil:
 			return nil, fmt.Errorf("%s: %w", path, err)
 		case h.head != nil:
-			h.learn(row.Cells)
+			h.detectDecimalMark(row.Cells)
 		case column(row.Cells, "time") >= 0 && column(row.Cells, "revision") >= 0 && column(row.Cells, "status") >= 0:
 			h.head = slices.Clone(row.Cells)
 			for _, name := range h.head {
@@ -182,8 +182,8 @@ func openHistory(path string) (*history, error) {
 	}
 }
 
-// learn detects the decimal mark from the metrics in a row.
-func (h *history) learn(cells []string) {
+// detectDecimalMark detects the decimal mark from the metrics in a row.
+func (h *history) detectDecimalMark(cells []string) {
 	for i, cell := range cells {
 		if i < len(h.head) && h.isMetric[i] {
 			h.numbers.Learn(cell)

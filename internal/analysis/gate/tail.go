@@ -70,15 +70,15 @@ func (p Policy) tail(c *compare.Comparison, t tail) Check {
 		Worse: shifted.Ratio.Mid - 1, Allowed: max(share, 2*shifted.Noise),
 	}
 	low, high := shifted.Mean(tailMeanRisk, passRisk)
-	check.Clear = check.Worse > 0 && (low > 1 || shifted.P/2 < tailOrderRisk)
+	check.Significant = check.Worse > 0 && (low > 1 || shifted.P/2 < tailOrderRisk)
 	if check.Worse <= check.Allowed {
 		check.Conclusive = high-1 < check.Allowed
 		return check
 	}
 	values := fmt.Sprintf("%s, up from %s", result.ValueText(t.path, row.B), result.ValueText(t.path, row.A))
-	if check.Clear {
+	if check.Significant {
 		check.Status, check.Conclusive = Fail, true
-		check.Reason = fmt.Sprintf("%s (limit +%s)", values, check.size(check.Allowed))
+		check.Reason = fmt.Sprintf("%s (limit +%s)", values, check.formatShare(check.Allowed))
 	} else {
 		check.Status, check.Reason = Undecided, values+", which is not significant"
 	}

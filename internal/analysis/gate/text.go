@@ -13,32 +13,32 @@ import (
 
 // Headline summarises the verdict and the next step in one line.
 func (r *Report) Headline() string {
-	words := map[Status]string{
+	template := map[Status]string{
 		Pass: "PASS  %s: OK to merge; ", Fail: "FAIL  %s: regression; ", Broken: "FAIL  %s: broken guarantee; ",
 		Undecided: "UNDECIDED  %s: rerun with more pairs, longer runs or a quieter machine; ", Invalid: "INVALID  %s: cannot be judged; ",
 	}[r.Status]
-	if words == "" {
+	if template == "" {
 		return "NO VERDICT  " + r.Name
 	}
-	return fmt.Sprintf(words, r.Name) + r.reason()
+	return fmt.Sprintf(template, r.Name) + r.reason()
 }
 
 // reason describes the checks that determined the status.
 func (r *Report) reason() string {
 	if r.Status == Pass {
 		if c := r.worstMetric(func(c *Check) bool {
-			return c.Status == Pass && c.Worse >= minWorse && (c.Clear || !c.Tail && c.Worse > c.Row.Noise)
+			return c.Status == Pass && c.Worse >= minWorse && (c.Significant || !c.Tail && c.Worse > c.Row.Noise)
 		}); c != nil {
-			return fmt.Sprintf("%s is worse by %s, within the %s allowed", c.Name, c.size(c.Worse), c.size(c.Allowed))
+			return fmt.Sprintf("%s is worse by %s, within the %s allowed", c.Name, c.formatShare(c.Worse), c.formatShare(c.Allowed))
 		}
 		if i := slices.IndexFunc(r.Checks, func(c Check) bool { return c.Row == nil && !c.Conclusive }); i >= 0 {
 			return r.Checks[i].Name + ": " + r.Checks[i].Reason
 		}
-		words := fmt.Sprintf("no worse than its baseline in %d metrics", r.metrics())
-		if c := r.worstMetric(func(c *Check) bool { return c.ByWait && c.Status == Pass }); c != nil {
-			words += fmt.Sprintf(" (%s may increase by %s)", c.Name, c.size(c.Allowed))
+		text := fmt.Sprintf("no worse than its baseline in %d metrics", r.judgedCount())
+		if c := r.worstMetric(func(c *Check) bool { return c.LimitIsWait && c.Status == Pass }); c != nil {
+			text += fmt.Sprintf(" (%s may increase by %s)", c.Name, c.formatShare(c.Allowed))
 		}
-		return words
+		return text
 	}
 	var why []string
 	for _, c := range r.Checks {
@@ -65,28 +65,28 @@ const minWorse = 0.0005
 // Certainty describes the confidence in a pass or a failure. It returns "" for other statuses.
 func (r *Report) Certainty() string {
 	pairs := len(r.Comparison.A.Runs)
-	of := fmt.Sprintf("%d pairs", pairs)
+	sample := fmt.Sprintf("%d pairs", pairs)
 	if !r.Comparison.Paired {
-		of = fmt.Sprintf("%d recorded runs and %d new ones", pairs, len(r.Comparison.B.Runs))
+		sample = fmt.Sprintf("%d recorded runs and %d new ones", pairs, len(r.Comparison.B.Runs))
 	}
 	switch r.Status {
 	case Fail:
-		return "Confidence: " + r.evidence(of)
+		return "Confidence: " + r.evidence(sample)
 	case Pass:
 		if r.Settled() && !slices.ContainsFunc(r.Checks, func(c Check) bool { return !c.Conclusive }) {
-			return fmt.Sprintf("Confidence: high after %s; a regression beyond the limits has at most a %.0f %% chance of such a result", of, 100*passRisk)
+			return fmt.Sprintf("Confidence: high after %s; a regression beyond the limits has at most a %.0f %% chance of such a result", sample, 100*passRisk)
 		}
-		return fmt.Sprintf("Confidence: based on the medians of %s; run-to-run noise is up to %s", of, format.Magnitude(r.noise()))
+		return fmt.Sprintf("Confidence: based on the medians of %s; run-to-run noise is up to %s", sample, format.Magnitude(r.noise()))
 	default:
 		return ""
 	}
 }
 
 // evidence describes the evidence for a failure, using the metric with the largest regression.
-func (r *Report) evidence(of string) string {
+func (r *Report) evidence(sample string) string {
 	top := r.worstMetric(func(c *Check) bool { return c.Status == Fail })
 	if top == nil || !r.Comparison.Paired {
-		return "the difference is significant over " + of
+		return "the difference is significant over " + sample
 	}
 	slower := 0
 	for _, ratio := range top.Row.Ratios {
@@ -94,7 +94,7 @@ func (r *Report) evidence(of string) string {
 			slower++
 		}
 	}
-	return fmt.Sprintf("%s was worse in %d of %s", top.Name, slower, of)
+	return fmt.Sprintf("%s was worse in %d of %s", top.Name, slower, sample)
 }
 
 // noise returns the largest noise among the timed metrics.
@@ -107,8 +107,8 @@ func (r *Report) noise() (noise float64) {
 	return noise
 }
 
-// metrics returns the number of metrics that were judged.
-func (r *Report) metrics() (n int) {
+// judgedCount returns the number of metrics that were judged.
+func (r *Report) judgedCount() (n int) {
 	for _, c := range r.Checks {
 		if c.Row != nil && c.Status != Info && c.Status != Unknown {
 			n++
@@ -138,19 +138,19 @@ func (c *Check) margins() (worseBy, allowed string) {
 	case c.Status == Info:
 		return c.change(), "-"
 	default:
-		return c.change(), c.size(c.Allowed)
+		return c.change(), c.formatShare(c.Allowed)
 	}
 }
 
 // change formats a metric's regression with its sign.
 func (c *Check) change() string {
 	switch {
-	case !c.ByWait && !c.Tail:
+	case !c.LimitIsWait && !c.Tail:
 		return format.Change(c.Worse)
 	case c.Worse > 0:
-		return "+" + c.size(c.Worse)
+		return "+" + c.formatShare(c.Worse)
 	default:
-		return c.size(c.Worse)
+		return c.formatShare(c.Worse)
 	}
 }
 
@@ -176,8 +176,8 @@ func (r *Report) notes() (out []string) {
 func (r *Report) Text(w io.Writer) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s\n", result.Plain(r.Headline()))
-	if words := r.Certainty(); words != "" {
-		fmt.Fprintf(&b, "%s\n", result.Plain(words))
+	if certainty := r.Certainty(); certainty != "" {
+		fmt.Fprintf(&b, "%s\n", result.Plain(certainty))
 	}
 	fmt.Fprintln(&b)
 	for _, line := range result.AlignTable(r.cells()) {
@@ -192,8 +192,8 @@ func (r *Report) Text(w io.Writer) error {
 func (r *Report) Markdown(w io.Writer) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "**%s**\n\n", result.EscapeMarkdown(r.Headline()))
-	if words := r.Certainty(); words != "" {
-		fmt.Fprintf(&b, "%s\n\n", result.EscapeMarkdown(words))
+	if certainty := r.Certainty(); certainty != "" {
+		fmt.Fprintf(&b, "%s\n\n", result.EscapeMarkdown(certainty))
 	}
 	for i, row := range r.cells() {
 		for k := range row {
@@ -218,18 +218,18 @@ func (r *Report) Markdown(w io.Writer) error {
 func (r *Report) JUnit(w io.Writer) error {
 	s := result.Suite{Name: "spillway gate " + result.Plain(r.Name)}
 	for _, c := range r.Checks {
-		one := result.Case{Name: result.Plain(c.Name), Class: "spillway.gate"}
+		testCase := result.Case{Name: result.Plain(c.Name), Class: "spillway.gate"}
 		switch why := result.Plain(fmt.Sprintf("%s: %s", c.Status, cmp.Or(c.Reason, "not judged"))); c.Status {
 		case Pass:
 		case Noisy, Unknown, Info:
-			one.Skipped = &result.Reason{Message: why}
+			testCase.Skipped = &result.Reason{Message: why}
 		default:
-			one.Failure = &result.Reason{Message: why}
+			testCase.Failure = &result.Reason{Message: why}
 		}
 		if c.Row != nil && c.Row.NoData == "" {
-			one.Output = fmt.Sprintf("baseline %g, candidate %g, worse by %s, allowed %s", c.Row.A, c.Row.B, c.change(), c.size(c.Allowed))
+			testCase.Output = fmt.Sprintf("baseline %g, candidate %g, worse by %s, allowed %s", c.Row.A, c.Row.B, c.change(), c.formatShare(c.Allowed))
 		}
-		s.Cases = append(s.Cases, one)
+		s.Cases = append(s.Cases, testCase)
 	}
 	return result.WriteJUnit(w, s)
 }

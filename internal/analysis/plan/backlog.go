@@ -20,7 +20,7 @@ const (
 func (pl *planner) fitBacklog() {
 	l := &pl.p.Load
 	part := math.Ceil(min(float64(pl.req.Backlog)/pl.totalQueues(), max(backlogMessages, float64(backlogBuffers*pl.p.Workers.Count*pl.p.Workers.Prefetch))))
-	l.Backlog, l.Warmup, l.Duration = int64(part), 0, settling
+	l.Backlog, l.Warmup, l.Duration = int64(part), 0, settleTime
 	for _, scenario := range []*planner{pl.pessimistic(), pl} {
 		if drain := scenario.fluidDrain(part); !math.IsInf(drain, 1) {
 			l.Duration += seconds(min(maxLoadDuration.Seconds(), 2*drain))
@@ -76,7 +76,7 @@ func (pl *planner) drainTable() error {
 		if err != nil {
 			return err
 		}
-		b := other.tightest()
+		b := other.tightestBound()
 		rate := b.rate / pl.attemptRate(1)
 		pl.plan.Drain = append(pl.plan.Drain, DrainRow{workers, other.drainTime(f), rate * pl.totalQueues(), b.name, !pl.c.untested(rate * float64(pl.req.Queues))})
 		if b != other.workerBound() && workers >= pl.p.Workers.Count {

@@ -40,7 +40,7 @@ type Calibration struct {
 	Stalls   sim.Stalls    // pauses of broker and database, over all runs
 	Ceiling  float64       // effects per second of a saturated broker or database; 0 if no run saturated one
 	Curve    *queueing.USL // throughput by number of handlers; nil without enough distinct counts
-	Seen     float64       // highest effects per second in any run
+	MaxRate  float64       // highest effects per second in any run
 	Spread   float64       // range of the runs' mean database times, relative to the shortest
 	Hardware string        // description of the measured machine and servers
 	Inbox    string        // inbox.strategy of the runs
@@ -48,16 +48,16 @@ type Calibration struct {
 	Excluded []string      // excluded runs, with the reasons
 	Size     int           // body size of the first run, in bytes
 
-	unstalled      sim.Times        // Database without stalls; empty if none were recorded
-	logged         time.Duration    // time covered by the stall records
-	queues         int              // queues that share these servers; 0 means one
-	atLeast        bool             // Ceiling is only a lower bound; see cappedAtMaxRate
-	brokerDelay    time.Duration    // part of Confirm that is due to network.broker_delay
-	distance       time.Duration    // part of Database that is due to network.database_delay
-	measured       *profile.Profile // profile of the run that Database comes from
-	maxConnections int              // the database's max_connections; 0 if unknown
-	throughputs    []throughput     // one per run
-	curveWork      float64          // mean handler work in the runs behind Curve, in seconds
+	unstalled           sim.Times        // Database without stalls; empty if none were recorded
+	logged              time.Duration    // time covered by the stall records
+	queues              int              // queues that share these servers; 0 means one
+	ceilingIsLowerBound bool             // Ceiling is only a lower bound; see cappedAtMaxRate
+	brokerDelay         time.Duration    // part of Confirm that is due to network.broker_delay
+	databaseDelay       time.Duration    // part of Database that is due to network.database_delay
+	measured            *profile.Profile // profile of the run that Database comes from
+	maxConnections      int              // the database's max_connections; 0 if unknown
+	throughputs         []throughput     // one per run
+	curveWork           float64          // mean handler work in the runs behind Curve, in seconds
 }
 
 // commits returns the distribution of database times, excluding stalls.
@@ -165,29 +165,29 @@ func (c *Calibration) add(r Run) (mean float64, err error) {
 	}
 	if len(c.Used) == 0 {
 		c.Hardware, c.Inbox, c.Size = hardwareOf(r.Result), r.Profile.Inbox.Strategy, r.Profile.Load.Size
-		c.brokerDelay, c.distance = delayed(r.Profile.Network.BrokerDelay), databaseDistance(r.Profile)
+		c.brokerDelay, c.databaseDelay = effectiveDelay(r.Profile.Network.BrokerDelay), databaseDelayOf(r.Profile)
 		c.maxConnections, _ = strconv.Atoi(r.Result.Environment.Postgres.Settings["max_connections"]) // 0 if it is missing
 	}
-	database = shifted(database, c.distance-databaseDistance(r.Profile))
+	database = shifted(database, c.databaseDelay-databaseDelayOf(r.Profile))
 	if c.Database == nil || database.Mean() < c.Database.Mean() {
 		c.Database, c.measured = database, r.Profile
 	}
-	confirm := max(minCallTime, seconds(r.Result.Latency.Confirm.P50)+c.brokerDelay-delayed(r.Profile.Network.BrokerDelay))
+	confirm := max(minCallTime, seconds(r.Result.Latency.Confirm.P50)+c.brokerDelay-effectiveDelay(r.Profile.Network.BrokerDelay))
 	c.Confirm = min(cmp.Or(c.Confirm, confirm), confirm)
 	t := throughputOf(r)
-	c.throughputs, c.Seen = append(c.throughputs, t), max(c.Seen, t.rate)
+	c.throughputs, c.MaxRate = append(c.throughputs, t), max(c.MaxRate, t.rate)
 	return database.Mean().Seconds(), nil
 }
 
 // forNetwork returns the calibration adjusted to the network delays of p.
 func (c *Calibration) forNetwork(p *profile.Profile) *Calibration {
-	further, broker := databaseDistance(p)-c.distance, delayed(p.Network.BrokerDelay)-c.brokerDelay
-	if further == 0 && broker == 0 {
+	database, broker := databaseDelayOf(p)-c.databaseDelay, effectiveDelay(p.Network.BrokerDelay)-c.brokerDelay
+	if database == 0 && broker == 0 {
 		return c
 	}
 	out := *c
-	out.distance, out.brokerDelay, out.Curve = c.distance+further, c.brokerDelay+broker, nil
-	out.Database, out.unstalled, out.Confirm = shifted(c.Database, further), shifted(c.unstalled, further), max(minCallTime, c.Confirm+broker)
+	out.databaseDelay, out.brokerDelay, out.Curve = c.databaseDelay+database, c.brokerDelay+broker, nil
+	out.Database, out.unstalled, out.Confirm = shifted(c.Database, database), shifted(c.unstalled, database), max(minCallTime, c.Confirm+broker)
 	return &out
 }
 
@@ -203,7 +203,7 @@ func (c *Calibration) slower(by float64) *Calibration {
 		curve.Single /= by
 		out.Curve = &curve
 	}
-	network := -scaled(c.distance, by-1)
+	network := -scaled(c.databaseDelay, by-1)
 	out.Database, out.unstalled = shifted(c.Database.Scaled(by), network), shifted(c.unstalled.Scaled(by), network)
 	out.Confirm, out.Stalls = scaled(c.brokerLatency(), by)+c.brokerDelay, c.Stalls.Scaled(by)
 	return &out

@@ -64,13 +64,13 @@ func (pl *planner) refillSeconds() float64 {
 	return (pl.c.Confirm + pl.p.Workers.AckInterval/2).Seconds()
 }
 
-// tightest returns the lowest of the bounds.
-func (pl *planner) tightest() bound {
+// tightestBound returns the lowest of the bounds.
+func (pl *planner) tightestBound() bound {
 	return slices.MinFunc(pl.bounds(), func(a, b bound) int { return cmp.Compare(a.rate, b.rate) })
 }
 
 // capacity returns the maximum attempts per second of one queue.
-func (pl *planner) capacity() float64 { return pl.tightest().rate }
+func (pl *planner) capacity() float64 { return pl.tightestBound().rate }
 
 // attemptRate returns the attempts per second, including retries, that a rate of new messages
 // causes.

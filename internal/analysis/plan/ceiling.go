@@ -48,7 +48,7 @@ func backloggedRate(r Run) float64 {
 		return 0
 	}
 	steps, effects, during := 0, 0.0, 0.0
-	for i := 1; i < s.Steps(); i++ {
+	for i := 1; i < s.Len(); i++ {
 		full := ready[i-1] > handlers && ready[i] > handlers // false for NaN, which is unknown
 		state := textAt(s, "breaker_state", i)
 		if !full || state == "open" || state == "half-open" || textAt(s, "fault", i) != "" || math.IsNaN(applied[i]) {
@@ -67,7 +67,7 @@ func backloggedRate(r Run) float64 {
 
 // textAt returns a cell of a text column, or "" if the column is empty.
 func textAt(s *result.Series, column string, row int) string {
-	if words := s.Words[column]; words != nil {
+	if words := s.Texts[column]; words != nil {
 		return words[row]
 	}
 	return ""
@@ -81,11 +81,11 @@ func (c *Calibration) findCeiling() {
 			c.Ceiling = max(c.Ceiling, t.rate)
 		}
 	}
-	if c.Seen > (1+minMargin)*c.Ceiling { // another run clearly exceeded the ceiling
+	if c.MaxRate > (1+minMargin)*c.Ceiling { // another run clearly exceeded the ceiling
 		c.Ceiling = 0
 		return
 	}
-	c.Ceiling = c.Seen
+	c.Ceiling = c.MaxRate
 	c.fitCurve()
 }
 
@@ -115,13 +115,13 @@ func (c *Calibration) fitCurve() {
 // cappedAtMaxRate returns a calibration whose servers saturate at the highest measured rate.
 func (c *Calibration) cappedAtMaxRate() *Calibration {
 	out := *c
-	out.Ceiling, out.atLeast = c.Seen, true
+	out.Ceiling, out.ceilingIsLowerBound = c.MaxRate, true
 	return &out
 }
 
 // saturated reports whether Ceiling is the measured limit of broker and database rather than a
 // lower bound.
-func (c *Calibration) saturated() bool { return c.Ceiling > 0 && !c.atLeast }
+func (c *Calibration) saturated() bool { return c.Ceiling > 0 && !c.ceilingIsLowerBound }
 
 // ceiling returns the servers' maximum effects per second for a number of handlers with the given
 // mean work in seconds, or 0 if unknown.
@@ -155,14 +155,14 @@ const rateTolerance = 1.05
 
 // untested reports whether no run shows whether one broker and database can sustain rate.
 func (c *Calibration) untested(rate float64) bool {
-	return !c.saturated() && rate > rateTolerance*c.Seen
+	return !c.saturated() && rate > rateTolerance*c.MaxRate
 }
 
 // untestedReason explains that a plan needs more throughput than any run reached.
 func (c *Calibration) untestedReason() string {
 	fastest := slices.MaxFunc(c.throughputs, func(a, b throughput) int { return cmp.Compare(a.rate, b.rate) })
 	return fmt.Sprintf("the plan needs more than %s from one broker and database, the highest rate that any run reached (%s)",
-		format.Rate(c.Seen), limitText(fastest.Result.Bottleneck))
+		format.Rate(c.MaxRate), limitText(fastest.Result.Bottleneck))
 }
 
 // limitText describes a run's bottleneck, and whether it was a client's or a server's.

@@ -50,7 +50,7 @@ func (c *Calibration) margin() float64 {
 	}
 	spread := c.Spread
 	if c.measured != nil { // relative to the total service time, whose simulated work does not vary
-		database := (c.Database.Mean() - c.distance).Seconds()
+		database := (c.Database.Mean() - c.databaseDelay).Seconds()
 		spread *= database / (database + meanWork(c.measured))
 	}
 	return math.Min(maxMargin, math.Max(minMargin, spread/2))
@@ -163,8 +163,8 @@ func (f *Forecast) findUncertain(p *profile.Profile, c *Calibration, events floa
 	switch applied := f.Result.Rates.Applied; {
 	case len(f.Missing) > 0:
 		all = "the model ignores " + strings.Join(f.Missing, ", ")
-	case applied != nil && c.Seen > 0 && c.untested(*applied):
-		all = "no run reached more than " + format.Rate(c.Seen)
+	case applied != nil && c.MaxRate > 0 && c.untested(*applied):
+		all = "no run reached more than " + format.Rate(c.MaxRate)
 	case windowFills(p, c):
 		all = windowCaveat
 	}
@@ -185,15 +185,15 @@ func (f *Forecast) findUncertain(p *profile.Profile, c *Calibration, events floa
 }
 
 // borderline returns the objectives that hold in only some of the simulated runs.
-func (f *Forecast) borderline(slos []profile.Threshold) (open []string) {
+func (f *Forecast) borderline(slos []profile.Threshold) (objectives []string) {
 	if f.Min == nil {
 		return nil
 	}
 	low, high := judge(slos, f.Min), judge(slos, f.Max)
 	for i := range slos {
 		if low[i].OK != high[i].OK {
-			open = append(open, low[i].Expression)
+			objectives = append(objectives, low[i].Expression)
 		}
 	}
-	return open
+	return objectives
 }

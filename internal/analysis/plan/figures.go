@@ -15,13 +15,13 @@ import (
 // fillPlan fills in the predictions for the chosen settings.
 func (pl *planner) fillPlan() error {
 	plan := pl.plan
-	plan.Objectives = pl.found.judge(pl.req.SLOs)
+	plan.Objectives = pl.forecast.judge(pl.req.SLOs)
 	formulas, err := pl.formulas()
 	if err != nil {
 		return err
 	}
-	plan.Simulated, plan.Formulas = pl.figures(pl.found), formulas
-	if f := pl.found; f.Min != nil {
+	plan.Simulated, plan.Formulas = pl.figures(pl.forecast), formulas
+	if f := pl.forecast; f.Min != nil {
 		plan.Least, plan.Greatest = pl.figures(&Forecast{Result: f.Min, Outcome: f.Outcome}), pl.figures(&Forecast{Result: f.Max, Outcome: f.Outcome})
 	}
 	plan.Differences = plan.differences()
@@ -34,7 +34,7 @@ func (pl *planner) fillPlan() error {
 		return err
 	}
 	plan.Pessimistic = slow.figures(worse)
-	pl.certainty(pl.found)
+	pl.certainty(pl.forecast)
 	pl.alarms()
 	return errors.Join(pl.limits(), pl.variants(), pl.day(), pl.drainTable())
 }
@@ -121,7 +121,7 @@ func (pl *planner) formulas() (Figures, error) {
 
 // handlerTimes returns the distribution of service times: handler work plus database time.
 func (pl *planner) handlerTimes() (sim.Times, error) {
-	times, err := ownWork(pl.p, sim.TimesLevels)
+	times, err := workSamples(pl.p, sim.TimesLevels)
 	if times == nil {
 		return pl.c.Database, err
 	}
@@ -146,29 +146,29 @@ func (pl *planner) maxDeadLetterRate() float64 {
 	return queueing.DeadLetterCeiling(queues, pl.c.brokerLatency().Seconds())
 }
 
-// disagreement is the factor above which simulation and formulas are reported to disagree. It
+// disagreementFactor is the factor above which simulation and formulas are reported to disagree. It
 // exceeds the expected error of either.
-const disagreement = 1.3
+const disagreementFactor = 1.3
 
 // differences lists the figures for which the formulas disagree with the whole simulated range.
 func (p *Plan) differences() []string {
 	out := []string{}
 	for _, row := range []struct {
-		what string
-		of   func(*Figures) *float64
-		show func(float64) string
+		what  string
+		value func(*Figures) *float64
+		show  func(float64) string
 	}{
 		{"oldest age", func(f *Figures) *float64 { return f.OldestAgeMaxSeconds }, result.DurationText},
 		{"backlog", func(f *Figures) *float64 { return f.BacklogMessages }, format.Count[float64]},
 		{"peak retry rate", func(f *Figures) *float64 { return f.PeakReturnsPerSecond }, format.Count[float64]},
 		{"drain time", func(f *Figures) *float64 { return f.DrainSeconds }, result.DurationText},
 	} {
-		simulated, formula := row.of(&p.Simulated), row.of(&p.Formulas)
+		simulated, formula := row.value(&p.Simulated), row.value(&p.Formulas)
 		if simulated == nil || formula == nil {
 			continue
 		}
-		from, to := reportedRange(*simulated, row.of(&p.Least), row.of(&p.Greatest))
-		if *formula > disagreement*to || from > disagreement**formula {
+		from, to := reportedRange(*simulated, row.value(&p.Least), row.value(&p.Greatest))
+		if *formula > disagreementFactor*to || from > disagreementFactor**formula {
 			out = append(out, fmt.Sprintf("%s is %s in the simulation and %s by queueing formulas", row.what, rangeText(from, to, row.show), row.show(*formula)))
 		}
 	}

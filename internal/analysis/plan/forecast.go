@@ -88,9 +88,9 @@ func predict(p *profile.Profile, c *Calibration, events, runs float64) (*Forecas
 // see sim.RunSlice.
 func Simulate(p *profile.Profile, c *Calibration, replicate int, events float64) (*Forecast, error) {
 	if p.Seed == 0 {
-		own := *p
-		own.Seed = uint64(replicate) + 1
-		p = &own
+		seeded := *p
+		seeded.Seed = uint64(replicate) + 1
+		p = &seeded
 	}
 	if p.Service.Configured() {
 		return nil, fmt.Errorf("profile %s %w: it is for %w", p.Name, ErrRequest, errOwnService)
@@ -102,7 +102,7 @@ func Simulate(p *profile.Profile, c *Calibration, replicate int, events float64)
 	if err != nil {
 		return nil, err
 	}
-	s.Turn = uint64(replicate)
+	s.Replicate = uint64(replicate)
 	o, err := sim.RunSlice(s.Config, s.events()/events) // only a slice, if the system is too large
 	if err != nil {
 		return nil, err
@@ -149,11 +149,11 @@ func levelsAt(o *sim.Outcome, at time.Duration) sim.Step {
 }
 
 // perSecond returns the mean rate of a count over [from, until).
-func (s *system) perSecond(o *sim.Outcome, from, until time.Duration, of func(*sim.Step) int64) *float64 {
+func (s *system) perSecond(o *sim.Outcome, from, until time.Duration, count func(*sim.Step) int64) *float64 {
 	sum := int64(0)
 	first, end := int(from/o.Step), min(int(until/o.Step), len(o.Steps))
 	for i := first; i < end; i++ {
-		sum += of(&o.Steps[i])
+		sum += count(&o.Steps[i])
 	}
 	return result.Number(float64(sum) / (until - from).Seconds())
 }
@@ -173,11 +173,11 @@ func sojournOf(o *sim.Outcome) *result.Latency {
 }
 
 // ageOf returns the quantiles of an age over all steps up to the last event.
-func ageOf(o *sim.Outcome, of func(*sim.Step) time.Duration) *result.Age {
+func ageOf(o *sim.Outcome, age func(*sim.Step) time.Duration) *result.Age {
 	n := min(int(o.End/o.Step)+1, len(o.Steps))
 	ages := make([]time.Duration, n)
 	for i := range ages {
-		ages[i] = of(&o.Steps[i])
+		ages[i] = age(&o.Steps[i])
 	}
 	end := ages[n-1]
 	slices.Sort(ages)

@@ -33,17 +33,17 @@ func BuildInstances(req Request, p *profile.Profile, runs []Run) (*Plan, error) 
 	if len(p.Service.Command) == 0 {
 		return nil, fmt.Errorf("%w: without service.command, spillway does not know how many instances ran; `spillway search` finds the rate that they sustain", ErrNoRun)
 	}
-	f := &instancePlanner{req: req, p: p, plan: newPlan(req)}
-	f.plan.Asked.SizeBytes = 0 // the profile's message template determines the size
-	if err := f.read(runs); err != nil {
+	ip := &instancePlanner{req: req, p: p, plan: newPlan(req)}
+	ip.plan.Asked.SizeBytes = 0 // the profile's message template determines the size
+	if err := ip.read(runs); err != nil {
 		return nil, err
 	}
-	if len(f.plan.Instances) == 1 {
-		f.requestRun()
-		return f.plan, nil
+	if len(ip.plan.Instances) == 1 {
+		ip.requestRun()
+		return ip.plan, nil
 	}
-	f.decide()
-	return f.plan, nil
+	ip.decide()
+	return ip.plan, nil
 }
 
 // loadKeys may differ between the runs of one service.
@@ -63,7 +63,7 @@ func (ip *instancePlanner) read(runs []Run) error {
 		ip.addRow(InstanceRow{r.Profile.Service.Count, t.rate, t.saturated(), r.Result.Run.ID})
 	}
 	if len(ip.runs) == 0 {
-		return fmt.Errorf("%w: %s", ErrNoRun, shortened(c.Excluded))
+		return fmt.Errorf("%w: %s", ErrNoRun, truncatedList(c.Excluded))
 	}
 	slices.SortFunc(ip.plan.Instances, func(a, b InstanceRow) int { return a.Count - b.Count })
 	c.Hardware, c.Bottlenecks = hardwareOf(ip.runs[0].Result), bottlenecks(ip.runs)
@@ -89,7 +89,7 @@ func (ip *instancePlanner) exclusionReason(t throughput) string {
 		return fmt.Sprintf("it ran on other hardware or servers (%s)", hardwareOf(t.Result))
 	}
 	if keys := differing(t.Profile, ip.runs[0].Profile, loadKeys...); len(keys) > 0 {
-		return "it differs from the first run in " + shortened(keys)
+		return "it differs from the first run in " + truncatedList(keys)
 	}
 	return ""
 }
@@ -182,8 +182,8 @@ func (ip *instancePlanner) count() (n int, reason string, enough bool) {
 		if !ip.enough(n) {
 			continue
 		}
-		if witness := ip.witness(); witness != nil && witness.Profile.Service.Count > n {
-			return witness.Profile.Service.Count, "the minimum with which a run met every objective at this rate", true
+		if passing := ip.bestPassingRun(); passing != nil && passing.Profile.Service.Count > n {
+			return passing.Profile.Service.Count, "the minimum with which a run met every objective at this rate", true
 		}
 		return n, fmt.Sprintf("the minimum that keeps up at no more than %s utilisation, even if instances are %s slower", format.Percent(maxUtilisation), format.Percent(minMargin)), true
 	}
@@ -196,7 +196,7 @@ func (ip *instancePlanner) fastest() InstanceRow {
 
 // bestPassingRun returns the run with the fewest instances that met every objective at the
 // requested rate or above, with comparable arrivals. It returns nil if there is none.
-func (ip *instancePlanner) witness() (best *throughput) {
+func (ip *instancePlanner) bestPassingRun() (best *throughput) {
 	for i, t := range ip.runs {
 		alike := t.Profile.Load.Arrivals == "poisson" || ip.plan.Asked.Arrivals != "poisson"
 		if len(ip.req.SLOs) == 0 || !alike || t.saturated() || rateTolerance*t.rate < ip.req.Rate || !met(result.Evaluate(ip.req.SLOs, t.Result)) {
@@ -244,8 +244,8 @@ func (ip *instancePlanner) decide() {
 // objectives returns the outcomes measured with at most n instances, or outcomes without values if
 // there is no such run.
 func (ip *instancePlanner) objectives(n int) []result.ThresholdOutcome {
-	if witness := ip.witness(); witness != nil && witness.Profile.Service.Count <= n {
-		return result.Evaluate(ip.req.SLOs, witness.Result)
+	if passing := ip.bestPassingRun(); passing != nil && passing.Profile.Service.Count <= n {
+		return result.Evaluate(ip.req.SLOs, passing.Result)
 	}
 	out := make([]result.ThresholdOutcome, len(ip.req.SLOs))
 	for i, t := range ip.req.SLOs {

@@ -63,7 +63,7 @@ func treatmentOf(path string) (found treatment) {
 	longest := 0
 	for t, keys := range treatments {
 		for _, key := range keys {
-			if len(key) > longest && below(path, key) {
+			if len(key) > longest && isWithin(path, key) {
 				found, longest = t, len(key)
 			}
 		}
@@ -75,13 +75,13 @@ func treatmentOf(path string) (found treatment) {
 // unknown.
 func ignored(p, measured *profile.Profile) (out []string) {
 	values, defaults := valuesByPath(p), valuesByPath(defaultProfile())
-	was := values
+	measuredValues := values
 	if measured != nil {
-		was = valuesByPath(measured)
+		measuredValues = valuesByPath(measured)
 	}
 	for _, path := range slices.Sorted(maps.Keys(values)) {
 		t, value := treatmentOf(path), values[path]
-		if t != modelled && t != irrelevant && (value != was[path] || t != calibrated && value != defaults[path]) {
+		if t != modelled && t != irrelevant && (value != measuredValues[path] || t != calibrated && value != defaults[path]) {
 			out = append(out, path+"="+value)
 		}
 	}
@@ -99,10 +99,10 @@ func ignored(p, measured *profile.Profile) (out []string) {
 // differing returns the keys in which two profiles differ, as path=value of the first. It skips
 // irrelevant keys, and the keys in except with their children.
 func differing(p, other *profile.Profile, except ...string) (out []string) {
-	values, was := valuesByPath(p), valuesByPath(other)
+	values, otherValues := valuesByPath(p), valuesByPath(other)
 	for _, path := range slices.Sorted(maps.Keys(values)) {
-		skipped := treatmentOf(path) == irrelevant || slices.ContainsFunc(except, func(key string) bool { return below(path, key) })
-		if !skipped && values[path] != was[path] {
+		skipped := treatmentOf(path) == irrelevant || slices.ContainsFunc(except, func(key string) bool { return isWithin(path, key) })
+		if !skipped && values[path] != otherValues[path] {
 			out = append(out, path+"="+values[path])
 		}
 	}

@@ -12,7 +12,7 @@ func TestKeys_everyKeyIsClassified(t *testing.T) {
 	t.Parallel()
 	fields := profile.Fields()
 	for _, f := range fields {
-		section := slices.ContainsFunc(fields, func(other profile.Field) bool { return other.Path != f.Path && below(other.Path, f.Path) })
+		section := slices.ContainsFunc(fields, func(other profile.Field) bool { return other.Path != f.Path && isWithin(other.Path, f.Path) })
 		if !section && treatmentOf(f.Path) == 0 {
 			t.Errorf("%s is neither modelled, irrelevant nor reported as ignored: add it to treatments in keys.go", f.Path)
 		}

@@ -27,7 +27,7 @@ func (pl *planner) limits() error {
 		add(b.reached, parts*b.rate/amplified)
 	}
 	if !pl.c.saturated() {
-		add(untested, pl.c.Seen*float64(pl.plan.Asked.Stacks))
+		add(untested, pl.c.MaxRate*float64(pl.plan.Asked.Stacks))
 	}
 	if pl.retrying() && pl.maxFailureRate() > pl.maxDeadLetterRate() {
 		returns := retryPatternOf(pl.p, pl.req.Outage).fromLast
@@ -39,7 +39,7 @@ func (pl *planner) limits() error {
 			return err
 		}
 		what := "an objective is missed with these settings"
-		if pl.c.atLeast {
+		if pl.c.ceilingIsLowerBound {
 			what = "an objective is missed, unless the servers are faster than in any run"
 		}
 		add(what, rate*parts)
@@ -127,7 +127,7 @@ func (pl *planner) variant(name string, p *profile.Profile) error {
 	v := Variant{Name: name, Met: len(misses) == 0, Figures: other.figures(f), Outcome: "every objective is met"}
 	if !v.Met {
 		v.Outcome = misses[0]
-	} else if misses, err = other.pessimistic().try(); len(misses) > 0 {
+	} else if misses, err = other.pessimistic().simulateMisses(); len(misses) > 0 {
 		v.Outcome = fmt.Sprintf("met at the measured speed, but if %s slower, %s", format.Percent(pl.c.margin()), misses[0])
 	}
 	pl.plan.Variants = append(pl.plan.Variants, v)

@@ -42,7 +42,7 @@ func (pl *planner) misses(f *Forecast) []string {
 // missesByFormula returns the misses that need no simulation.
 func (pl *planner) missesByFormula() []string {
 	out := []string{}
-	if b := pl.tightest(); pl.attemptRate(pl.p.Load.Rate) >= b.rate {
+	if b := pl.tightestBound(); pl.attemptRate(pl.p.Load.Rate) >= b.rate {
 		out = append(out, fmt.Sprintf("the queue grows without bound: the limit of %s is %s", b.name, format.Rate(pl.totalQueues()*b.rate/pl.attemptRate(1))))
 	}
 	timeout := cmp.Or(pl.p.Topology.ConsumerTimeout, defaultConsumerTimeout)

@@ -57,11 +57,11 @@ type Request struct {
 
 // fixed reports whether the user has set the key, one of its parents, or one of its children.
 func (r *Request) fixed(path string) bool {
-	return slices.ContainsFunc(r.Fixed, func(set string) bool { return below(path, set) || below(set, path) })
+	return slices.ContainsFunc(r.Fixed, func(set string) bool { return isWithin(path, set) || isWithin(set, path) })
 }
 
-// below reports whether path is key or one of its children.
-func below(path, key string) bool { return path == key || strings.HasPrefix(path, key+".") }
+// isWithin reports whether path is key or one of its children.
+func isWithin(path, key string) bool { return path == key || strings.HasPrefix(path, key+".") }
 
 // Event budgets of a simulation: a fraction of a second during the search for settings, and at most
 // a few seconds for the reported figures.
@@ -79,7 +79,7 @@ type planner struct {
 	p        *profile.Profile // the planned profile of one queue
 	plan     *Plan
 
-	found     *Forecast // forecast for the chosen settings
+	forecast  *Forecast // forecast for the chosen settings
 	keepTiers bool      // shorter tiers were tried and did not help
 	spare     int       // extra prefetch beyond the handlers, in ack round trips
 }
@@ -91,35 +91,35 @@ func Build(req Request, p *profile.Profile, c *Calibration) (*Plan, error) {
 	if err := cmp.Or(req.check(), req.checkObjectives()); err != nil {
 		return nil, err
 	}
-	if c.Seen == 0 {
+	if c.MaxRate == 0 {
 		return nil, fmt.Errorf("no result %w: rates.applied_per_second", ErrNoMetric)
 	}
-	w, measured, err := choose(req, p, c.forNetwork(p))
+	pl, measured, err := choose(req, p, c.forNetwork(p))
 	if err != nil {
 		return nil, err
 	}
-	if err := w.fillPlan(); err != nil {
+	if err := pl.fillPlan(); err != nil {
 		return nil, err
 	}
-	if w.plan.Met && !measured {
-		w.plan.markUndecided(c.untestedReason())
+	if pl.plan.Met && !measured {
+		pl.plan.markUndecided(c.untestedReason())
 	}
-	return w.plan, nil
+	return pl.plan, nil
 }
 
 // choose finds the settings, and reports whether the runs show that the servers can deliver the
 // throughput they need. An outage's backlog drains as fast as the servers allow, so it is planned
 // at the highest measured rate, unless the plan then fails.
-func choose(req Request, p *profile.Profile, c *Calibration) (w *planner, measured bool, err error) {
+func choose(req Request, p *profile.Profile, c *Calibration) (pl *planner, measured bool, err error) {
 	if req.Outage > 0 && !c.saturated() {
-		if w, err = find(req, p, c.cappedAtMaxRate()); err != nil || w.plan.Met {
-			return w, true, err
+		if pl, err = find(req, p, c.cappedAtMaxRate()); err != nil || pl.plan.Met {
+			return pl, true, err
 		}
 	}
-	if w, err = find(req, p, c); err != nil {
+	if pl, err = find(req, p, c); err != nil {
 		return nil, false, err
 	}
-	return w, c.saturated() || req.Outage == 0 && !c.untested(w.peak()*float64(req.Queues)), nil
+	return pl, c.saturated() || req.Outage == 0 && !c.untested(pl.peak()*float64(req.Queues)), nil
 }
 
 // peak returns the highest effects per second that the plan needs from one queue.
@@ -134,26 +134,26 @@ func (pl *planner) peak() float64 {
 // keep up with any rate. If tiers were shortened for an objective on the oldest message and still
 // miss it, they only add retries, so find restores them.
 func find(req Request, p *profile.Profile, c *Calibration) (*planner, error) {
-	w, err := findWith(req, p, c, false)
-	if err != nil || len(w.p.Topology.Tiers) == len(p.Topology.Tiers) || met(w.found.judge(agesOf(req.SLOs))) {
-		return w, err
+	pl, err := findWith(req, p, c, false)
+	if err != nil || len(pl.p.Topology.Tiers) == len(p.Topology.Tiers) || met(pl.forecast.judge(agesOf(req.SLOs))) {
+		return pl, err
 	}
 	return findWith(req, p, c, true)
 }
 
 func findWith(req Request, p *profile.Profile, c *Calibration, keepTiers bool) (*planner, error) {
-	own := *p
-	w := &planner{req: req, c: c, slow: c.slower(1 + c.margin()), original: p, p: &own, plan: newPlan(req), keepTiers: keepTiers}
-	w.stacks()
-	w.c, w.slow = w.c.shared(req.Queues), w.slow.shared(req.Queues)
-	w.load()
-	w.retries()
-	if err := w.workers(); err != nil {
+	copied := *p
+	pl := &planner{req: req, c: c, slow: c.slower(1 + c.margin()), original: p, p: &copied, plan: newPlan(req), keepTiers: keepTiers}
+	pl.stacks()
+	pl.c, pl.slow = pl.c.shared(req.Queues), pl.slow.shared(req.Queues)
+	pl.load()
+	pl.retries()
+	if err := pl.workers(); err != nil {
 		return nil, err
 	}
-	w.plan.Misses = append(w.misses(w.found), validationErrors(p, w.plan)...)
-	w.plan.Met = len(w.plan.Misses) == 0
-	return w, nil
+	pl.plan.Misses = append(pl.misses(pl.forecast), validationErrors(p, pl.plan)...)
+	pl.plan.Met = len(pl.plan.Misses) == 0
+	return pl, nil
 }
 
 // with returns a planner for the same request with another calibration or other settings.
@@ -246,7 +246,7 @@ func (pl *planner) totalQueues() float64 { return float64(pl.plan.Asked.Stacks *
 const (
 	beforeOutage = 30 * time.Second // long enough for a baseline age
 	loadAfter    = 3                // multiple of the outage; long enough to reveal a metastable storm
-	settling     = time.Minute
+	settleTime   = time.Minute
 	drainFor     = 12 * time.Hour
 )
 
@@ -284,7 +284,7 @@ const (
 )
 
 func (pl *planner) duration() time.Duration {
-	around := beforeOutage + (1+loadAfter)*pl.req.Outage + settling
+	around := beforeOutage + (1+loadAfter)*pl.req.Outage + settleTime
 	if pl.req.Outage > 0 || pl.req.Backlog > 0 {
 		return around
 	}

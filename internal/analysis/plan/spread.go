@@ -46,7 +46,7 @@ func ranked(all []any, at int) any {
 	}
 	if len(objects) < len(all) { // scalars, or an object that some run lacks
 		sorted := slices.Clone(all)
-		slices.SortStableFunc(sorted, func(a, b any) int { return cmp.Compare(order(a), order(b)) })
+		slices.SortStableFunc(sorted, func(a, b any) int { return cmp.Compare(sortKey(a), sortKey(b)) })
 		return sorted[at]
 	}
 	out := make(map[string]any)
@@ -73,10 +73,10 @@ func valuesOf(objects []map[string]any, key string) []any {
 	return values
 }
 
-// order returns the sort key of a value. A null, such as the recovery time of a storm that never
+// sortKey returns the sort key of a value. A null, such as the recovery time of a storm that never
 // ended, sorts last. Storm outcomes sort by severity, so that a run's outcome and recovery time
 // have the same rank.
-func order(value any) float64 {
+func sortKey(value any) float64 {
 	switch x := value.(type) {
 	case nil:
 		return math.Inf(1)

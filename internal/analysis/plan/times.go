@@ -23,10 +23,10 @@ func databaseTimes(r Run) (sim.Times, error) {
 	if err != nil {
 		return nil, err
 	}
-	left, err := withoutWork(total, r)
+	remainder, err := withoutWork(total, r)
 	stages := r.Result.Stages
 	if err != nil || stages == nil || stages.Database == nil || *stages.Database <= 0 {
-		return left, err
+		return remainder, err
 	}
 	database, pool := *stages.Database, *cmp.Or(stages.Pool, new(0.0))
 	if r.Profile.Inbox.Strategy == inboxBatch { // the wait for a batch to start is not simulated, so it counts here
@@ -35,7 +35,7 @@ func databaseTimes(r Run) (sim.Times, error) {
 	if pool > minMargin*database || workVaries(r.Profile) { // the difference of two distributions is then mostly noise
 		return sim.Constant(seconds(database)), nil
 	}
-	return left, nil
+	return remainder, nil
 }
 
 // serviceTimes returns the distribution of service times from the histogram in the run's directory.
@@ -98,19 +98,19 @@ func withoutWork(total sim.Times, r Run) (sim.Times, error) {
 		draws[i] = work.Draw(warmup+int64(i), 1)
 	}
 	slices.Sort(draws)
-	left := make(sim.Times, len(total))
-	for i := range left {
-		left[i] = max(minCallTime, total[i]-draws[(2*i+1)*len(draws)/(2*len(total))])
+	remainder := make(sim.Times, len(total))
+	for i := range remainder {
+		remainder[i] = max(minCallTime, total[i]-draws[(2*i+1)*len(draws)/(2*len(total))])
 	}
 	if workVaries(r.Profile) { // histogram rounding of the longest times exceeds the database time
-		slices.Sort(left)
-		return sim.Constant(left[len(left)/2]), nil
+		slices.Sort(remainder)
+		return sim.Constant(remainder[len(remainder)/2]), nil
 	}
-	return left, nil
+	return remainder, nil
 }
 
-// ownWork draws n unsorted samples of a handler's work time. It returns nil if handlers do no work.
-func ownWork(p *profile.Profile, n int) (sim.Times, error) {
+// workSamples draws n unsorted samples of a handler's work time. It returns nil if handlers do no work.
+func workSamples(p *profile.Profile, n int) (sim.Times, error) {
 	work, err := settings.ServiceTime(p.Workers.Service, 1)
 	if err != nil || work.IsZero() {
 		return nil, err
@@ -147,8 +147,8 @@ func slowerWork(p *profile.Profile, by float64) *profile.Profile {
 // by half of it on average.
 const timerResolution = time.Millisecond
 
-// delayed returns what a network delay of a profile adds to a round trip.
-func delayed(d time.Duration) time.Duration {
+// effectiveDelay returns what a network delay of a profile adds to a round trip.
+func effectiveDelay(d time.Duration) time.Duration {
 	if d == 0 {
 		return 0
 	}
@@ -167,9 +167,9 @@ func roundTrips(p *profile.Profile) int {
 	}
 }
 
-// databaseDistance returns what network.database_delay adds to one message.
-func databaseDistance(p *profile.Profile) time.Duration {
-	return time.Duration(roundTrips(p)) * delayed(p.Network.DatabaseDelay)
+// databaseDelayOf returns what network.database_delay adds to one message.
+func databaseDelayOf(p *profile.Profile) time.Duration {
+	return time.Duration(roundTrips(p)) * effectiveDelay(p.Network.DatabaseDelay)
 }
 
 // shifted returns the distribution with a duration added, which may be negative.

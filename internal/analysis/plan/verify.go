@@ -94,16 +94,16 @@ func NewCheck(plan *Plan, req Request, p *profile.Profile, c *Calibration, lengt
 	if !plan.Verifiable() {
 		return nil, fmt.Errorf("%w: there are no settings to verify", ErrRequest)
 	}
-	k := &Check{req: req, plan: plan}
-	k.Sets = append(plan.Sets(), k.load(p, length)...)
+	ch := &Check{req: req, plan: plan}
+	ch.Sets = append(plan.Sets(), ch.load(p, length)...)
 	var err error
-	if k.p, err = withSets(p, k.Sets); err != nil {
+	if ch.p, err = withSets(p, ch.Sets); err != nil {
 		return nil, fmt.Errorf("the verification run %w: %w", ErrRequest, err)
 	}
 	if c != nil {
-		k.forecast, err = Predict(k.p, c, FinalEvents)
+		ch.forecast, err = Predict(ch.p, c, FinalEvents)
 	}
-	return k, err
+	return ch, err
 }
 
 // Length returns how long the load of the check lasts.

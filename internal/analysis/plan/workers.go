@@ -38,7 +38,7 @@ func (pl *planner) workers() error {
 	pl.addWorkerSettings(reason)
 	pl.batches()
 	pl.shards()
-	pl.found, err = predict(pl.p, pl.c, FinalEvents, maxRuns)
+	pl.forecast, err = predict(pl.p, pl.c, FinalEvents, maxRuns)
 	return err
 }
 
@@ -122,7 +122,7 @@ func (pl *planner) searchCount(scenario func(*planner) *planner, s sizing, limit
 		var misses []string
 		if s.workers = workers; err == nil {
 			pl.resize(s)
-			misses, err = scenario(pl).try()
+			misses, err = scenario(pl).simulateMisses()
 		}
 		return err == nil && len(misses) == 0
 	}
@@ -186,8 +186,8 @@ func (pl *planner) clamp(workers int) int {
 // runs is used.
 const fewEvents = 30_000
 
-// try simulates the settings and returns the reasons why they are insufficient.
-func (pl *planner) try() ([]string, error) {
+// simulateMisses simulates the settings and returns the reasons why they are insufficient.
+func (pl *planner) simulateMisses() ([]string, error) {
 	if u := pl.attemptRate(pl.p.Load.Rate) / pl.workerBound().rate; u > maxUtilisation {
 		return []string{fmt.Sprintf("utilisation is %s, above %s", format.Percent(u), format.Percent(maxUtilisation))}, nil
 	}

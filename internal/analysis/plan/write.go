@@ -221,15 +221,15 @@ func (w *writer) objectives(p *Plan) {
 // Expected returns the table of predictions with its header row, or nil if there are none.
 func (p *Plan) Expected() [][]string {
 	rows := [][]string{{"Expected", "simulated", "by formulas", "if " + format.Percent(p.Certainty.Margin) + " slower"}}
-	row := func(name string, show func(float64) string, of func(*Figures) *float64) {
+	row := func(name string, show func(float64) string, value func(*Figures) *float64) {
 		cells := []string{name, "-", "-", "-"}
 		for i, f := range []*Figures{&p.Simulated, &p.Formulas, &p.Pessimistic} {
-			if x := of(f); x != nil {
+			if x := value(f); x != nil {
 				cells[1+i] = show(*x)
 			}
 		}
-		if middle := of(&p.Simulated); middle != nil {
-			from, to := reportedRange(*middle, of(&p.Least), of(&p.Greatest))
+		if middle := value(&p.Simulated); middle != nil {
+			from, to := reportedRange(*middle, value(&p.Least), value(&p.Greatest))
 			cells[1] = rangeText(from, to, show)
 		}
 		if !slices.Equal(cells[1:], []string{"-", "-", "-"}) {
@@ -307,12 +307,12 @@ func (w *writer) basis(p *Plan) {
 	c := &p.Certainty
 	w.line("\nBased on")
 	w.line("  %s", profile.Printable(c.Hardware))
-	w.line("  runs %s", profile.Printable(shortened(c.Calibration)))
+	w.line("  runs %s", profile.Printable(truncatedList(c.Calibration)))
 	for _, b := range c.Bottlenecks {
 		w.line("  %s", profile.Printable(b))
 	}
-	for _, left := range c.Excluded {
-		w.line("  excluded: %s", profile.Printable(left))
+	for _, excluded := range c.Excluded {
+		w.line("  excluded: %s", profile.Printable(excluded))
 	}
 }
 
@@ -320,7 +320,7 @@ func (w *writer) basis(p *Plan) {
 // all.
 const maxListed = 4
 
-func shortened(ids []string) string {
+func truncatedList(ids []string) string {
 	if len(ids) <= maxListed {
 		return strings.Join(ids, ", ")
 	}

@@ -62,33 +62,33 @@ func (s *Series) summary(next []Next) Summary {
 
 func (s *Series) notes() []string {
 	notes, first := []string{}, s.Searches[0]
-	if q, ok := first.Goal.(Rate); ok && len(first.Probes) > 0 {
-		notes = append(notes, q.lengthNotes(first.values())...)
+	if goal, ok := first.Goal.(Rate); ok && len(first.Probes) > 0 {
+		notes = append(notes, goal.lengthNotes(first.values())...)
 	}
 	return notes
 }
 
 func (s *Search) headline() string {
 	low, high := s.Answer()
-	return s.Sentence(low, high, s.Own(high))
+	return s.Sentence(low, high, s.HitOwnLimit(high))
 }
 
 // details returns the lines below the headline.
 func (s *Search) details() []string {
 	low, high := s.Answer()
 	lines := []string{s.confidence(low, high)}
-	if low == 0 && !s.Own(high) {
+	if low == 0 && !s.HitOwnLimit(high) {
 		lines = append(lines, fmt.Sprintf("At %s: %s.", s.Value(high), s.failureReason(high)))
 	}
-	if i := slices.IndexFunc(s.Probes, func(p Probe) bool { return p.At == high && !p.Holds && !p.Own && p.Strain != "" }); i >= 0 {
-		lines = append(lines, fmt.Sprintf("spillway was short of CPU at %s (%s), so the system's limit may be higher.", s.Value(high), s.Probes[i].Strain))
+	if i := slices.IndexFunc(s.Probes, func(p Probe) bool { return p.At == high && !p.Holds && !p.OwnLimit && p.CPUShortage != "" }); i >= 0 {
+		lines = append(lines, fmt.Sprintf("spillway was short of CPU at %s (%s), so the system's limit may be higher.", s.Value(high), s.Probes[i].CPUShortage))
 	}
-	q, ok := s.Goal.(Rate)
+	goal, ok := s.Goal.(Rate)
 	if !ok {
 		return lines
 	}
 	if s.LongerRuns() > 0 {
-		lines = append(lines, fmt.Sprintf("The system's limit is unknown. spillway cannot test a lower rate in runs of %v, since a run needs %d messages.", q.longest(), minMessages))
+		lines = append(lines, fmt.Sprintf("The system's limit is unknown. spillway cannot test a lower rate in runs of %v, since a run needs %d messages.", goal.longest(), minMessages))
 	}
 	if knee := s.knee(); knee != nil && *knee < low {
 		lines = append(lines, fmt.Sprintf("Knee: %s. Above it, the sojourn p99 is more than twice that at %s.", s.Value(*knee), s.Value(s.values()[0])))
@@ -113,10 +113,10 @@ func (s *Search) confidence(low, high float64) string {
 	return fmt.Sprintf("Based on %s: %s.", result.RunsText(len(s.Probes)), strings.Join(ends, ", "))
 }
 
-func times(n, of int) string {
+func times(n, total int) string {
 	switch {
-	case n < of:
-		return fmt.Sprintf("%d of %d times", n, of)
+	case n < total:
+		return fmt.Sprintf("%d of %d times", n, total)
 	case n == 1:
 		return "once"
 	default:

@@ -63,13 +63,13 @@ func after(outcome string, back float64, applied float64) (*result.Result, *resu
 	}
 	r.Faults = []result.Fault{{StartSeconds: 5, EndSeconds: 10}}
 	r.Phases = []result.Phase{{Name: "load", EndSeconds: 40}, {Name: "drain", StartSeconds: 40, EndSeconds: 90}}
-	s := &result.Series{Numbers: map[string][]float64{}, Words: map[string][]string{}}
+	s := &result.Series{Numbers: map[string][]float64{}, Texts: map[string][]string{}}
 	for i := range 90 {
 		phase, offered := "load", 100.0
 		if i >= 40 {
 			phase, offered = "drain", 0
 		}
-		s.Words["phase"] = append(s.Words["phase"], phase)
+		s.Texts["phase"] = append(s.Texts["phase"], phase)
 		for name, x := range map[string]float64{result.ElapsedColumn: float64(i + 1), "offered": offered, "applied": applied, "refused": 0} {
 			s.Numbers[name] = append(s.Numbers[name], x)
 		}
@@ -129,7 +129,7 @@ func TestABacklogIsSmallerWhenItIsByMoreThanChance(t *testing.T) {
 		s.Numbers["applied"][i] = 0
 	}
 	p, err := search.Outage{}.Judge(r, s, nil, 5)
-	if err != nil || !p.Holds || p.Rest == nil || *p.Rest != 70 { // 1000 messages, minus 10 in each of 30 seconds, draining at 10 per second
+	if err != nil || !p.Holds || p.RemainingDrainSeconds == nil || *p.RemainingDrainSeconds != 70 { // 1000 messages, minus 10 in each of 30 seconds, draining at 10 per second
 		t.Errorf("%+v, %v; want the rest gone in 70 s", p, err)
 	}
 	if said := (search.Outage{}).Verdict(p); said != "survived, the backlog needs 70.0 s more to drain" {
@@ -140,12 +140,12 @@ func TestABacklogIsSmallerWhenItIsByMoreThanChance(t *testing.T) {
 // series returns 20 s of load in which the age of the work queue's oldest message grows at the
 // given rate. Another message waits in a retry tier throughout.
 func series(growth float64) *result.Series {
-	s := &result.Series{Numbers: map[string][]float64{}, Words: map[string][]string{}}
+	s := &result.Series{Numbers: map[string][]float64{}, Texts: map[string][]string{}}
 	for i := range 20 {
 		s.Numbers[result.ElapsedColumn] = append(s.Numbers[result.ElapsedColumn], float64(i+1))
 		s.Numbers["oldest_work_seconds"] = append(s.Numbers["oldest_work_seconds"], 0.02+growth*float64(i)+0.005*math.Sin(float64(7*i)))
 		s.Numbers["oldest_unsettled_seconds"] = append(s.Numbers["oldest_unsettled_seconds"], float64(i))
-		s.Words["phase"] = append(s.Words["phase"], "load")
+		s.Texts["phase"] = append(s.Texts["phase"], "load")
 	}
 	return s
 }
@@ -193,7 +193,7 @@ func TestARateHoldsWhileNoMessageGrowsOlder(t *testing.T) {
 	}
 	lagged := result.Finding{Severity: result.Error, Code: "generator-lagged", Message: "the generator lagged"}
 	unsure.Findings = []result.Finding{lagged}
-	if p, err := (search.Rate{}).Judge(unsure, series(0), slos, 100); err != nil || p.Holds || !p.Own || !strings.Contains(p.Because, "the generator lagged") {
+	if p, err := (search.Rate{}).Judge(unsure, series(0), slos, 100); err != nil || p.Holds || !p.OwnLimit || !strings.Contains(p.Because, "the generator lagged") {
 		t.Errorf("spillway's own limit: %+v, %v", p, err)
 	}
 	unsure.Findings = append(unsure.Findings, result.Finding{Severity: result.Error, Code: "stolen-cpu"})
@@ -307,7 +307,7 @@ func TestNoiseIsNotGrowth(t *testing.T) {
 // was still unknown.
 func TestGrowthInPrefetchBuffers(t *testing.T) {
 	t.Parallel()
-	s := &result.Series{Words: map[string][]string{"phase": slices.Repeat([]string{"load"}, 10)}, Numbers: map[string][]float64{
+	s := &result.Series{Texts: map[string][]string{"phase": slices.Repeat([]string{"load"}, 10)}, Numbers: map[string][]float64{
 		result.ElapsedColumn:  {1, 2, 3, 4, 5, 6, 7, 8, 9, 10},
 		"ready":               {math.NaN(), 0, 0, 0, 0, 0, 4, 8, 14, 21},
 		"unacked":             {6, 13, 22, 27, 33, 40, 39, 39, 40, 40},

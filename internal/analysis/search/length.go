@@ -42,8 +42,8 @@ func (rt Rate) handlerTime() time.Duration {
 	return max(rt.measured, s.Mean)
 }
 
-// needed returns the load duration that a rate needs, without any upper limit.
-func (rt Rate) needed(at float64) time.Duration {
+// neededDuration returns the load duration that a rate needs, without any upper limit.
+func (rt Rate) neededDuration(at float64) time.Duration {
 	seconds := max(minMessages/at, (handlersPerLoad * rt.handlerTime()).Seconds(), defaultLoad.Seconds())
 	return time.Duration(math.Ceil(seconds)) * time.Second
 }
@@ -58,7 +58,7 @@ func (rt Rate) longest() time.Duration {
 
 // duration returns the load duration of a run at a rate.
 func (rt Rate) duration(at float64) time.Duration {
-	return min(max(rt.Profile.Load.Duration, rt.needed(at)), rt.longest())
+	return min(max(rt.Profile.Load.Duration, rt.neededDuration(at)), rt.longest())
 }
 
 // warmup returns the warm-up that slow handlers need, in whole seconds, and at least the profile's.
@@ -73,17 +73,17 @@ func (rt Rate) warmup() time.Duration {
 // was too short by more than a third, so that it must be repeated. The profile has no handler time
 // for a user's service, an external call or a distant database.
 func (s *Search) lengthen(r *result.Result, at float64) (handler time.Duration, longer bool) {
-	q, ok := s.Goal.(Rate)
-	if !ok || len(s.Probes) > 0 || q.measured > 0 || !r.Measured() {
+	goal, ok := s.Goal.(Rate)
+	if !ok || len(s.Probes) > 0 || goal.measured > 0 || !r.Measured() {
 		return 0, false
 	}
-	had := q.duration(at)
-	q.measured = measuredHandlerTime(r, q.Profile).Round(100 * time.Millisecond)
-	if 2*q.duration(at) <= 3*had {
+	had := goal.duration(at)
+	goal.measured = measuredHandlerTime(r, goal.Profile).Round(100 * time.Millisecond)
+	if 2*goal.duration(at) <= 3*had {
 		return 0, false
 	}
-	s.Goal = q
-	return q.measured, true
+	s.Goal = goal
+	return goal.measured, true
 }
 
 // measuredHandlerTime returns a run's handler time, or 0 if the run does not show it. The times of
@@ -105,8 +105,8 @@ func measuredHandlerTime(r *result.Result, p *profile.Profile) time.Duration {
 // lengthNotes describes how the runs at the given rates differ from the profile, and whether they
 // were too short.
 func (rt Rate) lengthNotes(rates []float64) (notes []string) {
-	own, longest, handler := rt.Profile.Load, rt.duration(slices.Min(rates)), rt.handlerTime()
-	if longest > own.Duration {
+	configured, longest, handler := rt.Profile.Load, rt.duration(slices.Min(rates)), rt.handlerTime()
+	if longest > configured.Duration {
 		why := fmt.Sprintf("%v and %d messages", defaultLoad, minMessages)
 		if handlersPerLoad*handler > defaultLoad {
 			why = fmt.Sprintf("%d messages and %d times the handler time of %v", minMessages, handlersPerLoad, handler)
@@ -115,10 +115,10 @@ func (rt Rate) lengthNotes(rates []float64) (notes []string) {
 		if rt.duration(slices.Max(rates)) < longest {
 			to = "at most " + to
 		}
-		notes = append(notes, fmt.Sprintf("load.duration was raised from %v to %s: a run needs %s. --set load.duration=... overrides this.", own.Duration, to, why))
+		notes = append(notes, fmt.Sprintf("load.duration was raised from %v to %s: a run needs %s. --set load.duration=... overrides this.", configured.Duration, to, why))
 	}
-	if warmup := rt.Try(rates[0]).Load.Warmup; warmup > own.Warmup {
-		notes = append(notes, fmt.Sprintf("load.warmup was raised from %v to %v, so that handlers and retry tiers are full before the measurement.", own.Warmup, warmup))
+	if warmup := rt.Try(rates[0]).Load.Warmup; warmup > configured.Warmup {
+		notes = append(notes, fmt.Sprintf("load.warmup was raised from %v to %v, so that handlers and retry tiers are full before the measurement.", configured.Warmup, warmup))
 	}
 	if want := handlersPerLoad * handler; want > rt.longest() {
 		notes = append(notes, fmt.Sprintf("Runs of %v are short for handlers of %v, so the limit may be inaccurate. Use --set load.duration=%v.", rt.longest(), handler, want))
@@ -129,9 +129,9 @@ func (rt Rate) lengthNotes(rates []float64) (notes []string) {
 // LongerRuns returns a load duration with which a search could test lower rates than it did. It is
 // 0 unless the consumers fell behind at the lowest rate that the search's own duration allows.
 func (s *Search) LongerRuns() time.Duration {
-	q, ok := s.Goal.(Rate)
+	goal, ok := s.Goal.(Rate)
 	if low, high := s.Answer(); !ok || low > 0 || high > s.Min || !s.behind(high) {
 		return 0
 	}
-	return q.needed(s.Min / (stride * stride))
+	return goal.neededDuration(s.Min / (stride * stride))
 }

@@ -31,14 +31,14 @@ const outageResolution = 1.1
 
 // ForOutage returns a search for the longest outage that a profile survives, in seconds, starting
 // at the fault's duration. It tries nothing above longest, which must be at least ShortestOutage.
-func ForOutage(q Outage, longest time.Duration) *Search {
-	first := q.Fault.For
+func ForOutage(goal Outage, longest time.Duration) *Search {
+	first := goal.Fault.For
 	if first == 0 {
 		first = firstOutage
 	}
 	return &Search{
-		Goal: q, First: min(max(first, ShortestOutage), longest).Seconds(),
-		Min: ShortestOutage.Seconds(), Max: longest.Seconds(), Close: outageResolution,
+		Goal: goal, First: min(max(first, ShortestOutage), longest).Seconds(),
+		Min: ShortestOutage.Seconds(), Max: longest.Seconds(), Resolution: outageResolution,
 	}
 }
 
@@ -81,20 +81,20 @@ func (o Outage) longestWait(outage time.Duration) (wait time.Duration) {
 
 // Judge implements Goal.
 func (o Outage) Judge(r *result.Result, s *result.Series, slos []profile.Threshold, at float64) (Probe, error) {
-	p, err := meets(r, slos, at)
+	p, err := judgeCommon(r, slos, at)
 	if err != nil {
 		return p, err
 	}
 	if len(r.Faults) == 0 || r.RetryStorm.Outcome == "" {
 		return p, fmt.Errorf("run %s %w: no fault took effect", r.Run.ID, ErrUndecided)
 	}
-	p.Back = r.RetryStorm.RecoverySeconds
+	p.RecoverySeconds = r.RetryStorm.RecoverySeconds
 	outageEnd := r.Faults[0].EndSeconds
 	switch {
 	case r.RetryStorm.Outcome == result.StormMetastable:
 		p.fail("metastable: retries kept goodput low after the outage")
 	case !recoveredUnderLoad(r, outageEnd):
-		if p.Rest = remainingDrain(s, outageEnd); p.Rest == nil {
+		if p.RemainingDrainSeconds = remainingDrain(s, outageEnd); p.RemainingDrainSeconds == nil {
 			p.fail("the backlog did not shrink while the load continued")
 		}
 	}
@@ -108,8 +108,8 @@ func (Outage) Hopeless(*result.Series, float64) bool { return false }
 // recoveredUnderLoad reports whether the system recovered before the load ended. outageEnd is in
 // seconds.
 func recoveredUnderLoad(r *result.Result, outageEnd float64) bool {
-	back := r.RetryStorm.RecoverySeconds
-	return back != nil && slices.ContainsFunc(r.Phases, func(p result.Phase) bool { return p.Name == phaseLoad && outageEnd+*back <= p.EndSeconds })
+	recovery := r.RetryStorm.RecoverySeconds
+	return recovery != nil && slices.ContainsFunc(r.Phases, func(p result.Phase) bool { return p.Name == phaseLoad && outageEnd+*recovery <= p.EndSeconds })
 }
 
 // shrinkAlpha is the significance level of the test for a shrinking backlog.
@@ -121,8 +121,8 @@ const shrinkAlpha = 0.05
 // and still recover.
 func remainingDrain(s *result.Series, outageEnd float64) *float64 {
 	after := netDrained(s, outageEnd)
-	less, _ := stats.MeanBounds(after[len(after)/2:], shrinkAlpha, shrinkAlpha)
-	if !(less > 0) {
+	lowerBound, _ := stats.MeanBounds(after[len(after)/2:], shrinkAlpha, shrinkAlpha)
+	if !(lowerBound > 0) {
 		return nil
 	}
 	backlog := 0.0
@@ -153,12 +153,12 @@ func (Outage) Verdict(p Probe) string {
 	switch {
 	case !p.Holds:
 		return p.Because
-	case p.Rest != nil:
-		return "survived, the backlog needs " + result.DurationText(*p.Rest) + " more to drain"
-	case p.Back == nil:
+	case p.RemainingDrainSeconds != nil:
+		return "survived, the backlog needs " + result.DurationText(*p.RemainingDrainSeconds) + " more to drain"
+	case p.RecoverySeconds == nil:
 		return "survived"
 	default:
-		return "survived, recovered after " + result.DurationText(*p.Back)
+		return "survived, recovered after " + result.DurationText(*p.RecoverySeconds)
 	}
 }
 

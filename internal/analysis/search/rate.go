@@ -26,9 +26,9 @@ type Rate struct {
 // ForRate returns a search for the maximum rate in messages per second, starting at the profile's
 // rate. It tries no rate at which even the longest run would have too few messages.
 func ForRate(p *profile.Profile, fixed Fixed) *Search {
-	q := Rate{Profile: p, Fixed: fixed}
-	minRate := new(Search).Clamp(minMessages / q.longest().Seconds())
-	return &Search{Goal: q, First: max(p.Load.Rate, minRate), Min: minRate, Slow: minMessages / defaultLoad.Seconds(), Close: rateResolution}
+	goal := Rate{Profile: p, Fixed: fixed}
+	minRate := new(Search).Clamp(minMessages / goal.longest().Seconds())
+	return &Search{Goal: goal, First: max(p.Load.Rate, minRate), Min: minRate, SlowBelow: minMessages / defaultLoad.Seconds(), Resolution: rateResolution}
 }
 
 // rateResolution is the typical ratio between two runs with the same settings.
@@ -53,17 +53,17 @@ func (rt Rate) unlengthened(at float64) *profile.Profile {
 	return &p
 }
 
-// Forms returns the profile that tries a value, followed by those that earlier releases used for
-// it. Release 9b83f011 did not lengthen runs. Release fa378d8 also left warm-up, drain, redrive and
-// expect.queued as the profile had them.
-func (s *Search) Forms(at float64) []*profile.Profile {
-	forms := []*profile.Profile{s.Try(at)}
-	if q, ok := s.Goal.(Rate); ok {
-		earlier := *q.Profile
+// ProfileVariants returns the profile that tries a value, followed by those that earlier releases
+// used for it. Release 9b83f011 did not lengthen runs. Release fa378d8 also left warm-up, drain,
+// redrive and expect.queued as the profile had them.
+func (s *Search) ProfileVariants(at float64) []*profile.Profile {
+	variants := []*profile.Profile{s.Try(at)}
+	if goal, ok := s.Goal.(Rate); ok {
+		earlier := *goal.Profile
 		earlier.Load.Rate, earlier.Expect.Parked = at, nil
-		forms = append(forms, q.unlengthened(at), &earlier)
+		variants = append(variants, goal.unlengthened(at), &earlier)
 	}
-	return forms
+	return variants
 }
 
 // The warm-up lasts until the retries caused by the load reach a steady state.
@@ -99,9 +99,9 @@ const minSeconds = 8
 // Judge implements Goal.
 func (rt Rate) Judge(r *result.Result, s *result.Series, slos []profile.Threshold, at float64) (Probe, error) {
 	if r.InvalidOnlyByOwnLimit() {
-		return Probe{At: at, Run: r.Run.ID, Own: true, Because: "spillway's own limit: " + r.FirstError()}, nil
+		return Probe{At: at, Run: r.Run.ID, OwnLimit: true, Because: "spillway's own limit: " + r.FirstError()}, nil
 	}
-	p, err := meets(r, slos, at)
+	p, err := judgeCommon(r, slos, at)
 	if err != nil {
 		return p, err
 	}
@@ -113,9 +113,9 @@ func (rt Rate) Judge(r *result.Result, s *result.Series, slos []profile.Threshol
 	if p.Behind {
 		p.fail("%s grows by %.2f s per second", trend.what, trend.Mid)
 	}
-	if p.Behind && trend.what == confirmWait && p.Strain != "" {
-		p.Own, p.Behind = true, false
-		p.Because = fmt.Sprintf("spillway's own limit: it was short of CPU (%s), and published too slowly", p.Strain)
+	if p.Behind && trend.what == confirmWait && p.CPUShortage != "" {
+		p.OwnLimit, p.Behind = true, false
+		p.Because = fmt.Sprintf("spillway's own limit: it was short of CPU (%s), and published too slowly", p.CPUShortage)
 	}
 	if message, found := r.FindingMessage(result.CodeExpectation); found {
 		p.fail("%s", message)
@@ -148,7 +148,7 @@ type trend struct {
 func (rt Rate) trend(s *result.Series, rate float64) (steepest trend, seconds int) {
 	times, ages := loadSamples(s, "oldest_work_seconds", 0)
 	steepest = trend{stats.Slope(times, ages), queueWait}
-	for _, other := range []trend{rt.forHandler(s, rate), forBroker(s, rate)} {
+	for _, other := range []trend{rt.handlerTrend(s, rate), confirmTrend(s, rate)} {
 		if other.Low > steepest.Low {
 			steepest = other
 		}
@@ -156,9 +156,9 @@ func (rt Rate) trend(s *result.Series, rate float64) (steepest trend, seconds in
 	return steepest, len(ages)
 }
 
-// forHandler derives a trend from the messages that wait for a handler, in the work queue or in a
+// handlerTrend derives a trend from the messages that wait for a handler, in the work queue or in a
 // prefetch buffer. The queue alone shows nothing until the buffers are full.
-func (rt Rate) forHandler(s *result.Series, rate float64) trend {
+func (rt Rate) handlerTrend(s *result.Series, rate float64) trend {
 	var times, waiting []float64
 	readyAt, ready := loadSamples(s, "ready", 0)
 	unackedAt, unacked := loadSamples(s, "unacked", 0)
@@ -171,9 +171,9 @@ func (rt Rate) forHandler(s *result.Series, rate float64) trend {
 	return trend{waitGrowth(times, waiting, rate), queueWait}
 }
 
-// forBroker derives a trend from the messages that are due but unconfirmed. If publishing is too
+// confirmTrend derives a trend from the messages that are due but unconfirmed. If publishing is too
 // slow, the work queue stays empty.
-func forBroker(s *result.Series, rate float64) trend {
+func confirmTrend(s *result.Series, rate float64) trend {
 	times, waiting := loadSamples(s, "in_flight", 0)
 	return trend{waitGrowth(times, waiting, rate), confirmWait}
 }
@@ -197,7 +197,7 @@ const phaseLoad = "load"
 // loadSamples returns the known values of a column during the measured load, from the given time
 // on, with their times.
 func loadSamples(s *result.Series, column string, from float64) (times, values []float64) {
-	phases, all, at := s.Words["phase"], s.Numbers[column], s.Numbers[result.ElapsedColumn]
+	phases, all, at := s.Texts["phase"], s.Numbers[column], s.Numbers[result.ElapsedColumn]
 	if len(phases) != len(all) {
 		return nil, nil // the series has no phase column
 	}
@@ -221,15 +221,15 @@ func (Rate) Verdict(p Probe) string {
 }
 
 // Sentence implements Goal.
-func (rt Rate) Sentence(low, high float64, own bool) string {
+func (rt Rate) Sentence(low, high float64, ownLimit bool) string {
 	switch {
-	case low == 0 && own:
+	case low == 0 && ownLimit:
 		return fmt.Sprintf("Maximum sustained rate: unknown (spillway cannot offer %s on this machine; give it more CPUs, or a machine of its own)", rt.Value(high))
 	case low == 0:
 		return fmt.Sprintf("No tested rate was sustained (the lowest was %s)", rt.Value(high))
 	case math.IsInf(high, 1):
 		return fmt.Sprintf("Maximum sustained rate: at least %s (no tested rate failed)", rt.Value(low))
-	case own:
+	case ownLimit:
 		return fmt.Sprintf("Maximum sustained rate: at least %s (spillway cannot offer %s on this machine; the system's limit is unknown)", rt.Value(low), rt.Value(high))
 	default:
 		return fmt.Sprintf("Maximum sustained rate: %s (%s failed)", rt.Value(low), rt.Value(high))

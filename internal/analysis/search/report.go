@@ -55,7 +55,7 @@ type RateReport struct {
 type RatePoint struct {
 	Rate       float64            `json:"rate_per_second"`
 	Holds      bool               `json:"holds"`     // most of its runs passed
-	Own        bool               `json:"own_limit"` // spillway could not offer this rate
+	OwnLimit   bool               `json:"own_limit"` // spillway could not offer this rate
 	Because    string             `json:"because"`   // why it failed; "" if it holds
 	Goodput    *float64           `json:"goodput_per_second"`
 	P50        *float64           `json:"sojourn_p50_seconds"`
@@ -93,25 +93,25 @@ type LoadReport struct {
 
 // OutageProbe is one run of an outage search.
 type OutageProbe struct {
-	Outage     float64            `json:"outage_seconds"`
-	Holds      bool               `json:"holds"`
-	Back       *float64           `json:"recovery_seconds"` // from the end of the outage; null if not observed
-	Rest       *float64           `json:"backlog_seconds"`  // estimated drain time after the load; null if drained or growing
-	Because    string             `json:"because"`
-	Run        string             `json:"run"`
-	Dir        string             `json:"directory"` // directory of the run, relative to that of the search
-	Bottleneck *result.Bottleneck `json:"bottleneck"`
+	Outage                float64            `json:"outage_seconds"`
+	Holds                 bool               `json:"holds"`
+	RecoverySeconds       *float64           `json:"recovery_seconds"` // from the end of the outage; null if not observed
+	RemainingDrainSeconds *float64           `json:"backlog_seconds"`  // estimated drain time after the load; null if drained or growing
+	Because               string             `json:"because"`
+	Run                   string             `json:"run"`
+	Dir                   string             `json:"directory"` // directory of the run, relative to that of the search
+	Bottleneck            *result.Bottleneck `json:"bottleneck"`
 }
 
 // Report returns the result for JSON encoding: a RateReport, or an OutageReport with every load.
 func (s *Series) Report(next []Next) any {
 	first := s.Searches[0]
-	if q, ok := first.Goal.(Outage); ok {
-		return OutageReport{Command: Command, For: ForOutages, Fault: q.Fault.Kind, Summary: s.summary(next), Loads: s.loads()}
+	if goal, ok := first.Goal.(Outage); ok {
+		return OutageReport{Command: Command, For: ForOutages, Fault: goal.Fault.Kind, Summary: s.summary(next), Loads: s.loads()}
 	}
 	low, high := first.Answer()
 	out := RateReport{
-		Command: Command, For: ForRates, Sustained: low, Missed: result.Number(high), OwnLimit: first.Own(high),
+		Command: Command, For: ForRates, Sustained: low, Missed: result.Number(high), OwnLimit: first.HitOwnLimit(high),
 		Knee: first.knee(), Summary: s.summary(next), Rates: first.points(), Probes: make([]RateProbe, len(first.Probes)),
 	}
 	if b, at := first.Bottleneck(); b != nil {
@@ -129,7 +129,7 @@ func (s *Series) loads() []LoadReport {
 		low, high := one.Answer()
 		loads[i] = LoadReport{one.Try(one.First).Load.Rate, low, result.Number(high), make([]OutageProbe, len(one.Probes))}
 		for k, p := range one.Probes {
-			loads[i].Probes[k] = OutageProbe{p.At, p.Holds, p.Back, p.Rest, p.Because, p.Run, p.Dir, p.Bottleneck}
+			loads[i].Probes[k] = OutageProbe{p.At, p.Holds, p.RecoverySeconds, p.RemainingDrainSeconds, p.Because, p.Run, p.Dir, p.Bottleneck}
 		}
 	}
 	return loads
@@ -159,7 +159,7 @@ func (s *Search) points() []RatePoint {
 			P99:     median(probes, func(p Probe) *float64 { return p.P99 }),
 		}
 		if !point.Holds {
-			point.Own, point.Because = s.Own(at), s.failureReason(at)
+			point.OwnLimit, point.Because = s.HitOwnLimit(at), s.failureReason(at)
 		}
 		for _, p := range probes {
 			point.Dirs = append(point.Dirs, p.Dir)
@@ -172,10 +172,10 @@ func (s *Search) points() []RatePoint {
 	return points
 }
 
-func median(probes []Probe, of func(Probe) *float64) *float64 {
+func median(probes []Probe, value func(Probe) *float64) *float64 {
 	var values []float64
 	for _, p := range probes {
-		if x := of(p); x != nil {
+		if x := value(p); x != nil {
 			values = append(values, *x)
 		}
 	}
@@ -210,7 +210,7 @@ func (s *Search) knee() *float64 {
 // that names one. It is nil if no value failed, or if spillway's own limit came first.
 func (s *Search) Bottleneck() (b *result.Bottleneck, at float64) {
 	_, high := s.Answer()
-	if math.IsInf(high, 1) || s.Own(high) {
+	if math.IsInf(high, 1) || s.HitOwnLimit(high) {
 		return nil, 0
 	}
 	for _, p := range s.points() {

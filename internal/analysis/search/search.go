@@ -39,26 +39,26 @@ type Goal interface {
 	// can be skipped.
 	Hopeless(s *result.Series, at float64) bool
 	// Value formats a value with its unit, Verdict the outcome of a probe, and Sentence the final
-	// result. own means that spillway itself could not reach high. A low of 0 means that no value
+	// result. ownLimit means that spillway itself could not reach high. A low of 0 means that no value
 	// held.
 	Value(at float64) string
 	Verdict(p Probe) string
-	Sentence(low, high float64, own bool) string
+	Sentence(low, high float64, ownLimit bool) string
 }
 
 // Probe is the outcome of one run.
 type Probe struct {
-	At      float64 // the tested value
-	Holds   bool
-	Because string   // why it failed; "" if it holds
-	Own     bool     // spillway reached its own limit, not that of the system under test
-	Clear   bool     // another run is unlikely to disagree
-	Run     string   // run id
-	Rest    *float64 // outage: estimated drain seconds after the load; nil if drained or growing
-	Growth  float64  // rate: growth of the waiting time, in seconds per second
-	Back    *float64 // outage: seconds from its end to recovery; nil if not observed
-	Strain  string   // code of a CPU shortage finding in an otherwise valid run, or ""
-	Behind  bool     // rate: the backlog grew
+	At                    float64 // the tested value
+	Holds                 bool
+	Because               string   // why it failed; "" if it holds
+	OwnLimit              bool     // spillway reached its own limit, not that of the system under test
+	Clear                 bool     // another run is unlikely to disagree
+	Run                   string   // run id
+	RemainingDrainSeconds *float64 // outage: estimated drain seconds after the load; nil if drained or growing
+	Growth                float64  // rate: growth of the waiting time, in seconds per second
+	RecoverySeconds       *float64 // outage: seconds from its end to recovery; nil if not observed
+	CPUShortage           string   // code of a CPU shortage finding in an otherwise valid run, or ""
+	Behind                bool     // rate: the backlog grew
 
 	Dir           string   // directory of the run, relative to Series.Dir
 	Goodput       *float64 // nil without samples, like the percentiles
@@ -70,11 +70,11 @@ type Probe struct {
 type Search struct {
 	Goal
 
-	First    float64 // the first value to test
-	Min, Max float64 // bounds of the tested values; a Max of 0 means none
-	Slow     float64 // values below this need longer runs
-	Close    float64 // ratio of the interval's two ends at which the search stops; above 1
-	Probes   []Probe
+	First      float64 // the first value to test
+	Min, Max   float64 // bounds of the tested values; a Max of 0 means none
+	SlowBelow  float64 // values below this need longer runs
+	Resolution float64 // ratio of the interval's two ends at which the search stops; above 1
+	Probes     []Probe
 }
 
 // Next returns the next value to test, or false when the interval is narrow enough or MaxProbes is
@@ -87,7 +87,7 @@ func (s *Search) Next() (at float64, more bool) {
 		return 0, false
 	case len(s.Probes) == 0:
 		return s.First, true
-	case s.Split(high):
+	case s.Tied(high):
 		return high, true
 	case s.Max > 0 && low >= s.Max:
 		return 0, false
@@ -95,7 +95,7 @@ func (s *Search) Next() (at float64, more bool) {
 		return s.Clamp(low * stride), true
 	case low == 0 && high > s.Min && !s.futile(high):
 		return s.Clamp(high / stride), true
-	case low > 0 && high/low > s.Close:
+	case low > 0 && high/low > s.Resolution:
 		return s.Clamp(math.Sqrt(low * high)), true
 	default:
 		return s.retest(low, high)
@@ -109,7 +109,7 @@ const futileAfter = 3
 // futile reports whether the next lower value would need a long run and still fail, because load is
 // not the cause of the failures. An example is a latency objective below the service time.
 func (s *Search) futile(high float64) bool {
-	return high/stride < s.Slow && len(slices.DeleteFunc(s.values(), s.behind)) >= futileAfter
+	return high/stride < s.SlowBelow && len(slices.DeleteFunc(s.values(), s.behind)) >= futileAfter
 }
 
 // behind reports whether the backlog grew in a run of the value.
@@ -159,11 +159,11 @@ func (s *Search) Answer() (low, high float64) {
 	return low, high
 }
 
-// Own reports whether a value has failed runs, all of them because of spillway's own limit.
-func (s *Search) Own(at float64) (own bool) {
+// HitOwnLimit reports whether a value has failed runs, all of them because of spillway's own limit.
+func (s *Search) HitOwnLimit(at float64) (own bool) {
 	for _, p := range s.Probes {
 		if p.At == at && !p.Holds {
-			if !p.Own {
+			if !p.OwnLimit {
 				return false
 			}
 			own = true
@@ -188,8 +188,8 @@ func (s *Search) Tries(at float64) int {
 	return passed + failed
 }
 
-// Split reports whether equally many runs of a value passed and failed.
-func (s *Search) Split(at float64) bool {
+// Tied reports whether equally many runs of a value passed and failed.
+func (s *Search) Tied(at float64) bool {
 	passed, failed := s.votes(at)
 	return passed > 0 && passed == failed
 }
@@ -214,13 +214,13 @@ func (s *Search) Follow(before *Search) {
 	s.First = max(low, s.Min)
 }
 
-// Ahead estimates the values still to be tested, assuming that the limit is in the middle of the
+// Remaining estimates the values still to be tested, assuming that the limit is in the middle of the
 // remaining range. It is used for progress estimates.
-func (s *Search) Ahead() []float64 {
+func (s *Search) Remaining() []float64 {
 	var ahead []float64
 	guess := *s
 	guess.Probes = slices.Clone(s.Probes)
-	edge := s.middle()
+	edge := s.guessLimit()
 	for at, more := guess.Next(); more; at, more = guess.Next() {
 		guess.Probes = append(guess.Probes, Probe{At: at, Holds: at <= edge, Behind: at > edge})
 		ahead = append(ahead, at)
@@ -228,9 +228,9 @@ func (s *Search) Ahead() []float64 {
 	return ahead
 }
 
-// middle guesses the limit, assuming that the next step brackets it and, before any run, that the
+// guessLimit guesses the limit, assuming that the next step brackets it and, before any run, that the
 // first one fails.
-func (s *Search) middle() float64 {
+func (s *Search) guessLimit() float64 {
 	low, high := s.Answer()
 	switch half := math.Sqrt(stride); {
 	case len(s.Probes) == 0:
@@ -247,16 +247,16 @@ func (s *Search) middle() float64 {
 // ErrUndecided is returned for a run that neither confirms nor refutes its value.
 var ErrUndecided = errors.New("is inconclusive")
 
-// meets performs the checks common to all goals: the run is valid, every objective holds, and no
+// judgeCommon performs the checks common to all goals: the run is valid, every objective holds, and no
 // message was shed or parked after retries. Errors wrap ErrUndecided.
-func meets(r *result.Result, slos []profile.Threshold, at float64) (Probe, error) {
+func judgeCommon(r *result.Result, slos []profile.Threshold, at float64) (Probe, error) {
 	p := Probe{At: at, Holds: true, Run: r.Run.ID}
 	if r.Verdict == result.Invalid {
 		return p, fmt.Errorf("run %s %w: %s", r.Run.ID, ErrUndecided, cmp.Or(r.FirstError(), "its measurement is invalid"))
 	}
 	p.Goodput, p.Bottleneck = cmp.Or(r.Rates.Settled, r.Rates.Applied), r.Bottleneck
 	if i := slices.IndexFunc(r.Findings, result.Finding.IsOwnLimit); i >= 0 { // expect.busy_machine makes the finding a warning
-		p.Strain = r.Findings[i].Code
+		p.CPUShortage = r.Findings[i].Code
 	}
 	if l := r.Latency.Sojourn; l != nil {
 		p.P50, p.P95, p.P99 = result.Number(l.P50), result.Number(l.P95), result.Number(l.P99)

@@ -27,7 +27,7 @@ func play(s *search.Search, holds func(at float64) bool) (low, high float64) {
 func TestASearchClosesInOnTheEdge(t *testing.T) {
 	t.Parallel()
 	for _, edge := range []float64{90, 700, 1000, 1001, 7300, 16_000} {
-		s := search.Search{First: 1000, Close: 1.05}
+		s := search.Search{First: 1000, Resolution: 1.05}
 		low, high := play(&s, func(at float64) bool { return at <= edge })
 		if low > edge || high <= edge || high/low > 1.1 || len(s.Probes) > search.MaxProbes {
 			t.Errorf("an edge at %v is found between %v and %v by %d probes", edge, low, high, len(s.Probes))
@@ -44,7 +44,7 @@ func TestRunsThatDisagreeAreDecidedByAThird(t *testing.T) {
 		"the third holds":    {true, 100, 104},
 		"the third does not": {false, 0, 100},
 	} {
-		s := search.Search{First: 100, Close: 1.05, Probes: []search.Probe{{At: 100, Holds: true}, {At: 104}}}
+		s := search.Search{First: 100, Resolution: 1.05, Probes: []search.Probe{{At: 100, Holds: true}, {At: 104}}}
 		if at, more := s.Next(); at != 100 || !more {
 			t.Fatalf("next is %v, %v; want 100 again", at, more)
 		}
@@ -68,7 +68,7 @@ func TestNothingBeyondTheBoundsIsTried(t *testing.T) {
 		"all holds":     {100, []float64{5, 10, 20, 30}},
 		"nothing holds": {0, []float64{5, 2.5, 1.25, 1, 1}},
 	} {
-		s := search.Search{First: 5, Min: 1, Max: 30, Close: 1.1}
+		s := search.Search{First: 5, Min: 1, Max: 30, Resolution: 1.1}
 		play(&s, func(at float64) bool { return at <= row.edge })
 		var tried []float64
 		for _, p := range s.Probes {
@@ -82,16 +82,16 @@ func TestNothingBeyondTheBoundsIsTried(t *testing.T) {
 
 func TestWhatIsAheadBeginsWithWhatIsNext(t *testing.T) {
 	t.Parallel()
-	s := search.Search{First: 1000, Close: 1.05}
-	before := len(s.Ahead())
+	s := search.Search{First: 1000, Resolution: 1.05}
+	before := len(s.Remaining())
 	for at, more := s.Next(); more; at, more = s.Next() {
-		ahead := s.Ahead()
+		ahead := s.Remaining()
 		if len(ahead) == 0 || ahead[0] != at {
 			t.Fatalf("after %d probes %v is next, and ahead are %v", len(s.Probes), at, ahead)
 		}
 		s.Probes = append(s.Probes, search.Probe{At: at, Holds: at <= 1400})
 	}
-	if after := len(s.Ahead()); after != 0 {
+	if after := len(s.Remaining()); after != 0 {
 		t.Errorf("%d probes are ahead of a search that is over", after)
 	}
 	if took := len(s.Probes); before < took-1 || before > took+1 {
@@ -101,9 +101,9 @@ func TestWhatIsAheadBeginsWithWhatIsNext(t *testing.T) {
 
 func TestASearchFollowsTheOneBefore(t *testing.T) {
 	t.Parallel()
-	before := search.Search{First: 5, Min: 1, Max: 30, Close: 1.1}
+	before := search.Search{First: 5, Min: 1, Max: 30, Resolution: 1.1}
 	low, _ := play(&before, func(at float64) bool { return at <= 12 })
-	next := search.Search{First: 5, Min: 1, Max: 30, Close: 1.1}
+	next := search.Search{First: 5, Min: 1, Max: 30, Resolution: 1.1}
 	if next.Follow(&before); next.First != low {
 		t.Errorf("begins at %v, want %v", next.First, low)
 	}
@@ -131,7 +131,7 @@ func TestASearchAgreesWithAFineSweep(t *testing.T) {
 			}
 			return rate <= now
 		}
-		s := search.Search{First: 1000, Close: 1.05}
+		s := search.Search{First: 1000, Resolution: 1.05}
 		low, _ := play(&s, holds)
 		sweep := search.Search{}
 		for rate := capacity / 1.5; rate < capacity*1.5; rate *= step {
@@ -178,7 +178,7 @@ func outages() []*search.Search {
 		p := &profile.Profile{Load: profile.Load{Rate: rate}}
 		all[i] = search.ForOutage(search.Outage{Profile: p, Fault: profile.Fault{Kind: profile.FaultPostgresStop}}, 30*time.Second)
 	}
-	all[0].Probes = []search.Probe{{At: 5, Holds: true, Back: result.Number(7.25), Run: "a"}, {At: 10, Because: "312 messages were parked", Back: result.Number(9), Run: "b"}}
+	all[0].Probes = []search.Probe{{At: 5, Holds: true, RecoverySeconds: result.Number(7.25), Run: "a"}, {At: 10, Because: "312 messages were parked", RecoverySeconds: result.Number(9), Run: "b"}}
 	all[1].Probes = []search.Probe{{At: 5, Because: "312 messages were parked", Run: "c"}}
 	return all
 }
@@ -187,7 +187,7 @@ func TestAnswerGoldens(t *testing.T) {
 	t.Parallel()
 	own := rates()
 	own[0].Probes = own[0].Probes[:3]
-	own[0].Probes[1] = search.Probe{At: 2400, Own: true, Because: "spillway's own limit: the generator lagged"}
+	own[0].Probes[1] = search.Probe{At: 2400, OwnLimit: true, Because: "spillway's own limit: the generator lagged"}
 	for name, searches := range map[string][]*search.Search{"rates": rates(), "own-limit": own, "outages": outages(), "nothing": outages()[2:]} {
 		s := search.Series{Searches: searches, Dir: "results/search"}
 		golden.Equal(t, name+".txt", golden.Written(t, s.Text))
@@ -202,7 +202,7 @@ func TestAnswerWithoutASustainedRate(t *testing.T) {
 	t.Parallel()
 	for want, probe := range map[string]search.Probe{
 		"At 20 msg/s: latency_seconds.sojourn.p99<1ms does not hold.\n":                    {At: 20, Because: "latency_seconds.sojourn.p99<1ms does not hold"},
-		"Maximum sustained rate: unknown (spillway cannot offer 20 msg/s on this machine;": {At: 20, Because: "the generator lagged", Own: true},
+		"Maximum sustained rate: unknown (spillway cannot offer 20 msg/s on this machine;": {At: 20, Because: "the generator lagged", OwnLimit: true},
 	} {
 		s := search.Series{Searches: rates()}
 		s.Searches[0].Probes = []search.Probe{probe}

@@ -72,14 +72,14 @@ func (s *Series) announce(remaining []*Search, at float64) {
 	}
 	total, left := s.runs, time.Duration(0)
 	for _, one := range remaining {
-		for _, ahead := range one.Ahead() {
+		for _, ahead := range one.Remaining() {
 			total, left = total+1, left+s.estimate(one.Try(ahead))
 		}
 	}
 	one := remaining[0]
 	step := fmt.Sprintf("run %d of about %d: %s", s.runs+1, total, one.Value(at))
-	if q, ok := one.Goal.(Rate); ok && q.duration(at) != q.Profile.Load.Duration {
-		step += fmt.Sprintf(", lengthened to %v", q.duration(at))
+	if goal, ok := one.Goal.(Rate); ok && goal.duration(at) != goal.Profile.Load.Duration {
+		step += fmt.Sprintf(", lengthened to %v", goal.duration(at))
 	}
 	s.Progress(step, s.runs, total, left.Round(time.Second))
 }
@@ -131,7 +131,7 @@ func (s *Series) probe(ctx context.Context, one *Search, at float64) error {
 // runDir returns the directory of the next run of a value, relative to s.Dir.
 func (s *Series) runDir(one *Search, at float64) string {
 	dir := format.Exact(at)
-	if q, ok := one.Goal.(Rate); ok && q.measured > 0 {
+	if goal, ok := one.Goal.(Rate); ok && goal.measured > 0 {
 		dir += "-longer" // the first run, which was too short, keeps its directory
 	}
 	if len(s.Searches) > 1 {

@@ -25,13 +25,13 @@ type option struct {
 	loss    float64   // weighted sum of the regrets
 }
 
-// split groups the row indices by their values on the selected axes.
-func (r *Report) split(of func(profile.Axis) bool) (groups [][]int) {
+// groupRows groups the row indices by their values on the selected axes.
+func (r *Report) groupRows(selected func(profile.Axis) bool) (groups [][]int) {
 	places := map[string]int{}
 	for i, row := range r.Rows {
 		var values []int
 		for axis, v := range row.Cell {
-			if of(r.Axes[axis]) {
+			if selected(r.Axes[axis]) {
 				values = append(values, v)
 			}
 		}
@@ -44,9 +44,9 @@ func (r *Report) split(of func(profile.Axis) bool) (groups [][]int) {
 	return groups
 }
 
-// regret computes each cell's regret against the best cell of the same condition, and marks the
+// computeRegrets computes each cell's regret against the best cell of the same condition, and marks the
 // Pareto-optimal cells.
-func (r *Report) regret(group []int) {
+func (r *Report) computeRegrets(group []int) {
 	group = slices.DeleteFunc(slices.Clone(group), func(i int) bool { return !r.Rows[i].Eligible })
 	if len(group) == 0 {
 		return
@@ -107,7 +107,7 @@ func (r *Report) choose() {
 	}
 	second := r.challenger(options)
 	by := r.decisive(first, second)
-	where := r.widest(first, second, by)
+	where := r.widestGap(first, second, by)
 	r.Choice = &Choice{Best: first.rows[where], RunnerUp: &second.rows[where], By: by}
 }
 
@@ -126,8 +126,8 @@ func (r *Report) Contested() []Objective {
 
 // options returns the settings that are eligible under every condition.
 func (r *Report) options() (all []option) {
-	conditions := len(r.split(IsCondition))
-	for _, rows := range r.split(func(a profile.Axis) bool { return !IsCondition(a) }) {
+	conditions := len(r.groupRows(IsCondition))
+	for _, rows := range r.groupRows(func(a profile.Axis) bool { return !IsCondition(a) }) {
 		if len(rows) < conditions || slices.ContainsFunc(rows, func(i int) bool { return !r.Rows[i].Eligible }) {
 			continue
 		}
@@ -157,7 +157,7 @@ func (r *Report) decisive(a, b option) int {
 }
 
 // widestGap returns the condition under which b is furthest behind a.
-func (r *Report) widest(a, b option, by int) int {
+func (r *Report) widestGap(a, b option, by int) int {
 	behind := func(k int) float64 { return r.Rows[b.rows[k]].regrets[by] / r.Rows[a.rows[k]].regrets[by] }
 	places := make([]int, len(a.rows))
 	for k := range places {

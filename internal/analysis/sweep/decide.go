@@ -169,8 +169,8 @@ func (c *Choice) Winner() int {
 	}
 }
 
-// shown returns the index of the cell that the result is about, or 0 if there is none.
-func (r *Report) shown() int {
+// outcomeCell returns the index of the cell that the result is about, or 0 if there is none.
+func (r *Report) outcomeCell() int {
 	_, cell := r.Outcome()
 	return cell
 }
@@ -178,7 +178,7 @@ func (r *Report) shown() int {
 // Settings returns a cell's settings, without its conditions, as --set arguments with secrets
 // masked.
 func (r *Report) Settings(cell int) []string {
-	return r.words(r.Rows[cell].Cell, func(a profile.Axis) bool { return !IsCondition(a) })
+	return r.assignments(r.Rows[cell].Cell, func(a profile.Axis) bool { return !IsCondition(a) })
 }
 
 // Broken reports whether any run broke a guarantee.
@@ -192,9 +192,9 @@ func (r *Report) Unmeasured() int { return r.count(func(row Row) bool { return r
 // Ineligible returns the number of cells that cannot be recommended, for any reason.
 func (r *Report) Ineligible() int { return r.count(func(row Row) bool { return !row.Eligible }) }
 
-func (r *Report) count(of func(Row) bool) (n int) {
+func (r *Report) count(match func(Row) bool) (n int) {
 	for _, row := range r.Rows {
-		if of(row) {
+		if match(row) {
 			n++
 		}
 	}
@@ -207,13 +207,13 @@ func (r *Report) settingsText(c Cell) string {
 }
 func (r *Report) conditionsText(c Cell) string { return r.name(c, IsCondition) }
 
-func (r *Report) name(c Cell, of func(profile.Axis) bool) string {
-	return strings.Join(r.words(c, of), " ")
+func (r *Report) name(c Cell, selected func(profile.Axis) bool) string {
+	return strings.Join(r.assignments(c, selected), " ")
 }
 
-func (r *Report) words(c Cell, of func(profile.Axis) bool) (words []string) {
+func (r *Report) assignments(c Cell, selected func(profile.Axis) bool) (words []string) {
 	for i, v := range c {
-		if of(r.Axes[i]) {
+		if selected(r.Axes[i]) {
 			words = append(words, r.Axes[i].Key+"="+r.Axes[i].Values[v])
 		}
 	}

@@ -13,9 +13,9 @@ import (
 
 // Objective is a metric by which settings are ranked.
 type Objective struct {
-	Name  string  `json:"name"`
-	Path  string  `json:"path"`  // path in result.json
-	Alike float64 `json:"alike"` // typical run-to-run variation: 0.05 for 5 %
+	Name      string  `json:"name"`
+	Path      string  `json:"path"`  // path in result.json
+	Tolerance float64 `json:"alike"` // typical run-to-run variation: 0.05 for 5 %
 	// Weight is the importance of a difference of one Tolerance, relative to the first objective.
 	Weight float64 `json:"weight"`
 
@@ -28,11 +28,11 @@ const goodput = "rates.applied_per_second"
 // broker, the database and this machine. 3 % of goodput weighs as much as a threefold latency.
 func Objectives() []Objective {
 	return []Objective{
-		{Name: "goodput/s", Path: goodput, Alike: 0.03, Weight: 1},
-		{Name: "sojourn p99", Path: "latency_seconds.sojourn.p99", Alike: 0.15, Weight: 1. / 8},
-		{Name: "deliveries/message", Path: "retry_storm.amplification", Alike: 0.05, Weight: 1. / 16, cost: true},
-		{Name: "commits/message", Path: "inbox.commits_per_message", Alike: 0.05, Weight: 1. / 32, cost: true},
-		{Name: "memory", Path: "process.max_rss_bytes", Alike: 0.15, Weight: 1. / 64, cost: true},
+		{Name: "goodput/s", Path: goodput, Tolerance: 0.03, Weight: 1},
+		{Name: "sojourn p99", Path: "latency_seconds.sojourn.p99", Tolerance: 0.15, Weight: 1. / 8},
+		{Name: "deliveries/message", Path: "retry_storm.amplification", Tolerance: 0.05, Weight: 1. / 16, cost: true},
+		{Name: "commits/message", Path: "inbox.commits_per_message", Tolerance: 0.05, Weight: 1. / 32, cost: true},
+		{Name: "memory", Path: "process.max_rss_bytes", Tolerance: 0.15, Weight: 1. / 64, cost: true},
 	}
 }
 
@@ -61,10 +61,10 @@ func (o Objective) regret(x, best float64) float64 {
 
 // steps expresses a ratio in multiples of the tolerance, on a log scale. It is continuous, so a
 // tiny difference never has a large effect.
-func (o Objective) steps(ratio float64) float64 { return math.Log(ratio) / math.Log1p(o.Alike) }
+func (o Objective) steps(ratio float64) float64 { return math.Log(ratio) / math.Log1p(o.Tolerance) }
 
 // withinTolerance reports whether a regret is within the run-to-run variation.
-func (o Objective) withinTolerance(regret float64) bool { return regret < 1+o.Alike }
+func (o Objective) withinTolerance(regret float64) bool { return regret < 1+o.Tolerance }
 
 // best returns the best of the values.
 func (o Objective) best(values []float64) float64 {

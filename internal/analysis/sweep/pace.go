@@ -31,30 +31,30 @@ func (p *Pace) Add(cell int, took time.Duration) {
 	p.overheads[cell] = append(p.overheads[cell], max(0, took-p.loads[cell]))
 }
 
-// Of estimates the duration of a run of the cell, from its slowest run so far or else from the
+// Estimate estimates the duration of a run of the cell, from its slowest run so far or else from the
 // median overhead of all runs.
-func (p *Pace) Of(cell int) time.Duration { return p.of(cell, p.quantile(0.5)) }
+func (p *Pace) Estimate(cell int) time.Duration { return p.estimate(cell, p.quantile(0.5)) }
 
-func (p *Pace) of(cell int, untried time.Duration) time.Duration {
-	if own := p.overheads[cell]; len(own) > 0 {
-		return p.loads[cell] + slices.Max(own)
+func (p *Pace) estimate(cell int, untried time.Duration) time.Duration {
+	if overheads := p.overheads[cell]; len(overheads) > 0 {
+		return p.loads[cell] + slices.Max(overheads)
 	}
 	return p.loads[cell] + untried
 }
 
-// atMost is a conservative Of for budget checks: an untested cell may be as slow as the slowest
-// one, whose backlog had to drain.
-func (p *Pace) atMost(cell int) time.Duration {
+// worstCase is a conservative Estimate for budget checks: an untested cell may be as slow as the
+// slowest one, whose backlog had to drain.
+func (p *Pace) worstCase(cell int) time.Duration {
 	if len(p.overheads[cell]) > 0 {
-		return p.Of(cell)
+		return p.Estimate(cell)
 	}
 	return p.loads[cell] + p.quantile(1)
 }
 
 func (p *Pace) quantile(q float64) time.Duration {
 	var all []time.Duration
-	for _, of := range p.overheads {
-		all = append(all, of...)
+	for _, overheads := range p.overheads {
+		all = append(all, overheads...)
 	}
 	if len(all) == 0 {
 		return defaultOverhead
@@ -68,7 +68,7 @@ func (p *Pace) quantile(q float64) time.Duration {
 func (p *Pace) Left(steps []Step, pairs int) time.Duration {
 	sum, untried := p.Final(pairs), p.quantile(0.5)
 	for _, s := range steps {
-		sum += p.of(s.Cell, untried)
+		sum += p.estimate(s.Cell, untried)
 	}
 	return sum
 }
@@ -82,5 +82,5 @@ func (p *Pace) Final(pairs int) time.Duration {
 // Fits reports whether a step fits into the rest of the budget. It reserves time for the final, but
 // at most half of the budget, since a final needs measured cells. A budget of 0 means no limit.
 func (p *Pace) Fits(step Step, spent, budget time.Duration, pairs int) bool {
-	return budget == 0 || spent+p.atMost(step.Cell)+min(p.Final(pairs), budget/2) <= budget
+	return budget == 0 || spent+p.worstCase(step.Cell)+min(p.Final(pairs), budget/2) <= budget
 }

@@ -76,8 +76,8 @@ func Read(name string, axes []profile.Axis, repeat int, cells []Cell, runs [][]*
 		}
 		r.Rows = append(r.Rows, row)
 	}
-	for _, group := range r.split(IsCondition) {
-		r.regret(group)
+	for _, group := range r.groupRows(IsCondition) {
+		r.computeRegrets(group)
 	}
 	r.choose()
 	return r
@@ -101,7 +101,7 @@ func (r *Report) Behind() []bool {
 			out[i] = o.loss > minLoss+farBehind
 		}
 	}
-	for _, setting := range r.split(func(a profile.Axis) bool { return !IsCondition(a) }) {
+	for _, setting := range r.groupRows(func(a profile.Axis) bool { return !IsCondition(a) }) {
 		if slices.ContainsFunc(setting, func(i int) bool { return r.Rows[i].failed }) {
 			for _, i := range setting {
 				out[i] = true

@@ -57,7 +57,7 @@ func (s *Series) Check() error {
 		}
 	}
 	if pace, first := NewPace(s.Profiles), Order(len(s.Cells), 1, s.Seed)[0]; !pace.Fits(first, 0, s.Budget, s.Pairs) {
-		return fmt.Errorf("%w: --budget %v; a run takes about %v, and up to half of the budget is kept for the final", ErrBudget, s.Budget, pace.Of(first.Cell).Round(time.Second))
+		return fmt.Errorf("%w: --budget %v; a run takes about %v, and up to half of the budget is kept for the final", ErrBudget, s.Budget, pace.Estimate(first.Cell).Round(time.Second))
 	}
 	return nil
 }
@@ -77,7 +77,7 @@ func (s *Series) Go(ctx context.Context) (*Report, error) {
 	if c := report.Choice; c != nil && c.RunnerUp != nil {
 		err = s.final(ctx, report)
 	}
-	report.RealTime = realTime(s.Profiles[report.shown()], s.Axes)
+	report.RealTime = realTime(s.Profiles[report.outcomeCell()], s.Axes)
 	return report, err
 }
 
@@ -145,7 +145,7 @@ func (s *Series) final(ctx context.Context, report *Report) error {
 		if pair < len(a.Runs) && a.Runs[pair].Measured() && b.Runs[pair].Measured() {
 			continue
 		}
-		if s.Budget > 0 && time.Since(s.start)+s.pace.Of(c.Best)+s.pace.Of(*c.RunnerUp) > s.Budget {
+		if s.Budget > 0 && time.Since(s.start)+s.pace.Estimate(c.Best)+s.pace.Estimate(*c.RunnerUp) > s.Budget {
 			return nil
 		}
 		runs, err := s.pair(ctx, c, pair+1)
@@ -194,7 +194,7 @@ func (s *Series) pair(ctx context.Context, c *Choice, n int) (map[string]*result
 		cell, ahead := cells[step.Side], 2*(s.Pairs-n+1)-i
 		if s.Progress != nil {
 			text := fmt.Sprintf("final, pair %d of at most %d: %s", n, s.Pairs, s.Cells[cell].Name(s.Axes))
-			s.Progress(text, s.runs, s.runs+ahead, time.Duration(ahead)*s.pace.Of(cell))
+			s.Progress(text, s.runs, s.runs+ahead, time.Duration(ahead)*s.pace.Estimate(cell))
 		}
 		p := *s.Profiles[cell]
 		p.Seed = 0 // each run draws its own seed

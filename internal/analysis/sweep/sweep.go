@@ -171,7 +171,7 @@ const maxSwaps = 100_000
 // separate removes duplicates by swapping single values between cells, which preserves each value's
 // frequency. A swap that adds duplicates is undone.
 func separate(cells []Cell, over []int, source *rand.Rand) {
-	counts := valueCounts{}
+	counts := cellCounts{}
 	for _, c := range cells {
 		counts[c.key()]++
 	}
@@ -199,10 +199,10 @@ func (c Cell) key() string {
 	return string(key)
 }
 
-// valueCounts counts the cells of each key.
-type valueCounts map[string]int
+// cellCounts counts the cells of each key.
+type cellCounts map[string]int
 
-func (c valueCounts) swap(a, b Cell, axis int) {
+func (c cellCounts) swap(a, b Cell, axis int) {
 	for _, cell := range []Cell{a, b} {
 		if c[cell.key()]--; c[cell.key()] == 0 {
 			delete(c, cell.key())

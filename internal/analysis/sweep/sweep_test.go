@@ -124,12 +124,12 @@ func paceOf(cells int) *Pace {
 func TestThePaceLearnsFromRuns(t *testing.T) {
 	t.Parallel()
 	p := paceOf(3)
-	if got := p.Of(0); got != 10*time.Second+defaultOverhead {
+	if got := p.Estimate(0); got != 10*time.Second+defaultOverhead {
 		t.Errorf("before any run: %v", got)
 	}
 	p.Add(0, 12*time.Second)
 	p.Add(1, 40*time.Second)
-	if own, other := p.Of(1), p.Of(2); own != 40*time.Second || other != 12*time.Second {
+	if own, other := p.Estimate(1), p.Estimate(2); own != 40*time.Second || other != 12*time.Second {
 		t.Errorf("the slow cell takes %v and one that was not tried %v, want 40s and 12s", own, other)
 	}
 	if got := p.Left([]Step{{0, 2}, {1, 2}}, 1); got != (12+40+24)*time.Second {

@@ -111,21 +111,21 @@ func (r *Report) Reasons() []string {
 		return nil
 	}
 	options := r.options()
-	taken := options[slices.IndexFunc(options, func(o option) bool { return slices.Contains(o.rows, cell) })]
+	chosen := options[slices.IndexFunc(options, func(o option) bool { return slices.Contains(o.rows, cell) })]
 	name, everywhere, worst := r.settingsText(r.Rows[cell].Cell), "", ""
-	if len(taken.rows) > 1 {
+	if len(chosen.rows) > 1 {
 		everywhere, worst = ", under every condition", ", under its worst condition"
 	}
-	var alike, lines []string
+	var matching, lines []string
 	for k, o := range r.Objectives {
-		if o.withinTolerance(taken.regrets[k]) {
-			alike = append(alike, fmt.Sprintf("%s (within %s)", o.Name, format.Percent(o.Alike)))
+		if o.withinTolerance(chosen.regrets[k]) {
+			matching = append(matching, fmt.Sprintf("%s (within %s)", o.Name, format.Percent(o.Tolerance)))
 		} else {
-			lines = append(lines, fmt.Sprintf("In the table, %s is %.3g times worse than the best setting in %s%s.", name, taken.regrets[k], o.Name, worst))
+			lines = append(lines, fmt.Sprintf("In the table, %s is %.3g times worse than the best setting in %s%s.", name, chosen.regrets[k], o.Name, worst))
 		}
 	}
-	if len(alike) > 0 {
-		lines = slices.Insert(lines, 0, name+" matches the best setting in "+strings.Join(alike, ", ")+everywhere+".")
+	if len(matching) > 0 {
+		lines = slices.Insert(lines, 0, name+" matches the best setting in "+strings.Join(matching, ", ")+everywhere+".")
 	}
 	if r.RealTime != "" {
 		lines = append(lines, r.RealTime)
@@ -150,17 +150,17 @@ func (r *Report) Margin() []string {
 	if f.Pairs == 1 {
 		pairs = "1 pair"
 	}
-	words := fmt.Sprintf("Final, %s of runs: %s had %s %s compared with %s", pairs, r.settingsText(second), format.Change(f.Ratio.Mid-1), by.Name, r.settingsText(first))
+	text := fmt.Sprintf("Final, %s of runs: %s had %s %s compared with %s", pairs, r.settingsText(second), format.Change(f.Ratio.Mid-1), by.Name, r.settingsText(first))
 	if conditions := r.conditionsText(first); conditions != "" {
-		words += " at " + conditions
+		text += " at " + conditions
 	}
 	if f.bounds != "" {
-		words += " (" + f.bounds + ")"
+		text += " (" + f.bounds + ")"
 	}
 	if f.Verdict == compare.Undecided {
-		words += ". That is not significant"
+		text += ". That is not significant"
 	}
-	return slices.Concat(r.tieLines(), []string{words + "."}, f.Warnings)
+	return slices.Concat(r.tieLines(), []string{text + "."}, f.Warnings)
 }
 
 func (r *Report) tieLines() []string {

@@ -93,7 +93,7 @@ func (r *Report) value(row *Row, key string) string {
 func (r *Report) challenger(options []option) option {
 	best, cheapest := options[0], 0
 	for i, o := range options {
-		if i == 0 || !r.level(best, o) {
+		if i == 0 || !r.isTied(best, o) {
 			continue
 		}
 		if tie := r.cheaper(options[cheapest].rows[0], o.rows[0]); tie.Cheaper == o.rows[0] && tie.Because != "" {
@@ -103,8 +103,8 @@ func (r *Report) challenger(options []option) option {
 	return options[max(cheapest, 1)]
 }
 
-// level reports whether o is within tolerance of best in every objective.
-func (r *Report) level(best, o option) bool {
+// isTied reports whether o is within tolerance of best in every objective.
+func (r *Report) isTied(best, o option) bool {
 	for k, objective := range r.Objectives {
 		if !objective.withinTolerance(o.regrets[k] / best.regrets[k]) {
 			return false

@@ -120,7 +120,7 @@ func (m *Monitor) Run(ctx context.Context) { m.probe.Run(ctx) }
 // EnterPhase records that the run has entered a phase.
 func (m *Monitor) EnterPhase(phase string) {
 	m.Metrics.SetPhase(phase)
-	m.cfg.Page.Enter(phase)
+	m.cfg.Page.SetPhase(phase)
 	m.series.setPhase(phase)
 }
 

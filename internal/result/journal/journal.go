@@ -129,7 +129,7 @@ func (p *Problem) Sentence() string {
 		bound = "at least "
 	}
 	for _, f := range p.InFlightAt {
-		sentence += fmt.Sprintf("; %s%s %s in flight when %s started", bound, count(f.Count), was(f.Count), f.Fault)
+		sentence += fmt.Sprintf("; %s%s %s in flight when %s started", bound, count(f.Count), wasOrWere(f.Count), f.Fault)
 	}
 	return sentence
 }
@@ -147,10 +147,10 @@ func (p *Problem) dueSentence() string {
 		when += " (the due time of " + count(p.DueUnknown) + " was not recorded)"
 	}
 	if len(p.DueDuring) == 0 {
-		return fmt.Sprintf("%s %s due %s, while no fault was active", all, was(p.Count), when)
+		return fmt.Sprintf("%s %s due %s, while no fault was active", all, wasOrWere(p.Count), when)
 	}
 	first := p.DueDuring[0]
-	parts := []string{fmt.Sprintf("%s of %s %s due during %s", count(first.Count), all, was(first.Count), first.Fault)}
+	parts := []string{fmt.Sprintf("%s of %s %s due during %s", count(first.Count), all, wasOrWere(first.Count), first.Fault)}
 	for _, f := range p.DueDuring[1:] {
 		parts = append(parts, count(f.Count)+" during "+f.Fault)
 	}
@@ -176,7 +176,7 @@ func (p *Problem) noun() string {
 	}
 }
 
-func was(n int64) string {
+func wasOrWere(n int64) string {
 	if n == 1 {
 		return "was"
 	}

@@ -22,7 +22,7 @@ func played(t *testing.T) *site {
 	t.Helper()
 	s := serve(t, DefaultAddr)
 	s.Begin(Run{ID: "run-1", Name: "outage", Labels: map[string]string{"note": hostile}, PlannedSeconds: 60, Tiers: []string{"5s", hostile}})
-	s.Enter("load")
+	s.SetPhase("load")
 	for i := range 60 {
 		step := raw(i)
 		step.Tiers = []int{i, 2 * i}

@@ -12,28 +12,28 @@ const maxSteps = 1200
 // history holds the steps of the run so far. All have the same length, except that the last may
 // still grow.
 type history struct {
-	steps  []Step
-	stride int // number of added steps that are merged into each stored step; a power of two
-	open   int // number of added steps in the last stored step, 1 to stride
-	halved int // times the resolution was halved, which invalidates cursors
-	added  int
+	steps      []Step
+	stride     int // number of added steps that are merged into each stored step; a power of two
+	inLastStep int // number of added steps in the last stored step, 1 to stride
+	halved     int // times the resolution was halved, which invalidates cursors
+	added      int
 }
 
 // add appends a step. If the history is full, it first merges adjacent pairs.
 func (h *history) add(s Step) {
 	h.added++
 	h.stride = max(1, h.stride)
-	if len(h.steps) > 0 && h.open < h.stride {
+	if len(h.steps) > 0 && h.inLastStep < h.stride {
 		last := len(h.steps) - 1
 		h.steps[last] = merge(h.steps[last], s)
-		h.open++
+		h.inLastStep++
 		return
 	}
 	if len(h.steps) == maxSteps {
 		h.halve()
 	}
 	h.steps = append(h.steps, s)
-	h.open = 1
+	h.inLastStep = 1
 }
 
 func (h *history) halve() {
@@ -54,18 +54,18 @@ type cursor struct {
 
 // since returns a copy of the steps that changed after the cursor, if any. They replace the
 // reader's steps starting at index from.
-func (h *history) since(p cursor) (from int, update []Step, now cursor) {
-	now = cursor{halved: h.halved, added: h.added, settled: len(h.steps)}
-	if h.open < h.stride {
-		now.settled--
+func (h *history) since(p cursor) (from int, update []Step, next cursor) {
+	next = cursor{halved: h.halved, added: h.added, settled: len(h.steps)}
+	if h.inLastStep < h.stride {
+		next.settled--
 	}
 	if p.added == h.added {
-		return 0, nil, now
+		return 0, nil, next
 	}
 	if p.halved == h.halved {
 		from = p.settled
 	}
-	return from, slices.Clone(h.steps[from:]), now
+	return from, slices.Clone(h.steps[from:]), next
 }
 
 // Step is the state of a run at the end of an interval, which is half a second in a short run.

@@ -92,8 +92,8 @@ func NewPage() *Page {
 // Begin records the start of the load.
 func (p *Page) Begin(r Run) { p.change(func(s *state) { s.Run = &r }) }
 
-// Enter records the start of a phase.
-func (p *Page) Enter(phase string) { p.change(func(s *state) { s.Phase = phase }) }
+// SetPhase records the start of a phase.
+func (p *Page) SetPhase(phase string) { p.change(func(s *state) { s.Phase = phase }) }
 
 // Stopping records that the run was asked to stop.
 func (p *Page) Stopping() { p.change(func(s *state) { s.Stopping = true }) }
@@ -119,16 +119,16 @@ func (p *Page) Fault(kind string, active bool, at float64) {
 }
 
 // Write appends log lines. It implements io.Writer and never fails.
-func (p *Page) Write(words []byte) (int, error) {
+func (p *Page) Write(data []byte) (int, error) {
 	p.change(func(s *state) {
 		lines := slices.Clone(s.Log)
-		for line := range strings.Lines(string(words)) {
+		for line := range strings.Lines(string(data)) {
 			line = strings.TrimSuffix(line, "\n")
 			lines = append(lines, strings.ToValidUTF8(line[:min(len(line), maxLineBytes)], ""))
 		}
 		s.Log = lines[max(0, len(lines)-maxLogLines):]
 	})
-	return len(words), nil
+	return len(data), nil
 }
 
 // Add appends the next step of the run.

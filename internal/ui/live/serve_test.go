@@ -134,7 +134,7 @@ func TestABrowserIsToldWhatARunTells(t *testing.T) {
 		t.Errorf("before the run: %+v", b.state)
 	}
 	s.Begin(Run{ID: "run-1", Labels: map[string]string{"note": `say "hi" <b>`}, Tiers: []string{"5s"}})
-	s.Enter("load")
+	s.SetPhase("load")
 	_, _ = io.WriteString(s.Page, "one\ntwo\n")
 	s.Fault("postgres.stop", true, 3)
 	s.Add(raw(0))
@@ -194,7 +194,7 @@ func TestABrowserThatDoesNotReadHoldsNobodyUp(t *testing.T) {
 	_, _ = io.WriteString(s.Page, strings.Repeat(strings.Repeat("x", maxLineBytes)+"\n", maxLogLines))
 	for i := range 40 { // 200 kB of log each, far more than a connection buffers
 		s.Add(raw(i))
-		s.Enter("load")
+		s.SetPhase("load")
 		awake.until("the next step", func() bool { return len(awake.steps) == i+1 })
 	}
 	s.Finish(End{})
@@ -339,7 +339,7 @@ func TestANilPageTakesEverything(t *testing.T) {
 	t.Parallel()
 	var p *Page
 	p.Begin(Run{})
-	p.Enter("load")
+	p.SetPhase("load")
 	p.Fault("postgres.stop", true, 1)
 	p.Add(Step{})
 	if n, err := p.Write([]byte("four")); n != 4 || err != nil {

@@ -36,13 +36,13 @@ type update struct {
 func (p *Page) since(r *reader) update {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	n := update{changed: p.changed}
+	next := update{changed: p.changed}
 	if r.changes != p.changes {
 		latest := p.state // its slices are copy-on-write
-		n.State, r.changes = &latest, p.changes
+		next.State, r.changes = &latest, p.changes
 	}
-	n.From, n.Steps, r.steps = p.history.since(r.steps)
-	return n
+	next.From, next.Steps, r.steps = p.history.since(r.steps)
+	return next
 }
 
 // stream sends updates to one browser until the run ends or the browser disconnects.
@@ -50,17 +50,17 @@ func (p *Page) stream(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "text/event-stream")
 	control := http.NewResponseController(w)
 	fmt.Fprintf(w, "retry: %d\n\n", reconnectDelay.Milliseconds())
-	var has reader
+	var received reader
 	for {
-		n := p.since(&has)
-		if err := n.send(w, control, p.writeTimeout); err != nil {
+		next := p.since(&received)
+		if err := next.send(w, control, p.writeTimeout); err != nil {
 			return // the browser has disconnected
 		}
-		if n.State != nil && n.State.End != nil {
+		if next.State != nil && next.State.End != nil {
 			return
 		}
 		select {
-		case <-n.changed:
+		case <-next.changed:
 		case <-r.Context().Done():
 			return
 		}

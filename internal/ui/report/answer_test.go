@@ -69,8 +69,8 @@ func rateAnswer() *search.RateReport {
 func outageAnswer() *search.OutageReport {
 	x := result.Number
 	return &search.OutageReport{Command: "search", For: "outage", Fault: hostile, Summary: search.Summary{Headline: "4 s"}, Loads: []search.LoadReport{
-		{Rate: 100, Survived: 4, Missed: x(8), Probes: []search.OutageProbe{{Outage: 8, Because: hostile, Dir: "b/01", Bottleneck: &result.Bottleneck{Name: "retries"}}, {Outage: 4, Holds: true, Back: x(2), Dir: "a/01"}}},
-		{Rate: 200, Missed: x(4), Probes: []search.OutageProbe{{Outage: 4, Back: x(30)}}},
+		{Rate: 100, Survived: 4, Missed: x(8), Probes: []search.OutageProbe{{Outage: 8, Because: hostile, Dir: "b/01", Bottleneck: &result.Bottleneck{Name: "retries"}}, {Outage: 4, Holds: true, RecoverySeconds: x(2), Dir: "a/01"}}},
+		{Rate: 200, Missed: x(4), Probes: []search.OutageProbe{{Outage: 4, RecoverySeconds: x(30)}}},
 	}}
 }
 

@@ -131,7 +131,7 @@ func overTime(s *result.Series) []chart {
 			out = append(out, c.chart)
 		}
 	}
-	if c, ok := breakerChart(s.Words[breakerColumn], s.Numbers[result.ElapsedColumn]); ok {
+	if c, ok := breakerChart(s.Texts[breakerColumn], s.Numbers[result.ElapsedColumn]); ok {
 		out = append(out, c)
 	}
 	return append(out, otherCharts(s, drawn)...)

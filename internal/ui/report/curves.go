@@ -30,19 +30,19 @@ func runLine(i int, r *Run) line {
 func sideBySide(runs []*Run) (charts, curves []chart) {
 	var xs []float64
 	for _, r := range runs {
-		if r.Series != nil && r.Series.Steps() > len(xs) {
+		if r.Series != nil && r.Series.Len() > len(xs) {
 			xs = r.Series.Numbers[result.ElapsedColumn]
 		}
 	}
-	for _, of := range comparedColumns {
-		c := chart{Title: of.title, Unit: of.unit, YTitle: of.yTitle}
+	for _, source := range comparedColumns {
+		c := chart{Title: source.title, Unit: source.unit, YTitle: source.yTitle}
 		var columns [][]float64
 		for i, r := range runs {
-			if r.Series == nil || r.Series.Numbers[of.column] == nil {
+			if r.Series == nil || r.Series.Numbers[source.column] == nil {
 				continue
 			}
-			ys := r.Series.Numbers[of.column]
-			if of.rate {
+			ys := r.Series.Numbers[source.column]
+			if source.rate {
 				ys = perSecond(r.Series.Numbers[result.ElapsedColumn], ys)
 			}
 			c.Series, columns = append(c.Series, runLine(i, r)), append(columns, padded(ys, len(xs)))
@@ -53,11 +53,11 @@ func sideBySide(runs []*Run) (charts, curves []chart) {
 		}
 	}
 	for _, name := range []string{"sojourn", "acceptance"} {
-		lines, of := make([]line, len(runs)), make([]*History, len(runs))
+		lines, source := make([]line, len(runs)), make([]*History, len(runs))
 		for i, r := range runs {
-			lines[i], of[i] = runLine(i, r), r.Latency[name]
+			lines[i], source[i] = runLine(i, r), r.Latency[name]
 		}
-		if c, ok := percentileChart(latencyLines[name].Label+", by percentile", lines, of); ok {
+		if c, ok := percentileChart(latencyLines[name].Label+", by percentile", lines, source); ok {
 			curves = append(curves, c)
 		}
 	}
@@ -122,16 +122,16 @@ func (h *History) curve(xs, quantiles []float64) []float64 {
 }
 
 // percentileChart draws a line for each distribution that is not nil.
-func percentileChart(title string, lines []line, of []*History) (chart, bool) {
+func percentileChart(title string, lines []line, histories []*History) (chart, bool) {
 	var samples float64
-	for _, h := range of {
+	for _, h := range histories {
 		if h != nil {
 			samples = max(samples, h.samples())
 		}
 	}
 	xs, quantiles := percentileGrid(samples)
 	c := chart{Title: title, Unit: "s", YTitle: "latency (log scale)", Log: true, Height: 280, Data: []column{xs}}
-	for i, h := range of {
+	for i, h := range histories {
 		if h != nil {
 			c.Series, c.Data = append(c.Series, lines[i]), append(c.Data, h.curve(xs, quantiles))
 		}

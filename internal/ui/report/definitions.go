@@ -28,8 +28,8 @@ func definitions() (template.HTML, error) {
 	source := otherPage.ReplaceAll(bytes.ReplaceAll(docs.Measurement, []byte("](#"), []byte("](#def-")), []byte("$1"))
 	page := markdown.Parser().Parse(text.NewReader(source), parser.WithContext(parser.NewContext()))
 	taken := map[string]bool{}
-	name := func(n ast.Node, words string) {
-		if id := definitionID(words); !taken[id] {
+	name := func(n ast.Node, label string) {
+		if id := definitionID(label); !taken[id] {
 			taken[id] = true
 			n.SetAttributeString("id", []byte(id))
 		}
@@ -73,6 +73,6 @@ var notInIDs = regexp.MustCompile(`[^a-z0-9_]+`)
 
 // definitionID returns the HTML id for a heading of docs/measurement.md, or the first cell of a
 // row.
-func definitionID(words string) string {
-	return "def-" + strings.Trim(notInIDs.ReplaceAllString(strings.ToLower(words), "-"), "-")
+func definitionID(label string) string {
+	return "def-" + strings.Trim(notInIDs.ReplaceAllString(strings.ToLower(label), "-"), "-")
 }

@@ -82,9 +82,9 @@ func lttb(xs, ys []float64, known []int, n int) []int {
 	return append(out, known[len(known)-1])
 }
 
-func mean(of []float64, rows []int) (m float64) {
+func mean(values []float64, rows []int) (m float64) {
 	for _, i := range rows {
-		m += of[i] / float64(len(rows))
+		m += values[i] / float64(len(rows))
 	}
 	return m
 }

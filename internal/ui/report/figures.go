@@ -17,11 +17,11 @@ type Figure struct {
 
 // Figures returns the key metrics of a run, in display order.
 func Figures() []Figure {
-	var four []Figure
+	var headline []Figure
 	for _, m := range result.Measures() {
-		four = append(four, Figure{Name: m.Name, Path: m.Path, Unit: m.Unit, Definition: m.Name})
+		headline = append(headline, Figure{Name: m.Name, Path: m.Path, Unit: m.Unit, Definition: m.Name})
 	}
-	return append(four, []Figure{
+	return append(headline, []Figure{
 		{Name: "lost", Path: "messages.lost", Unit: "messages", Definition: "lost"},
 		{Name: "duplicate effects", Path: "messages.duplicate_effects", Definition: "no effect twice"},
 		{Name: "parked", Path: "messages.parked", Definition: "parked"},

@@ -98,11 +98,11 @@ func flowOf(m *result.Messages) flow {
 	return f
 }
 
-func bandHeight(n, of int64) int {
-	if n == 0 || of == 0 {
+func bandHeight(n, total int64) int {
+	if n == 0 || total == 0 {
 		return 0
 	}
-	return max(bandHeightMin, int(float64(n)/float64(of)*flowSpan))
+	return max(bandHeightMin, int(float64(n)/float64(total)*flowSpan))
 }
 
 // outline returns the SVG path of a band: two curves with horizontal ends.

@@ -170,11 +170,11 @@ func chartsOf(runs []*Run) chartSet {
 	if c, ok := dueChart(r.Journal); ok {
 		d.Charts = slices.Insert(d.Charts, 0, c)
 	}
-	lines, of := make([]line, len(latencies)), make([]*History, len(latencies))
+	lines, histories := make([]line, len(latencies)), make([]*History, len(latencies))
 	for i, name := range latencies {
-		lines[i], of[i] = latencyLines[name], r.Latency[name]
+		lines[i], histories[i] = latencyLines[name], r.Latency[name]
 	}
-	if c, ok := percentileChart("Latency by percentile", lines, of); ok {
+	if c, ok := percentileChart("Latency by percentile", lines, histories); ok {
 		d.Curves = append(d.Curves, c)
 	}
 	return d
@@ -226,16 +226,16 @@ func environmentDiffs(runs []*Run) []row {
 // differing returns a row for each key whose value is not the same in all maps.
 func differing(texts []map[string]string) []row {
 	names := map[string]bool{}
-	for _, of := range texts {
-		for name := range of {
+	for _, values := range texts {
+		for name := range values {
 			names[name] = true
 		}
 	}
 	var out []row
 	for _, name := range slices.Sorted(maps.Keys(names)) {
 		r := row{Name: name}
-		for _, of := range texts {
-			r.Cells = append(r.Cells, of[name])
+		for _, values := range texts {
+			r.Cells = append(r.Cells, values[name])
 		}
 		if slices.ContainsFunc(r.Cells, func(c string) bool { return c != r.Cells[0] }) {
 			out = append(out, r)

@@ -71,20 +71,20 @@ func Open(path string) (*Run, error) {
 		r.note(err)
 	}
 	r.Logs = journal.ServiceLogs(res.Dir)
-	read := make([]*History, len(latencies))
+	histories := make([]*History, len(latencies))
 	errs := make([]error, len(latencies))
 	var all errgroup.Group // decoding dominates, and the logs are independent
 	for i, name := range latencies {
 		all.Go(func() error {
-			read[i], errs[i] = readHistory(filepath.Join(res.Dir, result.DirLatency), name)
+			histories[i], errs[i] = readHistory(filepath.Join(res.Dir, result.DirLatency), name)
 			return nil
 		})
 	}
 	_ = all.Wait() // the errors are in errs
 	for i, name := range latencies {
 		r.note(errs[i])
-		if read[i] != nil && read[i].samples() > 0 {
-			r.Latency[name] = read[i]
+		if histories[i] != nil && histories[i].samples() > 0 {
+			r.Latency[name] = histories[i]
 		}
 	}
 	return r, nil

@@ -84,11 +84,11 @@ func failedName(r *search.RateReport) string {
 }
 
 func ratePlots(r *search.RateReport) []plotView {
-	line := func(name, colour string, of func(p *search.RatePoint) *float64) plotLine {
+	line := func(name, colour string, value func(p *search.RatePoint) *float64) plotLine {
 		l := plotLine{name: name, colour: colour}
 		for i := range r.Rates {
 			p := &r.Rates[i]
-			l.points = append(l.points, point{p.Rate, of(p), !p.Holds})
+			l.points = append(l.points, point{p.Rate, value(p), !p.Holds})
 		}
 		return l
 	}
@@ -120,7 +120,7 @@ func rateTable(rates []search.RatePoint, links linker) *grid {
 	g := &grid{Head: []string{"offered msg/s", "outcome", "goodput msg/s", "sojourn p50", "p95", "p99", "bottleneck", "runs", "reason"}}
 	for _, p := range rates {
 		row := []cell{{Text: result.NumberText(p.Rate)}, outcomeCell(p.Holds, "sustained")}
-		if p.Own {
+		if p.OwnLimit {
 			row[1] = cell{Text: "not offered", Class: "warn"}
 		}
 		row = append(row, cells(orUnmeasured(p.Goodput, result.NumberText), orUnmeasured(p.P50, result.DurationText), orUnmeasured(p.P95, result.DurationText), orUnmeasured(p.P99, result.DurationText), bottleneckName(p.Bottleneck))...)
@@ -188,7 +188,7 @@ func loadsPlot(loads []search.LoadReport) plot {
 func recoveryPlot(l *search.LoadReport) plot {
 	recovery := plotLine{name: "recovery", colour: "teal"}
 	for _, probe := range l.Probes {
-		recovery.points = append(recovery.points, point{probe.Outage, probe.Back, !probe.Holds})
+		recovery.points = append(recovery.points, point{probe.Outage, probe.RecoverySeconds, !probe.Holds})
 	}
 	p := plot{
 		title: "Recovery", lines: []plotLine{recovery}, shadedFrom: l.Missed,
@@ -204,8 +204,8 @@ func outageTable(probes []search.OutageProbe, links linker) *grid {
 	g := &grid{Head: []string{"outage", "outcome", "recovery", "bottleneck", "run", "reason"}}
 	for _, p := range probes {
 		recovery := "not seen"
-		if p.Back != nil {
-			recovery = result.DurationText(*p.Back)
+		if p.RecoverySeconds != nil {
+			recovery = result.DurationText(*p.RecoverySeconds)
 		}
 		g.Rows = append(g.Rows, []cell{
 			{Text: result.DurationText(p.Outage)}, outcomeCell(p.Holds, "survived"), {Text: recovery}, {Text: bottleneckName(p.Bottleneck)}, links.runs(p.Dir), {Text: p.Because, Class: "prose"},

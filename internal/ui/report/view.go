@@ -125,7 +125,7 @@ func accountRows(r *result.Result) []row {
 
 func latencyRows(l *result.Latencies) []row {
 	var out []row
-	for _, of := range []struct {
+	for _, entry := range []struct {
 		name, key string
 		l         *result.Latency
 	}{
@@ -138,8 +138,8 @@ func latencyRows(l *result.Latencies) []row {
 		{"relay lag", "relay_lag", l.RelayLag},
 		{"tier delay error", "delay_error", l.DelayError},
 	} {
-		if of.l != nil {
-			out = append(out, row{of.name, definitionID(of.key), []string{result.DurationText(of.l.P50), result.DurationText(of.l.P90), result.DurationText(of.l.P99), result.DurationText(of.l.P999), result.DurationText(of.l.Max), format.Count(of.l.Count)}})
+		if entry.l != nil {
+			out = append(out, row{entry.name, definitionID(entry.key), []string{result.DurationText(entry.l.P50), result.DurationText(entry.l.P90), result.DurationText(entry.l.P99), result.DurationText(entry.l.P999), result.DurationText(entry.l.Max), format.Count(entry.l.Count)}})
 		}
 	}
 	return out

@@ -105,9 +105,9 @@ func writeLogs(t *testing.T, dir string, seconds int) {
 // judge has a search judge a run whose load lasted the given number of seconds.
 func judge(t *testing.T, n int) func() any {
 	t.Helper()
-	s := &result.Series{Numbers: map[string][]float64{}, Words: map[string][]string{}}
+	s := &result.Series{Numbers: map[string][]float64{}, Texts: map[string][]string{}}
 	for i := range n {
-		s.Words["phase"] = append(s.Words["phase"], "load")
+		s.Texts["phase"] = append(s.Texts["phase"], "load")
 		s.Numbers[result.ElapsedColumn] = append(s.Numbers[result.ElapsedColumn], float64(i+1))
 		for k, column := range []string{"oldest_work_seconds", "ready", "unacked", "in_flight"} {
 			s.Numbers[column] = append(s.Numbers[column], float64(i*(k+3)%7))

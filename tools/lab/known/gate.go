@@ -27,17 +27,17 @@ type change struct {
 	disturbed float64 // probability that another process slows a run by a third
 }
 
-// neighbour is the slowdown that a busy process causes.
-const neighbour = 1.3
+// neighbourSlowdown is the slowdown that a busy process causes.
+const neighbourSlowdown = 1.3
 
 // sides generates the runs of a gate.
 type sides interface {
-	one(source *rand.Rand, candidate bool) *result.Result
+	generate(source *rand.Rand, candidate bool) *result.Result
 }
 
 func gates() []Question {
 	ask := func(known string, runs sides, want gate.Status, minShare float64) Question {
-		return Question{Command: "`gate`", Known: known, Costs: 1, Min: minShare, Max: 0.01, answer: func(source *rand.Rand) (Verdict, int, error) {
+		return Question{Command: "`gate`", Known: known, Cost: 1, Min: minShare, Max: 0.01, answer: func(source *rand.Rand) (Verdict, int, error) {
 			status, pairs, err := decide(runs, source)
 			switch status {
 			case want:
@@ -64,14 +64,14 @@ func gates() []Question {
 	}
 }
 
-func (c change) one(source *rand.Rand, candidate bool) *result.Result {
+func (c change) generate(source *rand.Rand, candidate bool) *result.Result {
 	noisy := func(x, by float64) float64 { return x * max(0.01, 1+by*c.noise*source.NormFloat64()) }
 	handler, wal, cpu := 0.040, 700.0, 310.0
 	if candidate {
 		handler, wal, cpu = handler*(1+c.handler), wal*(1+c.wal), cpu*(1+c.cpu)
 	}
 	if source.Float64() < c.disturbed {
-		handler *= neighbour
+		handler *= neighbourSlowdown
 	}
 	return &result.Result{
 		Schema: result.Schema, Verdict: result.Pass, Profile: json.RawMessage(`{"name":"gate"}`), Run: result.Run{Name: "gate"},
@@ -89,11 +89,11 @@ const maxPairs = 15
 
 // decide runs a gate on runs that are generated on demand.
 func decide(runs sides, source *rand.Rand) (gate.Status, int, error) {
-	was, now := make([]*result.Result, maxPairs), make([]*result.Result, maxPairs)
-	for i := range was {
-		was[i], now[i] = runs.one(source, false), runs.one(source, true)
+	baseline, candidate := make([]*result.Result, maxPairs), make([]*result.Result, maxPairs)
+	for i := range baseline {
+		baseline[i], candidate[i] = runs.generate(source, false), runs.generate(source, true)
 	}
-	r, pairs, err := Decide(was, now)
+	r, pairs, err := Decide(baseline, candidate)
 	if err != nil {
 		return gate.Invalid, pairs, err
 	}
@@ -102,10 +102,10 @@ func decide(runs sides, source *rand.Rand) (gate.Status, int, error) {
 
 // Decide runs a default gate on existing runs, and returns its report and the number of pairs that
 // it used.
-func Decide(was, now []*result.Result) (r *gate.Report, pairs int, err error) {
-	made := map[string][]*result.Result{compare.A: was, compare.B: now}
+func Decide(baseline, candidate []*result.Result) (r *gate.Report, pairs int, err error) {
+	made := map[string][]*result.Result{compare.A: baseline, compare.B: candidate}
 	r, err = gate.Gate{Policy: gate.Default(), StopEarly: true}.Run(context.Background(), compare.Loop{
-		Pairs: len(was),
+		Pairs: len(baseline),
 		Run: func(_ context.Context, step compare.Step) (*result.Result, error) {
 			pairs = step.Pair
 			return made[step.Side][step.Pair-1], nil

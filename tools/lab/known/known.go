@@ -19,7 +19,7 @@ const (
 type Question struct {
 	Command string
 	Known   string  // describes the known truth
-	Costs   int     // cost of one trial, relative to other questions
+	Cost    int     // cost of one trial, relative to other questions
 	Min     float64 // required share of right answers
 	Max     float64 // tolerated share of wrong answers
 

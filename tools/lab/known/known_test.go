@@ -15,7 +15,7 @@ func TestAnswersAreRightAsOftenAsTheyHaveToBe(t *testing.T) {
 		t.Run(q.Command+" "+q.Known, func(t *testing.T) {
 			t.Parallel()
 			var tally Tally
-			for n := range max(3, asked/q.Costs) {
+			for n := range max(3, asked/q.Cost) {
 				v, runs, err := q.Ask(n)
 				must.Do(t, err)
 				tally.Add(v, runs)

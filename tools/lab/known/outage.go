@@ -24,7 +24,7 @@ const (
 
 func outages() []Question {
 	ask := func(known string, s survivor) Question {
-		return Question{Command: "`search --for outage`", Known: known, Costs: 20, Min: 0.95, Max: 0.05, answer: s.find}
+		return Question{Command: "`search --for outage`", Known: known, Cost: 20, Min: 0.95, Max: 0.05, answer: s.find}
 	}
 	return []Question{
 		ask("a message is parked after 8 s of failures", survivor{0.1, 5, 4 * tier}),
@@ -35,7 +35,7 @@ func outages() []Question {
 
 // find searches for the longest outage, from a random starting length.
 func (s survivor) find(source *rand.Rand) (Verdict, int, error) {
-	system := searched{handlers: 16, work: 20 * time.Millisecond, spread: "lognormal", tiers: "[" + tier.String() + "]"}
+	system := searchedSystem{handlers: 16, work: 20 * time.Millisecond, spread: "lognormal", tiers: "[" + tier.String() + "]"}
 	p, err := system.profile()
 	if err != nil {
 		return Undecided, 0, err
@@ -44,11 +44,11 @@ func (s survivor) find(source *rand.Rand) (Verdict, int, error) {
 	p.Retry.Attempts, p.Retry.MaxAge, p.Topology.Jitter = s.attempts, time.Hour, false
 	fault := profile.Fault{Kind: profile.FaultPostgresStop, For: search.ShortestOutage + time.Duration(source.Int64N(int64(longestOutage-search.ShortestOutage)))}
 	asked := search.ForOutage(search.Outage{Profile: p, Fault: fault}, longestOutage)
-	if err := play(asked, source); err != nil {
+	if err := runSearch(asked, source); err != nil {
 		return Undecided, 0, err
 	}
 	low, high := asked.Answer()
-	if truth := s.survives.Seconds(); low > truth*asClose || high < truth/asClose || low < truth/asClose {
+	if truth := s.survives.Seconds(); low > truth*tolerance || high < truth/tolerance || low < truth/tolerance {
 		return Wrong, len(asked.Probes), nil
 	}
 	return Right, len(asked.Probes), nil

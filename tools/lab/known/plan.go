@@ -12,8 +12,8 @@ import (
 
 // The simulated servers: their capacity, and the standard deviation of their speed between runs.
 const (
-	serversDo = 300.0 // effects per second
-	noiseRuns = 0.05
+	serverCapacity = 300.0 // effects per second
+	noiseRuns      = 0.05
 )
 
 // planned is a load to plan workers for, with its objective.
@@ -24,7 +24,7 @@ type planned struct {
 
 func plans() []Question {
 	ask := func(known string, s planned) Question {
-		return Question{Command: "`plan`", Known: known, Costs: 10, Min: 0.95, Max: 0.05, answer: s.find}
+		return Question{Command: "`plan`", Known: known, Cost: 10, Min: 0.95, Max: 0.05, answer: s.find}
 	}
 	return []Question{
 		ask("50 ms handlers", planned{"latency_seconds.sojourn.p99<200ms", []string{"workers.service.mean=50ms"}}),
@@ -50,7 +50,7 @@ func (pl planned) find(source *rand.Rand) (Verdict, int, error) {
 	if err != nil {
 		return Undecided, calibrationRuns, err
 	}
-	ask := plan.Request{Rate: serversDo * (0.1 + 0.45*source.Float64()), SLOs: []profile.Threshold{slo}, Stacks: 1, Queues: 1}
+	ask := plan.Request{Rate: serverCapacity * (0.1 + 0.45*source.Float64()), SLOs: []profile.Threshold{slo}, Stacks: 1, Queues: 1}
 	built, err := plan.Build(ask, p, measured)
 	if err != nil || !built.Met {
 		return Undecided, calibrationRuns, err
@@ -62,14 +62,14 @@ func (pl planned) find(source *rand.Rand) (Verdict, int, error) {
 		return Undecided, calibrationRuns, err
 	}
 	p.Load.Rate, p.Load.Arrivals, p.Seed = ask.Rate, "poisson", source.Uint64()
-	do, err := pl.meets(p, slo)
-	if err != nil || !do {
+	met, err := pl.meets(p, slo)
+	if err != nil || !met {
 		return Wrong, calibrationRuns, err
 	}
 	if p.Workers.Count /= 2; p.Workers.Count == 0 {
 		return Right, calibrationRuns, nil
 	}
-	if do, err = pl.meets(p, slo); do {
+	if met, err = pl.meets(p, slo); met {
 		return Undecided, calibrationRuns, err
 	}
 	return Right, calibrationRuns, err
@@ -81,7 +81,7 @@ func (planned) meets(p *profile.Profile, slo profile.Threshold) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	f, err := plan.Simulate(p, truth, 0, simulated)
+	f, err := plan.Simulate(p, truth, 0, simulatedEvents)
 	if err != nil {
 		return false, err
 	}
@@ -101,10 +101,10 @@ func servers(calm, full float64) (*plan.Calibration, error) {
 		ms := noisy / 1000
 		r.Latency.Service = &result.Latency{Count: 5400, Min: 2 * ms, Mean: 5 * ms, P50: 4.5 * ms, P90: 8 * ms, P95: 9 * ms, P99: 12 * ms, P999: 20 * ms, Max: 40 * ms}
 		r.Latency.Confirm = &result.Latency{Count: 5400, P50: 2 * ms}
-		r.Rates = result.Rates{Offered: result.Number(serversDo / 3), Confirmed: result.Number(serversDo / 3), Applied: result.Number(serversDo / 3)}
+		r.Rates = result.Rates{Offered: result.Number(serverCapacity / 3), Confirmed: result.Number(serverCapacity / 3), Applied: result.Number(serverCapacity / 3)}
 		measured[i] = plan.Run{Result: r, Profile: p}
 	}
-	measured[1].Result.Rates = result.Rates{Offered: result.Number(2 * serversDo), Confirmed: result.Number(serversDo / full), Applied: result.Number(serversDo / full)}
+	measured[1].Result.Rates = result.Rates{Offered: result.Number(2 * serverCapacity), Confirmed: result.Number(serverCapacity / full), Applied: result.Number(serverCapacity / full)}
 	measured[0].Result.Bottleneck = &result.Bottleneck{Name: result.BottleneckNone}
 	measured[1].Result.Bottleneck = &result.Bottleneck{Name: result.BottleneckBroker}
 	return plan.Calibrate(measured)

@@ -13,9 +13,9 @@ import (
 	"spillway/internal/result"
 )
 
-// searched is a system with a known limit, given by its handlers, their service times, and the
+// searchedSystem is a system with a known limit, given by its handlers, their service times, and the
 // attempts per message.
-type searched struct {
+type searchedSystem struct {
 	handlers  int
 	work      time.Duration
 	spread    string // distribution of work
@@ -24,31 +24,31 @@ type searched struct {
 }
 
 const (
-	withDatabase = 2 * time.Millisecond // handler time spent in the database
+	databaseTime = 2 * time.Millisecond // handler time spent in the database
 	noiseSpeed   = 0.01                 // variation of the machine's speed between runs
-	asClose      = 1.1                  // tolerated error of a search, as a factor
+	tolerance    = 1.1                  // tolerated error of a search, as a factor
 )
 
 func searches() []Question {
-	ask := func(known string, s searched) Question {
-		return Question{Command: "`search`", Known: known, Costs: 20, Min: 0.95, Max: 0.05, answer: s.find}
+	ask := func(known string, s searchedSystem) Question {
+		return Question{Command: "`search`", Known: known, Cost: 20, Min: 0.95, Max: 0.05, answer: s.find}
 	}
 	return []Question{
-		ask("20 ms handlers", searched{16, 20 * time.Millisecond, "lognormal", 0, "[5s]"}),
-		ask("2 s handlers", searched{200, 2 * time.Second, "exponential", 0, "[5s]"}),
-		ask("10 handlers of 630 ms", searched{10, 630 * time.Millisecond, "fixed", 0, "[5s]"}),
-		ask("2 % fail and wait 15 s", searched{16, 20 * time.Millisecond, "lognormal", 0.02, "[15s]"}),
-		ask("20 % fail and wait 2 s", searched{16, 20 * time.Millisecond, "lognormal", 0.2, "[2s]"}),
+		ask("20 ms handlers", searchedSystem{16, 20 * time.Millisecond, "lognormal", 0, "[5s]"}),
+		ask("2 s handlers", searchedSystem{200, 2 * time.Second, "exponential", 0, "[5s]"}),
+		ask("10 handlers of 630 ms", searchedSystem{10, 630 * time.Millisecond, "fixed", 0, "[5s]"}),
+		ask("2 % fail and wait 15 s", searchedSystem{16, 20 * time.Millisecond, "lognormal", 0.02, "[15s]"}),
+		ask("20 % fail and wait 2 s", searchedSystem{16, 20 * time.Millisecond, "lognormal", 0.2, "[2s]"}),
 	}
 }
 
 // limit returns the handlers' capacity in messages per second.
-func (s searched) limit(p *profile.Profile) float64 {
-	return float64(s.handlers) / (s.work + withDatabase).Seconds() / queueing.Amplification(s.transient, p.Retry.Attempts)
+func (s searchedSystem) limit(p *profile.Profile) float64 {
+	return float64(s.handlers) / (s.work + databaseTime).Seconds() / queueing.Amplification(s.transient, p.Retry.Attempts)
 }
 
 // find searches for the limit, from a rate up to four times too high or too low.
-func (s searched) find(source *rand.Rand) (Verdict, int, error) {
+func (s searchedSystem) find(source *rand.Rand) (Verdict, int, error) {
 	p, err := s.profile()
 	if err != nil {
 		return Undecided, 0, err
@@ -56,22 +56,22 @@ func (s searched) find(source *rand.Rand) (Verdict, int, error) {
 	limit := s.limit(p)
 	p.Load.Rate = limit * (0.25 + 3.75*source.Float64())
 	asked := search.ForRate(p, search.Fixed{})
-	if err := play(asked, source); err != nil {
+	if err := runSearch(asked, source); err != nil {
 		return Undecided, 0, err
 	}
-	if low, _ := asked.Answer(); low > limit*asClose || low < limit/asClose {
+	if low, _ := asked.Answer(); low > limit*tolerance || low < limit/tolerance {
 		return Wrong, len(asked.Probes), nil
 	}
 	return Right, len(asked.Probes), nil
 }
 
-// play runs a search on a simulated machine whose speed varies between runs.
-func play(asked *search.Search, source *rand.Rand) error {
+// runSearch runs a search on a simulated machine whose speed varies between runs.
+func runSearch(asked *search.Search, source *rand.Rand) error {
 	series := search.Series{Searches: []*search.Search{asked}, Run: func(_ context.Context, job search.Job) (*result.Result, *result.Series, error) {
 		try := asked.Try(job.At)
 		try.Seed = source.Uint64()
 		speed := 1 + noiseSpeed*source.NormFloat64()
-		forecast, err := plan.Simulate(try, &plan.Calibration{Database: sim.Constant(time.Duration(float64(withDatabase) * speed)), Confirm: time.Millisecond}, 0, simulated)
+		forecast, err := plan.Simulate(try, &plan.Calibration{Database: sim.Constant(time.Duration(float64(databaseTime) * speed)), Confirm: time.Millisecond}, 0, simulatedEvents)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -90,10 +90,10 @@ func withTimeline(p *profile.Profile, r *result.Result) *result.Result {
 	return r
 }
 
-// simulated is the number of events per simulated run.
-const simulated = 2e5
+// simulatedEvents is the number of events per simulated run.
+const simulatedEvents = 2e5
 
-func (s searched) profile() (*profile.Profile, error) {
+func (s searchedSystem) profile() (*profile.Profile, error) {
 	p, err := steady("topology.tiers=" + s.tiers)
 	if err != nil {
 		return nil, err
@@ -107,7 +107,7 @@ func (s searched) profile() (*profile.Profile, error) {
 
 // seriesOf converts a simulated run to a per-second series, as a real run writes it.
 func seriesOf(p *profile.Profile, o *sim.Outcome) *result.Series {
-	s := &result.Series{Numbers: map[string][]float64{}, Words: map[string][]string{}}
+	s := &result.Series{Numbers: map[string][]float64{}, Texts: map[string][]string{}}
 	each := int(time.Second / o.Step)
 	for i := each - 1; i < len(o.Steps); i += each {
 		at, phase := time.Duration(i+1)*o.Step, "load"
@@ -117,7 +117,7 @@ func seriesOf(p *profile.Profile, o *sim.Outcome) *result.Series {
 		case at > p.Load.Warmup+p.Load.Duration:
 			phase = "drain"
 		}
-		s.Words["phase"] = append(s.Words["phase"], phase)
+		s.Texts["phase"] = append(s.Texts["phase"], phase)
 		s.Numbers[result.ElapsedColumn] = append(s.Numbers[result.ElapsedColumn], at.Seconds())
 		second := sum(o.Steps[i+1-each : i+1])
 		for column, value := range map[string]float64{

@@ -15,12 +15,12 @@ const (
 )
 
 // service is a user's service, with its sojourn in seconds for the baseline and the candidate.
-type service struct{ was, now float64 }
+type service struct{ baseline, candidate float64 }
 
-func (s service) one(source *rand.Rand, candidate bool) *result.Result {
-	wait := s.was
+func (s service) generate(source *rand.Rand, candidate bool) *result.Result {
+	wait := s.baseline
 	if candidate {
-		wait = s.now
+		wait = s.candidate
 	}
 	wait = max(wait/2, wait+noiseOwnWait*source.NormFloat64())
 	return &result.Result{

@@ -16,16 +16,16 @@ import (
 type cell struct{ goodput, sojourn float64 }
 
 const (
-	settings     = 16
-	noiseWait    = 0.10 // standard deviation of the logarithm of the sojourn p99
-	repeats      = 2
-	maxFinals    = 8 // maximum number of pairs in the final
-	sweepGoodput = 0.015
+	settings          = 16
+	noiseWait         = 0.10 // standard deviation of the logarithm of the sojourn p99
+	repeats           = 2
+	maxFinalPairs     = 8 // maximum number of pairs in the final
+	noiseSweepGoodput = 0.015
 )
 
 func sweeps() []Question {
 	ask := func(known string, one, others cell, minShare float64) Question {
-		return Question{Command: "`sweep`", Known: known, Costs: 5, Min: minShare, Max: 0.02, answer: func(source *rand.Rand) (Verdict, int, error) {
+		return Question{Command: "`sweep`", Known: known, Cost: 5, Min: minShare, Max: 0.02, answer: func(source *rand.Rand) (Verdict, int, error) {
 			best := source.IntN(settings)
 			cells := slices.Repeat([]cell{others}, settings)
 			cells[best] = one
@@ -55,14 +55,14 @@ func sweeps() []Question {
 
 func (c cell) run(source *rand.Rand) *result.Result {
 	return &result.Result{
-		Verdict: result.Pass, Rates: result.Rates{Applied: result.Number(c.goodput * (1 + sweepGoodput*source.NormFloat64()))},
+		Verdict: result.Pass, Rates: result.Rates{Applied: result.Number(c.goodput * (1 + noiseSweepGoodput*source.NormFloat64()))},
 		Latency: result.Latencies{Sojourn: &result.Latency{Count: 5000, P99: c.sojourn * math.Exp(noiseWait*source.NormFloat64())}},
 	}
 }
 
 // choose runs a sweep of simulated cells, and returns its report and the number of its runs.
 func choose(source *rand.Rand, truth []cell) (r *sweep.Report, runs int, err error) {
-	s := sweep.Series{Name: "known", Axes: []profile.Axis{{Key: "workers.prefetch"}}, Repeat: repeats, Pairs: maxFinals, StopEarly: true}
+	s := sweep.Series{Name: "known", Axes: []profile.Axis{{Key: "workers.prefetch"}}, Repeat: repeats, Pairs: maxFinalPairs, StopEarly: true}
 	for i := range truth {
 		s.Axes[0].Values = append(s.Axes[0].Values, strconv.Itoa(i+1))
 		s.Cells, s.Profiles = append(s.Cells, sweep.Cell{i}), append(s.Profiles, &profile.Profile{})

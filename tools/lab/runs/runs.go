@@ -49,7 +49,7 @@ func Profile(name string, changes ...string) (*profile.Profile, error) {
 // Make returns the result of a profile. It runs the profile unless the directory has a valid run of
 // it.
 func Make(ctx context.Context, dir string, p *profile.Profile) (*result.Result, error) {
-	if r := kept(dir, p); r != nil {
+	if r := cached(dir, p); r != nil {
 		return r, nil
 	}
 	var output []byte
@@ -57,10 +57,10 @@ func Make(ctx context.Context, dir string, p *profile.Profile) (*result.Result, 
 	for range Tries {
 		fmt.Fprintf(os.Stderr, "measuring %s\n", dir)
 		output, err = Command(ctx, dir, p).CombinedOutput()
-		if r := kept(dir, p); r != nil {
+		if r := cached(dir, p); r != nil {
 			return r, nil
 		}
-		if ctx.Err() != nil || !untrusted(dir) {
+		if ctx.Err() != nil || !isInvalid(dir) {
 			break
 		}
 	}
@@ -77,14 +77,14 @@ func Command(ctx context.Context, dir string, p *profile.Profile, flags ...strin
 	return cmd
 }
 
-// untrusted reports whether a run ended with an invalid measurement.
-func untrusted(dir string) bool {
+// isInvalid reports whether a run ended with an invalid measurement.
+func isInvalid(dir string) bool {
 	r, err := result.Read(dir)
 	return err == nil && r.Verdict == result.Invalid
 }
 
-// kept returns the result in a directory if it is a valid run of this profile, or nil.
-func kept(dir string, p *profile.Profile) *result.Result {
+// cached returns the result in a directory if it is a valid run of this profile, or nil.
+func cached(dir string, p *profile.Profile) *result.Result {
 	r, err := result.Read(dir)
 	if err != nil || !r.Measured() {
 		return nil

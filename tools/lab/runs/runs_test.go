@@ -35,7 +35,7 @@ func TestARunIsKeptForItsOwnProfileOnly(t *testing.T) {
 		"another seed":     {[]string{"seed=8"}, false},
 		"another rate":     {[]string{"load.rate=1"}, false},
 	} {
-		if kept := kept(dir, steady(t, row.changes...)) != nil; kept != row.kept {
+		if kept := cached(dir, steady(t, row.changes...)) != nil; kept != row.kept {
 			t.Errorf("%s: kept is %v, want %v", name, kept, row.kept)
 		}
 	}
@@ -44,7 +44,7 @@ func TestARunIsKeptForItsOwnProfileOnly(t *testing.T) {
 func TestARunThatCannotBeTrustedIsMadeAgain(t *testing.T) {
 	t.Parallel()
 	dir := leave(t, &result.Result{Verdict: result.Invalid}, "seed=7")
-	if kept(dir, steady(t, "seed=7")) != nil || !untrusted(dir) {
+	if cached(dir, steady(t, "seed=7")) != nil || !isInvalid(dir) {
 		t.Error("an invalid run counts")
 	}
 }

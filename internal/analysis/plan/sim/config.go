@@ -48,12 +48,12 @@ const (
 // Config describes a system with its load and outages. Times are offsets from the start of the
 // load.
 type Config struct {
-	Seed     uint64        // for arrivals, work times and failures, as in a real run
-	Turn     uint64        // varies server times and retry jitter between runs with one seed
-	Load     arrival.Shape // nil means no arrivals
-	Arrivals string        // arrival.Constant or arrival.Poisson
-	Warmup   time.Duration // messages due before it are excluded from Outcome.Sojourn
-	Backlog  int64         // messages in the work queue at the start, due at 0
+	Seed      uint64        // for arrivals, work times and failures, as in a real run
+	Replicate uint64        // varies server times and retry jitter between runs with one seed
+	Load      arrival.Shape // nil means no arrivals
+	Arrivals  string        // arrival.Constant or arrival.Poisson
+	Warmup    time.Duration // messages due before it are excluded from Outcome.Sojourn
+	Backlog   int64         // messages in the work queue at the start, due at 0
 
 	Workers     int
 	Prefetch    int           // deliveries that a worker may hold unacked
@@ -104,26 +104,26 @@ const (
 	maxHandlers = 1 << 28
 )
 
-func bad(format string, args ...any) error {
+func configError(format string, args ...any) error {
 	return fmt.Errorf("%w: "+format, append([]any{ErrConfig}, args...)...)
 }
 
 func (c *Config) check() error {
 	switch {
 	case c.Workers < 1 || c.Workers > maxWorkers:
-		return bad("%d workers", c.Workers)
+		return configError("%d workers", c.Workers)
 	case c.Prefetch < 1 || c.Prefetch > maxPrefetch:
-		return bad("a prefetch of %d", c.Prefetch)
+		return configError("a prefetch of %d", c.Prefetch)
 	case c.Concurrency < 1 || c.Workers*c.Concurrency > maxHandlers:
-		return bad("%d handlers for each of %d workers", c.Concurrency, c.Workers)
+		return configError("%d handlers for each of %d workers", c.Concurrency, c.Workers)
 	case c.AckBatch > c.Prefetch:
-		return bad("an ack batch of %d exceeds the prefetch of %d", c.AckBatch, c.Prefetch)
+		return configError("an ack batch of %d exceeds the prefetch of %d", c.AckBatch, c.Prefetch)
 	case c.AckInterval <= 0 && c.AckBatch > 1:
-		return bad("batched acks need an ack interval")
+		return configError("batched acks need an ack interval")
 	case !(c.Capacity >= 0):
-		return bad("a capacity of %v", c.Capacity)
+		return configError("a capacity of %v", c.Capacity)
 	case !(c.RateLimit >= 0) || c.Pool < 0 || c.Backlog < 0:
-		return bad("a negative rate limit, pool or backlog")
+		return configError("a negative rate limit, pool or backlog")
 	default:
 		return c.checkTimes()
 	}
@@ -132,11 +132,11 @@ func (c *Config) check() error {
 func (c *Config) checkTimes() error {
 	switch {
 	case c.Step <= 0 || c.Bin < 0:
-		return bad("a series in steps of %s and bins of %s", c.Step, c.Bin)
+		return configError("a series in steps of %s and bins of %s", c.Step, c.Bin)
 	case c.Service.Mean() <= 0 || c.Failing.Mean() <= 0:
-		return bad("handlers that take no time")
+		return configError("handlers that take no time")
 	case len(c.Stalls.Lengths) > 0 && c.Stalls.Between <= 0:
-		return bad("stalls need a positive interval between them")
+		return configError("stalls need a positive interval between them")
 	default:
 		return nil
 	}

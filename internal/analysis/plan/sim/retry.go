@@ -10,14 +10,14 @@ import (
 
 // gate is the breaker in front of the handlers.
 type gate struct {
-	breaker *breaker.Breaker // nil means no breaker
-	blocked bool             // a handler was denied
-	armed   bool             // a gateOpens event is pending
-	turn    int32            // index of the worker that was admitted last
+	breaker    *breaker.Breaker // nil means no breaker
+	blocked    bool             // a handler was denied
+	armed      bool             // a gateOpens event is pending
+	lastWorker int32            // index of the worker that was admitted last
 }
 
 // allow asks the breaker for permission to start one handler.
-func (s *simulation) enter() (breaker.Ticket, bool) {
+func (s *simulation) allow() (breaker.Ticket, bool) {
 	if s.gate.breaker == nil {
 		return breaker.Ticket{}, true
 	}
@@ -36,13 +36,13 @@ func (s *simulation) enter() (breaker.Ticket, bool) {
 // report passes a handler's result to the breaker and starts waiting handlers if it may have
 // reopened the gate. As in the real workers, a failure that the database did not cause cancels the
 // ticket.
-func (s *simulation) report(t breaker.Ticket, of retry.Class) {
+func (s *simulation) report(t breaker.Ticket, class retry.Class) {
 	if s.gate.breaker == nil {
 		return
 	}
-	switch of {
+	switch class {
 	case noFailure, retry.Transient:
-		s.gate.breaker.Done(t, of == noFailure, s.now)
+		s.gate.breaker.Done(t, class == noFailure, s.now)
 	default:
 		s.gate.breaker.Cancel(t, s.now)
 	}
@@ -57,7 +57,7 @@ const noFailure retry.Class = 0
 // class returns the failure class of the attempt. down specifies whether the database is down now.
 func (s *slot) class(down bool) retry.Class {
 	switch {
-	case !s.down && !down && (s.result == service.None || s.result == service.Refused):
+	case !s.databaseDown && !down && (s.result == service.None || s.result == service.Refused):
 		return noFailure
 	case s.result == service.Permanent:
 		return retry.Permanent
@@ -94,7 +94,7 @@ func (s *simulation) fail(n int32, h *slot, class retry.Class) (sleeps bool) {
 	case Immediately:
 		s.ready.pushFirst(queued{s.now, h.message})
 	default:
-		s.wait(h.message, d)
+		s.enqueueRetry(h.message, d)
 	}
 	return false
 }
@@ -102,7 +102,7 @@ func (s *simulation) fail(n int32, h *slot, class retry.Class) (sleeps bool) {
 // wake ends a handler's sleep and requeues its message at the head of the work queue.
 func (s *simulation) wake(n int32) {
 	s.ready.pushFirst(queued{s.now, s.slots[n].message})
-	s.leave(n)
+	s.freeSlot(n)
 	s.deliver()
 }
 
@@ -120,8 +120,8 @@ type tier struct {
 	freeAt   time.Duration // earliest time of the next dead letter
 }
 
-// wait puts a message into its tier.
-func (s *simulation) wait(m message, d retry.Decision) {
+// enqueueRetry puts a message into its tier.
+func (s *simulation) enqueueRetry(m message, d retry.Decision) {
 	to := route{d.Key, d.Delay}
 	if s.c.Return == BySharedQueue {
 		to = route{}

@@ -31,14 +31,14 @@ type simulation struct {
 
 	openMessages openMessages
 	ready        ring[queued]
-	round        ring[int32] // workers with credit, in round-robin order
+	roundRobin   ring[int32] // workers with credit, in round-robin order
 	workers      []worker
 	slots        []slot
 	free         []int32 // unused slots
 	tiers        []tier
 	routes       map[route]int32
 	tokens       *retry.Tokens
-	station      *service.SharedCapacity
+	workSlots    *service.SharedCapacity
 	gate         gate
 
 	outage   int           // index of the current or next outage
@@ -82,7 +82,7 @@ func Run(c Config) (*Outcome, error) {
 }
 
 func newSimulation(c *Config, arrivals arrival.Process) *simulation {
-	rng := rand.NewPCG(c.Seed, rngStream+c.Turn)
+	rng := rand.NewPCG(c.Seed, rngStream+c.Replicate)
 	s := &simulation{
 		c: c, arrivals: arrivals, rng: rng,
 		servers: newServers(&c.Stalls, rng), jitter: rng.Uint64(),
@@ -90,7 +90,7 @@ func newSimulation(c *Config, arrivals arrival.Process) *simulation {
 		out:      &Outcome{Slices: 1, Step: c.Step, Bin: cmp.Or(c.Bin, c.Step), Parked: make(map[retry.Reason]int64), Sojourn: hdrhistogram.New(1, int64(maxSojourn), sojournDigits)},
 		workers:  make([]worker, c.Workers), slots: make([]slot, c.Workers*c.Concurrency),
 		tokens: retry.NewTokens(c.Tokens), routes: make(map[route]int32),
-		station: service.NewSharedCapacity(c.Slots),
+		workSlots: service.NewSharedCapacity(c.Slots),
 	}
 	if c.Breaker != nil {
 		s.gate.breaker = breaker.New(*c.Breaker)
@@ -99,8 +99,8 @@ func newSimulation(c *Config, arrivals arrival.Process) *simulation {
 		s.spacing = time.Duration(float64(time.Second) / c.Capacity)
 	}
 	for i := range s.workers {
-		s.workers[i] = worker{credit: int32(c.Prefetch), listed: true}
-		s.round.push(int32(i))
+		s.workers[i] = worker{credit: int32(c.Prefetch), inRoundRobin: true}
+		s.roundRobin.push(int32(i))
 	}
 	for i := len(s.slots) - 1; i >= 0; i-- {
 		s.free = append(s.free, int32(i))

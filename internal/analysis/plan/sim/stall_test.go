@@ -62,7 +62,7 @@ func TestRunsOfOneSeedHaveTheirMessagesInCommonAndNothingElse(t *testing.T) {
 	c.Arrivals, c.Service = "poisson", exponential(10*time.Millisecond)
 	c.Outages = []sim.Outage{{From: 20 * time.Second, For: 5 * time.Second}}
 	first := run(t, c)
-	c.Turn = 1
+	c.Replicate = 1
 	second := run(t, c)
 	if !slices.Equal(first.Arrived, second.Arrived) {
 		t.Error("other messages arrived")

@@ -9,35 +9,35 @@ import (
 
 // worker is one consumer of the work queue.
 type worker struct {
-	held     ring[message] // delivered, but not yet started
-	busy     int32         // running handlers
-	credit   int32         // deliveries that the broker may still send
-	finished int32         // messages that are settled but not yet acked
-	listed   bool          // the worker is in simulation.round
-	ticking  bool          // the worker's ack timer is armed
+	buffered      ring[message] // delivered, but not yet started
+	busy          int32         // running handlers
+	credit        int32         // deliveries that the broker may still send
+	finished      int32         // messages that are settled but not yet acked
+	inRoundRobin  bool          // the worker is in simulation.round
+	ackTimerArmed bool          // the worker's ack timer is armed
 }
 
 // slot is one running handler.
 type slot struct {
 	message
 
-	worker int32
-	result service.SimulatedResult
-	down   bool // the database was down when the handler started
-	pooled bool // the handler holds a connection of the pool
-	ticket breaker.Ticket
+	worker       int32
+	result       service.SimulatedResult
+	databaseDown bool // the database was down when the handler started
+	pooled       bool // the handler holds a connection of the pool
+	ticket       breaker.Ticket
 }
 
 // deliver distributes messages round-robin among the workers with credit, as RabbitMQ does.
 func (s *simulation) deliver() {
-	for s.ready.len() > 0 && s.round.len() > 0 {
-		i := s.round.pop()
+	for s.ready.len() > 0 && s.roundRobin.len() > 0 {
+		i := s.roundRobin.pop()
 		w := &s.workers[i]
-		w.held.push(s.ready.pop().message)
+		w.buffered.push(s.ready.pop().message)
 		if w.credit--; w.credit > 0 {
-			s.round.push(i)
+			s.roundRobin.push(i)
 		} else {
-			w.listed = false
+			w.inRoundRobin = false
 		}
 		s.unacked++
 		s.out.Deliveries++
@@ -51,13 +51,13 @@ func (s *simulation) deliver() {
 // start starts handlers for a worker's buffered messages.
 func (s *simulation) start(i int32) {
 	w := &s.workers[i]
-	for w.busy < int32(s.c.Concurrency) && w.held.len() > 0 {
-		ticket, ok := s.enter()
+	for w.busy < int32(s.c.Concurrency) && w.buffered.len() > 0 {
+		ticket, ok := s.allow()
 		if !ok {
 			return
 		}
 		w.busy++
-		s.startHandler(i, w.held.pop(), ticket)
+		s.startHandler(i, w.buffered.pop(), ticket)
 	}
 }
 
@@ -66,8 +66,8 @@ func (s *simulation) start(i int32) {
 func (s *simulation) startAll() {
 	s.gate.blocked = false
 	for range s.workers {
-		s.gate.turn = (s.gate.turn + 1) % int32(len(s.workers))
-		if s.start(s.gate.turn); s.gate.blocked {
+		s.gate.lastWorker = (s.gate.lastWorker + 1) % int32(len(s.workers))
+		if s.start(s.gate.lastWorker); s.gate.blocked {
 			return
 		}
 	}
@@ -80,7 +80,7 @@ func (s *simulation) startHandler(i int32, m message, ticket breaker.Ticket) {
 	n := s.free[len(s.free)-1]
 	s.free = s.free[:len(s.free)-1]
 	h := &s.slots[n]
-	*h = slot{message: m, worker: i, down: s.databaseDown(), ticket: ticket, result: service.Draw(s.shares(), s.c.Seed, m.seq(), m.attempt())}
+	*h = slot{message: m, worker: i, databaseDown: s.databaseDown(), ticket: ticket, result: service.Draw(s.shares(), s.c.Seed, m.seq(), m.attempt())}
 	end, next := s.work(h, s.admit()), handlerEnds
 	switch {
 	case h.class(false) != noFailure:
@@ -118,7 +118,7 @@ func (s *simulation) shares() service.Shares {
 func (s *simulation) work(h *slot, start time.Duration) time.Duration {
 	d := time.Duration(0)
 	if !s.c.Work.IsZero() {
-		d = s.station.Call(start, s.c.Work.Draw(h.seq(), h.attempt()))
+		d = s.workSlots.Call(start, s.c.Work.Draw(h.seq(), h.attempt()))
 	}
 	if s.c.Timeout > 0 && d > s.c.Timeout {
 		d, h.result = s.c.Timeout, service.Transient
@@ -152,7 +152,7 @@ func (s *simulation) endHandler(n int32) {
 	} else if s.fail(n, h, class) {
 		return
 	}
-	s.leave(n)
+	s.freeSlot(n)
 	s.deliver() // the message may have been requeued immediately
 }
 
@@ -189,8 +189,8 @@ func (s *simulation) apply(h *slot) {
 	s.openMessages.settle(h.message)
 }
 
-// leave frees a handler's slot, acks its message and starts the worker's next one.
-func (s *simulation) leave(n int32) {
+// freeSlot frees a handler's slot, acks its message and starts the worker's next one.
+func (s *simulation) freeSlot(n int32) {
 	i := s.slots[n].worker
 	s.free = append(s.free, n)
 	w := &s.workers[i]
@@ -199,8 +199,8 @@ func (s *simulation) leave(n int32) {
 	switch {
 	case w.finished >= int32(s.c.AckBatch):
 		s.flush(i)
-	case !w.ticking:
-		w.ticking = true
+	case !w.ackTimerArmed:
+		w.ackTimerArmed = true
 		next := s.now - s.now%s.c.AckInterval + s.c.AckInterval // timers of all workers tick together
 		s.events.add(event{next, tagOf(acksDue, int(i), 0)})
 	}
@@ -209,7 +209,7 @@ func (s *simulation) leave(n int32) {
 
 // sendAcks handles a tick of a worker's ack timer.
 func (s *simulation) sendAcks(i int32) {
-	s.workers[i].ticking = false
+	s.workers[i].ackTimerArmed = false
 	if s.workers[i].finished > 0 {
 		s.flush(i)
 	}
@@ -231,9 +231,9 @@ func (s *simulation) flush(i int32) {
 func (s *simulation) giveCredit(i, n int32) {
 	w := &s.workers[i]
 	w.credit += n
-	if !w.listed {
-		w.listed = true
-		s.round.push(i)
+	if !w.inRoundRobin {
+		w.inRoundRobin = true
+		s.roundRobin.push(i)
 	}
 	s.deliver()
 }

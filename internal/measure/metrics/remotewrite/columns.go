@@ -71,9 +71,9 @@ func (r *Run) addColumns(table *result.Series) {
 			accumulate(values)
 		}
 	}
-	r.addStates("phase", "phase", table.Words["phase"], math.NaN())
-	r.addStates("breaker_state", "state", table.Words["breaker_state"], math.NaN())
-	r.addStates("fault_active", "kind", table.Words["fault"], 0)
+	r.addStates("phase", "phase", table.Texts["phase"], math.NaN())
+	r.addStates("breaker_state", "state", table.Texts["breaker_state"], math.NaN())
+	r.addStates("fault_active", "kind", table.Texts["fault"], 0)
 }
 
 // accumulate turns counts per row into a counter that starts at 0.

@@ -63,7 +63,7 @@ const (
 
 // recordCanvasText is a script that records the text that a page draws on canvases, which the DOM
 // does not have, and when it last drew any.
-const notes = `(() => {
+const recordCanvasText = `(() => {
   const write = CanvasRenderingContext2D.prototype.fillText;
   window.drawn = { texts: new Set(), at: 0 };
   CanvasRenderingContext2D.prototype.fillText = function (text, ...rest) {
@@ -92,7 +92,7 @@ func (b *Browser) Open(tb testing.TB, url string, display Display) *Page {
 		if err != nil {
 			return err
 		}
-		_, err = cdp.Call(ctx, t, page.AddScriptToEvaluateOnNewDocument, page.AddScriptToEvaluateOnNewDocumentParams{Source: notes})
+		_, err = cdp.Call(ctx, t, page.AddScriptToEvaluateOnNewDocument, page.AddScriptToEvaluateOnNewDocumentParams{Source: recordCanvasText})
 		return err
 	}), chromedp.Navigate(url))
 	return p

@@ -16,11 +16,11 @@ import (
 
 // benchmark compares sides that do the same work: spillway, and a peer or a simpler baseline.
 type benchmark struct {
-	name  string
-	sides []side
-	rows  []row
-	times float64 // rounds per requested pair; 0 means 1
-	peer  *peer   // external program that is one of the sides; nil for none
+	name          string
+	sides         []side
+	rows          []row
+	roundsPerPair float64 // rounds per requested pair; 0 means 1
+	peer          *peer   // external program that is one of the sides; nil for none
 }
 
 func (b benchmark) String() string { return b.name }
@@ -29,63 +29,63 @@ func (b benchmark) String() string { return b.name }
 // each round.
 type side struct {
 	name    string
-	measure func(ctx context.Context) (turn, error)
+	measure func(ctx context.Context) (round, error)
 }
 
 // round holds the figures of one round of measurements, keyed by side and unit, as in "spillway
 // msg/s". A side returns its own figures keyed by unit alone.
-type turn map[string]float64
+type round map[string]float64
 
 // record is the saved result of a benchmark.
 type record struct {
-	Program  string `json:"program"`
-	Measured string `json:"measured"`         // date, machine and build
-	Server   string `json:"server,omitempty"` // broker that Measured does not name
-	Turns    []turn `json:"turns"`
+	Program  string  `json:"program"`
+	Measured string  `json:"measured"`         // date, machine and build
+	Server   string  `json:"server,omitempty"` // broker that Measured does not name
+	Rounds   []round `json:"turns"`
 }
 
 // measure returns the figures of the given number of rounds. It reuses saved rounds of the same
 // build.
-func (b *benchmark) measure(ctx context.Context, o options, now record, wanted int) (*record, error) {
+func (b *benchmark) measure(ctx context.Context, o options, current record, wanted int) (*record, error) {
 	path := filepath.Join("results/lab", b.name+".json") // ignored by Git, or the build would count as modified
-	kept, err := runs.Load[record](path)
+	saved, err := runs.Load[record](path)
 	if err != nil {
 		return nil, err
 	}
-	if kept == nil || kept.Program != now.Program || strings.Contains(now.Program, "+dirty") || o.remeasure {
-		kept = &now
+	if saved == nil || saved.Program != current.Program || strings.Contains(current.Program, "+dirty") || o.remeasure {
+		saved = &current
 		if b.peer != nil && b.peer.broker != profile.BrokerRabbitMQ {
 			product, version, err := versionAt(ctx, b.peer.broker)
 			if err != nil {
 				return nil, err
 			}
-			kept.Server = product + " " + version
+			saved.Server = product + " " + version
 		}
 	}
-	for len(kept.Turns) < wanted {
-		fmt.Fprintf(os.Stderr, "%s: %d of %d\n", b.name, len(kept.Turns)+1, wanted)
+	for len(saved.Rounds) < wanted {
+		fmt.Fprintf(os.Stderr, "%s: %d of %d\n", b.name, len(saved.Rounds)+1, wanted)
 		started := time.Now()
-		t, err := b.turn(ctx, len(kept.Turns))
+		t, err := b.measureRound(ctx, len(saved.Rounds))
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", b.name, err)
 		}
-		kept.Turns = append(kept.Turns, t)
-		if err := runs.Save(path, kept); err != nil {
+		saved.Rounds = append(saved.Rounds, t)
+		if err := runs.Save(path, saved); err != nil {
 			return nil, err
 		}
-		if n := len(kept.Turns); n == minTurns || n == wanted { // as soon as there is an interval
-			for _, sentence := range b.tooNoisy(kept.Turns, wanted, time.Since(started)) {
+		if n := len(saved.Rounds); n == minRounds || n == wanted { // as soon as there is an interval
+			for _, sentence := range b.tooNoisy(saved.Rounds, wanted, time.Since(started)) {
 				fmt.Fprintln(os.Stderr, sentence)
 			}
 		}
 	}
-	return kept, nil
+	return saved, nil
 }
 
 // measureRound measures each side once, in the order A B, B A, so that machine drift affects all
 // sides equally.
-func (b *benchmark) turn(ctx context.Context, n int) (turn, error) {
-	sides, all := slices.Clone(b.sides), turn{}
+func (b *benchmark) measureRound(ctx context.Context, n int) (round, error) {
+	sides, all := slices.Clone(b.sides), round{}
 	if n%2 == 1 {
 		slices.Reverse(sides)
 	}
@@ -102,8 +102,8 @@ func (b *benchmark) turn(ctx context.Context, n int) (turn, error) {
 }
 
 // valuesOf returns a figure from all rounds that have it.
-func valuesOf(turns []turn, figure string) (values []float64) {
-	for _, t := range turns {
+func valuesOf(rounds []round, figure string) (values []float64) {
+	for _, t := range rounds {
 		if x, has := t[figure]; has {
 			values = append(values, x)
 		}
@@ -113,21 +113,21 @@ func valuesOf(turns []turn, figure string) (values []float64) {
 
 // allBelow reports whether every value of the first list is less than every value of the second.
 // Each list needs retryRounds values.
-func below(low, high []float64) bool {
-	return min(len(low), len(high)) >= retryTurns && slices.Max(low) < slices.Min(high)
+func allBelow(low, high []float64) bool {
+	return min(len(low), len(high)) >= retryRounds && slices.Max(low) < slices.Min(high)
 }
 
 // spread formats the median, minimum and maximum of values.
-func spread(values []float64, turns int, text func(float64) string) string {
+func spread(values []float64, rounds int, text func(float64) string) string {
 	if len(values) == 0 {
 		return "-"
 	}
-	status := text(stats.Median(values))
+	out := text(stats.Median(values))
 	if low, peak := text(slices.Min(values)), text(slices.Max(values)); low != peak {
-		status += fmt.Sprintf(" (%s to %s)", low, peak)
+		out += fmt.Sprintf(" (%s to %s)", low, peak)
 	}
-	if len(values) < turns {
-		status += fmt.Sprintf(", %d of %d runs", len(values), turns)
+	if len(values) < rounds {
+		out += fmt.Sprintf(", %d of %d runs", len(values), rounds)
 	}
-	return status
+	return out
 }

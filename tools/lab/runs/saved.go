@@ -18,11 +18,11 @@ func Load[T any](path string) (*T, error) {
 	if err != nil {
 		return nil, err
 	}
-	kept := new(T)
-	if err := json.Unmarshal(data, kept); err != nil {
+	saved := new(T)
+	if err := json.Unmarshal(data, saved); err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
-	return kept, nil
+	return saved, nil
 }
 
 // Save writes figures to a file, so that an interrupted measurement can resume.

@@ -186,7 +186,7 @@ func (d *diagnosis) clusterAvailable(nodes int) error {
 	switch attached := d.servers.Control != nil && d.started == nil; {
 	case nodes <= 1:
 		return nil
-	case !attached && !d.source.Clusters():
+	case !attached && !d.source.SupportsCluster():
 		return errNoCluster
 	case attached && len(d.servers.Control.Addresses().NodesOf(d.profile.Broker)) < nodes:
 		return fmt.Errorf("%w with `%s`", errSmallStack, stack.ClusterCommand(d.profile.Broker, nodes))

@@ -20,7 +20,7 @@ func (d *diagnosis) sources(ctx context.Context, needed []string) {
 		case !c.Usable():
 			d.add(check{"servers", string(c.Source), checkNote, c.Err.Error(), ""})
 			continue
-		case c.Pending:
+		case c.NeedsInstall:
 			d.add(check{"servers", string(c.Source), checkNote, c.Detail + ": not installed yet", ""})
 		default:
 			d.add(check{"servers", string(c.Source), checkOK, c.Detail, ""})
@@ -48,7 +48,7 @@ func (d *diagnosis) localServers(ctx context.Context, needed []string) error {
 		d.add(required("servers", "any source", false, "no source is usable on this machine, and no stack is running", stack.Remedy))
 	case d.source.Source == stack.SourceCompose:
 		d.add(check{"servers", "stack", checkOK, "no stack is running; `run` starts containers and removes them afterwards", ""})
-	case d.source.Pending:
+	case d.source.NeedsInstall:
 		o.Source = d.source.Source
 		d.tryInstall(ctx, o)
 	default:

@@ -15,7 +15,7 @@ import (
 func withoutStack(t *testing.T) []string {
 	t.Helper()
 	picked := must.Get(stack.Pick(t.Context(), stack.Options{Root: os.Getenv("SPILLWAY_STACK_ROOT")}))(t)
-	if picked.Pending {
+	if picked.NeedsInstall {
 		t.Fatal("no servers are installed: run make test")
 	}
 	t.Setenv("XDG_CACHE_HOME", t.TempDir())

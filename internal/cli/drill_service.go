@@ -118,7 +118,7 @@ func (r *suiteRun) readProfile(arg string, stdin io.Reader) (err error) {
 		return usageError(err)
 	}
 	if r.flags.broker != "" {
-		sets = append(sets, profile.Set{Path: "broker", Value: r.flags.broker, Words: "--broker " + r.flags.broker})
+		sets = append(sets, profile.Set{Path: "broker", Value: r.flags.broker, Origin: "--broker " + r.flags.broker})
 	}
 	for _, s := range sets {
 		switch {

@@ -102,10 +102,10 @@ func TestEnvironment_commandLineTakesPrecedence(t *testing.T) {
 				t.Error(err)
 			}
 			for _, s := range all {
-				if s.Words == "" {
-					s.Words = s.Path + "=" + s.Value
+				if s.Origin == "" {
+					s.Origin = s.Path + "=" + s.Value
 				}
-				words = append(words, s.Words)
+				words = append(words, s.Origin)
 			}
 		}, append([]string{"run", "steady"}, row.args...)...)
 		if got := strings.Join(words, " "); code != result.ExitPass || got != row.want {

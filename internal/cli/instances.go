@@ -79,7 +79,7 @@ func buildID() string { return version + " " + revision() + " for " + runtime.GO
 func (f *instanceFlags) sets(p *profile.Profile) (sets []profile.Set) {
 	add := func(path string, n int, flag string) {
 		value := strconv.Itoa(n)
-		sets = append(sets, profile.Set{Path: path, Value: value, Words: "--" + flag + " " + value})
+		sets = append(sets, profile.Set{Path: path, Value: value, Origin: "--" + flag + " " + value})
 	}
 	if f.load > p.Load.Publishers {
 		add("load.publishers", f.load, "load-instances")

@@ -223,8 +223,8 @@ func parseProfile(source profile.Source, o overrides, more ...profile.Check) (*p
 	if err != nil {
 		return nil, usageError(err)
 	}
-	if of := o.servers.uriBroker(); of != "" && !slices.Contains(profile.Written(source), "broker") {
-		settings = append([]profile.Set{{Path: "broker", Value: of, Words: o.servers.origin("uri")}}, settings...) // lowest precedence
+	if of := o.servers.uriBroker(); of != "" && !slices.Contains(profile.ExplicitKeys(source), "broker") {
+		settings = append([]profile.Set{{Path: "broker", Value: of, Origin: o.servers.origin("uri")}}, settings...) // lowest precedence
 	}
 	p, err := profiles.Parse(source, settings, append(more, result.CheckThresholds)...)
 	if problems, are := errors.AsType[profile.Problems](err); are {

@@ -58,7 +58,7 @@ func usedKeys() (map[string]bool, error) {
 		if err != nil {
 			return nil, err
 		}
-		for _, path := range profile.Written(source) {
+		for _, path := range profile.ExplicitKeys(source) {
 			used[path] = true
 		}
 	}

@@ -278,9 +278,9 @@ func overridesOf(cmd *cobra.Command, sets []string) overrides {
 		value := flag.Value.String()
 		switch variable := variableFrom(flag); {
 		case variable != "":
-			o.environment = append(o.environment, profile.Set{Path: s.path, Value: value, Words: variable + "=" + value})
+			o.environment = append(o.environment, profile.Set{Path: s.path, Value: value, Origin: variable + "=" + value})
 		case flag.Changed:
-			o.flags = append(o.flags, profile.Set{Path: s.path, Value: value, Words: "--" + s.name + " " + value})
+			o.flags = append(o.flags, profile.Set{Path: s.path, Value: value, Origin: "--" + s.name + " " + value})
 		}
 	}
 	return o

@@ -188,7 +188,7 @@ func (a *app) searches(f *searchFlags, source profile.Source) ([]*search.Search,
 	}
 	for _, rate := range f.rates {
 		text := plainNumber(rate)
-		loads = append(loads, []profile.Set{{Path: "load.rate", Value: text, Words: "--rates " + text}})
+		loads = append(loads, []profile.Set{{Path: "load.rate", Value: text, Origin: "--rates " + text}})
 	}
 	var all []*search.Search
 	for _, load := range loads {
@@ -232,7 +232,7 @@ func (a *app) outageFault(f *searchFlags, p *profile.Profile, source profile.Sou
 		fails = ", fail: {transient: 1}" // a full outage; a partial one needs a profile
 	}
 	value := "[{kind: " + strconv.Quote(kind) + ", from: 0s, for: 1ms" + fails + "}]" // any length that fits into the load
-	with, err := a.searchProfile(f, source, profile.Set{Path: "faults", Value: value, Words: "--fault " + kind})
+	with, err := a.searchProfile(f, source, profile.Set{Path: "faults", Value: value, Origin: "--fault " + kind})
 	if err != nil {
 		return profile.Fault{}, err
 	}

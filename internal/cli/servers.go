@@ -216,7 +216,7 @@ func addLocalServers(s *experiment.Servers, chosen *stack.Selection, f serverFla
 	s.Control, s.TargetsDir = hideUnusedServers(chosen.Control, f), at.TargetsDir
 	s.Persistent = chosen.Attached || len(f.uris) > 0 || f.postgres != ""
 	if len(f.uris) == 0 {
-		s.Broker.URIs, s.Broker.Management = at.Of(s.Broker.Broker)
+		s.Broker.URIs, s.Broker.Management = at.BrokerURIs(s.Broker.Broker)
 	}
 	if f.postgres == "" {
 		s.Postgres = at.Postgres

@@ -63,7 +63,7 @@ func firstLine(text string) string {
 
 // uris joins the addresses of a broker.
 func uris(a stack.Addresses, broker, separator string) string {
-	messages, _ := a.Of(broker)
+	messages, _ := a.BrokerURIs(broker)
 	return strings.Join(messages, separator)
 }
 

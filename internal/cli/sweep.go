@@ -191,7 +191,7 @@ var errNothingToVary = errors.New("nothing to vary: give --vary KEY=VALUE,VALUE,
 // sweep section.
 func (f *sweepFlags) settings() (sets []profile.Set, err error) {
 	if len(f.vary) > 0 {
-		sets = append(sets, profile.Set{Path: "sweep.vary", Value: "[]", Words: "--vary"})
+		sets = append(sets, profile.Set{Path: "sweep.vary", Value: "[]", Origin: "--vary"})
 	}
 	for i, text := range f.vary {
 		key, values, ok := strings.Cut(text, "=")
@@ -206,10 +206,10 @@ func (f *sweepFlags) settings() (sets []profile.Set, err error) {
 		if err != nil {
 			return nil, err
 		}
-		sets = append(sets, profile.Set{Path: "sweep.vary." + strconv.Itoa(i), Value: string(value), Words: "--vary " + text})
+		sets = append(sets, profile.Set{Path: "sweep.vary." + strconv.Itoa(i), Value: string(value), Origin: "--vary " + text})
 	}
 	if f.repeat > 0 {
-		sets = append(sets, profile.Set{Path: "sweep.repeat", Value: strconv.Itoa(f.repeat), Words: "--repeat " + strconv.Itoa(f.repeat)})
+		sets = append(sets, profile.Set{Path: "sweep.repeat", Value: strconv.Itoa(f.repeat), Origin: "--repeat " + strconv.Itoa(f.repeat)})
 	}
 	return sets, nil
 }

@@ -71,7 +71,7 @@ func prepare(scratch string) (err error) {
 	if suite.servers, err = stack.Pick(context.Background(), stack.Options{Root: os.Getenv("SPILLWAY_STACK_ROOT")}); err != nil {
 		return err
 	}
-	if suite.servers.Pending {
+	if suite.servers.NeedsInstall {
 		return errors.New("the servers are not installed: run make setup")
 	}
 	if suite.binary = os.Getenv("SPILLWAY_TEST_EXECUTABLE"); suite.binary != "" {

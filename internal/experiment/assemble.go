@@ -244,7 +244,7 @@ func (r *run) addTraces() error {
 	}
 	r.parts = append(r.parts, traceexport.New(trace.Config{
 		Endpoint: t.To, Every: t.Every, Run: r.o.RunID, Profile: r.o.Profile.Name, Version: r.o.Version, Clock: r.base, System: r.o.Servers.Broker.System(), Server: server,
-		Plan: r.plan, Copies: r.o.Profile.Topology.Copies(), Rejects: r.o.Profile.Topology.ParkVia == "reject",
+		Plan: r.plan, Copies: r.o.Profile.Topology.RetriesByCopy(), Rejects: r.o.Profile.Topology.ParkVia == "reject",
 		Message: func(seq int64, due time.Duration) broker.Message { return r.load.Message(seq, due) }, // the load is created after its observers
 	}))
 	r.logf("traces: exporting 1 in %d messages, plus the slowest, parked and lost ones, to %v", t.Every, t.To)

@@ -28,7 +28,7 @@ func partitionOf(r *profile.Retention) time.Duration {
 // addInventory adds the parts of the built-in inventory service that the profile enables.
 func (r *run) addInventory() error {
 	p := r.o.Profile
-	if !p.Topology.Copies() {
+	if !p.Topology.RetriesByCopy() {
 		r.parts = append(r.parts, &inventory.DeliveryCounts{})
 	}
 	if p.ChecksOrder() {

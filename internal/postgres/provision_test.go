@@ -196,7 +196,7 @@ func TestProvision_errorNamesMissingGrant(t *testing.T) {
 	defer db.Close()
 	err = db.Provision(t.Context(), postgres.Settings{})
 	if !errors.Is(err, postgres.ErrPermissionDenied) || !strings.Contains(err.Error(), "GRANT CREATE ON DATABASE") || strings.Contains(err.Error(), "hush") {
-		t.Errorf("error is %v, want ErrRightMissing with what to grant", err)
+		t.Errorf("error is %v, want ErrPermissionDenied with what to grant", err)
 	}
 	for _, check := range db.Doctor(t.Context()) {
 		if check.OK != (check.Name != "create schemas") {

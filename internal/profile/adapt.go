@@ -71,7 +71,7 @@ func (a *adapter) change(why string, sets ...Set) bool {
 	texts := make([]string, len(sets))
 	for i, s := range sets {
 		texts[i] = s.Path + "=" + s.Value
-		s.Words = "adapted to " + a.Broker + ": " + texts[i]
+		s.Origin = "adapted to " + a.Broker + ": " + texts[i]
 		a.sets = append(a.sets, s)
 	}
 	a.sets = append(a.sets, setTo(fmt.Sprintf("adapted.%d", len(a.Adapted)), strings.Join(texts, ", ")+": "+why))

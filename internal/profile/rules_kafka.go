@@ -75,7 +75,7 @@ func kafkaRejections(v *validator) []rejection {
 		{"topology.max_length", t.MaxLength > 0, "a full Kafka topic deletes its oldest messages instead of rejecting new ones; want 0"},
 		{"kafka.min_replicas", k.Replicas > 0 && k.MinReplicas > k.Replicas, fmt.Sprintf("%d exceeds the %d replicas of a topic, so Kafka would confirm no message; want at most %d, or more kafka.replicas",
 			k.MinReplicas, k.Replicas, k.Replicas)},
-		{"kafka.retention", k.Retention > 0 && t.Copies() && k.Retention <= t.LongestDelay(), fmt.Sprintf(
+		{"kafka.retention", k.Retention > 0 && t.RetriesByCopy() && k.Retention <= t.LongestDelay(), fmt.Sprintf(
 			"Kafka would delete a retry before its delay of up to %s ends; want more than that, or 0 for unlimited", durationText(t.LongestDelay().Round(time.Millisecond)))},
 	}...)
 }

@@ -34,7 +34,7 @@ func checkOrderSupport(v *validator) {
 		v.report("inbox.strategy", "%s does not track event versions, which load.aggregates.versions %d requires; want %s or %s",
 			s, v.Load.Aggregates.Versions, inboxTransaction, InboxBatch)
 	}
-	if v.Order.Policy == OrderWaitForGap && !v.Topology.Copies() {
+	if v.Order.Policy == OrderWaitForGap && !v.Topology.RetriesByCopy() {
 		v.report("order.policy", "wait-for-gap holds early events in the retry tiers, and strategy %s has none; set topology.strategy to %s",
 			v.Topology.Strategy, StrategyTTLTiers)
 	}

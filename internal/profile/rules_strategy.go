@@ -36,9 +36,9 @@ const (
 	ReturnByNack   = "nack"
 )
 
-// Copies reports whether the strategy retries by publishing a copy. The other strategies return the
+// RetriesByCopy reports whether the strategy retries by publishing a copy. The other strategies return the
 // original message.
-func (t *Topology) Copies() bool {
+func (t *Topology) RetriesByCopy() bool {
 	return t.Strategy == StrategyTTLTiers || t.Strategy == StrategyMessageTTL
 }
 
@@ -64,7 +64,7 @@ func checkClassicQueues(v *validator) {
 	if t.DeliveryLimit != -1 {
 		v.report("topology.delivery_limit", "classic queues have no delivery limit; set -1, or queue_type to %s", QueueQuorum)
 	}
-	if !t.Copies() {
+	if !t.RetriesByCopy() {
 		v.report("topology.strategy", "%s counts attempts by the broker's delivery count, which classic queues lack, so retries would never end; "+
 			"set %s, or queue_type to %s", t.Strategy, StrategyTTLTiers, QueueQuorum)
 	}
@@ -76,7 +76,7 @@ func checkClassicQueues(v *validator) {
 // checkEarlyAck rejects early acks with strategies that return the message, since an acked message
 // cannot be returned.
 func checkEarlyAck(v *validator) {
-	if ack := v.Workers.Ack; !v.Topology.Copies() && ack != AckAfterCommit {
+	if ack := v.Workers.Ack; !v.Topology.RetriesByCopy() && ack != AckAfterCommit {
 		v.report("topology.strategy", "%s returns a failed message to its queue, but with workers.ack %s it is already acked; set workers.ack to %s, or the strategy to %s",
 			v.Topology.Strategy, ack, AckAfterCommit, StrategyTTLTiers)
 	}
@@ -89,9 +89,9 @@ func checkRetryQueueFaults(v *validator) {
 		switch {
 		case f.Kind == FaultPolicyRemoved && v.Topology.Strategy != StrategyTTLTiers:
 			v.report(path, "%s acts on retry tiers, and strategy %s has none", f.Kind, v.Topology.Strategy)
-		case f.Kind == FaultBindingRemoved && f.Binding == BindingRetry && !v.Topology.Copies():
+		case f.Kind == FaultBindingRemoved && f.Binding == BindingRetry && !v.Topology.RetriesByCopy():
 			v.report(path, "%s with binding retry acts on retry queues, and strategy %s has none", f.Kind, v.Topology.Strategy)
-		case f.Kind == FaultWorkersKill && f.Point == PointAfterRetry && !v.Topology.Copies():
+		case f.Kind == FaultWorkersKill && f.Point == PointAfterRetry && !v.Topology.RetriesByCopy():
 			v.report(path, "%s waits for a copy in a retry queue, and strategy %s publishes none", f.Kind, v.Topology.Strategy)
 		}
 	}
@@ -102,8 +102,8 @@ func checkIneffectiveRetryKeys(v *validator) {
 	t, strategy := &v.Topology, "strategy "+v.Topology.Strategy
 	v.reject(noEffect, []rejection{
 		{"retry.tokens.floor", v.Retry.Tokens.Floor != 10 && v.Retry.Tokens.Ratio == 0, "retry.tokens.ratio is 0, which disables the shared budget"},
-		{"retry.tokens.over", v.Retry.Tokens.Over == OverDefer && !t.Copies(), strategy + " has no tier to wait in"},
-		{"topology.return_by", t.ReturnBy != ReturnByReject && t.Copies(), strategy + " publishes a copy instead of returning the message"},
+		{"retry.tokens.over", v.Retry.Tokens.Over == OverDefer && !t.RetriesByCopy(), strategy + " has no tier to wait in"},
+		{"topology.return_by", t.ReturnBy != ReturnByReject && t.RetriesByCopy(), strategy + " publishes a copy instead of returning the message"},
 		{"topology.delayed_retry_type", t.DelayedRetryType != "all" && t.Strategy != StrategyDelayedRetry, "the strategy is " + t.Strategy},
 		{"topology.shards", t.Shards != 1 && t.Strategy != StrategyTTLTiers, strategy + " has no tiers to split"},
 	})

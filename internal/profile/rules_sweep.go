@@ -44,7 +44,7 @@ func (v *validator) checkAxisValues(axis Axis, path string) {
 			v.report(at, "%s is listed twice", quoteShort(value))
 		}
 		known[value] = true
-		problem := v.d.try(Set{Path: axis.Key, Value: value, Words: trialSource})
+		problem := v.d.try(Set{Path: axis.Key, Value: value, Origin: trialSource})
 		switch {
 		case problem == nil:
 		case field(canonicalPath(axis.Key)) == nil: // the key is unknown, so report it only once

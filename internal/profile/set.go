@@ -10,9 +10,9 @@ import (
 
 // Set is one command-line override. It takes precedence over the file and over earlier overrides.
 type Set struct {
-	Path  string // dotted, such as "faults.0.for"; the index after the last item appends
-	Value string // YAML, with lists in brackets; strings are taken literally
-	Words string // the override's name in problems, such as "--rate abc"; default `--set path=value`
+	Path   string // dotted, such as "faults.0.for"; the index after the last item appends
+	Value  string // YAML, with lists in brackets; strings are taken literally
+	Origin string // the override's name in problems, such as "--rate abc"; default `--set path=value`
 }
 
 // ParseSet reads "path=value". The value may hold further equal signs, and may be empty.
@@ -25,8 +25,8 @@ func ParseSet(text string) (Set, error) {
 }
 
 func (s Set) label() string {
-	if s.Words != "" {
-		return s.Words
+	if s.Origin != "" {
+		return s.Origin
 	}
 	return "--set " + s.Path + "=" + s.Value
 }

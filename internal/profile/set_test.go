@@ -66,14 +66,14 @@ func TestProblemsOfSettingsNameTheSetting(t *testing.T) {
 		want string
 	}{
 		{"a value of the wrong type", Set{Path: "load.rate", Value: "abc"}, `--set load.rate=abc: load.rate: "abc" is not a finite number`},
-		{"a flag is named by its own words", Set{Path: "load.rate", Value: "0", Words: "--rate 0"}, `--rate 0: load.rate: is required, above 0, unless load.mode is closed or every part of load.shape is a replay`},
+		{"a flag is named by its own words", Set{Path: "load.rate", Value: "0", Origin: "--rate 0"}, `--rate 0: load.rate: is required, above 0, unless load.mode is closed or every part of load.shape is a replay`},
 		{"an unknown path", Set{Path: "load.rat", Value: "1"}, `--set load.rat=1: load.rat: unknown key; did you mean "rate"?`},
 		{"a key below a value", Set{Path: "load.rate.x", Value: "1"}, `--set load.rate.x=1: load.rate: is a single value and has no subkeys`},
 		{"an item far past the end", Set{Path: "faults.3.for", Value: "1s"}, `--set faults.3.for=1s: faults.3: is not a valid index: faults has 0 items, numbered from 0; index 0 appends one`},
 		{"an item that is no number", Set{Path: "faults.x", Value: "1s"}, `--set faults.x=1s: faults.x: is not a valid index: faults has 0 items, numbered from 0; index 0 appends one`},
 		{"no value", Set{Path: "load.rate", Value: ""}, `--set load.rate=: load.rate: is empty; want a number`},
 		{"a value that is no YAML", Set{Path: "topology.tiers", Value: "[1s"}, `--set topology.tiers=[1s: topology.tiers: is not valid YAML: sequence end token ']' not found`},
-		{"a value that is no text", Set{Path: "labels.a", Value: "\xff", Words: "--label"}, `--label: is not valid UTF-8`},
+		{"a value that is no text", Set{Path: "labels.a", Value: "\xff", Origin: "--label"}, `--label: is not valid UTF-8`},
 		{"an empty path part", Set{Path: "load.", Value: "1"}, `--set load.=1: load.: unknown key; the keys of load are mode, rate, duration, warmup, backlog, arrivals, shape, catch_up, publishers, confirm_window, shed_after, size, sizes, skus, sku_draw, count_min, count_max, aggregates, schemas, bad`},
 	} {
 		t.Run(c.name, func(t *testing.T) {

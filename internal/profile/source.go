@@ -63,8 +63,8 @@ func read(source Source) (*node, Problems) {
 	return parseTree(source.Name, source.Data)
 }
 
-// Written returns the table paths of the keys that source sets explicitly.
-func Written(source Source) (paths []string) {
+// ExplicitKeys returns the table paths of the keys that source sets explicitly.
+func ExplicitKeys(source Source) (paths []string) {
 	root, _ := read(source)
 	if root == nil {
 		return nil

@@ -95,15 +95,15 @@ type Candidate struct {
 	Detail string // description, if usable
 	Err    error  // why the source is unusable, or nil
 
-	Root    string // the directory of SourceRoot, as --root takes it
-	Pending bool   // a start would first download or copy servers
+	Root         string // the directory of SourceRoot, as --root takes it
+	NeedsInstall bool   // a start would first download or copy servers
 }
 
 // Usable reports whether the source can provide the servers.
 func (c Candidate) Usable() bool { return c.Err == nil }
 
-// Clusters reports whether the source can also run a multi-node cluster.
-func (c Candidate) Clusters() bool { return c.Usable() && c.Source != SourceCompose }
+// SupportsCluster reports whether the source can also run a multi-node cluster.
+func (c Candidate) SupportsCluster() bool { return c.Usable() && c.Source != SourceCompose }
 
 // String describes the candidate, or why it is not usable, in one line.
 func (c Candidate) String() string {
@@ -154,7 +154,7 @@ func examinePrograms(_ context.Context, o Options) Candidate {
 	if err != nil {
 		return Candidate{Err: err}
 	}
-	return Candidate{Detail: found.String(), Root: found.root, Pending: found.needsInstall()}
+	return Candidate{Detail: found.String(), Root: found.root, NeedsInstall: found.needsInstall()}
 }
 
 func examineEngine(ctx context.Context, o Options) Candidate {

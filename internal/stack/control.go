@@ -106,9 +106,9 @@ type Addresses struct {
 	Synced []string `json:"synced,omitempty"` // services configured to fsync a message before they confirm it
 }
 
-// Of returns the client and management addresses of a broker service, in node order. Both are empty
+// BrokerURIs returns the client and management addresses of a broker service, in node order. Both are empty
 // if the service was not requested.
-func (a Addresses) Of(service string) (messages, management []string) {
+func (a Addresses) BrokerURIs(service string) (messages, management []string) {
 	for _, n := range a.NodesOf(service) {
 		messages = append(messages, cmp.Or(n.AMQP, n.JetStream, n.Kafka))
 		if n.Management != "" {

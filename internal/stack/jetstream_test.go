@@ -43,7 +43,7 @@ func TestJetStream_clusterRoutes(t *testing.T) {
 	}
 	var at Addresses
 	j.addresses(&at)
-	if messages, _ := at.Of(JetStream); len(messages) != 1 || at.Nodes[0].Name != "jetstream-2" {
+	if messages, _ := at.BrokerURIs(JetStream); len(messages) != 1 || at.Nodes[0].Name != "jetstream-2" {
 		t.Errorf("it is at %v", at.Redacted())
 	}
 }

@@ -145,7 +145,7 @@ func TestAddresses_Of(t *testing.T) {
 		{Addresses{AMQP: "amqp://a", Management: "http://a"}, JetStream, nil, nil},
 		{Addresses{JetStream: "nats://c"}, RabbitMQ, nil, nil},
 	} {
-		if messages, management := row.at.Of(row.service); !slices.Equal(messages, row.messages) || !slices.Equal(management, row.management) {
+		if messages, management := row.at.BrokerURIs(row.service); !slices.Equal(messages, row.messages) || !slices.Equal(management, row.management) {
 			t.Errorf("%s of %+v: %v and %v, want %v and %v", row.service, row.at, messages, management, row.messages, row.management)
 		}
 	}

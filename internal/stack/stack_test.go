@@ -45,7 +45,7 @@ func start(t *testing.T, o Options) *Stack {
 func installed(t *testing.T, services ...string) Candidate {
 	t.Helper()
 	picked, err := Pick(t.Context(), Options{Services: services, Root: os.Getenv("SPILLWAY_STACK_ROOT")})
-	if err != nil || picked.Pending {
+	if err != nil || picked.NeedsInstall {
 		t.Fatalf("%v are not installed (%v): run make test or make test-all", services, err)
 	}
 	return picked

@@ -43,7 +43,7 @@ func installedServers(ctx context.Context, _ options) (services string, _ bool, 
 	for _, b := range studied[1:] {
 		with := o
 		with.Services = append(slices.Clip(o.Services), b.key)
-		if c, err := stack.Pick(ctx, with); err == nil && !c.Pending {
+		if c, err := stack.Pick(ctx, with); err == nil && !c.NeedsInstall {
 			o = with
 		}
 	}

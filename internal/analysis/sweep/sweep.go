@@ -116,7 +116,7 @@ func (c Cell) Name(axes []profile.Axis) string {
 func (c Cell) Sets(axes []profile.Axis) []profile.Set {
 	sets, words := make([]profile.Set, len(c)), "cell "+c.Name(axes)
 	for i, v := range c {
-		sets[i] = profile.Set{Path: axes[i].Key, Value: axes[i].Values[v], Words: words}
+		sets[i] = profile.Set{Path: axes[i].Key, Value: axes[i].Values[v], Origin: words}
 	}
 	return sets
 }

@@ -108,7 +108,7 @@ func cluster(t *testing.T) []string {
 	}
 	s := must.Get(stack.Start(t.Context(), stack.Options{Services: []string{stack.JetStream}, Nodes: 3, Root: os.Getenv("SPILLWAY_STACK_ROOT")}))(t)
 	t.Cleanup(func() { must.Do(t, s.Close(context.WithoutCancel(t.Context()))) })
-	uris, _ := s.Addresses().Of(stack.JetStream)
+	uris, _ := s.Addresses().BrokerURIs(stack.JetStream)
 	return uris
 }
 

@@ -24,7 +24,7 @@ import (
 func TestCluster(t *testing.T) {
 	t.Parallel()
 	s := startKafka(t, stack.Options{Nodes: 3, KafkaTuning: "offsets.topic.num.partitions=1\n"})
-	uris, _ := s.Addresses().Of(stack.Kafka)
+	uris, _ := s.Addresses().BrokerURIs(stack.Kafka)
 	b := openWith(t, kafka.Config{URIs: uris, Lease: 8 * time.Second}, kafka.Topics{Partitions: 3})
 	f, other := provision(t, b), adminOf(t, uris[0])
 

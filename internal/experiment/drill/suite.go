@@ -68,7 +68,7 @@ func (s *Suite) Settings(d *ServiceDrill) (sets []profile.Set, skip string) {
 }
 
 func set(path, value string) profile.Set {
-	return profile.Set{Path: path, Value: value, Words: "the drill"}
+	return profile.Set{Path: path, Value: value, Origin: "the drill"}
 }
 
 // SkipReason returns why all remaining drills must be skipped, or "".

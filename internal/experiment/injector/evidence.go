@@ -84,7 +84,7 @@ func (r *Runner) redelivered() fault.Evidence {
 // they prove nothing. That holds for a strategy that requeues failed messages, and for handlers
 // that crash.
 func redeliversAnyway(p *profile.Profile) bool {
-	return !p.Topology.Copies() || p.Workers.Fail.Dies > 0
+	return !p.Topology.RetriesByCopy() || p.Workers.Fail.Dies > 0
 }
 
 // minSilence is the shortest gap between responses that counts as silence. It is several times the

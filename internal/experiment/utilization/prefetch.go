@@ -31,7 +31,7 @@ func rejected(t *profile.Topology, c *ledger.Counts) (n int64) {
 	switch {
 	case t.Strategy == profile.StrategySleep: // the retry is reported before the sleep
 		n = c.Returns
-	case !t.Copies():
+	case !t.RetriesByCopy():
 		n = c.Retried
 	}
 	if t.ParkVia == "reject" {

@@ -194,7 +194,7 @@ func ackOf(name string) workers.Ack {
 // retryByOf returns how a message is retried under the profile's strategy.
 func retryByOf(t *profile.Topology) workers.RetryBy {
 	switch {
-	case t.Copies():
+	case t.RetriesByCopy():
 		return workers.RetryByCopy
 	case t.ReturnBy == profile.ReturnByNack:
 		return workers.RetryByNack

@@ -140,7 +140,7 @@ func notARunError(path string) error {
 	case isAnswer:
 		return fmt.Errorf("%s holds the result of several runs; pass it as the only argument", name)
 	case run == "":
-		return fmt.Errorf("%s is not a run directory: it has no %s", name, result.FileResult)
+		return fmt.Errorf("%s is not a run directory: it has no %s; specify the directory that a run wrote, by default results/<run-id>", name, result.FileResult)
 	case fileExists(page):
 		return fmt.Errorf("%s holds several runs; open %s, or name one run, such as %s", name, profile.Printable(page), profile.Printable(run))
 	default:

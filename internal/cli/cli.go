@@ -70,7 +70,8 @@ func (a *app) newRoot() *cobra.Command {
 Kafka and Amazon SQS. It sends load through retry queues into a PostgreSQL inbox or your own
 service, injects faults, and accounts for every message.
 
-A profile is a YAML file that describes the load, the workers and the faults of a run.
+A profile is a YAML file that describes the load, the workers and the faults of a run. A message is
+due at its scheduled send time. Its effect is the change that it makes in the database.
 
 Exit codes:
   0    success

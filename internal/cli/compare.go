@@ -171,7 +171,9 @@ func (a *app) comparePairs(cmd *cobra.Command, args []string, f *compareFlags, m
 func loadSide(path string) (compare.Side, error) {
 	side, err := compare.Load(path)
 	switch {
-	case errors.Is(err, fs.ErrNotExist), errors.Is(err, compare.ErrNoRuns):
+	case errors.Is(err, fs.ErrNotExist):
+		return side, usageError(fmt.Errorf("cannot read results: %w; specify the directory of a run, or of several runs", err))
+	case errors.Is(err, compare.ErrNoRuns):
 		return side, usageError(err)
 	case err != nil:
 		return side, invalidError(err)

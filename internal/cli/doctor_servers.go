@@ -131,7 +131,7 @@ func (d *diagnosis) faults() {
 		case kind.Service != "" && d.servers.Control == nil:
 			d.add(check{"faults", kind.Name, checkNote, "not checked, since no server was started", ""})
 		default:
-			d.add(required("faults", kind.Name, true, kind.Doc, ""))
+			d.add(required("faults", kind.Name, true, "can be injected: "+kind.Doc, ""))
 		}
 	}
 }

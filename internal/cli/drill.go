@@ -48,7 +48,8 @@ another on shared servers; those that need a cluster run last.
 Your own service: given a PROFILE with a service section, drill tests that service with duplicates,
 crashes, poison messages, outages and restarts, and names each defect. The drills use the profile's
 message, service and setup, with their own load and faults. A drill is skipped if its fault did not
-occur or the damage could not be detected. "spillway drill PROFILE --list" lists these drills.
+occur or the profile gives no way to check for the defect. "spillway drill PROFILE --list" lists
+these drills.
 
 Built-in drills: given names or --all, drill tests spillway's own workers. A drill whose fault had
 no observable effect is inconclusive and fails. One that this machine cannot run is skipped, with

@@ -69,7 +69,7 @@ Four tail metrics are always shown. Each fails the gate if it is worse by more t
 
   tail latency         50 ms
   oldest-message age   250 ms
-  retry storm size     10 returns/s
+  retry storm size     10 returns/s (messages coming back from the retry tiers)
   recovery time        1 s
 
 spillway's own CPU time and allocations are shown, but judged only with --own-cost.
@@ -117,7 +117,7 @@ Exit codes:
 	flags.IntVar(&f.validDays, "valid-days", baselineDays, "number of days until a new baseline expires")
 	flags.StringVar(&f.markdown, "markdown", "", "write the report as Markdown to this `file`")
 	flags.StringVar(&f.junit, "junit", "", "write the report as JUnit XML to this `file`")
-	flags.StringVar(&f.runner, "bench", "", "write all runs in Go benchmark format to this `file`, for benchstat -col side")
+	flags.StringVar(&f.runner, "bench", "", "write all runs in Go benchmark format to this `file`, for \"benchstat -col side\"")
 	flags.StringVar(&f.csv, "csv", "", "append a row to this CSV history `file`")
 	f.pairs.register(flags, a.getenv, maxPairs, "maximum number of pairs to run")
 	return cmd

@@ -185,7 +185,7 @@ func (a *app) acceptBaseline(cmd *cobra.Command, args []string, f *gateFlags) er
 	if err := a.copyFiles(f.baseline, p, unlisted); err != nil {
 		return environmentError(err)
 	}
-	fmt.Fprintf(a.stdout, "%s is the baseline until %s: %s, with %d recorded runs\n", f.baseline, as.Until.Format(time.DateOnly), p.Name, len(side.Runs))
+	fmt.Fprintf(a.stdout, "wrote baseline %s: profile %q with %d recorded runs, valid until %s\n", f.baseline, p.Name, len(side.Runs), as.Until.Format(time.DateOnly))
 	return nil
 }
 

@@ -34,8 +34,8 @@ last one. The lead writes the results.
 
 Both sides need the same build of spillway, and the same secret of at least 32 characters in
 $SPILLWAY_TOKEN. This instance uses its own broker and database addresses and its own --allow-host,
-which also applies to effect.url. It checks its servers before the load starts, and never executes a
-command that the lead sends.
+which also applies to the HTTP endpoint in the profile's effect.url. It checks its servers before
+the load starts, and never executes a command that the lead sends.
 
 Exit codes:
   0    the last run finished, whatever its verdict

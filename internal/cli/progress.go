@@ -62,7 +62,7 @@ func (s *progressStep) line() string {
 	if s.left < 0 {
 		return s.text
 	}
-	return fmt.Sprintf("%s (%s left)", s.text, s.left.Round(time.Second))
+	return fmt.Sprintf("%s (about %s left in total)", s.text, s.left.Round(time.Second))
 }
 
 // Sizes of the progress bar, in columns.

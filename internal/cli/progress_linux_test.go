@@ -163,7 +163,7 @@ func TestProgress_oneLinePerStepOnDumbTerminal(t *testing.T) {
 	p.progress("run 1 of 2", 0, 2, time.Minute)
 	p.progress("run 2 of 2", 1, 2, -1)
 	p.close()
-	terminal.await(t, `run 1 of 2 \(1m0s left\)`, "run 2 of 2", "")
+	terminal.await(t, `run 1 of 2 \(about 1m0s left in total\)`, "run 2 of 2", "")
 }
 
 func TestProgress_silentIfQuiet(t *testing.T) {

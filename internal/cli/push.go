@@ -51,7 +51,7 @@ func (a *app) push(ctx context.Context, args []string, receiver *remoteWriteFlag
 		return err
 	}
 	if client == nil {
-		return usageError(errors.New("no receiver: give --remote-write URL, or set $SPILLWAY_REMOTE_WRITE"))
+		return usageError(errors.New("no Prometheus to send to: give --remote-write URL, or set $SPILLWAY_REMOTE_WRITE"))
 	}
 	defer client.Close() // its error concerns live runs only
 	results, err := interruptible(a, func() ([]*result.Result, error) { return findResults(args) })

@@ -350,7 +350,7 @@ func newestKept(dir string) (string, error) {
 		}
 	}
 	if newest == nil {
-		return "", usageError(fmt.Errorf("%w: no run under %s was kept with parked messages; name the parking queue: give a run directory, or --from and --to", errFlag, dir))
+		return "", usageError(fmt.Errorf("%w: no run under %s left parked messages on its servers; name the parking queue with --from and the work queue with --to, or give the directory of a run made with --keep", errFlag, dir))
 	}
 	return newest.Dir, nil
 }

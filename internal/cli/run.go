@@ -98,7 +98,7 @@ Exit codes:
 	flags.BoolVar(&f.keep, "keep", false, "leave the run's queues and schema on the servers")
 	durationVar(flags, &f.maxTime, "max-time", 0, "stop the load after this time; a run that is cut short is invalid")
 	flags.StringVar(&f.cpu, "cpuprofile", "", "write a CPU profile of this process to this `file`, for go tool pprof")
-	flags.StringVar(&f.observe, "observers", observersOn, "`on|off`: off disables the ledger, histograms and metrics to measure their overhead, and makes the run invalid")
+	flags.StringVar(&f.observe, "observers", observersOn, "`on|off`: off disables per-message accounting, histograms and metrics to measure their overhead, and makes the run invalid")
 	flags.BoolVar(&f.quiet, "quiet", false, "print only the summary, without progress")
 	flags.StringVar(&f.ui, "ui", "", "serve a live page on a free local port, or on `HOST:PORT`; disabled if $CI is set")
 	flags.Lookup("ui").NoOptDefVal = live.DefaultAddr

@@ -93,7 +93,7 @@ func (a *app) stackSetup(ctx context.Context, source string, with []string) erro
 	case err != nil:
 		return environmentError(err)
 	}
-	fmt.Fprintf(a.stdout, "servers: %s\n", picked)
+	fmt.Fprintf(a.stdout, "server source %s\n", picked)
 	return nil
 }
 

@@ -149,7 +149,7 @@ faults:
 		`p.yaml:2:1: loadd: unknown key; did you mean "load"?`,
 		`p.yaml:4:9: load.rate: -1 is out of range; want 0 to 10000000 messages/s`,
 		`p.yaml:6:9: load.size: 100 is out of range; want 480 to 1048576 bytes`,
-		`p.yaml:7:36: workers.ack_batch: 64 is above workers.prefetch, which is 20`,
+		`p.yaml:7:36: workers.ack_batch: 64 is above workers.prefetch, which is 20; lower it or raise workers.prefetch`,
 		`p.yaml:9:42: faults.0.for: the fault ends 13s into the load, after the load's end at 10s`,
 		`--set load.skus=many: load.skus: "many" is not an integer`,
 	}, "\n")

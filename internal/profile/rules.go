@@ -133,18 +133,18 @@ func (d *decoder) validate(p *Profile, checks []Check) {
 // checkBounds checks a key against the keys named by its AtMost and AtLeast.
 func (v *validator) checkBounds(f Field) {
 	for _, b := range []struct {
-		other, words string
-		breached     func(own, other int64) bool
+		other, words, remedy string
+		breached             func(own, other int64) bool
 	}{
-		{f.AtMost, "above", func(own, other int64) bool { return own > other }},
-		{f.AtLeast, "below", func(own, other int64) bool { return own < other }},
+		{f.AtMost, "above", "lower it or raise", func(own, other int64) bool { return own > other }},
+		{f.AtLeast, "below", "raise it or lower", func(own, other int64) bool { return own < other }},
 	} {
 		if b.other == "" || !v.valid(f.Path) || !v.valid(b.other) {
 			continue
 		}
 		own, other := fieldAt(v.Profile, f.Path), fieldAt(v.Profile, b.other)
 		if b.breached(own.Int(), other.Int()) {
-			v.report(f.Path, "%v is %s %s, which is %v", own.Interface(), b.words, b.other, other.Interface())
+			v.report(f.Path, "%v is %s %s, which is %v; %s %s", own.Interface(), b.words, b.other, other.Interface(), b.remedy, b.other)
 		}
 	}
 }

@@ -13,7 +13,7 @@ import (
 func (s *summary) account() {
 	m := &s.r.Messages
 	checked := m.Settled == 0 // otherwise effects were not checked
-	s.section("Account                        messages")
+	s.section("Message accounting             messages")
 	s.row(0, "offered", m.Offered, true)
 	s.row(1, "confirmed by the broker", m.Confirmed, true)
 	s.row(1, "returned, no queue bound", m.Returned, false)
@@ -183,10 +183,10 @@ func (s *summary) storm() {
 	}{
 		{"deliveries per message", storm.Amplification},
 		{"baseline arrivals/s", storm.BaselinePerSecond},
-		{"peak returns/s", storm.PeakReturnsPerSecond},
+		{"peak returns/s from tiers", storm.PeakReturnsPerSecond},
 		{"peak-to-mean ratio", storm.Synchronisation},
 		{"peak messages in tiers", storm.DebtMax},
-		{"messages above capacity", storm.AreaMessages},
+		{"total excess over capacity", storm.AreaMessages},
 	} {
 		if row.x != nil {
 			s.printf("  %-27s%10s\n", row.name, NumberText(*row.x))
@@ -198,7 +198,7 @@ func (s *summary) storm() {
 func stormOutcome(st *Storm) string {
 	text := Plain(st.Outcome)
 	if text == "" {
-		text = "no fault"
+		text = "not applicable, no fault was injected"
 	}
 	if st.RecoverySeconds != nil {
 		text += " after " + DurationText(*st.RecoverySeconds)
@@ -239,7 +239,7 @@ func (s *summary) signals() {
 		what string
 	}{
 		{signals.Reconnects, "reconnects"}, {signals.ConsumerCancels, "consumer cancels"}, {signals.BreakerOpens, "breaker openings"},
-		{signals.Nacks, "publishes nacked"}, {signals.Unknowns, "publishes with unknown outcome"}, {signals.CatchUp.Late, "late arrivals"}, {signals.CatchUp.Bursts, "bursts"},
+		{signals.Nacks, "publishes nacked"}, {signals.Unknowns, "publishes with unknown outcome"}, {signals.CatchUp.Late, "messages behind schedule at the publisher"}, {signals.CatchUp.Bursts, "bursts"},
 	} {
 		if c.n > 0 {
 			parts = append(parts, countText(c.n)+" "+c.what)

@@ -61,7 +61,7 @@ func databaseText(u *Utilization) string {
 	if u.DatabaseRoundTripSeconds == nil {
 		return ""
 	}
-	text, separator := "database round trip "+DurationText(*u.DatabaseRoundTripSeconds), "; sessions in "
+	text, separator := "database round trip "+DurationText(*u.DatabaseRoundTripSeconds), "; mean sessions by wait event: "
 	for _, w := range u.DatabaseWaits[:min(len(u.DatabaseWaits), maxWaitsShown)] {
 		if w.Sessions >= minWaitSessions {
 			text += fmt.Sprintf("%s%s %.1f", separator, strings.TrimSuffix(w.Type+":"+w.Event, ":"), w.Sessions)

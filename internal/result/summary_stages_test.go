@@ -32,7 +32,7 @@ Time from due to done    share    mean
 
 Utilization under load
   prefetch 98 %, flow control 50 %
-  database round trip 20.0 ms; sessions in Lock:tuple 6.5, CPU 0.5
+  database round trip 20.0 ms; mean sessions by wait event: Lock:tuple 6.5, CPU 0.5
   Something is unknown.
 `
 	if !strings.Contains(got, want) {

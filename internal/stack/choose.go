@@ -136,7 +136,7 @@ func sources() []provider {
 }
 
 // errNotRequested marks a source as unusable because another source, or a root, was specified.
-var errNotRequested = errors.New("another source was requested")
+var errNotRequested = errors.New("not checked, because --source or --root selects another source")
 
 // candidate checks the provider, unless another source was requested.
 func (p provider) candidate(ctx context.Context, o Options) Candidate {

@@ -98,7 +98,7 @@ func startManaged(ctx context.Context, o *Options) (managed, error) {
 	if err != nil {
 		return nil, err
 	}
-	fmt.Fprintf(o.progress(), "servers: %s\n", picked)
+	fmt.Fprintf(o.progress(), "server source %s\n", picked)
 	o.Source = picked.Source
 	if o.Source == SourceCompose {
 		return StartCompose(ctx, *o)

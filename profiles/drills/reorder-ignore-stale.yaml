@@ -1,8 +1,8 @@
 name: reorder-ignore-stale
 description: >-
-  Each order has ten events, and 10% of attempts fail, so an event can still be in a retry tier when
-  the next one arrives. The workers' connections are also closed during the load. The drill passes
-  if no order regresses to an older version: stale events are ignored and accounted for.
+  Each order has ten events, and 10% of attempts fail, so retries reorder them; order.policy is
+  ignore-stale. The workers' connections are also closed during the load. The drill passes if no
+  order regresses to an older version: stale events are ignored and accounted for.
 
 load: {rate: 400, warmup: 1s, duration: 8s, aggregates: {versions: 10, open: 20}}
 workers: {count: 4, prefetch: 50, concurrency: 8, ack_batch: 16, fail: {transient: 0.1}}

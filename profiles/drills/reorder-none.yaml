@@ -1,9 +1,8 @@
 name: reorder-none
 description: >-
-  Each order has ten events, and 10% of attempts fail, so an event can still be in a retry tier when
-  the next one arrives. The workers' connections are also closed during the load. No order policy is
-  in force. The drill passes if orders regress to older versions, which the other reorder drills
-  prevent, and every event is still applied once.
+  Each order has ten events, and 10% of attempts fail, so retries reorder them; order.policy is
+  none. The workers' connections are also closed during the load. The drill passes if orders regress
+  to older versions, which the other reorder drills prevent, and every event is still applied once.
 
 load: {rate: 400, warmup: 1s, duration: 8s, aggregates: {versions: 10, open: 20}}
 workers: {count: 4, prefetch: 50, concurrency: 8, ack_batch: 16, fail: {transient: 0.1}}

@@ -1,9 +1,9 @@
 name: reorder-wait-for-gap
 description: >-
-  Each order has ten events, and 10% of attempts fail, so an event can still be in a retry tier when
-  the next one arrives. The workers' connections are also closed during the load. The drill passes
-  if the later event waits for the earlier one: every event is applied, and no order regresses or
-  skips a version. The inbox uses batches, which can contain several versions of one order.
+  Each order has ten events, and 10% of attempts fail, so retries reorder them; order.policy is
+  wait-for-gap. The workers' connections are also closed during the load. The drill passes if the
+  later event waits for the earlier one: every event is applied, and no order regresses or skips a
+  version. The inbox uses batches, which can contain several versions of one order.
 
 load: {rate: 250, warmup: 1s, duration: 8s, aggregates: {versions: 10, open: 20}}
 workers: {count: 4, prefetch: 50, concurrency: 50, ack_batch: 16, fail: {transient: 0.1}}

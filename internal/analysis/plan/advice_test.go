@@ -46,7 +46,7 @@ func TestMake_onlyASaturatedServerIsALimit(t *testing.T) {
 		stacks     int
 		says       string
 	}{
-		"a client":        {&result.Bottleneck{Name: result.BottleneckPrefetch}, 1, "bottleneck prefetch: a client's limit"},
+		"a client":        {&result.Bottleneck{Name: result.BottleneckPrefetch}, 1, "bottleneck prefetch: a client-side limit"},
 		"unclear":         {&result.Bottleneck{Name: result.BottleneckUnclear}, 1, "the bottleneck of a run is unclear"},
 		"earlier release": {nil, 1, "unknown whether a client or a server limited them"},
 		"the broker":      {&result.Bottleneck{Name: result.BottleneckBroker}, 16, "one was saturated at 33 msg/s"},
@@ -129,7 +129,7 @@ func TestMake_badDaySlowsTheHandlersWork(t *testing.T) {
 	made := planSingle(t, plan.Request{Rate: 20}, "workers.service.mean=1s")
 	near(t, "utilisation if 10 % slower", *made.Pessimistic.Utilisation, 1.1**made.Simulated.Utilisation, 0.001)
 	wantText(t, made, "workers.count=24 ", "at no more than 95 % utilisation", "database connections: 24",
-		"with one worker fewer: met at the measured speed, but if 10 % slower, utilisation is 96 %, above 95 %")
+		"with one worker fewer: every objective is met at the measured speed, but if 10 % slower, utilisation is 96 %, above 95 %")
 }
 
 func TestMake_advisesOnlyWhatRuns(t *testing.T) {

@@ -171,7 +171,7 @@ func limitText(b *result.Bottleneck) string {
 	case b == nil:
 		return "bottleneck unknown: a result without stages"
 	case b.Name == result.BottleneckNone:
-		return "no bottleneck at the offered rate"
+		return "nothing was saturated at that rate"
 	case !b.Named():
 		return "bottleneck unclear"
 	case b.Server():
@@ -179,7 +179,7 @@ func limitText(b *result.Bottleneck) string {
 	case slices.Contains([]string{result.BottleneckRowLock, result.BottleneckDatabaseDistance, result.BottleneckBrokerAlarm}, b.Name):
 		return "bottleneck " + b.Name + ", not a saturated server"
 	default:
-		return "bottleneck " + b.Name + ": a client's limit, not a server's"
+		return "bottleneck " + b.Name + ": a client-side limit, so the servers were not saturated"
 	}
 }
 

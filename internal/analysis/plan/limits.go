@@ -128,7 +128,7 @@ func (pl *planner) variant(name string, p *profile.Profile) error {
 	if !v.Met {
 		v.Outcome = misses[0]
 	} else if misses, err = other.pessimistic().simulateMisses(); len(misses) > 0 {
-		v.Outcome = fmt.Sprintf("met at the measured speed, but if %s slower, %s", format.Percent(pl.c.margin()), misses[0])
+		v.Outcome = fmt.Sprintf("every objective is met at the measured speed, but if %s slower, %s", format.Percent(pl.c.margin()), misses[0])
 	}
 	pl.plan.Variants = append(pl.plan.Variants, v)
 	return err

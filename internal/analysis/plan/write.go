@@ -220,7 +220,7 @@ func (w *writer) objectives(p *Plan) {
 
 // Expected returns the table of predictions with its header row, or nil if there are none.
 func (p *Plan) Expected() [][]string {
-	rows := [][]string{{"Expected", "simulated", "by formulas", "if " + format.Percent(p.Certainty.Margin) + " slower"}}
+	rows := [][]string{{"Expected", "simulated", "analytical", "if " + format.Percent(p.Certainty.Margin) + " slower"}}
 	row := func(name string, show func(float64) string, value func(*Figures) *float64) {
 		cells := []string{name, "-", "-", "-"}
 		for i, f := range []*Figures{&p.Simulated, &p.Formulas, &p.Pessimistic} {

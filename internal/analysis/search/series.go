@@ -79,7 +79,7 @@ func (s *Series) announce(remaining []*Search, at float64) {
 	one := remaining[0]
 	step := fmt.Sprintf("run %d of about %d: %s", s.runs+1, total, one.Value(at))
 	if goal, ok := one.Goal.(Rate); ok && goal.duration(at) != goal.Profile.Load.Duration {
-		step += fmt.Sprintf(", lengthened to %v", goal.duration(at))
+		step += fmt.Sprintf(", for %v", goal.duration(at))
 	}
 	s.Progress(step, s.runs, total, left.Round(time.Second))
 }

@@ -140,7 +140,7 @@ func checkPlugins(ctx context.Context, m *Management) admin.Check {
 		}
 		without := slices.IndexFunc(nodes, func(n Node) bool { return n.Running && !slices.Contains(n.Plugins, "rabbitmq_prometheus") })
 		if without < 0 {
-			return c.Passed("rabbitmq_management and rabbitmq_prometheus are enabled on %d nodes", len(nodes))
+			return c.Passed("rabbitmq_management and rabbitmq_prometheus are enabled on every node (%d)", len(nodes))
 		}
 		if time.Since(start) > nodeStatisticsAge || !broker.Wait(ctx, nodeStatisticsPoll) {
 			return c.Unmet("rabbitmq-plugins enable rabbitmq_prometheus",

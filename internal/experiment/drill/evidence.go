@@ -176,5 +176,5 @@ func summaryOutage(res *result.Result) string {
 }
 
 func summaryBlocked(res *result.Result) string {
-	return "the queue rejected " + count(evidence(res, blockEvidence...), "message") + ", nothing lost"
+	return "the unavailable queue rejected " + count(evidence(res, blockEvidence...), "message") + ", nothing lost"
 }

@@ -117,6 +117,6 @@ func (r *Report) footer() (lines []string) {
 			break
 		}
 	}
-	add("Page", r.Page)
+	add("Report", r.Page)
 	return lines
 }

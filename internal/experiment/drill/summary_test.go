@@ -30,7 +30,7 @@ func TestReportText(t *testing.T) {
   Warning:    no prefetch limit (steady load)
   Details:    explain a
   Reproduce:  run a
-  Page:       out/drills.html
+  Report:     out/drills.html
 `
 	var got strings.Builder
 	must.Do(t, r.Text(&got))

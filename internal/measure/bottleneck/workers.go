@@ -166,7 +166,7 @@ func concurrency(m *run) *finding {
 		evidence:  fmt.Sprintf("Handlers are busy %s of the time%s.", percent(m.busy()), m.whileWaiting()),
 	}
 	if m.service > 0 {
-		f.evidence += fmt.Sprintf(" With a concurrency of %s and %s per attempt, they complete at most %s attempts/s.", number(m.handlers()), formatSeconds(m.service), number(m.handlers()/m.service))
+		f.evidence += fmt.Sprintf(" With a total concurrency of %s across all workers and %s per attempt, they complete at most %s attempts/s.", number(m.handlers()), formatSeconds(m.service), number(m.handlers()/m.service))
 	}
 	if orZero(m.u.Database)+orZero(m.u.PoolWait) >= dominant {
 		m.doubtDatabase(f)

@@ -54,7 +54,7 @@ func (s *Summary) Text(dir string) string {
 	result.WriteList(&p.Builder, "Notes", s.Notes)
 	if example != "" {
 		p.line("")
-		p.line("List:     %s", filepath.Join(dir, FileMessages))
+		p.line("Messages: %s", filepath.Join(dir, FileMessages))
 		p.line("Timeline: %s %s", Command(dir), profile.ShellWord(example))
 	}
 	return p.String()

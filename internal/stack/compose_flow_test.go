@@ -151,10 +151,10 @@ func TestCompose_cleanupAfterTTLAndKill(t *testing.T) {
 	if len(s.projects()) == 0 || strings.Contains(s.calls(), "down") {
 		t.Fatalf("a kill left %v, calls %q; want a project that still runs", s.projects(), s.calls())
 	}
-	if out, code := s.run("down"); code != 0 || !strings.HasSuffix(out, "compose projects: 1\nno stack is up\n") || len(s.projects()) != 0 {
+	if out, code := s.run("down"); code != 0 || !strings.HasSuffix(out, "compose projects: 1\nno stack is running\n") || len(s.projects()) != 0 {
 		t.Errorf("down after the kill: exit %d, %q, left %v", code, out, s.projects())
 	}
-	if out, code := s.run("down"); code != 0 || out != "no stack is up\n" {
+	if out, code := s.run("down"); code != 0 || out != "no stack is running\n" {
 		t.Errorf("a second down: exit %d, %q", code, out)
 	}
 }

@@ -203,7 +203,7 @@ func TestDetach_lifecycle(t *testing.T) {
 		place.Close()
 	}
 	eventually(t, allGone(append(pids, state.PID)))
-	if out, code := s.run("down"); code != 0 || out != "no stack is up\n" {
+	if out, code := s.run("down"); code != 0 || out != "no stack is running\n" {
 		t.Errorf("a second down: exit %d, %q", code, out)
 	}
 }

@@ -39,8 +39,8 @@ const (
 	AfterRetry Point = "after-retry"
 )
 
-// atPoint calls the AtPoint hook, if there is one.
-func (s *Service) atPoint(p Point, seq int64) {
+// callKillHook calls the AtPoint hook, if there is one. A fault uses it to kill the worker at p.
+func (s *Service) callKillHook(p Point, seq int64) {
 	if s.cfg.AtPoint != nil {
 		s.cfg.AtPoint(p, seq)
 	}

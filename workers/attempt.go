@@ -61,7 +61,7 @@ func (s *Service) attemptOnce(abort, channel context.Context, d *broker.Delivery
 		Redriven: d.Headers.RedrivenAt != 0, Admission: started - taken, PoolWait: h.poolWait, Database: h.databaseTime(finished),
 	})
 	if h.class == 0 {
-		s.atPoint(AfterCommit, d.Headers.Seq)
+		s.callKillHook(AfterCommit, d.Headers.Seq)
 	}
 	return s.settle(channel, d, h)
 }
@@ -76,7 +76,7 @@ func (s *Service) notAdmitted(d *broker.Delivery, taken time.Duration) settlemen
 	event.Release(s.cfg.Observer, event.Released{
 		Seq: d.Headers.Seq, Attempt: d.Headers.Attempt(), Delivered: s.cfg.Base.Offset(d.ReceivedAt), At: now, Admission: now - taken,
 	}, owner.parkReason(d))
-	return released
+	return releaseReported
 }
 
 // handled is the outcome of one handler call. class is 0 unless the call failed.

@@ -82,7 +82,7 @@ func (s *session) beforeCommit(channel context.Context, d *broker.Delivery) func
 		if cfg.Ack == AckBeforeCommit {
 			s.ackNow(channel, tag, seq)
 		}
-		s.service.atPoint(BeforeCommit, seq)
+		s.service.callKillHook(BeforeCommit, seq)
 	}
 }
 

@@ -53,11 +53,11 @@ type settlement uint8
 const (
 	ack settlement = iota
 	reject
-	requeue      // reject with requeue, which counts towards the delivery limit, unlike a nack (RabbitMQ 4.3)
-	requeueRetry // requeue by reject or nack; the retry is already reported
-	inPlace      // retry without releasing the delivery
-	release      // leave unsettled, so that it is requeued when the channel ends
-	released     // like release, but already reported
+	requeue         // reject with requeue, which counts towards the delivery limit, unlike a nack (RabbitMQ 4.3)
+	requeueRetry    // requeue by reject or nack; the observer already has the Retried event
+	inPlace         // retry without releasing the delivery
+	release         // leave unsettled, so that it is requeued when the channel ends
+	releaseReported // like release, but the observer already has the Released event
 )
 
 // settle decides how to settle a delivery after its attempt. For a failure, it first publishes the
@@ -69,6 +69,7 @@ func (s *Service) settle(ctx context.Context, d *broker.Delivery, h handled) set
 	}
 	decision := s.cfg.Budget.Decide(s.failure(d, h))
 	if !decision.Park && h.class != retry.NotYet && !s.tokens.Spend(s.cfg.Base.Now()) {
+		// The shared retry budget is exhausted: park the message, or defer it to the longest tier.
 		decision = s.cfg.Budget.Over(decision, s.cfg.Tokens)
 	}
 	if decision.Park {
@@ -100,7 +101,7 @@ func (s *Service) failure(d *broker.Delivery, h handled) retry.Failure {
 	attempt := d.Headers.Attempt()
 	f := retry.Failure{
 		Class: h.class, Reason: h.reason, Attempt: attempt, Born: s.budgetStart(d, h.order), Now: s.cfg.Base.Now(),
-		Spread: retry.Spread(d.MessageID, d.Headers.Seq, attempt, s.cfg.Seed),
+		Spread: retry.Spread(d.MessageID, d.Headers.Seq, attempt, s.cfg.Seed), // deterministic jitter
 	}
 	if deadline := deadlineOf(d); deadline != 0 {
 		f.Deadline = s.cfg.Base.FromMicros(deadline)
@@ -111,8 +112,9 @@ func (s *Service) failure(d *broker.Delivery, h handled) retry.Failure {
 	return f
 }
 
-// waitLimits returns the deadline until which an early event may wait, counted from its first wait,
-// and how long it has waited so far. An event that is too far ahead may not wait at all.
+// waitLimits returns the deadline until which an out-of-order event may wait for its predecessors,
+// counted from its first wait, and how long it has waited so far. An event that lacks more than
+// WaitLimits.Ahead predecessors may not wait at all.
 func (s *Service) waitLimits(d *broker.Delivery, err error, now time.Duration) (until, waited time.Duration) {
 	p := s.cfg.WaitLimits
 	if gap, ok := errors.AsType[*inbox.GapError](err); ok && gap.Missing() > p.Ahead {
@@ -171,7 +173,7 @@ func (s *Service) retry(ctx context.Context, d *broker.Delivery, h handled, to r
 	s.cfg.Observer.Retried(event.Retried{
 		Seq: d.Headers.Seq, Attempt: d.Headers.Attempt(), Tier: to.Tier, Delay: to.Delay, Class: h.class.String(), At: at,
 	})
-	s.atPoint(AfterRetry, d.Headers.Seq)
+	s.callKillHook(AfterRetry, d.Headers.Seq)
 	return ack
 }
 

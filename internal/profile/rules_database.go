@@ -97,7 +97,7 @@ func (p *Profile) CanRefuse() bool {
 }
 
 // maxClosedRate exceeds the highest publish rate measured for one process, in messages per second.
-// It bounds the size of a closed load, which has no configured rate.
+// It bounds the size of a closed-loop load, which has no configured rate.
 const maxClosedRate = 1_000_000
 
 // offeredUpperBound returns an upper bound on the number of offered messages.

@@ -12,7 +12,7 @@ import (
 	"spillway/internal/event"
 )
 
-// ClosedConfig configures a Closed load.
+// ClosedConfig configures a closed-loop load.
 type ClosedConfig struct {
 	Base       *event.Clock    // the run's clock; all times are offsets on it
 	Begin      <-chan struct{} // closed when Base is valid and the load may start; nil starts at once. Publishers connect earlier
@@ -38,7 +38,7 @@ type Closed struct {
 	endTimer sync.Once // starts the timer for the end of the span
 }
 
-// NewClosed returns a closed load.
+// NewClosed returns a closed-loop load.
 func NewClosed(cfg ClosedConfig) *Closed {
 	c := &Closed{cfg: cfg}
 	c.ended, c.end = context.WithCancel(context.Background())

@@ -89,7 +89,7 @@ func readings(r *result.Result, seen *observation, closed bool) []reading {
 		{"Confirm latency, p99", "ms", 2, p99, seen.confirmP99, 0},
 		{"Retry storm size, by confirm + TTL", "msg/s", 0, storm, seen.expiries, toleranceShare * seen.expiries},
 	}
-	if !closed { // in a closed load, returns wait behind the backlog of the work queue before they reach the wire
+	if !closed { // in a closed-loop load, returns wait behind the backlog of the work queue before they reach the wire
 		all = append(all, reading{"Retry storm size, by deliveries", "msg/s", 0, storm, seen.returns, toleranceShare * seen.returns})
 	}
 	return append(all, reading{"Inbox throughput", "msg/s", 1, orNaN(r.Inbox.AppliedPerSecond), seen.throughput, toleranceShare * seen.throughput})

@@ -10,8 +10,10 @@ import (
 	"github.com/google/pprof/profile"
 )
 
-// observing measures the cost of the observers.
-func observing() benchmark {
+// observerOverhead measures the CPU cost of the observers (ledger, histograms and metrics). Its
+// sides are the two configurations that it compares. In a row, ours is the key of the measured
+// value and against is the key of the baseline.
+func observerOverhead() benchmark {
 	return benchmark{
 		name:  "observers",
 		sides: []side{observers("on"), observers("off")},
@@ -24,13 +26,13 @@ func observing() benchmark {
 	}
 }
 
-// observers returns a side that runs the closed load with ledger, histograms and metrics on or off.
-// It runs long enough to make setup negligible.
-func observers(on string) side {
-	return side{on, func(ctx context.Context) (round, error) { return profiled(ctx, observer, "--observers", on) }}
+// observers returns a side that runs the closed-loop load with ledger, histograms and metrics on or
+// off. It runs long enough to make setup negligible.
+func observers(state string) side {
+	return side{state, func(ctx context.Context) (round, error) { return profiled(ctx, observerFuncs, "--observers", state) }}
 }
 
-// profiled runs the closed load, and also reports the share of CPU time spent in the matching
+// profiled runs the closed-loop load, and also reports the share of CPU time spent in the matching
 // functions.
 func profiled(ctx context.Context, functions *regexp.Regexp, flags ...string) (round, error) {
 	dir, err := os.MkdirTemp("", "spillway-lab-")
@@ -47,8 +49,8 @@ func profiled(ctx context.Context, functions *regexp.Regexp, flags ...string) (r
 	return figures, err
 }
 
-// observer matches the observers' functions, and the libraries that they call.
-var observer = regexp.MustCompile(`^(spillway/internal/(event\.(Load|Work|Links)\.|measure/(ledger|latency|storm|metrics)\.|experiment/monitor\.|` +
+// observerFuncs matches the observers' functions, and the libraries that they call.
+var observerFuncs = regexp.MustCompile(`^(spillway/internal/(event\.(Load|Work|Links)\.|measure/(ledger|latency|storm|metrics)\.|experiment/monitor\.|` +
 	`experiment/load\.\(\*sentPerSecond\)|experiment/injector\.\(\*(evidence|slowAnswers)\))|github\.com/(HdrHistogram|prometheus)/)`)
 
 // share returns the percentage of a CPU profile whose stacks include a matching function. pprof

@@ -31,7 +31,7 @@ func benchmarks() []benchmark {
 				{measure: "CPU per message against a plain loop", ours: "spillway us/msg", against: "plain loop us/msg", wanted: atMost, bound: 0.65, digits: 3},
 			},
 		},
-		observing(),
+		observerOverhead(),
 		traces(),
 		waiting(),
 		{

@@ -165,7 +165,7 @@ func TestASampleBelongsToTheObserverOnItsStack(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "cpu.pprof")
 	file := must.Get(os.Create(path))(t)
 	must.Do(t, errors.Join(p.Write(file), file.Close()))
-	if got, err := share(path, observer); err != nil || got != 50 {
+	if got, err := share(path, observerFuncs); err != nil || got != 50 {
 		t.Errorf("%v %%, %v; want half", got, err)
 	}
 }
@@ -179,7 +179,7 @@ func TestEveryObserverIsInTheCode(t *testing.T) {
 		"experiment/load sentPerSecond", "experiment/injector evidence", "experiment/injector slowAnswers",
 	} {
 		dir, name, _ := strings.Cut(observed, " ")
-		if !observer.MatchString("spillway/internal/"+dir+"."+name+".F") && !observer.MatchString("spillway/internal/"+dir+".(*"+name+").F") {
+		if !observerFuncs.MatchString("spillway/internal/"+dir+"."+name+".F") && !observerFuncs.MatchString("spillway/internal/"+dir+".(*"+name+").F") {
 			t.Errorf("%s is not observing", observed)
 		}
 		files := must.Get(filepath.Glob("../../internal/" + dir + "/*.go"))(t)

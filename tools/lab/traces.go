@@ -8,7 +8,7 @@ import (
 	"regexp"
 )
 
-// traces compares the closed load with traces of one message in 100 and without any.
+// traces compares the closed-loop load with traces of one message in 100 and without any.
 func traces() benchmark {
 	return benchmark{
 		name:  "traces",

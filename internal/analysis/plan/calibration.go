@@ -57,7 +57,7 @@ type Calibration struct {
 	measured            *profile.Profile // profile of the run that Database comes from
 	maxConnections      int              // the database's max_connections; 0 if unknown
 	throughputs         []throughput     // one per run
-	curveWork           float64          // mean handler work in the runs behind Curve, in seconds
+	curveWorkTime       float64          // mean handler work time in the runs behind Curve, in seconds
 }
 
 // commits returns the distribution of database times, excluding stalls.

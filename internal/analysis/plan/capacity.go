@@ -25,10 +25,10 @@ func (pl *planner) bounds() []bound {
 	if p.RateLimit > 0 {
 		all = append(all, bound{fmt.Sprintf("workers.rate_limit=%g", p.RateLimit), "workers.rate_limit is reached", p.RateLimit})
 	}
-	if slots := p.Service.Slots; slots > 0 && meanWork(pl.p) > 0 {
-		all = append(all, bound{fmt.Sprintf("workers.service.slots=%d", slots), "the dependency that handlers call is saturated", float64(slots) / meanWork(pl.p)})
+	if slots := p.Service.Slots; slots > 0 && meanWorkTime(pl.p) > 0 {
+		all = append(all, bound{fmt.Sprintf("workers.service.slots=%d", slots), "the dependency that handlers call is saturated", float64(slots) / meanWorkTime(pl.p)})
 	}
-	switch servers := pl.c.ceiling(pl.handlers(), meanWork(pl.p)); {
+	switch servers := pl.c.ceiling(pl.handlers(), meanWorkTime(pl.p)); {
 	case pl.c.saturated():
 		all = append(all, bound{"broker and database", "broker or database is saturated", servers})
 	case servers > 0:
@@ -83,7 +83,9 @@ func (pl *planner) utilisation(rate float64) float64 { return pl.attemptRate(rat
 func (pl *planner) handlers() int { return pl.p.Workers.Count * pl.p.Workers.Concurrency }
 
 // handlerSeconds returns the mean service time: handler work plus database time.
-func (pl *planner) handlerSeconds() float64 { return meanWork(pl.p) + pl.c.Database.Mean().Seconds() }
+func (pl *planner) handlerSeconds() float64 {
+	return meanWorkTime(pl.p) + pl.c.Database.Mean().Seconds()
+}
 
 // connections returns how many connections the handlers of all queues open to one database.
 func (pl *planner) connections() int {

@@ -47,14 +47,14 @@ func backloggedRate(r Run) float64 {
 	if ready == nil || applied == nil {
 		return 0
 	}
-	steps, effects, during := 0, 0.0, 0.0
+	steps, effects, duration := 0, 0.0, 0.0
 	for i := 1; i < s.Len(); i++ {
 		full := ready[i-1] > handlers && ready[i] > handlers // false for NaN, which is unknown
 		state := textAt(s, "breaker_state", i)
 		if !full || state == "open" || state == "half-open" || textAt(s, "fault", i) != "" || math.IsNaN(applied[i]) {
 			continue
 		}
-		steps, effects, during = steps+1, effects+applied[i], during+elapsed[i]-elapsed[i-1]
+		steps, effects, duration = steps+1, effects+applied[i], duration+elapsed[i]-elapsed[i-1]
 		if i < len(refused) && !math.IsNaN(refused[i]) { // unknown for a user's service
 			effects += refused[i]
 		}
@@ -62,13 +62,13 @@ func backloggedRate(r Run) float64 {
 	if steps < minBacklogged {
 		return 0
 	}
-	return effects / during
+	return effects / duration
 }
 
 // textAt returns a cell of a text column, or "" if the column is empty.
 func textAt(s *result.Series, column string, row int) string {
-	if words := s.Texts[column]; words != nil {
-		return words[row]
+	if cells := s.Texts[column]; cells != nil {
+		return cells[row]
 	}
 	return ""
 }
@@ -100,9 +100,9 @@ func (c *Calibration) fitCurve() {
 			continue
 		}
 		if len(points) == 0 {
-			c.curveWork = meanWork(t.Profile)
+			c.curveWorkTime = meanWorkTime(t.Profile)
 		}
-		if !similarWork(meanWork(t.Profile), c.curveWork) {
+		if !similarWorkTime(meanWorkTime(t.Profile), c.curveWorkTime) {
 			return
 		}
 		points = append(points, queueing.Point{Concurrency: float64(w.Count * w.Concurrency), Throughput: t.rate})
@@ -124,12 +124,12 @@ func (c *Calibration) cappedAtMaxRate() *Calibration {
 func (c *Calibration) saturated() bool { return c.Ceiling > 0 && !c.ceilingIsLowerBound }
 
 // ceiling returns the servers' maximum effects per second for a number of handlers with the given
-// mean work in seconds, or 0 if unknown.
+// mean work time in seconds, or 0 if unknown.
 //
 // The curve is capped at the highest measured rate, because a curve fitted to uncontended handlers
-// is unbounded. It applies only to handlers with about the same work as those it was fitted to.
+// is unbounded. It applies only to handlers with about the same work time as those it was fitted to.
 func (c *Calibration) ceiling(handlers int, work float64) float64 {
-	if c.Curve == nil || !similarWork(work, c.curveWork) {
+	if c.Curve == nil || !similarWorkTime(work, c.curveWorkTime) {
 		return c.Ceiling
 	}
 	queues := max(1, c.queues)
@@ -143,9 +143,9 @@ func (c *Calibration) ceiling(handlers int, work float64) float64 {
 // workTolerance is the relative difference up to which two mean work times count as equal.
 const workTolerance = 0.05
 
-// similarWork reports whether two mean work times, in seconds, count as equal. One millisecond is
+// similarWorkTime reports whether two mean work times, in seconds, count as equal. One millisecond is
 // within the noise of the database time.
-func similarWork(a, b float64) bool {
+func similarWorkTime(a, b float64) bool {
 	return math.Abs(a-b) <= max(workTolerance*max(a, b), time.Millisecond.Seconds())
 }
 
@@ -172,7 +172,7 @@ func limitText(b *result.Bottleneck) string {
 		return "bottleneck unknown: a result without stages"
 	case b.Name == result.BottleneckNone:
 		return "nothing was saturated at that rate"
-	case !b.Named():
+	case !b.Named(): // no single bottleneck was identified
 		return "bottleneck unclear"
 	case b.Server():
 		return "the " + b.Name + " was saturated"

@@ -51,7 +51,7 @@ func (c *Calibration) margin() float64 {
 	spread := c.Spread
 	if c.measured != nil { // relative to the total service time, whose simulated work does not vary
 		database := (c.Database.Mean() - c.databaseDelay).Seconds()
-		spread *= database / (database + meanWork(c.measured))
+		spread *= database / (database + meanWorkTime(c.measured))
 	}
 	return math.Min(maxMargin, math.Max(minMargin, spread/2))
 }
@@ -82,7 +82,7 @@ func (pl *planner) certainty(f *Forecast) {
 		Hardware: c.Hardware, Bottlenecks: bottlenecks(c.throughputs), Ignored: append(append([]string{}, f.Missing...), ignored(pl.p, c.measured)...),
 	}
 	out.addRunCaveats(c.throughputs)
-	if c.Spread > maxMargin && c.Spread*c.Database.Mean().Seconds() > minMargin*meanWork(pl.p) {
+	if c.Spread > maxMargin && c.Spread*c.Database.Mean().Seconds() > minMargin*meanWorkTime(pl.p) {
 		out.addCaveat("database time differs by %s between the runs: some ran near saturation or on a busy machine", format.Percent(c.Spread))
 	}
 	if requested, measured := float64(pl.req.Size), float64(c.Size); requested > 0 && max(requested, measured) > sizeTolerance*min(requested, measured) {

@@ -134,7 +134,7 @@ func (pl *planner) handlerTimes() (sim.Times, error) {
 // maxFailureRate returns the maximum failed attempts per second of one queue while the database is
 // down.
 func (pl *planner) maxFailureRate() float64 {
-	return float64(pl.p.Workers.Count*pl.p.Workers.Concurrency) / (meanWork(pl.p) + max(minCallTime, pl.c.Confirm).Seconds())
+	return float64(pl.p.Workers.Count*pl.p.Workers.Concurrency) / (meanWorkTime(pl.p) + max(minCallTime, pl.c.Confirm).Seconds())
 }
 
 // maxDeadLetterRate returns the maximum messages per second that one retry tier can dead-letter.

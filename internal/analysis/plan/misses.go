@@ -23,7 +23,7 @@ func (pl *planner) misses(f *Forecast) []string {
 	}
 	if n := exhausted(f.Result); n > 0 {
 		remedy := "raise retry.attempts, retry.max_age or retry.tokens"
-		if timeout := pl.p.Workers.HandlerTimeout; meanWork(pl.p) >= timeout.Seconds()/2 {
+		if timeout := pl.p.Workers.HandlerTimeout; meanWorkTime(pl.p) >= timeout.Seconds()/2 {
 			remedy = "handlers exceed workers.handler_timeout=" + timeout.String()
 		}
 		out = append(out, fmt.Sprintf("%s of the messages are parked after their last retry: %s", format.Share(float64(n)/float64(max(1, f.Result.Messages.Offered))), remedy))

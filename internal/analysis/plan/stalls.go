@@ -30,7 +30,7 @@ func (c *Calibration) addStalls(r Run, database sim.Times) error {
 		return err
 	}
 	if !workVaries(r.Profile) && r.Profile.Workers.PoolSize == 0 { // otherwise the maximum may be long work or a pool wait
-		if err := waits.add(r.Result, "service", seconds(meanWork(r.Profile))+database[len(database)/2]); err != nil {
+		if err := waits.add(r.Result, "service", seconds(meanWorkTime(r.Profile))+database[len(database)/2]); err != nil {
 			return err
 		}
 	}

@@ -73,7 +73,7 @@ func systemOf(p *profile.Profile, c *Calibration) (*system, error) {
 // speed returns the servers' throughput limit between stalls, which are simulated separately. 0
 // means no limit.
 func (c *Calibration) speed(p *profile.Profile) float64 {
-	return c.ceiling(p.Workers.Count*p.Workers.Concurrency, meanWork(p)) / (1 - c.Stalls.Share())
+	return c.ceiling(p.Workers.Count*p.Workers.Concurrency, meanWorkTime(p)) / (1 - c.Stalls.Share())
 }
 
 // poolOf returns the size of the handlers' shared connection pool, or 0 if they never wait for a

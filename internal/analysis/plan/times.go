@@ -122,8 +122,8 @@ func workSamples(p *profile.Profile, n int) (sim.Times, error) {
 	return draws, nil
 }
 
-// meanWork returns the mean work time of a handler, excluding the database, in seconds.
-func meanWork(p *profile.Profile) float64 {
+// meanWorkTime returns the mean work time of a handler, excluding the database, in seconds.
+func meanWorkTime(p *profile.Profile) float64 {
 	s := &p.Workers.Service
 	if s.Distribution == service.Uniform {
 		return (s.Min + s.Max).Seconds() / 2
@@ -132,7 +132,7 @@ func meanWork(p *profile.Profile) float64 {
 }
 
 func workVaries(p *profile.Profile) bool {
-	return p.Workers.Service.Distribution != service.Fixed && meanWork(p) > 0
+	return p.Workers.Service.Distribution != service.Fixed && meanWorkTime(p) > 0
 }
 
 // slowerWork returns the profile with the handlers' work slowed by a factor.

@@ -114,7 +114,7 @@ func (ch *Check) load(p *profile.Profile, length time.Duration) (sets []string) 
 	asked := &ch.plan.Asked
 	queues := float64(asked.Stacks * asked.Queues)
 	rate, warmup, backlog, faults := ch.req.Rate/queues, checkWarmup, 0.0, "[]"
-	defaultLength := max(checkFor, seconds(checkHandlerTimes*meanWork(p)))
+	defaultLength := max(checkFor, seconds(checkHandlerTimes*meanWorkTime(p)))
 	switch {
 	case ch.req.Backlog > 0:
 		drain := *ch.plan.Simulated.DrainSeconds

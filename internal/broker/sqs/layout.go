@@ -82,7 +82,7 @@ type scope struct {
 
 	mu          sync.Mutex // guards the fields below
 	layout      *layout    // nil until loaded
-	epochs      int        // publishers and consumers open in this process
+	openClients int        // number of publishers and consumers open in this process
 	stopTagging func()     // stops the liveness tagging
 }
 
@@ -106,7 +106,7 @@ func (s *scope) loadLayout(ctx context.Context, c *client) (*layout, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the tags of queue %q: %w", parking, err)
 	}
-	plan, err := planIn(tags.Tags)
+	plan, err := planFromTags(tags.Tags)
 	if err != nil {
 		return nil, fmt.Errorf("read the tags of queue %q: %w", parking, err)
 	}

@@ -30,7 +30,7 @@ func (d *Driver) retainScope(l *layout) {
 	s := d.scope
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.epochs++; s.epochs == 1 {
+	if s.openClients++; s.openClients == 1 {
 		s.stopTagging = d.startTagging(l)
 	}
 }
@@ -39,7 +39,7 @@ func (d *Driver) retainScope(l *layout) {
 func (s *scope) release() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.epochs--; s.epochs == 0 {
+	if s.openClients--; s.openClients == 0 {
 		s.stopTagging()
 	}
 }

@@ -47,7 +47,7 @@ func planTags(plan *topology.Plan) (map[string]string, error) {
 	return tags, nil
 }
 
-func planIn(tags map[string]string) (*topology.Plan, error) {
+func planFromTags(tags map[string]string) (*topology.Plan, error) {
 	text := ""
 	for i := 0; ; i++ {
 		part, ok := tags[fmt.Sprint(tagPlan, i)]

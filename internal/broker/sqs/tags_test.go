@@ -23,13 +23,13 @@ func TestPlanTags_roundTrip(t *testing.T) {
 			t.Errorf("tag %s is %q, which Amazon refuses", key, value)
 		}
 	}
-	got := must.Get(planIn(tags))(t)
+	got := must.Get(planFromTags(tags))(t)
 	plan.Policies = nil
 	if asText(t, got) != asText(t, plan) {
 		t.Errorf("it came back as %+v, want %+v", got, plan)
 	}
 	for _, foreign := range []map[string]string{nil, {tagPlan + "0": "?"}, {tagPlan + "0": "AAAA"}} {
-		if _, err := planIn(foreign); err == nil {
+		if _, err := planFromTags(foreign); err == nil {
 			t.Errorf("a plan was found in %v", foreign)
 		}
 	}

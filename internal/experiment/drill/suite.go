@@ -95,7 +95,7 @@ func (s *Suite) Record(o *Outcome, res *result.Result) {
 }
 
 func (s *Suite) rate() float64 {
-	if s.Profile.Load.Rate == 0 { // a closed load or a replay
+	if s.Profile.Load.Rate == 0 { // a closed-loop load or a replay
 		return maxRate
 	}
 	return min(max(minRate, s.Profile.Load.Rate), maxRate)

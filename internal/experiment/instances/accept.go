@@ -48,7 +48,7 @@ func (l *Lead) serveConn(c net.Conn) {
 	m := newMember(h, k)
 	if why := l.admit(m); why != "" {
 		l.cfg.Logf("%s (%s) was rejected: %s", h.Name, h.Role, why)
-		_ = k.send(order{Refused: why}) // the peer may have disconnected
+		_ = k.send(instruction{Refused: why}) // the peer may have disconnected
 		return
 	}
 	go m.writeLoop()
@@ -82,7 +82,7 @@ func (l *Lead) admit(m *member) (refused string) {
 	case l.started:
 		l.cfg.Logf("%s (%s) joined after the run had started, and waits for it to end", m.Name, m.Role)
 		l.latecomers = append(l.latecomers, m)
-		m.send(order{Late: true})
+		m.send(instruction{Late: true})
 		return ""
 	case want == 0:
 		return "the run has no " + m.Role + " instances"
@@ -93,14 +93,14 @@ func (l *Lead) admit(m *member) (refused string) {
 	}
 	l.cfg.Logf("%s (%s) joined", m.Name, m.Role)
 	l.members = append(l.members, m)
-	m.send(order{Task: l.task})
+	m.send(instruction{Task: l.task})
 	return ""
 }
 
 // replace drops an instance because another has joined under its name. The caller holds mu.
 func (l *Lead) replace(i int) {
 	old := l.members[i]
-	old.send(order{Refused: "another instance joined as " + old.Name + "; give each instance a unique --name"})
+	old.send(instruction{Refused: "another instance joined as " + old.Name + "; give each instance a unique --name"})
 	l.members = slices.Delete(l.members, i, i+1)
 }
 

@@ -17,8 +17,8 @@ import (
 	"spillway/workers/service"
 )
 
-// instance is the joining side of the protocol. One goroutine handles the lead's orders (protocol
-// commands); others run the instance's share of the work.
+// instance is the joining side of the protocol. One goroutine handles the lead's instructions;
+// others run the instance's share of the work.
 type instance struct {
 	Options
 	link   *link
@@ -31,7 +31,7 @@ type instance struct {
 	files   load.Files
 	servers Servers
 
-	share     share         // nil before the Start order
+	share     share         // nil before the Start instruction
 	abort     func()        // cancels the share
 	shareDone chan struct{} // closed when the share has ended and was reported
 
@@ -60,7 +60,7 @@ func newInstance(o Options, k *link, c *clock) *instance {
 	}
 }
 
-// serve handles the lead's orders until the run is over.
+// serve handles the lead's instructions until the run is over.
 func (i *instance) serve(ctx context.Context) error {
 	defer context.AfterFunc(ctx, i.link.abort)()
 	serving, cancel := context.WithCancel(context.WithoutCancel(ctx))
@@ -69,7 +69,7 @@ func (i *instance) serve(ctx context.Context) error {
 	go i.clock.keepSynchronised(serving)
 	go part.Every(serving, heartbeat, func() { _ = i.send(report{}) }) // the receive loop detects a lost lead
 	for {
-		var o order
+		var o instruction
 		if err := i.link.receive(&o); err != nil {
 			return i.finishWithoutLead(ctx, err)
 		}
@@ -96,7 +96,7 @@ func (i *instance) awaitShare() {
 	}
 }
 
-// pause stops the share, and keeps the connection open for the lead's next order.
+// pause stops the share, and keeps the connection open for the lead's next instruction.
 func (i *instance) pause() {
 	i.abort()
 	i.awaitShare()
@@ -123,8 +123,8 @@ func (i *instance) finishWithoutLead(ctx context.Context, lost error) error {
 	return err
 }
 
-// handle carries out an order. After an error the instance cannot do its share.
-func (i *instance) handle(ctx context.Context, o *order) error {
+// handle carries out an instruction. After an error the instance cannot do its share.
+func (i *instance) handle(ctx context.Context, o *instruction) error {
 	switch {
 	case o.Late:
 		i.Logf("the run started without this instance; waiting for it to end")
@@ -192,8 +192,8 @@ func (i *instance) start(ctx context.Context, s *start) error {
 	return nil
 }
 
-// control handles the orders that arrive during the run.
-func (i *instance) control(o *order) {
+// control handles the instructions that arrive during the run.
+func (i *instance) control(o *instruction) {
 	if o.Clock != nil {
 		i.clock.start(*o.Clock)
 		_ = i.send(report{InTime: true}) // serve detects a lost lead

@@ -200,9 +200,9 @@ func (l *Lead) Close() {
 	}
 	_ = l.listener.Close() // no more instances are accepted
 	if l.cfg.Series == nil {
-		dismiss(all, order{End: true})
+		dismiss(all, instruction{End: true})
 		return
 	}
-	dismiss(all, order{Pause: true})
+	dismiss(all, instruction{Pause: true})
 	l.cfg.Series.idle = all
 }

@@ -13,9 +13,9 @@ import (
 // member is the lead's view of an instance.
 type member struct {
 	hello
-	link   *link
-	orders chan order
-	closed chan struct{} // closed when the link has ended
+	link         *link
+	instructions chan instruction
+	closed       chan struct{} // closed when the link has ended
 
 	verified, synced, walked, done, idle chan struct{} // closed on the corresponding report
 
@@ -54,32 +54,32 @@ func (t *tally) Sent(e event.Sent) {
 // Delivered implements event.WorkObserver.
 func (t *tally) Delivered(event.Delivered) { t.delivered.Add(1) }
 
-// orderBuffer is how many orders may be queued for an instance. A run has about a dozen, plus one
-// per fault.
-const orderBuffer = 256
+// instructionBuffer is how many instructions may be queued for an instance. A run has about a
+// dozen, plus one per fault.
+const instructionBuffer = 256
 
 func newMember(h hello, k *link) *member {
 	return &member{
-		hello: h, link: k, orders: make(chan order, orderBuffer), closed: make(chan struct{}),
+		hello: h, link: k, instructions: make(chan instruction, instructionBuffer), closed: make(chan struct{}),
 		verified: make(chan struct{}), synced: make(chan struct{}), walked: make(chan struct{}), done: make(chan struct{}), idle: make(chan struct{}),
 	}
 }
 
-// send queues an order without waiting for the write. Orders are written in sequence.
-func (m *member) send(o order) {
+// send queues an instruction without waiting for the write. Instructions are written in sequence.
+func (m *member) send(o instruction) {
 	select {
-	case m.orders <- o:
+	case m.instructions <- o:
 	case <-m.closed:
 	}
 }
 
-// writeLoop writes orders and heartbeats until the link is closed.
+// writeLoop writes instructions and heartbeats until the link is closed.
 func (m *member) writeLoop() {
 	beat := time.Tick(heartbeat)
 	for {
-		var o order
+		var o instruction
 		select {
-		case o = <-m.orders:
+		case o = <-m.instructions:
 		case <-beat:
 		case <-m.closed:
 			return
@@ -98,7 +98,7 @@ func (m *member) start(s *start, to codec.Observers) {
 	to.Load, to.Work = append(event.Load{&m.tally}, to.Load...), append(event.Work{&m.held, &m.tally}, to.Work...)
 	m.events = codec.NewReader(to)
 	m.mu.Unlock()
-	m.send(order{Start: s})
+	m.send(instruction{Start: s})
 }
 
 // releaseHeld reports the unacked messages of the instance's workers as released. The broker

@@ -18,7 +18,7 @@ const (
 )
 
 // The types below are the wire protocol. gob matches fields by name, so do not rename them. An
-// instance sends a hello and then reports; the lead sends orders.
+// instance sends a hello and then reports; the lead sends instructions.
 
 // hello identifies the connecting instance.
 type hello struct {
@@ -47,9 +47,8 @@ type start struct {
 	Database postgres.Config           // for a work instance; has no address, and is zero without a database
 }
 
-// order is a command from the lead, unrelated to the orders of the workload. The zero value is a
-// heartbeat.
-type order struct {
+// instruction is a message from the lead to an instance. The zero value is a heartbeat.
+type instruction struct {
 	Refused string // why the instance is rejected
 	Late    bool   // the run started without this instance; wait for the end
 	Task    *Task

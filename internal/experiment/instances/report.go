@@ -29,7 +29,7 @@ func (l *Lead) all() []*member { return slices.Concat(l.withRole(RoleLoad), l.wi
 // the measured load.
 func (l *Lead) Measure(_ context.Context, at time.Duration) {
 	for _, m := range l.all() {
-		m.send(order{Measure: at})
+		m.send(instruction{Measure: at})
 	}
 }
 

@@ -23,20 +23,20 @@ func (s *Series) recall() bool {
 	idle := s.idle
 	s.idle = nil
 	for _, m := range idle {
-		m.send(order{Again: true})
+		m.send(instruction{Again: true})
 	}
 	return len(idle) > 0
 }
 
 // Close tells the instances that no more runs follow, and waits until they have left.
 func (s *Series) Close() {
-	dismiss(s.idle, order{End: true})
+	dismiss(s.idle, instruction{End: true})
 	s.idle = nil
 }
 
-// dismiss sends an order that ends a run, and waits until every member has left or, after Pause, is
-// idle. It drops those that take longer than closeTimeout.
-func dismiss(all []*member, o order) {
+// dismiss sends an instruction that ends a run, and waits until every member has left or, after
+// Pause, is idle. It drops those that take longer than closeTimeout.
+func dismiss(all []*member, o instruction) {
 	for _, m := range all {
 		m.send(o)
 	}

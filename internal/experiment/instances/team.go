@@ -18,7 +18,7 @@ import (
 type team struct {
 	lead    *Lead
 	members []*member
-	started chan struct{} // closed when all members were sent Start, which must precede other orders
+	started chan struct{} // closed when all members were sent Start, which must precede other instructions
 }
 
 func (l *Lead) team(role string) team {
@@ -35,7 +35,7 @@ func (t *team) run(ctx context.Context, start func(i int) *start, to codec.Obser
 		m.start(start(i), to)
 	}
 	close(t.started)
-	defer context.AfterFunc(ctx, func() { t.send(order{GiveUp: true}) })()
+	defer context.AfterFunc(ctx, func() { t.send(instruction{GiveUp: true}) })()
 	bounded, release := broker.WithGracePeriod(ctx, giveUpTimeout)
 	defer release()
 	t.awaitAll(bounded, func(m *member) <-chan struct{} { return m.done })
@@ -52,7 +52,7 @@ func (t *team) awaitAll(ctx context.Context, signal func(*member) <-chan struct{
 	}
 }
 
-func (t *team) send(o order) {
+func (t *team) send(o instruction) {
 	<-t.started
 	for _, m := range t.members {
 		m.send(o)
@@ -66,7 +66,7 @@ func (t *team) clock() *origin {
 }
 
 // Stop makes the instances stop taking new work and finish the rest.
-func (t *team) Stop() { t.send(order{Stop: true}) }
+func (t *team) Stop() { t.send(instruction{Stop: true}) }
 
 // CPU returns the total CPU time that the instances have reported.
 func (t *team) CPU() (sum time.Duration) {
@@ -104,7 +104,7 @@ func (p *Publishers) Run(ctx context.Context, observer event.LoadObserver) error
 }
 
 // Begin implements load.Remote.
-func (p *Publishers) Begin() { p.send(order{Clock: p.clock(), Begin: true}) }
+func (p *Publishers) Begin() { p.send(instruction{Clock: p.clock(), Begin: true}) }
 
 // Walked implements load.Remote.
 func (p *Publishers) Walked() <-chan struct{} { return p.walked }
@@ -150,15 +150,15 @@ func (w *Workers) Run(ctx context.Context) error {
 
 // Synchronise implements workergroup.Remote.
 func (w *Workers) Synchronise(ctx context.Context) {
-	w.send(order{Clock: w.clock()})
+	w.send(instruction{Clock: w.clock()})
 	w.awaitAll(ctx, func(m *member) <-chan struct{} { return m.synced })
 }
 
 // Open overrides the default failure shares until Close.
-func (w *Workers) Open(window service.Shares) { w.send(order{Fail: &window}) }
+func (w *Workers) Open(window service.Shares) { w.send(instruction{Fail: &window}) }
 
 // Close restores the default failure shares.
-func (w *Workers) Close() { w.send(order{Heal: true}) }
+func (w *Workers) Close() { w.send(instruction{Heal: true}) }
 
 // Simulated returns the total number of simulated failures that the instances have reported.
 func (w *Workers) Simulated() (sum int64) {

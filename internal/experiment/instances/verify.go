@@ -25,12 +25,13 @@ type Resources struct {
 // verifyTimeout bounds a member's check of its servers.
 const verifyTimeout = 30 * time.Second
 
-// Verify returns when every member has found the run on its servers. The error names those that
-// have not, and wraps ErrUnfit.
+// Verify has every member (an instance that joined the lead) check that the run's resources exist
+// on its broker and database. The error names the members whose check failed and that therefore
+// cannot take part in the run; it wraps ErrUnfit.
 func (l *Lead) Verify(ctx context.Context, s Resources) (problems error) {
 	members := slices.Concat(l.withRole(RoleLoad), l.withRole(RoleWork))
 	for _, m := range members {
-		m.send(order{Verify: &s})
+		m.send(instruction{Verify: &s})
 	}
 	for _, m := range members {
 		select {

@@ -41,7 +41,7 @@ func (a *advice) sentence(set []string) string {
 }
 
 // target returns the message rate that advice is sized for: the offered rate with headroom. A
-// closed load or a backlog uses all available capacity, so there the advice at least doubles the
+// closed-loop load or a backlog uses all available capacity, so there the advice at least doubles the
 // achieved rate.
 func (r *run) target() float64 {
 	switch {

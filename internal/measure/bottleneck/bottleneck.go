@@ -100,7 +100,7 @@ func (r *run) findings() (found []*finding, unexplained string) {
 		check bool
 		rules []rule
 	}{
-		// A closed load publishes as fast as it can, so if the consumers keep up, its limit is
+		// A closed-loop load publishes as fast as it can, so if the consumers keep up, its limit is
 		// before the queue.
 		{"before the queue", r.wait.publish, waited(r.wait.publish) || r.p.Load.Closed() && !waited(r.wait.consume), publisherRules},
 		{"for the consumers", r.wait.consume, waited(r.wait.consume), consumer},

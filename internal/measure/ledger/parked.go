@@ -14,14 +14,14 @@ type parkingQueue struct {
 
 	mu       sync.Mutex // guards all below
 	reasons  map[string]int64
-	parked   []parking     // in reported order, including copies that have left the queue
+	parked   []parkedCopy  // in reported order, including copies that have left the queue
 	first    int           // index into parked; earlier entries have left
 	present  map[int64]int // copies not yet redriven, by sequence number; nil before the first redrive
 	redriven map[int64]int // redriven copies at or after index first, by sequence number
 }
 
-// parking is one copy in the parking queue.
-type parking struct {
+// parkedCopy is one copy in the parking queue.
+type parkedCopy struct {
 	seq int64
 	at  time.Duration
 }
@@ -30,7 +30,7 @@ func (q *parkingQueue) add(e event.Parked) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.reasons[e.Reason]++
-	q.parked = append(q.parked, parking{e.Seq, e.At})
+	q.parked = append(q.parked, parkedCopy{e.Seq, e.At})
 	if q.present != nil {
 		q.present[e.Seq]++
 	}
@@ -53,8 +53,8 @@ func (q *parkingQueue) redrive(seq int64) {
 	}
 }
 
-// oldest returns when the oldest copy still in the queue was parked, or never if the queue is
-// empty.
+// oldest returns when the oldest copy still in the queue was parked, or the constant never if
+// the queue is empty.
 func (q *parkingQueue) oldest(now time.Duration) time.Duration {
 	q.mu.Lock()
 	defer q.mu.Unlock()

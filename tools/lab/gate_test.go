@@ -42,21 +42,20 @@ func TestGatesOverQuietRunsAreRight(t *testing.T) {
 	}
 	samples := []gateSample{{gateCases[0], resulttest.Runs(60, 40, 1), resulttest.Runs(40, 44, 2)}, {gateCases[1], resulttest.Runs(36, 40, 3), longer}}
 	table := must.Get(gateTable(samples, 10))(t)
-	for _, want := range []string{"instead of 300 ms | 10 | 4.0 | 100.00 % |", "With retries: 36 and 18 runs", "| no change | 10 | ", "at most 2.5 % failed: met", "at least 90 % failed: met", "60 runs as they are and 40"} {
+	for _, want := range []string{"instead of 300 ms | 10 | 4.0 | 100.00 % |", "With retries: 36 and 18 runs", "| no change | 10 | ", "at most 2.5 % failed: met", "at least 90 % failed: met", "60 unchanged runs and 40"} {
 		if !strings.Contains(table, want) {
 			t.Errorf("no %q in\n%s", want, table)
 		}
 	}
 }
 
-// A change to the tool reaches the page only when the runs are repeated, so the two can drift
-// apart.
-func TestThePageAsksForWhatTheToolAsksFor(t *testing.T) {
+// Targets are checked by the tool's exit code; the page has only figures.
+func TestEvidencePage_hasNoGrades(t *testing.T) {
 	t.Parallel()
-	page := must.Get(os.ReadFile("../../docs/evidence.md"))(t)
-	for _, wanted := range []string{wantedAlarms(), wantedDetections()} {
-		if !strings.Contains(string(page), "| "+wanted+": ") {
-			t.Errorf("docs/evidence.md does not say %q", wanted)
+	page := string(must.Get(os.ReadFile("../../docs/evidence.md"))(t))
+	for _, grade := range []string{" met |", missed, undecided, "left out:"} {
+		if strings.Contains(page, grade) {
+			t.Errorf("docs/evidence.md contains %q", grade)
 		}
 	}
 }

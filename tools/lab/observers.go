@@ -51,7 +51,7 @@ func profiled(ctx context.Context, functions *regexp.Regexp, flags ...string) (r
 
 // observerFuncs matches the observers' functions, and the libraries that they call.
 var observerFuncs = regexp.MustCompile(`^(spillway/internal/(event\.(Load|Work|Links)\.|measure/(ledger|latency|storm|metrics)\.|experiment/monitor\.|` +
-	`experiment/load\.\(\*sentPerSecond\)|experiment/injector\.\(\*(evidence|slowAnswers)\))|github\.com/(HdrHistogram|prometheus)/)`)
+	`experiment/load\.\(\*sentPerSecond\)|experiment/injector\.\(\*(evidence|slowResponses)\))|github\.com/(HdrHistogram|prometheus)/)`)
 
 // share returns the percentage of a CPU profile whose stacks include a matching function. pprof
 // labels would cost more than an observer does.

@@ -39,8 +39,8 @@ func perfTestBenchmarks() (all []benchmark) {
 		name: "perftest", peer: &perfTest,
 		sides: []side{spillway("spillway", "closed", append(length, "expect.busy_machine=true")...), perfTestSide(warmupSeconds)},
 		rows: []row{
-			{measure: "CPU per message against PerfTest, closed load", ours: ours, against: theirs, digits: 3},
-			{measure: "messages/s against PerfTest, closed load", ours: "spillway msg/s", against: "PerfTest msg/s", digits: 3},
+			{measure: "CPU per message against PerfTest, closed loop", ours: ours, against: theirs, digits: 3},
+			{measure: "messages/s against PerfTest, closed loop", ours: "spillway msg/s", against: "PerfTest msg/s", digits: 3},
 		},
 	})
 }

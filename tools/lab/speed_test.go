@@ -176,7 +176,7 @@ func TestEveryObserverIsInTheCode(t *testing.T) {
 	for _, observed := range []string{
 		"event Load", "event Work", "event Links", "experiment/monitor Monitor",
 		"measure/ledger Ledger", "measure/latency Set", "measure/storm Storm", "measure/metrics Metrics",
-		"experiment/load sentPerSecond", "experiment/injector evidence", "experiment/injector slowAnswers",
+		"experiment/load sentPerSecond", "experiment/injector evidence", "experiment/injector slowResponses",
 	} {
 		dir, name, _ := strings.Cut(observed, " ")
 		if !observerFuncs.MatchString("spillway/internal/"+dir+"."+name+".F") && !observerFuncs.MatchString("spillway/internal/"+dir+".(*"+name+").F") {

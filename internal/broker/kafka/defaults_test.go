@@ -134,9 +134,9 @@ func acls(t *testing.T, uri string) {
 		"group-describe": {topics, ops{kadm.OpAlterConfigs}, "GROUP_AUTHORIZATION_FAILED"},
 		"topic-describe": {ops{kadm.OpCreate}, groups, "TOPIC_AUTHORIZATION_FAILED"},
 		"topic-create":   {ops{kadm.OpRead, kadm.OpWrite, kadm.OpDelete}, groups, "TOPIC_AUTHORIZATION_FAILED"},
-		"topic-read":     {ops{kadm.OpCreate, kadm.OpWrite, kadm.OpDelete}, groups, "right: READ on topic"},
-		"topic-write":    {ops{kadm.OpCreate, kadm.OpRead, kadm.OpDelete}, groups, "right: WRITE on topic"},
-		"topic-delete":   {ops{kadm.OpCreate, kadm.OpRead, kadm.OpWrite}, groups, "right: DELETE on topic"},
+		"topic-read":     {ops{kadm.OpCreate, kadm.OpWrite, kadm.OpDelete}, groups, "permission: READ on topic"},
+		"topic-write":    {ops{kadm.OpCreate, kadm.OpRead, kadm.OpDelete}, groups, "permission: WRITE on topic"},
+		"topic-delete":   {ops{kadm.OpCreate, kadm.OpRead, kadm.OpWrite}, groups, "permission: DELETE on topic"},
 	} {
 		t.Run("without "+name, func(t *testing.T) {
 			b := openWith(t, kafka.Config{URIs: []string{addUser(t, uri, name, row.topics, row.groups)}}, kafka.Topics{})

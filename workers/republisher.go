@@ -21,7 +21,7 @@ import (
 type republisher struct {
 	base     *event.Clock
 	observer event.WorkObserver
-	links    event.LinkObserver
+	links    event.ConnObserver
 	producer *broker.Producer
 	next     atomic.Uint64
 
@@ -36,7 +36,7 @@ func newRepublisher(cfg *Config) *republisher {
 	r.producer = broker.NewProducer(broker.ProducerConfig{
 		Driver: cfg.Driver, Name: "spillway-republisher", Window: window, Backoff: broker.Reconnect, Settled: r.settled,
 		Flow:        event.Flow{Links: links, Clock: base, Role: "republisher"},
-		OnConnState: func(why error) { links.Linked(event.LinkOf("republisher", name, base.Now(), why)) },
+		OnConnState: func(why error) { links.ConnChanged(event.ConnStateOf("republisher", name, base.Now(), why)) },
 		Reconnected: func() { links.Reconnected("republisher", base.Now()) },
 	})
 	return r

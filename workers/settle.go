@@ -140,7 +140,7 @@ func (s *Service) budgetStart(d *broker.Delivery, o *envelope.Order) time.Durati
 	}
 }
 
-// deadlineOf returns the business deadline in microseconds since the epoch, or 0 for none. A
+// deadlineOf returns the business deadline in microseconds since the Unix epoch, or 0 for none. A
 // producer's TTL counts as a deadline; it is not copied to a retry, which would expire in its tier.
 // The TTL counts from the send time. If the producer did not record that, the message's timestamp
 // is used, which is up to 1 s late because it is rounded up to whole seconds, or else the delivery

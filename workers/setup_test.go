@@ -35,7 +35,7 @@ type log struct {
 	answered    []time.Duration // publish time of each copy
 	reconnected map[string]int
 	cancelled   int
-	links       []event.Link
+	links       []event.ConnState
 	states      []string
 	blocked     []string // roles
 }
@@ -75,7 +75,7 @@ func (l *log) Blocked(role string, _ bool, _ time.Duration) {
 	l.note(func() { l.blocked = append(l.blocked, role) })
 }
 
-func (l *log) Linked(e event.Link) { l.note(func() { l.links = append(l.links, e) }) }
+func (l *log) ConnChanged(e event.ConnState) { l.note(func() { l.links = append(l.links, e) }) }
 
 func (l *log) Unconfirmed(string, broker.Outcome, string) {}
 

@@ -78,7 +78,7 @@ type Config struct {
 	AtPoint func(p Point, seq int64) // called whenever a delivery reaches a Point, and may block; optional
 
 	Observer event.WorkObserver    // receives the events of each delivery
-	Links    event.LinkObserver    // receives connection events
+	Links    event.ConnObserver    // receives connection events
 	Breakers event.BreakerObserver // receives the circuit breaker's state changes
 }
 
@@ -245,6 +245,6 @@ func (w *worker) run(ctx context.Context) error {
 // reportLink reports the result of a connection attempt, except after a hard stop.
 func (w *worker) reportLink(ctx context.Context, why error) {
 	if cfg := &w.service.cfg; ctx.Err() == nil {
-		cfg.Links.Linked(event.LinkOf("worker", w.name, cfg.Base.Now(), why))
+		cfg.Links.ConnChanged(event.ConnStateOf("worker", w.name, cfg.Base.Now(), why))
 	}
 }

@@ -3,7 +3,7 @@ package broker
 import "errors"
 
 var (
-	// ErrClosed is returned by calls on a Publisher or Consumer whose epoch (connection) has ended.
+	// ErrClosed is returned by calls on a Publisher or Consumer whose connection has ended.
 	ErrClosed = errors.New("the channel is closed")
 	// ErrConsumerCancelled is a consumer's Err after the broker cancelled it, because its queue was
 	// deleted or the consumer timeout expired. RabbitMQ 4.3 leaves the channel open after such a

@@ -1,8 +1,8 @@
 // Package broker defines the driver-independent interfaces and types through which the producer and
 // the workers use a message broker. The drivers are in subpackages, such as rabbit.
 //
-// The unit of work is an epoch: the lifetime of one connection with one channel. Delivery tags and
-// unsettled publishes belong to their epoch, so a stale tag cannot be used and a lost confirm
+// A Publisher or Consumer lives as long as its one connection with one channel. Delivery tags and
+// unsettled publishes belong to their connection, so a stale tag cannot be used and a lost confirm
 // becomes Unknown. Callers reconnect (see Producer and the worker's session loop); drivers never
 // do, because an ack held across a reconnect would settle a different message.
 package broker
@@ -91,23 +91,24 @@ type Settlement struct {
 	Reason  string    // the broker's reply text for Returned, the cause for Unknown; otherwise ""
 }
 
-// Publisher is one epoch of publishing with confirms. Only one goroutine may call Publish; any may
+// Publisher publishes with confirms on one connection. Only one goroutine may call Publish; any may
 // call Close and Abort.
 type Publisher interface {
 	// Publish writes one message. If it returns nil, exactly one Settlement with this token is
-	// reported, which is Unknown if the epoch ends first. If it returns an error, none is reported
-	// and the epoch has ended or is ending; the message may still have reached the broker.
+	// reported, which is Unknown if the connection ends first. If it returns an error, none is
+	// reported and the connection has ended or is ending; the message may still have reached the
+	// broker.
 	//
 	// Publish blocks while the broker does not read (a blocked connection). Abort unblocks it. So
-	// does cancelling ctx, which ends the epoch, because nothing can follow a partially written
-	// message.
+	// does cancelling ctx, which ends the connection, because nothing can follow a partially
+	// written message.
 	Publish(ctx context.Context, token uint64, m *Message) error
-	// Done is closed when the epoch has ended and every settlement has been reported.
+	// Done is closed when the connection has ended and every settlement has been reported.
 	Done() <-chan struct{}
-	// Err returns why the epoch ended. It is nil before Done is closed and after a graceful Close.
+	// Err returns why the connection ended. It is nil before Done is closed and after a graceful Close.
 	Err() error
-	// Close ends the epoch gracefully, or by force when ctx expires. Unconfirmed publishes settle
-	// as Unknown.
+	// Close closes the connection gracefully, or by force when ctx expires. Unconfirmed publishes
+	// settle as Unknown.
 	Close(ctx context.Context) error
 	// Abort closes the socket immediately. It never blocks.
 	Abort()
@@ -168,15 +169,15 @@ func (o *ConsumerOptions) Check() error {
 	return nil
 }
 
-// Consumer is one epoch of consuming: one connection, one channel, one consumer. One goroutine owns
-// it; any may call Abort and Cancel.
+// Consumer consumes on one connection with one channel. One goroutine owns it; any may call Abort
+// and Cancel.
 type Consumer interface {
 	// Deliveries returns the deliveries in order, in batches as they were read from the socket. The
 	// receiver owns them and may recycle them.
 	//
 	// The channel is closed when no more will arrive: after Cancel, once those in transit have been
-	// sent on it; after the broker cancels the consumer; or when the epoch ends. Err distinguishes
-	// these cases.
+	// sent on it; after the broker cancels the consumer; or when the connection ends. Err
+	// distinguishes these cases.
 	Deliveries() <-chan []*Delivery
 	// Ack settles one delivery or, with multiple, all unsettled deliveries up to tag. Use multiple
 	// only for a contiguous range of finished tags: the broker closes the channel on an unknown
@@ -192,12 +193,12 @@ type Consumer interface {
 	NackAll() error
 	// Cancel asks the broker to stop delivering. Unsettled deliveries stay valid.
 	Cancel() error
-	// Done is closed when the epoch has ended: the connection or channel closed, or the broker
+	// Done is closed when the consumer has ended: the connection or channel closed, or the broker
 	// cancelled the consumer (ErrConsumerCancelled). Unsettled deliveries are requeued once the
 	// consumer is closed.
 	Done() <-chan struct{}
 	Err() error
-	// Close ends the epoch gracefully, or by force when ctx expires. Unsettled deliveries are
+	// Close closes the connection gracefully, or by force when ctx expires. Unsettled deliveries are
 	// requeued.
 	Close(ctx context.Context) error
 	Abort()
@@ -233,7 +234,7 @@ func CheckWindow(window int) error {
 	return nil
 }
 
-// Driver opens epochs on one broker. It is safe for concurrent use.
+// Driver opens publishers and consumers on one broker. It is safe for concurrent use.
 type Driver interface {
 	// OpenPublisher opens a publisher on a new connection, which the broker lists under name.
 	// window limits the unsettled publishes and is at most MaxWindow.

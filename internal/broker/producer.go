@@ -27,25 +27,25 @@ type ProducerConfig struct {
 	// OnConnState, if set, is called with the result of each connection attempt (nil on success)
 	// and with the error that ended an open connection.
 	OnConnState func(why error)
-	// Reconnected, if set, is called for each epoch after the first.
+	// Reconnected, if set, is called for each connection after the first.
 	Reconnected func()
 }
 
-// Producer publishes through successive epochs, each a Publisher on a new connection. When an epoch
+// Producer publishes through successive Publishers, each on a new connection. When a connection
 // ends, the Producer reconnects with backoff until Run returns. Publishes that were in flight
 // settle as Unknown; the caller decides whether to republish them.
 type Producer struct {
 	cfg       ProducerConfig
 	writeLock chan struct{} // a channel, so that waiting for it can be cancelled
 
-	// stopped is cancelled by Close and when Run returns, so that Publish does not wait for an
-	// epoch that will never open.
+	// stopped is cancelled by Close and when Run returns, so that Publish does not wait for a
+	// publisher that will never open.
 	stopped context.Context
 	stop    context.CancelFunc
 
-	mu      sync.Mutex // guards epoch and changed
-	epoch   Publisher  // nil while disconnected
-	changed chan struct{}
+	mu        sync.Mutex // guards publisher and changed
+	publisher Publisher  // nil while disconnected
+	changed   chan struct{}
 }
 
 // NewProducer returns a producer, which connects when Run is called.
@@ -55,7 +55,7 @@ func NewProducer(cfg ProducerConfig) *Producer {
 	return p
 }
 
-// Run keeps an epoch open until ctx is cancelled or Close is called. Cancelling ctx is the hard
+// Run keeps a publisher open until ctx is cancelled or Close is called. Cancelling ctx is the hard
 // stop: the socket is closed, and in-flight publishes settle as Unknown before Run returns. If ctx
 // is cancelled while disconnected, Run returns the error of the last connection attempt; otherwise
 // it returns nil.
@@ -65,7 +65,7 @@ func (p *Producer) Run(ctx context.Context) error {
 	defer cancel()
 	defer context.AfterFunc(p.stopped, cancel)() // Close must not wait for an unreachable broker
 	for opened := false; ; opened = true {
-		epoch, err := p.open(opening)
+		publisher, err := p.open(opening)
 		if err != nil {
 			if ctx.Err() == nil {
 				return nil // Close was called
@@ -75,22 +75,22 @@ func (p *Producer) Run(ctx context.Context) error {
 		if opened && p.cfg.Reconnected != nil {
 			p.cfg.Reconnected()
 		}
-		if p.serve(ctx, epoch) {
+		if p.serve(ctx, publisher) {
 			return nil
 		}
 	}
 }
 
-// open retries until an epoch is open or ctx is cancelled.
+// open retries until a publisher is open or ctx is cancelled.
 func (p *Producer) open(ctx context.Context) (Publisher, error) {
 	for tries := 0; ; tries++ {
-		epoch, err := p.cfg.Driver.OpenPublisher(ctx, p.cfg.Name, p.cfg.Window, p.cfg.Settled, p.cfg.Flow)
+		publisher, err := p.cfg.Driver.OpenPublisher(ctx, p.cfg.Name, p.cfg.Window, p.cfg.Settled, p.cfg.Flow)
 		p.reportConnState(ctx, err)
-		if h, ok := epoch.(BufferedPublisher); ok && p.cfg.Buffered {
+		if h, ok := publisher.(BufferedPublisher); ok && p.cfg.Buffered {
 			h.EnableBuffering()
 		}
 		if err == nil || !Wait(ctx, p.cfg.Backoff.Delay(tries, rand.Float64())) {
-			return epoch, err
+			return publisher, err
 		}
 	}
 }
@@ -102,35 +102,35 @@ func (p *Producer) reportConnState(ctx context.Context, why error) {
 	}
 }
 
-// serve makes an epoch available to Publish until it ends, and reports whether the producer has
+// serve makes a publisher available to Publish until it ends, and reports whether the producer has
 // stopped.
-func (p *Producer) serve(ctx context.Context, epoch Publisher) (stopped bool) {
-	if !p.setEpoch(epoch) {
-		epoch.Abort()
-		<-epoch.Done()
+func (p *Producer) serve(ctx context.Context, publisher Publisher) (stopped bool) {
+	if !p.setPublisher(publisher) {
+		publisher.Abort()
+		<-publisher.Done()
 		return true
 	}
 	select {
-	case <-epoch.Done():
+	case <-publisher.Done():
 	case <-ctx.Done():
-		epoch.Abort()
-		<-epoch.Done()
+		publisher.Abort()
+		<-publisher.Done()
 	}
-	p.setEpoch(nil)
+	p.setPublisher(nil)
 	if ctx.Err() != nil || p.stopped.Err() != nil {
 		return true
 	}
-	if err := epoch.Err(); err != nil {
+	if err := publisher.Err(); err != nil {
 		p.reportConnState(ctx, err)
 	}
 	return false
 }
 
-// Publish writes one message on the current epoch, waiting for one if necessary. If it returns nil,
-// exactly one settlement with this token is reported. If it returns an error, because ctx was
+// Publish writes one message on the current publisher, waiting for one if necessary. If it returns
+// nil, exactly one settlement with this token is reported. If it returns an error, because ctx was
 // cancelled or the producer stopped, nothing was written and no settlement is reported.
 //
-// If ctx is cancelled during a blocked write, the epoch ends, because nothing can follow a
+// If ctx is cancelled during a blocked write, the publisher ends, because nothing can follow a
 // partially written message, and the outcome is Unknown. Publish is safe for concurrent use.
 func (p *Producer) Publish(ctx context.Context, token uint64, m *Message) error {
 	select {
@@ -143,45 +143,45 @@ func (p *Producer) Publish(ctx context.Context, token uint64, m *Message) error 
 		}
 	}
 	defer func() { <-p.writeLock }()
-	epoch, err := p.awaitEpoch(ctx)
+	publisher, err := p.awaitPublisher(ctx)
 	if err != nil {
 		return err
 	}
-	if err := epoch.Publish(ctx, token, m); err != nil { // the broker may have received the message
+	if err := publisher.Publish(ctx, token, m); err != nil { // the broker may have received the message
 		p.cfg.Settled([]Settlement{{Token: token, Outcome: Unknown, At: time.Now(), Reason: err.Error()}})
 	}
 	return nil
 }
 
-// Flush writes the buffered messages; see ProducerConfig.Buffered. Messages buffered in an epoch
+// Flush writes the buffered messages; see ProducerConfig.Buffered. Messages buffered in a publisher
 // that has ended settle as Unknown.
 func (p *Producer) Flush() {
 	p.mu.Lock()
-	epoch := p.epoch
+	publisher := p.publisher
 	p.mu.Unlock()
-	if h, ok := epoch.(BufferedPublisher); ok {
+	if h, ok := publisher.(BufferedPublisher); ok {
 		h.Flush()
 	}
 }
 
-// Close ends the current epoch gracefully, within ctx, and makes Run return. While disconnected it
-// returns immediately, and a waiting Publish returns ErrProducerStopped.
+// Close closes the current publisher gracefully, within ctx, and makes Run return. While
+// disconnected it returns immediately, and a waiting Publish returns ErrProducerStopped.
 func (p *Producer) Close(ctx context.Context) error {
 	p.mu.Lock()
 	p.stop()
-	epoch := p.epoch
+	publisher := p.publisher
 	p.mu.Unlock()
-	if epoch == nil {
+	if publisher == nil {
 		return nil
 	}
-	return epoch.Close(ctx)
+	return publisher.Close(ctx)
 }
 
-// awaitEpoch returns the open epoch, waiting for one if necessary.
-func (p *Producer) awaitEpoch(ctx context.Context) (Publisher, error) {
+// awaitPublisher returns the open publisher, waiting for one if necessary.
+func (p *Producer) awaitPublisher(ctx context.Context) (Publisher, error) {
 	for {
 		p.mu.Lock()
-		epoch, changed := p.epoch, p.changed
+		publisher, changed := p.publisher, p.changed
 		p.mu.Unlock()
 		if p.stopped.Err() != nil {
 			return nil, ErrProducerStopped
@@ -189,8 +189,8 @@ func (p *Producer) awaitEpoch(ctx context.Context) (Publisher, error) {
 		if ctx.Err() != nil {
 			return nil, ctx.Err()
 		}
-		if epoch != nil {
-			return epoch, nil
+		if publisher != nil {
+			return publisher, nil
 		}
 		select {
 		case <-changed:
@@ -201,15 +201,15 @@ func (p *Producer) awaitEpoch(ctx context.Context) (Publisher, error) {
 	}
 }
 
-// setEpoch sets the current epoch, or clears it if epoch is nil. It returns false, and does not set
-// the epoch, if the producer has stopped.
-func (p *Producer) setEpoch(epoch Publisher) bool {
+// setPublisher sets the current publisher, or clears it if publisher is nil. It returns false, and
+// does not set the publisher, if the producer has stopped.
+func (p *Producer) setPublisher(publisher Publisher) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if epoch != nil && p.stopped.Err() != nil {
+	if publisher != nil && p.stopped.Err() != nil {
 		return false
 	}
-	p.epoch = epoch
+	p.publisher = publisher
 	close(p.changed)
 	p.changed = make(chan struct{})
 	return true

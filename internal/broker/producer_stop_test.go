@@ -14,9 +14,9 @@ func TestProducer_cancelUnblocksPublish(t *testing.T) {
 	t.Parallel()
 	supervise(t, nil, func(t *testing.T, p *supervised) {
 		e := <-p.script.opened
-		e.set(func(e *epoch) { e.keep = true })
+		e.set(func(e *fakePublisher) { e.keep = true })
 		p.publish(t, 1)
-		e.set(func(e *epoch) { e.block = true })
+		e.set(func(e *fakePublisher) { e.block = true })
 		blocked := p.publishing(t, 2)
 		synctest.Wait()
 		p.kill()
@@ -104,7 +104,7 @@ func TestProducer_closeWhileDisconnected(t *testing.T) {
 func TestProducer_closeBeforeRun(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		s := &script{opened: make(chan *epoch, 1)}
+		s := &script{opened: make(chan *fakePublisher, 1)}
 		p := broker.NewProducer(broker.ProducerConfig{Driver: s, Backoff: backoff})
 		must.Do(t, p.Close(t.Context()))
 		if err := p.Run(t.Context()); err != nil {

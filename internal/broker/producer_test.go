@@ -35,7 +35,7 @@ func TestProducer_reportsReconnects(t *testing.T) {
 	t.Parallel()
 	supervise(t, nil, func(t *testing.T, p *supervised) {
 		first := <-p.script.opened
-		first.set(func(e *epoch) { e.keep = true })
+		first.set(func(e *fakePublisher) { e.keep = true })
 		for token := range uint64(3) {
 			p.publish(t, token)
 		}
@@ -79,7 +79,7 @@ func TestProducer_retriesWithBackoff(t *testing.T) {
 	})
 }
 
-func TestProducer_resetsBackoffAfterEpoch(t *testing.T) {
+func TestProducer_resetsBackoffAfterConnection(t *testing.T) {
 	t.Parallel()
 	supervise(t, away, func(t *testing.T, p *supervised) {
 		time.Sleep(5 * time.Second)
@@ -100,13 +100,13 @@ func TestProducer_failedPublishIsUnknownOnce(t *testing.T) {
 	t.Parallel()
 	supervise(t, nil, func(t *testing.T, p *supervised) {
 		e := <-p.script.opened
-		e.set(func(e *epoch) { e.refuse = true })
+		e.set(func(e *fakePublisher) { e.refuse = true })
 		p.publish(t, 5) // an error would make the caller settle it, too
 		p.want(t, broker.Unknown, 5)
 	})
 }
 
-func TestProducer_publishWaitsForEpoch(t *testing.T) {
+func TestProducer_publishWaitsForConnection(t *testing.T) {
 	t.Parallel()
 	supervise(t, away, func(t *testing.T, p *supervised) {
 		published := p.publishing(t, 1)
@@ -136,11 +136,11 @@ func TestProducer_skipsEndedEpoch(t *testing.T) {
 	})
 }
 
-func TestProducer_cancelledWriteEndsEpoch(t *testing.T) {
+func TestProducer_cancelledWriteEndsConnection(t *testing.T) {
 	t.Parallel()
 	supervise(t, nil, func(t *testing.T, p *supervised) {
 		e := <-p.script.opened
-		e.set(func(e *epoch) { e.block = true })
+		e.set(func(e *fakePublisher) { e.block = true })
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		began := time.Now()
@@ -157,7 +157,7 @@ func TestProducer_cancelledWriteEndsEpoch(t *testing.T) {
 	})
 }
 
-func TestProducer_cancelledContextKeepsEpoch(t *testing.T) {
+func TestProducer_cancelledContextKeepsConnection(t *testing.T) {
 	t.Parallel()
 	supervise(t, nil, func(t *testing.T, p *supervised) {
 		e := <-p.script.opened
@@ -180,7 +180,7 @@ func TestProducer_cancelledWaitSettlesNothing(t *testing.T) {
 	supervise(t, away, func(t *testing.T, p *supervised) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		// Two publishes: one waits for the epoch, and the other queues behind it.
+		// Two publishes: one waits for the publisher, and the other queues behind it.
 		results := make(chan error, 2)
 		for token := range uint64(2) {
 			go func() { results <- p.Publish(ctx, token, &broker.Message{}) }()

@@ -19,7 +19,7 @@ var errRefused = errors.New("refused")
 // script is a fake driver that the test controls. It is only for testing supervision; real drivers
 // are tested against real brokers.
 type script struct {
-	opened chan *epoch // every epoch that was opened
+	opened chan *fakePublisher // every publisher that was opened
 
 	mu    sync.Mutex
 	away  bool // OpenPublisher fails while set
@@ -52,7 +52,7 @@ func (s *script) OpenPublisher(ctx context.Context, _ string, window int, settle
 	if away {
 		return nil, errRefused
 	}
-	e := &epoch{window: window, settled: settled, done: make(chan struct{})}
+	e := &fakePublisher{window: window, settled: settled, done: make(chan struct{})}
 	s.opened <- e
 	return e, nil
 }
@@ -62,9 +62,9 @@ func (s *script) OpenConsumer(context.Context, string, broker.ConsumerOptions) (
 	return nil, errRefused
 }
 
-// epoch confirms every publish immediately, unless it is set to leave it unsettled, refuse it or
+// fakePublisher confirms every publish immediately, unless it is set to leave it unsettled, refuse it or
 // block.
-type epoch struct {
+type fakePublisher struct {
 	window  int
 	settled func([]broker.Settlement)
 
@@ -83,7 +83,7 @@ type epoch struct {
 	closed  atomic.Bool
 }
 
-func (e *epoch) Publish(ctx context.Context, token uint64, _ *broker.Message) error {
+func (e *fakePublisher) Publish(ctx context.Context, token uint64, _ *broker.Message) error {
 	e.mu.Lock()
 	e.writers++
 	e.most = max(e.most, e.writers)
@@ -115,7 +115,7 @@ func (e *epoch) Publish(ctx context.Context, token uint64, _ *broker.Message) er
 }
 
 // end settles unsettled publishes as Unknown, as the interface requires, and then closes Done.
-func (e *epoch) end() {
+func (e *fakePublisher) end() {
 	e.once.Do(func() {
 		e.mu.Lock()
 		defer e.mu.Unlock()
@@ -126,11 +126,11 @@ func (e *epoch) end() {
 	})
 }
 
-func (e *epoch) Done() <-chan struct{} { return e.done }
-func (e *epoch) Err() error            { return nil }
+func (e *fakePublisher) Done() <-chan struct{} { return e.done }
+func (e *fakePublisher) Err() error            { return nil }
 
-// Abort does not block: the epoch ends shortly afterwards.
-func (e *epoch) Abort() {
+// Abort does not block: the publisher ends shortly afterwards.
+func (e *fakePublisher) Abort() {
 	e.aborted.Store(true)
 	go func() {
 		time.Sleep(time.Millisecond)
@@ -138,13 +138,13 @@ func (e *epoch) Abort() {
 	}()
 }
 
-func (e *epoch) Close(context.Context) error {
+func (e *fakePublisher) Close(context.Context) error {
 	e.closed.Store(true)
 	e.end()
 	return nil
 }
 
-func (e *epoch) set(change func(*epoch)) {
+func (e *fakePublisher) set(change func(*fakePublisher)) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	change(e)
@@ -170,7 +170,7 @@ var backoff = broker.Backoff{Min: 100 * time.Millisecond, Max: 800 * time.Millis
 func supervise(t *testing.T, before func(*script), test func(t *testing.T, p *supervised)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		s := &script{opened: make(chan *epoch, 100)}
+		s := &script{opened: make(chan *fakePublisher, 100)}
 		if before != nil {
 			before(s)
 		}

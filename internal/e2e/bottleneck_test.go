@@ -59,7 +59,7 @@ func TestBottleneck_ignoresSlowHandlers(t *testing.T) {
 	t.Parallel()
 	long(t)
 	r := plantedRun(t, "load: {rate: 40, duration: 4s}\nworkers: {concurrency: 100, prefetch: 100, pool_size: 10, service: {mean: 3s}}")
-	if _, behind := r.FindingMessage(result.CodeFellBehind); behind || r.Bottleneck.Named() {
+	if _, behind := r.FindingMessage(result.CodeFellBehind); behind || r.Bottleneck.Identified() {
 		t.Errorf("want no bottleneck and no backlog:\n%s", r.output())
 	}
 }

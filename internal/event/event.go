@@ -185,27 +185,27 @@ type WorkObserver interface {
 	Republished(outcome broker.Outcome, at time.Duration)
 }
 
-// Link is the result of a connection attempt, or the closing of an open connection.
-type Link struct {
-	Role string // see LinkObserver
+// ConnState is the result of a connection attempt, or the closing of an open connection.
+type ConnState struct {
+	Role string // see ConnObserver
 	Name string // identifies the client across reconnects
 	At   time.Duration
 	Why  string // broker or network error; "" if connected or closed on purpose
 }
 
-// LinkOf returns the Link for an error, which may be nil.
-func LinkOf(role, name string, at time.Duration, why error) Link {
-	l := Link{Role: role, Name: name, At: at}
+// ConnStateOf returns the ConnState for an error, which may be nil.
+func ConnStateOf(role, name string, at time.Duration, why error) ConnState {
+	l := ConnState{Role: role, Name: name, At: at}
 	if why != nil {
 		l.Why = why.Error()
 	}
 	return l
 }
 
-// LinkObserver receives connection events. role is "producer", "relay", "worker", "republisher" or
+// ConnObserver receives connection events. role is "producer", "relay", "worker", "republisher" or
 // "subscriber".
-type LinkObserver interface {
-	Linked(Link)
+type ConnObserver interface {
+	ConnChanged(ConnState)
 	// Unconfirmed reports a publish that was not confirmed, with the cause if it is known.
 	Unconfirmed(role string, outcome broker.Outcome, why string)
 	Reconnected(role string, at time.Duration)
@@ -213,11 +213,11 @@ type LinkObserver interface {
 	Blocked(role string, blocked bool, at time.Duration)
 }
 
-// Flow implements broker.Flow by forwarding the broker's blocked notifications to a LinkObserver.
+// Flow implements broker.Flow by forwarding the broker's blocked notifications to a ConnObserver.
 type Flow struct {
-	Links LinkObserver
+	Links ConnObserver
 	Clock *Clock
-	Role  string // see LinkObserver
+	Role  string // see ConnObserver
 }
 
 // Blocked implements broker.Flow.

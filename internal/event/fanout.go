@@ -97,37 +97,37 @@ func (w Work) Republished(outcome broker.Outcome, at time.Duration) {
 }
 
 // Links fans connection events out to several observers.
-type Links []LinkObserver
+type Links []ConnObserver
 
-// Linked implements LinkObserver.
-func (l Links) Linked(e Link) {
+// ConnChanged implements ConnObserver.
+func (l Links) ConnChanged(e ConnState) {
 	for _, o := range l {
-		o.Linked(e)
+		o.ConnChanged(e)
 	}
 }
 
-// Unconfirmed implements LinkObserver.
+// Unconfirmed implements ConnObserver.
 func (l Links) Unconfirmed(role string, outcome broker.Outcome, why string) {
 	for _, o := range l {
 		o.Unconfirmed(role, outcome, why)
 	}
 }
 
-// Reconnected implements LinkObserver.
+// Reconnected implements ConnObserver.
 func (l Links) Reconnected(role string, at time.Duration) {
 	for _, o := range l {
 		o.Reconnected(role, at)
 	}
 }
 
-// ConsumerCancelled implements LinkObserver.
+// ConsumerCancelled implements ConnObserver.
 func (l Links) ConsumerCancelled(at time.Duration) {
 	for _, o := range l {
 		o.ConsumerCancelled(at)
 	}
 }
 
-// Blocked implements LinkObserver.
+// Blocked implements ConnObserver.
 func (l Links) Blocked(role string, blocked bool, at time.Duration) {
 	for _, o := range l {
 		o.Blocked(role, blocked, at)
@@ -150,5 +150,5 @@ type NopLoad = Load
 // NopWork discards work events.
 type NopWork = Work
 
-// NopLinks discards connection events.
-type NopLinks = Links
+// NopConnObserver discards connection events.
+type NopConnObserver = Links

@@ -10,7 +10,7 @@ import (
 )
 
 // announce calls every method of every observer once.
-func announce(l event.LoadObserver, w event.WorkObserver, k event.LinkObserver, b event.BreakerObserver) {
+func announce(l event.LoadObserver, w event.WorkObserver, k event.ConnObserver, b event.BreakerObserver) {
 	l.Arrived(event.Arrival{Seq: 1})
 	l.Shed(2, 3)
 	l.Sent(event.Sent{Seq: 4})
@@ -22,7 +22,7 @@ func announce(l event.LoadObserver, w event.WorkObserver, k event.LinkObserver, 
 	w.Released(event.Released{Seq: 10, At: 11})
 	w.Acked(12, 13)
 	w.Republished(broker.Nacked, 14)
-	k.Linked(event.Link{Role: "worker", Why: "refused"})
+	k.ConnChanged(event.ConnState{Role: "worker", Why: "refused"})
 	k.Unconfirmed("producer", broker.Returned, "NO_ROUTE")
 	k.Reconnected("worker", 15)
 	k.ConsumerCancelled(16)
@@ -48,7 +48,7 @@ func TestFanOut_inOrder(t *testing.T) {
 
 func TestNopObservers(t *testing.T) {
 	t.Parallel()
-	announce(event.NopLoad{}, event.NopWork{}, event.NopLinks{}, event.Breakers{})
+	announce(event.NopLoad{}, event.NopWork{}, event.NopConnObserver{}, event.Breakers{})
 	announce(event.Load(nil), event.Work(nil), event.Links(nil), event.Breakers(nil))
 }
 

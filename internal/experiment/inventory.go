@@ -36,7 +36,7 @@ func (r *run) addInventory() error {
 	}
 	if r.plan.Subscriber != "" {
 		r.parts = append(r.parts, inventory.NewSubscriber(inventory.SubscriberConfig{
-			Run: r.o.RunID, Driver: r.namespace.Driver(0), Queue: r.plan.Subscriber, Drain: p.Drain.Timeout, Linked: r.monitor.Linked, Now: r.base.Now,
+			Run: r.o.RunID, Driver: r.namespace.Driver(0), Queue: r.plan.Subscriber, Drain: p.Drain.Timeout, ConnChanged: r.monitor.ConnChanged, Now: r.base.Now,
 			Dead: r.serverExits.any, Ready: readyIn(r.namespace, r.plan.Subscriber),
 		}))
 	}

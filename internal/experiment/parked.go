@@ -212,7 +212,7 @@ func (p *Parking) redriveAndWork(ctx context.Context, o redrive.Options, namespa
 	}
 	spec := r.workerConfig()
 	service, err := workergroup.NewService(&spec, workergroup.Deps{
-		Base: base, Driver: o.Driver, Pool: db.Pool(), Observer: messageLog, Links: event.NopLinks{}, Breakers: event.Breakers{},
+		Base: base, Driver: o.Driver, Pool: db.Pool(), Observer: messageLog, Links: event.NopConnObserver{}, Breakers: event.Breakers{},
 	})
 	if err != nil {
 		return sum, done, err

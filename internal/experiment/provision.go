@@ -21,25 +21,25 @@ func (srv *servers) provision(ctx context.Context) error {
 	if err := srv.startWatchdog(); err != nil {
 		return err
 	}
-	var database error
+	var schemaErr error
 	var creating sync.WaitGroup
-	creating.Go(func() { database = srv.createSchema(ctx) })
-	queues := srv.createQueues(ctx)
+	creating.Go(func() { schemaErr = srv.createSchema(ctx) })
+	queuesErr := srv.createQueues(ctx)
 	creating.Wait()
-	undoing, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanTimeout)
+	cleanupCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanTimeout)
 	defer cancel()
 	switch { // the step that failed has cleaned up after itself
-	case queues != nil && database == nil:
-		return errors.Join(queues, srv.db.Drop(undoing))
-	case queues == nil && database != nil:
-		return errors.Join(database, srv.namespace.Remove(undoing))
-	case queues != nil:
-		return queues
+	case queuesErr != nil && schemaErr == nil:
+		return errors.Join(queuesErr, srv.db.Drop(cleanupCtx))
+	case queuesErr == nil && schemaErr != nil:
+		return errors.Join(schemaErr, srv.namespace.Remove(cleanupCtx))
+	case queuesErr != nil:
+		return queuesErr
 	}
-	if err := srv.followPolicies(ctx); err != nil {
-		undoing, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanTimeout) // a fresh timeout: the broker may have been slow
+	if err := srv.replanFromPolicies(ctx); err != nil {
+		cleanupCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanTimeout) // a fresh timeout: the broker may have been slow
 		defer cancel()
-		return errors.Join(err, srv.namespace.Remove(undoing), srv.db.Drop(undoing))
+		return errors.Join(err, srv.namespace.Remove(cleanupCtx), srv.db.Drop(cleanupCtx))
 	}
 	return nil
 }
@@ -51,9 +51,9 @@ func (srv *servers) createQueues(ctx context.Context) (err error) {
 	}
 	srv.declaredAt = time.Now()
 	if err := srv.trackCreated(); err != nil {
-		undoing, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanTimeout)
+		cleanupCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanTimeout)
 		defer cancel()
-		return errors.Join(err, srv.namespace.Remove(undoing))
+		return errors.Join(err, srv.namespace.Remove(cleanupCtx))
 	}
 	return nil
 }
@@ -109,8 +109,8 @@ func (srv *servers) readyDepths(ctx context.Context) (map[string]int, error) {
 // it is killed. That applies with KeepNone, and to queues added to the virtual host of a running
 // service. Call it before creating anything.
 func (srv *servers) startWatchdog() error {
-	amongOthers := srv.plan.InUse && srv.plan.Extra != nil
-	if srv.o.Keep != KeepNone && !amongOthers || !srv.o.Servers.Persistent {
+	addsToSharedVhost := srv.plan.InUse && srv.plan.Extra != nil
+	if srv.o.Keep != KeepNone && !addsToSharedVhost || !srv.o.Servers.Persistent {
 		return nil
 	}
 	access := cleanup.Access{Postgres: srv.o.Servers.Postgres, Broker: srv.o.Servers.Broker}

@@ -51,9 +51,9 @@ func (srv *servers) planFromDefinitions(path topology.Path) (*topology.Plan, err
 	return plan, nil
 }
 
-// followPolicies finds the retry and parking queues by the policies that the broker has applied to
+// replanFromPolicies finds the retry and parking queues by the policies that the broker has applied to
 // the imported queues.
-func (srv *servers) followPolicies(ctx context.Context) (err error) {
+func (srv *servers) replanFromPolicies(ctx context.Context) (err error) {
 	if srv.plan.Definitions == nil {
 		return nil
 	}

@@ -22,8 +22,8 @@ type HeldFault struct {
 	Hold func(ctx context.Context) (release func(ctx context.Context) error, err error)
 	// Ping checks the target once; nil if there is nothing to check.
 	Ping func(ctx context.Context) error
-	// Counts returns the evidence counters.
-	Counts func() []Evidence
+	// Counters returns the counters that show the effect of the fault.
+	Counters func() []Evidence
 
 	release func(ctx context.Context) error // nil while nothing is held
 }
@@ -68,7 +68,7 @@ func (h *HeldFault) Heal(ctx context.Context) error {
 }
 
 // Evidence implements Fault.
-func (h *HeldFault) Evidence() []Evidence { return h.Counts() }
+func (h *HeldFault) Evidence() []Evidence { return h.Counters() }
 
 const (
 	// pingInterval is short because recovery is measured in tenths of a second.

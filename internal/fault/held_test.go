@@ -14,7 +14,7 @@ import (
 // holding is a fake fault that records its calls.
 func holding(calls *[]string, well func() error, releaseErr error) *fault.HeldFault {
 	return &fault.HeldFault{
-		Name: "h", Counts: func() []fault.Evidence { return []fault.Evidence{{Name: "m", Value: 1}} },
+		Name: "h", Counters: func() []fault.Evidence { return []fault.Evidence{{Name: "m", Value: 1}} },
 		Ping: func(context.Context) error { return well() },
 		Hold: func(context.Context) (func(context.Context) error, error) {
 			*calls = append(*calls, "hold")

@@ -25,8 +25,8 @@ type Repeated struct {
 	Do    func(ctx context.Context) (bool, error)
 	Times int           // number of rounds, spread evenly over the window
 	For   time.Duration // length of the window
-	// Counts returns the evidence counters other than the number of rounds.
-	Counts func() []Evidence
+	// Counters returns the counters that show the effect of the fault, other than the number of rounds.
+	Counters func() []Evidence
 
 	rounds  atomic.Int64 // rounds that found a target
 	cancel  context.CancelFunc
@@ -122,5 +122,5 @@ func (r *Repeated) finish(ctx context.Context) error {
 
 // Evidence implements Fault.
 func (r *Repeated) Evidence() []Evidence {
-	return append(r.Counts(), Evidence{Name: "rounds", Value: float64(r.rounds.Load()), Informative: true})
+	return append(r.Counters(), Evidence{Name: "rounds", Value: float64(r.rounds.Load()), Informative: true})
 }

@@ -18,7 +18,7 @@ func TestRepeated_spreadsRounds(t *testing.T) {
 		started := time.Now()
 		var at []time.Duration
 		five := func() []fault.Evidence { return []fault.Evidence{{Name: "reconnects", Value: 5}} }
-		c := &fault.Repeated{Times: 4, For: 8 * time.Second, Counts: five, Do: func(context.Context) (bool, error) {
+		c := &fault.Repeated{Times: 4, For: 8 * time.Second, Counters: five, Do: func(context.Context) (bool, error) {
 			at = append(at, time.Since(started))
 			return len(at) > 1, nil // the first round finds no target
 		}}
@@ -68,7 +68,7 @@ func TestRepeated_failsWithTooFewRounds(t *testing.T) {
 func TestRepeated_countsLateRound(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		c := &fault.Repeated{Times: 2, For: 4 * time.Second, Counts: func() []fault.Evidence { return nil }, Do: func(context.Context) (bool, error) {
+		c := &fault.Repeated{Times: 2, For: 4 * time.Second, Counters: func() []fault.Evidence { return nil }, Do: func(context.Context) (bool, error) {
 			time.Sleep(3 * time.Second)
 			return true, nil
 		}}

@@ -31,9 +31,9 @@ type Bottleneck struct {
 	Candidates []string `json:"candidates"`
 }
 
-// Named reports whether there is a bottleneck and it is known. It is false for nil, as in a result
+// Identified reports whether there is a bottleneck and it is known. It is false for nil, as in a result
 // of an earlier release.
-func (b *Bottleneck) Named() bool {
+func (b *Bottleneck) Identified() bool {
 	return b != nil && b.Name != BottleneckNone && b.Name != BottleneckUnclear
 }
 

@@ -32,7 +32,7 @@ func BenchmarkDirect(b *testing.B) {
 	b.ResetTimer()
 	p := publish.New(publish.Config{
 		Name: "bench", Driver: rabbit.Driver, Base: base, Factory: benchFactory(base, rabbit.Plan.Orders), Window: benchWindow,
-		ShedAfter: time.Hour, CatchUp: publish.NewCatchUp(publish.Burst, nil), Observer: event.NopLoad{}, Links: event.NopLinks{},
+		ShedAfter: time.Hour, CatchUp: publish.NewCatchUp(publish.Burst, nil), Observer: event.NopLoad{}, Links: event.NopConnObserver{},
 	})
 	go func() {
 		for seq := range int64(b.N) {
@@ -53,7 +53,7 @@ func BenchmarkRelay(b *testing.B) {
 	relays := outbox.NewRelays(outbox.RelayConfig{
 		Name: "bench", Driver: rabbit.Driver, Pool: db.Pool(), Source: outbox.Orders(rabbit.Plan.Orders, run), RelayTracker: tracker, Base: base,
 		Window: benchWindow, Batch: outbox.DefaultBatch, Lanes: outbox.DefaultLanes, Poll: outbox.DefaultPoll, Hold: outbox.DefaultHold,
-		Load: event.NopLoad{}, Links: event.NopLinks{},
+		Load: event.NopLoad{}, Links: event.NopConnObserver{},
 	}, 1)
 	b.ResetTimer()
 	ended := make(chan error, 1)

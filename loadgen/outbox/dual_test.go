@@ -16,7 +16,7 @@ func (s *stage) dualConfig(kill func(int64) bool) outbox.DualConfig {
 	return outbox.DualConfig{Writer: writer, Kill: kill, Publisher: func(o event.LoadObserver) *publish.Publisher {
 		return publish.New(publish.Config{
 			Name: "dual", Driver: s.broker.Driver, Base: s.base, Factory: s.factory, Window: 100, ShedAfter: time.Hour,
-			Observer: o, Links: event.NopLinks{},
+			Observer: o, Links: event.NopConnObserver{},
 		})
 	}}
 }

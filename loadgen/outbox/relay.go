@@ -50,7 +50,7 @@ type RelayConfig struct {
 	Wake        <-chan struct{}    // wakes an idle lane before its next poll; see Notifier.Wake
 	Load        event.LoadObserver // receives Sent and Settled for the run's own messages
 	Relayed     func(Relayed)      // called concurrently for each confirmed row; must not block
-	Links       event.LinkObserver // receives connection events
+	Links       event.ConnObserver // receives connection events
 	// Kill, if not nil, is called at every Point. Returning true crashes the relay there: its
 	// broker and database connections are cut without cleanup. It must be safe for concurrent use.
 	Kill func(Point) bool
@@ -126,15 +126,15 @@ func newRelay(stopped context.Context, cfg RelayConfig) *Relay {
 // returns nil or ErrKilled.
 func (r *Relay) Run(ctx context.Context) error {
 	for opened := false; ; opened = true {
-		epoch := r.open(ctx)
-		if epoch == nil {
+		publisher := r.open(ctx)
+		if publisher == nil {
 			return nil
 		}
 		if opened {
 			r.cfg.Links.Reconnected("relay", r.cfg.Base.Now())
 		}
-		r.serve(ctx, epoch)
-		if err := epoch.Err(); err != nil && !r.killed.Load() {
+		r.serve(ctx, publisher)
+		if err := publisher.Err(); err != nil && !r.killed.Load() {
 			r.reportLink(ctx, err)
 		}
 		switch {
@@ -149,7 +149,7 @@ func (r *Relay) Run(ctx context.Context) error {
 // reportLink reports the result of a connection attempt, except for errors caused by a stop.
 func (r *Relay) reportLink(ctx context.Context, why error) {
 	if why == nil || ctx.Err() == nil && !r.stopping(ctx) {
-		r.cfg.Links.Linked(event.LinkOf("relay", r.cfg.Name, r.cfg.Base.Now(), why))
+		r.cfg.Links.ConnChanged(event.ConnStateOf("relay", r.cfg.Name, r.cfg.Base.Now(), why))
 	}
 }
 
@@ -162,10 +162,10 @@ func (r *Relay) open(ctx context.Context) broker.Publisher {
 	defer cancel()
 	defer context.AfterFunc(r.stopped, cancel)()
 	for tries := 0; ; tries++ {
-		epoch, err := r.cfg.Driver.OpenPublisher(ctx, r.cfg.Name, r.cfg.Window, r.settled, event.Flow{Links: r.cfg.Links, Clock: r.cfg.Base, Role: "relay"})
+		publisher, err := r.cfg.Driver.OpenPublisher(ctx, r.cfg.Name, r.cfg.Window, r.settled, event.Flow{Links: r.cfg.Links, Clock: r.cfg.Base, Role: "relay"})
 		r.reportLink(ctx, err)
 		if err == nil {
-			return epoch
+			return publisher
 		}
 		if !broker.Wait(ctx, broker.Reconnect.Delay(tries, rand.Float64())) {
 			return nil
@@ -177,9 +177,9 @@ func (r *Relay) open(ctx context.Context) broker.Publisher {
 const closeTimeout = 5 * time.Second
 
 // serve runs the lanes on one publisher, until it closes or the relay stops.
-func (r *Relay) serve(ctx context.Context, epoch broker.Publisher) {
-	defer context.AfterFunc(ctx, epoch.Abort)()
-	s := &session{publisher: epoch}
+func (r *Relay) serve(ctx context.Context, publisher broker.Publisher) {
+	defer context.AfterFunc(ctx, publisher.Abort)()
+	s := &session{publisher: publisher}
 	var lanes sync.WaitGroup
 	for _, l := range r.lanes {
 		lanes.Go(func() { l.run(ctx, s) })
@@ -188,11 +188,11 @@ func (r *Relay) serve(ctx context.Context, epoch broker.Publisher) {
 	closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
 	defer cancel()
 	if r.killed.Load() {
-		epoch.Abort()
+		publisher.Abort()
 	} else {
-		_ = epoch.Close(closing) // nothing is in flight, so a failed close is harmless
+		_ = publisher.Close(closing) // nothing is in flight, so a failed close is harmless
 	}
-	<-epoch.Done()
+	<-publisher.Done()
 }
 
 // session is one broker publisher, which the lanes share.

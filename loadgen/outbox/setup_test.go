@@ -69,7 +69,7 @@ func (s *stage) relayConfig() outbox.RelayConfig {
 	return outbox.RelayConfig{
 		Name: "relay", Driver: s.broker.Driver, Pool: s.db.Pool(), Source: outbox.Orders(s.broker.Plan.Orders, run), RelayTracker: s.tracker,
 		Base: s.base, Window: 256, Batch: 50, Lanes: 2, Poll: 10 * time.Millisecond, Hold: time.Hour,
-		Load: s.seen, Relayed: s.seen.relayed, Links: event.NopLinks{},
+		Load: s.seen, Relayed: s.seen.relayed, Links: event.NopConnObserver{},
 	}
 }
 
@@ -207,7 +207,7 @@ func (s *stage) exec(query string, args ...any) {
 
 // seen records the reported events.
 type seen struct {
-	event.NopLinks
+	event.NopConnObserver
 
 	mu       sync.Mutex
 	arrived  map[int64]int

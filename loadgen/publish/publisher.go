@@ -33,7 +33,7 @@ type Config struct {
 	CatchUp   *CatchUp           // policy for late arrivals
 	Replay    Replay             // the zero value replays nothing
 	Observer  event.LoadObserver // receives the events of each message
-	Links     event.LinkObserver // receives connection events
+	Links     event.ConnObserver // receives connection events
 }
 
 // Messages builds the messages of a run: Factory for spillway's own orders, Templates for the
@@ -91,7 +91,7 @@ func New(cfg Config) *Publisher {
 	p.producer = broker.NewProducer(broker.ProducerConfig{
 		Driver: cfg.Driver, Name: cfg.Name, Window: cfg.Window, Buffered: true, Backoff: broker.Reconnect, Settled: p.settled,
 		Flow:        event.Flow{Links: cfg.Links, Clock: cfg.Base, Role: "producer"},
-		OnConnState: func(why error) { cfg.Links.Linked(event.LinkOf("producer", cfg.Name, cfg.Base.Now(), why)) },
+		OnConnState: func(why error) { cfg.Links.ConnChanged(event.ConnStateOf("producer", cfg.Name, cfg.Base.Now(), why)) },
 		Reconnected: func() { cfg.Links.Reconnected("producer", cfg.Base.Now()) },
 	})
 	return p

@@ -17,7 +17,7 @@ import (
 
 // slotBook records the publisher's events, by sequence.
 type slotBook struct {
-	event.NopLinks
+	event.NopConnObserver
 
 	mu          sync.Mutex
 	arrived     map[int64]int

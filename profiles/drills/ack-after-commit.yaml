@@ -12,4 +12,4 @@ faults:
   - {kind: workers.kill, point: before-commit, times: 20, from: 500ms, for: 9s}
 thresholds:
   - faults.0.evidence.rounds>=20
-expect: {busy_machine: true, parked: 0}
+expect: {busy_machine: true, parked: 0}   # busy_machine: an overloaded host is only a warning

@@ -15,4 +15,4 @@ thresholds:
   - faults.0.evidence.copies_refused>=10
   - faults.0.evidence.copies_refused<=5000   # the backoff limits the number of attempts
   - signals.reconnects==0
-expect: {busy_machine: true, parked: 0}
+expect: {busy_machine: true, parked: 0}   # busy_machine: an overloaded host is only a warning

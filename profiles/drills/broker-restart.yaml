@@ -10,6 +10,6 @@ topology: {delivery_limit: -1}
 faults:
   - {kind: broker.restart, from: 6s, for: 2s}
 thresholds:
-  - faults.0.evidence.silent_seconds>=2
+  - faults.0.evidence.silent_seconds>=2   # time without a response to a publish
   - signals.reconnects>=3
-expect: {busy_machine: true, parked: 0}
+expect: {busy_machine: true, parked: 0}   # busy_machine: an overloaded host is only a warning

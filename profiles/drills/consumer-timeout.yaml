@@ -12,4 +12,4 @@ faults:
 thresholds:
   - signals.consumer_cancels>=1
   - messages.redelivered>=1
-expect: {busy_machine: true, parked: 0}
+expect: {busy_machine: true, parked: 0}   # busy_machine: an overloaded host is only a warning

@@ -10,4 +10,4 @@ thresholds:
   - messages.ignored>=900   # a quarter of 4,200
   - messages.applied>=2900
   - messages.retries_scheduled==0
-expect: {busy_machine: true, parked: 0}
+expect: {busy_machine: true, parked: 0}   # busy_machine: an overloaded host is only a warning

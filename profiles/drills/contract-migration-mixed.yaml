@@ -11,4 +11,4 @@ thresholds:
   - messages.parked_by_reason.unknown-schema>=100
   - messages.retries_scheduled==0
   - messages.applied>=3800   # of 4,200, of which 5% are parked
-expect: {busy_machine: true}
+expect: {busy_machine: true}   # an overloaded host is only a warning

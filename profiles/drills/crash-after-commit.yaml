@@ -12,4 +12,4 @@ faults:
 thresholds:
   - faults.0.evidence.rounds>=50
   - messages.duplicate_deliveries>=50
-expect: {busy_machine: true, parked: 0}
+expect: {busy_machine: true, parked: 0}   # busy_machine: an overloaded host is only a warning

@@ -13,4 +13,4 @@ faults:
 thresholds:
   - faults.0.evidence.rounds>=50
   - messages.redelivered>=50
-expect: {busy_machine: true, parked: 0}
+expect: {busy_machine: true, parked: 0}   # busy_machine: an overloaded host is only a warning

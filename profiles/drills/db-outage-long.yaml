@@ -17,4 +17,4 @@ thresholds:   # with a 3.4 s budget, the outage's first 10.6 s (2,100 messages) 
   - messages.parked==0
   - retry_storm.amplification<=5
   - messages.retries_per_message.3>=1700
-expect: {busy_machine: true}
+expect: {busy_machine: true}   # an overloaded host is only a warning

@@ -13,4 +13,4 @@ faults:
 thresholds:
   - messages.retries_scheduled>=500
   - retry_storm.recovery_seconds>0
-expect: {busy_machine: true, parked: 0}
+expect: {busy_machine: true, parked: 0}   # busy_machine: an overloaded host is only a warning

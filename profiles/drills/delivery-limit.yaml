@@ -13,4 +13,4 @@ thresholds:
   - messages.redelivered>=150       # five redeliveries each
   - messages.redelivered<=700
   - messages.retries_scheduled==0
-expect: {busy_machine: true}
+expect: {busy_machine: true}   # an overloaded host is only a warning

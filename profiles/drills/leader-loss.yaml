@@ -14,4 +14,4 @@ thresholds:
   - faults.0.evidence.nodes_missing>=1
   - faults.0.evidence.leader_changes==1
   - faults.0.evidence.silent_seconds<10
-expect: {busy_machine: true, parked: 0}
+expect: {busy_machine: true, parked: 0}   # busy_machine: an overloaded host is only a warning

@@ -11,4 +11,4 @@ faults:
 thresholds:
   - faults.0.evidence.blocked_seconds>=3
   - oldest_age_seconds.unsettled.max>=3s
-expect: {busy_machine: true, parked: 0}
+expect: {busy_machine: true, parked: 0}   # busy_machine: an overloaded host is only a warning

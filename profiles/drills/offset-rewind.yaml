@@ -13,4 +13,4 @@ faults:
 thresholds:
   - faults.0.evidence.records_rewound>=200
   - messages.duplicate_deliveries>=200
-expect: {busy_machine: true, parked: 0}
+expect: {busy_machine: true, parked: 0}   # busy_machine: an overloaded host is only a warning

@@ -18,4 +18,4 @@ thresholds:
   - faults.0.evidence.dead_letters_held>=20
   - messages.parked>=300
   - messages.overlaps==0
-expect: {busy_machine: true}
+expect: {busy_machine: true}   # an overloaded host is only a warning

@@ -16,4 +16,4 @@ thresholds:
   - faults.0.evidence.copies_refused>=10
   - messages.parked>=50
   - messages.overlaps==0
-expect: {busy_machine: true}
+expect: {busy_machine: true}   # an overloaded host is only a warning

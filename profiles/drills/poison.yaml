@@ -19,4 +19,4 @@ workers: {count: 2, prefetch: 50, concurrency: 8, ack_batch: 16}
 thresholds:
   - messages.parked>=100
   - messages.retries_scheduled==0
-expect: {busy_machine: true}
+expect: {busy_machine: true}   # an overloaded host is only a warning

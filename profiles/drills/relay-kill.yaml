@@ -13,4 +13,4 @@ thresholds:
   - publish.relay.duplicates>=20
   - publish.relay.skipped==0
   - messages.duplicate_deliveries>=20
-expect: {busy_machine: true, parked: 0}
+expect: {busy_machine: true, parked: 0}   # busy_machine: an overloaded host is only a warning

@@ -15,4 +15,4 @@ thresholds:
   - messages.order_violations==0
   - messages.ignored>=20
   - messages.retries_scheduled>=100
-expect: {busy_machine: true, parked: 0}
+expect: {busy_machine: true, parked: 0}   # busy_machine: an overloaded host is only a warning

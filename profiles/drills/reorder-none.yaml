@@ -13,4 +13,4 @@ faults:
 thresholds:
   - order.went_back>=20
   - messages.retries_scheduled>=100
-expect: {busy_machine: true, parked: 0}
+expect: {busy_machine: true, parked: 0}   # busy_machine: an overloaded host is only a warning

@@ -17,4 +17,4 @@ thresholds:
   - messages.ignored==0
   - order.blocks>=20
   - messages.redelivered>=1
-expect: {busy_machine: true, parked: 0}
+expect: {busy_machine: true, parked: 0}   # busy_machine: an overloaded host is only a warning

@@ -17,4 +17,4 @@ thresholds:
   - messages.order_violations==0
   - messages.ignored==0
   - order.waiters>=20
-expect: {busy_machine: true, parked: 0}
+expect: {busy_machine: true, parked: 0}   # busy_machine: an overloaded host is only a warning

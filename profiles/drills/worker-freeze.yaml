@@ -13,4 +13,4 @@ thresholds:
   - faults.0.evidence.silent_seconds>=7
   - faults.0.evidence.redelivered>=10
   - oldest_age_seconds.unsettled.max>=2s
-expect: {busy_machine: true, parked: 0}
+expect: {busy_machine: true, parked: 0}   # busy_machine: an overloaded host is only a warning

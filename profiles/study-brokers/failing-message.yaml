@@ -8,4 +8,4 @@ description: >-
 load: {rate: 300, duration: 2s}
 workers: {count: 2, prefetch: 50, concurrency: 8, ack_batch: 16, fail: {dies: 0.1}}
 topology: {delivery_limit: 4}   # four redeliveries, so five deliveries
-expect: {busy_machine: true}
+expect: {busy_machine: true}   # an overloaded host is only a warning

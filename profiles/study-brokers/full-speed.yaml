@@ -8,4 +8,4 @@ load: {mode: closed, warmup: 1s, duration: 2s}
 workers: {count: 2, prefetch: 256, concurrency: 64, ack_batch: 64}
 inbox: {strategy: batch}
 drain: {timeout: 1s}
-expect: {busy_machine: true, queued: any}
+expect: {busy_machine: true, queued: any}   # busy_machine: an overloaded host is only a warning

@@ -10,4 +10,4 @@ workers: {count: 2, prefetch: 50, concurrency: 8, ack_batch: 16, heartbeat: 2s, 
 topology: {delivery_limit: -1}
 faults:
   - {kind: broker.kill, from: 1s, for: 1s}
-expect: {busy_machine: true}
+expect: {busy_machine: true}   # an overloaded host is only a warning

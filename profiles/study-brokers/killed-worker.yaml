@@ -10,4 +10,4 @@ workers: {count: 2, processes: 2, prefetch: 50, concurrency: 40, ack_batch: 16, 
 topology: {delivery_limit: -1}
 faults:
   - {kind: workers.kill, point: before-commit, from: 500ms, for: 500ms}
-expect: {busy_machine: true}
+expect: {busy_machine: true}   # an overloaded host is only a warning

@@ -8,4 +8,4 @@ description: >-
 load: {rate: 150, duration: 3s, aggregates: {versions: 10, open: 3}}   # three orders are interleaved
 workers: {count: 4, prefetch: 10, concurrency: 1, service: {distribution: exponential, mean: 12ms}}
 topology: {tiers: [1s], jitter: false}   # for runs that set workers.fail.transient
-expect: {busy_machine: true}
+expect: {busy_machine: true}   # an overloaded host is only a warning

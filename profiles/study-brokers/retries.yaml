@@ -8,4 +8,4 @@ load: {rate: 200, duration: 4s}
 workers: {count: 2, prefetch: 50, concurrency: 8, ack_batch: 16, fail: {transient: 0.2}}
 retry: {attempts: 2}
 topology: {tiers: [2s], jitter: false}
-expect: {busy_machine: true, parked: any}
+expect: {busy_machine: true, parked: any}   # busy_machine: an overloaded host is only a warning

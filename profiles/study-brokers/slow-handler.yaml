@@ -7,4 +7,4 @@ broker: sqs
 load: {rate: 100, duration: 1s}
 workers: {count: 2, prefetch: 200, concurrency: 200, service: {mean: 7s}, handler_timeout: 20s}
 sqs: {fixed_visibility: true}
-expect: {busy_machine: true}
+expect: {busy_machine: true}   # an overloaded host is only a warning

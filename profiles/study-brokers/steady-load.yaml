@@ -6,4 +6,4 @@ description: >-
 load: {rate: 1200, warmup: 1s, duration: 3s}
 workers: {count: 2, prefetch: 256, concurrency: 64, ack_batch: 64}
 inbox: {strategy: batch}
-expect: {busy_machine: true, parked: 0}
+expect: {busy_machine: true, parked: 0}   # busy_machine: an overloaded host is only a warning

@@ -10,4 +10,4 @@ retry: {attempts: 40, unknown_attempts: 40}
 topology: {tiers: [1s, 3s], jitter: false}
 faults:
   - {kind: postgres.stop, from: 500ms, for: 3s}
-expect: {busy_machine: true, parked: 0}
+expect: {busy_machine: true, parked: 0}   # busy_machine: an overloaded host is only a warning

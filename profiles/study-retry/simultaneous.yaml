@@ -38,5 +38,5 @@ drain:
   timeout: 60s
 
 expect:
-  busy_machine: true
+  busy_machine: true  # an overloaded host is only a warning
   parked: 0

@@ -113,7 +113,7 @@ func bottleneckTable(planted []plantRuns, controls []*result.Result) string {
 			switch {
 			case r.Bottleneck.Name == p.name:
 				named++
-			case r.Bottleneck.Named():
+			case r.Bottleneck.Identified():
 				wrong++
 			}
 		}
@@ -126,7 +126,7 @@ func bottleneckTable(planted []plantRuns, controls []*result.Result) string {
 	}
 	alarms := 0
 	for i, r := range controls {
-		if r.Bottleneck.Named() {
+		if r.Bottleneck.Identified() {
 			alarms++
 		}
 		rows = append(rows, []string{"nothing: " + controlRuns[i].name, r.Bottleneck.Name, "", result.DurationText(r.Latency.Sojourn.P95), "", ""})

@@ -95,7 +95,7 @@ func (c *Calibration) fitCurve() {
 	var points []queueing.Point
 	for _, t := range c.throughputs {
 		b, w := t.Result.Bottleneck, &t.Profile.Workers
-		limited := b.Server() || b.Named() && b.Name == result.BottleneckConcurrency
+		limited := b.Server() || b.Identified() && b.Name == result.BottleneckConcurrency
 		if !limited || !t.backlogged || w.Service.Slots > 0 || t.Profile.Network != c.throughputs[0].Profile.Network {
 			continue
 		}
@@ -172,7 +172,7 @@ func limitText(b *result.Bottleneck) string {
 		return "bottleneck unknown: a result without stages"
 	case b.Name == result.BottleneckNone:
 		return "nothing was saturated at that rate"
-	case !b.Named(): // no single bottleneck was identified
+	case !b.Identified(): // no single bottleneck was identified
 		return "bottleneck unclear"
 	case b.Server():
 		return "the " + b.Name + " was saturated"

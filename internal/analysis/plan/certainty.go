@@ -113,7 +113,7 @@ func (c *Certainty) addRunCaveats(runs []throughput) {
 		c.addCaveat("the bottleneck of a run is unclear, so the model may miss it")
 	}
 	c.addCPUCaveat(runs)
-	if has(func(b *result.Bottleneck) bool { return b.Named() && b.Name == result.BottleneckRowLock }) {
+	if has(func(b *result.Bottleneck) bool { return b.Identified() && b.Name == result.BottleneckRowLock }) {
 		c.addCaveat("a run waited for row locks, which are not modelled: more handlers may not help")
 	}
 }

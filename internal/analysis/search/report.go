@@ -163,7 +163,7 @@ func (s *Search) points() []RatePoint {
 		}
 		for _, p := range probes {
 			point.Dirs = append(point.Dirs, p.Dir)
-			if p.Holds == point.Holds && !point.Bottleneck.Named() {
+			if p.Holds == point.Holds && !point.Bottleneck.Identified() {
 				point.Bottleneck = cmp.Or(p.Bottleneck, point.Bottleneck)
 			}
 		}
@@ -216,7 +216,7 @@ func (s *Search) Bottleneck() (b *result.Bottleneck, at float64) {
 	for _, p := range s.points() {
 		switch {
 		case p.Holds || p.Bottleneck == nil:
-		case p.Bottleneck.Named():
+		case p.Bottleneck.Identified():
 			return p.Bottleneck, p.Rate
 		case b == nil:
 			b, at = p.Bottleneck, p.Rate

@@ -123,7 +123,7 @@ func (r *Report) row(cell Cell, runs []*result.Result, retries bool) Row {
 	for _, run := range runs {
 		if run.Measured() {
 			measured = append(measured, run)
-			if !row.Bottleneck.Named() {
+			if !row.Bottleneck.Identified() {
 				row.Bottleneck = cmp.Or(run.Bottleneck, row.Bottleneck)
 			}
 		}

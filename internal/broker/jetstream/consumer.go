@@ -15,11 +15,11 @@ import (
 	"spillway/internal/broker"
 )
 
-// consumer is one consuming epoch: a broker.Consumer for the lifetime of one connection. Whenever
-// deliveries are settled, it sends pull requests up to the prefetch limit. run handles incoming
-// messages; settling happens on the caller's goroutine.
+// consumer is a broker.Consumer for the lifetime of one connection. Whenever deliveries are
+// settled, it sends pull requests up to the prefetch limit. run handles incoming messages; settling
+// happens on the caller's goroutine.
 type consumer struct {
-	epoch
+	session
 	*unsettled
 	layout   *layout
 	autoAck  bool
@@ -82,7 +82,7 @@ func (d *Driver) consume(ctx context.Context, conn *connection, o broker.Consume
 		return nil, err
 	}
 	c := &consumer{
-		epoch: epoch{conn: conn, done: make(chan struct{})}, unsettled: newUnsettled(o.Prefetch, q), layout: l, autoAck: o.AutoAck,
+		session: session{conn: conn, done: make(chan struct{})}, unsettled: newUnsettled(o.Prefetch, q), layout: l, autoAck: o.AutoAck,
 		lease: info.Config.AckWait, inbox: nats.NewInbox(), pullSubject: q.pullSubject(),
 		in: make(chan *nats.Msg, 2*o.Prefetch+statusBuffer), drained: make(chan struct{}), out: make(chan []*broker.Delivery, 2*o.Prefetch), outClosed: make(chan struct{}),
 		wakeup: make(chan struct{}, 1), maxBatch: cmp.Or(info.Config.MaxRequestBatch, o.Prefetch), backoff: len(info.Config.BackOff) > 0,
@@ -169,7 +169,7 @@ func (c *consumer) closeDeliveries() {
 	close(c.outClosed)
 }
 
-// end signals the end of the epoch. Deliveries stay unsettled until the connection is closed.
+// end signals the end of the session. Deliveries stay unsettled until the connection is closed.
 func (c *consumer) end(err error) {
 	c.err = err
 	c.queue.consumers.Add(-1)

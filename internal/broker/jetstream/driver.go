@@ -14,8 +14,8 @@
 //   - Closing a consumer NAKs its unsettled messages. Those of a crashed process are redelivered
 //     after AckWait.
 //
-// Each epoch has its own socket, and nothing reconnects automatically. Closing the socket releases
-// a blocked call.
+// Each publisher and consumer has its own socket, and nothing reconnects automatically. Closing the
+// socket releases a blocked call.
 package jetstream
 
 import (

@@ -16,10 +16,10 @@ import (
 	"spillway/internal/broker"
 )
 
-// publisher is one publishing epoch: a broker.Publisher for the lifetime of one connection. Publish
-// gives each message a numbered reply subject, and run matches the replies to their publishes.
+// publisher is a broker.Publisher for the lifetime of one connection. Publish gives each message a
+// numbered reply subject, and run matches the replies to their publishes.
 type publisher struct {
-	epoch
+	session
 	layout  *layout
 	window  int
 	settled func([]broker.Settlement)
@@ -32,7 +32,7 @@ type publisher struct {
 	lastRoute  route  // cached route of the last message
 
 	mu        sync.Mutex
-	slotFreed sync.Cond         // signalled when the window has space or the epoch ends
+	slotFreed sync.Cond         // signalled when the window has space or the session ends
 	pending   map[uint64]uint64 // caller's token by publish number; guarded by mu
 	stopped   bool              // no more publishes are accepted; guarded by mu
 }
@@ -56,7 +56,7 @@ func (d *Driver) OpenPublisher(ctx context.Context, name string, window int, set
 	}
 	stop := context.AfterFunc(ctx, c.abort)
 	p := &publisher{
-		epoch: epoch{conn: c, done: make(chan struct{})}, window: window, settled: settled, inbox: nats.NewInbox(),
+		session: session{conn: c, done: make(chan struct{})}, window: window, settled: settled, inbox: nats.NewInbox(),
 		replies: make(chan *nats.Msg, 2*window), pending: map[uint64]uint64{},
 	}
 	p.slotFreed.L = &p.mu
@@ -122,7 +122,7 @@ func (p *publisher) address(m *broker.Message, n uint64) (subject string, header
 }
 
 // add waits for space in the window, registers a publish and returns its number. It returns false
-// if the epoch has ended.
+// if the session has ended.
 func (p *publisher) add(token uint64) (n uint64, ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

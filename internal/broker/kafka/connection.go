@@ -18,7 +18,7 @@ import (
 )
 
 var (
-	// errAborted is the cause of an epoch ended by Abort or by a Close that timed out.
+	// errAborted is the cause of a connection ended by Abort or by a Close that timed out.
 	errAborted = errors.New("aborted")
 	// errClosed is the cause of a clean close.
 	errClosed = errors.New("closed")

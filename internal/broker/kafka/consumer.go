@@ -12,11 +12,11 @@ import (
 	"spillway/internal/broker"
 )
 
-// consumer is one epoch (the lifetime of one client) as a member of a consumer group. groupState
-// holds its state and makes all decisions. Around that state, poll fetches records, run delivers
-// them, commitLoop commits offsets, and franz-go's callbacks assign and revoke partitions.
+// consumer is a member of a consumer group for the lifetime of one client. groupState holds its
+// state and makes all decisions. Around that state, poll fetches records, run delivers them,
+// commitLoop commits offsets, and franz-go's callbacks assign and revoke partitions.
 type consumer struct {
-	*epoch
+	*consumerBase
 	committing chan struct{} // semaphore: an older commit must not overtake a newer one
 	pauseMu    sync.Mutex    // held while partitions are paused or resumed
 	instanceID *string       // group.instance.id; nil for a dynamic member
@@ -38,9 +38,9 @@ func (d *Driver) OpenConsumer(ctx context.Context, name string, o broker.Consume
 	if q.shareGroup {
 		return d.openShareConsumer(ctx, name, l, q, o)
 	}
-	c := &consumer{epoch: d.newEpoch(l, q, o), committing: make(chan struct{}, 1), state: newGroupState(o.Prefetch, q.DeliveryLimit())}
+	c := &consumer{consumerBase: d.newConsumerBase(l, q, o), committing: make(chan struct{}, 1), state: newGroupState(o.Prefetch, q.DeliveryLimit())}
 	if slices.Contains(l.workQueues(), q) {
-		c.state.plainCommits = d.config.PlainCommits
+		c.state.omitMetadata = d.config.PlainCommits
 		if d.config.StaticMembers {
 			c.instanceID = &name
 		}
@@ -65,7 +65,7 @@ func (c *consumer) poll() {
 	for !c.conn.ended() {
 		fetched := c.conn.PollRecords(c.conn.ctx, maxPollRecords)
 		fetched.EachError(func(topic string, _ int32, err error) {
-			c.conn.end(apiError(fmt.Sprintf("fetch from topic %q", topic), err)) // the next epoch starts at the committed offsets
+			c.conn.end(apiError(fmt.Sprintf("fetch from topic %q", topic), err)) // the next consumer starts at the committed offsets
 		})
 		fetched.EachTopic(c.add)
 		c.conn.AllowRebalance() // rebalances were blocked until the records were buffered

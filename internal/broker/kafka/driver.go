@@ -23,8 +23,8 @@
 // tiers. Kafka archives a record at the delivery count limit, so the driver replaces it with a copy
 // before then.
 //
-// Each epoch has its own franz-go client, which reconnects by itself as long as any broker is
-// reachable.
+// Each publisher and consumer has its own franz-go client, which reconnects by itself as long as
+// any broker is reachable.
 package kafka
 
 import (
@@ -61,7 +61,7 @@ type Config struct {
 	TLS         admin.TLS
 	Scope       string        // selects the run whose queues are used; "" for none
 	DialTimeout time.Duration // bounds dial, TLS and SASL together, and a clean close; 0 means 10 s
-	Heartbeat   time.Duration // a pending publish ends the epoch after 1.5 times this without a response; 0 means 10 s
+	Heartbeat   time.Duration // a pending publish ends the connection after 1.5 times this without a response; 0 means 10 s
 	Lease       time.Duration // session timeout or record lock duration; 0 means DefaultLease
 	// PlainCommits omits the metadata from the workers' commits.
 	PlainCommits bool

@@ -225,7 +225,7 @@ func (c *consumer) commit(ctx context.Context, client *kgo.Client) error {
 			if codeErr := kerr.ErrorForCode(p.ErrorCode); codeErr != nil {
 				err = codeErr
 			} else if one, is := covered[t.Topic][p.Partition]; is {
-				one.committed = one.changes
+				one.changesAtCommit = one.changes
 			}
 		}
 	}

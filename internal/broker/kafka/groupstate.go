@@ -12,7 +12,7 @@ import (
 type groupState struct {
 	prefetch      int
 	deliveryLimit int64 // redeliveries after which a message is parked, or topology.Unlimited
-	plainCommits  bool  // commit without metadata
+	omitMetadata  bool  // commit without metadata
 
 	partitions []*partition
 	open       broker.Unsettled[recordRef] // includes deliveries from dropped partitions
@@ -29,9 +29,9 @@ func newGroupState(prefetch int, limit int64) *groupState {
 }
 
 // assign starts a partition at its committed offset and metadata.
-func (g *groupState) assign(topic string, number int32, offset int64, text string) {
+func (g *groupState) assign(topic string, number int32, offset int64, metadata string) {
 	g.drop([]*partition{g.find(topic, number)}) // franz-go fetches offsets again after an interruption
-	meta := parseCommitMeta(offset, text)
+	meta := parseCommitMeta(offset, metadata)
 	g.partitions = append(g.partitions, &partition{topic: topic, number: number, next: offset, delivered: meta.delivered, inherited: meta})
 }
 
@@ -86,7 +86,7 @@ func (g *groupState) takeDue(now time.Time) (all []*broker.Delivery, overLimit [
 // ordered as in a single queue. It returns false if no record is waiting.
 func (g *groupState) next() (first *partition, at time.Time, pending bool) {
 	for _, p := range g.partitions {
-		if due, one := p.nextDue(); one && (!pending || due.Before(at)) {
+		if due, ok := p.nextDue(); ok && (!pending || due.Before(at)) {
 			first, at, pending = p, due, true
 		}
 	}
@@ -105,8 +105,8 @@ func (g *groupState) nextDue() (at time.Time, pending bool) {
 }
 
 // hasUnsettled reports whether any record of the partitions is held by the worker or being parked.
-func (g *groupState) hasUnsettled(of []*partition) bool {
-	for _, p := range of {
+func (g *groupState) hasUnsettled(partitions []*partition) bool {
+	for _, p := range partitions {
 		if p.count(func(r *record) bool { return r.state != waiting }) > 0 {
 			return true
 		}
@@ -125,12 +125,12 @@ type commit struct {
 // commits returns a commit for each partition that has changed since its last one.
 func (g *groupState) commits() (all []commit) {
 	for _, p := range g.partitions {
-		if p.changes == p.committed || p.next == noOffset {
+		if p.changes == p.changesAtCommit || p.next == noOffset {
 			continue
 		}
 		offset, meta := p.position()
 		one := commit{partition: p, offset: offset, changes: p.changes}
-		if !g.plainCommits {
+		if !g.omitMetadata {
 			one.metadata = meta.encode(offset)
 		}
 		all = append(all, one)

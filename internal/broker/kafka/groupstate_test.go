@@ -177,7 +177,7 @@ func (w *world) commit(m *member, answered bool) {
 		}
 		l.offset, l.text = c.offset, c.metadata
 		if answered {
-			c.committed = c.changes
+			c.changesAtCommit = c.changes
 		}
 	}
 }

@@ -23,10 +23,10 @@ type partition struct {
 	delivered        int64      // records before this offset have been delivered, by any member
 	inherited        commitMeta // the previous owner's metadata on records not yet fetched
 
-	changes, committed int  // change count, and its value at the last commit; a commit is due while they differ
-	revoking           bool // moving to another member; no more deliveries
-	dropped            bool // no longer assigned; settling has no effect
-	paused             bool // fetching is paused
+	changes, changesAtCommit int  // change count, and its value at the last commit; a commit is due while they differ
+	revoking                 bool // moving to another member; no more deliveries
+	dropped                  bool // no longer assigned; settling has no effect
+	paused                   bool // fetching is paused
 }
 
 // noOffset is lower than any offset.

@@ -12,20 +12,20 @@ import (
 	"spillway/internal/broker"
 )
 
-// publisher is one publishing epoch: a broker.Publisher for the lifetime of one client. franz-go
-// batches and retries the records as an idempotent producer, and run reports their outcomes.
+// publisher is a broker.Publisher for the lifetime of one client. franz-go batches and retries the
+// records as an idempotent producer, and run reports their outcomes.
 type publisher struct {
 	conn            *connection
 	layout          *layout
 	quota           *throttle
-	responseTimeout time.Duration // a pending publish ends the epoch if no broker responds for this long
+	responseTimeout time.Duration // a pending publish ends the connection if no broker responds for this long
 	settled         func([]broker.Settlement)
 	results         chan produceResult // capacity is the window, so that franz-go never blocks
 	done            chan struct{}
 	lastRoute       route // cached route of the last message; owned by the publishing goroutine
 
 	mu        sync.Mutex
-	slotFreed sync.Cond // signalled when a slot is freed or the epoch ends
+	slotFreed sync.Cond // signalled when a slot is freed or the connection ends
 	window    []slot    // each slot's token and time are guarded by mu
 	free      []*slot   // guarded by mu
 }
@@ -99,7 +99,7 @@ func (p *publisher) onProduced(one *slot, err error) {
 	p.results <- produceResult{one, outcome, reason, time.Now()}
 }
 
-// acquireSlot waits for a free slot in the window. It returns nil if the epoch has ended.
+// acquireSlot waits for a free slot in the window. It returns nil if the connection has ended.
 func (p *publisher) acquireSlot(ctx context.Context, token uint64) (one *slot) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -154,7 +154,7 @@ func (p *publisher) run() {
 	close(p.done)
 }
 
-// settle reports first and all queued results as one batch. An unknown outcome ends the epoch,
+// settle reports first and all queued results as one batch. An unknown outcome ends the connection,
 // because ordering is no longer guaranteed.
 func (p *publisher) settle(first produceResult) {
 	batch := make([]broker.Settlement, 0, 1+len(p.results))
@@ -185,9 +185,9 @@ const (
 
 var errClusterTimeout = errors.New("no response from the cluster")
 
-// watch ends the epoch if a publish is pending and no broker responds. As long as one does, the
-// client is kept, however long a failover or throttling lasts: it retries under the same producer
-// id, so the brokers drop duplicates. A new client would get a new id.
+// watch ends the connection if a publish is pending and no broker responds. As long as one does,
+// the client is kept, however long a failover or throttling lasts: it retries under the same
+// producer id, so the brokers drop duplicates. A new client would get a new id.
 func (p *publisher) watch() {
 	var responded time.Time
 	for broker.Wait(p.conn.ctx, watchInterval) {

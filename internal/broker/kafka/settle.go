@@ -44,7 +44,7 @@ func (c *consumer) Reject(tag uint64, requeue bool) error {
 }
 
 func (c *consumer) settle(what string, tag uint64, multiple bool, apply func(recordRef)) error {
-	return settle(c.epoch, &c.state.open, what, tag, multiple, apply)
+	return settle(c.consumerBase, &c.state.open, what, tag, multiple, apply)
 }
 
 // parkRetryDelay is the delay before a message that could not be parked is redelivered.

@@ -13,15 +13,15 @@ import (
 	"spillway/internal/broker"
 )
 
-// shareConsumer is one epoch (the lifetime of one client) as a member of a share group. franz-go's
-// share consumer settles a complete fetch before it starts the next, so every message waits for the
+// shareConsumer is a member of a share group for the lifetime of one client. franz-go's share
+// consumer settles a complete fetch before it starts the next, so every message waits for the
 // slowest in its batch. shareConsumer instead acquires records whenever the prefetch limit allows.
 // shareState holds its state and makes all decisions. Around that state, run talks to the brokers
 // and heartbeatLoop keeps the membership.
 //
-// Any error ends the epoch, and the brokers redeliver its records to other members.
+// Any error ends the consumer, and the brokers redeliver its records to other members.
 type shareConsumer struct {
-	*epoch
+	*consumerBase
 	memberID      string
 	topicID       [16]byte
 	leaders       map[int32]int32 // leader by partition
@@ -38,7 +38,7 @@ type shareConsumer struct {
 // openShareConsumer returns when the consumer has a partition, or after joinTimeout.
 func (d *Driver) openShareConsumer(ctx context.Context, name string, l *layout, q *queue, o broker.ConsumerOptions) (broker.Consumer, error) {
 	s := &shareConsumer{
-		epoch: d.newEpoch(l, q, o), memberID: memberID(), leaders: map[int32]int32{}, left: make(chan struct{}), state: newShareState(o.Prefetch, q.DeliveryLimit()),
+		consumerBase: d.newConsumerBase(l, q, o), memberID: memberID(), leaders: map[int32]int32{}, left: make(chan struct{}), state: newShareState(o.Prefetch, q.DeliveryLimit()),
 	}
 	s.heartbeatCtx, s.stopHeartbeat = context.WithCancel(s.conn.ctx)
 	if err := s.conn.open(ctx, name, kgo.ConnIdleTimeout(2*d.config.Lease+time.Minute), kgo.WithHooks(fetchThrottle{d.observed})); err != nil { // closing an idle connection would release all locks
@@ -207,7 +207,7 @@ func (s *shareConsumer) Reject(tag uint64, requeue bool) error {
 }
 
 func (s *shareConsumer) settle(what string, tag uint64, multiple bool, apply func(*acquiredRecord)) error {
-	return settle(s.epoch, &s.state.open, what, tag, multiple, apply)
+	return settle(s.consumerBase, &s.state.open, what, tag, multiple, apply)
 }
 
 // republish copies a message to the parking queue, or to the end of its own topic to reset the

@@ -15,8 +15,8 @@ import (
 func TestConsumer_repeatedCancelsDoNotBlock(t *testing.T) {
 	t.Parallel()
 	c := &consumer{
-		epoch: epoch{closes: make(chan *amqp.Error, 1), done: make(chan struct{})},
-		out:   make(chan []*broker.Delivery, 1), cancels: make(chan string, 1),
+		session: session{closes: make(chan *amqp.Error, 1), done: make(chan struct{})},
+		out:     make(chan []*broker.Delivery, 1), cancels: make(chan string, 1),
 	}
 	in, ended := make(chan amqp.Delivery), make(chan struct{})
 	go func() {

@@ -16,11 +16,11 @@ import (
 
 var errPrefetchExceeded = errors.New("the broker delivered more messages than the prefetch allows")
 
-// consumer is one consuming epoch: a broker.Consumer for the lifetime of one connection. Its
-// channel uses the fastConn's fast path: this package reads deliveries and writes acks. The client
-// library opens the channel, starts and cancels the consumer, and reports when it ends.
+// consumer is a broker.Consumer for the lifetime of one connection. Its channel uses the fastConn's
+// fast path: this package reads deliveries and writes acks. The client library opens the channel,
+// starts and cancels the consumer, and reports when it ends.
 type consumer struct {
-	epoch
+	session
 	channel *amqp.Channel
 	tag     string
 
@@ -67,7 +67,7 @@ func newConsumer(conn *connection, o broker.ConsumerOptions) (*consumer, <-chan 
 		return nil, nil, err
 	}
 	c := &consumer{
-		epoch:   epoch{conn: conn, closes: channel.NotifyClose(make(chan *amqp.Error, 1)), done: make(chan struct{})},
+		session: session{conn: conn, closes: channel.NotifyClose(make(chan *amqp.Error, 1)), done: make(chan struct{})},
 		channel: channel,
 		tag:     o.Tag,
 		out:     make(chan []*broker.Delivery, bufferSize(&o)),
@@ -118,7 +118,7 @@ func (c *consumer) closeDeliveries() {
 	close(c.out)
 }
 
-// run waits for the deliveries to stop and then for the epoch to end. The library's delivery
+// run waits for the deliveries to stop and then for the session to end. The library's delivery
 // channel stays empty, because deliveries take the fast path, but is closed when they stop.
 func (c *consumer) run(in <-chan amqp.Delivery) {
 	for range in {

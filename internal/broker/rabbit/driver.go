@@ -1,9 +1,10 @@
 // Package rabbit is the RabbitMQ driver. It publishes and consumes over AMQP 0-9-1 (Driver),
 // declares and audits topologies (Admin), and calls the management API (Management).
 //
-// Each epoch has its own connection, and nothing reconnects automatically. Aborting an epoch closes
-// its socket, which unblocks every call on it. The client library drops a notification after 5 s if
-// its channel is full, so outcomes and cancels only use channels that cannot fill up.
+// Each publisher and consumer has its own connection, and nothing reconnects automatically.
+// Aborting one closes its socket, which unblocks every call on it. The client library drops a
+// notification after 5 s if its channel is full, so outcomes and cancels only use channels that
+// cannot fill up.
 //
 // Queue settings come from policies by default, since changing an argument means deleting the
 // queue. Only one policy applies to a queue, and it may not be the run's. So the effective settings

@@ -14,12 +14,12 @@ import (
 	"spillway/internal/envelope"
 )
 
-// publisher is one publishing epoch: a broker.Publisher for the lifetime of one connection. Its
-// channel uses the fastConn's fast path: Publish writes the frames and records the publish as
-// pending, and the goroutine that reads the fastConn matches the confirms (see settle.go). The
-// client library opens the channel, keeps the connection alive and reports when it ends.
+// publisher is a broker.Publisher for the lifetime of one connection. Its channel uses the
+// fastConn's fast path: Publish writes the frames and records the publish as pending, and the
+// goroutine that reads the fastConn matches the confirms (see settle.go). The client library opens
+// the channel, keeps the connection alive and reports when it ends.
 type publisher struct {
-	epoch
+	session
 	frameMax int // negotiated maximum frame size, in bytes
 	window   int
 	settled  func([]broker.Settlement)
@@ -31,7 +31,7 @@ type publisher struct {
 	headers envelope.Headers
 
 	mu       sync.Mutex
-	space    sync.Cond // signalled when the window has space or the epoch ends
+	space    sync.Cond // signalled when the window has space or the session ends
 	pending  pending   // guarded by mu
 	finished bool      // no more additions to pending; guarded by mu
 
@@ -68,7 +68,7 @@ func newPublisher(c *connection, window int, settled func([]broker.Settlement)) 
 		return nil, err
 	}
 	p := &publisher{
-		epoch:    epoch{conn: c, closes: channel.NotifyClose(make(chan *amqp.Error, 1)), done: make(chan struct{})},
+		session:  session{conn: c, closes: channel.NotifyClose(make(chan *amqp.Error, 1)), done: make(chan struct{})},
 		frameMax: c.Config.FrameSize,
 		window:   window,
 		settled:  settled,
@@ -106,7 +106,7 @@ func (p *publisher) Publish(ctx context.Context, token uint64, m *broker.Message
 		if p.withdraw(token) {
 			return fmt.Errorf("publish to exchange %q: %w: %w", m.Exchange, broker.ErrClosed, err)
 		}
-		// The epoch ended and settled the publish as Unknown. An error would report it twice.
+		// The session ended and settled the publish as Unknown. An error would report it twice.
 	}
 	return nil
 }
@@ -152,7 +152,8 @@ func baggageOf(extras *broker.Extras) frame.Baggage {
 	return frame.Baggage{ContentEncoding: extras.ContentEncoding, ReplyTo: extras.ReplyTo, AppID: extras.AppID, Priority: extras.Priority, Fields: fields.String()}
 }
 
-// add records a publish, waiting for space in the window. It returns false if the epoch has ended.
+// add records a publish, waiting for space in the window. It returns false if the session has
+// ended.
 func (p *publisher) add(ctx context.Context, token uint64, m *broker.Message) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -175,7 +176,7 @@ func (p *publisher) awaitWindow(ctx context.Context) {
 	}
 }
 
-// withdraw removes the most recent publish, unless the epoch has ended and settled it.
+// withdraw removes the most recent publish, unless the session has ended and settled it.
 func (p *publisher) withdraw(token uint64) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -82,7 +82,7 @@ func TestPublisher_lostConnectionSettlesUnknown(t *testing.T) {
 	}
 }
 
-func TestPublisher_missingExchangeEndsEpoch(t *testing.T) {
+func TestPublisher_missingExchangeEndsSession(t *testing.T) {
 	t.Parallel()
 	b, got := rabbittest.Empty(t), &brokertest.Settlements{}
 	p := openPublisher(t, b.Driver, 10, got.Settled)

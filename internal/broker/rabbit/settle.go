@@ -17,7 +17,7 @@ import (
 // by identity.
 type confirms struct {
 	reportMu sync.Mutex // held while reporting: by the reading goroutine, and finally by end
-	// batch is appended to under the publisher's mu until the epoch ends. It is reported and
+	// batch is appended to under the publisher's mu until the session ends. It is reported and
 	// emptied under reportMu.
 	batch    []broker.Settlement
 	returned map[identity][]string // reply texts of returned messages; allocated lazily; guarded by the publisher's mu
@@ -112,7 +112,7 @@ func (p *publisher) report(at time.Time) {
 }
 
 // awaitEnd settles all remaining publishes when the channel closes. A confirm that is processed
-// later finds the epoch ended and is ignored.
+// later finds the session ended and is ignored.
 func (p *publisher) awaitEnd() {
 	p.end(<-p.closes)
 	p.closeAfterChannel()

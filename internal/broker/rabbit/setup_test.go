@@ -65,7 +65,7 @@ func openConsumer(t *testing.T, b *rabbittest.Broker, queue string, prefetch int
 	return c
 }
 
-// closeWithin closes an epoch, and aborts it after the timeout.
+// closeWithin closes a publisher or consumer, and aborts it after the timeout.
 func closeWithin(p broker.Publisher, d time.Duration) {
 	ctx, cancel := context.WithTimeout(context.Background(), d)
 	defer cancel()

@@ -26,10 +26,10 @@ const (
 	maxPolls = 4
 )
 
-// consumer is one consuming epoch: a broker.Consumer for the lifetime of one client. It receives as
-// many messages as its prefetch allows, and settles them in batches.
+// consumer is a broker.Consumer for the lifetime of one client. It receives as many messages as its
+// prefetch allows, and settles them in batches.
 type consumer struct {
-	*epoch
+	*session
 	*unsettled
 	layout        *layout
 	autoAck       bool
@@ -56,7 +56,7 @@ func (d *Driver) OpenConsumer(ctx context.Context, name string, o broker.Consume
 	}
 	var q *queue
 	var current queueAttributes
-	e, l, err := d.openEpoch(ctx, name, func(ctx context.Context, c *client, l *layout) (err error) {
+	e, l, err := d.openSession(ctx, name, func(ctx context.Context, c *client, l *layout) (err error) {
 		if q, err = l.queue(o.Queue); err == nil {
 			current, err = c.queueState(ctx, q)
 		}
@@ -66,7 +66,7 @@ func (d *Driver) OpenConsumer(ctx context.Context, name string, o broker.Consume
 		return nil, fmt.Errorf("consume queue %q: %w", o.Queue, err)
 	}
 	c := &consumer{
-		epoch: e, unsettled: newUnsettled(o.Prefetch, q), layout: l, autoAck: o.AutoAck, lease: current.lease,
+		session: e, unsettled: newUnsettled(o.Prefetch, q), layout: l, autoAck: o.AutoAck, lease: current.lease,
 		renews: !d.config.FixedVisibility, enforcesLimit: !current.hasRedrivePolicy,
 		out: make(chan []*broker.Delivery, o.Prefetch), outClosed: make(chan struct{}),
 	}
@@ -77,7 +77,7 @@ func (d *Driver) OpenConsumer(ctx context.Context, name string, o broker.Consume
 	return c, nil
 }
 
-// start starts the consumer's goroutines, which exit when the epoch ends.
+// start starts the consumer's goroutines, which exit when the session ends.
 func (c *consumer) start() {
 	c.polls.Go(func() { c.poll(false) })
 	var renewing sync.WaitGroup
@@ -138,8 +138,8 @@ func (c *consumer) addPoller() {
 	})
 }
 
-// survives reports whether the epoch continues after a receive. A transient error leaves the
-// deliveries valid, so it ends the epoch only when receives have failed for a full visibility
+// survives reports whether the session continues after a receive. A transient error leaves the
+// deliveries valid, so it ends the session only when receives have failed for a full visibility
 // timeout.
 func (c *consumer) survives(err error, failingSince *time.Time) bool {
 	switch {

@@ -14,10 +14,10 @@
 //   - Closing a consumer requeues its unsettled messages. Those of a crashed process reappear when
 //     their visibility timeout expires.
 //
-// SQS has no long-lived connection whose loss could be observed. An epoch is a client with its own
-// connection pool, and ends with the first request that gets no response. The SDK retries requests
-// that are throttled or fail at the server. Counts are approximate and lag, so only receiving a
-// message proves anything.
+// SQS has no long-lived connection whose loss could be observed. Each publisher and consumer is a
+// client with its own connection pool, and ends with the first request that gets no response. The
+// SDK retries requests that are throttled or fail at the server. Counts are approximate and lag, so
+// only receiving a message proves anything.
 package sqs
 
 import (

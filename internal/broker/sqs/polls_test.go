@@ -35,9 +35,9 @@ func TestPoll_addsPollersOnlyAfterFullBatches(t *testing.T) {
 	}))
 	defer service.Close()
 	d := must.Get(New(Config{URIs: []string{"sqs+" + service.URL}}))(t)
-	e := &epoch{client: d.client("test", brokertest.Timeout)}
+	e := &session{client: d.client("test", brokertest.Timeout)}
 	e.ctx, e.end = context.WithCancelCause(t.Context())
-	c := &consumer{epoch: e, unsettled: newUnsettled(1000, &queue{Queue: topology.Queue{Name: "work"}}), out: make(chan []*broker.Delivery, 1000)}
+	c := &consumer{session: e, unsettled: newUnsettled(1000, &queue{Queue: topology.Queue{Name: "work"}}), out: make(chan []*broker.Delivery, 1000)}
 	c.polls.Go(func() { c.poll(false) })
 	defer c.polls.Wait()
 	defer c.stop()

@@ -17,10 +17,10 @@ import (
 	"spillway/internal/broker/admin"
 )
 
-// publisher is one publishing epoch: a broker.Publisher for the lifetime of one client. Publish
-// batches messages, and the response to a batch settles each of them.
+// publisher is a broker.Publisher for the lifetime of one client. Publish batches messages, and the
+// response to a batch settles each of them.
 type publisher struct {
-	*epoch
+	*session
 	layout  *layout
 	window  int
 	settled func([]broker.Settlement)
@@ -33,7 +33,7 @@ type publisher struct {
 	settling sync.Mutex // held while settled is called
 
 	mu        sync.Mutex // guards the fields below
-	slotFreed *sync.Cond // signalled when a publish settles or the epoch ends
+	slotFreed *sync.Cond // signalled when a publish settles or the session ends
 	inFlight  int        // unsettled publishes
 }
 
@@ -54,7 +54,7 @@ func (d *Driver) OpenPublisher(ctx context.Context, name string, window int, set
 	if err := broker.CheckWindow(window); err != nil {
 		return nil, err
 	}
-	e, l, err := d.openEpoch(ctx, name, func(ctx context.Context, c *client, l *layout) error {
+	e, l, err := d.openSession(ctx, name, func(ctx context.Context, c *client, l *layout) error {
 		q, err := l.queue(l.plan.WorkQueues()[0])
 		if err == nil {
 			_, err = c.queueState(ctx, q)
@@ -65,7 +65,7 @@ func (d *Driver) OpenPublisher(ctx context.Context, name string, window int, set
 		return nil, fmt.Errorf("open publisher: %w", err)
 	}
 	e.client.pressure.flow = flow
-	p := &publisher{epoch: e, layout: l, window: window, settled: settled, batchers: map[*queue]*batcher[publish]{}, dedupPrefix: rand.Text() + "-"}
+	p := &publisher{session: e, layout: l, window: window, settled: settled, batchers: map[*queue]*batcher[publish]{}, dedupPrefix: rand.Text() + "-"}
 	p.slotFreed = sync.NewCond(&p.mu)
 	go p.run()
 	return p, nil
@@ -97,7 +97,7 @@ func (p *publisher) settleUnsent(token uint64, as broker.Outcome, why string) {
 	go p.settle([]broker.Settlement{{Token: token, Outcome: as, At: time.Now(), Reason: why}})
 }
 
-// acquireSlot waits for a slot in the window. It returns false if the epoch has ended.
+// acquireSlot waits for a slot in the window. It returns false if the session has ended.
 func (p *publisher) acquireSlot(ctx context.Context) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -221,7 +221,7 @@ func (p *publisher) settle(results []broker.Settlement) {
 	p.slotFreed.Broadcast()
 }
 
-// run waits for the epoch to end, after which all requests fail immediately, and then for its
+// run waits for the session to end, after which all requests fail immediately, and then for its
 // publishes to settle.
 func (p *publisher) run() {
 	<-p.ctx.Done()

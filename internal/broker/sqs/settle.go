@@ -64,7 +64,7 @@ func (c *consumer) requeue(tag uint64, multiple bool) {
 	c.changes.add(all...)
 }
 
-// renew extends the visibility timeouts of held messages before they expire, until the epoch ends.
+// renew extends the visibility timeouts of held messages before they expire, until the session ends.
 func (c *consumer) renew() {
 	every := c.lease / 4
 	ticker := time.Tick(every)
@@ -123,8 +123,8 @@ func (c *client) deleteMessages(ctx context.Context, q *queue, timeout time.Dura
 	})
 }
 
-// endIfFatal ends the epoch after a request that got no response, was denied, or kept failing. Its
-// messages reappear when their visibility timeout expires.
+// endIfFatal ends the session after a request that got no response, was denied, or kept failing.
+// The session's messages reappear when their visibility timeout expires.
 func (c *consumer) endIfFatal(err error) {
 	if err != nil && !errors.Is(err, errRefused) && !errors.Is(err, admin.ErrNotFound) {
 		c.end(err)

@@ -169,7 +169,7 @@ func TestReader_invalidEnum(t *testing.T) {
 
 func FuzzRead(f *testing.F) {
 	w := codec.NewWriter()
-	w.Linked(event.Link{Role: "worker", Name: "a", Why: "refused"})
+	w.ConnChanged(event.ConnState{Role: "worker", Name: "a", Why: "refused"})
 	w.Handled(event.Handled{Seq: 1 << 40, Attempt: 2, Result: event.Applied, Finished: time.Hour})
 	batch, _ := w.Take(nil)
 	f.Add(batch)

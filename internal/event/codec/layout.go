@@ -127,7 +127,7 @@ func (c *codec) republished(o *broker.Outcome, at *time.Duration) bool {
 	return c.outcome(o)
 }
 
-func (c *codec) linked(e *event.Link) bool {
+func (c *codec) linked(e *event.ConnState) bool {
 	c.texts(&e.Role, &e.Name, &e.Why)
 	c.times(&e.At)
 	return !c.malformed

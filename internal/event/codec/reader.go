@@ -109,7 +109,7 @@ func (r *Reader) links(k kind) {
 	c, o := &r.from, r.to.Links
 	switch k {
 	case linked:
-		emit(c, (*codec).linked, o.Linked)
+		emit(c, (*codec).linked, o.ConnChanged)
 	case unconfirmed:
 		var role, why string
 		var outcome broker.Outcome

@@ -182,31 +182,31 @@ func (w *Writer) Republished(o broker.Outcome, at time.Duration) {
 	w.end()
 }
 
-// Linked implements event.LinkObserver.
-func (w *Writer) Linked(e event.Link) {
+// ConnChanged implements event.ConnObserver.
+func (w *Writer) ConnChanged(e event.ConnState) {
 	w.begin(linked).linked(&e)
 	w.end()
 }
 
-// Unconfirmed implements event.LinkObserver.
+// Unconfirmed implements event.ConnObserver.
 func (w *Writer) Unconfirmed(role string, o broker.Outcome, why string) {
 	w.begin(unconfirmed).unconfirmed(&role, &o, &why)
 	w.end()
 }
 
-// Reconnected implements event.LinkObserver.
+// Reconnected implements event.ConnObserver.
 func (w *Writer) Reconnected(role string, at time.Duration) {
 	w.begin(reconnected).changed(&role, &at)
 	w.end()
 }
 
-// ConsumerCancelled implements event.LinkObserver.
+// ConsumerCancelled implements event.ConnObserver.
 func (w *Writer) ConsumerCancelled(at time.Duration) {
 	w.begin(cancelled).times(&at)
 	w.end()
 }
 
-// Blocked implements event.LinkObserver.
+// Blocked implements event.ConnObserver.
 func (w *Writer) Blocked(role string, on bool, at time.Duration) {
 	w.begin(blocked).blocked(&role, &on, &at)
 	w.end()

@@ -20,7 +20,7 @@ func (r *Runner) poolSqueeze(f profile.Fault) fault.Fault {
 			}
 			return func(context.Context) error { release(); return nil }, nil
 		},
-		Counts: func() []fault.Evidence {
+		Counters: func() []fault.Evidence {
 			return []fault.Evidence{{Name: "pool_waits", Value: float64(r.Database.PoolStats().Waits)}}
 		},
 	}
@@ -44,7 +44,7 @@ func (r *Runner) heldSnapshot(f profile.Fault) fault.Fault {
 				return err
 			}, nil
 		},
-		Counts: func() []fault.Evidence {
+		Counters: func() []fault.Evidence {
 			h := held.Load()
 			return []fault.Evidence{
 				{Name: "horizon_transactions", Value: float64(h.Transactions)}, {Name: "dead_tuples", Value: float64(h.DeadTuples)},
@@ -72,7 +72,7 @@ func (r *Runner) rowLock(f profile.Fault) fault.Fault {
 				return err
 			}, nil
 		},
-		Counts: func() []fault.Evidence {
+		Counters: func() []fault.Evidence {
 			return []fault.Evidence{{Name: "sessions_waiting", Value: float64(waiting.Load())}}
 		},
 	}

@@ -68,7 +68,7 @@ func TestReport_explainsIneffectiveFault(t *testing.T) {
 		release := func(context.Context) error { return nil }
 		r := of(&profile.Profile{Faults: []profile.Fault{{Kind: profile.FaultRowLock}}})
 		r.timeline = fault.NewTimeline(event.NewClock(), time.Minute, []fault.Entry{{For: time.Second, Fault: &fault.HeldFault{
-			Name: profile.FaultRowLock, Ping: release, Counts: func() []fault.Evidence { return []fault.Evidence{{Name: "errors"}} },
+			Name: profile.FaultRowLock, Ping: release, Counters: func() []fault.Evidence { return []fault.Evidence{{Name: "errors"}} },
 			Hold: func(context.Context) (func(context.Context) error, error) { return release, nil },
 		}}}, func(string, bool, time.Duration) {})
 		r.Run(t.Context())

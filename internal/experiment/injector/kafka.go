@@ -28,7 +28,7 @@ func (r *Runner) offsetRewind(f profile.Fault) fault.Fault {
 			rewound.Add(n)
 			return n > 0, err
 		},
-		Counts: func() []fault.Evidence {
+		Counters: func() []fault.Evidence {
 			return []fault.Evidence{
 				{Name: "duplicates_absorbed", Value: float64(r.Messages.Counts().Duplicates), Informative: true},
 				{Name: "records_rewound", Value: float64(rewound.Load())},

@@ -36,19 +36,19 @@ func (r *Runner) networkFault(f profile.Fault) fault.Fault {
 	var degradation fault.Degradation
 	switch f.Kind {
 	case profile.FaultDelay:
-		degradation.Delay, h.Counts = f.Delay, r.slowEvidence(f.Target, f.Delay)
+		degradation.Delay, h.Counters = f.Delay, r.slowEvidence(f.Target, f.Delay)
 	case profile.FaultJitter:
-		degradation.Delay, degradation.Jitter, h.Counts = f.Delay, f.Delay, r.slowEvidence(f.Target, f.Delay)
+		degradation.Delay, degradation.Jitter, h.Counters = f.Delay, f.Delay, r.slowEvidence(f.Target, f.Delay)
 	case profile.FaultBandwidth:
-		degradation.Bandwidth, h.Counts = f.Bandwidth, r.slowEvidence(f.Target, slowResponse)
+		degradation.Bandwidth, h.Counters = f.Bandwidth, r.slowEvidence(f.Target, slowResponse)
 	default:
-		degradation.Reset, h.Counts = true, r.brokerEvidence
+		degradation.Reset, h.Counters = true, r.brokerEvidence
 		if f.Target == profile.TargetDatabase {
-			h.Counts = r.databaseEvidence
+			h.Counters = r.databaseEvidence
 		}
 	}
 	if _, external := link.ExternalPackets(); external { // the fault targets the service's traffic
-		h.Counts = func() []fault.Evidence {
+		h.Counters = func() []fault.Evidence {
 			packets, _ := link.ExternalPackets()
 			return []fault.Evidence{{Name: "service_packets", Value: float64(packets)}}
 		}

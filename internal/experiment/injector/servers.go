@@ -44,7 +44,7 @@ func (r *Runner) serverFault(f profile.Fault, service string, d stack.Disruption
 func databaseFault(d stack.Disruption) func(*Runner, profile.Fault) fault.Fault {
 	return func(r *Runner, f profile.Fault) fault.Fault {
 		h := r.serverFault(f, stack.PostgreSQL, d)
-		h.Ping, h.Counts = r.Database.Ping, r.databaseEvidence
+		h.Ping, h.Counters = r.Database.Ping, r.databaseEvidence
 		return h
 	}
 }
@@ -52,12 +52,12 @@ func databaseFault(d stack.Disruption) func(*Runner, profile.Fault) fault.Fault 
 func brokerFault(d stack.Disruption) func(*Runner, profile.Fault) fault.Fault {
 	return func(r *Runner, f profile.Fault) fault.Fault {
 		h := r.serverFault(f, r.broker(), d)
-		h.Ping, h.Counts = r.pingBroker, r.brokerEvidence
+		h.Ping, h.Counters = r.pingBroker, r.brokerEvidence
 		switch d {
 		case stack.Killed:
 			h.NotBefore = r.DeclaredAt.Add(minQueueAge)
 		case stack.MemoryAlarm, stack.DiskAlarm:
-			h.Counts = r.blockedEvidence
+			h.Counters = r.blockedEvidence
 		default:
 		}
 		return h
@@ -81,7 +81,7 @@ func (r *Runner) clusterFault(f profile.Fault) fault.Fault {
 		d, leads = stack.Partitioned, f.Minority == profile.MinorityLeader
 	}
 	h := r.serverFault(f, r.broker(), d)
-	h.Ping, h.Counts, h.NotBefore = r.Broker.CheckHealth, w.counts, r.DeclaredAt.Add(minQueueAge)
+	h.Ping, h.Counters, h.NotBefore = r.Broker.CheckHealth, w.counts, r.DeclaredAt.Add(minQueueAge)
 	h.Hold = beforeRelease(func(ctx context.Context) (func(context.Context) error, error) {
 		node, err := w.choose(ctx, leads)
 		if err != nil {
@@ -144,7 +144,7 @@ func (r *Runner) closeConnections(f profile.Fault) fault.Fault {
 	if control := r.Control(stack.RabbitMQ); control != nil {
 		eval = func(ctx context.Context, code string) error { return control.Eval(ctx, stack.RabbitMQ, code) }
 	}
-	c := &fault.Repeated{Name: f.Kind, Times: f.Times, For: f.For, Counts: r.reconnectEvidence, Ping: r.pingBroker}
+	c := &fault.Repeated{Name: f.Kind, Times: f.Times, For: f.For, Counters: r.reconnectEvidence, Ping: r.pingBroker}
 	if c.Do = r.Broker.ConnectionCloser(connectionsOf(f.Side), eval); c.Do == nil {
 		c.Unavailable = CannotCloseConnections
 	}

@@ -12,8 +12,8 @@ import (
 func (r *Runner) serviceKill(f profile.Fault) fault.Fault {
 	return &fault.Repeated{
 		Name: f.Kind, Times: f.Times, For: f.For, Ping: r.Service.Ready,
-		Do:     func(context.Context) (bool, error) { return r.Service.Kill(), nil },
-		Counts: r.processesEnded,
+		Do:       func(context.Context) (bool, error) { return r.Service.Kill(), nil },
+		Counters: r.processesEnded,
 	}
 }
 
@@ -29,7 +29,7 @@ func (r *Runner) serviceFreeze(f profile.Fault) fault.Fault {
 			}
 			return func(context.Context) error { release(); return nil }, nil
 		},
-		Counts: func() []fault.Evidence {
+		Counters: func() []fault.Evidence {
 			_, frozen := r.Service.FaultCounts()
 			return []fault.Evidence{{Name: "processes_frozen", Value: float64(frozen)}}
 		},
@@ -39,7 +39,7 @@ func (r *Runner) serviceFreeze(f profile.Fault) fault.Fault {
 // serviceStop stops the service and restarts it after a pause, as a deployment does.
 func (r *Runner) serviceStop(f profile.Fault) fault.Fault {
 	return &fault.HeldFault{
-		Name: f.Kind, Ping: r.Service.Ready, Counts: r.processesEnded,
+		Name: f.Kind, Ping: r.Service.Ready, Counters: r.processesEnded,
 		Hold: func(context.Context) (func(context.Context) error, error) {
 			release := r.Service.Halt()
 			return func(context.Context) error { release(); return nil }, nil
@@ -58,7 +58,7 @@ func (r *Runner) closeServiceConnections(f profile.Fault) fault.Fault {
 			closed.Add(int64(n))
 			return n > 0, err
 		},
-		Counts: func() []fault.Evidence {
+		Counters: func() []fault.Evidence {
 			return []fault.Evidence{{Name: "connections_closed", Value: float64(closed.Load())}}
 		},
 	}

@@ -22,7 +22,7 @@ import (
 // binding.
 func (r *Runner) blockQueues(f profile.Fault, target admin.Target) fault.Fault {
 	w := &blockWatch{queues: target.Queues(r.Plan), countsRejects: target == admin.Parking, depths: r.Depths}
-	h := &fault.HeldFault{Name: f.Kind, Counts: w.evidence}
+	h := &fault.HeldFault{Name: f.Kind, Counters: w.evidence}
 	blocker, canBlock := r.Broker.(admin.Blocker)
 	switch {
 	case !canBlock:

@@ -30,7 +30,7 @@ func (r *Runner) bindingRemoved(f profile.Fault) fault.Fault {
 			}
 			return func(ctx context.Context) error { return errors.Join(restore(ctx), r.awaitConfirms(ctx)) }, nil
 		},
-		Counts: func() []fault.Evidence {
+		Counters: func() []fault.Evidence {
 			return []fault.Evidence{
 				{Name: "returned", Value: float64(r.Messages.Counts().Returned)},
 				{Name: "copies_refused", Value: float64(r.evidence.copiesRefused.Load())},
@@ -70,7 +70,7 @@ func (r *Runner) parkingUnavailable(f profile.Fault) fault.Fault {
 	return &fault.HeldFault{
 		Name: f.Kind, Unavailable: Unsupported(r.Profile, f), Ping: closed.Ping,
 		Hold: beforeRelease(closed.Inject, func(ctx context.Context) { held.Store(r.Broker.Stuck(ctx)) }),
-		Counts: func() []fault.Evidence {
+		Counters: func() []fault.Evidence {
 			return []fault.Evidence{
 				{Name: "copies_refused", Value: float64(r.evidence.copiesRefused.Load())},
 				{Name: "dead_letters_held", Value: float64(held.Load())},
@@ -104,7 +104,7 @@ func (r *Runner) policyRemoved(f profile.Fault) fault.Fault {
 	return &fault.HeldFault{
 		Name: f.Kind, Unavailable: Unsupported(r.Profile, f), Ping: removal.Ping,
 		Hold: beforeRelease(removal.Inject, func(ctx context.Context) { overdue.Store(r.overdueRetries(ctx)) }),
-		Counts: func() []fault.Evidence {
+		Counters: func() []fault.Evidence {
 			return []fault.Evidence{{Name: "overdue_retries", Value: float64(overdue.Load())}}
 		},
 	}

@@ -19,7 +19,7 @@ func (r *Runner) workersFail(f profile.Fault) fault.Fault {
 			r.workers.Fail(window)
 			return func(context.Context) error { r.workers.Heal(); return nil }, nil
 		},
-		Counts: func() []fault.Evidence {
+		Counters: func() []fault.Evidence {
 			return []fault.Evidence{{Name: "simulated_failures", Value: float64(r.workers.Simulated())}}
 		},
 	}
@@ -30,8 +30,8 @@ func (r *Runner) workersFail(f profile.Fault) fault.Fault {
 func (r *Runner) workersKill(f profile.Fault) fault.Fault {
 	return &fault.Repeated{
 		Name: f.Kind, Times: f.Times, For: f.For,
-		Do:     func(ctx context.Context) (bool, error) { return r.workers.KillAt(ctx, workers.Point(f.Point)) },
-		Counts: func() []fault.Evidence { return append(r.reconnectEvidence(), r.redelivered()) },
+		Do:       func(ctx context.Context) (bool, error) { return r.workers.KillAt(ctx, workers.Point(f.Point)) },
+		Counters: func() []fault.Evidence { return append(r.reconnectEvidence(), r.redelivered()) },
 	}
 }
 
@@ -53,7 +53,7 @@ func (r *Runner) workersFreeze(f profile.Fault) fault.Fault {
 				return release()
 			}, nil
 		},
-		Counts: func() []fault.Evidence {
+		Counters: func() []fault.Evidence {
 			return []fault.Evidence{r.redelivered(), {Name: "silent_seconds", Value: silent().Seconds()}}
 		},
 	}

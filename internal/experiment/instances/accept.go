@@ -112,7 +112,7 @@ func (l *Lead) handleDisconnect(m *member, why error) {
 	defer l.notify()
 	i := slices.Index(l.members, m)
 	if m.failed != "" {
-		why = fmt.Errorf("%w: %s: %s", ErrUnfit, m.Name, m.failed)
+		why = fmt.Errorf("%w: %s: %s", ErrCannotParticipate, m.Name, m.failed)
 	}
 	switch {
 	case i < 0, l.closing, isClosed(m.done): // not part of the run, or finished

@@ -171,7 +171,7 @@ func TestGather_instanceCannotReachServers(t *testing.T) {
 		bad := x.join(t.Context(), RoleLoad, "b", func(o *Options) {
 			o.Reach = func(*profile.Profile) (Servers, error) { return Servers{}, nil }
 		})
-		if err := x.AwaitMembers(t.Context(), x.task); !errors.Is(err, ErrUnfit) || !strings.Contains(err.Error(), "b: "+errNoBroker.Error()) {
+		if err := x.AwaitMembers(t.Context(), x.task); !errors.Is(err, ErrCannotParticipate) || !strings.Contains(err.Error(), "b: "+errNoBroker.Error()) {
 			t.Errorf("the run ended with %v", err)
 		}
 		if err := <-bad; !errors.Is(err, errNoBroker) {

@@ -89,11 +89,11 @@ func newLead(c Config, settings *tls.Config, listener net.Listener) *Lead {
 	return &Lead{cfg: c, epoch: time.Now(), tlsConfig: settings, listener: listener, changed: make(chan struct{}, 1), lost: make(chan struct{})}
 }
 
-// ErrMissing is wrapped when not all instances join in time, and ErrUnfit when one cannot do its
-// share.
+// ErrMissing is wrapped when not all instances join in time, and ErrCannotParticipate when one
+// cannot do its share.
 var (
-	ErrMissing = errors.New("instances are missing")
-	ErrUnfit   = errors.New("an instance cannot take part")
+	ErrMissing           = errors.New("instances are missing")
+	ErrCannotParticipate = errors.New("an instance cannot take part")
 )
 
 // AwaitMembers returns when all instances have joined and accepted the task.

@@ -152,8 +152,8 @@ func (x *testLead) gathered(heard event.Load, worked event.Work) (ended map[stri
 		ended[name] = x.join(x.t.Context(), RoleWork, name, nil)
 	}
 	must.Do(x.t, x.AwaitMembers(x.t.Context(), x.task))
-	publishers := x.Publishers(&topology.Plan{}, "", event.NopLinks{})
-	workers := x.Workers(WorkersConfig{Shares: make([]workergroup.WorkerConfig, x.cfg.Work), Observer: worked, Links: event.NopLinks{}, Breakers: event.Breakers{}})
+	publishers := x.Publishers(&topology.Plan{}, "", event.NopConnObserver{})
+	workers := x.Workers(WorkersConfig{Shares: make([]workergroup.WorkerConfig, x.cfg.Work), Observer: worked, Links: event.NopConnObserver{}, Breakers: event.Breakers{}})
 	var running sync.WaitGroup
 	running.Go(func() { _ = publishers.Run(x.t.Context(), heard) }) // never fails
 	running.Go(func() { _ = workers.Run(x.t.Context()) })           // never fails

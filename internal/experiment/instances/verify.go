@@ -27,7 +27,7 @@ const verifyTimeout = 30 * time.Second
 
 // Verify has every member (an instance that joined the lead) check that the run's resources exist
 // on its broker and database. The error names the members whose check failed and that therefore
-// cannot take part in the run; it wraps ErrUnfit.
+// cannot take part in the run; it wraps ErrCannotParticipate.
 func (l *Lead) Verify(ctx context.Context, s Resources) (problems error) {
 	members := slices.Concat(l.withRole(RoleLoad), l.withRole(RoleWork))
 	for _, m := range members {
@@ -37,7 +37,7 @@ func (l *Lead) Verify(ctx context.Context, s Resources) (problems error) {
 		select {
 		case <-m.verified:
 		case <-m.closed:
-			problems = errors.Join(problems, fmt.Errorf("%w: %s: %s", ErrUnfit, m.Name, m.failure()))
+			problems = errors.Join(problems, fmt.Errorf("%w: %s: %s", ErrCannotParticipate, m.Name, m.failure()))
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}

@@ -26,14 +26,14 @@ type Subscriber struct {
 
 // SubscriberConfig configures a Subscriber.
 type SubscriberConfig struct {
-	Run    string // only this run's messages count
-	Driver broker.Driver
-	Queue  string
-	Ready  func(ctx context.Context) (int, error) // returns the depth of Queue
-	Drain  time.Duration                          // drain timeout
-	Dead   func() bool                            // whether the broker has died, so that draining is pointless
-	Linked func(e event.Link)                     // receives the result of each connection attempt
-	Now    func() time.Duration
+	Run         string // only this run's messages count
+	Driver      broker.Driver
+	Queue       string
+	Ready       func(ctx context.Context) (int, error) // returns the depth of Queue
+	Drain       time.Duration                          // drain timeout
+	Dead        func() bool                            // whether the broker has died, so that draining is pointless
+	ConnChanged func(e event.ConnState)                // receives the result of each connection attempt
+	Now         func() time.Duration
 }
 
 // NewSubscriber returns a Subscriber. It connects in Start.
@@ -88,7 +88,7 @@ func (s *Subscriber) consume(ctx context.Context) {
 			Queue: s.cfg.Queue, Tag: SubscriberName, Prefetch: subscriberPrefetch,
 		})
 		if err == nil || ctx.Err() == nil {
-			s.cfg.Linked(event.LinkOf("subscriber", SubscriberName, s.cfg.Now(), err))
+			s.cfg.ConnChanged(event.ConnStateOf("subscriber", SubscriberName, s.cfg.Now(), err))
 		}
 		if err != nil {
 			broker.Wait(ctx, broker.Reconnect.Delay(tries, rand.Float64()))

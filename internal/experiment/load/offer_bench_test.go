@@ -30,7 +30,7 @@ func BenchmarkOffer(b *testing.B) {
 	driver := must.Get(rabbit.New(rabbit.Config{URIs: []string{rabbittest.Sink(b)}}))(b)
 	messages, latencies := ledger.New(nil, 0, 0), latency.NewSet()
 	l := must.Get(New(Config{
-		Profile: p, Run: "run", Base: event.NewClock(), Driver: driver, Plan: &topology.Plan{Orders: "orders"}, Links: event.NopLinks{}, Latencies: latencies,
+		Profile: p, Run: "run", Base: event.NewClock(), Driver: driver, Plan: &topology.Plan{Orders: "orders"}, Links: event.NopConnObserver{}, Latencies: latencies,
 		Observers: func(own ...event.LoadObserver) event.LoadObserver {
 			return append(event.Load{messages, latencies, storm.NewRecorder(time.Second)}, own...)
 		},

@@ -73,7 +73,7 @@ func (h *arrivalRecorder) Arrived(e event.Arrival) {
 func publishShare(t *testing.T, p *profile.Profile, files Files, seed uint64, base *event.Clock, share Share, m *memoryBroker, h *arrivalRecorder) {
 	t.Helper()
 	l, err := New(Config{
-		Profile: p, Run: "run", Seed: seed, Share: share, Files: files, Base: base, Driver: m, Plan: &topology.Plan{Orders: "orders"}, Links: event.NopLinks{},
+		Profile: p, Run: "run", Seed: seed, Share: share, Files: files, Base: base, Driver: m, Plan: &topology.Plan{Orders: "orders"}, Links: event.NopConnObserver{},
 		Observers: func(own ...event.LoadObserver) event.LoadObserver { return append(event.Load{h}, own...) },
 	})
 	if err != nil {

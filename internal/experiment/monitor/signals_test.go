@@ -48,10 +48,10 @@ func TestAwaitConnections(t *testing.T) {
 		troubles, began := newLinkErrors(), time.Now()
 		go func() {
 			time.Sleep(time.Second)
-			troubles.Linked(event.LinkOf("worker", "w0", 0, nil))
-			troubles.Linked(event.LinkOf("worker", "w0", 0, errors.New("closed"))) // not a new client
+			troubles.ConnChanged(event.ConnStateOf("worker", "w0", 0, nil))
+			troubles.ConnChanged(event.ConnStateOf("worker", "w0", 0, errors.New("closed"))) // not a new client
 			time.Sleep(time.Second)
-			troubles.Linked(event.LinkOf("worker", "w1", 0, errors.New("refused")))
+			troubles.ConnChanged(event.ConnStateOf("worker", "w1", 0, errors.New("refused")))
 		}()
 		if n, after := troubles.AwaitConnections(t.Context(), 2), time.Since(began); n != 2 || after != 2*time.Second {
 			t.Errorf("%d after %v, want 2 after 2s", n, after)
@@ -69,7 +69,7 @@ func TestLinkErrors_reportBrokerError(t *testing.T) {
 	limit := errors.New("connection limit (5) is reached")
 	troubles := newLinkErrors()
 	tell := func(role, name string, at time.Duration, why error) {
-		troubles.Linked(event.LinkOf(role, name, at, why))
+		troubles.ConnChanged(event.ConnStateOf(role, name, at, why))
 	}
 	tell("producer", "p", 0, nil)
 	tell("worker", "w0", 0, nil)
@@ -112,9 +112,9 @@ func TestWarnDrops(t *testing.T) {
 	troubles := newLinkErrors()
 	refused := errors.New("409 Exceeded MaxRequestBatch of 100")
 	for _, why := range []error{errors.New("not yet up"), nil, refused, errors.New("still down"), nil, errors.New("closed"), nil} {
-		troubles.Linked(event.LinkOf("worker", "w0", 0, why))
+		troubles.ConnChanged(event.ConnStateOf("worker", "w0", 0, why))
 	}
-	troubles.Linked(event.LinkOf("producer", "p", 0, nil))
+	troubles.ConnChanged(event.ConnStateOf("producer", "p", 0, nil))
 	f := &verdict.Findings{}
 	troubles.warnDrops(f)
 	want := []result.Finding{{Severity: result.Warning, Code: "disconnected", Message: "2 connection(s) of workers closed, although the profile has no fault: " +

@@ -23,7 +23,7 @@ func Connect(ctx context.Context, c *WorkerConfig, in Deps, database postgres.Co
 	if database.URI != "" {
 		w.db, err = postgres.Await(ctx, database, func(why error) {
 			for i := range c.Workers.Count {
-				in.Links.Linked(event.LinkOf("worker", workers.Name(c.First+i), in.Base.Now(), why))
+				in.Links.ConnChanged(event.ConnStateOf("worker", workers.Name(c.First+i), in.Base.Now(), why))
 			}
 			flush()
 		})

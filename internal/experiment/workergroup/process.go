@@ -95,12 +95,12 @@ func (p *process) killAtPoint(r reached) {
 
 // processLinks observes the connections of a worker process.
 type processLinks struct {
-	event.NopLinks
+	event.NopConnObserver
 	process *process
 }
 
-// Linked implements event.LinkObserver.
-func (l processLinks) Linked(e event.Link) {
+// ConnChanged implements event.ConnObserver.
+func (l processLinks) ConnChanged(e event.ConnState) {
 	if e.Role == "worker" && e.Why == "" {
 		l.process.consuming.Store(true)
 	}

@@ -131,10 +131,10 @@ func TestFreeze_waitsUntilConsuming(t *testing.T) {
 			s.mu.Unlock()
 			time.Sleep(time.Second)
 			links := processLinks{process: starting}
-			links.Linked(event.Link{Role: "worker", Why: "connection refused"})
-			links.Linked(event.Link{Role: "republisher"})
+			links.ConnChanged(event.ConnState{Role: "worker", Why: "connection refused"})
+			links.ConnChanged(event.ConnState{Role: "republisher"})
 			time.Sleep(time.Second)
-			links.Linked(event.Link{Role: "worker"})
+			links.ConnChanged(event.ConnState{Role: "worker"})
 		}()
 		began := time.Now()
 		if c := s.awaitConsuming(t.Context()); c != starting || time.Since(began) < 3*time.Second {

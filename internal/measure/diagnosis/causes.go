@@ -5,8 +5,8 @@ import (
 	"spillway/internal/result"
 )
 
-// cause is one way in which a service harms messages, or risks doing so. Several causes share a
-// finding code. Findings are reported in this order.
+// cause is one way in which a service loses, duplicates or stalls messages, or risks doing so.
+// Several causes share a finding code. Findings are reported in this order.
 type cause int
 
 const (
@@ -19,23 +19,25 @@ const (
 	lostAfterRequeue
 	lostInRequeueLoop
 	lostInCrashLoop
+	// The service republished the message, such as for a retry, and acked the original, but the
+	// copy was lost.
 	copyWasReturned
 	copyWasNacked
 	copyClosedChannel
 	copyWasDropped
 	copyVanished
 
-	doubledByPublish
-	doubledByRedelivery
-	doubledByRetry
-	doubledInOneDelivery
-	doubled
+	duplicatedByPublish
+	duplicatedByRedelivery
+	duplicatedByRetry
+	duplicatedInOneDelivery
+	duplicated
 
 	stuckInCrashLoop
 	stuckInRequeueLoop
 	heldUnsettled
 	withoutConsumer
-	withoutEffect
+	withoutEffect // recorded as handled, but its business effect is missing
 
 	withoutEffectAfterRetry
 	parkedAfterCrashLoop
@@ -65,11 +67,11 @@ var kinds = [numCauses]struct {
 	copyClosedChannel:       {result.CodeRetryUnroutable, ledger.Lost},
 	copyWasDropped:          {result.CodeRetryUnroutable, ledger.Lost},
 	copyVanished:            {result.CodeRetryUnroutable, ledger.Lost},
-	doubledByPublish:        {result.CodeNotIdempotent, ledger.Duplicated},
-	doubledByRedelivery:     {result.CodeNotIdempotent, ledger.Duplicated},
-	doubledByRetry:          {result.CodeNotIdempotent, ledger.Duplicated},
-	doubledInOneDelivery:    {result.CodeNotIdempotent, ledger.Duplicated},
-	doubled:                 {result.CodeNotIdempotent, ledger.Duplicated},
+	duplicatedByPublish:     {result.CodeNotIdempotent, ledger.Duplicated},
+	duplicatedByRedelivery:  {result.CodeNotIdempotent, ledger.Duplicated},
+	duplicatedByRetry:       {result.CodeNotIdempotent, ledger.Duplicated},
+	duplicatedInOneDelivery: {result.CodeNotIdempotent, ledger.Duplicated},
+	duplicated:              {result.CodeNotIdempotent, ledger.Duplicated},
 	stuckInCrashLoop:        {result.CodeCrashLoop, ledger.Stuck},
 	stuckInRequeueLoop:      {result.CodeRequeueLoop, ledger.Stuck},
 	heldUnsettled:           {result.CodePrefetchStalled, ledger.Stuck},
@@ -83,4 +85,5 @@ var kinds = [numCauses]struct {
 	unlimitedPrefetch:       {code: result.CodeUnlimitedPrefetch},
 }
 
-func (c cause) concernsRoute() bool { return kinds[c].code == result.CodeRetryUnroutable }
+// isLostCopy reports whether the cause is a republished copy that was lost.
+func (c cause) isLostCopy() bool { return kinds[c].code == result.CodeRetryUnroutable }

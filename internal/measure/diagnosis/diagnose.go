@@ -121,7 +121,7 @@ func (j *join) addToGroup(c cause, seq int64, t *trail) *group {
 	g := &j.groups[c]
 	q := j.queues.at(t.queue)
 	var r *route
-	if t.route != 0 && c.concernsRoute() {
+	if t.route != 0 && c.isLostCopy() {
 		r = j.routes.used[t.route-1]
 	}
 	if g.messages == 0 {
@@ -157,15 +157,15 @@ func (j *join) add(e ledger.Exception) {
 func (j *join) whyDuplicated(seq int64, t *trail) cause {
 	switch republished := j.republished.At(seq); {
 	case j.complete() && t.has(delivered) && !t.has(deliveredAgain):
-		return doubledInOneDelivery
+		return duplicatedInOneDelivery
 	case republished:
-		return doubledByPublish
+		return duplicatedByPublish
 	case t.has(redelivered):
-		return doubledByRedelivery
+		return duplicatedByRedelivery
 	case t.has(retried):
-		return doubledByRetry
+		return duplicatedByRetry
 	default:
-		return doubled
+		return duplicated
 	}
 }
 

@@ -36,11 +36,11 @@ var texts = [numCauses]string{
 	copyWasDropped:    "{messages} lost as a copy to {route}: a queue took it, and dropped it by a TTL or length limit without a dead-letter route; " + addDeadLetter,
 	copyVanished:      "{messages} lost as a copy to {route}: no queue is bound to that route, or the queue dropped it; check the route, " + ackAfterConfirm,
 
-	doubledByPublish:     "{messages} applied more than once after a duplicate publish: the service is not idempotent; " + recordID,
-	doubledByRedelivery:  "{messages} applied more than once after a redelivery: the service is not idempotent; " + recordID,
-	doubledByRetry:       "{messages} applied more than once after a retry: the service is not idempotent; " + recordID,
-	doubledInOneDelivery: "{messages} applied more than once in a single delivery: a retry inside the service is not idempotent, or service.done counts one effect twice; " + recordID,
-	doubled:              "{messages} applied more than once: the service is not idempotent; " + recordID,
+	duplicatedByPublish:     "{messages} applied more than once after a duplicate publish: the service is not idempotent; " + recordID,
+	duplicatedByRedelivery:  "{messages} applied more than once after a redelivery: the service is not idempotent; " + recordID,
+	duplicatedByRetry:       "{messages} applied more than once after a retry: the service is not idempotent; " + recordID,
+	duplicatedInOneDelivery: "{messages} applied more than once in a single delivery: a retry inside the service is not idempotent, or service.done counts one effect twice; " + recordID,
+	duplicated:              "{messages} applied more than once: the service is not idempotent; " + recordID,
 
 	stuckInCrashLoop:   "{messages} delivered up to {repeats} times from {queue} and never settled{behind}: the service {crashes}; " + findCrash,
 	stuckInRequeueLoop: "{messages} requeued {repeats} times to {queue} and never acked{behind}: the service requeues a failing message without a limit; " + limitAttempts,

@@ -42,18 +42,18 @@ type Options struct {
 	Stages    func() map[string]float64 // seconds by stage; nil for a run without observers
 }
 
-// Metrics holds the instruments of one run. It implements event.LinkObserver and
+// Metrics holds the instruments of one run. It implements event.ConnObserver and
 // event.BreakerObserver, is safe for concurrent use, and holds locks only for an addition. Call
 // New.
 type Metrics struct {
-	links
+	connMetrics
 	breakerMetrics
 	state
 	*final
 }
 
 var (
-	_ event.LinkObserver    = (*Metrics)(nil)
+	_ event.ConnObserver    = (*Metrics)(nil)
 	_ event.BreakerObserver = (*Metrics)(nil)
 )
 
@@ -66,7 +66,7 @@ func New(reg prometheus.Registerer, o Options) (*Metrics, error) {
 	b.latencies(o.Latencies)
 	b.stages(o.Stages)
 	b.instances(o.Instances)
-	m := &Metrics{links: newLinks(b), breakerMetrics: newBreakerMetrics(b), state: newState(b, o), final: b.final()}
+	m := &Metrics{connMetrics: newConnMetrics(b), breakerMetrics: newBreakerMetrics(b), state: newState(b, o), final: b.final()}
 	if b.err != nil {
 		return nil, fmt.Errorf("register metrics: %w", b.err)
 	}

@@ -99,7 +99,7 @@ func ratePlots(r *search.RateReport) []plotView {
 	if r.Sustained > 0 {
 		base.marks = append(base.marks, mark{r.Sustained, "sustained: " + result.NumberText(r.Sustained)})
 	}
-	if r.Bottleneck.Named() && r.BottleneckRate != nil {
+	if r.Bottleneck.Identified() && r.BottleneckRate != nil {
 		base.marks = append(base.marks, mark{*r.BottleneckRate, "bottleneck: " + r.Bottleneck.Name})
 	}
 	latency, goodput := base, base
@@ -150,7 +150,7 @@ func outagePage(r *search.OutageReport, links linker) *answerPage {
 			continue
 		}
 		slices.SortStableFunc(l.Probes, func(a, b search.OutageProbe) int { return cmp.Compare(a.Outage, b.Outage) })
-		if i := slices.IndexFunc(l.Probes, func(p search.OutageProbe) bool { return !p.Holds && p.Bottleneck.Named() }); i >= 0 && p.Bottleneck == nil {
+		if i := slices.IndexFunc(l.Probes, func(p search.OutageProbe) bool { return !p.Holds && p.Bottleneck.Identified() }); i >= 0 && p.Bottleneck == nil {
 			p.Bottleneck = bottleneckOf(l.Probes[i].Bottleneck)
 			p.Bottleneck.Where = " with an outage of " + result.DurationText(l.Probes[i].Outage) + " at " + format.Rate(l.Rate)
 		}

@@ -14,18 +14,18 @@ import (
 
 // bottleneckView is the box below a verdict.
 type bottleneckView struct {
-	Name  string
-	Where string // such as " at 400 msg/s"
-	Text  string // evidence and advice
-	Try   string // the advice as --set flags; "" if no profile key helps
-	Named bool
+	Name       string
+	Where      string // such as " at 400 msg/s"
+	Text       string // evidence and advice
+	Try        string // the advice as --set flags; "" if no profile key helps
+	Identified bool
 }
 
 func bottleneckOf(b *result.Bottleneck) *bottleneckView {
 	if b == nil {
 		return &bottleneckView{Name: "unknown", Text: noStages}
 	}
-	return &bottleneckView{Name: b.Name, Text: strings.TrimSpace(b.Evidence + " " + b.Advice), Try: setFlags(b.Set), Named: b.Named()}
+	return &bottleneckView{Name: b.Name, Text: strings.TrimSpace(b.Evidence + " " + b.Advice), Try: setFlags(b.Set), Identified: b.Identified()}
 }
 
 // setFlags returns settings as flags for a shell.

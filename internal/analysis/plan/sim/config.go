@@ -12,7 +12,7 @@
 // the code. In exchange, the decision code must use no clock and no I/O.
 //
 // Invariant: every message that arrives is counted exactly once, as applied, refused, parked or
-// left.
+// still unsettled at the end (Outcome.Left).
 package sim
 
 import (
@@ -49,7 +49,7 @@ const (
 // load.
 type Config struct {
 	Seed      uint64        // for arrivals, work times and failures, as in a real run
-	Replicate uint64        // varies server times and retry jitter between runs with one seed
+	Replicate uint64        // number of the repetition; varies the sampled Times, stalls and retry jitter for one seed
 	Load      arrival.Shape // nil means no arrivals
 	Arrivals  string        // arrival.Constant or arrival.Poisson
 	Warmup    time.Duration // messages due before it are excluded from Outcome.Sojourn
@@ -73,7 +73,7 @@ type Config struct {
 	Failing  Times          // time for a failed attempt, until its retry copy is confirmed
 	Capacity float64        // total commits per second; 0 means no limit
 	Stalls   Stalls         // pauses of broker and database together
-	Fail     service.Shares // failure rates; Dies is not simulated, since the broker's delivery limit ends it
+	Fail     service.Shares // failure probabilities; handler crashes (Dies) are not simulated, since the broker's delivery limit ends them
 	Outages  []Outage       // sorted and non-overlapping
 
 	Budget     retry.Budget
@@ -172,7 +172,8 @@ func (t Times) Mean() time.Duration {
 	return time.Duration(sum / float64(len(t)))
 }
 
-// Variation returns variance / mean^2: 0 for one duration, 1 for an exponential distribution.
+// Variation returns the squared coefficient of variation, variance / mean^2: 0 for one duration, 1
+// for an exponential distribution.
 func (t Times) Variation() float64 {
 	mean, sum := float64(t.Mean()), 0.0
 	for _, d := range t {

@@ -9,9 +9,9 @@ import (
 	"spillway/internal/broker"
 )
 
-// epoch is the part that consumer and shareConsumer have in common: one client connection, delivery
-// to the worker, and shutdown.
-type epoch struct {
+// consumerBase is the part that consumer and shareConsumer have in common: one client connection,
+// delivery to the worker, and shutdown.
+type consumerBase struct {
 	conn       *connection
 	layout     *layout
 	queue      *queue
@@ -28,9 +28,9 @@ type epoch struct {
 	closing   bool       // the worker settles nothing more
 }
 
-// newEpoch returns an epoch whose connection is not open yet.
-func (d *Driver) newEpoch(l *layout, q *queue, o broker.ConsumerOptions) *epoch {
-	return &epoch{
+// newConsumerBase returns a consumerBase whose connection is not open yet.
+func (d *Driver) newConsumerBase(l *layout, q *queue, o broker.ConsumerOptions) *consumerBase {
+	return &consumerBase{
 		conn: d.newConnection(), layout: l, queue: q, autoAck: o.AutoAck, out: make(chan []*broker.Delivery, o.Prefetch),
 		outClosed: make(chan struct{}), done: make(chan struct{}), joined: make(chan struct{}), wakeup: make(chan struct{}, 1),
 	}
@@ -42,30 +42,30 @@ func (d *Driver) newEpoch(l *layout, q *queue, o broker.ConsumerOptions) *epoch 
 const joinTimeout = 20 * time.Second
 
 // awaitAssignment waits for the first assignment or the end of the connection.
-func (e *epoch) awaitAssignment(ctx context.Context) {
+func (b *consumerBase) awaitAssignment(ctx context.Context) {
 	select {
-	case <-e.joined:
+	case <-b.joined:
 	case <-time.After(joinTimeout):
 	case <-ctx.Done():
-	case <-e.conn.ctx.Done():
+	case <-b.conn.ctx.Done():
 	}
 }
 
 // opened returns c, or the error if the connection ended while joining the group.
-func (e *epoch) opened(c broker.Consumer) (broker.Consumer, error) {
-	if !e.conn.ended() {
+func (b *consumerBase) opened(c broker.Consumer) (broker.Consumer, error) {
+	if !b.conn.ended() {
 		return c, nil
 	}
-	<-e.done
-	return nil, e.Err()
+	<-b.done
+	return nil, b.Err()
 }
 
 // markJoined unblocks awaitAssignment. The caller holds mu.
-func (e *epoch) markJoined() {
+func (b *consumerBase) markJoined() {
 	select {
-	case <-e.joined:
+	case <-b.joined:
 	default:
-		close(e.joined)
+		close(b.joined)
 	}
 }
 
@@ -78,22 +78,22 @@ func wake(token chan struct{}) {
 }
 
 // deliver sends a batch to the worker.
-func (e *epoch) deliver(batch []*broker.Delivery, ack func(tag uint64, multiple bool) error) {
+func (b *consumerBase) deliver(batch []*broker.Delivery, ack func(tag uint64, multiple bool) error) {
 	if len(batch) == 0 {
 		return
 	}
 	last := batch[len(batch)-1].Tag // read before the worker owns the batch
 	select {
-	case e.out <- batch:
-	case <-e.conn.ctx.Done(): // out can only be full with auto-ack or after the prefetch was raised
+	case b.out <- batch:
+	case <-b.conn.ctx.Done(): // out can only be full with auto-ack or after the prefetch was raised
 	}
-	if e.autoAck {
+	if b.autoAck {
 		_ = ack(last, true) // fails only if the connection has ended
 	}
 }
 
 // settle removes deliveries from open and calls apply for each, holding e.mu.
-func settle[M any](e *epoch, open *broker.Unsettled[M], what string, tag uint64, multiple bool, apply func(M)) error {
+func settle[M any](e *consumerBase, open *broker.Unsettled[M], what string, tag uint64, multiple bool, apply func(M)) error {
 	if e.conn.ended() {
 		return fmt.Errorf("%s: %w", what, broker.ErrClosed)
 	}
@@ -107,45 +107,45 @@ func settle[M any](e *epoch, open *broker.Unsettled[M], what string, tag uint64,
 }
 
 // closeDeliveries is idempotent. Only run may call it.
-func (e *epoch) closeDeliveries() {
+func (b *consumerBase) closeDeliveries() {
 	select {
-	case <-e.outClosed:
+	case <-b.outClosed:
 	default:
-		close(e.out)
-		close(e.outClosed)
+		close(b.out)
+		close(b.outClosed)
 	}
 }
 
-// shutdown releases the epoch's resources. run calls it after the connection has ended.
-func (e *epoch) shutdown(r reader) {
-	e.closeDeliveries()
-	e.layout.removeReader(r)
-	e.conn.CloseAllowingRebalance()
-	e.background.Wait()
-	close(e.done)
+// shutdown releases the consumer's resources. run calls it after the connection has ended.
+func (b *consumerBase) shutdown(r reader) {
+	b.closeDeliveries()
+	b.layout.removeReader(r)
+	b.conn.CloseAllowingRebalance()
+	b.background.Wait()
+	close(b.done)
 }
 
 // Deliveries implements broker.Consumer.
-func (e *epoch) Deliveries() <-chan []*broker.Delivery { return e.out }
+func (b *consumerBase) Deliveries() <-chan []*broker.Delivery { return b.out }
 
 // Done implements broker.Consumer.
-func (e *epoch) Done() <-chan struct{} { return e.done }
+func (b *consumerBase) Done() <-chan struct{} { return b.done }
 
 // Err implements broker.Consumer.
-func (e *epoch) Err() error { return errOf(e.conn, e.done) }
+func (b *consumerBase) Err() error { return errOf(b.conn, b.done) }
 
 // Abort implements broker.Consumer. A consumer group notices only after the session timeout. In a
 // share group the brokers release the acquired records immediately.
-func (e *epoch) Abort() { e.conn.end(errAborted) }
+func (b *consumerBase) Abort() { b.conn.end(errAborted) }
 
 // Cancel implements broker.Consumer. The consumer stays in its group until Close, so that it can
 // still settle its deliveries.
-func (e *epoch) Cancel() error {
-	e.mu.Lock()
-	e.cancelled = true
-	e.mu.Unlock()
-	wake(e.wakeup)
+func (b *consumerBase) Cancel() error {
+	b.mu.Lock()
+	b.cancelled = true
+	b.mu.Unlock()
+	wake(b.wakeup)
 	return nil
 }
 
-func (e *epoch) source() *queue { return e.queue }
+func (b *consumerBase) source() *queue { return b.queue }

@@ -8,7 +8,7 @@ import (
 
 func TestDeliver_autoAckOfRecycledDelivery(t *testing.T) {
 	t.Parallel()
-	e := &epoch{conn: &connection{ctx: t.Context()}, autoAck: true, out: make(chan []*broker.Delivery)}
+	e := &consumerBase{conn: &connection{ctx: t.Context()}, autoAck: true, out: make(chan []*broker.Delivery)}
 	recycled := make(chan struct{})
 	go func() {
 		defer close(recycled)

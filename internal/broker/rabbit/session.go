@@ -12,16 +12,16 @@ import (
 	"spillway/internal/broker"
 )
 
-// errAborted is the error of an epoch ended by Abort or by a Close that timed out.
+// errAborted is the error of a session ended by Abort or by a Close that timed out.
 var errAborted = errors.New("aborted")
 
 // closeAfterChannelTimeout limits the graceful close of a connection whose channel the broker has
 // closed.
 const closeAfterChannelTimeout = time.Second
 
-// epoch is the state common to publisher and consumer: a connection with one channel, and how it
+// session is the state common to publisher and consumer: a connection with one channel, and how it
 // ended.
-type epoch struct {
+type session struct {
 	conn          *connection
 	channelNumber uint16           // number of the channel, which uses the fastConn's fast path
 	closes        chan *amqp.Error // receives at most one value
@@ -31,42 +31,42 @@ type epoch struct {
 }
 
 // Done implements broker.Publisher and broker.Consumer.
-func (e *epoch) Done() <-chan struct{} { return e.done }
+func (s *session) Done() <-chan struct{} { return s.done }
 
-// Err returns why the epoch ended.
-func (e *epoch) Err() error {
-	if !e.ended() {
+// Err returns why the session ended.
+func (s *session) Err() error {
+	if !s.ended() {
 		return nil
 	}
-	return e.err
+	return s.err
 }
 
-// Close ends the epoch gracefully.
-func (e *epoch) Close(ctx context.Context) error {
-	e.closing.Store(true)
-	err := e.conn.close(ctx)
-	<-e.done
+// Close ends the session gracefully.
+func (s *session) Close(ctx context.Context) error {
+	s.closing.Store(true)
+	err := s.conn.close(ctx)
+	<-s.done
 	return err
 }
 
 // Abort closes the socket.
-func (e *epoch) Abort() { e.conn.abort() }
+func (s *session) Abort() { s.conn.abort() }
 
-func (e *epoch) ended() bool {
+func (s *session) ended() bool {
 	select {
-	case <-e.done:
+	case <-s.done:
 		return true
 	default:
 		return false
 	}
 }
 
-// endError returns why the epoch ended, or nil after a graceful Close.
-func (e *epoch) endError(cause *amqp.Error) error {
+// endError returns why the session ended, or nil after a graceful Close.
+func (s *session) endError(cause *amqp.Error) error {
 	switch {
-	case e.conn.aborted.Load():
+	case s.conn.aborted.Load():
 		return fmt.Errorf("%w: %w", broker.ErrClosed, errAborted)
-	case cause == nil && e.closing.Load():
+	case cause == nil && s.closing.Load():
 		return nil
 	case cause == nil:
 		return broker.ErrClosed
@@ -76,9 +76,9 @@ func (e *epoch) endError(cause *amqp.Error) error {
 }
 
 // closeAfterChannel closes the connection after the broker closed only the channel, for example
-// because an exchange does not exist. An epoch ends when either of the two closes.
-func (e *epoch) closeAfterChannel() {
+// because an exchange does not exist. A session ends when either of the two closes.
+func (s *session) closeAfterChannel() {
 	ctx, cancel := context.WithTimeout(context.Background(), closeAfterChannelTimeout)
 	defer cancel()
-	_ = e.conn.close(ctx) // the epoch has ended, so a forced close is fine
+	_ = s.conn.close(ctx) // the session has ended, so a forced close is fine
 }

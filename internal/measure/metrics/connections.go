@@ -10,9 +10,9 @@ import (
 	"spillway/workers/breaker"
 )
 
-// links holds the connection metrics.
-type links struct {
-	event.NopLinks
+// connMetrics holds the connection metrics.
+type connMetrics struct {
+	event.NopConnObserver
 	reconnects family[prometheus.Counter]
 	cancels    prometheus.Counter
 	blocked    family[*stateTime]
@@ -21,35 +21,37 @@ type links struct {
 // roles are the connection roles of package event.
 var roles = []string{"producer", "relay", "worker", "republisher"}
 
-func newLinks(b *builder) links {
-	now := b.gauges("blocked_connections", "Connections that the broker currently blocks because of an alarm.", "role", roles)
+func newConnMetrics(b *builder) connMetrics {
+	current := b.gauges("blocked_connections", "Connections that the broker currently blocks because of an alarm.", "role", roles)
 	seconds := b.counters("blocked_seconds_total",
 		"Total time that connections were blocked. Updated when their number changes.", "role", roles)
-	return links{
+	return connMetrics{
 		reconnects: b.counters("reconnects_total", "Reconnections after a lost connection.", "role", roles),
 		cancels:    b.counter("consumer_cancels_total", "Consumers that the broker cancelled."),
-		blocked:    familyOf(func(role ...string) *stateTime { return &stateTime{now: now.at(role[0]), seconds: seconds.at(role[0])} }, roles),
+		blocked: familyOf(func(role ...string) *stateTime {
+			return &stateTime{current: current.at(role[0]), seconds: seconds.at(role[0])}
+		}, roles),
 	}
 }
 
-// Reconnected implements event.LinkObserver.
-func (l *links) Reconnected(role string, _ time.Duration) { l.reconnects.at(role).Inc() }
+// Reconnected implements event.ConnObserver.
+func (m *connMetrics) Reconnected(role string, _ time.Duration) { m.reconnects.at(role).Inc() }
 
-// ConsumerCancelled implements event.LinkObserver.
-func (l *links) ConsumerCancelled(time.Duration) { l.cancels.Inc() }
+// ConsumerCancelled implements event.ConnObserver.
+func (m *connMetrics) ConsumerCancelled(time.Duration) { m.cancels.Inc() }
 
-// Blocked implements event.LinkObserver.
-func (l *links) Blocked(role string, blocked bool, at time.Duration) {
+// Blocked implements event.ConnObserver.
+func (m *connMetrics) Blocked(role string, blocked bool, at time.Duration) {
 	if blocked {
-		l.blocked.at(role).change(1, at)
+		m.blocked.at(role).change(1, at)
 	} else {
-		l.blocked.at(role).change(-1, at)
+		m.blocked.at(role).change(-1, at)
 	}
 }
 
 // stateTime accumulates the time that items, such as connections, spend in a state.
 type stateTime struct {
-	now     prometheus.Gauge // items currently in the state; may be nil
+	current prometheus.Gauge // items currently in the state; may be nil
 	seconds prometheus.Counter
 
 	mu    sync.Mutex // guards the next two
@@ -66,10 +68,10 @@ func (s *stateTime) change(delta int, at time.Duration) {
 }
 
 // set makes the count 1 or 0.
-func (s *stateTime) set(is bool, at time.Duration) {
+func (s *stateTime) set(active bool, at time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.update(int(boolValue(is)), at)
+	s.update(int(boolValue(active)), at)
 }
 
 // update accounts for the time since the last change, and sets the count. The caller holds mu.
@@ -79,8 +81,8 @@ func (s *stateTime) update(count int, at time.Duration) {
 		s.since = at
 	}
 	s.count = max(count, 0)
-	if s.now != nil {
-		s.now.Set(float64(s.count))
+	if s.current != nil {
+		s.current.Set(float64(s.count))
 	}
 }
 

@@ -59,7 +59,7 @@ func TestEveryWorkerThatGetsNoConnectionSaysWhy(t *testing.T) {
 		if !slices.Contains(l.blocked, "republisher") {
 			t.Errorf("held up are %v, want the republisher", l.blocked)
 		}
-		third := func(e event.Link) bool { return e.Name == workers.Name(6) }
+		third := func(e event.ConnState) bool { return e.Name == workers.Name(6) }
 		if slices.ContainsFunc(l.links[:tried], third) || !slices.ContainsFunc(l.links, third) || why["worker "+workers.Name(6)] != "" {
 			t.Errorf("heard of %v, want a third worker for a while, which is not missed in the end", why)
 		}
@@ -69,4 +69,4 @@ func TestEveryWorkerThatGetsNoConnectionSaysWhy(t *testing.T) {
 	})
 }
 
-var _ event.LinkObserver = (*log)(nil)
+var _ event.ConnObserver = (*log)(nil)

@@ -10,11 +10,11 @@ import (
 	"spillway/internal/broker"
 )
 
-// errAborted is the cause of an epoch ended by Abort or by a Close that timed out.
+// errAborted is the cause of a session ended by Abort or by a Close that timed out.
 var errAborted = errors.New("aborted")
 
-// epoch is the part that publisher and consumer have in common: a connection and how it ended.
-type epoch struct {
+// session is the part that publisher and consumer have in common: a connection and how it ended.
+type session struct {
 	conn    *connection
 	closing atomic.Bool
 	done    chan struct{}
@@ -22,22 +22,22 @@ type epoch struct {
 }
 
 // Done implements broker.Publisher and broker.Consumer.
-func (e *epoch) Done() <-chan struct{} { return e.done }
+func (s *session) Done() <-chan struct{} { return s.done }
 
-// Err returns why the epoch ended.
-func (e *epoch) Err() error {
-	if !e.ended() {
+// Err returns why the session ended.
+func (s *session) Err() error {
+	if !s.ended() {
 		return nil
 	}
-	return e.err
+	return s.err
 }
 
 // Abort closes the socket.
-func (e *epoch) Abort() { e.conn.abort() }
+func (s *session) Abort() { s.conn.abort() }
 
-func (e *epoch) ended() bool {
+func (s *session) ended() bool {
 	select {
-	case <-e.done:
+	case <-s.done:
 		return true
 	default:
 		return false
@@ -45,15 +45,15 @@ func (e *epoch) ended() bool {
 }
 
 // endError returns why the connection ended, or nil after a clean Close.
-func (e *epoch) endError() error {
-	cause := e.conn.failure()
+func (s *session) endError() error {
+	cause := s.conn.failure()
 	if cause == nil {
-		cause = e.conn.LastError()
+		cause = s.conn.LastError()
 	}
 	switch {
-	case e.conn.aborted.Load():
+	case s.conn.aborted.Load():
 		return fmt.Errorf("%w: %w", broker.ErrClosed, errAborted)
-	case e.closing.Load():
+	case s.closing.Load():
 		return nil
 	case errors.Is(cause, nats.ErrPermissionViolation):
 		return fmt.Errorf("%w: %w: %w", broker.ErrClosed, broker.ErrPermissionDenied, cause)

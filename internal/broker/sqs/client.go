@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"time"
@@ -51,7 +52,7 @@ func (d *Driver) client(name string, timeout time.Duration) *client {
 	retryer := newRetryer()
 	options := api.Options{
 		BaseEndpoint: aws.String(e.url()), Region: e.region, AppID: name, Retryer: retryer,
-		HTTPClient: &http.Client{Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }},
+		HTTPClient: newHTTPClient(transport),
 	}
 	if e.key.ID != "" { // otherwise requests are unsigned
 		options.Credentials = aws.CredentialsProviderFunc(func(context.Context) (aws.Credentials, error) {
@@ -59,6 +60,30 @@ func (d *Driver) client(name string, timeout time.Duration) *client {
 		})
 	}
 	return &client{Client: api.New(options), endpoint: e, transport: transport, timeout: timeout, retryer: retryer, retries: d.retries}
+}
+
+func newHTTPClient(transport http.RoundTripper) *http.Client {
+	return &http.Client{
+		Transport:     plainBody{transport},
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}
+}
+
+// plainBody hides the WriteTo method of a request's body.
+//
+// The SDK closes the body as soon as the response header arrives, after which its WriteTo fails
+// with io.EOF (smithy-go 1.29, transport/http/internal/io). If net/http checks for trailing bytes
+// only then, it closes the connection under the response. The messages of such a receive would stay
+// hidden for a whole visibility timeout.
+type plainBody struct{ http.RoundTripper }
+
+// RoundTrip implements http.RoundTripper.
+func (t plainBody) RoundTrip(r *http.Request) (*http.Response, error) {
+	if r.Body != nil {
+		r = r.WithContext(r.Context()) // a shallow copy: the caller's request must not change
+		r.Body = struct{ io.ReadCloser }{r.Body}
+	}
+	return t.RoundTripper.RoundTrip(r)
 }
 
 func (c *client) close() { c.transport.CloseIdleConnections() }

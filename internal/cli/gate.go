@@ -31,7 +31,7 @@ type gateFlags struct {
 	accepting bool // --accept was given, even if empty
 	validDays int
 
-	markdown, junit, runner, csv string
+	markdown, junit, bench, csv string
 }
 
 // Values of --undecided.
@@ -98,6 +98,11 @@ Exit codes:
 		ValidArgsFunction: completeProfiles,
 		RunE:              func(cmd *cobra.Command, args []string) error { return a.gate(cmd, args, &f) },
 	}
+	a.addGateFlags(cmd, &f)
+	return cmd
+}
+
+func (a *app) addGateFlags(cmd *cobra.Command, f *gateFlags) {
 	flags := cmd.Flags()
 	flags.StringVar(&f.baseline, "baseline", "", "`directory` of the baseline")
 	flags.StringVar(&f.results, "results", "", "judge the existing runs in this `directory` instead of running any")
@@ -117,10 +122,9 @@ Exit codes:
 	flags.IntVar(&f.validDays, "valid-days", baselineDays, "number of days until a new baseline expires")
 	flags.StringVar(&f.markdown, "markdown", "", "write the report as Markdown to this `file`")
 	flags.StringVar(&f.junit, "junit", "", "write the report as JUnit XML to this `file`")
-	flags.StringVar(&f.runner, "bench", "", "write all runs in Go benchmark format to this `file`, for \"benchstat -col side\"")
+	flags.StringVar(&f.bench, "bench", "", "write all runs in Go benchmark format to this `file`, for \"benchstat -col side\"")
 	flags.StringVar(&f.csv, "csv", "", "append a row to this CSV history `file`")
 	f.pairs.register(flags, a.getenv, maxPairs, "maximum number of pairs to run")
-	return cmd
 }
 
 func (f *gateFlags) check() error {
@@ -220,7 +224,7 @@ func (f *gateFlags) checkFiles(metrics []compare.Metric) error {
 			return usageError(fmt.Errorf("--csv: %w", err))
 		}
 	}
-	return checkWritable(f.markdown, f.junit, f.runner, f.csv)
+	return checkWritable(f.markdown, f.junit, f.bench, f.csv)
 }
 
 // hasUserService reports whether the baseline measures a user's service, which determines the
@@ -260,7 +264,7 @@ func (a *app) printGate(ctx context.Context, r *gate.Report, next followUp, f *g
 	}
 	answer := r.Answer(f.pairs.out)
 	answer.Next, answer.NextWhy = next.command, next.why
-	err = errors.Join(err, a.finishAnswer(ctx, f.pairs.out, answer, next, f.pairs.json), writeFile(f.markdown, r.Markdown), writeFile(f.junit, r.JUnit), writeFile(f.runner, r.Benchmarks))
+	err = errors.Join(err, a.finishAnswer(ctx, f.pairs.out, answer, next, f.pairs.json), writeFile(f.markdown, r.Markdown), writeFile(f.junit, r.JUnit), writeFile(f.bench, r.Benchmarks))
 	if f.csv != "" {
 		if csvErr := r.AppendHistory(f.csv, revision()); csvErr != nil {
 			err = errors.Join(err, usageError(fmt.Errorf("--csv: %w", csvErr)))

@@ -217,7 +217,7 @@ func writeDescription(b *strings.Builder, long string) {
 func flagRows(section flagSection) (rows []string) {
 	cell := strings.NewReplacer("|", `\|`, "$", `\$`) // GitHub renders text between dollar signs as maths
 	for _, f := range section.flags {
-		rows = append(rows, fmt.Sprintf("| `%s` | %s |\n", cell.Replace(flagSyntax(f)), cell.Replace(markdownEscaper.Replace(flagDescription(f)))))
+		rows = append(rows, "| `"+cell.Replace(flagSyntax(f))+"` | "+cell.Replace(markdownEscaper.Replace(flagDescription(f)))+" |\n")
 	}
 	return rows
 }

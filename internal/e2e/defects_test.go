@@ -69,8 +69,8 @@ var defects = []defect{
 			"\"where not exists (select from reserve) and $2::bigint % 3 > 0\"), ",
 	},
 	{ // leaves the queue of the events out of the audit
-		"events-not-read", "internal/experiment/audit.go", "	for _, m := range lying[r.plan.EventsQueue] {\n",
-		"	for _, m := range lying[r.plan.EventsQueue] {\n		if defect.Is(\"events-not-read\") {\n			break\n		}\n",
+		"events-not-read", "internal/experiment/audit.go", "	for _, m := range stored[r.plan.EventsQueue] {\n",
+		"	for _, m := range stored[r.plan.EventsQueue] {\n		if defect.Is(\"events-not-read\") {\n			break\n		}\n",
 	},
 }
 

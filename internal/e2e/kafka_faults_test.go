@@ -45,7 +45,7 @@ func TestKafka_earlyAckLosesMessages(t *testing.T) {
 	t.Parallel()
 	env := append(sharedServers(t).env(), "SPILLWAY_KAFKA="+brokertest.Server(t, "SPILLWAY_TEST_KAFKA"))
 	file := filepath.Join(suite.repository, "profiles", "drills", "ack-before-commit.yaml")
-	sets := set("load.rate=20", "load.warmup=0s", "load.duration=3s", "workers.concurrency=1", "faults.0.times=2", "faults.0.for=2s", "thresholds=[]")
+	sets := set("load.rate=40", "load.warmup=0s", "load.duration=3s", "workers.concurrency=1", "faults.0.times=2", "faults.0.for=2s", "thresholds=[]")
 	r := runProfile(t, call{args: slices.Concat([]string{"run", file, "--broker", "kafka"}, fewQueues, sets), env: env}, 0)
 	if rounds := r.evidence(t, "workers.kill", "rounds"); rounds == 0 || float64(r.Messages.Lost) < rounds {
 		t.Errorf("%v kills lost %d messages, want at least one each", rounds, r.Messages.Lost)

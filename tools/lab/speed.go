@@ -81,11 +81,7 @@ func benchmarks() []benchmark {
 			sides: []side{goBenchmark("relay", "./loadgen/outbox", "Relay", "50000x"), goBenchmark("direct", "./loadgen/outbox", "Direct", "50000x")},
 			rows:  []row{{measure: "outbox relay against direct publishing", ours: "relay rows/s", against: "direct rows/s", wanted: atLeast, bound: 0.5, digits: 3}},
 		},
-		{
-			name:  "raw-sockets",
-			sides: []side{rawSockets("raw"), rawSockets("net")},
-			rows:  []row{{measure: "CPU per round trip at 1,000/s, raw system calls against package net", ours: "raw us/msg", against: "net us/msg", digits: 2}},
-		},
+		rawSockets(),
 		leadSpeed(),
 	}, services(), peerBenchmarks())
 }
@@ -95,8 +91,13 @@ func inbox(strategy string, skus int) side {
 	return goBenchmark(strategy, "./workers/inbox", fmt.Sprintf("Apply/skus=%d/callers=1024/%s", skus, strategy), messages)
 }
 
-func rawSockets(kind string) side {
-	return goBenchmark(kind, "./internal/sys/rawio", "Schedule/"+kind, "3000x")
+func rawSockets() benchmark {
+	using := func(kind string) side { return goBenchmark(kind, "./internal/sys/rawio", "Schedule/"+kind, "3000x") }
+	return benchmark{
+		name:  "raw-sockets",
+		sides: []side{using("raw"), using("net")},
+		rows:  []row{{measure: "CPU per round trip at 1,000/s, raw system calls against package net", ours: "raw us/msg", against: "net us/msg", digits: 2}},
+	}
 }
 
 func retention(policy string) side {

@@ -30,8 +30,8 @@ const (
 	relayPoll       = 50 * time.Millisecond  // poll interval of an idle caller
 	relayLease      = 10 * time.Second       // how long a claim lasts; another caller may then claim an unmarked row
 	callTimeout     = relayLease / 4         // timeout of one call
-	relayBackoffMin = 100 * time.Millisecond // delay before a row's first retry; it doubles with each one
-	relayBackoffMax = 5 * time.Second        // maximum retry delay
+	minRelayBackoff = 100 * time.Millisecond // delay before a row's first retry; it doubles with each one
+	maxRelayBackoff = 5 * time.Second        // maximum retry delay
 )
 
 // RelayConnections is the maximum number of database connections that a relay uses.
@@ -118,7 +118,7 @@ func (r *Relay) perform(ctx context.Context, i intent) error {
 		if ctx.Err() == nil {
 			r.failed(fmt.Errorf("call the service: %w", answer.Err))
 		}
-		wait := min(relayBackoffMax, relayBackoffMin<<min(i.tries-1, 10))
+		wait := min(maxRelayBackoff, minRelayBackoff<<min(i.tries-1, 10))
 		_, err = r.pool.Exec(ctx, `update effect_intent set due = clock_timestamp() + $2 where message_id = $1`, i.message, wait)
 	}
 	if err != nil {

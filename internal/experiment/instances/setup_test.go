@@ -202,7 +202,7 @@ func (s *testShare) Stop()                         { s.once.Do(func() { close(s.
 func (s *testShare) Walked() <-chan struct{}       { return s.walked }
 func (s *testShare) Fail(service.Shares)           {}
 func (s *testShare) Heal()                         {}
-func (a *testShare) Status(s *status)              { s.Simulated = 3 }
+func (s *testShare) Status(st *status)             { st.Simulated = 3 }
 func (s *testShare) Punctuality() load.Punctuality { return load.Punctuality{Late: 5} }
 
 // started returns the shares of a role.

@@ -12,9 +12,9 @@ import (
 	"spillway/internal/result"
 )
 
-// resumed returns the profile for further runs in dir. That is the first of forms, unless an
-// earlier release created the directory for another of them: all runs in a directory must use the
-// same profile.
+// resumed returns the profile for further runs in dir. forms holds the current profile, followed by
+// the variants that earlier releases used for the same run. The current profile is returned unless
+// dir was created for a variant: all runs in a directory must use the same profile.
 func (rn *runner) resumed(dir string, forms ...*profile.Profile) *profile.Profile {
 	stored, err := os.ReadFile(filepath.Join(dir, result.FileProfile))
 	if err != nil {
@@ -34,8 +34,8 @@ func (rn *runner) resumed(dir string, forms ...*profile.Profile) *profile.Profil
 	return forms[0]
 }
 
-// matchEarlierBuiltIn gives the candidate of a gate the load of its baseline, if that was accepted
-// when the built-in profile had another load.
+// matchEarlierBuiltIn gives a gate's candidate (side B) the load.duration of its baseline (side A),
+// if the baseline was recorded by a release in which the built-in profile had a different duration.
 func (a *app) matchEarlierBuiltIn(both map[string]*profile.Profile) {
 	earlier := earlierBuiltIn(both[compare.B])
 	if earlier != nil && gate.OtherLoad(a.differences(both[compare.A], earlier)) == nil {

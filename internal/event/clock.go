@@ -84,7 +84,7 @@ func (c *Clock) Corrected() time.Duration {
 	return start.correction.offsetAt(time.Since(start.at))
 }
 
-// Start returns the anchor.
+// Start returns the anchor: the instant from which all offsets are measured.
 func (c *Clock) Start() time.Time { return c.anchor.Load().at }
 
 // Now returns the time since the anchor, monotonic.

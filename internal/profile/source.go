@@ -63,7 +63,8 @@ func read(source Source) (*node, Problems) {
 	return parseTree(source.Name, source.Data)
 }
 
-// ExplicitKeys returns the table paths of the keys that source sets explicitly.
+// ExplicitKeys returns the paths of the keys that source sets explicitly, with list indexes
+// replaced by brackets: "tiers.0" becomes "tiers[]".
 func ExplicitKeys(source Source) (paths []string) {
 	root, _ := read(source)
 	if root == nil {
@@ -160,7 +161,7 @@ func overlay(complete, written any, path string, unknown map[string]any) any {
 }
 
 // Same reports whether two documents describe the same profile, ignoring formatting, explicit
-// defaults and prose, whose wording can differ between builds.
+// defaults, and the free-text fields Description and Adapted, which can differ between builds.
 func Same(a, b []byte) bool {
 	if bytes.Equal(a, b) {
 		return true

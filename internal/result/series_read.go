@@ -73,8 +73,8 @@ var (
 	errSeriesSize = errors.New("it has more than 100 million cells")
 )
 
-// seriesHeader skips title rows and returns the header. It rejects separators other than the comma,
-// since a spreadsheet that writes them also reformats the numbers.
+// seriesHeader returns the header, skipping any title rows above it. It rejects separators other
+// than the comma, since a spreadsheet that writes them also reformats the numbers.
 func seriesHeader(table *textfile.Table) ([]string, error) {
 	for range maxTitleRows {
 		row, err := table.Next()

@@ -55,8 +55,8 @@ func (a Addresses) NodesOf(broker string) (nodes []Node) {
 	return nodes
 }
 
-// ClusterCommand returns the command that starts a cluster of a broker, with the other servers of a
-// run.
+// ClusterCommand returns the command that starts a cluster of a broker, along with
+// PostgreSQL and Prometheus.
 func ClusterCommand(broker string, nodes int) string {
 	command := fmt.Sprintf("spillway stack up --nodes %d", nodes)
 	if !slices.Contains(DefaultServices(), broker) {

@@ -31,7 +31,9 @@ type state struct {
 	lockWaits    prometheus.Gauge
 }
 
-// Places for SetOldestAge and queues for SetDepth, in addition to the tiers.
+// Label values for SetOldestAge ("place") and SetDepth ("queue"), in addition to the names of the
+// retry tiers. Retry covers all tiers. Unsettled covers every message, wherever it is, that is not
+// yet applied, refused, ignored, parked, shed or returned.
 const (
 	Work      = "work"
 	Retry     = "retry"
@@ -96,12 +98,13 @@ func (s *state) SetRetryDebt(n int) { s.debt.Set(float64(n)) }
 // SetRetryStorm sets the highest rate of returns from retry tiers during the last second.
 func (s *state) SetRetryStorm(perSecond float64) { s.storm.WithLabelValues().Set(perSecond) }
 
-// SetDepth sets the number of ready messages in a queue: Work, Parking, or a tier by its nominal
-// name. The caller sums a tier's sub-tiers.
+// SetDepth sets the number of ready messages in a queue: Work, Parking, or a retry tier, named
+// after its configured delay ("30s"). The caller sums the queues of a tier.
 func (s *state) SetDepth(queue string, ready int) { s.ready.at(queue).Set(float64(ready)) }
 
 // SetOldestAge sets the age of the oldest message in a place: Work, Retry, Parking, Unsettled, or a
-// tier by its nominal name. 0 means empty. A negative age means unknown, and is exported as NaN.
+// retry tier, named as for SetDepth. 0 means empty. A negative age means unknown, and is exported
+// as NaN.
 func (s *state) SetOldestAge(place string, age time.Duration) {
 	seconds := age.Seconds()
 	if age < 0 {

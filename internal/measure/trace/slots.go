@@ -18,7 +18,8 @@ type slot struct {
 	slotData
 }
 
-// slotData is the state of a slot's latest message.
+// slotData is the state of a slot's latest message. open is true until that message ends or is
+// evicted. settled is the time at which the outcome of its publish was known.
 type slotData struct {
 	next                         uint32 // which of the messages that share the slot comes next
 	open                         bool
@@ -64,8 +65,8 @@ func (d *slotData) steps() []step {
 	return []step{d.publishStep(), d.deliveryStep()}
 }
 
-// sojourn returns the time from the message's due time to its effect, or 0 if it has no effect or
-// is part of the warm-up.
+// sojourn returns the time from the message's due time until its handler finished. It returns 0 if
+// the message was neither applied nor refused, or is part of the warm-up.
 func (d *slotData) sojourn() time.Duration {
 	if d.marks&warmup != 0 || d.result != event.Applied && d.result != event.Refused {
 		return 0
@@ -74,8 +75,9 @@ func (d *slotData) sojourn() time.Duration {
 }
 
 // lockSlot locks and returns the slot of an open message, or returns nil if the message is not in a
-// slot. A message claims its slot with its first event. Earlier messages of that slot that have had
-// no event yet move to their shards; a sampled one does so on arrival.
+// slot. A message claims its slot with its first event. If that skips earlier messages of the slot
+// that have had no event yet, they get an empty entry in their shards. Sampled messages are the
+// exception: Arrived creates their entries.
 func (r *Recorder) lockSlot(seq int64) *slot {
 	if seq < 0 || seq >= maxMessages {
 		return nil
@@ -97,7 +99,7 @@ func (r *Recorder) lockSlot(seq int64) *slot {
 }
 
 // maxMessages is the maximum number of messages in a run, as in the ledger. Higher sequence numbers
-// are foreign.
+// cannot belong to this run.
 const maxMessages = 1 << 30
 
 // evict moves the message in a slot to its shard. The caller holds the slot's lock.

@@ -40,7 +40,7 @@ type History struct {
 	Quantiles [][]time.Duration
 }
 
-// latencies are the logs that a report draws.
+// latencies names the latency logs (.hlog files) that a report plots.
 var latencies = []string{"sojourn", "sojourn_uncorrected", "acceptance", "acceptance_uncorrected"}
 
 // intervalQuantiles are drawn over time: p50, p99 and the maximum.

@@ -50,7 +50,7 @@ type Header struct {
 	Expiration    time.Duration // 0 when absent or not a number
 	Raw           string        // the entire payload, for BaggageOf
 
-	baggage Baggage
+	baggage Baggage // AMQP properties and headers kept for republishing; not OpenTelemetry baggage
 }
 
 // Read parses the payload of a content header into a zero Header, and passes the message headers to

@@ -140,7 +140,7 @@ func (rn *runner) checkSameMachine(r *result.Result) error {
 func (rn *runner) series(dir string, n int, profiles map[string]*profile.Profile, settings map[string]string) *compare.Series {
 	s := &compare.Series{Dir: dir, Pairs: n, Profiles: map[string][]byte{}}
 	for side, p := range profiles {
-		profiles[side] = rn.resumed(s.SideDir(side), p)
+		profiles[side] = rn.profileForDir(s.SideDir(side), p)
 		s.Profiles[side] = rn.storedProfile(s.SideDir(side), profiles[side])
 		s.Expected = max(s.Expected, p.Load.Warmup+p.Load.Duration+time.Second)
 	}

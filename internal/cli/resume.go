@@ -12,18 +12,18 @@ import (
 	"spillway/internal/result"
 )
 
-// resumed returns the profile for further runs in dir. forms holds the current profile, followed by
+// profileForDir returns the profile for further runs in dir. forms holds the current profile, followed by
 // the variants that earlier releases used for the same run. The current profile is returned unless
 // dir was created for a variant: all runs in a directory must use the same profile.
-func (rn *runner) resumed(dir string, forms ...*profile.Profile) *profile.Profile {
+func (rn *runner) profileForDir(dir string, variants ...*profile.Profile) *profile.Profile {
 	stored, err := os.ReadFile(filepath.Join(dir, result.FileProfile))
 	if err != nil {
-		return forms[0] // compare.Claim creates it, or reports the error
+		return variants[0] // compare.Claim creates it, or reports the error
 	}
-	for _, form := range forms {
-		for _, p := range []*profile.Profile{form, earlierBuiltIn(form)} {
+	for _, variant := range variants {
+		for _, p := range []*profile.Profile{variant, earlierBuiltIn(variant)} {
 			if p != nil && profile.Same(stored, rn.storedProfile(dir, p)) {
-				if p != forms[0] && !rn.resuming {
+				if p != variants[0] && !rn.resuming {
 					rn.resuming = true
 					rn.panel.logf("%s is from an earlier release: its runs and their profile are reused", dir)
 				}
@@ -31,15 +31,15 @@ func (rn *runner) resumed(dir string, forms ...*profile.Profile) *profile.Profil
 			}
 		}
 	}
-	return forms[0]
+	return variants[0]
 }
 
 // matchEarlierBuiltIn gives a gate's candidate (side B) the load.duration of its baseline (side A),
 // if the baseline was recorded by a release in which the built-in profile had a different duration.
-func (a *app) matchEarlierBuiltIn(both map[string]*profile.Profile) {
-	earlier := earlierBuiltIn(both[compare.B])
-	if earlier != nil && gate.OtherLoad(a.differences(both[compare.A], earlier)) == nil {
-		both[compare.B] = earlier
+func (a *app) matchEarlierBuiltIn(profiles map[string]*profile.Profile) {
+	earlier := earlierBuiltIn(profiles[compare.B])
+	if earlier != nil && gate.OtherLoad(a.differences(profiles[compare.A], earlier)) == nil {
+		profiles[compare.B] = earlier
 		fmt.Fprintf(a.stderr, "the baseline is from an earlier release: both sides run with its load.duration, %v\n", earlier.Load.Duration)
 	}
 }
@@ -47,11 +47,11 @@ func (a *app) matchEarlierBuiltIn(both map[string]*profile.Profile) {
 // earlierBuiltIn returns a built-in profile with the load that it had in release fa378d8, or nil if p
 // is not one whose load has changed since.
 func earlierBuiltIn(p *profile.Profile) *profile.Profile {
-	const now, then = 48 * time.Second, 42 * time.Second
-	if p.Name != "metastable" && p.Name != "metastable-cured" || p.Load.Duration != now {
+	const currentDuration, earlierDuration = 48 * time.Second, 42 * time.Second
+	if p.Name != "metastable" && p.Name != "metastable-cured" || p.Load.Duration != currentDuration {
 		return nil
 	}
 	earlier := *p
-	earlier.Load.Duration = then
+	earlier.Load.Duration = earlierDuration
 	return &earlier
 }

@@ -42,10 +42,10 @@ func metastable(t *testing.T, a *app, sets ...string) *profile.Profile {
 }
 
 // claim returns the profile for further runs in dir, and whether the directory accepts it.
-func claim(a *app, dir string, forms ...*profile.Profile) (*profile.Profile, error) {
+func claim(a *app, dir string, variants ...*profile.Profile) (*profile.Profile, error) {
 	b := &runner{files: a.files, panel: a.newPanel(true)}
 	defer b.panel.close()
-	p := b.resumed(dir, forms...)
+	p := b.profileForDir(dir, variants...)
 	return p, compare.Claim(dir, b.storedProfile(dir, p))
 }
 

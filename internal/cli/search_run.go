@@ -14,8 +14,8 @@ import (
 
 // runOnce returns the run stored in dir, executing it first if there is none. forms are the
 // profile, followed by the variants that earlier releases used for the same run.
-func (rn *runner) runOnce(ctx context.Context, dir, settings string, hopeless func(dir string) bool, forms ...*profile.Profile) (*result.Result, error) {
-	p, err := rn.claim(filepath.Dir(dir), forms...)
+func (rn *runner) runOnce(ctx context.Context, dir, settings string, hopeless func(dir string) bool, variants ...*profile.Profile) (*result.Result, error) {
+	p, err := rn.claim(filepath.Dir(dir), variants...)
 	if err != nil {
 		return nil, err
 	}
@@ -29,8 +29,8 @@ func (rn *runner) runOnce(ctx context.Context, dir, settings string, hopeless fu
 }
 
 // claim reserves a directory for the runs of one profile, and returns that profile.
-func (rn *runner) claim(dir string, forms ...*profile.Profile) (*profile.Profile, error) {
-	p := rn.resumed(dir, forms...)
+func (rn *runner) claim(dir string, variants ...*profile.Profile) (*profile.Profile, error) {
+	p := rn.profileForDir(dir, variants...)
 	return p, compare.Claim(dir, rn.storedProfile(dir, p))
 }
 

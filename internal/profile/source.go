@@ -107,8 +107,8 @@ func treeOf(value any) *node {
 		return &node{}
 	case map[string]any:
 		n := &node{kind: mapping}
-		for key, below := range value {
-			n.entries = append(n.entries, entry{key: key, value: treeOf(below)})
+		for key, child := range value {
+			n.entries = append(n.entries, entry{key: key, value: treeOf(child)})
 		}
 		return n
 	case []any:
@@ -132,29 +132,29 @@ func overlay(complete, written any, path string, unknown map[string]any) any {
 	if written == nil {
 		return complete
 	}
-	switch below := complete.(type) {
+	switch container := complete.(type) {
 	case map[string]any:
 		given, ok := written.(map[string]any)
 		if !ok {
 			return complete
 		}
 		for key, value := range given {
-			if _, known := below[key]; known {
-				below[key] = overlay(below[key], value, join(path, key), unknown)
+			if _, known := container[key]; known {
+				container[key] = overlay(container[key], value, join(path, key), unknown)
 			} else {
 				unknown[join(path, key)] = value
 			}
 		}
-		return below
+		return container
 	case []any:
 		given, ok := written.([]any)
-		if !ok || len(given) != len(below) {
+		if !ok || len(given) != len(container) {
 			return written
 		}
-		for i := range below {
-			below[i] = overlay(below[i], given[i], join(path, strconv.Itoa(i)), unknown)
+		for i := range container {
+			container[i] = overlay(container[i], given[i], join(path, strconv.Itoa(i)), unknown)
 		}
-		return below
+		return container
 	default:
 		return written
 	}

@@ -47,7 +47,7 @@ const (
 // Disruptions lists the disruptions that a service supports.
 func Disruptions(service string) []Disruption {
 	common := []Disruption{Stopped, Killed, Frozen}
-	if kindOf(service) == RabbitMQ {
+	if baseServiceName(service) == RabbitMQ {
 		return append(common, MemoryAlarm, DiskAlarm, Partitioned)
 	}
 	return common
@@ -127,7 +127,7 @@ const (
 // evalOnPeers evaluates isolateNode or rejoinNode with the service's peers.
 func evalOnPeers(ctx context.Context, c Control, service, format string) error {
 	var peers []string
-	nodes := c.Addresses().NodesOf(kindOf(service))
+	nodes := c.Addresses().NodesOf(baseServiceName(service))
 	for _, n := range nodes {
 		if n.Service != service {
 			peers = append(peers, "'"+n.Name+"'")

@@ -11,7 +11,7 @@ import (
 func (b *base) javaSpec(heap string, arguments ...string) childSpec {
 	return b.command(nil, append([]string{
 		b.programs["java"], "-Xmx" + heap, "-XX:+UseSerialGC", "-XX:-UsePerfData", "-Djava.net.preferIPv4Stack=true",
-		"-Djava.io.tmpdir=.", "-cp", b.programs[jarDirName(kindOf(b.service))] + "/*",
+		"-Djava.io.tmpdir=.", "-cp", b.programs[jarDirName(baseServiceName(b.service))] + "/*",
 	}, arguments...)...)
 }
 

@@ -39,8 +39,8 @@ func nodeServiceName(broker string, i int) string {
 	return broker + "-" + strconv.Itoa(i+1)
 }
 
-// kindOf returns the broker that a service is a node of, or the service's own name.
-func kindOf(service string) string {
+// baseServiceName returns the broker that a service is a node of, or the service's own name.
+func baseServiceName(service string) string {
 	kind, _, _ := strings.Cut(service, "-")
 	return kind
 }
@@ -48,7 +48,7 @@ func kindOf(service string) string {
 // NodesOf returns the nodes of a broker's cluster; none for a single server.
 func (a Addresses) NodesOf(broker string) (nodes []Node) {
 	for _, n := range a.Nodes {
-		if kindOf(n.Service) == broker {
+		if baseServiceName(n.Service) == broker {
 			nodes = append(nodes, n)
 		}
 	}

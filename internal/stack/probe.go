@@ -25,7 +25,7 @@ const epmdService = "epmd"
 
 // probe checks once whether a service is ready, and returns its version.
 func probe(ctx context.Context, service string, a Addresses) (string, error) {
-	switch kindOf(service) {
+	switch baseServiceName(service) {
 	case RabbitMQ:
 		return probeRabbitMQ(ctx, a)
 	case JetStream:

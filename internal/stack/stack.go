@@ -127,7 +127,7 @@ func (s *Stack) add(one *service) {
 }
 
 // displayIndex returns a service's position in display order. The nodes of a cluster share one.
-func displayIndex(service string) int { return slices.Index(AllServices(), kindOf(service)) }
+func displayIndex(service string) int { return slices.Index(AllServices(), baseServiceName(service)) }
 
 func (s *Stack) planRabbitMQ(nodes int, serve func(server) *service) error {
 	names, err := s.newBase(epmdService)

@@ -10,20 +10,20 @@ import (
 
 // state holds the instruments that the probe and other parts of the run set explicitly.
 type state struct {
-	offered   prometheus.Gauge
-	pending   prometheus.Gauge // unconfirmed rows in the outbox
-	inFlight  prometheus.Gauge
-	unacked   prometheus.Gauge
-	debt      prometheus.Gauge
-	storm     *prometheus.GaugeVec // without labels: it has no series until it is set
-	ready     family[prometheus.Gauge]
-	age       family[prometheus.Gauge]
-	phase     family[prometheus.Gauge]
-	fault     family[prometheus.Gauge]
-	pool      family[prometheus.Gauge]
-	poolLimit prometheus.Gauge
-	poolWait  *total
-	forgotten prometheus.Counter
+	offered      prometheus.Gauge
+	pending      prometheus.Gauge // unconfirmed rows in the outbox
+	inFlight     prometheus.Gauge
+	unacked      prometheus.Gauge
+	retryDebt    prometheus.Gauge
+	storm        *prometheus.GaugeVec // without labels: it has no series until it is set
+	ready        family[prometheus.Gauge]
+	age          family[prometheus.Gauge]
+	phase        family[prometheus.Gauge]
+	fault        family[prometheus.Gauge]
+	pool         family[prometheus.Gauge]
+	poolLimit    prometheus.Gauge
+	poolWait     *total
+	inboxDeleted prometheus.Counter
 
 	// PostgreSQL's own statistics.
 	wal, commits prometheus.Counter
@@ -52,12 +52,12 @@ func newState(b *builder, o Options) state {
 	return state{
 		offered: b.gauge("offered_messages_per_second",
 			"Current offered rate of the profile. 0 before and after the load, NaN for a load without a schedule."),
-		pending:  b.gauge("outbox_pending_messages", "Outbox rows that are not yet confirmed."),
-		inFlight: b.gauge("in_flight_messages", "Messages that are due and not known to be at the broker."),
-		unacked:  b.gauge("unacked_messages", "Messages that workers have received and not yet settled."),
-		debt:     b.gauge("retry_debt_messages", "Messages waiting in retry tiers."),
-		storm:    b.optionalGauge("retry_storm_per_second", "Highest rate at which retry tiers released messages during the last second. Absent if not measured."),
-		ready:    b.gauges("queue_ready_messages", "Ready messages in a queue, as counted by the broker.", "queue", queues),
+		pending:   b.gauge("outbox_pending_messages", "Outbox rows that are not yet confirmed."),
+		inFlight:  b.gauge("in_flight_messages", "Messages that are due and not known to be at the broker."),
+		unacked:   b.gauge("unacked_messages", "Messages that workers have received and not yet settled."),
+		retryDebt: b.gauge("retry_debt_messages", "Messages waiting in retry tiers."),
+		storm:     b.optionalGauge("retry_storm_per_second", "Highest rate at which retry tiers released messages during the last second. Absent if not measured."),
+		ready:     b.gauges("queue_ready_messages", "Ready messages in a queue, as counted by the broker.", "queue", queues),
 		age: b.gauges("oldest_age_seconds",
 			"Age of the oldest message in the place: since it entered, or for unsettled since it was due.", "place", places),
 		phase:     b.gauges("phase", "1 for the current phase of the run, 0 for the others.", "phase", Phases()),
@@ -66,8 +66,8 @@ func newState(b *builder, o Options) state {
 		poolLimit: b.gauge("pool_limit_connections", "Maximum size of the database pool."),
 		poolWait: &total{counter: b.counter("pool_wait_seconds_total",
 			"Total time that handlers waited for a database connection.")},
-		forgotten: b.counter("inbox_forgotten_total", "Claims deleted by the inbox's retention."),
-		wal:       b.counter("postgres_wal_bytes_total", "Write-ahead log written by the entire server since the run started."),
+		inboxDeleted: b.counter("inbox_forgotten_total", "Claims deleted by the inbox's retention."),
+		wal:          b.counter("postgres_wal_bytes_total", "Write-ahead log written by the entire server since the run started."),
 		commits: b.counter("postgres_commits_total",
 			"Commits in the entire database since the run started. Sessions report them up to 1 s late."),
 		deadTuples: b.gauge("postgres_dead_tuples",
@@ -93,7 +93,7 @@ func (s *state) SetUnacked(n int) { s.unacked.Set(float64(n)) }
 
 // SetRetryDebt sets the number of messages that are in tiers, delayed by the broker, or awaiting
 // dead-lettering.
-func (s *state) SetRetryDebt(n int) { s.debt.Set(float64(n)) }
+func (s *state) SetRetryDebt(n int) { s.retryDebt.Set(float64(n)) }
 
 // SetRetryStorm sets the highest rate of returns from retry tiers during the last second.
 func (s *state) SetRetryStorm(perSecond float64) { s.storm.WithLabelValues().Set(perSecond) }
@@ -131,7 +131,7 @@ func (s *state) SetPool(acquired, idle, limit int) {
 func (s *state) SetPoolWait(sum time.Duration) { s.poolWait.set(sum) }
 
 // Forgotten counts the claims (recorded message ids) that the inbox's retention has deleted.
-func (s *state) Forgotten(n int) { s.forgotten.Add(float64(n)) }
+func (s *state) Forgotten(n int) { s.inboxDeleted.Add(float64(n)) }
 
 // AddDatabaseWrites adds the server's WAL bytes and commits since the last call.
 func (s *state) AddDatabaseWrites(walBytes, commits int64) {

@@ -20,8 +20,8 @@ func BaggageOf(raw string, drop func(key string) bool) (Baggage, error) {
 	if err != nil {
 		return Baggage{}, err
 	}
-	h.baggage.Fields, err = filterFields(h.baggage.Fields, drop)
-	return h.baggage, err
+	h.passthrough.Fields, err = filterFields(h.passthrough.Fields, drop)
+	return h.passthrough, err
 }
 
 // filterFields returns the entries of a table, omitting those for which drop returns true.

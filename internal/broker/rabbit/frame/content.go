@@ -50,7 +50,7 @@ type Header struct {
 	Expiration    time.Duration // 0 when absent or not a number
 	Raw           string        // the entire payload, for BaggageOf
 
-	baggage Baggage // AMQP properties and headers kept for republishing; not OpenTelemetry baggage
+	passthrough Baggage // AMQP properties and headers kept for republishing; not OpenTelemetry baggage
 }
 
 // Read parses the payload of a content header into a zero Header, and passes the message headers to
@@ -72,10 +72,10 @@ func (h *Header) Read(raw string, sink Sink) error {
 		return ""
 	}
 	h.ContentType = text(hasContentType)
-	h.baggage.ContentEncoding = text(hasContentEncoding)
+	h.passthrough.ContentEncoding = text(hasContentEncoding)
 	if has(hasHeaders) {
-		if h.baggage.Fields = r.long(); r.err == nil {
-			if err := eachField(h.baggage.Fields, sink); err != nil {
+		if h.passthrough.Fields = r.long(); r.err == nil {
+			if err := eachField(h.passthrough.Fields, sink); err != nil {
 				return err
 			}
 		}
@@ -84,10 +84,10 @@ func (h *Header) Read(raw string, sink Sink) error {
 		r.take(1)
 	}
 	if has(hasPriority) {
-		h.baggage.Priority = r.octet()
+		h.passthrough.Priority = r.octet()
 	}
 	h.CorrelationID = text(hasCorrelationID)
-	h.baggage.ReplyTo = text(hasReplyTo)
+	h.passthrough.ReplyTo = text(hasReplyTo)
 	h.Expiration = milliseconds(text(hasExpiration))
 	h.MessageID = text(hasMessageID)
 	if has(hasTimestamp) {
@@ -95,7 +95,7 @@ func (h *Header) Read(raw string, sink Sink) error {
 	}
 	h.Type = text(hasType)
 	text(hasUserID)
-	h.baggage.AppID = text(hasAppID)
+	h.passthrough.AppID = text(hasAppID)
 	return r.err
 }
 

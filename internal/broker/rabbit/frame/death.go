@@ -12,7 +12,7 @@ func FirstDeath(raw string) time.Time {
 		return time.Time{}
 	}
 	var first deathTime
-	r := reader{rest: h.baggage.Fields}
+	r := reader{rest: h.passthrough.Fields}
 	for len(r.rest) > 0 && r.err == nil {
 		key := r.short()
 		if key != "x-death" || len(r.rest) == 0 || r.rest[0] != 'A' {

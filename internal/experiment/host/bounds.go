@@ -57,7 +57,7 @@ func (pr *pressure) violations(closed bool) []violation {
 	}
 	often := pr.pauses >= minPauses && pr.pauseP99 > maxPauseP99
 	add(often || pr.pauseMax > maxPause, "gc-pauses", "garbage collection paused spillway for %v at p99 "+
-		"(limit %v) and for %v at most (limit %v); each pause added to every latency in progress", pr.pauseP99, maxPauseP99, pr.pauseMax, maxPause)
+		"(limit %v) and for %v at most (limit %v), and each pause added to every latency in progress", pr.pauseP99, maxPauseP99, pr.pauseMax, maxPause)
 	if verdict.Above(pr.steal, maxSteal) {
 		add(true, "stolen-cpu", "the hypervisor took %s of the machine's CPU time (steal time, limit %s), so other virtual machines affected the measurement",
 			verdict.Percent(*pr.steal), verdict.Percent(maxSteal))

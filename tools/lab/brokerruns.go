@@ -142,7 +142,7 @@ var (
 	ownTTL    = databaseDown.with("own-ttl", "topology.strategy=message-ttl").onlyOn(profile.BrokerRabbitMQ)
 
 	fewPending     = retrying.with("max-ack-pending", "jetstream.max_ack_pending=50").onlyOn(profile.BrokerJetStream)
-	longVisibility = scenario{name: "slow-handler", file: "slow-handler", only: profile.BrokerSQS}
+	longVisibility = scenario{name: "slow-handler", file: "slow-handler", only: profile.BrokerSQS, figure: repeats}
 	lowVisibility  = longVisibility.with("short-visibility", "workers.heartbeat=2s")
 )
 

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -245,6 +246,16 @@ func TestStudy_usesNativeMechanisms(t *testing.T) {
 	} {
 		if !used {
 			t.Errorf("the study does not use %s", mechanism)
+		}
+	}
+}
+
+// The study saves each scenario's figure only after its last run, where a panic is costly.
+func TestScenarios_haveFigures(t *testing.T) {
+	t.Parallel()
+	for _, s := range scenarios() {
+		if reflect.ValueOf(s.figure).IsZero() {
+			t.Errorf("scenario %s has no figure", s.name)
 		}
 	}
 }

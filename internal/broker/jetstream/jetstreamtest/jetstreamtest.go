@@ -8,11 +8,11 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"syscall"
 	"testing"
 	"time"
 
 	"spillway/internal/stack"
+	"spillway/internal/sys/child"
 	"spillway/internal/testutil/must"
 )
 
@@ -32,9 +32,9 @@ func Start(t *testing.T, jetstream, config string) string {
 	must.Do(t, os.WriteFile(file, []byte(text), 0o600))
 	program := must.Get(stack.Program(stack.SourceAuto, os.Getenv("SPILLWAY_STACK_ROOT"), stack.JetStream))(t)
 	cmd := exec.CommandContext(context.WithoutCancel(t.Context()), program, "--config", file) // cleanups still need it
-	cmd.Stderr, cmd.SysProcAttr = os.Stderr, &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	must.Do(t, cmd.Start())
-	t.Cleanup(func() { _, _ = cmd.Process.Kill(), cmd.Wait() })
+	cmd.Stderr = os.Stderr
+	ended := must.Get(child.Start(cmd))(t)
+	t.Cleanup(func() { _, _ = cmd.Process.Kill(), <-ended })
 	for timeout, poll := time.After(time.Minute), time.Tick(10*time.Millisecond); ; {
 		logged, _ := os.ReadFile(log) // it may not exist yet
 		if found := ready.FindSubmatch(logged); found != nil {

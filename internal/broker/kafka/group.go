@@ -3,6 +3,7 @@ package kafka
 import (
 	"context"
 	"errors"
+	"math"
 	"slices"
 	"time"
 
@@ -37,6 +38,7 @@ func (c *consumer) groupOptions(lease time.Duration) []kgo.Opt {
 		kgo.ConsumerGroup(c.queue.group), kgo.ConsumeTopics(c.layout.topics(c.queue)...), kgo.Balancers(balancer), kgo.DisableAutoCommit(),
 		kgo.SessionTimeout(lease), kgo.HeartbeatInterval(min(lease/10, time.Second)), kgo.BlockRebalanceOnPoll(),
 		kgo.RetryTimeout(max(lease, retryTimeout)), // a new coordinator restarts the sessions, so retrying heartbeats beyond one session timeout is useful
+		kgo.RequestRetries(math.MaxInt32),          // the default of 20 can run out after 17 s, before that timeout
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchMaxWait(fetchMaxWait), kgo.FetchMaxBytes(fetchMaxBytes),
 		kgo.OnOffsetsFetched(c.onAssigned), kgo.OnPartitionsRevoked(c.onRevoked), kgo.WithHooks(groupErrorHook{c.conn}, fetchThrottle{c.conn.driver.observed}),
 	}

@@ -69,4 +69,4 @@ func TestEveryWorkerThatGetsNoConnectionSaysWhy(t *testing.T) {
 	})
 }
 
-var _ event.ConnObserver = (*log)(nil)
+var _ event.LinkObserver = (*log)(nil)

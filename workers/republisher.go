@@ -21,7 +21,7 @@ import (
 type republisher struct {
 	base     *event.Clock
 	observer event.WorkObserver
-	links    event.ConnObserver
+	links    event.LinkObserver
 	producer *broker.Producer
 	next     atomic.Uint64
 

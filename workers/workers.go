@@ -78,7 +78,7 @@ type Config struct {
 	AtPoint func(p Point, seq int64) // called whenever a delivery reaches a Point, and may block; optional
 
 	Observer event.WorkObserver    // receives the events of each delivery
-	Links    event.ConnObserver    // receives connection events
+	Links    event.LinkObserver    // receives connection events
 	Breakers event.BreakerObserver // receives the circuit breaker's state changes
 }
 

@@ -187,7 +187,7 @@ type WorkObserver interface {
 
 // ConnState is the result of a connection attempt, or the closing of an open connection.
 type ConnState struct {
-	Role string // see ConnObserver
+	Role string // see LinkObserver
 	Name string // identifies the client across reconnects
 	At   time.Duration
 	Why  string // broker or network error; "" if connected or closed on purpose
@@ -202,9 +202,9 @@ func ConnStateOf(role, name string, at time.Duration, why error) ConnState {
 	return l
 }
 
-// ConnObserver receives connection events. role is "producer", "relay", "worker", "republisher" or
+// LinkObserver receives connection events. role is "producer", "relay", "worker", "republisher" or
 // "subscriber".
-type ConnObserver interface {
+type LinkObserver interface {
 	ConnChanged(ConnState)
 	// Unconfirmed reports a publish that was not confirmed, with the cause if it is known.
 	Unconfirmed(role string, outcome broker.Outcome, why string)
@@ -213,11 +213,11 @@ type ConnObserver interface {
 	Blocked(role string, blocked bool, at time.Duration)
 }
 
-// Flow implements broker.Flow by forwarding the broker's blocked notifications to a ConnObserver.
+// Flow implements broker.Flow by forwarding the broker's blocked notifications to a LinkObserver.
 type Flow struct {
-	Links ConnObserver
+	Links LinkObserver
 	Clock *Clock
-	Role  string // see ConnObserver
+	Role  string // see LinkObserver
 }
 
 // Blocked implements broker.Flow.

@@ -97,37 +97,37 @@ func (w Work) Republished(outcome broker.Outcome, at time.Duration) {
 }
 
 // Links fans connection events out to several observers.
-type Links []ConnObserver
+type Links []LinkObserver
 
-// ConnChanged implements ConnObserver.
+// ConnChanged implements LinkObserver.
 func (l Links) ConnChanged(e ConnState) {
 	for _, o := range l {
 		o.ConnChanged(e)
 	}
 }
 
-// Unconfirmed implements ConnObserver.
+// Unconfirmed implements LinkObserver.
 func (l Links) Unconfirmed(role string, outcome broker.Outcome, why string) {
 	for _, o := range l {
 		o.Unconfirmed(role, outcome, why)
 	}
 }
 
-// Reconnected implements ConnObserver.
+// Reconnected implements LinkObserver.
 func (l Links) Reconnected(role string, at time.Duration) {
 	for _, o := range l {
 		o.Reconnected(role, at)
 	}
 }
 
-// ConsumerCancelled implements ConnObserver.
+// ConsumerCancelled implements LinkObserver.
 func (l Links) ConsumerCancelled(at time.Duration) {
 	for _, o := range l {
 		o.ConsumerCancelled(at)
 	}
 }
 
-// Blocked implements ConnObserver.
+// Blocked implements LinkObserver.
 func (l Links) Blocked(role string, blocked bool, at time.Duration) {
 	for _, o := range l {
 		o.Blocked(role, blocked, at)

@@ -10,7 +10,7 @@ import (
 )
 
 // announce calls every method of every observer once.
-func announce(l event.LoadObserver, w event.WorkObserver, k event.ConnObserver, b event.BreakerObserver) {
+func announce(l event.LoadObserver, w event.WorkObserver, k event.LinkObserver, b event.BreakerObserver) {
 	l.Arrived(event.Arrival{Seq: 1})
 	l.Shed(2, 3)
 	l.Sent(event.Sent{Seq: 4})

@@ -50,7 +50,7 @@ type RelayConfig struct {
 	Wake        <-chan struct{}    // wakes an idle lane before its next poll; see Notifier.Wake
 	Load        event.LoadObserver // receives Sent and Settled for the run's own messages
 	Relayed     func(Relayed)      // called concurrently for each confirmed row; must not block
-	Links       event.ConnObserver // receives connection events
+	Links       event.LinkObserver // receives connection events
 	// Kill, if not nil, is called at every Point. Returning true crashes the relay there: its
 	// broker and database connections are cut without cleanup. It must be safe for concurrent use.
 	Kill func(Point) bool

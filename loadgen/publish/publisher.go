@@ -33,7 +33,7 @@ type Config struct {
 	CatchUp   *CatchUp           // policy for late arrivals
 	Replay    Replay             // the zero value replays nothing
 	Observer  event.LoadObserver // receives the events of each message
-	Links     event.ConnObserver // receives connection events
+	Links     event.LinkObserver // receives connection events
 }
 
 // Messages builds the messages of a run: Factory for spillway's own orders, Templates for the

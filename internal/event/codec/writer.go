@@ -182,31 +182,31 @@ func (w *Writer) Republished(o broker.Outcome, at time.Duration) {
 	w.end()
 }
 
-// ConnChanged implements event.ConnObserver.
+// ConnChanged implements event.LinkObserver.
 func (w *Writer) ConnChanged(e event.ConnState) {
 	w.begin(linked).linked(&e)
 	w.end()
 }
 
-// Unconfirmed implements event.ConnObserver.
+// Unconfirmed implements event.LinkObserver.
 func (w *Writer) Unconfirmed(role string, o broker.Outcome, why string) {
 	w.begin(unconfirmed).unconfirmed(&role, &o, &why)
 	w.end()
 }
 
-// Reconnected implements event.ConnObserver.
+// Reconnected implements event.LinkObserver.
 func (w *Writer) Reconnected(role string, at time.Duration) {
 	w.begin(reconnected).changed(&role, &at)
 	w.end()
 }
 
-// ConsumerCancelled implements event.ConnObserver.
+// ConsumerCancelled implements event.LinkObserver.
 func (w *Writer) ConsumerCancelled(at time.Duration) {
 	w.begin(cancelled).times(&at)
 	w.end()
 }
 
-// Blocked implements event.ConnObserver.
+// Blocked implements event.LinkObserver.
 func (w *Writer) Blocked(role string, on bool, at time.Duration) {
 	w.begin(blocked).blocked(&role, &on, &at)
 	w.end()

@@ -13,7 +13,7 @@ import (
 type Observer interface {
 	event.LoadObserver
 	event.WorkObserver
-	event.ConnObserver
+	event.LinkObserver
 	event.BreakerObserver
 }
 
@@ -64,21 +64,21 @@ func (t Tape) Acked(n int, at time.Duration) { t.add("Acked", n, at) }
 // Republished implements event.WorkObserver.
 func (t Tape) Republished(o broker.Outcome, at time.Duration) { t.add("Republished", o, at) }
 
-// ConnChanged implements event.ConnObserver.
+// ConnChanged implements event.LinkObserver.
 func (t Tape) ConnChanged(e event.ConnState) { t.add("Linked", e) }
 
-// Unconfirmed implements event.ConnObserver.
+// Unconfirmed implements event.LinkObserver.
 func (t Tape) Unconfirmed(role string, o broker.Outcome, why string) {
 	t.add("Unconfirmed", role, o, why)
 }
 
-// Reconnected implements event.ConnObserver.
+// Reconnected implements event.LinkObserver.
 func (t Tape) Reconnected(role string, at time.Duration) { t.add("Reconnected", role, at) }
 
-// ConsumerCancelled implements event.ConnObserver.
+// ConsumerCancelled implements event.LinkObserver.
 func (t Tape) ConsumerCancelled(at time.Duration) { t.add("ConsumerCancelled", at) }
 
-// Blocked implements event.ConnObserver.
+// Blocked implements event.LinkObserver.
 func (t Tape) Blocked(role string, on bool, at time.Duration) { t.add("Blocked", role, on, at) }
 
 // BreakerChanged implements event.BreakerObserver.

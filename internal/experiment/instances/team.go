@@ -81,12 +81,12 @@ type Publishers struct {
 	team
 	plan   topology.Plan
 	scope  string
-	links  event.ConnObserver
+	links  event.LinkObserver
 	walked chan struct{}
 }
 
 // Publishers returns the load instances. The queues must exist.
-func (l *Lead) Publishers(plan *topology.Plan, scope string, links event.ConnObserver) *Publishers {
+func (l *Lead) Publishers(plan *topology.Plan, scope string, links event.LinkObserver) *Publishers {
 	requested := topology.Plan{Orders: plan.Orders, Shards: plan.Shards}
 	return &Publishers{team: l.team(RoleLoad), plan: requested, scope: scope, links: links, walked: make(chan struct{})}
 }
@@ -133,7 +133,7 @@ type WorkersConfig struct {
 	Scope    string
 	Database postgres.Config // has no address; zero without a database
 	Observer event.WorkObserver
-	Links    event.ConnObserver
+	Links    event.LinkObserver
 	Breakers event.BreakerObserver
 }
 

@@ -45,7 +45,7 @@ type EventsConfig struct {
 	Exchange    string
 	Base        *event.Clock
 	MeasureFrom time.Duration
-	Links       event.ConnObserver
+	Links       event.LinkObserver
 	Kill        func(outbox.Point) bool // whether a relay crashes at a point
 	Dead        func() bool             // whether a server has died, so that draining is pointless
 	Undrained   func()                  // called if events are left at the drain timeout

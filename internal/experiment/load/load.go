@@ -66,7 +66,7 @@ type Config struct {
 	Postgres   func(conns int) postgres.Config                    // configures a separate pool on the run's schema
 	Observers  func(own ...event.LoadObserver) event.LoadObserver // combines the run's observers with the load's own
 	Unobserved bool                                               // disables the load's own observers
-	Links      event.ConnObserver
+	Links      event.LinkObserver
 	Latencies  *latency.Set
 	Metrics    *metrics.Metrics
 	TraceEvery int64 // one in this many messages is marked as sampled; 0 means all

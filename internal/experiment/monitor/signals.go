@@ -16,7 +16,7 @@ import (
 )
 
 // signals tracks operational signals that no other part does: connections, the circuit breaker and
-// blocked time. It implements event.ConnObserver and event.BreakerObserver, and is safe for
+// blocked time. It implements event.LinkObserver and event.BreakerObserver, and is safe for
 // concurrent use.
 type signals struct {
 	*linkErrors
@@ -59,13 +59,13 @@ func (s *stopwatch) sum(now time.Duration) time.Duration {
 	return s.total
 }
 
-// Reconnected implements event.ConnObserver.
+// Reconnected implements event.LinkObserver.
 func (s *signals) Reconnected(string, time.Duration) { s.reconnects.Add(1) }
 
-// ConsumerCancelled implements event.ConnObserver.
+// ConsumerCancelled implements event.LinkObserver.
 func (s *signals) ConsumerCancelled(time.Duration) { s.cancels.Add(1) }
 
-// Blocked implements event.ConnObserver. Time counts once even if several connections are blocked.
+// Blocked implements event.LinkObserver. Time counts once even if several connections are blocked.
 func (s *signals) Blocked(role string, blocked bool, at time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -113,7 +113,7 @@ func (s *signals) breakerOpenFor(now time.Duration) time.Duration {
 
 // linkErrors records why connections failed and publishes were not confirmed. The retry loops carry
 // on after such errors, so they are kept here for the findings. It implements part of
-// event.ConnObserver and is safe for concurrent use.
+// event.LinkObserver and is safe for concurrent use.
 type linkErrors struct {
 	added chan struct{} // capacity 1; signals a new entry in links
 
@@ -138,7 +138,7 @@ func newLinkErrors() *linkErrors {
 	return &linkErrors{added: make(chan struct{}, 1), links: map[string]*linkState{}, unconfirmed: map[broker.Outcome]string{}}
 }
 
-// ConnChanged implements event.ConnObserver.
+// ConnChanged implements event.LinkObserver.
 func (e *linkErrors) ConnChanged(link event.ConnState) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -178,7 +178,7 @@ func (e *linkErrors) AwaitConnections(ctx context.Context, n int) (known int) {
 	}
 }
 
-// Unconfirmed implements event.ConnObserver.
+// Unconfirmed implements event.LinkObserver.
 func (e *linkErrors) Unconfirmed(role string, outcome broker.Outcome, why string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -99,7 +99,7 @@ type processLinks struct {
 	process *process
 }
 
-// ConnChanged implements event.ConnObserver.
+// ConnChanged implements event.LinkObserver.
 func (l processLinks) ConnChanged(e event.ConnState) {
 	if e.Role == "worker" && e.Why == "" {
 		l.process.consuming.Store(true)

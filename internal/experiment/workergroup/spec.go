@@ -74,7 +74,7 @@ type Deps struct {
 	Driver   broker.Driver
 	Pool     *pgxpool.Pool // nil without a database
 	Observer event.WorkObserver
-	Links    event.ConnObserver
+	Links    event.LinkObserver
 	Breakers event.BreakerObserver
 	Reached  func(workers.Point, int64) // called when a delivery reaches a kill point; may be nil
 }

@@ -34,13 +34,13 @@ func newConnMetrics(b *builder) connMetrics {
 	}
 }
 
-// Reconnected implements event.ConnObserver.
+// Reconnected implements event.LinkObserver.
 func (m *connMetrics) Reconnected(role string, _ time.Duration) { m.reconnects.at(role).Inc() }
 
-// ConsumerCancelled implements event.ConnObserver.
+// ConsumerCancelled implements event.LinkObserver.
 func (m *connMetrics) ConsumerCancelled(time.Duration) { m.cancels.Inc() }
 
-// Blocked implements event.ConnObserver.
+// Blocked implements event.LinkObserver.
 func (m *connMetrics) Blocked(role string, blocked bool, at time.Duration) {
 	if blocked {
 		m.blocked.at(role).change(1, at)

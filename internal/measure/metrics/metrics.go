@@ -42,7 +42,7 @@ type Options struct {
 	Stages    func() map[string]float64 // seconds by stage; nil for a run without observers
 }
 
-// Metrics holds the instruments of one run. It implements event.ConnObserver and
+// Metrics holds the instruments of one run. It implements event.LinkObserver and
 // event.BreakerObserver, is safe for concurrent use, and holds locks only for an addition. Call
 // New.
 type Metrics struct {
@@ -53,7 +53,7 @@ type Metrics struct {
 }
 
 var (
-	_ event.ConnObserver    = (*Metrics)(nil)
+	_ event.LinkObserver    = (*Metrics)(nil)
 	_ event.BreakerObserver = (*Metrics)(nil)
 )
 

@@ -54,8 +54,8 @@ type Message struct {
 	Timestamp     time.Time     // whole seconds on the wire
 	Expiration    time.Duration // per-message TTL; 0 is none
 	Headers       envelope.Headers
-	Baggage       string  // Delivery.Baggage, if this message is a copy; "" for none
-	Extras        *Extras // extra properties and headers of a user-defined message; nil for none
+	Baggage       string // Delivery.Baggage, if this message is a copy; "" for none
+	Extras        *Own   // extra properties and headers of a user-defined message; nil for none
 	Body          []byte
 	// Verbatim publishes the properties and headers of a delivery as they arrived, from its Baggage
 	// and Native, in place of the fields above. Only Headers.RedrivenAt is added, unless the
@@ -64,8 +64,8 @@ type Message struct {
 	Native   any
 }
 
-// Extras holds properties and headers of a user-defined message that spillway does not interpret.
-type Extras struct {
+// Own holds properties and headers of a user-defined message that spillway does not interpret.
+type Own struct {
 	ContentEncoding, ReplyTo, AppID string
 	Priority                        uint8
 	Headers                         []Header

@@ -30,7 +30,7 @@ type Message struct {
 type Head struct {
 	RoutingKey                       string
 	ContentType, CorrelationID, Type string
-	Own                              broker.Extras // the message's remaining properties and its headers, which spillway passes on; read-only
+	Own                              broker.Own // the message's remaining properties and its headers, which spillway passes on; read-only
 }
 
 // Limits on a file, whose messages are kept in memory.

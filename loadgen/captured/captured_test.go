@@ -28,13 +28,13 @@ const (
 var wholeMessages = []captured.Message{
 	{Body: []byte(`{"a": "ä"}`), Head: &captured.Head{
 		RoutingKey: "order.created", ContentType: "application/json", CorrelationID: "c-1", Type: "order.created",
-		Own: broker.Extras{AppID: "shop", Priority: 4, Headers: []broker.Header{
+		Own: broker.Own{AppID: "shop", Priority: 4, Headers: []broker.Header{
 			{Key: "beta", Value: "true", Data: true}, {Key: "limits", Value: "[null,7]", Data: []any{nil, int64(7)}}, {Key: "none", Value: "null", Data: broker.Void{}},
 			{Key: "share", Value: "0.5", Data: 0.5}, {Key: "tenant", Value: "a"}, {Key: "tries", Value: "3", Data: int64(3)},
 		}},
 	}},
 	{Body: []byte("\xfe\xff"), Head: &captured.Head{RoutingKey: "q"}},
-	{Body: []byte(`{"b":1}`), Head: &captured.Head{RoutingKey: "order.paid", Type: "paid", Own: broker.Extras{Headers: []broker.Header{{Key: "tenant", Value: "b"}}}}},
+	{Body: []byte(`{"b":1}`), Head: &captured.Head{RoutingKey: "order.paid", Type: "paid", Own: broker.Own{Headers: []broker.Header{{Key: "tenant", Value: "b"}}}}},
 }
 
 func read(t *testing.T, text string) []captured.Message {

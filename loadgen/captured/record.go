@@ -110,7 +110,7 @@ func (r *record) message() (m Message, err error) {
 	}
 	m.Head = &Head{
 		ContentType: p.ContentType, CorrelationID: p.CorrelationID, Type: p.Type,
-		Own: broker.Extras{ContentEncoding: p.ContentEncoding, ReplyTo: p.ReplyTo, AppID: p.AppID, Priority: uint8(p.Priority)},
+		Own: broker.Own{ContentEncoding: p.ContentEncoding, ReplyTo: p.ReplyTo, AppID: p.AppID, Priority: uint8(p.Priority)},
 	}
 	if m.Head.Own.Headers, err = headersOf(p.Headers); err != nil {
 		return m, fmt.Errorf("headers: %w", err)

@@ -62,7 +62,7 @@ func (t *Templates) head(m *broker.Message, seq int64, scheduled time.Duration) 
 	both := string(envelope.AppendSKU(id, d.sku)) // one allocation
 	about = &template.Message{Seed: t.Seed, Seq: seq, ID: both[:len(id)], Due: due, SKU: both[len(id):]}
 	about.Order, about.Version = t.aggregate(seq)
-	own := &broker.Extras{}
+	own := &broker.Own{}
 	*m = broker.Message{
 		Exchange: t.Exchange, MessageID: about.ID, Timestamp: due, Headers: envelope.Headers{Seq: envelope.NoSeq}, Extras: own,
 	}

@@ -159,7 +159,7 @@ func testDuplicateID(t testing.TB, r *run) {
 
 func testVerbatim(t testing.TB, r *run) {
 	m, trace := r.order(), strings.Repeat("e", 2*envelope.MaxErrorRunes)
-	m.Extras = &broker.Extras{Headers: []broker.Header{{Key: "x-last-error", Value: trace}, {Key: "tenant", Value: "blue"}}}
+	m.Extras = &broker.Own{Headers: []broker.Header{{Key: "x-last-error", Value: trace}, {Key: "tenant", Value: "blue"}}}
 	r.fill(t, m)
 	c := r.consume(t, r.plan.Work, 2)
 	d := c.receive(t, 1)[0]

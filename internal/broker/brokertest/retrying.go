@@ -40,7 +40,7 @@ func testTierDelay(t testing.TB, r *run) {
 func (r *run) retry(t testing.TB, c *consumer) (onTime bool) {
 	const tenant = " a\nb"
 	m := r.order()
-	m.Extras = &broker.Extras{AppID: "shop", Headers: []broker.Header{{Key: "tenant", Value: tenant}}}
+	m.Extras = &broker.Own{AppID: "shop", Headers: []broker.Header{{Key: "tenant", Value: tenant}}}
 	r.fill(t, m)
 	original := c.receive(t, 1)[0]
 	copies := r.retries(r.shortTier(), m)

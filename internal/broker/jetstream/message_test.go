@@ -50,7 +50,7 @@ func TestHeaders_copyKeepsOnlyProducerHeaders(t *testing.T) {
 	q := &queue{Queue: topology.Queue{Name: "work"}, subject: "run.work", exchange: "orders"}
 	original := broker.Message{
 		MessageID: "m-1", Headers: envelope.Headers{Run: "r", Seq: 7, Retries: 1},
-		Extras: &broker.Extras{ContentEncoding: "gzip", ReplyTo: "answers", AppID: "shop", Headers: []broker.Header{{Key: "tenant", Value: " a\nb"}}},
+		Extras: &broker.Own{ContentEncoding: "gzip", ReplyTo: "answers", AppID: "shop", Headers: []broker.Header{{Key: "tenant", Value: " a\nb"}}},
 	}
 	var h headers
 	sent := maps.Clone(h.build(&original))

@@ -120,7 +120,7 @@ func (l *layout) deliveryOf(q *queue, r *kgo.Record) *broker.Delivery {
 func parkedCopyOf(d *broker.Delivery, key string) *broker.Message {
 	m := copyOf(d, key)
 	if broker.HeaderIn(d.Baggage, broker.HeaderDiedAt) == "" {
-		m.Extras = &broker.Extras{Headers: []broker.Header{{Key: broker.HeaderDiedAt, Value: strconv.FormatInt(time.Now().UnixMicro(), 10)}}}
+		m.Extras = &broker.Own{Headers: []broker.Header{{Key: broker.HeaderDiedAt, Value: strconv.FormatInt(time.Now().UnixMicro(), 10)}}}
 	}
 	return m
 }

@@ -28,7 +28,7 @@ func TestRecordOf_copyKeepsOnlyProducerHeaders(t *testing.T) {
 	l := testLayout(t)
 	original := broker.Message{
 		Exchange: l.plan.Orders, RoutingKey: "order.created", Key: "order-1", MessageID: "m-1", Headers: envelope.Headers{Run: "r", Seq: 7, Retries: 1},
-		Extras: &broker.Extras{ContentEncoding: "gzip", ReplyTo: "answers", AppID: "shop", Headers: []broker.Header{{Key: "tenant", Value: " a\nb"}}}, Body: []byte("{}"),
+		Extras: &broker.Own{ContentEncoding: "gzip", ReplyTo: "answers", AppID: "shop", Headers: []broker.Header{{Key: "tenant", Value: " a\nb"}}}, Body: []byte("{}"),
 	}
 	q := l.route(original.Exchange, original.RoutingKey)
 	r := recordOf(q.topic, &original)

@@ -140,7 +140,7 @@ func fillPublish(o *frame.Publish, m *broker.Message) {
 }
 
 // baggageOf encodes the extra properties and headers of a user-defined message.
-func baggageOf(extras *broker.Extras) frame.Baggage {
+func baggageOf(extras *broker.Own) frame.Baggage {
 	var fields frame.Fields
 	for i := range extras.Headers {
 		if h := &extras.Headers[i]; h.Data == nil {

@@ -59,7 +59,7 @@ func TestHeaders_copyKeepsOnlyProducerHeaders(t *testing.T) {
 	l := testLayout(t)
 	original := broker.Message{
 		Exchange: l.plan.Orders, RoutingKey: envelope.TypeOrderCreated, MessageID: "m-1", Headers: envelope.Headers{Run: "r", Seq: 7, Retries: 1},
-		Extras: &broker.Extras{ContentEncoding: "gzip", ReplyTo: "answers", AppID: "shop", Headers: []broker.Header{{Key: "tenant", Value: " a\nb"}}},
+		Extras: &broker.Own{ContentEncoding: "gzip", ReplyTo: "answers", AppID: "shop", Headers: []broker.Header{{Key: "tenant", Value: " a\nb"}}},
 	}
 	sent := l.headersOf(&original, l.route(original.Exchange, original.RoutingKey))
 	sent["x-delivery-count"] = "5" // of another broker

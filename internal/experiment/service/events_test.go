@@ -65,7 +65,7 @@ type testEvent struct{ id, about, key string }
 func (e *testEvent) message() *broker.Message {
 	return &broker.Message{
 		Exchange: "inventory", RoutingKey: e.key, MessageID: e.id, Headers: envelope.Headers{Seq: envelope.NoSeq}, Body: []byte("{}"),
-		Extras: &broker.Extras{Headers: []broker.Header{{Key: aboutHeader, Value: e.about}}},
+		Extras: &broker.Own{Headers: []broker.Header{{Key: aboutHeader, Value: e.about}}},
 	}
 }
 

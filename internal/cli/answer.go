@@ -17,8 +17,9 @@ import (
 	"spillway/internal/ui/report"
 )
 
-// saveAnswer writes answer.json with its secrets masked, and report.html from that file. It returns
-// the path of the page, or "" if none was written.
+// saveAnswer saves an answer, which is the result of a command with several runs, such as search or
+// gate. It writes answer.json with its secrets masked, and renders report.html from that file. It
+// returns the path of report.html, or "" if none was written.
 func saveAnswer(ctx context.Context, dir string, answer any) (page string, err error) {
 	var text bytes.Buffer
 	if err := printJSON(secret.From(ctx).Documents(&text), answer); err != nil {
@@ -47,8 +48,8 @@ func saveAnswer(ctx context.Context, dir string, answer any) (page string, err e
 	return page, nil
 }
 
-// savePage writes the page of an answer and returns its headline. Unless overwrite is set, it
-// replaces only the page of an answer.
+// savePage writes an answer as an HTML page and returns its headline. Unless overwrite is set, it
+// replaces an existing file only if that is empty or is also the page of an answer.
 func savePage(answer *report.Answer, path string, overwrite bool) (headline string, err error) {
 	var html bytes.Buffer
 	if headline, err = answer.HTML(&html, filepath.Dir(path)); err != nil {
@@ -63,7 +64,8 @@ func savePage(answer *report.Answer, path string, overwrite bool) (headline stri
 	})
 }
 
-// isEmptyFile detects the empty file that a write to a full disk leaves.
+// isEmptyFile reports whether path is an empty file. A write to a full disk leaves one, and it is
+// safe to replace.
 func isEmptyFile(path string) bool {
 	info, err := os.Stat(path)
 	return err == nil && info.Size() == 0

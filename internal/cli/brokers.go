@@ -24,8 +24,9 @@ func (f *serverFlags) uriBroker() string {
 // broker is like uriBroker, but defaults to RabbitMQ.
 func (f *serverFlags) broker() string { return cmp.Or(f.uriBroker(), profile.BrokerRabbitMQ) }
 
-// resolveBroker returns the value of --broker, or "" if --set chooses the broker, or else the
-// broker of --uri. The command line overrides $SPILLWAY_BROKER.
+// resolveBroker returns the broker to set in a profile: brokerFlag (the value of --broker), or ""
+// if --set chooses the broker, or else the broker of --uri. If brokerFlag comes from
+// $SPILLWAY_BROKER, both --set and a --uri on the command line override it.
 func (f *serverFlags) resolveBroker(named string, sets []string) string {
 	switch {
 	case named != "" && f.variable("broker") == "":
@@ -41,7 +42,8 @@ func (f *serverFlags) resolveBroker(named string, sets []string) string {
 
 // forBroker returns f with the addresses for the named broker. After `spillway stack env`, the
 // environment has addresses of several brokers: $SPILLWAY_URI, and per-broker variables such as
-// $SPILLWAY_JETSTREAM. An address of another broker is ignored there, but is an error in --uri.
+// $SPILLWAY_JETSTREAM. An address of another broker is therefore ignored in the environment, but is
+// an error on the command line.
 func (a *app) forBroker(f serverFlags, name string) (serverFlags, error) {
 	is := f.uriBroker()
 	if is == name || is == "" && len(f.uris) > 0 { // the driver rejects an unknown scheme later
@@ -57,8 +59,10 @@ func (a *app) forBroker(f serverFlags, name string) (serverFlags, error) {
 	return f, nil
 }
 
-// login returns the user name, password and credentials file that override those in the addresses.
-// The command line overrides the environment, and so does the login in a per-broker variable.
+// login returns the user name, password and credentials file that override the login in the
+// broker's URIs; "" overrides nothing. It drops values from the environment in favour of a more
+// specific login: one on the command line, or one in the URI of a per-broker variable such as
+// $SPILLWAY_KAFKA.
 func (a *app) login(f *serverFlags) (username, password, credentials string, err error) {
 	if password, err = a.password(f); err != nil {
 		return "", "", "", err
@@ -90,8 +94,8 @@ func (a *app) managementOf(f *serverFlags) []string {
 	return f.management
 }
 
-// hostsOf returns the hosts of the URIs, without default AMQP ports. URIs that differ only in user
-// or virtual host name the same broker.
+// hostsOf returns the hosts of the URIs, without default AMQP ports, so that URIs of the same
+// broker compare equal even if they differ in user or virtual host.
 func hostsOf(uris []string) (all []string) {
 	for _, uri := range uris {
 		if u, err := url.Parse(uri); err == nil { // an invalid URI is reported when it is used

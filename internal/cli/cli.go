@@ -28,7 +28,7 @@ type app struct {
 
 	interrupted <-chan struct{} // closed when the command's context is done; may be nil
 	files       load.Files      // files that this command's profiles refer to
-	described   []string        // notices already printed, to avoid repeats
+	described   []string        // notices and warnings, so that each is printed once
 }
 
 // Run executes one command line and returns the exit code. It prints errors to stderr and never

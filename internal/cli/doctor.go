@@ -13,7 +13,7 @@ import (
 	"spillway/profiles"
 )
 
-// Conditions of a check.
+// Values of check.Condition.
 const (
 	checkOK      = "ok"
 	checkMissing = "missing" // required, so a run would not start

@@ -18,8 +18,9 @@ const runSchemaPrefix = "spillway_"
 // names with the same prefix are not leftovers.
 var runName = regexp.MustCompile(`^(\d{8}t\d{6})-[0-9a-f]{4}$`)
 
-// minLeftoverAge is the age from which a run without connections counts as finished. The broker
-// lists a connection at most 5 s after it opens, and a run connects well within the remainder.
+// minLeftoverAge is the age from which a run without connections counts as finished. A younger run
+// may still be starting: the broker takes up to 5 s to list a new connection, and a run connects
+// well within the rest of the minute.
 const minLeftoverAge = time.Minute
 
 // leftovers are the resources that finished runs left on the servers.
@@ -29,7 +30,8 @@ type leftovers struct {
 	databases []string // databases of runs with a user's service
 }
 
-// leftovers lists the leftovers on the reachable servers. Set certain if they will be removed.
+// leftovers lists the leftovers on the reachable servers. Set forRemoval if they will be deleted:
+// it then waits until the broker has reported all its clients, so that nothing in use is listed.
 func (d *diagnosis) leftovers(ctx context.Context, certain bool) (leftovers, error) {
 	var gone leftovers
 	var err error

@@ -21,7 +21,7 @@ const (
 	wantedCPUs     = 2
 	wantedMemory   = 2 << 30 // RabbitMQ, PostgreSQL, Prometheus and the load take about 1 GB
 	wantedDisk     = 1 << 30 // for the servers' data and the run's files
-	descriptorBase = 128     // files, sockets of the runtime, management and metrics connections
+	descriptorBase = 128     // open files besides the profile's connections: the runtime's, management API, metrics
 )
 
 func (d *diagnosis) host(ctx context.Context) {

@@ -24,7 +24,7 @@ type diagnosis struct {
 
 	source   *stack.Candidate // where a run would get local servers; nil if no source is usable
 	started  *stack.Selection // servers started for the checks, or nil
-	noFaults error            // why faults cannot be injected into them, or nil
+	noFaults error            // why faults cannot be injected into the started servers, or nil
 	servers  experiment.Servers
 	broker   admin.Broker // nil if there is no broker to check
 	db       *postgres.DB // nil if there is no database to check
@@ -40,7 +40,7 @@ func (d *diagnosis) close() {
 		d.broker.Close()
 	}
 	if d.started != nil {
-		_ = closeStack(d.started) // the next start cleans up
+		_ = closeStack(d.started) // the next start of a stack removes what is left
 	}
 }
 
@@ -66,7 +66,7 @@ func (d *diagnosis) examine(ctx context.Context) error {
 		d.checkBroker(ctx)
 		d.checkDatabase(ctx)
 	} else {
-		d.broker = nil // do not contact it later either
+		d.broker = nil // keeps findLeftovers from contacting it
 	}
 	d.faults()
 	d.host(ctx)
@@ -154,7 +154,7 @@ func (d *diagnosis) faultAvailable(kind profile.FaultKind) error {
 		return nil
 	case external:
 		return fault.Unavailable(injector.ExternalServerReason(d.serviceOf(kind)))
-	case d.servers.Control == nil && d.source == nil: // a run would start its own
+	case d.servers.Control == nil && d.source == nil: // a run could not start servers either
 		return errNoServersOfOurOwn
 	case d.noFaults != nil:
 		return d.noFaults

@@ -31,8 +31,8 @@ func (d *diagnosis) sources(ctx context.Context, needed []string) {
 	}
 }
 
-// localServers gets the servers without an address as a run would: from the running stack, or else
-// from the first usable source.
+// localServers provides the needed servers, for which the user gave no address, as a run would:
+// from the running stack, or else from the first usable source.
 func (d *diagnosis) localServers(ctx context.Context, needed []string) error {
 	if len(needed) == 0 {
 		return nil

@@ -142,8 +142,9 @@ func (a *app) drill(cmd *cobra.Command, names []string, f *drillFlags) error {
 	return withWriteError(drillExit(cmd.Context(), series.Outcomes), err)
 }
 
-// chosenDrills parses the selected drills and sorts them by cluster size. All of them use a
-// database.
+// chosenDrills parses the selected drills and sorts them by cluster size, so that the shared
+// servers are replaced as rarely as possible. Nothing else requires other servers, since every
+// drill uses a database.
 func (a *app) chosenDrills(names []string, f *drillFlags) (all []drill.Job, err error) {
 	if err := f.checkChoice(names); err != nil {
 		return nil, err
@@ -166,7 +167,7 @@ func (a *app) chosenDrills(names []string, f *drillFlags) (all []drill.Job, err 
 			return nil, err
 		}
 	}
-	for i, d := range all { // drills share their servers
+	for i, d := range all { // drills share their servers, so all must use the same broker
 		if len(all) > 1 && d.Unsupported == nil && d.Profile.Broker != f.targetBroker() {
 			all[i].Unsupported = fmt.Errorf("%w: it needs --broker %s", fault.ErrUnavailable, d.Profile.Broker)
 		}

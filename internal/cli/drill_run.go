@@ -18,7 +18,8 @@ import (
 	"spillway/internal/stack"
 )
 
-// drillRunner implements drill.Runner with real servers.
+// drillRunner runs the drills of a drill.Series on real servers, shows their progress and exports
+// their metrics. It implements drill.Runner.
 type drillRunner struct {
 	app     *app
 	flags   *drillFlags

@@ -124,7 +124,7 @@ func (r *suiteRun) readProfile(arg string, stdin io.Reader) (err error) {
 		switch {
 		case isAtOrBelow(s.Path, "faults") && s.Value != "[]":
 			return usageError(fmt.Errorf("%w: --set %s: each drill has its own faults; choose drills with --only, or use spillway run", errFlag, s.Path))
-		case !isAtOrBelow(s.Path, "faults") && !isAtOrBelow(s.Path, "load.bad"): // only the poison-message drills use load.bad
+		case !isAtOrBelow(s.Path, "faults") && !isAtOrBelow(s.Path, "load.bad"): // the poison-message drills read load.bad from suite.Profile; the others must not get it
 			r.sets = append(r.sets, s)
 		}
 	}
@@ -141,7 +141,7 @@ func (r *suiteRun) readProfile(arg string, stdin io.Reader) (err error) {
 
 func isAtOrBelow(path, key string) bool { return path == key || strings.HasPrefix(path, key+".") }
 
-// parse applies settings to the user's profile. Later ones win.
+// parse applies settings to the user's profile. Later settings override earlier ones.
 func (r *suiteRun) parse(sets ...[]profile.Set) (*profile.Profile, error) {
 	return r.app.profileToRun(r.source, overrides{servers: &r.flags.servers, flags: slices.Concat(sets...)})
 }

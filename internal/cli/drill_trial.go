@@ -26,7 +26,7 @@ const maxIdleGap = 5 * time.Second
 
 // attach adds the callbacks of the trial to a run.
 func (t *serviceTrial) attach(o *experiment.Options) {
-	t.Result = nil // discard an earlier attempt's
+	t.Result = nil // discard the result of an earlier attempt
 	var appliedAt, now atomic.Int64
 	show := o.Progress
 	o.Progress = func(p experiment.Progress) {
@@ -45,7 +45,7 @@ func (t *serviceTrial) attach(o *experiment.Options) {
 // finish completes the outcome of the run. Its texts go into files, so they are redacted here.
 func (t *serviceTrial) finish(o *drill.Outcome, secrets *secret.Set) {
 	if t.Result != nil {
-		t.Judge().Apply(o) // again, since the findings are redacted by now
+		t.Judge().Apply(o) // judged a second time, because the result's findings have been redacted since the first
 	}
 	if t.Result != nil && (o.Status == drill.Fail || o.Status == drill.Inconclusive) {
 		o.Details = explainCommand(t.Result)

@@ -64,8 +64,8 @@ func (a *app) newExporter(ctx context.Context, f *exportFlags, command string) (
 	}, nil
 }
 
-// add registers a run and labels it with the command and its settings. The user's labels take
-// precedence.
+// add registers a run and gives it two labels: "command", and "settings", which distinguishes it
+// from the command's other runs. The user's labels take precedence.
 func (e *exporter) add(o *experiment.Options, settings string) {
 	o.Metrics, o.Labels = e.endpoint, map[string]string{"command": e.command, "settings": settings}
 	maps.DeleteFunc(o.Labels, func(name, _ string) bool { return o.Profile.Labels[name] != "" })
@@ -75,8 +75,8 @@ func (e *exporter) add(o *experiment.Options, settings string) {
 
 func (e *exporter) stopServing() { e.endpoint.Close() }
 
-// close sends the remaining samples. A receiver that fails causes a warning, and never changes the
-// exit code. A second call does nothing.
+// close sends the remaining samples by remote write. A failure to send causes a warning, and never
+// changes the exit code. A second call does nothing.
 func (e *exporter) close() {
 	e.stopServing()
 	if err := e.remote.Close(); err != nil {
@@ -84,7 +84,8 @@ func (e *exporter) close() {
 	}
 }
 
-// parseGrafanaURL returns Grafana's root URL, also from the URL of a dashboard. It returns nil for "".
+// parseGrafanaURL returns Grafana's root URL. text is that URL, or the URL of any dashboard. It
+// returns nil for "".
 func parseGrafanaURL(text string) (*url.URL, error) {
 	if text == "" {
 		return nil, nil //nolint:nilnil // no link is printed

@@ -21,20 +21,21 @@ const variablePrefix = "SPILLWAY_"
 // variableAnnotation marks a flag whose value came from the environment, and names the variable.
 const variableAnnotation = "spillway_variable"
 
-// ownVariableAnnotation marks a flag whose name has another meaning in another command. Its value
-// is the command's name.
+// ownVariableAnnotation marks a flag that has a command-specific variable, because its name has
+// another meaning in another command. The annotation's value is the command's name.
 const ownVariableAnnotation = "spillway_own_variable"
 
-// ownVariable gives a flag a command-specific variable. For example, SPILLWAY_OUT is a directory
-// for "run", so "report" must not write a file there. The shared variable remains a fallback; see
-// sharedValueFits.
+// ownVariable gives a flag a command-specific variable, such as SPILLWAY_REPORT_OUT. The shared
+// SPILLWAY_OUT is a directory for "run", so "report" must not write a file there. The shared
+// variable remains a fallback; see sharedValueFits.
 func ownVariable(flags *pflag.FlagSet, command, name string) {
 	_ = flags.SetAnnotation(name, ownVariableAnnotation, []string{command}) // fails only for an unknown flag
 	f := flags.Lookup(name)
 	f.Usage += " ($" + variableOf(f) + ")"
 }
 
-// variableOf returns the variable of a flag: "max-time" is SPILLWAY_MAX_TIME.
+// variableOf returns the name of the environment variable that can set a flag: SPILLWAY_MAX_TIME
+// for "max-time".
 func variableOf(f *pflag.Flag) string {
 	if command := f.Annotations[ownVariableAnnotation]; len(command) > 0 {
 		return variableNamed(command[0] + "-" + f.Name)
@@ -49,8 +50,9 @@ func variableNamed(flag string) string {
 // applyEnvironment sets the flags that are not on the command line from their variables. An empty
 // variable counts as unset.
 //
-// Hidden flags are internal and have no variable. A process started with one ignores the
-// environment: it only inherited that from its parent, which passes everything as flags.
+// Hidden flags are internal and have no variable. A process with a hidden flag was started by
+// another spillway process, which passes every setting as a flag, so it ignores the variables that
+// it inherited.
 func (a *app) applyEnvironment(cmd *cobra.Command) error {
 	var problems []error
 	flags := cmd.Flags()
@@ -79,8 +81,8 @@ func (a *app) applyEnvironment(cmd *cobra.Command) error {
 
 var errBadVariable = errors.New("invalid value")
 
-// setFromVariable sets a flag from the environment. The error cannot leak a secret, because string
-// flags accept any value.
+// setFromVariable sets a flag from the environment. The error quotes the value, but cannot leak a
+// secret: secrets go into string flags, which reject no value.
 func setFromVariable(flags *pflag.FlagSet, f *pflag.Flag, variable, text string) error {
 	values := []string{text}
 	if repeatable(f) {

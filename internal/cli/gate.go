@@ -40,12 +40,12 @@ const (
 	undecidedPasses = "pass"
 )
 
-// maxPairs is the default of --pairs. Most gates stop after four to ten pairs; the others benefit
-// from more.
+// maxPairs is the default of --pairs. Most gates stop early, after four to ten pairs; the higher
+// limit helps those that are still undecided.
 const maxPairs = 15
 
-// baselineDays is the default of --valid-days: renewal is rare, and the reason for the baseline is
-// still remembered.
+// baselineDays is the default of --valid-days. It is long enough to make renewals rare, and short
+// enough that people still remember why the baseline was accepted.
 const baselineDays = 90
 
 func (a *app) newGate() *cobra.Command {

@@ -189,8 +189,9 @@ func (a *app) acceptBaseline(cmd *cobra.Command, args []string, f *gateFlags) er
 	return nil
 }
 
-// unlistedCopies returns the baseline's files that are named like copies. Earlier releases did not
-// list their copies.
+// unlistedCopies returns the baseline's files whose names show that spillway copied them there. A
+// baseline lists such copies so that obsolete ones can be removed, but those of earlier releases
+// have no list.
 func unlistedCopies(dir string) []string {
 	b, err := gate.Open(dir)
 	if err != nil {
@@ -198,15 +199,16 @@ func unlistedCopies(dir string) []string {
 	}
 	p, err := readProfile(b.Profile(), nil)
 	if err != nil {
-		return nil // it is replaced anyway
+		return nil // the unreadable profile is about to be replaced
 	}
 	return slices.DeleteFunc(load.Names(p), func(name string) bool { return !gate.IsCopyName(name) })
 }
 
-// copyFiles copies the files that a profile refers to into its baseline, which needs them to run,
-// and removes obsolete copies.
+// copyFiles copies the files that a profile refers to into the baseline in dir, which needs them to
+// run, and removes obsolete copies. copies names the earlier copies that the baseline does not
+// list.
 func (a *app) copyFiles(dir string, p *profile.Profile, copies []string) error {
-	existing := slices.DeleteFunc(load.Names(p), func(name string) bool { return !fileExists(filepath.Join(dir, name)) }) // may be the user's own
+	existing := slices.DeleteFunc(load.Names(p), func(name string) bool { return !fileExists(filepath.Join(dir, name)) }) // these may be the user's own, so they are not listed as copies
 	kept, err := a.files.Keep(dir, p)
 	if err != nil {
 		return err

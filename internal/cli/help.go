@@ -25,7 +25,8 @@ command line takes precedence. Separate the values of a repeatable flag with spa
 // flagGroup is a section of a command's help. names are separated by spaces, in display order.
 type flagGroup struct{ title, names string }
 
-// commandFlagGroups groups the flags of each command that has many. sharedFlagGroups follow them.
+// commandFlagGroups groups the flags of each command that has many. In the help, sharedFlagGroups
+// come after these.
 var commandFlagGroups = map[string][]flagGroup{
 	"spillway run": {
 		{"Load", "broker rate duration size confirm-window workers prefetch set max-time"},

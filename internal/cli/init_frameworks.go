@@ -8,7 +8,7 @@ import (
 )
 
 // framework is what a consumer framework expects of a message, and how its services are usually
-// started. Texts are YAML, except body.
+// started. draftTemplate inserts the exported fields into the profile's YAML as they are.
 type framework struct {
 	queue      string // its default queue; "" if it has none
 	queueHint  string // where a service names its queue
@@ -55,7 +55,7 @@ var frameworks = map[string]framework{
 		body: `[[{{fill "the arguments of the task, such as \"order-{{seq}}\", 3"}}], {}, ` +
 			`{"callbacks": null, "errbacks": null, "chain": null, "chord": null}]`,
 	},
-	// dramatiq.Message, and the queue names of dramatiq.common.
+	// The body is a dramatiq.Message. The queue suffixes are those of dramatiq.common.
 	"dramatiq": {
 		queue: "default", Properties: jsonProperties, ID: "body:/message_id", retrySuffix: ".DQ", parkingSuffix: ".XQ",
 		Command: "[dramatiq, actors]", Env: genericEnv, DoneHint: "CurrentMessage.get_current_message().message_id",
@@ -69,8 +69,8 @@ var frameworks = map[string]framework{
   "message_timestamp": {{now_ms}}
 }`,
 	},
-	// An event for ServerRMQ. A field "id" beside these two would make it a request that expects a
-	// reply. Version 11 has no default queue.
+	// An event for NestJS's ServerRMQ. A field "id" beside "pattern" and "data" would make it a
+	// request that expects a reply. NestJS 11 has no default queue.
 	"nestjs": {
 		queueHint: "options.queue of its microservice", Properties: jsonProperties,
 		Command: "[node, dist/main.js]", Env: genericEnv, DoneHint: "context.getMessage().properties.messageId",
@@ -79,7 +79,7 @@ var frameworks = map[string]framework{
   "data": ` + fillPayload + `
 }`,
 	},
-	// DefaultMarshaler of watermill-amqp.
+	// The message format of watermill-amqp's DefaultMarshaler.
 	"watermill": {
 		queueHint: "the topic of its handler, with NewDurableQueueConfig", Properties: jsonProperties, ID: "header:_watermill_message_uuid",
 		Command: "[./inventory]", Env: genericEnv, DoneHint: "msg.UUID", body: fillPayload,

@@ -19,13 +19,16 @@ import (
 // because other users of a machine can read a process's arguments.
 const tokenVariable = "SPILLWAY_TOKEN"
 
-// joinPort is the lead's default port.
+// joinPort is the default port of the lead: the instance that directs a run, and that the others
+// join.
 const joinPort = "7070"
 
-// joinTimeout allows for machines that start concurrently and must pull the image first.
+// joinTimeout is the default of --join-timeout. It allows for machines that start concurrently and
+// must first pull the container image.
 const joinTimeout = 5 * time.Minute
 
-// instanceFlags configure a run that several instances share.
+// instanceFlags configure a run that several instances (spillway processes, usually on different
+// machines) share. load and work count the other instances that publish and that run workers.
 type instanceFlags struct {
 	load, work int
 	listen     string

@@ -38,7 +38,8 @@ func splitLabels(text string) []string {
 	return records[0]
 }
 
-// Type implements pflag.Value. The name marks the flag as repeatable in the environment.
+// Type implements pflag.Value. It returns pflag's name for a map, so that the function repeatable
+// accepts the flag and $SPILLWAY_LABEL can hold several labels.
 func (*labelFlag) Type() string { return "stringToString" }
 
 func (l *labelFlag) String() string {

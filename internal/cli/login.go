@@ -1,8 +1,8 @@
 package cli
 
-// brokerLogin returns the login that overrides the one in the broker's addresses. A login in an
-// explicit --uri overrides the environment, unless --prefer-env-login restores the precedence of
-// release fa378d8.
+// brokerLogin returns the login that overrides the one in the broker's addresses. A login in a
+// --uri on the command line overrides the environment, with a warning if they differ. With
+// --prefer-env-login the environment wins, as it did in release fa378d8.
 func (a *app) brokerLogin(f *serverFlags) (username, password, credentials string, err error) {
 	if f.preferEnvLogin && f.uriVariable == "" {
 		password, err = a.password(f)
@@ -18,8 +18,8 @@ func (a *app) brokerLogin(f *serverFlags) (username, password, credentials strin
 	return username, password, credentials, nil
 }
 
-// loginIgnored reports whether the environment has a login that was dropped, and differs from the
-// address's.
+// loginIgnored reports whether the environment has a login that is not used and differs from the
+// one in the URI. username and password are the results of loginByPrecedence.
 func (a *app) loginIgnored(f *serverFlags, username, password string) bool {
 	inURI := userIn(f.uris)
 	if inURI == nil {

@@ -42,8 +42,9 @@ func (o *output) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// finish adds a write error to a command's error, unless that already contains it. Later writes are
-// discarded, since an interrupted command's goroutine may still be running.
+// finish returns verdict, the command's error, with the first write error added unless verdict
+// already contains it. Later writes are discarded, since an interrupted command's goroutine may
+// still be running.
 func (o *output) finish(verdict error) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -60,7 +61,8 @@ func (o *output) finish(verdict error) error {
 	}
 }
 
-// unredacted returns standard output for a command that was asked to print credentials.
+// unredacted returns w without the masking of secrets, for a command that was asked to print
+// credentials.
 func unredacted(w io.Writer) io.Writer {
 	if redacting, ok := w.(*secret.Writer); ok {
 		return redacting.Unwrap()
@@ -143,7 +145,8 @@ func environmentError(err error) error { return &exitError{result.ExitEnvironmen
 func invalidError(err error) error     { return &exitError{result.ExitInvalid, err} }
 func exitWith(code int) error          { return &exitError{code, nil} }
 
-// withWriteError adds an output error to a command's verdict and keeps the verdict's exit code.
+// withWriteError adds err, a failure to write output, to verdict, the error that carries the
+// command's exit code. The code of a non-nil verdict is kept.
 func withWriteError(verdict, err error) error {
 	var e *exitError
 	switch {

@@ -22,8 +22,8 @@ import (
 	"spillway/internal/stack"
 )
 
-// runner executes a series of comparable runs. They share one set of servers, and hold the machine
-// lock against other series.
+// runner executes a series of comparable runs on one set of servers. It holds the machine-wide
+// lock, so that no other series runs at the same time and disturbs the measurements.
 type runner struct {
 	servers    experiment.Servers
 	allowHosts []string
@@ -33,7 +33,7 @@ type runner struct {
 	release    []func() error   // in order of acquisition
 	instances  instances.Config // the zero value means this machine only
 	first      *result.Result   // first run executed or loaded
-	resuming   bool             // a directory of an earlier release was found and reported
+	resuming   bool             // the user was told that a directory is from an earlier release
 }
 
 // newRunner acquires the machine lock, and servers that suit all profiles. The caller must close
@@ -43,11 +43,11 @@ func (a *app) newRunner(ctx context.Context, f serverFlags, export *exporter, qu
 		a.warnIgnoredInstances()
 	}
 	for _, p := range profiles {
-		if err := f.checkInUse(p); err != nil { // per profile, since the servers are chosen for their union
+		if err := f.checkInUse(p); err != nil { // per profile, since acquireServers sees only their merged requirements
 			export.close()
 			return nil, err
 		}
-		if keys := p.MaskedKeys(); len(keys) > 0 { // the findings of single runs are not shown
+		if keys := p.MaskedKeys(); len(keys) > 0 { // a run reports this as a finding, but a series does not show the findings of its runs
 			a.warn("%s: a secret was masked when this profile was saved; pass your own profile, or the value with --set", result.Plain(strings.Join(keys, ", ")))
 		}
 	}
@@ -106,8 +106,8 @@ func (rn *runner) close() (err error) {
 }
 
 // run executes one run and leaves nothing on the servers. An interrupted run returns both a result
-// and an error. If hopeless is not nil and returns true after the load, the drain is skipped.
-// settings is the label that distinguishes the run from the others.
+// and an error. settingsLabel distinguishes the run from the others. skipDrain, if not nil, is
+// called when the load has ended; if it returns true, the run does not wait for its backlog.
 func (rn *runner) run(ctx context.Context, p *profile.Profile, settings, dir string, hopeless func(dir string) bool) (*result.Result, error) {
 	options := experiment.Options{
 		Profile: p, Servers: rn.servers, RunID: newRunID(time.Now()), Dir: dir, Version: version, Revision: revision(),
@@ -136,7 +136,8 @@ func (rn *runner) checkSameMachine(r *result.Result) error {
 	return nil
 }
 
-// series returns a series that runs two profiles in n pairs below dir.
+// series returns a series that runs two profiles in n pairs below dir. The keys of both maps are
+// the sides, compare.A and compare.B.
 func (rn *runner) series(dir string, n int, profiles map[string]*profile.Profile, settings map[string]string) *compare.Series {
 	s := &compare.Series{Dir: dir, Pairs: n, Profiles: map[string][]byte{}}
 	for side, p := range profiles {

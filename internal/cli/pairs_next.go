@@ -44,7 +44,8 @@ func morePairs(cmd *cobra.Command, args []string, dir string, pairs int) followU
 	return newFollowUp("to add pairs", append(words, "--pairs", strconv.Itoa(pairs), "-o", dir)...)
 }
 
-// inspect returns the command that shows what broke, or else the first run of both sides.
+// inspect returns the command that explains a run that broke a guarantee, or else the one that
+// shows the first run of each side.
 func inspect(c *compare.Comparison) followUp {
 	switch {
 	case len(c.Broken) > 0:

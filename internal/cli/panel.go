@@ -19,11 +19,12 @@ import (
 
 // panel displays a run's progress: on a terminal as a few lines redrawn each second, in a pipe as
 // one line per second. As an io.Writer it receives the run's log, one line per call. Commands with
-// several runs call progress and get a progress bar instead. It is safe for concurrent use.
+// several runs call the progress method and get a progress bar instead. It is safe for concurrent
+// use.
 //
 // One goroutine does all output, so that a stalled reader (a full pipe, Ctrl-S) cannot block the
-// probe or a fault. Log lines that overflow the buffer are dropped and counted, and only the latest
-// state is kept.
+// run's measurements or faults. Log lines that overflow the buffer are dropped and counted, and
+// only the latest state is kept.
 type panel struct {
 	out      io.Writer
 	terminal bool
@@ -43,15 +44,16 @@ type panel struct {
 	showFaults  bool                         // show fault lines in a series too; drills need them
 	interrupted <-chan struct{}
 
-	page    *live.Page // also receives the log; may be nil; set before the run starts
-	address string     // address of the live page; set with page
+	page    *live.Page // the live page of --ui, or nil; also receives the log; set before the run starts
+	address string     // set together with page
 
-	drawn    int      // lines on the screen; run owns this and the next two
+	drawn    int      // lines on the screen; only the output goroutine uses this field and the next two
 	last     []string // the panel's current lines
 	stopping bool     // after Ctrl-C
 }
 
-// logBuffer holds the log of a run with a fault, plus a minute of progress lines in a pipe.
+// logBuffer is the capacity of panel.logs, in lines: enough for the log of a run with a fault, plus
+// a minute of progress lines in a pipe.
 const logBuffer = 256
 
 func (a *app) newPanel(quiet bool) *panel {
@@ -180,7 +182,7 @@ func (p *panel) write(text string) {
 }
 
 func (p *panel) state(s experiment.Progress) {
-	if p.step.Load() != nil { // sent before the first step
+	if p.step.Load() != nil { // a stale state, sent before the progress bar took over
 		return
 	}
 	if !p.terminal {

@@ -43,8 +43,8 @@ func (f *planFlags) runs() (runs []plan.Run, err error) {
 // planBase is the profile that a plan starts from: that of the first run, with --set applied.
 type planBase struct {
 	file    string
-	sets    []string // implied settings, then the user's
-	fixed   []string // paths that the user has set
+	sets    []string // path=value: those of impliedSets, then the user's
+	fixed   []string // paths that the user has set, which the plan must not change
 	profile *profile.Profile
 }
 
@@ -63,8 +63,9 @@ func newPlanBase(first plan.Run, texts []string) (*planBase, error) {
 	return b, err
 }
 
-// impliedSets returns the settings that keep a saved profile valid after set. A saved profile has
-// every key written out, so its defaults no longer follow the prefetch.
+// impliedSets returns the further settings that keep a saved profile valid once the user's setting
+// is applied. Concurrency and ack batch must not exceed the prefetch. Their defaults follow it, but
+// a saved profile has every key written out, so no default applies.
 func impliedSets(saved *profile.Workers, set profile.Set) (sets []string) {
 	n, err := strconv.Atoi(set.Value)
 	switch {
@@ -121,8 +122,9 @@ func inside(path, dir string) int {
 	return 0
 }
 
-// recommendedDir returns the directory of the cell that a sweep recommends, or of its best cell if
-// the final was undecided. It returns "" if dir is not a sweep or has no choice.
+// recommendedDir returns the directory of the cell (a combination of settings) that a sweep
+// recommends, or of its best cell if the final round was undecided. It returns "" if dir is not a
+// sweep or has no choice.
 func recommendedDir(dir string) string {
 	data, err := os.ReadFile(filepath.Join(dir, fileSweep))
 	if err != nil {

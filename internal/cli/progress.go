@@ -17,14 +17,14 @@ import (
 type progressStep struct {
 	text        string
 	done, total int
-	left        time.Duration // at start; negative if unknown
+	left        time.Duration // estimate for the whole command when the step started; negative if unknown
 	started     time.Time
 }
 
-// progress reports the step that begins now, such as "run 2 of 9: 400 msg/s", after done of total
-// steps; left is negative if unknown. A terminal gets one progress bar, a pipe one line for each
-// step. From the first call on, the state and the routine log lines of single runs are not shown.
-// It never blocks.
+// progress reports that a step begins, such as "run 2 of 9: 400 msg/s". done and total count steps.
+// timeLeft is the estimate for the whole command, or negative if unknown. A terminal gets one
+// progress bar, a pipe one line for each step. From the first call on, the state and the routine
+// log lines of single runs are not shown. It never blocks.
 func (p *panel) progress(step string, done, total int, left time.Duration) {
 	s := &progressStep{text: result.Plain(step), done: done, total: total, left: left, started: time.Now()}
 	p.step.Store(s)
@@ -100,9 +100,9 @@ func (s *progressStep) fraction(elapsed time.Duration) float64 {
 	return max(0, min(0.99, done/float64(s.total)))
 }
 
-// statusLine is the last line of a terminal, redrawn in place. Other output goes through above, and
-// scrolls over it. A nil statusLine stands for output that cannot be redrawn. It is safe for
-// concurrent use.
+// statusLine is the last line of a terminal, redrawn in place. Other output must use a writer from
+// statusLine.above, and then scrolls above the line. A nil statusLine stands for output that cannot
+// be redrawn. It is safe for concurrent use.
 type statusLine struct {
 	terminal io.Writer
 	redact   func(string) string
@@ -140,7 +140,7 @@ func (l *statusLine) set(text string) {
 
 // draw leaves space for the "^C" that the terminal echoes, because a wrapped line cannot be erased.
 func (l *statusLine) draw(text string) {
-	_, _ = io.WriteString(l.terminal, eraseLine+truncate(text, widthOf(l.terminal)-len("^C")-1)) // a closed terminal ends the command
+	_, _ = io.WriteString(l.terminal, eraseLine+truncate(text, widthOf(l.terminal)-len("^C")-1)) // if the terminal has closed, SIGHUP ends the command
 }
 
 // above returns a writer to w that keeps the status line below what it writes.

@@ -53,7 +53,7 @@ func (a *app) push(ctx context.Context, args []string, receiver *remoteWriteFlag
 	if client == nil {
 		return usageError(errors.New("no Prometheus to send to: give --remote-write URL, or set $SPILLWAY_REMOTE_WRITE"))
 	}
-	defer client.Close() // its error concerns live runs only
+	defer client.Close() // Close reports only on samples streamed during a run
 	results, err := interruptible(a, func() ([]*result.Result, error) { return findResults(args) })
 	if err != nil {
 		return err
@@ -73,7 +73,7 @@ func (a *app) push(ctx context.Context, args []string, receiver *remoteWriteFlag
 			failure = err
 			break
 		}
-		if !errors.Is(failure, remotewrite.ErrTooOld) { // keep ErrTooOld, which has a fix; newer runs may still succeed
+		if !errors.Is(failure, remotewrite.ErrTooOld) { // newer runs may still succeed; prefer to report ErrTooOld, which the user can fix
 			failure = err
 		}
 	}

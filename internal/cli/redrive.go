@@ -222,7 +222,8 @@ func (f *redriveFlags) checkRemove() error {
 	}
 }
 
-// parking finds the queues and the servers.
+// parking finds the parking queue, the work queue and their servers. The caller must call stop,
+// even after an error.
 func (a *app) parking(ctx context.Context, args []string, f *redriveFlags) (p experiment.Parking, stop func() error, err error) {
 	stop = func() error { return nil }
 	effective := &profile.Profile{Broker: f.servers.broker()}

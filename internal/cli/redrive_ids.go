@@ -51,13 +51,14 @@ func readIDFile(path string) ([]string, error) {
 	return parseIDs(file)
 }
 
-// Limits of an id file. The output of a dry run has about 200 bytes per message.
+// Limits of an id file, which may be the output of a dry run, at about 200 bytes per message.
 const (
 	maxIDsBytes = 256 << 20
 	maxIDs      = 5_000_000
 	// maxTitleLines is the number of lines searched for the header.
 	maxTitleLines = 20
-	// maxIDLine exceeds any id and any line of a dry run, whose headers fit into one 128 KiB frame.
+	// maxIDLine is the longest line, in bytes. It exceeds any id, and any line of a dry run, since
+	// a message's headers fit into one 128 KiB AMQP frame.
 	maxIDLine = 1 << 20
 )
 

@@ -12,13 +12,13 @@ import (
 	"spillway/internal/result"
 )
 
-// profileForDir returns the profile for further runs in dir. forms holds the current profile, followed by
-// the variants that earlier releases used for the same run. The current profile is returned unless
-// dir was created for a variant: all runs in a directory must use the same profile.
+// profileForDir returns the profile for further runs in dir. variants holds the current profile,
+// followed by those that earlier releases used for the same run. The current profile is returned
+// unless dir was created for an earlier variant: all runs in a directory must use the same profile.
 func (rn *runner) profileForDir(dir string, variants ...*profile.Profile) *profile.Profile {
 	stored, err := os.ReadFile(filepath.Join(dir, result.FileProfile))
 	if err != nil {
-		return variants[0] // compare.Claim creates it, or reports the error
+		return variants[0] // a new directory: compare.Claim writes the file, or reports the error
 	}
 	for _, variant := range variants {
 		for _, p := range []*profile.Profile{variant, earlierBuiltIn(variant)} {

@@ -140,7 +140,8 @@ func (f *runFlags) labelOverrides(p *profile.Profile) map[string]string {
 	return labels
 }
 
-// keepPolicy returns which runs keep their resources on the servers: all of them with --keep.
+// keepPolicy returns which runs keep their resources on the servers. keepAll is the value of
+// --keep.
 func keepPolicy(all bool, otherwise experiment.Keep) experiment.Keep {
 	if all {
 		return experiment.KeepAll

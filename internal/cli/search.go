@@ -182,7 +182,7 @@ func (a *app) searches(f *searchFlags, source profile.Source) ([]*search.Search,
 		}
 		return []*search.Search{search.ForRate(p, fixed)}, nil
 	}
-	loads := [][]profile.Set{nil} // the profile's own
+	loads := [][]profile.Set{nil} // one search, at the profile's own rate
 	if len(f.rates) > 0 {
 		loads = nil
 	}
@@ -229,9 +229,9 @@ func (a *app) outageFault(f *searchFlags, p *profile.Profile, source profile.Sou
 	}
 	kind, fails := cmp.Or(f.fault, profile.FaultPostgresStop), ""
 	if kind == profile.FaultWorkersFail {
-		fails = ", fail: {transient: 1}" // a full outage; a partial one needs a profile
+		fails = ", fail: {transient: 1}" // every attempt fails; a partial outage must be defined in the profile
 	}
-	value := "[{kind: " + strconv.Quote(kind) + ", from: 0s, for: 1ms" + fails + "}]" // any length that fits into the load
+	value := "[{kind: " + strconv.Quote(kind) + ", from: 0s, for: 1ms" + fails + "}]" // 1ms is a placeholder that fits into any load
 	with, err := a.searchProfile(f, source, profile.Set{Path: "faults", Value: value, Origin: "--fault " + kind})
 	if err != nil {
 		return profile.Fault{}, err

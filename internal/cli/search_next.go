@@ -41,7 +41,7 @@ func newRerun(arg string, flags *pflag.FlagSet, profiles ...*profile.Profile) re
 		if list, ok := f.Value.(pflag.SliceValue); ok {
 			values = list.GetSlice()
 		}
-		if rates, err := flags.GetFloat64Slice(f.Name); err == nil { // GetSlice pads them with zeros
+		if rates, err := flags.GetFloat64Slice(f.Name); err == nil { // GetSlice would format 20 as 20.000000
 			values = nil
 			for _, rate := range rates {
 				values = append(values, plainNumber(rate))
@@ -148,7 +148,7 @@ func afterSearch(s *search.Series, r rerun, f *searchFlags, complete bool) []sea
 	if !complete || len(one.Probes) == 0 {
 		return []search.Next{{Why: "Continue the search", Command: r.with("out", s.Dir).command("search")}}
 	}
-	if r.profile == stdinArg { // the runs have a copy
+	if r.profile == stdinArg { // standard input cannot be read again, but each run has a copy of the profile
 		r.profile = filepath.Join(s.Dir, one.Probes[0].Dir, result.FileProfile)
 	}
 	next := higherLimit(one, r, f)

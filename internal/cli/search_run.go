@@ -12,8 +12,9 @@ import (
 	"spillway/internal/result"
 )
 
-// runOnce returns the run stored in dir, executing it first if there is none. forms are the
-// profile, followed by the variants that earlier releases used for the same run.
+// runOnce returns the run stored in dir, executing it first if there is none. variants holds the
+// current profile, followed by those that earlier releases used for the same run. See runner.run
+// for settingsLabel and skipDrain.
 func (rn *runner) runOnce(ctx context.Context, dir, settings string, hopeless func(dir string) bool, variants ...*profile.Profile) (*result.Result, error) {
 	p, err := rn.claim(filepath.Dir(dir), variants...)
 	if err != nil {
@@ -34,7 +35,8 @@ func (rn *runner) claim(dir string, variants ...*profile.Profile) (*profile.Prof
 	return p, compare.Claim(dir, rn.storedProfile(dir, p))
 }
 
-// runProbe implements search.Series.Run.
+// runProbe performs one run of a search, or loads it if it is stored, and returns its result and
+// its time series. It is the Run function of a search.Series.
 func (rn *runner) runProbe(ctx context.Context, job search.Job) (*result.Result, *result.Series, error) {
 	hopeless := func(dir string) bool {
 		series, err := result.ReadSeries(dir)
@@ -63,7 +65,8 @@ func searchError(err error) error {
 
 func plainNumber(x float64) string { return strconv.FormatFloat(x, 'f', -1, 64) }
 
-// probeSettings names a run of a search by the value tried, with the rate unless that is the value.
+// probeSettings returns the "settings" label of a search's run: the rate that it tries, or the
+// length of the outage and the rate.
 func probeSettings(s *search.Search, p *profile.Profile, at float64) string {
 	value, rate := s.Value(at), search.Rate{}.Value(p.Load.Rate)
 	if _, isRate := s.Goal.(search.Rate); isRate {

@@ -81,8 +81,8 @@ func (f *serverFlags) explicit(flag string) bool {
 	return f != nil && f.flags != nil && f.flags.Changed(flag) && f.variable(flag) == ""
 }
 
-// overridden reports whether a flag comes from the environment and an explicit --set covers the
-// same path.
+// overridden reports whether a flag comes from the environment while a --set on the command line
+// starts with path. The --set then takes precedence, and the caller must ignore the flag.
 func (f *serverFlags) overridden(flag string, sets []string, path string) bool {
 	return f.variable(flag) != "" && f.explicit("set") && slices.ContainsFunc(sets, func(set string) bool { return strings.HasPrefix(set, path) })
 }
@@ -199,7 +199,7 @@ func (a *app) externalServers(f serverFlags, p *profile.Profile) (experiment.Ser
 	if len(f.uris) == 0 && slices.ContainsFunc([]string{"tls-ca", "tls-cert", "tls-key", "tls-server-name"}, f.explicit) {
 		return s, usageError(fmt.Errorf("%w: %s: local servers have no TLS; give your broker's address with --uri", errFlag, f.tlsOrigins()))
 	}
-	if len(f.uris) == 0 { // the login is for a broker that is not used
+	if len(f.uris) == 0 { // any login is for an external broker, not for the local one
 		return s, nil
 	}
 	s.Broker = open.Address{Broker: p.Broker, URIs: f.uris, Username: username, Password: password, Credentials: credentials, TLS: f.tls, AllowHosts: f.allowHosts}

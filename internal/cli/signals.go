@@ -26,7 +26,7 @@ func Signals(parent context.Context) (ctx context.Context, stop func()) {
 	if !signal.Ignored(syscall.SIGHUP) {
 		signal.Notify(hangUps, syscall.SIGHUP)
 	}
-	ofWriters := make(chan os.Signal, 1) // never read; children would inherit signal.Ignore
+	ofWriters := make(chan os.Signal, 1) // never read; catching these signals, unlike ignoring them, is not inherited by children
 	signal.Notify(ofWriters, syscall.SIGPIPE, syscall.SIGXFSZ)
 	ctx = context.WithValue(ctx, interruptKey{}, func() {
 		select {
@@ -45,7 +45,7 @@ func Signals(parent context.Context) (ctx context.Context, stop func()) {
 		cancel(errInterrupted)
 	}()
 	return ctx, func() {
-		signal.Stop(signals) // keep catching the others: a second SIGHUP may arrive during exit
+		signal.Stop(signals) // the other signals stay caught: a second SIGHUP may arrive during exit
 		cancel(context.Canceled)
 	}
 }
@@ -62,7 +62,7 @@ func interruptible[T any](a *app, f func() (T, error)) (T, error) {
 		value T
 		err   error
 	}
-	results := make(chan outcome, 1) // f must not block if it was abandoned
+	results := make(chan outcome, 1) // buffered, so that the goroutine can finish after an interrupt
 	go func() {
 		value, err := f()
 		results <- outcome{value, err}

@@ -77,7 +77,7 @@ func (a *app) stackSetup(ctx context.Context, source string, with []string) erro
 		return usageError(err)
 	}
 	o := stack.Options{Root: a.getenv("SPILLWAY_STACK_ROOT"), Source: stack.Source(source), Progress: a.stderr}
-	if o.Services = with; o.Root == "" { // a custom root needs only the requested servers
+	if o.Services = with; o.Root == "" { // a custom root needs only the servers of --with; the cache also gets the default ones
 		o.Services = slices.DeleteFunc(stack.AllServices(), func(s string) bool {
 			return !slices.Contains(with, s) && !slices.Contains(stack.DefaultServices(), s)
 		})
@@ -148,7 +148,7 @@ Exit codes:
 	return cmd
 }
 
-// detachedTTL stops a forgotten stack eventually.
+// detachedTTL is the default of --ttl with --detach, so that a forgotten stack eventually stops.
 const detachedTTL = time.Hour
 
 func (a *app) stackUp(ctx context.Context, f stackFlags) error {
@@ -203,7 +203,8 @@ func checkServices(flag string, services []string) error {
 	return nil
 }
 
-// stackDetach starts a supervisor in the background, unless a stack is already running.
+// stackDetach starts a supervisor, the process that runs the servers, in the background, unless a
+// stack is already running.
 func (a *app) stackDetach(ctx context.Context, f stackFlags) error {
 	if f.ttl == 0 {
 		f.ttl = detachedTTL
@@ -239,7 +240,7 @@ func (a *app) stackSupervise(ctx context.Context, f stackFlags) error {
 	}
 	err := stack.Supervise(ctx, o)
 	if err != nil && f.supervisor && !ready {
-		_ = stack.WriteReport(a.stdout, stack.State{}, err) // as above
+		_ = stack.WriteReport(a.stdout, stack.State{}, err) // best effort: if the parent process has gone, nobody is left to tell
 	}
 	switch {
 	case err == nil:

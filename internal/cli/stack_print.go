@@ -149,7 +149,8 @@ Exit codes:
 	return cmd
 }
 
-// printEnv quotes for POSIX shells. Local addresses never contain a single quote.
+// printEnv prints the addresses as export commands for a POSIX shell. They need no escaping, since
+// local addresses never contain a single quote.
 func printEnv(w io.Writer, prefix string, a stack.Addresses) {
 	for _, v := range [][2]string{
 		{"URI", uris(a, stack.RabbitMQ, ",")}, {"MANAGEMENT", a.Management},

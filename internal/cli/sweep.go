@@ -40,8 +40,9 @@ type sweepFlags struct {
 	instances instanceFlags
 }
 
-// extraFinalPairs is the number of pairs that a final gets beyond the minimum that can decide. Without
-// them, one pair disturbed by a noisy neighbour would leave it undecided.
+// extraFinalPairs is how many pairs of runs a sweep's final round gets beyond the fewest that can
+// give a significant result. Without them, one pair disturbed by a noisy neighbour would leave the
+// round undecided.
 const extraFinalPairs = 2
 
 func defaultFinalPairs() int { return stats.MinPairs(1) + extraFinalPairs }
@@ -169,7 +170,8 @@ func (a *app) planSweep(cmd *cobra.Command, arg string, f *sweepFlags) (*sweep.S
 	return s, a.addCellProfiles(s, source, f, axes)
 }
 
-// addCellProfiles gives a series the profile of each cell, and checks it.
+// addCellProfiles gives a series the profile of each cell (a combination of settings), and then
+// validates the series.
 func (a *app) addCellProfiles(s *sweep.Series, source profile.Source, f *sweepFlags, axes []profile.Set) error {
 	for _, c := range s.Cells {
 		p, err := a.profileForSeries(source, overrides{servers: &f.servers, sets: f.sets, flags: slices.Concat(axes, c.Sets(s.Axes))}, &f.instances)
@@ -199,7 +201,7 @@ func (f *sweepFlags) settings() (sets []profile.Set, err error) {
 			return nil, fmt.Errorf("%w: --vary %s: want key=value,value, such as workers.prefetch=8,32,128", errFlag, text)
 		}
 		axis := profile.Axis{Key: key, Values: splitList(values)}
-		if len(axis.Values) == 1 { // a bracketed list, as required in the environment
+		if len(axis.Values) == 1 { // may be key=[a,b], the form that $SPILLWAY_VARY needs because it is split at commas
 			axis.Values = splitList(strings.TrimSuffix(strings.TrimPrefix(values, "["), "]"))
 		}
 		value, err := json.Marshal(axis)

@@ -26,7 +26,7 @@ func (rn *runner) runSweep(ctx context.Context, s *sweep.Series) (*sweep.Report,
 	return s.Go(ctx)
 }
 
-// cellDir returns the directory of a cell's runs.
+// cellDir returns the directory for the runs of a cell, which is one combination of settings.
 func cellDir(dir string, cell int) string { return filepath.Join(dir, sweep.CellDir(cell)) }
 
 // afterSweep returns the command that follows a sweep.
@@ -47,7 +47,7 @@ func afterSweep(s *sweep.Series, report *sweep.Report, r rerun) []sweep.Next {
 
 // withRecommended returns the command that finds the limit of the recommended setting.
 func withRecommended(s *sweep.Series, report *sweep.Report, cell int, r rerun) sweep.Next {
-	if r.profile == stdinArg { // the runs have a copy
+	if r.profile == stdinArg { // standard input cannot be read again, but each run has a copy of the profile
 		r.profile = filepath.Join(cellDir(s.Dir, cell), result.FileProfile)
 	}
 	r = r.without("vary", "repeat", "sample", "pairs", "seed", "stop-early", "budget").set(report.Settings(cell)...)

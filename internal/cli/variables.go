@@ -12,8 +12,9 @@ import (
 )
 
 // lookupVariable returns the variable that sets a flag, and its value. A flag with a
-// command-specific variable falls back to the shared one (the only one in release fa378d8), unless
-// that value is meant for another command.
+// command-specific variable (SPILLWAY_REPORT_OUT) falls back to the shared one (SPILLWAY_OUT),
+// unless that value is meant for another command. The fallback keeps scripts working that were
+// written for release fa378d8, which had only shared variables.
 func (a *app) lookupVariable(f *pflag.Flag) (name, value string) {
 	own, shared := variableOf(f), variableNamed(f.Name)
 	if value = a.getenv(own); value != "" || own == shared {
@@ -25,15 +26,16 @@ func (a *app) lookupVariable(f *pflag.Flag) (name, value string) {
 	return own, ""
 }
 
-// sharedValueFits reports whether the value of a shared variable can stand in for the variable own.
+// sharedValueFits reports whether the value of a shared variable makes sense for a command-specific
+// variable, whose name is given.
 func (a *app) sharedValueFits(own, value string) bool {
 	switch own {
 	case "SPILLWAY_REPORT_OUT": // to other subcommands, SPILLWAY_OUT is a directory
 		return a.isReportFile(value)
-	case "SPILLWAY_DRILL_JSON": // SPILLWAY_JSON is a boolean
+	case "SPILLWAY_DRILL_JSON": // to other subcommands, SPILLWAY_JSON is a boolean
 		_, err := strconv.ParseBool(value)
 		return err != nil
-	case "SPILLWAY_PLAN_FROM": // SPILLWAY_FROM is a queue
+	case "SPILLWAY_PLAN_FROM": // to redrive, SPILLWAY_FROM is a queue
 		return slices.ContainsFunc(splitList(value), func(path string) bool {
 			_, err := os.Stat(path)
 			return err == nil

@@ -196,7 +196,8 @@ func decode(from io.Reader) (*Result, error) {
 	if err := textfile.JSON(data, r); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrSchema, err)
 	}
-	// Earlier releases have no storm size. The peak of their worst fault stands in for it.
+	// Results of earlier releases have no storm size. The peak of their worst fault stands in for
+	// it.
 	storm, _ := head.RetryStorm.(map[string]any)
 	if _, measured := storm["size_per_second"]; !measured {
 		r.RetryStorm.SizePerSecond = r.RetryStorm.PeakReturnsPerSecond

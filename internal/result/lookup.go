@@ -37,8 +37,8 @@ func (r *Result) Lookup(path string) (value float64, ok bool, err error) {
 	return number(v)
 }
 
-// effectCounts are unknown for a service whose effects were not checked. The result stores them as
-// 0, because the schema does not allow null there.
+// effectCounts are the paths of the counts that are unknown for a service whose effects were not
+// checked. The result stores them as 0, because the schema does not allow null there.
 var effectCounts = []string{"messages.applied", "messages.lost", "messages.duplicate_effects", "messages.missing_effects"}
 
 // Outcome returns the storm outcome at a dotted path, or "" if there was no such storm. The error

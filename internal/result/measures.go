@@ -1,7 +1,10 @@
 package result
 
 // Messages accounts for every message of the run, warm-up included. Fields count distinct messages
-// unless noted. These identities hold, by each message's last outcome and for the producer only:
+// unless noted. An effect is what handling a message writes to the database, a tier is a retry
+// queue with a fixed delay, and the audit reads the database and the queues after the run.
+//
+// These identities hold for the producer's publishes, counting each message by its last outcome:
 //
 //	offered   = shed + outbox_pending + confirmed + returned + nacked + unknown
 //	publishes = offered - shed - outbox_pending + republished
@@ -13,24 +16,24 @@ package result
 // If effects are not checked, the order is parked > queued > settled, and applied and lost are
 // unknown.
 type Messages struct {
-	Offered             int64            `json:"offered"`
+	Offered             int64            `json:"offered"`              // due to be sent
 	Shed                int64            `json:"shed"`                 // due but not sent
 	OutboxPending       int64            `json:"outbox_pending"`       // in the outbox, not yet sent
 	Confirmed           int64            `json:"confirmed"`            // the broker took responsibility
 	Returned            int64            `json:"returned"`             // no queue was bound
 	Nacked              int64            `json:"nacked"`               // rejected by the broker
 	Unknown             int64            `json:"unknown"`              // no confirm or nack; may have arrived
-	Publishes           int64            `json:"publishes"`            // writes by the producer
+	Publishes           int64            `json:"publishes"`            // publishes by the producer, repeats included
 	Republished         int64            `json:"republished"`          // publishes that repeated a message
 	Delivered           int64            `json:"delivered"`            // deliveries to workers
 	Redelivered         int64            `json:"redelivered"`          // deliveries flagged as redelivered
 	Applied             int64            `json:"applied"`              // a first-time effect is in the database
 	Refused             int64            `json:"refused"`              // a business refusal is in the database
 	Ignored             int64            `json:"ignored"`              // superseded by a later event, or of an unknown type
-	DuplicateDeliveries int64            `json:"duplicate_deliveries"` // deliveries that the inbox absorbed
+	DuplicateDeliveries int64            `json:"duplicate_deliveries"` // deliveries that the inbox recognised as duplicates
 	RetriesScheduled    int64            `json:"retries_scheduled"`    // retry copies confirmed in a tier, or requeues if topology.strategy makes no copy
 	Parked              int64            `json:"parked"`
-	ParkedValid         *int64           `json:"parked_valid"` // parked messages that the profile did not make invalid; null in older results
+	ParkedValid         *int64           `json:"parked_valid"` // parked messages other than those that the profile made invalid on purpose; null in older results
 	ParkedByReason      map[string]int64 `json:"parked_by_reason"`
 	QueuedAtEnd         int64            `json:"queued_at_end"`            // in the work queue or a tier
 	OnlyCounted         *int64           `json:"only_counted"`             // parked or queued, known by queue depth and not by id; null in older results
@@ -39,31 +42,33 @@ type Messages struct {
 	Settled             int64            `json:"settled"`                  // left the queues of a service whose effects are not checked
 	Lost                int64            `json:"lost"`                     // confirmed, but not found by the audit
 	NotAudited          int64            `json:"not_audited"`              // not found by an incomplete audit; possibly lost
-	DuplicateEffects    int64            `json:"duplicate_effects"`
-	MissingEffects      int64            `json:"missing_effects"`     // claimed in the inbox without an effect
-	Overlaps            int64            `json:"overlaps"`            // in two states, such as applied and parked
-	Unacked             *int64           `json:"unacked"`             // applied by a user's service, and back in the work queue after it stopped; null if spillway did not stop one
-	WithoutEffect       *int64           `json:"without_effect"`      // of those applied, handled without an effect; null without service.done.effects
-	OrderViolations     *int64           `json:"order_violations"`    // null when no event could overtake another
-	RetriesPerMessage   map[string]int64 `json:"retries_per_message"` // messages by number of retries
-	// Deliveries by the broker's counters on the message; null if retries are copies.
-	ByDeliveryCount map[string]int64 `json:"deliveries_by_delivery_count"` // earlier failed deliveries
-	ByAcquiredCount map[string]int64 `json:"deliveries_by_acquired_count"` // earlier acquisitions (RabbitMQ 4.3)
+	DuplicateEffects    int64            `json:"duplicate_effects"`        // effects beyond the first of each message
+	MissingEffects      int64            `json:"missing_effects"`          // recorded as handled in the inbox, but without an effect
+	Overlaps            int64            `json:"overlaps"`                 // in two states, such as applied and parked
+	Unacked             *int64           `json:"unacked"`                  // applied by a user's service, and back in the work queue after it stopped; null if spillway did not stop one
+	WithoutEffect       *int64           `json:"without_effect"`           // of those applied, handled without an effect; null without service.done.effects
+	OrderViolations     *int64           `json:"order_violations"`         // null when no event could overtake another
+	RetriesPerMessage   map[string]int64 `json:"retries_per_message"`      // messages by number of retries
+	// These count deliveries by the value of a counter that the broker keeps on the message. They
+	// are null if a retry publishes a copy.
+	ByDeliveryCount map[string]int64 `json:"deliveries_by_delivery_count"` // by the number of earlier failed deliveries
+	ByAcquiredCount map[string]int64 `json:"deliveries_by_acquired_count"` // by the number of earlier deliveries, failed or not (RabbitMQ 4.3)
 }
 
-// Order describes how reordered events of one order were handled, and what the order policy cost.
+// Order describes how the workers handled events of one customer order that arrived out of
+// sequence, and what order.policy cost.
 type Order struct {
 	Policy    string `json:"policy"`
 	WentBack  int64  `json:"went_back"` // state changes to an equal or lower version
 	Skipped   int64  `json:"skipped"`   // state changes that skipped versions
 	Overtaken int64  `json:"overtaken"` // messages ignored because a later one came first, excluding republished ones
 
-	Waits            int64   `json:"waits"`       // times an event was deferred until its predecessors arrived
-	Waiters          int64   `json:"waiters"`     // distinct events that were deferred
-	WaitersMax       int64   `json:"waiters_max"` // maximum number of events deferred at once
-	WaitedSeconds    float64 `json:"waited_seconds"`
+	Waits            int64   `json:"waits"`              // times an event was deferred until its predecessors arrived
+	Waiters          int64   `json:"waiters"`            // distinct events that were deferred
+	WaitersMax       int64   `json:"waiters_max"`        // maximum number of events deferred at once
+	WaitedSeconds    float64 `json:"waited_seconds"`     // sum over all events
 	WaitedSecondsMax float64 `json:"waited_seconds_max"` // longest wait of a single event
-	Blocks           int64   `json:"blocks"`             // times a shard was blocked by a retry
+	Blocks           int64   `json:"blocks"`             // times a retry blocked a shard, one of several work queues
 	BlockedSeconds   float64 `json:"blocked_seconds"`    // sum over all shards
 }
 
@@ -79,17 +84,19 @@ type Rates struct {
 }
 
 // Latencies are the distributions of a run, in seconds, without the warm-up. One without samples is
-// null.
+// null. A message is due when the schedule says that it should be sent. The uncorrected latencies
+// start when it was sent instead, so they omit its wait for a stalled broker (coordinated
+// omission).
 type Latencies struct {
-	Confirm               *Latency `json:"confirm"`                // confirm seen - sent
-	Acceptance            *Latency `json:"acceptance"`             // confirm seen - scheduled
-	AcceptanceUncorrected *Latency `json:"acceptance_uncorrected"` // confirm seen - sent
-	Sojourn               *Latency `json:"sojourn"`                // effect committed - scheduled
-	SojournUncorrected    *Latency `json:"sojourn_uncorrected"`    // effect committed - sent
-	Service               *Latency `json:"service"`                // handler start to COMMIT
-	ScheduleLag           *Latency `json:"schedule_lag"`           // sent - scheduled: the generator's own health
-	RelayLag              *Latency `json:"relay_lag"`              // outbox row committed to confirm
-	DelayError            *Latency `json:"delay_error"`            // time in a tier - its TTL
+	Confirm               *Latency `json:"confirm"`                // from sent to confirmed
+	Acceptance            *Latency `json:"acceptance"`             // from due to confirmed
+	AcceptanceUncorrected *Latency `json:"acceptance_uncorrected"` // from sent to confirmed, the same as Confirm
+	Sojourn               *Latency `json:"sojourn"`                // from due to the commit of the effect
+	SojournUncorrected    *Latency `json:"sojourn_uncorrected"`    // from sent to the commit of the effect
+	Service               *Latency `json:"service"`                // from the handler's start to the commit
+	ScheduleLag           *Latency `json:"schedule_lag"`           // from due to sent; high if the generator fell behind
+	RelayLag              *Latency `json:"relay_lag"`              // from the commit of the outbox row to the confirm
+	DelayError            *Latency `json:"delay_error"`            // from sent to a retry tier until delivered again, minus the tier's delay
 }
 
 // Latency is one distribution in seconds, from a full histogram.
@@ -107,11 +114,11 @@ type Latency struct {
 
 // OldestAges are the ages of the oldest message by location, sampled ten times a second.
 type OldestAges struct {
-	Work      *Age            `json:"work"`    // ready in the work queue
-	Retry     *Age            `json:"retry"`   // in any tier
-	Parking   *Age            `json:"parking"` // in the parking queue
-	Unsettled *Age            `json:"unsettled"`
-	Tiers     map[string]*Age `json:"tiers"` // by nominal name
+	Work      *Age            `json:"work"`      // ready in the work queue
+	Retry     *Age            `json:"retry"`     // in any retry tier
+	Parking   *Age            `json:"parking"`   // in the parking queue
+	Unsettled *Age            `json:"unsettled"` // anywhere, from when it was due until it is handled, parked, shed or returned
+	Tiers     map[string]*Age `json:"tiers"`     // by the tier's name, which is its delay before topology.time_scale
 }
 
 // Age summarises the age of the oldest message in one location over the run, in seconds. An empty
@@ -132,26 +139,28 @@ const (
 )
 
 // Storm describes the retries that a fault caused. For a run, it describes the worst fault window.
-// A value that could not be measured is null.
+// A value that could not be measured is null. A return is a message that comes back from a retry
+// tier; returns are counted in time bins of up to a second.
 type Storm struct {
 	Amplification        *float64 `json:"amplification"`           // deliveries per distinct message
-	BaselinePerSecond    *float64 `json:"baseline_per_second"`     // arrivals before the fault
-	PeakReturnsPerSecond *float64 `json:"peak_returns_per_second"` // from tiers, in the peak bin
-	SizePerSecond        *float64 `json:"size_per_second"`         // like PeakReturnsPerSecond; for a run, over its full length, with or without a fault
-	Synchronisation      *float64 `json:"synchronisation"`         // peak bin over mean bin
+	BaselinePerSecond    *float64 `json:"baseline_per_second"`     // messages due per second before the fault
+	PeakReturnsPerSecond *float64 `json:"peak_returns_per_second"` // rate of returns in the busiest bin
+	SizePerSecond        *float64 `json:"size_per_second"`         // for a fault, PeakReturnsPerSecond; for a run, the peak over its full length, with or without a fault
+	Synchronisation      *float64 `json:"synchronisation"`         // returns in the busiest bin / the mean per bin; 1 means evenly spread
 	DebtMax              *float64 `json:"debt_max"`                // maximum number of messages in tiers
-	AreaMessages         *float64 `json:"area_messages"`           // arrivals above capacity, over time
+	AreaMessages         *float64 `json:"area_messages"`           // new and returning messages in excess of the workers' capacity, summed over the bins
 	RecoverySeconds      *float64 `json:"recovery_seconds"`        // from the end of the fault; null without recovery
 	Outcome              string   `json:"outcome"`                 // a Storm* constant; "" without a fault
 }
 
-// Inbox holds the database measures.
+// Inbox holds the database measures. The inbox is the table that deduplicates messages, and a claim
+// is a message's id in it.
 type Inbox struct {
 	AppliedPerSecond   *float64   `json:"applied_per_second"`
 	ClaimsPerSecond    *float64   `json:"claims_per_second"`
 	DuplicatesAbsorbed int64      `json:"duplicates_absorbed"`
 	CommitsPerSecond   *float64   `json:"commits_per_second"`
-	RowsPerCommit      *float64   `json:"rows_per_commit"`
+	RowsPerCommit      *float64   `json:"rows_per_commit"`     // claims / commits
 	CommitsPerMessage  *float64   `json:"commits_per_message"` // transactions with an effect / messages with one
 	WALBytes           *float64   `json:"wal_bytes"`
 	WALBytesPerMessage *float64   `json:"wal_bytes_per_message"`
@@ -182,7 +191,7 @@ type Events struct {
 	Relay      *Relay `json:"relay"`
 }
 
-// Redrive counts what the redrive phase moved.
+// Redrive counts what the redrive phase moved from the parking queue back to the work queue.
 type Redrive struct {
 	Parked int64 `json:"parked"` // messages parked at its start
 	Moved  int64 `json:"moved"`  // parked messages that were moved to the work queue
@@ -201,28 +210,29 @@ type Publish struct {
 	SentEachSecond []int64 `json:"sent_each_second"`
 }
 
-// Relay counts the work of the outbox relays.
+// Relay counts the work of the relays, which claim batches of outbox rows, publish them and mark
+// them as sent.
 type Relay struct {
-	Batches    int64 `json:"batches"`     // claims with at least one row
+	Batches    int64 `json:"batches"`     // batches with at least one row
 	Published  int64 `json:"published"`   // writes to the broker
 	Duplicates int64 `json:"duplicates"`  // writes of rows that were already confirmed
-	LostClaims int64 `json:"lost_claims"` // claims whose transaction ended before the rows were marked
+	LostClaims int64 `json:"lost_claims"` // batches whose transaction ended before the rows were marked as sent
 	Kills      int64 `json:"kills"`       // relays killed by the profile
 	Skipped    int64 `json:"skipped"`     // rows overtaken by later rows and left unsent; must be 0
 
 	PendingMax *int64 `json:"pending_max"` // maximum of unconfirmed rows; null for refusal events
 }
 
-// Signals are what an operator would see.
+// Signals are the signs of backpressure and failure that an operator would see.
 type Signals struct {
-	BlockedSeconds     *float64 `json:"blocked_seconds"`
+	BlockedSeconds     *float64 `json:"blocked_seconds"` // time in which the broker blocked a connection
 	Reconnects         int64    `json:"reconnects"`
 	ConsumerCancels    int64    `json:"consumer_cancels"`
 	BreakerOpens       int64    `json:"breaker_opens"`
 	BreakerOpenSeconds *float64 `json:"breaker_open_seconds"`
-	PoolWaitSeconds    *float64 `json:"pool_wait_seconds"`
-	Nacks              int64    `json:"nacks"`    // nacked publishes of the producer, repeats included
-	Unknowns           int64    `json:"unknowns"` // publishes of the producer with no confirm or nack, repeats included
+	PoolWaitSeconds    *float64 `json:"pool_wait_seconds"` // wait for a database connection, summed over the handlers
+	Nacks              int64    `json:"nacks"`             // nacked publishes of the producer, repeats included
+	Unknowns           int64    `json:"unknowns"`          // publishes of the producer with no confirm or nack, repeats included
 	CatchUp            CatchUp  `json:"catch_up"`
 
 	ConcurrencyLimit *ConcurrencyLimit `json:"concurrency_limit"` // null without an adaptive limit
@@ -239,8 +249,8 @@ type ConcurrencyLimit struct {
 // CatchUp describes how the generator handled arrivals that it was late for.
 type CatchUp struct {
 	Policy string `json:"policy"`
-	Late   int64  `json:"late"`
-	Bursts int64  `json:"bursts"`
+	Late   int64  `json:"late"`   // messages picked up 10 ms or more after they were due
+	Bursts int64  `json:"bursts"` // groups of late messages that were sent back to back
 }
 
 // Process is the resource usage of the generator and the workers.
@@ -266,17 +276,17 @@ type Process struct {
 	OthersShareOfMachine    *float64 `json:"others_share_of_machine"`    // CPU used by programs other than spillway and its servers; null when unknown
 
 	// The following fields cover the entire run.
-	GeneratorLagP50Seconds *float64 `json:"generator_lag_p50_seconds"` // due to handoff, independent of the broker; null without a schedule
+	GeneratorLagP50Seconds *float64 `json:"generator_lag_p50_seconds"` // from due until handed to a publisher, independent of the broker; null without a schedule
 	GeneratorLagP99Seconds *float64 `json:"generator_lag_p99_seconds"`
-	PublisherSlowRatio     *float64 `json:"publisher_slow_ratio"`  // share of messages 50 ms late or shed due to the publisher alone; null if no schedule feeds a publisher
-	ProbeGapMaxSeconds     *float64 `json:"probe_gap_max_seconds"` // longest gap between two samples of the ages
+	PublisherSlowRatio     *float64 `json:"publisher_slow_ratio"`  // share of messages that were 50 ms late or shed because of the publisher alone; null if no schedule feeds a publisher
+	ProbeGapMaxSeconds     *float64 `json:"probe_gap_max_seconds"` // longest gap between two samples of OldestAges
 	ClockDriftSeconds      *float64 `json:"clock_drift_seconds"`   // maximum lead of the wall clock over the monotonic clock; negative if behind
 }
 
 // Subscriber counts what a second service, bound to the orders exchange, received.
 type Subscriber struct {
 	Deliveries int64 `json:"deliveries"`
-	Retries    int64 `json:"retries"` // deliveries that were retries meant only for the inventory workers
+	Retries    int64 `json:"retries"` // deliveries of retries, which were meant only for spillway's own workers
 }
 
 // Effect describes side effects outside the database.
@@ -284,8 +294,8 @@ type Effect struct {
 	Kind    string   `json:"kind"`    // http or command
 	Service *Service `json:"service"` // from the called service's own records; null unless that service is spillway's
 	Command *Command `json:"command"` // null unless handlers run a command
-	// RelayDeaths is the number of effect relay processes that exited early; null without such a
-	// relay.
+	// RelayDeaths counts the early exits of the relay processes that perform the effects after the
+	// commit; null without such a relay.
 	RelayDeaths *int64 `json:"relay_deaths"`
 }
 

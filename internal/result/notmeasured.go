@@ -44,7 +44,8 @@ func (r *Result) encodeAt(out *bytes.Buffer, v reflect.Value, path string) error
 	return nil
 }
 
-// traffic prints the counts that come from events.
+// traffic prints the counts of publishes, deliveries and retries. They come from the events of the
+// producer and the workers, not from the audit, so some may not have been measured.
 func (s *summary) traffic() {
 	m := &s.r.Messages
 	s.printf("  %s publishes (%s republished), ", countText(m.Publishes), countText(m.Republished))

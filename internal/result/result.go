@@ -32,7 +32,7 @@ type Result struct {
 	Messages    Messages           `json:"messages"`
 	Rates       Rates              `json:"rates"`
 	Latency     Latencies          `json:"latency_seconds"`
-	Stages      *Stages            `json:"stages_seconds"` // null in results of earlier releases, like Utilization and Bottleneck
+	Stages      *Stages            `json:"stages_seconds"` // null in results of earlier releases, as are Utilization and Bottleneck
 	Utilization *Utilization       `json:"utilization"`
 	Bottleneck  *Bottleneck        `json:"bottleneck"`
 	OldestAge   OldestAges         `json:"oldest_age_seconds"`
@@ -41,8 +41,8 @@ type Result struct {
 	Errors      *Errors            `json:"errors"`  // null if the handlers cannot be observed
 	Service     *UserService       `json:"service"` // null without a user's service
 	Inbox       Inbox              `json:"inbox"`
-	Order       *Order             `json:"order"`      // null when no event could overtake another
-	Redrive     *Redrive           `json:"redrive"`    // null without a redrive phase
+	Order       *Order             `json:"order"`      // null if the profile's events cannot overtake one another
+	Redrive     *Redrive           `json:"redrive"`    // null unless the run moved parked messages back to the work queue
 	Subscriber  *Subscriber        `json:"subscriber"` // null without a second subscriber
 	Effect      *Effect            `json:"effect"`     // side effects outside the database; null if there are none
 	Publish     Publish            `json:"publish"`
@@ -68,7 +68,7 @@ type Run struct {
 	Seed       uint64            `json:"seed"` // the effective seed, never 0
 	ExitCode   int               `json:"exit_code"`
 	Kept       bool              `json:"kept"`      // the run's virtual host and schema were left on the servers
-	LoadMode   string            `json:"load_mode"` // "open" or "closed" (no schedule); "" in older results
+	LoadMode   string            `json:"load_mode"` // "open" (arrivals follow a schedule) or "closed" (they do not); "" in older results
 	Instances  []Instance        `json:"instances"`
 	Replays    []Replay          `json:"replays"` // files of replayed arrival times
 }
@@ -87,7 +87,7 @@ type Instance struct {
 	Name    string `json:"name"`    // "" in a single-instance run
 	Role    string `json:"role"`    // "load" or "work"; "" in a single-instance run
 
-	CPUSeconds        *float64 `json:"cpu_seconds"`         // null in a single-instance run; see Process
+	CPUSeconds        *float64 `json:"cpu_seconds"`         // null in a single-instance run, which has Process.CPUSeconds
 	ClockErrorSeconds *float64 `json:"clock_error_seconds"` // maximum clock error; null in a single-instance run
 }
 
@@ -164,7 +164,7 @@ type TracedMessage struct {
 	Seq       int64    `json:"seq"`
 	MessageID string   `json:"message_id"`
 	TraceID   string   `json:"trace_id"`
-	Seconds   *float64 `json:"seconds"` // from due to effect or parking; null if lost
+	Seconds   *float64 `json:"seconds"` // from when it was due until it took effect or was parked; null if lost
 	Reason    string   `json:"reason"`  // why it was parked
 }
 
@@ -197,7 +197,7 @@ func (v Verdict) Word() string {
 	return cmp.Or(map[Verdict]string{Pass: "PASS", Fail: "FAIL", Invalid: "INVALID"}[v], "NO VERDICT")
 }
 
-// Measured reports whether the figures of a run are usable: it was neither invalid nor interrupted.
+// Measured reports whether the numbers of a run are usable: it was neither invalid nor interrupted.
 func (r *Result) Measured() bool {
 	return (r.Verdict == Pass || r.Verdict == Fail) && !r.Interrupted()
 }
@@ -217,8 +217,8 @@ func (r *Result) FindingMessage(code string) (message string, found bool) {
 	return "", false
 }
 
-// FirstError returns the message of the most serious error finding, or "" if there is none. Broken
-// guarantees come first.
+// FirstError returns the message of the first error finding, or "" if there is none. Findings are
+// sorted by severity, with broken guarantees first.
 func (r *Result) FirstError() string {
 	for _, f := range r.Findings {
 		if f.Severity == Error {
@@ -271,7 +271,7 @@ func (f Finding) IsHostIssue() bool {
 	return f.IsOwnLimit() || slices.Contains([]string{"clock-stepped", "gc-pauses", "stolen-cpu", "probe-gap", "clocks-apart", "events-late"}, f.Code)
 }
 
-// invalidOnlyBy reports whether the run is invalid and all its errors are of one kind. Diagnoses
+// invalidOnlyBy reports whether the run is invalid and all its errors satisfy matches. Diagnoses
 // and errors with the ignored codes do not count.
 func (r *Result) invalidOnlyBy(kind func(Finding) bool, ignored ...string) (only bool) {
 	for _, f := range r.Findings {
@@ -287,7 +287,7 @@ func (r *Result) invalidOnlyBy(kind func(Finding) bool, ignored ...string) (only
 }
 
 // InvalidOnlyByHost reports whether host issues are the only reason that the run is invalid. It
-// ignores missed thresholds and expectations, which rest on the invalidated figures.
+// ignores missed thresholds and expectations, since the host issues may have caused them.
 func (r *Result) InvalidOnlyByHost() bool {
 	return r.invalidOnlyBy(Finding.IsHostIssue, CodeThreshold, CodeExpectation)
 }
@@ -305,9 +305,9 @@ func (r *Result) InvalidOnlyByCPUSteal() bool {
 // ThresholdOutcome is one threshold and what was observed.
 type ThresholdOutcome struct {
 	Expression string   `json:"expression"`
-	Observed   *float64 `json:"observed"` // null without samples, which fails, and for a storm outcome
+	Observed   *float64 `json:"observed"` // null without samples, which fails the threshold; also null if Word applies
 	OK         bool     `json:"ok"`
-	Word       string   `json:"observed_word"` // the storm outcome; "" if there was none, which fails
+	Word       string   `json:"observed_word"` // for a threshold on a retry storm's outcome, that outcome; "" without one, which fails the threshold
 }
 
 // Text returns what was observed, in the unit of the threshold; "" when there were no samples.

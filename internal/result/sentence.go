@@ -16,8 +16,8 @@ func (r *Result) Sentence() string {
 	return account + "; " + r.parkedSentence()
 }
 
-// parkedSentence counts the parked messages. With a fault, valid messages may be parked without
-// failing the run, so their number is shown too.
+// parkedSentence counts the parked messages. With a fault, valid messages (those not made invalid
+// on purpose) may be parked without failing the run, so their number is shown too.
 func (r *Result) parkedSentence() string {
 	m := &r.Messages
 	parked := countText(m.Parked) + " parked"

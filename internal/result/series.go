@@ -24,14 +24,14 @@ type Row struct {
 	Confirmed         int64    `csv:"confirmed"`           // publishes that were confirmed
 	Delivered         int64    `csv:"delivered"`           // deliveries to workers
 	Applied           *float64 `csv:"applied"`             // first-time effects (goodput); nil if effects are not checked
-	Retried           int64    `csv:"retried"`             // retry copies confirmed in a tier
+	Retried           int64    `csv:"retried"`             // retry copies confirmed in a retry queue
 	ReturnedFromRetry int64    `csv:"returned_from_retry"` // deliveries with an attempt above 1
 	Parked            int64    `csv:"parked"`
 	Shed              int64    `csv:"shed"`       // due but not sent
 	Duplicates        int64    `csv:"duplicates"` // deliveries absorbed by the inbox
 	Ready             *float64 `csv:"ready"`      // messages in the work queue
 	Unacked           *float64 `csv:"unacked"`    // delivered, unsettled
-	RetryDebt         *float64 `csv:"retry_debt"` // messages in tiers
+	RetryDebt         *float64 `csv:"retry_debt"` // messages waiting in the retry queues
 	OldestWork        *float64 `csv:"oldest_work_seconds"`
 	OldestRetry       *float64 `csv:"oldest_retry_seconds"`
 	OldestUnsettled   *float64 `csv:"oldest_unsettled_seconds"`
@@ -46,7 +46,7 @@ type Row struct {
 	OldestParking     *float64 `csv:"oldest_parking_seconds"`
 	BlockedSecs       *float64 `csv:"blocked_seconds"` // time blocked by the broker during this second
 
-	StormReturns *float64 `csv:"storm_returns_per_second"` // the highest return rate of any storm bin in this second
+	StormReturns *float64 `csv:"storm_returns_per_second"` // the highest rate of returns from the retry queues in any bin of this second; see Storm
 	ConfirmP50   *float64 `csv:"confirm_p50_seconds"`      // latency of the confirms in this second; nil without any, and in the warm-up
 	ConfirmP99   *float64 `csv:"confirm_p99_seconds"`
 }

@@ -1,6 +1,7 @@
 package result
 
-// Values of UserService.Observed.
+// Values of UserService.Observed: through a proxy that reads the service's broker traffic, or only
+// through queue depths and service.done.
 const (
 	ObservedWire    = "wire"
 	ObservedOutside = "outside"

@@ -1,15 +1,16 @@
 package result
 
-// Stages splits the time from due to done. Each stage is a mean in seconds over the same messages:
-// those of the measured load that took effect. The stages that are not null add up to Total. A
-// stage that cannot be seen is null, and its time is part of Unseen.
+// Stages splits the time from when a message was due to be sent until its effect was committed.
+// Each stage is a mean in seconds over the same messages: those of the measured load that took
+// effect. The stages that are not null add up to Total. A stage that cannot be seen is null, and
+// its time is part of Unseen.
 type Stages struct {
 	Messages int64    `json:"messages"`
 	Total    *float64 `json:"total"`
 
 	BeforePublish *float64 `json:"before_publish"` // due to sent: confirm window, blocked connection, outbox
 	Broker        *float64 `json:"broker"`         // sent to confirmed, or to delivered if that came first
-	Ready         *float64 `json:"ready"`          // from the end of Broker, or of a retry delay, to the delivery
+	Ready         *float64 `json:"ready"`          // in the queue: from the end of the Broker stage, or of a retry delay, to the delivery
 	Prefetch      *float64 `json:"prefetch"`       // delivered, waiting for a free handler
 	Admission     *float64 `json:"admission"`      // waiting for the rate limit, the concurrency limit or the breaker
 	Pool          *float64 `json:"pool"`           // waiting for a database connection, or for a batch to start
@@ -57,7 +58,7 @@ type Utilization struct {
 	// Shares of the time of all handlers; the rest is idle.
 	Handlers  *float64 `json:"handlers"`  // in an attempt, with pool and database
 	Admission *float64 `json:"admission"` // holding a message that waits for the rate limit, the concurrency limit or the breaker
-	// Shares of Handlers.
+	// Shares of the busy time that Handlers measures.
 	PoolWait *float64 `json:"pool_wait"`
 	Database *float64 `json:"database"`
 	Retries  *float64 `json:"retries"` // in attempts that failed, and in scheduling their retries
@@ -65,7 +66,7 @@ type Utilization struct {
 	Prefetch      *float64 `json:"prefetch"`       // unacked deliveries at the consumers / the sum of their prefetch limits
 	Pool          *float64 `json:"pool"`           // connections in use / pool size
 	ConfirmWindow *float64 `json:"confirm_window"` // unconfirmed publishes / their limit
-	Relay         *float64 `json:"relay"`          // share of the relay lanes' time in claiming, publishing and marking rows
+	Relay         *float64 `json:"relay"`          // share of the outbox relays' time spent claiming, publishing and marking rows
 
 	BrokerBlocked *float64 `json:"broker_blocked"` // share of time in which an alarm or a quota blocked a publisher
 	BrokerFlow    *float64 `json:"broker_flow"`    // share of samples in which the broker reported flow control

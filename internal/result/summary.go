@@ -13,7 +13,7 @@ import (
 )
 
 // Summary writes a result for a terminal: the verdict, what happened to the messages, the measures,
-// the files, and a footer with the key figures.
+// the files, and a footer with the key numbers.
 func Summary(w io.Writer, r *Result) error {
 	s := &summary{r: r}
 	s.verdict()

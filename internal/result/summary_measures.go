@@ -12,7 +12,7 @@ import (
 // itself is a result.
 func (s *summary) account() {
 	m := &s.r.Messages
-	checked := m.Settled == 0 // otherwise effects were not checked
+	checked := m.Settled == 0 // Settled counts messages whose effects were not checked
 	s.section("Message accounting             messages")
 	s.row(0, "offered", m.Offered, true)
 	s.row(1, "confirmed by the broker", m.Confirmed, true)
@@ -32,7 +32,7 @@ func (s *summary) account() {
 	for _, reason := range slices.Sorted(maps.Keys(m.ParkedByReason)) {
 		parkings += m.ParkedByReason[reason]
 		if m.ParkedByReason[reason] == 0 {
-			continue // results list every reason
+			continue // ParkedByReason also holds the reasons that did not occur
 		}
 		s.row(2, reason, m.ParkedByReason[reason], false)
 	}

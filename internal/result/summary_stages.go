@@ -8,7 +8,7 @@ import (
 // minStageShare hides stages that would be shown as 0 %.
 const minStageShare = 0.005
 
-// stages shows where the time from due to done went.
+// stages prints how a message's time from due to done divides into stages.
 func (s *summary) stages() {
 	st := s.r.Stages
 	if st == nil || st.Total == nil || *st.Total <= 0 {

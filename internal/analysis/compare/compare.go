@@ -63,12 +63,12 @@ type Row struct {
 	A, B   float64        // medians
 	Ratio  stats.Interval // B / A: the median over pairs, or over all combinations if unpaired
 	Ratios []float64      // B / A of each pair; nil if unpaired
-	P      float64        // p-value, adjusted within its family: times or counts
-	Noise  float64        // deviation of Ratio from 1 when a side is compared with itself (A/A); 0.02 is 2 %
+	P      float64        // p-value, adjusted for multiple comparisons; see adjustPValues
+	Noise  float64        // how far Ratio may deviate from 1 by chance, judging by runs of the same side; 0.02 is 2 %
 	NoData string         // why there is nothing to compare; if set, the numbers are 0
 
 	ValuesA, ValuesB []float64    // one per run
-	SplitA, SplitB   *stats.Modes // nil unless the side's values are bimodal
+	SplitA, SplitB   *stats.Modes // the two groups of a side's values; nil unless they are bimodal
 }
 
 // Change is the verdict on one metric.
@@ -101,12 +101,13 @@ func (r Row) Change() Change {
 	}
 }
 
-// MinMeanPairs is the number of pairs that Row.Mean needs.
+// MinMeanPairs is the number of pairs that Row.MeanBounds needs.
 const MinMeanPairs = 4
 
 // Mean returns confidence bounds for the geometric mean of the pairs' ratios, by Student's t on
-// their logarithms. below and above are the error probabilities of the two bounds. It detects a
-// large change after a few pairs, whereas the rank-based Ratio and P need more.
+// their logarithms. riskBelow and riskAbove are the probabilities that the true mean is below low
+// and above high. The bounds detect a large change after a few pairs, whereas the rank-based Ratio
+// and P need more.
 //
 // The bounds are 0 and infinity if there are too few pairs, if a ratio is 0 or infinite, or if all
 // ratios are equal, which leaves the variance unknown. Ratios that are all exactly 1 give bounds of
@@ -246,8 +247,8 @@ func (c *Comparison) RowOf(m Metric, a, b []float64) Row {
 	return row
 }
 
-// defaultPairs is the minimum number of pairs for which Noise is computed. The noise of four pairs
-// would be so large that no regression could exceed it.
+// defaultPairs is the number of pairs that Row.Noise assumes if there are fewer. The noise of four
+// pairs would be so large that no regression could exceed it.
 const defaultPairs = 10
 
 // estimate fills in the ratio, the unadjusted p-value and the noise.
@@ -265,9 +266,9 @@ func (c *Comparison) estimate(row *Row, a, b []float64) {
 	row.Noise = stats.PairedNoise(controlRatios(c.pairs, atLeast(floor, a), atLeast(floor, b)), max(defaultPairs, len(a)))
 }
 
-// negligible sets the floor for noise estimation: values are raised to at least 1/negligible of the
-// largest one. Otherwise a count that is 0 in one run and 1 in the next would have infinite noise,
-// even if the other side is in the thousands.
+// negligible sets the floor for noise estimation: values are raised to at least the largest one
+// divided by it. Otherwise a count that is 0 in one run and 1 in the next would have infinite
+// noise, even if the other side is in the thousands.
 const negligible = 1000
 
 func atLeast(floor float64, values []float64) []float64 {
@@ -278,9 +279,9 @@ func atLeast(floor float64, values []float64) []float64 {
 	return out
 }
 
-// controlRatios returns the ratios of adjacent runs of the same side. Pairs run in the order A B, B
-// A, A B, so each boundary between pairs is a free A/A or B/B comparison. Pairs on either side of
-// an excluded one are not adjacent.
+// controlRatios returns the ratios of adjacent runs of the same side, which differ only by noise.
+// Pairs run in the order A B, B A, A B, so each boundary between pairs has two such runs. The pairs
+// before and after an excluded one are not adjacent.
 func controlRatios(pairs []int, a, b []float64) (out []float64) {
 	for i := range len(pairs) - 1 {
 		if pairs[i+1] != pairs[i]+1 {
@@ -315,7 +316,7 @@ func (c *Comparison) adjustPValues() {
 	}
 }
 
-// familySize returns the number of rows in the larger family, times or counts.
+// familySize returns the number of rows in the larger of the two families of adjustPValues.
 func (c *Comparison) familySize() int {
 	counted := 0
 	for _, row := range c.Rows {

@@ -42,7 +42,7 @@ const absent = "nothing"
 func Settings(a, b []*result.Result) []Difference {
 	differs := func(r *result.Result) bool { return !sameProfile(r, a[0]) }
 	if len(a) > 0 && len(b) > 0 && !slices.ContainsFunc(a, differs) && !slices.ContainsFunc(b, differs) {
-		return nil // skips parsing
+		return nil // the common case, which needs no parsing
 	}
 	settingsA, unknownA := settingsOf(a)
 	settingsB, unknownB := settingsOf(b)
@@ -74,7 +74,7 @@ func sameProfile(a, b *result.Result) bool {
 	return bytes.Equal(a.Profile, b.Profile) && slices.Equal(a.Run.Replays, b.Run.Replays)
 }
 
-// nameByContent replaces file names with the files' checksums.
+// nameByContent replaces the file names in a profile's settings with the files' checksums.
 func nameByContent(settings map[string]any, files []result.Replay) {
 	sums := map[string]string{}
 	for _, f := range files {
@@ -133,7 +133,7 @@ func environments(a, b []*result.Result) []Difference {
 		out[i] = Difference{Path: pathProduct, A: brokers(a), B: brokers(b)}
 		out = slices.DeleteFunc(out, func(d Difference) bool { return d.Path == pathBrokerVersion })
 	}
-	for _, path := range slices.Sorted(maps.Keys(envA)) { // both sides may mix runs from the same set of machines
+	for _, path := range slices.Sorted(maps.Keys(envA)) { // equal sides count too if both mix runs from several machines
 		if d := (Difference{Path: path, A: envA.text(path), B: envB.text(path)}); d.A == d.B && len(envA[path]) > 1 && d.OtherMachine() && !(path == pathMemory && similarMemory(a, b)) {
 			out = append(out, d)
 		}

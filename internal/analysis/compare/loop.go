@@ -21,7 +21,8 @@ type Loop struct {
 	Run func(ctx context.Context, step Step) (*result.Result, error)
 }
 
-// Go returns an equal number of runs for both sides, or the first error from Run.
+// Go performs the pairs. It returns an equal number of runs for both sides, or the first error from
+// Run.
 func (l Loop) Go(ctx context.Context) (a, b Side, err error) {
 	a.Name, b.Name = A, B
 	sides := map[string]*Side{A: &a, B: &b}

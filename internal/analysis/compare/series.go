@@ -75,7 +75,7 @@ func (s *Series) Go(ctx context.Context) error {
 	return err
 }
 
-// Loop claims the directories (see Claim) and returns a loop that reads each run from there, or
+// Loop claims the directories (see ClaimDir) and returns a loop that reads each run from there, or
 // performs it. It returns ErrOtherProfile or a file system error.
 func (s *Series) Loop() (Loop, error) {
 	for _, side := range []string{A, B} {
@@ -113,8 +113,8 @@ func (s *Series) report(step Step, done int, perRun, elapsed time.Duration) {
 	s.Progress(step, done, left)
 }
 
-// Claim writes a profile to the directory of its runs, unless it is already there. If a different
-// profile is there, the error wraps ErrOtherProfile.
+// Claim reserves dir for the runs of one profile by writing the profile's text there, unless it is
+// already there. If a different profile is there, the error wraps ErrOtherProfile.
 func Claim(dir string, text []byte) error {
 	file := filepath.Join(dir, result.FileProfile)
 	existing, err := os.ReadFile(file)
@@ -132,8 +132,8 @@ func Claim(dir string, text []byte) error {
 	return os.WriteFile(file, text, 0o644)
 }
 
-// Maximum attempts at a run that turns out invalid. Most causes persist, but noisy neighbours on
-// the host come and go within minutes.
+// Maximum attempts at a run that turns out invalid. Most causes persist, but CPU steal gets more
+// attempts, because noisy neighbours on the host come and go within minutes.
 const (
 	maxAttempts         = 2
 	maxAttemptsCPUSteal = 6
@@ -143,8 +143,9 @@ func giveUp(attempts int, r *result.Result) bool {
 	return attempts >= maxAttemptsCPUSteal || attempts >= maxAttempts && !r.InvalidOnlyByCPUSteal()
 }
 
-// Once returns the stored result in dir if it is valid, and otherwise performs the run. A run that
-// broke a guarantee is never repeated, even if it is also invalid.
+// Once returns the stored result in dir if it is valid. Otherwise it performs the run, and repeats
+// it while it is invalid, up to the limits above. A run that broke a guarantee is never repeated,
+// even if it is also invalid.
 func Once(ctx context.Context, dir string, run func(ctx context.Context, dir string) (*result.Result, error)) (r *result.Result, err error) {
 	if r, err := result.Read(dir); err == nil && (r.Measured() || r.BrokeGuarantee()) {
 		return r, nil

@@ -10,17 +10,17 @@ import (
 	"spillway/internal/result"
 )
 
-// Parameters of the sequential test. From firstCheck pairs on, each pair is followed by an interim
-// analysis at which the gate may stop; see Report.Settled.
+// Parameters of the sequential test. From minPairsToJudge pairs on, each pair is followed by an
+// interim analysis at which the gate may stop; see Report.CanStop.
 const (
 	firstCheck   = compare.MinMeanPairs
-	defaultPairs = 10   // from this many pairs on, the rank-based test decides
-	minRankPairs = 8    // pairs that the rank-based test needs if no more will come
+	defaultPairs = 10   // from this many pairs on, the sign test decides
+	minRankPairs = 8    // with fewer pairs, a metric passes only if its bounds are within the limit
 	passRisk     = 0.02 // probability per analysis of passing a regression beyond the limit
 	failRisk     = 0.01 // probability per analysis of failing an unchanged candidate
 )
 
-// check judges one metric. metrics is their total number.
+// check judges one metric, out of metricCount in the comparison.
 func (p Policy) check(row *compare.Row, metrics int) Check {
 	c := Check{Name: row.Metric.Path, Row: row, Status: Pass}
 	if row.NoData != "" {
@@ -76,7 +76,8 @@ func (p Policy) waitAllowance(row *compare.Row) float64 {
 	return p.MinWaitEffect.Seconds() / row.A
 }
 
-// formatShare formats a fraction of the baseline, in the metric's unit if the limit is absolute.
+// formatShare formats a fraction of the baseline's value: in the metric's unit if the limit is
+// absolute, and otherwise as a percentage.
 func (c *Check) formatShare(share float64) string {
 	switch {
 	case c.Tail:
@@ -100,7 +101,7 @@ func (p Policy) inconclusive(m compare.Metric) Status {
 func significant(row *compare.Row) bool { return row.P/2 < stats.Alpha }
 
 // bounds returns confidence bounds for the mean regression over the pairs. failRisk is divided
-// among the metrics.
+// among the metrics, since any one of them can fail the gate.
 func bounds(row *compare.Row, metrics int) (low, high float64) {
 	fail := failRisk / float64(metrics)
 	if row.Metric.HigherIsBetter() {
@@ -121,7 +122,7 @@ func worse(row *compare.Row) float64 {
 
 // Settled reports whether the gate can stop early, because every metric is clearly within its limit
 // or one is clearly beyond it. This is a group-sequential test (Pocock 1977; for a pass, Berger
-// 1982). From defaultPairs on, every pass and failure is settled.
+// 1982). From defaultPairs on, every pass and failure is final.
 func (r *Report) Settled() bool {
 	pairs := len(r.Comparison.A.Runs)
 	switch {

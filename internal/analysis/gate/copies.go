@@ -18,9 +18,9 @@ var copyName = regexp.MustCompile(`^[^/]*-[0-9a-f]{8}(\.[^./]+)?$`)
 // earlier releases do not list their copies.
 func IsCopyName(name string) bool { return copyName.MatchString(name) }
 
-// UpdateCopies adds files that spillway copied into the baseline's directory to its list, and
-// removes from both every copy that the profile no longer uses. Other files in the directory are
-// never touched.
+// UpdateCopies adds the files in copied to b.Copies. It then deletes every copy that is not in
+// used, the files that the profile refers to, from the list and from the baseline's directory.
+// Other files in the directory are never touched.
 func (b *Baseline) UpdateCopies(copied, used []string) error {
 	root, err := os.OpenRoot(b.Dir) // the list comes from a file, and must not reach outside
 	if err != nil {

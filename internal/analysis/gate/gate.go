@@ -3,10 +3,10 @@
 // machine's noise.
 //
 // A gate reruns its baseline and judges the ratio, because CI machines differ by more than the
-// regressions worth catching; recorded numbers would cause constant false alarms. The order A B, B
-// A also measures the noise for free, since adjacent runs of one side form an A/A comparison.
-// Unlike in the verdict of a single run, a noisy metric does not invalidate another that is clearly
-// worse.
+// regressions worth catching; recorded numbers would cause constant false alarms. The baseline (A)
+// and the candidate (B) run in pairs, in the order A B, B A. That also measures the noise for free,
+// since adjacent runs of one side differ only by chance. Unlike in the verdict of a single run, a
+// noisy metric does not invalidate another that is clearly worse.
 //
 // Invariants: missing data never passes, an undecided result is never reported as a pass, and a
 // broken guarantee overrides everything else.
@@ -30,13 +30,13 @@ import (
 type Policy struct {
 	MinEffect        float64       // for times and rates
 	MinCountedEffect float64       // for per-message counts, which have little noise
-	MinWaitEffect    time.Duration // for sojourn time; both this and MinEffect must be exceeded
-	MinTailEffect    float64       // for tail latency, oldest age, storm size and recovery, on top of each tail's absolute floor
+	MinWaitEffect    time.Duration // for sojourn time (from due to done); both this and MinEffect must be exceeded
+	MinTailEffect    float64       // for worst-case metrics, on top of each one's absolute floor; see tailMetric
 	OwnCost          bool          // judge spillway's own CPU time and allocations, to compare its builds
 	MaxNoise         float64       // a noisier metric is undecided
-	// Explicit is set if the user chose the metrics. Otherwise a count that is too noisy, such as
-	// CPU time on a shared machine or WAL bytes on a shared server, is reported but not judged.
-	// Times are always judged.
+	// Explicit is set if the user chose the metrics. Otherwise a per-message count that is too
+	// noisy, such as CPU time on a shared machine or WAL bytes on a shared server, is reported but
+	// not judged. Times are always judged.
 	Explicit bool
 }
 
@@ -56,9 +56,9 @@ type Status string
 // Statuses, in increasing order of severity. The zero value is invalid.
 const (
 	Pass      Status = "pass"
-	Noisy     Status = "noisy"     // a count that is too noisy to judge; see Policy.Explicit
+	Noisy     Status = "noisy"     // a per-message count that is too noisy to judge; see Policy.MetricsChosen
 	Info      Status = "info"      // shown but not judged
-	Unknown   Status = "unknown"   // a tail (worst-case metric) without values to compare
+	Unknown   Status = "unknown"   // a worst-case metric (see tailMetric) without values to compare
 	Undecided Status = "undecided" // measured, but inconclusive
 	Fail      Status = "fail"
 	Invalid   Status = "invalid" // no usable data
@@ -77,11 +77,11 @@ type Check struct {
 	Worse       float64      // regression, 0.1 for 10 %; negative is an improvement
 	Allowed     float64      // limit for Worse
 	Significant bool         // the change is statistically significant
-	LimitIsWait bool         // Allowed is Policy.MinWaitEffect, as a fraction
+	LimitIsWait bool         // Allowed is Policy.MinWaitEffect, as a fraction of the baseline's value
 	Conclusive  bool         // more runs are unlikely to change Status
-	Tail        bool         // the metric is a tail; Worse and Allowed are then fractions of scale
+	Tail        bool         // the metric is a worst case, such as a p99 or a maximum; Worse and Allowed are then fractions of scale
 
-	scale float64 // the baseline's value of a tail, plus the offset of its floor
+	scale float64 // for a tail metric, the baseline's value plus the offset k of Policy.checkTail
 }
 
 // Report is the result of a gate.
@@ -95,7 +95,7 @@ type Report struct {
 
 // Gated returns the default metrics with narrow limits: goodput, service time and per-message
 // costs. For a user's service, whose handlers cannot be observed, the median sojourn time replaces
-// the service time. The tails are judged separately.
+// the service time. Worst-case metrics are judged separately; see tailMetric.
 func Gated(userService bool) []compare.Metric {
 	latency := "latency_seconds.service.p50"
 	if userService {
@@ -221,8 +221,8 @@ var ErrNoDoneSignal = errors.New("spillway cannot see which messages the service
 // ownCostPrefix is the path prefix of spillway's own resource use.
 const ownCostPrefix = "process."
 
-// markInfo keeps a check's figures but removes its verdict. If the check would have failed, why is
-// appended to its reason.
+// markInfo keeps a check's numbers but removes its verdict. If the check would have failed,
+// whyNotJudged is appended to its reason.
 func (c *Check) markInfo(why string) {
 	reason := ""
 	if c.Status == Fail {
@@ -231,8 +231,8 @@ func (c *Check) markInfo(why string) {
 	c.Status, c.Reason, c.Conclusive = Info, reason, true
 }
 
-// missingMetrics returns a check for each required metric that no run has. Counts are optional,
-// since some setups cannot measure them.
+// missingMetrics returns an Invalid check for each required metric that no run has. Per-message
+// counts are optional, since some setups cannot measure them.
 func missingMetrics(c *compare.Comparison) (checks []Check) {
 	reason := "no run of either side has it"
 	if slices.ContainsFunc(slices.Concat(c.A.Runs, c.B.Runs), func(r *result.Result) bool { return r.Messages.Settled > 0 }) {

@@ -67,7 +67,8 @@ func benchmarkName(name string) string {
 var (
 	// ErrOtherColumns is returned by AppendHistory for a file with the columns of other metrics.
 	ErrOtherColumns = errors.New("has other columns; use another file, or gate on the same metrics")
-	// ErrNoFigures is returned by AppendHistory if a metric has no data.
+	// ErrNoFigures is returned by AppendHistory if a metric has no data. Its text follows the
+	// file's path, and is followed by what is missing.
 	ErrNoFigures = errors.New("was not updated")
 )
 
@@ -76,8 +77,8 @@ var (
 // ratio stays comparable when machines change.
 //
 // Apache Otava can find change points in such a file. It needs a number in every cell, so if one is
-// missing, no row is written and the error wraps ErrNoFigures. A file saved by a spreadsheet keeps
-// its separator and decimal mark, and columns that the user added stay empty.
+// missing, no row is written and the error wraps ErrMissingData. A file saved by a spreadsheet
+// keeps its separator and decimal mark, and columns that the user added stay empty.
 func (r *Report) AppendHistory(path, revision string) error {
 	head, row, err := r.historyRow(revision)
 	if err != nil {
@@ -101,7 +102,7 @@ func (r *Report) AppendHistory(path, revision string) error {
 
 func (r *Report) historyRow(revision string) (head, row []string, err error) {
 	head, row = []string{"time", "revision", "status"}, []string{r.At.UTC().Format(time.RFC3339), revision, string(r.Status)}
-	checks := slices.DeleteFunc(slices.Clone(r.Checks), func(c Check) bool { return c.Row == nil || c.Tail }) // a tail may have no value, or no ratio
+	checks := slices.DeleteFunc(slices.Clone(r.Checks), func(c Check) bool { return c.Row == nil || c.Tail }) // a tail (worst-case) metric may have no value or no ratio, and every cell needs a number
 	place := func(c Check) int {
 		return slices.IndexFunc(r.Comparison.Rows, func(row compare.Row) bool { return row.Metric.Path == c.Name })
 	}
@@ -122,7 +123,8 @@ func (r *Report) historyRow(revision string) (head, row []string, err error) {
 // errUTF16 is returned for a history in UTF-16, to which UTF-8 rows cannot be appended.
 var errUTF16 = errors.New("is saved as UTF-16; save it as CSV in UTF-8")
 
-// history is an existing CSV file, which may have been saved by a spreadsheet.
+// history is the CSV file of AppendHistory, as it was read. It may have been saved by a
+// spreadsheet.
 type history struct {
 	text      []byte
 	head      []string // nil for a new file
@@ -191,7 +193,8 @@ func (h *history) detectDecimalMark(cells []string) {
 	}
 }
 
-// column returns the index of a name in a header, or -1. An exact match wins over one in another case.
+// column returns the index of a name in a header, or -1. An exact match wins over one that differs
+// in upper and lower case.
 func column(head []string, name string) int {
 	if at := slices.Index(head, name); at >= 0 {
 		return at
@@ -211,7 +214,8 @@ func metricOf(name string) string {
 	return ""
 }
 
-// lines formats a row in the file's dialect, preceded by a header or a missing newline if needed.
+// lines formats a row with the file's separator, decimal mark and line ending. It starts with the
+// header if the file is new, and with a line break if the file does not end in one.
 func (h *history) lines(head, row []string) (string, error) {
 	var b strings.Builder
 	w := csv.NewWriter(&b)
@@ -249,7 +253,7 @@ func (h *history) arrange(head, row []string) ([]string, error) {
 		}
 	}
 	for i := range h.head {
-		if out[i] == "" && h.isMetric[i] { // a metric of another gate
+		if out[i] == "" && h.isMetric[i] { // the file has a metric that this gate does not measure
 			return nil, ErrOtherColumns
 		}
 	}
@@ -257,8 +261,8 @@ func (h *history) arrange(head, row []string) ([]string, error) {
 }
 
 // CheckHistory returns, before any run, the error that AppendHistory would return after a gate on
-// these metrics, as far as it can be predicted. Counts may be missing from the file unless explicit
-// is set.
+// these metrics, as far as it can be predicted. Some setups cannot measure the per-message counts,
+// so the file may lack their columns, unless the user chose the metrics (metricsChosen).
 func CheckHistory(path string, metrics []compare.Metric, explicit bool) error {
 	h, err := openHistory(path)
 	if err != nil || h.head == nil {

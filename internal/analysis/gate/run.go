@@ -14,8 +14,8 @@ import (
 // Gate configures a regression gate.
 type Gate struct {
 	Policy    Policy
-	Metrics   []compare.Metric // chosen by the user; nil means Gated and the tails
-	StopEarly bool             // stop as soon as the report is settled
+	Metrics   []compare.Metric // chosen by the user; nil means GatedMetrics and tailMetrics
+	StopEarly bool             // stop as soon as the outcome is clear; see Report.CanStop
 }
 
 // ErrNotComparable is wrapped by Run when the runs completed but cannot be compared.

@@ -8,9 +8,9 @@ import (
 	"spillway/internal/result"
 )
 
-// tail is a worst-case metric, which every gate shows. Tails vary far more than medians, so they
-// are judged separately and with wider limits: the baseline's value, plus Policy.MinTailEffect of
-// it, plus a floor.
+// tail is a worst-case metric, such as a p99 or a maximum, which every gate shows. Tails vary far
+// more than medians, so they are judged separately and with wider limits: the baseline's value,
+// plus Policy.MinTailEffect of it, plus a floor.
 type tail struct {
 	path  string
 	floor float64 // absolute increase that is always allowed, in the metric's unit
@@ -19,20 +19,20 @@ type tail struct {
 const pathRecovery = "retry_storm.recovery_seconds"
 
 var tails = []tail{
-	{"latency_seconds.sojourn.p99", 0.05},      // a few pauses of a shared machine
-	{"oldest_age_seconds.unsettled.max", 0.25}, // the maximum of ten samples a second
-	{"retry_storm.size_per_second", 10},        // one more message in a bin of 100 ms
-	{pathRecovery, 1},                          // resolved to a bin, of up to a second
+	{"latency_seconds.sojourn.p99", 0.05},      // allows for a few pauses of a shared machine
+	{"oldest_age_seconds.unsettled.max", 0.25}, // ages are sampled only ten times a second
+	{"retry_storm.size_per_second", 10},        // allows one more message in a bin of 100 ms
+	{pathRecovery, 1},                          // recovery is measured in bins of up to a second
 }
 
-// A tail is significantly worse if either of two tests shows it. These are the false-failure
-// probabilities per tail and interim analysis.
+// A tail is significantly worse if either of two tests shows it. These are their probabilities of
+// failing an unchanged candidate, per tail and each time that the gate judges the pairs so far.
 const (
 	tailMeanRisk  = 0.001 // by Student's t
 	tailOrderRisk = 0.004 // by the sign test: 8 of 8 pairs, 11 of 12, or 13 of 15
 )
 
-// minTailEffect keeps the floors in force when Policy.MinTailEffect is 0.
+// minTailEffect replaces a smaller Policy.MinTailEffect, because checkTail divides the floor by it.
 const minTailEffect = 0.01
 
 // tails checks the tails that are not among the comparison's own metrics. If the user chose the
@@ -88,8 +88,9 @@ func (p Policy) tail(c *compare.Comparison, t tail) Check {
 	return check
 }
 
-// values returns the tail's value in each run that has one. If some runs recovered, a run that
-// never did counts with the time from its faults to its end, and note says so.
+// values returns the tail's value in each run that has one. For the recovery time, if some runs
+// recovered, a run that never did counts with the time from the earliest end of a fault to the end
+// of the run, and note says so.
 func (t tail) values(c *compare.Comparison) (a, b []float64, note string) {
 	m := compare.Metric{Path: t.path}
 	a, missingA := m.Values(c.A.Runs)
@@ -117,8 +118,8 @@ func recoveries(runs []*result.Result) (out []float64) {
 	return out
 }
 
-// unknown returns the check for a tail that some runs lack. It affects the verdict only if just the
-// candidate lacks it.
+// unknown returns the check for a tail that some runs lack. It affects the verdict only if every
+// run of the baseline has the tail.
 func (t tail) unknown(c *compare.Comparison, missingA, missingB int) Check {
 	check := Check{Name: t.path, Status: Unknown, Tail: true, Conclusive: true}
 	everywhere := missingA == len(c.A.Runs) && missingB == len(c.B.Runs)

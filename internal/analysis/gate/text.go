@@ -59,7 +59,7 @@ func (r *Report) worstMetric(match func(*Check) bool) (found *Check) {
 	return found
 }
 
-// minWorse is the smallest change that the text shows.
+// minWorse is the smallest regression that the headline of a pass mentions: 0.05 %.
 const minWorse = 0.0005
 
 // Certainty describes the confidence in a pass or a failure. It returns "" for other statuses.
@@ -164,7 +164,7 @@ func (r *Report) notes() (out []string) {
 	for _, d := range r.Comparison.Settings {
 		out = append(out, "setting "+d.String())
 	}
-	tooFew := r.Comparison.TooFew() // concerns only the rank-based test; a check reports it where it matters
+	tooFew := r.Comparison.TooFew() // a warning about the rank-based test only; if it affects the verdict, a check reports it
 	out = append(out, slices.DeleteFunc(slices.Clone(r.Comparison.Warnings), func(w string) bool { return w == tooFew })...)
 	if len(r.Comparison.Absent) > 0 {
 		out = append(out, "not measured in any run: "+strings.Join(r.Comparison.Absent, ", "))

@@ -37,7 +37,7 @@ func thresholds(c *compare.Comparison) []Check {
 	return out
 }
 
-// outcomes counts the runs of a side by the outcome of a threshold.
+// outcomes counts how many of a side's runs missed a threshold, and how many had no samples for it.
 type outcomes struct {
 	missed, empty, runs int
 	example             string // message of one miss, if the check's name does not describe it

@@ -14,15 +14,15 @@ import (
 type Choice struct {
 	Best     int    `json:"best"`      // index of the best cell
 	RunnerUp *int   `json:"runner_up"` // index of the challenger's cell; null if no other setting is eligible
-	By       int    `json:"by"`        // index of the objective that separates them most
+	By       int    `json:"by"`        // index of the objective that separates the two most
 	Final    *Final `json:"final"`     // null until the final has run
 }
 
 // option is one combination of settings, across all conditions (see IsCondition).
 type option struct {
 	rows    []int     // row indices, one per condition, in order
-	regrets []float64 // per objective, the maximum regret over those rows; see Objective.regret
-	loss    float64   // weighted sum of the regrets
+	regrets []float64 // per objective, the largest factor by which those rows are behind the best; see Objective.regret
+	loss    float64   // weighted sum of the regrets, in tolerances; the lowest wins
 }
 
 // groupRows groups the row indices by their values on the selected axes.
@@ -44,8 +44,9 @@ func (r *Report) groupRows(selected func(profile.Axis) bool) (groups [][]int) {
 	return groups
 }
 
-// computeRegrets computes each cell's regret against the best cell of the same condition, and marks the
-// Pareto-optimal cells.
+// computeRegrets takes the row indices of one condition. It computes each cell's regrets, the
+// factors by which it is behind the best of them in each objective, and marks the Pareto-optimal
+// cells.
 func (r *Report) computeRegrets(group []int) {
 	group = slices.DeleteFunc(slices.Clone(group), func(i int) bool { return !r.Rows[i].Eligible })
 	if len(group) == 0 {
@@ -78,8 +79,8 @@ func (r *Report) matchesBest(row *Row) bool {
 	return true
 }
 
-// dominates reports whether a is better than b in some objective and worse in none, ignoring
-// differences within tolerance.
+// dominates reports whether the cell with regrets a is better than that with regrets b in some
+// objective and worse in none, ignoring differences within tolerance.
 func (r *Report) dominates(a, b []float64) (dominates bool) {
 	for k, o := range r.Objectives {
 		switch better := o.steps(b[k] / a[k]); {
@@ -156,7 +157,8 @@ func (r *Report) decisive(a, b option) int {
 	return by
 }
 
-// widestGap returns the condition under which b is furthest behind a.
+// widestGap returns the condition, as an index into option.rows, under which b is furthest behind a
+// in an objective.
 func (r *Report) widestGap(a, b option, by int) int {
 	behind := func(k int) float64 { return r.Rows[b.rows[k]].regrets[by] / r.Rows[a.rows[k]].regrets[by] }
 	places := make([]int, len(a.rows))

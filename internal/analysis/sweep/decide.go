@@ -15,7 +15,7 @@ import (
 // selecting them.
 type Final struct {
 	Pairs    int            `json:"pairs"`
-	Ratio    stats.Interval `json:"ratio"`   // the runner-up's objective over the best's, with its interval
+	Ratio    stats.Interval `json:"ratio"`   // the runner-up's value of objective Choice.By divided by the best's, with its interval
 	P        float64        `json:"p"`       // p-value
 	Verdict  compare.Change `json:"verdict"` // verdict on the runner-up: "worse", "better", or "" for undecided
 	Broken   bool           `json:"guarantee_broken"`
@@ -27,9 +27,9 @@ type Final struct {
 	equivalent bool   // every difference is shown to be within tolerance
 }
 
-// Decide records the final from a comparison of the contested objectives, with the best setting as
-// side A. A comparison without a usable pair has no rows and decides nothing, but its broken
-// guarantees still count.
+// Decide records the result of the final. c compares the objectives of Contested, with the best
+// setting as side A. A comparison without a usable pair has no rows and decides nothing, but its
+// broken guarantees still count.
 func (r *Report) Decide(c *compare.Comparison) {
 	f := &Final{Ratio: stats.Exactly(1), P: 1, Broken: len(c.Broken) > 0, Missed: []int{}, Warnings: append([]string{}, c.Warnings...)}
 	f.Warnings = slices.DeleteFunc(f.Warnings, func(warning string) bool { return warning == c.TooFew() }) // that warning's advice applies only to the compare command
@@ -119,7 +119,7 @@ func (r *Report) equivalent(c *compare.Comparison) bool {
 	})
 }
 
-// failed counts the valid runs that did not pass.
+// failed counts the runs that missed a threshold or an expectation.
 func failed(runs []*result.Result) (n int) {
 	for _, r := range runs {
 		if r.Verdict == result.Fail && !r.BrokeGuarantee() { // a broken guarantee is reported separately

@@ -66,7 +66,7 @@ func (r *Report) Shade(cell, k int) int {
 		return BestShade
 	}
 	shade := 1
-	for _, edge := range []float64{1.5, 2.5, 5} { // times worse
+	for _, edge := range []float64{1.5, 2.5, 5} { // factors by which the cell is worse than the best
 		if row.regrets[k] >= edge {
 			shade++
 		}

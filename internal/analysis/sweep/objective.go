@@ -25,7 +25,8 @@ type Objective struct {
 const goodput = "rates.applied_per_second"
 
 // Objectives returns the objectives in order of importance: goodput, latency, and the cost to the
-// broker, the database and this machine. 3 % of goodput weighs as much as a threefold latency.
+// broker, the database and this machine. Losing 3 % of goodput weighs as much as tripling the
+// latency.
 func Objectives() []Objective {
 	return []Objective{
 		{Name: "goodput/s", Path: goodput, Tolerance: 0.03, Weight: 1},
@@ -59,8 +60,8 @@ func (o Objective) regret(x, best float64) float64 {
 	return min(maxRegret, max(1, ratio))
 }
 
-// steps expresses a ratio in multiples of the tolerance, on a log scale. It is continuous, so a
-// tiny difference never has a large effect.
+// steps expresses a ratio in multiples of the tolerance, on a log scale: 1 + Tolerance gives 1. The
+// result is not rounded, so a tiny difference never has a large effect.
 func (o Objective) steps(ratio float64) float64 { return math.Log(ratio) / math.Log1p(o.Tolerance) }
 
 // withinTolerance reports whether a regret is within the run-to-run variation.

@@ -43,14 +43,15 @@ type Row struct {
 	Eligible bool       `json:"eligible"` // the cell may be recommended
 	Broken   bool       `json:"guarantee_broken"`
 	Notes    []string   `json:"notes"` // problems in its runs
-	// ParetoOptimal is set if no other cell of the same condition dominates this one.
+	// ParetoOptimal is set if no other cell of the same condition is better in one objective
+	// without being worse in another.
 	ParetoOptimal bool               `json:"unbeaten"`
 	Dir           string             `json:"directory"`  // directory of its runs, relative to that of the sweep
 	Retries       *Retries           `json:"retries"`    // null unless the sweep varies retries, or has a fault
 	Bottleneck    *result.Bottleneck `json:"bottleneck"` // from the first run that names a bottleneck; null for runs of an earlier release
 
 	failed  bool      // a run failed the profile's checks or broke a guarantee
-	regrets []float64 // per objective, the factor behind the best cell of the same condition
+	regrets []float64 // per objective, the factor by which the cell is worse than the best of the same condition
 }
 
 // Read builds a report from the runs of each cell. A cell without runs counts as skipped. behind
@@ -83,9 +84,9 @@ func Read(name string, axes []profile.Axis, repeat int, cells []Cell, runs [][]*
 	return r
 }
 
-// farBehind is the loss relative to the best setting, in tolerances of the first objective, above
-// which a setting is not repeated. It equals 16 % of goodput, or the same weight in other
-// objectives.
+// farBehind is how much a setting's option.loss may exceed the best one's before the setting is not
+// repeated. Its unit is the tolerance of goodput, so it equals 16 % of goodput, or the same weight
+// in other objectives.
 const farBehind = 5
 
 // Behind marks the cells that can no longer win, because their setting is far behind the best or

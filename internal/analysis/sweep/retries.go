@@ -17,7 +17,7 @@ const keyTiers = "topology.tiers"
 // Retries holds a cell's retry metrics, as medians over its runs. They are shown but not scored.
 type Retries struct {
 	Recovery    *float64 `json:"recovery_seconds"`        // from the end of the fault; null without a fault, or if none was seen
-	PeakReturns *float64 `json:"peak_returns_per_second"` // peak rate of returns from retry tiers
+	PeakReturns *float64 `json:"peak_returns_per_second"` // peak rate of messages that come back from the retry queues
 	Parked      *float64 `json:"parked"`                  // number of parked messages
 }
 
@@ -64,7 +64,7 @@ func medianOf(values []float64) *float64 {
 // It returns "" for other profiles.
 func realTime(p *profile.Profile, axes []profile.Axis) string {
 	scale := p.Topology.TimeScale
-	if p.Name == "tune-retry-tiers" && scale == 1 { // the built-in profile is short without a time scale
+	if p.Name == "tune-retry-tiers" && scale == 1 { // this built-in profile has shortened delays instead of a time scale
 		return "The delays and the outage of this profile are a tenth of those in production. Multiply the tiers, the recovery and the retry waits by 10."
 	}
 	if scale <= 0 || scale >= 1 || len(p.Topology.Tiers) == 0 || !aboutRetries(axes, nil) && len(p.Faults) == 0 {

@@ -129,8 +129,8 @@ func (s *Series) run(ctx context.Context, job Job) (*result.Result, error) {
 	return r, nil
 }
 
-// finalPasses is how often the final goes through its pairs. The second pass repeats those with an
-// invalid run, since one pair fewer may be too few to decide.
+// finalPasses is how often the final goes through its pairs. The second pass repeats the pairs with
+// an invalid run, since the remaining ones may be too few to decide.
 const finalPasses = 2
 
 // final runs the two finalists in pairs, and passes the comparison to the report. Without time for
@@ -154,7 +154,7 @@ func (s *Series) final(ctx context.Context, report *Report) error {
 		}
 		a.Runs, b.Runs = put(a.Runs, pair, runs[compare.A]), put(b.Runs, pair, runs[compare.B])
 		comparison, err := compare.Of(a, b, compare.Options{Metrics: metrics, Paired: true})
-		if err != nil && !errors.Is(err, compare.ErrNoUsableRuns) { // having no usable runs is an outcome of the final
+		if err != nil && !errors.Is(err, compare.ErrNoUsableRuns) { // not an error of the sweep: the final is then undecided
 			return err
 		}
 		if report.Decide(comparison); c.Final.Broken {

@@ -2,10 +2,13 @@
 // cells, orders the runs, estimates their duration and ranks the results. Series drives the sweep.
 // It performs runs through a callback, so that simulations exercise the same code as real runs.
 //
-// A weighted sum ranks the settings. The Pareto front usually has several members, so the table
-// only marks it. Conditions count by their worst case, because an average would hide a setting that
-// starves at one network delay. The best of many cells is partly the luckiest, so it runs again
-// against one challenger, with new seeds.
+// An axis is a profile key with the values to try. It is either a setting, which the user can
+// choose, or a condition, such as the load, which a setting must cope with (see IsCondition).
+//
+// A weighted sum of the objectives ranks the settings. The Pareto front usually has several
+// members, so the table only marks it. A setting is ranked by its worst condition, because an
+// average would hide a setting that starves at one network delay. The best of many cells is partly
+// the luckiest, so it runs again in a final against one challenger, with new seeds.
 //
 // Invariants:
 //   - A cell that has no valid run, broke a guarantee or failed the profile's checks is never
@@ -33,7 +36,7 @@ var (
 	ErrTooFew = errors.New("are too few")
 )
 
-// Cell is one combination, as a value index per axis.
+// Cell is one combination: for each axis (a profile key that is varied), the index of its value.
 type Cell []int
 
 // Cells returns every combination. If sample is above 0, it returns only that many settings, each
@@ -76,7 +79,7 @@ func divide(axes []profile.Axis) (choice, conditions []int) {
 	return choice, conditions
 }
 
-// size returns the number of combinations of the given axes, capped at MaxCells+1.
+// size returns the number of combinations of the axes at axisIndices, capped at MaxCells+1.
 func size(axes []profile.Axis, over []int) int {
 	n := 1
 	for _, axis := range over {
@@ -85,7 +88,7 @@ func size(axes []profile.Axis, over []int) int {
 	return n
 }
 
-// grid returns copies of from with every combination of values on the given axes.
+// grid returns copies of base with every combination of values on the axes at axisIndices.
 func grid(axes []profile.Axis, over []int, from Cell) []Cell {
 	cells := []Cell{from}
 	for _, axis := range over {

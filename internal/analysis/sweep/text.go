@@ -57,7 +57,7 @@ func (r *Report) undecidedText(both string) string {
 	}
 }
 
-// failsEverywhere returns a check that failed in every cell, or "".
+// failsEverywhere returns the message of a check that failed in every cell, or "".
 func (r *Report) failsEverywhere() string {
 	for _, note := range r.Rows[0].Notes {
 		missed, failed := strings.CutPrefix(note, string(result.Fail)+": ")
@@ -103,8 +103,8 @@ func (r *Report) Legend() []string {
 	return lines
 }
 
-// Reasons compares the recommended setting with the best cell of the same condition, in its worst
-// case.
+// Reasons returns sentences on how the chosen setting compares with the best one in each objective,
+// under the condition in which it is furthest behind.
 func (r *Report) Reasons() []string {
 	outcome, cell := r.Outcome()
 	if outcome != Recommended && outcome != Undecided {

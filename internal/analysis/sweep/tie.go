@@ -40,8 +40,8 @@ func resources() []resource {
 }
 
 // cheaper returns the cheaper of two cells under the same conditions, and the reason. The first
-// difference decides: a key of resources, a measured cost, the number of retry tiers, and last the
-// order of the values.
+// difference decides: in a key that resources lists, in a measured cost, or in the number of retry
+// tiers. Otherwise the earlier cell wins, without a reason.
 func (r *Report) cheaper(a, b int) Tie {
 	for _, by := range []func(a, b *Row) (order int, why string){r.byResource, r.byMeasuredCost, r.byTiers} {
 		switch order, why := by(&r.Rows[a], &r.Rows[b]); {
@@ -113,8 +113,9 @@ func (r *Report) isTied(best, o option) bool {
 	return true
 }
 
-// tieSteps is how far the cheaper finalist may be behind in a tie, in multiples of the run-to-run
-// variation. A larger gap that is not significant shows that the runs were too noisy to tell.
+// tieSteps is how far the cheaper finalist may be behind in a tie, in multiples of
+// Objective.Tolerance. A larger gap that is not significant shows that the runs were too noisy to
+// tell.
 const tieSteps = 2
 
 // tie returns the tie for a final without a winner, or nil if the final is too inconclusive to
@@ -126,7 +127,7 @@ func (r *Report) tie(c *compare.Comparison, f *Final) *Tie {
 	tie := r.cheaper(r.Choice.Best, *r.Choice.RunnerUp)
 	for _, row := range c.Rows {
 		o := r.Objectives[r.index(row.Metric)]
-		behind := o.steps(row.Ratio.Mid) // how far the runner-up is behind, if lower is better
+		behind := o.steps(row.Ratio.Mid) // with the sign set below, how far the cheaper finalist is behind
 		if o.Metric().HigherIsBetter() != (tie.Cheaper == r.Choice.Best) {
 			behind = -behind
 		}

@@ -17,7 +17,7 @@ type ReserveWriter struct {
 	Reserve uint64
 }
 
-// Write implements io.Writer.
+// Write writes p, or fails with ErrLowDisk if that would leave less than Reserve bytes free.
 func (r ReserveWriter) Write(p []byte) (int, error) {
 	var disk syscall.Statfs_t
 	known := syscall.Fstatfs(int(r.File.Fd()), &disk) == nil && disk.Blocks > 0 // some file systems report no size

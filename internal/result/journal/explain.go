@@ -141,8 +141,8 @@ func Explain(res *result.Result, text string) (*Explanation, error) {
 	return e, nil
 }
 
-// hasGaps reports whether sequence numbers can exceed the number of messages: instances without a
-// schedule each take their own blocks.
+// hasGaps reports whether sequence numbers can exceed the number of messages. In a closed-loop run,
+// each instance takes its own blocks of numbers and may not use them all.
 func hasGaps(res *result.Result) bool {
 	return res.Run.LoadMode == "closed" && len(res.Run.Instances) > 1
 }
@@ -162,7 +162,7 @@ type query struct {
 }
 
 var (
-	sequenceNumber = regexp.MustCompile(`^(0|[1-9]\d{0,12})$`) // ids start with 0, so no prefix is mistaken for one
+	sequenceNumber = regexp.MustCompile(`^(0|[1-9]\d{0,12})$`) // no leading 0, so the prefix of an id, which starts with 0, never matches
 	idPrefix       = regexp.MustCompile(`^[0-9a-f]{2,32}$`)
 	idWithoutTime  = regexp.MustCompile(`^\*[0-9a-f]{16}$`)
 )
@@ -185,7 +185,7 @@ func parseQuery(run string, keys KeyTemplate, text string) (query, error) {
 		return query{seq: envelope.NoSeq, prefix: digits}, nil
 	case len(digits) == 2*half && idPrefix.MatchString(digits), idWithoutTime.MatchString(digits):
 		suffix := digits[len(digits)-half:]
-		seq, err := strconv.ParseInt(suffix[6:], 16, 64) // the last 40 bits
+		seq, err := strconv.ParseInt(suffix[6:], 16, 64) // the last 40 bits of an id are the sequence number
 		if err != nil || compactID(IDSuffix(run, seq)) != suffix {
 			return query{}, fmt.Errorf("%w: %s is not a message of run %s; check that the directory is that of the right run", ErrID, trimmed, result.Plain(run))
 		}

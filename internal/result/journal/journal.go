@@ -88,12 +88,12 @@ type Message struct {
 	Faults           []string `json:"faults"` // kinds of the faults that were active at any time from due to last seen
 	DueSeconds       *float64 `json:"due_seconds"`
 	ConfirmedSeconds *float64 `json:"confirmed_seconds"`
-	Incomplete       bool     `json:"incomplete"` // events may be missing without a marker; Summary.Notes says why
+	Incomplete       bool     `json:"incomplete"` // events may be missing, although no Omitted event shows it; Summary.Notes says why
 	Events           []Event  `json:"events"`
 }
 
-// UnknownTime replaces the first half of an id, which encodes the due time. The second half is
-// unique in a run.
+// UnknownTime replaces the first half of a message's id if its due time, which that half encodes,
+// was not recorded. The second half is unique in a run.
 const UnknownTime = "*"
 
 // Event is one entry of a timeline.
@@ -103,7 +103,8 @@ type Event struct {
 	Detail    string  `json:"detail,omitempty"`
 }
 
-// Omitted is the name of the event that stands for the middle of a long timeline.
+// Omitted is the name of the event that replaces the events dropped from the middle of a long
+// timeline.
 const Omitted = "omitted"
 
 // String returns the event without its time.

@@ -50,7 +50,8 @@ func (t KeyTemplate) sequence(run, text string) int64 {
 	return key.Matcher(run)(strings.Trim(text, " \t\r\n\"'"))
 }
 
-// withoutID returns the key of a message, or "" if there is none or it contains the id.
+// withoutID returns the key of a message whose id is not known, or "" if there is no key or it
+// contains the id.
 func (t KeyTemplate) withoutID(run string, seq int64) string {
 	if key, err := envelope.ParseKey(string(t)); err != nil || key.Value == "" {
 		return ""
@@ -75,7 +76,8 @@ func indexWord(line, word []byte) int {
 	return -1
 }
 
-// continues reports whether the byte at i continues a word in a direction.
+// continues reports whether the byte at i extends the word next to it. direction is -1 for the byte
+// before the word, and 1 for the byte after it.
 func continues(line []byte, i, direction int) bool {
 	at := func(i int) byte {
 		if i < 0 || i >= len(line) {

@@ -23,7 +23,7 @@ const (
 const distinctDigits = 8
 
 // A run marks a log that exceeded its limit with logTruncated. Logs that an earlier release stored
-// have releasedLogTruncated.
+// have oldLogTruncated.
 const (
 	logTruncated         = " more bytes were omitted)"
 	releasedLogTruncated = " more bytes were left out)"

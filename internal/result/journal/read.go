@@ -31,7 +31,8 @@ type reader struct {
 	summary Summary
 }
 
-// recordLimit fails when too much is read for one record.
+// recordLimit is a reader that fails after bytesLeft bytes. reader.decode resets that for each
+// record.
 type recordLimit struct {
 	from io.Reader
 	left int

@@ -11,9 +11,9 @@ import (
 	"path/filepath"
 )
 
-// createArchive packs dir into a temporary .tar.gz under the top-level directory name. The file is
-// created in dir, which is known to be writable, and unlinked first, so it is not packed itself and
-// disappears on Close.
+// createArchive packs dir into a temporary .tar.gz, in which the top-level directory is called
+// topDir. The file is created in dir, which is known to be writable, and unlinked first, so it is
+// not packed itself and disappears on Close.
 func createArchive(dir, name string) (*os.File, error) {
 	file, err := os.CreateTemp(dir, ".archive-")
 	if err != nil {

@@ -20,7 +20,7 @@ const (
 	initialBackoff = time.Second
 )
 
-// Send uploads dir as a .tar.gz archive whose top-level directory is name.
+// Send uploads dir as a .tar.gz archive, in which the top-level directory is called topDir.
 func (t *Target) Send(ctx context.Context, dir, name string) error {
 	archive, err := createArchive(dir, name)
 	if err != nil {
@@ -108,7 +108,7 @@ type statusError struct {
 // signed request and must not be shown.
 var errorCode = regexp.MustCompile(`<Code>([A-Za-z]{1,64})</Code>`)
 
-// Error implements error.
+// Error describes the response, with advice for a redirect or a denial.
 func (e *statusError) Error() string {
 	text := fmt.Sprintf("the server responded %d %s", e.status, http.StatusText(e.status))
 	if found := errorCode.FindSubmatch(e.body); found != nil {

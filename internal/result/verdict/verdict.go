@@ -20,18 +20,18 @@ import (
 type weight int
 
 const (
-	broken weight = iota
-	invalid
-	missed
-	cause
-	remark
+	broken  weight = iota // a violated guarantee
+	invalid               // the measurement cannot be trusted
+	missed                // a missed threshold or expectation
+	cause                 // the diagnosis of another error
+	remark                // a warning or a note
 	weights
 )
 
 // Findings collects the findings of a run. The zero value is ready to use. It is not safe for
 // concurrent use.
 type Findings struct {
-	// BusyMachine downgrades the findings of Machine to warnings (expect.busy_machine).
+	// BusyMachine downgrades the findings of HostIssue to warnings (expect.busy_machine).
 	BusyMachine bool
 
 	byWeight [weights][]result.Finding

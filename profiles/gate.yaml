@@ -1,4 +1,5 @@
-# For regression gates: a change in performance shows up as a change in goodput.
+# For regression gates: a change in performance shows up as a change in goodput, the rate of
+# completed messages.
 name: gate
 description: >-
   The offered load slightly exceeds the workers' capacity, so they are always busy. Goodput then

@@ -11,7 +11,7 @@ description: >-
 load:
   rate: 30
   warmup: 2s
-  duration: 48s       # 8 s before the fault and 32 s after: three times its length, even if it ends late
+  duration: 48s       # 32 s follow the 8 s fault; the outcome metastable needs 24 s, even if the fault ends late
 
 workers:
   count: 2

@@ -24,7 +24,7 @@ retry:
 
 topology:
   tiers: [5s, 30s, 5m]
-  time_scale: 0.02  # 100 ms, 600 ms and 6 s: the 15 s outage represents one of 12 minutes
+  time_scale: 0.02  # 100 ms, 600 ms and 6 s: at this scale, the 15 s outage stands for 12 minutes
 
 faults:
   - kind: postgres.stop

@@ -10,8 +10,8 @@ import (
 
 // ParseAdapted is like Parse, but for a built-in profile, which is written for RabbitMQ. On another
 // broker it first changes the delays, windows and faults that the broker does not support, and
-// lists each change in Profile.Adapted. It never changes a key that sets overrides, so validation
-// may still reject that key.
+// lists each change in Profile.Adapted. It never changes a key that the user has overridden in
+// sets, so validation may still reject that key.
 func ParseAdapted(source Source, sets []Set, checks ...Check) (*Profile, error) {
 	a := &adapter{source: source, userSets: sets}
 	if a.decode() {
@@ -104,9 +104,9 @@ func (a *adapter) hasFault(kinds ...string) bool {
 	return slices.ContainsFunc(a.Faults, func(f Fault) bool { return slices.Contains(kinds, f.Kind) })
 }
 
-// replaceCloseWithKill replaces a fault that closes the workers' connections, which the broker
-// cannot do, with the same number of worker process kills. A network reset is no substitute: it
-// also affects the publishers, whose republished messages would be out of order.
+// replaceCloseWithKill is for brokers that cannot close the workers' connections. It replaces such
+// a fault with the same number of worker process kills. A network reset is no substitute: it also
+// affects the publishers, whose republished messages would be out of order.
 func replaceCloseWithKill(a *adapter) {
 	for i, f := range a.Faults {
 		if f.Kind != FaultCloseConnections || f.Side != SideWorkers {

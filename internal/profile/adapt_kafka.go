@@ -10,8 +10,8 @@ import (
 // its group and fetch its offsets before it receives a record.
 const rejoinTime = time.Second
 
-// spaceKills extends the window of repeated kills to rejoinTime per kill, and the load by the same
-// amount.
+// spaceKills lengthens a fault that kills workers repeatedly until it has rejoinTime per kill, and
+// lengthens the load by the same amount.
 func spaceKills(a *adapter) {
 	for i, f := range a.Faults {
 		window := time.Duration(f.Times) * rejoinTime
@@ -20,14 +20,14 @@ func spaceKills(a *adapter) {
 		}
 		duration := a.Load.Duration + window - f.For
 		sets := []Set{setTo(fmt.Sprintf("faults.%d.for", i), window), setTo("load.duration", duration)}
-		if a.Expect.Lost > 0 { // the early-ack drills may lose every offered message
+		if a.Expect.Lost > 0 { // drills that ack before the commit may lose every offered message
 			sets = append(sets, setTo("expect.lost", int64(a.Load.Rate*(a.Load.Warmup+duration).Seconds())))
 		}
 		a.change("a restarted worker has to rejoin its Kafka group", sets...)
 	}
 }
 
-// autoCommitServiceTime is a service time that spans two of Kafka's periodic commits.
+// autoCommitServiceTime is a handler duration that spans two of Kafka's periodic offset commits.
 const autoCommitServiceTime = 250 * time.Millisecond
 
 // outlastAutoCommit slows the handlers of a drill that kills workers with automatic acks. On Kafka
@@ -39,8 +39,8 @@ func outlastAutoCommit(a *adapter) {
 	}
 }
 
-// fitKafkaEvidence replaces thresholds that rely on the behaviour of RabbitMQ's consumers to prove
-// a fault.
+// fitKafkaEvidence replaces the thresholds that prove a fault's effect only with RabbitMQ's
+// consumers. On Kafka, one reconnect is proof enough.
 func fitKafkaEvidence(a *adapter) {
 	const reconnected = "signals.reconnects>=1"
 	if i := slices.Index(a.Thresholds, "signals.reconnects>=3"); i >= 0 && a.hasFault(FaultBrokerKill, FaultBrokerRestart) {

@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// fitHandlerTimeout lowers the handler timeout to the visibility timeout.
+// fitHandlerTimeout lowers the handler timeout to the visibility timeout, after which SQS may
+// redeliver a message that is still being handled.
 func fitHandlerTimeout(a *adapter) {
 	if lease := LeaseOf(a.Workers.Heartbeat); a.Workers.HandlerTimeout > lease && !a.SQS.FixedVisibility {
 		a.change("a handler must finish within the visibility timeout, which is three heartbeats", setTo("workers.handler_timeout", lease))
@@ -17,8 +18,8 @@ func fitHandlerTimeout(a *adapter) {
 
 const wholeSeconds = "Amazon SQS delays a retry by whole seconds"
 
-// wholeSecondDelays rounds retry delays up to whole seconds, and extends outages by as much as the
-// retry budget has grown.
+// wholeSecondDelays rounds retry delays up to whole seconds, which SQS requires. Retries then take
+// longer, so it also extends the outages that must outlast them.
 func wholeSecondDelays(a *adapter) {
 	budget := a.retryBudget()
 	fractional := func() bool {
@@ -90,8 +91,8 @@ func (a *adapter) retryBudget() (total time.Duration) {
 	return total
 }
 
-// extendOutages extends each database outage that is meant to park messages for a redrive by the
-// growth of the retry budget, so that it outlasts the budget by the same margin.
+// extendOutages lengthens each database outage that is meant to outlast the retry budget, so that
+// messages are parked and then redriven. The outage and the load grow by as much as the budget has.
 func (a *adapter) extendOutages(oldBudget time.Duration) {
 	more := ceilSecond(a.retryBudget() - oldBudget)
 	for i, f := range a.Faults {

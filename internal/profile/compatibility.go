@@ -1,7 +1,7 @@
 package profile
 
-// Values of the keys that select between the behaviours of two releases. The default is the newer
-// behaviour.
+// Values of effect.key_format and fault_order. These keys let a profile keep the behaviour of an
+// earlier release; their defaults select the newer behaviour.
 const (
 	KeyQuoted = "quoted"
 	KeyBare   = "bare"

@@ -9,10 +9,10 @@ import (
 // decoder decodes a YAML tree into a struct. It applies defaults, records the position of each key,
 // and collects all problems instead of stopping at the first.
 type decoder struct {
-	root      position
-	tree      *node // includes the command-line overrides
+	root      position // start of the document, for problems that have no closer position
+	tree      *node    // includes the command-line overrides
 	problems  Problems
-	positions map[string]position // position of each explicitly set value, by concrete path
+	positions map[string]position // position of each explicitly set value, by path such as "faults.0.for"
 	invalid   map[string]bool     // paths that already have a problem; rules skip them
 }
 

@@ -93,11 +93,11 @@ const (
 type FaultKind struct {
 	Name      string
 	Doc       string
-	Keys      []string   // keys that it accepts in addition to from and for
+	Keys      []string   // keys of faults[] that it accepts in addition to `kind`, `from` and `for`
 	NeedsFail bool       // requires the fractions under `fail`
-	Service   string     // stack name of the server that the run must control; "" for none
+	Service   string     // server that the run must control, as named in internal/stack; "" for none
 	Nodes     int        // minimum cluster size; 0 for any
-	Evidence  []Evidence // a counter that is not Informative must grow during the fault
+	Evidence  []Evidence // the fault had an effect if a counter that is not Informative grew during it
 }
 
 // Evidence describes a counter that shows whether a fault had an effect.

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Field describes one profile key. The table in fields.go has one Field per key and is the only
+// Field describes one profile key. The key table in fields.go has one Field per key and is the only
 // source of a key's existence, default, range, choices and documentation. Rules that involve
 // several keys are in rules.go.
 type Field struct {
@@ -34,7 +34,8 @@ const (
 	// maxSeconds limits every duration to 30 days, so that no sum of durations in a profile
 	// overflows and a tier's TTL stays below the broker's limit of 2^32-1 ms.
 	maxSeconds = 30 * 24 * 3600
-	// maxCount limits the counts under expect; an instance has 2^40 sequence numbers.
+	// maxCount limits the counts under the key expect. One spillway instance has only 2^40 sequence
+	// numbers for its messages.
 	maxCount = 1 << 40
 	maxItems = 100 // per list or map; more in a hand-written file is a mistake
 	maxText  = 4096
@@ -49,7 +50,10 @@ func maxItemsAt(path string) int {
 	return maxItems
 }
 
-func from(low, high float64) Range  { return Range{Low: low, High: high} }
+// from returns the range from low to high, both inclusive.
+func from(low, high float64) Range { return Range{Low: low, High: high} }
+
+// above returns the range from low, exclusive, to high, inclusive.
 func above(low, high float64) Range { return Range{Low: low, High: high, Above: true} }
 
 // contains reports whether x is in the range. It is false for NaN.
@@ -63,7 +67,7 @@ func (r Range) contains(x float64) bool {
 // Fields returns a copy of the key table, in the field order of Profile.
 func Fields() []Field { return append([]Field(nil), table...) }
 
-// field returns the key table's row for a concrete path such as "faults.0.from", or nil.
+// field returns the key table's row for a path such as "faults.0.from", or nil.
 func field(path string) *Field {
 	want := tablePath(path)
 	for i := range table {
@@ -78,14 +82,14 @@ func field(path string) *Field {
 func (f *Field) defaultList(at position) *node {
 	list := &node{}
 	if f.Default != "" {
-		list, _ = parseTree("", []byte(f.Default)) // a test parses every default
+		list, _ = parseTree("", []byte(f.Default)) // cannot fail: a test parses every default
 	}
 	list.setPosition(at)
 	return list
 }
 
-// tablePath converts a concrete path to the path of its row in the key table: "tiers.0" becomes
-// "tiers[]".
+// tablePath converts a path with list indexes to the path of its row in the key table: "tiers.0"
+// becomes "tiers[]".
 func tablePath(path string) string {
 	parts := strings.Split(path, ".")
 	out := parts[0]
@@ -139,7 +143,8 @@ func fieldIndex(t reflect.Type, name string) (int, bool) {
 	return 0, false
 }
 
-// canonicalKey returns the key in section that has name as its alias, or else name itself.
+// canonicalKey resolves an alias: if name is the alias of a key in section, it returns that key.
+// Otherwise it returns name.
 func canonicalKey(section, name string) string {
 	for i := range table {
 		f := &table[i]
@@ -161,6 +166,7 @@ func (n *node) resolveAliases(path string) {
 	}
 }
 
+// canonicalPath resolves the aliases in every element of a dotted path.
 func canonicalPath(path string) string {
 	out := ""
 	for part := range strings.SplitSeq(path, ".") {

@@ -3,10 +3,10 @@ package profile
 import "time"
 
 // Load is the offered load. In open mode, exactly rate x (warmup + duration) messages are offered,
-// rounded down.
+// rounded down, plus the backlog.
 type Load struct {
-	Mode          string        `yaml:"mode"`           // "open" (default), or "closed": no schedule, the window is always full
-	Rate          float64       `yaml:"rate"`           // messages per second in total, above 0; required in mode open, ignored in mode closed
+	Mode          string        `yaml:"mode"`           // "open" (default): arrivals follow a schedule; "closed": the confirm window is kept full
+	Rate          float64       `yaml:"rate"`           // messages per second in total; ignored in closed mode; may be 0 with a backlog or a replay
 	Duration      time.Duration `yaml:"duration"`       // length of the measured load; required
 	Warmup        time.Duration `yaml:"warmup"`         // audited, but excluded from rates and latencies; default 0
 	Backlog       int64         `yaml:"backlog"`        // messages that are published and confirmed before any consumer starts; default 0
@@ -17,8 +17,8 @@ type Load struct {
 	ConfirmWindow int           `yaml:"confirm_window"` // unconfirmed messages per publisher, 1 to 1000; default 256
 	ShedAfter     time.Duration `yaml:"shed_after"`     // an arrival is shed when the window has been full for this long; default 30s
 	Size          int           `yaml:"size"`           // body bytes, envelope.MinSize (480) to 1 MiB; default 512
-	Sizes         Sizes         `yaml:"sizes"`          // distribution of the body sizes; default fixed, at size
-	SKUs          int           `yaml:"skus"`           // distinct SKUs; default 1000
+	Sizes         Sizes         `yaml:"sizes"`          // distribution of the body sizes; by default every body has Size bytes
+	SKUs          int           `yaml:"skus"`           // distinct products (stock-keeping units) that orders refer to; default 1000
 	SKUDraw       SKUDraw       `yaml:"sku_draw"`       // distribution of the SKUs; default uniform
 	CountMin      int           `yaml:"count_min"`      // units per order, drawn uniformly from count_min to count_max; default 1
 	CountMax      int           `yaml:"count_max"`      // default 5, or count_min when higher
@@ -27,7 +27,8 @@ type Load struct {
 	Bad           []Bad         `yaml:"bad"`            // deliberately invalid messages
 }
 
-// Closed reports whether the load has no schedule.
+// Closed reports whether the load is a closed loop: it has no schedule, and publishers send as fast
+// as the broker confirms.
 func (l *Load) Closed() bool { return l.Mode == LoadClosed }
 
 // BacklogOnly reports whether nothing is offered after the backlog.
@@ -39,18 +40,18 @@ func (l *Load) BacklogOnly() bool {
 const LoadClosed = "closed"
 
 // ShapePart is one segment of the load's rate curve. Levels are relative to load.rate and lengths
-// to load.duration, so that -r and -z scale the entire curve.
+// to load.duration, so that changing those two keys scales the entire curve.
 type ShapePart struct {
 	Kind      string    `yaml:"kind"`      // "flat", "ramp", "steps", "spike", "sine" or "replay"
 	Share     float64   `yaml:"share"`     // length, relative to the other parts' shares; default 1
-	Level     float64   `yaml:"level"`     // for flat, spike (base) and sine (mean); default 1
-	From      float64   `yaml:"from"`      // for ramp; default 0
-	To        float64   `yaml:"to"`        // for ramp; default 1
-	Levels    []float64 `yaml:"levels"`    // for steps, which have equal lengths
-	Peak      float64   `yaml:"peak"`      // for spike; default 2
+	Level     float64   `yaml:"level"`     // rate as a multiple of load.rate, for flat, spike (base) and sine (mean); default 1
+	From      float64   `yaml:"from"`      // for ramp: initial level; default 0
+	To        float64   `yaml:"to"`        // for ramp: final level; default 1
+	Levels    []float64 `yaml:"levels"`    // for steps: the level of each step; all have the same length
+	Peak      float64   `yaml:"peak"`      // for spike: level during the spike; default 2
 	At        float64   `yaml:"at"`        // for spike: start, as a fraction of the part; default 0.4
 	Width     float64   `yaml:"width"`     // for spike: length, as a fraction of the part; default 0.2
-	Amplitude float64   `yaml:"amplitude"` // for sine; at most level; default 0.5
+	Amplitude float64   `yaml:"amplitude"` // for sine: deviation from Level, which it must not exceed; default 0.5
 	Cycles    float64   `yaml:"cycles"`    // for sine: number of periods; default 1
 	File      string    `yaml:"file"`      // for replay: CSV file of arrival times
 }
@@ -92,10 +93,11 @@ type SKUDraw struct {
 	HotShare     float64 `yaml:"hot_share"`    // fraction of orders that go to one hot SKU; default 0
 }
 
-// Aggregates sets the number of events per order and their spacing.
+// Aggregates sets the number of events per order and their spacing. An order is an aggregate in the
+// sense of domain-driven design: its events carry increasing versions.
 type Aggregates struct {
 	Versions int  `yaml:"versions"` // events per order; default 1
-	Open     int  `yaml:"open"`     // concurrent orders, and so the distance between versions; default 100
+	Open     int  `yaml:"open"`     // orders in progress; an order's events are this many messages apart; default 100
 	Reorder  bool `yaml:"reorder"`  // the last two events of each order are sent in reverse; default false
 }
 
@@ -103,7 +105,7 @@ type Aggregates struct {
 type Schemas struct {
 	V2     float64 `yaml:"v2"`      // fraction with an additional optional field; default 0
 	V3     float64 `yaml:"v3"`      // fraction that workers cannot read, at most 0.5; default 0
-	V3Type string  `yaml:"v3_type"` // "same" (default), or "own": a separate type, sent with a readable copy
+	V3Type string  `yaml:"v3_type"` // message type of version 3: "same" (default), or "own": a separate type, sent beside version 2
 }
 
 // Bad makes a fraction of the messages invalid in one way.
@@ -116,8 +118,8 @@ type Bad struct {
 // Publish is how messages reach the broker.
 type Publish struct {
 	Mode      string  `yaml:"mode"`       // "direct" (default), "outbox", "db-first" or "publish-first"
-	Outbox    Outbox  `yaml:"outbox"`     // writers of all modes except direct, and relays of outbox mode
-	KillShare float64 `yaml:"kill_share"` // probability of a crash between the two steps; default 0
+	Outbox    Outbox  `yaml:"outbox"`     // database writers (all modes except direct) and relays (outbox mode)
+	KillShare float64 `yaml:"kill_share"` // probability of a simulated crash between database write and publish; default 0
 	Replay    Replay  `yaml:"replay"`     // for direct mode
 }
 
@@ -127,13 +129,14 @@ type Replay struct {
 	After time.Duration `yaml:"after"` // delay after the confirm; default 10s
 }
 
-// Outbox configures the database side of the producer.
+// Outbox configures the database side of the producer: the writers, which insert orders, and the
+// relays, which publish the rows of the outbox table.
 type Outbox struct {
 	Writers int           `yaml:"writers"` // concurrent transactions; default 1
 	Gather  int           `yaml:"gather"`  // maximum orders per transaction; default 64
 	Relays  int           `yaml:"relays"`  // number of relays, each with its own broker connection; default 1
 	Lanes   int           `yaml:"lanes"`   // batches that each relay claims concurrently; default 2
-	Batch   int           `yaml:"batch"`   // maximum rows per claim; default 512
+	Batch   int           `yaml:"batch"`   // maximum rows that a relay claims in one batch; default 512
 	Poll    time.Duration `yaml:"poll"`    // poll interval without notifications; default 100ms
 }
 
@@ -144,7 +147,7 @@ type Message struct {
 	RoutingKey string            `yaml:"routing_key"` // a template
 	Key        string            `yaml:"key"`         // a template; Kafka's record key
 	Body       string            `yaml:"body"`        // a file with the template of the body; required
-	Properties map[string]string `yaml:"properties"`  // templates, by the names in MessageProperties
+	Properties map[string]string `yaml:"properties"`  // templates; MessageProperties lists the allowed names
 	Headers    map[string]string `yaml:"headers"`     // templates
 	ID         string            `yaml:"id"`          // location of the message id, see envelope.IDPlace; default "message_id"
 }

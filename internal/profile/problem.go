@@ -10,7 +10,8 @@ import (
 	"time"
 )
 
-// choiceMessage reports that text is not one of the choices, and suggests the closest one.
+// choiceMessage returns the error message for a text that is not one of the choices. It suggests
+// the closest one.
 func choiceMessage(text string, choices []string) string {
 	message := quoteShort(text) + " is not one of " + strings.Join(choices, ", ")
 	if near := Suggest(text, choices); near != "" {
@@ -59,7 +60,7 @@ func durationText(d time.Duration) string {
 // Suggest returns the candidate closest to word, or "" if none is close. The edit distance may be
 // up to a third of the word's length, or 2 if that is more.
 func Suggest(word string, candidates []string) string {
-	const maxWord = 64 // longer input is not a typo, and distance is quadratic
+	const maxWord = 64 // longer input is not a typo, and editDistance takes quadratic time
 	if len(word) > maxWord {
 		return ""
 	}
@@ -158,7 +159,8 @@ func (p Problems) Error() string {
 	return strings.Join(lines, "\n")
 }
 
-// sort orders by file (the profile before the command line), then by position.
+// sort puts the problems in a file before those on the command line, and orders each group by
+// position.
 func (p Problems) sort() {
 	slices.SortStableFunc(p, func(a, b Problem) int {
 		return cmp.Or(cmp.Compare(min(1, b.Line), min(1, a.Line)), cmp.Compare(a.File, b.File),
@@ -180,13 +182,14 @@ func quoteShort(text string) string {
 
 // Printable escapes the characters that could move a terminal's cursor, hide text or reorder it,
 // including line breaks. It keeps those that ordinary text needs: joiners (for Persian and many
-// emoji), spaces of any width, and direction marks, which have no more effect than a letter.
+// emoji), spaces of any width, and direction marks, which affect the text's direction no more than
+// a letter does.
 func Printable(s string) string {
 	quoted := strconv.QuoteToGraphic(s)
 	return unescaped.Replace(quoted[1 : len(quoted)-1])
 }
 
-// unescaped restores the characters that Printable keeps.
+// unescaped undoes strconv's escaping of the characters that Printable keeps.
 var unescaped = strings.NewReplacer(`\\`, `\`, `\"`, `"`,
 	`\u200b`, "\u200b", `\u200c`, "\u200c", `\u200d`, "\u200d", `\u200e`, "\u200e", `\u200f`, "\u200f", `\u061c`, "\u061c",
 )

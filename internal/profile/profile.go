@@ -5,8 +5,8 @@
 // rules. It returns all problems with their positions, which is why the package has its own
 // decoder. A parsed profile is read-only.
 //
-// The yaml tags of the structs define the keys. The table in fields.go holds each key's default,
-// range, choices and documentation, and drives decoding, validation, the JSON Schema and
+// The yaml tags of the structs define the keys. The key table in fields.go holds each key's
+// default, range, choices and documentation, and drives decoding, validation, the JSON Schema and
 // docs/profile.md. The package does not depend on servers or results.
 package profile
 
@@ -58,7 +58,7 @@ func (p *Profile) ServiceAlreadyRunning() bool {
 	return p.Service.Configured() && len(p.Service.Command) == 0 && p.Topology.Isolation == "predeclared"
 }
 
-// InboxNone is the strategy of runs without a database.
+// InboxNone is the value of inbox.strategy for runs without a database.
 const InboxNone = "none"
 
 // UserService is the user's service, which consumes instead of spillway's workers. The zero value
@@ -66,12 +66,12 @@ const InboxNone = "none"
 type UserService struct {
 	Command []string          `yaml:"command"` // program and arguments; empty for an already running service
 	Count   int               `yaml:"count"`   // processes; default 1
-	Env     map[string]string `yaml:"env"`     // templates of variables, see internal/experiment/service
-	Ready   string            `yaml:"ready"`   // "consumers" (default), or a URL that must respond with 2xx
+	Env     map[string]string `yaml:"env"`     // environment variables; the values are templates, see internal/experiment/service
+	Ready   string            `yaml:"ready"`   // readiness check: "consumers" (default), or a URL that must respond with 2xx
 	Queue   string            `yaml:"queue"`   // the work queue; required
 	Retry   []string          `yaml:"retry"`   // retry queues; default: discovered from dead-letter settings
 	Parking string            `yaml:"parking"` // parking queue; default: discovered from dead-letter settings
-	Observe string            `yaml:"observe"` // "auto" (default), "wire" or "outside"
+	Observe string            `yaml:"observe"` // how deliveries are seen: "wire" (AMQP proxy), "outside" (queue depths) or "auto" (default)
 	Done    Done              `yaml:"done"`
 }
 
@@ -92,10 +92,10 @@ func (s *UserService) Unchecked() bool { return s.Configured() && !s.Done.Config
 // Done specifies how a run finds out which messages the service has handled: by a query, by events,
 // or not at all.
 type Done struct {
-	SQL      string    `yaml:"sql"`      // returns the id, and optionally the time, of each message handled since $1
-	Effects  string    `yaml:"effects"`  // returns id and number of effects; default: the rows of sql
-	Key      string    `yaml:"key"`      // template of a business key returned instead of the id, see envelope.Key
-	Versions string    `yaml:"versions"` // returns each order and its stored version
+	SQL      string    `yaml:"sql"`      // query for the id, and optionally the time, of each message handled since $1
+	Effects  string    `yaml:"effects"`  // query for each message's id and number of effects; by default the rows of SQL are counted
+	Key      string    `yaml:"key"`      // template of a business key that the queries return instead of the id, see envelope.Key
+	Versions string    `yaml:"versions"` // query for each order's id and its stored version
 	Event    DoneEvent `yaml:"event"`
 }
 
@@ -121,7 +121,7 @@ type Setup struct {
 type Workers struct {
 	Count               int           `yaml:"count"`                 // number of workers, each with its own connection; default 2
 	Processes           int           `yaml:"processes"`             // child processes, at most count; 0 (default) runs the workers in-process
-	Ack                 string        `yaml:"ack"`                   // "after-commit" (default), "before-commit", "on-delivery" or "auto"
+	Ack                 string        `yaml:"ack"`                   // when to ack: "after-commit" (default), "before-commit", "on-delivery" or "auto"
 	Prefetch            int           `yaml:"prefetch"`              // unacked deliveries per worker, 1 to 65535; default 50
 	Concurrency         int           `yaml:"concurrency"`           // concurrent handlers per worker; default 8, at most prefetch
 	PoolSize            int           `yaml:"pool_size"`             // database connections per process; 0 (default) is one per handler
@@ -142,13 +142,13 @@ type Workers struct {
 type Adaptive struct {
 	Enabled bool          `yaml:"enabled"` // default false
 	Target  time.Duration `yaml:"target"`  // a call that takes longer is too slow; default 100ms
-	Min     int           `yaml:"least"`   // minimum limit; default 1
+	Min     int           `yaml:"least"`   // minimum and initial number of concurrent handlers; default 1
 }
 
 // Scale configures autoscaling by queue depth alone, without regard to the workers' dependencies.
 type Scale struct {
 	Max   int           `yaml:"most"`  // maximum workers; 0 (default) disables autoscaling
-	Depth int           `yaml:"depth"` // ready messages per worker; default 100
+	Depth int           `yaml:"depth"` // target of ready messages per worker; default 100
 	Hold  time.Duration `yaml:"hold"`  // scale-down delay; default 30s
 }
 
@@ -159,7 +159,7 @@ type ServiceTime struct {
 	Min          time.Duration `yaml:"min"`          // for uniform
 	Max          time.Duration `yaml:"max"`          // for uniform
 	Sigma        float64       `yaml:"sigma"`        // for lognormal: standard deviation of the logarithm; default 0.5
-	Slots        int           `yaml:"slots"`        // concurrent calls across all workers; 0 (default) is no limit
+	Slots        int           `yaml:"slots"`        // calls that the simulated dependency serves at once, across all workers; 0 (default) is no limit
 }
 
 // Fail holds the fractions of simulated handler failures, which add up to at most 1. Permanent,
@@ -192,16 +192,17 @@ type Effect struct {
 	Key       bool     `yaml:"key"`        // for http: send an idempotency key; default true
 	KeyFormat string   `yaml:"key_format"` // for http with a key: KeyQuoted (default) or KeyBare
 	Conflict  string   `yaml:"conflict"`   // for http with a key: meaning of 409, "busy" (default) or "refused"
-	Via       string   `yaml:"via"`        // for http: "handler" (default), or "intent": sent by a relay
+	Via       string   `yaml:"via"`        // for http: who sends it, "handler" (default), or "intent": a relay, from a committed row
 	Service   Remote   `yaml:"service"`    // for http without a URL: the built-in endpoint
 }
 
-// Remote configures the built-in HTTP endpoint. The fractions apply to requests.
+// Remote configures the built-in HTTP endpoint, which simulates a remote service. Busy, Down and
+// Unclear are fractions of its requests.
 type Remote struct {
 	Time    time.Duration `yaml:"time"`    // processing time; default 5ms
-	Busy    float64       `yaml:"busy"`    // 429 without an effect; default 0
-	Down    float64       `yaml:"down"`    // 503 without an effect; default 0
-	Unclear float64       `yaml:"unclear"` // 500 after the effect; default 0
+	Busy    float64       `yaml:"busy"`    // get 429 and have no effect; default 0
+	Down    float64       `yaml:"down"`    // get 503 and have no effect; default 0
+	Unclear float64       `yaml:"unclear"` // get 500 although they had an effect; default 0
 }
 
 // Inbox configures the idempotent inbox, which deduplicates messages in PostgreSQL.
@@ -222,11 +223,12 @@ type Retention struct {
 	ReplayHorizon time.Duration `yaml:"replay_horizon"` // how long a message may still be republished; default 24h
 }
 
-// Events configures the relays that publish refusal events from the inbox's outbox table.
+// Events configures the relays that publish an event for each business refusal. The inbox writes
+// these events to an outbox table, in the transaction of the refusal.
 type Events struct {
-	Relay     string  `yaml:"relay"`      // "auto" (default: if refusals are possible), "on" or "off"
+	Relay     string  `yaml:"relay"`      // whether relays run: "auto" (default: if refusals are possible), "on" or "off"
 	Relays    int     `yaml:"relays"`     // number of relays, each with its own broker connection; default 1
-	Batch     int     `yaml:"batch"`      // maximum rows per claim; default 512
+	Batch     int     `yaml:"batch"`      // maximum rows that a relay claims in one batch; default 512
 	KillShare float64 `yaml:"kill_share"` // probability of a crash per relay step; default 0
 }
 
@@ -242,18 +244,20 @@ type Batch struct {
 type Retry struct {
 	Attempts        int           `yaml:"attempts"`         // maximum attempts for a transient failure, 1 to 1000; default 10
 	UnknownAttempts int           `yaml:"unknown_attempts"` // maximum attempts for an unclassified error; default 3, at most attempts
-	MaxAge          time.Duration `yaml:"max_age"`          // age limit, counted from occurred_at or a redrive; default 1h
+	MaxAge          time.Duration `yaml:"max_age"`          // an older message is parked; counted from its occurred_at field or its redrive; default 1h
 	Tokens          Tokens        `yaml:"tokens"`           // budget shared by all messages
 }
 
-// Tokens limits the load that retries add, across all messages and over the last ten seconds.
+// Tokens is the retry budget that all messages share. It limits the retries of the last ten
+// seconds, so that simultaneous failures do not multiply the load.
 type Tokens struct {
-	Ratio float64 `yaml:"ratio"` // retries per first attempt, 0 to 10; 0 (default) disables the budget
-	Floor float64 `yaml:"floor"` // additional retries per second; default 10
-	Over  string  `yaml:"over"`  // for excess retries: "park" (default), or "defer" to the last tier
+	Ratio float64 `yaml:"ratio"` // retries allowed per first attempt, 0 to 10; 0 (default) disables the budget
+	Floor float64 `yaml:"floor"` // retries per second allowed in addition to Ratio; default 10
+	Over  string  `yaml:"over"`  // for retries over the budget: "park" (default), or "defer" to the last tier
 }
 
-// Order configures the handling of an order's events that arrive out of sequence.
+// Order configures how workers handle events that arrive out of sequence. All events of one
+// customer order form a sequence; see Aggregates.
 type Order struct {
 	Policy  string        `yaml:"policy"`  // "none" (default), "ignore-stale", "wait-for-gap" or "sharded"
 	Wait    time.Duration `yaml:"wait"`    // for wait-for-gap: maximum wait for a missing version; default 1m
@@ -265,25 +269,25 @@ type Order struct {
 // messages wait for their next attempt; the parking queue keeps those that are given up on.
 type Topology struct {
 	Nodes              int             `yaml:"nodes"`                // minimum cluster size, 1 (default) to 5
-	Isolation          string          `yaml:"isolation"`            // "vhost" (default), "prefix" or "predeclared"
-	Declare            string          `yaml:"declare"`              // "policy" (default), "arguments" or "none"
-	Management         string          `yaml:"management"`           // "full" (default), "read" or "none"
+	Isolation          string          `yaml:"isolation"`            // how runs are kept apart: "vhost" (default), "prefix" or "predeclared" (existing queues)
+	Declare            string          `yaml:"declare"`              // how queue settings are applied: "policy" (default), "arguments" or "none"
+	Management         string          `yaml:"management"`           // access to RabbitMQ's management API: "full" (default), "read" or "none"
 	Prefix             string          `yaml:"prefix"`               // name prefix; default "", or the run id with isolation prefix
 	QueueType          string          `yaml:"queue_type"`           // "quorum" (default) or "classic"
-	Subscriber         bool            `yaml:"subscriber"`           // add a second queue at the orders exchange; default false
-	Strategy           string          `yaml:"strategy"`             // "ttl-tiers" (default), "delayed-retry", "requeue", "sleep" or "message-ttl"
+	Subscriber         bool            `yaml:"subscriber"`           // bind a second queue to the orders exchange, as another subscriber would; default false
+	Strategy           string          `yaml:"strategy"`             // how a failed message is retried; see StrategyTTLTiers (default) and the constants beside it
 	ReturnBy           string          `yaml:"return_by"`            // for delayed-retry, requeue and sleep: "reject" (default) or "nack"
-	DelayedRetryType   string          `yaml:"delayed_retry_type"`   // for delayed-retry: "all" (default), "failed" or "returned"
+	DelayedRetryType   string          `yaml:"delayed_retry_type"`   // for delayed-retry: which requeued messages wait, "all" (default), "failed" or "returned"
 	Shards             int             `yaml:"shards"`               // for ttl-tiers: queues per delay, 1 (default) to 16
 	DeadLetterStrategy string          `yaml:"dead_letter_strategy"` // "at-least-once" (default) or "at-most-once"
-	DeliveryLimit      int             `yaml:"delivery_limit"`       // maximum returns to the work queue, 1 to 1000, or -1 for no limit; default 8
-	DeliveryLimitTo    string          `yaml:"delivery_limit_to"`    // "parking" (default), or "retry", which loses messages
+	DeliveryLimit      int             `yaml:"delivery_limit"`       // maximum requeues of one message, 1 to 1000, or -1 for no limit; default 8
+	DeliveryLimitTo    string          `yaml:"delivery_limit_to"`    // destination at the limit: "parking" (default), or "retry", which loses messages
 	ConsumerTimeout    time.Duration   `yaml:"consumer_timeout"`     // maximum time unacked; 0 (default) uses the broker's setting
 	MaxLength          int             `yaml:"max_length"`           // length limit of the work queue; 0 (default) is no limit
-	ReturnVia          string          `yaml:"return_via"`           // "queue" (default) or "exchange"
-	ParkVia            string          `yaml:"park_via"`             // "publish" (default) or "reject"
+	ReturnVia          string          `yaml:"return_via"`           // route from a tier to the work queue: "queue" (direct, default) or "exchange" (shared)
+	ParkVia            string          `yaml:"park_via"`             // "publish" (default): the worker publishes a copy; "reject": the broker dead-letters
 	ParkingRetention   time.Duration   `yaml:"parking_retention"`    // message TTL of the parking queue; 0 (default) keeps forever
-	Tiers              []time.Duration `yaml:"tiers"`                // nominal delays, increasing; default 5s, 30s, 5m
+	Tiers              []time.Duration `yaml:"tiers"`                // delay of each tier before Jitter and TimeScale, increasing; default 5s, 30s, 5m
 	Jitter             bool            `yaml:"jitter"`               // split each tier into sub-tiers at 0.8, 1.0 and 1.2 of its delay; default true
 	TimeScale          float64         `yaml:"time_scale"`           // factor for every tier's delay, above 0 to 1; default 1
 }
@@ -291,7 +295,7 @@ type Topology struct {
 // Kafka configures topics and consumers when the broker is Kafka.
 type Kafka struct {
 	Group       string        `yaml:"group"`        // GroupConsumer (default) or GroupShare
-	Partitions  int           `yaml:"partitions"`   // partitions per work queue and retry tier; 0 (default) is one per worker
+	Partitions  int           `yaml:"partitions"`   // per work queue and retry tier; 0 (default) is one per worker, or 1 for a share group
 	Replicas    int           `yaml:"replicas"`     // replication factor; 0 (default) is the cluster's default
 	MinReplicas int           `yaml:"min_replicas"` // min.insync.replicas; 0 (default) is the cluster's default
 	Retention   time.Duration `yaml:"retention"`    // 0 (default) keeps messages forever
@@ -302,7 +306,7 @@ type Kafka struct {
 // JetStream configures streams and consumers when the broker is NATS JetStream.
 type JetStream struct {
 	MaxBytes      int64 `yaml:"max_bytes"`       // size limit per stream; 0 (default) is no limit, unless the account requires one
-	MaxAckPending int   `yaml:"max_ack_pending"` // unacked messages of the work queue; 0 (default) is no limit
+	MaxAckPending int   `yaml:"max_ack_pending"` // limit on the work queue's unacked messages; 0 (default) is no limit
 	MaxDeliver    bool  `yaml:"max_deliver"`     // the server enforces topology.delivery_limit; default false
 }
 
@@ -320,23 +324,24 @@ type Drain struct {
 // Redrive configures the phase after the drain, in which parked messages return to the work queue.
 type Redrive struct {
 	Rate      float64 `yaml:"rate"`       // messages per second; 0 (default) disables the redrive
-	StopShare float64 `yaml:"stop_share"` // stop when a larger fraction is parked again; default 0.5, 0 never stops
+	StopShare float64 `yaml:"stop_share"` // stop when more than this fraction is parked again; default 0.5, 0 never stops
 }
 
-// Fault is one injected failure. From is relative to the start of the measured load.
+// Fault is one injected failure. It starts From after the start of the measured load, and its
+// window lasts For.
 type Fault struct {
 	Kind  string        `yaml:"kind"` // see FaultKinds
 	From  time.Duration `yaml:"from"`
 	For   time.Duration `yaml:"for"`
 	Fail  Fail          `yaml:"fail"`  // for workers.fail: the fractions during the fault
 	Times int           `yaml:"times"` // repetitions, spread evenly over the window; default 1
-	Side  string        `yaml:"side"`  // for broker.close-connections: "producer", "workers" or "both" (default)
-	Point string        `yaml:"point"` // for workers.kill and service.lost-ack; default "after-commit"
+	Side  string        `yaml:"side"`  // for broker.close-connections: whose are closed, "producer", "workers" or "both" (default)
+	Point string        `yaml:"point"` // for workers.kill and service.lost-ack: when in a delivery it strikes; default "after-commit"
 
 	Leave     int           `yaml:"leave"`     // for postgres.pool-squeeze: remaining connections; default 1
 	Binding   string        `yaml:"binding"`   // for topology.binding-removed: "orders" (default) or "retry"
 	By        string        `yaml:"by"`        // for topology.parking-unavailable: "binding" (default) or "length"
-	Minority  string        `yaml:"minority"`  // for broker.partition: "leader" (default) or "follower"
+	Minority  string        `yaml:"minority"`  // for broker.partition: the node to isolate, "leader" (default) or "follower"
 	Target    string        `yaml:"target"`    // for network.*: "broker" (default) or "database"
 	Delay     time.Duration `yaml:"delay"`     // for network.delay and network.jitter; default 100ms
 	Bandwidth int64         `yaml:"bandwidth"` // for network.bandwidth: bytes/s per connection; default 65536
@@ -348,11 +353,11 @@ type Expect struct {
 	Lost              int64  `yaml:"lost"`               // default 0
 	DuplicateEffects  int64  `yaml:"duplicate_effects"`  // default 0
 	MissingEffects    int64  `yaml:"missing_effects"`    // default 0
-	Shed              *int64 `yaml:"shed"`               // maximum; default 0
-	Queued            *int64 `yaml:"queued"`             // maximum at the end; default 0
-	Parked            *int64 `yaml:"parked"`             // exact; default any
-	WithoutEffect     *int64 `yaml:"without_effect"`     // maximum; default any
-	ConfirmedShortage *int64 `yaml:"confirmed_shortage"` // maximum of offered - confirmed; default 0
+	Shed              *int64 `yaml:"shed"`               // maximum messages that the load generator drops unsent; default 0
+	Queued            *int64 `yaml:"queued"`             // maximum messages still queued at the end; default 0
+	Parked            *int64 `yaml:"parked"`             // exact number of parked messages; default any
+	WithoutEffect     *int64 `yaml:"without_effect"`     // maximum messages that a user's service handled without an effect; default any
+	ConfirmedShortage *int64 `yaml:"confirmed_shortage"` // maximum messages that were offered but not confirmed; default 0
 	OrderViolations   *int64 `yaml:"order_violations"`   // maximum; default any, which allows none if the policy guarantees order
 	BusyMachine       bool   `yaml:"busy_machine"`       // findings about a busy machine are only warnings; default false
 }

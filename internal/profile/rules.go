@@ -10,8 +10,8 @@ import (
 	"spillway/internal/envelope"
 )
 
-// A rule validates a combination of keys. It runs only if the keys that it reads are valid
-// individually.
+// A rule validates a combination of keys. Its check runs only if every key or section in reads is
+// valid on its own; with no reads, it always runs.
 type rule struct {
 	reads []string
 	check func(*validator)
@@ -149,8 +149,9 @@ func (v *validator) checkBounds(f Field) {
 	}
 }
 
-// clampDefaults adjusts the defaults that depend on other keys. For example, setting only prefetch
-// to 1 lowers the default concurrency, and predeclared queues default to declare none.
+// clampDefaults adjusts the defaults that depend on other keys. For example, workers.prefetch 1
+// lowers the default of workers.concurrency, and with topology.isolation predeclared,
+// topology.declare defaults to none.
 func (d *decoder) clampDefaults(p *Profile) {
 	p.keepUnusedKafkaDefaults()
 	if _, written := d.positions["topology.declare"]; !written && p.Topology.Isolation == "predeclared" {
@@ -200,9 +201,11 @@ func checkMessageCount(v *validator) {
 	}
 }
 
-// maxOffered is the number of messages that the ledger of one run can track.
+// maxOffered is the number of messages that the ledger, which accounts for every message of a run,
+// can track.
 const maxOffered = 1 << 30
 
+// checkBadShares rejects duplicate items of load.bad, and shares that add up to more than 1.
 func checkBadShares(v *validator) {
 	sum, first := 0.0, map[string]int{}
 	for i, bad := range v.Load.Bad {
@@ -215,8 +218,8 @@ func checkBadShares(v *validator) {
 	v.checkShareSum("load.bad", sum)
 }
 
-// checkBadFields checks that each kind of invalid message is possible, and has a valid field path
-// exactly when it needs one.
+// checkBadFields checks the items of load.bad: each kind of invalid message must be possible, and
+// must have a valid field path exactly when it needs one.
 func checkBadFields(v *validator) {
 	for i, bad := range v.Load.Bad {
 		at := fmt.Sprintf("load.bad.%d.", i)

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Values of the broker key. They are also the names of the servers in a stack.
+// Values of the broker key. internal/stack uses the same names for the servers that it starts.
 const (
 	BrokerRabbitMQ  = "rabbitmq"
 	BrokerJetStream = "jetstream"
@@ -21,7 +21,8 @@ func LeaseOf(heartbeat time.Duration) time.Duration { return 3 * heartbeat }
 // noSubstitute marks an unsupported fault for which the broker has nothing comparable.
 const noSubstitute = ""
 
-// rabbitMQFaults maps each fault that only RabbitMQ supports to the closest alternative.
+// rabbitMQFaults maps each fault that only RabbitMQ supports to the closest alternative. Kafka has
+// a variant of FaultCloseConnections; see groupFaultUnsupported.
 var rabbitMQFaults = map[string]string{
 	FaultMemoryAlarm:      FaultBrokerFreeze,
 	FaultDiskAlarm:        FaultBrokerFreeze,
@@ -31,13 +32,13 @@ var rabbitMQFaults = map[string]string{
 }
 
 // otherBroker describes the limitations of a broker other than RabbitMQ, in addition to
-// rabbitMQFaults and the RabbitMQ-only keys.
+// rabbitMQOnlyFaults and the RabbitMQ-only keys.
 type otherBroker struct {
 	title             string            // display name
 	clusters          bool              // supports topology.nodes above 1
 	unsupportedFaults map[string]string // further unsupported faults, each with its closest alternative or noSubstitute
 	rejections        func(*validator) []rejection
-	names             []string // placeholders by which a user's service finds its queues
+	names             []string // names in service.env by which a user's service finds its queues
 }
 
 // rejection is a problem that is reported at key if applies is true.
@@ -83,8 +84,8 @@ func (p *Profile) FaultUnsupported(f Fault) string {
 }
 
 // Synced reports whether the broker has synced a message to disk when it confirms it. It returns
-// nil if that depends on the server's configuration or on predeclared queues. RabbitMQ's classic
-// queues write before the confirm but do not fsync (4.3).
+// nil if that depends on the server's configuration or on predeclared queues. In RabbitMQ 4.3,
+// classic queues write before the confirm but do not fsync.
 func (p *Profile) Synced() *bool {
 	if _, other := otherBrokers[p.Broker]; other || p.Topology.Isolation == "predeclared" {
 		return nil
@@ -121,14 +122,16 @@ func checkBrokerSupport(v *validator) {
 	v.reject("", all)
 }
 
-// parkingFaultUnobservable reports whether topology.parking-unavailable would leave no evidence.
+// parkingFaultUnobservable reports whether the fault topology.parking-unavailable would leave no
+// evidence. On brokers other than RabbitMQ the workers park rejected messages themselves, and
+// worker processes do not report when that fails.
 func (p *Profile) parkingFaultUnobservable() bool {
 	return p.Topology.ParkVia == "reject" && p.Workers.Processes > 0 &&
 		slices.ContainsFunc(p.Faults, func(f Fault) bool { return f.Kind == FaultParkingUnavailable })
 }
 
-// routingRejections rejects the settings that need a broker that routes messages between queues
-// itself.
+// routingRejections rejects the settings that rely on RabbitMQ's routing between queues (exchanges
+// and dead-lettering). title is the display name of the broker that lacks it.
 func routingRejections(v *validator, title string) []rejection {
 	t := &v.Topology
 	return []rejection{

@@ -31,9 +31,9 @@ func checkDatabaseRequired(v *validator) {
 // RetainAll is the retention policy that never purges the inbox.
 const RetainAll = "none"
 
-// checkRetention rejects a retention period that ends while a duplicate can still arrive. A message
-// can be retried, stay parked until it is redriven, be retried again, or be replayed. A retry can
-// start at the end of the age budget and arrive one delay later.
+// checkRetention rejects a retention period that ends while a duplicate can still arrive. In the
+// worst case, a message is retried, stays parked until it is redriven, is retried again, and is
+// then replayed. Each of the two rounds of retries can last retry.max_age plus one delay.
 func checkRetention(v *validator) {
 	r := v.Inbox.Retention
 	if r.Policy == RetainAll {
@@ -51,8 +51,8 @@ func checkRetention(v *validator) {
 	}
 }
 
-// maxPartitions limits the inbox's partitions, because the planner considers all of them for every
-// claim.
+// maxPartitions limits the partitions of the inbox table, because PostgreSQL's query planner
+// considers all of them whenever a handler claims a message id.
 const maxPartitions = 1000
 
 func checkPartitionCount(v *validator) {

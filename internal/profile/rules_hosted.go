@@ -7,14 +7,15 @@ import (
 	"strings"
 )
 
-// Hosted reports whether the profile has a user's service on a broker other than RabbitMQ. The run
-// then creates the service's queues from their names alone.
+// Hosted reports whether the run hosts the queues of a user's service: it creates them from their
+// names alone. That is so for every user's service on a broker other than RabbitMQ.
 func (p *Profile) Hosted() bool {
 	_, other := otherBrokers[p.Broker]
 	return other && p.Service.Configured()
 }
 
-// The service.env placeholders of each broker. They are the keys of its driver's ClientNames.
+// The service.env placeholders of each broker. They must match the keys of the map that ClientNames
+// returns in the broker's driver, under internal/broker.
 var (
 	jetStreamNames = []string{"queue", "parking", "stream", "consumer", "credentials"}
 	kafkaNames     = []string{"queue", "parking", "retry", "group", "bootstrap_servers", "security_protocol", "sasl_mechanism"}
@@ -25,8 +26,8 @@ var (
 // broker. It returns nil for RabbitMQ.
 func ServiceNames(broker string) []string { return otherBrokers[broker].names }
 
-// hostedName matches the queue names that JetStream, Kafka and SQS all accept after the run's
-// prefix.
+// hostedName matches the queue names that JetStream, Kafka and SQS all accept once the run has put
+// its prefix in front.
 var hostedName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]{0,44}$`)
 
 // hostedServiceRejections rejects the settings of a user's service that only RabbitMQ supports.

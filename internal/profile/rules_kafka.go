@@ -12,7 +12,9 @@ const (
 	GroupShare    = "share"
 )
 
-// Values of kafka.commit.
+// Values of kafka.commit. Workers commit the offset of the first unfinished record. With
+// CommitNotes, the commit's metadata also says which later records are finished, and their delivery
+// counts.
 const (
 	CommitNotes = "notes"
 	CommitPlain = "plain"
@@ -25,9 +27,10 @@ const (
 	MembershipStatic  = "static"
 )
 
-// StaticMembers reports whether the workers are static members of a Kafka consumer group. A dead
-// dynamic member blocks the group's rebalance until its session times out, so kills that repeat
-// faster than that would find no worker with a delivery.
+// StaticMembers reports whether the workers are static members of a Kafka consumer group.
+// MembershipAuto makes them static if kills repeat within the session timeout: a dead dynamic
+// member blocks the group's rebalance for that long, so the next kill would find no worker with a
+// delivery.
 func (p *Profile) StaticMembers() bool {
 	k := &p.Kafka
 	if p.Broker != BrokerKafka || k.Group == GroupShare || k.Membership != MembershipAuto {
@@ -39,15 +42,16 @@ func (p *Profile) StaticMembers() bool {
 }
 
 // keepUnusedKafkaDefaults sets kafka.replicas and kafka.min_replicas to at least 1 if the broker is
-// not Kafka. All releases have stored 1 for such profiles, so their baselines stay comparable.
+// not Kafka. The keys have no effect there, but saved results of every release contain 1, and a
+// different value would make a run incomparable with those baselines.
 func (p *Profile) keepUnusedKafkaDefaults() {
 	if k := &p.Kafka; p.Broker != BrokerKafka {
 		k.Replicas, k.MinReplicas = max(k.Replicas, 1), max(k.MinReplicas, 1)
 	}
 }
 
-// groupFault checks the faults that act on a Kafka consumer group; for other faults, decided is
-// false. why is "" if the fault is supported.
+// groupFault returns why a fault that acts on a Kafka consumer group is unsupported, or "" if it is
+// supported. For any other fault, isGroupFault is false.
 func (p *Profile) groupFault(f Fault) (why string, decided bool) {
 	onKafka := p.Broker == BrokerKafka
 	switch {

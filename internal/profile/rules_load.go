@@ -39,6 +39,7 @@ var partKeys = map[string][]string{
 	"sine": {"level", "amplitude", "cycles"}, PartReplay: {"file"},
 }
 
+// checkReplay checks a part of kind replay. pathOf returns the full path of one of its keys.
 func (v *validator) checkReplay(p *ShapePart, at func(key string) string) {
 	if p.File == "" {
 		v.report(at("file"), "is required for replay: a CSV file of arrival times")
@@ -80,8 +81,9 @@ func checkSizes(v *validator) {
 	}
 }
 
-// checkIneffectiveKeys rejects values that have no effect given the other settings, since the user
-// expects one. Default values are accepted, because a saved profile lists every key.
+// checkIneffectiveKeys rejects values that have no effect given the other settings, since a user
+// who sets a key expects an effect. Default values are accepted, because a saved profile lists
+// every key.
 func checkIneffectiveKeys(v *validator) {
 	l, mode := &v.Load, v.Publish.Mode
 	v.reject(noEffect, []rejection{

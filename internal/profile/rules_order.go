@@ -19,10 +19,11 @@ const (
 	SchemaTypeOwn  = "own"
 )
 
-// InboxBatch is the inbox strategy that works in batches.
+// InboxBatch is the value of inbox.strategy that commits many deliveries at once.
 const InboxBatch = "batch"
 
-// ChecksOrder reports whether orders have several events, whose sequence the run then checks.
+// ChecksOrder reports whether the run checks the sequence of events, which it does if each order
+// has several.
 func (p *Profile) ChecksOrder() bool { return p.Load.Aggregates.Versions > 1 }
 
 // Sharded reports whether the orders are partitioned over several work queues.

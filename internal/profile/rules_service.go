@@ -57,8 +57,8 @@ func checkService(v *validator) {
 // envTemplate matches the service.env placeholders whose values may contain a secret.
 var envTemplate = regexp.MustCompile(`\{\{\s*(postgres|jdbc|amqp|broker|secret_access_key|session_token|env\b)`)
 
-// checkSetupCommand rejects placeholders in arguments, because their values would expose a password
-// in the process list.
+// checkSetupCommand rejects placeholders for secrets in the arguments of setup.command, because
+// their values would show in the process list.
 func (v *validator) checkSetupCommand() {
 	for i, argument := range v.Setup.Command {
 		if envTemplate.MatchString(argument) {
@@ -130,8 +130,8 @@ func checkBuiltinOnlyKeys(v *validator) {
 	}
 }
 
-// checkServiceDone checks that service.done has at most one source, and that its keys fit that
-// source.
+// checkServiceDone checks that service.done has at most one source, sql or event, and that its
+// other keys fit that source.
 func checkServiceDone(v *validator) {
 	d, def := &v.Service.Done, DoneEvent{}
 	setDefaults(&def, "service.done.event")
@@ -152,7 +152,8 @@ func checkServiceDone(v *validator) {
 	}
 }
 
-// checkBusinessKey rejects a key that two messages could share, within a run or across runs.
+// checkBusinessKey rejects a service.done.key whose value two messages could share, within a run or
+// across runs.
 func checkBusinessKey(v *validator) {
 	const path = "service.done.key"
 	switch key, err := envelope.ParseKey(v.Service.Done.Key); {

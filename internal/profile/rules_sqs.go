@@ -21,9 +21,10 @@ func checkSQSKeys(v *validator) {
 	})
 }
 
-// sqsUnsupportedFaults lists the faults that Amazon SQS does not support, in addition to
-// rabbitMQFaults. SQS has no routing between a publisher and its queue, and the local emulator
-// keeps its queues in memory.
+// sqsUnsupportedFaults maps the faults that Amazon SQS does not support, in addition to
+// rabbitMQOnlyFaults, to the closest alternative. The broker cannot be killed or restarted, because
+// the local emulator keeps its queues in memory. The topology cannot be broken, because SQS has no
+// routing between a publisher and its queue.
 var sqsUnsupportedFaults = map[string]string{
 	FaultBrokerKill:         FaultBrokerFreeze,
 	FaultBrokerRestart:      FaultBrokerFreeze,
@@ -89,7 +90,7 @@ func (t *Topology) checkSQSDelays() (key, why string) {
 		return "", ""
 	case t.Strategy == StrategyDelayedRetry:
 		longest, used = sqsMaxVisibility, []time.Duration{t.Tiers[0], t.Tiers[len(t.Tiers)-1]}
-	case t.Strategy != StrategyTTLTiers: // SQS does not apply the delays
+	case t.Strategy != StrategyTTLTiers: // with the other strategies, SQS itself delays nothing
 		return "", ""
 	}
 	plain := *t
@@ -106,7 +107,7 @@ func (t *Topology) checkSQSDelays() (key, why string) {
 	return "topology.time_scale", why + fmt.Sprintf("topology.time_scale %v and topology.jitter false", plain.TimeScale)
 }
 
-// unsupportedDelay returns a retry delay that is not a whole number of seconds or exceeds longest,
+// unsupportedDelay returns a retry delay that is not a whole number of seconds or exceeds maxDelay,
 // or 0 if there is none.
 func (t *Topology) unsupportedDelay(longest time.Duration) time.Duration {
 	for i := range t.Tiers {
@@ -119,8 +120,8 @@ func (t *Topology) unsupportedDelay(longest time.Duration) time.Duration {
 	return 0
 }
 
-// nearestScale returns the smallest time scale, from scale up to 1, at which all tiers are whole
-// seconds, or 0 if there is none.
+// nearestScale returns the smallest topology.time_scale between scale and 1 at which all tiers are
+// whole seconds, or 0 if there is none.
 func nearestScale(tiers []time.Duration, scale float64) float64 {
 	common := time.Duration(0) // greatest common divisor
 	for _, tier := range tiers {

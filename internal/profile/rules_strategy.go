@@ -8,12 +8,12 @@ import (
 
 // Values of topology.strategy: how a failed message returns to the work queue.
 const (
-	StrategyTTLTiers     = "ttl-tiers"
-	StrategyDelayedRetry = "delayed-retry"
-	StrategyRequeue      = "requeue"
-	StrategySleep        = "sleep"
-	StrategyMessageTTL   = "message-ttl"
-	StrategyBackoff      = "backoff"
+	StrategyTTLTiers     = "ttl-tiers"     // a copy waits in a queue whose TTL is the delay
+	StrategyDelayedRetry = "delayed-retry" // the message is requeued, and the broker delays it
+	StrategyRequeue      = "requeue"       // the message is requeued and redelivered at once
+	StrategySleep        = "sleep"         // the handler holds the message for the delay, then requeues it
+	StrategyMessageTTL   = "message-ttl"   // a copy with its own TTL waits in one queue for all delays
+	StrategyBackoff      = "backoff"       // JetStream redelivers the unacked message when its ack wait expires
 	// StrategyDelayedExchange is recognised only so that it can be rejected with an explanation.
 	StrategyDelayedExchange = "delayed-exchange"
 )
@@ -36,15 +36,16 @@ const (
 	ReturnByNack   = "nack"
 )
 
-// RetriesByCopy reports whether the strategy retries by publishing a copy. The other strategies return the
-// original message.
+// RetriesByCopy reports whether the strategy retries by publishing a copy to a retry queue. With
+// the other strategies, the broker redelivers the original message.
 func (t *Topology) RetriesByCopy() bool {
 	return t.Strategy == StrategyTTLTiers || t.Strategy == StrategyMessageTTL
 }
 
-// checkDelayedExchange rejects the community plugin even if the broker has it. The plugin keeps
-// delayed messages in a table on one node that clients cannot read, does not support mandatory
-// publishes, and was discontinued with RabbitMQ 4.2 because 4.3 has no Mnesia (see its README).
+// checkDelayedExchange rejects the strategy that uses RabbitMQ's delayed-message plugin, even if
+// the broker has the plugin. It keeps delayed messages on one node, in a table that clients cannot
+// read, and does not support mandatory publishes. It was discontinued with RabbitMQ 4.2, because
+// 4.3 has no Mnesia (see the plugin's README).
 func checkDelayedExchange(v *validator) {
 	if v.Topology.Strategy == StrategyDelayedExchange {
 		v.report("topology.strategy", "%s needs the plugin rabbitmq_delayed_message_exchange, which RabbitMQ 4.3 no longer runs and whose "+
@@ -52,7 +53,8 @@ func checkDelayedExchange(v *validator) {
 	}
 }
 
-// checkClassicQueues reports every setting that needs quorum queues.
+// checkClassicQueues rejects the settings that need quorum queues if topology.queue_type is
+// classic.
 func checkClassicQueues(v *validator) {
 	t := &v.Topology
 	if t.QueueType != QueueClassic {
@@ -73,8 +75,8 @@ func checkClassicQueues(v *validator) {
 	}
 }
 
-// checkEarlyAck rejects early acks with strategies that return the message, since an acked message
-// cannot be returned.
+// checkEarlyAck rejects acks before the commit with strategies that redeliver the original message,
+// since an acked message cannot be redelivered.
 func checkEarlyAck(v *validator) {
 	if ack := v.Workers.Ack; !v.Topology.RetriesByCopy() && ack != AckAfterCommit {
 		v.report("topology.strategy", "%s returns a failed message to its queue, but with workers.ack %s it is already acked; set workers.ack to %s, or the strategy to %s",

@@ -40,7 +40,7 @@ func (v *validator) checkAxisValues(axis Axis, path string) {
 	known := map[string]bool{}
 	for k, value := range axis.Values {
 		at := fmt.Sprintf("%s.values.%d", path, k)
-		if known[value] && !strings.Contains(value, secret.Placeholder) { // masked secrets may have differed
+		if known[value] && !strings.Contains(value, secret.Placeholder) { // two different secrets look the same once masked
 			v.report(at, "%s is listed twice", quoteShort(value))
 		}
 		known[value] = true

@@ -41,9 +41,9 @@ func checkDeliveryLimit(v *validator) {
 }
 
 // checkDeadLetterCycle rejects the cycle work queue -> (delivery limit) -> tier -> (TTL) -> work
-// queue. It contains no rejection, so the broker drops the message immediately with at-most-once,
-// and holds it forever with at-least-once (observed on RabbitMQ 3.10.8 and 4.3.6). The cycle is
-// allowed if expect.lost is set.
+// queue. RabbitMQ breaks a dead-letter cycle in which no consumer rejects the message: it drops the
+// message immediately with at-most-once dead-lettering, and holds it forever with at-least-once
+// (observed on 3.10.8 and 4.3.6). The cycle is allowed if expect.lost is set.
 func checkDeadLetterCycle(v *validator) {
 	if v.Topology.DeliveryLimitTo == "retry" && v.Expect.Lost == 0 {
 		v.report("topology.delivery_limit_to", "retry creates a cycle that loses messages: the delivery limit and the tier's TTL "+
@@ -51,8 +51,8 @@ func checkDeadLetterCycle(v *validator) {
 	}
 }
 
-// checkDeclare requires declare none exactly when isolation is predeclared, since a new virtual
-// host or prefix has no queues.
+// checkDeclare requires topology.declare to be none exactly when topology.isolation is predeclared:
+// existing queues must not be changed, and a new virtual host or prefix has no queues yet.
 func checkDeclare(v *validator) {
 	none, predeclared := v.Topology.Declare == "none", v.Topology.Isolation == "predeclared"
 	if none && !predeclared {
@@ -105,9 +105,9 @@ func (v *validator) checkFault(f *Fault, path string) {
 	v.checkShareSum(path+".fail", f.Fail.sum())
 }
 
-// rejectOtherKeys reports why for each key of item that is not in allowed and differs from its
-// default. Default values are accepted, because a saved profile lists every key. item and def are
-// pointers to structs of the same type.
+// rejectOtherKeys reports a problem with the given message for each key of item that is not in
+// allowed and differs from its default in def. Default values are accepted, because a saved profile
+// lists every key. item and def are pointers to structs of the same type.
 func (v *validator) rejectOtherKeys(item, def any, allowed []string, path, why string) {
 	given, without := reflect.ValueOf(item).Elem(), reflect.ValueOf(def).Elem()
 	for i := range given.NumField() {

@@ -14,7 +14,7 @@ const (
 	AckAuto         = "auto"
 )
 
-// Values of faults[].point.
+// Values of faults[].point: the moment in the handling of a delivery at which a fault strikes.
 const (
 	PointBeforeCommit = "before-commit"
 	PointAfterCommit  = "after-commit"
@@ -77,12 +77,13 @@ const (
 	EffectCommand = "command"
 )
 
-// Values of effect.via.
+// Values of effect.via: whether the handler sends the HTTP request, or commits an intent row from
+// which a relay sends it.
 const (
 	ViaHandler = "handler"
 	ViaIntent  = "intent"
 
-	// Values of effect.conflict.
+	// Values of effect.conflict: what a 409 response means.
 	ConflictBusy    = "busy"
 	ConflictRefused = "refused"
 )

@@ -11,11 +11,11 @@ import (
 	"time"
 )
 
-// anyCount is the value that disables the check of a count.
+// anyCount is the value that disables the check of a count under the key expect.
 const anyCount = "any"
 
 // scalar decodes a single value by the type of the struct field, and checks it against its row of
-// the table.
+// the key table.
 func (d *decoder) scalar(n *node, v reflect.Value, path string) {
 	if n.kind != scalar {
 		d.fail(n.at, path, "is %s; want %s", n.kind, describeType(v.Type()))

@@ -30,7 +30,7 @@ func Schema() []byte {
 	return b.Bytes()
 }
 
-// schemaOf returns the schema of the key at a path of the table.
+// schemaOf returns the schema of the key at a path of the key table.
 func schemaOf(t reflect.Type, path string) orderedObject {
 	f := cmp.Or(field(path), &Field{}) // the root has no row
 	out := orderedObject{}

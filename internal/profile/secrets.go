@@ -29,8 +29,8 @@ func (p *Profile) AddSecrets(to *secret.Set) {
 	})
 }
 
-// MaskedKeys returns the keys that affect a run and whose secrets were masked when the profile was
-// saved.
+// MaskedKeys returns the keys whose secrets were masked when the profile was saved. It skips
+// description and labels, which do not affect a run.
 func (p *Profile) MaskedKeys() (paths []string) {
 	effective := *p
 	effective.Description, effective.Labels = "", nil
@@ -43,8 +43,8 @@ func (p *Profile) MaskedKeys() (paths []string) {
 	return paths
 }
 
-// WithSecretsOf returns a copy of a saved profile with its secrets restored from other, for each
-// key whose values differ only by masking.
+// WithSecretsOf returns a copy of a saved profile with its secrets restored from other. It restores
+// a value only if masking other's value gives the saved one.
 func (p *Profile) WithSecretsOf(other *Profile) *Profile {
 	texts := map[string]string{}
 	other.mapTexts(func(path, _, text string) string {
@@ -59,18 +59,18 @@ func (p *Profile) WithSecretsOf(other *Profile) *Profile {
 	})
 }
 
-// RedactRecorded masks the secrets in the JSON profile of a result, since results from earlier
-// releases contain them. The rest of the document is unchanged.
+// RedactRecorded masks the secrets in the JSON profile of a result, since earlier releases saved
+// them unmasked. The rest of the document is unchanged.
 func RedactRecorded(document []byte) []byte {
 	var written map[string]any
 	if json.Unmarshal(document, &written) != nil {
 		return document
 	}
 	p := new(Profile)
-	newDecoder(&node{}).value(treeOf(written), reflect.ValueOf(p).Elem(), "") // as in Recorded
+	newDecoder(&node{}).value(treeOf(written), reflect.ValueOf(p).Elem(), "") // ignore problems, as RecordedSettings does
 	p.mapTexts(func(_, name, text string) string {
 		if masked := secret.Mask(name, text); masked != text {
-			if secret.Mask("", text) == masked { // otherwise the text is a secret only under this name
+			if secret.Mask("", text) == masked { // a secret under any name, so replace it everywhere
 				name = ""
 			}
 			document = replaceValue(document, name, text, masked)
@@ -131,8 +131,8 @@ func (m textMapper) apply(v reflect.Value, path, name string) {
 	}
 }
 
-// applyToList treats an item that follows a flag, as in [migrate, --password, hunter2], as the
-// flag's value.
+// applyToList is apply for a slice. It treats an item that follows a flag, as in [migrate,
+// --password, hunter2], as the flag's value.
 func (m textMapper) applyToList(v reflect.Value, path, name string) {
 	if v.Len() == 0 {
 		return

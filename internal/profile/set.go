@@ -8,11 +8,12 @@ import (
 	"unicode/utf8"
 )
 
-// Set is one command-line override. It takes precedence over the file and over earlier overrides.
+// Set is one command-line override of a key, as given with --set. It takes precedence over the file
+// and over earlier overrides.
 type Set struct {
 	Path   string // dotted, such as "faults.0.for"; the index after the last item appends
 	Value  string // YAML, with lists in brackets; strings are taken literally
-	Origin string // the override's name in problems, such as "--rate abc"; default `--set path=value`
+	Origin string // how error messages name the override, such as "--rate abc"; default `--set path=value`
 }
 
 // ParseSet reads "path=value". The value may hold further equal signs, and may be empty.
@@ -49,8 +50,8 @@ type setter struct {
 	at  position
 }
 
-// applyBelow applies the override below n. rest holds the remaining elements of its path; n is
-// located at path and decodes to type t.
+// applyBelow applies the override below n, which is located at path and decodes to type t. rest
+// holds the elements of the override's path that follow path.
 func (s *setter) applyBelow(n *node, t reflect.Type, rest []string, path string) {
 	if len(rest) == 0 {
 		s.replace(n, t, path)

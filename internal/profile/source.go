@@ -20,8 +20,8 @@ type Source struct {
 type Check func(p *Profile, report func(path, message string))
 
 // Parse decodes source, applies the overrides and defaults, and validates the profile, which the
-// caller must not modify. The error has type Problems and lists every problem that is not hidden by
-// another.
+// caller must not modify. The error has type Problems and lists every problem found; a rule is
+// skipped if a key that it reads is invalid.
 func Parse(source Source, sets []Set, checks ...Check) (*Profile, error) {
 	root, problems := read(source)
 	if len(problems) > 0 {
@@ -79,9 +79,9 @@ func ExplicitKeys(source Source) (paths []string) {
 }
 
 // Recorded returns the settings of the JSON profile in a result from any release. Keys that the
-// release lacked get their defaults, so that two results can be compared by meaning. Keys that this
-// build does not know are returned separately by path, since their defaults are unknown. Both maps
-// are nil if document is not a JSON object.
+// release lacked get their defaults, so that a key that was added later does not count as a
+// difference between two results. Keys that this build does not know are returned separately by
+// path, since their defaults are unknown. Both maps are nil if document is not a JSON object.
 func Recorded(document []byte) (settings, unknown map[string]any) {
 	var written map[string]any
 	if json.Unmarshal(document, &written) != nil {
@@ -126,8 +126,8 @@ func treeOf(value any) *node {
 	}
 }
 
-// overlay merges the recorded values in written into the complete profile. Keys that complete lacks
-// are added to unknown.
+// overlay merges written, a profile as a result recorded it, into complete, which has every key of
+// this build. Keys that complete lacks are added to unknown.
 func overlay(complete, written any, path string, unknown map[string]any) any {
 	if written == nil {
 		return complete
@@ -161,7 +161,8 @@ func overlay(complete, written any, path string, unknown map[string]any) any {
 }
 
 // Same reports whether two documents describe the same profile, ignoring formatting, explicit
-// defaults, and the free-text fields Description and Adapted, which can differ between builds.
+// defaults, the values of secrets, and the free-text fields Description and Adapted, which can
+// differ between builds.
 func Same(a, b []byte) bool {
 	if bytes.Equal(a, b) {
 		return true

@@ -22,7 +22,7 @@ type Threshold struct {
 var (
 	thresholdShape = regexp.MustCompile(`^([^<>=]*)(<=|>=|==|<|>)([^<>=]*)$`)
 	pathShape      = regexp.MustCompile(`^[A-Za-z0-9_-]+(\.[A-Za-z0-9_-]+)*$`)
-	// wordShape excludes words that could be numbers, such as inf and nan.
+	// wordShape requires four letters or more, to exclude inf and nan, which could be numbers.
 	wordShape = regexp.MustCompile(`^[a-z]{4,32}$`)
 )
 
@@ -72,7 +72,8 @@ func (t Threshold) Holds(observed float64) bool {
 	}
 }
 
-// ParsedThresholds returns the thresholds of a loaded profile, all of which parse.
+// ParsedThresholds returns the profile's thresholds. It returns no error, because Parse has
+// validated them.
 func (p *Profile) ParsedThresholds() []Threshold {
 	out := make([]Threshold, 0, len(p.Thresholds))
 	for _, text := range p.Thresholds {

@@ -102,7 +102,7 @@ func syntaxProblem(file string, err error) *Problem {
 		return p
 	}
 	p.Message = "is not valid YAML: " + syntax.GetMessage()
-	if strings.Contains(p.Message, "invalid header option") { // it quotes the value, which may be a password
+	if strings.Contains(p.Message, "invalid header option") { // that message quotes the value, which may be a password
 		p.Message = "is not valid YAML: a value that starts with | or > needs quotes"
 	}
 	if tk := syntax.GetToken(); tk != nil && tk.Position != nil {
@@ -215,11 +215,11 @@ func checkTokens(file string, tokens token.Tokens) Problems {
 
 // tokenChecker tracks the nesting of a token stream.
 type tokenChecker struct {
-	line    int // line of the last token
-	onLine  int // block markers on that line: "- - - a" nests three deep
-	open    int // number of unclosed flow brackets
-	keys    int // number of keys so far, counted by their colons
-	started bool
+	line    int  // line of the last token
+	onLine  int  // block nesting on that line: "- - - a" nests three deep
+	open    int  // number of unclosed [ and {
+	keys    int  // number of keys so far, counted by their colons
+	started bool // the document has content, so a "---" would start a second one
 }
 
 // check returns why a token is rejected, or "".

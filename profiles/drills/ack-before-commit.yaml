@@ -13,4 +13,4 @@ thresholds:
   - faults.0.evidence.rounds>=20
   - messages.lost>=10
   - messages.duplicate_effects==0
-expect: {busy_machine: true, lost: 6600}   # busy_machine: an overloaded host is only a warning; lost: every offered message, as the drill measures the actual loss
+expect: {busy_machine: true, lost: 6600}   # busy_machine: an overloaded host is only a warning; lost: all 6,600 may be lost, because the drill measures how many are

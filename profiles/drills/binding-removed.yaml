@@ -13,6 +13,6 @@ faults:
   - {kind: topology.binding-removed, binding: retry, from: 2s, for: 4s}
 thresholds:
   - faults.0.evidence.copies_refused>=10
-  - faults.0.evidence.copies_refused<=5000   # the backoff limits the number of attempts
+  - faults.0.evidence.copies_refused<=5000   # the workers back off instead of republishing in a hot loop
   - signals.reconnects==0
 expect: {busy_machine: true, parked: 0}   # busy_machine: an overloaded host is only a warning

@@ -7,7 +7,7 @@ description: >-
 load: {rate: 600, warmup: 1s, duration: 6s, schemas: {v2: 0.5, v3: 0.25, v3_type: own}}
 workers: {count: 2, prefetch: 50, concurrency: 8, ack_batch: 16}
 thresholds:
-  - messages.ignored>=900   # a quarter of 4,200
+  - messages.ignored>=900   # about a quarter of the 4,200 offered messages have version 3
   - messages.applied>=2900
   - messages.retries_scheduled==0
 expect: {busy_machine: true, parked: 0}   # busy_machine: an overloaded host is only a warning

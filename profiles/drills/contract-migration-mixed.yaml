@@ -10,5 +10,5 @@ workers: {count: 2, prefetch: 50, concurrency: 8, ack_batch: 16}
 thresholds:
   - messages.parked_by_reason.unknown-schema>=100
   - messages.retries_scheduled==0
-  - messages.applied>=3800   # of 4,200, of which 5% are parked
+  - messages.applied>=3800   # 4,200 are offered, and about 5% of them are parked
 expect: {busy_machine: true}   # an overloaded host is only a warning

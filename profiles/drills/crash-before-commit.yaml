@@ -7,7 +7,7 @@ description: >-
 
 load: {rate: 600, warmup: 1s, duration: 18s}
 workers: {count: 2, processes: 2, prefetch: 50, concurrency: 8, ack_batch: 16}
-topology: {delivery_limit: -1}   # a kill requeues all prefetched messages, which must not count against them
+topology: {delivery_limit: -1}   # no limit: each kill requeues all prefetched messages, and a limit would park them
 faults:
   - {kind: workers.kill, point: before-commit, times: 50, from: 500ms, for: 17s}
 thresholds:

@@ -8,11 +8,11 @@ description: >-
 load: {rate: 200, warmup: 1s, duration: 20s}
 workers: {count: 2, prefetch: 50, concurrency: 8, ack_batch: 16}
 retry: {attempts: 4, unknown_attempts: 4}
-topology: {tiers: [5s, 30s, 5m], time_scale: 0.01, jitter: false}   # 50 ms, 300 ms, 3 s: a budget of a few seconds
+topology: {tiers: [5s, 30s, 5m], time_scale: 0.01, jitter: false}   # scaled to 50 ms, 300 ms and 3 s
 faults:
   - {kind: postgres.stop, from: 2s, for: 14s}
 redrive: {rate: 500}
-thresholds:   # with a 3.4 s budget, the outage's first 10.6 s (2,100 messages) are parked; 2 s are slack for a slow machine
+thresholds:   # retries last 3.4 s, so the 2,100 messages of the outage's first 10.6 s are parked; 1700 allows 2 s for a slow machine
   - redrive.parked>=1700
   - messages.parked==0
   - retry_storm.amplification<=5

@@ -8,12 +8,12 @@ description: >-
 load:
   rate: 300
   warmup: 1s
-  duration: 14s     # the fault, the broker's 5 s retry interval, and 1 s of slack
+  duration: 14s     # the fault ends at 8 s; add the broker's 5 s retry interval and 1 s of slack
   bad: [{kind: missing-field, share: 0.1}]
 workers: {count: 2, prefetch: 200, concurrency: 64, ack_batch: 16}
 topology: {park_via: reject}
 faults:
-  - {kind: topology.parking-unavailable, from: 1s, for: 7s}    # the broker's statistics lag by up to 6 s
+  - {kind: topology.parking-unavailable, from: 1s, for: 7s}    # 7 s, because the broker's count of held messages lags by up to 6 s
 thresholds:
   - faults.0.evidence.dead_letters_held>=20
   - messages.parked>=300

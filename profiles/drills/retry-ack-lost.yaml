@@ -13,4 +13,4 @@ faults:
 thresholds:
   - faults.0.evidence.rounds>=50   # number of kills performed
   - messages.duplicate_deliveries>=50
-expect: {busy_machine: true, parked: 0}   # an overloaded host is a warning and does not invalidate the run
+expect: {busy_machine: true, parked: 0}   # busy_machine: an overloaded host is only a warning

@@ -4,7 +4,7 @@ description: >-
   connection stays open until the broker misses its heartbeats. The drill passes if the trapped
   messages still take effect, once each. Their age shows how long they were trapped.
 
-load: {rate: 600, warmup: 1s, duration: 12s, skus: 20000}   # the frozen process keeps its row locks; with few SKUs they would block the other
+load: {rate: 600, warmup: 1s, duration: 12s, skus: 20000}   # the frozen process keeps its row locks; with few SKUs they would block the other process
 workers: {count: 2, processes: 2, prefetch: 50, concurrency: 8, ack_batch: 16, heartbeat: 2s}
 topology: {delivery_limit: -1}
 faults:

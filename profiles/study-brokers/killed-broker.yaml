@@ -5,7 +5,7 @@ description: >-
   the outage are sent after the restart. Every confirmed message must survive. The maximum sojourn
   shows how long the outage lasted for clients.
 
-load: {rate: 300, duration: 6s, shed_after: 1m}   # the kill waits until the queues are 5 s old
+load: {rate: 300, duration: 6s, shed_after: 1m}   # spillway delays the kill until the queues are 5 s old: RabbitMQ can lose a newer queue
 workers: {count: 2, prefetch: 50, concurrency: 8, ack_batch: 16, heartbeat: 2s, handler_timeout: 6s}
 topology: {delivery_limit: -1}
 faults:

@@ -8,7 +8,7 @@ description: >-
 load:
   rate: 240
   warmup: 2s
-  duration: 30s       # 4 s before the outage, 22 s after it: more than five times its length
+  duration: 30s       # 22 s follow the 4 s outage, to leave time for the recovery
 
 workers:
   count: 2

@@ -8,7 +8,7 @@ description: >-
 load:
   rate: 5000
   duration: 20s
-  shape:              # 4 s of load, then 16 s without load for the remaining failures
+  shape:              # 4 s of load, then 16 s without load, in which the queued messages fail
     - {kind: flat, level: 1, share: 1}
     - {kind: flat, level: 0, share: 4}
   confirm_window: 1000

@@ -30,18 +30,18 @@ import (
 
 // assembly holds the parts of a run: the components that each own one concern (see part.Part).
 type assembly struct {
-	parts   []part.Part // in reporting order; includes the parts below
+	parts   []part.Part // in reporting order; includes the parts that also have a field below
 	usage   *host.Usage
 	load    *load.Load
 	workers *workergroup.Group
 	monitor *monitor.Monitor
 	faults  *injector.Runner
 	calls   *inventory.ExternalCalls // nil without external effects
-	lead    *instances.Lead          // nil in a single-instance run
+	lead    *instances.Lead          // coordinates the other instances; nil in a single-instance run
 	tracker *stages.Tracker          // nil with Options.Unobserved, as is meter
 	meter   *utilization.Meter
 
-	watcher    atomic.Pointer[service.Watcher] // nil with built-in workers; atomic because scrapes read it during assembly
+	watcher    atomic.Pointer[service.Watcher] // nil with built-in workers; atomic because a metrics scrape may read it during assemble
 	unattended atomic.Bool                     // all workers have exited, so the queues cannot drain
 }
 
@@ -57,7 +57,7 @@ func (r *run) assemble() error {
 		}
 	}
 	r.addMeter()
-	r.parts = append(r.parts, r.usage) // last: other findings explain more than a busy machine
+	r.parts = append(r.parts, r.usage) // last: its findings about a busy machine explain less than those of other parts
 	slices.SortStableFunc(r.parts, func(a, b part.Part) int { return reportOrder(a) - reportOrder(b) })
 	if err := r.faults.Prepare(r.workers); err != nil {
 		return environmentErrorf("%w", err)
@@ -76,7 +76,8 @@ func (r *run) openMonitor() error {
 	return err
 }
 
-// observeReadyDepth passes a poll of the work queue's depth to the scaler and the meter.
+// observeReadyDepth passes a poll of the work queue's depth to the workers' autoscaler and to the
+// utilization meter.
 func (r *run) observeReadyDepth(at time.Duration, ready int) {
 	r.workers.ObserveDepth(at, ready)
 	if r.meter != nil {
@@ -169,7 +170,7 @@ func (r *run) newMessageLog() messageLog {
 	return ledger.New(r.plan.TierNames(), r.o.Profile.Topology.ParkingRetention, r.system().unseenFor(r)).WithLateCounts(admin.CountAge(r.namespace))
 }
 
-// loadObserver returns all observers of load events. more are the load's own observers.
+// loadObserver returns all observers of load events, including more, which package load supplies.
 func (r *run) loadObserver(more ...event.LoadObserver) event.LoadObserver {
 	if r.o.Unobserved {
 		return r.ledger

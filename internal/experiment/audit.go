@@ -40,7 +40,7 @@ func (r *run) audit() {
 	for _, what := range r.namespace.NotAudited() {
 		truth.Unaudited(what)
 	}
-	r.env = r.environment() // meanwhile, messages moving between queues can arrive
+	r.env = r.environment() // between the two reads, so that messages moving between queues have more time to arrive
 	r.system().readQueues(ctx, r, truth)
 	r.Account = r.ledger.Account(truth)
 	r.parts = append(r.parts, &brokerReport{broker: r.broker, profile: r.o.Profile})
@@ -49,8 +49,8 @@ func (r *run) audit() {
 }
 
 // markQuiescent tells the broker driver that no more messages will move between queues, provided
-// that the drain completed and the retry tiers are empty. Messages still in transit can arrive
-// while the database is read.
+// that the drain completed and the retry tiers are empty. Call it before reading the database, so
+// that messages still in transit can arrive meanwhile.
 func (r *run) markQuiescent(ctx context.Context) {
 	namespace, moves := r.namespace.(admin.Quiescer)
 	if !moves || !r.Drained {
@@ -141,7 +141,8 @@ func (r *run) readBroker(ctx context.Context, truth *ledger.Truth) {
 	}
 }
 
-// eventReader is the part that knows which output events the events queue must contain.
+// eventReader is the part that checks the events queue against the output events that the workers
+// must have published.
 type eventReader interface {
 	Stored(run, messageID string, truth *ledger.Truth)
 	QueueRead()
@@ -187,7 +188,7 @@ func (a *queueAudit) record(found map[string][]admin.Stored) {
 	a.run.ledger.Expired(a.run.base.Now(), a.truth.Expirable)
 }
 
-// missing records found and reports whether any messages are still unaccounted for.
+// missing records the messages found so far, and reports whether any are still unaccounted for.
 func (a *queueAudit) missing(found map[string][]admin.Stored) bool {
 	a.record(found)
 	account := a.run.ledger.Account(a.truth)

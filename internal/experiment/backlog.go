@@ -15,8 +15,9 @@ import (
 const (
 	// backlogPoll is the resolution of a backlog's drain time.
 	backlogPoll = 20 * time.Millisecond
-	// caughtUpWithin is how much of the concurrent load may be in the work queue when the backlog
-	// counts as drained. A queue under load is never empty for long.
+	// caughtUpWithin is the tolerance for a drained backlog: the work queue may still hold as many
+	// messages as the concurrent load offers in this time. A queue under load is never empty for
+	// long.
 	caughtUpWithin = 100 * time.Millisecond
 	// ageSampleWait lets the monitor sample message ages once more after the drain. Otherwise the
 	// monitor's last sample would be the age of the backlog.
@@ -31,13 +32,13 @@ type backlog struct {
 	run      *run
 	released chan struct{} // closed when spillway's workers may start
 	resume   func()        // restarts the user's service; nil with built-in workers
-	start    atomic.Int64  // when consumers and measured load started, on the run's clock
+	start    atomic.Int64  // when the consumers and the measured load started, on the run's clock
 
 	filledAt           time.Duration // when the backlog was published, on the run's clock
-	offered, confirmed int64         // message counts when the backlog was published
+	offered, confirmed int64         // message counts at filledAt
 
 	watching      part.Background // owns the fields below until it stops
-	resolved      int64           // all lower sequence numbers are handled or parked
+	resolved      int64           // lowest sequence number that is not yet known to be handled or parked
 	drainedAt     time.Duration   // when the backlog had drained, on the run's clock; 0 until then
 	loadConfirmed int64           // messages of the concurrent load that were confirmed by then
 }
@@ -94,8 +95,8 @@ func (b *backlog) awaitRelease() {
 	}
 }
 
-// watch polls until the backlog has drained, and then stops the load unless a schedule or faults
-// remain.
+// watch polls until the backlog has drained. It then stops the load, unless the profile also has a
+// concurrent load or faults.
 func (b *backlog) watch(ctx context.Context) {
 	for b.drainedAt == 0 {
 		if !broker.Wait(ctx, backlogPoll) {
@@ -108,7 +109,7 @@ func (b *backlog) watch(ctx context.Context) {
 	}
 }
 
-// poll records the time if the backlog has drained. If effects are not checked, it relies on the
+// poll sets drainedAt if the backlog has drained. If effects are not checked, it relies on the
 // queue depth alone.
 func (b *backlog) poll(ctx context.Context) {
 	r := b.run
@@ -149,7 +150,8 @@ func (b *backlog) stopWatching(ctx context.Context) {
 	broker.Wait(ctx, ageSampleWait)
 }
 
-// Report implements part.Part.
+// Report adds how long the backlog took to publish and to drain. A backlog that was not published
+// in full invalidates the run.
 func (b *backlog) Report(o *part.Outcome, res *result.Result, f *verdict.Findings) {
 	l := &b.run.o.Profile.Load
 	res.Backlog = &result.Backlog{Messages: b.confirmed, FillSeconds: max(0, b.filledAt-part.LeadTime).Seconds()}
@@ -165,5 +167,5 @@ func (b *backlog) Report(o *part.Outcome, res *result.Result, f *verdict.Finding
 	}
 }
 
-// Close implements part.Part.
+// Close stops polling.
 func (b *backlog) Close() { b.watching.Stop() }

@@ -11,8 +11,8 @@ import (
 	"spillway/internal/result/verdict"
 )
 
-// brokerReport is the part that reports broker-specific caveats: an adapted profile, messages that
-// could only be counted, and retried requests.
+// brokerReport is the part that reports broker-specific caveats: settings that were changed to suit
+// the broker, messages that the audit could count but not identify, and retried requests.
 type brokerReport struct {
 	part.None
 

@@ -9,11 +9,11 @@ import (
 
 const (
 	// connectTimeout bounds the wait for the initial connections. Every first attempt succeeds or
-	// fails within this time. Failed connections are not waited for; the finding never-connected
-	// reports them.
+	// fails within this time. The run does not wait for a second attempt; the finding
+	// never-connected reports a client that never succeeds.
 	connectTimeout = 15 * time.Second
-	// clockNotice is how long before the first message the clock is set. Worker processes receive
-	// the new time within 3 ms.
+	// clockNotice is how long before the first message the clock is set. It leaves time to tell the
+	// worker processes, which takes up to 3 ms.
 	clockNotice = 10 * time.Millisecond
 )
 
@@ -32,7 +32,7 @@ func (r *run) startClock(ctx context.Context) {
 	}
 	ahead := clockNotice
 	if r.lead != nil {
-		ahead = part.LeadTime // other machines need longer, and no clock may be negative
+		ahead = part.LeadTime // other machines need more notice; any more than this would make the clock start below 0
 	}
 	start := r.alignClock(ctx, part.LeadTime-ahead)
 	r.base.Restart(start, start)

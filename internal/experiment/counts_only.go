@@ -54,10 +54,10 @@ func (o *outcomes) sum() (n int64) {
 	return n
 }
 
-// Shed implements event.LoadObserver.
+// Shed counts a message that the load dropped without publishing it.
 func (c *countsOnly) Shed(int64, time.Duration) { c.shed.Add(1) }
 
-// Settled implements event.LoadObserver.
+// Settled counts the outcome of a publish.
 func (c *countsOnly) Settled(e event.Settled) {
 	if !e.Final {
 		c.republished[e.Outcome].Add(1)
@@ -72,7 +72,7 @@ func (c *countsOnly) Settled(e event.Settled) {
 // Redriven does nothing, because individual messages are not tracked.
 func (c *countsOnly) Redriven(int64, time.Duration) {}
 
-// Emptied does nothing.
+// Emptied does nothing, for the same reason.
 func (c *countsOnly) Emptied(time.Duration) {}
 
 // SetDepths does nothing.
@@ -92,7 +92,7 @@ func (c *countsOnly) Exceptions(*ledger.Truth, ledger.Account) iter.Seq[ledger.E
 // Unresolved returns false.
 func (c *countsOnly) Unresolved(int64) bool { return false }
 
-// Acked implements event.WorkObserver.
+// Acked counts n acked deliveries.
 func (c *countsOnly) Acked(n int, _ time.Duration) { c.acked.Add(int64(n)) }
 
 // Counts returns the totals. The offered and published counts are derived from settled publishes.

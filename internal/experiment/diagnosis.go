@@ -47,7 +47,7 @@ func (r *run) recorder() *diagnosis.Recorder {
 	return nil
 }
 
-// Report implements part.Part.
+// Report adds what was observed of the service, and a finding for each diagnosed defect.
 func (d *diagnoser) Report(o *part.Outcome, res *result.Result, f *verdict.Findings) {
 	d.Missed(d.incomplete())
 	res.Service = d.Summary()
@@ -64,7 +64,8 @@ func (d *diagnoser) Report(o *part.Outcome, res *result.Result, f *verdict.Findi
 	}
 }
 
-// healed returns when the last fault ended. The injector reports earlier, so faults is complete.
+// healed returns when the last fault ended. faults is complete, because the fault injector reports
+// before this part.
 func (d *diagnoser) healed(faults []result.Fault) time.Time {
 	seconds := 0.0
 	for _, f := range faults {

@@ -16,8 +16,9 @@ import (
 	"spillway/internal/result/verdict"
 )
 
-// The drain polls at a tenth of its elapsed time, within these bounds. Polling thus neither
-// prolongs a short drain nor slows down a long one.
+// The interval between a drain's polls is a tenth of the time that the drain has taken so far,
+// within these bounds. A short drain is thus noticed promptly, and a long one is not slowed down by
+// polling.
 const (
 	drainPollShort = 5 * time.Millisecond
 	drainPollLong  = 100 * time.Millisecond
@@ -38,7 +39,7 @@ func (r *run) drain(ctx context.Context) bool {
 		return false
 	}
 	r.Drained = r.settle(ctx, "drain")
-	if vhost := r.vhost(); vhost != nil { // final count of the queues that disappear with the service
+	if vhost := r.vhost(); vhost != nil { // count the queues now, because some disappear when the service stops
 		polling, cancel := context.WithTimeout(ctx, closeTimeout)
 		defer cancel()
 		_, _ = vhost.Poll(polling, 0) // the audit reports an unresponsive broker
@@ -46,7 +47,8 @@ func (r *run) drain(ctx context.Context) bool {
 	return true
 }
 
-// settle waits up to drain.timeout for the queues to empty, and reports whether they did.
+// settle waits up to drain.timeout for the queues to empty, and reports whether they did. step is
+// the prefix of its log lines.
 func (r *run) settle(ctx context.Context, what string) bool {
 	ctx, cancel := context.WithTimeout(ctx, r.o.Profile.Drain.Timeout)
 	defer cancel()
@@ -71,15 +73,15 @@ type drainer struct {
 	messageLog messageLog
 	ready      func(ctx context.Context) (int, error) // ready messages in work queues and retry tiers
 
-	// parked returns the number of unresolved messages in parking queues for which no events are
-	// emitted. It is nil if there are no such queues.
+	// parked returns how many unresolved messages are in parking queues that only a peek can
+	// reveal, because no event reports them. It is nil if there are no such queues.
 	parked func(ctx context.Context) int
 
 	shared     bool         // the queues may also hold messages of other producers
 	unattended *atomic.Bool // whether all workers have exited
 
 	progressAt time.Duration // when the drain last made progress
-	progress   int64         // total of the event counters at the last progress
+	progress   int64         // sum of the event counters at progressAt
 }
 
 // planDrainer returns a drainer for the plan's queues.
@@ -98,8 +100,9 @@ func (r *run) readyInPlan(ctx context.Context) (total int, err error) {
 	return total, err
 }
 
-// pendingIn returns the number of messages to wait for in a virtual host. Messages that may be
-// foreign or output events count only while the run has unresolved messages.
+// pendingIn returns the number of messages to wait for in a virtual host. Messages that may belong
+// to another producer, or may be the service's output events, count only up to the number of the
+// run's unresolved messages.
 func (r *run) pendingIn(ctx context.Context, vhost *service.Vhost) (int, error) {
 	onPath, others, err := vhost.Pending(ctx)
 	v := r.ledger.View(r.base.Now())
@@ -133,7 +136,7 @@ func (d *drainer) settle(ctx context.Context) (ledger.DrainStatus, ledger.View) 
 		if d.restIsParked(ctx, &signs) {
 			return ledger.Settled, signs.View
 		}
-		if ctx.Err() == nil { // otherwise the broker was not polled
+		if ctx.Err() == nil { // otherwise the poll failed, so the previous status stays
 			atTimeout = statusAtTimeout(&signs)
 		}
 		if unattended && signs.HasWork() || !broker.Wait(ctx, drainPoll(d.now()-start)) {
@@ -142,12 +145,13 @@ func (d *drainer) settle(ctx context.Context) (ledger.DrainStatus, ledger.View) 
 	}
 }
 
-// idleFor is how long a service must have reported no result to count as idle when the drain times
-// out.
+// idleFor is how long the drain must have made no progress for a service to count as idle when the
+// drain times out.
 const idleFor = time.Second
 
-// statusAtTimeout returns Silent if an idle service has settled all remaining messages. Messages
-// that the service discarded are not a backlog.
+// statusAtTimeout returns the status of a drain that times out in state s. It is Silent if the
+// service is idle and has acked or rejected all remaining messages: what the service discarded is
+// not a backlog. Otherwise it is Draining.
 func statusAtTimeout(s *ledger.DrainState) ledger.DrainStatus {
 	if v := &s.View; s.Ready == 0 && !s.HasWork() && v.Backlog+v.Pending == 0 && s.IdleFor >= idleFor {
 		return ledger.Silent
@@ -165,8 +169,8 @@ func (d *drainer) restIsParked(ctx context.Context, s *ledger.DrainState) bool {
 	return d.parked != nil && s.Ready == 0 && !s.HasWork() && s.IdleFor >= peekAfter && d.parked(ctx) >= unresolved(&s.View)
 }
 
-// poll samples the state of the drain. It does not query the broker while the events show
-// outstanding work.
+// poll samples the state of the drain. It does not query the broker while events show that messages
+// are unacked, waiting for a retry, or still being processed.
 func (d *drainer) poll(ctx context.Context) ledger.DrainState {
 	c := d.messageLog.Counts()
 	moved := c.Delivered + c.Acked + c.Released + c.Confirmed + c.Retried + c.Applied
@@ -188,8 +192,8 @@ func (d *drainer) poll(ctx context.Context) ledger.DrainState {
 }
 
 // redriveParked moves parked messages back to the work queue and waits until they are processed. It
-// is skipped if the load stopped early. Cancelling ctx stops the redrive, and cancelling hard stops
-// the wait.
+// is skipped if the load stopped early. Cancelling ctx stops the redrive, and cancelling
+// hardStopCtx stops the wait.
 func (r *run) redriveParked(ctx, hard context.Context) {
 	cfg := &r.o.Profile.Redrive
 	if cfg.Rate == 0 {
@@ -222,7 +226,7 @@ type redriveReport struct {
 	err   error // why the redrive stopped early; nil if it completed
 }
 
-// Report implements part.Part.
+// Report adds the redrive's counts. A redrive that stopped early invalidates the run.
 func (r *redriveReport) Report(o *part.Outcome, res *result.Result, f *verdict.Findings) {
 	res.Redrive = &r.moved
 	if r.err != nil && !o.Interrupted { // an interrupt explains the error

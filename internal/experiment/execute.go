@@ -28,10 +28,10 @@ var errOutOfTime = errors.New("--max-time expired")
 //
 // The steps use these contexts:
 //
-//   - hard ignores an interrupt. Cancelling it aborts the workers.
-//   - alive ends on an interrupt, or when a server or an instance dies.
-//   - graceful ends with alive or when --max-time expires, and stops the load.
-//   - sending ends when the run abandons its unconfirmed messages.
+//   - hardStopCtx ignores an interrupt. Cancelling it aborts the workers.
+//   - aliveCtx ends on an interrupt, or when a server or an instance dies.
+//   - offerCtx ends with aliveCtx or when --max-time expires, and stops the load.
+//   - sendCtx ends when the run abandons its unconfirmed messages.
 func (r *run) execute(ctx context.Context) error {
 	hard, hardStop := context.WithCancel(context.WithoutCancel(ctx))
 	defer hardStop()
@@ -65,12 +65,12 @@ func (r *run) execute(ctx context.Context) error {
 	})
 
 	r.offer(graceful, sending, giveUp, &loading)
-	if !r.serverExits.any() && r.drain(hard) { // a dead server cannot drain
+	if !r.serverExits.any() && r.drain(hard) { // the queues cannot drain once a server has died
 		r.redriveParked(alive, hard)
 	}
 	r.backlog.stopWatching(hard)
 	r.awaitAcks(hard)
-	r.Interrupted = ctx.Err() != nil // checked late: an interrupt does not stop the drain
+	r.Interrupted = ctx.Err() != nil // checked this late because an interrupt may also arrive during the drain
 	r.stopWorkers(hardStop, &serving)
 	finishParts()
 	stopWatching()
@@ -107,8 +107,7 @@ func (r *run) offerContext(ctx context.Context) (context.Context, context.Cancel
 }
 
 // offer runs the faults concurrently with the load, which has already started. It returns when
-// every publish has a final outcome and every fault is healed. Cancelling sending abandons the
-// unconfirmed messages.
+// every publish has a final outcome and every fault is healed. abandonUnconfirmed cancels sendCtx.
 func (r *run) offer(graceful, sending context.Context, giveUp context.CancelFunc, loading *errgroup.Group) {
 	stop := context.AfterFunc(graceful, r.load.Stop)
 	defer stop()

@@ -17,13 +17,14 @@ import (
 	"spillway/internal/result/verdict"
 )
 
-// baseline holds the queue depths of a running service at the start of the run. It is empty if the
-// run owns the queues.
+// baseline holds the number of ready messages in each queue of an already running service, at the
+// start of the run. It is empty if the run owns the queues.
 type baseline struct {
 	ready map[string]int
 }
 
-// planInUse finds the queues of a running service, and rejects queues that cannot be measured.
+// planInUse finds the queues of a service that is already running, and records their initial
+// depths. It rejects queues that cannot be measured.
 func (r *run) planInUse(ctx context.Context, path topology.Path) (*topology.Plan, error) {
 	namespace := r.broker.Attach("")
 	defer namespace.Close()
@@ -59,7 +60,8 @@ func (r *run) planInUse(ctx context.Context, path topology.Path) (*topology.Plan
 	return plan, nil
 }
 
-// lookupDepth returns the depth of the queue named by a profile key.
+// lookupDepth returns the depth of a queue. key is the profile key that names the queue, for
+// errors.
 func lookupDepth(ctx context.Context, namespace admin.Namespace, key, queue string) (admin.Depth, error) {
 	depth, err := namespace.Depth(ctx, queue)
 	switch {
@@ -156,11 +158,12 @@ func (r *run) readParking(ctx context.Context, truth *ledger.Truth) (unread int6
 }
 
 // inProgress returns how many messages the service, which keeps running, may still be processing.
-// It returns 0 if the drain saw all of them complete.
+// With service.done, that is 0 if the drain saw all of them complete, and otherwise math.MaxInt64,
+// for any number. Without service.done, it is the growth of the queues plus the unacked messages.
 func (r *run) inProgress(ctx context.Context) (n int64) {
 	t := &r.o.Profile.Topology
 	if r.o.Profile.Service.Done.Configured() {
-		if r.Drained && t.Management != topology.ManagementNone { // without statistics, unacked messages are unknown
+		if r.Drained && t.Management != topology.ManagementNone { // without the management API, unacked messages are unknown
 			return 0
 		}
 		return math.MaxInt64
@@ -193,7 +196,7 @@ func (r *run) warnInUse(f *verdict.Findings) {
 // removeCommand returns the command line that removes the run's messages from the parking queue.
 func (r *run) removeCommand() string {
 	words := []string{"spillway", "redrive", "--remove", "--run", r.o.RunID, "--from", r.plan.Parking}
-	if at := r.o.Profile.Message.ID; at != "message_id" { // the default
+	if at := r.o.Profile.Message.ID; at != "message_id" { // the default needs no flag
 		words = append(words, "--id-at", at)
 	}
 	if namespace, can := r.namespace.(admin.Addressable); can {

@@ -25,7 +25,8 @@ func partitionOf(r *profile.Retention) time.Duration {
 	return 0
 }
 
-// addInventory adds the parts of the built-in inventory service that the profile enables.
+// addInventory adds the optional parts of the inventory service, which is the application that the
+// built-in workers implement.
 func (r *run) addInventory() error {
 	p := r.o.Profile
 	if !p.Topology.RetriesByCopy() {
@@ -63,10 +64,12 @@ func (r *run) connectToSchema(conns int, name string) (*postgres.DB, error) {
 	return db, nil
 }
 
-// eventsKillSalt makes the kills of the event relays independent of those of the order relays.
+// eventsKillSalt is mixed into the seed, so that the event relays are killed independently of the
+// relays that publish the orders.
 const eventsKillSalt = 0x65766b6c
 
-// addEventRelay adds the relay that publishes refusal events, if the profile enables it.
+// addEventRelay adds the outbox relay that publishes an event for each refused order, if the
+// profile enables it.
 func (r *run) addEventRelay() error {
 	p := r.o.Profile
 	if !p.RelaysEvents() {

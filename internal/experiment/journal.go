@@ -18,12 +18,12 @@ const maxNamedIDs = 3
 var problemsByCode = map[string]string{"lost": journal.Lost, "duplicate-effects": journal.Duplicated, "missing-effects": journal.WithoutEffect}
 
 // journalPart records the timelines of messages, and saves the timelines of messages with a
-// problem. It reports after the fault injector.
+// problem. It must report after the fault injector, because it reads the faults from the result.
 type journalPart struct {
 	part.None
 	*recorder.Recorder
 
-	output *outputDir // its directory changes if an interrupted run replaces an earlier result
+	output *outputDir // a pointer, because the directory changes if an interrupted run replaces an earlier result
 }
 
 // addJournal adds the part that records the timeline of each message.
@@ -37,10 +37,11 @@ func (r *run) addJournal() error {
 	return nil
 }
 
-// Close implements part.Part.
+// Close closes the recorder.
 func (j *journalPart) Close() { j.Recorder.Close() }
 
-// Report implements part.Part. A failure to write the files does not change the verdict.
+// Report saves the timelines, and adds the first affected message ids to the findings. A failure to
+// write the files does not change the verdict.
 func (j *journalPart) Report(o *part.Outcome, res *result.Result, f *verdict.Findings) {
 	summary, messages := j.Extract(recorder.Audit{Exceptions: o.Exceptions, Messages: &res.Messages, Faults: res.Faults, OfferedUntil: o.OfferedUntil})
 	if summary == nil {

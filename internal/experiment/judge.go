@@ -95,10 +95,10 @@ func (r *run) addWarnings(res *result.Result, f *verdict.Findings) {
 
 const (
 	// minProcessedShare is the share of the offered load that must be processed during the load
-	// phase.
+	// phase. Below it, the run has fallen behind.
 	minProcessedShare = 0.9
-	// maxInProgress is how much of the load may be in progress at any time. In a short run, the
-	// latest messages have had no time to complete.
+	// maxInProgress is a tolerance for short runs: the messages offered in this much time may be
+	// unfinished when the load ends, because they have had no time to complete.
 	maxInProgress = time.Second
 )
 
@@ -108,12 +108,12 @@ const (
 // progress because of slow handlers or network latency.
 func (r *run) warnBehind(res *result.Result, f *verdict.Findings) {
 	start, end, ok := r.measured.span()
-	if !ok || r.History == nil && r.gaps().Has(ledger.NoEffects) { // only queue depths are known
+	if !ok || r.History == nil && r.gaps().Has(ledger.NoEffects) { // completions are unknown; only queue depths are known
 		return
 	}
 	over := end.at - start.at
 	offered, done := end.counts.Offered-start.counts.Offered, completed(&end.counts)-completed(&start.counts)
-	if r.History != nil { // includes discarded messages, which are not a backlog
+	if r.History != nil { // its count includes messages that the service discarded, which are not a backlog
 		done, _ = r.History.Count(start.at, end.at)
 	}
 	inProgress := int64(bottleneck.InProgress(res, r.o.Profile, float64(offered)/over.Seconds()))

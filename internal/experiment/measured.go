@@ -26,8 +26,8 @@ type reading struct {
 	databaseKnown bool // whether database is valid
 }
 
-// follow takes one reading after the warm-up and one when the schedule ends. It takes none if the
-// load stops during the warm-up.
+// follow takes one reading when warmup has passed and one when scheduleEnded is closed. It takes
+// none if the load stops during the warm-up.
 func (m *measured) follow(ctx context.Context, warmup time.Duration, walked <-chan struct{}, read func(context.Context) reading) {
 	select {
 	case <-time.After(warmup):
@@ -39,7 +39,7 @@ func (m *measured) follow(ctx context.Context, warmup time.Duration, walked <-ch
 	}
 	select {
 	case <-walked:
-		m.set(&m.end, read(context.WithoutCancel(ctx))) // a short drain may end before the database responds
+		m.set(&m.end, read(context.WithoutCancel(ctx))) // not cancellable: a short drain may end ctx before the database responds
 	case <-ctx.Done():
 	}
 }

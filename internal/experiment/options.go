@@ -1,6 +1,7 @@
 // Package experiment executes one run: preflight, provision, warm-up, load with faults, drain,
 // audit and save. It wires the run's components (see part.Part) together and makes no decisions
-// about messages; the verdict follows from the ledger and the thresholds.
+// about messages. The verdict follows from the ledger, which records what happened to each message,
+// and from the profile's thresholds.
 //
 // When the caller's context is cancelled, the load stops immediately, the backlog drains for up to
 // drain.timeout, and the run is audited and saved normally. By default, a run that passes or that
@@ -38,7 +39,7 @@ type Servers struct {
 	Broker     open.Address
 	Postgres   string        // connection URI
 	Control    stack.Control // controls servers that spillway started; nil for external servers
-	TargetsDir string        // file discovery directory of the stack's Prometheus, or ""
+	TargetsDir string        // where Prometheus, if spillway started it, discovers scrape targets; otherwise ""
 	Persistent bool          // the servers outlive the run
 }
 
@@ -67,12 +68,12 @@ type Options struct {
 	AllowHosts []string         // non-loopback hosts that may receive load
 	Metrics    *Endpoint        // exports the metrics; nil for none
 	Traces     *Traces          // nil disables tracing
-	Instances  instances.Config // other instances that publish or consume for this run
+	Instances  instances.Config // other spillway processes that publish or consume for this run
 	MaxTime    time.Duration    // stops the load and starts the drain; 0 is no limit
 	Log        io.Writer        // receives one line per step
 	Progress   func(Progress)
-	// SkipDrain, if not nil, is called when the load has ended and the series in dir covers it. If
-	// it returns true, the backlog stays in the queues and is counted there.
+	// SkipDrain, if not nil, is called when the load has ended and the time series file in dir is
+	// up to date. If it returns true, the backlog stays in the queues and is counted there.
 	SkipDrain func(dir string) bool
 	Page      *live.Page // live view in the browser; nil for none
 
@@ -83,7 +84,8 @@ type Options struct {
 	Judged    func(ctx context.Context, res *result.Result, left Leftovers)
 }
 
-// Traces configures trace export. One in Every messages is traced regardless of its outcome.
+// Traces configures trace export. Every is the sampling interval: with 100, one message in 100 is
+// traced regardless of its outcome.
 type Traces struct {
 	To    trace.Endpoint
 	Every int64
@@ -100,7 +102,7 @@ func (t *Traces) every() int64 {
 // Leftovers locates the messages and effects of a finished run.
 type Leftovers struct {
 	Vhost   string
-	Queues  []string // may hold messages; excludes the workers' events queue
+	Queues  []string // queues that may hold the load's messages; excludes the workers' events queue
 	Parking string   // the parking queue, which is also in Queues
 	Schema  string
 	Record  func(each func(messageID string, effects int64)) // iterates over the effects at the built-in HTTP service; nil if that is not used

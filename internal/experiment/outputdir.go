@@ -73,9 +73,9 @@ func existingAncestor(dir string) string {
 	return dir
 }
 
-// remedy suggests a fix for a results directory that cannot be created or written. The container of
-// docker-compose.yml, which sets SPILLWAY_USER, has no other directory to choose, so its user must
-// own this one.
+// remedy suggests a fix for a results directory that cannot be created or written. SPILLWAY_USER is
+// set in the container of docker-compose.yml. No other directory can be chosen there, so the fix is
+// to run as the owner of this one.
 func remedy(dir string, err error) string {
 	if os.Getenv("SPILLWAY_USER") == "" || !errors.Is(err, fs.ErrPermission) {
 		return "choose another directory with -o"
@@ -100,7 +100,7 @@ func checkWritable(dir string) error {
 }
 
 // foreignFile returns the first file in dir that a run might overwrite but that no run wrote, or ""
-// if there is none. text is the run's profile; an identical copy of it may be overwritten.
+// if there is none. profileText is the run's profile; an identical copy of it may be overwritten.
 func foreignFile(dir string, text []byte) string {
 	names := []string{result.FileResult, result.FileProfile, result.FileSeries, result.FileReport, journal.FileMessages, journal.FileTimelines}
 	for _, pattern := range []string{filepath.Join(result.DirLatency, "*.hlog"), filepath.Join(result.DirStackLogs, "*.log")} {
@@ -163,11 +163,12 @@ func hasMarker(path, marker string) bool {
 // isResult reports whether a file is the result of a run, in any schema version.
 func isResult(path string) bool { return hasMarker(path, markers[".json"]) }
 
-// maxKeptProfile is a size in bytes that exceeds any profile that a run saves.
+// maxKeptProfile limits how many bytes of a saved profile are read. No profile that a run saves is
+// this large.
 const maxKeptProfile = 16 << 20
 
-// isProfileOf reports whether the profile at path may be overwritten: it equals text, or it is the
-// profile of the earlier result in dir.
+// isProfileOf reports whether the profile at path may be overwritten: it equals profileText, or it
+// is the profile of the earlier result in dir.
 func isProfileOf(path string, text []byte, dir string) bool {
 	existing, err := textfile.ReadFile(path, maxKeptProfile)
 	if err != nil || bytes.Equal(existing, text) {
@@ -225,8 +226,8 @@ func (r *run) replaceEarlier() error {
 	}
 	logs, _ := fs.Glob(os.DirFS(r.o.Dir), result.DirStackLogs+"/*.log") // the pattern is valid
 	old, _ := fs.Glob(os.DirFS(r.o.Dir), service.Logs)                  // the pattern is valid
-	// Remove files that the move may not replace: this run writes its report later, and may have no
-	// journal.
+	// Remove the earlier run's files that the move might leave in place: this run writes its report
+	// later, and may have no journal.
 	old = append(old, result.FileReport, journal.FileMessages, journal.FileTimelines)
 	for _, name := range append(old, slices.DeleteFunc(logs, func(name string) bool { return !isServerLog(name) })...) {
 		if err := os.Remove(filepath.Join(r.o.Dir, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {

@@ -78,7 +78,7 @@ func (p *Parking) attach(ctx context.Context) (admin.Namespace, admin.Broker, er
 		effective = &profile.Profile{}
 	}
 	r := &servers{o: &Options{Profile: effective, RunID: p.RunID, Servers: p.Servers}}
-	switch { // the user may lack access to the address's virtual host
+	switch { // log in to the queues' virtual host: the user may lack access to the one in the address
 	case p.Vhost != "":
 		r.o.Servers.Broker.Scope = p.Vhost
 	case effective.Topology.Isolation == topology.IsolationVhost:
@@ -95,12 +95,12 @@ func (p *Parking) attach(ctx context.Context) (admin.Namespace, admin.Broker, er
 	return b.Attach(""), b, nil
 }
 
-// Processed counts the results of the messages processed after a redrive.
+// Processed counts how the workers handled the messages after a redrive.
 type Processed struct{ Applied, Refused, Duplicates, Retried, Parked int64 }
 
-// Redrive moves parked messages back; see redrive.Run. If work is set, the workers of the run's
-// profile process them concurrently, until the work queue and the retry tiers are empty and nothing
-// is unacked.
+// Redrive moves parked messages back; see redrive.Run. If withWorkers is set, the workers of the
+// run's profile process them concurrently, until the work queue and the retry tiers are empty and
+// nothing is unacked.
 func (p *Parking) Redrive(ctx context.Context, o redrive.Options, work bool) (sum redrive.Summary, done Processed, err error) {
 	if work {
 		if err := p.checkEffect(); err != nil {
@@ -155,8 +155,8 @@ func countIn(namespace admin.Namespace, queue string) func(context.Context) (int
 	}
 }
 
-// checkEffect rejects an effect whose secret was masked, because its calls would fail and park the
-// messages again.
+// checkEffect rejects an effect whose secret was masked when the profile was saved, because its
+// calls would fail and park the messages again.
 func (p *Parking) checkEffect() error {
 	for _, key := range p.Profile.MaskedKeys() {
 		if strings.HasPrefix(key, "effect.") {
@@ -170,8 +170,8 @@ func (p *Parking) checkEffect() error {
 // routeCloseTimeout bounds the removal of what a route has declared, even after an interrupt.
 const routeCloseTimeout = 10 * time.Second
 
-// route sets o.Prepare where the broker needs it, and returns the function that cleans up after the
-// redrive.
+// route sets o.Prepare, which addresses each message to the work queue, if the broker needs that.
+// It returns the function that cleans up after the redrive.
 func (p *Parking) route(ctx context.Context, o *redrive.Options, namespace admin.Namespace) (closeRoute func() error, err error) {
 	redriver, ok := namespace.(admin.Redriver)
 	if !ok && (p.RoutingKey != "" || p.DropUserID) {
@@ -181,7 +181,7 @@ func (p *Parking) route(ctx context.Context, o *redrive.Options, namespace admin
 		return func() error { return nil }, nil
 	}
 	key := p.RoutingKey
-	if p.plan != nil && p.To == p.plan.Work { // the plan sets a dead-letter-routing-key
+	if p.plan != nil && p.To == p.plan.Work { // the plan's dead-letter-routing-key has replaced the original key
 		key = cmp.Or(key, p.To)
 	}
 	parked, _ := o.Ready(ctx) // the redrive polls again and reports any error

@@ -12,7 +12,8 @@ import (
 
 // saveWhenInterrupted saves a partial result as soon as ctx is done, because drain and audit can
 // take longer than the grace period of `docker stop` (10 s) or Kubernetes (30 s). The complete
-// result later replaces it. Call finish when the run ends.
+// result later replaces it. Call finish when the run ends: it prevents a later save, and waits for
+// one in progress.
 func (r *run) saveWhenInterrupted(ctx context.Context) (finish func()) {
 	saved := make(chan struct{})
 	stop := context.AfterFunc(ctx, func() {

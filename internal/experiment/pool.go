@@ -38,7 +38,7 @@ func (p twoPools) PoolStats() postgres.PoolStats { return p.handlers.PoolStats()
 // OpenAll opens the handlers' connections.
 func (p twoPools) OpenAll(ctx context.Context) { p.handlers.OpenAll(ctx) }
 
-// HoldConnections takes connections from the handlers.
+// HoldConnections occupies connections of the handlers' pool, so that only the given number remain.
 func (p twoPools) HoldConnections(ctx context.Context, leave int) (release func(), err error) {
 	return p.handlers.HoldConnections(ctx, leave)
 }

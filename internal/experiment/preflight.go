@@ -31,7 +31,7 @@ func DatabaseConnections(p *profile.Profile) int {
 	if !p.NeedsDatabase() {
 		return 0
 	}
-	const sampler = 1 // samples wait events, outside any pool
+	const sampler = 1 // the connection that samples wait events, outside any pool
 	return pooledConnections(p) + sampler
 }
 
@@ -114,7 +114,7 @@ func (srv *servers) warnOtherRuns(ctx context.Context) {
 		return
 	}
 	others, err := srv.broker.Runs(ctx)
-	if err == nil && others >= manyOtherRuns { // later steps report an error that matters
+	if err == nil && others >= manyOtherRuns { // an error is ignored: if it matters, a later step reports it
 		srv.logf("the broker has the queues of %d other runs, which cost it CPU time; `spillway doctor --clean` removes the unused ones", others)
 	}
 }

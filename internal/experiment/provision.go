@@ -12,7 +12,8 @@ import (
 	"spillway/internal/profile"
 )
 
-// provision creates the run's namespace, topology and schema. On error, it removes what it created.
+// provision creates the run's namespace (its own area of the broker, such as a virtual host),
+// queues and schema. On error, it removes what it created.
 func (srv *servers) provision(ctx context.Context) error {
 	if srv.o.Keep == KeepAll && !srv.o.Servers.Persistent {
 		srv.logf("--keep has no effect on servers that stop with the run; to inspect the queues and tables, run `spillway stack up --detach` first")
@@ -76,7 +77,7 @@ func (srv *servers) createSchema(ctx context.Context) error {
 
 // describeQueues describes where the run will create its queues.
 func (srv *servers) describeQueues() string {
-	scope := "" // the address's default
+	scope := "" // "" selects the scope in the broker's address
 	if own := srv.broker.Planned(srv.o.RunID); len(own) > 0 {
 		scope = own[0].Scope
 	}
@@ -105,9 +106,9 @@ func (srv *servers) readyDepths(ctx context.Context) (map[string]int, error) {
 	return ready, nil
 }
 
-// startWatchdog starts the watchdog if the run must leave nothing on persistent servers even when
-// it is killed. That applies with KeepNone, and to queues added to the virtual host of a running
-// service. Call it before creating anything.
+// startWatchdog starts the watchdog (see package cleanup) if the run must leave nothing on
+// persistent servers even when it is killed. That applies with KeepNone, and to queues added to the
+// virtual host of a running service. Call it before creating anything.
 func (srv *servers) startWatchdog() error {
 	addsToSharedVhost := srv.plan.InUse && srv.plan.Extra != nil
 	if srv.o.Keep != KeepNone && !addsToSharedVhost || !srv.o.Servers.Persistent {

@@ -29,7 +29,7 @@ func (r *run) watchQuotas() {
 	}
 }
 
-// Report implements part.Part.
+// Report warns if a quota throttled the publishers or the consumers.
 func (q *quotas) Report(_ *part.Outcome, _ *result.Result, f *verdict.Findings) {
 	const remedy = "latencies and rates reflect the quota, not the broker's capacity; raise %s or request_percentage for this user or client id"
 	if d := q.blocked().Round(time.Millisecond); d > 0 {

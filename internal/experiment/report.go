@@ -60,7 +60,8 @@ func (r *run) identity() result.Run {
 	return id
 }
 
-// instances returns the instances of the run. offered is the count to report for a single instance.
+// instances returns the instances of the run. If there is only one, it is reported as having
+// offered the given number of messages.
 func (r *run) instances(offered int64) []result.Instance {
 	if r.lead != nil {
 		return r.lead.Instances()
@@ -90,8 +91,8 @@ func byRetryCount(messages map[int]int64) map[string]int64 {
 	return out
 }
 
-// byEveryReason adds a zero for each unused parking reason, so that it reads as 0 rather than
-// unknown.
+// byEveryReason returns the parked counts with a zero for each reason that did not occur, so that
+// the result shows 0 rather than an unknown value.
 func byEveryReason(parked map[string]int64) map[string]int64 {
 	all := map[string]int64{}
 	for _, reason := range retry.Reasons() {
@@ -119,8 +120,8 @@ func (r *run) rates() result.Rates {
 	return rates
 }
 
-// doneBetween returns the number of messages that were applied between two readings, or settled
-// where effects are not checked.
+// doneBetween returns the number of messages that were applied between two readings. If effects are
+// not checked, it counts the messages that the service settled instead.
 func (r *run) doneBetween(start, end *reading) int64 {
 	if r.History == nil {
 		return end.counts.Applied - start.counts.Applied
@@ -189,7 +190,7 @@ func (r *run) save(res *result.Result) error {
 func (r *run) saveResult(res *result.Result) error {
 	kept, err := r.o.Files.Keep(r.o.Dir, r.o.Profile)
 	if err != nil {
-		r.logf("%v; the saved %s can only be rerun where that file exists", err, result.FileProfile) // the result matters more
+		r.logf("%v; the saved %s can only be rerun where that file exists", err, result.FileProfile) // not fatal, because the result matters more
 	}
 	if err := os.WriteFile(filepath.Join(r.dir, result.FileProfile), profile.Marshal(kept), 0o644); err != nil {
 		return err

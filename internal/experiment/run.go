@@ -16,8 +16,8 @@ import (
 	"spillway/internal/stack"
 )
 
-// run is one experiment in progress. A single goroutine fills in its fields from top to bottom as
-// the steps proceed. The parts do their own synchronisation.
+// run is one experiment in progress. A single goroutine fills in its fields as the steps proceed.
+// The parts (see part.Part) do their own synchronisation.
 type run struct {
 	servers      // connections and created resources
 	outputDir    // where the run's files are written
@@ -78,7 +78,7 @@ func (r *run) prepare(ctx context.Context) error {
 	if err := r.provision(ctx); err != nil {
 		return err
 	}
-	if err := r.system().start(ctx, r); err != nil { // first: it may declare the queue that instances verify
+	if err := r.system().start(ctx, r); err != nil { // before verifyInstances: a service may declare the queue that the instances look for
 		return errors.Join(err, r.remove())
 	}
 	if err := r.verifyInstances(ctx); err != nil {

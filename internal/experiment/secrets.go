@@ -22,7 +22,7 @@ func collectSecrets(ctx context.Context, o *Options) (context.Context, *secret.S
 	for _, address := range slices.Concat(broker.URIs, broker.Management, []string{o.Servers.Postgres}) {
 		secrets.Scan("", address)
 	}
-	if resolved, err := postgres.AddressOf(o.Servers.Postgres, ""); o.Servers.Postgres != "" && err == nil { // includes a password file
+	if resolved, err := postgres.AddressOf(o.Servers.Postgres, ""); o.Servers.Postgres != "" && err == nil { // resolving also finds a password in a password file
 		secrets.Scan("", resolved.String())
 	}
 	o.Profile.AddSecrets(secrets)

@@ -26,7 +26,7 @@ type servers struct {
 	brokerVersion string
 	plan          *topology.Plan
 
-	brokerLink, databaseLink *fault.Link // fault proxies; nil unless a fault or network delay needs them
+	brokerLink, databaseLink *fault.Link // proxies that inject network faults; nil unless a fault or network delay needs them
 
 	namespace        admin.Namespace // the run's resources on the broker
 	declaredAt       time.Time       // when the queues were declared
@@ -34,7 +34,7 @@ type servers struct {
 	databaseResource cleanup.Resource // the run's own schema or database; zero if it has neither
 
 	service     *service.Service  // the user's service; nil with built-in workers
-	tap         *wiretap.Proxy    // proxy that observes the service's AMQP traffic; may be nil
+	tap         *wiretap.Proxy    // the wire observer: a proxy that reads the service's AMQP traffic; may be nil
 	watchdog    *cleanup.Watchdog // nil if a killed run may leave its resources
 	serverExits serverExits
 	logEnds     map[string]string // end positions of the server logs at the start of the run
@@ -69,7 +69,7 @@ func (srv *servers) close() {
 	}
 }
 
-// controlOf returns the stack that runs the named server, or nil for an external server.
+// controlOf returns the control of the named server if spillway started it, and nil otherwise.
 func (srv *servers) controlOf(service string) stack.Control {
 	if c := srv.o.Servers.Control; c != nil && c.Versions()[service] != "" {
 		return c
@@ -87,7 +87,7 @@ func (srv *servers) keeps(passed bool) bool {
 }
 
 // clean removes the run's resources, or logs where they are kept. Temporary servers need no cleanup
-// unless KeepNone is set, as it is for drills that share them.
+// unless KeepNone is set. Drills set it, because several of them share the servers.
 func (srv *servers) clean(passed bool) error {
 	switch {
 	case srv.keeps(passed):
@@ -124,15 +124,16 @@ func (srv *servers) remove() error {
 	return errors.Join(queues, database)
 }
 
-// serverExits records the stack's servers that exited unexpectedly. Such an exit invalidates the
-// run.
+// serverExits records which of the servers that spillway started have exited unexpectedly. Such an
+// exit invalidates the run.
 type serverExits struct {
 	mu   sync.Mutex // guards list
 	list []stack.Exit
 }
 
-// follow watches the stack until ctx is done. It calls died when a server that the run depends on
-// exits, because further load would measure nothing. Prometheus and external servers do not count.
+// follow watches the servers until ctx is done. It calls onExit when a server that the run depends
+// on exits, because further load would measure nothing. Prometheus and external servers do not
+// count.
 func (e *serverExits) follow(ctx context.Context, r *servers, died func()) {
 	if r.o.Servers.Control == nil {
 		return

@@ -81,8 +81,8 @@ func (r *run) readiness() (func(ctx context.Context) error, error) {
 	return func(ctx context.Context) error { return healthy(ctx, p.Ready) }, nil
 }
 
-// healthClient does not follow redirects: a login page says nothing about the service, and the
-// target host may not be allowed.
+// healthClient does not follow redirects: a login page says nothing about the service, and a
+// redirect may lead to a host that is not allowed.
 var healthClient = &http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 
 func healthy(ctx context.Context, address string) error {
@@ -119,6 +119,6 @@ func (r *run) addService(vhost *service.Vhost) error {
 		Peek: r.peekFunc(), Parked: r.baseline.ready[r.plan.Parking],
 	})
 	r.workers = workergroup.GroupOf(r.service)
-	r.parts = append(r.parts, queues, watcher, r.workers) // queues first: the watcher needs the final parked messages
+	r.parts = append(r.parts, queues, watcher, r.workers) // queues must finish first, so that the watcher learns of the last parked messages
 	return nil
 }

@@ -18,7 +18,7 @@ import (
 // than a schema, so that the service can create its tables as usual. The profile's queries read the
 // service's effects from it.
 type serviceDatabase struct {
-	*postgres.DB // connected to the configured database until Provision, then to the run's
+	*postgres.DB // connected to the database in the server's address until Provision, then to the run's own
 
 	run    *servers
 	name   string
@@ -30,7 +30,7 @@ const serviceConnections = 3
 
 func (srv *servers) openServiceDatabase(ctx context.Context, name string) (database, error) {
 	d := &serviceDatabase{run: srv, name: name, config: srv.databaseConfig("", serviceConnections, "spillway")}
-	d.config.Dial = nil // network faults apply to the service, not to its watcher
+	d.config.Dial = nil // bypass the fault proxy: network faults apply to the service, not to its watcher
 	var err error
 	if d.DB, err = postgres.Open(ctx, d.config); err != nil {
 		return nil, environmentErrorf("database: %w", err)
@@ -76,7 +76,7 @@ func (d *serviceDatabase) initialise(ctx context.Context) error {
 	}
 	d.DB.Close()
 	d.DB = db
-	if p := d.run.o.Profile; p.Service.Done.SQL == "" || len(p.Setup.Command) > 0 { // the command may still change the tables
+	if p := d.run.o.Profile; p.Service.Done.SQL == "" || len(p.Setup.Command) > 0 { // no query to check, or setup.command may still change the tables
 		return nil
 	}
 	err = d.queries().Check(ctx)

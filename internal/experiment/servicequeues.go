@@ -10,16 +10,18 @@ import (
 	"spillway/internal/settings"
 )
 
-// servicePath returns the queues of the user's service, as the profile names them.
+// servicePath returns the queues through which messages pass in the user's service, as the profile
+// names them.
 func (srv *servers) servicePath() topology.Path {
 	path := settings.Path(srv.o.Profile)
 	path.Events.Queue = "spillway-" + srv.o.RunID + ".done"
 	return path
 }
 
-// planDefined plans the import of setup.definitions. followPolicies completes the plan after the
-// import. Without definitions the service declares its own queues, and startDeclaring completes the
-// plan.
+// planDefined plans the queues of a service that the run starts. With setup.definitions it plans
+// their import, after which replanFromPolicies completes the plan. Without definitions the service
+// declares its own queues, and startDeclaring completes the plan. On a broker other than RabbitMQ,
+// the queue names in the profile are enough.
 func (srv *servers) planDefined(ctx context.Context) (err error) {
 	path := srv.servicePath()
 	if srv.o.Profile.Hosted() {
@@ -51,8 +53,8 @@ func (srv *servers) planFromDefinitions(path topology.Path) (*topology.Plan, err
 	return plan, nil
 }
 
-// replanFromPolicies finds the retry and parking queues by the policies that the broker has applied to
-// the imported queues.
+// replanFromPolicies finds the retry and parking queues from the policies that the broker has
+// applied to the imported queues.
 func (srv *servers) replanFromPolicies(ctx context.Context) (err error) {
 	if srv.plan.Definitions == nil {
 		return nil

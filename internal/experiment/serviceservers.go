@@ -64,9 +64,9 @@ func (r *run) directDriver() broker.Driver {
 // proxyHost is the host at which the run's proxies listen for a service.
 const proxyHost = "127.0.0.1"
 
-// redirect points server at the proxy of link, if link is not nil. A loopback host is kept, because
-// a certificate may name it. moved reports that the host changed, which breaks host name
-// verification.
+// redirect changes *server, a host:port, to the address of link's proxy, if link is not nil. A
+// loopback host is kept, because a certificate may name it. hostChanged matters because another
+// host fails the verification of the certificate's host name.
 func redirect(link *fault.Link, server *string) (moved bool, err error) {
 	if link == nil {
 		return false, nil

@@ -30,7 +30,8 @@ func (srv *servers) startAndCheck(ctx context.Context, c service.Config) (*servi
 	return s, nil
 }
 
-// checkQueries checks service.done again, since the service may have created its tables only now.
+// checkQueries checks the queries of service.done again, because the service may have created its
+// tables while it started.
 func (srv *servers) checkQueries(ctx context.Context) error {
 	db, own := srv.db.(*serviceDatabase)
 	if !own || srv.o.Profile.Service.Done.SQL == "" {
@@ -81,14 +82,17 @@ func (srv *servers) startDeclaring(ctx context.Context, c service.Config) (*serv
 }
 
 const (
-	// exportEvery limits the requests to the management API while a service starts.
+	// exportEvery is the minimum interval between polls of the management API while a service
+	// starts.
 	exportEvery = 250 * time.Millisecond
-	// routeTimeout is how long a service that is ready has to declare the route of the run's messages.
+	// routeTimeout is how long a service has, once it is ready, to declare the exchange and binding
+	// that route the run's messages to its queue.
 	routeTimeout = 5 * time.Second
-	// queueTimeout is how long a service that consumes other queues, and declares nothing new, has
-	// to declare its work queue.
+	// queueTimeout is how long to wait for the work queue after the service last declared anything.
+	// If the service consumes other queues by then, the start fails.
 	queueTimeout = 20 * time.Second
-	// maxListed limits the names in a message, and maxProbed the queues that are checked for consumers.
+	// maxListed limits the names in a log line or error, and maxProbed the queues that are checked
+	// for consumers.
 	maxListed = 10
 	maxProbed = 100
 )
@@ -113,7 +117,7 @@ type declarations struct {
 
 // poll returns nil when the load may start, and otherwise an error that says what is missing.
 func (d *declarations) poll(ctx context.Context) error {
-	if d.plan != nil { // after the start, a fault is checking for recovery
+	if d.plan != nil { // the service has started before; this call checks its recovery from a fault
 		return d.ready(ctx)
 	}
 	if d.now().Sub(d.polled) >= exportEvery {

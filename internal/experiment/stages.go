@@ -42,7 +42,8 @@ type flowReporter interface {
 	InFlow(ctx context.Context, prefixes ...string) (flow, known bool, err error)
 }
 
-// wiredMeter is the meter of a service whose AMQP traffic the run's proxy observes.
+// meterWithPrefetch is the meter of a service whose AMQP traffic the run's proxy observes. Its
+// Observer learns the service's prefetch limits from that traffic.
 type wiredMeter struct {
 	*utilization.Meter
 	wiretap.Observer
@@ -82,7 +83,8 @@ func (r *run) addMeter() {
 	r.parts = append(r.parts, wiredMeter{r.meter, limits})
 }
 
-// meterWorkers adds the limits and sources of the built-in workers.
+// meterWorkers fills in c with the capacities of the built-in workers, and the functions that
+// sample their use.
 func (r *run) meterWorkers(c *utilization.Config) {
 	p := r.o.Profile
 	c.Workers, c.Concurrency = p.Workers.Count, p.Workers.Concurrency
@@ -102,8 +104,9 @@ func (r *run) meterWorkers(c *utilization.Config) {
 	c.PoolSize = perProcess * max(1, p.Workers.Processes)
 }
 
-// serviceSampler returns the sampler of a started service's database, or nil. A running service has
-// none, because its sessions cannot be distinguished from those of other clients.
+// serviceSampler returns the sampler of the database of a service that the run started, or nil. A
+// service that was already running gets none, because its sessions cannot be distinguished from
+// those of other clients.
 func (r *run) serviceSampler() *postgres.Sampler {
 	db, own := r.db.(*serviceDatabase)
 	if !own || !usesDatabase(r.o.Profile) {

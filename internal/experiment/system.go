@@ -9,31 +9,33 @@ import (
 )
 
 // system is the system under test: the built-in workers, a service that the run starts, or one that
-// is already running. Its methods are the steps that differ between them, in calling order. It is
-// stateless.
+// is already running. Its methods are the steps that differ between them, in calling order. The
+// implementations are stateless.
 type system interface {
 	// openDatabase connects to the database of a profile that needs one.
 	openDatabase(ctx context.Context, r *servers) (database, error)
-	// makePlan sets the plan of the queues.
+	// makePlan sets r.plan, which describes the run's queues.
 	makePlan(ctx context.Context, r *run) error
 	// start starts the system and waits until its parts can be created.
 	start(ctx context.Context, r *run) error
-	// parts returns the functions that add the parts of the run, in order.
+	// parts returns the functions that add the parts of the run, in the order in which to call
+	// them.
 	parts(r *run) []func() error
-	// unseenFor returns how long a message may be missing from all queue counts.
+	// unseenFor returns how long a message that still exists may be missing from all queue counts.
 	unseenFor(r *run) time.Duration
 	// gaps returns the measurements that are so far known to be unavailable.
 	gaps(r *run) ledger.Gaps
-	// polled reports whether results are found by polling, and so after a delay. Their actual times
-	// then come from history.
+	// polled reports whether the run learns of handled messages by polling, and so only after a
+	// delay. The times at which they were really handled then come from the history method.
 	polled() bool
 	// connections returns how many broker connections the load waits for, in addition to its own.
 	connections(r *run) int
-	// serve runs the consumers that the run controls until they exit.
+	// serve runs the consumers that the run controls until they exit. Cancelling hardStopCtx aborts
+	// them.
 	serve(hard context.Context, r *run) error
 	// drainer returns the drainer for the system's queues.
 	drainer(r *run) *drainer
-	// readDatabase and readQueues audit the servers.
+	// readDatabase and readQueues add what the servers hold to truth, for the audit.
 	readDatabase(ctx context.Context, r *run, truth *ledger.Truth)
 	readQueues(ctx context.Context, r *run, truth *ledger.Truth)
 	// history returns when each message completed, or nil if events report completions promptly.

@@ -13,11 +13,11 @@ import (
 	"spillway/internal/result/verdict"
 )
 
-// userService implements the steps common to a started and a running service.
+// userService implements the methods of system that startedService and runningService share.
 type userService struct{}
 
-// partsWith returns the parts of a run with a user's service. vhost returns the watcher of all
-// queues, or nil to watch only the planned ones.
+// partsWith returns the functions that add the parts of a run with a user's service. vhost returns
+// the watcher of all queues in the virtual host, or nil to watch only the queues in the plan.
 func (userService) partsWith(r *run, vhost func() *service.Vhost) []func() error {
 	addService := func() error { return r.addService(vhost()) }
 	return []func() error{r.addMonitor, r.addFaults, r.addTraces, r.addJournal, r.addDiagnosis, addService, r.addLoad, r.addVersions}
@@ -42,11 +42,12 @@ func (userService) polled() bool { return true }
 // connections returns 0, because the service is ready before the parts are created.
 func (userService) connections(*run) int { return 0 }
 
-// serve never marks the queues as unattended, because consumers outside the run's control may
-// remain.
+// serve never sets r.workersExited, because consumers outside the run's control may still drain the
+// queues.
 func (userService) serve(hard context.Context, r *run) error { return r.workers.Run(hard) }
 
-// readDatabase only waits for the database. The watcher's audit runs the profile's queries.
+// readDatabase only waits until the database responds. The profile's queries are run afterwards, by
+// the Audit method of service.Watcher.
 func (userService) readDatabase(ctx context.Context, r *run, truth *ledger.Truth) {
 	if err := r.awaitDatabase(ctx); err != nil && !errors.Is(err, errNoDatabase) {
 		truth.UnreadDatabase(err.Error())
@@ -131,7 +132,7 @@ func (runningService) start(ctx context.Context, r *run) error {
 	return err
 }
 
-// parts watches only the plan's queues, because the virtual host is shared.
+// parts has only the plan's queues watched, because the virtual host is shared.
 func (s runningService) parts(r *run) []func() error {
 	return s.partsWith(r, func() *service.Vhost { return nil })
 }

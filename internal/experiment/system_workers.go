@@ -43,7 +43,8 @@ func (builtInWorkers) makePlan(_ context.Context, r *run) (err error) {
 	}
 }
 
-// start does nothing, because the workers are a part and connect with the load.
+// start does nothing, because the workers are one of the run's parts, and connect when the
+// publishers do.
 func (builtInWorkers) start(context.Context, *run) error { return nil }
 
 func (builtInWorkers) parts(r *run) []func() error {

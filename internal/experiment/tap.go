@@ -30,7 +30,8 @@ func (r *run) startTap(address *url.URL) error {
 	return nil
 }
 
-// observesWire resolves service.observe for a service that the run starts.
+// observesWire reports whether the run observes the AMQP traffic of a service that it starts. mode
+// is service.observe, and scheme is that of the broker's address.
 func observesWire(mode, scheme string) (bool, error) {
 	plain := scheme == "amqp"
 	if mode == profile.ObserveWire && !plain {
@@ -68,10 +69,10 @@ func (r *run) wireIncomplete() string {
 	return r.tap.Incomplete()
 }
 
-// alignClock returns the start time for the run's clock, which is the duration lead before now. If
+// alignClock returns the start time for the run's clock, such that the clock then reads elapsed. If
 // the service is observed on the wire, it first waits until that start falls on a whole second of
-// the wall clock. The rows of the series and the bins of a retry storm then match the seconds in
-// the service's own log.
+// the wall clock. The rows of the time series and the bins of a retry storm then match the seconds
+// in the service's own log.
 func (r *run) alignClock(ctx context.Context, lead time.Duration) time.Time {
 	start := time.Now().Add(-lead)
 	if r.tap == nil {
@@ -81,7 +82,7 @@ func (r *run) alignClock(ctx context.Context, lead time.Duration) time.Time {
 	if !broker.Wait(ctx, wait) {
 		return time.Now().Add(-lead)
 	}
-	if aligned := start.Add(wait); time.Since(aligned) < lead+clockNotice { // otherwise the first messages would be late
+	if aligned := start.Add(wait); time.Since(aligned) < lead+clockNotice { // if the wait overran, an aligned start would make the first messages late
 		return aligned
 	}
 	return time.Now().Add(-lead)
@@ -90,7 +91,7 @@ func (r *run) alignClock(ctx context.Context, lead time.Duration) time.Time {
 // wireObservers fans events out to several observers, in order.
 type wireObservers []wiretap.Observer
 
-// Observe implements wiretap.Observer.
+// Observe passes e to each observer.
 func (w wireObservers) Observe(e *wiretap.Event) {
 	for _, o := range w {
 		o.Observe(e)

@@ -30,7 +30,7 @@ func (r *run) newVhost() *service.Vhost {
 	return service.NewVhost(c)
 }
 
-// vhost returns the watcher created by newVhost, or nil if the run has none.
+// vhost returns the watcher created by newVhostWatcher, or nil if the run has none.
 func (r *run) vhost() *service.Vhost {
 	for _, p := range r.parts {
 		if queues, is := p.(*service.Queues); is {
@@ -44,7 +44,7 @@ func (r *run) vhost() *service.Vhost {
 // inferred, so that evidence from the run can override them.
 func (r *run) namedQueues() map[string]ledger.Place {
 	p := &r.o.Profile.Service
-	named := map[string]ledger.Place{r.plan.Work + service.DramatiqDelay: ledger.InTier} // a retry queue, although the service consumes it
+	named := map[string]ledger.Place{r.plan.Work + service.DramatiqDelay: ledger.InTier} // Dramatiq's delay queue is a retry queue, although the service consumes it
 	for _, name := range p.Retry {
 		named[name] = ledger.InTier
 	}
@@ -124,8 +124,10 @@ func pollForAudit(ctx context.Context, vhost *service.Vhost) (service.Snapshot, 
 // maxListedQueues is the maximum number of unreadable queues listed in a finding.
 const maxListedQueues = 5
 
-// vhostAudit records the contents of a virtual host's queues in the audit. In a queue off the
-// message path, the id of a handled message belongs to an output event.
+// vhostAudit records the contents of a virtual host's queues in the audit. A service may publish
+// output events that carry the id of the message that caused them. In a queue that the load's
+// messages do not pass through (see service.Queue.OnPath), the id of a handled message is therefore
+// taken for such an event.
 type vhostAudit struct {
 	run      *run
 	truth    *ledger.Truth
@@ -158,19 +160,20 @@ func (a *vhostAudit) classify(queue string, o service.Overlap) {
 	}
 }
 
-// isMessage reports whether an id in a queue counts in the account.
+// isMessage reports whether an id found in q stands for a message to account for, rather than for
+// an output event.
 func (a *vhostAudit) isMessage(q *service.Queue, seq int64) bool {
 	return q.OnPath || seq != envelope.NoSeq && !a.output[q.Name] && !a.truth.Handled(seq)
 }
 
-// overlap compares the ids in a queue with the handled messages. If the service reports none, all
-// count as handled.
+// overlap compares the ids in a queue with those of the handled messages. If the service does not
+// report what it handled, every message counts as handled.
 func (a *vhostAudit) overlap(messages []admin.Stored) service.Overlap {
 	c, unchecked := a.run.ledger.Counts(), a.run.o.Profile.Service.Unchecked()
 	o := service.Overlap{AllHandled: a.truth.HandledCount(), Repeats: c.Republished + c.Redelivered}
 	if unchecked {
 		o.AllHandled = c.Confirmed - c.Repeated
-		o.Repeats = o.AllHandled // only a queue with nearly all ids is certainly an output
+		o.Repeats = o.AllHandled // so that only a queue with nearly all ids counts as certainly holding output events
 	}
 	seen := map[int64]bool{envelope.NoSeq: true}
 	for _, m := range messages {
@@ -187,7 +190,7 @@ func (a *vhostAudit) overlap(messages []admin.Stored) service.Overlap {
 	return o
 }
 
-// missing records found and reports whether any messages are still unaccounted for.
+// missing records the messages found so far, and reports whether any are still unaccounted for.
 func (a *vhostAudit) missing(found map[string][]admin.Stored) bool {
 	a.record(found)
 	return a.run.ledger.Account(a.truth).Absent > 0

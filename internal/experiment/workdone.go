@@ -51,12 +51,14 @@ func validParked(p *profile.Profile, m *result.Messages, invalid int64) int64 {
 	return max(0, m.Parked-unprocessable(p, m, invalid))
 }
 
-// unprocessable returns how many parked messages no consumer could have handled.
+// unprocessable returns how many parked messages no consumer could have handled: the deliberately
+// invalid ones, those with an unknown schema version, and those that waited in vain for an earlier
+// event.
 func unprocessable(p *profile.Profile, m *result.Messages, invalid int64) int64 {
 	if p.Load.Schemas.V3 > 0 {
 		invalid += m.ParkedByReason[string(retry.UnknownSchema)]
 	}
-	if invalid > 0 || m.Confirmed < m.Offered { // later events of the same order wait for the missing ones and time out
+	if invalid > 0 || m.Confirmed < m.Offered { // if an event is missing, later events of the same order wait for it and time out
 		invalid += m.ParkedByReason[string(retry.VersionMissing)]
 	}
 	return invalid
@@ -78,7 +80,7 @@ func parkingReasons(m *result.Messages) string {
 	var reasons []string
 	for _, reason := range slices.Sorted(maps.Keys(m.ParkedByReason)) {
 		if n := m.ParkedByReason[reason]; n > 0 && reason != event.ReasonUnseen {
-			if reason == string(retry.ForbiddenTransition) { // without a failure setting, this means a permanent effect failure
+			if reason == string(retry.ForbiddenTransition) { // without a failure setting, only a permanent failure of the effect gives this reason
 				reason = "rejected by the effect"
 			}
 			reasons = append(reasons, fmt.Sprintf("%s %d", reason, n))
@@ -105,8 +107,9 @@ func parkedRemedy(p *profile.Profile) string {
 // allows that many.
 //
 // After a drain timeout, a fault or a replay, the work queue may also hold duplicates that the
-// service had not reached yet. Unless every applied message is back in the queue, the result is
-// then held: the number of messages that the proxy saw the idle service holding.
+// service had not reached yet, so m.Unacked may be too high. In that case the function uses
+// heldIdle, the number of messages that the proxy saw the idle service holding, unless every
+// applied message is back in the queue.
 func neverAcked(p *profile.Profile, m *result.Messages, drained bool, held int64) int64 {
 	n := *m.Unacked
 	if duplicates := !drained || len(p.Faults) > 0 || p.Publish.Replay.Share > 0; duplicates && n < m.Applied {

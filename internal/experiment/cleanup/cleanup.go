@@ -2,8 +2,8 @@
 // can do so itself.
 //
 // The watchdog is a child process of the same binary that reads the resources to track from a pipe.
-// A stop message makes it exit. EOF without that message, which the kernel guarantees however the
-// parent dies, makes it remove the resources. Cleaning up at the next start instead could remove
+// A stop message makes it exit. EOF without that message makes it remove the resources; the kernel
+// closes the pipe no matter how the parent dies. Cleaning up at the next start instead could remove
 // resources that another run is using.
 package cleanup
 
@@ -37,7 +37,7 @@ type Resource struct {
 	AtBroker admin.Resource
 	Schema   string
 	Database string // a database created for the run
-	Group    int    // process group id
+	Group    int    // id of a process group to kill
 }
 
 // message is what the parent sends through the pipe after the Access.
@@ -108,8 +108,8 @@ func RunChild() int {
 	return 0
 }
 
-// removeTimeout bounds the retries while a server is unreachable. Its supervisor may still be
-// healing a fault of the killed run.
+// removeTimeout bounds the retries while a server is unreachable. The process that supervises the
+// server may still be healing a fault that the killed run injected.
 const removeTimeout = time.Minute
 
 // serve reads messages until EOF, and then removes the resources unless it was told to stop.

@@ -28,7 +28,7 @@ func options() []option {
 	}
 }
 
-// Coverage counts how often each kind of fault was combined with each setting.
+// Coverage counts how often each kind of fault was combined with each setting in the drills so far.
 type Coverage struct {
 	broker string // "" before the first drill
 	cells  map[string]map[string]int

@@ -129,7 +129,8 @@ func missedThresholdText(t result.ThresholdOutcome) string {
 	}
 }
 
-// valueText formats x with four significant digits, or as an integer if it has more.
+// valueText formats x with four significant digits, or as an integer if it is 1000 or more in
+// magnitude.
 func valueText(x float64) string {
 	if math.Abs(x) >= 1000 {
 		return fmt.Sprintf("%.0f", x)

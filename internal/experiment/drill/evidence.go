@@ -10,7 +10,8 @@ import (
 	"spillway/internal/result"
 )
 
-// evidence sums the named evidence over all faults of a run.
+// evidence sums the named counters over all faults of a run. A fault's evidence counts what it
+// really did, such as acks_dropped.
 func evidence(res *result.Result, names ...string) (sum int64) {
 	for _, f := range res.Faults {
 		for _, name := range names {
@@ -20,8 +21,8 @@ func evidence(res *result.Result, names ...string) (sum int64) {
 	return sum
 }
 
-// requireEvidence returns a check for ServiceDrill.unproved. The check returns the reason why if a
-// run has none of the named evidence, and "" otherwise.
+// requireEvidence returns a check for ServiceDrill.unproved. The check returns reason if a run has
+// none of the named evidence, and "" otherwise.
 func requireEvidence(why string, names ...string) func(*result.Result) string {
 	return func(res *result.Result) string {
 		if evidence(res, names...) > 0 {
@@ -32,7 +33,7 @@ func requireEvidence(why string, names ...string) func(*result.Result) string {
 }
 
 // requireBlocked returns a check that a queue rejected a message. If none did, the check returns
-// the fault's error, or else the reason why.
+// the error of the fault if that failed, and otherwise reason.
 func requireBlocked(why string) func(*result.Result) string {
 	return func(res *result.Result) string {
 		failure, _ := res.FindingMessage(codeFaultFailed)
@@ -40,8 +41,8 @@ func requireBlocked(why string) func(*result.Result) string {
 	}
 }
 
-// requireImpact returns a check that returns the reason why if the run's only fault was skipped or
-// had no effect.
+// requireImpact returns a check that the run's only fault had an effect. If the fault was skipped
+// or had none, the check returns reason.
 func requireImpact(why string) func(*result.Result) string {
 	return func(res *result.Result) string {
 		if len(res.Faults) == 0 || hasFinding(res, codeFaultWithoutMark, "fault-unseen") {
@@ -110,7 +111,7 @@ func refused(m *result.Messages) int64 {
 
 func number(n int64) string { return result.NumberText(float64(n)) }
 
-// count returns a number with its noun.
+// count returns a number with its noun, such as "1 ack" or "3 acks".
 func count(n int64, noun string) string {
 	if n == 1 {
 		return "1 " + noun

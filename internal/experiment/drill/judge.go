@@ -88,9 +88,9 @@ func (t *Trial) findings(keep func(result.Finding) bool) []result.Finding {
 
 func (t *Trial) diagnoses() []result.Finding { return t.findings(t.fails) }
 
-// fails reports whether a finding is a diagnosis that fails the drill. A run only warns of a
-// requeue loop that ended. A drill tolerates one only while a queue is blocked, since the service
-// then has nowhere else to put the message.
+// fails reports whether a finding is a diagnosis that fails the drill. That includes a requeue loop
+// that ended, although a run only warns of it. A drill tolerates such a loop only while a queue is
+// blocked, since the service then has nowhere else to put the message.
 func (t *Trial) fails(f result.Finding) bool {
 	return f.Severity == result.Error && result.IsDiagnosis(f.Code) || f.Code == result.CodeRequeueLoop && !t.Drill.blocksQueue
 }
@@ -129,8 +129,8 @@ func (t *Trial) invalidReason() string {
 	}
 }
 
-// stuck returns the number of queued messages that are not waiting for a retry. Without a fault or
-// poison, no message has a reason to wait.
+// stuck returns the number of queued messages that are not waiting for a retry. In a drill without
+// faults or poison messages, nothing should need a retry, so all of them count.
 func (t *Trial) stuck() (n int64) {
 	m := &t.Result.Messages
 	if m.Queues == nil || len(t.Profile.Faults) == 0 && !t.Drill.poisons {
@@ -182,8 +182,9 @@ func (t *Trial) prefetchOfRetries() int {
 	return 0
 }
 
-// maxPoisonDeliveries is more deliveries of one message than a backoff allows during a drill: a
-// delay that doubles from 0.1 s needs 50 s for 10 deliveries.
+// maxPoisonDeliveries is the number of deliveries per message from which a service counts as
+// looping. A backoff would not reach it during a drill: a delay that doubles from 0.1 s needs 50 s
+// for 10 deliveries.
 const maxPoisonDeliveries = 10
 
 // looping describes poison messages that loop through a retry queue, or returns "".
@@ -204,8 +205,9 @@ func (t *Trial) looping() string {
 // recovery.
 const minRecoveryLoad = 3
 
-// notRecovered describes a service that also parks or retries the messages that arrive after the
-// fault, or returns "".
+// notRecovered describes a service that keeps failing messages after the fault has ended, or
+// returns "". A service has recovered if it applied as many messages as arrived before the fault,
+// plus a quarter of those that arrived after it.
 func (t *Trial) notRecovered() string {
 	res := t.Result
 	i := slices.IndexFunc(res.Phases, func(p result.Phase) bool { return p.Name == "load" })

@@ -25,7 +25,8 @@ func withoutRedrive(p *profile.Profile) (kept *profile.Profile, dropped []string
 	return &changed, dropped
 }
 
-// noteKept adds notes on what --keep removed from a drill, and how to continue.
+// noteKept adds notes on the thresholds that --keep removed from a drill, and on how to redrive the
+// parked messages.
 func (o *Outcome) noteKept(persistent bool, dropped []string) {
 	switch {
 	case !persistent:

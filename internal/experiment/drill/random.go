@@ -12,9 +12,10 @@ import (
 )
 
 // Random returns the YAML profile of a random drill, drawn from nearly all profile settings, with
-// one or two faults. The same seed gives the same profile, or the closest one that another broker
-// supports. If the settings inevitably lose messages or repeat effects, the profile's expect
-// section allows that. Any other loss or duplicate is a defect in spillway or the servers.
+// one or two faults. The same seed gives the same profile; on a broker other than RabbitMQ, it
+// gives the closest one that the broker supports. If the settings inevitably lose messages or
+// repeat effects, the profile's expect section allows that. Any other loss or duplicate is a defect
+// in spillway or the servers.
 func Random(seed uint64, broker string) profile.Source {
 	d := &draws{rand.New(rand.NewPCG(seed, 0x7370696c6c776179))}
 	s, command := d.setting(), fmt.Sprintf("spillway drill --random 1 --seed %d", seed)
@@ -78,7 +79,8 @@ const (
 // randomLoadSeconds is the duration of a random drill's load, after one second of warm-up.
 const randomLoadSeconds = 7
 
-// setting holds everything about a random drill except its faults.
+// setting holds everything about a random drill except its faults. The template in Random shows the
+// profile key of each field.
 type setting struct {
 	rate                                                int
 	arrivals, bad, mode, strategy, effect, ack          string
@@ -130,7 +132,7 @@ func (d *draws) setting() setting {
 	if s.refused > 0 {
 		s.eventsKilled = pick(d, 0, 0.02)
 	}
-	if s.strategy == "batch" { // handlers wait for their batch
+	if s.strategy == "batch" { // each handler waits for its batch, so few handlers would keep the batches small
 		s.concurrency = s.prefetch
 	}
 	return s
@@ -156,7 +158,7 @@ func (s *setting) adaptToSQS() {
 // drawRetries draws the retry strategy and its budget.
 func (d *draws) drawRetries(s *setting) {
 	s.returnBy, s.over, s.shards = profile.ReturnByReject, profile.OverPark, 1
-	s.attempts = pick(d, manyAttempts, 20, 3) // an exhausted message is parked, not lost
+	s.attempts = pick(d, manyAttempts, 20, 3) // few attempts are safe: a message that runs out of them is parked, not lost
 	s.retryStrategy = pick(d, profile.StrategyTTLTiers, profile.StrategyTTLTiers, profile.StrategyMessageTTL, profile.StrategyDelayedRetry, profile.StrategySleep,
 		profile.StrategyRequeue)
 	switch s.retryStrategy {
@@ -185,7 +187,7 @@ func (d *draws) drawOrdering(s *setting) {
 	case s.order == profile.OrderWaitForGap && (!s.retriesByCopy() || s.mode != "direct"):
 		s.order = profile.OrderIgnoreStale
 	case s.order == profile.OrderWaitForGap:
-		s.permanent, s.attempts, s.over = 0, manyAttempts, profile.OverDefer // a parked event blocks its successors for a minute
+		s.permanent, s.attempts, s.over = 0, manyAttempts, profile.OverDefer // avoid parking: a parked event blocks its successors for a minute
 	case s.order == profile.OrderSharded:
 		s.workShards, s.workers, s.concurrency, s.rate = 4, 5, 1, 200
 		s.strategy, s.mode, s.retryStrategy, s.returnBy = "transaction", "direct", profile.StrategySleep, profile.ReturnByReject
@@ -226,11 +228,11 @@ func (d *draws) drawEffect() string {
 	return pick(d, "kind: none", "kind: none", "kind: http, "+service, "kind: http, key: false, "+service, "kind: http, via: intent, "+service)
 }
 
-// expect allows the losses and duplicates that the settings cause. The run and the auditor must
-// agree on their number.
+// expect returns the profile's expect section, which allows the losses and duplicates that the
+// settings cause. The run and the independent auditor must still agree on their number.
 func (s *setting) expect() string {
 	all := s.rate * (randomLoadSeconds + 1)
-	declared := []string{"busy_machine: true", "confirmed_shortage: any", "shed: any"} // an unroutable message is returned, so the broker never owns it
+	declared := []string{"busy_machine: true", "confirmed_shortage: any", "shed: any"} // not all are confirmed: a fault can make messages unroutable, and the broker returns those
 	if s.ack != profile.AckAfterCommit || s.limitTo == "retry" {
 		declared = append(declared, fmt.Sprintf("lost: %d", all))
 	}
@@ -314,7 +316,7 @@ func candidates() []candidate {
 }
 
 // faults draws one or two faults of different families, the slow one last. The second starts during
-// the first and outlasts it by seconds, since it cannot affect what the first has stopped.
+// the first and outlasts it by seconds, because it may have no effect until the first is healed.
 func (d *draws) faults(s setting, broker string) []string {
 	fitting := slices.DeleteFunc(candidatesOn(broker), func(c candidate) bool { return !c.fits(s) })
 	d.Shuffle(len(fitting), func(i, k int) { fitting[i], fitting[k] = fitting[k], fitting[i] })

@@ -25,8 +25,8 @@ func replayCommand(name string) string {
 // Build identifies a build of spillway, as results record it.
 type Build struct{ Version, Revision string }
 
-// passedBefore returns the outcome of a random drill that this build has passed in the directory,
-// with the same profile.
+// passedBefore returns the earlier outcome of a random drill if s.Dir holds a pass by the build
+// s.Resume, with the same profile.
 func (s *Series) passedBefore(job Job) (Outcome, bool) {
 	if s.Resume == nil || !IsRandom(job.Name) {
 		return Outcome{}, false

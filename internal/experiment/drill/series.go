@@ -98,7 +98,7 @@ func (s *Series) RunSuite(ctx context.Context, suite *Suite, drills []ServiceDri
 		o := Skip(d.Name, skip)
 		if skip == "" {
 			job := Job{Name: d.Name, Profile: p, Trial: &Trial{Drill: d, Profile: p}}
-			ahead := slices.Repeat([]Job{job}, len(drills)-i) // later profiles depend on this run
+			ahead := slices.Repeat([]Job{job}, len(drills)-i) // an estimate: the later profiles are not derived until this run has ended
 			s.Progress(stepText(i, len(drills), d.Title()), i, len(drills), s.timeLeft(ahead))
 			o = s.untilConclusive(ctx, job)
 			suite.Record(&o, job.Trial.Result)
@@ -117,7 +117,8 @@ func stepText(i, total int, name string) string {
 	return fmt.Sprintf("drill %d of %d: %s", i+1, total, name)
 }
 
-// defaultOverhead is the estimate of provisioning, drain and audit until a run has been timed.
+// defaultOverhead is the estimated time for provisioning, drain and audit, used until a run has
+// been timed.
 const defaultOverhead = 5 * time.Second
 
 func (s *Series) timeLeft(jobs []Job) (left time.Duration) {
@@ -164,8 +165,8 @@ func (s *Series) untilConclusive(ctx context.Context, job Job) Outcome {
 	return o
 }
 
-// drillTimeout ends the load of a built-in drill; the backlog is then drained within the profile's own
-// timeout.
+// drillTimeout is how long a built-in drill may take before its load is stopped and it fails. The
+// backlog is still drained, within the profile's drain.timeout.
 const drillTimeout = 4 * time.Minute
 
 var errTimeout = fmt.Errorf("the drill timed out after %v", drillTimeout)
@@ -175,7 +176,7 @@ func (s *Series) runOnce(ctx context.Context, job Job) Outcome {
 	if s.Keep && s.persistent {
 		job.Profile, dropped = withoutRedrive(job.Profile)
 	}
-	if job.Trial == nil { // --set may lengthen the drill of a service, and each of its steps has a timeout
+	if job.Trial == nil { // no limit for a service's drill: --set may lengthen it, and each of its steps has a timeout
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeoutCause(ctx, drillTimeout, errTimeout)
 		defer cancel()

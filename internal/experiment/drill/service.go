@@ -24,7 +24,7 @@ type ServiceDrill struct {
 
 	poisons     bool // some messages are invalid
 	blocksQueue bool // a retry or parking queue rejects publishes
-	stopsServer bool // the fault can fail for reasons unrelated to the service
+	stopsServer bool // its fault stops a server, which can go wrong for reasons unrelated to the service
 	mustRecover bool // the load outlasts the fault long enough to show recovery
 }
 
@@ -88,8 +88,8 @@ func (s *Suite) planCrash() plan {
 	}
 }
 
-// slowDatabase delays the database for 1.5 s, so that a process that exits in that time has
-// uncommitted work.
+// slowDatabase returns a fault that delays the database for 1.5 s, so that a process that exits in
+// that time has uncommitted work. It returns nil if the service does not use the run's database.
 func (s *Suite) slowDatabase(from string) []string {
 	if s.needsDatabase() != "" {
 		return nil
@@ -105,12 +105,12 @@ func (s *Suite) planPoison() plan {
 	return p
 }
 
-// poisonShare gives a drill about ten invalid messages. More would delay a service that retries
+// poisonShare gives a drill about ten invalid messages. More would hold up a service that retries
 // them in its handler.
 const poisonShare = 0.06
 
-// poison returns the profile's kinds of invalid message, scaled to poisonShare, or else a truncated
-// body.
+// poison returns the setting for invalid messages: the kinds in the profile, or else a truncated
+// body. The kinds divide poisonShare among them, but each gets at least a third of it.
 func (s *Suite) poison() profile.Set {
 	kinds := s.Profile.Load.Bad
 	if len(kinds) == 0 {
@@ -179,8 +179,9 @@ func (s *Suite) planParkingUnavailable() plan {
 	return p
 }
 
-// planReordering sends versions 1, 3 and 2 of 40 orders. The load ends with a complete order, so a
-// service that waits for a gap gets every version.
+// planReordering sends three events for each of 40 orders, in the sequence version 1, 3, 2. The
+// load ends with a complete order, so a service that waits for a missing version gets every
+// version.
 func (s *Suite) planReordering() plan {
 	p := plan{duration: 4 * time.Second, sets: []profile.Set{
 		set("load.rate", "30"), set("load.aggregates", "{versions: 3, open: 10, reorder: true}"),

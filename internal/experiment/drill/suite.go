@@ -21,13 +21,14 @@ type Suite struct {
 	OwnBroker, OwnDatabase bool
 
 	results map[string]*result.Result // by drill name
-	startup time.Duration             // time that the steady load spent outside its phases
+	startup time.Duration             // time that the steady-load drill spent outside its phases; estimates the service's start-up time
 	aborted string                    // why the remaining drills are skipped
 }
 
 const (
-	// maxRate is a rate that a service sustains on a busy machine, and minRate gives the shortest
-	// drill the 100 messages that a run needs.
+	// A drill's rate, in messages per second, is the profile's, clamped to these bounds. maxRate is
+	// a rate that a service sustains on a busy machine, and minRate gives the shortest drill the
+	// 100 messages that a run needs.
 	minRate, maxRate = 30.0, 50.0
 	// minDrain covers typical reconnect delays and the first retry tiers. A drain ends early when
 	// the queues are empty.
@@ -104,8 +105,9 @@ func (s *Suite) rate() float64 {
 // maxWarmup limits the time that a slow service adds to each drill.
 const maxWarmup = 10 * time.Second
 
-// warmup returns the duration of the load before the faults: the longest sojourn of the steady
-// load. A cold service would miss a short fault.
+// warmup returns the duration of the load before the faults: the longest time that a message took
+// to be applied in the steady-load drill, rounded down to seconds. A service that is still warming
+// up would miss a short fault.
 func (s *Suite) warmup() time.Duration {
 	steady := s.results[steadyLoad]
 	if steady == nil || steady.Latency.Sojourn == nil {
@@ -114,8 +116,9 @@ func (s *Suite) warmup() time.Duration {
 	return min(time.Duration(steady.Latency.Sojourn.Max)*time.Second, maxWarmup)
 }
 
-// drainTimeout leaves time for a restart of the service, and for the backlog of one whose profile
-// has a lower rate than the drill.
+// drainTimeout returns a drill's drain.timeout. It leaves time for a restart of the service. If the
+// profile's rate is below minRate, it adds time for the backlog that the drill's higher rate may
+// cause.
 func (s *Suite) drainTimeout(load time.Duration) time.Duration {
 	timeout := minDrain + 2*s.startup
 	if own := s.Profile.Load.Rate; own > 0 && own < minRate {
@@ -170,8 +173,9 @@ func (s *Suite) needsOwnBroker() string {
 	return ""
 }
 
-// needsRetries judges by the result of the database-outage drill, if that drill ran and the
-// service's publishes were observed. Parked copies do not count as retries.
+// needsRetries skips a drill if the service published no retries in the database-outage drill. It
+// does not skip if that drill did not run or the service's publishes were not observed. Parked
+// copies do not count as retries.
 func (s *Suite) needsRetries() string {
 	outage := s.results[databaseOutage]
 	if outage == nil || outage.Service == nil || outage.Service.Observed != result.ObservedWire || outage.Service.Incomplete != "" {
@@ -203,8 +207,8 @@ func publishesOf(res *result.Result) []result.ServicePublishes {
 	return res.Service.Publishes
 }
 
-// retryQueues returns the queues to which the service published retries by name. It omits the work
-// queue, since blocking that would block the load.
+// retryQueues returns the queues to which the service published retries directly, through the
+// default exchange. It omits the work queue, since blocking that would block the load.
 func (s *Suite) retryQueues() (names []string) {
 	parking := slices.Concat(parkingQueues(s.results[poisonMessage]), parkingQueues(s.results[databaseOutage]))
 	for _, route := range s.outageRoutes() {

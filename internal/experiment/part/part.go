@@ -21,15 +21,16 @@ const LeadTime = 500 * time.Millisecond
 // Part is one component of a run. Its methods are called in the order listed. Measure runs on a
 // separate goroutine.
 type Part interface {
-	// Start starts the part's background work and does not block. Cancelling hard aborts that work.
+	// Start starts the part's background work and does not block. Cancelling hardStopCtx aborts
+	// that work; an interrupt does not.
 	Start(hard context.Context) error
 	// Measure is called at the start and at the end of the measured load. at is an offset on the
 	// run's clock.
 	Measure(ctx context.Context, at time.Duration)
 	// Finish completes outstanding work after the workers have stopped.
 	Finish(ctx context.Context)
-	// Audit adds what the part finds on the servers to truth, the stored state against which the
-	// ledger is reconciled. An error marks the audit as incomplete.
+	// Audit adds what the part finds on the servers to truth, which the run then compares with the
+	// ledger's record of each message. An error marks the audit as incomplete.
 	Audit(ctx context.Context, truth *ledger.Truth) error
 	// Report fills in the part's keys of the result and records its findings.
 	Report(o *Outcome, res *result.Result, f *verdict.Findings)
@@ -38,7 +39,8 @@ type Part interface {
 }
 
 // EventsName is the prefix of the event relays' connection names, at the broker and the database.
-// The relays belong to the inventory service, so they count as the workers' side.
+// The relays belong to the inventory service, so their connections count as the workers', not as
+// the load's.
 const EventsName = "spillway-events"
 
 // Phases of a run, in order.
@@ -53,7 +55,7 @@ const (
 // Outcome is what is known about a run when its parts report.
 type Outcome struct {
 	Account       ledger.Account
-	Exceptions    iter.Seq[ledger.Exception] // in sequence order; can be iterated repeatedly
+	Exceptions    iter.Seq[ledger.Exception] // the messages with a problem, in sequence order; can be iterated repeatedly
 	History       *ledger.History            // completion times for a user's service; nil if events report them promptly
 	Commits       int64                      // transactions with an effect
 	OfferedUntil  time.Duration              // end of the offered load, on the run's clock
@@ -61,28 +63,28 @@ type Outcome struct {
 	Drained       bool                       // the drain left no backlog
 	Interrupted   bool
 	OutOfTime     bool // --max-time expired before the end of the schedule
-	ClosedLoad    bool // no schedule: the load is meant to saturate the CPUs
+	ClosedLoad    bool // the load is closed-loop: it has no schedule, and is meant to saturate the CPUs
 }
 
 // None is a Part that does nothing. Embed it to implement only some of the methods.
 type None struct{}
 
-// Start implements Part.
+// Start does nothing.
 func (None) Start(context.Context) error { return nil }
 
-// Measure implements Part.
+// Measure does nothing.
 func (None) Measure(context.Context, time.Duration) {}
 
-// Finish implements Part.
+// Finish does nothing.
 func (None) Finish(context.Context) {}
 
-// Audit implements Part.
+// Audit does nothing.
 func (None) Audit(context.Context, *ledger.Truth) error { return nil }
 
-// Report implements Part.
+// Report does nothing.
 func (None) Report(*Outcome, *result.Result, *verdict.Findings) {}
 
-// Close implements Part.
+// Close does nothing.
 func (None) Close() {}
 
 // RelaySummary converts a relay's counters to their form in the result.

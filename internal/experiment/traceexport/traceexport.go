@@ -24,16 +24,16 @@ type Traces struct {
 // New returns a part that is ready to observe events.
 func New(cfg trace.Config) *Traces { return &Traces{Recorder: trace.New(cfg), cfg: cfg} }
 
-// Close implements part.Part.
+// Close closes the recorder.
 func (t *Traces) Close() { t.Recorder.Close() }
 
-// Audit implements part.Part.
+// Audit keeps truth for Report, and adds nothing to it.
 func (t *Traces) Audit(_ context.Context, truth *ledger.Truth) error {
 	t.truth = truth
 	return nil
 }
 
-// Report implements part.Part. It exports the traces that depend on the audit.
+// Report exports the traces that depend on the audit, and lists example traces in the result.
 func (t *Traces) Report(o *part.Outcome, res *result.Result, f *verdict.Findings) {
 	sum := t.End(func(seq int64, reported bool) string {
 		switch found := t.truth.Found(seq); {

@@ -18,7 +18,7 @@ type databaseSamples struct {
 	n          int // successful samples
 	sessions   map[postgres.Wait]int
 	err        error // first error
-	hidden     bool  // a sample had hidden sessions, so all are unreliable
+	hidden     bool  // a sample could not see what sessions were doing, so all samples are unreliable
 	trips      int
 	roundTrips []time.Duration // reservoir sample of the round-trip times
 }

@@ -10,7 +10,7 @@ import (
 
 // WorkerPrefetch returns Config.Prefetch for the built-in workers, or nil if they ack on delivery
 // and so have no prefetch limit. Finished deliveries whose ack is waiting for its batch count as
-// unacked. held returns the number of unfinished deliveries.
+// unacked. The function held must return the number of unfinished deliveries.
 func WorkerPrefetch(p *profile.Profile, counts func() ledger.Counts, held func() int, reconnects func() int64) func(workers int) (float64, bool) {
 	if p.Workers.Ack == profile.AckOnDelivery || p.Workers.Ack == profile.AckAuto {
 		return nil
@@ -29,7 +29,7 @@ func WorkerPrefetch(p *profile.Profile, counts func() ledger.Counts, held func()
 // rejected returns the number of deliveries that were settled with a reject or a nack.
 func rejected(t *profile.Topology, c *ledger.Counts) (n int64) {
 	switch {
-	case t.Strategy == profile.StrategySleep: // the retry is reported before the sleep
+	case t.Strategy == profile.StrategySleep: // Retried would count a delivery that is still sleeping, and so still unacked
 		n = c.Returns
 	case !t.RetriesByCopy():
 		n = c.Retried
@@ -63,7 +63,7 @@ func NewWirePrefetch(queue string, unacked func() map[string]int) *WirePrefetch 
 	return &WirePrefetch{queue: queue, unacked: unacked, channels: map[channelID]channelLimit{}}
 }
 
-// Observe implements wiretap.Observer.
+// Observe updates the limits when a consumer of the queue starts, stops or changes its prefetch.
 func (w *WirePrefetch) Observe(e *wiretap.Event) {
 	if e.Kind != wiretap.Consuming && e.Kind != wiretap.PrefetchChanged && e.Kind != wiretap.Cancelled || e.Queue != w.queue {
 		return
@@ -85,8 +85,8 @@ func (w *WirePrefetch) Observe(e *wiretap.Event) {
 	}
 }
 
-// Share implements Config.Prefetch. It returns false if there are no consumers, or if one of them
-// has no limit.
+// Share returns the unacked deliveries as a share of the consumers' total prefetch, for
+// Config.Prefetch. It returns false if there are no consumers, or if one of them has no limit.
 func (w *WirePrefetch) Share(int) (float64, bool) {
 	unacked := w.unacked()[w.queue]
 	w.mu.Lock()

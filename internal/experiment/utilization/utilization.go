@@ -29,11 +29,11 @@ type Config struct {
 	PoolSize    int // connections of all handlers
 	Window      int // maximum unconfirmed publishes of all publishers
 
-	Blocked  func(now time.Duration) time.Duration // total time the publishers were blocked
-	Prefetch func(workers int) (float64, bool)     // unacked deliveries / their limit; false without a limit
-	Acquired func() int                            // shared connections in use; nil if each handler has its own
-	Relay    func() float64                        // share of busy relay lanes
-	Flow     func(ctx context.Context) (flow, known bool, err error)
+	Blocked  func(now time.Duration) time.Duration                   // total time the publishers were blocked
+	Prefetch func(workers int) (float64, bool)                       // unacked deliveries / their limit; false without a limit
+	Acquired func() int                                              // connections in use in a pool that the handlers share; nil if each handler has its own
+	Relay    func() float64                                          // share of the outbox relays' concurrent batches (lanes) that are in use
+	Flow     func(ctx context.Context) (flow, known bool, err error) // whether flow control throttles the publishers; known is false if the broker cannot tell
 	Database *postgres.Sampler
 }
 
@@ -45,7 +45,7 @@ type Meter struct {
 	database databaseSamples // owned by the sampling goroutine until Finish
 
 	mu           sync.Mutex // guards all below
-	measureCalls int        // calls of Measure: 1 during the measured load
+	measureCalls int        // calls of Measure so far: 0 before the measured load, 1 during it, 2 after it
 	span         time.Duration
 	blocked      time.Duration
 	workers      int
@@ -61,8 +61,8 @@ type Meter struct {
 // New returns a Meter. Start starts its sampling.
 func New(c Config) *Meter { return &Meter{cfg: c, workers: c.Workers} }
 
-// Mean sampling intervals. A request to the management API costs the broker milliseconds, and its
-// response changes only every 5 s.
+// Mean sampling intervals. flowInterval is long because a request to the management API costs the
+// broker milliseconds, and its response changes only every 5 s.
 const (
 	levelInterval    = 50 * time.Millisecond
 	databaseInterval = 100 * time.Millisecond
@@ -72,7 +72,7 @@ const (
 // sampleTimeout bounds one request to a server.
 const sampleTimeout = 5 * time.Second
 
-// Start implements part.Part.
+// Start starts the goroutines that take samples.
 func (m *Meter) Start(hard context.Context) error {
 	m.sampling.Start(hard, func(ctx context.Context) {
 		var group sync.WaitGroup
@@ -149,7 +149,7 @@ func (m *Meter) Polled(ready, workers int) {
 	}
 }
 
-// Measure implements part.Part.
+// Measure marks the start of the measured load on its first call, and the end on its second.
 func (m *Meter) Measure(_ context.Context, at time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -158,16 +158,16 @@ func (m *Meter) Measure(_ context.Context, at time.Duration) {
 	} else {
 		m.cfg.Tracker.End(at)
 	}
-	m.span, m.blocked = at-m.span, m.cfg.Blocked(at)-m.blocked // the second call leaves the differences
+	m.span, m.blocked = at-m.span, m.cfg.Blocked(at)-m.blocked // the first call stores the initial values, and the second turns them into differences
 }
 
-// Finish implements part.Part.
+// Finish stops the sampling.
 func (m *Meter) Finish(context.Context) { m.sampling.Stop() }
 
-// Close implements part.Part.
+// Close stops the sampling.
 func (m *Meter) Close() { m.sampling.Stop() }
 
-// Report implements part.Part.
+// Report adds the stages and the utilization to the result.
 func (m *Meter) Report(_ *part.Outcome, res *result.Result, _ *verdict.Findings) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -211,7 +211,7 @@ func (m *Meter) reportBusy(u *result.Utilization) {
 	}
 }
 
-// share returns d / ofSeconds clamped to [0, 1], or nil if ofSeconds is not positive.
+// share returns d / totalSeconds clamped to [0, 1], or nil if totalSeconds is not positive.
 func share(d time.Duration, ofSeconds float64) *float64 {
 	if ofSeconds <= 0 {
 		return nil

@@ -13,7 +13,7 @@ import (
 // Percent formats a fraction without decimals, such as "95 %".
 func Percent(x float64) string { return fmt.Sprintf("%.0f %%", 100*x) }
 
-// Share formats a part of a total, such as "12.5 %". It never rounds a part to 0 % or 100 %.
+// Share formats a part of a total, such as "12.5 %". It shows 0 % or 100 % only for exactly 0 or 1.
 func Share(x float64) string {
 	switch {
 	case x == 0 || x == 1:
@@ -37,7 +37,8 @@ func Change(x float64) string {
 	return fmt.Sprintf("%+.1f %%", 100*x)
 }
 
-// Magnitude formats the size of a relative change, such as "1.2 %", or as a factor from 1,000 % on.
+// Magnitude formats the size of a relative change, such as "1.2 %". From 1,000 % on it gives a
+// factor, such as "11 times".
 func Magnitude(x float64) string {
 	switch {
 	case math.IsInf(x, 0) || math.IsNaN(x):

@@ -15,13 +15,13 @@ type Plan struct {
 	Schema      string                    `json:"schema"`
 	Asked       Asked                     `json:"asked"`
 	Met         bool                      `json:"met"`       // every objective holds in the simulation
-	Undecided   string                    `json:"undecided"` // describes the missing measurement; "" if the plan is met or missed
+	Undecided   string                    `json:"undecided"` // which measurement is missing for a verdict; "" if the plan is met or missed
 	Objectives  []result.ThresholdOutcome `json:"objectives"`
 	Settings    []Setting                 `json:"settings"`
 	Notes       []string                  `json:"notes"` // problems that no setting can fix
 	Simulated   Figures                   `json:"simulated"`
-	Least       Figures                   `json:"least"`    // lower end of the simulated range; null after a single simulation
-	Greatest    Figures                   `json:"greatest"` // upper end of that range
+	Least       Figures                   `json:"least"`    // minimum over the simulated runs; null if only one run was simulated
+	Greatest    Figures                   `json:"greatest"` // maximum over the simulated runs; null like Least
 	Formulas    Figures                   `json:"formulas"`
 	Pessimistic Figures                   `json:"pessimistic"` // simulated, with handlers and servers slower by Certainty.Margin
 	Differences []string                  `json:"differences"` // disagreements between simulation and formulas
@@ -31,13 +31,13 @@ type Plan struct {
 	Day         []Hour                    `json:"day"`
 	Certainty   Certainty                 `json:"certainty"`
 
-	Command      string        `json:"command"`              // "plan"
+	Command      string        `json:"command"`              // always "plan"
 	Misses       []string      `json:"misses"`               // why the plan is missed
 	Connections  *int          `json:"database_connections"` // connections that the handlers open, per database
 	Drain        []DrainRow    `json:"drain"`                // backlog drain time by number of workers
 	Instances    []InstanceRow `json:"instances"`            // measured throughput of a user's service
-	Measure      []string      `json:"measure"`              // --set arguments for the missing run of a user's service
-	Verification *Verification `json:"verification"`         // null if the plan was not run
+	Measure      []string      `json:"measure"`              // --set arguments of the run of a user's service that the plan still needs
+	Verification *Verification `json:"verification"`         // null if no run has verified the plan
 	Next         []Next        `json:"next"`
 }
 
@@ -109,12 +109,12 @@ type Setting struct {
 	Reason string `json:"reason"`
 }
 
-// Figures are the predicted values of a plan.
+// Figures are the numbers that a plan predicts. A null is unknown or does not apply.
 type Figures struct {
 	Utilisation          *float64 `json:"utilisation"` // utilisation of handlers or servers, whichever is higher, without the outage
 	OldestAgeMaxSeconds  *float64 `json:"oldest_age_max_seconds"`
 	BacklogMessages      *float64 `json:"backlog_messages"` // backlog at the end of the outage, in all queues
-	DiskBytes            *float64 `json:"disk_bytes"`       // backlog size on one node, summed over stacks
+	DiskBytes            *float64 `json:"disk_bytes"`       // disk space of the backlog on one node of each broker, summed over the brokers
 	PeakReturnsPerSecond *float64 `json:"peak_returns_per_second"`
 	DrainSeconds         *float64 `json:"drain_seconds"` // time to drain the backlog or recover from the outage; null if it never drains
 	SojournP99Seconds    *float64 `json:"sojourn_p99_seconds"`
@@ -139,7 +139,7 @@ type Variant struct {
 	Name    string  `json:"name"`
 	Met     bool    `json:"met"`
 	Figures Figures `json:"figures"`
-	Outcome string  `json:"outcome"` // as text; also covers the pessimistic case
+	Outcome string  `json:"outcome"` // Met as text, including whether it still holds in the pessimistic case
 }
 
 // Hour is one interval of the daily load curve.

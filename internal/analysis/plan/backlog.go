@@ -9,8 +9,9 @@ import (
 	"spillway/internal/result"
 )
 
-// Size of the simulated part of a backlog. Drain time is proportional to the backlog once the
-// backlog is much larger than the workers' prefetch buffers.
+// The simulated part of a backlog is at most simulatedBacklogMessages, or simulatedBacklogBuffers
+// times the workers' total prefetch if that is more. Drain time is proportional to the backlog once
+// the backlog is much larger than the total prefetch, so the rest is extrapolated.
 const (
 	backlogMessages = 20_000
 	backlogBuffers  = 100
@@ -32,8 +33,8 @@ func (pl *planner) fitBacklog() {
 	}
 }
 
-// fluidDrain returns the seconds that one queue needs to drain a backlog, by the fluid
-// approximation. It is infinite if the workers do not keep up.
+// fluidDrain returns the seconds that one queue needs to drain a backlog if messages flow in and
+// out at constant rates (the fluid approximation). It is infinite if the workers do not keep up.
 func (pl *planner) fluidDrain(backlog float64) float64 {
 	return queueing.DrainTime(pl.attemptRate(backlog), pl.capacity(), pl.attemptRate(pl.p.Load.Rate))
 }
@@ -49,7 +50,8 @@ func (pl *planner) drainTime(f *Forecast) *float64 {
 		return result.Seconds(f.Outcome.Drained)
 	}
 	// Only the time to empty the queue scales with the backlog; the wait for the last retries does
-	// not. The formula accounts for retries that return after the simulated part has ended.
+	// not. fluidDrain is the lower bound, because it includes the load of retries that return only
+	// after the simulated part has ended.
 	emptied := f.Outcome.Emptied.Seconds()
 	retries := max(0, f.Outcome.Drained.Seconds()-emptied)
 	return result.Number(max(pl.fluidDrain(total), emptied*total/float64(pl.p.Load.Backlog)) + retries)

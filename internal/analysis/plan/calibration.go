@@ -35,23 +35,23 @@ type Run struct {
 
 // Calibration holds the performance of a broker and a database, as measured by earlier runs.
 type Calibration struct {
-	Database sim.Times     // from the end of a handler's work to COMMIT, in the fastest run
+	Database sim.Times     // time from the end of a handler's work to COMMIT, in the fastest run
 	Confirm  time.Duration // median confirm latency, in the fastest run
 	Stalls   sim.Stalls    // pauses of broker and database, over all runs
-	Ceiling  float64       // effects per second of a saturated broker or database; 0 if no run saturated one
-	Curve    *queueing.USL // throughput by number of handlers; nil without enough distinct counts
-	MaxRate  float64       // highest effects per second in any run
-	Spread   float64       // range of the runs' mean database times, relative to the shortest
+	Ceiling  float64       // messages per second at which the broker or the database was saturated; 0 if no run saturated either
+	Curve    *queueing.USL // throughput by number of handlers; nil if the runs have too few different numbers of handlers
+	MaxRate  float64       // highest throughput of any run, in messages per second
+	Spread   float64       // (longest - shortest) / shortest of the runs' mean database times
 	Hardware string        // description of the measured machine and servers
 	Inbox    string        // inbox.strategy of the runs
 	Used     []string      // ids of the runs
 	Excluded []string      // excluded runs, with the reasons
 	Size     int           // body size of the first run, in bytes
 
-	unstalled           sim.Times        // Database without stalls; empty if none were recorded
-	logged              time.Duration    // time covered by the stall records
+	unstalled           sim.Times        // Database without the stalled commits; empty if no stalls were recorded
+	logged              time.Duration    // total time covered by the latency logs that Stalls comes from
 	queues              int              // queues that share these servers; 0 means one
-	ceilingIsLowerBound bool             // Ceiling is only a lower bound; see cappedAtMaxRate
+	ceilingIsLowerBound bool             // Ceiling is the highest measured rate, and the real limit may be higher; see cappedAtMaxRate
 	brokerDelay         time.Duration    // part of Confirm that is due to network.broker_delay
 	databaseDelay       time.Duration    // part of Database that is due to network.database_delay
 	measured            *profile.Profile // profile of the run that Database comes from
@@ -150,8 +150,8 @@ func release(version string, parts int) string {
 	return strings.Join(all[:min(parts, len(all))], ".")
 }
 
-// add adds one run and returns its handlers' mean database time in seconds. Times are normalised to
-// the network delays of the first run.
+// add adds one run and returns its handlers' mean database time in seconds. It adjusts the run's
+// times to the network delays of the first run, so that all runs are comparable.
 func (c *Calibration) add(r Run) (mean float64, err error) {
 	if r.Result.Latency.Service == nil || r.Result.Latency.Confirm == nil {
 		return 0, fmt.Errorf("%w: latency_seconds.service and latency_seconds.confirm", ErrNoMetric)
@@ -209,7 +209,8 @@ func (c *Calibration) slower(by float64) *Calibration {
 	return &out
 }
 
-// shared returns the calibration for one of several queues on the same servers.
+// shared returns the calibration for one of several queues that share the servers, and so their
+// ceiling, equally.
 func (c *Calibration) shared(queues int) *Calibration {
 	out := *c
 	out.Ceiling /= float64(queues)

@@ -11,7 +11,7 @@ import (
 // bound is one limit on the attempts per second of a queue.
 type bound struct {
 	name    string
-	reached string // describes what happens when the limit is reached
+	reached string // what happens at the limit, for Plan.Limits; "" if the bound is not listed there
 	rate    float64
 }
 
@@ -55,8 +55,8 @@ func (pl *planner) workerBound() bound {
 // before a larger prefetch is worthwhile.
 const idleShare = 0.05
 
-// refillSeconds returns the mean time from the end of a handler to the delivery that its ack
-// releases.
+// refillSeconds returns the mean time from the end of a handler until its ack has made the broker
+// deliver the next message.
 func (pl *planner) refillSeconds() float64 {
 	if pl.p.Workers.AckBatch == 1 {
 		return pl.c.Confirm.Seconds()

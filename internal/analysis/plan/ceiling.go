@@ -16,7 +16,7 @@ import (
 type throughput struct {
 	Run
 
-	rate       float64 // effects per second: while backlogged if the run was, otherwise over the entire load
+	rate       float64 // messages applied or refused per second: while the run had a backlog, if it did, otherwise over the entire load
 	backlogged bool
 }
 
@@ -35,8 +35,9 @@ func throughputOf(r Run) throughput {
 // minBacklogged is the number of backlogged seconds needed to measure a throughput.
 const minBacklogged = 3
 
-// backloggedRate returns the effects per second while the work queue held more messages than there
-// are handlers and no fault was active. It returns 0 if that lasted fewer than minBacklogged steps.
+// backloggedRate returns the messages applied or refused per second while the work queue held more
+// messages than there are handlers, no fault was active and no breaker was open. It returns 0 if
+// that lasted less than minBackloggedSeconds.
 func backloggedRate(r Run) float64 {
 	s, err := result.ReadSeries(r.Result.Dir)
 	if err != nil {
@@ -73,15 +74,15 @@ func textAt(s *result.Series, column string, row int) string {
 	return ""
 }
 
-// findCeiling takes the servers' limit from the runs that saturated a server. Other runs give only
-// a lower bound.
+// findCeiling sets Ceiling and Curve if a run without faults saturated a server. Other runs give
+// only a lower bound of the servers' limit.
 func (c *Calibration) findCeiling() {
 	for _, t := range c.throughputs {
 		if t.Result.Bottleneck.Server() && len(t.Result.Faults) == 0 {
 			c.Ceiling = max(c.Ceiling, t.rate)
 		}
 	}
-	if c.MaxRate > (1+minMargin)*c.Ceiling { // another run clearly exceeded the ceiling
+	if c.MaxRate > (1+minMargin)*c.Ceiling { // no run saturated a server, or another run was clearly faster than those that did
 		c.Ceiling = 0
 		return
 	}
@@ -123,11 +124,12 @@ func (c *Calibration) cappedAtMaxRate() *Calibration {
 // lower bound.
 func (c *Calibration) saturated() bool { return c.Ceiling > 0 && !c.ceilingIsLowerBound }
 
-// ceiling returns the servers' maximum effects per second for a number of handlers with the given
+// ceiling returns the servers' maximum messages per second for a number of handlers with the given
 // mean work time in seconds, or 0 if unknown.
 //
 // The curve is capped at the highest measured rate, because a curve fitted to uncontended handlers
-// is unbounded. It applies only to handlers with about the same work time as those it was fitted to.
+// is unbounded. It applies only to handlers with about the same work time as those it was fitted
+// to.
 func (c *Calibration) ceiling(handlers int, work float64) float64 {
 	if c.Curve == nil || !similarWorkTime(work, c.curveWorkTime) {
 		return c.Ceiling
@@ -143,8 +145,8 @@ func (c *Calibration) ceiling(handlers int, work float64) float64 {
 // workTolerance is the relative difference up to which two mean work times count as equal.
 const workTolerance = 0.05
 
-// similarWorkTime reports whether two mean work times, in seconds, count as equal. One millisecond is
-// within the noise of the database time.
+// similarWorkTime reports whether two mean work times, in seconds, count as equal. A difference of
+// up to one millisecond always does, since it is within the noise of the database time.
 func similarWorkTime(a, b float64) bool {
 	return math.Abs(a-b) <= max(workTolerance*max(a, b), time.Millisecond.Seconds())
 }
@@ -153,7 +155,8 @@ func similarWorkTime(a, b float64) bool {
 // as measured.
 const rateTolerance = 1.05
 
-// untested reports whether no run shows whether one broker and database can sustain rate.
+// untested reports whether it is unknown if one broker and database can sustain rate: no run
+// reached that rate, and none showed their limit.
 func (c *Calibration) untested(rate float64) bool {
 	return !c.saturated() && rate > rateTolerance*c.MaxRate
 }

@@ -49,7 +49,7 @@ func (c *Calibration) margin() float64 {
 		return singleRunMargin
 	}
 	spread := c.Spread
-	if c.measured != nil { // relative to the total service time, whose simulated work does not vary
+	if c.measured != nil { // make the spread relative to database time plus work, since the work is the same in every run
 		database := (c.Database.Mean() - c.databaseDelay).Seconds()
 		spread *= database / (database + meanWorkTime(c.measured))
 	}
@@ -134,14 +134,15 @@ func (c *Certainty) addCPUCaveat(runs []throughput) {
 const windowCaveat = "the publishers' confirm window fills at this rate, which is not modelled: raise load.confirm_window or load.publishers"
 
 // windowFills reports whether the network delay to the broker would fill the publishers' confirm
-// window.
+// window, their limit of unconfirmed messages. It allows for bursts of twice the mean rate.
 func windowFills(p *profile.Profile, c *Calibration) bool {
 	const bursts = 2
 	return bursts*p.Load.Rate*c.brokerDelay.Seconds() > float64(p.Load.Publishers*p.Load.ConfirmWindow)
 }
 
-// Factors by which a run may differ from the calibration on the same machine. Servers respond more
-// slowly when nearly idle or busy, and a sleeping handler wakes late.
+// Factors by which the servers and the handlers' work may be slower in a run than in the
+// calibration, on the same machine. Servers respond more slowly when nearly idle or busy, and a
+// sleeping handler wakes late.
 const (
 	serversVary = 1.5
 	workDrift   = 1.02

@@ -54,7 +54,8 @@ func (pl *planner) disk(backlog float64) *float64 {
 	return result.Number(backlog*float64(pl.req.Size+messageBytes) + float64(pl.plan.Asked.Stacks)*logBytes)
 }
 
-// figures scales the forecast of one queue to all queues.
+// figures extracts the plan's predictions from the forecast of one queue, and scales counts and
+// rates to all queues.
 func (pl *planner) figures(f *Forecast) Figures {
 	r, parts := f.Result, pl.totalQueues()
 	if pl.req.Backlog > 0 {
@@ -103,8 +104,9 @@ func (pl *planner) formulas() (Figures, error) {
 	}
 	backlog := rate * outage
 	drain := queueing.DrainTime(backlog, pl.capacity(), pl.attemptRate(rate))
-	// Messages return from the tiers in any order, including a breaker's probes, so the oldest may
-	// be last in the backlog. Later arrivals queue behind it.
+	// Messages return from the retry tiers in any order, as do those that a breaker used as probes.
+	// The oldest message may therefore be last in the outage's backlog, but new arrivals queue
+	// behind it.
 	oldest := pl.req.Outage + seconds(backlog/pl.capacity())
 	if !pl.p.Workers.Breaker.Enabled {
 		pattern := retryPatternOf(pl.p, pl.req.Outage)

@@ -46,12 +46,12 @@ func Predicts(path string) bool {
 const (
 	minRuns    = 5
 	maxRuns    = 19
-	runsEvents = 2e6 // event budget for all runs: a few tenths of a second
+	runsEvents = 2e6 // maximum events of all runs together, which take a few tenths of a second
 )
 
 // Predict simulates a profile on the calibrated servers up to 19 times and returns the median of
 // each metric. A system with too many events is simulated once, since large systems vary little
-// between runs. events is as for Simulate.
+// between runs. events limits the size of each simulation, as in Simulate.
 func Predict(p *profile.Profile, c *Calibration, events float64) (*Forecast, error) {
 	f, err := predict(p, c, events, maxRuns)
 	if err != nil {
@@ -83,9 +83,9 @@ func predict(p *profile.Profile, c *Calibration, events, runs float64) (*Forecas
 	return first, err
 }
 
-// Simulate simulates one run. The same replicate number gives the same run. Like real runs,
-// replicates of a seeded profile share their messages. events limits the size of the simulation;
-// see sim.RunSlice.
+// Simulate simulates one run. replicate numbers the repetitions, and the same number gives the same
+// run. If the profile has a seed, all replicates have the same messages, as real runs do. A system
+// that needs more than events simulation events is scaled down; see sim.RunSlice.
 func Simulate(p *profile.Profile, c *Calibration, replicate int, events float64) (*Forecast, error) {
 	if p.Seed == 0 {
 		seeded := *p
@@ -139,8 +139,8 @@ func (s *system) resultOf(p *profile.Profile, o *sim.Outcome) *result.Result {
 	return r
 }
 
-// levelsAt returns the step that ends at the given time. After the last event all queues are empty,
-// and it returns the zero Step.
+// levelsAt returns the step that ends at the given time, for its queue depths and ages. After the
+// last event all queues are empty, and it returns the zero Step.
 func levelsAt(o *sim.Outcome, at time.Duration) sim.Step {
 	if i := int(at/o.Step) - 1; i < len(o.Steps) {
 		return o.Steps[i]
@@ -222,8 +222,9 @@ func seriesOf(o *sim.Outcome) storm.Series {
 	return out
 }
 
-// Measure is one predicted metric. Min and Max are its range over the simulated runs. They are null
-// if only one run was simulated, or if the event may never happen.
+// Measure is one predicted metric. Least and Greatest are its range over the simulated runs. Both
+// are null if only one run was simulated, and Greatest is null if the metric is the time to an
+// event that may never happen, such as a recovery.
 type Measure struct {
 	Path     string   `json:"path"` // path in result.json
 	Value    float64  `json:"value"`

@@ -22,7 +22,7 @@ type instancePlanner struct {
 }
 
 // BuildInstances plans service.count for a user's service. With runs at only one count the plan is
-// undecided, and Plan.Measure describes the missing run. Errors wrap ErrRequest or ErrNoRun.
+// undecided, and Plan.MissingRunSets describes the missing run. Errors wrap ErrRequest or ErrNoRun.
 func BuildInstances(req Request, p *profile.Profile, runs []Run) (*Plan, error) {
 	if err := req.check(); err != nil {
 		return nil, err
@@ -46,7 +46,7 @@ func BuildInstances(req Request, p *profile.Profile, runs []Run) (*Plan, error) 
 	return ip.plan, nil
 }
 
-// loadKeys may differ between the runs of one service.
+// loadKeys are the profile keys that may differ between the runs of one service.
 var loadKeys = []string{"service.count", "seed", "faults", "drain", "load.rate", "load.duration", "load.warmup", "load.arrivals", "load.shape", "load.backlog"}
 
 // read keeps the runs of the same service on the same hardware, and the highest throughput at each
@@ -94,7 +94,8 @@ func (ip *instancePlanner) exclusionReason(t throughput) string {
 	return ""
 }
 
-// keptUpRatio is the fraction of the confirmed rate at which consumers count as keeping up.
+// keptUpRatio is the fraction of the confirmed publish rate that consumers must reach to count as
+// keeping up.
 const keptUpRatio = 0.9
 
 // saturated reports whether the consumers fell behind without a fault.
@@ -133,7 +134,7 @@ func (ip *instancePlanner) requestRun() {
 }
 
 // capacity returns the throughput of a number of instances: interpolated between the measured
-// counts and, beyond them, extrapolated with the gain of the last step.
+// counts and, beyond them, extrapolated with the gain per instance between the two highest counts.
 func (ip *instancePlanner) capacity(count int) float64 {
 	var low InstanceRow
 	for i, high := range ip.plan.Instances {
@@ -145,7 +146,7 @@ func (ip *instancePlanner) capacity(count int) float64 {
 		if each := high.RatePerSecond / float64(high.Count); count > high.Count {
 			if gain = min(gain, each); !high.Saturated {
 				gain = each
-			} else if gain < minMargin*each { // within the noise of two runs
+			} else if gain < minMargin*each { // so small a gain is within the noise between two runs
 				gain = 0
 			}
 		}

@@ -21,8 +21,8 @@ const (
 	// calibrated keys matter only through the measured times. They are reported as ignored if they
 	// differ from the measured run.
 	calibrated
-	// unmodelled keys are reported as ignored unless they have their default value, both here and
-	// in the measured run.
+	// unmodelled keys are reported as ignored unless they have their default value in both the
+	// planned profile and the measured run.
 	unmodelled
 )
 
@@ -57,7 +57,7 @@ var treatments = map[treatment][]string{
 	},
 }
 
-// treatmentOf returns 0 for a key that the table lacks.
+// treatmentOf returns the treatment of a key, or 0 if treatments does not cover it.
 func treatmentOf(path string) (found treatment) {
 	path = strings.ReplaceAll(path, "[]", "")
 	longest := 0
@@ -71,8 +71,8 @@ func treatmentOf(path string) (found treatment) {
 	return found
 }
 
-// ignored returns the settings of p that are not modelled, as path=value. measured is nil if
-// unknown.
+// ignored returns the settings of p that are not modelled, as path=value. measured is the profile
+// of the measured run, or nil if that is unknown.
 func ignored(p, measured *profile.Profile) (out []string) {
 	values, defaults := valuesByPath(p), valuesByPath(defaultProfile())
 	measuredValues := values
@@ -85,7 +85,7 @@ func ignored(p, measured *profile.Profile) (out []string) {
 			out = append(out, path+"="+value)
 		}
 	}
-	if p.Inbox.Strategy == inboxBatch { // lanes are not simulated
+	if p.Inbox.Strategy == inboxBatch { // the lanes, which commit batches concurrently, are not simulated
 		if n := p.Workers.PoolSize; n > 0 && n < p.Inbox.Batch.Lanes {
 			out = append(out, fmt.Sprintf("workers.pool_size=%d with batches", n))
 		}
@@ -117,8 +117,8 @@ func defaultProfile() *profile.Profile {
 	return p
 }
 
-// valuesByPath returns the value of each key as text, with secrets masked. A list or a map of free
-// keys is one value.
+// valuesByPath returns the value of each key as text, with secrets masked. A list, or a map whose
+// keys the user chooses, is one value.
 func valuesByPath(p *profile.Profile) map[string]string {
 	sections := map[string]bool{}
 	for _, f := range profile.Fields() {

@@ -48,8 +48,8 @@ func (pl *planner) limits() error {
 	return nil
 }
 
-// bisections is the number of times the gap between the planned rate and the capacity is halved.
-// Four leave a sixteenth of it.
+// bisections is the number of times that lowestMissedRate halves the gap between the planned rate
+// and the capacity. Four leave a sixteenth of it.
 const bisections = 4
 
 // firstMissed returns the lowest tested per-queue rate, between the planned rate and the capacity,

@@ -33,7 +33,7 @@ func (pl *planner) misses(f *Forecast) []string {
 	case overloaded:
 	case f.Result.Messages.QueuedAtEnd > 0:
 		out = append(out, fmt.Sprintf("messages are still queued %s after the load has ended", result.DurationText(pl.p.Drain.Timeout.Seconds())))
-	case f.Result.RetryStorm.Outcome == result.StormMetastable && end.Ready+end.Unacked > int64(pl.handlers()): // with few messages, goodput alone is noise
+	case f.Result.RetryStorm.Outcome == result.StormMetastable && end.Ready+end.Unacked > int64(pl.handlers()): // require a backlog too: with few messages, low goodput may be noise
 		out = append(out, "goodput does not recover after the outage while the load lasts")
 	}
 	return out

@@ -43,16 +43,16 @@ type Request struct {
 	// spaced arrivals hide queueing delay.
 	Arrivals string
 
-	Stacks int       // broker and database pairs, like the measured one, that share the load; at least 1
+	Stacks int       // broker and database pairs that share the load, each as fast as the measured pair; at least 1
 	Queues int       // work queues per stack; at least 1
 	Disk   float64   // free bytes on a broker's disk before its alarm; 0 if unknown
 	Memory float64   // bytes of memory before a broker's alarm; 0 if unknown
 	Day    []float64 // daily load curve in equal intervals, as fractions of Rate; may be nil
 
-	Backlog int64         // total messages queued at the start; Rate may then be 0
+	Backlog int64         // total messages queued at the start; with a backlog, Rate may be 0
 	Within  time.Duration // maximum drain time; 0 means no objective
 
-	Fixed []string // paths of the keys that the user has set
+	Fixed []string // profile keys, such as "workers.count", that the plan must not change
 }
 
 // fixed reports whether the user has set the key, one of its parents, or one of its children.
@@ -63,8 +63,9 @@ func (r *Request) fixed(path string) bool {
 // isWithin reports whether path is key or one of its children.
 func isWithin(path, key string) bool { return path == key || strings.HasPrefix(path, key+".") }
 
-// Event budgets of a simulation: a fraction of a second during the search for settings, and at most
-// a few seconds for the reported figures.
+// Maximum numbers of events in one simulation; a larger system is scaled down (see sim.RunSlice).
+// searchEvents, for the search for settings, takes a fraction of a second. FinalEvents, for the
+// reported predictions, takes at most a few seconds.
 const (
 	searchEvents = 2e6
 	FinalEvents  = 12e6
@@ -74,14 +75,14 @@ const (
 type planner struct {
 	req      Request
 	c        *Calibration
-	slow     *Calibration     // c, slowed by the margin
+	slow     *Calibration     // calibration, slowed by the safety margin; see Calibration.margin
 	original *profile.Profile // the profile before the plan's changes
 	p        *profile.Profile // the planned profile of one queue
 	plan     *Plan
 
 	forecast  *Forecast // forecast for the chosen settings
-	keepTiers bool      // shorter tiers were tried and did not help
-	spare     int       // extra prefetch beyond the handlers, in ack round trips
+	keepTiers bool      // do not shorten the retry tiers: shorter ones were tried and did not help
+	spare     int       // prefetch beyond one message per handler, as a multiple of the messages that a worker finishes during an ack's round trip
 }
 
 // Build returns the plan for a request. p holds the initial settings, usually those of a measured
@@ -108,8 +109,11 @@ func Build(req Request, p *profile.Profile, c *Calibration) (*Plan, error) {
 }
 
 // choose finds the settings, and reports whether the runs show that the servers can deliver the
-// throughput they need. An outage's backlog drains as fast as the servers allow, so it is planned
-// at the highest measured rate, unless the plan then fails.
+// throughput that those settings need.
+//
+// The backlog of an outage drains as fast as the servers allow. If no run showed their limit, an
+// outage is therefore planned with the highest measured rate as the limit, and with no limit only
+// if that plan is missed.
 func choose(req Request, p *profile.Profile, c *Calibration) (pl *planner, measured bool, err error) {
 	if req.Outage > 0 && !c.saturated() {
 		if pl, err = find(req, p, c.cappedAtMaxRate()); err != nil || pl.plan.Met {
@@ -122,7 +126,8 @@ func choose(req Request, p *profile.Profile, c *Calibration) (pl *planner, measu
 	return pl, c.saturated() || req.Outage == 0 && !c.untested(pl.peak()*float64(req.Queues)), nil
 }
 
-// peak returns the highest effects per second that the plan needs from one queue.
+// peak returns the highest rate, in messages per second, that the plan needs from one queue. A
+// backlog drains at the queue's full capacity.
 func (pl *planner) peak() float64 {
 	if pl.req.Backlog > 0 {
 		return pl.capacity() / pl.attemptRate(1)
@@ -131,8 +136,9 @@ func (pl *planner) peak() float64 {
 }
 
 // find searches for settings within the calibration's server limit; without a limit the servers
-// keep up with any rate. If tiers were shortened for an objective on the oldest message and still
-// miss it, they only add retries, so find restores them.
+// keep up with any rate. If it shortened the retry tiers for an objective on the oldest message and
+// that objective is still missed, the shorter tiers only add retries, so it searches again with the
+// original ones.
 func find(req Request, p *profile.Profile, c *Calibration) (*planner, error) {
 	pl, err := findWith(req, p, c, false)
 	if err != nil || len(pl.p.Topology.Tiers) == len(p.Topology.Tiers) || met(pl.forecast.judge(agesOf(req.SLOs))) {
@@ -244,8 +250,8 @@ func (pl *planner) totalQueues() float64 { return float64(pl.plan.Asked.Stacks *
 
 // Timing of the simulated load around the outage.
 const (
-	beforeOutage = 30 * time.Second // long enough for a baseline age
-	loadAfter    = 3                // multiple of the outage; long enough to reveal a metastable storm
+	beforeOutage = 30 * time.Second // load before the outage; long enough to measure the normal age of messages
+	loadAfter    = 3                // load after the outage, as a multiple of it; long enough to reveal a retry storm that does not end
 	settleTime   = time.Minute
 	drainFor     = 12 * time.Hour
 )
@@ -272,11 +278,12 @@ func (pl *planner) load() {
 		pl.p.Drain.Timeout = drainFor
 	}
 	if !pl.req.fixed("seed") {
-		pl.p.Seed = 0 // a plan must hold for any messages, not only the measured ones
+		pl.p.Seed = 0 // 0 gives each simulated run its own seed: a plan must hold for any messages, not only the measured ones
 	}
 }
 
-// Minimum size of a simulated load for a stable 99th percentile, and its maximum duration.
+// A simulated load needs minLoadMessages messages, and must last minLoadHandlerTimes times the mean
+// service time, to give a stable 99th percentile. maxLoadDuration limits both.
 const (
 	loadMessages     = 5000
 	loadHandlerTimes = 100

@@ -22,18 +22,18 @@ func (pl *planner) retrying() bool { return pl.req.Outage > 0 && !pl.p.Workers.B
 // retryPattern describes how the messages of an outage return from the tiers if there is no
 // queueing.
 type retryPattern struct {
-	oldest   time.Duration // maximum age at the first attempt after the outage
+	oldest   time.Duration // maximum age of a message at its first attempt after the outage
 	last     time.Duration // from the end of the outage until all messages have returned
 	returns  int           // retries during the outage of a message that failed at its start
-	fromLast int           // those retries that return from the last tier; at least 1
+	fromLast int           // those of the retries that return from the last tier; at least 1
 }
 
 // maxAttempts is the maximum of retry.attempts.
 const maxAttempts = 1000
 
-// retryPatternOf follows the messages of an outage through the tiers. The sums of delays that fall
-// short of the outage determine the maximum age. In each tier a message waits the shortest, middle
-// or longest delay.
+// retryPatternOf follows the messages of an outage through the tiers. In each tier a message waits
+// the shortest, middle or longest jittered delay. The oldest message is one whose delays add up to
+// just less than the outage, so that it fails once more and waits another delay.
 func retryPatternOf(p *profile.Profile, outage time.Duration) retryPattern {
 	t, out := &p.Topology, retryPattern{}
 	failed := map[time.Duration]bool{0: true} // ages at which an attempt can fail
@@ -145,17 +145,19 @@ func (pl *planner) batches() {
 	if pl.p.Inbox.Strategy != inboxBatch || pl.req.fixed("inbox.batch.size") {
 		return
 	}
-	// The handlers that wait for a commit are divided among the lanes.
+	// Up to inbox.batch.lanes batches commit concurrently, so each takes only its share of the
+	// messages.
 	size := min(pl.handlers(), maximum("inbox.batch.size"), int(math.Ceil(pl.capacity()*pl.c.Database.Mean().Seconds()/float64(pl.p.Inbox.Batch.Lanes))))
 	if size > pl.p.Inbox.Batch.Size { // a higher limit is harmless: a batch takes only what is waiting
 		pl.set("inbox.batch.size", strconv.Itoa(size), "as many messages as arrive during one commit")
 	}
 }
 
-// tierLoad is the share of a tier's dead-lettering rate that a plan uses.
+// tierLoad is the fraction of a tier's maximum dead-lettering rate that a plan may use.
 const tierLoad = 0.8
 
-// shards splits tiers that cannot dead-letter messages as fast as handlers fail them.
+// shards raises topology.shards, which splits each retry tier into several queues, if a tier cannot
+// dead-letter messages as fast as handlers fail them.
 func (pl *planner) shards() {
 	t := &pl.p.Topology
 	if !pl.retrying() || t.Strategy != topology.TTLTiers || pl.req.fixed("topology.shards") {

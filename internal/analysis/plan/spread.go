@@ -35,8 +35,8 @@ func (f *Forecast) aggregate(runs []*result.Result) error {
 	return nil
 }
 
-// ranked merges JSON documents, taking for each value the one at the given rank. Rank 0 is the
-// minimum.
+// ranked merges decoded JSON documents into one. For each key it sorts the documents' values and
+// takes the one at index rank, so rank 0 gives the minima.
 func ranked(all []any, at int) any {
 	objects := make([]map[string]any, 0, len(all))
 	for _, value := range all {

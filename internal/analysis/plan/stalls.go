@@ -19,8 +19,9 @@ const stallFactor = 4
 // broker or database wait in excess of the median counts as one stall, and all other long waits are
 // attributed to that stall.
 //
-// Runs without logs contribute nothing. Neither do runs with a fault, which is not normal
-// operation, or runs in which publishing fell behind, since their messages wait for each other.
+// Three kinds of run contribute nothing: those without logs; those with a fault or an initial
+// backlog, which are not normal operation; and those in which publishing fell behind, since their
+// messages wait for each other.
 func (c *Calibration) addStalls(r Run, database sim.Times) error {
 	if len(r.Result.Faults) > 0 || r.Result.Backlog != nil || fellBehind(r.Result) {
 		return nil
@@ -29,7 +30,7 @@ func (c *Calibration) addStalls(r Run, database sim.Times) error {
 	if err := waits.add(r.Result, "acceptance", seconds(r.Result.Latency.Confirm.P50)); err != nil {
 		return err
 	}
-	if !workVaries(r.Profile) && r.Profile.Workers.PoolSize == 0 { // otherwise the maximum may be long work or a pool wait
+	if !workVaries(r.Profile) && r.Profile.Workers.PoolSize == 0 { // otherwise the longest service time may be long work or a pool wait, not a stall
 		if err := waits.add(r.Result, "service", seconds(meanWorkTime(r.Profile))+database[len(database)/2]); err != nil {
 			return err
 		}
@@ -53,8 +54,8 @@ func fellBehind(r *result.Result) bool {
 	return offered != nil && confirmed != nil && *confirmed < confirmedShare**offered
 }
 
-// minActiveShare is the minimum fraction of time in which servers are assumed not to stall. It is
-// needed because a wait can exceed a log interval.
+// minActiveShare is the minimum fraction of time in which servers are assumed not to stall. A wait
+// can be longer than its log interval, so the stalls can add up to more than the logged time.
 const minActiveShare = 0.1
 
 // countStalls derives the stall frequency and the stall-free commit times from all runs.

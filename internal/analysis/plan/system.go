@@ -18,14 +18,15 @@ import (
 type system struct {
 	sim.Config
 
-	missing []string // features of the profile that are not modelled
+	missing []string // faults of the profile that are not modelled
 }
 
 // sampling is the interval at which a real run samples message ages. Sampling more often would
 // report higher maxima.
 const sampling = 100 * time.Millisecond
 
-// maxSteps limits the series of a long load without faults, which is sampled less often instead.
+// maxSteps limits the number of samples of a load without faults. A longer load is sampled less
+// often.
 const maxSteps = 20_000
 
 // systemOf combines a profile with the server calibration.
@@ -70,8 +71,9 @@ func systemOf(p *profile.Profile, c *Calibration) (*system, error) {
 	return s, nil
 }
 
-// speed returns the servers' throughput limit between stalls, which are simulated separately. 0
-// means no limit.
+// speed returns the servers' limit in commits per second while they are not stalled, or 0 for no
+// limit. It exceeds the measured ceiling, which includes stalls, because the simulation adds the
+// stalls itself.
 func (c *Calibration) speed(p *profile.Profile) float64 {
 	return c.ceiling(p.Workers.Count*p.Workers.Concurrency, meanWorkTime(p)) / (1 - c.Stalls.Share())
 }
@@ -123,8 +125,8 @@ func (s *system) addFaults(p *profile.Profile) {
 	}
 }
 
-// eventsPerMessage is the cost of a message without retries: its arrival, its handler, and a share
-// of an ack batch.
+// eventsPerMessage is the number of simulation events for a message without retries: its arrival,
+// its handler, and a share of an ack batch.
 const eventsPerMessage = 2.2
 
 // events estimates the number of events in a full simulation. Without a breaker, each message of an

@@ -29,10 +29,10 @@ func databaseTimes(r Run) (sim.Times, error) {
 		return remainder, err
 	}
 	database, pool := *stages.Database, *cmp.Or(stages.Pool, new(0.0))
-	if r.Profile.Inbox.Strategy == inboxBatch { // the wait for a batch to start is not simulated, so it counts here
+	if r.Profile.Inbox.Strategy == inboxBatch { // the wait for a batch to start is not simulated, so it counts as database time
 		database, pool = database+pool, 0
 	}
-	if pool > minMargin*database || workVaries(r.Profile) { // the difference of two distributions is then mostly noise
+	if pool > minMargin*database || workVaries(r.Profile) { // service time minus work is then mostly noise, so use the measured mean
 		return sim.Constant(seconds(database)), nil
 	}
 	return remainder, nil
@@ -84,8 +84,9 @@ const minCallTime = 10 * time.Microsecond
 // maxDraws limits the number of work times that are redrawn for one run.
 const maxDraws = 1 << 18
 
-// withoutWork subtracts the simulated work from service times, quantile by quantile. It repeats the
-// run's own random draws, because the sampling error of new ones would exceed the database time.
+// withoutWork subtracts the handlers' work (workers.service) from the total service times, quantile
+// by quantile. It repeats the run's own random draws of work times, because the sampling error of
+// new draws would exceed the database time that remains.
 func withoutWork(total sim.Times, r Run) (sim.Times, error) {
 	work, err := settings.ServiceTime(r.Profile.Workers.Service, r.Result.Run.Seed)
 	if err != nil || work.IsZero() {
@@ -102,7 +103,7 @@ func withoutWork(total sim.Times, r Run) (sim.Times, error) {
 	for i := range remainder {
 		remainder[i] = max(minCallTime, total[i]-draws[(2*i+1)*len(draws)/(2*len(total))])
 	}
-	if workVaries(r.Profile) { // histogram rounding of the longest times exceeds the database time
+	if workVaries(r.Profile) { // the histogram rounds long times by more than the database time, so only the median is reliable
 		slices.Sort(remainder)
 		return sim.Constant(remainder[len(remainder)/2]), nil
 	}
@@ -172,7 +173,8 @@ func databaseDelayOf(p *profile.Profile) time.Duration {
 	return time.Duration(roundTrips(p)) * effectiveDelay(p.Network.DatabaseDelay)
 }
 
-// shifted returns the distribution with a duration added, which may be negative.
+// shifted returns the distribution with by added to every value. by may be negative, but no value
+// falls below minCallTime.
 func shifted(t sim.Times, by time.Duration) sim.Times {
 	out := make(sim.Times, len(t))
 	for i, d := range t {

@@ -30,7 +30,7 @@ type Comparison struct {
 	Path      string   `json:"path"` // path in result.json
 	Predicted *float64 `json:"predicted"`
 	Measured  *float64 `json:"measured"`
-	Unsure    string   `json:"unsure"` // see Measure
+	Unsure    string   `json:"unsure"` // see Measure.Unsure
 }
 
 const (
@@ -69,10 +69,12 @@ type Check struct {
 	plan     *Plan
 	p        *profile.Profile
 	forecast *Forecast // nil for a user's service
-	part     float64   // fraction of one queue's backlog that is run
+	part     float64   // fraction of one queue's backlog that the run drains
 }
 
-// Durations and sizes of a verification run.
+// Durations and sizes of a verification run. By default the load lasts checkDuration, or
+// checkHandlerTimes times the handlers' mean work time if that is longer. At a low rate it is
+// lengthened to offer minCheckMessages, up to maxCheckDuration.
 const (
 	checkFor          = 30 * time.Second
 	checkWarmup       = 2 * time.Second
@@ -88,8 +90,9 @@ func (p *Plan) Verifiable() bool {
 }
 
 // NewCheck prepares and predicts a run of one of the plan's work queues. req, p and c are as for
-// Build; c is nil for a user's service. length is the load duration after the outage, or until the
-// backlog has drained; 0 selects a default.
+// Build; c is nil for a user's service. length is how long the load lasts, or 0 for a default. With
+// an outage it counts from the end of the outage. With a backlog it is the intended drain time, to
+// which the backlog is scaled down.
 func NewCheck(plan *Plan, req Request, p *profile.Profile, c *Calibration, length time.Duration) (*Check, error) {
 	if !plan.Verifiable() {
 		return nil, fmt.Errorf("%w: there are no settings to verify", ErrRequest)
@@ -121,7 +124,7 @@ func (ch *Check) load(p *profile.Profile, length time.Duration) (sets []string) 
 		ch.part = min(1, max(cmp.Or(length, defaultLength).Seconds()/drain, checkMessages*queues/float64(ch.req.Backlog))) // a run with too few messages is invalid
 		backlog, warmup = math.Ceil(ch.part*float64(ch.req.Backlog)/queues), 0
 		length = seconds(drainReserve*ch.part*drain) + checkWarmup
-		if rate > 0 { // only new messages have confirm latencies
+		if rate > 0 { // offer enough new messages too: only they have confirm latencies
 			length = max(length, seconds(min(checkMessages/rate, checkLongest.Seconds())))
 		}
 	case ch.req.Outage > 0:
@@ -137,7 +140,7 @@ func (ch *Check) load(p *profile.Profile, length time.Duration) (sets []string) 
 	sets = []string{
 		"load.mode=open", "load.shape=[]", "load.arrivals=" + asked.Arrivals, "load.rate=" + format.Exact(rate), "load.backlog=" + format.Exact(backlog),
 		"load.warmup=" + warmup.String(), "load.duration=" + max(time.Second, length.Round(time.Second)).String(), "faults=" + faults,
-		"thresholds=[" + strings.Join(thresholds, ", ") + "]", "expect.parked=any", "seed=1", // the prediction has the same messages as the run
+		"thresholds=[" + strings.Join(thresholds, ", ") + "]", "expect.parked=any", "seed=1", // a fixed seed gives the prediction the same messages as the run
 		"drain.timeout=" + max(p.Drain.Timeout, p.Topology.LongestDelay()+defaultLength).Round(time.Second).String(),
 	}
 	if ch.req.Size > 0 && ch.req.Size != p.Load.Size {
@@ -182,7 +185,7 @@ func (ch *Check) Judge(r *result.Result, directory string) {
 	default:
 		c.Level = Good
 	}
-	if v.Met && undecided != "" && ch.req.Queues > 1 { // the run had only a share of the servers' load
+	if v.Met && undecided != "" && ch.req.Queues > 1 { // the run had only one queue, so the servers' total rate is still untested
 		plan.markUndecided(undecided)
 	}
 }
@@ -252,7 +255,8 @@ func (ch *Check) rows(r *result.Result) []Comparison {
 // minGoodputRatio is the fraction of the predicted goodput below which the run did not keep up.
 const minGoodputRatio = 0.95
 
-// misses returns the implicit objectives that the run missed. The first row is the drain time or
+// misses returns the implicit objectives that the run missed: to drain in time or keep up, and to
+// leave no message unsent, queued, or parked for lack of retries. rows[0] must be the drain time or
 // the goodput.
 func (ch *Check) misses(r *result.Result, rows []Comparison) []string {
 	out := []string{}

@@ -12,7 +12,7 @@ import (
 type sizing struct {
 	workers     int
 	concurrency int
-	spare       int // see planner.spare
+	spare       int // see planner.spareRoundTrips
 }
 
 // workers finds the minimum number of workers, and their prefetch, that meets every objective in
@@ -42,13 +42,14 @@ func (pl *planner) workers() error {
 	return err
 }
 
-// maxFactor limits the search to this multiple of the workers that the load alone needs. Beyond it,
-// more workers are not the fix.
+// maxFactor limits the search to this multiple of the workers that the rate needs without any
+// objective. If that many miss an objective, more workers are not the fix.
 const maxFactor = 16
 
-// search returns the sizing with the fewest workers that meets every objective in the given
-// scenario. If there is none, it returns one that keeps up, if possible. Concurrency is raised only
-// when the maximum of workers.count is not enough.
+// search returns the sizing with the fewest workers that meets every objective. scenario selects
+// the speed of handlers and servers: pessimistic or as measured. If no sizing meets them, found is
+// false and best keeps up with the load, if possible. Concurrency is raised only when the maximum
+// of workers.count is not enough.
 func (pl *planner) search(scenario func(*planner) *planner) (best sizing, found bool, err error) {
 	best = sizing{1, pl.original.Workers.Concurrency, 1}
 	pl.resize(best)
@@ -100,9 +101,9 @@ func (pl *planner) searchPrefetch(scenario func(*planner) *planner, concurrency 
 	return best, found, nil
 }
 
-// spares returns the values of planner.spare to try, the preferred one first. A larger prefetch
-// keeps fast handlers busy. With slow handlers it only makes messages wait behind a slow job while
-// other workers are idle.
+// spares returns the values of planner.spareRoundTrips to try, the preferred one first. A larger
+// prefetch keeps fast handlers busy. With slow handlers it only makes messages wait behind a slow
+// job while other workers are idle.
 func (pl *planner) spares(concurrency int) []int {
 	pl.resize(sizing{1, concurrency, 0})
 	switch {
@@ -182,8 +183,8 @@ func (pl *planner) clamp(workers int) int {
 	return min(max(workers, pl.minWorkers()), maximum("workers.count"))
 }
 
-// fewEvents is the simulation size below which random variation matters, so the median of several
-// runs is used.
+// fewEvents is the number of simulation events below which random variation matters, so that the
+// median of several runs is used.
 const fewEvents = 30_000
 
 // simulateMisses simulates the settings and returns the reasons why they are insufficient.

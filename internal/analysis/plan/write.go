@@ -107,7 +107,7 @@ func (w *writer) answer(p *Plan) {
 	w.line("%s  %s", p.Verdict(), p.Headline())
 	for _, miss := range p.Misses {
 		objective := slices.ContainsFunc(p.Objectives, func(o result.ThresholdOutcome) bool { return strings.HasPrefix(miss, o.Expression) })
-		if !objective || p.Verification != nil { // objectives are listed below
+		if !objective || p.Verification != nil { // w.objectives lists the missed objectives
 			w.line("  because %s", profile.Printable(miss))
 		}
 	}
@@ -251,7 +251,7 @@ func (p *Plan) Expected() [][]string {
 	if len(rows) == 1 {
 		return nil
 	}
-	if len(p.Instances) > 0 { // nothing is simulated
+	if len(p.Instances) > 0 { // a user's service is not simulated and has no analytical column
 		rows[0][1] = "from the runs"
 		for i := range rows {
 			rows[i] = slices.Delete(rows[i], 2, 3)
@@ -285,7 +285,7 @@ func (w *writer) limits(p *Plan) {
 	}
 	for _, v := range p.Variants {
 		drained := ""
-		if s := v.Figures.DrainSeconds; s != nil && *v.Figures.Utilisation < 1 { // otherwise it drained only after the load ended
+		if s := v.Figures.DrainSeconds; s != nil && *v.Figures.Utilisation < 1 { // otherwise the backlog drained only after the load had ended
 			drained = " (drain time " + result.DurationText(*s) + ")"
 		}
 		w.line("  %s: %s%s", v.Name, profile.Printable(v.Outcome), drained)

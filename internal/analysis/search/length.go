@@ -23,8 +23,9 @@ const (
 	minMessages = 200
 )
 
-// Multiples of the mean handler time. While the handlers fill up, the unacked messages grow as they
-// do under overload.
+// Minimum durations of load and warm-up, as multiples of the mean handler time. A run must be much
+// longer than the time in which the handlers fill up, because during that time the unacked messages
+// grow just as they do under overload.
 const (
 	handlersPerLoad   = 10
 	handlersPerWarmup = 3
@@ -69,9 +70,10 @@ func (rt Rate) warmup() time.Duration {
 	return max(rt.Profile.Load.Warmup, min((handlersPerWarmup*rt.handlerTime()).Truncate(time.Second), maxWarmup))
 }
 
-// lengthen takes the handler time from the first run of a rate search. It reports whether that run
-// was too short by more than a third, so that it must be repeated. The profile has no handler time
-// for a user's service, an external call or a distant database.
+// lengthen measures the handler time in the first run of a rate search, because the profile does
+// not give it for a user's service, an external call or a distant database. It reports whether that
+// run was too short by more than a third. If so, later runs are longer and the caller must repeat
+// the first.
 func (s *Search) lengthen(r *result.Result, at float64) (handler time.Duration, longer bool) {
 	goal, ok := s.Goal.(Rate)
 	if !ok || len(s.Probes) > 0 || goal.measured > 0 || !r.Measured() {

@@ -46,13 +46,14 @@ func ForOutage(goal Outage, longest time.Duration) *Search {
 const (
 	leadIn          = 5 * time.Second // before the outage, to establish a baseline
 	restartTime     = 2 * time.Second // until a restarted server responds
-	loadAfterFactor = 3               // multiple of the outage: minimum load before a storm counts as metastable
+	loadAfterFactor = 3               // load after the outage, as a multiple of it; a retry storm that lasts this long counts as metastable
 	recoveryHold    = 5 * time.Second // how long a recovery must last
 	tierJitter      = 0.2             // maximum relative deviation from a tier's delay
 )
 
-// Try implements Goal. The load continues for three times the outage, and at least until the last
-// message that failed in it can have returned from its tier.
+// Try returns the profile that tests an outage of the given length. Afterwards the load continues
+// for three times the outage, and at least until the last message that failed in it can have
+// returned from its retry tier.
 func (o Outage) Try(seconds float64) *profile.Profile {
 	p, f := *o.Profile, o.Fault
 	f.From, f.For = leadIn, time.Duration(seconds*float64(time.Second))
@@ -79,7 +80,7 @@ func (o Outage) longestWait(outage time.Duration) (wait time.Duration) {
 	return wait
 }
 
-// Judge implements Goal.
+// Judge decides from a run whether the outage was survived; see Outage. Errors wrap ErrUndecided.
 func (o Outage) Judge(r *result.Result, s *result.Series, slos []profile.Threshold, at float64) (Probe, error) {
 	p, err := judgeCommon(r, slos, at)
 	if err != nil {
@@ -101,8 +102,7 @@ func (o Outage) Judge(r *result.Result, s *result.Series, slos []profile.Thresho
 	return p, nil
 }
 
-// Hopeless implements Goal. It returns false, because an outage can be judged only once its retries
-// have returned.
+// Hopeless returns false, because an outage can be judged only once its retries have returned.
 func (Outage) Hopeless(*result.Series, float64) bool { return false }
 
 // recoveredUnderLoad reports whether the system recovered before the load ended. outageEnd is in
@@ -116,9 +116,9 @@ func recoveredUnderLoad(r *result.Result, outageEnd float64) bool {
 const shrinkAlpha = 0.05
 
 // remainingDrain returns the seconds that the backlog would need to drain after the end of the
-// load, at the net rate of the second half of the load after the outage. It returns nil if the
-// backlog did not shrink significantly. Highly utilised workers may need longer than the run lasts
-// and still recover.
+// load, or nil if it did not shrink significantly. This credits highly utilised workers, which may
+// need longer than the run lasts and still recover. The drain rate is that of the second half of
+// the time between the end of the outage and the end of the load.
 func remainingDrain(s *result.Series, outageEnd float64) *float64 {
 	after := netDrained(s, outageEnd)
 	lowerBound, _ := stats.MeanBounds(after[len(after)/2:], shrinkAlpha, shrinkAlpha)
@@ -145,10 +145,10 @@ func netDrained(s *result.Series, after float64) []float64 {
 	return out
 }
 
-// Value implements Goal.
+// Value formats the length of an outage.
 func (Outage) Value(at float64) string { return result.DurationText(at) }
 
-// Verdict implements Goal.
+// Verdict returns why the probe failed, or "survived" with what is known about the recovery.
 func (Outage) Verdict(p Probe) string {
 	switch {
 	case !p.Holds:
@@ -162,7 +162,7 @@ func (Outage) Verdict(p Probe) string {
 	}
 }
 
-// Sentence implements Goal.
+// Sentence states the longest survived outage, or what is known about it.
 func (o Outage) Sentence(low, high float64, _ bool) string {
 	what := fmt.Sprintf("%s at %s", o.Fault.Kind, Rate{}.Value(o.Profile.Load.Rate))
 	switch {

@@ -13,14 +13,14 @@ import (
 )
 
 // Rate is the Goal of finding the maximum sustained rate. A rate is sustained if the waits for the
-// broker and for a handler do not grow, every objective is met, and nothing is shed or parked.
-// Messages in retry tiers or slow handlers also age while those fill up, which does not count as
-// falling behind.
+// broker and for a handler do not grow, every objective is met, and nothing is shed or parked. Time
+// spent in a retry tier or a running handler does not count, because the messages there also get
+// older while tiers and slow handlers fill up.
 type Rate struct {
 	Profile *profile.Profile
 	Fixed   Fixed
 
-	measured time.Duration // service time in the first run, if it lengthened the runs
+	measured time.Duration // measured in the first run; 0 unless it made the search lengthen its runs
 }
 
 // ForRate returns a search for the maximum rate in messages per second, starting at the profile's
@@ -31,12 +31,14 @@ func ForRate(p *profile.Profile, fixed Fixed) *Search {
 	return &Search{Goal: goal, First: max(p.Load.Rate, minRate), Min: minRate, SlowBelow: minMessages / defaultLoad.Seconds(), Resolution: rateResolution}
 }
 
-// rateResolution is the typical ratio between two runs with the same settings.
+// rateResolution is the typical ratio between the rates that two runs with the same settings reach,
+// so a narrower interval would be noise.
 const rateResolution = 1.05
 
-// Try implements Goal. It clears expect.parked, because the number of bad messages depends on the
-// rate, and expect.queued, because messages may still be in a long tier at the end. Whether
-// handlers keep up shows during the load, so the drain is short and there is no redrive.
+// Try returns the profile that tests a rate. It clears expect.parked, because the number of bad
+// messages depends on the rate, and expect.queued, because messages may still be in a long retry
+// tier at the end. The load phase alone shows whether handlers keep up, so the drain is short and
+// there is no redrive.
 func (rt Rate) Try(at float64) *profile.Profile {
 	p := rt.unlengthened(at)
 	p.Load.Duration, p.Load.Warmup = rt.duration(at), max(p.Load.Warmup, rt.warmup())
@@ -44,7 +46,7 @@ func (rt Rate) Try(at float64) *profile.Profile {
 	return p
 }
 
-// unlengthened is like Try but does not lengthen runs for slow consumers.
+// unlengthened is like ProfileFor but does not lengthen runs for slow consumers.
 func (rt Rate) unlengthened(at float64) *profile.Profile {
 	p := *rt.Profile
 	p.Load.Rate, p.Expect.Parked, p.Expect.Queued = at, nil, nil
@@ -53,9 +55,10 @@ func (rt Rate) unlengthened(at float64) *profile.Profile {
 	return &p
 }
 
-// ProfileVariants returns the profile that tries a value, followed by those that earlier releases
-// used for it. Release 9b83f011 did not lengthen runs. Release fa378d8 also left warm-up, drain,
-// redrive and expect.queued as the profile had them.
+// ProfileVariants returns the profile that tests a value, followed by those that earlier releases
+// used for it, so that a resumed search recognises their stored runs. Release 9b83f011 did not
+// lengthen runs. Release fa378d8 also left warm-up, drain, redrive and expect.queued as the profile
+// had them.
 func (s *Search) ProfileVariants(at float64) []*profile.Profile {
 	variants := []*profile.Profile{s.Try(at)}
 	if goal, ok := s.Goal.(Rate); ok {
@@ -66,10 +69,11 @@ func (s *Search) ProfileVariants(at float64) []*profile.Profile {
 	return variants
 }
 
-// The warm-up lasts until the retries caused by the load reach a steady state.
+// Limits on warm-up and drain. The warm-up lasts until the retries caused by the load reach a
+// steady state.
 const (
-	minTierShare = 0.02            // fraction of messages reaching a tier that makes it worth waiting for
-	maxWarmup    = 2 * time.Minute // a longer one is reported, not waited for
+	minTierShare = 0.02            // the warm-up waits only for tiers that at least this fraction of the messages reach
+	maxWarmup    = 2 * time.Minute // a search lengthens the warm-up to at most this
 	maxDrain     = 10 * time.Second
 )
 
@@ -96,7 +100,7 @@ const clearGrowth = 0.1
 // minSeconds is the number of seconds of load that a trend needs.
 const minSeconds = 8
 
-// Judge implements Goal.
+// Judge decides from a run whether the rate is sustained; see Rate. Errors wrap ErrUndecided.
 func (rt Rate) Judge(r *result.Result, s *result.Series, slos []profile.Threshold, at float64) (Probe, error) {
 	if r.InvalidOnlyByOwnLimit() {
 		return Probe{At: at, Run: r.Run.ID, OwnLimit: true, Because: "spillway's own limit: " + r.FirstError()}, nil
@@ -124,7 +128,7 @@ func (rt Rate) Judge(r *result.Result, s *result.Series, slos []profile.Threshol
 	return p, nil
 }
 
-// Hopeless implements Goal.
+// Hopeless reports whether a wait grew during the load by more than noise can explain.
 func (rt Rate) Hopeless(s *result.Series, at float64) bool {
 	trend, seconds := rt.trend(s, at)
 	return seconds >= minSeconds && trend.Low > clearGrowth
@@ -209,10 +213,10 @@ func loadSamples(s *result.Series, column string, from float64) (times, values [
 	return times, values
 }
 
-// Value implements Goal.
+// Value formats a rate with its unit.
 func (Rate) Value(at float64) string { return format.Rate(at) }
 
-// Verdict implements Goal.
+// Verdict returns "sustained", or why the probe failed.
 func (Rate) Verdict(p Probe) string {
 	if p.Holds {
 		return "sustained"
@@ -220,7 +224,7 @@ func (Rate) Verdict(p Probe) string {
 	return p.Because
 }
 
-// Sentence implements Goal.
+// Sentence states the maximum sustained rate, or what is known about it.
 func (rt Rate) Sentence(low, high float64, ownLimit bool) string {
 	switch {
 	case low == 0 && ownLimit:

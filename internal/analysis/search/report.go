@@ -37,7 +37,7 @@ type RateReport struct {
 	Command   string   `json:"command"`
 	For       string   `json:"for"`
 	Sustained float64  `json:"sustained_per_second"` // 0 if no rate was sustained
-	Missed    *float64 `json:"missed_per_second"`    // null when every rate was sustained
+	Missed    *float64 `json:"missed_per_second"`    // lowest rate that failed; null when every rate was sustained
 	OwnLimit  bool     `json:"own_limit"`            // the failed rate exceeded spillway's own limit on its machine
 	// Knee is the highest sustained rate up to which the sojourn p99 is at most twice that of the
 	// lowest tested rate. It is null with fewer than two sustained rates.
@@ -87,7 +87,7 @@ type OutageReport struct {
 type LoadReport struct {
 	Rate     float64       `json:"rate_per_second"`
 	Survived float64       `json:"survived_seconds"` // 0 if no outage was survived
-	Missed   *float64      `json:"missed_seconds"`   // null when every outage was survived
+	Missed   *float64      `json:"missed_seconds"`   // shortest outage that failed; null when every outage was survived
 	Probes   []OutageProbe `json:"probes"`
 }
 
@@ -185,7 +185,8 @@ func median(probes []Probe, value func(Probe) *float64) *float64 {
 	return result.Number(stats.Median(values))
 }
 
-// kneeFactor is how much the sojourn p99 may rise below the knee.
+// kneeFactor is the factor by which the sojourn p99 at the knee may exceed that of the lowest
+// tested rate.
 const kneeFactor = 2
 
 // knee returns RateReport.Knee.
@@ -206,8 +207,9 @@ func (s *Search) knee() *float64 {
 }
 
 // Bottleneck returns the bottleneck at the limit, and the value at which it was seen. Just above
-// the limit a backlog may be too small to show its cause, so it is that of the lowest failed value
-// that names one. It is nil if no value failed, or if spillway's own limit came first.
+// the limit a backlog may be too small to show its cause, so Bottleneck takes the lowest failed
+// value whose runs identified one. It returns nil if no value failed, or if spillway's own limit
+// came first.
 func (s *Search) Bottleneck() (b *result.Bottleneck, at float64) {
 	_, high := s.Answer()
 	if math.IsInf(high, 1) || s.HitOwnLimit(high) {

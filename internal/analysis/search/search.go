@@ -20,7 +20,7 @@ import (
 )
 
 // MaxProbes limits the runs of a search: up to six to bracket the limit, four to bisect, and the
-// rest to repeat the ends.
+// rest to repeat the runs at the two ends of the interval.
 const MaxProbes = 12
 
 // Steps of a search.
@@ -38,30 +38,30 @@ type Goal interface {
 	// Hopeless reports whether the load phase alone shows that the value fails, so that the drain
 	// can be skipped.
 	Hopeless(s *result.Series, at float64) bool
-	// Value formats a value with its unit, Verdict the outcome of a probe, and Sentence the final
-	// result. ownLimit means that spillway itself could not reach high. A low of 0 means that no value
-	// held.
+	// Value formats a value with its unit, VerdictText the outcome of a probe, and AnswerText the
+	// final result, whose low and high are those of Search.Answer. ownLimit means that spillway
+	// itself could not reach high. A low of 0 means that no value held.
 	Value(at float64) string
 	Verdict(p Probe) string
 	Sentence(low, high float64, ownLimit bool) string
 }
 
-// Probe is the outcome of one run.
+// Probe is the outcome of one run. Fields marked "rate" or "outage" are set only by that Goal.
 type Probe struct {
 	At                    float64 // the tested value
 	Holds                 bool
 	Because               string   // why it failed; "" if it holds
 	OwnLimit              bool     // spillway reached its own limit, not that of the system under test
-	Clear                 bool     // another run is unlikely to disagree
+	Clear                 bool     // the outcome is so clear that another run is unlikely to disagree
 	Run                   string   // run id
-	RemainingDrainSeconds *float64 // outage: estimated drain seconds after the load; nil if drained or growing
+	RemainingDrainSeconds *float64 // outage: estimated seconds that the backlog needs to drain after the load; nil if it has drained or does not shrink
 	Growth                float64  // rate: growth of the waiting time, in seconds per second
-	RecoverySeconds       *float64 // outage: seconds from its end to recovery; nil if not observed
+	RecoverySeconds       *float64 // outage: seconds from the end of the outage to recovery; nil if not observed
 	CPUShortage           string   // code of a CPU shortage finding in an otherwise valid run, or ""
 	Behind                bool     // rate: the backlog grew
 
 	Dir           string   // directory of the run, relative to Series.Dir
-	Goodput       *float64 // nil without samples, like the percentiles
+	Goodput       *float64 // messages per second; nil without samples, as are the percentiles
 	P50, P95, P99 *float64 // sojourn time in seconds
 	Bottleneck    *result.Bottleneck
 }
@@ -72,14 +72,14 @@ type Search struct {
 
 	First      float64 // the first value to test
 	Min, Max   float64 // bounds of the tested values; a Max of 0 means none
-	SlowBelow  float64 // values below this need longer runs
+	SlowBelow  float64 // values below this need longer runs than the default; see futile
 	Resolution float64 // ratio of the interval's two ends at which the search stops; above 1
 	Probes     []Probe
 }
 
 // Next returns the next value to test, or false when the interval is narrow enough or MaxProbes is
-// reached. Noise matters most at the ends of the interval, so an end with one unclear run is tested
-// again, and a third time if the two runs disagree.
+// reached. Noise matters most at the ends of the interval, so an end whose only run was not
+// decisive is tested again, and a third time if the two runs disagree.
 func (s *Search) Next() (at float64, more bool) {
 	low, high := s.Answer()
 	switch {
@@ -103,7 +103,7 @@ func (s *Search) Next() (at float64, more bool) {
 }
 
 // futileAfter is the number of values, each half the one before, that must fail without a growing
-// backlog.
+// backlog before lower values count as futile.
 const futileAfter = 3
 
 // futile reports whether the next lower value would need a long run and still fail, because load is
@@ -127,7 +127,7 @@ func (s *Search) Clamp(at float64) float64 {
 	return at
 }
 
-// retest returns an end of the interval that rests on a single unclear run.
+// retest returns an end of the interval whose only run was not decisive, or false if there is none.
 func (s *Search) retest(low, high float64) (at float64, more bool) {
 	for _, end := range []float64{low, high} {
 		if s.Tries(end) == 1 && !s.isClear(end) {
@@ -137,7 +137,7 @@ func (s *Search) retest(low, high float64) (at float64, more bool) {
 	return 0, false
 }
 
-// isClear reports whether a run of the value had a clear outcome; see Probe.Clear.
+// isClear reports whether a run of the value was decisive; see Probe.Decisive.
 func (s *Search) isClear(at float64) bool {
 	return slices.ContainsFunc(s.Probes, func(p Probe) bool { return p.At == at && p.Clear })
 }
@@ -228,8 +228,8 @@ func (s *Search) Remaining() []float64 {
 	return ahead
 }
 
-// guessLimit guesses the limit, assuming that the next step brackets it and, before any run, that the
-// first one fails.
+// guessLimit guesses where the limit is. It assumes that the limit is within one step of the values
+// tested so far or, before any run, just below First.
 func (s *Search) guessLimit() float64 {
 	low, high := s.Answer()
 	switch half := math.Sqrt(stride); {
@@ -255,7 +255,7 @@ func judgeCommon(r *result.Result, slos []profile.Threshold, at float64) (Probe,
 		return p, fmt.Errorf("run %s %w: %s", r.Run.ID, ErrUndecided, cmp.Or(r.FirstError(), "its measurement is invalid"))
 	}
 	p.Goodput, p.Bottleneck = cmp.Or(r.Rates.Settled, r.Rates.Applied), r.Bottleneck
-	if i := slices.IndexFunc(r.Findings, result.Finding.IsOwnLimit); i >= 0 { // expect.busy_machine makes the finding a warning
+	if i := slices.IndexFunc(r.Findings, result.Finding.IsOwnLimit); i >= 0 { // with expect.busy_machine, a CPU shortage is only a warning and the run stays valid
 		p.CPUShortage = r.Findings[i].Code
 	}
 	if l := r.Latency.Sojourn; l != nil {
@@ -279,8 +279,9 @@ func judgeCommon(r *result.Result, slos []profile.Threshold, at float64) (Probe,
 }
 
 // parkedByLoad returns the number of messages parked for a reason other than their content.
-// Messages that a later redrive recovered still count, since the load was not sustained. Bad
-// messages are parked again after a redrive, and are subtracted.
+// Messages that a later redrive recovered still count, since the load was not sustained. Messages
+// with bad content are parked again after a redrive, so the final counts by reason include them and
+// can be subtracted.
 func parkedByLoad(r *result.Result) int64 {
 	n := r.Messages.Parked
 	if r.Redrive != nil {

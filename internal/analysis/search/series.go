@@ -13,21 +13,21 @@ import (
 	"spillway/internal/result"
 )
 
-// ErrBroken is returned when a run broke a guarantee.
+// ErrBroken is returned when a run broke a delivery guarantee, for example by losing a message.
 var ErrBroken = errors.New("a guarantee was broken")
 
 // Series runs one search, or one search for each of several loads.
 type Series struct {
 	Searches []*Search // at least one
 	SLOs     []profile.Threshold
-	Dir      string // directory of all runs: by load if there are several, then by value and number
+	Dir      string // directory of all runs, with subdirectories [load/]value/number; load only if there are several
 	// Run performs a run, or reads its stored result.
 	Run func(ctx context.Context, job Job) (*result.Result, *result.Series, error)
 	// Progress is called before each run, and Logf after it. Both may be nil.
 	Progress func(step string, done, total int, left time.Duration)
 	Logf     func(format string, args ...any)
 
-	BrokenDir string // directory of the run that broke a guarantee; set by Go
+	BrokenDir string // directory of the run that broke a guarantee; set by Series.Go
 
 	runs     int           // number of runs so far
 	overhead time.Duration // total time of those runs beyond their load
@@ -65,7 +65,8 @@ func (s *Series) Found() bool {
 	})
 }
 
-// announce reports the next run of the first of the remaining searches, with an estimate of the rest.
+// announce reports through Progress that remaining[0] is about to test a value, with an estimate of
+// the runs and the time left.
 func (s *Series) announce(remaining []*Search, at float64) {
 	if s.Progress == nil {
 		return

@@ -7,7 +7,7 @@ import (
 
 // PairedNoise returns how far the median ratio of n pairs deviates from 1 when nothing has changed:
 // the half-width of its 95 % interval, such as 0.02 for 2 %. control holds the ratios of adjacent
-// runs of the same side (A/A). Without any, the noise is infinite.
+// runs with identical settings (an A/A test). If it is empty, the noise is infinite.
 //
 // The rank of such a median has a standard deviation of 1 / (2 √(n+2)), as a fraction of all
 // ratios. Its distance from 1 is therefore bounded by the 1.96 / √(n+2) quantile of the ratios'
@@ -24,8 +24,8 @@ func PairedNoise(control []float64, n int) float64 {
 	return math.Expm1(quantile(distances, min(1, zOfAlpha/math.Sqrt(float64(n+2)))))
 }
 
-// Noise is like PairedNoise for n and m unpaired runs. It uses the ratios between all runs of one
-// side, and needs at least two.
+// Noise is like PairedNoise for a comparison of n runs with m unpaired runs. Here control holds
+// values, not ratios: those of at least two runs with identical settings.
 func Noise(control []float64, n, m int) float64 {
 	if n < 1 || m < 1 {
 		return math.Inf(1)
@@ -59,9 +59,9 @@ type Modes struct {
 // Criteria for a bimodal sample.
 const (
 	minSplit     = 8   // minimum number of values; smaller samples often split by chance
-	minPart      = 3   // the smaller group holds at least 1/minPart; a noisy neighbour affects fewer
-	minGap       = 2   // gap between the groups, relative to the wider group
-	minModeRatio = 1.1 // ratio of the groups' medians
+	minPart      = 3   // the smaller group holds at least 1/minGroupDivisor of the values; a noisy neighbour disturbs fewer runs
+	minGap       = 2   // the gap between the groups must exceed this multiple of the wider group's width, on a log scale
+	minModeRatio = 1.1 // the ratio of the groups' medians must exceed this
 )
 
 // Split returns the two groups of a bimodal sample, or nil if the sample is not bimodal.

@@ -50,9 +50,9 @@ func medianInPlace(values []float64) float64 {
 	return (values[(n-1)/2] + values[n/2]) / 2
 }
 
-// MeanBounds returns confidence bounds for the population mean, by Student's t. below and above are
-// the error probabilities of the lower and the upper bound. The bounds are infinite for fewer than
-// two values.
+// MeanBounds returns confidence bounds for the population mean, by Student's t. alphaLow and
+// alphaHigh are the error probabilities of the lower and the upper bound. The bounds are infinite
+// for fewer than two values.
 func MeanBounds(values []float64, below, above float64) (low, high float64) {
 	n := float64(len(values))
 	if n < 2 {

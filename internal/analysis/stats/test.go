@@ -110,7 +110,8 @@ func beyond(n int) int {
 	return k
 }
 
-// between returns the interval that excludes the given number of sorted values on each side.
+// between returns the interval around mid whose bounds omit the given number of sorted values on
+// each side. If that number is negative, the bounds are infinite.
 func between(sorted []float64, beyond int, mid float64) Interval {
 	if beyond < 0 {
 		return Interval{math.Inf(-1), mid, math.Inf(1)}

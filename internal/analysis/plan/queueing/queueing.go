@@ -95,7 +95,7 @@ func (s Station) WaitQuantile(q float64) float64 {
 	switch {
 	case math.IsInf(mean, 1):
 		return mean
-	case 1-q >= waits: // this quantile does not wait
+	case 1-q >= waits: // at least a fraction q of the messages do not wait at all
 		return 0
 	default:
 		return mean / waits * math.Log(waits/(1-q))

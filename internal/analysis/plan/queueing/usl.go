@@ -18,7 +18,7 @@ var (
 // fits any three points exactly.
 const MinPoints = 4
 
-// Point is one cell of a sweep.
+// Point is the throughput measured at one concurrency.
 type Point struct {
 	Concurrency float64 // busy handlers
 	Throughput  float64 // messages per second
@@ -34,7 +34,7 @@ type Point struct {
 //
 // (N. J. Gunther, Guerrilla Capacity Planning, 2007, chapter 4.)
 type USL struct {
-	Single     float64 // γ
+	Single     float64 // γ, the throughput of a single handler
 	Contention float64 // α
 	Coherence  float64 // β
 }
@@ -85,7 +85,8 @@ func (u USL) residual(points []Point) float64 {
 	return sum
 }
 
-// refine runs Levenberg-Marquardt on the free parameters. The others stay 0.
+// refine fits the law by Levenberg-Marquardt iteration. free selects which of γ, α and β are
+// fitted; the others stay 0.
 func refine(points []Point, free [3]bool) USL {
 	u := USL{Single: initialGuess(points)}
 	minResidual, damp := u.residual(points), damping

@@ -32,10 +32,10 @@ type ReturnMode uint8
 
 // Return modes.
 const (
-	// ByTier holds a copy in the queue of its route, which the broker dead-letters at a limited
-	// rate.
+	// ByTier holds the message in the tier queue for its delay, from which the broker dead-letters
+	// it at a limited rate.
 	ByTier ReturnMode = iota
-	// BySharedQueue holds all copies in one FIFO queue.
+	// BySharedQueue holds all retried messages in one FIFO queue, whatever their delay.
 	BySharedQueue
 	// ByBroker has the broker delay each message individually.
 	ByBroker
@@ -67,13 +67,13 @@ type Config struct {
 	Pool      int     // total database connections; 0 means one per handler
 
 	Work     service.Time   // handler work before the transaction
-	Slots    int            // total concurrent Work calls; 0 means no limit
+	Slots    int            // handlers that may do Work at the same time, as when it calls a shared dependency; 0 means no limit
 	Timeout  time.Duration  // limit for Work; 0 means none
 	Service  Times          // database time after Work
-	Failing  Times          // time for a failed attempt, until its retry copy is confirmed
+	Failing  Times          // time that a failed attempt takes after Work, until the broker confirms its retry copy
 	Capacity float64        // total commits per second; 0 means no limit
 	Stalls   Stalls         // pauses of broker and database together
-	Fail     service.Shares // failure probabilities; handler crashes (Dies) are not simulated, since the broker's delivery limit ends them
+	Fail     service.Shares // failure probabilities; handler crashes (Dies) are not simulated, since the broker's delivery limit, not the retry budget, ends their retries
 	Outages  []Outage       // sorted and non-overlapping
 
 	Budget     retry.Budget
@@ -82,7 +82,7 @@ type Config struct {
 	Return     ReturnMode
 	DeadLetter time.Duration // minimum gap between dead letters of one tier queue; see queueing.DeadLetterCeiling
 
-	Drain time.Duration // drain timeout after the load
+	Drain time.Duration // how long the simulation may continue after the load
 	Step  time.Duration // sampling interval of the outcome's series, above 0
 	Bin   time.Duration // bin width for arrivals and returns; 0 means Step
 }

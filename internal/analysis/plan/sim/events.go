@@ -14,7 +14,7 @@ type kind uint64
 
 const (
 	handlerEnds kind = iota // target is a slot, which is a running handler
-	creditBack              // target is a worker; amount is the credit
+	creditBack              // an ack reaches the broker; target is a worker, and amount is the deliveries that it may receive again
 	acksDue                 // target is a worker
 	tierExpires             // target is a tier
 	gateOpens

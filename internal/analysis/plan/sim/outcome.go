@@ -12,7 +12,7 @@ import (
 // Outcome is the result of a simulation. Counts are of messages unless stated otherwise.
 type Outcome struct {
 	Events     int64   // events processed
-	Slices     float64 // slices into which the system was divided, of which one was simulated
+	Slices     float64 // divisor by which RunSlice scaled the system down; 1 if all of it was simulated
 	Offered    int64
 	Applied    int64
 	Refused    int64
@@ -27,8 +27,8 @@ type Outcome struct {
 	End          time.Duration // time of the last event
 
 	// Drain times of Config.Backlog; 0 if not reached.
-	Emptied time.Duration // the work queue was empty and all earlier deliveries were handled
-	Drained time.Duration // the retries were done too, and the queue had caught up, as in a real run
+	Emptied time.Duration // the work queue had been empty once, and every delivery up to then had been attempted
+	Drained time.Duration // the backlog's retries were also done and the queue had caught up; the drain time of a real run
 
 	Sojourn *hdrhistogram.Histogram // from due to effect or refusal, in nanoseconds
 	Step    time.Duration
@@ -55,8 +55,8 @@ func (b Bins) multiply(by float64) {
 	}
 }
 
-// Step is one sampling interval. Counts cover the interval; levels are sampled at one instant in
-// it.
+// Step is one sampling interval. Arrived and Applied count the whole interval. The other fields are
+// levels, sampled at one instant in it.
 type Step struct {
 	Arrived int64         // messages that became due
 	Applied int64         // messages applied or refused

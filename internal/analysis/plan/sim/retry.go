@@ -8,10 +8,11 @@ import (
 	"spillway/workers/service"
 )
 
-// gate is the breaker in front of the handlers.
+// gate is the circuit breaker in front of the handlers. The gate is open when the breaker admits
+// handlers, which is the opposite of an open breaker.
 type gate struct {
 	breaker    *breaker.Breaker // nil means no breaker
-	blocked    bool             // a handler was denied
+	blocked    bool             // the breaker has denied a handler, which waits for startAll
 	armed      bool             // a gateOpens event is pending
 	lastWorker int32            // index of the worker that was admitted last
 }
@@ -33,9 +34,9 @@ func (s *simulation) allow() (breaker.Ticket, bool) {
 	return ticket, false
 }
 
-// report passes a handler's result to the breaker and starts waiting handlers if it may have
-// reopened the gate. As in the real workers, a failure that the database did not cause cancels the
-// ticket.
+// report passes a handler's result to the breaker, and then tries again to start any handlers that
+// the breaker denied. As in the real workers, a failure that the database did not cause cancels the
+// ticket, so the breaker does not count it.
 func (s *simulation) report(t breaker.Ticket, class retry.Class) {
 	if s.gate.breaker == nil {
 		return

@@ -70,14 +70,14 @@ type queued struct {
 // in order and settle nearly in order, so a sliding window over sequence numbers holds them at
 // eight bytes each.
 type openMessages struct {
-	dues  []time.Duration // ring indexed by sequence number; settled marks finished entries
+	dues  []time.Duration // ring indexed by sequence number; the constant settled marks finished entries
 	first int64           // lowest sequence number that may be unsettled
 	next  int64
 }
 
 const settled = time.Duration(-1)
 
-// add registers the next message.
+// add registers the next message, and returns it at its first attempt.
 func (o *openMessages) add(due time.Duration) message {
 	if o.next-o.first == int64(len(o.dues)) {
 		o.grow()

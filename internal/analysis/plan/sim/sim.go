@@ -22,7 +22,7 @@ type simulation struct {
 	now time.Duration
 
 	arrivals  arrival.Process
-	due       time.Duration // due time of the next message, or the constant never after the last one
+	due       time.Duration // due time of the next message; the constant never after the last message
 	enqueueAt time.Duration // when that message reaches the work queue
 	servers   servers
 	events    calendar
@@ -31,10 +31,10 @@ type simulation struct {
 
 	openMessages openMessages
 	ready        ring[queued]
-	roundRobin   ring[int32] // workers with credit, in round-robin order
+	roundRobin   ring[int32] // indexes of the workers with credit (unused prefetch), in round-robin order
 	workers      []worker
 	slots        []slot
-	free         []int32 // unused slots
+	free         []int32 // indexes of the unused slots
 	tiers        []tier
 	routes       map[route]int32
 	tokens       *retry.Tokens
@@ -47,7 +47,7 @@ type simulation struct {
 	admitAt  time.Duration // when the rate limiter's bucket is full again
 	pool     pool
 	unacked  int
-	drainAt  int64 // deliveries until the work queue was first empty; see Outcome.Emptied
+	drainAt  int64 // number of deliveries made when the work queue was first empty; see Outcome.Emptied
 	attempts int64 // finished attempts
 	waiting  int   // messages in retry tiers
 	busy     time.Duration
@@ -57,11 +57,12 @@ type simulation struct {
 // never is later than any simulated time.
 const never = time.Duration(1<<63 - 1)
 
-// rngStream separates service time draws from other uses of the seed.
+// rngStream separates the draws of database times, stalls and jitter from other uses of the seed.
+// The value is arbitrary.
 const rngStream = 0x7669_7274_7561_6c
 
-// Run simulates a configuration until the last message is settled or Config.Drain expires. Errors
-// wrap ErrConfig or an error of arrival.FromShape.
+// Run simulates a configuration until the last message is settled or Config.DrainTimeout expires.
+// Errors wrap ErrConfig or an error of arrival.FromShape.
 func Run(c Config) (*Outcome, error) {
 	if err := c.check(); err != nil {
 		return nil, err

@@ -47,8 +47,8 @@ func (s *servers) gap() time.Duration {
 	return 1 + time.Duration(rand.New(s.rng).ExpFloat64()*float64(s.c.Between))
 }
 
-// ready returns when the servers can process a request made at the given time, which must not be
-// before now. now must not decrease between calls.
+// ready returns when the servers can process a request made at time at: at itself, or the end of
+// the stall that contains it. at must not be before now, and now must not decrease between calls.
 func (s *servers) ready(now, at time.Duration) time.Duration {
 	for len(s.stalls) > 0 && s.stalls[0].until <= now {
 		s.stalls = s.stalls[1:]

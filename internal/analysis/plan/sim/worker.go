@@ -13,11 +13,11 @@ type worker struct {
 	busy          int32         // running handlers
 	credit        int32         // deliveries that the broker may still send
 	finished      int32         // messages that are settled but not yet acked
-	inRoundRobin  bool          // the worker is in simulation.round
-	ackTimerArmed bool          // the worker's ack timer is armed
+	inRoundRobin  bool          // the worker is in simulation.roundRobin
+	ackTimerArmed bool          // an acksDue event is pending
 }
 
-// slot is one running handler.
+// slot holds the state of one running handler.
 type slot struct {
 	message
 
@@ -61,8 +61,8 @@ func (s *simulation) start(i int32) {
 	}
 }
 
-// startAll starts the buffered messages of all workers when the gate may have reopened. It rotates
-// the first worker for fairness.
+// startAll starts the buffered messages of all workers when the breaker may admit handlers again.
+// It rotates the first worker for fairness.
 func (s *simulation) startAll() {
 	s.gate.blocked = false
 	for range s.workers {
@@ -126,8 +126,8 @@ func (s *simulation) work(h *slot, start time.Duration) time.Duration {
 	return start + d
 }
 
-// commit draws the database time of a request made at the given time. Under Config.Capacity,
-// commits are serialised.
+// commit draws the database time of a request made at the given time, including any stall. If
+// Config.Capacity is set, commits also wait their turn, commitGap apart.
 func (s *simulation) commit(at time.Duration) time.Duration {
 	d := s.c.Service.draw(s.rng) + s.servers.ready(s.now, at) - at
 	if s.spacing == 0 {
@@ -156,7 +156,8 @@ func (s *simulation) endHandler(n int32) {
 	s.deliver() // the message may have been requeued immediately
 }
 
-// caughtUpWithin is how many seconds of the load may be in the work queue when it counts as caught up.
+// caughtUpWithin is how many messages the work queue may hold and still count as caught up, in
+// seconds of load.
 const caughtUpWithin = 0.1
 
 // watchBacklog records when Config.Backlog has drained. It is called after each attempt.

@@ -27,12 +27,12 @@ type Admin struct {
 // NewAdmin returns an Admin for the driver's virtual host. It opens no connection.
 func NewAdmin(d *Driver) *Admin { return &Admin{driver: d} }
 
-// Close closes the connection. A later call reopens it.
+// Close closes the connection. The next call of another method reopens it.
 func (a *Admin) Close() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.conn != nil {
-		_ = a.conn.close(context.Background()) // has a timeout; nothing is in flight
+		_ = a.conn.close(context.Background()) // close has its own timeout, and nothing is in flight
 	}
 	a.conn, a.channel = nil, nil
 }
@@ -82,7 +82,7 @@ func (a *Admin) withConnection(ctx context.Context, what string, work func() err
 	if err == nil && !aborted {
 		return nil
 	}
-	_ = a.conn.close(context.Background()) // has a timeout; the error of work matters more
+	_ = a.conn.close(context.Background()) // close has its own timeout; the error of work matters more
 	a.conn, a.channel = nil, nil
 	if aborted {
 		return fmt.Errorf("%s: %w", what, context.Cause(ctx))
@@ -156,8 +156,9 @@ func (a *Admin) Unbind(ctx context.Context, b topology.Binding) error {
 	})
 }
 
-// VerifyPassive checks that every exchange and queue of the plan exists. AMQP cannot list bindings.
-// The error names the first missing one and wraps admin.ErrNotFound.
+// VerifyPassive checks, with passive declares, that every exchange and queue of the plan exists. It
+// does not check bindings, which AMQP cannot list. The error names the first missing exchange or
+// queue and wraps admin.ErrNotFound.
 func (a *Admin) VerifyPassive(ctx context.Context, p *topology.Plan) error {
 	for _, e := range p.Exchanges {
 		err := a.do(ctx, fmt.Sprintf("check exchange %q", e.Name), func(ch *amqp.Channel) error {

@@ -19,13 +19,13 @@ import (
 const (
 	// auditPoll is the interval at which queue depths are polled while reading.
 	auditPoll = 50 * time.Millisecond
-	// auditRequeueTimeout limits the wait for the messages to be ready again, which happens when
-	// the broker sees the connection close. A message whose TTL expired meanwhile may be gone, so
-	// the timeout is not an error.
+	// auditRequeueTimeout limits the wait for the messages that were read to be ready again, which
+	// happens when the broker sees the connection close. A message whose TTL expired meanwhile may
+	// be gone, so the timeout is not an error.
 	auditRequeueTimeout = 5 * time.Second
 	// auditQuietPolls is the number of consecutive polls that must find every queue empty and no
-	// new message. A message that moves from a retry tier to the work queue is in neither for about
-	// one round trip inside the broker.
+	// new message before reading ends. One is not enough, because a message that moves from a retry
+	// tier to the work queue is in neither for about one round trip inside the broker.
 	auditQuietPolls = 4
 )
 
@@ -35,9 +35,9 @@ const (
 // delivered twice. All consumers must have stopped.
 //
 // Reading is complete when several consecutive passive declares find nothing ready and no new
-// message has arrived. The broker does not deliver messages that wait for a delayed retry or for a
-// dead-letter target; see QueueDetails. So ReadAll then calls more, if it is not nil, with the
-// messages found so far, and continues while it returns true.
+// message has arrived. But the broker does not deliver messages that wait for a delayed retry or
+// for a dead-letter target; see QueueDetails. So ReadAll then calls keepReading, if it is not nil,
+// with the messages found so far, and continues while it returns true.
 //
 // Before RabbitMQ 4.3 a requeue counts as a failed delivery, so a message at its delivery limit is
 // dead-lettered after it was read. In a queue with delayed retry, a requeued message is delayed
@@ -74,8 +74,8 @@ func (a *audit) readAll(ctx context.Context, queues []string) (map[string][]admi
 	return found, nil
 }
 
-// isEmpty reports whether there is nothing to read: no message is missing, in transit or in any
-// queue.
+// isEmpty reports whether there is nothing to read: the caller expects no message, and none is
+// ready once those in transit have had time to arrive.
 func (a *audit) isEmpty(ctx context.Context) bool {
 	if !a.isComplete() || !broker.Wait(ctx, time.Until(a.arrived)) {
 		return false
@@ -84,7 +84,8 @@ func (a *audit) isEmpty(ctx context.Context) bool {
 	return err == nil && ready == 0
 }
 
-// isComplete reports whether it is known that no message is missing.
+// isComplete reports whether every message that the caller expects has been found. It is false if
+// that cannot be known.
 func (a *audit) isComplete() bool { return a.complete != nil && a.complete(a.found()) }
 
 // awaitRequeue waits until as many messages are ready as were read.
@@ -99,16 +100,18 @@ func (a *audit) awaitRequeue(ctx context.Context) {
 	}
 }
 
-// audit reads several queues over one connection. The goroutine that runs it owns its fields.
+// audit reads the messages of several queues over one connection, without removing them (see
+// ReadAll). The goroutine that runs it owns its fields.
 type audit struct {
 	admin       *Admin
 	conn        *connection
 	keepReading func(found map[string][]admin.Stored) bool
 	queues      []*auditQueue
 
-	// The next two fields are set only if messages no longer move between the queues.
-	complete func(found map[string][]admin.Stored) bool // reports that no message is missing
-	arrived  time.Time                                  // when the last message in transit has arrived
+	// The next two fields let reading end without auditQuietPolls. They are set only if no message
+	// will leave one queue for another any more (see namespace.MarkQuiescent).
+	complete func(found map[string][]admin.Stored) bool // reports whether every expected message is in found
+	arrived  time.Time                                  // by when the last message in transit between queues will have arrived
 
 	readers []*auditReader
 	read    atomic.Int64
@@ -119,7 +122,7 @@ type auditQueue struct {
 	name      string
 	hasReady  bool         // the queue had ready messages at the last poll
 	hadReader bool         // the queue has had a reader
-	current   *auditReader // the reader that is still below its prefetch
+	current   *auditReader // the newest reader, the only one that may be below its prefetch; nil if none
 	mu        sync.Mutex
 	stored    []admin.Stored // guarded by mu
 }
@@ -221,7 +224,7 @@ func (a *audit) addReader(q *auditQueue) error {
 
 func (a *audit) collect(q *auditQueue, reader *auditReader, deliveries <-chan amqp.Delivery) {
 	defer close(reader.done)
-	run := "" // most messages share a run id; keep one copy of the string
+	run := "" // most messages have the same run id, so they share one copy of the string
 	for d := range deliveries {
 		m := storedOf(&d, a.admin.driver.config.ID)
 		if m.Run != run {
@@ -236,9 +239,10 @@ func (a *audit) collect(q *auditQueue, reader *auditReader, deliveries <-chan am
 	}
 }
 
-// storedOf returns what identifies a message. In a user-defined message (place is not nil), headers
-// named like spillway's mean something else, and message_id is the fallback: it survives when the
-// broker parks a message with an unparsable body.
+// storedOf returns what identifies a message. idPlace is nil for spillway's own messages, which
+// their headers identify. For a user-defined message, those header names mean something else, so
+// the id is read from idPlace. The fallback is message_id, which is still there when the broker has
+// parked a message with an unparsable body.
 func storedOf(d *amqp.Delivery, place *envelope.IDPlace) admin.Stored {
 	if place == nil {
 		h := envelope.ParseHeaders(d.Headers)
@@ -251,12 +255,13 @@ func storedOf(d *amqp.Delivery, place *envelope.IDPlace) admin.Stored {
 	return admin.Stored{Seq: envelope.NoSeq, MessageID: cmp.Or(place.Find(d.MessageId, d.CorrelationId, header, d.Body), d.MessageId)}
 }
 
-// ready returns the total number of ready messages in the queues.
+// ready returns the total number of ready messages in the queues, and updates each queue's
+// hasReady.
 func (a *audit) ready(ctx context.Context) (int, error) {
 	total := 0
 	for _, q := range a.queues {
 		depth, err := a.admin.Depth(ctx, q.name)
-		if err != nil && (!q.hadReader || !errors.Is(err, admin.ErrNotFound)) { // an auto-delete queue is deleted with its reader
+		if err != nil && (!q.hadReader || !errors.Is(err, admin.ErrNotFound)) { // an auto-delete queue disappears when its reader stops
 			return 0, err
 		}
 		q.hasReady = depth.Ready > 0
@@ -298,7 +303,7 @@ func (a *audit) found() map[string][]admin.Stored {
 	return found
 }
 
-// requeue returns the held messages with basic.nack. RabbitMQ 4.3 does not count that as a failed
+// requeue requeues the held messages with basic.nack. RabbitMQ 4.3 does not count that as a failed
 // delivery, unlike closing the channel.
 func (a *audit) requeue() error {
 	for _, reader := range a.readers {

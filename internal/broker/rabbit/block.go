@@ -25,9 +25,10 @@ var (
 	errPolicyUnknown = errors.New("the broker does not report the queue's policy")
 )
 
-// Block implements admin.Blocker with a length limit of 0. Only one policy applies to a queue, so
-// the limit is in a blocking policy of the highest priority that repeats the effective settings.
-// The user's policies are never changed, and apply again when the blocking policy is deleted.
+// Block makes the queues reject publishes, by giving them a length limit of 0. Only one policy
+// applies to a queue, so the limit is in a new policy of the highest priority that repeats the
+// settings of the current one. The user's policies are never changed, and apply again when the
+// blocking policy is deleted. It implements admin.Blocker.
 func (ns *namespace) Block(queues []string) admin.Disruption {
 	forEach := func(do func(ctx context.Context, queue string) error) func(context.Context) error {
 		return func(ctx context.Context) error {
@@ -47,8 +48,8 @@ func (ns *namespace) Block(queues []string) admin.Disruption {
 	return admin.Disruption{Inject: admin.Reversible(forEach(ns.block), forEach(unblock)), Ping: forEach(exists)}
 }
 
-// block sets the overflow behaviour before the limit. A classic queue that gets both at once
-// applies the limit first, and drops its messages.
+// block blocks one queue, in two steps: first the overflow behaviour, then the limit. A classic
+// queue that gets both at once applies the limit first, and drops its messages.
 func (ns *namespace) block(ctx context.Context, queue string) error {
 	definition, err := ns.policyToExtend(ctx, queue)
 	if err != nil {
@@ -62,7 +63,7 @@ func (ns *namespace) block(ctx context.Context, queue string) error {
 		if err := ns.PutPolicy(ctx, ns.Scope(), policy); err != nil {
 			return err
 		}
-		_, err := ns.Depth(ctx, queue) // the queue responds after it has applied the policy
+		_, err := ns.Depth(ctx, queue) // waits for the policy: the queue responds only after it has applied it
 		return err
 	}
 	if err := apply("overflow", "reject-publish"); err != nil {
@@ -71,7 +72,8 @@ func (ns *namespace) block(ctx context.Context, queue string) error {
 	return apply("max-length", 0)
 }
 
-// policyToExtend returns the effective policy of a queue, with the JSON types of its values.
+// policyToExtend returns the definition of the policy in effect on a queue. Its values keep their
+// JSON types, so that they can be sent back in the blocking policy.
 func (ns *namespace) policyToExtend(ctx context.Context, queue string) (map[string]any, error) {
 	q, err := ns.describe(ctx, queue)
 	if err != nil {
@@ -99,7 +101,8 @@ type queueWithPolicy struct {
 }
 
 // describe finds a queue in the list of all queues, because only the list has the policy of a new
-// classic queue (RabbitMQ 4.3). Version 3.10 reports it only with statistics.
+// classic queue (RabbitMQ 4.3). Version 3.10 reports the policy only with statistics, so a second
+// query includes them.
 func (ns *namespace) describe(ctx context.Context, queue string) (*queueWithPolicy, error) {
 	for _, query := range []string{"?disable_stats=true&", "?"} {
 		var all []queueWithPolicy

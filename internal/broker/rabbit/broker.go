@@ -15,7 +15,7 @@ type Options struct {
 	Isolation  string // topology.IsolationVhost, topology.IsolationPrefix or topology.IsolationPredeclared
 	Declare    string // topology.DeclarePolicy, DeclareArguments or DeclareNone
 	Management string // topology.ManagementFull, ManagementRead or ManagementNone
-	Prefix     string // prefix of all names with topology.IsolationPrefix; used in messages
+	Prefix     string // prefix of all names with topology.IsolationPrefix; used only in text for users
 }
 
 // Broker implements admin.Broker for RabbitMQ.
@@ -46,7 +46,8 @@ func Open(c Config, m ManagementConfig, o Options) (*Broker, error) {
 	return b, nil
 }
 
-// Hosts implements admin.Broker.
+// Hosts returns the hosts of the AMQP addresses, and those of the management API. It implements
+// admin.Broker.
 func (b *Broker) Hosts() (messages, others []string) {
 	if b.management != nil {
 		others = b.management.Hosts()
@@ -61,7 +62,7 @@ func (b *Broker) ServerInfo(ctx context.Context) (product, version string, err e
 
 var errNoManagement = fmt.Errorf("%w without the management API", errors.ErrUnsupported)
 
-// Nodes implements admin.Broker.
+// Nodes returns the size of the cluster. It implements admin.Broker.
 func (b *Broker) Nodes(ctx context.Context) (int, error) {
 	if b.management == nil {
 		return 0, errNoManagement
@@ -91,7 +92,7 @@ func (b *Broker) Runs(ctx context.Context) (int, error) {
 	return len(others), err
 }
 
-// Definitions implements admin.Exporter.
+// Definitions exports the virtual host of the address. It implements admin.Exporter.
 func (b *Broker) Definitions(ctx context.Context) ([]byte, error) {
 	if b.management == nil {
 		return nil, errNoManagement
@@ -99,7 +100,8 @@ func (b *Broker) Definitions(ctx context.Context) ([]byte, error) {
 	return b.management.Definitions(ctx, b.driver.Vhost())
 }
 
-// Planned implements admin.Broker.
+// Planned returns the virtual host that Provision will create for a run, if any. It implements
+// admin.Broker.
 func (b *Broker) Planned(runID string) []admin.Resource {
 	if b.options.Isolation != topology.IsolationVhost {
 		return nil
@@ -107,7 +109,8 @@ func (b *Broker) Planned(runID string) []admin.Resource {
 	return []admin.Resource{{Scope: VhostOf(runID)}}
 }
 
-// Attach implements admin.Broker.
+// Attach returns the namespace of an existing virtual host; an empty scope selects the one in the
+// address. It implements admin.Broker.
 func (b *Broker) Attach(scope string) admin.Namespace {
 	driver := b.driver
 	if scope != "" {

@@ -6,8 +6,8 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// maxConcurrency limits concurrent admin requests. The broker batches their disk writes, so a dozen
-// queues are declared in a third of the time.
+// maxConcurrency limits concurrent admin requests. The broker batches their disk writes, so
+// declaring a dozen queues takes a third of the time that it would one by one.
 const maxConcurrency = 8
 
 // concurrently calls do for every item, up to maxConcurrency at a time, and returns the first

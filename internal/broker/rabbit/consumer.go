@@ -25,18 +25,21 @@ type consumer struct {
 	tag     string
 
 	incoming incoming // owned by the reading goroutine
-	// out has capacity for one batch per unsettled delivery, so a send never blocks.
-	mu        sync.Mutex
-	out       chan []*broker.Delivery // closed under mu
-	outClosed bool                    // guarded by mu
-	scratch   []byte                  // buffer for acks; used by the owning goroutine
 
-	// RabbitMQ 4.3 repeats the cancel for each delivery that exceeds the consumer timeout. The
-	// library blocks for seconds on each undelivered cancel and reads nothing meanwhile, so run
-	// drains cancels until the channel closes.
+	mu sync.Mutex
+	// out has capacity for one batch per unsettled delivery, so a send never blocks. It is closed
+	// under mu.
+	out       chan []*broker.Delivery
+	outClosed bool   // guarded by mu
+	scratch   []byte // buffer for acks, nacks and rejects; used by the goroutine that owns the consumer
+
+	// cancels receives the broker's basic.cancel. RabbitMQ 4.3 repeats it for each delivery
+	// that exceeds the consumer timeout. The client library blocks for seconds on each one that is
+	// not received, and reads nothing meanwhile, so run drains brokerCancels until the AMQP channel
+	// closes.
 	cancels chan string
 
-	cancelled atomic.Bool // Cancel was called
+	cancelled atomic.Bool // makes a second Cancel do nothing
 }
 
 // OpenConsumer implements broker.Driver.
@@ -92,7 +95,7 @@ func bufferSize(o *broker.ConsumerOptions) int {
 // handleFrame implements fastChannel.
 func (c *consumer) handleFrame(f *frame.Frame) (bool, error) { return c.incoming.handleFrame(f) }
 
-// endOfRead implements fastChannel. It sends the deliveries of one socket read to out.
+// endOfRead implements fastChannel. It passes on the deliveries of one socket read as one batch.
 func (c *consumer) endOfRead(at time.Time) {
 	batch := c.incoming.batch(at)
 	if batch == nil {
@@ -110,7 +113,8 @@ func (c *consumer) endOfRead(at time.Time) {
 	}
 }
 
-// closeDeliveries closes out. Deliveries sent before the broker's cancel-ok have been read by then.
+// closeDeliveries closes the channel that Deliveries returns. Nothing is lost after a Cancel: the
+// deliveries that precede the broker's cancel-ok have been read by then.
 func (c *consumer) closeDeliveries() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -125,10 +129,10 @@ func (c *consumer) run(in <-chan amqp.Delivery) {
 		continue
 	}
 	// The library closes its delivery channel for three reasons: the broker cancelled the consumer
-	// (sent on cancels first), the AMQP channel closed (marked closed first), or the broker
-	// confirmed our Cancel.
+	// (the library sends on brokerCancels first), the AMQP channel closed (the library marks it
+	// closed first), or the broker confirmed our Cancel.
 	select {
-	case _, cancelled := <-c.cancels: // cancels is closed when the channel closes
+	case _, cancelled := <-c.cancels: // false if brokerCancels was closed, which happens with the AMQP channel
 		if cancelled {
 			c.end(broker.ErrConsumerCancelled)
 			c.awaitClose() //nolint:errcheck // it carries the end of a connection that was given up already; the owner closes it
@@ -148,7 +152,7 @@ func (c *consumer) run(in <-chan amqp.Delivery) {
 	c.closeAfterChannel()
 }
 
-// awaitClose drains cancels until the channel closes, and returns the cause.
+// awaitClose drains brokerCancels until the AMQP channel closes, and returns the cause.
 func (c *consumer) awaitClose() *amqp.Error {
 	for range c.cancels {
 		continue

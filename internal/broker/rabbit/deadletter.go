@@ -17,18 +17,19 @@ import (
 	"spillway/internal/broker/topology"
 )
 
-// deadLetterTimeout limits the requests of a deadLetterCheck. A firewall may drop them, and a
-// redrive works without the check.
+// deadLetterTimeout limits the management API requests of a deadLetterCheck. A firewall may drop
+// them, and a redrive can go ahead without the check.
 const deadLetterTimeout = 10 * time.Second
 
-// deadLetterCheck determines whether a message that a queue dead-letters reaches any queue. It
-// queries the management API once and caches the result.
+// deadLetterCheck determines whether a message that a queue dead-letters reaches any queue, so that
+// a redrive does not move a message to where it would be lost if it failed again. It queries the
+// management API once and caches the result.
 type deadLetterCheck struct {
 	management   *Management // nil without the management API
 	vhost, queue string
 
 	loaded    bool
-	err       error                    // result of load
+	err       error
 	exchange  string                   // the queue's dead-letter exchange; "" for none, or the default exchange
 	key       *string                  // the queue's dead-letter-routing-key; nil for none
 	dropsHead bool                     // the queue discards its oldest messages at its length limit
@@ -36,7 +37,8 @@ type deadLetterCheck struct {
 	exchanges map[string]exchangeRoute // existing exchanges reachable from the dead-letter exchange
 }
 
-// exchangeRoute is how an exchange routes.
+// exchangeRoute is what decides where an exchange routes a message: its type, its alternate
+// exchange and its bindings.
 type exchangeRoute struct {
 	kind      string
 	alternate string
@@ -100,9 +102,10 @@ func (c *deadLetterCheck) load(ctx context.Context) error {
 	return c.loadExchange(ctx, c.exchange)
 }
 
-// readQueue returns the queue's arguments and policy. RabbitMQ 4.3 reports the policy of a classic
-// queue immediately only if statistics and totals are disabled. 3.10 reports it only in statistics,
-// which a new queue lacks.
+// readQueue returns the queue's arguments and policy. It asks without statistics first, because
+// only then does RabbitMQ 4.3 report the policy of a classic queue immediately (totals must be
+// disabled too). It then asks with them, because 3.10 reports the policy only in statistics, which
+// a new queue lacks.
 func (c *deadLetterCheck) readQueue(ctx context.Context) (e effective, err error) {
 	for _, query := range []string{"?disable_stats=true", ""} {
 		if err = c.management.do(ctx, http.MethodGet, path(KindQueues, c.vhost, c.queue)+query, nil, &e); err != nil || e.Policy != nil {
@@ -169,7 +172,7 @@ func (c *deadLetterCheck) reachesQueue(name string, keys []string, visited map[s
 }
 
 // matches reports whether a binding matches a key. Exchange types other than direct and topic
-// always match: they route by headers, which a copy keeps, or by a plugin's rules.
+// always match: they route by headers, which a redriven copy keeps, or by a plugin's rules.
 func (e *exchangeRoute) matches(binding, key string) bool {
 	switch e.kind {
 	case "direct":

@@ -16,7 +16,8 @@ import (
 
 var _ admin.Importer = (*Broker)(nil)
 
-// Target implements admin.Importer.
+// Target returns the exchange types that the broker has, and whether it supports mirroring. It
+// implements admin.Importer.
 func (b *Broker) Target(ctx context.Context) (topology.Target, error) {
 	if b.management == nil {
 		return topology.Target{}, errNoManagement
@@ -62,8 +63,9 @@ func (m *Management) EffectivePolicies(ctx context.Context, vhost string) (topol
 	return policies, err
 }
 
-// listPolicies returns nil if the response lacks the policy of a queue. Exclusive queues are
-// ignored: exports omit them, and new ones may keep appearing.
+// listPolicies returns the effective policy of each queue, or nil if the response lacks that of any
+// queue. An exclusive queue may lack it: exports omit such queues, and new ones may keep appearing.
+// query is "" or ends in "&".
 func (m *Management) listPolicies(ctx context.Context, vhost, query string) (topology.Policies, error) {
 	var queues []struct {
 		Name      string   `json:"name"`

@@ -74,7 +74,7 @@ func (d *Driver) login(ctx context.Context, e endpoint, fc *fastConn, name strin
 		}
 		return nil, loginError(e, err, socketErr)
 	}
-	fc.setIdleTimeout(c.Config.Heartbeat * 3 / 2) // three missed heartbeats: the broker sends two per interval
+	fc.setIdleTimeout(c.Config.Heartbeat * 3 / 2) // three missed heartbeats, since the broker sends two per negotiated interval
 	return &connection{Connection: c, socket: fc, endpoint: e, closeTimeout: d.config.DialTimeout}, nil
 }
 
@@ -91,11 +91,14 @@ func unreachable(e endpoint, err error) error {
 	return fmt.Errorf("%w at %s (%w): check the address, that RabbitMQ is running, and any firewall in between", broker.ErrUnreachable, e, err)
 }
 
-// loginError distinguishes a rejected login from a broken connection. RabbitMQ (3.10 to 4.3)
-// rejects a virtual host with code 530. For a wrong password it closes the socket after 3 s,
-// because the library does not announce the capability to receive an authentication failure. The
-// library reports ErrCredentials whatever closed the socket, so the fastConn's own error decides. A
-// broker that crashes at that moment looks the same.
+// loginError distinguishes a rejected login from a broken connection. err is the client library's
+// error, and socketErr the fastConn's.
+//
+// RabbitMQ (3.10 to 4.3) rejects a virtual host with code 530. For a wrong password it only closes
+// the socket, after 3 s, because the library does not announce the capability to receive an
+// authentication failure. The library reports ErrCredentials however the socket ended, so socketErr
+// decides: the password was wrong if the broker closed or reset the socket. A broker that crashes
+// at that moment looks the same.
 func loginError(e endpoint, err, socketErr error) error {
 	var reply *amqp.Error
 	switch {

@@ -13,7 +13,8 @@ import (
 	"spillway/internal/broker/topology"
 )
 
-// Unbind implements admin.Breakable.
+// Unbind returns a disruption that removes the bindings of the target's queues. It implements
+// admin.Breakable.
 func (ns *namespace) Unbind(target admin.Target) admin.Disruption {
 	queues := target.Queues(ns.plan)
 	bindings := slices.DeleteFunc(slices.Clone(ns.plan.Bindings), func(b topology.Binding) bool { return !slices.Contains(queues, b.Queue) })
@@ -97,7 +98,8 @@ func forEachItem[T any](all []T, do func(context.Context, T) error) func(context
 	}
 }
 
-// Stuck implements admin.Breakable.
+// Stuck returns how many dead letters the work queue holds because their target has not confirmed
+// them, or 0 if that is unknown. It implements admin.Breakable.
 func (ns *namespace) Stuck(ctx context.Context) int64 {
 	if ns.Management == nil {
 		return 0
@@ -111,7 +113,8 @@ func (ns *namespace) Stuck(ctx context.Context) int64 {
 
 var errDegraded = errors.New("the cluster is degraded")
 
-// CheckHealth implements admin.Breakable.
+// CheckHealth returns an error unless every node sees all others, and the work queue has a leader
+// and all its replicas online. It implements admin.Breakable.
 func (ns *namespace) CheckHealth(ctx context.Context) error {
 	if _, _, err := ns.broker.driver.Server(ctx); err != nil {
 		return err
@@ -129,13 +132,14 @@ func (ns *namespace) CheckHealth(ctx context.Context) error {
 	return nil
 }
 
-// Leader implements admin.Breakable.
+// Leader returns the node that leads the work queue. It implements admin.Breakable.
 func (ns *namespace) Leader(ctx context.Context) (string, error) {
 	q, err := ns.Queue(ctx, ns.Scope(), ns.plan.Work)
 	return q.Leader, err
 }
 
-// NodesDown implements admin.Breakable.
+// NodesDown returns how many nodes are down, according to the node that sees the most running. It
+// implements admin.Breakable.
 func (ns *namespace) NodesDown(ctx context.Context) int {
 	down, _ := ns.Management.DownRange(ctx)
 	return down
@@ -146,8 +150,9 @@ const connectionPrefix = "spillway"
 
 var errSharedVhost = errors.New("external clients cannot be identified in a virtual host that the run did not create")
 
-// CloseExternalClients implements admin.Breakable. External clients use the run's login, but not
-// spillway's connection names.
+// CloseExternalClients closes the connections of clients other than spillway, such as the user's
+// service. They are recognised by using the run's login, but not one of spillway's connection
+// names. It implements admin.Breakable.
 func (ns *namespace) CloseExternalClients(ctx context.Context) (int, error) {
 	if !ns.ownVhost {
 		return 0, errSharedVhost
@@ -159,18 +164,20 @@ func (ns *namespace) isExternal(c listedConnection) bool {
 	return c.User == ns.driver.Username() && !strings.HasPrefix(c.ProvidedName, connectionPrefix)
 }
 
-// nameFilter selects connections by name.
+// nameFilter selects the connections whose name has one of the prefixes and the suffix.
 type nameFilter struct {
-	prefixes []string // empty matches every name
-	suffix   string   // required in addition to a prefix
+	prefixes []string // empty matches every name, whatever its suffix
+	suffix   string   // the run id, as connectionName appends it
 }
 
 func (n *nameFilter) matches(name string) bool {
 	return len(n.prefixes) == 0 || strings.HasSuffix(name, n.suffix) && slices.ContainsFunc(n.prefixes, func(b string) bool { return strings.HasPrefix(name, b) })
 }
 
-// ConnectionCloser implements admin.Breakable. In a shared virtual host, the run id in the
-// connection names identifies the run's connections.
+// ConnectionCloser returns a function that closes the run's connections whose names have one of the
+// prefixes. It uses eval, which runs Erlang code in the broker, or else the management API; with
+// neither, it returns nil. In a shared virtual host, the run id in the connection names identifies
+// the run's connections. It implements admin.Breakable.
 func (ns *namespace) ConnectionCloser(prefixes []string, eval func(ctx context.Context, code string) error) func(context.Context) (bool, error) {
 	if len(prefixes) == 0 && !ns.ownVhost { // the virtual host may be shared
 		prefixes = []string{connectionPrefix}

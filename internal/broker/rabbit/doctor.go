@@ -20,14 +20,15 @@ const (
 	namePlugins    = "plugins"
 )
 
-// neededFlags are the feature flags that the topology needs. Newer brokers always enable them and
-// may not list them.
+// neededFlags maps the feature flags that the topology needs to what they are needed for. Newer
+// brokers always enable them and may not list them.
 var neededFlags = map[string]string{
 	"quorum_queue": "quorum queues",
 	"stream_queue": "at-least-once dead-lettering (RabbitMQ 3.10 to 3.11)",
 }
 
-// Check implements admin.Broker.
+// Check runs Doctor, and marks the checks that a run with these options can do without. It
+// implements admin.Broker.
 func (b *Broker) Check(ctx context.Context) []admin.Check {
 	checks := Doctor(ctx, b.driver, b.management)
 	for i := range checks {
@@ -45,7 +46,7 @@ func (b *Broker) isOptional(check string) bool {
 	case nameTags:
 		return o.Isolation != topology.IsolationVhost && o.Declare != topology.DeclarePolicy
 	default:
-		return check == namePlugins // broker metrics are optional
+		return check == namePlugins // the plugin only provides the broker's own metrics
 	}
 }
 

@@ -1,10 +1,10 @@
 // Package rabbit is the RabbitMQ driver. It publishes and consumes over AMQP 0-9-1 (Driver),
-// declares and audits topologies (Admin), and calls the management API (Management).
+// declares topologies and reads their queues (Admin), and calls the management API (Management).
 //
 // Each publisher and consumer has its own connection, and nothing reconnects automatically.
-// Aborting one closes its socket, which unblocks every call on it. The client library drops a
-// notification after 5 s if its channel is full, so outcomes and cancels only use channels that
-// cannot fill up.
+// Aborting one closes its socket, which unblocks every call on it. The client library (amqp091-go)
+// drops a notification after 5 s if the Go channel for it is full, so publish outcomes and consumer
+// cancellations only use Go channels that cannot fill up.
 //
 // Queue settings come from policies by default, since changing an argument means deleting the
 // queue. Only one policy applies to a queue, and it may not be the run's. So the effective settings
@@ -45,7 +45,8 @@ type Config struct {
 	TLS         TLS           // for amqps URIs; unset fields come from the URI's parameters
 	DialTimeout time.Duration // bounds TCP, TLS and login together, and a graceful close; 0 is 10 s
 	Heartbeat   time.Duration // 0 is 10 s; whole seconds, at least 2
-	// Run, if set, is appended to connection names, to distinguish runs that share a virtual host.
+	// Run is the run id. If set, it is appended to connection names, to distinguish runs that share
+	// a virtual host.
 	Run string
 	// ID is where user-defined messages carry the id by which Admin.ReadAll identifies them. It is
 	// nil for spillway's own messages, which are identified by their headers.
@@ -125,7 +126,8 @@ func (d *Driver) WithHeartbeat(every time.Duration) *Driver {
 	return &other
 }
 
-// Hosts returns the host names of all addresses, for the check against the allowed hosts.
+// Hosts returns the host names of all addresses, so that the caller can check that a run is allowed
+// to use them.
 func (d *Driver) Hosts() []string {
 	hosts := make([]string, len(d.endpoints))
 	for i, e := range d.endpoints {

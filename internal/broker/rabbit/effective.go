@@ -21,8 +21,8 @@ const (
 	// in statistics (RabbitMQ 3.10). Statistics are updated every 5 s, and a new queue took up to
 	// 13 s to appear in them.
 	policyStatsTimeout = 25 * time.Second
-	// policyMetadataTimeout is how long a policy may take to appear on a broker that responds from
-	// its metadata, which a policy reaches within milliseconds.
+	// policyMetadataTimeout is how long a policy may take to appear on a newer broker, which
+	// reports it from its metadata store. A policy reaches that store within milliseconds.
 	policyMetadataTimeout = 2 * time.Second
 	effectivePoll         = 100 * time.Millisecond
 	// maxDifferences limits how many differences an ErrPolicyDiffers lists.
@@ -63,7 +63,7 @@ type effective struct {
 	Type      string   `json:"type"`
 	Policy    settings `json:"effective_policy_definition"`
 	Arguments settings `json:"arguments"`
-	stale     bool     // the policy came from statistics, or is absent
+	stale     bool     // the policy came from statistics, which lag, or is absent
 }
 
 // effective returns the settings in effect on a queue. It queries without statistics first, since a
@@ -83,8 +83,8 @@ func (m *Management) effective(ctx context.Context, vhost, queue string) (effect
 	return e, nil
 }
 
-// sources returns the settings from the policy and from the arguments, both under their policy
-// keys.
+// sources returns two sets of settings: the policy's, then the arguments'. Both use policy keys
+// (without "x-") and omit ignoredKeys.
 func (e *effective) sources() []settings {
 	arguments := settings{}
 	for key, value := range e.Arguments {
@@ -105,7 +105,7 @@ func (e *effective) sources() []settings {
 func (m *Management) CheckEffective(ctx context.Context, vhost string, p *topology.Plan) error {
 	started := time.Now()
 	for {
-		waited := time.Since(started) // measured before the request: a busy broker may respond more slowly than a policy applies
+		waited := time.Since(started) // measured before the request, so that a slow response from before the policy applied does not end the wait
 		found, stale, err := m.differences(ctx, vhost, p)
 		if err != nil || len(found) == 0 {
 			return err

@@ -12,12 +12,12 @@ import (
 )
 
 const (
-	// writeBufferLimit is the number of buffered bytes at which Write blocks. It is about a window
-	// of 128 messages of 1 KiB: enough to keep the flusher busy, yet small enough that a publish
-	// that has returned is about to be sent.
+	// writeBufferLimit is the number of buffered bytes at which Write blocks. It holds about 128
+	// messages of 1 KiB: enough to keep the flusher (the goroutine that runs flushLoop) busy, yet
+	// small enough that a message is about to be sent when Publish returns.
 	writeBufferLimit = 128 << 10
-	// holdLimit is the number of held bytes (see send) that are written without waiting for
-	// release, so that the broker can start on them. It is about sixty messages of 1 KiB.
+	// holdLimit is the number of held bytes (see send) at which they are written without waiting
+	// for writeHeld, so that the broker can start on them. It is about sixty messages of 1 KiB.
 	holdLimit = writeBufferLimit / 2
 	// closeFlushTimeout limits how long Close tries to write the last bytes (usually a close-ok) to
 	// a full socket.
@@ -51,7 +51,7 @@ type fastConn struct {
 
 	mu        sync.Mutex
 	dataReady sync.Cond // signalled when the flusher has work
-	space     sync.Cond // signalled when pending was taken or the fastConn failed
+	space     sync.Cond // signalled when the flusher has taken pending, or the fastConn has failed
 	pending   []byte    // bytes that the flusher has not taken yet; guarded by mu
 	due       bool      // the pending bytes should be written now; guarded by mu
 	writing   bool      // the flusher is writing a batch; guarded by mu
@@ -92,7 +92,8 @@ func (fc *fastConn) Write(p []byte) (int, error) {
 }
 
 // send is Write with a context: if ctx is cancelled while send is blocked, the fastConn is aborted.
-// With hold, the bytes may stay buffered until release or the next write without hold.
+// If hold is true, the bytes may stay buffered until writeHeld or the next send without hold, so
+// that several messages share one system call.
 func (fc *fastConn) send(ctx context.Context, p []byte, hold bool) error {
 	fc.mu.Lock()
 	defer fc.mu.Unlock()
@@ -115,15 +116,16 @@ func (fc *fastConn) send(ctx context.Context, p []byte, hold bool) error {
 	return nil
 }
 
-// release writes the held bytes.
+// release writes the bytes that send has held back.
 func (fc *fastConn) release() {
 	fc.mu.Lock()
 	defer fc.mu.Unlock()
 	fc.writeNow()
 }
 
-// writeNow writes what the socket accepts without blocking, since waking the flusher costs as much
-// as a write, and leaves the rest to the flusher. mu must be held.
+// writeNow writes, on the caller's goroutine, as much as the socket accepts without blocking, and
+// leaves the rest to the flusher. Waking the flusher would cost as much as the write itself. mu
+// must be held.
 func (fc *fastConn) writeNow() {
 	if plain, ok := fc.Conn.(*rawio.Conn); ok && !fc.due && !fc.writing && !fc.closing && fc.err == nil && len(fc.pending) > 0 {
 		n := plain.WriteNow(fc.pending)
@@ -132,7 +134,7 @@ func (fc *fastConn) writeNow() {
 	fc.wakeFlusher()
 }
 
-// wakeFlusher marks the pending bytes as due. mu must be held.
+// wakeFlusher tells the flusher to write the pending bytes. mu must be held.
 func (fc *fastConn) wakeFlusher() {
 	if !fc.due && len(fc.pending) > 0 {
 		fc.due = true
@@ -149,7 +151,8 @@ func (fc *fastConn) awaitSpace(ctx context.Context) {
 	}
 }
 
-// flush writes the buffered bytes until the fastConn is closed and empty, or fails.
+// flush is the flusher goroutine. It writes the buffered bytes until the fastConn is closed and
+// empty, or fails.
 func (fc *fastConn) flush() {
 	defer close(fc.flushed)
 	spare := make([]byte, 0, writeBufferLimit)
@@ -201,7 +204,7 @@ func (fc *fastConn) fail(err error) {
 	fc.dataReady.Broadcast()
 	fc.space.Broadcast()
 	fc.mu.Unlock()
-	_ = fc.socket.Close() // the first error is the cause
+	_ = fc.socket.Close() // fc.err already holds the error that matters
 }
 
 // failure returns the first error, or nil while the fastConn is healthy.

@@ -12,8 +12,8 @@ const (
 	// it, up to maxReadSize.
 	initialReadSize = 64 << 10
 	maxReadSize     = 256 << 10
-	// idleSteps is how many times per idle timeout the read deadline is extended, rather than on
-	// every Read.
+	// idleSteps is how many times per idle timeout the read deadline is extended at most. That is
+	// cheaper than extending it on every Read.
 	idleSteps = 8
 )
 
@@ -35,7 +35,7 @@ type inbound struct {
 	forLibrary    []byte      // bytes for the library, which reads them in pieces
 	full          bool        // the last read filled the buffer, so there may be more
 	deadlineSetAt time.Time
-	raw           bool // the stream is not AMQP frames; pass it all to the library
+	raw           bool // the stream is not AMQP frames, so all of it goes to the library
 }
 
 // Read returns the bytes meant for the library. Until there are any, it reads from the socket and
@@ -69,7 +69,7 @@ func (fc *fastConn) fill() error {
 	in.full = n == len(free)
 	in.unread = in.buffer[:len(in.unread)+n]
 	if n > 0 {
-		return nil // the next Read repeats any error
+		return nil // if there was an error too, the next read reports it again
 	}
 	return err
 }
@@ -150,16 +150,16 @@ type numberedChannel struct {
 	number uint16
 }
 
-// setFastChannel puts the channel that the library opened last on the fast path. It must be called
-// before any confirm or delivery can arrive.
+// setFastChannel puts the channel that the library opened last on the fast path, with h as its
+// handler, and returns its number. It must be called before any confirm or delivery can arrive.
 func (fc *fastConn) setFastChannel(h fastChannel) (number uint16) {
 	number = uint16(fc.lastOpened.Load())
 	fc.fastChannel.Store(&numberedChannel{h, number})
 	return number
 }
 
-// recordChannelOpen records the number of a channel that the library opens. A write as small as
-// channel.open always contains complete frames.
+// recordChannelOpen records the channel number if p, a write of the library, is a channel.open. A
+// write that small always contains complete frames.
 func (fc *fastConn) recordChannelOpen(p []byte) {
 	if f, complete, err := frame.Split(p); err == nil && complete && f.OpensChannel() {
 		fc.lastOpened.Store(uint32(f.Channel))

@@ -6,9 +6,9 @@ import (
 	"strings"
 )
 
-// InFlow reports whether flow control throttles any connection whose name has one of the prefixes.
-// known is false without the management API, and until it has the state of such a connection; it
-// collects statistics every 5 s by default.
+// InFlow reports whether RabbitMQ's flow control throttles any connection whose name has one of the
+// prefixes. known is false without the management API, and until the API has the state of such a
+// connection, which it collects every 5 s by default.
 func (ns *namespace) InFlow(ctx context.Context, prefixes ...string) (flow, known bool, err error) {
 	if ns.Management == nil {
 		return false, false, nil

@@ -9,8 +9,8 @@ import (
 	"spillway/internal/envelope"
 )
 
-// incoming assembles deliveries and returned messages from frames. The goroutine that reads the
-// fastConn owns it.
+// incoming assembles deliveries, and messages that come back with basic.return, from frames. The
+// goroutine that reads the fastConn owns it.
 type incoming struct {
 	route      frame.Route      // route of the current delivery
 	current    *broker.Delivery // the delivery being assembled; nil between deliveries

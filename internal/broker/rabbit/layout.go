@@ -27,7 +27,7 @@ type listedQueue struct {
 // delayedExchange is the exchange type of the plugin rabbitmq_delayed_message_exchange.
 const delayedExchange = "x-delayed-message"
 
-// Layout implements admin.Lister.
+// Layout lists all queues of the virtual host and the routes to them. It implements admin.Lister.
 func (ns *namespace) Layout(ctx context.Context) (admin.Layout, error) {
 	if ns.Management == nil {
 		return admin.Layout{}, errNoManagement
@@ -52,13 +52,14 @@ func (ns *namespace) Layout(ctx context.Context) (admin.Layout, error) {
 	return layout, nil
 }
 
-// RabbitMQ 4.3 responds with status 500 while it deletes an exclusive queue, and with 404 after that.
+// A request for a queue's total is retried, because RabbitMQ 4.3 responds with status 500 while it
+// deletes an exclusive queue, and with 404 only after that.
 const (
 	totalRetries    = 10
 	totalRetryPause = 200 * time.Millisecond
 )
 
-// Total implements admin.Lister.
+// Total returns the number of ready and unacked messages in a queue. It implements admin.Lister.
 func (ns *namespace) Total(ctx context.Context, queue string) (int, error) {
 	if ns.Management == nil {
 		return 0, errNoManagement
@@ -81,8 +82,9 @@ func (m *Management) total(ctx context.Context, vhost, queue string) (int, error
 	return q.Total, nil
 }
 
-// listQueues queries without statistics first, since a new queue has none for some seconds.
-// RabbitMQ 3.10 reports policies only in statistics.
+// listQueues returns the queues of a virtual host with their settings. It queries without
+// statistics first, since a new queue has none for some seconds. If a policy is missing, it queries
+// again with them, since RabbitMQ 3.10 reports policies only in statistics.
 func (m *Management) listQueues(ctx context.Context, vhost string) (queues []listedQueue, err error) {
 	const columns = "columns=name,type,exclusive,auto_delete,arguments,effective_policy_definition"
 	for _, query := range []string{"?disable_stats=true&" + columns, "?" + columns} {
@@ -149,8 +151,8 @@ func (t routeTable) describe(q *listedQueue) admin.Queue {
 	return out
 }
 
-// certainQueues returns the queues that a publish reaches through exchanges that route by the key
-// alone.
+// certainQueues returns the queues that a publish is certain to reach: those behind exchanges that
+// route by the key alone.
 func (t routeTable) certainQueues(exchange, key string) []string {
 	if exchange == "" {
 		return []string{key}

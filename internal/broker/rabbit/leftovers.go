@@ -19,8 +19,10 @@ const policyPrefix = "spillway."
 // that their virtual host appears unused.
 const connectionStatsDelay = 6 * time.Second
 
-// Leftovers implements admin.Broker. It finds virtual hosts without connections, and the queues,
-// exchanges and policies that prefix-isolated runs left in the virtual host of the address.
+// Leftovers finds what old runs left behind: virtual hosts without connections and, in the virtual
+// host of the address, the queues, exchanges and policies of runs with topology.IsolationPrefix. If
+// certain is true, it waits for fresh connection statistics and keeps only what is still unused. It
+// implements admin.Broker.
 func (b *Broker) Leftovers(ctx context.Context, isOld func(runID string) bool, certain bool) ([]admin.Leftover, error) {
 	if b.management == nil {
 		return nil, nil
@@ -100,8 +102,8 @@ func runOf(name string) string {
 	return id
 }
 
-// awaitStatistics waits until the broker's statistics include every open connection. It opens one
-// itself to verify that statistics are collected.
+// awaitStatistics waits until the broker's statistics include every open connection. It opens a
+// connection of its own, to verify that statistics are collected at all.
 func (b *Broker) awaitStatistics(ctx context.Context) error {
 	probe, err := b.driver.OpenPublisher(ctx, "spillway doctor", 1, func([]broker.Settlement) {}, nil)
 	if err != nil {

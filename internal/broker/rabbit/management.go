@@ -25,7 +25,8 @@ const (
 	defaultManagementTimeout = 15 * time.Second
 	// maxResponseBytes limits the size of a response. A list of 10,000 queues takes about 20 MB.
 	maxResponseBytes = 64 << 20
-	// idleTimeout is below the 5 s after which RabbitMQ (4.3.6) closes an idle HTTP connection.
+	// idleTimeout is how long an idle HTTP connection is kept. It is below the 5 s after which
+	// RabbitMQ (4.3.6) closes one.
 	idleTimeout = 3 * time.Second
 )
 
@@ -101,7 +102,8 @@ type managementNode struct {
 	host string
 }
 
-// Hosts returns the host names of the addresses, for the check against the allowed hosts.
+// Hosts returns the host names of the addresses, so that the caller can check that a run is allowed
+// to use them.
 func (m *Management) Hosts() []string {
 	var hosts []string
 	for _, n := range m.nodes {
@@ -130,8 +132,9 @@ func path(segments ...string) string {
 	return b.String()
 }
 
-// do sends a request to the node that responded last, and fails over to the others in order if it
-// is unreachable.
+// do sends a request to the node that responded last, and fails over to the others in order if that
+// node is unreachable. body is sent as JSON and the response is decoded into out; either may be
+// nil.
 func (m *Management) do(ctx context.Context, method, path string, body, out any) error {
 	first := m.current.Load()
 	var firstErr error

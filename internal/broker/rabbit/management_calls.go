@@ -188,7 +188,7 @@ func (m *Management) Traffic(ctx context.Context, vhost, queue string) (admin.Tr
 			AutoAcked   int64 `json:"deliver_no_ack"`
 		} `json:"message_stats"`
 	}](ctx, m, op, KindQueues, vhost, queue)
-	if err == nil && q.Unacked == 0 && q.Consumers > 0 {
+	if err == nil && q.Unacked == 0 && q.Consumers > 0 { // the statistics may not show a recent delivery yet
 		var now QueueDetails
 		if err = m.do(ctx, http.MethodGet, path(KindQueues, vhost, queue)+queueTotalsQuery, nil, &now); err != nil {
 			err = fmt.Errorf("%s: %w", op, err)
@@ -199,10 +199,11 @@ func (m *Management) Traffic(ctx context.Context, vhost, queue string) (admin.Tr
 	return admin.Traffic{Published: s.Published, Delivered: s.Delivered, Redelivered: s.Redelivered, Acked: s.Acked + s.AutoAcked, Unacked: q.Unacked}, err
 }
 
-// queueTotalsQuery requests a queue's own totals instead of statistics. The queue emits every 5 s
-// and the statistics collect that every 5 s, so a new delivery takes up to 10 s to appear in them,
-// but only 5 s in the totals (rabbit_mgmt_metrics_collector and rabbit_quorum_queue, 4.3). The
-// totals are 0 for a queue led by another node.
+// queueTotalsQuery requests a queue's own message totals instead of the API's statistics, because
+// they are fresher. The queue updates its totals every 5 s and the statistics collect them every 5
+// s, so a new delivery takes up to 10 s to appear in the statistics, but only 5 s in the totals
+// (rabbit_mgmt_metrics_collector and rabbit_quorum_queue, 4.3). The totals are 0 for a queue led by
+// another node.
 const queueTotalsQuery = "?disable_stats=true&enable_queue_totals=true"
 
 // Bound reports whether a binding exists. The API responds from the broker's metadata, so the
@@ -231,7 +232,8 @@ func (m *Management) Nodes(ctx context.Context) ([]Node, error) {
 }
 
 // DownRange asks each configured node how many nodes of the cluster are down, and returns the
-// lowest and highest count. A node that does not respond counts all as down.
+// lowest and highest answer. For a node that does not respond, the answer is taken to be all of
+// them.
 func (m *Management) DownRange(ctx context.Context) (lowest, highest int) {
 	running := make([]int, len(m.nodes))
 	all := 0

@@ -20,10 +20,11 @@ func (ns *namespace) Driver(heartbeat time.Duration) broker.Driver {
 // Scope implements admin.Namespace. It returns the virtual host.
 func (ns *namespace) Scope() string { return ns.driver.Vhost() }
 
-// Address implements admin.Addressable.
+// Address returns the URL, with its password, and the TLS settings for an external client. It
+// implements admin.Addressable.
 func (ns *namespace) Address() (*url.URL, admin.TLS) { return ns.driver.URL(), ns.driver.TLS() }
 
-// Location implements admin.Namespace.
+// Location describes, for users, where the run's queues are. It implements admin.Namespace.
 func (ns *namespace) Location() string {
 	switch ns.broker.options.Isolation {
 	case topology.IsolationVhost:
@@ -41,7 +42,8 @@ func (ns *namespace) Depth(ctx context.Context, queue string) (admin.Depth, erro
 	return ns.admin.Depth(ctx, queue)
 }
 
-// DiedAt implements admin.Namespace.
+// DiedAt returns when the broker first dead-lettered the message, or the zero time. It implements
+// admin.Namespace.
 func (ns *namespace) DiedAt(d *broker.Delivery) time.Time { return frame.FirstDeath(d.Baggage) }
 
 // Header implements admin.Namespace.
@@ -49,8 +51,9 @@ func (ns *namespace) Header(d *broker.Delivery, name string) string {
 	return frame.TextOf(d.Baggage, name)
 }
 
-// Created implements admin.Namespace. Queues come first, so that they are deleted before the
-// policies that hold their messages back.
+// Created lists what the run created in a shared virtual host, in the order of deletion. Queues
+// come first, so that none is left without the policy that says what happens to its messages. It
+// implements admin.Namespace.
 func (ns *namespace) Created() (all []admin.Resource) {
 	for _, q := range ns.created.Queues {
 		all = append(all, admin.Resource{Scope: ns.Scope(), Kind: KindQueues, Name: q.Name})
@@ -68,8 +71,9 @@ const (
 	// statisticsAge is the maximum age of a queue's statistics, which are updated every 5 s by
 	// default.
 	statisticsAge = 6 * time.Second
-	// maxStatisticsPolls limits how many times a Read polls the statistics. The broker drops every
-	// silent connection within a minute.
+	// maxStatisticsPolls limits how many times a Read polls the statistics, statisticsAge apart.
+	// That outlasts the minute within which the broker drops the connection of a dead worker and
+	// requeues its messages.
 	maxStatisticsPolls = 12
 )
 
@@ -84,10 +88,13 @@ type statistics struct {
 	unacked int // subset of total that is unacked by any consumer, including the audit
 }
 
-// MarkQuiescent implements admin.Quiescer.
+// MarkQuiescent declares that no message has left one queue for another since that time, so that
+// Read can finish sooner. It implements admin.Quiescer.
 func (ns *namespace) MarkQuiescent(since time.Time) { ns.quiescentSince = since }
 
-// Read implements admin.Namespace.
+// Read returns every message in the queues without removing any, and counts those that the broker
+// holds but does not deliver. anyMissing reports whether the caller expects more than were found.
+// It implements admin.Namespace.
 func (ns *namespace) Read(ctx context.Context, queues []string, missing func(found map[string][]admin.Stored) bool) (admin.Contents, error) {
 	seen := &statistics{namespace: ns, queues: queues}
 	r := &audit{admin: ns.admin, keepReading: func(found map[string][]admin.Stored) bool { return seen.keepReading(ctx, found, missing) }}
@@ -96,12 +103,14 @@ func (ns *namespace) Read(ctx context.Context, queues []string, missing func(fou
 		r.complete = func(found map[string][]admin.Stored) bool { return !missing(found) }
 	}
 	found, err := r.readAll(ctx, queues)
-	// No messages are removed meanwhile, so it does not matter when a message became readable.
+	// The statistics are older than found. That does no harm: no message is removed during a Read,
+	// so their total still holds, even if a message became readable after they were taken.
 	return admin.Contents{Found: found, Unreadable: int64(max(0, seen.total-countMessages(found)))}, err
 }
 
-// keepReading waits for statistics newer than found if messages are missing, and reports whether to
-// continue reading. The queues are always read once more after the last poll.
+// keepReading reports whether the audit should continue. If messages are missing, it waits for
+// statistics that are newer than found, polls them and returns true, so the queues are always read
+// once more after the last poll. It polls again only while another consumer holds messages unacked.
 func (s *statistics) keepReading(ctx context.Context, found map[string][]admin.Stored, missing func(map[string][]admin.Stored) bool) bool {
 	heldByOthers := s.unacked > countMessages(found)
 	if s.Management == nil || s.polls == maxStatisticsPolls || s.polls > 0 && !heldByOthers {

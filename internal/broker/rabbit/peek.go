@@ -14,15 +14,15 @@ var _ admin.Peeker = (*namespace)(nil)
 
 const (
 	peekPoll = 10 * time.Millisecond
-	// peekTimeout limits a peek, since another consumer may have taken the messages that were
-	// counted.
+	// peekTimeout limits the wait for the messages that were ready at the start, since another
+	// consumer may have taken them.
 	peekTimeout = 2 * time.Second
 )
 
 // errPeekUnsupported is returned by Peek on older brokers.
 var errPeekUnsupported = fmt.Errorf("%w before RabbitMQ 4.3: requeueing a message counts as a failed delivery", errors.ErrUnsupported)
 
-// Peek implements admin.Peeker.
+// Peek returns the ready messages of a queue and requeues them. It implements admin.Peeker.
 func (ns *namespace) Peek(ctx context.Context, queue string) ([]admin.Stored, error) {
 	found, err := ns.admin.peek(ctx, queue)
 	if err != nil {

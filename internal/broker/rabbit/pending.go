@@ -1,17 +1,18 @@
 package rabbit
 
 // pending tracks the unconfirmed publishes of one channel by delivery tag. The broker numbers a
-// channel's publishes consecutively from 1, so a tag is an index. Confirms arrive singly or for all
-// tags up to one, mostly in order. A settled entry is removed once all earlier ones are.
+// channel's publishes consecutively from 1, so a tag is an index. Confirms arrive mostly in order,
+// each for a single tag or for all tags up to its own. A settled entry is removed once all earlier
+// ones are.
 //
-// The entries are in a ring that doubles when it is full. It holds the window, plus the settled
-// entries behind the oldest unconfirmed one. That is at most what the broker accepts while it
-// delays one confirm.
+// The entries are in a ring that doubles when it is full. It holds the unconfirmed publishes, which
+// the publisher's window limits, plus the settled ones that are newer than the oldest unconfirmed
+// one. Those are at most as many as the broker accepts while it delays one confirm.
 type pending struct {
 	ring []slot // length is a power of two
 	head uint64 // tag of the oldest entry; 0 before the first publish
 	next uint64 // tag of the next publish
-	open int    // number of unconfirmed publishes
+	open int    // number of entries that are not settled
 }
 
 // slot is one publish.
@@ -28,7 +29,7 @@ type identity struct {
 	seq                      int64
 }
 
-// minRing is the initial size of the ring, which is the default window.
+// minRing is the initial size of the ring. It equals the default publish window.
 const minRing = 256
 
 func (p *pending) at(tag uint64) *slot { return &p.ring[tag&uint64(len(p.ring)-1)] }
@@ -69,8 +70,8 @@ func (p *pending) dropLast(token uint64) bool {
 	return true
 }
 
-// settle removes the publishes that a confirm covers and calls found for each, in order. Unknown
-// and already settled tags are ignored.
+// settle removes the publishes that a confirm covers and calls onSettled for each, in order.
+// Unknown and already settled tags are ignored.
 func (p *pending) settle(tag uint64, multiple bool, found func(slot)) {
 	if tag == 0 && multiple { // all outstanding publishes (AMQP specification, basic.ack)
 		tag = p.next - 1
@@ -100,7 +101,7 @@ func (p *pending) trim() {
 	}
 }
 
-// settleAll calls found for every unconfirmed publish and empties the ring.
+// settleAll calls onSettled for every unconfirmed publish and empties the ring.
 func (p *pending) settleAll(found func(slot)) {
 	if p.next > p.head {
 		p.settle(p.next-1, true, found)

@@ -8,7 +8,8 @@ import (
 	"spillway/internal/broker/topology"
 )
 
-// Plan implements admin.Broker.
+// Plan builds the topology for the settings, after checking that this RabbitMQ version supports
+// them. It implements admin.Broker.
 func (*Broker) Plan(version string, s topology.Settings) (*topology.Plan, error) {
 	if err := checkSettings(&s, version); err != nil {
 		return nil, err
@@ -58,6 +59,6 @@ func checkSettings(s *topology.Settings, text string) error {
 	return nil
 }
 
-// quorumTimeoutsOnly is the version in which the consumer timeout moved from the channel, where it
-// applied to all queue types, to the quorum queue (RabbitMQ's consumer guide).
+// quorumTimeoutsOnly is the first version in which only quorum queues have a consumer timeout.
+// Before it, the channel enforced the timeout for all queue types (RabbitMQ's consumer guide).
 var quorumTimeoutsOnly = [3]int{4, 3, 0}

@@ -118,7 +118,8 @@ func (ns *namespace) Export(ctx context.Context) ([]byte, error) {
 	return ns.Definitions(ctx, ns.Scope())
 }
 
-// AddExtra creates the run's own queues and policies next to the user's queues.
+// AddExtra creates Plan.Extra: the queues and policies that the run needs next to those of the
+// user's service.
 func (ns *namespace) AddExtra(ctx context.Context) error {
 	extra := ns.plan.Extra
 	if extra == nil {
@@ -231,9 +232,10 @@ func (ns *namespace) checkEffective(ctx context.Context) error {
 	return ns.CheckEffective(ctx, ns.Scope(), ns.plan)
 }
 
-// NotAudited implements admin.Namespace. With the management API, everything is audited.
+// NotAudited lists, for users, what cannot be verified without the management API. It implements
+// admin.Namespace.
 func (ns *namespace) NotAudited() []string {
-	if ns.broker.options.Management != topology.ManagementNone || ns.plan.InUse { // for queues in use, the run reports the gaps itself
+	if ns.broker.options.Management != topology.ManagementNone || ns.plan.InUse { // for queues in use, the run itself reports what it cannot verify
 		return nil
 	}
 	return []string{

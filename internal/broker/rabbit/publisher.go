@@ -23,7 +23,7 @@ type publisher struct {
 	frameMax int // negotiated maximum frame size, in bytes
 	window   int
 	settled  func([]broker.Settlement)
-	hold     bool // messages wait for Flush; set before the first publish
+	hold     bool // messages stay buffered until Flush; set before the first publish
 
 	// Owned by the publishing goroutine.
 	scratch []byte
@@ -33,7 +33,7 @@ type publisher struct {
 	mu       sync.Mutex
 	space    sync.Cond // signalled when the window has space or the session ends
 	pending  pending   // guarded by mu
-	finished bool      // no more additions to pending; guarded by mu
+	finished bool      // the session has ended, so nothing more is added to pending; guarded by mu
 
 	confirms confirms
 }
@@ -106,7 +106,8 @@ func (p *publisher) Publish(ctx context.Context, token uint64, m *broker.Message
 		if p.withdraw(token) {
 			return fmt.Errorf("publish to exchange %q: %w: %w", m.Exchange, broker.ErrClosed, err)
 		}
-		// The session ended and settled the publish as Unknown. An error would report it twice.
+		// The session ended and settled the publish as Unknown. Returning an error would report it
+		// twice.
 	}
 	return nil
 }
@@ -124,7 +125,7 @@ func (p *publisher) encode(m *broker.Message) {
 	p.scratch = frame.AppendPublish(p.scratch[:0], p.channelNumber, p.frameMax, &p.out)
 }
 
-// fillPublish sets every field of o except Headers.
+// fillPublish copies a message into out. It sets every field except Headers.
 func fillPublish(o *frame.Publish, m *broker.Message) {
 	o.Exchange, o.RoutingKey, o.ContentType, o.CorrelationID = m.Exchange, m.RoutingKey, m.ContentType, m.CorrelationID
 	o.MessageID, o.Type, o.Timestamp, o.Expiration, o.Body = m.MessageID, m.Type, m.Timestamp, m.Expiration, m.Body
@@ -135,7 +136,7 @@ func fillPublish(o *frame.Publish, m *broker.Message) {
 	case m.Extras != nil:
 		o.Baggage = baggageOf(m.Extras)
 	case m.Baggage != "":
-		o.Baggage, _ = frame.BaggageOf(m.Baggage, envelope.IsReserved) // parsed successfully on delivery
+		o.Baggage, _ = frame.BaggageOf(m.Baggage, envelope.IsReserved) // cannot fail: it was parsed when the original was delivered
 	}
 }
 
@@ -170,13 +171,14 @@ func (p *publisher) add(ctx context.Context, token uint64, m *broker.Message) bo
 // awaitWindow waits for space in the window. mu must be held.
 func (p *publisher) awaitWindow(ctx context.Context) {
 	defer context.AfterFunc(ctx, p.Abort)()
-	p.Flush() // a buffered message would never be confirmed
+	p.Flush() // otherwise buffered messages would never be confirmed, and the window would stay full
 	for !p.finished && p.pending.open >= p.window {
 		p.space.Wait()
 	}
 }
 
-// withdraw removes the most recent publish, unless the session has ended and settled it.
+// withdraw removes the most recent publish and reports whether it did. It does not if the session
+// has ended and settled that publish.
 func (p *publisher) withdraw(token uint64) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()

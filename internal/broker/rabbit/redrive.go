@@ -24,13 +24,13 @@ const RedrivePrefix = "spillway.redrive."
 // routing key. The second is Spring AMQP's.
 var originalKeyHeaders = []string{"x-original-routing-key", "x-original-routingKey"}
 
-// redriveRoute implements admin.Route.
+// redriveRoute sends copies of parked messages back to one queue. It implements admin.Route.
 //
 // Without a dead-letter-routing-key, a queue dead-letters a message under the key that it arrived
 // with, so a copy must keep the original key. The default exchange would replace that with the
 // queue's name, and the original exchange would deliver to every other subscriber again. So copies
-// go through a fanout exchange that is bound to the queue alone. It also ignores the header CC,
-// which can therefore stay.
+// go through a fanout exchange that is bound to the queue alone. A fanout exchange also ignores the
+// extra routing keys in the header CC, so a copy can keep that header.
 type redriveRoute struct {
 	ns       *namespace
 	o        admin.RouteOptions
@@ -56,7 +56,8 @@ func (ns *namespace) RedriveRoute(o admin.RouteOptions) admin.Route {
 	}
 }
 
-// Prepare implements admin.Route.
+// Prepare sets the exchange and routing key of m, the copy of d, and checks that the broker will
+// accept m and can dead-letter it again. It implements admin.Route.
 func (r *redriveRoute) Prepare(ctx context.Context, d *broker.Delivery, m *broker.Message) error {
 	if err := r.once("limits", func() error { return r.readLimits(ctx) }); err != nil {
 		return err
@@ -107,13 +108,14 @@ func (r *redriveRoute) readLimits(ctx context.Context) error {
 	})
 }
 
-// routingKey returns the key of a copy, and whether the queue has dead-lettered the message under
-// that key before.
+// routingKey returns the routing key for the copy of d. knownSafe means that dead-lettering is
+// known to work with that key, normally because the destination queue has dead-lettered the message
+// under it before.
 func (r *redriveRoute) routingKey(d *broker.Delivery, content *frame.Content) (key string, proven bool) {
 	switch {
 	case r.o.RoutingKey != "":
 		return r.o.RoutingKey, false
-	case d.Headers.Republished(): // spillway's queues have a dead-letter-routing-key
+	case d.Headers.Republished(): // parked by spillway's workers, whose queues have a dead-letter-routing-key, so any key is safe
 		return r.o.To, true
 	}
 	deaths := slices.DeleteFunc(content.Deaths(), func(death frame.Death) bool { return len(death.RoutingKeys) == 0 })
@@ -140,9 +142,9 @@ func (r *redriveRoute) routingKey(d *broker.Delivery, content *frame.Content) (k
 // maxRoutingKey is the length of an AMQP short string, in bytes.
 const maxRoutingKey = 255
 
-// edit applies the changes that the options or the broker require. Before 4.0, RabbitMQ trusts a
-// publisher's x-death when it detects dead-letter cycles, and drops a message that expires on its
-// way to a queue named there.
+// edit drops user_id if the options ask for it. Before RabbitMQ 4.0, it also renames an x-death
+// header that names other queues. Those versions trust a publisher's x-death when they detect
+// dead-letter cycles, and drop a message that expires on its way to a queue named there.
 func (r *redriveRoute) edit(content *frame.Content) {
 	if r.o.DropUserID {
 		content.DropUserID()
@@ -158,8 +160,11 @@ func (r *redriveRoute) edit(content *frame.Content) {
 	}, func(*frame.Fields) {})
 }
 
+// renamedDeaths is the name under which a copy keeps its x-death header (see editContent).
 const renamedDeaths = "x-redriven-death"
 
+// checkDeadLettering returns an error if the destination queue could lose a copy with these routing
+// keys. If that cannot be checked, it warns once, unless the key is known to be safe.
 func (r *redriveRoute) checkDeadLettering(ctx context.Context, keys []string, proven bool) error {
 	err := r.deadLetters.check(ctx, keys)
 	if r.deadLetters.dropsHead {
@@ -177,8 +182,9 @@ func (r *redriveRoute) checkDeadLettering(ctx context.Context, keys []string, pr
 	})
 }
 
-// checkCapacity rejects a redrive that would overfill a queue that then discards messages.
-// Otherwise it warns, because other publishers may fill the queue and message sizes are unknown.
+// checkCapacity is for a destination queue that discards messages when it is full. It rejects a
+// redrive that would overfill the queue. Otherwise it still warns, because other publishers may
+// fill the queue and message sizes are unknown.
 func (r *redriveRoute) checkCapacity(ctx context.Context) error {
 	const risk = "queue %q has a length limit and no dead-letter exchange, so it discards its oldest messages when it is full"
 	depth, err := r.ns.Depth(ctx, r.o.To)
@@ -194,6 +200,8 @@ func (r *redriveRoute) checkCapacity(ctx context.Context) error {
 	return nil
 }
 
+// checkPermissions checks that the user may publish m. It declares the fanout exchange when the
+// first copy needs it.
 func (r *redriveRoute) checkPermissions(ctx context.Context, m *broker.Message, content *frame.Content) error {
 	if r.o.DryRun {
 		return nil
@@ -207,7 +215,8 @@ func (r *redriveRoute) checkPermissions(ctx context.Context, m *broker.Message, 
 	if !m.Verbatim || !present || user == r.ns.driver.Username() {
 		return nil
 	}
-	// The permission is the same for every user_id but the login's own, so one probe is enough.
+	// The broker allows either every user_id other than the login's own, or none, so one probe is
+	// enough.
 	if err := r.once("user_id", func() error { return r.probe(ctx, "", cmp.Or(user, "-")) }); !isPreconditionFailed(err) {
 		return err
 	}
@@ -220,8 +229,8 @@ func isPreconditionFailed(err error) bool {
 	return ok && reply.Code == amqp.PreconditionFailed
 }
 
-// declare creates the exchange and its binding. The probe is sent before the binding exists, so
-// that it reaches no queue.
+// declare creates the fanout exchange and its binding. In between it probes whether the user may
+// publish to the exchange: without the binding, the probe reaches no queue.
 func (r *redriveRoute) declare(ctx context.Context) error {
 	a := r.ns.admin
 	err := a.do(ctx, "declare an exchange", func(ch *amqp.Channel) error {
@@ -241,8 +250,9 @@ func (r *redriveRoute) declare(ctx context.Context) error {
 	return err
 }
 
-// probe publishes an empty message that no queue receives, and returns the error with which the
-// broker closes the channel.
+// probe tests whether the user may publish to an exchange with a user_id ("" for none). It
+// publishes an empty message that no queue receives, and returns the error with which the broker
+// closes the channel, or nil.
 func (r *redriveRoute) probe(ctx context.Context, exchange, user string) error {
 	return r.ns.admin.doAll(ctx, []operation{{"publish a probe", func(ch *amqp.Channel) error {
 		closed := ch.NotifyClose(make(chan *amqp.Error, 1))
@@ -263,7 +273,7 @@ func (r *redriveRoute) probe(ctx context.Context, exchange, user string) error {
 	}}})
 }
 
-// Close implements admin.Route.
+// Close deletes the fanout exchange. It implements admin.Route.
 func (r *redriveRoute) Close(ctx context.Context) error {
 	if !r.declared {
 		return nil
@@ -273,8 +283,9 @@ func (r *redriveRoute) Close(ctx context.Context) error {
 	})
 }
 
-// verbatimHeader returns the content header of a verbatim copy. It removes the parking queue's
-// delivery counts, and adds the time of the redrive unless that header exists.
+// verbatimHeader returns the content header of a copy that keeps the original's properties and
+// headers (see broker.Message.Verbatim). It removes the parking queue's delivery counts, and adds
+// the time of the redrive unless that header exists.
 func verbatimHeader(m *broker.Message) string {
 	content, err := frame.SplitContent(m.Baggage)
 	if err != nil {

@@ -24,13 +24,13 @@ const closeAfterChannelTimeout = time.Second
 type session struct {
 	conn          *connection
 	channelNumber uint16           // number of the channel, which uses the fastConn's fast path
-	closes        chan *amqp.Error // receives at most one value
+	closes        chan *amqp.Error // receives why the AMQP channel closed; at most one value
 	closing       atomic.Bool
 	done          chan struct{}
 	err           error // written before done is closed
 }
 
-// Done implements broker.Publisher and broker.Consumer.
+// Done is closed when the session has ended. It implements broker.Publisher and broker.Consumer.
 func (s *session) Done() <-chan struct{} { return s.done }
 
 // Err returns why the session ended.
@@ -75,8 +75,8 @@ func (s *session) endError(cause *amqp.Error) error {
 	}
 }
 
-// closeAfterChannel closes the connection after the broker closed only the channel, for example
-// because an exchange does not exist. A session ends when either of the two closes.
+// closeAfterChannel closes the connection once its channel has closed. The broker may close only
+// the channel, for example because an exchange does not exist, and that ends the session too.
 func (s *session) closeAfterChannel() {
 	ctx, cancel := context.WithTimeout(context.Background(), closeAfterChannelTimeout)
 	defer cancel()

@@ -11,12 +11,12 @@ import (
 	"spillway/internal/broker/rabbit/frame"
 )
 
-// confirms is the state of a publisher's reading goroutine: the settlements of the current read
-// that are not reported yet, and the returns whose confirms have not arrived. A return precedes its
-// ack on the connection (RabbitMQ 3.10 to 4.3). It carries no tag, so it is matched to its publish
-// by identity.
+// confirms is the state of a publisher's reading goroutine: the settlements of the current socket
+// read that are not reported yet, and the basic.returns whose confirms have not arrived. The broker
+// sends the basic.return of an unroutable message before its ack (RabbitMQ 3.10 to 4.3). A
+// basic.return carries no tag, so it is matched to its publish by identity.
 type confirms struct {
-	reportMu sync.Mutex // held while reporting: by the reading goroutine, and finally by end
+	reportMu sync.Mutex // held while reporting: by the reading goroutine, and finally by publisher.end
 	// batch is appended to under the publisher's mu until the session ends. It is reported and
 	// emptied under reportMu.
 	batch    []broker.Settlement
@@ -47,7 +47,7 @@ func (p *publisher) handleConfirm(f *frame.Frame, outcome broker.Outcome) error 
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if !p.finished { // otherwise end has settled everything as Unknown
+	if !p.finished { // otherwise publisher.end has settled everything as Unknown
 		p.pending.settle(tag, multiple, func(s slot) { p.addSettlement(s, outcome, "") })
 	}
 	return nil
@@ -96,7 +96,8 @@ func (p *publisher) endOfRead(at time.Time) {
 	p.report(at)
 }
 
-// report wakes a Publish that waits for the window, then calls settled. reportMu must be held.
+// report passes the batch of settlements to onSettled, after waking a Publish that waits for the
+// window. reportMu must be held.
 func (p *publisher) report(at time.Time) {
 	batch := p.confirms.batch
 	if len(batch) == 0 {

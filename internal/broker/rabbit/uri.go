@@ -43,8 +43,8 @@ func (e endpoint) mechanisms() []string {
 	return strings.Fields(strings.ToLower(strings.Join(e.AuthMechanism, " ")))
 }
 
-// sasl returns new authentications for each connection, because the client library erases their
-// passwords. EXTERNAL authenticates with the client certificate.
+// sasl returns the login mechanisms for one connection. They cannot be reused, because the client
+// library erases their passwords. EXTERNAL authenticates with the client certificate.
 func (e endpoint) sasl() (all []amqp.Authentication, err error) {
 	for _, name := range e.mechanisms() {
 		switch name {

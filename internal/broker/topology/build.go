@@ -21,9 +21,9 @@ const (
 	subscriberQueue    = "billing.orders"
 
 	workBindingKey = "order.*"
-	// returnKey is the routing key of a retry that returns through the orders exchange. It matches
-	// workBindingKey, so it also reaches every other queue bound with that key: the leak that
-	// "return_via: exchange" demonstrates.
+	// returnKey is the routing key of a retry that comes back through the orders exchange. It
+	// matches workBindingKey, so the retry also reaches the queues of other services that are bound
+	// with that key. "return_via: exchange" demonstrates this leak.
 	returnKey  = "order.retry"
 	parkingKey = "inventory.orders.failed"
 	// eventsBindingKey matches every event of the inventory service. An event's routing key is its
@@ -46,11 +46,11 @@ const (
 	keySingleActive = "single-active-consumer"
 )
 
-// argumentQueueType cannot be set by a policy.
+// argumentQueueType is the queue argument that selects Quorum or Classic. No policy can set it.
 const argumentQueueType = "x-queue-type"
 
-// policyPriority is high so that the cluster's general policies do not apply to the queue: the
-// highest priority wins.
+// policyPriority is the priority of the run's policies. Only the matching policy with the highest
+// priority applies to a queue, so a high value keeps the cluster's general policies off it.
 const policyPriority = 1000
 
 // Build returns the plan for the settings. Its error joins all problems; each wraps ErrBadSettings
@@ -145,7 +145,8 @@ func TierName(d time.Duration) string {
 	return s
 }
 
-// add appends a queue with its binding and, with DeclarePolicy, its policy.
+// add appends a queue and its binding. The settings become queue arguments with DeclareArguments,
+// and a policy with DeclarePolicy.
 func (b *builder) add(p *Plan, name string, binding Binding, settings map[string]any) {
 	if b.settings.queueType() == Classic {
 		delete(settings, keyDeliveryLimit)
@@ -197,8 +198,9 @@ func (b *builder) workSettings(p *Plan) map[string]any {
 	return s
 }
 
-// tierSettings returns the settings of a retry tier. They disable the delivery limit: a tier has no
-// consumers, but an audit reads and requeues all its messages.
+// tierSettings returns the settings of a tier queue, which dead-letters expired messages back to
+// the work queue. They disable the delivery limit: the queue has no consumers, but the audit at the
+// end of a run reads and requeues all its messages, which would count towards the limit.
 func (b *builder) tierSettings(p *Plan, q TierQueue) map[string]any {
 	s := map[string]any{
 		keyDeadLetterExchange: "",
@@ -227,8 +229,8 @@ func (b *builder) parkingSettings() map[string]any {
 	return s
 }
 
-// eventsSettings returns settings that keep every event however often the audit reads it. They are
-// parkingSettings without the retention.
+// eventsSettings returns the settings of a queue without consumers that must keep every message,
+// however often the audit reads and requeues it.
 func (b *builder) eventsSettings() map[string]any {
 	s := map[string]any{keyOverflow: "reject-publish"}
 	b.putDeliveryLimit(s, Unlimited)

@@ -28,7 +28,8 @@ func checkCycles(p *Plan) error {
 	return nil
 }
 
-// automaticMoves follows the intended settings of each queue through the bindings.
+// automaticMoves returns the edges that leave each queue, by queue name. It finds them by routing
+// the queue's dead letters through the bindings.
 func automaticMoves(p *Plan) map[string][]edge {
 	edges := make(map[string][]edge, len(p.Queues))
 	for _, q := range p.Queues {
@@ -91,8 +92,8 @@ func wordsMatch(pattern, words []string) bool {
 	}
 }
 
-// findCycle extends path from queue until a queue repeats, and returns it as alternating names and
-// reasons, or nil if there is no cycle.
+// findCycle follows the edges from queue, which was reached through path, until a queue repeats. It
+// returns the whole path as alternating queue names and reasons, or nil if there is no cycle.
 func findCycle(edges map[string][]edge, queue string, path []string) []string {
 	if slices.Contains(path, queue) {
 		return append(path, queue)

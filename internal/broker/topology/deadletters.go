@@ -16,12 +16,13 @@ func (d *definitions) usePolicies(reported Policies) {
 	}
 }
 
-// maxEstimated limits the number of policies whose patterns are matched against every queue.
+// maxEstimated is the largest number of policies for which estimatePolicies matches every pattern
+// against every queue. With more, it estimates nothing.
 const maxEstimated = 1000
 
-// estimatePolicies matches policies to queues when there is no broker to ask yet. The result can be
-// wrong: the broker's patterns are PCRE, and it skips a policy with a key that the queue type does
-// not support.
+// estimatePolicies works out which policy applies to each queue when there is no broker to ask yet.
+// The result can be wrong: the broker's patterns are PCRE, not Go's syntax, and the broker skips a
+// policy with a key that the queue type does not support.
 func (d *definitions) estimatePolicies() {
 	d.policies = Policies{}
 	if d.uncertain = len(d.Policies) > maxEstimated; d.uncertain {
@@ -59,7 +60,8 @@ func (d *definitions) settings(name string) map[string]any {
 	return all
 }
 
-// bindingsBySource indexes the bindings to exchanges and to the wanted queues.
+// bindingsBySource groups bindings by their source exchange. It includes every binding that leads
+// to another exchange, but only those that lead to a queue for which wanted is true.
 func (d *definitions) bindingsBySource(wanted func(queue string) bool) map[string][]definedBinding {
 	index := map[string][]definedBinding{}
 	for _, b := range d.Bindings {
@@ -131,7 +133,8 @@ func (d *definitions) retryQueues(work string) (names []string) {
 }
 
 // parking returns the single queue that receives the work queue's dead letters, or the reason why
-// it is unknown. Both are "" if the work queue drops dead letters or only retries them.
+// that queue is unknown. Both results are "" if the work queue drops its dead letters or sends them
+// only to retry queues.
 func (d *definitions) parking(work string, retry []string) (queue, unknown string) {
 	targets := d.deadLetterTargets(work, d.bindingsBySource(func(string) bool { return true }))
 	exchange, deadLetters := d.settings(work)[keyDeadLetterExchange]

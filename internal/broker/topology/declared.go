@@ -62,7 +62,7 @@ func (d *definitions) checkRoute(path Path, keys []string) error {
 }
 
 // hasAlternateExchange reports whether any exchange has an alternate exchange for unroutable
-// messages.
+// messages. If so, checkRoute assumes that every key reaches a queue.
 func (d *definitions) hasAlternateExchange() bool {
 	return slices.ContainsFunc(d.items["exchanges"], func(e map[string]any) bool {
 		arguments, _ := e["arguments"].(map[string]any)

@@ -16,12 +16,13 @@ type Path struct {
 	Work     string   // queue that the service consumes
 	Retry    []string // retry queues; empty selects those that dead-letter to Work
 	Parking  string   // parking queue; "" selects the one that Work dead-letters to
-	Events   Binding  // binds a queue of the run to the service's events; no queue if Exchange is ""
+	Events   Binding  // binds the run's own queue to the exchange of the service's events; none if its Exchange is ""
 
 	// Policies is the effective policy of each queue, as the broker reports it. If nil, it is
 	// estimated from the patterns in the definitions.
 	Policies Policies
-	// Target is the broker that will import the definitions. If nil, nothing is omitted from them.
+	// Target is the broker that will import the definitions; what it does not support is removed
+	// from them. If nil, nothing is removed.
 	Target *Target
 }
 
@@ -33,7 +34,7 @@ var ErrBadDefinitions = errors.New("unusable definitions")
 
 // FromDefinitions builds a plan from a RabbitMQ definitions export. The plan lists only the queues
 // of the path and the bindings of the work queue; everything else that the service needs is in
-// Definitions.
+// Plan.Definitions.
 func FromDefinitions(text []byte, path Path) (*Plan, error) {
 	d, err := readDefinitions(text, path.Work)
 	if err != nil {
@@ -55,7 +56,8 @@ func FromDefinitions(text []byte, path Path) (*Plan, error) {
 	return p, err
 }
 
-// plan finds the queues of a path. missing are those that the definitions lack.
+// plan builds the plan for the queues of a path. missing lists the queues that the definitions
+// lack.
 func (d *definitions) plan(path Path) (p *Plan, missing []string) {
 	d.usePolicies(path.Policies)
 	p = &Plan{Orders: path.Exchange, Work: path.Work, Parking: path.Parking, Bindings: d.bindingsOf(path.Work), Extra: eventQueuePlan(path.Events)}
@@ -103,7 +105,8 @@ func Existing(text []byte, path Path) (*Plan, error) {
 	return p, nil
 }
 
-// FromNames is Existing for when only the queue names are known.
+// FromNames builds a plan for queues that are already in use, like Existing, but from their names
+// alone, for when the broker's export is not available.
 func FromNames(path Path) *Plan {
 	p := &Plan{Orders: path.Exchange, Work: path.Work, Parking: path.Parking, Queues: []Queue{{Name: path.Work}}, Extra: eventQueuePlan(path.Events), InUse: true}
 	for _, name := range path.Retry {
@@ -122,8 +125,9 @@ func FromNames(path Path) *Plan {
 // cleans up after a killed run.
 const eventQueueExpiry = time.Hour
 
-// eventQueuePlan plans a queue that keeps every event until it is read, or returns nil if b has no
-// exchange. The queue has its own policy, so that no general policy discards events.
+// eventQueuePlan plans the queue in which the run collects the events that the service publishes,
+// or returns nil if b has no exchange. The queue has its own policy, so that no general policy
+// discards events before they are read.
 func eventQueuePlan(b Binding) *Plan {
 	if b.Exchange == "" {
 		return nil

@@ -17,12 +17,12 @@ type definitions struct {
 	Bindings  []definedBinding  `json:"bindings"`
 	Policies  []definedPolicy   `json:"policies"`
 
-	items map[string][]map[string]any // the same objects by kind, with all their fields except the virtual host name
+	items map[string][]map[string]any // the objects above by kind, as raw JSON fields, without the virtual host name
 
 	queueIndex    map[string]int    // index in Queues, by name
 	exchangeTypes map[string]string // exchange types, by name
 	policies      Policies
-	uncertain     bool // policies is an estimate that may be wrong
+	uncertain     bool // policies is an estimate that had to skip some or all policies
 }
 
 type definedExchange struct {
@@ -31,7 +31,7 @@ type definedExchange struct {
 }
 
 type definedQueue struct {
-	Vhost     string         `json:"vhost"` // only so that invalidJSON locates a non-string value
+	Vhost     string         `json:"vhost"` // never read; declared so that invalidJSON can locate a vhost that is not a string
 	Name      string         `json:"name"`
 	Arguments map[string]any `json:"arguments"`
 }
@@ -53,8 +53,8 @@ type definedPolicy struct {
 // builtIn lists the exchanges that every virtual host has. Exports omit them.
 var builtIn = []definedExchange{{"amq.direct", "direct"}, {"amq.fanout", "fanout"}, {"amq.topic", "topic"}, {"amq.headers", "headers"}, {"amq.match", "headers"}}
 
-// definedKinds lists what is imported. Users, permissions and parameters, such as shovels to other
-// brokers, are not.
+// definedKinds lists the sections of an export that a run imports. Users, permissions and
+// parameters (such as shovels to other brokers) are left out.
 var definedKinds = []string{"exchanges", "queues", "bindings", "policies"}
 
 // Size limits of an export. They bound the memory needed to parse one, and allow about 50,000
@@ -64,8 +64,8 @@ const (
 	maxValues  = 1_000_000
 )
 
-// UsedParts returns the exchanges, queues, bindings and policies of the virtual host that has a
-// queue, as compact JSON with sorted keys.
+// UsedParts reduces an export to what a run imports: the exchanges, queues, bindings and policies
+// of the virtual host that contains queue. It returns compact JSON with sorted keys.
 func UsedParts(text []byte, queue string) ([]byte, error) {
 	d, err := readDefinitions(text, queue)
 	if err != nil {
@@ -74,8 +74,8 @@ func UsedParts(text []byte, queue string) ([]byte, error) {
 	return json.Marshal(d.items)
 }
 
-// readDefinitions parses the definitions of the virtual host that has the work queue. An export of
-// a whole broker has several.
+// readDefinitions parses the definitions of the virtual host that contains the work queue. An
+// export of a whole broker has several virtual hosts.
 func readDefinitions(text []byte, work string) (*definitions, error) {
 	if bytes.Count(text, []byte("{")) > maxObjects || bytes.Count(text, []byte(","))+bytes.Count(text, []byte("[")) > maxValues {
 		return nil, fmt.Errorf("%w: the export has more than %d objects or %d values; export only the virtual host of the service", ErrBadDefinitions, maxObjects, maxValues)
@@ -118,11 +118,12 @@ func readDefinitions(text []byte, work string) (*definitions, error) {
 	return d, nil
 }
 
-// keepVhost removes the items of other virtual hosts, and the name of this one.
+// keepVhost removes the items of other virtual hosts, and the field "vhost" from the rest. A nil
+// vhost keeps every item.
 func (d *definitions) keepVhost(vhost any) {
 	for kind, items := range d.items {
 		items = slices.DeleteFunc(items, func(item map[string]any) bool {
-			return vhost != nil && item["vhost"] != vhost // a single-vhost export names it only in policies (RabbitMQ 3.10)
+			return vhost != nil && item["vhost"] != vhost // nil for a single-vhost export, which names it only in policies (RabbitMQ 3.10)
 		})
 		for _, item := range items {
 			delete(item, "vhost")
@@ -131,7 +132,8 @@ func (d *definitions) keepVhost(vhost any) {
 	}
 }
 
-// invalidJSON locates an error by decoding the whole text again.
+// invalidJSON returns an ErrBadDefinitions with the line of the problem, which it finds by decoding
+// the whole text again.
 func invalidJSON(text []byte, cause error) error {
 	const remedy = "correct it, or export the definitions again with `rabbitmqctl export_definitions`"
 	var offset int64

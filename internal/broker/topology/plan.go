@@ -2,7 +2,7 @@
 // path under test. It does no I/O and imports no other package of this module; a driver applies the
 // plan.
 //
-// Invariants:
+// Invariants of a plan from Build:
 //
 //   - Every queue is durable, and all have the same type.
 //   - Every policy matches exactly one queue and is self-contained, since only one policy applies
@@ -17,7 +17,9 @@ import (
 	"time"
 )
 
-// Plan is a topology to declare. It is built by Build and never changed.
+// Plan is the topology of a run. Build makes one for spillway's own workers; FromDefinitions,
+// Declared, Existing, Hosted and their variants make one for a user's service. It is never changed
+// afterwards.
 type Plan struct {
 	Exchanges  []Exchange `json:"exchanges"`
 	Queues     []Queue    `json:"queues"` // in order: work, tiers by delay, parking, events, subscriber
@@ -47,10 +49,11 @@ type Plan struct {
 	// Definitions is the RabbitMQ export of a user's service, which the broker imports unchanged.
 	// If nil, the plan itself is declared.
 	Definitions []byte `json:"-"`
-	// Omitted lists what was removed from Definitions, one phrase each.
+	// Omitted lists what was removed from Definitions because the broker does not support it, as
+	// one phrase for users each.
 	Omitted []string `json:"-"`
-	// ParkingUnknown is the reason why the dead-letter queue is unknown, if there may be one;
-	// otherwise "".
+	// ParkingUnknown says why Parking is "" although the work queue may have a dead-letter queue.
+	// It is "" if Parking is known, or if there is certainly none.
 	ParkingUnknown string `json:"-"`
 	// SelfDeclared means that the service declares its own queues. Parking and Tiers may then name
 	// queues that do not exist yet and are not in Queues.
@@ -97,10 +100,10 @@ type Policy struct {
 	Definition map[string]any `json:"definition"` // values are string or int64
 }
 
-// Tier is one retry delay. It has one queue per shard, or with jitter three of similar delay per
-// shard.
+// Tier is one retry delay. It usually has one queue; Settings.Jitter splits that into three of
+// similar delay, and Settings.Shards multiplies the number again.
 type Tier struct {
-	Name    string        `json:"name"` // the nominal delay: "5s", "30s", "5m"
+	Name    string        `json:"name"` // the delay as configured, before time scale and jitter: "5s", "30s", "5m"
 	Nominal time.Duration `json:"nominal"`
 	Queues  []TierQueue   `json:"queues"`
 }
@@ -111,7 +114,7 @@ type TierQueue struct {
 	Queue      string        `json:"queue"` // "" if the message waits in the work queue or its handler
 	RoutingKey string        `json:"routing_key"`
 	Delay      time.Duration `json:"delay"`
-	Max        time.Duration `json:"most,omitempty"` // if set, attempt n waits min(n*Delay, Max)
+	Max        time.Duration `json:"most,omitempty"` // set only with DelayedRetry: attempt n waits min(n*Delay, MaxDelay)
 }
 
 // WorkQueues returns the queues that workers consume.
@@ -138,8 +141,8 @@ func (p *Plan) TierQueues() []TierQueue {
 // Type returns the queue's type, Quorum or Classic.
 func (q *Queue) Type() string { return q.Arguments[argumentQueueType].(string) }
 
-// QueueNames returns the names of the queues whose messages are accounted for: the work queue, the
-// tiers, parking and events. It excludes the subscriber's queue.
+// QueueNames returns the names of the queues whose messages the run accounts for: the work queues,
+// the tier queues, the parking queue and the events queue. It excludes the subscriber's queue.
 func (p *Plan) QueueNames() []string {
 	names := make([]string, 0, len(p.Queues))
 	for _, q := range p.Queues {

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// Queue.Intended uses RabbitMQ's key names, including in stored plans. These accessors interpret it
-// for the other brokers.
+// Queue.Intended uses RabbitMQ's policy keys on every broker, also in the plans that drivers store
+// on a broker. The drivers of the other brokers read it through these accessors.
 
 // DeadLetterTo returns the queue's dead-letter exchange and routing key, and whether it has such an
 // exchange.
@@ -37,15 +37,15 @@ func (q *Queue) TTL() time.Duration { return q.milliseconds(keyMessageTTL) }
 // SingleActive reports whether the queue has a single active consumer.
 func (q *Queue) SingleActive() bool { return q.Intended[keySingleActive] == true }
 
-// DelayedRetry returns which requeued messages the broker delays, or "" for none. The n-th delay is
-// min(n*minDelay, maxDelay).
+// DelayedRetry returns which requeued messages the broker delays: DelayAll, DelayFailed,
+// DelayReturned, or "" for none. The n-th delay is min(n*minDelay, maxDelay).
 func (q *Queue) DelayedRetry() (kind string, minDelay, maxDelay time.Duration) {
 	kind, _ = q.Intended[keyDelayedRetryType].(string)
 	return kind, q.milliseconds(keyDelayedRetryMin), q.milliseconds(keyDelayedRetryMax)
 }
 
-// Backoff returns how long each delivery may stay unacked before it is redelivered, or nil with
-// another strategy.
+// Backoff returns how long the first, second and later deliveries may stay unacked before the
+// broker redelivers the message. It returns nil unless the strategy is Backoff.
 func (q *Queue) Backoff() (delays []time.Duration) {
 	list, _ := q.Intended[keyBackoff].(string)
 	for text := range strings.FieldsSeq(list) {

@@ -13,29 +13,37 @@ import (
 
 // Values of the enumerated settings.
 const (
+	// For Settings.DeadLetterStrategy.
 	AtLeastOnce = "at-least-once"
 	AtMostOnce  = "at-most-once"
 
+	// For Settings.DeliveryLimitTo.
 	ToParking = "parking"
 	ToRetry   = "retry"
 
+	// For Settings.ReturnVia.
 	ViaQueue    = "queue"
 	ViaExchange = "exchange"
 
+	// For Settings.ParkVia.
 	ViaPublish = "publish"
 	ViaReject  = "reject"
 
+	// For Settings.QueueType.
 	Quorum  = "quorum"
 	Classic = "classic"
 
+	// For the profile key topology.isolation: how a run keeps its queues apart from others.
 	IsolationVhost       = "vhost"
 	IsolationPrefix      = "prefix"
 	IsolationPredeclared = "predeclared"
 
+	// For Settings.Declare.
 	DeclarePolicy    = "policy"
 	DeclareArguments = "arguments"
 	DeclareNone      = "none"
 
+	// For the profile key topology.management: how much of the management API a run may use.
 	ManagementFull = "full"
 	ManagementRead = "read"
 	ManagementNone = "none"
@@ -49,13 +57,14 @@ var ErrBadSettings = errors.New("invalid topology settings")
 
 // Settings is the input of Build. The zero value is invalid: the profile supplies the defaults.
 type Settings struct {
-	// Prefix starts every exchange and queue name, joined by a dot; "" is none. Letters, digits,
-	// and "._:-".
+	// Prefix starts every exchange and queue name, joined by a dot; "" is none. It may contain
+	// letters, digits and "._:-".
 	Prefix string
 	// QueueType is Quorum or Classic; "" is Quorum. A classic queue has no delivery limit and
 	// dead-letters at most once.
 	QueueType string
-	// Subscriber adds a queue of another service to the orders exchange.
+	// Subscriber binds a queue of another service to the orders exchange, to show which messages
+	// that service would receive.
 	Subscriber bool
 	// Strategy is how a failed message is retried: TTLTiers, DelayedRetry, Requeue, Sleep,
 	// MessageTTL or Backoff; "" is TTLTiers.
@@ -63,7 +72,8 @@ type Settings struct {
 	// DelayedRetryType selects which requeues DelayedRetry delays: DelayAll, DelayFailed or
 	// DelayReturned.
 	DelayedRetryType string
-	// Shards is the number of queues per delay with TTLTiers; 0 is 1.
+	// Shards is the number of queues that share each retry delay with TTLTiers; 0 means 1. It is
+	// unrelated to WorkShards.
 	Shards int
 	// WorkShards partitions the work queue by order id, so that the events of an order stay in one
 	// queue with a single active consumer; 0 disables sharding.
@@ -101,14 +111,16 @@ type Settings struct {
 	// (the queues already exist).
 	Declare string
 	// Events adds an exchange and a queue for the workers' outgoing events. It is set only when
-	// relays publish events, so that a predeclared topology can omit them.
+	// outbox relays publish those events, so that a predeclared topology need not have the two
+	// otherwise.
 	Events bool
-	// BrokerMajor is the broker's major version; 0 means 4. Versions before 4 have no default
-	// delivery limit and reject a negative one, so the key is omitted for them.
+	// BrokerMajor is RabbitMQ's major version; 0 means 4. Versions before 4 have no default
+	// delivery limit and reject a negative one, so a limit of Unlimited is omitted for them.
 	BrokerMajor int
 }
 
-// jitterFactors are the sub-tiers of a jittered tier, relative to its delay.
+// jitterFactors are the delays of the three queues of a jittered tier, relative to the tier's
+// delay.
 var jitterFactors = [...]float64{0.8, 1.0, 1.2}
 
 // maxTTL is the largest message-ttl that RabbitMQ accepts (3.10 to 4.3): it must fit an Erlang
@@ -207,7 +219,8 @@ func (s *Settings) choices() []choice {
 	return all
 }
 
-// factors returns the sub-tiers' factors: one without jitter.
+// factors returns the multipliers of a tier's delay, one per queue: jitterFactors, or only 1
+// without jitter.
 func (s *Settings) factors() []float64 {
 	if s.Jitter {
 		return jitterFactors[:]

@@ -23,8 +23,9 @@ func Strategies() []string {
 	return []string{TTLTiers, DelayedRetry, Requeue, Sleep, MessageTTL, Backoff}
 }
 
-// Delayed retry types, which select the requeues that are delayed. A requeue counts as failed if it
-// increments the delivery count: a reject or a lost channel does, a nack does not (RabbitMQ 4.3).
+// Delayed retry types, which select the requeues that are delayed. A requeue is "failed" if it
+// increments the delivery count, as a reject or a lost channel does. Otherwise, as after a nack, it
+// is "returned" (RabbitMQ 4.3).
 const (
 	DelayAll      = "all"
 	DelayFailed   = "failed"
@@ -38,8 +39,9 @@ const (
 	keyDelayedRetryMax  = "delayed-retry-max"
 )
 
-// Names of the placeholder tiers of strategies without tiers, and the routing key of the queue that
-// all delays share.
+// requeueTier and delayedTier name the single placeholder tier of Requeue and DelayedRetry, which
+// have no retry queues. sharedKey is the routing key of the queue that all delays share with
+// MessageTTL.
 const (
 	requeueTier = "requeue"
 	delayedTier = "delayed"
@@ -52,7 +54,7 @@ func (s *Settings) queueType() string { return cmp.Or(s.QueueType, Quorum) }
 
 func (s *Settings) shards() int { return max(1, s.Shards) }
 
-// tiers returns the backoff steps of the strategy.
+// tiers returns the retry tiers of the strategy.
 func (b *builder) tiers() []Tier {
 	s := &b.settings
 	switch s.strategy() {
@@ -69,7 +71,7 @@ func (b *builder) tiers() []Tier {
 	return tiers
 }
 
-// tierQueues returns the sub-tiers of one delay, each with its shards.
+// tierQueues returns the queues of one tier: one for each jitter factor and shard.
 func (b *builder) tierQueues(nominal time.Duration) []TierQueue {
 	var queues []TierQueue
 	factors := b.settings.factors()

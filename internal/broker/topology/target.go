@@ -54,7 +54,7 @@ func (d *definitions) dropUnsupportedPolicies(t Target) (omitted []string) {
 			return false
 		}
 		if _, forExchanges := definition["alternate-exchange"]; slices.Contains(keys, "ha-mode") && !forExchanges {
-			policy["apply-to"] = "classic_queues" // with ha-mode, the policy applied only to classic queues
+			policy["apply-to"] = "classic_queues" // a policy with ha-mode applied only to classic queues; keep it so without the key
 		}
 		for _, key := range keys {
 			delete(definition, key)
@@ -65,7 +65,8 @@ func (d *definitions) dropUnsupportedPolicies(t Target) (omitted []string) {
 	return omitted
 }
 
-// supports reports whether a policy key is imported. Federation never is, since its upstreams are not.
+// supports reports whether a policy key can be imported. Federation keys never can, because the
+// upstreams that they refer to are parameters, which are not imported.
 func (t Target) supports(key string) bool {
 	mirroring := strings.HasPrefix(key, "ha-") || key == "queue-master-locator"
 	return !strings.HasPrefix(key, "federation-upstream") && (t.Mirroring || !mirroring)

@@ -2,8 +2,9 @@ package frame
 
 import "strings"
 
-// Baggage holds the properties and headers that Publish has no field for, so that a copy can keep
-// them. It omits user_id, because the broker accepts only the connection's own user.
+// Baggage holds the AMQP properties and headers that Publish has no field for, so that the copy of
+// a message (a retry, for example) can keep them. It is unrelated to OpenTelemetry baggage. It
+// omits user_id, because the broker accepts only the connection's own user.
 type Baggage struct {
 	ContentEncoding string
 	ReplyTo         string

@@ -39,9 +39,10 @@ func cloneIfChanged(last *string, s string) {
 	}
 }
 
-// Header is a parsed content header. Its strings are substrings of Raw.
+// Header is a parsed content header: the frame between a message's method and its body, which
+// carries the properties and message headers. Its strings are substrings of Raw.
 type Header struct {
-	Size          uint64 // size of the body, in bytes
+	Size          uint64 // in bytes
 	ContentType   string
 	CorrelationID string
 	MessageID     string
@@ -58,7 +59,7 @@ type Header struct {
 func (h *Header) Read(raw string, sink Sink) error {
 	h.Raw = raw
 	r := reader{rest: raw}
-	r.take(2 + 2) // class and weight
+	r.take(2 + 2) // class, and the unused field "weight"
 	h.Size = r.uint(8)
 	flags := uint16(r.uint(2))
 	if flags&1 != 0 {

@@ -1,7 +1,7 @@
 // Package frame encodes and decodes the few AMQP 0-9-1 frames that a busy connection carries by the
 // thousand: basic.publish, basic.deliver, basic.return, basic.ack, basic.nack and basic.reject,
 // with their content. The client library handles everything else (login, channels, declarations,
-// heartbeats, closing); Method decodes as much of that as an observer needs.
+// heartbeats, closing); Method decodes as much of that as the AMQP proxy in package wiretap needs.
 //
 // The package does no I/O. Its decoders accept untrusted input, never panic, and are fuzzed.
 // Layouts and numbers follow the AMQP 0-9-1 specification, sections 2.3.5 and 4.2, and RabbitMQ's
@@ -44,7 +44,7 @@ const (
 	methodNack    = 120
 )
 
-// channel.open, see OpensChannel.
+// Class and method numbers of channel.open; see OpensChannel.
 const (
 	classChannel = 20
 	methodOpen   = 10

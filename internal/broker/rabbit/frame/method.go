@@ -5,7 +5,7 @@ import "unsafe"
 // MethodID is the class of a method in the upper 16 bits, and its number in the lower.
 type MethodID uint32
 
-// The methods that an observer of a connection needs.
+// The methods that a proxy needs to follow a connection (see package wiretap).
 const (
 	ConnectionStart   MethodID = 10<<16 | 10
 	ConnectionOpenOk  MethodID = 10<<16 | 41
@@ -39,8 +39,9 @@ const (
 	TxRollback        MethodID = 90<<16 | 30
 )
 
-// Method has the arguments of a method frame that an observer needs. Its strings share the frame's
-// memory: clone those that outlive it.
+// Method holds the arguments of a method frame that a proxy needs to follow a connection; those
+// that the method lacks are zero. Its strings share the frame's memory: clone those that outlive
+// it.
 type Method struct {
 	ID          MethodID
 	Queue       string
@@ -58,8 +59,8 @@ type Method struct {
 // frame was split from are unchanged.
 func (f *Frame) View() string { return unsafe.String(unsafe.SliceData(f.Payload), len(f.Payload)) }
 
-// Read reads a method frame. For a method that is not listed above it sets only ID, so it never
-// reads credentials.
+// Read decodes a method frame into m. For a method without a MethodID constant it sets only ID, so
+// it never reads credentials.
 func (m *Method) Read(f *Frame) error {
 	r := reader{rest: f.View()}
 	*m = Method{ID: MethodID(r.uint(4))}

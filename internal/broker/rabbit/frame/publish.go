@@ -9,10 +9,12 @@ import (
 // persistent is the delivery mode of a message that survives a broker restart.
 const persistent = 2
 
-// mandatory is the flag of basic.publish that asks for a return when no queue is bound.
+// mandatory is the flag of basic.publish that asks for a basic.return if the message reaches no
+// queue.
 const mandatory = 1
 
-// Bits of the property flags, in the order in which the properties follow.
+// Bits of a content header's property flags. Each says that a property is present; the properties
+// follow the flags in this order.
 const (
 	hasContentType     = 1 << 15
 	hasContentEncoding = 1 << 14
@@ -60,7 +62,7 @@ func AppendPublish(dst []byte, channel uint16, maxFrame int, p *Publish) []byte 
 
 	dst, start = beginFrame(dst, TypeHeader, channel)
 	dst = binary.BigEndian.AppendUint16(dst, classBasic)
-	dst = append(dst, 0, 0) // weight
+	dst = append(dst, 0, 0) // "weight", an unused field
 	dst = binary.BigEndian.AppendUint64(dst, uint64(len(p.Body)))
 	dst = endFrame(p.appendProperties(dst), start)
 	return appendBody(dst, channel, maxFrame, p.Body)

@@ -3,8 +3,8 @@ package frame
 var errTruncated = malformed("truncated value")
 
 // reader decodes values from a payload. The strings that it returns share the payload's memory.
-// After an error the input is empty and every value is zero. take, octet and short are kept small
-// so that the compiler inlines them.
+// After an error the input is empty and every value is zero. take, octet and shortString are kept
+// small so that the compiler inlines them.
 type reader struct {
 	rest string
 	err  error

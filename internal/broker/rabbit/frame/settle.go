@@ -41,7 +41,8 @@ func flag(set bool, bit byte) byte {
 // Kind is the method number of a frame of the class basic.
 type Kind uint16
 
-// Kinds that the fast path handles. The client library handles all others.
+// Kinds that package rabbit handles itself, on its fast path. The client library handles all
+// others.
 const (
 	Ack     Kind = methodAck
 	Nack    Kind = methodNack

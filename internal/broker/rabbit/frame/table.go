@@ -94,7 +94,9 @@ func eachField(table string, sink Sink) error {
 	return r.err
 }
 
-// field reads one value.
+// field reads one value of a table, and passes it to sink under key if it is a string or an
+// integer. The first byte is the type: 'S' and 'x' are strings, 'A' is an array, 'F' a table, 't' a
+// bool, 'V' void, and 'f', 'd' and 'D' are fractional numbers.
 func (r *reader) field(key string, sink Sink) {
 	switch kind := r.octet(); kind {
 	case 'S', 'x':
@@ -110,7 +112,8 @@ func (r *reader) field(key string, sink Sink) {
 	}
 }
 
-// number reads an integer. A timestamp is converted from seconds to microseconds.
+// number reads an integer of the given type and passes it to sink. 'b', 's' and 'I' are signed and
+// need their sign extended. A timestamp ('T') is converted from seconds to microseconds.
 func (r *reader) number(kind byte, key string, sink Sink) {
 	n := width(kind)
 	if n == 0 {

@@ -78,7 +78,7 @@ func (c *Content) eachHeader(visit func(key, value string)) {
 	}
 }
 
-// header returns the encoded value of a header, its type first; "" when it is absent.
+// header returns the encoded value of a header, starting with its type byte, or "" if it is absent.
 func (c *Content) header(name string) (found string) {
 	c.eachHeader(func(key, value string) {
 		if key == name {
@@ -140,7 +140,7 @@ func (c *Content) Deaths() (all []Death) {
 	for r := (reader{rest: array.long()}); r.octet() == 'F'; {
 		from := r.rest
 		r.long()
-		var entry Content // an entry is a table, as the headers are
+		var entry Content // an entry is a table like the headers, so Content's methods can read it
 		entry.properties[headersIndex] = from[:len(from)-len(r.rest)]
 		queue := reader{rest: entry.header("queue")}
 		if queue.octet() == 'S' {

@@ -36,7 +36,7 @@ func (b *Broker) Proxy(tb testing.TB) *Proxy {
 	return b.SecureProxy(tb, nil)
 }
 
-// SecureProxy is like Proxy, but serves TLS unless secure is nil.
+// SecureProxy is like Proxy, but serves TLS unless tlsConfig is nil.
 func (b *Broker) SecureProxy(tb testing.TB, secure *tls.Config) *Proxy {
 	tb.Helper()
 	at := must.Get(url.Parse(b.uri))(tb)
@@ -49,7 +49,7 @@ func (b *Broker) SecureProxy(tb testing.TB, secure *tls.Config) *Proxy {
 	}
 	p.URI = at.String()
 	config := Config(tb)
-	config.URIs, config.Vhost, config.DialTimeout = []string{p.URI}, b.Driver.Vhost(), 2*Timeout // so that a hanging graceful close fails the test
+	config.URIs, config.Vhost, config.DialTimeout = []string{p.URI}, b.Driver.Vhost(), 2*Timeout // longer than Timeout, so that a hanging graceful close fails the test
 	p.Driver = must.Get(rabbit.New(config))(tb)
 	p.serving.Go(p.serve)
 	tb.Cleanup(func() {
@@ -61,8 +61,8 @@ func (b *Broker) SecureProxy(tb testing.TB, secure *tls.Config) *Proxy {
 	return p
 }
 
-// Cut closes all current connections; new ones are still accepted. It returns the number opened so
-// far.
+// Cut closes all current connections; new ones are still accepted. It returns how many connections
+// clients have opened since the proxy started.
 func (p *Proxy) Cut() (opened int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -42,8 +42,8 @@ type Broker struct {
 	uri string // URI of the server
 }
 
-// New creates a virtual host and declares the topology of Settings in it, modified by change unless
-// that is nil.
+// New creates a virtual host and declares a topology in it. change, unless it is nil, modifies the
+// defaults from Settings first.
 func New(tb testing.TB, change func(*topology.Settings)) *Broker {
 	tb.Helper()
 	b := Empty(tb)
@@ -67,8 +67,8 @@ func Empty(tb testing.TB) *Broker {
 	return b
 }
 
-// Settings returns a topology with two tiers of 200 ms and 1 s, without jitter, configured by queue
-// arguments.
+// Settings returns the default topology settings of tests for a RabbitMQ version: two tiers of 200
+// ms and 1 s, without jitter, configured by queue arguments.
 func Settings(version string) topology.Settings {
 	major, _, _ := rabbit.MajorMinor(version)
 	return topology.Settings{
@@ -162,7 +162,8 @@ func (b *Broker) Messages(tb testing.TB, queue string) []admin.Stored {
 	return found[queue]
 }
 
-// Tamper runs an operation on a new channel in confirm mode.
+// Tamper lets a test change the virtual host directly, bypassing the driver. It runs operation on a
+// channel in confirm mode, on a new connection.
 func (b *Broker) Tamper(tb testing.TB, operation func(*amqp.Channel) error) {
 	tb.Helper()
 	at := must.Get(url.Parse(b.uri))(tb)
@@ -172,8 +173,9 @@ func (b *Broker) Tamper(tb testing.TB, operation func(*amqp.Channel) error) {
 	must.Do(tb, errors.Join(channel.Confirm(false), operation(channel)))
 }
 
-// Kill closes the virtual host's connections through the management API until closed returns true.
-// The API lists a connection up to 5 s after it was opened, and for as long after it was closed.
+// Kill closes the virtual host's connections through the management API, repeatedly, until closed
+// returns true. It has to repeat, because the API's list of connections lags by up to 5 s, for
+// opening and for closing.
 func (b *Broker) Kill(tb testing.TB, closed func() bool) {
 	tb.Helper()
 	ctx := Context(tb)

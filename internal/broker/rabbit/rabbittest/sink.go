@@ -16,8 +16,8 @@ import (
 // sink is the role of a child process that acts as a fake broker.
 const sink child.Role = "sink"
 
-// IsSink reports whether this process was started by Sink. A package that uses Sink must check it
-// first in TestMain.
+// IsSink reports whether this process was started by Sink. The TestMain of a package that uses Sink
+// must check this first and, if it is true, call RunSink in place of the tests.
 func IsSink() bool { return sink.IsCurrent() }
 
 // Sink starts a process that confirms and discards every message immediately, and returns its URI.
@@ -138,7 +138,8 @@ func (c *sinkConnection) count(bytes int) {
 	}
 }
 
-// reply responds to a synchronous method. The response has the next method id, except during login.
+// reply responds to a synchronous method. The id of a response is that of its request plus one,
+// except that connection.tune answers connection.start-ok.
 func (c *sinkConnection) reply(channel uint16, method uint32) {
 	switch method {
 	case connectionStartOK:

@@ -10,8 +10,8 @@ import (
 	"spillway/internal/envelope"
 )
 
-// Names of the headers that carry message properties on brokers that have only headers. They are
-// sent in addition to the headers of package envelope. All values are strings.
+// Names of the headers that carry AMQP's message properties on brokers that have only headers. They
+// are sent in addition to the headers of package envelope. All values are strings.
 const (
 	HeaderMessageID       = "message-id"
 	headerCorrelationID   = "correlation-id"
@@ -73,10 +73,11 @@ func FindID(place *envelope.IDPlace, header func(name string) string, body []byt
 // ready to use.
 type HeaderReader struct {
 	known   envelope.HeaderReader
-	unknown []string // unknown headers, encoded by packHeader
+	unknown []string // headers that spillway does not define, encoded by packHeader
 }
 
-// Read parses one header.
+// Read parses one header. If it carries a property, that is set in d at once; other headers wait
+// for Finish.
 func (r *HeaderReader) Read(d *Delivery, key, value string) {
 	if !d.readProperty(key, value) && !r.known.Parse(key, value) {
 		r.unknown = append(r.unknown, packHeader(key, value))
@@ -112,8 +113,8 @@ func unpackHeaders(baggage string) iter.Seq2[string, string] {
 	}
 }
 
-// HeaderIn returns a header from the baggage of a HeaderReader, or "" if it is absent. The baggage
-// holds only the headers that spillway does not define.
+// HeaderIn returns the value of a header in a Delivery.Baggage that a HeaderReader built, or "" if
+// it is absent. The baggage holds only the headers that spillway does not define.
 func HeaderIn(baggage, name string) string {
 	for key, value := range unpackHeaders(baggage) {
 		if key == name {

@@ -1,7 +1,9 @@
 // Package broker defines the driver-independent interfaces and types through which the producer and
-// the workers use a message broker. The drivers are in subpackages, such as rabbit.
+// the workers use a message broker. The drivers are in subpackages, such as rabbit. The vocabulary
+// is RabbitMQ's (exchange, channel, confirm, prefetch); the other drivers emulate it. To settle a
+// publish is to report its Outcome, and to settle a delivery is to ack, nack or reject it.
 //
-// A Publisher or Consumer lives as long as its one connection with one channel. Delivery tags and
+// A Publisher or Consumer has one connection with one channel, and ends with it. Delivery tags and
 // unsettled publishes belong to their connection, so a stale tag cannot be used and a lost confirm
 // becomes Unknown. Callers reconnect (see Producer and the worker's session loop); drivers never
 // do, because an ack held across a reconnect would settle a different message.
@@ -57,14 +59,15 @@ type Message struct {
 	Baggage       string // Delivery.Baggage, if this message is a copy; "" for none
 	Extras        *Own   // extra properties and headers of a user-defined message; nil for none
 	Body          []byte
-	// Verbatim publishes the properties and headers of a delivery as they arrived, from its Baggage
-	// and Native, in place of the fields above. Only Headers.RedrivenAt is added, unless the
-	// delivery has a header of that name.
+	// Verbatim publishes the properties and headers of a delivery as they arrived, in place of the
+	// fields above. They come from Baggage and Native, which the caller copies from the Delivery.
+	// Only Headers.RedrivenAt is added, unless the delivery has a header of that name.
 	Verbatim bool
-	Native   any
+	Native   any // Delivery.Native
 }
 
-// Own holds properties and headers of a user-defined message that spillway does not interpret.
+// Own holds a user-defined message's own properties and headers, which spillway passes on without
+// interpreting them.
 type Own struct {
 	ContentEncoding, ReplyTo, AppID string
 	Priority                        uint8
@@ -87,7 +90,7 @@ type Void struct{}
 type Settlement struct {
 	Token   uint64 // as passed to Publish
 	Outcome Outcome
-	At      time.Time // when the confirm was read or the connection loss detected; monotonic
+	At      time.Time // when the confirm was read or the connection loss detected; has a monotonic clock reading
 	Reason  string    // the broker's reply text for Returned, the cause for Unknown; otherwise ""
 }
 
@@ -143,9 +146,9 @@ type Delivery struct {
 	Expiration    time.Duration
 	Headers       envelope.Headers
 	Baggage       string // headers and properties that have no field here, in a driver-specific encoding
-	Native        any    // the client library's message if Baggage is incomplete; see Message.Verbatim
+	Native        any    // the client library's own message, for what Baggage cannot hold; see Message.Verbatim
 	Body          []byte
-	ReceivedAt    time.Time // monotonic
+	ReceivedAt    time.Time // has a monotonic clock reading
 }
 
 // Redeliveries returns how many times the broker delivered this message before, however it was
@@ -204,8 +207,9 @@ type Consumer interface {
 	Abort()
 }
 
-// PrefetchRaiser is a Consumer on a broker that assigns a queue to one consumer at a time, so that
-// opening a second consumer does not yield more deliveries.
+// PrefetchRaiser is a Consumer whose prefetch can be raised while it is open. That is needed on a
+// broker that assigns a queue to one consumer at a time, where opening a second consumer does not
+// yield more deliveries.
 type PrefetchRaiser interface {
 	// RaisePrefetch increases the prefetch by the given number of messages.
 	RaisePrefetch(by int)
@@ -214,8 +218,8 @@ type PrefetchRaiser interface {
 // Flow observes the broker's backpressure on a publishing connection. Implementations must not
 // block.
 type Flow interface {
-	// Blocked reports connection.blocked (true) and connection.unblocked or the end of a blocked
-	// connection (false).
+	// Blocked is called with true when the broker blocks the connection (connection.blocked), and
+	// with false when it unblocks it or the blocked connection ends.
 	Blocked(blocked bool, reason string, at time.Time)
 }
 

@@ -36,16 +36,16 @@ type ProducerConfig struct {
 // settle as Unknown; the caller decides whether to republish them.
 type Producer struct {
 	cfg       ProducerConfig
-	writeLock chan struct{} // a channel, so that waiting for it can be cancelled
+	writeLock chan struct{} // a mutex made of a channel, so that waiting for it can be cancelled
 
 	// stopped is cancelled by Close and when Run returns, so that Publish does not wait for a
 	// publisher that will never open.
 	stopped context.Context
 	stop    context.CancelFunc
 
-	mu        sync.Mutex // guards publisher and changed
-	publisher Publisher  // nil while disconnected
-	changed   chan struct{}
+	mu        sync.Mutex    // guards publisher and changed
+	publisher Publisher     // nil while disconnected
+	changed   chan struct{} // closed and replaced whenever publisher is set
 }
 
 // NewProducer returns a producer, which connects when Run is called.
@@ -225,7 +225,8 @@ func Wait(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// WithGracePeriod returns a context that is cancelled the given time after ctx is.
+// WithGracePeriod returns a context that outlives ctx by grace, so that work in progress can
+// finish. Call release when that work is done.
 func WithGracePeriod(ctx context.Context, grace time.Duration) (extended context.Context, release func()) {
 	extended, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	stop := context.AfterFunc(ctx, func() { time.AfterFunc(grace, cancel) })
@@ -242,8 +243,9 @@ type Backoff struct {
 	Min, Max time.Duration
 }
 
-// Reconnect is the backoff of every connection of a run. It starts short, so that a broker restart
-// costs little, and is capped, so that recovery is detected within seconds.
+// Reconnect is the backoff between the connection attempts of every client in a run. It starts
+// short, so that a broker restart costs little, and is capped, so that recovery is detected within
+// seconds.
 var Reconnect = Backoff{Min: 50 * time.Millisecond, Max: 2 * time.Second}
 
 // Delay returns the delay before retry n, counted from 0. draw is a random number in [0, 1).

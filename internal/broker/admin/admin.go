@@ -3,7 +3,9 @@
 // and cleaning up.
 //
 // The drivers implement these interfaces in sibling packages, so that other code does not depend on
-// a product. An operation that a broker does not support returns errors.ErrUnsupported.
+// a product. Every driver implements Broker and Namespace; the other interfaces that extend these
+// two are optional, and callers detect them by type assertion. An operation that a broker does not
+// support returns errors.ErrUnsupported.
 package admin
 
 import (
@@ -22,8 +24,8 @@ import (
 
 // Broker is a broker at a given address, independent of any run.
 type Broker interface {
-	// Hosts returns the hosts that receive messages, and the other hosts that are contacted, such
-	// as those of a management API.
+	// Hosts returns the hosts to which messages are sent, and the other hosts that are contacted,
+	// such as those of a management API.
 	Hosts() (messages, others []string)
 	// ServerInfo logs in and returns the product and version that the broker reports.
 	ServerInfo(ctx context.Context) (product, version string, err error)
@@ -36,15 +38,16 @@ type Broker interface {
 	// Runs returns the number of runs that have their own scope (a virtual host or a name prefix)
 	// on the broker.
 	Runs(ctx context.Context) (int, error)
-	// Planned returns the resources that Provision creates first, which must be deleted if the run
-	// dies while provisioning.
+	// Planned returns the resources that Provision will create first, so that they can be recorded
+	// beforehand and deleted if the run dies while provisioning.
 	Planned(runID string) []Resource
 	// Delete removes a resource that a run created, with its contents. It is not an error if the
 	// resource does not exist.
 	Delete(ctx context.Context, r Resource) error
 	// Leftovers returns the unused resources that earlier runs left behind. isOld reports whether
 	// the run with that id started long enough ago to have ended. If certain is set, Leftovers
-	// waits until the broker has reported all its clients, which takes seconds on some brokers.
+	// makes sure that they are unused by waiting until the broker has reported all its clients,
+	// which takes seconds on some brokers.
 	Leftovers(ctx context.Context, old func(runID string) bool, certain bool) ([]Leftover, error)
 	// Check tests everything that a run needs from the broker and returns all results, passed and
 	// failed.
@@ -74,23 +77,24 @@ type Namespace interface {
 	// Traffic returns a queue's counters since its creation. They come from the broker's latest
 	// statistics, which are seconds old.
 	Traffic(ctx context.Context, queue string) (Traffic, error)
-	// Read returns every message in the queues without removing any. If the broker may be holding
-	// messages that cannot be read, Read calls missing, which reports whether the caller expects
-	// more than were found. All consumers must have stopped.
+	// Read returns every message in the queues without removing any. All consumers must have
+	// stopped. If the broker may be holding messages that cannot be read yet, Read calls missing to
+	// learn whether they matter: missing reports whether the caller expects more messages than were
+	// found.
 	Read(ctx context.Context, queues []string, missing func(found map[string][]Stored) bool) (Contents, error)
-	// NotAudited returns one sentence for each thing that cannot be verified with the user's
-	// permissions.
+	// NotAudited returns one sentence for each thing that the audit, which accounts for every
+	// message after a run, cannot verify with the broker user's permissions.
 	NotAudited() []string
 	// DiedAt returns when the broker first dead-lettered a message because it expired or was
 	// rejected, or the zero time if it never did.
 	DiedAt(d *broker.Delivery) time.Time
 	// Header returns the value of any string header of a delivery, or "" if it is absent.
 	Header(d *broker.Delivery, name string) string
-	// Created returns the resources that the run created in a shared scope. It is empty if Planned
-	// covers everything.
+	// Created returns the resources that the run created in a scope that it shares with others. It
+	// is empty if Broker.Planned covers everything.
 	Created() []Resource
 	Remove(ctx context.Context) error
-	Close() // leaves the resources on the broker
+	Close() // releases the client; unlike Remove, it leaves the resources on the broker
 }
 
 // ScopePrefix is the prefix of every scope that a run creates, by which leftovers are found.
@@ -179,8 +183,8 @@ type Breakable interface {
 
 	// ConnectionCloser returns a function that closes the connections whose names have one of the
 	// prefixes, or all of the run's connections if there are no prefixes, and reports whether it
-	// closed any. It returns nil if connections cannot be closed. eval runs code inside a broker
-	// that spillway started, and is nil for any other broker.
+	// closed any. It returns nil if connections cannot be closed. eval evaluates code inside the
+	// broker, as rabbitmqctl eval does; it is nil unless spillway started the broker.
 	ConnectionCloser(prefixes []string, eval func(ctx context.Context, code string) error) func(context.Context) (bool, error)
 
 	// CloseExternalClients closes the connections of external clients in the run's own scope, such
@@ -192,8 +196,8 @@ type Breakable interface {
 	// CheckHealth returns nil if every node sees all others and all replicas of the work queue are
 	// online.
 	CheckHealth(ctx context.Context) error
-	// NodesDown returns the number of nodes that are down, according to the node that sees the
-	// most.
+	// NodesDown returns the number of nodes that are down, according to the node that sees the most
+	// nodes running.
 	NodesDown(ctx context.Context) int
 }
 
@@ -258,16 +262,17 @@ type Addressable interface {
 // topology.Hosted.
 type Hosting interface {
 	Addressable
-	// ClientNames returns the names under which the service's client finds the queues, keyed by
-	// profile.ServiceNames.
+	// ClientNames returns what the service's client needs to find the queues, such as their names
+	// or URLs. The keys are the service.env placeholders that profile.ServiceNames lists.
 	ClientNames() map[string]string
 }
 
 // Quiescer is a Namespace in which a message that moves between queues is briefly in neither, so
 // that Read has to wait for messages in transit.
 type Quiescer interface {
-	// MarkQuiescent declares that no message has left one queue for another since the given time,
-	// and that none will. Read then skips the wait if no message is missing.
+	// MarkQuiescent declares that no message has started to move between queues since the given
+	// time, and that none will. Read then does not wait for messages in transit, unless some are
+	// missing.
 	MarkQuiescent(since time.Time)
 }
 

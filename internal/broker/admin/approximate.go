@@ -6,9 +6,10 @@ import (
 )
 
 // Approximate is a Namespace whose Depth and Contents.Unreadable are estimates that may be a minute
-// old. Only receiving a message proves that it is there.
+// old. They prove neither that a message is in a queue nor that the queue is empty; only receiving
+// from it does.
 type Approximate interface {
-	// HiddenFor returns how long the deliveries of a lost consumer stay invisible. The counts may
+	// HiddenFor returns how long the deliveries of a dead consumer stay invisible. The counts may
 	// omit them during that time.
 	HiddenFor() time.Duration
 }
@@ -17,7 +18,8 @@ type Approximate interface {
 // a minute for SQS.
 const MaxCountAge = 70 * time.Second
 
-// CountAge returns how stale the counts of a namespace may be.
+// CountAge returns how stale the counts of a namespace may be: MaxCountAge if it is Approximate,
+// otherwise 0.
 func CountAge(s Namespace) time.Duration {
 	if _, approximate := s.(Approximate); approximate {
 		return MaxCountAge

@@ -17,14 +17,14 @@ func (c Check) Passed(format string, args ...any) Check {
 	return c
 }
 
-// Unmet returns the check as failed, with a fix and a formatted detail.
+// Unmet is like Failed, with a formatted detail instead of an error.
 func (c Check) Unmet(fix, format string, args ...any) Check {
 	c.Detail, c.Fix = fmt.Sprintf(format, args...), fix
 	return c
 }
 
-// ReachabilityChecks turns the results of ServerInfo into checks, for a broker that only has to
-// respond.
+// ReachabilityChecks turns the results of ServerInfo into a single check, for a broker of which a
+// run requires only that it responds.
 func ReachabilityChecks(product, version string, err error) []Check {
 	c := Check{Name: "answers"}
 	if err != nil {

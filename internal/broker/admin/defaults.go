@@ -27,7 +27,7 @@ func (def Defaults) UnsupportedDisruption(what string) Disruption {
 	}
 }
 
-// Traffic implements Namespace.
+// Traffic implements Namespace. It is unsupported.
 func (def Defaults) Traffic(context.Context, string) (Traffic, error) {
 	return Traffic{}, def.unsupported("read queue traffic counters")
 }
@@ -41,7 +41,7 @@ func (Defaults) DiedAt(d *broker.Delivery) time.Time {
 	return time.UnixMicro(micros)
 }
 
-// Header implements Namespace.
+// Header implements Namespace. It finds only the headers that spillway does not define.
 func (Defaults) Header(d *broker.Delivery, name string) string {
 	return broker.HeaderIn(d.Baggage, name)
 }
@@ -52,27 +52,27 @@ func (Defaults) NotAudited() []string { return nil }
 // Created implements Namespace. Everything is in the run's own scope.
 func (Defaults) Created() []Resource { return nil }
 
-// RemoveDelays implements Breakable.
+// RemoveDelays implements Breakable. It is unsupported.
 func (def Defaults) RemoveDelays() Disruption {
 	return def.UnsupportedDisruption("remove retry delays")
 }
 
-// ConnectionCloser implements Breakable.
+// ConnectionCloser implements Breakable. It returns nil: connections cannot be closed.
 func (Defaults) ConnectionCloser([]string, func(context.Context, string) error) func(context.Context) (bool, error) {
 	return nil
 }
 
-// CloseExternalClients implements Breakable.
+// CloseExternalClients implements Breakable. It is unsupported.
 func (def Defaults) CloseExternalClients(context.Context) (int, error) {
 	return 0, def.unsupported("close connections")
 }
 
-// Leader implements Breakable.
+// Leader implements Breakable. It is unsupported.
 func (def Defaults) Leader(context.Context) (string, error) {
 	return "", def.unsupported("find the queue leader")
 }
 
-// NodesDown implements Breakable.
+// NodesDown implements Breakable. It always returns 0.
 func (Defaults) NodesDown(context.Context) int { return 0 }
 
 // Close implements Namespace. It does nothing, because the Broker owns the admin client.

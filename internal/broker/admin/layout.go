@@ -7,8 +7,8 @@ import "context"
 type Lister interface {
 	// Layout returns the current queues and routes. It reads only metadata and queries no queue.
 	Layout(ctx context.Context) (Layout, error)
-	// Total returns the number of ready and unacked messages in a queue, which may be exclusive.
-	// The error wraps ErrNotFound if there is no such queue.
+	// Total returns the number of ready and unacked messages in a queue, even in one that is
+	// exclusive to another connection. The error wraps ErrNotFound if there is no such queue.
 	Total(ctx context.Context, queue string) (int, error)
 }
 

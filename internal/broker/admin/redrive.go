@@ -6,8 +6,8 @@ import (
 	"spillway/internal/broker"
 )
 
-// Redriver is a Namespace whose queues may have any topology, so that the route of a redriven
-// message (one moved from parking back to a work queue) has to be determined.
+// Redriver is a Namespace that can work out how to publish a redriven message (one moved from
+// parking back to a work queue). That is needed where the queues may have any topology.
 type Redriver interface {
 	// RedriveRoute returns the route to a queue. It opens no connection.
 	RedriveRoute(o RouteOptions) Route

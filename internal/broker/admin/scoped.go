@@ -10,17 +10,17 @@ import (
 // Scoped implements part of Broker for drivers that keep all of a run's resources in one scope,
 // such as a name prefix. Drivers embed it.
 type Scoped struct {
-	Default string                       // the scope in the address
+	Default string                       // the scope in the broker's address, used when Attach is given none
 	Open    func(scope string) Namespace // returns an existing namespace
 }
 
-// Attach implements Broker.
+// Attach implements Broker. It returns the existing namespace of a scope.
 func (s Scoped) Attach(scope string) Namespace { return s.Open(cmp.Or(scope, s.Default)) }
 
-// Planned implements Broker.
+// Planned implements Broker. The run's scope is the only resource to clean up.
 func (Scoped) Planned(runID string) []Resource { return []Resource{{Scope: ScopeOf(runID)}} }
 
-// Delete implements Broker.
+// Delete implements Broker. It removes the resource's whole scope.
 func (s Scoped) Delete(ctx context.Context, r Resource) error { return s.Attach(r.Scope).Remove(ctx) }
 
 // undoTimeout limits Undo.

@@ -8,8 +8,8 @@ import (
 	"spillway/internal/broker/topology"
 )
 
-// Unsupported returns the error for a setting that a broker does not support. why should name the
-// closest alternative.
+// Unsupported returns the error for a setting that a broker does not support. reason should name
+// the closest alternative.
 func Unsupported(product, setting, why string) error {
 	return fmt.Errorf("%s: %w by %s: %s", setting, errors.ErrUnsupported, product, why)
 }

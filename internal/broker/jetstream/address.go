@@ -46,8 +46,8 @@ func parseEndpoint(text string) (endpoint, error) {
 	return e, nil
 }
 
-// setLogin overrides the credentials of the address. A password without a user is a token, and so
-// is a user without a password in the address, as in the NATS clients.
+// setLogin overrides the credentials of the address. As in the NATS clients, a password without a
+// user is a token, and so is a user that the address gives without a password.
 func (e *endpoint) setLogin(username, password string) {
 	e.username, e.password = cmp.Or(username, e.username), cmp.Or(password, e.password)
 	switch {

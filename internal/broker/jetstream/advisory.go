@@ -9,9 +9,10 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// advisories parks the messages that have reached MaxDeliver. The server stops delivering such a
-// message, leaves it in the stream, and publishes one advisory, which is not stored. If no worker
-// is connected then, the message stays in the work queue, where the audit finds it.
+// advisories is the subscription through which a consumer learns of messages that have reached
+// MaxDeliver, in order to park them. The server stops delivering such a message, leaves it in the
+// stream, and publishes one advisory, which is not stored. If no worker is connected then, the
+// message stays in the work queue, where the audit finds it.
 type advisories struct {
 	sub  *nats.Subscription
 	done chan struct{} // closed when the subscription has ended

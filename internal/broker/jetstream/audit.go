@@ -15,15 +15,15 @@ import (
 	"spillway/internal/envelope"
 )
 
-// Limits of one batched direct get. A batch may exceed auditBytes by one message.
+// Limits of one batched direct get. A batch may exceed auditBatchBytes by one message.
 const (
 	auditBatch = 1000
 	auditBytes = 8 << 20
 )
 
-// Read implements admin.Namespace. A message stays in its stream until it is acked, so all can be read,
-// including those held by consumers. Streams are read from the start, so a scheduled message that
-// fires meanwhile is found at the end.
+// Read implements admin.Namespace. A message stays in its stream until it is acked, so all can be
+// read, including those held by consumers. Streams are read from start to end, so a scheduled
+// message that fires during the read is not missed: it is appended to its stream.
 func (ns *namespace) Read(ctx context.Context, queues []string, missing func(map[string][]admin.Stored) bool) (admin.Contents, error) {
 	c, api, err := ns.client.open(ctx)
 	if err != nil {
@@ -63,8 +63,8 @@ type audit struct {
 	conn       *connection
 	scope      string
 	idPlace    *envelope.IDPlace
-	queueNames map[string]string // queue name by subject token
-	ackFloors  map[string]uint64 // ack floor by subject token
+	queueNames map[string]string // queue name by its token in subjects, which is also the name of its consumer
+	ackFloors  map[string]uint64 // result of ackFloor, by the same token
 	found      map[string][]admin.Stored
 	run        string // last run id, shared among messages to save memory
 }

@@ -18,6 +18,7 @@ import (
 )
 
 // DefaultLease is the default AckWait: the time until a dead worker's deliveries are redelivered.
+// This package also calls AckWait the lease.
 const DefaultLease = 30 * time.Second
 
 // Product is the broker's display name.
@@ -56,10 +57,12 @@ func Open(c Config, o Options) (*Broker, error) {
 	return b, nil
 }
 
-// Hosts implements admin.Broker.
+// Hosts implements admin.Broker. It returns the hosts of the configured addresses, the only ones
+// that are contacted.
 func (b *Broker) Hosts() (messages, others []string) { return b.driver.Hosts(), nil }
 
-// ServerInfo implements admin.Broker.
+// ServerInfo implements admin.Broker. It fails if the server is too old or the account has no
+// JetStream.
 func (b *Broker) ServerInfo(ctx context.Context) (product, version string, err error) {
 	c, api, err := b.client.open(ctx)
 	if err != nil {
@@ -74,7 +77,7 @@ func (b *Broker) ServerInfo(ctx context.Context) (product, version string, err e
 	return Product, c.ConnectedServerVersion(), nil
 }
 
-// Plan implements admin.Broker.
+// Plan implements admin.Broker. It builds the topology and rejects what JetStream cannot support.
 func (*Broker) Plan(_ string, s topology.Settings) (*topology.Plan, error) {
 	plan, err := topology.Build(s)
 	if err == nil {
@@ -83,7 +86,8 @@ func (*Broker) Plan(_ string, s topology.Settings) (*topology.Plan, error) {
 	return plan, err
 }
 
-// Runs implements admin.Broker.
+// Runs implements admin.Broker. It counts the work streams, each of which is named after its run's
+// scope.
 func (b *Broker) Runs(ctx context.Context) (n int, err error) {
 	c, api, err := b.client.open(ctx)
 	if err != nil {
@@ -98,7 +102,7 @@ func (b *Broker) Runs(ctx context.Context) (n int, err error) {
 	return n, err
 }
 
-// Check implements admin.Broker.
+// Check implements admin.Broker. It checks only that ServerInfo succeeds.
 func (b *Broker) Check(ctx context.Context) []admin.Check {
 	return admin.ReachabilityChecks(b.ServerInfo(ctx))
 }

@@ -33,8 +33,9 @@ const (
 	firstTimeout = time.Second
 	// retryDelay is the pause between attempts or polls.
 	retryDelay = 100 * time.Millisecond
-	// codeClusterUnavailable is the response of any member that knows of no leader. A server that
-	// has just restarted sends it, and may be faster than the leader (NATS 2.15, jetstream_api.go).
+	// codeClusterUnavailable is the response of any server that knows of no leader. One that has
+	// just restarted sends it, and may respond before the leader does (NATS 2.15,
+	// jetstream_api.go).
 	codeClusterUnavailable jetstream.ErrorCode = 10008
 )
 
@@ -58,7 +59,8 @@ func retryInCluster[T any](ctx context.Context, c *connection, request func(cont
 	}
 }
 
-// leaderless reports whether an election may resolve err.
+// leaderless reports whether err may mean that there is no leader, so that a retry can succeed
+// after an election.
 func leaderless(err error) bool {
 	if apiErr, ok := errors.AsType[*jetstream.APIError](err); ok {
 		return apiErr.ErrorCode == codeClusterUnavailable
@@ -98,9 +100,10 @@ func (q *queue) consumerInfo(ctx context.Context, c *connection, api jetstream.J
 	return info, apiError(c, fmt.Sprintf("get consumer info of queue %q", q.Name), err)
 }
 
-// checkUnreplicated returns errNotLeader if the queue has replicas. It is called for a response without
-// cluster information: a member that has not yet joined the consumer's Raft group sends one, with
-// zero for every count (NATS 2.15, jetstream_api.go).
+// checkUnreplicated returns errNotLeader if the queue has replicas. It is called for consumer info
+// without cluster information, which is normal without replicas. With replicas, such info comes
+// from a server that has not yet joined the consumer's Raft group, and has zero for every count
+// (NATS 2.15, jetstream_api.go).
 func (q *queue) checkUnreplicated(ctx context.Context, api jetstream.JetStream) error {
 	stream, err := api.Stream(ctx, q.stream)
 	if err == nil && stream.CachedInfo().Config.Replicas > 1 {
@@ -126,7 +129,8 @@ const (
 	leadershipChange = "Leadership Change"
 )
 
-// requestInfo requests the consumer info. The reply arrives in the message inbox.
+// requestInfo requests the consumer info, to learn who the leader is. The reply arrives among the
+// messages, and goes to onInfo.
 func (c *consumer) requestInfo() {
 	switch {
 	case c.leader.requestedAt.IsZero():
@@ -138,9 +142,9 @@ func (c *consumer) requestInfo() {
 }
 
 // onInfo handles the reply to requestInfo. Pending pull requests die with their leader, so they are
-// sent again after a leader change. The new leader may know the latest of them, and then exceeds
-// the prefetch once. onInfo returns an error if the consumer was deleted, which the server reports
-// nowhere else while no pull request is pending.
+// sent again after a leader change. The new leader may already have the latest of them, and then
+// delivers up to twice the prefetch, once. onInfo returns an error if the consumer was deleted,
+// which the server reports nowhere else while no pull request is pending.
 func (c *consumer) onInfo(reply []byte) error {
 	var info struct {
 		jetstream.ConsumerInfo
@@ -172,22 +176,23 @@ func leaderOf(cluster *jetstream.ClusterInfo) string {
 	return cluster.Leader
 }
 
-// ackFloor returns the stream sequence up to which a queue is fully acked, or 0 on a single server,
-// which removes acked messages immediately. In a cluster the stream leader removes them. If it
-// dies, some remain until the new leader's check 2 minutes later (NATS 2.15, stream.go).
+// ackFloor returns the stream sequence up to which a queue is fully acked, so that the audit can
+// ignore acked messages that are still stored. It returns 0 on a single server, which removes acked
+// messages immediately. In a cluster the stream leader removes them; if it dies, some remain until
+// the new leader's check 2 minutes later (NATS 2.15, stream.go).
 func ackFloor(ctx context.Context, c *connection, api jetstream.JetStream, q *queue) (uint64, error) {
 	if !c.clustered() {
 		return 0, nil
 	}
 	info, err := q.consumerInfo(ctx, c, api)
-	if err != nil || info.Config.MaxDeliver > 0 { // the floor also moves past messages that reached MaxDeliver
+	if err != nil || info.Config.MaxDeliver > 0 { // with MaxDeliver the floor proves nothing: it also moves past unacked messages that reached the limit
 		return 0, err
 	}
 	return info.AckFloor.Stream, nil
 }
 
-// eachServer connects to every address, passes each connection to the callback, and returns the
-// number of failed connections.
+// eachServer connects to every address, passes each connection to visit, and returns the number of
+// failed connections.
 func (d *Driver) eachServer(ctx context.Context, each func(*connection)) (failed int) {
 	for _, e := range d.endpoints {
 		c, err := d.connectTo(ctx, e, "spillway-admin")
@@ -218,8 +223,8 @@ func (b *Broker) Nodes(ctx context.Context) (int, error) {
 	return len(servers), nil
 }
 
-// NodesDown implements admin.Breakable. It counts the servers that accept no connection, since their
-// peers notice a failure only during an election.
+// NodesDown implements admin.Breakable. It counts the servers that accept no connection. Asking
+// their peers would not do, because those notice a failure only during an election.
 func (ns *namespace) NodesDown(ctx context.Context) int {
 	return ns.driver.eachServer(ctx, func(*connection) {})
 }
@@ -255,7 +260,8 @@ func (ns *namespace) workStream(ctx context.Context) (*jetstream.ClusterInfo, er
 
 var errUnhealthy = errors.New("cluster is unhealthy")
 
-// CheckHealth implements admin.Breakable.
+// CheckHealth implements admin.Breakable. It checks that every server accepts a connection, and
+// that every replica of the work stream is online and current.
 func (ns *namespace) CheckHealth(ctx context.Context) error {
 	at, err := ns.workStream(ctx)
 	if err != nil {

@@ -35,8 +35,8 @@ func (d *Driver) connect(ctx context.Context, name string) (*connection, error) 
 	return broker.DialFirst(ctx, d.endpoints, d.next, func(e endpoint) (*connection, error) { return d.connectTo(ctx, e, name) })
 }
 
-// connectTo connects to one server. A user without a password in the address is tried first as a
-// token, then as a user.
+// connectTo connects to one server. If the address has a user but no password, that name is tried
+// first as a token, then as a user name.
 func (d *Driver) connectTo(ctx context.Context, e endpoint, name string) (*connection, error) {
 	c, err := d.logIn(ctx, e, name)
 	if errors.Is(err, broker.ErrLoginRefused) && e.token != "" && e.username != "" {
@@ -51,7 +51,7 @@ func (d *Driver) logIn(ctx context.Context, e endpoint, name string) (*connectio
 	ctx, cancel := context.WithTimeout(ctx, d.config.DialTimeout)
 	defer cancel()
 	c := &connection{endpoint: e, closeTimeout: d.config.DialTimeout, responseTimeout: d.config.Heartbeat * 3 / 2, closed: make(chan struct{})}
-	options := nats.Options{ // zero values disable features, most importantly reconnects
+	options := nats.Options{ // not GetDefaultOptions: zero values disable features, most importantly reconnects
 		TLSConfig: e.tlsConfig, TLSHandshakeFirst: e.tlsFirst, Url: e.String(), Name: name, Timeout: d.config.DialTimeout,
 		PingInterval: c.responseTimeout / 3, MaxPingsOut: 2, FlusherTimeout: c.responseTimeout,
 		IgnoreDiscoveredServers: true, SkipHostLookup: true,

@@ -23,13 +23,13 @@ type consumer struct {
 	*unsettled
 	layout   *layout
 	autoAck  bool
-	backoff  bool          // the server's BackOff delays retries
+	backoff  bool          // the JetStream consumer has a BackOff list, so the server delays retries
 	lease    time.Duration // AckWait
 	maxBatch int           // messages per pull request; the server's max_request_batch may limit it
 
 	inbox       string // reply subject of the pull requests
 	pullSubject string // subject of the pull requests
-	pin         string // pin id while this is the pinned client of a priority group; owned by run
+	pin         string // id that the server gave this client on pinning it as the queue's single active consumer, or ""; owned by run
 	in          chan *nats.Msg
 	sub         *nats.Subscription
 	leader      leaderState             // owned by run
@@ -181,8 +181,8 @@ func (c *consumer) end(err error) {
 	}
 }
 
-// deliver sends first and all queued messages to the worker as one batch. It returns an error if
-// the JetStream consumer is gone.
+// deliver sends the message first, and all messages queued behind it, to the worker as one batch.
+// It returns an error if the JetStream consumer is gone.
 func (c *consumer) deliver(first *nats.Msg) (err error) {
 	at := time.Now()
 	var batch []*broker.Delivery
@@ -199,7 +199,7 @@ func (c *consumer) deliver(first *nats.Msg) (err error) {
 	if len(batch) > 0 {
 		select {
 		case c.out <- batch:
-		case <-c.conn.closed: // out can only be full with auto-ack
+		case <-c.conn.closed: // out fills up only with auto-ack, where the prefetch does not limit it
 		}
 	}
 	return err
@@ -219,7 +219,7 @@ func (c *consumer) onStatus(m *nats.Msg) error {
 		c.requestInfo()
 		return nil
 	case description == serverShutdown, status == statusNoResponders && c.conn.clustered():
-		c.leader.name = "" // may concern another server of the cluster; a new leader will follow
+		c.leader.name = "" // not fatal: the status may concern another server of the cluster, and a new leader will follow
 		return nil
 	case status == statusWrongPin: // another client is pinned, or none is
 		missed, err := strconv.Atoi(m.Header.Get(headerPending))
@@ -235,8 +235,8 @@ func (c *consumer) onStatus(m *nats.Msg) error {
 	}
 }
 
-// accept converts a message to a delivery. It parks one that exceeds the delivery limit and returns
-// nil.
+// accept converts a message to a delivery. If the message exceeds the delivery limit, accept parks
+// it instead and returns nil.
 func (c *consumer) accept(m *nats.Msg, at time.Time) *broker.Delivery {
 	deliveries := numDelivered(m)
 	if c.queue.ExceedsDeliveryLimit(deliveries - 1) {
@@ -297,7 +297,7 @@ func (c *consumer) Close(ctx context.Context) error {
 	if c.queue.SingleActive() { // otherwise the next client would wait for PinnedTTL
 		_, _ = c.conn.RequestWithContext(ctx, jetstream.DefaultAPIPrefix+"CONSUMER.UNPIN."+c.queue.stream+"."+c.queue.consumer, fmt.Appendf(nil, `{"group":%q}`, workerGroup))
 	}
-	if last := c.lastReplySubject(); last != "" { // the reply confirms that all earlier acks were processed
+	if last := c.lastReplySubject(); last != "" { // an ack without effect, whose reply confirms that all earlier acks were processed
 		_, _ = c.conn.RequestWithContext(ctx, last, ackProgress)
 	}
 	c.closing.Store(true)

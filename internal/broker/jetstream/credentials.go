@@ -12,7 +12,7 @@ import (
 	"spillway/internal/input/textfile"
 )
 
-// maxCredentialsBytes is the size of the largest JWT that NATS accepts.
+// maxCredentialsBytes limits the credentials file to the size of the largest JWT that NATS accepts.
 const maxCredentialsBytes = 1 << 20
 
 // ErrCredentials is returned for a credentials file that is unreadable or invalid. The error never
@@ -43,8 +43,9 @@ func (d *Driver) readCredentials() error {
 	return err
 }
 
-// hasJWTAndSeed reports whether a login has both a JWT and a seed to sign with. nats.go accepts any
-// text as a JWT, so it would send a bare seed to the server.
+// hasJWTAndSeed reports whether a login has both a JWT and a seed to sign with. The check is needed
+// because nats.go accepts any text as a JWT, and would send a bare seed, which is secret, to the
+// server.
 func hasJWTAndSeed(login nats.Option) bool {
 	var o nats.Options
 	if login(&o) != nil {

@@ -67,7 +67,8 @@ func (ns *namespace) updateStreams(ctx context.Context, target admin.Target, upd
 	})
 }
 
-// checkStreams returns a check that the stream of each target queue satisfies ok.
+// checkStreams returns a Disruption.Ping, which fails unless the stream of each target queue
+// satisfies ok.
 func (ns *namespace) checkStreams(target admin.Target, ok func(c *jetstream.StreamConfig, subject string) bool) func(context.Context) error {
 	return func(ctx context.Context) error {
 		return ns.eachStream(ctx, target, func(_ jetstream.JetStream, c jetstream.StreamConfig, subject string) error {

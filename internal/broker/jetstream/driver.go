@@ -62,8 +62,8 @@ type Config struct {
 type Driver struct {
 	config    Config
 	endpoints []endpoint
-	login     nats.Option // from the credentials file, or nil
-	next      *atomic.Uint64
+	login     nats.Option    // from the credentials file, or nil
+	next      *atomic.Uint64 // see broker.DialFirst
 	scope     *scope
 }
 

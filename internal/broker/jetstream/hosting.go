@@ -27,8 +27,8 @@ func (ns *namespace) Address() (*url.URL, admin.TLS) {
 	return at, ns.driver.config.TLS
 }
 
-// ClientNames implements admin.Hosting. A work queue stream allows one consumer per subject, so the
-// service must use or update the run's consumer.
+// ClientNames implements admin.Hosting. It includes the name of the run's consumer, which the
+// service must use or update, because a work queue stream allows only one consumer per subject.
 func (ns *namespace) ClientNames() map[string]string {
 	l := ns.driver.scope.layout
 	work, parking := l.queues[l.plan.Work], l.queues[l.plan.Parking]
@@ -38,7 +38,7 @@ func (ns *namespace) ClientNames() map[string]string {
 	}
 }
 
-// Peek implements admin.Peeker. A direct get does not count as a delivery.
+// Peek implements admin.Peeker. It uses Read, whose direct gets do not count as deliveries.
 func (ns *namespace) Peek(ctx context.Context, queue string) ([]admin.Stored, error) {
 	contents, err := ns.Read(ctx, []string{queue}, nil)
 	return contents.Found[queue], err

@@ -21,7 +21,7 @@ import (
 // layout maps the queues of a plan to streams, subjects and consumers.
 type layout struct {
 	plan   *topology.Plan
-	queues map[string]*queue // by name
+	queues map[string]*queue // by their name in the plan
 }
 
 // queue is one queue of a plan.
@@ -32,7 +32,7 @@ type queue struct {
 	subject  string        // prefix; a message's subject appends its routing key
 	consumer string        // durable name, shared by all workers
 	exchange string        // the exchange that the queue is bound to, or ""
-	delay    time.Duration // set for a retry tier
+	delay    time.Duration // delay of a retry tier; 0 for other queues
 
 	consumers, held atomic.Int64 // consumers and unsettled deliveries in this process
 	parkFailed      sync.Map     // stream sequences of the messages that this process failed to park
@@ -83,6 +83,7 @@ func escapeKey(key string) string {
 	return strings.Join(words, ".")
 }
 
+// emptyWord stands for an empty word of a routing key. Escaping never produces a lone %.
 const emptyWord = "%"
 
 // unescapeKey is the inverse of escapeKey.
@@ -123,7 +124,7 @@ type scope struct {
 	layout *layout // nil until loaded; guarded by mu
 }
 
-// metadataPlan is the key of the plan in the metadata of the run's first stream.
+// metadataPlan is the key of the plan in the metadata of the run's work stream.
 const metadataPlan = "spillway-plan"
 
 // load returns the run's layout, reading the plan from the server on first use.

@@ -18,7 +18,7 @@ const maxRequiredSize = 1 << 30
 // free storage, or 0 if the account requires none.
 func requiredSize(account *jetstream.AccountInfo, streams, replicas int) int64 {
 	tier, tiered := account.Tiers["R"+strconv.Itoa(replicas)]
-	if tiered { // a tier's limits are per replica
+	if tiered { // an account may have limits by replica count (R1, R3), which count each byte only once
 		replicas = 1
 	} else {
 		tier = account.Tier
@@ -36,8 +36,9 @@ func requiredSize(account *jetstream.AccountInfo, streams, replicas int) int64 {
 	return size
 }
 
-// limitSize makes a full stream reject publishes. The server does not allow that with message
-// schedules, so such a stream discards its oldest messages.
+// limitSize sets a stream's MaxBytes, unless size is 0, and makes the full stream reject publishes.
+// The server does not allow rejecting on a stream with message schedules, so such a stream discards
+// its oldest messages.
 func limitSize(c *jetstream.StreamConfig, size int64) {
 	if size == 0 {
 		return

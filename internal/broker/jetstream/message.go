@@ -85,7 +85,7 @@ func unquoted(value string) string {
 	return value
 }
 
-// deliveryOf converts a message to a delivery. deliveries includes the current one.
+// deliveryOf converts a message to a delivery. deliveryCount includes this delivery.
 func deliveryOf(q *queue, m *nats.Msg, deliveries int, at time.Time) *broker.Delivery {
 	d := broker.NewDelivery()
 	*d = broker.Delivery{Redelivered: deliveries > 1, DeliveryCount: deliveries - 1, Body: m.Data, Native: m.Header, ReceivedAt: at}

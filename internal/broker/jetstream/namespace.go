@@ -14,7 +14,7 @@ import (
 
 // namespace is the streams and consumers of one run. It implements admin.Namespace.
 type namespace struct {
-	admin.Defaults // only the system account may close connections, and each message carries its own delay
+	admin.Defaults // connections cannot be closed (only the system account may), nor delays removed (each message carries its own)
 
 	client *adminClient
 	driver *Driver
@@ -35,9 +35,9 @@ func (ns *namespace) Location() string {
 	return fmt.Sprintf("the streams with the prefix %q", ns.Scope())
 }
 
-// Depth implements admin.Namespace. NumAckPending includes both held and NAKed messages, so every
-// message that this process does not hold counts as ready, including those of a dead consumer and
-// those waiting for redelivery.
+// Depth implements admin.Namespace. The server's NumAckPending does not tell messages that a worker
+// holds from NAKed ones. So every message that this process does not hold counts as ready,
+// including those of a dead consumer and those waiting for redelivery.
 func (ns *namespace) Depth(ctx context.Context, name string) (admin.Depth, error) {
 	c, api, err := ns.client.open(ctx)
 	if err != nil {
@@ -55,7 +55,7 @@ func (ns *namespace) Depth(ctx context.Context, name string) (admin.Depth, error
 	return admin.Depth{Ready: int(info.NumPending) + returned, Consumers: max(int(q.consumers.Load()), info.NumWaiting)}, nil
 }
 
-// Remove implements admin.Namespace.
+// Remove implements admin.Namespace. It deletes the run's streams.
 func (ns *namespace) Remove(ctx context.Context) error {
 	c, api, err := ns.client.open(ctx)
 	if err != nil {

@@ -11,8 +11,9 @@ import (
 	"spillway/internal/broker"
 )
 
-// probePermissions publishes once to each subject that the run will use, without effect. NATS has
-// no request that lists a user's permissions, and reports a violation only when it happens.
+// probePermissions publishes a harmless message to each subject that the run will use, and returns
+// an error if one is denied. NATS has no request that lists a user's permissions, and reports a
+// violation only when it happens.
 func (l *layout) probePermissions(ctx context.Context, c *connection, o Options) error {
 	if work := l.queues[l.plan.WorkQueues()[0]]; o.MaxDeliver {
 		_ = c.Publish(jetstream.DefaultAPIPrefix+"STREAM.MSG.DELETE."+work.stream, nil)

@@ -19,8 +19,9 @@ const (
 	// maxWaiting is a consumer's limit on pending pull requests. It exceeds what the workers of a
 	// run can send.
 	maxWaiting = 1 << 16
-	// metadataNonce is the key of a random value. Creating a stream with an identical config is
-	// idempotent, so without it a second run with the same id would go undetected.
+	// metadataNonce is the key of a random value in each stream's metadata. Creating a stream again
+	// with an identical config succeeds, so without that value a second run with the same id would
+	// go undetected.
 	metadataNonce = "spillway-made"
 )
 
@@ -28,7 +29,8 @@ const (
 // replies.
 var minVersion = [2]int{2, 12}
 
-// Provision implements admin.Broker.
+// Provision implements admin.Broker. It creates the run's streams and consumers, and probes the
+// permissions.
 func (b *Broker) Provision(ctx context.Context, runID string, plan *topology.Plan) (admin.Namespace, error) {
 	if err := errors.Join(checkPlan(plan), admin.CheckRunID(runID)); err != nil {
 		return nil, err
@@ -125,7 +127,7 @@ func (l *layout) streams(scope string) ([]jetstream.StreamConfig, error) {
 	return all, nil
 }
 
-// addTo configures a stream to keep the queue's messages until they are acked.
+// addTo adds the queue to a stream's config, such that its messages are kept until they are acked.
 func (q *queue) addTo(c *jetstream.StreamConfig) {
 	c.Subjects = append(c.Subjects, q.subject+".>")
 	c.Retention, c.Storage, c.AllowDirect = jetstream.WorkQueuePolicy, jetstream.FileStorage, true
@@ -147,7 +149,7 @@ const workerGroup = "workers"
 // the workers enforce the delivery limit, because with MaxDeliver the server leaves the message in
 // the stream and only publishes an advisory.
 func (l *layout) consumerConfig(q *queue, o Options) jetstream.ConsumerConfig {
-	if l.plan.Hosted { // NATS's defaults: the service may update the consumer, and some settings cannot be changed
+	if l.plan.Hosted { // keep NATS's defaults, because the service may update the consumer and some settings cannot be changed later
 		return jetstream.ConsumerConfig{Durable: q.consumer, FilterSubject: q.subject + ".>", MaxAckPending: o.MaxAckPending}
 	}
 	c := jetstream.ConsumerConfig{

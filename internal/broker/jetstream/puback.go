@@ -24,13 +24,15 @@ func localStatus(subject, status, why string) *nats.Msg {
 	return &nats.Msg{Subject: subject, Header: nats.Header{headerStatus: {status}, headerDescription: {why}}}
 }
 
-// noStream is the reason for a publish that got a "no responders" reply.
+// noStream is the Settlement.Reason of a publish that got a "no responders" reply.
 const noStream = "no stream matches the subject"
 
-// unrouted holds the batch indexes of publishes that got "no responders", by their queue's subject.
+// unrouted holds the publishes that got "no responders", as indexes into a batch of settlements, by
+// the subject pattern of their queue.
 type unrouted map[string][]int
 
-// add records a publish under its subject, which servers include in the reply since NATS 2.12.
+// add records a publish. subject is where it was sent, which servers include in the reply since
+// NATS 2.12.
 func (u unrouted) add(subject string, index int) {
 	scope, rest, known := strings.Cut(subject, ".")
 	if queue, _, _ := strings.Cut(rest, "."); known {
@@ -38,9 +40,9 @@ func (u unrouted) add(subject string, index int) {
 	}
 }
 
-// reclassify changes Returned to Unknown unless the subject is really unbound. A server that is
-// shutting down stops its streams first, and a stream whose leader has died has no responder
-// either. Such a publish must be retried.
+// reclassify changes Returned to Unknown, so that the publish is retried, unless the subject is
+// really unbound. A bound subject also has no responder while its server shuts down, because the
+// streams stop first, or after the leader of its stream has died.
 func (u unrouted) reclassify(batch []broker.Settlement, isUnbound func(subject string) bool) {
 	for subject, indexes := range u {
 		if isUnbound(subject) {

@@ -72,7 +72,7 @@ func (d *Driver) OpenPublisher(ctx context.Context, name string, window int, set
 }
 
 // Publish implements broker.Publisher. It also blocks while the window is full, which never happens
-// to a caller that limits its in-flight messages.
+// to a caller that keeps its unsettled publishes within the window.
 func (p *publisher) Publish(ctx context.Context, token uint64, m *broker.Message) error {
 	defer context.AfterFunc(ctx, p.Abort)()
 	n, ok := p.add(token)
@@ -94,14 +94,14 @@ func (p *publisher) Publish(ctx context.Context, token uint64, m *broker.Message
 		p.conn.closeSocket()
 		if p.withdraw(n) {
 			return fmt.Errorf("publish to exchange %q: %w: %w", m.Exchange, broker.ErrClosed, err)
-		} // already settled as unknown; an error would report it twice
+		} // otherwise run has settled it as unknown, and an error would report it twice
 	}
 	return nil
 }
 
-// address returns the subject and headers of a message, or "" if it is unroutable. A message for a
-// retry tier is scheduled for the work queue after the tier's delay. Each gets a unique subject,
-// because a schedule replaces an earlier one on the same subject.
+// address returns the subject and headers of publish number n, or "" if it is unroutable. A message
+// for a retry tier is scheduled for the work queue after the tier's delay. Each such message gets a
+// unique subject, because a schedule replaces an earlier one on the same subject.
 func (p *publisher) address(m *broker.Message, n uint64) (subject string, header nats.Header) {
 	if w := &p.lastRoute; w.queue == nil || w.exchange != m.Exchange || w.key != m.RoutingKey {
 		w.exchange, w.key = m.Exchange, m.RoutingKey
@@ -154,8 +154,9 @@ func (p *publisher) Close(ctx context.Context) error {
 	return err
 }
 
-// run settles publishes until the connection ends, then settles the rest as unknown. In a cluster
-// it also expires those without a reply; a single server always replies.
+// run settles publishes until the connection ends, then settles the rest as unknown. A single
+// server always replies, but a cluster may not, so there each tick expires the publishes that were
+// already pending at the previous tick.
 func (p *publisher) run() {
 	expiryTick, before := p.conn.tickIfClustered(p.conn.responseTimeout), uint64(0)
 	for open := true; open; {
@@ -203,7 +204,7 @@ func (p *publisher) expire(upTo uint64, reason string) (last uint64) {
 	return last
 }
 
-// settle reports first and all queued replies as one batch.
+// settle reports the reply first, and all replies queued behind it, as one batch.
 func (p *publisher) settle(first *nats.Msg) {
 	at := time.Now()
 	batch, noResponders := make([]broker.Settlement, 0, 1+len(p.replies)), unrouted{}

@@ -16,7 +16,7 @@ type unsettled struct {
 
 	mu        sync.Mutex // guards the fields below
 	open      broker.Unsettled[*nats.Msg]
-	requested int    // pulled but not yet received; pulls that were presumed lost may deliver more
+	requested int    // messages pulled but not yet received; more may arrive from pulls that were presumed lost
 	lastReply string // reply subject of the last settled message
 }
 
@@ -49,7 +49,8 @@ func (u *unsettled) add(m *nats.Msg) uint64 {
 	return u.open.Add(m)
 }
 
-// remove removes a delivery, or with multiple all up to the tag, in tag order.
+// remove removes and returns the delivery with this tag or, with multiple, all deliveries up to it,
+// in order.
 func (u *unsettled) remove(tag uint64, multiple bool) (all []*nats.Msg) {
 	u.mu.Lock()
 	defer u.mu.Unlock()

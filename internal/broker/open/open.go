@@ -9,7 +9,7 @@
 //   - the settings that it rejects, in internal/profile/rules_broker.go;
 //   - a message reader in internal/measure/auditor, and its address in auditedRun of
 //     internal/experiment/drill/audit;
-//   - a line in studied of tools/lab/brokers.go.
+//   - an entry in the variable studied of tools/lab/brokers.go.
 package open
 
 import (
@@ -37,9 +37,9 @@ type Address struct {
 
 	Username    string // overrides the user in the URIs unless empty
 	Password    string // overrides the password in the URIs unless empty
-	Credentials string // file that replaces user and password, if the broker supports one
+	Credentials string // path of a credentials file, which replaces user and password if the broker supports one
 	TLS         admin.TLS
-	Scope       string   // virtual host or name prefix of the queues; "" is the one in the URIs
+	Scope       string   // virtual host or name prefix of the queues; "" selects the one in the URIs
 	AllowHosts  []string // further hosts to which a cluster may redirect its clients
 
 	Timeout time.Duration // limits a login or one request; 0 is the driver's default
@@ -51,11 +51,11 @@ type Address struct {
 
 // Run holds a run's settings for the broker. Callers that only use existing queues leave it zero.
 type Run struct {
-	Isolation, Declare, Management, Prefix string // profile keys under topology
+	Isolation, Declare, Management, Prefix string // values of the profile keys topology.isolation, .declare and .management, and the prefix passed to ForRun
 	Nodes                                  int    // topology.nodes
 
 	ID        string // run id; part of connection names
-	MessageID string // where user-defined messages carry their id; "" for spillway's own
+	MessageID string // where user-defined messages carry their id (see envelope.ParseIDPlace); "" for spillway's own messages
 
 	Heartbeat time.Duration     // heartbeat interval of the workers; 0 is the default
 	Kafka     profile.Kafka     // topic settings
@@ -74,8 +74,8 @@ func (r *Run) idPlace() *envelope.IDPlace {
 
 func (r *Run) lease() time.Duration { return profile.LeaseOf(r.Heartbeat) }
 
-// For returns the address configured for a run of a profile. prefix starts the names of the run's
-// resources in a shared scope.
+// For returns the address with Run filled in from a profile. prefix starts the names of the run's
+// resources if it shares its scope with others.
 func (a Address) For(p *profile.Profile, runID, prefix string) Address {
 	t := &p.Topology
 	a.Run = Run{
@@ -84,7 +84,7 @@ func (a Address) For(p *profile.Profile, runID, prefix string) Address {
 	}
 	switch a.Run.Kafka = p.Kafka; {
 	case p.Kafka.Partitions > 0:
-	case p.Kafka.Group == profile.GroupShare: // with more partitions, one may stay with a dead worker until the group notices
+	case p.Kafka.Group == profile.GroupShare: // with more partitions, one could stay assigned to a dead worker until the group notices
 		a.Run.Kafka.Partitions = 1
 	case p.Service.Configured():
 		a.Run.Kafka.Partitions = p.Service.Count
@@ -170,7 +170,7 @@ func Broker(a Address) (admin.Broker, error) {
 	}
 	b, err := d.open(&a)
 	if err != nil {
-		return nil, err // b may hold a typed nil
+		return nil, err // not b, which may be a non-nil interface that holds a nil pointer
 	}
 	return b, nil
 }
@@ -183,7 +183,7 @@ func (a *Address) checkTLS(d driver) error {
 		scheme, _, _ := strings.Cut(strings.ToLower(uri), ":")
 		return scheme != plain && scheme != "http"
 	}
-	if !a.TLS.IsSet() || d.name == profile.BrokerJetStream || slices.ContainsFunc(slices.Concat(a.URIs, a.Management), usesTLS) { // NATS clients upgrade nats://
+	if !a.TLS.IsSet() || d.name == profile.BrokerJetStream || slices.ContainsFunc(slices.Concat(a.URIs, a.Management), usesTLS) { // a NATS client uses the TLS settings on nats:// too
 		return nil
 	}
 	return fmt.Errorf("%w: %s:// is not encrypted, so they would be ignored; use %s://, or remove them", admin.ErrBadTLS, plain, secure)

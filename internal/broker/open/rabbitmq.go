@@ -28,8 +28,8 @@ func (a *Address) rabbitMQ() rabbit.Config {
 	return rabbit.Config{URIs: a.URIs, Username: a.Username, Password: a.Password, Vhost: a.Scope, TLS: a.TLS, DialTimeout: a.Timeout, Dial: a.Dial, Run: a.Run.ID}
 }
 
-// management returns the configuration of the management API client. It uses the broker's
-// credentials if its first URL has none.
+// management returns the configuration of the management API client. If the first management URL
+// has no credentials, the client uses those of the AMQP connection.
 func (a *Address) management(c rabbit.Config) rabbit.ManagementConfig {
 	if len(a.Management) == 0 {
 		return rabbit.ManagementConfig{}

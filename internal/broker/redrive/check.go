@@ -10,11 +10,11 @@ import (
 )
 
 // ErrSkipped is returned at the end of a redrive that left selected messages parked. Each was
-// reported to Options.Skipped.
+// reported to Options.OnSkip.
 var ErrSkipped = errors.New("selected messages remain parked")
 
-// checkAll does a dry run over a parking queue that is too long to hold in memory, and returns the
-// first reason to refuse the redrive.
+// checkAll checks the selected messages in a dry run, and returns the first reason to refuse the
+// redrive. It is for a parking queue that is too long to be held in memory while it is checked.
 func checkAll(ctx context.Context, o Options) error {
 	o.DryRun, o.OnSelect, o.Skipped, o.Progress = true, nil, nil, nil
 	_, err := Run(ctx, o)
@@ -24,7 +24,8 @@ func checkAll(ctx context.Context, o Options) error {
 	return err
 }
 
-// checking reports whether selected messages are held back until all have been checked.
+// checking reports whether the check of the selected messages is still under way. No message moves
+// until it ends.
 func (r *redriver) checking() bool {
 	return r.o.Prepare != nil && !r.checked && !r.summary.Complete() && !r.limitReached()
 }
@@ -42,7 +43,7 @@ func (r *redriver) prepare(ctx context.Context, d *broker.Delivery, id string) (
 		return m, nil
 	case !unsafe && !errors.Is(err, broker.ErrTooLarge):
 		return nil, err
-	case unsafe && !r.checked: // after the check, other messages may have moved, so an unsafe one is only skipped
+	case unsafe && !r.checked: // once checkAll has passed, messages may already have moved, so an unsafe one is skipped instead of failing the redrive
 		if r.refused++; r.refusal == nil {
 			r.refusal = fmt.Errorf("%s: %w", nameOf(id, r.summary.Seen), err)
 		}
@@ -63,7 +64,8 @@ func nameOf(id string, position int64) string {
 	return fmt.Sprintf("message %q", id)
 }
 
-// checkResult returns why nothing may be moved, once all selected messages have been checked.
+// checkResult returns the error that prevents any move if a message failed its check. It returns
+// nil until all selected messages have been checked.
 func (r *redriver) checkResult() error {
 	if r.refusal == nil || r.checking() {
 		return nil

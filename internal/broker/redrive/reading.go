@@ -16,21 +16,21 @@ import (
 type ReadState struct {
 	Complete   bool // every message that was parked at the start has been seen
 	Full       bool // the reader (a consumer of the parking queue) has reached its prefetch
-	Cancelling bool // the reader was cancelled
+	Cancelling bool // the reader's cancel was requested
 	Cancelled  bool // the cancel is complete, and all deliveries in transit have arrived
 	Ready      int  // ready messages in the queue
-	SoleReader bool // the broker allows only one reader, so anything undelivered arrived later
+	SoleReader bool // the broker allows only one reader, so any message that it did not get was parked after the start
 }
 
 // Step is what a redrive does next.
 type Step uint8
 
-// Steps.
+// The possible steps.
 const (
 	Wait         Step = iota
 	CancelReader      // cancel the reader
 	OpenReader        // open another reader
-	Done              // the unseen messages are gone
+	Done              // finish: the unseen messages are gone
 )
 
 // Next returns the next step. If no message is ready, the unseen ones are either in transit, which
@@ -92,7 +92,7 @@ func (r *redriver) handleIdle(ctx context.Context) error {
 	case Done:
 		r.summary.Parked = r.summary.Seen
 	case Wait:
-		idle := r.checking() || len(r.selected) == 0 && len(r.freeSlots) == window // otherwise the prefetch may be full
+		idle := r.checking() || len(r.selected) == 0 && len(r.freeSlots) == window // otherwise the reader may be silent because pending moves fill its prefetch
 		if idle && !state.Cancelling && time.Since(r.lastDelivery) > stallTimeout {
 			return fmt.Errorf("%w for %v, although %d messages are ready: another consumer holds the queue; stop it and try again", errStalled, stallTimeout, ready)
 		}
@@ -100,8 +100,8 @@ func (r *redriver) handleIdle(ctx context.Context) error {
 	return nil
 }
 
-// stallTimeout is how long a reader may receive nothing while messages are ready. On Kafka, a dead
-// consumer holds a queue for half as long.
+// stallTimeout is how long a reader may receive nothing while messages are ready. It is twice the
+// time for which a dead consumer can keep a Kafka queue from others.
 const stallTimeout = time.Minute
 
 var errStalled = errors.New("the parking queue delivered nothing")
@@ -174,13 +174,14 @@ func (r *redriver) handleMatch(ctx context.Context, from broker.Consumer, d *bro
 
 // requeueRest requeues the messages that were not moved. It nacks them, because on RabbitMQ 4.3
 // closing the connection counts as a failed delivery and a nack does not: repeated inspection must
-// not push messages over the delivery limit. It sends one nack for all, because the broker's queue
-// client buffers many single nacks and drops them when the channel closes.
+// not push messages over the delivery limit. It sends one nack for all, because RabbitMQ buffers
+// single nacks between the channel and the queue when there are many, and drops them when the
+// channel closes.
 func (r *redriver) requeueRest(ctx context.Context) {
 	for _, c := range r.readers {
 		stop := context.AfterFunc(ctx, c.Abort)
 		_ = c.Cancel()  // prevents immediate redelivery
-		_ = c.NackAll() // a lost connection has already requeued them
+		_ = c.NackAll() // if this fails, the connection was lost, which requeued them
 		stop()
 	}
 }
@@ -246,8 +247,9 @@ func matchesAny(wanted []string, have string) bool {
 	return len(wanted) == 0 || slices.Contains(wanted, have)
 }
 
-// failedAt returns when a message first failed, or the best available substitute if the broker
-// parked it. It is zero if unknown.
+// failedAt returns when a message first failed. A message that the broker parked has no such
+// header, so the fallbacks are, in order, when it was due to be published, when it was
+// dead-lettered, and its timestamp. The result is zero if all are unknown.
 func (o *Options) failedAt(d *broker.Delivery) time.Time {
 	for _, micros := range []int64{d.Headers.Failure.FirstFailedAt, d.Headers.ScheduledAt} {
 		if envelope.IsMicros(micros) {

@@ -3,8 +3,8 @@
 // after the broker has confirmed its copy, so a crash can duplicate messages but not lose them; the
 // inbox deduplicates their effects.
 //
-// A foreign message is copied verbatim. With Options.Prepare, all selected messages are checked
-// before the first one moves.
+// A foreign message, one that spillway did not publish, is copied verbatim. With Options.Prepare,
+// all selected messages are checked before the first one moves.
 //
 // Messages that are not selected stay unacked until the end and are then requeued. RabbitMQ before
 // 4.3 counts that as a failed delivery, so there the parking queue must have no delivery limit, as
@@ -34,20 +34,20 @@ type Options struct {
 	From   string                                 // the parking queue
 	To     string                                 // the work queue; no other queue receives the copies
 	Ready  func(ctx context.Context) (int, error) // number of ready messages in From
-	// Count is set only if the broker's Ready is approximate. It is called once, instead of Ready,
-	// and counts the messages of From by receiving them.
+	// Count counts the messages of From by receiving them. Set it only if the broker's counts are
+	// approximate. It is called once, and Ready is then never called.
 	Count  func(ctx context.Context) (int, error)
 	Filter Filter
 	Rate   float64 // messages per second, above 0
 	Limit  int64   // maximum number of messages to move; 0 is all
 	DryRun bool    // nothing is moved
-	// IDAt is the location of the ids that the filter matches. The fallback is the property
+	// IDAt is where messages carry the id that Filter.IDs matches. The fallback is the property
 	// message_id.
 	IDAt envelope.IDPlace
-	// Header returns the value of a header; see admin.Namespace. It is required if IDAt is a
+	// Header returns the value of a header; see admin.Namespace. It is required if IDPlace is a
 	// header.
 	Header func(d *broker.Delivery, name string) string
-	Remove bool // deletes the selected messages instead; Rate, To and StopShare are ignored
+	Remove bool // deletes the selected messages instead of moving them; Rate, To and StopShare are ignored
 	// DiedAt, if set, returns when the broker first dead-lettered a message, or zero if it never
 	// did.
 	DiedAt func(d *broker.Delivery) time.Time
@@ -57,11 +57,11 @@ type Options struct {
 	// BeforeMove, if set, is called before each copy is published, since a worker may receive the
 	// copy immediately.
 	BeforeMove func(d *broker.Delivery)
-	// Prepare addresses and checks the copy of each selected message; see admin.Route. If nil, To
-	// is the routing key.
+	// Prepare sets the exchange and routing key of each selected message's copy, and checks the
+	// copy; see admin.Route. If nil, To is the routing key.
 	Prepare func(ctx context.Context, d *broker.Delivery, m *broker.Message) error
-	// Skipped, if set, is called for each selected message that stays parked, with its name and the
-	// reason.
+	// Skipped, if set, is called for each selected message that stays parked, with an error that
+	// names the message and the reason.
 	Skipped func(why error)
 	// StopShare stops the redrive when more than this fraction of the moved messages has been
 	// parked again; 0 disables the check.
@@ -79,7 +79,7 @@ type Summary struct {
 	Unclassified int64 // seen, without an error class
 	OfClass      int64 // seen, with one of the filter's error classes
 	NewlyParked  int64 // messages parked during the redrive
-	Others       int   // other consumers of the parking queue; their deliveries are not counted
+	Others       int   // other consumers of the parking queue, whose deliveries are not counted; set by the caller of Run
 	// Absent lists the filter's ids that no message has, sorted. It is nil unless all messages were
 	// seen.
 	Absent []string
@@ -97,15 +97,15 @@ var (
 )
 
 const (
-	window           = 100 // maximum number of unconfirmed copies
-	prefetch         = 10_000
+	window           = 100                    // maximum number of unconfirmed copies
+	prefetch         = 10_000                 // deliveries that one reader can hold
 	idleAfter        = 200 * time.Millisecond // time without a delivery before the queue depth is polled
 	progressInterval = time.Second
 	// drainTimeout limits how long a cancelled redrive waits for the confirms of in-flight copies.
 	drainTimeout = 10 * time.Second
 	// minSample is the number of moved messages below which StopShare is not checked.
 	minSample   = 20
-	maxAttempts = 5
+	maxAttempts = 5 // publishes of one copy
 )
 
 // Run redrives until it has seen every message that was parked at the start, or until ctx is
@@ -169,8 +169,8 @@ func Run(ctx context.Context, o Options) (Summary, error) {
 
 const closeTimeout = 5 * time.Second
 
-// notReceived replaces an approximate count. It returns the number of messages counted at the start
-// that have not arrived yet.
+// notReceived stands in for Options.Ready when the broker's counts are approximate. It returns the
+// number of messages counted at the start that have not arrived yet.
 func (r *redriver) notReceived(context.Context) (int, error) {
 	return int(max(0, r.summary.Parked-r.received)), nil
 }
@@ -192,19 +192,19 @@ type redriver struct {
 	limiter      *rate.Limiter
 	producer     *broker.Producer
 	settlements  chan broker.Settlement
-	readers      []broker.Consumer // the last is active; the others are full of unselected messages
+	readers      []broker.Consumer // consumers of the parking queue; the last is active, the others only keep their deliveries unacked
 	incoming     <-chan []*broker.Delivery
 	kept         int                 // deliveries that the active reader keeps unacked
 	cancelling   bool                // the active reader was cancelled, because nothing was ready
 	lastDelivery time.Time           // time of the active reader's last delivery
 	absent       map[string]struct{} // requested ids not seen yet
 	selected     []selection         // selected and not yet published
-	stopping     bool                // refused copies are not retried
+	stopping     bool                // the redrive is ending, so refused copies are not retried
 	checked      bool                // checkAll has passed
 	refusal      error               // the first failed check, which prevents any move
 	refused      int64               // number of messages that failed a check
 	inFlight     [window]move
-	freeSlots    []int
+	freeSlots    []int // unused indexes of inFlight; an index is also the token of its publish
 }
 
 // selection is a message that waits to be moved.
@@ -224,7 +224,8 @@ type move struct {
 	attempts int
 }
 
-// run moves messages until it is done or ctx is cancelled. writing outlives ctx by drainTimeout.
+// run moves messages until it is done or ctx is cancelled. graceCtx outlives ctx by drainTimeout,
+// so that the moves in flight can complete.
 func (r *redriver) run(ctx, writing context.Context) error {
 	for i := range r.inFlight {
 		r.freeSlots = append(r.freeSlots, i)
@@ -270,7 +271,8 @@ func (r *redriver) run(ctx, writing context.Context) error {
 	return r.checkProgress(ctx)
 }
 
-// schedule arms the timer for the next move, unless it is armed or there is nothing to move.
+// schedule arms the timer for the next move, unless it is armed already or no move can start. It
+// reports whether the timer is armed.
 func (r *redriver) schedule(next *time.Timer, armed bool) bool {
 	if armed || len(r.selected) == 0 || len(r.freeSlots) == 0 || r.checking() {
 		return armed
@@ -290,7 +292,7 @@ func (r *redriver) limitReached() bool { return r.o.Limit > 0 && r.summary.Selec
 // move publishes the next selected message.
 func (r *redriver) move(ctx context.Context) error {
 	next := r.selected[0]
-	r.selected[0] = selection{} // frees the body after the move
+	r.selected[0] = selection{} // lets the body be garbage collected after the move
 	r.selected = r.selected[1:]
 	i := r.freeSlots[len(r.freeSlots)-1]
 	r.freeSlots = r.freeSlots[:len(r.freeSlots)-1]

@@ -12,8 +12,8 @@ import (
 	"spillway/internal/input/address"
 )
 
-// ErrBadURI is returned for an invalid SQS address. The error never includes the address, which may
-// contain a secret where no parser can find it.
+// ErrBadURI is returned for an invalid SQS address. The error never includes the address, because a
+// malformed one may contain a secret that cannot be masked.
 var ErrBadURI = errors.New("invalid SQS address: want sqs+https://KEY_ID:SECRET@host?region=REGION or sqs+http://host:port; " + address.Hint)
 
 const (
@@ -58,7 +58,7 @@ func regionIn(host string) string {
 	return parts[1]
 }
 
-// isAmazon reports whether a host is in one of Amazon's domains, as are its public and its VPC
+// isAmazon reports whether a host is in one of Amazon's domains, which covers both public and VPC
 // endpoints.
 func isAmazon(host string) bool {
 	host = strings.ToLower(strings.TrimSuffix(host, "."))

@@ -13,9 +13,11 @@ import (
 )
 
 const (
-	// maxAuditWait bounds the wait for a long visibility timeout.
+	// maxAuditWait is the longest that Read waits for hidden messages, however long their
+	// visibility timeout is.
 	maxAuditWait = 150 * time.Second
-	// visibleMargin allows for a timeout that started just before the audit and expires late.
+	// visibleMargin is extra waiting time, for a visibility timeout that started just before the
+	// audit and that the server ends late.
 	visibleMargin = time.Second
 	auditPause    = 200 * time.Millisecond
 	// releaseTimeout bounds the release of held messages. The rest reappear when their visibility
@@ -31,13 +33,16 @@ var (
 // MarkQuiescent implements admin.Quiescer. It records that no retry is waiting for its delay.
 func (ns *namespace) MarkQuiescent(time.Time) { ns.quiescent.Store(true) }
 
-// HiddenFor implements admin.Approximate.
+// HiddenFor implements admin.Approximate. It returns the visibility timeout.
 func (ns *namespace) HiddenFor() time.Duration { return ns.options.Lease }
 
-// Read implements admin.Namespace. It receives and holds every message, and releases them all at the
-// end; it never relies on counts instead. While messages are missing, it continues until every
-// hidden message must have become visible. If a delay is too long for that, it waits for the counts
-// to settle and returns them with admin.ErrIncomplete.
+// Read implements admin.Namespace. SQS cannot show a message without delivering it, and its counts
+// are approximate. So Read receives every message, keeps it hidden, and makes them all visible
+// again at the end.
+//
+// While the caller misses messages, Read continues until every message that was hidden must have
+// become visible. If that would take too long, it waits only for the counts to catch up, and
+// returns their estimate as Unreadable, with admin.ErrIncomplete.
 func (ns *namespace) Read(ctx context.Context, queues []string, missing func(found map[string][]admin.Stored) bool) (admin.Contents, error) {
 	a, err := ns.newAudit(ctx, queues)
 	if err != nil {
@@ -45,7 +50,7 @@ func (ns *namespace) Read(ctx context.Context, queues []string, missing func(fou
 	}
 	defer a.releaseAll(context.WithoutCancel(ctx))
 	for started := time.Now(); ; {
-		waited := time.Since(started) // this round sees what was visible by then
+		waited := time.Since(started) // taken first: this round is sure to see only what was visible at its start
 		if err := a.each(func(r *reader) error { return r.read(ctx) }); err != nil {
 			return admin.Contents{}, fmt.Errorf("audit: %w", err)
 		}
@@ -68,7 +73,7 @@ func (ns *namespace) Read(ctx context.Context, queues []string, missing func(fou
 	}
 }
 
-// audit is one pass over several queues.
+// audit is the state of one call of Read.
 type audit struct {
 	readers       []*reader
 	found         map[string][]admin.Stored
@@ -157,16 +162,17 @@ func (a *audit) unread() (n int64) {
 	return n
 }
 
-// unblock releases held messages that may keep others from being received, and reports whether
-// there were any. last is true if this would otherwise be the final round.
+// unblock releases held messages that may keep others from being received, and reports whether it
+// released any. Held messages block others at the in-flight limit, and always on a FIFO queue.
+// finalRound is true if Read would otherwise give up.
 func (a *audit) unblock(ctx context.Context, anyMissing, last bool) (more bool, err error) {
 	blocked := func(r *reader) bool {
 		if r.queue.SingleActive() {
 			return anyMissing && len(r.held) > 0
 		}
-		// The in-flight limit may show in neither errors nor counts, so release once before
-		// concluding that a message is absent. Skip that on a queue with a redrive policy, which
-		// counts every receive.
+		// A queue may be at its in-flight limit without any error or count showing it, so release
+		// once before concluding that a message is absent. Skip that on a queue with a redrive
+		// policy, where each further receive brings a message closer to being parked.
 		return len(r.found) > r.released && (r.overLimit || anyMissing && !r.counts.hasRedrivePolicy && (last || r.counts.ready > 0))
 	}
 	more = slices.ContainsFunc(a.readers, blocked)

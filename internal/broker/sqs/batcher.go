@@ -8,7 +8,7 @@ import (
 const (
 	// maxBatch is the maximum number of messages per request.
 	maxBatch = 10
-	// maxBytes is the maximum total size of a batch.
+	// maxBytes is the SQS limit on the total size of a batch, and so also on one message.
 	maxBytes = 1 << 20
 )
 
@@ -16,7 +16,7 @@ const (
 // and, at Amazon, money, so a partial batch is sent only while no other request is in flight,
 // unless eager is set. It is safe for concurrent use.
 type batcher[T any] struct {
-	maxConcurrent int         // concurrent requests; 1 preserves order
+	maxConcurrent int         // limit on concurrent requests; 1 preserves order
 	size          func(T) int // size of an item in bytes; nil if size is irrelevant
 	send          func([]T)   // performs one request and returns when it has completed or failed
 	// eager also sends partial batches concurrently. Publishers set it, because waiting would count
@@ -26,7 +26,7 @@ type batcher[T any] struct {
 	mu      sync.Mutex // guards the fields below
 	idle    *sync.Cond // signalled when no request is in flight
 	waiting []T
-	running int
+	running int // requests in flight
 }
 
 func newBatcher[T any](maxConcurrent int, size func(T) int, send func([]T)) *batcher[T] {
@@ -79,7 +79,7 @@ func (b *batcher[T]) run(batch []T) {
 	}
 }
 
-// flush waits until all requests have finished.
+// flush waits until every item has been sent and all requests have finished.
 func (b *batcher[T]) flush() {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -18,6 +18,7 @@ import (
 )
 
 // DefaultLease is the default visibility timeout: how long a dead worker's deliveries stay hidden.
+// This package also calls that timeout the lease.
 const DefaultLease = 30 * time.Second
 
 // Product is the broker's display name.
@@ -37,7 +38,7 @@ type Options struct {
 	// delivery limit.
 	RedrivePolicy bool
 
-	countAge time.Duration // wait for approximate counts to settle; tests shorten it; 0 means admin.MaxCountAge
+	countAge time.Duration // how long the audit waits for approximate counts to catch up; tests shorten it; 0 means admin.MaxCountAge
 }
 
 // Broker implements admin.Broker for one SQS endpoint.
@@ -66,7 +67,7 @@ func Open(c Config, o Options) (*Broker, error) {
 	return b, nil
 }
 
-// Hosts implements admin.Broker.
+// Hosts implements admin.Broker. It returns the endpoint's host, the only one that is contacted.
 func (b *Broker) Hosts() (messages, others []string) { return b.driver.Hosts(), nil }
 
 // ServerInfo implements admin.Broker. SQS reports no server version, so it returns the API version.
@@ -95,7 +96,8 @@ func productOf(host, server string) string {
 	}
 }
 
-// Emulates implements admin.Emulator.
+// Emulates implements admin.Emulator. It returns Product for an emulator, and "" for Amazon's own
+// service.
 func (*Broker) Emulates(product string) string {
 	if product == ElasticMQ || product == Emulator {
 		return Product
@@ -103,7 +105,7 @@ func (*Broker) Emulates(product string) string {
 	return ""
 }
 
-// Plan implements admin.Broker.
+// Plan implements admin.Broker. It builds the topology and rejects what SQS cannot support.
 func (*Broker) Plan(_ string, s topology.Settings) (*topology.Plan, error) {
 	plan, err := topology.Build(s)
 	if err == nil {
@@ -112,18 +114,18 @@ func (*Broker) Plan(_ string, s topology.Settings) (*topology.Plan, error) {
 	return plan, err
 }
 
-// Nodes implements admin.Broker.
+// Nodes implements admin.Broker. It is unsupported.
 func (*Broker) Nodes(context.Context) (int, error) {
 	return 0, fmt.Errorf("%w: %s does not report its cluster size to clients", errors.ErrUnsupported, Product)
 }
 
-// Runs implements admin.Broker.
+// Runs implements admin.Broker. It counts the runs that have queues at the endpoint.
 func (b *Broker) Runs(ctx context.Context) (int, error) {
 	scopes, err := b.scopes(ctx)
 	return len(scopes), err
 }
 
-// Check implements admin.Broker.
+// Check implements admin.Broker. It checks only that the server responds.
 func (b *Broker) Check(ctx context.Context) []admin.Check {
 	return admin.ReachabilityChecks(b.ServerInfo(ctx))
 }

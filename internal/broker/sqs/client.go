@@ -26,10 +26,11 @@ type client struct {
 }
 
 const (
-	// maxIdleConns is the size of the idle pool. More requests are rarely in flight.
+	// maxIdleConns is the size of the idle pool. It is rare for more requests than that to be in
+	// flight.
 	maxIdleConns = 32
-	// idleTimeout is shorter than any server's, so that a server never closes a connection on which
-	// a request is being sent.
+	// idleTimeout is shorter than any server's idle timeout, so that a server never closes an idle
+	// connection just as a request is sent on it.
 	idleTimeout = 10 * time.Second
 )
 
@@ -69,12 +70,13 @@ func newHTTPClient(transport http.RoundTripper) *http.Client {
 	}
 }
 
-// plainBody hides the WriteTo method of a request's body.
+// plainBody is a transport that hides the WriteTo method of each request's body.
 //
 // The SDK closes the body as soon as the response header arrives, after which its WriteTo fails
-// with io.EOF (smithy-go 1.29, transport/http/internal/io). If net/http checks for trailing bytes
-// only then, it closes the connection under the response. The messages of such a receive would stay
-// hidden for a whole visibility timeout.
+// with io.EOF (smithy-go 1.29, transport/http/internal/io). If net/http checks the body for
+// trailing bytes after that, it sees the failure and closes the connection while the response is
+// still being read. The messages in such a response would stay hidden for a whole visibility
+// timeout.
 type plainBody struct{ http.RoundTripper }
 
 // RoundTrip implements http.RoundTripper.

@@ -17,12 +17,12 @@ import (
 )
 
 const (
-	// pollWait is the long-poll duration. It is short because a graceful close waits for the
-	// response; otherwise the messages in it would stay hidden until their visibility timeout
-	// expires.
+	// pollWait is the long-poll duration. It is short because a graceful close must wait for the
+	// pending poll: the messages of an abandoned one would stay hidden until their visibility
+	// timeout expires.
 	pollWait = time.Second
-	// maxPolls limits concurrent receives. Extra ones start only after a full batch; otherwise each
-	// would return few messages.
+	// maxPolls limits concurrent receives. An extra one starts only after a full batch, because
+	// with few messages waiting, concurrent receives would each return a small batch.
 	maxPolls = 4
 )
 
@@ -90,7 +90,7 @@ func (c *consumer) start() {
 		close(c.outClosed)
 		<-c.ctx.Done()
 		renewing.Wait()
-		c.parks.flush() // the requests fail immediately, here and in the next two flushes
+		c.parks.flush() // the session has ended, so the requests of these three flushes fail immediately
 		c.deletes.flush()
 		c.changes.flush()
 		c.abandon()
@@ -106,7 +106,7 @@ func (c *consumer) poll(extra bool) {
 	if c.queue.SingleActive() { // in a larger batch, the first message could be redelivered after the others
 		limit = 1
 	}
-	wait := time.Duration(0) // long-poll only after an empty response: during one, ElasticMQ sorts the whole queue on every send
+	wait := time.Duration(0) // a long poll only follows an empty response, because while one is pending ElasticMQ sorts the whole queue on every send
 	var failingSince time.Time
 	for n := c.reserve(limit); n > 0; n = c.reserve(limit) {
 		received, err := c.receive(n, wait)
@@ -187,12 +187,12 @@ func (c *consumer) deliver(messages []types.Message) {
 	}
 	select {
 	case c.out <- batch:
-	case <-c.ctx.Done(): // out can only be full with auto-ack
+	case <-c.ctx.Done(): // out fills up only with auto-ack, where the prefetch does not limit it
 	}
 }
 
-// accept converts a message to a delivery. It parks one that exceeds the delivery limit, and
-// returns nil.
+// accept converts a message to a delivery. If the message exceeds the delivery limit, accept parks
+// it instead and returns nil.
 func (c *consumer) accept(m *message) *broker.Delivery {
 	if c.enforcesLimit && c.queue.ExceedsDeliveryLimit(m.deliveries()-1) {
 		c.unreserve(1)
@@ -224,14 +224,14 @@ func (c *consumer) Cancel() error {
 	return nil
 }
 
-// Close implements broker.Consumer. SQS has no consumer sessions, so it requeues all unsettled
-// messages itself.
+// Close implements broker.Consumer. SQS does not notice that a consumer has gone, so Close requeues
+// all unsettled messages itself.
 func (c *consumer) Close(ctx context.Context) error {
 	return c.closeWhen(ctx, func() {
 		c.stop()
 		<-c.outClosed
 		c.requeueAll()
-		c.parks.flush() // parking adds deletes and visibility changes
+		c.parks.flush() // first, because parking adds deletes and visibility changes
 		c.deletes.flush()
 		c.changes.flush()
 	})

@@ -15,7 +15,7 @@ import (
 var ErrBadCredentials = errors.New("want the JSON that `aws configure export-credentials` or `aws sts assume-role` prints, " +
 	"with AccessKeyId, SecretAccessKey and, for a temporary key, SessionToken")
 
-// maxCredentialsBytes is far above the few KiB of a session token.
+// maxCredentialsBytes limits the credentials file. It is far above the few KiB of a session token.
 const maxCredentialsBytes = 64 << 10
 
 // accessKey holds AWS credentials, with the JSON names that the AWS CLI uses.
@@ -33,9 +33,9 @@ func readAccessKey(path string) (accessKey, error) {
 	}
 	var file struct {
 		accessKey
-		Credentials accessKey // in the output of STS
+		Credentials accessKey // `aws sts assume-role` nests the key here
 	}
-	err = textfile.JSON(data, &file) // not wrapped: it may quote a secret
+	err = textfile.JSON(data, &file) // never returned: it may quote a secret
 	key := cmp.Or(file.Credentials, file.accessKey)
 	if err != nil || key.ID == "" || key.Secret == "" {
 		return accessKey{}, fmt.Errorf("%s has no access key: %w", path, ErrBadCredentials)
@@ -43,8 +43,8 @@ func readAccessKey(path string) (accessKey, error) {
 	return key, nil
 }
 
-// minRedacted is the length below which a secret is taken to be an emulator's dummy, which would
-// match ordinary words.
+// minRedacted is the length of the shortest secret that is redacted. A shorter one is taken to be
+// an emulator's dummy, and would match ordinary words.
 const minRedacted = 8
 
 // redact returns the first line of a server's message, without secrets: Amazon's signature errors

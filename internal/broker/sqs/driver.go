@@ -2,9 +2,10 @@
 // servers.
 //
 // All queue names of a run start with its scope, such as spillway-RUN. The work, parking and event
-// queues are SQS queues. A retry tier is not: its copies go to the work queue with a delay, and
-// cannot be read until that expires. The parking queue's tags store the run's plan, so the scope is
-// all that another process needs to use the queues.
+// queues are real SQS queues. A retry tier, the queue in which a failed message waits for its next
+// attempt, exists only in the plan: a message published to it is sent to the work queue with the
+// tier's delay, and cannot be received until that has passed. The run's plan is stored in the tags
+// of the parking queue, so the scope is all that another process needs to use the queues.
 //
 // The driver adds the RabbitMQ semantics that SQS lacks:
 //
@@ -16,8 +17,8 @@
 //
 // SQS has no long-lived connection whose loss could be observed. Each publisher and consumer is a
 // client with its own connection pool, and ends with the first request that gets no response. The
-// SDK retries requests that are throttled or fail at the server. Counts are approximate and lag, so
-// only receiving a message proves anything.
+// SDK retries requests that are throttled or fail at the server. Message counts are approximate and
+// lag, so the only way to know what a queue holds is to receive its messages.
 package sqs
 
 import (
@@ -35,7 +36,8 @@ import (
 
 const (
 	defaultDialTimeout = 10 * time.Second
-	// defaultHeartbeat allows for a slow server: responses are its only sign of life.
+	// defaultHeartbeat is long to allow for a slow server, whose responses are its only sign of
+	// life.
 	defaultHeartbeat = 10 * time.Second
 )
 
@@ -48,7 +50,7 @@ type Config struct {
 	TLS         admin.TLS     // for sqs+https://
 	Scope       string        // selects the run whose queues are used; "" for none
 	DialTimeout time.Duration // bounds opening, a graceful close, and each admin request; 0 means 10 s
-	Heartbeat   time.Duration // a server that is silent for 1.5 times this is presumed dead; 0 means 10 s
+	Heartbeat   time.Duration // SQS has no heartbeats: this sets the request timeout of publishers and consumers, to 1.5 times this; 0 means 10 s
 	// FixedVisibility stops consumers from extending the visibility timeout of held messages.
 	FixedVisibility bool
 	ID              *envelope.IDPlace // location of the id in a user's messages; nil for spillway's own
@@ -62,7 +64,7 @@ type Driver struct {
 	config   Config
 	endpoint endpoint
 	scope    *scope
-	retries  *retryCounts // shared by all its clients
+	retries  *retryCounts // shared by all the driver's clients
 }
 
 var _ broker.Driver = (*Driver)(nil)
@@ -100,7 +102,8 @@ func (d *Driver) withScope(name string) *Driver {
 	return &other
 }
 
-// WithHeartbeat returns a copy of the driver with another heartbeat; 0 keeps the current one.
+// WithHeartbeat returns a copy of the driver with another Config.Heartbeat, and so another request
+// timeout; 0 keeps the current one.
 func (d *Driver) WithHeartbeat(every time.Duration) *Driver {
 	other := *d
 	other.config.Heartbeat = cmp.Or(every, d.config.Heartbeat)

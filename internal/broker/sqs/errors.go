@@ -18,11 +18,12 @@ var (
 	errNoResponse = errors.New("no response")
 	// errRefused is wrapped when the server rejects a request.
 	errRefused = errors.New("refused")
-	// errThrottled is wrapped when every attempt was throttled, and errFailed when the last one
-	// failed at the server.
+	// errThrottled is wrapped when every attempt was throttled, and errServerFault when the last
+	// one failed at the server.
 	errThrottled = errors.New("the broker throttles requests")
 	errFailed    = errors.New("server error")
-	// errOverLimit is wrapped when a receive hits the in-flight limit.
+	// errOverLimit is wrapped when a receive hits the SQS limit on a queue's in-flight (received
+	// but not deleted) messages.
 	errOverLimit = errors.New("too many messages are in flight")
 )
 

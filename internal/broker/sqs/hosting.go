@@ -22,7 +22,8 @@ func (ns *namespace) Address() (*url.URL, admin.TLS) {
 	return &url.URL{Scheme: strings.TrimPrefix(e.scheme, "sqs+"), Host: e.address()}, ns.driver.config.TLS
 }
 
-// ClientNames implements admin.Hosting. The key is never empty: an SDK would then look for real
+// ClientNames implements admin.Hosting. It returns the queue URLs, the region and the access key. A
+// missing key is given as "none": with an empty one, the service's SDK would look for real
 // credentials elsewhere.
 func (ns *namespace) ClientNames() map[string]string {
 	e, l := ns.driver.endpoint, ns.driver.scope.layout
@@ -35,8 +36,9 @@ func (ns *namespace) ClientNames() map[string]string {
 // attributes are the headers of a user's message, one attribute each.
 type attributes map[string]types.MessageAttributeValue
 
-// nativeAttributes omits the timestamp, which SQS sets itself: a message may have only ten
-// attributes.
+// nativeAttributes returns the headers of a message for a user's service, one attribute each. It
+// omits the timestamp, because a message may have only ten attributes and SQS records a timestamp
+// itself.
 func nativeAttributes(m *broker.Message) attributes {
 	all, untimed := attributes{}, *m
 	untimed.Timestamp = time.Time{}

@@ -18,7 +18,7 @@ import (
 // layout maps the queues of a plan to SQS queues.
 type layout struct {
 	plan   *topology.Plan
-	queues map[string]*queue // by name
+	queues map[string]*queue // by their name in the plan
 }
 
 // queue is one queue of a plan.
@@ -26,7 +26,7 @@ type queue struct {
 	topology.Queue
 
 	sqsName string        // last element of url
-	url     string        // identifies the queue; never dialled
+	url     string        // identifies the queue in requests, which all go to the endpoint
 	delay   time.Duration // delay of a retry tier
 	target  *queue        // the queue that stores the messages: the work queue for a retry tier, otherwise this one
 
@@ -83,7 +83,7 @@ type scope struct {
 	mu          sync.Mutex // guards the fields below
 	layout      *layout    // nil until loaded
 	openClients int        // number of publishers and consumers open in this process
-	stopTagging func()     // stops the liveness tagging
+	stopTagging func()     // stops tagging the run as active; see retainScope
 }
 
 // loadLayout returns the run's layout, reading it from the server on first use.

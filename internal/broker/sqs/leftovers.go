@@ -18,9 +18,10 @@ import (
 
 const (
 	// tagInterval is how often a process tags a run as active. SQS does not list publishers or
-	// consumers.
+	// consumers, so the tag is the only sign that a run's queues are in use.
 	tagInterval = 20 * time.Second
-	// minIdle is the age of that tag at which a run counts as abandoned. It allows for clock skew.
+	// minIdle is how long after its last tagging a run counts as abandoned. It allows for clock
+	// skew.
 	minIdle = 3 * time.Minute
 )
 
@@ -44,7 +45,7 @@ func (s *scope) release() {
 	}
 }
 
-// startTagging periodically writes tagSeen to the parking queue until stop is called.
+// startTagging periodically writes the last-seen tag to the parking queue until stop is called.
 func (d *Driver) startTagging(l *layout) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	c, parking := d.client("spillway-at-work", d.config.DialTimeout), l.queues[l.plan.Parking]
@@ -61,7 +62,8 @@ func (d *Driver) startTagging(l *layout) (stop func()) {
 	}
 }
 
-// Leftovers implements admin.Broker.
+// Leftovers implements admin.Broker. It returns the scopes of old runs that have not been tagged as
+// active for minIdle.
 func (b *Broker) Leftovers(ctx context.Context, isOld func(runID string) bool, _ bool) ([]admin.Leftover, error) {
 	return b.idleScopes(ctx, isOld, time.Now().Add(-minIdle))
 }

@@ -15,8 +15,9 @@ import (
 	"spillway/internal/envelope"
 )
 
-// headersAttribute names the single message attribute, a JSON object with all headers as strings. SQS
-// allows only ten attributes per message, and no empty ones.
+// headersAttribute names the one message attribute that holds all headers, as a JSON object of
+// strings. An attribute per header would not do: SQS allows only ten per message, and no empty
+// ones.
 const headersAttribute = "headers"
 
 // Headers that this driver adds to those of packages broker and envelope. The leading colon keeps
@@ -24,7 +25,7 @@ const headersAttribute = "headers"
 const (
 	headerExchange   = ":exchange"
 	headerRoutingKey = ":routing-key"
-	// headerBody is set to encodedBody if the body is not valid SQS text.
+	// headerBody is set to bodyBase64 if the body was encoded because it is not valid SQS text.
 	headerBody  = ":body"
 	encodedBody = "base64"
 )
@@ -37,7 +38,7 @@ func (l *layout) headersOf(m *broker.Message, q *queue) headers {
 	h := headers{}
 	m.WriteHeaders(h)
 	exchange, key := m.Exchange, m.RoutingKey
-	if q.isTier() { // a retry returns directly to the work queue, as through RabbitMQ's default exchange
+	if q.isTier() { // a retry is delivered as if sent straight to the work queue, through RabbitMQ's default exchange
 		exchange, key = "", l.plan.Work
 	}
 	h.setRoute(exchange, key)
@@ -55,7 +56,7 @@ func (h headers) Text(key, value string) { h[quoted(key)] = quoted(value) }
 // Integer implements envelope.HeaderWriter.
 func (h headers) Integer(key string, value int64) { h[key] = strconv.FormatInt(value, 10) }
 
-// text returns the headers as the value of their attribute.
+// text returns the headers as the value of headersAttribute.
 func (h headers) text() string {
 	text, _ := json.Marshal(h) // strings always marshal
 	return string(text)
@@ -70,8 +71,8 @@ func isValidText(text string) bool {
 	return text != "" && utf8.ValidString(text) && !strings.ContainsFunc(text, refused)
 }
 
-// quoted makes text safe for JSON and for an attribute, with Go quoting if it would not round-trip
-// otherwise.
+// quoted returns text unchanged if it survives JSON and an SQS attribute, and otherwise Go-quoted.
+// unquoted reverses it.
 func quoted(text string) string {
 	if utf8.ValidString(text) && !strings.HasPrefix(text, `"`) && !strings.ContainsAny(text, "\ufffe\uffff") {
 		return text // JSON escapes control characters
@@ -86,7 +87,8 @@ func unquoted(value string) string {
 	return value
 }
 
-// encode returns body and headers in wire format. The trailing = keeps an empty body valid.
+// encode returns body and headers in wire format. A body that is not valid SQS text is encoded as
+// base64, plus an = so that the result is never empty, which SQS would reject.
 func encode(body []byte, h headers) (text, attributes string) {
 	if text = string(body); !isValidText(text) {
 		text, h[headerBody] = base64.RawStdEncoding.EncodeToString(body)+"=", encodedBody
@@ -102,8 +104,8 @@ func attributesOf(headers string) map[string]types.MessageAttributeValue {
 // maxAttributes is the SQS limit on attributes per message.
 const maxAttributes = 10
 
-// withAttributes returns the attributes of m with the headers replaced by h. It returns them
-// unchanged if m is at the attribute limit, or uses the attribute's name for something else.
+// withAttributes returns the attributes of m with headersAttribute set to h. It returns them
+// unchanged if m has no room for another attribute, or uses that name for something else.
 func withAttributes(m *types.Message, h headers) map[string]types.MessageAttributeValue {
 	present, ok := m.MessageAttributes[headersAttribute]
 	if ok && (aws.ToString(present.DataType) != "String" || json.Unmarshal([]byte(aws.ToString(present.StringValue)), new(headers)) != nil) ||
@@ -129,7 +131,7 @@ func verbatimAttributes(original *types.Message, m *broker.Message) map[string]t
 	return withAttributes(original, h)
 }
 
-// headersIn decodes the headers of a message. A foreign message may have none.
+// headersIn decodes the headers of a message. One that spillway did not publish may have none.
 func headersIn(m *types.Message) headers {
 	h := headers{}
 	if value := m.MessageAttributes[headersAttribute].StringValue; value != nil {
@@ -140,7 +142,7 @@ func headersIn(m *types.Message) headers {
 	return h
 }
 
-// deliveryOf converts a message to a delivery. deliveries is its receive count, including this one.
+// deliveryOf converts a message to a delivery. receiveCount includes this delivery.
 func deliveryOf(m *types.Message, deliveries int, at time.Time) *broker.Delivery {
 	d := broker.NewDelivery()
 	*d = broker.Delivery{Redelivered: deliveries > 1, DeliveryCount: deliveries - 1, Body: []byte(aws.ToString(m.Body)), Native: m, ReceivedAt: at}

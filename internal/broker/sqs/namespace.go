@@ -18,12 +18,12 @@ import (
 
 // namespace is the queues of one run. It implements admin.Namespace.
 type namespace struct {
-	admin.Defaults // SQS has neither connections nor routing
+	admin.Defaults // mostly unsupported operations: SQS has neither connections nor routing
 
 	client    *client
 	driver    *Driver
 	options   Options
-	quiescent atomic.Bool // no retry is waiting for its delay
+	quiescent atomic.Bool // set by MarkQuiescent: no retry is waiting for its delay
 }
 
 var _ admin.Namespace = (*namespace)(nil)
@@ -41,11 +41,12 @@ func (ns *namespace) Location() string {
 	return fmt.Sprintf("the queues with the prefix %q", ns.Scope()+separator)
 }
 
-// queueAttributes holds a queue's attributes. At Amazon the counts are approximate.
+// queueAttributes holds what GetQueueAttributes reports about a queue. At Amazon the counts are
+// approximate.
 type queueAttributes struct {
-	ready, hidden, delayed int           // message counts; hidden are in flight, or requeued with a delay
+	ready, hidden, delayed int           // message counts; hidden ones are in flight or requeued with a delay, delayed ones were sent with a delay
 	lease                  time.Duration // visibility timeout
-	hasRedrivePolicy       bool          // the queue has a redrive policy
+	hasRedrivePolicy       bool          // SQS itself moves messages to the parking queue at the delivery limit
 	arn                    string
 }
 
@@ -77,9 +78,9 @@ func (c *client) queueState(ctx context.Context, q *queue) (current queueAttribu
 	return current, err
 }
 
-// Depth implements admin.Namespace. Messages held by dead and by live consumers look the same, so
-// every message that this process does not hold counts as ready. The first retry tier reports the
-// delayed messages of all tiers.
+// Depth implements admin.Namespace. SQS does not tell the messages of a dead consumer from those of
+// a live one, so every message that this process does not hold counts as ready. SQS has one count
+// of delayed messages, so the first retry tier reports those of all tiers.
 func (ns *namespace) Depth(ctx context.Context, name string) (admin.Depth, error) {
 	l, q, err := ns.driver.scope.queue(ctx, ns.client, name)
 	if err != nil {
@@ -110,7 +111,7 @@ func (ns *namespace) FillParking() admin.Disruption { return ns.UnsupportedDisru
 // Stuck implements admin.Breakable. Messages cannot get stuck between queues.
 func (*namespace) Stuck(context.Context) int64 { return 0 }
 
-// CheckHealth implements admin.Breakable.
+// CheckHealth implements admin.Breakable. It checks only that the server responds.
 func (ns *namespace) CheckHealth(ctx context.Context) error {
 	_, err := ns.client.list(ctx, ns.Scope()+separator)
 	return err
@@ -118,7 +119,7 @@ func (ns *namespace) CheckHealth(ctx context.Context) error {
 
 // Remove implements admin.Namespace. It continues after an error and joins all errors.
 func (ns *namespace) Remove(ctx context.Context) error {
-	if !strings.HasPrefix(ns.Scope(), admin.ScopePrefix) { // every queue with the prefix is deleted
+	if !strings.HasPrefix(ns.Scope(), admin.ScopePrefix) { // a guard, since every queue with the prefix would be deleted
 		return fmt.Errorf("%q is not the scope of a run: %w", ns.Scope(), admin.ErrNotFound)
 	}
 	urls, problems := ns.client.list(ctx, ns.Scope()+separator)

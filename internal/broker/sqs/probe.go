@@ -43,9 +43,9 @@ func (ns *namespace) awaitQueues(ctx context.Context, created []*queue) error {
 	return nil
 }
 
-// probePermissions tries the actions that a run needs on its empty parking queue, and returns those
-// that are denied. The message and the receipts are invalid, so nothing is stored. sqs:DeleteQueue
-// cannot be probed.
+// probePermissions tries each action that a run needs on its empty parking queue, and returns an
+// error that lists the denied ones. The message and the receipt handles are deliberately invalid,
+// so nothing is stored. sqs:DeleteQueue cannot be probed.
 func (ns *namespace) probePermissions(ctx context.Context, q *queue) error {
 	c, invalid := ns.client, aws.String("probe")
 	var denied []error

@@ -20,11 +20,13 @@ import (
 const (
 	// maxDelay is the SQS limit on a message's delay, and maxVisibility on a visibility timeout.
 	maxDelay, maxVisibility = 15 * time.Minute, 12 * time.Hour
-	// retention is the maximum that SQS allows. It counts from when the message was first sent.
+	// retention is the message retention period of every queue, the longest that SQS allows. It
+	// counts from when the message was first sent.
 	retention = 14 * 24 * time.Hour
 )
 
-// Provision implements admin.Broker.
+// Provision implements admin.Broker. It creates the run's queues, waits until they can be used, and
+// probes the permissions.
 func (b *Broker) Provision(ctx context.Context, runID string, plan *topology.Plan) (admin.Namespace, error) {
 	if err := errors.Join(checkPlan(plan), admin.CheckRunID(runID)); err != nil {
 		return nil, err

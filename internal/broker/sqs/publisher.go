@@ -27,7 +27,7 @@ type publisher struct {
 
 	// Owned by the publishing goroutine.
 	batchers    map[*queue]*batcher[publish] // by the queue that stores the messages
-	dedupPrefix string                       // prefix of deduplication IDs
+	dedupPrefix string                       // random prefix of this publisher's deduplication IDs, which FIFO queues require
 	lastDedupID uint64
 
 	settling sync.Mutex // held while settled is called
@@ -44,8 +44,8 @@ type publish struct {
 	size  int
 }
 
-// maxSends limits concurrent batches to one queue. A batch of ten messages takes about as long as a
-// batch of one.
+// maxSends limits the concurrent requests that send, delete or release messages of one queue. A
+// batch of ten messages takes about as long as a batch of one.
 const maxSends = 16
 
 // OpenPublisher implements broker.Driver. The publisher counts as blocked while one of its requests
@@ -72,7 +72,7 @@ func (d *Driver) OpenPublisher(ctx context.Context, name string, window int, set
 }
 
 // Publish implements broker.Publisher. It blocks only while the window is full, which never happens
-// to a caller that counts its own in-flight messages.
+// to a caller that keeps its unsettled publishes within the window.
 func (p *publisher) Publish(ctx context.Context, token uint64, m *broker.Message) error {
 	if !p.acquireSlot(ctx) {
 		return fmt.Errorf("publish: %w", broker.ErrClosed)
@@ -107,7 +107,7 @@ func (p *publisher) acquireSlot(ctx context.Context) bool {
 	for p.inFlight >= p.window && !p.ended() {
 		p.slotFreed.Wait()
 	}
-	if p.ended() { // even with a free slot: an abort frees them all
+	if p.ended() { // checked even if a slot is free, because an abort frees all slots
 		return false
 	}
 	p.inFlight++
@@ -129,7 +129,8 @@ func (p *publisher) batcherFor(q *queue) *batcher[publish] {
 	return b
 }
 
-// fifoGroup is the only message group of a FIFO queue, so one consumer at a time reads the queue.
+// fifoGroup is the message group of every message in a FIFO queue. With a single group, only one
+// consumer at a time can read the queue.
 const fifoGroup = "all"
 
 func (p *publisher) newPublish(token uint64, m *broker.Message, q *queue) publish {
@@ -241,5 +242,5 @@ func (p *publisher) await() {
 	}
 }
 
-// Close implements broker.Publisher.
+// Close implements broker.Publisher. It waits for the outstanding publishes to settle.
 func (p *publisher) Close(ctx context.Context) error { return p.closeWhen(ctx, p.await) }

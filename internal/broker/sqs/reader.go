@@ -20,7 +20,8 @@ import (
 )
 
 const (
-	// auditHold is the visibility timeout of the audit's receives. It is longer than maxAuditWait.
+	// auditHold is the visibility timeout of the audit's receives. It is longer than maxAuditWait,
+	// so that no message reappears while the audit waits.
 	auditHold = 5 * time.Minute
 	// auditPolls is how many receives read one standard queue concurrently.
 	auditPolls = 4
@@ -29,7 +30,8 @@ const (
 	auditTimeout = 30 * time.Second
 )
 
-// reader audits one queue.
+// reader receives the messages of one queue for an audit, and holds them (keeps them hidden) until
+// release.
 type reader struct {
 	client  *client
 	idPlace *envelope.IDPlace // location of the id in a user's messages; nil for spillway's own
@@ -38,7 +40,7 @@ type reader struct {
 	counts    queueAttributes // the queue's counts after the last read
 	overLimit bool            // the last read ended at the in-flight limit
 	released  int             // len(found) at the last release
-	rotated   bool            // a FIFO queue was read to its end
+	rotated   bool            // the queue is FIFO, and rotate has read it to its end
 
 	mu    sync.Mutex      // guards the fields below during a read
 	seen  map[string]bool // by SQS message ID, since a message may be received twice
@@ -47,7 +49,8 @@ type reader struct {
 	run   string // interned run id, which most messages share
 }
 
-// read receives until a response is empty. A FIFO queue delivers nothing beyond the first batch.
+// read receives until a response is empty, and then updates the counts. From a FIFO queue it
+// receives only one batch, because SQS delivers no more while that is held; see rotate.
 func (r *reader) read(ctx context.Context) (err error) {
 	switch {
 	case r.rotated:
@@ -64,8 +67,8 @@ func (r *reader) read(ctx context.Context) (err error) {
 	return err
 }
 
-// receiveAll receives until the queue is empty. It ends with a short poll, since only a short poll
-// reports the in-flight limit.
+// receiveAll receives until the queue appears empty. It ends with a short poll, because at the
+// in-flight limit a long poll is merely empty, whereas a short poll reports the limit.
 func (r *reader) receiveAll(ctx context.Context) error {
 	problems := make([]error, auditPolls)
 	var polls sync.WaitGroup
@@ -100,7 +103,7 @@ func (r *reader) receive(ctx context.Context, wait time.Duration) (more bool, er
 			r.seen[id] = true
 			r.found = append(r.found, r.stored(&m))
 		}
-		if !r.queue.SingleActive() { // keep only the receipt: there may be millions of messages, and none is copied
+		if !r.queue.SingleActive() { // keep only the receipt handle: there may be millions of messages, and only rotate needs their content
 			m = types.Message{ReceiptHandle: m.ReceiptHandle}
 		}
 		r.held = append(r.held, &message{Message: &m})
@@ -172,8 +175,9 @@ func (r *reader) rotate(ctx context.Context) error {
 	}
 }
 
-// moveToTail sends the copies one by one, since a failed entry of a batch would be overtaken. It
-// adds their ids to copies.
+// moveToTail sends a copy of each message to the tail of the queue, adds the copies' ids to copies,
+// and deletes the originals. It sends them one by one, because if an entry of a batch failed, the
+// later ones would overtake it.
 func (r *reader) moveToTail(ctx context.Context, batch []*message, copies map[string]bool) error {
 	if len(batch) == 0 {
 		return nil

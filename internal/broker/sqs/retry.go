@@ -62,8 +62,8 @@ type requestRetryer struct {
 	aws.RetryerV2
 
 	client  *client
-	sends   bool        // the request publishes: without a response its outcome is unknown, and only the publisher may repeat it
-	timer   *time.Timer // cancels the request; every response resets it
+	sends   bool        // without a response, the outcome of a publish is unknown, so only the publisher may repeat it
+	timer   *time.Timer // cancels the request when the server is silent for timeout; every response resets it
 	timeout time.Duration
 
 	connectionErrors int
@@ -71,7 +71,8 @@ type requestRetryer struct {
 	last             error // the last error response, if it was retried
 }
 
-// IsErrorRetryable implements aws.Retryer.
+// IsErrorRetryable implements aws.Retryer. It restricts the SDK's retries of requests that got no
+// response.
 func (r *requestRetryer) IsErrorRetryable(err error) bool {
 	if _, responded := errors.AsType[smithy.APIError](err); !responded {
 		if r.connectionErrors++; r.sends || r.connectionErrors > maxConnectionRetries {
@@ -81,7 +82,8 @@ func (r *requestRetryer) IsErrorRetryable(err error) bool {
 	return r.RetryerV2.IsErrorRetryable(err)
 }
 
-// GetRetryToken implements aws.Retryer. The SDK calls it once before each retry.
+// GetRetryToken implements aws.Retryer. The SDK calls it once before each retry, so this is where
+// retries are counted and throttling is reported.
 func (r *requestRetryer) GetRetryToken(ctx context.Context, err error) (func(error) error, error) {
 	response, responded := errors.AsType[smithy.APIError](err)
 	if !responded {
@@ -100,8 +102,8 @@ func (r *requestRetryer) GetRetryToken(ctx context.Context, err error) (func(err
 	return r.RetryerV2.GetRetryToken(ctx, err)
 }
 
-// call performs one request with retries. Each attempt may exceed the client's timeout by extra,
-// the duration of a long poll.
+// call performs one request, do(in), with retries. longPoll is how long the server may deliberately
+// delay its response, or 0; it is added to the client's timeout for each attempt.
 func call[In, Out any](ctx context.Context, c *client, extra time.Duration, do func(context.Context, *In, ...func(*api.Options)) (*Out, error), in *In) (*Out, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -124,8 +126,8 @@ func call[In, Out any](ctx context.Context, c *client, extra time.Duration, do f
 }
 
 // retryEntries sends a batch, then resends the entries that failed through the server's fault until
-// none is left or the timeout expires. An entry's id is its index. An entry that fails through the
-// sender's fault has an expired receipt, and is dropped.
+// none is left or the timeout expires. send must use each entry's index as its id. An entry that
+// fails through the sender's fault, as with an expired receipt handle, is dropped.
 func retryEntries[T any](ctx context.Context, c *client, timeout time.Duration, batch []T, send func([]T) ([]types.BatchResultErrorEntry, error)) error {
 	deadline := time.Now().Add(timeout)
 	for attempt := 1; ; attempt++ {
@@ -139,7 +141,8 @@ func retryEntries[T any](ctx context.Context, c *client, timeout time.Duration, 
 	}
 }
 
-// retryable returns the entries that failed by the server's fault, and the error of the last one.
+// retryable returns the entries that were throttled or failed through the server's fault, and the
+// error of the last one.
 func retryable[T any](c *client, batch []T, failed []types.BatchResultErrorEntry) (again []T, err error) {
 	for _, entry := range failed {
 		code, message := aws.ToString(entry.Code), c.endpoint.redact(aws.ToString(entry.Message))

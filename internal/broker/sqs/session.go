@@ -15,7 +15,8 @@ var (
 	errClosed  = errors.New("closed gracefully")
 )
 
-// session is the state common to publishers and consumers: a client, and why it ended.
+// session is the state common to publishers and consumers: a client, and why it ended. It stands in
+// for the connection that SQS does not have.
 type session struct {
 	client       *client
 	scope        *scope
@@ -25,8 +26,8 @@ type session struct {
 	done         chan struct{}
 }
 
-// openSession opens a session with the run's layout. verify makes the first request, which proves
-// that the server is reachable.
+// openSession opens a session and returns it with the run's layout. verify must make a request, to
+// prove that the server is reachable even if the layout is cached.
 func (d *Driver) openSession(ctx context.Context, name string, verify func(context.Context, *client, *layout) error) (*session, *layout, error) {
 	ctx, cancel := context.WithTimeout(ctx, d.config.DialTimeout)
 	defer cancel()

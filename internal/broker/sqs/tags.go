@@ -17,9 +17,10 @@ import (
 const (
 	// tagPlan is the key prefix of the tags that store the run's plan, in chunks.
 	tagPlan = "spillway-plan-"
-	// maxTag is the maximum length of a tag value, and maxTags the recommended maximum per queue.
+	// maxTag is the maximum length of a tag value, and maxTags is Amazon's recommended maximum
+	// number of tags per queue.
 	maxTag, maxTags = 256, 50
-	// tagSeen is the key of the time at which the run was last active.
+	// tagSeen is the key of the tag that holds the time at which the run was last active.
 	tagSeen = "spillway-seen"
 	// maxPlan bounds the decompressed size of a plan, since tags are untrusted.
 	maxPlan = 1 << 20

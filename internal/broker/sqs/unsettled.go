@@ -80,7 +80,8 @@ func (u *unsettled) add(m *message) uint64 {
 	return u.open.Add(m)
 }
 
-// remove removes a delivery, or with multiple all up to the tag, in their order.
+// remove removes and returns the delivery with this tag or, with multiple, all deliveries up to it,
+// in order.
 func (u *unsettled) remove(tag uint64, multiple bool) (all []*message) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -94,7 +95,7 @@ func (u *unsettled) remove(tag uint64, multiple bool) (all []*message) {
 func (u *unsettled) abandon() { u.remove(^uint64(0), true) }
 
 // markRenewed returns the deliveries whose visibility timeout started before the given time, and
-// marks them as renewed.
+// records that it restarts now. The caller must send the renewals.
 func (u *unsettled) markRenewed(before time.Time) (all []*message) {
 	u.mu.Lock()
 	defer u.mu.Unlock()

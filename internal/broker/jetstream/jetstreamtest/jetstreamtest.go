@@ -19,8 +19,8 @@ import (
 var ready = regexp.MustCompile(`(?s)client connections on (127\.0\.0\.1:\d+).*Server is ready`)
 
 // Start starts a server that is stopped when the test ends, and returns its host and port.
-// jetstream goes into the config's jetstream block and config at the top level; all else is
-// default. With -short it skips the test.
+// jetstreamConfig goes into the jetstream block of the server's configuration, and config at its
+// top level; other settings keep their defaults. With -short it skips the test.
 func Start(t *testing.T, jetstream, config string) string {
 	t.Helper()
 	if testing.Short() {
@@ -31,7 +31,7 @@ func Start(t *testing.T, jetstream, config string) string {
 	text := fmt.Sprintf("listen: \"127.0.0.1:-1\"\nlog_file: %q\njetstream { store_dir: %q, %s }\n%s\n", log, dir, jetstream, config)
 	must.Do(t, os.WriteFile(file, []byte(text), 0o600))
 	program := must.Get(stack.Program(stack.SourceAuto, os.Getenv("SPILLWAY_STACK_ROOT"), stack.JetStream))(t)
-	cmd := exec.CommandContext(context.WithoutCancel(t.Context()), program, "--config", file) // cleanups still need it
+	cmd := exec.CommandContext(context.WithoutCancel(t.Context()), program, "--config", file) // other cleanups still need the server after t.Context is cancelled
 	cmd.Stderr = os.Stderr
 	ended := must.Get(child.Start(cmd))(t)
 	t.Cleanup(func() { _, _ = cmd.Process.Kill(), <-ended })

@@ -9,7 +9,8 @@ import (
 	"strings"
 )
 
-// batch forwards the entries that neither fail nor are dropped.
+// batch applies the faults to each entry of a batch request, and forwards the entries that neither
+// fail nor are dropped.
 func (p *Proxy) batch(ctx context.Context, f *Faults, action string, request object) (out response, err error) {
 	sends := action == "SendMessageBatch"
 	standard := !isFIFO(request)
@@ -28,7 +29,7 @@ func (p *Proxy) batch(ctx context.Context, f *Faults, action string, request obj
 		}
 	}
 	out = response{http.StatusOK, object{}}
-	for _, entries := range [][]any{twice, kept} { // the last response is returned
+	for _, entries := range [][]any{twice, kept} { // duplicates go first, so that the client gets the response for kept
 		if len(entries) == 0 {
 			continue
 		}
@@ -62,7 +63,8 @@ func (p *Proxy) drops(f *Faults, entry object) bool {
 	return true
 }
 
-// confirmation returns the result of a successful send. The SDK checks its digest.
+// confirmation fakes the result of a successful send. It includes the body's digest, because the
+// SDK checks that.
 func confirmation(entry object) object {
 	body, _ := entry["MessageBody"].(string)
 	digest := md5.Sum([]byte(body))

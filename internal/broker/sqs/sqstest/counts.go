@@ -49,7 +49,7 @@ func (p *Proxy) isYoungerThan(url string, age time.Duration) bool {
 
 const sampleEvery = 500 * time.Millisecond
 
-// sampleCounts records the counts of all queues while there is a lag, until ctx ends.
+// sampleCounts records the counts of all queues whenever Faults.Lag is set, until ctx ends.
 func (p *Proxy) sampleCounts(ctx context.Context) {
 	for tick := time.Tick(sampleEvery); ; {
 		select {
@@ -86,7 +86,7 @@ func (p *Proxy) counts(ctx context.Context, url string) object {
 	return counts
 }
 
-// delayCounts replaces the counts in a response by old ones.
+// delayCounts replaces the counts in a response with those sampled lag ago.
 func (p *Proxy) delayCounts(url string, lag time.Duration, body object) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

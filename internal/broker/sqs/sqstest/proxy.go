@@ -1,7 +1,7 @@
-// Package sqstest provides a proxy that makes an SQS emulator behave as Amazon documents its
-// service: counts lag, messages are duplicated, requests are throttled or denied, batch entries
-// fail, and in-flight messages are limited. It can also lose messages, for tests of the audit. It
-// models what can happen, not how often it does.
+// Package sqstest provides a proxy that makes an SQS emulator misbehave in the ways that Amazon
+// documents for its service: counts lag, messages are duplicated, requests are throttled or denied,
+// batch entries fail, and in-flight messages are limited. It can also lose messages, for tests of
+// the audit. It models what can happen, not how often it does.
 //
 // The proxy speaks the JSON protocol, checks no signature, and dials only its upstream.
 package sqstest
@@ -29,7 +29,7 @@ type Faults struct {
 	Fresh       time.Duration // how long a new queue is reported as not existing
 	InFlight    int           // maximum in-flight messages per queue; 0 is no limit
 	Duplicate   float64       // share of messages that a standard queue stores twice
-	Drop        int           // number of delayed messages that are confirmed and not stored
+	Drop        int           // number of messages sent with a delay that are confirmed but not stored
 	FailEntries float64       // share of the entries of deletes and visibility changes that fail
 	FailSends   float64       // share of the entries of sends that fail
 	Throttle    float64       // share of requests that are throttled
@@ -113,7 +113,8 @@ func (p *Proxy) current() Faults {
 	return p.faults
 }
 
-// inject counts a fault if the condition holds, and returns the condition.
+// inject counts one injection of the named fault if condition is true, and returns condition. The
+// caller applies the fault.
 func (p *Proxy) inject(fault string, condition bool) bool {
 	if condition {
 		p.mu.Lock()
@@ -161,7 +162,7 @@ func (p *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 const contentType = "application/x-amz-json-1.0"
 
-// reject returns the error for a request that does not reach a queue.
+// reject returns the error response for a request that a fault keeps from reaching the emulator.
 func (p *Proxy) reject(f *Faults, action string, request object, token string) (out response, rejected bool) {
 	chosen := len(f.Only) == 0 || slices.Contains(f.Only, action)
 	switch {

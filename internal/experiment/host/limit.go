@@ -33,9 +33,10 @@ func readThrottling(root string) throttling {
 	return throttling{}
 }
 
-// cgroupDirs returns the candidate directories of the CPU cgroup in a line of /proc/self/cgroup.
-// The format is ID:CONTROLLERS:PATH, with no controllers in version 2 (cgroups(7)). A container
-// sees its own group at the root, although PATH may be that on the host.
+// cgroupDirs returns the directories that may hold the CPU cgroup named by a line of
+// /proc/self/cgroup. The format is ID:CONTROLLERS:PATH, with no controllers in version 2
+// (cgroups(7)). The mount point itself is a candidate, because a container sees its own group there
+// even if PATH is the group's path on the host.
 func cgroupDirs(line string) []string {
 	_, rest, _ := strings.Cut(line, ":")
 	controllers, path, _ := strings.Cut(rest, ":")

@@ -13,7 +13,8 @@ import (
 	"spillway/internal/result"
 )
 
-// Host describes the machine without blocking. Values that cannot be read stay unset.
+// Host describes the machine, including its steal time since NewUsage. It does not block. Values
+// that cannot be read stay unset.
 func (u *Usage) Host() result.Host {
 	return result.Host{
 		OS: runtime.GOOS + "/" + runtime.GOARCH, Kernel: firstLine("/proc/sys/kernel/osrelease"), CPUs: runtime.NumCPU(),

@@ -76,7 +76,8 @@ func treeTicks(all map[int]process, roots []int) (sum uint64) {
 }
 
 // othersSince returns the share of the machine's CPU time that processes outside the run used
-// between two readings. It returns nil if the run's processes are unknown.
+// between two readings. It returns nil if the CPU time of the machine or of the run's processes is
+// unknown.
 func (t *totals) othersSince(before *totals) *float64 {
 	all := t.machine.total - before.machine.total
 	if !t.machine.known || !before.machine.known || all == 0 || t.runTicks == 0 || before.runTicks == 0 {

@@ -27,7 +27,7 @@ type totals struct {
 	threads     schedStats
 	throttling  throttling
 	machine     cpuTimes
-	runTicks    uint64 // ticks of all processes of the run; 0 if unknown
+	runTicks    uint64 // CPU time of all processes of the run, in clock ticks; 0 if unknown
 }
 
 // schedStats is the time that this process's threads spent waiting for a CPU, and the number of

@@ -16,7 +16,7 @@ import (
 	"spillway/internal/result/verdict"
 )
 
-// Usage is the part that reports the process's resource use.
+// Usage is the part of a run (see part.Part) that reports this process's resource use.
 type Usage struct {
 	part.None
 
@@ -30,7 +30,7 @@ type Usage struct {
 
 	start totals
 
-	mu   sync.Mutex // guards load
+	mu   sync.Mutex // guards loadReadings
 	load []reading
 }
 
@@ -46,7 +46,8 @@ func NewUsage() *Usage {
 	return &Usage{start: readTotals()}
 }
 
-// Measure implements part.Part.
+// Measure implements part.Part. It takes a reading at the start and at the end of the measured
+// load.
 func (u *Usage) Measure(_ context.Context, at time.Duration) {
 	now := reading{at, readTotals()}
 	if u.RootPIDs != nil {
@@ -57,7 +58,8 @@ func (u *Usage) Measure(_ context.Context, at time.Duration) {
 	u.load = append(u.load, now)
 }
 
-// loadPressure returns the pressure over the measured load. ok is false if the run did not complete it.
+// loadPressure returns the pressure over the measured load. ok is false if the run ended before the
+// measured load did.
 func (u *Usage) loadPressure() (p pressure, ok bool) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -70,7 +72,8 @@ func (u *Usage) loadPressure() (p pressure, ok bool) {
 // CPU returns the CPU time of this process since NewUsage.
 func (u *Usage) CPU() time.Duration { return cpuTime() - u.start.cpu }
 
-// Report implements part.Part.
+// Report implements part.Part. It writes the CPU time, memory and scheduling delays into the
+// result, and records a finding for each exceeded limit.
 func (u *Usage) Report(o *part.Outcome, res *result.Result, f *verdict.Findings) {
 	now, p := readTotals(), &res.Process
 	cpu := now.cpu - u.start.cpu

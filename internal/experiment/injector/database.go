@@ -53,7 +53,8 @@ func (r *Runner) heldSnapshot(f profile.Fault) fault.Fault {
 	}
 }
 
-// hotSKU is the SKU that the load picks most often, in every distribution.
+// hotSKU is the index of the SKU (the product in an order) that the load picks most often, in every
+// distribution.
 const hotSKU = 0
 
 // rowLock locks the stock row of the hot SKU.

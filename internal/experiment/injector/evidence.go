@@ -17,12 +17,13 @@ import (
 type evidence struct {
 	event.NopWork
 	transient     atomic.Int64 // attempts with a real, transient database error
-	copiesRefused atomic.Int64 // workers' publishes that were returned or nacked
-	confirms      responseGaps // from the broker to the publishers
-	effects       responseGaps // from the database to the handlers
+	copiesRefused atomic.Int64 // retry and parking publishes that were returned or nacked
+	confirms      responseGaps // gaps between the broker's responses to publishes
+	effects       responseGaps // gaps between finished handler calls, which wait for the database
 }
 
-// Handled implements event.WorkObserver.
+// Handled implements event.WorkObserver. It counts transient errors, and records when the call
+// finished.
 func (e *evidence) Handled(h event.Handled) {
 	if h.Result == event.Transient && !h.Simulated {
 		e.transient.Add(1)
@@ -56,8 +57,9 @@ func (r *Runner) brokerEvidence() []fault.Evidence {
 	return append([]fault.Evidence{silent}, r.reconnectEvidence()...)
 }
 
-// confirmSilence returns the total time in which the broker responded to no publish. It stops
-// counting at the last confirm of the load, even if a node is still restarting.
+// confirmSilence returns the total time in which the broker responded to no publish. Once the load
+// has ended and every message is confirmed or shed, no response is due, so the time after the last
+// one does not count, even if a node is still restarting.
 func (r *Runner) confirmSilence(now time.Duration) time.Duration {
 	l, c := &r.Profile.Load, r.Messages.Counts()
 	if now > part.LeadTime+l.Warmup+l.Duration && c.Offered > 0 && c.Confirmed-c.Repeated+c.Shed >= c.Offered {
@@ -80,9 +82,9 @@ func (r *Runner) redelivered() fault.Evidence {
 	return fault.Evidence{Name: "redelivered", Value: float64(r.Messages.Counts().Redelivered), Informative: redeliversAnyway(r.Profile)}
 }
 
-// redeliversAnyway reports whether the profile causes redeliveries even without a fault, so that
-// they prove nothing. That holds for a strategy that requeues failed messages, and for handlers
-// that crash.
+// redeliversAnyway reports whether the profile causes redeliveries even without a fault, in which
+// case they do not prove that a fault had an effect. That holds for a strategy that requeues failed
+// messages, and for handlers that crash.
 func redeliversAnyway(p *profile.Profile) bool {
 	return !p.Topology.RetriesByCopy() || p.Workers.Fail.Dies > 0
 }
@@ -91,10 +93,10 @@ func redeliversAnyway(p *profile.Profile) bool {
 // gap at a low rate, and shorter than any fault.
 const minSilence = 250 * time.Millisecond
 
-// responseGaps sums the gaps between responses that last at least minSilence. It is the evidence
-// for faults during which no reconnect succeeds. The zero value starts counting at the first
-// response. It is safe for concurrent use; responses observed out of order make the sum slightly
-// inaccurate.
+// responseGaps sums the gaps between responses that last at least minSilence. It shows the effect
+// of a fault even if no reconnect succeeds while the fault lasts. The zero value starts counting at
+// the first response. It is safe for concurrent use; responses observed out of order make the sum
+// slightly inaccurate.
 type responseGaps struct {
 	last atomic.Int64 // time of the last response in nanoseconds; 0 if none
 	sum  atomic.Int64
@@ -123,7 +125,8 @@ type confirmObserver struct {
 	*responseGaps
 }
 
-// Settled implements event.LoadObserver. An unknown outcome is not a response.
+// Settled implements event.LoadObserver. It skips unknown outcomes, which mean that the broker did
+// not respond.
 func (c confirmObserver) Settled(e event.Settled) {
 	if e.Outcome != broker.Unknown {
 		c.observe(e.At)

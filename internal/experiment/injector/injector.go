@@ -28,13 +28,13 @@ type Runner struct {
 
 	workers  Workers
 	timeline *fault.Timeline
-	storm    *storm.Recorder // unused in a run without faults
-	meter    *storm.Meter    // nil if returns from retries cannot be observed
+	storm    *storm.Recorder // records retries and message ages over time; unused in a run without faults
+	meter    *storm.Meter    // rate of messages returning from retry tiers; nil if that cannot be observed
 	debtMax  int             // peak number of messages in retry tiers
 	evidence evidence
-	slow     *slowResponses // nil unless a fault needs it
+	slow     *slowResponses // nil unless the run has a fault proxy
 
-	watchers []wiretap.Observer // faults that take their evidence from the wire; appended to in Prepare only
+	watchers []wiretap.Observer // faults whose evidence comes from Tap; appended to in Prepare only
 }
 
 // Config configures a Runner.
@@ -47,15 +47,15 @@ type Config struct {
 	Gaps     func() ledger.Gaps                               // returns the measurements known to be unavailable; may be nil
 	Changed  func(kind string, active bool, at time.Duration) // called when a fault starts or is healed
 
-	// Targets of faults.
-	Control                  func(service string) stack.Control                             // returns nil for an external server
+	// What faults act on, and how they check it.
+	Control                  func(service string) stack.Control                             // by name, such as stack.PostgreSQL; returns nil for an external server
 	Login                    func(ctx context.Context) (product, version string, err error) // logs in to the broker
-	Depths                   func(ctx context.Context) (ready map[string]int, err error)    // by queue
+	Depths                   func(ctx context.Context) (ready map[string]int, err error)    // ready messages by queue
 	Broker                   admin.Breakable
 	DeclaredAt               time.Time // when the queues were declared
 	Database                 Database
 	Service                  Service        // the user's service; unused with built-in workers
-	Tap                      *wiretap.Proxy // proxy that observes the service's AMQP traffic (the wire); may be nil
+	Tap                      *wiretap.Proxy // proxy that observes the service's AMQP traffic ("the wire"); may be nil
 	BrokerLink, DatabaseLink *fault.Link    // fault proxies; nil unless a fault or network delay needs them
 }
 
@@ -71,7 +71,7 @@ type Links interface {
 	BlockedFor(now time.Duration) time.Duration
 }
 
-// Workers is the fault interface of the built-in workers.
+// Workers is what faults do to the built-in workers; see workergroup.Group.
 type Workers interface {
 	Fail(window service.Shares)
 	Heal()
@@ -80,7 +80,7 @@ type Workers interface {
 	Freeze(ctx context.Context) (silent func() time.Duration, release func() error, err error)
 }
 
-// Service is the fault interface of the user's service.
+// Service is what faults do to the user's service.
 type Service interface {
 	// Ready returns nil if the service is ready.
 	Ready(ctx context.Context) error
@@ -95,7 +95,7 @@ type Service interface {
 	FaultCounts() (ended, frozen int64)
 }
 
-// Database is the fault interface of the run's database.
+// Database is what faults do to the run's database.
 type Database interface {
 	Ping(ctx context.Context) error
 	PoolStats() postgres.PoolStats
@@ -110,7 +110,7 @@ func New(c Config) *Runner {
 		c.Gaps = func() ledger.Gaps { return 0 }
 	}
 	width := storm.BinWidth(c.Plan.ShortestTier())
-	if c.Tap != nil { // match the service's log, whichever delays are known
+	if c.Tap != nil { // bins of whole seconds can be compared with the service's own log
 		width = time.Second
 	}
 	r := &Runner{Config: c, storm: storm.NewRecorder(width)}
@@ -162,8 +162,8 @@ func (r *Runner) WorkObservers() event.Work {
 	return all
 }
 
-// returnsTo adapts a counter of returns from retry tiers to the wire, where a return is visible
-// only as a delivery.
+// returnsTo wraps a counter of messages that return from retry tiers. If the service is observed on
+// the wire, such a return is visible only as a delivery, so the wrapper counts it then.
 func (r *Runner) returnsTo(counter event.WorkObserver) event.WorkObserver {
 	if r.Tap != nil {
 		return storm.OnDelivery{WorkObserver: counter}
@@ -171,15 +171,16 @@ func (r *Runner) returnsTo(counter event.WorkObserver) event.WorkObserver {
 	return counter
 }
 
-// Observe implements wiretap.Observer.
+// Observe implements wiretap.Observer. It passes the service's AMQP traffic to the faults that take
+// their evidence from it.
 func (r *Runner) Observe(e *wiretap.Event) {
 	for _, w := range r.watchers {
 		w.Observe(e)
 	}
 }
 
-// Meter returns the source of the retry storm size, or nil if it cannot be measured. The result
-// reports the peak of the polled values.
+// Meter returns the meter of the retry storm size, or nil if that cannot be measured. The caller
+// polls it, and Report puts the highest polled value into the result.
 func (r *Runner) Meter() *storm.Meter { return r.meter }
 
 // ObserveView records a sample of the oldest message's age and the number of pending retries.

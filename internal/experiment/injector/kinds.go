@@ -58,7 +58,7 @@ func (r *Runner) entries() []fault.Entry {
 		if held, holds := e.Fault.(*fault.HeldFault); holds && held.Server != "" {
 			e.Server = held.Server
 		}
-		if f.Kind == profile.FaultServiceLostAck { // this fault needs acks, which a killed service does not send
+		if f.Kind == profile.FaultServiceLostAck { // queue it behind kills, since a killed service sends no acks to drop
 			e.Server = profile.FaultServiceKill + " " + f.Target
 		}
 		entries = append(entries, e)

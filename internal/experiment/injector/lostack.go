@@ -10,8 +10,8 @@ import (
 	"spillway/internal/profile"
 )
 
-// lostAcks drops acks of the user's service and closes their connections. To the broker, that is a
-// crash between commit and ack.
+// lostAcks is a fault that drops acks of the user's service, and closes the connection that each
+// was sent on. To the broker, that is a crash between commit and ack.
 type lostAcks struct {
 	fault.Repeated
 	tap        *wiretap.Proxy
@@ -40,8 +40,8 @@ func (l *lostAcks) counts() []fault.Evidence {
 	return []fault.Evidence{{Name: "acks_dropped", Value: float64(l.dropped.Load())}}
 }
 
-// Heal implements fault.Fault. If no ack was seen at all, a longer window rarely helps, so the
-// error names the likely cause first.
+// Heal implements fault.Fault. If the fault failed because it saw no ack at all, a longer window
+// rarely helps, so Heal puts the likely cause at the front of the error.
 func (l *lostAcks) Heal(ctx context.Context) error {
 	err := l.Repeated.Heal(ctx)
 	switch {

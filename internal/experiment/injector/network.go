@@ -27,6 +27,8 @@ func NewLink(ctx context.Context, p *profile.Profile, target string) (*fault.Lin
 // several times a normal response time.
 const slowResponse = 100 * time.Millisecond
 
+// networkFault makes the proxy in front of the broker or the database add delay or jitter, limit
+// bandwidth, or reset connections.
 func (r *Runner) networkFault(f profile.Fault) fault.Fault {
 	link, ping := r.BrokerLink, r.pingBroker
 	if f.Target == profile.TargetDatabase {
@@ -47,7 +49,7 @@ func (r *Runner) networkFault(f profile.Fault) fault.Fault {
 			h.Counters = r.databaseEvidence
 		}
 	}
-	if _, external := link.ExternalPackets(); external { // the fault targets the service's traffic
+	if _, external := link.ExternalPackets(); external { // the user's service uses the proxy, so count its packets instead
 		h.Counters = func() []fault.Evidence {
 			packets, _ := link.ExternalPackets()
 			return []fault.Evidence{{Name: "service_packets", Value: float64(packets)}}
@@ -59,8 +61,8 @@ func (r *Runner) networkFault(f profile.Fault) fault.Fault {
 	return h
 }
 
-// slowEvidence counts the target's responses that take longer than bound, plus the configured
-// network delay.
+// slowEvidence counts the target's responses that take longer than the sum of bound and the
+// profile's permanent network delay.
 func (r *Runner) slowEvidence(target string, bound time.Duration) func() []fault.Evidence {
 	count := &slowCounter{bound: bound + r.Profile.Network.Delay(target)}
 	if target == profile.TargetDatabase {

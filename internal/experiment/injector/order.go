@@ -10,8 +10,9 @@ import (
 	"spillway/internal/result/verdict"
 )
 
-// orderFaults sorts faults, which arrive in the profile's order, according to fault_order. If the
-// default order gives different indexes than release fa378d8 did, a finding points to the setting.
+// orderFaults sorts faults, which arrive in the profile's order, according to fault_order. Release
+// fa378d8 numbered faults by end time, so if the profile's order differs from that, a finding
+// points to the setting.
 func orderFaults(p *profile.Profile, faults []result.Fault, f *verdict.Findings) {
 	byEnd := func(a, b result.Fault) int { return cmp.Compare(a.EndSeconds, b.EndSeconds) }
 	if p.FaultOrder == profile.FaultOrderEnd {

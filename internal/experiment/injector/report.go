@@ -14,7 +14,8 @@ import (
 	"spillway/internal/result/verdict"
 )
 
-// Report implements part.Part.
+// Report implements part.Part. It writes each fault and the worst retry storm into the result, and
+// records faults that tested nothing.
 func (r *Runner) Report(o *part.Outcome, res *result.Result, f *verdict.Findings) {
 	res.Faults, res.RetryStorm = r.storms(o, res)
 	orderFaults(r.Profile, res.Faults, f)
@@ -61,9 +62,9 @@ func evidenceText(evidence []fault.Evidence) string {
 	return " (" + strings.Join(pairs, ", ") + ")"
 }
 
-// storms analyses the retry storm of each fault window. It also returns the worst storm: the one
-// with the largest area, then the longest recovery. The worst storm's amplification and size cover
-// the whole run, even without faults.
+// storms returns the result of each fault, with its retry storm, and the worst of these storms: the
+// one with the largest area (see storm.Storm), then the longest recovery. The worst storm's
+// amplification and size cover the whole run, and are set even without faults.
 func (r *Runner) storms(o *part.Outcome, res *result.Result) ([]result.Fault, result.Storm) {
 	amplification, gaps := r.amplification(), r.Gaps()
 	worst := result.Storm{Amplification: amplification}
@@ -95,9 +96,9 @@ func (r *Runner) storms(o *part.Outcome, res *result.Result) ([]result.Fault, re
 	return faults, worst
 }
 
-// analyse measures the storm of each window. For a user's service it takes message ages from the
-// history. These ages also fall when messages are lost, so a run with losses never counts as
-// recovered.
+// analyse measures the storm of each window. For a user's service it takes the age of the oldest
+// message from o.History. That age also falls when messages are lost, so a run with losses never
+// counts as recovered.
 func (r *Runner) analyse(o *part.Outcome, windows []storm.Window) []storm.Storm {
 	series := r.storm.Series()
 	if o.History == nil {

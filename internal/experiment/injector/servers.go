@@ -31,7 +31,8 @@ func ExternalServerReason(service string) string {
 		"omit %s and its environment variable, or start a stack with `spillway stack up`", service, flag)
 }
 
-// serverFault returns a fault in which the stack disrupts one of its servers.
+// serverFault returns a fault that disrupts one server of the stack, the servers that spillway
+// started. service is the stack's name for that server, such as stack.PostgreSQL.
 func (r *Runner) serverFault(f profile.Fault, service string, d stack.Disruption) *fault.HeldFault {
 	h, control := &fault.HeldFault{Name: f.Kind, Server: service}, r.Control(service)
 	if control == nil {
@@ -102,7 +103,8 @@ type clusterWatch struct {
 	leaderChanges atomic.Int64 // 1 if the leader changed, else 0
 }
 
-// choose returns the leader of the work queue if leads is set, and otherwise the first other node.
+// choose returns the node that leads the work queue if wantLeader is set, and otherwise the first
+// other node.
 func (w *clusterWatch) choose(ctx context.Context, leads bool) (string, error) {
 	leader, err := w.Broker.Leader(ctx)
 	if err != nil {
@@ -117,6 +119,7 @@ func (w *clusterWatch) choose(ctx context.Context, leads bool) (string, error) {
 	return "", fmt.Errorf("%w: the leader is %q", errNoLeader, leader)
 }
 
+// sample records how many nodes are down and whether the leader has changed.
 func (w *clusterWatch) sample(ctx context.Context) {
 	w.nodesDown.Store(int64(w.Broker.NodesDown(ctx)))
 	if leader, err := w.Broker.Leader(ctx); err == nil && leader != w.initialLeader && leader != "" {

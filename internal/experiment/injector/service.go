@@ -17,8 +17,8 @@ func (r *Runner) serviceKill(f profile.Fault) fault.Fault {
 	}
 }
 
-// serviceFreeze suspends one process. It keeps its unacked messages until it resumes or the broker
-// drops its connection.
+// serviceFreeze suspends one process of the user's service. The process keeps its unacked messages
+// until it resumes or the broker drops its connection.
 func (r *Runner) serviceFreeze(f profile.Fault) fault.Fault {
 	return &fault.HeldFault{
 		Name: f.Kind, Ping: r.Service.Ready,

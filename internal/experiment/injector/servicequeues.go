@@ -17,9 +17,9 @@ import (
 	"spillway/internal/profile"
 )
 
-// blockQueues makes the retry queues or the parking queue of a user's service reject publishes. A
-// route through the default exchange cannot be unbound, so a length limit replaces the missing
-// binding.
+// blockQueues makes the retry queues or the parking queue of a user's service reject publishes, by
+// setting a length limit. Removing a binding, as for the built-in workers, would not do: a service
+// may publish through the default exchange, whose routes cannot be unbound.
 func (r *Runner) blockQueues(f profile.Fault, target admin.Target) fault.Fault {
 	w := &blockWatch{queues: target.Queues(r.Plan), countsRejects: target == admin.Parking, depths: r.Depths}
 	h := &fault.HeldFault{Name: f.Kind, Counters: w.evidence}
@@ -44,17 +44,18 @@ func (r *Runner) blockQueues(f profile.Fault, target admin.Target) fault.Fault {
 // concurrent use.
 type blockWatch struct {
 	queues        []string
-	countsRejects bool // a reject without requeue sends a message to the queues
+	countsRejects bool // the queues receive dead letters, so a reject without requeue counts as sent to them
 	depths        func(ctx context.Context) (map[string]int, error)
 
 	routes      atomic.Pointer[[]topology.Binding] // bindings to the queues; nil outside the fault
 	blocked     atomic.Bool                        // set once all queues are blocked, which can take a while
 	refused     atomic.Int64                       // publishes that were nacked or returned
-	unconfirmed atomic.Int64                       // messages sent to the queues without a confirm
+	unconfirmed atomic.Int64                       // messages sent to the queues without asking for a confirm
 	missing     atomic.Int64                       // unconfirmed messages that did not arrive
 }
 
-// Observe implements wiretap.Observer.
+// Observe implements wiretap.Observer. During the fault, it counts the messages that the service
+// sends to the blocked queues.
 func (w *blockWatch) Observe(e *wiretap.Event) {
 	routes := w.routes.Load()
 	if routes == nil || e.Seq == envelope.NoSeq {
@@ -79,7 +80,8 @@ func mayRoute(bindings []topology.Binding, e *wiretap.Event) bool {
 	})
 }
 
-// hold blocks the queues, and counts until they are released.
+// hold returns a function that blocks the queues. On release, it works out how many of the
+// unconfirmed messages are missing from them.
 func (w *blockWatch) hold(blocker admin.Blocker) holdFunc {
 	return func(ctx context.Context) (func(context.Context) error, error) {
 		var routes []topology.Binding
@@ -109,8 +111,9 @@ func (w *blockWatch) hold(blocker admin.Blocker) holdFunc {
 	}
 }
 
-// arrivalGrace is the time for the last counted message to arrive. Some do arrive: a quorum queue
-// overshoots its length limit, and ignores it for at-most-once dead letters.
+// arrivalGrace is the time allowed for the last counted message to reach its queue. Some do arrive
+// despite the block: a quorum queue overshoots its length limit, and ignores it for at-most-once
+// dead letters.
 const arrivalGrace = 200 * time.Millisecond
 
 // depth returns the number of ready messages in the queues.

@@ -12,6 +12,8 @@ import (
 	"spillway/internal/profile"
 )
 
+// bindingRemoved unbinds the work queues or the retry tiers, so that messages for them are
+// unroutable.
 func (r *Runner) bindingRemoved(f profile.Fault) fault.Fault {
 	target := admin.WorkQueues
 	if f.Binding == profile.BindingRetry {
@@ -40,7 +42,8 @@ func (r *Runner) bindingRemoved(f profile.Fault) fault.Fault {
 }
 
 // awaitConfirms waits until the broker has responded to as many publishes as have been sent so far.
-// On a busy machine returns arrive late, but they belong to the fault that is about to end.
+// On a busy machine the broker's returns of unroutable messages arrive late, and without the wait
+// they would be missing from the fault's evidence.
 func (r *Runner) awaitConfirms(ctx context.Context) error {
 	publishes := r.Messages.Counts().Publishes
 	for {
@@ -56,8 +59,9 @@ func (r *Runner) awaitConfirms(ctx context.Context) error {
 
 const confirmPoll = 5 * time.Millisecond
 
-// parkingUnavailable prevents messages from reaching the parking queue. With park_via reject, the
-// broker holds the messages and reports their number.
+// parkingUnavailable prevents messages from reaching the parking queue. With topology.park_via
+// reject, the broker holds the messages that it cannot dead-letter, and their number is the
+// evidence.
 func (r *Runner) parkingUnavailable(f profile.Fault) fault.Fault {
 	if r.Profile.Service.Configured() {
 		return r.blockQueues(f, admin.Parking)
@@ -96,8 +100,8 @@ func beforeRelease(hold holdFunc, sample func(context.Context)) holdFunc {
 	}
 }
 
-// policyRemoved removes the policies that set the tiers' delays. Messages in the tiers have no TTL
-// until the policies are restored.
+// policyRemoved removes the broker policies that set the delays of the retry tiers. Messages in the
+// tiers have no TTL until the policies are restored.
 func (r *Runner) policyRemoved(f profile.Fault) fault.Fault {
 	var overdue atomic.Int64
 	removal := r.Broker.RemoveDelays()

@@ -48,7 +48,7 @@ func (r *Runner) workersFreeze(f profile.Fault) fault.Fault {
 			}
 			silent = since
 			return func(context.Context) error {
-				until := since() // the silence resets once the process resumes
+				until := since() // read it first: the process reports again as soon as it resumes
 				silent = func() time.Duration { return until }
 				return release()
 			}, nil

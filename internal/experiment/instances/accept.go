@@ -86,7 +86,7 @@ func (l *Lead) admit(m *member) (refused string) {
 		return ""
 	case want == 0:
 		return "the run has no " + m.Role + " instances"
-	case same >= 0: // the instance died, and reconnected before the lead noticed
+	case same >= 0: // presumably the instance died, and came back before the lead noticed
 		l.replace(same)
 	case others == want:
 		return fmt.Sprintf("all %d %s instances have already joined", want, m.Role)

@@ -22,7 +22,7 @@ type Options struct {
 	Build      string
 	Timeout    time.Duration // how long to wait for the lead
 	AllowHosts []string      // hosts that the lead may direct the workers to call
-	// Reach returns this machine's addresses for the servers of a profile. If Reach fails, the
+	// Reach returns this machine's addresses for the servers of a profile. If it fails, the
 	// instance exits.
 	Reach func(*profile.Profile) (Servers, error)
 	Logf  func(format string, args ...any)
@@ -53,7 +53,7 @@ func Join(ctx context.Context, o Options) error {
 		if err := joinRun(ctx, o); !errors.Is(err, errNextRun) {
 			return err
 		}
-		o.Timeout = readTimeout // the lead is already listening
+		o.Timeout = readTimeout // a short wait is enough: the next run's lead is already listening
 	}
 }
 

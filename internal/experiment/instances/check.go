@@ -56,7 +56,7 @@ func checkWork(p *profile.Profile, report func(path, message string)) {
 			report(fmt.Sprintf("faults.%d.kind", i), f.Kind+" applies only to processes on this machine; run without work instances")
 		}
 	}
-	if p.Effect.Via == profile.ViaIntent || p.Effect.Kind != profile.EffectHTTP { // instances make no HTTP calls
+	if p.Effect.Via == profile.ViaIntent || p.Effect.Kind != profile.EffectHTTP { // the work instances then make no HTTP calls, so effect.url needs no check
 		return
 	}
 	if u, err := url.Parse(p.Effect.URL); p.Effect.UsesBuiltinEndpoint() || err != nil || address.IsLoopback(u.Hostname()) {

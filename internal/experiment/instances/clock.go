@@ -21,7 +21,7 @@ const (
 
 // origin is the zero point of a run's clock, as sent to instances.
 type origin struct {
-	At   time.Duration // on the lead's clock
+	At   time.Duration // as a reading of the lead's clock: the time since Lead.epoch
 	Wall time.Time     // the lead's wall time at that moment
 }
 
@@ -62,7 +62,7 @@ func newClock(k *link) (*clock, error) {
 	return c, err
 }
 
-// compare performs the given number of round trips.
+// compare narrows the bounds of the clock offset with the given number of round trips to the lead.
 func (c *clock) compare(times int) error {
 	request, reading := []byte{0}, make([]byte, 8)
 	for first := c.at == 0; times > 0; times-- {
@@ -102,11 +102,12 @@ func (c *clock) start(o origin) {
 // it is set. A lost lead is detected on the main connection.
 func (c *clock) keepSynchronised(ctx context.Context) {
 	for broker.Wait(ctx, compareEvery) {
-		_ = c.compare(moreExchanges) // after a failure, the bounds widen with drift
+		_ = c.compare(moreExchanges) // after a failure, the old bounds still hold, widened by the possible drift
 		c.correct()
 	}
 }
 
+// correct steers the run's clock towards the latest estimate of the offset, and updates worstError.
 func (c *clock) correct() {
 	c.mu.Lock()
 	defer c.mu.Unlock()

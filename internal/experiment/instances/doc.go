@@ -1,5 +1,5 @@
 // Package instances distributes one run over several machines. One instance of spillway is the
-// lead; the others join it, and publish or consume for it.
+// lead; the others, its members, join it, and publish or consume for it.
 //
 // The lead runs like any other run, but its publishers or workers are remote. Each instance has a
 // share of them, forwards every event to the lead, and stores nothing. There are no results to
@@ -8,7 +8,8 @@
 //
 // Instances connect to the lead over TLS. Both ends derive the same key from a shared token, and
 // trust only that key. Each instance has its own addresses and credentials for the servers; none
-// are sent. It measures its clock offset from the lead, and reports all times on the lead's clock.
+// are sent. Each instance also measures its clock offset from the lead, and reports all times on
+// the lead's clock.
 //
 // A [Series] lets the same instances serve consecutive runs.
 //

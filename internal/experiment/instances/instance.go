@@ -35,8 +35,8 @@ type instance struct {
 	abort     func()        // cancels the share
 	shareDone chan struct{} // closed when the share has ended and was reported
 
-	sendLock chan struct{} // lock for send, which keeps events in order
-	scratch  []byte        // guarded by sendLock
+	sendLock chan struct{} // a mutex for send, which keeps events in order
+	scratch  []byte        // reused buffer for encoded events; guarded by sendLock
 }
 
 // share is the work that an instance does in a run.
@@ -45,7 +45,8 @@ type share interface {
 	Run(ctx context.Context) error
 	Begin()
 	Stop()
-	// Walked is closed when the schedule has ended. It is nil for a share without one.
+	// Walked returns a channel that is closed when the schedule has ended. It returns nil for
+	// workers, which have no schedule.
 	Walked() <-chan struct{}
 	// Fail overrides the default fractions of simulated handler failures until Heal.
 	Fail(window service.Shares)
@@ -144,7 +145,7 @@ func (i *instance) handle(ctx context.Context, o *instruction) error {
 	return nil
 }
 
-// Errors for missing server addresses, which the lead never sends.
+// Errors for an instance that lacks a server's address. The lead never sends its own.
 var (
 	errNoBroker   = errors.New("no broker address: set --uri or $SPILLWAY_URI")
 	errNoDatabase = errors.New("no database address: set --postgres or $SPILLWAY_POSTGRES")
@@ -164,7 +165,7 @@ func (i *instance) prepare(t *Task) (err error) {
 		return errNoBroker
 	case i.Role == RoleWork && i.profile.NeedsDatabase() && i.servers.Postgres == "":
 		return errNoDatabase
-	case i.Role == RoleWork && i.profile.Effect.Via != profile.ViaIntent: // otherwise the lead makes the calls
+	case i.Role == RoleWork && i.profile.Effect.Via != profile.ViaIntent: // with intents, the lead's relay makes the calls instead
 		if err := i.checkEffect(&i.profile.Effect); err != nil {
 			return err
 		}
@@ -215,7 +216,7 @@ func (i *instance) control(o *instruction) {
 // run runs the share, and reports its events and outcome.
 func (i *instance) run(ctx context.Context) {
 	defer close(i.shareDone)
-	working, stop := context.WithCancel(context.WithoutCancel(ctx)) // workers may block until their events are sent
+	working, stop := context.WithCancel(context.WithoutCancel(ctx)) // outlives ctx: workers may block until their events are sent
 	var reporters sync.WaitGroup
 	reporters.Go(func() { i.events.Run(working.Done(), func() { _ = i.send(report{}) }) })
 	reporters.Go(func() { part.Every(working, heartbeat, func() { _ = i.send(report{Status: i.status()}) }) }) // serve detects a lost lead

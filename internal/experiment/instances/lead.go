@@ -22,7 +22,7 @@ type Config struct {
 	Listen     string // host:port
 	Token      string
 	Build      string
-	Load, Work int           // instances per role; with 0, the lead does that role itself
+	Load, Work int           // number of instances per role; with 0, the lead does that role itself
 	Timeout    time.Duration // how long to wait for all instances
 	Clock      *event.Clock  // clock of the run
 	Logf       func(format string, args ...any)
@@ -43,7 +43,7 @@ type Lead struct {
 	lost      chan struct{} // closed when an instance is lost during the run
 
 	mu         sync.Mutex // guards all below
-	members    []*member  // connected instances; once started, all of the run, sorted by role and name
+	members    []*member  // connected instances; once started, a fixed list sorted by role and name
 	started    bool
 	closing    bool
 	unfit      error     // why an instance cannot do its share
@@ -103,8 +103,8 @@ func (l *Lead) AwaitMembers(ctx context.Context, t Task) error {
 	if !l.cfg.Series.recall() {
 		return l.awaitJoins(ctx)
 	}
-	// Wait for instances that are reconnecting from the previous run, or they would never learn of
-	// an interrupt.
+	// Instances of the previous run are reconnecting. Wait for them a little longer even if ctx is
+	// cancelled, or they would never learn that the run was interrupted.
 	graceful, cancel := withGrace(ctx)
 	defer cancel()
 	return cmp.Or(l.awaitJoins(graceful), context.Cause(ctx))
@@ -143,8 +143,8 @@ func (l *Lead) joinedText() string {
 	return cmp.Or(strings.Join(names, ", "), "none")
 }
 
-// begin reports whether all instances have joined and are ready. If so, the run has started: they are
-// numbered in name order, and none can be replaced.
+// begin starts the run if all instances have joined and are ready, and reports whether it did. From
+// then on, the instances are numbered in name order, and none can be replaced.
 func (l *Lead) begin() (all bool, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

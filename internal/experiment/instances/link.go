@@ -17,7 +17,7 @@ const (
 	// writeTimeout is how long a peer may leave data unread, as an overloaded lead does. It is
 	// generous because liveness is judged by what the peer sends.
 	writeTimeout = time.Minute
-	// heartbeat is the interval at which each side sends a message.
+	// heartbeat is the interval at which each side sends a message even if it has nothing to say.
 	heartbeat = 500 * time.Millisecond
 )
 
@@ -42,7 +42,8 @@ func (c *deadlineConn) Write(b []byte) (int, error) {
 	return c.Conn.Write(b)
 }
 
-// SetWriteDeadline is called by TLS only before it sends close_notify.
+// SetWriteDeadline is called by TLS only before it sends close_notify. From then on, Write keeps
+// that deadline instead of setting its own.
 func (c *deadlineConn) SetWriteDeadline(t time.Time) error {
 	c.closing.Store(true)
 	return c.Conn.SetWriteDeadline(t)

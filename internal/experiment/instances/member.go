@@ -10,14 +10,14 @@ import (
 	"spillway/internal/event/codec"
 )
 
-// member is the lead's view of an instance.
+// member is the lead's view of an instance that has joined it.
 type member struct {
 	hello
 	link         *link
 	instructions chan instruction
 	closed       chan struct{} // closed when the link has ended
 
-	verified, synced, walked, done, idle chan struct{} // closed on the corresponding report
+	verified, synced, walked, done, idle chan struct{} // each is closed by the matching field of report; synced by InTime
 
 	mu       sync.Mutex    // guards all below
 	ready    bool          // the instance has accepted the task
@@ -26,7 +26,7 @@ type member struct {
 	work     event.Work    // observers of the instance's workers
 	status   status
 	delay    time.Duration // transit time of the instance's latest events
-	maxDelay time.Duration // maximum of delay
+	maxDelay time.Duration // maximum of eventDelay
 	outcome  outcome
 
 	tally tally
@@ -38,7 +38,7 @@ type tally struct {
 	event.NopLoad
 	event.NopWork
 	offered, delivered atomic.Int64
-	lag                atomic.Int64 // total schedule lag of first publishes, in nanoseconds
+	lag                atomic.Int64 // total time by which first publishes were late, in nanoseconds
 }
 
 // Arrived implements event.LoadObserver.
@@ -101,8 +101,9 @@ func (m *member) start(s *start, to codec.Observers) {
 	m.send(instruction{Start: s})
 }
 
-// releaseHeld reports the unacked messages of the instance's workers as released. The broker
-// requeues them when the connections close, which the instance can no longer report.
+// releaseHeld tells the observers that the unacked messages of the instance's workers are back in
+// their queue. The broker requeues them when the workers' connections close, and by then the
+// instance cannot report it.
 func (m *member) releaseHeld(at time.Duration) {
 	m.mu.Lock()
 	work := m.work

@@ -6,8 +6,9 @@ import "time"
 // positive if the lead is ahead. Neither clock has to be accurate.
 type offsetBounds struct{ lo, hi time.Duration }
 
-// boundsFromExchange returns the bounds that one round trip proves. The lead read leadTime after
-// the request was sent and before the response was received, both on the instance's clock.
+// boundsFromExchange returns the bounds of the offset that follow from one round trip. The lead
+// read its clock as leadTime at some moment between sent and received, which are times on the
+// instance's clock.
 func boundsFromExchange(sent, leadTime, received time.Duration) offsetBounds {
 	return offsetBounds{leadTime - received, leadTime - sent}
 }
@@ -22,8 +23,8 @@ func (b offsetBounds) widen(passed time.Duration) offsetBounds {
 	return offsetBounds{b.lo - drift, b.hi + drift}
 }
 
-// intersect returns the intersection of two bounds. If they are disjoint, a clock was stepped, and
-// the later bounds win.
+// intersect returns the intersection of two bounds. If they are disjoint, one of the clocks has
+// jumped, and the later bounds win.
 func (b offsetBounds) intersect(later offsetBounds) offsetBounds {
 	both := offsetBounds{max(b.lo, later.lo), min(b.hi, later.hi)}
 	if both.lo > both.hi {

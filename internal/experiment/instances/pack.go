@@ -34,8 +34,8 @@ func Pack(p *profile.Profile, files load.Files) (text []byte, named map[string][
 	return marshal(kept), named, err
 }
 
-// marshal serialises a profile. It omits all secrets except those in messages, which other
-// instances have to publish.
+// marshal serialises a profile. It omits all secrets except those in the message section, which
+// load instances need in order to publish.
 func marshal(p *profile.Profile) []byte {
 	sent := p.Redacted()
 	sent.Message = p.Message
@@ -49,7 +49,7 @@ func unpack(text []byte, named map[string][]byte) (*profile.Profile, load.Files,
 	if err != nil {
 		return nil, nil, err
 	}
-	dir := os.DevNull // a member may have no writable directory, and needs none without files
+	dir := os.DevNull // with no files to unpack, the instance needs no writable directory
 	if len(named) > 0 {
 		if dir, err = os.MkdirTemp("", "spillway-"); err != nil {
 			return nil, nil, err
@@ -63,7 +63,8 @@ func unpack(text []byte, named map[string][]byte) (*profile.Profile, load.Files,
 	return p, files, err
 }
 
-// localFiles rejects a profile that names a path on the member's own machine.
+// localFiles rejects a profile that names an absolute path or one that leaves its directory, so
+// that the lead cannot make an instance read files of its own machine.
 func localFiles(p *profile.Profile, report func(path, message string)) {
 	for key, name := range load.NamedFiles(p) {
 		if !filepath.IsLocal(name) {

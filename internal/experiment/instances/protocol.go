@@ -23,7 +23,7 @@ const (
 // hello identifies the connecting instance.
 type hello struct {
 	Name, Role string
-	Build      string // must be the same on both ends
+	Build      string // spillway's build, which must be the same on both ends
 	Clock      bool   // this connection is only for comparing clocks
 }
 
@@ -34,7 +34,7 @@ type Task struct {
 	Files   map[string][]byte // the files that the profile names
 	Seed    uint64
 	Prefix  string // prefix of the run's names at the broker
-	Traced  int64  // trace sampling interval in messages; see load.Config.TraceEvery
+	Traced  int64  // one message in this many is traced; see load.Config.TraceEvery
 }
 
 // start tells an instance where the provisioned run is and what its share is. The instance then
@@ -50,17 +50,17 @@ type start struct {
 // instruction is a message from the lead to an instance. The zero value is a heartbeat.
 type instruction struct {
 	Refused string // why the instance is rejected
-	Late    bool   // the run started without this instance; wait for the end
+	Late    bool   // the run started without this instance, which must wait for it to end
 	Task    *Task
 	Verify  *Resources
 	Start   *start
-	Clock   *origin         // the run's clock was set
+	Clock   *origin         // set the run's clock to this origin
 	Begin   bool            // start the load
 	Stop    bool            // finish the work in progress
 	GiveUp  bool            // abort the work in progress
 	Fail    *service.Shares // override the default fractions of simulated failures
 	Heal    bool            // restore the default fractions
-	Measure time.Duration   // time at which the measured load started or ended; 0 if unset
+	Measure time.Duration   // take a usage reading: the measured load started or ended at this time; 0 if unset
 	End     bool            // the run is over or cancelled
 	Pause   bool            // like End, but stay connected for further runs
 	Again   bool            // after Pause: join the next run
@@ -74,8 +74,8 @@ type report struct {
 	Verified bool          // the instance has found the Resources
 	Failed   string        // why the instance cannot do its share
 	Status   *status
-	InTime   bool     // the instance's clock is synchronised
-	Walked   bool     // the instance's schedule has ended
+	InTime   bool     // the instance has set its copy of the run's clock
+	Walked   bool     // the instance has gone through its whole schedule, or was stopped
 	Done     *outcome // the instance's share is done, and no event follows
 	Idle     bool     // after Pause: the instance's share has ended
 }
@@ -85,7 +85,7 @@ type status struct {
 	Pool      postgres.PoolStats
 	Simulated int64 // number of simulated handler failures
 	CPU       time.Duration
-	WrongBy   time.Duration // largest possible clock error so far
+	WrongBy   time.Duration // largest possible error of the instance's clock so far
 }
 
 // outcome is an instance's final report about itself.

@@ -14,11 +14,12 @@ import (
 // Validity limits of a distributed run.
 const (
 	// Clock error distorts latencies that start on one machine and end on another. It is reported
-	// when it exceeds both maxClockError and maxClockErrorShare of the median sojourn.
+	// when it exceeds both maxClockError and maxClockErrorShare of the median sojourn, the time
+	// from when a message is due until it is done.
 	maxClockError      = time.Millisecond
 	maxClockErrorShare = 0.1
-	// maxEventDelay is the sampling interval of message ages. An event that arrives later misses
-	// its sample.
+	// maxEventDelay limits how long an event may take to reach the lead. It is the interval at
+	// which the lead samples message ages, so a slower event misses its sample.
 	maxEventDelay = 100 * time.Millisecond
 )
 
@@ -58,7 +59,7 @@ func (l *Lead) Metrics() (all []metrics.Instance) {
 	return all
 }
 
-// Report implements part.Part.
+// Report implements part.Part. It records lost instances and each instance's findings.
 func (l *Lead) Report(_ *part.Outcome, res *result.Result, f *verdict.Findings) {
 	l.mu.Lock()
 	for _, lost := range l.losses {

@@ -22,7 +22,7 @@ func newLoadShare(_ context.Context, i *instance, s *start) (share, error) {
 	l, err := load.New(load.Config{
 		Profile: i.profile, Run: i.task.Run, Seed: i.task.Seed, Share: s.Share, Files: i.files, Base: i.clock.run, Driver: driver, Plan: &s.Plan,
 		Observers:  func(...event.LoadObserver) event.LoadObserver { return i.events },
-		Unobserved: true, // the lead runs the load's own observers
+		Unobserved: true, // the load's own observers run on the lead, which receives all events
 		Links:      i.events, TraceEvery: i.task.Traced,
 	})
 	if err != nil {
@@ -38,7 +38,7 @@ func (s loadShare) Run(ctx context.Context) error {
 	return nil
 }
 
-// Fail implements share. Publishers have no failure model.
+// Fail implements share. It does nothing, because only handlers simulate failures.
 func (loadShare) Fail(service.Shares) {}
 
 // Heal implements share.
@@ -54,7 +54,7 @@ func (s loadShare) Punctuality() load.Punctuality { return s.Load.Punctuality(0)
 type workShare struct{ *workergroup.Connected }
 
 func newWorkShare(ctx context.Context, i *instance, s *start) (share, error) {
-	if err := i.checkEffect(&s.Workers.Effect); err != nil { // the workers' effect may differ from the profile's
+	if err := i.checkEffect(&s.Workers.Effect); err != nil { // prepare checked the profile's effect, but this one may differ
 		return nil, err
 	}
 	driver, err := open.Driver(i.servers.Broker.For(i.profile, i.task.Run, i.task.Prefix), s.Scope, s.Workers.Workers.Heartbeat)
@@ -69,20 +69,20 @@ func newWorkShare(ctx context.Context, i *instance, s *start) (share, error) {
 	return workShare{w}, err
 }
 
-// Begin implements share. Workers consume as soon as they connect.
+// Begin implements share. It does nothing, because workers consume as soon as they connect.
 func (w workShare) Begin() {}
 
-// Walked implements share.
+// Walked implements share. It returns nil, because workers have no schedule.
 func (w workShare) Walked() <-chan struct{} { return nil }
 
 // Fail implements share.
 func (w workShare) Fail(window service.Shares) { w.Open(window) }
 
-// Heal implements share.
+// Heal implements share. Service.Close ends the simulated failures; the workers keep running.
 func (w workShare) Heal() { w.Service.Close() }
 
 // Status implements share.
 func (w workShare) Status(s *status) { s.Simulated, s.Pool = w.Simulated(), w.Pool() }
 
-// Punctuality implements share.
+// Punctuality implements share. It is empty, because workers have no schedule.
 func (w workShare) Punctuality() load.Punctuality { return load.Punctuality{} }

@@ -28,8 +28,8 @@ func (l *Lead) team(role string) team {
 // giveUpTimeout is how long instances have to send their remaining events after an abort.
 const giveUpTimeout = 5 * time.Second
 
-// run starts each instance, and returns when all are done or lost, or giveUpTimeout after ctx is
-// done.
+// run starts each instance with the instruction that startFor returns for its index. It returns
+// when all are done or lost, or giveUpTimeout after ctx is done.
 func (t *team) run(ctx context.Context, start func(i int) *start, to codec.Observers) {
 	for i, m := range t.members {
 		m.start(start(i), to)
@@ -91,7 +91,8 @@ func (l *Lead) Publishers(plan *topology.Plan, scope string, links event.LinkObs
 	return &Publishers{team: l.team(RoleLoad), plan: requested, scope: scope, links: links, walked: make(chan struct{})}
 }
 
-// Run implements load.Remote.
+// Run implements load.Remote. It gives each load instance its share of the schedule, and passes
+// their events to observer until all are done.
 func (p *Publishers) Run(ctx context.Context, observer event.LoadObserver) error {
 	go func() {
 		p.awaitAll(context.WithoutCancel(ctx), func(m *member) <-chan struct{} { return m.walked })
@@ -103,13 +104,15 @@ func (p *Publishers) Run(ctx context.Context, observer event.LoadObserver) error
 	return nil
 }
 
-// Begin implements load.Remote.
+// Begin implements load.Remote. It sends the run's clock to the instances and starts their
+// schedules.
 func (p *Publishers) Begin() { p.send(instruction{Clock: p.clock(), Begin: true}) }
 
-// Walked implements load.Remote.
+// Walked implements load.Remote. The channel is closed when every instance has reached the end of
+// its schedule or is lost.
 func (p *Publishers) Walked() <-chan struct{} { return p.walked }
 
-// Punctuality implements load.Remote.
+// Punctuality implements load.Remote. It returns how well each instance kept to its schedule.
 func (p *Publishers) Punctuality() (all []load.Punctuality) {
 	for _, m := range p.members {
 		m.mu.Lock()
@@ -148,16 +151,17 @@ func (w *Workers) Run(ctx context.Context) error {
 	return nil
 }
 
-// Synchronise implements workergroup.Remote.
+// Synchronise implements workergroup.Remote. It sends the run's clock to the instances, and waits
+// until they have adopted it.
 func (w *Workers) Synchronise(ctx context.Context) {
 	w.send(instruction{Clock: w.clock()})
 	w.awaitAll(ctx, func(m *member) <-chan struct{} { return m.synced })
 }
 
-// Open overrides the default failure shares until Close.
+// Open overrides the default fractions of simulated handler failures until Close.
 func (w *Workers) Open(window service.Shares) { w.send(instruction{Fail: &window}) }
 
-// Close restores the default failure shares.
+// Close restores the default fractions of simulated failures. The instances keep running.
 func (w *Workers) Close() { w.send(instruction{Heal: true}) }
 
 // Simulated returns the total number of simulated failures that the instances have reported.
@@ -168,7 +172,7 @@ func (w *Workers) Simulated() (sum int64) {
 	return sum
 }
 
-// Pool implements workergroup.Remote.
+// Pool implements workergroup.Remote. It sums the statistics of the instances' database pools.
 func (w *Workers) Pool() (sum postgres.PoolStats) {
 	for _, m := range w.members {
 		sum = sum.Plus(m.latestStatus().Pool)
@@ -176,5 +180,5 @@ func (w *Workers) Pool() (sum postgres.PoolStats) {
 	return sum
 }
 
-// Deaths implements workergroup.Remote. The Lead reports lost instances.
+// Deaths implements workergroup.Remote. It returns nil, because Lead.Report records lost instances.
 func (w *Workers) Deaths() []error { return nil }

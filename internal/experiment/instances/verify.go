@@ -74,7 +74,7 @@ func (i *instance) verifyBroker(ctx context.Context, s *Resources) error {
 	}
 	publisher.Abort()
 	<-publisher.Done()
-	if _, err := ns.Depth(ctx, s.Queue); errors.Is(err, admin.ErrNotFound) { // other errors pass: a publish-only user may lack the permission
+	if _, err := ns.Depth(ctx, s.Queue); errors.Is(err, admin.ErrNotFound) { // other errors are ignored: a publish-only user may not be allowed to read the depth
 		return err
 	}
 	return nil
@@ -100,8 +100,9 @@ var (
 	errHost    = errors.New("the host is not allowed on this member")
 )
 
-// checkEffect rejects effects that the lead may not make a member perform. Loopback also needs
-// --allow-host, so that the lead cannot reach the member's local services.
+// checkEffect rejects effects that the lead may not make a member perform: commands, and HTTP calls
+// to a host that --allow-host does not list. That includes loopback, so that the lead cannot reach
+// the member's local services.
 func (i *instance) checkEffect(e *profile.Effect) error {
 	switch {
 	case e.Kind == profile.EffectCommand:

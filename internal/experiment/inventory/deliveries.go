@@ -10,12 +10,14 @@ import (
 	"spillway/internal/result/verdict"
 )
 
-// maxReturns is the last bucket, which also holds all higher counts, as in retries_per_message.
+// maxReturns is the highest count that has a bucket. That bucket also holds all higher counts, as
+// in the result's retries_per_message.
 const maxReturns = 64
 
-// DeliveryCounts counts deliveries by the broker's delivery count (earlier failures) and acquired
-// count (earlier deliveries). It is used only if retries return messages to the broker instead of
-// republishing them. It is safe for concurrent use.
+// DeliveryCounts is the part that builds histograms of two counters that the broker attaches to
+// each delivery: the delivery count (earlier failures) and the acquired count (earlier deliveries).
+// It is used only if retries return messages to the broker instead of republishing them. It is safe
+// for concurrent use.
 type DeliveryCounts struct {
 	part.None
 	event.NopWork

@@ -20,9 +20,10 @@ import (
 	"spillway/workers/inbox"
 )
 
-// EventRelay is the part that publishes the stock-refused events from the inventory's outbox. The
-// workers write the rows and a relay from the load side publishes them. Those packages share only
-// the table, and are wired together here.
+// EventRelay is the part that publishes the stock-refused events from the inventory's outbox table.
+// The workers write a row for each order that they refuse, and relays of package outbox, which the
+// load also uses, publish the rows. The two packages share only the table, and are wired together
+// here.
 type EventRelay struct {
 	part.None
 
@@ -40,20 +41,20 @@ type EventRelay struct {
 type EventsConfig struct {
 	Profile     *profile.Profile
 	Run         string
-	DB          *postgres.DB // a dedicated pool of EventConnections, so that relays do not wait for handlers; closed by Close
+	DB          *postgres.DB // a dedicated pool with EventConnections connections, so that relays do not wait for handlers; closed by Close
 	Driver      broker.Driver
 	Exchange    string
 	Base        *event.Clock
 	MeasureFrom time.Duration
 	Links       event.LinkObserver
-	Kill        func(outbox.Point) bool // whether a relay crashes at a point
+	Kill        func(outbox.Point) bool // reports whether a relay should simulate a crash at this point
 	Dead        func() bool             // whether a server has died, so that draining is pointless
 	Undrained   func()                  // called if events are left at the drain timeout
 }
 
 const (
-	// eventsWindow is the maximum number of unconfirmed events per relay. It is at the knee of the
-	// throughput curve; see load.confirm_window.
+	// eventsWindow is the maximum number of unconfirmed events per relay. A larger window hardly
+	// raises throughput; see the profile key load.confirm_window.
 	eventsWindow = 256
 	// stopTimeout bounds the graceful stop of the relays.
 	stopTimeout = 10 * time.Second
@@ -127,10 +128,11 @@ func (r *EventRelay) recordRow(row postgres.RefusalRow) error {
 	return nil
 }
 
-// Stored records an event that was found in its queue. An invalid id matches no row.
+// Stored records an event that the audit found in the event queue. An event with an invalid id
+// counts as one that matches no outbox row.
 func (r *EventRelay) Stored(run, messageID string, truth *ledger.Truth) {
 	if run != r.cfg.Run {
-		truth.Stored(envelope.NoSeq, ledger.InWork) // foreign, whichever queue it is in
+		truth.Stored(envelope.NoSeq, ledger.InWork) // counts as another run's message, whichever queue is named
 		return
 	}
 	var id pgtype.UUID
@@ -141,8 +143,8 @@ func (r *EventRelay) Stored(run, messageID string, truth *ledger.Truth) {
 // QueueRead marks the event queue as completely read. Unless it is called, Report reports nothing.
 func (r *EventRelay) QueueRead() { r.queueRead = true }
 
-// Report implements part.Part. It reconciles refusals, rows and events. An incomplete audit
-// invalidates the run elsewhere.
+// Report implements part.Part. It reconciles refusals, outbox rows and published events. After an
+// incomplete audit it reports nothing, since the run is invalid anyway.
 func (r *EventRelay) Report(_ *part.Outcome, res *result.Result, f *verdict.Findings) {
 	if r.result == nil || !r.queueRead {
 		return

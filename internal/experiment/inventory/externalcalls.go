@@ -18,7 +18,7 @@ import (
 )
 
 // ExternalCalls is the part that manages effects outside the database: the simulated HTTP service
-// that handlers call, and the relay that makes the calls for them.
+// that handlers call and, with effect.via intent, the relay that makes the calls for them.
 type ExternalCalls struct {
 	part.None
 
@@ -92,8 +92,8 @@ func (ec *ExternalCalls) url(e *profile.Effect) string {
 }
 
 // HandlerEffect returns the effect that the workers should perform. It is none if a relay makes the
-// calls, or in a later redrive, when the simulated service has ended with its run. The receiver may
-// be nil.
+// calls. The receiver may be nil, as in a redrive after the run; the simulated service has then
+// ended with its run, so calls to it become none too.
 func (ec *ExternalCalls) HandlerEffect(e profile.Effect) profile.Effect {
 	if e.Via == profile.ViaIntent || e.UsesBuiltinEndpoint() && ec == nil {
 		return profile.Effect{Kind: profile.EffectNone}
@@ -219,8 +219,8 @@ func (ec *ExternalCalls) reportRelay(out *result.Effect, f *verdict.Findings) {
 	}
 }
 
-// compare reconciles the simulated service's record with the applied messages. An entry that
-// matches none counts as unapplied.
+// compare reconciles the simulated service's record with the messages that were applied in the
+// database. An effect whose message was not applied counts as unapplied.
 func (ec *ExternalCalls) compare() *result.Service {
 	out := &result.Service{}
 	out.Calls = ec.service.Record(func(id string, effects int64) {

@@ -6,9 +6,9 @@ import (
 	"spillway/internal/result/verdict"
 )
 
-// suggestHTTPSettings suggests the settings for a service that expects a bare key, or that refuses
-// orders with status 409. It relies on message counts, since handlers in other processes do not
-// report HTTP statuses.
+// suggestHTTPSettings suggests the settings for a service that expects its idempotency key without
+// quotes, or that refuses orders with status 409. It guesses from message counts, since handlers in
+// other processes do not report HTTP statuses.
 func suggestHTTPSettings(e *profile.Effect, m *result.Messages, f *verdict.Findings) {
 	if !e.Key || e.Via == profile.ViaIntent {
 		return

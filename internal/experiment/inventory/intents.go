@@ -26,10 +26,11 @@ type intentTask struct {
 	BareKey  bool            // whether that key is sent without quotes
 }
 
-// intentRelay performs the effects that handlers have recorded as intents. It runs in a child
-// process, so that calls continue while the workers or the run are frozen, and so that a crash
-// between a call and its record shows what the idempotency key is for. The child is the same
-// binary. It reads its task from stdin, and exits when stdin is closed.
+// intentRelay makes the HTTP calls that handlers have recorded in the database as intents. It runs
+// in a child process for two reasons: calls continue while the workers or the run are frozen, and
+// the relay can crash between making a call and recording it, which repeats the call and so tests
+// the idempotency key. The child is the same binary. It reads its task from stdin, and exits when
+// stdin is closed.
 type intentRelay struct {
 	task   intentTask
 	deaths atomic.Int64
@@ -49,7 +50,7 @@ func (r *intentRelay) LastError() string {
 }
 
 // Run keeps a relay process running until ctx is done, restarting it when it dies. It returns nil
-// if the last process ran to the end, and its error otherwise.
+// if the last process was still running then, and that process's error otherwise.
 func (r *intentRelay) Run(ctx context.Context) (err error) {
 	for tries := 0; ctx.Err() == nil; tries++ {
 		if err = r.runProcess(ctx); err == nil {
@@ -61,8 +62,8 @@ func (r *intentRelay) Run(ctx context.Context) (err error) {
 	return err
 }
 
-// intentTimeout is how long a stopping process has to finish its current call. After that, the row
-// waits for its lease to expire.
+// intentTimeout is how long a stopping process has to finish its current call before it is killed.
+// The intent of an unfinished call stays reserved until its lease expires.
 const intentTimeout = 5 * time.Second
 
 // runProcess runs one process. It returns nil when ctx is done, and an error if the process dies

@@ -14,26 +14,26 @@ import (
 	"spillway/internal/result/verdict"
 )
 
-// Order is the part that measures the cost of keeping an order's events in sequence, and audits
-// that sequence. It exists only in runs whose events can overtake each other. It is safe for
-// concurrent use.
+// Order is the part that checks whether the events of each customer order were applied in sequence,
+// and measures what keeping that sequence costs in waiting. It exists only in runs whose events can
+// overtake each other. It is safe for concurrent use.
 type Order struct {
 	part.None
 	event.NopLoad
 	event.NopWork
 
 	policy   string
-	limit    *int64 // allowed violations; nil uses the policy's guarantee
+	limit    *int64 // expect.order_violations; if nil, the policy decides what is allowed
 	breaches Breaches
 	found    ledger.Order // order violations that the audit found
 
 	mu          sync.Mutex              // guards all below
-	waitStarts  map[int64]time.Duration // start of each current wait, by sequence
-	republished map[int64]bool          // published more than once, so its position in a shard proves nothing
+	waitStarts  map[int64]time.Duration // when each deferred event began to wait, by sequence number
+	republished map[int64]bool          // messages published more than once, which may be out of order without a violation
 	cost        result.Order
 }
 
-// Breaches reads the events that changed their order's state out of sequence.
+// Breaches calls each for every event that changed its order's state out of sequence.
 type Breaches func(ctx context.Context, each func(postgres.OrderBreach) error) error
 
 // NewOrder returns an Order for a profile whose events can overtake each other.
@@ -43,7 +43,7 @@ func NewOrder(p *profile.Profile, breaches Breaches) *Order {
 	return o
 }
 
-// Sent implements event.LoadObserver.
+// Sent implements event.LoadObserver. In a sharded run, it records which messages were republished.
 func (o *Order) Sent(e event.Sent) {
 	if !e.Republish || !o.found.RequireShardOrder {
 		return
@@ -53,7 +53,8 @@ func (o *Order) Sent(e event.Sent) {
 	o.republished[e.Seq] = true
 }
 
-// Handled implements event.WorkObserver.
+// Handled implements event.WorkObserver. An event that arrived before its predecessors waits until
+// it is processed or parked.
 func (o *Order) Handled(e event.Handled) {
 	switch e.Result {
 	case event.Early:
@@ -101,7 +102,8 @@ func (o *Order) endWait(seq int64, at time.Duration) {
 	o.cost.WaitedSecondsMax = max(o.cost.WaitedSecondsMax, (at - since).Seconds())
 }
 
-// Effect records a message that was ignored as stale.
+// Effect receives a message's row from the audit. A message that was ignored as stale may have been
+// overtaken, unless it was republished.
 func (o *Order) Effect(e postgres.EffectRow) {
 	if e.Ignored == 0 {
 		return
@@ -113,7 +115,7 @@ func (o *Order) Effect(e postgres.EffectRow) {
 	}
 }
 
-// Audit implements part.Part.
+// Audit implements part.Part. It counts the state changes that went backwards or skipped a version.
 func (o *Order) Audit(ctx context.Context, _ *ledger.Truth) error {
 	return o.breaches(ctx, func(b postgres.OrderBreach) error {
 		o.found.Changed(b.Seq, b.Backwards())
@@ -121,8 +123,8 @@ func (o *Order) Audit(ctx context.Context, _ *ledger.Truth) error {
 	})
 }
 
-// Report implements part.Part. It checks the findings against the policy's guarantee. Without a
-// guarantee, violations are only a warning unless the profile sets a limit.
+// Report implements part.Part. It checks the violations against what order.policy guarantees. With
+// the policy none, they cause only a warning, unless the profile sets a limit.
 func (o *Order) Report(_ *part.Outcome, res *result.Result, f *verdict.Findings) {
 	o.mu.Lock()
 	defer o.mu.Unlock()

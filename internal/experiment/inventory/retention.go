@@ -17,7 +17,8 @@ import (
 )
 
 // Retention is the part that purges old claims (deduplication rows) from the inbox. It remembers
-// them for the audit, which must find a claim without an effect even after the claim was purged.
+// which it has purged, so that the audit can still detect a message that was claimed but had no
+// effect.
 type Retention struct {
 	part.None
 
@@ -27,7 +28,7 @@ type Retention struct {
 	purge part.Background
 
 	mu     sync.Mutex
-	purged bitset // by sequence; guarded by mu
+	purged bitset // by sequence number; guarded by mu
 }
 
 // NewRetention returns a Retention that owns db, and closes it in Close. onPurge receives the
@@ -57,10 +58,11 @@ func (r *Retention) Start(hard context.Context) error {
 	return nil
 }
 
-// Finish implements part.Part. The audit reads the remaining claims from the inbox.
+// Finish implements part.Part. It stops purging, so that the audit can read the remaining claims
+// from the inbox.
 func (r *Retention) Finish(context.Context) { r.purge.Stop() }
 
-// Audit implements part.Part.
+// Audit implements part.Part. It adds the purged claims to truth.
 func (r *Retention) Audit(_ context.Context, truth *ledger.Truth) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()

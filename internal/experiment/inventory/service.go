@@ -21,8 +21,8 @@ import (
 const keyHeader = "Idempotency-Key"
 
 // remoteService simulates an unreliable HTTP service: it is slow, rate-limits, is sometimes
-// unavailable, and sometimes performs the effect but responds with an error. Its record of effects
-// is the ground truth, which callers may not know.
+// unavailable, and sometimes performs the effect but responds with an error. A caller therefore
+// cannot always tell whether its call had an effect, but the service's own record is exact.
 type remoteService struct {
 	settings profile.Remote
 	server   *http.Server
@@ -32,12 +32,13 @@ type remoteService struct {
 
 	mu         sync.Mutex           // guards all below
 	calls      int64                // number of calls, whatever the response
-	runEffects sparse.Table[record] // effects of the run's messages, by sequence
-	keys       map[string]bool      // keys of other calls that had their effect
-	effects    map[string]int64     // effects of other messages, by id
+	runEffects sparse.Table[record] // effects of the run's messages, by sequence number
+	keys       map[string]bool      // idempotency keys that had their effect, of calls not in runEffects
+	effects    map[string]int64     // number of effects by message id, of calls not in runEffects
 }
 
-// record holds the effects of one of the run's messages. The idempotency key is the message id.
+// record counts the effects of one of the run's messages. The idempotency key is the message id, so
+// it need not be stored.
 type record struct {
 	effects uint32
 	keyed   bool // one of the calls carried the key
@@ -67,14 +68,15 @@ func (r *remoteService) URL() string { return "http://" + r.address + "/" }
 // Close stops the server immediately.
 func (r *remoteService) Close() error { return r.server.Close() }
 
-// ServeHTTP implements http.Handler.
+// ServeHTTP implements http.Handler. It takes the configured time, then responds with a random
+// outcome.
 func (r *remoteService) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	id, err := messageID(req.Body)
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return
 	}
-	work := time.NewTimer(r.settings.Time) // continues after the caller has given up, as a real service would
+	work := time.NewTimer(r.settings.Time) // the effect happens even if the caller gives up, as at a real service
 	<-work.C
 	w.WriteHeader(r.respond(id, req.Header.Get(keyHeader), rand.Float64()))
 }
@@ -115,7 +117,7 @@ func (r *remoteService) respond(id, key string, draw float64) int {
 }
 
 // apply performs the effect, unless a call with the same key already has. The run's own messages
-// are stored compactly, by sequence.
+// are stored compactly, by sequence number.
 func (r *remoteService) apply(id, key string) {
 	if seq := envelope.Sequence(r.run, &envelope.Headers{Seq: envelope.NoSeq}, id); seq != envelope.NoSeq && (key == "" || key == strconv.Quote(id)) {
 		known := r.runEffects.At(seq)
@@ -134,8 +136,9 @@ func (r *remoteService) apply(id, key string) {
 	}
 }
 
-// Record calls each for every message that had effects, with their number, and returns the total
-// number of calls. The ids of the run's own messages are rebuilt without their timestamp.
+// Record calls the given function for every message that had effects, with their number. It returns
+// how many HTTP calls the service received. The ids of the run's own messages are rebuilt without
+// their timestamp.
 func (r *remoteService) Record(each func(messageID string, effects int64)) (calls int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -13,8 +13,9 @@ import (
 	"spillway/internal/result/verdict"
 )
 
-// Subscriber is a second consumer of the orders exchange. It only counts what reaches its queue:
-// the orders and, with return_via exchange, the retries that leak from the inventory's workers.
+// Subscriber is a second consumer of the orders exchange, with its own queue. It only counts what
+// reaches that queue: the orders and, with topology.return_via exchange, the retries of the
+// inventory's workers, which are not meant for it.
 type Subscriber struct {
 	part.None
 
@@ -29,8 +30,8 @@ type SubscriberConfig struct {
 	Run         string // only this run's messages count
 	Driver      broker.Driver
 	Queue       string
-	Ready       func(ctx context.Context) (int, error) // returns the depth of Queue
-	Drain       time.Duration                          // drain timeout
+	Ready       func(ctx context.Context) (int, error) // returns the number of ready messages in Queue
+	Drain       time.Duration                          // bounds the wait in Finish
 	Dead        func() bool                            // whether the broker has died, so that draining is pointless
 	ConnChanged func(e event.ConnState)                // receives the result of each connection attempt
 	Now         func() time.Duration
@@ -44,8 +45,8 @@ func NewSubscriber(cfg SubscriberConfig) *Subscriber {
 const (
 	// SubscriberName is the name of the subscriber's connection, which counts as a worker's.
 	SubscriberName = "spillway-subscriber"
-	// subscriberPrefetch is at the knee of the throughput curve, as for the workers of the fast
-	// profiles, so that counting never slows the broker.
+	// subscriberPrefetch is the prefetch above which throughput hardly grows, so that the
+	// subscriber never slows the broker. The workers of the fast profiles use the same value.
 	subscriberPrefetch = 200
 	// subscriberQuiet is how long the queue must stay empty and idle to count as drained. It is
 	// longer than the broker takes to deliver a message that it has written.

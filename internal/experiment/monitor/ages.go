@@ -12,7 +12,7 @@ import (
 // owns it until Run returns.
 type ages struct {
 	work, retry, parking, unsettled samples
-	times                           samples // when the samples of work were taken
+	times                           samples // the time of each sample in work, downsampled alike
 	tiers                           map[string]*samples
 
 	last time.Duration // time of the last sample
@@ -25,7 +25,7 @@ func (a *ages) add(v ledger.View) {
 	}
 	a.last = v.At
 	a.times.add(max(0, v.At))
-	a.work.add(max(v.Work, v.WorkBound)) // an upper bound that the history corrects
+	a.work.add(max(v.Work, v.WorkBound)) // an upper bound, which revised corrects after the audit
 	a.retry.add(v.Retry)
 	a.parking.add(v.Parking)
 	a.unsettled.add(v.Unsettled)
@@ -69,7 +69,7 @@ func (s *samples) add(age time.Duration) {
 	s.longest, s.last = max(s.longest, age), age
 	if s.n%(1<<s.halved) == 0 {
 		if len(s.kept) == maxSamples {
-			s.halve() // this sample falls on the new stride
+			s.halve() // the current sample is also one to keep at the doubled spacing
 		}
 		s.kept = append(s.kept, age)
 	}

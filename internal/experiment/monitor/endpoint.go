@@ -26,11 +26,11 @@ const closeTimeout = 5 * time.Second
 // Endpoint exports nothing.
 type Endpoint struct {
 	Addr string                                  // host:port; "" is metrics.DefaultAddr
-	Push func(prometheus.Gatherer) (stop func()) // called for each run; may be nil
+	Push func(prometheus.Gatherer) (stop func()) // starts pushing a run's metrics elsewhere; may be nil
 
 	// The goroutine that starts the runs owns the next four fields.
 	server     *metrics.Server
-	target     string // file that announces the server to the stack's Prometheus; "" if not announced
+	target     string // file that announces the server to the Prometheus that spillway started; "" if none
 	persistent bool   // the servers of the latest run outlive the command
 	logf       func(format string, args ...any)
 
@@ -84,7 +84,8 @@ func (e *Endpoint) replace(run prometheus.Gatherer, now time.Time) {
 	e.latest, e.result = run, nil
 }
 
-// freeze keeps the last values of the latest run, so that its ledger can be freed.
+// freeze replaces the live metrics of the latest run with a copy of their last values, so that the
+// run's ledger can be freed.
 func (e *Endpoint) freeze(run prometheus.Gatherer, res *result.Result, now time.Time) {
 	families, err := run.Gather()
 	e.mu.Lock()
@@ -93,7 +94,7 @@ func (e *Endpoint) freeze(run prometheus.Gatherer, res *result.Result, now time.
 	if res == nil {
 		return
 	}
-	if final, err := metrics.OfResult(res); err == nil { // the run has registered the same series
+	if final, err := metrics.OfResult(res); err == nil { // an error is not expected: the run has already registered the same series
 		e.result = &finished{final, now}
 	}
 }
@@ -115,7 +116,7 @@ func (e *Endpoint) Close() {
 	if e == nil || e.server == nil {
 		return
 	}
-	if (e.result != nil || len(e.earlier) > 0) && (e.persistent || e.watchedByOthers()) { // otherwise the values would never be queried
+	if (e.result != nil || len(e.earlier) > 0) && (e.persistent || e.watchedByOthers()) { // otherwise nobody could query the final values
 		e.serveFinalScrape()
 	}
 	e.withdraw()

@@ -35,7 +35,7 @@ type Errors struct {
 }
 
 type errorKey struct {
-	text  string // "" for the errors beyond a limit
+	text  string // "" for the errors beyond maxTrackedErrors or maxListedErrors
 	class event.Result
 }
 
@@ -73,8 +73,8 @@ func (e *Errors) Report(_ *part.Outcome, res *result.Result, _ *verdict.Findings
 	}
 }
 
-// redacted returns the counts by publishable text. Texts are masked before they are truncated,
-// which could split a secret.
+// redacted returns the counts with secrets and local ports masked in the texts, and long texts
+// truncated. Masking comes first, because a truncated secret would not be recognised.
 func (e *Errors) redacted() map[errorKey]int64 {
 	e.mu.Lock()
 	defer e.mu.Unlock()

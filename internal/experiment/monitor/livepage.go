@@ -22,7 +22,7 @@ func (m *Monitor) startPage() {
 	})
 }
 
-// stepLength is the time between two steps of the live page.
+// stepLength is the time between two steps, the data points that the live page receives.
 const stepLength = time.Second / live.StepsPerSecond
 
 // step sends the live page its next step when that is due. A pprof label marks the cost in CPU

@@ -1,6 +1,7 @@
 // Package monitor is the part that watches a run. It samples message ages ten times a second and
 // queue depths once a second. The samples feed series.csv, the metrics, the terminal panel and the
-// live page. It also reports the latencies, ages and signals of the result.
+// live page. It also fills in the result's latencies, ages and signals (reconnects, blocked time
+// and the like).
 package monitor
 
 import (
@@ -46,13 +47,13 @@ type Config struct {
 	Base       *event.Clock
 	Messages   Messages
 	Gaps       func() ledger.Gaps // returns the measurements known to be unavailable; may be nil
-	Revised    bool               // rewrite the series after the audit
+	Revised    bool               // rewrite series.csv after the audit, for a service whose completions are learnt late
 	Endpoint   *Endpoint          // exports the metrics; nil for none
 	TargetsDir string             // Prometheus file discovery directory, or ""
 	Persistent bool               // the servers outlive the run
 
 	Instances func() []metrics.Instance // nil in a single-instance run
-	Stages    func() map[string]float64 // seconds by stage; nil for a run without observers
+	Stages    func() map[string]float64 // total seconds that messages spent in each stage of processing; nil if not tracked
 
 	Page     *live.Page     // nil without a live page
 	Progress func(Progress) // called once a second; may be nil
@@ -144,7 +145,7 @@ func (m *Monitor) CloseFiles() { m.series.close(m.cfg.Base.Now()) }
 // FilesErr returns the first error in writing the series or the latency logs.
 func (m *Monitor) FilesErr() error { return m.series.err }
 
-// ShowVerdict exports the verdict, the account and the measures as metrics.
+// ShowVerdict exports the verdict, the message counts and the four measures as metrics.
 func (m *Monitor) ShowVerdict(res *result.Result) {
 	m.result = res
 	m.Metrics.SetResult(res)

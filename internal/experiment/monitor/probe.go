@@ -27,7 +27,8 @@ type depths struct {
 	Ready map[string]int // by queue name
 }
 
-// listener receives the probe's samples. Each method is called by one goroutine.
+// listener receives the probe's samples. Each method is called from its own goroutine, so the two
+// may run concurrently.
 type listener interface {
 	ObserveView(ledger.View)
 	Measured(depths)
@@ -76,8 +77,8 @@ func (p *probe) view() {
 	p.cfg.Listen.ObserveView(v)
 }
 
-// pollDepths polls the queue depths. An error leaves a gap; link events report an unreachable
-// broker.
+// pollDepths polls the queue depths. A failed poll is skipped silently, because the clients'
+// connection events already report an unreachable broker.
 func (p *probe) pollDepths(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, depthTimeout)
 	defer cancel()

@@ -17,7 +17,8 @@ const (
 	minSamples    = 100                    // number of confirm latencies; with fewer, the p99 is the maximum
 )
 
-// Report implements part.Part.
+// Report implements part.Part. It writes the latencies, ages and signals into the result, and
+// checks the validity limits and the clients' connections.
 func (m *Monitor) Report(o *part.Outcome, res *result.Result, f *verdict.Findings) {
 	res.Latency = m.LatencySummaries()
 	gaps := m.gaps()

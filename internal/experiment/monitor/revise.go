@@ -9,7 +9,8 @@ import (
 	"spillway/internal/result"
 )
 
-// revised returns the ages corrected by the messages' actual completion times. With a nil history,
+// revised returns the ages, corrected by the messages' actual completion times in h. A user's
+// service is polled for completions, so the ages sampled during its run are too high. h is nil if
 // the samples need no correction.
 func (a *ages) revised(h *ledger.History) result.OldestAges {
 	out := a.summary()
@@ -27,7 +28,7 @@ func (a *ages) revised(h *ledger.History) result.OldestAges {
 		unsettled.add(age)
 		work.add(min(a.work.kept[i], age))
 	}
-	if a.times.halved > 0 { // the highest sample may have been dropped
+	if a.times.halved > 0 { // downsampling may have dropped the highest sample
 		work.longest = min(a.work.longest, longest)
 	}
 	unsettled.longest, unsettled.last = longest, min(h.Age(a.last), longest)

@@ -15,8 +15,9 @@ import (
 // scrapeTimeout bounds the wait for Prometheus, whose interval is 1 s, to scrape the final values.
 const scrapeTimeout = 5 * time.Second
 
-// announce registers the endpoint with the stack's Prometheus through file discovery. Runs on the
-// same stack share one file.
+// announce registers the endpoint, through file discovery in dir, with the Prometheus of the stack
+// (the servers that spillway started). Consecutive runs on the same stack share one file. An empty
+// dir withdraws the registration.
 func (e *Endpoint) announce(dir, runID string) error {
 	if dir == "" {
 		e.withdraw()
@@ -64,9 +65,11 @@ func (e *Endpoint) watchedByOthers() bool {
 	return len(e.server.Scrapers()) > own
 }
 
-// mustWait reports whether process pid must wait for the final scrape itself, instead of leaving a
-// child process for the stack's Prometheus. Such a child would die with a container's PID 1, while
-// another Prometheus may be scraping from outside.
+// mustWait reports whether this process, whose id is pid, must itself wait for the final scrape
+// instead of leaving a child process behind to serve it. The child is only for the stack's
+// Prometheus, so the process waits if it is not announced there. It also waits if it is a
+// container's PID 1 and another Prometheus is scraping, since the child would die with the
+// container.
 func (e *Endpoint) mustWait(pid int) bool {
 	return e.target == "" || pid == 1 && e.watchedByOthers()
 }

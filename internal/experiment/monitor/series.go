@@ -18,7 +18,8 @@ import (
 )
 
 // logInterval is the length of an interval in the latency logs. Encoding a histogram takes 0.5 ms,
-// so encoding half a dozen every second would add a thirtieth to the CPU time of a busy generator.
+// so encoding half a dozen every second would add a thirtieth to the CPU time of a busy load
+// generator.
 const logInterval = 5 * time.Second
 
 // seriesWriter implements listener. It updates the gauges with each sample, writes a row of the
@@ -30,11 +31,11 @@ type seriesWriter struct {
 	rows    *result.SeriesWriter
 	logs    *latency.Logs
 
-	confirms *latency.Window // the probe's goroutine owns the fields from here to rotated
+	confirms *latency.Window // the probe's goroutine owns the fields from here to rotatedAt
 	storm    stormRates
 	lastView ledger.View
 
-	lastSecond time.Duration // time of the last row, in whole seconds
+	lastSecond time.Duration // time of the last row, as a count of whole seconds
 	lastStep   time.Duration // index of the live page's last step
 	rotated    time.Duration // when the latency logs were last rotated
 
@@ -70,7 +71,7 @@ func openSeries(m *Monitor, dir string, from Sources) (*seriesWriter, error) {
 	return &seriesWriter{Monitor: m, sources: from, file: file, rows: rows, logs: logs, confirms: latency.NewWindow(m.Latencies.Confirm), phase: part.PhaseWarmup}, nil
 }
 
-// ObserveView implements listener.
+// ObserveView implements listener. It receives a sample of the ages ten times a second.
 func (w *seriesWriter) ObserveView(v ledger.View) {
 	w.sources.ObserveView(v)
 	w.lastView = v
@@ -83,15 +84,16 @@ func (w *seriesWriter) ObserveView(v ledger.View) {
 	}
 }
 
-// showProgress updates the panel. It runs without the lock, so that blocked output cannot delay a
-// fault.
+// showProgress updates the panel. It runs without holding mu, which the start of a fault also
+// needs, so that a blocked terminal cannot delay a fault.
 func (w *seriesWriter) showProgress(p Progress) {
 	if w.cfg.Progress != nil {
 		w.cfg.Progress(p)
 	}
 }
 
-// Measured implements listener.
+// Measured implements listener. It passes a poll of the queue depths to the autoscaler, the ledger
+// and the gauges, and keeps it for the next row.
 func (w *seriesWriter) Measured(d depths) {
 	m, p := w.Metrics, w.cfg.Plan
 	ready := readyIn(d.Ready, p.WorkQueues())
@@ -135,7 +137,8 @@ func (w *seriesWriter) updateGauges(v ledger.View) {
 	m.SetRetryDebt(v.RetryDebt)
 }
 
-// tick writes the row for one second and returns its progress.
+// tick writes the row of series.csv for one second, rotates the latency logs when that is due, and
+// returns the progress for the panel.
 func (w *seriesWriter) tick(v ledger.View) Progress {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -153,7 +156,7 @@ func (w *seriesWriter) tick(v ledger.View) Progress {
 	gaps := w.gaps()
 	w.recordErr(w.rows.Write(row, emptyColumns(gaps)...))
 	if w.cfg.Revised {
-		row.OldestWork = result.Seconds(max(v.Work, v.WorkBound)) // an upper bound that the history corrects
+		row.OldestWork = result.Seconds(max(v.Work, v.WorkBound)) // an upper bound, which revise corrects after the audit
 		w.kept = append(w.kept, row)
 	}
 	if w.rotated+logInterval <= v.At {
@@ -193,7 +196,7 @@ func (w *seriesWriter) row(v ledger.View, now snapshot) result.Row {
 	return row
 }
 
-// effects returns n, or nil if effects are not observed.
+// effects returns n, a number of applied messages, or nil if the run does not observe effects.
 func (w *seriesWriter) effects(n int64) *float64 {
 	return w.nilIfUnmeasured(ledger.NoEffects, result.Number(float64(n)))
 }
@@ -257,9 +260,9 @@ type Progress struct {
 	Elapsed  time.Duration // since the first arrival was due
 	Planned  time.Duration // duration of warm-up and load
 	Counts   ledger.Counts
-	Since    ledger.Counts // the counts of the previous snapshot
+	Since    ledger.Counts // Counts as it was Interval ago
 	View     ledger.View
-	Breaker  string   // "" if unknown
+	Breaker  string   // state of the circuit breaker; "" if unknown
 	Faults   []string // active faults
 	Interval time.Duration
 

@@ -15,9 +15,9 @@ import (
 	"spillway/internal/result/verdict"
 )
 
-// signals tracks operational signals that no other part does: connections, the circuit breaker and
-// blocked time. It implements event.LinkObserver and event.BreakerObserver, and is safe for
-// concurrent use.
+// signals tracks what no other part does: reconnects, consumer cancellations, the circuit breaker,
+// and the time for which the broker blocked publishers. It implements event.LinkObserver and
+// event.BreakerObserver, and is safe for concurrent use.
 type signals struct {
 	*linkErrors
 	reconnects   atomic.Int64
@@ -111,9 +111,9 @@ func (s *signals) breakerOpenFor(now time.Duration) time.Duration {
 	return s.breaker.sum(now)
 }
 
-// linkErrors records why connections failed and publishes were not confirmed. The retry loops carry
-// on after such errors, so they are kept here for the findings. It implements part of
-// event.LinkObserver and is safe for concurrent use.
+// linkErrors records why connections failed and why publishes were not confirmed. The clients retry
+// after such errors instead of returning them, so they are kept here for the findings. It
+// implements part of event.LinkObserver and is safe for concurrent use.
 type linkErrors struct {
 	added chan struct{} // capacity 1; signals a new entry in links
 
@@ -178,7 +178,8 @@ func (e *linkErrors) AwaitConnections(ctx context.Context, n int) (known int) {
 	}
 }
 
-// Unconfirmed implements event.LinkObserver.
+// Unconfirmed implements event.LinkObserver. It keeps the first reason for each outcome, except for
+// the workers' retry and parking publishes.
 func (e *linkErrors) Unconfirmed(role string, outcome broker.Outcome, why string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -200,7 +201,7 @@ var linkRoles = [...]struct{ role, are, did string }{
 // the last clients reconnect within seconds, possibly after the work is done.
 const minOutage = 5 * time.Second
 
-// notReconnected is the message of the finding not-reconnected.
+// notReconnected is the message format of the finding with the code "not-reconnected".
 const notReconnected = "%d of %d %s lost their connection and did not reconnect: %s"
 
 // findDisconnected records clients that never connected, or that were disconnected for the rest of
@@ -257,8 +258,9 @@ func (e *linkErrors) warnDrops(f *verdict.Findings) {
 	}
 }
 
-// each calls f for every role with clients that match. It passes their number, the role's total,
-// and the current error of one of them.
+// each calls f for every role that has matching clients. It passes the number of those clients, the
+// number of all clients in the role, the role's words from linkRoles, and the current error of one
+// matching client.
 func (e *linkErrors) each(chosen func(*linkState) bool, f func(n, of int, are, did, why string)) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -6,7 +6,7 @@ import (
 	"spillway/internal/measure/ledger"
 )
 
-// StormMeter measures returns from retry tiers, per second; see storm.Meter.
+// StormMeter measures how many messages return from retry tiers per second; see storm.Meter.
 type StormMeter interface {
 	Poll(now time.Duration) float64
 	Flush(end time.Duration) float64
@@ -16,7 +16,8 @@ type StormMeter interface {
 // Open and Run.
 func (m *Monitor) WatchStorm(meter StormMeter) { m.series.storm.meter = meter }
 
-// stormRates holds the peak rate of returns for each output. The probe's goroutine owns it.
+// stormRates holds the peak rate of messages returning from retry tiers, separately for series.csv
+// and the live page. The probe's goroutine owns it.
 type stormRates struct {
 	meter     StormMeter // nil if returns are not measured
 	row, step float64    // peaks since the last row of the series, and since the last step of the live page
@@ -33,7 +34,8 @@ func (s *stormRates) add(rate float64) {
 	s.row, s.step, s.peak = max(s.row, rate), max(s.step, rate), max(s.peak, rate)
 }
 
-// readAndReset returns and resets s.row or s.step; nil if returns are not measured.
+// readAndReset returns the value of rate, which points to s.row or s.step, and sets it to 0. It
+// returns nil if there is no meter.
 func (s *stormRates) readAndReset(rate *float64) *float64 {
 	if s.meter == nil {
 		return nil
@@ -43,8 +45,9 @@ func (s *stormRates) readAndReset(rate *float64) *float64 {
 	return &taken
 }
 
-// flushStorm adds a last, shorter row and step if the storm peaked after the last full second. The
-// probe must have stopped.
+// flushStorm adds a last, shorter row to the series and a last step to the live page if the storm
+// reached its peak after their latest entry, so that both show the peak. The probe must have
+// stopped.
 func (w *seriesWriter) flushStorm(v ledger.View) {
 	s := &w.storm
 	if s.meter == nil {

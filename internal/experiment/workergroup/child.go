@@ -36,7 +36,7 @@ func RunChild() int {
 // statusEvery is the interval of a child's status reports.
 const statusEvery = 500 * time.Millisecond
 
-// closeTimeout bounds closing a connection.
+// closeTimeout bounds closing the inbox after the workers have stopped.
 const closeTimeout = 5 * time.Second
 
 // taskRunner is the child's side of a worker process.
@@ -110,8 +110,8 @@ func (t *taskRunner) handleCommands(commands *gob.Decoder, cancel context.Cancel
 	}
 }
 
-// reached reports the first delivery to reach the armed point, and blocks it there until the parent
-// sends SIGKILL.
+// reached is called at every kill point p of every delivery. It reports the first delivery to reach
+// the armed point, and blocks it there until the parent sends SIGKILL.
 func (t *taskRunner) reached(p workers.Point, seq int64) {
 	armed := t.armed.Load()
 	if armed == nil || *armed != p || !t.armed.CompareAndSwap(armed, nil) {

@@ -9,14 +9,15 @@ import (
 	"spillway/workers"
 )
 
-// Connected is the workers of a dedicated process, with their own database pool.
+// Connected is a Service that owns its database pool, as in a worker process or a work instance.
 type Connected struct {
 	*Service
 	db *postgres.DB // nil without a database
 }
 
 // Connect waits for the database, unless its URI is empty, and creates the workers. After each
-// failed attempt, it emits a link event with the error for every worker and calls flush.
+// failed attempt, it reports the error as a failed connection of every worker, and calls flush to
+// send those events.
 func Connect(ctx context.Context, c *WorkerConfig, in Deps, database postgres.Config, flush func()) (*Connected, error) {
 	w := &Connected{}
 	var err error

@@ -30,7 +30,9 @@ type Group struct {
 	scaler    *scaler    // nil without autoscaling
 }
 
-// runner runs workers. Open starts a window of simulated failures, and Close only ends that window.
+// runner runs workers. Its last three methods are those of workers.Failing: Open overrides the
+// fractions of simulated handler failures, Close restores them and leaves the workers running, and
+// Simulated returns the number of simulated failures.
 type runner interface {
 	Run(ctx context.Context) error
 	Stop()
@@ -44,8 +46,8 @@ type Remote interface {
 	runner
 	// Synchronise waits until the processes have adopted the run's clock, or ctx is done.
 	Synchronise(ctx context.Context)
-	// Pool and CPU return the combined pool statistics and CPU time, as last reported by the
-	// processes.
+	// Pool and CPU return the statistics of the processes' database pools and their CPU time,
+	// summed as far as they are known.
 	Pool() postgres.PoolStats
 	CPU() time.Duration
 	// Deaths returns an error for each process that exited unexpectedly.
@@ -57,8 +59,8 @@ type GroupConfig struct {
 	Workers WorkerConfig
 	Deps    Deps // for in-process workers; clock and observers also serve remote ones
 
-	// NewRemote creates workers in other instances, one share each. If it is nil, worker processes
-	// are children of this one.
+	// NewRemote creates workers in other instances of spillway, with one configuration for each
+	// instance. If it is nil, worker processes are children of this one.
 	NewRemote func(shares []WorkerConfig) Remote
 
 	// For child processes, which open their own connections.
@@ -131,7 +133,7 @@ func (g *Group) Stop() { g.runner.Stop() }
 // Fail overrides the configured fractions of simulated handler failures until Heal is called.
 func (g *Group) Fail(window service.Shares) { g.runner.Open(window) }
 
-// Heal restores the configured failure shares.
+// Heal restores the configured fractions of simulated failures.
 func (g *Group) Heal() { g.runner.Close() }
 
 // Simulated returns the number of simulated failures.
@@ -142,8 +144,8 @@ func (g *Group) KillAt(ctx context.Context, at workers.Point) (bool, error) {
 	return g.processes.KillAt(ctx, at)
 }
 
-// Freeze suspends a worker process until release is called. silent returns how long it has not
-// reported.
+// Freeze suspends a worker process until release is called. silent returns the time since the
+// process last sent a report.
 func (g *Group) Freeze(ctx context.Context) (silent func() time.Duration, release func() error, err error) {
 	return g.processes.Freeze(ctx)
 }
@@ -177,7 +179,8 @@ func (g *Group) ChildrenCPU() func() time.Duration {
 	return g.remote.CPU
 }
 
-// Pool returns the statistics of the handlers' pools, or the zero value without a database.
+// Pool returns the statistics of the handlers' database pools, or the zero value without a
+// database.
 func (g *Group) Pool() postgres.PoolStats {
 	switch {
 	case g.poolStats == nil:
@@ -189,11 +192,12 @@ func (g *Group) Pool() postgres.PoolStats {
 	}
 }
 
-// Report implements part.Part.
+// Report implements part.Part. It writes the peak number of workers, the pool wait and the
+// concurrency limit into the result, and records processes that died.
 func (g *Group) Report(_ *part.Outcome, res *result.Result, f *verdict.Findings) {
 	s := &res.Signals
 	s.WorkersMax = g.scaler.report()
-	if g.poolStats != nil { // otherwise unknown, not 0
+	if g.poolStats != nil { // without a database, the wait is null rather than 0
 		s.PoolWaitSeconds = result.Seconds(g.Pool().Wait)
 	}
 	if g.workers.Adaptive.Enabled {

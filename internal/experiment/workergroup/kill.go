@@ -45,8 +45,8 @@ func (p *Processes) nextSlot() *slot {
 // ErrNoProcess is returned by Freeze when no worker process is running.
 var ErrNoProcess = errors.New("no worker process is running")
 
-// Freeze sends SIGSTOP to the process of the next slot, once it is consuming. silent returns how
-// long it has not reported (see silence), and release resumes it.
+// Freeze sends SIGSTOP to the process of the next slot, once it is consuming. silent returns the
+// time since the process last sent a report (see silence), and release resumes it.
 func (p *Processes) Freeze(ctx context.Context) (silent func() time.Duration, release func() error, err error) {
 	c := p.nextSlot().awaitConsuming(ctx)
 	if c == nil {
@@ -76,8 +76,8 @@ const (
 	consumePoll    = 20 * time.Millisecond
 )
 
-// awaitConsuming returns the slot's process once it is consuming, or nil after a timeout. A process
-// frozen earlier would hold no deliveries.
+// awaitConsuming returns the slot's process once it is consuming, or nil after a timeout. Freezing
+// a process before that would test nothing, since it holds no deliveries.
 func (s *slot) awaitConsuming(ctx context.Context) *process {
 	ctx, cancel := context.WithTimeout(ctx, consumeTimeout)
 	defer cancel()
@@ -103,15 +103,15 @@ func silence(reportedAt, now time.Duration) time.Duration {
 	return now - reportedAt
 }
 
-// Open overrides the configured failure shares until Close is called, even in processes started
-// later.
+// Open overrides the configured fractions of simulated failures until Close is called, even in
+// processes started later.
 func (p *Processes) Open(window service.Shares) {
 	for _, s := range p.slots {
 		s.fail(&window)
 	}
 }
 
-// Close restores the configured failure shares.
+// Close restores the configured fractions of simulated failures. The processes keep running.
 func (p *Processes) Close() {
 	for _, s := range p.slots {
 		s.fail(nil)

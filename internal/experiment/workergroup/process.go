@@ -21,7 +21,7 @@ type process struct {
 	commands *gob.Encoder // guarded by the slot's mutex
 	out      io.ReadCloser
 	stderr   child.Tail
-	last     status // latest status; guarded by the slot's mutex
+	last     status // guarded by the slot's mutex
 
 	reachedPoint chan reached  // signals that the armed kill point was reached; only one is armed at a time
 	exited       chan struct{} // closed when the process has exited
@@ -32,12 +32,12 @@ type process struct {
 	clockSet     chan struct{} // closed when the process has adopted the run's clock
 
 	freezing sync.Mutex // held while suspending or resuming the process
-	freezes  int        // number of faults that keep the process suspended; guarded by freezing
+	freezes  int        // number of faults that keep the process suspended; guarded by freezeMu
 }
 
 // start starts a worker process.
 func start() (*process, error) {
-	cmd, err := role.Command() // callers kill it, and record whether that was deliberate
+	cmd, err := role.Command() // the caller stops it with kill or killOnPurpose
 	if err != nil {
 		return nil, err
 	}
@@ -99,7 +99,8 @@ type processLinks struct {
 	process *process
 }
 
-// ConnChanged implements event.LinkObserver.
+// ConnChanged implements event.LinkObserver. It marks the process as consuming once a worker has
+// connected.
 func (l processLinks) ConnChanged(e event.ConnState) {
 	if e.Role == "worker" && e.Why == "" {
 		l.process.consuming.Store(true)
@@ -112,10 +113,11 @@ type slot struct {
 
 	mu      sync.Mutex
 	current *process        // nil between processes; guarded by mu
-	window  *service.Shares // overrides the failure shares; guarded by mu
+	window  *service.Shares // nil unless a fault overrides the simulated failures; guarded by mu
 	exited  status          // sum over exited processes; guarded by mu
 }
 
+// occupy puts a new process into the slot, and sends it the task and any current failure fractions.
 func (s *slot) occupy(c *process) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()

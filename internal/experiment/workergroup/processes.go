@@ -65,7 +65,8 @@ func (p *Processes) Stop() {
 	})
 }
 
-// Synchronise implements Remote.
+// Synchronise implements Remote. It sends the run's clock to the processes, and waits until they
+// have adopted it.
 func (p *Processes) Synchronise(ctx context.Context) {
 	origin := clockOriginOf(p.deps.Base)
 	var notified []*process
@@ -114,7 +115,8 @@ func (p *Processes) supervise(ctx context.Context, s *slot) error {
 	return nil
 }
 
-// runOnce runs one process until it exits. killed reports a deliberate kill.
+// runOnce runs one process until it exits. first is false for a replacement, which counts as a
+// reconnect. killed reports a deliberate kill.
 func (p *Processes) runOnce(ctx context.Context, s *slot, first bool) (killed bool, err error) {
 	c, err := start()
 	if err != nil {

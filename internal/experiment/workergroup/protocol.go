@@ -27,9 +27,9 @@ type Task struct {
 // command is a message from the parent.
 type command struct {
 	Stop bool            // finish the deliveries and exit
-	Arm  workers.Point   // kill point: block and report the next delivery that reaches it; "" disarms
-	Fail *service.Shares // overrides the failure shares
-	Heal bool            // restores the failure shares
+	Arm  workers.Point   // block and report the next delivery that reaches this kill point; "" disarms
+	Fail *service.Shares // overrides the fractions of simulated failures
+	Heal bool            // restores the configured fractions
 
 	Clock *ClockOrigin // the new origin of the run's clock
 }
@@ -48,7 +48,7 @@ type status struct {
 	Simulated int64 // number of simulated failures
 }
 
-// reached identifies the delivery that reached the armed point.
+// reached identifies the delivery that reached the armed kill point; see command.Arm.
 type reached struct {
 	Point workers.Point
 	Seq   int64
@@ -68,9 +68,9 @@ func newReporter(w io.Writer) *reporter {
 	return &reporter{Writer: codec.NewWriter(), encoder: gob.NewEncoder(w)}
 }
 
-// sendLast sends the pending events along with the reached point, and blocks every later event
-// forever. The process is about to be killed, and must not settle a message with the broker without
-// the parent knowing the result.
+// sendLast sends the pending events, reports that the kill point was hit, and blocks every later
+// event forever. The process is about to be killed, and must not settle a message with the broker
+// without the parent knowing the result.
 func (r *reporter) sendLast(at reached) {
 	r.Freeze()
 	_ = r.flush(report{Reached: &at}) // fails only if the parent is gone

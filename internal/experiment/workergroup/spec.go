@@ -36,7 +36,7 @@ type WorkerConfig struct {
 	Seed        uint64
 	MeasureFrom time.Duration // messages due before this time are warm-up
 	Queue       string
-	Shards      []string // replaces Queue; see workers.Config
+	Shards      []string // shard queues, consumed instead of Queue; see workers.Config
 	Routes      workers.Routes
 	Budget      retry.Budget
 	Tokens      retry.TokenSettings
@@ -47,7 +47,7 @@ type WorkerConfig struct {
 	Order       profile.Order  // the zero value ignores versions
 	Effect      profile.Effect // with its URL resolved
 	Traced      bool           // HTTP calls carry the trace context
-	First       int            // index of the first of Workers.Count workers
+	First       int            // index of this process's first worker among all workers of the run
 }
 
 // ConfigOf returns the worker configuration for a profile and a plan. The caller sets RunID,
@@ -76,10 +76,11 @@ type Deps struct {
 	Observer event.WorkObserver
 	Links    event.LinkObserver
 	Breakers event.BreakerObserver
-	Reached  func(workers.Point, int64) // called when a delivery reaches a kill point; may be nil
+	Reached  func(workers.Point, int64) // called with a delivery's sequence number at each point where a fault may kill the process; may be nil
 }
 
-// Service is the workers of one process, with their failure model.
+// Service is the workers of one process, with the model that simulates their failures. Its Open,
+// Close and Simulated methods belong to that model; see runner.
 type Service struct {
 	*workers.Service
 	*workers.Failing
@@ -140,8 +141,9 @@ func deliveryLimit(t *profile.Topology) int {
 	return max(t.DeliveryLimit, 0)
 }
 
-// inboxOrder returns how the inbox treats versions under an order policy. Within a shard, events
-// are reordered only if they were published out of order, and even then the state must not regress.
+// inboxOrder returns how the inbox treats event versions under an order policy. Sharding keeps
+// events in order unless they were published out of order; for that case, it too ignores stale
+// versions.
 func inboxOrder(policy string) inbox.Order {
 	switch policy {
 	case profile.OrderNone:
@@ -212,7 +214,8 @@ func limitOf(w *profile.Workers) *scale.LimitSettings {
 	return &scale.LimitSettings{Target: w.Adaptive.Target, Min: w.Adaptive.Min, Max: max(w.Count, w.Scale.Max) * w.Concurrency}
 }
 
-// split distributes the workers over n processes as evenly as possible.
+// split distributes the workers over n processes as evenly as possible. The rate limit and the
+// floor of the retry tokens are divided in proportion.
 func (c *WorkerConfig) split(n int) []WorkerConfig {
 	out := make([]WorkerConfig, n)
 	first := c.First

@@ -1,6 +1,7 @@
 package envelope
 
-// HeaderRedrivenAt is the one header that a redrive adds to a foreign message.
+// HeaderRedrivenAt is the one header that a redrive (moving parked messages back to the work queue)
+// adds to a foreign message; see Headers.Foreign.
 const HeaderRedrivenAt = headerRedrivenAt
 
 // minMicros is September 2001 in microseconds since the Unix epoch. A current time in seconds or

@@ -78,12 +78,12 @@ type Headers struct {
 	SentAt      int64 // when this copy was first written to the broker
 	Retries     int   // retries so far; absent is 0, and the attempt is Retries + 1
 	TraceParent string
-	RedrivenAt  int64 // set by a redrive, which resets the retry budget
-	Deadline    int64 // a producer's TTL, kept as a business deadline
-	RetriedAt   int64 // when this copy was written to its retry tier
-	RetryDelay  int64 // the TTL of the retry tier's queue, in microseconds
-	// WaitingSince is when the message was first deferred to wait for its predecessors; 0 if it is
-	// not waiting.
+	RedrivenAt  int64 // when the message was moved back from the parking queue, which resets its retry budget
+	Deadline    int64 // when the producer's TTL ends; kept across retries as a business deadline
+	RetriedAt   int64 // when this copy was written to its retry queue
+	RetryDelay  int64 // the TTL of that retry queue, in microseconds
+	// WaitingSince is when the message was first deferred to wait for earlier versions of its
+	// order; 0 if it is not waiting.
 	WaitingSince int64
 	Failure      Failure // zero until the first failure
 }
@@ -154,9 +154,9 @@ func writeInteger(w HeaderWriter, key string, value int64) {
 	}
 }
 
-// HeaderReader builds Headers from table entries, which it receives in any order as a HeaderWriter.
-// Unknown keys and values of the wrong type count as absent, so that a foreign message cannot stop
-// a worker. The zero value is ready to use.
+// HeaderReader builds Headers from the entries of a header table. It implements HeaderWriter,
+// through which it receives the entries in any order. Unknown keys and values of the wrong type
+// count as absent, so that a foreign message cannot stop a worker. The zero value is ready to use.
 type HeaderReader struct {
 	headers Headers
 	hasSeq  bool // x-seq was present; 0 is a valid sequence number
@@ -175,7 +175,7 @@ func (r *HeaderReader) Headers() Headers {
 	return r.headers
 }
 
-// Text implements HeaderWriter.
+// Text implements HeaderWriter. It stores the value if key is one of spillway's text headers.
 func (r *HeaderReader) Text(key, value string) {
 	h, f := &r.headers, &r.headers.Failure
 	switch key {
@@ -198,7 +198,7 @@ func (r *HeaderReader) Text(key, value string) {
 	}
 }
 
-// Integer implements HeaderWriter.
+// Integer implements HeaderWriter. It stores the value if key is a known integer header.
 func (r *HeaderReader) Integer(key string, value int64) {
 	h := &r.headers
 	switch key {
@@ -241,7 +241,7 @@ func (r *HeaderReader) Parse(key, value string) (reserved bool) {
 	}
 	r.Text(key, value)
 	if strings.LastIndexByte(value, '-') > 0 {
-		return true // a run or trace id: skip ParseInt, whose error would copy it
+		return true // not a number but a run or trace id: skip ParseInt, which would allocate for its error
 	}
 	if n, err := strconv.ParseInt(value, 10, 64); err == nil {
 		r.Integer(key, n)

@@ -16,7 +16,7 @@ import (
 type Identity struct {
 	Run      string // the run's id; its hash goes into the message id
 	Instance int    // generator instance, 0 to MaxInstance
-	Seq      int64  // from 0, dense within an instance, at most MaxSeq
+	Seq      int64  // from 0, without gaps within an instance, at most MaxSeq
 }
 
 // Limits of an Identity, set by the widths of its fields in the message id.
@@ -68,7 +68,7 @@ func Sequence(run string, h *Headers, id string) int64 {
 	if err != nil || h.Run != "" {
 		return NoSeq
 	}
-	const half = 19 // offset of the second half, which depends only on run and sequence
+	const half = 19 // where the id's second half starts in its text; that half depends only on run and sequence
 	if own := (Identity{Run: run, Seq: seq}).MessageID(time.Time{}); own[half:] != id[half:] {
 		return NoSeq
 	}
@@ -81,7 +81,7 @@ func runTag(run string) uint32 {
 	return h.Sum32() & (1<<22 - 1)
 }
 
-// UUID is an id as 16 bytes, which saves formatting and parsing it.
+// UUID is an id as 16 bytes. Code that uses this form avoids formatting and parsing the text.
 type UUID [16]byte
 
 // ParseUUID parses an id in canonical lowercase form. It reports false for any other text.
@@ -90,7 +90,7 @@ func ParseUUID(s string) (id UUID, ok bool) {
 		return UUID{}, false
 	}
 	_, err := hex.Decode(id[:], []byte(s[:8]+s[9:13]+s[14:18]+s[19:23]+s[24:]))
-	text := id.text() // hex.Decode accepts uppercase, and the dashes are unchecked
+	text := id.text() // compared with s, because hex.Decode accepts uppercase and the dashes are unchecked
 	return id, err == nil && string(text[:]) == s
 }
 

@@ -10,8 +10,9 @@ import (
 	"time"
 )
 
-// RunNumber returns a nine-digit number that is the same for all message ids of a run. With seven
-// more digits it is still exact in a float64.
+// RunNumber returns the value of {{run}}: a nine-digit number that is the same for all message ids
+// of a run. It is small enough to stay exact in a float64, as JSON numbers often are, with seven
+// more digits appended.
 func (id UUID) RunNumber() int64 {
 	const lowest, step = 100_000_000, 190
 	return lowest + step*int64(binary.BigEndian.Uint64(id[8:])>>40&(1<<22-1))
@@ -21,14 +22,14 @@ func (id UUID) RunNumber() int64 {
 // message, with fixed text and {{run}} around it. The zero value is the message id. A key is parsed
 // back into its sequence, so nothing is stored for each message.
 type Key struct {
-	Value          string // KeySeq, KeyOrder, or "" for the message id
+	Value          string // the placeholder that identifies the message: KeySeq, KeyOrder, or "" for the message id
 	prefix, suffix string
 }
 
 // Placeholders in a key template.
 const (
 	KeySeq   = "seq"
-	KeyOrder = "order" // the same as the sequence, where each order has one message
+	KeyOrder = "order" // usable only if each order has one message, so that it equals the sequence
 	keyRun   = "{{run}}"
 )
 

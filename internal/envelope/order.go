@@ -163,7 +163,8 @@ func Decode(body []byte) (o Order, err error) {
 	return o, nil
 }
 
-// unmarshal is a separate function because its order escapes to the heap.
+// unmarshal is a separate function because json.Unmarshal makes o escape to the heap. Inside
+// Decode, that would cost the fast path an allocation too.
 func unmarshal(body []byte) (o Order, err error) {
 	err = json.Unmarshal(body, &o)
 	return o, err

@@ -43,7 +43,8 @@ type scanner struct{ rest string }
 
 func (s *scanner) fail() { s.rest = "" }
 
-// after consumes the expected text. It is inlined, so a constant is compared without a call.
+// after consumes the expected text, and returns s for chaining. It is inlined, so a constant is
+// compared without a call.
 func (s *scanner) after(expected string) *scanner {
 	if len(s.rest) >= len(expected) && s.rest[:len(expected)] == expected {
 		s.rest = s.rest[len(expected):]

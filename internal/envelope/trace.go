@@ -11,8 +11,8 @@ type Trace struct {
 	Span [8]byte
 }
 
-// Multiplying by an odd factor is a bijection, so two messages of a run never share a trace or span
-// id.
+// Factors that turn a message id into its trace and span ids. Multiplying by an odd number modulo
+// 2^64 is a bijection, so two messages of a run never share a trace or span id.
 const (
 	traceFactor = 0x9e3779b97f4a7c15
 	spanFactor  = 0xbf58476d1ce4e5b9

@@ -15,7 +15,7 @@ type Clock struct {
 	anchor atomic.Pointer[clockStart]
 }
 
-// clockStart is the anchor of all offsets.
+// clockStart is the instant from which all offsets are measured.
 type clockStart struct {
 	at         time.Time   // carries a monotonic reading; never passed through UTC(), which strips it
 	wall       time.Time   // the start in wall time, as shared by all processes of the run
@@ -23,17 +23,17 @@ type clockStart struct {
 	correction *correction // nil if uncorrected
 }
 
-// correction slews the clock gradually from one offset to another.
+// correction moves (slews) the clock gradually from one adjustment to another.
 type correction struct {
 	since    time.Duration // uncorrected reading at which the slew started
-	from, to time.Duration // initial and target offset from the uncorrected reading
+	from, to time.Duration // initial and target adjustment, which is added to the uncorrected reading
 }
 
 // slewDivisor limits the slew to 1/10,000 of the elapsed time. That is faster than clocks drift
 // apart, and it bounds the error of any measured duration.
 const slewDivisor = 10_000
 
-// offsetAt returns the correction to add to an uncorrected reading.
+// offsetAt returns the adjustment to add to an uncorrected reading.
 func (c *correction) offsetAt(reading time.Duration) time.Duration {
 	if c == nil {
 		return 0
@@ -68,9 +68,10 @@ func (c *Clock) Restart(start, wall time.Time) {
 	c.anchor.Store(&clockStart{at: start, wall: wall, micros: wall.UnixMicro()})
 }
 
-// Correct sets the target offset that is added to readings, for a clock that follows another
-// machine's: no two clocks run at the same speed. Readings slew towards the target and never go
-// backwards. Restart and Correct must be called from one goroutine.
+// Correct sets how far the clock should run ahead of its uncorrected reading. It is for a clock
+// that follows another machine's, since no two clocks run at the same speed. Readings move
+// gradually towards that target and never go backwards. Restart and Correct must be called from one
+// goroutine.
 func (c *Clock) Correct(ahead time.Duration) {
 	start := *c.anchor.Load()
 	reading := time.Since(start.at)
@@ -78,23 +79,23 @@ func (c *Clock) Correct(ahead time.Duration) {
 	c.anchor.Store(&start)
 }
 
-// Corrected returns the correction that is currently applied.
+// Corrected returns how much is currently added to readings; see Correct.
 func (c *Clock) Corrected() time.Duration {
 	start := c.anchor.Load()
 	return start.correction.offsetAt(time.Since(start.at))
 }
 
-// Start returns the anchor: the instant from which all offsets are measured.
+// Start returns the instant from which all offsets are measured.
 func (c *Clock) Start() time.Time { return c.anchor.Load().at }
 
-// Now returns the time since the anchor, monotonic.
+// Now returns the time since the start, monotonic.
 func (c *Clock) Now() time.Duration {
 	start := c.anchor.Load()
 	reading := time.Since(start.at)
 	return reading + start.correction.offsetAt(reading)
 }
 
-// Offset converts an instant into an offset from the anchor. It is monotonic when t carries a
+// Offset converts an instant into an offset from the start. It is monotonic when t carries a
 // monotonic reading.
 func (c *Clock) Offset(t time.Time) time.Duration {
 	start := c.anchor.Load()
@@ -118,7 +119,7 @@ func (c *Clock) FromMicros(micros int64) time.Duration {
 func (c *Clock) Wall(offset time.Duration) time.Time { return c.anchor.Load().wall.Add(offset) }
 
 // Drift returns how far a wall clock, normally time.Now, has stepped or slewed from the monotonic
-// clock since the anchor. It is positive if the wall clock is ahead. The wall clock is read between
+// clock since the start. It is positive if the wall clock is ahead. The wall clock is read between
 // two monotonic readings, and the time between those is not counted, so a stall of the process is
 // not mistaken for drift.
 func (c *Clock) Drift(wall func() time.Time) time.Duration {

@@ -16,7 +16,9 @@ import (
 	"spillway/internal/broker"
 )
 
-// Arrival is a message that became due.
+// Arrival is a message that became due. In this and the other events, Seq is the message's sequence
+// number in the run, Scheduled is when it was due, and Warmup means that it belongs to the warm-up,
+// which is left out of the latencies.
 type Arrival struct {
 	Seq       int64
 	Scheduled time.Duration
@@ -44,7 +46,7 @@ type Settled struct {
 	Outcome   broker.Outcome
 	Warmup    bool
 	Final     bool // no further publish of this message follows
-	Replay    bool // the message was already confirmed once
+	Replay    bool // a deliberate second publish of a message that was already confirmed
 }
 
 // LoadObserver receives the producer's events.
@@ -64,13 +66,14 @@ type Delivered struct {
 	Attempt     int // 1-based, counted by spillway
 	Redelivered bool
 	At          time.Duration
-	// DelayError is the time since the copy was written to its retry tier, minus the tier's TTL. It
-	// includes transit and the wait in the work queue, so it is an upper bound. HasDelayError is
-	// false for first deliveries.
+	// DelayError is how late a retry was delivered: the time since the copy was written to its
+	// retry tier (a queue with a fixed delay), minus the tier's TTL. It includes transit and the
+	// wait in the work queue, so it is an upper bound. HasDelayError is false for first deliveries.
 	DelayError    time.Duration
 	HasDelayError bool
-	// DeliveryCount and AcquiredCount are the broker's counts of earlier deliveries. They are set
-	// when retries return the message instead of publishing a copy.
+	// DeliveryCount and AcquiredCount are the broker's counts of earlier deliveries: the failed
+	// ones, and all. They are set when a retry hands the message back to the broker instead of
+	// publishing a copy.
 	DeliveryCount, AcquiredCount int
 	// ParkedFor is the reason for which the broker will park the message if the worker releases it,
 	// or "" if the broker would redeliver it.
@@ -91,7 +94,7 @@ const (
 	// Ignored: the event was recorded but not applied, because the aggregate's state is newer or
 	// the event type is unknown.
 	Ignored
-	// Early: earlier versions are missing, so the event has to wait.
+	// Early: earlier versions of the order are missing, so the event has to wait.
 	Early
 	// Transient: an error that may not recur on a later attempt.
 	Transient
@@ -131,15 +134,17 @@ type Handled struct {
 	Database  time.Duration // from the end of PoolWait until Finished
 }
 
-// Retried is a message whose copy was confirmed in a retry tier. Tier is the nominal name ("5s"),
-// and Delay is the TTL of the target queue, after time scale and jitter.
+// Retried is a message whose copy was confirmed in a retry tier (a queue with a fixed delay), or
+// that was handed back to the broker for another attempt. Tier is the nominal name ("5s"), and
+// Delay is the TTL of the target queue, after time scale and jitter. Class is the class of the
+// error.
 type Retried struct {
 	Seq     int64
 	Attempt int // the attempt that failed
 	Tier    string
 	Delay   time.Duration
 	Class   string
-	At      time.Duration // when the confirm was received
+	At      time.Duration // when the confirm was received, or the worker decided to hand the message back
 }
 
 // Parked is a message that reached the parking queue: its copy was confirmed there, a worker
@@ -150,7 +155,7 @@ type Parked struct {
 	Reason  string // a closed set, see retry.Reason
 	At      time.Duration
 	// ByBroker is set if no worker asked to park the message. An earlier event has reported it as
-	// released, or as returned for a retry.
+	// released, or as handed back to the broker for a retry.
 	ByBroker bool
 }
 
@@ -160,11 +165,11 @@ type Released struct {
 	Attempt   int
 	Delivered time.Duration // see Handled.Delivered
 	At        time.Duration
-	Admission time.Duration // time spent waiting for admission before the release
+	Admission time.Duration // time spent waiting before the release; see Handled.Admission
 }
 
-// ReasonUnseen is the parking reason when it cannot be observed from outside the service. Metrics
-// use it for every reason that does not come from the workers.
+// ReasonUnseen is the parking reason of a message whose real reason is unknown, as when a user's
+// service parked it. Metrics use it for every reason that does not come from the workers.
 const ReasonUnseen = "other"
 
 // WorkObserver receives the workers' events.
@@ -173,10 +178,12 @@ type WorkObserver interface {
 	Handled(Handled)
 	Retried(Retried)
 	Parked(Parked)
-	// Risked reports a delivery that the broker considers settled although its work is not done, as
-	// with auto-ack. If the worker releases the delivery, the message is lost.
+	// Risked reports a delivery that is at risk of loss: the broker considers it settled although
+	// its work is not done, as with auto-ack. If the worker releases the delivery, the message is
+	// lost.
 	Risked(seq int64, at time.Duration)
-	// Released reports a delivery that goes back to the work queue, unless it was risked.
+	// Released reports a delivery that goes back to the work queue, or is lost if it was reported
+	// to Risked.
 	Released(Released)
 	// Acked reports n deliveries settled with the broker.
 	Acked(n int, at time.Duration)
@@ -202,8 +209,8 @@ func ConnStateOf(role, name string, at time.Duration, why error) ConnState {
 	return l
 }
 
-// LinkObserver receives connection events. role is "producer", "relay", "worker", "republisher" or
-// "subscriber".
+// LinkObserver receives events about connections (links) to the broker. role is "producer",
+// "relay", "worker", "republisher" or "subscriber".
 type LinkObserver interface {
 	ConnChanged(ConnState)
 	// Unconfirmed reports a publish that was not confirmed, with the cause if it is known.

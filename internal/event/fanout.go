@@ -144,7 +144,8 @@ func (b Breakers) BreakerChanged(state string, at time.Duration) {
 	}
 }
 
-// NopLoad discards load events. Embed it to implement only some methods of LoadObserver.
+// NopLoad discards load events, since its zero value is an empty list of observers. Embed it to
+// implement only some methods of LoadObserver.
 type NopLoad = Load
 
 // NopWork discards work events.

@@ -2,19 +2,19 @@ package event
 
 import "time"
 
-// Held tracks the messages that a worker process holds, from its events. If the process dies,
-// ReleaseAll reports them on its behalf. The zero value is empty. Held is not safe for concurrent
-// use.
+// Held tracks the messages that a worker process has received but not finished, from its events. If
+// the process dies, ReleaseAll reports them on its behalf. The zero value is empty. Held is not
+// safe for concurrent use.
 type Held struct {
 	NopWork
 	messages map[int64]copies // by sequence number
 }
 
-// copies are the held deliveries of one message.
+// copies counts the deliveries of one message that the process holds.
 type copies struct {
 	n         int
 	last      Released // the event to emit, without At
-	parkedFor string   // see Delivered.ParkedFor; "" with several copies, where it is ambiguous
+	parkedFor string   // see Delivered.ParkedFor; "" with several deliveries, where it is ambiguous
 }
 
 // Delivered implements WorkObserver.

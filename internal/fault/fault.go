@@ -25,7 +25,7 @@ var ErrNotHealed = errors.New("the fault could not be healed")
 type Evidence struct {
 	Name        string
 	Value       float64
-	Informative bool // describes what was done, but does not prove an effect
+	Informative bool // only for information: it describes what was done, but does not prove an effect
 }
 
 // Fault is one kind of injected failure. Its methods are not called concurrently.
@@ -48,8 +48,8 @@ type Entry struct {
 	Fault Fault
 	From  time.Duration
 	For   time.Duration
-	// Server names the target. The fault waits until earlier faults with the same name are healed;
-	// "" waits for none.
+	// Server names the target. The fault waits until earlier faults of the same server are healed;
+	// with "" it waits for none.
 	Server string
 }
 

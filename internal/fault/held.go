@@ -16,7 +16,7 @@ type HeldFault struct {
 	// Unavailable is the reason why the fault is not supported, phrased to follow "is not available
 	// here: "; "" if it is supported.
 	Unavailable string
-	Server      string    // the stack's server that the fault disrupts, or ""; see Entry.Server
+	Server      string    // the server that the fault disrupts, or ""; see Entry.Server
 	NotBefore   time.Time // earliest time of injection; zero for none
 	// Hold starts the fault and returns a function that ends it. After an error, nothing is held.
 	Hold func(ctx context.Context) (release func(ctx context.Context) error, err error)
@@ -43,7 +43,7 @@ func Unavailable(reason string) error {
 	return fmt.Errorf("%w: %s", ErrUnavailable, reason)
 }
 
-// Inject implements Fault.
+// Inject implements Fault. It waits for NotBefore and for a healthy target, and then calls Hold.
 func (h *HeldFault) Inject(ctx context.Context) error {
 	if !broker.Wait(ctx, time.Until(h.NotBefore)) {
 		return context.Cause(ctx)

@@ -32,8 +32,8 @@ type Link struct {
 	external     []*meter                    // meters of the proxies created by Listen
 }
 
-// disableLogging keeps toxics from writing to standard error. Some use zerolog's global logger
-// instead of the proxy's. Nothing else in spillway uses zerolog.
+// disableLogging keeps Toxiproxy's toxics (its impairments) from writing to standard error. Some
+// use zerolog's global logger instead of the proxy's. Nothing else in spillway uses zerolog.
 var disableLogging = sync.OnceFunc(func() { zerolog.SetGlobalLevel(zerolog.Disabled) })
 
 // NewLink returns a link with no degradation. Proxies start on first use.
@@ -77,7 +77,7 @@ func (l *Link) proxyFor(address string) (*toxiproxy.Proxy, error) {
 	return proxy, l.disrupt(proxy)
 }
 
-// start starts a proxy that listens on a local host address. The caller holds mu.
+// start starts a proxy to address that listens on a free port of host. The caller holds mu.
 func (l *Link) start(name, host, address string) (*toxiproxy.Proxy, error) {
 	proxy := toxiproxy.NewProxy(l.server, name, net.JoinHostPort(host, "0"), address)
 	if err := proxy.Start(); err != nil {
@@ -106,7 +106,7 @@ func (l *Link) Listen(host, address string) (port string, err error) {
 	if err != nil {
 		return "", err
 	}
-	meters, err := addMeters(proxy) // must precede the degradations
+	meters, err := addMeters(proxy) // meters must come before the degradations in the chain of toxics; see meter
 	if err != nil {
 		return "", err
 	}

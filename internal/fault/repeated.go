@@ -75,8 +75,8 @@ func (r *Repeated) repeat(ctx context.Context) error {
 	return nil
 }
 
-// round retries the action until it finds a target. The management API lists a connection only with
-// its first statistics, up to 5 s after it was opened (RabbitMQ 4.3).
+// round retries the action until it finds a target. That can take a while: the management API lists
+// a connection only with its first statistics, up to 5 s after it was opened (RabbitMQ 4.3).
 func (r *Repeated) round(ctx context.Context) error {
 	for {
 		found, err := r.Do(ctx)

@@ -38,8 +38,8 @@ type Timeline struct {
 	tooLate []string
 }
 
-// NewTimeline returns a timeline for a load that ends at the offset end. No fault starts after
-// that, since it would test nothing. changed is called, possibly concurrently, when a fault starts
+// NewTimeline returns a timeline for a load that ends at the offset loadEnd. No fault starts after
+// that, since it would test nothing. onChange is called, possibly concurrently, when a fault starts
 // and when it is healed.
 func NewTimeline(
 	base *event.Clock, end time.Duration, entries []Entry, changed func(kind string, active bool, at time.Duration),
@@ -116,8 +116,8 @@ func (t *Timeline) inTime(e Entry) bool {
 	return false
 }
 
-// Windows returns the outcomes of the started faults in entry order, by which thresholds index
-// them.
+// Windows returns the outcomes of the started faults. They are in the order of the entries, because
+// a profile's thresholds refer to them by index.
 func (t *Timeline) Windows() (started []Window) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

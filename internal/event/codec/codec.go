@@ -20,7 +20,8 @@ type codec struct {
 	interned map[string]string // interned strings
 }
 
-// number encodes and returns n, or returns the decoded number.
+// number appends n and returns it when encoding. When decoding, it ignores n and returns the next
+// number of the input.
 func (c *codec) number(n int64) int64 {
 	if !c.decoding {
 		c.bytes = binary.AppendVarint(c.bytes, n)

@@ -7,7 +7,8 @@ import (
 	"spillway/internal/event"
 )
 
-// kind is the first byte of an event.
+// kind is the first byte of an event. Reader.Read relies on the order of the values: load events,
+// work events, then connection and breaker events.
 type kind byte
 
 const (
@@ -109,7 +110,7 @@ func (c *codec) released(e *event.Released) bool {
 	return !c.malformed
 }
 
-// message is an event with only a sequence number and a time.
+// message is the layout of an event with only a sequence number and a time.
 func (c *codec) message(seq *int64, at *time.Duration) bool {
 	c.sequence(seq)
 	c.times(at)
@@ -138,7 +139,7 @@ func (c *codec) unconfirmed(role *string, o *broker.Outcome, why *string) bool {
 	return c.outcome(o)
 }
 
-// changed is a connection or breaker event with only a name and a time.
+// changed is the layout of a connection or breaker event with only a name and a time.
 func (c *codec) changed(what *string, at *time.Duration) bool {
 	c.texts(what)
 	c.times(at)

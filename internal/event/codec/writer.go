@@ -14,9 +14,9 @@ import (
 	"spillway/internal/event"
 )
 
-// maxBuffered bounds the buffer to 3 s of events at 25,000 msg/s. The bytes are copied twice in
-// transit, so a sending process holds at most 16 MiB, and the lead (the process that collects the
-// events) at most 8 MiB per instance.
+// maxBuffered bounds the buffer, in bytes, to 3 s of events at 25,000 msg/s. The bytes are copied
+// twice in transit, so a sending process holds at most 16 MiB, and the lead (the process that
+// collects the events) at most 8 MiB per instance.
 const maxBuffered = 4 << 20
 
 // Writer observes all kinds of event and buffers them, encoded, until Take is called. Emitters
@@ -85,7 +85,8 @@ func (w *Writer) Freeze() {
 	w.frozen = true
 }
 
-// begin takes the lock for one event.
+// begin takes the lock, waits for room in the buffer, and starts an event of kind k. The caller
+// encodes the fields and then calls end.
 func (w *Writer) begin(k kind) *codec {
 	w.mu.Lock()
 	for len(w.to.bytes) >= maxBuffered {

@@ -16,8 +16,8 @@ import (
 )
 
 // Fill publishes load.backlog as fast as the broker confirms it, on separate connections, and
-// returns how many messages were offered and confirmed. It gives up when graceful is done, or when
-// nothing is confirmed for load.shed_after. In-flight publishes then continue until sending is
+// returns how many messages were offered and confirmed. It gives up when offerCtx is done, or when
+// nothing is confirmed for load.shed_after. In-flight publishes then continue until sendCtx is
 // done, and Run waits for them. Call it once, before Begin.
 func (ld *Load) Fill(graceful, sending context.Context) (offered, confirmed int64) {
 	l := &ld.cfg.Profile.Load
@@ -29,7 +29,7 @@ func (ld *Load) Fill(graceful, sending context.Context) (offered, confirmed int6
 			Window: l.ConfirmWindow, ShedAfter: l.ShedAfter, Observer: window, Links: ld.cfg.Links,
 		})
 		publishers[i] = p
-		ld.prefill.Go(func() { _ = p.Run(sending) }) // fails only when sending is done
+		ld.prefill.Go(func() { _ = p.Run(sending) }) // fails only when sendCtx is done
 	}
 	defer func() {
 		for _, p := range publishers {
@@ -56,7 +56,7 @@ type fillWindow struct {
 	event.LoadObserver
 	slots     chan struct{} // one token per message without an outcome
 	timeout   time.Duration
-	warmup    bool // excludes these publishes, whose window is always full, from a later load's latencies
+	warmup    bool // marks the publishes as warm-up: their window is always full, which would distort a later load's latencies
 	confirmed atomic.Int64
 }
 
@@ -83,7 +83,7 @@ func (w *fillWindow) Sent(e event.Sent) {
 	w.LoadObserver.Sent(e)
 }
 
-// Settled implements event.LoadObserver.
+// Settled implements event.LoadObserver. A message's final outcome frees its slot.
 func (w *fillWindow) Settled(e event.Settled) {
 	e.Warmup = w.warmup
 	w.LoadObserver.Settled(e)
@@ -176,7 +176,7 @@ func (i *idle) Run(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// Walked implements generator.
+// Walked implements generator. The channel is closed when the duration has passed, or on Stop.
 func (i *idle) Walked() <-chan struct{} { return i.ended.Done() }
 
 // Stop implements generator.

@@ -12,8 +12,8 @@ import (
 	"spillway/loadgen/publish"
 )
 
-// badKinds converts load.bad. The empty-id kind applies to the location in message.id, which may be
-// a field of the body.
+// badKinds converts load.bad, the kinds of deliberately invalid message, for the publishers. The
+// kind empty-id empties the location that message.id names, which may be a field of the body.
 func badKinds(p *profile.Profile) (all []publish.Bad) {
 	for _, b := range p.Load.Bad {
 		at := "body:" + b.Field
@@ -71,7 +71,7 @@ func (ld *Load) judgeBad(a *ledger.Account, res *result.Result, f *verdict.Findi
 	if reasons := res.Messages.ParkedByReason; p.Service.Configured() { // a service does not report why it parks a message
 		for kind, n := range parked {
 			reasons[kind] = n
-			reasons[event.ReasonUnseen] = max(0, reasons[event.ReasonUnseen]-n) // only messages seen in the queue were counted as unseen
+			reasons[event.ReasonUnseen] = max(0, reasons[event.ReasonUnseen]-n) // the service's parked messages were counted as ReasonUnseen, if at all
 		}
 	}
 	switch {

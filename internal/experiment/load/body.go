@@ -41,8 +41,8 @@ func sampleOf(t *publish.Templates) sample {
 	return s
 }
 
-// isJSON reports whether the content type promises one JSON document, uncompressed. Spring AMQP and
-// Celery put the charset into content_encoding.
+// isJSON reports whether the body is declared to be one uncompressed JSON document. Charsets count
+// as uncompressed, because Spring AMQP and Celery put the charset into content_encoding.
 func (s *sample) isJSON() bool {
 	return (strings.HasSuffix(s.contentType, "/json") || strings.HasSuffix(s.contentType, "+json")) &&
 		slices.Contains([]string{"", "identity", "utf-8", "utf8", "us-ascii"}, s.encoding)

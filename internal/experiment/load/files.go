@@ -33,13 +33,14 @@ type File struct {
 	captured []captured.Message // set for a file of captured messages
 	script   *migration.Script  // set for an entry of setup.sql
 
-	// For files whose stored copy differs from the original.
+	// The next three fields are for files whose copy, as stored with a run, omits or masks
+	// credentials.
 	definitions bool                            // the file is setup.definitions
-	reread      func(path string) (File, error) // reads a file of the same kind
+	reread      func(path string) (File, error) // reads another file of the same kind; nil if a plain checksum will do
 	reduced     bool                            // the file is such a stored copy, and SHA256 is the original's
 
 	path     string
-	rejected bool // the file would have exceeded maxArrivals
+	rejected bool // the file was rejected because it would have exceeded maxArrivals
 }
 
 // maxArrivals bounds the number of arrivals in all files together: twice the limit of one file, or
@@ -48,10 +49,10 @@ const maxArrivals = 2 * arrival.MaxReplay
 
 var errTooMany = fmt.Errorf("the arrival files have more than %s arrivals in total; use shorter ones", result.NumberText(maxArrivals))
 
-// Reader returns a profile.Check that reads the profile's files into all. Relative names are
-// resolved against dir. It runs before anything is started, and reports every bad line as a problem
-// of the profile. Profiles that run together share their files, so a name must refer to the same
-// content in each.
+// Reader returns a profile.Check that reads the profile's files into fs. Relative names are
+// resolved against dir. The check runs before anything is started, and reports every bad line as a
+// problem of the profile. Profiles that run together share their files, so a name must refer to the
+// same content in each.
 func (fs Files) Reader(dir string) profile.Check {
 	return func(p *profile.Profile, report func(path, message string)) {
 		for i, span := range settings.Spans(&p.Load) {
@@ -72,8 +73,9 @@ func (fs Files) Reader(dir string) profile.Check {
 }
 
 // checkUnit returns an error if the time unit was guessed and looks wrong: some arrivals fall after
-// the end of the part, and the times are integers or too sparse for a load. A recording in
-// milliseconds would otherwise pass as a run of a few messages.
+// span, the length of the part of load.shape that replays the file, and the times are integers or
+// average under one per second. A recording in milliseconds would otherwise pass as a run of a few
+// messages.
 func (f File) checkUnit(span time.Duration) error {
 	within := f.within(span)
 	sparse := float64(within) < span.Seconds()
@@ -84,14 +86,14 @@ func (f File) checkUnit(span time.Duration) error {
 		f.Column, len(f.Times)-within, len(f.Times), span)
 }
 
-// within returns how many arrivals are due before a part of this length ends.
+// within returns how many arrivals are due in the first span of the recording.
 func (f File) within(span time.Duration) int {
 	n, _ := slices.BinarySearch(f.Times, span)
 	return n
 }
 
 // Describe returns one line per file on how it was read, including any arrivals that fall after the
-// end of their part.
+// end of their part of load.shape.
 func (fs Files) Describe(p *profile.Profile) (lines []string) {
 	for i, span := range settings.Spans(&p.Load) {
 		if part := p.Load.Shape[i]; part.Kind == profile.PartReplay && len(fs[part.File].Times) > 0 {
@@ -141,7 +143,7 @@ func (fs Files) read(name, dir string, readFile func(path string) (File, error))
 		case other.SHA256 != known.SHA256:
 			err = fmt.Errorf("%w: %s and %s; to compare them, give the changed file a new name, in its profile too; "+
 				"if the first is a gate's baseline and the change is intended, run gate with --accept REASON", errTwoFiles, profile.Printable(known.path), profile.Printable(path))
-		case known.reduced: // the original has the passwords that the service may need
+		case known.reduced: // prefer the original, which has the passwords that the service may need
 			fs[name] = other
 		}
 		return err
@@ -240,7 +242,8 @@ func filesOf(p *profile.Profile) []namedFile {
 	return files
 }
 
-// Of returns the files that a profile names, sorted by name.
+// Of returns the name, checksum and number of arrivals of each file that a profile names, sorted by
+// name.
 func (fs Files) Of(p *profile.Profile) []result.Replay {
 	files := filesOf(p)
 	return slices.DeleteFunc(fs.report(), func(r result.Replay) bool {

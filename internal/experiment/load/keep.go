@@ -18,10 +18,10 @@ import (
 
 var errChanged = errors.New("has changed since it was read")
 
-// Keep copies a profile's files into dir, and returns a profile that refers to the copies and is to
-// be written to dir. A name inside the profile's directory is kept; any other would point outside
-// dir, so its copy is renamed. Existing files are never overwritten. On error, p is returned
-// unchanged.
+// Keep copies a profile's files into dir, and returns a profile that refers to the copies; the
+// caller writes that profile to dir too. A file inside the profile's directory keeps its name. Any
+// other name would point outside dir, so the copy gets a new one. Existing files are never
+// overwritten. On error, p is returned unchanged.
 func (fs Files) Keep(dir string, p *profile.Profile) (*profile.Profile, error) {
 	kept := *p
 	kept.Load.Shape, kept.Setup.SQL = slices.Clone(p.Load.Shape), slices.Clone(p.Setup.SQL)
@@ -50,7 +50,7 @@ func Names(p *profile.Profile) (names []string) {
 }
 
 // keep copies the file into dir unless it is already there, and returns its name in dir. queue is
-// the service's queue.
+// the service's queue, which selects what is kept of a definitions file.
 func (f *File) keep(dir, name, queue string) (string, error) {
 	ext := filepath.Ext(name)
 	unique := strings.TrimSuffix(filepath.Base(name), ext) + "-" + f.SHA256[:8] + ext
@@ -60,8 +60,8 @@ func (f *File) keep(dir, name, queue string) (string, error) {
 	if !filepath.IsLocal(name) || filepath.Clean(name) == "." || isReserved(name) {
 		name = unique
 	}
-	// The name may be taken by another file. A directory is always renamed: the original grows, and
-	// a gate reads both.
+	// The name may be taken by another file. A directory of migrations is always renamed: the
+	// original gains files over time, and a gate reads both the original and the baseline's copy.
 	if _, err := os.Lstat(filepath.Join(dir, name)); (err == nil || f.isDir()) && !f.isAt(filepath.Join(dir, name)) {
 		name = unique
 	}

@@ -37,16 +37,16 @@ type Load struct {
 	generator  generator
 	prefill    sync.WaitGroup // the publishers of the backlog
 	messages   publish.Messages
-	orders     *publish.Factory // each message's order, and which messages are invalid
+	orders     *publish.Factory // knows the order that each message is about, and which messages are invalid
 	truth      *ledger.Truth    // what the audit found in the database and queues; set by Audit
 	observer   event.LoadObserver
-	shape      arrival.Shape        // nil for a load without a schedule
+	shape      arrival.Shape        // the rate over time; nil for a load without a schedule
 	lag        *latency.Recorder    // schedule lag of the generator
 	sent       *sentPerSecond       // nil with Config.Unobserved
 	catchUps   []*publish.CatchUp   // one per sink
 	publishers []*publish.Publisher // publishers that the schedule feeds directly
-	db         *postgres.DB         // the load side's own pool; nil in mode direct
-	outbox     *outbox.Sink         // nil except in mode outbox
+	db         *postgres.DB         // the load's own pool; nil if publish.mode is direct
+	outbox     *outbox.Sink         // nil unless publish.mode is outbox
 	pending    peak                 // unconfirmed outbox rows
 	rejected   rejectedOrders       // orders that the database rejected
 	published  result.Publish       // set by Audit
@@ -79,7 +79,7 @@ type generator interface {
 	Stop()
 }
 
-// New builds the load side. A database error wraps ErrDatabase. On error, nothing is left open.
+// New builds a Load. A database error wraps ErrDatabase. On error, nothing is left open.
 func New(cfg Config) (*Load, error) {
 	l := &cfg.Profile.Load
 	r := &Load{cfg: cfg, begin: make(chan struct{}), lag: latency.NewRecorder("pacer_lag"), published: result.Publish{Mode: cfg.Profile.Publish.Mode}}
@@ -146,7 +146,7 @@ func (ld *Load) Stop() { ld.generator.Stop() }
 // Shape returns the rate over time; nil without a schedule.
 func (ld *Load) Shape() arrival.Shape { return ld.shape }
 
-// Message rebuilds a message as published at its due time, without its body.
+// Message rebuilds message seq, without its body, as if it were published exactly when due.
 func (ld *Load) Message(seq int64, due time.Duration) (m broker.Message) {
 	ld.messages.Head(&m, seq, due, due)
 	return m
@@ -177,7 +177,8 @@ func (ld *Load) newClosed() (*publish.Closed, error) {
 	return publish.NewClosed(cfg), nil
 }
 
-// newGenerator builds the open-loop load: the shape, and the sinks for its arrivals.
+// newGenerator builds the open-loop load: the shape (the rate over time), and the sinks that
+// publish or store each message when it is due.
 func (ld *Load) newGenerator() (*loadgen.Generator, error) {
 	l := &ld.cfg.Profile.Load
 	shape, err := settings.Shape(l, ld.cfg.Files.replayShape)

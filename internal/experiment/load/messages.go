@@ -55,8 +55,8 @@ func (fs Files) templates(p *profile.Profile) (t publish.Templates, problems map
 	return t, r
 }
 
-// keys parses the routing key and the partition key; each is nil if unset. Messages for a hosted
-// service need no routing key, and get the queue's name.
+// keys parses the routing key and the partition key; each is nil if unset. On a broker other than
+// RabbitMQ (p.Hosted), the routing key of a template defaults to the name of the service's queue.
 func (fs Files) keys(r templateParser, p *profile.Profile) (routing, partition *template.Template) {
 	m := &p.Message
 	if m.RoutingKey != "" {
@@ -166,8 +166,8 @@ func checkID(body *template.Template, place *envelope.IDPlace) error {
 	return nil
 }
 
-// checkKey checks that messages contain the values of a business key. Its fixed text may come from
-// the service or the query.
+// checkKey checks that messages contain the placeholders of the business key in service.done.key.
+// The key's fixed text is not checked, since the service or the query may add it.
 func checkKey(t *publish.Templates, text string) error {
 	key, err := envelope.ParseKey(text)
 	if err != nil || key.Value == "" || len(t.Bodies) == 0 { // the key is validated with the profile, and every message has an id
@@ -199,7 +199,7 @@ func checkVersion(t *publish.Templates) error {
 }
 
 // numbersIn renders all parts of a message, and returns a function that reports whether they
-// contain a number.
+// contain the number n.
 func numbersIn(t *publish.Templates, m *template.Message) func(n int64) bool {
 	rendered := t.Bodies[0].Text.Append(nil, m)
 	for _, part := range slices.Concat(t.Properties, t.Headers, []publish.Named{{Text: t.RoutingKey}, {Text: t.PartitionKey}}) {
@@ -235,7 +235,7 @@ func bodiesOf(messages []captured.Message, t *publish.Templates) ([]publish.Body
 		if m.Head == nil {
 			continue
 		}
-		head := *m.Head // a copy: profiles that run together share the file
+		head := *m.Head // a copy, because profiles that run together share the captured messages
 		all[i].Of = &head
 		head.Own.Headers = slices.DeleteFunc(slices.Clone(head.Own.Headers), func(h broker.Header) bool {
 			return h.Key == t.ID.Header || slices.ContainsFunc(t.Headers, func(n publish.Named) bool { return n.Name == h.Key })
@@ -255,8 +255,8 @@ func describeCaptured(messages []captured.Message) string {
 	return fmt.Sprintf("%d captured messages, sent in order; %d of them have their own key, properties and headers", len(messages), withHead)
 }
 
-// literalValuesWarning returns a warning if captured messages contain template values, which are not
-// expanded there, and "" otherwise.
+// literalValuesWarning returns a warning if captured messages contain placeholders such as {{seq}},
+// which are not expanded there, and "" otherwise.
 func literalValuesWarning(messages []captured.Message, id envelope.IDPlace) string {
 	for _, m := range messages {
 		body := m.Body

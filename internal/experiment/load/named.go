@@ -2,7 +2,7 @@ package load
 
 import "spillway/internal/profile"
 
-// NamedFiles returns the files that a profile names, by key.
+// NamedFiles returns the files that a profile names, by profile key, such as "message.body".
 func NamedFiles(p *profile.Profile) map[string]string {
 	names := map[string]string{}
 	for _, f := range filesOf(p) {

@@ -8,22 +8,23 @@ import (
 	"spillway/loadgen/publish"
 )
 
-// Validity limits. Beyond them, the run may have measured the generator instead of the system under
-// test.
+// Limits on the delay that spillway itself may cause. Beyond them, the run may have measured the
+// generator instead of the system under test.
 const (
-	maxLagP50    = 10 * time.Millisecond // lag from due time to hand-over; more means constant starvation (typically 0.05 ms)
-	maxLagP99    = 50 * time.Millisecond // more means temporary starvation (typically 0.2 to 25 ms)
-	maxSlowRatio = 0.01                  // share of messages that their publisher alone delayed by publish.SlowAfter
+	maxLagP50    = 10 * time.Millisecond // from due time to hand-over to a publisher; more means a constant lack of CPU (typically 0.05 ms)
+	maxLagP99    = 50 * time.Millisecond // more means a temporary lack of CPU (typically 0.2 to 25 ms)
+	maxSlowRatio = 0.01                  // share of messages that a publisher's own work delayed by publish.SlowAfter or more
 )
 
-// noCatchUp is the policy reported for a load without a schedule, where nothing can be late.
+// noCatchUp is the catch-up policy reported for a load without a schedule, where nothing can be
+// late.
 const noCatchUp = "none"
 
 // Punctuality describes the delays that one process's generator and publishers caused themselves.
 type Punctuality struct {
 	Instance   string // instance name; "" in a single-instance run
 	Offered    int64
-	Lag        []time.Duration // lag from due time to hand-over, at p50 and p99; nil without a schedule
+	Lag        []time.Duration // p50 and p99 of the time from due to hand-over to a publisher; nil without a schedule
 	Publishers int             // number of publishers that a schedule feeds directly
 	Slow       int64           // messages that the publishers' own work made late
 	Late       int64           // late arrivals seen by the catch-up policy
@@ -79,8 +80,7 @@ func (p *Punctuality) slowRatio() *float64 {
 }
 
 // judge checks the generator's lag up to the hand-over to the publishers, which the broker cannot
-// affect, and the delay that the publishers then added themselves. The p50 limit detects constant
-// starvation, the p99 limit temporary starvation.
+// affect, and the delay that the publishers then added themselves.
 func (p *Punctuality) judge(f *verdict.Findings) {
 	of := ""
 	if p.Instance != "" {

@@ -1,7 +1,7 @@
 package load
 
-// RelayBusy returns a function that reports the share of busy outbox relay lanes, or nil if this
-// process has no relays.
+// RelayBusy returns a function that reports the share of the outbox relays' lanes (their concurrent
+// batches) that are busy, or nil if this process has no relays.
 func (ld *Load) RelayBusy() func() float64 {
 	if ld.outbox == nil {
 		return nil

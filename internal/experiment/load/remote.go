@@ -15,7 +15,7 @@ type Remote interface {
 	Run(ctx context.Context, observer event.LoadObserver) error
 	// Begin starts the publishers' schedules, based on the current origin of the run's clock.
 	Begin()
-	// Walked is closed when the schedules of all publishers have ended.
+	// Walked returns a channel that is closed when the schedules of all publishers have ended.
 	Walked() <-chan struct{}
 	Stop()
 	// Punctuality returns the timing of each process.

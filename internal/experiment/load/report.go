@@ -34,8 +34,8 @@ func (ld *Load) Report(o *part.Outcome, res *result.Result, f *verdict.Findings)
 	ld.rejected.warn(f, o.Account.Offered)
 }
 
-// Audit implements part.Part. It reads the load side's tables: the orders, the pending outbox rows,
-// and the rows that the relay skipped.
+// Audit implements part.Part. It reads the tables that the load writes: the orders, the pending
+// outbox rows, and the rows that the relay skipped.
 func (ld *Load) Audit(ctx context.Context, truth *ledger.Truth) error {
 	ld.truth = truth
 	if ld.db == nil {
@@ -69,8 +69,8 @@ func (ld *Load) readOutbox(ctx context.Context, truth *ledger.Truth) error {
 }
 
 // sentPerSecond counts first publishes in each full second of the measured load, by send time, to
-// show whether the rate was held. The time series cannot show that, since its rows end whenever the
-// probe samples. It is safe for concurrent use.
+// show whether the rate was held. The run's time series cannot show that, since its rows end
+// whenever a sample is taken, not exactly on the second. It is safe for concurrent use.
 type sentPerSecond struct {
 	event.NopLoad
 	start   time.Duration // start of the measured load

@@ -31,8 +31,8 @@ func readScript(path string) (File, error) {
 	return r, nil
 }
 
-// A stored copy with masked passwords ends with the checksums of the original and of the masked
-// text, so that it counts as the original unless it is edited.
+// maskedNote ends a stored copy whose passwords are masked. It gives the checksums of the original
+// and of the masked text, so that the copy counts as the original unless it is edited.
 const maskedNote = "\n-- spillway masked the passwords in this copy. Original: sha256:%s Copy: sha256:%s\n"
 
 var maskedNotePattern = regexp.MustCompile(fmt.Sprintf(maskedNote, "([0-9a-f]{64})", "([0-9a-f]{64})") + "$")
@@ -50,7 +50,8 @@ func originalSum(data []byte) (sum string, masked bool) {
 	return checksum(data), false
 }
 
-// keptScript returns the files of a script as they are stored with a run, by name.
+// keptScript returns the files of a script, by name, as they are stored with a run: with their
+// passwords masked.
 func keptScript(script *migration.Script) map[string][]byte {
 	files := make(map[string][]byte, len(script.Files))
 	for _, f := range script.Files {

@@ -34,7 +34,7 @@ type Share struct {
 	Instances int
 }
 
-// publishers returns the indices of this instance's publishers.
+// publishers returns the indices of this instance's publishers, out of the total of all instances.
 func (s Share) publishers(all int) (own []int) {
 	for i := s.Instance; i < all; i += max(1, s.Instances) {
 		own = append(own, i)
@@ -83,7 +83,8 @@ func (ld *Load) publisher(i int, f publish.Messages, c *publish.CatchUp, o event
 	})
 }
 
-// replay chooses the messages that are published a second time.
+// replay chooses the messages that are deliberately published a second time (publish.replay). It is
+// unrelated to replaying a file of arrival times.
 func (ld *Load) replay() publish.Replay {
 	p := &ld.cfg.Profile.Publish
 	if p.Replay.Share == 0 || p.Mode != modeDirect {
@@ -94,8 +95,8 @@ func (ld *Load) replay() publish.Replay {
 	}
 }
 
-// catchUp builds the catch-up policy for one of n sinks, each of which gets 1/n of the shape's
-// rate.
+// catchUp builds the catch-up policy, which decides what happens to overdue messages, for one of n
+// sinks. Each sink gets 1/n of the shape's rate.
 func (ld *Load) catchUp(shape arrival.Shape, n int) *publish.CatchUp {
 	c := publish.NewCatchUp(ld.cfg.Profile.Load.CatchUp, func(due time.Duration) float64 {
 		return shape.Rate(due-part.LeadTime) / float64(n)
@@ -104,14 +105,14 @@ func (ld *Load) catchUp(shape arrival.Shape, n int) *publish.CatchUp {
 	return c
 }
 
-// ErrDatabase is wrapped by New when the load side's pool cannot be opened.
+// ErrDatabase is wrapped by New when the load's pool cannot be opened.
 var ErrDatabase = errors.New("database")
 
 // connectTimeout bounds the opening of the pool.
 const connectTimeout = 5 * time.Second
 
-// openOrders opens the load side's own pool on the run's schema, so that writers and relays do not
-// wait for handlers.
+// openOrders opens the load's own pool on the run's schema, so that writers and relays do not wait
+// for connections that handlers hold.
 func (ld *Load) openOrders() (*postgres.DB, error) {
 	o := &ld.cfg.Profile.Publish.Outbox
 	ctx, cancel := context.WithTimeout(context.Background(), connectTimeout)
@@ -131,7 +132,7 @@ func (ld *Load) outboxConfig(shape arrival.Shape, f *publish.Factory) outbox.Con
 		ld.pending.add(1)
 		ld.cfg.Metrics.Queued()
 	}
-	var step atomic.Uint64 // shared by all relays
+	var step atomic.Uint64 // counts the points at which a relay could crash; shared by all relays
 	return outbox.Config{Schema: ld.db.Schema(), Writer: writer, Relays: o.Relays, Relay: outbox.RelayConfig{
 		Name: "spillway-relay", Driver: ld.cfg.Driver, Pool: ld.db.Pool(), Source: outbox.Orders(ld.cfg.Plan.Orders, ld.cfg.Run), Base: ld.cfg.Base,
 		MeasureFrom: part.LeadTime + l.Warmup, Window: l.ConfirmWindow, Batch: o.Batch, Lanes: o.Lanes, Poll: o.Poll, Hold: outbox.DefaultHold,
@@ -160,8 +161,9 @@ func (ld *Load) dualWrite(mode string, shape arrival.Shape, f *publish.Factory) 
 	return outbox.NewPublishFirst(cfg)
 }
 
-// shouldCrash decides at random whether to simulate a crash between the two steps. n is a step count or
-// a sequence.
+// shouldCrash decides at random whether to simulate a crash between the database step and the
+// broker step of a publish. n selects the random draw: it is a message's sequence number, or a
+// count of the relays' crash points.
 func (ld *Load) shouldCrash(n uint64) bool {
 	return random.Chance(ld.cfg.Seed^killSalt, n) < ld.cfg.Profile.Publish.KillShare
 }
@@ -172,7 +174,8 @@ const killSalt = 0x6b696c6c
 // replaySalt makes replays independent of other draws from the same seed and sequence.
 const replaySalt = 0x7265706c
 
-// secondStep marks publishes that follow a database write. Their lateness is not the generator's.
+// secondStep marks publishes that follow a database write as Relayed, so that their lateness is not
+// blamed on the generator.
 type secondStep struct{ event.LoadObserver }
 
 // Sent implements event.LoadObserver.

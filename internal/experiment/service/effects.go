@@ -13,7 +13,7 @@ type effects struct {
 	more  map[int64][]uint64 // hashes of further events
 }
 
-// noEventID is the hash of an event that has no id.
+// noEventID stands in for the hash of an event that has no id.
 const noEventID = 1
 
 func newEffects() effects { return effects{seed: maphash.MakeSeed(), more: map[int64][]uint64{}} }

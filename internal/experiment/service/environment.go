@@ -33,7 +33,8 @@ func Environment(profileEnv map[string]string, s *Servers) ([]string, error) {
 	return env, s.validate(t.used)
 }
 
-// AddSecrets adds the values that {{env}} gives the service to a set.
+// AddSecrets adds to a set the values that service.env copies from spillway's environment with
+// {{env}}, so that they are masked in the service's output.
 func AddSecrets(p *profile.Profile, to *secret.Set) {
 	t := templates{values: blankServers(p.Broker).values(), used: map[string]bool{}, env: func(name string) (string, error) {
 		value := os.Getenv(name)

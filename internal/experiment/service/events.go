@@ -27,10 +27,10 @@ type Events struct {
 	unreadErr error           // why events may remain in the queue
 
 	effects effects
-	keys    []string // up to maxKeys routing keys of events about this run's messages
+	keys    []string // up to maxRoutingKeys routing keys of events about this run's messages
 
-	read, foreign, withoutSubject int64 // counts of all events, of events about other messages, and of events without From.ID
-	known, withoutEventID         int64 // counts of events about this run's messages, and of those without a message_id
+	read, foreign, withoutSubject int64 // counts of all events, of those about other messages, and of those that name no message at From.ID
+	known, withoutEventID         int64 // counts of events about this run's messages, and of those among them without their own message_id
 }
 
 // EventsConfig configures Events.

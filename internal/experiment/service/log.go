@@ -82,5 +82,5 @@ func (l *logFile) close() {
 	if l.omitted > 0 {
 		_, _ = fmt.Fprintf(l.file, "\n(%d more bytes were omitted)\n%s\n", l.omitted, l.tail.String())
 	}
-	_ = l.file.Close() // a truncated log is evident to its reader
+	_ = l.file.Close() // a log cut short by a failed write is evident to its reader
 }

@@ -13,7 +13,8 @@ const (
 	pausePoll  = 10 * time.Millisecond
 )
 
-// Pause stops every process, and returns when all have exited or ctx is done. resume restarts them.
+// Pause stops every process, like Halt, but waits until all have exited or ctx is done. resume
+// restarts them.
 func (s *Service) Pause(ctx context.Context) (resume func()) {
 	resume = s.Halt()
 	force := time.AfterFunc(pauseGrace, func() { s.each(kill) })

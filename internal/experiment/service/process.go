@@ -18,7 +18,7 @@ type process struct {
 	exited   <-chan error
 	watchdog *cleanup.Watchdog // kills the group if spillway is killed
 
-	faulted atomic.Bool // a fault stopped the process
+	faulted atomic.Bool // a fault stopped the process, so its exit is expected
 	freezes int         // active Freeze calls; guarded by Service.mu
 }
 

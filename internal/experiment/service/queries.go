@@ -31,9 +31,9 @@ type Queries struct {
 	Shared   bool                            // the run does not own the database, which may hold years of other rows
 
 	retired      sparse.Table[bool] // messages that Poll no longer returns
-	deepPollSpan int64              // Span at the last deep poll
+	deepPollSpan int64              // Span at the last deep poll; see deepEvery
 	newest       time.Time          // time of the run's newest row; zero if there is none or times are unknown
-	timeError    time.Duration      // error of the first implausible row time; 0 for none
+	timeError    time.Duration      // how far the first implausible row time was from the run's clock; 0 for none
 	matched      bool               // Poll has returned a row
 	polls        int
 	audited      bool
@@ -47,7 +47,7 @@ const pollTimeout = 5 * time.Second
 const (
 	overlap     = time.Second
 	deepOverlap = 30 * time.Second
-	deepEvery   = 20 // polls per deep poll
+	deepEvery   = 20 // every 20th poll is deep
 )
 
 const (
@@ -58,7 +58,8 @@ const (
 	maxZoneError = 26 * time.Hour
 )
 
-// Poll implements Done. At is zero if the query has no time column, or its times are implausible.
+// Poll implements Done. Row.At is zero if the query has no time column, or its times are
+// implausible.
 func (q *Queries) Poll(ctx context.Context, last bool) ([]Row, error) {
 	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
@@ -85,8 +86,9 @@ func (q *Queries) Poll(ctx context.Context, last bool) ([]Row, error) {
 	return rows, nil
 }
 
-// retire keeps the result of Poll small when the query returns all rows. A message is retired only
-// one deep poll after it was sent, since the caller may learn late of other instances' publishes.
+// retire marks the given rows so that Poll does not return them again, which keeps its result small
+// when the query returns all rows. Only messages sent before the previous deep poll are retired:
+// the caller may learn late of other instances' publishes, and ignores their rows until then.
 func (q *Queries) retire(rows []Row, span int64) {
 	for _, r := range rows {
 		if r.Seq < q.deepPollSpan {
@@ -100,7 +102,7 @@ func (q *Queries) retire(rows []Row, span int64) {
 // that may belong to the run.
 func (q *Queries) since(deep bool) time.Time {
 	switch {
-	case !q.matched && q.Shared && !deep: // only deep polls scan a large table for rows in another zone
+	case !q.matched && q.Shared && !deep: // only deep polls scan a large table for rows whose times are in the wrong zone
 		return q.Started.Add(-maxSkew)
 	case q.newest.IsZero():
 		return q.earliest()
@@ -170,7 +172,7 @@ func (q *Queries) keyHint() string {
 }
 
 // effects calls each for every handled message with its number of effects, which is at least 1.
-// idle is set if the message is known to have had no effect.
+// noEffect is set if the message is known to have had none.
 //
 // The run's sequences are below span. All other rows are reported together under envelope.NoSeq; in
 // a shared database, only those known to be recent count. others reports whether any such row may
@@ -259,7 +261,7 @@ func offsetText(offset time.Duration) string {
 		"return the time at which the message was handled, or omit the column", size.Hours(), direction)
 }
 
-// Close implements Done. The run owns the pool.
+// Close implements Done. It leaves the pool open, since the run owns it.
 func (q *Queries) Close() {}
 
 // sequence returns the sequence of a message id, or envelope.NoSeq if the id is from another run.

@@ -89,7 +89,8 @@ func (q *Queries) checkColumns(found *pgconn.StatementDescription) error {
 	}
 }
 
-// missingKey reports whether the first column is a number, although message ids are expected.
+// missingKey reports whether service.done.key is needed but unset: the first column is a number, so
+// it cannot hold message ids.
 func (q *Queries) missingKey(found *pgconn.StatementDescription) bool {
 	return q.Key.Value == "" && isNumber(found.Fields[0])
 }

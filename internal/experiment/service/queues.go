@@ -21,9 +21,9 @@ import (
 	"spillway/internal/result/verdict"
 )
 
-// Queues is the part that polls the queues of the user's service. It reports how many messages are
-// ready, unacked and parked. It identifies the parked ones only if peeking does not raise their
-// delivery count.
+// Queues is the part of a run that polls the queues of the user's service. It reports how many
+// messages are ready, unacked and parked. It identifies the parked ones only if peeking does not
+// raise their delivery count.
 type Queues struct {
 	part.None
 
@@ -40,7 +40,7 @@ type QueuesConfig struct {
 	Observer  event.WorkObserver
 	SetDepths func(at time.Duration, depths ledger.QueueDepths) // receives the queue depths
 	Stats     QueueStats
-	Vhost     *Vhost // nil for a running service, of which only the plan's queues are watched
+	Vhost     *Vhost // nil if the service was already running; then only the plan's queues are watched
 
 	Peek   func(ctx context.Context, queue string) ([]admin.Stored, error) // see admin.Peeker; nil if a peek counts as a delivery
 	Parked int                                                             // depth of the parking queue before the run
@@ -54,7 +54,7 @@ type QueueStats interface {
 
 // NewQueues returns a Queues. Polling begins with Start.
 func NewQueues(cfg QueuesConfig) *Queues {
-	cfg.SetDepths(0, ledger.QueueDepths{}) // so that tiers are not assumed empty before the first poll
+	cfg.SetDepths(0, ledger.QueueDepths{}) // so that retry queues are not assumed empty before the first poll
 	if cfg.Vhost != nil && cfg.Peek != nil {
 		cfg.Peek = cfg.Vhost.Peek
 	}
@@ -97,8 +97,8 @@ func (q *Queues) Finish(ctx context.Context) {
 	q.poll(ctx)
 }
 
-// Audit implements part.Part. If the dead-letter queue of a running service is unknown, a missing
-// message cannot be declared lost.
+// Audit implements part.Part. If the service was already running and its dead-letter queue is
+// unknown, a missing message cannot be declared lost.
 func (q *Queues) Audit(_ context.Context, truth *ledger.Truth) error {
 	if why := q.cfg.Plan.ParkingUnknown; why != "" && q.cfg.Vhost == nil {
 		truth.Inconclusive("missing messages may have been dead-lettered, since " + why + "; name their queue in service.parking")
@@ -108,7 +108,7 @@ func (q *Queues) Audit(_ context.Context, truth *ledger.Truth) error {
 
 // Report implements part.Part.
 func (q *Queues) Report(_ *part.Outcome, res *result.Result, f *verdict.Findings) {
-	unseen := res.Messages.Parked // in queues that were not watched during the load
+	unseen := res.Messages.Parked // minus those with a reason: messages in queues that were not watched during the load
 	for _, n := range res.Messages.ParkedByReason {
 		unseen -= n
 	}
@@ -178,7 +178,7 @@ func (q *Queues) countAll(ctx context.Context) (depths ledger.QueueDepths, err e
 	return depths, nil
 }
 
-// count counts the messages in the work queue and the tiers of the plan.
+// count counts the messages in the plan's work queue and retry queues.
 func (q *Queues) count(ctx context.Context) (depths ledger.QueueDepths, err error) {
 	work, err := q.cfg.Stats.Depth(ctx, q.cfg.Plan.Work)
 	if err != nil {
@@ -207,13 +207,13 @@ type parking struct {
 	failed     int                                                             // failed peeks; each may have counted as a delivery
 
 	reported     map[int64]struct{} // sequences that poll has returned
-	seen         int                // messages accounted for, including foreign ones
+	seen         int                // messages in the queue that are accounted for, including those not from this run
 	unidentified int                // new messages whose sequences are unknown
 	nextPeek     time.Time          // earliest time of the next peek
 }
 
-// maxFailedPeeks limits failed peeks: the default delivery limit is 20, and the service may have
-// used some of it.
+// maxFailedPeeks limits failed peeks, since each may count as a delivery of the parked messages.
+// RabbitMQ's default delivery limit is 20, and the service may have used some of it.
 const maxFailedPeeks = 3
 
 // poll returns the sequences of newly parked messages, with envelope.NoSeq for each that will never
@@ -254,7 +254,8 @@ func (p *parking) poll(ctx context.Context, stats QueueStats) (parked []int64, e
 	}
 }
 
-// addUnidentified accounts for messages that are known only by their number.
+// addUnidentified accounts for messages of which only the count is known, and returns
+// envelope.NoSeq for each.
 func (p *parking) addUnidentified(more int) []int64 {
 	p.seen += more
 	p.unidentified += more

@@ -16,12 +16,14 @@ type Queue struct {
 
 	Role ledger.Place
 	// OnPath means that the queue is on the path of the load's messages, so that a message in it
-	// with a known id is that message. Such a queue is named in the profile, is an input, returns
-	// messages to an input, or receives an input's dead letters. Elsewhere the id may belong to an
-	// output event.
+	// with the id of a load message is that message. Such a queue is named in the profile, is an
+	// input (the load publishes to it), sends retries back to an input, or receives an input's dead
+	// letters. In any other queue, the id may belong to an event that the service published about
+	// the message.
 	OnPath bool
-	// Subscriber means that nothing consumes the queue, and the load reaches it only together with
-	// a work queue. Its copies prove nothing.
+	// Subscriber means that the queue belongs to another subscriber: nothing consumes it, and the
+	// load reaches it only together with a work queue. A copy of a message in it says nothing about
+	// what the service did with the message.
 	Subscriber bool
 }
 
@@ -64,8 +66,8 @@ func (e *evidence) queues() []Queue {
 	return all
 }
 
-// markInputs marks the queues that the load reaches. Those reached together with the named work
-// queue belong to other subscribers.
+// markInputs marks the queues that the load publishes to as on the path, except those that it
+// reaches together with the service's work queue, which belong to other subscribers.
 func (e *evidence) markInputs(byName map[string]*Queue) {
 	for _, route := range e.load {
 		reached := e.layout.Route(route.Exchange, route.Key)
@@ -104,8 +106,9 @@ func (e *evidence) followDeadLetters(all []Queue, byName map[string]*Queue) (cha
 	return changed
 }
 
-// joinPath puts a retry queue on the path to which it returns messages, and a parking queue on the
-// path whose dead letters it takes.
+// joinPath extends the path along the dead-letter route from one queue to another. A retry queue
+// joins if it sends its messages back to a queue on the path, and a parking queue if it is the only
+// target of the dead letters of such a queue.
 func joinPath(from, to *Queue) (changed bool) {
 	switch {
 	case !from.OnPath && to.OnPath && from.Role == ledger.InTier && to.Role != ledger.InParking:
@@ -122,7 +125,8 @@ func joinPath(from, to *Queue) (changed bool) {
 // output events.
 const minEvents = 10
 
-// Overlap compares the ids in a parking queue off the path with the messages that were handled.
+// Overlap compares the ids in a parking queue that is not on the path (see Queue.OnPath) with the
+// messages that were handled. Such a queue may really hold the service's output events.
 type Overlap struct {
 	Handled, Unhandled int64 // distinct ids in the queue
 	AllHandled         int64 // handled messages of the whole run
@@ -134,13 +138,14 @@ type Content uint8
 
 // Kinds of content.
 const (
-	// Copies means parked messages. Overlap.Repeats explains the handled ones among them.
+	// Copies means that the queue holds parked messages. Overlap.Repeats explains the handled ones
+	// among them.
 	Copies Content = iota
-	// OutputEvents: the service publishes an event for every message. An event about an unhandled
-	// message does not mean that it was parked.
+	// OutputEvents means that the service publishes an event to the queue for every message. An
+	// event about an unhandled message does not mean that the message was parked.
 	OutputEvents
-	// Ambiguous: events about some messages, such as rejections, or parked messages of which some
-	// are also recorded as handled.
+	// Ambiguous means that the queue holds either events about some messages, such as rejections,
+	// or parked messages of which some are also recorded as handled.
 	Ambiguous
 )
 

@@ -8,24 +8,24 @@ import (
 	"spillway/internal/measure/sparse"
 )
 
-// routes distinguishes first deliveries, returns and onward deliveries by the queues that have
-// delivered each message.
+// routes remembers which queues have delivered each message, in order to tell the kind of each
+// delivery.
 type routes struct {
 	plan   *topology.Plan
 	bits   map[string]uint64    // bit of each queue; with more than 64 queues, bits are shared
-	inputs uint64               // bit set of the queues from which some message had its first delivery
-	seen   sparse.Table[uint64] // bit set of the queues that delivered each message; a return to an input queue clears all but the inputs
+	inputs uint64               // bit set of the input queues: those from which some message had its first delivery
+	seen   sparse.Table[uint64] // by sequence, the bit set of the queues that delivered the message
 }
 
 func newRoutes(plan *topology.Plan) *routes { return &routes{plan: plan, bits: map[string]uint64{}} }
 
-// hop is the kind of a delivery.
+// hop tells whether a delivery starts an attempt at a message, or only passes the message on.
 type hop uint8
 
 const (
 	hopFirst  hop = iota
-	hopReturn     // the same queue has delivered the message before
-	hopOnward     // from a delay queue that the service consumes, or from the next service's queue
+	hopReturn     // another attempt: the queue has delivered the message before, or the broker marks it redelivered
+	hopOnward     // the same attempt: from a retry queue that the service consumes, or from the next service's queue
 )
 
 // maxQueues bounds the names that are kept, for a service that keeps creating queues.
@@ -56,7 +56,7 @@ func (r *routes) deliver(seq int64, queue string, redelivered bool) hop {
 	case seen&bit == 0 && !redelivered:
 		r.seen.Set(seq, seen|bit)
 		return hopOnward
-	case r.inputs&bit != 0: // a new pass: downstream queues may deliver it again
+	case r.inputs&bit != 0: // a new attempt from the start: deliveries from downstream queues count as onward again
 		seen &= r.inputs
 	}
 	r.seen.Set(seq, seen|bit)
@@ -65,17 +65,17 @@ func (r *routes) deliver(seq int64, queue string, redelivered bool) hop {
 
 func (r *routes) isInput(queue string) bool { return r.inputs&r.bits[queue] != 0 }
 
-// isDelayQueue reports whether queue is a delay queue.
 func (r *routes) isDelayQueue(queue string) bool {
 	_, _, known := r.retryTier(queue)
 	return known
 }
 
-// DramatiqDelay is the name suffix of the queues whose messages Dramatiq holds unacked until their
-// retry is due.
+// DramatiqDelay ends the names of Dramatiq's retry queues, which it calls delay queues. Its workers
+// consume them, and hold each message unacked until its retry is due.
 const DramatiqDelay = ".DQ"
 
-// retryTier returns the tier and delay of a retry queue. The delay is 0 if the queue has no fixed one.
+// retryTier reports whether queue is a retry queue, and returns its tier and delay. The delay is 0
+// if the queue has no fixed one.
 func (r *routes) retryTier(queue string) (tier string, delay time.Duration, known bool) {
 	for _, t := range r.plan.Tiers {
 		for _, q := range t.Queues {

@@ -14,7 +14,7 @@ import (
 // Servers holds the addresses at which the service reaches the run's servers.
 type Servers struct {
 	Broker   url.URL           // with user, password and virtual host
-	Names    map[string]string // names of the queues, see admin.Hosting; nil with RabbitMQ
+	Names    map[string]string // template values that name the queues, see admin.Hosting; nil with RabbitMQ
 	TLS      TLSConfig         // TLS settings for the broker
 	Postgres url.URL           // a libpq URI with credentials, database and TLS settings; a Unix socket is a parameter
 }

@@ -52,14 +52,15 @@ type Service struct {
 	stopping  chan struct{} // closed by Stop; guarded by mu
 	processes []*process    // by index; an entry is nil while its process is down; guarded by mu
 	exits     []string      // unexpected exits; guarded by mu
-	next      int           // target of the next fault; guarded by mu
+	next      int           // index of the next fault's target, modulo the number of processes; guarded by mu
 	halts     int           // active Halt calls; guarded by mu
 	halted    chan struct{} // closed while halts is 0; guarded by mu
 
 	faulted struct{ ended, frozen atomic.Int64 } // processes hit by faults
 }
 
-// readyTimeout bounds the start: a large Java program on a busy machine takes a minute.
+// Timing of the readiness probe. readyTimeout is long because a large Java program on a busy
+// machine takes a minute to start.
 const (
 	readyTimeout = 2 * time.Minute
 	readyPoll    = 100 * time.Millisecond
@@ -213,8 +214,8 @@ func (s *Service) Exits() []string {
 	return append([]string(nil), s.exits...)
 }
 
-// Run blocks until all processes have exited after Stop. When ctx, the hard stop, is done, they are
-// killed.
+// Run blocks until all processes have exited after Stop. When ctx (the run's hard stop) is done,
+// the remaining ones are killed.
 func (s *Service) Run(ctx context.Context) error {
 	defer context.AfterFunc(ctx, func() {
 		s.recordExit("the service did not exit in time after SIGTERM, and was killed")

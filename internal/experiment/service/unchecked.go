@@ -39,8 +39,8 @@ type departures struct {
 }
 
 // SetDepths passes queue depths on to the ledger. Unacked messages appear late in the statistics,
-// so one is assumed to be unacked until the queues have been idle for StatisticsLag. Only one
-// goroutine may call it, and not concurrently with Report.
+// so at least one message is assumed to be unacked until the queues have been idle for
+// StatisticsLag. Only one goroutine may call it, and not concurrently with Report.
 func (u *Unchecked) SetDepths(at time.Duration, depths ledger.QueueDepths) {
 	n, c := depths.Waiting(), u.Ledger.Counts()
 	confirmed := c.Confirmed - c.Repeated
@@ -65,8 +65,8 @@ func (*Unchecked) Audit(_ context.Context, truth *ledger.Truth) error {
 	return nil
 }
 
-// Report implements Done. Without a history from the wire, the settled rate comes from the depths
-// of the queues.
+// Report implements Done. If the proxy did not see when each message was settled (o.History is
+// nil), the settled rate comes from the depths of the queues.
 func (u *Unchecked) Report(o *part.Outcome, res *result.Result, f *verdict.Findings) {
 	r := &res.Rates
 	for _, p := range res.Phases {

@@ -15,9 +15,9 @@ import (
 	"spillway/internal/result/verdict"
 )
 
-// Versions is the part that checks, with service.done.versions, whether the service has kept the
-// newest version of each order. It must be audited after the part that reports which messages were
-// handled.
+// Versions is the part of a run that checks, with service.done.versions, whether the service has
+// kept the newest version of each order. Its Audit must run after the Watcher's, which reports
+// which messages were handled.
 type Versions struct {
 	part.None
 
@@ -38,7 +38,7 @@ var orderNumber = regexp.MustCompile(`[0-9]+$`)
 // cancelled ones.
 func (v *Versions) Audit(ctx context.Context, truth *ledger.Truth) error {
 	newest := v.newestHandled(truth)
-	var kept sparse.Table[int64] // by order: one more than the highest version among its rows
+	var kept sparse.Table[int64] // by order: the highest version among its rows, plus 1 so that 0 means no row
 	var version int64
 	err := v.Queries.read(ctx, func(tx pgx.Tx) error {
 		return eachRow(ctx, tx, v.Queries.Versions, &version, func(id string) {

@@ -32,7 +32,7 @@ type Vhost struct {
 	pollDuration time.Duration         // duration of the last poll
 	transient    map[string]bool       // exclusive and auto-delete queues that had or expected messages at the last poll
 	deleted      map[string]bool       // transient queues that were gone at the next poll
-	peeked       map[string]peekResult // queues that the run itself has consumed
+	peeked       map[string]peekResult // queues that the run itself has peeked into
 }
 
 // VhostConfig configures a Vhost.
@@ -43,7 +43,7 @@ type VhostConfig struct {
 	Named   map[string]ledger.Place // queues with a fixed role; they need not exist
 	Own     []string                // spillway's own queues, which are ignored
 	Load    func() []Route          // returns the load's routes; not called before the first poll
-	Unacked func() map[string]int   // returns exact counts by queue, or nil if only the broker's statistics have them
+	Unacked func() map[string]int   // returns exact unacked counts by queue, or nil if only the broker's statistics have them
 }
 
 // VhostAdmin is the part of admin.Namespace that a Vhost uses.
@@ -93,8 +93,8 @@ func (v *Vhost) Observe(e *wiretap.Event) {
 	}
 }
 
-// A listing is three requests to the management API. It is repeated after listEvery, or after
-// listAfterDeclare if a queue was declared.
+// Listing the queues takes three requests to the management API. It is repeated after listEvery, or
+// after listAfterDeclare if a queue was declared.
 const (
 	listEvery        = 5 * time.Second
 	listAfterDeclare = 500 * time.Millisecond
@@ -190,9 +190,9 @@ func (v *Vhost) count(ctx context.Context, q admin.Queue, exact map[string]int) 
 	return c, err
 }
 
-// noteDeleted records the exclusive and auto-delete queues that were deleted with messages in them.
-// A queue that was empty at the last poll may have received some since, if it has carried the run's
-// messages and other queues had work.
+// noteDeleted records the exclusive and auto-delete queues that may have been deleted with messages
+// in them. That includes a queue that was empty at the last poll, if it has carried the run's
+// messages and other queues had work: it may have received some since.
 func (v *Vhost) noteDeleted(counts map[string]Count) {
 	for name := range v.transient {
 		if _, exists := counts[name]; !exists {
@@ -210,7 +210,8 @@ func (v *Vhost) noteDeleted(counts map[string]Count) {
 	}
 }
 
-// Peek implements admin.Peeker. Its consumer does not count as evidence of a work queue.
+// Peek implements admin.Peeker. The consumer that it opens does not make the queue count as a work
+// queue.
 func (v *Vhost) Peek(ctx context.Context, queue string) ([]admin.Stored, error) {
 	v.mu.Lock()
 	v.peeked[queue] = peekResult{}
@@ -218,9 +219,9 @@ func (v *Vhost) Peek(ctx context.Context, queue string) ([]admin.Stored, error) 
 	return v.cfg.Admin.Peek(ctx, queue)
 }
 
-// Pending returns what a drain has to wait for: the ready messages on the path, and all others in
-// work and retry queues, which may be unacked, foreign or output events. While any are pending,
-// polling takes at most a quarter of the time.
+// Pending returns what a drain has to wait for: the ready messages on the path (see Queue.OnPath),
+// and all others in work and retry queues, which may be unacked, foreign or output events. While
+// any are pending, it reuses a recent poll, so that polling takes at most a quarter of the time.
 func (v *Vhost) Pending(ctx context.Context) (path, others int, err error) {
 	v.mu.Lock()
 	snapshot, fresh := v.last, time.Since(v.polledAt) < 3*v.pollDuration
@@ -291,8 +292,8 @@ func (v *Vhost) Unreadable() (places []string) {
 	return places
 }
 
-// DeadLettering returns the queues whose dead letters have a route to a queue, as of the last poll.
-// A nil Vhost knows none.
+// DeadLettering reports for each queue whether its dead letters have a route to a queue, as of the
+// last poll. It returns nil for a nil Vhost.
 func (v *Vhost) DeadLettering() map[string]bool {
 	if v == nil {
 		return nil

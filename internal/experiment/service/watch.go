@@ -15,16 +15,16 @@ import (
 	"spillway/internal/result/verdict"
 )
 
-// Watcher is the part that reports the service's work as the events that spillway's own workers
-// would emit. It polls Done for the messages that took effect. If the service's AMQP traffic (the
-// wire) passes the run's proxy, the Watcher also translates its deliveries, acks and publishes; see
-// Observe.
+// Watcher is the part of a run that reports the service's work as the events that spillway's own
+// workers would emit. It polls Done for the messages that took effect. If the service's AMQP
+// traffic (the wire) passes the run's proxy, the Watcher also translates its deliveries, acks and
+// publishes; see Observe.
 type Watcher struct {
 	part.None
 	event.NopLoad
 
 	cfg           WatcherConfig
-	unchecked     *Unchecked // cfg.Done, if effects are not checked
+	unchecked     *Unchecked // cfg.Done if effects are not checked, otherwise nil
 	polling       part.Background
 	pollSucceeded bool  // a poll has succeeded; the polling goroutine owns it and firstErr
 	firstErr      error // first error of a poll
@@ -80,7 +80,8 @@ func (w *Watcher) Sent(e event.Sent) {
 	}
 }
 
-// Settled implements event.LoadObserver.
+// Settled implements event.LoadObserver. A message that the broker returned as unroutable never
+// reaches the service, so it is forgotten like a shed one.
 func (w *Watcher) Settled(e event.Settled) {
 	if e.Final && !e.Replay && e.Outcome == broker.Returned {
 		w.Shed(e.Seq, e.At)
@@ -99,7 +100,8 @@ func (w *Watcher) forget(seq int64) {
 	delete(w.wire.unreported, seq)
 }
 
-// Parking returns the observer to which parked messages must be reported.
+// Parking returns the observer to which parked messages must be reported. It records them in the
+// Watcher, and passes them on to WatcherConfig.Observer.
 func (w *Watcher) Parking() event.WorkObserver { return parkingObserver{w.cfg.Observer, w} }
 
 type parkingObserver struct {
@@ -139,8 +141,8 @@ func (w *Watcher) Polled() ledger.PollState {
 }
 
 // A slow poll is followed by a pause nine times as long, so that polling does not starve the
-// service. The pause is capped at the poll timeout: a frozen server also makes the poll slow, and
-// the drain waits for the next one.
+// service. The pause is capped at the poll timeout, because a frozen server also makes a poll slow,
+// and the run cannot finish draining before the next poll.
 const (
 	pollInterval = 250 * time.Millisecond
 	pauseFactor  = 9
@@ -189,7 +191,7 @@ func (w *Watcher) poll(ctx context.Context, last bool) {
 	w.updateAges(w.cfg.Base.Offset(start))
 }
 
-// handled reports the first row of a message.
+// handled reports a message as applied when its first row is seen. Later rows are ignored.
 func (w *Watcher) handled(r Row) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -207,7 +209,7 @@ func (w *Watcher) handled(r Row) {
 		Warmup: m.warmup || !dated, // either condition keeps the message out of the latencies
 	})
 	if w.cfg.Left == nil {
-		w.cfg.Observer.Acked(1, now) // the ack is not reported, but a run without a ledger needs it to drain
+		w.cfg.Observer.Acked(1, now) // without a proxy the real ack is not seen, but a run without a ledger needs one to drain
 		return
 	}
 	w.wire.handled(r.Seq, m)
@@ -224,7 +226,7 @@ func (w *Watcher) timeOf(r Row, m *message, now time.Duration) (time.Duration, b
 		return now, true
 	case w.polledAt.IsZero():
 		return m.settled, true
-	default: // acked early: the previous poll did not find the row
+	default: // the previous poll did not find the row, so an ack before that poll was too early
 		return max(m.settled, w.cfg.Base.Offset(w.polledAt)), true
 	}
 }
@@ -255,7 +257,7 @@ func (w *Watcher) History(o *part.Outcome) *ledger.History {
 }
 
 // resolve adds a message without a result to the history, as of when it was last seen. One that
-// vanished unseen has no age.
+// vanished without being seen gets the end time 0, so it has no age.
 func (w *Watcher) resolve(m *message, problems ledger.Problem, o *part.Outcome) {
 	end := cmp.Or(m.settled, m.parked)
 	gone := problems&ledger.Parked != 0 || problems&ledger.Lost != 0 && o.Account.Lost > 0

@@ -12,16 +12,16 @@ import (
 	"spillway/internal/measure/wiretap"
 )
 
-// wire is the watcher's state of the service's broker connections, as seen by the run's proxy.
+// wire is what the Watcher knows from the service's AMQP traffic, as seen by the run's proxy.
 type wire struct {
 	routes *routes
 
 	connects, connected int    // total and current connections
-	incomplete          string // why some traffic was not seen
+	incomplete          string // why some traffic was not seen; "" if all was
 
-	unreported      map[int64]*message // messages settled with the broker, but neither done, parked nor in a known retry tier
-	lastHandled     time.Duration      // latest delivery among the messages that are done
-	working, copied time.Duration      // see ledger.PollState
+	unreported      map[int64]*message // messages settled with the broker, but neither done, parked nor in a retry queue with a known delay
+	lastHandled     time.Duration      // time of the latest delivery among the messages that are done
+	working, copied time.Duration      // ages of the oldest unreported messages; see ledger.PollState
 	acked           []int64            // if effects are not checked: messages to resolve, in ack order
 }
 
@@ -29,7 +29,7 @@ func newWire(plan *topology.Plan) wire {
 	return wire{routes: newRoutes(plan), unreported: map[int64]*message{}}
 }
 
-// delivery is the latest first delivery or return of a message.
+// delivery is the latest delivery of a message, not counting onward ones (see deliveryKind).
 type delivery struct {
 	attempt   int
 	queue     string
@@ -40,7 +40,7 @@ type delivery struct {
 	retried   bool // a retry was reported for this delivery
 }
 
-// onWire reports whether deliveries are known. The caller holds mu.
+// onWire reports whether the proxy has seen every delivery to the service. The caller holds mu.
 func (w *Watcher) onWire() bool { return w.cfg.Left != nil && w.wire.incomplete == "" }
 
 // Incomplete returns why the proxy has missed some of the service's traffic, or "" if it has not or
@@ -102,7 +102,7 @@ func (w *Watcher) delivered(e *wiretap.Event, m *message, at time.Duration) {
 		if hop == hopReturn {
 			attempt = max(1, m.attempt) + 1
 		}
-		if hop == hopReturn && m.copied && !m.retried { // only its return shows that the copy was a retry
+		if hop == hopReturn && m.copied && !m.retried { // only this delivery shows that the copy was a retry
 			since := max(m.delivered, m.settled)
 			w.cfg.Observer.Retried(event.Retried{Seq: e.Seq, Attempt: m.attempt, Delay: at - since, At: since})
 		}
@@ -118,7 +118,7 @@ func (w *Watcher) delivered(e *wiretap.Event, m *message, at time.Duration) {
 // settled handles the end of a delivery: an ack, also an automatic one, a reject, or the loss of
 // its channel.
 func (w *Watcher) settled(e *wiretap.Event, m *message, at, delivered time.Duration) {
-	if !w.wire.routes.isDelayQueue(e.Queue) { // a delay queue only forwards the message
+	if !w.wire.routes.isDelayQueue(e.Queue) { // a retry queue only forwards the message
 		m.settled = at
 	}
 	input := w.wire.routes.isInput(e.Queue)
@@ -148,6 +148,7 @@ func (w *Watcher) settled(e *wiretap.Event, m *message, at, delivered time.Durat
 }
 
 // markLeft records that the service has settled a message, and that no queue is known to hold it.
+// It tells the ledger whether a result or another delivery is still expected.
 func (w *Watcher) markLeft(seq int64, m *message) {
 	switch {
 	case w.unresolved[seq] == nil:
@@ -177,13 +178,13 @@ func (w *Watcher) published(e *wiretap.Event, m *message, at time.Duration) {
 // reportRetry reports a copy as a retry if its route leads to a retry queue.
 func (w *Watcher) reportRetry(e *wiretap.Event, m *message, at time.Duration) {
 	tier, delay, known := w.wire.routes.retryTier(e.RoutingKey)
-	resolved := w.unresolved[e.Seq] == nil // a service retries a message that took effect if it has missed the response to its commit
+	resolved := w.unresolved[e.Seq] == nil // a service retries even a message that took effect, if it missed the response to its commit
 	if !known || !resolved && (!m.copied || m.retried) {
 		return
 	}
 	m.retried = true
 	w.cfg.Observer.Retried(event.Retried{Seq: e.Seq, Attempt: m.attempt, Tier: tier, Delay: delay, At: at})
-	if delay == 0 { // the ledger cannot tell when the message returns
+	if delay == 0 { // the ledger cannot tell when the retry is due
 		w.markLeft(e.Seq, m)
 		return
 	}
@@ -200,13 +201,14 @@ func (w *wire) handled(seq int64, m *message) {
 	}
 }
 
-// lateCopy is how long after an early ack a copy still counts as a retry of the message, if effects
-// are not checked.
+// lateCopy is how long a published copy still counts as a retry of a message that the service has
+// already acked, if effects are not checked.
 const lateCopy = 30 * time.Second
 
-// updateAges updates the ages of the unreported messages after a poll that started at the given
-// time. A message that a later delivery has overtaken was probably discarded. These ages are for
-// live monitoring; the history has the exact ones.
+// updateAges updates the ages of the oldest unreported messages after a poll that started at the
+// given time. The service has probably discarded a message if it has finished one that was
+// delivered later, so such a message does not count as being worked on. These ages are for live
+// monitoring; Watcher.history has the exact ones.
 func (w *Watcher) updateAges(at time.Duration) {
 	s := &w.wire
 	if w.unchecked != nil {
@@ -224,8 +226,8 @@ func (w *Watcher) updateAges(at time.Duration) {
 	}
 }
 
-// resolveAcked adds to the history the messages that were acked before the given time and not seen
-// since.
+// resolveAcked adds to the history, as done, the messages that were acked before cutoff and not
+// seen since.
 func (w *Watcher) resolveAcked(before time.Duration) {
 	for s := &w.wire; len(s.acked) > 0; s.acked = s.acked[1:] {
 		m := w.unresolved[s.acked[0]]
@@ -262,8 +264,8 @@ func (w *Watcher) connections() int {
 	return w.wire.connected
 }
 
-// CheckConnected marks the wire as incomplete if no connection has passed the proxy. Call it when
-// the service must have connected.
+// CheckConnected records that traffic was missed if no connection has passed the proxy. Call it
+// once the service should have connected.
 func (w *Watcher) CheckConnected() {
 	w.mu.Lock()
 	defer w.mu.Unlock()

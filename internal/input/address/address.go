@@ -1,5 +1,5 @@
-// Package address checks server addresses: URIs with credentials, before any parser sees them, and
-// host names.
+// Package address checks server addresses: whether a URI with credentials is safe to parse, and
+// whether a host is local.
 package address
 
 import (

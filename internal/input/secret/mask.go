@@ -11,14 +11,15 @@ import (
 	"strings"
 )
 
-// Placeholder replaces a secret. It matches that of net/url, and is valid in URLs, JSON and YAML.
+// Placeholder replaces a secret. It is what url.URL.Redacted uses, and is valid in URLs, JSON and
+// YAML.
 const Placeholder = "xxxxx"
 
-// names are the suffixes of names whose values are secrets.
+// names are the endings that mark a variable, header or flag as holding a secret.
 var names = strings.Fields(`password passwd passphrase secret token signature authorization apikey api_key api-key
 	accesskey access_key access-key secretkey secret_key secret-key privatekey private_key private-key accountkey account_key account-key`)
 
-// anyName is a pattern that matches any of names.
+// anyName is a pattern that matches any of secretSuffixes.
 var anyName = strings.Join(names, "|")
 
 // secretName matches the name of a variable, header or flag that holds a secret.
@@ -26,7 +27,7 @@ var secretName = regexp.MustCompile(`(?i)^[\w.-]*(?:` + anyName + `|[_.-]pass|[_
 
 // position is a syntactic position that holds a secret, captured by the groups of pattern.
 type position struct {
-	hints   []string // lower-case prefilter, so most log lines skip the regexp
+	hints   []string // lower-case strings, one of which a match must contain; most log lines thus skip the regexp
 	pattern *regexp.Regexp
 }
 

@@ -90,7 +90,8 @@ func (s *Set) addEncoded(text string) {
 	s.Add(text, strings.TrimPrefix(text, "Bearer "), strings.TrimPrefix(text, "Basic "))
 }
 
-// add adds each line separately, because output is redacted line by line.
+// add adds each line of text separately, because output is redacted line by line. Only a credential
+// can be masked everywhere; see value.everywhere.
 func (s *Set) add(text string, credential bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -117,8 +118,8 @@ func (s *Set) Redact(text string) string { return Mask("", s.replace(text, false
 // redactForeign masks the secrets in the output of another program.
 func (s *Set) redactForeign(text string) string { return s.replace(Mask("", text), true) }
 
-// replace masks the values of the set. If all is true, that includes values that may be ordinary
-// words.
+// replace masks the values of the set. Those that may be ordinary words are masked only with
+// includeOrdinary.
 func (s *Set) replace(text string, all bool) string {
 	s.mu.Lock()
 	values := s.values

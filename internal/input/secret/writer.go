@@ -35,8 +35,8 @@ func (w *Writer) Write(p []byte) (int, error) {
 // Unwrap returns the underlying writer.
 func (w *Writer) Unwrap() io.Writer { return w.to }
 
-// maxLine limits a line of another program's output. Twice as much is redacted before the line is
-// truncated, so truncation never splits a secret.
+// maxLine limits a line of another program's output, in bytes. Up to twice as much is buffered and
+// redacted, and only then cut in half, so that the cut never exposes part of a secret.
 const maxLine = 512 << 10
 
 // LineWriter redacts the output of another program. A secret may be split between writes, so it

@@ -7,7 +7,8 @@ import (
 	"os"
 )
 
-// ErrTooLarge is wrapped when a file exceeds the caller's size limit.
+// ErrTooLarge is wrapped when a file exceeds the caller's size limit, which is appended to its
+// text.
 var ErrTooLarge = errors.New("has more than")
 
 // ReadFile returns the raw bytes of a file, or ErrTooLarge if there are more than limit. It stops

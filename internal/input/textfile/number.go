@@ -10,8 +10,9 @@ var (
 	// ErrNumber is returned by Numbers.Plain when a number's points and commas are inconsistent, in
 	// themselves or with earlier numbers.
 	ErrNumber = errors.New("uses points and commas inconsistently; use one decimal mark in all numbers")
-	// ErrAmbiguousNumber is returned for 1,500 or 1.500 when the decimal mark is unknown, so that the
-	// number could be 1500 or 1.5.
+	// ErrAmbiguousNumber is returned for 1,500 or 1.500 when the decimal mark is unknown, so that
+	// the number could be 1500 or 1.5. Its text is the middle of a sentence that gives both
+	// readings.
 	ErrAmbiguousNumber = errors.New("can be read as")
 )
 

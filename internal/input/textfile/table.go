@@ -185,8 +185,9 @@ func (l *limitedReader) Read(p []byte) (int, error) {
 // those that cannot be part of a number.
 const separators = ",;\t|"
 
-// oneNumber matches a number or time of day that contains commas: 0,25 or 1,200.75 or 12:00:00,250.
-// dateOrEnd matches a comma after a date or a time zone, which is part of neither.
+// numberWithComma matches a number or time of day that contains commas: 0,25 or 1,200.75 or
+// 12:00:00,250. commaAfterDate matches a comma after a date or a time zone, which must be a
+// separator.
 var (
 	oneNumber = regexp.MustCompile(`^([0-9]+|.*:[0-9]{2}:[0-9]{2}),[0-9]+Z?$|^[0-9]{1,3}(,[0-9]{3})+\.[0-9]*$`)
 	dateOrEnd = regexp.MustCompile(`[0-9][+-][0-9]{2}(:?[0-9]{2})?,`)
@@ -226,8 +227,8 @@ func separatorOf(sample string) (rune, error) {
 	}
 }
 
-// firstSeparator returns the first unquoted separator in a line, or 0. It skips a comma within a
-// number; number reports that the line has only such commas.
+// firstSeparator returns the first unquoted separator in a line, or 0. It skips a comma that may be
+// part of a number; ambiguous reports that the line has only such commas.
 func firstSeparator(line string) (separator byte, number bool) {
 	quoted := false
 	at := strings.IndexFunc(line, func(c rune) bool {
@@ -252,8 +253,8 @@ func firstSeparator(line string) (separator byte, number bool) {
 	}
 }
 
-// separatorLine parses a first line such as Excel's "sep=;" and returns its length, or 0 if there
-// is none.
+// separatorLine parses a first line such as Excel's "sep=;" and returns the separator and the
+// line's length in bytes, or 0 if there is no such line.
 func separatorLine(text string) (separator rune, length int) {
 	line, _, more := strings.Cut(text, "\n")
 	length = len(line)

@@ -172,8 +172,9 @@ func WithoutComments(from io.Reader) io.Reader {
 	}}
 }
 
-// cellWithSign matches a cell that starts with #: a spreadsheet error value (the names are
-// localised), a column that was too narrow when saved, or the header of a column of numbers.
+// cellWithSign matches a cell that starts with # but is not a comment: a spreadsheet error value
+// (the names are localised), the #### of a column that was too narrow when saved, or # as the
+// header of a column of numbers.
 var cellWithSign = regexp.MustCompile(`^#((\p{Lu}[\p{Lu}0-9/_]*[!?]|N/A|N/D|NV|#+)\s*([,;\t|]|$)|[,;])`)
 
 // closedCell matches a quoted cell and its trailing spaces.

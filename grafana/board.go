@@ -113,9 +113,10 @@ func finish(d *dashboard.Dashboard) {
 	}
 }
 
-// variables selects the data source, profile, broker, run and instances. Run ids begin with a
-// timestamp, so the newest run is first and is the default. A multi-run board defaults to All,
-// which expands to a list of run ids, so that the profile and broker filters apply.
+// variables returns the board's drop-down lists: data source, profile, broker, run and instances.
+// Run ids begin with a timestamp, so the newest run is first and is the default. A multi-run board
+// defaults to All, which expands to a list of run ids, so that the profile and broker filters
+// apply.
 func (b board) variables(source common.DataSourceRef) []cog.Builder[dashboard.VariableModel] {
 	query := func(name, label, query string, order dashboard.VariableSort) *dashboard.QueryVariableBuilder {
 		return dashboard.NewQueryVariableBuilder(name).Label(label).Datasource(source).Query(dashboard.StringOrMap{String: &query}).
@@ -131,7 +132,7 @@ func (b board) variables(source common.DataSourceRef) []cog.Builder[dashboard.Va
 		query("profile", "Profile", "label_values(spillway_build_info, profile)", dashboard.VariableSortAlphabeticalAsc).
 			IncludeAll(true).AllValue(".*"),
 		query("broker", "Broker", `label_values(spillway_build_info{profile=~"$profile"}, broker)`, dashboard.VariableSortAlphabeticalAsc).
-			IncludeAll(true).AllValue(".*"), // also matches runs of versions without the label
+			IncludeAll(true).AllValue(".*"), // also matches runs of spillway versions that had no broker label
 		run,
 	}
 	if b.hasInstances {
@@ -151,13 +152,14 @@ func (b board) faults(source common.DataSourceRef) cog.Builder[dashboard.Annotat
 		Expr(active).Step(minStep).TitleFormat("{{kind}}").TagKeys("kind")
 }
 
-// forSelectedRun replaces @ in a selector with the matchers of the selected run.
+// forSelectedRun replaces the placeholder @ at the start of a selector, as in metric{@}, with the
+// matchers of the selected run.
 func forSelectedRun(expr string) string {
 	return strings.ReplaceAll(expr, "{@", `{run_id="$run",profile=~"$profile"`)
 }
 
-// minStep is the interval of a run's samples. Panels and queries carry it, so the data source's
-// scrape interval does not matter.
+// minStep is the interval of a run's samples. Panels and queries set it as their minimum step, so
+// the scrape interval configured in the data source does not matter.
 const minStep = "1s"
 
 // refID names the i-th query of a panel: A, B, C.
@@ -167,8 +169,8 @@ func query(source common.DataSourceRef, i int, s series) *prometheus.DataqueryBu
 	return prometheus.NewDataqueryBuilder().Datasource(source).RefId(refID(i)).Expr(forSelectedRun(s.expr)).LegendFormat(s.legend)
 }
 
-// rangeQuery sets the minimum step, except for RabbitMQ's own metrics, whose scrape interval
-// spillway does not control.
+// rangeQuery builds a range query with minStep as its minimum step. It sets none for RabbitMQ's own
+// metrics, whose scrape interval spillway does not control.
 func rangeQuery(source common.DataSourceRef, i int, s series) *prometheus.DataqueryBuilder {
 	q := query(source, i, s).Range()
 	if !strings.Contains(s.expr, "rabbitmq_") {

@@ -2,8 +2,8 @@ package grafana
 
 import "github.com/grafana/grafana-foundation-sdk/go/units"
 
-// runVhost selects RabbitMQ's metrics for the run's queues. The virtual host is named after the run
-// id.
+// runVhost selects RabbitMQ's metrics for the run's queues, whose virtual host is named after the
+// run id. It lacks its closing brace.
 const runVhost = `{vhost="spillway-$run"`
 
 // broker shows RabbitMQ's metrics next to the run's.

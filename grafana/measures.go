@@ -28,13 +28,13 @@ func measures() []measure {
 	}
 }
 
-// verdictNames are the values of verdictOf.
+// verdictNames names the numbers that verdictOf's query returns.
 func verdictNames() []valueName {
 	return []valueName{{unknown, "text"}, {"pass", "green"}, {"fail", "red"}, {"invalid", "orange"}}
 }
 
-// verdictOf encodes the verdict of the selected runs as a number. The selector lacks its closing
-// brace.
+// verdictOf returns a query that encodes the verdict as a number: an index into verdictNames. runs
+// is a selector without its closing brace, and aggregate is as for encodeOneHot.
 func verdictOf(aggregate, runs string) string {
 	return oneOf(aggregate, "spillway_verdict"+runs, "verdict", "pass", "fail", "invalid")
 }

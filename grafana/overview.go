@@ -83,7 +83,7 @@ func details() []panel {
 	}
 }
 
-// amplification returns the query for deliveries per distinct message. read is final or peak.
+// amplification returns the query for deliveries per distinct message. read is lastInRange or peak.
 func amplification(read func(selector string) string) string {
 	return "sum(" + read("spillway_deliveries_total{@}") + ") / (sum(" + read("spillway_distinct_deliveries_total{@}") + ") > 0)"
 }
@@ -101,8 +101,8 @@ func latencies() panel {
 	}
 }
 
-// Series that stay 0 for a user's own service, whose handlers spillway cannot observe, and the text
-// of the empty graph.
+// Selectors of series that stay 0 for a user's own service, whose handlers spillway cannot observe,
+// and the text that a graph shows when it is empty for that reason.
 const (
 	handlerErrors   = `spillway_handled_total{@,result=~"transient|permanent|unknown"}`
 	noHandlerErrors = "No handler errors seen. Your own service and spillway push report none."

@@ -37,11 +37,12 @@ type graph struct {
 	stacked        bool
 	limit          float64 // critical threshold, drawn as a line; 0 for none
 	noDataText     string  // text that replaces "No data" and gives the reason
-	requiredSeries string  // selector of a series that stays 0 in runs without this metric; the graph is then empty
+	requiredSeries string  // optional selector; the graph is empty unless this series was ever above 0
 	series         []series
 }
 
-// maxGapMillis is the longest gap that a line bridges: a late sample leaves a one-second step empty.
+// maxGapMillis is the longest gap that a line bridges. Short gaps are normal: a late sample leaves
+// a one-second step empty.
 const maxGapMillis = 3000.0
 
 func tooltip() *common.VizTooltipOptionsBuilder {
@@ -81,10 +82,10 @@ type statPanel struct {
 	title       string
 	description string
 	unit        string // as in graph; "" is an unabbreviated count
-	width       uint32 // 0 is numberWidth
+	width       uint32 // in grid cells; 0 means statWidth
 	expr        string
 	thresholds  []threshold // colour thresholds; nil for a single colour
-	names       []valueName // value mappings
+	names       []valueName // shown instead of the values 0, 1, 2, ...
 }
 
 // threshold is the value from which a colour applies. The first one also covers all lower values.
@@ -93,7 +94,8 @@ type threshold struct {
 	from   float64
 }
 
-// valueName maps a value, which is its index in a list, to a text and a colour.
+// valueName is the text and colour that a panel shows instead of a number. In a list, the i-th one
+// stands for the value i.
 type valueName struct{ text, colour string }
 
 func (n statPanel) build(source common.DataSourceRef) cog.Builder[dashboard.Panel] {

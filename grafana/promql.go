@@ -5,9 +5,11 @@ import (
 	"strings"
 )
 
+// The functions in this file return PromQL. A step is the interval between two points of a graph.
+//
 // No query reads a run's series without a range. A plain selector misses what happens between two
-// steps, and repeats the last sample of a pushed run, which has no staleness marker, for five
-// minutes.
+// steps. It also repeats the last sample for five minutes if the series has no staleness marker, as
+// in a backfilled run.
 
 // final is the last sample in the dashboard's range, for an instant query.
 func final(selector string) string { return "last_over_time(" + selector + "[$__range])" }
@@ -15,9 +17,9 @@ func final(selector string) string { return "last_over_time(" + selector + "[$__
 // peak is the highest sample of each step.
 func peak(selector string) string { return "max_over_time(" + selector + "[$__interval])" }
 
-// perSecond is the highest rate of a counter in each step, over all of its series or by some of
-// their labels. The mean of a step would show a run of one minute at a tenth of its rate when a
-// step is ten minutes.
+// perSecond is the highest rate of a counter in each step, summed over all of its series or grouped
+// by the given labels. The mean of a step would show a run of one minute at a tenth of its rate
+// when a step is ten minutes.
 func perSecond(selector string, by ...string) string {
 	return fmt.Sprintf("max_over_time(%s(rate(%s[4s]))[$__interval:%s])", sumBy(by), selector, minStep)
 }
@@ -40,8 +42,9 @@ func ifEver(selector, expr string) string {
 	return fmt.Sprintf("(%s) and on () max(max_over_time(%s[$__range] @ end())) > 0", expr, selector)
 }
 
-// oneOf encodes which label value's series ended at 1: 1 for the first value, 2 for the second, 0
-// for none. The selector lacks its closing brace, and aggregate is an operator with its grouping.
+// oneOf turns a gauge with one series for each label value, of which at most one ends at 1, into a
+// single number: 1 for the first of values, 2 for the second, and so on, or 0 for none. selector
+// lacks its closing brace, and aggregate is an operator with its grouping, such as "max".
 func oneOf(aggregate, selector, label string, values ...string) string {
 	terms := make([]string, len(values))
 	for i, v := range values {
@@ -50,8 +53,8 @@ func oneOf(aggregate, selector, label string, values ...string) string {
 	return strings.Join(terms, " + ")
 }
 
-// quantile is a quantile of the samples in each step. It uses the native histogram (accurate to 9
-// %) if Prometheus has one, and the classic buckets otherwise.
+// quantile is a quantile of the samples in each step. It uses the native histogram (accurate to 9%)
+// if Prometheus has one, and the classic buckets otherwise.
 func quantile(q float64, metric string) string {
 	return fmt.Sprintf("histogram_quantile(%[1]v, sum(rate(%[2]s{@}[$__rate_interval])))"+
 		" or histogram_quantile(%[1]v, sum by (le) (rate(%[2]s_bucket{@}[$__rate_interval])))", q, metric)

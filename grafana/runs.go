@@ -10,7 +10,8 @@ import (
 // can add matchers.
 const selectedRuns = `{run_id=~"$runs"`
 
-// sideBySide has a row and a line for each run, and a bar for each commit.
+// sideBySide compares runs: it has a table row and a line in each graph for each run, and a bar for
+// each commit.
 func sideBySide() board {
 	return board{
 		file: "runs", title: "Runs side by side", timeRange: "6h", refresh: "30s", multiRun: true,
@@ -44,8 +45,9 @@ func sideBySide() board {
 	}
 }
 
-// perRun is an aggregation that keeps a run's own labels, whatever they are, and drops those of the
-// scrape and of single metrics. Rows with equal labels are merged.
+// perRun is an aggregation that keeps a run's own labels, whatever they are. It drops those that
+// the scrape adds and those that only some metrics have, so that all of a run's values have equal
+// labels, and a table merges them into one row.
 const perRun = "max without (job, instance, verdict, entry, version, revision, goversion) "
 
 // finalPerRun is the final value of a gauge for each run. matchers is empty or begins with a comma.

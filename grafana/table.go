@@ -9,8 +9,8 @@ import (
 	sdktable "github.com/grafana/grafana-foundation-sdk/go/table"
 )
 
-// table has a row for each label set, and a column for each instant query. Labels that it does not
-// name follow as further columns.
+// table has a row for each label set, and a column for each instant query. Labels that are not
+// listed in labels follow as further columns.
 type table struct {
 	title       string
 	description string
@@ -20,10 +20,11 @@ type table struct {
 	sortBy      string // title of the column that orders the rows, descending
 }
 
-// heading is the column of a label. Its cells link to a URL, if there is one.
+// heading is a column that shows the values of a label. If link is set, its cells link to that URL.
 type heading struct{ label, title, link string }
 
-// column is the result of a query. thresholds and names work as in a statPanel.
+// column is a column that shows the result of a query. thresholds and valueNames work as in a
+// statPanel.
 type column struct {
 	title, unit, expr string
 	thresholds        []threshold

@@ -51,7 +51,7 @@ func run(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("DATABASE_URL: %w", err)
 	}
-	config.MaxConns = int32(s.workers + 1) // one for the outbox
+	config.MaxConns = int32(s.workers + 1) // one per worker, and one for the outbox relay
 	db, err := pgxpool.NewWithConfig(ctx, config)
 	if err != nil {
 		return err

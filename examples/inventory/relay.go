@@ -33,7 +33,7 @@ func relay(ctx context.Context, c *amqp.Connection, db *pgxpool.Pool) error {
 		if ch.IsClosed() { // checked even if there was nothing to publish
 			return amqp.ErrClosed
 		}
-		if err != nil || n < relayBatch { // the database may be down; retry at the next poll
+		if err != nil || n < relayBatch { // the outbox is drained, or the database may be down
 			wait(ctx, relayEvery)
 		}
 	}

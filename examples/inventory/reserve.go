@@ -37,8 +37,8 @@ func readOrder(d *amqp.Delivery) (order, error) {
 // errSeen rolls back the transaction of a duplicate message.
 var errSeen = errors.New("seen before")
 
-// reserve decrements the stock and records the message in one transaction. If the stock is
-// insufficient, it records a refusal, which the relay publishes.
+// reserve reserves the stock and records the message id in one transaction. If the stock is
+// insufficient, it writes a refusal event to the outbox, which the relay publishes.
 func reserve(ctx context.Context, db *pgxpool.Pool, o *order) error {
 	ctx, cancel := context.WithTimeout(ctx, handleTimeout)
 	defer cancel()
@@ -56,8 +56,8 @@ func reserve(ctx context.Context, db *pgxpool.Pool, o *order) error {
 		if err != nil {
 			return err
 		}
-		// This comes last, so that its timestamp is close to the commit. The unique key
-		// deduplicates messages.
+		// This comes last, so that processed_at, from which spillway measures latency, is close to
+		// the commit. The unique key deduplicates messages.
 		noted, err := tx.Exec(ctx, `INSERT INTO processed_messages (message_id) VALUES ($1) ON CONFLICT DO NOTHING`, o.messageID)
 		if err == nil && noted.RowsAffected() == 0 {
 			return errSeen
@@ -68,7 +68,7 @@ func reserve(ctx context.Context, db *pgxpool.Pool, o *order) error {
 	switch {
 	case errors.Is(err, errSeen):
 		return nil
-	case errors.As(err, &refused) && refused.Code[:2] == "22": // data that the database will always reject
+	case errors.As(err, &refused) && refused.Code[:2] == "22": // class 22, data exception: the database will always reject this message
 		return fmt.Errorf("%w: %w", errBadMessage, err)
 	default:
 		return err

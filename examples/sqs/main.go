@@ -1,4 +1,5 @@
-// Inventory reserves stock for orders, once for each message id. The switches are in examples/README.md.
+// This example service reserves stock for orders from Amazon SQS, once for each message id. $DEFECT
+// switches on a deliberate bug; see examples/README.md.
 package main
 
 import (

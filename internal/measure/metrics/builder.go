@@ -12,14 +12,14 @@ const namespace = "spillway"
 const other = "other"
 
 // latencyBuckets are the upper bounds of every latency histogram, in seconds. A confirm over
-// loopback is rarely faster than 0.5 ms, and beyond 60 s the outage matters more than its
-// quantiles.
+// loopback is rarely faster than 0.5 ms. A latency above 60 s means an outage, whose exact
+// quantiles matter little.
 var latencyBuckets = []float64{
 	0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60,
 }
 
-// builder creates and registers instruments. It accumulates errors, so that one call reports them
-// all.
+// builder creates and registers instruments. It accumulates errors in err, so that the caller
+// checks only once.
 type builder struct {
 	reg prometheus.Registerer
 	err error

@@ -34,13 +34,13 @@ func newConnMetrics(b *builder) connMetrics {
 	}
 }
 
-// Reconnected implements event.LinkObserver.
+// Reconnected counts a reconnection.
 func (m *connMetrics) Reconnected(role string, _ time.Duration) { m.reconnects.at(role).Inc() }
 
-// ConsumerCancelled implements event.LinkObserver.
+// ConsumerCancelled counts a consumer that the broker cancelled.
 func (m *connMetrics) ConsumerCancelled(time.Duration) { m.cancels.Inc() }
 
-// Blocked implements event.LinkObserver.
+// Blocked records that the broker has blocked or unblocked a connection.
 func (m *connMetrics) Blocked(role string, blocked bool, at time.Duration) {
 	if blocked {
 		m.blocked.at(role).change(1, at)
@@ -54,7 +54,7 @@ type stateTime struct {
 	current prometheus.Gauge // items currently in the state; may be nil
 	seconds prometheus.Counter
 
-	mu    sync.Mutex // guards the next two
+	mu    sync.Mutex // guards count and since
 	count int
 	since time.Duration
 }
@@ -105,7 +105,7 @@ func newBreakerMetrics(b *builder) breakerMetrics {
 	return c
 }
 
-// BreakerChanged implements event.BreakerObserver.
+// BreakerChanged records the circuit breaker's new state.
 func (m *breakerMetrics) BreakerChanged(state string, at time.Duration) {
 	setOneHot(m.states, state)
 	if state == breaker.Open.String() {

@@ -13,8 +13,8 @@ import (
 )
 
 // durations exports a latency.Recorder as a histogram. It reads the recorder at scrape time, so a
-// sample costs nothing here. Separate instruments for six durations would take half of the CPU time
-// of all metrics.
+// sample costs nothing here. Recording six durations a second time, in Prometheus's own histograms,
+// would take half of the CPU time of all metrics.
 type durations struct {
 	recorder *latency.Recorder
 	desc     *prometheus.Desc
@@ -40,8 +40,8 @@ func (b *builder) latencies(l *latency.Set) {
 // Describe implements prometheus.Collector.
 func (d durations) Describe(to chan<- *prometheus.Desc) { to <- d.desc }
 
-// Collect implements prometheus.Collector. It reads the recorder once, so that both forms describe
-// the same samples.
+// Collect implements prometheus.Collector. It reads the recorder once, so that the classic and the
+// native buckets describe the same samples.
 func (d durations) Collect(to chan<- prometheus.Metric) {
 	atMost, count, sum := d.recorder.Buckets(edges)
 	native, lowest := nativeBuckets(atMost)
@@ -65,8 +65,9 @@ func nativeEdge(index int) time.Duration {
 	return time.Duration(math.Exp2(float64(index)/8) * float64(time.Second))
 }
 
-// edges are the sorted upper bounds of all buckets. classicAt and nativeAt are the indexes of each
-// form's bounds in edges. All three are read-only.
+// edges are the sorted upper bounds of the classic and the native buckets together. classicIndexes
+// and nativeIndexes give the position of each classic and each native bound in that list. All three
+// are read-only.
 var edges, classicAt, nativeAt = layout()
 
 func layout() (all []time.Duration, classic, native []int) {
@@ -89,7 +90,8 @@ func layout() (all []time.Duration, classic, native []int) {
 
 func inSeconds(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }
 
-// classicBuckets selects the classic buckets from the cumulative counts at all edges.
+// classicBuckets selects the classic buckets from atMost, which holds the cumulative count for each
+// of allBounds.
 func classicBuckets(atMost []uint64) map[float64]uint64 {
 	buckets := make(map[float64]uint64, len(latencyBuckets))
 	for i, s := range latencyBuckets {
@@ -118,7 +120,7 @@ type dualHistogram struct {
 	native prometheus.Metric
 }
 
-// Write implements prometheus.Metric.
+// Write encodes the classic histogram, and adds the native buckets to it.
 func (h dualHistogram) Write(out *dto.Metric) error {
 	var native dto.Metric
 	if err := h.native.Write(&native); err != nil {

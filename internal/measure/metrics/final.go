@@ -15,7 +15,8 @@ func Verdicts() []string {
 	return []string{string(result.Pass), string(result.Fail), string(result.Invalid)}
 }
 
-// Entries returns the names of the account's entries in result.json, as a new slice.
+// Entries returns, as a new slice, the values of the entry label: the keys under "messages" in
+// result.json that account for what became of the messages.
 func Entries() []string {
 	return []string{
 		"offered", "shed", "outbox_pending", "confirmed", "returned", "nacked", "unknown", "applied", "refused", "ignored", "parked",
@@ -23,7 +24,8 @@ func Entries() []string {
 	}
 }
 
-// final exports a run's result. It has no series before the audit, and none for a value that is null.
+// final exports a run's result. It has no series until SetResult is called, and none for a value
+// that is null in result.json.
 type final struct {
 	result atomic.Pointer[result.Result]
 
@@ -91,7 +93,7 @@ func (f *final) Collect(to chan<- prometheus.Metric) {
 }
 
 // unproven reports whether an entry is 0 only because messages were not audited, or their effects
-// not checked.
+// not checked. Such an entry is not exported, since its 0 would look like a pass.
 func unproven(m *result.Messages, entry string) bool {
 	if entry == "parked" {
 		return m.Parked == 0 && m.NotAudited > 0
@@ -118,7 +120,7 @@ func OfResult(res *result.Result) (prometheus.Gatherer, error) {
 func optionsOf(res *result.Result) Options {
 	profile := struct {
 		Broker string `json:"broker"`
-	}{"rabbitmq"} // the only broker of releases without that key
+	}{"rabbitmq"} // releases whose profiles lack that key supported only RabbitMQ
 	_ = json.Unmarshal(res.Profile, &profile) // a result without a profile keeps the default
 	run := &res.Run
 	return Options{RunID: run.ID, Profile: run.Name, Broker: profile.Broker, Version: run.Version, Revision: run.Revision, Labels: run.Labels}

@@ -10,8 +10,9 @@ import (
 	"spillway/internal/measure/ledger"
 )
 
-// absentWith lists the gaps that remove a metric, keyed by its name, or one of its series, keyed by
-// name and label.
+// absentWith lists, for each metric, the gaps (measurements that a run cannot make) of which any
+// one removes it from a scrape. A key of the form "name label=value" applies to that series only,
+// and takes precedence.
 var absentWith = map[string]ledger.Gaps{
 	"deliveries_total":              ledger.NoDeliveries,
 	"distinct_deliveries_total":     ledger.NoDeliveries,

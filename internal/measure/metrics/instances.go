@@ -10,7 +10,7 @@ import (
 type Instance struct {
 	Name, Role string        // unique as a pair
 	Messages   int64         // messages that became due at the instance, or were delivered to it
-	Lag        time.Duration // schedule lag, summed over messages
+	Lag        time.Duration // delay from due time to first write, summed over messages
 	CPU        time.Duration
 	ClockError time.Duration // upper bound of the instance's clock error
 	EventDelay time.Duration // age of its latest events on arrival

@@ -1,14 +1,15 @@
 // Package metrics exports a live run to Prometheus.
 //
-// Totals are read from the ledger, and latencies from their recorders, at scrape time. The probe
-// sets the gauges, and connections and the breaker report their own events. Metrics are for
-// monitoring only: verdicts come from the ledger, and published latencies from the full histograms.
+// Totals are read from the ledger (the run's record of every message), and latencies from their
+// recorders, at scrape time. The run's monitor sets the gauges, and connections and the circuit
+// breaker report their own events. Metrics are for monitoring only: verdicts come from the ledger,
+// and the latencies in a result from the full histograms.
 //
 // Label values come from closed sets, never from message ids or error text; an unknown value is
 // counted under "other". Every series of a closed set exists from the start, at zero, so that rates
-// are correct from the first event. The result's series appear once it is known. Run, profile,
-// broker and the run's own labels are the same on every series, so they add no cardinality; very
-// long labels are only on run_info.
+// are correct from the first event. The result's series appear once it is known. Run id, profile,
+// broker and the user's labels are the same on every series, so they add no cardinality; very long
+// labels are only on run_info.
 //
 // METRICS.md lists every metric. A test of this package generates the list from the registry.
 package metrics
@@ -32,19 +33,19 @@ type Options struct {
 	Broker   string            // constant label of every series, as named in profiles
 	Version  string            // version of this build
 	Revision string            // revision of this build
-	Tiers    []string          // nominal names of the retry tiers, a closed set
+	Tiers    []string          // the retry tiers, named after their configured delays ("30s"); a closed set
 	Faults   []string          // kinds of faults, a closed set
-	Labels   map[string]string // the user's labels; on every series unless too long, see runLabels
+	Labels   map[string]string // the user's labels; on every series unless too long, see seriesLabels
 
 	Latencies *latency.Set              // exported as histograms
-	Counts    func() ledger.Counts      // the ledger's totals, with the same tiers
+	Counts    func() ledger.Counts      // the ledger's totals; its counts by tier are in the order of Tiers
 	Instances func() []Instance         // the run's other instances; nil if there are none
-	Stages    func() map[string]float64 // seconds by stage; nil for a run without observers
+	Stages    func() map[string]float64 // total seconds that messages spent in each stage; nil if stages are not measured
 }
 
 // Metrics holds the instruments of one run. It implements event.LinkObserver and
-// event.BreakerObserver, is safe for concurrent use, and holds locks only for an addition. Call
-// New.
+// event.BreakerObserver. It is safe for concurrent use, and holds a lock only while it updates one
+// value. Create it with New.
 type Metrics struct {
 	connMetrics
 	breakerMetrics

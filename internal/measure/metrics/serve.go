@@ -39,7 +39,7 @@ type Server struct {
 	http     *http.Server
 	stopped  chan struct{} // closed when the accept loop has ended
 
-	mu       sync.Mutex         // guards the next four
+	mu       sync.Mutex         // guards all below
 	started  int64              // scrapes started
 	finished int64              // scrapes completed
 	scrapers map[string]scraper // by host and user agent
@@ -61,7 +61,8 @@ func Serve(ctx context.Context, g prometheus.Gatherer, addr string) (*Server, er
 	return ServeListener(listener, g, nil), nil
 }
 
-// ServeListener serves g on an open listener. WaitScrape waits for the known scrapers; see Handoff.
+// ServeListener serves g on an open listener. scraperIDs names Prometheus servers that WaitScrape
+// must wait for even before their first scrape here; Handoff returns them.
 func ServeListener(listener net.Listener, g prometheus.Gatherer, known []string) *Server {
 	s := &Server{listener: listener, stopped: make(chan struct{}), changed: make(chan struct{}), scrapers: make(map[string]scraper, len(known))}
 	for _, who := range known {
@@ -76,8 +77,8 @@ func ServeListener(listener net.Listener, g prometheus.Gatherer, known []string)
 	return s
 }
 
-// Handoff returns a duplicate of the listener for another process, and the known Prometheus
-// servers. The caller must close the file.
+// Handoff returns a duplicate of the listener for another process, and the ids of the Prometheus
+// servers that have scraped. The caller must close the file.
 func (s *Server) Handoff() (port *os.File, known []string, err error) {
 	if port, err = duplicate(s.listener.(*net.TCPListener)); err != nil {
 		return nil, nil, fmt.Errorf("hand off the metrics port: %w", err)
@@ -86,7 +87,8 @@ func (s *Server) Handoff() (port *os.File, known []string, err error) {
 }
 
 // duplicate is listener.File, except that the socket stays non-blocking when os/exec passes the
-// file on. The mode is shared with the listener, whose Close would hang on a blocking accept.
+// file on. That matters because the duplicate shares its blocking mode with the listener, whose
+// Close would hang on a blocking accept.
 func duplicate(listener *net.TCPListener) (*os.File, error) {
 	raw, err := listener.SyscallConn()
 	if err != nil {
@@ -101,7 +103,7 @@ func duplicate(listener *net.TCPListener) (*os.File, error) {
 	return os.NewFile(uintptr(copied), "metrics"), nil
 }
 
-// Scrapers returns every Prometheus server that has scraped, by host and user agent.
+// Scrapers returns the id (host and user agent) of every Prometheus server that has scraped.
 func (s *Server) Scrapers() (known []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -181,7 +183,7 @@ func (s *Server) Scrapes() int64 {
 // scraper is a client of /metrics.
 type scraper struct {
 	prometheus bool  // it sends timeoutHeader, as compatible scrapers also do
-	latest     int64 // number of its latest completed scrape
+	latest     int64 // its latest completed scrape; the server numbers all scrapes as they start, from 1
 }
 
 // timeoutHeader is sent by Prometheus 2.0 and later, but not by browsers or curl.
@@ -189,8 +191,8 @@ const timeoutHeader = "X-Prometheus-Scrape-Timeout-Seconds"
 
 // WaitScrape waits until every known Prometheus has completed a scrape that started after the call,
 // and so has the run's final values. A scrape in progress does not count: it may have gathered
-// earlier values. If no Prometheus is known, it waits for the first one if expected is set, and
-// otherwise for any client. It returns the context's error if ctx is done first.
+// earlier values. If no Prometheus is known, it waits for the first one if expectPrometheus is set,
+// and otherwise for any client. It returns the context's error if ctx is done first.
 func (s *Server) WaitScrape(ctx context.Context, expected bool) error {
 	s.mu.Lock()
 	before := s.started
@@ -220,8 +222,8 @@ func (s *Server) waitScrapeAfter(ctx context.Context, before int64, expected boo
 	}
 }
 
-// scrapedAfter reports whether the relevant scrapers have completed a scrape numbered above before.
-// The caller holds the lock.
+// scrapedAfter reports whether the scrapers that WaitScrape waits for have each completed a scrape
+// with a number above lastStale. The caller holds the lock.
 func (s *Server) scrapedAfter(before int64, expected bool) bool {
 	anyFresh, known, all := false, false, true
 	for _, one := range s.scrapers {

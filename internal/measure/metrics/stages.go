@@ -2,7 +2,8 @@ package metrics
 
 import "github.com/prometheus/client_golang/prometheus"
 
-// stageSeconds exports the sums of the stages, which it reads at each scrape.
+// stageSeconds exports the total time that messages spent in each stage between being due and
+// taking effect. It reads the totals at each scrape.
 type stageSeconds struct {
 	read func() map[string]float64
 	desc *prometheus.Desc

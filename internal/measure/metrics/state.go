@@ -8,7 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// state holds the instruments that the probe and other parts of the run set explicitly.
+// state holds the instruments that the monitor and other parts of the run set explicitly.
 type state struct {
 	offered      prometheus.Gauge
 	pending      prometheus.Gauge // unconfirmed rows in the outbox
@@ -79,13 +79,13 @@ func newState(b *builder, o Options) state {
 // SetOfferedRate sets the offered rate, or NaN for a load without a schedule.
 func (s *state) SetOfferedRate(perSecond float64) { s.offered.Set(perSecond) }
 
-// Queued counts an outbox row that was committed with its order.
+// Queued counts an outbox row as pending, once the transaction that wrote it has committed.
 func (s *state) Queued() { s.pending.Inc() }
 
-// Relayed counts an outbox row's first confirm.
+// Relayed takes an outbox row off the pending count. Call it at the row's first confirm only.
 func (s *state) Relayed() { s.pending.Dec() }
 
-// SetInFlight sets the number of the producer's unsettled publishes.
+// SetInFlight sets the number of messages that are due and not known to be at the broker.
 func (s *state) SetInFlight(n int) { s.inFlight.Set(float64(n)) }
 
 // SetUnacked sets the number of deliveries that the workers hold.
@@ -95,7 +95,8 @@ func (s *state) SetUnacked(n int) { s.unacked.Set(float64(n)) }
 // dead-lettering.
 func (s *state) SetRetryDebt(n int) { s.retryDebt.Set(float64(n)) }
 
-// SetRetryStorm sets the highest rate of returns from retry tiers during the last second.
+// SetRetryStorm sets the highest rate at which messages came back from retry tiers during the last
+// second.
 func (s *state) SetRetryStorm(perSecond float64) { s.storm.WithLabelValues().Set(perSecond) }
 
 // SetDepth sets the number of ready messages in a queue: Work, Parking, or a retry tier, named
@@ -139,10 +140,11 @@ func (s *state) AddDatabaseWrites(walBytes, commits int64) {
 	s.commits.Add(float64(max(0, commits)))
 }
 
-// SetDatabase sets the run's dead tuples, and its sessions that wait for a lock.
+// SetDatabase sets the number of dead tuples in the run's tables, and of its sessions that wait for
+// a lock. A negative lockWaits means unknown.
 func (s *state) SetDatabase(deadTuples, lockWaits int64) {
 	s.deadTuples.Set(float64(deadTuples))
-	if lockWaits < 0 { // unknown
+	if lockWaits < 0 {
 		s.lockWaits.Set(math.NaN())
 		return
 	}

@@ -130,8 +130,8 @@ func (s *sums) Collect(to chan<- prometheus.Metric) {
 	to <- retriesHistogram(s.retries, c.RetriesPerMessage)
 }
 
-// retriesBuckets are the upper bounds for retries per message: each of the first few, then steps of
-// about 50 %.
+// retriesBuckets are the upper bounds of the histogram of retries per message: every number up to
+// 5, then steps of about 50 %.
 var retriesBuckets = []float64{0, 1, 2, 3, 4, 5, 7, 10, 15, 20, 30, 50}
 
 func retriesHistogram(desc *prometheus.Desc, messages map[int]int64) prometheus.Metric {

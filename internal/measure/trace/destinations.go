@@ -19,11 +19,11 @@ func destination(parts ...string) string {
 	return strings.Join(out, ":")
 }
 
-// consumedFrom returns the destination from which an attempt was consumed. A copy returns from its
-// tier with a different routing key.
+// consumedFrom returns the destination from which an attempt was consumed. For a retry it can
+// differ, because the retried copy comes back from its tier with a different routing key.
 func (s *spans) consumedFrom(attempt int) string {
 	plan := s.cfg.Plan
-	if len(plan.Shards) > 0 { // the queue depends on the key
+	if len(plan.Shards) > 0 { // the work queue is sharded by routing key, so no single queue is named
 		return s.published
 	}
 	if attempt > 1 && s.cfg.Copies {

@@ -34,9 +34,11 @@ const (
 )
 
 // End builds the remaining traces, those of lost messages first, and returns when all are sent or
-// the timeout expires. Call it after the last event. finalState returns Lost, which counts only for a
-// confirmed message, or Parked. Its second argument is set if the workers reported the message as
-// parked, which a redrive may have undone.
+// the timeout expires. Call it after the last event.
+//
+// finalState gives the audit's result for an open message: Lost, Parked, or anything else for
+// neither. Lost counts only if a publish of the message was confirmed. wasReportedParked is true if
+// the workers reported the message as parked, which a redrive may have undone.
 func (r *Recorder) End(finalState func(seq int64, reported bool) string) Summary {
 	timeout := r.endTimeout
 	if r.exporter.isFailing() {
@@ -59,7 +61,8 @@ func (r *Recorder) End(finalState func(seq int64, reported bool) string) Summary
 	return sum
 }
 
-// traceOpen traces the open messages that match wanted, and returns the first few of them.
+// traceOpen traces the open messages that match wanted, and returns up to maxExamples of them,
+// those with the lowest sequence numbers.
 func (r *Recorder) traceOpen(ctx context.Context, why string, wanted func(int64, *step) bool) (first []message) {
 	for i := range r.shards {
 		for _, m := range r.shards[i].extract(why, wanted) {
@@ -121,7 +124,7 @@ func (s *Summary) addExamples(cfg *Config, all []message) {
 	for _, m := range all {
 		id := traceOf(cfg, &m).ID
 		out := Example{Why: m.why, Seq: m.seq, MessageID: cfg.Message(m.seq, m.due).MessageID, TraceID: hex.EncodeToString(id[:]), Took: m.took}
-		if i := slices.IndexFunc(m.steps, func(n step) bool { return n.kind == parked }); m.why == Parked && i >= 0 { // unless no event reported it
+		if i := slices.IndexFunc(m.steps, func(n step) bool { return n.kind == parked }); m.why == Parked && i >= 0 { // i is -1 if only the audit found it parked
 			out.Took, out.Reason = m.steps[i].from-m.due, m.steps[i].reason()
 		}
 		s.Examples = append(s.Examples, out)

@@ -11,8 +11,8 @@ import (
 	"spillway/workers/retry"
 )
 
-// Arrived implements event.LoadObserver. Only sampled messages are recorded here; the others start
-// with their publish.
+// Arrived records that a message is due, if it is sampled. The records of other messages start with
+// their publish.
 func (r *Recorder) Arrived(e event.Arrival) {
 	if !r.sampled(e.Seq) {
 		return
@@ -32,7 +32,7 @@ func (r *Recorder) Arrived(e event.Arrival) {
 	}
 }
 
-// Shed implements event.LoadObserver.
+// Shed ends a message that was due but never sent.
 func (r *Recorder) Shed(seq int64, at time.Duration) {
 	r.update(r.lockSlot(seq), seq, func(_ *shard, first *step) {
 		first.to = at
@@ -40,8 +40,8 @@ func (r *Recorder) Shed(seq int64, at time.Duration) {
 	})
 }
 
-// Settled implements event.LoadObserver. A returned message is done, because no worker will receive
-// it.
+// Settled records the outcome of a publish. A message that the broker returned as unroutable is
+// done, because no worker will receive it.
 func (r *Recorder) Settled(e event.Settled) {
 	var m marks
 	if e.Outcome == broker.Confirmed {
@@ -72,7 +72,8 @@ func (r *Recorder) Settled(e event.Settled) {
 	})
 }
 
-// Handled implements event.WorkObserver. The delivery is recorded with its first attempt.
+// Handled records one call of the handler. The wait since the delivery is recorded only with the
+// delivery's first call.
 func (r *Recorder) Handled(e event.Handled) {
 	e.Started = cmp.Or(e.Started, e.Finished) // if only completion was observed
 	e.Delivered = cmp.Or(e.Delivered, e.Started)
@@ -106,7 +107,7 @@ func handled(e *event.Handled) step {
 	return step{kind: delivered, since: e.Delivered, from: e.Started, to: e.Finished, what: uint8(e.Result), attempt: attempt(e.Attempt)}
 }
 
-// Released implements event.WorkObserver.
+// Released records a delivery that went back to its queue without being settled.
 func (r *Recorder) Released(e event.Released) {
 	r.update(r.lockSlot(e.Seq), e.Seq, func(s *shard, first *step) {
 		if !s.hasDelivery(first, e.Delivered) { // otherwise Handled has recorded it
@@ -115,15 +116,15 @@ func (r *Recorder) Released(e event.Released) {
 	})
 }
 
-// Retried implements event.WorkObserver.
+// Retried records a message's entry into a retry tier.
 func (r *Recorder) Retried(e event.Retried) {
 	r.update(r.lockSlot(e.Seq), e.Seq, func(s *shard, first *step) {
 		s.add(first, step{kind: retried, from: e.At, to: e.At + e.Delay, what: r.tier(e.Tier), attempt: attempt(e.Attempt)})
 	})
 }
 
-// Parked implements event.WorkObserver. The steps are kept until the end of the run, because the
-// message may be redriven.
+// Parked records that a message was parked. Its steps are kept until the end of the run, because
+// the message may be redriven.
 func (r *Recorder) Parked(e event.Parked) {
 	r.update(r.lockSlot(e.Seq), e.Seq, func(s *shard, first *step) {
 		n := step{kind: parked, from: e.At, what: uint8(slices.Index(reasons, retry.Reason(e.Reason)) + 1), attempt: attempt(e.Attempt)}
@@ -154,11 +155,11 @@ func attempt(n int) uint8 { return uint8(min(n, 255)) }
 
 func (r *Recorder) shard(seq int64) *shard { return &r.shards[seq&(shards-1)] }
 
-// ended marks a message for which no more events are expected.
+// ended is the combination of marks with which no more events are expected for a message.
 const ended = final | done
 
 // unlockSlot unlocks a message's slot. If the message has ended and may need a trace, it passes the
-// message to end.
+// message to handleEnded.
 func (r *Recorder) unlockSlot(u *slot, seq int64) {
 	if u.marks&ended != ended {
 		u.mu.Unlock()
@@ -176,8 +177,8 @@ func (r *Recorder) unlockSlot(u *slot, seq int64) {
 }
 
 // update applies change to an open message in its shard, and reports whether the message was found.
-// If u is not nil, it first evicts the message from that slot and unlocks it. An ended message is
-// treated as in unlockSlot.
+// If sl is not nil, it first evicts the message from that locked slot and unlocks it. If the change
+// ends the message, it is removed, and passed to handleEnded if it may need a trace.
 func (r *Recorder) update(u *slot, seq int64, change func(*shard, *step)) (known bool) {
 	if u != nil {
 		r.evict(u, seq&(numSlots-1))
@@ -242,7 +243,7 @@ func (s *shard) sojourn(first *step) time.Duration {
 }
 
 // tryEnqueue queues a message for tracing without blocking, and reports whether there was capacity.
-// A late message adds to a trace that is already counted.
+// A message with only late steps is not counted as traced, because its trace already was.
 func (r *Recorder) tryEnqueue(m *message) bool {
 	select {
 	case r.queue <- *m:

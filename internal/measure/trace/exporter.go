@@ -119,7 +119,7 @@ func (e *exporter) post(ctx context.Context, batch []byte) (rejected int64, err 
 	request.Header.Set("Content-Type", "application/x-protobuf")
 	response, err := e.client.Do(request)
 	if urlErr, ok := errors.AsType[*url.Error](err); ok {
-		err = urlErr.Err // the finding already names the address
+		err = urlErr.Err // drop the URL: the finding that reports this error already names it
 	}
 	switch {
 	case err != nil && ctx.Err() != nil:

@@ -3,10 +3,11 @@
 // the parking queue.
 //
 // Every n-th message is sampled, by sequence number. The slowest, parked and lost messages are
-// traced too, but they are not known in advance. A Recorder therefore keeps compact steps for every
-// open message, bounded by MaxMemory. It builds the trace of a sampled message when that message
-// ends, and the others at the end of the run. Events never wait for the receiver: what does not fit
-// is dropped and counted.
+// traced too, but they are not known in advance. A Recorder therefore keeps compact steps, bounded
+// by MaxMemory, for every open message: one for which more events are expected. It builds the trace
+// of a sampled message when that message ends, and the others at the end of the run. Recording an
+// event never waits for the receiver: a trace that does not fit in memory or in the queue is
+// dropped and counted.
 package trace
 
 import (
@@ -46,8 +47,8 @@ type Recorder struct {
 	slots   *slotTable
 	shards  [shards]shard // messages that are not in a slot
 	slowest slowest
-	traced  atomic.Int64 // messages with a trace
-	dropped atomic.Int64 // messages whose trace or steps were dropped
+	traced  atomic.Int64 // number of messages with a trace
+	dropped atomic.Int64 // number of messages whose trace or steps were dropped
 
 	queue      chan message  // ended messages that await tracing
 	batchReady chan struct{} // signalled when the queue holds a batch
@@ -79,10 +80,10 @@ const (
 )
 
 // Limits of the queue of ended messages, which takes a few hundred kilobytes. Traces are built in
-// batches, because that takes a fraction of the CPU time of building them between other work.
+// batches, because that takes a fraction of the CPU time of building each one as its message ends.
 const (
 	queueSize = 1024 // capacity
-	batchSize = 64   // wakes the writer; fewer wait for the next tick
+	batchSize = 64   // queue length that wakes the writer; fewer messages wait for the next tick
 )
 
 // New returns a Recorder that is ready for events. It does not connect yet.
@@ -141,7 +142,7 @@ func (r *Recorder) Close() {
 	r.flush()
 }
 
-// flush returns when all traces are sent or dropped.
+// flush stops the writer, and returns when all traces are sent or dropped.
 func (r *Recorder) flush() {
 	r.closing.Do(func() {
 		close(r.quit)

@@ -19,9 +19,10 @@ type slot struct {
 }
 
 // slotData is the state of a slot's latest message. open is true until that message ends or is
-// evicted. settled is the time at which the outcome of its publish was known.
+// evicted. settled is the time at which the outcome of its publish was known. A time of 0 means not
+// recorded yet.
 type slotData struct {
-	next                         uint32 // which of the messages that share the slot comes next
+	next                         uint32 // turn (seq / numSlots) of the next message to use the slot
 	open                         bool
 	marks                        marks
 	outcome                      broker.Outcome
@@ -75,9 +76,12 @@ func (d *slotData) sojourn() time.Duration {
 }
 
 // lockSlot locks and returns the slot of an open message, or returns nil if the message is not in a
-// slot. A message claims its slot with its first event. If that skips earlier messages of the slot
-// that have had no event yet, they get an empty entry in their shards. Sampled messages are the
-// exception: Arrived creates their entries.
+// slot.
+//
+// Messages whose sequence numbers are equal modulo numSlots take turns in a slot, and each claims
+// it with its first event. A claim can skip the turns of earlier messages that have had no event
+// yet. Those get an empty entry in their shards, so that their events are still recorded. Skipped
+// messages that are sampled get none, because Arrived creates their entries.
 func (r *Recorder) lockSlot(seq int64) *slot {
 	if seq < 0 || seq >= maxMessages {
 		return nil

@@ -9,23 +9,26 @@ import (
 type kind uint8
 
 const (
-	published kind = iota + 1 // since: due; from, to: write and response; what: broker.Outcome
-	delivered                 // since: received; from, to: handler start and end; what: event.Result, or 0 if released
-	retried                   // from, to: entry into the tier and expiry of its delay; what: the tier
-	parked                    // from: time of parking; what: the reason
+	published kind = iota + 1 // since: due; from, to: write and response; detail: broker.Outcome
+	delivered                 // since: received; from, to: handler start and end; detail: event.Result, or 0 if released
+	retried                   // from, to: entry into the tier and expiry of its delay; detail: the tier's index
+	parked                    // from: time of parking; detail: 1-based index into reasons
 )
 
-// step is one step in a message's life. Most messages have two: a publish and a delivery.
+// step is one step in a message's life. Most messages have two: a publish and a delivery. The
+// constants of kind say what the times and detail mean; a time of 0 means not recorded.
+//
+// A message's first step, its publish, heads a list of the others, newest first.
 type step struct {
 	since, from, to time.Duration
-	next            uint32 // the previous step; in the first step, the latest one
+	next            uint32 // index in the shard of the next step in that list, or in the free list; 0 at the end
 	kind            kind
 	what            uint8
 	attempt         uint8
 	marks           marks
 }
 
-// setDue records the message's due time.
+// setDue records the message's due time. s must be its first step.
 func (s *step) setDue(at time.Duration, isWarmup bool) {
 	s.since = at
 	if isWarmup {
@@ -37,9 +40,9 @@ func (s *step) setDue(at time.Duration, isWarmup bool) {
 type marks uint8
 
 const (
-	final          marks = 1 << iota // no further publish follows
+	final          marks = 1 << iota // the producer will not publish the message again
 	done                             // a worker has finished it, or none will receive it
-	reportedParked                   // reported as parked
+	reportedParked                   // a Parked event was seen
 	warmup                           // not part of the measurement
 	truncated                        // some steps were dropped for lack of memory
 	unsent                           // shed before it was sent

@@ -10,10 +10,11 @@ import (
 
 // wire is a protobuf message that is encoded field by field. Traces are built concurrently with the
 // measured load, so cost matters: OpenTelemetry's SDK takes four times as long, and filling and
-// marshalling its generated types twice as long.
+// marshalling the generated protobuf types takes twice as long.
 type wire []byte
 
-// Fields of opentelemetry/proto, version 1.11: trace/v1/trace.proto and common/v1/common.proto.
+// Field numbers of opentelemetry/proto, version 1.11: trace/v1/trace.proto and
+// common/v1/common.proto.
 const (
 	allResources = 1 // fields of ExportTraceServiceRequest
 
@@ -77,7 +78,8 @@ func (w *wire) fixed64(field protowire.Number, value uint64) {
 	*w = protowire.AppendFixed64(protowire.AppendTag(*w, field, protowire.Fixed64Type), value)
 }
 
-// begin opens a nested message, which contains everything added until end.
+// begin opens a nested message, and returns the offset of its content. The message contains
+// everything that is added until end is called with that offset.
 func (w *wire) begin(field protowire.Number) (inner int) {
 	*w = append(protowire.AppendTag(*w, field, protowire.BytesType), 0) // placeholder for a one-byte length
 	return len(*w)

@@ -19,8 +19,9 @@ import (
 )
 
 // writer converts steps to spans, following the messaging conventions of OpenTelemetry 1.45.0. The
-// "create" span is the context that travels with the message; all others are its children and link
-// to it. A writer is not safe for concurrent use.
+// "create" span is the root of a trace, and its id travels with the message. All other spans are
+// its children, and those of messaging operations also link to it. A writer is not safe for
+// concurrent use.
 type writer struct {
 	cfg             *Config
 	to              *exporter
@@ -150,7 +151,7 @@ func (s *spans) routing() []attribute.KeyValue {
 	return []attribute.KeyValue{semconv.RabbitMQDestinationRoutingKey(s.key)}
 }
 
-// span describes a span to encode. failed is its error.type, or "" on success.
+// span describes a span to encode. errorType is its error.type, or "" on success.
 type span struct {
 	name      string
 	kind      tracepb.Span_SpanKind
@@ -160,9 +161,9 @@ type span struct {
 	attrs     []attribute.KeyValue
 }
 
-// add encodes the create span, or a child of it.
+// add encodes a span: the create span if its kind is PRODUCER, and otherwise a child of it.
 func (s *spans) add(p span, more ...attribute.KeyValue) {
-	to := max(p.from, min(p.to, s.cfg.Clock.Now())) // a message may still wait in its tier
+	to := max(p.from, min(p.to, s.cfg.Clock.Now())) // a wait in a retry tier may end in the future
 	out := &s.writer.spans
 	s.buffered++
 	defer out.end(out.begin(scopeSpans))
@@ -206,7 +207,7 @@ func (s *spans) operation(name, on string, kind attribute.KeyValue, p span) {
 	s.add(p, semconv.MessagingOperationName(name), kind, semconv.MessagingDestinationName(on))
 }
 
-// create covers the time from a message's due time to its first write.
+// create adds the root span, from a message's due time to its first write.
 func (s *spans) create(m *message) {
 	first := &m.steps[0]
 	p := span{kind: tracepb.Span_SPAN_KIND_PRODUCER, from: first.since, to: first.from, attrs: append(s.routing(),
@@ -246,8 +247,8 @@ func endOf(m *message) string {
 	return end.String()
 }
 
-// publish covers one write by the producer, until the broker's response. A shed message has no such
-// span.
+// publish adds the span of one write by the producer, until the broker's response. A shed message
+// has no such span.
 func (s *spans) publish(n *step) {
 	if n.from == 0 {
 		return
@@ -259,7 +260,7 @@ func (s *spans) publish(n *step) {
 	s.operation("publish", s.published, semconv.MessagingOperationTypeSend, p)
 }
 
-// attempt covers a delivery: its wait in the worker, then the handler.
+// attempt adds the spans of a delivery: its wait in the worker, then the handler.
 func (s *spans) attempt(n *step) {
 	number := attribute.Int("spillway.attempt", int(n.attempt))
 	wait := span{name: "wait for handler", kind: tracepb.Span_SPAN_KIND_INTERNAL, from: n.since, to: n.from, attrs: []attribute.KeyValue{number}}
@@ -281,7 +282,8 @@ func (s *spans) attempt(n *step) {
 	s.operation("consume", s.consumedFrom(int(n.attempt)), semconv.MessagingOperationTypeProcess, p)
 }
 
-// retry covers the publish of a copy to a retry tier, and the wait there.
+// retry adds the spans of a retry: the publish of a copy to a retry tier, if any, and the wait
+// there.
 func (s *spans) retry(n *step) {
 	tier, key := s.cfg.tierOf(n)
 	attrs := attribute.String("spillway.tier", tier)
@@ -291,7 +293,7 @@ func (s *spans) retry(n *step) {
 	s.add(span{name: "wait in tier " + tier, kind: tracepb.Span_SPAN_KIND_INTERNAL, from: n.from, to: n.to, attrs: []attribute.KeyValue{attrs}})
 }
 
-// park covers the move to the parking queue.
+// park adds the span of the move to the parking queue.
 func (s *spans) park(n *step) {
 	if n.reason() == "" { // found by the audit, but never reported
 		return
@@ -305,7 +307,7 @@ func (s *spans) park(n *step) {
 	s.publishCopy(n, destination(s.cfg.Plan.DeadLetter, s.cfg.Plan.ParkingKey), attrs)
 }
 
-// publishCopy covers a publish by a worker, which starts when its handler returns.
+// publishCopy adds the span of a publish by a worker, which starts when its handler returns.
 func (s *spans) publishCopy(n *step, to string, attrs attribute.KeyValue) {
 	p := span{kind: tracepb.Span_SPAN_KIND_CLIENT, from: min(s.lastAttemptEnd, n.from), to: n.from, attrs: []attribute.KeyValue{attrs}}
 	if s.lastAttemptEnd == 0 {

@@ -26,7 +26,7 @@ type channel struct {
 	ended    bool       // the channel has been removed from the session
 	incoming [2]content // by direction
 
-	declares  []bool // whether each outstanding queue.declare is passive
+	declares  []bool // for each queue.declare that awaits its response, whether it is passive
 	lastQueue string // the last queue declared, which an empty queue name stands for
 
 	consumers consumers
@@ -112,7 +112,7 @@ func (c *channel) brokerMethod(m *frame.Method) error {
 		c.emit(&Event{Kind: ChannelFailed, Seq: envelope.NoSeq, Text: strings.Clone(m.Text)})
 		c.end()
 	case frame.ChannelCloseOk:
-		if c.closing { // otherwise both sides closed an earlier channel with this number concurrently
+		if c.closing { // otherwise this is for an earlier channel with this number, which both sides closed at once
 			c.end()
 		}
 	}
@@ -143,8 +143,8 @@ func (c *channel) declared(queue string, passive bool) {
 	}
 }
 
-// startClosing releases the deliveries before the broker learns of the close, and so before it can
-// deliver them again.
+// startClosing reports the unacked deliveries as Released. It does so before the broker learns of
+// the close, so that these events precede those of the redeliveries.
 func (c *channel) startClosing() {
 	c.closing, c.ignored = true, true
 	c.rollback()

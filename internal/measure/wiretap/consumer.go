@@ -42,8 +42,8 @@ func (cs *consumers) limit(one *consumer) int {
 
 func (cs *consumers) runningTags() []string { return slices.Sorted(maps.Keys(cs.running)) }
 
-// qos follows RabbitMQ (rabbit_channel.erl): a limit per consumer applies only to new consumers,
-// and removes the global limit.
+// qos handles basic.qos as RabbitMQ does (rabbit_channel.erl): a limit per consumer applies only to
+// new consumers, and removes the global limit.
 func (c *channel) qos(m *frame.Method) {
 	all := &c.consumers
 	before := *all
@@ -75,7 +75,9 @@ func (c *channel) consume(m *frame.Method) error {
 	return nil
 }
 
-// consumeOk matches by tag first: queues send these responses themselves, in any order.
+// consumeOk starts the consumer that a basic.consume-ok answers. Each queue sends this response
+// itself, so responses arrive in any order, and are matched by tag. Failing that, the tag is a
+// generated one, for the oldest request without a tag.
 func (c *channel) consumeOk(tag string) error {
 	all := &c.consumers
 	i := slices.IndexFunc(all.starting, func(one *consumer) bool { return one.tag == tag })
@@ -94,7 +96,7 @@ func (c *channel) consumeOk(tag string) error {
 
 func (c *channel) start(one *consumer) {
 	all := &c.consumers
-	c.cancel(one.tag) // the broker has cancelled the tag's last consumer, if the client asked not to be notified
+	c.cancel(one.tag) // a reused tag means that the broker cancelled its previous consumer, without notifying a client that opted out
 	if all.running == nil {
 		all.running = map[string]*consumer{}
 	}

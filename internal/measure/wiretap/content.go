@@ -46,8 +46,9 @@ func (c *channel) contentFrame(in *content, f *frame.Frame) error {
 	return nil
 }
 
-// readHeader identifies a message as the audit does: by the id at its configured location, or else
-// by the message_id property.
+// readHeader reads a content header frame, and identifies its message as the audit does: by the id
+// where Config.ID says it is, or else by the message_id property. An id in the body is read later,
+// when the body is complete.
 func (t *tracker) readHeader(in *content, f *frame.Frame) error {
 	var h frame.Header
 	t.header.text = ""
@@ -91,15 +92,16 @@ func (t *tracker) sequence(id string) int64 {
 	return envelope.Sequence(t.run, &envelope.Headers{Seq: envelope.NoSeq}, id)
 }
 
-// headerSink keeps the text of the header with one name, as a view of the frame.
+// headerSink keeps the text of the message header called name. The text points into the frame, and
+// is valid only as long as the frame is.
 type headerSink struct{ name, text string }
 
-// Text implements frame.Sink.
+// Text keeps a string header if it is the wanted one.
 func (h *headerSink) Text(key, value string) {
 	if key == h.name {
 		h.text = value
 	}
 }
 
-// Integer implements frame.Sink.
+// Integer ignores a numeric header.
 func (*headerSink) Integer(string, int64) {}

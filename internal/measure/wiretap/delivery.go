@@ -18,7 +18,7 @@ type delivery struct {
 	publishes uint32 // heldMessage.publishes at the time of the delivery
 }
 
-// get is a basic.get.
+// get is a basic.get request that awaits its response.
 type get struct {
 	queue   string
 	autoAck bool
@@ -73,7 +73,7 @@ func (c *channel) delivered(e *Event) {
 // settle handles the service's ack, nack or reject.
 func (c *channel) settle(m *frame.Method) error {
 	covered, known := c.unacked.covered(m.Tag, m.Multiple)
-	if !known { // RabbitMQ settles nothing, also with multiple, and closes the channel with "unknown delivery tag"
+	if !known { // RabbitMQ settles nothing, even with multiple set, and closes the channel with "unknown delivery tag"
 		c.ignored = true
 		return nil
 	}

@@ -22,8 +22,9 @@ type drop struct {
 
 // DropAck waits for the next ack of one of the run's messages, does not forward it, and closes its
 // connection on both sides. With afterPublish it waits for an ack of a message that the service has
-// published since its delivery, on any connection. The delivery is Released, not Acked. DropAck
-// reports whether it dropped an ack; if ctx ends first, it returns false and no error.
+// published again since its delivery, on any connection, as it does for a retry. The delivery is
+// Released, not Acked. DropAck reports whether it dropped an ack; if ctx ends first, it returns
+// false and no error.
 func (p *Proxy) DropAck(ctx context.Context, afterPublish bool) (bool, error) {
 	if ctx.Err() != nil {
 		return false, nil //nolint:nilerr // the end of the wait is no failure

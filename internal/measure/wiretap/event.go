@@ -1,11 +1,12 @@
 // Package wiretap is a TCP proxy between a service and RabbitMQ that reads AMQP 0-9-1 frames as
 // they pass. It forwards every byte unchanged, keeps TCP backpressure, and reports what the service
-// does with each message. What it cannot parse it still forwards, and reports as Blind.
+// does with each message. If it cannot parse a connection, it reports a Blind event, and forwards
+// the rest unobserved.
 //
-// A frame is reported before it is forwarded, so no response can overtake it. The events say what
-// passed the proxy: an ack that the broker never processes, because its channel or connection fails
-// first, is Acked and then Delivered again. A frame or message that is cut off by the end of its
-// connection has no effect on either peer, and so has no event.
+// A frame is reported before it is forwarded, so its event always precedes that of the response.
+// The events say what passed the proxy: if the broker never processes an ack, because its channel
+// or connection fails first, the message is Acked and then Delivered again. A frame or message that
+// is cut off by the end of its connection has no effect on either peer, and so has no event.
 package wiretap
 
 import "time"
@@ -19,16 +20,16 @@ const (
 	_ Kind = iota
 	// Connected: the broker has accepted a connection.
 	Connected
-	// Disconnected: a connection that was Connected has ended, after Released for its unacked
-	// deliveries. Text is the broker's reason, if it gave one.
+	// Disconnected: a connection that was Connected has ended. The Released events of its unacked
+	// deliveries come first. Text is the broker's reason, if it gave one.
 	Disconnected
 	// ChannelFailed: the broker has closed a channel. Text is its reason.
 	ChannelFailed
 	// Declared: the broker has confirmed a queue.declare that is not passive; with no-wait, the
 	// service has sent it. Queue.
 	Declared
-	// Consuming: a consumer has started. Queue, AutoAck, Prefetch (0 with AutoAck, which no limit
-	// applies to).
+	// Consuming: a consumer has started. Queue, AutoAck, Prefetch (0 with AutoAck, since prefetch
+	// does not limit such a consumer).
 	Consuming
 	// PrefetchChanged: basic.qos has changed the limit of a running consumer. Queue, Prefetch.
 	PrefetchChanged
@@ -37,16 +38,16 @@ const (
 	// Delivered: by basic.deliver or basic.get-ok. Seq, Queue, Redelivered, AutoAck. With AutoAck,
 	// no other event settles the delivery.
 	Delivered
-	// Acked: one event for each delivery, also of a multiple ack; in a transaction, at its commit.
-	// Seq, Queue, DeliveredAt.
+	// Acked: the service has acked a delivery. An ack with the multiple flag gives one event for
+	// each delivery. In a transaction, the events come at its commit. Seq, Queue, DeliveredAt.
 	Acked
-	// Rejected: by basic.nack or basic.reject, as for Acked. Seq, Queue, DeliveredAt, Requeue.
+	// Rejected: like Acked, for basic.nack or basic.reject. Seq, Queue, DeliveredAt, Requeue.
 	Rejected
 	// Released: an unacked delivery is back in its queue, because its channel closed or by
 	// basic.recover. Seq, Queue, DeliveredAt.
 	Released
-	// Published: by the service; in a transaction, at its commit. Seq, Exchange, RoutingKey,
-	// Mandatory, Confirming, Transacted.
+	// Published: the service has published a message. In a transaction, the event comes at its
+	// commit. Seq, Exchange, RoutingKey, Mandatory, Confirming, Transacted.
 	Published
 	// Confirmed: the broker has acked a publish that it did not return. Seq, Exchange, RoutingKey.
 	Confirmed
@@ -66,7 +67,7 @@ type Event struct {
 	Connection int       // from 1, in the order of connecting
 	Channel    uint16
 
-	Seq         int64 // from the content's id; envelope.NoSeq for foreign content, and for events without content
+	Seq         int64 // the message's sequence number, from its id; envelope.NoSeq if it is not the run's, or there is no message
 	Queue       string
 	Exchange    string
 	RoutingKey  string
@@ -78,7 +79,7 @@ type Event struct {
 	AutoAck     bool
 	Requeue     bool
 	Mandatory   bool
-	Confirming  bool // the channel has publisher confirms, so Confirmed, Nacked or Returned follows unless it ends first
+	Confirming  bool // the channel has publisher confirms, so Confirmed, Nacked or Returned follows unless the channel ends first
 	Transacted  bool // the publish is part of a transaction
 }
 

@@ -2,18 +2,18 @@ package wiretap
 
 import "fmt"
 
-// Limits of what the proxy parses. A connection that exceeds one is Blind from then on. In addition
-// to maxMemory, each connection has two read buffers.
+// Limits of what the proxy parses. A connection that exceeds one gets a Blind event, and is not
+// observed any further. In addition to maxMemory, each connection has two read buffers.
 const (
 	// maxFrame is the maximum size of a frame, in bytes: eight times RabbitMQ's default frame_max.
 	maxFrame = 1 << 20
 	// maxBody is the maximum size of a body that is searched for the id, in bytes. No body is kept
 	// unless Config.ID points into it.
 	maxBody = 4 << 20
-	// maxMemory bounds the state of all connections together, in bytes by the costs below: about a
-	// million unacked deliveries.
+	// maxMemory bounds the state of all connections together, in bytes as estimated from the costs
+	// below: about a million unacked deliveries.
 	maxMemory = 128 << 20
-	// maxBacklog is the number of events before Attach at which connections go Blind.
+	// maxBacklog is the number of events that may wait for Attach. Beyond it, connections go Blind.
 	maxBacklog = 1 << 16
 	// maxNames is the size of the cache of queue names, exchange names and routing keys. It is
 	// cleared when full.
@@ -21,7 +21,8 @@ const (
 	// maxCancelled is the number of cancelled consumers that a channel remembers, for deliveries
 	// that were in flight.
 	maxCancelled = 256
-	// readBuffer is the size of a read, in bytes. Nothing more is read until it is forwarded.
+	// readBuffer is the maximum size of a read, in bytes. Nothing more is read until those bytes
+	// are forwarded.
 	readBuffer = 64 << 10
 )
 

@@ -32,7 +32,7 @@ func (p *pending[T]) add(tag uint64, value T) {
 func (p *pending[T]) all() []entry[T] { return p.entries[p.head:] }
 
 // covered returns the entries that an ack refers to, and whether its tag is pending. With multiple,
-// tag 0 is everything.
+// tag 0 covers all entries.
 func (p *pending[T]) covered(tag uint64, multiple bool) (entries []entry[T], known bool) {
 	all := p.all()
 	if multiple && tag == 0 {
@@ -80,7 +80,7 @@ func (p *pending[T]) compact() {
 // causes no allocations.
 const keptCapacity = 512
 
-// restore adds removed entries again.
+// restore puts back entries that were removed, for a rollback.
 func (p *pending[T]) restore(entries []entry[T]) {
 	p.compact()
 	p.entries = append(p.entries, entries...)

@@ -53,7 +53,8 @@ func Listen(c Config) (*Proxy, error) {
 	return p, nil
 }
 
-// listenOnLoopback rejects other addresses: the broker would treat remote clients as local ones,
+// listenOnLoopback listens on a free port of host, which must be a loopback address. Otherwise
+// remote clients could connect through the proxy, and the broker would treat them as local ones,
 // which may log in as guest.
 func listenOnLoopback(host string) (*net.TCPListener, error) {
 	address, err := net.ResolveTCPAddr("tcp", net.JoinHostPort(host, "0"))
@@ -103,7 +104,7 @@ func (p *Proxy) Port() string { return strconv.Itoa(p.listener.Addr().(*net.TCPA
 func (p *Proxy) Attach(o Observer) { p.tracker.attach(o) }
 
 // Unacked returns the number of unsettled deliveries of the run's messages by queue. Queues without
-// any are left out, and so are Blind connections.
+// any are left out, and so are the deliveries of connections that had a Blind event.
 func (p *Proxy) Unacked() map[string]int { return p.tracker.unacked.snapshot() }
 
 // Incomplete returns the reason of the first Blind event, or "" if all traffic was parsed.

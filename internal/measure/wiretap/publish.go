@@ -33,9 +33,9 @@ func (c *channel) emitPublished(p *publish) {
 	})
 }
 
-// returned handles a basic.return whose content is complete. It has no sequence number, but comes
-// before the publish's ack, and in the order of publishing: so it belongs to the oldest unconfirmed
-// publish that matches.
+// returned handles a basic.return whose content is complete. A return has no delivery tag. But it
+// comes before the publish's ack, and in the order of publishing, so it belongs to the oldest
+// unconfirmed publish that matches.
 func (c *channel) returned(e *Event) {
 	wanted := publish{seq: e.Seq, exchange: e.Exchange, routingKey: e.RoutingKey, mandatory: true}
 	all := c.unconfirmed.all()

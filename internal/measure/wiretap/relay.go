@@ -26,7 +26,7 @@ const (
 // relay copies the bytes of one connection in both directions.
 type relay struct {
 	session *session
-	conns   [2]*net.TCPConn // indexed by the direction that is read from the connection
+	conns   [2]*net.TCPConn // indexed by peer: conns[fromService] is the connection with the service
 }
 
 // run returns when both directions have ended, or ctx has.
@@ -40,7 +40,8 @@ func (r *relay) run(ctx context.Context) {
 	r.close()
 }
 
-// copy reads only after its last write is complete, so a peer that stops reading blocks the other one.
+// copy forwards one direction, and passes its bytes to the session. It reads only after its last
+// write is complete, so a peer that stops reading blocks the other one, as without a proxy.
 func (r *relay) copy(from direction, src, dst *net.TCPConn) {
 	in, out := rawio.New(src), rawio.New(dst)
 	buffer := make([]byte, readBuffer)
@@ -57,8 +58,9 @@ func (r *relay) copy(from direction, src, dst *net.TCPConn) {
 			return
 		}
 		if _, err := out.Write(buffer[:n]); err != nil {
-			// dst is gone. The other direction still forwards what dst sent before, and then reads
-			// the end of it.
+			// dst is gone. The goroutine of the other direction still forwards what dst had sent,
+			// and then sees the connection end. The deadline keeps it from blocking if src does not
+			// read.
 			_ = src.SetWriteDeadline(time.Now().Add(flushTimeout))
 			return
 		}

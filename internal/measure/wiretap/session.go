@@ -22,7 +22,7 @@ type session struct {
 	at       time.Time // time of the read that is being parsed
 	streams  [2]stream // by direction
 	channels map[uint16]*channel
-	charged  int // memory of the streams
+	charged  int // memory of the streams, as last counted in tracker.memory
 
 	noGlobalQos bool // the broker treats a global basic.qos as per consumer
 	connected   bool
@@ -34,8 +34,8 @@ func newSession(t *tracker, id int) *session {
 }
 
 // observe reports the events of one read, and returns how many of its bytes to forward: all, unless
-// an ack is dropped. The caller must then end the connection. If the start of that ack was
-// forwarded with an earlier read, the broker discards it as an incomplete frame.
+// DropAck drops an ack among them. The caller must then end the connection. If the start of that
+// ack was forwarded with an earlier read, the broker discards it as an incomplete frame.
 func (s *session) observe(from direction, chunk []byte) (forward int, dropped bool) {
 	s.tracker.mu.Lock()
 	defer s.tracker.mu.Unlock()
@@ -154,7 +154,7 @@ func (s *session) closed(from direction) {
 	}
 }
 
-// end releases the state of the session.
+// end ends all channels, reports Disconnected, and frees the session's memory.
 func (s *session) end(reason string) {
 	s.eachChannel((*channel).end)
 	if s.connected {

@@ -17,15 +17,16 @@ type tracker struct {
 	now         func() time.Time
 	memoryLimit int
 
-	// incomplete and unacked do not need mu, so an observer can read them, and so can a caller that
-	// holds an observer's lock.
+	// incomplete (the reason of the first Blind event) and unacked are not guarded by mu, which is
+	// held during Observe. So an observer can read them without a deadlock, and so can a caller
+	// that holds an observer's lock.
 	incomplete atomic.Pointer[string]
 	unacked    queueCounts
 
 	mu       sync.Mutex // guards all below, and every session
 	observer Observer
 	backlog  []Event // events that occurred before Attach
-	event    Event   // the event being observed; a field, so that it is not allocated
+	event    Event   // the event being observed; reused, to avoid an allocation for each event
 	header   headerSink
 	memory   int // estimated memory of all sessions, in bytes
 	names    map[string]string
@@ -60,7 +61,7 @@ func (t *tracker) emit(e *Event) {
 	case t.observer != nil:
 		t.event = *e
 		t.observer.Observe(&t.event)
-	case e.Kind != Blind || len(t.backlog) < 2*maxBacklog: // a full backlog gets another Blind from each new connection
+	case e.Kind != Blind || len(t.backlog) < 2*maxBacklog: // bounded, since each new connection adds a Blind event once the limit is exceeded
 		t.backlog = append(t.backlog, *e)
 	}
 }
@@ -77,7 +78,8 @@ func (t *tracker) checkLimits() error {
 	}
 }
 
-// charge updates the memory of one owner, whose last estimate is in charged.
+// charge updates the total memory when the estimate of a session or channel changes to size bytes.
+// *charged holds its previous estimate, and is updated too.
 func (t *tracker) charge(charged *int, size int) {
 	t.memory += size - *charged
 	*charged = size
@@ -121,7 +123,8 @@ func (t *tracker) unhold(d *delivery) {
 	t.unacked.add(d.queue, -1)
 }
 
-// notePublish records a publish of a message on any connection, for republished.
+// notePublish counts a publish, on any connection, of a message with unsettled deliveries. The
+// method republished reads the count.
 func (t *tracker) notePublish(seq int64) {
 	if m, ok := t.held[seq]; ok {
 		m.publishes++

@@ -2,7 +2,8 @@ package wiretap
 
 import "spillway/internal/broker/rabbit/frame"
 
-// transaction is what a channel has done since its last commit or rollback.
+// transaction is what a channel has done since its last commit or rollback. selected is true after
+// tx.select.
 type transaction struct {
 	selected    bool
 	publishes   []publish

@@ -24,8 +24,8 @@ import (
 	"spillway/internal/sys/child"
 )
 
-// DefaultTimeout is long enough for the stack's Prometheus, which takes up to 6 s to discover a run
-// and then scrapes it within one.
+// DefaultTimeout is long enough for the Prometheus that spillway starts, which takes up to 6 s to
+// discover a run and then scrapes it within 1 s.
 const DefaultTimeout = 10 * time.Second
 
 // closeTimeout bounds the wait for responses in progress.
@@ -47,7 +47,8 @@ type request struct {
 var valuesFormat = expfmt.NewFormat(expfmt.TypeProtoDelim)
 
 // Start starts the child with the current values of g. The server can then be closed; its port
-// stays open until the last scrape or the timeout.
+// stays open until the last scrape or the timeout. target is the path of Prometheus's discovery
+// file, which the child removes on exit.
 func Start(s *metrics.Server, g prometheus.Gatherer, target string, timeout time.Duration) error {
 	port, known, err := s.Handoff()
 	if err != nil {

@@ -9,12 +9,14 @@ import (
 	"spillway/internal/measure/metrics"
 )
 
-// fineHistogram gets more buckets than in a scrape. It is one of the four headline measures, and
-// without native histograms its quantiles would be accurate only to a factor of 2.5.
+// fineHistogram is the histogram that is sent with more buckets than a scrape has. It is one of the
+// four headline measures, and with the classic buckets alone its quantiles would be accurate only
+// to a factor of 2.5.
 const fineHistogram = "spillway_confirm_latency_seconds"
 
-// fineBounds are the powers of 2^(1/4) from 0.12 ms to 32 s, 19 % apart, and the classic bounds.
-// The former are bounds of native buckets, too, so the counts of a live run are exact.
+// fineBounds are the bucket bounds of fineHistogram, in seconds: the classic bounds, and the powers
+// of 2^(1/4) from 0.12 ms to 32 s, which are 19 % apart. Those powers are also bounds of native
+// buckets, so their counts can be taken exactly from a live run's native histogram.
 var fineBounds = func() []float64 {
 	bounds := metrics.LatencyBuckets()
 	for i := -13 * 4; i <= 5*4; i++ {

@@ -98,8 +98,8 @@ func newClient(o Options, l limits) (*Client, error) {
 // Host returns the receiver's host and port.
 func (c *Client) Host() string { return c.host }
 
-// write sends one request. It retries network errors, 5xx and 429 until ctx ends. The error has the
-// cause and its remedy.
+// write sends one request. It retries network errors, 5xx and 429 until ctx ends. The error's text
+// gives the cause and its remedy.
 func (c *Client) write(ctx context.Context, batch []Sample) error {
 	var last attempt
 	_, err := c.api.Write(context.WithValue(ctx, attemptKey{}, &last), remote.WriteV1MessageType, remote.WriteModeNone, encode(batch),
@@ -110,7 +110,8 @@ func (c *Client) write(ctx context.Context, batch []Sample) error {
 	return err
 }
 
-// enqueue drops the oldest samples when the queue is full, since the newest hold the run's result.
+// enqueue queues samples for the sender. When the queue is full it drops the oldest, since the
+// newest hold the run's result.
 func (c *Client) enqueue(samples []Sample) {
 	c.mu.Lock()
 	c.total += len(samples)
@@ -205,7 +206,7 @@ func (c *Client) loss() error {
 		cause = errSlow
 	}
 	err := fmt.Errorf("remote write to %s dropped %d of %d samples: %w", c.host, dropped, c.total, cause)
-	if dropped == c.total { // otherwise the stored samples would conflict with those that arrived
+	if dropped == c.total { // if some had arrived, pushing the stored run would conflict with them
 		return fmt.Errorf(`%w; "spillway push RESULT" sends the run later`, err)
 	}
 	return err

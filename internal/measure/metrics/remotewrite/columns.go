@@ -10,8 +10,8 @@ import (
 	"spillway/internal/result"
 )
 
-// column maps a column of series.csv to a metric. A counter's cells are summed. Where a live run
-// splits a metric further than the file does, as retries by tier, the label is left out.
+// column maps a column of series.csv to a metric. For a counter, the cells are added up row by row.
+// A label that a live run has but the file lacks, such as the tier of retries, is left out.
 type column struct {
 	name, metric string
 	label        label
@@ -44,7 +44,8 @@ var columns = []column{
 	{"storm_returns_per_second", "retry_storm_per_second", label{}},
 }
 
-// checkTable rejects cells that would be misread.
+// checkTable rejects a series.csv whose elapsed times are not finite and increasing, since they
+// become the samples' timestamps.
 func checkTable(dir string, table *result.Series) error {
 	invalid := func(row int, problem string) error {
 		return fmt.Errorf("%s: line %d: %s; restore the file as the run wrote it", filepath.Join(dir, result.FileSeries), row+2, problem)

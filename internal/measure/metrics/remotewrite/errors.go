@@ -15,7 +15,8 @@ var ErrCredentialsInURL = errors.New("the URL must not contain credentials")
 // ErrTooOld is returned when the receiver rejects samples for their age.
 var ErrTooOld = errors.New("the samples are too old for the receiver")
 
-// ErrOutOfOrder is returned when the receiver has later samples of a series, and so of the same run.
+// ErrOutOfOrder is returned when the receiver already has later samples of a series. Every series
+// carries the run id, so that run has been sent before.
 var ErrOutOfOrder = errors.New("the receiver already has samples of this run")
 
 var errSlow = errors.New("timeout waiting for the receiver; check its load and the network")

@@ -18,8 +18,8 @@ import (
 	"spillway/internal/result"
 )
 
-// maxLogLine limits a line of a latency log. An interval with every bucket in use has less than
-// half of it.
+// maxLogLine limits a line of a latency log, in bytes. The longest possible line, an interval with
+// every bucket in use, is less than half as long.
 const maxLogLine = 1 << 20
 
 // histograms maps latency logs to metrics.
@@ -33,14 +33,16 @@ var histograms = []struct{ log, metric string }{
 	{"delay_error", "delay_error_seconds"},
 }
 
-// latencyLog is a cumulative histogram at the start of a log and at the end of each interval.
+// latencyLog holds a latency log (.hlog) as running totals: one histogram for the start of the log,
+// which is empty, and one for the end of each interval.
 type latencyLog struct {
 	metric string
 	times  []int64     // Unix milliseconds
 	totals [][]float64 // for each time: the buckets, then count and sum
 }
 
-// readLatencyLogs returns the logs of a run that have an interval.
+// readLatencyLogs returns the latency logs in a run's directory. It skips those that are missing or
+// empty.
 func readLatencyLogs(dir string) (logs []latencyLog, err error) {
 	for _, h := range histograms {
 		path := filepath.Join(dir, result.DirLatency, h.log+".hlog")
@@ -112,7 +114,7 @@ func (l *latencyLog) addInterval(line string) error {
 	return nil
 }
 
-// addHistogram adds a log that has samples.
+// addHistogram adds the _bucket, _count and _sum series of a log, unless it has no samples.
 func (r *Run) addHistogram(l latencyLog) {
 	bounds := latencyBounds("spillway_" + l.metric)
 	count, sum := len(bounds), len(bounds)+1
@@ -127,8 +129,9 @@ func (r *Run) addHistogram(l latencyLog) {
 	l.interpolate(sum, r.times, r.addSeries(l.metric+"_sum"))
 }
 
-// interpolate spreads each interval evenly over its seconds. An interval is 5 s long, so a rate
-// over a shorter window would otherwise have gaps.
+// interpolate fills values with one of the log's running totals at each of times. It spreads each
+// interval's increase evenly over its seconds: an interval is 5 s long, so a rate over a shorter
+// window would otherwise have gaps.
 func (l *latencyLog) interpolate(total int, times []int64, values []float64) {
 	next := 1
 	for i, at := range times {

@@ -33,8 +33,8 @@ func WriteOpenMetrics(w io.Writer, runs ...*Run) error {
 			if !t.has(i) {
 				continue
 			}
-			// promtool multiplies by 1000 and truncates, so a tenth of a millisecond is added
-			// against rounding.
+			// The timestamp gets an extra tenth of a millisecond. promtool multiplies it by 1000
+			// and truncates, so a floating-point error could otherwise move it back by 1 ms.
 			if _, err := fmt.Fprintf(out, "%s %s %d.%03d1\n", name, strconv.FormatFloat(t.values[i], 'f', -1, 64), at/1000, at%1000); err != nil {
 				return err
 			}

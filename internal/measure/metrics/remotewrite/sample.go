@@ -17,7 +17,7 @@ type Sample struct {
 
 type label struct{ name, value string }
 
-// series is immutable, and shared by its samples.
+// series is a metric name with a set of labels. It is immutable, and shared by its samples.
 type series struct {
 	name   string
 	labels []label // without the name; sorted
@@ -27,11 +27,12 @@ type series struct {
 // index holds series by name and labels.
 type index map[string]*series
 
-// get returns the series with a name, the given labels, and more labels.
+// get returns the series that has the name and the labels of both pairs and extra. It creates the
+// series on first use.
 func (ix index) get(name string, pairs []*dto.LabelPair, more ...label) *series {
 	key := append(make([]byte, 0, 256), name...)
 	for _, p := range pairs {
-		key = append(append(append(append(key, 0xff), p.GetName()...), 0xff), p.GetValue()...) // 0xff is not in UTF-8
+		key = append(append(append(append(key, 0xff), p.GetName()...), 0xff), p.GetValue()...) // a safe separator: 0xff never occurs in UTF-8
 	}
 	for _, l := range more {
 		key = append(append(append(append(key, 0xff), l.name...), 0xff), l.value...)

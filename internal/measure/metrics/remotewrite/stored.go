@@ -67,8 +67,9 @@ func Load(res *result.Result) (*Run, error) {
 	return r, nil
 }
 
-// clockStart returns the origin of the times in series.csv, which is run.started_at plus the setup
-// time. Only the latency logs record it; without them, it is estimated from the end.
+// clockStart returns the origin of the times in series.csv, in Unix milliseconds: run.started_at
+// plus the setup time. Only the latency logs record it; without them, it is counted back from
+// run.finished_at.
 func clockStart(res *result.Result, logs []latencyLog) int64 {
 	if len(logs) > 0 {
 		return logs[0].times[0]
@@ -91,7 +92,7 @@ func (r *Run) setTimes(start int64, elapsed []float64, end time.Time) {
 	add(end.UnixMilli())
 }
 
-// add adds a series without samples, and returns its values.
+// add adds a track for s, and returns its values, all NaN, for the caller to fill in.
 func (r *Run) add(s *series) []float64 {
 	values := make([]float64, len(r.times))
 	for i := range values {
@@ -101,7 +102,7 @@ func (r *Run) add(s *series) []float64 {
 	return values
 }
 
-// addSeries is add for a name without the namespace, with the run's labels.
+// addSeries calls addTrack for a metric with the run's labels. name lacks the "spillway_" prefix.
 func (r *Run) addSeries(name string, more ...label) []float64 {
 	return r.add(newSeries("spillway_"+name, r.labels, more))
 }

@@ -8,11 +8,12 @@ import (
 	"time"
 )
 
-// maxResponseBytes is how much of a response is read. It holds an error message at most.
+// maxResponseBytes is how much of a response is read. A body holds nothing but an error message.
 const maxResponseBytes = 4096
 
-// attempt is the outcome of a request's latest attempt. The client library reports that as text
-// only, so the transport records it in the request's context.
+// attempt is the outcome of a request's latest attempt. The client library reports errors as text
+// only, so the transport records the real error here, and finds this struct in the request's
+// context.
 type attempt struct{ err error }
 
 type attemptKey struct{}
@@ -28,7 +29,7 @@ func newTransport(o Options, timeout time.Duration) *transport {
 	return &transport{base: &http.Transport{Proxy: http.ProxyFromEnvironment, ForceAttemptHTTP2: true}, options: o, timeout: timeout}
 }
 
-// RoundTrip implements http.RoundTripper.
+// RoundTrip makes one attempt, and records its outcome for Client.write.
 func (t *transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	last, _ := req.Context().Value(attemptKey{}).(*attempt) // Client.write sets it
 	ctx, cancel := context.WithTimeout(req.Context(), t.timeout)
@@ -38,7 +39,7 @@ func (t *transport) RoundTrip(req *http.Request) (*http.Response, error) {
 		switch {
 		case ctx.Err() == nil:
 			last.err = networkError(err)
-		case req.Context().Err() == nil, last.err == nil: // an aborted retry keeps the cause of the attempt before
+		case req.Context().Err() == nil, last.err == nil: // a retry that the caller aborted keeps the error of the previous attempt
 			last.err = errSlow
 		}
 		return nil, err

@@ -59,8 +59,8 @@ func (w *watcher) sample() {
 	w.previous = samples
 }
 
-// timestamp returns the time in milliseconds, always above the last one: receivers reject a whole
-// request for a repeated timestamp, or one from a clock that was set back.
+// timestamp returns the time in Unix milliseconds, always later than its previous result: receivers
+// reject a whole request if a timestamp repeats, or goes back because the clock was set back.
 func (c *Client) timestamp() int64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -6,8 +6,9 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// request is an encoded prometheus.WriteRequest. The client library has generated types for
-// protocol 2.0 only, and those for 1.0 are in the module of the Prometheus server. The messages are:
+// request is an encoded prometheus.WriteRequest. It is encoded by hand, because the client library
+// has generated types for protocol 2.0 only, and those for 1.0 would need the module of the
+// Prometheus server. The messages are:
 //
 //	WriteRequest { repeated TimeSeries timeseries = 1; }
 //	TimeSeries   { repeated Label labels = 1; repeated Sample samples = 2; }

@@ -13,7 +13,8 @@ import (
 var (
 	// ErrActivityDenied is returned when the role may not read pg_stat_activity at all.
 	ErrActivityDenied = errors.New("the role may not read pg_stat_activity; grant it SELECT on that view and EXECUTE on pg_stat_get_activity")
-	// ErrActivityHidden is returned for sessions of another role. A role always sees its own.
+	// ErrActivityHidden is returned when the sampled sessions belong to another role, whose state
+	// the server hides. A role always sees its own sessions.
 	ErrActivityHidden = errors.New("the sessions belong to another role; grant pg_read_all_stats to spillway's role")
 	// ErrActivityDisabled is returned when the server does not track the state of sessions.
 	ErrActivityDisabled = errors.New("track_activities is off")
@@ -22,7 +23,7 @@ var (
 // Wait is a wait event of pg_stat_activity. An active session without one has the type "CPU".
 type Wait struct{ Type, Event string }
 
-// Activity is one sample of sessions.
+// Activity is one sample of what the sessions are waiting for.
 type Activity struct {
 	RoundTrip time.Duration // round-trip time of a statement that does no work; 0 if it failed
 	Waits     []Wait        // one for each session that is not idle
@@ -42,9 +43,11 @@ const (
 select coalesce(state, ''), coalesce(wait_event_type, 'CPU'), coalesce(wait_event, '')
   from pg_stat_activity
  where datname = current_database() and pid <> pg_backend_pid() and state is distinct from 'idle' and `
-	// The server truncates application_name like an identifier.
+	// sqlHandlers selects the sessions with either of two application names. The server truncates
+	// application_name like an identifier, so the casts to name do the same to the parameters.
 	sqlHandlers = sqlActivity + `application_name in ($1::text::name::text, $2::text::name::text)`
-	// Autovacuum has no user.
+	// sqlOthers selects the sessions that are not spillway's. The test of usesysid leaves out
+	// autovacuum, which has no user.
 	sqlOthers = sqlActivity + `usesysid is not null and not starts_with(application_name, 'spillway')`
 )
 
@@ -91,6 +94,7 @@ func isPermissionDenied(err error) bool {
 	return ok && e.Code == "42501"
 }
 
+// waitsOf converts the rows of sqlActivity. A session's state is empty if the server hides it.
 func waitsOf(rows [][][]byte) (waits []Wait, err error) {
 	for _, row := range rows {
 		switch string(row[0]) {

@@ -12,9 +12,9 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// AddressOf returns a libpq URI for the database name on the server of uri. It is meant for
-// external clients, which share neither spillway's environment nor its working directory, so it
-// includes the credentials and all TLS settings.
+// AddressOf returns a libpq URI for the named database on the server that uri points to. It is
+// meant for external clients, which share neither spillway's environment nor its working directory,
+// so it includes the credentials and all TLS settings.
 func AddressOf(uri, name string) (*url.URL, error) {
 	c, err := pgconn.ParseConfig(uri)
 	if err != nil {
@@ -73,7 +73,7 @@ func tlsSettings(uri string) url.Values {
 			settings.Set(key.name, value)
 		}
 	}
-	if settings.Get("sslmode") == "disable" { // any other TLS settings are meant for another server
+	if settings.Get("sslmode") == "disable" { // TLS settings from the environment are then meant for another server
 		return url.Values{"sslmode": {"disable"}}
 	}
 	return settings
@@ -85,8 +85,9 @@ var (
 	escaped = regexp.MustCompile(`(?s)\\(.)`)
 )
 
-// parameters returns the settings of an address that the driver has already parsed. The last value
-// of a name wins.
+// parameters returns the settings of an address in either form, URI or keyword/value string. The
+// driver must have accepted the address, since errors are not reported. The last value of a name
+// wins.
 func parameters(uri string) map[string]string {
 	all := map[string]string{}
 	if !isURL(uri) {

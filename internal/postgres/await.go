@@ -14,8 +14,8 @@ const (
 	awaitMaxPause = 2 * time.Second
 )
 
-// Await opens a database that is known to exist, retrying while it is unreachable. failed is called
-// with the error of each attempt.
+// Await opens a database that is known to exist, retrying after any error for up to awaitTimeout.
+// onFailure is called with the error of each failed attempt.
 func Await(ctx context.Context, cfg Config, failed func(why error)) (*DB, error) {
 	ctx, cancel := context.WithTimeout(ctx, awaitTimeout)
 	defer cancel()

@@ -127,7 +127,8 @@ func severity(pg *pgconn.PgError) string {
 	return strings.ToUpper(pg.Severity)
 }
 
-// ReadCommitted is PostgreSQL's default isolation level, which all statements here are written for.
+// ReadCommitted is PostgreSQL's default isolation level, which all of spillway's statements on a
+// run's tables are written for.
 const ReadCommitted = "read committed"
 
 // NotSerializable reports whether err is a serialisation failure (SQLSTATE 40001). These occur only

@@ -11,25 +11,26 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// markerConnLimit marks the databases that runs create. A user's service expects its tables in
-// their normal schemas, so it gets a whole database. The marker is a connection limit that no
-// server reaches (PostgreSQL 18 allows at most 262,143), because CREATE DATABASE sets it
-// atomically. A comment would need a second statement, and a run killed in between would leave an
-// unmarked database.
+// markerConnLimit marks the databases that runs create. A run creates a whole database for a user's
+// service, which expects its tables in their usual schemas.
+//
+// The marker is a connection limit that no server reaches (PostgreSQL 18 allows at most 262,143),
+// because CREATE DATABASE sets it atomically. COMMENT ON DATABASE would be a second statement, and
+// a run killed in between would leave an unmarked database.
 const markerConnLimit = 1_000_003
 
-// sqlCreate returns the statement that creates a database. It copies template0, which never has
-// connections.
+// sqlCreate returns the statement that creates a database. It copies template0, because a template
+// cannot be copied while it has connections, and template0 never has any.
 func sqlCreate(name string) string {
 	return fmt.Sprintf("create database %s template template0 connection limit %d", pgx.Identifier{name}.Sanitize(), markerConnLimit)
 }
 
-// sqlCreatedByRun tests whether a run created the database d. Earlier versions marked theirs with a
-// comment, like a schema. An interrupted drop leaves a connection limit of -2, and such a database
-// can only be dropped.
+// sqlCreatedByRun is an SQL condition that tests whether a run created the database with the alias
+// d. Earlier releases marked their databases with schemaComment. An interrupted DROP DATABASE
+// replaces the marker with -2, and such a database can only be dropped.
 var sqlCreatedByRun = fmt.Sprintf("(d.datconnlimit in (%d, -2) or shobj_description(d.oid, 'pg_database') = '%s')", markerConnLimit, schemaComment)
 
-// createTimeout bounds CREATE DATABASE, which cannot be interrupted.
+// createTimeout bounds CREATE DATABASE, for which CreateDatabase ignores the caller's cancellation.
 const createTimeout = 30 * time.Second
 
 // CreateDatabase creates a database for one run. A missing privilege is ErrPermissionDenied, with
@@ -79,8 +80,8 @@ const roleMarkPrefix = "spillway drops this role with database "
 // such roles.
 func RoleMark(database string) string { return roleMarkPrefix + database }
 
-// dropRoles drops the marked roles whose database is gone. A role that another run's database still
-// depends on is dropped with that database.
+// dropRoles drops the roles whose RoleMark names a database that is gone. A role that another run's
+// database still depends on is left until that database is dropped.
 func (db *DB) dropRoles(ctx context.Context) error {
 	roles, err := queryColumn[string](ctx, db.pool, `
 select r.rolname from pg_roles r, shobj_description(r.oid, 'pg_authid') as mark
@@ -99,6 +100,7 @@ select r.rolname from pg_roles r, shobj_description(r.oid, 'pg_authid') as mark
 	return nil
 }
 
+// awaitCreated waits until no session is running CREATE DATABASE for this name.
 func (db *DB) awaitCreated(ctx context.Context, name string) error {
 	const query = `select exists (select from pg_stat_activity where state = 'active' and query = $1)`
 	for {
@@ -132,7 +134,7 @@ func InDatabase(uri, name string) (string, error) {
 		return "", err
 	}
 	if !isURL(uri) {
-		return uri + " dbname=" + name, nil // the last one wins
+		return uri + " dbname=" + name, nil // the last dbname wins
 	}
 	u, err := url.Parse(uri)
 	if err != nil {
@@ -150,7 +152,8 @@ var ErrReadOnly = errors.New("the database is read-only")
 
 func (db *DB) readOnlyError() error { return fmt.Errorf("%w: %s", ErrReadOnly, serverName(db.uri)) }
 
-// CheckPrimary rejects a standby, which shows commits late. A read-only user is sufficient.
+// CheckPrimary rejects a standby server, on which the service's commits would appear late. A
+// read-only user on the primary is accepted.
 func (db *DB) CheckPrimary(ctx context.Context) error {
 	standby, err := queryValue[bool](ctx, db.pool, "check whether the server is a standby", "select pg_is_in_recovery()")
 	if err == nil && standby {
@@ -160,14 +163,15 @@ func (db *DB) CheckPrimary(ctx context.Context) error {
 }
 
 // sqlWriting returns the open transactions that have written in this database; those in other
-// databases do not matter. Unlike pg_stat_activity, pg_locks shows the transactions of all users.
+// databases do not matter. The ids come from pg_locks, which shows the transactions of all users,
+// unlike pg_stat_activity.
 const sqlWriting = `
 select l.transactionid::text from pg_locks l join pg_stat_activity a using (pid)
  where l.locktype = 'transactionid' and l.mode = 'ExclusiveLock' and a.datname = current_database()
 union all select transaction::text from pg_prepared_xacts where database = current_database()`
 
-// sqlWritingByLocks is sqlWriting for a role that may not read pg_stat_activity: a transaction that
-// has written holds a lock on its table.
+// sqlWritingByLocks is sqlWritingTransactions for a role that may not read pg_stat_activity. It
+// finds the database through the lock that a transaction holds on each table that it has written.
 const sqlWritingByLocks = `
 select transactionid::text from pg_locks
  where locktype = 'transactionid' and mode = 'ExclusiveLock'

@@ -29,8 +29,8 @@ select current_setting('server_version'),
        (select count(*) from pg_stat_activity where backend_type = 'client backend' and pid <> pg_backend_pid())`
 
 // Doctor checks a server that Open has accepted: its version, that it is a primary, the privilege
-// to create schemas, and free connections for the pool. If the query fails, it returns the single
-// failed check "answers".
+// to create schemas, and free connections for the pool. If the query fails, it returns a single
+// failed check, named "answers".
 func (db *DB) Doctor(ctx context.Context) []Check {
 	var (
 		version, database, user string
@@ -50,7 +50,7 @@ func (db *DB) Doctor(ctx context.Context) []Check {
 		may = "may not"
 	}
 	stat := db.pool.Stat()
-	own := int(stat.TotalConns()) - 1 // included in used, but available to this pool
+	own := int(stat.TotalConns()) - 1 // included in inUse, but available to this pool
 	need, free := int(stat.MaxConns()), capacity-max(0, inUse-own)
 	return []Check{
 		newCheck("version", major(version) >= MinVersion, "PostgreSQL "+version, fmt.Sprintf("use PostgreSQL %d or later", MinVersion)),

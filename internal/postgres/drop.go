@@ -11,7 +11,7 @@ import (
 // schemaState describes a schema, as read from the system catalogue.
 type schemaState struct {
 	exists    bool
-	marked    bool // Provision created it
+	marked    bool // has schemaComment, so Provision created it
 	relations int  // tables, views, sequences
 	migrated  bool // has a schema_migration table
 }
@@ -79,8 +79,8 @@ func dropSchema(ctx context.Context, tx pgx.Tx, schema string) error {
 	return nil
 }
 
-// sqlLeftovers finds the marked schemas that start with $1 and that no session of the same user is
-// using; $2 is schemaComment. A session's application_name starts with its schema.
+// sqlLeftovers finds the marked schemas that start with $1 and that no session is using; $2 is
+// schemaComment. A session's application_name starts with its schema.
 const sqlLeftovers = `
 select n.nspname
   from pg_namespace n

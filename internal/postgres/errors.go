@@ -88,7 +88,7 @@ func responded(err error) bool {
 	var name *net.DNSError
 	var network *net.OpError
 	noResponse := errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
-	return !noResponse && !errors.As(err, &name) && !(errors.As(err, &network) && network.Op != "remote error") // a TLS alert
+	return !noResponse && !errors.As(err, &name) && !(errors.As(err, &network) && network.Op != "remote error") // "remote error" is a TLS alert, which is a response
 }
 
 // envHint returns a suffix for an error message that lists the PG* connection variables that are
@@ -110,7 +110,8 @@ func envHint() string {
 }
 
 // badURI builds the error for an address that cannot be parsed. It omits the driver's message,
-// whose password masking is only best effort, unless that is about an unreadable file.
+// which may fail to mask the password, and keeps only the error about an unreadable file, if there
+// is one.
 func badURI(uri string, err error) error {
 	if file, ok := errors.AsType[*fs.PathError](err); ok {
 		return fmt.Errorf("%w: %s: %w%s", ErrBadURI, Redact(uri), file, envHint())

@@ -9,8 +9,9 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// HoldConnections acquires connections until at most leave remain in the pool, waiting for busy
-// ones until ctx is done. It returns a function that releases them. On error, all are released.
+// HoldConnections simulates an exhausted pool: it acquires all of the pool's connections except
+// keepFree of them (at least 1), waiting for busy ones until ctx is done. It returns a function
+// that releases them. On error, all are released.
 func (db *DB) HoldConnections(ctx context.Context, leave int) (release func(), err error) {
 	var taken []*pgxpool.Conn
 	release = func() {
@@ -54,7 +55,7 @@ type Snapshot struct {
 	conn *pgx.Conn
 }
 
-// Horizon describes what a snapshot held back.
+// Horizon measures how far a Snapshot held vacuum back.
 type Horizon struct {
 	Transactions int64 // age of the snapshot's xmin, in transactions
 	DeadTuples   int64 // dead tuples that VACUUM could not remove from stock or, without a schema, from all tables
@@ -69,8 +70,9 @@ func (db *DB) HoldSnapshot(ctx context.Context) (*Snapshot, error) {
 	return &Snapshot{db, conn}, nil
 }
 
-// Release vacuums the stock table, counts the dead tuples that remain, and ends the transaction
-// even if that fails. For a user's service, it vacuums all tables.
+// Release measures the snapshot's effect and ends its transaction, even if measuring fails. To
+// measure, it vacuums the stock table, or all tables for a user's service, and counts the dead
+// tuples that remain.
 func (s *Snapshot) Release(ctx context.Context) (Horizon, error) {
 	h, err := s.horizon(ctx)
 	return h, errors.Join(err, s.conn.Close(ctx))

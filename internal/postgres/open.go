@@ -27,17 +27,17 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// Limits of a Config.
+// Limits and defaults of a connection.
 const (
-	// MinVersion is the oldest major version that is accepted.
+	// MinVersion is the oldest major version of PostgreSQL that Open accepts.
 	MinVersion = 14
 	// DefaultMaxConns is the size of the pool when the caller gives none.
 	DefaultMaxConns = 8
 	// DefaultConnectTimeout is the default timeout of one connection attempt.
 	DefaultConnectTimeout = 5 * time.Second
 	// MaxSchemaBytes is the maximum length of a schema name. PostgreSQL silently truncates
-	// identifiers to 63 bytes; two are reserved so that the end of the name stays visible in the
-	// application_name that it prefixes.
+	// identifiers and application_name to 63 bytes. An application_name is the schema, a space and
+	// a name, and two bytes are reserved so that it still shows where the schema ends.
 	MaxSchemaBytes = 61
 )
 
@@ -71,15 +71,15 @@ type DB struct {
 	uri    string // includes the password; show it only through Redact
 	schema string
 
-	filled         atomic.Pointer[PoolStats] // the pool's counters at the end of OpenAll
+	filled         atomic.Pointer[PoolStats] // the pool's wait counters at the end of OpenAll, which PoolStats subtracts
 	activityDenied atomic.Bool               // the role may not read pg_stat_activity
 }
 
 // Open connects to the server, and returns once one connection is established and the version is
 // checked. It does not retry: it fails immediately if the server rejects it, and after
-// ConnectTimeout if there is no response. Its errors wrap ErrBadURI, ErrUnreachable,
-// ErrLoginRefused, ErrPermissionDenied, ErrNoDatabase, ErrFull or ErrTooOld, and can be shown to a
-// user.
+// ConnectTimeout if there is no response. Its errors wrap ErrBadURI, ErrBadSchema, ErrUnreachable,
+// ErrHandshake, ErrLoginRefused, ErrPermissionDenied, ErrNoDatabase, ErrFull, ErrTooOld or
+// ErrSharedSession, and can be shown to a user.
 func Open(ctx context.Context, c Config) (*DB, error) {
 	pc, err := c.pool()
 	if err != nil {
@@ -146,7 +146,8 @@ func (c *Config) pool() (*pgxpool.Config, error) {
 	return pc, nil
 }
 
-// sqlSetPath sets a session's search_path, which reads back exactly as written.
+// sqlSetPath sets a session's search_path. With set_config the value reads back exactly as written,
+// which checkSession relies on.
 const sqlSetPath = "select set_config('search_path', $1, false)"
 
 // queryText returns the single value of a query as text.
@@ -191,8 +192,9 @@ func (db *DB) checkServer(ctx context.Context, timeout time.Duration) error {
 	return db.checkSession(ctx, conn.Conn())
 }
 
-// checkSession verifies that this session's search_path is not shared. Behind a transaction-mode
-// pooler, tables would be created in the wrong schema.
+// checkSession verifies that the connection has a server session to itself: a search_path set on a
+// second connection must not appear on it. Behind a transaction-mode pooler, sessions are shared,
+// and tables would be created in the wrong schema.
 func (db *DB) checkSession(ctx context.Context, conn *pgx.Conn) error {
 	process, err := queryText(ctx, conn.PgConn(), "select pg_backend_pid()")
 	if err != nil {
@@ -224,7 +226,7 @@ func (db *DB) checkSession(ctx context.Context, conn *pgx.Conn) error {
 // there is none.
 func major(version string) int {
 	n := 0
-	_, _ = fmt.Sscan(version, &n) // the rest is ignored
+	_, _ = fmt.Sscan(version, &n) // the text after the number is ignored
 	return n
 }
 
@@ -236,9 +238,10 @@ select current_setting('max_connections')::int - current_setting('superuser_rese
 // pools need some, and so may other runs.
 const freeConnsDivisor = 8
 
-// OpenAll opens the pool's connections concurrently, so that the first work does not wait for them.
-// PoolStats does not count these waits. Call it before the pool is used. Connections that the
-// server cannot spare are opened on demand, and any error is reported then.
+// OpenAll opens the pool's connections concurrently, so that the first messages do not wait for
+// them. PoolStats does not count these waits. Call it before the pool is used. It takes only a
+// share of the server's free connections (see freeConnsDivisor); the rest are opened on demand, and
+// any error is reported then.
 func (db *DB) OpenAll(ctx context.Context) {
 	free := 0
 	if err := db.pool.QueryRow(ctx, sqlFree).Scan(&free); err != nil {

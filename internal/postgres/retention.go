@@ -13,8 +13,9 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 )
 
-// Inbox retention. A message id starts with its due time in milliseconds (UUID version 7, RFC 9562,
-// 5.7), so a time range is a range of the primary key. Old claims can therefore be deleted without
+// This file deletes old claims, which are the inbox's rows: one for each message that was
+// processed. A message id starts with its due time in milliseconds (UUID version 7, RFC 9562, 5.7),
+// so a time range is a range of the primary key. Old claims can therefore be deleted without
 // another index, or dropped as a partition. Ids without a timestamp would be scattered over the key
 // range.
 
@@ -22,15 +23,15 @@ import (
 var ErrInUse = errors.New("the inbox is in use")
 
 const (
-	// partitionsAhead is how many future partitions exist, so that a late purge has no effect on
-	// claims.
+	// partitionsAhead is how many future partitions exist, so that new claims still have a
+	// partition if RollPartitions is called late.
 	partitionsAhead = 3
 	// partitionPrefix starts a partition's name. Its lower bound follows, in Unix milliseconds.
 	partitionPrefix = "inbox_"
 	// purgeRows is the maximum number of claims that one statement deletes.
 	purgeRows = 10_000
-	// purgeLockTimeout bounds the wait for the lock that changing partitions needs, since claims
-	// queue behind that wait.
+	// purgeLockTimeout bounds the wait for the lock that adding or dropping a partition needs,
+	// since the workers' inserts queue behind that wait.
 	purgeLockTimeout = "200ms"
 )
 
@@ -89,8 +90,8 @@ func firstID(t time.Time) string {
 	return id.String()
 }
 
-// Purge deletes the claims (inbox rows) of messages that were due before t. It calls onDelete with
-// the sequence numbers of each deleted batch, and returns the number deleted, even on error.
+// Purge deletes the claims (inbox rows) of messages that were due before cutoff. It calls onDelete
+// with the sequence numbers of each deleted batch, and returns the number deleted, even on error.
 func (db *DB) Purge(ctx context.Context, t time.Time, onDelete func(seqs []int64)) (n int64, err error) {
 	const query = `
 delete from inbox where message_id in (select message_id from inbox where message_id < $1 order by message_id limit $2)
@@ -108,10 +109,10 @@ returning seq`
 	}
 }
 
-// RollPartitions creates the upcoming partitions, drops those whose ids are all from before t, and
-// deletes equally old claims from the default partition. It calls onDelete with the sequence
-// numbers of each deleted batch, and returns the number deleted, even on error. After ErrInUse, the
-// next call does the rest.
+// RollPartitions creates the upcoming partitions, drops those whose ids are all from before cutoff,
+// and deletes the claims made before cutoff from the default partition. width is the time range of
+// one partition. It calls onDelete with the sequence numbers of each deleted batch, and returns the
+// number deleted, even on error. After ErrInUse, the next call does the rest.
 func (db *DB) RollPartitions(ctx context.Context, now, t time.Time, width time.Duration, onDelete func(seqs []int64)) (n int64, err error) {
 	if err := db.addPartitions(ctx, now, width); err != nil {
 		return 0, err
@@ -137,8 +138,9 @@ func (db *DB) RollPartitions(ctx context.Context, now, t time.Time, width time.D
 }
 
 // addPartitions creates the missing partitions, each in its own transaction. If the last purge was
-// long ago, the default partition may already hold claims of a range. That partition cannot be
-// attached, and its claims are purged from the default one.
+// long ago, the default partition may already hold claims in the range of a missing partition. The
+// server then refuses to attach that partition, so it is skipped, and purgeDefault deletes its
+// claims later.
 func (db *DB) addPartitions(ctx context.Context, now time.Time, width time.Duration) error {
 	for _, from := range partitionBounds(now, width) {
 		err := db.withLockTimeout(ctx, func(tx pgx.Tx) error { return addPartition(ctx, tx, from, width) })
@@ -183,7 +185,7 @@ func (db *DB) partitionsBefore(ctx context.Context, t time.Time) (names []string
 	return names, nil
 }
 
-// dropPartition drops a partition, and returns the sequences that it held.
+// dropPartition drops a partition, and returns the sequence numbers that it held.
 func (db *DB) dropPartition(ctx context.Context, name string) (seqs []int64, err error) {
 	table := pgx.Identifier{name}.Sanitize()
 	err = db.withLockTimeout(ctx, func(tx pgx.Tx) error {
@@ -198,8 +200,8 @@ func (db *DB) dropPartition(ctx context.Context, name string) (seqs []int64, err
 	return seqs, nil
 }
 
-// purgeDefault deletes from the default partition by claim time, since the ids there are already
-// expired.
+// purgeDefault deletes the claims made before t from the default partition. It ignores the time in
+// their ids, which has usually expired on arrival, so they would be deleted at once.
 func (db *DB) purgeDefault(ctx context.Context, t time.Time) ([]int64, error) {
 	seqs, err := queryColumn[int64](ctx, db.pool, `delete from inbox_rest where claimed_at < $1 returning seq`, t)
 	if err != nil {

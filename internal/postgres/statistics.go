@@ -15,7 +15,7 @@ import (
 type Statistics struct {
 	WALBytes   int64 // write-ahead log since the cluster was created; exact and current
 	Commits    int64 // commits in the database; a backend reports its own within about a second of going idle
-	DeadTuples int64 // dead row versions in the run's schema, as of each table's last report
+	DeadTuples int64 // dead row versions in the run's schema; an estimate that may lag behind
 	LockWaits  int64 // sessions on the run's schema that wait for a lock now; -1 if the role may not read pg_stat_activity
 }
 

@@ -10,17 +10,21 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// The audit's queries, which run after the workers have stopped. Call Claims before Effects: a
-// transaction that an abandoned backend commits between the two then shows as an effect without a
-// claim, never as a claim without its effect.
+// This file holds the queries of the audit, which accounts for every message after the workers have
+// stopped. A claim is a message's row in the inbox, the table that deduplicates messages. An effect
+// is a row in effect_log, written in the transaction of its claim.
+//
+// Call Claims before Effects. The session of a stopped worker may still commit between the two
+// calls, and its transaction then shows as an effect without a claim, never as a claim whose effect
+// is missing.
 
 // EffectRow summarises the effect log for one message.
 type EffectRow struct {
-	Seq      int64 // -1 groups the messages without a sequence, one row per instance
-	Instance int
-	Applied  int // rows of kind "reserved"; two or more are duplicate effects
-	Refused  int // rows of kind "refused"
-	Ignored  int // rows of kind "ignored"
+	Seq      int64 // sequence number; -1 groups the messages without one, in one row per instance
+	Instance int   // the load generator instance that sent the message
+	Applied  int   // rows of kind "reserved"; two or more are duplicate effects
+	Refused  int   // rows of kind "refused"
+	Ignored  int   // rows of kind "ignored"
 }
 
 // auditMemory is the work_mem of an audit query: enough for about a million messages, and small
@@ -36,8 +40,8 @@ select seq, instance, count(*) filter (where kind = 'reserved'), count(*) filter
  group by seq, instance
  order by instance, seq`
 
-// Effects streams one row per message in the effect log, by instance and then sequence, in constant
-// memory. An error from each stops the stream and is returned.
+// Effects streams one row per message in the effect log, by instance and then sequence number, in
+// constant memory. An error from the callback stops the stream and is returned.
 func (db *DB) Effects(ctx context.Context, each func(EffectRow) error) error {
 	var row EffectRow
 	targets := []any{&row.Seq, &row.Instance, &row.Applied, &row.Refused, &row.Ignored}
@@ -47,15 +51,15 @@ func (db *DB) Effects(ctx context.Context, each func(EffectRow) error) error {
 // sqlCommits counts the transactions that wrote an effect, by the xmin of the rows.
 const sqlCommits = `select count(*) from (select from effect_log group by xmin) as transactions`
 
-// Commits returns how many transactions wrote the effects. The server's statistics lag by seconds,
-// and include other clients' commits.
+// Commits returns how many transactions wrote the effects. It counts them in the effect log,
+// because the server's statistics lag by seconds and include other clients' commits.
 func (db *DB) Commits(ctx context.Context) (n int64, err error) {
 	err = db.stream(ctx, "commits", sqlCommits, []any{&n}, func() error { return nil })
 	return n, err
 }
 
-// Claims streams the sequence of every id in the inbox, unordered and in constant memory. An error
-// from each stops the stream and is returned.
+// Claims streams the sequence number of every message in the inbox, unordered and in constant
+// memory. An error from the callback stops the stream and is returned.
 func (db *DB) Claims(ctx context.Context, each func(seq int64) error) error {
 	return db.sequences(ctx, "claims", `select seq from inbox`, each)
 }
@@ -81,7 +85,7 @@ select o.id, o.id is not null, o.sent_at is not null, e.message_id is not null
   full join inventory_outbox o on o.message_id = e.message_id`
 
 // Refusals streams every refusal and every outgoing event, unordered and in constant memory. An
-// error from each stops the stream and is returned.
+// error from the callback stops the stream and is returned.
 func (db *DB) Refusals(ctx context.Context, each func(RefusalRow) error) error {
 	var row RefusalRow
 	var id pgtype.UUID
@@ -97,18 +101,20 @@ func (db *DB) Refused(ctx context.Context) (int64, error) {
 	return queryValue[int64](ctx, db.pool, "count refused messages", `select count(distinct message_id) from effect_log where kind = 'refused'`)
 }
 
-// OrderBreach is an event that was applied out of sequence: Version is not Before+1. Before is the
-// aggregate's previous version, or 0.
+// OrderBreach is an event that was applied to its aggregate (the entity whose events are versioned)
+// out of order: Version is not Before+1. Before is the aggregate's previous version, or 0 if it had
+// none.
 type OrderBreach struct {
 	Seq             int64
 	Before, Version int64
 }
 
-// Backwards reports whether the state went back. Otherwise versions were skipped.
+// Backwards reports whether the event's version was not newer than the aggregate's. Otherwise
+// versions were skipped.
 func (b OrderBreach) Backwards() bool { return b.Version <= b.Before }
 
-// sqlOrderBreaches compares each state change with the previous one. It reads only the log, not the
-// policy's own state.
+// sqlOrderBreaches compares each change of an aggregate's state with the previous one. It reads
+// only order_log, not aggregate_state, which is kept by the ordering policy under test.
 const sqlOrderBreaches = `
 select seq, before, version
   from (select seq, version, place, coalesce(lag(version) over (partition by aggregate order by place), 0) as before from order_log) changes
@@ -116,14 +122,14 @@ select seq, before, version
  order by place`
 
 // OrderBreaches streams every change of an aggregate's state that did not go to the next version,
-// in chronological order. An error from each stops the stream and is returned.
+// in chronological order. An error from the callback stops the stream and is returned.
 func (db *DB) OrderBreaches(ctx context.Context, each func(OrderBreach) error) error {
 	var b OrderBreach
 	return db.stream(ctx, "the order log", sqlOrderBreaches, []any{&b.Seq, &b.Before, &b.Version}, func() error { return each(b) })
 }
 
-// stream runs a query in a transaction of its own and calls each after scanning each row into the
-// targets.
+// stream runs a query in a transaction of its own. For every row, it scans the columns into targets
+// and runs the callback. what names the data in errors.
 func (db *DB) stream(ctx context.Context, what, query string, targets []any, each func() error) error {
 	if db.schema == "" {
 		return ErrNoSchema
@@ -169,19 +175,18 @@ const (
 	OutboxInventory = "inventory_outbox" // the inventory service's refusals
 )
 
-// Orders streams the sequence of every order, unordered and in constant memory. An error from each
-// stops the stream and is returned.
+// Orders streams the sequence number of every row of the orders table, unordered and in constant
+// memory. An error from the callback stops the stream and is returned.
 func (db *DB) Orders(ctx context.Context, each func(seq int64) error) error {
 	return db.sequences(ctx, "orders", `select seq from orders`, each)
 }
 
-// Unsent streams the sequence of every event in the orders' outbox that is not marked as sent, as
-// Orders does.
+// Unsent is like Orders, but for the events in the orders' outbox that are not marked as sent.
 func (db *DB) Unsent(ctx context.Context, each func(seq int64) error) error {
 	return db.sequences(ctx, "outbox", `select seq from outbox where sent_at is null`, each)
 }
 
-// sqlSkipped takes the grace period in microseconds.
+// sqlSkipped is the query of Skipped. %[1]s is the table, and $1 the grace period in microseconds.
 const sqlSkipped = `
 select count(*) from %[1]s where sent_at is null and tries = 0
    and created_at < (select max(created_at) - $1 * interval '1 microsecond' from %[1]s where sent_at is not null)`

@@ -58,13 +58,13 @@ func settingsOf(u *url.URL) url.Values {
 	return settings
 }
 
-// rawQuery is the reverse of settingsOf.
+// rawQuery is the inverse of queryParams: it encodes a space as %20, not as +.
 func rawQuery(settings url.Values) string {
 	return strings.ReplaceAll(settings.Encode(), "+", "%20")
 }
 
 // checkForm rejects addresses that the driver would misread, and so connect to the wrong server or
-// reveal a password. Frameworks have their own schemes, such as jdbc:postgresql:// and
+// reveal a password. These include the schemes of frameworks, such as jdbc:postgresql:// and
 // postgresql+asyncpg://.
 func checkForm(uri string) error {
 	before, _, scheme := strings.Cut(uri, "://")

@@ -8,7 +8,7 @@ import (
 // annotation is a comment line that is addressed to a migration tool.
 type annotation struct {
 	kind       annotationKind
-	tool       tool
+	tool       tool // goose or dbmate; "" for the annotations of other tools
 	autocommit bool // with annotationUp: the Up part runs without a transaction
 }
 
@@ -25,7 +25,7 @@ const (
 	annotationUnknown
 )
 
-// maxAnnotation is longer than any annotation.
+// maxAnnotation is longer than any annotation, so longer comment lines need no parsing.
 const maxAnnotation = 200
 
 var gooseAnnotations = map[string]annotationKind{
@@ -33,8 +33,9 @@ var gooseAnnotations = map[string]annotationKind{
 	"no transaction": annotationNoTransaction, "envsub on": annotationEnvsubOn, "envsub off": annotationEnvsubOff,
 }
 
-// otherDowns begin the Down part in files of sql-migrate, tern, Play Evolutions, MyBatis Migrations
-// and node-pg-migrate. Those are read as plain SQL that ends there.
+// otherDowns are the comments that begin the Down part in files of sql-migrate, tern, Play
+// Evolutions, MyBatis Migrations and node-pg-migrate. Such files are read as plain SQL, without
+// their Down part.
 var otherDowns = []string{"+migrate down", "+migrate down notransaction", "create above / drop below", "!downs", "//@undo", "down migration"}
 
 // parseAnnotation parses a line that begins with "--".

@@ -14,7 +14,7 @@ import (
 type Target struct {
 	Connect  func(context.Context) (*pgconn.PgConn, error)
 	Database string // name of the database
-	RoleMark string // the comment for each role that the scripts create, by which it is dropped later
+	RoleMark string // the COMMENT put on each role that the scripts create, so that it can be found and dropped later
 }
 
 // Session applies scripts one after the other on one connection, as psql does with several files.
@@ -22,7 +22,7 @@ type Target struct {
 type Session struct {
 	target     Target
 	conn       *pgconn.PgConn // opened lazily
-	watchRoles bool           // a function or DO block may create roles
+	watchRoles bool           // a function or DO block seen so far may create roles, which must be marked
 	omitted    Omissions      // what the current script has skipped
 }
 
@@ -37,8 +37,8 @@ func (s *Session) Close(ctx context.Context) {
 	}
 }
 
-// connect opens a connection if there is none. markNewRoles needs repeatable read. The database is
-// disposable, so commits do not wait for the disk.
+// connect opens a connection if there is none. It sets repeatable read, which markNewRoles needs,
+// and lets commits return without waiting for the disk, since the database is disposable.
 func (s *Session) connect(ctx context.Context) (err error) {
 	if s.conn != nil {
 		return nil
@@ -49,8 +49,8 @@ func (s *Session) connect(ctx context.Context) (err error) {
 	return s.conn.Exec(ctx, "SET default_transaction_isolation = 'repeatable read'; SET synchronous_commit = off").Close()
 }
 
-// Apply runs a script up to its first error, which names the file and line. It returns the
-// statements that it skipped.
+// Apply runs a script, and stops at the first error, which names the file and line. It returns the
+// statements that it skipped while running; those that Read left out are not included.
 func (s *Session) Apply(ctx context.Context, script *Script) (Omissions, error) {
 	s.omitted = nil
 	for _, u := range script.units {
@@ -78,8 +78,9 @@ func (s *Session) SearchPath(ctx context.Context) (string, error) {
 }
 
 // outsideTransaction lists the SQLSTATEs of statements that work only outside a transaction block
-// and that needsAutocommit cannot detect: the use of a new enum value, ALTER TABLE with pending
-// trigger events, a procedure that commits, and any other command that refuses a block.
+// and that needsAutocommit cannot detect. In order: the use of a new enum value, ALTER TABLE with
+// pending trigger events, a procedure that commits, and any other command that cannot run in a
+// block. After one of them, applyUnit runs the unit again without a transaction.
 var outsideTransaction = []string{"55P04", "55006", "2D000", "25001"}
 
 // begin starts a transaction that reads one snapshot, even after a script has run RESET ALL.
@@ -170,8 +171,9 @@ func (s *Session) applyStatement(ctx context.Context, st *statement) (reason str
 	return "", s.exec(ctx, st.sql)
 }
 
-// harmlessInDump are the SQLSTATEs for an undefined table, object, function or schema, a duplicate
-// schema, a missing privilege, and a setting whose value the server lacks, such as a tablespace.
+// harmlessInDump are the SQLSTATEs that are ignored for a dumpBoilerplate statement: an undefined
+// table, object, function or schema, a duplicate schema, a missing privilege, and a setting whose
+// value the server lacks, such as a tablespace.
 var harmlessInDump = []string{"42P01", "42704", "42883", "3F000", "42P06", "42501", "22023"}
 
 // exec uses the extended protocol, in which the server rejects a second statement, so nothing runs
@@ -236,7 +238,7 @@ func locate(at position, st *statement, err error) error {
 	}
 	switch {
 	case st.kind == copyIn && failure.Where != "":
-		row, _, _ := strings.Cut(failure.Where, ":") // the row's values follow the colon
+		row, _, _ := strings.Cut(failure.Where, ":") // drops the row's values, which follow the colon
 		return fmt.Errorf("%s: %w, at %s", at, err, row)
 	case isMissingRole(err):
 		return fmt.Errorf("%s: %w; create the role in an earlier file of setup.sql, which lasts only as long as the run's database", at, err)

@@ -10,25 +10,25 @@ import (
 type statement struct {
 	kind       kind
 	sql        string
-	extra      string // meaning depends on kind
+	extra      string // its meaning depends on kind; see the constants
 	line       int
 	autocommit bool       // cannot run in the session's transaction
-	roles      [][]string // for alterRole: the lists of roles that the statement affects
+	roles      [][]string // for alterRole: the roles that the statement names; a membership has two lists, granted roles and members
 }
 
 type kind uint8
 
 const (
 	ordinary        kind = iota
-	skipped              // extra is the reason
-	copyIn               // extra is the data
+	skipped              // never runs; extra is the reason
+	copyIn               // COPY FROM stdin; extra is the data
 	reconnect            // psql's \connect
 	procedural           // may run a function body, which may create roles
 	createRole           // skipped if the role exists or may not be created
 	alterRole            // runs only if the scripts created all roles in one of its lists
-	privilege            // skipped if a role is missing or the user may not run it
+	privilege            // grants or changes an owner; skipped if a role is missing or the user may not run it
 	setRole              // skipped like privilege
-	ownDatabase          // skipped like privilege; the run's database name goes between sql and extra
+	ownDatabase          // names a database, so the run's is put between sql and extra; skipped like privilege
 	ownedSchema          // CREATE SCHEMA ... AUTHORIZATION; extra is the statement without the owner
 	dumpBoilerplate      // pg_dump boilerplate that may fail in a fresh database or another version; psql would carry on
 )
@@ -91,8 +91,9 @@ func callsDblink(sql string) bool { // the pattern alone is slow on megabytes of
 	return (strings.Contains(sql, "dblink") || strings.Contains(sql, "DBLINK")) && bodyDblink.MatchString(sql)
 }
 
-// preparesDrop reports whether a statement ends sessions or edits the catalog of databases. Scripts
-// do that before DROP DATABASE, and it would hit the real database of that name.
+// preparesDrop reports whether a statement ends sessions or edits the catalogue of databases.
+// Scripts do that before DROP DATABASE, and it would affect the user's real database, which they
+// name, instead of the run's.
 func preparesDrop(it item) bool {
 	return it.tokens.startsWith("UPDATE pg_database", "UPDATE pg_catalog . pg_database") ||
 		it.tokens.startsWith("SELECT", "WITH") && hasWord(it.text, "pg_terminate_backend", "pg_cancel_backend")
@@ -126,7 +127,8 @@ func mentionsCreateRole(it item) bool {
 }
 
 // classifyDatabase redirects the settings and privileges of any database to the run's database, and
-// skips all other statements that name a database.
+// skips all other statements that name a database. Like classifyRole and classifyPrivilege, it
+// updates st and reports whether it recognised the statement.
 func classifyDatabase(st *statement, ts tokens) bool {
 	switch on := ts.index("ON DATABASE"); {
 	case ts.startsWith("ALTER DATABASE") && ts.at(3).is("SET", "RESET") && !ts.at(4).is("TABLESPACE"):
@@ -142,6 +144,8 @@ func classifyDatabase(st *statement, ts tokens) bool {
 	return true
 }
 
+// replaceWithDatabase arranges for the bytes [from:to] of the statement to be replaced by prefix
+// and the name of the run's database.
 func (st *statement) replaceWithDatabase(from, to int, prefix string) {
 	st.kind, st.sql, st.extra = ownDatabase, st.sql[:from]+prefix, st.sql[to:]
 }
@@ -153,7 +157,7 @@ func classifyRole(st *statement, ts tokens) bool {
 		classifyRoleDefinition(st, ts)
 	case ts.startsWith("DROP OWNED BY", "REASSIGN OWNED BY"):
 		st.kind, st.roles = alterRole, [][]string{ts.list(3).names()}
-	case ts.startsWith("GRANT", "REVOKE") && !ts.contains("ON"): // a membership is dropped with either role
+	case ts.startsWith("GRANT", "REVOKE") && !ts.contains("ON"): // a membership, which disappears when either of its roles is dropped
 		granted, members := ts.list(max(1, ts.index("OPTION FOR")+2)), ts.list(ts.index("TO", "FROM")+1)
 		st.kind, st.roles = alterRole, [][]string{granted.names(), members.names()}
 	case ts.startsWith("COMMENT ON ROLE"), ts.startsWith("SECURITY LABEL") && ts.contains("ON ROLE"):
@@ -200,8 +204,8 @@ func classifyPrivilege(st *statement, ts tokens) bool {
 	return true
 }
 
-// isServerObject reports whether a statement is on a tablespace or a parameter, and not on a table
-// of such a name.
+// isServerObject reports whether a statement applies to a tablespace or a configuration parameter,
+// which the whole server shares, and not to a table that is named "tablespace" or "parameter".
 func isServerObject(ts tokens) bool {
 	on := ts.index("ON TABLESPACE", "ON PARAMETER")
 	return on > 0 && !ts.at(on+2).is("TO", "FROM", ",", ".")
@@ -212,5 +216,5 @@ func isServerObject(ts tokens) bool {
 func isDumpBoilerplate(ts tokens) bool {
 	return ts.startsWith("SET", "DROP", "CREATE SCHEMA public", `CREATE SCHEMA "public"`, "COMMENT ON EXTENSION", "COMMENT ON SCHEMA", "COMMENT ON POLICY") ||
 		ts.startsWith("ALTER") && ts.contains("DROP") ||
-		ts.startsWith("CREATE OR REPLACE VIEW") && ts.contains("SELECT NULL") // --clean breaks a cycle of views with it
+		ts.startsWith("CREATE OR REPLACE VIEW") && ts.contains("SELECT NULL") // the dummy view with which --clean breaks a cycle of views
 }

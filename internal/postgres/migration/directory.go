@@ -25,7 +25,8 @@ var (
 	errCode        = errors.New("is a migration that is not plain SQL; run the tool with setup.command")
 	errNotRegular  = errors.New("is not a regular file; move it out of the directory")
 
-	// codeName matches a numbered migration in a programming language.
+	// codeName matches the file name of a migration that is not plain SQL, such as 002_seed.go,
+	// V2__Seed.java or 003_data.sql.gz.
 	codeName = regexp.MustCompile(`^(?:\d+[_-]|[VBR][\d._]*__).*\.(?:go|java|kt|scala|js|ts|py|rb|php|cs|sh|sql\.gz)$`)
 )
 
@@ -34,8 +35,8 @@ type directory struct {
 	root    string
 	script  *Script
 	data    map[string][]byte // contents of the files read so far
-	bytes   int
-	entries int
+	bytes   int               // total size of data, limited by maxBytes
+	entries int               // directory entries seen so far, limited by maxEntries
 }
 
 func readDir(root string) (*Script, error) {
@@ -73,7 +74,7 @@ func (d *directory) migrations() ([]string, error) {
 	if d.script.tool, err = d.detect(names); err != nil {
 		return nil, err
 	}
-	for ; d.script.tool == flyway && len(subdirs) > 0; subdirs = subdirs[1:] { // only Flyway recurses
+	for ; d.script.tool == flyway && len(subdirs) > 0; subdirs = subdirs[1:] { // only Flyway searches subdirectories
 		more, below, err := d.list(subdirs[0])
 		if err != nil {
 			return nil, err
@@ -131,8 +132,9 @@ func (d *directory) readEntries(dir string) ([]fs.DirEntry, error) {
 	return entries, err
 }
 
-// detect returns the tool that the files are for. Without SQL files of its own, a directory may
-// still be Flyway's.
+// detect returns the migration tool that a directory's top-level SQL files were written for. If
+// there are none, or only Flyway callbacks, it assumes Flyway, the only tool that looks for
+// migrations in subdirectories.
 func (d *directory) detect(names []string) (tool, error) {
 	found, first := plain, ""
 	for _, name := range names {

@@ -9,7 +9,8 @@ import (
 
 const maskedPassword = secret.Placeholder
 
-// Where SQL has passwords. The first group is what comes before the password.
+// Patterns for passwords in SQL. The first group is the text before the password, except in
+// connectionString, which finds the strings that keywordPassword applies to.
 var (
 	// rolePassword matches the password of a role or a user mapping, also within a string that a DO
 	// block executes.
@@ -65,7 +66,7 @@ func mask(sql string) string {
 	return rolePassword.ReplaceAllStringFunc(sql, func(text string) string {
 		m := rolePassword.FindStringSubmatch(text)
 		switch before, literal := m[1], m[2]; {
-		case strings.Contains(literal, " || "), literal == "''%s''": // code that builds the statement
+		case strings.Contains(literal, " || "), literal == "''%s''": // not a password, but code that builds the statement
 			return text
 		case strings.HasPrefix(literal, "''") && !strings.HasPrefix(literal, "'''"):
 			return before + "''" + maskedPassword + "''"

@@ -9,8 +9,9 @@ import (
 	"strings"
 )
 
-// File names. The copy of a single file that is kept with a run may have a checksum before its
-// extension.
+// Patterns for the file names of migrations. Flyway's prefixes are V (versioned), U (undo), B
+// (baseline) and R (repeatable). The optional eight hex digits are a checksum, which may be added
+// to the name when a single file is copied into a run's directory.
 var (
 	flywayName     = regexp.MustCompile(`^(?:([VUB])(\d+(?:[._]\d+)*)(?:__.*)?|(R)__(.*))\.sql$`)
 	flywayCallback = regexp.MustCompile(`^((?:before|after)(?:Each)?Migrate|afterMigrateApplied|afterVersioned|beforeRepeatables)(?:__.*)?\.sql$`)
@@ -33,6 +34,8 @@ func toolByName(name string) tool {
 
 func isDownFile(name string) bool { return downName.MatchString(name) }
 
+// isEachCallback reports whether a file is a Flyway callback that runs before or after every
+// migration, and so occurs several times in the order.
 func isEachCallback(name string) bool { return strings.Contains(path.Base(name), "EachMigrate") }
 
 // order returns the files that a tool applies, in its order. names must be sorted, and may be
@@ -46,7 +49,7 @@ func order(t tool, names []string) ([]string, error) {
 		return byVersion(numbered(names, gooseName))
 	case golangMigrate:
 		return byVersion(numbered(names, migrateName))
-	case dbmate: // by name, so 10_ comes before 2_
+	case dbmate: // applies files in order of name, so 10_ comes before 2_
 		all := numbered(names, numberedName)
 		return namesOf(all), checkUnique(slices.SortedStableFunc(slices.Values(all), compareVersions))
 	default:
@@ -117,8 +120,8 @@ func checkUnambiguous(byName []versioned) error {
 	return nil
 }
 
-// undoMarks are the markers of a Down file in other tools and conventions, each with the marker of
-// the matching Up file.
+// undoMarks are the parts of a file name that mark a Down file in other tools and conventions, each
+// paired with what the matching Up file has in its place.
 var undoMarks = [][2]string{
 	{"_down.sql", "_up.sql"}, {"-down.sql", "-up.sql"}, {"_down.sql", ".sql"}, {".undo.", ".do."}, {".rollback.sql", ".sql"}, {"_rollback.sql", ".sql"},
 }
@@ -175,6 +178,7 @@ func flywayOrder(names []string) ([]string, error) {
 		callbacks["afterMigrateApplied"], callbacks["afterMigrate"]), nil
 }
 
+// description returns the text by which Flyway sorts repeatable migrations.
 func description(name string) string {
 	return strings.ReplaceAll(strings.TrimSuffix(path.Base(name), ".sql"), "_", " ")
 }

@@ -17,7 +17,7 @@ type unit struct {
 	statements   []statement
 	autocommit   bool // the unit runs without a transaction around it
 	dump         bool // the unit is or contains pg_dump output, whose session settings must not outlast it
-	createsRoles bool // the unit contains CREATE ROLE, if only in the body of a function
+	createsRoles bool // a DO block, function or procedure of the unit contains CREATE ROLE
 }
 
 // parser turns one file into units.
@@ -25,13 +25,13 @@ type parser struct {
 	script  *Script
 	scanner *scanner
 	file    string
-	tool    tool
+	tool    tool    // the tool that the file's Up annotations name; plain until then
 	units   []*unit // the last one is being filled
 
 	down          bool // within a Down part
 	envsub        bool // goose would substitute environment variables here
 	otherEncoding bool // the file has set client_encoding
-	beginLine     int  // line of a BEGIN without COMMIT so far
+	beginLine     int  // line of a BEGIN without COMMIT so far; 0 for none
 	connection    connection
 	problems      []error
 }
@@ -77,8 +77,8 @@ func (s *Script) parse(f File) []error {
 	return p.problems
 }
 
-// decode returns a file as UTF-8 with line feeds. A dump that is still as pg_dump wrote it has
-// carriage returns only in its data, where they stay.
+// decode returns a file as UTF-8, with its line ends converted to line feeds. A dump whose header
+// is intact is returned unchanged: any carriage returns in it are part of its data.
 func decode(data []byte) (string, error) {
 	if bytes.HasPrefix(data, []byte(dumpHeader)) {
 		return string(data), nil
@@ -138,7 +138,7 @@ func (p *parser) annotation(it item) {
 			p.tool = a.tool
 		}
 	case annotationDown:
-		if p.down = true; a.tool == "" { // these tools normally have Down parts
+		if p.down = true; a.tool == "" { // not worth reporting for goose and dbmate, whose files normally have Down parts
 			p.script.omitted.add(omitDown, position{p.file, it.line})
 		}
 	case annotationNoTransaction: // applies to the whole file, wherever it appears
@@ -183,7 +183,7 @@ func (p *parser) checkText(it item) {
 		return
 	case p.envsub:
 		variable = gooseVariable
-	case p.script.tool == flyway && p.script.IsDir, it.tokens.contains("$ {"): // elsewhere, ${x} within quotes is text
+	case p.script.tool == flyway && p.script.IsDir, it.tokens.contains("$ {"): // without Flyway, ${x} within quotes is ordinary text
 		variable = flywayVariable
 	default:
 		return
@@ -200,7 +200,7 @@ func (p *parser) trackSession(it item) {
 		p.scanner.backslashEscapes = ts.at(3).is("off", "'off'", "false", "'false'", "0")
 	case ts.startsWith("SET client_encoding", "SET NAMES"):
 		p.otherEncoding = !ts.at(len(ts)-1).is("'UTF8'", "'UTF-8'", "UTF8")
-	case ts.startsWith("SELECT") && strings.HasSuffix(it.text, emptySearchPath): // dbmate and Rails strip a dump's header
+	case ts.startsWith("SELECT") && strings.HasSuffix(it.text, emptySearchPath): // identifies a dump whose header dbmate or Rails has stripped
 		p.unit().dump = true
 	case ts.startsWith("BEGIN", "START TRANSACTION"):
 		p.beginLine = it.line

@@ -8,15 +8,15 @@ import (
 	"strings"
 )
 
-// displayCommands are the psql commands that change nothing in a database. pg_dump writes \restrict
-// since 17.6.
+// displayCommands are the psql commands that change nothing in a database, and are ignored. pg_dump
+// writes \restrict since 17.6.
 var displayCommands = []string{`\restrict`, `\unrestrict`, `\echo`, `\qecho`, `\warn`, `\timing`, `\pset`, `\x`, `\t`, `\a`, `\conninfo`, `\l`, `\g`}
 
-// displayVariables are the psql variables that change nothing in a database. The first error always
-// stops a script here.
+// displayVariables are the psql variables that change nothing in a database, so \set of them is
+// ignored. Whatever ON_ERROR_STOP says, the first error stops a script.
 var displayVariables = []string{"ON_ERROR_STOP", "ON_ERROR_ROLLBACK", "ECHO", "ECHO_HIDDEN", "QUIET", "VERBOSITY", "SHOW_CONTEXT"}
 
-// ErrTwoDatabases is wrapped when scripts fill more than one database.
+// ErrTwoDatabases is wrapped when scripts write to more than one database.
 var ErrTwoDatabases = errors.New("a run has one database; keep only the SQL of the service's database, as pg_dump writes it")
 
 // command handles a backslash command.
@@ -29,7 +29,7 @@ func (p *parser) command(it item) {
 	case name == `\encoding` && args != "":
 		p.otherEncoding = true
 		p.add(statement{line: it.line, sql: "SET client_encoding = " + quoteLiteral(strings.Trim(variable, "';"))})
-	case name == `\g` && args != "", strings.Contains(args, `\\`): // output to a file or a pipe; SQL behind the command
+	case name == `\g` && args != "", strings.Contains(args, `\\`): // \g sends its output to a file or a pipe; SQL follows \\
 		p.report(it.line, fmt.Errorf(`the arguments of psql's %.20s are not supported; remove them, or run psql with setup.command`, name))
 	case slices.Contains(displayCommands, name), strings.HasPrefix(name, `\d`), name == `\set` && slices.Contains(displayVariables, variable):
 	case slices.Contains([]string{`\i`, `\ir`, `\include`, `\include_relative`}, name):
@@ -52,18 +52,19 @@ func cutWord(text string) (word, rest string) {
 	return text[:i], strings.TrimSpace(text[i:])
 }
 
-// connection is where psql would be connected. The run's database stands in for the one database
-// that a file fills.
+// connection tracks the database that psql would be connected to. A file may write to only one
+// database, which the run's database replaces.
 type connection struct {
 	current string  // "" until the first \connect
-	filled  *string // the database in which the first statement with an effect ran
+	filled  *string // the database in which the first statement with an effect ran; nil before that statement
 }
 
 // connectArgument matches the database among the arguments of \connect. pg_dump writes an unusual
 // name as "dbname='my-db'".
 var connectArgument = regexp.MustCompile(`^(?:-reuse-previous=\w+\s+)?(?:.*\bdbname='?([^'" ]+)|["']?(?:\S*/)?([^"';?\s]+))`)
 
-// connect starts a new session in the run's database, whichever database is named.
+// connect handles \connect: it adds a statement that starts a new session in the run's database,
+// whichever database is named.
 func (p *parser) connect(line int, args string) {
 	if m := connectArgument.FindStringSubmatch(args); len(m) == 3 && m[2] != "-" {
 		p.connection.current = m[1] + m[2]

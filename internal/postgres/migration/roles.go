@@ -25,8 +25,9 @@ func isMissingRole(err error) bool {
 	return ok && failure.Code == undefinedObject && slices.Contains([]string{"get_role_oid", "get_rolespec_tuple"}, failure.Routine)
 }
 
-// tryPrivilege runs a privilege statement, and returns the reason if it was skipped. The service
-// connects as the owner of the run's database, so it needs none of these statements.
+// tryPrivilege runs a statement on privileges, owners or roles. If a role is missing or the user
+// may not run it, the statement is skipped and the reason is returned. Skipping is safe: the
+// service connects as the owner of the run's database, so it needs none of these statements.
 func (s *Session) tryPrivilege(ctx context.Context, sql string) (reason string, err error) {
 	err = s.try(ctx, sql)
 	switch {
@@ -59,9 +60,9 @@ func (s *Session) createRole(ctx context.Context, sql string) (reason string, er
 	return reason, err
 }
 
-// markNewRoles marks the roles that run creates, in the same transaction, so that none is ever left
-// unmarked. The transaction reads one snapshot, so a role that another session creates concurrently
-// is not mistaken for ours.
+// markNewRoles calls execute, and puts Target.RoleMark on the roles that it created, in the same
+// transaction, so that none is ever left unmarked. The transaction reads one snapshot, so a role
+// that another session creates concurrently is not mistaken for ours.
 func (s *Session) markNewRoles(ctx context.Context, run func() error) error {
 	if !s.inTransaction() {
 		if err := s.exec(ctx, begin); err != nil {
@@ -88,8 +89,8 @@ func (s *Session) markNewRoles(ctx context.Context, run func() error) error {
 	return err
 }
 
-// alterRole runs a statement on roles only if dropping the roles that the scripts created undoes
-// its effect.
+// alterRole runs a statement on roles only if the scripts created every role in one of its lists.
+// Dropping those roles after the run then undoes its effect. Otherwise the statement is skipped.
 func (s *Session) alterRole(ctx context.Context, st *statement) (reason string, err error) {
 	own, err := s.column(ctx, "SELECT rolname FROM pg_catalog.pg_roles WHERE pg_catalog.shobj_description(oid, 'pg_authid') = "+quoteLiteral(s.target.RoleMark))
 	if err != nil {

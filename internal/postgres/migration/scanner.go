@@ -11,7 +11,7 @@ type scanner struct {
 	text string
 	pos  int
 
-	line, counted int // line is the line number at the offset counted
+	line, counted int // cache of lineAt: line is the line number at lineOffset
 
 	backslashEscapes bool    // standard_conforming_strings is off
 	tokens           []token // reused for each statement
@@ -30,7 +30,7 @@ type item struct {
 	kind   itemKind
 	text   string
 	line   int
-	offset int    // offset of a statement, in the text
+	offset int    // for a statement, its byte offset in the scanner's text
 	tokens tokens // the tokens outside parentheses; valid until the next item
 }
 
@@ -53,7 +53,7 @@ func (s *scanner) lineAt(offset int) int {
 	return s.line
 }
 
-// next returns the next item. With an error, only its line is set.
+// next returns the next item. On error, only the item's line is set.
 func (s *scanner) next() (item, error) {
 	for s.pos < len(s.text) {
 		start := s.pos
@@ -104,7 +104,7 @@ func (s *scanner) statement() (item, error) {
 
 // nesting tracks the constructs within which a semicolon does not end a statement.
 type nesting struct {
-	parens, blocks int
+	parens, blocks int // depth of parentheses, and of BEGIN ATOMIC or CASE ... END
 	previous       token
 }
 

@@ -1,13 +1,13 @@
 // Package migration reads SQL files and migration directories, and applies them to a run's database
-// as psql or the migration tool would.
+// as psql or the migration tool would. They are the files that a profile lists in setup.sql.
 //
 // Read needs no server, so that a profile is validated before anything starts. It splits SQL into
 // statements by PostgreSQL's lexical rules and looks only at their keywords; the server does the
 // parsing. No migration history table is written.
 //
-// Invariants: Down parts never run. No statement that names another database, or a role that the
-// scripts did not create, changes it. No program is started. The bodies of functions and DO blocks
-// run as written, so this guards against accidents and is not a sandbox.
+// Invariants: the Down (undo) parts of migrations never run. No statement changes a database other
+// than the run's, or a role that the scripts did not create. No program is started. The bodies of
+// functions and DO blocks run as written, so this guards against accidents and is not a sandbox.
 package migration
 
 import (
@@ -31,7 +31,7 @@ const (
 type Script struct {
 	Files    []File // the files that are applied, in the order in which they run
 	IsDir    bool
-	Database string // named by \connect and replaced by the run's database; "" for none
+	Database string // the database that \connect names, which the run's database replaces; "" for none
 
 	tool       tool
 	units      []*unit
@@ -86,7 +86,8 @@ func parseFile(name string, data []byte) (*Script, error) {
 	return s, nil
 }
 
-// Verbatim reports whether the script is one file of plain SQL, not empty, all of which runs.
+// Verbatim reports whether the script runs just as it is written: it is one file of plain SQL, not
+// empty, and Read left nothing out.
 func (s *Script) Verbatim() bool {
 	return s.tool == plain && !s.IsDir && len(s.omitted) == 0 && s.statements > 0
 }

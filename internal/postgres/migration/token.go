@@ -17,7 +17,7 @@ func (t token) is(keywords ...string) bool {
 
 func (t token) end() int { return t.offset + len(t.text) }
 
-// name returns the identifier as the server stores it.
+// name returns the identifier as the server stores it: without its quotes, or else in lower case.
 func (t token) name() string {
 	if len(t.text) >= 2 && t.text[0] == '"' {
 		return strings.ReplaceAll(t.text[1:len(t.text)-1], `""`, `"`)
@@ -61,7 +61,7 @@ func (ts tokens) index(phrases ...string) int {
 
 func (ts tokens) contains(phrases ...string) bool { return ts.index(phrases...) >= 0 }
 
-// list returns the comma-separated tokens that begin at an index.
+// list returns the items of the comma-separated list that begins at an index, each a single token.
 func (ts tokens) list(i int) tokens {
 	list := tokens{ts.at(i)}
 	for ; ts.at(i+1).text == ","; i += 2 {

@@ -9,14 +9,14 @@ import (
 // chart has pixels. A longer run is kept at a lower resolution: 4 s per step after an hour.
 const maxSteps = 1200
 
-// history holds the steps of the run so far. All have the same length, except that the last may
-// still grow.
+// history holds the steps of the run so far. All stored steps cover the same length of time, except
+// that the last may still grow.
 type history struct {
 	steps      []Step
 	stride     int // number of added steps that are merged into each stored step; a power of two
 	inLastStep int // number of added steps in the last stored step, 1 to stride
-	halved     int // times the resolution was halved, which invalidates cursors
-	added      int
+	halved     int // times the resolution was halved; after each time, readers need all steps again
+	added      int // number of steps ever added
 }
 
 // add appends a step. If the history is full, it first merges adjacent pairs.
@@ -48,12 +48,12 @@ func (h *history) halve() {
 
 // cursor is a reader's position in the history. The zero value is the start.
 type cursor struct {
-	halved, added int
-	settled       int // number of steps that are final
+	halved, added int // the history's counters when the reader last read it
+	settled       int // number of steps that the reader has and that can no longer grow
 }
 
-// since returns a copy of the steps that changed after the cursor, if any. They replace the
-// reader's steps starting at index from.
+// since returns a copy of the steps that changed after the cursor, if any, and the new cursor. The
+// reader replaces its own steps with them, starting at the returned index.
 func (h *history) since(p cursor) (from int, update []Step, next cursor) {
 	next = cursor{halved: h.halved, added: h.added, settled: len(h.steps)}
 	if h.inLastStep < h.stride {
@@ -69,20 +69,21 @@ func (h *history) since(p cursor) (from int, update []Step, next cursor) {
 }
 
 // Step is the state of a run at the end of an interval, which is half a second in a short run.
-// Counts are cumulative, so a rate is a difference of two steps. They come from events, and the
-// audit may correct them. A merged step has the maximum of each age, gauge and quantile.
+// Counts are cumulative, so a rate is a difference of two steps. They are counted as events happen,
+// so the audit after the run may correct them. A merged step has the maximum of each age, gauge and
+// quantile.
 type Step struct {
-	At       float64  `json:"at"`       // seconds on the run's clock, as in series.csv
-	Expected *float64 `json:"expected"` // arrivals scheduled so far; null for a load without a schedule
+	At       float64  `json:"at"`       // seconds since the start of the run, as in series.csv
+	Expected *float64 `json:"expected"` // messages that the schedule calls for so far; null for a load without a schedule
 
 	Offered    int64    `json:"offered"`
-	Shed       int64    `json:"shed"`
-	Confirmed  int64    `json:"confirmed"` // broker responses: a republished id may have several
-	Returned   int64    `json:"returned"`
+	Shed       int64    `json:"shed"`      // offered, but dropped without being sent
+	Confirmed  int64    `json:"confirmed"` // broker confirms; a message that was published again may have several
+	Returned   int64    `json:"returned"`  // returned by the broker as unroutable
 	Nacked     int64    `json:"nacked"`
-	Unknown    int64    `json:"unknown"`
+	Unknown    int64    `json:"unknown"`   // sent, but no confirm was received
 	Delivered  *float64 `json:"delivered"` // null if not measured, like Duplicates and Retried
-	Applied    *float64 `json:"applied"`   // first-time effects; null if they are not reported
+	Applied    *float64 `json:"applied"`   // messages whose effect was applied, without duplicates; null if effects are not reported
 	Refused    int64    `json:"refused"`
 	Duplicates *float64 `json:"duplicates"`
 	Retried    *float64 `json:"retried"`
@@ -95,9 +96,9 @@ type Step struct {
 
 	Oldest  Ages    `json:"oldest_seconds"`
 	Latency Latency `json:"latency_seconds"`
-	Breaker string  `json:"breaker"`
+	Breaker string  `json:"breaker"` // state of the circuit breaker
 
-	StormReturns *float64 `json:"storm_returns_per_second"` // peak return rate of the interval's storm bins; null if not measured
+	StormReturns *float64 `json:"storm_returns_per_second"` // peak rate at which messages came back from the retry tiers in the interval; null if not measured
 }
 
 // Ages holds the age of the oldest message in each place, in seconds, or 0 if the place is empty.
@@ -105,7 +106,7 @@ type Ages struct {
 	Work      float64  `json:"work"`
 	Retry     *float64 `json:"retry"` // null if not measurable
 	Parking   float64  `json:"parking"`
-	Unsettled float64  `json:"unsettled"`
+	Unsettled float64  `json:"unsettled"` // among all messages without a final state
 }
 
 // Latency holds the latencies of recent messages, from their due time and, uncorrected, from their
@@ -128,7 +129,7 @@ func QuantilesOf(p50, p99 time.Duration) *Quantiles {
 	return &Quantiles{P50: p50.Seconds(), P99: p99.Seconds()}
 }
 
-// merge combines two adjacent steps.
+// merge combines a step with the next one, b. The time and the cumulative counts are those of b.
 func merge(a, b Step) Step {
 	b.Pending, b.Ready, b.Unacked = max(a.Pending, b.Pending), max(a.Ready, b.Ready), max(a.Unacked, b.Unacked)
 	b.StormReturns = higher(a.StormReturns, b.StormReturns)

@@ -1,15 +1,15 @@
 // Package live shows a run in a browser while it is in progress.
 //
-// A Page holds the run's name, phase, faults, log lines and steps, and finally its result. The
-// experiment writes to it without blocking, apart from a briefly held mutex. A Server serves it,
-// and each browser receives updates at its own pace (see stream.go): a late one gets the full
-// history, a slow one gets fewer and larger events, and a disconnected one is dropped.
+// A Page holds the run's name, phase, faults, log lines and steps (samples over time), and finally
+// its result. The run writes to it without blocking, apart from a briefly held mutex. A Server
+// serves it, and each browser receives updates at its own pace (see stream.go): a late one gets the
+// full history, a slow one gets fewer and larger events, and a disconnected one is dropped.
 //
 // The printed URL contains a random token, new for each run, which allows viewing the page and
 // stopping the run. So there is no login, and the URL works through an SSH tunnel. There is no TLS
 // either: serving the page to other machines exposes the token to the network.
 //
-// The page measures nothing. Its figures come from the ledger, the probe and the latency recorders.
+// The page measures nothing. Its numbers come from the run's ledger, probe and latency recorders.
 package live
 
 import (
@@ -21,8 +21,8 @@ import (
 	"spillway/internal/result"
 )
 
-// StepsPerSecond is the rate at which a run adds steps. It looks live, and is faster than people
-// read.
+// StepsPerSecond is the rate at which a run adds steps. It is enough for the page to look live, and
+// faster than people read.
 const StepsPerSecond = 2
 
 const (
@@ -38,13 +38,13 @@ type Run struct {
 	ID             string            `json:"id"`
 	Name           string            `json:"name"`
 	Labels         map[string]string `json:"labels"`
-	StartSeconds   float64           `json:"start_seconds"`   // when the first message is due, on the run's clock
+	StartSeconds   float64           `json:"start_seconds"`   // when the first message is due, in seconds since the start of the run
 	PlannedSeconds float64           `json:"planned_seconds"` // planned duration of warm-up and load
-	DrainSeconds   float64           `json:"drain_seconds"`   // the drain timeout
-	Tiers          []string          `json:"tiers"`
+	DrainSeconds   float64           `json:"drain_seconds"`   // how long the run waits for the queues to empty after the load
+	Tiers          []string          `json:"tiers"`           // names of the retry tiers
 }
 
-// Fault is a window of a fault, on the run's clock.
+// Fault is the period in which a fault was active, in seconds since the start of the run.
 type Fault struct {
 	Kind         string   `json:"kind"`
 	StartSeconds float64  `json:"start_seconds"`
@@ -79,7 +79,7 @@ type Page struct {
 
 	mu      sync.Mutex // guards all below
 	state   state
-	changes int // number of changes to state
+	changes int // counts the changes to state, from 1, so that a new reader is behind
 	history history
 	changed chan struct{} // closed, and replaced, at each change
 }
@@ -101,7 +101,8 @@ func (p *Page) Stopping() { p.change(func(s *state) { s.Stopping = true }) }
 // Finish records the outcome of the run. It is the last update.
 func (p *Page) Finish(e End) { p.change(func(s *state) { s.End = &e }) }
 
-// Fault records the start or end of a fault, in seconds on the run's clock.
+// Fault records the start (if active) or the end of a fault. atSeconds counts from the start of the
+// run.
 func (p *Page) Fault(kind string, active bool, at float64) {
 	p.change(func(s *state) {
 		if active {

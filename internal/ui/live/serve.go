@@ -93,7 +93,7 @@ func (s *Server) Close(ctx context.Context) error {
 	return err
 }
 
-// routes returns the handler for the paths below the token.
+// routes returns the handler for the paths after the /TOKEN prefix, which guard removes.
 func (c Config) routes() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /{$}", text("text/html", document))

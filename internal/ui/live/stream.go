@@ -19,7 +19,7 @@ const (
 
 // reader tracks what one browser has received. The zero value has received nothing.
 type reader struct {
-	changes int
+	changes int // the Page.stateVersion that it has
 	steps   cursor
 }
 
@@ -32,13 +32,13 @@ type update struct {
 	changed <-chan struct{} // closed at the next change
 }
 
-// since returns the update for a reader, and advances the reader.
+// since returns what a reader has not received yet, and records it as received.
 func (p *Page) since(r *reader) update {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	next := update{changed: p.changed}
 	if r.changes != p.changes {
-		latest := p.state // its slices are copy-on-write
+		latest := p.state // a shallow copy is enough: its slices are copy-on-write
 		next.State, r.changes = &latest, p.changes
 	}
 	next.From, next.Steps, r.steps = p.history.since(r.steps)

@@ -18,7 +18,8 @@ import (
 	"spillway/internal/ui/web"
 )
 
-// FileAnswer is the file in which a multi-run command saves its --json output.
+// FileAnswer is the file in which a command that makes or compares several runs saves its answer,
+// which is its --json output.
 const FileAnswer = "answer.json"
 
 // maxAnswerBytes limits the size of answer.json. The largest, a sweep's, is a few hundred kB.
@@ -127,7 +128,7 @@ type section struct {
 	List    []string
 }
 
-// add appends the sections that have more than a title and a text.
+// add appends the sections, leaving out those that have nothing but Title and Text.
 func (p *answerPage) add(sections ...section) {
 	for _, s := range sections {
 		if s.Table != nil && len(s.Table.Rows) == 0 {
@@ -141,6 +142,7 @@ func (p *answerPage) add(sections ...section) {
 
 type nextCommand struct{ Why, Command string }
 
+// grid is a table of an answer page.
 type grid struct {
 	Head []string
 	Rows [][]cell // the first cell names its row
@@ -212,7 +214,8 @@ func IsReplaceable(path string) bool {
 	return errors.Is(err, fs.ErrNotExist) || err == nil && (len(page) == 0 || bytes.Contains(page, []byte(`<body class="answer">`)))
 }
 
-// nextOf returns the next command of an answer that has at most one.
+// nextOf returns the suggested next command of an answer that has at most one, with the reason for
+// it.
 func nextOf(why, command string) []nextCommand {
 	if command == "" {
 		return nil

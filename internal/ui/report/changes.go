@@ -6,7 +6,8 @@ import (
 	"slices"
 )
 
-// change is one metric of a comparison. Its numbers are ratios B/A of the two sets of runs.
+// change is one metric of a comparison. Its numbers are ratios B/A, where A is the baseline's value
+// and B the candidate's.
 type change struct {
 	name, outcome, class string    // class is the outcome's CSS class
 	median               *float64  // nil without data
@@ -15,8 +16,8 @@ type change struct {
 	limit                *float64  // ratio beyond which the metric fails; nil if there is no limit
 }
 
-// changesView is a forest plot: each change with its interval, on one axis. Positions are
-// percentages of its width.
+// changesView is a forest plot: a row for each metric, with its change as a dot and its confidence
+// interval as a bar, on a common axis. Positions are percentages of the plot's width.
 type changesView struct {
 	Title string
 	Ticks []tick
@@ -31,12 +32,12 @@ type changeRow struct {
 }
 
 const (
-	linearChange = 0.03 // the axis is linear for smaller changes, and logarithmic for larger ones
+	linearChange = 0.03 // the axis is linear for changes below 3 %, and logarithmic above
 	maxRatio     = 10   // larger changes are drawn at the edge
 )
 
-// changePosition compresses large changes, so that a limit of 2 % and a fivefold increase are both
-// visible.
+// changePosition returns the position of a ratio on the axis, from 0 to 100. It compresses large
+// changes, so that a limit of 2 % and a fivefold increase are both visible.
 func changePosition(ratio float64) float64 {
 	compress := func(ratio float64) float64 { return math.Asinh(math.Log(ratio) / linearChange) }
 	const halfWidth = 0.48 // leaves room for a dot at the edge

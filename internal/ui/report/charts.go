@@ -14,7 +14,7 @@ import (
 const (
 	drawnRows      = 1000 // runs up to this many seconds are not downsampled
 	drawnPerColumn = 250  // points per line after downsampling
-	otherLines     = 6    // lines per chart of unknown columns: there are six colours
+	otherLines     = 6    // lines per chart of otherCharts: there are six colours
 )
 
 // chart is the specification of a chart in internal/ui/web/src/chart.js.
@@ -47,11 +47,11 @@ type window struct {
 	End   float64 `json:"end"`
 }
 
-// column holds a chart's values. They are encoded with four significant digits, and as integers
-// above 1,000.
+// column holds a chart's values. In JSON they have four significant digits, but the integer part is
+// never shortened.
 type column []float64
 
-// MarshalJSON implements json.Marshaler; NaN becomes null.
+// MarshalJSON encodes the rounded values as an array. NaN and infinities become null.
 func (c column) MarshalJSON() ([]byte, error) {
 	out := append(make([]byte, 0, 6*len(c)+2), '[')
 	for i, x := range c {
@@ -79,7 +79,7 @@ func appendShort(out []byte, x float64) []byte {
 // timeChart is a chart of columns of series.csv.
 type timeChart struct {
 	chart
-	rate     bool // columns are counts per step, drawn as rates
+	rate     bool // the columns hold a count for each row, and are drawn per second
 	optional bool // lines that are always zero are omitted
 }
 
@@ -118,8 +118,8 @@ func timeCharts() []timeChart {
 	}
 }
 
-// overTime returns the charts of a run's series: the four measures, timeCharts, the breaker, and
-// any columns added by a later version.
+// overTime returns the charts of a run's series.csv: the four measures, timeCharts, the circuit
+// breaker, and any columns that a later release added.
 func overTime(s *result.Series) []chart {
 	var out []chart
 	drawn := []string{result.ElapsedColumn}
@@ -167,7 +167,8 @@ func anyKnown(ys []float64) bool {
 	return slices.ContainsFunc(ys, func(y float64) bool { return !math.IsNaN(y) })
 }
 
-// perSecond divides counts by the length of their step, which is 1 to 1.1 s.
+// perSecond divides each count by the time since the previous row, which is 1 to 1.1 s. xs holds
+// the elapsed seconds at each row.
 func perSecond(xs, counts []float64) []float64 {
 	out, before := make([]float64, len(counts)), 0.0
 	for i, n := range counts {

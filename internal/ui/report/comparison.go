@@ -15,13 +15,14 @@ import (
 	"spillway/internal/result"
 )
 
-// outcomeClasses colours the outcomes of metrics and checks. The others are neutral.
+// outcomeClasses maps the outcomes of metrics and checks to the CSS classes that colour them. Other
+// outcomes are not coloured.
 var outcomeClasses = map[string]string{
 	string(compare.Better): "good", string(compare.Worse): "bad",
 	string(gate.Pass): "good", string(gate.Fail): "bad", string(gate.Broken): "bad", string(gate.Invalid): "warn",
 }
 
-// comparePage shows the first side against each of the others.
+// comparePage shows the first side, which is a set of runs, against each of the others.
 func comparePage(a *compare.Answer, links linker) *answerPage {
 	p := &answerPage{Verdict: "COMPARED", Headline: fmt.Sprintf("%d comparisons with the first side", len(a.Comparisons)), Next: nextOf(a.NextWhy, a.Next)}
 	for i := range a.Comparisons {
@@ -96,7 +97,7 @@ func gatePage(a *gate.Answer, links linker) *answerPage {
 		c := s.change(&m.RowSummary)
 		if m.Limit != nil && m.A != nil && *m.A > 0 {
 			c.limit = new(*m.Limit / *m.A)
-			if m.Judged != nil { // a tail (worst-case) metric is judged by its difference, which may fall on the other side of the limit than its ratio
+			if m.Judged != nil { // a worst-case metric is judged by its difference, so draw that: its ratio could be on the other side of the limit
 				c.median = new(*m.Judged / *m.A)
 			}
 		}
@@ -166,7 +167,8 @@ func (s *sides) change(r *compare.RowSummary) change {
 	return c
 }
 
-// orInfinite returns the change of a metric that has data, where null means an increase from 0.
+// orInfinite returns a relative change, or +Inf for nil. For a metric that has data, nil means an
+// increase from 0.
 func orInfinite(change *float64) float64 {
 	if change == nil {
 		return math.Inf(1)
@@ -182,7 +184,7 @@ func pairRatios(r *compare.RowSummary) []float64 {
 	return ratios
 }
 
-// metricCells returns the cells below sides.head.
+// metricCells returns a metric's cells for the columns that sides.head names.
 func metricCells(r *compare.RowSummary) []cell {
 	value := func(x float64) string { return result.ValueText(r.Metric, x) }
 	change, interval := "–", "–"
@@ -196,7 +198,8 @@ func metricCells(r *compare.RowSummary) []cell {
 	return append(row, cells(orUnmeasured(r.A, value), orUnmeasured(r.B, value), change, interval)...)
 }
 
-// runs links to the runs. Pairs get a column each, with the change of every metric.
+// runs returns the section that links to the runs. If they are paired, each pair gets a column,
+// with the change of every metric.
 func (s *sides) runs(prefix string, rows []compare.RowSummary, links linker) section {
 	pairs := min(len(s.a.Dirs), len(s.b.Dirs))
 	if !s.paired || pairs == 0 {

@@ -6,7 +6,8 @@ import (
 	"spillway/internal/result"
 )
 
-// comparedColumns lists the charts of a multi-run page. Each has a line per run.
+// comparedColumns lists the charts of a multi-run page, each of one column of series.csv, with a
+// line per run. If rate is set, the column holds counts, which are drawn per second.
 var comparedColumns = []struct {
 	title, unit, yTitle, column string
 	rate                        bool
@@ -25,8 +26,9 @@ func runLine(i int, r *Run) line {
 	return line{Label: r.Result.Run.Name + " " + r.Result.Run.ID, Colour: colours[i], Dash: i%2 == 1}
 }
 
-// sideBySide returns charts with a line per run. Steps last one second, so runs are aligned by step
-// index, on the time axis of the longest run.
+// sideBySide returns the charts over time and the percentile curves of several runs, with a line
+// per run. A row of series.csv covers about one second, so runs are aligned by row, on the time
+// axis of the longest run.
 func sideBySide(runs []*Run) (charts, curves []chart) {
 	var xs []float64
 	for _, r := range runs {
@@ -121,7 +123,8 @@ func (h *History) curve(xs, quantiles []float64) []float64 {
 	return out
 }
 
-// percentileChart draws a line for each distribution that is not nil.
+// percentileChart draws lines[i] for each histories[i] that is not nil. It reports whether there is
+// anything to draw.
 func percentileChart(title string, lines []line, histories []*History) (chart, bool) {
 	var samples float64
 	for _, h := range histories {

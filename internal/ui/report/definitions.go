@@ -22,7 +22,8 @@ import (
 var otherPage = regexp.MustCompile(`\[([^\[\]]+)\]\([^()#]+\.md\)`)
 
 // definitions returns docs/measurement.md as HTML. Headings and table rows get ids from
-// definitionID. A row's id comes from its first cell, and the first of any duplicates gets the id.
+// definitionID, so that the report can link to them. A row's id comes from its first cell. If
+// several would have the same id, only the first gets it.
 func definitions() (template.HTML, error) {
 	markdown := goldmark.New(goldmark.WithExtensions(extension.Table))
 	source := otherPage.ReplaceAll(bytes.ReplaceAll(docs.Measurement, []byte("](#"), []byte("](#def-")), []byte("$1"))

@@ -35,7 +35,7 @@ func downsample(xs []float64, columns [][]float64, limit, perColumn int) []int {
 		}
 		byValue := func(a, b int) int { return cmp.Compare(ys[a], ys[b]) }
 		keep = append(keep, slices.MinFunc(known, byValue), slices.MaxFunc(known, byValue))
-		gaps := gaps(ys, 1+2*len(ys)/perColumn) // gaps use at most half of the points
+		gaps := gaps(ys, 1+2*len(ys)/perColumn) // a shorter gap is ignored, so gaps use at most half of the points
 		keep = append(keep, gaps...)
 		keep = append(keep, lttb(xs, ys, known, perColumn-2-len(gaps))...)
 	}
@@ -43,7 +43,8 @@ func downsample(xs []float64, columns [][]float64, limit, perColumn int) []int {
 	return slices.Compact(keep)
 }
 
-// gaps returns one row of each run of at least minLength unknown values.
+// gaps returns one row index for each stretch of at least minLength consecutive unknown (NaN)
+// values.
 func gaps(ys []float64, minLength int) (rows []int) {
 	length := 0
 	for i, y := range ys {
@@ -58,9 +59,10 @@ func gaps(ys []float64, minLength int) (rows []int) {
 	return rows
 }
 
-// lttb selects n of the known points, including the first and last, or all of them if there are at
-// most n. It splits the inner points into n - 2 buckets, and selects from each the point that forms
-// the largest triangle with the previously selected point and the mean of the next bucket.
+// lttb selects n of the rows in known, which are those that have a value, including the first and
+// last, or all of them if there are at most n. It splits the inner points into n - 2 buckets, and
+// selects from each the point that forms the largest triangle with the previously selected point
+// and the mean of the next bucket.
 func lttb(xs, ys []float64, known []int, n int) []int {
 	if len(known) <= n || n < 3 {
 		return known[:min(len(known), max(n, 0))]

@@ -7,7 +7,7 @@ import (
 	"spillway/internal/result"
 )
 
-// Figure is a key metric of a run.
+// Figure is a key metric of a run: a number, not a diagram.
 type Figure struct {
 	Name       string
 	Path       string // path in result.json; it also determines the format
@@ -39,8 +39,8 @@ func Figures() []Figure {
 // Anchor returns the id of the definition in a report.
 func (f Figure) Anchor() string { return definitionID(f.Definition) }
 
-// Number formats the value for a run, or returns "–" if it was not measured. Only durations include
-// their unit.
+// Number formats the metric's value in a result, or returns "–" if it was not measured. Only
+// durations include their unit.
 func (f Figure) Number(r *result.Result) string {
 	x, ok, err := r.Lookup(f.Path)
 	if err != nil || !ok {
@@ -58,9 +58,9 @@ func (f Figure) Value(r *result.Result) string {
 	return text + " " + f.Unit
 }
 
-// Difference formats the change from first to r. It is relative ("+12 %"), or absolute ("+3") for a
-// base of 0 and for counts that should be 0. It is "=" for equal values, and "" if either was not
-// measured.
+// Difference formats the change from the result first to the result r. It is relative ("+12 %"), or
+// absolute ("+3") if the first value is 0 or the unit is messages. It is "=" for equal values, and
+// "" if either was not measured.
 func (f Figure) Difference(first, r *result.Result) string {
 	a, okA, _ := first.Lookup(f.Path)
 	b, okB, _ := r.Lookup(f.Path)

@@ -15,8 +15,8 @@ type finalState struct {
 	Bad    bool   // any count above 0 is a problem
 }
 
-// finalStates partitions the offered messages by final state. It omits empty states, except
-// applied, parked and lost, whose zero matters if it is known.
+// finalStates partitions the offered messages by final state. It omits empty states, but a zero is
+// worth showing for parked, and for applied and lost if effects were checked.
 func finalStates(m *result.Messages) []finalState {
 	all := []finalState{
 		{Name: "applied to the database", Count: m.Applied, Colour: "teal"},
@@ -105,7 +105,8 @@ func bandHeight(n, total int64) int {
 	return max(bandHeightMin, int(float64(n)/float64(total)*flowSpan))
 }
 
-// outline returns the SVG path of a band: two curves with horizontal ends.
+// outline returns the SVG path of a band: two curves with horizontal ends. Its upper edge runs from
+// leftY to rightY.
 func outline(from, to, thickness int) string {
 	const half = flowWidth / 2
 	return fmt.Sprintf("M0 %dC%d %d %d %d %d %dV%dC%d %d %d %d 0 %dZ", from, half, from, half, to, flowWidth, to,

@@ -36,7 +36,8 @@ type chartSet struct {
 	Curves  []chart  `json:"curves"` // charts by percentile
 }
 
-// page is the data of page.html. With several runs, charts and figures compare them with the first.
+// page is the data of page.html. With several runs, its charts and key metrics compare them with
+// the first.
 type page struct {
 	Title       string
 	Style       template.CSS
@@ -47,7 +48,7 @@ type page struct {
 	Windows     []window
 	HasCurves   bool
 	Runs        []view
-	Figures     []row
+	Figures     []row // key metrics
 	Diffs       []diffTable
 	Definitions template.HTML
 }
@@ -73,8 +74,8 @@ type row struct {
 	Cells  []string
 }
 
-// FitsPage returns ErrTooMany if HTML would reject this number of runs. Call it before reading
-// them.
+// FitsPage returns ErrTooMany unless one page can show this number of runs: 1 to MaxRuns. Call it
+// before reading the runs, which is slow.
 func FitsPage(runs int) error {
 	if runs == 0 || runs > MaxRuns {
 		return fmt.Errorf("%w: %d, want 1 to %d", ErrTooMany, runs, MaxRuns)
@@ -109,8 +110,8 @@ func render(w io.Writer, name string, with any) error {
 	return err
 }
 
-// pathPart ends after the dot or underscore of a name such as latency_seconds.sojourn, but not
-// within a number.
+// pathPart matches text up to and including the next dot or underscore that follows a letter. It
+// splits a name such as latency_seconds.sojourn, but not a number.
 var pathPart = regexp.MustCompile(`(?s).*?(?:[a-z][._]|$)`)
 
 // pathParts splits a text where a narrow column may wrap it.

@@ -97,7 +97,8 @@ func settingsOf(r *result.Result) map[string]string {
 	return out
 }
 
-// addDefaults fills in the settings that did not exist in the version that recorded the run.
+// addDefaults adds the defaults of the settings that did not exist in the release that recorded the
+// run, so that they do not show as differences.
 func addDefaults(settings map[string]string, r *result.Result) {
 	known, _ := profile.Recorded(r.Profile)
 	text, _ := json.Marshal(known) // cannot fail: the value was decoded from JSON
@@ -126,7 +127,7 @@ func eachNumber(r *result.Result, visit func(path, number string)) error {
 func flatten(text []byte, visit func(path string, value any)) {
 	var root any
 	decoder := json.NewDecoder(bytes.NewReader(text))
-	decoder.UseNumber() // preserves the formatting of numbers
+	decoder.UseNumber() // keeps numbers as they were written
 	if decoder.Decode(&root) == nil {
 		walk("", root, visit)
 	}

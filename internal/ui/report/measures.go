@@ -12,7 +12,8 @@ const (
 	confirmP99Column = "confirm_p99_seconds"
 )
 
-// measureTiles returns the four measures of a run.
+// measureTiles returns the four measures of a run: oldest-message age, confirm latency, retry storm
+// size and inbox throughput.
 func measureTiles(r *result.Result) []tile {
 	var out []tile
 	for _, m := range result.Measures() {
@@ -49,7 +50,7 @@ func measureCharts() []timeChart {
 }
 
 // addLatencyCharts inserts the charts that come from latency logs: sojourn after the four measures,
-// and confirm latency if the series lacks it.
+// and confirm latency if series.csv has no columns for it.
 func addLatencyCharts(charts []chart, r *Run) []chart {
 	if len(charts) == 0 {
 		return charts

@@ -107,7 +107,7 @@ func verificationSection(v *plan.Verification, links linker) section {
 	}
 	g := &grid{Head: []string{"metric", "predicted", "measured", "error", "run"}}
 	var reasons []string
-	unsure := map[string][]string{} // names of metrics, by reason
+	unsure := map[string][]string{} // names of metrics, by the reason why their prediction was uncertain
 	for _, c := range v.Rows {
 		row := cells(c.Cells()...)
 		if c.Measured == nil {

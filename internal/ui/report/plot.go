@@ -12,7 +12,7 @@ type plot struct {
 	x, y       axis
 	lines      []plotLine
 	marks      []mark
-	shadedFrom *float64 // the x from which the plot is shaded
+	shadedFrom *float64 // the x from which the plot is shaded to its right edge; nil for no shading
 }
 
 type axis struct {
@@ -52,17 +52,18 @@ type plotView struct {
 }
 
 type tick struct {
-	At   float64
+	At   float64 // position on the axis, in percent
 	Text string
-	Zero bool
+	Zero bool // the tick for "no change", which is emphasised
 }
 
 type markView struct {
 	At   float64
-	Y    int // pixels
+	Y    int // in pixels; negative, since the label is above the area
 	Text string
 }
 
+// extent is a horizontal range, in percent of the width.
 type extent struct{ From, Width float64 }
 
 func between(from, to float64) *extent { return &extent{from, math.Round(100*(to-from)) / 100} }
@@ -134,7 +135,8 @@ func (p *plot) view() (plotView, bool) {
 	return v, true
 }
 
-// maxPlotted keeps the arithmetic of a scale finite for any input.
+// maxPlotted bounds the values that are drawn, so that the arithmetic of a scale stays finite for
+// any input.
 const maxPlotted = 1e15
 
 func (p *plot) drawable(pt point) bool {
@@ -166,7 +168,8 @@ type scale struct {
 	log   bool
 }
 
-// maxIntervals is the number of intervals between ticks whose labels fit on a phone.
+// maxIntervals is the maximum number of intervals on a linear axis. With more, the tick labels
+// would not fit on a phone.
 const maxIntervals = 5
 
 func newScale(values []float64, log bool) scale {
@@ -194,7 +197,7 @@ func newScale(values []float64, log bool) scale {
 	return s
 }
 
-// share returns the position of a value, from 0 to 1.
+// share returns the position of a value on the axis, from 0 to 1.
 func (s scale) share(x float64) float64 {
 	low, high := s.ticks[0], s.ticks[len(s.ticks)-1]
 	if s.log {

@@ -11,7 +11,7 @@ import (
 
 const dueChartTitle = "Messages with a problem, by due time"
 
-// problemLines are the styles of the problems in the chart.
+// problemLines holds the line style of each kind of problem in dueChart.
 var problemLines = map[string]line{
 	journal.Lost:          {Colour: "orange"},
 	journal.NotAudited:    {Colour: "grey"},
@@ -22,12 +22,13 @@ var problemLines = map[string]line{
 	journal.Unacked:       {Colour: "sky", Dash: true},
 }
 
-// followUp is the section on the messages with a problem.
+// followUp is the section "Messages with a problem", such as lost or duplicated ones, with the
+// commands that investigate them.
 type followUp struct {
 	Problems []problemRow
 	Command  string // the command that explains the run
-	Example  string // the command that explains one message; "" without an id
-	List     string
+	Example  string // the command that explains one message; "" if no message id is known
+	List     string // name of the file that lists the messages
 	Logs     string // the service's log files; "" if there are none
 	Notes    []string
 }
@@ -63,7 +64,8 @@ func dueSentences(s *journal.Summary) []string {
 	return out
 }
 
-// dueChart draws the messages with a problem by due time. A step covers the time before its point.
+// dueChart draws a histogram of the times at which the messages with a problem were due. A step
+// line holds each value up to its point, so each count is placed at the end of its bucket.
 func dueChart(s *journal.Summary) (chart, bool) {
 	if s == nil || len(s.Problems) == 0 {
 		return chart{}, false

@@ -25,29 +25,33 @@ import (
 type Run struct {
 	Result  *result.Result
 	Series  *result.Series      // nil without series.csv
-	Latency map[string]*History // keyed by the names in latencies; no entry without a log or samples
-	Journal *journal.Summary    // nil without timelines.jsonl
-	Logs    []string            // names of the service's logs
+	Latency map[string]*History // keyed by latencyLogs; no entry for a log that is missing or has no samples
+	Journal *journal.Summary    // the messages with a problem; nil without timelines.jsonl
+	Logs    []string            // file names of the logs of a user's service
 	Notes   []string            // read errors, shown in the report
 }
 
 // History is one latency metric over a run.
 type History struct {
-	All *latency.Recorder
-	// Ends and Quantiles have an entry per log interval, which lasts a few seconds: its end in
-	// seconds since the start of the run, and its intervalQuantiles, or nil if it has no samples.
+	All *latency.Recorder // all samples of the run
+	// Ends and Quantiles have one entry for each interval of the latency log; an interval lasts a
+	// few seconds. Ends holds its end, in seconds since the start of the run. Quantiles holds its
+	// latencies at intervalQuantiles, or nil if it has no samples.
 	Ends      []float64
 	Quantiles [][]time.Duration
 }
 
-// latencies names the latency logs (.hlog files) that a report plots.
+// latencies names the latency logs (.hlog files) that a report plots. Sojourn lasts until a message
+// is processed, and acceptance until the broker confirms it. Both start when the message was due,
+// or, if uncorrected, when it was sent.
 var latencies = []string{"sojourn", "sojourn_uncorrected", "acceptance", "acceptance_uncorrected"}
 
 // intervalQuantiles are drawn over time: p50, p99 and the maximum.
 var intervalQuantiles = []float64{0.5, 0.99, 1}
 
-// Read reads a run's result from its directory or file. It skips the data for charts, since the
-// latency logs of one run are larger than the results of a hundred. Errors come from result.Read.
+// Read reads a run's result from its directory or file. Unlike Open, it skips the data for charts,
+// since the latency logs of one run are larger than the results of a hundred. Errors come from
+// result.Read.
 func Read(path string) (*Run, error) {
 	res, err := result.Read(path)
 	if err != nil {
@@ -73,7 +77,7 @@ func Open(path string) (*Run, error) {
 	r.Logs = journal.ServiceLogs(res.Dir)
 	histories := make([]*History, len(latencies))
 	errs := make([]error, len(latencies))
-	var all errgroup.Group // decoding dominates, and the logs are independent
+	var all errgroup.Group // decoding the logs takes most of the time, and they are independent
 	for i, name := range latencies {
 		all.Go(func() error {
 			histories[i], errs[i] = readHistory(filepath.Join(res.Dir, result.DirLatency), name)

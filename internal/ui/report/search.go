@@ -10,8 +10,8 @@ import (
 	"spillway/internal/result"
 )
 
-// searchPage builds the header of a search page. held and failed report whether any tested value
-// passed, and whether any failed.
+// searchPage builds the header of a search page. anyPassed and anyFailed summarise the tested rates
+// or outages.
 func searchPage(s *search.Summary, held, failed bool) *answerPage {
 	p := &answerPage{Verdict: "UNKNOWN", Class: "warn", Name: s.Name, Headline: s.Headline, Details: s.Details}
 	switch {
@@ -28,7 +28,7 @@ func searchPage(s *search.Summary, held, failed bool) *answerPage {
 	return p
 }
 
-// ratePage shows latency and goodput over the offered rate.
+// ratePage shows latency and goodput (messages processed per second) against the offered rate.
 func ratePage(r *search.RateReport, links linker) *answerPage {
 	p := searchPage(&r.Summary, r.Sustained > 0, r.Missed != nil && !r.OwnLimit)
 	if r.Bottleneck != nil && r.BottleneckRate != nil {
@@ -138,7 +138,7 @@ func outcomeCell(held bool, word string) cell {
 
 func bottleneckName(b *result.Bottleneck) string { return bottleneckOf(b).Name }
 
-// outagePage shows the recovery over the length of the outage, for each load.
+// outagePage plots the recovery time against the length of the outage, for each offered rate.
 func outagePage(r *search.OutageReport, links linker) *answerPage {
 	p := searchPage(&r.Summary, slices.ContainsFunc(r.Loads, func(l search.LoadReport) bool { return l.Survived > 0 }),
 		slices.ContainsFunc(r.Loads, func(l search.LoadReport) bool { return l.Missed != nil }))

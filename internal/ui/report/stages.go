@@ -12,7 +12,7 @@ import (
 	"spillway/internal/result"
 )
 
-// bottleneckView is the box below a verdict.
+// bottleneckView is the box below a verdict that names the bottleneck.
 type bottleneckView struct {
 	Name       string
 	Where      string // such as " at 400 msg/s"
@@ -44,9 +44,9 @@ type stagesView struct {
 	Sentence    string
 	Stages      []stageRow
 	Utilization []gauge
-	Waits       []row  // wait events of the database
-	NoWaits     string // why Waits is empty
-	Unknown     []string
+	Waits       []row    // wait events of the database
+	NoWaits     string   // why Waits is empty
+	Unknown     []string // notes on why some gauges were not measured
 }
 
 // stageRow is one segment of the stacked bar, and one row of the table below it.
@@ -58,7 +58,7 @@ type stageRow struct {
 // gauge is one measure of utilization.
 type gauge struct {
 	Name, Value string
-	IsRatio     bool // the value is a ratio, and was measured
+	IsRatio     bool // the value is a ratio, and was measured, so Percent is set
 	Percent     float64
 }
 
@@ -131,7 +131,8 @@ func gauges(u *result.Utilization) []gauge {
 	}
 }
 
-// percentOf returns a ratio as a length in a page, from 0 to 100.
+// percentOf converts a share from 0 to 1 into a percentage for a position or length in a page. It
+// clamps the share, and rounds to two decimals.
 func percentOf(share float64) float64 { return math.Round(10000*max(0, min(1, share))) / 100 }
 
 // markdownStages writes the stages, utilization and wait events, with a column for each run.
@@ -168,7 +169,7 @@ func markdownStages(b *strings.Builder, runs []*Run) {
 	b.WriteString("\n</details>\n")
 }
 
-// markdown returns the mean, its share and a bar of up to 20 blocks.
+// markdown returns the stage's mean duration, its share of the total and a bar of up to 20 blocks.
 func (s stageRow) markdown() string {
 	if s.Share == "" {
 		return s.Mean
@@ -176,7 +177,8 @@ func (s stageRow) markdown() string {
 	return strings.TrimSpace(fmt.Sprintf("%s (%s) %s", s.Mean, s.Share, strings.Repeat("█", int(math.Round(s.Percent/5)))))
 }
 
-// columns is a table whose rows are in the order in which they were first set.
+// columns is a table with a column for each run, in which cells may be missing. Its rows are in the
+// order in which they were first set.
 type columns []sparseRow
 
 type sparseRow struct {

@@ -56,7 +56,8 @@ func sojournSentence(r *result.Result) string {
 // noSamples is shown for a threshold without an observed value.
 const noSamples = "there were no samples"
 
-// reasons explains the verdict, and adds the warnings that a pass must not hide.
+// reasons returns sentences that explain the verdict, and the warnings that must be seen even if
+// the run passed.
 func reasons(r *result.Result) []string {
 	var out []string
 	for _, f := range r.Findings {
@@ -102,7 +103,8 @@ func faultSentence(f result.Fault) string {
 	}
 }
 
-// costSentence describes the retry amplification.
+// costSentence describes the extra deliveries that retries caused, or returns "" if there were no
+// retries or they were not measured.
 func costSentence(r *result.Result) string {
 	s := &r.RetryStorm
 	if s.Amplification == nil || s.DebtMax == nil || *s.DebtMax == 0 {

@@ -16,8 +16,8 @@ type sweepView struct {
 	Title          string
 	Style          template.CSS
 	Reasons        []string
-	Across, Down   string
-	Fixed          string
+	Across, Down   string // profile keys of the heat maps' horizontal and vertical axes
+	Fixed          string // values of the other varied keys, which all heat maps share
 	Columns        []string
 	Maps           []heatMap
 	Head           []string
@@ -27,7 +27,8 @@ type sweepView struct {
 	Next           []nextCommand
 }
 
-// heatMap is one objective over two axes.
+// heatMap shows one objective, a metric that the sweep optimises, for each combination of two
+// settings.
 type heatMap struct {
 	Title string
 	Rows  []heatRow
@@ -85,7 +86,8 @@ func newSweepView(r *sweep.Report) *sweepView {
 	return v
 }
 
-// cellRuns returns links to the reports of a cell's runs.
+// cellRuns returns links to the reports of the runs of one cell, which is a combination of
+// settings.
 func cellRuns(r *sweep.Report, cell int) (runs []link) {
 	dir := r.Rows[cell].Dir
 	for round := 1; round <= r.Repeat; round++ {
@@ -96,7 +98,8 @@ func cellRuns(r *sweep.Report, cell int) (runs []link) {
 	return runs
 }
 
-// heatCellOf returns one cell of the k-th objective's heat map. Cell -1 was not sampled.
+// heatCellOf returns one cell of an objective's heat map. cell indexes r.Rows, or is -1 for a
+// combination of settings that was not run.
 func heatCellOf(r *sweep.Report, cell, k int) heatCell {
 	out := heatCell{Class: "out", Text: "–"}
 	if cell < 0 {

@@ -21,8 +21,8 @@ type view struct {
 	Summary    []string
 	Bottleneck *bottleneckView
 	Stages     *stagesView
-	When       string
-	Facts      []row // the run's identity and environment
+	When       string // start time of the run
+	Facts      []row  // the run's identity and environment
 	Findings   []result.Finding
 	Thresholds []row
 	Errors     []row
@@ -30,16 +30,17 @@ type view struct {
 	Service    *serviceView
 	Queues     []row
 	Flow       flow
-	Account    []row
+	Account    []row // counts of publishes and deliveries
 	Latencies  []row
-	Storms     []row
+	Storms     []row // the retry storm of each fault
 	Traces     []row
 	Settings   []row
 	Notes      []string
-	Main       []tile
+	Main       []tile // the four headline measures
 }
 
-// tile is a headline figure.
+// tile is a box that shows one headline number. Anchor links to its definition, and Statistic is
+// the line that qualifies the value, such as "p99".
 type tile struct {
 	Name, Anchor, Value, Unit, Statistic string
 }
@@ -84,7 +85,8 @@ func errorRows(errs *result.Errors) []row {
 	return out
 }
 
-// accountRows returns the publish and delivery counts that are shown next to the diagram.
+// accountRows returns the publish and delivery counts that are shown next to the diagram of final
+// states.
 func accountRows(r *result.Result) []row {
 	m := &r.Messages
 	var rows []row
@@ -116,7 +118,7 @@ func accountRows(r *result.Result) []row {
 	for _, reason := range slices.Sorted(maps.Keys(m.ParkedByReason)) {
 		add("parked: "+reason, "parked", m.ParkedByReason[reason])
 	}
-	if m.Settled == 0 { // otherwise effects were not checked
+	if m.Settled == 0 { // Settled counts the messages of a service whose effects were not checked
 		always("duplicate effects", "no effect twice", m.DuplicateEffects)
 		always("missing effects", "no claim without effect", m.MissingEffects)
 	}
@@ -165,7 +167,7 @@ func traceRows(t *result.Traces) []row {
 	return out
 }
 
-// stormRows returns a row for each fault.
+// stormRows returns a row for each fault, with the retry storm that it caused.
 func stormRows(r *result.Result) []row {
 	var out []row
 	for _, f := range r.Faults {
@@ -215,7 +217,8 @@ func facts(r *result.Result) []row {
 	return out
 }
 
-// environmentRows describes the parts of the environment that are stable between runs.
+// environmentRows describes the parts of the environment that do not vary from run to run by
+// themselves, so that they can be compared.
 func environmentRows(r *result.Result) []row {
 	var out rowList
 	e := &r.Environment

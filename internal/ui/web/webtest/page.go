@@ -104,7 +104,8 @@ func Eval[T any](p *Page, expression string) T {
 	return run(p, chromedp.Evaluate[T](expression, chromedp.EvalAwaitPromise))
 }
 
-// pollInterval is for Await. Polling on every frame would keep the page rendering.
+// pollInterval is how often Await evaluates its expression. Polling on every frame would keep the
+// page rendering.
 const pollInterval = 50 * time.Millisecond
 
 // Await waits until an expression in the page is true.
@@ -176,7 +177,8 @@ func (p *Page) Screenshot(name string) {
 	}
 }
 
-// Print saves the page as printed on A4, in the same directory as the screenshots.
+// Print saves the page as an A4 PDF, in the same directory as the screenshots. It does so only with
+// -v.
 func (p *Page) Print(name string) {
 	p.tb.Helper()
 	if testing.Verbose() {

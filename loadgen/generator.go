@@ -1,7 +1,7 @@
-// Package loadgen is the load generator. It follows the schedule and passes each arrival, when it
-// is due, to a sink that never blocks. The schedule is open-loop and anchored at the run's time
-// base, so a slow broker does not slow the arrivals, and latencies can be measured from each
-// message's scheduled time.
+// Package loadgen is the load generator. It follows a schedule of arrivals (an arrival is a message
+// that becomes due) and passes each, on time, to a sink that never blocks. The schedule is
+// open-loop: its times are fixed offsets on the run's clock. So a slow broker does not slow the
+// arrivals, and latencies can be measured from each message's scheduled time.
 //
 // The package depends on neither the workers nor a concrete broker driver.
 package loadgen
@@ -22,16 +22,16 @@ import (
 // Config configures a Generator.
 type Config struct {
 	Base     *event.Clock    // the run's clock; all times are offsets on it
-	Begin    <-chan struct{} // closed when Base is valid and the schedule may start; nil starts at once. Sinks connect earlier
+	Begin    <-chan struct{} // closed when Base is valid and the schedule may start; nil starts at once. Sinks connect without waiting for it
 	Start    time.Duration   // start of the schedule, as an offset on Base
 	Warmup   time.Duration   // arrivals before Start + Warmup are warm-up
 	Shape    arrival.Shape   // the offered rate over time, warm-up included
-	Arrivals string          // arrival process; see arrival.FromShape
+	Arrivals string          // arrival.Constant or arrival.Poisson; see arrival.FromShape
 	Seed     uint64
 	Sinks    map[int]Sink       // this process's sinks by 0-based index; at least one
 	Of       int                // total number of sinks in all processes, as in "sink i of Of"; arrivals go round-robin
 	Lag      Lag                // records how late each arrival was offered
-	Alarm    func() rawio.Alarm // see rawio.NewAlarm; nil uses the runtime's timer
+	Alarm    func() rawio.Alarm // creates a high-resolution timer, like rawio.NewAlarm; nil uses the runtime's timer
 }
 
 // Sink delivers arrivals to the broker: a publish.Publisher does so directly, and an outbox through
@@ -95,8 +95,8 @@ func (g *Generator) Run(ctx context.Context) error {
 	return group.Wait()
 }
 
-// Postpone delays the schedule, and numbers its arrivals from firstSeq. Call it before Config.Begin
-// is closed.
+// Postpone delays the schedule, and numbers its arrivals from firstSeq, so that they can follow a
+// backlog that was published first. Call it before Config.Begin is closed.
 func (g *Generator) Postpone(delay time.Duration, firstSeq int64) {
 	g.cfg.Start += delay
 	g.firstSeq = firstSeq

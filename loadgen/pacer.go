@@ -8,12 +8,12 @@ import (
 	"spillway/internal/sys/rawio"
 )
 
-// preciseWindow is the longest wait that uses only the high-resolution alarm. A stop interrupts a
-// sleep on the runtime's timer, but not one on the alarm.
+// preciseWindow is the longest wait that uses only the high-resolution alarm. A longer wait starts
+// on the runtime's timer, because a stop can interrupt that timer but not the alarm.
 const preciseWindow = 3 * time.Millisecond
 
-// pacer sleeps until due times on the run's time base. A time in the past costs one clock read. It
-// is not safe for concurrent use.
+// pacer sleeps until due times on the run's clock. For a time that has already passed, it only
+// reads the clock once. It is not safe for concurrent use.
 type pacer struct {
 	base    *event.Clock
 	stopped <-chan struct{}

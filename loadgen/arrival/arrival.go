@@ -109,11 +109,11 @@ type constantProcess struct {
 	last        time.Duration
 }
 
-// segment is the schedule of one part.
+// segment is the schedule of one part of a shape.
 type segment struct {
-	until       int64 // the first arrival that is due after the part
+	until       int64 // index of the first arrival that is due after the part
 	start, span time.Duration
-	due         func(k int64) time.Duration // since the start of the part
+	due         func(k int64) time.Duration // due time of arrival k, as an offset from the start of the part
 }
 
 func newConstantProcess(p part) *constantProcess {
@@ -125,8 +125,8 @@ func newConstantProcess(p part) *constantProcess {
 	reached := int64(0)
 	for i := range parts {
 		part := &parts[i]
-		// Arrival k belongs to the part in which the integral exceeds k, so arrivals 0, 1 and 2
-		// precede a boundary at 2.5.
+		// Arrival k belongs to the part in which the integral comes to exceed k. If the integral is
+		// 2.5 at the end of a part, arrival 2 is that part's last, so the end is rounded up to 3.
 		until := min(r.total, ceil(new(big.Rat).Add(part.before, part.expected())))
 		if until > reached {
 			r.segments = append(r.segments, segment{until, part.start, part.Span(), schedule(part.part, part.before)})
@@ -197,7 +197,7 @@ type poissonProcess struct {
 	orderStatistics
 
 	shape Shape
-	below float64 // the largest float64 below the expected number of arrivals
+	below float64 // the largest float64 below the expected number of arrivals, at which Invert would return the end of the span
 	last  time.Duration
 }
 

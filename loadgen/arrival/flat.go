@@ -58,12 +58,12 @@ func (f *flat) Invert(n float64) time.Duration {
 	return min(nanoseconds(t, t), f.span)
 }
 
-// schedule carries the remainder of the division from one arrival to the next, so it is exact and
-// does not drift over a long run.
+// schedule is partSchedule for a flat part. It divides integers and carries the remainder from one
+// arrival to the next, so it is exact and does not drift over a long run.
 //
 //	due(k) = (k - p/q) x num / den = (k x q x num - p x num) / (q x den)        nanoseconds
 //
-//	p / q  arrivals expected before        num / den  nanoseconds between arrivals
+//	p / q  arrivalsBefore        num / den  nanoseconds between arrivals
 func (f *flat) schedule(before *big.Rat) func(int64) time.Duration {
 	period := new(big.Rat).Quo(big.NewRat(int64(time.Second), 1), decimal(f.rate))
 	slope := new(big.Int).Mul(before.Denom(), period.Num())

@@ -37,7 +37,7 @@ var (
 	countWords = strings.Fields("count counts cnt requests hits rate rps qps")
 )
 
-// layoutOf detects the layout from the header and the first rows.
+// layoutOf detects the layout from head, the first rows of a file including any header.
 func layoutOf(head []textfile.Row, separator rune) (layout, error) {
 	var l layout
 	for _, row := range head {
@@ -144,7 +144,7 @@ func hasKeyword(name string, some []string) bool {
 }
 
 // words splits a column name into lower-case words, so that "created_at", "Created At" and
-// "createdAt" are equal.
+// "createdAt" give the same result.
 func words(name string) []string {
 	var b strings.Builder
 	lower := false
@@ -159,8 +159,9 @@ func words(name string) []string {
 }
 
 // chooseTimeColumn selects the time column. It prefers one named "time", then one that holds dates,
-// then one with another time-like name. Otherwise it takes the first column, but returns false if
-// that is named like an id or a count, or if several columns are increasing.
+// then one with another time-like name. Otherwise it takes the first column. It returns false if
+// that guess is unsafe: there are other columns, and either the first is named like an id or a
+// count, or several are increasing.
 func (l *layout) chooseTimeColumn(data []textfile.Row) bool {
 	best := 0
 	rising := 0

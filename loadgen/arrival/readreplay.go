@@ -172,7 +172,7 @@ func (f *replayFile) addArrival(text string) error {
 	if !f.hasFirst {
 		f.first, f.hasFirst = at, true
 	}
-	if at.seconds-f.first.seconds > int64(MaxSpan/time.Second) { // no overflow: years have four digits, so both are within +-2^38
+	if at.seconds-f.first.seconds > int64(MaxSpan/time.Second) { // cannot overflow: years have four digits, so both times are within +-2^38 seconds
 		return fmt.Errorf("%w: %q", ErrLongSpan, text)
 	}
 	due := time.Duration(at.seconds-f.first.seconds)*time.Second + time.Duration(at.nanos-f.first.nanos)
@@ -193,7 +193,7 @@ func (f *replayFile) addArrival(text string) error {
 	return nil
 }
 
-// fail records a problem.
+// fail records a problem. Reading continues until there are MaxReplayProblems.
 func (f *replayFile) fail(err error) {
 	f.problems = append(f.problems, err)
 	if len(f.problems) == MaxReplayProblems {
@@ -202,7 +202,7 @@ func (f *replayFile) fail(err error) {
 	}
 }
 
-// endAt records a read error, and adds the line number if the error has none.
+// endAt records a read error and stops the reading. It adds the line number if the error has none.
 func (f *replayFile) endAt(err error) {
 	if place := new(textfile.PositionError); !errors.As(err, &place) {
 		err = &textfile.PositionError{Line: f.line + 1, Err: err}

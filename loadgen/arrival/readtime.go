@@ -23,7 +23,7 @@ var (
 	ErrMixedTimes = errors.New("the file mixes numbers and dates, or dates with and without a time zone")
 )
 
-// instant is a point in time: seconds from some origin, and nanoseconds below 1e9.
+// instant is a point in time: seconds from some origin, and nanoseconds within that second.
 type instant struct {
 	seconds, nanos int64
 }
@@ -35,7 +35,7 @@ type notation struct {
 	zoned   bool // the dates have a time zone
 	marks   textfile.Numbers
 	unit    unit
-	guessed bool // the times are numbers of an unknown unit
+	guessed bool // the file does not indicate the unit of its numbers, so seconds are assumed
 	points  bool // some number has a decimal point
 }
 
@@ -66,7 +66,8 @@ func unitOf(name string) *unit {
 	return &units[i]
 }
 
-// notationOf detects the notation from the first times of a column.
+// notationOf detects the notation from a column's name and first times, and from the file's cell
+// separator.
 func notationOf(name string, column []string, separator rune) notation {
 	n := notation{unit: units[0], guessed: true}
 	dates := 0
@@ -81,7 +82,7 @@ func notationOf(name string, column []string, separator rune) notation {
 		n.unit.name, n.guessed = "dates", false
 		return n
 	}
-	if separator != ';' { // semicolons suggest decimal commas, where 1.500 may mean 1500
+	if separator != ';' { // a file separated by semicolons probably has decimal commas, so 1.500 may mean 1500 there
 		for _, text := range column {
 			n.marks.Prefer('.', text)
 		}
@@ -110,7 +111,7 @@ func sinceEpoch(text string) (unit, bool) {
 	return unit{}, false
 }
 
-// instant parses a time.
+// instant parses a time in this notation.
 func (n *notation) instant(text string) (instant, error) {
 	if n.dates {
 		t, ok := n.parser.parse(text)
@@ -188,7 +189,8 @@ func (p *dateParser) zoned() bool {
 
 // parseSeconds parses a number exactly, because a float64 has too few digits for nanoseconds since
 // 1970. Only numbers with an exponent, which some tools print for small values, go through a float.
-// The decimal point moves left by shift digits.
+// To convert the number to seconds, the decimal point moves left by shift digits: 3 for
+// milliseconds.
 func parseSeconds(text string, shift int) (instant, error) {
 	if strings.ContainsAny(text, "eE") {
 		return parseExponent(text, shift)

@@ -16,8 +16,8 @@ type placedPart struct {
 	part
 
 	start  time.Duration
-	before *big.Rat // arrivals expected before the part
-	count  float64  // before, as a float
+	before *big.Rat // expected number of arrivals in the preceding parts
+	count  float64  // arrivalsBefore, as a float
 }
 
 type sequence struct {
@@ -104,8 +104,8 @@ func (s *sequence) Integral(t time.Duration) float64 {
 	return p.count + p.Integral(t-p.start)
 }
 
-// Invert implements Shape. It uses the last part that starts with at most n arrivals, which skips
-// any pauses that start with the same count.
+// Invert implements Shape. It uses the last part that is preceded by at most n arrivals. That skips
+// any pause, which is preceded by as many arrivals as the part after it.
 func (s *sequence) Invert(n float64) time.Duration {
 	if n >= s.count {
 		return s.span

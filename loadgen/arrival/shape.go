@@ -56,7 +56,8 @@ type Shape interface {
 	Span() time.Duration
 }
 
-// part is a Shape that knows its integral exactly, so that counts are free of rounding errors.
+// part is a Shape that knows its integral exactly, so that counts are free of rounding errors. A
+// sequence consists of parts, and is one itself.
 type part interface {
 	Shape
 	// expected returns Integral(Span()), with rates interpreted as the decimals that the user
@@ -128,12 +129,15 @@ type external struct {
 
 func (e external) expected() *big.Rat { return e.total }
 
-// schedule returns a function that gives the due time of arrival k within p, where before arrivals
-// are expected ahead of p. The function must be called once for each k in [before, before +
-// expected), in order, and therefore never for a pause. It is not safe for concurrent use.
+// schedule returns a function that gives the due time of arrival k, as an offset from the start of
+// p. k counts from the start of the whole sequence, and arrivalsBefore is the expected number of
+// arrivals in the parts that precede p, which need not be whole. The function must be called once
+// for each k in [arrivalsBefore, arrivalsBefore + p.expected()), in order, and therefore never if p
+// is a pause. It is not safe for concurrent use.
 //
-// Most inverses use floats. Whole arrivals are subtracted as integers, so a part late in a long run
-// is as precise as the first.
+// A flat part is computed exactly; the others go through Invert, which takes a float. The whole
+// part of arrivalsBefore is subtracted from k as an integer, so a part late in a long run is as
+// precise as the first.
 func schedule(p part, before *big.Rat) func(k int64) time.Duration {
 	if f, ok := p.(*flat); ok {
 		return f.schedule(before)
@@ -165,9 +169,11 @@ func ceil(r *big.Rat) int64 {
 	return floor(r) + 1
 }
 
-// nanoseconds rounds t, in nanoseconds, down. A time that is mathematically an integer may be
-// computed a few ulps of scale too low, where scale is the largest intermediate value, so t is
-// nudged up first. Otherwise an arrival due at the end of the warm-up could fall inside it.
+// nanoseconds rounds t, a computed time in nanoseconds, down to a Duration. Floating-point error
+// can leave t just below the integer that it should be, and an arrival due at the end of the
+// warm-up would then fall inside the warm-up. So a tolerance is added first. The error grows with
+// the largest intermediate value in the computation of t, which the caller passes as largest. The
+// tolerance is 2^-50 of that value: 4 to 8 times the gap between adjacent floats of its size.
 func nanoseconds(t, scale float64) time.Duration {
 	return time.Duration(math.Floor(t + scale*0x1p-50))
 }

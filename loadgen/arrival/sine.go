@@ -50,7 +50,7 @@ func NewSine(mean, amplitude float64, period, span time.Duration) (Shape, error)
 	if err := check(s); err != nil {
 		return nil, fmt.Errorf("sine around %v/s for %s: %w", mean, span, err)
 	}
-	s.total.Add(s.total, new(big.Rat).SetFloat64(s.swing(span))) // 0 after whole periods, so the count is exact there
+	s.total.Add(s.total, new(big.Rat).SetFloat64(s.swing(span))) // the swing is 0 after whole periods, so the total is exact for such a span
 	s.count, _ = s.total.Float64()
 	return s, nil
 }
@@ -89,8 +89,8 @@ func (s *sine) Invert(n float64) time.Duration {
 	return min(t+nanoseconds(turn*float64(s.period), float64(t+s.period)), s.span)
 }
 
-// maxSteps limits the iterations of angle. Newton's method needs three to five. Near a rate of 0 it
-// gains only a third per step, and bisection takes over.
+// maxSteps limits the iterations of solveAngle. Newton's method needs three to five. Where the rate
+// is near 0, it removes only a third of the error per iteration, and bisection takes over.
 const maxSteps = 64
 
 // angle solves x + a (1 - cos x) = y for x, with a in [0, 1]. The left side is non-decreasing, and
@@ -110,7 +110,7 @@ func angle(y, a float64) float64 {
 		if !(next >= low && next <= high) { // also when the slope is 0
 			next = low + (high-low)/2
 		}
-		if math.Abs(next-x) <= 4e-15 { // a few ulps of 2 pi; a stricter bound may never be met
+		if math.Abs(next-x) <= 4e-15 { // a few times the gap between adjacent floats near 2 pi; a stricter bound may never be met
 			return next
 		}
 		x = next

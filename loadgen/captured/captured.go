@@ -70,8 +70,8 @@ func Read(file []byte) ([]Message, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := reader{all: make([]Message, 0, min(MaxMessages, bytes.Count(text, []byte("\n"))+1))} // growing the slice would allocate five times as much
-	if found, err := r.response(1, text); err != nil {                                        // some tools spread a response over several lines
+	r := reader{all: make([]Message, 0, min(MaxMessages, bytes.Count(text, []byte("\n"))+1))} // allocated once: growing the slice by appends would allocate five times as much
+	if found, err := r.response(1, text); err != nil {                                        // try the whole file as one response of the management API, which some tools spread over several lines
 		return nil, err
 	} else if found {
 		return r.all, nil
@@ -116,8 +116,8 @@ func (r *reader) line(number int, line []byte) error {
 	return atLine(number, r.add(Message{Line: number, Body: document}))
 }
 
-// response adds the messages in a RabbitMQ response or trace record. It returns false for any other
-// text.
+// response adds the messages in a response of RabbitMQ's management API, or in a record of its
+// tracing plugin. It returns false for any other text.
 func (r *reader) response(number int, text []byte) (found bool, err error) {
 	if err := errorResponse(text); err != nil {
 		return true, atLine(number, err)

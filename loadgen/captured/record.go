@@ -58,8 +58,9 @@ func (r *record) problem() string {
 	}
 }
 
-// checkSize rejects a payload that may have been truncated. A shorter payload that is still a
-// complete JSON object or array was edited, and is accepted.
+// checkSize rejects a payload that is shorter than payload_bytes, because the capture may have
+// truncated it. If it is still a complete JSON object or array, it was edited instead, and is
+// accepted.
 func (r *record) checkSize(body []byte) error {
 	if r.Size <= float64(len(body)) || bytes.IndexAny(bytes.TrimSpace(body), "{[") == 0 && json.Valid(body) {
 		return nil
@@ -74,9 +75,9 @@ const maxProperties = 1 << 20
 
 var errLongProperties = fmt.Errorf("has more than %d MiB of properties and headers", maxProperties>>20)
 
-// properties holds the record's properties that are replayed. The run sets the message id,
-// timestamp and persistence itself. The publishing user and the expiration applied only to the
-// captured message.
+// properties holds the record's properties that are replayed. The others are dropped: the run sets
+// the message id, timestamp and persistence itself, and the publishing user and the expiration
+// applied only to the captured message.
 type properties struct {
 	ContentType     string          `json:"content_type"`
 	ContentEncoding string          `json:"content_encoding"`

@@ -50,7 +50,7 @@ func NewDBFirst(cfg DualConfig) *Dual {
 func NewPublishFirst(cfg DualConfig) *Dual {
 	load := cfg.Writer.Load
 	cfg.Writer.Load = event.NopLoad{} // the publisher reports the arrivals
-	cfg.Writer.CatchUp = nil          // and applies the catch-up policy
+	cfg.Writer.CatchUp = nil          // the publisher also applies the catch-up policy
 	writer := NewWriter(cfg.Writer)
 	return &Dual{cfg.Publisher(onConfirm{load, func(a publish.Arrival) {
 		if !cfg.Kill(a.Seq) {
@@ -80,7 +80,7 @@ func (d *Dual) Run(ctx context.Context) error {
 // withoutArrivals forwards all load events except arrivals, which were already reported.
 type withoutArrivals struct{ event.LoadObserver }
 
-// Arrived implements event.LoadObserver.
+// Arrived discards the event.
 func (withoutArrivals) Arrived(event.Arrival) {}
 
 // onConfirm forwards load events and passes each confirmed message to next. A message is confirmed
@@ -90,7 +90,7 @@ type onConfirm struct {
 	next func(publish.Arrival)
 }
 
-// Settled implements event.LoadObserver.
+// Settled forwards the event, and calls next if the message was confirmed.
 func (c onConfirm) Settled(e event.Settled) {
 	c.LoadObserver.Settled(e)
 	if e.Outcome == broker.Confirmed {

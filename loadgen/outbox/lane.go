@@ -38,7 +38,7 @@ func (l *lane) run(ctx context.Context, s *session) {
 		case err != nil:
 			failures++
 			l.sleep(ctx, s, idle, databaseBackoff.Delay(failures-1, rand.Float64()), nil)
-		case n < len(l.rows): // the table is drained, and one claim per new row would dominate the cost
+		case n < len(l.rows): // no more rows are due; wait for several to gather, since one claim per new row would dominate the cost
 			failures = 0
 			l.sleep(ctx, s, idle, l.relay.cfg.Poll, l.relay.cfg.Wake)
 		default:
@@ -129,7 +129,7 @@ func (l *lane) batch(ctx context.Context, s *session, conn *pgxpool.Conn, rows [
 		guard.Stop()
 		return l.crash(s, conn)
 	}
-	l.inFlight.Wait() // bounded: closing the publisher settles everything, and guard closes it
+	l.inFlight.Wait() // bounded: holdTimer aborts the publisher, which settles every publish
 	guard.Stop()
 	if l.relay.shouldCrash(AfterConfirm) {
 		return l.crash(s, conn)
@@ -193,14 +193,14 @@ func (l *lane) send(s *session, i, token int) {
 	}
 }
 
-// defaultMarkTimeout limits the writing of outcomes after a hard stop. Each confirmed row that is still
-// marked avoids one duplicate.
+// defaultMarkTimeout limits the writing of outcomes after a hard stop. Writing them is worth the
+// wait, because a confirmed row that stays unmarked is published again.
 const defaultMarkTimeout = 5 * time.Second
 
 // write writes the batch's outcomes, which stay pending until it succeeds. If the claim's
 // transaction is lost, they are written in a new one before this lane claims again, but another
-// lane may claim and republish the same rows first. So a stalled database gets as long as a claim
-// may last, and only then may rows be published twice.
+// lane may claim and republish the same rows first. To avoid such duplicates, the timeout is long:
+// a stalled database gets at least RelayConfig.Hold before the transaction is given up.
 func (l *lane) write(ctx context.Context, conn *pgx.Conn) error {
 	ctx, release := broker.WithGracePeriod(ctx, l.relay.markTimeout)
 	defer release()

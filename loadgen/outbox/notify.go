@@ -24,7 +24,7 @@ func channel(schema, table string) string {
 }
 
 // notifyEvery is the minimum interval between notifications. It is too short to be noticed as lag,
-// but long enough that at any rate a relay finds enough rows to justify a claim, a burst of
+// but long enough that under load a relay finds enough rows to justify a claim, a burst of
 // publishes and a commit.
 const notifyEvery = 20 * time.Millisecond
 
@@ -50,7 +50,8 @@ func NewNotifier(pool *pgxpool.Pool, schema, table string) *Notifier {
 func (n *Notifier) Hint() { trySignal(n.hints) } // a pending hint still causes a notification after this commit
 
 // Wake returns a channel that receives a value after notifications, which may be coalesced. All
-// relays of a process may wait on it: one that claims a full batch wakes its other lanes itself.
+// relays of a process may wait on it. A value wakes only one lane, but a lane that claims a full
+// batch wakes the next lane of its relay.
 func (n *Notifier) Wake() <-chan struct{} { return n.wake }
 
 // trySignal sends on a channel of capacity 1, unless a signal is already pending.
@@ -92,8 +93,8 @@ func (n *Notifier) send(ctx context.Context, conn *pgx.Conn) error {
 	}
 }
 
-// listen signals once at the start, to cover notifications that were sent while it was not
-// listening.
+// listen signals wake after each notification. It also signals once at the start, to cover
+// notifications that were sent while it was not listening.
 func (n *Notifier) listen(ctx context.Context, conn *pgx.Conn) error {
 	if _, err := conn.Exec(ctx, `listen `+pgx.Identifier{n.channel}.Sanitize()); err != nil {
 		return err

@@ -44,7 +44,7 @@ type RelayConfig struct {
 	MeasureFrom time.Duration
 	Window      int                // maximum number of in-flight publishes across all lanes, 1 to 1000
 	Batch       int                // maximum number of rows per claim, at least 1
-	Lanes       int                // concurrent claims: one lane publishes while another waits for confirms and marks
+	Lanes       int                // number of concurrent claims; a lane publishes its rows while another waits for confirms and marks
 	Poll        time.Duration      // poll interval of an idle lane that is not woken
 	Hold        time.Duration      // how long a claim may wait for its confirms, and again for its marks; the connection is then closed
 	Wake        <-chan struct{}    // wakes an idle lane before its next poll; see Notifier.Wake
@@ -83,7 +83,8 @@ const (
 	DefaultHold  = 30 * time.Second
 )
 
-// SkipGrace is how far concurrent relays may overtake each other before a row counts as skipped.
+// SkipGrace is how much older than a sent row an unsent one may be before it counts as skipped by
+// the relays. It allows for concurrent relays that overtake each other.
 const SkipGrace = 5 * time.Second
 
 // Relay publishes the unsent rows of its source's table. Run it only once. Several relays, in one
@@ -146,7 +147,8 @@ func (r *Relay) Run(ctx context.Context) error {
 	}
 }
 
-// reportLink reports the result of a connection attempt, except for errors caused by a stop.
+// reportLink reports the state of the broker connection: up if err is nil, and otherwise down. It
+// omits errors caused by a stop.
 func (r *Relay) reportLink(ctx context.Context, why error) {
 	if why == nil || ctx.Err() == nil && !r.stopping(ctx) {
 		r.cfg.Links.ConnChanged(event.ConnStateOf("relay", r.cfg.Name, r.cfg.Base.Now(), why))

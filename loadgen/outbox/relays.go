@@ -52,17 +52,17 @@ func (r *Relays) Run(ctx context.Context) error {
 	return nil
 }
 
-// Drain polls every drainPoll, or every drainShare times the duration of its query if that is
+// Drain polls every drainPoll, or every drainWaitFactor times the duration of its query if that is
 // longer, so that counting a large backlog does not slow the relays.
 const (
 	drainPoll  = 20 * time.Millisecond
 	drainShare = 20
 )
 
-// Drain waits until the only unsent rows are those whose last publish was returned, which may never
-// be routable. It returns false if ctx is done first. It queries the table rather than the relays,
-// so it sees rows that they skipped, and an unresponsive database does not count as drained. No
-// rows may be written meanwhile.
+// Drain waits until the only unsent rows are those whose last publish was returned as unroutable,
+// since those may never succeed. It returns false if ctx is done first. It queries the table rather
+// than the relays, so it sees rows that they skipped, and an unresponsive database does not count
+// as drained. The caller must have stopped writing rows.
 func (r *Relays) Drain(ctx context.Context) bool {
 	for {
 		started := time.Now()

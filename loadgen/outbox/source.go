@@ -28,25 +28,25 @@ type Source struct {
 	orders   bool // the rows are the run's own messages, with sequence numbers
 }
 
-// Orders is the outbox of the orders service. Its events go to the exchange under the routing key
-// of their row; run goes into their headers.
+// Orders is the outbox of the orders service, which is the producer in a run. Its events go to the
+// exchange under the routing key of their row. run is the run id, for their headers.
 func Orders(exchange, run string) Source {
 	return Source{table: postgres.OutboxOrders, exchange: exchange, run: run, claim: sqlClaimOrders, scan: scanOrder, orders: true}
 }
 
-// Refusals is the outbox of the inventory service. Its events go to the exchange under the given
-// routing key.
+// Refusals is the outbox of the inventory service (the built-in workers), which holds events about
+// refused orders. They go to the exchange under the given routing key.
 func Refusals(exchange, key, run string) Source {
 	return Source{table: postgres.OutboxInventory, exchange: exchange, run: run, key: key, claim: sqlClaimRefusals, scan: scanRefusal}
 }
 
 // A claim selects due, unsent rows, oldest first, skips those that other relays have locked, and
-// locks the rest until its transaction ends. now() is the start of the transaction;
-// clock_timestamp() could not use the index. A row that another relay has marked as sent in the
-// meantime is rechecked in its newest version and dropped.
+// locks the rest until its transaction ends. It compares due with now(), the start of the
+// transaction, because a comparison with clock_timestamp() could not use the index. A row that
+// another relay has marked as sent in the meantime is rechecked in its newest version and left out.
 //
-// $1 is the lower bound; see scanStart. A row's age is computed from the server's clock alone, so
-// it is immune to clock skew.
+// $1 is the earliest due time to consider; see scanStart. A row's age is computed from the server's
+// clock alone, so it is immune to clock skew.
 const (
 	sqlClaimOrders = `
 select id, due, tries, (extract(epoch from clock_timestamp() - created_at) * 1e6)::bigint,
@@ -195,8 +195,8 @@ func (o *rowOutcomes) classify(rows []row, draw func() float64) {
 	}
 }
 
-// A returned message needs an operator to bind a queue, so its row backs off for longer. One that
-// was nacked or got no response may succeed shortly.
+// A message that was returned as unroutable needs an operator to bind a queue, so its row backs off
+// for longer. One that was nacked or got no response may succeed shortly.
 var (
 	returnedBackoff = broker.Backoff{Min: 100 * time.Millisecond, Max: 5 * time.Second}
 	defaultBackoff  = broker.Backoff{Min: 20 * time.Millisecond, Max: 2 * time.Second}

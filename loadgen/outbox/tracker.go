@@ -26,7 +26,7 @@ type RelayTracker struct {
 type entry struct {
 	inFlight  int  // in-flight publishes; more than one only after a lost claim
 	confirmed bool // the broker has confirmed the row at least once
-	marked    bool // marked as sent; deleted once nothing is in flight
+	marked    bool // marked as sent; the entry is deleted once nothing is in flight
 	last      broker.Outcome
 }
 

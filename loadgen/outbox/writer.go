@@ -72,8 +72,8 @@ func (w *Writer) shed(a publish.Arrival) { w.cfg.Load.Shed(a.Seq, w.cfg.Base.Now
 func (w *Writer) Finish() { close(w.backlog) }
 
 // Unresolved returns the number of orders whose write has an unknown outcome: their COMMIT got no
-// response, and a hard stop came before a later attempt did. Only the tables show whether they were
-// written.
+// response, and a hard stop came before another attempt could succeed. Only the tables show whether
+// they were written.
 func (w *Writer) Unresolved() int64 { return w.unresolved.Load() }
 
 // Run writes until Finish has been called and the backlog is empty. If ctx is done (a hard stop),
@@ -138,12 +138,13 @@ func (w *Writer) dispatch(ctx context.Context, admitted <-chan publish.Arrival, 
 	}
 }
 
-// tryTimeout limits one attempt, so that a frozen server costs a connection rather than a writer.
+// tryTimeout limits one attempt to write. If the server freezes, the writer drops its connection
+// and retries, rather than hanging forever.
 const tryTimeout = 10 * time.Second
 
 // write retries until the orders are committed, shed or permanently rejected. maybeWritten means
-// that an earlier COMMIT got no response. Such orders are not shed, and the next attempt finds them
-// if they exist.
+// that an earlier COMMIT got no response. Such orders are not shed, because they may exist already;
+// the next attempt skips those that do.
 func (w *Writer) write(ctx context.Context, batch []publish.Arrival, maybeWritten bool) {
 	started := w.cfg.Base.Now()
 	for tries := 1; ; tries++ {
@@ -242,8 +243,8 @@ type orderBatch struct {
 	bodies                                        [][]byte
 }
 
-// statements builds the statements that write orders. They cannot be reused, because the driver binds
-// them to their connection.
+// statements builds the statements that write orders. Each attempt needs new ones, because pgx
+// binds a batch to the connection that sent it.
 func (c *WriterConfig) statements(batch []publish.Arrival) *pgx.Batch {
 	var p orderBatch
 	var statements pgx.Batch

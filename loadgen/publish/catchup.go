@@ -12,8 +12,9 @@ import (
 // catches up after a pause. A larger burst would measure the pause, not the broker.
 const CatchUpBound = 1.25
 
-// pacingRatio is the limiter's ratio. It is slightly below CatchUpBound, so that neither the initial
-// burst nor second boundaries push any second above the bound.
+// pacingRatio is the ratio of send rate to scheduled rate that the rate limiter enforces. It is
+// slightly below CatchUpBound, so that no second exceeds the bound, wherever it starts and even if
+// it includes the limiter's initial burst.
 const pacingRatio = CatchUpBound - 0.01
 
 // LateAfter is the lag from which an arrival counts as late: well above timer error, and well below
@@ -22,7 +23,7 @@ const LateAfter = 10 * time.Millisecond
 
 // Catch-up policies.
 const (
-	Bounded = "bounded" // late arrivals are sent at up to CatchUpBound times the rate at their due time
+	Bounded = "bounded" // late arrivals are sent at up to CatchUpBound times the rate that was scheduled for their due time
 	Shed    = "shed"    // late arrivals are never sent
 	Burst   = "burst"   // late arrivals are sent immediately, regardless of the rate
 )
@@ -55,7 +56,7 @@ func (c *CatchUp) Wait(ctx context.Context, due, lag time.Duration) bool {
 	}
 	if lag < LateAfter {
 		c.behind = false
-		c.limit.Reserve() // even without a free token: the next late arrival then waits for both
+		c.limit.Reserve() // takes a token even if none is free; the next late arrival then waits for this token and its own
 		return true
 	}
 	c.late.Add(1)
@@ -94,22 +95,23 @@ func (c *CatchUp) updateLimit(due time.Duration) {
 // Late returns how many arrivals were late.
 func (c *CatchUp) Late() int64 { return c.late.Load() }
 
-// Bursts returns how many runs of late arrivals the Burst policy has sent.
+// Bursts returns how many bursts the Burst policy has sent. A burst is a series of consecutive late
+// arrivals.
 func (c *CatchUp) Bursts() int64 { return c.bursts.Load() }
 
 // SlowAfter is the lag that a publisher's own work may cause before it counts as slow. Scheduling
 // pauses on a shared machine stay below it.
 const SlowAfter = 50 * time.Millisecond
 
-// blockedAfter is the duration above which a publish counts as blocked by its connection. An
-// unblocked publish takes a few microseconds, so a publisher that cannot keep up needs thousands in
-// a row to lag by SlowAfter.
+// blockedAfter is the duration above which a publish counts as blocked by its connection, rather
+// than as the publisher's own work. An unblocked publish takes a few microseconds, so a publisher
+// that cannot keep up needs thousands of them in a row to lag by SlowAfter.
 const blockedAfter = 100 * time.Microsecond
 
 // selfDelay separates the lag caused by a publisher's own work from time spent waiting for a window
-// slot, the catch-up policy or a blocked connection. It subtracts all waits since the last punctual
-// arrival, including those before an arrival was due, so it never overestimates. The publishing
-// goroutine owns it, except for slow.
+// slot, the catch-up policy or a blocked connection. From an arrival's lag it subtracts all waits
+// since the last punctual arrival, even those before this arrival was due, so it never
+// overestimates the publisher's share. The publishing goroutine owns it, except for the field slow.
 type selfDelay struct {
 	waited time.Duration // external waits since the last punctual arrival
 	slow   atomic.Int64  // arrivals that were late or shed because of the publisher's own work
@@ -123,7 +125,7 @@ func (d *selfDelay) ownLag(lag time.Duration) time.Duration {
 	return lag - d.waited
 }
 
-// sent records the duration of a publish.
+// sent records the duration of a publish, which counts as a wait if the publish was blocked.
 func (d *selfDelay) sent(took time.Duration) {
 	if took > blockedAfter {
 		d.waited += took

@@ -15,14 +15,14 @@ import (
 // ClosedConfig configures a closed-loop load.
 type ClosedConfig struct {
 	Base       *event.Clock    // the run's clock; all times are offsets on it
-	Begin      <-chan struct{} // closed when Base is valid and the load may start; nil starts at once. Publishers connect earlier
+	Begin      <-chan struct{} // closed when Base is valid and the load may start; nil starts at once. Publishers connect without waiting for it
 	Start      time.Duration   // offset of the first message on Base
 	Warmup     time.Duration   // messages before Start + Warmup are warm-up
 	Span       time.Duration   // total duration, including the warm-up
-	Publishers []*Publisher    // at least one; they share one sequence
+	Publishers []*Publisher    // at least one; they take their sequence numbers from one counter
 
-	// Instance is this instance's 0-based index among Instances that share the load. The zero
-	// values mean a single instance.
+	// Instances is the number of spillway processes that share the load, and Instance is this one's
+	// 0-based index. The zero values mean a single instance.
 	Instance, Instances int
 }
 
@@ -69,8 +69,8 @@ func (c *Closed) Run(ctx context.Context) error {
 }
 
 // Walked returns a channel that is closed when the load has stopped offering messages, at the end
-// of its span or after Stop. It mirrors loadgen.Generator.Walked. A publisher that has just started
-// a message may still report it afterwards.
+// of its span or after Stop. It is named after loadgen.Generator.Walked, which signals the end of a
+// schedule. A publisher that has just started a message may still report it afterwards.
 func (c *Closed) Walked() <-chan struct{} { return c.ended.Done() }
 
 // Stop stops offering messages. Those already offered still reach their final outcome. It may be
@@ -88,7 +88,7 @@ func (c *Closed) waitForStart(ctx context.Context) bool {
 			return false
 		}
 	}
-	c.endTimer.Do(func() { time.AfterFunc(c.cfg.Start+c.cfg.Span-c.cfg.Base.Now(), c.end) }) // a stalled broker cannot prolong the load
+	c.endTimer.Do(func() { time.AfterFunc(c.cfg.Start+c.cfg.Span-c.cfg.Base.Now(), c.end) }) // ends the load by a timer, so that a stalled broker cannot prolong it
 	return broker.Wait(ctx, c.cfg.Start-c.cfg.Base.Now())
 }
 

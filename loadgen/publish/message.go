@@ -17,20 +17,24 @@ const (
 	MissingField  = "missing-field"
 	UnknownSchema = "unknown-schema"
 	EmptyID       = "empty-id"
-	OutOfRange    = "out-of-range" // more units than the database's constraint allows
+	OutOfRange    = "out-of-range" // an order for more units than the database's constraint allows
 )
 
-// Bad makes a fraction of the messages invalid in one way.
+// Bad makes a fraction of the messages invalid in one way. Kind is one of the kinds above, such as
+// BadJSON, and Share is the fraction, from 0 to 1.
 type Bad struct {
 	Kind  string
 	Share float64
 	Field []string // path of the field to corrupt in a user's body; see envelope.FindField
 }
 
-// Factory builds the messages of a run. A message is a pure function of the seed, sequence number
-// and due time. A republished message is identical except for its send time, so an in-flight
-// message's body need not be kept in memory. New fields must preserve this: no clock, no counter,
-// no shared random source. It is safe for concurrent use.
+// Factory builds the messages of a run, which are events about orders. An order is for CountMin to
+// CountMax units of one SKU (product).
+//
+// A message is a pure function of the seed, sequence number and due time. A republished message is
+// identical except for its send time, so an in-flight message's body need not be kept in memory.
+// New fields must preserve this: no clock, no counter, no shared random source. A Factory is safe
+// for concurrent use.
 type Factory struct {
 	Base     *event.Clock // the run's clock; all times are offsets on it
 	Run      string       // run id
@@ -44,23 +48,26 @@ type Factory struct {
 	Bad      []Bad
 
 	Versions int     // events per order; values below 2 mean 1
-	Open     int     // orders in progress concurrently, if Versions is above 1
+	Open     int     // number of orders whose events are interleaved, if Versions is above 1
 	Reorder  bool    // swap the last two events of each order
 	Schemas  Schemas // shares of the later schema versions
 	// Key returns the routing key for an event type and an order id. If nil, the key is the event
 	// type.
 	Key func(event, order string) string
 	// Traced is the trace sampling interval: one message in every Traced is marked as sampled in
-	// its traceparent header. 0 marks all.
+	// its traceparent header. With 0, a Factory marks all messages, and Templates adds no such
+	// header.
 	Traced int64
 
-	// SKUs are the names that Order returns for Keys. Messages do not use them.
+	// SKUs are the names that the method Order returns, indexed by SKU number. Messages do not use
+	// them.
 	//
 	// Deprecated: Leave it nil, and SKUs are named by their numbers.
 	SKUs []string
 }
 
-// outOfRangeCount violates the constraint of the inbox's effect log, but fits its column type.
+// outOfRangeCount violates a constraint of the table in which the built-in workers log their
+// effects, but fits the column's type.
 const outOfRangeCount = 2_000_000
 
 // producerName is the value of the envelope's producer field and header.
@@ -128,9 +135,9 @@ func (f *Factory) Head(m *broker.Message, seq int64, scheduled, sent time.Durati
 	f.head(m, new(envelope.Order), seq, scheduled, sent)
 }
 
-// head builds the message without its body, fills in the empty order for the body, and returns the
-// message's bad kind. Fields are set individually because a literal would be built on the stack and
-// then copied.
+// head builds the message without its body, fills in order (which must be empty) for the body, and
+// returns the way in which the message is invalid, or "". Fields are set individually because a
+// literal would be built on the stack and then copied.
 func (f *Factory) head(m *broker.Message, order *envelope.Order, seq int64, scheduled, sent time.Duration) (bad string) {
 	content, schema := f.Schemas.versionOf(f.Seed, seq)
 	d := f.draw(content)
@@ -159,8 +166,8 @@ func (f *Factory) head(m *broker.Message, order *envelope.Order, seq int64, sche
 }
 
 // aggregate returns the number of the order that a message belongs to, and the order's version
-// after it. Orders come in groups of Open: first the first event of each, then the second of each,
-// and so on. A message therefore depends on no other.
+// after it. Orders come in groups of f.Open. A group sends event 1 of each of its orders, then
+// event 2 of each, and so on. Both results therefore follow from seq alone, without any state.
 func (f *Factory) aggregate(seq int64) (order, version int64) {
 	if f.Versions < 2 {
 		return seq, 1
@@ -197,7 +204,7 @@ func (f *Factory) key(o *envelope.Order) string {
 }
 
 // ids holds the identifiers of one message. They are slices of one string, to need only one
-// allocation.
+// allocation. request is the correlation id, and command is the causation id.
 type ids struct{ message, trace, request, command, order, sku string }
 
 // idsOf builds the identifiers from a message id, a sequence number, and the order and SKU numbers.
@@ -238,7 +245,7 @@ func (f *Factory) body(o *envelope.Order, scratch []byte, size int, bad string) 
 type Schemas struct {
 	V2, V3 float64
 	// Own gives version 3 messages their own event type. Each is then published in addition to the
-	// same event in version 2, so V2 must be at least V3.
+	// same event in version 2, which counts towards V2, so V2 must be at least V3.
 	Own bool
 }
 
@@ -261,8 +268,9 @@ func (s *Schemas) versionOf(seed uint64, seq int64) (content int64, schema int) 
 	}
 }
 
-// paired implements versionOf when a version 3 message repeats the preceding event. The even sequence
-// number determines both messages of the pair.
+// paired implements versionOf when Own is set. Messages then form pairs that start at an even
+// sequence number, whose draw decides whether the pair is one event in versions 2 and 3. The
+// messages of other pairs make up the rest of the share V2, or have version 1.
 func (s *Schemas) paired(seed uint64, seq int64) (content int64, schema int) {
 	first := seq &^ 1
 	if schemaDraw(seed, first) < 2*s.V3 {

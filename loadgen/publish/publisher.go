@@ -1,6 +1,7 @@
-// Package publish sends arrivals to the broker. A [Publisher] is one connection with a bounded
-// window of in-flight publishes. It never slows the schedule: arrivals that cannot be sent wait
-// here, and are shed once they are too late.
+// Package publish sends arrivals (messages that are due) to the broker. A [Publisher] is one
+// connection with a bounded window of in-flight publishes, each of which holds one slot. It never
+// slows the schedule: arrivals that cannot be sent wait here, and are shed (dropped and counted)
+// once they are too late.
 //
 // Invariants: every offered arrival is either shed or reaches a final outcome. A message that is
 // nacked or has an unknown outcome is republished with the same id, and keeps its window slot until
@@ -42,7 +43,7 @@ type Messages interface {
 	// Make builds a message in m. The same sequence number always gives the same message, except
 	// for the send time. It uses body as a scratch buffer, and returns the possibly grown buffer.
 	Make(m *broker.Message, body []byte, seq int64, scheduled, sent time.Duration) []byte
-	// Head builds everything but the body.
+	// Head builds everything but the body in m.
 	Head(m *broker.Message, seq int64, scheduled, sent time.Duration)
 }
 
@@ -53,8 +54,9 @@ type Arrival struct {
 	Warmup    bool
 }
 
-// Replay selects confirmed messages to publish once more with the same id, and sets the delay after
-// their confirm.
+// Replay creates deliberate duplicates: each chosen message is published once more with the same
+// id, when the time After has passed since its confirm. A republish, in contrast, repeats a message
+// that was not confirmed.
 type Replay struct {
 	Chosen func(seq int64) bool // nil chooses none
 	After  time.Duration
@@ -78,8 +80,8 @@ type Publisher struct {
 	unflushed bool // the driver may have unflushed messages
 }
 
-// maxBacklog limits the arrivals that wait for a slot, 24 bytes each. At 20,000 msg/s it holds 13
-// s; further arrivals are shed immediately.
+// maxBacklog limits the arrivals that wait for a slot, 24 bytes each. That is 13 seconds of load at
+// 20,000 msg/s. Further arrivals are shed immediately.
 const maxBacklog = 1 << 18
 
 // New returns a publisher; Run must be called for anything to be sent.
@@ -197,8 +199,8 @@ func (p *Publisher) republish(ctx context.Context) time.Duration {
 	}
 }
 
-// A replay waits for a slot, and blocks new messages, for at most maxReplayWait. It then yields to
-// them for replayAgain.
+// A replay waits for a slot for at most maxReplayWait, and new messages wait behind it. If it gets
+// none, it lets them pass and tries again after replayRetryDelay.
 const (
 	maxReplayWait = time.Second
 	replayAgain   = 100 * time.Millisecond
@@ -245,8 +247,9 @@ func (p *Publisher) catchUp(ctx context.Context, due, lag time.Duration) bool {
 	return goes
 }
 
-// acquireSlot waits for a free slot until end, or until stopped is closed. Messages that await a
-// republish may hold every slot, so it keeps republishing while it waits.
+// acquireSlot waits for a free slot until deadline, an offset on the run's clock, or until stopped
+// is closed. Messages that await a republish may hold every slot, so it keeps republishing while it
+// waits.
 func (p *Publisher) acquireSlot(ctx context.Context, end time.Duration, stopped <-chan struct{}) (int, bool) {
 	if i, ok := p.window.acquire(); ok {
 		return i, true
@@ -294,7 +297,7 @@ func (p *Publisher) sendAt(ctx context.Context, i int, now time.Duration) {
 	// first.
 	p.cfg.Observer.Sent(event.Sent{Seq: a.Seq, Scheduled: a.Scheduled, At: sent, Republish: again, Warmup: a.Warmup})
 	p.unflushed = true
-	if err := p.producer.Publish(ctx, uint64(i), &p.message); err != nil { // caused by our own shutdown, so no reason is reported
+	if err := p.producer.Publish(ctx, uint64(i), &p.message); err != nil { // fails only because of our own shutdown, so the settlement has no reason
 		p.settled([]broker.Settlement{{Token: uint64(i), Outcome: broker.Unknown, At: time.Now()}})
 	}
 }
@@ -334,7 +337,8 @@ func (p *Publisher) settle(e *broker.Settlement) (final bool) {
 
 func (p *Publisher) shed(a Arrival) { p.cfg.Observer.Shed(a.Seq, p.cfg.Base.Now()) }
 
-// abandon sheds all unsent arrivals, including those offered until Finish, which follows soon.
+// abandon sheds all unsent arrivals after a hard stop. It keeps shedding new ones until Finish is
+// called, which follows soon.
 func (p *Publisher) abandon(fresh <-chan Arrival) {
 	if fresh == nil {
 		return

@@ -10,8 +10,9 @@ import (
 	"spillway/internal/broker"
 )
 
-// requeue is a delay queue of messages to republish, each represented by a T. It is safe for
-// concurrent use: the driver's goroutine adds, and the publishing goroutine takes.
+// requeue holds messages, each represented by a T, until they are due to be republished or
+// replayed. It is safe for concurrent use: the driver's goroutine adds, and the publishing
+// goroutine takes.
 type requeue[T any] struct {
 	mu   sync.Mutex
 	heap waitHeap[T]
@@ -36,8 +37,8 @@ func (r *requeue[T]) add(item T, wait time.Duration) {
 	}
 }
 
-// take returns a due message. If there is none, it returns the time until the next is due, or never
-// if the queue is empty.
+// take removes and returns a due message. If there is none, ok is false, and wait is the time until
+// the next is due, or the constant never if the queue is empty.
 func (r *requeue[T]) take() (item T, wait time.Duration, ok bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -80,7 +80,7 @@ func unknownVersion(body []byte, f envelope.Field) ([]byte, error) {
 // not reject it merely for its type.
 const farNumber = "2000000000"
 
-// outOfRange replaces a number, which may be quoted, with farNumber.
+// outOfRange replaces a number, which may be quoted, with outOfRangeNumber.
 func outOfRange(body []byte, f envelope.Field) ([]byte, error) {
 	begin, end := f.Value, f.End
 	if body[begin] == '"' {

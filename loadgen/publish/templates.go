@@ -10,18 +10,19 @@ import (
 	"spillway/loadgen/template"
 )
 
-// Templates builds messages for the user's own service. Orders are sampled as by a Factory, but all
-// text comes from the user. The message id encodes the run and the sequence number, so spillway
-// adds nothing else, except for the trace context if tracing is enabled.
+// Templates builds messages for the user's own service. The embedded Factory supplies the order
+// number, version and SKU, but all text comes from the user's templates. The message id encodes the
+// run and the sequence number, so spillway adds nothing else, except for the trace context if
+// Traced is above 0.
 type Templates struct {
 	*Factory
 
 	Bodies       []Body             // used round-robin; at least one
 	RoutingKey   *template.Template // if nil, captured messages keep their key and others have none
 	PartitionKey *template.Template // Kafka's record key, which selects the partition; nil for none
-	Properties   []Named            // by their names in profiles; they override those of captured messages
+	Properties   []Named            // message properties, named as in profiles (such as reply_to); they override those of captured messages
 	Headers      []Named            // names must differ from the headers of captured messages
-	ID           envelope.IDPlace   // where the id goes in addition to the message id property; the template handles a body field
+	ID           envelope.IDPlace   // where the id goes in addition to the message id property; an id in the body is left to the body's template
 }
 
 // Body is the template of one message body. Of is the head of the captured message that the body
@@ -31,7 +32,8 @@ type Body struct {
 	Of   *captured.Head
 }
 
-// Named is a named template.
+// Named is the template of a property's or header's value, with the name of that property or
+// header.
 type Named struct {
 	Name string
 	Text *template.Template
@@ -51,15 +53,15 @@ func (t *Templates) Head(m *broker.Message, seq int64, scheduled, _ time.Duratio
 
 func (t *Templates) bodyOf(seq int64) *Body { return &t.Bodies[seq%int64(len(t.Bodies))] }
 
-// head builds everything but the body, and returns the template inputs and the way in which the
-// message is invalid.
+// head builds everything but the body. It returns the template inputs, and the way in which the
+// body is to be made invalid, if any.
 func (t *Templates) head(m *broker.Message, seq int64, scheduled time.Duration) (about *template.Message, bad *Bad) {
 	due := t.Base.Wall(scheduled)
 	uuid := envelope.Identity{Run: t.Run, Instance: t.Instance, Seq: seq}.UUID(due)
 	d := t.draw(seq)
 	var buf [64]byte
 	id := uuid.Append(buf[:0])
-	both := string(envelope.AppendSKU(id, d.sku)) // one allocation
+	both := string(envelope.AppendSKU(id, d.sku)) // one string for both, to need only one allocation
 	about = &template.Message{Seed: t.Seed, Seq: seq, ID: both[:len(id)], Due: due, SKU: both[len(id):]}
 	about.Order, about.Version = t.aggregate(seq)
 	own := &broker.Own{}
@@ -96,7 +98,7 @@ func (t *Templates) head(m *broker.Message, seq int64, scheduled time.Duration) 
 	return about, d.bad
 }
 
-// property returns the field of m for a property's name in profiles. m.Own must not be nil.
+// property returns the field of m for a property's name in profiles. m.Extras must not be nil.
 func property(m *broker.Message, name string) *string {
 	switch name {
 	case "content_type":

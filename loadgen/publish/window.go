@@ -21,7 +21,7 @@ type window struct {
 	exhausted bool  // no more messages will be started; guarded by mu
 
 	freed   chan struct{} // signals that a slot may be free; capacity 1
-	drained chan struct{} // closed once exhausted is set and open is 0
+	drained chan struct{} // closed once exhausted is set and unfinished is 0
 }
 
 // slot is one in-flight message.
@@ -106,7 +106,8 @@ func (w *window) markExhausted() {
 	w.closeIfDrained()
 }
 
-// closeIfDrained closes drained once; mu is held.
+// closeIfDrained closes drained when the last message has finished, and clears exhausted so that it
+// is closed only once. The caller holds mu.
 func (w *window) closeIfDrained() {
 	if w.exhausted && w.open == 0 {
 		w.exhausted = false

@@ -1,10 +1,11 @@
-// Package random samples the body size and the SKU of each message. A sample is a pure function of
-// the run's seed and the message's sequence number. There is no state, so messages are identical
-// whether they are built in any order, by any goroutine, again after a crash, or by another
-// instance. (Lognormal sizes and Zipf keys use exponentials, whose last bit may differ between CPU
-// architectures; one sample in many millions then differs, too.)
+// Package random samples the body size and the key of each message, such as the SKU (product
+// number) of an order. A sample is a pure function of the run's seed and the message's sequence
+// number. There is no state, so messages are identical whether they are built in any order, by any
+// goroutine, again after a crash, or by another instance. (Lognormal sizes and Zipf keys use
+// exponentials, whose last bit may differ between CPU architectures; one sample in many millions
+// then differs, too.)
 //
-// Sizes and keys use separate streams, so they are independent.
+// Sizes and keys use separate streams of random numbers, so they are independent.
 //
 // The package imports no other spillway package. All values are immutable and safe for concurrent
 // use, and sampling does not allocate.
@@ -26,7 +27,8 @@ var (
 	ErrBadKeys = errors.New("invalid key distribution")
 )
 
-// Streams keep the samples of one seed independent. The values are arbitrary, but distinct.
+// A stream is mixed into the seed, so that each kind of sample gets its own random numbers. The
+// values are arbitrary, but distinct.
 const (
 	sizeStream uint64 = 0x73697a65
 	hotStream  uint64 = 0x686f74
@@ -54,13 +56,13 @@ func mix(z uint64) uint64 {
 	return z ^ z>>31
 }
 
-// unit returns a number in the open interval (0, 1), since logarithms and quantiles are infinite at
-// its ends.
+// unit maps random bits to a number in (0, 1). It excludes 0 and 1, where logarithms and quantiles
+// are infinite.
 func unit(random uint64) float64 {
 	return (float64(random>>12) + 0.5) / (1 << 52)
 }
 
-// below returns a number in [0, n) for n > 0. Its bias is less than n / 2^64.
+// below maps random bits to an integer in [0, n), for n > 0. Its bias is less than n / 2^64.
 func below(random uint64, n int) int {
 	high, _ := bits.Mul64(random, uint64(n))
 	return int(high)

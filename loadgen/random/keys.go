@@ -91,7 +91,7 @@ func (k Keys) Index(seed uint64, seq int64) int {
 	return 1 + k.among(k.n-1, seed, seq)
 }
 
-// among draws one of n keys that are not hot.
+// among draws an index in [0, n), where n is the number of keys other than the hot one.
 func (k Keys) among(n int, seed uint64, seq int64) int {
 	if k.zipf != nil {
 		return k.zipf.index(seed, seq)
@@ -121,7 +121,8 @@ func newZipf(s float64, n int) *zipf {
 	z := &zipf{s: s, n: float64(n)}
 	z.low = z.area(1.5) - 1
 	z.high = z.area(z.n + 0.5)
-	// The distance from k to where its accepted area begins grows with k; key 1 is accepted anywhere.
+	// The accepted range begins further below k as k grows, so the smallest key gives a distance
+	// that is safe for all. That is key 2, because key 1 is accepted anywhere.
 	z.squeeze = 2 - z.inverse(z.area(2.5)-z.height(2))
 	return z
 }
@@ -145,7 +146,8 @@ func (z *zipf) index(seed uint64, seq int64) int {
 
 func (z *zipf) height(x float64) float64 { return math.Exp(-z.s * math.Log(x)) }
 
-// area is H. Near s = 1 the closed form is 0 / 0; expm1 preserves precision.
+// area is H in the comment on zipf, as height is h. Near s = 1 the closed form is 0 / 0; expm1
+// preserves precision.
 func (z *zipf) area(x float64) float64 {
 	log, p := math.Log(x), 1-z.s
 	if p == 0 {
@@ -160,5 +162,5 @@ func (z *zipf) inverse(a float64) float64 {
 	if p == 0 {
 		return math.Exp(a)
 	}
-	return math.Exp(math.Log1p(max(p*a, -1)) / p) // below -1 only through rounding
+	return math.Exp(math.Log1p(max(p*a, -1)) / p) // p*a is below -1 only through rounding
 }

@@ -17,7 +17,7 @@ const (
 type Size struct {
 	kind       sizeKind
 	min, max   int       // bytes
-	location   float64   // lognormal: logarithm of the median
+	location   float64   // lognormal: natural logarithm of the median
 	sigma      float64   // lognormal: standard deviation of the logarithm
 	sizes      []int     // weighted: bytes
 	cumulative []float64 // weighted: cumulative weights

@@ -35,7 +35,7 @@ type Template struct{ parts []part }
 type part struct {
 	text  string
 	value value
-	draw  uint64 // salt that makes the random values within one message independent
+	draw  uint64 // differs for each value, so that the random values within one message are independent
 }
 
 // Parse parses a template. Errors refer to it by name.
@@ -60,9 +60,10 @@ func Parse(name, text string, f Format) (*Template, error) {
 	return &c.out, nil
 }
 
-// checkUnfilled returns an error that lists the {{fill "description"}} placeholders left in a draft.
+// checkUnfilled returns an error that lists the {{fill "description"}} placeholders, which mark
+// what the user has yet to write in a generated draft.
 func checkUnfilled(tree *parse.Tree) error {
-	const maxNamed = 10 // finding a position is linear in the length of the text
+	const maxNamed = 10 // limits the list, because finding each position takes time linear in the length of the text
 	var left []string
 	for _, node := range tree.Root.Nodes {
 		action, ok := node.(*parse.ActionNode)

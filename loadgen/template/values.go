@@ -46,7 +46,7 @@ func knownValuesHint() string {
 var action = regexp.MustCompile(`\{\{-?\s*([a-z_]+)(?:\s[^{}]*)?\}\}`)
 
 // FirstValue returns the name of the first template value in text, or "" if there is none. Use it
-// on text that will not be parsed as a template.
+// to detect a value in text that will not be parsed as a template, and would be sent literally.
 func FirstValue(text []byte) string {
 	for at := action.FindSubmatchIndex(text); at != nil; at = action.FindSubmatchIndex(text) {
 		name := string(text[at[2]:at[3]])
@@ -79,7 +79,7 @@ func appendUUID(dst []byte, m *Message, draw uint64) []byte {
 	return append(dst, id.Derived(strconv.FormatUint(draw, 10)).String()...)
 }
 
-// integer draws an integer between its two arguments, inclusive.
+// integer builds the value {{int}}, which draws an integer between its two arguments, inclusive.
 func integer(args []parse.Node, _ Format) (value, error) {
 	var ends [2]int64
 	for i := range ends {
@@ -101,7 +101,7 @@ func integer(args []parse.Node, _ Format) (value, error) {
 	}, nil
 }
 
-// pick draws one of its string arguments.
+// pick builds the value {{pick}}, which draws one of its string arguments.
 func pick(args []parse.Node, f Format) (value, error) {
 	if len(args) == 0 {
 		return nil, errors.New(`want the strings to choose from, as in {{pick "a" "b"}}`)

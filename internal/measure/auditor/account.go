@@ -11,17 +11,19 @@ import (
 // Account is the auditor's count of the messages in each final state, with their sequence numbers.
 type Account struct{ figures []figure }
 
-// figure is one count of the account.
+// figure is one count of the account, such as "applied".
 type figure struct {
 	name string
 	n    int64
-	ids  []int64 // the counted messages; nil if not applicable
+	ids  []int64 // sequence numbers of the counted messages; nil if not applicable
 }
 
 // account computes the totals. A message counts under the first place that has it: effect log,
 // parking queue, other queues. A message in none of them is lost if the broker confirmed any
-// publish of it. Up to held such messages count as queued instead: the broker has that many, but
-// does not deliver them.
+// publish of it.
+//
+// The parameter held is the number of messages that the broker has but does not deliver. Up to that
+// many of the missing messages count as queued instead of lost.
 func (ev evidence) account(held int64) *Account {
 	a, missing := &Account{}, ev.missing()
 	late := min(held, int64(len(missing)))
@@ -79,7 +81,7 @@ func (a *Account) sum(b evidence, name string, of func(*message) int64) {
 	a.add(name, n, b.filter(func(m *message) bool { return of(m) > 0 }))
 }
 
-// String formats the common figures as one line.
+// String formats the counts that every run has as one line.
 func (a *Account) String() string {
 	var parts []string
 	for _, f := range a.figures[:commonFigures] {
@@ -88,10 +90,10 @@ func (a *Account) String() string {
 	return strings.Join(parts, ", ")
 }
 
-// commonFigures is the number of leading figures that every run has.
+// commonFigures is the number of counts, at the start of an account, that every run has.
 const commonFigures = 11
 
-// Diff compares the account with the run's own. It returns a readable line with the figures that
+// Diff compares the account with the run's own. It returns a readable line with the counts that
 // differ, or "" if none does.
 func (a *Account) Diff(r *result.Result) string {
 	theirs := figuresOf(r)
@@ -105,8 +107,9 @@ func (a *Account) Diff(r *result.Result) string {
 	return strings.Join(parts, ", ")
 }
 
-// resolveUnaudited counts as queued the messages that the run could not audit but the auditor
-// found, because the run does not claim that they are lost.
+// resolveUnaudited corrects the run's reported counts, in which countsOf treats unaudited messages
+// as lost. As many of those as the auditor found in queues move to "queued", because the run does
+// not claim that they are lost.
 func (a *Account) resolveUnaudited(theirs map[string]int64, doubtful int64) {
 	i := slices.IndexFunc(a.figures, func(f figure) bool { return f.name == "queued" })
 	found := min(max(0, a.figures[i].n-theirs["queued"]), doubtful)
@@ -114,10 +117,10 @@ func (a *Account) resolveUnaudited(theirs map[string]int64, doubtful int64) {
 	theirs["lost"] -= found
 }
 
-// maxSamples is the number of messages listed for a figure.
+// maxSamples is the maximum number of messages that Diff lists for one count.
 const maxSamples = 5
 
-// samples lists some messages of a figure that exceeds the run's own.
+// samples lists some of the counted messages, or returns "" if the run reported a higher count.
 func (f *figure) samples(theirs int64) string {
 	if f.n < theirs || len(f.ids) == 0 {
 		return ""

@@ -1,10 +1,10 @@
 // Package auditor builds an independent account of a run, to cross-check the run's own. It shares
-// no code with the ledger, the audit or the broker drivers: it reads a plain log of publishes, the
-// tables and the queues itself, and adds them up in the simplest way. A bug in either account shows
-// up as a difference.
+// no code with package ledger, the run's own audit or the broker drivers: it reads a plain log of
+// publishes, the tables and the queues itself, and adds them up in the simplest way. A bug in
+// either account shows up as a difference.
 //
 // It is designed for runs of a few thousand messages, which it keeps in memory. It does not support
-// retention in the parking queue or the inbox.
+// runs in which parked messages or inbox rows expire.
 package auditor
 
 import (
@@ -22,18 +22,18 @@ type Run struct {
 	Management  string      // address of its management API, with user and password
 	NATS        string      // NATS address with user and password, instead of AMQP and Management
 	Kafka       string      // Kafka address with user and password, instead of AMQP or NATS
-	AllowHosts  []string    // other hosts that the cluster may advertise
+	AllowHosts  []string    // hosts, besides the one in its address, that the Kafka cluster may advertise
 	SQS         string      // SQS address with key id and secret, instead of AMQP, NATS or Kafka
 	Credentials string      // credentials file, instead of the credentials in the address; optional
 	TLS         *tls.Config // for addresses that use TLS; nil trusts the system roots
 	Postgres    string      // address of the database
-	Schema      string
-	ID          string   // run id, as in the messages
-	Scope       string   // namespace: the virtual host, or the prefix of subjects, topics or queues
-	Queues      []string // queues that may hold the run's messages
-	Parking     string   // the parking queue; one of Queues
-	// Record calls each for every message with effects at the downstream that handlers call. It is
-	// nil without a downstream.
+	Schema      string      // schema of the run's tables
+	ID          string      // run id, as in the messages
+	Scope       string      // namespace: the virtual host, or the prefix of subjects, topics or queues
+	Queues      []string    // queues that may hold the run's messages
+	Parking     string      // the parking queue; one of Queues
+	// Record calls its argument for every message that had effects at the downstream service, which
+	// the handlers call. It is nil without a downstream.
 	Record func(each func(messageID string, effects int64))
 }
 
@@ -72,8 +72,8 @@ type evidence map[int64]*message
 type message struct {
 	offered, confirmed        bool  // according to the publish log
 	applied, refused, ignored int64 // number of rows of each kind in the effect log
-	claimed                   bool
-	ordered, unsent           bool // its order was written; its event is unsent in the outbox
+	claimed                   bool  // its id is in the inbox
+	ordered, unsent           bool  // its order was written; its event is unsent in the outbox
 	parked, queued            bool
 	effects                   int64 // number of effects at the downstream
 	intended                  bool  // its downstream effect is requested and pending

@@ -30,10 +30,10 @@ func NewLog(path string) *Log { return &Log{path: path} }
 
 const offered = "offered"
 
-// Arrived implements event.LoadObserver.
+// Arrived logs that a message was offered.
 func (l *Log) Arrived(e event.Arrival) { l.write(e.Seq, offered) }
 
-// Settled implements event.LoadObserver.
+// Settled logs the outcome of a publish.
 func (l *Log) Settled(e event.Settled) { l.write(e.Seq, e.Outcome.String()) }
 
 func (l *Log) write(seq int64, word string) {
@@ -62,7 +62,7 @@ func (l *Log) Close() error {
 	return err
 }
 
-// readLog reads a file that a Log has written.
+// readLog records which messages were offered and confirmed, from a file that a Log has written.
 func (ev evidence) readLog(path string) error {
 	file, err := os.Open(path)
 	if err != nil {

@@ -49,7 +49,7 @@ func (ev evidence) readQueues(ctx context.Context, r Run) (held int64, err error
 	if err == nil && len(ev.missing()) > 0 {
 		held, err = ev.waitForHeld(ctx, r, open, n)
 	}
-	for _, one := range open { // RabbitMQ 4.3 does not count a nack as a failed delivery
+	for _, one := range open { // requeue all deliveries; RabbitMQ 4.3 does not count a nack as a failed delivery
 		err = errors.Join(err, one.channel.Nack(0, true, true))
 	}
 	return held, err
@@ -121,9 +121,9 @@ func (ev evidence) drain(r Run, one reader) (n int64) {
 	}
 }
 
-// waitForHeld keeps consuming until the broker's counts are fresh, because delayed messages may
-// arrive meanwhile. It returns by how much the counts exceed the deliveries: the n earlier ones,
-// and any new ones.
+// waitForHeld returns how many messages the broker holds without delivering them: its total minus
+// all deliveries, including those received before the call. It first keeps consuming until the
+// broker's counts are fresh, because delayed messages may arrive meanwhile.
 func (ev evidence) waitForHeld(ctx context.Context, r Run, open []reader, n int64) (int64, error) {
 	more, err := ev.consume(ctx, r, open, int(statisticsLag/pollInterval))
 	if err != nil {

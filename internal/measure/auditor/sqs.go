@@ -28,7 +28,8 @@ const visibilityTimeout = 120
 
 // readSQS records the messages in SQS queues, and then makes them visible again. If confirmed
 // messages are missing, it also returns how many SQS holds without delivering them yet. That count
-// can lag by a minute, so it is trusted only after countsLag.
+// can lag by a minute, so readSQS reads the queues again and again until it is 0 or countsLag has
+// passed.
 func (ev evidence) readSQS(ctx context.Context, r Run) (held int64, err error) {
 	client, err := connectSQS(r)
 	if err != nil {
@@ -43,6 +44,7 @@ func (ev evidence) readSQS(ctx context.Context, r Run) (held int64, err error) {
 }
 
 const (
+	// countsLag is the maximum age of SQS's approximate counts, with a margin.
 	countsLag = 70 * time.Second
 	// sqsAttempts is the SDK's maximum number of attempts for a throttled request.
 	sqsAttempts = 10
@@ -78,7 +80,7 @@ func (ev evidence) readAllSQS(ctx context.Context, r Run, client *sqs.Client) (h
 func connectSQS(r Run) (*sqs.Client, error) {
 	at, err := url.Parse(strings.TrimPrefix(r.SQS, "sqs+"))
 	if err != nil {
-		return nil, errBadAddress // the parser quotes its input
+		return nil, errBadAddress // url.Parse's error would quote the secret
 	}
 	region := at.Query().Get("region")
 	if parts := strings.Split(at.Hostname(), "."); region == "" && len(parts) > 3 && parts[0] == "sqs" {
@@ -119,7 +121,7 @@ func sqsKey(user *url.Userinfo, path string) (aws.Credentials, error) {
 	}
 	data, err := textfile.ReadFile(path, maxKeyFile)
 	if err != nil || textfile.JSON(data, &file) != nil {
-		return aws.Credentials{}, errBadKeyFile // the parser may quote its input
+		return aws.Credentials{}, errBadKeyFile // the JSON error may quote the secret
 	}
 	if file.Credentials != nil {
 		file.key = *file.Credentials
@@ -127,8 +129,8 @@ func sqsKey(user *url.Userinfo, path string) (aws.Credentials, error) {
 	return aws.Credentials{AccessKeyID: file.AccessKeyID, SecretAccessKey: file.SecretAccessKey, SessionToken: file.SessionToken}, nil
 }
 
-// readQueue receives until a one-second poll is empty, and returns how many undelivered messages
-// remain.
+// readQueue records the messages of one queue, receiving until a one-second poll is empty, and then
+// makes them visible again. It returns how many more messages SQS counts than it delivered.
 func (ev evidence) readQueue(ctx context.Context, r Run, client *sqs.Client, at, queue string) (kept int64, err error) {
 	var receipts []*string
 	for {

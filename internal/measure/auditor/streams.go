@@ -48,7 +48,7 @@ func connectToNATS(r Run) (*nats.Conn, error) {
 	if at.Query().Get("tls_first") == "true" {
 		options = append(options, nats.TLSHandshakeFirst())
 	}
-	if password, _ := at.User.Password(); at.User != nil && password == "" { // a token
+	if password, _ := at.User.Password(); at.User != nil && password == "" { // a user without a password is a token
 		at.User = url.User(at.User.Username())
 	}
 	if r.Credentials != "" {
@@ -70,8 +70,8 @@ func credentialsOf(file string) (nats.Option, error) {
 	return nats.NkeyOptionFromSeed(file)
 }
 
-// readStream reads the messages in order. A message whose delay expires meanwhile reappears at the
-// end.
+// readStream records the messages of a stream in order. A delayed message that becomes due
+// meanwhile is not missed: it reappears at the end of the stream.
 func (ev evidence) readStream(ctx context.Context, r Run, api jetstream.JetStream, name string) error {
 	stream, err := api.Stream(ctx, name)
 	if err != nil {

@@ -59,8 +59,8 @@ func forEachRow(ctx context.Context, db *pgx.Conn, table, query string, into []a
 	return err
 }
 
-// readDownstream records the effects at the downstream. A message id ends with its sequence number,
-// in ten hexadecimal digits.
+// readDownstream records the effects at the downstream service that the handlers call. That service
+// knows messages by id, and an id ends with the sequence number in ten hexadecimal digits.
 func (ev evidence) readDownstream(r Run) {
 	if r.Record == nil {
 		return

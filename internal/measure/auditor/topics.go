@@ -22,9 +22,9 @@ import (
 	"spillway/internal/input/address"
 )
 
-// readTopics records the Kafka records that their groups have not finished, and leaves them there.
-// A group has finished everything before its committed offset, and the later offsets listed in the
-// commit's metadata.
+// readTopics records the Kafka records that their consumer or share groups have not finished, and
+// leaves them there. A consumer group has finished everything before its committed offset, and the
+// later offsets listed in the commit's metadata. Every record can be read, so held is always 0.
 func (ev evidence) readTopics(ctx context.Context, r Run) (held int64, err error) {
 	options, err := optionsOf(r)
 	if err != nil {
@@ -60,8 +60,8 @@ func (ev evidence) readTopics(ctx context.Context, r Run) (held int64, err error
 	return 0, ev.readUpTo(ctx, r, append(options, kgo.ConsumePartitions(from)), to, finished)
 }
 
-// finishedBy returns the records that the queues' groups have finished. Not every queue has a
-// group.
+// finishedBy returns the records that the queues' groups have finished, by recordKey. ends has the
+// end offset of each partition. Not every queue has a group.
 func finishedBy(ctx context.Context, admin *kadm.Client, r Run, ends map[string]int64) (map[string]bool, error) {
 	finished := map[string]bool{}
 	for _, queue := range r.Queues {
@@ -134,8 +134,9 @@ func recordKey(topic string, partition int32, offset int64) string {
 	return fmt.Sprintf("%s/%d/%d", topic, partition, offset)
 }
 
-// finishedAfter returns the later offsets that a commit's metadata lists as finished. In "7 1+2
-// 3+1", each pair is a gap and the number of finished records after it.
+// finishedAfter returns the offsets beyond the committed one that a commit's metadata lists as
+// finished. In "7 1+2 3+1", each pair is a number of unfinished records and the number of finished
+// records after them; words without "+" are ignored.
 func finishedAfter(offset int64, metadata string) (all []int64) {
 	for _, word := range strings.Fields(metadata) {
 		gap, length, pair := strings.Cut(word, "+")
@@ -180,7 +181,7 @@ func (ev evidence) readUpTo(ctx context.Context, r Run, options []kgo.Opt, to ma
 	return nil
 }
 
-// readFromTopic records a message of the run.
+// readFromTopic records the queue in which a Kafka record was found, if it is a message of the run.
 func (ev evidence) readFromTopic(r Run, m *kgo.Record) {
 	headers := map[string]string{}
 	for _, h := range m.Headers {
@@ -202,7 +203,7 @@ var (
 func optionsOf(r Run) ([]kgo.Opt, error) {
 	at, err := url.Parse(r.Kafka)
 	if err != nil {
-		return nil, errKafkaAddress // the parser quotes its input
+		return nil, errKafkaAddress // url.Parse's error would quote the password
 	}
 	if at.Port() == "" {
 		at.Host = net.JoinHostPort(at.Hostname(), "9092")

@@ -17,10 +17,11 @@ type advice struct {
 	set  []string // profile settings, as key=value
 }
 
+// put advises setting a profile key to a value.
 func (a *advice) put(key string, value any) { a.set = append(a.set, fmt.Sprintf("%s=%v", key, value)) }
 
-// raise advises setting a key to need, rounded up and capped at the key's range, if that exceeds
-// its current value. It returns the resulting value.
+// raise advises raising a profile key to the needed value, rounded up and capped at the key's
+// maximum, unless the current value is enough. It returns the resulting value.
 func (a *advice) raise(key string, current int, need float64) int {
 	fields := profile.Fields()
 	i := slices.IndexFunc(fields, func(f profile.Field) bool { return f.Path == key })
@@ -63,7 +64,8 @@ func (r *run) size(service float64) advice {
 }
 
 // sizeWith applies Little's law to each limit: slots = rate x holding time. A prefetch slot is held
-// for the service time plus the transit time, both in seconds.
+// for the service time plus the transit time, which runs from the end of a handler to the slot's
+// next delivery. Both are in seconds.
 func (r *run) sizeWith(service, transit float64) (a advice) {
 	w, rate, workers := &r.p.Workers, r.targetAttempts(), r.workers()
 	if math.IsNaN(service) { // no attempt has finished

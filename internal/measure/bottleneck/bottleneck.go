@@ -40,7 +40,7 @@ const (
 // finding is the result of a rule.
 type finding struct {
 	names    []string // every bottleneck that fits
-	unsure   bool     // unclear even with a single name
+	unsure   bool     // report "unclear" even if names has a single entry
 	evidence string
 	advice   advice
 	// byProfile is set if the limit follows from the profile's own delays and limits, so a CPU
@@ -48,11 +48,11 @@ type finding struct {
 	byProfile bool
 }
 
-// rule returns nil if it does not apply.
+// rule tests for one bottleneck. It returns nil if that bottleneck does not fit the run.
 type rule func(*run) *finding
 
 // Find returns what limited a run of the profile. It never returns nil. r.Findings must already
-// contain the warnings.
+// contain the run's warnings, because some of them, such as a CPU shortage, affect the answer.
 func Find(r *result.Result, p *profile.Profile) *result.Bottleneck {
 	if r.Stages == nil || r.Utilization == nil {
 		return unclear("The result has no stages, so it is unknown where messages waited.", "Run the profile again.")
@@ -79,7 +79,7 @@ func unclear(evidence, advice string) *result.Bottleneck {
 // findings applies the rules of each path on which messages waited. unexplained names the path with
 // the longest wait, if no rule fits it.
 func (r *run) findings() (found []*finding, unexplained string) {
-	if f := metastable(r); f != nil { // few messages finish then, so the stages are unreliable
+	if f := metastable(r); f != nil { // few messages finish in a retry storm, so the stages are unreliable
 		return []*finding{f}, ""
 	}
 	consumer := workerRules
@@ -149,7 +149,7 @@ func (r *run) conclude(f *finding, unexplained string) *result.Bottleneck {
 	if unexplained != "" {
 		doubts = append(doubts, "Messages waited even longer "+unexplained+", where nothing is saturated on average.")
 	}
-	if len(r.faultWindows(f)) > 0 { // the advice would rest on the same mixed figures
+	if len(r.faultWindows(f)) > 0 { // the advice would rest on the same data, which the fault distorts
 		f.advice = advice{}
 	}
 	set := r.valid(f.advice.set)

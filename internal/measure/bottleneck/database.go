@@ -14,8 +14,9 @@ func rowLock(m *run) *finding {
 	if !m.rowsContended() {
 		return nil
 	}
-	// A transaction holds its lock across one round trip. By the utilization law, that alone keeps
-	// a row busy for demand x round trip.
+	// With inbox.strategy "transaction", the row lock is held across one round trip to the
+	// database. That alone keeps a row locked for a share of the time equal to demand x round trip
+	// (the utilization law).
 	demand, acrossTrip := max(m.offered, m.attempts), m.p.Inbox.Strategy == strategyTransaction
 	f := &finding{
 		names: []string{result.BottleneckRowLock}, evidence: m.lockEvidence(), byProfile: acrossTrip && demand*m.delay(profile.TargetDatabase) >= dominant,
@@ -69,8 +70,8 @@ func databaseServer(m *run) *finding {
 	return nil
 }
 
-// serverContended reports whether most sessions are active, and at least one per CPU. The CPU count
-// of a remote server is unknown, and assumed.
+// serverContended reports whether most sessions are active, and at least one per CPU. A remote
+// server's number of CPUs is unknown, so a typical one is assumed.
 func (r *run) serverContended() bool {
 	const assumedCPUs = 8
 	cpus := assumedCPUs
@@ -104,8 +105,9 @@ func pool(m *run) *finding {
 	return nil
 }
 
-// poolLimits reports whether more connections would raise throughput. Batch lanes are always busy
-// under load, and are a limit only if the batches are full.
+// poolLimits reports whether more connections would raise throughput. With inbox.strategy "batch",
+// the lanes (batches written concurrently) are always busy under load, so they are a limit only if
+// the batches are full.
 func (r *run) poolLimits() bool {
 	if b := &r.p.Inbox.Batch; r.p.Inbox.Strategy == strategyBatch {
 		return r.attempts*r.databaseTime() >= saturated*float64(b.Lanes*b.Size)
@@ -115,8 +117,9 @@ func (r *run) poolLimits() bool {
 
 func (r *run) poolTime() float64 { return r.service * orZero(r.u.PoolWait) }
 
-// databaseDistance returns the round-trip time to a remote database, or 0 for a nearby one. On this
-// machine and without an injected delay, a long round trip is a wait for a CPU.
+// databaseDistance returns the round-trip time to a remote database, or 0 for a nearby one. A
+// database on the same machine as spillway counts as nearby unless a delay is injected: a long
+// round trip to it is a wait for a CPU.
 func (r *run) databaseDistance() float64 {
 	const nearby = 0.001 // seconds
 	trip := orZero(r.u.DatabaseRoundTripSeconds)

@@ -38,9 +38,10 @@ func (r *run) doubts(f *finding) (doubts []string) {
 	return doubts
 }
 
-// faultWindows returns the kinds of the faults that the finding does not account for.
+// faultWindows returns the kinds of the faults that may have distorted the measurements. It omits a
+// fault that the finding names as the bottleneck, or that lasts for nearly the whole load.
 func (r *run) faultWindows(f *finding) (kinds []string) {
-	if r.r.RetryStorm.Outcome == result.StormMetastable && slices.Equal(f.names, []string{result.BottleneckRetries}) { // observed after the fault
+	if r.r.RetryStorm.Outcome == result.StormMetastable && slices.Equal(f.names, []string{result.BottleneckRetries}) { // a metastable storm is observed after the fault has ended
 		return nil
 	}
 	for _, fault := range r.p.Faults {

@@ -13,7 +13,7 @@ var publisherRules = []rule{brokerAlarm, brokerFlow, confirmWindow, outboxRelay,
 // brokerAlarm applies if the broker blocked the publishers.
 func brokerAlarm(m *run) *finding {
 	blocked := orZero(m.u.BrokerBlocked)
-	if blocked < material/2 { // half, since catching up takes time as well
+	if blocked < material/2 { // half the usual share, because messages also wait while the publishers catch up
 		return nil
 	}
 	f := &finding{
@@ -78,9 +78,10 @@ const (
 	largeWindow = 256
 )
 
-// windowOrBroker distinguishes an undersized window from a saturated broker; both fill the window.
-// Network distance makes all round trips equally long, while queueing in the broker makes the
-// median much longer than the fastest.
+// windowOrBroker decides whether a full window (the confirm window or the prefetch) is too small,
+// or full because the broker is saturated. It returns the given finding about the window, one about
+// the broker, or one that names both. Network distance makes all round trips equally long, while
+// queueing in the broker makes the median much longer than the fastest.
 func (r *run) windowOrBroker(inFlight float64, window *finding) *finding {
 	fastest := latency(r.r.Latency.Confirm).Min
 	if window.byProfile || inFlight <= smallWindow || fastest >= saturated*r.roundTrip {
@@ -110,7 +111,7 @@ func outboxRelay(m *run) *finding {
 		claim := float64(o.Relays*o.Lanes) * rows / rate // Little's law
 		return &finding{
 			names: []string{result.BottleneckOutboxRelay}, advice: a,
-			byProfile: 2*m.delay(profile.TargetDatabase)+m.delay(profile.TargetBroker) >= dominant*claim, // claim, publish, mark
+			byProfile: 2*m.delay(profile.TargetDatabase)+m.delay(profile.TargetBroker) >= dominant*claim, // a batch makes three round trips: claim the rows, publish, mark them sent
 			evidence: fmt.Sprintf("Rows wait %s in the outbox. The relay publishes %s msg/s, in batches of at most %d rows that take %s each.",
 				formatSeconds(lag), number(rate), o.Batch, formatSeconds(claim)),
 		}
@@ -118,8 +119,8 @@ func outboxRelay(m *run) *finding {
 	return nil
 }
 
-// outboxWriters applies if messages wait for their order to commit. Why the transactions are slow
-// is not measured.
+// outboxWriters applies if messages wait for the producer's transaction that writes them to the
+// outbox. Why those transactions are slow is not measured, so the finding has two candidates.
 func outboxWriters(m *run) *finding {
 	wait := orZero(m.r.Stages.BeforePublish) - finite(latency(m.r.Latency.RelayLag).Mean)
 	if m.r.Publish.Orders == nil || wait < dominant*m.wait.publish || !m.behind {

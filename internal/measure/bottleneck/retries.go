@@ -27,8 +27,8 @@ func metastable(m *run) *finding {
 	}
 }
 
-// orRetries attributes a saturated resource to the retries, if it would suffice without them.
-// Otherwise there are two bottlenecks.
+// orRetries wraps the rule for a resource, for runs with many retries. If the resource would
+// suffice without the retries, the finding names them instead of it; otherwise it names both.
 func orRetries(resource rule) rule {
 	return func(m *run) *finding {
 		f := resource(m)

@@ -8,19 +8,19 @@ import (
 	"spillway/internal/result"
 )
 
-// run holds the figures of a result that the rules use. Times are in seconds, and rates per second.
-// An unknown figure is NaN, for which every comparison is false, so a rule must test for what it
-// needs, never for the negation.
+// run holds the measurements of a result that the rules use. Times are in seconds, and rates per
+// second. An unknown value is NaN, for which every comparison is false, so a rule must test for
+// what it needs, never for the negation.
 type run struct {
 	r *result.Result
 	u *result.Utilization
 	p *profile.Profile
 
 	seconds  float64 // length of the measured load
-	offered  float64
+	offered  float64 // rate of offered messages
 	done     float64 // rate of finished messages
 	retried  float64 // share of the attempts that were retried
-	attempts float64
+	attempts float64 // rate of attempts, including retries
 	ready    float64 // mean number of messages in the work queue
 	behind   bool    // the backlog grew, or messages were shed
 
@@ -29,8 +29,8 @@ type run struct {
 	roundTripMean float64
 	sessions      sessions
 
-	work float64 // processing time per message, without waits
-	wait struct{ publish, consume, retry float64 }
+	work float64                                   // processing time per message, without waits
+	wait struct{ publish, consume, retry float64 } // mean waits: before the queue, for the consumers, in retry delays
 }
 
 // sessions are mean numbers of PostgreSQL sessions.
@@ -47,7 +47,7 @@ func newRun(r *result.Result, p *profile.Profile) *run {
 		m.retried = float64(n.RetriesScheduled) / float64(n.RetriesScheduled+max(1, n.Applied+n.Refused+n.Ignored+n.Settled+n.Parked))
 	}
 	m.attempts = m.done / (1 - m.retried)
-	if m.ready = value(m.u.ReadyMean); m.u.ReadyMean == nil { // polls of a very distant broker time out
+	if m.ready = value(m.u.ReadyMean); m.u.ReadyMean == nil { // the queue depth is unknown: polls of a very distant broker time out
 		m.ready = m.done * value(r.Stages.Ready) // Little's law
 	}
 	_, fellBehind := r.FindingMessage(result.CodeFellBehind)
@@ -55,19 +55,20 @@ func newRun(r *result.Result, p *profile.Profile) *run {
 	m.service, m.roundTrip = latency(r.Latency.Service).Mean, latency(r.Latency.Confirm).P50
 	m.roundTripMean = latency(r.Latency.Confirm).Mean
 	m.splitTime()
-	if p.Load.BacklogOnly() { // all publishing preceded the load, with a full window
+	if p.Load.BacklogOnly() { // a backlog is published at full speed, so only the fastest confirm is a plain round trip
 		fastest := latency(r.Latency.Confirm).Min
 		m.roundTrip, m.roundTripMean, m.wait.publish = fastest, fastest, 0
 	}
 	return m
 }
 
-// splitTime sums the stages by path. Stages exclude messages that never finished, so the waits
-// observed during the load serve as a lower bound.
+// splitTime divides a message's mean time into r.work and the three waits of r.wait. The stages
+// omit messages that never finished and so can understate a wait; each wait is therefore at least
+// what the queue depth or the broker's blocking during the load implies.
 func (r *run) splitTime() {
 	s, p := r.r.Stages, r.p
 	handler, database := orZero(s.Handler), orZero(s.Database)
-	hidden := 0.0 // waits inside the handler
+	hidden := 0.0 // time that the stages count as work, but that is a wait
 	if r.sessions.locked > 0 {
 		hidden = database * r.sessions.locked / r.sessions.all
 	}
@@ -80,7 +81,7 @@ func (r *run) splitTime() {
 			hidden = max(0, handler-fastestWork(r.r))
 		}
 	}
-	producing := 0.0 // the producer's own transaction and the relay's claim, which even the fastest message took
+	producing := 0.0 // work before the publish: the producer's transaction and the relay's claim, as the fastest message took them
 	if r.r.Publish.Orders != nil {
 		producing = min(orZero(s.BeforePublish), max(0, finite(latency(r.r.Latency.Acceptance).Min-latency(r.r.Latency.Confirm).Min)))
 	}
@@ -89,7 +90,7 @@ func (r *run) splitTime() {
 	distance := max(finite(latency(r.r.Latency.Confirm).Min), r.delay(profile.TargetBroker))
 	inBroker := max(0, orZero(s.Broker)-2*distance) // excluding the network round trip
 	blocked := orZero(r.u.BrokerBlocked)
-	r.wait.publish = max(orZero(s.BeforePublish)-producing+inBroker, blocked*blocked*r.seconds/2) // that share of the messages waits for half of the block
+	r.wait.publish = max(orZero(s.BeforePublish)-producing+inBroker, blocked*blocked*r.seconds/2) // the blocked share of the messages waits, on average, for half of the blocked time
 	if r.r.Messages.Shed > 0 {
 		r.wait.publish = max(r.wait.publish, minWait)
 	}
@@ -101,8 +102,8 @@ func (r *run) splitTime() {
 	}
 }
 
-// countSessions classifies the wait events (PostgreSQL manual, "The Cumulative Statistics System",
-// wait event types).
+// countSessions sums the database's sessions by their wait events (PostgreSQL manual, "The
+// Cumulative Statistics System", wait event types).
 func countSessions(u *result.Utilization) sessions {
 	if u.DatabaseWaits == nil {
 		return sessions{math.NaN(), math.NaN(), math.NaN()}
@@ -120,7 +121,8 @@ func countSessions(u *result.Utilization) sessions {
 	return s
 }
 
-// workers returns the maximum number of built-in workers that received messages.
+// workers returns the peak number of built-in workers that could receive messages. In a Kafka
+// consumer group, that is at most one per partition.
 func (r *run) workers() float64 {
 	n := r.p.Workers.Count
 	if scaled := r.r.Signals.WorkersMax; scaled != nil {
@@ -172,8 +174,8 @@ func simulatedWork(p *profile.Profile) float64 {
 	return t.Seconds()
 }
 
-// delay returns the latency that the profile adds to each round trip to a target throughout the
-// load.
+// delay returns the latency that the profile adds, throughout the load, to each round trip to the
+// target: the broker or the database.
 func (r *run) delay(target string) float64 {
 	d := r.p.Network.Delay(target)
 	for _, f := range r.p.Faults {
@@ -208,6 +210,7 @@ func finite(x float64) float64 {
 	return x
 }
 
+// latency returns *l or, if it was not measured, a latency whose Min, Mean and P50 are NaN.
 func latency(l *result.Latency) result.Latency {
 	if l == nil {
 		return result.Latency{Min: math.NaN(), Mean: math.NaN(), P50: math.NaN()}

@@ -51,8 +51,9 @@ func (r *run) servicePrefetch() int {
 	return 0
 }
 
-// serviceCapacity applies if the service handles less than it is offered. Concurrency is named only
-// if the database, which all instances share, is mostly idle.
+// serviceCapacity applies if the service handles less than it is offered. Concurrency is the only
+// candidate if the database, which all instances share, is mostly idle; otherwise there are
+// several.
 func serviceCapacity(m *run) *finding {
 	if !m.behind && m.p.Load.Backlog == 0 {
 		return nil

@@ -50,8 +50,8 @@ func place(r *result.Result, s result.Stage) string {
 }
 
 // InProgress returns by how much the number of messages in progress grew during the measured load,
-// at the given rate per second. Such messages are unfinished at the end, but are no backlog: at 50
-// msg/s and a service time of 8 s, 400 messages are always in handlers (Little's law).
+// at the given rate per second. Such messages are unfinished at the end, but are not a backlog: at
+// 50 msg/s and a service time of 8 s, 400 messages are always in handlers (Little's law).
 func InProgress(r *result.Result, p *profile.Profile, rate float64) float64 {
 	transit := finite(latency(r.Latency.Confirm).Min)
 	work := fastestWork(r) // in a user's service, any longer time may be waiting

@@ -56,8 +56,8 @@ func serviceSlots(m *run) *finding {
 	}
 }
 
-// breaker applies if the circuit breaker was open for long. That is a symptom of failures, not a
-// limit in itself.
+// breaker applies if the circuit breaker was open for a significant share of the load. That is a
+// symptom of failures, not a limit in itself, so the finding names no bottleneck.
 func breaker(m *run) *finding {
 	open := orZero(m.r.Signals.BreakerOpenSeconds)
 	if open < material*m.seconds {
@@ -69,8 +69,8 @@ func breaker(m *run) *finding {
 	}
 }
 
-// shards applies to any sharded run: each shard is processed serially, and its utilization is not
-// measured.
+// shards applies to any sharded run. Each shard is processed serially and so may be the limit, but
+// its utilization is not measured, so the finding is unsure.
 func shards(m *run) *finding {
 	if !m.p.Sharded() {
 		return nil
@@ -174,8 +174,9 @@ func concurrency(m *run) *finding {
 	return f
 }
 
-// handlersFull reports whether there are too few handlers. Slow handlers take much of the load
-// phase to fill up, which lowers their mean utilization, so for them the utilization law decides.
+// handlersFull reports whether there are too few handlers. Very slow handlers take much of the load
+// phase to fill up, which lowers their mean utilization. For those it compares the demand (attempt
+// rate x service time) with the number of handlers instead.
 func (r *run) handlersFull() bool {
 	return r.busy() >= saturated || r.busy() >= dominant && r.service >= material*r.seconds && r.offered*r.service/(1-r.retried) >= r.handlers()
 }

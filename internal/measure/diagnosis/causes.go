@@ -49,8 +49,8 @@ const (
 	numCauses
 )
 
-// kinds has the finding code of each cause, and the problem that it explains. A risk has no
-// problem.
+// kinds has the finding code of each cause, and the problem that it explains. A cause that is only
+// a risk has no ledger.Problem.
 var kinds = [numCauses]struct {
 	code    string
 	problem ledger.Problem

@@ -13,7 +13,7 @@ type Audit struct {
 	Exceptions iter.Seq[ledger.Exception]
 	Bad        func(seq int64) bool // whether load.bad made the message invalid on purpose
 	Failing    ledger.Problem       // problems that exceed the profile's expect, and so fail the run
-	Refusals   *int64               // expect.without_effect
+	Refusals   *int64               // expect.without_effect: how many valid messages may have no effect; nil if not set
 	// Disruptions is the number of times that a fault may have closed the service's connections.
 	Disruptions int
 	// Healed is when the last fault ended. Later failures are not attributed to a fault.
@@ -31,7 +31,8 @@ type Diagnosis struct {
 	Failing bool   // it explains why the run fails
 }
 
-// crashThreshold is the number of releases, beyond those caused by faults, that counts as a crash loop.
+// crashThreshold is how often a message must be released, beyond the releases that faults explain,
+// to count as a crash loop. A delivery is released when its channel closes before an ack or reject.
 const crashThreshold = 2
 
 // Diagnose returns the defects that the evidence shows, most severe first, and then the risks.
@@ -70,7 +71,8 @@ func (r *Recorder) heldIdle(t *trail) bool {
 	return t.unsettled() && !t.has(ownCopy) && r.queues.at(t.queue).atStop.idle > 0
 }
 
-// join groups the harmed messages by cause.
+// join is the state of one Diagnose call: it joins the recorder's evidence with the audit, and
+// groups the messages with a problem by cause.
 type join struct {
 	*Recorder
 
@@ -79,7 +81,7 @@ type join struct {
 	waiting   map[string]int64     // stuck messages without a cause of their own, by queue
 	explained map[int64]bool       // looping messages that already have a cause
 	outputs   [maxPlaces + 1]int64 // by route: messages that were published to it, and took effect at their only delivery
-	refusals  int64                // valid messages without an effect that were delivered only once
+	refusals  int64                // likely business refusals: valid messages without an effect that were delivered only once
 }
 
 // group is the messages with one cause.
@@ -93,11 +95,14 @@ type group struct {
 	several  bool // the messages span several queues or routes
 }
 
-// outputThreshold is the number of healthy messages at which their route is taken to carry output
-// events, which reuse the id of the input message. A retry route may have a few: those whose commit
-// succeeded but returned an error.
+// outputThreshold tells the routes of a service's output events from those of its retries; both
+// reuse the id of the input message. A route carries output events if at least this many healthy
+// messages were published to it. A retry route may have a few too: those whose commit succeeded but
+// returned an error.
 const outputThreshold = 10
 
+// countOutputs fills healthyByRoute: it counts the messages that were delivered once, and subtracts
+// those with a problem.
 func (j *join) countOutputs() {
 	for _, t := range j.trails.All() {
 		if !t.has(deliveredAgain) {
@@ -111,8 +116,8 @@ func (j *join) countOutputs() {
 	}
 }
 
-// copied reports whether the service republished the message itself after its last delivery, rather
-// than an output event.
+// copied reports whether the service's publish after the message's last delivery was a copy of the
+// message, as for a retry, and not an output event.
 func (j *join) copied(t *trail) bool {
 	return t.copy == copyNacked || t.copy != noCopy && j.outputs[t.route] < outputThreshold
 }
@@ -220,7 +225,8 @@ func (j *join) whyCopyLost(t *trail) cause {
 
 func (j *join) crashed(t *trail) bool { return int(t.releases) >= j.audit.Disruptions+crashThreshold }
 
-// addLooping records a message, and how often it came back.
+// addLooping adds a message to the group of its cause and, if the cause is a loop, records how
+// often the message came back.
 func (j *join) addLooping(c cause, seq int64, t *trail) {
 	g := j.addToGroup(c, seq, t)
 	switch c {
@@ -272,7 +278,8 @@ func (j *join) addParked(seq int64, t *trail) {
 	}
 }
 
-// addStalled finds the queues whose messages wait for a consumer that is gone.
+// addStalled finds the queues whose messages wait for a consumer that is gone. It also drops the
+// group heldUnsettled if all its messages were handled and none waits behind them.
 func (j *join) addStalled() {
 	if held := &j.groups[heldUnsettled]; held.messages > 0 && held.messages == held.handled && j.countWaiting(held) == 0 {
 		*held = group{} // all work was done; the run reports the missing acks

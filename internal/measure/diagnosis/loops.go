@@ -3,8 +3,8 @@ package diagnosis
 import "time"
 
 const (
-	// maxLoops bounds the messages whose requeues are counted, to about 5 MiB. A loop shows in the
-	// first ones.
+	// maxLoops bounds the messages whose requeues are counted, to about 5 MiB. The first messages
+	// are enough to detect a loop.
 	maxLoops = 1 << 16
 	// loopThreshold is the number of requeues at which an unhandled message counts as looping.
 	loopThreshold = 3

@@ -19,8 +19,8 @@ const (
 	findCrash       = "find the crash in the service's log, and let a delivery limit dead-letter such a message"
 )
 
-// texts has the message of each cause. The first "; " starts the remedy. placeholders fills in the
-// names in braces.
+// texts has the message of each cause. The first "; " starts the remedy. The method placeholders
+// fills in the names in braces.
 var texts = [numCauses]string{
 	lostByAutoAck:     "{messages} lost from {queue} under auto-ack: the broker forgets a message on delivery, so a failed one never comes back; " + ackAfterCommit,
 	lostByAck:         "{messages} acked and lost from {queue}: the service acks before its commit, or after an error; ack after the commit, and retry or dead-letter a message that fails",
@@ -89,8 +89,8 @@ func (j *join) placeholders(g *group, c cause) *strings.Replacer {
 	)
 }
 
-// subject returns the number of messages in a group, with noun and verb. For harmed messages it
-// adds how many were invalid on purpose.
+// subject returns the start of a message, such as "3 messages were". If the group was harmed, and
+// not only at risk, it adds how many of them were invalid on purpose.
 func (g *group) subject(harmed bool) string {
 	noun, verb := " messages", " were"
 	if g.messages == 1 {
@@ -113,7 +113,7 @@ func when(condition bool, text string) string {
 	return ""
 }
 
-// clause replaces "; " in a name or reason, where it would end the message's headline.
+// clause replaces "; " in a name or reason, because the first "; " of a message starts its remedy.
 func clause(text string) string { return strings.ReplaceAll(text, "; ", ", ") }
 
 func number(n int64) string { return result.NumberText(float64(n)) }

@@ -65,7 +65,7 @@ func (c channel) closedBy(e *wiretap.Event) bool {
 // queueState is what the consumers of a queue were doing at one time.
 type queueState struct {
 	idle      time.Duration // time since the last settlement while deliveries are held; 0 unless stalled
-	full      int           // the prefetch limit, if it was exhausted
+	full      int           // the prefetch limit if the consumers have reached it, otherwise 0
 	abandoned time.Duration // time since the last consumer stopped
 	reason    string        // why the last consumer stopped
 }
@@ -170,7 +170,8 @@ func (qs *queues) settled(e *wiretap.Event) {
 	q.holdMax = max(q.holdMax, e.At.Sub(e.DeliveredAt))
 }
 
-// stalled reports whether the consumers have been idle for the longest delivery time plus grace.
+// stalled reports whether the consumers have been idle for the longest time that they took to
+// settle a delivery, plus grace.
 func (q *queue) stalled(now time.Time, grace time.Duration) bool {
 	return now.Sub(q.active) >= q.holdMax+grace
 }

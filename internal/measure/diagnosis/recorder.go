@@ -1,6 +1,7 @@
-// Package diagnosis identifies the defects of a user's service. A Recorder receives the wire
-// observer's events, and keeps a few bytes per message. After the audit, Diagnose joins them with
-// the harmed messages, so each diagnosis rests on evidence about its own messages.
+// Package diagnosis identifies the defects of a user's service. A Recorder receives the events of
+// the wire observer (package wiretap), a proxy between the service and the broker, and keeps a few
+// bytes per message. After the audit, Diagnose joins those events with the messages that were lost,
+// duplicated or stuck, so each diagnosis rests on evidence about its own messages.
 //
 // The package decides no verdict. If the wire observer missed traffic, it concludes nothing from
 // the absence of an event.
@@ -18,8 +19,9 @@ import (
 	"spillway/internal/measure/wiretap"
 )
 
-// maxAhead is how far a sequence number on the wire may be ahead of the load, since other instances
-// report their arrivals late. A higher number comes from a corrupt id, and must not grow the table.
+// maxAhead is how far a sequence number on the wire may exceed the highest one known to be due,
+// since other instances report their arrivals late. A higher number comes from a corrupt id, and
+// must not grow the table of trails.
 const maxAhead = 1 << 24
 
 // Recorder collects the evidence of one run. It is safe for concurrent use. It takes at most 8
@@ -31,7 +33,7 @@ type Recorder struct {
 
 	mu          sync.Mutex // guards all below
 	onWire      bool
-	blind       string // why some traffic was not parsed
+	blind       string // why some traffic was not observed; "" if all was
 	connections int64
 	trails      sparse.Table[trail]
 	republished sparse.Table[bool] // whether the producer published the message more than once
@@ -41,19 +43,20 @@ type Recorder struct {
 	stopped     bool // the run has started to stop the service
 }
 
-// NewRecorder returns a recorder for a service that is observed on the wire, or from outside.
+// NewRecorder returns a recorder. onWire is set if the service's broker connections pass through
+// the wire observer; otherwise only its queues and tables are seen.
 func NewRecorder(onWire bool) *Recorder {
 	return &Recorder{onWire: onWire, loops: loops{}, queues: queues{byName: map[string]*queue{}}, routes: routes{byAddress: map[address]*route{}}}
 }
 
-// Arrived implements event.LoadObserver.
+// Arrived tracks the highest sequence number that was due.
 func (r *Recorder) Arrived(e event.Arrival) {
 	if e.Seq > r.newest.Load() {
-		r.newest.Store(e.Seq) // a lost update is far below maxAhead
+		r.newest.Store(e.Seq) // a racing update may be lost, which is harmless next to maxAhead
 	}
 }
 
-// Sent implements event.LoadObserver.
+// Sent records which messages the producer published more than once.
 func (r *Recorder) Sent(e event.Sent) {
 	if !e.Republish || e.Seq < 0 {
 		return
@@ -63,7 +66,7 @@ func (r *Recorder) Sent(e event.Sent) {
 	r.republished.Set(e.Seq, true)
 }
 
-// Observe implements wiretap.Observer.
+// Observe records an event on one of the service's broker connections.
 func (r *Recorder) Observe(e *wiretap.Event) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -122,8 +125,9 @@ func (r *Recorder) published(e *wiretap.Event) {
 	r.trails.Set(e.Seq, t)
 }
 
-// Busy reports whether the service holds deliveries that it may still settle, that is, it has not
-// been idle for the longest delivery time plus grace.
+// Busy reports whether the service holds deliveries that it may still settle. It is assumed not to
+// settle them once it has been idle for the longest time that it took to settle a delivery, plus
+// grace.
 func (r *Recorder) Busy(now time.Time, grace time.Duration) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -6,7 +6,8 @@ import (
 	"spillway/internal/measure/wiretap"
 )
 
-// routes counts the service's publishes of the run's messages.
+// routes counts the service's publishes of the run's messages, by route: an exchange and a routing
+// key.
 type routes struct {
 	byAddress map[address]*route
 	used      []*route // indexed by id - 1
@@ -26,11 +27,11 @@ type route struct {
 	id placeID
 
 	published, confirmed, nacked, returned int64
-	confirming, mandatory                  bool // set if any publish had the option
+	confirming, mandatory                  bool // set if any publish used publisher confirms, or the mandatory flag
 	optional                               bool // set if any publish was not mandatory
 
 	lastSeen channel
-	failure  string // why the broker closed the lastSeen channel
+	failure  string // why the broker closed lastChannel
 }
 
 // count adds a publish or its response, and returns the route.

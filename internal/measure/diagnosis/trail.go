@@ -2,29 +2,30 @@ package diagnosis
 
 import "spillway/internal/measure/wiretap"
 
-// trail is what the wire showed of one message. Its counters saturate, which keeps the number of
-// distinct trails low, as sparse.Table requires.
+// trail is what the wire observer saw of one message. A "copy" is a publish of that message by the
+// service, as for a retry. The counters stop at maxCount, which keeps the number of distinct trails
+// low, as sparse.Table requires.
 type trail struct {
 	flags    flag
 	copy     copyState // state of the service's newest copy since the last delivery
 	queue    placeID   // queue of the last delivery
 	route    placeID   // route of the newest copy
 	held     uint8     // unsettled deliveries
-	releases uint8     // number of releases before the run stopped the service
+	releases uint8     // how often a channel closed while holding it, before the run stopped the service
 }
 
 type flag uint16
 
 const (
-	// These describe the last delivery.
+	// These describe the last delivery; deliver clears them.
 	autoAcked flag = 1 << iota
 	acked
 	rejected // rejected without requeue
 	requeued
-	released
+	released         // its channel closed before an ack or reject
 	ownCopy          // the delivery was a copy that the service had published
 	ackedUnconfirmed // acked while the service's copy had no confirm
-	copiedAfterAck
+	copiedAfterAck   // the service published its copy only after the ack
 
 	// These describe all deliveries.
 	delivered
@@ -32,9 +33,9 @@ const (
 	redelivered // redelivered by the broker, after a requeue or a closed channel
 	retried     // a copy came back
 	ackedEarly  // a copy came back whose original had been acked without a confirm
-	heldAtStop
+	heldAtStop  // released only because the run stopped the service
 
-	ofLastDelivery = delivered - 1
+	ofLastDelivery = delivered - 1 // mask of the first group
 )
 
 // copyState is the outcome of a publish by the service.
@@ -48,7 +49,7 @@ const (
 	copyReturned
 )
 
-// maxCount saturates the counters of a trail.
+// maxCount is the value at which the counters of a trail stop.
 const maxCount = 255
 
 func (t *trail) has(f flag) bool { return t.flags&f != 0 }
@@ -77,7 +78,7 @@ func (t *trail) deliver(e *wiretap.Event, queue placeID, republished bool) {
 	t.flags, t.queue, t.copy, t.route = next, queue, noCopy, 0
 }
 
-// settle ends a delivery. stopped is set if the run is stopping the service.
+// settle ends a delivery. stopping is set if the run is stopping the service.
 func (t *trail) settle(e *wiretap.Event, stopped bool) {
 	if t.held > 0 {
 		t.held--

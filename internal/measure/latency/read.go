@@ -25,8 +25,8 @@ func ReadLog(name string, from io.Reader) (*Recorder, error) {
 }
 
 // ReadIntervals is like ReadLog, and also calls visit for each interval. It passes the interval's
-// end, relative to the start of the first interval and so of the run, and its quantiles qs (see
-// Quantiles), which are nil for an empty interval.
+// end, as an offset from the start of the run (that of the first interval), and the interval's
+// quantiles qs (see Quantiles), which are nil for an empty interval.
 //
 // Intervals are decoded sparsely. With the library's own reader, which expands every count, a day
 // of logs takes minutes.

@@ -20,8 +20,8 @@ import (
 const (
 	// Max is the longest duration that is recorded; a longer one is counted in Overflows.
 	Max = time.Hour
-	// lowest is the histograms' unit. With 1 ns, three digits are exact from 1 µs up; with 1 µs,
-	// only from 1 ms up.
+	// lowest is the histograms' unit. With a unit of 1 ns, durations have three exact digits from 1
+	// µs up; a unit of 1 µs would give that only from 1 ms up.
 	lowest = int64(time.Nanosecond)
 	// digits is the number of significant decimal digits: a reported value is at most 0.1 % above
 	// the recorded one.
@@ -100,8 +100,8 @@ func (r *Recorder) Record(d time.Duration) {
 }
 
 // batchSize is the number of samples that are buffered before they are added to the histogram. The
-// counts of all recorders do not fit in the CPU cache together with the messages, so batching
-// improves locality. The saving is smaller than the variation between runs.
+// histograms of all recorders do not fit in the CPU cache together with the messages, so batching
+// improves locality, though by less than the variation between runs.
 const batchSize = 256
 
 // record is Record for a caller that holds the lock.

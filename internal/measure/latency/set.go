@@ -19,15 +19,15 @@ type Set struct {
 	event.NopLoad // arrivals and shed messages have no duration
 	event.NopWork
 
-	Confirm               *Recorder // confirm seen - sent, of the publish that was confirmed
-	Acceptance            *Recorder // confirm seen - scheduled
+	Confirm               *Recorder // from sent to confirm seen, of the publish that was confirmed
+	Acceptance            *Recorder // from due to confirm seen
 	AcceptanceUncorrected *Recorder // alias of Confirm
-	Sojourn               *Recorder // effect or refusal committed - scheduled
-	SojournUncorrected    *Recorder // effect or refusal committed - sent, of the publish by the producer
-	Service               *Recorder // COMMIT - handler start, of effects and refusals
-	ScheduleLag           *Recorder // sent - scheduled, of first publishes: the generator's own health
-	RelayLag              *Recorder // confirm seen - outbox row written
-	DelayError            *Recorder // delivered again - written to a retry tier - its TTL; warm-up included
+	Sojourn               *Recorder // from due to the commit of the effect or refusal
+	SojournUncorrected    *Recorder // from sent by the producer to the same commit
+	Service               *Recorder // from handler start to the same commit
+	ScheduleLag           *Recorder // from due to sent, of first publishes: how late the generator itself is
+	RelayLag              *Recorder // from outbox row written to confirm seen
+	DelayError            *Recorder // from written to a retry tier to delivered again, minus the tier's TTL; warm-up included
 
 	confirming *sync.Mutex // shared by Confirm and Acceptance
 	handling   *sync.Mutex // shared by Service and both sojourns
@@ -65,14 +65,14 @@ func (r *Recorder) isAliasOf(others []*Recorder) bool {
 	return slices.ContainsFunc(others, func(o *Recorder) bool { return o.samples == r.samples })
 }
 
-// Sent implements event.LoadObserver.
+// Sent records ScheduleLag.
 func (s *Set) Sent(e event.Sent) {
 	if !e.Warmup && !e.Republish && !e.Relayed {
 		s.ScheduleLag.Record(e.At - e.Scheduled)
 	}
 }
 
-// Settled implements event.LoadObserver.
+// Settled records Confirm and Acceptance, at a message's first confirm.
 func (s *Set) Settled(e event.Settled) {
 	if e.Warmup || e.Replay || e.Outcome != broker.Confirmed {
 		return
@@ -83,16 +83,16 @@ func (s *Set) Settled(e event.Settled) {
 	s.confirming.Unlock()
 }
 
-// Delivered implements event.WorkObserver.
+// Delivered records DelayError, for a message that comes back from a retry tier.
 func (s *Set) Delivered(e event.Delivered) {
 	if e.HasDelayError {
 		s.DelayError.Record(e.DelayError)
 	}
 }
 
-// Handled implements event.WorkObserver. A message without a sequence number was not scheduled by
-// this run, and has only a service time. A SentAt of 0 means unknown, since nothing is sent at
-// offset 0.
+// Handled records Service and both sojourn times. A message without a sequence number was not
+// scheduled by this run, and has only a service time. A SentAt of 0 means unknown, since nothing is
+// sent at offset 0.
 func (s *Set) Handled(e event.Handled) {
 	if e.Warmup || (e.Result != event.Applied && e.Result != event.Refused) {
 		return

@@ -82,8 +82,8 @@ func (r *Recorder) Buckets(bounds []time.Duration) (cumulative []uint64, count u
 	return cumulative, count, time.Duration(total)
 }
 
-// subBuckets is the number of counts per power of two: half of 2^11, the smallest number of steps
-// that holds three digits.
+// subBuckets is the number of histogram counts per power of two. Three digits need 2^11 steps, and
+// the lower half of those overlaps the previous power of two.
 const subBuckets = 1 << 10
 
 // indexOf returns the index of a duration's count, in the HdrHistogram layout with a unit of 1.
@@ -93,10 +93,10 @@ func indexOf(d time.Duration) int {
 	return magnitude*subBuckets + int(d>>magnitude)
 }
 
-// countAndSum returns the number of samples in counts, whose first element has index first, and
-// their sum in nanoseconds. As in the library, each sample counts as the midpoint of its range. The
-// library's iterators are too slow: a scrape per second is a large part of the observation
-// overhead.
+// countAndSum returns the number of samples in a part of a histogram's counts, and their sum in
+// nanoseconds. first is the index at which the part starts. As in the library, each sample counts
+// as the midpoint of its range. The library's iterators are too slow: with them, one scrape per
+// second is a large part of the observation overhead.
 func countAndSum(counts []int64, first int) (samples uint64, sum float64) {
 	for i, n := range counts {
 		if n == 0 {
@@ -112,7 +112,7 @@ func countAndSum(counts []int64, first int) (samples uint64, sum float64) {
 }
 
 // Shares splits the sorted samples into n equal parts and returns the mean of each, shortest first.
-// Their mean equals that of the samples. It returns nil without samples.
+// The mean of the result equals the mean of the samples. It returns nil without samples.
 func (r *Recorder) Shares(n int) []time.Duration {
 	samples := r.snapshot()
 	total := samples.TotalCount()

@@ -23,7 +23,8 @@ type Account struct {
 	// The final states. Each id has the first one that applies.
 	Applied, Refused, Ignored, Parked, Queued, Expired, Lost, NeverSent int64
 
-	// Orders and their events, in modes that publish through a database.
+	// Orders counts the rows that the producer committed to the orders table, in modes that publish
+	// through a database. Each order should have one event: the message that announces it.
 	Orders, OrdersWithoutEvent, EventsWithoutOrder int64
 
 	// Settled counts the ids that left the queues in a run that does not check effects. In such a
@@ -89,18 +90,19 @@ func (l *Ledger) Account(t *Truth) Account {
 // absent counts the messages that the audit did not find, although they were last reported as
 // waiting at the broker.
 type absent struct {
-	confirmed, others int64 // others were never confirmed, so they cannot be lost
+	confirmed, others int64 // by the outcome of their publish; only confirmed ones can be lost
 	samples           []int64
 }
 
 // creditUnreadable counts the messages that the broker holds, but that cannot be read, as queued.
-// Only their number is known, so it is matched against the messages last reported as waiting at the
-// broker:
+// Only their number is known, so it is compared with the number of absent messages that were last
+// reported as waiting at the broker:
 //
-//   - If it is lower, some of those are lost.
-//   - If it is higher, a worker may have died before reporting.
-//   - If it exceeds all missing messages, it includes duplicates, which could hide any number of
-//     losses. The count then proves nothing.
+//   - If fewer are unreadable, some of the absent ones are lost.
+//   - If more are unreadable, a worker may have died before it reported a retry, so the surplus may
+//     be other missing messages.
+//   - If more are unreadable than are missing at all, they include duplicates, which could hide any
+//     number of losses. The count then says nothing about which messages survived.
 //
 // Messages that may or may not be lost are counted as NotAudited.
 func (a *Account) creditUnreadable(waiting *absent, t *Truth) {
@@ -142,8 +144,9 @@ func (a *Account) creditUnread(t *Truth) {
 	}
 }
 
-// settle reclassifies lost messages as settled, or as queued up to the number of unreadable
-// messages at the broker.
+// settle reclassifies the lost messages of a run that does not check effects, where a message that
+// left the queues cannot be called lost. They count as queued up to the number of unreadable
+// messages at the broker, and the rest as Settled.
 func (a *Account) settle(t *Truth) {
 	a.Unreadable = min(t.unreadable, a.Lost)
 	a.Queued += a.Unreadable
@@ -246,6 +249,8 @@ func (a *Account) checkOrderEvent(s state, m mark, t *Truth) {
 	}
 }
 
+// check counts what is irregular about a message besides its final state: duplicate or missing
+// effects, and copies in several places.
 func (a *Account) check(seq int64, m mark) {
 	if m&markEffects != 0 {
 		a.DuplicateSamples = sample(a.DuplicateSamples, seq)

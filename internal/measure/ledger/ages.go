@@ -6,25 +6,25 @@ import (
 )
 
 // View is a snapshot of the ledger: the number of messages in each place, and the age of the
-// oldest. An age is 0 for an empty place, and Unknown for tiers that workers do not report; see
+// oldest. An age is 0 for an empty place, and UnknownAge for tiers that workers do not report; see
 // SetDepths.
 //
 // Ages are exact, except for the delay in reporting an event and, for messages back from a tier,
-// that tier's delay error. The broker cannot provide them: quorum queues report no age, and classic
-// queues only a timestamp in whole seconds.
+// the difference between the tier's actual and configured delay. The broker cannot provide ages:
+// quorum queues report none, and classic queues only a timestamp in whole seconds.
 type View struct {
 	At        time.Duration
 	Work      time.Duration            // oldest in the work queue, since it was sent or its tier's delay expired
 	Retry     time.Duration            // oldest in any tier
 	Parking   time.Duration            // oldest in the parking queue
 	Unsettled time.Duration            // oldest unsettled anywhere, since it was due
-	WorkBound time.Duration            // for a polled service: Work if nothing finished since the last poll; otherwise 0
-	Tiers     map[string]time.Duration // by nominal tier
-	InTier    map[string]int
-	Backlog   int // in the work queue, according to events
-	Held      int // delivered, unsettled
-	Pending   int // due, not known to be at the broker
-	RetryDebt int // waiting in the retry tiers
+	WorkBound time.Duration            // for a polled service, the upper bound of Work: as if nothing finished since the last poll; otherwise 0
+	Tiers     map[string]time.Duration // age of the oldest in each tier, by nominal name
+	InTier    map[string]int           // number of messages in each tier
+	Backlog   int                      // in the work queue, according to events
+	Held      int                      // delivered, unsettled
+	Pending   int                      // due, not known to be at the broker
+	RetryDebt int                      // waiting in the retry tiers
 
 	Unreported int // settled by a user's service, but not known to be done or parked
 
@@ -100,7 +100,7 @@ func age(now, since time.Duration) time.Duration {
 // DrainState is the input for deciding whether the queues have drained.
 type DrainState struct {
 	View    View
-	Ready   int           // messages ready in the work queues and tiers; Unread if the broker did not respond
+	Ready   int           // messages ready in the work queues and tiers; UnknownCount if the broker did not respond
 	IdleFor time.Duration // time since the last progress
 }
 
@@ -109,7 +109,7 @@ const Unread = -1
 
 // MinGracePeriod is how long the queues must be empty and idle before unsettled messages are given
 // up. It exceeds the time a dead letter takes from an expired tier to the work queue, during which
-// no queue shows it. If the broker delays redeliveries, that delay is added: no queue shows those
+// no queue shows it. If the broker delays redeliveries, New adds that delay: no queue shows those
 // messages either, and a worker that released a message or died with it reports no delay.
 const MinGracePeriod = 3 * time.Second
 

@@ -16,7 +16,7 @@ type counters struct {
 	offered, shed, first, republished      atomic.Int64
 	_                                      [cacheLine]byte
 	outcomes                               [broker.Unknown + 1]atomic.Int64
-	repeated                               atomic.Int64 // subset of the confirmed outcomes
+	repeated                               atomic.Int64 // subset of the confirmed outcomes: the message was already confirmed once
 	_                                      [cacheLine]byte
 	firstDeliveries, redelivered, distinct atomic.Int64
 	returned, released, acked              atomic.Int64
@@ -38,8 +38,8 @@ type Counts struct {
 	Publishes, Republished               int64 // writes by the producer; Republished excludes each message's first
 	Confirmed, Returned, Nacked, Unknown int64 // outcomes, per publish
 	Repeated                             int64 // subset of Confirmed: the message was already confirmed once
-	Delivered, Redelivered, Distinct     int64
-	Returns                              int64 // deliveries of retried messages
+	Delivered, Redelivered, Distinct     int64 // Distinct: messages delivered at least once
+	Returns                              int64 // deliveries after a message's first attempt
 	Applied, Refused, Duplicates         int64
 	Retried, Parked, Acked, Released     int64
 	Conflicts                            int64                         // attempts rolled back because of a concurrent update
@@ -47,7 +47,7 @@ type Counts struct {
 	Copies                               [broker.Unknown + 1]int64     // publishes by workers, by broker.Outcome
 	RetriedTo                            []int64                       // by tier; the last entry is for unknown tiers
 	ParkedFor                            map[string]int64              // by reason
-	RetriesPerMessage                    map[int]int64                 // finished messages, by their number of retries
+	RetriesPerMessage                    map[int]int64                 // number of retries -> finished messages that had that many
 }
 
 // Counts returns the current totals. They never decrease. They are not read atomically as a group,

@@ -6,10 +6,11 @@ import "time"
 const Unknown time.Duration = -1
 
 // QueueDepths are the broker's message counts, for consumers that report only completed messages.
-// The counts carry no ids, so the records have all of these messages in the work queue.
+// The counts carry no ids, so the ledger's records show every unfinished message as in the work
+// queue, and the counts correct only the totals of a View.
 type QueueDepths struct {
 	Ready  int            // in the work queue
-	Held   int            // unacked; the ledger's grace period exceeds this count's staleness
+	Held   int            // delivered and unacked; the count may be stale, by less than the ledger's grace period
 	Tiers  map[string]int // waiting for their next attempt, by nominal tier
 	Parked int            // parked messages that no event has reported
 
@@ -26,9 +27,9 @@ func (d *QueueDepths) Waiting() int {
 }
 
 // SetDepths records the broker's counts. Once all queues have been empty for the grace period,
-// unfinished messages are considered gone. If effects are unchecked, no message is ever reported as
-// finished and the consumers always hold some, so messages are gone as soon as the queues are
-// empty. After the first call, Emptied has no effect, because it covers only the work queue.
+// unfinished messages are considered gone. With CountsOnly, no message is ever reported as finished
+// and the consumers always hold some, so it is enough that no message is ready or in a tier. After
+// the first call, Emptied has no effect, because it covers only the work queue.
 func (l *Ledger) SetDepths(at time.Duration, d QueueDepths) {
 	if d.Waiting() > 0 {
 		l.lastQueued.Store(int64(at))
@@ -60,9 +61,9 @@ func (v *View) distribute(d *QueueDepths) {
 	v.Held, v.Retry = take(d.Held), Unknown
 }
 
-// Keep records that at most n messages are still outstanding, for consumers that do not
-// report completions. Their ids are unknown, so the oldest messages are marked done. It must not be
-// called concurrently.
+// Keep keeps at most n messages in the backlog, and marks the others done. It is for consumers that
+// do not report completions, where only the number of outstanding messages is known, so it assumes
+// that the oldest finished first. It must not be called concurrently.
 func (l *Ledger) Keep(n int, now time.Duration) {
 	emptied := time.Duration(l.emptied.Load())
 	open := l.scan(now, emptied).backlog
@@ -71,10 +72,10 @@ func (l *Ledger) Keep(n int, now time.Duration) {
 			switch r.place {
 			case ready:
 				r.finish(1, reportedDone)
-				if r.due >= emptied { // otherwise it is already gone and not counted in open
+				if r.due >= emptied { // otherwise it is already gone, and was not counted in backlog
 					open--
 				}
-			case unseen, pending: // later messages wait for this one
+			case unseen, pending: // not at the broker yet: stop, and resume here at the next call
 				more = false
 			}
 		})

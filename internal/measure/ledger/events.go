@@ -9,8 +9,10 @@ import (
 // events at the broker do not match.
 var ErrEvents = errors.New("refused messages, their outbox rows and their events at the broker do not match")
 
-// Events collects, by id, the outgoing refusal events that the audit finds on the servers. It takes
-// about 50 bytes per event. The zero value is ready to use. It is not safe for concurrent use.
+// Events collects, by id, the refusal events that the audit finds on the servers. A worker that
+// refuses a message writes such an event to its outbox, and a relay publishes it; they are
+// unrelated to package event. Events takes about 50 bytes per event. The zero value is ready to
+// use. It is not safe for concurrent use.
 type Events struct {
 	found   map[[16]byte]eventMark
 	account EventsAccount

@@ -29,15 +29,16 @@ const (
 	Unacked
 )
 
-// Exception is a message with at least one Problem.
+// Exception is a message that did not end normally: it has at least one Problem.
 type Exception struct {
 	Seq      int64
 	Problems Problem
 	Queues   []string // where the audit found it
 }
 
-// Exceptions returns the exceptions in sequence order. a must be the account of t. If the account
-// knows how many absent messages are lost, but not which, they are NotAudited.
+// Exceptions returns the messages with a problem, in sequence order. The account must be the one
+// built from t. If it knows how many absent messages are lost, but not which, they are all
+// NotAudited.
 func (l *Ledger) Exceptions(t *Truth, a Account) iter.Seq[Exception] {
 	names := slices.Sorted(maps.Keys(t.queues))
 	return func(yield func(Exception) bool) {
@@ -61,7 +62,7 @@ func (l *Ledger) Exceptions(t *Truth, a Account) iter.Seq[Exception] {
 func (l *Ledger) problems(seq int64, t *Truth, a *Account) Problem {
 	m := t.marks.At(seq)
 	p := m.problems()
-	if t.databaseUnread { // a claim without an effect proves nothing if the database was not read
+	if t.databaseUnread { // without the database, it is unknown whether an effect is missing
 		p &^= WithoutEffect
 	}
 	if p == 0 && m&markHandled != 0 { // fast path: avoids locking the page

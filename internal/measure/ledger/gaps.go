@@ -4,11 +4,12 @@ package ledger
 // them. The zero value is the empty set.
 type Gaps uint8
 
-// The groups of measurements.
+// The groups of measurements. Each comment lists what is unavailable.
 const (
-	// NoDeliveries: deliveries, retries and returns, and so amplification and storm size.
+	// NoDeliveries: deliveries, retries and deliveries of retries, and so amplification and storm
+	// size.
 	NoDeliveries Gaps = 1 << iota
-	// NoAcks: settled deliveries.
+	// NoAcks: the number of deliveries that the consumer settled with the broker.
 	NoAcks
 	// NoEffects: applied messages.
 	NoEffects

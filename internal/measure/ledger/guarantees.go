@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// The guarantees. Each error text defines its violation.
+// Violations of the guarantees that a run checks.
 var (
 	// ErrLost: the broker confirmed a message that is not applied, refused, parked, queued or
 	// expired.
@@ -33,8 +33,8 @@ type Allowance struct {
 }
 
 // Violations returns an error for each guarantee that is violated beyond the allowance. Each wraps
-// its sentinel and lists sample sequence numbers. If a place could not be read, absence proves
-// nothing, but a duplicate effect still does.
+// its sentinel and lists sample sequence numbers. If a place could not be read, no message counts
+// as lost, but duplicate effects are still reported.
 func (a *Account) Violations(allowed Allowance) []error {
 	var errs []error
 	add := func(found, allowance int64, guarantee error, samples []int64) {

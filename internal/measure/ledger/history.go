@@ -2,9 +2,9 @@ package ledger
 
 import "time"
 
-// History records each message at the time it finished. For a user's service that time arrives
-// later, from a polled query, so the ages and rates sampled during a run are corrected from the
-// History afterwards. It is not safe for concurrent use; call NewHistory.
+// History records when each message was due and when it finished. For a user's service the finish
+// time arrives late, from a polled query, so the ages and rates sampled during a run are corrected
+// from the History afterwards. Create it with NewHistory. It is not safe for concurrent use.
 type History struct {
 	// Undated is set if some messages were recorded with the poll time instead of their finish
 	// time. Ages are then only upper bounds, and are not reported.
@@ -14,13 +14,13 @@ type History struct {
 	slots   []slot        // indexed by finish time
 	open    time.Duration // earliest due time of the unfinished messages
 	longest time.Duration // maximum time from due to finish
-	sealed  bool
+	sealed  bool          // Age has been called
 }
 
 // slot summarises the messages that finished in one interval.
 type slot struct {
 	due         time.Duration // earliest due time; once sealed, includes all later slots
-	ended, done int32
+	ended, done int32         // ended: finished in any way; done: those recorded with Done
 }
 
 // Slots are 10 ms wide for the first 2.9 hours, which take 16 MiB. Then their width doubles as

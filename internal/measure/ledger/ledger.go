@@ -8,9 +8,9 @@
 // Records are stored in pages of 4096, each with its own lock. A fully settled page is compacted to
 // one byte per message, or to a single byte if all ended alike. Memory is therefore bounded by the
 // unsettled messages plus one byte per message offered, and in a run without failures by the
-// unsettled messages alone. With a map, finding the oldest message ten times a second would need a
-// full scan. The cost of pages is that one unsettled message pins 128 KiB. The ledger never blocks
-// on I/O.
+// unsettled messages alone. With a map instead of pages, finding the oldest message ten times a
+// second would need a full scan. The cost of pages is that one unsettled message pins 128 KiB. The
+// ledger never blocks on I/O.
 package ledger
 
 import (
@@ -35,9 +35,9 @@ const maxPages = 1 << 18
 // event.WorkObserver and is safe for concurrent use.
 type Ledger struct {
 	tiers       []string
-	tier        map[string]uint16 // name -> index; read-only after New
-	gracePeriod time.Duration
-	countAge    time.Duration // maximum staleness of the counts passed to Emptied
+	tier        map[string]uint16 // tier name -> index in tiers; read-only after New
+	gracePeriod time.Duration     // see View.GracePeriod
+	countAge    time.Duration     // maximum staleness of the counts passed to Emptied
 
 	mu       sync.Mutex              // held to add a page; guards reopened
 	pages    atomic.Pointer[[]*page] // replaced on growth, so that events can read it without a lock
@@ -51,7 +51,7 @@ type Ledger struct {
 	scanned int        // number of pages scanned at least once
 
 	keepNext int64        // first sequence number that Keep has not visited
-	emptied  atomic.Int64 // offset in ns; messages ready before it have left the queue
+	emptied  atomic.Int64 // offset in ns; a message that was ready before this time is considered gone; see Emptied
 
 	depths     atomic.Pointer[QueueDepths] // nil if workers report every message
 	lastQueued atomic.Int64                // offset in ns at which the broker last counted a waiting message
@@ -59,9 +59,10 @@ type Ledger struct {
 	polled func() PollState // nil without a user's service
 }
 
-// New returns an empty ledger. tiers are the nominal names of the retry tiers. retention is the
-// message TTL of the parking queue, or 0 for none. delayed is the longest time a message can be
-// missing from all counts, because the broker delays a redelivery or counts unacked messages late.
+// New returns an empty ledger. tiers are the nominal names of the retry tiers, such as "5s".
+// retention is the message TTL of the parking queue, or 0 for none. maxUncounted is the longest
+// time a message can be missing from all of the broker's counts, because the broker delays a
+// redelivery or counts unacked messages late; it extends MinGracePeriod.
 func New(tiers []string, retention, delayed time.Duration) *Ledger {
 	index := make(map[string]uint16, len(tiers))
 	for i, name := range tiers {
@@ -73,19 +74,20 @@ func New(tiers []string, retention, delayed time.Duration) *Ledger {
 	return l
 }
 
-// Arrived implements event.LoadObserver.
+// Arrived records that a message became due.
 func (l *Ledger) Arrived(e event.Arrival) {
 	l.counts.offered.Add(1)
 	l.update(e.Seq, func(r *record) { r.arrive(e.Scheduled) })
 }
 
-// Shed implements event.LoadObserver.
+// Shed records that the producer dropped a message without sending it.
 func (l *Ledger) Shed(seq int64, _ time.Duration) {
 	l.counts.shed.Add(1)
 	l.update(seq, func(r *record) { r.shed() })
 }
 
-// Sent implements event.LoadObserver. It only counts; Settled updates the message's record.
+// Sent counts a publish by the producer. The message's record changes only with the outcome; see
+// Settled.
 func (l *Ledger) Sent(e event.Sent) {
 	if e.Republish {
 		l.counts.republished.Add(1)
@@ -94,7 +96,7 @@ func (l *Ledger) Sent(e event.Sent) {
 	}
 }
 
-// Settled implements event.LoadObserver.
+// Settled records the outcome of a publish by the producer.
 func (l *Ledger) Settled(e event.Settled) {
 	l.counts.outcomes[e.Outcome].Add(1)
 	if e.Replay && e.Outcome == broker.Confirmed {
@@ -103,7 +105,7 @@ func (l *Ledger) Settled(e event.Settled) {
 	l.update(e.Seq, func(r *record) { r.settle(&e) })
 }
 
-// Delivered implements event.WorkObserver.
+// Delivered records that a worker holds a message.
 func (l *Ledger) Delivered(e event.Delivered) {
 	if e.Redelivered {
 		l.counts.redelivered.Add(1)
@@ -120,7 +122,7 @@ func (l *Ledger) Delivered(e event.Delivered) {
 	}
 }
 
-// Handled implements event.WorkObserver.
+// Handled counts the result of an attempt, and finishes the message unless the attempt failed.
 func (l *Ledger) Handled(e event.Handled) {
 	l.counts.handled[e.Result].Add(1)
 	if e.Conflict {
@@ -133,7 +135,7 @@ func (l *Ledger) Handled(e event.Handled) {
 	}
 }
 
-// Retried implements event.WorkObserver.
+// Retried records that a message waits in a retry tier.
 func (l *Ledger) Retried(e event.Retried) {
 	tier, known := l.tier[e.Tier]
 	counted := len(l.tiers)
@@ -144,7 +146,7 @@ func (l *Ledger) Retried(e event.Retried) {
 	l.update(e.Seq, func(r *record) { r.retry(tier, e.Attempt, e.At, e.At+e.Delay) })
 }
 
-// Parked implements event.WorkObserver.
+// Parked records that a message ended in the parking queue.
 func (l *Ledger) Parked(e event.Parked) {
 	l.parking.add(e)
 	l.finish(e.Seq, e.Attempt, reportedParked)
@@ -157,10 +159,11 @@ func (l *Ledger) Redriven(seq int64, at time.Duration) {
 	l.update(seq, func(r *record) { r.redrive(at) })
 }
 
-// Risked implements event.WorkObserver.
+// Risked records that a delivery was acked before its work was done, as with auto-ack, so the
+// broker will not redeliver it.
 func (l *Ledger) Risked(seq int64, _ time.Duration) { l.update(seq, (*record).risk) }
 
-// Released implements event.WorkObserver.
+// Released records that a worker gave up a delivery without finishing it.
 func (l *Ledger) Released(e event.Released) {
 	l.counts.released.Add(1)
 	l.update(e.Seq, func(r *record) { r.release(e.At) })
@@ -182,10 +185,10 @@ func (l *Ledger) Emptied(at time.Duration) {
 	}
 }
 
-// Acked implements event.WorkObserver.
+// Acked counts deliveries that the workers acked.
 func (l *Ledger) Acked(n int, _ time.Duration) { l.counts.acked.Add(int64(n)) }
 
-// Republished implements event.WorkObserver.
+// Republished counts the outcome of a worker's publish of a retry or parking copy.
 func (l *Ledger) Republished(outcome broker.Outcome, _ time.Duration) {
 	l.counts.copies[outcome].Add(1)
 }
@@ -220,7 +223,7 @@ func (l *Ledger) page(i int) *page {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	pages := l.table()
-	for len(pages) <= i { // appends beyond the length that readers see
+	for len(pages) <= i { // safe without a copy: readers never look beyond the length that they loaded
 		pages = append(pages, newPage())
 	}
 	l.pages.Store(&pages)

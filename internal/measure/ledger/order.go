@@ -2,7 +2,8 @@ package ledger
 
 import "fmt"
 
-// Order counts the events that the audit found applied out of sequence.
+// Order counts the messages that the audit found applied out of sequence. Each message carries a
+// version of the entity that it changes, and the versions should be applied in ascending order.
 type Order struct {
 	Backwards int64 // changes to a version at or below the previous one
 	Skipped   int64 // changes that skipped versions
@@ -26,8 +27,8 @@ func (o *Order) Changed(seq int64, backwards bool) {
 	}
 }
 
-// Ignored records a message that was ignored although it was published only once, and therefore in
-// order.
+// Ignored records an overtaken message: one that was ignored as outdated, although it was published
+// only once and so reached its shard in order.
 func (o *Order) Ignored(seq int64) {
 	o.Overtaken++
 	if o.RequireShardOrder {

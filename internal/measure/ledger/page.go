@@ -7,12 +7,13 @@ import (
 	"time"
 )
 
-// never is the minimum of an empty set of times.
+// never is later than any real time, and stands for "none" in a minimum of times.
 const never = time.Duration(math.MaxInt64)
 
-// page holds the records of pageSize consecutive messages. Once all are closed, it is compacted to
-// one byte each, or to a single byte if all ended alike, as they do in a run without failures. A
-// message that is reopened after that gets its own record until it closes again.
+// page holds the records of pageSize consecutive messages. Once all are closed (no more events are
+// expected), it is compacted to one byte each, or to a single byte if all ended alike, as they do
+// in a run without failures. A message that is reopened after that, as by a redrive, gets its own
+// record until it closes again.
 type page struct {
 	active bool // listed in Ledger.active; guarded by Ledger.scanMu
 
@@ -29,10 +30,10 @@ type page struct {
 // pageSummary is a snapshot of the ages and counts of one page.
 type pageSummary struct {
 	unsettled  time.Duration // earliest due time of the unsettled messages, or never
-	ready      time.Duration // earliest entry into the work queue
+	ready      time.Duration // earliest entry into the work queue, of the messages in it
 	nextDue    time.Duration // when the next message leaves its tier, which makes the summary stale
-	readySince time.Duration // earliest record.due in the work queue; stale if the queue was empty since
-	inFlight   int           // pending: due and not known to be at the broker
+	readySince time.Duration // earliest record.readyAt in the work queue; the summary is stale once Ledger.goneBefore passes it
+	inFlight   int           // due, and not known to be at the broker
 	backlog    int           // in the work queue
 	held       int
 	tiers      []tierSummary // up to the last tier that has a message
@@ -97,7 +98,7 @@ func (p *page) reopen(i int, change func(*record)) (reopened bool) {
 	return false
 }
 
-// at returns a state of a compacted page. The caller holds the lock.
+// at returns the state of the i-th message of a compacted page. The caller holds the lock.
 func (p *page) at(i int) state {
 	if len(p.compact) == 1 {
 		return p.compact[0]
@@ -105,7 +106,7 @@ func (p *page) at(i int) state {
 	return p.compact[i]
 }
 
-// put replaces a state of a compacted page. The caller holds the lock.
+// put replaces the state of the i-th message of a compacted page. The caller holds the lock.
 func (p *page) put(i int, s state) {
 	if p.at(i) == s {
 		return
@@ -116,8 +117,9 @@ func (p *page) put(i int, s state) {
 	p.compact[i] = s
 }
 
-// countClosed counts a record that has closed or, though that has never been observed, reopened. It
-// compacts the page when the last record closes. The caller holds the lock.
+// countClosed updates the number of closed records after one has closed or, if closed is false,
+// reopened, which has never been observed. It compacts the page when the last record closes. The
+// caller holds the lock.
 func (p *page) countClosed(closed bool) {
 	if !closed {
 		p.closed--
@@ -161,8 +163,9 @@ func (p *page) state(i int) state {
 	}
 }
 
-// summary returns the page's summary at now. It is cached until a record changes or a tier's delay
-// expires. done is true for a compacted page without reopened messages.
+// summary returns the page's summary at the given time, without the ready messages that count as
+// gone (see Ledger.goneBefore). It is cached until a record changes or a tier's delay expires. done
+// is true for a compacted page without reopened messages.
 func (p *page) summary(now, emptied time.Duration) (s pageSummary, done bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -211,8 +214,8 @@ func (s *pageSummary) add(r *record, now, emptied time.Duration) {
 	}
 }
 
-// addWaiting adds a message that was sent to a tier. Past its due time, it counts as in the work
-// queue, although the broker may still be moving it there.
+// addWaiting adds a message that was sent to a tier. Once the tier's delay has expired, it counts
+// as in the work queue, although the broker may still be moving it there.
 func (s *pageSummary) addWaiting(r *record, now time.Duration) {
 	if now >= r.due {
 		s.backlog++

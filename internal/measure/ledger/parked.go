@@ -8,7 +8,8 @@ import (
 	"spillway/internal/event"
 )
 
-// parkingQueue models the parking queue from events. Parking is rare enough to use a lock.
+// parkingQueue models the parking queue from events. Parking is rare, so a single lock costs
+// little.
 type parkingQueue struct {
 	retention time.Duration // message TTL; 0 for none
 
@@ -36,8 +37,8 @@ func (q *parkingQueue) add(e event.Parked) {
 	}
 }
 
-// redrive records that a copy was redriven. The copy may be unknown, if the broker parked it at a
-// delivery limit that the workers did not know.
+// redrive records that a copy was moved back to the work queue. The copy may be unknown, if the
+// broker parked it at a delivery limit that the workers did not know.
 func (q *parkingQueue) redrive(seq int64) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

@@ -36,7 +36,8 @@ func (t *Truth) StoredIn(queue string, seq int64, where Place) {
 func (t *Truth) QueuesRead() { t.queuesRead = true }
 
 // queueCounts returns the queues with parked or queued messages, sorted by name, or nil if the
-// queues were not read.
+// queues were not read. As in the Account, a handled message is not counted, and a parked one only
+// in the parking queue.
 func (t *Truth) queueCounts() []QueueCount {
 	if !t.queuesRead {
 		return nil

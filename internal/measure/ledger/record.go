@@ -15,7 +15,7 @@ const (
 	pending               // due, but not at the broker
 	ready                 // in the work queue
 	held                  // delivered, unsettled
-	waiting               // in a retry tier, until due
+	waiting               // in a retry tier, until readyAt
 	finished              // applied, refused, parked, undeliverable, or lost with its worker
 )
 
@@ -35,7 +35,7 @@ const (
 type record struct {
 	scheduled      time.Duration // when it was due, or last redriven
 	entered        time.Duration // when it entered its place; for ready, the work queue
-	due            time.Duration // waiting: when the tier's delay expires; ready: since when it has been queued continuously
+	due            time.Duration // in a tier: when the delay expires; in the work queue: since when it has been there continuously
 	tier           uint16
 	place          place
 	attempt        uint8 // the last attempt delivered, capped
@@ -52,7 +52,7 @@ const (
 	wasShed                     // never sent
 	delivered                   // delivered at least once
 	counted                     // its retries have been counted
-	risked                      // settled before its work is done: lost if the worker dies
+	risked                      // acked before its work is done: lost if the worker dies
 	awaited                     // settled by a user's service; a result or redelivery may follow
 )
 
@@ -79,9 +79,9 @@ func (r *record) shed() {
 }
 
 // settle records the outcome of a publish. One confirm makes the broker responsible for the
-// message, whatever happens to its other publishes. A confirmed publish entered the queue after it
-// was sent. A worker may receive the message before the confirm arrives; until then, its entry time
-// is its due time.
+// message, whatever happens to its other publishes. The time of entry into the work queue is taken
+// to be when the confirmed publish was sent. A worker may receive the message before the confirm
+// arrives; until the confirm, the entry time is the due time.
 func (r *record) settle(e *event.Settled) {
 	if r.outcome != broker.Confirmed {
 		r.outcome = e.Outcome
@@ -123,12 +123,12 @@ func (r *record) retry(tier uint16, attempt int, at, due time.Duration) {
 	r.place, r.tier, r.entered, r.due = waiting, tier, at, due
 }
 
-// risk records that the broker will not redeliver a held message.
+// risk records that a held message was acked early, so the broker will not redeliver it.
 func (r *record) risk() { r.set(risked, r.place == held) }
 
-// release records that a worker gave up a held message. It returns to the work queue with its
-// original entry time. If it was already settled with the broker, it is gone until the producer
-// publishes it again.
+// release records that a worker gave up a held message. The message goes back to the work queue
+// with its original entry time. If it was already acked, it is gone until the producer publishes it
+// again.
 func (r *record) release(at time.Duration) {
 	switch {
 	case r.place != held:
@@ -141,8 +141,9 @@ func (r *record) release(at time.Duration) {
 	}
 }
 
-// settleByService records that a user's service settled the message with the broker. If it is
-// redelivered, it keeps its earlier times.
+// settleByService records that a user's service acked or rejected the message. If moreExpected is
+// set, the record stays open for a result or a redelivery. A redelivered message keeps its earlier
+// times.
 func (r *record) settleByService(expected bool) {
 	if r.reportedResult == reportedNone {
 		r.place = finished
@@ -150,8 +151,9 @@ func (r *record) settleByService(expected bool) {
 	}
 }
 
-// finish records the result of a message at an attempt, which need not have had its own delivery.
-// It returns the number of retries; first is false if they were already counted.
+// finish records the final result of a message at the given attempt. That attempt need not have had
+// its own delivery, because a handler can retry in place. It returns the number of retries; first
+// is false if they were already counted.
 func (r *record) finish(attempt int, f reportedResult) (retries int, first bool) {
 	if r.reportedResult != reportedNone {
 		return 0, false
@@ -189,7 +191,7 @@ const (
 	stateOffered   state = 0b0001_0000
 	stateDelivered state = 0b0010_0000
 	stateReported  state = 0b1100_0000 // a reportedResult, or stateWaiting
-	stateWaiting   state = 0b1100_0000 // not closed: in a tier, or released to the broker
+	stateWaiting   state = 0b1100_0000 // the value that no reportedResult uses: in a tier, or released to the broker
 )
 
 const stateReportedShift = 6
@@ -205,7 +207,7 @@ func (r *record) state() state {
 	if r.is(delivered) {
 		s |= stateDelivered
 	}
-	if r.place == waiting || r.place == ready && r.is(delivered) { // the delivery limit may have removed it from the work queue
+	if r.place == waiting || r.place == ready && r.is(delivered) { // a released message may not be in the work queue: a delivery limit can remove it
 		s |= stateWaiting
 	}
 	return s

@@ -4,11 +4,11 @@ import "time"
 
 // PollState is what the poller of a user's service knows in addition to the events it has reported.
 type PollState struct {
-	Wire bool          // deliveries and acks are reported as they happen
+	Wire bool          // a proxy on the service's connections reports deliveries and acks as they happen
 	Lag  time.Duration // time since the last poll for results started; 0 if that poll failed
 
-	// The remaining fields are set only with Wire. They describe the messages that are settled with
-	// the broker but have no result yet.
+	// The remaining fields are set only with Wire. They describe the unreported messages: those
+	// that the service has acked or rejected, but for which no poll has found a result yet.
 	Unreported int
 	Working    time.Duration // age of the oldest that the service may still be working on
 	Copied     time.Duration // age of the oldest that the service has republished or rejected
@@ -17,8 +17,8 @@ type PollState struct {
 // SetPoller sets the source of PollState for a user's service. Call it before the first View.
 func (l *Ledger) SetPoller(polled func() PollState) { l.polled = polled }
 
-// SettledByService records that a user's service settled a delivery with the broker, so no queue is
-// known to hold the message. Its record stays open if a result or a redelivery is expected.
+// SettledByService records that a user's service acked or rejected a delivery, so no queue is known
+// to hold the message. moreExpected keeps its record open for a result or a redelivery.
 func (l *Ledger) SettledByService(seq int64, expected bool) {
 	l.update(seq, func(r *record) { r.settleByService(expected) })
 }
@@ -38,8 +38,8 @@ func (l *Ledger) addServiceState(v *View, d *QueueDepths) {
 	v.Work, v.Unsettled = max(0, v.Work-p.Lag), max(0, v.Unsettled-p.Lag) // the messages may have finished since the poll
 }
 
-// addUnreported assigns unreported messages to the places where the broker counts more than the
-// records do.
+// addUnreported assigns the unreported messages (see PollState) to the places where the broker
+// counts more messages than the ledger's records do.
 func (v *View) addUnreported(p *PollState, d *QueueDepths) {
 	v.Unreported = p.Unreported
 	take := func(counted, known int) int {
@@ -49,7 +49,7 @@ func (v *View) addUnreported(p *PollState, d *QueueDepths) {
 	}
 	take(d.Parked, 0)
 	for name := range v.Tiers {
-		v.Tiers[name] = Unknown // the records miss copies with unknown routes
+		v.Tiers[name] = Unknown // the records miss the service's copies whose target queue is unknown
 	}
 	for name, counted := range d.Tiers {
 		n := take(counted, v.InTier[name])

@@ -3,16 +3,16 @@ package ledger
 import "spillway/internal/measure/sparse"
 
 // Truth is what the servers hold at the end of a run, by sequence number: effects and claims (ids
-// in the inbox) from PostgreSQL, and queued messages from the broker. The audit fills it from one
-// goroutine, and Account reads it once. It takes two bytes per message, and almost nothing for
-// consecutive messages that ended alike.
+// in the inbox) from PostgreSQL, and queued messages from the broker. The audit, which reads the
+// servers after the run, fills it from one goroutine, and Account reads it once. It takes two bytes
+// per message, and almost nothing for consecutive messages that ended alike.
 //
 // The zero value is not usable; call NewTruth.
 type Truth struct {
 	marks   sparse.Table[mark]
 	span    int64 // exclusive upper bound of the run's sequence numbers
 	excess  int64 // effects beyond the first, over all ids
-	ordered bool  // the run has orders
+	ordered bool  // the producer commits a row in the orders table with each message
 	foreign int64 // rows and messages without a sequence number of this run
 
 	queues     map[string]*foundQueue // by name
@@ -45,7 +45,7 @@ const (
 	markNoEffect  // it was handled, and had no effect
 	markConfirmed // confirmed by the broker; set by Account if effects are unchecked
 	markEffect    // it has a row in the effect log
-	markEffects   // it has more than one row
+	markEffects   // it has more than one row in the effect log
 
 	markRows    = markEffect | markEffects
 	markHandled = markApplied | markRefused | markIgnored
@@ -115,8 +115,8 @@ func (t *Truth) Stored(seq int64, where Place) {
 	t.mark(seq, [...]mark{InWork: markWork, InTier: markTier, InParking: markParked}[where])
 }
 
-// Ordered records a message whose order is committed. Only modes that publish through a database
-// have orders.
+// Ordered records a message for which the producer committed a row in the orders table. Only modes
+// that publish through a database have orders.
 func (t *Truth) Ordered(seq int64) {
 	t.ordered = true
 	t.mark(seq, markOrdered)
@@ -133,16 +133,16 @@ func (t *Truth) Expirable(seq int64) { t.mark(seq, markExpirable) }
 // broker's own delay or a dead-letter target. Their ids are unknown.
 func (t *Truth) Unreadable(n int64) { t.unreadable = n }
 
-// Unread records by how many messages a running service's parking queue and other queues grew
-// during the run. These queues are counted, not read.
+// Unread records by how many messages the parking queue and the other queues of an already running
+// service grew during the run. Such a service's queues are only counted, so the ids are unknown.
 func (t *Truth) Unread(parked, queued int64) { t.unreadParked, t.unreadQueued = parked, queued }
 
 // Unaudited records a place that could not be read. Such a run never passes.
 func (t *Truth) Unaudited(what string) { t.unaudited = append(t.unaudited, what) }
 
-// Inconclusive records why a missing message need not be lost: the source of effects knows no
-// message at all, or a place cannot be read. Unlike Unaudited, it has no effect if every message is
-// found.
+// Inconclusive records why a missing message need not be lost: for example, the query for effects
+// found no message at all, or a place cannot be read. Unlike Unaudited, it has no consequence if
+// every message is found.
 func (t *Truth) Inconclusive(why string) { t.inconclusive = append(t.inconclusive, why) }
 
 // Unchecked records that the run does not check effects. A message that is not found is then only
@@ -164,7 +164,7 @@ func (t *Truth) Found(seq int64) bool {
 // Span returns the span given to NewTruth.
 func (t *Truth) Span() int64 { return t.span }
 
-// NoEffect records that a message counted as applied had no effect.
+// NoEffect records that a message counts as applied, but its business effect is missing.
 func (t *Truth) NoEffect(seq int64) {
 	if t.inRange(seq) {
 		t.add(seq, markNoEffect)

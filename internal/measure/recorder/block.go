@@ -13,7 +13,7 @@ const (
 	maxEntrySize = 1 + 5*binary.MaxVarintLen64 + 2*maxTextSize
 )
 
-// Bits of an entry's first byte, above its kind.
+// Layout of an entry's header byte: its kind in the low five bits, then three flags.
 const (
 	kindMask   = 1<<5 - 1
 	flagBit    = 1 << 5
@@ -21,8 +21,9 @@ const (
 	stringsBit = 1 << 7 // text and extra follow; otherwise they repeat from the previous entry of the same kind
 )
 
-// block holds encoded entries: a first byte, then sequence and time as differences from the
-// previous entry. It decodes without other blocks.
+// block holds encoded entries. Each is a header byte, its sequence number and time as differences
+// from the previous entry, and the fields that the header announces. A block can be decoded without
+// the others.
 type block struct {
 	data           []byte
 	minSeq, maxSeq int64

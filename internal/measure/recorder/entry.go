@@ -40,7 +40,7 @@ const (
 	kindCount
 )
 
-// entry is one event of a message.
+// entry is one event of a message. The meaning of number, text, extra and flag depends on the kind.
 type entry struct {
 	at          time.Duration
 	number      int64

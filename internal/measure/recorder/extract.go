@@ -25,7 +25,7 @@ type Audit struct {
 	Exceptions   iter.Seq[ledger.Exception]
 	Messages     *result.Messages
 	Faults       []result.Fault
-	OfferedUntil time.Duration
+	OfferedUntil time.Duration // when the load ended
 }
 
 // extraction picks the entries of the selected messages out of the recording.
@@ -35,15 +35,15 @@ type extraction struct {
 	faults    []result.Fault
 	limits    limits
 	due       [len(problemNames)]*dueTimes
-	sequences int64
+	sequences int64             // one more than the highest recorded sequence number
 	texts     map[string]string // redacted texts, keyed by their recorded form
 	textsSize int
 	lost      loss
 	blind     *string
 }
 
-// Extract closes the recorder and returns the content of the journal. The summary is nil if no
-// message had a problem.
+// Extract closes the recorder and returns the content of the run's journal: a summary of the
+// problems, and the timelines of the listed messages. Both are nil if no message had a problem.
 func (r *Recorder) Extract(a Audit) (*journal.Summary, iter.Seq[*journal.Message]) {
 	return r.extract(a, journal.MaxListed)
 }

@@ -28,13 +28,13 @@ type Config struct {
 	Redact  func(string) string // masks secrets
 }
 
-// Recorder is an event.LoadObserver, an event.WorkObserver and a wiretap.Observer. These methods
-// are safe for concurrent use.
+// Recorder records the events of every message. It is an event.LoadObserver, an event.WorkObserver
+// and a wiretap.Observer, and the methods of those interfaces are safe for concurrent use.
 type Recorder struct {
 	cfg    Config
 	shards [shardCount]shard
 	spool  *spool
-	onWire atomic.Bool            // the service is observed by the proxy
+	onWire atomic.Bool            // the wiretap proxy has seen a connection of the service
 	blind  atomic.Pointer[string] // why the proxy first failed to parse a connection
 }
 
@@ -75,18 +75,18 @@ func (r *Recorder) recordWorker(seq int64, e entry) {
 	}
 }
 
-// Arrived implements event.LoadObserver.
+// Arrived records when a message was due.
 func (r *Recorder) Arrived(e event.Arrival) { r.record(e.Seq, entry{kind: due, at: e.Scheduled}) }
 
-// Shed implements event.LoadObserver.
+// Shed records that the producer dropped a message without sending it.
 func (r *Recorder) Shed(seq int64, at time.Duration) { r.record(seq, entry{kind: shed, at: at}) }
 
-// Sent implements event.LoadObserver.
+// Sent records a publish by the producer.
 func (r *Recorder) Sent(e event.Sent) {
 	r.record(e.Seq, entry{kind: sent, at: e.At, flag: e.Republish})
 }
 
-// Settled implements event.LoadObserver.
+// Settled records the outcome of a publish by the producer.
 func (r *Recorder) Settled(e event.Settled) {
 	if e.Outcome == broker.Confirmed {
 		r.record(e.Seq, entry{kind: confirmed, at: e.At})
@@ -95,12 +95,13 @@ func (r *Recorder) Settled(e event.Settled) {
 	r.record(e.Seq, entry{kind: unconfirmed, at: e.At, text: e.Outcome.String()})
 }
 
-// Delivered implements event.WorkObserver.
+// Delivered records a delivery to a built-in worker.
 func (r *Recorder) Delivered(e event.Delivered) {
 	r.recordWorker(e.Seq, entry{kind: delivered, at: e.At, number: int64(e.Attempt), flag: e.Redelivered})
 }
 
-// Handled implements event.WorkObserver.
+// Handled records the result of an attempt. For a user's service, it records only that the message
+// was applied.
 func (r *Recorder) Handled(e event.Handled) {
 	if r.cfg.Service {
 		if e.Result == event.Applied {
@@ -111,31 +112,31 @@ func (r *Recorder) Handled(e event.Handled) {
 	r.record(e.Seq, entry{kind: handled, at: e.Finished, text: e.Result.String(), extra: e.Error})
 }
 
-// Retried implements event.WorkObserver.
+// Retried records that a built-in worker scheduled a retry.
 func (r *Recorder) Retried(e event.Retried) {
 	r.recordWorker(e.Seq, entry{kind: retried, at: e.At, number: int64(e.Delay), text: e.Tier})
 }
 
-// Parked implements event.WorkObserver.
+// Parked records that a message was moved to the parking queue.
 func (r *Recorder) Parked(e event.Parked) {
 	r.record(e.Seq, entry{kind: parked, at: e.At, text: e.Reason, flag: e.ByBroker})
 }
 
-// Risked implements event.WorkObserver.
+// Risked records that a built-in worker's delivery was acked before its work was done.
 func (r *Recorder) Risked(seq int64, at time.Duration) {
 	r.recordWorker(seq, entry{kind: ackedEarly, at: at})
 }
 
-// Released implements event.WorkObserver.
+// Released records that a built-in worker gave up a delivery without finishing it.
 func (r *Recorder) Released(e event.Released) { r.recordWorker(e.Seq, entry{kind: released, at: e.At}) }
 
-// Acked implements event.WorkObserver. The event names no message.
+// Acked does nothing, because the event names no message.
 func (r *Recorder) Acked(int, time.Duration) {}
 
-// Republished implements event.WorkObserver. The event names no message.
+// Republished does nothing, because the event names no message.
 func (r *Recorder) Republished(broker.Outcome, time.Duration) {}
 
-// Observe implements wiretap.Observer.
+// Observe records an event that the proxy saw between a user's service and the broker.
 func (r *Recorder) Observe(e *wiretap.Event) {
 	out := entry{at: r.cfg.Clock.Offset(e.At), text: e.Queue}
 	switch e.Kind {

@@ -11,15 +11,15 @@ import (
 	"spillway/internal/result/journal"
 )
 
-// problemNames are indexed by the bit of a ledger.Problem.
+// problemNames has the name of each ledger.Problem, indexed by its bit position, the worst first.
 var problemNames = [...]string{
 	journal.Lost, journal.NotAudited, journal.Duplicated, journal.WithoutEffect, journal.Stuck, journal.Parked, journal.Unacked,
 }
 
-// perProblem has a number for each bit of a ledger.Problem.
+// perProblem has a count for each problem, indexed like problemNames.
 type perProblem [len(problemNames)]int64
 
-// indexes yields the bits that are set, the worst problem first.
+// indexes yields the index in problemNames of each problem in the set, the worst first.
 func indexes(problems ledger.Problem) iter.Seq[int] {
 	return func(yield func(int) bool) {
 		for i := range problemNames {
@@ -32,7 +32,8 @@ func indexes(problems ledger.Problem) iter.Seq[int] {
 
 func worst(problems ledger.Problem) int { return bits.TrailingZeros8(uint8(problems)) }
 
-// selection holds the messages with a problem, and the subset that is listed.
+// selection holds the messages with a problem, and the subset that the journal lists with a
+// timeline.
 type selection struct {
 	problems sparse.Table[ledger.Problem]
 	total    int64

@@ -6,12 +6,13 @@ const (
 	// shardCount reduces lock contention between producers and workers. All events of a message go
 	// to the same shard, in order.
 	shardCount = 16
-	// slotCount is the number of messages whose events a shard counts. Messages that are
-	// shardCount*slotCount apart share a slot.
+	// slotCount is the number of messages for which a shard counts events at one time. Messages
+	// that are shardCount*slotCount apart share a slot, and the newer event takes it over.
 	slotCount = 1024
 )
 
-// The numbers of first and last events that are kept for a looping message.
+// A message with many events, as in a requeue loop, keeps only its first headLength and its last
+// tailLength.
 const (
 	headLength = 48
 	tailLength = 16
@@ -28,7 +29,7 @@ type shard struct {
 }
 
 // slot counts the events of a message. Those beyond headLength go to tail instead of the block, so
-// a hot loop takes no space from other messages.
+// a message that loops rapidly takes no space from the others.
 type slot struct {
 	seq   int64
 	count int64

@@ -15,8 +15,8 @@ const (
 	// diskReserve is the space, in bytes, that the temporary file leaves free: the broker and the
 	// database may be on the same disk.
 	diskReserve = 256 << 20
-	// queueLength is the number of blocks that wait for a stalled disk: 8 MiB, or some 200,000
-	// messages.
+	// queueLength is the maximum number of blocks that can wait for a stalled disk: 8 MiB, or some
+	// 200,000 messages.
 	queueLength = 128
 )
 
@@ -31,8 +31,8 @@ type chunk struct {
 	minSeq, maxSeq int64
 }
 
-// loss is the range of messages whose events may have been in dropped blocks. The zero value is no
-// loss.
+// loss is the range of messages whose events may have been in dropped blocks. The zero value means
+// that no block was dropped.
 type loss struct {
 	err            error // the first cause
 	minSeq, maxSeq int64

@@ -65,8 +65,8 @@ func (t *timeline) laterFaults(faults []result.Fault) []string {
 	return slices.DeleteFunc(journal.ActiveFaults(faults, start, seconds(last)), func(kind string) bool { return slices.Contains(atDue, kind) })
 }
 
-// events returns the timeline sorted by time. Goroutines report events out of order, and
-// service.done is polled.
+// events returns the timeline sorted by time. Entries are recorded out of order, because several
+// goroutines report them and a service's completions (service.done) are polled.
 func (t *timeline) events() []journal.Event {
 	entries := slices.Concat(t.head, t.tail)
 	if t.omitted > 0 {

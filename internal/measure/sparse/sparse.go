@@ -31,7 +31,8 @@ type valueCount[T comparable] struct {
 	n     int
 }
 
-// At returns the value of a message. seq may be out of range.
+// At returns the value of a message, or the zero value if none was set. Any seq is allowed, even a
+// negative one.
 func (t *Table[T]) At(seq int64) (value T) {
 	if seq < 0 || seq>>pageBits >= int64(len(t.pages)) {
 		return value

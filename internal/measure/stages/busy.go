@@ -12,8 +12,8 @@ type Busy struct {
 	Handlers    time.Duration // time in attempts, and in scheduling their retries
 	PoolWait    time.Duration // part of Handlers, as are Database and Failed
 	Database    time.Duration
-	Failed      time.Duration
-	Admission   time.Duration
+	Failed      time.Duration // failed attempts, and scheduling their retries
+	Admission   time.Duration // waits for the rate limit, the concurrency limit or the breaker
 	Unconfirmed time.Duration // from each publish to its outcome
 }
 

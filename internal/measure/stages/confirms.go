@@ -2,13 +2,14 @@ package stages
 
 import "time"
 
-// ringSize is the number of slots in a shard. All shards together take 4 MiB, and hold a backlog of
-// 262,144 messages.
+// ringSize is the number of slots in a shard's ring. All rings together take 4 MiB, and hold a
+// backlog of 262,144 messages.
 const ringSize = 4096
 
-// confirms splits the transit of a message, from sent to delivered, at its confirm latency. Either
-// may be known first, so the earlier one waits in a ring. A message whose slot was reused is split
-// at the shard's mean confirm latency.
+// confirms splits the transit of a message, from sent to delivered, in two: its confirm latency is
+// charged to the Broker stage, and the rest to a later stage. Either the confirm latency or the
+// transit may be known first, so the earlier one waits in a ring. If a later message has
+// overwritten the confirm latency, the transit is split at the shard's mean confirm latency.
 type confirms struct {
 	ring    [ringSize]slot
 	pending time.Duration // sum of the transit times that wait in the ring
@@ -32,7 +33,7 @@ const (
 	transitTime
 )
 
-// transit is a split transit time: the broker's part, and the rest with its stage.
+// transit is a transit time after the split: the Broker stage's part, and the rest with its stage.
 type transit struct {
 	broker, rest time.Duration
 	stage        Stage
@@ -47,7 +48,8 @@ func (c *confirms) slot(seq int64) (s *slot, lap uint32) {
 	return &c.ring[i%ringSize], uint32(i/ringSize) + 1
 }
 
-// confirmed records a confirm, and returns the transit that was waiting in its slot, if any.
+// confirmed records a message's confirm latency. It returns a transit to charge: the message's own
+// if that was waiting, one that the confirm displaced from its slot, or the zero transit.
 func (c *confirms) confirmed(seq int64, latency time.Duration) transit {
 	c.sum, c.n = c.sum+latency, c.n+1
 	s, lap := c.slot(seq)
@@ -62,7 +64,8 @@ func (c *confirms) confirmed(seq int64, latency time.Duration) transit {
 	}
 }
 
-// arrived records a transit, and returns it if it can already be split.
+// arrived records a message's transit time. It returns a transit to charge: the message's own if
+// that can already be split, one that it displaced from its slot, or the zero transit.
 func (c *confirms) arrived(seq int64, length time.Duration, stage Stage) transit {
 	s, lap := c.slot(seq)
 	switch {

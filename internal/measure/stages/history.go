@@ -10,11 +10,12 @@ import (
 // never is an instant after all others.
 const never time.Duration = math.MaxInt64
 
-// history is the time of one message from its first known delivery on. Its cursor only moves
-// forward, and each move is charged to one stage: spent always adds up to at - first.
+// history divides the time of one message into stages, from its first known delivery on. Its cursor
+// only moves forward, and each move is charged to one stage, so spent always adds up to cursor -
+// firstDelivery.
 type history struct {
 	first   time.Duration // time of the first known delivery; 0 if none was seen
-	at      time.Duration // the cursor
+	at      time.Duration // the time up to which the stages are charged
 	readyAt time.Duration // while waiting: when it is back in the work queue
 	waiting bool          // the message has failed or was released, and has not been delivered since
 	partial bool          // there were attempts before the first known delivery
@@ -28,8 +29,8 @@ func (h *history) advance(to time.Duration, stage Stage) {
 	}
 }
 
-// deliver advances to a delivery. taken is when a handler took the message. It ends the delay of an
-// in-place retry, which has no new delivery.
+// deliver advances to a delivery. takenAt is when a handler took the message. For a retry within
+// the handler, which has no new delivery, takenAt ends the retry delay.
 func (h *history) deliver(delivered, taken time.Duration) {
 	switch {
 	case !h.waiting:
@@ -73,8 +74,9 @@ func (h *history) release(e *event.Released) {
 	h.waiting, h.readyAt = true, e.At
 }
 
-// fit makes the history span exactly first to end. It can be longer if two copies were handled
-// concurrently, or if clocks differ; the excess is taken from the earliest stages.
+// fit stretches or shrinks the history to the length end - first. Missing time is charged to
+// Unseen. A history can be too long if two copies were handled concurrently, or if clocks differ;
+// the excess is taken from the earliest stages.
 func (h *history) fit(first, end time.Duration) {
 	excess := h.at - h.first - (end - first)
 	if excess <= 0 {

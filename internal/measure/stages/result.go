@@ -6,8 +6,8 @@ import (
 	"spillway/internal/result"
 )
 
-// Means returns the mean time per message in each stage. The hidden stages are null, and their time
-// is part of Unseen.
+// Means returns the mean time per message in each stage. The hidden stages are those that the run
+// cannot observe: they are nil, and their time is added to Unseen.
 func (t Totals) Means(hidden ...Stage) *result.Stages {
 	if t.Messages == 0 {
 		return &result.Stages{}
@@ -16,7 +16,8 @@ func (t Totals) Means(hidden ...Stage) *result.Stages {
 	return t.dividedBy(float64(t.Messages), hidden)
 }
 
-// Counters returns the seconds of the stages that are not hidden, by their keys in a result.
+// Counters returns the total seconds of each stage, by its key in result.json. For hidden, see
+// Means.
 func (t Totals) Counters(hidden ...Stage) map[string]float64 {
 	out := map[string]float64{}
 	for _, stage := range t.dividedBy(1, hidden).List() {

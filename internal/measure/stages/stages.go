@@ -1,5 +1,6 @@
-// Package stages splits the time from due to done into stages, and sums how long handlers and
-// publishes were busy. It only observes events; docs/measurement.md describes the method.
+// Package stages splits a message's sojourn time, from when it was due until it took effect, into
+// stages, and sums how long handlers and publishes were busy. It only observes events;
+// docs/measurement.md describes the method.
 //
 // Invariants: no stage is negative, and the stages of a message add up to its sojourn time,
 // regardless of event order and clock error. Memory is constant, except for one history per message
@@ -19,7 +20,7 @@ import (
 // Stage is a part of the time from due to done.
 type Stage uint8
 
-// The stages, in the order of result.Stages.List.
+// The stages, in the order of result.Stages.List. The fields of result.Stages define them.
 const (
 	BeforePublish Stage = iota
 	Broker
@@ -36,14 +37,15 @@ const (
 
 // Config describes the consumers.
 type Config struct {
-	// Service is set for a user's service whose effects are checked. Its Handled events have only
-	// an end, so its deliveries are tracked.
+	// Service is set for a user's service whose effects are checked. Its Handled events carry only
+	// the finish time, so the tracker takes the delivery times from Delivered events.
 	Service bool
 	// Sleep is set if a handler holds a failed message during its retry delay.
 	Sleep bool
 }
 
-// Tracker implements event.LoadObserver and event.WorkObserver. It is safe for concurrent use.
+// Tracker sums the stages of a run's messages (see Totals) and the busy times (see Busy). It
+// implements event.LoadObserver and event.WorkObserver, and is safe for concurrent use.
 type Tracker struct {
 	event.NopLoad
 	event.NopWork
@@ -66,7 +68,7 @@ type shard struct {
 	confirms  confirms
 }
 
-// New returns a tracker whose window has not started.
+// New returns a tracker. It sums no busy time until Begin is called.
 func New(cfg Config) *Tracker {
 	t := &Tracker{cfg: cfg}
 	t.from.Store(math.MaxInt64)
@@ -84,7 +86,7 @@ func (t *Tracker) lock(seq int64) *shard {
 	return s
 }
 
-// Settled implements event.LoadObserver.
+// Settled records how long a publish waited for its outcome.
 func (t *Tracker) Settled(e event.Settled) {
 	s := t.lock(e.Seq)
 	defer s.mu.Unlock()
@@ -94,7 +96,8 @@ func (t *Tracker) Settled(e event.Settled) {
 	}
 }
 
-// Delivered implements event.WorkObserver.
+// Delivered advances a message's history to a delivery to a user's service. Built-in workers report
+// the time of delivery in Handled instead.
 func (t *Tracker) Delivered(e event.Delivered) {
 	if !t.cfg.Service || e.Seq < 0 {
 		return
@@ -106,7 +109,7 @@ func (t *Tracker) Delivered(e event.Delivered) {
 	s.histories[e.Seq] = h
 }
 
-// Handled implements event.WorkObserver.
+// Handled records an attempt. If the message took effect, its stages are added to the totals.
 func (t *Tracker) Handled(e event.Handled) {
 	s := t.lock(e.Seq)
 	defer s.mu.Unlock()
@@ -121,7 +124,7 @@ func (t *Tracker) Handled(e event.Handled) {
 		return
 	}
 	delete(s.histories, e.Seq)
-	if !e.Warmup && (e.Result == event.Applied || e.Result == event.Refused) && e.Finished >= e.Scheduled { // as for the sojourn time
+	if !e.Warmup && (e.Result == event.Applied || e.Result == event.Refused) && e.Finished >= e.Scheduled { // the same messages that have a sojourn time in package latency
 		s.finish(&h, &e)
 	}
 }
@@ -131,7 +134,7 @@ func failed(r event.Result) bool {
 	return r != event.Applied && r != event.Refused && r != event.Duplicate && r != event.Ignored
 }
 
-// Retried implements event.WorkObserver.
+// Retried records when a failed message's retry delay ends.
 func (t *Tracker) Retried(e event.Retried) {
 	s := t.lock(e.Seq)
 	defer s.mu.Unlock()
@@ -155,7 +158,7 @@ func (t *Tracker) Retried(e event.Retried) {
 	s.histories[e.Seq] = h
 }
 
-// Released implements event.WorkObserver.
+// Released records that a consumer gave up a delivery, which goes back to the work queue.
 func (t *Tracker) Released(e event.Released) {
 	if e.Seq < 0 {
 		return
@@ -171,7 +174,7 @@ func (t *Tracker) Released(e event.Released) {
 	s.histories[e.Seq] = h
 }
 
-// Parked implements event.WorkObserver.
+// Parked discards the history of a parked message, which counts in no stage.
 func (t *Tracker) Parked(e event.Parked) {
 	s := t.lock(e.Seq)
 	defer s.mu.Unlock()
@@ -186,7 +189,7 @@ func (s *shard) history(seq int64, attempt int, delivered time.Duration) history
 	return history{first: delivered, at: delivered, partial: attempt > 1}
 }
 
-// finish adds a message that took effect.
+// finish adds the stages of a message that took effect to the shard's totals.
 func (s *shard) finish(h *history, e *event.Handled) {
 	sent := min(max(e.SentAt, e.Scheduled), e.Finished)
 	first := min(max(h.first, sent), e.Finished)

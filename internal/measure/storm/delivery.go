@@ -2,14 +2,15 @@ package storm
 
 import "spillway/internal/event"
 
-// OnDelivery makes a Meter or Recorder count a return when a message is delivered again. It is for
-// a user's service, whose delays are not known in advance.
+// OnDelivery wraps a Meter or Recorder so that it counts a retry as back from its delay (a return)
+// when the message is delivered again. It is for a user's service, whose delays are not known in
+// advance.
 type OnDelivery struct{ event.WorkObserver }
 
-// Retried implements event.WorkObserver: the return is counted when it happens.
+// Retried does nothing: Delivered counts the return instead.
 func (OnDelivery) Retried(event.Retried) {}
 
-// Delivered implements event.WorkObserver.
+// Delivered counts a return for every attempt after the first.
 func (o OnDelivery) Delivered(e event.Delivered) {
 	if e.Attempt > 1 {
 		o.WorkObserver.Retried(event.Retried{Seq: e.Seq, At: e.At})

@@ -11,8 +11,9 @@ import (
 // processes.
 const retention = 10 * time.Second
 
-// Meter measures the return rate during a run, in the same bins as a Recorder. Its memory does not
-// grow with the length of the run. It implements event.WorkObserver and is safe for concurrent use.
+// Meter measures, during a run, the rate of returns: messages that come back from a retry delay. It
+// uses the same bins as a Recorder. Its memory does not grow with the length of the run. It
+// implements event.WorkObserver and is safe for concurrent use.
 type Meter struct {
 	event.NopWork
 	width time.Duration
@@ -27,7 +28,7 @@ type Meter struct {
 // NewMeter returns a meter with bins of the given width.
 func NewMeter(width time.Duration) *Meter { return &Meter{width: width, counts: map[int64]int{}} }
 
-// Retried implements event.WorkObserver. The return is counted when the delay expires.
+// Retried counts a return in the bin in which the retry's delay expires.
 func (m *Meter) Retried(e event.Retried) {
 	bin := int64(max(0, e.At+e.Delay) / m.width)
 	m.mu.Lock()

@@ -8,8 +8,8 @@ import (
 	"spillway/internal/event"
 )
 
-// BinWidth returns the width of a bin for the shortest delay of a topology: min(1 s, delay / 5), at
-// least a millisecond.
+// BinWidth returns the width of a bin, given the shortest retry delay of a topology: min(1 s, delay
+// / 5), at least a millisecond. Without a delay it is one second.
 func BinWidth(shortest time.Duration) time.Duration {
 	if shortest <= 0 {
 		return time.Second
@@ -30,7 +30,7 @@ type Recorder struct {
 
 	mu       sync.Mutex // guards all below
 	samples  []Sample
-	halvings int // how often the samples were halved; each but the last merges 2^halvings
+	halvings int // how often the samples were halved; each sample but the last merges 2^halvings original ones
 	merged   int // number of samples merged into the last one
 }
 
@@ -39,21 +39,22 @@ func NewRecorder(width time.Duration) *Recorder {
 	return &Recorder{arrivals: bins{width: width}, returns: bins{width: width}, goodput: bins{width: time.Second}}
 }
 
-// Arrived implements event.LoadObserver.
+// Arrived counts a message in the bin in which it was due.
 func (r *Recorder) Arrived(e event.Arrival) { r.arrivals.count(e.Scheduled) }
 
-// Retried implements event.WorkObserver. The return is counted when the delay expires.
+// Retried counts a return, a message that comes back from a retry tier, in the bin in which its
+// delay expires.
 func (r *Recorder) Retried(e event.Retried) { r.returns.count(e.At + e.Delay) }
 
-// Handled implements event.WorkObserver.
+// Handled counts an applied or refused message as goodput.
 func (r *Recorder) Handled(e event.Handled) {
 	if e.Result == event.Applied || e.Result == event.Refused {
 		r.goodput.count(e.Finished)
 	}
 }
 
-// maxSamples bounds the samples to seven hours at ten a second. A longer run merges every two, four
-// and so on, keeping the worst values.
+// maxSamples bounds the samples to seven hours at ten a second. A longer run merges neighbouring
+// samples (two, then four and so on), keeping the worst values.
 const maxSamples = 1 << 18
 
 // Sample adds a sample. Times must not decrease.

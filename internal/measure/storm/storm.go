@@ -1,10 +1,11 @@
 // Package storm measures how a fault affects retry traffic: how many messages return, how
 // synchronised they are, and how long recovery takes. A Recorder collects data during a run;
-// Analyse is pure.
+// Analyse is a pure function of that data.
 //
-// A return is counted when its tier's delay expires (confirm in the tier + TTL), not when a worker
-// receives it. That measures demand, which is what constitutes a storm. What the workers complete
-// is reported separately, as goodput.
+// A return is a message that comes back from a retry tier, not AMQP's basic.return. It is counted
+// when its tier's delay expires (confirm in the tier + TTL), not when a worker receives it. That
+// measures demand, which is what constitutes a storm. What the workers complete is reported
+// separately, as goodput.
 package storm
 
 import (
@@ -31,12 +32,12 @@ const (
 	Undecided Outcome = "undecided"
 )
 
-// Bounds of the definition, see docs/measurement.md.
+// Parameters of the outcomes' definitions; see docs/measurement.md.
 const (
-	ageFactor    = 3                      // times the pre-fault p99 of the oldest age
+	ageFactor    = 3                      // the age bound is this multiple of the pre-fault p99 of the oldest age
 	ageFloor     = 250 * time.Millisecond // minimum age bound
 	holdFor      = 5 * time.Second        // time within bounds that counts as recovered
-	loadFactor   = 3                      // times the fault's length: load needed after it to call it metastable
+	loadFactor   = 3                      // the load must outlast the fault by this multiple of its length to call it metastable
 	goodputShare = 0.9                    // share of the baseline at which goodput counts as recovered
 	baselineSpan = 10 * time.Second       // period before the fault over which the arrival rate is measured
 )
@@ -47,19 +48,19 @@ type Window struct {
 	Start, End         time.Duration
 	LoadStart, LoadEnd time.Duration
 	RunEnd             time.Duration
-	Next               time.Duration // start of the next fault, which is blamed if the system was stable until then; 0 if none
-	Drained            bool          // nothing was unsettled at RunEnd, so bounds that hold then hold for good
+	Next               time.Duration // start of the next fault, or 0; a breach after it counts against that fault if this one was stable
+	Drained            bool          // nothing was unsettled at RunEnd, so a recovery just before it need not last for holdFor
 }
 
 // Storm is the analysis of one fault window.
 type Storm struct {
-	BaselinePerSecond    float64 // arrivals per second before the fault or, if there were none, from its start
-	CapacityPerSecond    float64 // the run's maximum first-time effects in one second, at least the baseline
-	PeakReturnsPerSecond float64 // highest return rate of any bin
-	Synchronisation      float64 // peak bin / mean bin, from the first to the last return; 0 without returns
-	DebtMax              int     // maximum number of messages in tiers
-	AreaMessages         float64 // sum over bins of (fresh + returning - capacity) where positive
-	Recovery             time.Duration
+	BaselinePerSecond    float64       // arrivals per second before the fault or, if there were none, from its start
+	CapacityPerSecond    float64       // the run's maximum first-time effects in one second, at least the baseline
+	PeakReturnsPerSecond float64       // highest return rate of any bin
+	Synchronisation      float64       // peak bin / mean bin, from the first to the last return; 0 without returns
+	DebtMax              int           // maximum number of messages in tiers
+	AreaMessages         float64       // excess over capacity: sum over bins of (arrivals + returns - capacity) where positive
+	Recovery             time.Duration // from the end of the fault until the bounds hold; see HasRecovered
 	Outcome              Outcome
 }
 
@@ -76,7 +77,7 @@ type Series struct {
 type Sample struct {
 	At   time.Duration
 	Age  time.Duration // age of the oldest unsettled message
-	Debt int
+	Debt int           // messages in retry tiers
 }
 
 // Analyse measures the window of the only fault of a run.
@@ -87,10 +88,10 @@ type interval struct{ from, until time.Duration }
 
 func calmBefore(w Window) interval { return interval{w.LoadStart, max(w.LoadStart, w.Start)} }
 
-// AnalyseAll measures all fault windows of a run, returns them in the same order, and fills in
-// Next. All are compared with the calm period before the first fault, because its aftermath is no
-// baseline for the others. If the first fault started with the load, the period after its recovery
-// is used.
+// AnalyseAll measures all fault windows of a run, and returns the storms in the same order. It
+// derives each window's Next itself. All are compared with the calm period before the first fault,
+// because the aftermath of one fault is no baseline for the others. If the first fault started with
+// the load, the period after its recovery is used.
 func AnalyseAll(s Series, windows []Window) []Storm {
 	out, calm := make([]Storm, len(windows)), interval{}
 	for nth, i := range byStart(windows) {
@@ -230,8 +231,8 @@ type recovery struct {
 	settled bool // the bounds held from this fault's start until the next fault
 }
 
-// findRecovery finds the earliest instant after the fault from which the bounds hold for long
-// enough. If they were never exceeded, it keeps checking until the next fault starts, because some
+// findRecovery finds the earliest instant after the fault from which the bounds hold for at least
+// holdFor. If they were never exceeded, it keeps checking until the next fault starts, because some
 // effects are delayed.
 func (s Series) findRecovery(w Window, b bounds) recovery {
 	during := s.between(w.Start, w.End)

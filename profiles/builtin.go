@@ -19,8 +19,8 @@ func IsBuiltIn(source profile.Source) bool {
 	})
 }
 
-// Parse is like profile.Parse, but adapts a built-in profile to its broker; see
-// profile.ParseAdapted.
+// Parse is like profile.Parse, but adapts a built-in profile, which is written for RabbitMQ, to the
+// selected broker; see profile.ParseAdapted.
 func Parse(source profile.Source, sets []profile.Set, checks ...profile.Check) (*profile.Profile, error) {
 	if IsBuiltIn(source) {
 		return profile.ParseAdapted(source, sets, checks...)

@@ -18,7 +18,7 @@ import (
 func main() {
 	// The binary re-executes itself in several child roles. The environment selects the role, so no
 	// command-line argument can.
-	if stack.IsChild() { // supervises a server
+	if stack.IsChild() { // a keeper, which supervises one server
 		os.Exit(stack.RunChild())
 	}
 	if workergroup.IsChild() { // runs workers for the parent
@@ -27,7 +27,7 @@ func main() {
 	if cleanup.IsChild() { // cleans up if the parent is killed
 		os.Exit(cleanup.RunChild())
 	}
-	if inventory.IsChild() { // performs the effects that the parent's workers recorded
+	if inventory.IsChild() { // makes the external calls that the parent's workers have recorded
 		os.Exit(inventory.RunChild())
 	}
 	if lastscrape.IsChild() { // serves Prometheus's last scrape after the run

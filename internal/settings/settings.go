@@ -14,7 +14,8 @@ import (
 	"spillway/workers/service"
 )
 
-// Replay loads the arrivals in a file as a shape of length span.
+// Replay reads the arrival times recorded in a file, and returns them as a load shape that lasts
+// for span. The caller supplies it, since this package does no I/O.
 type Replay func(file string, span time.Duration) (arrival.Shape, error)
 
 // Shape returns the load's rate curve: the warm-up, at the initial rate of the first part, followed
@@ -57,7 +58,7 @@ func Spans(l *profile.Load) []time.Duration {
 	return spans
 }
 
-// shapeOf converts one part, whose levels are relative to rate, to a shape.
+// shapeOf converts one part of load.shape, whose levels are multiples of rate, to a shape.
 func shapeOf(p profile.ShapePart, rate float64, span time.Duration, replay Replay) (arrival.Shape, error) {
 	fractionOfSpan := func(share float64) time.Duration { return time.Duration(float64(span) * share) }
 	switch p.Kind {
@@ -117,7 +118,7 @@ func Budget(r *profile.Retry, tiers []topology.Tier) retry.Budget {
 	return b
 }
 
-// Tokens returns the settings of the retry budget that all messages share.
+// Tokens returns the settings of the token bucket that limits the retries of all messages together.
 func Tokens(t profile.Tokens) retry.TokenSettings {
 	return retry.TokenSettings{Ratio: t.Ratio, Floor: t.Floor, Defer: t.Over == profile.OverDefer}
 }
@@ -132,7 +133,7 @@ func Breaker(b profile.Breaker) *breaker.Settings {
 	}
 }
 
-// Shares returns the fractions of simulated handler failures.
+// Shares returns the fraction of each kind of simulated handler failure.
 func Shares(f profile.Fail) service.Shares {
 	return service.Shares{Transient: f.Transient, Permanent: f.Permanent, Refused: f.Refused, Dies: f.Dies, Unknown: f.Unknown}
 }

@@ -80,7 +80,7 @@ func (r *Remote) Services() []string {
 // Down shuts the stack down and waits until it is gone.
 func (r *Remote) Down(ctx context.Context) error { return r.post(ctx, "/down") }
 
-// Eval implements Control.
+// Eval has the supervisor evaluate Erlang expressions on a RabbitMQ node. It implements Control.
 func (r *Remote) Eval(ctx context.Context, service, expressions string) error {
 	return r.post(ctx, "/services/"+service+"/eval?"+url.Values{"expressions": {expressions}}.Encode())
 }
@@ -178,7 +178,7 @@ func sendExit(ctx context.Context, events chan<- Exit, one Exit) {
 	}
 }
 
-// LogEnds implements Control.
+// LogEnds returns the current end position of each service's log. It implements Control.
 func (r *Remote) LogEnds(ctx context.Context) map[string]string {
 	return logEnds(ctx, r.Services(), r)
 }
@@ -189,12 +189,13 @@ func (r *Remote) CopyLogs(dir string, after map[string]string) error {
 	return copyLogs(dir, r.Services(), r, after)
 }
 
-// Log implements logSource.
+// Log streams a service's log from a position that LogEnd returned. It implements logSource.
 func (r *Remote) Log(ctx context.Context, service, after string) (io.ReadCloser, error) {
 	return r.request(ctx, http.MethodGet, "/services/"+service+"/log?"+url.Values{"after": {after}}.Encode())
 }
 
-// LogEnd implements logSource. Supervisors of earlier versions do not support it.
+// LogEnd returns the current end position of a service's log. It implements logSource. The request
+// fails on a supervisor of an earlier spillway version.
 func (r *Remote) LogEnd(ctx context.Context, service string) (string, error) {
 	response, err := r.request(ctx, http.MethodGet, "/services/"+service+"/log/end")
 	if err != nil {

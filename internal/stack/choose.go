@@ -17,9 +17,9 @@ type Selection struct {
 	Close func(ctx context.Context) error
 }
 
-// Choose returns the running stack that Attach finds, or else starts one from the source that Pick
-// returns. If the start fails, there is no fallback to another source, which would measure
-// different servers.
+// Choose returns the running stack that Attach finds, if no source is requested and that stack has
+// the required services. Otherwise it starts one from the source that Pick returns. If the start
+// fails, there is no fallback to another source, which would measure different servers.
 func Choose(ctx context.Context, o Options) (*Selection, error) {
 	if err := o.CheckRoot(); err != nil {
 		return nil, err
@@ -69,7 +69,8 @@ func Pick(ctx context.Context, o Options) (Candidate, error) {
 	return Candidate{}, fmt.Errorf("%w (%w); %s", ErrUnavailable, reasons, Remedy)
 }
 
-// chooseAttached returns the registered stack if it has all requested services.
+// chooseAttached returns the stack that is already running, or nil if there is none or it lacks a
+// required service.
 func chooseAttached(ctx context.Context, o Options) (*Selection, error) {
 	remote, ok, err := Attach(ctx)
 	if err != nil || !ok {

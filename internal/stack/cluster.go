@@ -29,9 +29,10 @@ func newCluster(d *dataDir, nodes int, epmd *service) *cluster {
 	return c
 }
 
-// discovery returns the peer discovery settings. Quorum queues and RabbitMQ 4's metadata store
-// (Khepri) decide by majority, and partitioned nodes rejoin by themselves. With Mnesia, in earlier
-// versions, they do so only if the minority pauses; hence pause_minority.
+// discovery returns the peer discovery settings; "" for a single node. From RabbitMQ 4 on, quorum
+// queues and the metadata store (Khepri) decide by majority, and partitioned nodes rejoin by
+// themselves. Earlier versions store metadata in Mnesia, and their nodes rejoin only if the
+// minority pauses; hence pause_minority.
 func (c *cluster) discovery() string {
 	if len(c.names) == 1 {
 		return ""
@@ -41,9 +42,9 @@ func (c *cluster) discovery() string {
   {cluster_partition_handling, pause_minority}`, strings.Join(c.names, "', '"))
 }
 
-// epmd is the Erlang port mapper, the name server of RabbitMQ's nodes. It outlives each of them.
-// Erlang would otherwise start it as a daemon, which a keeper (see RunChild) could not kill on
-// macOS.
+// epmd is the Erlang port mapper, the name server of RabbitMQ's nodes. It keeps running while nodes
+// restart. The stack starts it explicitly, because Erlang would start it as a daemon, which a
+// keeper (see RunChild) could not kill on macOS.
 type epmd struct{ base }
 
 func (*epmd) addresses(*Addresses) {}

@@ -39,14 +39,14 @@ type Compose struct {
 	dir       string // holds the compose file, its mounts and the environment file with ports and password
 	lock      *os.File
 	services  []string
-	synced    []string // see Addresses.Synced
+	synced    []string // services that fsync a message before they confirm it
 	addresses Addresses
 	versions  map[string]string // fixed after StartCompose
 	engine    engine
 
 	mu       sync.Mutex      // guards the fields below
 	stopping map[string]bool // services that were asked to stop
-	closing  bool            // all exits are expected
+	closing  bool            // set by Close; from then on, all exits are expected
 }
 
 // StartCompose brings the services up and returns when their health checks pass.
@@ -81,7 +81,7 @@ func newCompose(ctx context.Context, cache string, o Options) (*Compose, error) 
 	if err := makeDir(cache, callerAccount()); err != nil {
 		return nil, err
 	}
-	all, err := waitLock(ctx, filepath.Join(cache, "compose.lock"), func() {}) // only held during cleanup
+	all, err := waitLock(ctx, filepath.Join(cache, "compose.lock"), func() {}) // serialises cleanups; held only during one, so the wait is not reported
 	if err != nil {
 		return nil, err
 	}
@@ -142,7 +142,7 @@ func copyEmbedded(dir string, fsync bool) error {
 }
 
 // writeEnvironment passes ports and password to compose in a file, because every user can read
-// arguments.
+// command-line arguments. It also records the services' addresses.
 func (c *Compose) writeEnvironment(ports []int, password string) error {
 	names := [composePorts]string{"SPILLWAY_AMQP_PORT", "SPILLWAY_MANAGEMENT_PORT", "SPILLWAY_POSTGRES_PORT", "SPILLWAY_PROMETHEUS_PORT",
 		"SPILLWAY_RABBITMQ_METRICS_PORT", "SPILLWAY_JETSTREAM_PORT", "SPILLWAY_KAFKA_PORT", "SPILLWAY_SQS_PORT"}

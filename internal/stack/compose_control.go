@@ -44,7 +44,7 @@ func (c *Compose) Signal(ctx context.Context, service string, signal syscall.Sig
 	return c.callOn(ctx, service, "kill", "--signal", strconv.Itoa(int(signal)))
 }
 
-// Eval implements Control.
+// Eval evaluates Erlang expressions in RabbitMQ's container. It implements Control.
 func (c *Compose) Eval(ctx context.Context, service, expressions string) error {
 	if service != RabbitMQ {
 		return fmt.Errorf("evaluate at %s: %w", service, errors.ErrUnsupported)
@@ -52,8 +52,8 @@ func (c *Compose) Eval(ctx context.Context, service, expressions string) error {
 	return c.execute(ctx, service, rabbitTool, "eval", expressions)
 }
 
-// Hold implements Control. A killed spillway leaves its containers as they are; the next start
-// takes them down.
+// Hold applies a disruption until it is released. It implements Control. If spillway is killed
+// first, the containers stay disrupted until the next start removes them.
 func (c *Compose) Hold(ctx context.Context, service string, d Disruption) (Release, error) {
 	return hold(ctx, c, service, d)
 }
@@ -64,7 +64,7 @@ func (c *Compose) Addresses() Addresses { return c.addresses }
 // Versions implements Control.
 func (c *Compose) Versions() map[string]string { return c.versions }
 
-// LogEnds implements Control.
+// LogEnds returns the current end position of each service's log. It implements Control.
 func (c *Compose) LogEnds(ctx context.Context) map[string]string {
 	return logEnds(ctx, c.services, c)
 }
@@ -78,7 +78,7 @@ func logsArguments(service string) []string {
 	return []string{"logs", "--no-color", "--no-log-prefix", service}
 }
 
-// Log implements logSource.
+// Log returns a container's log from a position that LogEnd returned. It implements logSource.
 func (c *Compose) Log(ctx context.Context, service, after string) (io.ReadCloser, error) {
 	if err := c.checkService(service); err != nil {
 		return nil, err
@@ -91,7 +91,8 @@ func (c *Compose) Log(ctx context.Context, service, after string) (io.ReadCloser
 	return io.NopCloser(bytes.NewReader(text)), err
 }
 
-// LogEnd implements logSource. It returns a time, since the engine timestamps each line.
+// LogEnd returns the current time, which marks the end of a log because the engine timestamps each
+// line. It implements logSource.
 func (*Compose) LogEnd(context.Context, string) (string, error) {
 	return time.Now().UTC().Format(time.RFC3339Nano), nil
 }
@@ -100,8 +101,8 @@ func (*Compose) LogEnd(context.Context, string) (string, error) {
 func (c *Compose) Suite() string { return "" }
 
 // Status returns the state of each service, in the order of AllServices. A paused container counts
-// as running, as a stopped process does. If the engine does not respond within engineTimeout, none
-// counts as running, and the error says why.
+// as running, as a child process does after SIGSTOP. If the engine does not respond within
+// engineTimeout, none counts as running, and the error says why.
 func (c *Compose) Status(ctx context.Context) ([]Status, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, engineTimeout, errEngineTimeout)
 	defer cancel()

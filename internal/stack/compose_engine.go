@@ -13,7 +13,8 @@ import (
 	"time"
 )
 
-// engine is the docker command. Its methods take only arguments, so that tests can fake it.
+// engine runs the docker command with the given arguments. It is an interface so that tests can
+// fake it.
 type engine interface {
 	// run returns the command's output. An error includes its last lines.
 	run(ctx context.Context, args ...string) ([]byte, error)
@@ -39,8 +40,8 @@ func (docker) command(ctx context.Context, args ...string) *exec.Cmd {
 	return cmd
 }
 
-// run combines both outputs: compose passes a container's standard error through to its own, and
-// that is where the logs are.
+// run returns standard output and standard error together, because containers log to standard error
+// and compose passes that through to its own.
 func (d docker) run(ctx context.Context, args ...string) ([]byte, error) {
 	output, err := d.command(ctx, args...).CombinedOutput()
 	switch {
@@ -79,8 +80,8 @@ func (f *commandOutput) Close() error {
 }
 
 // arguments returns the command line for `docker`. It enables the compose profiles of all optional
-// services. That starts nothing, because `up` names its services, but `down` would otherwise skip
-// their containers.
+// services, because `down` would otherwise skip their containers. That starts no extra service,
+// since `up` is given its services by name.
 func (c *Compose) arguments(subcommand ...string) []string {
 	line := []string{"compose", "--project-name", c.project, "--env-file", c.environmentFile(), "--file", filepath.Join(c.dir, "compose.yml")}
 	for _, profile := range optionalServices() {

@@ -21,7 +21,7 @@ const (
 	Prometheus = "prometheus"
 )
 
-// AllServices lists every service, in display order. A broker stands for all its nodes.
+// AllServices lists every service, in display order. Cluster nodes are not listed separately.
 func AllServices() []string { return append(Brokers(), PostgreSQL, Prometheus) }
 
 // Brokers lists the services that are message brokers.
@@ -60,7 +60,7 @@ var (
 	ErrUnknownService = errors.New("unknown service")
 	// ErrUnavailable is returned by Choose when no source is usable; the text says what to do.
 	ErrUnavailable = errors.New("no servers are available")
-	// ErrAlreadyUp is returned when a registered stack is already running.
+	// ErrAlreadyUp is returned when another supervisor is already running a stack.
 	ErrAlreadyUp = errors.New("a stack is already up")
 )
 
@@ -71,12 +71,12 @@ type Options struct {
 	Nodes        int           // cluster size of RabbitMQ, JetStream and Kafka, up to MaxNodes; 0 means 1. Compose supports only 1
 	Fsync        bool          // JetStream and Kafka fsync a message before they confirm it
 	Source       Source        // SourceAuto by default
-	Root         string        // read-only directory with installed servers; empty means the one in WorkDir. Only for SourceRoot
+	Root         string        // directory with installed servers, which is only read; empty means the one in WorkDir. Only for SourceRoot
 	ReadyTimeout time.Duration // per server; 0 means two minutes
 	Progress     io.Writer     // one line for each step; nil means silent
 
-	// KafkaTuning replaces the tuning in kafka.properties, for tests against other server settings;
-	// "" keeps it. Only Start uses it.
+	// KafkaTuning replaces the "# Tuning." section of kafka.properties, for tests against other
+	// server settings; "" keeps that section. StartCompose ignores it.
 	KafkaTuning string
 }
 
@@ -178,16 +178,17 @@ type Control interface {
 	// for the result. For any other service it returns errors.ErrUnsupported.
 	Eval(ctx context.Context, service, expressions string) error
 	// Hold applies a disruption, such as Frozen, to a service and returns when it is in effect. It
-	// lasts until the release or until this process dies: then either the servers die too, or the
-	// supervisor releases it. ctx bounds only the start. ErrUnknownDisruption means that the
-	// service does not support it.
+	// lasts until the returned Release is called or this process dies: then either the servers die
+	// too, or the supervisor releases it. ctx bounds only the call, not the disruption.
+	// ErrUnknownDisruption means that the service does not support it.
 	Hold(ctx context.Context, service string, disruption Disruption) (Release, error)
 	// Addresses returns where the services listen; stable for the life of the stack.
 	Addresses() Addresses
 	// LogEnds returns where each service's log ends now, for CopyLogs.
 	LogEnds(ctx context.Context) map[string]string
-	// CopyLogs writes <service>.log for each service into dir, which it creates if needed. Each
-	// file starts at the service's position in after, or else at the beginning.
+	// CopyLogs writes <service>.log for each service into dir, which it creates if needed. The map
+	// after is a result of LogEnds: each file starts at its service's position, or at the beginning
+	// of the log if it has none.
 	CopyLogs(dir string, after map[string]string) error
 	// Versions returns what each server reports as its version, by service name.
 	Versions() map[string]string

@@ -20,13 +20,13 @@ type dataDir struct {
 }
 
 // dataMegabytes is the free space that servers need to start: PostgreSQL writes 40 MB, and RabbitMQ
-// blocks publishers below 50.
+// blocks publishers when less than 50 MB is free.
 const dataMegabytes = 150
 
 // openData removes the data of dead stacks from parent, and creates a directory there for a new
 // one.
 func openData(ctx context.Context, parent, id string) (*dataDir, error) {
-	all, err := waitLock(ctx, filepath.Join(parent, "lock"), func() {}) // only held during cleanup
+	all, err := waitLock(ctx, filepath.Join(parent, "lock"), func() {}) // serialises cleanups; held only briefly, so the wait is not reported
 	if err != nil {
 		return nil, err
 	}
@@ -61,8 +61,8 @@ func (d *dataDir) mkdir(owner account, mode fs.FileMode, elements ...string) err
 	return errors.Join(os.Chmod(path, mode), owner.chown(path))
 }
 
-// write creates a file that only the servers' user can read. It does not follow symlinks, which
-// that user could have planted for root.
+// write creates a file that only the servers' user can read. It does not follow symlinks, with
+// which that user could trick root into overwriting another file.
 func (d *dataDir) write(content string, elements ...string) error {
 	file, err := os.OpenFile(d.path(elements...), os.O_WRONLY|os.O_CREATE|os.O_TRUNC|syscall.O_NOFOLLOW, 0o600)
 	if err != nil {

@@ -117,7 +117,7 @@ func launchSupervisor(ctx context.Context, cmd *exec.Cmd) (State, error) {
 	case err != nil:
 		return State{}, fmt.Errorf("the supervisor exited without a report: %w", errors.Join(err, cmd.Wait()))
 	case report.Error != nil:
-		_ = cmd.Wait() // it exits with the code of the reported error
+		_ = cmd.Wait() // its exit code adds nothing to the reported error
 		return State{}, fromWire(*report.Error)
 	default:
 		return *report.State, nil

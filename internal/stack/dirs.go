@@ -17,6 +17,7 @@ import (
 // there. It is a variable so that tests can change it.
 var sharedDir = "/var/cache/spillway"
 
+// cacheRemedy is the advice in errors about an unusable cache directory.
 const cacheRemedy = "set XDG_CACHE_HOME to another directory"
 
 // CacheDir returns spillway's directory in the user's cache, which holds the control socket. Under
@@ -31,7 +32,8 @@ func CacheDir() (string, error) {
 	return ownCacheDir()
 }
 
-// ownCacheDir honours XDG_CACHE_HOME on macOS too, where os.UserCacheDir does not.
+// ownCacheDir is CacheDir for this process's own user, even under sudo. It honours XDG_CACHE_HOME
+// on macOS too, where os.UserCacheDir does not.
 func ownCacheDir() (string, error) {
 	if base := os.Getenv("XDG_CACHE_HOME"); filepath.IsAbs(base) {
 		return filepath.Join(base, "spillway"), nil
@@ -45,7 +47,7 @@ func ownCacheDir() (string, error) {
 
 // WorkDir returns the directory for installed servers and their data, normally CacheDir. Under
 // root, servers run as user nobody, who cannot enter root's home. So root uses /var/cache/spillway,
-// unless XDG_CACHE_HOME names a directory that this user can enter.
+// unless XDG_CACHE_HOME names a directory that the servers' user can enter.
 func WorkDir() (string, error) {
 	cache, err := CacheDir()
 	if os.Geteuid() != 0 || err == nil && os.Getenv("XDG_CACHE_HOME") != "" && callerAccount().uid == 0 && serverAccount().firstInaccessible(cache) == "" {

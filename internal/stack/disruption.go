@@ -31,8 +31,8 @@ var ErrUnknownDisruption = errors.New("unsupported disruption")
 // service is ready. Call it once.
 type Release func(ctx context.Context) error
 
-// releaseTimeout bounds a release that has no caller waiting. It gives a restarted server its full
-// ready timeout.
+// releaseTimeout bounds a release that cannot use the caller's context, which may have ended. It
+// gives a restarted server its full ready timeout.
 const releaseTimeout = readyTimeoutDefault + 30*time.Second
 
 // Erlang calls that raise and clear an alarm. rabbitmqctl makes the same calls.
@@ -117,14 +117,16 @@ func transitions(c disruptable, service string, d Disruption) (apply, revert fun
 // peers breaks no existing connection, so those are closed too. From then on both sides refuse each
 // other. Clients are unaffected, and so is Eval, which has the node's own cookie.
 //
-// A packet filter would need privileges that containers lack. The price is that nodes notice a
-// refused connection at once, but lost packets only after up to a minute. Frozen covers that case.
+// A packet filter would be more realistic, but needs privileges that containers lack. The
+// difference is that nodes notice a refused connection at once, but lost packets only after up to a
+// minute. Use Frozen to test that slow detection.
 const (
 	isolateNode = `[begin erlang:set_cookie(P, spillway_apart), erlang:disconnect_node(P) end || P <- [%s]], ok.`
 	rejoinNode  = `[begin erlang:set_cookie(P, erlang:get_cookie()), net_kernel:connect_node(P) end || P <- [%s]], ok.`
 )
 
-// evalOnPeers evaluates isolateNode or rejoinNode with the service's peers.
+// evalOnPeers evaluates isolateNode or rejoinNode on the service's node, with the names of the
+// other nodes filled in.
 func evalOnPeers(ctx context.Context, c Control, service, format string) error {
 	var peers []string
 	nodes := c.Addresses().NodesOf(baseServiceName(service))

@@ -7,10 +7,11 @@
 //
 // # Sources
 //
-// SourceRoot is Debian's packages, unpacked into WorkDir (see package debian). A root has one
-// immutable tree per installation, so adding a server does not disturb running ones. SourceHost is
-// programs on PATH, and SourceCompose an engine that responds to `docker info`. The first two share
-// the launcher: a tree is searched like an entry of PATH.
+// SourceRoot is Debian's packages, unpacked into a directory in WorkDir that is called the root (see
+// package debian). Each installation adds an immutable subdirectory, called a tree, so adding a
+// server does not disturb running ones. SourceHost is programs on PATH, and SourceCompose a Docker
+// engine that responds to `docker info`. The first two start servers with the same code: a tree is
+// searched like an entry of PATH.
 //
 // The first run installs what is missing. Failing with an install command instead would gain
 // nothing, because every user would run it.

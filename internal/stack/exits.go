@@ -16,7 +16,8 @@ type Exit struct {
 // so further ones are dropped without blocking.
 const exitBuffer = 16
 
-// exits broadcasts to all subscribers. The zero value has none. It is safe for concurrent use.
+// exits broadcasts each Exit to all subscribers. The zero value is ready to use, and it is safe for
+// concurrent use.
 type exits struct {
 	mu          sync.Mutex
 	subscribers map[chan Exit]struct{} // guarded by mu

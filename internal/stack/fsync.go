@@ -18,8 +18,9 @@ func (o Options) synced() []string {
 	return slices.DeleteFunc(slices.Clone(o.services()), func(s string) bool { return !slices.Contains(confirmsBeforeFsync, s) })
 }
 
-// configuration returns an embedded file from the compose directory. Containers use it unchanged;
-// child processes add their own settings.
+// configuration returns an embedded file from the compose directory. With fsync, it makes JetStream
+// or Kafka fsync every message. Containers use the result unchanged; child processes add their own
+// settings.
 func configuration(file string, fsync bool) (string, error) {
 	content, err := composeFiles.ReadFile("compose/" + file)
 	if err != nil {

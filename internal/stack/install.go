@@ -18,9 +18,9 @@ import (
 // files, Java's included.
 const installMegabytes = 1000
 
-// Install adds the services that the source lacks to the root in WorkDir. It needs no privileges
-// and writes nowhere else. Concurrent calls wait for each other. A call that fails or is killed
-// adds nothing.
+// Install downloads the requested servers that are missing into the root, the installation
+// directory in WorkDir. It needs no privileges and writes nowhere else. Concurrent calls wait for
+// each other. A call that fails or is killed adds nothing.
 func Install(ctx context.Context, o Options) error {
 	if o.Source == SourceCompose {
 		return nil
@@ -71,8 +71,8 @@ type installer struct {
 	progress *lineWriter
 }
 
-// withInstaller locks the root, and calls do with the services that are still missing once it holds
-// the lock.
+// withInstaller locks the root, and calls do with a location that lists what is still missing once
+// the lock is held. If nothing is missing, do is not called.
 func withInstaller(ctx context.Context, o Options, do func(*installer, *location) error) error {
 	root, err := openWorkDir(rootName)
 	if err != nil {
@@ -91,7 +91,7 @@ func withInstaller(ctx context.Context, o Options, do func(*installer, *location
 	if err = in.prepare(); err != nil {
 		return errors.Join(err, os.RemoveAll(in.scratch))
 	}
-	// apt and Maven report a full disk only as text.
+	// apt and Maven report a full disk only as text, so check the free space after a failure.
 	if err = do(in, l); err != nil && (errors.Is(err, syscall.EDQUOT) || checkSpace(root, dataMegabytes) != nil) {
 		err = fmt.Errorf("%w\nThe disk is full: free %d MB in %s, or %s", err, installMegabytes, root, cacheRemedy)
 	}
@@ -159,7 +159,8 @@ func (in *installer) add(place string, build func(tree string) error) error {
 	return os.Rename(tree, place)
 }
 
-// newTreePath returns the path of a new tree.
+// newTreePath returns the path of a new tree, which is named after the Debian release and its
+// contents.
 func (in *installer) newTreePath(contents ...string) string {
 	return filepath.Join(in.root, debian.Suite+"-"+strings.Join(contents, "-"))
 }
@@ -201,6 +202,7 @@ func (in *installer) openArchive(ctx context.Context, services []string) (*debia
 	return archive, err
 }
 
+// dependsOf returns the Debian dependencies of the services, such as "postgresql (>= 18)".
 func dependsOf(services []string) (depends []string) {
 	for _, service := range services {
 		depends = append(depends, requirements[service].depends)

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// javaSpec returns the spec of a Java server. It uses IPv4, like the rest of the stack, and writes
-// no performance data file that other users could read.
+// javaSpec returns the spec of a Java server with a maximum heap such as "256m". It uses IPv4, like
+// the rest of the stack, and writes no performance data file that other users could read.
 func (b *base) javaSpec(heap string, arguments ...string) childSpec {
 	return b.command(nil, append([]string{
 		b.programs["java"], "-Xmx" + heap, "-XX:+UseSerialGC", "-XX:-UsePerfData", "-Djava.net.preferIPv4Stack=true",

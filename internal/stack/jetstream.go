@@ -14,8 +14,8 @@ import (
 type jetstream struct {
 	base
 	fsync  bool
-	routes []int // the route ports of a cluster; empty for a single server
-	node   int   // the server's index in routes
+	routes []int // the ports on which the nodes of a cluster connect to each other; empty for a single server
+	node   int   // the server's index in routePorts
 }
 
 // planJetStream creates the servers. Those of a cluster share a password, and know each other's

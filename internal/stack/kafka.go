@@ -13,8 +13,8 @@ type kafka struct {
 	base
 	fsync  bool
 	tuning string // see Options.KafkaTuning
-	quorum []int  // the controller ports of a cluster; none for a single server
-	node   int    // the server's index in quorum
+	quorum []int  // one for each node of a cluster; empty for a single server
+	node   int    // the server's index in controllerPorts
 }
 
 // planKafka creates the servers. Those of a cluster share a password, and know each other's
@@ -43,7 +43,7 @@ func (s *Stack) planKafka(o Options, serve func(server) *service) error {
 // Positions in base.ports.
 const (
 	kafkaClients    = iota
-	kafkaController // of a single server
+	kafkaController // only a single server has it here; a cluster node uses kafka.controllerPorts
 	kafkaPorts
 )
 
@@ -54,7 +54,7 @@ func (k *kafka) portCount() int {
 	return kafkaPorts
 }
 
-// kafkaTuningMark starts the tuning in kafka.properties.
+// kafkaTuningMark starts the last section of kafka.properties, which Options.KafkaTuning replaces.
 const kafkaTuningMark = "# Tuning."
 
 // prepare writes the properties. If a key occurs twice, the later value wins.
@@ -147,7 +147,7 @@ func (k *kafka) addresses(a *Addresses) {
 	}
 }
 
-// verify waits until a node knows all brokers of its cluster. A single server is verified by its
+// verify checks that a node knows all brokers of its cluster. A single server is verified by its
 // password.
 func (k *kafka) verify(ctx context.Context) error {
 	if len(k.quorum) == 0 {

@@ -27,12 +27,12 @@ type childSpec struct {
 
 const (
 	// lifelineFD is the read end of a pipe whose write end only spillway holds, and lockFD the lock
-	// of the stack's data. They are exec.Cmd.ExtraFiles.
+	// of the stack's data. launch passes both in exec.Cmd.ExtraFiles.
 	lifelineFD, lockFD = 3, 4
 	// exitChildFailed distinguishes a failure of the keeper from one of the server.
 	exitChildFailed = 70
-	// openFiles is enough for thousands of connections, and small enough that Erlang's tables stay
-	// cheap.
+	// openFiles is a server's limit on open files: enough for thousands of connections, and small
+	// enough that Erlang's tables stay cheap.
 	openFiles = 65536
 )
 
@@ -64,7 +64,7 @@ func RunChild() int {
 // runKeeper runs the server until it exits or the lifeline closes. Then it kills and reaps all
 // remaining processes.
 func runKeeper(spec childSpec) (int, error) {
-	runtime.LockOSThread()              // the server's parent-death signal follows the thread that starts it
+	runtime.LockOSThread()              // Linux sends the parent-death signal when the thread that started the server exits
 	signals := make(chan os.Signal, 64) // the buffer holds more than a user can send before the first is forwarded
 	signal.Notify(signals, forwarded...)
 	attributes, err := becomeKeeper(spec)
@@ -104,7 +104,7 @@ func becomeKeeper(spec childSpec) (*syscall.SysProcAttr, error) {
 	return attributes, os.Chdir(spec.Dir)
 }
 
-// limitOpenFiles sets the limit to openFiles, or as close to it as the system allows.
+// limitOpenFiles sets the limit to maxOpenFiles, or as close to it as the system allows.
 func limitOpenFiles() {
 	var limit syscall.Rlimit
 	if syscall.Setrlimit(syscall.RLIMIT_NOFILE, &syscall.Rlimit{Cur: openFiles, Max: openFiles}) != nil &&
@@ -114,8 +114,8 @@ func limitOpenFiles() {
 	}
 }
 
-// reap waits until this process has no child left, and returns the server's exit code. Nothing
-// outlives the server.
+// reap waits until this process has no child left, and returns the server's exit code. Once the
+// server has exited, it kills the remaining descendants.
 func reap(server int) (code int) {
 	for ended := false; ; {
 		var status syscall.WaitStatus

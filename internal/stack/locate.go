@@ -11,8 +11,8 @@ import (
 	"spillway/internal/stack/debian"
 )
 
-// rootName is the root: the directory in WorkDir that servers are installed into. It has one
-// subdirectory, called a tree, per installation.
+// rootName is the name of the root: the directory in WorkDir that servers are installed into. It
+// has one subdirectory, called a tree, per installation.
 const rootName = "root"
 
 // location records where a source has the programs of the requested services, and what must be
@@ -67,6 +67,7 @@ func locate(o Options) (*location, error) {
 	return l, err
 }
 
+// onPath finds the programs on PATH. Jars are not on PATH, so it looks for those in the roots.
 func (l *location) onPath(services []string, own string) error {
 	for _, service := range services {
 		if missing := l.programs.find(service, filepath.SplitList(os.Getenv("PATH"))); missing != "" {
@@ -96,8 +97,8 @@ func (l *location) inNamedRoot(root string, services []string, own string) error
 	return nil
 }
 
-// inDefaultRoots searches the user's root, the shared one, and those that earlier versions created
-// with debootstrap.
+// inDefaultRoots searches the user's root, the shared one, and one that an earlier spillway version
+// created with debootstrap.
 func (l *location) inDefaultRoots(services []string, own string) error {
 	roots := []string{own, filepath.Join(sharedDir, rootName)}
 	if systems := debootstrapped(debian.Suite); len(systems) > 0 {
@@ -112,7 +113,8 @@ func (l *location) inDefaultRoots(services []string, own string) error {
 	return nil
 }
 
-// debootstrapped returns the roots of a suite that earlier versions created, with or without sudo.
+// debootstrapped returns the roots of a Debian release that earlier spillway versions created with
+// debootstrap, with or without sudo.
 func debootstrapped(suite string) (found []string) {
 	cache, _ := CacheDir()    // "" without a home directory
 	other, _ := ownCacheDir() // as above
@@ -124,8 +126,8 @@ func debootstrapped(suite string) (found []string) {
 	return found
 }
 
-// inRoots takes each service from the first tree that has it. The root of the first service is the
-// one that is reported.
+// inRoots takes each service from the first tree of the roots that has it. l.root and l.suite are
+// set from the tree of the first service.
 func (l *location) inRoots(services []string, own string, roots ...string) {
 	var trees, owners []string
 	for _, root := range roots {
@@ -162,9 +164,9 @@ func treesOf(root string) []string {
 	return debian.Glob(root, debian.Suite+"-*")
 }
 
-// copyPath returns the path, in the user's own root, of the tree that is a copy of a debootstrap
-// root. The original's programs would need a chroot. The name changes when servers are added to the
-// original.
+// copyPath returns where a debootstrap root is copied to, as a tree in the user's own root. The
+// copy is needed because the original's programs run only in a chroot. Its name changes when
+// servers are added to the original.
 func copyPath(system, own string) string {
 	packages, _ := os.ReadFile(filepath.Join(system, "var/lib/dpkg/status")) // if the file is missing, the name does not depend on it
 	jars := strings.Join(debian.Glob(system, jarsParent+"/*"), "\n")

@@ -22,7 +22,7 @@ var errLocked = errors.New("locked")
 func tryLock(path string) (*os.File, error) {
 	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600) // NFS locks only a file that is open for writing
 	if errors.Is(err, os.ErrPermission) && exists(path) {
-		f, err = os.Open(path) // another user's lock can be shared if it is readable
+		f, err = os.Open(path) // another user's lock file can still be locked if it is readable
 	}
 	if err != nil {
 		return nil, fmt.Errorf("lock file: %w", err)
@@ -55,7 +55,7 @@ func eachAbandoned(dir, pattern string, do func(lock *os.File) error) error {
 }
 
 // LockMachine acquires the machine-wide lock for measurements that must run alone. Closing the
-// result, or exiting, releases it. waiting is called once if the lock is held.
+// result, or exiting, releases it. onWait is called once if the lock is already held.
 func LockMachine(ctx context.Context, waiting func()) (io.Closer, error) {
 	lock, err := waitLock(ctx, filepath.Join(os.TempDir(), "spillway-machine.lock"), waiting)
 	if errors.Is(err, os.ErrPermission) {
@@ -64,14 +64,14 @@ func LockMachine(ctx context.Context, waiting func()) (io.Closer, error) {
 	if err != nil {
 		return nil, err
 	}
-	_ = lock.Chmod(0o644) // lets other users lock the file; only its owner can do this, and then already has
+	_ = lock.Chmod(0o644) // lets other users lock the file; fails only if another user owns it, who has already set this mode
 	return lock, nil
 }
 
 // lockPoll is the retry interval for a lock. An installation holds one for many seconds.
 const lockPoll = 200 * time.Millisecond
 
-// waitLock is a blocking tryLock. waiting is called once if the lock is held.
+// waitLock is a blocking tryLock. onWait is called once if the lock is already held.
 func waitLock(ctx context.Context, path string, waiting func()) (*os.File, error) {
 	tick := time.Tick(lockPoll)
 	for first := true; ; first = false {

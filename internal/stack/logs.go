@@ -30,7 +30,7 @@ func tail(path string, lines int) string {
 	}
 	defer f.Close()
 	if info, err := f.Stat(); err == nil && info.Size() > tailBytes {
-		_, _ = f.Seek(-tailBytes, io.SeekEnd) // reading from the start instead is only slower
+		_, _ = f.Seek(-tailBytes, io.SeekEnd) // on failure, the start of the log is shown instead
 	}
 	text, err := io.ReadAll(io.LimitReader(f, tailBytes))
 	if err != nil {
@@ -53,6 +53,7 @@ func lastLines(text []byte, lines int) string {
 	return strings.Join(all, "\n")
 }
 
+// logSource gives access to the logs of a stack's services.
 type logSource interface {
 	// Log returns a service's log from a position that LogEnd returned, or from the start for "".
 	// The caller closes it.
@@ -73,7 +74,7 @@ func logEnds(ctx context.Context, services []string, s logSource) map[string]str
 	return ends
 }
 
-// openLog opens a log file at the byte offset after.
+// openLog opens a log file at a byte offset that endOfLog returned, or at the start for "".
 func openLog(path, after string) (io.ReadCloser, error) {
 	file, err := os.Open(path)
 	if err != nil || after == "" {

@@ -30,7 +30,7 @@ type Node struct {
 	Kafka      string `json:"kafka,omitempty"`      // as in Addresses
 }
 
-// nodeServiceName returns the name of the service that is a broker's node i, counted from 0: rabbitmq,
+// nodeServiceName returns the service name of a broker's node. For i = 0, 1, 2 that is rabbitmq,
 // rabbitmq-2, rabbitmq-3.
 func nodeServiceName(broker string, i int) string {
 	if i == 0 {
@@ -55,8 +55,8 @@ func (a Addresses) NodesOf(broker string) (nodes []Node) {
 	return nodes
 }
 
-// ClusterCommand returns the command that starts a cluster of a broker, along with
-// PostgreSQL and Prometheus.
+// ClusterCommand returns the command line with which a user can start a cluster of a broker, along
+// with PostgreSQL and Prometheus.
 func ClusterCommand(broker string, nodes int) string {
 	command := fmt.Sprintf("spillway stack up --nodes %d", nodes)
 	if !slices.Contains(DefaultServices(), broker) {

@@ -14,8 +14,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// The range that ports are drawn from if the kernel does not report its ephemeral range. The upper
-// bound is Linux's first ephemeral port; the lower one avoids manually assigned ports.
+// The range that ports are drawn from. portFloor avoids manually assigned ports. portCeiling is
+// Linux's default first ephemeral port, and applies only if the kernel reports no usable value (see
+// ephemeralStart).
 const (
 	portFloor   = 20000
 	portCeiling = 32768
@@ -28,8 +29,8 @@ const portAttempts = 100
 // reservation holds loopback ports across server restarts. Each port has a socket that is bound but
 // never listens. Linux refuses connections to it, lets a server with SO_REUSEADDR (all of ours set
 // it) listen on the same port, and denies the port to other reservations, even while the server is
-// stopped. BSD denies it to the server too, so there the ports are only chosen, and
-// service.firstStart chooses again if one is taken.
+// stopped. BSD and macOS would deny the port to the server too. So there the sockets are closed at
+// once, and service.firstStart chooses other ports if one has been taken.
 type reservation struct {
 	ports   []int
 	sockets []int
@@ -79,8 +80,8 @@ func bindExclusive(port int) (int, error) {
 	return socket, nil
 }
 
-// privateSocket creates a TCP socket that no child inherits. The lock prevents a fork between the
-// two calls.
+// privateSocket creates a TCP socket that no child inherits. The lock prevents a fork before
+// close-on-exec is set.
 func privateSocket() (int, error) {
 	syscall.ForkLock.RLock()
 	defer syscall.ForkLock.RUnlock()

@@ -34,13 +34,14 @@ func (p *postgres) initialised() bool { return exists(p.data.path(PostgreSQL, "d
 // start on macOS.
 var cLocale = []string{"LC_ALL=C"}
 
-// initdbScript is a shell script that runs the initdb command in its arguments at low priority. From
-// PostgreSQL 16 on, it avoids /dev/shm, as the server does.
+// initdbScript is a shell script that runs the initdb command in its arguments at low priority. If
+// initdb has --set (PostgreSQL 16 and later), the script keeps it from using /dev/shm, as spec does
+// for the server.
 const initdbScript = `"$1" --help | grep -q -e --set && set -- "$@" --set=dynamic_shared_memory_type=mmap
 exec nice "$@"`
 
-// setup creates the database cluster, at low priority because RabbitMQ takes three times as long to
-// start. The C locale keeps sorting independent of the machine.
+// setup creates the database cluster. It runs at low priority to leave the CPU to RabbitMQ, which
+// takes three times as long to start. The C locale keeps sorting independent of the machine.
 func (p *postgres) setup() (childSpec, bool) {
 	if p.initialised() {
 		return childSpec{}, false
@@ -52,7 +53,7 @@ func (p *postgres) setup() (childSpec, bool) {
 		"--auth=scram-sha-256",
 		"--encoding=UTF8",
 		"--locale=C",
-		"--no-sync", // the server itself syncs; this matters only if the machine crashes in between
+		"--no-sync", // skips only initdb's own fsync, which would matter only if the machine crashed
 	), true
 }
 
@@ -62,7 +63,7 @@ func (p *postgres) spec() childSpec {
 		"-c", "listen_addresses=127.0.0.1",
 		"-c", "port="+strconv.Itoa(p.ports[0]),
 		"-c", "unix_socket_directories=",
-		"-c", "dynamic_shared_memory_type=mmap", // files in the data directory, where a killed server leaves nothing in /dev/shm
+		"-c", "dynamic_shared_memory_type=mmap", // uses files in the data directory, so that a killed server leaves nothing in /dev/shm
 		"-c", "max_connections=400", // pools for a few hundred workers, the audit, and abandoned logins still in progress
 		"-c", "password_encryption=scram-sha-256",
 		"-c", "cluster_name=spillway-"+p.data.id,
@@ -70,8 +71,9 @@ func (p *postgres) spec() childSpec {
 	)
 }
 
-// freeSharedMemory removes the System V segment of a PostgreSQL that was killed in the working
-// directory, if there was one. The seventh line of its lock file has key and id (pidfile.h).
+// freeSharedMemory removes the System V shared memory that a killed PostgreSQL left behind. Every
+// keeper calls it in its server's directory; for other servers it does nothing. The seventh line of
+// PostgreSQL's lock file has the segment's key and id (pidfile.h).
 func freeSharedMemory() {
 	const lockFile = "data/postmaster.pid"
 	text, _ := os.ReadFile(lockFile) // a clean shutdown removes it
@@ -80,6 +82,6 @@ func freeSharedMemory() {
 		if _, err := fmt.Sscan(lines[6], &key, &id); err == nil {
 			_, _ = unix.SysvShmCtl(id, unix.IPC_RMID, nil) // the segment may be gone already
 		}
-		_ = os.Remove(lockFile) // its PID may have been reused by the next start
+		_ = os.Remove(lockFile) // another process could get the PID in the file, which would block the next start
 	}
 }

@@ -36,8 +36,8 @@ func signalDescendants(pid int, signal syscall.Signal) []int {
 	return all
 }
 
-// killDescendants stops the processes first, so that none starts another or reacts to the death of
-// another.
+// killDescendants kills every process below pid. It sends SIGSTOP first, so that none starts
+// another process or reacts to the death of one.
 func killDescendants(pid int) {
 	signalDescendants(pid, syscall.SIGSTOP)
 	signalDescendants(pid, syscall.SIGKILL)

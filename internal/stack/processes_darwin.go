@@ -6,9 +6,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// adoptOrphans returns the attributes of a server. macOS has neither subreapers nor a parent-death
-// signal: the children of a server that dies by itself are left to notice that, as those of
-// PostgreSQL and Erlang do.
+// adoptOrphans only returns the attributes for the server's process. macOS can neither adopt
+// orphans (subreapers) nor send a parent-death signal. So if a server dies, its children must
+// notice that and exit by themselves, as those of PostgreSQL and Erlang do.
 func adoptOrphans() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setsid: true} }
 
 func children(pid int) (all []int) {

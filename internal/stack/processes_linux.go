@@ -12,9 +12,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// adoptOrphans makes this process the parent of orphaned descendants, and returns the attributes of
-// a server that dies with it. It also renames this process to "keeper", so that `killall -9
-// spillway` spares the process that cleans up.
+// adoptOrphans makes this process the parent of orphaned descendants, and returns the attributes
+// that make the server die with this process. It also renames this process to "keeper", so that
+// `killall -9 spillway` spares the process that cleans up.
 func adoptOrphans() *syscall.SysProcAttr {
 	_ = unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)  // every kernel since 3.4 has it
 	_ = os.WriteFile("/proc/self/comm", []byte("keeper"), 0) // the keeper also works if the rename fails
@@ -42,7 +42,7 @@ func running(pid int) bool {
 	return false
 }
 
-// threadFiles returns one file of /proc for each thread of a process.
+// threadFiles returns the content of /proc/PID/task/TID/NAME for each thread of a process.
 func threadFiles(pid int, name string) (contents [][]byte) {
 	paths, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/%s", pid, name)) // the pattern is valid
 	for _, path := range paths {

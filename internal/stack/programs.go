@@ -47,6 +47,7 @@ func Warnings(versions map[string]string) (all []string) {
 	return all
 }
 
+// zoneinfo is a file that exists if the host has time zone data.
 const zoneinfo = "/usr/share/zoneinfo/UTC"
 
 func warn(o Options, versions map[string]string) {
@@ -65,8 +66,8 @@ func atLeast(version string, major, minor int) bool {
 // programs maps program names to absolute paths, and the names from jarDirName to directories of jars.
 type programs map[string]string
 
-// find adds the programs of a service from the first directories of a PATH that have them. It
-// returns the first one that is missing, or "".
+// find adds the programs of a service, each from the first directory of the search path that has
+// it. It returns the name of the first missing program, or "".
 func (p programs) find(service string, path []string) (missing string) {
 	dirs := programDirs(path)
 	for _, name := range requirements[service].programs {

@@ -20,7 +20,7 @@ type prometheus struct {
 // started spillway owns it.
 const targetsDir = "targets"
 
-// readVersion runs the program with --version, since flags and configuration depend on it.
+// readVersion runs the program with --version, since flags and configuration depend on the version.
 func (p *prometheus) readVersion(ctx context.Context, s *service) error {
 	if err := s.runToEnd(ctx, p.command(nil, p.programs["prometheus"], "--version"), ErrNotReady); err != nil {
 		return s.withLogTail(err)
@@ -53,13 +53,13 @@ func (p *prometheus) config(text string) string {
 		bothHistograms, p.histograms()).Replace(text)
 }
 
-// bothHistograms makes Prometheus 3.0 to 3.8 scrape classic histograms in addition to the native
-// ones, which a flag enables.
+// bothHistograms is the line of prometheus.yml that makes Prometheus 3.0 to 3.8 scrape classic
+// histograms in addition to native ones. A command-line flag enables the native ones.
 const bothHistograms = "always_scrape_classic_histograms: true"
 
-// histograms returns the equivalent of bothHistograms for this version: from 3.9 on a key replaces
-// the flag, and before 3.0 there are only classic histograms
-// (prometheus.io/docs/specs/native_histograms).
+// histograms returns the equivalent of bothHistograms for this version. From 3.9 on, a
+// configuration key enables native histograms instead of the flag; before 3.0 there are only
+// classic ones (prometheus.io/docs/specs/native_histograms).
 func (p *prometheus) histograms() string {
 	switch {
 	case atLeast(p.version, 3, 9):
@@ -80,8 +80,9 @@ func (p *prometheus) spec() childSpec {
 		"--log.level=info",
 	}
 	if atLeast(p.version, 3, 0) {
-		// By default, discovering a target takes up to 10 s, longer than a short run. It still
-		// takes up to 6 s: Prometheus batches changes for 5 s, and no setting changes that.
+		// By default, discovering a target takes up to 10 s, longer than a short run. With this
+		// reload interval it takes up to 6 s: Prometheus batches changes for 5 s, and no setting
+		// changes that.
 		argv = append(argv, "--enable-feature=native-histograms", "--scrape.discovery-reload-interval=1s")
 	}
 	return p.command(nil, argv...)
@@ -91,7 +92,7 @@ func (p *prometheus) listen() string { return "127.0.0.1:" + strconv.Itoa(p.port
 
 var errAnotherServer = errors.New("another server is listening on the port")
 
-// verify checks the data directory, whose path contains the stack's id.
+// verify checks that the responding Prometheus uses this stack's data directory.
 func (p *prometheus) verify(ctx context.Context) error {
 	var flags struct {
 		Data map[string]string `json:"data"`

@@ -53,9 +53,9 @@ func (r *rabbitmq) prepare(ports []int) error {
 // linkInstallation links RabbitMQ's files into the node's directory, if they are laid out as in the
 // upstream archive.
 //
-// Its scripts fail on a space in their path, and the link has none. Only the plugins in use are
-// linked: there are over fifty, and reading them several times is a third of a node's startup work
-// (4.3.6).
+// RabbitMQ's scripts fail on a space in their path, and the relative path through the link has
+// none. Only the plugins in use are linked: there are over fifty, and reading them several times is
+// a third of a node's startup work (RabbitMQ 4.3.6).
 func (r *rabbitmq) linkInstallation() error {
 	script, err := filepath.EvalSymlinks(r.programs["rabbitmq-server"])
 	if err != nil {
@@ -81,11 +81,11 @@ var usedPlugin = regexp.MustCompile(`^rabbitmq_(management|management_agent|web_
 // settings returns the configuration in Erlang format. With a rabbitmq.conf, the node would first
 // load the schema of every plugin, which takes a second at each start (4.3.6).
 //
-// It contains the password, so only the server may read it. The limits keep a small machine from
-// raising an alarm during a run: memory is capped at the 4.x default share, and free disk at its
-// default. Quorum queues report every second instead of every five. A dead letter that was
-// unroutable or refused is retried after 5 s instead of 180 s (the default of 3.10 to 4.3), so that
-// a run sees the outcome.
+// The result contains the password, so only the server may read it. The memory watermark and the
+// free disk limit are the defaults of RabbitMQ 4, so that a small machine raises no alarm during a
+// run. Quorum queues report their statistics every second instead of every five. A dead letter that
+// was unroutable or refused is retried after 5 s instead of 180 s (the default of 3.10 to 4.3), so
+// that a run sees the outcome.
 func (r *rabbitmq) settings() string {
 	return fmt.Sprintf(`[
  {rabbit, [
@@ -105,23 +105,25 @@ func (r *rabbitmq) settings() string {
 
 func (r *rabbitmq) spec() childSpec { return r.command(r.environment(), r.programs["rabbitmq-server"]) }
 
-// evalScript is a shell script that queries a node with erl_call, which takes milliseconds but exits
-// with 0 whatever the result. If erl_call is missing, it uses rabbitmqctl, which starts its own
-// Erlang VM: a second of CPU time, which would affect a run, and several seconds of delay on a busy
-// machine. Each client has a unique name, since the node refuses a duplicate.
+// evalScript is a shell script that evaluates the Erlang expressions in $1 on a node. It prefers
+// erl_call, which takes milliseconds but exits with 0 whatever the result, so the script checks the
+// answer. If erl_call is missing, it uses rabbitmqctl ($2), which starts its own Erlang VM: a
+// second of CPU time, which would affect a run, and several seconds of delay on a busy machine.
+// Each erl_call has a unique node name, since the server refuses a duplicate.
 const evalScript = `command -v erl_call >/dev/null || exec "$2" eval "$1"
 answer=$(printf '%s\n' "$1" | erl_call -h "eval-$$" -sname "$RABBITMQ_NODENAME" -e) || exit
 printf '%s\n' "$answer"
 case $answer in "{ok,"*) ;; *) exit 1 ;; esac`
 
-// eval runs in the server's own environment, which names node and cookie.
+// eval returns a command that runs evalScript in the server's own environment, which gives it the
+// node's name and cookie.
 func (r *rabbitmq) eval(expressions string) (childSpec, bool) {
 	tool := filepath.Join(filepath.Dir(r.programs["rabbitmq-server"]), rabbitTool)
 	return r.command(r.environment(), "/bin/sh", "-c", evalScript, "sh", expressions, tool), true
 }
 
-// environment sets every file and port, because the script's defaults point into /etc and
-// /var/lib/rabbitmq.
+// environment sets every file and port, because the defaults of the rabbitmq-server script point
+// into /etc and /var/lib/rabbitmq.
 func (r *rabbitmq) environment() []string {
 	return append([]string{
 		"ERL_EPMD_PORT=" + strconv.Itoa(r.cluster.epmd.ports.ports[0]),
@@ -141,7 +143,7 @@ func (r *rabbitmq) environment() []string {
 		"RABBITMQ_LOG_BASE=" + r.file("log"),
 		"RABBITMQ_LOGS=-",
 		"RABBITMQ_PID_FILE=" + r.file("pid"),
-		"RUNNING_UNDER_SYSTEMD=true", // the script then execs Erlang, making it the keeper's child
+		"RUNNING_UNDER_SYSTEMD=true", // rabbitmq-server then execs Erlang, making it the keeper's child
 	}, r.layout...)
 }
 

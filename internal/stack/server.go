@@ -10,8 +10,8 @@ import (
 // server describes how to set up, start and verify one kind of server. It holds no process.
 type server interface {
 	name() string
-	// prepare writes the server's files for portCount ports. It is called again with other ports if
-	// one was taken, and must keep existing data.
+	// prepare writes the server's configuration for the ports, whose number is portCount. It is
+	// called again with other ports if one was taken, and must keep existing data.
 	prepare(ports []int) error
 	portCount() int
 	// setup returns a command to run to completion before the first start, or false if none is
@@ -79,8 +79,8 @@ func (*base) eval(string) (childSpec, bool) { return childSpec{}, false }
 func (b *base) write(name, content string) error { return b.data.write(content, b.service, name) }
 
 // command returns the spec of a program that runs in the server's directory. Configuration files
-// name other files relative to it, so that no character of the cache's path needs quoting. Erlang's
-// programs find each other on PATH.
+// name other files relative to that directory, so that no character of the cache's path needs
+// quoting. Erlang's directory is added to PATH, where its programs look for each other.
 func (b *base) command(env []string, argv ...string) childSpec {
 	dir, path := b.data.path(b.service), os.Getenv("PATH")+":/usr/bin:/bin"
 	if erl := b.programs["erl"]; erl != "" {

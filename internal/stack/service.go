@@ -13,8 +13,9 @@ import (
 )
 
 const (
-	// stopGrace is the grace period for a shutdown. PostgreSQL needs well under 1 s here; RabbitMQ
-	// waits up to 5 s for clients of its management port, possibly on a busy machine.
+	// stopGrace is how long a graceful shutdown may take before the server is killed. PostgreSQL
+	// needs well under 1 s; RabbitMQ waits up to 5 s for clients of its management port, and needs
+	// longer on a busy machine.
 	stopGrace = 20 * time.Second
 	// killGrace is how long killed processes may take to exit. One that waits for a busy disk exits
 	// when the I/O completes.
@@ -53,7 +54,7 @@ func (s *service) firstStart(ctx context.Context) error {
 		if err = s.server.prepare(s.ports.ports); err != nil {
 			return err
 		}
-		if err = s.up(ctx); err == nil || !slices.ContainsFunc(s.ports.ports, portTaken) { // the server has exited, so any listener is another process
+		if err = s.up(ctx); err == nil || !slices.ContainsFunc(s.ports.ports, portTaken) { // on failure the server has exited, so a listener means that another process took the port
 			return err
 		}
 	}
@@ -117,7 +118,8 @@ func (s *service) launch(spec childSpec) (*process, error) {
 
 func (s *service) logPath() string { return s.data.path(s.server.name() + ".log") }
 
-// runToEnd runs a helper program to completion. If it exits with an error, the result wraps failed.
+// runToEnd runs a helper program to completion. If the program fails, the returned error wraps
+// errFailed.
 func (s *service) runToEnd(ctx context.Context, spec childSpec, failed error) error {
 	p, err := s.launch(spec)
 	if err != nil {
@@ -134,7 +136,8 @@ func (s *service) runToEnd(ctx context.Context, spec childSpec, failed error) er
 	}
 }
 
-// waitReady probes the server until it responds, exits or times out.
+// waitReady probes the server until it responds, exits or times out. It returns the server's
+// version.
 func (s *service) waitReady(ctx context.Context, p *process) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()

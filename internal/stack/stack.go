@@ -19,12 +19,12 @@ import (
 // Stack is a set of servers owned by this process. It implements Control. The caller closes it; if
 // the caller dies, the servers die too.
 type Stack struct {
-	suite           string // Debian release of the servers; "" for programs on PATH
+	suite           string // Debian release of the servers, such as "forky"; "" for programs on PATH
 	programs        programs
 	data            *dataDir
 	services        map[string]*service // fixed after Start
 	names           []string            // service names in display order
-	synced          []string            // see Addresses.Synced
+	synced          []string            // services that fsync a message before they confirm it
 	epmd            *service            // the name server of RabbitMQ's nodes; nil without RabbitMQ
 	routePorts      *reservation        // route ports of a JetStream cluster; nil if there is no such cluster
 	controllerPorts *reservation        // controller ports of a Kafka cluster; nil if there is no such cluster
@@ -162,8 +162,8 @@ func (s *Stack) addScrapeTargets() error {
 	return nil
 }
 
-// Close kills all services concurrently and removes their data, which makes a graceful shutdown
-// pointless.
+// Close kills all services concurrently and removes their data. Since the data is discarded, a
+// graceful shutdown would be pointless.
 func (s *Stack) Close(context.Context) error {
 	var group errgroup.Group
 	for _, service := range s.services {
@@ -201,12 +201,13 @@ func (s *Stack) Signal(_ context.Context, name string, signal syscall.Signal) er
 	return s.withService(name, func(one *service) error { return one.signal(signal) })
 }
 
-// Eval implements Control.
+// Eval evaluates Erlang expressions on a RabbitMQ node. It implements Control.
 func (s *Stack) Eval(ctx context.Context, name, expressions string) error {
 	return s.withService(name, func(one *service) error { return one.eval(ctx, expressions) })
 }
 
-// Hold implements Control. The servers exit with this process, and so the disruption ends too.
+// Hold applies a disruption until it is released. It implements Control. If this process dies
+// first, the servers die too, so nothing is left to release.
 func (s *Stack) Hold(ctx context.Context, name string, d Disruption) (Release, error) {
 	return hold(ctx, s, name, d)
 }
@@ -230,7 +231,7 @@ func (s *Stack) Addresses() Addresses {
 	return a
 }
 
-// LogEnds implements Control.
+// LogEnds returns the current end position of each service's log. It implements Control.
 func (s *Stack) LogEnds(ctx context.Context) map[string]string { return logEnds(ctx, s.names, s) }
 
 // CopyLogs implements Control.
@@ -247,7 +248,7 @@ func (s *Stack) Versions() map[string]string {
 	return versions
 }
 
-// Exits implements Control.
+// Exits reports servers that exit unexpectedly, until ctx ends. It implements Control.
 func (s *Stack) Exits(ctx context.Context) <-chan Exit { return s.exits.subscribe(ctx) }
 
 // Status returns the state of each service, in the order of AllServices. It never fails.
@@ -262,7 +263,7 @@ func (s *Stack) Status(context.Context) ([]Status, error) {
 // Suite returns the Debian release of the servers; empty for programs on PATH.
 func (s *Stack) Suite() string { return s.suite }
 
-// Log implements logSource.
+// Log opens a service's log at a position that LogEnd returned. It implements logSource.
 func (s *Stack) Log(_ context.Context, name, after string) (log io.ReadCloser, err error) {
 	err = s.withService(name, func(one *service) error {
 		log, err = openLog(one.logPath(), after)
@@ -271,7 +272,7 @@ func (s *Stack) Log(_ context.Context, name, after string) (log io.ReadCloser, e
 	return log, err
 }
 
-// LogEnd implements logSource. It returns a byte offset.
+// LogEnd returns the current end of a service's log, as a byte offset. It implements logSource.
 func (s *Stack) LogEnd(_ context.Context, name string) (end string, err error) {
 	err = s.withService(name, func(one *service) error {
 		end, err = endOfLog(one.logPath())

@@ -29,9 +29,9 @@ type State struct {
 // until it is asked to stop.
 type SuperviseOptions struct {
 	Stack    Options
-	TTL      time.Duration // time to live; 0 means none
+	TTL      time.Duration // time to live, after which the stack stops; 0 means no limit
 	Socket   string        // control socket; empty means the one that Attach uses
-	Lifeline io.Reader     // the stack stops when this reaches EOF; nil for none. A blocked read is abandoned
+	Lifeline io.Reader     // the stack stops when this reaches EOF; may be nil. If it stops for another reason, the read stays blocked
 	Ready    func(State)   // called once when all services are ready; may be nil
 }
 
@@ -92,7 +92,7 @@ func Supervise(ctx context.Context, o SuperviseOptions) error {
 	return errors.Join(err, closed)
 }
 
-// startManaged starts servers from the source that Pick returns, and records it in o.
+// startManaged starts servers from the source that Pick returns, and stores that source in o.
 func startManaged(ctx context.Context, o *Options) (managed, error) {
 	picked, err := Pick(ctx, *o)
 	if err != nil {
@@ -121,7 +121,8 @@ func socketPath(path string) (string, error) {
 	return path, makeDir(filepath.Dir(path), callerAccount())
 }
 
-// register acquires the socket's lock file, which only one supervisor can hold.
+// register acquires the socket's lock file, which only one supervisor can hold. The error wraps
+// ErrAlreadyUp if another supervisor keeps it for longer than handoverTimeout.
 func register(ctx context.Context, socket string) (*os.File, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, handoverTimeout, ErrAlreadyUp)
 	defer cancel()
@@ -143,7 +144,7 @@ type supervisor struct {
 	ends    time.Time
 	down    chan struct{} // shutdown request; capacity 1, further requests are dropped
 	closed  chan struct{} // closed by finish
-	result  error         // result of closing the stack; read only after closed is closed
+	result  error         // result of closing the stack; valid once finish has closed the channel above
 	server  *http.Server
 }
 
@@ -192,8 +193,8 @@ func (s *supervisor) finish(result error) {
 	_ = s.server.Shutdown(ctx) // a client that does not read its response must not block the exit
 }
 
-// listenPrivately replaces a stale socket with one that only the caller can access. The lock is
-// held, so the old one has no listener.
+// listenPrivately replaces a stale socket with one that only the user who started spillway can
+// access. This process holds the socket's lock, so the old socket has no listener.
 func listenPrivately(ctx context.Context, socket string) (net.Listener, error) {
 	if err := removeSocket(socket); err != nil {
 		return nil, err

@@ -25,9 +25,9 @@ func (s *supervisor) routes() http.Handler {
 	return mux
 }
 
-// hold keeps a disruption in place while the request body is open. A client's death closes it too,
-// so a killed run leaves nothing broken. The response header is sent once the disruption is in
-// effect, and the body has the result of the release.
+// hold keeps a disruption in place while the request body is open. The body also ends if the client
+// dies, so a killed run leaves nothing broken. The response header is sent once the disruption is
+// in effect, and the response body has the result of the release.
 func (s *supervisor) hold(w http.ResponseWriter, r *http.Request) {
 	stream := http.NewResponseController(w)
 	if err := stream.EnableFullDuplex(); err != nil {
@@ -118,7 +118,7 @@ type wireError struct {
 	Kind string `json:"kind,omitempty"`
 }
 
-// wireKinds names the sentinels that cross the socket.
+// wireKinds maps wireError.Kind to the sentinel errors that a client can match with errors.Is.
 func wireKinds() map[string]error {
 	return map[string]error{
 		"unknown_service": ErrUnknownService,

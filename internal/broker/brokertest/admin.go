@@ -130,7 +130,8 @@ func testRemove(t testing.TB, r *run) {
 	r.checkNoLeftovers(t, r.id)
 }
 
-// checkNoLeftovers fails the test if any resource of the run exists.
+// checkNoLeftovers fails the test if any resource of the run with that id exists. It finds out by
+// provisioning the id again, and then removes what that created.
 func (r *run) checkNoLeftovers(t testing.TB, id string) {
 	t.Helper()
 	ns, err := r.broker.Provision(r.ctx, id, r.plan)

@@ -10,8 +10,8 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// Publish measures how fast a driver publishes 512-byte messages to an exchange through a window of
-// 256. It waits for every outcome.
+// Publish measures how fast a driver publishes 512-byte messages to an exchange, with at most 256
+// unconfirmed at a time. It waits for every outcome.
 func Publish(b *testing.B, driver broker.Driver, exchange string) {
 	b.Helper()
 	slots := make(chan struct{}, 256)

@@ -33,13 +33,14 @@ type Subject struct {
 	Service string // the server's service name in a stack; "" skips the groups that disrupt a server
 	// Open validates the options and does not connect.
 	Open func(t testing.TB, o Options) admin.Broker
-	// Invalidate changes a plan so that Provision fails after creating most of it.
+	// Invalidate changes a topology plan so that Provision fails after creating most of it.
 	Invalidate func(p *topology.Plan)
 	// Lease is how long an unresponsive consumer keeps its deliveries, in the cases that wait for
-	// that. It is 0 if the broker has no such setting and relies on the connection.
+	// the broker to take them back. It is 0 if the broker has no such setting and waits for the
+	// connection to end instead.
 	Lease time.Duration
-	// Flush makes the server persist its declarations. It is nil if they survive an immediate kill
-	// anyway.
+	// Flush makes the server write its queue and topic declarations to disk. It is nil if they
+	// survive an immediate kill anyway.
 	Flush func(ctx context.Context, server stack.Control) error
 }
 
@@ -116,7 +117,7 @@ type run struct {
 
 	// Set per case.
 	ctx       context.Context
-	heartbeat time.Duration // 0 is the default
+	heartbeat time.Duration // 0 selects the driver's default
 }
 
 // withTimeout returns a copy of the run for one case.
@@ -201,8 +202,8 @@ func (r *run) empty(t *testing.T) {
 	}
 }
 
-// drain consumes n messages with one multiple ack. RabbitMQ 4.3.6 was seen to lose the last of 300
-// single acks when the connection closed right after them.
+// drain consumes n messages and acks them all with a single ack. RabbitMQ 4.3.6 was seen to lose
+// the last of 300 separate acks when the connection closed right after them.
 func (r *run) drain(queue string, n int) error {
 	c, err := r.openConsumer(queue, n)
 	if err != nil {

@@ -9,7 +9,7 @@ import (
 	"spillway/internal/broker/topology"
 )
 
-// testCase is one conformance test, and one row of the support matrix.
+// testCase is one conformance test, and one row of the support matrix in testdata/table.md.
 type testCase struct {
 	name string
 	test func(t testing.TB, r *run)
@@ -20,7 +20,7 @@ type caseGroup struct {
 	name       string
 	change     func(*topology.Settings) // changes the default settings; may be nil
 	disrupts   bool                     // the cases disrupt the server, so they need a private one
-	shortLease bool                     // consumers become unresponsive, so the lease must be short
+	shortLease bool                     // the cases wait for a silent consumer to lose its deliveries; see Subject.Lease
 	cases      []testCase
 }
 
@@ -102,7 +102,7 @@ const (
 )
 
 // settings returns the group's topology settings. The defaults are a short and a long retry tier,
-// and no delivery limit.
+// and no delivery limit. The retry strategy applies unless the group sets its own.
 func (g *caseGroup) settings(strategy string) topology.Settings {
 	all := topology.Settings{
 		DeadLetterStrategy: topology.AtLeastOnce, DeliveryLimit: topology.Unlimited, DeliveryLimitTo: topology.ToParking, ReturnVia: topology.ViaQueue,

@@ -11,7 +11,7 @@ import (
 	"spillway/internal/broker/topology"
 )
 
-// column is one broker in the support matrix.
+// column is one broker in the support matrix, the table of cases and brokers in testdata/table.md.
 type column struct {
 	broker      string
 	strategy    string            // default retry strategy; "" is topology.TTLTiers

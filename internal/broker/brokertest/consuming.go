@@ -155,8 +155,8 @@ func (r *run) checkParked(t testing.TB, m *broker.Message) {
 	parking.ack(t, d, false)
 }
 
-// testConsumerChurn has three consumers join and leave repeatedly while messages arrive. At first,
-// every other one aborts without acking anything.
+// testConsumerChurn has three consumers join and leave repeatedly while messages arrive. In the
+// first rounds, half of them abort without acking anything.
 func testConsumerChurn(t testing.TB, r *run) {
 	const members, messages = 3, 300
 	c := &consumerPool{run: r, unhandled: map[int64]bool{}, done: make(chan struct{})}
@@ -196,8 +196,8 @@ func (c *consumerPool) isDone() bool {
 	}
 }
 
-// consumeOnce opens a consumer, receives one batch and acks all but its last delivery, or at least
-// one.
+// consumeOnce opens a consumer and receives one batch. If dies is true, it then aborts. Otherwise
+// it acks all deliveries but the last (or the only one), and closes.
 func (c *consumerPool) consumeOnce(dies bool) error {
 	visitor, err := c.openConsumer(c.plan.Work, 20)
 	if err != nil {
@@ -264,7 +264,7 @@ func testLeaseExpiry(t testing.TB, r *run) {
 	r.fill(t, r.order())
 	others := r.ungated(t)
 	var gate sync.RWMutex
-	r.dialer.setGate(&gate) // also applies to connections dialled later
+	r.dialer.setGate(&gate) // gates every connection dialled from here on, including reconnects
 	defer r.dialer.setGate(nil)
 	first, d := r.withShortHeartbeat().consumeOne(t)
 	gate.Lock()

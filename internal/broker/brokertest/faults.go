@@ -33,7 +33,8 @@ func (r *run) disrupt(t testing.TB, d stack.Disruption) (release func()) {
 	return release
 }
 
-// testWindowFull fills the window while the server sends no confirms.
+// testWindowFull fills the window, the limit on unconfirmed publishes, while a frozen server sends
+// no confirms.
 func testWindowFull(t testing.TB, r *run) {
 	const window = 2
 	var got Settlements
@@ -49,7 +50,7 @@ func testWindowFull(t testing.TB, r *run) {
 	default:
 	}
 	p.Abort()
-	soon, cancel := context.WithTimeout(r.ctx, time.Minute) // shorter than the heartbeat timeout
+	soon, cancel := context.WithTimeout(r.ctx, time.Minute) // shorter than the heartbeat timeout, which would unblock Publish too
 	defer cancel()
 	select {
 	case err := <-ended:
@@ -88,7 +89,9 @@ func testFrozenServer(t testing.TB, r *run) {
 	r.fill(t, r.order())
 }
 
-// sendToFrozen returns how many messages were sent before the connection ended, at most three.
+// sendToFrozen freezes the server, publishes up to three messages, and checks that their outcomes
+// are unknown once the connection times out. It returns how many were sent before the connection
+// ended.
 func (r *run) sendToFrozen(t testing.TB) (sent int) {
 	var got Settlements
 	p, err := r.Driver(r.heartbeat).OpenPublisher(r.ctx, "test", defaultWindow, got.Settled, nil)
@@ -117,7 +120,7 @@ func testKilledServer(t testing.TB, r *run) {
 	if flush := r.subject.Flush; flush != nil {
 		must.Do(t, flush(r.ctx, r.server))
 	}
-	delayed := map[int64]bool{} // by expected sequence number: whether the message is delayed
+	delayed := map[int64]bool{} // keys: sequence numbers that must still arrive; true for a retry copy, which must not be early
 	var copies []*broker.Message
 	if len(r.plan.TierQueues()) > 0 {
 		copies = r.retries(r.shortTier(), r.orders(50)...)

@@ -14,7 +14,8 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// order returns the next message for the work queue. All messages belong to one order.
+// order returns a new message for the work queue. All messages have the same order id, and so go to
+// the same shard.
 func (r *run) order() *broker.Message {
 	seq := r.next.Add(1)
 	return &broker.Message{
@@ -89,7 +90,8 @@ func (r *run) publish(t testing.TB, window int, messages ...*broker.Message) []b
 	return outcomes
 }
 
-// defaultWindow is used where the window size does not matter.
+// defaultWindow is a publisher's limit on unconfirmed messages in the cases where it does not
+// matter.
 const defaultWindow = 500
 
 // fill publishes messages and fails the test unless all are confirmed.
@@ -159,6 +161,7 @@ func (c *consumer) next() *broker.Delivery {
 	return &d
 }
 
+// receive waits for the next n deliveries, and fails the test if they do not arrive.
 func (c *consumer) receive(t testing.TB, n int) []*broker.Delivery {
 	t.Helper()
 	all := make([]*broker.Delivery, n)
@@ -206,7 +209,8 @@ func sequences(all []*broker.Delivery) []int64 {
 // The poll interval grows, since most conditions hold soon and polling loads the broker.
 const minPollInterval, maxPollInterval = 5 * time.Millisecond, 100 * time.Millisecond
 
-// polls yields at growing intervals until the case times out.
+// polls is an iterator for polling loops: it yields at once, and then at growing intervals until
+// the case times out.
 func (r *run) polls(yield func() bool) {
 	for pause := minPollInterval; yield() && broker.Wait(r.ctx, pause); {
 		pause = min(pause*5/4, maxPollInterval)

@@ -39,7 +39,7 @@ func testReadTier(t testing.TB, r *run) {
 	checkStored(t, r.read(t, 0)[r.longTier().Queue], copies)
 }
 
-// read returns the contents of the queues. work is the expected number of messages in the work
+// read returns the contents of the queues. wantWork is the expected number of messages in the work
 // queue.
 func (r *run) read(t testing.TB, work int) map[string][]admin.Stored {
 	t.Helper()
@@ -231,11 +231,11 @@ func testFullQueue(t testing.TB, r *run) {
 	}
 }
 
-// recordingDialer records the hosts that carry messages.
+// recordingDialer dials the connections that carry messages, and records their hosts.
 type recordingDialer struct {
 	mu    sync.Mutex // guards all below
 	hosts []string
-	gate  *sync.RWMutex // gates the writes of new connections; may be nil
+	gate  *sync.RWMutex // while it is locked, connections dialled with it cannot write; may be nil
 }
 
 func (d *recordingDialer) dial(ctx context.Context, network, address string) (net.Conn, error) {

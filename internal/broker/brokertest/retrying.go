@@ -86,7 +86,8 @@ func testDelayedRetry(t testing.TB, r *run) {
 	r.waitFor(t, "a new message to arrive first, and the delayed ones on time", func() bool { return r.overtake(t, c) })
 }
 
-// overtake requeues many messages, and then publishes one that must not wait for them.
+// overtake requeues many messages, and then publishes a new one. It reports whether the new one
+// arrived first, and the requeued ones on time.
 func (r *run) overtake(t testing.TB, c *consumer) (onSchedule bool) {
 	r.fill(t, r.orders(100)...)
 	returned, since := c.receive(t, 100), time.Now()

@@ -14,8 +14,8 @@ import (
 	"spillway/internal/broker/topology"
 )
 
-// scopedCases lists the additional cases for drivers that emulate RabbitMQ features: they park messages
-// themselves, and isolate a run by a name prefix.
+// scopedCases lists the additional cases for drivers that emulate RabbitMQ features: they park
+// messages themselves, and isolate a run by a name prefix (its scope) instead of a virtual host.
 var scopedCases = []testCase{
 	{"Stuck counts messages that cannot be parked", testStuck},
 	{"an idle run is a leftover", testLeftovers},
@@ -60,7 +60,8 @@ func Provision(t testing.TB, b admin.Broker, change func(*topology.Settings)) (a
 	return ns, plan
 }
 
-// testStuck checks that a redelivered message is counted only once.
+// testStuck checks that Stuck counts a message that cannot be parked only once, however often it is
+// redelivered.
 func testStuck(t testing.TB, r *run) {
 	r.fill(t, r.order())
 	c := r.consume(t, r.plan.Work, 1)
@@ -120,8 +121,8 @@ type Refusal struct {
 	Advice string
 }
 
-// Refusals checks that a broker rejects the RabbitMQ-only settings and those in more. It needs no
-// server.
+// Refusals checks that a broker rejects the RabbitMQ-only settings and the extra ones, with errors
+// that name the product. It needs no server.
 func Refusals(t *testing.T, b admin.Broker, product string, more map[string]Refusal) {
 	all := map[string]Refusal{
 		"subscriber":          {func(s *topology.Settings) { s.Subscriber = true }, "remove the setting"},
@@ -155,8 +156,8 @@ func Refusals(t *testing.T, b admin.Broker, product string, more map[string]Refu
 	}
 }
 
-// Addresses checks URI parsing. hosts maps each URI to its host, or to "" if it must be rejected.
-// No error may contain the password.
+// Addresses checks URI parsing. hosts maps each URI to its host, or to "" if it must be rejected
+// with errBadURI. No error may contain the password.
 func Addresses(t *testing.T, scheme string, refusal error, open func(uri string) (admin.Broker, error), hosts map[string]string) {
 	for _, text := range []string{
 		"amqp://user:secret@localhost", scheme + "://user:sec/ret@host", scheme + "://user:secret@host/path", scheme + "://", "user:secret@host",

@@ -9,7 +9,7 @@ import (
 
 // Settlements records the outcomes of publishes by token. The zero value is ready to use.
 type Settlements struct {
-	mu  sync.Mutex // guards all
+	mu  sync.Mutex // guards byToken
 	all map[uint64][]broker.Settlement
 }
 

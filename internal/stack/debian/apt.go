@@ -40,7 +40,8 @@ func Supported() error {
 	return nil
 }
 
-// Archive is an apt with the package lists of Suite. It writes only below its directory.
+// Archive is a Debian mirror, accessed through a private apt with the package lists of Suite. It
+// writes only below the directory given to Open.
 type Archive struct {
 	Mirror string // the mirror's URL, without credentials
 	apt    apt

@@ -24,7 +24,8 @@ const (
 		" to a current debian-archive-keyring.gpg"
 )
 
-// listIndexes makes apt-get print one line for each package list that it has fetched.
+// listIndexes holds the arguments that make apt-get print one line for each package list that it
+// has fetched.
 var listIndexes = []string{"indextargets", "--format", "$(ORIGIN)|$(SUITE)|$(COMPONENT)|$(REPO_URI)", "Created-By: Packages"}
 
 // findMirror returns the URL of a Debian mirror and the keys that sign it. A Debian host whose apt
@@ -48,9 +49,10 @@ func findMirror(ctx context.Context, dir, config string) (mirror string, keyring
 	return mirror, keyring, nil
 }
 
-// queryHostArchive fills in the mirror or the keyring, whichever is empty, from a private copy of
-// the host's package lists; a container has no lists of its own. Ubuntu has neither mirror nor
-// keyring, but offers the keys as a package, and its debootstrap names a default mirror.
+// queryHostArchive fills in the mirror or the keyring, whichever is empty. It fetches a private
+// copy of the host's package lists, since a container usually has none. Ubuntu has neither a Debian
+// mirror nor Debian's keyring, but it offers the keys as a package, and its debootstrap package
+// names a default mirror.
 func queryHostArchive(ctx context.Context, dir, config, mirror string, keyring []byte) (string, []byte, error) {
 	host, err := newApt(ctx, dir, config, "sourcelist", "sourceparts", "trusted", "trustedparts", "netrc", "netrcparts")
 	if err != nil {
@@ -77,7 +79,7 @@ func queryHostArchive(ctx context.Context, dir, config, mirror string, keyring [
 	return string(match[1]), keyring, nil
 }
 
-// fileOf downloads one package and returns a file of it.
+// fileOf downloads the named package and returns the content of one of its files.
 func (a apt) fileOf(ctx context.Context, name, path string) ([]byte, error) {
 	if _, err := a.get(ctx, "download", name); err != nil {
 		return nil, err
@@ -91,8 +93,9 @@ func (a apt) fileOf(ctx context.Context, name, path string) ([]byte, error) {
 	return os.ReadFile(filepath.Join(unpacked, path))
 }
 
-// pickMirror returns the main archive of Debian from the output of listIndexes; "" if there is
-// none. The archives for security and updates lack most packages, and a disc has no other suite.
+// pickMirror returns the URL of Debian's main archive from apt-get's output for listIndexesArgs; ""
+// if there is none. It skips the security and update archives, which lack most packages, and
+// installation discs, which have only their own release.
 func pickMirror(indexes string) string {
 	for line := range strings.Lines(indexes) {
 		fields := strings.SplitN(strings.TrimSpace(line), "|", 4)

@@ -46,7 +46,8 @@ func Glob(dir, pattern string) []string {
 	return found
 }
 
-// tree is a tree under construction. No path in a package can lead out of it.
+// tree is a directory that packages are being unpacked into. os.Root ensures that no path in a
+// package leads out of it.
 type tree struct{ *os.Root }
 
 // build creates dir, calls fill to add the files, and makes them runnable by every user.
@@ -77,7 +78,8 @@ func build(dir, suite string, fill func(tree) error) error {
 	})
 }
 
-// addFile keeps only the executable bit of mode.
+// addFile creates a file that every user can read. It is executable if mode lets the owner execute
+// it.
 func (t tree) addFile(name string, mode fs.FileMode, content io.Reader) error {
 	if err := t.MkdirAll(path.Dir(name), 0o755); err != nil {
 		return err
@@ -90,7 +92,8 @@ func (t tree) addFile(name string, mode fs.FileMode, content io.Reader) error {
 	return errors.Join(err, file.Chmod(0o644|(mode>>6&1)*0o111), file.Close())
 }
 
-// addSymlink makes an absolute target relative, so that it stays in the tree.
+// addSymlink creates a symbolic link. It makes an absolute target relative, so that it stays in the
+// tree.
 func (t tree) addSymlink(name, target string) error {
 	if path.IsAbs(target) {
 		target = relativeRoot(name) + target
@@ -104,21 +107,24 @@ func (t tree) addSymlink(name, target string) error {
 // relativeRoot returns the relative path from the directory of a file to the top of the tree.
 func relativeRoot(name string) string { return "." + strings.Repeat("/..", strings.Count(name, "/")) }
 
-// programs lists the files that spillway starts, or that start each other.
+// programs matches the executables that get a launcher script: those that spillway starts, or that
+// start each other.
 var programs = []string{
 	"usr/lib/erlang/erts-*/bin/*", "usr/lib/postgresql/*/bin/*", "usr/lib/jvm/java-*/bin/java", "usr/bin/*", "usr/sbin/*",
 }
 
-// launcher is the shell script that replaces a program. It starts the loader through a link with
-// the program's name, so that process lists show that name. --argv0 (glibc 2.33) lets PostgreSQL
-// find its other files. OpenSSL must not load the host's modules.
+// launcher is the shell script that replaces a program. It starts the dynamic loader through a link
+// with the program's name, so that process lists show that name. --argv0 (glibc 2.33) lets
+// PostgreSQL find its other files. The variables keep OpenSSL from loading the host's modules. The
+// format arguments are the relative path to the top of the tree, the library directory and the
+// program's name.
 const launcher = `#!/bin/sh
 top=${0%%/*}/%[1]s
 export OPENSSL_CONF=/dev/null OPENSSL_MODULES="$top/%[2]s/ossl-modules"
 exec "${0%%/*}/.loader/%[3]s" --inhibit-cache --library-path "$top/%[2]s" --argv0 "$0" "$0.elf" "$@"
 `
 
-// erl replaces Debian's script, which hard-codes /usr/lib/erlang.
+// erl replaces Debian's erl script, which hard-codes /usr/lib/erlang.
 const erl = `#!/bin/sh
 export BINDIR="${0%/*}" ROOTDIR="${0%/*/*/*}" EMU=beam PROGNAME=erl
 exec "$BINDIR/erlexec" "$@"
@@ -140,7 +146,7 @@ func (t tree) wrapPrograms() error {
 	return nil
 }
 
-// wrap renames an ELF program and puts a launcher in its place.
+// wrap renames an ELF program to NAME.elf and puts a launcher script in its place.
 func (t tree) wrap(name, loader string) error {
 	base := path.Base(name)
 	if base == "erl" {

@@ -47,7 +47,8 @@ func Unpack(ctx context.Context, debs []string, dir string) error {
 	})
 }
 
-// addPackage reads the package from dpkg-deb, which exits when its output is closed.
+// addPackage adds the files of a package to the tree. It reads them from dpkg-deb, which exits when
+// its output is closed and so cannot outlive this process.
 func (t tree) addPackage(ctx context.Context, deb string) error {
 	cmd := exec.CommandContext(ctx, "dpkg-deb", "--fsys-tarfile", deb)
 	stream, err := cmd.StdoutPipe()
@@ -96,7 +97,7 @@ func Copy(ctx context.Context, system, dir string) error {
 		for _, top := range []string{"usr/lib", "usr/share", "usr/bin", "usr/sbin", "etc", "opt"} {
 			err := fs.WalkDir(os.DirFS(system), top, func(name string, entry fs.DirEntry, err error) error {
 				switch {
-				case !keptFiles.MatchString(name): // so an unreadable directory such as /etc/ssl/private is ignored too
+				case !keptFiles.MatchString(name): // checked before err, so that an unreadable directory such as /etc/ssl/private is ignored
 					return ctx.Err()
 				case err != nil || entry.IsDir():
 					return err

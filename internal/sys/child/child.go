@@ -22,8 +22,9 @@ func Start(cmd *exec.Cmd) (ended <-chan error, err error) {
 	}
 	started, over := make(chan error, 1), make(chan error, 1)
 	go func() {
-		// On Linux the parent-death signal follows the thread that started the child, so that
-		// thread must outlive it. The thread is never unlocked, and exits with this goroutine.
+		// Linux sends the parent-death signal when the thread that started the child exits, so that
+		// thread must outlive the child. The thread is never unlocked, and exits with this
+		// goroutine.
 		runtime.LockOSThread()
 		err := cmd.Start()
 		started <- err
@@ -36,7 +37,7 @@ func Start(cmd *exec.Cmd) (ended <-chan error, err error) {
 
 // Run runs a command from exec.CommandContext in a new process group. It kills the group when the
 // command exits, its context is done, or this process dies. To that end, the group leader is a
-// shell that waits for its standard input to close.
+// shell that kills the group once its standard input closes.
 func Run(cmd *exec.Cmd) error {
 	leader := exec.CommandContext(context.Background(), "/bin/sh", "-c", "read -r line; kill -s KILL 0")
 	leader.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
@@ -87,7 +88,7 @@ func (t *Tail) String() string {
 // that no command-line argument can select it.
 type Role string
 
-// variable returns the environment variable that selects the role. Any non-empty value does.
+// variable returns the environment variable that selects the role if it is not empty.
 func (r Role) variable() string { return "SPILLWAY_" + strings.ToUpper(string(r)) + "_PROCESS" }
 
 // IsCurrent reports whether this process was started for the role.

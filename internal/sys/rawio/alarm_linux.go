@@ -40,8 +40,8 @@ func (a *kernelAlarm) Sleep(d time.Duration) bool {
 	return a.raw.Read(a.ready) == nil && a.err == nil // parks the goroutine, like a socket read
 }
 
-// expired reports whether the sleep has ended. If not, it sets the timer for the remainder, which
-// also clears its expirations, so the file is never read.
+// expired reports whether the sleep has ended. If not, it sets the timer for the remainder. Setting
+// it also clears past expirations, so the timerfd never has to be read.
 func (a *kernelAlarm) expired(fd uintptr) bool {
 	left := time.Until(a.end)
 	if left <= 0 {

@@ -1,8 +1,9 @@
-// Package rawio does socket I/O and short sleeps with raw system calls.
+// Package rawio does socket I/O and short sleeps with raw system calls, to save CPU time.
 //
 // The calls do not block, so the Go runtime need not know about them. Each call of package net that
 // follows a pause wakes the runtime's sysmon thread, which then polls every 20 µs for a while (Go
-// 1.26). On a schedule nearly every call follows a pause. BenchmarkSchedule measures the cost.
+// 1.26). When messages are sent at a fixed rate, nearly every call follows a pause.
+// BenchmarkSchedule measures the cost.
 package rawio
 
 import (
@@ -36,7 +37,7 @@ func Dial(ctx context.Context, network, address string) (net.Conn, error) {
 	return Through(new(net.Dialer).DialContext)(ctx, network, address)
 }
 
-// Through wraps the connections that dial returns.
+// Through returns a dial function that wraps each connection from dial in a Conn.
 func Through(dial func(ctx context.Context, network, address string) (net.Conn, error)) func(ctx context.Context, network, address string) (net.Conn, error) {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		c, err := dial(ctx, network, address)

@@ -83,8 +83,8 @@ var calls = sync.Pool{New: func() any {
 	return c
 }}
 
-// transfer makes a system call through Read or Write of a syscall.RawConn. With wait, it blocks
-// until the socket is ready.
+// transfer makes the system call sysCall inside rawOp, which is Read or Write of a syscall.RawConn.
+// If wait is true, it blocks until the socket is ready.
 func transfer(through func(func(uintptr) bool) error, system func(uintptr, []byte) (int, syscall.Errno), p []byte, wait bool) (int, syscall.Errno, error) {
 	c := calls.Get().(*call)
 	defer calls.Put(c)

@@ -7,7 +7,8 @@ import (
 	"syscall"
 )
 
-// Package syscall tells the race detector that a write to a socket happens before the read from it.
+// Under the race detector, reads and writes go through package syscall, which tells the detector
+// that a write to a socket happens before the read from it. Raw calls would cause false reports.
 
 func sysRead(fd uintptr, p []byte) (int, syscall.Errno) { return plain(syscall.Read(int(fd), p)) }
 

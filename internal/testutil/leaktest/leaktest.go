@@ -18,11 +18,11 @@ func Main(m *testing.M, options ...goleak.Option) { goleak.VerifyTestMain(waitin
 // waitingRun wraps a test run, and waits for its goroutines to exit.
 type waitingRun struct{ *testing.M }
 
-// Run implements goleak.TestingM.
+// Run runs the tests and, if they pass, waits up to gracePeriod for their goroutines to exit.
 func (r waitingRun) Run() int {
 	code := r.M.Run()
 	for limit := time.Now().Add(gracePeriod); code == 0 && goleak.Find() != nil && time.Now().Before(limit); {
-		continue // Find has waited
+		continue // goleak.Find sleeps between its own retries, so this does not spin
 	}
 	return code
 }

@@ -53,8 +53,8 @@ func (a *Authority) Issue(tb testing.TB, names ...string) (certFile, keyFile str
 	return certFile, keyFile
 }
 
-// Server returns the configuration of a server with these names. Its ClientAuth says whether
-// clients need a certificate of the authority.
+// Server returns the configuration of a server with these names. To require a client certificate
+// from this authority, set ClientAuth on the result.
 func (a *Authority) Server(tb testing.TB, names ...string) *tls.Config {
 	tb.Helper()
 	pair := must.Get(tls.LoadX509KeyPair(a.Issue(tb, names...)))(tb)
@@ -63,8 +63,8 @@ func (a *Authority) Server(tb testing.TB, names ...string) *tls.Config {
 	return &tls.Config{MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{pair}, ClientCAs: clients}
 }
 
-// sign completes a certificate, signs it and writes it with its key. The first is the authority's
-// own, which is self-signed.
+// sign completes a certificate, signs it and writes it with its key. The first call creates the
+// authority's own certificate, which is self-signed.
 func (a *Authority) sign(tb testing.TB, name string, c *x509.Certificate) (certFile, keyFile string, key *ecdsa.PrivateKey) {
 	tb.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)

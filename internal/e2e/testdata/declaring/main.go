@@ -1,5 +1,6 @@
-// Command declaring is a service for tests that declares its own queues. It runs the statement in INSERT with the order of each message, and
-// declares its error queue only when it first needs it.
+// Command declaring is a service for tests that declares its own queues. For each message it runs
+// the SQL statement in $INSERT, with the order id as the parameter. It declares its error queue
+// only when it first needs it.
 package main
 
 import (

@@ -1,4 +1,5 @@
-// Command defective is a consumer with the defects that its arguments name. NAME has one for all messages, NAME=N only for messages N and N+1.
+// Command defective is a consumer for tests, with the defects that its arguments name. The argument
+// NAME turns a defect on for all messages, and NAME=N only for the messages numbered N and N+1.
 package main
 
 import (
@@ -32,7 +33,7 @@ func main() {
 	for d := range must(c.ch.Consume(queue, "", has("auto-ack"), false, false, false, nil)) {
 		c.handle(&d)
 	}
-	time.Sleep(time.Hour) // it never reconnects
+	time.Sleep(time.Hour) // the channel has closed: stay alive, but never reconnect
 }
 
 func (c *consumer) handle(d *amqp.Delivery) {
@@ -96,8 +97,10 @@ func (c *consumer) retry(d *amqp.Delivery, key string, mandatory bool) {
 	check(c.ch.Publish("", key, mandatory, false, amqp.Publishing{MessageId: d.MessageId, Body: d.Body}))
 }
 
+// has reports whether a defect is turned on for all messages.
 func has(defect string) bool { return slices.Contains(os.Args[1:], defect) }
 
+// defectOf returns the defect that a NAME=N argument gives message n, or "".
 func defectOf(n int) string {
 	for _, arg := range os.Args[1:] {
 		if name, from, ok := strings.Cut(arg, "="); ok && (from == strconv.Itoa(n) || from == strconv.Itoa(n-1)) {

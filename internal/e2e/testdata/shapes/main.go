@@ -1,5 +1,6 @@
-// Command shapes is a consumer for tests of the account. Its argument names what it does with every tenth message, and which queues it declares
-// beside "orders". It applies the other messages at once.
+// Command shapes is a consumer for tests of how spillway accounts for every message. Its argument
+// names a shape: what it does with every tenth message, and which queues it declares besides
+// "orders". Most shapes apply the other messages at once.
 package main
 
 import (
@@ -33,7 +34,7 @@ func shape(name string) handler {
 	switch name {
 	case "error-queue": // declared on first use
 		return tenth(func(d amqp.Delivery) { forward(declare("errors", nil))(d) }, apply)
-	case "delay-chain": // for ever
+	case "delay-chain": // the last delay queue leads back to "orders", so the message circles for ever
 		next := "orders"
 		for i := range 28 {
 			next = declare(fmt.Sprint("delay.", i), amqp.Table{"x-message-ttl": 100, "x-dead-letter-exchange": "", "x-dead-letter-routing-key": next})
@@ -41,7 +42,7 @@ func shape(name string) handler {
 		return tenth(forward(next), apply)
 	case "long-delay":
 		return tenth(forward("retry.27"), apply)
-	case "held": // for longer than a drain waits when the queues look empty
+	case "held": // unacked for longer than spillway waits at the end of a run when the queues look empty
 		consume(declare("orders.delayed", nil), func(d amqp.Delivery) { time.AfterFunc(11*time.Second, func() { apply(d) }) })
 		return tenth(forward("orders.delayed"), apply)
 	case "two-inputs":
@@ -56,7 +57,7 @@ func shape(name string) handler {
 	case "events":
 		declare("events", nil)
 		return announce(tenth(ack, apply))
-	case "refusal-events": // for every fifth message
+	case "refusal-events": // an event for every fifth message; every tenth is not applied
 		declare("events", nil)
 		return func(d amqp.Delivery) {
 			if get(strconv.Atoi(string(d.Body)))%5 == 0 {
@@ -86,6 +87,7 @@ func shape(name string) handler {
 	}
 }
 
+// tenth passes every tenth message to special, and the others to usual.
 func tenth(special, usual handler) handler {
 	return func(d amqp.Delivery) {
 		if get(strconv.Atoi(string(d.Body)))%10 == 0 {
@@ -103,6 +105,7 @@ func apply(d amqp.Delivery) {
 
 func ack(d amqp.Delivery) { check(d.Ack(false)) }
 
+// hold leaves a delivery unacked.
 func hold(amqp.Delivery) {}
 
 func forward(queue string) handler {

@@ -21,8 +21,8 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// Package is one package of an archive. The content of a file that starts with "-> " is the target
-// of a symbolic link.
+// Package is one package of an archive. Files maps paths to contents; a content of "-> TARGET"
+// makes the file a symbolic link.
 type Package struct {
 	Name, Version, Depends string
 	Files                  map[string]string

@@ -31,6 +31,8 @@ type connection struct {
 	driver *Driver
 	ctx    context.Context // cancelled when the connection ends; its cause is the reason
 	end    context.CancelCauseFunc
+	// retryDials makes franz-go retry a request whose dial failed; see temporaryError.
+	retryDials bool
 
 	mu        sync.Mutex
 	downSince time.Time // first failed dial since the last successful dial or probe, or zero; guarded by mu
@@ -130,8 +132,20 @@ func (c *connection) dial(ctx context.Context, network, address string) (net.Con
 	if ctx.Err() == nil { // a cancelled dial is no evidence about the broker
 		c.recordDial(err)
 	}
+	if failed, ok := errors.AsType[*net.OpError](err); ok && failed.Op == "dial" && c.retryDials {
+		return nil, &net.OpError{Op: failed.Op, Net: failed.Net, Addr: failed.Addr, Err: temporaryError(failed.Err.Error())}
+	}
 	return conn, err
 }
+
+// temporaryError is the cause of a failed dial that franz-go is to retry. Without it, franz-go
+// (1.22) gives up a heartbeat as soon as a coordinator lookup hits a dead broker and the next lookup
+// fails too, which can happen in any failover. It keeps only the text of the cause, because
+// franz-go never retries a dial error that wraps a refused connection.
+type temporaryError string
+
+func (e temporaryError) Error() string { return string(e) }
+func (temporaryError) Temporary() bool { return true }
 
 // handshakeTLS upgrades a connection to TLS. It closes the connection on error.
 func handshakeTLS(ctx context.Context, plain net.Conn, config *tls.Config, host string) (net.Conn, error) {

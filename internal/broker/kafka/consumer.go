@@ -45,6 +45,7 @@ func (d *Driver) OpenConsumer(ctx context.Context, name string, o broker.Consume
 			c.instanceID = &name
 		}
 	}
+	c.conn.retryDials = true // the member must stay in its group during a failover
 	if err := c.conn.open(ctx, name, c.groupOptions(d.config.Lease)...); err != nil {
 		return nil, err
 	}

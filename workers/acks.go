@@ -53,8 +53,8 @@ type earlyAck struct {
 	done chan struct{}
 }
 
-// ackNow asks the session goroutine (see session) to ack a delivery, and returns when the ack is
-// written or the channel has ended.
+// ackNow asks the session goroutine (see session) to ack a delivery, and returns when the ack has
+// been sent or the channel has ended.
 func (s *session) ackNow(channel context.Context, tag uint64, seq int64) {
 	req := earlyAck{tag, seq, make(chan struct{})}
 	select {
@@ -64,6 +64,7 @@ func (s *session) ackNow(channel context.Context, tag uint64, seq int64) {
 	}
 	select {
 	case <-req.done:
+		s.flushAcks() // here and not in the session goroutine, so that handlers can share a request
 	case <-channel.Done():
 	}
 }
@@ -73,18 +74,16 @@ func (s *session) ackEarly(req earlyAck) {
 	if s.acks.remove(req.tag) {
 		s.service.cfg.Observer.Risked(req.seq, s.service.cfg.Base.Now())
 		s.ack(req.tag, false, 1)
-		s.flushAcks()
 	}
 	close(req.done)
 }
 
-// flushAcks makes an early ack reach the broker before the work goes on, for drivers that commit
-// acks periodically. Left to the next such commit, the ack would arrive after the work is done and
-// not be early at all.
+// flushAcks makes an early ack reach the broker before the work goes on, for drivers that send
+// acks in the background. Otherwise the ack could arrive after the work is done, and not be early
+// at all.
 func (s *session) flushAcks() {
 	if consumer, ok := s.consumer.(broker.AckFlusher); ok {
-		// The driver bounds the wait, and its next periodic commit repeats a failed one.
-		_ = consumer.FlushAcks(context.Background())
+		_ = consumer.FlushAcks() // the driver retries a failed ack, or ends the channel
 	}
 }
 

@@ -1,7 +1,6 @@
 package kafka
 
 import (
-	"context"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -13,7 +12,7 @@ func (c *consumer) Ack(tag uint64, multiple bool) error {
 }
 
 // FlushAcks implements broker.AckFlusher with a synchronous offset commit.
-func (c *consumer) FlushAcks(ctx context.Context) error { return c.commitNow(ctx) }
+func (c *consumer) FlushAcks() error { return c.commitNow(c.conn.ctx) }
 
 // Nack implements broker.Consumer. The message is redelivered immediately, ahead of the rest of its
 // partition, and its delivery count increases.

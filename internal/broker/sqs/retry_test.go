@@ -56,6 +56,22 @@ func TestConsumer_retriesFailedDeletes(t *testing.T) {
 	p.requireInjected(t, "FailEntries")
 }
 
+// An early ack must take effect even if the worker is killed right after it.
+func TestFlushAcks_deletesBeforeItReturns(t *testing.T) {
+	t.Parallel()
+	p := setup{lease: time.Minute}.provision(t)
+	p.publish(t, p.plan.Work, 50, nil)
+	c, got := p.consume(t, p.plan.Work, 50, 50)
+	p.proxy.Set(sqstest.Faults{FailEntries: 0.3}) // retries slow the deletes down
+	must.Do(t, c.Ack(got[49].Tag, true))
+	must.Do(t, c.(broker.AckFlusher).FlushAcks())
+	c.Abort()
+	<-c.Done()
+	if depth := must.Get(p.Depth(t.Context(), p.plan.Work))(t); depth.Ready != 0 {
+		t.Errorf("%d acked messages are left", depth.Ready)
+	}
+}
+
 func TestConsumer_survivesFailedReceive(t *testing.T) {
 	t.Parallel()
 	p := setup{lease: brokertest.Timeout}.provision(t)

@@ -26,6 +26,10 @@ func (c *consumer) Ack(tag uint64, multiple bool) error {
 	return c.settle("ack", func() { c.deletes.add(c.remove(tag, multiple)...) })
 }
 
+// FlushAcks implements broker.AckFlusher. It waits for the pending deletes, which are retried for
+// at most one visibility timeout.
+func (c *consumer) FlushAcks() error { return c.settle("flush acks", c.deletes.flush) }
+
 // Reject implements broker.Consumer. Without requeue, the message is deleted once the parking queue
 // has a copy.
 func (c *consumer) Reject(tag uint64, requeue bool) error {

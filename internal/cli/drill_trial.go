@@ -78,13 +78,16 @@ func (f *serverFlags) explicitFlags() string {
 		{"uri", f.uris}, {"management", f.management}, {"postgres", []string{f.postgres}}, {"username", []string{f.username}},
 		{"password-file", []string{f.passwordFile}}, {"tls-ca", []string{f.tls.CAFile}}, {"tls-cert", []string{f.tls.CertFile}},
 		{"tls-key", []string{f.tls.KeyFile}}, {"tls-server-name", []string{f.tls.ServerName}}, {"allow-host", f.allowHosts},
-		{"source", []string{f.source}}, {"root", []string{f.root}},
+		{"credentials", []string{f.credentials}}, {"source", []string{f.source}}, {"root", []string{f.root}},
 	} {
 		for _, value := range flag.values {
 			if f.explicit(flag.name) {
 				b.WriteString(" --" + flag.name + " " + profile.ShellWord(value))
 			}
 		}
+	}
+	if f.explicit("prefer-env-login") && f.preferEnvLogin {
+		b.WriteString(" --prefer-env-login")
 	}
 	return b.String()
 }

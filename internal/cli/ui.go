@@ -3,7 +3,6 @@ package cli
 import (
 	"context"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strconv"
 	"time"
@@ -83,7 +82,7 @@ func (u *ui) finish(res *result.Result, err error) error {
 	if absolute, absErr := filepath.Abs(u.dir); absErr == nil {
 		end.Dir = absolute
 	}
-	if report := filepath.Join(end.Dir, result.FileReport); isFile(report) {
+	if report := filepath.Join(end.Dir, result.FileReport); fileExists(report) {
 		end.Report = report
 	}
 	if res != nil {
@@ -97,9 +96,4 @@ func (u *ui) finish(res *result.Result, err error) error {
 	defer cancel()
 	_ = u.server.Close(ctx) // slow browsers are disconnected
 	return err
-}
-
-func isFile(path string) bool {
-	_, err := os.Stat(path)
-	return err == nil
 }

@@ -61,10 +61,11 @@ func (d *definitions) checkRoute(path Path, keys []string) error {
 	return fmt.Errorf("message.routing_key: %w, since exchange %q has no route for the key %q; %s", ErrNoRoute, path.Exchange, keys[0], d.routeRemedy(path.Work))
 }
 
-// hasAlternateExchange reports whether any exchange has an alternate exchange for unroutable
-// messages. If so, checkRoute assumes that every key reaches a queue.
+// hasAlternateExchange reports whether any argument or policy sets an alternate exchange for
+// unroutable messages. If so, checkRoute assumes that every key reaches a queue.
 func (d *definitions) hasAlternateExchange() bool {
-	return slices.ContainsFunc(d.items["exchanges"], func(e map[string]any) bool {
+	byPolicy := slices.ContainsFunc(d.Policies, func(p definedPolicy) bool { return p.Definition["alternate-exchange"] != nil })
+	return byPolicy || slices.ContainsFunc(d.items["exchanges"], func(e map[string]any) bool {
 		arguments, _ := e["arguments"].(map[string]any)
 		return arguments["alternate-exchange"] != nil
 	})

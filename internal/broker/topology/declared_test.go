@@ -25,11 +25,13 @@ func TestDeclared_checksRoute(t *testing.T) {
 	t.Parallel()
 	const remedy = `set message.exchange to "shop" and message.routing_key to a key that matches "order.*"`
 	alternate := strings.Replace(declaredExport, `"type": "topic"`, `"type": "topic", "arguments": {"alternate-exchange": "outer"}`, 1)
+	byPolicy := strings.Replace(declaredExport, `{`, `{"policies": [{"name": "ae", "pattern": "^shop$", "apply-to": "exchanges", "definition": {"alternate-exchange": "outer"}}],`, 1)
 	for name, row := range map[string]struct{ export, exchange, keys, events, want string }{
 		"default exchange":   {declaredExport, "", "work", "", ""},
 		"one key of several": {declaredExport, "shop", "a order.created", "", ""},
 		"through exchanges":  {declaredExport, "outer", "order.created", "", ""},
 		"alternate exchange": {alternate, "shop", "a", "", ""},
+		"the same by policy": {byPolicy, "shop", "a", "", ""},
 		"no such queue":      {declaredExport, "", "jobs", "", `exchange "" has no route for the key "jobs"; ` + remedy},
 		"no such exchange":   {declaredExport, "shops", "a", "", `exchange "shops" does not exist; ` + remedy},
 		"no binding":         {declaredExport, "shop", "order", "", `exchange "shop" has no route for the key "order"; ` + remedy},

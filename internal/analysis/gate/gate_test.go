@@ -172,6 +172,10 @@ func TestWhatTheGateSays(t *testing.T) {
 				was.Inbox.WALBytesPerMessage, now.Inbox.WALBytesPerMessage = result.Number(1100), result.Number(1100)
 			}
 		}, false, Pass, "no worse"},
+		"a count that is too noisy to judge is not reported as judged": {func(was, now *result.Result, i int) {
+			was.Inbox.WALBytesPerMessage, now.Inbox.WALBytesPerMessage = result.Number(700), result.Number(700)
+			[]*result.Result{was, now}[i%4/2].Inbox.WALBytesPerMessage = result.Number(900)
+		}, false, Pass, "no worse than its baseline in 4 metrics"},
 		"a noisy count that doubles does": {func(was, now *result.Result, i int) {
 			x := 700 * (1 + 0.3*float64(i%4/2))
 			was.Inbox.WALBytesPerMessage, now.Inbox.WALBytesPerMessage = result.Number(x), result.Number(2.5*x)

@@ -110,7 +110,7 @@ func (r *Report) noise() (noise float64) {
 // judgedCount returns the number of metrics that were judged.
 func (r *Report) judgedCount() (n int) {
 	for _, c := range r.Checks {
-		if c.Row != nil && c.Status != Info && c.Status != Unknown {
+		if c.Row != nil && c.Status != Info && c.Status != Unknown && c.Status != Noisy {
 			n++
 		}
 	}

@@ -188,7 +188,7 @@ var mistakes = []struct{ name, yaml, want string }{
 	{"a part that is no replay needs a rate", "name: a\nload: {duration: 1s, shape: [{kind: replay, file: a.csv}, {kind: flat}]}\n", "load.rate: is required"},
 	{"rate is required", "name: a\nload: {duration: 1s}\n", "load.rate: is required"},
 	{"duration is required", "name: a\nload: {rate: 1}\n", "load.duration: is required"},
-	{"rate 0 offers nothing", "name: a\nload: {rate: 0, duration: 1s}\n", "load.rate: is required, above 0, unless load.mode is closed or every part of load.shape is a replay"},
+	{"rate 0 offers nothing", "name: a\nload: {rate: 0, duration: 1s}\n", "load.rate: is required, above 0, unless load.mode is closed, load.backlog is set or every part of load.shape is a replay"},
 	{"infinity is no rate", "name: a\nload: {rate: .inf, duration: 1s}\n", `load.rate: ".inf" is not a finite number`},
 	{"not a number is no rate", "name: a\nload: {rate: NaN, duration: 1s}\n", `load.rate: "NaN" is not a finite number`},
 	{"too many labels", sound + "labels: {" + strings.Repeat("a: b, ", 101) + "}\n", "labels: has 101 entries; at most 100 are allowed"},

@@ -184,7 +184,7 @@ func fieldAt(p *Profile, path string) reflect.Value {
 
 func checkRateRequired(v *validator) {
 	if !v.Load.Closed() && !v.Load.ReplaysOnly() && v.Load.Rate == 0 && v.Load.Backlog == 0 {
-		v.report("load.rate", "is required, above 0, unless load.mode is closed or every part of load.shape is a replay")
+		v.report("load.rate", "is required, above 0, unless load.mode is closed, load.backlog is set or every part of load.shape is a replay")
 	}
 }
 

@@ -59,7 +59,7 @@ func sqsRejections(v *validator) []rejection {
 		{"workers.handler_timeout", v.Workers.HandlerTimeout > lease && !v.SQS.FixedVisibility, fmt.Sprintf("Amazon SQS redelivers a message to another worker after its visibility "+
 			"timeout, three times workers.heartbeat; want at most %s here, a longer heartbeat, or sqs.fixed_visibility to allow such redeliveries", durationText(lease))},
 		{"topology.delivery_limit", v.SQS.RedrivePolicy && (t.DeliveryLimit < 0 || t.DeliveryLimit >= sqsMaxReceiveCount),
-			fmt.Sprintf("with sqs.redrive_policy, maxReceiveCount is this limit plus 1, and at most %d; want 0 to %d", sqsMaxReceiveCount, sqsMaxReceiveCount-1)},
+			fmt.Sprintf("with sqs.redrive_policy, maxReceiveCount is this limit plus 1, and at most %d; want 1 to %d", sqsMaxReceiveCount, sqsMaxReceiveCount-1)},
 		{"sqs.redrive_policy", v.SQS.RedrivePolicy && v.Order.Policy == OrderSharded,
 			"a shard is a FIFO queue, whose redrive policy cannot target the standard parking queue; want false, or another order.policy"},
 		{wrong, delays != "", delays},

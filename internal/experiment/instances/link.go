@@ -21,7 +21,10 @@ const (
 	heartbeat = 500 * time.Millisecond
 )
 
-var errSilent = errors.New("nothing was received for " + readTimeout.String())
+var (
+	errReadTimeout  = errors.New("nothing was received for " + readTimeout.String())
+	errWriteTimeout = errors.New("nothing could be sent for " + writeTimeout.String())
+)
 
 // deadlineConn sets a new deadline for each read and write, so that a long transfer does not time
 // out.
@@ -70,14 +73,14 @@ func handshake(c net.Conn, config *tls.Config, side func(net.Conn, *tls.Config) 
 	return &link{conn: conn, in: gob.NewDecoder(conn), out: gob.NewEncoder(conn)}, nil
 }
 
-func (l *link) send(value any) error { return translateTimeout(l.out.Encode(value)) }
+func (l *link) send(value any) error { return translateTimeout(l.out.Encode(value), errWriteTimeout) }
 
-func (l *link) receive(value any) error { return translateTimeout(l.in.Decode(value)) }
+func (l *link) receive(value any) error { return translateTimeout(l.in.Decode(value), errReadTimeout) }
 
-// translateTimeout replaces a deadline error with errSilent.
-func translateTimeout(err error) error {
+// translateTimeout replaces a deadline error with timeout.
+func translateTimeout(err, timeout error) error {
 	if errors.Is(err, os.ErrDeadlineExceeded) {
-		return errSilent
+		return timeout
 	}
 	return err
 }

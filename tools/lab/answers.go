@@ -9,8 +9,8 @@ import (
 	"spillway/tools/lab/known"
 )
 
-// trials is the number of simulations of a question with a cost of 1. Costlier questions get
-// proportionally fewer.
+// trials is how often a question with a Cost of 1 is simulated. Costlier questions get
+// proportionally fewer trials.
 const trials = 600
 
 // score sums up the answers of one spillway command.

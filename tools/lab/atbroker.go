@@ -15,7 +15,8 @@ import (
 	"spillway/tools/lab/runs"
 )
 
-// addressVariable returns the environment variable with a broker's address, as Go tests use it.
+// addressVariable returns the name of the environment variable that holds a broker's address. The
+// Go tests read the same one.
 func addressVariable(broker string) string {
 	if broker == profile.BrokerRabbitMQ {
 		return "SPILLWAY_TEST_URI"
@@ -39,8 +40,8 @@ func versionAt(ctx context.Context, broker string) (product, version string, err
 	return b.ServerInfo(ctx)
 }
 
-// removeQueues removes the queues of a run without a database, which keeps them because it cannot
-// pass.
+// removeQueues removes the queues that a run has kept. A run keeps them with --keep, or if it does
+// not pass, which one without a database never does.
 func removeQueues(ctx context.Context, p *profile.Profile, id string) error {
 	b, err := brokerOf(p, id)
 	if err != nil {
@@ -53,7 +54,8 @@ func removeQueues(ctx context.Context, p *profile.Profile, id string) error {
 	return err
 }
 
-// withQueues provisions a run's queues for another program, and removes everything afterwards.
+// withQueues creates the queues that a run would have, calls work, which points another program at
+// them, and then removes them.
 func withQueues(ctx context.Context, broker string, work func(admin.Namespace, *topology.Plan) (round, error)) (figures round, err error) {
 	like, err := runs.Profile("tools/lab/profiles/publish.yaml", "broker="+broker)
 	if err != nil {

@@ -4,12 +4,12 @@ import "spillway/internal/result"
 
 const bottleneckProfile = "tools/lab/profiles/bottleneck.yaml"
 
-// plant is a deliberately injected bottleneck, in three sizes. Each size is a space-separated list
-// of overrides for bottleneckProfile.
+// plant is a bottleneck that is caused deliberately, in three variants (sizes). Each is a
+// space-separated list of overrides for bottleneckProfile.
 type plant struct {
 	name   string
 	sizes  [3]string
-	remedy string // overrides that follow the advice, if the advice names no profile key
+	remedy string // overrides that remove the bottleneck, for when the run's advice names no profile key
 }
 
 // plants are sized so that the limit is half to three quarters of the offered 100 msg/s, which

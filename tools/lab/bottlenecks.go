@@ -15,13 +15,14 @@ import (
 )
 
 const (
-	wantNamed = 0.9 // required share of planted bottlenecks that are named
-	wantAfter = 0.5 // advice helps if it lowers the sojourn p95 to this share
+	wantNamed = 0.9 // required share of runs that name the planted bottleneck
+	wantAfter = 0.5 // advice helps if it lowers the sojourn p95 to this share of what it was
 )
 
 var errNoBottleneck = errors.New("the result has no bottleneck or no sojourn times")
 
-// plantRuns are the runs of one injected bottleneck.
+// plantRuns are the runs of one planted bottleneck: one for each size, and one that follows the
+// advice.
 type plantRuns struct {
 	name    string
 	runs    []*result.Result
@@ -29,8 +30,8 @@ type plantRuns struct {
 	advised *result.Result
 }
 
-// checkBottlenecks plants bottlenecks on real servers, counts how often they are named, and follows
-// the advice.
+// checkBottlenecks plants (deliberately causes) bottlenecks on real servers, and counts how often a
+// run's result names the right one. It then checks that following the result's advice helps.
 func checkBottlenecks(ctx context.Context, o options) (table string, complete bool, err error) {
 	const calmName = "calm"
 	picked, err := pick(o, append(slices.Clone(plants), plant{name: calmName}), func(p plant) string { return p.name })
@@ -38,7 +39,7 @@ func checkBottlenecks(ctx context.Context, o options) (table string, complete bo
 		return "", false, err
 	}
 	dir := o.dir
-	if dir == "" { // a run stores its bottleneck, so runs of an earlier build cannot be reused
+	if dir == "" { // the diagnosis is stored in the result, so runs of an earlier build must not be reused
 		if dir, err = os.MkdirTemp("", "spillway-lab-"); err != nil {
 			return "", false, err
 		}

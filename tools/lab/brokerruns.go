@@ -26,7 +26,8 @@ type scenario struct {
 // plainCommit makes Kafka's workers commit only an offset, as an ordinary consumer does.
 const plainCommit = "kafka.commit=plain"
 
-// The brokers' own mechanisms, as brokers.tmpl lists them.
+// Overrides, by broker, that select the broker's own mechanism for a delivery limit, a retry delay
+// and an acknowledgement. brokers.tmpl has a table of them.
 var (
 	nativeLimit = map[string][]string{
 		profile.BrokerJetStream: {"jetstream.max_deliver=true"},
@@ -43,7 +44,7 @@ var (
 
 const brokerProfiles = "profiles/study-brokers/"
 
-// figure is a number read from a run.
+// figure is a number to compare: how to read it from a run's result, and how to format it.
 type figure struct {
 	read func(*result.Result) (x float64, known bool)
 	text func(x float64) string
@@ -85,8 +86,8 @@ var (
 		},
 		percent, lowerIsBetter,
 	}
-	// untilParked is the number of deliveries per parked message, in a run that redelivers no
-	// others.
+	// untilParked is the number of deliveries per parked message. It is valid only for a run that
+	// redelivers no other messages.
 	untilParked = figure{
 		func(r *result.Result) (float64, bool) {
 			if r.Messages.Parked == 0 {
@@ -98,7 +99,7 @@ var (
 	}
 )
 
-// Rows of the table.
+// Scenarios that are the rows of the table in docs/brokers.md.
 var (
 	failsAlways = scenario{
 		name: "failing-message", file: "failing-message", native: nativeLimit, figure: untilParked,
@@ -134,9 +135,10 @@ var (
 	}
 )
 
-// Runs that show a mistake or its fix. Each differs from another scenario only by its changes.
+// Scenarios that show a mistake or its fix; see knownMistakes. Most are another scenario with some
+// overrides.
 var (
-	autoAck   = killed.with("automatic-acks", "workers.ack=auto", "expect.lost=500") // all that are offered
+	autoAck   = killed.with("automatic-acks", "workers.ack=auto", "expect.lost=500") // every offered message may be lost
 	retried   = inOrder.with("order-retries", "workers.fail.transient=0.1")
 	keptOrder = retried.with("order-shards", "order.policy=sharded", "order.shards=4", "topology.strategy=sleep", "topology.tiers=[20ms]")
 	ownTTL    = databaseDown.with("own-ttl", "topology.strategy=message-ttl").onlyOn(profile.BrokerRabbitMQ)

@@ -32,7 +32,8 @@ var studied = []brokerKind{
 }
 
 // installedServers returns the servers available on this machine, in the format of `spillway stack
-// up --services`. All come from one source.
+// up --services`. A stack takes all its servers from one source, so only brokers from the same
+// source as RabbitMQ and PostgreSQL count.
 func installedServers(ctx context.Context, _ options) (services string, _ bool, err error) {
 	o := stack.Options{Root: os.Getenv("SPILLWAY_STACK_ROOT"), Services: []string{stack.PostgreSQL, stack.RabbitMQ}}
 	picked, err := stack.Pick(ctx, o)
@@ -59,14 +60,15 @@ type study struct {
 	cells   []*cell
 }
 
+// cell is one scenario on one broker, with its runs.
 type cell struct {
 	*scenario
 
 	broker  brokerKind
 	profile *profile.Profile // nil if the broker cannot run the scenario
-	why     string           // why profile is nil
+	why     string           // why the broker cannot run the scenario
 	runs    []*result.Result
-	failed  error // nil if every run succeeded
+	failed  error // error of the run that failed; nil if every run succeeded
 }
 
 const brokersDir = "results/study-brokers"
@@ -164,7 +166,7 @@ func (c *cell) values(f *figure) (all []float64) {
 	return all
 }
 
-// figures returns the figure of each cell, by name.
+// figures returns each cell's values of its scenario's figure, by the cell's id.
 func (s *study) figures() map[string][]float64 {
 	all := map[string][]float64{}
 	for _, c := range s.cells {

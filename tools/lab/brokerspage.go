@@ -73,8 +73,8 @@ func (s *study) table() (rows [][]string, notes []string) {
 	return rows, slices.Compact(notes)
 }
 
-// isComparable reports whether two brokers can be compared. If all figures are 0, the load did not
-// trigger the effect.
+// isComparable reports whether at least two brokers have values, and not all values are 0. If all
+// are, the load did not provoke what the scenario is meant to show.
 func isComparable(cells []*cell) bool {
 	measured, nonzero := 0, false
 	for _, c := range cells {
@@ -117,7 +117,8 @@ func leaders(cells []*cell) []*cell {
 	return nil
 }
 
-// account names the brokers on which a message was neither applied exactly once nor parked.
+// account returns text for the page on the messages that were lost, left queued or applied twice in
+// the table's runs, by broker.
 func (s *study) account() string {
 	var wrong []string
 	for _, b := range s.brokers {
@@ -143,7 +144,9 @@ func (s *study) account() string {
 	return strings.Join(wrong, " ")
 }
 
-// leased returns the brokers that detect a killed worker only after three heartbeats, of 2 s here.
+// leased returns the brokers on which a killed worker's messages waited for over 4 s in every run.
+// These brokers notice a dead worker only after three missed heartbeats, which are 2 s apart in
+// this study.
 func (s *study) leased() (names []string) {
 	for _, c := range s.cellsOf(&killed) {
 		if values := c.values(&longest); len(values) > 0 && slices.Min(values) > 4 {
@@ -199,8 +202,8 @@ func (s *study) caption() string {
 	return text
 }
 
-// versionOf returns the version that the broker reports. For some brokers that is the protocol's,
-// not the server's.
+// versionOf returns the version that the broker reports, or "" for an emulator. For some brokers it
+// is the version of the protocol, not of the server.
 func versionOf(b *brokerKind, r *result.Result) string {
 	if b.emulator != "" {
 		return ""

@@ -15,7 +15,7 @@ import (
 // package tap.
 type tappedLoad struct {
 	name    string
-	changes []string // overrides for the profile calibrate
+	changes []string // overrides for profiles/calibrate.yaml
 }
 
 func tappedLoads() []tappedLoad {
@@ -64,7 +64,7 @@ func calibrateMeasures(ctx context.Context, o options) (table string, complete b
 type reading struct {
 	measure, unit string
 	digits        int
-	ours, theirs  float64 // ours is NaN where result.json has null
+	ours, theirs  float64 // spillway's value, NaN where result.json has null, and the observer's
 	bound         float64 // tolerated difference; 0 means unchecked
 }
 
@@ -89,7 +89,7 @@ func readings(r *result.Result, seen *observation, closed bool) []reading {
 		{"Confirm latency, p99", "ms", 2, p99, seen.confirmP99, 0},
 		{"Retry storm size, by confirm + TTL", "msg/s", 0, storm, seen.expiries, toleranceShare * seen.expiries},
 	}
-	if !closed { // in a closed-loop load, returns wait behind the backlog of the work queue before they reach the wire
+	if !closed { // in a closed-loop load, retries wait behind the work queue's backlog, so deliveries do not show when they came back
 		all = append(all, reading{"Retry storm size, by deliveries", "msg/s", 0, storm, seen.returns, toleranceShare * seen.returns})
 	}
 	return append(all, reading{"Inbox throughput", "msg/s", 1, orNaN(r.Inbox.AppliedPerSecond), seen.throughput, toleranceShare * seen.throughput})

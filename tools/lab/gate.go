@@ -21,19 +21,20 @@ import (
 const (
 	gateDir   = "results/gate-power"
 	gatesEach = 5000 // simulated gates per row
-	gatePairs = 15   // maximum per gate
+	gatePairs = 15   // maximum number of pairs of runs per gate
 
-	falseAlarms = 0.025 // tolerated share of failures without a change
-	detections  = 0.9   // required share of failures with a regression
+	falseAlarms = 0.025 // tolerated share of gates that fail without a change
+	detections  = 0.9   // required share of gates that fail with a regression
 )
 
-// gateCase is a profile and a regression that the gate must detect.
+// gateCase is the profile gate with some overrides (settings), and one more override (change) that
+// causes a regression, which the gate must detect.
 type gateCase struct {
 	dir                        string // directory of the runs, below gateDir
 	unchangedName, changedName string // names of the case's two table rows
 	settings                   []string
 	change                     string
-	unchanged, slowed          int // number of runs
+	unchanged, slowed          int // number of runs without and with the change
 }
 
 var gateCases = []gateCase{
@@ -84,7 +85,7 @@ func (c gateCase) runs(ctx context.Context) (unchanged, slowed []*result.Result,
 		*into = append(*into, r)
 	}
 	started := func(a, b *result.Result) int { return a.Run.StartedAt.Compare(b.Run.StartedAt) }
-	slices.SortFunc(unchanged, started) // an invalid run is repeated later
+	slices.SortFunc(unchanged, started) // a run that was invalid may have been repeated after the others
 	slices.SortFunc(slowed, started)
 	return unchanged, slowed, nil
 }
@@ -145,7 +146,8 @@ type decision struct {
 	pairs int
 }
 
-// decide runs gates, each on the runs that draw picks with its own fixed seed.
+// decide runs the given number of gates. draw picks the runs of each, from a random source that is
+// seeded with the gate's number, so the outcome is repeatable.
 func decide(gates int, draw func(source *rand.Rand) (baseline, candidate []*result.Result)) ([]decision, error) {
 	return inParallel(gates, func(i int) (d decision, err error) {
 		baseline, candidate := draw(rand.New(rand.NewPCG(1, uint64(i))))
@@ -155,8 +157,8 @@ func decide(gates int, draw func(source *rand.Rand) (baseline, candidate []*resu
 }
 
 // neighbours draws n runs that are close in time, as in a real gate, so that slow machine drift
-// does not count as noise. It omits a random fifth of the window; otherwise there would be only a
-// few dozen distinct gates.
+// does not count as noise. It picks them at random from a window of 1.25 n consecutive runs; with
+// exactly n, there would be only a few dozen distinct gates.
 func neighbours(source *rand.Rand, all []*result.Result, n int) []*result.Result {
 	within := min(len(all), n+n/4)
 	from := source.IntN(len(all) - within + 1)
@@ -181,8 +183,8 @@ func assignSides(all []*result.Result) (a, b []*result.Result) {
 	return a, b
 }
 
-// nearest returns, for each run of to, the closest in time among others, in order and without
-// repeats. others must be at least as long.
+// nearest returns, for each of targets, the run of others that is closest in time, in order and
+// without repeats. others must be at least as long as targets.
 func nearest(to, others []*result.Result) []*result.Result {
 	out, k := make([]*result.Result, len(to)), 0
 	for i, r := range to {

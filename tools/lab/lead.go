@@ -1,6 +1,7 @@
 package main
 
-// leadSide returns a side that benchmarks the lead instance with the given number of messages.
+// leadSide returns a side that benchmarks the lead, the instance that coordinates a run on several
+// machines. benchtime is the number of messages, in the form of go test's -benchtime: "1000x".
 func leadSide(messages string) side {
 	return goBenchmark("lead", "./internal/experiment/instances", "Lead", messages)
 }

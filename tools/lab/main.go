@@ -2,8 +2,12 @@
 // plan. It also compares retry strategies and brokers.
 //
 // Each command writes a table to docs/evidence.md, except brokers, which writes its own page, and
-// calibrate, which only prints. Lab starts no server: it uses a running stack. An interrupted
-// command resumes when it is called again.
+// calibrate and installed, which only print. Lab starts no server: it uses a running stack. An
+// interrupted command resumes when it is called again.
+//
+// A benchmark compares sides, such as spillway and another tool. A round measures each side once,
+// and yields figures: named numbers, such as "spillway msg/s". Flags and tables call a round a
+// pair. A row of the table summarises a figure over all rounds, and may grade it against a target.
 package main
 
 import (
@@ -26,14 +30,15 @@ import (
 type options struct {
 	only      *regexp.Regexp // selects the cases to measure by name; nil means all
 	remeasure bool           // discard saved measurements of speed, memory and retries
-	pairs     int            // pairs per comparison of speed or brokers; 0 means the default
+	pairs     int            // rounds per comparison of speed or brokers; 0 means the default
 
 	seed    uint64 // random seed for the profiles that plan-drawn generates
 	servers bool   // only print the extra servers that speed needs
-	dir     string // where a study keeps its runs; "" means its default
+	dir     string // where bottlenecks, brokers and plan-drawn keep their runs; "" means the command's default
 }
 
-// command is a subcommand. It returns a table, which is written to docs/evidence.md if complete.
+// command is a subcommand. It returns a table, which is printed. If complete is true, run also
+// writes the table to docs/evidence.md; a command that writes its own page returns false.
 type command func(ctx context.Context, o options) (table string, complete bool, err error)
 
 func main() {
@@ -121,9 +126,10 @@ func slug(words string) string {
 
 func percent(share float64) string { return fmt.Sprintf("%.1f %%", 100*share) }
 
+// missed grades a value that does not meet its target. lab fails if a table contains it.
 const missed = "**missed**"
 
-// verdict returns the grade for a target.
+// verdict returns the table cell that says whether a target was met.
 func verdict(met bool) string {
 	if met {
 		return "met"

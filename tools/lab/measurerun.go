@@ -14,7 +14,8 @@ import (
 	"spillway/tools/lab/runs"
 )
 
-// measureRun repeats a run until it is usable, and returns its figures.
+// measureRun runs the named profile of tools/lab/profiles until a run is usable, and returns that
+// run's figures.
 func measureRun(ctx context.Context, name string, changes []string, flags ...string) (round, error) {
 	p, err := runs.Profile("tools/lab/profiles/"+name+".yaml", changes...)
 	if err != nil {
@@ -29,7 +30,7 @@ func measureRun(ctx context.Context, name string, changes []string, flags ...str
 	})
 }
 
-// untilUsable retries an unusable measurement a few times.
+// untilUsable repeats a measurement while it fails with errUnusable, up to runs.Tries times in all.
 func untilUsable(ctx context.Context, measure func() (round, error)) (figures round, err error) {
 	for range runs.Tries {
 		if figures, err = measure(); ctx.Err() != nil || !errors.Is(err, errUnusable) {
@@ -40,7 +41,7 @@ func untilUsable(ctx context.Context, measure func() (round, error)) (figures ro
 }
 
 // runOnce performs a run, and returns its result and the CPU time of its process. watch, if not
-// nil, runs concurrently.
+// nil, is called with the running process and its output directory.
 func runOnce(ctx context.Context, p *profile.Profile, watch func(*os.Process, string), flags ...string) (*result.Result, time.Duration, error) {
 	dir, err := os.MkdirTemp("", "spillway-lab-")
 	if err != nil {
@@ -69,8 +70,9 @@ func runOnce(ctx context.Context, p *profile.Profile, watch func(*os.Process, st
 
 var errUnusable = errors.New("the run cannot be used")
 
-// checkUsable returns an error if the run's figures are not trustworthy. A run without a database
-// has no audit, and one without observers no timings.
+// checkUsable returns errUnusable if the run's figures are not trustworthy. Two error findings are
+// expected: "account" without a database, since there is no audit then, and "too-few-samples",
+// since a run with --observers off has no timings.
 func checkUsable(p *profile.Profile, r *result.Result) error {
 	for _, f := range r.Findings {
 		expected := f.Code == "too-few-samples" || f.Code == "account" && !p.NeedsDatabase()
@@ -78,13 +80,15 @@ func checkUsable(p *profile.Profile, r *result.Result) error {
 			return fmt.Errorf("%w: %s", errUnusable, f.Message)
 		}
 	}
-	// Unexpected leftovers in a queue are reported as a finding.
+	// Messages that are still queued count as accounted for: if the profile does not expect them,
+	// the run has a finding, which was checked above.
 	if m := &r.Messages; m.Offered == 0 || m.Confirmed != m.Offered || m.Applied+m.NotAudited+m.QueuedAtEnd != m.Offered || m.Lost != 0 {
 		return fmt.Errorf("%w: %d confirmed, %d applied, %d not audited, %d queued, of %d",
 			errUnusable, m.Confirmed, m.Applied, m.NotAudited, m.QueuedAtEnd, m.Offered)
 	}
-	// CPU steal invalidates timings. In a comparison of CPU time it affects both sides, and
-	// repeating only spillway's runs would favour spillway.
+	// CPU time stolen by the hypervisor invalidates the timings of a scheduled load. Other runs are
+	// not rejected for it: in a comparison of CPU time it affects both sides, and repeating only
+	// spillway's runs would favour spillway.
 	timed := !p.Load.Closed() && !p.Expect.BusyMachine
 	if stolen := r.Environment.Host.StealRatio; timed && stolen != nil && *stolen > maxStolen {
 		return fmt.Errorf("%w: the hypervisor took %s of the CPU time", errUnusable, percent(*stolen))
@@ -94,10 +98,12 @@ func checkUsable(p *profile.Profile, r *result.Result) error {
 
 const (
 	maxStolen = 0.01  // share of CPU time; above it, a run measures the hypervisor rather than the schedule
-	maxUneven = 0.005 // tolerated deviation of one second from the rate
+	maxUneven = 0.005 // how far one second's messages may deviate from the rate, as a share of it
 )
 
-// figuresOfRun returns the figures of a run that table rows use. used is the CPU time.
+// figuresOfRun returns the figures of a run that table rows use. Three keys of a scheduled load are
+// bare units: "ms" is the p99 of the schedule lag, "messages" is how far the count was off the
+// plan, and "s" is the number of seconds that kept to the rate.
 func figuresOfRun(p *profile.Profile, r *result.Result, used time.Duration) round {
 	offered, confirmed := float64(r.Messages.Offered), float64(r.Messages.Confirmed)
 	figures := round{"us/msg": float64(used.Microseconds()) / confirmed}
@@ -127,7 +133,7 @@ func figuresOfRun(p *profile.Profile, r *result.Result, used time.Duration) roun
 	return figures
 }
 
-// activeSeconds returns the seconds from the first message due to the end of the drain.
+// activeSeconds returns the seconds from the start of the load to the end of the drain.
 func activeSeconds(r *result.Result) float64 {
 	var due, drained float64
 	for _, phase := range r.Phases {

@@ -19,8 +19,9 @@ const (
 	megabyte       = 1e6
 )
 
-// memoryBenchmarks measure a run of ten million messages, whose memory is flat if the last million
-// needs about as much as the second, and a lead instance with a hundred million.
+// memoryBenchmarks measure the memory of a run of ten million messages, and of a lead instance that
+// handles a hundred million. The run's memory counts as flat if it is about the same during the
+// tenth million as during the second.
 func memoryBenchmarks() []benchmark {
 	return []benchmark{
 		{
@@ -76,8 +77,8 @@ func memoryOf(seen [][]float64, peak int64) (round, error) {
 	return figures, nil
 }
 
-// sampleMemory samples the memory of a process once a second, and interrupts it after ten million
-// messages. It returns the samples of each million.
+// sampleMemory samples the resident bytes of a process once a second, and interrupts it after ten
+// million messages. Element i of the result has the samples taken during million i+1.
 func sampleMemory(process *os.Process, dir string) [][]float64 {
 	seen := make([][]float64, memoryMillions)
 	ticker := time.Tick(time.Second)

@@ -6,7 +6,8 @@ import (
 	"strings"
 )
 
-// mistake is a common belief, a run that disproves it, and a run that differs only in the fix.
+// mistake is a common belief about brokers, with a scenario that disproves it (wrong), and one that
+// differs only by the fix (right).
 type mistake struct {
 	belief     string
 	wrong      *scenario

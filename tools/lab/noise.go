@@ -12,13 +12,13 @@ import (
 // undecided grades a value that meets its bound while one end of its interval does not.
 const undecided = "**undecided**"
 
-// maxRounds is the highest number of rounds worth suggesting: against PerfTest they take about two
-// hours.
+// maxRounds is the highest number of rounds worth suggesting: that many take about two hours in a
+// comparison with PerfTest.
 const maxRounds = 200
 
-// roundsToDecide estimates the rounds needed until the interval, which narrows with their square
-// root, excludes the bound. It is 0 if the interval already does, and above maxRounds if that is
-// hopeless.
+// roundsToDecide estimates how many rounds it takes until the interval excludes the bound; an
+// interval narrows with the square root of the rounds. It returns 0 if the interval already does or
+// does not matter, and maxRounds+1 if more than maxRounds are needed.
 func (r *row) roundsToDecide(value stats.Interval, rounds int) int {
 	if r.wanted == "" || r.exact || rounds < minRounds {
 		return 0

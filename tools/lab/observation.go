@@ -17,12 +17,12 @@ import (
 	"spillway/tools/lab/tap"
 )
 
-// observation holds the four headline measures of a run, derived only from the wire and the effect
-// log.
+// observation holds the four headline measures of a run, derived independently of spillway: only
+// from the AMQP traffic and the table effect_log.
 type observation struct {
-	age                    float64 // seconds
+	age                    float64 // oldest-message age, in seconds
 	confirmP50, confirmP99 float64 // milliseconds
-	expiries, returns      float64 // peak per second, of retries whose TTL ended and of retries delivered
+	expiries, returns      float64 // retry storm size, per second: retries whose TTL ended, and retries delivered
 	throughput             float64 // effects per second
 }
 
@@ -98,9 +98,10 @@ func runTapped(ctx context.Context, p *profile.Profile) (*result.Result, tap.Log
 	return r, log, nil
 }
 
-// clockAtStart is the run's clock at the start of its load (docs/measurement.md). Storm bins count
-// from 0 on that clock, and are one second wide with a tier of 5 s or more. The first publish is
-// too late to align them: a few milliseconds move a burst into another bin.
+// clockAtStart is what the run's clock reads when the load starts (docs/measurement.md). spillway
+// counts retries in bins that start at 0 on that clock, and are one second wide with a tier of 5 s
+// or more. The observer's bins must line up with those, since a few milliseconds move a burst into
+// another bin. They are therefore aligned by the first due time; the first publish comes too late.
 const clockAtStart = 500 * time.Millisecond
 
 func observeWire(log *tap.Log, started time.Time, ttl time.Duration) (*observation, error) {
@@ -116,7 +117,8 @@ func observeWire(log *tap.Log, started time.Time, ttl time.Duration) (*observati
 	}, nil
 }
 
-// peakPerSecond returns the highest number of events in any full second since zero.
+// peakPerSecond returns the highest number of events in any of the one-second bins that start at
+// the time zero.
 func peakPerSecond(events []time.Time, zero time.Time) (peak float64) {
 	bins := map[time.Duration]float64{}
 	for _, at := range events {

@@ -10,9 +10,8 @@ import (
 	"github.com/google/pprof/profile"
 )
 
-// observerOverhead measures the CPU cost of the observers (ledger, histograms and metrics). Its
-// sides are the two configurations that it compares. In a row, ours is the key of the measured
-// value and against is the key of the baseline.
+// observerOverhead measures the CPU cost of spillway's own observers (ledger, histograms and
+// metrics), in runs with them on and off.
 func observerOverhead() benchmark {
 	return benchmark{
 		name:  "observers",
@@ -32,8 +31,8 @@ func observers(state string) side {
 	return side{state, func(ctx context.Context) (round, error) { return profiled(ctx, observerFuncs, "--observers", state) }}
 }
 
-// profiled runs the closed-loop load, and also reports the share of CPU time spent in the matching
-// functions.
+// profiled runs the closed-loop load with a CPU profile. It adds the figure "%", the share of CPU
+// time spent in the matching functions.
 func profiled(ctx context.Context, functions *regexp.Regexp, flags ...string) (round, error) {
 	dir, err := os.MkdirTemp("", "spillway-lab-")
 	if err != nil {
@@ -53,8 +52,8 @@ func profiled(ctx context.Context, functions *regexp.Regexp, flags ...string) (r
 var observerFuncs = regexp.MustCompile(`^(spillway/internal/(event\.(Load|Work|Links)\.|measure/(ledger|latency|storm|metrics)\.|experiment/monitor\.|` +
 	`experiment/load\.\(\*sentPerSecond\)|experiment/injector\.\(\*(evidence|slowResponses)\))|github\.com/(HdrHistogram|prometheus)/)`)
 
-// share returns the percentage of a CPU profile whose stacks include a matching function. pprof
-// labels would cost more than an observer does.
+// share returns the percentage of a CPU profile's samples whose stacks include a matching function.
+// It matches names because setting pprof labels would cost more than an observer does.
 func share(path string, functions *regexp.Regexp) (float64, error) {
 	file, err := os.Open(path)
 	if err != nil {

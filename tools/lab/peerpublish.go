@@ -20,8 +20,8 @@ import (
 )
 
 const (
-	peerSize   = "512" // message size in bytes, as in this directory's profiles
-	peerWindow = "200" // limit of in-flight and of unacked messages
+	peerSize   = "512" // message size in bytes, as in tools/lab/profiles
+	peerWindow = "200" // limit of unconfirmed messages, and of unacked ones
 )
 
 var natsRate = regexp.MustCompile(`([\d,]+) msgs/sec`)
@@ -35,7 +35,7 @@ func measureNATSBench(ctx context.Context) (round, error) {
 			"--size", peerSize, "--batch", peerWindow, "--msgs", "200000", "--no-progress"}
 		sampleMessage(namespace.Scope()).WriteHeaders(&arguments)
 		cmd := natsBench.command(ctx, arguments...)
-		cmd.Env = append(cmd.Env, "NATS_URL="+natsBench.server()) // arguments are visible to other users
+		cmd.Env = append(cmd.Env, "NATS_URL="+natsBench.server()) // not an argument, which would show the password to other users
 		return rate(cmd, natsRate)
 	})
 }
@@ -43,7 +43,7 @@ func measureNATSBench(ctx context.Context) (round, error) {
 // headerFlags collects headers as command-line arguments.
 type headerFlags []string
 
-// Text implements envelope.HeaderWriter.
+// Text implements envelope.HeaderWriter: it appends a --header flag.
 func (f *headerFlags) Text(key, value string) { *f = append(*f, "--header="+key+":"+value) }
 
 // Integer implements envelope.HeaderWriter.
@@ -60,21 +60,21 @@ func sampleMessage(run string) *broker.Message {
 }
 
 const (
-	kafkaWindow   = 1000 // in-flight limit; the maximum that a profile allows
+	kafkaWindow   = 1000 // limit of unconfirmed messages; the maximum that a profile allows
 	kafkaOverhead = 10   // overhead of a record in a batch, in bytes (DefaultRecord.sizeInBytes in Kafka's client)
 )
 
 // size counts the bytes of headers in Kafka's encoding.
 type size int
 
-// Text implements envelope.HeaderWriter.
+// Text implements envelope.HeaderWriter: it adds the size of a header.
 func (s *size) Text(key, value string) { *s += size(len(key) + len(value) + 2) } // the lengths take a byte each
 
 // Integer implements envelope.HeaderWriter.
 func (s *size) Integer(key string, value int64) { s.Text(key, strconv.FormatInt(value, 10)) }
 
-// kafkaRecord returns the value size for kafka-producer-perf-test, which sends no headers: the size
-// of spillway's messages including theirs.
+// kafkaRecord returns the record size for kafka-producer-perf-test, in bytes. That tool sends no
+// headers, so its records are made as large as spillway's body and headers together.
 func kafkaRecord(run string) int {
 	var headers size
 	sampleMessage(run).WriteHeaders(&headers)
@@ -107,10 +107,10 @@ func measureKafkaPerfTest(ctx context.Context) (round, error) {
 	})
 }
 
-var errAddress = errors.New("invalid server address") // the parser's error would include the password
+var errAddress = errors.New("invalid server address") // replaces the parser's error, which would include the password
 
-// producerProperties returns the settings of Kafka's own client. Like spillway, it does not linger,
-// and it has as many messages in flight.
+// producerProperties returns the settings for kafka-producer-perf-test. Like spillway, it then does
+// not linger, and has up to kafkaWindow messages in flight.
 func producerProperties(address string, record int) (string, error) {
 	u, err := url.Parse(address)
 	if err != nil {
@@ -130,7 +130,8 @@ buffer.memory=%d
 `, u.Host, u.User.Username(), password, window/2, window), nil
 }
 
-// rate runs a command, and returns the last number in its output that the pattern captures.
+// rate runs a command, and returns as "msg/s" the last number that the pattern captures in its
+// output.
 func rate(cmd *exec.Cmd, pattern *regexp.Regexp) (round, error) {
 	output, err := cmd.CombinedOutput()
 	found := pattern.FindAllSubmatch(output, -1)

@@ -10,8 +10,8 @@ import (
 	"spillway/internal/profile"
 )
 
-// peersDir is where `make peers` installs. PATH is not searched, since other versions take other
-// arguments.
+// peersDir is where `make peers` installs the peers. PATH is not searched, since other versions of
+// them take other arguments.
 const peersDir = "bin/peers"
 
 // peer is a broker's standard benchmark tool.
@@ -55,7 +55,7 @@ func (p *peer) installed() bool {
 	return err == nil
 }
 
-// missing returns why a benchmark cannot be measured, or "".
+// missing returns why a benchmark cannot be measured, or "" if it can.
 func (b *benchmark) missing() string {
 	switch {
 	case b.peer == nil:
@@ -69,7 +69,8 @@ func (b *benchmark) missing() string {
 	}
 }
 
-// leftOut returns the benchmark's rows without a result or grade.
+// leftOut returns the table rows of a benchmark that was not measured, with the reason instead of a
+// result.
 func (b *benchmark) leftOut(why string) (lines [][]string) {
 	for _, r := range b.rows {
 		lines = append(lines, []string{r.measure, "left out: " + why, "-", "", "0", b.name})

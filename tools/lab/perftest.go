@@ -19,8 +19,9 @@ import (
 	"spillway/internal/broker/topology"
 )
 
-// perfTestBenchmarks compare CPU time on a schedule, as users run spillway, and then in a closed
-// load. Both sides are measured over ten seconds of load, after a warm-up.
+// perfTestBenchmarks compare CPU time with RabbitMQ's PerfTest: at fixed rates, as users run
+// spillway, and then in a closed loop. Both sides are measured over ten seconds of load, after a
+// warm-up.
 func perfTestBenchmarks() (all []benchmark) {
 	const ours, theirs = "spillway load us/msg", "PerfTest us/msg"
 	length := []string{"load.warmup=" + strconv.Itoa(warmupSeconds) + "s", "load.duration=10s"}
@@ -45,8 +46,8 @@ func perfTestBenchmarks() (all []benchmark) {
 	})
 }
 
-// atRate repeats a measurement that is more than 5 % off its rate, and then fails: CPU time per
-// message depends on the rate.
+// atRate wraps a side so that a measurement more than 5 % off the rate is repeated, and fails if it
+// stays off. CPU time per message depends on the rate, so both sides must reach it.
 func atRate(s side, rate int) side {
 	return side{s.name, func(ctx context.Context) (round, error) {
 		return untilUsable(ctx, func() (round, error) {
@@ -72,8 +73,8 @@ func perfTestSide(warmup int, flags ...string) side {
 	return side{perfTest.name, func(ctx context.Context) (round, error) { return measurePerfTest(ctx, warmup, flags) }}
 }
 
-// measurePerfTest has PerfTest publish and consume like the profile closed, with the same
-// properties and headers.
+// measurePerfTest has PerfTest publish and consume as spillway does with profiles/closed.yaml, with
+// the same properties and headers.
 func measurePerfTest(ctx context.Context, warmup int, flags []string) (round, error) {
 	address, err := url.Parse(perfTest.server())
 	if err != nil {
@@ -83,12 +84,13 @@ func measurePerfTest(ctx context.Context, warmup int, flags []string) (round, er
 		cmd := perfTest.command(ctx, "--message-properties", perfTestProperties(namespace.Scope()), "--quorum-queue", "--queue", "peer", "--flag", "persistent", "--flag", "mandatory", "--size", peerSize,
 			"--confirm", peerWindow, "--qos", peerWindow, "--multi-ack-every", "100", "--metrics-format", "default", "--time", strconv.Itoa(warmup+10))
 		cmd.Args = append(cmd.Args, flags...)
-		cmd.Env = append(cmd.Env, "URI="+address.JoinPath(namespace.Scope()).String()) // with the virtual host; arguments are visible to other users
+		cmd.Env = append(cmd.Env, "URI="+address.JoinPath(namespace.Scope()).String()) // the path is the virtual host; an argument would show the password to other users
 		return measurePerSecond(cmd, warmup)
 	})
 }
 
-// properties collects properties in PerfTest's format. It sends unknown ones as headers.
+// properties collects message properties in PerfTest's format. PerfTest sends those that AMQP does
+// not define as headers.
 type properties []string
 
 // Text implements envelope.HeaderWriter.
@@ -126,7 +128,7 @@ func measurePerSecond(cmd *exec.Cmd, warmup int) (round, error) {
 	return figures, nil
 }
 
-// second is PerfTest's report of one second, and its CPU time so far.
+// second is what PerfTest reports for one second, with its process's CPU time so far.
 type second struct{ at, confirmed, used float64 }
 
 var perfTestSecond = regexp.MustCompile(`time ([\d.]+) s, .*confirmed: ([\d.]+) msg/s`)
@@ -142,7 +144,7 @@ func readSeconds(output io.Reader, used func() float64) (all []second) {
 	return all
 }
 
-// warmupSeconds are discarded as JVM start-up and JIT compilation.
+// warmupSeconds is how much of a measurement is discarded, for JVM start-up and JIT compilation.
 const warmupSeconds = 5
 
 func figuresOfSeconds(all []second, warmup int) (round, error) {

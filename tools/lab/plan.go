@@ -54,7 +54,7 @@ func planErrors(ctx context.Context, o options) (table string, complete bool, er
 	if err != nil {
 		return "", false, err
 	}
-	if err := predict(all, c); err != nil { // before anything else is measured
+	if err := predict(all, c); err != nil { // predict first, so that the runs cannot influence the predictions
 		return "", false, err
 	}
 	for i := range all {
@@ -118,9 +118,11 @@ func predict(all []setting, c *plan.Calibration) error {
 }
 
 // relativeError returns the signed error of a prediction relative to the median of the runs; it is
-// 0 if the median is within the predicted range. It is infinite if only one side has a value, as
-// when a predicted recovery did not happen, and ok is false if neither has. The runs have a value
-// if more than half of them do.
+// 0 if the median is within the predicted range.
+//
+// The runs count as having a value if more than half of them do. If only the prediction or only the
+// runs have one, as when a predicted recovery did not happen, the error is infinite. ok is false if
+// neither has one, or the figure does not apply to the setting.
 func (s *setting) relativeError(f *planFigure) (share float64, ok bool) {
 	predicted, predictedOK := s.predicted[f.path]
 	measured := valuesOf(s.rounds, "run "+f.path)

@@ -12,7 +12,8 @@ import (
 // drawnCommon are the overrides of all random profiles and their calibration.
 var drawnCommon = []string{"load.warmup=3s", "load.duration=15s", "topology.tiers=[500ms, 1s]", "topology.time_scale=1", "topology.jitter=false"}
 
-// Rates stay below the calibration's, above which a plan is undecided.
+// In messages per second. The capacity of a random profile is low enough to keep its load below the
+// calibration's rate, above which a plan is undecided.
 const (
 	drawnCalibrationRate = 250
 	drawnMaxCapacity     = 150
@@ -54,8 +55,8 @@ func drawSettings(seed uint64) []setting {
 	return all
 }
 
-// drawing is a random profile under construction. Its capacity is a rough estimate, independent of
-// the model, that only selects the load.
+// drawing is a random profile under construction. Its methods estimate the profile's capacity
+// roughly, without plan's model, and only in order to choose a load that suits it.
 type drawing struct {
 	source  *rand.Rand
 	has     [drawnFeatures]bool
@@ -65,6 +66,7 @@ type drawing struct {
 	databaseSeconds float64 // database time per message
 }
 
+// set adds overrides to the profile, and the words that describe them in the table.
 func (d *drawing) set(words string, changes ...string) {
 	d.words, d.changes = append(d.words, words), append(d.changes, changes...)
 }
@@ -73,7 +75,8 @@ func (d *drawing) between(low, high float64) float64 { return low + (high-low)*d
 
 func oneOf[T any](d *drawing, values ...T) T { return values[d.source.IntN(len(values))] }
 
-// workers draws the consumers and the network, and returns their capacity per second.
+// workers draws the workers and the network delays, and returns the workers' capacity in messages
+// per second.
 func (d *drawing) workers() float64 {
 	count, concurrency := 2+d.source.IntN(4), oneOf(d, 1, 2, 4, 8)
 	prefetch, handlers := concurrency*oneOf(d, 1, 2, 5), float64(count*concurrency)
@@ -104,7 +107,8 @@ func (d *drawing) workers() float64 {
 	return min(handlers/each, float64(count*prefetch)/(each+refill))
 }
 
-// limits draws what lowers the capacity, and returns what is left for new messages.
+// limits draws what lowers the capacity (a pool, a rate limit, retries), and returns the capacity
+// that is left for new messages.
 func (d *drawing) limits(capacity float64) float64 {
 	if d.has[withPool] {
 		size := math.Ceil(d.between(0.5, 0.9) * capacity * d.databaseSeconds)

@@ -30,7 +30,7 @@ func planRandom(ctx context.Context, o options) (table string, complete bool, er
 	if err != nil {
 		return "", false, err
 	}
-	if err := predict(all, c); err != nil { // before anything else is measured
+	if err := predict(all, c); err != nil { // predict first, so that the runs cannot influence the predictions
 		return "", false, err
 	}
 	results := make([]*result.Result, len(all))
@@ -62,7 +62,8 @@ func drawnFigures(r *result.Result) []plan.Comparison {
 	return figures
 }
 
-// Outcomes of a drawn profile, the worst last.
+// How well a random profile was predicted, the worst last: within allowedError, flagged as
+// uncertain by plan itself, or neither.
 const (
 	drawnWithin = iota
 	drawnUnsure

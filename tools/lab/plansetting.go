@@ -27,7 +27,7 @@ type setting struct {
 	description string // describes the setting in tables
 	changes     []string
 
-	predicted map[string]plan.Measure // by the paths of the figures
+	predicted map[string]plan.Measure // by the figure's path in result.json
 	rounds    []round
 }
 
@@ -47,7 +47,7 @@ func calibrations() []setting {
 	}
 }
 
-// An outage of 8 s, of the database or of what the handlers call.
+// Outages of 8 s: the database stops, or every handler call fails.
 const (
 	stopped = "faults=[{kind: postgres.stop, from: 5s, for: 8s}]"
 	failing = "faults=[{kind: workers.fail, from: 5s, for: 8s, fail: {transient: 1}}]"

@@ -14,11 +14,12 @@ import (
 	"spillway/tools/lab/runs"
 )
 
-// question is a setting whose limit is searched.
+// question is a setting for which `spillway search` is to find the limit: the highest rate, or the
+// longest outage.
 type question struct {
 	name    string
 	changes []string
-	starts  []float64 // starting values: rates, or outage lengths in seconds
+	starts  []float64 // one search starts from each: rates, or outage lengths in seconds
 	outage  bool      // search for the longest outage instead of the highest rate
 }
 
@@ -47,7 +48,8 @@ func questions() []question {
 
 func (q *question) dir() string { return filepath.Join(searchDir, slug(q.name)) }
 
-// search returns the search that the program would build.
+// search builds the same Search as `spillway search` does, so that the runs of the grid are set up
+// and judged like its runs.
 func (q *question) search() (*search.Search, error) {
 	changes := slices.Concat(commonChanges, q.changes)
 	if q.outage {
@@ -99,7 +101,7 @@ type answer struct {
 	runs   int
 }
 
-// read parses the program's JSON.
+// read parses the output of `spillway search --json`.
 func (q *question) read(output []byte) (a answer, err error) {
 	if !q.outage {
 		var found search.RateReport

@@ -12,11 +12,12 @@ import (
 
 const (
 	retryDetails = "results/baselines/study-retry.md" // has a table of all settings
-	// retryRounds is how often each setting is measured. With five runs on each side, all runs of
-	// one side fall below all runs of the other by chance in 1 of 126 comparisons.
+	// retryRounds is how often each setting is measured, here and in the broker study. With five
+	// runs on each side, chance alone puts all runs of either side below all runs of the other in 1
+	// of 126 comparisons.
 	retryRounds = 5
-	// serviceRate is the capacity of the service that the handlers call after an outage, in calls
-	// per second: 6 at once, 20 ms each.
+	// serviceRate is the capacity, in calls per second, of the service that the handlers call in
+	// profiles/study-retry/outage.yaml: 6 at once, 20 ms each.
 	serviceRate = 300
 )
 
@@ -51,7 +52,8 @@ func retryStudies() []benchmark {
 	}
 }
 
-// afterOutage returns a setting of the outage, with a load in per cent of the service's capacity.
+// afterOutage returns a side that runs the study's profile outage with one override. load is in per
+// cent of serviceRate.
 func afterOutage(name string, load int, change string) side {
 	return retrySide(fmt.Sprintf("%s, %d %% load", name, load), "outage", change, fmt.Sprintf("load.rate=%d", serviceRate*load/100))
 }
@@ -81,7 +83,8 @@ func retrySide(name, profile string, changes ...string) side {
 	return resultSide(name, "profiles/study-retry/"+profile+".yaml", paths, changes...)
 }
 
-// retries compares the retry strategies: one outage, in which only one thing differs at a time.
+// retries compares the retry strategies and their settings. Within a study, only one thing differs
+// at a time.
 func retries(ctx context.Context, o options) (table string, complete bool, err error) {
 	studies, err := pick(o, retryStudies(), benchmark.String)
 	if err != nil {

@@ -19,7 +19,7 @@ type benchmark struct {
 	name          string
 	sides         []side
 	rows          []row
-	roundsPerPair float64 // rounds per requested pair; 0 means 1
+	roundsPerPair float64 // multiplies -pairs to give the number of rounds; 0 means 1
 	peer          *peer   // external program that is one of the sides; nil for none
 }
 
@@ -32,22 +32,22 @@ type side struct {
 	measure func(ctx context.Context) (round, error)
 }
 
-// round holds the figures of one round of measurements, keyed by side and unit, as in "spillway
-// msg/s". A side returns its own figures keyed by unit alone.
+// round holds the figures (measured numbers) of one round, keyed by side and unit, as in "spillway
+// msg/s". A side returns its own figures without the side's name, as in "msg/s".
 type round map[string]float64
 
 // record is the saved result of a benchmark.
 type record struct {
 	Program  string  `json:"program"`
 	Measured string  `json:"measured"`         // date, machine and build
-	Server   string  `json:"server,omitempty"` // broker that Measured does not name
+	Server   string  `json:"server,omitempty"` // product and version of the peer's broker; "" for RabbitMQ, which Measured names
 	Rounds   []round `json:"turns"`
 }
 
-// measure returns the figures of the given number of rounds. It reuses saved rounds of the same
-// build.
+// measure returns a record with at least the given number of rounds. It reuses saved rounds of the
+// same build; otherwise it starts from current, which has no rounds yet.
 func (b *benchmark) measure(ctx context.Context, o options, current record, wanted int) (*record, error) {
-	path := filepath.Join("results/lab", b.name+".json") // ignored by Git, or the build would count as modified
+	path := filepath.Join("results/lab", b.name+".json") // Git must ignore this directory, or the build would count as modified
 	saved, err := runs.Load[record](path)
 	if err != nil {
 		return nil, err
@@ -73,7 +73,7 @@ func (b *benchmark) measure(ctx context.Context, o options, current record, want
 		if err := runs.Save(path, saved); err != nil {
 			return nil, err
 		}
-		if n := len(saved.Rounds); n == minRounds || n == wanted { // as soon as there is an interval
+		if n := len(saved.Rounds); n == minRounds || n == wanted { // warn as soon as there is an interval, and again at the end
 			for _, sentence := range b.tooNoisy(saved.Rounds, wanted, time.Since(started)) {
 				fmt.Fprintln(os.Stderr, sentence)
 			}
@@ -82,8 +82,8 @@ func (b *benchmark) measure(ctx context.Context, o options, current record, want
 	return saved, nil
 }
 
-// measureRound measures each side once, in the order A B, B A, so that machine drift affects all
-// sides equally.
+// measureRound measures each side once. Odd rounds reverse the order (A B, B A), so that machine
+// drift affects all sides equally.
 func (b *benchmark) measureRound(ctx context.Context, n int) (round, error) {
 	sides, all := slices.Clone(b.sides), round{}
 	if n%2 == 1 {
@@ -111,13 +111,14 @@ func valuesOf(rounds []round, figure string) (values []float64) {
 	return values
 }
 
-// allBelow reports whether every value of the first list is less than every value of the second.
-// Each list needs retryRounds values.
+// allBelow reports whether every value of low is less than every value of high. It is false if
+// either has fewer than comparisonRounds values, since chance could then explain the gap.
 func allBelow(low, high []float64) bool {
 	return min(len(low), len(high)) >= retryRounds && slices.Max(low) < slices.Min(high)
 }
 
-// spread formats the median, minimum and maximum of values.
+// spread formats the median, minimum and maximum of values. If there are fewer values than rounds,
+// it says so.
 func spread(values []float64, rounds int, text func(float64) string) string {
 	if len(values) == 0 {
 		return "-"

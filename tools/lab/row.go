@@ -18,9 +18,9 @@ import (
 // target.
 type row struct {
 	measure string
-	ours    string // key of the figure in a round
-	against string // key of the divisor; "" for none
-	minus   bool   // subtract against instead of dividing
+	ours    string // key of the figure in a round; its last word is the unit
+	against string // key of the baseline figure, by which the figure is divided; "" for none
+	minus   bool   // subtract the baseline instead of dividing by it
 	wanted  string // atLeast, atMost, or "" without a bound
 	bound   float64
 	digits  int // decimal places
@@ -28,8 +28,8 @@ type row struct {
 	// summary reduces the values of all rounds; nil means the median. The unfavourable end of its
 	// interval must meet the bound.
 	summary func([]float64) stats.Interval
-	exact   bool // judge the value itself, not its interval
-	rounds  int  // minimum number of rounds needed to judge; 0 means minRounds
+	exact   bool // grade the summarised value alone, even if its interval includes the bound
+	rounds  int  // minimum number of rounds needed for a grade; 0 means minRounds
 }
 
 const (
@@ -59,7 +59,8 @@ func (r *row) cells(rounds []round) ([]string, error) {
 	return []string{r.measure, r.result(value, len(rounds)), r.target(value, len(rounds)), sides}, nil
 }
 
-// value summarises all rounds. A side that measured zero is an error, not a win for the other.
+// value summarises all rounds. In a comparison, a side that measured zero is an error, not a win
+// for the other.
 func (r *row) value(rounds []round) (stats.Interval, error) {
 	var values []float64
 	for _, t := range rounds {
@@ -97,6 +98,7 @@ func (r *row) result(value stats.Interval, rounds int) string {
 	return text
 }
 
+// target returns the cell with the row's target and its grade, or "-" if the row has no target.
 func (r *row) target(value stats.Interval, rounds int) string {
 	switch {
 	case r.wanted == "":
@@ -131,7 +133,7 @@ func (r *row) withUnit(number string) string {
 
 func unitOf(figure string) string { return figure[strings.LastIndex(figure, " ")+1:] }
 
-// amount formats a figure of one side.
+// amount formats a value with the unit of its figure's key.
 func amount(x float64, figure string) string {
 	digits := 0
 	if x < 100 {

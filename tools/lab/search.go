@@ -17,8 +17,8 @@ import (
 
 const searchDir = "results/check-search"
 
-// The grid around the answer: three steps of 5 % to either side, so that it contains the limit even
-// if the answer is 10 % off.
+// A search's answer is checked against a grid of runs: three steps of 5 % to either side of the
+// answer, so that the grid contains the true limit even if the answer is 10 % off.
 const (
 	gridFactor     = 1.05
 	stepsEach      = 3
@@ -50,7 +50,7 @@ type searched struct {
 
 	answers []answer
 	around  *search.Search
-	run     *result.Result // any run of the grid
+	run     *result.Result // any run of the grid, for the caption's date, machine and servers
 }
 
 // compareSearch searches from each starting value, and then runs the grid around the median answer.
@@ -142,7 +142,7 @@ func (s *searched) row() []string {
 	return []string{s.name, strings.Join(found, "; "), strings.Join(took, ", "), s.between(low, high), apart, verdict(s.maxError() <= maxSearchError)}
 }
 
-// between formats the two ends of an answer.
+// between formats the range in which a limit lies; an end that was not found is "-".
 func (s *searched) between(low, high float64) string {
 	end := func(x float64) string {
 		if x == 0 || math.IsInf(x, 1) {

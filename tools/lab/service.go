@@ -16,8 +16,8 @@ import (
 // exampleService is the profile that defines the messages and the service of these measurements.
 const exampleService = "examples/inventory/spillway.yaml"
 
-// serviceOverrides returns overrides for exampleService. The run gets a copy of the profile
-// elsewhere, so paths are relative to the repository.
+// serviceOverrides returns changes, plus the overrides that every run of exampleService needs. A
+// run reads the profile from stdin, so its paths are made relative to the repository.
 func serviceOverrides(changes ...string) []string {
 	const dir = "examples/inventory/"
 	return append(changes, "faults=[]", "message.body="+dir+"order.json", "setup.definitions="+dir+"definitions.json", "setup.sql=["+dir+"schema.sql]")
@@ -41,7 +41,7 @@ func services() []benchmark {
 			},
 		},
 		{
-			name: "service-watched", roundsPerPair: 2.4, // machine drift exceeds the overhead, so pairs are short and many
+			name: "service-watched", roundsPerPair: 2.4, // machine drift exceeds the overhead, so rounds are short and many
 			sides: []side{
 				runSide("watched", exampleService, with(overload, outside), handled),
 				runSide("alone", exampleService, with(overload, outside, "service.done=null"), handled),
@@ -80,7 +80,8 @@ func services() []benchmark {
 	}
 }
 
-// dueToDone returns a side with the median sojourn of a run, in milliseconds.
+// dueToDone returns a side that measures a run's median sojourn (from due to done), in
+// milliseconds.
 func dueToDone(name, profile string, changes ...string) side {
 	const path = "latency_seconds.sojourn.p50"
 	base := resultSide(name, profile, []string{path}, changes...)
@@ -111,8 +112,8 @@ func handled(dir string, _ *result.Result) (round, error) {
 	return round{"msg/s": rate}, err
 }
 
-// templates publishes at the broker's maximum rate. The service is mostly idle, since its CPU time
-// counts, too.
+// templates measures the CPU time per message that is built from a body template, at the broker's
+// maximum rate. The service is kept mostly idle, since its CPU time is counted with the run's.
 func templates(ctx context.Context) (round, error) {
 	p, err := runs.Profile(exampleService, serviceOverrides("load={mode: closed, duration: 8s, publishers: 1, confirm_window: 200}",
 		"service.env.WORKERS=1", "service.env.PREFETCH=1", "drain.timeout=1s", "expect.queued=any")...)

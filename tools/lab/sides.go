@@ -19,13 +19,15 @@ import (
 	"spillway/tools/lab/runs"
 )
 
-// Variables with server addresses for Go benchmarks; see also addressVariable. Runs discover the
-// same servers themselves.
+// Environment variables with the addresses of RabbitMQ's management API and of PostgreSQL, which
+// lab and the Go benchmarks read; see also addressVariable. `spillway run` finds the same servers
+// by itself.
 const (
 	variableManagement = "SPILLWAY_TEST_MANAGEMENT"
 	variablePostgres   = "SPILLWAY_TEST_POSTGRES"
 )
 
+// newRecord returns a record without rounds, which describes the build, the machine and the servers.
 func newRecord(ctx context.Context) (r record, err error) {
 	version, err := exec.CommandContext(ctx, runs.Program, "version").Output()
 	if err != nil {
@@ -75,12 +77,13 @@ func reported(output []byte) round {
 	return figures
 }
 
-// spillway returns a side that runs one of this directory's profiles, with overrides.
+// spillway returns a side that runs a profile of tools/lab/profiles, with overrides.
 func spillway(name, profile string, changes ...string) side {
 	return side{name, func(ctx context.Context) (round, error) { return measureRun(ctx, profile, changes) }}
 }
 
-// effectsInTime is goodput over the offered load, while load was offered.
+// effectsInTime is the key of the figure goodput divided by offered rate, both measured while load
+// was offered. 1 means that the workers kept up.
 const effectsInTime = "effects in time"
 
 // resultSide returns a side that runs a profile with its faults, and looks up paths in result.json.

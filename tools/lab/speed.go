@@ -72,7 +72,7 @@ func benchmarks() []benchmark {
 			rows:  []row{{measure: "whole path, all messages for one SKU", ours: "batch effects/s", against: "transaction effects/s", wanted: atLeast, bound: 3, digits: 2}},
 		},
 		{
-			name: "bare-loop", roundsPerPair: 2, // the difference is small
+			name: "bare-loop", roundsPerPair: 2, // the difference is small, so it needs more rounds
 			sides: []side{goBenchmark("batch", "./workers/inbox", "BatchAndItsSQL", "40000x")},
 			rows:  []row{{measure: "batch inbox against its SQL alone", ours: "batch msg/s", against: "batch sql-msg/s", wanted: atLeast, bound: 0.85, digits: 3}},
 		},
@@ -87,7 +87,7 @@ func benchmarks() []benchmark {
 }
 
 func inbox(strategy string, skus int) side {
-	messages := map[string]string{"batch": "100000x", "transaction": "5000x"}[strategy] // a few seconds
+	messages := map[string]string{"batch": "100000x", "transaction": "5000x"}[strategy] // so that each strategy takes a few seconds
 	return goBenchmark(strategy, "./workers/inbox", fmt.Sprintf("Apply/skus=%d/callers=1024/%s", skus, strategy), messages)
 }
 
@@ -104,8 +104,8 @@ func retention(policy string) side {
 	return goBenchmark(policy, "./workers/inbox", "Retention/"+policy, "150000x")
 }
 
-// endToEnd measures goodput from publish to commit. Batching handlers wait for their batch, so it
-// needs more of them.
+// endToEnd returns a side that measures goodput from publish to commit. With the strategy batch,
+// each handler waits for its batch, so the side gets more handlers.
 func endToEnd(strategy string, skus int) side {
 	changes := []string{"inbox.strategy=" + strategy, fmt.Sprintf("load.skus=%d", skus)}
 	if strategy == "batch" {
@@ -136,8 +136,8 @@ func speed(ctx context.Context, o options) (table string, complete bool, err err
 	return table, false, errors.Join(err, noTable)
 }
 
-// writeSpeed writes the measurements to the page and to speedFile. Unless all is set, other rows
-// are kept.
+// writeSpeed writes the measurements to docs/evidence.md and speedFile. Unless replaceAll is set,
+// the saved rows of other benchmarks are kept.
 func writeSpeed(measured records, all bool) error {
 	if !all {
 		saved, err := runs.Load[records](speedFile)

@@ -15,7 +15,8 @@ import (
 // records holds the measurements by benchmark name.
 type records map[string]*record
 
-// measureAll measures the benchmarks whose peer and server are available.
+// measureAll measures the benchmarks, except those whose peer (an external tool) or its broker is
+// unavailable.
 func measureAll(ctx context.Context, o options, all []benchmark, pairs int) (records, error) {
 	current, err := newRecord(ctx)
 	if err != nil {
@@ -37,7 +38,7 @@ func measureAll(ctx context.Context, o options, all []benchmark, pairs int) (rec
 // from another machine or other server versions get a footnote.
 func tableOf(all []benchmark, measured records) (string, error) {
 	setup, notes, servers := measured.commonSetup(), "", []string(nil)
-	marks := map[string]string{setup: ""} // by setup; a footnote is named after its first benchmark
+	marks := map[string]string{setup: ""} // footnote mark by setup, none for the common one; a footnote is named after its first benchmark
 	lines := [][]string{{"measure", "result (95 % interval)", evidence.TargetColumn, "medians of both sides", "pairs", "name"}}
 	for _, b := range all {
 		r := measured[b.name]
@@ -71,14 +72,15 @@ func tableOf(all []benchmark, measured records) (string, error) {
 	return evidence.Table(caption, lines) + notes, nil
 }
 
-// dateAndSetup splits r.Measured into the date, and the machine with its servers.
+// dateAndSetup splits r.Measured into the date and the setup: the CPU count and the server
+// versions.
 func (r *record) dateAndSetup() (date, setup string) {
 	text, _, _ := strings.Cut(strings.TrimPrefix(r.Measured, "Measured on "), ": ")
 	date, setup, _ = strings.Cut(text, " with ")
 	return date, setup
 }
 
-// commonSetup returns the setup of most records.
+// commonSetup returns the setup that the most records share.
 func (rs records) commonSetup() (common string) {
 	count := map[string]int{}
 	for _, name := range slices.Sorted(maps.Keys(rs)) {

@@ -8,7 +8,7 @@ import (
 	"regexp"
 )
 
-// traces compares the closed-loop load with traces of one message in 100 and without any.
+// traces measures the CPU cost of tracing one message in 100, under the closed-loop load.
 func traces() benchmark {
 	return benchmark{
 		name:  "traces",
@@ -20,11 +20,12 @@ func traces() benchmark {
 	}
 }
 
-// traceMaker matches the functions that build and export traces. Nothing else in a run sends much
-// over HTTP.
+// traceMaker matches the functions that build and export traces. It includes the whole HTTP client,
+// since nothing else in a run sends much over HTTP.
 var traceMaker = regexp.MustCompile(`^(spillway/internal/(measure/trace|experiment/traceexport)|net/http\.\(\*(Transport|persistConn)\))\.`)
 
-// traced sends the traces to this process, whose CPU time does not count.
+// traced runs the load with tracing on. This process receives the traces, so receiving them adds
+// nothing to the run's CPU time.
 func traced(ctx context.Context) (round, error) {
 	receiver := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { _, _ = io.Copy(io.Discard, r.Body) }))
 	defer receiver.Close()

@@ -8,7 +8,8 @@ import (
 	"spillway/tools/lab/runs"
 )
 
-// waiting measures a run's overhead outside its load, on running servers.
+// waiting measures how much longer `spillway run` takes than its load, when the servers are already
+// up. The benchmark is named "waiting" because a user waits for this overhead.
 func waiting() benchmark {
 	return benchmark{
 		name: "waiting", sides: []side{{"run", measureWaiting}},
@@ -37,8 +38,11 @@ func measureWaiting(ctx context.Context) (round, error) {
 	})
 }
 
-// waitsOf splits the wall time of a run's process into phases. A result counts as finished when its
-// audit ends.
+// waitsOf returns the overhead of a run's process, which is its wall time minus the load, and the
+// four parts that add up to it: before the load, drain, audit, and after the audit.
+//
+// Phases are timed on the run's own clock, whereas started and ended are wall-clock times. The end
+// of the audit links the two clocks, because Run.FinishedAt is taken at about that moment.
 func waitsOf(r *result.Result, started, ended time.Time) round {
 	phases := map[string]result.Phase{}
 	for _, phase := range r.Phases {

@@ -1,8 +1,11 @@
-// Command sqsproxy makes an SQS emulator behave as Amazon documents its service; see package
-// sqstest. It listens on loopback and prints its address, and on exit the number of injected
-// faults.
+// Command sqsproxy is a proxy in front of an SQS emulator. An emulator is better behaved than Amazon
+// SQS, so the proxy adds the faults that Amazon documents, such as outdated message counts,
+// duplicates and throttling. Flags turn them on; package sqstest implements them.
 //
-//	go run ./tools/sqsproxy -upstream "$SPILLWAY_SQS" -port 9325 -lag 60s -duplicate 0.02 -throttle 0.02
+// It listens on 127.0.0.1 and prints its address, which spillway takes as --uri. When it is
+// interrupted, it prints how often it injected each fault.
+//
+//	go run ./tools/sqsproxy -upstream sqs+http://127.0.0.1:9324 -port 9325 -lag 60s -duplicate 0.02 -throttle 0.02
 //	spillway drill --random 20 --uri sqs+http://127.0.0.1:9325
 package main
 
@@ -57,7 +60,7 @@ func run() error {
 	proxy := sqstest.New(*upstream, f)
 	defer proxy.Close()
 	server := &http.Server{Handler: proxy}
-	context.AfterFunc(ctx, func() { _ = server.Close() }) // Serve returns then
+	context.AfterFunc(ctx, func() { _ = server.Close() }) // makes Serve return
 	fmt.Fprintf(os.Stdout, "sqs+http://%s\n", listener.Addr())
 	if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
 		return err

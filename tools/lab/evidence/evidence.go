@@ -14,7 +14,8 @@ const Page = "docs/evidence.md"
 
 var errMarks = errors.New("lacks the marks")
 
-// Targets are regression checks for the developer who runs a measurement, so the page omits them.
+// A target is a limit that a measurement must meet. Targets are regression checks for the developer
+// who runs the measurement, so they are printed, but left out of the page.
 const (
 	// TargetColumn is the header of the column that grades a row.
 	TargetColumn = "target"

@@ -10,7 +10,8 @@ import (
 	"spillway/internal/result"
 )
 
-// Standard deviations of runs of the profile gate, on two CPUs shared with the servers.
+// Standard deviations between runs of the profile gate, as shares of the value, on two CPUs shared
+// with the servers.
 const (
 	noiseGoodput     = 0.015
 	noiseHandler     = 0.011
@@ -19,18 +20,19 @@ const (
 	noiseWAL         = 0.049
 )
 
-// change describes a gate's candidate and the machine. Shares are relative to the baseline.
+// change describes how a gate's candidate differs from the baseline, and how noisy the machine is.
+// Increases are shares of the baseline's value.
 type change struct {
 	handler   float64 // increase in handler time
 	wal, cpu  float64 // increase in WAL bytes and CPU time per message
 	noise     float64 // noise as a multiple of a quiet machine's
-	disturbed float64 // probability that another process slows a run by a third
+	disturbed float64 // probability that another process slows a run by neighbourSlowdown
 }
 
-// neighbourSlowdown is the slowdown that a busy process causes.
+// neighbourSlowdown is the factor by which another busy process lengthens the handler time.
 const neighbourSlowdown = 1.3
 
-// sides generates the runs of a gate.
+// sides generates simulated runs for a gate's baseline or candidate.
 type sides interface {
 	generate(source *rand.Rand, candidate bool) *result.Result
 }
@@ -87,7 +89,8 @@ func (c change) generate(source *rand.Rand, candidate bool) *result.Result {
 // maxPairs is the gate's default of --pairs.
 const maxPairs = 15
 
-// decide runs a gate on runs that are generated on demand.
+// decide runs a gate on generated runs, and returns its status and the number of pairs that it
+// used.
 func decide(runs sides, source *rand.Rand) (gate.Status, int, error) {
 	baseline, candidate := make([]*result.Result, maxPairs), make([]*result.Result, maxPairs)
 	for i := range baseline {

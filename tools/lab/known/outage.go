@@ -8,7 +8,7 @@ import (
 	"spillway/internal/profile"
 )
 
-// survivor is a system whose longest survivable outage is known.
+// survivor is a simulated system for which the longest outage that it survives is known.
 type survivor struct {
 	busy     float64 // offered load as a share of the handlers' capacity
 	attempts int

@@ -10,7 +10,8 @@ import (
 	"spillway/tools/lab/runs"
 )
 
-// The simulated servers: their capacity, and the standard deviation of their speed between runs.
+// The simulated servers: their capacity, and the relative standard deviation of their speed between
+// runs.
 const (
 	serverCapacity = 300.0 // effects per second
 	noiseRuns      = 0.05
@@ -33,8 +34,9 @@ func plans() []Question {
 	}
 }
 
-// find plans for up to about half of the servers' capacity, from one light run and one overload. A
-// plan is right if its workers meet the objective on the true servers, and half of them do not.
+// find plans the workers for a random rate of up to about half the servers' capacity, from two
+// noisy calibration runs. The plan is right if its workers meet the objective on the true
+// (noise-free) servers, and half as many would not.
 func (pl planned) find(source *rand.Rand) (Verdict, int, error) {
 	const calibrationRuns = 2
 	slo, err := profile.ParseThreshold(pl.slo)
@@ -75,7 +77,7 @@ func (pl planned) find(source *rand.Rand) (Verdict, int, error) {
 	return Right, calibrationRuns, err
 }
 
-// meets reports whether a profile meets an objective on the true servers.
+// meets reports whether a profile meets an objective on the true (noise-free) servers.
 func (planned) meets(p *profile.Profile, slo profile.Threshold) (bool, error) {
 	truth, err := servers(1, 1)
 	if err != nil {
@@ -88,8 +90,8 @@ func (planned) meets(p *profile.Profile, slo profile.Threshold) (bool, error) {
 	return result.Evaluate([]profile.Threshold{slo}, f.Result)[0].OK, nil
 }
 
-// servers returns the calibration from two runs in which the servers' speed differed by these
-// factors.
+// servers returns the calibration from a light run and an overload, in which the servers were
+// slower than their true speed by these factors.
 func servers(calm, full float64) (*plan.Calibration, error) {
 	p, err := steady()
 	if err != nil {

@@ -13,19 +13,19 @@ import (
 	"spillway/internal/result"
 )
 
-// searchedSystem is a system with a known limit, given by its handlers, their service times, and the
-// attempts per message.
+// searchedSystem is a simulated system whose highest sustainable rate is known: it follows from the
+// handlers, their service time, and the attempts per message.
 type searchedSystem struct {
 	handlers  int
 	work      time.Duration
-	spread    string // distribution of work
+	spread    string // of the service time
 	transient float64
 	tiers     string
 }
 
 const (
 	databaseTime = 2 * time.Millisecond // handler time spent in the database
-	noiseSpeed   = 0.01                 // variation of the machine's speed between runs
+	noiseSpeed   = 0.01                 // relative standard deviation of the machine's speed between runs
 	tolerance    = 1.1                  // tolerated error of a search, as a factor
 )
 
@@ -130,7 +130,7 @@ func seriesOf(p *profile.Profile, o *sim.Outcome) *result.Series {
 	return s
 }
 
-// sum totals arrivals and completions over some steps.
+// sum totals the arrived and the applied messages of some steps.
 func sum(steps []sim.Step) (all sim.Step) {
 	for i := range steps {
 		all.Arrived += steps[i].Arrived

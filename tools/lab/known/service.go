@@ -14,7 +14,8 @@ const (
 	noiseOwnRate = 0.01   // share of the goodput
 )
 
-// service is a user's service, with its sojourn in seconds for the baseline and the candidate.
+// service is a simulated service of a user. Its fields are the true sojourn, in seconds, of a
+// gate's baseline and candidate.
 type service struct{ baseline, candidate float64 }
 
 func (s service) generate(source *rand.Rand, candidate bool) *result.Result {

@@ -19,7 +19,7 @@ const (
 	settings          = 16
 	noiseWait         = 0.10 // standard deviation of the logarithm of the sojourn p99
 	repeats           = 2
-	maxFinalPairs     = 8 // maximum number of pairs in the final
+	maxFinalPairs     = 8 // maximum number of pairs of runs in the final, where the sweep compares its best settings
 	noiseSweepGoodput = 0.015
 )
 
@@ -39,7 +39,7 @@ func sweeps() []Question {
 				return Undecided, runs, nil
 			case alike && r.Choice.Final.Tie != nil, !alike && taken == best:
 				return Right, runs, nil
-			case alike: // among equal settings, any choice is right
+			case alike: // among equal settings no choice is wrong, but only a reported tie is right
 				return Undecided, runs, nil
 			default:
 				return Wrong, runs, nil

@@ -22,8 +22,8 @@ import (
 const Program = "bin/spillway"
 
 const (
-	// Tries is the number of attempts for a run that is invalid, as when another program took the
-	// CPU.
+	// Tries is how often a run is attempted while its measurement is invalid, as when another
+	// program took the CPU.
 	Tries = 4
 	// stopGrace is how long an interrupted run may take to end its faults and clean up.
 	stopGrace = time.Minute

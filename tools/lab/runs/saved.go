@@ -25,7 +25,7 @@ func Load[T any](path string) (*T, error) {
 	return saved, nil
 }
 
-// Save writes figures to a file, so that an interrupted measurement can resume.
+// Save writes a value to a file as JSON, and creates the directory if necessary.
 func Save(path string, figures any) error {
 	data, err := json.MarshalIndent(figures, "", " ")
 	if err != nil {

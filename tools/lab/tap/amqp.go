@@ -21,13 +21,14 @@ const (
 	basicNack     = 60<<16 | 120
 )
 
-// retryHeader is the key that only copies for a retry tier have, as a field table encodes it.
+// retryHeader is the name of a header that only the copies sent to a retry tier have. It starts
+// with its length, as in an AMQP field table.
 const retryHeader = "\x0dx-retry-delay"
 
 // stream splits one direction of a connection into frames.
 type stream struct {
 	skip int    // bytes of the protocol header that are still to come
-	rest []byte // incomplete frame
+	rest []byte // start of a frame that is not complete yet
 }
 
 // frame is a method or a content header.
@@ -141,7 +142,8 @@ func (c *connection) settle(ch *channel, f frame, at time.Time) {
 	}
 }
 
-// redelivered reads the flag of basic.deliver, which follows the consumer tag and the delivery tag.
+// redelivered returns the redelivered flag from the arguments of basic.deliver, where it follows
+// the consumer tag and the delivery tag.
 func redelivered(arguments []byte) bool {
 	if len(arguments) == 0 {
 		return false

@@ -10,11 +10,11 @@ import (
 	"time"
 )
 
-// Log is what a tap has seen. Only messages that the broker acked have a confirm.
+// Log is what a tap has seen. A publish that the broker nacked is not recorded.
 type Log struct {
 	Confirms []time.Duration // from publish to confirm, of original messages
-	Retries  []time.Time     // confirms of copies sent to a retry tier
-	Returns  []time.Time     // first deliveries of such copies
+	Retries  []time.Time     // when the broker confirmed each copy sent to a retry tier
+	Returns  []time.Time     // when each such copy was first delivered, after its delay
 }
 
 // Tap forwards connections to a broker.
@@ -69,8 +69,8 @@ func (t *Tap) serve(ctx context.Context, client net.Conn, broker string) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	c := newConnection(&t.log)
-	// A latency runs from the arrival of the publish to the forwarding of its confirm: the time
-	// between the two on the client's wire.
+	// Data from the broker is timed when it is forwarded, not when it arrived. A latency then runs
+	// from the publish's arrival to the confirm's departure, which is what the client sees.
 	fromBroker := func(data []byte, _ time.Time) { c.fromBroker(data, time.Now()) }
 	t.running.Go(func() { defer cancel(); t.forward(server, client, c.fromClient) })
 	t.running.Go(func() { defer cancel(); t.forward(client, server, fromBroker) })

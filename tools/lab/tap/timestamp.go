@@ -8,8 +8,9 @@ import (
 	"time"
 )
 
-// timestampReader reads a socket with the kernel's receive timestamps (SO_TIMESTAMP, socket(7)), so
-// that the tap's own wait for a CPU is not missing from the latencies that it measures.
+// timestampReader reads a socket with the kernel's receive timestamps (SO_TIMESTAMP, socket(7)).
+// The client's latency includes the time that the tap waits for a CPU before it reads, so the tap's
+// latency must include it too.
 type timestampReader struct {
 	raw     syscall.RawConn
 	control [64]byte // buffer for one timestamp
@@ -25,8 +26,8 @@ func newTimestampReader(conn net.Conn) (*timestampReader, error) {
 	})
 }
 
-// read also returns when the last of the bytes arrived, or the current time if the kernel does not
-// report it.
+// read reads into p, and returns when the last of the bytes arrived, or the current time if the
+// kernel does not report that.
 func (r *timestampReader) read(p []byte) (n int, at time.Time, err error) {
 	var controlSize int
 	if closed := r.raw.Read(func(fd uintptr) bool {

@@ -42,6 +42,7 @@ func TestTable_formats(t *testing.T) {
 		"quotes, and blanks around them":      {" \"1,5\" , 512\n\"say \"\"a\"\" , b\",\"2\"\n", "1: 1,5|512, 2: say \"a\" , b|2"},
 		"rows without content":                {"a,b\n,\n\n  \n1,2\n,,\n", "1: a|b, 5: 1|2"},
 		"comments, and errors that are none":  {"# a \"b\nt,s\n #c\n#N/A,1\n#WERT!,2\n#BEZUG!\n####,3\n", "2: t|s, 4: #N/A|1, 5: #WERT!|2, 6: #BEZUG!, 7: ####|3"},
+		"a last comment without a line end":   {"1\n# run 5", "1: 1"},
 		"a line break in a cell":              {"a,\"b\nc\"\nd,e", "1: a|b\nc, 3: d|e"},
 		"more than the separator is found by": {strings.Repeat("# c\n", 20_000) + "1.5;2", "20001: 1.5|2"},
 	} {

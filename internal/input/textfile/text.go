@@ -168,7 +168,7 @@ func WithoutComments(from io.Reader) io.Reader {
 		if len(content) == 0 || content[0] != '#' || cellWithSign.Match(content) {
 			return line
 		}
-		return line[len(line)-1:]
+		return []byte("\n")
 	}}
 }
 

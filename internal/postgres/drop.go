@@ -70,11 +70,13 @@ func dropSchema(ctx context.Context, tx pgx.Tx, schema string) error {
 		_, err := tx.Exec(ctx, "drop schema "+name+" cascade")
 		return err
 	case state.migrated:
-		for _, table := range [...]string{"inbox", "stock", "inventory_outbox", "effect_log", "orders", "outbox", "aggregate_state", "order_log", "schema_migration"} {
+		for _, table := range [...]string{"inbox", "stock", "inventory_outbox", "effect_log", "orders", "outbox", "aggregate_state", "order_log", "effect_intent", "schema_migration"} {
 			if _, err := tx.Exec(ctx, "drop table if exists "+name+"."+table); err != nil {
 				return err
 			}
 		}
+		_, err := tx.Exec(ctx, "drop function if exists "+name+".note_intents()") // see sqlIntents
+		return err
 	}
 	return nil
 }

@@ -114,8 +114,10 @@ func TestProvision_rejectsAndKeepsForeignTables(t *testing.T) {
 func TestProvision_keepsExistingSchema(t *testing.T) {
 	t.Parallel()
 	db := prepared(t)
-	must.Do(t, db.Provision(t.Context(), postgres.Settings{SKUs: 1}))
-	must.Do(t, db.Drop(t.Context()))
+	for range 2 { // anything left behind would fail the second Provision
+		must.Do(t, db.Provision(t.Context(), postgres.Settings{SKUs: 1, Intents: true}))
+		must.Do(t, db.Drop(t.Context()))
+	}
 	left := scan[int](t, db, `select count(*) from pg_class where relnamespace = to_regnamespace($1)`, db.Schema())
 	if !schemaExists(t, db) || left != 0 {
 		t.Errorf("schema kept: %t, tables left: %d; want it kept and empty", schemaExists(t, db), left)

@@ -60,6 +60,7 @@ func (e *exporter) export(batch []byte, spans int64) {
 	e.failing = e.failing || e.sent+e.unsent == 0 // the receiver counts as failing until its first response
 	e.mu.Unlock()
 	rejected, err := e.send(batch)
+	rejected = min(max(rejected, 0), spans) // the receiver's count may be invalid
 	if err != nil {
 		rejected = spans
 	} else if rejected > 0 {

@@ -71,6 +71,9 @@ func TestExporter_failingReceiverDoesNotBlock(t *testing.T) {
 		"web page":           {serve(func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("<html>Sign in</html>")) }), "web page"},
 		"always unavailable": {serve(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusServiceUnavailable) }), "503 Service Unavailable"},
 		"spans rejected":     {serve(func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte{0x0a, 0x03, 0x08, 0x80, 0x04}) }), "rejected them"},
+		"more rejected than sent": {serve(func(w http.ResponseWriter, _ *http.Request) {
+			_, _ = w.Write([]byte{0x0a, 0x04, 0x08, 0x80, 0x80, 0x7f})
+		}), "rejected them"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -89,8 +92,8 @@ func TestExporter_failingReceiverDoesNotBlock(t *testing.T) {
 			if took := time.Since(startedAt); took > 2*time.Minute {
 				t.Errorf("the end took %v", took)
 			}
-			if sum.Unsent == 0 || sum.Err == nil || !strings.Contains(sum.Err.Error(), c.why) {
-				t.Errorf("%d spans unsent: %v; want %q", sum.Unsent, sum.Err, c.why)
+			if sum.Sent < 0 || sum.Unsent == 0 || sum.Err == nil || !strings.Contains(sum.Err.Error(), c.why) {
+				t.Errorf("%d spans sent, %d unsent: %v; want %q", sum.Sent, sum.Unsent, sum.Err, c.why)
 			}
 			if sum.Traced+sum.Dropped != 10_000 {
 				t.Errorf("%d traces and %d left out of 10,000", sum.Traced, sum.Dropped)

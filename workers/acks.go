@@ -9,7 +9,8 @@ import (
 )
 
 // Ack selects when a worker acks a delivery. Only the zero value guarantees that no message is
-// lost; the others exist to demonstrate what is lost when a worker dies.
+// lost. The others ack early, and exist to demonstrate what is lost when a worker dies. A delivery
+// that is acked early is reported to Config.Observer as Risked, that is, at risk of loss.
 type Ack uint8
 
 // Ack points.
@@ -54,7 +55,7 @@ type earlyAck struct {
 }
 
 // ackNow asks the session goroutine (see session) to ack a delivery, and returns when the ack has
-// been sent or the channel has ended.
+// been sent or the channel has ended. It runs in a handler goroutine.
 func (s *session) ackNow(channel context.Context, tag uint64, seq int64) {
 	req := earlyAck{tag, seq, make(chan struct{})}
 	select {
@@ -64,12 +65,13 @@ func (s *session) ackNow(channel context.Context, tag uint64, seq int64) {
 	}
 	select {
 	case <-req.done:
-		s.flushAcks() // here and not in the session goroutine, so that handlers can share a request
+		s.flushAcks() // waits here, not in the session goroutine, so that the acks of several handlers can go in one request
 	case <-channel.Done():
 	}
 }
 
-// ackEarly serves a request from ackNow.
+// ackEarly serves a request from requestEarlyAck. It reports the message as at risk of loss
+// (Risked), because the broker forgets it before its work is committed.
 func (s *session) ackEarly(req earlyAck) {
 	if s.acks.remove(req.tag) {
 		s.service.cfg.Observer.Risked(req.seq, s.service.cfg.Base.Now())
@@ -78,9 +80,8 @@ func (s *session) ackEarly(req earlyAck) {
 	close(req.done)
 }
 
-// flushAcks makes an early ack reach the broker before the work goes on, for drivers that send
-// acks in the background. Otherwise the ack could arrive after the work is done, and not be early
-// at all.
+// flushAcks waits until the acks have reached the broker, if the driver sends them in the
+// background. Otherwise an early ack could arrive after the work is done, and not be early at all.
 func (s *session) flushAcks() {
 	if consumer, ok := s.consumer.(broker.AckFlusher); ok {
 		_ = consumer.FlushAcks() // the driver retries a failed ack, or ends the channel
@@ -128,14 +129,14 @@ func (a *acks) remove(tag uint64) bool {
 	return true
 }
 
-// prefix removes the contiguous finished deliveries, starting with the oldest, and returns their
+// prefix removes the finished deliveries that precede the oldest unfinished one, and returns their
 // last tag and their number, which may be 0.
 func (a *acks) prefix() (upTo uint64, n int) {
 	for n < len(a.open) && a.open[n].finished {
 		upTo = a.open[n].tag
 		n++
 	}
-	if rest := a.open[n:]; len(rest) <= n { // cheap to move, which preserves the capacity
+	if rest := a.open[n:]; len(rest) <= n { // few are left, so move them to the front, which keeps the slice's capacity
 		a.open = append(a.open[:0], rest...)
 	} else {
 		a.open = rest
@@ -144,8 +145,9 @@ func (a *acks) prefix() (upTo uint64, n int) {
 	return upTo, n
 }
 
-// remaining removes and returns the finished deliveries behind an unfinished one. They are acked
-// individually, to avoid head-of-line blocking.
+// remaining removes and returns the tags of all finished deliveries. After takeFinishedPrefix,
+// those are the ones behind an unfinished delivery. They are acked individually, so that one slow
+// handler does not hold up their acks.
 func (a *acks) remaining() []uint64 {
 	if a.finished == 0 {
 		return nil
@@ -164,7 +166,7 @@ func (a *acks) remaining() []uint64 {
 }
 
 func (a *acks) index(tag uint64) (int, bool) {
-	if i := a.finished; i < len(a.open) && a.open[i].tag == tag { // fast path: handlers finish in order
+	if i := a.finished; i < len(a.open) && a.open[i].tag == tag { // fast path for handlers that finish in order
 		return i, true
 	}
 	i := sort.Search(len(a.open), func(i int) bool { return a.open[i].tag >= tag })

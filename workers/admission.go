@@ -72,7 +72,7 @@ func (p *permits) release(started, now time.Duration, h health) {
 
 // permit is the permission to run one handler. The holder calls release once.
 type permit struct {
-	admission *admission // nil if neither a breaker nor a limit needs the result
+	admission *admission // nil if there is neither a breaker nor an adaptive limit to report the result to
 	ticket    breaker.Ticket
 	started   time.Duration
 }
@@ -130,7 +130,7 @@ func (a *admission) tryAcquire() (p permit, ok bool, wait time.Duration, changed
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	now := a.base.Now()
-	if a.permits.full() { // checked first, so as not to waste a half-open breaker's probe
+	if a.permits.full() { // checked before the breaker, which when half-open would spend a probe on a handler that cannot start
 		return permit{}, false, 0, a.changed
 	}
 	p, ok = permit{admission: a, started: now}, true

@@ -17,8 +17,8 @@ import (
 )
 
 // attempt runs one delivery through admission and the handler, and returns its settlement. With
-// in-place retries it makes several attempts. abort is the hard stop, and channel ends with the
-// delivery's channel. commit, if not nil, is called before the COMMIT.
+// in-place retries it makes several attempts. hardStopCtx is cancelled by a hard stop, and
+// channelCtx when the delivery's channel ends. beforeCommit may be nil.
 func (s *Service) attempt(abort, channel context.Context, d *broker.Delivery, commit func()) settlement {
 	for {
 		if how := s.attemptOnce(abort, channel, d, commit); how != inPlace {
@@ -41,8 +41,8 @@ func (s *Service) attemptOnce(abort, channel context.Context, d *broker.Delivery
 	if d.Headers.Retries == 0 && d.Headers.WaitingSince == 0 {
 		s.tokens.First(started)
 	}
-	// The handler continues when the channel ends: it may still commit, and the inbox absorbs the
-	// redelivery.
+	// The handler continues when the channel ends. If it still commits, the inbox recognises the
+	// redelivery as a duplicate.
 	h := s.handle(inbox.BeforeCommit(abort, commit), d)
 	finished := s.cfg.Base.Now()
 	permit.release(healthOf(h.result))
@@ -66,8 +66,8 @@ func (s *Service) attemptOnce(abort, channel context.Context, d *broker.Delivery
 	return s.settle(channel, d, h)
 }
 
-// notAdmitted releases a delivery whose channel has ended before its attempt, and reports how long
-// it waited.
+// notAdmitted releases a delivery whose channel ended before admission let it start, and reports
+// how long it waited for admission.
 func (s *Service) notAdmitted(d *broker.Delivery, taken time.Duration) settlement {
 	if !s.admission.canBlock() {
 		return release
@@ -87,7 +87,7 @@ type handled struct {
 	err    error
 	// simulated is true if the failure model injected the failure.
 	simulated bool
-	crashed   bool            // the handler crashed
+	crashed   bool            // the failure model simulated a crash of the handler
 	order     *envelope.Order // for a failure: the message, as far as it could be decoded
 
 	inboxCalledAt time.Duration // when the inbox was called; 0 if it was not, or if it has no database
@@ -110,7 +110,7 @@ func (s *Service) handle(ctx context.Context, d *broker.Delivery) handled {
 	switch {
 	case d.MessageID == "":
 		out = permanent(retry.EmptyID, errEmptyID)
-	case order.Type != "" && !envelope.KnownType(order.Type): // checked before the schema: the message is for another service
+	case order.Type != "" && !envelope.KnownType(order.Type): // the message is for another service, so a decoding error does not matter
 		out = s.apply(ctx, d, &order, inbox.Claim{Ignore: true})
 	case err != nil:
 		out = permanent(decodeReason(err), err)
@@ -156,7 +156,8 @@ func (s *Service) work(ctx context.Context, d *broker.Delivery, o *envelope.Orde
 	return s.apply(ctx, d, o, inbox.Claim{Refuse: refuse})
 }
 
-// apply fills in the claim for a message and passes it to the inbox.
+// apply copies the message's fields into c and passes it to the inbox, which applies it to the
+// database.
 func (s *Service) apply(ctx context.Context, d *broker.Delivery, o *envelope.Order, c inbox.Claim) handled {
 	c.MessageID, c.Seq, c.Instance = d.MessageID, d.Headers.Seq, d.Headers.Instance
 	c.SKU, c.Count = o.Data.SKU, o.Data.Count
@@ -244,7 +245,8 @@ var (
 )
 
 // Failing is the failure model, which makes handlers fail with given probabilities (shares). A
-// fault can override the default shares between Open and Close. It is safe for concurrent use.
+// fault can override the default shares for a time, from Open until Close. It is safe for
+// concurrent use.
 type Failing struct {
 	defaults  service.Shares
 	seed      uint64
@@ -263,8 +265,8 @@ func (f *Failing) Open(s service.Shares) { f.window.Store(&s) }
 // Close restores the default shares.
 func (f *Failing) Close() { f.window.Store(nil) }
 
-// Simulated returns the number of attempts that the model has failed or refused so far. It is the
-// evidence that a fault window had an effect.
+// Simulated returns the number of attempts that the model has failed or refused so far. A run uses
+// it to check that a fault had an effect.
 func (f *Failing) Simulated() int64 { return f.simulated.Load() }
 
 // draw returns the simulated result of one attempt.

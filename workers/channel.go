@@ -12,10 +12,10 @@ import (
 	"spillway/workers/retry"
 )
 
-// session is the lifetime of one channel of a worker. The goroutine that calls run (the session
-// goroutine) owns the channel and every field. Handlers receive deliveries from jobs and report to
-// results. At most Prefetch deliveries are dispatched at once, which is the capacity of jobs, so
-// neither side ever blocks on a handover.
+// session is the lifetime of one channel of a worker. "Channel" is meant as in AMQP: one open
+// broker.Consumer. The goroutine that calls run (the session goroutine) owns the channel and every
+// field. Handlers receive deliveries from jobs and report to results. At most Prefetch deliveries
+// are dispatched at once, which is the capacity of jobs, so neither side ever blocks on a handover.
 type session struct {
 	service    *Service
 	consumer   broker.Consumer
@@ -25,7 +25,7 @@ type session struct {
 	results    *results
 	earlyAcks  chan earlyAck
 	dispatched int                // deliveries that are queued in jobs or being handled
-	waiting    []*broker.Delivery // not yet dispatched; the prefetch does not limit deliveries that are acked early
+	waiting    []*broker.Delivery // received, but with no room in jobs; this happens with early acks, since the broker's prefetch limit counts only unacked deliveries
 	ending     bool               // the worker is stopping, and waits for the last result
 }
 
@@ -40,7 +40,7 @@ func newSession(s *Service, c broker.Consumer, stopping <-chan struct{}) *sessio
 const closeTimeout = 2 * time.Second
 
 // run serves the channel until it ends or a graceful stop completes. It waits for all of its
-// handlers before it returns.
+// handlers before it returns. Cancelling ctx is a hard stop.
 func (s *session) run(ctx context.Context) {
 	channel, end := context.WithCancel(ctx)
 	defer end()
@@ -148,13 +148,16 @@ func (s *session) dispatch() {
 	s.results.wakeWhenIdle(len(s.waiting) > 0 || s.ending, s.jobs)
 }
 
+// record reports a delivery to the observer, and tracks it for a later ack. With AckOnDelivery and
+// AckAuto, it reports the message as at risk of loss (Risked) instead of tracking it, because the
+// broker forgets the message before it is handled.
 func (s *session) record(d *broker.Delivery) {
-	if own := s.service.cfg.Run; own != "" { // another run's sequence number must not be mistaken for one of ours
+	if own := s.service.cfg.Run; own != "" { // a message of another run gets no sequence number, so that it is not mistaken for one of ours
 		d.Headers.Seq = envelope.Sequence(own, &d.Headers, d.MessageID)
 	}
 	at := s.service.cfg.Base.Offset(d.ReceivedAt)
 	e := event.Delivered{Seq: d.Headers.Seq, Redelivered: d.Redelivered, At: at, ParkedFor: s.parkReason(d)}
-	if s.service.cfg.RetryBy != RetryByCopy { // the message's headers do not carry the attempt
+	if s.service.cfg.RetryBy != RetryByCopy { // the broker requeues the original, so the attempt number comes from its count, not from the headers
 		d.Headers.Retries = max(d.Headers.Retries, d.Redeliveries())
 		e.DeliveryCount, e.AcquiredCount = d.DeliveryCount, d.AcquiredCount
 	}
@@ -215,9 +218,11 @@ func (s *session) settle(v handlerResult) {
 	}
 }
 
-// parkReason returns the reason for which the broker will park a message once it is released, or "".
-// The broker has forgotten a message that was acked early, and does not count a nack towards the
-// delivery limit.
+// parkReason predicts whether the broker will park the message if this delivery returns to its
+// queue. It returns the reason if the message has reached the delivery limit, and otherwise "".
+//
+// The limit does not apply with an early ack (any Ack but AckAfterCommit), after which the broker
+// has nothing to requeue, or with RetryByNack, because the broker does not count nacks.
 func (s *session) parkReason(d *broker.Delivery) string {
 	cfg := &s.service.cfg
 	if cfg.DeliveryLimit == 0 || d.DeliveryCount < cfg.DeliveryLimit || cfg.Ack != AckAfterCommit || cfg.RetryBy == RetryByNack {
@@ -248,7 +253,8 @@ func (s *session) flushPrefix() {
 	}
 }
 
-// flush acks all finished deliveries, the contiguous ones with a single ack.
+// flush acks all finished deliveries: those before the oldest unfinished one with a single ack, and
+// the others one by one.
 func (s *session) flush() {
 	if s.acks.finished == 0 {
 		return

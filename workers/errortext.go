@@ -6,8 +6,9 @@ import "strings"
 // respond with anything.
 const maxErrorText = 4096
 
-// minReplacedID is the length of a UUID. A shorter id, such as "1", may match unrelated text, or a
-// part of a secret that is masked later.
+// minReplacedID is the length of the shortest message id that errorText replaces, which is that of
+// a UUID. A shorter id, such as "1", may match unrelated text. It may also match part of a secret,
+// which could then not be recognised and masked.
 const minReplacedID = 36
 
 // errorText returns the text of err for an event; "" for nil. The message id is replaced, so that

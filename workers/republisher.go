@@ -80,7 +80,8 @@ func (r *republisher) settled(settlements []broker.Settlement) {
 	}
 }
 
-// removeWaiter removes and returns the waiter for token, or nil if it has timed out.
+// removeWaiter removes and returns the channel on which the publish with this token waits, or nil
+// if that publish has stopped waiting.
 func (r *republisher) removeWaiter(token uint64) chan broker.Settlement {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -125,8 +126,8 @@ func (s *Service) publishCopy(ctx context.Context, m *broker.Message) (at time.D
 	}
 }
 
-// countRetry records another failure in a copy's headers. A NotYet failure instead records when the
-// wait started, and uses no attempt.
+// countRetry records another failure in a copy's headers. A NotYet failure (an event that waits for
+// its predecessors) uses no attempt, and only records when the wait started.
 func (s *Service) countRetry(h *envelope.Headers, class retry.Class) {
 	switch {
 	case class != retry.NotYet:

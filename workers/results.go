@@ -21,7 +21,7 @@ type results struct {
 
 	mu        sync.Mutex // guards the next three fields
 	pending   []handlerResult
-	batchSize int  // number of results that completes an ack batch
+	batchSize int  // number of pending results at which the session goroutine is woken
 	idle      bool // wake the session goroutine when handlers run out of work
 
 	drained []handlerResult // owned by the session goroutine until its next drain
@@ -29,8 +29,9 @@ type results struct {
 
 func newResults(batch int) *results { return &results{due: make(chan struct{}, 1), batchSize: batch} }
 
-// add buffers a result. It checks whether jobs is empty after adding the result, so the last result
-// always wakes a session goroutine that is waiting for idle handlers.
+// add buffers a result, and wakes the session goroutine if necessary. It checks whether jobs is
+// empty only after it has added the result, so that the wake-up that wakeWhenIdle asked for cannot
+// be missed.
 func (r *results) add(one handlerResult, jobs <-chan *broker.Delivery) {
 	r.mu.Lock()
 	r.pending = append(r.pending, one)
@@ -50,7 +51,8 @@ func (r *results) drain() []handlerResult {
 	return r.drained
 }
 
-// expect sets the number of results that completes the current ack batch.
+// expect asks for the session goroutine to be woken once n results are pending. The caller passes
+// the number that the current ack batch still lacks.
 func (r *results) expect(n int) {
 	r.mu.Lock()
 	r.batchSize = max(1, n)

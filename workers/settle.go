@@ -20,7 +20,7 @@ const (
 	// ParkByPublish publishes a copy with the failure's metadata, then acks. It is the zero value.
 	ParkByPublish Park = iota
 	// ParkByReject rejects without requeue and lets the broker dead-letter the message. Only
-	// x-death records the failure.
+	// RabbitMQ's x-death header records the failure.
 	ParkByReject
 )
 
@@ -29,14 +29,14 @@ type RetryBy uint8
 
 // Retry methods.
 const (
-	// RetryByCopy publishes a copy to a retry tier, then acks. It is the zero value and the
-	// recommended method.
+	// RetryByCopy publishes a copy to a retry tier (a queue that delays it), then acks. It is the
+	// zero value and the recommended method.
 	RetryByCopy RetryBy = iota
 	// RetryByReject requeues the message with a reject, which the broker counts as a failed
 	// delivery. The broker's count is the attempt number.
 	RetryByReject
-	// RetryByNack requeues the message with a nack. RabbitMQ 4.3 counts that as acquired but not as
-	// failed, so its delivery limit never applies.
+	// RetryByNack requeues the message with a nack. RabbitMQ 4.3 then increases the message's
+	// acquired count, but not its count of failed deliveries, so the delivery limit never applies.
 	RetryByNack
 )
 
@@ -53,9 +53,9 @@ type settlement uint8
 const (
 	ack settlement = iota
 	reject
-	requeue         // reject with requeue, which counts towards the delivery limit, unlike a nack (RabbitMQ 4.3)
+	requeue         // reject with requeue, after a handler crash; unlike a nack, it counts towards the delivery limit (RabbitMQ 4.3)
 	requeueRetry    // requeue by reject or nack; the observer already has the Retried event
-	inPlace         // retry without releasing the delivery
+	inPlace         // the handler keeps the delivery and tries again
 	release         // leave unsettled, so that it is requeued when the channel ends
 	releaseReported // like release, but the observer already has the Released event
 )
@@ -101,7 +101,7 @@ func (s *Service) failure(d *broker.Delivery, h handled) retry.Failure {
 	attempt := d.Headers.Attempt()
 	f := retry.Failure{
 		Class: h.class, Reason: h.reason, Attempt: attempt, Born: s.budgetStart(d, h.order), Now: s.cfg.Base.Now(),
-		Spread: retry.Spread(d.MessageID, d.Headers.Seq, attempt, s.cfg.Seed), // deterministic jitter
+		Spread: retry.Spread(d.MessageID, d.Headers.Seq, attempt, s.cfg.Seed), // jitter that is the same in every run with this seed
 	}
 	if deadline := deadlineOf(d); deadline != 0 {
 		f.Deadline = s.cfg.Base.FromMicros(deadline)
@@ -127,8 +127,9 @@ func (s *Service) waitLimits(d *broker.Delivery, err error, now time.Duration) (
 	return since + p.Wait, now - since
 }
 
-// budgetStart returns when the age budget started: at the redrive, or else when the order occurred,
-// or else at its scheduled time.
+// budgetStart returns the time from which a message's age counts towards retry.Budget.MaxAge: when
+// it was redriven from the parking queue, or else when its event occurred, or else when it was
+// scheduled to be sent.
 func (s *Service) budgetStart(d *broker.Delivery, o *envelope.Order) time.Duration {
 	switch {
 	case d.Headers.RedrivenAt != 0:
@@ -140,11 +141,14 @@ func (s *Service) budgetStart(d *broker.Delivery, o *envelope.Order) time.Durati
 	}
 }
 
-// deadlineOf returns the business deadline in microseconds since the Unix epoch, or 0 for none. A
-// producer's TTL counts as a deadline; it is not copied to a retry, which would expire in its tier.
-// The TTL counts from the send time. If the producer did not record that, the message's timestamp
-// is used, which is up to 1 s late because it is rounded up to whole seconds, or else the delivery
-// time.
+// deadlineOf returns the time after which handling the message is useless, in microseconds since
+// the Unix epoch, or 0 for none.
+//
+// Without a deadline header, the producer's TTL sets the deadline. A retry copy carries that
+// deadline instead of the TTL, which would make it expire in its tier. The TTL counts from the send
+// time. If the producer did not record that, it counts from the message's timestamp, or else from
+// the delivery. Timestamps are truncated to whole seconds, so 1 s is added, and the deadline is up
+// to 1 s late.
 func deadlineOf(d *broker.Delivery) int64 {
 	switch {
 	case d.Headers.Deadline != 0 || d.Expiration == 0:

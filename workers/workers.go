@@ -36,9 +36,9 @@ import (
 
 // Config configures a [Pool]. The caller validates it; docs/profile.md lists the ranges.
 type Config struct {
-	Base        *event.Clock // the run's clock; all times are offsets on it
+	Base        *event.Clock // the run's clock; all times are offsets from its start
 	Driver      broker.Driver
-	Version     string        // build version, for the failure metadata
+	Version     string        // build version, recorded in the headers of retry and parking copies
 	MeasureFrom time.Duration // messages scheduled before this offset are warm-up, however late they are handled
 	Seed        uint64
 
@@ -50,8 +50,8 @@ type Config struct {
 	First       int // index of this process's first worker, if workers are spread over several processes
 	Prefetch    int
 	Concurrency int           // handlers per worker, at most Prefetch
-	AckBatch    int           // number of finished deliveries that triggers a flush, at most Prefetch
-	AckInterval time.Duration // interval at which partial batches are flushed
+	AckBatch    int           // number of finished deliveries that are acked together, at most Prefetch
+	AckInterval time.Duration // interval at which an incomplete batch is acked
 	Ack         Ack
 
 	HandlerTimeout      time.Duration // 0 for none
@@ -64,8 +64,8 @@ type Config struct {
 	ServiceTime         service.Time
 	Slots               int                 // concurrent calls of the simulated service, across all workers; 0 for no limit
 	Failing             *Failing            // simulated handler failures
-	Budget              *retry.Budget       // retry budget of each message
-	Tokens              retry.TokenSettings // retry budget that all messages share
+	Budget              *retry.Budget       // limits the retries of each message, and holds the retry tiers (delay queues)
+	Tokens              retry.TokenSettings // limits the retries of all messages together
 	Routes              Routes
 	Park                Park
 	DeliveryLimit       int // number of requeues after which the broker parks a message; 0 for none
@@ -75,15 +75,15 @@ type Config struct {
 	WaitLimits          WaitLimits
 	Expire              bool // a retry copy carries its delay as a per-message TTL
 
-	AtPoint func(p Point, seq int64) // called whenever a delivery reaches a Point, and may block; optional
+	AtPoint func(p Point, seq int64) // called when a delivery reaches a Point, so that a fault can kill the worker there; may block; optional
 
 	Observer event.WorkObserver    // receives the events of each delivery
 	Links    event.LinkObserver    // receives connection events
 	Breakers event.BreakerObserver // receives the circuit breaker's state changes
 }
 
-// WaitLimits limits how long an event that arrives early waits for the missing versions of its
-// order.
+// WaitLimits limits how long an event that arrives out of sequence waits for the earlier events
+// (versions) of the same customer order.
 type WaitLimits struct {
 	Wait  time.Duration // maximum wait; 0 for no wait
 	Ahead int64         // an event waits only if at most this many versions are missing
@@ -194,8 +194,8 @@ func (s *Service) resize(ctx context.Context, group *errgroup.Group) {
 	}
 }
 
-// Concurrency returns the range of the adaptive limit so far, or the zero value if there is no
-// limit.
+// Concurrency returns the lowest, highest and current value of the adaptive concurrency limit, or
+// the zero value if Config.Limit is nil.
 func (s *Service) Concurrency() Concurrency { return s.admission.concurrency() }
 
 // worker runs one session after another, each on a new channel.
@@ -223,7 +223,7 @@ func (w *worker) run(ctx context.Context) error {
 			tries++
 			continue
 		}
-		if w.stopping.Err() == nil { // a consumer that opened only because others were stopping never worked
+		if w.stopping.Err() == nil { // during a stop, an open may succeed only because other workers have left, which does not show that this one can connect
 			w.reportLink(ctx, nil)
 		}
 		tries = 0
@@ -242,7 +242,8 @@ func (w *worker) run(ctx context.Context) error {
 	return nil
 }
 
-// reportLink reports the result of a connection attempt, except after a hard stop.
+// reportLink reports the worker as connected if err is nil, and otherwise as disconnected. It
+// reports nothing after a hard stop.
 func (w *worker) reportLink(ctx context.Context, why error) {
 	if cfg := &w.service.cfg; ctx.Err() == nil {
 		cfg.Links.ConnChanged(event.ConnStateOf("worker", w.name, cfg.Base.Now(), why))

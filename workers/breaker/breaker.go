@@ -62,8 +62,8 @@ func (s State) String() string {
 
 // Ticket is the permission to run one handler. Done and Cancel ignore the zero value.
 type Ticket struct {
-	generation uint64 // from 1
-	number     uint64 // from 1 within a breaker
+	generation uint64 // the breaker's generation when it issued the ticket; starts at 1
+	number     uint64 // serial number within the breaker; starts at 1
 }
 
 // Breaker is a circuit breaker; create it with New. It is not safe for concurrent use.
@@ -74,8 +74,8 @@ type Breaker struct {
 	tickets    uint64 // number of tickets issued
 	window     window // results while closed
 	probes     []probe
-	now        time.Duration // the latest seen
-	openedAt   time.Duration // when it last left closed, or last reopened
+	now        time.Duration // the latest time that a caller has passed
+	openedAt   time.Duration // when it last opened, from closed or from half-open
 	brokenAt   time.Duration // when it last left closed
 	broken     time.Duration // total time open or half-open, up to the last close
 	opens      int
@@ -151,7 +151,8 @@ func (b *Breaker) State(now time.Duration) State {
 // Opens returns how often it opened, from closed and from half-open alike.
 func (b *Breaker) Opens() int { return b.opens }
 
-// OpenFor returns the total time that it has been open or half-open, up to now.
+// OpenFor returns the total time that the breaker has been open or half-open, up to now. It is a
+// measurement, unlike Settings.OpenFor.
 func (b *Breaker) OpenFor(now time.Duration) time.Duration {
 	b.advance(now)
 	if b.state == Closed {
@@ -160,7 +161,7 @@ func (b *Breaker) OpenFor(now time.Duration) time.Duration {
 	return b.broken + b.now - b.brokenAt
 }
 
-// advance moves the clock, and from open to half-open when the time has come.
+// advance updates b.now, and changes an open breaker to half-open once Settings.OpenFor has passed.
 func (b *Breaker) advance(now time.Duration) {
 	b.now = max(b.now, now)
 	if b.state == Open && b.now-b.openedAt >= b.settings.OpenFor {

@@ -12,8 +12,8 @@ type window struct {
 	ring  [buckets]bucket
 }
 
-// bucket counts the results of one interval. at is the interval's start divided by the width, and
-// identifies stale buckets in the ring.
+// bucket counts the results of one interval. number is the interval's start divided by the width,
+// and identifies stale buckets in the ring.
 type bucket struct {
 	at            int64
 	good, failing int
@@ -45,7 +45,7 @@ func (w *window) forget(last int64) {
 }
 
 // failing reports whether the window has enough results and has reached the failure ratio. It must
-// be called directly after add.
+// be called directly after add, which removes the stale buckets.
 func (w *window) failing(s Settings) bool {
 	results, failures := 0, 0
 	for _, b := range w.ring {

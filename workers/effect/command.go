@@ -69,7 +69,8 @@ func (c *Command) Trouble() error {
 	return nil
 }
 
-// Do implements Effect.
+// Do passes the call to an idle or new child process, and waits for its response. It implements
+// Effect.
 func (c *Command) Do(ctx context.Context, call Call) Answer {
 	answer, responded := c.do(ctx, call)
 	if !responded {
@@ -209,7 +210,7 @@ type commandProcess struct {
 }
 
 func startChild(argv []string) (*commandProcess, error) {
-	k := &commandProcess{cmd: exec.CommandContext(context.Background(), argv[0], argv[1:]...), exited: make(chan struct{})} // kill terminates its process group
+	k := &commandProcess{cmd: exec.CommandContext(context.Background(), argv[0], argv[1:]...), exited: make(chan struct{})} // no deadline: commandProcess.kill ends the whole process group
 	k.cmd.Env = environment()
 	k.cmd.Stderr = &k.stderr
 	k.cmd.WaitDelay = exitTimeout // a surviving grandchild may keep standard error open

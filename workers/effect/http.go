@@ -35,8 +35,8 @@ const (
 )
 
 // NewHTTP returns an effect that posts to url. If keyed is set, each request carries the message id
-// as its idempotency key. Proxy variables are ignored and redirects are not followed, because only
-// the given host was checked.
+// as its idempotency key. Proxy environment variables are ignored and redirects are not followed,
+// because only the host in url was checked against the hosts that a run may contact.
 func NewHTTP(url string, keyed bool) *HTTP {
 	return &HTTP{url: url, keyed: keyed, busy: keyed, client: &http.Client{
 		Transport:     &http.Transport{MaxIdleConnsPerHost: maxIdleConns, IdleConnTimeout: idleTimeout},
@@ -44,8 +44,8 @@ func NewHTTP(url string, keyed bool) *HTTP {
 	}}
 }
 
-// RefusedByConflict treats 409 as a refusal even if requests carry a key, for services that use it
-// that way. Call it before the first Do.
+// RefusedByConflict makes 409 Conflict a business refusal even if requests carry an idempotency
+// key, for services that use the status that way; see Do. Call it before the first Do.
 func (h *HTTP) RefusedByConflict() { h.busy = false }
 
 // BareKey sends the idempotency key without quotes. Call it before the first Do.
@@ -115,5 +115,5 @@ var (
 	errBusy   = errors.New("the service responded 409 Conflict: an earlier request with this idempotency key is still in progress")
 )
 
-// Close implements Effect.
+// Close closes the idle connections. It implements Effect.
 func (h *HTTP) Close() { h.client.CloseIdleConnections() }

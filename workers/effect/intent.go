@@ -16,8 +16,9 @@ import (
 )
 
 // Relay performs the effects that handlers have recorded as intents, which are rows of the table
-// effect_intent. Each row is committed with its message's inbox claim, so there is exactly one per
-// applied message. The relay retries each call, with the same idempotency key, until it succeeds.
+// effect_intent (a transactional outbox). Each row is committed together with its message's inbox
+// row, so there is exactly one per applied message. The relay retries each call, with the same
+// idempotency key, until it succeeds, and then sets the row's had_at to the time of the success.
 type Relay struct {
 	pool   *pgxpool.Pool
 	effect Effect
@@ -28,7 +29,7 @@ const (
 	relayCallers    = 8                      // concurrent calls; enough for 1,000 per second at a latency of a few milliseconds
 	relayBatch      = 16                     // rows per claim
 	relayPoll       = 50 * time.Millisecond  // poll interval of an idle caller
-	relayLease      = 10 * time.Second       // how long a claim lasts; another caller may then claim an unmarked row
+	relayLease      = 10 * time.Second       // how long a claim lasts; another caller may then claim a row that is still pending
 	callTimeout     = relayLease / 4         // timeout of one call
 	minRelayBackoff = 100 * time.Millisecond // delay before a row's first retry; it doubles with each one
 	maxRelayBackoff = 5 * time.Second        // maximum retry delay
@@ -38,8 +39,8 @@ const (
 const RelayConnections = relayCallers + 1
 
 // NewRelay returns a relay for the intents in the pool's search_path, which must be the run's
-// schema. Nothing happens until Run. The optional callbacks receive the error of each failed call
-// or claim, from many goroutines; all are retried.
+// schema. Nothing happens until Run. The optional callbacks receive, from many goroutines, the
+// error of each call or claim that fails; the relay retries these regardless.
 func NewRelay(pool *pgxpool.Pool, e Effect, failed ...func(why error)) *Relay {
 	return &Relay{pool: pool, effect: e, onFail: &failed}
 }
@@ -61,7 +62,7 @@ func (r *Relay) Run(ctx context.Context) {
 					r.failed(err)
 				}
 				if err != nil || n == 0 {
-					broker.Wait(ctx, time.Duration(float64(relayPoll)*(0.5+rand.Float64()))) // also retries an unreachable database
+					broker.Wait(ctx, time.Duration(float64(relayPoll)*(0.5+rand.Float64()))) // also the pause after an error, such as an unreachable database
 				}
 			}
 		})
@@ -76,8 +77,9 @@ type intent struct {
 	tries   int
 }
 
-// round claims a batch of rows and performs their effects. A claim is a lease rather than a lock,
-// so no transaction stays open during the calls.
+// round claims a batch of rows, performs their effects, and returns the number of rows. A claim is
+// a lease rather than a lock: it postpones the row's due time, so no transaction stays open during
+// the calls.
 func (r *Relay) round(ctx context.Context) (int, error) {
 	const claim = `
 update effect_intent set due = clock_timestamp() + $2, tries = tries + 1

@@ -92,8 +92,8 @@ type call struct {
 	key     key
 	arrived time.Time
 	flight  *flight // the call's batch; nil while the call is queued; guarded by Batch.mu
-	// finished is set by whichever ends the call first: the lane with an outcome, or the caller by
-	// cancelling.
+	// finished is set by whichever ends the call first: the lane when it has an outcome, or the
+	// caller when its context is done.
 	finished atomic.Bool
 	done     chan outcome // buffered so that a lane never blocks on a caller
 }
@@ -147,7 +147,8 @@ func (b *Batch) applyTimed(ctx context.Context, c Claim) (event.Result, time.Dur
 	return o.result, one.waited(), nil
 }
 
-// waited returns how long a finished call was queued. Its flight field is stable by then.
+// waited returns how long a finished call was queued. It needs no lock, because c.flight does not
+// change once the call has finished.
 func (c *call) waited() time.Duration {
 	if c.flight == nil {
 		return time.Since(c.arrived)
@@ -184,12 +185,13 @@ func (b *Batch) await(ctx context.Context, one *call) outcome {
 	case one.finished.CompareAndSwap(false, true):
 		f.removeWaiter()
 		return outcome{err: fmt.Errorf("%w: %w", postgres.ErrCommitUnknown, context.Cause(ctx))}
-	default: // the lane won the race, so the outcome is imminent
+	default: // the lane finished the call first, and is about to send the outcome
 		return <-one.done
 	}
 }
 
-// notSent marks an error from before anything was sent.
+// notSent marks an error as having occurred before anything was sent to the database, so that it
+// counts as transient and the message is known not to be applied.
 func notSent(err error) error { return fmt.Errorf("%w: %w", postgres.ErrNoConnection, err) }
 
 // Close rejects new messages, sends the queued ones without lingering, and returns when the last

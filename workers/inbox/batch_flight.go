@@ -50,8 +50,8 @@ func (f *flight) completeAll(calls []*call, o outcome) {
 	}
 }
 
-// run settles every call. Calls with the same id never share a statement: the copies wait for the
-// first, and are duplicates once it is committed.
+// run gives every call its outcome. Calls with the same message id never share a statement: the
+// later ones (the copies) wait for the first, and are duplicates once it is committed.
 func (f *flight) run(conn *pgx.Conn) {
 	for calls := f.calls; len(calls) > 0; {
 		first, copies := distinct(calls)
@@ -82,8 +82,9 @@ func distinct(calls []*call) (first, copies []*call) {
 	return first, copies
 }
 
-// settleCopies completes the copies from the first call's outcome, and returns those that need
-// their own attempt, since a copy may lack the content for which the first was rejected.
+// settleCopies completes each copy according to the outcome of the first call with its id. If the
+// database rejected the first call's content, the copy is returned for an attempt of its own, since
+// its content may differ.
 func (f *flight) settleCopies(copies []*call, settled map[[16]byte]outcome) (again []*call) {
 	for _, one := range copies {
 		switch o := settled[one.key.message.Bytes]; {
@@ -98,9 +99,9 @@ func (f *flight) settleCopies(copies []*call, settled map[[16]byte]outcome) (aga
 	return again
 }
 
-// settle applies the calls in one commit. If the content of one causes an error, nothing is
-// committed, and bisection finds it in about 2 x log2(n) further statements while committing the
-// rest. The earlier half goes first, so stock is still allocated in order of arrival.
+// settle applies the calls in one commit. If the content of one call causes an error, nothing is
+// committed. Bisection then finds that call in about 2 x log2(n) further statements, and commits
+// the rest. The earlier half goes first, so stock is still allocated in order of arrival.
 func (f *flight) settle(conn *pgx.Conn, calls []*call, complete func(*call, outcome)) {
 	outcomes, err := f.apply(conn, calls)
 	if err != nil && len(calls) > 1 && isMessageError(err) {

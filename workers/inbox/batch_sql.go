@@ -3,18 +3,20 @@ package inbox
 import "github.com/jackc/pgx/v5/pgtype"
 
 // sqlApplyBatch is sqlApply for arrays of messages in order of arrival. It returns the 1-based
-// positions of the applied and the refused messages; the rest were already claimed.
+// positions of the applied and the refused messages; the rest were already claimed. The CTEs after
+// `fresh` (the newly claimed messages) are in sqlMoveStock.
 //
 // Locks are always taken in the same order, so batches cannot deadlock: first the ids, sorted, then
-// the SKUs, sorted. `held` reads all of `claim` before its sort finishes, and locks afterwards. It
-// is a separate step because an update joined to a list locks rows in plan order. It also returns
-// the newest version of a row that it waited for, which the statement's snapshot does not.
+// the SKUs, sorted. `held` locks the SKUs only after its sort, which needs all of `claim`. It is a
+// separate step because an update joined to a list would lock rows in the order of the query plan.
+// `held` also returns the newest version of a row whose lock it waited for, whereas the statement's
+// snapshot has the old one.
 //
-// CTEs with several readers are materialised automatically. `turn` has one reader, which would
-// otherwise recompute it for every message.
+// CTEs with several readers are materialised automatically. `turn` has only one, so it is marked as
+// materialised; otherwise it would be recomputed for every message.
 //
-// A SKU with enough stock for all its messages, or too little for the smallest, needs no further
-// work. For the others, `walk` goes through the SKU's messages one by one.
+// A SKU with enough stock for all its messages (`ample`), or too little for the smallest, needs no
+// further work. For the others (`tight`), `walk` goes through the SKU's messages one by one.
 const sqlApplyBatch = `
 with recursive message as (
     select * from unnest($1::uuid[], $2::bigint[], $3::int[], $4::text[], $5::int[], $6::boolean[], $7::uuid[], $8::text[],
@@ -29,7 +31,8 @@ with recursive message as (
 )` + sqlMoveStock + `
 select array_agg(place) filter (where fits), array_agg(place) filter (where not fits) from verdict`
 
-// sqlMoveStock applies the messages in `fresh`, and puts their results in `verdict`.
+// sqlMoveStock reserves stock for the messages in `fresh`, and puts their results in `verdict`,
+// where `fits` means applied rather than refused. sqlApplyBatch explains the steps.
 const sqlMoveStock = `, demand as (
     select sku, sum(count) as wanted, min(count) as least from fresh where not refuse group by sku
 ), held as (
@@ -74,15 +77,15 @@ type column struct {
 	element func(*call) any
 }
 
-// Dimensions implements pgtype.ArrayGetter.
+// Dimensions describes a one-dimensional array with one element per call.
 func (c column) Dimensions() []pgtype.ArrayDimension {
 	return []pgtype.ArrayDimension{{Length: int32(len(c.calls)), LowerBound: 1}}
 }
 
-// Index implements pgtype.ArrayGetter.
+// Index returns the element for the i-th call.
 func (c column) Index(i int) any { return c.element(c.calls[i]) }
 
-// IndexType implements pgtype.ArrayGetter.
+// IndexType returns a sample element, from which the driver learns the element type.
 func (c column) IndexType() any { return c.element(new(call)) }
 
 // arguments returns the arrays of sqlApplyBatch, in its order.

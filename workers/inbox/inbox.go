@@ -51,7 +51,7 @@ var ErrUnknownStrategy = errors.New("unknown inbox strategy")
 type Claim struct {
 	MessageID     string // a UUID; the deduplication key
 	Seq           int64  // -1 for a message without a sequence number from this run
-	Instance      int    // the generator instance that sent the message
+	Instance      int    // index of the load generator instance that sent the message
 	SKU           string
 	Count         int  // units to reserve, 1 to 2^31-1
 	Refuse        bool // set by the failure model: refuse regardless of the stock
@@ -85,7 +85,7 @@ func ApplyTimed(ctx context.Context, i Inbox, c Claim) (result event.Result, wai
 	}
 }
 
-// Option configures New. BatchOptions implements it, and replaces all options before it.
+// Option configures New. A BatchOptions value is an Option, and overrides all options before it.
 type Option interface{ apply(*BatchOptions) }
 
 func (o BatchOptions) apply(to *BatchOptions) { *to = o }
@@ -134,7 +134,7 @@ type single struct {
 	apply func(ctx context.Context, conn *pgx.Conn, c Claim, k key) (event.Result, error)
 }
 
-// Apply implements Inbox.
+// Apply claims and applies one message on its own connection. It implements Inbox.
 func (s *single) Apply(ctx context.Context, c Claim) (event.Result, error) {
 	result, _, err := s.applyTimed(ctx, c)
 	return result, err
@@ -190,8 +190,8 @@ type key struct {
 	refusal pgtype.UUID // id of the outgoing event, if the message is refused
 }
 
-// key validates the claim before a connection is acquired. Its error wraps
-// postgres.ErrInvalidInput, which is permanent.
+// key validates the claim and converts its ids, so that an invalid message needs no connection. Its
+// error wraps postgres.ErrInvalidInput, which is a permanent failure.
 func (c *Claim) key() (k key, err error) {
 	if !c.Ignore && c.Count < 1 || c.Count > math.MaxInt32 {
 		return key{}, fmt.Errorf("message %q, count %d: %w", c.MessageID, c.Count, postgres.ErrInvalidInput)

@@ -19,8 +19,8 @@ type Order uint8
 const (
 	// Unwatched does not track versions. It is the zero value, and has no overhead.
 	Unwatched Order = iota
-	// AsTheyCome applies every event in order of arrival and records its version, so that
-	// regressions can be detected.
+	// AsTheyCome applies every event in order of arrival and records its version, so that a
+	// regression (an older version overwriting a newer one) can be detected.
 	AsTheyCome
 	// NewestOnly ignores an event whose version the aggregate has already reached. State never
 	// regresses, but versions can be skipped.
@@ -39,7 +39,7 @@ type GapError struct {
 	Reached int64 // the aggregate's current version
 }
 
-// Error implements error.
+// Error names both versions.
 func (e *GapError) Error() string {
 	return fmt.Sprintf("version %d arrived while the aggregate is at version %d", e.Version, e.Reached)
 }
@@ -56,7 +56,8 @@ const (
 	early
 )
 
-// classify returns the timing of version for an aggregate that is at reached.
+// classify returns the timing of an event with the given version, for an aggregate that is at
+// currentVersion.
 func (o Order) classify(version, reached int64) timing {
 	switch {
 	case o == Unwatched || o == AsTheyCome:
@@ -72,8 +73,9 @@ func (o Order) classify(version, reached int64) timing {
 
 const (
 	// sqlAdvance sets an aggregate's version and returns the previous one. It holds the row lock
-	// until COMMIT, so the second of two concurrent events sees the first. $3 prevents regressions.
-	// After a gap, the caller rolls back the transaction.
+	// until COMMIT, so the second of two concurrent events sees the first. If $3 is true, the
+	// version never decreases. If the event turns out to be early, the caller rolls back the
+	// transaction.
 	sqlAdvance = `
 insert into aggregate_state as a (id, version) values ($1, $2)
 on conflict (id) do update set before = a.version, version = case when $3 then greatest(a.version, excluded.version) else excluded.version end
@@ -84,7 +86,8 @@ returning before`
 	sqlLogOrder = `insert into order_log (aggregate, version, seq) values ($1, $2, $3)`
 )
 
-// queueAdvance adds the update of the aggregate's version to the claim's round trip.
+// queueAdvance adds sqlAdvance to the statements that are sent with the claim. Once they have run,
+// *currentVersion holds the aggregate's version before this event.
 func (o Order) queueAdvance(to *pgx.Batch, c *Claim, reached *int64) {
 	if o == Unwatched {
 		return
@@ -97,13 +100,14 @@ func (o Order) queueAdvance(to *pgx.Batch, c *Claim, reached *int64) {
 const sqlEnsureAggregates = `
 insert into aggregate_state (id, version) select distinct id, 0 from unnest($1::text[]) as a (id) order by id on conflict (id) do nothing`
 
-// sqlApplyBatchInOrder is sqlApplyBatch with version tracking. $12 admits only the next version
-// (Gapless), and $13 admits every event in order of arrival (AsTheyCome). It also returns the
-// positions of the ignored and the early events, and the versions of the early events' aggregates.
+// sqlApplyBatchInOrder is sqlApplyBatch with version tracking. If $12 is true, only the next
+// version is admitted (Gapless). If $13 is true, every event is applied in order of arrival
+// (AsTheyCome). The statement also returns the positions of the ignored and the early events, and
+// the versions of the early events' aggregates.
 //
 // Aggregates are locked before the ids, and `reached` holds their newest versions. Several versions
 // of one aggregate in a batch are applied in sequence. Admitted events are claimed; of those, stale
-// ones are ignored, and the rest update the stock as usual.
+// ones (`late`) are ignored, and the rest (`fresh`) update the stock as usual.
 const sqlApplyBatchInOrder = `
 with recursive message as (
     select * from unnest($1::uuid[], $2::bigint[], $3::int[], $4::text[], $5::int[], $6::boolean[], $7::uuid[], $8::text[],

@@ -11,7 +11,7 @@ import (
 
 // Retention policies, by their names in profiles.
 const (
-	RetainAll        = "none"       // every claim is kept
+	RetainAll        = "none"       // no purging: every claim is kept
 	RetainDelete     = "delete"     // old claims are deleted
 	RetainPartitions = "partitions" // claims are partitioned by time, and old partitions are dropped
 )
@@ -20,7 +20,7 @@ const (
 type RetentionConfig struct {
 	DB     *postgres.DB       // connected to the run's schema; one connection is used
 	Policy string             // RetainDelete, or RetainPartitions for an inbox created with partitions of width Every
-	Keep   time.Duration      // a claim is purged this long after its message was due
+	Keep   time.Duration      // a claim is purged this long after its message was scheduled to be sent
 	Every  time.Duration      // interval between purges
 	Gone   func(seqs []int64) // called with the sequence numbers of purged claims
 }
@@ -54,8 +54,8 @@ func (r *Retention) Counts() RetentionCounts {
 	return r.counts
 }
 
-// Run purges until ctx is done. A failed purge is left to the next one, since it costs only disk
-// space.
+// Run purges until ctx is done. After a failed purge it waits for the next one, since the delay
+// costs only disk space.
 func (r *Retention) Run(ctx context.Context) {
 	ticker := time.Tick(r.cfg.Every)
 	for {

@@ -11,10 +11,11 @@ import (
 	"spillway/internal/postgres"
 )
 
-// sqlApply does the work of the transaction strategy in one statement, so the claim, stock update,
-// event and effect are atomic. Each CTE reads the previous one to fix their order, which PostgreSQL
-// otherwise leaves undefined. The update rechecks the newest version of a row that it waited for,
-// so `available` is never stale. It returns no row if the id was already claimed.
+// sqlApply does the work of the transaction strategy in one statement, so the claim, the stock
+// update, the refusal's event and the effect log entry are atomic. Each CTE reads the previous one
+// to fix their order, which PostgreSQL otherwise leaves undefined. If the update waits for a row
+// lock, it rechecks its condition on the newest version of the row, so `available` is never stale.
+// The statement returns no row if the id was already claimed.
 const sqlApply = `
 with claim as (
     insert into inbox (message_id, seq, instance) values ($1, $2, $3) on conflict (message_id) do nothing

@@ -85,8 +85,8 @@ func (t transaction) apply(ctx context.Context, conn *pgx.Conn, c Claim, k key) 
 	return t.logAndCommit(ctx, conn, &c, k, result)
 }
 
-// beginAndClaim opens the transaction and claims the id. claimed is false if another delivery
-// already has. reached is the aggregate's previous version, if versions are tracked.
+// beginAndClaim opens the transaction and claims the id. claimed is false if another delivery has
+// claimed it. If versions are tracked, currentVersion is the aggregate's version before this event.
 func (t transaction) beginAndClaim(ctx context.Context, conn *pgx.Conn, c *Claim, k key) (claimed bool, reached int64, err error) {
 	var first pgx.Batch
 	first.Queue(sqlBegin)
@@ -131,9 +131,9 @@ func (t transaction) logAndCommit(ctx context.Context, conn *pgx.Conn, c *Claim,
 	return result, nil
 }
 
-// committed checks the response to COMMIT, which for a failed transaction is the tag ROLLBACK and
-// no error. The statements here cannot cause that, but a false commit would ack a message that was
-// not applied.
+// committed checks the response to COMMIT. PostgreSQL answers the COMMIT of a failed transaction
+// with the tag ROLLBACK, not with an error. The statements here cannot cause that, but mistaking it
+// for a commit would ack a message that was not applied.
 func committed(tag pgconn.CommandTag) error {
 	if tag.String() != "COMMIT" {
 		return pgx.ErrTxCommitRollback

@@ -1,4 +1,5 @@
-// Package retry decides whether a failed message goes to a retry tier or is parked.
+// Package retry decides whether a failed message goes to a retry tier, where it waits for a delay
+// before its next attempt, or is parked.
 //
 // A decision is a pure function of the failure and the budget. The package has no clock, publishes
 // nothing, and does not classify errors; the workers and the simulator call the same Decide. It
@@ -18,7 +19,7 @@ import (
 // in results. The zero value means no reason.
 type Reason string
 
-// Reasons given by the caller, with a permanent failure.
+// Reasons for a permanent failure, which the caller passes in Failure.Reason.
 const (
 	BadJSON             Reason = "bad-json"
 	MissingField        Reason = "missing-field"
@@ -66,10 +67,10 @@ const (
 	Transient
 	// Permanent failures recur on every attempt. The message is parked immediately.
 	Permanent
-	// Unknown failures are unclassified errors. They have a smaller budget.
+	// Unknown failures are unclassified errors. They are limited to Budget.UnknownAttempts.
 	Unknown
-	// NotYet means that a read model is behind. The message is retried until its deadline, without
-	// using attempts.
+	// NotYet means that the message depends on data that has not arrived, such as an earlier event.
+	// It is retried until its deadline, without using attempts.
 	NotYet
 )
 
@@ -104,10 +105,10 @@ func (r Route) delay(attempt int) time.Duration {
 	return min(r.Delay*time.Duration(max(1, attempt)), limit)
 }
 
-// Tier is one step of the backoff. Its routes are the sub-tiers among which jitter picks; a single
-// route means no jitter.
+// Tier is one step of the backoff. Its routes (sub-tiers) have slightly different delays, and
+// jitter picks one of them; a single route means no jitter.
 type Tier struct {
-	Name   string // nominal, "5s"; the name that results and metrics use
+	Name   string // the nominal delay, such as "5s"; results and metrics use this name
 	Routes []Route
 }
 
@@ -124,12 +125,12 @@ type Failure struct {
 	Class    Class
 	Reason   Reason        // for a permanent failure; an undefined reason becomes PermanentFailure
 	Attempt  int           // the attempt that failed, 1-based
-	Born     time.Duration // when the message occurred or was redriven; a redrive starts a new budget
+	Born     time.Duration // start of the message's age: when its event occurred, or when it was redriven from the parking queue
 	Now      time.Duration
 	Deadline time.Duration // handling the message is useless after this time; 0 for none
 	Until    time.Duration // for NotYet: when to stop waiting; 0 for never
 	Waited   time.Duration // for NotYet: how long it has waited
-	Spread   float64       // in [0, 1): picks the sub-tier; see Spread
+	Spread   float64       // jitter in [0, 1), which picks the route within a tier; see the function Spread
 }
 
 // Decision is the result of Decide. If Park is set, park the message for Reason; otherwise publish
@@ -147,7 +148,7 @@ type Decision struct {
 //  1. a permanent failure parks with its own reason;
 //  2. attempts used up: parks with AttemptsExhausted, or UnknownExhausted where the smaller budget
 //     applied; a budget without tiers counts as used up;
-//  3. a NotYet failure that has waited Until: parks with VersionMissing;
+//  3. a NotYet failure with Now >= Until: parks with VersionMissing;
 //  4. Now - Born >= MaxAge: parks with AgeExhausted;
 //  5. the deadline has passed, or would have by the time the retry returns: parks with
 //     DeadlinePassed, since that attempt would be useless;
@@ -216,10 +217,10 @@ func (b *Budget) route(f Failure) (string, Route) {
 	return tier.Name, tier.Routes[min(max(i, 0), n-1)]
 }
 
-// Spread returns a number in [0, 1) that is the same for the same message, attempt and seed, and
-// uniform over messages and attempts. It picks the sub-tier of a retry, so messages that failed
-// together return at different times, and a run is reproducible. seq distinguishes messages without
-// an id.
+// Spread returns the jitter of a retry: a number in [0, 1) that is the same for the same message,
+// attempt and seed, and uniform over messages and attempts. It picks the route within a tier, so
+// messages that failed together return at different times, and a run is reproducible. seq
+// distinguishes messages without an id.
 func Spread(messageID string, seq int64, attempt int, seed uint64) float64 {
 	h := mix(seed ^ 0x73707265_6164)
 	for i := range len(messageID) {

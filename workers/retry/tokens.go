@@ -12,7 +12,7 @@ import (
 type TokenSettings struct {
 	Ratio float64 // retries allowed per first attempt in the last TokenWindow; 0 disables the budget
 	Floor float64 // additional retries per second
-	Defer bool    // a retry over budget waits in the last tier instead of being parked
+	Defer bool    // a retry that exceeds the budget waits in the last tier instead of being parked
 }
 
 // TokenWindow is the sliding window over which first attempts and retries are counted.
@@ -32,7 +32,8 @@ type Tokens struct {
 	slots [tokenSlots]tokenCount
 }
 
-// tokenCount holds the counts of the time slot with the given number.
+// tokenCount counts the first attempts and the retries in one time slot. number is the slot's start
+// divided by tokenSlot.
 type tokenCount struct {
 	number int64
 	first  int
@@ -47,7 +48,7 @@ func NewTokens(s TokenSettings) *Tokens {
 	return &Tokens{settings: s}
 }
 
-// First records the first attempt of a message.
+// First records the first attempt of a message, which earns Ratio tokens for retries.
 func (t *Tokens) First(now time.Duration) {
 	if t == nil {
 		return
@@ -79,8 +80,8 @@ func (t *Tokens) Spend(now time.Duration) bool {
 	return true
 }
 
-// slot returns the slot for now, and resets it if it holds older counts. If it holds newer counts,
-// now is counted with those.
+// slot returns the counts of the time slot that contains now. The slots form a ring: an entry left
+// from an earlier round is reset, and one that a later round has taken over is returned as it is.
 func (t *Tokens) slot(now time.Duration) *tokenCount {
 	number := int64(now / tokenSlot)
 	s := &t.slots[number%tokenSlots]
@@ -90,8 +91,8 @@ func (t *Tokens) slot(now time.Duration) *tokenCount {
 	return s
 }
 
-// Over returns the decision that replaces the retry d when the shared budget (see Tokens) is
-// exhausted.
+// Over returns what to do instead of the retry d when it is over the shared budget (see Tokens):
+// park the message or, with s.Defer, send it to the last tier.
 func (b *Budget) Over(d Decision, s TokenSettings) Decision {
 	if !s.Defer {
 		return park(BudgetExhausted)

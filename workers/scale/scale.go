@@ -9,7 +9,7 @@ import "time"
 type Settings struct {
 	Min, Max int
 	Depth    int           // target number of ready messages per worker
-	Hold     time.Duration // scale-down delay per worker
+	Hold     time.Duration // how long there must be too many workers before one is removed
 
 	// Deprecated: Use Min and Max, which take precedence unless they are 0.
 	Least, Most int
@@ -20,7 +20,7 @@ type Settings struct {
 // for the run to show. It is not safe for concurrent use. Times are offsets on one time base.
 type Scale struct {
 	settings  Settings
-	overSince time.Duration // start of the scale-down delay; valid while over is set
+	overSince time.Duration // when the wait for Hold began; valid while tooMany is set
 	over      bool
 }
 
@@ -54,8 +54,8 @@ type LimitSettings struct {
 	Max    int
 }
 
-// decreaseFactor is applied to the limit after one round of slow calls. It is small enough to end a
-// 25% overload at once, but one slow call does not cost half of the goodput, as with TCP's 0.5.
+// decreaseFactor multiplies the limit after one round of slow calls. It is small enough to end a
+// 25% overload at once. TCP's 0.5 would let one slow call cost half of the useful throughput.
 const decreaseFactor = 0.8
 
 // Limit is an adaptive limit on concurrent handlers. An overloaded dependency slows down, so fewer

@@ -11,7 +11,7 @@ type Shares struct {
 	Transient float64 // per attempt, for messages that are not Permanent, Refused or Dies
 	Permanent float64 // per message
 	Refused   float64 // per message
-	Dies      float64 // per message
+	Dies      float64 // per message: it crashes its handler on every attempt
 	Unknown   float64 // per attempt, like Transient
 }
 
@@ -52,7 +52,8 @@ type part struct {
 	share  float64
 }
 
-// pick returns each result with its probability, and otherwise None.
+// pick maps u, which is uniform over (0, 1), to one of the results according to their
+// probabilities, or to None for the remainder.
 func pick(u float64, parts ...part) SimulatedResult {
 	for _, p := range parts {
 		if u < p.share {
@@ -84,7 +85,8 @@ func NewSharedCapacity(slots int) *SharedCapacity {
 	return &SharedCapacity{free: make([]time.Duration, slots)}
 }
 
-// Call returns the latency of a call that arrives at now: its time in the queue plus work.
+// Call queues a call that arrives at now and has the service time work. It does not block, and
+// returns the call's latency: its wait for a slot plus work.
 func (s *SharedCapacity) Call(now, work time.Duration) time.Duration {
 	if s == nil {
 		return work

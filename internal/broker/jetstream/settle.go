@@ -16,7 +16,7 @@ import (
 var (
 	ackOK       = []byte("+ACK")
 	ackNak      = []byte("-NAK")
-	ackProgress = []byte("+WPI") // restarts AckWait
+	ackProgress = []byte("+WPI") // "work in progress": restarts AckWait, the timeout after which the server redelivers
 )
 
 // numDelivered returns a message's delivery count, including this delivery.
@@ -57,9 +57,11 @@ func (c *consumer) Reject(tag uint64, requeue bool) error {
 	return nil
 }
 
-// Nack implements broker.Consumer. The redelivery increases the delivery count. With BackOff, Nack
-// sends an in-progress ack instead of a NAK, which would redeliver immediately. That restarts
-// AckWait, so the delay counts from the failure.
+// Nack requeues a message, which increases its delivery count. It implements broker.Consumer.
+//
+// If the JetStream consumer has a BackOff list, the server delays a redelivery only when AckWait
+// expires; a NAK would redeliver immediately. So Nack sends an in-progress ack instead. That
+// restarts AckWait, so the delay counts from the failure.
 func (c *consumer) Nack(tag uint64) error {
 	if c.backoff {
 		return c.settle("nack", c.remove(tag, false), func(*nats.Msg) []byte { return ackProgress })
@@ -67,7 +69,7 @@ func (c *consumer) Nack(tag uint64) error {
 	return c.settle("nack", c.remove(tag, false), c.nakPayload)
 }
 
-// NackAll implements broker.Consumer.
+// NackAll requeues every unsettled message. It implements broker.Consumer.
 func (c *consumer) NackAll() error {
 	if c.ended() {
 		return fmt.Errorf("nack: %w", broker.ErrClosed)
@@ -87,7 +89,8 @@ func (c *consumer) nakPayload(m *nats.Msg) []byte {
 	return ackNak
 }
 
-// settle acknowledges messages. It blocks while the server does not read; Abort releases it.
+// settle sends an acknowledgement with the given payload for each message. It blocks while the
+// server does not read from the socket; Abort unblocks it.
 func (c *consumer) settle(what string, all []*nats.Msg, payload func(*nats.Msg) []byte) error {
 	if c.ended() {
 		return fmt.Errorf("%s: %w", what, broker.ErrClosed)
@@ -123,10 +126,10 @@ func (c *consumer) park(m *nats.Msg) {
 		c.queue.parkFailed.Store(streamSeq(m), nil)
 		ack = fmt.Appendf(nil, `%s {"delay":%d}`, ackNak, parkRetryDelay)
 	}
-	_ = c.conn.Publish(m.Reply, ack) // fails only if the connection has ended, which also redelivers
+	_ = c.conn.Publish(m.Reply, ack) // fails only if the connection has ended, in which case the message is redelivered anyway
 }
 
-// copyToParking reports whether the copy was stored.
+// copyToParking publishes a copy of m to the parking queue, and reports whether it was stored.
 func (c *consumer) copyToParking(m *nats.Msg) bool {
 	parking := c.layout.queues[c.layout.plan.Parking]
 	ctx, cancel := context.WithTimeout(context.Background(), parkTimeout)

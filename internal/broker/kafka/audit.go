@@ -12,7 +12,9 @@ import (
 	"spillway/internal/envelope"
 )
 
-// Read implements admin.Namespace. Consuming does not remove records, so all of them can be read.
+// Read returns the unfinished records of the queues. It implements admin.Namespace. Consuming does
+// not remove or hide records, so all of them can be read. If messages of a user's service are
+// missing, Read checks whether the service wrote to a topic that the profile does not name.
 func (ns *namespace) Read(ctx context.Context, queues []string, missing func(map[string][]admin.Stored) bool) (admin.Contents, error) {
 	contents, err := ns.read(ctx, queues)
 	if l := ns.driver.scope.layout; err == nil && l != nil && l.plan.Hosted && missing(contents.Found) {

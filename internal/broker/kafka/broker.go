@@ -51,7 +51,7 @@ func Open(c Config, t Topics) (*Broker, error) {
 		return nil, err
 	}
 	t.Partitions = cmp.Or(t.Partitions, 1)
-	if t.Replicas == 1 { // a higher cluster default could never be met
+	if t.Replicas == 1 { // with one replica, a higher default min.insync.replicas could never be met
 		t.MinReplicas = cmp.Or(t.MinReplicas, 1)
 	}
 	b := &Broker{driver: driver, topics: t, client: &adminClient{driver: driver}}
@@ -59,7 +59,8 @@ func Open(c Config, t Topics) (*Broker, error) {
 	return b, nil
 }
 
-// Hosts implements admin.Broker.
+// Hosts returns the hosts of the bootstrap servers. There are no others, since Kafka has no
+// separate management API. It implements admin.Broker.
 func (b *Broker) Hosts() (messages, others []string) { return b.driver.Hosts(), nil }
 
 // ServerInfo implements admin.Broker. Kafka does not report its version, so it is inferred from the
@@ -89,8 +90,9 @@ func (b *Broker) ServerInfo(ctx context.Context) (product, version string, err e
 	return Product, version, err
 }
 
-// Kafka 2.4 added default replication to CreateTopics (KIP-464), and the removal of members to
-// LeaveGroup (KIP-345).
+// The oldest supported release, and its version of the CreateTopics API. The driver needs two
+// features of Kafka 2.4: default replication in CreateTopics (KIP-464), and the removal of members
+// by LeaveGroup (KIP-345).
 const (
 	oldestVersion      = "2.4"
 	oldestCreateTopics = 4
@@ -114,7 +116,8 @@ func (b *Broker) brokers(ctx context.Context) (brokers kadm.BrokerDetails, err e
 	return brokers, err
 }
 
-// Plan implements admin.Broker.
+// Plan builds the topology for the settings, and rejects what Kafka does not support. It implements
+// admin.Broker.
 func (b *Broker) Plan(_ string, s topology.Settings) (*topology.Plan, error) {
 	plan, err := topology.Build(s)
 	if err == nil {
@@ -123,13 +126,13 @@ func (b *Broker) Plan(_ string, s topology.Settings) (*topology.Plan, error) {
 	return plan, err
 }
 
-// Nodes implements admin.Broker.
+// Nodes returns the number of brokers in the cluster. It implements admin.Broker.
 func (b *Broker) Nodes(ctx context.Context) (int, error) {
 	brokers, err := b.brokers(ctx)
 	return len(brokers), err
 }
 
-// Runs implements admin.Broker.
+// Runs returns the number of runs that have topics on the cluster. It implements admin.Broker.
 func (b *Broker) Runs(ctx context.Context) (int, error) {
 	scopes, err := b.scopes(ctx)
 	return len(scopes), err
@@ -153,7 +156,7 @@ func (b *Broker) scopes(ctx context.Context) (map[string][]string, error) {
 	return scopes, nil
 }
 
-// Check implements admin.Broker.
+// Check tests that the cluster can be reached and accepts the login. It implements admin.Broker.
 func (b *Broker) Check(ctx context.Context) []admin.Check {
 	return admin.ReachabilityChecks(b.ServerInfo(ctx))
 }

@@ -35,13 +35,14 @@ const (
 	retryPause   = 250 * time.Millisecond
 )
 
-// errReplaced is the cause of a connection that was closed after another request's network error.
+// errReplaced is why an admin connection ended after a request had a network error. Other requests
+// on that connection are retried on a new one.
 var errReplaced = errors.New("replaced after a network error")
 
 // retry calls do until it succeeds, fails permanently, no broker accepts a login, or retryTimeout
 // passes. franz-go (1.22) retries most errors itself, but not a failed dial for a request that it
-// shards across brokers, and it then keeps the dead broker as coordinator. A network error
-// therefore replaces the connection.
+// splits across brokers, and afterwards it still takes the dead broker for the coordinator. So
+// after a network error, retry opens a new connection.
 func (a *adminClient) retry(ctx context.Context, do func(*adminConn) error) error {
 	deadline := time.Now().Add(retryTimeout)
 	for {

@@ -27,9 +27,10 @@ type requeueCount struct {
 // brokers reject the commit. Entries that do not fit are dropped, so their records are redelivered.
 const maxMetaBytes = 4000
 
-// encode formats the metadata as words: the delivered offset, "gap+length" for each finished range,
-// and "offset*times" for each requeued record. Offsets are relative to the committed offset, and a
-// gap to the end of the previous range.
+// encode formats the metadata as space-separated words: deliveredUpTo, "gap+length" for each
+// finished range, and "offset*times" for each requeued record. Offsets are relative to the
+// committed offset. A gap is the distance from the end of the previous range, or from the committed
+// offset for the first.
 func (m *commitMeta) encode(offset int64) string {
 	var b strings.Builder
 	b.WriteString(strconv.FormatInt(max(0, m.delivered-offset), 10))

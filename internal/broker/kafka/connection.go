@@ -94,8 +94,8 @@ func (c *connection) close() {
 	c.Client.CloseAllowingRebalance()
 }
 
-// closeAfter runs the final step, bounded by ctx and DialTimeout, then closes the connection and
-// waits for done. role names the client in the error.
+// closeAfter runs finalStep, for no longer than ctx and DialTimeout allow, then closes the
+// connection and waits for done. role names the client in the error.
 func (c *connection) closeAfter(ctx context.Context, role string, finalStep func(context.Context) error, done <-chan struct{}) error {
 	ctx, cancel := context.WithTimeout(ctx, c.driver.config.DialTimeout)
 	defer cancel()
@@ -120,7 +120,7 @@ func (c *connection) dial(ctx context.Context, network, address string) (net.Con
 		err = c.driver.checkHost(host)
 	}
 	if err != nil {
-		c.end(err) // franz-go would retry forever
+		c.end(err) // otherwise franz-go would retry forever
 		return nil, err
 	}
 	bounded, cancel := context.WithTimeout(ctx, c.driver.config.DialTimeout)
@@ -138,10 +138,10 @@ func (c *connection) dial(ctx context.Context, network, address string) (net.Con
 	return conn, err
 }
 
-// temporaryError is the cause of a failed dial that franz-go is to retry. Without it, franz-go
-// (1.22) gives up a heartbeat as soon as a coordinator lookup hits a dead broker and the next lookup
-// fails too, which can happen in any failover. It keeps only the text of the cause, because
-// franz-go never retries a dial error that wraps a refused connection.
+// temporaryError marks a failed dial as one that franz-go should retry. Otherwise franz-go (1.22)
+// gives up a heartbeat as soon as a coordinator lookup hits a dead broker and the next lookup fails
+// too, which can happen in any failover. The type holds only the text of the original error,
+// because franz-go never retries a dial error that wraps a refused connection.
 type temporaryError string
 
 func (e temporaryError) Error() string { return string(e) }

@@ -17,12 +17,12 @@ import (
 // commitLoop commits offsets, and franz-go's callbacks assign and revoke partitions.
 type consumer struct {
 	*consumerBase
-	committing chan struct{} // semaphore: an older commit must not overtake a newer one
+	committing chan struct{} // held during a commit, so that an older commit cannot overwrite a newer one; capacity 1
 	pauseMu    sync.Mutex    // held while partitions are paused or resumed
 	instanceID *string       // group.instance.id; nil for a dynamic member
 
 	state      *groupState        // guarded by mu
-	assignment map[string][]int32 // latest assignment if it was complete, else nil; guarded by mu
+	assignment map[string][]int32 // partitions by topic; nil while a rebalance is incomplete (see onSynced); guarded by mu
 }
 
 // OpenConsumer implements broker.Driver. It returns when all partitions of the group are assigned
@@ -53,15 +53,16 @@ func (d *Driver) OpenConsumer(ctx context.Context, name string, o broker.Consume
 	c.background.Go(c.poll)
 	c.background.Go(c.commitLoop)
 	c.awaitAssignment(ctx)
-	go c.run() // not earlier: a revocation would wait for deliveries that no worker has received
+	go c.run() // only after the assignment: until OpenConsumer returns, no worker settles deliveries, and a revocation would wait for them
 	return c.opened(c)
 }
 
 // maxPollRecords limits the records returned by one poll.
 const maxPollRecords = 1000
 
-// poll fetches records even while the prefetch limit is reached, because choosing the partition
-// that is due next requires buffered records from each. throttleFetches bounds the buffers.
+// poll fetches records until the connection ends. It goes on while the prefetch limit is reached,
+// because choosing the partition that is due next requires buffered records from each.
+// throttleFetches bounds the buffers.
 func (c *consumer) poll() {
 	for !c.conn.ended() {
 		fetched := c.conn.PollRecords(c.conn.ctx, maxPollRecords)
@@ -159,7 +160,7 @@ func (c *consumer) deliverDue() (next time.Time, pending bool) {
 	return next, pending
 }
 
-// RaisePrefetch implements broker.PrefetchRaiser.
+// RaisePrefetch allows more unsettled deliveries. It implements broker.PrefetchRaiser.
 func (c *consumer) RaisePrefetch(by int) {
 	c.mu.Lock()
 	c.state.prefetch += by

@@ -25,7 +25,7 @@ type consumerBase struct {
 
 	mu        sync.Mutex // guards the fields below and the consumer's state
 	cancelled bool       // no more deliveries
-	closing   bool       // the worker settles nothing more
+	closing   bool       // Close has been called, so the worker will settle nothing more
 }
 
 // newConsumerBase returns a consumerBase whose connection is not open yet.
@@ -37,8 +37,9 @@ func (d *Driver) newConsumerBase(l *layout, q *queue, o broker.ConsumerOptions) 
 }
 
 // joinTimeout bounds the wait for an assignment. Kafka delays a group's first rebalance by 3 s, and
-// again while members join (group.initial.rebalance.delay.ms). It exceeds the time that a run waits
-// for its connections, so that the run reports when it starts without them.
+// again while members join (group.initial.rebalance.delay.ms). joinTimeout is longer than a run
+// waits for its workers to connect, so that a run that starts without an assigned worker reports it
+// as not connected.
 const joinTimeout = 20 * time.Second
 
 // awaitAssignment waits for the first assignment or the end of the connection.
@@ -92,7 +93,8 @@ func (b *consumerBase) deliver(batch []*broker.Delivery, ack func(tag uint64, mu
 	}
 }
 
-// settle removes deliveries from open and calls apply for each, holding e.mu.
+// settle removes the delivery with this tag from open, or with multiple all up to it, and calls
+// apply for each while holding b.mu. operation names the call in the error.
 func settle[M any](e *consumerBase, open *broker.Unsettled[M], what string, tag uint64, multiple bool, apply func(M)) error {
 	if e.conn.ended() {
 		return fmt.Errorf("%s: %w", what, broker.ErrClosed)
@@ -106,7 +108,7 @@ func settle[M any](e *consumerBase, open *broker.Unsettled[M], what string, tag 
 	return nil
 }
 
-// closeDeliveries is idempotent. Only run may call it.
+// closeDeliveries closes out, unless it is closed already. Only run may call it.
 func (b *consumerBase) closeDeliveries() {
 	select {
 	case <-b.outClosed:

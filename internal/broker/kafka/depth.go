@@ -126,7 +126,7 @@ func (c *consumer) ready(topic string, b *backlog, unfinished int64) int64 {
 	return max(0, b.to-p.next) + int64(p.count(func(r *record) bool { return r.state == waiting }))
 }
 
-// ready implements reader.
+// ready subtracts the records that this consumer has acquired. It implements reader.
 func (s *shareConsumer) ready(_ string, b *backlog, unfinished int64) int64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()

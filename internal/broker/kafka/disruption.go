@@ -72,8 +72,8 @@ func (ns *namespace) withParkingTopic(ctx context.Context, do func(c *adminConn,
 	return ns.client.retry(ctx, func(c *adminConn) error { return do(c, l.queues[l.plan.Parking].topic) })
 }
 
-// Stuck implements admin.Breakable. Consumers park records themselves, so the count covers only
-// this process.
+// Stuck returns the number of records that could not be parked. Consumers park records themselves,
+// so the count covers only this process. It implements admin.Breakable.
 func (ns *namespace) Stuck(ctx context.Context) (n int64) {
 	l, err := ns.driver.scope.load(ctx, ns.driver)
 	if err != nil {

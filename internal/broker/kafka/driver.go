@@ -59,16 +59,17 @@ type Config struct {
 	Username    string   // overrides the user in the URIs unless empty
 	Password    string   // overrides the password in the URIs unless empty
 	TLS         admin.TLS
-	Scope       string        // selects the run whose queues are used; "" for none
+	Scope       string        // prefix of the topics of the run whose queues are used; "" for no run
 	DialTimeout time.Duration // bounds dial, TLS and SASL together, and a clean close; 0 means 10 s
-	Heartbeat   time.Duration // a pending publish ends the connection after 1.5 times this without a response; 0 means 10 s
-	Lease       time.Duration // session timeout or record lock duration; 0 means DefaultLease
-	// PlainCommits omits the metadata from the workers' commits.
+	Heartbeat   time.Duration // while a publish is pending, the connection ends if no broker responds for 1.5 times this; 0 means 10 s
+	Lease       time.Duration // session timeout of a consumer group, or record lock duration of a share group; 0 means DefaultLease
+	// PlainCommits makes the workers commit only the offset, as ordinary Kafka clients do, without
+	// the list of finished records past it (see commitMeta).
 	PlainCommits bool
 	// StaticMembers makes each worker's name its group.instance.id, so that a replacement takes
 	// over without a rebalance.
 	StaticMembers bool
-	ID            *envelope.IDPlace // location of the id in a user's messages; nil for spillway's own
+	ID            *envelope.IDPlace // where the messages of a user's service carry their id; nil for spillway's own messages
 	// Dial replaces the default dialer, for example to connect through a proxy.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 }
@@ -127,8 +128,8 @@ type observed struct {
 	fetchThrottled atomic.Int64             // total delay that quotas have imposed on consumers, in nanoseconds
 }
 
-// seeds returns the bootstrap servers for a new client: the configured ones, then all other known
-// brokers, in case those are down.
+// seeds returns the bootstrap servers for a new client: the configured ones and, in case those are
+// down, all other known brokers.
 func (d *Driver) seeds() (all []string) {
 	for _, e := range d.endpoints {
 		all = append(all, e.address())

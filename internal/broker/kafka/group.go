@@ -23,7 +23,8 @@ const (
 	// The consumer receives nothing new meanwhile.
 	revokeTimeout = 3 * time.Second
 	settlePoll    = 5 * time.Millisecond
-	// leaveInterval is how long leaving the group takes unless a rebalance is in progress.
+	// leaveInterval is how long leave waits for franz-go before it sends a LeaveGroup request
+	// itself. Leaving takes less than that unless a rebalance is in progress.
 	leaveInterval = 200 * time.Millisecond
 	// fetchMaxWait is the client's fetch.max.wait.ms.
 	fetchMaxWait  = 500 * time.Millisecond
@@ -37,8 +38,8 @@ func (c *consumer) groupOptions(lease time.Duration) []kgo.Opt {
 	options := []kgo.Opt{
 		kgo.ConsumerGroup(c.queue.group), kgo.ConsumeTopics(c.layout.topics(c.queue)...), kgo.Balancers(balancer), kgo.DisableAutoCommit(),
 		kgo.SessionTimeout(lease), kgo.HeartbeatInterval(min(lease/10, time.Second)), kgo.BlockRebalanceOnPoll(),
-		kgo.RetryTimeout(max(lease, retryTimeout)), // a new coordinator restarts the sessions, so retrying heartbeats beyond one session timeout is useful
-		kgo.RequestRetries(math.MaxInt32),          // the default of 20 can run out after 17 s, before that timeout
+		kgo.RetryTimeout(max(lease, retryTimeout)), // retry heartbeats even beyond the session timeout, because a new coordinator restarts that timeout
+		kgo.RequestRetries(math.MaxInt32),          // the default of 20 retries can run out after 17 s, before the RetryTimeout
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchMaxWait(fetchMaxWait), kgo.FetchMaxBytes(fetchMaxBytes),
 		kgo.OnOffsetsFetched(c.onAssigned), kgo.OnPartitionsRevoked(c.onRevoked), kgo.WithHooks(groupErrorHook{c.conn}, fetchThrottle{c.conn.driver.observed}),
 	}
@@ -51,7 +52,7 @@ func (c *consumer) groupOptions(lease time.Duration) []kgo.Opt {
 // groupErrorHook ends the connection of a member that the group has evicted or rejected.
 type groupErrorHook struct{ conn *connection }
 
-// OnGroupManageError implements kgo.HookGroupManageError.
+// OnGroupManageError ends the connection. It implements kgo.HookGroupManageError.
 func (e groupErrorHook) OnGroupManageError(err error) { e.conn.end(groupError(err)) }
 
 func groupError(err error) error { return apiError("consumer rejected by its group", err) }
@@ -116,7 +117,7 @@ func (c *consumer) onRevoked(_ context.Context, client *kgo.Client, lost map[str
 	for c.hasUnsettled(revoking) && broker.Wait(ctx, settlePoll) {
 		continue
 	}
-	_ = c.withCommitLock(c.conn.ctx, func(ctx context.Context) error { // uncommitted records are redelivered
+	_ = c.withCommitLock(c.conn.ctx, func(ctx context.Context) error { // if the commit fails, the records finished since the last one are redelivered
 		defer c.drop(client, revoking)
 		return c.commit(ctx, client)
 	})
@@ -169,7 +170,7 @@ func (c *consumer) drop(client *kgo.Client, revoking []*partition) {
 		}
 	}
 	c.mu.Unlock()
-	if len(paused) > 0 { // the partitions may be assigned again
+	if len(paused) > 0 { // franz-go would keep them paused if they were assigned again
 		client.ResumeFetchPartitions(paused)
 	}
 }
@@ -255,9 +256,11 @@ func (c *consumer) commitAndLeave(ctx context.Context) error {
 	return c.leave(ctx)
 }
 
-// compactParking moves the remaining records of the parking queue to its end if the gaps between
-// them do not fit in the commit metadata, as after a selective redrive. Otherwise some redriven
-// records would count as parked again.
+// compactParking runs when a consumer of the parking queue closes. A selective redrive finishes
+// some records and leaves others parked, which can make more finished ranges than fit in the commit
+// metadata. The records in the ranges that do not fit would count as parked again. In that case,
+// compactParking copies the parked records between the ranges to the end of the topic and finishes
+// the originals, so that the ranges merge.
 func (c *consumer) compactParking(ctx context.Context) {
 	if c.queue.Name != c.layout.plan.Parking {
 		return
@@ -280,13 +283,14 @@ func (c *consumer) compactParking(ctx context.Context) {
 	}
 }
 
-// leave leaves the group. During a rebalance franz-go waits for the other members, and a dead one
-// takes a full session timeout. So leave also sends its own LeaveGroup request every leaveInterval.
+// leave leaves the group. During a rebalance, franz-go first waits for the other members to rejoin,
+// which takes a full session timeout if one is dead. So leave also sends its own LeaveGroup request
+// every leaveInterval.
 func (c *consumer) leave(ctx context.Context) error {
 	left := make(chan struct{})
 	go func() {
 		defer close(left)
-		_ = c.conn.LeaveGroupContext(ctx) // an unknown member has left already
+		_ = c.conn.LeaveGroupContext(ctx) // the error for an unknown member means that it has left already
 	}()
 	tick := time.Tick(leaveInterval)
 	for {

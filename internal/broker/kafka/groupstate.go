@@ -15,7 +15,7 @@ type groupState struct {
 	omitMetadata  bool  // commit without metadata
 
 	partitions []*partition
-	open       broker.Unsettled[recordRef] // includes deliveries from dropped partitions
+	open       broker.Unsettled[recordRef] // unsettled deliveries, including those from dropped partitions
 }
 
 // recordRef identifies the record behind a delivery.
@@ -30,7 +30,7 @@ func newGroupState(prefetch int, limit int64) *groupState {
 
 // assign starts a partition at its committed offset and metadata.
 func (g *groupState) assign(topic string, number int32, offset int64, metadata string) {
-	g.drop([]*partition{g.find(topic, number)}) // franz-go fetches offsets again after an interruption
+	g.drop([]*partition{g.find(topic, number)}) // it may be assigned already, because franz-go fetches the offsets again after an interruption
 	meta := parseCommitMeta(offset, metadata)
 	g.partitions = append(g.partitions, &partition{topic: topic, number: number, next: offset, delivered: meta.delivered, inherited: meta})
 }
@@ -119,7 +119,7 @@ type commit struct {
 	*partition
 	offset   int64
 	metadata string
-	changes  int // partition.changes when the commit was built
+	changes  int // partition.changeCount when the commit was built
 }
 
 // commits returns a commit for each partition that has changed since its last one.

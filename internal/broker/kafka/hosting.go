@@ -13,10 +13,14 @@ import (
 
 var _ admin.Hosting = (*namespace)(nil)
 
-// adaptToService adapts the groups to a user's service. Spring Kafka reads a retry or dead-letter
-// topic in a group with the topic's suffix, which here equals the topic name; other frameworks read
-// retries in the work queue's group. The parking queue gets a separate group, so that a dead letter
-// stays parked even if a handler has logged and committed it.
+// adaptToService adapts the groups to a user's service.
+//
+// Spring Kafka reads a retry or dead-letter topic in a group of its own, named by adding the
+// topic's suffix to the main group; here that equals the topic name. Other frameworks read retries
+// in the work queue's group. So a retry tier counts the commits of both groups.
+//
+// spillway reads the parking queue in a group that the service does not use, so that a dead letter
+// stays parked even if a handler of the service has logged and committed it.
 func (l *layout) adaptToService() {
 	for _, tier := range l.plan.TierQueues() {
 		q := l.queues[tier.Queue]
@@ -33,7 +37,8 @@ func (q *queue) groups() []string {
 	return []string{q.group, q.retryGroup}
 }
 
-// Address implements admin.Addressable: the first bootstrap server.
+// Address returns the first bootstrap server, with the login, and the TLS settings. It implements
+// admin.Addressable.
 func (ns *namespace) Address() (*url.URL, admin.TLS) {
 	e, login := ns.driver.endpoints[0], ns.driver.login
 	at := &url.URL{Scheme: e.scheme, Host: e.address()}
@@ -43,7 +48,8 @@ func (ns *namespace) Address() (*url.URL, admin.TLS) {
 	return at, ns.driver.config.TLS
 }
 
-// ClientNames implements admin.Hosting.
+// ClientNames returns the connection settings and the topic and group names that a user's service
+// needs, by service.env placeholder. It implements admin.Hosting.
 func (ns *namespace) ClientNames() map[string]string {
 	d, l := ns.driver, ns.driver.scope.layout
 	var servers, retry []string
@@ -66,9 +72,9 @@ func (ns *namespace) ClientNames() map[string]string {
 	}
 }
 
-// commitStart commits offset 0 for the service's groups. With Kafka's default auto.offset.reset, a
-// new group would skip what arrives before its partitions are assigned, unlike one that has been
-// running.
+// commitStart commits offset 0 for the service's groups, so that they behave like groups that have
+// been running. With Kafka's default auto.offset.reset, a new group would skip the records that
+// arrive before its partitions are assigned.
 func (ns *namespace) commitStart(ctx context.Context) error {
 	l := ns.driver.scope.layout
 	return ns.client.retry(ctx, func(c *adminConn) error {

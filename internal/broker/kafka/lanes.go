@@ -7,10 +7,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// laneBalancer assigns partitions by lane: the partitions with the same number in all topics. Each
-// consumer thus gets the same share of the work topic and of every retry tier. franz-go's balancers
-// only count partitions, and may give a consumer tiers but no work. The assignment is sticky and
-// cooperative.
+// laneBalancer assigns partitions by lane. A lane is the partitions with the same number in all
+// topics. Each consumer thus gets the same share of the work topic and of every retry tier.
+// franz-go's balancers only count partitions, and may give a consumer partitions of the retry tiers
+// but none of the work topic. The assignment is sticky and cooperative.
 type laneBalancer struct {
 	kgo.GroupBalancer                                                    // the cooperative-sticky balancer, which encodes the member metadata
 	synced            func(assignment map[string][]int32, complete bool) // receives this member's assignments; may be nil
@@ -23,14 +23,16 @@ func newLaneBalancer() laneBalancer {
 // ProtocolName implements kgo.GroupBalancer.
 func (laneBalancer) ProtocolName() string { return "spillway-lanes" }
 
-// MemberBalancer implements kgo.GroupBalancer.
+// MemberBalancer parses the members' metadata for Balance, and returns the topics that they
+// subscribe to. It implements kgo.GroupBalancer.
 func (l laneBalancer) MemberBalancer(members []kmsg.JoinGroupResponseMember) (kgo.GroupMemberBalancer, map[string]struct{}, error) {
 	b, err := kgo.NewConsumerBalancer(l, members)
 	topics := b.MemberTopics()
 	return b, topics, err
 }
 
-// Balance implements kgo.ConsumerBalancerBalance.
+// Balance assigns the lanes to the members, keeping their current owners where possible. topics
+// holds the number of partitions of each topic. It implements kgo.ConsumerBalancerBalance.
 func (laneBalancer) Balance(b *kgo.ConsumerBalancer, topics map[string]int32) kgo.IntoSyncAssignment {
 	n := int32(0)
 	for _, partitions := range topics {
@@ -81,7 +83,8 @@ type incompletePlan struct{ *kgo.BalancePlan }
 
 const incompleteMark = "incomplete"
 
-// IntoSyncAssignment implements kgo.IntoSyncAssignment.
+// IntoSyncAssignment encodes the assignments, each with incompleteMark. It implements
+// kgo.IntoSyncAssignment.
 func (in incompletePlan) IntoSyncAssignment() []kmsg.SyncGroupRequestGroupAssignment {
 	all := in.BalancePlan.IntoSyncAssignment()
 	for i := range all {
@@ -93,7 +96,8 @@ func (in incompletePlan) IntoSyncAssignment() []kmsg.SyncGroupRequestGroupAssign
 	return all
 }
 
-// ParseSyncAssignment implements kgo.GroupBalancer.
+// ParseSyncAssignment decodes this member's assignment, and also passes it to l.synced. It
+// implements kgo.GroupBalancer.
 func (l laneBalancer) ParseSyncAssignment(encoded []byte) (map[string][]int32, error) {
 	var one kmsg.ConsumerMemberAssignment
 	if err := one.ReadFrom(encoded); err == nil && l.synced != nil {
@@ -110,7 +114,8 @@ func (l laneBalancer) ParseSyncAssignment(encoded []byte) (map[string][]int32, e
 const noOwner = -1
 
 // assignLanes gives each lane to a member, so that the members' counts differ by at most one. It
-// moves only as many lanes as that requires.
+// moves only as many lanes as that requires. owners and the result hold a member's index for each
+// lane, before and after.
 func assignLanes(owners []int, members int) []int {
 	quota, extra := len(owners)/members, len(owners)%members
 	counts, assigned := make([]int, members), slices.Repeat([]int{noOwner}, len(owners))

@@ -24,7 +24,8 @@ type layout struct {
 // reader is a consumer or a shareConsumer.
 type reader interface {
 	source() *queue
-	// ready returns how many of a partition's unfinished records are waiting for delivery.
+	// ready returns how many of a partition's records are waiting for delivery. unfinished is the
+	// estimate so far, which the reader corrects for the records that it holds.
 	ready(topic string, of *backlog, unfinished int64) int64
 	stuck() int64 // number of messages that the reader failed to park
 }
@@ -37,7 +38,7 @@ type queue struct {
 	group       string        // the group that reads the topic
 	retryGroup  string        // a second group that may read the retry topic of a user's service, or ""
 	exchange    string        // the exchange that the queue is bound to, or ""
-	delay       time.Duration // set for a retry tier
+	delay       time.Duration // how long a record is held back; 0 unless the queue is a retry tier
 	partitioned bool          // has several partitions, for concurrent consumers
 	shareGroup  bool          // read by a share group
 }
@@ -103,8 +104,9 @@ func (l *layout) route(exchange, key string) *queue {
 	return nil
 }
 
-// origin returns the exchange and routing key of a delivery. A retry appears to be sent directly to
-// the work queue, like a RabbitMQ dead letter.
+// origin returns the exchange and routing key that a delivery reports, since Kafka has neither. A
+// retry appears to have been sent directly to the work queue, as when RabbitMQ dead-letters it from
+// its tier.
 func (l *layout) origin(q *queue, key string) (exchange, routingKey string) {
 	switch {
 	case q.delay > 0:

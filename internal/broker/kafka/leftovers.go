@@ -15,8 +15,8 @@ import (
 // minIdle is how long a run's topics must receive no records for it to count as abandoned.
 const minIdle = time.Minute
 
-// Leftovers implements admin.Broker. Groups list all their members, so no waiting is needed to be
-// certain.
+// Leftovers returns the scopes of abandoned runs. It implements admin.Broker, and ignores the
+// request to wait until all clients are known, because a Kafka group lists all its members at once.
 func (b *Broker) Leftovers(ctx context.Context, isOld func(runID string) bool, _ bool) ([]admin.Leftover, error) {
 	return b.idleScopes(ctx, isOld, time.Now().Add(-minIdle))
 }

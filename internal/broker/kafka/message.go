@@ -53,7 +53,8 @@ func (w *recordWriter) writeRecord(r *kgo.Record, topic string, m *broker.Messag
 }
 
 // copyAll makes r a verbatim copy: with the original's key, and its headers in their order,
-// repeated and null ones included. The timestamp is new, since retention counts from it.
+// repeated and null ones included. The driver's own headers are left out, and those of m.Extras and
+// the redrive time are added. The timestamp is new, since retention counts from it.
 func (w *recordWriter) copyAll(r, original *kgo.Record, m *broker.Message) {
 	r.Key = original.Key
 	if original.Value == nil {
@@ -83,12 +84,12 @@ func (w *recordWriter) clone(text string) []byte {
 	return w.bytes[n:len(w.bytes):len(w.bytes)]
 }
 
-// Text implements envelope.HeaderWriter.
+// Text adds a string header. It implements envelope.HeaderWriter.
 func (w *recordWriter) Text(key, value string) {
 	w.headers = append(w.headers, kgo.RecordHeader{Key: key, Value: w.clone(value)})
 }
 
-// Integer implements envelope.HeaderWriter.
+// Integer adds a header with a decimal number. It implements envelope.HeaderWriter.
 func (w *recordWriter) Integer(key string, value int64) {
 	n := len(w.bytes)
 	w.bytes = strconv.AppendInt(w.bytes, value, 10)

@@ -51,7 +51,7 @@ func checkTopics(ctx context.Context, client *kgo.Client, names ...string) error
 func checkTopicsOnAllBrokers(ctx context.Context, client *kgo.Client, names ...string) error {
 	err := checkTopics(ctx, client, names...)
 	for _, b := range client.DiscoveredBrokers() {
-		all, _ := topicMetadata(ctx, b, names...) // a broker that is down catches up on the metadata log before it serves again
+		all, _ := topicMetadata(ctx, b, names...) // a broker that is down can be skipped: it catches up on the metadata before it serves again
 		err = errors.Join(err, topicErrors(all))
 	}
 	return err

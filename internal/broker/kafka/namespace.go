@@ -16,7 +16,7 @@ import (
 
 // namespace is the topics and groups of one run. It implements admin.Namespace.
 type namespace struct {
-	admin.Defaults // Kafka has no per-queue traffic counters, and consumers apply the delays
+	admin.Defaults // for what Kafka lacks: per-queue traffic counters, and delays on the broker (the consumers apply them)
 
 	client *adminClient
 	driver *Driver
@@ -24,7 +24,8 @@ type namespace struct {
 
 var _ admin.Namespace = (*namespace)(nil)
 
-// Driver implements admin.Namespace.
+// Driver returns the driver for the run's queues; a heartbeat of 0 keeps the configured one. It
+// implements admin.Namespace.
 func (ns *namespace) Driver(heartbeat time.Duration) broker.Driver {
 	return ns.driver.WithHeartbeat(heartbeat)
 }
@@ -32,7 +33,7 @@ func (ns *namespace) Driver(heartbeat time.Duration) broker.Driver {
 // Scope implements admin.Namespace. It returns the prefix of the topic and group names.
 func (ns *namespace) Scope() string { return ns.driver.scope.name }
 
-// Location implements admin.Namespace.
+// Location describes the run's topics for users. It implements admin.Namespace.
 func (ns *namespace) Location() string {
 	return fmt.Sprintf("the topics with the prefix %q", ns.Scope())
 }
@@ -42,7 +43,7 @@ func (ns *namespace) FetchThrottled() time.Duration {
 	return time.Duration(ns.driver.observed.fetchThrottled.Load())
 }
 
-// Remove implements admin.Namespace.
+// Remove deletes the run's topics and groups. It implements admin.Namespace.
 func (ns *namespace) Remove(ctx context.Context) error {
 	var all []kmsg.MetadataResponseTopic
 	if err := ns.client.retry(ctx, func(c *adminConn) (err error) {

@@ -36,7 +36,7 @@ const noOffset = -1
 type record struct {
 	offset       int64
 	state        state
-	redeliveries int       // redelivery count
+	redeliveries int       // how often the record was delivered before
 	due          time.Time // earliest delivery; zero means immediately
 	stuck        bool      // parking failed and has not succeeded since
 	message      *broker.Delivery
@@ -170,8 +170,8 @@ func (p *partition) buffersAtLeast(records, bytes int) bool {
 	return len(p.records)-p.firstUndelivered >= records || p.bytes >= bytes
 }
 
-// scattered returns the waiting records before the last finished range, if the finished ranges do
-// not all fit in the commit metadata.
+// scattered returns the offsets of the waiting records that keep the finished ranges apart, if
+// there are too many ranges for the commit metadata. Otherwise it returns nil. See compactParking.
 func (p *partition) scattered() (all []int64) {
 	offset, meta := p.position()
 	if len(parseCommitMeta(offset, meta.encode(offset)).done) == len(meta.done) {
@@ -209,7 +209,7 @@ func (p *partition) position() (offset int64, meta commitMeta) {
 			continue
 		}
 		times := r.redeliveries
-		if r.state == waiting && r.offset < p.delivered { // lookup adds one for every record before the delivered offset
+		if r.state == waiting && r.offset < p.delivered { // the next owner's commitMeta.lookup adds one for every record before deliveredUpTo
 			times--
 		}
 		if times > 0 {

@@ -45,7 +45,7 @@ func (ns *namespace) preflight(ctx context.Context) error {
 	})
 }
 
-// grantTopics is the fix for a missing topic ACL.
+// grantTopics is the advice in errors about a missing topic ACL.
 const grantTopics = "allow Create, Read, Write and Delete on topics with the prefix spillway-"
 
 // checkTopicACLs requests the user's authorised operations (KIP-430), which Kafka also reports for
@@ -81,8 +81,8 @@ func namesOf(operations []kadm.ACLOperation) string {
 	return strings.Join(names, ", ")
 }
 
-// checkGroup joins a group with an unknown member id. The coordinator checks the ACL and the
-// session timeout before it rejects that id.
+// checkGroup checks the group's ACL and the session timeout without joining the group. It asks to
+// join with an unknown member id, which the coordinator rejects only after it has checked both.
 func (c *adminConn) checkGroup(ctx context.Context, group string) error {
 	lease := c.driver.config.Lease
 	request, protocol := kmsg.NewPtrJoinGroupRequest(), kmsg.NewJoinGroupRequestProtocol()

@@ -22,7 +22,8 @@ import (
 // propagationPoll is the interval between checks that a change has reached the brokers.
 const propagationPoll = 20 * time.Millisecond
 
-// Provision implements admin.Broker.
+// Provision checks the plan and the permissions, and creates the run's topics. It implements
+// admin.Broker.
 func (b *Broker) Provision(ctx context.Context, runID string, plan *topology.Plan) (admin.Namespace, error) {
 	if err := errors.Join(b.checkPlan(plan), b.topics.check(plan), admin.CheckRunID(runID)); err != nil {
 		return nil, err
@@ -223,8 +224,8 @@ func (t *Topics) topic(name string, partitions int, retention time.Duration) kms
 // settingMaxMessage is the topic config for the maximum size of a record batch.
 const settingMaxMessage = "max.message.bytes"
 
-// planRetries bounds the retries of franz-go, which by default never returns an error such as
-// NOT_ENOUGH_REPLICAS.
+// planRetries bounds franz-go's retries when it writes the plan. By default, it would retry an
+// error such as NOT_ENOUGH_REPLICAS forever.
 const planRetries = 10
 
 // writePlan stores the plan in the scope's topic for other processes. It also verifies that the
@@ -239,7 +240,7 @@ func (ns *namespace) writePlan(ctx context.Context) error {
 		return err
 	}
 	defer c.close()
-	defer context.AfterFunc(ctx, func() { c.end(errAborted) })() // a record that was sent outlives its context
+	defer context.AfterFunc(ctx, func() { c.end(errAborted) })() // once the record is sent, ProduceSync ignores ctx; only ending the connection stops it
 	for {
 		err := c.ProduceSync(ctx, &kgo.Record{Topic: ns.Scope(), Value: text}).FirstErr()
 		starting := isTransient(err) && !errors.Is(err, kerr.NotEnoughReplicas) // a busy broker takes seconds to open a new partition

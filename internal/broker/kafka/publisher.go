@@ -109,7 +109,7 @@ func (p *publisher) acquireSlot(ctx context.Context, token uint64) (one *slot) {
 	for len(p.free) == 0 && !p.conn.ended() {
 		p.slotFreed.Wait()
 	}
-	if p.conn.ended() { // even if a slot is free: an abort frees them
+	if p.conn.ended() { // checked even if a slot is free, because ending the connection frees slots too
 		return nil
 	}
 	last := len(p.free) - 1
@@ -154,8 +154,8 @@ func (p *publisher) run() {
 	close(p.done)
 }
 
-// settle reports first and all queued results as one batch. An unknown outcome ends the connection,
-// because ordering is no longer guaranteed.
+// settle reports the result first, and those queued behind it, as one batch. An unknown outcome
+// ends the connection, because the order of the records cannot be guaranteed after it.
 func (p *publisher) settle(first produceResult) {
 	batch := make([]broker.Settlement, 0, 1+len(p.results))
 	p.mu.Lock()
@@ -179,7 +179,8 @@ const (
 	watchInterval = 250 * time.Millisecond
 	// probeAfter is how long a publish may be pending before the brokers are probed.
 	probeAfter = time.Second
-	// unreachableTimeout is how long all dials may fail while a publish is pending.
+	// unreachableTimeout is how long all dials may fail, while a publish is pending, before the
+	// connection ends.
 	unreachableTimeout = 2 * time.Second
 )
 

@@ -59,7 +59,8 @@ func (s *shareConsumer) exchange(session *shareSession, wait time.Duration) (acq
 // renewalsPerLease is the number of renewals per lock duration.
 const renewalsPerLease = 3
 
-// request sends a request to the session's broker. It times out after wait plus 1.5 heartbeats.
+// request sends a request to the session's broker. It times out after wait plus 1.5 times
+// Config.Heartbeat.
 func (s *shareConsumer) request(session *shareSession, request kmsg.Request, wait time.Duration) (kmsg.Response, error) {
 	ctx, cancel := context.WithTimeout(s.conn.ctx, s.conn.driver.config.Heartbeat*3/2+wait)
 	defer cancel()
@@ -135,9 +136,10 @@ func (s *shareConsumer) fetch(session *shareSession, reads []int32, acks []*acqu
 	return s.recordsIn(resp)
 }
 
-// changes returns the partitions to list in a ShareFetch request: those new to the session or with
-// acknowledgements, and those to forget. Listing a partition adds it to the session, so one that is
-// only acknowledged must also be forgotten.
+// changes returns the partitions to list in a ShareFetch request, which are those that are new to
+// the session or have acknowledgements, and the partitions to remove from the session (to
+// "forget"). Listing a partition adds it to the session, so one that is listed only for its
+// acknowledgements must also be forgotten.
 func (s *shareSession) changes(reads []int32, acks map[int32][]kmsg.ShareFetchRequestTopicPartitionAcknowledgementBatch) (
 	listed []kmsg.ShareFetchRequestTopicPartition, forgets []int32,
 ) {
@@ -186,7 +188,8 @@ func (s *shareConsumer) recordsIn(resp *kmsg.ShareFetchResponse) (all []*acquire
 	return all, s.tolerate(err)
 }
 
-// read returns the acquired records of a partition. The batches may also contain others.
+// read returns the acquired records of a partition. The response holds whole record batches, so it
+// may also contain records that were not acquired, which are skipped.
 func (s *shareConsumer) read(p *kmsg.ShareFetchResponseTopicPartition) (all []*acquiredRecord, err error) {
 	if len(p.AcquiredRecords) == 0 {
 		return nil, nil

@@ -18,7 +18,7 @@ func (c *consumer) FlushAcks() error { return c.commitNow(c.conn.ctx) }
 // partition, and its delivery count increases.
 func (c *consumer) Nack(tag uint64) error { return c.settle("nack", tag, false, requeueNow) }
 
-// NackAll implements broker.Consumer.
+// NackAll requeues every unsettled delivery, as Nack does. It implements broker.Consumer.
 func (c *consumer) NackAll() error { return c.settle("nack", ^uint64(0), true, requeueNow) }
 
 func requeueNow(at recordRef) { at.partition.requeue(at.offset, time.Now()) }

@@ -13,7 +13,8 @@ import (
 	"spillway/internal/broker"
 )
 
-// By default a share group starts at the latest offset when its first member joins.
+// The group config that makes a share group start at the earliest offset. By default, it would skip
+// the records that were produced before its first member joined.
 const (
 	settingOffsetReset = "share.auto.offset.reset"
 	offsetEarliest     = "earliest"
@@ -62,7 +63,7 @@ func (c *adminConn) alterGroupConfigs(ctx context.Context, undo bool, groups ...
 const (
 	// shareFeature is the feature flag that enables share groups.
 	shareFeature = "share.version"
-	// consumerGroupHint is the fix when share groups cannot be used.
+	// consumerGroupHint is the advice in errors when share groups cannot be used.
 	consumerGroupHint = "use kafka.group consumer"
 )
 

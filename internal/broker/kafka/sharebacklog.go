@@ -40,7 +40,7 @@ func (c *adminConn) shareOffsets(ctx context.Context, group string) (all kadm.Sh
 	if err == nil {
 		all, err = groups[group].Offsets, groups[group].Err
 	}
-	if partitionErr := all.Error(); err == nil && partitionErr != nil { // the coordinator got this error from the partition leader
+	if partitionErr := all.Error(); err == nil && partitionErr != nil { // the coordinator passes on the partition leader's error, so treat it as a retriable leader problem
 		err = fmt.Errorf("%w: %w", kerr.LeaderNotAvailable, partitionErr)
 	}
 	if errors.Is(err, kerr.GroupIDNotFound) {
@@ -50,14 +50,15 @@ func (c *adminConn) shareOffsets(ctx context.Context, group string) (all kadm.Sh
 }
 
 // applyShareOffset removes from the backlog what a share group has finished. The group reports its
-// lag and a start offset, which may be stale until the next acknowledgement. So with a lag of 0,
-// the partition is finished up to endBefore, its end offset before the group was queried.
+// lag and a start offset. The start offset may be stale until the next acknowledgement, so a lag of
+// 0 takes precedence: the partition is then finished up to endBefore, which was its end offset
+// before the group was queried.
 func (b *backlog) applyShareOffset(offset *kadm.ShareOffset, endBefore int64) {
 	b.from = max(b.from, offset.StartOffset)
 	switch {
 	case offset.Lag == 0:
 		b.from = max(b.from, endBefore)
-	case offset.Lag > 0: // negative until the first acknowledgement
+	case offset.Lag > 0: // the lag is negative (unknown) until the first acknowledgement
 		b.finishedCount = max(0, b.to-b.from-offset.Lag)
 	}
 }

@@ -24,7 +24,7 @@ type shareConsumer struct {
 	*consumerBase
 	memberID      string
 	topicID       [16]byte
-	leaders       map[int32]int32 // leader by partition
+	leaders       map[int32]int32 // node id of each partition's leader
 	left          chan struct{}   // closed after leaving the group cleanly
 	heartbeatCtx  context.Context // cancelled when the consumer leaves the group
 	stopHeartbeat context.CancelFunc
@@ -41,10 +41,10 @@ func (d *Driver) openShareConsumer(ctx context.Context, name string, l *layout, 
 		consumerBase: d.newConsumerBase(l, q, o), memberID: memberID(), leaders: map[int32]int32{}, left: make(chan struct{}), state: newShareState(o.Prefetch, q.DeliveryLimit()),
 	}
 	s.heartbeatCtx, s.stopHeartbeat = context.WithCancel(s.conn.ctx)
-	if err := s.conn.open(ctx, name, kgo.ConnIdleTimeout(2*d.config.Lease+time.Minute), kgo.WithHooks(fetchThrottle{d.observed})); err != nil { // closing an idle connection would release all locks
+	if err := s.conn.open(ctx, name, kgo.ConnIdleTimeout(2*d.config.Lease+time.Minute), kgo.WithHooks(fetchThrottle{d.observed})); err != nil { // the connection must outlast idle periods, because closing it releases all record locks
 		return nil, err
 	}
-	if err := s.loadMetadata(ctx); err != nil { // joining would create the group even for a deleted topic
+	if err := s.loadMetadata(ctx); err != nil { // checked first, because joining would create the group even for a deleted topic
 		s.conn.close()
 		return nil, apiError(fmt.Sprintf("describe topic %q", q.topic), err)
 	}
@@ -106,8 +106,8 @@ func (s *shareConsumer) run() {
 	s.shutdown(s)
 }
 
-// ackPause keeps a consumer that cannot fetch from spinning on acks whose broker is unknown. It
-// never delays a fetch.
+// ackPause is how long a consumer that cannot fetch waits before it sends pending acks. Without it,
+// run would spin on an ack for whose broker it has no session. It never delays a fetch.
 const ackPause = 5 * time.Millisecond
 
 // awaitWork waits until there are acknowledgements to send, capacity for more records, or locks to
@@ -150,7 +150,8 @@ func (s *shareConsumer) addSessions(sessions []*shareSession) []*shareSession {
 	return sessions
 }
 
-// snapshot returns the shutdown flags and takes the records due for local redelivery.
+// snapshot returns the shutdown flags, and takes the records that are due for redelivery after a
+// failed copy (see shareState.retryLater).
 func (s *shareConsumer) snapshot() (cancelled, closing bool, due []*acquiredRecord) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -160,7 +161,8 @@ func (s *shareConsumer) snapshot() (cancelled, closing bool, due []*acquiredReco
 	return s.cancelled, s.closing, due
 }
 
-// dispatch delivers acquired records to the worker, or copies those over a delivery limit.
+// dispatch delivers acquired records to the worker, and republishes those that have been delivered
+// too often (see shareState.accept).
 func (s *shareConsumer) dispatch(acquired []*acquiredRecord) {
 	if len(acquired) == 0 {
 		return
@@ -184,7 +186,7 @@ func (s *shareConsumer) Ack(tag uint64, multiple bool) error {
 // which increases its delivery count.
 func (s *shareConsumer) Nack(tag uint64) error { return s.settle("nack", tag, false, s.release) }
 
-// NackAll implements broker.Consumer.
+// NackAll releases every unsettled record, as Nack does. It implements broker.Consumer.
 func (s *shareConsumer) NackAll() error { return s.settle("nack", ^uint64(0), true, s.release) }
 
 func (s *shareConsumer) release(rec *acquiredRecord) { s.state.settle(rec, ackRelease) }

@@ -125,8 +125,9 @@ func (s *shareConsumer) leave(sessions []*shareSession) {
 	<-s.conn.ctx.Done()
 }
 
-// tolerate returns nil for a retriable partition error that has lasted less than electionTimeout,
-// and err otherwise.
+// tolerate returns nil, after a short pause, for a retriable partition error that has lasted less
+// than electionTimeout. Otherwise it returns err. A change of leader is not tolerated, because the
+// consumer loads the leaders only when it opens.
 func (s *shareConsumer) tolerate(err error) error {
 	switch {
 	case err == nil:

@@ -19,7 +19,7 @@ type shareState struct {
 
 	open     broker.Unsettled[*acquiredRecord] // held by the worker
 	all      map[*acquiredRecord]struct{}      // all unsettled records, including those being copied or awaiting redelivery
-	retrying []*acquiredRecord                 // awaiting local redelivery after a failed copy
+	retrying []*acquiredRecord                 // to be redelivered by this consumer after a failed copy
 	settled  []*acquiredRecord                 // acknowledgement not yet sent
 	inFlight []*acquiredRecord                 // acknowledgement in flight
 }
@@ -54,7 +54,8 @@ const (
 	// record. Clusters allow no higher value by default.
 	maxDeliveryCount = 10
 	// copyAfterDeliveries is the delivery count above which a record is replaced by a fresh copy,
-	// so that it never reaches maxDeliveryCount. The margin is for consumers that die.
+	// so that it never reaches maxDeliveryCount. The margin allows for consumers that die before
+	// they make the copy.
 	copyAfterDeliveries = maxDeliveryCount / 2
 )
 
@@ -115,8 +116,8 @@ func (s *shareState) takeDue(now time.Time) (due []*acquiredRecord) {
 	return due
 }
 
-// retryLater schedules local redelivery of a record whose copy failed. Releasing it instead would
-// soon exhaust its delivery count.
+// retryLater keeps a record whose copy failed, so that this consumer tries it again at due.
+// Releasing it to the broker instead would soon exhaust its delivery count.
 func (s *shareState) retryLater(r *acquiredRecord, due time.Time) {
 	r.due = due
 	if r.toParking {

@@ -8,8 +8,8 @@ import (
 	"spillway/internal/broker"
 )
 
-// slot is an entry in a publisher's window, with the buffers for its record. The next message
-// reuses them, so that a publish does not allocate.
+// slot is the place of one in-flight message in a publisher's window, with the buffers for its
+// record. The next message reuses them, so that a publish does not allocate.
 type slot struct {
 	recordWriter
 	record      *kgo.Record

@@ -20,7 +20,7 @@ type throttle struct {
 	stopped bool
 }
 
-// OnBrokerThrottle implements kgo.HookBrokerThrottle.
+// OnBrokerThrottle starts or extends a pause. It implements kgo.HookBrokerThrottle.
 func (t *throttle) OnBrokerThrottle(_ kgo.BrokerMetadata, pause time.Duration, _ bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -65,7 +65,7 @@ func (t *throttle) unblock() {
 // fetchThrottle sums the pauses that a quota imposes on consumers.
 type fetchThrottle struct{ *observed }
 
-// OnBrokerThrottle implements kgo.HookBrokerThrottle.
+// OnBrokerThrottle adds a pause to the total. It implements kgo.HookBrokerThrottle.
 func (t fetchThrottle) OnBrokerThrottle(_ kgo.BrokerMetadata, pause time.Duration, _ bool) {
 	t.fetchThrottled.Add(int64(pause))
 }

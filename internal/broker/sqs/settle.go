@@ -15,13 +15,15 @@ import (
 	"spillway/internal/broker/admin"
 )
 
-// change sets a message's visibility timeout, in whole seconds; 0 requeues it.
+// change is a new visibility timeout for a message, in whole seconds. The message is redelivered
+// when that expires, so 0 requeues it immediately.
 type change struct {
 	*message
 	timeout time.Duration
 }
 
-// Ack implements broker.Consumer. It does not wait for the server.
+// Ack deletes messages in the background, without waiting for the server. It implements
+// broker.Consumer.
 func (c *consumer) Ack(tag uint64, multiple bool) error {
 	return c.settle("ack", func() { c.deletes.add(c.remove(tag, multiple)...) })
 }
@@ -39,12 +41,13 @@ func (c *consumer) Reject(tag uint64, requeue bool) error {
 	return c.settle("reject", func() { c.parks.add(c.remove(tag, false)...) })
 }
 
-// Nack implements broker.Consumer. SQS counts every requeue towards the receive count.
+// Nack requeues a message. Unlike on RabbitMQ, that counts towards the delivery limit, because SQS
+// counts every receive. It implements broker.Consumer.
 func (c *consumer) Nack(tag uint64) error {
 	return c.settle("nack", func() { c.requeue(tag, false) })
 }
 
-// NackAll implements broker.Consumer.
+// NackAll requeues every unsettled message. It implements broker.Consumer.
 func (c *consumer) NackAll() error { return c.settle("nack", c.requeueAll) }
 
 func (c *consumer) settle(what string, how func()) error {
@@ -88,8 +91,8 @@ func (c *consumer) renew() {
 	}
 }
 
-// change applies visibility changes. It retries for one visibility timeout, after which another
-// consumer has the messages.
+// change sends visibility changes to SQS. It retries for one visibility timeout, after which SQS
+// has made the messages available to other consumers anyway.
 func (c *consumer) change(batch []change) {
 	c.endIfFatal(c.client.changeVisibility(c.ctx, c.queue, c.lease, batch))
 }
@@ -135,7 +138,7 @@ func (c *consumer) endIfFatal(err error) {
 	}
 }
 
-// parkPause is the redelivery delay of a message that could not be parked.
+// parkPause is the delay before a message that could not be parked is redelivered.
 const parkPause = time.Second
 
 // park copies messages to the parking queue and deletes those whose copy is confirmed. The others

@@ -83,14 +83,14 @@ func (b board) build() (dashboard.Dashboard, error) {
 		}
 	}
 	built, err := d.Build()
-	finish(&built)
+	adjustSDKOutput(&built)
 	return built, err
 }
 
-// finish gives the panels stable ids for links. It moves the dashboard links and the fault toggle
+// adjustSDKOutput gives the panels stable ids for links. It moves the dashboard links and the fault toggle
 // out of the menu in which the SDK's builders hide them, and removes SDK defaults that Grafana's
 // schema lacks.
-func finish(d *dashboard.Dashboard) {
+func adjustSDKOutput(d *dashboard.Dashboard) {
 	for i, p := range d.Panels {
 		if p.RowPanel != nil {
 			p.RowPanel.Id = uint32(i + 1)
@@ -127,7 +127,7 @@ func (b board) variables(source common.DataSourceRef) []cog.Builder[dashboard.Va
 	if b.multiRun {
 		run = query("runs", "Runs", ids, dashboard.VariableSortAlphabeticalDesc).Multi(true).IncludeAll(true)
 	}
-	all := []cog.Builder[dashboard.VariableModel]{
+	vars := []cog.Builder[dashboard.VariableModel]{
 		dashboard.NewDatasourceVariableBuilder("datasource").Label("Prometheus").Type("prometheus"),
 		query("profile", "Profile", "label_values(spillway_build_info, profile)", dashboard.VariableSortAlphabeticalAsc).
 			IncludeAll(true).AllValue(".*"),
@@ -136,10 +136,10 @@ func (b board) variables(source common.DataSourceRef) []cog.Builder[dashboard.Va
 		run,
 	}
 	if b.hasInstances {
-		all = append(all, query("instance", "Instance", `label_values(spillway_instance_messages_total{run_id="$run"}, instance)`,
+		vars = append(vars, query("instance", "Instance", `label_values(spillway_instance_messages_total{run_id="$run"}, instance)`,
 			dashboard.VariableSortNaturalAsc).Multi(true).IncludeAll(true).AllValue(".*"))
 	}
-	return all
+	return vars
 }
 
 // faults returns the annotation that shades injected faults.

@@ -58,8 +58,8 @@ func traffic() []panel {
 			series: []series{
 				{"received, RabbitMQ", "sum(rate(rabbitmq_global_messages_received_total[$__rate_interval]))"},
 				{"confirmed, RabbitMQ", "sum(rate(rabbitmq_global_messages_confirmed_total[$__rate_interval]))"},
-				{"sent, run", perSecond("spillway_publishes_total{@}")},
-				{"confirmed, run", perSecond(`spillway_publish_outcomes_total{@,outcome="confirmed"}`)},
+				{"sent, run", peakRate("spillway_publishes_total{@}")},
+				{"confirmed, run", peakRate(`spillway_publish_outcomes_total{@,outcome="confirmed"}`)},
 			},
 		},
 		graph{
@@ -67,9 +67,9 @@ func traffic() []panel {
 			description: "A redelivery is a message that the broker has delivered before.",
 			series: []series{
 				{"delivered, RabbitMQ", "sum(rate(rabbitmq_global_messages_delivered_total[$__rate_interval]))"},
-				{"delivered, run", perSecond("spillway_deliveries_total{@}")},
-				{"redelivered, run", perSecond(`spillway_deliveries_total{@,redelivered="true"}`)},
-				{"acked, run", perSecond("spillway_acks_total{@}")},
+				{"delivered, run", peakRate("spillway_deliveries_total{@}")},
+				{"redelivered, run", peakRate(`spillway_deliveries_total{@,redelivered="true"}`)},
+				{"acked, run", peakRate("spillway_acks_total{@}")},
 			},
 		},
 		graph{
@@ -83,9 +83,9 @@ func traffic() []panel {
 			},
 		},
 		graph{
-			title: "Unconfirmed publishes", axis: "messages per second", unit: units.Short, limit: 1,
+			title: "Unconfirmed publishes", axis: "messages per second", unit: units.Short, criticalLevel: 1,
 			description: "Returned: the message was unroutable. Nacked: the broker rejected it. Unknown: the connection closed before the confirm.",
-			series:      []series{{"{{outcome}}", perSecond(`spillway_publish_outcomes_total{@,outcome=~"returned|nacked|unknown"}`, "outcome")}},
+			series:      []series{{"{{outcome}}", peakRate(`spillway_publish_outcomes_total{@,outcome=~"returned|nacked|unknown"}`, "outcome")}},
 		},
 	}
 }
@@ -93,7 +93,7 @@ func traffic() []panel {
 func connections() []panel {
 	return []panel{
 		graph{
-			title: "Alarms and blocked connections", axis: "1 for an alarm; connections", unit: units.Short, limit: 1,
+			title: "Alarms and blocked connections", axis: "1 for an alarm; connections", unit: units.Short, criticalLevel: 1,
 			description: "During an alarm, RabbitMQ stops reading from publishing connections.",
 			series: []series{
 				{"memory alarm, RabbitMQ", "max(max_over_time(rabbitmq_alarms_memory_used_watermark[$__rate_interval]))"},

@@ -14,7 +14,7 @@ func inboxAndDatabase() board {
 		description: "Handler activity and PostgreSQL statistics. The statistics cover the entire server or database, as each panel states.",
 		rows: []row{
 			{"Handlers", handlers()},
-			{"PostgreSQL", server()},
+			{"PostgreSQL", postgresPanels()},
 			{"Outbox and retention", outboxAndRetention()},
 		},
 	}
@@ -39,7 +39,7 @@ func handlers() []panel {
 			series: []series{
 				{"{{state}}", `max by (state) (max_over_time(spillway_pool_connections{@,state!="other"}[$__interval]))`},
 				{"limit", "max(max_over_time(spillway_pool_limit_connections{@}[$__interval]))"},
-				{"waiting handlers", perSecond("spillway_pool_wait_seconds_total{@}")},
+				{"waiting handlers", peakRate("spillway_pool_wait_seconds_total{@}")},
 			},
 		},
 		graph{
@@ -51,22 +51,22 @@ func handlers() []panel {
 	}
 }
 
-func server() []panel {
+func postgresPanels() []panel {
 	return []panel{
 		graph{
 			title: "Write-ahead log", axis: "bytes per second", unit: units.BytesPerSecondIEC,
 			requiredSeries: databaseStatsSeries, noDataText: ownWorkersOnly,
 			description: "WAL written by the entire server. Spikes after a checkpoint are full-page images.",
-			series:      []series{{"WAL", perSecond("spillway_postgres_wal_bytes_total{@}")}},
+			series:      []series{{"WAL", peakRate("spillway_postgres_wal_bytes_total{@}")}},
 		},
 		graph{
 			title: "Commits", axis: "commits per second", unit: units.Short,
 			requiredSeries: databaseStatsSeries, noDataText: ownWorkersOnly,
 			description: "Commits in the entire database.",
-			series:      []series{{"commits", perSecond("spillway_postgres_commits_total{@}")}},
+			series:      []series{{"commits", peakRate("spillway_postgres_commits_total{@}")}},
 		},
 		graph{
-			title: "Sessions waiting for a lock", axis: "sessions", unit: units.Short, limit: 5,
+			title: "Sessions waiting for a lock", axis: "sessions", unit: units.Short, criticalLevel: 5,
 			requiredSeries: databaseStatsSeries, noDataText: ownWorkersOnly,
 			description: "Only the run's sessions are counted. If more than a few keep waiting, there is a hot row, or an open transaction holds a lock.",
 			series:      []series{{"waiting", "max(max_over_time(spillway_postgres_lock_waits{@}[$__interval]))"}},
@@ -98,7 +98,7 @@ func outboxAndRetention() []panel {
 		graph{
 			title: "Expired inbox claims", axis: "claims per second", unit: units.Short,
 			description: "Claims deleted by the inbox's retention. A message that is redelivered after its claim was deleted is applied again.",
-			series:      []series{{"expired", perSecond("spillway_inbox_forgotten_total{@}")}},
+			series:      []series{{"expired", peakRate("spillway_inbox_forgotten_total{@}")}},
 		},
 	}
 }

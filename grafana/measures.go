@@ -36,7 +36,7 @@ func verdictNames() []valueName {
 // verdictOf returns a query that encodes the verdict as a number: an index into verdictNames. runs
 // is a selector without its closing brace, and aggregate is as for encodeOneHot.
 func verdictOf(aggregate, runs string) string {
-	return oneOf(aggregate, "spillway_verdict"+runs, "verdict", "pass", "fail", "invalid")
+	return encodeOneHot(aggregate, "spillway_verdict"+runs, "verdict", "pass", "fail", "invalid")
 }
 
 // zeroIsGood colours a count of messages that should be 0.

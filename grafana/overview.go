@@ -9,7 +9,7 @@ func overview() board {
 		description:  "One spillway run: its verdict and four measures, then its time series. Red marks are faults. In a long range, each point is the peak of its step.",
 		hasInstances: true,
 		rows: []row{
-			{"Result", append(headline(), details()...)},
+			{"Result", append(headline(), detailStats()...)},
 			{"The four measures over time", []panel{ages(), latencies(), stormSize(), inboxThroughput()}},
 			{"Load", []panel{
 				throughput(),
@@ -36,39 +36,39 @@ const audited = "(max(last_over_time(spillway_verdict{@}[$__range])) > 0)"
 // headline returns the stat panels of the verdict and the four headline metrics.
 func headline() []panel {
 	panels := []panel{statPanel{
-		title: "Verdict", width: narrowWidth, expr: verdictOf("max", "{@"), names: verdictNames(),
+		title: "Verdict", width: narrowWidth, expr: verdictOf("max", "{@"), valueNames: verdictNames(),
 		description: "Available after the audit. Invalid means that the measurement cannot be trusted.",
 	}}
 	for _, m := range measures() {
 		panels = append(panels, statPanel{
-			title: m.title, unit: m.unit, expr: "max(" + final(m.metric+"{@}") + ")",
+			title: m.title, unit: m.unit, expr: "max(" + lastInRange(m.metric+"{@}") + ")",
 			description: m.description + " As in result.json; unknown before the audit, and if the run did not measure it.",
 		})
 	}
 	return panels
 }
 
-func details() []panel {
+func detailStats() []panel {
 	return []panel{
 		statPanel{
 			title: "Phase", width: narrowWidth,
-			expr:        "6 * " + audited + " or " + oneOf("max", "spillway_phase{@", "phase", "warm-up", "load", "drain", "redrive", "audit"),
+			expr:        "6 * " + audited + " or " + encodeOneHot("max", "spillway_phase{@", "phase", "warm-up", "load", "drain", "redrive", "audit"),
 			description: "The latest phase. Rates are meaningful during the load; no new messages are offered during the drain.",
-			names: []valueName{
+			valueNames: []valueName{
 				{"starting", "text"}, {"warm-up", "text"}, {"load", "blue"}, {"drain", "text"}, {"redrive", "text"}, {"audit", "text"}, {"finished", "text"},
 			},
 		},
 		statPanel{
 			title: "Lost or duplicated", thresholds: zeroIsGood(),
 			description: "Messages that the audit found lost, applied twice, or claimed without an effect. This includes those that the profile declares as expected.",
-			expr: "sum(max by (entry) (" + final(`spillway_account_messages{@,entry=~"lost|duplicate_effects|missing_effects"}`) + "))" +
-				" and max(" + final(`spillway_account_messages{@,entry="lost"}`) + ") and " + audited,
+			expr: "sum(max by (entry) (" + lastInRange(`spillway_account_messages{@,entry=~"lost|duplicate_effects|missing_effects"}`) + "))" +
+				" and max(" + lastInRange(`spillway_account_messages{@,entry="lost"}`) + ") and " + audited,
 		},
 		statPanel{
 			title: "Parked", thresholds: []threshold{{"green", 0}, {"orange", 1}},
 			description: "Messages that the audit found in the parking lot; they need manual review. Before the audit, this counts park operations, and " +
 				"a message whose delivery was not acked in time is parked twice.",
-			expr: "(max(" + final(`spillway_account_messages{@,entry="parked"}`) + ") and " + audited + ") or sum(" + final("spillway_parked_total{@}") + ") > 0",
+			expr: "(max(" + lastInRange(`spillway_account_messages{@,entry="parked"}`) + ") and " + audited + ") or sum(" + lastInRange("spillway_parked_total{@}") + ") > 0",
 		},
 		statPanel{
 			title: "Acceptance p99, entire run", unit: units.Seconds,
@@ -78,7 +78,7 @@ func details() []panel {
 		statPanel{
 			title: "Amplification", unit: units.Short, thresholds: []threshold{{"green", 0}, {"orange", 1.5}, {"red", 3}},
 			description: "Deliveries per distinct message so far. 1 means no retries.",
-			expr:        amplification(final),
+			expr:        amplification(lastInRange),
 		},
 	}
 }
@@ -115,10 +115,10 @@ func throughput() panel {
 		description: "Target is the rate of the load shape, and offered is the rate of messages that became due. Goodput counts first-time effects; if it is lower, messages are queueing or being retried.",
 		series: []series{
 			{"target", "sum(max_over_time(spillway_offered_messages_per_second{@}[$__interval]))"},
-			{"offered", perSecond("spillway_arrivals_total{@}")},
-			{"confirmed", perSecond(`spillway_publish_outcomes_total{@,outcome="confirmed"}`)},
-			{"goodput", perSecond(`spillway_handled_total{@,result="applied"}`)},
-			{"shed", perSecond("spillway_shed_total{@}")},
+			{"offered", peakRate("spillway_arrivals_total{@}")},
+			{"confirmed", peakRate(`spillway_publish_outcomes_total{@,outcome="confirmed"}`)},
+			{"goodput", peakRate(`spillway_handled_total{@,result="applied"}`)},
+			{"shed", peakRate("spillway_shed_total{@}")},
 		},
 	}
 }
@@ -179,7 +179,7 @@ func parkingRate() panel {
 	return graph{
 		title: "Parking rate", axis: "messages per second", unit: units.Short, stacked: true,
 		description: "Messages that workers gave up on, by reason. They need manual review.",
-		series:      []series{{"{{reason}}", perSecond(`spillway_parked_total{@,reason!="other"}`, "reason")}},
+		series:      []series{{"{{reason}}", peakRate(`spillway_parked_total{@,reason!="other"}`, "reason")}},
 	}
 }
 
@@ -190,7 +190,7 @@ func stormSize() panel {
 		series: []series{
 			{"waiting in tiers", "sum(max_over_time(spillway_retry_debt_messages{@}[$__interval]))"},
 			{"returns per second", "max(" + peak("spillway_retry_storm_per_second{@}") + ")"},
-			{"arrivals per second", perSecond("spillway_arrivals_total{@}")},
+			{"arrivals per second", peakRate("spillway_arrivals_total{@}")},
 		},
 	}
 }
@@ -200,7 +200,7 @@ func inboxThroughput() panel {
 		title: "Inbox throughput over time", axis: "messages per second", unit: units.Short, stacked: true,
 		description: "Handler results. Applied and refused are final, duplicates are skipped, and the others are retried or parked.",
 		series: []series{
-			{"{{result}}", perSecond(`spillway_handled_total{@,result!="other"}`, "result")},
+			{"{{result}}", peakRate(`spillway_handled_total{@,result!="other"}`, "result")},
 		},
 	}
 }
@@ -220,10 +220,10 @@ func account() panel {
 	return table{
 		title: "Message account", width: graphWidth, sortBy: "Messages",
 		description: "As in result.json; empty until the audit is done. docs/measurement.md explains how the entries add up.",
-		labels:      []heading{{label: "entry", title: "Entry"}},
+		labels:      []labelColumn{{label: "entry", title: "Entry"}},
 		columns: []column{{
 			title: "Messages", unit: allDigits,
-			expr: "max by (entry) (" + final(`spillway_account_messages{@,entry!="other"}`) + ") and on () " + audited,
+			expr: "max by (entry) (" + lastInRange(`spillway_account_messages{@,entry!="other"}`) + ") and on () " + audited,
 		}},
 	}
 }
@@ -234,12 +234,12 @@ func byInstance() []panel {
 		graph{
 			title: "Messages by instance", axis: "messages per second", unit: units.Short,
 			description: "Arrivals at publishing instances, and deliveries to worker instances. Instances with the same role should have similar rates.",
-			series:      []series{{"{{instance}}", perSecond(`spillway_instance_messages_total{@,instance=~"$instance"}`, "instance")}},
+			series:      []series{{"{{instance}}", peakRate(`spillway_instance_messages_total{@,instance=~"$instance"}`, "instance")}},
 		},
 		graph{
 			title: "CPU usage", axis: "CPU cores", unit: units.Short,
 			description: "CPU cores used by each instance, excluding the lead.",
-			series:      []series{{"{{instance}}", perSecond(`spillway_instance_cpu_seconds_total{@,instance=~"$instance"}`, "instance")}},
+			series:      []series{{"{{instance}}", peakRate(`spillway_instance_cpu_seconds_total{@,instance=~"$instance"}`, "instance")}},
 		},
 		graph{
 			title: "Mean schedule lag by instance", axis: "lag, seconds", unit: units.Seconds,

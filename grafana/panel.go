@@ -35,7 +35,7 @@ type graph struct {
 	axis           string // title of the axis, with its unit in words
 	unit           string // a constant of package units
 	stacked        bool
-	limit          float64 // critical threshold, drawn as a line; 0 for none
+	criticalLevel  float64 // critical threshold, drawn as a line; 0 for none
 	noDataText     string  // text that replaces "No data" and gives the reason
 	requiredSeries string  // optional selector; the graph is empty unless this series was ever above 0
 	series         []series
@@ -63,13 +63,13 @@ func (g graph) build(source common.DataSourceRef) cog.Builder[dashboard.Panel] {
 	if g.stacked {
 		p.Stacking(common.NewStackingConfigBuilder().Mode(common.StackingModeNormal)).FillOpacity(40)
 	}
-	if g.limit > 0 {
-		p.Thresholds(thresholds(threshold{"green", 0}, threshold{"red", g.limit})).
+	if g.criticalLevel > 0 {
+		p.Thresholds(thresholds(threshold{"green", 0}, threshold{"red", g.criticalLevel})).
 			ThresholdsStyle(common.NewGraphThresholdsStyleConfigBuilder().Mode(common.GraphThresholdsStyleModeDashed))
 	}
 	for i, s := range g.series {
 		if g.requiredSeries != "" {
-			s.expr = ifEver(g.requiredSeries, s.expr)
+			s.expr = ifEverPositive(g.requiredSeries, s.expr)
 		}
 		p.WithTarget(rangeQuery(source, i, s))
 	}
@@ -85,7 +85,7 @@ type statPanel struct {
 	width       uint32 // in grid cells; 0 means statWidth
 	expr        string
 	thresholds  []threshold // colour thresholds; nil for a single colour
-	names       []valueName // shown instead of the values 0, 1, 2, ...
+	valueNames  []valueName // shown instead of the values 0, 1, 2, ...
 }
 
 // threshold is the value from which a colour applies. The first one also covers all lower values.
@@ -105,8 +105,8 @@ func (n statPanel) build(source common.DataSourceRef) cog.Builder[dashboard.Pane
 		GraphMode(common.BigValueGraphModeNone).ColorMode(common.BigValueColorModeValue).Orientation(common.VizOrientationAuto).
 		WithTarget(query(source, 0, series{n.title, n.expr}).Instant()).
 		Thresholds(neutralBelow(n.thresholds))
-	if len(n.names) > 0 {
-		p.Mappings([]dashboard.ValueMapping{mapping(n.names)})
+	if len(n.valueNames) > 0 {
+		p.Mappings([]dashboard.ValueMapping{mapping(n.valueNames)})
 	}
 	return p
 }

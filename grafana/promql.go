@@ -11,16 +11,16 @@ import (
 // steps. It also repeats the last sample for five minutes if the series has no staleness marker, as
 // in a backfilled run.
 
-// final is the last sample in the dashboard's range, for an instant query.
-func final(selector string) string { return "last_over_time(" + selector + "[$__range])" }
+// lastInRange is the last sample in the dashboard's range, for an instant query.
+func lastInRange(selector string) string { return "last_over_time(" + selector + "[$__range])" }
 
 // peak is the highest sample of each step.
 func peak(selector string) string { return "max_over_time(" + selector + "[$__interval])" }
 
-// perSecond is the highest rate of a counter in each step, summed over all of its series or grouped
+// peakRate is the highest rate of a counter in each step, summed over all of its series or grouped
 // by the given labels. The mean of a step would show a run of one minute at a tenth of its rate
 // when a step is ten minutes.
-func perSecond(selector string, by ...string) string {
+func peakRate(selector string, by ...string) string {
 	return fmt.Sprintf("max_over_time(%s(rate(%s[4s]))[$__interval:%s])", sumBy(by), selector, minStep)
 }
 
@@ -37,18 +37,18 @@ func sumBy(labels []string) string {
 	return "sum by (" + strings.Join(labels, ", ") + ") "
 }
 
-// ifEver is expr for a run in which the selected series was ever above 0, and empty for other runs.
-func ifEver(selector, expr string) string {
+// ifEverPositive is expr for a run in which the selected series was ever above 0, and empty for other runs.
+func ifEverPositive(selector, expr string) string {
 	return fmt.Sprintf("(%s) and on () max(max_over_time(%s[$__range] @ end())) > 0", expr, selector)
 }
 
-// oneOf turns a gauge with one series for each label value, of which at most one ends at 1, into a
+// encodeOneHot turns a gauge with one series for each label value, of which at most one ends at 1, into a
 // single number: 1 for the first of values, 2 for the second, and so on, or 0 for none. selector
 // lacks its closing brace, and aggregate is an operator with its grouping, such as "max".
-func oneOf(aggregate, selector, label string, values ...string) string {
+func encodeOneHot(aggregate, selector, label string, values ...string) string {
 	terms := make([]string, len(values))
 	for i, v := range values {
-		terms[i] = fmt.Sprintf("%d * %s(%s)", i+1, aggregate, final(fmt.Sprintf("%s,%s=%q}", selector, label, v)))
+		terms[i] = fmt.Sprintf("%d * %s(%s)", i+1, aggregate, lastInRange(fmt.Sprintf("%s,%s=%q}", selector, label, v)))
 	}
 	return strings.Join(terms, " + ")
 }
@@ -74,5 +74,5 @@ func countRate(metric string) string {
 // quantileOfRun is a quantile of all samples so far.
 func quantileOfRun(q float64, metric string) string {
 	return fmt.Sprintf("histogram_quantile(%[1]v, sum(%[2]s)) or histogram_quantile(%[1]v, sum by (le) (%[3]s))",
-		q, final(metric+"{@}"), final(metric+"_bucket{@}"))
+		q, lastInRange(metric+"{@}"), lastInRange(metric+"_bucket{@}"))
 }

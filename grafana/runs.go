@@ -22,7 +22,7 @@ func sideBySide() board {
 			{"Speed", []panel{
 				perRunGraph("Goodput", "messages per second", units.Short,
 					"First-time effects. If goodput is below the offered rate, messages are queueing or being retried.",
-					perSecond("spillway_handled_total"+selectedRuns+`,result="applied"}`, runLabels)),
+					peakRate("spillway_handled_total"+selectedRuns+`,result="applied"}`, runLabels)),
 				perRunGraph("Confirm p99", "latency, seconds", units.Seconds,
 					"The time from a publish to its confirm, over the run so far.", quantilePerRun(0.99, "spillway_confirm_latency_seconds")),
 				perRunGraph("Acceptance p99", "latency, seconds", units.Seconds,
@@ -45,22 +45,22 @@ func sideBySide() board {
 	}
 }
 
-// perRun is an aggregation that keeps a run's own labels, whatever they are. It drops those that
+// maxPerRun is an aggregation that keeps a run's own labels, whatever they are. It drops those that
 // the scrape adds and those that only some metrics have, so that all of a run's values have equal
 // labels, and a table merges them into one row.
-const perRun = "max without (job, instance, verdict, entry, version, revision, goversion) "
+const maxPerRun = "max without (job, instance, verdict, entry, version, revision, goversion) "
 
 // finalPerRun is the final value of a gauge for each run. matchers is empty or begins with a comma.
 func finalPerRun(metric, matchers string) string {
-	return perRun + "(" + final(metric+selectedRuns+matchers+"}") + ")"
+	return maxPerRun + "(" + lastInRange(metric+selectedRuns+matchers+"}") + ")"
 }
 
 const finishedAt = "spillway_result_finished_timestamp_seconds"
 
 func results() panel {
-	verdict := verdictOf(perRun, selectedRuns)
+	verdict := verdictOf(maxPerRun, selectedRuns)
 	columns := []column{{
-		title: "Verdict", unit: allDigits, names: verdictNames(),
+		title: "Verdict", unit: allDigits, valueNames: verdictNames(),
 		expr: verdict + " or 0 * " + finalPerRun("spillway_build_info", ""), // a run without a verdict has a row, too
 	}}
 	for _, m := range measures() {
@@ -69,7 +69,7 @@ func results() panel {
 	return table{
 		title: "Runs", width: gridWidth, sortBy: "Run",
 		description: "A row for each run, as in its result.json. The run's id links to its overview.",
-		labels: []heading{
+		labels: []labelColumn{
 			{"run_id", "Run", "/d/spillway-run-overview?var-run=${__value.raw}&${datasource:queryparam}&${__url_time_range}"},
 			{label: "profile", title: "Profile"}, {label: "broker", title: "Broker"},
 			{label: "label_command", title: "Command"}, {label: "label_settings", title: "Settings"}, {label: "label_commit", title: "Commit"},
@@ -92,7 +92,7 @@ func trend() []panel {
 	}
 	var panels []panel
 	for _, m := range measures() {
-		panels = append(panels, bars{
+		panels = append(panels, barChart{
 			title: m.title + " by commit", unit: m.unit, label: "commit", noDataText: "No run has --label commit=...",
 			description: m.description + " Median of the runs with the same commit, profile, broker and settings, in the order of their first runs.",
 			height:      "quantile by (commit) (0.5, " + byCommit(m.metric) + ")",
@@ -106,8 +106,8 @@ func trend() []panel {
 const runLabels = "broker, run_id, label_settings"
 
 // perRunGraph is a graph with a line for each run.
-func perRunGraph(title, axis, unit, about, expr string) panel {
-	return graph{title: title, axis: axis, unit: unit, description: about, series: []series{{"{{broker}}, {{run_id}} {{label_settings}}", expr}}}
+func perRunGraph(title, axis, unit, description, expr string) panel {
+	return graph{title: title, axis: axis, unit: unit, description: description, series: []series{{"{{broker}}, {{run_id}} {{label_settings}}", expr}}}
 }
 
 // peakPerRun sums the peaks of each run's series. matchers is empty or begins with a comma.

@@ -25,9 +25,9 @@ func stormSizes() []panel {
 			title: "Retry returns and arrivals", axis: "messages per second", unit: units.Short,
 			description: "A return rate above the arrival rate is a retry storm. If it persists after the fault, it is self-sustaining.",
 			series: []series{
-				{"arrivals", perSecond("spillway_arrivals_total{@}")},
+				{"arrivals", peakRate("spillway_arrivals_total{@}")},
 				{"returns", "max(" + peak("spillway_retry_storm_per_second{@}") + ")"},
-				{"goodput", perSecond(`spillway_handled_total{@,result="applied"}`)},
+				{"goodput", peakRate(`spillway_handled_total{@,result="applied"}`)},
 			},
 		},
 		graph{
@@ -36,7 +36,7 @@ func stormSizes() []panel {
 			series:      []series{{"debt", "sum(max_over_time(spillway_retry_debt_messages{@}[$__interval]))"}},
 		},
 		graph{
-			title: "Amplification", axis: "deliveries per message", unit: units.Short, limit: 3,
+			title: "Amplification", axis: "deliveries per message", unit: units.Short, criticalLevel: 3,
 			description: "Deliveries per distinct message and publishes per arrival, over the run so far.",
 			series: []series{
 				{"deliveries", amplification(peak)},
@@ -65,22 +65,22 @@ func delaysAndCauses() []panel {
 			title: "Failures by class", axis: "handler calls per second", unit: units.Short, stacked: true,
 			requiredSeries: handlerErrors, noDataText: noHandlerErrors,
 			description: "Transient and unknown errors are retried; permanent ones are parked immediately.",
-			series:      []series{{"{{result}}", perSecond(handlerErrors, "result")}},
+			series:      []series{{"{{result}}", peakRate(handlerErrors, "result")}},
 		},
 		graph{
 			title: "Retries scheduled by tier", axis: "messages per second", unit: units.Short, stacked: true,
 			description: "Retry publishes that the broker has confirmed.",
-			series:      []series{{"{{tier}}", perSecond(`spillway_retries_total{@,tier!="other"}`, "tier")}},
+			series:      []series{{"{{tier}}", peakRate(`spillway_retries_total{@,tier!="other"}`, "tier")}},
 		},
 		graph{
-			title: "Parked, by reason", axis: "messages parked", unit: units.Short, stacked: true, limit: 1,
+			title: "Parked, by reason", axis: "messages parked", unit: units.Short, stacked: true, criticalLevel: 1,
 			description: "An exhausted retry budget points to the consumer, and bad data to the producer. A message that is parked again counts again.",
 			series:      []series{{"{{reason}}", "sum by (reason) (max_over_time(spillway_parked_total{@}[$__interval])) > 0"}},
 		},
 		graph{
-			title: "Unconfirmed retry and parking publishes", axis: "publishes per second", unit: units.Short, limit: 1,
+			title: "Unconfirmed retry and parking publishes", axis: "publishes per second", unit: units.Short, criticalLevel: 1,
 			description: "Workers' publishes to retry tiers and the parking lot that were not confirmed. Returned or nacked publishes mean that dead-lettering itself is broken.",
-			series:      []series{{"{{outcome}}", perSecond(`spillway_worker_publish_outcomes_total{@,outcome=~"returned|nacked|unknown"}`, "outcome")}},
+			series:      []series{{"{{outcome}}", peakRate(`spillway_worker_publish_outcomes_total{@,outcome=~"returned|nacked|unknown"}`, "outcome")}},
 		},
 	}
 }

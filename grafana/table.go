@@ -15,20 +15,20 @@ type table struct {
 	title       string
 	description string
 	width       uint32
-	labels      []heading
+	labels      []labelColumn
 	columns     []column
 	sortBy      string // title of the column that orders the rows, descending
 }
 
-// heading is a column that shows the values of a label. If link is set, its cells link to that URL.
-type heading struct{ label, title, link string }
+// labelColumn is a column that shows the values of a label. If link is set, its cells link to that URL.
+type labelColumn struct{ label, title, link string }
 
 // column is a column that shows the result of a query. thresholds and valueNames work as in a
 // statPanel.
 type column struct {
 	title, unit, expr string
 	thresholds        []threshold
-	names             []valueName
+	valueNames        []valueName
 }
 
 func (t table) build(source common.DataSourceRef) cog.Builder[dashboard.Panel] {
@@ -56,27 +56,27 @@ func (t table) build(source common.DataSourceRef) cog.Builder[dashboard.Panel] {
 
 func (c column) properties() []dashboard.DynamicConfigValue {
 	levels, _ := neutralBelow(c.thresholds).Build() // cannot fail for these values
-	all := []dashboard.DynamicConfigValue{
+	props := []dashboard.DynamicConfigValue{
 		{Id: "unit", Value: c.unit},
 		{Id: "noValue", Value: unknown},
 		{Id: "thresholds", Value: levels},
 		{Id: "custom.cellOptions", Value: map[string]string{"type": "color-text"}},
 	}
-	if len(c.names) > 0 {
-		all = append(all, dashboard.DynamicConfigValue{Id: "mappings", Value: []dashboard.ValueMapping{mapping(c.names)}})
+	if len(c.valueNames) > 0 {
+		props = append(props, dashboard.DynamicConfigValue{Id: "mappings", Value: []dashboard.ValueMapping{mapping(c.valueNames)}})
 	}
-	return all
+	return props
 }
 
-// bars has a bar for each value of a label.
-type bars struct {
+// barChart has a bar for each value of a label.
+type barChart struct {
 	title, description, unit string
 	label                    string
 	height, order            string // instant queries, grouped by label: the bars' heights, and their sort key from left to right
 	noDataText               string // as in graph
 }
 
-func (b bars) build(source common.DataSourceRef) cog.Builder[dashboard.Panel] {
+func (b barChart) build(source common.DataSourceRef) cog.Builder[dashboard.Panel] {
 	return barchart.NewPanelBuilder().Title(b.title).Description(b.description).Datasource(source).Height(graphHeight).Span(graphWidth).
 		Unit(b.unit).NoValue(b.noDataText).AxisSoftMin(0).XField(b.label).XTickLabelRotation(-45).XTickLabelMaxLength(12).
 		Orientation(common.VizOrientationVertical).Tooltip(tooltip()).

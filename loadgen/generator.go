@@ -65,18 +65,18 @@ type Generator struct {
 
 // New returns a generator, or an error for an unknown arrival process.
 func New(cfg Config) (*Generator, error) {
-	schedule, err := cfg.process()
+	schedule, err := cfg.newSchedule()
 	if err != nil {
 		return nil, err
 	}
 	return &Generator{cfg: cfg, schedule: schedule, stopped: make(chan struct{}), walked: make(chan struct{})}, nil
 }
 
-func (c *Config) process() (arrival.Process, error) {
+func (c *Config) newSchedule() (arrival.Process, error) {
 	return arrival.FromShape(c.Shape, c.Arrivals, c.Seed)
 }
 
-func (c *Config) alarm() rawio.Alarm {
+func (c *Config) newAlarm() rawio.Alarm {
 	if c.Alarm == nil {
 		return nil
 	}
@@ -140,7 +140,7 @@ func (g *Generator) offerAll(ctx context.Context) {
 	if !g.waitForStart(ctx) {
 		return
 	}
-	pacer := newPacer(g.cfg.Base, g.stopped, g.cfg.alarm())
+	pacer := newPacer(g.cfg.Base, g.stopped, g.cfg.newAlarm())
 	defer pacer.close()
 	for seq := g.firstSeq; ; seq++ {
 		due, more := g.schedule.Next()

@@ -84,7 +84,7 @@ func TestEveryArrivalOfTheScheduleIsOfferedOnceAtItsInstant(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				b := newBench(t, event.NewClock(), kind, sinks)
 				must.Do(t, b.Run(t.Context()))
-				process := must.Get(b.cfg.process())(t)
+				process := must.Get(b.cfg.newSchedule())(t)
 				for seq := range 1000 {
 					due, _ := process.Next()
 					due += 500 * time.Millisecond

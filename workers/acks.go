@@ -54,25 +54,25 @@ type earlyAck struct {
 	done chan struct{}
 }
 
-// ackNow asks the session goroutine (see session) to ack a delivery, and returns when the ack has
+// requestEarlyAck asks the session goroutine (see session) to ack a delivery, and returns when the ack has
 // been sent or the channel has ended. It runs in a handler goroutine.
-func (s *session) ackNow(channel context.Context, tag uint64, seq int64) {
+func (s *session) requestEarlyAck(channelCtx context.Context, tag uint64, seq int64) {
 	req := earlyAck{tag, seq, make(chan struct{})}
 	select {
 	case s.earlyAcks <- req:
-	case <-channel.Done():
+	case <-channelCtx.Done():
 		return
 	}
 	select {
 	case <-req.done:
-		s.flushAcks() // waits here, not in the session goroutine, so that the acks of several handlers can go in one request
-	case <-channel.Done():
+		s.awaitAcksSent() // waits here, not in the session goroutine, so that the acks of several handlers can go in one request
+	case <-channelCtx.Done():
 	}
 }
 
-// ackEarly serves a request from requestEarlyAck. It reports the message as at risk of loss
+// serveEarlyAck serves a request from requestEarlyAck. It reports the message as at risk of loss
 // (Risked), because the broker forgets it before its work is committed.
-func (s *session) ackEarly(req earlyAck) {
+func (s *session) serveEarlyAck(req earlyAck) {
 	if s.acks.remove(req.tag) {
 		s.service.cfg.Observer.Risked(req.seq, s.service.cfg.Base.Now())
 		s.ack(req.tag, false, 1)
@@ -80,9 +80,9 @@ func (s *session) ackEarly(req earlyAck) {
 	close(req.done)
 }
 
-// flushAcks waits until the acks have reached the broker, if the driver sends them in the
+// awaitAcksSent waits until the acks have reached the broker, if the driver sends them in the
 // background. Otherwise an early ack could arrive after the work is done, and not be early at all.
-func (s *session) flushAcks() {
+func (s *session) awaitAcksSent() {
 	if consumer, ok := s.consumer.(broker.AckFlusher); ok {
 		_ = consumer.FlushAcks() // the driver retries a failed ack, or ends the channel
 	}
@@ -129,9 +129,9 @@ func (a *acks) remove(tag uint64) bool {
 	return true
 }
 
-// prefix removes the finished deliveries that precede the oldest unfinished one, and returns their
+// takeFinishedPrefix removes the finished deliveries that precede the oldest unfinished one, and returns their
 // last tag and their number, which may be 0.
-func (a *acks) prefix() (upTo uint64, n int) {
+func (a *acks) takeFinishedPrefix() (upTo uint64, n int) {
 	for n < len(a.open) && a.open[n].finished {
 		upTo = a.open[n].tag
 		n++
@@ -145,10 +145,10 @@ func (a *acks) prefix() (upTo uint64, n int) {
 	return upTo, n
 }
 
-// remaining removes and returns the tags of all finished deliveries. After takeFinishedPrefix,
+// takeFinished removes and returns the tags of all finished deliveries. After takeFinishedPrefix,
 // those are the ones behind an unfinished delivery. They are acked individually, so that one slow
 // handler does not hold up their acks.
-func (a *acks) remaining() []uint64 {
+func (a *acks) takeFinished() []uint64 {
 	if a.finished == 0 {
 		return nil
 	}

@@ -20,19 +20,19 @@ func TestOnlyContiguousFinishedTagsAreAckedTogether(t *testing.T) {
 	a := delivered(1, 2, 3, 4, 5)
 	a.finish(2)
 	a.finish(3)
-	if tag, n := a.prefix(); n != 0 {
+	if tag, n := a.takeFinishedPrefix(); n != 0 {
 		t.Fatalf("acked up to %d past the unfinished first delivery", tag)
 	}
 	a.finish(1)
-	if tag, n := a.prefix(); tag != 3 || n != 3 {
+	if tag, n := a.takeFinishedPrefix(); tag != 3 || n != 3 {
 		t.Fatalf("prefix %d of %d, want 3 of 3", tag, n)
 	}
 	a.finish(5)
-	if tags := a.remaining(); !slices.Equal(tags, []uint64{5}) {
+	if tags := a.takeFinished(); !slices.Equal(tags, []uint64{5}) {
 		t.Fatalf("stragglers %v, want 5", tags)
 	}
 	a.finish(4)
-	if tag, n := a.prefix(); tag != 4 || n != 1 {
+	if tag, n := a.takeFinishedPrefix(); tag != 4 || n != 1 {
 		t.Fatalf("prefix %d of %d, want 4 of 1", tag, n)
 	}
 	if len(a.open) != 0 || a.finished != 0 {
@@ -49,7 +49,7 @@ func TestADeliverySettledInAnotherWayIsForgotten(t *testing.T) {
 	a.remove(2)
 	a.remove(9)
 	a.finish(9)
-	if tag, n := a.prefix(); tag != 3 || n != 1 || a.finished != 0 {
+	if tag, n := a.takeFinishedPrefix(); tag != 3 || n != 1 || a.finished != 0 {
 		t.Fatalf("prefix %d of %d with %d finished, want 3 of 1 and none", tag, n, a.finished)
 	}
 }
@@ -78,14 +78,14 @@ func TestEveryDeliveryIsAckedOnce(t *testing.T) {
 			}
 			switch r.IntN(3) {
 			case 0:
-				upTo, n := a.prefix()
+				upTo, n := a.takeFinishedPrefix()
 				for _, open := range slices.Sorted(maps.Keys(model)) {
 					if n > 0 && open <= upTo {
 						settle(open)
 					}
 				}
 			case 1:
-				for _, straggler := range a.remaining() {
+				for _, straggler := range a.takeFinished() {
 					settle(straggler)
 				}
 			}
@@ -106,7 +106,7 @@ func BenchmarkAcks(b *testing.B) {
 		a.deliver(tag)
 		a.finish(tag)
 		if a.finished == 100 {
-			a.prefix()
+			a.takeFinishedPrefix()
 		}
 	}
 }

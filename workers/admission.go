@@ -37,16 +37,16 @@ func newAdmission(cfg *Config) *admission {
 		a.breaker = breaker.New(*cfg.Breaker)
 	}
 	if s := cfg.Limit; s != nil {
-		a.permits = &permits{limit: scale.NewLimit(*s), seen: Concurrency{Min: s.Min, Max: s.Min, Now: s.Min}}
+		a.permits = &permits{limit: scale.NewLimit(*s), observedRange: Concurrency{Min: s.Min, Max: s.Min, Now: s.Min}}
 	}
 	return a
 }
 
 // permits counts the running handlers against an adaptive limit.
 type permits struct {
-	limit *scale.Limit
-	inUse int
-	seen  Concurrency
+	limit         *scale.Limit
+	inUse         int
+	observedRange Concurrency
 }
 
 // Concurrency holds the lowest and highest values that the adaptive limit has had so far, and its
@@ -67,7 +67,7 @@ func (p *permits) release(started, now time.Duration, h health) {
 	}
 	p.inUse--
 	v := p.limit.Value()
-	p.seen = Concurrency{Min: min(p.seen.Min, v), Max: max(p.seen.Max, v), Now: v}
+	p.observedRange = Concurrency{Min: min(p.observedRange.Min, v), Max: max(p.observedRange.Max, v), Now: v}
 }
 
 // permit is the permission to run one handler. The holder calls release once.
@@ -169,14 +169,14 @@ func (p permit) release(h health) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	now := a.base.Now()
-	opened := a.permits != nil
+	wakeWaiters := a.permits != nil
 	if a.permits != nil {
 		a.permits.release(p.started, now, h)
 	}
 	if a.breaker != nil {
-		opened = a.updateBreaker(p.ticket, h, now) || opened
+		wakeWaiters = a.updateBreaker(p.ticket, h, now) || wakeWaiters
 	}
-	if opened {
+	if wakeWaiters {
 		close(a.changed)
 		a.changed = make(chan struct{})
 	}
@@ -202,7 +202,7 @@ func (a *admission) concurrency() Concurrency {
 	if a.permits == nil {
 		return Concurrency{}
 	}
-	return a.permits.seen.withDeprecated()
+	return a.permits.observedRange.withDeprecated()
 }
 
 // reportState notifies the observer if the breaker's state has changed. The caller holds the lock.

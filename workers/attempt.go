@@ -19,22 +19,22 @@ import (
 // attempt runs one delivery through admission and the handler, and returns its settlement. With
 // in-place retries it makes several attempts. hardStopCtx is cancelled by a hard stop, and
 // channelCtx when the delivery's channel ends. beforeCommit may be nil.
-func (s *Service) attempt(abort, channel context.Context, d *broker.Delivery, commit func()) settlement {
+func (s *Service) attempt(hardStopCtx, channelCtx context.Context, d *broker.Delivery, beforeCommit func()) settlement {
 	for {
-		if how := s.attemptOnce(abort, channel, d, commit); how != inPlace {
-			return how
+		if settleAs := s.attemptOnce(hardStopCtx, channelCtx, d, beforeCommit); settleAs != inPlace {
+			return settleAs
 		}
 		d.Headers.Retries++
 	}
 }
 
-func (s *Service) attemptOnce(abort, channel context.Context, d *broker.Delivery, commit func()) settlement {
-	taken := s.cfg.Base.Now()
-	permit, err := s.admission.acquire(channel)
+func (s *Service) attemptOnce(hardStopCtx, channelCtx context.Context, d *broker.Delivery, beforeCommit func()) settlement {
+	dequeuedAt := s.cfg.Base.Now()
+	permit, err := s.admission.acquire(channelCtx)
 	if err != nil {
-		return s.notAdmitted(d, taken)
+		return s.notAdmitted(d, dequeuedAt)
 	}
-	started := taken
+	started := dequeuedAt
 	if s.admission.canBlock() {
 		started = s.cfg.Base.Now()
 	}
@@ -43,13 +43,13 @@ func (s *Service) attemptOnce(abort, channel context.Context, d *broker.Delivery
 	}
 	// The handler continues when the channel ends. If it still commits, the inbox recognises the
 	// redelivery as a duplicate.
-	h := s.handle(inbox.BeforeCommit(abort, commit), d)
+	h := s.handle(inbox.BeforeCommit(hardStopCtx, beforeCommit), d)
 	finished := s.cfg.Base.Now()
 	permit.release(healthOf(h.result))
 	if h.crashed {
 		return requeue
 	}
-	if abort.Err() != nil && h.class != 0 {
+	if hardStopCtx.Err() != nil && h.class != 0 {
 		return release // interrupted by the hard stop, which does not count as an attempt
 	}
 	s.cfg.Observer.Handled(event.Handled{
@@ -58,24 +58,24 @@ func (s *Service) attemptOnce(abort, channel context.Context, d *broker.Delivery
 		Conflict: h.class == retry.Transient && postgres.NotSerializable(h.err),
 		Error:    errorText(h.err, d.MessageID),
 		Warmup:   s.cfg.Base.FromMicros(d.Headers.ScheduledAt) < s.cfg.MeasureFrom,
-		Redriven: d.Headers.RedrivenAt != 0, Admission: started - taken, PoolWait: h.poolWait, Database: h.databaseTime(finished),
+		Redriven: d.Headers.RedrivenAt != 0, Admission: started - dequeuedAt, PoolWait: h.poolWait, Database: h.databaseTime(finished),
 	})
 	if h.class == 0 {
 		s.callKillHook(AfterCommit, d.Headers.Seq)
 	}
-	return s.settle(channel, d, h)
+	return s.settle(channelCtx, d, h)
 }
 
 // notAdmitted releases a delivery whose channel ended before admission let it start, and reports
 // how long it waited for admission.
-func (s *Service) notAdmitted(d *broker.Delivery, taken time.Duration) settlement {
+func (s *Service) notAdmitted(d *broker.Delivery, dequeuedAt time.Duration) settlement {
 	if !s.admission.canBlock() {
 		return release
 	}
 	now, owner := s.cfg.Base.Now(), session{service: s}
 	event.Release(s.cfg.Observer, event.Released{
-		Seq: d.Headers.Seq, Attempt: d.Headers.Attempt(), Delivered: s.cfg.Base.Offset(d.ReceivedAt), At: now, Admission: now - taken,
-	}, owner.parkReason(d))
+		Seq: d.Headers.Seq, Attempt: d.Headers.Attempt(), Delivered: s.cfg.Base.Offset(d.ReceivedAt), At: now, Admission: now - dequeuedAt,
+	}, owner.brokerParkReason(d))
 	return releaseReported
 }
 
@@ -117,9 +117,9 @@ func (s *Service) handle(ctx context.Context, d *broker.Delivery) handled {
 	case s.cfg.HandlerTimeout == 0:
 		out = s.work(ctx, d, &order)
 	default:
-		bounded, cancel := context.WithTimeoutCause(ctx, s.cfg.HandlerTimeout, errHandlerTimeout)
+		handlerCtx, cancel := context.WithTimeoutCause(ctx, s.cfg.HandlerTimeout, errHandlerTimeout)
 		defer cancel()
-		out = s.work(bounded, d, &order)
+		out = s.work(handlerCtx, d, &order)
 	}
 	if out.class != 0 {
 		out.order = new(order) // copied so that order stays on the stack on the success path
@@ -162,16 +162,16 @@ func (s *Service) apply(ctx context.Context, d *broker.Delivery, o *envelope.Ord
 	c.MessageID, c.Seq, c.Instance = d.MessageID, d.Headers.Seq, d.Headers.Instance
 	c.SKU, c.Count = o.Data.SKU, o.Data.Count
 	c.OrderID, c.Version, c.CorrelationID = o.Aggregate.ID, o.Aggregate.Version, o.CorrelationID
-	var applying time.Duration
+	var calledAt time.Duration
 	if _, none := s.cfg.Inbox.(inbox.None); !none {
-		applying = s.cfg.Base.Now()
+		calledAt = s.cfg.Base.Now()
 	}
 	result, poolWait, err := inbox.ApplyTimed(ctx, s.cfg.Inbox, c)
 	h := handled{result: result}
 	if err != nil {
 		h = databaseFailure(err)
 	}
-	h.inboxCalledAt, h.poolWait = applying, poolWait
+	h.inboxCalledAt, h.poolWait = calledAt, poolWait
 	return h
 }
 
@@ -250,7 +250,7 @@ var (
 type Failing struct {
 	defaults  service.Shares
 	seed      uint64
-	window    atomic.Pointer[service.Shares]
+	override  atomic.Pointer[service.Shares]
 	simulated atomic.Int64
 }
 
@@ -260,10 +260,10 @@ func NewFailing(defaults service.Shares, seed uint64) *Failing {
 }
 
 // Open overrides the default shares until Close is called.
-func (f *Failing) Open(s service.Shares) { f.window.Store(&s) }
+func (f *Failing) Open(s service.Shares) { f.override.Store(&s) }
 
 // Close restores the default shares.
-func (f *Failing) Close() { f.window.Store(nil) }
+func (f *Failing) Close() { f.override.Store(nil) }
 
 // Simulated returns the number of attempts that the model has failed or refused so far. A run uses
 // it to check that a fault had an effect.
@@ -272,7 +272,7 @@ func (f *Failing) Simulated() int64 { return f.simulated.Load() }
 // draw returns the simulated result of one attempt.
 func (f *Failing) draw(seq int64, attempt int) service.SimulatedResult {
 	shares := f.defaults
-	if w := f.window.Load(); w != nil {
+	if w := f.override.Load(); w != nil {
 		shares = *w
 	}
 	result := service.Draw(shares, f.seed, seq, attempt)

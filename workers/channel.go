@@ -17,16 +17,16 @@ import (
 // field. Handlers receive deliveries from jobs and report to results. At most Prefetch deliveries
 // are dispatched at once, which is the capacity of jobs, so neither side ever blocks on a handover.
 type session struct {
-	service    *Service
-	consumer   broker.Consumer
-	stopping   <-chan struct{} // closed when the worker is to stop
-	acks       acks
-	jobs       chan *broker.Delivery
-	results    *results
-	earlyAcks  chan earlyAck
-	dispatched int                // deliveries that are queued in jobs or being handled
-	waiting    []*broker.Delivery // received, but with no room in jobs; this happens with early acks, since the broker's prefetch limit counts only unacked deliveries
-	ending     bool               // the worker is stopping, and waits for the last result
+	service      *Service
+	consumer     broker.Consumer
+	stopping     <-chan struct{} // closed when the worker is to stop
+	acks         acks
+	jobs         chan *broker.Delivery
+	results      *results
+	earlyAcks    chan earlyAck
+	dispatched   int                // deliveries that are queued in jobs or being handled
+	undispatched []*broker.Delivery // received, but with no room in jobs; this happens with early acks, since the broker's prefetch limit counts only unacked deliveries
+	ending       bool               // the worker is stopping, and waits for the last result
 }
 
 func newSession(s *Service, c broker.Consumer, stopping <-chan struct{}) *session {
@@ -42,37 +42,37 @@ const closeTimeout = 2 * time.Second
 // run serves the channel until it ends or a graceful stop completes. It waits for all of its
 // handlers before it returns. Cancelling ctx is a hard stop.
 func (s *session) run(ctx context.Context) {
-	channel, end := context.WithCancel(ctx)
-	defer end()
+	channelCtx, cancelChannel := context.WithCancel(ctx)
+	defer cancelChannel()
 	var handlers sync.WaitGroup
 	for range s.service.cfg.Concurrency {
-		handlers.Go(func() { s.handle(ctx, channel) })
+		handlers.Go(func() { s.runHandler(ctx, channelCtx) })
 	}
 	unwatch := context.AfterFunc(ctx, s.consumer.Abort) // a blocked socket must not outlive the hard stop
 	defer unwatch()
 
 	s.loop()
 
-	end()
+	cancelChannel()
 	close(s.jobs)
 	handlers.Wait()
-	s.releaseAll()
-	closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
+	s.reportAllReleased()
+	closeCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
 	defer cancel()
-	_ = s.consumer.Close(closing) // forced after the timeout; unsettled deliveries are requeued either way
+	_ = s.consumer.Close(closeCtx) // forced after the timeout; unsettled deliveries are requeued either way
 }
 
-// handle is the loop of one handler goroutine. Once the channel has ended, deliveries that are
+// runHandler is the loop of one handler goroutine. Once the channel has ended, deliveries that are
 // still in jobs are not started.
-func (s *session) handle(abort, channel context.Context) {
+func (s *session) runHandler(hardStopCtx, channelCtx context.Context) {
 	for d := range s.jobs {
-		how := s.service.attempt(abort, channel, d, s.beforeCommit(channel, d))
-		s.results.add(handlerResult{d, how}, s.jobs)
+		settleAs := s.service.attempt(hardStopCtx, channelCtx, d, s.beforeCommit(channelCtx, d))
+		s.results.add(handlerResult{d, settleAs}, s.jobs)
 	}
 }
 
 // beforeCommit returns the callback to run before a delivery's COMMIT, or nil.
-func (s *session) beforeCommit(channel context.Context, d *broker.Delivery) func() {
+func (s *session) beforeCommit(channelCtx context.Context, d *broker.Delivery) func() {
 	cfg := &s.service.cfg
 	if cfg.Ack != AckBeforeCommit && cfg.AtPoint == nil {
 		return nil
@@ -80,7 +80,7 @@ func (s *session) beforeCommit(channel context.Context, d *broker.Delivery) func
 	tag, seq := d.Tag, d.Headers.Seq // a batch may commit after its handler has timed out and d has been recycled
 	return func() {
 		if cfg.Ack == AckBeforeCommit {
-			s.ackNow(channel, tag, seq)
+			s.requestEarlyAck(channelCtx, tag, seq)
 		}
 		s.service.callKillHook(BeforeCommit, seq)
 	}
@@ -92,23 +92,23 @@ func (s *session) loop() {
 	ticker := time.Tick(s.service.cfg.AckInterval)
 	deliveries, stopping := s.consumer.Deliveries(), s.stopping
 	for {
-		more := deliveries
-		if len(s.waiting) > 0 { // backpressure: leave further deliveries with the broker
-			more = nil
+		incoming := deliveries
+		if len(s.undispatched) > 0 { // backpressure: leave further deliveries with the broker
+			incoming = nil
 		}
 		select {
-		case batch, open := <-more:
+		case batch, open := <-incoming:
 			if !open {
 				deliveries = nil
 			}
 			s.receive(batch)
-		case <-s.results.due:
+		case <-s.results.wakeup:
 			s.settleAll()
 		case req := <-s.earlyAcks:
-			s.ackEarly(req)
+			s.serveEarlyAck(req)
 		case <-ticker:
 			s.settleAll()
-			s.flush()
+			s.ackAllFinished()
 		case <-stopping:
 			stopping, s.ending = nil, true
 			s.dispatch()
@@ -117,8 +117,8 @@ func (s *session) loop() {
 			s.reportEnd()
 			return
 		}
-		if stopping == nil && deliveries == nil && s.dispatched+len(s.waiting) == 0 {
-			s.flush()
+		if stopping == nil && deliveries == nil && s.dispatched+len(s.undispatched) == 0 {
+			s.ackAllFinished()
 			return
 		}
 	}
@@ -127,103 +127,103 @@ func (s *session) loop() {
 // receive records deliveries and dispatches them to the handlers.
 func (s *session) receive(batch []*broker.Delivery) {
 	for _, d := range batch {
-		s.record(d)
+		s.recordDelivery(d)
 	}
-	s.waiting = append(s.waiting, batch...)
+	s.undispatched = append(s.undispatched, batch...)
 	if n := len(batch); n > 0 && s.service.cfg.Ack == AckOnDelivery {
 		s.ack(batch[n-1].Tag, true, n)
-		s.flushAcks()
+		s.awaitAcksSent()
 	}
 	s.dispatch()
 }
 
 // dispatch moves as many waiting deliveries to jobs as the prefetch allows.
 func (s *session) dispatch() {
-	n := min(len(s.waiting), cap(s.jobs)-s.dispatched)
-	for _, d := range s.waiting[:n] {
+	n := min(len(s.undispatched), cap(s.jobs)-s.dispatched)
+	for _, d := range s.undispatched[:n] {
 		s.jobs <- d
 	}
 	s.dispatched += n
-	s.waiting = append(s.waiting[:0], s.waiting[n:]...)
-	s.results.wakeWhenIdle(len(s.waiting) > 0 || s.ending, s.jobs)
+	s.undispatched = append(s.undispatched[:0], s.undispatched[n:]...)
+	s.results.wakeWhenIdle(len(s.undispatched) > 0 || s.ending, s.jobs)
 }
 
-// record reports a delivery to the observer, and tracks it for a later ack. With AckOnDelivery and
+// recordDelivery reports a delivery to the observer, and tracks it for a later ack. With AckOnDelivery and
 // AckAuto, it reports the message as at risk of loss (Risked) instead of tracking it, because the
 // broker forgets the message before it is handled.
-func (s *session) record(d *broker.Delivery) {
-	if own := s.service.cfg.Run; own != "" { // a message of another run gets no sequence number, so that it is not mistaken for one of ours
-		d.Headers.Seq = envelope.Sequence(own, &d.Headers, d.MessageID)
+func (s *session) recordDelivery(d *broker.Delivery) {
+	if runID := s.service.cfg.Run; runID != "" { // a message of another run gets no sequence number, so that it is not mistaken for one of ours
+		d.Headers.Seq = envelope.Sequence(runID, &d.Headers, d.MessageID)
 	}
-	at := s.service.cfg.Base.Offset(d.ReceivedAt)
-	e := event.Delivered{Seq: d.Headers.Seq, Redelivered: d.Redelivered, At: at, ParkedFor: s.parkReason(d)}
+	receivedAt := s.service.cfg.Base.Offset(d.ReceivedAt)
+	e := event.Delivered{Seq: d.Headers.Seq, Redelivered: d.Redelivered, At: receivedAt, ParkedFor: s.brokerParkReason(d)}
 	if s.service.cfg.RetryBy != RetryByCopy { // the broker requeues the original, so the attempt number comes from its count, not from the headers
 		d.Headers.Retries = max(d.Headers.Retries, d.Redeliveries())
 		e.DeliveryCount, e.AcquiredCount = d.DeliveryCount, d.AcquiredCount
 	}
 	e.Attempt = d.Headers.Attempt()
 	if h := &d.Headers; h.RetriedAt != 0 && !d.Redelivered {
-		left := s.service.cfg.Base.FromMicros(h.RetriedAt) + time.Duration(h.RetryDelay)*time.Microsecond
-		e.DelayError, e.HasDelayError = at-left, true
+		retryDue := s.service.cfg.Base.FromMicros(h.RetriedAt) + time.Duration(h.RetryDelay)*time.Microsecond
+		e.DelayError, e.HasDelayError = receivedAt-retryDue, true
 	}
 	s.service.cfg.Observer.Delivered(e)
 	switch s.service.cfg.Ack {
 	case AckAfterCommit, AckBeforeCommit:
 		s.acks.deliver(d.Tag)
 	case AckOnDelivery:
-		s.service.cfg.Observer.Risked(e.Seq, at)
+		s.service.cfg.Observer.Risked(e.Seq, receivedAt)
 	case AckAuto:
-		s.service.cfg.Observer.Risked(e.Seq, at)
-		s.service.cfg.Observer.Acked(1, at)
+		s.service.cfg.Observer.Risked(e.Seq, receivedAt)
+		s.service.cfg.Observer.Acked(1, receivedAt)
 	}
 }
 
 // settleAll settles the deliveries that handlers have finished, and dispatches more.
 func (s *session) settleAll() {
-	for _, v := range s.results.drain() {
+	for _, result := range s.results.drain() {
 		s.dispatched--
-		s.settle(v)
-		v.delivery.Recycle()
+		s.settle(result)
+		result.delivery.Recycle()
 	}
-	s.results.expect(s.service.cfg.AckBatch - s.acks.finished)
+	s.results.wakeWhenPending(s.service.cfg.AckBatch - s.acks.finished)
 	s.dispatch()
 }
 
 // settle carries out one handler's settlement.
-func (s *session) settle(v handlerResult) {
-	switch v.settlement {
+func (s *session) settle(result handlerResult) {
+	switch result.settlement {
 	case ack:
-		s.acks.finish(v.delivery.Tag)
+		s.acks.finish(result.delivery.Tag)
 		if s.acks.finished >= s.service.cfg.AckBatch {
-			s.flushPrefix()
+			s.ackFinishedPrefix()
 		}
 	case reject:
-		if s.acks.remove(v.delivery.Tag) {
-			_ = s.consumer.Reject(v.delivery.Tag, false) // an error ends the channel, which Done reports
+		if s.acks.remove(result.delivery.Tag) {
+			_ = s.consumer.Reject(result.delivery.Tag, false) // an error ends the channel, which Done reports
 		}
 	case requeue:
-		if s.acks.remove(v.delivery.Tag) {
-			_ = s.consumer.Reject(v.delivery.Tag, true) // an error ends the channel, as above
+		if s.acks.remove(result.delivery.Tag) {
+			_ = s.consumer.Reject(result.delivery.Tag, true) // an error ends the channel, as above
 		}
-		s.reportReleased(v.delivery)
+		s.reportReleased(result.delivery)
 	case requeueRetry:
-		if s.acks.remove(v.delivery.Tag) {
-			s.requeueForRetry(v.delivery.Tag)
+		if s.acks.remove(result.delivery.Tag) {
+			s.requeueForRetry(result.delivery.Tag)
 		}
-		if why := s.parkReason(v.delivery); why != "" { // reported as a retry, but the broker will park it instead
-			s.service.cfg.Observer.Parked(event.Parked{Seq: v.delivery.Headers.Seq, Reason: why, At: s.service.cfg.Base.Now(), ByBroker: true})
+		if reason := s.brokerParkReason(result.delivery); reason != "" { // reported as a retry, but the broker will park it instead
+			s.service.cfg.Observer.Parked(event.Parked{Seq: result.delivery.Headers.Seq, Reason: reason, At: s.service.cfg.Base.Now(), ByBroker: true})
 		}
 	case release: // stays unacked until the channel ends
-		s.reportReleased(v.delivery)
+		s.reportReleased(result.delivery)
 	}
 }
 
-// parkReason predicts whether the broker will park the message if this delivery returns to its
+// brokerParkReason predicts whether the broker will park the message if this delivery returns to its
 // queue. It returns the reason if the message has reached the delivery limit, and otherwise "".
 //
 // The limit does not apply with an early ack (any Ack but AckAfterCommit), after which the broker
 // has nothing to requeue, or with RetryByNack, because the broker does not count nacks.
-func (s *session) parkReason(d *broker.Delivery) string {
+func (s *session) brokerParkReason(d *broker.Delivery) string {
 	cfg := &s.service.cfg
 	if cfg.DeliveryLimit == 0 || d.DeliveryCount < cfg.DeliveryLimit || cfg.Ack != AckAfterCommit || cfg.RetryBy == RetryByNack {
 		return ""
@@ -235,7 +235,7 @@ func (s *session) reportReleased(d *broker.Delivery) {
 	base := s.service.cfg.Base
 	event.Release(s.service.cfg.Observer, event.Released{
 		Seq: d.Headers.Seq, Attempt: d.Headers.Attempt(), Delivered: base.Offset(d.ReceivedAt), At: base.Now(),
-	}, s.parkReason(d))
+	}, s.brokerParkReason(d))
 }
 
 // requeueForRetry returns one delivery to its queue. An error ends the channel, which Done reports.
@@ -247,23 +247,23 @@ func (s *session) requeueForRetry(tag uint64) {
 	_ = s.consumer.Reject(tag, true)
 }
 
-func (s *session) flushPrefix() {
-	if tag, n := s.acks.prefix(); n > 0 {
+func (s *session) ackFinishedPrefix() {
+	if tag, n := s.acks.takeFinishedPrefix(); n > 0 {
 		s.ack(tag, n > 1, n)
 	}
 }
 
-// flush acks all finished deliveries: those before the oldest unfinished one with a single ack, and
+// ackAllFinished acks all finished deliveries: those before the oldest unfinished one with a single ack, and
 // the others one by one.
-func (s *session) flush() {
+func (s *session) ackAllFinished() {
 	if s.acks.finished == 0 {
 		return
 	}
-	s.flushPrefix()
-	for _, tag := range s.acks.remaining() {
+	s.ackFinishedPrefix()
+	for _, tag := range s.acks.takeFinished() {
 		s.ack(tag, false, 1)
 	}
-	s.results.expect(s.service.cfg.AckBatch)
+	s.results.wakeWhenPending(s.service.cfg.AckBatch)
 }
 
 func (s *session) ack(tag uint64, multiple bool, n int) {
@@ -278,14 +278,14 @@ func (s *session) reportEnd() {
 	}
 }
 
-// releaseAll reports the deliveries that return to the queue when the channel closes.
-func (s *session) releaseAll() {
-	for _, d := range s.waiting { // never dispatched
+// reportAllReleased reports the deliveries that return to the queue when the channel closes.
+func (s *session) reportAllReleased() {
+	for _, d := range s.undispatched { // never dispatched
 		s.reportReleased(d)
 	}
-	for _, v := range s.results.drain() {
-		if v.settlement == release {
-			s.reportReleased(v.delivery)
+	for _, result := range s.results.drain() {
+		if result.settlement == release {
+			s.reportReleased(result.delivery)
 		}
 	}
 }

@@ -19,11 +19,11 @@ import (
 // publishing connections, and acks must still get through. At very high retry rates, this
 // connection becomes the bottleneck. It is safe for concurrent use.
 type republisher struct {
-	base     *event.Clock
-	observer event.WorkObserver
-	links    event.LinkObserver
-	producer *broker.Producer
-	next     atomic.Uint64
+	base      *event.Clock
+	observer  event.WorkObserver
+	links     event.LinkObserver
+	producer  *broker.Producer
+	lastToken atomic.Uint64
 
 	mu      sync.Mutex
 	waiting map[uint64]chan broker.Settlement // one channel per in-flight publish, so at most one per handler
@@ -34,9 +34,9 @@ func newRepublisher(cfg *Config) *republisher {
 	window := min(max(cfg.Workers, cfg.MaxWorkers)*cfg.Concurrency, broker.MaxWindow)
 	r := &republisher{base: base, observer: cfg.Observer, links: links, waiting: map[uint64]chan broker.Settlement{}}
 	r.producer = broker.NewProducer(broker.ProducerConfig{
-		Driver: cfg.Driver, Name: "spillway-republisher", Window: window, Backoff: broker.Reconnect, Settled: r.settled,
+		Driver: cfg.Driver, Name: "spillway-republisher", Window: window, Backoff: broker.ReconnectBackoff, Settled: r.settled,
 		Flow:        event.Flow{Links: links, Clock: base, Role: "republisher"},
-		OnConnState: func(why error) { links.ConnChanged(event.ConnStateOf("republisher", name, base.Now(), why)) },
+		OnConnState: func(err error) { links.ConnChanged(event.ConnStateOf("republisher", name, base.Now(), err)) },
 		Reconnected: func() { links.Reconnected("republisher", base.Now()) },
 	})
 	return r
@@ -49,7 +49,7 @@ func (r *republisher) run(ctx context.Context) error { return r.producer.Run(ctx
 func (r *republisher) publish(ctx context.Context, timeout time.Duration, m *broker.Message) broker.Settlement {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	token := r.next.Add(1)
+	token := r.lastToken.Add(1)
 	result := make(chan broker.Settlement, 1) // buffered so that settled never blocks
 	r.mu.Lock()
 	r.waiting[token] = result
@@ -114,7 +114,7 @@ var republishBackoff = broker.Backoff{Min: 50 * time.Millisecond, Max: 5 * time.
 
 // publishCopy publishes a copy until the broker confirms it, and returns the time of the confirm.
 // It returns false if the original's channel ends first.
-func (s *Service) publishCopy(ctx context.Context, m *broker.Message) (at time.Duration, ok bool) {
+func (s *Service) publishCopy(ctx context.Context, m *broker.Message) (confirmedAt time.Duration, ok bool) {
 	for tries := 0; ; tries++ {
 		m.Headers.RetriedAt = s.cfg.Base.Micros(s.cfg.Base.Now())
 		if result := s.republisher.publish(ctx, s.cfg.RetryPublishTimeout, m); result.Outcome == broker.Confirmed {

@@ -17,27 +17,29 @@ type handlerResult struct {
 // an ack, or when handlers are idle and it has deliveries for them. Other results wait until its
 // next tick, when it flushes partial batches. It is safe for concurrent use.
 type results struct {
-	due chan struct{} // wakes the session goroutine; capacity 1
+	wakeup chan struct{} // wakes the session goroutine; capacity 1
 
-	mu        sync.Mutex // guards the next three fields
-	pending   []handlerResult
-	batchSize int  // number of pending results at which the session goroutine is woken
-	idle      bool // wake the session goroutine when handlers run out of work
+	mu            sync.Mutex // guards the next three fields
+	pending       []handlerResult
+	wakeThreshold int  // number of pending results at which the session goroutine is woken
+	wakeOnIdle    bool // wake the session goroutine when handlers run out of work
 
 	drained []handlerResult // owned by the session goroutine until its next drain
 }
 
-func newResults(batch int) *results { return &results{due: make(chan struct{}, 1), batchSize: batch} }
+func newResults(batch int) *results {
+	return &results{wakeup: make(chan struct{}, 1), wakeThreshold: batch}
+}
 
 // add buffers a result, and wakes the session goroutine if necessary. It checks whether jobs is
 // empty only after it has added the result, so that the wake-up that wakeWhenIdle asked for cannot
 // be missed.
-func (r *results) add(one handlerResult, jobs <-chan *broker.Delivery) {
+func (r *results) add(result handlerResult, jobs <-chan *broker.Delivery) {
 	r.mu.Lock()
-	r.pending = append(r.pending, one)
-	due := one.settlement != ack || len(r.pending) >= r.batchSize || r.idle && len(jobs) == 0
+	r.pending = append(r.pending, result)
+	shouldWake := result.settlement != ack || len(r.pending) >= r.wakeThreshold || r.wakeOnIdle && len(jobs) == 0
 	r.mu.Unlock()
-	if due {
+	if shouldWake {
 		r.wake()
 	}
 }
@@ -51,32 +53,32 @@ func (r *results) drain() []handlerResult {
 	return r.drained
 }
 
-// expect asks for the session goroutine to be woken once n results are pending. The caller passes
+// wakeWhenPending asks for the session goroutine to be woken once n results are pending. The caller passes
 // the number that the current ack batch still lacks.
-func (r *results) expect(n int) {
+func (r *results) wakeWhenPending(n int) {
 	r.mu.Lock()
-	r.batchSize = max(1, n)
-	due := len(r.pending) >= r.batchSize
+	r.wakeThreshold = max(1, n)
+	shouldWake := len(r.pending) >= r.wakeThreshold
 	r.mu.Unlock()
-	if due {
+	if shouldWake {
 		r.wake()
 	}
 }
 
 // wakeWhenIdle sets whether to wake the session goroutine when handlers run out of work.
-func (r *results) wakeWhenIdle(idle bool, jobs <-chan *broker.Delivery) {
+func (r *results) wakeWhenIdle(enabled bool, jobs <-chan *broker.Delivery) {
 	r.mu.Lock()
-	r.idle = idle
-	due := idle && len(r.pending) > 0 && len(jobs) == 0
+	r.wakeOnIdle = enabled
+	shouldWake := enabled && len(r.pending) > 0 && len(jobs) == 0
 	r.mu.Unlock()
-	if due {
+	if shouldWake {
 		r.wake()
 	}
 }
 
 func (r *results) wake() {
 	select {
-	case r.due <- struct{}{}:
+	case r.wakeup <- struct{}{}:
 	default: // a wake-up is already pending
 	}
 }

@@ -20,7 +20,7 @@ func TestTheOwnerIsWokenWhenThereIsSomethingToDo(t *testing.T) {
 	}{
 		"a part of a batch":                     {func(r *results) { r.add(acked, jobs) }, false},
 		"a whole batch":                         {func(r *results) { r.add(acked, jobs); r.add(acked, jobs) }, true},
-		"a batch with what the owner has":       {func(r *results) { r.expect(1) }, true},
+		"a batch with what the owner has":       {func(r *results) { r.wakeWhenPending(1) }, true},
 		"a delivery that is not to be acked":    {func(r *results) { r.add(rejected, jobs) }, true},
 		"handlers that have nothing to begin":   {func(r *results) { r.add(acked, nil) }, false},
 		"the same, and there is more for them":  {func(r *results) { r.wakeWhenIdle(true, jobs); r.add(acked, nil) }, true},
@@ -29,7 +29,7 @@ func TestTheOwnerIsWokenWhenThereIsSomethingToDo(t *testing.T) {
 		r := newResults(3)
 		r.add(acked, jobs)
 		row.last(r)
-		if got := len(r.due) == 1; got != row.want {
+		if got := len(r.wakeup) == 1; got != row.want {
 			t.Errorf("%s: woken %v, want %v", name, got, row.want)
 		}
 	}
@@ -46,10 +46,10 @@ func TestAWholeBatchIsAwaitedAfterAFlush(t *testing.T) {
 	s.dispatched = 4
 	result(1)
 	s.settleAll()
-	s.flush()
+	s.ackAllFinished()
 	for tag, woken := range []int{0, 0, 1} {
 		result(uint64(2 + tag))
-		if got := len(s.results.due); got != woken {
+		if got := len(s.results.wakeup); got != woken {
 			t.Errorf("after %d more the owner was woken %d times, want %d", tag+1, got, woken)
 		}
 	}
@@ -106,7 +106,7 @@ func TestEveryResultIsTakenOnceAndNoneIsLeft(t *testing.T) {
 			}
 			taken := 0
 			for taken < all {
-				<-r.due
+				<-r.wakeup
 				taken += len(r.drain())
 			}
 			if taken != all {

@@ -84,11 +84,11 @@ func (s *Service) settle(ctx context.Context, d *broker.Delivery, h handled) set
 // returnToBroker leaves the retry to the broker, which redelivers immediately or after its own
 // delay. With Sleep, the handler first waits for the delay; with InPlace, it then retries the
 // message itself.
-func (s *Service) returnToBroker(ctx context.Context, d *broker.Delivery, h handled, to retry.Decision) settlement {
+func (s *Service) returnToBroker(ctx context.Context, d *broker.Delivery, h handled, decision retry.Decision) settlement {
 	s.cfg.Observer.Retried(event.Retried{
-		Seq: d.Headers.Seq, Attempt: d.Headers.Attempt(), Tier: to.Tier, Delay: to.Delay, Class: h.class.String(), At: s.cfg.Base.Now(),
+		Seq: d.Headers.Seq, Attempt: d.Headers.Attempt(), Tier: decision.Tier, Delay: decision.Delay, Class: h.class.String(), At: s.cfg.Base.Now(),
 	})
-	if s.cfg.Sleep && !broker.Wait(ctx, to.Delay) {
+	if s.cfg.Sleep && !broker.Wait(ctx, decision.Delay) {
 		return release
 	}
 	if s.cfg.InPlace {
@@ -116,15 +116,15 @@ func (s *Service) failure(d *broker.Delivery, h handled) retry.Failure {
 // counted from its first wait, and how long it has waited so far. An event that lacks more than
 // WaitLimits.Ahead predecessors may not wait at all.
 func (s *Service) waitLimits(d *broker.Delivery, err error, now time.Duration) (until, waited time.Duration) {
-	p := s.cfg.WaitLimits
-	if gap, ok := errors.AsType[*inbox.GapError](err); ok && gap.Missing() > p.Ahead {
+	limits := s.cfg.WaitLimits
+	if gap, ok := errors.AsType[*inbox.GapError](err); ok && gap.Missing() > limits.Ahead {
 		return now, 0
 	}
 	if d.Headers.WaitingSince == 0 {
-		return now + p.Wait, 0
+		return now + limits.Wait, 0
 	}
 	since := s.cfg.Base.FromMicros(d.Headers.WaitingSince)
-	return since + p.Wait, now - since
+	return since + limits.Wait, now - since
 }
 
 // budgetStart returns the time from which a message's age counts towards retry.Budget.MaxAge: when
@@ -162,38 +162,38 @@ func deadlineOf(d *broker.Delivery) int64 {
 	}
 }
 
-func (s *Service) retry(ctx context.Context, d *broker.Delivery, h handled, to retry.Decision) settlement {
+func (s *Service) retry(ctx context.Context, d *broker.Delivery, h handled, decision retry.Decision) settlement {
 	m := s.copyOf(d, h)
-	m.Exchange, m.RoutingKey = s.cfg.Routes.RetryExchange, to.Key
+	m.Exchange, m.RoutingKey = s.cfg.Routes.RetryExchange, decision.Key
 	s.countRetry(&m.Headers, h.class)
-	m.Headers.RetryDelay = to.Delay.Microseconds()
+	m.Headers.RetryDelay = decision.Delay.Microseconds()
 	if s.cfg.Expire {
-		m.Expiration = to.Delay
+		m.Expiration = decision.Delay
 	}
-	at, ok := s.publishCopy(ctx, &m)
+	confirmedAt, ok := s.publishCopy(ctx, &m)
 	if !ok {
 		return release
 	}
 	s.cfg.Observer.Retried(event.Retried{
-		Seq: d.Headers.Seq, Attempt: d.Headers.Attempt(), Tier: to.Tier, Delay: to.Delay, Class: h.class.String(), At: at,
+		Seq: d.Headers.Seq, Attempt: d.Headers.Attempt(), Tier: decision.Tier, Delay: decision.Delay, Class: h.class.String(), At: confirmedAt,
 	})
 	s.callKillHook(AfterRetry, d.Headers.Seq)
 	return ack
 }
 
-func (s *Service) park(ctx context.Context, d *broker.Delivery, h handled, to retry.Decision) settlement {
-	how, at := reject, s.cfg.Base.Now()
+func (s *Service) park(ctx context.Context, d *broker.Delivery, h handled, decision retry.Decision) settlement {
+	settleAs, parkedAt := reject, s.cfg.Base.Now()
 	if s.cfg.Park == ParkByPublish {
 		m := s.copyOf(d, h)
 		m.Exchange, m.RoutingKey = s.cfg.Routes.ParkingExchange, s.cfg.Routes.ParkingKey
 		var ok bool
-		if at, ok = s.publishCopy(ctx, &m); !ok {
+		if parkedAt, ok = s.publishCopy(ctx, &m); !ok {
 			return release
 		}
-		how = ack
+		settleAs = ack
 	}
 	s.cfg.Observer.Parked(event.Parked{
-		Seq: d.Headers.Seq, Attempt: d.Headers.Attempt(), Reason: string(to.Reason), At: at,
+		Seq: d.Headers.Seq, Attempt: d.Headers.Attempt(), Reason: string(decision.Reason), At: parkedAt,
 	})
-	return how
+	return settleAs
 }

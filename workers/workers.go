@@ -101,7 +101,7 @@ type Service struct {
 	tokens      *retry.Tokens
 	stopping    context.Context // cancelled by Stop
 	stop        context.CancelFunc
-	size        chan int // the latest target from Scale, until resize receives it
+	targetSize  chan int // the latest target from Scale, until resize receives it
 }
 
 // New returns a worker pool. It does not connect until Run is called.
@@ -111,7 +111,7 @@ func New(cfg Config) *Service {
 	}
 	s := &Service{
 		cfg: cfg, admission: newAdmission(&cfg), capacity: service.NewSharedCapacity(cfg.Slots), republisher: newRepublisher(&cfg),
-		tokens: retry.NewTokens(cfg.Tokens), size: make(chan int, 1),
+		tokens: retry.NewTokens(cfg.Tokens), targetSize: make(chan int, 1),
 	}
 	s.stopping, s.stop = context.WithCancel(context.Background())
 	return s
@@ -120,10 +120,10 @@ func New(cfg Config) *Service {
 // Run runs the workers until Stop has been called and all deliveries are settled. Cancelling ctx is
 // a hard stop: sockets are closed, and unsettled deliveries return to the queue.
 func (s *Service) Run(ctx context.Context) error {
-	link, unlink := context.WithCancel(ctx)
-	defer unlink()
+	republisherCtx, stopRepublisher := context.WithCancel(ctx)
+	defer stopRepublisher()
 	var republishing errgroup.Group
-	republishing.Go(func() error { return s.republisher.run(link) })
+	republishing.Go(func() error { return s.republisher.run(republisherCtx) })
 
 	group, ctx := errgroup.WithContext(ctx)
 	for i := range s.cfg.Workers {
@@ -133,7 +133,7 @@ func (s *Service) Run(ctx context.Context) error {
 		group.Go(func() error { s.resize(ctx, group); return nil })
 	}
 	err := group.Wait()
-	unlink()
+	stopRepublisher()
 	_ = republishing.Wait() // the only possible error is the cancellation of link
 	return err
 }
@@ -163,28 +163,28 @@ func Name(i int) string { return fmt.Sprintf("spillway-worker-%d", i) }
 // called at any time, but not concurrently.
 func (s *Service) Scale(n int) {
 	select {
-	case <-s.size: // discard a stale target
+	case <-s.targetSize: // discard a stale target
 	default:
 	}
-	s.size <- n
+	s.targetSize <- n
 }
 
 // resize starts and stops the workers beyond Config.Workers, as requested by Scale.
 func (s *Service) resize(ctx context.Context, group *errgroup.Group) {
-	var more []context.CancelFunc // stops each extra worker; Stop also stops them
+	var stopExtra []context.CancelFunc // stops each extra worker; Stop also stops them
 	for {
 		select {
-		case n := <-s.size:
+		case n := <-s.targetSize:
 			n = min(n, s.cfg.MaxWorkers) - s.cfg.Workers
-			for len(more) < n {
+			for len(stopExtra) < n {
 				stopping, stop := context.WithCancel(s.stopping)
-				w := s.worker(stopping, s.cfg.Workers+len(more))
-				more = append(more, stop)
+				w := s.worker(stopping, s.cfg.Workers+len(stopExtra))
+				stopExtra = append(stopExtra, stop)
 				group.Go(func() error { return w.run(ctx) })
 			}
-			for len(more) > max(0, n) {
-				more[len(more)-1]()
-				more = more[:len(more)-1]
+			for len(stopExtra) > max(0, n) {
+				stopExtra[len(stopExtra)-1]()
+				stopExtra = stopExtra[:len(stopExtra)-1]
 			}
 		case <-s.stopping.Done():
 			return
@@ -209,17 +209,17 @@ type worker struct {
 // run consumes until Stop, reconnecting with backoff when the channel ends.
 func (w *worker) run(ctx context.Context) error {
 	s := w.service
-	trying, cancel := context.WithCancel(ctx) // ends on a graceful or hard stop
+	backoffCtx, cancel := context.WithCancel(ctx) // ends on a graceful or hard stop
 	defer cancel()
 	defer context.AfterFunc(w.stopping, cancel)()
 	tries := 0
-	for opened := false; ctx.Err() == nil && w.stopping.Err() == nil; {
+	for openedBefore := false; ctx.Err() == nil && w.stopping.Err() == nil; {
 		consumer, err := s.cfg.Driver.OpenConsumer(ctx, w.name, broker.ConsumerOptions{
 			Queue: w.queue, Tag: w.name, Prefetch: s.cfg.Prefetch, AutoAck: s.cfg.Ack == AckAuto,
 		})
 		if err != nil {
 			w.reportLink(ctx, err)
-			broker.Wait(trying, broker.Reconnect.Delay(tries, rand.Float64()))
+			broker.Wait(backoffCtx, broker.ReconnectBackoff.Delay(tries, rand.Float64()))
 			tries++
 			continue
 		}
@@ -227,10 +227,10 @@ func (w *worker) run(ctx context.Context) error {
 			w.reportLink(ctx, nil)
 		}
 		tries = 0
-		if opened {
+		if openedBefore {
 			s.cfg.Links.Reconnected("worker", s.cfg.Base.Now())
 		}
-		opened = true
+		openedBefore = true
 		newSession(s, consumer, w.stopping.Done()).run(ctx)
 		if err := consumer.Err(); err != nil && w.stopping.Err() == nil {
 			w.reportLink(ctx, err)
@@ -244,8 +244,8 @@ func (w *worker) run(ctx context.Context) error {
 
 // reportLink reports the worker as connected if err is nil, and otherwise as disconnected. It
 // reports nothing after a hard stop.
-func (w *worker) reportLink(ctx context.Context, why error) {
+func (w *worker) reportLink(ctx context.Context, err error) {
 	if cfg := &w.service.cfg; ctx.Err() == nil {
-		cfg.Links.ConnChanged(event.ConnStateOf("worker", w.name, cfg.Base.Now(), why))
+		cfg.Links.ConnChanged(event.ConnStateOf("worker", w.name, cfg.Base.Now(), err))
 	}
 }

@@ -54,8 +54,8 @@ func (m *Message) WriteHeaders(w envelope.HeaderWriter) {
 		text(headerContentEncoding, extras.ContentEncoding)
 		text(headerReplyTo, extras.ReplyTo)
 		text(headerAppID, extras.AppID)
-		for _, one := range extras.Headers {
-			w.Text(one.Key, one.Value)
+		for _, header := range extras.Headers {
+			w.Text(header.Key, header.Value)
 		}
 	}
 }
@@ -100,12 +100,12 @@ func packHeader(key, value string) string {
 func unpackHeaders(baggage string) iter.Seq2[string, string] {
 	return func(yield func(key, value string) bool) {
 		for line := range strings.Lines(baggage) {
-			first, err := strconv.QuotedPrefix(line)
+			quotedKey, err := strconv.QuotedPrefix(line)
 			if err != nil {
 				return // not written by packHeader
 			}
-			key, _ := strconv.Unquote(first)
-			value, _ := strconv.Unquote(strings.TrimSpace(line[len(first):]))
+			key, _ := strconv.Unquote(quotedKey)
+			value, _ := strconv.Unquote(strings.TrimSpace(line[len(quotedKey):]))
 			if !yield(key, value) {
 				return
 			}
@@ -113,9 +113,9 @@ func unpackHeaders(baggage string) iter.Seq2[string, string] {
 	}
 }
 
-// HeaderIn returns the value of a header in a Delivery.Baggage that a HeaderReader built, or "" if
+// BaggageHeader returns the value of a header in a Delivery.Baggage that a HeaderReader built, or "" if
 // it is absent. The baggage holds only the headers that spillway does not define.
-func HeaderIn(baggage, name string) string {
+func BaggageHeader(baggage, name string) string {
 	for key, value := range unpackHeaders(baggage) {
 		if key == name {
 			return value

@@ -28,7 +28,7 @@ func FuzzForeignHeaderRoundTrip(f *testing.F) {
 			r.Read(&d, key, value)
 		}
 		r.Finish(&d)
-		if d.MessageID != "m-1" || d.Headers.Seq != envelope.NoSeq || broker.HeaderIn(d.Baggage, key) != value || broker.HeaderIn(d.Baggage, "owner") != "" {
+		if d.MessageID != "m-1" || d.Headers.Seq != envelope.NoSeq || broker.BaggageHeader(d.Baggage, key) != value || broker.BaggageHeader(d.Baggage, "owner") != "" {
 			t.Errorf("%q: %q came as %+v", key, value, d)
 		}
 		got := table{}

@@ -61,18 +61,18 @@ func NewProducer(cfg ProducerConfig) *Producer {
 // it returns nil.
 func (p *Producer) Run(ctx context.Context) error {
 	defer p.stop()
-	opening, cancel := context.WithCancel(ctx)
+	openCtx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(p.stopped, cancel)() // Close must not wait for an unreachable broker
-	for opened := false; ; opened = true {
-		publisher, err := p.open(opening)
+	for openedBefore := false; ; openedBefore = true {
+		publisher, err := p.open(openCtx)
 		if err != nil {
 			if ctx.Err() == nil {
 				return nil // Close was called
 			}
 			return fmt.Errorf("connect %s: %w", p.cfg.Name, err)
 		}
-		if opened && p.cfg.Reconnected != nil {
+		if openedBefore && p.cfg.Reconnected != nil {
 			p.cfg.Reconnected()
 		}
 		if p.serve(ctx, publisher) {
@@ -86,8 +86,8 @@ func (p *Producer) open(ctx context.Context) (Publisher, error) {
 	for tries := 0; ; tries++ {
 		publisher, err := p.cfg.Driver.OpenPublisher(ctx, p.cfg.Name, p.cfg.Window, p.cfg.Settled, p.cfg.Flow)
 		p.reportConnState(ctx, err)
-		if h, ok := publisher.(BufferedPublisher); ok && p.cfg.Buffered {
-			h.EnableBuffering()
+		if buffered, ok := publisher.(BufferedPublisher); ok && p.cfg.Buffered {
+			buffered.EnableBuffering()
 		}
 		if err == nil || !Wait(ctx, p.cfg.Backoff.Delay(tries, rand.Float64())) {
 			return publisher, err
@@ -96,9 +96,9 @@ func (p *Producer) open(ctx context.Context) (Publisher, error) {
 }
 
 // reportConnState calls OnConnState, except for errors caused by the producer's own shutdown.
-func (p *Producer) reportConnState(ctx context.Context, why error) {
-	if p.cfg.OnConnState != nil && (why == nil || ctx.Err() == nil) {
-		p.cfg.OnConnState(why)
+func (p *Producer) reportConnState(ctx context.Context, err error) {
+	if p.cfg.OnConnState != nil && (err == nil || ctx.Err() == nil) {
+		p.cfg.OnConnState(err)
 	}
 }
 
@@ -159,8 +159,8 @@ func (p *Producer) Flush() {
 	p.mu.Lock()
 	publisher := p.publisher
 	p.mu.Unlock()
-	if h, ok := publisher.(BufferedPublisher); ok {
-		h.Flush()
+	if buffered, ok := publisher.(BufferedPublisher); ok {
+		buffered.Flush()
 	}
 }
 
@@ -243,16 +243,16 @@ type Backoff struct {
 	Min, Max time.Duration
 }
 
-// Reconnect is the backoff between the connection attempts of every client in a run. It starts
+// ReconnectBackoff is the backoff between the connection attempts of every client in a run. It starts
 // short, so that a broker restart costs little, and is capped, so that recovery is detected within
 // seconds.
-var Reconnect = Backoff{Min: 50 * time.Millisecond, Max: 2 * time.Second}
+var ReconnectBackoff = Backoff{Min: 50 * time.Millisecond, Max: 2 * time.Second}
 
 // Delay returns the delay before retry n, counted from 0. draw is a random number in [0, 1).
 func (b Backoff) Delay(n int, draw float64) time.Duration {
-	full := b.Max
+	ceiling := b.Max
 	if b.Min <= b.Max>>n { // otherwise Min<<n exceeds Max or overflows
-		full = b.Min << n
+		ceiling = b.Min << n
 	}
-	return full/2 + time.Duration(draw*float64(full/2))
+	return ceiling/2 + time.Duration(draw*float64(ceiling/2))
 }

@@ -26,21 +26,21 @@ func (u *Unsettled[M]) Add(m M) (tag uint64) {
 
 // Take removes and returns the delivery with this tag or, with multiple, all deliveries up to it,
 // in order. Settled and unknown tags are skipped.
-func (u *Unsettled[M]) Take(tag uint64, multiple bool) (all []M) {
+func (u *Unsettled[M]) Take(tag uint64, multiple bool) (taken []M) {
 	from := tag
 	if multiple {
 		from = u.first
 	}
 	for t := from; t <= min(tag, u.last); t++ {
 		if m, open := u.open[t]; open {
-			all = append(all, m)
+			taken = append(taken, m)
 			delete(u.open, t)
 		}
 	}
 	for u.first <= u.last && !u.has(u.first) {
 		u.first++
 	}
-	return all
+	return taken
 }
 
 func (u *Unsettled[M]) has(tag uint64) bool {

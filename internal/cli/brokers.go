@@ -27,14 +27,14 @@ func (f *serverFlags) broker() string { return cmp.Or(f.uriBroker(), profile.Bro
 // resolveBroker returns the broker to set in a profile: brokerFlag (the value of --broker), or ""
 // if --set chooses the broker, or else the broker of --uri. If brokerFlag comes from
 // $SPILLWAY_BROKER, both --set and a --uri on the command line override it.
-func (f *serverFlags) resolveBroker(named string, sets []string) string {
+func (f *serverFlags) resolveBroker(brokerFlag string, sets []string) string {
 	switch {
-	case named != "" && f.variable("broker") == "":
-		return named
+	case brokerFlag != "" && f.sourceVariable("broker") == "":
+		return brokerFlag
 	case slices.ContainsFunc(sets, func(set string) bool { return strings.HasPrefix(set, "broker=") }):
 		return ""
-	case named != "" && !f.explicit("uri"):
-		return named
+	case brokerFlag != "" && !f.onCommandLine("uri"):
+		return brokerFlag
 	default:
 		return f.uriBroker()
 	}
@@ -45,12 +45,12 @@ func (f *serverFlags) resolveBroker(named string, sets []string) string {
 // $SPILLWAY_JETSTREAM. An address of another broker is therefore ignored in the environment, but is
 // an error on the command line.
 func (a *app) forBroker(f serverFlags, name string) (serverFlags, error) {
-	is := f.uriBroker()
-	if is == name || is == "" && len(f.uris) > 0 { // the driver rejects an unknown scheme later
+	uriBroker := f.uriBroker()
+	if uriBroker == name || uriBroker == "" && len(f.uris) > 0 { // the driver rejects an unknown scheme later
 		return f, nil
 	}
-	if f.explicit("uri") {
-		return f, usageError(fmt.Errorf("%w: --uri is an address of %s, but the broker is %s; change one of them", errFlag, is, name))
+	if f.onCommandLine("uri") {
+		return f, usageError(fmt.Errorf("%w: --uri is an address of %s, but the broker is %s; change one of them", errFlag, uriBroker, name))
 	}
 	f.uris = nil
 	if variable := variablePrefix + strings.ToUpper(name); a.getenv(variable) != "" {
@@ -59,36 +59,36 @@ func (a *app) forBroker(f serverFlags, name string) (serverFlags, error) {
 	return f, nil
 }
 
-// login returns the user name, password and credentials file that override the login in the
+// loginByPrecedence returns the user name, password and credentials file that override the login in the
 // broker's URIs; "" overrides nothing. It drops values from the environment in favour of a more
 // specific login: one on the command line, or one in the URI of a per-broker variable such as
 // $SPILLWAY_KAFKA.
-func (a *app) login(f *serverFlags) (username, password, credentials string, err error) {
+func (a *app) loginByPrecedence(f *serverFlags) (username, password, credentialsFile string, err error) {
 	if password, err = a.password(f); err != nil {
 		return "", "", "", err
 	}
-	username, credentials = f.username, f.credentials
-	own := userIn(f.uris)
-	_, hasPassword := own.Password()
-	counts, other := own != nil && (f.uriVariable != "" || f.explicit("uri")), f.explicit("username") || f.explicit("password-file")
-	if counts && !f.explicit("username") {
+	username, credentialsFile = f.username, f.credentialsFile
+	inURI := userIn(f.uris)
+	_, hasPassword := inURI.Password()
+	preferURILogin, hasLoginFlags := inURI != nil && (f.uriVariable != "" || f.onCommandLine("uri")), f.onCommandLine("username") || f.onCommandLine("password-file")
+	if preferURILogin && !f.onCommandLine("username") {
 		username = ""
 	}
-	if counts && !other && (hasPassword || f.uriVariable != "") {
+	if preferURILogin && !hasLoginFlags && (hasPassword || f.uriVariable != "") {
 		password = ""
 	}
-	if (counts || other) && !f.explicit("credentials") {
-		credentials = ""
+	if (preferURILogin || hasLoginFlags) && !f.onCommandLine("credentials") {
+		credentialsFile = ""
 	}
-	return username, password, credentials, nil
+	return username, password, credentialsFile, nil
 }
 
 // managementOf returns the management API addresses for the broker. $SPILLWAY_MANAGEMENT belongs to
 // $SPILLWAY_URI, so it is ignored if --uri names a different host.
 func (a *app) managementOf(f *serverFlags) []string {
 	envHosts := hostsOf(splitList(a.getenv(variablePrefix + "URI")))
-	same := func(host string) bool { return slices.Contains(envHosts, host) }
-	if f.variable("management") != "" && f.explicit("uri") && len(envHosts) > 0 && !slices.ContainsFunc(hostsOf(f.uris), same) {
+	isEnvHost := func(host string) bool { return slices.Contains(envHosts, host) }
+	if f.sourceVariable("management") != "" && f.onCommandLine("uri") && len(envHosts) > 0 && !slices.ContainsFunc(hostsOf(f.uris), isEnvHost) {
 		return nil
 	}
 	return f.management
@@ -96,13 +96,13 @@ func (a *app) managementOf(f *serverFlags) []string {
 
 // hostsOf returns the hosts of the URIs, without default AMQP ports, so that URIs of the same
 // broker compare equal even if they differ in user or virtual host.
-func hostsOf(uris []string) (all []string) {
+func hostsOf(uris []string) (hosts []string) {
 	for _, uri := range uris {
 		if u, err := url.Parse(uri); err == nil { // an invalid URI is reported when it is used
-			all = append(all, strings.TrimSuffix(strings.TrimSuffix(u.Host, ":5672"), ":5671"))
+			hosts = append(hosts, strings.TrimSuffix(strings.TrimSuffix(u.Host, ":5672"), ":5671"))
 		}
 	}
-	return all
+	return hosts
 }
 
 // userIn returns the login in the first URI, or nil.
@@ -123,25 +123,25 @@ func (f *serverFlags) openBroker(a open.Address) (admin.Broker, error) {
 	if err == nil {
 		return b, nil
 	}
-	place := f.origin("uri")
+	origin := f.origin("uri")
 	switch {
 	case errors.Is(err, open.ErrManagement):
-		place = f.origin("management")
+		origin = f.origin("management")
 	case errors.Is(err, open.ErrCredentials):
-		place = f.origin("credentials")
+		origin = f.origin("credentials")
 	case errors.Is(err, admin.ErrBadTLS):
-		place = cmp.Or(f.tlsOrigins(), place)
+		origin = cmp.Or(f.tlsOrigins(), origin)
 	}
-	return nil, usageError(fmt.Errorf("%s: %w", place, err))
+	return nil, usageError(fmt.Errorf("%s: %w", origin, err))
 }
 
 // tlsOrigins names the flags and variables that hold TLS settings, or returns "" if there are none.
 func (f *serverFlags) tlsOrigins() string {
-	var places []string
-	for _, one := range [][2]string{{"tls-ca", f.tls.CAFile}, {"tls-cert", f.tls.CertFile}, {"tls-key", f.tls.KeyFile}, {"tls-server-name", f.tls.ServerName}} {
-		if one[1] != "" {
-			places = append(places, f.origin(one[0]))
+	var origins []string
+	for _, setting := range [][2]string{{"tls-ca", f.tls.CAFile}, {"tls-cert", f.tls.CertFile}, {"tls-key", f.tls.KeyFile}, {"tls-server-name", f.tls.ServerName}} {
+		if setting[1] != "" {
+			origins = append(origins, f.origin(setting[0]))
 		}
 	}
-	return strings.Join(places, ", ")
+	return strings.Join(origins, ", ")
 }

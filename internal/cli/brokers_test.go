@@ -172,7 +172,7 @@ func TestLogin_commandLineOverridesEnvironment(t *testing.T) {
 		a, f := parseServerFlags(t, map[string]string{
 			"SPILLWAY_URI": there, "SPILLWAY_USERNAME": "name", "SPILLWAY_PASSWORD": "word", "SPILLWAY_CREDENTIALS": "file",
 		}, strings.Fields(args)...)
-		username, password, credentials, err := a.login(f)
+		username, password, credentials, err := a.loginByPrecedence(f)
 		if got := [3]string{username, password, credentials}; err != nil || got != want {
 			t.Errorf("%s: %q, %v; want %q", args, got, err, want)
 		}

@@ -26,9 +26,9 @@ type app struct {
 	getenv func(string) string
 	status *statusLine // nil unless stdout is a terminal
 
-	interrupted <-chan struct{} // closed when the command's context is done; may be nil
-	files       load.Files      // files that this command's profiles refer to
-	described   []string        // notices and warnings, so that each is printed once
+	interrupted    <-chan struct{} // closed when the command's context is done; may be nil
+	files          load.Files      // files that this command's profiles refer to
+	printedNotices []string        // notices and warnings, so that each is printed once
 }
 
 // Run executes one command line and returns the exit code. It prints errors to stderr and never
@@ -45,7 +45,7 @@ func Run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	if errors.Is(err, errAborted) {
 		return result.ExitInterrupted
 	}
-	if e, is := errors.AsType[*exitError](err); err != nil && (!is || e.err != nil) {
+	if e, hasCode := errors.AsType[*exitError](err); err != nil && (!hasCode || e.err != nil) {
 		fmt.Fprintf(stderr, "spillway: %v\n", err)
 	}
 	return exitCode(err)
@@ -136,7 +136,7 @@ func (a *app) configureCommand(cmd *cobra.Command) {
 		if err := a.applyEnvironment(cmd); err != nil {
 			return err
 		}
-		return nameVariables(cmd, run(cmd, args))
+		return mentionVariables(cmd, run(cmd, args))
 	}
 }
 

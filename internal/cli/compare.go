@@ -61,7 +61,7 @@ Exit codes:
 }
 
 func (a *app) compare(cmd *cobra.Command, args []string, f *compareFlags) error {
-	o := compare.Options{Metrics: compare.Default(), IfPresent: len(f.metrics) == 0, Paired: f.paired || f.run}
+	o := compare.Options{Metrics: compare.Default(), OmitAbsent: len(f.metrics) == 0, Paired: f.paired || f.run}
 	if len(f.metrics) > 0 {
 		var err error
 		if o.Metrics, err = compare.Parse(f.metrics); err != nil {
@@ -75,53 +75,53 @@ func (a *app) compare(cmd *cobra.Command, args []string, f *compareFlags) error 
 			return err
 		}
 	}
-	var all []*compare.Comparison
+	var comparisons []*compare.Comparison
 	verdict := interruptibleErr(a, func() (err error) {
-		all, err = compareDirs(dirs, f.metrics, o)
+		comparisons, err = compareDirs(dirs, f.metrics, o)
 		return err
 	})
-	if errors.Is(verdict, errAborted) || len(all) == 0 {
+	if errors.Is(verdict, errAborted) || len(comparisons) == 0 {
 		return verdict
 	}
-	next := inspect(all[len(all)-1])
+	next := suggestInspection(comparisons[len(comparisons)-1])
 	if f.run && errors.Is(verdict, errUndecided) {
-		next = morePairs(cmd, args, f.pairs.out, max(f.pairs.pairs+1, compare.MinPairs(o.Metrics)))
+		next = suggestMorePairs(cmd, args, f.pairs.out, max(f.pairs.pairs+1, compare.MinPairs(o.Metrics)))
 	}
-	return withWriteError(verdict, a.printComparisons(cmd.Context(), all, next, &f.pairs))
+	return withWriteError(verdict, a.printComparisons(cmd.Context(), comparisons, next, &f.pairs))
 }
 
 // compareDirs compares the runs in each directory with those in the first. On error it still
 // returns the comparisons made so far.
-func compareDirs(dirs, metrics []string, o compare.Options) (all []*compare.Comparison, err error) {
+func compareDirs(dirs, metrics []string, o compare.Options) (comparisons []*compare.Comparison, err error) {
 	first, err := loadSide(dirs[0])
 	if err != nil {
 		return nil, err
 	}
-	broke := false
+	brokeGuarantee := false
 	var tooFew error
 	for _, path := range dirs[1:] {
 		other, err := loadSide(path)
 		if err != nil {
-			return all, err
+			return comparisons, err
 		}
 		c, err := compare.Of(first, other, o)
-		broke = broke || len(c.Broken) > 0
+		brokeGuarantee = brokeGuarantee || len(c.Broken) > 0
 		if err == nil || len(c.Broken) > 0 { // report broken guarantees even if nothing is comparable
-			all = append(all, c)
+			comparisons = append(comparisons, c)
 		}
 		if err := cmp.Or(err, checkMetricData(c, metrics)); err != nil {
-			return all, compareExit(err, broke)
+			return comparisons, compareExit(err, brokeGuarantee)
 		}
-		if reason := c.TooFew(); reason != "" {
+		if reason := c.TooFewRunsText(); reason != "" {
 			tooFew = fmt.Errorf("%w: %s", errUndecided, reason)
 		}
 	}
-	return all, compareExit(tooFew, broke)
+	return comparisons, compareExit(tooFew, brokeGuarantee)
 }
 
-func (a *app) printComparisons(ctx context.Context, all []*compare.Comparison, next followUp, f *pairFlags) (err error) {
+func (a *app) printComparisons(ctx context.Context, comparisons []*compare.Comparison, next followUp, f *pairFlags) (err error) {
 	answer := compare.Answer{Command: "compare", Next: next.command, NextWhy: next.why}
-	for _, c := range all {
+	for _, c := range comparisons {
 		answer.Comparisons = append(answer.Comparisons, c.Summary(f.out))
 		if !f.json {
 			err = errors.Join(err, c.Text(a.stdout))
@@ -132,9 +132,9 @@ func (a *app) printComparisons(ctx context.Context, all []*compare.Comparison, n
 
 // compareExit attaches the exit code to the error of a comparison. A broken guarantee takes
 // precedence.
-func compareExit(err error, broke bool) error {
+func compareExit(err error, brokeGuarantee bool) error {
 	switch {
-	case broke:
+	case brokeGuarantee:
 		return &exitError{result.ExitBroken, err}
 	case err != nil:
 		return invalidError(err)
@@ -158,8 +158,8 @@ func (a *app) comparePairs(cmd *cobra.Command, args []string, f *compareFlags, m
 	if need := compare.MinPairs(metrics); f.pairs.pairs > 0 && f.pairs.pairs < need {
 		a.warn("--pairs %d is too few for a significant result; use %d, or choose fewer metrics with --metric", f.pairs.pairs, need)
 	}
-	settings := map[string]string{compare.A: "a: " + args[0], compare.B: "b: " + args[1]}
-	err = a.runPairs(cmd.Context(), &f.pairs, "compare", profiles, settings, func(s *compare.Series) error {
+	settingsLabels := map[string]string{compare.A: "a: " + args[0], compare.B: "b: " + args[1]}
+	err = a.runPairs(cmd.Context(), &f.pairs, "compare", profiles, settingsLabels, func(s *compare.Series) error {
 		dirs = []string{s.SideDir(compare.A), s.SideDir(compare.B)}
 		return s.Go(cmd.Context())
 	})

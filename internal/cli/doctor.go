@@ -107,14 +107,14 @@ func (a *app) doctor(ctx context.Context, f *doctorFlags) error {
 	if err := d.examine(ctx); err != nil {
 		return err
 	}
-	gone, err := d.leftovers(ctx, f.clean)
+	found, err := d.findLeftovers(ctx, f.clean)
 	if err != nil {
 		return environmentError(err)
 	}
 	if f.clean {
-		err = gone.remove(ctx, d)
+		err = found.remove(ctx, d)
 	}
-	d.add(gone.check(f.clean && err == nil))
+	d.add(found.check(f.clean && err == nil))
 	if err := errors.Join(err, printChecks(a.stdout, d.checks, f.asJSON)); err != nil {
 		return environmentError(err)
 	}

@@ -14,9 +14,9 @@ import (
 // runSchemaPrefix starts the name of every schema and database of a run.
 const runSchemaPrefix = "spillway_"
 
-// runName matches the run id (see newRunID) after the prefix of a virtual host or schema. Other
+// runIDPattern matches the run id (see newRunID) after the prefix of a virtual host or schema. Other
 // names with the same prefix are not leftovers.
-var runName = regexp.MustCompile(`^(\d{8}t\d{6})-[0-9a-f]{4}$`)
+var runIDPattern = regexp.MustCompile(`^(\d{8}t\d{6})-[0-9a-f]{4}$`)
 
 // minLeftoverAge is the age from which a run without connections counts as finished. A younger run
 // may still be starting: the broker takes up to 5 s to list a new connection, and a run connects
@@ -30,39 +30,39 @@ type leftovers struct {
 	databases []string // databases of runs with a user's service
 }
 
-// leftovers lists the leftovers on the reachable servers. Set forRemoval if they will be deleted:
+// findLeftovers lists the leftovers on the reachable servers. Set forRemoval if they will be deleted:
 // it then waits until the broker has reported all its clients, so that nothing in use is listed.
-func (d *diagnosis) leftovers(ctx context.Context, certain bool) (leftovers, error) {
-	var gone leftovers
+func (d *diagnosis) findLeftovers(ctx context.Context, forRemoval bool) (leftovers, error) {
+	var found leftovers
 	var err error
-	if d.broker != nil && !d.isMissing("broker") {
+	if d.broker != nil && !d.hasFailed("broker") {
 		old := func(id string) bool { return isOldRun(id, time.Now()) }
-		if gone.atBroker, err = d.broker.Leftovers(ctx, old, certain); err != nil {
-			return gone, err
+		if found.atBroker, err = d.broker.Leftovers(ctx, old, forRemoval); err != nil {
+			return found, err
 		}
 	}
 	if d.db != nil {
-		if gone.schemas, err = filterOldRuns(d.db.Leftovers(ctx, runSchemaPrefix)); err != nil {
-			return gone, err
+		if found.schemas, err = filterOldRuns(d.db.Leftovers(ctx, runSchemaPrefix)); err != nil {
+			return found, err
 		}
-		gone.databases, err = filterOldRuns(d.db.LeftoverDatabases(ctx, runSchemaPrefix))
+		found.databases, err = filterOldRuns(d.db.LeftoverDatabases(ctx, runSchemaPrefix))
 	}
-	return gone, err
+	return found, err
 }
 
-// isMissing reports whether a required check of the area has failed.
-func (d *diagnosis) isMissing(area string) bool {
+// hasFailed reports whether a required check of the area has failed.
+func (d *diagnosis) hasFailed(area string) bool {
 	return slices.ContainsFunc(d.checks, func(c check) bool { return c.Area == area && c.Condition == checkMissing })
 }
 
 // filterOldRuns keeps the schema or database names of runs that are at least minLeftoverAge old.
-func filterOldRuns(all []string, err error) ([]string, error) {
-	return slices.DeleteFunc(all, func(name string) bool { return !isOldRun(strings.TrimPrefix(name, runSchemaPrefix), time.Now()) }), err
+func filterOldRuns(names []string, err error) ([]string, error) {
+	return slices.DeleteFunc(names, func(name string) bool { return !isOldRun(strings.TrimPrefix(name, runSchemaPrefix), time.Now()) }), err
 }
 
 // isOldRun reports whether name is the id of a run that started at least minLeftoverAge ago.
 func isOldRun(name string, now time.Time) bool {
-	parts := runName.FindStringSubmatch(name)
+	parts := runIDPattern.FindStringSubmatch(name)
 	if parts == nil {
 		return false
 	}
@@ -73,8 +73,8 @@ func isOldRun(name string, now time.Time) bool {
 // remove deletes the leftovers, continuing after errors.
 func (l leftovers) remove(ctx context.Context, d *diagnosis) error {
 	var problems []error
-	for _, one := range l.atBroker {
-		problems = append(problems, d.broker.Delete(ctx, one.Resource))
+	for _, leftover := range l.atBroker {
+		problems = append(problems, d.broker.Delete(ctx, leftover.Resource))
 	}
 	for _, schema := range l.schemas {
 		problems = append(problems, d.db.DropLeftover(ctx, schema))
@@ -88,11 +88,11 @@ func (l leftovers) remove(ctx context.Context, d *diagnosis) error {
 func (l leftovers) check(removed bool) check {
 	c := check{Area: "servers", Name: "leftovers", Condition: checkOK, Detail: "none"}
 	names, kinds := map[string][]string{}, []string(nil)
-	for _, one := range l.atBroker {
-		if len(names[one.Label]) == 0 {
-			kinds = append(kinds, one.Label)
+	for _, leftover := range l.atBroker {
+		if len(names[leftover.Label]) == 0 {
+			kinds = append(kinds, leftover.Label)
 		}
-		names[one.Label] = append(names[one.Label], one.String())
+		names[leftover.Label] = append(names[leftover.Label], leftover.String())
 	}
 	names["schema"], names["database"] = l.schemas, l.databases
 	var lists []string

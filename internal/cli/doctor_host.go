@@ -18,18 +18,18 @@ import (
 
 // Recommended resources for a run with local servers. Too little CPU or memory is only a note.
 const (
-	wantedCPUs     = 2
-	wantedMemory   = 2 << 30 // RabbitMQ, PostgreSQL, Prometheus and the load take about 1 GB
-	wantedDisk     = 1 << 30 // for the servers' data and the run's files
-	descriptorBase = 128     // open files besides the profile's connections: the runtime's, management API, metrics
+	wantedCPUs    = 2
+	wantedMemory  = 2 << 30 // RabbitMQ, PostgreSQL, Prometheus and the load take about 1 GB
+	wantedDisk    = 1 << 30 // for the servers' data and the run's files
+	baseOpenFiles = 128     // open files besides the profile's connections: the runtime's, management API, metrics
 )
 
-func (d *diagnosis) host(ctx context.Context) {
+func (d *diagnosis) checkHost(ctx context.Context) {
 	cpus := runtime.NumCPU()
 	d.add(required("machine", "processors", cpus >= wantedCPUs, fmt.Sprint(cpus), "use 2 CPUs or more; on one, latencies mostly measure the scheduler").requiredIf(false))
 	d.add(hostMemory())
 	d.add(freeDisk("results", "."))
-	if cache, err := stack.WorkDir(); err == nil && len(d.flags.missing(d.profile)) > 0 {
+	if cache, err := stack.WorkDir(); err == nil && len(d.flags.missingServers(d.profile)) > 0 {
 		d.add(freeDisk("servers' data", nearestExistingDir(cache)))
 	}
 	d.add(d.openFiles(), metricsPort(ctx))
@@ -73,7 +73,7 @@ func (d *diagnosis) openFiles() check {
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil {
 		return check{"machine", "open files", checkNote, err.Error(), ""}
 	}
-	need := uint64(descriptorBase + d.profile.Load.Publishers + d.profile.Workers.Count + experiment.DatabaseConnections(d.profile))
+	need := uint64(baseOpenFiles + d.profile.Load.Publishers + d.profile.Workers.Count + experiment.DatabaseConnections(d.profile))
 	return required("machine", "open files", limit.Cur >= need, fmt.Sprintf("limit %d, needed about %d", limit.Cur, need), "raise it with ulimit -n")
 }
 

@@ -22,12 +22,12 @@ type diagnosis struct {
 	profile *profile.Profile
 	checks  []check
 
-	source   *stack.Candidate // where a run would get local servers; nil if no source is usable
-	started  *stack.Selection // servers started for the checks, or nil
-	noFaults error            // why faults cannot be injected into the started servers, or nil
-	servers  experiment.Servers
-	broker   admin.Broker // nil if there is no broker to check
-	db       *postgres.DB // nil if there is no database to check
+	source        *stack.Candidate // where a run would get local servers; nil if no source is usable
+	started       *stack.Selection // servers started for the checks, or nil
+	disruptionErr error            // why faults cannot be injected into the started servers, or nil
+	servers       experiment.Servers
+	broker        admin.Broker // nil if there is no broker to check
+	db            *postgres.DB // nil if there is no database to check
 }
 
 func (d *diagnosis) add(checks ...check) { d.checks = append(d.checks, checks...) }
@@ -47,18 +47,18 @@ func (d *diagnosis) close() {
 // examine runs the checks. It returns an error only for invalid flags, or if it cannot query the
 // stack.
 func (d *diagnosis) examine(ctx context.Context) error {
-	needed := d.flags.missing(d.profile)
-	d.sources(ctx, needed)
+	needed := d.flags.missingServers(d.profile)
+	d.checkSources(ctx, needed)
 	external, err := d.app.externalServers(d.flags, d.profile)
 	if err != nil {
 		return err
 	}
 	d.servers = external
-	if err := d.localServers(ctx, needed); err != nil {
+	if err := d.provideLocalServers(ctx, needed); err != nil {
 		return err
 	}
 	if len(d.servers.Broker.URIs) > 0 {
-		if d.broker, err = d.flags.openBroker(d.servers.Broker.For(d.profile, "", "")); err != nil {
+		if d.broker, err = d.flags.openBroker(d.servers.Broker.ForRun(d.profile, "", "")); err != nil {
 			d.add(required("broker", "address", false, err.Error(), ""))
 		}
 	}
@@ -68,8 +68,8 @@ func (d *diagnosis) examine(ctx context.Context) error {
 	} else {
 		d.broker = nil // keeps findLeftovers from contacting it
 	}
-	d.faults()
-	d.host(ctx)
+	d.checkFaults()
+	d.checkHost(ctx)
 	return nil
 }
 
@@ -121,14 +121,14 @@ func (d *diagnosis) checkDatabase(ctx context.Context) {
 	}
 }
 
-// faults checks which faults are available. Those in the profile are required.
-func (d *diagnosis) faults() {
+// checkFaults checks which faults are available. Those in the profile are required.
+func (d *diagnosis) checkFaults() {
 	for _, kind := range profile.FaultKinds() {
 		planned := slices.ContainsFunc(d.profile.Faults, func(f profile.Fault) bool { return f.Kind == kind.Name })
 		switch err := d.faultAvailable(kind); {
 		case err != nil:
 			d.add(required("faults", kind.Name, false, err.Error(), "").requiredIf(planned))
-		case kind.Service != "" && d.servers.Control == nil:
+		case kind.Server != "" && d.servers.Control == nil:
 			d.add(check{"faults", kind.Name, checkNote, "not checked, since no server was started", ""})
 		default:
 			d.add(required("faults", kind.Name, true, "can be injected: "+kind.Doc, ""))
@@ -137,35 +137,35 @@ func (d *diagnosis) faults() {
 }
 
 var (
-	errNoServersOfOurOwn = errors.New("spillway cannot start servers on this machine")
-	errNoCluster         = errors.New("needs a cluster, but containers run a single node; use --source root or host")
-	errSmallStack        = errors.New("needs a cluster; stop the running stack and start one")
+	errCannotStartServers = errors.New("spillway cannot start servers on this machine")
+	errNoCluster          = errors.New("needs a cluster, but containers run a single node; use --source root or host")
+	errSmallStack         = errors.New("needs a cluster; stop the running stack and start one")
 )
 
 func (d *diagnosis) faultAvailable(kind profile.FaultKind) error {
-	external := map[string]bool{"": false, stack.PostgreSQL: d.flags.postgres != "", stack.RabbitMQ: len(d.flags.uris) > 0}[kind.Service]
+	external := map[string]bool{"": false, stack.PostgreSQL: d.flags.postgres != "", stack.RabbitMQ: len(d.flags.uris) > 0}[kind.Server]
 	unsupported := injector.Unsupported(d.profile, profile.Fault{Kind: kind.Name})
 	switch {
 	case unsupported != "":
 		return fault.Unavailable(unsupported)
-	case kind.Name == profile.FaultCloseConnections && !d.canClose():
+	case kind.Name == profile.FaultCloseConnections && !d.canCloseConnections():
 		return fault.Unavailable(injector.CannotCloseConnections)
-	case kind.Service == "":
+	case kind.Server == "":
 		return nil
 	case external:
 		return fault.Unavailable(injector.ExternalServerReason(d.serviceOf(kind)))
 	case d.servers.Control == nil && d.source == nil: // a run could not start servers either
-		return errNoServersOfOurOwn
-	case d.noFaults != nil:
-		return d.noFaults
+		return errCannotStartServers
+	case d.disruptionErr != nil:
+		return d.disruptionErr
 	default:
-		return d.clusterAvailable(kind.Nodes)
+		return d.clusterAvailable(kind.MinNodes)
 	}
 }
 
-// canClose reports whether a run could make the broker close its connections. A broker that is not
+// canCloseConnections reports whether a run could make the broker close its connections. A broker that is not
 // running yet will be a local one, which can.
-func (d *diagnosis) canClose() bool {
+func (d *diagnosis) canCloseConnections() bool {
 	if d.broker == nil || d.servers.Control != nil && len(d.flags.uris) == 0 {
 		return true
 	}
@@ -174,10 +174,10 @@ func (d *diagnosis) canClose() bool {
 
 // serviceOf returns the server that a fault targets.
 func (d *diagnosis) serviceOf(kind profile.FaultKind) string {
-	if kind.Service == stack.RabbitMQ {
+	if kind.Server == stack.RabbitMQ {
 		return d.profile.Broker
 	}
-	return kind.Service
+	return kind.Server
 }
 
 // clusterAvailable checks that the running stack, or the one that a run would start, can have that

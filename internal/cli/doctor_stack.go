@@ -13,8 +13,8 @@ func (d *diagnosis) stackOptions(needed []string) stack.Options {
 	return stack.Options{Services: needed, Nodes: d.profile.Topology.Nodes, Root: d.flags.root, Source: stack.Source(d.flags.source)}
 }
 
-// sources checks each source of local servers.
-func (d *diagnosis) sources(ctx context.Context, needed []string) {
+// checkSources checks each source of local servers.
+func (d *diagnosis) checkSources(ctx context.Context, needed []string) {
 	for _, c := range stack.Describe(ctx, d.stackOptions(needed)) {
 		switch {
 		case !c.Usable():
@@ -31,9 +31,9 @@ func (d *diagnosis) sources(ctx context.Context, needed []string) {
 	}
 }
 
-// localServers provides the needed servers, for which the user gave no address, as a run would:
+// provideLocalServers provides the needed servers, for which the user gave no address, as a run would:
 // from the running stack, or else from the first usable source.
-func (d *diagnosis) localServers(ctx context.Context, needed []string) error {
+func (d *diagnosis) provideLocalServers(ctx context.Context, needed []string) error {
 	if len(needed) == 0 {
 		return nil
 	}
@@ -81,8 +81,8 @@ func (d *diagnosis) tryServers(ctx context.Context, o stack.Options) {
 	addLocalServers(&d.servers, d.started, d.flags)
 	for _, service := range o.Services {
 		for _, disruption := range []stack.Disruption{stack.Frozen, stack.MemoryAlarm, stack.Killed} {
-			if d.noFaults == nil && service != stack.Prometheus && slices.Contains(stack.Disruptions(service), disruption) {
-				d.noFaults = tryDisruption(ctx, d.started, service, disruption)
+			if d.disruptionErr == nil && service != stack.Prometheus && slices.Contains(stack.Disruptions(service), disruption) {
+				d.disruptionErr = tryDisruption(ctx, d.started, service, disruption)
 			}
 		}
 	}
@@ -103,9 +103,9 @@ func (d *diagnosis) cannotStart(name string, err error) {
 
 func listVersions(c stack.Control) string {
 	versions := c.Versions()
-	all := slices.Sorted(maps.Keys(versions))
-	for i, service := range all {
-		all[i] = strings.TrimSpace(service + " " + versions[service]) // conda-forge's Prometheus reports none
+	servers := slices.Sorted(maps.Keys(versions))
+	for i, service := range servers {
+		servers[i] = strings.TrimSpace(service + " " + versions[service]) // conda-forge's Prometheus reports none
 	}
-	return strings.Join(all, ", ")
+	return strings.Join(servers, ", ")
 }

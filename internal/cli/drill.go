@@ -20,21 +20,21 @@ import (
 )
 
 type drillFlags struct {
-	servers serverFlags
-	export  exportFlags
-	sets    []string
-	only    []string
-	broker  string
-	all     bool
-	list    bool
-	random  int
-	seed    uint64
-	again   int
-	out     string
-	json    string
-	junit   string
-	keep    bool
-	quiet   bool
+	servers   serverFlags
+	export    exportFlags
+	sets      []string
+	only      []string
+	broker    string
+	all       bool
+	list      bool
+	random    int
+	seed      uint64
+	maxReruns int
+	out       string
+	json      string
+	junit     string
+	keep      bool
+	quiet     bool
 }
 
 func (a *app) newDrill() *cobra.Command {
@@ -90,13 +90,13 @@ Exit codes:
 	flags.StringSliceVar(&f.only, "only", nil, "with a PROFILE, run only the drills with these comma-separated `names`")
 	flags.IntVar(&f.random, "random", 0, "number of random drills to run")
 	flags.Uint64Var(&f.seed, "seed", 1, "seed of the first random drill")
-	flags.IntVar(&f.again, "again", 0, "maximum number of reruns of an inconclusive drill")
+	flags.IntVar(&f.maxReruns, "again", 0, "maximum number of reruns of an inconclusive drill")
 	flags.BoolVar(&f.list, "list", false, "list the drills and exit")
 	addSetFlag(cmd, &f.sets)
 	flags.StringVar(&f.broker, "broker", "", "broker `name`: rabbitmq, jetstream, kafka or sqs; drills that it does not support are skipped")
 	flags.StringVarP(&f.out, "out", "o", "", "output `directory`, with a subdirectory per drill (default results/drill-<id>)")
 	flags.StringVar(&f.json, "json", "", "write the outcomes as JSON to this `file`; - prints them instead of the table")
-	ownVariable(flags, "drill", "json")
+	useCommandVariable(flags, "drill", "json")
 	flags.StringVar(&f.junit, "junit", "", "write the outcomes as JUnit XML to this `file`")
 	flags.BoolVar(&f.keep, "keep", false, "leave each drill's queues and schema on the servers for inspection")
 	flags.BoolVar(&f.quiet, "quiet", false, "print only the table, without progress")
@@ -109,7 +109,7 @@ func (a *app) drill(cmd *cobra.Command, names []string, f *drillFlags) error {
 	if slices.ContainsFunc(names, isProfileFile) {
 		return a.drillService(cmd, names, f)
 	}
-	if len(f.only) > 0 && f.servers.explicit("only") {
+	if len(f.only) > 0 && f.servers.onCommandLine("only") {
 		return usageError(fmt.Errorf("%w: --only needs a profile with a service; give built-in drills by their names", errFlag))
 	}
 	if f.list {
@@ -121,7 +121,7 @@ func (a *app) drill(cmd *cobra.Command, names []string, f *drillFlags) error {
 	if err != nil {
 		return err
 	}
-	if err := checkWritable(f.files()...); err != nil {
+	if err := checkWritable(f.outputFiles()...); err != nil {
 		return err
 	}
 	export, err := a.newExporter(cmd.Context(), &f.export, "drill")
@@ -145,7 +145,7 @@ func (a *app) drill(cmd *cobra.Command, names []string, f *drillFlags) error {
 // chosenDrills parses the selected drills and sorts them by cluster size, so that the shared
 // servers are replaced as rarely as possible. Nothing else requires other servers, since every
 // drill uses a database.
-func (a *app) chosenDrills(names []string, f *drillFlags) (all []drill.Job, err error) {
+func (a *app) chosenDrills(names []string, f *drillFlags) (jobs []drill.Job, err error) {
 	if err := f.checkChoice(names); err != nil {
 		return nil, err
 	}
@@ -154,7 +154,7 @@ func (a *app) chosenDrills(names []string, f *drillFlags) (all []drill.Job, err 
 	}
 	for i := range f.random {
 		seed := f.seed + uint64(i)
-		if all, err = a.appendDrill(all, drill.RandomName(seed), drill.Random(seed, f.targetBroker()), f); err != nil {
+		if jobs, err = a.appendDrill(jobs, drill.RandomName(seed), drill.Random(seed, f.targetBroker()), f); err != nil {
 			return nil, err
 		}
 	}
@@ -163,17 +163,17 @@ func (a *app) chosenDrills(names []string, f *drillFlags) (all []drill.Job, err 
 		if err != nil {
 			return nil, usageError(err)
 		}
-		if all, err = a.appendDrill(all, name, source, f); err != nil {
+		if jobs, err = a.appendDrill(jobs, name, source, f); err != nil {
 			return nil, err
 		}
 	}
-	for i, d := range all { // drills share their servers, so all must use the same broker
-		if len(all) > 1 && d.Unsupported == nil && d.Profile.Broker != f.targetBroker() {
-			all[i].Unsupported = fmt.Errorf("%w: it needs --broker %s", fault.ErrUnavailable, d.Profile.Broker)
+	for i, d := range jobs { // drills share their servers, so all must use the same broker
+		if len(jobs) > 1 && d.Unsupported == nil && d.Profile.Broker != f.targetBroker() {
+			jobs[i].Unsupported = fmt.Errorf("%w: it needs --broker %s", fault.ErrUnavailable, d.Profile.Broker)
 		}
 	}
-	slices.SortStableFunc(all, func(a, b drill.Job) int { return a.Profile.Topology.Nodes - b.Profile.Topology.Nodes })
-	return all, nil
+	slices.SortStableFunc(jobs, func(a, b drill.Job) int { return a.Profile.Topology.Nodes - b.Profile.Topology.Nodes })
+	return jobs, nil
 }
 
 // checkChoice requires exactly one of names, --all and --random.
@@ -189,8 +189,8 @@ func (f *drillFlags) checkChoice(names []string) error {
 		return usageError(fmt.Errorf("%w: no drill selected; give a profile with a service, drill names (see --list), --all or --random N", errFlag))
 	case ways > 1:
 		return usageError(fmt.Errorf("%w: drill names, --all and --random are mutually exclusive", errFlag))
-	case f.random < 0 || f.again < 0:
-		return usageError(fmt.Errorf("%w: --random %d, --again %d: want 0 or more", errFlag, f.random, f.again))
+	case f.random < 0 || f.maxReruns < 0:
+		return usageError(fmt.Errorf("%w: --random %d, --again %d: want 0 or more", errFlag, f.random, f.maxReruns))
 	default:
 		return nil
 	}
@@ -201,7 +201,7 @@ func (f *drillFlags) checkChoice(names []string) error {
 func (f *drillFlags) targetBroker() string {
 	name := f.broker
 	for _, set := range f.sets {
-		if value, is := strings.CutPrefix(set, "broker="); is && f.broker == "" {
+		if value, ok := strings.CutPrefix(set, "broker="); ok && f.broker == "" {
 			name = value
 		}
 	}
@@ -209,50 +209,50 @@ func (f *drillFlags) targetBroker() string {
 }
 
 // expandDrillNames replaces each family name with its drills, without duplicates.
-func expandDrillNames(names []string) (all []string) {
+func expandDrillNames(names []string) (expanded []string) {
 	for _, name := range names {
 		for _, drill := range profiles.DrillsOf(name) {
-			if !slices.Contains(all, drill) {
-				all = append(all, drill)
+			if !slices.Contains(expanded, drill) {
+				expanded = append(expanded, drill)
 			}
 		}
 	}
-	return all
+	return expanded
 }
 
 // appendDrill parses a drill for the chosen broker and appends it. A drill that the broker cannot
 // run is marked unsupported; an invalid --set is an error.
-func (a *app) appendDrill(all []drill.Job, name string, source profile.Source, f *drillFlags) ([]drill.Job, error) {
-	var broker []profile.Set
+func (a *app) appendDrill(jobs []drill.Job, name string, source profile.Source, f *drillFlags) ([]drill.Job, error) {
+	var brokerSets []profile.Set
 	if f.broker != "" {
-		broker = []profile.Set{{Path: "broker", Value: f.broker}}
+		brokerSets = []profile.Set{{Path: "broker", Value: f.broker}}
 	}
-	p, err := a.profileToRun(source, overrides{sets: f.sets, flags: broker})
-	wrong, invalid := errors.AsType[profile.Problems](err)
-	if broker == nil || !invalid || wrong[0].Path == "broker" {
-		return append(all, drill.Job{Name: name, Profile: p}), err
+	p, err := a.profileToRun(source, overrides{sets: f.sets, flags: brokerSets})
+	problems, invalid := errors.AsType[profile.Problems](err)
+	if brokerSets == nil || !invalid || problems[0].Path == "broker" {
+		return append(jobs, drill.Job{Name: name, Profile: p}), err
 	}
-	ofBroker := func(set string) bool { return strings.HasPrefix(set, f.broker+".") } // valid only with that broker
-	if slices.ContainsFunc(wrong, func(p profile.Problem) bool { return ofBroker(p.Path) }) {
+	isBrokerKey := func(set string) bool { return strings.HasPrefix(set, f.broker+".") } // valid only with that broker
+	if slices.ContainsFunc(problems, func(p profile.Problem) bool { return isBrokerKey(p.Path) }) {
 		return nil, err
 	}
-	if p, err = a.profileToRun(source, overrides{sets: slices.DeleteFunc(slices.Clone(f.sets), ofBroker)}); err != nil {
+	if p, err = a.profileToRun(source, overrides{sets: slices.DeleteFunc(slices.Clone(f.sets), isBrokerKey)}); err != nil {
 		return nil, err
 	}
-	return append(all, drill.Job{Name: name, Profile: p, Unsupported: fmt.Errorf("%w: %s: %s", fault.ErrUnavailable, wrong[0].Path, wrong[0].Message)}), nil
+	return append(jobs, drill.Job{Name: name, Profile: p, Unsupported: fmt.Errorf("%w: %s: %s", fault.ErrUnavailable, problems[0].Path, problems[0].Message)}), nil
 }
 
-func (a *app) printDrills(all []drill.Outcome, f *drillFlags, asText func(io.Writer) error) error {
-	asJSON := func(w io.Writer) error { return drill.JSON(w, all) }
-	asJUnit := func(w io.Writer) error { return drill.JUnit(w, all) }
+func (a *app) printDrills(outcomes []drill.Outcome, f *drillFlags, asText func(io.Writer) error) error {
+	asJSON := func(w io.Writer) error { return drill.JSON(w, outcomes) }
+	asJUnit := func(w io.Writer) error { return drill.JUnit(w, outcomes) }
 	if f.json == "-" {
 		return errors.Join(asJSON(a.stdout), writeFile(f.junit, asJUnit))
 	}
 	return errors.Join(asText(a.stdout), writeFile(f.json, asJSON), writeFile(f.junit, asJUnit))
 }
 
-// files returns the names of the files that are written at the end.
-func (f *drillFlags) files() []string {
+// outputFiles returns the names of the files that are written at the end.
+func (f *drillFlags) outputFiles() []string {
 	if f.json == "-" {
 		return []string{f.junit}
 	}
@@ -261,9 +261,9 @@ func (f *drillFlags) files() []string {
 
 // drillExit returns the exit code of the worst outcome. From worst to best: the auditor disagrees,
 // a guarantee broke, inconclusive, a condition was missed.
-func drillExit(ctx context.Context, all []drill.Outcome) error {
+func drillExit(ctx context.Context, outcomes []drill.Outcome) error {
 	skipped, codes := 0, map[int]bool{}
-	for _, o := range all {
+	for _, o := range outcomes {
 		switch {
 		case audit.Disagrees(&o):
 			return exitWith(result.ExitInternal)
@@ -283,7 +283,7 @@ func drillExit(ctx context.Context, all []drill.Outcome) error {
 	switch {
 	case errors.Is(context.Cause(ctx), errInterrupted):
 		return exitWith(result.ExitInterrupted)
-	case skipped == len(all):
+	case skipped == len(outcomes):
 		return &exitError{result.ExitInvalid, errAllSkipped}
 	default:
 		return nil

@@ -52,7 +52,7 @@ func (f *drillFlags) dir() string {
 
 func (r *drillRunner) series(dir string) *drill.Series {
 	f := r.flags
-	s := &drill.Series{Runner: r, Dir: dir, MaxRepeats: f.again, Keep: f.keep, ReplayFlags: f.replayFlags(), Progress: r.panel.progress, Log: r.panel.logf}
+	s := &drill.Series{Runner: r, Dir: dir, MaxRepeats: f.maxReruns, Keep: f.keep, ReplayFlags: f.replayFlags(), Progress: r.panel.progress, Log: r.panel.logf}
 	if f.out != "" {
 		s.Resume = &drill.Build{Version: version, Revision: revision()}
 	}
@@ -84,7 +84,7 @@ func (r *drillRunner) ExitCode(err error) int { return exitCode(err) }
 func (r *drillRunner) Run(ctx context.Context, job drill.Job, dir string) drill.Outcome {
 	started := time.Now()
 	options := experiment.Options{
-		Profile: job.Profile, Servers: r.servers.servers, RunID: newRunID(started), Dir: dir, Version: version, Revision: revision(),
+		Profile: job.Profile, Servers: r.servers.current, RunID: newRunID(started), Dir: dir, Version: version, Revision: revision(),
 		Keep: keepPolicy(r.flags.keep, experiment.KeepNone), AllowHosts: r.flags.servers.allowHosts, Files: r.app.files, Log: r.panel, Progress: r.panel.show,
 	}
 	r.export.add(&options, job.Name)
@@ -117,7 +117,7 @@ type drillServers struct {
 	panel *panel
 
 	nodes   int // node count of the current broker; 0 if there is none
-	servers experiment.Servers
+	current experiment.Servers
 	stop    func() error // nil if there is nothing to stop
 }
 
@@ -125,19 +125,19 @@ type drillServers struct {
 // cannot run the required cluster.
 func (s *drillServers) acquire(ctx context.Context, p *profile.Profile) (experiment.Servers, error) {
 	if p.Topology.Nodes <= s.nodes {
-		return s.servers, nil
+		return s.current, nil
 	}
 	if err := s.release(); err != nil {
 		return experiment.Servers{}, err
 	}
-	servers, stop, err := s.app.servers(ctx, s.flags, p, s.panel)
+	servers, stop, err := s.app.acquireServers(ctx, s.flags, p, s.panel)
 	if errors.Is(err, stack.ErrNoCluster) {
 		return servers, fmt.Errorf("%w: %w", fault.ErrUnavailable, err)
 	}
 	if err != nil {
 		return servers, err
 	}
-	s.nodes, s.servers, s.stop = p.Topology.Nodes, servers, stop
+	s.nodes, s.current, s.stop = p.Topology.Nodes, servers, stop
 	return servers, nil
 }
 

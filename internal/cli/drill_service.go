@@ -58,7 +58,7 @@ func (a *app) drillService(cmd *cobra.Command, args []string, f *drillFlags) err
 	if err := experiment.CheckDir(dir); err != nil {
 		return environmentError(err)
 	}
-	if err := checkWritable(f.files()...); err != nil {
+	if err := checkWritable(f.outputFiles()...); err != nil {
 		return err
 	}
 	export, err := a.newExporter(ctx, &f.export, "drill")
@@ -84,20 +84,20 @@ func chosenServiceDrills(args []string, f *drillFlags) ([]drill.ServiceDrill, er
 	switch {
 	case len(args) > 1 || f.all || f.random != 0:
 		return nil, usageError(fmt.Errorf("%w: a profile cannot be combined with drill names, --all or --random; select its drills with --only", errFlag))
-	case f.again < 0:
-		return nil, usageError(fmt.Errorf("%w: --again %d: want 0 or more", errFlag, f.again))
+	case f.maxReruns < 0:
+		return nil, usageError(fmt.Errorf("%w: --again %d: want 0 or more", errFlag, f.maxReruns))
 	}
-	all := drill.ServiceDrills()
+	drills := drill.ServiceDrills()
 	var names []string
-	for i := range all {
-		names = append(names, all[i].Name)
+	for i := range drills {
+		names = append(names, drills[i].Name)
 	}
 	for _, name := range f.only {
 		if !slices.Contains(names, name) {
 			return nil, usageError(fmt.Errorf("%w: --only %q: want one of %s", errFlag, name, strings.Join(names, ", ")))
 		}
 	}
-	return slices.DeleteFunc(all, func(d drill.ServiceDrill) bool { return len(f.only) > 0 && !slices.Contains(f.only, d.Name) }), nil
+	return slices.DeleteFunc(drills, func(d drill.ServiceDrill) bool { return len(f.only) > 0 && !slices.Contains(f.only, d.Name) }), nil
 }
 
 func listServiceDrills(to io.Writer, drills []drill.ServiceDrill) error {
@@ -156,16 +156,16 @@ func (r *suiteRun) runAll(ctx context.Context, runner *drillRunner, dir string, 
 		}
 	}
 	if servers.Control != nil {
-		own := servers.Control.Versions()
-		r.suite.OwnBroker, r.suite.OwnDatabase = own[r.suite.Profile.Broker] != "", own[stack.PostgreSQL] != ""
+		localVersions := servers.Control.Versions()
+		r.suite.OwnBroker, r.suite.OwnDatabase = localVersions[r.suite.Profile.Broker] != "", localVersions[stack.PostgreSQL] != ""
 	}
 	series := runner.series(dir)
-	series.RunSuite(ctx, &r.suite, drills, servers.Persistent, r.derive)
+	series.RunSuite(ctx, &r.suite, drills, servers.Persistent, r.drillProfile)
 	return series.Outcomes, nil
 }
 
-// derive returns the profile of a drill, or the reason to skip it.
-func (r *suiteRun) derive(d *drill.ServiceDrill) (p *profile.Profile, skip string) {
+// drillProfile returns the profile of a drill, or the reason to skip it.
+func (r *suiteRun) drillProfile(d *drill.ServiceDrill) (p *profile.Profile, skip string) {
 	sets, skip := r.suite.Settings(d)
 	if skip != "" {
 		return nil, skip

@@ -51,7 +51,7 @@ func TestDrill_keepsOutcomesIfServersFailToStart(t *testing.T) {
 	t.Cleanup(runner.panel.close)
 	at := closedAddress(t)
 	servers := experiment.Servers{Broker: open.Address{URIs: []string{"amqp://" + at + "/"}}, Postgres: "postgres://" + at + "/d"}
-	runner.servers.nodes, runner.servers.servers = 1, servers
+	runner.servers.nodes, runner.servers.current = 1, servers
 	run := runner.series(t.TempDir())
 	must.Do(t, run.Run(t.Context(), []drill.Job{drillNamed(t, "poison"), drillNamed(t, "leader-loss"), drillNamed(t, "partition")}))
 	if len(run.Outcomes) != 2 || run.Outcomes[0].Name != "poison" || run.Outcomes[0].Attempts != 1 {
@@ -88,7 +88,7 @@ func TestDrill_replaysRandomDrillWithSettings(t *testing.T) {
 func TestNewestKept_picksRunWithParkedMessages(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	if _, err := newestKept(dir); exitCode(err) != result.ExitUsage || !strings.Contains(err.Error(), "name the parking queue") {
+	if _, err := newestKeptRun(dir); exitCode(err) != result.ExitUsage || !strings.Contains(err.Error(), "name the parking queue") {
 		t.Errorf("without any: %v", err)
 	}
 	started := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
@@ -104,7 +104,7 @@ func TestNewestKept_picksRunWithParkedMessages(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if got, err := newestKept(dir); err != nil || got != filepath.Join(dir, "drill-1", "db-outage-long") {
+	if got, err := newestKeptRun(dir); err != nil || got != filepath.Join(dir, "drill-1", "db-outage-long") {
 		t.Errorf("got %q, %v", got, err)
 	}
 }

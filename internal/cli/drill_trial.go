@@ -27,18 +27,18 @@ const maxIdleGap = 5 * time.Second
 // attach adds the callbacks of the trial to a run.
 func (t *serviceTrial) attach(o *experiment.Options) {
 	t.Result = nil // discard the result of an earlier attempt
-	var appliedAt, now atomic.Int64
+	var lastAppliedAt, elapsed atomic.Int64
 	show := o.Progress
 	o.Progress = func(p experiment.Progress) {
-		now.Store(int64(p.Elapsed))
-		if p.Counts.Applied > p.Since.Applied {
-			appliedAt.Store(int64(p.Elapsed))
+		elapsed.Store(int64(p.Elapsed))
+		if p.Counts.Applied > p.PreviousCounts.Applied {
+			lastAppliedAt.Store(int64(p.Elapsed))
 		}
 		show(p)
 	}
 	o.Judged = func(_ context.Context, res *result.Result, _ experiment.Leftovers) {
-		t.Result, t.Working = res, time.Duration(now.Load()-appliedAt.Load()) < maxIdleGap
-		t.Judge().Align(res)
+		t.Result, t.StillApplying = res, time.Duration(elapsed.Load()-lastAppliedAt.Load()) < maxIdleGap
+		t.Judge().AlignResult(res)
 	}
 }
 
@@ -78,15 +78,15 @@ func (f *serverFlags) explicitFlags() string {
 		{"uri", f.uris}, {"management", f.management}, {"postgres", []string{f.postgres}}, {"username", []string{f.username}},
 		{"password-file", []string{f.passwordFile}}, {"tls-ca", []string{f.tls.CAFile}}, {"tls-cert", []string{f.tls.CertFile}},
 		{"tls-key", []string{f.tls.KeyFile}}, {"tls-server-name", []string{f.tls.ServerName}}, {"allow-host", f.allowHosts},
-		{"credentials", []string{f.credentials}}, {"source", []string{f.source}}, {"root", []string{f.root}},
+		{"credentials", []string{f.credentialsFile}}, {"source", []string{f.source}}, {"root", []string{f.root}},
 	} {
 		for _, value := range flag.values {
-			if f.explicit(flag.name) {
+			if f.onCommandLine(flag.name) {
 				b.WriteString(" --" + flag.name + " " + profile.ShellWord(value))
 			}
 		}
 	}
-	if f.explicit("prefer-env-login") && f.preferEnvLogin {
+	if f.onCommandLine("prefer-env-login") && f.preferEnvLogin {
 		b.WriteString(" --prefer-env-login")
 	}
 	return b.String()

@@ -66,8 +66,8 @@ func (a *app) newExporter(ctx context.Context, f *exportFlags, command string) (
 
 // add registers a run and gives it two labels: "command", and "settings", which distinguishes it
 // from the command's other runs. The user's labels take precedence.
-func (e *exporter) add(o *experiment.Options, settings string) {
-	o.Metrics, o.Labels = e.endpoint, map[string]string{"command": e.command, "settings": settings}
+func (e *exporter) add(o *experiment.Options, settingsLabel string) {
+	o.Metrics, o.Labels = e.endpoint, map[string]string{"command": e.command, "settings": settingsLabel}
 	maps.DeleteFunc(o.Labels, func(name, _ string) bool { return o.Profile.Labels[name] != "" })
 	maps.Copy(o.Labels, e.labels)
 	e.runIDs = append(e.runIDs, o.RunID)

@@ -21,15 +21,15 @@ const variablePrefix = "SPILLWAY_"
 // variableAnnotation marks a flag whose value came from the environment, and names the variable.
 const variableAnnotation = "spillway_variable"
 
-// ownVariableAnnotation marks a flag that has a command-specific variable, because its name has
+// commandVariableAnnotation marks a flag that has a command-specific variable, because its name has
 // another meaning in another command. The annotation's value is the command's name.
-const ownVariableAnnotation = "spillway_own_variable"
+const commandVariableAnnotation = "spillway_own_variable"
 
-// ownVariable gives a flag a command-specific variable, such as SPILLWAY_REPORT_OUT. The shared
+// useCommandVariable gives a flag a command-specific variable, such as SPILLWAY_REPORT_OUT. The shared
 // SPILLWAY_OUT is a directory for "run", so "report" must not write a file there. The shared
 // variable remains a fallback; see sharedValueFits.
-func ownVariable(flags *pflag.FlagSet, command, name string) {
-	_ = flags.SetAnnotation(name, ownVariableAnnotation, []string{command}) // fails only for an unknown flag
+func useCommandVariable(flags *pflag.FlagSet, command, name string) {
+	_ = flags.SetAnnotation(name, commandVariableAnnotation, []string{command}) // fails only for an unknown flag
 	f := flags.Lookup(name)
 	f.Usage += " ($" + variableOf(f) + ")"
 }
@@ -37,13 +37,13 @@ func ownVariable(flags *pflag.FlagSet, command, name string) {
 // variableOf returns the name of the environment variable that can set a flag: SPILLWAY_MAX_TIME
 // for "max-time".
 func variableOf(f *pflag.Flag) string {
-	if command := f.Annotations[ownVariableAnnotation]; len(command) > 0 {
-		return variableNamed(command[0] + "-" + f.Name)
+	if command := f.Annotations[commandVariableAnnotation]; len(command) > 0 {
+		return toVariableName(command[0] + "-" + f.Name)
 	}
-	return variableNamed(f.Name)
+	return toVariableName(f.Name)
 }
 
-func variableNamed(flag string) string {
+func toVariableName(flag string) string {
 	return variablePrefix + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
 }
 
@@ -123,15 +123,15 @@ var uriStart = regexp.MustCompile(`(?:^|[, \t\n])[a-z][a-z0-9+.-]*://`)
 // password may contain a comma.
 func splitList(text string) []string {
 	if starts := uriStart.FindAllStringIndex(text, -1); len(starts) > 0 && starts[0][0] == 0 {
-		var all []string
+		var items []string
 		for i, start := range starts {
 			end := len(text)
 			if i+1 < len(starts) {
 				end = starts[i+1][0]
 			}
-			all = append(all, strings.Trim(text[start[0]:end], separators))
+			items = append(items, strings.Trim(text[start[0]:end], separators))
 		}
-		return all
+		return items
 	}
 	depth := 0
 	return strings.FieldsFunc(text, func(r rune) bool {
@@ -145,23 +145,23 @@ func splitList(text string) []string {
 	})
 }
 
-// variableFrom returns the variable that set a flag, or "" if none did.
-func variableFrom(f *pflag.Flag) string {
+// sourceVariable returns the variable that set a flag, or "" if none did.
+func sourceVariable(f *pflag.Flag) string {
 	if names := f.Annotations[variableAnnotation]; len(names) > 0 {
 		return names[0]
 	}
 	return ""
 }
 
-// nameVariables appends to a usage error the variables that set flags, since a bad value there is
+// mentionVariables appends to a usage error the variables that set flags, since a bad value there is
 // easy to overlook.
-func nameVariables(cmd *cobra.Command, err error) error {
+func mentionVariables(cmd *cobra.Command, err error) error {
 	if exitCode(err) != result.ExitUsage {
 		return err
 	}
 	var names []string
 	cmd.Flags().VisitAll(func(f *pflag.Flag) {
-		if name := variableFrom(f); name != "" {
+		if name := sourceVariable(f); name != "" {
 			names = append(names, name)
 		}
 	})
@@ -188,7 +188,7 @@ func (o overrides) parse() ([]profile.Set, error) {
 		return nil, err
 	}
 	environment := o.environment
-	if o.servers.explicit("uri") {
+	if o.servers.onCommandLine("uri") {
 		environment = slices.DeleteFunc(slices.Clone(environment), func(s profile.Set) bool { return s.Path == "broker" })
 	}
 	return slices.Concat(environment, sets, o.flags), nil

@@ -27,9 +27,9 @@ type gateFlags struct {
 	stopEarly bool
 	more      bool // --more-to-come
 
-	accept    string
-	accepting bool // --accept was given, even if empty
-	validDays int
+	acceptReason string
+	accepting    bool // --accept was given, even if empty
+	validDays    int
 
 	markdown, junit, bench, csv string
 }
@@ -40,13 +40,13 @@ const (
 	undecidedPasses = "pass"
 )
 
-// maxPairs is the default of --pairs. Most gates stop early, after four to ten pairs; the higher
+// defaultGatePairs is the default of --pairs. Most gates stop early, after four to ten pairs; the higher
 // limit helps those that are still undecided.
-const maxPairs = 15
+const defaultGatePairs = 15
 
-// baselineDays is the default of --valid-days. It is long enough to make renewals rare, and short
+// defaultValidDays is the default of --valid-days. It is long enough to make renewals rare, and short
 // enough that people still remember why the baseline was accepted.
-const baselineDays = 90
+const defaultValidDays = 90
 
 func (a *app) newGate() *cobra.Command {
 	f := gateFlags{policy: gate.Default()}
@@ -118,20 +118,20 @@ func (a *app) addGateFlags(cmd *cobra.Command, f *gateFlags) {
 	flags.StringVar(&f.undecided, "undecided", undecidedFails, "`outcome` of an undecided gate: fail (exit code 5) or pass")
 	flags.BoolVar(&f.stopEarly, "stop-early", true, "stop when more pairs are unlikely to change the result")
 	flags.BoolVar(&f.more, "more-to-come", false, "exit with code 5 while more pairs could change the result; for scripts that produce the runs of --against and --results")
-	flags.StringVar(&f.accept, "accept", "", "write a new baseline, recording this `reason`")
-	flags.IntVar(&f.validDays, "valid-days", baselineDays, "number of days until a new baseline expires")
+	flags.StringVar(&f.acceptReason, "accept", "", "write a new baseline, recording this `reason`")
+	flags.IntVar(&f.validDays, "valid-days", defaultValidDays, "number of days until a new baseline expires")
 	flags.StringVar(&f.markdown, "markdown", "", "write the report as Markdown to this `file`")
 	flags.StringVar(&f.junit, "junit", "", "write the report as JUnit XML to this `file`")
 	flags.StringVar(&f.bench, "bench", "", "write all runs in Go benchmark format to this `file`, for \"benchstat -col side\"")
 	flags.StringVar(&f.csv, "csv", "", "append a row to this CSV history `file`")
-	f.pairs.register(flags, a.getenv, maxPairs, "maximum number of pairs to run")
+	f.pairs.register(flags, a.getenv, defaultGatePairs, "maximum number of pairs to run")
 }
 
 func (f *gateFlags) check() error {
 	switch {
 	case f.accepting && f.baseline == "":
 		return usageError(fmt.Errorf("%w: --accept requires --baseline DIR", errFlag))
-	case f.accepting && strings.TrimSpace(f.accept) == "":
+	case f.accepting && strings.TrimSpace(f.acceptReason) == "":
 		return usageError(fmt.Errorf("%w: --accept: %w; state why the baseline changes", errFlag, gate.ErrNoReason))
 	case f.undecided != undecidedFails && f.undecided != undecidedPasses:
 		return usageError(fmt.Errorf("%w: --undecided %q: want %s or %s", errFlag, f.undecided, undecidedFails, undecidedPasses))
@@ -163,11 +163,11 @@ func (a *app) gate(cmd *cobra.Command, args []string, f *gateFlags) error {
 	if err := f.check(); err != nil {
 		return err
 	}
-	outside, err := interruptible(a, func() (bool, error) { return f.hasUserService(), nil })
+	userService, err := interruptible(a, func() (bool, error) { return f.hasUserService(), nil })
 	if err != nil {
 		return err
 	}
-	metrics, err := gatedMetrics(f.metrics, outside)
+	metrics, err := gatedMetrics(f.metrics, userService)
 	if err != nil {
 		return err
 	}
@@ -195,10 +195,10 @@ func (a *app) gate(cmd *cobra.Command, args []string, f *gateFlags) error {
 
 // next returns the follow-up command to suggest.
 func (f *gateFlags) next(cmd *cobra.Command, args []string, r *gate.Report) followUp {
-	const morePairsBy = 10
+	const extraPairs = 10
 	switch {
 	case r.Status == gate.Undecided && f.results == "":
-		return morePairs(cmd, args, f.pairs.out, len(r.Comparison.A.Runs)+morePairsBy)
+		return suggestMorePairs(cmd, args, f.pairs.out, len(r.Comparison.A.Runs)+extraPairs)
 	case r.Status == gate.Fail && f.baseline != "":
 		words := []string{"gate", "--baseline", f.baseline, "--accept", "REASON"}
 		switch {
@@ -213,7 +213,7 @@ func (f *gateFlags) next(cmd *cobra.Command, args []string, r *gate.Report) foll
 		}
 		return newFollowUp("if the change is intended", words...)
 	default:
-		return inspect(r.Comparison)
+		return suggestInspection(r.Comparison)
 	}
 }
 
@@ -241,9 +241,9 @@ func (f *gateFlags) hasUserService() bool {
 	return err == nil && p.Service.Configured()
 }
 
-func gatedMetrics(paths []string, outside bool) ([]compare.Metric, error) {
+func gatedMetrics(paths []string, userService bool) ([]compare.Metric, error) {
 	if len(paths) == 0 {
-		return gate.Gated(outside), nil
+		return gate.GatedMetrics(userService), nil
 	}
 	metrics, err := compare.Parse(paths)
 	if err != nil {

@@ -21,46 +21,46 @@ import (
 
 // gateRecorded judges existing runs.
 func gateRecorded(args []string, f *gateFlags, g gate.Gate) (*gate.Report, error) {
-	both, err := loadRecorded(args, f)
+	sides, err := loadRecorded(args, f)
 	if err != nil {
 		return nil, err
 	}
-	report, err := g.Judge(both[0], both[1], f.against != "")
+	report, err := g.Judge(sides[0], sides[1], f.against != "")
 	switch {
 	case err != nil:
 		return nil, invalidError(err)
-	case f.more && !report.Settled():
-		return nil, invalidError(fmt.Errorf("%w after %s: more pairs may change the result", errUndecided, plural(len(both[0].Runs), "pair")))
+	case f.more && !report.CanStop():
+		return nil, invalidError(fmt.Errorf("%w after %s: more pairs may change the result", errUndecided, plural(len(sides[0].Runs), "pair")))
 	default:
 		return report, nil
 	}
 }
 
 // loadRecorded reads the runs of the baseline and of the candidate, in that order.
-func loadRecorded(args []string, f *gateFlags) (both [2]compare.Side, err error) {
+func loadRecorded(args []string, f *gateFlags) (sides [2]compare.Side, err error) {
 	if len(args)+len(f.sets) > 0 {
-		return both, usageError(fmt.Errorf("%w: --results names finished runs, so it cannot be combined with a profile or --set", errFlag))
+		return sides, usageError(fmt.Errorf("%w: --results names finished runs, so it cannot be combined with a profile or --set", errFlag))
 	}
 	if f.against != "" {
-		both[0], err = loadSide(f.against)
+		sides[0], err = loadSide(f.against)
 	} else {
-		both[0], err = runsOfBaseline(f.baseline)
+		sides[0], err = runsOfBaseline(f.baseline)
 	}
 	if err != nil {
-		return both, err
+		return sides, err
 	}
-	both[1], err = loadSide(f.results)
-	return both, err
+	sides[1], err = loadSide(f.results)
+	return sides, err
 }
 
 // gatePairs runs baseline and candidate in pairs, and judges them.
 func (a *app) gatePairs(cmd *cobra.Command, args []string, f *gateFlags, g gate.Gate) (report *gate.Report, err error) {
-	both, err := a.gateProfiles(cmd, args, f)
+	profiles, err := a.gateProfiles(cmd, args, f)
 	if err != nil {
 		return nil, err
 	}
 	var notComparable error
-	err = a.runPairs(cmd.Context(), &f.pairs, "gate", both, map[string]string{compare.A: "baseline", compare.B: "candidate"}, func(s *compare.Series) (err error) {
+	err = a.runPairs(cmd.Context(), &f.pairs, "gate", profiles, map[string]string{compare.A: "baseline", compare.B: "candidate"}, func(s *compare.Series) (err error) {
 		if report, err = g.RunSeries(cmd.Context(), s); errors.Is(err, gate.ErrNotComparable) {
 			notComparable, err = invalidError(err), nil
 		}
@@ -75,45 +75,45 @@ func (a *app) gateProfiles(cmd *cobra.Command, args []string, f *gateFlags) (map
 	if err != nil {
 		return nil, err
 	}
-	both := map[string]*profile.Profile{}
-	if both[compare.A], err = a.profileOf(cmd, b.Profile(), overrides{servers: &f.pairs.servers}); err != nil {
+	profiles := map[string]*profile.Profile{}
+	if profiles[compare.A], err = a.profileOf(cmd, b.Profile(), overrides{servers: &f.pairs.servers}); err != nil {
 		return nil, err
 	}
 	candidate := b.Profile()
 	if len(args) > 0 {
 		candidate = args[0]
 	}
-	if both[compare.B], err = a.profileOf(cmd, candidate, overrides{servers: &f.pairs.servers, sets: f.sets}); err != nil {
+	if profiles[compare.B], err = a.profileOf(cmd, candidate, overrides{servers: &f.pairs.servers, sets: f.sets}); err != nil {
 		return nil, err
 	}
-	both[compare.A] = both[compare.A].WithSecretsOf(both[compare.B])
-	a.matchEarlierBuiltIn(both)
-	if d := a.loadDifference(both); d != nil {
+	profiles[compare.A] = profiles[compare.A].WithSecretsOf(profiles[compare.B])
+	a.matchEarlierBuiltIn(profiles)
+	if d := a.loadDifference(profiles); d != nil {
 		return nil, invalidError(fmt.Errorf("%w, %s; accept a new one with --accept REASON", errOtherSettings, d))
 	}
-	if len(f.metrics) == 0 && (both[compare.A].Service.Unchecked() || both[compare.B].Service.Unchecked()) {
+	if len(f.metrics) == 0 && (profiles[compare.A].Service.Unchecked() || profiles[compare.B].Service.Unchecked()) {
 		return nil, invalidError(fmt.Errorf("%w, or choose the metrics to judge with --metric", gate.ErrNoDoneSignal))
 	}
-	return both, nil
+	return profiles, nil
 }
 
 var errOtherSettings = errors.New("the baseline has different load settings")
 
 // loadDifference returns a difference in load that would make the profiles incomparable, or nil.
-func (a *app) loadDifference(both map[string]*profile.Profile) *compare.Difference {
-	return gate.OtherLoad(a.differences(both[compare.A], both[compare.B]))
+func (a *app) loadDifference(profiles map[string]*profile.Profile) *compare.Difference {
+	return gate.WorkloadDifference(a.differences(profiles[compare.A], profiles[compare.B]))
 }
 
-func (a *app) differences(was, now *profile.Profile) []compare.Difference {
+func (a *app) differences(baseline, candidate *profile.Profile) []compare.Difference {
 	sides := make([][]*result.Result, 2)
-	for i, p := range []*profile.Profile{was, now} {
+	for i, p := range []*profile.Profile{baseline, candidate} {
 		text, err := json.Marshal(p)
 		if err != nil {
 			return nil // the comparison of the results reports any difference
 		}
-		sides[i] = []*result.Result{{Profile: text, Run: result.Run{Replays: a.files.Of(p)}}}
+		sides[i] = []*result.Result{{Profile: text, Run: result.Run{Replays: a.files.UsedBy(p)}}}
 	}
-	return compare.Settings(sides[0], sides[1])
+	return compare.SettingDifferences(sides[0], sides[1])
 }
 
 func (a *app) profileOf(cmd *cobra.Command, arg string, o overrides) (*profile.Profile, error) {
@@ -156,7 +156,7 @@ func runsOfBaseline(dir string) (compare.Side, error) {
 // acceptBaseline writes a new baseline from the named profile, or from the runs of --results.
 func (a *app) acceptBaseline(cmd *cobra.Command, args []string, f *gateFlags) error {
 	now := time.Now().UTC()
-	as := gate.Acceptance{At: now, Until: now.AddDate(0, 0, f.validDays), Reason: f.accept, Version: version, Revision: revision()}
+	acceptance := gate.Acceptance{At: now, Until: now.AddDate(0, 0, f.validDays), Reason: f.acceptReason, Version: version, Revision: revision()}
 	var side compare.Side
 	var err error
 	if f.results != "" {
@@ -172,9 +172,9 @@ func (a *app) acceptBaseline(cmd *cobra.Command, args []string, f *gateFlags) er
 	if err != nil {
 		return err
 	}
-	as.Name = p.Name
+	acceptance.Name = p.Name
 	unlisted := unlistedCopies(f.baseline)
-	switch err := gate.Accept(f.baseline, profile.Marshal(p), side.Runs, as); {
+	switch err := gate.Accept(f.baseline, profile.Marshal(p), side.Runs, acceptance); {
 	case errors.Is(err, gate.ErrSchema):
 		return invalidError(fmt.Errorf("%w; to start a new baseline without its history, remove that directory", err))
 	case errors.Is(err, gate.ErrInvalidBaseline), errors.Is(err, gate.ErrNotBaselineDir):
@@ -185,7 +185,7 @@ func (a *app) acceptBaseline(cmd *cobra.Command, args []string, f *gateFlags) er
 	if err := a.copyFiles(f.baseline, p, unlisted); err != nil {
 		return environmentError(err)
 	}
-	fmt.Fprintf(a.stdout, "wrote baseline %s: profile %q with %d recorded runs, valid until %s\n", f.baseline, p.Name, len(side.Runs), as.Until.Format(time.DateOnly))
+	fmt.Fprintf(a.stdout, "wrote baseline %s: profile %q with %d recorded runs, valid until %s\n", f.baseline, p.Name, len(side.Runs), acceptance.Until.Format(time.DateOnly))
 	return nil
 }
 
@@ -201,14 +201,14 @@ func unlistedCopies(dir string) []string {
 	if err != nil {
 		return nil // the unreadable profile is about to be replaced
 	}
-	return slices.DeleteFunc(load.Names(p), func(name string) bool { return !gate.IsCopyName(name) })
+	return slices.DeleteFunc(load.FileNames(p), func(name string) bool { return !gate.IsCopyName(name) })
 }
 
 // copyFiles copies the files that a profile refers to into the baseline in dir, which needs them to
 // run, and removes obsolete copies. copies names the earlier copies that the baseline does not
 // list.
 func (a *app) copyFiles(dir string, p *profile.Profile, copies []string) error {
-	existing := slices.DeleteFunc(load.Names(p), func(name string) bool { return !fileExists(filepath.Join(dir, name)) }) // these may be the user's own, so they are not listed as copies
+	existing := slices.DeleteFunc(load.FileNames(p), func(name string) bool { return !fileExists(filepath.Join(dir, name)) }) // these may be the user's own, so they are not listed as copies
 	kept, err := a.files.Keep(dir, p)
 	if err != nil {
 		return err
@@ -220,10 +220,10 @@ func (a *app) copyFiles(dir string, p *profile.Profile, copies []string) error {
 	if err != nil {
 		return err
 	}
-	for _, name := range load.Names(kept) {
+	for _, name := range load.FileNames(kept) {
 		if !slices.Contains(existing, name) {
 			copies = append(copies, name)
 		}
 	}
-	return b.UpdateCopies(copies, load.Names(kept))
+	return b.UpdateCopies(copies, load.FileNames(kept))
 }

@@ -97,16 +97,16 @@ func flagSections(cmd *cobra.Command) (sections []flagSection) {
 			rest = append(rest, f)
 		}
 	})
-	own, grouped := commandFlagGroups[cmd.CommandPath()]
+	commandGroups, grouped := commandFlagGroups[cmd.CommandPath()]
 	if !grouped {
 		return []flagSection{{heading: "Flags", flags: rest}}
 	}
-	for i, group := range slices.Concat(own, sharedFlagGroups) {
-		section := flagSection{heading: group.title + " flags", shared: i >= len(own)}
+	for i, group := range slices.Concat(commandGroups, sharedFlagGroups) {
+		section := flagSection{heading: group.title + " flags", shared: i >= len(commandGroups)}
 		for name := range strings.FieldsSeq(group.names) {
-			if at := slices.Index(rest, cmd.Flags().Lookup(name)); at >= 0 {
-				section.flags = append(section.flags, rest[at])
-				rest = slices.Delete(rest, at, at+1)
+			if index := slices.Index(rest, cmd.Flags().Lookup(name)); index >= 0 {
+				section.flags = append(section.flags, rest[index])
+				rest = slices.Delete(rest, index, index+1)
 			}
 		}
 		sections = append(sections, section)

@@ -146,8 +146,8 @@ func writeVariables(b *strings.Builder, commands []*cobra.Command) {
 	fmt.Fprintf(b, "\n## Environment variables\n\n%s\n\n| Variable | Meaning |\n|---|---|\n", markdownEscaper.Replace(environmentHelp))
 	for _, cmd := range commands {
 		cmd.Flags().VisitAll(func(f *pflag.Flag) {
-			if len(f.Annotations[ownVariableAnnotation]) > 0 {
-				fmt.Fprintf(b, "| `%s` | `%s --%s`, instead of `%s` (see the [fallbacks](compatibility.md#environment-variables)) |\n", variableOf(f), cmd.Name(), f.Name, variableNamed(f.Name))
+			if len(f.Annotations[commandVariableAnnotation]) > 0 {
+				fmt.Fprintf(b, "| `%s` | `%s --%s`, instead of `%s` (see the [fallbacks](compatibility.md#environment-variables)) |\n", variableOf(f), cmd.Name(), f.Name, toVariableName(f.Name))
 			}
 		})
 	}

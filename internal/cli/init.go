@@ -55,10 +55,10 @@ Exit codes:
 	cmd.Flags().StringVar(&f.queue, "queue", "", "`name` of the queue that the service consumes; celery and dramatiq have a default")
 	cmd.Flags().StringVar(&f.framework, "framework", "", "`name` of the service's framework: "+frameworkNames())
 	cmd.Flags().BoolVar(&f.running, "running", false, "measure a service that is already running, instead of starting one")
-	all := pflag.NewFlagSet("", pflag.ContinueOnError)
-	f.servers.register(all, a.getenv)
+	allServerFlags := pflag.NewFlagSet("", pflag.ContinueOnError)
+	f.servers.register(allServerFlags, a.getenv)
 	for _, name := range brokerFlagNames {
-		cmd.Flags().AddFlag(all.Lookup(name))
+		cmd.Flags().AddFlag(allServerFlags.Lookup(name))
 	}
 	cmd.Flags().Lookup("uri").Usage = "`URI` of the broker that has the queue, including its virtual host; repeat for the nodes of a cluster"
 	return cmd
@@ -100,14 +100,14 @@ func (a *app) exportPlan(ctx context.Context, queue string, f *initFlags) (*topo
 		return nil, err
 	}
 	defer broker.Close()
-	from, can := broker.(admin.Exporter)
-	if !can {
+	source, ok := broker.(admin.Exporter)
+	if !ok {
 		return nil, usageError(fmt.Errorf("%s: %w", f.servers.origin("uri"), errNotRabbitMQ))
 	}
 	if err := checkExternal(servers, f.servers); err != nil {
 		return nil, err
 	}
-	text, err := from.Definitions(ctx)
+	text, err := source.Definitions(ctx)
 	if err != nil {
 		return nil, environmentError(err)
 	}

@@ -30,7 +30,7 @@ type draft struct {
 
 	FromBroker  bool
 	definitions []byte
-	others      []string // all queues of the virtual host
+	allQueues   []string // all queues of the virtual host
 }
 
 // newDraft returns the draft of a service that declares its own queues.
@@ -45,14 +45,14 @@ func newDraft(f framework, queue string, running bool) *draft {
 // usePlan adds the broker's topology. It keeps those of the framework's retry queues that exist,
 // and takes the parking queue from the broker.
 func (d *draft) usePlan(plan *topology.Plan) (err error) {
-	if d.others, _, err = topology.Names(plan.Definitions); err != nil {
+	if d.allQueues, _, err = topology.NamesInExport(plan.Definitions); err != nil {
 		return err
 	}
 	d.FromBroker, d.definitions = true, plan.Definitions
 	if len(plan.Bindings) > 0 {
 		d.Route = plan.Bindings[0]
 	}
-	d.Retry = slices.DeleteFunc(d.Retry, func(name string) bool { return !slices.Contains(d.others, name) })
+	d.Retry = slices.DeleteFunc(d.Retry, func(name string) bool { return !slices.Contains(d.allQueues, name) })
 	for _, q := range plan.TierQueues() {
 		if !slices.Contains(d.Retry, q.Queue) {
 			d.Retry = append(d.Retry, q.Queue)
@@ -62,11 +62,11 @@ func (d *draft) usePlan(plan *topology.Plan) (err error) {
 	return nil
 }
 
-var notInNames = regexp.MustCompile(`[^A-Za-z0-9]+`)
+var invalidNameChars = regexp.MustCompile(`[^A-Za-z0-9]+`)
 
 // Name returns the name of the profile.
 func (d *draft) Name() string {
-	return cmp.Or(strings.Trim(notInNames.ReplaceAllString(d.Queue, "-"), "-"), "service")
+	return cmp.Or(strings.Trim(invalidNameChars.ReplaceAllString(d.Queue, "-"), "-"), "service")
 }
 
 // KeyIsPattern reports whether the routing key is that of a binding with wildcards.
@@ -77,7 +77,7 @@ func (d *draft) KeyIsPattern() bool {
 // Unassigned lists the queues of the virtual host that have no role in the profile, or returns "".
 func (d *draft) Unassigned() string {
 	const maxListed = 40 // Celery has 28 delay queues
-	return topology.List(slices.DeleteFunc(slices.Clone(d.others), func(name string) bool {
+	return topology.QuoteNames(slices.DeleteFunc(slices.Clone(d.allQueues), func(name string) bool {
 		return name == d.Queue || name == d.Parking || slices.Contains(d.Retry, name)
 	}), maxListed)
 }

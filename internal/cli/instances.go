@@ -42,13 +42,13 @@ func (f *instanceFlags) register(flags *pflag.FlagSet) {
 	durationVar(flags, &f.timeout, "join-timeout", joinTimeout, "how long to wait for all instances to join")
 }
 
-func (f *instanceFlags) any() bool { return f.load > 0 || f.work > 0 }
+func (f *instanceFlags) enabled() bool { return f.load > 0 || f.work > 0 }
 
 func (f *instanceFlags) check(getenv func(string) string) error {
 	switch {
 	case f.load < 0 || f.work < 0:
 		return usageError(fmt.Errorf("%w: --load-instances %d and --work-instances %d: want 0 or more", errFlag, f.load, f.work))
-	case !f.any():
+	case !f.enabled():
 		return nil
 	case f.timeout <= 0:
 		return usageError(fmt.Errorf("%w: --join-timeout %v: want more than 0", errFlag, f.timeout))
@@ -68,7 +68,7 @@ func checkToken(getenv func(string) string) error {
 
 // config returns the instance configuration of a run.
 func (f *instanceFlags) config(getenv func(string) string) instances.Config {
-	if !f.any() {
+	if !f.enabled() {
 		return instances.Config{}
 	}
 	return instances.Config{Load: f.load, Work: f.work, Listen: f.listen, Timeout: f.timeout, Token: getenv(tokenVariable), Build: buildID()}
@@ -106,7 +106,7 @@ func (rn *runner) shareRuns(c instances.Config) {
 
 // forInstances adapts a profile to a multi-instance run, or rejects it if that is unsupported.
 func (a *app) forInstances(source profile.Source, o overrides, p *profile.Profile, f *runFlags) (*profile.Profile, error) {
-	if !f.instances.any() {
+	if !f.instances.enabled() {
 		return p, nil
 	}
 	return a.shareProfile(source, o, p, &f.instances)
@@ -115,7 +115,7 @@ func (a *app) forInstances(source profile.Source, o overrides, p *profile.Profil
 // profileForSeries is profileToRun for a command whose runs may use instances. o.servers must be set.
 func (a *app) profileForSeries(source profile.Source, o overrides, f *instanceFlags) (*profile.Profile, error) {
 	p, err := a.profileToRun(source, o)
-	if err != nil || !f.any() {
+	if err != nil || !f.enabled() {
 		return p, err
 	}
 	return a.shareProfile(source, o, p, f)
@@ -129,10 +129,10 @@ func (a *app) shareProfile(source profile.Source, o overrides, p *profile.Profil
 	}
 	servers, err := a.forBroker(*o.servers, p.Broker)
 	if err == nil && (len(servers.uris) == 0 || p.NeedsDatabase() && servers.postgres == "") {
-		err = usageError(errServersOfOne)
+		err = usageError(errLocalServers)
 	}
 	return p, err
 }
 
-var errServersOfOne = errors.New("a run on several instances needs --uri and --postgres; " +
+var errLocalServers = errors.New("a run on several instances needs --uri and --postgres; " +
 	"servers that spillway starts for a run are reachable from one instance only")

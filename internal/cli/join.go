@@ -75,8 +75,8 @@ func (a *app) join(ctx context.Context, lead string, f *joinFlags) error {
 	}
 	err := instances.Join(ctx, instances.Options{
 		Lead: lead, Role: f.role, Name: f.name, Token: a.getenv(tokenVariable), Build: buildID(), Timeout: f.timeout, AllowHosts: f.servers.allowHosts,
-		Reach: func(p *profile.Profile) (instances.Servers, error) { return a.instanceServers(f.servers, p) },
-		Logf:  func(format string, args ...any) { fmt.Fprintf(a.stderr, format+"\n", args...) },
+		ServersFor: func(p *profile.Profile) (instances.Servers, error) { return a.instanceServers(f.servers, p) },
+		Logf:       func(format string, args ...any) { fmt.Fprintf(a.stderr, format+"\n", args...) },
 	})
 	switch {
 	case err == nil:

@@ -43,10 +43,10 @@ func splitLabels(text string) []string {
 func (*labelFlag) Type() string { return "stringToString" }
 
 func (l *labelFlag) String() string {
-	all := make([]string, 0, len(*l))
+	pairs := make([]string, 0, len(*l))
 	for key, value := range *l {
-		all = append(all, key+"="+value)
+		pairs = append(pairs, key+"="+value)
 	}
-	slices.Sort(all)
-	return strings.Join(all, ",")
+	slices.Sort(pairs)
+	return strings.Join(pairs, ",")
 }

@@ -3,19 +3,19 @@ package cli
 // brokerLogin returns the login that overrides the one in the broker's addresses. A login in a
 // --uri on the command line overrides the environment, with a warning if they differ. With
 // --prefer-env-login the environment wins, as it did in release fa378d8.
-func (a *app) brokerLogin(f *serverFlags) (username, password, credentials string, err error) {
+func (a *app) brokerLogin(f *serverFlags) (username, password, credentialsFile string, err error) {
 	if f.preferEnvLogin && f.uriVariable == "" {
 		password, err = a.password(f)
-		return f.username, password, f.credentials, err
+		return f.username, password, f.credentialsFile, err
 	}
-	if username, password, credentials, err = a.login(f); err != nil {
+	if username, password, credentialsFile, err = a.loginByPrecedence(f); err != nil {
 		return "", "", "", err
 	}
-	if f.explicit("uri") && a.loginIgnored(f, username, password) {
+	if f.onCommandLine("uri") && a.loginIgnored(f, username, password) {
 		a.warn("the login in --uri is used, not the one in the environment; " +
 			"to use that, pass --prefer-env-login or set SPILLWAY_PREFER_ENV_LOGIN=true")
 	}
-	return username, password, credentials, nil
+	return username, password, credentialsFile, nil
 }
 
 // loginIgnored reports whether the environment has a login that is not used and differs from the
@@ -30,5 +30,5 @@ func (a *app) loginIgnored(f *serverFlags, username, password string) bool {
 	}
 	uriPassword, _ := inURI.Password()
 	envPassword := a.getenv("SPILLWAY_PASSWORD")
-	return password == "" && (f.variable("password-file") != "" || envPassword != "" && envPassword != uriPassword)
+	return password == "" && (f.sourceVariable("password-file") != "" || envPassword != "" && envPassword != uriPassword)
 }

@@ -25,15 +25,15 @@ import (
 // runner executes a series of comparable runs on one set of servers. It holds the machine-wide
 // lock, so that no other series runs at the same time and disturbs the measurements.
 type runner struct {
-	servers    experiment.Servers
-	allowHosts []string
-	files      load.Files
-	panel      *panel
-	export     *exporter
-	release    []func() error   // in order of acquisition
-	instances  instances.Config // the zero value means this machine only
-	first      *result.Result   // first run executed or loaded
-	resuming   bool             // the user was told that a directory is from an earlier release
+	servers             experiment.Servers
+	allowHosts          []string
+	files               load.Files
+	panel               *panel
+	export              *exporter
+	release             []func() error   // in order of acquisition
+	instances           instances.Config // the zero value means this machine only
+	first               *result.Result   // first run executed or loaded
+	notedEarlierRelease bool             // the user was told that a directory is from an earlier release
 }
 
 // newRunner acquires the machine lock, and servers that suit all profiles. The caller must close
@@ -43,7 +43,7 @@ func (a *app) newRunner(ctx context.Context, f serverFlags, export *exporter, qu
 		a.warnIgnoredInstances()
 	}
 	for _, p := range profiles {
-		if err := f.checkInUse(p); err != nil { // per profile, since acquireServers sees only their merged requirements
+		if err := f.checkRunningService(p); err != nil { // per profile, since acquireServers sees only their merged requirements
 			export.close()
 			return nil, err
 		}
@@ -51,31 +51,31 @@ func (a *app) newRunner(ctx context.Context, f serverFlags, export *exporter, qu
 			a.warn("%s: a secret was masked when this profile was saved; pass your own profile, or the value with --set", result.Plain(strings.Join(keys, ", ")))
 		}
 	}
-	b := &runner{allowHosts: f.allowHosts, files: a.files, panel: a.newPanel(quiet), export: export}
-	b.release = append(b.release, func() error {
-		b.panel.close()
+	rn := &runner{allowHosts: f.allowHosts, files: a.files, panel: a.newPanel(quiet), export: export}
+	rn.release = append(rn.release, func() error {
+		rn.panel.close()
 		export.close()
 		export.printLink(a.stderr, export.runIDs, time.Now())
 		return nil
 	})
-	lock, err := stack.LockMachine(ctx, func() { b.panel.logf("waiting: another comparison is running on this machine") })
+	lock, err := stack.LockMachine(ctx, func() { rn.panel.logf("waiting: another comparison is running on this machine") })
 	if err != nil {
-		return nil, errors.Join(runError(ctx, environmentError(err)), b.close())
+		return nil, errors.Join(runError(ctx, environmentError(err)), rn.close())
 	}
-	b.release = append(b.release, lock.Close)
+	rn.release = append(rn.release, lock.Close)
 	merged := profiles[0]
 	for _, p := range profiles[1:] {
 		if p.Broker != merged.Broker {
-			return nil, errors.Join(usageError(errTwoBrokers), b.close())
+			return nil, errors.Join(usageError(errTwoBrokers), rn.close())
 		}
 		merged = mergeRequirements(merged, p)
 	}
-	servers, stop, err := a.servers(ctx, f, merged, b.panel)
+	servers, stop, err := a.acquireServers(ctx, f, merged, rn.panel)
 	if err != nil {
-		return nil, errors.Join(runError(ctx, err), b.close())
+		return nil, errors.Join(runError(ctx, err), rn.close())
 	}
-	b.servers, b.release = servers, append(b.release, func() error { export.stopServing(); return stop() })
-	return b, nil
+	rn.servers, rn.release = servers, append(rn.release, func() error { export.stopServing(); return stop() })
+	return rn, nil
 }
 
 var errTwoBrokers = errors.New("the profiles use different brokers, but all runs share their servers; run each profile separately and compare the run directories")
@@ -108,13 +108,13 @@ func (rn *runner) close() (err error) {
 // run executes one run and leaves nothing on the servers. An interrupted run returns both a result
 // and an error. settingsLabel distinguishes the run from the others. skipDrain, if not nil, is
 // called when the load has ended; if it returns true, the run does not wait for its backlog.
-func (rn *runner) run(ctx context.Context, p *profile.Profile, settings, dir string, hopeless func(dir string) bool) (*result.Result, error) {
+func (rn *runner) run(ctx context.Context, p *profile.Profile, settingsLabel, dir string, skipDrain func(dir string) bool) (*result.Result, error) {
 	options := experiment.Options{
 		Profile: p, Servers: rn.servers, RunID: newRunID(time.Now()), Dir: dir, Version: version, Revision: revision(),
-		Keep: experiment.KeepNone, AllowHosts: rn.allowHosts, Files: rn.files, Log: rn.panel, Progress: rn.panel.show, SkipDrain: hopeless,
+		Keep: experiment.KeepNone, AllowHosts: rn.allowHosts, Files: rn.files, Log: rn.panel, Progress: rn.panel.show, SkipDrain: skipDrain,
 		Instances: rn.instances,
 	}
-	rn.export.add(&options, settings)
+	rn.export.add(&options, settingsLabel)
 	res, err := experiment.Run(ctx, options)
 	if err == nil && context.Cause(ctx) != nil {
 		err = context.Cause(ctx)
@@ -138,7 +138,7 @@ func (rn *runner) checkSameMachine(r *result.Result) error {
 
 // series returns a series that runs two profiles in n pairs below dir. The keys of both maps are
 // the sides, compare.A and compare.B.
-func (rn *runner) series(dir string, n int, profiles map[string]*profile.Profile, settings map[string]string) *compare.Series {
+func (rn *runner) series(dir string, n int, profiles map[string]*profile.Profile, settingsLabels map[string]string) *compare.Series {
 	s := &compare.Series{Dir: dir, Pairs: n, Profiles: map[string][]byte{}}
 	for side, p := range profiles {
 		profiles[side] = rn.profileForDir(s.SideDir(side), p)
@@ -146,14 +146,14 @@ func (rn *runner) series(dir string, n int, profiles map[string]*profile.Profile
 		s.Expected = max(s.Expected, p.Load.Warmup+p.Load.Duration+time.Second)
 	}
 	s.Run = func(ctx context.Context, step compare.Step, dir string) (*result.Result, error) {
-		return rn.run(ctx, profiles[step.Side], settings[step.Side], dir, nil)
+		return rn.run(ctx, profiles[step.Side], settingsLabels[step.Side], dir, nil)
 	}
-	s.Progress = func(step compare.Step, done int, left time.Duration) {
+	s.Progress = func(step compare.Step, done int, timeLeft time.Duration) {
 		of := "of"
-		if s.Settled != nil {
+		if s.CanStop != nil {
 			of = "of at most"
 		}
-		rn.panel.progress(fmt.Sprintf("pair %d %s %d: %s", step.Pair, of, n, cmp.Or(settings[step.Side], step.Side)), done, 2*n, left)
+		rn.panel.progress(fmt.Sprintf("pair %d %s %d: %s", step.Pair, of, n, cmp.Or(settingsLabels[step.Side], step.Side)), done, 2*n, timeLeft)
 	}
 	return s
 }
@@ -194,8 +194,8 @@ type pairFlags struct {
 	json    bool
 }
 
-func (f *pairFlags) register(flags *pflag.FlagSet, getenv func(string) string, defaultPairs int, what string) {
-	flags.IntVar(&f.pairs, "pairs", defaultPairs, what)
+func (f *pairFlags) register(flags *pflag.FlagSet, getenv func(string) string, defaultPairs int, pairsUsage string) {
+	flags.IntVar(&f.pairs, "pairs", defaultPairs, pairsUsage)
 	flags.StringVarP(&f.out, "out", "o", "", "`directory` for the runs, answer.json and report.html; finished runs in it are reused (default results/<command>-<id>)")
 	durationVar(flags, &f.maxTime, "max-time", 0, "time limit; a pair that would exceed it is not started")
 	flags.BoolVar(&f.quiet, "quiet", false, "print only the result, without progress")
@@ -213,7 +213,7 @@ func (f *pairFlags) check() error {
 
 // runPairs builds the series of both profiles and calls run with it, holding the machine lock. It
 // sets f.out to the output directory.
-func (a *app) runPairs(ctx context.Context, f *pairFlags, command string, profiles map[string]*profile.Profile, settings map[string]string, run func(*compare.Series) error) (err error) {
+func (a *app) runPairs(ctx context.Context, f *pairFlags, command string, profiles map[string]*profile.Profile, settingsLabels map[string]string, run func(*compare.Series) error) (err error) {
 	if err := f.check(); err != nil {
 		return err
 	}
@@ -221,13 +221,13 @@ func (a *app) runPairs(ctx context.Context, f *pairFlags, command string, profil
 	if err != nil {
 		return err
 	}
-	b, err := a.newRunner(ctx, f.servers, export, f.quiet || f.json, profiles[compare.A], profiles[compare.B])
+	rn, err := a.newRunner(ctx, f.servers, export, f.quiet || f.json, profiles[compare.A], profiles[compare.B])
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, b.close()) }()
+	defer func() { err = errors.Join(err, rn.close()) }()
 	f.out = cmp.Or(f.out, filepath.Join("results", command+"-"+newRunID(time.Now())))
-	s := b.series(f.out, f.pairs, profiles, settings)
+	s := rn.series(f.out, f.pairs, profiles, settingsLabels)
 	s.Budget = f.maxTime
 	return seriesError(ctx, run(s), f.out)
 }

@@ -26,11 +26,11 @@ func newFollowUp(why string, words ...string) followUp {
 	return followUp{why, command}
 }
 
-// morePairs returns the same command line with more pairs, resuming the runs in dir.
-func morePairs(cmd *cobra.Command, args []string, dir string, pairs int) followUp {
+// suggestMorePairs returns the same command line with more pairs, resuming the runs in dir.
+func suggestMorePairs(cmd *cobra.Command, args []string, dir string, pairs int) followUp {
 	words := slices.Concat([]string{cmd.Name()}, args)
 	cmd.Flags().Visit(func(f *pflag.Flag) {
-		if f.Name == "pairs" || f.Name == "out" || variableFrom(f) != "" {
+		if f.Name == "pairs" || f.Name == "out" || sourceVariable(f) != "" {
 			return
 		}
 		values := []string{f.Value.String()}
@@ -44,9 +44,9 @@ func morePairs(cmd *cobra.Command, args []string, dir string, pairs int) followU
 	return newFollowUp("to add pairs", append(words, "--pairs", strconv.Itoa(pairs), "-o", dir)...)
 }
 
-// inspect returns the command that explains a run that broke a guarantee, or else the one that
+// suggestInspection returns the command that explains a run that broke a guarantee, or else the one that
 // shows the first run of each side.
-func inspect(c *compare.Comparison) followUp {
+func suggestInspection(c *compare.Comparison) followUp {
 	switch {
 	case len(c.Broken) > 0:
 		return newFollowUp("to see the affected messages", "explain", c.Broken[len(c.Broken)-1].Run.Dir)

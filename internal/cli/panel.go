@@ -39,17 +39,17 @@ type panel struct {
 
 	status      *statusLine                  // for the progress bar; nil in a pipe
 	step        atomic.Pointer[progressStep] // nil for a single run
-	stepped     chan struct{}                // capacity 1: a pending redraw
+	stepChanged chan struct{}                // capacity 1: a pending redraw
 	shown       sync.Map                     // log lines that are shown only once
 	showFaults  bool                         // show fault lines in a series too; drills need them
 	interrupted <-chan struct{}
 
 	page    *live.Page // the live page of --ui, or nil; also receives the log; set before the run starts
-	address string     // set together with page
+	pageURL string     // set together with page
 
-	drawn    int      // lines on the screen; only the output goroutine uses this field and the next two
-	last     []string // the panel's current lines
-	stopping bool     // after Ctrl-C
+	drawnLines int      // lines on the screen; only the output goroutine uses this field and the next two
+	lines      []string // the panel's current lines
+	stopping   bool     // after Ctrl-C
 }
 
 // logBuffer is the capacity of panel.logs, in lines: enough for the log of a run with a fault, plus
@@ -60,7 +60,7 @@ func (a *app) newPanel(quiet bool) *panel {
 	p := &panel{
 		out: a.stdout, terminal: canRedraw(a.stdout, a.getenv), quiet: quiet, logs: make(chan string, logBuffer),
 		states: make(chan experiment.Progress, 1), stop: make(chan struct{}), done: make(chan struct{}),
-		stepped: make(chan struct{}, 1), interrupted: a.interrupted,
+		stepChanged: make(chan struct{}, 1), interrupted: a.interrupted,
 	}
 	if !quiet {
 		p.status = a.status
@@ -126,8 +126,8 @@ func (p *panel) run() {
 		case text := <-p.logs:
 			p.write(text)
 		case s := <-p.states:
-			p.state(s)
-		case <-p.stepped:
+			p.drawState(s)
+		case <-p.stepChanged:
 			p.drawBar()
 		case <-ticker.C:
 			p.drawBar()
@@ -146,7 +146,7 @@ func (p *panel) drawBar() {
 		return
 	}
 	p.erase() // a run's panel from before the first step
-	p.last = nil
+	p.lines = nil
 	p.status.set(s.bar(time.Now(), widthOf(p.out)))
 }
 
@@ -166,7 +166,7 @@ func (p *panel) finish() {
 		p.status.set("")
 	}
 	p.erase()
-	p.last = nil
+	p.lines = nil
 	for len(p.logs) > 0 {
 		p.write(<-p.logs)
 	}
@@ -181,7 +181,7 @@ func (p *panel) write(text string) {
 	p.draw()
 }
 
-func (p *panel) state(s experiment.Progress) {
+func (p *panel) drawState(s experiment.Progress) {
 	if p.step.Load() != nil { // a stale state, sent before the progress bar took over
 		return
 	}
@@ -190,32 +190,32 @@ func (p *panel) state(s experiment.Progress) {
 		return
 	}
 	p.erase()
-	p.last = panelLines(s)
-	if p.address != "" {
-		p.last = append(p.last, "  live page "+p.address)
+	p.lines = panelLines(s)
+	if p.pageURL != "" {
+		p.lines = append(p.lines, "  live page "+p.pageURL)
 	}
 	p.draw()
 }
 
 // erase removes the panel from the screen: cursor up, then clear to the end (ECMA-48 CUU and ED).
 func (p *panel) erase() {
-	if p.drawn > 0 {
-		fmt.Fprintf(p.out, "\x1b[%dA\x1b[J", p.drawn)
-		p.drawn = 0
+	if p.drawnLines > 0 {
+		fmt.Fprintf(p.out, "\x1b[%dA\x1b[J", p.drawnLines)
+		p.drawnLines = 0
 	}
 }
 
 func (p *panel) draw() {
-	if len(p.last) == 0 {
+	if len(p.lines) == 0 {
 		return
 	}
 	var b bytes.Buffer
 	width := widthOf(p.out)
-	for _, l := range p.last {
+	for _, l := range p.lines {
 		b.WriteString(truncate(l, width) + "\n")
 	}
 	_, _ = p.out.Write(b.Bytes()) // progress output is best effort
-	p.drawn = len(p.last)
+	p.drawnLines = len(p.lines)
 }
 
 // widthOf returns the terminal's width in columns. Lines must not exceed it, because a wrapped line
@@ -283,17 +283,17 @@ func rates(s experiment.Progress) perSecond {
 		}
 		return fmt.Sprintf("%.0f", float64(now-before)/s.Interval.Seconds())
 	}
-	all := perSecond{
-		offered: per(s.Counts.Offered, s.Since.Offered), confirmed: per(s.Counts.Confirmed, s.Since.Confirmed),
-		delivered: per(s.Counts.Delivered, s.Since.Delivered), applied: per(s.Counts.Applied, s.Since.Applied),
+	formatted := perSecond{
+		offered: per(s.Counts.Offered, s.PreviousCounts.Offered), confirmed: per(s.Counts.Confirmed, s.PreviousCounts.Confirmed),
+		delivered: per(s.Counts.Delivered, s.PreviousCounts.Delivered), applied: per(s.Counts.Applied, s.PreviousCounts.Applied),
 	}
 	if s.Unchecked {
-		all.applied = "-"
+		formatted.applied = "-"
 	}
 	if s.Gaps.Has(ledger.NoDeliveries) {
-		all.delivered = "-"
+		formatted.delivered = "-"
 	}
-	return all
+	return formatted
 }
 
 // shortDuration rounds a duration for display.

@@ -97,7 +97,7 @@ Exit codes:
 func (f *planFlags) register(cmd *cobra.Command, getenv func(string) string) {
 	flags := cmd.Flags()
 	flags.StringArrayVar(&f.from, "from", nil, "`directory` of a run, several runs, a search or a sweep; further directories may follow as arguments")
-	ownVariable(flags, "plan", "from")
+	useCommandVariable(flags, "plan", "from")
 	flags.StringVar(&f.predict, "predict", "", "predict the result of this `profile` instead of planning")
 	flags.Float64VarP(&f.rate, "rate", "r", 0, "total rate to plan for, in messages per second")
 	flags.StringVarP(&f.size, "size", "s", "", "body `size`, such as 2KB (default: that of the first run)")
@@ -114,7 +114,7 @@ func (f *planFlags) register(cmd *cobra.Command, getenv func(string) string) {
 	flags.BoolVar(&f.verify, "verify", false, "run the recommended settings and compare predicted with measured values")
 	durationVar(flags, &f.verifyFor, "verify-for", 0, "length of the --verify run, after any outage (default 30s, longer at low rates)")
 	flags.StringVarP(&f.out, "out", "o", "", "`directory` for answer.json, report.html and the --verify run (default results/plan-<id>)")
-	ownVariable(flags, "plan", "out")
+	useCommandVariable(flags, "plan", "out")
 	flags.BoolVar(&f.quiet, "quiet", false, "print only the result, without progress")
 	addSetFlag(cmd, &f.sets)
 	f.export.register(flags)
@@ -125,7 +125,7 @@ func (f *planFlags) register(cmd *cobra.Command, getenv func(string) string) {
 // are tolerated, since they may be meant for other commands.
 func (f *planFlags) check(flags *pflag.FlagSet) error {
 	for _, name := range []string{"rate", "size", "outage", "slo", "brokers", "queues", "disk", "memory", "day", "backlog", "within", "verify", "verify-for", "out"} {
-		if f.predict != "" && flags.Changed(name) && variableFrom(flags.Lookup(name)) == "" {
+		if f.predict != "" && flags.Changed(name) && sourceVariable(flags.Lookup(name)) == "" {
 			return fmt.Errorf("%w: --%s cannot be combined with --predict, which simulates the profile as it is; change the profile with --set", errFlag, name)
 		}
 	}
@@ -177,7 +177,7 @@ func (f *planFlags) plan() (*planning, error) {
 	if err != nil {
 		return nil, usageError(err)
 	}
-	runs, err := f.runs()
+	runs, err := f.readRuns()
 	if err != nil {
 		return nil, err
 	}
@@ -279,7 +279,7 @@ func parseBytesFlag(flag, text string) (float64, error) {
 
 // predict prints the measures that the model predicts for a run of a profile.
 func (a *app) predict(f *planFlags) error {
-	runs, err := f.runs()
+	runs, err := f.readRuns()
 	if err != nil {
 		return err
 	}
@@ -306,8 +306,8 @@ func (a *app) predict(f *planFlags) error {
 		}
 		fmt.Fprintf(a.stdout, "%-44s %s%s\n", m.Path, m.Text(), unsure)
 	}
-	for _, what := range forecast.Missing {
-		fmt.Fprintf(a.stdout, "the model ignores %s\n", result.Plain(what))
+	for _, ignored := range forecast.Missing {
+		fmt.Fprintf(a.stdout, "the model ignores %s\n", result.Plain(ignored))
 	}
 	return nil
 }

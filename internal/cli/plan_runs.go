@@ -18,8 +18,8 @@ import (
 	"spillway/internal/result"
 )
 
-// runs reads the results with their profiles.
-func (f *planFlags) runs() (runs []plan.Run, err error) {
+// readRuns reads the results with their profiles.
+func (f *planFlags) readRuns() (runs []plan.Run, err error) {
 	for _, from := range f.from {
 		dirs, err := runsBelow(from)
 		if err != nil {
@@ -48,8 +48,8 @@ type planBase struct {
 	profile *profile.Profile
 }
 
-func newPlanBase(first plan.Run, texts []string) (*planBase, error) {
-	sets, err := parseSets(texts)
+func newPlanBase(first plan.Run, userSets []string) (*planBase, error) {
+	sets, err := parseSets(userSets)
 	if err != nil {
 		return nil, usageError(err)
 	}
@@ -58,7 +58,7 @@ func newPlanBase(first plan.Run, texts []string) (*planBase, error) {
 		b.fixed = append(b.fixed, set.Path)
 		b.sets = append(b.sets, impliedSets(&first.Profile.Workers, set)...)
 	}
-	b.sets = append(b.sets, texts...)
+	b.sets = append(b.sets, userSets...)
 	b.profile, err = readProfile(b.file, b.sets)
 	return b, err
 }
@@ -79,14 +79,14 @@ func impliedSets(saved *profile.Workers, set profile.Set) (sets []string) {
 }
 
 // complete fills in the parts of the request that come from the profile.
-func (b *planBase) complete(ask *plan.Request) error {
+func (b *planBase) complete(req *plan.Request) error {
 	load := &b.profile.Load
-	if ask.Size != 0 && ask.Size != load.Size && slices.Contains(b.fixed, "load.size") {
+	if req.Size != 0 && req.Size != load.Size && slices.Contains(b.fixed, "load.size") {
 		return fmt.Errorf("%w: --size and --set load.size differ; give one of them", errFlag)
 	}
-	ask.Fixed, ask.Size = b.fixed, cmp.Or(ask.Size, load.Size)
+	req.KeysSetByUser, req.Size = b.fixed, cmp.Or(req.Size, load.Size)
 	if slices.Contains(b.fixed, "load.arrivals") {
-		ask.Arrivals = load.Arrivals
+		req.Arrivals = load.Arrivals
 	}
 	return nil
 }
@@ -109,13 +109,13 @@ func runsBelow(path string) (dirs []string, err error) {
 		return nil, fmt.Errorf("%s: %w", path, errNoResult)
 	}
 	if best := recommendedDir(path); best != "" {
-		slices.SortStableFunc(dirs, func(a, b string) int { return inside(b, best) - inside(a, best) })
+		slices.SortStableFunc(dirs, func(a, b string) int { return oneIfBelow(b, best) - oneIfBelow(a, best) })
 	}
 	return dirs, err
 }
 
-// inside returns 1 if path is below dir and 0 otherwise, for sorting.
-func inside(path, dir string) int {
+// oneIfBelow returns 1 if path is below dir and 0 otherwise, for sorting.
+func oneIfBelow(path, dir string) int {
 	if strings.HasPrefix(path, dir+string(filepath.Separator)) {
 		return 1
 	}

@@ -48,7 +48,7 @@ func (a *app) verify(ctx context.Context, f *planFlags, pl *planning) error {
 	}
 	name := freeVerifyName(pl.dir)
 	dir := filepath.Join(pl.dir, name)
-	res, err := compare.Once(ctx, dir, func(ctx context.Context, dir string) (*result.Result, error) {
+	res, err := compare.ReadOrRun(ctx, dir, func(ctx context.Context, dir string) (*result.Result, error) {
 		runner.panel.progress("verifying the plan", 0, 1, check.Length()+verifyOverhead)
 		return runner.run(ctx, p, strings.Join(pl.Sets(), " "), dir, nil)
 	})
@@ -86,9 +86,9 @@ func (f *planFlags) next(pl *planning) []plan.Next {
 		return []plan.Next{{Why: "Find the highest rate that these settings sustain", Command: "spillway search " + ran + slos + servers}}
 	case v != nil:
 		return []plan.Next{{Why: "See where the time went in that run", Command: "spillway report " + profile.ShellWord(filepath.Join(pl.dir, v.Directory))}}
-	case len(pl.Measure) > 0:
+	case len(pl.MissingRunSets) > 0:
 		out := filepath.Join(pl.dir, "run")
-		run := "spillway run " + profile.ShellWord(pl.base.file) + formatFlags("set", pl.Measure...) + formatFlags("out", out) + servers
+		run := "spillway run " + profile.ShellWord(pl.base.file) + formatFlags("set", pl.MissingRunSets...) + formatFlags("out", out) + servers
 		return []plan.Next{{Why: "Measure with a different number of instances", Command: run}, {Why: "Plan again", Command: f.command(out)}}
 	case pl.Verifiable():
 		return []plan.Next{{Why: "Run these settings and compare", Command: f.command() + " --verify" + servers}}

@@ -218,16 +218,16 @@ func profileDir(source profile.Source) string { return filepath.Dir(source.Name)
 
 // parseProfile applies overrides and validates the profile. The usage error lists one problem per
 // line, so that an editor can jump to the positions.
-func parseProfile(source profile.Source, o overrides, more ...profile.Check) (*profile.Profile, error) {
+func parseProfile(source profile.Source, o overrides, extraChecks ...profile.Check) (*profile.Profile, error) {
 	settings, err := o.parse()
 	if err != nil {
 		return nil, usageError(err)
 	}
-	if of := o.servers.uriBroker(); of != "" && !slices.Contains(profile.ExplicitKeys(source), "broker") {
-		settings = append([]profile.Set{{Path: "broker", Value: of, Origin: o.servers.origin("uri")}}, settings...) // lowest precedence
+	if uriBroker := o.servers.uriBroker(); uriBroker != "" && !slices.Contains(profile.ExplicitKeys(source), "broker") {
+		settings = append([]profile.Set{{Path: "broker", Value: uriBroker, Origin: o.servers.origin("uri")}}, settings...) // lowest precedence
 	}
-	p, err := profiles.Parse(source, settings, append(more, result.CheckThresholds)...)
-	if problems, are := errors.AsType[profile.Problems](err); are {
+	p, err := profiles.Parse(source, settings, append(extraChecks, result.CheckThresholds)...)
+	if problems, ok := errors.AsType[profile.Problems](err); ok {
 		return nil, usageError(fmt.Errorf("%s in the profile:\n%w", plural(len(problems), "problem"), err))
 	}
 	return p, err
@@ -245,17 +245,17 @@ func readProfile(arg string, sets []string) (*profile.Profile, error) {
 
 // profileToRun is like parseProfile, but also reads the files that the profile refers to and
 // reports each of them once.
-func (a *app) profileToRun(source profile.Source, o overrides, more ...profile.Check) (*profile.Profile, error) {
+func (a *app) profileToRun(source profile.Source, o overrides, extraChecks ...profile.Check) (*profile.Profile, error) {
 	p, err := interruptible(a, func() (*profile.Profile, error) {
-		return parseProfile(source, o, append(more, a.files.Reader(profileDir(source)), service.CheckEnvironment)...)
+		return parseProfile(source, o, append(extraChecks, a.files.Reader(profileDir(source)), service.CheckEnvironment)...)
 	})
 	if err != nil {
 		return nil, err
 	}
 	for _, line := range append(a.files.Describe(p), adaptations(p)...) {
-		if !slices.Contains(a.described, line) {
+		if !slices.Contains(a.printedNotices, line) {
 			fmt.Fprintln(a.stderr, line)
-			a.described = append(a.described, line)
+			a.printedNotices = append(a.printedNotices, line)
 		}
 	}
 	return p, nil
@@ -269,11 +269,11 @@ func adaptations(p *profile.Profile) (lines []string) {
 	return lines
 }
 
-func plural(n int, what string) string {
+func plural(n int, noun string) string {
 	if n == 1 {
-		return "1 " + what
+		return "1 " + noun
 	}
-	return fmt.Sprintf("%d %ss", n, what)
+	return fmt.Sprintf("%d %ss", n, noun)
 }
 
 func parseSets(texts []string) ([]profile.Set, error) {

@@ -40,9 +40,9 @@ func (a *app) printKeys(word string) error {
 	if len(fields) == 0 {
 		return usageError(fmt.Errorf("no key has %q in its path or description; `spillway profile keys` lists all keys", word))
 	}
-	for _, often := range []bool{true, false} {
+	for _, wantUsed := range []bool{true, false} {
 		for _, f := range fields {
-			if used[f.Path] == often {
+			if used[f.Path] == wantUsed {
 				a.printKey(&f)
 			}
 		}

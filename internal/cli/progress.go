@@ -17,7 +17,7 @@ import (
 type progressStep struct {
 	text        string
 	done, total int
-	left        time.Duration // estimate for the whole command when the step started; negative if unknown
+	timeLeft    time.Duration // estimate for the whole command when the step started; negative if unknown
 	started     time.Time
 }
 
@@ -25,21 +25,21 @@ type progressStep struct {
 // timeLeft is the estimate for the whole command, or negative if unknown. A terminal gets one
 // progress bar, a pipe one line for each step. From the first call on, the state and the routine
 // log lines of single runs are not shown. It never blocks.
-func (p *panel) progress(step string, done, total int, left time.Duration) {
-	s := &progressStep{text: result.Plain(step), done: done, total: total, left: left, started: time.Now()}
+func (p *panel) progress(step string, done, total int, timeLeft time.Duration) {
+	s := &progressStep{text: result.Plain(step), done: done, total: total, timeLeft: timeLeft, started: time.Now()}
 	p.step.Store(s)
 	if p.status == nil {
 		p.logf("%s", s.line())
 		return
 	}
 	select {
-	case p.stepped <- struct{}{}:
+	case p.stepChanged <- struct{}{}:
 	default: // a redraw is pending
 	}
 }
 
-// routine matches the log lines that healthy runs have.
-var routine = regexp.MustCompile(`^(provision: |service: |setup\.command: |traces: |drain: skipped|backlog: (stopping|publishing|\d))`)
+// routineLine matches the log lines that healthy runs have.
+var routineLine = regexp.MustCompile(`^(provision: |service: |setup\.command: |traces: |drain: skipped|backlog: (stopping|publishing|\d))`)
 
 // isNoise reports whether a log line of one run among several is routine, or was shown for an
 // earlier run.
@@ -47,7 +47,7 @@ func (p *panel) isNoise(line string) bool {
 	if p.step.Load() == nil {
 		return false
 	}
-	if routine.MatchString(line) || !p.showFaults && strings.HasPrefix(line, "fault: ") {
+	if routineLine.MatchString(line) || !p.showFaults && strings.HasPrefix(line, "fault: ") {
 		return true
 	}
 	if !strings.HasPrefix(line, "warning: ") && !strings.HasPrefix(line, "metrics: ") {
@@ -59,10 +59,10 @@ func (p *panel) isNoise(line string) bool {
 
 // line formats the step for a pipe.
 func (s *progressStep) line() string {
-	if s.left < 0 {
+	if s.timeLeft < 0 {
 		return s.text
 	}
-	return fmt.Sprintf("%s (about %s left in total)", s.text, s.left.Round(time.Second))
+	return fmt.Sprintf("%s (about %s left in total)", s.text, s.timeLeft.Round(time.Second))
 }
 
 // Sizes of the progress bar, in columns.
@@ -81,7 +81,7 @@ func (s *progressStep) bar(now time.Time, columns int) string {
 		filled := int(float64(size) * share)
 		text = "[" + strings.Repeat("=", filled) + strings.Repeat(" ", size-filled) + "] " + text
 	}
-	if left := (s.left - elapsed).Round(time.Second); left > 0 {
+	if left := (s.timeLeft - elapsed).Round(time.Second); left > 0 {
 		text += "  " + left.String() + " left"
 	}
 	return text + "  " + s.text
@@ -94,8 +94,8 @@ func (s *progressStep) fraction(elapsed time.Duration) float64 {
 		return 0
 	}
 	done := float64(s.done)
-	if s.left > 0 && s.done < s.total {
-		done += min(1, float64(s.total-s.done)*elapsed.Seconds()/s.left.Seconds())
+	if s.timeLeft > 0 && s.done < s.total {
+		done += min(1, float64(s.total-s.done)*elapsed.Seconds()/s.timeLeft.Seconds())
 	}
 	return max(0, min(0.99, done/float64(s.total)))
 }

@@ -58,7 +58,7 @@ func TestProgressBar(t *testing.T) {
 		{5, 4, 0, 0, 40, "[======= ] 99%  step"},
 		{0, 0, time.Second, 0, 20, " 0%  1s left  step"},
 	} {
-		s := progressStep{text: "step", done: c.done, total: c.total, left: c.left}
+		s := progressStep{text: "step", done: c.done, total: c.total, timeLeft: c.left}
 		if got := s.bar(s.started.Add(c.elapsed), c.columns); got != c.want {
 			t.Errorf("%+v: got %q", c, got)
 		}

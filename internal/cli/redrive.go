@@ -23,23 +23,23 @@ import (
 )
 
 type redriveFlags struct {
-	servers  serverFlags
-	from, to string
-	vhost    string
-	filter   redrive.Filter
-	ids      []string
-	idsFile  string
-	idAt     string
-	place    envelope.IDPlace // parsed from idAt
-	key      string
-	dropUser bool
-	rate     float64
-	limit    int64
-	stop     float64
-	dryRun   bool
-	remove   bool
-	work     bool
-	showBody bool
+	servers    serverFlags
+	from, to   string
+	vhost      string
+	filter     redrive.Filter
+	ids        []string
+	idsFile    string
+	idAt       string
+	idPlace    envelope.IDPlace // parsed from idAt
+	routingKey string
+	dropUserID bool
+	rate       float64
+	limit      int64
+	stopShare  float64
+	dryRun     bool
+	remove     bool
+	work       bool
+	showBody   bool
 }
 
 func (a *app) newRedrive() *cobra.Command {
@@ -88,11 +88,11 @@ Exit codes:
 	flags.StringVar(&f.idAt, "id-at", "", "`location` of the message id, as in a profile's message.id: correlation_id, header:NAME or body:/path/to/field (default message_id)")
 	durationVar(flags, &f.filter.OlderThan, "older-than", 0, "select messages that first failed longer ago than this")
 	durationVar(flags, &f.filter.YoungerThan, "younger-than", 0, "select messages that first failed more recently than this")
-	flags.StringVar(&f.key, "routing-key", "", "publish with this routing `key` instead of the original one (RabbitMQ)")
-	flags.BoolVar(&f.dropUser, "drop-user-id", false, "remove the user_id property, which RabbitMQ accepts only from that user or an impersonator")
+	flags.StringVar(&f.routingKey, "routing-key", "", "publish with this routing `key` instead of the original one (RabbitMQ)")
+	flags.BoolVar(&f.dropUserID, "drop-user-id", false, "remove the user_id property, which RabbitMQ accepts only from that user or an impersonator")
 	flags.Float64Var(&f.rate, "rate", 100, "maximum rate, in messages per second")
 	flags.Int64Var(&f.limit, "limit", 0, "maximum number of messages to move; 0 is unlimited")
-	flags.Float64Var(&f.stop, "stop-share", 0.5, "stop when more than this fraction of the moved messages is parked again; 0 never stops")
+	flags.Float64Var(&f.stopShare, "stop-share", 0.5, "stop when more than this fraction of the moved messages is parked again; 0 never stops")
 	flags.BoolVar(&f.dryRun, "dry-run", false, "list the selected messages without moving them")
 	flags.StringVar(&f.filter.Run, "run", "", "select messages published by the run with this `id`")
 	flags.BoolVar(&f.remove, "remove", false, "permanently delete the messages instead of moving them; requires --run, --id or --ids")
@@ -104,7 +104,7 @@ Exit codes:
 
 func (a *app) redrive(cmd *cobra.Command, args []string, f *redriveFlags) error {
 	if len(args) == 0 && f.from == "" && f.to == "" {
-		dir, err := newestKept("results")
+		dir, err := newestKeptRun("results")
 		if err != nil {
 			return err
 		}
@@ -122,11 +122,11 @@ func (a *app) redrive(cmd *cobra.Command, args []string, f *redriveFlags) error 
 		return errors.Join(err, stop())
 	}
 	defer func() { _ = stop() }() // a server started for this command exits with the process anyway
-	parking.RoutingKey, parking.DropUserID = f.key, f.dropUser
+	parking.RoutingKey, parking.DropUserID = f.routingKey, f.dropUserID
 	parking.Warn = func(text string) { fmt.Fprintf(a.stderr, "warning: %s\n", text) }
-	sum, worked, err := parking.Redrive(cmd.Context(), a.redriveOptions(f), f.work)
+	sum, processed, err := parking.Redrive(cmd.Context(), a.redriveOptions(f), f.work)
 	if (err == nil || sum.Parked > 0) && !errors.Is(err, broker.ErrUnsafeCopy) { // otherwise the redrive never started
-		a.printRedrive(sum, worked, f)
+		a.printRedrive(sum, processed, f)
 	}
 	switch {
 	case err == nil:
@@ -141,8 +141,8 @@ func (a *app) redrive(cmd *cobra.Command, args []string, f *redriveFlags) error 
 }
 
 func (a *app) redriveOptions(f *redriveFlags) redrive.Options {
-	o := redrive.Options{Filter: f.filter, Rate: f.rate, Limit: f.limit, DryRun: f.dryRun, Remove: f.remove, StopShare: f.stop, IDAt: f.place}
-	o.Skipped = func(why error) { fmt.Fprintf(a.stderr, "skipped %v\n", why) }
+	o := redrive.Options{Filter: f.filter, Rate: f.rate, Limit: f.limit, DryRun: f.dryRun, Remove: f.remove, StopShare: f.stopShare, IDPlace: f.idPlace}
+	o.OnSkip = func(why error) { fmt.Fprintf(a.stderr, "skipped %v\n", why) }
 	if f.dryRun {
 		o.OnSelect = func(d *broker.Delivery, id string, failedAt time.Time) { a.showParked(d, id, failedAt, f.showBody) }
 	} else {
@@ -167,12 +167,12 @@ func (f *redriveFlags) check(args []string) error {
 		return bad("--from and --to are the same queue, %q", f.from)
 	case !(f.rate > 0): // negated to reject NaN, as below
 		return bad("--rate %g: want above 0", f.rate)
-	case len(f.key) > maxRoutingKey:
-		return bad("--routing-key has %d bytes: want at most %d", len(f.key), maxRoutingKey)
+	case len(f.routingKey) > maxRoutingKey:
+		return bad("--routing-key has %d bytes: want at most %d", len(f.routingKey), maxRoutingKey)
 	case f.limit < 0:
 		return bad("--limit %d: want 0 or more", f.limit)
-	case !(f.stop >= 0 && f.stop <= 1):
-		return bad("--stop-share %g: want 0 to 1", f.stop)
+	case !(f.stopShare >= 0 && f.stopShare <= 1):
+		return bad("--stop-share %g: want 0 to 1", f.stopShare)
 	case f.filter.OlderThan < 0 || f.filter.YoungerThan < 0:
 		return bad("--older-than and --younger-than: want 0 or more")
 	default:
@@ -182,21 +182,21 @@ func (f *redriveFlags) check(args []string) error {
 
 // checkClasses rejects unknown error classes.
 func (f *redriveFlags) checkClasses() error {
-	known := make([]string, 0, len(retry.Classes))
+	classNames := make([]string, 0, len(retry.Classes))
 	for _, class := range retry.Classes {
-		known = append(known, class.String())
+		classNames = append(classNames, class.String())
 	}
 	for _, class := range f.filter.ErrorClasses {
-		if !slices.Contains(known, class) {
-			return usageError(fmt.Errorf("%w: --error-class %q: want %s", errFlag, class, strings.Join(known, ", ")))
+		if !slices.Contains(classNames, class) {
+			return usageError(fmt.Errorf("%w: --error-class %q: want %s", errFlag, class, strings.Join(classNames, ", ")))
 		}
 	}
 	return nil
 }
 
-func (f *redriveFlags) checkModes(ofRun bool) error {
+func (f *redriveFlags) checkModes(hasRunDir bool) error {
 	switch {
-	case f.work && !ofRun:
+	case f.work && !hasRunDir:
 		return usageError(fmt.Errorf("%w: --work requires a run directory, whose profile defines the workers", errFlag))
 	case f.work && f.dryRun:
 		return usageError(fmt.Errorf("%w: --work cannot be combined with --dry-run", errFlag))
@@ -215,7 +215,7 @@ func (f *redriveFlags) checkRemove() error {
 		return usageError(fmt.Errorf("%w: --remove deletes permanently; select the messages with --run, --id or --ids", errFlag))
 	case f.work || f.to != "":
 		return usageError(fmt.Errorf("%w: --remove cannot be combined with --to or --work", errFlag))
-	case f.key != "" || f.dropUser:
+	case f.routingKey != "" || f.dropUserID:
 		return usageError(fmt.Errorf("%w: --remove cannot be combined with --routing-key or --drop-user-id", errFlag))
 	default:
 		return nil
@@ -238,7 +238,7 @@ func (a *app) parking(ctx context.Context, args []string, f *redriveFlags) (p ex
 		needs.Inbox.Strategy = profile.InboxNone // moving messages needs no database
 	}
 	var servers experiment.Servers
-	servers, stop, err = a.servers(ctx, f.servers, &needs, io.Discard)
+	servers, stop, err = a.acquireServers(ctx, f.servers, &needs, io.Discard)
 	if err != nil {
 		return p, stop, runError(ctx, err)
 	}
@@ -279,18 +279,18 @@ func (a *app) showParked(d *broker.Delivery, id string, failedAt time.Time, body
 	}
 }
 
-func (a *app) printRedrive(s redrive.Summary, w experiment.Processed, f *redriveFlags) {
+func (a *app) printRedrive(s redrive.Summary, processed experiment.Processed, f *redriveFlags) {
 	a.printUnmatched(s, f)
-	done := "moved"
+	verb := "moved"
 	if f.remove {
-		done = "removed"
+		verb = "removed"
 	}
 	switch {
 	case f.dryRun && s.Complete():
-		fmt.Fprintf(a.stdout, "dry run: %d of %d parked messages would be %s; nothing was changed\n", s.Selected-s.Skipped, s.Parked, done)
+		fmt.Fprintf(a.stdout, "dry run: %d of %d parked messages would be %s; nothing was changed\n", s.Selected-s.Skipped, s.Parked, verb)
 		return
 	case f.dryRun:
-		fmt.Fprintf(a.stdout, "dry run, ended after %d of %d parked messages: %d of these would be %s; nothing was changed\n", s.Seen, s.Parked, s.Selected-s.Skipped, done)
+		fmt.Fprintf(a.stdout, "dry run, ended after %d of %d parked messages: %d of these would be %s; nothing was changed\n", s.Seen, s.Parked, s.Selected-s.Skipped, verb)
 		return
 	case f.remove:
 		fmt.Fprintf(a.stdout, "%d of %d parked messages removed\n", s.Moved, s.Parked)
@@ -299,17 +299,17 @@ func (a *app) printRedrive(s redrive.Summary, w experiment.Processed, f *redrive
 	fmt.Fprintf(a.stdout, "%d of %d parked messages moved back (%d selected); %d were parked during the redrive\n", s.Moved, s.Parked, s.Selected, s.NewlyParked)
 	if f.work {
 		fmt.Fprintf(a.stdout, "processed: %d applied, %d refused, %d duplicates absorbed, %d retries, %d parked again\n",
-			w.Applied, w.Refused, w.Duplicates, w.Retried, w.Parked)
+			processed.Applied, processed.Refused, processed.Duplicates, processed.Retried, processed.Parked)
 	}
 }
 
 // printUnmatched reports the ids and classes that matched no message, and other consumers that may
 // hold messages.
 func (a *app) printUnmatched(s redrive.Summary, f *redriveFlags) {
-	const few = 5
-	if n := len(s.Absent); n > 0 {
-		fmt.Fprintf(a.stderr, "%d of the %d ids match no parked message: %.200q", n, len(f.filter.IDs), s.Absent[:min(n, few)])
-		if n > few {
+	const maxListed = 5
+	if n := len(s.AbsentIDs); n > 0 {
+		fmt.Fprintf(a.stderr, "%d of the %d ids match no parked message: %.200q", n, len(f.filter.IDs), s.AbsentIDs[:min(n, maxListed)])
+		if n > maxListed {
 			fmt.Fprint(a.stderr, " and others")
 		}
 		fmt.Fprintln(a.stderr)
@@ -317,8 +317,8 @@ func (a *app) printUnmatched(s redrive.Summary, f *redriveFlags) {
 	if len(f.filter.ErrorClasses) > 0 && s.Selected == 0 && s.Seen > 0 {
 		fmt.Fprintln(a.stderr, noClassMatched(s, f.filter.ErrorClasses))
 	}
-	if s.Others > 0 {
-		fmt.Fprintf(a.stderr, "%s on the parking queue: their unacked messages are not counted\n", plural(s.Others, "other consumer"))
+	if s.OtherConsumers > 0 {
+		fmt.Fprintf(a.stderr, "%s on the parking queue: their unacked messages are not counted\n", plural(s.OtherConsumers, "other consumer"))
 	}
 }
 
@@ -326,8 +326,8 @@ func (a *app) printUnmatched(s redrive.Summary, f *redriveFlags) {
 func noClassMatched(s redrive.Summary, wanted []string) string {
 	classes := strings.Join(wanted, " or ")
 	switch {
-	case s.OfClass > 0:
-		return fmt.Sprintf("%d of %d parked messages have error class %s, but the other filters exclude them", s.OfClass, s.Seen, classes)
+	case s.ClassMatches > 0:
+		return fmt.Sprintf("%d of %d parked messages have error class %s, but the other filters exclude them", s.ClassMatches, s.Seen, classes)
 	case s.Unclassified > 0:
 		return fmt.Sprintf("--error-class matched nothing: %d of %d parked messages have no x-error-class header. spillway's workers set it, but the broker "+
 			"does not; omit --error-class, or select by --type, --ids or --older-than", s.Unclassified, s.Seen)
@@ -337,9 +337,9 @@ func noClassMatched(s redrive.Summary, wanted []string) string {
 	}
 }
 
-// newestKept returns the directory of the newest run or drill under dir that was kept on its
+// newestKeptRun returns the directory of the newest run or drill under dir that was kept on its
 // servers with parked messages. Unreadable results are skipped.
-func newestKept(dir string) (string, error) {
+func newestKeptRun(dir string) (string, error) {
 	var newest *result.Result
 	for _, depth := range []string{"*", "*/*"} { // a run, or a drill in a subdirectory
 		found, _ := filepath.Glob(filepath.Join(dir, depth, result.FileResult)) // the pattern is valid

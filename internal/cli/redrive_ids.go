@@ -16,24 +16,24 @@ import (
 
 // readIDs parses --id-at, and collects the ids of --id and --ids into the filter.
 func (f *redriveFlags) readIDs() (err error) {
-	if f.place, err = envelope.ParseIDPlace(f.idAt); err != nil {
+	if f.idPlace, err = envelope.ParseIDPlace(f.idAt); err != nil {
 		return usageError(fmt.Errorf("%w: --id-at %q: %w", errFlag, f.idAt, err))
 	}
-	all := f.ids
+	ids := f.ids
 	if f.idsFile != "" {
 		more, err := readIDFile(f.idsFile)
 		if err != nil {
 			return usageError(fmt.Errorf("--ids %s: %w", f.idsFile, err))
 		}
-		all = append(all, more...)
+		ids = append(ids, more...)
 		if len(more) == 0 {
 			return usageError(fmt.Errorf("%w: --ids %s: the file has no ids, which would select every message", errFlag, f.idsFile))
 		}
 	}
-	if len(all) > 0 {
-		f.filter.IDs = make(map[string]struct{}, len(all))
+	if len(ids) > 0 {
+		f.filter.IDs = make(map[string]struct{}, len(ids))
 	}
-	for _, id := range all {
+	for _, id := range ids {
 		f.filter.IDs[id] = struct{}{}
 	}
 	return nil
@@ -72,15 +72,15 @@ var (
 // accepts the output of a dry run. Lines above a header are a title, and lines that start with "# "
 // are comments.
 func parseIDs(from io.Reader) ([]string, error) {
-	var all strings.Builder
-	n, err := io.Copy(&all, io.LimitReader(textfile.Text(from), maxIDsBytes+1))
+	var content strings.Builder
+	n, err := io.Copy(&content, io.LimitReader(textfile.Text(from), maxIDsBytes+1))
 	switch {
 	case err != nil:
 		return nil, err
 	case n > maxIDsBytes:
 		return nil, errIDsSize
 	}
-	text, err := blankComments(all.String())
+	text, err := blankComments(content.String())
 	if err != nil {
 		return nil, err
 	}
@@ -94,7 +94,7 @@ func parseIDs(from io.Reader) ([]string, error) {
 func blankComments(text string) (string, error) {
 	var kept strings.Builder
 	kept.Grow(len(text))
-	header, number, filled := headerLine(text), 0, 0
+	header, number, dataLines := headerLine(text), 0, 0
 	for line := range strings.Lines(text) {
 		trimmed := strings.TrimSpace(line)
 		switch number++; {
@@ -103,10 +103,10 @@ func blankComments(text string) (string, error) {
 		case number < header || trimmed == "" || trimmed == "#" || strings.HasPrefix(trimmed, "# "),
 			header > 0 && (textfile.IsPsqlRule(trimmed) || textfile.IsPsqlFooter(trimmed)):
 			kept.WriteByte('\n')
-		case filled > maxIDs:
+		case dataLines > maxIDs:
 			return "", errIDsSize
 		default:
-			filled++
+			dataLines++
 			kept.WriteString(line)
 		}
 	}

@@ -29,9 +29,9 @@ type reportFlags struct {
 // reportFormat is one value of --format.
 type reportFormat struct {
 	// write formats the runs. The first is the reference for the others.
-	write func(w io.Writer, f *reportFlags, runs []*report.Run) error
-	read  func(path string) (*report.Run, error) // loads the parts of a run that write needs
-	fits  func(runs int) error                   // checks the number of runs before reading; nil accepts any
+	write         func(w io.Writer, f *reportFlags, runs []*report.Run) error
+	read          func(path string) (*report.Run, error) // loads the parts of a run that write needs
+	checkRunCount func(runs int) error                   // checks the number of runs before reading; nil accepts any
 }
 
 var reportFormats = map[string]reportFormat{
@@ -39,7 +39,7 @@ var reportFormats = map[string]reportFormat{
 	"json":     {write: writeJSON, read: report.Read},
 	"csv":      {write: func(w io.Writer, _ *reportFlags, runs []*report.Run) error { return report.CSV(w, runs...) }, read: report.Read},
 	"markdown": {write: func(w io.Writer, _ *reportFlags, runs []*report.Run) error { return report.Markdown(w, runs...) }, read: report.Read},
-	"html":     {func(w io.Writer, _ *reportFlags, runs []*report.Run) error { return report.HTML(w, runs...) }, report.Open, report.FitsPage},
+	"html":     {func(w io.Writer, _ *reportFlags, runs []*report.Run) error { return report.HTML(w, runs...) }, report.Open, report.CheckRunCount},
 	"hdr":      {writeDistribution, report.Read, requireOneRun},
 }
 
@@ -84,7 +84,7 @@ Exit codes:
 	flags := cmd.Flags()
 	flags.StringVar(&f.format, "format", "text", "output `format`: "+strings.Join(formatNames(), ", "))
 	flags.StringVarP(&f.out, "out", "o", "", "write to this `file` instead of standard output")
-	ownVariable(flags, "report", "out")
+	useCommandVariable(flags, "report", "out")
 	flags.StringVar(&f.latency, "latency", "sojourn", "`name` of the latency that --format hdr writes")
 	_ = cmd.RegisterFlagCompletionFunc("format", cobra.FixedCompletions(formatNames(), cobra.ShellCompDirectiveNoFileComp)) // fails only for an unknown flag
 	return cmd
@@ -153,8 +153,8 @@ func (a *app) reportOpenMetrics(args []string, path string) error {
 
 // renderRuns reads the runs and formats them.
 func renderRuns(args []string, f *reportFlags, format reportFormat) ([]byte, error) {
-	if format.fits != nil {
-		if err := format.fits(len(args)); err != nil {
+	if format.checkRunCount != nil {
+		if err := format.checkRunCount(len(args)); err != nil {
 			return nil, reportError(err)
 		}
 	}
@@ -214,11 +214,11 @@ func writeJSON(w io.Writer, _ *reportFlags, runs []*report.Run) error {
 	if len(runs) == 1 {
 		return printJSON(w, runs[0].Result)
 	}
-	var all []*result.Result
+	var results []*result.Result
 	for _, r := range runs {
-		all = append(all, r.Result)
+		results = append(results, r.Result)
 	}
-	return printJSON(w, all)
+	return printJSON(w, results)
 }
 
 // requireOneRun rejects several runs, which the hdr format cannot hold.

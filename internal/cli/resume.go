@@ -22,9 +22,9 @@ func (rn *runner) profileForDir(dir string, variants ...*profile.Profile) *profi
 	}
 	for _, variant := range variants {
 		for _, p := range []*profile.Profile{variant, earlierBuiltIn(variant)} {
-			if p != nil && profile.Same(stored, rn.storedProfile(dir, p)) {
-				if p != variants[0] && !rn.resuming {
-					rn.resuming = true
+			if p != nil && profile.Equivalent(stored, rn.storedProfile(dir, p)) {
+				if p != variants[0] && !rn.notedEarlierRelease {
+					rn.notedEarlierRelease = true
 					rn.panel.logf("%s is from an earlier release: its runs and their profile are reused", dir)
 				}
 				return p
@@ -38,7 +38,7 @@ func (rn *runner) profileForDir(dir string, variants ...*profile.Profile) *profi
 // if the baseline was recorded by a release in which the built-in profile had a different duration.
 func (a *app) matchEarlierBuiltIn(profiles map[string]*profile.Profile) {
 	earlier := earlierBuiltIn(profiles[compare.B])
-	if earlier != nil && gate.OtherLoad(a.differences(profiles[compare.A], earlier)) == nil {
+	if earlier != nil && gate.WorkloadDifference(a.differences(profiles[compare.A], earlier)) == nil {
 		profiles[compare.B] = earlier
 		fmt.Fprintf(a.stderr, "the baseline is from an earlier release: both sides run with its load.duration, %v\n", earlier.Load.Duration)
 	}

@@ -46,7 +46,7 @@ func claim(a *app, dir string, variants ...*profile.Profile) (*profile.Profile, 
 	b := &runner{files: a.files, panel: a.newPanel(true)}
 	defer b.panel.close()
 	p := b.profileForDir(dir, variants...)
-	return p, compare.Claim(dir, b.storedProfile(dir, p))
+	return p, compare.ClaimDir(dir, b.storedProfile(dir, p))
 }
 
 func TestSearch_resumesReleasedDirectory(t *testing.T) {
@@ -105,7 +105,7 @@ func TestResume_ignoresAddedProfileKeys(t *testing.T) {
 		t.Helper()
 		stored := must.Get(os.ReadFile(filepath.Join(dir, "profile.json")))(t)
 		current := must.Get(json.Marshal(metastable(t, a, "workers.ack_batch=4", "load.duration="+duration.String())))(t)
-		if d := compare.Settings([]*result.Result{{Profile: stored}}, []*result.Result{{Profile: current}}); len(d) > 0 {
+		if d := compare.SettingDifferences([]*result.Result{{Profile: stored}}, []*result.Result{{Profile: current}}); len(d) > 0 {
 			t.Errorf("differences: %v", d)
 		}
 	})

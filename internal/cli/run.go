@@ -24,18 +24,18 @@ import (
 )
 
 type runFlags struct {
-	servers serverFlags
-	sets    []string
-	export  exportFlags
-	out     string
-	keep    bool
-	maxTime time.Duration
-	quiet   bool
-	cpu     string // --cpuprofile
-	observe string // --observers
-	ui      string // address of the live page; "" disables it
-	otlp    string // trace endpoint; "" disables tracing
-	every   int64  // trace one in this many messages
+	servers    serverFlags
+	sets       []string
+	export     exportFlags
+	out        string
+	keep       bool
+	maxTime    time.Duration
+	quiet      bool
+	cpuProfile string // --cpuprofile
+	observers  string // --observers
+	ui         string // address of the live page; "" disables it
+	otlp       string // trace endpoint; "" disables tracing
+	otlpEvery  int64  // trace one in this many messages
 
 	instances instanceFlags
 	upload    uploadFlag
@@ -97,13 +97,13 @@ Exit codes:
 	flags.StringVarP(&f.out, "out", "o", "", "`directory` for the run's files (default results/<run-id>)")
 	flags.BoolVar(&f.keep, "keep", false, "leave the run's queues and schema on the servers")
 	durationVar(flags, &f.maxTime, "max-time", 0, "stop the load after this time; a run that is cut short is invalid")
-	flags.StringVar(&f.cpu, "cpuprofile", "", "write a CPU profile of this process to this `file`, for go tool pprof")
-	flags.StringVar(&f.observe, "observers", observersOn, "`on|off`: off disables per-message accounting, histograms and metrics to measure their overhead, and makes the run invalid")
+	flags.StringVar(&f.cpuProfile, "cpuprofile", "", "write a CPU profile of this process to this `file`, for go tool pprof")
+	flags.StringVar(&f.observers, "observers", observersOn, "`on|off`: off disables per-message accounting, histograms and metrics to measure their overhead, and makes the run invalid")
 	flags.BoolVar(&f.quiet, "quiet", false, "print only the summary, without progress")
 	flags.StringVar(&f.ui, "ui", "", "serve a live page on a free local port, or on `HOST:PORT`; disabled if $CI is set")
 	flags.Lookup("ui").NoOptDefVal = live.DefaultAddr
 	flags.StringVar(&f.otlp, "otlp", "", "export message traces to this OTLP/HTTP `URL`, such as http://127.0.0.1:4318; put credentials in $OTEL_EXPORTER_OTLP_HEADERS")
-	flags.Int64Var(&f.every, "otlp-every", 100, "trace one in `N` messages, in addition to the slowest, parked and lost ones")
+	flags.Int64Var(&f.otlpEvery, "otlp-every", 100, "trace one in `N` messages, in addition to the slowest, parked and lost ones")
 	f.instances.register(flags)
 	f.upload.register(flags)
 	f.export.register(flags)
@@ -116,17 +116,17 @@ func (f *runFlags) traces(getenv func(string) string) (*experiment.Traces, error
 	if f.otlp == "" {
 		return nil, nil //nolint:nilnil // without traces there is no exporter
 	}
-	if f.every < 1 {
-		return nil, usageError(fmt.Errorf("%w: --otlp-every %d: want 1 or more", errFlag, f.every))
+	if f.otlpEvery < 1 {
+		return nil, usageError(fmt.Errorf("%w: --otlp-every %d: want 1 or more", errFlag, f.otlpEvery))
 	}
-	if f.observe == observersOff {
+	if f.observers == observersOff {
 		return nil, usageError(fmt.Errorf("%w: --otlp cannot be combined with --observers off, since tracing observes every message", errFlag))
 	}
 	to, err := trace.ParseEndpoint(f.otlp, getenv)
 	if err != nil {
 		return nil, usageError(fmt.Errorf("--otlp: %w", err))
 	}
-	return &experiment.Traces{To: to, Every: f.every}, nil
+	return &experiment.Traces{To: to, Every: f.otlpEvery}, nil
 }
 
 // labelOverrides returns the labels that override the profile's. An explicit --set overrides a
@@ -135,15 +135,15 @@ func (f *runFlags) labelOverrides(p *profile.Profile) map[string]string {
 	labels := maps.Clone(f.export.labels)
 	maps.DeleteFunc(labels, func(name, _ string) bool {
 		_, exists := p.Labels[name]
-		return f.servers.overridden("label", f.sets, "labels."+name+"=") || exists && f.servers.overridden("label", f.sets, "labels=")
+		return f.servers.overriddenBySet("label", f.sets, "labels."+name+"=") || exists && f.servers.overriddenBySet("label", f.sets, "labels=")
 	})
 	return labels
 }
 
 // keepPolicy returns which runs keep their resources on the servers. keepAll is the value of
 // --keep.
-func keepPolicy(all bool, otherwise experiment.Keep) experiment.Keep {
-	if all {
+func keepPolicy(keepAll bool, otherwise experiment.Keep) experiment.Keep {
+	if keepAll {
 		return experiment.KeepAll
 	}
 	return otherwise
@@ -154,8 +154,8 @@ func (f *runFlags) check() error {
 	if f.maxTime < 0 {
 		return usageError(fmt.Errorf("%w: --max-time %v: want 0 or more", errFlag, f.maxTime))
 	}
-	if f.observe != observersOn && f.observe != observersOff {
-		return usageError(fmt.Errorf("%w: --observers %q: want %s or %s", errFlag, f.observe, observersOn, observersOff))
+	if f.observers != observersOn && f.observers != observersOff {
+		return usageError(fmt.Errorf("%w: --observers %q: want %s or %s", errFlag, f.observers, observersOn, observersOff))
 	}
 	if err := f.upload.check(f.servers.allowHosts); err != nil {
 		return err
@@ -216,18 +216,18 @@ func (a *app) run(cmd *cobra.Command, arg string, f *runFlags) error {
 	if err != nil {
 		return err
 	}
-	servers, stop, err := a.servers(cmd.Context(), f.servers, p, panel)
+	servers, stop, err := a.acquireServers(cmd.Context(), f.servers, p, panel)
 	if err != nil {
 		return ui.finish(nil, runError(cmd.Context(), err))
 	}
-	stopProfile, err := profileCPU(f.cpu)
+	stopProfile, err := profileCPU(f.cpuProfile)
 	if err != nil {
 		return errors.Join(ui.finish(nil, err), stop())
 	}
 	defer stopProfile()
 	res, err := experiment.Run(cmd.Context(), experiment.Options{
 		Profile: p, Servers: servers, RunID: id, Dir: out, Labels: f.labelOverrides(p), Version: version, Revision: revision(),
-		Keep: keepPolicy(f.keep, experiment.KeepFailed), AllowHosts: f.servers.allowHosts, Unobserved: f.observe == observersOff, Metrics: export.endpoint, Traces: traces, MaxTime: f.maxTime,
+		Keep: keepPolicy(f.keep, experiment.KeepFailed), AllowHosts: f.servers.allowHosts, Unobserved: f.observers == observersOff, Metrics: export.endpoint, Traces: traces, MaxTime: f.maxTime,
 		Instances: f.instances.config(a.getenv),
 		Files:     a.files, Log: panel, Progress: panel.show, Page: ui.livePage(),
 	})
@@ -255,13 +255,13 @@ func runExit(res *result.Result, err error) error {
 // runError attaches an exit code to the error of a run without a result. A setup failure after
 // Ctrl-C is attributed to the interrupt.
 func runError(ctx context.Context, err error) error {
-	early := errors.Is(err, experiment.ErrEnvironment) || exitCode(err) == result.ExitEnvironment
+	isEnvironmentErr := errors.Is(err, experiment.ErrEnvironment) || exitCode(err) == result.ExitEnvironment
 	switch {
 	case err == nil:
 		return nil
-	case early && errors.Is(context.Cause(ctx), errInterrupted):
+	case isEnvironmentErr && errors.Is(context.Cause(ctx), errInterrupted):
 		return &exitError{result.ExitInterrupted, errInterruptedEarly}
-	case early, errors.Is(err, experiment.ErrUnsaved):
+	case isEnvironmentErr, errors.Is(err, experiment.ErrUnsaved):
 		return environmentError(err)
 	default:
 		return err
@@ -277,7 +277,7 @@ func overridesOf(cmd *cobra.Command, sets []string) overrides {
 	for _, s := range shortcuts {
 		flag := cmd.Flags().Lookup(s.name)
 		value := flag.Value.String()
-		switch variable := variableFrom(flag); {
+		switch variable := sourceVariable(flag); {
 		case variable != "":
 			o.environment = append(o.environment, profile.Set{Path: s.path, Value: value, Origin: variable + "=" + value})
 		case flag.Changed:
@@ -292,9 +292,9 @@ const runIDBytes = 2
 
 // newRunID returns an id that sorts by time and is valid in vhost, schema and file names.
 func newRunID(now time.Time) string {
-	var chance [runIDBytes]byte
-	_, _ = rand.Read(chance[:]) // never fails, see crypto/rand
-	return strings.ToLower(now.UTC().Format("20060102t150405")) + "-" + hex.EncodeToString(chance[:])
+	var random [runIDBytes]byte
+	_, _ = rand.Read(random[:]) // never fails, see crypto/rand
+	return strings.ToLower(now.UTC().Format("20060102t150405")) + "-" + hex.EncodeToString(random[:])
 }
 
 // profileCPU writes a CPU profile to a file until the returned function is called; without a file

@@ -128,10 +128,10 @@ func (a *app) search(cmd *cobra.Command, arg string, f *searchFlags) error {
 	if err != nil {
 		return err
 	}
-	if f.servers.overridden("rates", f.sets, "load.rate=") {
+	if f.servers.overriddenBySet("rates", f.sets, "load.rate=") {
 		f.rates = nil
 	}
-	if f.servers.overridden("fault", f.sets, "faults") {
+	if f.servers.overriddenBySet("fault", f.sets, "faults") {
 		f.fault = ""
 	}
 	searches, err := a.searches(f, source)
@@ -143,19 +143,19 @@ func (a *app) search(cmd *cobra.Command, arg string, f *searchFlags) error {
 	if err != nil {
 		return err
 	}
-	first := searches[0].Try(searches[0].First)
-	b, err := a.newRunner(cmd.Context(), f.servers, export, f.quiet || f.json, first)
+	first := searches[0].ProfileFor(searches[0].First)
+	rn, err := a.newRunner(cmd.Context(), f.servers, export, f.quiet || f.json, first)
 	if err != nil {
 		return err
 	}
-	b.shareRuns(f.instances.config(a.getenv))
-	s.Run, s.Progress, s.Logf = b.runProbe, b.panel.progress, b.panel.logf
+	rn.shareRuns(f.instances.config(a.getenv))
+	s.Run, s.Progress, s.Logf = rn.runProbe, rn.panel.progress, rn.panel.logf
 	verdict := seriesError(cmd.Context(), searchError(s.Go(cmd.Context())), s.Dir)
 	next := afterSearch(s, newRerun(arg, cmd.Flags(), first), f, verdict == nil)
 	if verdict == nil && !s.Found() {
 		verdict = exitWith(result.ExitMissed)
 	}
-	return withWriteError(verdict, errors.Join(b.close(), a.printSearch(cmd.Context(), s, next, f.json)))
+	return withWriteError(verdict, errors.Join(rn.close(), a.printSearch(cmd.Context(), s, next, f.json)))
 }
 
 // fixedLengths reports whether --set fixes the duration or the warm-up.
@@ -190,7 +190,7 @@ func (a *app) searches(f *searchFlags, source profile.Source) ([]*search.Search,
 		text := plainNumber(rate)
 		loads = append(loads, []profile.Set{{Path: "load.rate", Value: text, Origin: "--rates " + text}})
 	}
-	var all []*search.Search
+	var searches []*search.Search
 	for _, load := range loads {
 		p, err := a.searchProfile(f, source, load...)
 		if err != nil {
@@ -200,9 +200,9 @@ func (a *app) searches(f *searchFlags, source profile.Source) ([]*search.Search,
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, search.ForOutage(search.Outage{Profile: p, Fault: fault, Delays: a.retryDelays(p)}, f.longest))
+		searches = append(searches, search.ForOutage(search.Outage{Profile: p, Fault: fault, Delays: a.retryDelays(p)}, f.longest))
 	}
-	return all, nil
+	return searches, nil
 }
 
 // searchProfile returns the profile to search with. Its thresholds are dropped, since --slo
@@ -222,21 +222,21 @@ func (a *app) searchProfile(f *searchFlags, source profile.Source, sets ...profi
 // outageFault returns the fault whose length is searched: the profile's own of that kind, or else a
 // default one.
 func (a *app) outageFault(f *searchFlags, p *profile.Profile, source profile.Source) (profile.Fault, error) {
-	for _, own := range p.Faults {
-		if f.fault == "" || own.Kind == f.fault {
-			return own, nil
+	for _, declared := range p.Faults {
+		if f.fault == "" || declared.Kind == f.fault {
+			return declared, nil
 		}
 	}
-	kind, fails := cmp.Or(f.fault, profile.FaultPostgresStop), ""
+	kind, failOption := cmp.Or(f.fault, profile.FaultPostgresStop), ""
 	if kind == profile.FaultWorkersFail {
-		fails = ", fail: {transient: 1}" // every attempt fails; a partial outage must be defined in the profile
+		failOption = ", fail: {transient: 1}" // every attempt fails; a partial outage must be defined in the profile
 	}
-	value := "[{kind: " + strconv.Quote(kind) + ", from: 0s, for: 1ms" + fails + "}]" // 1ms is a placeholder that fits into any load
-	with, err := a.searchProfile(f, source, profile.Set{Path: "faults", Value: value, Origin: "--fault " + kind})
+	value := "[{kind: " + strconv.Quote(kind) + ", from: 0s, for: 1ms" + failOption + "}]" // 1ms is a placeholder that fits into any load
+	withFault, err := a.searchProfile(f, source, profile.Set{Path: "faults", Value: value, Origin: "--fault " + kind})
 	if err != nil {
 		return profile.Fault{}, err
 	}
-	fault := with.Faults[0]
+	fault := withFault.Faults[0]
 	fault.For = 0
 	return fault, nil
 }

@@ -34,7 +34,7 @@ func newRerun(arg string, flags *pflag.FlagSet, profiles ...*profile.Profile) re
 	new(exportFlags).register(output)
 	r := rerun{profile: arg}
 	flags.Visit(func(f *pflag.Flag) {
-		if variableFrom(f) != "" || output.Lookup(f.Name) != nil || slices.Contains([]string{"out", "json", "quiet"}, f.Name) {
+		if sourceVariable(f) != "" || output.Lookup(f.Name) != nil || slices.Contains([]string{"out", "json", "quiet"}, f.Name) {
 			return
 		}
 		values := []string{f.Value.String()}
@@ -141,20 +141,20 @@ func printNextCommand(w io.Writer, why, command string) {
 // afterSearch returns the commands to suggest after a search. For an incomplete search, that is the
 // command to resume it.
 func afterSearch(s *search.Series, r rerun, f *searchFlags, complete bool) []search.Next {
-	one := s.Searches[len(s.Searches)-1]
+	last := s.Searches[len(s.Searches)-1]
 	if s.BrokenDir != "" {
 		return []search.Next{{Why: "Inspect the run that broke a guarantee", Command: shellCommand("report", s.BrokenDir)}}
 	}
-	if !complete || len(one.Probes) == 0 {
+	if !complete || len(last.Probes) == 0 {
 		return []search.Next{{Why: "Continue the search", Command: r.with("out", s.Dir).command("search")}}
 	}
 	if r.profile == stdinArg { // standard input cannot be read again, but each run has a copy of the profile
-		r.profile = filepath.Join(s.Dir, one.Probes[0].Dir, result.FileProfile)
+		r.profile = filepath.Join(s.Dir, last.Probes[0].Dir, result.FileProfile)
 	}
-	next := higherLimit(one, r, f)
-	p := one.Try(one.First)
-	if low, _ := one.Answer(); low > 0 && f.goal == forRate && p.Broker == profile.BrokerRabbitMQ && !p.Service.Configured() {
-		args := []string{"plan", "--from", s.Dir, "--rate", plainNumber(one.Clamp(2 * low))}
+	next := suggestFurtherSearch(last, r, f)
+	p := last.ProfileFor(last.First)
+	if low, _ := last.Answer(); low > 0 && f.goal == forRate && p.Broker == profile.BrokerRabbitMQ && !p.Service.Configured() {
+		args := []string{"plan", "--from", s.Dir, "--rate", plainNumber(last.Clamp(2 * low))}
 		for _, slo := range f.slos {
 			args = append(args, "--slo", slo)
 		}
@@ -163,23 +163,23 @@ func afterSearch(s *search.Series, r rerun, f *searchFlags, complete bool) []sea
 	if len(next) > 0 {
 		return next
 	}
-	_, high := one.Answer()
-	failed := max(0, slices.IndexFunc(one.Probes, func(p search.Probe) bool { return p.At == high && !p.Holds }))
-	return []search.Next{{Why: "Inspect the run at " + one.Value(one.Probes[failed].At), Command: shellCommand("report", filepath.Join(s.Dir, one.Probes[failed].Dir))}}
+	_, high := last.Answer()
+	failed := max(0, slices.IndexFunc(last.Probes, func(p search.Probe) bool { return p.Value == high && !p.Holds }))
+	return []search.Next{{Why: "Inspect the run at " + last.ValueText(last.Probes[failed].Value), Command: shellCommand("report", filepath.Join(s.Dir, last.Probes[failed].Dir))}}
 }
 
-// higherLimit returns a search that may get further than this one, if there is any.
-func higherLimit(one *search.Search, r rerun, f *searchFlags) []search.Next {
-	low, high := one.Answer()
-	b, _ := one.Bottleneck()
+// suggestFurtherSearch returns a search that may get further than this one, if there is any.
+func suggestFurtherSearch(finished *search.Search, r rerun, f *searchFlags) []search.Next {
+	low, high := finished.Answer()
+	b, _ := finished.Bottleneck()
 	var why string
 	switch unbounded := result.Number(high) == nil; {
-	case one.LongerRuns() > 0:
-		why, r = "Test lower rates with longer runs", r.set("load.duration="+one.LongerRuns().String())
+	case finished.LongerRuns() > 0:
+		why, r = "Test lower rates with longer runs", r.set("load.duration="+finished.LongerRuns().String())
 	case unbounded && f.goal == forOutage:
 		why, r = "Test longer outages", r.with("longest", (2*f.longest).String())
 	case unbounded:
-		why, r = "Test higher rates", r.set("load.rate="+plainNumber(one.Clamp(2*low)))
+		why, r = "Test higher rates", r.set("load.rate="+plainNumber(finished.Clamp(2*low)))
 	case b != nil && len(b.Set) > 0:
 		if why, r = "Search again with the advised setting", r.set(b.Set...); f.goal == forRate {
 			r = r.set("load.rate=" + plainNumber(high))

@@ -49,11 +49,11 @@ func TestAfterSearch(t *testing.T) {
 		complete bool
 		want     string
 	}{
-		"a bottleneck": {[]search.Probe{{At: 50, Holds: true}, {At: 52, Bottleneck: prefetch}}, true,
+		"a bottleneck": {[]search.Probe{{Value: 50, Holds: true}, {Value: 52, Bottleneck: prefetch}}, true,
 			"spillway search mine.yaml --set workers.prefetch=20 --set load.rate=52\nspillway plan --from out --rate 100\n"},
-		"runs too short": {[]search.Probe{{At: 20, Behind: true}}, true, "spillway search mine.yaml --set load.duration=40s\n"},
-		"nothing holds":  {[]search.Probe{{At: 40, Dir: "40/01"}, {At: 20, Dir: "20/01"}}, true, "spillway report out/20/01\n"},
-		"interrupted":    {[]search.Probe{{At: 50, Holds: true}}, false, "spillway search mine.yaml --out out\n"},
+		"runs too short": {[]search.Probe{{Value: 20, FellBehind: true}}, true, "spillway search mine.yaml --set load.duration=40s\n"},
+		"nothing holds":  {[]search.Probe{{Value: 40, Dir: "40/01"}, {Value: 20, Dir: "20/01"}}, true, "spillway report out/20/01\n"},
+		"interrupted":    {[]search.Probe{{Value: 50, Holds: true}}, false, "spillway search mine.yaml --out out\n"},
 	} {
 		p := &profile.Profile{Broker: profile.BrokerRabbitMQ, Load: profile.Load{Rate: 50, Duration: 10 * time.Second}}
 		one := search.ForRate(p, search.Fixed{Duration: true})
@@ -96,7 +96,7 @@ func TestSearch_keepsExplicitDuration(t *testing.T) {
 	source := must.Get(profiles.Resolve("tune-prefetch"))(t)
 	for set, want := range map[string]time.Duration{"workers.count=4": 10 * time.Second, "load.duration=8s": 8 * time.Second} {
 		all := must.Get((&app{files: load.Files{}}).searches(&searchFlags{goal: forRate, sets: []string{set}}, source))(t)
-		if got := all[0].Try(280).Load.Duration; got != want {
+		if got := all[0].ProfileFor(280).Load.Duration; got != want {
 			t.Errorf("--set %s: load.duration = %v, want %v", set, got, want)
 		}
 	}

@@ -15,13 +15,13 @@ import (
 // runOnce returns the run stored in dir, executing it first if there is none. variants holds the
 // current profile, followed by those that earlier releases used for the same run. See runner.run
 // for settingsLabel and skipDrain.
-func (rn *runner) runOnce(ctx context.Context, dir, settings string, hopeless func(dir string) bool, variants ...*profile.Profile) (*result.Result, error) {
+func (rn *runner) runOnce(ctx context.Context, dir, settingsLabel string, skipDrain func(dir string) bool, variants ...*profile.Profile) (*result.Result, error) {
 	p, err := rn.claim(filepath.Dir(dir), variants...)
 	if err != nil {
 		return nil, err
 	}
-	res, err := compare.Once(ctx, dir, func(ctx context.Context, dir string) (*result.Result, error) {
-		return rn.run(ctx, p, settings, dir, hopeless)
+	res, err := compare.ReadOrRun(ctx, dir, func(ctx context.Context, dir string) (*result.Result, error) {
+		return rn.run(ctx, p, settingsLabel, dir, skipDrain)
 	})
 	if err != nil {
 		return nil, err
@@ -32,7 +32,7 @@ func (rn *runner) runOnce(ctx context.Context, dir, settings string, hopeless fu
 // claim reserves a directory for the runs of one profile, and returns that profile.
 func (rn *runner) claim(dir string, variants ...*profile.Profile) (*profile.Profile, error) {
 	p := rn.profileForDir(dir, variants...)
-	return p, compare.Claim(dir, rn.storedProfile(dir, p))
+	return p, compare.ClaimDir(dir, rn.storedProfile(dir, p))
 }
 
 // runProbe performs one run of a search, or loads it if it is stored, and returns its result and
@@ -40,10 +40,10 @@ func (rn *runner) claim(dir string, variants ...*profile.Profile) (*profile.Prof
 func (rn *runner) runProbe(ctx context.Context, job search.Job) (*result.Result, *result.Series, error) {
 	hopeless := func(dir string) bool {
 		series, err := result.ReadSeries(dir)
-		return err == nil && job.Search.Hopeless(series, job.At)
+		return err == nil && job.Search.Hopeless(series, job.Value)
 	}
-	forms := job.Search.ProfileVariants(job.At)
-	res, err := rn.runOnce(ctx, job.Dir, probeSettings(job.Search, forms[0], job.At), hopeless, forms...)
+	variants := job.Search.ProfileVariants(job.Value)
+	res, err := rn.runOnce(ctx, job.Dir, probeSettings(job.Search, variants[0], job.Value), hopeless, variants...)
 	if err != nil || res.BrokeGuarantee() {
 		return res, nil, err
 	}
@@ -67,8 +67,8 @@ func plainNumber(x float64) string { return strconv.FormatFloat(x, 'f', -1, 64) 
 
 // probeSettings returns the "settings" label of a search's run: the rate that it tries, or the
 // length of the outage and the rate.
-func probeSettings(s *search.Search, p *profile.Profile, at float64) string {
-	value, rate := s.Value(at), search.Rate{}.Value(p.Load.Rate)
+func probeSettings(s *search.Search, p *profile.Profile, tried float64) string {
+	value, rate := s.ValueText(tried), search.Rate{}.ValueText(p.Load.Rate)
 	if _, isRate := s.Goal.(search.Rate); isRate {
 		return value
 	}

@@ -55,7 +55,7 @@ func TestSearch_outageFaultFromProfileOrFlag(t *testing.T) {
 		if err != nil || len(all) != 2 {
 			t.Fatalf("%s: %d searches, %v", name, len(all), err)
 		}
-		fault, second := all[0].Goal.(search.Outage).Fault, all[1].Try(1)
+		fault, second := all[0].Goal.(search.Outage).Fault, all[1].ProfileFor(1)
 		if fault.Kind != row.kind || fault.Fail.Transient != row.transient || all[0].First != row.first || second.Load.Rate != 40 || len(second.Faults) != 1 {
 			t.Errorf("%s: %+v first for %v s, second load %v with %d faults", name, fault, all[0].First, second.Load.Rate, len(second.Faults))
 		}
@@ -70,7 +70,7 @@ func TestSearch_outageWaitsForServiceRetries(t *testing.T) {
 	all := must.Get((&app{files: load.Files{}, stderr: io.Discard}).searches(&f, source))(t)
 	// A message that failed for 10 s waits for 2 s and 10 s, and then for a minute, up to a fifth
 	// longer.
-	if got, want := all[0].Try(10).Load.Duration, (5+10+2+72+5)*time.Second; got != want {
+	if got, want := all[0].ProfileFor(10).Load.Duration, (5+10+2+72+5)*time.Second; got != want {
 		t.Errorf("load for %v, want %v", got, want)
 	}
 }

@@ -26,17 +26,17 @@ import (
 // serverFlags locate the servers. Secrets come from the environment or from files, which keeps them
 // out of the process list.
 type serverFlags struct {
-	uris           []string
-	management     []string
-	postgres       string
-	username       string
-	passwordFile   string
-	credentials    string
-	preferEnvLogin bool
-	tls            admin.TLS
-	allowHosts     []string
-	source         string
-	root           string
+	uris            []string
+	management      []string
+	postgres        string
+	username        string
+	passwordFile    string
+	credentialsFile string
+	preferEnvLogin  bool
+	tls             admin.TLS
+	allowHosts      []string
+	source          string
+	root            string
 
 	flags       *pflag.FlagSet // records where each value came from; nil in tests
 	uriVariable string         // the per-broker variable that uris came from, or ""
@@ -57,7 +57,7 @@ func (f *serverFlags) registerExternal(flags *pflag.FlagSet) {
 	flags.StringVar(&f.username, "username", "", "broker user `name`, overriding the one in --uri")
 	flags.StringVar(&f.passwordFile, "password-file", "", "`file` with the broker password; alternatively set $SPILLWAY_PASSWORD")
 	flags.BoolVar(&f.preferEnvLogin, "prefer-env-login", false, "use $SPILLWAY_USERNAME and $SPILLWAY_PASSWORD even if --uri has a login")
-	flags.StringVar(&f.credentials, "credentials", "", "`file` with NATS credentials (.creds or nkey seed), or an AWS key and session token as JSON; replaces user name and password")
+	flags.StringVar(&f.credentialsFile, "credentials", "", "`file` with NATS credentials (.creds or nkey seed), or an AWS key and session token as JSON; replaces user name and password")
 	flags.StringVar(&f.tls.CAFile, "tls-ca", "", "PEM `file` with the broker's CA certificate")
 	flags.StringVar(&f.tls.CertFile, "tls-cert", "", "PEM `file` with the client certificate for the broker")
 	flags.StringVar(&f.tls.KeyFile, "tls-key", "", "PEM `file` with the key of the client certificate")
@@ -65,73 +65,73 @@ func (f *serverFlags) registerExternal(flags *pflag.FlagSet) {
 	flags.StringArrayVar(&f.allowHosts, "allow-host", nil, "allow connections and load to this remote `host`; repeatable")
 }
 
-// variable returns the environment variable that set a flag, or "" if none did.
-func (f *serverFlags) variable(flag string) string {
+// sourceVariable returns the environment variable that set a flag, or "" if none did.
+func (f *serverFlags) sourceVariable(flag string) string {
 	if f == nil || f.flags == nil || f.flags.Lookup(flag) == nil {
 		return ""
 	}
 	if flag == "uri" && f.uriVariable != "" {
 		return f.uriVariable
 	}
-	return variableFrom(f.flags.Lookup(flag))
+	return sourceVariable(f.flags.Lookup(flag))
 }
 
-// explicit reports whether a flag is on the command line.
-func (f *serverFlags) explicit(flag string) bool {
-	return f != nil && f.flags != nil && f.flags.Changed(flag) && f.variable(flag) == ""
+// onCommandLine reports whether a flag is on the command line.
+func (f *serverFlags) onCommandLine(flag string) bool {
+	return f != nil && f.flags != nil && f.flags.Changed(flag) && f.sourceVariable(flag) == ""
 }
 
-// overridden reports whether a flag comes from the environment while a --set on the command line
+// overriddenBySet reports whether a flag comes from the environment while a --set on the command line
 // starts with path. The --set then takes precedence, and the caller must ignore the flag.
-func (f *serverFlags) overridden(flag string, sets []string, path string) bool {
-	return f.variable(flag) != "" && f.explicit("set") && slices.ContainsFunc(sets, func(set string) bool { return strings.HasPrefix(set, path) })
+func (f *serverFlags) overriddenBySet(flag string, sets []string, path string) bool {
+	return f.sourceVariable(flag) != "" && f.onCommandLine("set") && slices.ContainsFunc(sets, func(set string) bool { return strings.HasPrefix(set, path) })
 }
 
 // origin names the flag or variable that a value came from, for error messages.
 func (f *serverFlags) origin(flag string) string {
-	if variable := f.variable(flag); variable != "" {
+	if variable := f.sourceVariable(flag); variable != "" {
 		return "$" + variable
 	}
 	return "--" + flag
 }
 
-// servers returns the server addresses, starting local servers for those that are missing, and a
+// acquireServers returns the server addresses, starting local servers for those that are missing, and a
 // function that stops what was started.
-func (a *app) servers(ctx context.Context, f serverFlags, p *profile.Profile, log io.Writer) (experiment.Servers, func() error, error) {
-	nothing := func() error { return nil }
+func (a *app) acquireServers(ctx context.Context, f serverFlags, p *profile.Profile, log io.Writer) (experiment.Servers, func() error, error) {
+	stopNothing := func() error { return nil }
 	f, err := a.forBroker(f, p.Broker)
 	if err != nil {
-		return experiment.Servers{}, nothing, err
+		return experiment.Servers{}, stopNothing, err
 	}
 	external, err := a.externalServers(f, p)
 	if err != nil {
-		return external, nothing, err
+		return external, stopNothing, err
 	}
 	if err := checkExternal(external, f); err != nil {
-		return external, nothing, err
+		return external, stopNothing, err
 	}
-	if err := f.checkInUse(p); err != nil {
-		return external, nothing, err
+	if err := f.checkRunningService(p); err != nil {
+		return external, stopNothing, err
 	}
-	needed := f.missing(p)
+	needed := f.missingServers(p)
 	if len(needed) == 0 {
 		external.Persistent = true
-		return external, nothing, nil
+		return external, stopNothing, nil
 	}
 	chosen, err := stack.Choose(ctx, stack.Options{
 		Services: needed, Nodes: p.Topology.Nodes, Source: stack.Source(f.source), Root: f.root, Progress: log,
 	})
 	if err != nil {
-		return external, nothing, environmentError(err)
+		return external, stopNothing, environmentError(err)
 	}
 	printSelection(log, chosen)
 	addLocalServers(&external, chosen, f)
 	return external, func() error { return closeStack(chosen) }, nil
 }
 
-// checkInUse requires the server addresses if the profile measures a service that is already
+// checkRunningService requires the server addresses if the profile measures a service that is already
 // running.
-func (f *serverFlags) checkInUse(p *profile.Profile) error {
+func (f *serverFlags) checkRunningService(p *profile.Profile) error {
 	switch {
 	case !p.ServiceAlreadyRunning():
 		return nil
@@ -172,9 +172,9 @@ func checkExternal(external experiment.Servers, f serverFlags) error {
 	return nil
 }
 
-// missing lists the servers that the profile needs and that have no address. Prometheus is included
+// missingServers lists the servers that the profile needs and that have no address. Prometheus is included
 // only if all servers are local.
-func (f *serverFlags) missing(p *profile.Profile) []string {
+func (f *serverFlags) missingServers(p *profile.Profile) []string {
 	var needed []string
 	if len(f.uris) == 0 {
 		needed = append(needed, p.Broker)
@@ -191,18 +191,18 @@ func (f *serverFlags) missing(p *profile.Profile) []string {
 // externalServers converts the flags to addresses. Local servers are filled in later, with their
 // own logins.
 func (a *app) externalServers(f serverFlags, p *profile.Profile) (experiment.Servers, error) {
-	username, password, credentials, err := a.brokerLogin(&f)
+	username, password, credentialsFile, err := a.brokerLogin(&f)
 	if err != nil {
 		return experiment.Servers{}, err
 	}
 	s := experiment.Servers{Broker: open.Address{Broker: p.Broker}, Postgres: f.postgres}
-	if len(f.uris) == 0 && slices.ContainsFunc([]string{"tls-ca", "tls-cert", "tls-key", "tls-server-name"}, f.explicit) {
+	if len(f.uris) == 0 && slices.ContainsFunc([]string{"tls-ca", "tls-cert", "tls-key", "tls-server-name"}, f.onCommandLine) {
 		return s, usageError(fmt.Errorf("%w: %s: local servers have no TLS; give your broker's address with --uri", errFlag, f.tlsOrigins()))
 	}
 	if len(f.uris) == 0 { // any login is for an external broker, not for the local one
 		return s, nil
 	}
-	s.Broker = open.Address{Broker: p.Broker, URIs: f.uris, Username: username, Password: password, Credentials: credentials, TLS: f.tls, AllowHosts: f.allowHosts}
+	s.Broker = open.Address{Broker: p.Broker, URIs: f.uris, Username: username, Password: password, Credentials: credentialsFile, TLS: f.tls, AllowHosts: f.allowHosts}
 	if p.Topology.Management != topology.ManagementNone {
 		s.Broker.Management = a.managementOf(&f)
 		s.Broker = s.Broker.WithManagement()
@@ -212,14 +212,14 @@ func (a *app) externalServers(f serverFlags, p *profile.Profile) (experiment.Ser
 
 // addLocalServers fills in the addresses that the stack provides.
 func addLocalServers(s *experiment.Servers, chosen *stack.Selection, f serverFlags) {
-	at := chosen.Addresses()
-	s.Control, s.TargetsDir = hideUnusedServers(chosen.Control, f), at.TargetsDir
+	local := chosen.Addresses()
+	s.Control, s.TargetsDir = hideUnusedServers(chosen.Control, f), local.TargetsDir
 	s.Persistent = chosen.Attached || len(f.uris) > 0 || f.postgres != ""
 	if len(f.uris) == 0 {
-		s.Broker.URIs, s.Broker.Management = at.BrokerURIs(s.Broker.Broker)
+		s.Broker.URIs, s.Broker.Management = local.BrokerURIs(s.Broker.Broker)
 	}
 	if f.postgres == "" {
-		s.Postgres = at.Postgres
+		s.Postgres = local.Postgres
 		unsetPostgresVariables()
 	}
 }
@@ -256,9 +256,9 @@ type hiddenService struct {
 }
 
 func (h hiddenService) Versions() map[string]string {
-	known := maps.Clone(h.Control.Versions())
-	delete(known, h.service)
-	return known
+	versions := maps.Clone(h.Control.Versions())
+	delete(versions, h.service)
+	return versions
 }
 
 func printSelection(log io.Writer, chosen *stack.Selection) {

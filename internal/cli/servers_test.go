@@ -47,7 +47,7 @@ func TestHideUnusedServers(t *testing.T) {
 func TestLocalServers_useTheirOwnLogin(t *testing.T) {
 	t.Parallel()
 	const postgres = "postgres://h/d"
-	a, f := &app{getenv: func(string) string { return "p" }}, serverFlags{username: "u", credentials: "c", postgres: postgres}
+	a, f := &app{getenv: func(string) string { return "p" }}, serverFlags{username: "u", credentialsFile: "c", postgres: postgres}
 	s := must.Get(a.externalServers(f, &profile.Profile{Broker: profile.BrokerRabbitMQ}))(t)
 	addLocalServers(&s, &stack.Selection{Control: fullStack{}}, f)
 	if b := &s.Broker; b.Username+b.Password+b.Credentials != "" || !slices.Equal(b.URIs, []string{"amqp://ours:theirs@h"}) {

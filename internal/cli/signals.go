@@ -26,8 +26,8 @@ func Signals(parent context.Context) (ctx context.Context, stop func()) {
 	if !signal.Ignored(syscall.SIGHUP) {
 		signal.Notify(hangUps, syscall.SIGHUP)
 	}
-	ofWriters := make(chan os.Signal, 1) // never read; catching these signals, unlike ignoring them, is not inherited by children
-	signal.Notify(ofWriters, syscall.SIGPIPE, syscall.SIGXFSZ)
+	writeSignals := make(chan os.Signal, 1) // never read; catching these signals, unlike ignoring them, is not inherited by children
+	signal.Notify(writeSignals, syscall.SIGPIPE, syscall.SIGXFSZ)
 	ctx = context.WithValue(ctx, interruptKey{}, func() {
 		select {
 		case signals <- os.Interrupt:

@@ -306,7 +306,7 @@ func (a *app) stackDownLeftovers(ctx context.Context) error {
 }
 
 func (a *app) newStackStatus() *cobra.Command {
-	var secrets, asJSON bool
+	var showSecrets, asJSON bool
 	cmd := &cobra.Command{
 		Use:   "status",
 		Short: "Show the running stack's addresses, versions, processes and uptime",
@@ -322,10 +322,10 @@ Exit codes:
 			if err != nil {
 				return err
 			}
-			return a.stackShow(cmd.Context(), remote, asJSON, secrets)
+			return a.stackShow(cmd.Context(), remote, asJSON, showSecrets)
 		},
 	}
-	cmd.Flags().BoolVar(&secrets, "show-secrets", false, "show passwords")
+	cmd.Flags().BoolVar(&showSecrets, "show-secrets", false, "show passwords")
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print the state as JSON")
 	return cmd
 }
@@ -344,16 +344,16 @@ func attachStack(ctx context.Context) (*stack.Remote, error) {
 	return remote, nil
 }
 
-func (a *app) stackShow(ctx context.Context, remote *stack.Remote, asJSON, secrets bool) error {
+func (a *app) stackShow(ctx context.Context, remote *stack.Remote, asJSON, showSecrets bool) error {
 	state, err := remote.State(ctx)
 	if err != nil {
 		return environmentError(err)
 	}
-	return printState(a.stdout, state, asJSON, secrets)
+	return printState(a.stdout, state, asJSON, showSecrets)
 }
 
-func printState(w io.Writer, s stack.State, asJSON, secrets bool) error {
-	if !secrets {
+func printState(w io.Writer, s stack.State, asJSON, showSecrets bool) error {
+	if !showSecrets {
 		s.Addresses = s.Addresses.Redacted()
 	}
 	w = unredacted(w)

@@ -43,16 +43,16 @@ func printStateText(w io.Writer, s stack.State, now time.Time) error {
 }
 
 // serviceState describes whether a server is running, with its pid if it is a local process.
-func serviceState(s stack.State, one stack.Status) string {
+func serviceState(s stack.State, server stack.Status) string {
 	switch {
 	case s.Problem != "":
 		return "unknown"
-	case !one.Running:
+	case !server.Running:
 		return "stopped"
-	case one.PID == 0:
+	case server.PID == 0:
 		return "running"
 	default:
-		return fmt.Sprintf("pid %d", one.PID)
+		return fmt.Sprintf("pid %d", server.PID)
 	}
 }
 
@@ -61,14 +61,14 @@ func firstLine(text string) string {
 	return line
 }
 
-// uris joins the addresses of a broker.
-func uris(a stack.Addresses, broker, separator string) string {
+// joinURIs joins the addresses of a broker.
+func joinURIs(a stack.Addresses, broker, separator string) string {
 	messages, _ := a.BrokerURIs(broker)
 	return strings.Join(messages, separator)
 }
 
 func addressLines(a stack.Addresses) [][2]string {
-	return [][2]string{{"AMQP", uris(a, stack.RabbitMQ, " ")}, {"management", a.Management}, {"JetStream", uris(a, stack.JetStream, " ")}, {"Kafka", uris(a, stack.Kafka, " ")}, {"SQS", a.SQS},
+	return [][2]string{{"AMQP", joinURIs(a, stack.RabbitMQ, " ")}, {"management", a.Management}, {"JetStream", joinURIs(a, stack.JetStream, " ")}, {"Kafka", joinURIs(a, stack.Kafka, " ")}, {"SQS", a.SQS},
 		{"PostgreSQL", a.Postgres}, {"Prometheus", a.Prometheus}}
 }
 
@@ -90,14 +90,14 @@ Exit codes:
 			if err != nil {
 				return err
 			}
-			held := remote.Services()
-			if len(args) == 1 && !slices.Contains(held, args[0]) {
-				return usageError(fmt.Errorf("%w: %q: the running stack has %s", errNoService, args[0], strings.Join(held, ", ")))
+			services := remote.Services()
+			if len(args) == 1 && !slices.Contains(services, args[0]) {
+				return usageError(fmt.Errorf("%w: %q: the running stack has %s", errNoService, args[0], strings.Join(services, ", ")))
 			}
 			if len(args) == 1 {
 				return a.printLog(cmd, remote, args[0])
 			}
-			for _, service := range held {
+			for _, service := range services {
 				fmt.Fprintf(a.stdout, "==> %s <==\n", service)
 				if err := a.printLog(cmd, remote, service); err != nil {
 					return err
@@ -153,8 +153,8 @@ Exit codes:
 // local addresses never contain a single quote.
 func printEnv(w io.Writer, prefix string, a stack.Addresses) {
 	for _, v := range [][2]string{
-		{"URI", uris(a, stack.RabbitMQ, ",")}, {"MANAGEMENT", a.Management},
-		{"JETSTREAM", uris(a, stack.JetStream, ",")}, {"KAFKA", uris(a, stack.Kafka, ",")}, {"SQS", a.SQS}, {"POSTGRES", a.Postgres}, {"PROMETHEUS", a.Prometheus},
+		{"URI", joinURIs(a, stack.RabbitMQ, ",")}, {"MANAGEMENT", a.Management},
+		{"JETSTREAM", joinURIs(a, stack.JetStream, ",")}, {"KAFKA", joinURIs(a, stack.Kafka, ",")}, {"SQS", a.SQS}, {"POSTGRES", a.Postgres}, {"PROMETHEUS", a.Prometheus},
 	} {
 		if v[1] != "" {
 			fmt.Fprintf(w, "export %s%s='%s'\n", prefix, v[0], v[1])

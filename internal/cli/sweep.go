@@ -23,19 +23,19 @@ import (
 )
 
 type sweepFlags struct {
-	servers serverFlags
-	export  exportFlags
-	vary    []string
-	sets    []string
-	repeat  int
-	sample  int
-	pairs   int
-	seed    uint64
-	budget  time.Duration
-	early   bool
-	out     string
-	json    bool
-	quiet   bool
+	servers   serverFlags
+	export    exportFlags
+	vary      []string
+	sets      []string
+	repeat    int
+	sample    int
+	pairs     int
+	seed      uint64
+	budget    time.Duration
+	stopEarly bool
+	out       string
+	json      bool
+	quiet     bool
 
 	instances instanceFlags
 }
@@ -91,7 +91,7 @@ Exit codes:
 	flags.IntVar(&f.sample, "sample", 0, "try only this many combinations, chosen by Latin hypercube sampling; 0 tries all")
 	flags.IntVar(&f.pairs, "pairs", defaultFinalPairs(), "maximum number of pairs in the final between the two best combinations")
 	flags.Uint64Var(&f.seed, "seed", 1, "seed for the run order and the sample")
-	flags.BoolVar(&f.early, "stop-early", true, "stop running combinations that are far behind, and stop the final once it is decided")
+	flags.BoolVar(&f.stopEarly, "stop-early", true, "stop running combinations that are far behind, and stop the final once it is decided")
 	durationVar(flags, &f.budget, "budget", 0, "time limit for all runs; those that would exceed it are skipped and reported")
 	flags.StringVarP(&f.out, "out", "o", "", "`directory` for the runs; finished runs in it are reused (default results/sweep-<id>)")
 	flags.BoolVar(&f.json, "json", false, "print the result as JSON")
@@ -115,13 +115,13 @@ func (a *app) sweep(cmd *cobra.Command, arg string, f *sweepFlags) error {
 	if err != nil {
 		return err
 	}
-	b, err := a.newRunner(cmd.Context(), f.servers, export, f.quiet || f.json, s.Profiles...)
+	rn, err := a.newRunner(cmd.Context(), f.servers, export, f.quiet || f.json, s.Profiles...)
 	if err != nil {
 		return err
 	}
-	b.shareRuns(f.instances.config(a.getenv))
-	r, err := b.runSweep(cmd.Context(), s)
-	if err = errors.Join(seriesError(cmd.Context(), err, s.Dir), b.close()); err != nil {
+	rn.shareRuns(f.instances.config(a.getenv))
+	r, err := rn.runSweep(cmd.Context(), s)
+	if err = errors.Join(seriesError(cmd.Context(), err, s.Dir), rn.close()); err != nil {
 		return err
 	}
 	r.Next = afterSweep(s, r, newRerun(arg, cmd.Flags(), s.Profiles...))
@@ -137,10 +137,10 @@ func (a *app) planSweep(cmd *cobra.Command, arg string, f *sweepFlags) (*sweep.S
 	if err != nil {
 		return nil, err
 	}
-	if f.servers.overridden("vary", f.sets, "sweep.vary") {
+	if f.servers.overriddenBySet("vary", f.sets, "sweep.vary") {
 		f.vary = nil
 	}
-	if f.servers.overridden("repeat", f.sets, "sweep.repeat=") {
+	if f.servers.overriddenBySet("repeat", f.sets, "sweep.repeat=") {
 		f.repeat = 0
 	}
 	axes, err := f.settings()
@@ -152,7 +152,7 @@ func (a *app) planSweep(cmd *cobra.Command, arg string, f *sweepFlags) (*sweep.S
 		return nil, err
 	}
 	s := &sweep.Series{
-		Name: base.Name, Axes: base.Sweep.Vary, Repeat: base.Sweep.Repeat, Pairs: f.pairs, Seed: f.seed, Budget: f.budget, StopEarly: f.early,
+		Name: base.Name, Axes: base.Sweep.Vary, Repeat: base.Sweep.Repeat, Pairs: f.pairs, Seed: f.seed, Budget: f.budget, StopEarly: f.stopEarly,
 		Dir: cmp.Or(f.out, filepath.Join("results", "sweep-"+newRunID(time.Now()))),
 	}
 	if err := checkSweepDir(s.Dir); err != nil {
@@ -238,20 +238,20 @@ func checkSweepDir(dir string) error {
 
 // printSweep prints the report and writes it to dir as JSON, CSV and HTML.
 func (a *app) printSweep(r *sweep.Report, dir string, asJSON bool) error {
-	written := errors.Join(
+	writeErr := errors.Join(
 		writeFile(filepath.Join(dir, report.FileAnswer), r.JSON),
 		writeFile(filepath.Join(dir, fileSweep), r.JSON),
 		writeFile(filepath.Join(dir, fileCells), r.CSV),
 		writeFile(filepath.Join(dir, result.FileReport), func(w io.Writer) error { return report.Sweep(w, r) }))
 	if asJSON {
-		return errors.Join(r.JSON(a.stdout), written)
+		return errors.Join(r.JSON(a.stdout), writeErr)
 	}
 	err := r.Text(a.stdout)
 	printResults(a.stdout, dir, filepath.Join(dir, result.FileReport))
 	for _, n := range r.Next {
 		printNextCommand(a.stdout, n.Why, n.Command)
 	}
-	return errors.Join(err, written)
+	return errors.Join(err, writeErr)
 }
 
 func sweepExit(r *sweep.Report) error {

@@ -35,7 +35,7 @@ func afterSweep(s *sweep.Series, report *sweep.Report, r rerun) []sweep.Next {
 	again := r.with("out", s.Dir).without("budget")
 	switch c := report.Choice; {
 	case outcome == sweep.Recommended:
-		return []sweep.Next{withRecommended(s, report, cell, r)}
+		return []sweep.Next{afterRecommendation(s, report, cell, r)}
 	case report.Unmeasured() > 0 || outcome == sweep.Undecided && (c.Final == nil || c.Final.Pairs == 0) && !report.Broken():
 		return []sweep.Next{{Why: "Repeat the runs that are missing or invalid", Command: again.command("sweep")}}
 	case outcome == sweep.Undecided && !report.Broken() && len(c.Final.Missed) == 0:
@@ -45,8 +45,8 @@ func afterSweep(s *sweep.Series, report *sweep.Report, r rerun) []sweep.Next {
 	return []sweep.Next{{Why: "Inspect a run of cell " + strconv.Itoa(cell+1), Command: shellCommand("report", filepath.Join(cellDir(s.Dir, cell), "01"))}}
 }
 
-// withRecommended returns the command that finds the limit of the recommended setting.
-func withRecommended(s *sweep.Series, report *sweep.Report, cell int, r rerun) sweep.Next {
+// afterRecommendation returns the command that finds the limit of the recommended setting.
+func afterRecommendation(s *sweep.Series, report *sweep.Report, cell int, r rerun) sweep.Next {
 	if r.profile == stdinArg { // standard input cannot be read again, but each run has a copy of the profile
 		r.profile = filepath.Join(cellDir(s.Dir, cell), result.FileProfile)
 	}

@@ -40,9 +40,9 @@ func (a *app) openUI(ctx context.Context, addr, dir string, p *panel) (*ui, erro
 	if err != nil {
 		return nil, environmentError(fmt.Errorf("--ui %s: %w", addr, err))
 	}
-	u.unregister = context.AfterFunc(ctx, u.page.Stopping)
+	u.unregister = context.AfterFunc(ctx, u.page.SetStopping)
 	a.announce(u.server, p)
-	p.page, p.address = u.page, u.server.URL() // after announce, to keep the URL out of the page's own log
+	p.page, p.pageURL = u.page, u.server.URL() // after announce, to keep the URL out of the page's own log
 	return u, nil
 }
 

@@ -49,8 +49,8 @@ func TestUI_printsAddressEvenIfQuiet(t *testing.T) {
 func TestPanel_showsUIAddress(t *testing.T) {
 	t.Parallel()
 	var out strings.Builder
-	p := &panel{out: &out, terminal: true, address: "http://127.0.0.1:1/token/"}
-	p.state(experiment.Progress{})
+	p := &panel{out: &out, terminal: true, pageURL: "http://127.0.0.1:1/token/"}
+	p.drawState(experiment.Progress{})
 	if !strings.Contains(out.String(), "  live page http://127.0.0.1:1/token/\n") {
 		t.Errorf("the panel is\n%s", out.String())
 	}

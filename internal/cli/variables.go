@@ -16,20 +16,20 @@ import (
 // unless that value is meant for another command. The fallback keeps scripts working that were
 // written for release fa378d8, which had only shared variables.
 func (a *app) lookupVariable(f *pflag.Flag) (name, value string) {
-	own, shared := variableOf(f), variableNamed(f.Name)
-	if value = a.getenv(own); value != "" || own == shared {
-		return own, value
+	specific, shared := variableOf(f), toVariableName(f.Name)
+	if value = a.getenv(specific); value != "" || specific == shared {
+		return specific, value
 	}
-	if value = a.getenv(shared); value != "" && a.sharedValueFits(own, value) {
+	if value = a.getenv(shared); value != "" && a.sharedValueFits(specific, value) {
 		return shared, value
 	}
-	return own, ""
+	return specific, ""
 }
 
 // sharedValueFits reports whether the value of a shared variable makes sense for a command-specific
 // variable, whose name is given.
-func (a *app) sharedValueFits(own, value string) bool {
-	switch own {
+func (a *app) sharedValueFits(specificName, value string) bool {
+	switch specificName {
 	case "SPILLWAY_REPORT_OUT": // to other subcommands, SPILLWAY_OUT is a directory
 		return a.isReportFile(value)
 	case "SPILLWAY_DRILL_JSON": // to other subcommands, SPILLWAY_JSON is a boolean
@@ -73,8 +73,8 @@ func (a *app) warnIgnoredInstances() {
 // warn prints a warning on standard error, once per command, even with --quiet.
 func (a *app) warn(format string, args ...any) {
 	line := "spillway: warning: " + fmt.Sprintf(format, args...)
-	if !slices.Contains(a.described, line) {
-		a.described = append(a.described, line)
+	if !slices.Contains(a.printedNotices, line) {
+		a.printedNotices = append(a.printedNotices, line)
 		fmt.Fprintln(a.stderr, line)
 	}
 }

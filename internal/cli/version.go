@@ -16,7 +16,7 @@ const nextVersion = "0.1.0-dev"
 
 const unknownRevision = "unknown"
 
-var version, thisRevision = identify(debug.ReadBuildInfo())
+var version, thisRevision = versionAndRevision(debug.ReadBuildInfo())
 
 func (a *app) newVersion() *cobra.Command {
 	return &cobra.Command{
@@ -33,18 +33,18 @@ func (a *app) newVersion() *cobra.Command {
 // changes. It falls back to the tag, and then to "unknown".
 func revision() string { return thisRevision }
 
-// identify extracts version and revision from Go's build info. The main module's version is a tag,
+// versionAndRevision extracts version and revision from Go's build info. The main module's version is a tag,
 // a pseudo-version or "(devel)". A build in a checkout also records the commit.
-func identify(info *debug.BuildInfo, known bool) (version, revision string) {
-	if !known {
+func versionAndRevision(info *debug.BuildInfo, ok bool) (version, revision string) {
+	if !ok {
 		return nextVersion, unknownRevision
 	}
 	version, revision = nextVersion, unknownRevision
-	switch of := info.Main.Version; {
-	case module.IsPseudoVersion(of):
-		revision, _ = module.PseudoVersionRev(of) // cannot fail for a pseudo-version
-	case semver.IsValid(of):
-		revision, _, _ = strings.Cut(of, "+") // drop "+dirty", which is added below
+	switch moduleVersion := info.Main.Version; {
+	case module.IsPseudoVersion(moduleVersion):
+		revision, _ = module.PseudoVersionRev(moduleVersion) // cannot fail for a pseudo-version
+	case semver.IsValid(moduleVersion):
+		revision, _, _ = strings.Cut(moduleVersion, "+") // drop "+dirty", which is added below
 		version = strings.TrimPrefix(revision, "v")
 	}
 	settings := map[string]string{}

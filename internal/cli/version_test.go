@@ -24,12 +24,12 @@ func TestVersion_comesFromBuildInfo(t *testing.T) {
 		"a module by its commit":          {"v0.0.0-20261222204723-ba5d13d00c0f", nil, nextVersion, "ba5d13d00c0f"},
 		"a folder that Git knows nothing": {"(devel)", nil, nextVersion, "unknown"},
 	} {
-		version, revision := identify(&debug.BuildInfo{Main: debug.Module{Version: row.module}, Settings: row.settings}, true)
+		version, revision := versionAndRevision(&debug.BuildInfo{Main: debug.Module{Version: row.module}, Settings: row.settings}, true)
 		if version != row.version || revision != row.revision {
 			t.Errorf("%s: %s %s, want %s %s", name, version, revision, row.version, row.revision)
 		}
 	}
-	if version, revision := identify(nil, false); version != nextVersion || revision != "unknown" {
+	if version, revision := versionAndRevision(nil, false); version != nextVersion || revision != "unknown" {
 		t.Errorf("a binary that says nothing: %s %s", version, revision)
 	}
 }

@@ -17,7 +17,7 @@ import (
 // the tests.
 func drillHosted(t *testing.T, example, variable, name string, want int, settings ...string) drill.Outcome {
 	t.Helper()
-	uri, dir := brokertest.Server(t, variable), t.TempDir()
+	uri, dir := brokertest.SharedServerURI(t, variable), t.TempDir()
 	file := filepath.Join(dir, "drills.json")
 	args := []string{"drill", "examples/" + example + "/spillway.yaml", "--only", name, "--uri", uri, "--quiet", "-o", dir, "--json", file}
 	c := call{args: slices.Concat(args, set(settings...)), dir: buildFramework(t, example), env: []string{"SPILLWAY_POSTGRES=" + sharedServers(t).postgres}}

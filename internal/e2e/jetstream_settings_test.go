@@ -100,7 +100,7 @@ func TestJetStream_refusedBeforeTheLoad(t *testing.T) {
 
 func onSharedNATS(t *testing.T, sets ...string) call {
 	t.Helper()
-	return onNATS(t, brokertest.Server(t, "SPILLWAY_TEST_JETSTREAM"), set(sets...)...)
+	return onNATS(t, brokertest.SharedServerURI(t, "SPILLWAY_TEST_JETSTREAM"), set(sets...)...)
 }
 
 // A stream with retry tiers cannot refuse publishes when it is full.

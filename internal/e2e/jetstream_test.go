@@ -12,7 +12,7 @@ import (
 
 func TestJetStream_accountsForEveryMessage(t *testing.T) {
 	t.Parallel()
-	runOn(t, "jetstream", "SPILLWAY_JETSTREAM", brokertest.Server(t, "SPILLWAY_TEST_JETSTREAM"), "--set", "topology.jitter=true")
+	runOn(t, "jetstream", "SPILLWAY_JETSTREAM", brokertest.SharedServerURI(t, "SPILLWAY_TEST_JETSTREAM"), "--set", "topology.jitter=true")
 }
 
 // runOn performs a short run on a broker. As with `spillway stack env`, the environment also has

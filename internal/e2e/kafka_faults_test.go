@@ -11,7 +11,7 @@ import (
 // drillOnKafka runs a built-in drill's profile with fewer messages, and checks that it passes.
 func drillOnKafka(t *testing.T, name string, sets ...string) run {
 	t.Helper()
-	env := append(sharedServers(t).env(), "SPILLWAY_KAFKA="+brokertest.Server(t, "SPILLWAY_TEST_KAFKA"))
+	env := append(sharedServers(t).env(), "SPILLWAY_KAFKA="+brokertest.SharedServerURI(t, "SPILLWAY_TEST_KAFKA"))
 	file := filepath.Join(suite.repository, "profiles", "drills", name+".yaml")
 	args := slices.Concat([]string{"run", file, "--broker", "kafka"}, fewQueues, set("load.rate=100", "load.warmup=0s", "load.duration=3s"), set(sets...))
 	r := runProfile(t, call{args: args, env: env}, 0)
@@ -43,7 +43,7 @@ func TestKafka_closeConnectionsRemovesMembers(t *testing.T) {
 // the drill would lose nothing.
 func TestKafka_earlyAckLosesMessages(t *testing.T) {
 	t.Parallel()
-	env := append(sharedServers(t).env(), "SPILLWAY_KAFKA="+brokertest.Server(t, "SPILLWAY_TEST_KAFKA"))
+	env := append(sharedServers(t).env(), "SPILLWAY_KAFKA="+brokertest.SharedServerURI(t, "SPILLWAY_TEST_KAFKA"))
 	file := filepath.Join(suite.repository, "profiles", "drills", "ack-before-commit.yaml")
 	sets := set("load.rate=40", "load.warmup=0s", "load.duration=3s", "workers.concurrency=1", "faults.0.times=2", "faults.0.for=2s", "thresholds=[]")
 	r := runProfile(t, call{args: slices.Concat([]string{"run", file, "--broker", "kafka"}, fewQueues, sets), env: env}, 0)

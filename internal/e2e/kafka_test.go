@@ -8,10 +8,10 @@ import (
 
 func TestKafka_accountsForEveryMessage(t *testing.T) {
 	t.Parallel()
-	runOn(t, "kafka", "SPILLWAY_KAFKA", brokertest.Server(t, "SPILLWAY_TEST_KAFKA"))
+	runOn(t, "kafka", "SPILLWAY_KAFKA", brokertest.SharedServerURI(t, "SPILLWAY_TEST_KAFKA"))
 }
 
 func TestKafka_shareGroupAccountsForEveryMessage(t *testing.T) {
 	t.Parallel()
-	runOn(t, "kafka", "SPILLWAY_KAFKA", brokertest.Server(t, "SPILLWAY_TEST_KAFKA"), "--set", "kafka.group=share", "--set", "topology.strategy=requeue")
+	runOn(t, "kafka", "SPILLWAY_KAFKA", brokertest.SharedServerURI(t, "SPILLWAY_TEST_KAFKA"), "--set", "kafka.group=share", "--set", "topology.strategy=requeue")
 }

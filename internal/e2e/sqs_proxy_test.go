@@ -23,7 +23,7 @@ import (
 // behindProxy returns the environment of a call whose SQS is ElasticMQ behind a proxy.
 func behindProxy(t *testing.T, f sqstest.Faults) []string {
 	t.Helper()
-	_, uri := sqstest.Start(t, brokertest.Server(t, "SPILLWAY_TEST_SQS"), f)
+	_, uri := sqstest.Start(t, brokertest.SharedServerURI(t, "SPILLWAY_TEST_SQS"), f)
 	return append(sharedServers(t).env(), "SPILLWAY_SQS="+uri)
 }
 
@@ -78,7 +78,7 @@ func TestSQS_redriveIgnoresStaleCounts(t *testing.T) {
 // removeSQSRun deletes the queues and the schema of a kept run.
 func removeSQSRun(t *testing.T, r run) {
 	t.Helper()
-	b := must.Get(open.Broker(open.Address{URIs: []string{brokertest.Server(t, "SPILLWAY_TEST_SQS")}}))(t)
+	b := must.Get(open.Broker(open.Address{URIs: []string{brokertest.SharedServerURI(t, "SPILLWAY_TEST_SQS")}}))(t)
 	defer b.Close()
 	must.Do(t, b.Attach(admin.ScopeOf(r.Run.ID)).Remove(t.Context()))
 	must.Get(sharedServers(t).connect(t).Exec(t.Context(), "DROP SCHEMA IF EXISTS "+pgx.Identifier{"spillway_" + r.Run.ID}.Sanitize()+" CASCADE"))(t)

@@ -8,5 +8,5 @@ import (
 
 func TestSQS_accountsForEveryMessage(t *testing.T) {
 	t.Parallel()
-	runOn(t, "sqs", "SPILLWAY_SQS", brokertest.Server(t, "SPILLWAY_TEST_SQS"), "--set", "topology.tiers=[1s, 2s]")
+	runOn(t, "sqs", "SPILLWAY_SQS", brokertest.SharedServerURI(t, "SPILLWAY_TEST_SQS"), "--set", "topology.tiers=[1s, 2s]")
 }

@@ -42,12 +42,12 @@ func TestTraces_coverMessageLifecycle(t *testing.T) {
 			}
 			sampled, twoTiers := 0, 0
 			for _, spans := range traces {
-				if seq, err := strconv.Atoi(tracetest.Text(spans[0], "spillway.seq")); err != nil {
+				if seq, err := strconv.Atoi(tracetest.AttributeText(spans[0], "spillway.seq")); err != nil {
 					t.Errorf("a trace begins with %v", spans[0])
 				} else if seq%10 == 0 {
 					sampled++
 				}
-				if hasSpan(spans, "wait in tier 50ms") && hasSpan(spans, "wait in tier 100ms") && tracetest.Text(spans[0], "spillway.end") == "applied" {
+				if hasSpan(spans, "wait in tier 50ms") && hasSpan(spans, "wait in tier 100ms") && tracetest.AttributeText(spans[0], "spillway.end") == "applied" {
 					twoTiers++
 				}
 			}

@@ -38,10 +38,10 @@ func TestService_accountsForEveryMessage(t *testing.T) {
 	}
 	traces, consumed, parked := to.Traces(), int64(0), int64(0)
 	for _, spans := range traces {
-		switch tracetest.Text(spans[0], "spillway.end") {
+		switch tracetest.AttributeText(spans[0], "spillway.end") {
 		case "applied":
 			consumed++
-			if last := spans[len(spans)-1]; !strings.HasPrefix(last.Name, "consume ") || tracetest.Text(last, "error.type") != "" {
+			if last := spans[len(spans)-1]; !strings.HasPrefix(last.Name, "consume ") || tracetest.AttributeText(last, "error.type") != "" {
 				t.Errorf("the trace of an applied message ends with %v", last)
 			}
 		case "parked":

@@ -44,7 +44,7 @@ func (i Identity) MessageID(scheduled time.Time) string { return i.UUID(schedule
 // UUID is MessageID in bytes.
 func (i Identity) UUID(scheduled time.Time) (id UUID) {
 	binary.BigEndian.PutUint64(id[:8], uint64(scheduled.UnixMilli())<<16|0x7<<12|uint64(i.Instance)&MaxInstance)
-	binary.BigEndian.PutUint64(id[8:], 0b10<<62|uint64(runTag(i.Run))<<40|uint64(i.Seq)&MaxSeq)
+	binary.BigEndian.PutUint64(id[8:], 0b10<<62|uint64(runHash(i.Run))<<40|uint64(i.Seq)&MaxSeq)
 	return id
 }
 
@@ -69,13 +69,13 @@ func Sequence(run string, h *Headers, id string) int64 {
 		return NoSeq
 	}
 	const half = 19 // where the id's second half starts in its text; that half depends only on run and sequence
-	if own := (Identity{Run: run, Seq: seq}).MessageID(time.Time{}); own[half:] != id[half:] {
+	if expected := (Identity{Run: run, Seq: seq}).MessageID(time.Time{}); expected[half:] != id[half:] {
 		return NoSeq
 	}
 	return seq
 }
 
-func runTag(run string) uint32 {
+func runHash(run string) uint32 {
 	h := fnv.New32a()
 	_, _ = h.Write([]byte(run))
 	return h.Sum32() & (1<<22 - 1)

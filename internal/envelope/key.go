@@ -36,30 +36,30 @@ const (
 // ErrBadKey is wrapped for a template that does not identify a message.
 var ErrBadKey = errors.New("want one of {{seq}}, {{order}} and {{id}}, with any text and {{run}} around it, such as order-{{seq}}")
 
-var keyValue = regexp.MustCompile(`\{\{\s*([^{}]*?)\s*\}\}`)
+var placeholderPattern = regexp.MustCompile(`\{\{\s*([^{}]*?)\s*\}\}`)
 
 // ParseKey reads the template of a key; "" is the message id.
 func ParseKey(template string) (k Key, err error) {
 	if template == "" {
 		return k, nil
 	}
-	text := keyValue.ReplaceAllString(template, "{{$1}}")
-	unique := 0
-	for _, at := range keyValue.FindAllStringSubmatchIndex(text, -1) {
-		switch name := text[at[2]:at[3]]; name {
+	text := placeholderPattern.ReplaceAllString(template, "{{$1}}")
+	identifiers := 0
+	for _, loc := range placeholderPattern.FindAllStringSubmatchIndex(text, -1) {
+		switch name := text[loc[2]:loc[3]]; name {
 		case "run":
 		case "id":
-			unique, k = unique+1, Key{prefix: text[:at[0]], suffix: text[at[1]:]}
+			identifiers, k = identifiers+1, Key{prefix: text[:loc[0]], suffix: text[loc[1]:]}
 		case KeySeq, KeyOrder:
-			unique, k = unique+1, Key{Value: name, prefix: text[:at[0]], suffix: text[at[1]:]}
+			identifiers, k = identifiers+1, Key{Value: name, prefix: text[:loc[0]], suffix: text[loc[1]:]}
 		default:
-			return Key{}, fmt.Errorf("%q does not identify a message; %w", text[at[0]:at[1]], ErrBadKey)
+			return Key{}, fmt.Errorf("%q does not identify a message; %w", text[loc[0]:loc[1]], ErrBadKey)
 		}
 	}
-	if unique == 0 {
+	if identifiers == 0 {
 		return Key{}, fmt.Errorf("is the same for every message; %w", ErrBadKey)
 	}
-	if unique > 1 || strings.Contains(strings.ReplaceAll(k.prefix+" "+k.suffix, keyRun, " "), "{{") {
+	if identifiers > 1 || strings.Contains(strings.ReplaceAll(k.prefix+" "+k.suffix, keyRun, " "), "{{") {
 		return Key{}, ErrBadKey
 	}
 	return k, nil

@@ -14,7 +14,7 @@ import (
 func render(template, run string, seq int64) string {
 	id, number := Identity{Run: run, Seq: seq}.UUID(time.Now()), strconv.FormatInt(seq, 10)
 	values := map[string]string{"id": id.String(), "seq": number, "order": number, "run": strconv.FormatInt(id.RunNumber(), 10)}
-	return keyValue.ReplaceAllStringFunc(template, func(value string) string { return values[keyValue.FindStringSubmatch(value)[1]] })
+	return placeholderPattern.ReplaceAllStringFunc(template, func(value string) string { return values[placeholderPattern.FindStringSubmatch(value)[1]] })
 }
 
 func TestKey_matchesOnlyItsTemplate(t *testing.T) {

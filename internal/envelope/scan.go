@@ -15,24 +15,24 @@ import (
 // test compares the two.
 func (o *Order) scan(body []byte) (ok bool) {
 	s := scanner{rest: unsafe.String(unsafe.SliceData(body), len(body))}
-	o.ID = s.after(`{"id":"`).text()
-	o.Type = s.after(`,"type":"`).text()
-	o.SchemaVersion = int(s.after(`,"schema_version":`).number())
-	o.OccurredAt = s.after(`,"occurred_at":"`).timestamp()
-	o.Producer = s.after(`,"producer":"`).text()
-	o.CorrelationID = s.after(`,"correlation_id":"`).text()
-	o.CausationID = s.after(`,"causation_id":"`).text()
-	o.Aggregate.Type = s.after(`,"aggregate":{"type":"`).text()
-	o.Aggregate.ID = s.after(`,"id":"`).text()
-	o.Aggregate.Version = s.after(`,"version":`).number()
-	o.Data.SKU = s.after(`},"data":{"sku":"`).text()
-	o.Data.Count = int(s.after(`,"count":`).number())
+	o.ID = s.expect(`{"id":"`).text()
+	o.Type = s.expect(`,"type":"`).text()
+	o.SchemaVersion = int(s.expect(`,"schema_version":`).number())
+	o.OccurredAt = s.expect(`,"occurred_at":"`).timestamp()
+	o.Producer = s.expect(`,"producer":"`).text()
+	o.CorrelationID = s.expect(`,"correlation_id":"`).text()
+	o.CausationID = s.expect(`,"causation_id":"`).text()
+	o.Aggregate.Type = s.expect(`,"aggregate":{"type":"`).text()
+	o.Aggregate.ID = s.expect(`,"id":"`).text()
+	o.Aggregate.Version = s.expect(`,"version":`).number()
+	o.Data.SKU = s.expect(`},"data":{"sku":"`).text()
+	o.Data.Count = int(s.expect(`,"count":`).number())
 	if strings.HasPrefix(s.rest, priorityName) {
-		o.Data.Priority = int(s.after(priorityName).number())
+		o.Data.Priority = int(s.expect(priorityName).number())
 	}
-	s.after("}")
+	s.expect("}")
 	if strings.HasPrefix(s.rest, padName) {
-		s.after(padName).pad()
+		s.expect(padName).pad()
 	}
 	return strings.TrimLeft(s.rest, " ") == "}"
 }
@@ -43,9 +43,9 @@ type scanner struct{ rest string }
 
 func (s *scanner) fail() { s.rest = "" }
 
-// after consumes the expected text, and returns s for chaining. It is inlined, so a constant is
+// expect consumes the expected text, and returns s for chaining. It is inlined, so a constant is
 // compared without a call.
-func (s *scanner) after(expected string) *scanner {
+func (s *scanner) expect(expected string) *scanner {
 	if len(s.rest) >= len(expected) && s.rest[:len(expected)] == expected {
 		s.rest = s.rest[len(expected):]
 	} else {
@@ -58,7 +58,7 @@ func (s *scanner) after(expected string) *scanner {
 func (s *scanner) text() string {
 	text := s.rest[:plainPrefix(s.rest)]
 	s.rest = s.rest[len(text):]
-	s.after(`"`)
+	s.expect(`"`)
 	return text
 }
 

@@ -201,12 +201,12 @@ type ConnState struct {
 }
 
 // ConnStateOf returns the ConnState for an error, which may be nil.
-func ConnStateOf(role, name string, at time.Duration, why error) ConnState {
-	l := ConnState{Role: role, Name: name, At: at}
-	if why != nil {
-		l.Why = why.Error()
+func ConnStateOf(role, name string, at time.Duration, err error) ConnState {
+	state := ConnState{Role: role, Name: name, At: at}
+	if err != nil {
+		state.Why = err.Error()
 	}
-	return l
+	return state
 }
 
 // LinkObserver receives events about connections (links) to the broker. role is "producer",

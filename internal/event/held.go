@@ -7,11 +7,11 @@ import "time"
 // safe for concurrent use.
 type Held struct {
 	NopWork
-	messages map[int64]copies // by sequence number
+	messages map[int64]heldDeliveries // by sequence number
 }
 
-// copies counts the deliveries of one message that the process holds.
-type copies struct {
+// heldDeliveries counts the deliveries of one message that the process holds.
+type heldDeliveries struct {
 	n         int
 	last      Released // the event to emit, without At
 	parkedFor string   // see Delivered.ParkedFor; "" with several deliveries, where it is ambiguous
@@ -20,9 +20,9 @@ type copies struct {
 // Delivered implements WorkObserver.
 func (h *Held) Delivered(e Delivered) {
 	if h.messages == nil {
-		h.messages = map[int64]copies{}
+		h.messages = map[int64]heldDeliveries{}
 	}
-	held := copies{n: h.messages[e.Seq].n + 1, last: Released{Seq: e.Seq, Attempt: e.Attempt, Delivered: e.At}}
+	held := heldDeliveries{n: h.messages[e.Seq].n + 1, last: Released{Seq: e.Seq, Attempt: e.Attempt, Delivered: e.At}}
 	if held.n == 1 {
 		held.parkedFor = e.ParkedFor
 	}
@@ -53,7 +53,7 @@ func (h *Held) Released(e Released) { h.end(e.Seq) }
 
 func (h *Held) end(seq int64) {
 	if held := h.messages[seq]; held.n > 1 {
-		h.messages[seq] = copies{n: held.n - 1, last: held.last}
+		h.messages[seq] = heldDeliveries{n: held.n - 1, last: held.last}
 		return
 	}
 	delete(h.messages, seq)

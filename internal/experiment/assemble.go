@@ -37,21 +37,21 @@ type assembly struct {
 	monitor *monitor.Monitor
 	faults  *injector.Runner
 	calls   *inventory.ExternalCalls // nil without external effects
-	lead    *instances.Lead          // coordinates the other instances; nil in a single-instance run
+	leader  *instances.Lead          // coordinates the other instances; nil in a single-instance run
 	tracker *stages.Tracker          // nil with Options.Unobserved, as is meter
 	meter   *utilization.Meter
 
-	watcher    atomic.Pointer[service.Watcher] // nil with built-in workers; atomic because a metrics scrape may read it during assemble
-	unattended atomic.Bool                     // all workers have exited, so the queues cannot drain
+	watcher       atomic.Pointer[service.Watcher] // nil with built-in workers; atomic because a metrics scrape may read it during assemble
+	workersExited atomic.Bool                     // all workers have exited, so the queues cannot drain
 }
 
 // assemble creates the parts of the run and wires them together, without connecting to a server. It
 // presets the run's clock to the reading that startClock will give it.
 func (r *run) assemble() error {
 	start := time.Now().Add(-part.LeadTime)
-	r.base.Restart(start, start)
+	r.clock.Restart(start, start)
 	r.ledger, r.tracker = r.newMessageLog(), r.newTracker()
-	for _, add := range r.system().parts(r) {
+	for _, add := range r.system().partAdders(r) {
 		if err := add(); err != nil {
 			return err
 		}
@@ -99,11 +99,11 @@ func reportOrder(p part.Part) int {
 
 func (r *run) addMonitor() (err error) {
 	c := monitor.Config{
-		Run: r.id, Profile: r.o.Profile, Plan: r.plan, Base: r.base, Messages: r.ledger, Gaps: r.gaps, Revised: r.system().polled(),
-		Endpoint: r.o.Metrics, TargetsDir: r.o.Servers.TargetsDir, Persistent: r.o.Servers.Persistent, Page: r.o.Page, Progress: r.o.Progress, Logf: r.logf,
+		Run: r.id, Profile: r.opts.Profile, Plan: r.plan, Base: r.clock, Messages: r.ledger, Gaps: r.gaps, ReviseSeries: r.system().pollsForResults(),
+		Endpoint: r.opts.Metrics, TargetsDir: r.opts.Servers.TargetsDir, Persistent: r.opts.Servers.Persistent, Page: r.opts.Page, Progress: r.opts.Progress, Logf: r.logf,
 	}
-	if r.lead != nil {
-		c.Instances = r.lead.Metrics
+	if r.leader != nil {
+		c.Instances = r.leader.Metrics
 	}
 	if r.tracker != nil {
 		c.Stages = func() map[string]float64 { return r.tracker.Totals().Counters(r.hiddenStages()...) }
@@ -123,18 +123,18 @@ func (r *run) addMonitor() (err error) {
 
 func (r *run) addFaults() error {
 	r.faults = injector.New(injector.Config{
-		Profile: r.o.Profile, Plan: r.plan, Base: r.base, Messages: r.ledger, Links: r.monitor, Changed: r.monitor.Fault, Gaps: r.gaps,
+		Profile: r.opts.Profile, Plan: r.plan, Base: r.clock, Messages: r.ledger, Links: r.monitor, FaultChanged: r.monitor.FaultChanged, Gaps: r.gaps,
 		Control: r.controlOf, Login: r.broker.ServerInfo, Depths: r.readyDepths, Broker: r.namespace, DeclaredAt: r.declaredAt,
 		Service: r.service, Tap: r.tap, Database: r.db, BrokerLink: r.brokerLink, DatabaseLink: r.databaseLink,
 	})
 	r.parts = append(r.parts, r.faults)
-	r.watchQuotas()
+	r.addQuotas()
 	return nil
 }
 
 // addErrors adds the part that counts handler errors.
 func (r *run) addErrors() error {
-	if !r.o.Unobserved {
+	if !r.opts.Unobserved {
 		r.parts = append(r.parts, monitor.NewErrors(r.secrets.Redact))
 	}
 	return nil
@@ -143,12 +143,12 @@ func (r *run) addErrors() error {
 // addLoad adds the load generator and its publishers.
 func (r *run) addLoad() (err error) {
 	c := load.Config{
-		Profile: r.o.Profile, Run: r.o.RunID, Seed: r.id.Seed, Files: r.o.Files, Base: r.base, Driver: r.namespace.Driver(0), Plan: r.plan,
+		Profile: r.opts.Profile, Run: r.opts.RunID, Seed: r.id.Seed, Files: r.opts.Files, Base: r.clock, Driver: r.namespace.Driver(0), Plan: r.plan,
 		Postgres:  func(conns int) postgres.Config { return r.databaseConfig(r.db.Schema(), conns, "spillway-orders") },
-		Observers: r.loadObserver, Unobserved: r.o.Unobserved, Links: r.monitor.Links(), Latencies: r.monitor.Latencies, Metrics: r.monitor.Metrics,
-		TraceEvery: r.o.Traces.every(),
+		Observers: r.loadObserver, Unobserved: r.opts.Unobserved, Links: r.monitor.Links(), Latencies: r.monitor.Latencies, Metrics: r.monitor.Metrics,
+		TraceEvery: r.opts.Traces.sampleInterval(),
 	}
-	if r.o.Instances.Load > 0 {
+	if r.opts.Instances.Load > 0 {
 		c.Remote = r.remotePublishers()
 	}
 	r.load, err = load.New(c)
@@ -164,15 +164,15 @@ func (r *run) addLoad() (err error) {
 
 // newMessageLog returns the ledger, or plain counters with Options.Unobserved.
 func (r *run) newMessageLog() messageLog {
-	if r.o.Unobserved {
+	if r.opts.Unobserved {
 		return &countsOnly{}
 	}
-	return ledger.New(r.plan.TierNames(), r.o.Profile.Topology.ParkingRetention, r.system().unseenFor(r)).WithLateCounts(admin.CountAge(r.namespace))
+	return ledger.New(r.plan.TierNames(), r.opts.Profile.Topology.ParkingRetention, r.system().unseenFor(r)).WithLateCounts(admin.CountAge(r.namespace))
 }
 
 // loadObserver returns all observers of load events, including more, which package load supplies.
 func (r *run) loadObserver(more ...event.LoadObserver) event.LoadObserver {
-	if r.o.Unobserved {
+	if r.opts.Unobserved {
 		return r.ledger
 	}
 	all := append(event.Load{r.ledger, r.monitor.Latencies, r.tracker}, r.faults.LoadObservers()...)
@@ -182,15 +182,15 @@ func (r *run) loadObserver(more ...event.LoadObserver) event.LoadObserver {
 			all = append(all, observer)
 		}
 	}
-	if r.o.Publishes != nil {
-		all = append(all, r.o.Publishes)
+	if r.opts.Publishes != nil {
+		all = append(all, r.opts.Publishes)
 	}
 	return all
 }
 
 // workObserver returns all observers of worker events.
 func (r *run) workObserver() event.WorkObserver {
-	if r.o.Unobserved {
+	if r.opts.Unobserved {
 		return r.ledger
 	}
 	all := append(event.Work{r.ledger, r.monitor.Latencies, r.tracker}, r.faults.WorkObservers()...)
@@ -206,36 +206,36 @@ func (r *run) workObserver() event.WorkObserver {
 func (r *run) addWorkers() (err error) {
 	config := r.workerConfig()
 	c := workergroup.GroupConfig{
-		Workers: config, Broker: r.brokerAddress(), Scope: r.namespace.Scope(),
+		WorkerConfig: config, Broker: r.brokerAddress(), Scope: r.namespace.Scope(),
 		Deps: workergroup.Deps{
-			Base: r.base, Driver: r.namespace.Driver(config.Workers.Heartbeat), Pool: r.db.Pool(), Observer: r.workObserver(),
+			Base: r.clock, Driver: r.namespace.Driver(config.Workers.Heartbeat), Pool: r.db.Pool(), Observer: r.workObserver(),
 			Links: r.monitor.Links(), Breakers: r.monitor.Breakers(),
 		},
 	}
 	if r.db.Schema() != "" {
-		c.Postgres, c.PoolStats = r.databaseConfig(r.db.Schema(), handlerConnections(r.o.Profile), "spillway-worker"), r.db.PoolStats
+		c.Postgres, c.PoolStats = r.databaseConfig(r.db.Schema(), handlerConnections(r.opts.Profile), "spillway-worker"), r.db.PoolStats
 	}
-	if r.o.Instances.Work > 0 {
+	if r.opts.Instances.Work > 0 {
 		c.NewRemote = r.remoteWorkers(&c)
 	}
 	if r.workers, err = workergroup.NewGroup(c); err != nil {
 		return err
 	}
-	r.usage.Children = r.workers.ChildrenCPU()
+	r.usage.ChildrenCPU = r.workers.ChildrenCPU()
 	r.parts = append(r.parts, r.workers)
 	return nil
 }
 
 func (r *run) workerConfig() workergroup.WorkerConfig {
-	c := workergroup.ConfigOf(r.o.Profile, r.plan)
-	c.RunID, c.Version, c.Seed, c.Effect = r.o.RunID, r.o.Version, r.id.Seed, r.calls.HandlerEffect(r.o.Profile.Effect)
-	c.Traced = r.o.Traces != nil
+	c := workergroup.ConfigOf(r.opts.Profile, r.plan)
+	c.RunID, c.Version, c.Seed, c.Effect = r.opts.RunID, r.opts.Version, r.id.Seed, r.calls.HandlerEffect(r.opts.Profile.Effect)
+	c.Traced = r.opts.Traces != nil
 	return c
 }
 
 // addTraces adds the trace exporter if tracing is enabled.
 func (r *run) addTraces() error {
-	t := r.o.Traces
+	t := r.opts.Traces
 	if t == nil {
 		return nil
 	}
@@ -244,8 +244,8 @@ func (r *run) addTraces() error {
 		server = hosts[0]
 	}
 	r.parts = append(r.parts, traceexport.New(trace.Config{
-		Endpoint: t.To, Every: t.Every, Run: r.o.RunID, Profile: r.o.Profile.Name, Version: r.o.Version, Clock: r.base, System: r.o.Servers.Broker.System(), Server: server,
-		Plan: r.plan, Copies: r.o.Profile.Topology.RetriesByCopy(), Rejects: r.o.Profile.Topology.ParkVia == "reject",
+		Endpoint: t.To, SampleEvery: t.Every, Run: r.opts.RunID, Profile: r.opts.Profile.Name, Version: r.opts.Version, Clock: r.clock, System: r.opts.Servers.Broker.MessagingSystem(), Server: server,
+		Plan: r.plan, RetriesByCopy: r.opts.Profile.Topology.RetriesByCopy(), ParksByReject: r.opts.Profile.Topology.ParkVia == "reject",
 		Message: func(seq int64, due time.Duration) broker.Message { return r.load.Message(seq, due) }, // the load is created after its observers
 	}))
 	r.logf("traces: exporting 1 in %d messages, plus the slowest, parked and lost ones, to %v", t.Every, t.To)

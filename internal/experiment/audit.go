@@ -19,15 +19,15 @@ import (
 // ten million rows a minute; the timeout allows five times as long, plus a fixed time for a busy
 // server to respond.
 func auditTimeout(messages int64) time.Duration {
-	const atLeast, each = 5 * time.Minute, 30 * time.Microsecond
-	return atLeast + time.Duration(messages)*each
+	const atLeast, perMessage = 5 * time.Minute, 30 * time.Microsecond
+	return atLeast + time.Duration(messages)*perMessage
 }
 
 // audit reads what the servers hold and assigns each message its final state. It runs after all
 // workers have stopped and before anything is removed, even in an interrupted run.
 func (r *run) audit() {
 	r.monitor.EnterPhase(part.PhaseAudit)
-	start := r.base.Now()
+	start := r.clock.Now()
 	ctx, cancel := context.WithTimeout(context.Background(), auditTimeout(r.ledger.Span()))
 	defer cancel()
 	truth := ledger.NewTruth(r.ledger.Span())
@@ -43,17 +43,17 @@ func (r *run) audit() {
 	r.env = r.environment() // between the two reads, so that messages moving between queues have more time to arrive
 	r.system().readQueues(ctx, r, truth)
 	r.Account = r.ledger.Account(truth)
-	r.parts = append(r.parts, &brokerReport{broker: r.broker, profile: r.o.Profile})
+	r.parts = append(r.parts, &brokerReport{broker: r.broker, profile: r.opts.Profile})
 	r.Exceptions = r.ledger.Exceptions(truth, r.Account)
-	r.phases = append(r.phases, phase(part.PhaseAudit, start, r.base.Now()))
+	r.phases = append(r.phases, phase(part.PhaseAudit, start, r.clock.Now()))
 }
 
 // markQuiescent tells the broker driver that no more messages will move between queues, provided
 // that the drain completed and the retry tiers are empty. Call it before reading the database, so
 // that messages still in transit can arrive meanwhile.
 func (r *run) markQuiescent(ctx context.Context) {
-	namespace, moves := r.namespace.(admin.Quiescer)
-	if !moves || !r.Drained {
+	namespace, ok := r.namespace.(admin.Quiescer)
+	if !ok || !r.Drained {
 		return
 	}
 	ready, err := r.readyDepths(ctx)
@@ -74,8 +74,8 @@ type effectReader interface{ Effect(e postgres.EffectRow) }
 func (r *run) readInbox(ctx context.Context, truth *ledger.Truth) {
 	var readers []effectReader
 	for _, p := range r.parts {
-		if reads, ok := p.(effectReader); ok {
-			readers = append(readers, reads)
+		if reader, ok := p.(effectReader); ok {
+			readers = append(readers, reader)
 		}
 	}
 	err := r.awaitDatabase(ctx)
@@ -89,8 +89,8 @@ func (r *run) readInbox(ctx context.Context, truth *ledger.Truth) {
 		err = r.db.Effects(ctx, func(e postgres.EffectRow) error {
 			truth.Effects(e.Seq, int64(e.Applied), int64(e.Refused))
 			truth.Ignored(e.Seq, int64(e.Ignored))
-			for _, reads := range readers {
-				reads.Effect(e)
+			for _, reader := range readers {
+				reader.Effect(e)
 			}
 			return nil
 		})
@@ -124,7 +124,7 @@ func (r *run) awaitDatabase(ctx context.Context) error {
 // whose delay expires moves between them.
 func (r *run) readBroker(ctx context.Context, truth *ledger.Truth) {
 	reading := &queueAudit{run: r, truth: truth, recorded: map[string]int{}}
-	contents, err := r.namespace.Read(ctx, r.plan.QueueNames(), reading.missing)
+	contents, err := r.namespace.Read(ctx, r.plan.QueueNames(), reading.anyMissing)
 	if errors.Is(err, admin.ErrIncomplete) {
 		truth.Inconclusive(err.Error())
 	} else if err != nil {
@@ -135,8 +135,8 @@ func (r *run) readBroker(ctx context.Context, truth *ledger.Truth) {
 	truth.Unreadable(contents.Unreadable)
 	truth.QueuesRead()
 	for _, p := range r.parts {
-		if reads, ok := p.(eventReader); ok {
-			r.readEvents(contents.Found, reads, truth)
+		if reader, ok := p.(eventReader); ok {
+			r.readEvents(contents.Found, reader, truth)
 		}
 	}
 }
@@ -148,11 +148,11 @@ type eventReader interface {
 	QueueRead()
 }
 
-func (r *run) readEvents(stored map[string][]admin.Stored, reads eventReader, truth *ledger.Truth) {
+func (r *run) readEvents(stored map[string][]admin.Stored, reader eventReader, truth *ledger.Truth) {
 	for _, m := range stored[r.plan.EventsQueue] {
-		reads.Stored(m.Run, m.MessageID, truth)
+		reader.Stored(m.Run, m.MessageID, truth)
 	}
-	reads.QueueRead()
+	reader.QueueRead()
 }
 
 func (r *run) placeOf(queue string) ledger.Place {
@@ -181,15 +181,15 @@ func (a *queueAudit) record(found map[string][]admin.Stored) {
 		}
 		where := a.run.placeOf(queue)
 		for _, m := range messages[a.recorded[queue]:] {
-			a.truth.StoredIn(queue, m.Sequence(a.run.o.RunID), where)
+			a.truth.StoredIn(queue, m.Sequence(a.run.opts.RunID), where)
 		}
 		a.recorded[queue] = len(messages)
 	}
-	a.run.ledger.Expired(a.run.base.Now(), a.truth.Expirable)
+	a.run.ledger.Expired(a.run.clock.Now(), a.truth.Expirable)
 }
 
-// missing records the messages found so far, and reports whether any are still unaccounted for.
-func (a *queueAudit) missing(found map[string][]admin.Stored) bool {
+// anyMissing records the messages found so far, and reports whether any are still unaccounted for.
+func (a *queueAudit) anyMissing(found map[string][]admin.Stored) bool {
 	a.record(found)
 	account := a.run.ledger.Account(a.truth)
 	return account.Absent > 0
@@ -203,7 +203,7 @@ func (r *run) queuesAtEnd() []result.QueueAtEnd {
 	if r.plan.InUse && a.Queued == 0 && a.Parked > 0 { // for a running service, only the parking queue is known
 		counts = []ledger.QueueCount{{Name: r.plan.Parking, Role: ledger.InParking, Messages: a.Parked}}
 	}
-	if counts == nil || r.o.Unobserved {
+	if counts == nil || r.opts.Unobserved {
 		return nil
 	}
 	roles := [...]string{ledger.InWork: result.RoleWork, ledger.InTier: result.RoleRetry, ledger.InParking: result.RoleParking}
@@ -222,6 +222,6 @@ func (r *run) leftovers() Leftovers {
 			l.Queues = append(l.Queues, name)
 		}
 	}
-	l.Record = r.calls.Record()
+	l.Record = r.calls.PerformedEffects()
 	return l
 }

@@ -37,16 +37,16 @@ type backlog struct {
 	filledAt           time.Duration // when the backlog was published, on the run's clock
 	offered, confirmed int64         // message counts at filledAt
 
-	watching      part.Background // owns the fields below until it stops
-	resolved      int64           // lowest sequence number that is not yet known to be handled or parked
-	drainedAt     time.Duration   // when the backlog had drained, on the run's clock; 0 until then
-	loadConfirmed int64           // messages of the concurrent load that were confirmed by then
+	watching        part.Background // owns the fields below until it stops
+	firstUnresolved int64           // lowest sequence number that is not yet known to be handled or parked
+	drainedAt       time.Duration   // when the backlog had drained, on the run's clock; 0 until then
+	loadConfirmed   int64           // messages of the concurrent load that were confirmed by then
 }
 
 // prepareBacklog adds the backlog part. It stops a user's service, which has declared its queues
 // and tables by this point.
 func (r *run) prepareBacklog(ctx context.Context) error {
-	if r.o.Profile.Load.Backlog == 0 {
+	if r.opts.Profile.Load.Backlog == 0 {
 		return nil
 	}
 	r.backlog = &backlog{run: r, released: make(chan struct{})}
@@ -65,28 +65,28 @@ func (r *run) prepareBacklog(ctx context.Context) error {
 
 // fillBacklog publishes the backlog, starts the consumers, and postpones the schedule and the
 // faults until the consumers have started. See execute for the two contexts.
-func (r *run) fillBacklog(graceful, sending context.Context) {
+func (r *run) fillBacklog(offerCtx, sendCtx context.Context) {
 	b := r.backlog
 	if b == nil {
 		return
 	}
-	r.logf("backlog: publishing %d messages", r.o.Profile.Load.Backlog)
+	r.logf("backlog: publishing %d messages", r.opts.Profile.Load.Backlog)
 	r.monitor.EnterPhase(part.PhaseWarmup)
-	b.offered, b.confirmed = r.load.Fill(graceful, sending)
-	b.filledAt = r.base.Now()
+	b.offered, b.confirmed = r.load.Fill(offerCtx, sendCtx)
+	b.filledAt = r.clock.Now()
 	r.logf("backlog: %d messages confirmed, starting the consumers", b.confirmed)
 	close(b.released)
 	if b.resume != nil {
 		b.resume()
-		if err := r.service.AwaitResumed(graceful); err != nil && graceful.Err() == nil {
+		if err := r.service.AwaitResumed(offerCtx); err != nil && offerCtx.Err() == nil {
 			r.logf("backlog: the service did not become ready after its restart: %v", err)
 		}
 	}
-	start := max(part.LeadTime, r.base.Now())
+	start := max(part.LeadTime, r.clock.Now())
 	b.start.Store(int64(start))
 	r.load.Postpone(start-part.LeadTime, b.offered)
 	r.faults.Postpone(start - part.LeadTime)
-	b.watching.Start(context.WithoutCancel(sending), b.watch)
+	b.watching.Start(context.WithoutCancel(sendCtx), b.watch)
 }
 
 func (b *backlog) awaitRelease() {
@@ -104,7 +104,7 @@ func (b *backlog) watch(ctx context.Context) {
 		}
 		b.poll(ctx)
 	}
-	if p := b.run.o.Profile; p.Load.BacklogOnly() && len(p.Faults) == 0 {
+	if p := b.run.opts.Profile; p.Load.BacklogOnly() && len(p.Faults) == 0 {
 		b.run.load.Stop()
 	}
 }
@@ -113,10 +113,10 @@ func (b *backlog) watch(ctx context.Context) {
 // queue depth alone.
 func (b *backlog) poll(ctx context.Context) {
 	r := b.run
-	for b.resolved < b.offered && !r.ledger.Unresolved(b.resolved) {
-		b.resolved++
+	for b.firstUnresolved < b.offered && !r.ledger.Unresolved(b.firstUnresolved) {
+		b.firstUnresolved++
 	}
-	if b.resolved < b.offered && !r.gaps().Has(ledger.NoEffects) {
+	if b.firstUnresolved < b.offered && !r.gaps().Has(ledger.NoEffects) {
 		return
 	}
 	ready := 0
@@ -127,9 +127,9 @@ func (b *backlog) poll(ctx context.Context) {
 		}
 		ready += depth.Ready
 	}
-	if float64(ready) <= r.o.Profile.Load.Rate*caughtUpWithin.Seconds() {
+	if float64(ready) <= r.opts.Profile.Load.Rate*caughtUpWithin.Seconds() {
 		counts := r.ledger.Counts()
-		b.drainedAt, b.loadConfirmed = r.base.Now(), max(0, counts.Confirmed-counts.Repeated-b.confirmed)
+		b.drainedAt, b.loadConfirmed = r.clock.Now(), max(0, counts.Confirmed-counts.Repeated-b.confirmed)
 	}
 }
 
@@ -153,7 +153,7 @@ func (b *backlog) stopWatching(ctx context.Context) {
 // Report adds how long the backlog took to publish and to drain. A backlog that was not published
 // in full invalidates the run.
 func (b *backlog) Report(o *part.Outcome, res *result.Result, f *verdict.Findings) {
-	l := &b.run.o.Profile.Load
+	l := &b.run.opts.Profile.Load
 	res.Backlog = &result.Backlog{Messages: b.confirmed, FillSeconds: max(0, b.filledAt-part.LeadTime).Seconds()}
 	if took := (b.drainedAt - time.Duration(b.start.Load())).Seconds(); took > 0 {
 		res.Backlog.DrainSeconds = result.Number(took)

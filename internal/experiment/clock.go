@@ -30,11 +30,11 @@ func (r *run) startClock(ctx context.Context) {
 	if have := r.monitor.AwaitConnections(connecting, want); have < want && ctx.Err() == nil {
 		r.logf("starting the load with %d of %d connections: the rest did not connect within %v", have, want, connectTimeout)
 	}
-	ahead := clockNotice
-	if r.lead != nil {
-		ahead = part.LeadTime // other machines need more notice; any more than this would make the clock start below 0
+	notice := clockNotice
+	if r.leader != nil {
+		notice = part.LeadTime // other machines need more notice; any more than this would make the clock start below 0
 	}
-	start := r.alignClock(ctx, part.LeadTime-ahead)
-	r.base.Restart(start, start)
-	r.workers.Synchronise(connecting)
+	start := r.alignClock(ctx, part.LeadTime-notice)
+	r.clock.Restart(start, start)
+	r.workers.SyncClocks(connecting)
 }

@@ -97,11 +97,11 @@ func (c *countsOnly) Acked(n int, _ time.Duration) { c.acked.Add(int64(n)) }
 
 // Counts returns the totals. The offered and published counts are derived from settled publishes.
 func (c *countsOnly) Counts() ledger.Counts {
-	both := func(o broker.Outcome) int64 { return c.final[o].Load() + c.republished[o].Load() }
-	first, again, shed, acked := c.final.sum(), c.republished.sum(), c.shed.Load(), c.acked.Load()
+	total := func(o broker.Outcome) int64 { return c.final[o].Load() + c.republished[o].Load() }
+	final, republished, shed, acked := c.final.sum(), c.republished.sum(), c.shed.Load(), c.acked.Load()
 	return ledger.Counts{
-		Offered: first + shed, Shed: shed, Publishes: first + again, Republished: again,
-		Confirmed: both(broker.Confirmed), Returned: both(broker.Returned), Nacked: both(broker.Nacked), Unknown: both(broker.Unknown),
+		Offered: final + shed, Shed: shed, Publishes: final + republished, Republished: republished,
+		Confirmed: total(broker.Confirmed), Returned: total(broker.Returned), Nacked: total(broker.Nacked), Unknown: total(broker.Unknown),
 		Acked: acked, Delivered: acked, Applied: acked, // an approximation; such a run never passes
 	}
 }
@@ -119,10 +119,10 @@ func (c *countsOnly) Span() int64 { return 0 }
 // to be republished when the producer stopped is not counted.
 func (c *countsOnly) Account(*ledger.Truth) ledger.Account {
 	n := c.Counts()
-	by := func(o broker.Outcome) int64 { return c.final[o].Load() - c.failedReplays[o].Load() }
+	withoutReplays := func(o broker.Outcome) int64 { return c.final[o].Load() - c.failedReplays[o].Load() }
 	return ledger.Account{
 		Offered: n.Offered, Shed: n.Shed, Publishes: n.Publishes, Republished: n.Republished,
-		Confirmed: by(broker.Confirmed) + c.failedReplays.sum(), Returned: by(broker.Returned), Nacked: by(broker.Nacked), Unknown: by(broker.Unknown),
+		Confirmed: withoutReplays(broker.Confirmed) + c.failedReplays.sum(), Returned: withoutReplays(broker.Returned), Nacked: withoutReplays(broker.Nacked), Unknown: withoutReplays(broker.Unknown),
 		NotAudited: n.Offered, Unaudited: []string{"all messages, because the run had no observers"},
 	}
 }

@@ -35,7 +35,7 @@ type database interface {
 
 // openDatabase connects to the run's database, if the profile needs one.
 func (srv *servers) openDatabase(ctx context.Context) (database, error) {
-	if !srv.o.Profile.NeedsDatabase() {
+	if !srv.opts.Profile.NeedsDatabase() {
 		return noDatabase{}, nil
 	}
 	return srv.system().openDatabase(ctx, srv)
@@ -43,7 +43,7 @@ func (srv *servers) openDatabase(ctx context.Context) (database, error) {
 
 // databaseConfig returns the connection settings for the run's database.
 func (srv *servers) databaseConfig(schema string, conns int, name string) postgres.Config {
-	c := postgres.Config{URI: srv.o.Servers.Postgres, Schema: schema, MaxConns: conns, ApplicationName: name}
+	c := postgres.Config{URI: srv.opts.Servers.Postgres, Schema: schema, MaxConns: conns, ApplicationName: name}
 	if srv.databaseLink != nil {
 		c.Dial = srv.databaseLink.Dial
 	}

@@ -14,7 +14,7 @@ import (
 type databaseInUse struct{ *serviceDatabase }
 
 func (srv *servers) openDatabaseInUse(ctx context.Context) (database, error) {
-	d := &serviceDatabase{run: srv, config: srv.databaseConfig("", serviceConnections, "spillway")}
+	d := &serviceDatabase{servers: srv, config: srv.databaseConfig("", serviceConnections, "spillway")}
 	var err error
 	if d.DB, err = postgres.Open(ctx, d.config); err != nil {
 		return nil, environmentErrorf("database: %w", err)

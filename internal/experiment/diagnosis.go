@@ -20,19 +20,19 @@ type diagnoser struct {
 	part.None
 	*diagnosis.Recorder
 
-	profile    *profile.Profile
-	bad        func(seq int64) bool
-	exits      func() int
-	incomplete func() string
-	vhost      func() *service.Vhost
-	base       *event.Clock
+	profile        *profile.Profile
+	isInvalid      func(seq int64) bool
+	exitCount      func() int
+	wireIncomplete func() string
+	vhost          func() *service.Vhost
+	clock          *event.Clock
 }
 
 func (r *run) addDiagnosis() error {
 	r.parts = append(r.parts, &diagnoser{
-		Recorder: diagnosis.NewRecorder(r.tap != nil), profile: r.o.Profile, incomplete: r.wireIncomplete, vhost: r.vhost, base: r.base,
-		bad:   func(seq int64) bool { return r.load.Bad(seq) }, // the load is created after its observers
-		exits: func() int { return len(r.service.Exits()) },
+		Recorder: diagnosis.NewRecorder(r.tap != nil), profile: r.opts.Profile, wireIncomplete: r.wireIncomplete, vhost: r.vhostWatcher, clock: r.clock,
+		isInvalid: func(seq int64) bool { return r.load.IsBad(seq) }, // the load is created after its observers
+		exitCount: func() int { return len(r.service.Exits()) },
 	})
 	return nil
 }
@@ -49,11 +49,11 @@ func (r *run) recorder() *diagnosis.Recorder {
 
 // Report adds what was observed of the service, and a finding for each diagnosed defect.
 func (d *diagnoser) Report(o *part.Outcome, res *result.Result, f *verdict.Findings) {
-	d.Missed(d.incomplete())
+	d.Missed(d.wireIncomplete())
 	res.Service = d.Summary()
 	audit := diagnosis.Audit{
-		Exceptions: o.Exceptions, Bad: d.bad, Failing: exceededProblems(&d.profile.Expect, &o.Account), Refusals: d.profile.Expect.WithoutEffect,
-		Disruptions: disruptions(d.profile.Faults), Healed: d.healed(res.Faults), Exits: d.exits(), DeadLettering: d.vhost().DeadLettering(),
+		Exceptions: o.Exceptions, Bad: d.isInvalid, Failing: exceededProblems(&d.profile.Expect, &o.Account), MaxWithoutEffect: d.profile.Expect.WithoutEffect,
+		Disruptions: disruptions(d.profile.Faults), HealedAt: d.lastHealedAt(res.Faults), Exits: d.exitCount(), DeadLettering: d.vhost().DeadLettering(),
 	}
 	for _, found := range d.Diagnose(audit) {
 		if found.Failing {
@@ -64,14 +64,14 @@ func (d *diagnoser) Report(o *part.Outcome, res *result.Result, f *verdict.Findi
 	}
 }
 
-// healed returns when the last fault ended. faults is complete, because the fault injector reports
+// lastHealedAt returns when the last fault ended. faults is complete, because the fault injector reports
 // before this part.
-func (d *diagnoser) healed(faults []result.Fault) time.Time {
+func (d *diagnoser) lastHealedAt(faults []result.Fault) time.Time {
 	seconds := 0.0
 	for _, f := range faults {
 		seconds = max(seconds, f.EndSeconds)
 	}
-	return d.base.Start().Add(time.Duration(seconds * float64(time.Second)))
+	return d.clock.Start().Add(time.Duration(seconds * float64(time.Second)))
 }
 
 // exceededProblems returns the problems whose counts exceed what the profile allows.

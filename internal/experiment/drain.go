@@ -20,26 +20,26 @@ import (
 // within these bounds. A short drain is thus noticed promptly, and a long one is not slowed down by
 // polling.
 const (
-	drainPollShort = 5 * time.Millisecond
-	drainPollLong  = 100 * time.Millisecond
-	drainPolls     = 10
+	drainPollShort   = 5 * time.Millisecond
+	drainPollLong    = 100 * time.Millisecond
+	drainPollDivisor = 10
 )
 
-func drainPoll(taken time.Duration) time.Duration {
-	return min(max(drainPollShort, taken/drainPolls), drainPollLong)
+func drainPollInterval(elapsed time.Duration) time.Duration {
+	return min(max(drainPollShort, elapsed/drainPollDivisor), drainPollLong)
 }
 
 // drain waits up to drain.timeout for all offered messages to settle. It returns false if
 // Options.SkipDrain skipped it.
 func (r *run) drain(ctx context.Context) bool {
 	start := r.OfferedUntil
-	defer func() { r.phases = append(r.phases, phase(part.PhaseDrain, start, r.base.Now())) }()
-	if r.o.SkipDrain != nil && r.o.SkipDrain(r.dir) {
+	defer func() { r.phases = append(r.phases, phase(part.PhaseDrain, start, r.clock.Now())) }()
+	if r.opts.SkipDrain != nil && r.opts.SkipDrain(r.dir) {
 		r.logf("drain: skipped, because the load phase already decided the result")
 		return false
 	}
 	r.Drained = r.settle(ctx, "drain")
-	if vhost := r.vhost(); vhost != nil { // count the queues now, because some disappear when the service stops
+	if vhost := r.vhostWatcher(); vhost != nil { // count the queues now, because some disappear when the service stops
 		polling, cancel := context.WithTimeout(ctx, closeTimeout)
 		defer cancel()
 		_, _ = vhost.Poll(polling, 0) // the audit reports an unresponsive broker
@@ -49,22 +49,22 @@ func (r *run) drain(ctx context.Context) bool {
 
 // settle waits up to drain.timeout for the queues to empty, and reports whether they did. step is
 // the prefix of its log lines.
-func (r *run) settle(ctx context.Context, what string) bool {
-	ctx, cancel := context.WithTimeout(ctx, r.o.Profile.Drain.Timeout)
+func (r *run) settle(ctx context.Context, step string) bool {
+	ctx, cancel := context.WithTimeout(ctx, r.opts.Profile.Drain.Timeout)
 	defer cancel()
-	ending, v := r.system().drainer(r).settle(ctx)
-	switch ending {
+	status, v := r.system().drainer(r).settle(ctx)
+	switch status {
 	case ledger.Settled:
 	case ledger.Silent:
-		r.logf("%s: the queues are empty, but no result was reported for %d messages", what, v.Backlog+v.Pending+v.Unreported)
+		r.logf("%s: the queues are empty, but no result was reported for %d messages", step, v.Backlog+v.Pending+v.Unreported)
 	default:
-		why := fmt.Sprintf("timed out after %v", r.o.Profile.Drain.Timeout)
+		reason := fmt.Sprintf("timed out after %v", r.opts.Profile.Drain.Timeout)
 		if ctx.Err() == nil {
-			why = "all workers have exited"
+			reason = "all workers have exited"
 		}
-		r.logf("%s: %s: %d messages in the work queue, %d unacked, %d in retry tiers, %d unconfirmed", what, why, v.Backlog, v.Held, v.RetryDebt, v.Pending)
+		r.logf("%s: %s: %d messages in the work queue, %d unacked, %d in retry tiers, %d unconfirmed", step, reason, v.Backlog, v.Held, v.RetryDebt, v.Pending)
 	}
-	return ending != ledger.Draining
+	return status != ledger.Draining
 }
 
 // drainer polls the queues and the ledger until a drain is complete.
@@ -77,16 +77,16 @@ type drainer struct {
 	// reveal, because no event reports them. It is nil if there are no such queues.
 	parked func(ctx context.Context) int
 
-	shared     bool         // the queues may also hold messages of other producers
-	unattended *atomic.Bool // whether all workers have exited
+	shared        bool         // the queues may also hold messages of other producers
+	workersExited *atomic.Bool // whether all workers have exited
 
-	progressAt time.Duration // when the drain last made progress
-	progress   int64         // sum of the event counters at progressAt
+	progressAt    time.Duration // when the drain last made progress
+	progressCount int64         // sum of the event counters at progressAt
 }
 
-// planDrainer returns a drainer for the plan's queues.
-func (r *run) planDrainer() *drainer {
-	return &drainer{now: r.base.Now, messageLog: r.ledger, progressAt: r.base.Now(), unattended: &r.unattended, ready: r.readyInPlan}
+// newDrainer returns a drainer for the plan's queues.
+func (r *run) newDrainer() *drainer {
+	return &drainer{now: r.clock.Now, messageLog: r.ledger, progressAt: r.clock.Now(), workersExited: &r.workersExited, ready: r.readyInPlan}
 }
 
 // readyInPlan returns the number of ready messages in the plan's work queues and retry tiers.
@@ -105,7 +105,7 @@ func (r *run) readyInPlan(ctx context.Context) (total int, err error) {
 // run's unresolved messages.
 func (r *run) pendingIn(ctx context.Context, vhost *service.Vhost) (int, error) {
 	onPath, others, err := vhost.Pending(ctx)
-	v := r.ledger.View(r.base.Now())
+	v := r.ledger.View(r.clock.Now())
 	return onPath + min(others, unresolved(&v)), err
 }
 
@@ -128,32 +128,32 @@ func unresolved(v *ledger.View) int {
 func (d *drainer) settle(ctx context.Context) (ledger.DrainStatus, ledger.View) {
 	atTimeout := ledger.Draining
 	for start := d.now(); ; {
-		unattended := d.unattended.Load()
-		signs := d.poll(ctx)
-		if ending := signs.Status(); ending != ledger.Draining {
-			return ending, signs.View
+		workersExited := d.workersExited.Load()
+		state := d.poll(ctx)
+		if status := state.Status(); status != ledger.Draining {
+			return status, state.View
 		}
-		if d.restIsParked(ctx, &signs) {
-			return ledger.Settled, signs.View
+		if d.restIsParked(ctx, &state) {
+			return ledger.Settled, state.View
 		}
 		if ctx.Err() == nil { // otherwise the poll failed, so the previous status stays
-			atTimeout = statusAtTimeout(&signs)
+			atTimeout = statusAtTimeout(&state)
 		}
-		if unattended && signs.HasWork() || !broker.Wait(ctx, drainPoll(d.now()-start)) {
-			return atTimeout, signs.View
+		if workersExited && state.HasWork() || !broker.Wait(ctx, drainPollInterval(d.now()-start)) {
+			return atTimeout, state.View
 		}
 	}
 }
 
-// idleFor is how long the drain must have made no progress for a service to count as idle when the
+// minIdleTime is how long the drain must have made no progress for a service to count as idle when the
 // drain times out.
-const idleFor = time.Second
+const minIdleTime = time.Second
 
 // statusAtTimeout returns the status of a drain that times out in state s. It is Silent if the
 // service is idle and has acked or rejected all remaining messages: what the service discarded is
 // not a backlog. Otherwise it is Draining.
 func statusAtTimeout(s *ledger.DrainState) ledger.DrainStatus {
-	if v := &s.View; s.Ready == 0 && !s.HasWork() && v.Backlog+v.Pending == 0 && s.IdleFor >= idleFor {
+	if v := &s.View; s.Ready == 0 && !s.HasWork() && v.Backlog+v.Pending == 0 && s.IdleFor >= minIdleTime {
 		return ledger.Silent
 	}
 	return ledger.Draining
@@ -173,10 +173,10 @@ func (d *drainer) restIsParked(ctx context.Context, s *ledger.DrainState) bool {
 // are unacked, waiting for a retry, or still being processed.
 func (d *drainer) poll(ctx context.Context) ledger.DrainState {
 	c := d.messageLog.Counts()
-	moved := c.Delivered + c.Acked + c.Released + c.Confirmed + c.Retried + c.Applied
+	eventCount := c.Delivered + c.Acked + c.Released + c.Confirmed + c.Retried + c.Applied
 	v := d.messageLog.View(d.now())
-	s := ledger.DrainState{View: v, Ready: ledger.Unread}
-	if v.Held+v.RetryDebt == 0 && (unresolved(&v) == 0 || moved == d.progress) {
+	s := ledger.DrainState{View: v, Ready: ledger.UnknownCount}
+	if v.Held+v.RetryDebt == 0 && (unresolved(&v) == 0 || eventCount == d.progressCount) {
 		if ready, err := d.ready(ctx); err == nil {
 			s.Ready = ready
 			if d.shared {
@@ -184,8 +184,8 @@ func (d *drainer) poll(ctx context.Context) ledger.DrainState {
 			}
 		}
 	}
-	if moved != d.progress || s.Ready != 0 {
-		d.progressAt, d.progress = d.now(), moved
+	if eventCount != d.progressCount || s.Ready != 0 {
+		d.progressAt, d.progressCount = d.now(), eventCount
 	}
 	s.IdleFor = d.now() - d.progressAt
 	return s
@@ -194,8 +194,8 @@ func (d *drainer) poll(ctx context.Context) ledger.DrainState {
 // redriveParked moves parked messages back to the work queue and waits until they are processed. It
 // is skipped if the load stopped early. Cancelling ctx stops the redrive, and cancelling
 // hardStopCtx stops the wait.
-func (r *run) redriveParked(ctx, hard context.Context) {
-	cfg := &r.o.Profile.Redrive
+func (r *run) redriveParked(ctx, hardStopCtx context.Context) {
+	cfg := &r.opts.Profile.Redrive
 	if cfg.Rate == 0 {
 		return
 	}
@@ -204,17 +204,17 @@ func (r *run) redriveParked(ctx, hard context.Context) {
 		return
 	}
 	r.monitor.EnterPhase(part.PhaseRedrive)
-	start := r.base.Now()
-	defer func() { r.phases = append(r.phases, phase(part.PhaseRedrive, start, r.base.Now())) }()
+	start := r.clock.Now()
+	defer func() { r.phases = append(r.phases, phase(part.PhaseRedrive, start, r.clock.Now())) }()
 	sum, err := redrive.Run(ctx, redrive.Options{
 		Driver: r.namespace.Driver(0), From: r.plan.Parking, To: r.plan.Work, Rate: cfg.Rate, StopShare: cfg.StopShare,
-		Ready: readyIn(r.namespace, r.plan.Parking), Count: countIn(r.namespace, r.plan.Parking),
+		Ready: readyIn(r.namespace, r.plan.Parking), CountByReceiving: countIn(r.namespace, r.plan.Parking),
 		BeforeMove: func(d *broker.Delivery) {
-			r.ledger.Redriven(envelope.Sequence(r.o.RunID, &d.Headers, d.MessageID), r.base.Now())
+			r.ledger.Redriven(envelope.Sequence(r.opts.RunID, &d.Headers, d.MessageID), r.clock.Now())
 		},
 	})
 	r.parts = append(r.parts, &redriveReport{moved: result.Redrive{Parked: sum.Parked, Moved: sum.Moved, Back: sum.NewlyParked}, err: err})
-	r.Drained = r.settle(hard, "redrive") && r.Drained
+	r.Drained = r.settle(hardStopCtx, "redrive") && r.Drained
 	r.logf("redrive: %d of %d parked messages moved back", sum.Moved, sum.Parked)
 }
 

@@ -58,7 +58,7 @@ func TestDrainer_endsSoonAfterLastMessage(t *testing.T) {
 			messageLog.Delivered(event.Delivered{Attempt: 1})
 			time.AfterFunc(last, func() { messageLog.Handled(event.Handled{Attempt: 1, Finished: base.Now(), Result: event.Applied}) })
 			synctest.Wait()
-			p := drainer{now: base.Now, messageLog: messageLog, unattended: new(atomic.Bool), ready: func(context.Context) (int, error) { return 0, nil }}
+			p := drainer{now: base.Now, messageLog: messageLog, workersExited: new(atomic.Bool), ready: func(context.Context) (int, error) { return 0, nil }}
 			ending, _ := p.settle(t.Context())
 			if ended := base.Now(); ending != ledger.Settled || ended < last || ended > last+within {
 				t.Errorf("%v ended with %v after %v, want it settled within %v", last, ending, ended, within)
@@ -77,7 +77,7 @@ func TestDrainer_endsWithoutWorkers(t *testing.T) {
 			messageLog.Settled(event.Settled{Outcome: broker.Confirmed, Final: true})
 			var unattended atomic.Bool
 			unattended.Store(true)
-			p := drainer{now: base.Now, messageLog: messageLog, unattended: &unattended, ready: func(context.Context) (int, error) {
+			p := drainer{now: base.Now, messageLog: messageLog, workersExited: &unattended, ready: func(context.Context) (int, error) {
 				if base.Now() < time.Second {
 					return 0, nil
 				}

@@ -20,10 +20,10 @@ func (r *run) environment() result.Environment {
 	version, _ := r.db.Version(ctx)   // unknown if the database is down
 	settings, _ := r.db.Settings(ctx) // also unknown if the database is down
 	machine := r.usage.Host()
-	machine.FsyncSeconds = host.FsyncSeconds(r.o.Dir)
+	machine.FsyncSeconds = host.FsyncSeconds(r.opts.Dir)
 	return result.Environment{
 		Host:      machine,
-		Broker:    result.Broker{Product: r.product, Version: r.brokerVersion, Nodes: r.nodes(ctx), Synced: r.synced()},
+		Broker:    result.Broker{Product: r.product, Version: r.brokerVersion, Nodes: r.nodes(ctx), Synced: r.syncsBeforeConfirm()},
 		Postgres:  result.Postgres{Version: version, Settings: settings},
 		Go:        runtime.Version(),
 		Colocated: r.colocated(),
@@ -40,11 +40,11 @@ func (srv *servers) nodes(ctx context.Context) *int64 {
 	return &n
 }
 
-// synced reports whether the broker syncs a message to disk before it confirms. It returns nil if
+// syncsBeforeConfirm reports whether the broker syncs a message to disk before it confirms. It returns nil if
 // that is unknown.
-func (srv *servers) synced() *bool {
-	name := srv.o.Profile.Broker
-	if known := srv.o.Profile.Synced(); known != nil {
+func (srv *servers) syncsBeforeConfirm() *bool {
+	name := srv.opts.Profile.Broker
+	if known := srv.opts.Profile.Synced(); known != nil {
 		return known
 	}
 	if c := srv.controlOf(name); c != nil {
@@ -56,19 +56,19 @@ func (srv *servers) synced() *bool {
 // colocated reports whether spillway and the broker are on one machine, judging by the broker's
 // addresses.
 func (r *run) colocated() bool {
-	if r.lead != nil {
+	if r.leader != nil {
 		return false
 	}
-	messages, _ := r.broker.Hosts()
-	return !slices.ContainsFunc(messages, func(host string) bool { return !address.IsLoopback(host) })
+	messageHosts, _ := r.broker.Hosts()
+	return !slices.ContainsFunc(messageHosts, func(host string) bool { return !address.IsLoopback(host) })
 }
 
 // files returns the sorted relative paths of the files in the results directory.
 func (r *run) files() []string {
 	var names []string
-	_ = filepath.WalkDir(r.o.Dir, func(path string, entry os.DirEntry, err error) error {
+	_ = filepath.WalkDir(r.opts.Dir, func(path string, entry os.DirEntry, err error) error {
 		if err == nil && !entry.IsDir() {
-			if name, err := filepath.Rel(r.o.Dir, path); err == nil {
+			if name, err := filepath.Rel(r.opts.Dir, path); err == nil {
 				names = append(names, name)
 			}
 		}

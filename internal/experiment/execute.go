@@ -33,13 +33,13 @@ var errOutOfTime = errors.New("--max-time expired")
 //   - offerCtx ends with aliveCtx or when --max-time expires, and stops the load.
 //   - sendCtx ends when the run abandons its unconfirmed messages.
 func (r *run) execute(ctx context.Context) error {
-	hard, hardStop := context.WithCancel(context.WithoutCancel(ctx))
+	hardStopCtx, hardStop := context.WithCancel(context.WithoutCancel(ctx))
 	defer hardStop()
-	watching, stopWatching := context.WithCancel(hard)
+	watchCtx, stopWatching := context.WithCancel(hardStopCtx)
 	defer stopWatching()
-	alive, died := context.WithCancel(ctx)
-	defer died()
-	graceful, cancel := r.offerContext(alive)
+	aliveCtx, cancelAlive := context.WithCancel(ctx)
+	defer cancelAlive()
+	offerCtx, cancel := r.offerContext(aliveCtx)
 	defer cancel()
 
 	finishParts, err := r.startParts(ctx)
@@ -47,52 +47,52 @@ func (r *run) execute(ctx context.Context) error {
 		return err
 	}
 
-	sending, giveUp := context.WithCancel(hard)
-	defer giveUp()
-	var serving, loading, background errgroup.Group
-	background.Go(func() error { r.serverExits.follow(watching, &r.servers, died); return nil })
-	background.Go(func() error { r.watchInstances(watching, died); return nil })
-	serving.Go(func() error { r.backlog.awaitRelease(); return r.system().serve(hard, r) })
-	loading.Go(func() error { r.load.Run(sending); return nil })
-	r.startClock(graceful)
-	background.Go(func() error { r.monitor.Run(watching); return nil })
-	finishEarly := r.saveWhenInterrupted(ctx)
-	r.fillBacklog(graceful, sending)
+	sendCtx, abandonUnconfirmed := context.WithCancel(hardStopCtx)
+	defer abandonUnconfirmed()
+	var workersGroup, loadGroup, background errgroup.Group
+	background.Go(func() error { r.serverExits.follow(watchCtx, &r.servers, cancelAlive); return nil })
+	background.Go(func() error { r.watchInstances(watchCtx, cancelAlive); return nil })
+	workersGroup.Go(func() error { r.backlog.awaitRelease(); return r.system().serve(hardStopCtx, r) })
+	loadGroup.Go(func() error { r.load.Run(sendCtx); return nil })
+	r.startClock(offerCtx)
+	background.Go(func() error { r.monitor.Run(watchCtx); return nil })
+	finishPartialSave := r.saveWhenInterrupted(ctx)
+	r.fillBacklog(offerCtx, sendCtx)
 	r.load.Begin()
 	background.Go(func() error {
-		r.measured.follow(watching, r.loadStart()-r.base.Now(), r.load.Walked(), r.takeReading)
+		r.measured.follow(watchCtx, r.loadStart()-r.clock.Now(), r.load.Walked(), r.takeReading)
 		return nil
 	})
 
-	r.offer(graceful, sending, giveUp, &loading)
-	if !r.serverExits.any() && r.drain(hard) { // the queues cannot drain once a server has died
-		r.redriveParked(alive, hard)
+	r.offer(offerCtx, sendCtx, abandonUnconfirmed, &loadGroup)
+	if !r.serverExits.anyExited() && r.drain(hardStopCtx) { // the queues cannot drain once a server has died
+		r.redriveParked(aliveCtx, hardStopCtx)
 	}
-	r.backlog.stopWatching(hard)
-	r.awaitAcks(hard)
+	r.backlog.stopWatching(hardStopCtx)
+	r.awaitAcks(hardStopCtx)
 	r.Interrupted = ctx.Err() != nil // checked this late because an interrupt may also arrive during the drain
-	r.stopWorkers(hardStop, &serving)
+	r.stopWorkers(hardStop, &workersGroup)
 	finishParts()
 	stopWatching()
 	err = background.Wait()
-	finishEarly()
+	finishPartialSave()
 	r.monitor.CloseFiles()
 	return err
 }
 
 // startParts starts the parts' background work. Call finish after the workers have stopped.
 func (r *run) startParts(ctx context.Context) (finish func(), err error) {
-	hard, abort := context.WithCancel(context.WithoutCancel(ctx))
+	hardStopCtx, hardStop := context.WithCancel(context.WithoutCancel(ctx))
 	for _, p := range r.parts {
-		if err := p.Start(hard); err != nil {
-			abort()
+		if err := p.Start(hardStopCtx); err != nil {
+			hardStop()
 			return nil, err
 		}
 	}
 	return func() {
-		defer abort()
+		defer hardStop()
 		for _, p := range r.parts {
-			p.Finish(hard)
+			p.Finish(hardStopCtx)
 		}
 	}, nil
 }
@@ -100,44 +100,44 @@ func (r *run) startParts(ctx context.Context) (finish func(), err error) {
 // offerContext returns a context that is cancelled when the load must stop: on an interrupt, or
 // when --max-time expires.
 func (r *run) offerContext(ctx context.Context) (context.Context, context.CancelFunc) {
-	if r.o.MaxTime == 0 {
+	if r.opts.MaxTime == 0 {
 		return context.WithCancel(ctx)
 	}
-	return context.WithTimeoutCause(ctx, r.o.MaxTime, errOutOfTime)
+	return context.WithTimeoutCause(ctx, r.opts.MaxTime, errOutOfTime)
 }
 
 // offer runs the faults concurrently with the load, which has already started. It returns when
 // every publish has a final outcome and every fault is healed. abandonUnconfirmed cancels sendCtx.
-func (r *run) offer(graceful, sending context.Context, giveUp context.CancelFunc, loading *errgroup.Group) {
-	stop := context.AfterFunc(graceful, r.load.Stop)
+func (r *run) offer(offerCtx, sendCtx context.Context, abandonUnconfirmed context.CancelFunc, loadGroup *errgroup.Group) {
+	stop := context.AfterFunc(offerCtx, r.load.Stop)
 	defer stop()
-	var breaking, bounding errgroup.Group
-	breaking.Go(func() error { r.faults.Run(graceful); return nil })
+	var faultsGroup, confirmLimitGroup errgroup.Group
+	faultsGroup.Go(func() error { r.faults.Run(offerCtx); return nil })
 
 	loadStart := r.loadStart()
 	r.monitor.EnterPhase(part.PhaseWarmup)
-	entering := time.AfterFunc(loadStart-r.base.Now(), func() { r.monitor.EnterPhase(part.PhaseLoad) })
-	defer entering.Stop()
+	loadPhaseTimer := time.AfterFunc(loadStart-r.clock.Now(), func() { r.monitor.EnterPhase(part.PhaseLoad) })
+	defer loadPhaseTimer.Stop()
 
-	bounding.Go(func() error { r.boundConfirms(graceful, sending, giveUp); return nil })
-	_ = loading.Wait()
-	giveUp()
-	_ = bounding.Wait()
-	_ = breaking.Wait()
+	confirmLimitGroup.Go(func() error { r.limitConfirmWait(offerCtx, sendCtx, abandonUnconfirmed); return nil })
+	_ = loadGroup.Wait()
+	abandonUnconfirmed()
+	_ = confirmLimitGroup.Wait()
+	_ = faultsGroup.Wait()
 
 	r.phases = append(r.phases, r.loadPhases(loadStart, r.OfferedUntil)...)
 }
 
-// boundConfirms gives the publishers drain.timeout, from the end of the load, to get a final
+// limitConfirmWait gives the publishers drain.timeout, from the end of the load, to get a final
 // outcome for every message. An unreachable broker thus cannot block the run forever. --max-time
 // counts as exceeded only if it expired before the schedule ended.
-func (r *run) boundConfirms(graceful, sending context.Context, giveUp context.CancelFunc) {
+func (r *run) limitConfirmWait(offerCtx, sendCtx context.Context, abandonUnconfirmed context.CancelFunc) {
 	<-r.load.Walked() // the channel is also closed when the load is stopped early
-	r.OutOfTime = errors.Is(context.Cause(graceful), errOutOfTime)
-	r.OfferedUntil = r.base.Now()
+	r.OutOfTime = errors.Is(context.Cause(offerCtx), errOutOfTime)
+	r.OfferedUntil = r.clock.Now()
 	r.monitor.EnterPhase(part.PhaseDrain)
-	if r.serverExits.any() || broker.Wait(sending, r.o.Profile.Drain.Timeout) {
-		giveUp()
+	if r.serverExits.anyExited() || broker.Wait(sendCtx, r.opts.Profile.Drain.Timeout) {
+		abandonUnconfirmed()
 	}
 }
 
@@ -147,7 +147,7 @@ func (r *run) loadStart() time.Duration {
 	if r.backlog != nil {
 		return time.Duration(r.backlog.start.Load())
 	}
-	return part.LeadTime + r.o.Profile.Load.Warmup
+	return part.LeadTime + r.opts.Profile.Load.Warmup
 }
 
 // loadPhases splits the offered load into the warm-up and load phases. Publishing a backlog counts
@@ -164,11 +164,11 @@ func (r *run) loadPhases(loadStart, end time.Duration) []result.Phase {
 }
 
 // stopWorkers stops the workers gracefully, and aborts them after stopTimeout.
-func (r *run) stopWorkers(hardStop context.CancelFunc, serving *errgroup.Group) {
+func (r *run) stopWorkers(hardStop context.CancelFunc, workersGroup *errgroup.Group) {
 	r.workers.Stop()
 	timer := time.AfterFunc(stopTimeout, hardStop)
 	defer timer.Stop()
-	if err := serving.Wait(); err != nil {
+	if err := workersGroup.Wait(); err != nil {
 		r.logf("workers: %v", err)
 	}
 }

@@ -14,7 +14,7 @@ import (
 // deliveries to a service that cannot be observed. It is safe for concurrent use.
 func (r *run) gaps() ledger.Gaps {
 	gaps := r.system().gaps(r)
-	if r.o.Unobserved {
+	if r.opts.Unobserved {
 		gaps |= ledger.NoDeliveries | ledger.NoHandlers | ledger.NoMessages
 	}
 	return gaps
@@ -46,7 +46,7 @@ func (r *run) omitUnmeasured(res *result.Result) {
 	if gaps.Has(ledger.NoMessages) {
 		rates.Parked = nil
 	}
-	if in := &res.Inbox; !usesDatabase(r.o.Profile) {
+	if in := &res.Inbox; !usesDatabase(r.opts.Profile) {
 		in.CommitsPerSecond, in.RowsPerCommit, in.WALBytes, in.WALBytesPerMessage, in.DeadTuples = nil, nil, nil, nil, nil
 	}
 }

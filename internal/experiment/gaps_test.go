@@ -22,7 +22,7 @@ func TestUsesDatabase(t *testing.T) {
 
 func TestWarnBehind_ignoresDiscardedMessages(t *testing.T) {
 	t.Parallel()
-	r, f := &run{servers: servers{o: &Options{Profile: &profile.Profile{}}}}, &verdict.Findings{}
+	r, f := &run{servers: servers{opts: &Options{Profile: &profile.Profile{}}}}, &verdict.Findings{}
 	r.measured.set(&r.measured.start, reading{taken: true})
 	r.measured.set(&r.measured.end, reading{taken: true, at: 10 * time.Second, counts: ledger.Counts{Offered: 1000}})
 	r.History = ledger.NewHistory()

@@ -11,21 +11,21 @@ import (
 
 // awaitInstances waits for the other instances of a distributed run to join.
 func (r *run) awaitInstances(ctx context.Context) error {
-	c := r.o.Instances
+	c := r.opts.Instances
 	if c.Load+c.Work == 0 {
 		return nil
 	}
-	c.Clock, c.Logf = r.base, r.logf
-	profile, files, err := instances.Pack(r.o.Profile, r.o.Files)
+	c.Clock, c.Logf = r.clock, r.logf
+	profile, files, err := instances.Pack(r.opts.Profile, r.opts.Files)
 	if err != nil {
 		return environmentErrorf("pack the profile for other instances: %w", err)
 	}
-	if r.lead, err = instances.Listen(ctx, c); err != nil {
+	if r.leader, err = instances.Listen(ctx, c); err != nil {
 		return environmentErrorf("%w", err)
 	}
-	r.parts = append(r.parts, r.lead)
-	err = r.lead.AwaitMembers(ctx, instances.Task{
-		Run: r.o.RunID, Profile: profile, Files: files, Seed: r.id.Seed, Prefix: r.prefix(), Traced: r.o.Traces.every(),
+	r.parts = append(r.parts, r.leader)
+	err = r.leader.AwaitMembers(ctx, instances.Task{
+		Run: r.opts.RunID, Profile: profile, Files: files, Seed: r.id.Seed, Prefix: r.prefix(), Traced: r.opts.Traces.sampleInterval(),
 	})
 	if err != nil {
 		return environmentErrorf("%w", err)
@@ -36,10 +36,10 @@ func (r *run) awaitInstances(ctx context.Context) error {
 // verifyInstances waits until the other instances have found the run's queues and tables at their
 // own server addresses.
 func (r *run) verifyInstances(ctx context.Context) error {
-	if r.lead == nil {
+	if r.leader == nil {
 		return nil
 	}
-	if err := r.lead.Verify(ctx, instances.Resources{Scope: r.namespace.Scope(), Queue: r.plan.WorkQueues()[0], Schema: r.databaseResource.Schema}); err != nil {
+	if err := r.leader.Verify(ctx, instances.Resources{Scope: r.namespace.Scope(), Queue: r.plan.WorkQueues()[0], Schema: r.databaseResource.Schema}); err != nil {
 		return environmentErrorf("%w", err)
 	}
 	return nil
@@ -47,13 +47,13 @@ func (r *run) verifyInstances(ctx context.Context) error {
 
 // watchInstances calls died when an instance is lost, because its share of the load or the work
 // would be missing.
-func (r *run) watchInstances(ctx context.Context, died func()) {
-	if r.lead == nil {
+func (r *run) watchInstances(ctx context.Context, onLost func()) {
+	if r.leader == nil {
 		return
 	}
 	select {
-	case <-r.lead.Lost():
-		died()
+	case <-r.leader.Lost():
+		onLost()
 	case <-ctx.Done():
 	}
 }
@@ -61,11 +61,11 @@ func (r *run) watchInstances(ctx context.Context, died func()) {
 // remotePublishers returns the publishers that run in other instances, and adds their CPU time to
 // the run's.
 func (r *run) remotePublishers() *instances.Publishers {
-	publishers := r.lead.Publishers(r.plan, r.namespace.Scope(), r.monitor.Links())
-	localCPU := r.usage.Children
-	r.usage.Children = publishers.CPU
+	publishers := r.leader.Publishers(r.plan, r.namespace.Scope(), r.monitor.Links())
+	localCPU := r.usage.ChildrenCPU
+	r.usage.ChildrenCPU = publishers.CPU
 	if localCPU != nil {
-		r.usage.Children = func() time.Duration { return publishers.CPU() + localCPU() }
+		r.usage.ChildrenCPU = func() time.Duration { return publishers.CPU() + localCPU() }
 	}
 	return publishers
 }
@@ -74,7 +74,7 @@ func (r *run) remotePublishers() *instances.Publishers {
 // its own database address.
 func (r *run) remoteWorkers(c *workergroup.GroupConfig) func([]workergroup.WorkerConfig) workergroup.Remote {
 	return func(shares []workergroup.WorkerConfig) workergroup.Remote {
-		return r.lead.Workers(instances.WorkersConfig{
+		return r.leader.Workers(instances.WorkersConfig{
 			Shares: shares, Scope: c.Scope, Observer: c.Deps.Observer, Links: c.Deps.Links, Breakers: c.Deps.Breakers,
 			Database: postgres.Config{Schema: c.Postgres.Schema, MaxConns: c.Postgres.MaxConns, ApplicationName: c.Postgres.ApplicationName},
 		})

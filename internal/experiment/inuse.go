@@ -17,9 +17,9 @@ import (
 	"spillway/internal/result/verdict"
 )
 
-// baseline holds the number of ready messages in each queue of an already running service, at the
+// initialDepths holds the number of ready messages in each queue of an already running service, at the
 // start of the run. It is empty if the run owns the queues.
-type baseline struct {
+type initialDepths struct {
 	ready map[string]int
 }
 
@@ -49,13 +49,13 @@ func (r *run) planInUse(ctx context.Context, path topology.Path) (*topology.Plan
 	if err != nil {
 		return nil, err
 	}
-	r.baseline = baseline{ready: map[string]int{}}
+	r.initialDepths = initialDepths{ready: map[string]int{}}
 	for _, name := range plan.QueueNames() {
 		depth, err := namespace.Depth(ctx, name)
 		if err != nil {
 			return nil, environmentErrorf("broker: %w", err)
 		}
-		r.baseline.ready[name] = depth.Ready
+		r.initialDepths.ready[name] = depth.Ready
 	}
 	return plan, nil
 }
@@ -79,11 +79,11 @@ func lookupDepth(ctx context.Context, namespace admin.Namespace, key, queue stri
 // existingPlan builds the plan from the broker's definitions. If they cannot be exported, it uses the
 // queue names in the profile.
 func (r *run) existingPlan(ctx context.Context, path topology.Path) (*topology.Plan, error) {
-	from, can := r.broker.(admin.Exporter)
+	exporter, can := r.broker.(admin.Exporter)
 	if !can {
 		return topology.FromNames(path), nil
 	}
-	text, err := from.Definitions(ctx)
+	text, err := exporter.Definitions(ctx)
 	switch {
 	case errors.Is(err, errors.ErrUnsupported), errors.Is(err, broker.ErrPermissionDenied), errors.Is(err, broker.ErrLoginRefused):
 		r.logf("using service.retry and service.parking as given, because the broker's definitions cannot be read: %v", err)
@@ -108,7 +108,7 @@ const maxPeekDepth = 10_000
 // peekFunc returns a function that peeks into the parking queue, or nil if that is unsupported or too
 // slow.
 func (r *run) peekFunc() func(ctx context.Context, queue string) ([]admin.Stored, error) {
-	if namespace, can := r.namespace.(admin.Peeker); can && r.baseline.ready[r.plan.Parking] <= maxPeekDepth {
+	if namespace, can := r.namespace.(admin.Peeker); can && r.initialDepths.ready[r.plan.Parking] <= maxPeekDepth {
 		return namespace.Peek
 	}
 	return nil
@@ -136,33 +136,33 @@ func (r *run) readParking(ctx context.Context, truth *ledger.Truth) (unread int6
 	if err != nil {
 		return 0, err
 	}
-	more := depth.Ready - r.baseline.ready[queue]
+	added := depth.Ready - r.initialDepths.ready[queue]
 	peek := r.peekFunc()
 	if peek == nil {
-		return int64(max(0, more)), nil
+		return int64(max(0, added)), nil
 	}
 	found, err := peek(ctx, queue)
 	if errors.Is(err, errors.ErrUnsupported) {
-		return int64(max(0, more)), nil
+		return int64(max(0, added)), nil
 	}
 	for _, m := range found {
-		if seq := m.Sequence(r.o.RunID); seq != envelope.NoSeq {
+		if seq := m.Sequence(r.opts.RunID); seq != envelope.NoSeq {
 			truth.StoredIn(queue, seq, ledger.InParking)
-			more--
+			added--
 		}
 	}
 	if len(found) >= depth.Ready {
 		return 0, err
 	}
-	return int64(max(0, more)), err
+	return int64(max(0, added)), err
 }
 
 // inProgress returns how many messages the service, which keeps running, may still be processing.
 // With service.done, that is 0 if the drain saw all of them complete, and otherwise math.MaxInt64,
 // for any number. Without service.done, it is the growth of the queues plus the unacked messages.
 func (r *run) inProgress(ctx context.Context) (n int64) {
-	t := &r.o.Profile.Topology
-	if r.o.Profile.Service.Done.Configured() {
+	t := &r.opts.Profile.Topology
+	if r.opts.Profile.Service.Done.Configured() {
 		if r.Drained && t.Management != topology.ManagementNone { // without the management API, unacked messages are unknown
 			return 0
 		}
@@ -170,7 +170,7 @@ func (r *run) inProgress(ctx context.Context) (n int64) {
 	}
 	for _, name := range r.plan.QueueNames() {
 		if depth, err := r.namespace.Depth(ctx, name); err == nil && name != r.plan.Parking {
-			n += int64(max(0, depth.Ready-r.baseline.ready[name]))
+			n += int64(max(0, depth.Ready-r.initialDepths.ready[name]))
 		}
 	}
 	work, _ := r.namespace.Traffic(ctx, r.plan.Work)
@@ -195,24 +195,24 @@ func (r *run) warnInUse(f *verdict.Findings) {
 
 // removeCommand returns the command line that removes the run's messages from the parking queue.
 func (r *run) removeCommand() string {
-	words := []string{"spillway", "redrive", "--remove", "--run", r.o.RunID, "--from", r.plan.Parking}
-	if at := r.o.Profile.Message.ID; at != "message_id" { // the default needs no flag
+	words := []string{"spillway", "redrive", "--remove", "--run", r.opts.RunID, "--from", r.plan.Parking}
+	if at := r.opts.Profile.Message.ID; at != "message_id" { // the default needs no flag
 		words = append(words, "--id-at", at)
 	}
 	if namespace, can := r.namespace.(admin.Addressable); can {
-		at, trust := namespace.Address()
+		at, tlsSettings := namespace.Address()
 		at.User = url.User(at.User.Username())
 		words = append(words, "--uri", at.String())
-		if trust.ServerName == at.Hostname() {
-			trust.ServerName = ""
+		if tlsSettings.ServerName == at.Hostname() {
+			tlsSettings.ServerName = ""
 		}
-		for _, flag := range [][2]string{{"--tls-ca", trust.CAFile}, {"--tls-cert", trust.CertFile}, {"--tls-key", trust.KeyFile}, {"--tls-server-name", trust.ServerName}} {
+		for _, flag := range [][2]string{{"--tls-ca", tlsSettings.CAFile}, {"--tls-cert", tlsSettings.CertFile}, {"--tls-key", tlsSettings.KeyFile}, {"--tls-server-name", tlsSettings.ServerName}} {
 			if flag[1] != "" {
 				words = append(words, flag[:]...)
 			}
 		}
 	}
-	for _, host := range r.o.AllowHosts {
+	for _, host := range r.opts.AllowHosts {
 		words = append(words, "--allow-host", host)
 	}
 	for i, word := range words {

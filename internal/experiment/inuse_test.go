@@ -17,7 +17,7 @@ func TestRemoveCommand_targetsSameBroker(t *testing.T) {
 	a := tlstest.New(t)
 	certFile, keyFile := a.Issue(t, "client")
 	p := &profile.Profile{Message: profile.Message{ID: "message_id"}}
-	r := &run{servers: servers{o: &Options{RunID: "r1", Profile: p, AllowHosts: []string{"broker.test"}}, plan: &topology.Plan{Parking: "lot"}}}
+	r := &run{servers: servers{opts: &Options{RunID: "r1", Profile: p, AllowHosts: []string{"broker.test"}}, plan: &topology.Plan{Parking: "lot"}}}
 	const command = "spillway redrive --remove --run r1 --from lot --uri "
 	for want, at := range map[string]open.Address{
 		"amqp://u@broker.test:5672/v":                     {URIs: []string{"amqp://u:secret@broker.test/v"}},
@@ -26,7 +26,7 @@ func TestRemoveCommand_targetsSameBroker(t *testing.T) {
 			URIs: []string{"amqps://u:secret@broker.test/v"}, TLS: admin.TLS{CAFile: a.File, CertFile: certFile, KeyFile: keyFile, ServerName: "mq"},
 		},
 	} {
-		r.o.Servers.Broker = at
+		r.opts.Servers.Broker = at
 		b := must.Get(r.openBroker())(t)
 		r.namespace = b.Attach("")
 		if got := r.removeCommand(); got != command+want+" --allow-host broker.test" {

@@ -17,8 +17,8 @@ import (
 	"spillway/workers/inbox"
 )
 
-// partitionOf returns the time span of an inbox partition, or 0 if the inbox is not partitioned.
-func partitionOf(r *profile.Retention) time.Duration {
+// partitionSpan returns the time span of an inbox partition, or 0 if the inbox is not partitioned.
+func partitionSpan(r *profile.Retention) time.Duration {
 	if r.Policy == inbox.RetainPartitions {
 		return r.Every
 	}
@@ -28,7 +28,7 @@ func partitionOf(r *profile.Retention) time.Duration {
 // addInventory adds the optional parts of the inventory service, which is the application that the
 // built-in workers implement.
 func (r *run) addInventory() error {
-	p := r.o.Profile
+	p := r.opts.Profile
 	if !p.Topology.RetriesByCopy() {
 		r.parts = append(r.parts, &inventory.DeliveryCounts{})
 	}
@@ -37,8 +37,8 @@ func (r *run) addInventory() error {
 	}
 	if r.plan.Subscriber != "" {
 		r.parts = append(r.parts, inventory.NewSubscriber(inventory.SubscriberConfig{
-			Run: r.o.RunID, Driver: r.namespace.Driver(0), Queue: r.plan.Subscriber, Drain: p.Drain.Timeout, ConnChanged: r.monitor.ConnChanged, Now: r.base.Now,
-			Dead: r.serverExits.any, Ready: readyIn(r.namespace, r.plan.Subscriber),
+			Run: r.opts.RunID, Driver: r.namespace.Driver(0), Queue: r.plan.Subscriber, DrainTimeout: p.Drain.Timeout, ConnChanged: r.monitor.ConnChanged, Now: r.clock.Now,
+			ServerDied: r.serverExits.anyExited, Depth: readyIn(r.namespace, r.plan.Subscriber),
 		}))
 	}
 	if err := r.addEventRelay(); err != nil {
@@ -71,7 +71,7 @@ const eventsKillSalt = 0x65766b6c
 // addEventRelay adds the outbox relay that publishes an event for each refused order, if the
 // profile enables it.
 func (r *run) addEventRelay() error {
-	p := r.o.Profile
+	p := r.opts.Profile
 	if !p.RelaysEvents() {
 		return nil
 	}
@@ -81,13 +81,13 @@ func (r *run) addEventRelay() error {
 	}
 	var step atomic.Uint64 // shared by all relays
 	relay := inventory.NewEventRelay(inventory.EventsConfig{
-		Profile: p, Run: r.o.RunID, DB: db, Driver: r.namespace.Driver(0), Exchange: r.plan.Events, Base: r.base,
+		Profile: p, Run: r.opts.RunID, DB: db, Driver: r.namespace.Driver(0), Exchange: r.plan.Events, Base: r.clock,
 		MeasureFrom: part.LeadTime + p.Load.Warmup, Links: r.monitor.Links(),
 		Kill: func(outbox.Point) bool {
 			return random.Chance(r.id.Seed^eventsKillSalt, step.Add(1)) < p.Inbox.Events.KillShare
 		},
-		Dead:      r.serverExits.any,
-		Undrained: func() { r.logf("drain: some refusal events were not published within %v", p.Drain.Timeout) },
+		ServerDied:     r.serverExits.anyExited,
+		OnDrainTimeout: func() { r.logf("drain: some refusal events were not published within %v", p.Drain.Timeout) },
 	})
 	r.parts = append(r.parts, relay)
 	return nil
@@ -95,7 +95,7 @@ func (r *run) addEventRelay() error {
 
 // checkEffect checks that the effect's command exists, or that its host is allowed.
 func (srv *servers) checkEffect() error {
-	e := &srv.o.Profile.Effect
+	e := &srv.opts.Profile.Effect
 	switch {
 	case e.Kind == profile.EffectCommand:
 		if _, err := exec.LookPath(e.Command[0]); err != nil {
@@ -106,27 +106,27 @@ func (srv *servers) checkEffect() error {
 		if err != nil {
 			return environmentErrorf("effect.url: %w", err)
 		}
-		return CheckHosts([]string{u.Hostname()}, srv.o.AllowHosts)
+		return CheckHosts([]string{u.Hostname()}, srv.opts.AllowHosts)
 	}
 	return nil
 }
 
 // addExternalCalls adds the part for effects outside the database, if the profile has any.
 func (r *run) addExternalCalls() error {
-	if r.o.Profile.Effect.Kind == profile.EffectNone {
+	if r.opts.Profile.Effect.Kind == profile.EffectNone {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
 	defer cancel()
 	calls, err := inventory.NewExternalCalls(ctx, inventory.CallsConfig{
-		Run:      r.o.RunID,
-		Profile:  r.o.Profile,
-		Postgres: func(conns int) postgres.Config { return r.databaseConfig(r.db.Schema(), conns, "spillway-intents") },
-		Command:  func() *effect.Command { return r.workers.Command() }, // the workers are created later
-		Dead:     r.serverExits.any,
-		Undrained: func() {
+		Run:        r.opts.RunID,
+		Profile:    r.opts.Profile,
+		Postgres:   func(conns int) postgres.Config { return r.databaseConfig(r.db.Schema(), conns, "spillway-intents") },
+		Command:    func() *effect.Command { return r.workers.Command() }, // the workers are created later
+		ServerDied: r.serverExits.anyExited,
+		OnDrainTimeout: func() {
 			r.Drained = false
-			r.logf("drain: some external effects did not complete within %v", r.o.Profile.Drain.Timeout)
+			r.logf("drain: some external effects did not complete within %v", r.opts.Profile.Drain.Timeout)
 		},
 	})
 	if err != nil {
@@ -139,7 +139,7 @@ func (r *run) addExternalCalls() error {
 // addDatabaseStats adds the part that exports database statistics, in a run with a database and
 // observers.
 func (r *run) addDatabaseStats() error {
-	if !r.o.Profile.NeedsDatabase() || r.o.Unobserved {
+	if !r.opts.Profile.NeedsDatabase() || r.opts.Unobserved {
 		return nil
 	}
 	db, err := r.connectToSchema(1, "spillway-figures")
@@ -158,7 +158,7 @@ func (r *run) addDatabaseStats() error {
 
 // addRetention adds the part that purges the inbox, unless the policy retains everything.
 func (r *run) addRetention() error {
-	cfg := &r.o.Profile.Inbox.Retention
+	cfg := &r.opts.Profile.Inbox.Retention
 	if cfg.Policy == inbox.RetainAll {
 		return nil
 	}
@@ -166,6 +166,6 @@ func (r *run) addRetention() error {
 	if err != nil {
 		return err
 	}
-	r.parts = append(r.parts, inventory.NewRetention(db, cfg, r.monitor.Metrics.Forgotten))
+	r.parts = append(r.parts, inventory.NewRetention(db, cfg, r.monitor.Metrics.AddDeletedClaims))
 	return nil
 }

@@ -16,19 +16,19 @@ import (
 
 // judge collects all findings and sets the verdict of res.
 func (r *run) judge(res *result.Result) {
-	f := &verdict.Findings{BusyMachine: r.o.Profile.Expect.BusyMachine}
+	f := &verdict.Findings{BusyMachine: r.opts.Profile.Expect.BusyMachine}
 	res.Messages.Queues = r.queuesAtEnd()
 	r.findViolations(f)
 	r.findInvalid(f)
-	r.ClosedLoad, r.MeasuredUntil = r.o.Profile.Load.Closed(), r.measured.endedAt()
+	r.ClosedLoad, r.MeasuredUntil = r.opts.Profile.Load.Closed(), r.measured.endedAt()
 	for _, p := range r.parts {
 		p.Report(&r.Outcome, res, f)
 	}
 	r.findUnfinished(res, f)
 	r.addWarnings(res, f)
 	res.Findings = f.All()
-	res.Bottleneck = bottleneck.Find(res, r.o.Profile)
-	f.CheckExpectations(res, r.o.Profile)
+	res.Bottleneck = bottleneck.Find(res, r.opts.Profile)
+	f.CheckExpectations(res, r.opts.Profile)
 	f.Decide(res, r.Interrupted)
 	res.Run.Kept = r.keeps(res.Verdict == result.Pass)
 }
@@ -57,7 +57,7 @@ func (r *run) findInvalid(f *verdict.Findings) {
 		f.Invalid("account", "%v", err)
 	}
 	if r.OutOfTime {
-		f.Invalid("out-of-time", "--max-time %v expired before the end of the schedule; raise it, or shorten load.duration", r.o.MaxTime)
+		f.Invalid("out-of-time", "--max-time %v expired before the end of the schedule; raise it, or shorten load.duration", r.opts.MaxTime)
 	}
 	for _, d := range r.serverExits.seen() {
 		f.Invalid("server-died", "%s exited unexpectedly: %v", d.Service, d.Err)
@@ -69,7 +69,7 @@ func (r *run) addWarnings(res *result.Result, f *verdict.Findings) {
 	if r.Interrupted {
 		f.Warn(result.CodeInterrupted, "the run was interrupted; the messages offered until then were drained and audited")
 	}
-	if r.o.Profile.Load.Closed() {
+	if r.opts.Profile.Load.Closed() {
 		f.Warn("closed-load", "the load was closed-loop, with no schedule: acceptance and sojourn latencies start when a message is sent, "+
 			"so they omit the time for which a slow broker delayed the sending (coordinated omission); rely on the rates")
 	}
@@ -77,11 +77,11 @@ func (r *run) addWarnings(res *result.Result, f *verdict.Findings) {
 	r.warnBehind(res, f)
 	r.warnEmulator(f)
 	if !r.Drained {
-		f.Warn("not-drained", "a backlog remained when the drain ended (drain.timeout is %v)", r.o.Profile.Drain.Timeout)
+		f.Warn("not-drained", "a backlog remained when the drain ended (drain.timeout is %v)", r.opts.Profile.Drain.Timeout)
 	}
-	if !r.o.Profile.RelaysEvents() && r.Account.Refused > 0 {
+	if !r.opts.Profile.RelaysEvents() && r.Account.Refused > 0 {
 		f.Warn("events-not-relayed", "%d refusal events remain in the database, because no relay runs with "+
-			"inbox.events.relay %s", r.Account.Refused, r.o.Profile.Inbox.Events.Relay)
+			"inbox.events.relay %s", r.Account.Refused, r.opts.Profile.Inbox.Events.Relay)
 	}
 	if r.Account.Unreadable > 0 {
 		f.Warn("held-by-broker", "the broker holds %d messages until a delay expires or a dead-letter target accepts them; "+
@@ -111,16 +111,16 @@ func (r *run) warnBehind(res *result.Result, f *verdict.Findings) {
 	if !ok || r.History == nil && r.gaps().Has(ledger.NoEffects) { // completions are unknown; only queue depths are known
 		return
 	}
-	over := end.at - start.at
+	span := end.at - start.at
 	offered, done := end.counts.Offered-start.counts.Offered, completed(&end.counts)-completed(&start.counts)
 	if r.History != nil { // its count includes messages that the service discarded, which are not a backlog
 		done, _ = r.History.Count(start.at, end.at)
 	}
-	inProgress := int64(bottleneck.InProgress(res, r.o.Profile, float64(offered)/over.Seconds()))
-	if !behind(offered, done+int64(end.inRetry-start.inRetry)+inProgress, over) {
+	inProgress := int64(bottleneck.InProgress(res, r.opts.Profile, float64(offered)/span.Seconds()))
+	if !behind(offered, done+int64(end.inRetry-start.inRetry)+inProgress, span) {
 		return
 	}
-	perSecond := func(n int64) string { return result.NumberText(float64(n) / over.Seconds()) }
+	perSecond := func(n int64) string { return result.NumberText(float64(n) / span.Seconds()) }
 	f.Warn(result.CodeFellBehind, "%s msg/s were offered, but only %s msg/s were processed during the load, which left a backlog of %s messages: "+
 		"message ages and sojourn times grow for as long as this load lasts; %s",
 		perSecond(offered), perSecond(done), result.NumberText(float64(offered-done)), bottleneck.Waits(res))
@@ -131,9 +131,9 @@ func completed(c *ledger.Counts) int64 {
 	return c.Applied + c.Refused + c.Handled[event.Ignored] + c.Parked
 }
 
-func behind(offered, done int64, over time.Duration) bool {
-	underWay := float64(offered) * maxInProgress.Seconds() / over.Seconds()
-	return float64(done) < minProcessedShare*float64(offered) && float64(offered-done) > underWay
+func behind(offered, done int64, span time.Duration) bool {
+	allowedInProgress := float64(offered) * maxInProgress.Seconds() / span.Seconds()
+	return float64(done) < minProcessedShare*float64(offered) && float64(offered-done) > allowedInProgress
 }
 
 // warnEmulator warns if the broker is an emulator of a hosted service.

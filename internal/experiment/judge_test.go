@@ -29,7 +29,7 @@ func TestFindInvalid(t *testing.T) {
 		"a place that was not read": {func(r *run) { r.Account.Unaudited = []string{"the queues"} }, "account"},
 	} {
 		r, f := &run{
-			servers: servers{o: &Options{Profile: &profile.Profile{}}},
+			servers: servers{opts: &Options{Profile: &profile.Profile{}}},
 			Outcome: part.Outcome{Account: ledger.Account{Offered: 200, Confirmed: 200, Applied: 200, Publishes: 200}},
 		}, &verdict.Findings{}
 		tt.spoil(r)
@@ -81,7 +81,7 @@ func TestWarnBehind(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			p := &profile.Profile{}
-			r, f := &run{servers: servers{o: &Options{Profile: p}}}, &verdict.Findings{}
+			r, f := &run{servers: servers{opts: &Options{Profile: p}}}, &verdict.Findings{}
 			end := ledger.Counts{Offered: 100 + tt.offered, Applied: 100 + tt.applied - 1, Parked: tt.parked}
 			end.Handled[event.Ignored] = 1
 			r.measured.set(&r.measured.start, reading{taken: true, at: time.Second, counts: ledger.Counts{Offered: 100, Applied: 100}})
@@ -128,7 +128,7 @@ func TestWarnBehind_ignoresMessagesInProgress(t *testing.T) {
 			p := &profile.Profile{Workers: profile.Workers{Count: 8, Concurrency: 63, Service: profile.ServiceTime{Mean: 8 * time.Second}}}
 			res := &result.Result{Stages: &result.Stages{Total: new(20.0), Ready: new(12.0), Handler: new(8.0)}}
 			tt.change(p, res)
-			r, f := &run{servers: servers{o: &Options{Profile: p}}}, &verdict.Findings{}
+			r, f := &run{servers: servers{opts: &Options{Profile: p}}}, &verdict.Findings{}
 			r.measured.set(&r.measured.start, reading{taken: true})
 			r.measured.set(&r.measured.end, reading{taken: true, at: 20 * time.Second, counts: ledger.Counts{Offered: 1000, Applied: tt.applied}})
 			r.warnBehind(res, f)

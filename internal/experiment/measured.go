@@ -28,17 +28,17 @@ type reading struct {
 
 // follow takes one reading when warmup has passed and one when scheduleEnded is closed. It takes
 // none if the load stops during the warm-up.
-func (m *measured) follow(ctx context.Context, warmup time.Duration, walked <-chan struct{}, read func(context.Context) reading) {
+func (m *measured) follow(ctx context.Context, warmup time.Duration, scheduleEnded <-chan struct{}, read func(context.Context) reading) {
 	select {
 	case <-time.After(warmup):
 		m.set(&m.start, read(ctx))
-	case <-walked:
+	case <-scheduleEnded:
 		return
 	case <-ctx.Done():
 		return
 	}
 	select {
-	case <-walked:
+	case <-scheduleEnded:
 		m.set(&m.end, read(context.WithoutCancel(ctx))) // not cancellable: a short drain may end ctx before the database responds
 	case <-ctx.Done():
 	}
@@ -68,7 +68,7 @@ func (m *measured) endedAt() time.Duration {
 const statisticsTimeout = 2 * time.Second
 
 func (r *run) takeReading(ctx context.Context) reading {
-	out := reading{taken: true, at: r.base.Now(), counts: r.ledger.Counts(), inRetry: r.ledger.View(r.base.Now()).RetryDebt}
+	out := reading{taken: true, at: r.clock.Now(), counts: r.ledger.Counts(), inRetry: r.ledger.View(r.clock.Now()).RetryDebt}
 	for _, p := range r.parts {
 		p.Measure(ctx, out.at)
 	}

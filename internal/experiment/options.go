@@ -91,8 +91,8 @@ type Traces struct {
 	Every int64
 }
 
-// every returns the sampling interval in messages, or 0 if tracing is disabled.
-func (t *Traces) every() int64 {
+// sampleInterval returns the sampling interval in messages, or 0 if tracing is disabled.
+func (t *Traces) sampleInterval() int64 {
 	if t == nil {
 		return 0
 	}

@@ -36,21 +36,21 @@ type outputDir struct {
 // until this run has a result (see replaceEarlier). Files that no run wrote are never overwritten:
 // makeDir fails if the run would need one of their names.
 func (r *run) makeDir() error {
-	if _, err := os.Stat(r.o.Dir); err != nil {
+	if _, err := os.Stat(r.opts.Dir); err != nil {
 		r.createdDir = true
 	}
-	if err := os.MkdirAll(r.o.Dir, 0o755); err != nil {
-		return environmentErrorf("cannot create results directory %s: %w; %s", r.o.Dir, err, remedy(r.o.Dir, err))
+	if err := os.MkdirAll(r.opts.Dir, 0o755); err != nil {
+		return environmentErrorf("cannot create results directory %s: %w; %s", r.opts.Dir, err, remedy(r.opts.Dir, err))
 	}
-	if err := checkWritable(r.o.Dir); err != nil {
-		return environmentErrorf("cannot write to results directory %s: %w; %s", r.o.Dir, err, remedy(r.o.Dir, err))
+	if err := checkWritable(r.opts.Dir); err != nil {
+		return environmentErrorf("cannot write to results directory %s: %w; %s", r.opts.Dir, err, remedy(r.opts.Dir, err))
 	}
-	if name := foreignFile(r.o.Dir, profile.Marshal(r.o.Profile)); name != "" {
-		return environmentErrorf("results directory %s: %s was not written by a run, or was edited since, and will not be overwritten; choose another directory with -o", r.o.Dir, name)
+	if name := foreignFile(r.opts.Dir, profile.Marshal(r.opts.Profile)); name != "" {
+		return environmentErrorf("results directory %s: %s was not written by a run, or was edited since, and will not be overwritten; choose another directory with -o", r.opts.Dir, name)
 	}
-	r.dir = r.o.Dir
-	if isResult(filepath.Join(r.o.Dir, result.FileResult)) {
-		r.dir = filepath.Join(r.o.Dir, unfinishedPrefix+r.o.RunID)
+	r.dir = r.opts.Dir
+	if isResult(filepath.Join(r.opts.Dir, result.FileResult)) {
+		r.dir = filepath.Join(r.opts.Dir, unfinishedPrefix+r.opts.RunID)
 	}
 	return nil
 }
@@ -101,33 +101,33 @@ func checkWritable(dir string) error {
 
 // foreignFile returns the first file in dir that a run might overwrite but that no run wrote, or ""
 // if there is none. profileText is the run's profile; an identical copy of it may be overwritten.
-func foreignFile(dir string, text []byte) string {
+func foreignFile(dir string, profileText []byte) string {
 	names := []string{result.FileResult, result.FileProfile, result.FileSeries, result.FileReport, journal.FileMessages, journal.FileTimelines}
 	for _, pattern := range []string{filepath.Join(result.DirLatency, "*.hlog"), filepath.Join(result.DirStackLogs, "*.log")} {
 		paths, _ := fs.Glob(os.DirFS(dir), filepath.ToSlash(pattern)) // the patterns are valid
 		names = append(names, paths...)
 	}
-	earlier := isResult(filepath.Join(dir, result.FileResult))
+	hasEarlierResult := isResult(filepath.Join(dir, result.FileResult))
 	for _, name := range names {
 		path := filepath.Join(dir, name)
 		info, err := os.Lstat(path)
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
 		}
-		var owned bool
+		var writtenByRun bool
 		switch {
 		case err == nil && info.Mode().IsRegular() && info.Size() == 0 && filepath.Ext(name) == ".hlog": // left unflushed by a killed run
-			owned = true
+			writtenByRun = true
 		case name == result.FileProfile:
-			owned = isProfileOf(path, text, dir)
+			writtenByRun = mayOverwriteProfile(path, profileText, dir)
 		case name == journal.FileMessages:
-			owned = hasMarker(path, messagesMarker)
+			writtenByRun = hasMarker(path, messagesMarker)
 		case filepath.Ext(name) == ".log": // a copied log has no marker
-			owned = earlier || !isServerLog(name)
+			writtenByRun = hasEarlierResult || !isServerLog(name)
 		default:
-			owned = hasMarker(path, markers[filepath.Ext(name)])
+			writtenByRun = hasMarker(path, markers[filepath.Ext(name)])
 		}
-		if !owned {
+		if !writtenByRun {
 			return name
 		}
 	}
@@ -167,11 +167,11 @@ func isResult(path string) bool { return hasMarker(path, markers[".json"]) }
 // this large.
 const maxKeptProfile = 16 << 20
 
-// isProfileOf reports whether the profile at path may be overwritten: it equals profileText, or it
+// mayOverwriteProfile reports whether the profile at path may be overwritten: it equals profileText, or it
 // is the profile of the earlier result in dir.
-func isProfileOf(path string, text []byte, dir string) bool {
+func mayOverwriteProfile(path string, profileText []byte, dir string) bool {
 	existing, err := textfile.ReadFile(path, maxKeptProfile)
-	if err != nil || bytes.Equal(existing, text) {
+	if err != nil || bytes.Equal(existing, profileText) {
 		return err == nil
 	}
 	earlier, err := result.Read(dir)
@@ -186,11 +186,11 @@ func isProfileOf(path string, text []byte, dir string) bool {
 	if err != nil {
 		return false
 	}
-	one, _ := profile.Recorded(document)
-	other, _ := profile.Recorded(earlier.Profile)
-	stripFileNames(one)
-	stripFileNames(other)
-	return one != nil && reflect.DeepEqual(one, other)
+	onDisk, _ := profile.RecordedSettings(document)
+	inResult, _ := profile.RecordedSettings(earlier.Profile)
+	stripFileNames(onDisk)
+	stripFileNames(inResult)
+	return onDisk != nil && reflect.DeepEqual(onDisk, inResult)
 }
 
 // stripFileNames removes file names from a profile's settings, because the copies saved with a
@@ -221,27 +221,27 @@ func isServerLog(name string) bool {
 // replaceEarlier moves this run's files from the staging directory over those of the earlier
 // result. It does nothing if there was no earlier result.
 func (r *run) replaceEarlier() error {
-	if r.dir == r.o.Dir {
+	if r.dir == r.opts.Dir {
 		return nil
 	}
-	logs, _ := fs.Glob(os.DirFS(r.o.Dir), result.DirStackLogs+"/*.log") // the pattern is valid
-	old, _ := fs.Glob(os.DirFS(r.o.Dir), service.Logs)                  // the pattern is valid
+	logs, _ := fs.Glob(os.DirFS(r.opts.Dir), result.DirStackLogs+"/*.log") // the pattern is valid
+	old, _ := fs.Glob(os.DirFS(r.opts.Dir), service.Logs)                  // the pattern is valid
 	// Remove the earlier run's files that the move might leave in place: this run writes its report
 	// later, and may have no journal.
 	old = append(old, result.FileReport, journal.FileMessages, journal.FileTimelines)
 	for _, name := range append(old, slices.DeleteFunc(logs, func(name string) bool { return !isServerLog(name) })...) {
-		if err := os.Remove(filepath.Join(r.o.Dir, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := os.Remove(filepath.Join(r.opts.Dir, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 	}
-	_ = os.Remove(filepath.Join(r.o.Dir, result.DirStackLogs)) // fails unless empty
-	if err := moveFiles(r.dir, r.o.Dir); err != nil {
+	_ = os.Remove(filepath.Join(r.opts.Dir, result.DirStackLogs)) // fails unless empty
+	if err := moveFiles(r.dir, r.opts.Dir); err != nil {
 		return err
 	}
 	staged := r.dir
-	r.dir = r.o.Dir
-	failed, _ := filepath.Glob(filepath.Join(r.o.Dir, unfinishedPrefix+"*")) // best effort: the path may contain glob characters
-	for _, dir := range failed {
+	r.dir = r.opts.Dir
+	stagingDirs, _ := filepath.Glob(filepath.Join(r.opts.Dir, unfinishedPrefix+"*")) // best effort: the path may contain glob characters
+	for _, dir := range stagingDirs {
 		if onlyServiceLogs(dir) { // left by runs without a result
 			_ = os.RemoveAll(dir) // best effort
 		}
@@ -285,7 +285,7 @@ func moveFiles(from, to string) error {
 // run created it and it is empty. Logs of the user's service stay until the next result, because
 // they may explain the failure.
 func (r *run) discardDir() {
-	if r.dir != "" && r.dir != r.o.Dir {
+	if r.dir != "" && r.dir != r.opts.Dir {
 		entries, _ := os.ReadDir(r.dir) // may not exist yet
 		for _, entry := range entries {
 			if !isServiceLog(entry) {
@@ -296,8 +296,8 @@ func (r *run) discardDir() {
 	}
 	if r.createdDir {
 		for _, name := range []string{result.FileSeries, result.DirLatency} {
-			_ = os.RemoveAll(filepath.Join(r.o.Dir, name)) // best effort
+			_ = os.RemoveAll(filepath.Join(r.opts.Dir, name)) // best effort
 		}
-		_ = os.Remove(r.o.Dir) // fails unless empty
+		_ = os.Remove(r.opts.Dir) // fails unless empty
 	}
 }

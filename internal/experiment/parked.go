@@ -54,13 +54,13 @@ func ParkingOf(p *profile.Profile, runID, brokerVersion string, seed uint64, s S
 		return Parking{}, fmt.Errorf("%w from its results directory, because its queues belong to your service; use --vhost %s --from %s --to %s instead",
 			ErrNotRedrivable, admin.ScopeOf(runID), profile.Printable(cmp.Or(p.Service.Parking, "PARKING-QUEUE")), profile.Printable(p.Service.Queue))
 	}
-	r := &servers{o: &Options{Profile: p, RunID: runID, Servers: s}}
-	b, err := r.openBroker()
+	srv := &servers{opts: &Options{Profile: p, RunID: runID, Servers: s}}
+	b, err := srv.openBroker()
 	if err != nil {
 		return Parking{}, err
 	}
 	defer b.Close()
-	plan, err := b.Plan(brokerVersion, r.topologySettings())
+	plan, err := b.Plan(brokerVersion, srv.topologySettings())
 	if err != nil {
 		return Parking{}, fmt.Errorf("topology: %w", err)
 	}
@@ -77,14 +77,14 @@ func (p *Parking) attach(ctx context.Context) (admin.Namespace, admin.Broker, er
 	if effective == nil {
 		effective = &profile.Profile{}
 	}
-	r := &servers{o: &Options{Profile: effective, RunID: p.RunID, Servers: p.Servers}}
+	srv := &servers{opts: &Options{Profile: effective, RunID: p.RunID, Servers: p.Servers}}
 	switch { // log in to the queues' virtual host: the user may lack access to the one in the address
 	case p.Vhost != "":
-		r.o.Servers.Broker.Scope = p.Vhost
+		srv.opts.Servers.Broker.Scope = p.Vhost
 	case effective.Topology.Isolation == topology.IsolationVhost:
-		r.o.Servers.Broker.Scope = admin.ScopeOf(p.RunID)
+		srv.opts.Servers.Broker.Scope = admin.ScopeOf(p.RunID)
 	}
-	b, err := r.openBroker()
+	b, err := srv.openBroker()
 	if err != nil {
 		return nil, nil, err
 	}
@@ -101,8 +101,8 @@ type Processed struct{ Applied, Refused, Duplicates, Retried, Parked int64 }
 // Redrive moves parked messages back; see redrive.Run. If withWorkers is set, the workers of the
 // run's profile process them concurrently, until the work queue and the retry tiers are empty and
 // nothing is unacked.
-func (p *Parking) Redrive(ctx context.Context, o redrive.Options, work bool) (sum redrive.Summary, done Processed, err error) {
-	if work {
+func (p *Parking) Redrive(ctx context.Context, o redrive.Options, withWorkers bool) (sum redrive.Summary, done Processed, err error) {
+	if withWorkers {
 		if err := p.checkEffect(); err != nil {
 			return sum, done, err
 		}
@@ -114,14 +114,14 @@ func (p *Parking) Redrive(ctx context.Context, o redrive.Options, work bool) (su
 	defer b.Close()
 	defer namespace.Close()
 	o.Driver, o.From, o.To, o.DiedAt, o.Ready = namespace.Driver(0), p.From, p.To, namespace.DiedAt, readyIn(namespace, p.From)
-	o.Header, o.Count = namespace.Header, countIn(namespace, p.From)
+	o.Header, o.CountByReceiving = namespace.Header, countIn(namespace, p.From)
 	parking, err := namespace.Depth(ctx, p.From)
 	if err != nil {
 		return redrive.Summary{}, Processed{}, environmentErrorf("broker: %w", err)
 	}
 	defer func() {
-		sum.Others = parking.Consumers
-		if err == nil && o.Count != nil && int64(parking.Ready) > sum.Parked && p.Warn != nil {
+		sum.OtherConsumers = parking.Consumers
+		if err == nil && o.CountByReceiving != nil && int64(parking.Ready) > sum.Parked && p.Warn != nil {
 			p.Warn(fmt.Sprintf("only %d parked messages could be received, but the broker estimates %d: its count is stale, or another consumer holds the rest; "+
 				"try again in a minute", sum.Parked, parking.Ready))
 		}
@@ -136,7 +136,7 @@ func (p *Parking) Redrive(ctx context.Context, o redrive.Options, work bool) (su
 		return redrive.Summary{}, Processed{}, err
 	}
 	defer func() { err = errors.Join(err, closeRoute()) }()
-	if !work {
+	if !withWorkers {
 		sum, err = redrive.Run(ctx, o)
 		return sum, done, err
 	}
@@ -205,27 +205,27 @@ func (p *Parking) redriveAndWork(ctx context.Context, o redrive.Options, namespa
 		return sum, done, environmentErrorf("database: %w", err)
 	}
 	defer db.Close()
-	base, messageLog := event.NewClock(), ledger.New(p.plan.TierNames(), 0, p.plan.MaxRedeliveryDelay())
+	clock, messageLog := event.NewClock(), ledger.New(p.plan.TierNames(), 0, p.plan.MaxRedeliveryDelay())
 	r := &run{
-		servers: servers{o: &Options{Profile: p.Profile, RunID: p.RunID, Version: p.Version}, plan: p.plan, namespace: namespace},
-		id:      result.Run{Seed: p.Seed}, base: base, ledger: messageLog,
+		servers: servers{opts: &Options{Profile: p.Profile, RunID: p.RunID, Version: p.Version}, plan: p.plan, namespace: namespace},
+		id:      result.Run{Seed: p.Seed}, clock: clock, ledger: messageLog,
 	}
 	spec := r.workerConfig()
 	service, err := workergroup.NewService(&spec, workergroup.Deps{
-		Base: base, Driver: o.Driver, Pool: db.Pool(), Observer: messageLog, Links: event.NopConnObserver{}, Breakers: event.Breakers{},
+		Base: clock, Driver: o.Driver, Pool: db.Pool(), Observer: messageLog, Links: event.NopConnObserver{}, Breakers: event.Breakers{},
 	})
 	if err != nil {
 		return sum, done, err
 	}
-	serving, hardStop := context.WithCancel(context.WithoutCancel(ctx))
+	hardStopCtx, hardStop := context.WithCancel(context.WithoutCancel(ctx))
 	defer hardStop()
 	var group errgroup.Group
-	group.Go(func() error { return service.Run(serving) })
+	group.Go(func() error { return service.Run(hardStopCtx) })
 	o.BeforeMove = func(d *broker.Delivery) {
-		adopt(messageLog, envelope.Sequence(p.RunID, &d.Headers, d.MessageID), base.Now())
+		adopt(messageLog, envelope.Sequence(p.RunID, &d.Headers, d.MessageID), clock.Now())
 	}
 	sum, err = redrive.Run(ctx, o)
-	if ending, _ := r.system().drainer(r).settle(ctx); ending == ledger.Draining {
+	if status, _ := r.system().drainer(r).settle(ctx); status == ledger.Draining {
 		err = errors.Join(err, context.Cause(ctx))
 	}
 	service.Stop()

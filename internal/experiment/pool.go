@@ -17,16 +17,16 @@ type twoPools struct {
 }
 
 func (srv *servers) openTwoPools(ctx context.Context, schema string) (database, error) {
-	own, err := postgres.Open(ctx, srv.databaseConfig(schema, overheadConnections, "spillway"))
+	overhead, err := postgres.Open(ctx, srv.databaseConfig(schema, overheadConnections, "spillway"))
 	if err != nil {
 		return nil, environmentErrorf("database: %w", err)
 	}
-	handlers, err := postgres.Open(ctx, srv.databaseConfig(schema, handlerConnections(srv.o.Profile), "spillway"))
+	handlers, err := postgres.Open(ctx, srv.databaseConfig(schema, handlerConnections(srv.opts.Profile), "spillway"))
 	if err != nil {
-		own.Close()
+		overhead.Close()
 		return nil, environmentErrorf("database: %w", err)
 	}
-	return twoPools{DB: own, handlers: handlers}, nil
+	return twoPools{DB: overhead, handlers: handlers}, nil
 }
 
 // Pool returns the handlers' pool.

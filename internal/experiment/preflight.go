@@ -58,7 +58,7 @@ func handlerConnections(p *profile.Profile) int {
 
 // preflight checks everything that could prevent the run, before anything is created on a server.
 func (r *run) preflight(ctx context.Context) error {
-	if r.o.Profile.Load.Backlog > 0 && r.o.Instances.Load+r.o.Instances.Work > 0 {
+	if r.opts.Profile.Load.Backlog > 0 && r.opts.Instances.Load+r.opts.Instances.Work > 0 {
 		return environmentErrorf("load.backlog is not supported with load or work instances; run it in one instance")
 	}
 	if err := r.makeDir(); err != nil {
@@ -80,10 +80,10 @@ func (srv *servers) connect(ctx context.Context) error {
 		return err
 	}
 	var err error
-	if srv.brokerLink, err = injector.NewLink(ctx, srv.o.Profile, profile.TargetBroker); err != nil {
+	if srv.brokerLink, err = injector.NewLink(ctx, srv.opts.Profile, profile.TargetBroker); err != nil {
 		return err
 	}
-	if srv.databaseLink, err = injector.NewLink(ctx, srv.o.Profile, profile.TargetDatabase); err != nil {
+	if srv.databaseLink, err = injector.NewLink(ctx, srv.opts.Profile, profile.TargetDatabase); err != nil {
 		return err
 	}
 	if srv.broker, err = srv.openBroker(); err != nil {
@@ -110,7 +110,7 @@ const manyOtherRuns = 20
 // warnOtherRuns warns if the broker holds the queues of many other runs. They accumulate because
 // failed runs are kept for inspection.
 func (srv *servers) warnOtherRuns(ctx context.Context) {
-	if !srv.o.Servers.Persistent {
+	if !srv.opts.Servers.Persistent {
 		return
 	}
 	others, err := srv.broker.Runs(ctx)
@@ -121,7 +121,7 @@ func (srv *servers) warnOtherRuns(ctx context.Context) {
 
 // checkNodes rejects a cluster that is smaller than the profile needs.
 func (srv *servers) checkNodes(ctx context.Context) error {
-	need := srv.o.Profile.Topology.Nodes
+	need := srv.opts.Profile.Topology.Nodes
 	if need <= 1 {
 		return nil
 	}
@@ -131,7 +131,7 @@ func (srv *servers) checkNodes(ctx context.Context) error {
 	}
 	if nodes < need {
 		return environmentErrorf("%w: the broker has %d of the %d nodes that topology.nodes requires; omit its address, or start a cluster with `%s`",
-			fault.ErrUnavailable, nodes, need, stack.ClusterCommand(cmp.Or(srv.o.Profile.Broker, stack.RabbitMQ), need))
+			fault.ErrUnavailable, nodes, need, stack.ClusterCommand(cmp.Or(srv.opts.Profile.Broker, stack.RabbitMQ), need))
 	}
 	return nil
 }
@@ -146,7 +146,7 @@ func (srv *servers) openBroker() (admin.Broker, error) {
 
 // brokerAddress returns the broker's address, dialling through the fault proxy if there is one.
 func (srv *servers) brokerAddress() open.Address {
-	a := srv.o.Servers.Broker.For(srv.o.Profile, srv.o.RunID, srv.prefix())
+	a := srv.opts.Servers.Broker.ForRun(srv.opts.Profile, srv.opts.RunID, srv.prefix())
 	if srv.brokerLink != nil {
 		a.Dial = srv.brokerLink.Dial
 	}
@@ -155,10 +155,10 @@ func (srv *servers) brokerAddress() open.Address {
 
 // checkHosts rejects remote servers that were not explicitly allowed.
 func (srv *servers) checkHosts() error {
-	messages, others := srv.broker.Hosts()
-	hosts := slices.Concat(messages, others)
-	if srv.o.Profile.NeedsDatabase() {
-		database, err := postgres.Hosts(srv.o.Servers.Postgres)
+	messageHosts, otherHosts := srv.broker.Hosts()
+	hosts := slices.Concat(messageHosts, otherHosts)
+	if srv.opts.Profile.NeedsDatabase() {
+		database, err := postgres.Hosts(srv.opts.Servers.Postgres)
 		if err != nil {
 			return environmentErrorf("database: %w", err)
 		}
@@ -167,7 +167,7 @@ func (srv *servers) checkHosts() error {
 		}
 		hosts = append(hosts, database...)
 	}
-	return CheckHosts(hosts, srv.o.AllowHosts)
+	return CheckHosts(hosts, srv.opts.AllowHosts)
 }
 
 // CheckHosts returns an error for the first host that is neither loopback nor in allowed. The error
@@ -183,7 +183,7 @@ func CheckHosts(hosts, allowed []string) error {
 }
 
 func (srv *servers) topologySettings() topology.Settings {
-	s := settings.Topology(srv.o.Profile)
+	s := settings.Topology(srv.opts.Profile)
 	s.Prefix = srv.prefix()
 	return s
 }
@@ -191,9 +191,9 @@ func (srv *servers) topologySettings() topology.Settings {
 // prefix returns the prefix of queue and exchange names. With isolation by prefix, it defaults to
 // one derived from the run id.
 func (srv *servers) prefix() string {
-	t := &srv.o.Profile.Topology
+	t := &srv.opts.Profile.Topology
 	if t.Isolation == "prefix" && t.Prefix == "" {
-		return "spillway-" + srv.o.RunID
+		return "spillway-" + srv.opts.RunID
 	}
 	return t.Prefix
 }

@@ -20,7 +20,7 @@ func (oldBroker) Plan(version string, _ topology.Settings) (*topology.Plan, erro
 
 func TestPreflight_missingFeatureIsEnvironmentError(t *testing.T) {
 	t.Parallel()
-	r := &run{servers: servers{o: &Options{Profile: &profile.Profile{}}, broker: oldBroker{}, brokerVersion: "1.2"}}
+	r := &run{servers: servers{opts: &Options{Profile: &profile.Profile{}}, broker: oldBroker{}, brokerVersion: "1.2"}}
 	if err := r.makePlan(t.Context()); !errors.Is(err, ErrEnvironment) || err.Error() != "a setting: not available here by version 1.2" {
 		t.Errorf("a setting that the broker lacks: %v", err)
 	}

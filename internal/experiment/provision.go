@@ -15,7 +15,7 @@ import (
 // provision creates the run's namespace (its own area of the broker, such as a virtual host),
 // queues and schema. On error, it removes what it created.
 func (srv *servers) provision(ctx context.Context) error {
-	if srv.o.Keep == KeepAll && !srv.o.Servers.Persistent {
+	if srv.opts.Keep == KeepAll && !srv.opts.Servers.Persistent {
 		srv.logf("--keep has no effect on servers that stop with the run; to inspect the queues and tables, run `spillway stack up --detach` first")
 	}
 	srv.logf("provision: %s and %s", srv.describeQueues(), srv.describeSchema())
@@ -47,7 +47,7 @@ func (srv *servers) provision(ctx context.Context) error {
 
 // createQueues creates the run's resources on the broker.
 func (srv *servers) createQueues(ctx context.Context) (err error) {
-	if srv.namespace, err = srv.broker.Provision(ctx, srv.o.RunID, srv.plan); err != nil {
+	if srv.namespace, err = srv.broker.Provision(ctx, srv.opts.RunID, srv.plan); err != nil {
 		return environmentErrorf("broker: %w", err)
 	}
 	srv.declaredAt = time.Now()
@@ -61,15 +61,15 @@ func (srv *servers) createQueues(ctx context.Context) (err error) {
 
 // createSchema creates the run's resources in the database.
 func (srv *servers) createSchema(ctx context.Context) error {
-	inbox := &srv.o.Profile.Inbox
+	inbox := &srv.opts.Profile.Inbox
 	err := srv.db.Provision(ctx, postgres.Settings{
-		SKUs: srv.o.Profile.Load.SKUs, InitialStock: inbox.InitialStock, InboxPartition: partitionOf(&inbox.Retention),
-		Intents: srv.o.Profile.Effect.Via == profile.ViaIntent,
+		SKUs: srv.opts.Profile.Load.SKUs, InitialStock: inbox.InitialStock, InboxPartition: partitionSpan(&inbox.Retention),
+		Intents: srv.opts.Profile.Effect.Via == profile.ViaIntent,
 	})
 	if err != nil {
 		return environmentErrorf("database: %w", err)
 	}
-	if srv.o.Profile.Workers.Processes == 0 { // worker processes open their own pools
+	if srv.opts.Profile.Workers.Processes == 0 { // worker processes open their own pools
 		srv.db.OpenAll(ctx)
 	}
 	return nil
@@ -78,8 +78,8 @@ func (srv *servers) createSchema(ctx context.Context) error {
 // describeQueues describes where the run will create its queues.
 func (srv *servers) describeQueues() string {
 	scope := "" // "" selects the scope in the broker's address
-	if own := srv.broker.Planned(srv.o.RunID); len(own) > 0 {
-		scope = own[0].Scope
+	if planned := srv.broker.Planned(srv.opts.RunID); len(planned) > 0 {
+		scope = planned[0].Scope
 	}
 	return srv.broker.Attach(scope).Location()
 }
@@ -111,15 +111,15 @@ func (srv *servers) readyDepths(ctx context.Context) (map[string]int, error) {
 // virtual host of a running service. Call it before creating anything.
 func (srv *servers) startWatchdog() error {
 	addsToSharedVhost := srv.plan.InUse && srv.plan.Extra != nil
-	if srv.o.Keep != KeepNone && !addsToSharedVhost || !srv.o.Servers.Persistent {
+	if srv.opts.Keep != KeepNone && !addsToSharedVhost || !srv.opts.Servers.Persistent {
 		return nil
 	}
-	access := cleanup.Access{Postgres: srv.o.Servers.Postgres, Broker: srv.o.Servers.Broker}
+	access := cleanup.Access{Postgres: srv.opts.Servers.Postgres, Broker: srv.opts.Servers.Broker}
 	var err error
 	if srv.watchdog, err = cleanup.Start(access); err != nil {
 		return environmentErrorf("%w", err)
 	}
-	resources := brokerResources(srv.broker.Planned(srv.o.RunID))
+	resources := brokerResources(srv.broker.Planned(srv.opts.RunID))
 	if srv.databaseResource != (cleanup.Resource{}) {
 		resources = append(resources, srv.databaseResource)
 	}
@@ -136,8 +136,8 @@ func (srv *servers) trackCreated() error {
 }
 
 func brokerResources(all []admin.Resource) (resources []cleanup.Resource) {
-	for _, one := range all {
-		resources = append(resources, cleanup.Resource{AtBroker: one})
+	for _, resource := range all {
+		resources = append(resources, cleanup.Resource{AtBroker: resource})
 	}
 	return resources
 }

@@ -22,10 +22,10 @@ type quotas struct {
 	blocked   func() time.Duration // total time the publishers were blocked
 }
 
-// watchQuotas adds the quotas part if the broker has quotas.
-func (r *run) watchQuotas() {
+// addQuotas adds the quotas part if the broker has quotas.
+func (r *run) addQuotas() {
 	if namespace, has := r.namespace.(quotaNamespace); has {
-		r.parts = append(r.parts, &quotas{namespace: namespace, blocked: func() time.Duration { return r.monitor.BlockedFor(r.base.Now()) }})
+		r.parts = append(r.parts, &quotas{namespace: namespace, blocked: func() time.Duration { return r.monitor.BlockedFor(r.clock.Now()) }})
 	}
 }
 

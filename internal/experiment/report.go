@@ -21,13 +21,13 @@ import (
 
 // result builds the run's result, including its verdict.
 func (r *run) result() (*result.Result, error) {
-	effective, err := json.Marshal(r.o.Profile)
+	effective, err := json.Marshal(r.opts.Profile)
 	if err != nil {
 		return nil, fmt.Errorf("profile: %w", err)
 	}
 	res := &result.Result{
 		Schema: result.Schema, Run: r.identity(), Environment: r.env, Profile: effective, Phases: r.phases,
-		Messages: r.messages(), Rates: r.rates(), Inbox: r.inbox(), Dir: r.o.Dir,
+		Messages: r.messages(), Rates: r.rates(), Inbox: r.inbox(), Dir: r.opts.Dir,
 	}
 	r.omitUnmeasured(res)
 	r.judge(res)
@@ -56,15 +56,15 @@ func identityOf(o *Options) result.Run {
 // identity returns the run's identity with the current time as its finish time.
 func (r *run) identity() result.Run {
 	id := r.id
-	id.FinishedAt, id.Instances, id.Replays = time.Now().UTC(), r.instances(r.Account.Offered), r.o.Files.Of(r.o.Profile)
+	id.FinishedAt, id.Instances, id.Replays = time.Now().UTC(), r.instances(r.Account.Offered), r.opts.Files.UsedBy(r.opts.Profile)
 	return id
 }
 
 // instances returns the instances of the run. If there is only one, it is reported as having
 // offered the given number of messages.
 func (r *run) instances(offered int64) []result.Instance {
-	if r.lead != nil {
-		return r.lead.Instances()
+	if r.leader != nil {
+		return r.leader.Instances()
 	}
 	return []result.Instance{{ID: 0, Offered: offered}}
 }
@@ -130,8 +130,8 @@ func (r *run) doneBetween(start, end *reading) int64 {
 	return done
 }
 
-func perSecond(over time.Duration) func(int64) *float64 {
-	return func(n int64) *float64 { return result.Number(float64(n) / over.Seconds()) }
+func perSecond(span time.Duration) func(int64) *float64 {
+	return func(n int64) *float64 { return result.Number(float64(n) / span.Seconds()) }
 }
 
 func (r *run) inbox() result.Inbox {
@@ -168,18 +168,18 @@ func (r *run) inbox() result.Inbox {
 // the result first, because that matters most if the disk fills up. The error wraps ErrUnsaved.
 func (r *run) save(res *result.Result) error {
 	if err := r.saveResult(res); err != nil {
-		return fmt.Errorf("the result was %w in %s: %w", ErrUnsaved, r.o.Dir, err)
+		return fmt.Errorf("the result was %w in %s: %w", ErrUnsaved, r.opts.Dir, err)
 	}
-	if res.Verdict != result.Pass && r.o.Servers.Control != nil {
+	if res.Verdict != result.Pass && r.opts.Servers.Control != nil {
 		r.copyServerLogs()
 	}
 	var err error
 	if pageErr := report.Save(r.dir); pageErr != nil {
 		_ = os.Remove(filepath.Join(r.dir, result.FileReport)) // a partial page is useless
-		err = fmt.Errorf("%s was %w in %s (`spillway report` regenerates it): %w", result.FileReport, ErrUnsaved, r.o.Dir, pageErr)
+		err = fmt.Errorf("%s was %w in %s (`spillway report` regenerates it): %w", result.FileReport, ErrUnsaved, r.opts.Dir, pageErr)
 	}
 	if filesErr := r.monitor.FilesErr(); filesErr != nil {
-		err = errors.Join(err, fmt.Errorf("the series and latency logs were %w completely in %s: %w", ErrUnsaved, r.o.Dir, filesErr))
+		err = errors.Join(err, fmt.Errorf("the series and latency logs were %w completely in %s: %w", ErrUnsaved, r.opts.Dir, filesErr))
 	}
 	res.Files = r.files()
 	return err
@@ -188,7 +188,7 @@ func (r *run) save(res *result.Result) error {
 // saveResult writes the profile and the result, which other subcommands read, and then replaces any
 // earlier result.
 func (r *run) saveResult(res *result.Result) error {
-	kept, err := r.o.Files.Keep(r.o.Dir, r.o.Profile)
+	kept, err := r.opts.Files.Keep(r.opts.Dir, r.opts.Profile)
 	if err != nil {
 		r.logf("%v; the saved %s can only be rerun where that file exists", err, result.FileProfile) // not fatal, because the result matters more
 	}
@@ -199,12 +199,12 @@ func (r *run) saveResult(res *result.Result) error {
 	if err := result.Write(r.dir, res); err != nil {
 		return err
 	}
-	res.Dir = r.o.Dir
+	res.Dir = r.opts.Dir
 	return r.replaceEarlier()
 }
 
 // allowance returns the violations that the profile tolerates.
 func (r *run) allowance() ledger.Allowance {
-	e := &r.o.Profile.Expect
+	e := &r.opts.Profile.Expect
 	return ledger.Allowance{Lost: e.Lost, DuplicateEffects: e.DuplicateEffects, MissingEffects: e.MissingEffects}
 }

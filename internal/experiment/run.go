@@ -23,15 +23,15 @@ type run struct {
 	outputDir    // where the run's files are written
 	part.Outcome // filled in as the run proceeds
 
-	secrets  *secret.Set
-	id       result.Run
-	baseline baseline
-	base     *event.Clock
-	ledger   messageLog
-	phases   []result.Phase
-	measured measured
-	backlog  *backlog           // nil without load.backlog
-	env      result.Environment // set by the audit
+	secrets       *secret.Set
+	id            result.Run
+	initialDepths initialDepths
+	clock         *event.Clock
+	ledger        messageLog
+	phases        []result.Phase
+	measured      measured
+	backlog       *backlog           // nil without load.backlog
+	env           result.Environment // set by the audit
 
 	assembly
 }
@@ -42,13 +42,13 @@ type run struct {
 // wraps ErrEnvironment if the run could not start, and is an internal error otherwise.
 func Run(ctx context.Context, o Options) (*result.Result, error) {
 	usage := host.NewUsage()
-	if holder := stack.OwnerPID(o.Servers.Control); holder != 0 {
-		usage.RootPIDs = []int{os.Getpid(), holder}
+	if serversPID := stack.OwnerPID(o.Servers.Control); serversPID != 0 {
+		usage.RootPIDs = []int{os.Getpid(), serversPID}
 	}
 	ctx, secrets := collectSecrets(ctx, &o)
-	r := &run{servers: servers{o: &o}, secrets: secrets, id: identityOf(&o), assembly: assembly{usage: usage}, base: event.NewClock()}
+	r := &run{servers: servers{opts: &o}, secrets: secrets, id: identityOf(&o), assembly: assembly{usage: usage}, clock: event.NewClock()}
 	defer r.close()
-	if text := r.maskedSecrets(); text != "" { // the service may fail before there is a result
+	if text := r.maskedSecretsWarning(); text != "" { // the service may fail before there is a result
 		r.logf("warning: %s", text)
 	}
 	if o.Servers.Control != nil {
@@ -104,8 +104,8 @@ func (r *run) measure(ctx context.Context) (*result.Result, error) {
 	r.audit()
 	r.History = r.system().history(r)
 	res, err := r.result()
-	if err == nil && r.o.Judged != nil {
-		r.o.Judged(context.WithoutCancel(ctx), res, r.leftovers())
+	if err == nil && r.opts.Judged != nil {
+		r.opts.Judged(context.WithoutCancel(ctx), res, r.leftovers())
 	}
 	return res, err
 }

@@ -46,7 +46,7 @@ func (r *run) redactFindings(res *result.Result) {
 // failed statements in full.
 func (r *run) copyServerLogs() {
 	dir := filepath.Join(r.dir, result.DirStackLogs)
-	if err := r.o.Servers.Control.CopyLogs(dir, r.logEnds); err != nil {
+	if err := r.opts.Servers.Control.CopyLogs(dir, r.logEnds); err != nil {
 		r.logf("stack logs: %v", err)
 	}
 	logs, _ := os.ReadDir(dir) // the directory is missing if no logs were copied
@@ -57,10 +57,10 @@ func (r *run) copyServerLogs() {
 	}
 }
 
-// maskedSecrets returns a warning if the profile was saved by a run with its secrets masked, and ""
+// maskedSecretsWarning returns a warning if the profile was saved by a run with its secrets masked, and ""
 // otherwise.
-func (r *run) maskedSecrets() string {
-	keys := r.o.Profile.MaskedKeys()
+func (r *run) maskedSecretsWarning() string {
+	keys := r.opts.Profile.MaskedKeys()
 	if len(keys) == 0 {
 		return ""
 	}
@@ -69,7 +69,7 @@ func (r *run) maskedSecrets() string {
 }
 
 func (r *run) warnMaskedSecrets(f *verdict.Findings) {
-	if text := r.maskedSecrets(); text != "" {
+	if text := r.maskedSecretsWarning(); text != "" {
 		f.Warn("masked-secret", "%s", text)
 	}
 }

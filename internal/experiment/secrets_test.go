@@ -33,7 +33,7 @@ func TestRun_masksSecrets(t *testing.T) {
 	var progress strings.Builder
 	o := &Options{Profile: profileWith(t, plainLoad), Dir: t.TempDir(), Log: &progress, Servers: Servers{Control: leakyStack{}}}
 	o.Servers.Broker.Password = "hunter2"
-	r := &run{servers: servers{o: o}, outputDir: outputDir{dir: o.Dir}}
+	r := &run{servers: servers{opts: o}, outputDir: outputDir{dir: o.Dir}}
 	_, r.secrets = collectSecrets(t.Context(), o)
 	r.logf("hunter2")
 	must.Do(t, r.saveResult(&result.Result{Findings: []result.Finding{{Message: "hunter2"}}}))

@@ -19,7 +19,7 @@ import (
 // servers owns a run's connections to the broker and the database, and the resources that it
 // created there.
 type servers struct {
-	o *Options
+	opts *Options
 
 	broker        admin.Broker
 	product       string
@@ -41,7 +41,7 @@ type servers struct {
 }
 
 func (srv *servers) logf(format string, args ...any) {
-	fmt.Fprintf(srv.o.Log, format+"\n", args...)
+	fmt.Fprintf(srv.opts.Log, format+"\n", args...)
 }
 
 // close closes the connections. It is safe to call at any step.
@@ -71,7 +71,7 @@ func (srv *servers) close() {
 
 // controlOf returns the control of the named server if spillway started it, and nil otherwise.
 func (srv *servers) controlOf(service string) stack.Control {
-	if c := srv.o.Servers.Control; c != nil && c.Versions()[service] != "" {
+	if c := srv.opts.Servers.Control; c != nil && c.Versions()[service] != "" {
 		return c
 	}
 	return nil
@@ -83,7 +83,7 @@ const cleanTimeout = 30 * time.Second
 // keeps reports whether the run's resources stay on the servers. That requires servers that outlive
 // the run.
 func (srv *servers) keeps(passed bool) bool {
-	return !srv.plan.InUse && srv.o.Servers.Persistent && (srv.o.Keep == KeepAll || (srv.o.Keep == KeepFailed && !passed))
+	return !srv.plan.InUse && srv.opts.Servers.Persistent && (srv.opts.Keep == KeepAll || (srv.opts.Keep == KeepFailed && !passed))
 }
 
 // clean removes the run's resources, or logs where they are kept. Temporary servers need no cleanup
@@ -93,7 +93,7 @@ func (srv *servers) clean(passed bool) error {
 	case srv.keeps(passed):
 		srv.logf("kept: %s, %s (`spillway doctor --clean` removes leftovers of runs)", srv.namespace.Location(), srv.describeSchema())
 		return nil
-	case srv.o.Servers.Persistent || srv.o.Keep == KeepNone:
+	case srv.opts.Servers.Persistent || srv.opts.Keep == KeepNone:
 		return srv.remove()
 	default:
 		return nil
@@ -116,12 +116,12 @@ func (srv *servers) describeSchema() string {
 func (srv *servers) remove() error {
 	ctx, cancel := context.WithTimeout(context.Background(), cleanTimeout)
 	defer cancel()
-	var database error
+	var databaseErr error
 	var dropping sync.WaitGroup
-	dropping.Go(func() { database = srv.db.Drop(ctx) })
-	queues := srv.namespace.Remove(ctx)
+	dropping.Go(func() { databaseErr = srv.db.Drop(ctx) })
+	queuesErr := srv.namespace.Remove(ctx)
 	dropping.Wait()
-	return errors.Join(queues, database)
+	return errors.Join(queuesErr, databaseErr)
 }
 
 // serverExits records which of the servers that spillway started have exited unexpectedly. Such an
@@ -134,19 +134,19 @@ type serverExits struct {
 // follow watches the servers until ctx is done. It calls onExit when a server that the run depends
 // on exits, because further load would measure nothing. Prometheus and external servers do not
 // count.
-func (e *serverExits) follow(ctx context.Context, r *servers, died func()) {
-	if r.o.Servers.Control == nil {
+func (e *serverExits) follow(ctx context.Context, srv *servers, onExit func()) {
+	if srv.opts.Servers.Control == nil {
 		return
 	}
-	for death := range r.o.Servers.Control.Exits(ctx) {
-		r.logf("%s exited unexpectedly: %v", death.Service, death.Err)
-		if death.Service == stack.Prometheus || r.controlOf(death.Service) == nil {
+	for exit := range srv.opts.Servers.Control.Exits(ctx) {
+		srv.logf("%s exited unexpectedly: %v", exit.Service, exit.Err)
+		if exit.Service == stack.Prometheus || srv.controlOf(exit.Service) == nil {
 			continue
 		}
 		e.mu.Lock()
-		e.list = append(e.list, death)
+		e.list = append(e.list, exit)
 		e.mu.Unlock()
-		died()
+		onExit()
 	}
 }
 
@@ -156,5 +156,5 @@ func (e *serverExits) seen() []stack.Exit {
 	return e.list
 }
 
-// any reports whether a server has exited unexpectedly.
-func (e *serverExits) any() bool { return len(e.seen()) > 0 }
+// anyExited reports whether a server has exited unexpectedly.
+func (e *serverExits) anyExited() bool { return len(e.seen()) > 0 }

@@ -17,12 +17,12 @@ import (
 // serviceConfig returns the settings common to started and running services.
 func (r *run) serviceConfig() (service.Config, error) {
 	ready, err := r.readiness()
-	return service.Config{Command: r.o.Profile.Service.Command, Dir: r.dir, Ready: ready, Logf: r.logf}, err
+	return service.Config{Command: r.opts.Profile.Service.Command, Dir: r.dir, Ready: ready, Logf: r.logf}, err
 }
 
 // runSetupCommand runs setup.command, if the profile has one, with the service's environment.
 func (r *run) runSetupCommand(ctx context.Context, env []string) error {
-	command := r.o.Profile.Setup.Command
+	command := r.opts.Profile.Setup.Command
 	if len(command) == 0 {
 		return nil
 	}
@@ -38,7 +38,7 @@ func (r *run) runSetupCommand(ctx context.Context, env []string) error {
 
 // configureProcesses sets the number and the environment of the service's processes.
 func (r *run) configureProcesses(c *service.Config) error {
-	p := &r.o.Profile.Service
+	p := &r.opts.Profile.Service
 	servers, err := r.serviceAddresses()
 	if err != nil {
 		return err
@@ -57,8 +57,8 @@ var (
 
 // readiness returns the readiness check of the service.
 func (r *run) readiness() (func(ctx context.Context) error, error) {
-	p := &r.o.Profile.Service
-	if p.Ready == profile.ReadyConsumers && r.o.Profile.Broker == profile.BrokerSQS {
+	p := &r.opts.Profile.Service
+	if p.Ready == profile.ReadyConsumers && r.opts.Profile.Broker == profile.BrokerSQS {
 		r.logf("service: SQS does not report consumers, so the load starts immediately; set service.ready to an HTTP URL to wait for the service")
 		return func(context.Context) error { return nil }, nil
 	}
@@ -73,7 +73,7 @@ func (r *run) readiness() (func(ctx context.Context) error, error) {
 	}
 	u, err := url.Parse(p.Ready)
 	if err == nil {
-		err = CheckHosts([]string{u.Hostname()}, r.o.AllowHosts)
+		err = CheckHosts([]string{u.Hostname()}, r.opts.AllowHosts)
 	}
 	if err != nil {
 		return nil, environmentErrorf("service.ready: %w", err)
@@ -104,19 +104,19 @@ func healthy(ctx context.Context, address string) error {
 // addService adds the user's service in place of the built-in workers, with the parts that watch
 // it.
 func (r *run) addService(vhost *service.Vhost) error {
-	c := service.WatcherConfig{Service: r.service, Done: r.doneSource(), Base: r.base, Observer: r.workObserver(), Plan: r.plan, SetDepths: r.ledger.SetDepths}
-	records, observed := r.ledger.(*ledger.Ledger)
+	c := service.WatcherConfig{Service: r.service, Done: r.doneSource(), Base: r.clock, Observer: r.workObserver(), Plan: r.plan, SetDepths: r.ledger.SetDepths}
+	fullLedger, observed := r.ledger.(*ledger.Ledger)
 	if observed && r.tap != nil {
-		c.Left = records.SettledByService
+		c.SettledByService = fullLedger.SettledByService
 	}
 	watcher := service.NewWatcher(c)
 	if observed {
-		records.SetPoller(watcher.Polled)
+		fullLedger.SetPoller(watcher.Polled)
 	}
 	r.watcher.Store(watcher)
 	queues := service.NewQueues(service.QueuesConfig{
-		Run: r.o.RunID, Plan: r.plan, Base: r.base, Observer: watcher.Parking(), SetDepths: watcher.SetDepths, Stats: r.namespace, Vhost: vhost,
-		Peek: r.peekFunc(), Parked: r.baseline.ready[r.plan.Parking],
+		Run: r.opts.RunID, Plan: r.plan, Base: r.clock, Observer: watcher.Parking(), SetDepths: watcher.SetDepths, Stats: r.namespace, Vhost: vhost,
+		Peek: r.peekFunc(), ParkedBefore: r.initialDepths.ready[r.plan.Parking],
 	})
 	r.workers = workergroup.GroupOf(r.service)
 	r.parts = append(r.parts, queues, watcher, r.workers) // queues must finish first, so that the watcher learns of the last parked messages

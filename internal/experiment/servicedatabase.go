@@ -20,16 +20,16 @@ import (
 type serviceDatabase struct {
 	*postgres.DB // connected to the database in the server's address until Provision, then to the run's own
 
-	run    *servers
-	name   string
-	config postgres.Config
+	servers *servers
+	name    string
+	config  postgres.Config
 }
 
 // serviceConnections is the size of the run's own pool, for the watcher, statistics and faults.
 const serviceConnections = 3
 
 func (srv *servers) openServiceDatabase(ctx context.Context, name string) (database, error) {
-	d := &serviceDatabase{run: srv, name: name, config: srv.databaseConfig("", serviceConnections, "spillway")}
+	d := &serviceDatabase{servers: srv, name: name, config: srv.databaseConfig("", serviceConnections, "spillway")}
 	d.config.Dial = nil // bypass the fault proxy: network faults apply to the service, not to its watcher
 	var err error
 	if d.DB, err = postgres.Open(ctx, d.config); err != nil {
@@ -40,11 +40,11 @@ func (srv *servers) openServiceDatabase(ctx context.Context, name string) (datab
 
 // queries returns the queries that find the messages that the service has handled.
 func (d *serviceDatabase) queries() *service.Queries {
-	done := &d.run.o.Profile.Service.Done
+	done := &d.servers.opts.Profile.Service.Done
 	key, _ := envelope.ParseKey(done.Key) // validated with the profile
 	return &service.Queries{
-		Run: d.run.o.RunID, SQL: done.SQL, Effects: done.Effects, Versions: done.Versions, Key: key,
-		Pool: d.Pool(), Settled: d.AwaitTransactions, Shared: d.run.plan.InUse,
+		Run: d.servers.opts.RunID, SQL: done.SQL, Effects: done.Effects, Versions: done.Versions, Key: key,
+		Pool: d.Pool(), AwaitTransactions: d.AwaitTransactions, Shared: d.servers.plan.InUse,
 	}
 }
 
@@ -62,21 +62,21 @@ func (d *serviceDatabase) Provision(ctx context.Context, _ postgres.Settings) er
 }
 
 func (d *serviceDatabase) initialise(ctx context.Context) error {
-	own := d.config
+	runConfig := d.config
 	var err error
-	if own.URI, err = postgres.InDatabase(d.config.URI, d.name); err != nil {
+	if runConfig.URI, err = postgres.InDatabase(d.config.URI, d.name); err != nil {
 		return err
 	}
-	if own.SearchPath, err = d.applyScripts(ctx, own); err != nil {
+	if runConfig.SearchPath, err = d.applyScripts(ctx, runConfig); err != nil {
 		return err
 	}
-	db, err := postgres.Open(ctx, own) // after the scripts, which may change database settings
+	db, err := postgres.Open(ctx, runConfig) // after the scripts, which may change database settings
 	if err != nil {
 		return err
 	}
 	d.DB.Close()
 	d.DB = db
-	if p := d.run.o.Profile; p.Service.Done.SQL == "" || len(p.Setup.Command) > 0 { // no query to check, or setup.command may still change the tables
+	if p := d.servers.opts.Profile; p.Service.Done.SQL == "" || len(p.Setup.Command) > 0 { // no query to check, or setup.command may still change the tables
 		return nil
 	}
 	err = d.queries().Check(ctx)
@@ -94,19 +94,19 @@ func isUndefinedTable(err error) bool {
 
 // applyScripts runs setup.sql, and returns the search_path that the scripts left set, on which the
 // profile's queries may rely.
-func (d *serviceDatabase) applyScripts(ctx context.Context, own postgres.Config) (searchPath string, err error) {
+func (d *serviceDatabase) applyScripts(ctx context.Context, runConfig postgres.Config) (searchPath string, err error) {
 	session := migration.NewSession(migration.Target{
-		Connect:  func(ctx context.Context) (*pgconn.PgConn, error) { return postgres.Connect(ctx, own) },
+		Connect:  func(ctx context.Context) (*pgconn.PgConn, error) { return postgres.Connect(ctx, runConfig) },
 		Database: d.name, RoleMark: postgres.RoleMark(d.name),
 	})
 	defer session.Close(ctx)
-	for _, name := range d.run.o.Profile.Setup.SQL {
-		skipped, err := session.Apply(ctx, d.run.o.Files.Script(name))
+	for _, name := range d.servers.opts.Profile.Setup.SQL {
+		skipped, err := session.Apply(ctx, d.servers.opts.Files.Script(name))
 		if err != nil {
 			return "", fmt.Errorf("setup.sql: %s: %w", profile.Printable(name), err)
 		}
 		if len(skipped) > 0 {
-			d.run.logf("setup.sql: %s", profile.Printable(name+": "+skipped.String()))
+			d.servers.logf("setup.sql: %s", profile.Printable(name+": "+skipped.String()))
 		}
 	}
 	return session.SearchPath(ctx)

@@ -20,8 +20,8 @@ import (
 func TestServiceDatabase_serviceCreatesTables(t *testing.T) {
 	t.Parallel()
 	for query, want := range map[string]string{"select id, at from made_later": "", "select 1, 2": "must return these columns"} {
-		r := &servers{o: &Options{RunID: "20261201t101500-1a2b", Profile: &profile.Profile{}}, plan: &topology.Plan{}}
-		r.o.Servers.Postgres, r.o.Profile.Service.Done.SQL = postgrestest.URI(t), query
+		r := &servers{opts: &Options{RunID: "20261201t101500-1a2b", Profile: &profile.Profile{}}, plan: &topology.Plan{}}
+		r.opts.Servers.Postgres, r.opts.Profile.Service.Done.SQL = postgrestest.URI(t), query
 		db := must.Get(r.openServiceDatabase(t.Context(), postgrestest.SchemaName()))(t)
 		switch err := db.Provision(t.Context(), postgres.Settings{}); {
 		case want != "":
@@ -46,9 +46,9 @@ func TestServiceDatabase_searchPath(t *testing.T) {
 	} {
 		file := filepath.Join(t.TempDir(), "schema.sql")
 		must.Do(t, os.WriteFile(file, []byte(text), 0o600))
-		r := &servers{o: &Options{Profile: &profile.Profile{Setup: profile.Setup{SQL: []string{file}}}, Files: load.Files{}}, plan: &topology.Plan{}}
-		r.o.Servers.Postgres = postgrestest.URI(t)
-		r.o.Files.Reader(".")(r.o.Profile, func(path, message string) { t.Fatal(path, message) })
+		r := &servers{opts: &Options{Profile: &profile.Profile{Setup: profile.Setup{SQL: []string{file}}}, Files: load.Files{}}, plan: &topology.Plan{}}
+		r.opts.Servers.Postgres = postgrestest.URI(t)
+		r.opts.Files.Reader(".")(r.opts.Profile, func(path, message string) { t.Fatal(path, message) })
 		db := must.Get(r.openServiceDatabase(t.Context(), postgrestest.SchemaName()))(t)
 		must.Do(t, db.Provision(t.Context(), postgres.Settings{}))
 		if _, err := db.Pool().Exec(t.Context(), "select from inbox"); err != nil {

@@ -13,22 +13,22 @@ import (
 // servicePath returns the queues through which messages pass in the user's service, as the profile
 // names them.
 func (srv *servers) servicePath() topology.Path {
-	path := settings.Path(srv.o.Profile)
-	path.Events.Queue = "spillway-" + srv.o.RunID + ".done"
+	path := settings.Path(srv.opts.Profile)
+	path.Events.Queue = "spillway-" + srv.opts.RunID + ".done"
 	return path
 }
 
-// planDefined plans the queues of a service that the run starts. With setup.definitions it plans
+// planStartedService plans the queues of a service that the run starts. With setup.definitions it plans
 // their import, after which replanFromPolicies completes the plan. Without definitions the service
 // declares its own queues, and startDeclaring completes the plan. On a broker other than RabbitMQ,
 // the queue names in the profile are enough.
-func (srv *servers) planDefined(ctx context.Context) (err error) {
+func (srv *servers) planStartedService(ctx context.Context) (err error) {
 	path := srv.servicePath()
-	if srv.o.Profile.Hosted() {
+	if srv.opts.Profile.Hosted() {
 		srv.plan = topology.Hosted(path)
 		return nil
 	}
-	if srv.o.Profile.Setup.Definitions == "" {
+	if srv.opts.Profile.Setup.Definitions == "" {
 		srv.plan = topology.Undeclared(path)
 		return nil
 	}
@@ -45,8 +45,8 @@ func (srv *servers) planDefined(ctx context.Context) (err error) {
 }
 
 func (srv *servers) planFromDefinitions(path topology.Path) (*topology.Plan, error) {
-	name := srv.o.Profile.Setup.Definitions
-	plan, err := topology.FromDefinitions(srv.o.Files.Text(name), path)
+	name := srv.opts.Profile.Setup.Definitions
+	plan, err := topology.FromDefinitions(srv.opts.Files.Text(name), path)
 	if err != nil {
 		return nil, environmentErrorf("setup.definitions: %s: %w", profile.Printable(name), err)
 	}

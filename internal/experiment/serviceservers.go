@@ -21,27 +21,27 @@ func (r *run) serviceAddresses() (*service.Servers, error) {
 	if !can {
 		return nil, environmentErrorf("service: %w by %s", errors.ErrUnsupported, r.product)
 	}
-	at, trust := namespace.Address()
-	database, err := postgres.AddressOf(r.o.Servers.Postgres, r.databaseResource.Database)
+	brokerURL, tlsSettings := namespace.Address()
+	database, err := postgres.AddressOf(r.opts.Servers.Postgres, r.databaseResource.Database)
 	if err != nil {
 		return nil, environmentErrorf("database: %w", err)
 	}
 	s := &service.Servers{
-		Broker: *at, Postgres: *database,
-		TLS: service.TLSConfig{CAFile: trust.CAFile, CertFile: trust.CertFile, KeyFile: trust.KeyFile, ServerName: trust.ServerName},
+		Broker: *brokerURL, Postgres: *database,
+		TLS: service.TLSConfig{CAFile: tlsSettings.CAFile, CertFile: tlsSettings.CertFile, KeyFile: tlsSettings.KeyFile, ServerName: tlsSettings.ServerName},
 	}
 	if hosting, ok := namespace.(admin.Hosting); ok {
 		s.Names = hosting.ClientNames()
 	}
-	moved, err := redirect(r.brokerLink, &s.Broker.Host)
+	hostChanged, err := redirect(r.brokerLink, &s.Broker.Host)
 	if err != nil {
 		return nil, err
 	}
-	s.TLS.Proxied = moved && trust.ServerName != ""
+	s.TLS.Proxied = hostChanged && tlsSettings.ServerName != ""
 	if err := r.startTap(&s.Broker); err != nil {
 		return nil, err
 	}
-	if moved, err = redirect(r.databaseLink, &s.Postgres.Host); err == nil && moved && postgres.VerifiesHostname(database) {
+	if hostChanged, err = redirect(r.databaseLink, &s.Postgres.Host); err == nil && hostChanged && postgres.VerifiesHostname(database) {
 		err = environmentErrorf("network delays and faults at the database: %w: the service connects to a proxy at %s, which does not match the certificate of %s; "+
 			"set sslmode to verify-ca in the database address", fault.ErrUnavailable, s.Postgres.Host, database.Hostname())
 	}
@@ -54,7 +54,7 @@ func (r *run) directDriver() broker.Driver {
 	if r.brokerLink == nil {
 		return r.namespace.Driver(0)
 	}
-	driver, err := open.Driver(r.o.Servers.Broker, r.namespace.Scope(), 0)
+	driver, err := open.Driver(r.opts.Servers.Broker, r.namespace.Scope(), 0)
 	if err != nil { // not expected: the address was parsed before
 		return r.namespace.Driver(0)
 	}
@@ -67,7 +67,7 @@ const proxyHost = "127.0.0.1"
 // redirect changes *server, a host:port, to the address of link's proxy, if link is not nil. A
 // loopback host is kept, because a certificate may name it. hostChanged matters because another
 // host fails the verification of the certificate's host name.
-func redirect(link *fault.Link, server *string) (moved bool, err error) {
+func redirect(link *fault.Link, server *string) (hostChanged bool, err error) {
 	if link == nil {
 		return false, nil
 	}
@@ -75,10 +75,10 @@ func redirect(link *fault.Link, server *string) (moved bool, err error) {
 	if err != nil {
 		return false, fmt.Errorf("address %s: %w", *server, err)
 	}
-	if moved = !address.IsLoopback(host); moved {
+	if hostChanged = !address.IsLoopback(host); hostChanged {
 		host = proxyHost
 	}
 	port, err := link.Listen(host, *server)
 	*server = net.JoinHostPort(host, port)
-	return moved, err
+	return hostChanged, err
 }

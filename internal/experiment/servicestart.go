@@ -33,8 +33,8 @@ func (srv *servers) startAndCheck(ctx context.Context, c service.Config) (*servi
 // checkQueries checks the queries of service.done again, because the service may have created its
 // tables while it started.
 func (srv *servers) checkQueries(ctx context.Context) error {
-	db, own := srv.db.(*serviceDatabase)
-	if !own || srv.o.Profile.Service.Done.SQL == "" {
+	db, ownsDatabase := srv.db.(*serviceDatabase)
+	if !ownsDatabase || srv.opts.Profile.Service.Done.SQL == "" {
 		return nil
 	}
 	err := db.queries().Check(ctx)
@@ -62,7 +62,7 @@ func (srv *servers) startDeclaring(ctx context.Context, c service.Config) (*serv
 	}
 	starting, abort := context.WithCancelCause(ctx)
 	defer abort(nil)
-	d := &declarations{namespace: namespace, path: srv.servicePath(), keys: srv.o.Files.RoutingKeys(srv.o.Profile), ready: c.Ready, abort: abort, now: time.Now}
+	d := &declarations{namespace: namespace, path: srv.servicePath(), keys: srv.opts.Files.RoutingKeys(srv.opts.Profile), ready: c.Ready, abort: abort, now: time.Now}
 	c.Ready = d.poll
 	s, err := service.Start(starting, c)
 	if err != nil {
@@ -82,9 +82,9 @@ func (srv *servers) startDeclaring(ctx context.Context, c service.Config) (*serv
 }
 
 const (
-	// exportEvery is the minimum interval between polls of the management API while a service
+	// exportInterval is the minimum interval between polls of the management API while a service
 	// starts.
-	exportEvery = 250 * time.Millisecond
+	exportInterval = 250 * time.Millisecond
 	// routeTimeout is how long a service has, once it is ready, to declare the exchange and binding
 	// that route the run's messages to its queue.
 	routeTimeout = 5 * time.Second
@@ -107,10 +107,10 @@ type declarations struct {
 	abort     context.CancelCauseFunc         // aborts the start before its timeout
 	now       func() time.Time
 
-	polled            time.Time
-	pending           error // result of the last poll
+	polledAt          time.Time
+	lastPollErr       error // result of the last poll
 	queues, exchanges []string
-	changed           time.Time      // when queues or exchanges last changed
+	changedAt         time.Time      // when queues or exchanges last changed
 	readySince        time.Time      // zero until the service is ready
 	plan              *topology.Plan // nil until everything is declared
 }
@@ -120,11 +120,11 @@ func (d *declarations) poll(ctx context.Context) error {
 	if d.plan != nil { // the service has started before; this call checks its recovery from a fault
 		return d.ready(ctx)
 	}
-	if d.now().Sub(d.polled) >= exportEvery {
-		d.pending = d.check(ctx)
-		d.polled = d.now()
+	if d.now().Sub(d.polledAt) >= exportInterval {
+		d.lastPollErr = d.check(ctx)
+		d.polledAt = d.now()
 	}
-	return d.pending
+	return d.lastPollErr
 }
 
 func (d *declarations) check(ctx context.Context) error {
@@ -155,12 +155,12 @@ func (d *declarations) export(ctx context.Context) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	queues, exchanges, err := topology.Names(text)
+	queues, exchanges, err := topology.NamesInExport(text)
 	if err != nil {
 		return nil, err
 	}
-	if d.changed.IsZero() || !slices.Equal(queues, d.queues) || !slices.Equal(exchanges, d.exchanges) {
-		d.queues, d.exchanges, d.changed = queues, exchanges, d.now()
+	if d.changedAt.IsZero() || !slices.Equal(queues, d.queues) || !slices.Equal(exchanges, d.exchanges) {
+		d.queues, d.exchanges, d.changedAt = queues, exchanges, d.now()
 	}
 	return text, nil
 }
@@ -169,10 +169,10 @@ func (d *declarations) export(ctx context.Context) ([]byte, error) {
 // if waiting is unlikely to help.
 func (d *declarations) missingQueue(ctx context.Context) error {
 	missing := fmt.Errorf("service.queue: queue %q does not exist", d.path.Work)
-	if d.now().Sub(d.changed) < queueTimeout {
+	if d.now().Sub(d.changedAt) < queueTimeout {
 		return missing
 	}
-	d.changed = d.now()                                                                    // the probes below are repeated only after another timeout
+	d.changedAt = d.now()                                                                  // the probes below are repeated only after another timeout
 	if _, err := d.namespace.Depth(ctx, d.path.Work); errors.Is(err, admin.ErrExclusive) { // exports omit exclusive queues
 		missing = fmt.Errorf("service.queue: queue %q is exclusive, so the run cannot read it", d.path.Work)
 		d.abort(missing)
@@ -183,7 +183,7 @@ func (d *declarations) missingQueue(ctx context.Context) error {
 		return err != nil || depth.Consumers == 0
 	})
 	if len(consumed) > 0 {
-		missing = fmt.Errorf("%w, and the service consumes %s", missing, topology.List(consumed, maxListed))
+		missing = fmt.Errorf("%w, and the service consumes %s", missing, topology.QuoteNames(consumed, maxListed))
 		d.abort(missing)
 	}
 	return missing
@@ -193,7 +193,7 @@ func (d *declarations) missingQueue(ctx context.Context) error {
 // set if its work queue is missing.
 func (d *declarations) explain() string {
 	switch {
-	case d.changed.IsZero(): // the broker never responded
+	case d.changedAt.IsZero(): // the broker never responded
 		return ""
 	case len(d.queues) == 0:
 		return "; it declared no queue: check that service.env passes it {{amqp}}, and if it expects its queues to exist, set setup.definitions (`spillway init --uri` writes them)"
@@ -210,9 +210,9 @@ func (d *declarations) summary() string {
 		case 0:
 			return "no " + noun
 		case 1:
-			return "the " + noun + " " + topology.List(names, maxListed)
+			return "the " + noun + " " + topology.QuoteNames(names, maxListed)
 		default:
-			return "the " + noun + "s " + topology.List(names, maxListed)
+			return "the " + noun + "s " + topology.QuoteNames(names, maxListed)
 		}
 	}
 	return list("queue", d.queues) + ", and " + list("exchange", d.exchanges)

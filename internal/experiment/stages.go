@@ -15,14 +15,14 @@ import (
 // newTracker returns the observer that splits the time of messages into stages, or nil with
 // Options.Unobserved.
 func (r *run) newTracker() *stages.Tracker {
-	if r.o.Unobserved {
+	if r.opts.Unobserved {
 		return nil
 	}
-	p := r.o.Profile
+	p := r.opts.Profile
 	if p.Service.Configured() || p.ServiceAlreadyRunning() {
-		return stages.New(stages.Config{Service: !p.Service.Unchecked()})
+		return stages.New(stages.Config{UserService: !p.Service.Unchecked()})
 	}
-	return stages.New(stages.Config{Sleep: p.Topology.Strategy == profile.StrategySleep})
+	return stages.New(stages.Config{RetriesSleep: p.Topology.Strategy == profile.StrategySleep})
 }
 
 // hiddenStages returns the stages that the run is currently known to be unable to observe.
@@ -44,7 +44,7 @@ type flowReporter interface {
 
 // meterWithPrefetch is the meter of a service whose AMQP traffic the run's proxy observes. Its
 // Observer learns the service's prefetch limits from that traffic.
-type wiredMeter struct {
+type meterWithPrefetch struct {
 	*utilization.Meter
 	wiretap.Observer
 }
@@ -56,7 +56,7 @@ func (r *run) addMeter() {
 		return
 	}
 	c := utilization.Config{
-		Tracker: r.tracker, Hidden: r.hiddenStages, Window: confirmWindows(r.o.Profile), Blocked: r.monitor.BlockedFor, Relay: r.load.RelayBusy(),
+		Tracker: r.tracker, Hidden: r.hiddenStages, ConfirmWindow: totalConfirmWindow(r.opts.Profile), Blocked: r.monitor.BlockedFor, Relay: r.load.RelayBusy(),
 		Redact: r.secrets.Redact,
 	}
 	if namespace, ok := r.namespace.(flowReporter); ok {
@@ -65,7 +65,7 @@ func (r *run) addMeter() {
 		}
 	}
 	if r.service == nil {
-		r.meterWorkers(&c)
+		r.configureWorkerMeter(&c)
 	} else {
 		c.Database = r.serviceSampler()
 	}
@@ -80,15 +80,15 @@ func (r *run) addMeter() {
 		return share, ok && r.wireIncomplete() == ""
 	}
 	r.meter = utilization.New(c)
-	r.parts = append(r.parts, wiredMeter{r.meter, limits})
+	r.parts = append(r.parts, meterWithPrefetch{r.meter, limits})
 }
 
-// meterWorkers fills in c with the capacities of the built-in workers, and the functions that
+// configureWorkerMeter fills in c with the capacities of the built-in workers, and the functions that
 // sample their use.
-func (r *run) meterWorkers(c *utilization.Config) {
-	p := r.o.Profile
+func (r *run) configureWorkerMeter(c *utilization.Config) {
+	p := r.opts.Profile
 	c.Workers, c.Concurrency = p.Workers.Count, p.Workers.Concurrency
-	c.Prefetch = utilization.WorkerPrefetch(p, r.ledger.Counts, func() int { return r.ledger.View(r.base.Now()).Held }, r.monitor.Reconnects)
+	c.Prefetch = utilization.WorkerPrefetch(p, r.ledger.Counts, func() int { return r.ledger.View(r.clock.Now()).Held }, r.monitor.Reconnects)
 	if r.db.Schema() == "" {
 		return
 	}
@@ -108,8 +108,8 @@ func (r *run) meterWorkers(c *utilization.Config) {
 // service that was already running gets none, because its sessions cannot be distinguished from
 // those of other clients.
 func (r *run) serviceSampler() *postgres.Sampler {
-	db, own := r.db.(*serviceDatabase)
-	if !own || !usesDatabase(r.o.Profile) {
+	db, ownsDatabase := r.db.(*serviceDatabase)
+	if !ownsDatabase || !usesDatabase(r.opts.Profile) {
 		return nil
 	}
 	c := r.databaseConfig("", 1, "spillway-sampler")
@@ -117,8 +117,8 @@ func (r *run) serviceSampler() *postgres.Sampler {
 	return postgres.NewServiceSampler(c)
 }
 
-// confirmWindows returns the maximum number of unconfirmed publishes across all publishers.
-func confirmWindows(p *profile.Profile) int {
+// totalConfirmWindow returns the maximum number of unconfirmed publishes across all publishers.
+func totalConfirmWindow(p *profile.Profile) int {
 	switch p.Publish.Mode {
 	case "direct":
 		return p.Load.Publishers * p.Load.ConfirmWindow

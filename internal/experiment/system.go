@@ -18,21 +18,21 @@ type system interface {
 	makePlan(ctx context.Context, r *run) error
 	// start starts the system and waits until its parts can be created.
 	start(ctx context.Context, r *run) error
-	// parts returns the functions that add the parts of the run, in the order in which to call
+	// partAdders returns the functions that add the parts of the run, in the order in which to call
 	// them.
-	parts(r *run) []func() error
+	partAdders(r *run) []func() error
 	// unseenFor returns how long a message that still exists may be missing from all queue counts.
 	unseenFor(r *run) time.Duration
 	// gaps returns the measurements that are so far known to be unavailable.
 	gaps(r *run) ledger.Gaps
-	// polled reports whether the run learns of handled messages by polling, and so only after a
+	// pollsForResults reports whether the run learns of handled messages by polling, and so only after a
 	// delay. The times at which they were really handled then come from the history method.
-	polled() bool
+	pollsForResults() bool
 	// connections returns how many broker connections the load waits for, in addition to its own.
 	connections(r *run) int
 	// serve runs the consumers that the run controls until they exit. Cancelling hardStopCtx aborts
 	// them.
-	serve(hard context.Context, r *run) error
+	serve(hardStopCtx context.Context, r *run) error
 	// drainer returns the drainer for the system's queues.
 	drainer(r *run) *drainer
 	// readDatabase and readQueues add what the servers hold to truth, for the audit.
@@ -46,7 +46,7 @@ type system interface {
 
 // system returns the system under test of the run's profile.
 func (srv *servers) system() system {
-	switch p := srv.o.Profile; {
+	switch p := srv.opts.Profile; {
 	case p.ServiceAlreadyRunning():
 		return runningService{}
 	case p.Service.Configured():

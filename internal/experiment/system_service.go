@@ -16,9 +16,9 @@ import (
 // userService implements the methods of system that startedService and runningService share.
 type userService struct{}
 
-// partsWith returns the functions that add the parts of a run with a user's service. vhost returns
+// partAddersWith returns the functions that add the parts of a run with a user's service. vhost returns
 // the watcher of all queues in the virtual host, or nil to watch only the queues in the plan.
-func (userService) partsWith(r *run, vhost func() *service.Vhost) []func() error {
+func (userService) partAddersWith(r *run, vhost func() *service.Vhost) []func() error {
 	addService := func() error { return r.addService(vhost()) }
 	return []func() error{r.addMonitor, r.addFaults, r.addTraces, r.addJournal, r.addDiagnosis, addService, r.addLoad, r.addVersions}
 }
@@ -28,23 +28,25 @@ func (userService) unseenFor(*run) time.Duration { return service.StatisticsLag 
 
 func (userService) gaps(r *run) ledger.Gaps {
 	gaps := ledger.NoHandlers | ledger.NoInternals
-	if r.tap == nil || r.o.Unobserved || r.wireIncomplete() != "" {
+	if r.tap == nil || r.opts.Unobserved || r.wireIncomplete() != "" {
 		gaps |= ledger.NoDeliveries | ledger.NoAcks
 	}
-	if r.o.Profile.Service.Unchecked() {
+	if r.opts.Profile.Service.Unchecked() {
 		gaps |= ledger.NoEffects
 	}
 	return gaps
 }
 
-func (userService) polled() bool { return true }
+func (userService) pollsForResults() bool { return true }
 
 // connections returns 0, because the service is ready before the parts are created.
 func (userService) connections(*run) int { return 0 }
 
 // serve never sets r.workersExited, because consumers outside the run's control may still drain the
 // queues.
-func (userService) serve(hard context.Context, r *run) error { return r.workers.Run(hard) }
+func (userService) serve(hardStopCtx context.Context, r *run) error {
+	return r.workers.Run(hardStopCtx)
+}
 
 // readDatabase only waits until the database responds. The profile's queries are run afterwards, by
 // the Audit method of service.Watcher.
@@ -55,7 +57,7 @@ func (userService) readDatabase(ctx context.Context, r *run, truth *ledger.Truth
 }
 
 func (userService) history(r *run) *ledger.History {
-	if r.o.Unobserved {
+	if r.opts.Unobserved {
 		return nil
 	}
 	return r.watcher.Load().History(&r.Outcome)
@@ -64,13 +66,13 @@ func (userService) history(r *run) *ledger.History {
 // startedService is a user's service whose processes, namespace and database belong to the run.
 type startedService struct{ userService }
 
-func (startedService) openDatabase(ctx context.Context, r *servers) (database, error) {
-	name := schemaPrefix + r.o.RunID
-	r.databaseResource = cleanup.Resource{Database: name}
-	return r.openServiceDatabase(ctx, name)
+func (startedService) openDatabase(ctx context.Context, srv *servers) (database, error) {
+	name := schemaPrefix + srv.opts.RunID
+	srv.databaseResource = cleanup.Resource{Database: name}
+	return srv.openServiceDatabase(ctx, name)
 }
 
-func (startedService) makePlan(ctx context.Context, r *run) error { return r.planDefined(ctx) }
+func (startedService) makePlan(ctx context.Context, r *run) error { return r.planStartedService(ctx) }
 
 func (startedService) start(ctx context.Context, r *run) error {
 	c, err := r.serviceConfig()
@@ -88,19 +90,21 @@ func (startedService) start(ctx context.Context, r *run) error {
 	return err
 }
 
-func (s startedService) parts(r *run) []func() error { return s.partsWith(r, r.newVhost) }
+func (s startedService) partAdders(r *run) []func() error {
+	return s.partAddersWith(r, r.newVhostWatcher)
+}
 
 func (startedService) drainer(r *run) *drainer {
-	p := r.planDrainer()
-	if vhost := r.vhost(); vhost != nil {
-		p.ready = func(ctx context.Context) (int, error) { return r.pendingIn(ctx, vhost) }
-		p.parked = func(ctx context.Context) int { return r.parkedIn(ctx, vhost) }
+	d := r.newDrainer()
+	if vhost := r.vhostWatcher(); vhost != nil {
+		d.ready = func(ctx context.Context) (int, error) { return r.pendingIn(ctx, vhost) }
+		d.parked = func(ctx context.Context) int { return r.parkedIn(ctx, vhost) }
 	}
-	return p
+	return d
 }
 
 func (startedService) readQueues(ctx context.Context, r *run, truth *ledger.Truth) {
-	if vhost := r.vhost(); vhost != nil {
+	if vhost := r.vhostWatcher(); vhost != nil {
 		r.readVhost(ctx, vhost, truth)
 		return
 	}
@@ -113,8 +117,8 @@ func (startedService) warn(*run, *verdict.Findings) {}
 // so the run does not modify them.
 type runningService struct{ userService }
 
-func (runningService) openDatabase(ctx context.Context, r *servers) (database, error) {
-	return r.openDatabaseInUse(ctx)
+func (runningService) openDatabase(ctx context.Context, srv *servers) (database, error) {
+	return srv.openDatabaseInUse(ctx)
 }
 
 func (runningService) makePlan(ctx context.Context, r *run) (err error) {
@@ -127,20 +131,20 @@ func (runningService) start(ctx context.Context, r *run) error {
 	if err != nil {
 		return err
 	}
-	r.logf("service: already running, consuming %s", profile.Printable(r.o.Profile.Service.Queue))
+	r.logf("service: already running, consuming %s", profile.Printable(r.opts.Profile.Service.Queue))
 	r.service, err = r.startAndCheck(ctx, c)
 	return err
 }
 
-// parts has only the plan's queues watched, because the virtual host is shared.
-func (s runningService) parts(r *run) []func() error {
-	return s.partsWith(r, func() *service.Vhost { return nil })
+// partAdders has only the plan's queues watched, because the virtual host is shared.
+func (s runningService) partAdders(r *run) []func() error {
+	return s.partAddersWith(r, func() *service.Vhost { return nil })
 }
 
 func (runningService) drainer(r *run) *drainer {
-	p := r.planDrainer()
-	p.shared = true
-	return p
+	d := r.newDrainer()
+	d.shared = true
+	return d
 }
 
 func (runningService) readQueues(ctx context.Context, r *run, truth *ledger.Truth) {

@@ -18,13 +18,13 @@ import (
 // an event for every step.
 type builtInWorkers struct{}
 
-func (builtInWorkers) openDatabase(ctx context.Context, r *servers) (database, error) {
-	name := schemaPrefix + r.o.RunID
-	r.databaseResource = cleanup.Resource{Schema: name}
-	if w := &r.o.Profile.Workers; w.PoolSize > 0 && w.Processes == 0 {
-		return r.openTwoPools(ctx, name)
+func (builtInWorkers) openDatabase(ctx context.Context, srv *servers) (database, error) {
+	name := schemaPrefix + srv.opts.RunID
+	srv.databaseResource = cleanup.Resource{Schema: name}
+	if w := &srv.opts.Profile.Workers; w.PoolSize > 0 && w.Processes == 0 {
+		return srv.openTwoPools(ctx, name)
 	}
-	db, err := postgres.Open(ctx, r.databaseConfig(name, pooledConnections(r.o.Profile), "spillway"))
+	db, err := postgres.Open(ctx, srv.databaseConfig(name, pooledConnections(srv.opts.Profile), "spillway"))
 	if err != nil {
 		return nil, environmentErrorf("database: %w", err)
 	}
@@ -47,7 +47,7 @@ func (builtInWorkers) makePlan(_ context.Context, r *run) (err error) {
 // publishers do.
 func (builtInWorkers) start(context.Context, *run) error { return nil }
 
-func (builtInWorkers) parts(r *run) []func() error {
+func (builtInWorkers) partAdders(r *run) []func() error {
 	return []func() error{
 		r.addMonitor,
 		r.addInventory, // some inventory parts observe the workers
@@ -69,11 +69,11 @@ func (builtInWorkers) unseenFor(r *run) time.Duration {
 
 func (builtInWorkers) gaps(*run) ledger.Gaps { return 0 }
 
-func (builtInWorkers) polled() bool { return false }
+func (builtInWorkers) pollsForResults() bool { return false }
 
 func (builtInWorkers) connections(r *run) int {
 	n := r.workers.Connections()
-	if p := r.o.Profile; p.RelaysEvents() {
+	if p := r.opts.Profile; p.RelaysEvents() {
 		n += p.Inbox.Events.Relays
 	}
 	if r.plan.Subscriber != "" {
@@ -82,12 +82,12 @@ func (builtInWorkers) connections(r *run) int {
 	return n
 }
 
-func (builtInWorkers) serve(hard context.Context, r *run) error {
-	defer r.unattended.Store(true)
-	return r.workers.Run(hard)
+func (builtInWorkers) serve(hardStopCtx context.Context, r *run) error {
+	defer r.workersExited.Store(true)
+	return r.workers.Run(hardStopCtx)
 }
 
-func (builtInWorkers) drainer(r *run) *drainer { return r.planDrainer() }
+func (builtInWorkers) drainer(r *run) *drainer { return r.newDrainer() }
 
 func (builtInWorkers) readDatabase(ctx context.Context, r *run, truth *ledger.Truth) {
 	r.markQuiescent(ctx)

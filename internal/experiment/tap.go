@@ -17,12 +17,12 @@ import (
 // the broker, and points address at the proxy. It does nothing if the profile or the address rules
 // that out.
 func (r *run) startTap(address *url.URL) error {
-	wire, err := observesWire(r.o.Profile.Service.Observe, address.Scheme)
+	wire, err := observesWire(r.opts.Profile.Service.Observe, address.Scheme)
 	if !wire {
 		return err
 	}
-	id, _ := envelope.ParseIDPlace(r.o.Profile.Message.ID) // validated with the profile
-	r.tap, err = wiretap.Listen(wiretap.Config{Host: proxyHost, Upstream: address.Host, Run: r.o.RunID, ID: id})
+	id, _ := envelope.ParseIDPlace(r.opts.Profile.Message.ID) // validated with the profile
+	r.tap, err = wiretap.Listen(wiretap.Config{Host: proxyHost, Upstream: address.Host, Run: r.opts.RunID, ID: id})
 	if err != nil {
 		return environmentErrorf("service.observe: %w", err)
 	}
@@ -52,7 +52,7 @@ func (r *run) attachTap() {
 		}
 	}
 	r.tap.Attach(all)
-	if r.o.Profile.Service.Ready == profile.ReadyConsumers {
+	if r.opts.Profile.Service.Ready == profile.ReadyConsumers {
 		r.watcher.Load().CheckConnected()
 	}
 }
@@ -73,19 +73,19 @@ func (r *run) wireIncomplete() string {
 // the service is observed on the wire, it first waits until that start falls on a whole second of
 // the wall clock. The rows of the time series and the bins of a retry storm then match the seconds
 // in the service's own log.
-func (r *run) alignClock(ctx context.Context, lead time.Duration) time.Time {
-	start := time.Now().Add(-lead)
+func (r *run) alignClock(ctx context.Context, elapsed time.Duration) time.Time {
+	start := time.Now().Add(-elapsed)
 	if r.tap == nil {
 		return start
 	}
 	wait := time.Second - time.Duration(start.Nanosecond())
 	if !broker.Wait(ctx, wait) {
-		return time.Now().Add(-lead)
+		return time.Now().Add(-elapsed)
 	}
-	if aligned := start.Add(wait); time.Since(aligned) < lead+clockNotice { // if the wait overran, an aligned start would make the first messages late
+	if aligned := start.Add(wait); time.Since(aligned) < elapsed+clockNotice { // if the wait overran, an aligned start would make the first messages late
 		return aligned
 	}
-	return time.Now().Add(-lead)
+	return time.Now().Add(-elapsed)
 }
 
 // wireObservers fans events out to several observers, in order.

@@ -16,24 +16,24 @@ import (
 	"spillway/internal/measure/ledger"
 )
 
-// newVhost returns the watcher of all queues of a started service, or nil if the broker cannot list
+// newVhostWatcher returns the watcher of all queues of a started service, or nil if the broker cannot list
 // queues.
-func (r *run) newVhost() *service.Vhost {
-	namespace, lists := r.namespace.(service.VhostAdmin)
-	if !lists {
+func (r *run) newVhostWatcher() *service.Vhost {
+	namespace, ok := r.namespace.(service.VhostAdmin)
+	if !ok {
 		return nil
 	}
-	c := service.VhostConfig{Run: r.o.RunID, Admin: namespace, Work: r.plan.Work, Named: r.namedQueues(), Load: sync.OnceValue(r.loadRoutes), Unacked: r.exactUnacked}
+	c := service.VhostConfig{Run: r.opts.RunID, Admin: namespace, WorkQueue: r.plan.Work, NamedRoles: r.namedQueues(), LoadRoutes: sync.OnceValue(r.loadRoutes), Unacked: r.exactUnacked}
 	if r.plan.Extra != nil {
-		c.Own = r.plan.Extra.QueueNames()
+		c.Ignored = r.plan.Extra.QueueNames()
 	}
 	return service.NewVhost(c)
 }
 
-// vhost returns the watcher created by newVhostWatcher, or nil if the run has none.
-func (r *run) vhost() *service.Vhost {
+// vhostWatcher returns the watcher created by newVhostWatcher, or nil if the run has none.
+func (r *run) vhostWatcher() *service.Vhost {
 	for _, p := range r.parts {
-		if queues, is := p.(*service.Queues); is {
+		if queues, ok := p.(*service.Queues); ok {
 			return queues.Vhost()
 		}
 	}
@@ -43,8 +43,8 @@ func (r *run) vhost() *service.Vhost {
 // namedQueues returns the queue roles that the profile specifies. It omits roles that the plan
 // inferred, so that evidence from the run can override them.
 func (r *run) namedQueues() map[string]ledger.Place {
-	p := &r.o.Profile.Service
-	named := map[string]ledger.Place{r.plan.Work + service.DramatiqDelay: ledger.InTier} // Dramatiq's delay queue is a retry queue, although the service consumes it
+	p := &r.opts.Profile.Service
+	named := map[string]ledger.Place{r.plan.Work + service.DramatiqRetrySuffix: ledger.InTier} // Dramatiq's delay queue is a retry queue, although the service consumes it
 	for _, name := range p.Retry {
 		named[name] = ledger.InTier
 	}
@@ -84,14 +84,14 @@ func (r *run) readVhost(ctx context.Context, vhost *service.Vhost, truth *ledger
 		truth.Unaudited(fmt.Sprintf("read the queues: %v", err))
 		return
 	}
-	reading := &vhostAudit{run: r, truth: truth, queues: map[string]service.Queue{}, recorded: map[string]int{}, output: map[string]bool{}}
+	reading := &vhostAudit{run: r, truth: truth, queues: map[string]service.Queue{}, recorded: map[string]int{}, mayHoldEvents: map[string]bool{}}
 	var names []string
 	for _, q := range snapshot {
-		if q.Unreadable == "" && !q.Subscriber {
+		if q.Unreadable == "" && !q.OtherSubscriber {
 			names, reading.queues[q.Name] = append(names, q.Name), q.Queue
 		}
 	}
-	contents, err := r.namespace.Read(ctx, names, reading.missing)
+	contents, err := r.namespace.Read(ctx, names, reading.anyMissing)
 	if err != nil {
 		truth.Unaudited(fmt.Sprintf("read the queues: %v", err))
 		return
@@ -129,11 +129,11 @@ const maxListedQueues = 5
 // messages do not pass through (see service.Queue.OnPath), the id of a handled message is therefore
 // taken for such an event.
 type vhostAudit struct {
-	run      *run
-	truth    *ledger.Truth
-	queues   map[string]service.Queue
-	recorded map[string]int  // number of messages already recorded, by queue
-	output   map[string]bool // parking queues that may hold output events
+	run           *run
+	truth         *ledger.Truth
+	queues        map[string]service.Queue
+	recorded      map[string]int  // number of messages already recorded, by queue
+	mayHoldEvents map[string]bool // parking queues that may hold output events
 }
 
 func (a *vhostAudit) record(found map[string][]admin.Stored) {
@@ -143,7 +143,7 @@ func (a *vhostAudit) record(found map[string][]admin.Stored) {
 			a.classify(name, a.overlap(messages))
 		}
 		for _, m := range messages[a.recorded[name]:] {
-			if seq := m.Sequence(a.run.o.RunID); a.isMessage(&q, seq) {
+			if seq := m.Sequence(a.run.opts.RunID); a.isMessage(&q, seq) {
 				a.truth.StoredIn(name, seq, q.Role)
 			}
 		}
@@ -153,7 +153,7 @@ func (a *vhostAudit) record(found map[string][]admin.Stored) {
 
 func (a *vhostAudit) classify(queue string, o service.Overlap) {
 	content := o.Content()
-	a.output[queue] = content != service.Copies
+	a.mayHoldEvents[queue] = content != service.ParkedMessages
 	if content == service.Ambiguous && o.Unhandled > 0 {
 		a.truth.Inconclusive(fmt.Sprintf("queue %q has the ids of %d handled and %d unhandled messages, so the unhandled ones are either parked there or were lost after an output event; "+
 			"if it is a parking queue, name it in service.parking", queue, o.Handled, o.Unhandled))
@@ -163,13 +163,13 @@ func (a *vhostAudit) classify(queue string, o service.Overlap) {
 // isMessage reports whether an id found in q stands for a message to account for, rather than for
 // an output event.
 func (a *vhostAudit) isMessage(q *service.Queue, seq int64) bool {
-	return q.OnPath || seq != envelope.NoSeq && !a.output[q.Name] && !a.truth.Handled(seq)
+	return q.OnPath || seq != envelope.NoSeq && !a.mayHoldEvents[q.Name] && !a.truth.Handled(seq)
 }
 
 // overlap compares the ids in a queue with those of the handled messages. If the service does not
 // report what it handled, every message counts as handled.
 func (a *vhostAudit) overlap(messages []admin.Stored) service.Overlap {
-	c, unchecked := a.run.ledger.Counts(), a.run.o.Profile.Service.Unchecked()
+	c, unchecked := a.run.ledger.Counts(), a.run.opts.Profile.Service.Unchecked()
 	o := service.Overlap{AllHandled: a.truth.HandledCount(), Repeats: c.Republished + c.Redelivered}
 	if unchecked {
 		o.AllHandled = c.Confirmed - c.Repeated
@@ -177,7 +177,7 @@ func (a *vhostAudit) overlap(messages []admin.Stored) service.Overlap {
 	}
 	seen := map[int64]bool{envelope.NoSeq: true}
 	for _, m := range messages {
-		seq := m.Sequence(a.run.o.RunID)
+		seq := m.Sequence(a.run.opts.RunID)
 		switch {
 		case seen[seq]:
 		case unchecked || a.truth.Handled(seq):
@@ -190,8 +190,8 @@ func (a *vhostAudit) overlap(messages []admin.Stored) service.Overlap {
 	return o
 }
 
-// missing records the messages found so far, and reports whether any are still unaccounted for.
-func (a *vhostAudit) missing(found map[string][]admin.Stored) bool {
+// anyMissing records the messages found so far, and reports whether any are still unaccounted for.
+func (a *vhostAudit) anyMissing(found map[string][]admin.Stored) bool {
 	a.record(found)
 	return a.run.ledger.Account(a.truth).Absent > 0
 }

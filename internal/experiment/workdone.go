@@ -19,7 +19,7 @@ import (
 // findUnfinished fails a run in which all messages are accounted for, but valid ones were parked or
 // applied ones were never acked.
 func (r *run) findUnfinished(res *result.Result, f *verdict.Findings) {
-	p, m := r.o.Profile, &res.Messages
+	p, m := r.opts.Profile, &res.Messages
 	invalid := r.load.InvalidParked(m.Offered)
 	valid := validParked(p, m, invalid)
 	m.ParkedValid = &valid
@@ -69,10 +69,10 @@ func unprocessable(p *profile.Profile, m *result.Messages, invalid int64) int64 
 func expectsParking(p *profile.Profile) bool {
 	fail, remote := p.Workers.Fail, p.Effect.Service
 	failures := fail.Transient + fail.Permanent + fail.Dies + fail.Unknown + remote.Busy + remote.Down + remote.Unclear
-	bounded := slices.ContainsFunc(p.ParsedThresholds(), func(t profile.Threshold) bool {
+	hasParkedThreshold := slices.ContainsFunc(p.ParsedThresholds(), func(t profile.Threshold) bool {
 		return strings.HasPrefix(t.Path, "messages.parked") || strings.HasPrefix(t.Path, "rates.parked")
 	})
-	return len(p.Faults) > 0 || failures > 0 || p.Expect.Parked != nil || bounded
+	return len(p.Faults) > 0 || failures > 0 || p.Expect.Parked != nil || hasParkedThreshold
 }
 
 // parkingReasons lists the known reasons in parentheses, or returns "" if there are none.
@@ -110,10 +110,10 @@ func parkedRemedy(p *profile.Profile) string {
 // service had not reached yet, so m.Unacked may be too high. In that case the function uses
 // heldIdle, the number of messages that the proxy saw the idle service holding, unless every
 // applied message is back in the queue.
-func neverAcked(p *profile.Profile, m *result.Messages, drained bool, held int64) int64 {
+func neverAcked(p *profile.Profile, m *result.Messages, drained bool, heldIdle int64) int64 {
 	n := *m.Unacked
-	if duplicates := !drained || len(p.Faults) > 0 || p.Publish.Replay.Share > 0; duplicates && n < m.Applied {
-		n = held
+	if mayHaveDuplicates := !drained || len(p.Faults) > 0 || p.Publish.Replay.Share > 0; mayHaveDuplicates && n < m.Applied {
+		n = heldIdle
 	}
 	if p.Expect.Queued == nil || n <= *p.Expect.Queued {
 		return 0
@@ -153,7 +153,7 @@ func (r *run) awaitAcks(ctx context.Context) {
 	case r.tap == nil || r.wireIncomplete() != "":
 		broker.Wait(ctx, ackGrace)
 	default:
-		ctx, cancel := context.WithTimeout(ctx, max(ackGrace, r.o.Profile.Drain.Timeout))
+		ctx, cancel := context.WithTimeout(ctx, max(ackGrace, r.opts.Profile.Drain.Timeout))
 		defer cancel()
 		for ctx.Err() == nil && recorder.Busy(time.Now(), ackGrace) {
 			broker.Wait(ctx, ackPoll)

@@ -87,7 +87,7 @@ func TestFindUndone_unackedIsNullAfterIncompleteAudit(t *testing.T) {
 		Observers: func(...event.LoadObserver) event.LoadObserver { return event.NopLoad{} }}))(t)
 	defer messages.Close()
 	for _, unaudited := range [][]string{nil, {"the queues"}} {
-		r := &run{servers: servers{o: &Options{Profile: &p}, service: &service.Service{}, plan: &topology.Plan{}}, assembly: assembly{load: messages}}
+		r := &run{servers: servers{opts: &Options{Profile: &p}, service: &service.Service{}, plan: &topology.Plan{}}, assembly: assembly{load: messages}}
 		r.Account.Unaudited = unaudited
 		var res result.Result
 		r.findUnfinished(&res, &verdict.Findings{})

@@ -76,9 +76,9 @@ func (w Window) HadEffect() bool {
 
 // evidenceDelta returns the difference between two readings of the same counters.
 func evidenceDelta(before, after []Evidence) []Evidence {
-	moved := make([]Evidence, len(after))
+	delta := make([]Evidence, len(after))
 	for i := range after {
-		moved[i] = Evidence{Name: after[i].Name, Value: after[i].Value - before[i].Value, Informative: after[i].Informative}
+		delta[i] = Evidence{Name: after[i].Name, Value: after[i].Value - before[i].Value, Informative: after[i].Informative}
 	}
-	return moved
+	return delta
 }

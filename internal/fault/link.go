@@ -74,7 +74,7 @@ func (l *Link) proxyFor(address string) (*toxiproxy.Proxy, error) {
 	if err != nil {
 		return nil, err
 	}
-	return proxy, l.disrupt(proxy)
+	return proxy, l.applyDegradations(proxy)
 }
 
 // start starts a proxy to address that listens on a free port of host. The caller holds mu.
@@ -87,10 +87,10 @@ func (l *Link) start(name, host, address string) (*toxiproxy.Proxy, error) {
 	return proxy, nil
 }
 
-// disrupt applies the active degradations to a new proxy. The caller holds mu.
-func (l *Link) disrupt(proxy *toxiproxy.Proxy) error {
-	for name, w := range l.degradations {
-		if err := w.add(proxy, name); err != nil {
+// applyDegradations applies the active degradations to a new proxy. The caller holds mu.
+func (l *Link) applyDegradations(proxy *toxiproxy.Proxy) error {
+	for name, d := range l.degradations {
+		if err := d.add(proxy, name); err != nil {
 			return err
 		}
 	}
@@ -112,7 +112,7 @@ func (l *Link) Listen(host, address string) (port string, err error) {
 	}
 	l.external = append(l.external, meters...)
 	_, port, err = net.SplitHostPort(proxy.Listen)
-	return port, errors.Join(err, l.disrupt(proxy))
+	return port, errors.Join(err, l.applyDegradations(proxy))
 }
 
 // ExternalPackets returns the number of packets that passed the proxies created by Listen, and
@@ -128,14 +128,14 @@ func (l *Link) ExternalPackets() (packets int64, listening bool) {
 
 // Hold degrades the link until the returned function is called. Degradations with different names
 // add up.
-func (l *Link) Hold(ctx context.Context, name string, w Degradation) (func(context.Context) error, error) {
+func (l *Link) Hold(ctx context.Context, name string, d Degradation) (func(context.Context) error, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.degradations[name] = w
+	l.degradations[name] = d
 	for _, proxy := range l.proxies {
-		if err := w.add(proxy, name); err != nil {
+		if err := d.add(proxy, name); err != nil {
 			delete(l.degradations, name)
-			w.remove(context.WithoutCancel(ctx), l.proxies, name)
+			d.remove(context.WithoutCancel(ctx), l.proxies, name)
 			return nil, err
 		}
 	}
@@ -145,9 +145,9 @@ func (l *Link) Hold(ctx context.Context, name string, w Degradation) (func(conte
 func (l *Link) release(ctx context.Context, name string) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	w := l.degradations[name]
+	d := l.degradations[name]
 	delete(l.degradations, name)
-	w.remove(ctx, l.proxies, name)
+	d.remove(ctx, l.proxies, name)
 	return ctx.Err()
 }
 

@@ -4,7 +4,7 @@ import "time"
 
 // Postpone moves all faults and the end of the load by a delay. Call it before Run.
 func (t *Timeline) Postpone(delay time.Duration) {
-	t.end += delay
+	t.loadEnd += delay
 	for i := range t.entries {
 		t.entries[i].From += delay
 	}

@@ -28,11 +28,11 @@ type Repeated struct {
 	// Counters returns the counters that show the effect of the fault, other than the number of rounds.
 	Counters func() []Evidence
 
-	rounds  atomic.Int64 // rounds that found a target
-	cancel  context.CancelFunc
-	stopped func() bool   // reports whether the run was stopped
-	ended   chan struct{} // closed after the last round
-	err     error         // error of a failed round; read only after ended is closed
+	rounds     atomic.Int64 // rounds that found a target
+	cancel     context.CancelFunc
+	runStopped func() bool   // reports whether the run was stopped
+	ended      chan struct{} // closed after the last round
+	err        error         // error of a failed round; read only after ended is closed
 }
 
 // maxOverrun bounds how long overdue rounds may continue after the window. On a busy machine a round
@@ -50,8 +50,8 @@ func (r *Repeated) Inject(ctx context.Context) error {
 	if err := awaitHealthyBefore(ctx, r.Name, r.Ping); err != nil {
 		return err
 	}
-	run := ctx
-	r.stopped = func() bool { return run.Err() != nil }
+	runCtx := ctx
+	r.runStopped = func() bool { return runCtx.Err() != nil }
 	ctx, r.cancel = context.WithCancel(ctx)
 	r.ended = make(chan struct{})
 	go func() {
@@ -106,15 +106,15 @@ func (r *Repeated) Heal(ctx context.Context) error {
 
 // finish ends the rounds, after waiting up to maxOverrun for overdue ones.
 func (r *Repeated) finish(ctx context.Context) error {
-	late, cancel := context.WithTimeout(ctx, maxOverrun)
+	overrunCtx, cancel := context.WithTimeout(ctx, maxOverrun)
 	defer cancel()
 	select {
 	case <-r.ended:
-	case <-late.Done():
+	case <-overrunCtx.Done():
 	}
 	r.cancel()
 	<-r.ended
-	if n := r.rounds.Load(); r.err == nil && n < int64(r.Times) && !r.stopped() {
+	if n := r.rounds.Load(); r.err == nil && n < int64(r.Times) && !r.runStopped() {
 		return fmt.Errorf("%d of %d rounds: %w", n, r.Times, errFewRounds)
 	}
 	return r.err

@@ -26,10 +26,10 @@ const evidencePoll = 20 * time.Millisecond
 
 // Timeline injects and heals faults on a schedule.
 type Timeline struct {
-	base    *event.Clock
-	end     time.Duration
-	entries []Entry
-	changed func(kind string, active bool, at time.Duration)
+	clock    *event.Clock
+	loadEnd  time.Duration
+	entries  []Entry
+	onChange func(kind string, active bool, at time.Duration)
 
 	started atomic.Int64 // number of faults started
 
@@ -42,9 +42,9 @@ type Timeline struct {
 // that, since it would test nothing. onChange is called, possibly concurrently, when a fault starts
 // and when it is healed.
 func NewTimeline(
-	base *event.Clock, end time.Duration, entries []Entry, changed func(kind string, active bool, at time.Duration),
+	clock *event.Clock, loadEnd time.Duration, entries []Entry, onChange func(kind string, active bool, at time.Duration),
 ) *Timeline {
-	return &Timeline{base: base, end: end, entries: entries, changed: changed, windows: make([]*Window, len(entries))}
+	return &Timeline{clock: clock, loadEnd: loadEnd, entries: entries, onChange: onChange, windows: make([]*Window, len(entries))}
 }
 
 // Available returns an error if any of the faults is not supported.
@@ -61,22 +61,22 @@ func (t *Timeline) Available() error {
 // are healed if that is later. It is skipped if the load has ended by then. When ctx is done,
 // pending faults are skipped, and active ones are healed before Run returns.
 func (t *Timeline) Run(ctx context.Context) {
-	over := make([]chan struct{}, len(t.entries)) // each is closed when its entry is healed or skipped
-	for i := range over {
-		over[i] = make(chan struct{})
+	finished := make([]chan struct{}, len(t.entries)) // each is closed when its entry is healed or skipped
+	for i := range finished {
+		finished[i] = make(chan struct{})
 	}
-	var all sync.WaitGroup
+	var wg sync.WaitGroup
 	for i, e := range t.entries {
-		all.Go(func() {
-			if !broker.Wait(ctx, e.From-t.base.Now()) || !t.awaitEarlier(ctx, e, over) || !t.inTime(e) {
-				close(over[i])
+		wg.Go(func() {
+			if !broker.Wait(ctx, e.From-t.clock.Now()) || !t.awaitEarlier(ctx, e, finished) || !t.inTime(e) {
+				close(finished[i])
 				return
 			}
 			before := e.Fault.Evidence()
 			w := t.execute(ctx, e)
 			w.Evidence = evidenceDelta(before, e.Fault.Evidence())
 			started := t.started.Load()
-			close(over[i]) // the next fault may start
+			close(finished[i]) // the next fault may start
 			for t.mayStillHaveEffect(&w, started) && broker.Wait(ctx, evidencePoll) {
 				w.Evidence = evidenceDelta(before, e.Fault.Evidence())
 			}
@@ -85,19 +85,19 @@ func (t *Timeline) Run(ctx context.Context) {
 			t.windows[i] = &w
 		})
 	}
-	all.Wait()
+	wg.Wait()
 }
 
 // awaitEarlier waits for the faults of e's server that were scheduled to end before e starts.
 // Otherwise a slow recovery would leave e with an unhealthy server. It returns false if ctx is done
 // first.
-func (t *Timeline) awaitEarlier(ctx context.Context, e Entry, over []chan struct{}) bool {
+func (t *Timeline) awaitEarlier(ctx context.Context, e Entry, finished []chan struct{}) bool {
 	for i, earlier := range t.entries {
 		if !earlier.endsBefore(e) {
 			continue
 		}
 		select {
-		case <-over[i]:
+		case <-finished[i]:
 		case <-ctx.Done():
 			return false
 		}
@@ -107,7 +107,7 @@ func (t *Timeline) awaitEarlier(ctx context.Context, e Entry, over []chan struct
 
 // inTime reports whether the load is still running. If not, it records e as too late.
 func (t *Timeline) inTime(e Entry) bool {
-	if t.base.Now() < t.end {
+	if t.clock.Now() < t.loadEnd {
 		return true
 	}
 	t.mu.Lock()
@@ -138,9 +138,9 @@ func (t *Timeline) TooLate() []string {
 
 // execute injects a fault, waits, and heals it. The caller adds the evidence.
 func (t *Timeline) execute(ctx context.Context, e Entry) Window {
-	w := Window{Kind: e.Fault.Kind(), Start: t.base.Now()}
+	w := Window{Kind: e.Fault.Kind(), Start: t.clock.Now()}
 	t.started.Add(1)
-	t.changed(w.Kind, true, w.Start)
+	t.onChange(w.Kind, true, w.Start)
 	w.Err = e.Fault.Inject(ctx)
 	if w.Err == nil {
 		broker.Wait(ctx, e.For) // counted from the end of Inject, which can be slow
@@ -148,13 +148,13 @@ func (t *Timeline) execute(ctx context.Context, e Entry) Window {
 	if w.Truncated = ctx.Err() != nil; w.Truncated {
 		w.Err = nil // Inject was only cancelled
 	}
-	healing, cancel := context.WithTimeout(context.WithoutCancel(ctx), healTimeout)
+	healCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), healTimeout)
 	defer cancel()
-	if err := e.Fault.Heal(healing); err != nil {
+	if err := e.Fault.Heal(healCtx); err != nil {
 		w.Err = joinErrors(w.Err, fmt.Errorf("%w: %s: %w", ErrNotHealed, w.Kind, err))
 	}
-	w.End = t.base.Now()
-	t.changed(w.Kind, false, w.End)
+	w.End = t.clock.Now()
+	t.onChange(w.Kind, false, w.End)
 	return w
 }
 
@@ -162,7 +162,7 @@ func (t *Timeline) execute(ctx context.Context, e Entry) Window {
 // Evidence cannot be attributed once another fault has started; started is the number of faults
 // that had started when this one ended.
 func (t *Timeline) mayStillHaveEffect(w *Window, started int64) bool {
-	return len(w.Evidence) > 0 && !w.HadEffect() && t.started.Load() == started && t.base.Now() < w.End+lateEvidence
+	return len(w.Evidence) > 0 && !w.HadEffect() && t.started.Load() == started && t.clock.Now() < w.End+lateEvidence
 }
 
 // joinErrors joins two errors on one line. The first may be nil.

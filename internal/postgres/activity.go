@@ -43,23 +43,23 @@ const (
 select coalesce(state, ''), coalesce(wait_event_type, 'CPU'), coalesce(wait_event, '')
   from pg_stat_activity
  where datname = current_database() and pid <> pg_backend_pid() and state is distinct from 'idle' and `
-	// sqlHandlers selects the sessions with either of two application names. The server truncates
+	// sqlHandlerActivity selects the sessions with either of two application names. The server truncates
 	// application_name like an identifier, so the casts to name do the same to the parameters.
-	sqlHandlers = sqlActivity + `application_name in ($1::text::name::text, $2::text::name::text)`
-	// sqlOthers selects the sessions that are not spillway's. The test of usesysid leaves out
+	sqlHandlerActivity = sqlActivity + `application_name in ($1::text::name::text, $2::text::name::text)`
+	// sqlServiceActivity selects the sessions that are not spillway's. The test of usesysid leaves out
 	// autovacuum, which has no user.
-	sqlOthers = sqlActivity + `usesysid is not null and not starts_with(application_name, 'spillway')`
+	sqlServiceActivity = sqlActivity + `usesysid is not null and not starts_with(application_name, 'spillway')`
 )
 
 // NewHandlerSampler samples the sessions of the built-in handlers on the config's schema, in this
 // process and in others.
 func NewHandlerSampler(c Config) *Sampler {
 	params := [][]byte{[]byte(applicationName(c.Schema, "")), []byte(applicationName(c.Schema, "spillway-worker"))}
-	return &Sampler{cfg: c, query: sqlHandlers, params: params}
+	return &Sampler{cfg: c, query: sqlHandlerActivity, params: params}
 }
 
 // NewServiceSampler samples the sessions in the config's database that are not spillway's.
-func NewServiceSampler(c Config) *Sampler { return &Sampler{cfg: c, query: sqlOthers} }
+func NewServiceSampler(c Config) *Sampler { return &Sampler{cfg: c, query: sqlServiceActivity} }
 
 // Sample takes one sample. RoundTrip may be set despite an error. The transaction is rolled back,
 // so that it does not count among the run's commits.

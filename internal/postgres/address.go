@@ -79,36 +79,36 @@ func tlsSettings(uri string) url.Values {
 	return settings
 }
 
-// keyword matches one setting of a keyword/value string: host=h sslrootcert='a file'.
+// keywordSetting matches one setting of a keyword/value string: host=h sslrootcert='a file'.
 var (
-	keyword = regexp.MustCompile(`(?s)(\w+)\s*=\s*('(?:[^'\\]|\\.)*'|(?:[^\s\\]|\\.)*)`)
-	escaped = regexp.MustCompile(`(?s)\\(.)`)
+	keywordSetting = regexp.MustCompile(`(?s)(\w+)\s*=\s*('(?:[^'\\]|\\.)*'|(?:[^\s\\]|\\.)*)`)
+	escapedChar    = regexp.MustCompile(`(?s)\\(.)`)
 )
 
 // parameters returns the settings of an address in either form, URI or keyword/value string. The
 // driver must have accepted the address, since errors are not reported. The last value of a name
 // wins.
 func parameters(uri string) map[string]string {
-	all := map[string]string{}
+	params := map[string]string{}
 	if !isURL(uri) {
-		for _, found := range keyword.FindAllStringSubmatch(uri, -1) {
+		for _, found := range keywordSetting.FindAllStringSubmatch(uri, -1) {
 			value := found[2]
 			if strings.HasPrefix(value, "'") {
 				value = value[1 : len(value)-1]
 			}
-			all[found[1]] = escaped.ReplaceAllString(value, "$1")
+			params[found[1]] = escapedChar.ReplaceAllString(value, "$1")
 		}
-		return all
+		return params
 	}
 	u, err := url.Parse(uri)
 	if err != nil {
-		return all
+		return params
 	}
-	for name, values := range settingsOf(u) {
-		all[name] = values[len(values)-1]
+	for name, values := range queryParams(u) {
+		params[name] = values[len(values)-1]
 	}
-	if _, ok := all["sslmode"]; !ok && all["ssl"] == "true" { // JDBC's parameter, which libpq accepts in URIs
-		all["sslmode"] = "require"
+	if _, ok := params["sslmode"]; !ok && params["ssl"] == "true" { // JDBC's parameter, which libpq accepts in URIs
+		params["sslmode"] = "require"
 	}
-	return all
+	return params
 }

@@ -16,7 +16,7 @@ const (
 
 // Await opens a database that is known to exist, retrying after any error for up to awaitTimeout.
 // onFailure is called with the error of each failed attempt.
-func Await(ctx context.Context, cfg Config, failed func(why error)) (*DB, error) {
+func Await(ctx context.Context, cfg Config, onFailure func(why error)) (*DB, error) {
 	ctx, cancel := context.WithTimeout(ctx, awaitTimeout)
 	defer cancel()
 	for pause := awaitMinPause; ; pause = min(2*pause, awaitMaxPause) {
@@ -24,7 +24,7 @@ func Await(ctx context.Context, cfg Config, failed func(why error)) (*DB, error)
 		if err == nil {
 			return db, nil
 		}
-		failed(err)
+		onFailure(err)
 		if !wait(ctx, pause/2+rand.N(pause)) {
 			return nil, err
 		}

@@ -19,9 +19,9 @@ import (
 // a run killed in between would leave an unmarked database.
 const markerConnLimit = 1_000_003
 
-// sqlCreate returns the statement that creates a database. It copies template0, because a template
+// sqlCreateDatabase returns the statement that creates a database. It copies template0, because a template
 // cannot be copied while it has connections, and template0 never has any.
-func sqlCreate(name string) string {
+func sqlCreateDatabase(name string) string {
 	return fmt.Sprintf("create database %s template template0 connection limit %d", pgx.Identifier{name}.Sanitize(), markerConnLimit)
 }
 
@@ -42,9 +42,9 @@ func (db *DB) CreateDatabase(ctx context.Context, name string) error {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), createTimeout)
 	defer cancel()
-	_, err := db.pool.Exec(ctx, sqlCreate(name))
+	_, err := db.pool.Exec(ctx, sqlCreateDatabase(name))
 	if sqlState(err) == "42501" {
-		user, _ := login(db.uri)
+		user, _ := userAndDatabase(db.uri)
 		return fmt.Errorf("%w: %s, user %q may not create a database for the run: ALTER USER %s CREATEDB", ErrPermissionDenied, serverName(db.uri), user, pgx.Identifier{user}.Sanitize())
 	}
 	if sqlState(err) == "25006" {
@@ -71,7 +71,7 @@ func (db *DB) DropDatabase(ctx context.Context, name string) error {
 	if err != nil {
 		return fmt.Errorf("drop database %q: %w", name, err)
 	}
-	return db.dropRoles(ctx)
+	return db.dropOrphanedRoles(ctx)
 }
 
 const roleMarkPrefix = "spillway drops this role with database "
@@ -80,9 +80,9 @@ const roleMarkPrefix = "spillway drops this role with database "
 // such roles.
 func RoleMark(database string) string { return roleMarkPrefix + database }
 
-// dropRoles drops the roles whose RoleMark names a database that is gone. A role that another run's
+// dropOrphanedRoles drops the roles whose RoleMark names a database that is gone. A role that another run's
 // database still depends on is left until that database is dropped.
-func (db *DB) dropRoles(ctx context.Context) error {
+func (db *DB) dropOrphanedRoles(ctx context.Context) error {
 	roles, err := queryColumn[string](ctx, db.pool, `
 select r.rolname from pg_roles r, shobj_description(r.oid, 'pg_authid') as mark
  where starts_with(mark, $1) and not exists (select from pg_database d where mark = $1 || d.datname)`, roleMarkPrefix)
@@ -104,7 +104,7 @@ select r.rolname from pg_roles r, shobj_description(r.oid, 'pg_authid') as mark
 func (db *DB) awaitCreated(ctx context.Context, name string) error {
 	const query = `select exists (select from pg_stat_activity where state = 'active' and query = $1)`
 	for {
-		creating, err := queryValue[bool](ctx, db.pool, "check for CREATE DATABASE in progress", query, sqlCreate(name))
+		creating, err := queryValue[bool](ctx, db.pool, "check for CREATE DATABASE in progress", query, sqlCreateDatabase(name))
 		if err != nil || !creating {
 			return err
 		}
@@ -140,7 +140,7 @@ func InDatabase(uri, name string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("%w: it cannot be parsed", ErrBadURI) // the parser's error would quote the password
 	}
-	query := settingsOf(u)
+	query := queryParams(u)
 	query.Del("dbname")
 	query.Del("database")
 	u.Path, u.RawQuery = "/"+name, rawQuery(query)
@@ -162,10 +162,10 @@ func (db *DB) CheckPrimary(ctx context.Context) error {
 	return err
 }
 
-// sqlWriting returns the open transactions that have written in this database; those in other
+// sqlWritingTransactions returns the open transactions that have written in this database; those in other
 // databases do not matter. The ids come from pg_locks, which shows the transactions of all users,
 // unlike pg_stat_activity.
-const sqlWriting = `
+const sqlWritingTransactions = `
 select l.transactionid::text from pg_locks l join pg_stat_activity a using (pid)
  where l.locktype = 'transactionid' and l.mode = 'ExclusiveLock' and a.datname = current_database()
 union all select transaction::text from pg_prepared_xacts where database = current_database()`
@@ -180,7 +180,7 @@ union all select transaction::text from pg_prepared_xacts where database = curre
 
 func (db *DB) writingTransactions(ctx context.Context) ([]string, error) {
 	if !db.activityDenied.Load() {
-		if ids, err := queryColumn[string](ctx, db.pool, sqlWriting); !isPermissionDenied(err) {
+		if ids, err := queryColumn[string](ctx, db.pool, sqlWritingTransactions); !isPermissionDenied(err) {
 			return ids, err
 		}
 		db.activityDenied.Store(true)
@@ -195,12 +195,12 @@ const awaitPoll = 50 * time.Millisecond
 // database.
 func (db *DB) AwaitTransactions(ctx context.Context) error {
 	writing, err := db.writingTransactions(ctx)
-	for waited := writing; err == nil && len(waited) > 0; {
+	for remaining := writing; err == nil && len(remaining) > 0; {
 		if !wait(ctx, awaitPoll) {
 			return fmt.Errorf("a transaction is still open: %w", context.Cause(ctx))
 		}
 		if writing, err = db.writingTransactions(ctx); err == nil {
-			waited = slices.DeleteFunc(waited, func(id string) bool { return !slices.Contains(writing, id) })
+			remaining = slices.DeleteFunc(remaining, func(id string) bool { return !slices.Contains(writing, id) })
 		}
 	}
 	if err != nil {

@@ -50,10 +50,10 @@ func (db *DB) Doctor(ctx context.Context) []Check {
 		may = "may not"
 	}
 	stat := db.pool.Stat()
-	own := int(stat.TotalConns()) - 1 // included in inUse, but available to this pool
-	need, free := int(stat.MaxConns()), capacity-max(0, inUse-own)
+	poolConns := int(stat.TotalConns()) - 1 // included in inUse, but available to this pool
+	need, free := int(stat.MaxConns()), capacity-max(0, inUse-poolConns)
 	return []Check{
-		newCheck("version", major(version) >= MinVersion, "PostgreSQL "+version, fmt.Sprintf("use PostgreSQL %d or later", MinVersion)),
+		newCheck("version", majorVersion(version) >= MinVersion, "PostgreSQL "+version, fmt.Sprintf("use PostgreSQL %d or later", MinVersion)),
 		newCheck("primary", !standby, "the server "+mode, "give the address of the primary, or add target_session_attrs=read-write"),
 		newCheck("create schemas", mayCreate, fmt.Sprintf("user %q %s create schemas in database %q", user, may, database),
 			fmt.Sprintf("GRANT CREATE ON DATABASE %s TO %s", pgx.Identifier{database}.Sanitize(), pgx.Identifier{user}.Sanitize())),

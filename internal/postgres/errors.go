@@ -64,7 +64,7 @@ var (
 
 // openError builds the user-facing error for a failed connection: what, where, why, and what to do.
 func openError(uri string, err error) error {
-	user, database := login(uri)
+	user, database := userAndDatabase(uri)
 	cause := rootCause(err)
 	switch code := sqlState(err); {
 	case code == "28P01" || code == "28000":
@@ -85,10 +85,10 @@ func openError(uri string, err error) error {
 // responded reports whether a server responded: the error is not a DNS failure, a network error, a
 // timeout or EOF.
 func responded(err error) bool {
-	var name *net.DNSError
-	var network *net.OpError
+	var dnsErr *net.DNSError
+	var opErr *net.OpError
 	noResponse := errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
-	return !noResponse && !errors.As(err, &name) && !(errors.As(err, &network) && network.Op != "remote error") // "remote error" is a TLS alert, which is a response
+	return !noResponse && !errors.As(err, &dnsErr) && !(errors.As(err, &opErr) && opErr.Op != "remote error") // "remote error" is a TLS alert, which is a response
 }
 
 // envHint returns a suffix for an error message that lists the PG* connection variables that are
@@ -143,9 +143,9 @@ func rootCause(err error) error {
 }
 
 func unwrapLast(err error) error {
-	if many, ok := err.(interface{ Unwrap() []error }); ok {
-		if all := many.Unwrap(); len(all) > 0 {
-			return all[len(all)-1]
+	if joined, ok := err.(interface{ Unwrap() []error }); ok {
+		if errs := joined.Unwrap(); len(errs) > 0 {
+			return errs[len(errs)-1]
 		}
 		return nil
 	}

@@ -12,14 +12,14 @@ import (
 // HoldConnections simulates an exhausted pool: it acquires all of the pool's connections except
 // keepFree of them (at least 1), waiting for busy ones until ctx is done. It returns a function
 // that releases them. On error, all are released.
-func (db *DB) HoldConnections(ctx context.Context, leave int) (release func(), err error) {
+func (db *DB) HoldConnections(ctx context.Context, keepFree int) (release func(), err error) {
 	var taken []*pgxpool.Conn
 	release = func() {
 		for _, conn := range taken {
 			conn.Release()
 		}
 	}
-	for range int(db.pool.Config().MaxConns) - max(1, leave) {
+	for range int(db.pool.Config().MaxConns) - max(1, keepFree) {
 		conn, err := Acquire(ctx, db.pool)
 		if err != nil {
 			release()
@@ -108,17 +108,17 @@ func (db *DB) LockRow(ctx context.Context, sku string) (*RowLock, error) {
 	return &RowLock{conn}, nil
 }
 
-// sqlWaiting counts the schema's sessions, of any process, by the prefix of their application_name.
+// sqlLockWaiters counts the schema's sessions, of any process, by the prefix of their application_name.
 // It counts waits for any lock, since later waiters queue behind the first waiter and not behind
 // the holder.
-const sqlWaiting = `
+const sqlLockWaiters = `
 select count(*) from pg_stat_activity where wait_event_type = 'Lock'
    and starts_with(application_name, split_part(current_setting('application_name'), ' ', 1) || ' ')`
 
 // Release counts the run's sessions that are waiting for a lock, and ends the transaction even if
 // that fails. It queries on its own connection, since the pool's may all be blocked.
 func (l *RowLock) Release(ctx context.Context) (waiting int64, err error) {
-	if err = l.conn.QueryRow(ctx, sqlWaiting).Scan(&waiting); err != nil {
+	if err = l.conn.QueryRow(ctx, sqlLockWaiters).Scan(&waiting); err != nil {
 		err = fmt.Errorf("count lock waiters: %w", err)
 	}
 	return waiting, errors.Join(err, l.conn.Close(ctx))

@@ -71,7 +71,7 @@ type DB struct {
 	uri    string // includes the password; show it only through Redact
 	schema string
 
-	filled         atomic.Pointer[PoolStats] // the pool's wait counters at the end of OpenAll, which PoolStats subtracts
+	waitsAtOpenAll atomic.Pointer[PoolStats] // the pool's wait counters at the end of OpenAll, which PoolStats subtracts
 	activityDenied atomic.Bool               // the role may not read pg_stat_activity
 }
 
@@ -81,7 +81,7 @@ type DB struct {
 // ErrHandshake, ErrLoginRefused, ErrPermissionDenied, ErrNoDatabase, ErrFull, ErrTooOld or
 // ErrSharedSession, and can be shown to a user.
 func Open(ctx context.Context, c Config) (*DB, error) {
-	pc, err := c.pool()
+	pc, err := c.poolConfig()
 	if err != nil {
 		return nil, err
 	}
@@ -90,7 +90,7 @@ func Open(ctx context.Context, c Config) (*DB, error) {
 		return nil, fmt.Errorf("open the pool on %s: %w", Redact(c.URI), err)
 	}
 	db := &DB{pool: pool, uri: c.URI, schema: c.Schema}
-	db.filled.Store(&PoolStats{})
+	db.waitsAtOpenAll.Store(&PoolStats{})
 	if err := db.checkServer(ctx, pc.ConnConfig.ConnectTimeout); err != nil {
 		pool.Close()
 		return nil, err
@@ -101,7 +101,7 @@ func Open(ctx context.Context, c Config) (*DB, error) {
 // Connect opens one connection outside any pool, for statements that change their session. The
 // caller closes it.
 func Connect(ctx context.Context, c Config) (*pgconn.PgConn, error) {
-	pc, err := c.pool()
+	pc, err := c.poolConfig()
 	if err != nil {
 		return nil, err
 	}
@@ -112,8 +112,8 @@ func Connect(ctx context.Context, c Config) (*pgconn.PgConn, error) {
 	return conn, nil
 }
 
-// pool converts the config to pgxpool's.
-func (c *Config) pool() (*pgxpool.Config, error) {
+// poolConfig converts the config to pgxpool's.
+func (c *Config) poolConfig() (*pgxpool.Config, error) {
 	if len(c.Schema) > MaxSchemaBytes {
 		return nil, fmt.Errorf("%w: %q has %d bytes, and the limit is %d", ErrBadSchema, c.Schema, len(c.Schema), MaxSchemaBytes)
 	}
@@ -130,7 +130,7 @@ func (c *Config) pool() (*pgxpool.Config, error) {
 	if c.Dial != nil {
 		pc.ConnConfig.DialFunc = c.Dial
 	}
-	pc.ConnConfig.DialFunc = rawio.Through(pc.ConnConfig.DialFunc)
+	pc.ConnConfig.DialFunc = rawio.WrapDial(pc.ConnConfig.DialFunc)
 	params := pc.ConnConfig.RuntimeParams
 	params["application_name"] = applicationName(c.Schema, c.ApplicationName)
 	searchPath := c.SearchPath
@@ -183,7 +183,7 @@ func (db *DB) checkServer(ctx context.Context, timeout time.Duration) error {
 	}
 	defer conn.Release()
 	version := conn.Conn().PgConn().ParameterStatus("server_version")
-	if major(version) < MinVersion {
+	if majorVersion(version) < MinVersion {
 		return fmt.Errorf("%w: %s runs version %q; use %d or later", ErrTooOld, serverName(db.uri), version, MinVersion)
 	}
 	if db.schema == "" {
@@ -196,11 +196,11 @@ func (db *DB) checkServer(ctx context.Context, timeout time.Duration) error {
 // second connection must not appear on it. Behind a transaction-mode pooler, sessions are shared,
 // and tables would be created in the wrong schema.
 func (db *DB) checkSession(ctx context.Context, conn *pgx.Conn) error {
-	process, err := queryText(ctx, conn.PgConn(), "select pg_backend_pid()")
+	backendPID, err := queryText(ctx, conn.PgConn(), "select pg_backend_pid()")
 	if err != nil {
 		return openError(db.uri, err)
 	}
-	if process == strconv.FormatUint(uint64(conn.PgConn().PID()), 10) { // no pooler in between
+	if backendPID == strconv.FormatUint(uint64(conn.PgConn().PID()), 10) { // no pooler in between
 		return nil
 	}
 	other, err := pgx.ConnectConfig(ctx, db.pool.Config().ConnConfig)
@@ -222,16 +222,16 @@ func (db *DB) checkSession(ctx context.Context, conn *pgx.Conn) error {
 	}
 }
 
-// major returns the leading number of a version such as "18.6 (Debian 18.6-3)" or "19beta1"; 0 when
+// majorVersion returns the leading number of a version such as "18.6 (Debian 18.6-3)" or "19beta1"; 0 when
 // there is none.
-func major(version string) int {
+func majorVersion(version string) int {
 	n := 0
 	_, _ = fmt.Sscan(version, &n) // the text after the number is ignored
 	return n
 }
 
-// sqlFree counts the server's free connections. Background processes count as in use.
-const sqlFree = `
+// sqlFreeConnections counts the server's free connections. Background processes count as in use.
+const sqlFreeConnections = `
 select current_setting('max_connections')::int - current_setting('superuser_reserved_connections')::int - count(*) from pg_stat_activity`
 
 // freeConnsDivisor limits OpenAll to a fraction of the server's free connections: the run's other
@@ -244,16 +244,16 @@ const freeConnsDivisor = 8
 // any error is reported then.
 func (db *DB) OpenAll(ctx context.Context) {
 	free := 0
-	if err := db.pool.QueryRow(ctx, sqlFree).Scan(&free); err != nil {
+	if err := db.pool.QueryRow(ctx, sqlFreeConnections).Scan(&free); err != nil {
 		return
 	}
-	db.open(ctx, min(int(db.pool.Stat().MaxConns()), max(0, free/freeConnsDivisor)))
+	db.openConns(ctx, min(int(db.pool.Stat().MaxConns()), max(0, free/freeConnsDivisor)))
 	s := db.pool.Stat()
-	db.filled.Store(&PoolStats{Wait: s.EmptyAcquireWaitTime(), Waits: s.EmptyAcquireCount()})
+	db.waitsAtOpenAll.Store(&PoolStats{Wait: s.EmptyAcquireWaitTime(), Waits: s.EmptyAcquireCount()})
 }
 
-// open opens n connections, which stay in the pool.
-func (db *DB) open(ctx context.Context, n int) {
+// openConns opens n connections, which stay in the pool.
+func (db *DB) openConns(ctx context.Context, n int) {
 	opened := make(chan *pgxpool.Conn, n)
 	var opening sync.WaitGroup
 	for range n {

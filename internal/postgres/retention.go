@@ -70,8 +70,8 @@ func partitionBounds(now time.Time, width time.Duration) []time.Time {
 // TABLE ... PARTITION OF would block claims.
 func addPartition(ctx context.Context, tx pgx.Tx, from time.Time, width time.Duration) error {
 	name := pgx.Identifier{partitionPrefix + strconv.FormatInt(from.UnixMilli(), 10)}.Sanitize()
-	var ok bool
-	if err := tx.QueryRow(ctx, `select to_regclass($1) is not null`, name).Scan(&ok); err != nil || ok {
+	var exists bool
+	if err := tx.QueryRow(ctx, `select to_regclass($1) is not null`, name).Scan(&exists); err != nil || exists {
 		return err
 	}
 	_, err := tx.Exec(ctx, fmt.Sprintf(`create table %s (like inbox including all); alter table inbox attach partition %[1]s for values from ('%s') to ('%s')`,
@@ -92,12 +92,12 @@ func firstID(t time.Time) string {
 
 // Purge deletes the claims (inbox rows) of messages that were due before cutoff. It calls onDelete
 // with the sequence numbers of each deleted batch, and returns the number deleted, even on error.
-func (db *DB) Purge(ctx context.Context, t time.Time, onDelete func(seqs []int64)) (n int64, err error) {
+func (db *DB) Purge(ctx context.Context, cutoff time.Time, onDelete func(seqs []int64)) (n int64, err error) {
 	const query = `
 delete from inbox where message_id in (select message_id from inbox where message_id < $1 order by message_id limit $2)
 returning seq`
 	for {
-		seqs, err := queryColumn[int64](ctx, db.pool, query, firstID(t), purgeRows)
+		seqs, err := queryColumn[int64](ctx, db.pool, query, firstID(cutoff), purgeRows)
 		if err != nil {
 			return n, fmt.Errorf("purge the inbox: %w", err)
 		}
@@ -113,11 +113,11 @@ returning seq`
 // and deletes the claims made before cutoff from the default partition. width is the time range of
 // one partition. It calls onDelete with the sequence numbers of each deleted batch, and returns the
 // number deleted, even on error. After ErrInUse, the next call does the rest.
-func (db *DB) RollPartitions(ctx context.Context, now, t time.Time, width time.Duration, onDelete func(seqs []int64)) (n int64, err error) {
+func (db *DB) RollPartitions(ctx context.Context, now, cutoff time.Time, width time.Duration, onDelete func(seqs []int64)) (n int64, err error) {
 	if err := db.addPartitions(ctx, now, width); err != nil {
 		return 0, err
 	}
-	names, err := db.partitionsBefore(ctx, t.Add(-width))
+	names, err := db.partitionsBefore(ctx, cutoff.Add(-width))
 	if err != nil {
 		return 0, err
 	}
@@ -129,7 +129,7 @@ func (db *DB) RollPartitions(ctx context.Context, now, t time.Time, width time.D
 		onDelete(seqs)
 		n += int64(len(seqs))
 	}
-	late, err := db.purgeDefault(ctx, t)
+	late, err := db.purgeDefault(ctx, cutoff)
 	if err != nil {
 		return n, err
 	}
@@ -172,11 +172,11 @@ func (db *DB) withLockTimeout(ctx context.Context, work func(pgx.Tx) error) erro
 // partitionsBefore returns the partitions whose lower bound is at or before t, oldest first.
 func (db *DB) partitionsBefore(ctx context.Context, t time.Time) (names []string, err error) {
 	const query = `select c.relname from pg_inherits i join pg_class c on c.oid = i.inhrelid where i.inhparent = 'inbox'::regclass order by 1`
-	all, err := queryColumn[string](ctx, db.pool, query)
+	partitions, err := queryColumn[string](ctx, db.pool, query)
 	if err != nil {
 		return nil, fmt.Errorf("list the inbox's partitions: %w", err)
 	}
-	for _, name := range all {
+	for _, name := range partitions {
 		from, err := strconv.ParseInt(strings.TrimPrefix(name, partitionPrefix), 10, 64)
 		if err == nil && from <= t.UnixMilli() { // the default partition has no number
 			names = append(names, name)

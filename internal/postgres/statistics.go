@@ -23,14 +23,14 @@ type Statistics struct {
 // returned unchanged. A counter that was reset, as Commits is by a crash, counts from zero.
 func (s Statistics) Since(earlier Statistics) Statistics {
 	return Statistics{
-		WALBytes:   since(s.WALBytes, earlier.WALBytes),
-		Commits:    since(s.Commits, earlier.Commits),
+		WALBytes:   counterIncrease(s.WALBytes, earlier.WALBytes),
+		Commits:    counterIncrease(s.Commits, earlier.Commits),
 		DeadTuples: s.DeadTuples,
 		LockWaits:  s.LockWaits,
 	}
 }
 
-func since(now, earlier int64) int64 {
+func counterIncrease(now, earlier int64) int64 {
 	if now < earlier {
 		return now
 	}
@@ -82,10 +82,10 @@ func (s PoolStats) Plus(o PoolStats) PoolStats {
 
 // PoolStats returns the state of the pool. It does not touch the server.
 func (db *DB) PoolStats() PoolStats {
-	s, filled := db.pool.Stat(), db.filled.Load()
+	s, baseline := db.pool.Stat(), db.waitsAtOpenAll.Load()
 	return PoolStats{
-		Wait:     s.EmptyAcquireWaitTime() - filled.Wait,
-		Waits:    s.EmptyAcquireCount() - filled.Waits,
+		Wait:     s.EmptyAcquireWaitTime() - baseline.Wait,
+		Waits:    s.EmptyAcquireCount() - baseline.Waits,
 		Acquired: int(s.AcquiredConns()),
 		Idle:     int(s.IdleConns()),
 		Max:      int(s.MaxConns()),

@@ -61,10 +61,10 @@ func (db *DB) Commits(ctx context.Context) (n int64, err error) {
 // Claims streams the sequence number of every message in the inbox, unordered and in constant
 // memory. An error from the callback stops the stream and is returned.
 func (db *DB) Claims(ctx context.Context, each func(seq int64) error) error {
-	return db.sequences(ctx, "claims", `select seq from inbox`, each)
+	return db.streamSeqs(ctx, "claims", `select seq from inbox`, each)
 }
 
-func (db *DB) sequences(ctx context.Context, what, query string, each func(seq int64) error) error {
+func (db *DB) streamSeqs(ctx context.Context, what, query string, each func(seq int64) error) error {
 	var seq int64
 	return db.stream(ctx, what, query, []any{&seq}, func() error { return each(seq) })
 }
@@ -178,12 +178,12 @@ const (
 // Orders streams the sequence number of every row of the orders table, unordered and in constant
 // memory. An error from the callback stops the stream and is returned.
 func (db *DB) Orders(ctx context.Context, each func(seq int64) error) error {
-	return db.sequences(ctx, "orders", `select seq from orders`, each)
+	return db.streamSeqs(ctx, "orders", `select seq from orders`, each)
 }
 
 // Unsent is like Orders, but for the events in the orders' outbox that are not marked as sent.
 func (db *DB) Unsent(ctx context.Context, each func(seq int64) error) error {
-	return db.sequences(ctx, "outbox", `select seq from outbox where sent_at is null`, each)
+	return db.streamSeqs(ctx, "outbox", `select seq from outbox where sent_at is null`, each)
 }
 
 // sqlSkipped is the query of Skipped. %[1]s is the table, and $1 the grace period in microseconds.

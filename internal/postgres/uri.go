@@ -14,11 +14,11 @@ import (
 	"spillway/internal/input/address"
 )
 
-// masked replaces a secret, as in net/url.
-const masked = "xxxxx"
+// maskedSecret replaces a secret, as in net/url.
+const maskedSecret = "xxxxx"
 
-// unreadable replaces an address that cannot be parsed, since a secret may be anywhere in it.
-const unreadable = "(an unreadable PostgreSQL address)"
+// unreadableAddress replaces an address that cannot be parsed, since a secret may be anywhere in it.
+const unreadableAddress = "(an unreadable PostgreSQL address)"
 
 // secretParams are the parameters of a URI that hold secrets.
 var secretParams = [...]string{"password", "sslpassword"}
@@ -31,12 +31,12 @@ func Redact(uri string) string {
 	}
 	u, err := url.Parse(uri)
 	if err != nil || address.NeedsEscaping(uri) {
-		return unreadable
+		return unreadableAddress
 	}
-	query := settingsOf(u)
+	query := queryParams(u)
 	for _, name := range secretParams {
 		if query.Has(name) {
-			query.Set(name, masked)
+			query.Set(name, maskedSecret)
 			u.RawQuery = rawQuery(query)
 		}
 	}
@@ -46,14 +46,14 @@ func Redact(uri string) string {
 func redactKeywords(dsn string) string {
 	c, err := pgconn.ParseConfig(dsn)
 	if err != nil {
-		return unreadable
+		return unreadableAddress
 	}
 	return "host=" + c.Host + " port=" + strconv.Itoa(int(c.Port)) + " user=" + c.User + " dbname=" + c.Database
 }
 
-// settingsOf returns the query parameters of a URI as libpq and pgx read them: + is literal, not a
+// queryParams returns the query parameters of a URI as libpq and pgx read them: + is literal, not a
 // space.
-func settingsOf(u *url.URL) url.Values {
+func queryParams(u *url.URL) url.Values {
 	settings, _ := url.ParseQuery(strings.ReplaceAll(u.RawQuery, "+", "%2B"))
 	return settings
 }
@@ -67,12 +67,12 @@ func rawQuery(settings url.Values) string {
 // reveal a password. These include the schemes of frameworks, such as jdbc:postgresql:// and
 // postgresql+asyncpg://.
 func checkForm(uri string) error {
-	before, _, scheme := strings.Cut(uri, "://")
+	before, _, hasScheme := strings.Cut(uri, "://")
 	_, err := url.Parse(uri)
 	switch {
 	case isURL(uri) && (err != nil || address.NeedsEscaping(uri)): // not wrapped: the parser's error would quote the password
 		return fmt.Errorf("%w: it cannot be parsed; check its port, and %s", ErrBadURI, address.Hint)
-	case !isURL(uri) && scheme && !strings.Contains(before, "="):
+	case !isURL(uri) && hasScheme && !strings.Contains(before, "="):
 		return fmt.Errorf("%w: want postgres://user@host:port/database, or host=... dbname=...; other forms are not supported", ErrBadURI)
 	default:
 		return nil
@@ -118,7 +118,7 @@ func isSocket(host string) bool { return strings.HasPrefix(host, "/") || strings
 func serverName(uri string) string {
 	c, err := pgconn.ParseConfig(uri)
 	if err != nil {
-		return "PostgreSQL at " + unreadable
+		return "PostgreSQL at " + unreadableAddress
 	}
 	if isSocket(c.Host) {
 		return "PostgreSQL at socket " + c.Host
@@ -126,8 +126,8 @@ func serverName(uri string) string {
 	return "PostgreSQL at " + net.JoinHostPort(c.Host, strconv.Itoa(int(c.Port)))
 }
 
-// login returns the user and the database that the address names.
-func login(uri string) (user, database string) {
+// userAndDatabase returns the user and the database that the address names.
+func userAndDatabase(uri string) (user, database string) {
 	c, err := pgconn.ParseConfig(uri)
 	if err != nil {
 		return "", ""

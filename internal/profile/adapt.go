@@ -19,38 +19,38 @@ func ParseAdapted(source Source, sets []Set, checks ...Check) (*Profile, error) 
 			step(a)
 		}
 	}
-	return Parse(source, slices.Concat(sets, a.sets), checks...)
+	return Parse(source, slices.Concat(sets, a.addedSets), checks...)
 }
 
 // adaptations lists the steps for each broker. Each step sees the changes of the earlier ones.
 var adaptations = map[string][]func(*adapter){
 	BrokerJetStream: {replaceCloseWithKill, shortenLease},
-	BrokerKafka:     {spaceKills, outlastAutoCommit, fitKafkaEvidence},
-	BrokerSQS:       {replaceCloseWithKill, shortenLease, fitHandlerTimeout, wholeSecondDelays, wholeSecondSweeps},
+	BrokerKafka:     {spreadKills, outlastAutoCommit, relaxKafkaThresholds},
+	BrokerSQS:       {replaceCloseWithKill, shortenLease, fitHandlerTimeout, roundRetryDelays, roundSweptTiers},
 }
 
 // adapter holds a profile while it is adapted. The profile is decoded, but not yet validated.
 type adapter struct {
 	*Profile
 
-	source   Source
-	userSets []Set // overrides from the command line
-	sets     []Set // overrides added by the steps so far
+	source    Source
+	userSets  []Set // overrides from the command line
+	addedSets []Set // overrides added by the steps so far
 }
 
 // decode rebuilds the profile from the source and all overrides, and reports whether it succeeded.
 func (a *adapter) decode() bool {
-	root, problems := read(a.source)
+	root, problems := parseSource(a.source)
 	if len(problems) > 0 {
 		return false
 	}
 	d := newDecoder(root)
-	for _, s := range slices.Concat(a.userSets, a.sets) {
+	for _, s := range slices.Concat(a.userSets, a.addedSets) {
 		d.apply(root, s)
 	}
 	a.Profile = new(Profile)
 	d.value(root, reflect.ValueOf(a.Profile).Elem(), "")
-	d.clampDefaults(a.Profile)
+	d.adjustDefaults(a.Profile)
 	return len(d.problems) == 0
 }
 
@@ -64,7 +64,7 @@ func (a *adapter) setByUser(path string) bool {
 
 // change applies all of sets and records the reason. If the user has overridden one of their keys,
 // it applies none and returns false.
-func (a *adapter) change(why string, sets ...Set) bool {
+func (a *adapter) change(reason string, sets ...Set) bool {
 	if len(sets) == 0 || slices.ContainsFunc(sets, func(s Set) bool { return a.setByUser(s.Path) }) {
 		return false
 	}
@@ -72,9 +72,9 @@ func (a *adapter) change(why string, sets ...Set) bool {
 	for i, s := range sets {
 		texts[i] = s.Path + "=" + s.Value
 		s.Origin = "adapted to " + a.Broker + ": " + texts[i]
-		a.sets = append(a.sets, s)
+		a.addedSets = append(a.addedSets, s)
 	}
-	a.sets = append(a.sets, setTo(fmt.Sprintf("adapted.%d", len(a.Adapted)), strings.Join(texts, ", ")+": "+why))
+	a.addedSets = append(a.addedSets, setTo(fmt.Sprintf("adapted.%d", len(a.Adapted)), strings.Join(texts, ", ")+": "+reason))
 	a.decode() // Parse reports any problem
 	return true
 }
@@ -96,8 +96,8 @@ func setTo(path string, value any) Set {
 	}
 }
 
-// title returns the broker's display name.
-func (a *adapter) title() string { return otherBrokers[a.Broker].title }
+// brokerTitle returns the broker's display name.
+func (a *adapter) brokerTitle() string { return otherBrokers[a.Broker].title }
 
 // hasFault reports whether the profile has a fault of one of the kinds.
 func (a *adapter) hasFault(kinds ...string) bool {
@@ -117,7 +117,7 @@ func replaceCloseWithKill(a *adapter) {
 		if a.Workers.Processes == 0 {
 			sets = append(sets, setTo("workers.processes", 2))
 		}
-		a.change(a.title()+" does not support "+FaultCloseConnections, sets...)
+		a.change(a.brokerTitle()+" does not support "+FaultCloseConnections, sets...)
 	}
 }
 
@@ -130,6 +130,6 @@ func shortenLease(a *adapter) {
 	lease := LeaseOf(shortHeartbeat)
 	timeoutFits := a.Workers.HandlerTimeout <= lease || !a.setByUser("workers.handler_timeout")
 	if a.hasFault(FaultWorkersKill) && a.Workers.Heartbeat > shortHeartbeat && timeoutFits {
-		a.change(fmt.Sprintf("%s redelivers a dead worker's messages after three heartbeats", a.title()), setTo("workers.heartbeat", shortHeartbeat))
+		a.change(fmt.Sprintf("%s redelivers a dead worker's messages after three heartbeats", a.brokerTitle()), setTo("workers.heartbeat", shortHeartbeat))
 	}
 }

@@ -10,9 +10,9 @@ import (
 // its group and fetch its offsets before it receives a record.
 const rejoinTime = time.Second
 
-// spaceKills lengthens a fault that kills workers repeatedly until it has rejoinTime per kill, and
+// spreadKills lengthens a fault that kills workers repeatedly until it has rejoinTime per kill, and
 // lengthens the load by the same amount.
-func spaceKills(a *adapter) {
+func spreadKills(a *adapter) {
 	for i, f := range a.Faults {
 		window := time.Duration(f.Times) * rejoinTime
 		if f.Kind != FaultWorkersKill || f.Times == 1 || f.For >= window {
@@ -39,9 +39,9 @@ func outlastAutoCommit(a *adapter) {
 	}
 }
 
-// fitKafkaEvidence replaces the thresholds that prove a fault's effect only with RabbitMQ's
+// relaxKafkaThresholds replaces the thresholds that prove a fault's effect only with RabbitMQ's
 // consumers. On Kafka, one reconnect is proof enough.
-func fitKafkaEvidence(a *adapter) {
+func relaxKafkaThresholds(a *adapter) {
 	const reconnected = "signals.reconnects>=1"
 	if i := slices.Index(a.Thresholds, "signals.reconnects>=3"); i >= 0 && a.hasFault(FaultBrokerKill, FaultBrokerRestart) {
 		a.change("Kafka's consumers may stay in their group during a restart, so only the publisher is certain to reconnect", setTo(fmt.Sprintf("thresholds.%d", i), reconnected))

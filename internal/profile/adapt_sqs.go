@@ -16,18 +16,18 @@ func fitHandlerTimeout(a *adapter) {
 	}
 }
 
-const wholeSeconds = "Amazon SQS delays a retry by whole seconds"
+const wholeSecondsReason = "Amazon SQS delays a retry by whole seconds"
 
-// wholeSecondDelays rounds retry delays up to whole seconds, which SQS requires. Retries then take
+// roundRetryDelays rounds retry delays up to whole seconds, which SQS requires. Retries then take
 // longer, so it also extends the outages that must outlast them.
-func wholeSecondDelays(a *adapter) {
+func roundRetryDelays(a *adapter) {
 	budget := a.retryBudget()
 	fractional := func() bool {
 		key, _ := a.Topology.checkSQSDelays()
 		return key != ""
 	}
 	if fractional() && a.Topology.Jitter {
-		a.change(wholeSeconds, setTo("topology.jitter", false))
+		a.change(wholeSecondsReason, setTo("topology.jitter", false))
 	}
 	if !fractional() {
 		return
@@ -43,14 +43,14 @@ func wholeSecondDelays(a *adapter) {
 	if a.setByUser("topology.time_scale") { // changing the tiers would change the meaning of the user's scale
 		return
 	}
-	if scale := nearestScale(t.Tiers, t.TimeScale); !a.change(wholeSeconds, sets...) && scale != 0 && scale != t.TimeScale {
-		a.change(wholeSeconds, setTo("topology.time_scale", scale))
+	if scale := nearestScale(t.Tiers, t.TimeScale); !a.change(wholeSecondsReason, sets...) && scale != 0 && scale != t.TimeScale {
+		a.change(wholeSecondsReason, setTo("topology.time_scale", scale))
 	}
 	a.extendOutages(budget)
 }
 
-// wholeSecondSweeps rounds the tiers that a sweep tries, and drops the resulting duplicates.
-func wholeSecondSweeps(a *adapter) {
+// roundSweptTiers rounds the tiers that a sweep tries, and drops the resulting duplicates.
+func roundSweptTiers(a *adapter) {
 	for i, axis := range a.Sweep.Vary {
 		if axis.Key != "topology.tiers" {
 			continue
@@ -65,7 +65,7 @@ func wholeSecondSweeps(a *adapter) {
 				values = append(values, rounded)
 			}
 		}
-		a.change(wholeSeconds, setTo(fmt.Sprintf("sweep.vary.%d.values", i), "["+strings.Join(values, ", ")+"]"))
+		a.change(wholeSecondsReason, setTo(fmt.Sprintf("sweep.vary.%d.values", i), "["+strings.Join(values, ", ")+"]"))
 	}
 }
 
@@ -94,11 +94,11 @@ func (a *adapter) retryBudget() (total time.Duration) {
 // extendOutages lengthens each database outage that is meant to outlast the retry budget, so that
 // messages are parked and then redriven. The outage and the load grow by as much as the budget has.
 func (a *adapter) extendOutages(oldBudget time.Duration) {
-	more := ceilSecond(a.retryBudget() - oldBudget)
+	growth := ceilSecond(a.retryBudget() - oldBudget)
 	for i, f := range a.Faults {
-		if f.Kind == FaultPostgresStop && a.Redrive.Rate > 0 && f.For > oldBudget && more > 0 {
+		if f.Kind == FaultPostgresStop && a.Redrive.Rate > 0 && f.For > oldBudget && growth > 0 {
 			a.change("the outage must outlast the longer retries",
-				setTo(fmt.Sprintf("faults.%d.for", i), f.For+more), setTo("load.duration", a.Load.Duration+more))
+				setTo(fmt.Sprintf("faults.%d.for", i), f.For+growth), setTo("load.duration", a.Load.Duration+growth))
 		}
 	}
 }

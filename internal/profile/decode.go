@@ -45,12 +45,12 @@ func (d *decoder) value(n *node, v reflect.Value, path string) {
 // their defaults.
 func (d *decoder) section(n *node, v reflect.Value, path string) {
 	if n.kind != mapping && n.kind != null {
-		d.fail(n.at, path, "is %s; want a mapping with the keys %s", n.kind, strings.Join(keys(v.Type()), ", "))
+		d.fail(n.at, path, "is %s; want a mapping with the keys %s", n.kind, strings.Join(yamlKeys(v.Type()), ", "))
 		return
 	}
 	values := d.members(n, v.Type(), path)
 	for i := range v.NumField() {
-		name := key(v.Type().Field(i))
+		name := yamlKey(v.Type().Field(i))
 		if value, ok := values[name]; ok {
 			d.positions[join(path, name)] = value.at
 			d.value(value, v.Field(i), join(path, name))
@@ -65,13 +65,13 @@ func (d *decoder) members(n *node, t reflect.Type, path string) map[string]*node
 	n.resolveAliases(path)
 	values := make(map[string]*node, len(n.entries))
 	for _, e := range n.entries {
-		at := join(path, e.key)
+		keyPath := join(path, e.key)
 		if _, known := fieldIndex(t, e.key); !known {
-			d.fail(e.at, at, "%s", suggestKey(path, e.key, keys(t)))
+			d.fail(e.at, keyPath, "%s", suggestKey(path, e.key, yamlKeys(t)))
 			continue
 		}
 		if _, duplicate := values[e.key]; duplicate {
-			d.fail(e.at, at, "duplicate key; the first is at line %d", n.find(e.key).at.line)
+			d.fail(e.at, keyPath, "duplicate key; the first is at line %d", n.find(e.key).at.line)
 			continue
 		}
 		values[e.key] = e.value
@@ -81,7 +81,7 @@ func (d *decoder) members(n *node, t reflect.Type, path string) map[string]*node
 
 // applyDefault sets an omitted key to its default, or reports that it is required.
 func (d *decoder) applyDefault(parent position, v reflect.Value, path string) {
-	f := field(path)
+	f := tableRow(path)
 	switch {
 	case v.Kind() == reflect.Struct:
 		d.section(&node{at: parent}, v, path)
@@ -109,9 +109,9 @@ func (d *decoder) list(n *node, v reflect.Value, path string) {
 	}
 	out := reflect.MakeSlice(v.Type(), len(n.items), len(n.items))
 	for i, item := range n.items {
-		at := fmt.Sprintf("%s.%d", path, i)
-		d.positions[at] = item.at
-		d.value(item, out.Index(i), at)
+		itemPath := fmt.Sprintf("%s.%d", path, i)
+		d.positions[itemPath] = item.at
+		d.value(item, out.Index(i), itemPath)
 	}
 	if out.Len() > 0 {
 		v.Set(out)
@@ -133,15 +133,15 @@ func (d *decoder) stringMap(n *node, v reflect.Value, path string) {
 	}
 	out := make(map[string]string, len(n.entries))
 	for _, e := range n.entries {
-		at := join(path, e.key)
-		d.positions[at] = e.value.at
+		keyPath := join(path, e.key)
+		d.positions[keyPath] = e.value.at
 		switch _, duplicate := out[e.key]; {
 		case duplicate:
-			d.fail(e.at, at, "duplicate key; the first is at line %d", n.find(e.key).at.line)
+			d.fail(e.at, keyPath, "duplicate key; the first is at line %d", n.find(e.key).at.line)
 		case e.key == "" || len(e.key) > maxText:
-			d.fail(e.at, at, "is not a valid name: it is empty or too long")
+			d.fail(e.at, keyPath, "is not a valid name: it is empty or too long")
 		case e.value.kind != scalar || len(e.value.text) > maxText:
-			d.fail(e.value.at, at, "is %s; want a string of at most %d bytes", e.value.kind, maxText)
+			d.fail(e.value.at, keyPath, "is %s; want a string of at most %d bytes", e.value.kind, maxText)
 		}
 		out[e.key] = e.value.text
 	}

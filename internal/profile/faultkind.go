@@ -52,14 +52,14 @@ const (
 	TargetDatabase = "database"
 )
 
-// networkFaults is the name prefix of network faults.
-const networkFaults = "network."
+// networkFaultPrefix is the name prefix of network faults.
+const networkFaultPrefix = "network."
 
 // UsesProxy reports whether a run connects to target through a proxy, which adds latency or injects
 // network faults.
 func (p *Profile) UsesProxy(target string) bool {
 	return p.Network.Delay(target) > 0 ||
-		slices.ContainsFunc(p.Faults, func(f Fault) bool { return strings.HasPrefix(f.Kind, networkFaults) && f.Target == target })
+		slices.ContainsFunc(p.Faults, func(f Fault) bool { return strings.HasPrefix(f.Kind, networkFaultPrefix) && f.Target == target })
 }
 
 // Delay returns the latency that is added to target's responses for the entire run.
@@ -95,8 +95,8 @@ type FaultKind struct {
 	Doc       string
 	Keys      []string   // keys of faults[] that it accepts in addition to `kind`, `from` and `for`
 	NeedsFail bool       // requires the fractions under `fail`
-	Service   string     // server that the run must control, as named in internal/stack; "" for none
-	Nodes     int        // minimum cluster size; 0 for any
+	Server    string     // server that the run must control, as named in internal/stack; "" for none
+	MinNodes  int        // minimum cluster size; 0 for any
 	Evidence  []Evidence // the fault had an effect if a counter that is not Informative grew during it
 }
 
@@ -109,16 +109,16 @@ type Evidence struct {
 
 // Evidence counters that several faults share.
 var (
-	evidenceTransient   = Evidence{Name: "transient_failures", Doc: "attempts that failed with a transient database error"}
-	evidenceSilence     = Evidence{Name: "silent_seconds", Doc: "time without a response to a publish (for database faults: without a completed handler call), counting gaps of 0.25 s or more"}
-	evidenceReconnect   = Evidence{Name: "reconnects", Doc: "connections that were reopened"}
-	evidenceRedelivered = Evidence{Name: "redelivered", Doc: "redeliveries by the broker; not proof if the retry strategy requeues failed messages anyway"}
-	evidenceRounds      = Evidence{Name: "rounds", Doc: "times that a kill or close was performed", Informative: true}
-	evidenceBlocked     = Evidence{Name: "blocked_seconds", Doc: "time during which a publisher connection was blocked"}
-	evidenceCopies      = Evidence{Name: "copies_refused", Doc: "publishes to a retry tier or the parking queue that the broker returned or nacked"}
-	evidenceNotEnqueued = Evidence{Name: "not_enqueued", Doc: "messages that your own service rejected, or published without confirms, and that never reached the unavailable queue"}
-	evidenceService     = Evidence{Name: "service_packets", Doc: "packets between your own service and the target; the only evidence of `network.*` for such a service"}
-	evidenceSlow        = Evidence{Name: "slow_answers", Doc: "confirms (for database faults: handler calls) that took longer than the delay, or than 0.1 s for `network.bandwidth`"}
+	evidenceTransient      = Evidence{Name: "transient_failures", Doc: "attempts that failed with a transient database error"}
+	evidenceSilence        = Evidence{Name: "silent_seconds", Doc: "time without a response to a publish (for database faults: without a completed handler call), counting gaps of 0.25 s or more"}
+	evidenceReconnect      = Evidence{Name: "reconnects", Doc: "connections that were reopened"}
+	evidenceRedelivered    = Evidence{Name: "redelivered", Doc: "redeliveries by the broker; not proof if the retry strategy requeues failed messages anyway"}
+	evidenceRounds         = Evidence{Name: "rounds", Doc: "times that a kill or close was performed", Informative: true}
+	evidenceBlocked        = Evidence{Name: "blocked_seconds", Doc: "time during which a publisher connection was blocked"}
+	evidenceCopiesRefused  = Evidence{Name: "copies_refused", Doc: "publishes to a retry tier or the parking queue that the broker returned or nacked"}
+	evidenceNotEnqueued    = Evidence{Name: "not_enqueued", Doc: "messages that your own service rejected, or published without confirms, and that never reached the unavailable queue"}
+	evidenceServicePackets = Evidence{Name: "service_packets", Doc: "packets between your own service and the target; the only evidence of `network.*` for such a service"}
+	evidenceSlow           = Evidence{Name: "slow_answers", Doc: "confirms (for database faults: handler calls) that took longer than the delay, or than 0.1 s for `network.bandwidth`"}
 )
 
 // FaultKinds returns all fault kinds, in documentation order.
@@ -137,8 +137,8 @@ func workersFaultKinds() []FaultKind {
 	}
 }
 
-// serviceFaults is the name prefix of faults of the user's service.
-const serviceFaults = "service."
+// serviceFaultPrefix is the name prefix of faults of the user's service.
+const serviceFaultPrefix = "service."
 
 func serviceFaultKinds() []FaultKind {
 	ended := []Evidence{{Name: "processes_ended", Doc: "processes of your own service that exited"}}
@@ -156,9 +156,9 @@ func serviceFaultKinds() []FaultKind {
 
 func databaseFaultKinds() []FaultKind {
 	return []FaultKind{
-		{Name: FaultPostgresStop, Service: "postgres", Doc: "PostgreSQL is stopped.",
+		{Name: FaultPostgresStop, Server: "postgres", Doc: "PostgreSQL is stopped.",
 			Evidence: []Evidence{evidenceTransient, evidenceSilence}},
-		{Name: FaultPostgresFreeze, Service: "postgres", Doc: "PostgreSQL's processes are frozen.",
+		{Name: FaultPostgresFreeze, Server: "postgres", Doc: "PostgreSQL's processes are frozen.",
 			Evidence: []Evidence{evidenceTransient, evidenceSilence}},
 		{Name: FaultPoolSqueeze, Keys: []string{"leave"}, Doc: "The workers' connection pool is reduced to `leave` connections.",
 			Evidence: []Evidence{{Name: "pool_waits", Doc: "callers that had to wait for a pool connection"}}},
@@ -173,12 +173,12 @@ func databaseFaultKinds() []FaultKind {
 func brokerFaultKinds() []FaultKind {
 	down := []Evidence{evidenceSilence, evidenceReconnect}
 	return []FaultKind{
-		{Name: FaultBrokerRestart, Service: "rabbitmq", Doc: "The broker is stopped gracefully.", Evidence: down},
-		{Name: FaultBrokerKill, Service: "rabbitmq", Doc: "The broker is killed (SIGKILL).", Evidence: down},
-		{Name: FaultBrokerFreeze, Service: "rabbitmq", Doc: "The broker's processes are frozen.", Evidence: down},
-		{Name: FaultMemoryAlarm, Service: "rabbitmq", Doc: "RabbitMQ raises its memory alarm and blocks publishing connections.",
+		{Name: FaultBrokerRestart, Server: "rabbitmq", Doc: "The broker is stopped gracefully.", Evidence: down},
+		{Name: FaultBrokerKill, Server: "rabbitmq", Doc: "The broker is killed (SIGKILL).", Evidence: down},
+		{Name: FaultBrokerFreeze, Server: "rabbitmq", Doc: "The broker's processes are frozen.", Evidence: down},
+		{Name: FaultMemoryAlarm, Server: "rabbitmq", Doc: "RabbitMQ raises its memory alarm and blocks publishing connections.",
 			Evidence: []Evidence{evidenceBlocked}},
-		{Name: FaultDiskAlarm, Service: "rabbitmq", Doc: "RabbitMQ raises its disk alarm and blocks publishing connections.",
+		{Name: FaultDiskAlarm, Server: "rabbitmq", Doc: "RabbitMQ raises its disk alarm and blocks publishing connections.",
 			Evidence: []Evidence{evidenceBlocked}},
 		{Name: FaultCloseConnections, Keys: []string{"times", "side"}, Doc: "RabbitMQ closes the connections of one `side` or both; Kafka removes the workers from their group. `times` is the number of repetitions.",
 			Evidence: []Evidence{evidenceReconnect, {Name: "connections_closed", Doc: "closed connections of your own service"},
@@ -189,8 +189,8 @@ func brokerFaultKinds() []FaultKind {
 	}
 }
 
-// clusterSize is the smallest cluster that keeps a majority when one node is down.
-const clusterSize = 3
+// minClusterSize is the smallest cluster that keeps a majority when one node is down.
+const minClusterSize = 3
 
 func clusterFaultKinds() []FaultKind {
 	evidence := []Evidence{
@@ -199,11 +199,11 @@ func clusterFaultKinds() []FaultKind {
 		{Name: "leader_changes", Doc: "1 if the work queue had a different leader at the end", Informative: true},
 	}
 	return []FaultKind{
-		{Name: FaultNodeKill, Service: "rabbitmq", Nodes: clusterSize, Evidence: evidence,
+		{Name: FaultNodeKill, Server: "rabbitmq", MinNodes: minClusterSize, Evidence: evidence,
 			Doc: "A node that is not the work queue's leader is killed."},
-		{Name: FaultLeaderLoss, Service: "rabbitmq", Nodes: clusterSize, Evidence: evidence,
+		{Name: FaultLeaderLoss, Server: "rabbitmq", MinNodes: minClusterSize, Evidence: evidence,
 			Doc: "The work queue's leader node is killed."},
-		{Name: FaultPartition, Service: "rabbitmq", Nodes: clusterSize, Keys: []string{"minority"}, Evidence: evidence,
+		{Name: FaultPartition, Server: "rabbitmq", MinNodes: minClusterSize, Keys: []string{"minority"}, Evidence: evidence,
 			Doc: "One node (`minority`) is partitioned from the others: connections between them are refused. Clients still reach every node."},
 	}
 }
@@ -211,9 +211,9 @@ func clusterFaultKinds() []FaultKind {
 func topologyFaultKinds() []FaultKind {
 	return []FaultKind{
 		{Name: FaultBindingRemoved, Keys: []string{"binding"}, Doc: "A `binding` is removed, so new messages or retries are unroutable.",
-			Evidence: []Evidence{{Name: "returned", Doc: "messages from the producer that the broker returned"}, evidenceCopies, evidenceNotEnqueued}},
+			Evidence: []Evidence{{Name: "returned", Doc: "messages from the producer that the broker returned"}, evidenceCopiesRefused, evidenceNotEnqueued}},
 		{Name: FaultParkingUnavailable, Keys: []string{"by"}, Doc: "No message can be parked, because the parking queue is unbound or full (`by`).",
-			Evidence: []Evidence{evidenceCopies, {Name: "dead_letters_held", Doc: "dead letters that the broker was still holding for the parking queue at the end"}, evidenceNotEnqueued}},
+			Evidence: []Evidence{evidenceCopiesRefused, {Name: "dead_letters_held", Doc: "dead letters that the broker was still holding for the parking queue at the end"}, evidenceNotEnqueued}},
 		{Name: FaultPolicyRemoved, Doc: "The policies of the retry tiers are removed, so messages in the tiers are lost.",
 			Evidence: []Evidence{{Name: "overdue_retries", Doc: "messages that, at the end, had been in a retry tier for longer than its delay"}}},
 	}
@@ -221,15 +221,15 @@ func topologyFaultKinds() []FaultKind {
 
 func networkFaultKinds() []FaultKind {
 	return []FaultKind{
-		{Name: FaultDelay, Keys: []string{"target", "delay"}, Doc: "Every response from `target` is delayed by `delay`.", Evidence: []Evidence{evidenceSlow, evidenceService}},
-		{Name: FaultJitter, Keys: []string{"target", "delay"}, Doc: "Every response from `target` is delayed by a random time of up to twice `delay`.", Evidence: []Evidence{evidenceSlow, evidenceService}},
+		{Name: FaultDelay, Keys: []string{"target", "delay"}, Doc: "Every response from `target` is delayed by `delay`.", Evidence: []Evidence{evidenceSlow, evidenceServicePackets}},
+		{Name: FaultJitter, Keys: []string{"target", "delay"}, Doc: "Every response from `target` is delayed by a random time of up to twice `delay`.", Evidence: []Evidence{evidenceSlow, evidenceServicePackets}},
 		{Name: FaultReset, Keys: []string{"target"}, Doc: "Connections to `target` are closed as soon as they carry data.",
-			Evidence: []Evidence{evidenceSilence, evidenceReconnect, evidenceTransient, evidenceService}},
-		{Name: FaultBandwidth, Keys: []string{"target", "bandwidth"}, Doc: "Each connection to `target` is limited to `bandwidth` in each direction.", Evidence: []Evidence{evidenceSlow, evidenceService}},
+			Evidence: []Evidence{evidenceSilence, evidenceReconnect, evidenceTransient, evidenceServicePackets}},
+		{Name: FaultBandwidth, Keys: []string{"target", "bandwidth"}, Doc: "Each connection to `target` is limited to `bandwidth` in each direction.", Evidence: []Evidence{evidenceSlow, evidenceServicePackets}},
 	}
 }
 
-func kindNames() []string {
+func faultKindNames() []string {
 	var names []string
 	for _, k := range FaultKinds() {
 		names = append(names, k.Name)

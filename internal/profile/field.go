@@ -65,14 +65,14 @@ func (r Range) contains(x float64) bool {
 }
 
 // Fields returns a copy of the key table, in the field order of Profile.
-func Fields() []Field { return append([]Field(nil), table...) }
+func Fields() []Field { return append([]Field(nil), keyTable...) }
 
-// field returns the key table's row for a path such as "faults.0.from", or nil.
-func field(path string) *Field {
+// tableRow returns the key table's row for a path such as "faults.0.from", or nil.
+func tableRow(path string) *Field {
 	want := tablePath(path)
-	for i := range table {
-		if table[i].Path == want {
-			return &table[i]
+	for i := range keyTable {
+		if keyTable[i].Path == want {
+			return &keyTable[i]
 		}
 	}
 	return nil
@@ -122,13 +122,13 @@ func join(path, part string) string {
 
 var durationType = reflect.TypeFor[time.Duration]()
 
-func key(f reflect.StructField) string { return f.Tag.Get("yaml") }
+func yamlKey(f reflect.StructField) string { return f.Tag.Get("yaml") }
 
-// keys returns the YAML keys of a struct type, in order.
-func keys(t reflect.Type) []string {
+// yamlKeys returns the YAML keys of a struct type, in order.
+func yamlKeys(t reflect.Type) []string {
 	out := make([]string, t.NumField())
 	for i := range out {
-		out[i] = key(t.Field(i))
+		out[i] = yamlKey(t.Field(i))
 	}
 	return out
 }
@@ -136,7 +136,7 @@ func keys(t reflect.Type) []string {
 // fieldIndex returns the index of the struct field with the given YAML key.
 func fieldIndex(t reflect.Type, name string) (int, bool) {
 	for i := range t.NumField() {
-		if key(t.Field(i)) == name {
+		if yamlKey(t.Field(i)) == name {
 			return i, true
 		}
 	}
@@ -146,8 +146,8 @@ func fieldIndex(t reflect.Type, name string) (int, bool) {
 // canonicalKey resolves an alias: if name is the alias of a key in section, it returns that key.
 // Otherwise it returns name.
 func canonicalKey(section, name string) string {
-	for i := range table {
-		f := &table[i]
+	for i := range keyTable {
+		f := &keyTable[i]
 		if f.Alias == "" || f.Alias != name { // cheap test first: it excludes nearly all rows
 			continue
 		}

@@ -2,9 +2,9 @@ package profile
 
 import "spillway/internal/envelope"
 
-// table has one row per key, in the field order of Profile; a test checks that the two match. It is
+// keyTable has one row per key, in the field order of Profile; a test checks that the two match. It is
 // read-only.
-var table = []Field{
+var keyTable = []Field{
 	{Path: "name", Doc: "Name of the profile: letters, digits and dashes.", Required: true, Pattern: `[A-Za-z0-9][A-Za-z0-9-]{0,63}`},
 	{Path: "description", Doc: "One paragraph on what the profile demonstrates."},
 	{Path: "labels", Doc: "Free-form name/value pairs that are copied to the result."},
@@ -263,7 +263,7 @@ var table = []Field{
 	{Path: "redrive.stop_share", Doc: "The redrive stops when more than this fraction of the moved messages is parked again. 0 disables this check.", Default: "0.5", Range: from(0, 1)},
 
 	{Path: "faults", Doc: "Faults to inject during the measured load. docs/faults.md describes each kind."},
-	{Path: "faults[].kind", Doc: "Type of fault.", Required: true, Choices: kindNames()},
+	{Path: "faults[].kind", Doc: "Type of fault.", Required: true, Choices: faultKindNames()},
 	{Path: "faults[].from", Doc: "Start of the fault, relative to the start of the measured load.", Required: true, Range: from(0, maxSeconds)},
 	{Path: "faults[].for", Doc: "Duration of the fault.", Required: true, Range: above(0, maxSeconds)},
 	{Path: "faults[].fail", Doc: "For workers.fail: the simulated handler failures during the fault, which replace the workers.fail settings. The fractions must add up to at most 1."},

@@ -34,7 +34,7 @@ func (w *yamlWriter) section(v reflect.Value, indent int) {
 		if i > 0 || indent == 0 {
 			w.WriteString(strings.Repeat(" ", indent))
 		}
-		w.WriteString(key(v.Type().Field(i)) + ":")
+		w.WriteString(yamlKey(v.Type().Field(i)) + ":")
 		w.value(v.Field(i), indent+indentStep)
 	}
 }
@@ -94,7 +94,7 @@ func scalarText(v reflect.Value) string {
 	case v.Kind() == reflect.Pointer:
 		return scalarText(v.Elem())
 	case v.Kind() == reflect.String:
-		return textValue(v.String())
+		return quoteIfNeeded(v.String())
 	case v.Kind() == reflect.Float64:
 		return strconv.FormatFloat(v.Float(), 'f', -1, 64)
 	default:
@@ -102,8 +102,8 @@ func scalarText(v reflect.Value) string {
 	}
 }
 
-// textValue returns s unquoted if it is a plain word, and quoted otherwise.
-func textValue(s string) string {
+// quoteIfNeeded returns s unquoted if it is a plain word, and quoted otherwise.
+func quoteIfNeeded(s string) string {
 	bare := s != "" && unicode.IsLetter(rune(s[0])) && !slices.Contains([]string{"true", "false", "null", "yes", "no", "on", "off"}, strings.ToLower(s))
 	for _, r := range s {
 		bare = bare && (r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || r == '-' || r == '.' || r == '_')
@@ -169,7 +169,7 @@ func jsonValue(v reflect.Value) any {
 	case v.Kind() == reflect.Struct:
 		out := make(orderedObject, 0, v.NumField())
 		for i := range v.NumField() {
-			out = append(out, property{key(v.Type().Field(i)), jsonValue(v.Field(i))})
+			out = append(out, property{yamlKey(v.Type().Field(i)), jsonValue(v.Field(i))})
 		}
 		return out
 	case v.Kind() == reflect.Slice:

@@ -63,14 +63,14 @@ const tableHead = "| key | type | default | unit | range | meaning |\n|---|---|-
 func profilePage() string {
 	var links []string
 	var top, sections strings.Builder
-	for _, name := range keys(reflect.TypeFor[Profile]()) {
+	for _, name := range yamlKeys(reflect.TypeFor[Profile]()) {
 		rows := rowsBelow(name)
 		if rows == "" {
-			top.WriteString(pageRow(*field(name)))
+			top.WriteString(pageRow(*tableRow(name)))
 			continue
 		}
 		links = append(links, fmt.Sprintf("[%s](#%s)", name, name))
-		fmt.Fprintf(&sections, "\n## %s\n\n%s\n\n%s%s", name, escapeMarkdown(field(name).Doc), tableHead, rows)
+		fmt.Fprintf(&sections, "\n## %s\n\n%s\n\n%s%s", name, escapeMarkdown(tableRow(name).Doc), tableHead, rows)
 	}
 	return strings.ReplaceAll(pageIntro, "'", "`") + "\nSections: " + strings.Join(links, ", ") + ".\n" +
 		"\n## Top-level keys\n\n" + tableHead + top.String() + sections.String()
@@ -95,8 +95,8 @@ func pageRow(f Field) string {
 		name += " (alias " + code(f.Alias) + ")"
 	}
 	value, valueType := &f, t
-	if i := slices.IndexFunc(table, func(item Field) bool { return item.Path == f.Path+"[]" }); i >= 0 {
-		value, valueType = &table[i], t.Elem()
+	if i := slices.IndexFunc(keyTable, func(item Field) bool { return item.Path == f.Path+"[]" }); i >= 0 {
+		value, valueType = &keyTable[i], t.Elem()
 		meaning += " Each item: " + value.Doc
 	}
 	cells := []string{name, typeName(t), defaultCell(&f), value.Unit, rangeCell(value, valueType), escapeMarkdown(meaning)}

@@ -375,7 +375,7 @@ func TestSoundProfilesThatLookOdd(t *testing.T) {
 
 func TestTheLeastSizeIsTheEnvelopes(t *testing.T) {
 	t.Parallel()
-	if got := field("load.size").Range.Low; got != envelope.MinSize {
+	if got := tableRow("load.size").Range.Low; got != envelope.MinSize {
 		t.Errorf("the least size is %v, want %v", got, envelope.MinSize)
 	}
 }

@@ -66,7 +66,7 @@ func Suggest(word string, candidates []string) string {
 	}
 	best, bestDistance := "", max(2, len(word)/3)+1
 	for _, c := range candidates {
-		if d := distance(strings.ToLower(word), c); d < bestDistance && d < len(c) {
+		if d := editDistance(strings.ToLower(word), c); d < bestDistance && d < len(c) {
 			best, bestDistance = c, d
 		}
 	}
@@ -75,27 +75,27 @@ func Suggest(word string, candidates []string) string {
 
 // suggestKey returns the message for an unknown key below path. It suggests a similar key in that
 // section, or the same key in another section.
-func suggestKey(path, name string, known []string) string {
-	if near := Suggest(name, known); near != "" {
+func suggestKey(path, name string, sectionKeys []string) string {
+	if near := Suggest(name, sectionKeys); near != "" {
 		return `unknown key; did you mean "` + near + `"?`
 	}
-	for _, f := range table {
+	for _, f := range keyTable {
 		if strings.HasSuffix(f.Path, "."+name) && !strings.Contains(f.Path, "[]") {
 			return `unknown key here; did you mean "` + f.Path + `"?`
 		}
 	}
-	return "unknown key; the keys of " + section(path) + " are " + strings.Join(known, ", ")
+	return "unknown key; the keys of " + sectionName(path) + " are " + strings.Join(sectionKeys, ", ")
 }
 
-func section(path string) string {
+func sectionName(path string) string {
 	if path == "" {
 		return "a profile"
 	}
 	return path
 }
 
-// distance returns the Levenshtein distance in bytes, keeping only two rows of the matrix.
-func distance(a, b string) int {
+// editDistance returns the Levenshtein distance in bytes, keeping only two rows of the matrix.
+func editDistance(a, b string) int {
 	previous := make([]int, len(b)+1)
 	for j := range previous {
 		previous[j] = j
@@ -104,11 +104,11 @@ func distance(a, b string) int {
 	for i := range len(a) {
 		row[0] = i + 1
 		for j := range len(b) {
-			swap := previous[j]
+			substitution := previous[j]
 			if a[i] != b[j] {
-				swap++
+				substitution++
 			}
-			row[j+1] = min(swap, previous[j+1]+1, row[j]+1)
+			row[j+1] = min(substitution, previous[j+1]+1, row[j]+1)
 		}
 		previous, row = row, previous
 	}
@@ -144,16 +144,16 @@ func (p Problem) String() string {
 // returned as an error.
 type Problems []Problem
 
-// maxLines limits the number of problems that Error prints.
-const maxLines = 100
+// maxPrintedProblems limits the number of problems that Error prints.
+const maxPrintedProblems = 100
 
 // Error returns one line per problem, followed by the number of omitted problems.
 func (p Problems) Error() string {
-	lines := make([]string, 0, min(len(p), maxLines)+1)
-	for _, problem := range p[:min(len(p), maxLines)] {
+	lines := make([]string, 0, min(len(p), maxPrintedProblems)+1)
+	for _, problem := range p[:min(len(p), maxPrintedProblems)] {
 		lines = append(lines, problem.String())
 	}
-	if more := len(p) - maxLines; more > 0 {
+	if more := len(p) - maxPrintedProblems; more > 0 {
 		lines = append(lines, fmt.Sprintf("and %d more", more))
 	}
 	return strings.Join(lines, "\n")
@@ -186,11 +186,11 @@ func quoteShort(text string) string {
 // a letter does.
 func Printable(s string) string {
 	quoted := strconv.QuoteToGraphic(s)
-	return unescaped.Replace(quoted[1 : len(quoted)-1])
+	return unescaper.Replace(quoted[1 : len(quoted)-1])
 }
 
-// unescaped undoes strconv's escaping of the characters that Printable keeps.
-var unescaped = strings.NewReplacer(`\\`, `\`, `\"`, `"`,
+// unescaper undoes strconv's escaping of the characters that Printable keeps.
+var unescaper = strings.NewReplacer(`\\`, `\`, `\"`, `"`,
 	`\u200b`, "\u200b", `\u200c`, "\u200c", `\u200d`, "\u200d", `\u200e`, "\u200e", `\u200f`, "\u200f", `\u061c`, "\u061c",
 )
 

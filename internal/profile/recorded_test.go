@@ -23,7 +23,7 @@ faults: [{kind: workers.fail, from: 1s, for: 2s, fail: {transient: 0.5}}]
 `)}, nil)
 	must.Do(t, err)
 	text := must.Get(json.Marshal(p))(t)
-	want, unknown := Recorded(text)
+	want, unknown := RecordedSettings(text)
 	if len(unknown) > 0 {
 		t.Errorf("this build does not know %v", unknown)
 	}
@@ -37,7 +37,7 @@ faults: [{kind: workers.fail, from: 1s, for: 2s, fail: {transient: 0.5}}]
 	delete(old["inbox"].(map[string]any), "events")
 	text, err = json.Marshal(old)
 	must.Do(t, err)
-	if got, _ := Recorded(text); !reflect.DeepEqual(got, want) {
+	if got, _ := RecordedSettings(text); !reflect.DeepEqual(got, want) {
 		t.Errorf("without the keys of later versions it is\n%v, want\n%v", got, want)
 	}
 }
@@ -45,14 +45,14 @@ faults: [{kind: workers.fail, from: 1s, for: 2s, fail: {transient: 0.5}}]
 func TestARecordedProfileKeepsFurtherKeysApart(t *testing.T) {
 	t.Parallel()
 	text := `{"name": "new", "load": {"rate": 5.0, "colour": "red"}, "faults": [{"kind": "workers.fail", "depth": 3}], "later": {"a": 1}}`
-	settings, unknown := Recorded([]byte(text))
+	settings, unknown := RecordedSettings([]byte(text))
 	if want := map[string]any{"load.colour": "red", "faults.0.depth": 3.0, "later": map[string]any{"a": 1.0}}; !reflect.DeepEqual(unknown, want) {
 		t.Errorf("unknown are %v, want %v", unknown, want)
 	}
 	if load := settings["load"].(map[string]any); load["rate"] != 5.0 || load["colour"] != nil || load["arrivals"] != "constant" {
 		t.Errorf("load is %v", load)
 	}
-	if settings, _ := Recorded([]byte("[]")); len(settings) > 0 {
+	if settings, _ := RecordedSettings([]byte("[]")); len(settings) > 0 {
 		t.Errorf("a list has the settings %v", settings)
 	}
 }
@@ -70,7 +70,7 @@ func TestSame(t *testing.T) {
 		"another rate":          {strings.ReplaceAll(text, "5", "6"), false},
 		"what cannot be parsed": {"name: [", false},
 	} {
-		if got := Same([]byte(text), []byte(c.other)); got != c.same {
+		if got := Equivalent([]byte(text), []byte(c.other)); got != c.same {
 			t.Errorf("%s: the same is %v, want %v", name, got, c.same)
 		}
 	}

@@ -109,7 +109,7 @@ func (v *validator) report(path, format string, args ...any) {
 // validate runs the rules over a decoded profile.
 func (d *decoder) validate(p *Profile, checks []Check) {
 	v := &validator{Profile: p, d: d}
-	for _, f := range table {
+	for _, f := range keyTable {
 		v.checkBounds(f)
 	}
 	for _, r := range rules() {
@@ -133,47 +133,47 @@ func (d *decoder) validate(p *Profile, checks []Check) {
 // checkBounds checks a key against the keys named by its AtMost and AtLeast.
 func (v *validator) checkBounds(f Field) {
 	for _, b := range []struct {
-		other, words, remedy string
-		breached             func(own, other int64) bool
+		other, relation, remedy string
+		breached                func(value, other int64) bool
 	}{
-		{f.AtMost, "above", "lower it or raise", func(own, other int64) bool { return own > other }},
-		{f.AtLeast, "below", "raise it or lower", func(own, other int64) bool { return own < other }},
+		{f.AtMost, "above", "lower it or raise", func(value, other int64) bool { return value > other }},
+		{f.AtLeast, "below", "raise it or lower", func(value, other int64) bool { return value < other }},
 	} {
 		if b.other == "" || !v.valid(f.Path) || !v.valid(b.other) {
 			continue
 		}
-		own, other := fieldAt(v.Profile, f.Path), fieldAt(v.Profile, b.other)
-		if b.breached(own.Int(), other.Int()) {
-			v.report(f.Path, "%v is %s %s, which is %v; %s %s", own.Interface(), b.words, b.other, other.Interface(), b.remedy, b.other)
+		value, other := structFieldAt(v.Profile, f.Path), structFieldAt(v.Profile, b.other)
+		if b.breached(value.Int(), other.Int()) {
+			v.report(f.Path, "%v is %s %s, which is %v; %s %s", value.Interface(), b.relation, b.other, other.Interface(), b.remedy, b.other)
 		}
 	}
 }
 
-// clampDefaults adjusts the defaults that depend on other keys. For example, workers.prefetch 1
+// adjustDefaults adjusts the defaults that depend on other keys. For example, workers.prefetch 1
 // lowers the default of workers.concurrency, and with topology.isolation predeclared,
 // topology.declare defaults to none.
-func (d *decoder) clampDefaults(p *Profile) {
+func (d *decoder) adjustDefaults(p *Profile) {
 	p.keepUnusedKafkaDefaults()
 	if _, written := d.positions["topology.declare"]; !written && p.Topology.Isolation == "predeclared" {
 		p.Topology.Declare = "none"
 	}
-	for _, f := range table {
+	for _, f := range keyTable {
 		if _, written := d.positions[f.Path]; written {
 			continue
 		}
 		if f.AtMost != "" {
-			v := fieldAt(p, f.Path)
-			v.SetInt(min(v.Int(), max(1, fieldAt(p, f.AtMost).Int())))
+			v := structFieldAt(p, f.Path)
+			v.SetInt(min(v.Int(), max(1, structFieldAt(p, f.AtMost).Int())))
 		}
 		if f.AtLeast != "" {
-			v := fieldAt(p, f.Path)
-			v.SetInt(max(v.Int(), fieldAt(p, f.AtLeast).Int()))
+			v := structFieldAt(p, f.Path)
+			v.SetInt(max(v.Int(), structFieldAt(p, f.AtLeast).Int()))
 		}
 	}
 }
 
-// fieldAt returns the struct field for a path that contains no list index.
-func fieldAt(p *Profile, path string) reflect.Value {
+// structFieldAt returns the struct field for a path that contains no list index.
+func structFieldAt(p *Profile, path string) reflect.Value {
 	v := reflect.ValueOf(p).Elem()
 	for _, part := range strings.Split(path, ".") {
 		i, _ := fieldIndex(v.Type(), part)
@@ -207,13 +207,13 @@ const maxOffered = 1 << 30
 
 // checkBadShares rejects duplicate items of load.bad, and shares that add up to more than 1.
 func checkBadShares(v *validator) {
-	sum, first := 0.0, map[string]int{}
+	sum, indexOf := 0.0, map[string]int{}
 	for i, bad := range v.Load.Bad {
 		sum += bad.Share
-		if before, duplicate := first[bad.Kind+bad.Field]; duplicate {
-			v.report(fmt.Sprintf("load.bad.%d.kind", i), "%q duplicates item %d", bad.Kind, before)
+		if earlier, duplicate := indexOf[bad.Kind+bad.Field]; duplicate {
+			v.report(fmt.Sprintf("load.bad.%d.kind", i), "%q duplicates item %d", bad.Kind, earlier)
 		}
-		first[bad.Kind+bad.Field] = i
+		indexOf[bad.Kind+bad.Field] = i
 	}
 	v.checkShareSum("load.bad", sum)
 }
@@ -222,22 +222,22 @@ func checkBadShares(v *validator) {
 // must have a valid field path exactly when it needs one.
 func checkBadFields(v *validator) {
 	for i, bad := range v.Load.Bad {
-		at := fmt.Sprintf("load.bad.%d.", i)
-		field := bad.Kind == "missing-field" || bad.Kind == "unknown-schema" || bad.Kind == "out-of-range"
+		pathPrefix := fmt.Sprintf("load.bad.%d.", i)
+		needsField := bad.Kind == "missing-field" || bad.Kind == "unknown-schema" || bad.Kind == "out-of-range"
 		_, err := envelope.ParseIDPlace("body:" + bad.Field)
 		switch {
 		case !v.Service.Configured() && bad.Field != "":
-			v.report(at+"field", "applies only to your own service; spillway knows the fields of its built-in messages")
+			v.report(pathPrefix+"field", "applies only to your own service; spillway knows the fields of its built-in messages")
 		case !v.Service.Configured():
 		case bad.Kind == "empty-id" && cmp.Or(v.Message.ID, "message_id") == "message_id":
-			v.report(at+"kind", "%s is not possible with message.id: message_id, because the run could not track a message without it; "+
+			v.report(pathPrefix+"kind", "%s is not possible with message.id: message_id, because the run could not track a message without it; "+
 				"use it only if message.id names another location", bad.Kind)
-		case field && bad.Field == "":
-			v.report(at+"kind", "%s needs a field for a service of your own, such as field: /order/count", bad.Kind)
-		case field && err != nil:
-			v.report(at+"field", "%s is not a field path; want slash-separated names, such as /order/sku", quoteShort(bad.Field))
-		case !field && bad.Field != "":
-			v.report(at+"field", "does not apply to %s, only to missing-field, unknown-schema and out-of-range", bad.Kind)
+		case needsField && bad.Field == "":
+			v.report(pathPrefix+"kind", "%s needs a field for a service of your own, such as field: /order/count", bad.Kind)
+		case needsField && err != nil:
+			v.report(pathPrefix+"field", "%s is not a field path; want slash-separated names, such as /order/sku", quoteShort(bad.Field))
+		case !needsField && bad.Field != "":
+			v.report(pathPrefix+"field", "does not apply to %s, only to missing-field, unknown-schema and out-of-range", bad.Kind)
 		}
 	}
 }

@@ -21,9 +21,9 @@ func LeaseOf(heartbeat time.Duration) time.Duration { return 3 * heartbeat }
 // noSubstitute marks an unsupported fault for which the broker has nothing comparable.
 const noSubstitute = ""
 
-// rabbitMQFaults maps each fault that only RabbitMQ supports to the closest alternative. Kafka has
+// rabbitMQOnlyFaults maps each fault that only RabbitMQ supports to the closest alternative. Kafka has
 // a variant of FaultCloseConnections; see groupFaultUnsupported.
-var rabbitMQFaults = map[string]string{
+var rabbitMQOnlyFaults = map[string]string{
 	FaultMemoryAlarm:      FaultBrokerFreeze,
 	FaultDiskAlarm:        FaultBrokerFreeze,
 	FaultCloseConnections: FaultReset,
@@ -38,7 +38,7 @@ type otherBroker struct {
 	clusters          bool              // supports topology.nodes above 1
 	unsupportedFaults map[string]string // further unsupported faults, each with its closest alternative or noSubstitute
 	rejections        func(*validator) []rejection
-	names             []string // names in service.env by which a user's service finds its queues
+	placeholders      []string // names in service.env by which a user's service finds its queues
 }
 
 // rejection is a problem that is reported at key if applies is true.
@@ -49,11 +49,11 @@ type rejection struct {
 }
 
 var otherBrokers = map[string]otherBroker{
-	BrokerJetStream: {title: "NATS JetStream", clusters: true, rejections: jetStreamRejections, names: jetStreamNames},
-	BrokerKafka: {title: "Kafka", clusters: true, rejections: kafkaRejections, names: kafkaNames, unsupportedFaults: map[string]string{
+	BrokerJetStream: {title: "NATS JetStream", clusters: true, rejections: jetStreamRejections, placeholders: jetStreamPlaceholders},
+	BrokerKafka: {title: "Kafka", clusters: true, rejections: kafkaRejections, placeholders: kafkaPlaceholders, unsupportedFaults: map[string]string{
 		FaultBindingRemoved: noSubstitute, FaultPolicyRemoved: FaultParkingUnavailable,
 	}},
-	BrokerSQS: {title: "Amazon SQS", rejections: sqsRejections, names: sqsNames, unsupportedFaults: sqsUnsupportedFaults},
+	BrokerSQS: {title: "Amazon SQS", rejections: sqsRejections, placeholders: sqsPlaceholders, unsupportedFaults: sqsUnsupportedFaults},
 }
 
 // FaultKindUnsupported returns why the profile's broker does not support a kind of fault, or "" if
@@ -64,17 +64,17 @@ func (p *Profile) FaultKindUnsupported(kind string) string {
 
 // FaultUnsupported is like FaultKindUnsupported, but also considers the fault's settings.
 func (p *Profile) FaultUnsupported(f Fault) string {
-	if why, decided := p.groupFault(f); decided {
-		return why
+	if reason, isGroupFault := p.groupFaultUnsupported(f); isGroupFault {
+		return reason
 	}
 	kind := f.Kind
-	b, other := otherBrokers[p.Broker]
+	b, isOtherBroker := otherBrokers[p.Broker]
 	substitute, unsupported := b.unsupportedFaults[kind]
 	if !unsupported {
-		substitute, unsupported = rabbitMQFaults[kind]
+		substitute, unsupported = rabbitMQOnlyFaults[kind]
 	}
 	switch {
-	case !other || !unsupported:
+	case !isOtherBroker || !unsupported:
 		return ""
 	case substitute == noSubstitute:
 		return fmt.Sprintf("%s does not support %s; remove the fault, or run it on RabbitMQ", b.title, kind)
@@ -87,7 +87,7 @@ func (p *Profile) FaultUnsupported(f Fault) string {
 // nil if that depends on the server's configuration or on predeclared queues. In RabbitMQ 4.3,
 // classic queues write before the confirm but do not fsync.
 func (p *Profile) Synced() *bool {
-	if _, other := otherBrokers[p.Broker]; other || p.Topology.Isolation == "predeclared" {
+	if _, isOtherBroker := otherBrokers[p.Broker]; isOtherBroker || p.Topology.Isolation == "predeclared" {
 		return nil
 	}
 	return new(p.Topology.QueueType == QueueQuorum)
@@ -96,8 +96,8 @@ func (p *Profile) Synced() *bool {
 // checkBrokerSupport rejects settings that the profile's broker does not support, and suggests the
 // closest alternative.
 func checkBrokerSupport(v *validator) {
-	b, other := otherBrokers[v.Broker]
-	if !other {
+	b, isOtherBroker := otherBrokers[v.Broker]
+	if !isOtherBroker {
 		return
 	}
 	t := &v.Topology
@@ -114,12 +114,12 @@ func checkBrokerSupport(v *validator) {
 		{"topology.dead_letter_strategy", t.DeadLetterStrategy != "at-least-once", rabbitOnly},
 		{"topology.consumer_timeout", t.ConsumerTimeout != 0, rabbitOnly},
 	})
-	all := append(b.rejections(v), hostedServiceRejections(v, b)...)
+	rejections := append(b.rejections(v), hostedServiceRejections(v, b)...)
 	for i, f := range v.Faults {
-		why := v.FaultUnsupported(f)
-		all = append(all, rejection{fmt.Sprintf("faults.%d.kind", i), why != "", why})
+		reason := v.FaultUnsupported(f)
+		rejections = append(rejections, rejection{fmt.Sprintf("faults.%d.kind", i), reason != "", reason})
 	}
-	v.reject("", all)
+	v.reject("", rejections)
 }
 
 // parkingFaultUnobservable reports whether the fault topology.parking-unavailable would leave no

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// databaseFaults is the name prefix of database faults.
-const databaseFaults = "postgres."
+// databaseFaultPrefix is the name prefix of database faults.
+const databaseFaultPrefix = "postgres."
 
 // checkDatabaseRequired rejects publish modes and faults that need a database in a run without one.
 func checkDatabaseRequired(v *validator) {
@@ -19,7 +19,7 @@ func checkDatabaseRequired(v *validator) {
 		v.report("publish.mode", "%s writes orders, but with inbox.strategy none the run has no database; want direct", v.Publish.Mode)
 	}
 	for i, f := range v.Faults {
-		if strings.HasPrefix(f.Kind, databaseFaults) {
+		if strings.HasPrefix(f.Kind, databaseFaultPrefix) {
 			v.report(fmt.Sprintf("faults.%d.kind", i), "%s needs a database, but with inbox.strategy none the run has none", f.Kind)
 		}
 		if f.Target == TargetDatabase {

@@ -10,25 +10,25 @@ import (
 // Hosted reports whether the run hosts the queues of a user's service: it creates them from their
 // names alone. That is so for every user's service on a broker other than RabbitMQ.
 func (p *Profile) Hosted() bool {
-	_, other := otherBrokers[p.Broker]
-	return other && p.Service.Configured()
+	_, isOtherBroker := otherBrokers[p.Broker]
+	return isOtherBroker && p.Service.Configured()
 }
 
 // The service.env placeholders of each broker. They must match the keys of the map that ClientNames
 // returns in the broker's driver, under internal/broker.
 var (
-	jetStreamNames = []string{"queue", "parking", "stream", "consumer", "credentials"}
-	kafkaNames     = []string{"queue", "parking", "retry", "group", "bootstrap_servers", "security_protocol", "sasl_mechanism"}
-	sqsNames       = []string{"queue", "parking", "region", "access_key_id", "secret_access_key", "session_token"}
+	jetStreamPlaceholders = []string{"queue", "parking", "stream", "consumer", "credentials"}
+	kafkaPlaceholders     = []string{"queue", "parking", "retry", "group", "bootstrap_servers", "security_protocol", "sasl_mechanism"}
+	sqsPlaceholders       = []string{"queue", "parking", "region", "access_key_id", "secret_access_key", "session_token"}
 )
 
-// ServiceNames returns the service.env placeholders by which a service finds its queues on a
+// ServicePlaceholders returns the service.env placeholders by which a service finds its queues on a
 // broker. It returns nil for RabbitMQ.
-func ServiceNames(broker string) []string { return otherBrokers[broker].names }
+func ServicePlaceholders(broker string) []string { return otherBrokers[broker].placeholders }
 
-// hostedName matches the queue names that JetStream, Kafka and SQS all accept once the run has put
+// hostedQueueName matches the queue names that JetStream, Kafka and SQS all accept once the run has put
 // its prefix in front.
-var hostedName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]{0,44}$`)
+var hostedQueueName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]{0,44}$`)
 
 // hostedServiceRejections rejects the settings of a user's service that only RabbitMQ supports.
 func hostedServiceRejections(v *validator, b otherBroker) []rejection {
@@ -38,7 +38,7 @@ func hostedServiceRejections(v *validator, b otherBroker) []rejection {
 	}
 	const ownWorkers = "it applies only to spillway's own workers; configure this in your service"
 	rabbitOnly := "it applies only to RabbitMQ, and broker is " + v.Broker
-	all := []rejection{
+	rejections := []rejection{
 		{"setup.definitions", v.Setup.Definitions != "", rabbitOnly + "; the run creates the queues that service.queue and service.parking name"},
 		{"message.exchange", v.Message.Exchange != "", rabbitOnly + "; messages go to service.queue"},
 		{"service.done.event.exchange", s.Done.Event.Exchange != "", rabbitOnly + "; use service.done.sql"},
@@ -56,19 +56,19 @@ func hostedServiceRejections(v *validator, b otherBroker) []rejection {
 			"Amazon SQS allows %d message attributes, but the headers, properties and id need %d", sqsMaxAttributes, v.Message.attributes())},
 	}
 	invalid := func(key, name string) rejection {
-		return rejection{key, name != "" && !hostedName.MatchString(name), "want up to 45 letters, digits, dots, hyphens and underscores"}
+		return rejection{key, name != "" && !hostedQueueName.MatchString(name), "want up to 45 letters, digits, dots, hyphens and underscores"}
 	}
-	all = append(all, invalid("service.queue", s.Queue), invalid("service.parking", s.Parking))
+	rejections = append(rejections, invalid("service.queue", s.Queue), invalid("service.parking", s.Parking))
 	for i, name := range s.Retry {
 		key := fmt.Sprintf("service.retry.%d", i)
-		all = append(all, invalid(key, name), rejection{key, name == s.Queue || slices.Index(s.Retry, name) < i, "this queue is named twice"})
+		rejections = append(rejections, invalid(key, name), rejection{key, name == s.Queue || slices.Index(s.Retry, name) < i, "this queue is named twice"})
 	}
 	for i, f := range v.Faults {
 		unavailable := f.Kind == FaultServiceLostAck || f.Kind == FaultCloseConnections && f.Side != SideProducer || f.Kind == FaultBindingRemoved ||
 			f.Kind == FaultOffsetRewind
-		all = append(all, rejection{fmt.Sprintf("faults.%d.kind", i), unavailable, "your own service on " + b.title + " does not support the fault " + f.Kind + "; use " + FaultServiceKill})
+		rejections = append(rejections, rejection{fmt.Sprintf("faults.%d.kind", i), unavailable, "your own service on " + b.title + " does not support the fault " + f.Kind + "; use " + FaultServiceKill})
 	}
-	return all
+	return rejections
 }
 
 const sqsMaxAttributes = 10

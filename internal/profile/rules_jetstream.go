@@ -16,11 +16,11 @@ func checkJetStreamKeys(v *validator) {
 	if v.Broker == BrokerJetStream {
 		return
 	}
-	s, why := &v.JetStream, "it applies only to NATS JetStream, and broker is "+v.Broker
+	s, reason := &v.JetStream, "it applies only to NATS JetStream, and broker is "+v.Broker
 	v.reject(noEffect, []rejection{
-		{"jetstream.max_bytes", s.MaxBytes != 0, why},
-		{"jetstream.max_ack_pending", s.MaxAckPending != 0, why},
-		{"jetstream.max_deliver", s.MaxDeliver, why},
+		{"jetstream.max_bytes", s.MaxBytes != 0, reason},
+		{"jetstream.max_ack_pending", s.MaxAckPending != 0, reason},
+		{"jetstream.max_deliver", s.MaxDeliver, reason},
 	})
-	v.reject("", []rejection{{"topology.strategy", v.Topology.Strategy == StrategyBackoff, why + "; want " + StrategyTTLTiers}})
+	v.reject("", []rejection{{"topology.strategy", v.Topology.Strategy == StrategyBackoff, reason + "; want " + StrategyTTLTiers}})
 }

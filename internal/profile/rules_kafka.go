@@ -50,9 +50,9 @@ func (p *Profile) keepUnusedKafkaDefaults() {
 	}
 }
 
-// groupFault returns why a fault that acts on a Kafka consumer group is unsupported, or "" if it is
+// groupFaultUnsupported returns why a fault that acts on a Kafka consumer group is unsupported, or "" if it is
 // supported. For any other fault, isGroupFault is false.
-func (p *Profile) groupFault(f Fault) (why string, decided bool) {
+func (p *Profile) groupFaultUnsupported(f Fault) (reason string, isGroupFault bool) {
 	onKafka := p.Broker == BrokerKafka
 	switch {
 	case f.Kind == FaultOffsetRewind && !onKafka:
@@ -70,12 +70,12 @@ func (p *Profile) groupFault(f Fault) (why string, decided bool) {
 
 func kafkaRejections(v *validator) []rejection {
 	t, k := &v.Topology, &v.Kafka
-	all := append(routingRejections(v, "Kafka"), rejection{"topology.strategy", t.Strategy == StrategyDelayedRetry, "Kafka cannot delay a redelivery; want " + StrategyTTLTiers})
+	rejections := append(routingRejections(v, "Kafka"), rejection{"topology.strategy", t.Strategy == StrategyDelayedRetry, "Kafka cannot delay a redelivery; want " + StrategyTTLTiers})
 	if k.Group == GroupShare {
-		all = slices.DeleteFunc(all, func(r rejection) bool { return r.key == "topology.strategy" }) // the generic message suggests a strategy that share groups lack
-		all = append(all, shareGroupRejections(v)...)
+		rejections = slices.DeleteFunc(rejections, func(r rejection) bool { return r.key == "topology.strategy" }) // the generic message suggests a strategy that share groups lack
+		rejections = append(rejections, shareGroupRejections(v)...)
 	}
-	return append(all, []rejection{
+	return append(rejections, []rejection{
 		{"topology.max_length", t.MaxLength > 0, "a full Kafka topic deletes its oldest messages instead of rejecting new ones; want 0"},
 		{"kafka.min_replicas", k.Replicas > 0 && k.MinReplicas > k.Replicas, fmt.Sprintf("%d exceeds the %d replicas of a topic, so Kafka would confirm no message; want at most %d, or more kafka.replicas",
 			k.MinReplicas, k.Replicas, k.Replicas)},
@@ -100,15 +100,15 @@ func checkKafkaKeys(v *validator) {
 	if v.Broker == BrokerKafka {
 		return
 	}
-	k, why := &v.Kafka, "it applies only to Kafka, and broker is "+v.Broker
+	k, reason := &v.Kafka, "it applies only to Kafka, and broker is "+v.Broker
 	v.reject(noEffect, []rejection{
-		{"kafka.group", k.Group != GroupConsumer, why},
-		{"kafka.partitions", k.Partitions != 0, why},
-		{"kafka.replicas", k.Replicas != 1, why},
-		{"kafka.min_replicas", k.MinReplicas != 1, why},
-		{"kafka.retention", k.Retention != 0, why},
-		{"kafka.commit", k.Commit != CommitNotes, why},
-		{"kafka.membership", k.Membership != MembershipAuto, why},
+		{"kafka.group", k.Group != GroupConsumer, reason},
+		{"kafka.partitions", k.Partitions != 0, reason},
+		{"kafka.replicas", k.Replicas != 1, reason},
+		{"kafka.min_replicas", k.MinReplicas != 1, reason},
+		{"kafka.retention", k.Retention != 0, reason},
+		{"kafka.commit", k.Commit != CommitNotes, reason},
+		{"kafka.membership", k.Membership != MembershipAuto, reason},
 	})
 	for i, f := range v.Faults {
 		if f.Kind == FaultOffsetRewind && v.Broker == BrokerRabbitMQ { // checkBrokerSupport covers the other brokers

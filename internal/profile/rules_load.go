@@ -6,22 +6,22 @@ import "fmt"
 func checkShape(v *validator) {
 	offers := len(v.Load.Shape) == 0
 	for i, part := range v.Load.Shape {
-		at := func(key string) string { return fmt.Sprintf("load.shape.%d.%s", i, key) }
+		pathOf := func(key string) string { return fmt.Sprintf("load.shape.%d.%s", i, key) }
 		switch part.Kind {
 		case "steps":
 			if len(part.Levels) == 0 {
-				v.report(at("levels"), "is required for steps")
+				v.report(pathOf("levels"), "is required for steps")
 			}
 		case "spike":
 			if part.At+part.Width > 1 {
-				v.report(at("width"), "the spike starts at %v and has width %v, so it ends after its part; want at + width of at most 1", part.At, part.Width)
+				v.report(pathOf("width"), "the spike starts at %v and has width %v, so it ends after its part; want at + width of at most 1", part.At, part.Width)
 			}
 		case "sine":
 			if part.Amplitude > part.Level {
-				v.report(at("amplitude"), "%v is above the level, which is %v: the rate would be negative", part.Amplitude, part.Level)
+				v.report(pathOf("amplitude"), "%v is above the level, which is %v: the rate would be negative", part.Amplitude, part.Level)
 			}
 		case PartReplay:
-			v.checkReplay(&part, at)
+			v.checkReplay(&part, pathOf)
 		}
 		var def ShapePart
 		setDefaults(&def, "load.shape.0")
@@ -40,9 +40,9 @@ var partKeys = map[string][]string{
 }
 
 // checkReplay checks a part of kind replay. pathOf returns the full path of one of its keys.
-func (v *validator) checkReplay(p *ShapePart, at func(key string) string) {
+func (v *validator) checkReplay(p *ShapePart, pathOf func(key string) string) {
 	if p.File == "" {
-		v.report(at("file"), "is required for replay: a CSV file of arrival times")
+		v.report(pathOf("file"), "is required for replay: a CSV file of arrival times")
 	}
 	if v.Load.Arrivals != "constant" {
 		v.report("load.arrivals", "%s does not apply to a replay, whose file sets the arrival times", v.Load.Arrivals)

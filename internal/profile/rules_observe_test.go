@@ -18,7 +18,7 @@ func TestWireNeedsStartedService(t *testing.T) {
 
 func TestStoredProfileWithoutObserveIsAuto(t *testing.T) {
 	t.Parallel()
-	settings, unknown := Recorded([]byte(`{"name": "old", "service": {"queue": "q", "command": ["./service"]}}`))
+	settings, unknown := RecordedSettings([]byte(`{"name": "old", "service": {"queue": "q", "command": ["./service"]}}`))
 	if got := settings["service"].(map[string]any)["observe"]; got != ObserveAuto || len(unknown) > 0 {
 		t.Errorf("service.observe = %v, unknown keys %v; want auto and none", got, unknown)
 	}

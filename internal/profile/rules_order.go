@@ -47,12 +47,12 @@ func checkSharded(v *validator) {
 	if !v.Sharded() {
 		return
 	}
-	const contradicts = "conflicts with order.policy sharded: "
-	v.reject(contradicts, []rejection{
+	const conflictPrefix = "conflicts with order.policy sharded: "
+	v.reject(conflictPrefix, []rejection{
 		{"topology.strategy", v.Topology.Strategy != StrategySleep, fmt.Sprintf("with %s, later messages overtake one that is retried; want %s, which retries in place", v.Topology.Strategy, StrategySleep)},
 		{"workers.concurrency", v.Workers.Concurrency != 1, fmt.Sprintf("%d concurrent handlers would reorder a shard's messages; want 1", v.Workers.Concurrency)},
 		{"workers.count", v.Workers.Count < v.Order.Shards, fmt.Sprintf("%d is fewer than the %d shards of order.shards, each of which needs a worker", v.Workers.Count, v.Order.Shards)},
-		{"workers.fail.dies", v.Workers.Fail.Dies > 0, crashInShard},
+		{"workers.fail.dies", v.Workers.Fail.Dies > 0, crashInShardMessage},
 		{"load.publishers", v.Load.Publishers != 1, fmt.Sprintf("%d connections do not preserve the publish order; want 1", v.Load.Publishers)},
 		{"publish.mode", v.Publish.Mode != "direct", fmt.Sprintf("%s publishes from concurrent transactions, which do not preserve the order; want direct", v.Publish.Mode)},
 		{"topology.isolation", v.Topology.Isolation == "predeclared", "predeclared queues have no shards, which the run must declare with a single active consumer; want vhost or prefix"},
@@ -60,12 +60,12 @@ func checkSharded(v *validator) {
 	})
 	for i, f := range v.Faults {
 		if f.Fail.Dies > 0 {
-			v.report(fmt.Sprintf("faults.%d.fail.dies", i), contradicts+crashInShard)
+			v.report(fmt.Sprintf("faults.%d.fail.dies", i), conflictPrefix+crashInShardMessage)
 		}
 	}
 }
 
-const crashInShard = "later messages overtake one that a crashed handler returns; want 0"
+const crashInShardMessage = "later messages overtake one that a crashed handler returns; want 0"
 
 // checkIneffectiveOrderKeys is checkIneffectiveKeys for the event ordering keys.
 func checkIneffectiveOrderKeys(v *validator) {

@@ -24,7 +24,7 @@ func checkWithoutService(v *validator) {
 		v.report("service.queue", "is required for a service of your own: the name of the queue that it consumes")
 	}
 	for i, f := range v.Faults {
-		if strings.HasPrefix(f.Kind, serviceFaults) {
+		if strings.HasPrefix(f.Kind, serviceFaultPrefix) {
 			v.report(fmt.Sprintf("faults.%d.kind", i), "%s needs a service of your own, but service.queue is not set", f.Kind)
 		}
 	}
@@ -54,14 +54,14 @@ func checkService(v *validator) {
 	}
 }
 
-// envTemplate matches the service.env placeholders whose values may contain a secret.
-var envTemplate = regexp.MustCompile(`\{\{\s*(postgres|jdbc|amqp|broker|secret_access_key|session_token|env\b)`)
+// sensitivePlaceholder matches the service.env placeholders whose values may contain a secret.
+var sensitivePlaceholder = regexp.MustCompile(`\{\{\s*(postgres|jdbc|amqp|broker|secret_access_key|session_token|env\b)`)
 
 // checkSetupCommand rejects placeholders for secrets in the arguments of setup.command, because
 // their values would show in the process list.
 func (v *validator) checkSetupCommand() {
 	for i, argument := range v.Setup.Command {
-		if envTemplate.MatchString(argument) {
+		if sensitivePlaceholder.MatchString(argument) {
 			v.report(fmt.Sprintf("setup.command.%d", i), "must not contain a placeholder, because other users can read process arguments; set the variable that the tool reads in service.env instead")
 		}
 	}
@@ -74,12 +74,12 @@ func (v *validator) checkMessageID() {
 		v.report("message.id", "%s is not a valid id location: %v", quoteShort(v.Message.ID), err)
 		return
 	}
-	const taken = "conflicts with message.id, which writes the message id there; remove this key"
+	const conflictMessage = "conflicts with message.id, which writes the message id there; remove this key"
 	if _, exists := v.Message.Headers[place.Header]; exists {
-		v.report(join("message.headers", place.Header), taken)
+		v.report(join("message.headers", place.Header), conflictMessage)
 	}
 	if _, exists := v.Message.Properties["correlation_id"]; exists && place.Correlation {
-		v.report("message.properties.correlation_id", taken)
+		v.report("message.properties.correlation_id", conflictMessage)
 	}
 }
 
@@ -98,34 +98,34 @@ func checkBuiltinOnlyKeys(v *validator) {
 		return
 	}
 	const (
-		ofWorkers  = "applies only to spillway's own workers; configure your service through service.env"
-		ofMessages = "applies only to spillway's built-in messages; define those for your service under message"
+		workersOnly  = "applies only to spillway's own workers; configure your service through service.env"
+		messagesOnly = "applies only to spillway's built-in messages; define those for your service under message"
 	)
-	def, taken := &Profile{}, []string{"nodes", "management"}
+	def, allowedTopologyKeys := &Profile{}, []string{"nodes", "management"}
 	if v.ServiceAlreadyRunning() {
-		taken = append(taken, "isolation", "declare")
+		allowedTopologyKeys = append(allowedTopologyKeys, "isolation", "declare")
 	}
 	for _, s := range []struct {
-		path  string
-		takes []string
-		why   string
+		path    string
+		allowed []string
+		message string
 	}{
-		{"workers", nil, ofWorkers}, {"inbox", nil, ofWorkers}, {"retry", nil, ofWorkers}, {"order", nil, ofWorkers}, {"effect", nil, ofWorkers},
+		{"workers", nil, workersOnly}, {"inbox", nil, workersOnly}, {"retry", nil, workersOnly}, {"order", nil, workersOnly}, {"effect", nil, workersOnly},
 		{"redrive", nil, "is not possible in a run of your own service; run with --keep, and use `spillway redrive` after it"},
-		{"topology", taken, "applies only to spillway's built-in queues; your service declares its own, or they come from setup.definitions"},
+		{"topology", allowedTopologyKeys, "applies only to spillway's built-in queues; your service declares its own, or they come from setup.definitions"},
 		{"publish", []string{"replay"}, "applies only to orders in spillway's own tables; messages for your service are published directly"},
-		{"load", []string{"mode", "rate", "duration", "warmup", "backlog", "arrivals", "shape", "catch_up", "publishers", "confirm_window", "shed_after", "skus", "sku_draw", "aggregates", "bad"}, ofMessages},
+		{"load", []string{"mode", "rate", "duration", "warmup", "backlog", "arrivals", "shape", "catch_up", "publishers", "confirm_window", "shed_after", "skus", "sku_draw", "aggregates", "bad"}, messagesOnly},
 	} {
 		if !v.valid(s.path) {
 			continue
 		}
-		without := fieldAt(def, s.path).Addr().Interface()
-		setDefaults(without, s.path)
-		v.rejectOtherKeys(fieldAt(v.Profile, s.path).Addr().Interface(), without, s.takes, s.path, s.why)
+		sectionDefaults := structFieldAt(def, s.path).Addr().Interface()
+		setDefaults(sectionDefaults, s.path)
+		v.rejectOtherKeys(structFieldAt(v.Profile, s.path).Addr().Interface(), sectionDefaults, s.allowed, s.path, s.message)
 	}
 	for i, f := range v.Faults {
-		if why := unsupportedWithService(f); why != "" {
-			v.report(fmt.Sprintf("faults.%d.kind", i), "%s %s", f.Kind, why)
+		if reason := unsupportedWithService(f); reason != "" {
+			v.report(fmt.Sprintf("faults.%d.kind", i), "%s %s", f.Kind, reason)
 		}
 	}
 }
@@ -172,11 +172,11 @@ func checkRunningService(v *validator) {
 	if !v.ServiceAlreadyRunning() {
 		return
 	}
-	const running = "does not apply to an already running service; set service.command to let the run start the service"
+	const alreadyRunningMessage = "does not apply to an already running service; set service.command to let the run start the service"
 	def := UserService{}
 	setDefaults(&def, "service")
-	v.rejectOtherKeys(&v.Service, &def, []string{"ready", "queue", "retry", "parking", "observe", "done"}, "service", running)
-	v.rejectOtherKeys(&v.Setup, &Setup{}, nil, "setup", running)
+	v.rejectOtherKeys(&v.Service, &def, []string{"ready", "queue", "retry", "parking", "observe", "done"}, "service", alreadyRunningMessage)
+	v.rejectOtherKeys(&v.Setup, &Setup{}, nil, "setup", alreadyRunningMessage)
 	if v.Service.Done.Versions != "" {
 		v.report("service.done.versions", "needs a database of the run's own, since {{order}} is the same in every run; set service.command")
 	}

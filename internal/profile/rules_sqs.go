@@ -14,10 +14,10 @@ type SQS struct {
 
 // checkSQSKeys rejects SQS settings with another broker.
 func checkSQSKeys(v *validator) {
-	other, why := v.Broker != BrokerSQS, "it applies only to Amazon SQS, and broker is "+v.Broker
+	notSQS, reason := v.Broker != BrokerSQS, "it applies only to Amazon SQS, and broker is "+v.Broker
 	v.reject(noEffect, []rejection{
-		{"sqs.redrive_policy", other && v.SQS.RedrivePolicy, why},
-		{"sqs.fixed_visibility", other && v.SQS.FixedVisibility, why},
+		{"sqs.redrive_policy", notSQS && v.SQS.RedrivePolicy, reason},
+		{"sqs.fixed_visibility", notSQS && v.SQS.FixedVisibility, reason},
 	})
 }
 
@@ -46,14 +46,14 @@ const (
 
 func sqsRejections(v *validator) []rejection {
 	t := &v.Topology
-	wrong, delays := "", ""
+	delayKey, delayMessage := "", ""
 	if v.valid("topology.tiers") && v.valid("topology.time_scale") {
-		wrong, delays = t.checkSQSDelays()
+		delayKey, delayMessage = t.checkSQSDelays()
 	}
-	sizes, largest := v.Load.largestBody()
+	sizeKey, largest := v.Load.largestBody()
 	lease := LeaseOf(v.Workers.Heartbeat)
 	return append(routingRejections(v, "Amazon SQS"), []rejection{
-		{sizes, largest > sqsMaxBody, fmt.Sprintf("an Amazon SQS message is limited to 1 MiB including headers; want at most %d bytes", sqsMaxBody)},
+		{sizeKey, largest > sqsMaxBody, fmt.Sprintf("an Amazon SQS message is limited to 1 MiB including headers; want at most %d bytes", sqsMaxBody)},
 		{"topology.max_length", t.MaxLength > 0, "an Amazon SQS queue has no length limit; want 0"},
 		{"topology.parking_retention", t.ParkingRetention > 0, "Amazon SQS counts the age of a message from when it was first sent, not parked; want 0"},
 		{"workers.handler_timeout", v.Workers.HandlerTimeout > lease && !v.SQS.FixedVisibility, fmt.Sprintf("Amazon SQS redelivers a message to another worker after its visibility "+
@@ -62,7 +62,7 @@ func sqsRejections(v *validator) []rejection {
 			fmt.Sprintf("with sqs.redrive_policy, maxReceiveCount is this limit plus 1, and at most %d; want 1 to %d", sqsMaxReceiveCount, sqsMaxReceiveCount-1)},
 		{"sqs.redrive_policy", v.SQS.RedrivePolicy && v.Order.Policy == OrderSharded,
 			"a shard is a FIFO queue, whose redrive policy cannot target the standard parking queue; want false, or another order.policy"},
-		{wrong, delays != "", delays},
+		{delayKey, delayMessage != "", delayMessage},
 	}...)
 }
 
@@ -72,8 +72,8 @@ func (l *Load) largestBody() (key string, bytes int) {
 	case "fixed":
 		return "load.size", l.Size
 	case "list":
-		for _, one := range l.Sizes.List {
-			bytes = max(bytes, one.Bytes)
+		for _, size := range l.Sizes.List {
+			bytes = max(bytes, size.Bytes)
 		}
 		return "load.sizes.list", bytes
 	default:
@@ -83,36 +83,36 @@ func (l *Load) largestBody() (key string, bytes int) {
 
 // checkSQSDelays checks that Amazon SQS supports the retry delays. If not, it returns the key to
 // change and a message with the closest valid setting; otherwise both are "".
-func (t *Topology) checkSQSDelays() (key, why string) {
-	longest, used := sqsMaxDelay, t.Tiers
+func (t *Topology) checkSQSDelays() (key, message string) {
+	maxDelay, used := sqsMaxDelay, t.Tiers
 	switch {
 	case len(t.Tiers) == 0: // checkTiers rejects this
 		return "", ""
 	case t.Strategy == StrategyDelayedRetry:
-		longest, used = sqsMaxVisibility, []time.Duration{t.Tiers[0], t.Tiers[len(t.Tiers)-1]}
+		maxDelay, used = sqsMaxVisibility, []time.Duration{t.Tiers[0], t.Tiers[len(t.Tiers)-1]}
 	case t.Strategy != StrategyTTLTiers: // with the other strategies, SQS itself delays nothing
 		return "", ""
 	}
-	plain := *t
-	plain.Tiers, plain.Jitter = used, t.Jitter && t.Strategy == StrategyTTLTiers
-	wrong := plain.unsupportedDelay(longest)
-	if wrong == 0 {
+	trial := *t
+	trial.Tiers, trial.Jitter = used, t.Jitter && t.Strategy == StrategyTTLTiers
+	badDelay := trial.unsupportedDelay(maxDelay)
+	if badDelay == 0 {
 		return "", ""
 	}
-	why = fmt.Sprintf("Amazon SQS delays a message by whole seconds, up to %s, and a retry would wait %s; want ", durationText(longest), durationText(wrong))
-	plain.Jitter, plain.TimeScale = false, nearestScale(used, t.TimeScale)
-	if plain.TimeScale == 0 || plain.unsupportedDelay(longest) != 0 {
-		return "topology.tiers", why + "topology.tiers of whole seconds up to that, with topology.time_scale 1 and topology.jitter false"
+	message = fmt.Sprintf("Amazon SQS delays a message by whole seconds, up to %s, and a retry would wait %s; want ", durationText(maxDelay), durationText(badDelay))
+	trial.Jitter, trial.TimeScale = false, nearestScale(used, t.TimeScale)
+	if trial.TimeScale == 0 || trial.unsupportedDelay(maxDelay) != 0 {
+		return "topology.tiers", message + "topology.tiers of whole seconds up to that, with topology.time_scale 1 and topology.jitter false"
 	}
-	return "topology.time_scale", why + fmt.Sprintf("topology.time_scale %v and topology.jitter false", plain.TimeScale)
+	return "topology.time_scale", message + fmt.Sprintf("topology.time_scale %v and topology.jitter false", trial.TimeScale)
 }
 
 // unsupportedDelay returns a retry delay that is not a whole number of seconds or exceeds maxDelay,
 // or 0 if there is none.
-func (t *Topology) unsupportedDelay(longest time.Duration) time.Duration {
+func (t *Topology) unsupportedDelay(maxDelay time.Duration) time.Duration {
 	for i := range t.Tiers {
 		for _, delay := range t.Delays(i) {
-			if delay = delay.Round(time.Millisecond); delay%time.Second != 0 || delay > longest {
+			if delay = delay.Round(time.Millisecond); delay%time.Second != 0 || delay > maxDelay {
 				return delay
 			}
 		}

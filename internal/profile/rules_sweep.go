@@ -12,18 +12,18 @@ import (
 // checkSweep decodes each value of each axis separately, as --set would apply it. Combinations of
 // values (the sweep's cells) are validated later, when each is parsed.
 func checkSweep(v *validator) {
-	first := map[string]int{}
+	indexOf := map[string]int{}
 	for i, axis := range v.Sweep.Vary {
 		path := fmt.Sprintf("sweep.vary.%d", i)
 		if !v.valid(path) {
 			continue
 		}
 		key := canonicalPath(axis.Key)
-		if before, duplicate := first[key]; duplicate {
-			v.report(path+".key", "%q duplicates item %d", axis.Key, before)
+		if earlier, duplicate := indexOf[key]; duplicate {
+			v.report(path+".key", "%q duplicates item %d", axis.Key, earlier)
 			continue
 		}
-		first[key] = i
+		indexOf[key] = i
 		if section, _, _ := strings.Cut(axis.Key, "."); section == "sweep" {
 			v.report(path+".key", "%q cannot be varied: it configures the sweep itself", axis.Key)
 			continue
@@ -37,21 +37,21 @@ func (v *validator) checkAxisValues(axis Axis, path string) {
 		v.report(path+".values", "has %d for %s; want two or more values to compare", len(axis.Values), axis.Key)
 		return
 	}
-	known := map[string]bool{}
+	seen := map[string]bool{}
 	for k, value := range axis.Values {
-		at := fmt.Sprintf("%s.values.%d", path, k)
-		if known[value] && !strings.Contains(value, secret.Placeholder) { // two different secrets look the same once masked
-			v.report(at, "%s is listed twice", quoteShort(value))
+		valuePath := fmt.Sprintf("%s.values.%d", path, k)
+		if seen[value] && !strings.Contains(value, secret.Placeholder) { // two different secrets look the same once masked
+			v.report(valuePath, "%s is listed twice", quoteShort(value))
 		}
-		known[value] = true
+		seen[value] = true
 		problem := v.d.try(Set{Path: axis.Key, Value: value, Origin: trialSource})
 		switch {
 		case problem == nil:
-		case field(canonicalPath(axis.Key)) == nil: // the key is unknown, so report it only once
+		case tableRow(canonicalPath(axis.Key)) == nil: // the key is unknown, so report it only once
 			v.report(path+".key", "%s: %s", axis.Key, problem.Message)
 			return
 		default:
-			v.report(at, "%s: %s", problem.Path, problem.Message)
+			v.report(valuePath, "%s: %s", problem.Path, problem.Message)
 		}
 	}
 }
@@ -88,8 +88,8 @@ func (n *node) clone() *node {
 	return &out
 }
 
-// minDelay is the resolution of the network proxy's delay.
-const minDelay = time.Millisecond
+// proxyResolution is the resolution of the network proxy's delay.
+const proxyResolution = time.Millisecond
 
 // checkNetworkDelays rejects delays that the proxy cannot apply, or that would miss some workers.
 func checkNetworkDelays(v *validator) {
@@ -97,7 +97,7 @@ func checkNetworkDelays(v *validator) {
 		path  string
 		delay time.Duration
 	}{{"network.broker_delay", v.Network.BrokerDelay}, {"network.database_delay", v.Network.DatabaseDelay}} {
-		if d.delay%minDelay != 0 {
+		if d.delay%proxyResolution != 0 {
 			v.report(d.path, "%s is not a whole number of milliseconds, which the network proxy requires", durationText(d.delay))
 		}
 		if d.delay > 0 && v.Workers.Processes > 0 {

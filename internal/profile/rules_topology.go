@@ -67,14 +67,14 @@ func checkDeclare(v *validator) {
 // allows.
 func checkManagement(v *validator) {
 	t := &v.Topology
-	is := ", but management is " + t.Management + "; "
+	butManagement := ", but management is " + t.Management + "; "
 	v.reject("", []rejection{
 		{"topology.declare", t.Declare == "policy" && t.Management != "full",
-			"policy needs the management API to set policies" + is + "set management to full, or declare to arguments"},
+			"policy needs the management API to set policies" + butManagement + "set management to full, or declare to arguments"},
 		{"topology.isolation", t.Isolation == "vhost" && t.Management != "full",
-			"vhost needs the management API to create a virtual host" + is + "set management to full, or isolation to prefix"},
+			"vhost needs the management API to create a virtual host" + butManagement + "set management to full, or isolation to prefix"},
 		{"topology.nodes", t.Nodes > 1 && t.Management == "none",
-			"the run needs the management API to count the nodes" + is + "set management to read or full"},
+			"the run needs the management API to count the nodes" + butManagement + "set management to read or full"},
 	})
 }
 
@@ -96,8 +96,8 @@ func (v *validator) checkFault(f *Fault, path string) {
 	var def Fault
 	setDefaults(&def, "faults.0")
 	v.rejectOtherKeys(f, &def, append([]string{"kind", "from", "for"}, kind.Keys...), path, "does not apply to "+f.Kind)
-	if kind.Nodes > v.Topology.Nodes && v.valid("topology.nodes") {
-		v.report(path+".kind", "%s needs a cluster; set topology.nodes to %d or more", f.Kind, kind.Nodes)
+	if kind.MinNodes > v.Topology.Nodes && v.valid("topology.nodes") {
+		v.report(path+".kind", "%s needs a cluster; set topology.nodes to %d or more", f.Kind, kind.MinNodes)
 	}
 	if kind.NeedsFail && f.Fail.sum() == 0 {
 		v.report(path+".fail", "%s needs the fractions of calls that fail, such as fail: {transient: 0.5}", f.Kind)
@@ -108,12 +108,12 @@ func (v *validator) checkFault(f *Fault, path string) {
 // rejectOtherKeys reports a problem with the given message for each key of item that is not in
 // allowed and differs from its default in def. Default values are accepted, because a saved profile
 // lists every key. item and def are pointers to structs of the same type.
-func (v *validator) rejectOtherKeys(item, def any, allowed []string, path, why string) {
-	given, without := reflect.ValueOf(item).Elem(), reflect.ValueOf(def).Elem()
-	for i := range given.NumField() {
-		name := key(given.Type().Field(i))
-		if !slices.Contains(allowed, name) && !reflect.DeepEqual(given.Field(i).Interface(), without.Field(i).Interface()) {
-			v.report(path+"."+name, "%s", why)
+func (v *validator) rejectOtherKeys(item, def any, allowed []string, path, message string) {
+	actual, defaults := reflect.ValueOf(item).Elem(), reflect.ValueOf(def).Elem()
+	for i := range actual.NumField() {
+		name := yamlKey(actual.Type().Field(i))
+		if !slices.Contains(allowed, name) && !reflect.DeepEqual(actual.Field(i).Interface(), defaults.Field(i).Interface()) {
+			v.report(path+"."+name, "%s", message)
 		}
 	}
 }

@@ -57,14 +57,14 @@ func checkBackpressure(v *validator) {
 func checkProcessFaults(v *validator) {
 	for i, f := range v.Faults {
 		path := fmt.Sprintf("faults.%d", i)
-		ofProcesses := f.Kind == FaultWorkersKill || f.Kind == FaultWorkersFreeze
+		needsProcesses := f.Kind == FaultWorkersKill || f.Kind == FaultWorkersFreeze
 		switch {
 		case !v.valid(path):
-		case ofProcesses && v.Workers.Processes == 0:
+		case needsProcesses && v.Workers.Processes == 0:
 			v.report(path+".kind", "%s acts on a worker process; set workers.processes to 1 or more", f.Kind)
 		case f.Kind == FaultWorkersKill && f.Point == PointBeforeCommit && v.Inbox.Strategy != inboxTransaction:
 			v.report(path+".point", "before-commit needs inbox.strategy %s; %s sends the effect and COMMIT together", inboxTransaction, v.Inbox.Strategy)
-		case v.Workers.Processes > 0 && (f.Kind == FaultPoolSqueeze || strings.HasPrefix(f.Kind, networkFaults)):
+		case v.Workers.Processes > 0 && (f.Kind == FaultPoolSqueeze || strings.HasPrefix(f.Kind, networkFaultPrefix)):
 			v.report(path+".kind", "%s is not supported with worker processes; set workers.processes to 0", f.Kind)
 		}
 	}

@@ -21,7 +21,7 @@ func (d *decoder) scalar(n *node, v reflect.Value, path string) {
 		d.fail(n.at, path, "is %s; want %s", n.kind, describeType(v.Type()))
 		return
 	}
-	f := field(path)
+	f := tableRow(path)
 	switch {
 	case v.Type() == durationType:
 		d.duration(n, v, f, path)
@@ -79,8 +79,8 @@ func ParseDuration(text string) (time.Duration, bool) {
 	if d, err := time.ParseDuration(text); err == nil {
 		return d, true
 	}
-	if closed := unitSpaces.ReplaceAllString(text, "$1$3$2$4"); closed != text {
-		return ParseDuration(closed)
+	if compact := unitSpaces.ReplaceAllString(text, "$1$3$2$4"); compact != text {
+		return ParseDuration(compact)
 	}
 	seconds, ok := parseNumber(text)
 	if !ok || math.Abs(seconds) > math.MaxInt64/1e9 {

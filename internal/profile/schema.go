@@ -32,7 +32,7 @@ func Schema() []byte {
 
 // schemaOf returns the schema of the key at a path of the key table.
 func schemaOf(t reflect.Type, path string) orderedObject {
-	f := cmp.Or(field(path), &Field{}) // the root has no row
+	f := cmp.Or(tableRow(path), &Field{}) // the root has no row
 	out := orderedObject{}
 	if f.Doc != "" {
 		out = append(out, property{"description", description(f, t)})
@@ -74,22 +74,22 @@ func description(f *Field, t reflect.Type) string {
 }
 
 func sectionSchema(t reflect.Type, path string) orderedObject {
-	properties, names := orderedObject{}, []string{}
+	properties, requiredKeys := orderedObject{}, []string{}
 	for i := range t.NumField() {
-		name := key(t.Field(i))
+		name := yamlKey(t.Field(i))
 		child := join(path, name)
 		schema := schemaOf(t.Field(i).Type, child)
 		properties = append(properties, property{name, schema})
-		if alias := field(child).Alias; alias != "" {
+		if alias := tableRow(child).Alias; alias != "" {
 			properties = append(properties, property{alias, schema})
 		}
 		if required(t.Field(i).Type, child) {
-			names = append(names, name)
+			requiredKeys = append(requiredKeys, name)
 		}
 	}
 	out := orderedObject{{"type", "object"}, {"additionalProperties", false}, {"properties", properties}}
-	if len(names) > 0 {
-		return append(out, property{"required", names})
+	if len(requiredKeys) > 0 {
+		return append(out, property{"required", requiredKeys})
 	}
 	out[0].value = []string{"object", "null"} // a section without required keys may be left empty
 	return out
@@ -98,10 +98,10 @@ func sectionSchema(t reflect.Type, path string) orderedObject {
 // required reports whether a key is required, or is a section with a required key.
 func required(t reflect.Type, path string) bool {
 	if t.Kind() != reflect.Struct {
-		return field(path).Required
+		return tableRow(path).Required
 	}
 	for i := range t.NumField() {
-		if required(t.Field(i).Type, join(path, key(t.Field(i)))) {
+		if required(t.Field(i).Type, join(path, yamlKey(t.Field(i)))) {
 			return true
 		}
 	}

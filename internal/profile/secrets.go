@@ -113,12 +113,12 @@ func (m textMapper) apply(v reflect.Value, path, name string) {
 	case reflect.String:
 		v.SetString(m(path, name, v.String()))
 	case reflect.Struct:
-		if axis, is := v.Addr().Interface().(*Axis); is {
+		if axis, isAxis := v.Addr().Interface().(*Axis); isAxis {
 			m.applyToList(reflect.ValueOf(&axis.Values).Elem(), join(path, "values"), axis.Key)
 			return
 		}
 		for i := range v.NumField() {
-			m.apply(v.Field(i), join(path, key(v.Type().Field(i))), "")
+			m.apply(v.Field(i), join(path, yamlKey(v.Type().Field(i))), "")
 		}
 	case reflect.Slice:
 		m.applyToList(v, path, name)

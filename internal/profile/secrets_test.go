@@ -52,7 +52,7 @@ func TestSavedProfilesHaveNoSecrets(t *testing.T) {
 	if !reflect.DeepEqual(p, parseText(t, withSecrets)) {
 		t.Error("saving has changed the profile")
 	}
-	if !profile.Same([]byte(withSecrets), profile.Marshal(p)) {
+	if !profile.Equivalent([]byte(withSecrets), profile.Marshal(p)) {
 		t.Error("a profile that an earlier version saved with its secrets counts as another")
 	}
 }

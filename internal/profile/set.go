@@ -76,7 +76,7 @@ func (s *setter) applyToSection(n *node, t reflect.Type, rest []string, path str
 	name := canonicalKey(path, rest[0])
 	i, known := fieldIndex(t, name)
 	if !known {
-		s.d.fail(s.at, join(path, name), "%s", suggestKey(path, name, keys(t)))
+		s.d.fail(s.at, join(path, name), "%s", suggestKey(path, name, yamlKeys(t)))
 		return
 	}
 	n.resolveAliases(path)
@@ -87,7 +87,7 @@ func (s *setter) applyToSection(n *node, t reflect.Type, rest []string, path str
 
 func (s *setter) applyToList(n *node, t reflect.Type, rest []string, path string) {
 	if n.kind == null {
-		n.items = field(path).defaultList(s.at).items // start from the default, so that its items can be set by index
+		n.items = tableRow(path).defaultList(s.at).items // start from the default, so that its items can be set by index
 		n.kind, n.at = sequence, s.at
 	}
 	i, err := strconv.Atoi(rest[0])
@@ -127,7 +127,7 @@ func (s *setter) replace(n *node, t reflect.Type, path string) {
 		*n = node{kind: scalar, at: s.at, text: s.set.Value}
 		return
 	}
-	value, problems := read(Source{Name: s.at.file, Data: []byte(s.set.Value)})
+	value, problems := parseSource(Source{Name: s.at.file, Data: []byte(s.set.Value)})
 	if len(problems) > 0 {
 		s.d.fail(s.at, path, "%s", problems[0].Message)
 		return

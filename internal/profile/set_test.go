@@ -141,7 +141,7 @@ func TestNoAliasIsAnotherKey(t *testing.T) {
 		if f.Alias == "" {
 			continue
 		}
-		if field(join(f.Path[:strings.LastIndexByte(f.Path, '.')], f.Alias)) != nil {
+		if tableRow(join(f.Path[:strings.LastIndexByte(f.Path, '.')], f.Alias)) != nil {
 			t.Errorf("%s: its alias %s is a key of its own", f.Path, f.Alias)
 		}
 	}

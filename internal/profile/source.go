@@ -23,7 +23,7 @@ type Check func(p *Profile, report func(path, message string))
 // caller must not modify. The error has type Problems and lists every problem found; a rule is
 // skipped if a key that it reads is invalid.
 func Parse(source Source, sets []Set, checks ...Check) (*Profile, error) {
-	root, problems := read(source)
+	root, problems := parseSource(source)
 	if len(problems) > 0 {
 		problems.sort()
 		return nil, problems
@@ -34,7 +34,7 @@ func Parse(source Source, sets []Set, checks ...Check) (*Profile, error) {
 	}
 	p := new(Profile)
 	d.value(root, reflect.ValueOf(p).Elem(), "")
-	d.clampDefaults(p)
+	d.adjustDefaults(p)
 	d.validate(p, checks)
 	if len(d.problems) > 0 {
 		d.problems.sort()
@@ -43,22 +43,22 @@ func Parse(source Source, sets []Set, checks ...Check) (*Profile, error) {
 	return p, nil
 }
 
-// read checks the size and encoding of a source and parses it.
-func read(source Source) (*node, Problems) {
-	at := Problem{File: source.Name, Line: 1, Column: 1}
+// parseSource checks the size and encoding of a source and parses it.
+func parseSource(source Source) (*node, Problems) {
+	problem := Problem{File: source.Name, Line: 1, Column: 1}
 	if len(source.Data) > maxBytes {
-		at.Message = fmt.Sprintf("is longer than the limit of %d bytes for a profile", maxBytes)
-		return nil, Problems{at}
+		problem.Message = fmt.Sprintf("is longer than the limit of %d bytes for a profile", maxBytes)
+		return nil, Problems{problem}
 	}
 	if !utf8.Valid(source.Data) {
 		bad := 0 // offset of the first invalid byte
 		for r, size := utf8.DecodeRune(source.Data); r != utf8.RuneError || size > 1; r, size = utf8.DecodeRune(source.Data[bad:]) {
 			bad += size
 		}
-		at.Line = 1 + bytes.Count(source.Data[:bad], []byte("\n"))
-		at.Column = bad - bytes.LastIndexByte(source.Data[:bad], '\n')
-		at.Message = "is not valid UTF-8"
-		return nil, Problems{at}
+		problem.Line = 1 + bytes.Count(source.Data[:bad], []byte("\n"))
+		problem.Column = bad - bytes.LastIndexByte(source.Data[:bad], '\n')
+		problem.Message = "is not valid UTF-8"
+		return nil, Problems{problem}
 	}
 	return parseTree(source.Name, source.Data)
 }
@@ -66,7 +66,7 @@ func read(source Source) (*node, Problems) {
 // ExplicitKeys returns the paths of the keys that source sets explicitly, with list indexes
 // replaced by brackets: "tiers.0" becomes "tiers[]".
 func ExplicitKeys(source Source) (paths []string) {
-	root, _ := read(source)
+	root, _ := parseSource(source)
 	if root == nil {
 		return nil
 	}
@@ -78,11 +78,11 @@ func ExplicitKeys(source Source) (paths []string) {
 	return paths
 }
 
-// Recorded returns the settings of the JSON profile in a result from any release. Keys that the
+// RecordedSettings returns the settings of the JSON profile in a result from any release. Keys that the
 // release lacked get their defaults, so that a key that was added later does not count as a
 // difference between two results. Keys that this build does not know are returned separately by
 // path, since their defaults are unknown. Both maps are nil if document is not a JSON object.
-func Recorded(document []byte) (settings, unknown map[string]any) {
+func RecordedSettings(document []byte) (settings, unknown map[string]any) {
 	var written map[string]any
 	if json.Unmarshal(document, &written) != nil {
 		return nil, nil
@@ -90,7 +90,7 @@ func Recorded(document []byte) (settings, unknown map[string]any) {
 	d := newDecoder(&node{})
 	p := new(Profile)
 	d.value(treeOf(written), reflect.ValueOf(p).Elem(), "") // ignore problems: another release may have other limits and keys
-	d.clampDefaults(p)
+	d.adjustDefaults(p)
 	var complete map[string]any
 	if text, err := json.Marshal(p); err != nil || json.Unmarshal(text, &complete) != nil {
 		return nil, nil
@@ -160,18 +160,18 @@ func overlay(complete, written any, path string, unknown map[string]any) any {
 	}
 }
 
-// Same reports whether two documents describe the same profile, ignoring formatting, explicit
+// Equivalent reports whether two documents describe the same profile, ignoring formatting, explicit
 // defaults, the values of secrets, and the free-text fields Description and Adapted, which can
 // differ between builds.
-func Same(a, b []byte) bool {
+func Equivalent(a, b []byte) bool {
 	if bytes.Equal(a, b) {
 		return true
 	}
-	one, errA := Parse(Source{Data: a}, nil)
-	other, errB := Parse(Source{Data: b}, nil)
+	first, errA := Parse(Source{Data: a}, nil)
+	second, errB := Parse(Source{Data: b}, nil)
 	if errA != nil || errB != nil {
 		return false
 	}
-	other.Description, other.Adapted = one.Description, one.Adapted
-	return bytes.Equal(Marshal(one), Marshal(other))
+	second.Description, second.Adapted = first.Description, first.Adapted
+	return bytes.Equal(Marshal(first), Marshal(second))
 }

@@ -21,7 +21,7 @@ func structPaths(t reflect.Type, path string) []string {
 	switch {
 	case t.Kind() == reflect.Struct:
 		for i := range t.NumField() {
-			child := join(path, key(t.Field(i)))
+			child := join(path, yamlKey(t.Field(i)))
 			out = append(append(out, child), structPaths(t.Field(i).Type, child)...)
 		}
 	case t.Kind() == reflect.Slice && t.Elem().Kind() == reflect.Struct:
@@ -88,7 +88,7 @@ func TestTheSchemaIsTheCommittedOne(t *testing.T) {
 
 func TestTheFaultKindsAreKnownByName(t *testing.T) {
 	t.Parallel()
-	if got, want := kindNames(), []string{
+	if got, want := faultKindNames(), []string{
 		"postgres.stop", "postgres.freeze", "postgres.pool-squeeze", "postgres.held-snapshot", "postgres.row-lock",
 		"broker.restart", "broker.kill", "broker.freeze", "broker.memory-alarm", "broker.disk-alarm", "broker.close-connections",
 		"broker.offset-rewind", "broker.node-kill", "broker.leader-loss", "broker.partition",
@@ -163,7 +163,7 @@ func TestEveryFaultHasAMarkThatProvesSomethingAndKeysThatExist(t *testing.T) {
 			t.Errorf("%s: no evidence proves that it had an effect", k.Name)
 		}
 		for _, name := range k.Keys {
-			if field("faults.0."+name) == nil {
+			if tableRow("faults.0."+name) == nil {
 				t.Errorf("%s takes %q, which is no key", k.Name, name)
 			}
 			if !strings.Contains(k.Doc, "`"+name+"`") {

@@ -215,18 +215,18 @@ func checkTokens(file string, tokens token.Tokens) Problems {
 
 // tokenChecker tracks the nesting of a token stream.
 type tokenChecker struct {
-	line    int  // line of the last token
-	onLine  int  // block nesting on that line: "- - - a" nests three deep
-	open    int  // number of unclosed [ and {
-	keys    int  // number of keys so far, counted by their colons
-	started bool // the document has content, so a "---" would start a second one
+	line       int  // line of the last token
+	blockDepth int  // block nesting on that line: "- - - a" nests three deep
+	flowDepth  int  // number of unclosed [ and {
+	keys       int  // number of keys so far, counted by their colons
+	started    bool // the document has content, so a "---" would start a second one
 }
 
 // check returns why a token is rejected, or "".
 func (c *tokenChecker) check(tk *token.Token) string {
 	if tk.Position.Line != c.line {
-		c.line, c.onLine = tk.Position.Line, 0
-		if tk.Position.Column > maxIndent && c.open == 0 {
+		c.line, c.blockDepth = tk.Position.Line, 0
+		if tk.Position.Column > maxIndent && c.flowDepth == 0 {
 			return "is indented too far"
 		}
 	}
@@ -258,15 +258,15 @@ func (c *tokenChecker) checkNesting(tk *token.Token) string {
 	}
 	switch tk.Type {
 	case token.SequenceStartType, token.MappingStartType:
-		c.open++
+		c.flowDepth++
 	case token.SequenceEndType, token.MappingEndType:
-		c.open = max(0, c.open-1)
+		c.flowDepth = max(0, c.flowDepth-1)
 	case token.SequenceEntryType, token.MappingValueType:
-		if c.open == 0 {
-			c.onLine++
+		if c.flowDepth == 0 {
+			c.blockDepth++
 		}
 	}
-	if c.open > maxNesting || c.onLine > maxNesting {
+	if c.flowDepth > maxNesting || c.blockDepth > maxNesting {
 		return "is nested too deeply for a profile"
 	}
 	return ""

@@ -37,9 +37,9 @@ func (b *Bottleneck) Identified() bool {
 	return b != nil && b.Name != BottleneckNone && b.Name != BottleneckUnclear
 }
 
-// Server reports whether the broker or the database server was saturated. Only such a run shows a
+// ServerSaturated reports whether the broker or the database server was saturated. Only such a run shows a
 // server's limit.
-func (b *Bottleneck) Server() bool {
+func (b *Bottleneck) ServerSaturated() bool {
 	return b != nil && (b.Name == BottleneckBroker || b.Name == BottleneckDatabase)
 }
 

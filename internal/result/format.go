@@ -84,16 +84,16 @@ func RunsText(n int) string {
 // both are 0.
 func InstancesText(load, work int) string {
 	var parts []string
-	for _, one := range []struct {
+	for _, group := range []struct {
 		role string
 		n    int
 	}{{"load", load}, {"work", work}} {
-		switch one.n {
+		switch group.n {
 		case 0:
 		case 1:
-			parts = append(parts, "1 "+one.role+" instance")
+			parts = append(parts, "1 "+group.role+" instance")
 		default:
-			parts = append(parts, strconv.Itoa(one.n)+" "+one.role+" instances")
+			parts = append(parts, strconv.Itoa(group.n)+" "+group.role+" instances")
 		}
 	}
 	return strings.Join(parts, " and ")
@@ -128,14 +128,14 @@ func WriteList(b *strings.Builder, title string, lines []string) {
 // the others right-aligned. All rows must have the same number of cells. Cells are escaped for a
 // terminal.
 func AlignTable(rows [][]string) []string {
-	first := 0
+	firstWidth := 0
 	for _, row := range rows {
-		first = max(first, utf8.RuneCountInString(Plain(row[0])))
+		firstWidth = max(firstWidth, utf8.RuneCountInString(Plain(row[0])))
 	}
 	var b strings.Builder
 	t := tabwriter.NewWriter(&b, 0, 0, 2, ' ', tabwriter.AlignRight)
 	for _, row := range rows {
-		fmt.Fprintf(t, "%-*s\t", first, Plain(row[0]))
+		fmt.Fprintf(t, "%-*s\t", firstWidth, Plain(row[0]))
 		for _, cell := range row[1:] {
 			fmt.Fprintf(t, "%s\t", Plain(cell))
 		}

@@ -26,8 +26,8 @@ func (r *Result) encodeAt(out *bytes.Buffer, v reflect.Value, path string) error
 		out.WriteString("null")
 		return nil
 	}
-	below := func(null string) bool { return path == "" || strings.HasPrefix(null, path+".") }
-	if v.Kind() != reflect.Struct || !slices.ContainsFunc(r.NotMeasured, below) {
+	isBelow := func(nullPath string) bool { return path == "" || strings.HasPrefix(nullPath, path+".") }
+	if v.Kind() != reflect.Struct || !slices.ContainsFunc(r.NotMeasured, isBelow) {
 		e := json.NewEncoder(out)
 		e.SetEscapeHTML(false) // the caller's encoder decides
 		return e.Encode(v.Addr().Interface())

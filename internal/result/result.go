@@ -273,12 +273,12 @@ func (f Finding) IsHostIssue() bool {
 
 // invalidOnlyBy reports whether the run is invalid and all its errors satisfy matches. Diagnoses
 // and errors with the ignored codes do not count.
-func (r *Result) invalidOnlyBy(kind func(Finding) bool, ignored ...string) (only bool) {
+func (r *Result) invalidOnlyBy(matches func(Finding) bool, ignored ...string) (only bool) {
 	for _, f := range r.Findings {
 		if f.Severity != Error || IsDiagnosis(f.Code) || slices.Contains(ignored, f.Code) {
 			continue
 		}
-		if !kind(f) {
+		if !matches(f) {
 			return false
 		}
 		only = true

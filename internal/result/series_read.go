@@ -95,7 +95,7 @@ func seriesHeader(table *textfile.Table) ([]string, error) {
 
 func seriesColumns(table *textfile.Table, head []string, maxCells int) ([]column, error) {
 	columns, numeric := make([]column, len(head)), numericColumns()
-	var short error // the previous row was short, which is allowed only for the last
+	var shortRowErr error // the previous row was short, which is allowed only for the last
 	for cells := len(head); cells <= maxCells; cells += len(head) {
 		row, err := table.Next()
 		switch {
@@ -103,12 +103,12 @@ func seriesColumns(table *textfile.Table, head []string, maxCells int) ([]column
 			return columns, nil
 		case err != nil:
 			return nil, err
-		case short != nil:
-			return nil, short
+		case shortRowErr != nil:
+			return nil, shortRowErr
 		case len(row.Cells) != len(head):
-			short = fmt.Errorf("line %d has %d cells, the header has %d", row.Line, len(row.Cells), len(head))
+			shortRowErr = fmt.Errorf("line %d has %d cells, the header has %d", row.Line, len(row.Cells), len(head))
 			if len(row.Cells) > len(head) {
-				return nil, short
+				return nil, shortRowErr
 			}
 			continue
 		}

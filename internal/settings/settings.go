@@ -14,13 +14,13 @@ import (
 	"spillway/workers/service"
 )
 
-// Replay reads the arrival times recorded in a file, and returns them as a load shape that lasts
+// ReplayLoader reads the arrival times recorded in a file, and returns them as a load shape that lasts
 // for span. The caller supplies it, since this package does no I/O.
-type Replay func(file string, span time.Duration) (arrival.Shape, error)
+type ReplayLoader func(file string, span time.Duration) (arrival.Shape, error)
 
 // Shape returns the load's rate curve: the warm-up, at the initial rate of the first part, followed
 // by the parts of load.shape.
-func Shape(l *profile.Load, replay Replay) (arrival.Shape, error) {
+func Shape(l *profile.Load, replay ReplayLoader) (arrival.Shape, error) {
 	if len(l.Shape) == 0 {
 		return arrival.NewFlat(l.Rate, l.Warmup+l.Duration)
 	}
@@ -59,7 +59,7 @@ func Spans(l *profile.Load) []time.Duration {
 }
 
 // shapeOf converts one part of load.shape, whose levels are multiples of rate, to a shape.
-func shapeOf(p profile.ShapePart, rate float64, span time.Duration, replay Replay) (arrival.Shape, error) {
+func shapeOf(p profile.ShapePart, rate float64, span time.Duration, replay ReplayLoader) (arrival.Shape, error) {
 	fractionOfSpan := func(share float64) time.Duration { return time.Duration(float64(span) * share) }
 	switch p.Kind {
 	case "ramp":
@@ -111,7 +111,7 @@ func Budget(r *profile.Retry, tiers []topology.Tier) retry.Budget {
 	for _, t := range tiers {
 		tier := retry.Tier{Name: t.Name}
 		for _, q := range t.Queues {
-			tier.Routes = append(tier.Routes, retry.Route{Key: q.RoutingKey, Delay: q.Delay, Max: q.Max})
+			tier.Routes = append(tier.Routes, retry.Route{Key: q.RoutingKey, Delay: q.Delay, Max: q.MaxDelay})
 		}
 		b.Tiers = append(b.Tiers, tier)
 	}

@@ -52,8 +52,8 @@ func (a account) chown(path string) error {
 
 // checkAccess returns an error if this process is root and the account cannot reach or execute a path.
 func (a account) checkAccess(path string) error {
-	if closed := a.firstInaccessible(path); closed != "" && os.Geteuid() == 0 {
-		return fmt.Errorf("under root, servers run as user nobody, who has no access to %s; allow it (chmod o+x), or run spillway as an ordinary user", closed)
+	if inaccessible := a.firstInaccessible(path); inaccessible != "" && os.Geteuid() == 0 {
+		return fmt.Errorf("under root, servers run as user nobody, who has no access to %s; allow it (chmod o+x), or run spillway as an ordinary user", inaccessible)
 	}
 	return nil
 }

@@ -22,7 +22,7 @@ func TestAlertRules(t *testing.T) {
 		t.Skip("this Prometheus on PATH came without promtool")
 	}
 	cmd.Dir = t.TempDir()
-	for _, file := range []string{"compose/" + alertRules, "testdata/alerts_test.yml"} {
+	for _, file := range []string{"compose/" + alertRulesFile, "testdata/alerts_test.yml"} {
 		must.Do(t, os.WriteFile(filepath.Join(cmd.Dir, filepath.Base(file)), must.Get(os.ReadFile(file))(t), 0o644))
 	}
 	if output, err := cmd.CombinedOutput(); err != nil {

@@ -70,11 +70,11 @@ func (r *Remote) State(ctx context.Context) (State, error) {
 
 // Services lists the stack's services in display order.
 func (r *Remote) Services() []string {
-	var all []string
+	var names []string
 	for _, s := range r.state.Services {
-		all = append(all, s.Service)
+		names = append(names, s.Service)
 	}
-	return all
+	return names
 }
 
 // Down shuts the stack down and waits until it is gone.
@@ -88,37 +88,37 @@ func (r *Remote) Eval(ctx context.Context, service, expressions string) error {
 // Hold implements Control. The supervisor keeps the disruption in place for as long as the request
 // is open.
 func (r *Remote) Hold(ctx context.Context, service string, d Disruption) (Release, error) {
-	open, end := io.Pipe()
-	holding, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	requestBody, bodyWriter := io.Pipe()
+	holdCtx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	stop := context.AfterFunc(ctx, func() {
 		cancel()
-		_ = end.Close() // the HTTP client may wait for the end of the request body
+		_ = bodyWriter.Close() // the HTTP client may wait for the end of the request body
 	})
-	response, err := r.send(holding, http.MethodPost, "/services/"+service+"/hold?trouble="+string(d), open)
+	response, err := r.send(holdCtx, http.MethodPost, "/services/"+service+"/hold?trouble="+string(d), requestBody)
 	if !stop() && err == nil {
 		err = errors.Join(context.Cause(ctx), response.Close())
 	}
 	if err != nil {
 		cancel()
-		return nil, errors.Join(err, end.Close())
+		return nil, errors.Join(err, bodyWriter.Close())
 	}
 	return func(ctx context.Context) error {
 		defer cancel()
 		defer response.Close()
 		stop := context.AfterFunc(ctx, cancel)
 		defer stop()
-		return errors.Join(end.Close(), readRelease(response))
+		return errors.Join(bodyWriter.Close(), readReleaseResult(response))
 	}, nil
 }
 
-// readRelease reads the supervisor's response to the release of a disruption.
-func readRelease(response io.Reader) error {
-	var f wireError
-	if err := json.NewDecoder(response).Decode(&f); err != nil {
+// readReleaseResult reads the supervisor's response to the release of a disruption.
+func readReleaseResult(response io.Reader) error {
+	var result wireError
+	if err := json.NewDecoder(response).Decode(&result); err != nil {
 		return fmt.Errorf("%w: %w", errUnexpectedResponse, err)
 	}
-	if f != (wireError{}) {
-		return fromWire(f)
+	if result != (wireError{}) {
+		return fromWire(result)
 	}
 	return nil
 }
@@ -163,17 +163,17 @@ func (r *Remote) Exits(ctx context.Context) <-chan Exit {
 func relayExits(ctx context.Context, stream io.Reader, events chan<- Exit) error {
 	lines := json.NewDecoder(stream)
 	for {
-		var one wireExit
-		if err := lines.Decode(&one); err != nil {
+		var exit wireExit
+		if err := lines.Decode(&exit); err != nil {
 			return err
 		}
-		sendExit(ctx, events, Exit{one.Service, &remoteError{text: one.Text}})
+		sendExit(ctx, events, Exit{exit.Service, &remoteError{text: exit.Text}})
 	}
 }
 
-func sendExit(ctx context.Context, events chan<- Exit, one Exit) {
+func sendExit(ctx context.Context, events chan<- Exit, exit Exit) {
 	select {
-	case events <- one:
+	case events <- exit:
 	case <-ctx.Done():
 	}
 }
@@ -236,9 +236,9 @@ func (r *Remote) send(ctx context.Context, method, path string, content io.Reade
 	if response.StatusCode == http.StatusNotFound {
 		return nil, fmt.Errorf("%w: %s", ErrUnknownService, path)
 	}
-	var f wireError
-	if err := json.NewDecoder(response.Body).Decode(&f); err != nil {
+	var wireErr wireError
+	if err := json.NewDecoder(response.Body).Decode(&wireErr); err != nil {
 		return nil, fmt.Errorf("%w: %s", errUnexpectedResponse, response.Status)
 	}
-	return nil, fromWire(f)
+	return nil, fromWire(wireErr)
 }

@@ -39,7 +39,7 @@ func Choose(ctx context.Context, o Options) (*Selection, error) {
 // CheckRoot validates Options.Root before anything is started or attached. The error wraps
 // ErrNoRoot. The root is ignored if another source is requested.
 func (o Options) CheckRoot() error {
-	if o.Root == "" || o.wanted() != SourceRoot {
+	if o.Root == "" || o.requestedSource() != SourceRoot {
 		return nil
 	}
 	_, err := locate(o)
@@ -54,8 +54,8 @@ func Pick(ctx context.Context, o Options) (Candidate, error) {
 		return Candidate{}, err
 	}
 	var reasons error // why each source is unusable, on one line
-	for _, s := range sources() {
-		c := s.candidate(ctx, o)
+	for _, p := range providers() {
+		c := p.candidate(ctx, o)
 		switch {
 		case c.Usable():
 			return c, nil
@@ -76,15 +76,15 @@ func chooseAttached(ctx context.Context, o Options) (*Selection, error) {
 	if err != nil || !ok {
 		return nil, err
 	}
-	for _, service := range o.needed() {
+	for _, service := range o.requiredServices() {
 		if _, has := remote.Versions()[service]; !has {
 			fmt.Fprintf(o.progress(), "the running stack has no %s, so it is not used\n", service)
 			return nil, nil
 		}
 	}
-	warn(o, remote.Versions())
-	keep := func(context.Context) error { return nil }
-	return &Selection{Control: remote, Source: remote.state.Source, Attached: true, Close: keep}, nil
+	printWarnings(o, remote.Versions())
+	leaveRunning := func(context.Context) error { return nil }
+	return &Selection{Control: remote, Source: remote.state.Source, Attached: true, Close: leaveRunning}, nil
 }
 
 // Remedy is the advice for when no source is usable.
@@ -117,11 +117,11 @@ func (c Candidate) String() string {
 // Describe lists every source in order of preference, with the reason if it is not usable. A run
 // would use the first usable one, unless a stack is already running. Nothing is started.
 func Describe(ctx context.Context, o Options) []Candidate {
-	var all []Candidate
-	for _, s := range sources() {
-		all = append(all, s.candidate(ctx, o))
+	var candidates []Candidate
+	for _, p := range providers() {
+		candidates = append(candidates, p.candidate(ctx, o))
 	}
-	return all
+	return candidates
 }
 
 // provider is a source of servers with its availability check.
@@ -130,9 +130,9 @@ type provider struct {
 	examine func(context.Context, Options) Candidate
 }
 
-// sources returns the providers in order of preference. Pick checks one only if those before it are
+// providers returns the providers in order of preference. Pick checks one only if those before it are
 // unusable, so a hung Docker engine does not delay users who need none.
-func sources() []provider {
+func providers() []provider {
 	return []provider{{SourceRoot, examinePrograms}, {SourceHost, examinePrograms}, {SourceCompose, examineEngine}}
 }
 
@@ -141,7 +141,7 @@ var errNotRequested = errors.New("not checked, because --source or --root select
 
 // candidate checks the provider, unless another source was requested.
 func (p provider) candidate(ctx context.Context, o Options) Candidate {
-	if w := o.wanted(); w != SourceAuto && w != p.source {
+	if w := o.requestedSource(); w != SourceAuto && w != p.source {
 		return Candidate{Source: p.source, Err: errNotRequested}
 	}
 	o.Source = p.source

@@ -51,7 +51,7 @@ func TestChoose_prometheusIsOptional(t *testing.T) {
 		{[]string{Prometheus}, 0, []string{Prometheus}},
 		{[]string{JetStream, PostgreSQL}, 2, []string{JetStream, "jetstream-2", PostgreSQL}},
 	} {
-		if got := (Options{Services: row.asked, Nodes: row.nodes}).needed(); !slices.Equal(got, row.needed) {
+		if got := (Options{Services: row.asked, Nodes: row.nodes}).requiredServices(); !slices.Equal(got, row.needed) {
 			t.Errorf("of %v %v are needed, want %v", row.asked, got, row.needed)
 		}
 	}

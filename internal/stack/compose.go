@@ -27,8 +27,8 @@ const (
 	// composeDownTimeout bounds `compose down`: containers stop concurrently, and the engine needs
 	// a few seconds more.
 	composeDownTimeout = time.Minute
-	// composePorts is how many ports the compose file publishes.
-	composePorts = 8
+	// composePortCount is how many ports the compose file publishes.
+	composePortCount = 8
 )
 
 // Compose is a stack of containers under docker compose. It implements Control. Unlike child
@@ -69,8 +69,8 @@ func StartCompose(ctx context.Context, o Options) (*Compose, error) {
 
 const (
 	// projectPrefix starts the name of every project, and of its directory and lock.
-	projectPrefix = "spillway-"
-	projectLocks  = projectPrefix + "*.lock"
+	projectPrefix      = "spillway-"
+	projectLockPattern = projectPrefix + "*.lock"
 )
 
 // composeStartTimeout allows for pulling the images, about 600 MB, over a slow link.
@@ -81,34 +81,34 @@ func newCompose(ctx context.Context, cache string, o Options) (*Compose, error) 
 	if err := makeDir(cache, callerAccount()); err != nil {
 		return nil, err
 	}
-	all, err := waitLock(ctx, filepath.Join(cache, "compose.lock"), func() {}) // serialises cleanups; held only during one, so the wait is not reported
+	cleanupLock, err := waitLock(ctx, filepath.Join(cache, "compose.lock"), func() {}) // serialises cleanups; held only during one, so the wait is not reported
 	if err != nil {
 		return nil, err
 	}
-	defer all.Close()
+	defer cleanupLock.Close()
 	if _, err := cleanComposeLeftovers(ctx, cache); err != nil {
 		return nil, err
 	}
 	project := projectPrefix + randomHex(4)
 	c := &Compose{
-		project: project, dir: filepath.Join(cache, project), services: o.services(), synced: o.synced(), versions: map[string]string{},
+		project: project, dir: filepath.Join(cache, project), services: o.services(), synced: o.fsyncServices(), versions: map[string]string{},
 		stopping: map[string]bool{}, engine: docker{},
 	}
 	if c.lock, err = tryLock(c.dir + ".lock"); err != nil {
 		return nil, err
 	}
-	if err := c.write(); err != nil {
+	if err := c.writeFiles(); err != nil {
 		return nil, errors.Join(err, c.removeFiles())
 	}
 	return c, nil
 }
 
-// write fills the project's directory.
-func (c *Compose) write() error {
+// writeFiles fills the project's directory.
+func (c *Compose) writeFiles() error {
 	if err := os.MkdirAll(filepath.Join(c.dir, "targets"), 0o755); err != nil {
 		return fmt.Errorf("create the compose directory: %w", err)
 	}
-	reserved, err := reservePorts(composePorts)
+	reserved, err := reservePorts(composePortCount)
 	if err != nil {
 		return err
 	}
@@ -130,7 +130,7 @@ func copyEmbedded(dir string, fsync bool) error {
 		return fmt.Errorf("read the embedded compose files: %w", err)
 	}
 	for _, e := range entries {
-		text, err := configuration(e.Name(), fsync)
+		text, err := embeddedConfig(e.Name(), fsync)
 		if err != nil {
 			return err
 		}
@@ -144,7 +144,7 @@ func copyEmbedded(dir string, fsync bool) error {
 // writeEnvironment passes ports and password to compose in a file, because every user can read
 // command-line arguments. It also records the services' addresses.
 func (c *Compose) writeEnvironment(ports []int, password string) error {
-	names := [composePorts]string{"SPILLWAY_AMQP_PORT", "SPILLWAY_MANAGEMENT_PORT", "SPILLWAY_POSTGRES_PORT", "SPILLWAY_PROMETHEUS_PORT",
+	names := [composePortCount]string{"SPILLWAY_AMQP_PORT", "SPILLWAY_MANAGEMENT_PORT", "SPILLWAY_POSTGRES_PORT", "SPILLWAY_PROMETHEUS_PORT",
 		"SPILLWAY_RABBITMQ_METRICS_PORT", "SPILLWAY_JETSTREAM_PORT", "SPILLWAY_KAFKA_PORT", "SPILLWAY_SQS_PORT"}
 	var text strings.Builder
 	for i, name := range names {
@@ -152,9 +152,9 @@ func (c *Compose) writeEnvironment(ports []int, password string) error {
 	}
 	targets := filepath.Join(c.dir, "targets")
 	fmt.Fprintf(&text, "SPILLWAY_PASSWORD=%s\nSPILLWAY_TARGETS_DIR=%s\n", password, targets)
-	of := map[string][]int{RabbitMQ: ports[:2], PostgreSQL: ports[2:3], Prometheus: ports[3:4], JetStream: ports[5:6], Kafka: ports[6:7], SQS: ports[7:]}
+	portsOf := map[string][]int{RabbitMQ: ports[:2], PostgreSQL: ports[2:3], Prometheus: ports[3:4], JetStream: ports[5:6], Kafka: ports[6:7], SQS: ports[7:]}
 	for _, service := range c.services {
-		c.addresses.add(service, password, of[service]...)
+		c.addresses.add(service, password, portsOf[service]...)
 	}
 	if c.addresses.Prometheus != "" {
 		c.addresses.TargetsDir = targets
@@ -166,7 +166,7 @@ func (c *Compose) writeEnvironment(ports []int, password string) error {
 func (c *Compose) environmentFile() string { return filepath.Join(c.dir, "environment") }
 
 func (c *Compose) up(ctx context.Context) error {
-	if _, err := c.call(ctx, append([]string{"up", "--detach", "--wait"}, c.services...)...); err != nil {
+	if _, err := c.runCompose(ctx, append([]string{"up", "--detach", "--wait"}, c.services...)...); err != nil {
 		return fmt.Errorf("%w%s", err, c.exitLogs(ctx))
 	}
 	for _, service := range c.services {
@@ -205,7 +205,7 @@ func (c *Compose) Close(ctx context.Context) error {
 	c.mu.Unlock()
 	ctx, cancel := context.WithTimeoutCause(ctx, composeDownTimeout, errEngineTimeout)
 	defer cancel()
-	if _, err := c.call(ctx, "down", "--volumes", "--timeout", strconv.Itoa(composeStopSeconds)); err != nil {
+	if _, err := c.runCompose(ctx, "down", "--volumes", "--timeout", strconv.Itoa(composeStopSeconds)); err != nil {
 		return errors.Join(err, c.lock.Close()) // unlocked, so that the next start tries again
 	}
 	return c.removeFiles()
@@ -218,20 +218,20 @@ func TakeDownLeftovers(ctx context.Context) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	if len(debian.Glob(cache, projectLocks)) == 0 {
+	if len(debian.Glob(cache, projectLockPattern)) == 0 {
 		return 0, nil
 	}
-	all, err := waitLock(ctx, filepath.Join(cache, "compose.lock"), func() {}) // as in newCompose
+	cleanupLock, err := waitLock(ctx, filepath.Join(cache, "compose.lock"), func() {}) // as in newCompose
 	if err != nil {
 		return 0, err
 	}
-	defer all.Close()
+	defer cleanupLock.Close()
 	return cleanComposeLeftovers(ctx, cache)
 }
 
 // cleanComposeLeftovers removes the projects whose spillway has died, and returns their number.
 func cleanComposeLeftovers(ctx context.Context, cache string) (cleaned int, err error) {
-	err = eachAbandoned(cache, projectLocks, func(lock *os.File) error {
+	err = eachAbandoned(cache, projectLockPattern, func(lock *os.File) error {
 		dir := strings.TrimSuffix(lock.Name(), ".lock")
 		c := &Compose{project: filepath.Base(dir), dir: dir, lock: lock, engine: docker{}}
 		if err := c.takeDownAbandoned(ctx); err != nil {

@@ -17,12 +17,12 @@ import (
 // Stop stops a container gracefully.
 func (c *Compose) Stop(ctx context.Context, service string) error {
 	c.expectExit(service, true)
-	return c.callOn(ctx, service, "stop", "--timeout", strconv.Itoa(composeStopSeconds))
+	return c.runComposeOn(ctx, service, "stop", "--timeout", strconv.Itoa(composeStopSeconds))
 }
 
 // Start restarts a stopped container.
 func (c *Compose) Start(ctx context.Context, service string) error {
-	err := c.callOn(ctx, service, "up", "--detach", "--wait", "--no-recreate")
+	err := c.runComposeOn(ctx, service, "up", "--detach", "--wait", "--no-recreate")
 	if err == nil {
 		c.expectExit(service, false) // not earlier: the event of the requested stop may still be in flight
 	}
@@ -34,14 +34,14 @@ func (c *Compose) Start(ctx context.Context, service string) error {
 func (c *Compose) Signal(ctx context.Context, service string, signal syscall.Signal) error {
 	switch signal {
 	case syscall.SIGSTOP:
-		return c.callOn(ctx, service, "pause")
+		return c.runComposeOn(ctx, service, "pause")
 	case syscall.SIGCONT:
-		return c.callOn(ctx, service, "unpause")
+		return c.runComposeOn(ctx, service, "unpause")
 	}
 	if endsServer(signal) {
 		c.expectExit(service, true)
 	}
-	return c.callOn(ctx, service, "kill", "--signal", strconv.Itoa(int(signal)))
+	return c.runComposeOn(ctx, service, "kill", "--signal", strconv.Itoa(int(signal)))
 }
 
 // Eval evaluates Erlang expressions in RabbitMQ's container. It implements Control.
@@ -83,11 +83,11 @@ func (c *Compose) Log(ctx context.Context, service, after string) (io.ReadCloser
 	if err := c.checkService(service); err != nil {
 		return nil, err
 	}
-	line := logsArguments(service)
+	args := logsArguments(service)
 	if after != "" {
-		line = slices.Insert(line, 1, "--since="+after)
+		args = slices.Insert(args, 1, "--since="+after)
 	}
-	text, err := c.call(ctx, line...)
+	text, err := c.runCompose(ctx, args...)
 	return io.NopCloser(bytes.NewReader(text)), err
 }
 
@@ -106,15 +106,15 @@ func (c *Compose) Suite() string { return "" }
 func (c *Compose) Status(ctx context.Context) ([]Status, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, engineTimeout, errEngineTimeout)
 	defer cancel()
-	text, err := c.call(ctx, "ps", "--services", "--status", "running", "--status", "paused")
+	text, err := c.runCompose(ctx, "ps", "--services", "--status", "running", "--status", "paused")
 	running := strings.Fields(string(text))
-	var all []Status
+	var statuses []Status
 	for _, name := range AllServices() {
 		if c.checkService(name) == nil {
-			all = append(all, Status{Service: name, Running: slices.Contains(running, name), Version: c.versions[name]})
+			statuses = append(statuses, Status{Service: name, Running: slices.Contains(running, name), Version: c.versions[name]})
 		}
 	}
-	return all, err
+	return statuses, err
 }
 
 // containerEvent is one line of `docker compose events --json`.
@@ -146,21 +146,21 @@ func (c *Compose) Exits(ctx context.Context) <-chan Exit {
 func (c *Compose) relayEvents(ctx context.Context, stream io.Reader, events chan<- Exit) {
 	lines := json.NewDecoder(stream)
 	for {
-		var one containerEvent
-		if lines.Decode(&one) != nil {
+		var event containerEvent
+		if lines.Decode(&event) != nil {
 			return
 		}
-		if one.Action == "die" && !c.exitExpected(one.Service) {
-			sendExit(ctx, events, Exit{one.Service, fmt.Errorf("%w: exit status %s", errContainerExited, one.Attributes["exitCode"])})
+		if event.Action == "die" && !c.exitExpected(event.Service) {
+			sendExit(ctx, events, Exit{event.Service, fmt.Errorf("%w: exit status %s", errContainerExited, event.Attributes["exitCode"])})
 		}
 	}
 }
 
 // expectExit records whether an exit of the service's container is expected.
-func (c *Compose) expectExit(service string, end bool) {
+func (c *Compose) expectExit(service string, expected bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.stopping[service] = end
+	c.stopping[service] = expected
 }
 
 func (c *Compose) exitExpected(service string) bool {
@@ -175,16 +175,16 @@ func (c *Compose) exitLogs(ctx context.Context) string {
 	ctx, cancel := context.WithTimeoutCause(context.WithoutCancel(ctx), engineTimeout, errEngineTimeout)
 	defer cancel()
 	var logs strings.Builder
-	ended, err := c.call(ctx, "ps", "--all", "--services", "--status", "exited")
+	exited, err := c.runCompose(ctx, "ps", "--all", "--services", "--status", "exited")
 	if err != nil {
 		return ""
 	}
 	for _, service := range c.services {
-		if !slices.Contains(strings.Fields(string(ended)), service) {
+		if !slices.Contains(strings.Fields(string(exited)), service) {
 			continue
 		}
-		if log, err := c.call(ctx, logsArguments(service)...); err == nil {
-			fmt.Fprintf(&logs, "\n%s has exited; the end of its log:\n%s", service, lastLines(log, logTail))
+		if log, err := c.runCompose(ctx, logsArguments(service)...); err == nil {
+			fmt.Fprintf(&logs, "\n%s has exited; the end of its log:\n%s", service, lastLines(log, logTailLines))
 		}
 	}
 	return logs.String()

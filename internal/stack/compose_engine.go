@@ -48,7 +48,7 @@ func (d docker) run(ctx context.Context, args ...string) ([]byte, error) {
 	case err != nil && ctx.Err() != nil:
 		return nil, fmt.Errorf("docker: %w", context.Cause(ctx))
 	case err != nil:
-		return nil, fmt.Errorf("docker: %w\n%s", err, lastLines(output, logTail))
+		return nil, fmt.Errorf("docker: %w\n%s", err, lastLines(output, logTailLines))
 	default:
 		return output, nil
 	}
@@ -83,22 +83,22 @@ func (f *commandOutput) Close() error {
 // services, because `down` would otherwise skip their containers. That starts no extra service,
 // since `up` is given its services by name.
 func (c *Compose) arguments(subcommand ...string) []string {
-	line := []string{"compose", "--project-name", c.project, "--env-file", c.environmentFile(), "--file", filepath.Join(c.dir, "compose.yml")}
+	args := []string{"compose", "--project-name", c.project, "--env-file", c.environmentFile(), "--file", filepath.Join(c.dir, "compose.yml")}
 	for _, profile := range optionalServices() {
-		line = append(line, "--profile", profile)
+		args = append(args, "--profile", profile)
 	}
-	return append(line, subcommand...)
+	return append(args, subcommand...)
 }
 
-func (c *Compose) call(ctx context.Context, subcommand ...string) ([]byte, error) {
+func (c *Compose) runCompose(ctx context.Context, subcommand ...string) ([]byte, error) {
 	return c.engine.run(ctx, c.arguments(subcommand...)...)
 }
 
-func (c *Compose) callOn(ctx context.Context, service string, subcommand ...string) error {
+func (c *Compose) runComposeOn(ctx context.Context, service string, subcommand ...string) error {
 	if err := c.checkService(service); err != nil {
 		return err
 	}
-	_, err := c.call(ctx, append(subcommand, service)...)
+	_, err := c.runCompose(ctx, append(subcommand, service)...)
 	return err
 }
 
@@ -107,7 +107,7 @@ func (c *Compose) execute(ctx context.Context, service string, argv ...string) e
 	if err := c.checkService(service); err != nil {
 		return err
 	}
-	_, err := c.call(ctx, append([]string{"exec", "--no-TTY", service}, argv...)...)
+	_, err := c.runCompose(ctx, append([]string{"exec", "--no-TTY", service}, argv...)...)
 	return err
 }
 

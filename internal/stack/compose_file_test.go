@@ -81,7 +81,7 @@ func TestComposeFile_portsMatchAddresses(t *testing.T) {
 		t.Errorf("Kafka tells its clients that it is at %s", got)
 	}
 	for _, listener := range []string{"CLIENTS", "CONTROLLER"} {
-		if got, want := *environment["KAFKA_LISTENER_NAME_"+listener+"_PLAIN_SASL_JAAS_CONFIG"], loginModule(password); got != want {
+		if got, want := *environment["KAFKA_LISTENER_NAME_"+listener+"_PLAIN_SASL_JAAS_CONFIG"], jaasConfig(password); got != want {
 			t.Errorf("Kafka's login for %s is %s, want %s", listener, got, want)
 		}
 	}
@@ -176,7 +176,7 @@ func TestComposeFile_consistentPortsAndPaths(t *testing.T) {
 	}
 	for path, service := range map[string]types.ServiceConfig{
 		*grafana.Environment["GF_DASHBOARDS_DEFAULT_HOME_DASHBOARD_PATH"]: grafana,
-		"/etc/prometheus/" + alertRules:                                   prometheus,
+		"/etc/prometheus/" + alertRulesFile:                               prometheus,
 	} {
 		if _, err := os.Stat(mountedAt(service, path)); err != nil {
 			t.Errorf("%s: nothing is mounted at %s: %v", service.Name, path, err)

@@ -108,20 +108,20 @@ type Addresses struct {
 
 // BrokerURIs returns the client and management addresses of a broker service, in node order. Both are empty
 // if the service was not requested.
-func (a Addresses) BrokerURIs(service string) (messages, management []string) {
+func (a Addresses) BrokerURIs(service string) (client, management []string) {
 	for _, n := range a.NodesOf(service) {
-		messages = append(messages, cmp.Or(n.AMQP, n.JetStream, n.Kafka))
+		client = append(client, cmp.Or(n.AMQP, n.JetStream, n.Kafka))
 		if n.Management != "" {
 			management = append(management, n.Management)
 		}
 	}
-	if single := map[string]string{RabbitMQ: a.AMQP, JetStream: a.JetStream, Kafka: a.Kafka, SQS: a.SQS}[service]; messages == nil && single != "" {
-		messages = []string{single}
+	if single := map[string]string{RabbitMQ: a.AMQP, JetStream: a.JetStream, Kafka: a.Kafka, SQS: a.SQS}[service]; client == nil && single != "" {
+		client = []string{single}
 		if service == RabbitMQ {
 			management = []string{a.Management}
 		}
 	}
-	return messages, management
+	return client, management
 }
 
 // add records a service's addresses. ports holds the client port, then the management port if it
@@ -213,28 +213,28 @@ func (o Options) services() []string {
 	return o.Services
 }
 
-// wanted returns Source, or SourceRoot if only a root is specified.
-func (o Options) wanted() Source {
+// requestedSource returns Source, or SourceRoot if only a root is specified.
+func (o Options) requestedSource() Source {
 	if o.Source == SourceAuto && o.Root != "" {
 		return SourceRoot
 	}
 	return o.Source
 }
 
-// needed lists the services that a stack must have, with each cluster node by name. Prometheus only
+// requiredServices lists the services that a stack must have, with each cluster node by name. Prometheus only
 // monitors the others, so it is required only when requested alone.
-func (o Options) needed() []string {
-	var all []string
+func (o Options) requiredServices() []string {
+	var required []string
 	for _, service := range o.services() {
 		if service == Prometheus && len(o.services()) > 1 {
 			continue
 		}
-		all = append(all, service)
-		for i := 1; slices.Contains(clustered, service) && i < o.nodes(); i++ {
-			all = append(all, nodeServiceName(service, i))
+		required = append(required, service)
+		for i := 1; slices.Contains(clusterBrokers, service) && i < o.nodes(); i++ {
+			required = append(required, nodeServiceName(service, i))
 		}
 	}
-	return all
+	return required
 }
 
 // nodes returns the number of nodes for each broker that supports clusters.

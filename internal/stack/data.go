@@ -26,11 +26,11 @@ const dataMegabytes = 150
 // openData removes the data of dead stacks from parent, and creates a directory there for a new
 // one.
 func openData(ctx context.Context, parent, id string) (*dataDir, error) {
-	all, err := waitLock(ctx, filepath.Join(parent, "lock"), func() {}) // serialises cleanups; held only briefly, so the wait is not reported
+	cleanupLock, err := waitLock(ctx, filepath.Join(parent, "lock"), func() {}) // serialises cleanups; held only briefly, so the wait is not reported
 	if err != nil {
 		return nil, err
 	}
-	defer all.Close()
+	defer cleanupLock.Close()
 	if err := eachAbandoned(parent, "*.lock", removeLocked); err != nil {
 		return nil, fmt.Errorf("remove the data of a dead stack: %w", err)
 	}

@@ -26,8 +26,8 @@ type SupervisorReport struct {
 func WriteReport(w io.Writer, state State, err error) error {
 	report := SupervisorReport{State: &state}
 	if err != nil {
-		f := toWire(err)
-		report = SupervisorReport{Error: &f}
+		wireErr := toWire(err)
+		report = SupervisorReport{Error: &wireErr}
 	}
 	return json.NewEncoder(w).Encode(report)
 }
@@ -67,18 +67,18 @@ func Detach(ctx context.Context, o SuperviseOptions) (State, error) {
 	cmd.Stderr = log
 	cmd.Dir = "/" // so that the caller's directory can be unmounted while the servers run
 	state, err := launchSupervisor(ctx, cmd)
-	warn(o.Stack, versionsOf(state.Services))
+	printWarnings(o.Stack, versionsOf(state.Services))
 	return state, err
 }
 
 // supervisorCommand re-executes this program as a supervisor. It ignores cancellation, because it
 // outlives this process.
-func supervisorCommand(ctx context.Context, o Options, more ...string) (*exec.Cmd, error) {
+func supervisorCommand(ctx context.Context, o Options, extraArgs ...string) (*exec.Cmd, error) {
 	executable, err := os.Executable()
 	if err != nil {
 		return nil, fmt.Errorf("find this executable: %w", err)
 	}
-	args := append([]string{"stack", "up", "--services=" + strings.Join(o.services(), ",")}, more...)
+	args := append([]string{"stack", "up", "--services=" + strings.Join(o.services(), ",")}, extraArgs...)
 	if o.Source != SourceAuto {
 		args = append(args, "--source="+string(o.Source))
 	}
@@ -104,8 +104,8 @@ func launchSupervisor(ctx context.Context, cmd *exec.Cmd) (State, error) {
 	if err := cmd.Start(); err != nil {
 		return State{}, fmt.Errorf("start the supervisor: %w", err)
 	}
-	interrupt := context.AfterFunc(ctx, func() { _ = cmd.Process.Signal(syscall.SIGTERM) }) // the supervisor may have exited already
-	defer interrupt()
+	stopWatching := context.AfterFunc(ctx, func() { _ = cmd.Process.Signal(syscall.SIGTERM) }) // the supervisor may have exited already
+	defer stopWatching()
 	var report SupervisorReport
 	line, err := bufio.NewReader(output).ReadBytes('\n')
 	if err == nil {

@@ -37,10 +37,10 @@ const releaseTimeout = readyTimeoutDefault + 30*time.Second
 
 // Erlang calls that raise and clear an alarm. rabbitmqctl makes the same calls.
 const (
-	limitMemory = "vm_memory_monitor:set_vm_memory_high_watermark(%s)."
-	limitDisk   = "rabbit_disk_monitor:set_disk_free_limit(%s)."
+	setMemoryWatermark = "vm_memory_monitor:set_vm_memory_high_watermark(%s)."
+	setDiskFreeLimit   = "rabbit_disk_monitor:set_disk_free_limit(%s)."
 
-	noMemory      = "0.0"              // fraction of the machine's memory; any use raises the alarm
+	zeroWatermark = "0.0"              // fraction of the machine's memory; any use raises the alarm
 	hugeDiskLimit = "1000000000000000" // bytes, more free space than a disk has
 )
 
@@ -77,9 +77,9 @@ func hold(ctx context.Context, c disruptable, service string, d Disruption) (Rel
 	}
 	apply, revert := transitions(c, service, d)
 	if err := apply(ctx); err != nil {
-		undo, cancel := context.WithTimeout(context.WithoutCancel(ctx), releaseTimeout)
+		revertCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), releaseTimeout)
 		defer cancel()
-		return nil, errors.Join(fmt.Errorf("hold %s %s: %w", service, d, err), revert(undo))
+		return nil, errors.Join(fmt.Errorf("hold %s %s: %w", service, d, err), revert(revertCtx))
 	}
 	return revert, nil
 }
@@ -104,11 +104,11 @@ func transitions(c disruptable, service string, d Disruption) (apply, revert fun
 	case Frozen:
 		return signal(syscall.SIGSTOP), signal(syscall.SIGCONT)
 	case MemoryAlarm:
-		return eval(limitMemory, noMemory), eval(limitMemory, memoryWatermark)
+		return eval(setMemoryWatermark, zeroWatermark), eval(setMemoryWatermark, memoryWatermark)
 	case Partitioned:
 		return peers(isolateNode), peers(rejoinNode)
 	default:
-		return eval(limitDisk, hugeDiskLimit), eval(limitDisk, diskFreeLimit)
+		return eval(setDiskFreeLimit, hugeDiskLimit), eval(setDiskFreeLimit, diskFreeLimit)
 	}
 }
 

@@ -41,12 +41,12 @@ func (e *exits) subscribe(ctx context.Context) <-chan Exit {
 	return events
 }
 
-func (e *exits) publish(one Exit) {
+func (e *exits) publish(exit Exit) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for events := range e.subscribers {
 		select {
-		case events <- one:
+		case events <- exit:
 		default: // the buffer is full; see exitBuffer
 		}
 	}

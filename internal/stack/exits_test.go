@@ -49,7 +49,7 @@ func TestExits_onlyUnexpected(t *testing.T) {
 		"a kill":    func() error { return s.Signal(ctx, PostgreSQL, syscall.SIGKILL) },
 		"a SIGTERM": func() error { return s.Signal(ctx, PostgreSQL, syscall.SIGTERM) },
 	} {
-		p := s.services[PostgreSQL].running()
+		p := s.services[PostgreSQL].runningProcess()
 		if err := end(); err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}

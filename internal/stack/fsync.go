@@ -10,18 +10,18 @@ import (
 // RabbitMQ's quorum queues always fsync first, and ElasticMQ has no disk.
 var confirmsBeforeFsync = []string{JetStream, Kafka}
 
-// synced lists the services that are configured to fsync before they confirm.
-func (o Options) synced() []string {
+// fsyncServices lists the services that are configured to fsync before they confirm.
+func (o Options) fsyncServices() []string {
 	if !o.Fsync {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(o.services()), func(s string) bool { return !slices.Contains(confirmsBeforeFsync, s) })
 }
 
-// configuration returns an embedded file from the compose directory. With fsync, it makes JetStream
+// embeddedConfig returns an embedded file from the compose directory. With fsync, it makes JetStream
 // or Kafka fsync every message. Containers use the result unchanged; child processes add their own
 // settings.
-func configuration(file string, fsync bool) (string, error) {
+func embeddedConfig(file string, fsync bool) (string, error) {
 	content, err := composeFiles.ReadFile("compose/" + file)
 	if err != nil {
 		return "", fmt.Errorf("configure the servers: %w", err)

@@ -134,7 +134,7 @@ func (in *installer) addMissing(ctx context.Context, l *location) error {
 	var err error
 	if l.debootstrapRoot != "" {
 		in.progress.printf("copying the servers of %s, once, so that they run without privileges", l.debootstrapRoot)
-		err = in.add(copyPath(l.debootstrapRoot, in.root), func(tree string) error { return debian.Copy(ctx, l.debootstrapRoot, tree) })
+		err = in.add(pathOfCopy(l.debootstrapRoot, in.root), func(tree string) error { return debian.Copy(ctx, l.debootstrapRoot, tree) })
 	}
 	if err == nil && len(l.missingPackages) > 0 {
 		err = in.addPackages(ctx, l.missingPackages)
@@ -148,15 +148,15 @@ func (in *installer) addMissing(ctx context.Context, l *location) error {
 }
 
 // add builds a tree in the scratch directory and renames it into place, replacing a damaged one.
-func (in *installer) add(place string, build func(tree string) error) error {
-	tree := filepath.Join(in.scratch, filepath.Base(place))
+func (in *installer) add(destination string, build func(tree string) error) error {
+	tree := filepath.Join(in.scratch, filepath.Base(destination))
 	if err := build(tree); err != nil {
 		return err
 	}
-	if err := os.RemoveAll(place); err != nil {
+	if err := os.RemoveAll(destination); err != nil {
 		return err
 	}
-	return os.Rename(tree, place)
+	return os.Rename(tree, destination)
 }
 
 // newTreePath returns the path of a new tree, which is named after the Debian release and its
@@ -194,7 +194,7 @@ func (in *installer) openArchive(ctx context.Context, services []string) (*debia
 	}
 	if err != nil && ctx.Err() == nil {
 		others := "--source host, --source compose"
-		if older := debootstrapped("trixie"); len(older) > 0 {
+		if older := debootstrapRoots("trixie"); len(older) > 0 {
 			others += ", --root " + older[0]
 		}
 		err = fmt.Errorf("%w.\nOr use other servers: %s, or --uri and --postgres", err, others)

@@ -15,9 +15,9 @@ func jarDirName(service string) string {
 	return map[string]string{Kafka: "kafka-" + kafkaVersion, SQS: "elasticmq-" + elasticMQVersion}[service]
 }
 
-// loginModule returns Kafka's JAAS configuration. It defines the client user, and the server's own
+// jaasConfig returns Kafka's JAAS configuration. It defines the client user, and the server's own
 // login at the controller.
-func loginModule(password string) string {
+func jaasConfig(password string) string {
 	const module = "org.apache.kafka.common.security.plain.PlainLoginModule"
 	return fmt.Sprintf(`%[1]s required username="%[2]s" password="%[3]s" user_%[2]s="%[3]s";`, module, userName, password)
 }

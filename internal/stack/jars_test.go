@@ -58,7 +58,7 @@ func TestJars_mavenCoordinates(t *testing.T) {
 	for _, service := range []string{Kafka, SQS} {
 		list := string(must.Get(jarLists.ReadFile("jars/" + service + ".sha256"))(t))
 		var again strings.Builder
-		for _, j := range jarsIn(list) {
+		for _, j := range parseJarList(list) {
 			fmt.Fprintf(&again, "%s  %s/%s/%s/%s\n", j.sum, strings.ReplaceAll(j.group, ".", "/"), j.artifact, j.version, j.name())
 		}
 		if again.String() != list {

@@ -21,7 +21,7 @@ type elasticMQ struct{ base }
 
 func (e *elasticMQ) prepare(ports []int) error {
 	e.ports = ports
-	config, err := configuration("elasticmq.conf", false)
+	config, err := embeddedConfig("elasticmq.conf", false)
 	if err != nil {
 		return err
 	}

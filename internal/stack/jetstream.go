@@ -13,21 +13,21 @@ import (
 // jetstream is a NATS server with JetStream, standalone or a cluster node.
 type jetstream struct {
 	base
-	fsync  bool
-	routes []int // the ports on which the nodes of a cluster connect to each other; empty for a single server
-	node   int   // the server's index in routePorts
+	fsync      bool
+	routePorts []int // the ports on which the nodes of a cluster connect to each other; empty for a single server
+	node       int   // the server's index in routePorts
 }
 
-// planJetStream creates the servers. Those of a cluster share a password, and know each other's
+// createJetStreamNodes creates the servers. Those of a cluster share a password, and know each other's
 // ports before the first one starts.
-func (s *Stack) planJetStream(nodes int, fsync bool, serve func(server) *service) error {
-	var routes []int
+func (s *Stack) createJetStreamNodes(nodes int, fsync bool, newService func(server) *service) error {
+	var routePorts []int
 	if nodes > 1 {
 		var err error
 		if s.routePorts, err = reservePorts(nodes); err != nil {
 			return err
 		}
-		routes = s.routePorts.ports
+		routePorts = s.routePorts.ports
 	}
 	password := newPassword()
 	for i := range nodes {
@@ -36,14 +36,14 @@ func (s *Stack) planJetStream(nodes int, fsync bool, serve func(server) *service
 			return err
 		}
 		b.password = password
-		s.add(serve(&jetstream{base: b, fsync: fsync, routes: routes, node: i}))
+		s.add(newService(&jetstream{base: b, fsync: fsync, routePorts: routePorts, node: i}))
 	}
 	return nil
 }
 
 func (j *jetstream) prepare(ports []int) error {
 	j.ports = ports
-	text, err := configuration("nats.conf", j.fsync)
+	text, err := embeddedConfig("nats.conf", j.fsync)
 	if err != nil {
 		return err
 	}
@@ -56,7 +56,7 @@ func (j *jetstream) config(text string) string {
 	text = strings.NewReplacer(
 		`"0.0.0.0:4222"`, strconv.Quote(j.listen()), `http: "127.0.0.1:8222"`, "", "$QUOTED_PASSWORD", strconv.Quote(j.password),
 		`"/data"`, `"data"`).Replace(text)
-	if len(j.routes) == 0 {
+	if len(j.routePorts) == 0 {
 		return text
 	}
 	return strings.Replace(text, "server_name: spillway", "server_name: "+strconv.Quote(j.name()), 1) + j.cluster()
@@ -65,8 +65,8 @@ func (j *jetstream) config(text string) string {
 // cluster returns the cluster block. NATS derives the quorum size from the number of routes, so the
 // server's own route is included.
 func (j *jetstream) cluster() string {
-	routes := make([]string, len(j.routes))
-	for i, port := range j.routes {
+	routes := make([]string, len(j.routePorts))
+	for i, port := range j.routePorts {
 		routes[i] = fmt.Sprintf(`"nats-route://%s:%s@127.0.0.1:%d"`, userName, j.password, port)
 	}
 	return fmt.Sprintf(`cluster {
@@ -75,7 +75,7 @@ func (j *jetstream) cluster() string {
   authorization { user: %s, password: %q }
   routes: [%s]
 }
-`, j.routes[j.node], userName, j.password, strings.Join(routes, ", "))
+`, j.routePorts[j.node], userName, j.password, strings.Join(routes, ", "))
 }
 
 func (j *jetstream) listen() string { return "127.0.0.1:" + strconv.Itoa(j.ports[0]) }
@@ -85,25 +85,25 @@ func (j *jetstream) spec() childSpec {
 }
 
 func (j *jetstream) addresses(a *Addresses) {
-	var own Addresses
-	own.add(JetStream, j.password, j.ports...)
-	if len(j.routes) > 0 {
-		a.Nodes = append(a.Nodes, Node{Service: j.name(), Name: j.name(), JetStream: own.JetStream})
+	var nodeAddresses Addresses
+	nodeAddresses.add(JetStream, j.password, j.ports...)
+	if len(j.routePorts) > 0 {
+		a.Nodes = append(a.Nodes, Node{Service: j.name(), Name: j.name(), JetStream: nodeAddresses.JetStream})
 	}
 	if a.JetStream == "" { // the first node
-		a.JetStream = own.JetStream
+		a.JetStream = nodeAddresses.JetStream
 	}
 }
 
 // verify creates and deletes a fully replicated stream, which succeeds once the cluster has a
 // leader that knows all servers. A single server is verified by its password.
 func (j *jetstream) verify(ctx context.Context) error {
-	if len(j.routes) == 0 {
+	if len(j.routePorts) == 0 {
 		return nil
 	}
-	var own Addresses
-	j.addresses(&own)
-	connection, err := nats.Connect(own.JetStream, nats.NoReconnect(), nats.Timeout(probeTimeout), nats.IgnoreDiscoveredServers())
+	var nodeAddresses Addresses
+	j.addresses(&nodeAddresses)
+	connection, err := nats.Connect(nodeAddresses.JetStream, nats.NoReconnect(), nats.Timeout(probeTimeout), nats.IgnoreDiscoveredServers())
 	if err != nil {
 		return err
 	}
@@ -115,7 +115,7 @@ func (j *jetstream) verify(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	name := "started-" + j.name()
-	if _, err := api.CreateStream(ctx, streams.StreamConfig{Name: name, Replicas: len(j.routes)}); err != nil {
+	if _, err := api.CreateStream(ctx, streams.StreamConfig{Name: name, Replicas: len(j.routePorts)}); err != nil {
 		return fmt.Errorf("%w: %w", errNotJoined, err)
 	}
 	return api.DeleteStream(ctx, name)

@@ -12,7 +12,7 @@ import (
 // Native and container servers share one configuration, which is written for the container.
 func TestJetStream_replacesContainerSettings(t *testing.T) {
 	t.Parallel()
-	text := must.Get(configuration("nats.conf", false))(t)
+	text := must.Get(embeddedConfig("nats.conf", false))(t)
 	j := jetstream{base: base{service: JetStream, ports: []int{4000}, data: &dataDir{id: "mine"}, password: "1e5"}}
 	got := j.config(text)
 	for _, own := range []string{`listen: "127.0.0.1:4000"`, `password: "1e5"`, `store_dir: "data"`} {
@@ -30,8 +30,8 @@ func TestJetStream_replacesContainerSettings(t *testing.T) {
 // TestJetStream_clusterRoutes checks the settings of the second of three nodes.
 func TestJetStream_clusterRoutes(t *testing.T) {
 	t.Parallel()
-	text := must.Get(configuration("nats.conf", false))(t)
-	j := jetstream{base: base{service: "jetstream-2", ports: []int{4000}, data: &dataDir{id: "mine"}, password: "1e5"}, routes: []int{4001, 4002, 4003}, node: 1}
+	text := must.Get(embeddedConfig("nats.conf", false))(t)
+	j := jetstream{base: base{service: "jetstream-2", ports: []int{4000}, data: &dataDir{id: "mine"}, password: "1e5"}, routePorts: []int{4001, 4002, 4003}, node: 1}
 	got := j.config(text)
 	for _, want := range []string{
 		`server_name: "jetstream-2"`, `store_dir: "data"`, `listen: "127.0.0.1:4002"`, `password: "1e5" }`,

@@ -11,22 +11,22 @@ import (
 // kafka is one Kafka server, which is both broker and controller: a single one, or a node of a cluster.
 type kafka struct {
 	base
-	fsync  bool
-	tuning string // see Options.KafkaTuning
-	quorum []int  // one for each node of a cluster; empty for a single server
-	node   int    // the server's index in controllerPorts
+	fsync           bool
+	tuning          string // see Options.KafkaTuning
+	controllerPorts []int  // one for each node of a cluster; empty for a single server
+	node            int    // the server's index in controllerPorts
 }
 
-// planKafka creates the servers. Those of a cluster share a password, and know each other's
+// createKafkaNodes creates the servers. Those of a cluster share a password, and know each other's
 // controller ports before the first one starts.
-func (s *Stack) planKafka(o Options, serve func(server) *service) error {
-	var quorum []int
+func (s *Stack) createKafkaNodes(o Options, newService func(server) *service) error {
+	var controllerPorts []int
 	if o.nodes() > 1 {
 		var err error
 		if s.controllerPorts, err = reservePorts(o.nodes()); err != nil {
 			return err
 		}
-		quorum = s.controllerPorts.ports
+		controllerPorts = s.controllerPorts.ports
 	}
 	password := newPassword()
 	for i := range o.nodes() {
@@ -35,7 +35,7 @@ func (s *Stack) planKafka(o Options, serve func(server) *service) error {
 			return err
 		}
 		b.password = password
-		s.add(serve(&kafka{base: b, fsync: o.Fsync, tuning: o.KafkaTuning, quorum: quorum, node: i}))
+		s.add(newService(&kafka{base: b, fsync: o.Fsync, tuning: o.KafkaTuning, controllerPorts: controllerPorts, node: i}))
 	}
 	return nil
 }
@@ -44,14 +44,14 @@ func (s *Stack) planKafka(o Options, serve func(server) *service) error {
 const (
 	kafkaClients    = iota
 	kafkaController // only a single server has it here; a cluster node uses kafka.controllerPorts
-	kafkaPorts
+	kafkaPortCount
 )
 
 func (k *kafka) portCount() int {
-	if len(k.quorum) > 0 {
-		return kafkaPorts - 1
+	if len(k.controllerPorts) > 0 {
+		return kafkaPortCount - 1
 	}
-	return kafkaPorts
+	return kafkaPortCount
 }
 
 // kafkaTuningMark starts the last section of kafka.properties, which Options.KafkaTuning replaces.
@@ -60,7 +60,7 @@ const kafkaTuningMark = "# Tuning."
 // prepare writes the properties. If a key occurs twice, the later value wins.
 func (k *kafka) prepare(ports []int) error {
 	k.ports = ports
-	common, err := configuration("kafka.properties", k.fsync)
+	common, err := embeddedConfig("kafka.properties", k.fsync)
 	if err != nil {
 		return err
 	}
@@ -73,7 +73,7 @@ func (k *kafka) prepare(ports []int) error {
 // settings returns this stack's own properties. They contain the password, so only the server may
 // read them. The controller requires it too, or it would accept requests from any local user.
 func (k *kafka) settings() string {
-	controllers := k.quorum
+	controllers := k.controllerPorts
 	if len(controllers) == 0 {
 		controllers = k.ports[kafkaController:]
 	}
@@ -89,7 +89,7 @@ advertised.listeners=CLIENTS://127.0.0.1:%[1]d
 listener.name.clients.plain.sasl.jaas.config=%[3]s
 listener.name.controller.plain.sasl.jaas.config=%[3]s
 log.dirs=data
-`, k.ports[kafkaClients], controllers[k.node], loginModule(k.password), k.node+1, strings.Join(voters, ","))
+`, k.ports[kafkaClients], controllers[k.node], jaasConfig(k.password), k.node+1, strings.Join(voters, ","))
 }
 
 // kafkaReplicas is the typical replication factor of production clusters.
@@ -98,10 +98,10 @@ const kafkaReplicas = 3
 // replication returns the defaults of a cluster, with which topics and groups survive the loss of
 // one node.
 func (k *kafka) replication() string {
-	if len(k.quorum) == 0 {
+	if len(k.controllerPorts) == 0 {
 		return ""
 	}
-	replicas := min(len(k.quorum), kafkaReplicas)
+	replicas := min(len(k.controllerPorts), kafkaReplicas)
 	return fmt.Sprintf(`default.replication.factor=%[1]d
 min.insync.replicas=%[2]d
 offsets.topic.replication.factor=%[1]d
@@ -125,7 +125,7 @@ func (k *kafka) setup() (childSpec, bool) {
 const quickCompiler = "-XX:TieredStopAtLevel=1"
 
 func (k *kafka) spec() childSpec {
-	if len(k.quorum) > 0 { // a cluster on one machine is for failovers, not for speed
+	if len(k.controllerPorts) > 0 { // a cluster on one machine is for failovers, not for speed
 		return k.programSpec(quickCompiler, "kafka.Kafka", "server.properties")
 	}
 	return k.programSpec("kafka.Kafka", "server.properties")
@@ -137,27 +137,27 @@ func (k *kafka) programSpec(program ...string) childSpec {
 }
 
 func (k *kafka) addresses(a *Addresses) {
-	var own Addresses
-	own.add(Kafka, k.password, k.ports...)
-	if len(k.quorum) > 0 {
-		a.Nodes = append(a.Nodes, Node{Service: k.name(), Name: strconv.Itoa(k.node + 1), Kafka: own.Kafka})
+	var nodeAddresses Addresses
+	nodeAddresses.add(Kafka, k.password, k.ports...)
+	if len(k.controllerPorts) > 0 {
+		a.Nodes = append(a.Nodes, Node{Service: k.name(), Name: strconv.Itoa(k.node + 1), Kafka: nodeAddresses.Kafka})
 	}
 	if a.Kafka == "" { // the first node
-		a.Kafka = own.Kafka
+		a.Kafka = nodeAddresses.Kafka
 	}
 }
 
 // verify checks that a node knows all brokers of its cluster. A single server is verified by its
 // password.
 func (k *kafka) verify(ctx context.Context) error {
-	if len(k.quorum) == 0 {
+	if len(k.controllerPorts) == 0 {
 		return nil
 	}
-	var own Addresses
-	k.addresses(&own)
-	n, err := kafkaBrokers(ctx, own.Kafka)
-	if err == nil && n < len(k.quorum) {
-		err = fmt.Errorf("%w: it knows %d of %d brokers", errNotJoined, n, len(k.quorum))
+	var nodeAddresses Addresses
+	k.addresses(&nodeAddresses)
+	n, err := kafkaBrokers(ctx, nodeAddresses.Kafka)
+	if err == nil && n < len(k.controllerPorts) {
+		err = fmt.Errorf("%w: it knows %d of %d brokers", errNotJoined, n, len(k.controllerPorts))
 	}
 	return err
 }

@@ -31,14 +31,14 @@ const (
 	lifelineFD, lockFD = 3, 4
 	// exitChildFailed distinguishes a failure of the keeper from one of the server.
 	exitChildFailed = 70
-	// openFiles is a server's limit on open files: enough for thousands of connections, and small
+	// maxOpenFiles is a server's limit on open files: enough for thousands of connections, and small
 	// enough that Erlang's tables stay cheap.
-	openFiles = 65536
+	maxOpenFiles = 65536
 )
 
-// forwarded are the signals that a keeper passes on. SIGSTOP and SIGKILL cannot be caught;
+// forwardedSignals are the signals that a keeper passes on. SIGSTOP and SIGKILL cannot be caught;
 // service.signal handles them.
-var forwarded = []os.Signal{
+var forwardedSignals = []os.Signal{
 	syscall.SIGTERM, syscall.SIGINT, syscall.SIGQUIT, syscall.SIGHUP, syscall.SIGUSR1, syscall.SIGUSR2, syscall.SIGCONT,
 }
 
@@ -66,7 +66,7 @@ func RunChild() int {
 func runKeeper(spec childSpec) (int, error) {
 	runtime.LockOSThread()              // Linux sends the parent-death signal when the thread that started the server exits
 	signals := make(chan os.Signal, 64) // the buffer holds more than a user can send before the first is forwarded
-	signal.Notify(signals, forwarded...)
+	signal.Notify(signals, forwardedSignals...)
 	attributes, err := becomeKeeper(spec)
 	if err != nil {
 		return 0, err
@@ -107,9 +107,9 @@ func becomeKeeper(spec childSpec) (*syscall.SysProcAttr, error) {
 // limitOpenFiles sets the limit to maxOpenFiles, or as close to it as the system allows.
 func limitOpenFiles() {
 	var limit syscall.Rlimit
-	if syscall.Setrlimit(syscall.RLIMIT_NOFILE, &syscall.Rlimit{Cur: openFiles, Max: openFiles}) != nil &&
+	if syscall.Setrlimit(syscall.RLIMIT_NOFILE, &syscall.Rlimit{Cur: maxOpenFiles, Max: maxOpenFiles}) != nil &&
 		syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit) == nil {
-		limit.Cur = min(limit.Cur, openFiles)                // Go has raised the soft limit to the maximum, but only for this process
+		limit.Cur = min(limit.Cur, maxOpenFiles)             // Go has raised the soft limit to the maximum, but only for this process
 		_ = syscall.Setrlimit(syscall.RLIMIT_NOFILE, &limit) // a server that runs out of files logs the problem
 	}
 }

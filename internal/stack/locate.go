@@ -53,11 +53,11 @@ func locate(o Options) (*location, error) {
 	l, ownRoot := &location{programs: programs{}}, filepath.Join(work, rootName)
 	switch {
 	case o.Source == SourceHost:
-		err = l.onPath(o.services(), ownRoot)
+		err = l.findOnPath(o.services(), ownRoot)
 	case o.Root != "":
-		err = l.inNamedRoot(o.Root, o.services(), ownRoot)
+		err = l.findInNamedRoot(o.Root, o.services(), ownRoot)
 	default:
-		err = l.inDefaultRoots(o.services(), ownRoot)
+		err = l.findInDefaultRoots(o.services(), ownRoot)
 	}
 	for _, service := range l.missingJars {
 		if err == nil {
@@ -67,19 +67,19 @@ func locate(o Options) (*location, error) {
 	return l, err
 }
 
-// onPath finds the programs on PATH. Jars are not on PATH, so it looks for those in the roots.
-func (l *location) onPath(services []string, own string) error {
+// findOnPath finds the programs on PATH. Jars are not on PATH, so it looks for those in the roots.
+func (l *location) findOnPath(services []string, ownRoot string) error {
 	for _, service := range services {
 		if missing := l.programs.find(service, filepath.SplitList(os.Getenv("PATH"))); missing != "" {
 			return fmt.Errorf("%w: %s is not on PATH", ErrNoServers, missing)
 		}
-		l.findJars(service, slices.Concat(treesOf(own), treesOf(filepath.Join(sharedDir, rootName)), []string{"/"}))
+		l.findJars(service, slices.Concat(treesOf(ownRoot), treesOf(filepath.Join(sharedDir, rootName)), []string{"/"}))
 	}
 	return nil
 }
 
-// inNamedRoot searches only the specified root, and never installs into it.
-func (l *location) inNamedRoot(root string, services []string, own string) error {
+// findInNamedRoot searches only the specified root, and never installs into it.
+func (l *location) findInNamedRoot(root string, services []string, ownRoot string) error {
 	root, err := filepath.Abs(root)
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrNoRoot, err)
@@ -90,35 +90,35 @@ func (l *location) inNamedRoot(root string, services []string, own string) error
 	if info, err := os.Stat(root); err != nil || !info.IsDir() {
 		return fmt.Errorf("%w: %s is not a directory", ErrNoRoot, root)
 	}
-	l.inRoots(services, own, root)
+	l.findInRoots(services, ownRoot, root)
 	if missing := slices.Concat(l.missingPackages, l.missingJars); len(missing) > 0 {
 		return fmt.Errorf("%w: %s has no %s", ErrNoRoot, root, missing[0])
 	}
 	return nil
 }
 
-// inDefaultRoots searches the user's root, the shared one, and one that an earlier spillway version
+// findInDefaultRoots searches the user's root, the shared one, and one that an earlier spillway version
 // created with debootstrap.
-func (l *location) inDefaultRoots(services []string, own string) error {
-	roots := []string{own, filepath.Join(sharedDir, rootName)}
-	if systems := debootstrapped(debian.Suite); len(systems) > 0 {
+func (l *location) findInDefaultRoots(services []string, ownRoot string) error {
+	roots := []string{ownRoot, filepath.Join(sharedDir, rootName)}
+	if systems := debootstrapRoots(debian.Suite); len(systems) > 0 {
 		roots = append(roots, systems[0])
 	}
-	l.root, l.suite = own, debian.Suite
-	l.inRoots(services, own, roots...)
+	l.root, l.suite = ownRoot, debian.Suite
+	l.findInRoots(services, ownRoot, roots...)
 	if len(l.missingPackages) > 0 {
-		l.root = own
+		l.root = ownRoot
 		return debian.Supported()
 	}
 	return nil
 }
 
-// debootstrapped returns the roots of a Debian release that earlier spillway versions created with
+// debootstrapRoots returns the roots of a Debian release that earlier spillway versions created with
 // debootstrap, with or without sudo.
-func debootstrapped(suite string) (found []string) {
-	cache, _ := CacheDir()    // "" without a home directory
-	other, _ := ownCacheDir() // as above
-	for _, dir := range []string{sharedDir, cache, other} {
+func debootstrapRoots(suite string) (found []string) {
+	cache, _ := CacheDir()       // "" without a home directory
+	ownCache, _ := ownCacheDir() // as above
+	for _, dir := range []string{sharedDir, cache, ownCache} {
 		if root := filepath.Join(dir, "root-"+suite); dir != "" && exists(filepath.Join(root, "usr")) {
 			found = append(found, root)
 		}
@@ -126,16 +126,16 @@ func debootstrapped(suite string) (found []string) {
 	return found
 }
 
-// inRoots takes each service from the first tree of the roots that has it. l.root and l.suite are
+// findInRoots takes each service from the first tree of the roots that has it. l.root and l.suite are
 // set from the tree of the first service.
-func (l *location) inRoots(services []string, own string, roots ...string) {
-	var trees, owners []string
+func (l *location) findInRoots(services []string, ownRoot string, roots ...string) {
+	var trees, rootOfTree []string
 	for _, root := range roots {
 		found := treesOf(root)
-		if copied := copyPath(root, own); len(found) == 1 && debian.IsTree(copied) {
+		if copied := pathOfCopy(root, ownRoot); len(found) == 1 && debian.IsTree(copied) {
 			found[0] = copied
 		}
-		trees, owners = append(trees, found...), append(owners, slices.Repeat([]string{root}, len(found))...)
+		trees, rootOfTree = append(trees, found...), append(rootOfTree, slices.Repeat([]string{root}, len(found))...)
 	}
 	for n, service := range services {
 		l.findJars(service, trees)
@@ -147,7 +147,7 @@ func (l *location) inRoots(services []string, own string, roots ...string) {
 			continue
 		}
 		if n == 0 {
-			l.root, l.suite = owners[i], debian.SuiteOf(trees[i])
+			l.root, l.suite = rootOfTree[i], debian.SuiteOf(trees[i])
 		}
 		if !debian.IsTree(trees[i]) {
 			l.debootstrapRoot = trees[i]
@@ -164,13 +164,13 @@ func treesOf(root string) []string {
 	return debian.Glob(root, debian.Suite+"-*")
 }
 
-// copyPath returns where a debootstrap root is copied to, as a tree in the user's own root. The
+// pathOfCopy returns where a debootstrap root is copied to, as a tree in the user's own root. The
 // copy is needed because the original's programs run only in a chroot. Its name changes when
 // servers are added to the original.
-func copyPath(system, own string) string {
-	packages, _ := os.ReadFile(filepath.Join(system, "var/lib/dpkg/status")) // if the file is missing, the name does not depend on it
-	jars := strings.Join(debian.Glob(system, jarsParent+"/*"), "\n")
-	return filepath.Join(own, fmt.Sprintf("copy-%.4x", sha256.Sum256(slices.Concat([]byte(system+jars), packages))))
+func pathOfCopy(original, ownRoot string) string {
+	packages, _ := os.ReadFile(filepath.Join(original, "var/lib/dpkg/status")) // if the file is missing, the name does not depend on it
+	jars := strings.Join(debian.Glob(original, jarsParent+"/*"), "\n")
+	return filepath.Join(ownRoot, fmt.Sprintf("copy-%.4x", sha256.Sum256(slices.Concat([]byte(original+jars), packages))))
 }
 
 // jarsParent is the directory in a tree that contains the jar directories (see jarDirName).

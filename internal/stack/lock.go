@@ -56,8 +56,8 @@ func eachAbandoned(dir, pattern string, do func(lock *os.File) error) error {
 
 // LockMachine acquires the machine-wide lock for measurements that must run alone. Closing the
 // result, or exiting, releases it. onWait is called once if the lock is already held.
-func LockMachine(ctx context.Context, waiting func()) (io.Closer, error) {
-	lock, err := waitLock(ctx, filepath.Join(os.TempDir(), "spillway-machine.lock"), waiting)
+func LockMachine(ctx context.Context, onWait func()) (io.Closer, error) {
+	lock, err := waitLock(ctx, filepath.Join(os.TempDir(), "spillway-machine.lock"), onWait)
 	if errors.Is(err, os.ErrPermission) {
 		err = fmt.Errorf("%w; have its owner delete it, or set TMPDIR to another directory", err)
 	}
@@ -72,7 +72,7 @@ func LockMachine(ctx context.Context, waiting func()) (io.Closer, error) {
 const lockPoll = 200 * time.Millisecond
 
 // waitLock is a blocking tryLock. onWait is called once if the lock is already held.
-func waitLock(ctx context.Context, path string, waiting func()) (*os.File, error) {
+func waitLock(ctx context.Context, path string, onWait func()) (*os.File, error) {
 	tick := time.Tick(lockPoll)
 	for first := true; ; first = false {
 		f, err := tryLock(path)
@@ -80,7 +80,7 @@ func waitLock(ctx context.Context, path string, waiting func()) (*os.File, error
 			return f, err
 		}
 		if first {
-			waiting()
+			onWait()
 		}
 		select {
 		case <-ctx.Done():

@@ -18,8 +18,8 @@ const (
 	tailBytes = 64 << 10
 	// tailWidth bounds the length of a line: Erlang writes an entire crash report on one.
 	tailWidth = 300
-	// logTail is how many lines of a log an error shows.
-	logTail = 15
+	// logTailLines is how many lines of a log an error shows.
+	logTailLines = 15
 )
 
 // tail returns the last lines of a file, or the error as text.

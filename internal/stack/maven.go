@@ -37,8 +37,8 @@ type jar struct{ sum, group, artifact, version string }
 
 func (j jar) name() string { return j.artifact + "-" + j.version + ".jar" }
 
-// jarsIn reads a list, whose paths are GROUP/WITH/SLASHES/ARTIFACT/VERSION/NAME.
-func jarsIn(list string) (jars []jar) {
+// parseJarList reads a list, whose paths are GROUP/WITH/SLASHES/ARTIFACT/VERSION/NAME.
+func parseJarList(list string) (jars []jar) {
 	for line := range strings.Lines(list) {
 		sum, file, _ := strings.Cut(strings.TrimSpace(line), "  ")
 		version := path.Dir(file)
@@ -50,7 +50,7 @@ func jarsIn(list string) (jars []jar) {
 
 // fetchJars creates dir with the jars of a list. Maven's own files go to scratch.
 func fetchJars(ctx context.Context, list, scratch, dir string) error {
-	jars := jarsIn(list)
+	jars := parseJarList(list)
 	err := makeDir(dir, processAccount())
 	if err == nil {
 		err = copyByMaven(ctx, jars, scratch, dir)

@@ -7,13 +7,13 @@ import (
 	"strings"
 )
 
-// clustered lists the brokers of which a stack can have several nodes.
-var clustered = []string{RabbitMQ, JetStream, Kafka}
+// clusterBrokers lists the brokers of which a stack can have several nodes.
+var clusterBrokers = []string{RabbitMQ, JetStream, Kafka}
 
 // SupportsCluster reports whether any of the services is a broker that supports clusters. An empty
 // list means the default services.
 func SupportsCluster(services []string) bool {
-	return len(services) == 0 || slices.ContainsFunc(services, func(s string) bool { return slices.Contains(clustered, s) })
+	return len(services) == 0 || slices.ContainsFunc(services, func(s string) bool { return slices.Contains(clusterBrokers, s) })
 }
 
 // MaxNodes bounds a cluster: queues are rarely replicated to more than five nodes, and each

@@ -34,23 +34,23 @@ var requirements = map[string]requirement{
 
 // Warnings reports servers that are older than required, and missing host time zone data, which
 // Debian's PostgreSQL reads.
-func Warnings(versions map[string]string) (all []string) {
+func Warnings(versions map[string]string) (warnings []string) {
 	if v := versions[RabbitMQ]; v != "" && !atLeast(v, 4, 3) {
-		all = append(all, "RabbitMQ "+v+" is older than 4.3 and has no delayed-retry strategy")
+		warnings = append(warnings, "RabbitMQ "+v+" is older than 4.3 and has no delayed-retry strategy")
 	}
 	if v := versions[PostgreSQL]; v != "" && !atLeast(v, 18, 0) {
-		all = append(all, "PostgreSQL "+v+" is older than 18")
+		warnings = append(warnings, "PostgreSQL "+v+" is older than 18")
 	}
 	if versions[PostgreSQL] != "" && !exists(zoneinfo) {
-		all = append(all, zoneinfo+" is missing, so PostgreSQL may refuse a service that sets a time zone: install tzdata")
+		warnings = append(warnings, zoneinfo+" is missing, so PostgreSQL may refuse a service that sets a time zone: install tzdata")
 	}
-	return all
+	return warnings
 }
 
 // zoneinfo is a file that exists if the host has time zone data.
 const zoneinfo = "/usr/share/zoneinfo/UTC"
 
-func warn(o Options, versions map[string]string) {
+func printWarnings(o Options, versions map[string]string) {
 	for _, warning := range Warnings(versions) {
 		fmt.Fprintf(o.progress(), "warning: %s\n", warning)
 	}

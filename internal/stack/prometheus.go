@@ -25,7 +25,7 @@ func (p *prometheus) readVersion(ctx context.Context, s *service) error {
 	if err := s.runToEnd(ctx, p.command(nil, p.programs["prometheus"], "--version"), ErrNotReady); err != nil {
 		return s.withLogTail(err)
 	}
-	_, after, _ := strings.Cut(tail(s.logPath(), logTail), "version ") // "prometheus, version 3.5.3 (branch: ..."
+	_, after, _ := strings.Cut(tail(s.logPath(), logTailLines), "version ") // "prometheus, version 3.5.3 (branch: ..."
 	p.version, _, _ = strings.Cut(after, " ")
 	return nil
 }
@@ -36,14 +36,14 @@ func (p *prometheus) prepare(ports []int) error {
 	if err != nil {
 		return fmt.Errorf("configure prometheus: %w", err)
 	}
-	alerts, err := composeFiles.ReadFile("compose/" + alertRules)
+	alerts, err := composeFiles.ReadFile("compose/" + alertRulesFile)
 	if err != nil {
 		return fmt.Errorf("configure prometheus: %w", err)
 	}
-	return errors.Join(p.write("prometheus.yml", p.config(string(config))), p.write(alertRules, string(alerts)))
+	return errors.Join(p.write("prometheus.yml", p.config(string(config))), p.write(alertRulesFile, string(alerts)))
 }
 
-const alertRules = "alerts.yml"
+const alertRulesFile = "alerts.yml"
 
 // config replaces the container's directories with this stack's. There are two for targets: one for
 // runs, which the caller may write to, and one for the stack's servers.

@@ -16,9 +16,9 @@ import (
 // rabbitmq is one RabbitMQ node, 3.10 or later, that no other machine can reach.
 type rabbitmq struct {
 	base
-	cluster *cluster
-	node    int      // 0-based index in the cluster
-	layout  []string // environment variables that point to the linked scripts and plugins
+	cluster   *cluster
+	node      int      // 0-based index in the cluster
+	layoutEnv []string // environment variables that point to the linked scripts and plugins
 }
 
 // Positions in base.ports.
@@ -27,10 +27,10 @@ const (
 	rabbitManagement
 	rabbitPrometheus
 	rabbitDistribution
-	rabbitPorts
+	rabbitPortCount
 )
 
-func (*rabbitmq) portCount() int             { return rabbitPorts }
+func (*rabbitmq) portCount() int             { return rabbitPortCount }
 func (r *rabbitmq) file(name string) string  { return r.data.path(r.name(), name) }
 func (r *rabbitmq) port(position int) string { return strconv.Itoa(r.ports[position]) }
 
@@ -63,7 +63,7 @@ func (r *rabbitmq) linkInstallation() error {
 	}
 	home := filepath.Dir(filepath.Dir(script))
 	plugins := debian.Glob(home, "plugins/rabbitmq_*-[0-9]*")
-	if r.layout != nil || len(plugins) == 0 || !exists(filepath.Join(home, "sbin/rabbitmq-env")) {
+	if r.layoutEnv != nil || len(plugins) == 0 || !exists(filepath.Join(home, "sbin/rabbitmq-env")) {
 		return nil
 	}
 	err = errors.Join(os.Symlink(home, r.file("home")), r.data.mkdir(r.data.owner, 0o700, r.name(), "plugins"))
@@ -72,7 +72,7 @@ func (r *rabbitmq) linkInstallation() error {
 			err = errors.Join(err, os.Symlink(plugin, r.file("plugins/"+name)))
 		}
 	}
-	r.layout = []string{"RABBITMQ_SCRIPTS_DIR=home/sbin", "RABBITMQ_PLUGINS_DIR=" + r.file("plugins")}
+	r.layoutEnv = []string{"RABBITMQ_SCRIPTS_DIR=home/sbin", "RABBITMQ_PLUGINS_DIR=" + r.file("plugins")}
 	return err
 }
 
@@ -144,7 +144,7 @@ func (r *rabbitmq) environment() []string {
 		"RABBITMQ_LOGS=-",
 		"RABBITMQ_PID_FILE=" + r.file("pid"),
 		"RUNNING_UNDER_SYSTEMD=true", // rabbitmq-server then execs Erlang, making it the keeper's child
-	}, r.layout...)
+	}, r.layoutEnv...)
 }
 
 // mnesiaBase returns the data directory in a form that RabbitMQ accepts. Its disk monitor passes
@@ -171,17 +171,17 @@ func (r *rabbitmq) verify(ctx context.Context) error {
 	if len(r.cluster.names) == 1 {
 		return nil
 	}
-	var own Addresses
-	r.addresses(&own)
-	var known []struct {
+	var nodeAddresses Addresses
+	r.addresses(&nodeAddresses)
+	var knownNodes []struct {
 		Name    string `json:"name"`
 		Running bool   `json:"running"`
 	}
-	if err := getJSON(ctx, own.Management+"/api/nodes", &known); err != nil {
+	if err := getJSON(ctx, nodeAddresses.Management+"/api/nodes", &knownNodes); err != nil {
 		return err
 	}
-	if len(known) < len(r.cluster.names) {
-		return fmt.Errorf("%w: node %s knows %d of %d nodes", errNotJoined, r.cluster.names[r.node], len(known), len(r.cluster.names))
+	if len(knownNodes) < len(r.cluster.names) {
+		return fmt.Errorf("%w: node %s knows %d of %d nodes", errNotJoined, r.cluster.names[r.node], len(knownNodes), len(r.cluster.names))
 	}
 	return nil
 }
@@ -189,12 +189,12 @@ func (r *rabbitmq) verify(ctx context.Context) error {
 var errNotJoined = errors.New("the cluster is not complete")
 
 func (r *rabbitmq) addresses(a *Addresses) {
-	var own Addresses
-	own.add(RabbitMQ, r.cluster.password, r.ports[rabbitAMQP], r.ports[rabbitManagement])
+	var nodeAddresses Addresses
+	nodeAddresses.add(RabbitMQ, r.cluster.password, r.ports[rabbitAMQP], r.ports[rabbitManagement])
 	if len(r.cluster.names) > 1 {
-		a.Nodes = append(a.Nodes, Node{Service: r.name(), Name: r.cluster.names[r.node], AMQP: own.AMQP, Management: own.Management})
+		a.Nodes = append(a.Nodes, Node{Service: r.name(), Name: r.cluster.names[r.node], AMQP: nodeAddresses.AMQP, Management: nodeAddresses.Management})
 	}
 	if a.AMQP == "" { // the first node
-		a.AMQP, a.Management = own.AMQP, own.Management
+		a.AMQP, a.Management = nodeAddresses.AMQP, nodeAddresses.Management
 	}
 }

@@ -27,14 +27,14 @@ const (
 
 // service runs one server: at most one process at a time.
 type service struct {
-	server  server
-	data    *dataDir
-	timeout time.Duration // how long the server may take to become ready
-	reserve func(n int) (*reservation, error)
-	onExit  func(Exit) // called when the server exits unexpectedly
+	server       server
+	data         *dataDir
+	readyTimeout time.Duration // how long the server may take to become ready
+	reserve      func(n int) (*reservation, error)
+	onExit       func(Exit) // called when the server exits unexpectedly
 
-	operation sync.Mutex   // serialises starts and stops
-	ports     *reservation // used only by firstStart, and by releasePorts at the end
+	startStopMu sync.Mutex   // serialises starts and stops
+	ports       *reservation // used only by firstStart, and by releasePorts at the end
 
 	mu      sync.Mutex // guards the fields below
 	process *process   // nil before the first start
@@ -43,8 +43,8 @@ type service struct {
 
 // firstStart starts the server for the first time, on ports that it then keeps.
 func (s *service) firstStart(ctx context.Context) error {
-	s.operation.Lock()
-	defer s.operation.Unlock()
+	s.startStopMu.Lock()
+	defer s.startStopMu.Unlock()
 	var err error
 	for range startAttempts {
 		s.ports.release()
@@ -54,7 +54,7 @@ func (s *service) firstStart(ctx context.Context) error {
 		if err = s.server.prepare(s.ports.ports); err != nil {
 			return err
 		}
-		if err = s.up(ctx); err == nil || !slices.ContainsFunc(s.ports.ports, portTaken) { // on failure the server has exited, so a listener means that another process took the port
+		if err = s.startAndWait(ctx); err == nil || !slices.ContainsFunc(s.ports.ports, portTaken) { // on failure the server has exited, so a listener means that another process took the port
 			return err
 		}
 	}
@@ -63,17 +63,17 @@ func (s *service) firstStart(ctx context.Context) error {
 
 // start restarts a stopped server.
 func (s *service) start(ctx context.Context) error {
-	s.operation.Lock()
-	defer s.operation.Unlock()
-	if s.running() != nil {
+	s.startStopMu.Lock()
+	defer s.startStopMu.Unlock()
+	if s.runningProcess() != nil {
 		return nil
 	}
-	return s.up(ctx)
+	return s.startAndWait(ctx)
 }
 
-// up runs the setup if needed, starts the server and waits until it is ready. After an error, none
+// startAndWait runs the setup if needed, starts the server and waits until it is ready. After an error, none
 // of its processes is running.
-func (s *service) up(ctx context.Context) error {
+func (s *service) startAndWait(ctx context.Context) error {
 	if spec, needed := s.server.setup(); needed {
 		if err := s.runToEnd(ctx, spec, fmt.Errorf("%w: setup", ErrNotReady)); err != nil {
 			return s.withLogTail(err)
@@ -120,7 +120,7 @@ func (s *service) logPath() string { return s.data.path(s.server.name() + ".log"
 
 // runToEnd runs a helper program to completion. If the program fails, the returned error wraps
 // errFailed.
-func (s *service) runToEnd(ctx context.Context, spec childSpec, failed error) error {
+func (s *service) runToEnd(ctx context.Context, spec childSpec, errFailed error) error {
 	p, err := s.launch(spec)
 	if err != nil {
 		return err
@@ -128,7 +128,7 @@ func (s *service) runToEnd(ctx context.Context, spec childSpec, failed error) er
 	select {
 	case <-p.exited:
 		if p.err != nil {
-			return fmt.Errorf("%w: %w", failed, exitError(p))
+			return fmt.Errorf("%w: %w", errFailed, exitError(p))
 		}
 		return nil
 	case <-ctx.Done():
@@ -139,7 +139,7 @@ func (s *service) runToEnd(ctx context.Context, spec childSpec, failed error) er
 // waitReady probes the server until it responds, exits or times out. It returns the server's
 // version.
 func (s *service) waitReady(ctx context.Context, p *process) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, s.timeout)
+	ctx, cancel := context.WithTimeout(ctx, s.readyTimeout)
 	defer cancel()
 	tick := time.Tick(readyPoll)
 	var a Addresses
@@ -156,7 +156,7 @@ func (s *service) waitReady(ctx context.Context, p *process) (string, error) {
 		case <-p.exited:
 			return "", fmt.Errorf("%w: it exited (%w)", ErrNotReady, exitError(p))
 		case <-ctx.Done():
-			return "", fmt.Errorf("%w within %v: %w; last error: %w", ErrNotReady, s.timeout, context.Cause(ctx), err)
+			return "", fmt.Errorf("%w within %v: %w; last error: %w", ErrNotReady, s.readyTimeout, context.Cause(ctx), err)
 		case <-tick:
 		}
 	}
@@ -180,26 +180,26 @@ func exitError(p *process) error {
 
 // withLogTail adds the service's name and its log tail to an error.
 func (s *service) withLogTail(err error) error {
-	return fmt.Errorf("%s: %w\nthe end of its log:\n%s", s.server.name(), err, tail(s.logPath(), logTail))
+	return fmt.Errorf("%s: %w\nthe end of its log:\n%s", s.server.name(), err, tail(s.logPath(), logTailLines))
 }
 
 // stop stops the server gracefully. A stopped server is not an error.
 func (s *service) stop(ctx context.Context) error {
-	s.operation.Lock()
-	defer s.operation.Unlock()
-	p := s.running()
+	s.startStopMu.Lock()
+	defer s.startStopMu.Unlock()
+	p := s.runningProcess()
 	if p == nil {
 		return nil
 	}
-	return s.down(ctx, p)
+	return s.shutDown(ctx, p)
 }
 
-// terminate kills the server, for when its data is to be discarded. A stopped server is not an
+// killIfRunning kills the server, for when its data is to be discarded. A stopped server is not an
 // error.
-func (s *service) terminate() error {
-	s.operation.Lock()
-	defer s.operation.Unlock()
-	if p := s.running(); p != nil {
+func (s *service) killIfRunning() error {
+	s.startStopMu.Lock()
+	defer s.startStopMu.Unlock()
+	if p := s.runningProcess(); p != nil {
 		return s.kill(p)
 	}
 	return nil
@@ -217,8 +217,8 @@ func (s *service) eval(ctx context.Context, expressions string) error {
 // releasePorts frees the ports. The server must not be started again.
 func (s *service) releasePorts() { s.ports.release() }
 
-// down requests a graceful shutdown, and kills the server after stopGrace or when ctx ends.
-func (s *service) down(ctx context.Context, p *process) error {
+// shutDown requests a graceful shutdown, and kills the server after stopGrace or when ctx ends.
+func (s *service) shutDown(ctx context.Context, p *process) error {
 	p.stopRequested.Store(true)
 	_ = p.cmd.Process.Signal(s.server.stopSignal()) // the keeper may have exited already
 	if p.exitsWithin(ctx, stopGrace) {
@@ -241,7 +241,7 @@ func (s *service) kill(p *process) error {
 
 // signal forwards a signal. SIGKILL, SIGSTOP and SIGCONT reach every process of the server.
 func (s *service) signal(sig syscall.Signal) error {
-	p := s.running()
+	p := s.runningProcess()
 	if p == nil {
 		return fmt.Errorf("signal %v to %s: %w", sig, s.server.name(), os.ErrProcessDone)
 	}
@@ -261,8 +261,8 @@ func (s *service) signal(sig syscall.Signal) error {
 	}
 }
 
-// running returns the process if there is a live one, else nil.
-func (s *service) running() *process {
+// runningProcess returns the process if there is a live one, else nil.
+func (s *service) runningProcess() *process {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.process == nil || !s.process.alive() {
@@ -273,7 +273,7 @@ func (s *service) running() *process {
 
 func (s *service) status() Status {
 	st := Status{Service: s.server.name()}
-	if p := s.running(); p != nil {
+	if p := s.runningProcess(); p != nil {
 		st.Running, st.PID = true, p.pid()
 	}
 	s.mu.Lock()

@@ -47,9 +47,9 @@ func Start(ctx context.Context, o Options) (*Stack, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Stack{suite: found.suite, programs: found.programs, data: data, services: map[string]*service{}, synced: o.synced()}
+	s := &Stack{suite: found.suite, programs: found.programs, data: data, services: map[string]*service{}, synced: o.fsyncServices()}
 	if err := s.startAll(ctx, o); err != nil {
-		if _, unnamed := user.LookupId(strconv.Itoa(data.owner.uid)); unnamed != nil && s.services[PostgreSQL] != nil {
+		if _, lookupErr := user.LookupId(strconv.Itoa(data.owner.uid)); lookupErr != nil && s.services[PostgreSQL] != nil {
 			err = fmt.Errorf("%w\nPostgreSQL needs a user with a name: add user %d to /etc/passwd", err, data.owner.uid)
 		}
 		return nil, errors.Join(err, s.Close(context.WithoutCancel(ctx)))
@@ -58,12 +58,12 @@ func Start(ctx context.Context, o Options) (*Stack, error) {
 }
 
 func (s *Stack) startAll(ctx context.Context, o Options) error {
-	serve := func(one server) *service {
+	newService := func(srv server) *service {
 		return &service{
-			server: one, data: s.data, timeout: o.readyTimeout(), reserve: reservePorts, onExit: s.exits.publish,
+			server: srv, data: s.data, readyTimeout: o.readyTimeout(), reserve: reservePorts, onExit: s.exits.publish,
 		}
 	}
-	if err := s.plan(o, serve); err != nil {
+	if err := s.createServices(o, newService); err != nil {
 		return err
 	}
 	if s.epmd != nil {
@@ -71,8 +71,8 @@ func (s *Stack) startAll(ctx context.Context, o Options) error {
 			return err
 		}
 	}
-	if watcher := s.services[Prometheus]; watcher != nil {
-		if err := watcher.server.(*prometheus).readVersion(ctx, watcher); err != nil {
+	if promService := s.services[Prometheus]; promService != nil {
+		if err := promService.server.(*prometheus).readVersion(ctx, promService); err != nil {
 			return err
 		}
 	}
@@ -91,25 +91,25 @@ func (s *Stack) startAll(ctx context.Context, o Options) error {
 	if err := group.Wait(); err != nil {
 		return err
 	}
-	warn(o, s.Versions())
+	printWarnings(o, s.Versions())
 	return s.addScrapeTargets()
 }
 
-// plan creates the requested services without starting them.
-func (s *Stack) plan(o Options, serve func(server) *service) error {
+// createServices creates the requested services without starting them.
+func (s *Stack) createServices(o Options, newService func(server) *service) error {
 	for _, name := range o.services() {
 		var err error
 		switch name {
 		case RabbitMQ:
-			err = s.planRabbitMQ(o.nodes(), serve)
+			err = s.createRabbitMQNodes(o.nodes(), newService)
 		case JetStream:
-			err = s.planJetStream(o.nodes(), o.Fsync, serve)
+			err = s.createJetStreamNodes(o.nodes(), o.Fsync, newService)
 		case Kafka:
-			err = s.planKafka(o, serve)
+			err = s.createKafkaNodes(o, newService)
 		default:
-			var one server
-			if one, err = s.newServer(name); err == nil {
-				s.add(serve(one))
+			var srv server
+			if srv, err = s.newServer(name); err == nil {
+				s.add(newService(srv))
 			}
 		}
 		if err != nil {
@@ -121,40 +121,40 @@ func (s *Stack) plan(o Options, serve func(server) *service) error {
 }
 
 // add registers a service.
-func (s *Stack) add(one *service) {
-	name := one.server.name()
-	s.services[name], s.names = one, append(s.names, name)
+func (s *Stack) add(svc *service) {
+	name := svc.server.name()
+	s.services[name], s.names = svc, append(s.names, name)
 }
 
 // displayIndex returns a service's position in display order. The nodes of a cluster share one.
 func displayIndex(service string) int { return slices.Index(AllServices(), baseServiceName(service)) }
 
-func (s *Stack) planRabbitMQ(nodes int, serve func(server) *service) error {
-	names, err := s.newBase(epmdService)
+func (s *Stack) createRabbitMQNodes(nodes int, newService func(server) *service) error {
+	epmdBase, err := s.newBase(epmdService)
 	if err != nil {
 		return err
 	}
-	s.epmd = serve(&epmd{names})
+	s.epmd = newService(&epmd{epmdBase})
 	c := newCluster(s.data, nodes, s.epmd)
 	for i := range nodes {
 		b, err := s.newBase(nodeServiceName(RabbitMQ, i))
 		if err != nil {
 			return err
 		}
-		s.add(serve(&rabbitmq{base: b, cluster: c, node: i}))
+		s.add(newService(&rabbitmq{base: b, cluster: c, node: i}))
 	}
 	return nil
 }
 
 // addScrapeTargets adds RabbitMQ's metrics to the Prometheus targets, if the stack has both.
 func (s *Stack) addScrapeTargets() error {
-	watcher := s.services[Prometheus]
-	if watcher == nil {
+	promService := s.services[Prometheus]
+	if promService == nil {
 		return nil
 	}
-	for name, one := range s.services {
-		if node, ok := one.server.(*rabbitmq); ok {
-			if err := watcher.server.(*prometheus).addTarget(name, node.ports[rabbitPrometheus]); err != nil {
+	for name, svc := range s.services {
+		if node, ok := svc.server.(*rabbitmq); ok {
+			if err := promService.server.(*prometheus).addTarget(name, node.ports[rabbitPrometheus]); err != nil {
 				return err
 			}
 		}
@@ -167,7 +167,7 @@ func (s *Stack) addScrapeTargets() error {
 func (s *Stack) Close(context.Context) error {
 	var group errgroup.Group
 	for _, service := range s.services {
-		group.Go(service.terminate)
+		group.Go(service.killIfRunning)
 	}
 	if err := group.Wait(); err != nil {
 		return err // keep the data: a server that cannot be killed still uses it
@@ -176,7 +176,7 @@ func (s *Stack) Close(context.Context) error {
 		service.releasePorts()
 	}
 	if s.epmd != nil {
-		if err := s.epmd.terminate(); err != nil {
+		if err := s.epmd.killIfRunning(); err != nil {
 			return err
 		}
 		s.epmd.releasePorts()
@@ -188,22 +188,22 @@ func (s *Stack) Close(context.Context) error {
 
 // Stop stops a server gracefully, and kills it after a grace period.
 func (s *Stack) Stop(ctx context.Context, name string) error {
-	return s.withService(name, func(one *service) error { return one.stop(ctx) })
+	return s.withService(name, func(svc *service) error { return svc.stop(ctx) })
 }
 
 // Start restarts a stopped server.
 func (s *Stack) Start(ctx context.Context, name string) error {
-	return s.withService(name, func(one *service) error { return one.start(ctx) })
+	return s.withService(name, func(svc *service) error { return svc.start(ctx) })
 }
 
 // Signal sends a signal to a server.
 func (s *Stack) Signal(_ context.Context, name string, signal syscall.Signal) error {
-	return s.withService(name, func(one *service) error { return one.signal(signal) })
+	return s.withService(name, func(svc *service) error { return svc.signal(signal) })
 }
 
 // Eval evaluates Erlang expressions on a RabbitMQ node. It implements Control.
 func (s *Stack) Eval(ctx context.Context, name, expressions string) error {
-	return s.withService(name, func(one *service) error { return one.eval(ctx, expressions) })
+	return s.withService(name, func(svc *service) error { return svc.eval(ctx, expressions) })
 }
 
 // Hold applies a disruption until it is released. It implements Control. If this process dies
@@ -214,12 +214,12 @@ func (s *Stack) Hold(ctx context.Context, name string, d Disruption) (Release, e
 
 // withService calls do with the named service.
 func (s *Stack) withService(name string, do func(*service) error) error {
-	one, ok := s.services[name]
+	svc, ok := s.services[name]
 	if !ok {
 		have := slices.Sorted(maps.Keys(s.services))
 		return fmt.Errorf("%w: %q (this stack has %s)", ErrUnknownService, name, strings.Join(have, ", "))
 	}
-	return do(one)
+	return do(svc)
 }
 
 // Addresses implements Control.
@@ -253,11 +253,11 @@ func (s *Stack) Exits(ctx context.Context) <-chan Exit { return s.exits.subscrib
 
 // Status returns the state of each service, in the order of AllServices. It never fails.
 func (s *Stack) Status(context.Context) ([]Status, error) {
-	var all []Status
+	var statuses []Status
 	for _, name := range s.names {
-		all = append(all, s.services[name].status())
+		statuses = append(statuses, s.services[name].status())
 	}
-	return all, nil
+	return statuses, nil
 }
 
 // Suite returns the Debian release of the servers; empty for programs on PATH.
@@ -265,8 +265,8 @@ func (s *Stack) Suite() string { return s.suite }
 
 // Log opens a service's log at a position that LogEnd returned. It implements logSource.
 func (s *Stack) Log(_ context.Context, name, after string) (log io.ReadCloser, err error) {
-	err = s.withService(name, func(one *service) error {
-		log, err = openLog(one.logPath(), after)
+	err = s.withService(name, func(svc *service) error {
+		log, err = openLog(svc.logPath(), after)
 		return err
 	})
 	return log, err
@@ -274,8 +274,8 @@ func (s *Stack) Log(_ context.Context, name, after string) (log io.ReadCloser, e
 
 // LogEnd returns the current end of a service's log, as a byte offset. It implements logSource.
 func (s *Stack) LogEnd(_ context.Context, name string) (end string, err error) {
-	err = s.withService(name, func(one *service) error {
-		end, err = endOfLog(one.logPath())
+	err = s.withService(name, func(svc *service) error {
+		end, err = endOfLog(svc.logPath())
 		return err
 	})
 	return end, err

@@ -84,12 +84,12 @@ func Supervise(ctx context.Context, o SuperviseOptions) error {
 	sup := newSupervisor(s, o)
 	// ctx has typically ended by the time of Close, which has its own timeouts.
 	err = sup.serve(ctx, socket, o)
-	closed := s.Close(context.WithoutCancel(ctx))
+	closeErr := s.Close(context.WithoutCancel(ctx))
 	// Free the socket and lock before responding, so that a client that sees the shutdown can start
 	// the next stack at once.
 	err = errors.Join(err, removeSocket(socket), lock.Close())
-	sup.finish(closed)
-	return errors.Join(err, closed)
+	sup.finish(closeErr)
+	return errors.Join(err, closeErr)
 }
 
 // startManaged starts servers from the source that Pick returns, and stores that source in o.
@@ -138,20 +138,20 @@ func register(ctx context.Context, socket string) (*os.File, error) {
 
 // supervisor serves a stack's control socket. Its fields are set before it serves.
 type supervisor struct {
-	stack   managed
-	source  Source
-	started time.Time
-	ends    time.Time
-	down    chan struct{} // shutdown request; capacity 1, further requests are dropped
-	closed  chan struct{} // closed by finish
-	result  error         // result of closing the stack; valid once finish has closed the channel above
-	server  *http.Server
+	stack             managed
+	source            Source
+	startedAt         time.Time
+	endsAt            time.Time
+	shutdownRequested chan struct{} // shutdown request; capacity 1, further requests are dropped
+	closed            chan struct{} // closed by finish
+	closeErr          error         // result of closing the stack; valid once finish has closed the channel above
+	server            *http.Server
 }
 
 func newSupervisor(s managed, o SuperviseOptions) *supervisor {
-	sup := &supervisor{stack: s, source: o.Stack.Source, started: time.Now(), down: make(chan struct{}, 1), closed: make(chan struct{})}
+	sup := &supervisor{stack: s, source: o.Stack.Source, startedAt: time.Now(), shutdownRequested: make(chan struct{}, 1), closed: make(chan struct{})}
 	if o.TTL > 0 {
-		sup.ends = sup.started.Add(o.TTL)
+		sup.endsAt = sup.startedAt.Add(o.TTL)
 	}
 	sup.server = &http.Server{Handler: sup.routes(), ReadHeaderTimeout: requestTimeout}
 	return sup
@@ -177,7 +177,7 @@ func (s *supervisor) serve(ctx context.Context, socket string, o SuperviseOption
 	case <-ctx.Done():
 	case <-expired:
 	case <-onEOF(o.Lifeline):
-	case <-s.down:
+	case <-s.shutdownRequested:
 	case err := <-failed:
 		return fmt.Errorf("control socket: %w", err)
 	}
@@ -185,8 +185,8 @@ func (s *supervisor) serve(ctx context.Context, socket string, o SuperviseOption
 }
 
 // finish sends the shutdown result to waiting clients, and closes the socket.
-func (s *supervisor) finish(result error) {
-	s.result = result
+func (s *supervisor) finish(closeErr error) {
+	s.closeErr = closeErr
 	close(s.closed)
 	ctx, cancel := context.WithTimeout(context.Background(), shutdownTimeout)
 	defer cancel()
@@ -236,7 +236,7 @@ func onEOF(lifeline io.Reader) <-chan struct{} {
 func (s *supervisor) state(ctx context.Context) State {
 	services, err := s.stack.Status(ctx)
 	state := State{
-		PID: os.Getpid(), StartedAt: s.started, EndsAt: s.ends, Source: s.source, Suite: s.stack.Suite(),
+		PID: os.Getpid(), StartedAt: s.startedAt, EndsAt: s.endsAt, Source: s.source, Suite: s.stack.Suite(),
 		Addresses: s.stack.Addresses(), Services: services,
 	}
 	if err != nil {

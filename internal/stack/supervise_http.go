@@ -85,12 +85,12 @@ func (s *supervisor) exits(w http.ResponseWriter, r *http.Request) {
 	lines := json.NewEncoder(w)
 	for flush := http.NewResponseController(w).Flush; flush() == nil; { // the first flush signals that the subscription is active
 		select {
-		case one, open := <-events:
+		case exit, open := <-events:
 			if !open {
 				events = nil // keep the stream open: its end means that the supervisor is gone
 				continue
 			}
-			_ = lines.Encode(wireExit{one.Service, one.Err.Error()}) // after an error, the next flush fails too
+			_ = lines.Encode(wireExit{exit.Service, exit.Err.Error()}) // after an error, the next flush fails too
 		case <-r.Context().Done():
 			return
 		case <-s.closed:
@@ -102,12 +102,12 @@ func (s *supervisor) exits(w http.ResponseWriter, r *http.Request) {
 // shutdown asks the supervisor to close the stack, and responds when it has.
 func (s *supervisor) shutdown(w http.ResponseWriter, r *http.Request) {
 	select {
-	case s.down <- struct{}{}:
+	case s.shutdownRequested <- struct{}{}:
 	default: // already requested
 	}
 	select {
 	case <-s.closed:
-		writeResult(w, s.result)
+		writeResult(w, s.closeErr)
 	case <-r.Context().Done():
 	}
 }
@@ -133,13 +133,13 @@ func wireKinds() map[string]error {
 }
 
 func toWire(err error) wireError {
-	f := wireError{Text: err.Error()}
+	wireErr := wireError{Text: err.Error()}
 	for kind, sentinel := range wireKinds() {
 		if errors.Is(err, sentinel) {
-			f.Kind = kind
+			wireErr.Kind = kind
 		}
 	}
-	return f
+	return wireErr
 }
 
 // remoteError is an error that happened in the supervisor.
@@ -151,7 +151,7 @@ type remoteError struct {
 func (e *remoteError) Error() string { return e.text }
 func (e *remoteError) Unwrap() error { return e.kind }
 
-func fromWire(f wireError) error { return &remoteError{f.Text, wireKinds()[f.Kind]} }
+func fromWire(wireErr wireError) error { return &remoteError{wireErr.Text, wireKinds()[wireErr.Kind]} }
 
 func writeJSON(w http.ResponseWriter, value any) {
 	w.Header().Set("Content-Type", "application/json")

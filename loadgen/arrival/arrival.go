@@ -111,7 +111,7 @@ type constantProcess struct {
 
 // segment is the schedule of one part of a shape.
 type segment struct {
-	until       int64 // index of the first arrival that is due after the part
+	endArrival  int64 // index of the first arrival that is due after the part
 	start, span time.Duration
 	due         func(k int64) time.Duration // due time of arrival k, as an offset from the start of the part
 }
@@ -122,15 +122,15 @@ func newConstantProcess(p part) *constantProcess {
 		parts = s.parts
 	}
 	r := &constantProcess{total: floor(p.expected())}
-	reached := int64(0)
+	previousEnd := int64(0)
 	for i := range parts {
 		part := &parts[i]
 		// Arrival k belongs to the part in which the integral comes to exceed k. If the integral is
 		// 2.5 at the end of a part, arrival 2 is that part's last, so the end is rounded up to 3.
-		until := min(r.total, ceil(new(big.Rat).Add(part.before, part.expected())))
-		if until > reached {
-			r.segments = append(r.segments, segment{until, part.start, part.Span(), schedule(part.part, part.before)})
-			reached = until
+		endArrival := min(r.total, ceil(new(big.Rat).Add(part.arrivalsBefore, part.expected())))
+		if endArrival > previousEnd {
+			r.segments = append(r.segments, segment{endArrival, part.start, part.Span(), partSchedule(part.part, part.arrivalsBefore)})
+			previousEnd = endArrival
 		}
 	}
 	return r
@@ -141,11 +141,11 @@ func (r *constantProcess) Next() (time.Duration, bool) {
 	if r.next == r.total {
 		return 0, false
 	}
-	if r.next == r.segments[0].until {
+	if r.next == r.segments[0].endArrival {
 		r.segments = r.segments[1:]
 	}
-	l := &r.segments[0]
-	due := l.start + min(max(l.due(r.next), 0), l.span-1)
+	current := &r.segments[0]
+	due := current.start + min(max(current.due(r.next), 0), current.span-1)
 	r.next++
 	r.last = max(r.last, due) // rounding can make a floating-point inverse decrease
 	return r.last, true
@@ -154,8 +154,8 @@ func (r *constantProcess) Next() (time.Duration, bool) {
 // Total implements Process.
 func (r *constantProcess) Total() int64 { return r.total }
 
-// stream separates the random numbers of arrivals from other uses of the same seed.
-const stream = 0x61727269_76616c73
+// arrivalStream separates the random numbers of arrivals from other uses of the same seed.
+const arrivalStream = 0x61727269_76616c73
 
 // orderStatistics generates uniform samples over [0, width) in ascending order, in constant memory:
 //
@@ -174,7 +174,7 @@ type orderStatistics struct {
 }
 
 func newOrderStatistics(total int64, width float64, seed uint64) orderStatistics {
-	return orderStatistics{total: total, width: width, left: width, source: rand.NewPCG(seed, stream)}
+	return orderStatistics{total: total, width: width, left: width, source: rand.NewPCG(seed, arrivalStream)}
 }
 
 // next returns the next number; the caller ensures that one remains. Rounding may yield width
@@ -196,14 +196,14 @@ func (o *orderStatistics) uniform() float64 {
 type poissonProcess struct {
 	orderStatistics
 
-	shape Shape
-	below float64 // the largest float64 below the expected number of arrivals, at which Invert would return the end of the span
-	last  time.Duration
+	shape     Shape
+	maxSample float64 // the largest float64 below the expected number of arrivals, at which Invert would return the end of the span
+	last      time.Duration
 }
 
 func newPoissonProcess(p part, seed uint64) *poissonProcess {
 	width, _ := p.expected().Float64()
-	return &poissonProcess{orderStatistics: newOrderStatistics(floor(p.expected()), width, seed), shape: p, below: math.Nextafter(width, 0)}
+	return &poissonProcess{orderStatistics: newOrderStatistics(floor(p.expected()), width, seed), shape: p, maxSample: math.Nextafter(width, 0)}
 }
 
 // Next implements Process.
@@ -211,7 +211,7 @@ func (s *poissonProcess) Next() (time.Duration, bool) {
 	if s.drawn == s.total {
 		return 0, false
 	}
-	due := min(max(s.shape.Invert(min(s.next(), s.below)), 0), s.shape.Span()-1)
+	due := min(max(s.shape.Invert(min(s.next(), s.maxSample)), 0), s.shape.Span()-1)
 	s.last = max(s.last, due) // rounding can make a floating-point inverse decrease
 	return s.last, true
 }

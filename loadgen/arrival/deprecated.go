@@ -48,7 +48,7 @@ func NewConstant(rate float64, span time.Duration) Process {
 		return &constantProcess{}
 	}
 	due := (&flat{rate: rate}).schedule(new(big.Rat))
-	return &constantProcess{total: total, segments: []segment{{until: total, span: span, due: due}}}
+	return &constantProcess{total: total, segments: []segment{{endArrival: total, span: span, due: due}}}
 }
 
 // NewPoisson returns floor(rate x span) Poisson arrivals. Arguments that New rejects give an empty

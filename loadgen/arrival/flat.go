@@ -33,8 +33,8 @@ func NewFlat(rate float64, span time.Duration) (Shape, error) {
 	}
 	f := &flat{rate: rate}
 	f.span, f.total = span, new(big.Rat).Mul(decimal(rate), seconds(span))
-	f.count, _ = f.total.Float64()
-	if err := check(f); err != nil {
+	f.totalFloat, _ = f.total.Float64()
+	if err := checkLimits(f); err != nil {
 		return nil, fmt.Errorf("flat shape at %v/s for %s: %w", rate, span, err)
 	}
 	return f, nil
@@ -51,11 +51,11 @@ func (f *flat) Integral(t time.Duration) float64 {
 // Invert implements Shape.
 func (f *flat) Invert(n float64) time.Duration {
 	n = max(n, 0)
-	if n >= f.count {
+	if n >= f.totalFloat {
 		return f.span
 	}
 	t := n * float64(time.Second) / f.rate
-	return min(nanoseconds(t, t), f.span)
+	return min(floorNanoseconds(t, t), f.span)
 }
 
 // schedule is partSchedule for a flat part. It divides integers and carries the remainder from one
@@ -64,23 +64,23 @@ func (f *flat) Invert(n float64) time.Duration {
 //	due(k) = (k - p/q) x num / den = (k x q x num - p x num) / (q x den)        nanoseconds
 //
 //	p / q  arrivalsBefore        num / den  nanoseconds between arrivals
-func (f *flat) schedule(before *big.Rat) func(int64) time.Duration {
+func (f *flat) schedule(arrivalsBefore *big.Rat) func(int64) time.Duration {
 	period := new(big.Rat).Quo(big.NewRat(int64(time.Second), 1), decimal(f.rate))
-	slope := new(big.Int).Mul(before.Denom(), period.Num())
-	divisor := new(big.Int).Mul(before.Denom(), period.Denom())
-	first := new(big.Int).Mul(big.NewInt(ceil(before)), slope)
-	first.Sub(first, new(big.Int).Mul(before.Num(), period.Num()))
-	due, over := first.QuoRem(first, divisor, new(big.Int))
-	gap, more := slope.QuoRem(slope, divisor, new(big.Int))
+	slope := new(big.Int).Mul(arrivalsBefore.Denom(), period.Num())
+	divisor := new(big.Int).Mul(arrivalsBefore.Denom(), period.Denom())
+	first := new(big.Int).Mul(big.NewInt(ceil(arrivalsBefore)), slope)
+	first.Sub(first, new(big.Int).Mul(arrivalsBefore.Num(), period.Num()))
+	due, remainder := first.QuoRem(first, divisor, new(big.Int))
+	gap, gapRemainder := slope.QuoRem(slope, divisor, new(big.Int))
 	next, step := due.Int64(), gap.Int64()
 	return func(int64) time.Duration {
-		now := next
+		current := next
 		next += step
-		if over.Add(over, more).Cmp(divisor) >= 0 {
-			over.Sub(over, divisor)
+		if remainder.Add(remainder, gapRemainder).Cmp(divisor) >= 0 {
+			remainder.Sub(remainder, divisor)
 			next++
 		}
-		return time.Duration(now)
+		return time.Duration(current)
 	}
 }
 
@@ -135,8 +135,8 @@ func NewSpike(base, peak float64, at, width, span time.Duration) (Shape, error) 
 		return nil, fmt.Errorf("%w: a spike of %s at %s is not within %s", ErrBadShape, width, at, span)
 	}
 	steps := []step{{base, at}, {peak, width}, {base, span - at - width}}
-	atAnEnd := func(s step) bool { return s.span == 0 }
-	return flats("spike", slices.DeleteFunc(steps, atAnEnd))
+	isEmpty := func(s step) bool { return s.span == 0 }
+	return flats("spike", slices.DeleteFunc(steps, isEmpty))
 }
 
 // step is a rate in messages per second and how long it lasts.

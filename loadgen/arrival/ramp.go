@@ -37,11 +37,11 @@ func NewRamp(from, to float64, span time.Duration) (Shape, error) {
 	r.span, r.total = span, new(big.Rat).Add(decimal(from), decimal(to))
 	r.total.Mul(r.total, seconds(span))
 	r.total.Quo(r.total, big.NewRat(2, 1))
-	if err := check(r); err != nil {
+	if err := checkLimits(r); err != nil {
 		return nil, fmt.Errorf("ramp from %v/s to %v/s for %s: %w", from, to, span, err)
 	}
 	r.slope = (to - from) / span.Seconds()
-	r.count, _ = r.total.Float64()
+	r.totalFloat, _ = r.total.Float64()
 	return r, nil
 }
 
@@ -56,7 +56,7 @@ func (r *ramp) Rate(t time.Duration) float64 {
 // Integral implements Shape.
 func (r *ramp) Integral(t time.Duration) float64 {
 	if t >= r.span {
-		return r.count
+		return r.totalFloat
 	}
 	s := max(t, 0).Seconds()
 	return (r.from + r.slope*s/2) * s
@@ -65,7 +65,7 @@ func (r *ramp) Integral(t time.Duration) float64 {
 // Invert implements Shape.
 func (r *ramp) Invert(n float64) time.Duration {
 	n = max(n, 0)
-	if n >= r.count {
+	if n >= r.totalFloat {
 		return r.span
 	}
 	if n == 0 {
@@ -73,5 +73,5 @@ func (r *ramp) Invert(n float64) time.Duration {
 	}
 	root := math.Sqrt(max(0, r.from*r.from+2*r.slope*n))
 	t := 2 * n / (r.from + root) * float64(time.Second)
-	return min(nanoseconds(t, t), r.span)
+	return min(floorNanoseconds(t, t), r.span)
 }

@@ -23,10 +23,10 @@ var (
 
 // layout describes which column of a file holds the times, and their notation.
 type layout struct {
-	names  []string // column names; nil without a header
-	begin  int      // index of the first data row
-	column int      // 0-based index of the time column
-	width  int      // number of cells in the longest row
+	names        []string // column names; nil without a header
+	firstDataRow int      // index of the first data row
+	column       int      // 0-based index of the time column
+	width        int      // number of cells in the longest row
 	notation
 }
 
@@ -44,7 +44,7 @@ func layoutOf(head []textfile.Row, separator rune) (layout, error) {
 		l.width = max(l.width, len(row.Cells))
 	}
 	l.readHeader(head)
-	data := head[l.begin:]
+	data := head[l.firstDataRow:]
 	if len(data) == 0 {
 		return l, nil
 	}
@@ -56,7 +56,7 @@ func layoutOf(head []textfile.Row, separator rune) (layout, error) {
 		column[i] = cell(row.Cells, l.column)
 	}
 	l.notation = notationOf(l.name(l.column), column, separator)
-	if i := l.countColumn(column, data); i >= 0 {
+	if i := l.findCountColumn(column, data); i >= 0 {
 		return l, data[0].At(i, ErrCounts)
 	}
 	return l, nil
@@ -75,28 +75,28 @@ func (l *layout) name(column int) string { return cell(l.names, column) }
 // readHeader finds the column names: the row that names a time column, or else the first row of
 // words. Title rows may precede it, and a row of units may follow.
 func (l *layout) readHeader(head []textfile.Row) {
-	words := 0
-	for words < len(head) && isHeader(head[words].Cells) {
-		words++
-		if slices.ContainsFunc(head[words-1].Cells, isTime) {
+	wordRows := 0
+	for wordRows < len(head) && isHeader(head[wordRows].Cells) {
+		wordRows++
+		if slices.ContainsFunc(head[wordRows-1].Cells, isTimeName) {
 			break
 		}
 	}
 	switch {
-	case words == 0:
+	case wordRows == 0:
 		return
-	case slices.ContainsFunc(head[words-1].Cells, isTime):
-		l.begin = words
+	case slices.ContainsFunc(head[wordRows-1].Cells, isTimeName):
+		l.firstDataRow = wordRows
 	default:
-		for l.begin = 1; l.begin < words && l.width > 1 && countNonEmpty(head[l.begin-1].Cells) == 1; l.begin++ { // skip title rows
+		for l.firstDataRow = 1; l.firstDataRow < wordRows && l.width > 1 && countNonEmpty(head[l.firstDataRow-1].Cells) == 1; l.firstDataRow++ { // skip title rows
 		}
 	}
-	l.names = slices.Clone(head[l.begin-1].Cells)
-	if l.begin < len(head) && isUnits(head[l.begin].Cells) {
-		for i, unit := range head[l.begin].Cells[:min(len(l.names), len(head[l.begin].Cells))] {
+	l.names = slices.Clone(head[l.firstDataRow-1].Cells)
+	if l.firstDataRow < len(head) && isUnits(head[l.firstDataRow].Cells) {
+		for i, unit := range head[l.firstDataRow].Cells[:min(len(l.names), len(head[l.firstDataRow].Cells))] {
 			l.names[i] += " " + unit
 		}
-		l.begin++
+		l.firstDataRow++
 	}
 }
 
@@ -116,15 +116,15 @@ func isHeader(cells []string) bool {
 
 // isUnits reports whether a row below the header lists the columns' units.
 func isUnits(cells []string) bool {
-	known := false
+	hasUnit := false
 	for _, text := range cells {
 		text = strings.Trim(text, "[]()")
-		known = known || unitOf(text) != nil
-		if len(cells) == 1 && !known || isInstant(text) {
+		hasUnit = hasUnit || unitOf(text) != nil
+		if len(cells) == 1 && !hasUnit || isInstant(text) {
 			return false
 		}
 	}
-	return known
+	return hasUnit
 }
 
 func countNonEmpty(cells []string) (n int) {
@@ -136,11 +136,11 @@ func countNonEmpty(cells []string) (n int) {
 	return n
 }
 
-// isTime reports whether a column name suggests a time.
-func isTime(name string) bool { return hasKeyword(name, timeWords) || unitOf(name) != nil }
+// isTimeName reports whether a column name suggests a time.
+func isTimeName(name string) bool { return hasKeyword(name, timeWords) || unitOf(name) != nil }
 
-func hasKeyword(name string, some []string) bool {
-	return slices.ContainsFunc(words(name), func(word string) bool { return slices.Contains(some, word) })
+func hasKeyword(name string, keywords []string) bool {
+	return slices.ContainsFunc(words(name), func(word string) bool { return slices.Contains(keywords, word) })
 }
 
 // words splits a column name into lower-case words, so that "created_at", "Created At" and
@@ -163,27 +163,27 @@ func words(name string) []string {
 // that guess is unsafe: there are other columns, and either the first is named like an id or a
 // count, or several are increasing.
 func (l *layout) chooseTimeColumn(data []textfile.Row) bool {
-	best := 0
-	rising := 0
+	bestRank := 0
+	increasingColumns := 0
 	for i := range l.width {
 		rank := 0
 		if name := words(l.name(i)); len(name) > 0 && name[0] == "time" && (len(name) == 1 || unitOf(l.name(i)) != nil) {
 			rank += 4
 		}
-		if isTime(l.name(i)) {
+		if isTimeName(l.name(i)) {
 			rank++
 		}
 		if holdsDates(data, i) {
 			rank += 2
 		}
-		if rank > best {
-			l.column, best = i, rank
+		if rank > bestRank {
+			l.column, bestRank = i, rank
 		}
 		if isIncreasing(data, i) {
-			rising++
+			increasingColumns++
 		}
 	}
-	return best > 0 || l.width == 1 || rising < 2 && !hasKeyword(l.name(0), idWords) && !hasKeyword(l.name(0), countWords)
+	return bestRank > 0 || l.width == 1 || increasingColumns < 2 && !hasKeyword(l.name(0), idWords) && !hasKeyword(l.name(0), countWords)
 }
 
 // holdsDates reports whether most cells of a column are dates.
@@ -214,10 +214,10 @@ func secondsOf(data []textfile.Row, column int) (numbers []time.Duration) {
 	return numbers
 }
 
-// countColumn returns the index of a column with arrival counts per interval, or -1. It recognises
+// findCountColumn returns the index of a column with arrival counts per interval, or -1. It recognises
 // one by its name, or by varying integers next to times that are evenly spaced by whole minutes
 // (without a header, whole seconds).
-func (l *layout) countColumn(times []string, data []textfile.Row) int {
+func (l *layout) findCountColumn(times []string, data []textfile.Row) int {
 	step := l.step(times)
 	for i := range l.width {
 		if i == l.column {
@@ -243,7 +243,7 @@ func (l *layout) step(times []string) time.Duration {
 	var step time.Duration
 	var last instant
 	for i, text := range times {
-		at, err := l.instant(text)
+		at, err := l.parseInstant(text)
 		between := time.Duration(at.seconds-last.seconds)*time.Second + time.Duration(at.nanos-last.nanos)
 		if err != nil || i > 1 && between != step || len(times) < 3 {
 			return 0

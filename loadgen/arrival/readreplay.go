@@ -64,7 +64,7 @@ func readReplay(r io.Reader, maxTimes int, maxBytes int64) (Recording, error) {
 	f := replayFile{table: textfile.NewTable(textfile.WithoutComments(limited)), maxTimes: maxTimes}
 	f.read()
 	if limited.N == 0 {
-		f.end(fmt.Errorf("%w: more than %d bytes", ErrLongReplay, maxBytes))
+		f.stopWithProblem(fmt.Errorf("%w: more than %d bytes", ErrLongReplay, maxBytes))
 	}
 	if len(f.times) == 0 && len(f.problems) == 0 {
 		return Recording{}, ErrNoTimes
@@ -72,7 +72,7 @@ func readReplay(r io.Reader, maxTimes int, maxBytes int64) (Recording, error) {
 	if len(f.problems) > 0 {
 		return Recording{}, errors.Join(f.problems...)
 	}
-	return Recording{Times: f.times, Column: f.describeColumn(), Unit: f.unit.name, Guessed: f.guessed, Whole: !f.fractions && !f.points, Moments: f.distinctTimes}, nil
+	return Recording{Times: f.times, Column: f.describeColumn(), Unit: f.unit.name, Guessed: f.unitGuessed, Whole: !f.hasFractions && !f.hasDecimalPoint, Moments: f.distinctTimes}, nil
 }
 
 // replayFile holds the state of reading one file.
@@ -86,7 +86,7 @@ type replayFile struct {
 	times         []time.Duration
 	last          time.Duration
 	distinctTimes int  // number of distinct times
-	fractions     bool // some time has a fraction of a second
+	hasFractions  bool // some time has a fraction of a second
 	belowHeader   bool // the last row was a header or a title
 	problems      []error
 	done          bool
@@ -102,12 +102,12 @@ func (f *replayFile) read() {
 			head = append(head, row.Clone())
 		}
 	}
-	var unclear error
-	if f.layout, unclear = layoutOf(head, f.table.Separator()); unclear != nil {
-		f.fail(unclear)
+	var layoutErr error
+	if f.layout, layoutErr = layoutOf(head, f.table.Separator()); layoutErr != nil {
+		f.addProblem(layoutErr)
 		return
 	}
-	for i := f.begin; i < len(head) && !f.done; i++ {
+	for i := f.firstDataRow; i < len(head) && !f.done; i++ {
 		f.parseRow(&head[i])
 	}
 	for !f.done && err == nil {
@@ -117,7 +117,7 @@ func (f *replayFile) read() {
 		}
 	}
 	if err != nil && !errors.Is(err, io.EOF) {
-		f.endAt(err)
+		f.stopOnReadError(err)
 	}
 }
 
@@ -148,15 +148,15 @@ func (f *replayFile) isDecoration(row *textfile.Row) bool {
 // parseRow adds the arrival in one row.
 func (f *replayFile) parseRow(row *textfile.Row) {
 	if f.column >= len(row.Cells) {
-		f.fail(row.At(f.column, fmt.Errorf("%w: it has no column %d", ErrBadTime, f.column+1)))
+		f.addProblem(row.At(f.column, fmt.Errorf("%w: it has no column %d", ErrBadTime, f.column+1)))
 		return
 	}
 	if f.width == 1 && len(row.Cells) > 1 && row.Cells[1] != "" {
-		f.fail(row.At(1, errSecondCell))
+		f.addProblem(row.At(1, errSecondCell))
 		return
 	}
 	if err := f.addArrival(row.Cells[f.column]); err != nil {
-		f.fail(row.At(f.column, err))
+		f.addProblem(row.At(f.column, err))
 	}
 }
 
@@ -164,11 +164,11 @@ var errSecondCell = errors.New("unexpected second cell, since earlier lines have
 
 // addArrival adds the arrival in one cell.
 func (f *replayFile) addArrival(text string) error {
-	at, err := f.instant(text)
+	at, err := f.parseInstant(text)
 	if err != nil {
 		return err
 	}
-	f.fractions = f.fractions || at.nanos != 0
+	f.hasFractions = f.hasFractions || at.nanos != 0
 	if !f.hasFirst {
 		f.first, f.hasFirst = at, true
 	}
@@ -193,8 +193,8 @@ func (f *replayFile) addArrival(text string) error {
 	return nil
 }
 
-// fail records a problem. Reading continues until there are MaxReplayProblems.
-func (f *replayFile) fail(err error) {
+// addProblem records a problem. Reading continues until there are MaxReplayProblems.
+func (f *replayFile) addProblem(err error) {
 	f.problems = append(f.problems, err)
 	if len(f.problems) == MaxReplayProblems {
 		f.done = true
@@ -202,15 +202,15 @@ func (f *replayFile) fail(err error) {
 	}
 }
 
-// endAt records a read error and stops the reading. It adds the line number if the error has none.
-func (f *replayFile) endAt(err error) {
+// stopOnReadError records a read error and stops the reading. It adds the line number if the error has none.
+func (f *replayFile) stopOnReadError(err error) {
 	if place := new(textfile.PositionError); !errors.As(err, &place) {
 		err = &textfile.PositionError{Line: f.line + 1, Err: err}
 	}
 	f.problems, f.done = append(f.problems, err), true
 }
 
-// end records a problem that stops the reading, regardless of earlier ones.
-func (f *replayFile) end(err error) {
+// stopWithProblem records a problem that stops the reading, regardless of earlier ones.
+func (f *replayFile) stopWithProblem(err error) {
 	f.problems, f.done = append(f.problems, &textfile.PositionError{Line: f.line, Err: err}), true
 }

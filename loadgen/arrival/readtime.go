@@ -30,13 +30,13 @@ type instant struct {
 
 // notation is how the times of a file are written. The zero value reads seconds with a decimal point.
 type notation struct {
-	dates   bool // dates with a time of day, rather than numbers
-	parser  dateParser
-	zoned   bool // the dates have a time zone
-	marks   textfile.Numbers
-	unit    unit
-	guessed bool // the file does not indicate the unit of its numbers, so seconds are assumed
-	points  bool // some number has a decimal point
+	dates           bool // dates with a time of day, rather than numbers
+	parser          dateParser
+	zoned           bool // the dates have a time zone
+	decimalMark     textfile.Numbers
+	unit            unit
+	unitGuessed     bool // the file does not indicate the unit of its numbers, so seconds are assumed
+	hasDecimalPoint bool // some number has a decimal point
 }
 
 // unit is the unit of numeric times.
@@ -55,11 +55,11 @@ var units = []unit{
 
 // unitOf returns the unit that a name ends with, such as time_ms; nil for none.
 func unitOf(name string) *unit {
-	all := words(name)
-	if len(all) == 0 {
+	nameWords := words(name)
+	if len(nameWords) == 0 {
 		return nil
 	}
-	i := slices.IndexFunc(units, func(u unit) bool { return slices.Contains(u.words, all[len(all)-1]) })
+	i := slices.IndexFunc(units, func(u unit) bool { return slices.Contains(u.words, nameWords[len(nameWords)-1]) })
 	if i < 0 {
 		return nil
 	}
@@ -69,50 +69,50 @@ func unitOf(name string) *unit {
 // notationOf detects the notation from a column's name and first times, and from the file's cell
 // separator.
 func notationOf(name string, column []string, separator rune) notation {
-	n := notation{unit: units[0], guessed: true}
+	n := notation{unit: units[0], unitGuessed: true}
 	dates := 0
 	for _, text := range column {
 		if _, ok := n.parser.parse(text); ok {
 			n.zoned = n.zoned || dates == 0 && n.parser.zoned()
 			dates++
 		}
-		n.marks.Learn(text)
+		n.decimalMark.Learn(text)
 	}
 	if n.dates = 2*dates > len(column); n.dates {
-		n.unit.name, n.guessed = "dates", false
+		n.unit.name, n.unitGuessed = "dates", false
 		return n
 	}
 	if separator != ';' { // a file separated by semicolons probably has decimal commas, so 1.500 may mean 1500 there
 		for _, text := range column {
-			n.marks.Prefer('.', text)
+			n.decimalMark.Prefer('.', text)
 		}
 	}
 	if named := unitOf(name); named != nil {
-		n.unit, n.guessed = *named, false
+		n.unit, n.unitGuessed = *named, false
 		return n
 	}
 	for _, text := range column {
-		if u, since := sinceEpoch(text); since {
-			n.unit, n.guessed = u, false
+		if u, isEpoch := epochUnit(text); isEpoch {
+			n.unit, n.unitGuessed = u, false
 			break
 		}
 	}
 	return n
 }
 
-// sinceEpoch infers the unit of a Unix timestamp between 2001 and 2286 from its number of digits.
-func sinceEpoch(text string) (unit, bool) {
+// epochUnit infers the unit of a Unix timestamp between 2001 and 2286 from its number of digits.
+func epochUnit(text string) (unit, bool) {
 	whole, _, _ := strings.Cut(text, ".")
 	for _, u := range units {
-		if len(whole) == len("1700000000")+u.digits && digits(whole) {
+		if len(whole) == len("1700000000")+u.digits && allDigits(whole) {
 			return u, true
 		}
 	}
 	return unit{}, false
 }
 
-// instant parses a time in this notation.
-func (n *notation) instant(text string) (instant, error) {
+// parseInstant parses a time in this notation.
+func (n *notation) parseInstant(text string) (instant, error) {
 	if n.dates {
 		t, ok := n.parser.parse(text)
 		switch {
@@ -123,14 +123,14 @@ func (n *notation) instant(text string) (instant, error) {
 		}
 		return instant{t.Unix(), int64(t.Nanosecond())}, nil
 	}
-	number, err := n.marks.Plain(text)
+	number, err := n.decimalMark.Plain(text)
 	if err != nil {
 		return instant{}, err
 	}
 	at, err := parseSeconds(number, n.unit.digits)
 	switch {
 	case err == nil:
-		n.points = n.points || strings.Contains(number, ".")
+		n.hasDecimalPoint = n.hasDecimalPoint || strings.Contains(number, ".")
 		return at, nil
 	case errors.Is(err, ErrBadTime) && isInstant(text):
 		return at, fmt.Errorf("%w: %q", ErrMixedTimes, text)
@@ -152,9 +152,9 @@ func isInstant(text string) bool {
 // probably shares.
 type dateParser struct{ layout string }
 
-// layouts are the formats of RFC 3339, PostgreSQL, spreadsheets and access logs. Ambiguous dates
+// dateLayouts are the formats of RFC 3339, PostgreSQL, spreadsheets and access logs. Ambiguous dates
 // such as 01/02/2026 match none of them.
-var layouts = func() (all []string) {
+var dateLayouts = func() (all []string) {
 	for _, zone := range []string{"Z07:00", "Z0700", "Z07", " Z07:00", " Z0700", " UTC", ""} {
 		for _, day := range []string{"2006-01-02T", "2006-01-02 ", "2006/01/02 ", "02/Jan/2006:"} {
 			all = append(all, day+"15:04:05"+zone, day+"15:04"+zone)
@@ -173,7 +173,7 @@ func (p *dateParser) parse(text string) (time.Time, bool) {
 			return t, true
 		}
 	}
-	for _, layout := range layouts {
+	for _, layout := range dateLayouts {
 		if t, err := time.Parse(layout, text); err == nil {
 			p.layout = layout
 			return t, true
@@ -196,7 +196,7 @@ func parseSeconds(text string, shift int) (instant, error) {
 		return parseExponent(text, shift)
 	}
 	whole, fraction, _ := strings.Cut(text, ".")
-	if !digits(whole) || whole+fraction == "" || !digits(fraction) {
+	if !allDigits(whole) || whole+fraction == "" || !allDigits(fraction) {
 		return instant{}, ErrBadTime
 	}
 	if shift > 0 {
@@ -224,7 +224,7 @@ func parseExponent(text string, shift int) (instant, error) {
 	return instant{int64(whole), int64(fraction * float64(time.Second))}, nil
 }
 
-// digits reports whether text contains only decimal digits.
-func digits(text string) bool {
+// allDigits reports whether text contains only decimal digits.
+func allDigits(text string) bool {
 	return strings.IndexFunc(text, func(r rune) bool { return r < '0' || r > '9' }) < 0
 }

@@ -63,8 +63,8 @@ func NewReplay(times []time.Duration) (Shape, error) {
 	return &replay{extent{span: last + 1, total: big.NewRat(int64(len(times)), 1)}, times}, nil
 }
 
-// before returns how many arrivals are due before t.
-func (r *replay) before(t time.Duration) int {
+// countBefore returns how many arrivals are due before t.
+func (r *replay) countBefore(t time.Duration) int {
 	n, _ := slices.BinarySearch(r.times, t)
 	return n
 }
@@ -72,11 +72,11 @@ func (r *replay) before(t time.Duration) int {
 // Rate implements Shape.
 func (r *replay) Rate(t time.Duration) float64 {
 	second := min(max(t, 0), r.span-1).Truncate(time.Second)
-	return float64(r.before(second+time.Second) - r.before(second))
+	return float64(r.countBefore(second+time.Second) - r.countBefore(second))
 }
 
 // Integral implements Shape.
-func (r *replay) Integral(t time.Duration) float64 { return float64(r.before(t)) }
+func (r *replay) Integral(t time.Duration) float64 { return float64(r.countBefore(t)) }
 
 // Invert implements Shape.
 func (r *replay) Invert(n float64) time.Duration {

@@ -15,9 +15,9 @@ const MaxParts = 1000
 type placedPart struct {
 	part
 
-	start  time.Duration
-	before *big.Rat // expected number of arrivals in the preceding parts
-	count  float64  // arrivalsBefore, as a float
+	start               time.Duration
+	arrivalsBefore      *big.Rat // expected number of arrivals in the preceding parts
+	arrivalsBeforeFloat float64  // arrivalsBefore, as a float
 }
 
 type sequence struct {
@@ -77,13 +77,13 @@ func (s *sequence) add(p part) error {
 	s.parts = append(s.parts, place(p, s.span, s.total))
 	s.span += p.Span() // two spans of at most MaxSpan: no overflow
 	s.total = new(big.Rat).Add(s.total, p.expected())
-	s.count, _ = s.total.Float64()
-	return check(s)
+	s.totalFloat, _ = s.total.Float64()
+	return checkLimits(s)
 }
 
-func place(p part, start time.Duration, before *big.Rat) placedPart {
-	count, _ := before.Float64()
-	return placedPart{part: p, start: start, before: before, count: count}
+func place(p part, start time.Duration, arrivalsBefore *big.Rat) placedPart {
+	asFloat, _ := arrivalsBefore.Float64()
+	return placedPart{part: p, start: start, arrivalsBefore: arrivalsBefore, arrivalsBeforeFloat: asFloat}
 }
 
 // at returns the part that contains t.
@@ -101,16 +101,16 @@ func (s *sequence) Rate(t time.Duration) float64 {
 // Integral implements Shape.
 func (s *sequence) Integral(t time.Duration) float64 {
 	p := s.at(t)
-	return p.count + p.Integral(t-p.start)
+	return p.arrivalsBeforeFloat + p.Integral(t-p.start)
 }
 
 // Invert implements Shape. It uses the last part that is preceded by at most n arrivals. That skips
 // any pause, which is preceded by as many arrivals as the part after it.
 func (s *sequence) Invert(n float64) time.Duration {
-	if n >= s.count {
+	if n >= s.totalFloat {
 		return s.span
 	}
-	after := sort.Search(len(s.parts), func(i int) bool { return s.parts[i].count > n })
+	after := sort.Search(len(s.parts), func(i int) bool { return s.parts[i].arrivalsBeforeFloat > n })
 	p := &s.parts[max(0, after-1)]
-	return p.start + p.Invert(n-p.count)
+	return p.start + p.Invert(n-p.arrivalsBeforeFloat)
 }

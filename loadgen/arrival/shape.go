@@ -75,11 +75,11 @@ func asPart(shape Shape) (part, error) {
 		}
 		p = external{shape, total}
 	}
-	return p, check(p)
+	return p, checkLimits(p)
 }
 
-// check returns an error when the span or the count of a part is out of bounds.
-func check(p part) error {
+// checkLimits returns an error when the span or the count of a part is out of bounds.
+func checkLimits(p part) error {
 	if err := checkSpan(p.Span()); err != nil {
 		return err
 	}
@@ -110,9 +110,9 @@ func checkRates(rates ...float64) error {
 
 // extent is a shape's duration and total number of arrivals.
 type extent struct {
-	span  time.Duration
-	total *big.Rat
-	count float64 // total, as a float
+	span       time.Duration
+	total      *big.Rat
+	totalFloat float64 // total, as a float
 }
 
 // Span implements Shape.
@@ -129,7 +129,7 @@ type external struct {
 
 func (e external) expected() *big.Rat { return e.total }
 
-// schedule returns a function that gives the due time of arrival k, as an offset from the start of
+// partSchedule returns a function that gives the due time of arrival k, as an offset from the start of
 // p. k counts from the start of the whole sequence, and arrivalsBefore is the expected number of
 // arrivals in the parts that precede p, which need not be whole. The function must be called once
 // for each k in [arrivalsBefore, arrivalsBefore + p.expected()), in order, and therefore never if p
@@ -138,12 +138,12 @@ func (e external) expected() *big.Rat { return e.total }
 // A flat part is computed exactly; the others go through Invert, which takes a float. The whole
 // part of arrivalsBefore is subtracted from k as an integer, so a part late in a long run is as
 // precise as the first.
-func schedule(p part, before *big.Rat) func(k int64) time.Duration {
+func partSchedule(p part, arrivalsBefore *big.Rat) func(k int64) time.Duration {
 	if f, ok := p.(*flat); ok {
-		return f.schedule(before)
+		return f.schedule(arrivalsBefore)
 	}
-	whole := floor(before)
-	fraction, _ := new(big.Rat).Sub(before, new(big.Rat).SetInt64(whole)).Float64()
+	whole := floor(arrivalsBefore)
+	fraction, _ := new(big.Rat).Sub(arrivalsBefore, new(big.Rat).SetInt64(whole)).Float64()
 	return func(k int64) time.Duration { return p.Invert(float64(k-whole) - fraction) }
 }
 
@@ -169,11 +169,11 @@ func ceil(r *big.Rat) int64 {
 	return floor(r) + 1
 }
 
-// nanoseconds rounds t, a computed time in nanoseconds, down to a Duration. Floating-point error
+// floorNanoseconds rounds t, a computed time in nanoseconds, down to a Duration. Floating-point error
 // can leave t just below the integer that it should be, and an arrival due at the end of the
 // warm-up would then fall inside the warm-up. So a tolerance is added first. The error grows with
 // the largest intermediate value in the computation of t, which the caller passes as largest. The
 // tolerance is 2^-50 of that value: 4 to 8 times the gap between adjacent floats of its size.
-func nanoseconds(t, scale float64) time.Duration {
-	return time.Duration(math.Floor(t + scale*0x1p-50))
+func floorNanoseconds(t, largest float64) time.Duration {
+	return time.Duration(math.Floor(t + largest*0x1p-50))
 }

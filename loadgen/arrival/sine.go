@@ -47,11 +47,11 @@ func NewSine(mean, amplitude float64, period, span time.Duration) (Shape, error)
 	s := &sine{mean: mean, amplitude: amplitude, period: period}
 	s.span, s.total = span, new(big.Rat).Mul(decimal(mean), seconds(span))
 	s.perPeriod, _ = new(big.Rat).Mul(decimal(mean), seconds(period)).Float64()
-	if err := check(s); err != nil {
+	if err := checkLimits(s); err != nil {
 		return nil, fmt.Errorf("sine around %v/s for %s: %w", mean, span, err)
 	}
 	s.total.Add(s.total, new(big.Rat).SetFloat64(s.swing(span))) // the swing is 0 after whole periods, so the total is exact for such a span
-	s.count, _ = s.total.Float64()
+	s.totalFloat, _ = s.total.Float64()
 	return s, nil
 }
 
@@ -70,7 +70,7 @@ func (s *sine) Rate(t time.Duration) float64 {
 // Integral implements Shape.
 func (s *sine) Integral(t time.Duration) float64 {
 	if t >= s.span {
-		return s.count
+		return s.totalFloat
 	}
 	t = max(t, 0)
 	return s.mean*t.Seconds() + s.swing(t)
@@ -79,26 +79,26 @@ func (s *sine) Integral(t time.Duration) float64 {
 // Invert implements Shape.
 func (s *sine) Invert(n float64) time.Duration {
 	n = max(n, 0)
-	if n >= s.count {
+	if n >= s.totalFloat {
 		return s.span
 	}
-	whole := math.Floor(n / s.perPeriod)
-	rest := math.FMA(-whole, s.perPeriod, n) // a little outside [0, perPeriod) when the quotient was rounded
-	turn := angle(2*math.Pi*max(0, rest)/s.perPeriod, s.amplitude/s.mean) / (2 * math.Pi)
-	t := time.Duration(whole) * s.period
-	return min(t+nanoseconds(turn*float64(s.period), float64(t+s.period)), s.span)
+	wholePeriods := math.Floor(n / s.perPeriod)
+	rest := math.FMA(-wholePeriods, s.perPeriod, n) // a little outside [0, perPeriod) when the quotient was rounded
+	periodFraction := solveAngle(2*math.Pi*max(0, rest)/s.perPeriod, s.amplitude/s.mean) / (2 * math.Pi)
+	t := time.Duration(wholePeriods) * s.period
+	return min(t+floorNanoseconds(periodFraction*float64(s.period), float64(t+s.period)), s.span)
 }
 
-// maxSteps limits the iterations of solveAngle. Newton's method needs three to five. Where the rate
+// maxIterations limits the iterations of solveAngle. Newton's method needs three to five. Where the rate
 // is near 0, it removes only a third of the error per iteration, and bisection takes over.
-const maxSteps = 64
+const maxIterations = 64
 
-// angle solves x + a (1 - cos x) = y for x, with a in [0, 1]. The left side is non-decreasing, and
+// solveAngle solves x + a (1 - cos x) = y for x, with a in [0, 1]. The left side is non-decreasing, and
 // exceeds x by 0 to 2a.
-func angle(y, a float64) float64 {
+func solveAngle(y, a float64) float64 {
 	low, high := y-2*a, y
 	x := y - a*(1-math.Cos(y-a))
-	for range maxSteps {
+	for range maxIterations {
 		sin, cos := math.Sincos(x)
 		excess := x + a*(1-cos) - y
 		if excess > 0 {

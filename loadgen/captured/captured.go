@@ -59,8 +59,8 @@ var (
 
 // IsFile reports whether name has the extension of a capture file: .jsonl or .ndjson.
 func IsFile(name string) bool {
-	end := strings.ToLower(filepath.Ext(name))
-	return end == ".jsonl" || end == ".ndjson"
+	extension := strings.ToLower(filepath.Ext(name))
+	return extension == ".jsonl" || extension == ".ndjson"
 }
 
 // Read parses the contents of a capture file. The bodies may alias file. An error about a line is a
@@ -70,35 +70,35 @@ func Read(file []byte) ([]Message, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := reader{all: make([]Message, 0, min(MaxMessages, bytes.Count(text, []byte("\n"))+1))} // allocated once: growing the slice by appends would allocate five times as much
-	if found, err := r.response(1, text); err != nil {                                        // try the whole file as one response of the management API, which some tools spread over several lines
+	r := reader{messages: make([]Message, 0, min(MaxMessages, bytes.Count(text, []byte("\n"))+1))} // allocated once: growing the slice by appends would allocate five times as much
+	if found, err := r.addRecords(1, text); err != nil {                                           // try the whole file as one response of the management API, which some tools spread over several lines
 		return nil, err
 	} else if found {
-		return r.all, nil
+		return r.messages, nil
 	}
 	number := 0
 	for line := range bytes.Lines(text) {
 		if number++; len(bytes.TrimSpace(line)) == 0 {
 			continue
 		}
-		if err := r.line(number, bytes.TrimSuffix(line, []byte("\n"))); err != nil {
+		if err := r.addLine(number, bytes.TrimSuffix(line, []byte("\n"))); err != nil {
 			return nil, err
 		}
 	}
-	if len(r.all) == 0 {
+	if len(r.messages) == 0 {
 		return nil, ErrNone
 	}
-	return r.all, nil
+	return r.messages, nil
 }
 
 // reader collects the messages of a file.
 type reader struct {
-	all    []Message
-	values int // number of header values so far; see maxHeaderValues
+	messages     []Message
+	headerValues int // number of header values so far; see maxHeaderValues
 }
 
-// line adds the messages of a line.
-func (r *reader) line(number int, line []byte) error {
+// addLine adds the messages of a line.
+func (r *reader) addLine(number int, line []byte) error {
 	document := slices.Clip(bytes.TrimSpace(line))
 	switch {
 	case !utf8.Valid(line):
@@ -110,20 +110,20 @@ func (r *reader) line(number int, line []byte) error {
 	case string(document) == "[]":
 		return atLine(number, errEmptyResponse)
 	}
-	if found, err := r.response(number, line); found {
+	if found, err := r.addRecords(number, line); found {
 		return err
 	}
 	return atLine(number, r.add(Message{Line: number, Body: document}))
 }
 
-// response adds the messages in a response of RabbitMQ's management API, or in a record of its
+// addRecords adds the messages in a response of RabbitMQ's management API, or in a record of its
 // tracing plugin. It returns false for any other text.
-func (r *reader) response(number int, text []byte) (found bool, err error) {
+func (r *reader) addRecords(number int, text []byte) (found bool, err error) {
 	if err := errorResponse(text); err != nil {
 		return true, atLine(number, err)
 	}
-	found, err = eachRecord(text, func(one *record) error {
-		m, err := one.message()
+	found, err = eachRecord(text, func(rec *record) error {
+		m, err := rec.message()
 		if m.Line = number; err != nil {
 			return err
 		}
@@ -143,27 +143,27 @@ func atLine(number int, err error) error {
 // syntaxError returns the position at which a line stops being valid JSON.
 func syntaxError(number int, line []byte) error {
 	err := json.Unmarshal(line, new(json.RawMessage))
-	place := &textfile.PositionError{Line: number, Err: fmt.Errorf("each line must be a complete JSON document: %w", err)}
+	positionErr := &textfile.PositionError{Line: number, Err: fmt.Errorf("each line must be a complete JSON document: %w", err)}
 	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
-		place.Column = int(syntax.Offset)
+		positionErr.Column = int(syntax.Offset)
 	}
-	return place
+	return positionErr
 }
 
 func (r *reader) add(m Message) error {
 	if m.Head != nil {
 		for _, h := range m.Head.Own.Headers {
-			r.values += 1 + countNested(h.Data)
+			r.headerValues += 1 + countNested(h.Data)
 		}
 	}
 	switch {
 	case len(m.Body) > MaxBody:
 		return errLongBody
-	case len(r.all) == MaxMessages:
+	case len(r.messages) == MaxMessages:
 		return ErrTooMany
-	case r.values > maxHeaderValues:
+	case r.headerValues > maxHeaderValues:
 		return errHeaderValues
 	}
-	r.all = append(r.all, m)
+	r.messages = append(r.messages, m)
 	return nil
 }

@@ -32,9 +32,9 @@ type fields struct {
 // of the routing fields.
 func (f *fields) resembleRecord() bool {
 	has := func(field json.RawMessage) bool { return field != nil }
-	rare := slices.ContainsFunc([]json.RawMessage{f.Encoding, f.Size, f.RoutedQueues}, has)
-	routed := has(f.Key) && has(f.Exchange) && has(f.Redelivered) && has(f.MessageCount) || has(f.Keys) && has(f.Node) && has(f.Properties)
-	return routed || rare && (has(f.Payload) || has(f.Properties) && has(f.Key))
+	hasRabbitMQName := slices.ContainsFunc([]json.RawMessage{f.Encoding, f.Size, f.RoutedQueues}, has)
+	hasRoutingFields := has(f.Key) && has(f.Exchange) && has(f.Redelivered) && has(f.MessageCount) || has(f.Keys) && has(f.Node) && has(f.Properties)
+	return hasRoutingFields || hasRabbitMQName && (has(f.Payload) || has(f.Properties) && has(f.Key))
 }
 
 // AreRecords reports whether text consists of one or more RabbitMQ message records.
@@ -89,8 +89,8 @@ func recordOf(document []byte) (*record, error) {
 	var r record
 	var problem string
 	err := json.Unmarshal(document, &r)
-	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		problem = fmt.Sprintf("its %s is of type %s", wrong.Field, wrong.Value)
+	if typeErr, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
+		problem = fmt.Sprintf("its %s is of type %s", typeErr.Field, typeErr.Value)
 	} else if problem = r.problem(); problem == "" {
 		return &r, err
 	}

@@ -39,13 +39,13 @@ const (
 
 // problem describes what a record lacks, or returns "".
 func (r *record) problem() string {
-	ofTrace := len(r.Keys) > 0 && r.Node != "" && (r.Kind == "published" || r.Kind == "received")
+	fromTracingPlugin := len(r.Keys) > 0 && r.Node != "" && (r.Kind == "published" || r.Kind == "received")
 	switch {
 	case r.Payload == nil:
 		return "it has no payload"
 	case r.Properties == nil:
 		return "it has no properties"
-	case ofTrace:
+	case fromTracingPlugin:
 		return ""
 	case r.Key == nil && r.Keys != nil:
 		return `it lacks a routing key, its node, or the type "published" or "received"`
@@ -144,7 +144,7 @@ func headersOf(text json.RawMessage) ([]broker.Header, error) {
 	maps.DeleteFunc(table, func(key string, _ any) bool {
 		return envelope.IsSetByBroker(key) || key == "traceparent" || key == "tracestate"
 	})
-	var all []broker.Header
+	var headers []broker.Header
 	for _, key := range slices.Sorted(maps.Keys(table)) {
 		h := broker.Header{Key: key}
 		switch value := headerValue(table[key]).(type) {
@@ -153,12 +153,12 @@ func headersOf(text json.RawMessage) ([]broker.Header, error) {
 		case nil:
 			h.Value, h.Data = "null", broker.Void{}
 		default:
-			words, _ := json.Marshal(value) // cannot fail: the value was decoded from JSON
-			h.Value, h.Data = string(words), value
+			encoded, _ := json.Marshal(value) // cannot fail: the value was decoded from JSON
+			h.Value, h.Data = string(encoded), value
 		}
-		all = append(all, h)
+		headers = append(headers, h)
 	}
-	return all, nil
+	return headers, nil
 }
 
 // headerValue converts a value to the types of broker.Header, which distinguish integers from floats.
@@ -168,8 +168,8 @@ func headerValue(value any) any {
 		if whole, err := v.Int64(); err == nil {
 			return whole
 		}
-		fraction, _ := v.Float64() // overflows to infinity
-		return fraction
+		asFloat, _ := v.Float64() // overflows to infinity
+		return asFloat
 	case []any:
 		for i := range v {
 			v[i] = headerValue(v[i])

@@ -33,9 +33,9 @@ func TestTheFloor(t *testing.T) {
 		{"is lowered by a sweep to what was found behind it", time.Minute, true, due(time.Second, time.Hour), time.Hour},
 		{"rises to the slack after an empty sweep", time.Minute, true, nil, scanSlack},
 	} {
-		f := scanStart{at: noon.Add(-c.begin), next: noon.Add(time.Hour)}
+		f := scanStart{at: noon.Add(-c.begin), nextSweep: noon.Add(time.Hour)}
 		f.update(c.sweep, c.rows, noon)
-		if from, sweep := f.claim(noon); sweep || !from.Equal(noon.Add(-c.want)) {
+		if from, sweep := f.forClaim(noon); sweep || !from.Equal(noon.Add(-c.want)) {
 			t.Errorf("%s: the next claim begins %v before noon, sweep %t; want %v", c.name, noon.Sub(from), sweep, c.want)
 		}
 	}
@@ -46,12 +46,12 @@ func TestSweepsComeAgainHoweverMuchIsFoundAboveTheFloor(t *testing.T) {
 	for _, c := range []struct {
 		took, every time.Duration
 	}{
-		{time.Millisecond, sweepEvery}, {100 * time.Millisecond, 2 * time.Second}, {time.Minute, maxSweepInterval},
+		{time.Millisecond, minSweepInterval}, {100 * time.Millisecond, 2 * time.Second}, {time.Minute, maxSweepInterval},
 	} {
 		var f scanStart
 		sweeps := 0
 		for elapsed := time.Duration(0); elapsed < 10*c.every; elapsed += c.every / 10 {
-			from, sweep := f.claim(noon.Add(elapsed))
+			from, sweep := f.forClaim(noon.Add(elapsed))
 			if sweep != from.IsZero() {
 				t.Fatalf("after %v a claim starts at %v, sweep %t", elapsed, from, sweep)
 			}
@@ -70,10 +70,10 @@ func TestSweepsComeAgainHoweverMuchIsFoundAboveTheFloor(t *testing.T) {
 func TestOneSweepAtATime(t *testing.T) {
 	t.Parallel()
 	var f scanStart
-	if _, sweep := f.claim(noon); !sweep {
+	if _, sweep := f.forClaim(noon); !sweep {
 		t.Error("the first claim is no sweep")
 	}
-	if _, sweep := f.claim(noon); sweep {
+	if _, sweep := f.forClaim(noon); sweep {
 		t.Error("another lane sweeps beside the first")
 	}
 }

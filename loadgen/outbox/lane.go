@@ -16,12 +16,12 @@ import (
 // lane is one goroutine that processes batches in sequence: claim, publish, wait for the confirms,
 // mark.
 type lane struct {
-	relay     *Relay
-	rows      []row          // sized for a full batch; a claim fills a prefix
-	claimedAt time.Duration  // when the current batch was claimed
-	inFlight  sync.WaitGroup // in-flight publishes
-	outcomes  rowOutcomes
-	pending   bool // outcomes have not been written yet
+	relay           *Relay
+	rows            []row          // sized for a full batch; a claim fills a prefix
+	claimedAt       time.Duration  // when the current batch was claimed
+	inFlight        sync.WaitGroup // in-flight publishes
+	outcomes        rowOutcomes
+	outcomesPending bool // outcomes have not been written yet
 }
 
 func newLane(r *Relay) *lane { return &lane{relay: r, rows: make([]row, r.cfg.Batch)} }
@@ -45,7 +45,7 @@ func (l *lane) run(ctx context.Context, s *session) {
 			failures = 0
 		}
 	}
-	if l.pending && !l.relay.killed.Load() {
+	if l.outcomesPending && !l.relay.killed.Load() {
 		l.writePending(ctx)
 	}
 }
@@ -70,7 +70,7 @@ func (l *lane) sleep(ctx context.Context, s *session, idle *time.Timer, wait tim
 	case <-wake:
 	case <-l.relay.moreRows:
 	case <-s.publisher.Done():
-	case <-l.relay.stopped.Done():
+	case <-l.relay.stoppedCtx.Done():
 	case <-ctx.Done():
 	}
 }
@@ -83,22 +83,22 @@ func (l *lane) runBatch(ctx context.Context, s *session) (n int, err error) {
 		return 0, err
 	}
 	defer conn.Release() // the pool discards a connection that is closed or in a transaction
-	if l.pending {
-		if err := l.write(ctx, conn.Conn()); err != nil {
+	if l.outcomesPending {
+		if err := l.writeOutcomes(ctx, conn.Conn()); err != nil {
 			return 0, err
 		}
 	}
 	if n, err = l.claim(ctx, conn.Conn()); err != nil || n == 0 {
 		return n, err
 	}
-	return n, l.batch(ctx, s, conn, l.rows[:n])
+	return n, l.publishAndMark(ctx, s, conn, l.rows[:n])
 }
 
 // claim claims rows from the scan start (see scanStart) or, in a sweep, from the beginning of the
 // table.
 func (l *lane) claim(ctx context.Context, conn *pgx.Conn) (n int, err error) {
 	r, started := l.relay, time.Now()
-	from, sweep := r.scanStart.claim(started)
+	from, sweep := r.scanStart.forClaim(started)
 	n, now, err := claim(ctx, conn, &r.cfg.Source, from, l.rows)
 	if err != nil {
 		return 0, err
@@ -118,25 +118,25 @@ func (l *lane) claim(ctx context.Context, conn *pgx.Conn) (n int, err error) {
 	return n, nil
 }
 
-// batch publishes the claimed rows, waits for the broker's responses and writes the outcomes.
-func (l *lane) batch(ctx context.Context, s *session, conn *pgxpool.Conn, rows []row) error {
+// publishAndMark publishes the claimed rows, waits for the broker's responses and writes the outcomes.
+func (l *lane) publishAndMark(ctx context.Context, s *session, conn *pgxpool.Conn, rows []row) error {
 	if l.relay.shouldCrash(AfterClaim) {
 		return l.crash(s, conn)
 	}
-	guard := time.AfterFunc(l.relay.cfg.Hold, s.publisher.Abort)
+	holdTimer := time.AfterFunc(l.relay.cfg.Hold, s.publisher.Abort)
 	l.publish(ctx, s, rows)
 	if l.relay.shouldCrash(AfterPublish) {
-		guard.Stop()
+		holdTimer.Stop()
 		return l.crash(s, conn)
 	}
 	l.inFlight.Wait() // bounded: holdTimer aborts the publisher, which settles every publish
-	guard.Stop()
+	holdTimer.Stop()
 	if l.relay.shouldCrash(AfterConfirm) {
 		return l.crash(s, conn)
 	}
 	l.outcomes.classify(rows, rand.Float64)
-	l.pending = true
-	err := l.write(ctx, conn.Conn())
+	l.outcomesPending = true
+	err := l.writeOutcomes(ctx, conn.Conn())
 	if err != nil {
 		l.relay.cfg.RelayTracker.lostClaims.Add(1)
 		return err
@@ -162,7 +162,7 @@ func (l *lane) crash(s *session, conn *pgxpool.Conn) error {
 func (l *lane) publish(ctx context.Context, s *session, rows []row) {
 	for i := range rows {
 		select {
-		case token := <-l.relay.free:
+		case token := <-l.relay.freeSlots:
 			l.send(s, i, token)
 		case <-s.publisher.Done():
 			return
@@ -178,17 +178,17 @@ func (l *lane) publish(ctx context.Context, s *session, rows []row) {
 // send publishes one row. It reports the Sent event before it writes the message, because the
 // confirm could otherwise be reported first.
 func (l *lane) send(s *session, i, token int) {
-	r, w := l.relay, &l.rows[i]
+	r, claimed := l.relay, &l.rows[i]
 	r.slots[token] = rowRef{l, i}
-	w.sent = r.cfg.Base.Now()
-	w.message.Headers.SentAt = r.cfg.Base.Micros(w.sent)
-	again := r.cfg.RelayTracker.publish(w.id)
-	if r.cfg.Source.orders {
-		scheduled, warmup := r.schedule(w)
-		r.cfg.Load.Sent(event.Sent{Seq: w.seq, Scheduled: scheduled, At: w.sent, Republish: again, Relayed: true, Warmup: warmup})
+	claimed.sent = r.cfg.Base.Now()
+	claimed.message.Headers.SentAt = r.cfg.Base.Micros(claimed.sent)
+	isRepublish := r.cfg.RelayTracker.publish(claimed.id)
+	if r.cfg.Source.isOrders {
+		scheduled, warmup := r.dueTime(claimed)
+		r.cfg.Load.Sent(event.Sent{Seq: claimed.seq, Scheduled: scheduled, At: claimed.sent, Republish: isRepublish, Relayed: true, Warmup: warmup})
 	}
 	l.inFlight.Add(1)
-	if err := s.publish(uint64(token), &w.message); err != nil { // the broker may still have received the message
+	if err := s.publish(uint64(token), &claimed.message); err != nil { // the broker may still have received the message
 		r.settled([]broker.Settlement{{Token: uint64(token), Outcome: broker.Unknown, At: time.Now(), Reason: err.Error()}})
 	}
 }
@@ -197,19 +197,19 @@ func (l *lane) send(s *session, i, token int) {
 // wait, because a confirmed row that stays unmarked is published again.
 const defaultMarkTimeout = 5 * time.Second
 
-// write writes the batch's outcomes, which stay pending until it succeeds. If the claim's
+// writeOutcomes writes the batch's outcomes, which stay pending until it succeeds. If the claim's
 // transaction is lost, they are written in a new one before this lane claims again, but another
 // lane may claim and republish the same rows first. To avoid such duplicates, the timeout is long:
 // a stalled database gets at least RelayConfig.Hold before the transaction is given up.
-func (l *lane) write(ctx context.Context, conn *pgx.Conn) error {
+func (l *lane) writeOutcomes(ctx context.Context, conn *pgx.Conn) error {
 	ctx, release := broker.WithGracePeriod(ctx, l.relay.markTimeout)
 	defer release()
 	ctx, cancel := context.WithTimeout(ctx, max(l.relay.markTimeout, l.relay.cfg.Hold))
 	defer cancel()
-	if err := l.outcomes.settle(ctx, conn, &l.relay.cfg.Source); err != nil {
+	if err := l.outcomes.write(ctx, conn, &l.relay.cfg.Source); err != nil {
 		return err
 	}
-	l.pending = false
+	l.outcomesPending = false
 	l.relay.cfg.RelayTracker.mark(l.outcomes.confirmed)
 	return nil
 }
@@ -223,5 +223,5 @@ func (l *lane) writePending(ctx context.Context) {
 		return // the rows stay unsent and are published again
 	}
 	defer conn.Release()
-	_ = l.write(ctx, conn.Conn()) // on failure, too, the rows are published again
+	_ = l.writeOutcomes(ctx, conn.Conn()) // on failure, too, the rows are published again
 }

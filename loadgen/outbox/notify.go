@@ -15,18 +15,18 @@ import (
 	"spillway/internal/broker"
 )
 
-// channel returns the NOTIFY channel for a table. Channel names are global to the database, not per
+// channelName returns the NOTIFY channel for a table. Channel names are global to the database, not per
 // schema, and are limited to 63 bytes.
-func channel(schema, table string) string {
+func channelName(schema, table string) string {
 	h := fnv.New64a()
 	_, _ = h.Write([]byte(schema + "." + table))
 	return fmt.Sprintf("spillway_%016x", h.Sum64())
 }
 
-// notifyEvery is the minimum interval between notifications. It is too short to be noticed as lag,
+// minNotifyInterval is the minimum interval between notifications. It is too short to be noticed as lag,
 // but long enough that under load a relay finds enough rows to justify a claim, a burst of
 // publishes and a commit.
-const notifyEvery = 20 * time.Millisecond
+const minNotifyInterval = 20 * time.Millisecond
 
 // Notifier notifies relays in any process that rows were written. NOTIFY takes a database-wide lock
 // when its transaction commits, so it stays out of the writers' transactions. Writers call Hint;
@@ -43,7 +43,7 @@ type Notifier struct {
 
 // NewNotifier returns a notifier for a table of a schema. Call Run to start it.
 func NewNotifier(pool *pgxpool.Pool, schema, table string) *Notifier {
-	return &Notifier{pool: pool, channel: channel(schema, table), hints: make(chan struct{}, 1), wake: make(chan struct{}, 1)}
+	return &Notifier{pool: pool, channel: channelName(schema, table), hints: make(chan struct{}, 1), wake: make(chan struct{}, 1)}
 }
 
 // Hint signals that rows were committed. It never blocks, and is safe for concurrent use.
@@ -87,7 +87,7 @@ func (n *Notifier) send(ctx context.Context, conn *pgx.Conn) error {
 			return err
 		}
 		n.sent.Add(1)
-		if !broker.Wait(ctx, notifyEvery) {
+		if !broker.Wait(ctx, minNotifyInterval) {
 			return nil
 		}
 	}
@@ -120,8 +120,8 @@ func keepConnected(ctx context.Context, pool *pgxpool.Pool, session func(*pgx.Co
 			started := time.Now()
 			conn := pooled.Hijack()
 			err = session(conn)
-			closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), disconnectTimeout)
-			_ = conn.Close(closing) // the connection is broken or not needed any more
+			closeCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), disconnectTimeout)
+			_ = conn.Close(closeCtx) // the connection is broken or not needed any more
 			cancel()
 			if time.Since(started) > databaseBackoff.Max {
 				tries = 0 // the connection was healthy for a while

@@ -91,11 +91,11 @@ func (s *Sink) Finish() { s.writer.Finish() }
 // arrivals are shed, and unrelayed rows stay unsent in the table.
 func (s *Sink) Run(ctx context.Context) error {
 	group, ctx := errgroup.WithContext(ctx)
-	wakes, quiet := context.WithCancel(ctx)
-	group.Go(func() error { return s.notifier.Run(wakes) })
+	notifierCtx, stopNotifier := context.WithCancel(ctx)
+	group.Go(func() error { return s.notifier.Run(notifierCtx) })
 	group.Go(func() error { return s.relays.Run(ctx) })
 	group.Go(func() error {
-		defer quiet()
+		defer stopNotifier()
 		defer s.relays.Stop()
 		err := s.writer.Run(ctx)
 		s.relays.Drain(ctx)

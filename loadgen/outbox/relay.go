@@ -93,10 +93,10 @@ type Relay struct {
 	cfg       RelayConfig
 	scanStart scanStart
 	slots     []rowRef // the in-flight publishes, indexed by their tokens
-	free      chan int // indices of free slots
+	freeSlots chan int // indices of free slots
 	lanes     []*lane
 
-	stopped     context.Context // done when the lanes are to finish their batches and Run is to return
+	stoppedCtx  context.Context // done when the lanes are to finish their batches and Run is to return
 	killed      atomic.Bool
 	moreRows    chan struct{} // signals that a lane claimed a full batch, so there may be more rows; capacity 1
 	markTimeout time.Duration // timeout for writing outcomes after a hard stop
@@ -108,13 +108,13 @@ type rowRef struct {
 	row  int
 }
 
-func newRelay(stopped context.Context, cfg RelayConfig) *Relay {
+func newRelay(stoppedCtx context.Context, cfg RelayConfig) *Relay {
 	r := &Relay{
-		cfg: cfg, slots: make([]rowRef, cfg.Window), free: make(chan int, cfg.Window), stopped: stopped, moreRows: make(chan struct{}, 1),
+		cfg: cfg, slots: make([]rowRef, cfg.Window), freeSlots: make(chan int, cfg.Window), stoppedCtx: stoppedCtx, moreRows: make(chan struct{}, 1),
 		markTimeout: defaultMarkTimeout,
 	}
 	for i := range cfg.Window {
-		r.free <- i
+		r.freeSlots <- i
 	}
 	for range cfg.Lanes {
 		r.lanes = append(r.lanes, newLane(r))
@@ -126,17 +126,17 @@ func newRelay(stopped context.Context, cfg RelayConfig) *Relay {
 // Unknown, and confirmed rows are still marked. It waits for an unreachable broker or database, and
 // returns nil or ErrKilled.
 func (r *Relay) Run(ctx context.Context) error {
-	for opened := false; ; opened = true {
+	for isReconnect := false; ; isReconnect = true {
 		publisher := r.open(ctx)
 		if publisher == nil {
 			return nil
 		}
-		if opened {
+		if isReconnect {
 			r.cfg.Links.Reconnected("relay", r.cfg.Base.Now())
 		}
 		r.serve(ctx, publisher)
 		if err := publisher.Err(); err != nil && !r.killed.Load() {
-			r.reportLink(ctx, err)
+			r.reportConnState(ctx, err)
 		}
 		switch {
 		case r.killed.Load():
@@ -147,29 +147,31 @@ func (r *Relay) Run(ctx context.Context) error {
 	}
 }
 
-// reportLink reports the state of the broker connection: up if err is nil, and otherwise down. It
+// reportConnState reports the state of the broker connection: up if err is nil, and otherwise down. It
 // omits errors caused by a stop.
-func (r *Relay) reportLink(ctx context.Context, why error) {
-	if why == nil || ctx.Err() == nil && !r.stopping(ctx) {
-		r.cfg.Links.ConnChanged(event.ConnStateOf("relay", r.cfg.Name, r.cfg.Base.Now(), why))
+func (r *Relay) reportConnState(ctx context.Context, err error) {
+	if err == nil || ctx.Err() == nil && !r.stopping(ctx) {
+		r.cfg.Links.ConnChanged(event.ConnStateOf("relay", r.cfg.Name, r.cfg.Base.Now(), err))
 	}
 }
 
 // stopping reports whether a graceful or hard stop was requested.
-func (r *Relay) stopping(ctx context.Context) bool { return r.stopped.Err() != nil || ctx.Err() != nil }
+func (r *Relay) stopping(ctx context.Context) bool {
+	return r.stoppedCtx.Err() != nil || ctx.Err() != nil
+}
 
 // open opens a publisher, retrying until it succeeds. It returns nil if the relay stops first.
 func (r *Relay) open(ctx context.Context) broker.Publisher {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	defer context.AfterFunc(r.stopped, cancel)()
+	defer context.AfterFunc(r.stoppedCtx, cancel)()
 	for tries := 0; ; tries++ {
 		publisher, err := r.cfg.Driver.OpenPublisher(ctx, r.cfg.Name, r.cfg.Window, r.settled, event.Flow{Links: r.cfg.Links, Clock: r.cfg.Base, Role: "relay"})
-		r.reportLink(ctx, err)
+		r.reportConnState(ctx, err)
 		if err == nil {
 			return publisher
 		}
-		if !broker.Wait(ctx, broker.Reconnect.Delay(tries, rand.Float64())) {
+		if !broker.Wait(ctx, broker.ReconnectBackoff.Delay(tries, rand.Float64())) {
 			return nil
 		}
 	}
@@ -187,12 +189,12 @@ func (r *Relay) serve(ctx context.Context, publisher broker.Publisher) {
 		lanes.Go(func() { l.run(ctx, s) })
 	}
 	lanes.Wait()
-	closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
+	closeCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
 	defer cancel()
 	if r.killed.Load() {
 		publisher.Abort()
 	} else {
-		_ = publisher.Close(closing) // nothing is in flight, so a failed close is harmless
+		_ = publisher.Close(closeCtx) // nothing is in flight, so a failed close is harmless
 	}
 	<-publisher.Done()
 }
@@ -212,8 +214,8 @@ func (s *session) publish(token uint64, m *broker.Message) error {
 }
 
 // shouldCrash reports whether the relay is to crash at this point.
-func (r *Relay) shouldCrash(at Point) bool {
-	if !r.killed.Load() && r.cfg.Kill != nil && r.cfg.Kill(at) {
+func (r *Relay) shouldCrash(point Point) bool {
+	if !r.killed.Load() && r.cfg.Kill != nil && r.cfg.Kill(point) {
 		r.killed.Store(true)
 	}
 	return r.killed.Load()
@@ -228,41 +230,41 @@ func (r *Relay) settled(settlements []broker.Settlement) {
 }
 
 func (r *Relay) settle(e *broker.Settlement) {
-	to := r.slots[e.Token]
-	l, w := to.lane, &to.lane.rows[to.row]
-	w.outcome = e.Outcome
+	ref := r.slots[e.Token]
+	l, claimed := ref.lane, &ref.lane.rows[ref.row]
+	claimed.outcome = e.Outcome
 	if e.Outcome != broker.Confirmed {
 		r.cfg.Links.Unconfirmed("relay", e.Outcome, e.Reason)
 	}
-	w.duplicate = r.cfg.RelayTracker.settle(w.id, e.Outcome)
-	r.reportOutcome(l, w, r.cfg.Base.Offset(e.At))
-	r.free <- int(e.Token)
+	claimed.duplicate = r.cfg.RelayTracker.settle(claimed.id, e.Outcome)
+	r.reportOutcome(l, claimed, r.cfg.Base.Offset(e.At))
+	r.freeSlots <- int(e.Token)
 	l.inFlight.Done()
 }
 
 // reportOutcome reports an outcome to the observers. Returned is not a final outcome: the row stays
 // unsent and is retried.
-func (r *Relay) reportOutcome(l *lane, w *row, at time.Duration) {
-	scheduled, warmup := r.schedule(w)
-	confirmed := w.outcome == broker.Confirmed
-	if r.cfg.Source.orders {
+func (r *Relay) reportOutcome(l *lane, claimed *row, at time.Duration) {
+	scheduled, warmup := r.dueTime(claimed)
+	confirmed := claimed.outcome == broker.Confirmed
+	if r.cfg.Source.isOrders {
 		r.cfg.Load.Settled(event.Settled{
-			Seq: w.seq, Scheduled: scheduled, Sent: w.sent, At: at, Outcome: w.outcome, Warmup: warmup, Final: confirmed,
-			Replay: w.duplicate,
+			Seq: claimed.seq, Scheduled: scheduled, Sent: claimed.sent, At: at, Outcome: claimed.outcome, Warmup: warmup, Final: confirmed,
+			Replay: claimed.duplicate,
 		})
 	}
 	if confirmed && r.cfg.Relayed != nil {
 		r.cfg.Relayed(Relayed{
-			Lag: w.age + at - l.claimedAt, Warmup: warmup, Duplicate: w.duplicate, Table: r.cfg.Source.table, Seq: w.seq, At: at,
+			Lag: claimed.age + at - l.claimedAt, Warmup: warmup, Duplicate: claimed.duplicate, Table: r.cfg.Source.table, Seq: claimed.seq, At: at,
 		})
 	}
 }
 
-// schedule returns when the row's message was due. An event that is not one of the run's messages
+// dueTime returns when the row's message was due. An event that is not one of the run's messages
 // is due at its send time.
-func (r *Relay) schedule(w *row) (due time.Duration, warmup bool) {
-	if due = w.sent; r.cfg.Source.orders {
-		due = r.cfg.Base.FromMicros(w.scheduledMicros)
+func (r *Relay) dueTime(claimed *row) (due time.Duration, warmup bool) {
+	if due = claimed.sent; r.cfg.Source.isOrders {
+		due = r.cfg.Base.FromMicros(claimed.scheduledMicros)
 	}
 	return due, due < r.cfg.MeasureFrom
 }

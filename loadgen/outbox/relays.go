@@ -13,11 +13,11 @@ import (
 
 // Relays supervises several relays on one table, and replaces any that is killed.
 type Relays struct {
-	cfg     RelayConfig
-	n       int
-	kills   atomic.Int64
-	stopped context.Context // cancelled by Stop
-	stop    context.CancelFunc
+	cfg        RelayConfig
+	n          int
+	kills      atomic.Int64
+	stoppedCtx context.Context // cancelled by Stop
+	stop       context.CancelFunc
 }
 
 // NewRelays returns n relays that share a configuration, with their index appended to its Name. Run
@@ -25,7 +25,7 @@ type Relays struct {
 func NewRelays(cfg RelayConfig, n int) *Relays {
 	cfg.RelayTracker = cfg.tracker()
 	r := &Relays{cfg: cfg, n: n}
-	r.stopped, r.stop = context.WithCancel(context.Background())
+	r.stoppedCtx, r.stop = context.WithCancel(context.Background())
 	return r
 }
 
@@ -38,25 +38,25 @@ func (r *Relays) Kills() int64 { return r.kills.Load() }
 
 // Run relays until Stop is called or ctx is done (a hard stop). It returns nil.
 func (r *Relays) Run(ctx context.Context) error {
-	var all sync.WaitGroup
+	var goroutines sync.WaitGroup
 	for i := range r.n {
 		cfg := r.cfg
 		cfg.Name = fmt.Sprintf("%s-%d", cfg.Name, i)
-		all.Go(func() {
-			for errors.Is(newRelay(r.stopped, cfg).Run(ctx), ErrKilled) {
+		goroutines.Go(func() {
+			for errors.Is(newRelay(r.stoppedCtx, cfg).Run(ctx), ErrKilled) {
 				r.kills.Add(1)
 			}
 		})
 	}
-	all.Wait()
+	goroutines.Wait()
 	return nil
 }
 
 // Drain polls every drainPoll, or every drainWaitFactor times the duration of its query if that is
 // longer, so that counting a large backlog does not slow the relays.
 const (
-	drainPoll  = 20 * time.Millisecond
-	drainShare = 20
+	drainPoll       = 20 * time.Millisecond
+	drainWaitFactor = 20
 )
 
 // Drain waits until the only unsent rows are those whose last publish was returned as unroutable,
@@ -69,18 +69,18 @@ func (r *Relays) Drain(ctx context.Context) bool {
 		if drained, err := r.drained(ctx); err == nil && drained {
 			return true
 		}
-		if !broker.Wait(ctx, max(drainPoll, drainShare*time.Since(started))) {
+		if !broker.Wait(ctx, max(drainPoll, drainWaitFactor*time.Since(started))) {
 			return false
 		}
 	}
 }
 
 func (r *Relays) drained(ctx context.Context) (bool, error) {
-	before := r.cfg.RelayTracker.Unroutable()
+	unroutable := r.cfg.RelayTracker.Unroutable()
 	var unsent int64
 	query := `select count(*) from ` + r.cfg.Source.table + ` where sent_at is null`
 	if err := r.cfg.Pool.QueryRow(ctx, query).Scan(&unsent); err != nil {
 		return false, err
 	}
-	return unsent == before && before == r.cfg.RelayTracker.Unroutable(), nil
+	return unsent == unroutable && unroutable == r.cfg.RelayTracker.Unroutable(), nil
 }

@@ -6,12 +6,12 @@ import (
 )
 
 const (
-	// sweepEvery is the shortest interval between sweeps. A sweep is a claim that scans the table's
+	// minSweepInterval is the shortest interval between sweeps. A sweep is a claim that scans the table's
 	// unsent rows from the beginning, rather than from the scan start.
-	sweepEvery = 250 * time.Millisecond
-	// sweepShare limits the cost of sweeps: the interval after one is at least this multiple of its
+	minSweepInterval = 250 * time.Millisecond
+	// sweepWaitFactor limits the cost of sweeps: the interval after one is at least this multiple of its
 	// duration.
-	sweepShare = 20
+	sweepWaitFactor = 20
 	// maxSweepInterval caps that interval, and so the delay in finding a row that became visible
 	// behind the scan start.
 	maxSweepInterval = 10 * time.Second
@@ -31,19 +31,19 @@ const (
 // the scan start, and the next sweep finds them: rows may be delayed, but never skipped. It is safe
 // for concurrent use.
 type scanStart struct {
-	mu   sync.Mutex
-	at   time.Time // the scan start, by the server's clock
-	next time.Time // next sweep, by our clock; the zero time means immediately
+	mu        sync.Mutex
+	at        time.Time // the scan start, by the server's clock
+	nextSweep time.Time // next sweep, by our clock; the zero time means immediately
 }
 
-// claim returns where to start claiming. If sweep is true, that is the beginning of the table.
-func (s *scanStart) claim(now time.Time) (from time.Time, sweep bool) {
+// forClaim returns where to start claiming. If sweep is true, that is the beginning of the table.
+func (s *scanStart) forClaim(now time.Time) (from time.Time, sweep bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if now.Before(s.next) {
+	if now.Before(s.nextSweep) {
 		return s.at, false
 	}
-	s.next = now.Add(sweepEvery) // keeps other lanes from sweeping concurrently
+	s.nextSweep = now.Add(minSweepInterval) // keeps other lanes from sweeping concurrently
 	return time.Time{}, true
 }
 
@@ -68,5 +68,5 @@ func (s *scanStart) update(sweep bool, rows []row, now time.Time) {
 func (s *scanStart) swept(now time.Time, took time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.next = now.Add(min(max(sweepEvery, sweepShare*took), maxSweepInterval))
+	s.nextSweep = now.Add(min(max(minSweepInterval, sweepWaitFactor*took), maxSweepInterval))
 }

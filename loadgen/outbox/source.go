@@ -19,25 +19,25 @@ const contentType = "application/json"
 // Source is an outbox table and the destination of its rows. Create it with Orders or Refusals; the
 // zero value is not usable.
 type Source struct {
-	table    string
-	exchange string
-	run      string
-	key      string // routing key of a source whose rows carry none
-	claim    string // SQL; $1 is the minimum due time, $2 the maximum number of rows
-	scan     func(*Source, pgx.CollectableRow, *row) error
-	orders   bool // the rows are the run's own messages, with sequence numbers
+	table      string
+	exchange   string
+	run        string
+	routingKey string // routing key of a source whose rows carry none
+	claimSQL   string // SQL; $1 is the minimum due time, $2 the maximum number of rows
+	scan       func(*Source, pgx.CollectableRow, *row) error
+	isOrders   bool // the rows are the run's own messages, with sequence numbers
 }
 
 // Orders is the outbox of the orders service, which is the producer in a run. Its events go to the
 // exchange under the routing key of their row. run is the run id, for their headers.
 func Orders(exchange, run string) Source {
-	return Source{table: postgres.OutboxOrders, exchange: exchange, run: run, claim: sqlClaimOrders, scan: scanOrder, orders: true}
+	return Source{table: postgres.OutboxOrders, exchange: exchange, run: run, claimSQL: sqlClaimOrders, scan: scanOrder, isOrders: true}
 }
 
 // Refusals is the outbox of the inventory service (the built-in workers), which holds events about
 // refused orders. They go to the exchange under the given routing key.
 func Refusals(exchange, key, run string) Source {
-	return Source{table: postgres.OutboxInventory, exchange: exchange, run: run, key: key, claim: sqlClaimRefusals, scan: scanRefusal}
+	return Source{table: postgres.OutboxInventory, exchange: exchange, run: run, routingKey: key, claimSQL: sqlClaimRefusals, scan: scanRefusal}
 }
 
 // A claim selects due, unsent rows, oldest first, skips those that other relays have locked, and
@@ -112,7 +112,7 @@ func scanOrder(s *Source, from pgx.CollectableRow, r *row) error {
 func scanRefusal(s *Source, from pgx.CollectableRow, r *row) error {
 	var age int64
 	m := broker.Message{
-		Exchange: s.exchange, RoutingKey: s.key, ContentType: contentType,
+		Exchange: s.exchange, RoutingKey: s.routingKey, ContentType: contentType,
 		Headers: envelope.Headers{Run: s.run, Seq: envelope.NoSeq},
 	}
 	err := from.Scan(&r.id, &r.due, &r.tries, &age, &m.Type, &m.CorrelationID, &m.Timestamp, &m.Body)
@@ -130,13 +130,13 @@ func scanRefusal(s *Source, from pgx.CollectableRow, r *row) error {
 // planner is forced to use the index, because a plan cached while the table was empty would later
 // scan all of it.
 const (
-	sqlBegin    = `begin`
-	sqlNoSync   = `set local synchronous_commit = off`
-	sqlNoSeq    = `set local enable_seqscan = off`
-	sqlNoBitmap = `set local enable_bitmapscan = off`
-	sqlNow      = `select now()`
-	sqlCommit   = `commit`
-	sqlRollback = `rollback`
+	sqlBegin        = `begin`
+	sqlNoSync       = `set local synchronous_commit = off`
+	sqlNoSeqScan    = `set local enable_seqscan = off`
+	sqlNoBitmapScan = `set local enable_bitmapscan = off`
+	sqlNow          = `select now()`
+	sqlCommit       = `commit`
+	sqlRollback     = `rollback`
 )
 
 // sqlMark marks rows as sent, and sqlPostpone delays their next attempt. Both skip rows that are
@@ -151,11 +151,11 @@ const (
 // is the start of the transaction by the server's clock. An empty claim leaves no transaction open.
 func claim(ctx context.Context, conn *pgx.Conn, s *Source, from time.Time, into []row) (n int, now time.Time, err error) {
 	var b pgx.Batch
-	for _, step := range [...]string{sqlBegin, sqlNoSync, sqlNoSeq, sqlNoBitmap} {
+	for _, step := range [...]string{sqlBegin, sqlNoSync, sqlNoSeqScan, sqlNoBitmapScan} {
 		b.Queue(step)
 	}
 	b.Queue(sqlNow).QueryRow(func(r pgx.Row) error { return r.Scan(&now) })
-	b.Queue(s.claim, from, len(into)).Query(func(rows pgx.Rows) error {
+	b.Queue(s.claimSQL, from, len(into)).Query(func(rows pgx.Rows) error {
 		for rows.Next() {
 			if err := s.scan(s, rows, &into[n]); err != nil {
 				return err
@@ -175,14 +175,14 @@ func claim(ctx context.Context, conn *pgx.Conn, s *Source, from time.Time, into 
 
 // rowOutcomes groups the rows of a batch by the update that they need.
 type rowOutcomes struct {
-	confirmed []id
-	postponed []id // rows with any other outcome
-	delays    []int64
+	confirmed   []id
+	postponed   []id // rows with any other outcome
+	delayMicros []int64
 }
 
 // classify fills o from rows. Unpublished rows are in neither list, and stay unchanged.
-func (o *rowOutcomes) classify(rows []row, draw func() float64) {
-	o.confirmed, o.postponed, o.delays = o.confirmed[:0], o.postponed[:0], o.delays[:0]
+func (o *rowOutcomes) classify(rows []row, jitter func() float64) {
+	o.confirmed, o.postponed, o.delayMicros = o.confirmed[:0], o.postponed[:0], o.delayMicros[:0]
 	for i := range rows {
 		switch r := &rows[i]; r.outcome {
 		case 0:
@@ -190,7 +190,7 @@ func (o *rowOutcomes) classify(rows []row, draw func() float64) {
 			o.confirmed = append(o.confirmed, r.id)
 		default:
 			o.postponed = append(o.postponed, r.id)
-			o.delays = append(o.delays, retryDelay(r.outcome, r.tries, draw()).Microseconds())
+			o.delayMicros = append(o.delayMicros, retryDelay(r.outcome, r.tries, jitter()).Microseconds())
 		}
 	}
 }
@@ -202,26 +202,26 @@ var (
 	defaultBackoff  = broker.Backoff{Min: 20 * time.Millisecond, Max: 2 * time.Second}
 )
 
-func retryDelay(o broker.Outcome, tries int, draw float64) time.Duration {
+func retryDelay(o broker.Outcome, tries int, jitter float64) time.Duration {
 	if o == broker.Returned {
-		return returnedBackoff.Delay(tries, draw)
+		return returnedBackoff.Delay(tries, jitter)
 	}
-	return defaultBackoff.Delay(tries, draw)
+	return defaultBackoff.Delay(tries, jitter)
 }
 
-// settle writes the outcomes in one round trip, with one statement per kind. It commits the claim's
+// write writes the outcomes in one round trip, with one statement per kind. It commits the claim's
 // transaction if that is still open, and otherwise uses a new one.
-func (o *rowOutcomes) settle(ctx context.Context, conn *pgx.Conn, s *Source) error {
+func (o *rowOutcomes) write(ctx context.Context, conn *pgx.Conn, s *Source) error {
 	var b pgx.Batch
-	inside := conn.PgConn().TxStatus() != 'I'
-	if !inside {
+	inTransaction := conn.PgConn().TxStatus() != 'I'
+	if !inTransaction {
 		b.Queue(sqlBegin)
 	}
 	if len(o.confirmed) > 0 {
 		b.Queue("update "+s.table+sqlMark, o.confirmed)
 	}
 	if len(o.postponed) > 0 {
-		b.Queue("update "+s.table+sqlPostpone, o.postponed, o.delays)
+		b.Queue("update "+s.table+sqlPostpone, o.postponed, o.delayMicros)
 	}
 	b.Queue(sqlCommit).Exec(func(tag pgconn.CommandTag) error {
 		if tag.String() != "COMMIT" {

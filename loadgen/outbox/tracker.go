@@ -62,21 +62,21 @@ func (t *RelayTracker) Counts() Counts {
 
 // publish records a publish that is about to happen, and reports whether the row was published
 // before.
-func (t *RelayTracker) publish(row id) (again bool) {
+func (t *RelayTracker) publish(row id) (isRepublish bool) {
 	t.mu.Lock()
-	e, again := t.rows[row]
+	e, isRepublish := t.rows[row]
 	overlap := e.inFlight > 0
 	e.inFlight++
 	t.rows[row] = e
 	t.mu.Unlock()
 	t.published.Add(1)
-	count(&t.republished, again)
-	count(&t.duplicates, e.confirmed)
-	count(&t.overlaps, overlap)
-	return again
+	countIf(&t.republished, isRepublish)
+	countIf(&t.duplicates, e.confirmed)
+	countIf(&t.overlaps, overlap)
+	return isRepublish
 }
 
-func count(n *atomic.Int64, yes bool) {
+func countIf(n *atomic.Int64, yes bool) {
 	if yes {
 		n.Add(1)
 	}
@@ -84,15 +84,15 @@ func count(n *atomic.Int64, yes bool) {
 
 // settle records the outcome of a publish, and reports whether the row was already confirmed,
 // possibly by a publish that started later.
-func (t *RelayTracker) settle(row id, o broker.Outcome) (before bool) {
+func (t *RelayTracker) settle(row id, o broker.Outcome) (alreadyConfirmed bool) {
 	t.outcomes[o].Add(1)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	e := t.rows[row]
-	before = e.confirmed
-	e.inFlight, e.confirmed, e.last = e.inFlight-1, before || o == broker.Confirmed, o
+	alreadyConfirmed = e.confirmed
+	e.inFlight, e.confirmed, e.last = e.inFlight-1, alreadyConfirmed || o == broker.Confirmed, o
 	t.store(row, e)
-	return before
+	return alreadyConfirmed
 }
 
 // mark records that rows are marked as sent, so they will not be published again.

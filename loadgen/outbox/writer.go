@@ -80,25 +80,25 @@ func (w *Writer) Unresolved() int64 { return w.unresolved.Load() }
 // it stops writing, but still waits for Finish. It returns nil: an order that the database rejects
 // is shed, and the others are written.
 func (w *Writer) Run(ctx context.Context) error {
-	var all sync.WaitGroup
-	free := make(chan []publish.Arrival) // unbuffered: a send succeeds only when a writer is free
+	var goroutines sync.WaitGroup
+	batches := make(chan []publish.Arrival) // unbuffered: a send succeeds only when a writer is free
 	for range w.cfg.Writers {
-		all.Go(func() {
-			for batch := range free {
+		goroutines.Go(func() {
+			for batch := range batches {
 				w.write(ctx, batch, false)
 			}
 		})
 	}
 	admitted := make(chan publish.Arrival, w.cfg.Gather) // holds one full batch
-	all.Go(func() {
+	goroutines.Go(func() {
 		defer close(admitted)
 		w.pace(ctx, admitted)
 	})
-	all.Go(func() {
-		defer close(free)
-		w.dispatch(ctx, admitted, free)
+	goroutines.Go(func() {
+		defer close(batches)
+		w.dispatch(ctx, admitted, batches)
 	})
-	all.Wait()
+	goroutines.Wait()
 	return nil
 }
 
@@ -115,7 +115,7 @@ func (w *Writer) pace(ctx context.Context, admitted chan<- publish.Arrival) {
 
 // dispatch passes admitted arrivals to the next free writer, or sheds them if none is free in time.
 // It is a separate goroutine, so arrivals are shed on time even while every writer hangs.
-func (w *Writer) dispatch(ctx context.Context, admitted <-chan publish.Arrival, free chan<- []publish.Arrival) {
+func (w *Writer) dispatch(ctx context.Context, admitted <-chan publish.Arrival, batches chan<- []publish.Arrival) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for a := range admitted {
@@ -126,7 +126,7 @@ func (w *Writer) dispatch(ctx context.Context, admitted <-chan publish.Arrival, 
 		for len(waiting) > 0 {
 			timer.Reset(waiting[0].Scheduled + w.cfg.ShedAfter - w.cfg.Base.Now())
 			select {
-			case free <- waiting:
+			case batches <- waiting:
 				waiting = nil
 			case <-timer.C:
 				waiting = w.shedExpired(waiting)
@@ -157,7 +157,7 @@ func (w *Writer) write(ctx context.Context, batch []publish.Arrival, maybeWritte
 		}
 		maybeWritten = maybeWritten || errors.Is(err, postgres.ErrCommitUnknown)
 		if postgres.Classify(err) != postgres.Transient {
-			w.refused(ctx, batch, maybeWritten, err)
+			w.handleRefusal(ctx, batch, maybeWritten, err)
 			return
 		}
 		if !maybeWritten {
@@ -170,9 +170,9 @@ func (w *Writer) write(ctx context.Context, batch []publish.Arrival, maybeWritte
 	}
 }
 
-// refused handles a permanent error. It may be caused by a single order, so the batch is bisected
+// handleRefusal handles a permanent error. It may be caused by a single order, so the batch is bisected
 // to isolate that order and write the others.
-func (w *Writer) refused(ctx context.Context, batch []publish.Arrival, maybeWritten bool, err error) {
+func (w *Writer) handleRefusal(ctx context.Context, batch []publish.Arrival, maybeWritten bool, err error) {
 	if half := len(batch) / 2; half > 0 {
 		w.write(ctx, batch[:half], maybeWritten)
 		w.write(ctx, batch[half:], maybeWritten)
@@ -246,22 +246,22 @@ type orderBatch struct {
 // statements builds the statements that write orders. Each attempt needs new ones, because pgx
 // binds a batch to the connection that sent it.
 func (c *WriterConfig) statements(batch []publish.Arrival) *pgx.Batch {
-	var p orderBatch
+	var columns orderBatch
 	var statements pgx.Batch
 	for _, a := range batch {
-		p.order(c, a)
+		columns.addOrder(c, a)
 		if c.Event {
-			p.event(c, a)
+			columns.addEvent(c, a)
 		}
 	}
-	statements.Queue(sqlWriteOrders, c.Factory.Instance, p.ids, p.seqs, p.placed, p.skus, p.counts)
+	statements.Queue(sqlWriteOrders, c.Factory.Instance, columns.ids, columns.seqs, columns.placed, columns.skus, columns.counts)
 	if c.Event {
-		statements.Queue(sqlWriteEvents, c.Factory.Instance, p.ids, p.seqs, p.placed, p.messageIDs, p.types, p.keys, p.correlations, p.traces, p.bodies)
+		statements.Queue(sqlWriteEvents, c.Factory.Instance, columns.ids, columns.seqs, columns.placed, columns.messageIDs, columns.types, columns.keys, columns.correlations, columns.traces, columns.bodies)
 	}
 	return &statements
 }
 
-func (b *orderBatch) order(c *WriterConfig, a publish.Arrival) {
+func (b *orderBatch) addOrder(c *WriterConfig, a publish.Arrival) {
 	identity := envelope.Identity{Run: c.Factory.Run, Instance: c.Factory.Instance, Seq: a.Seq}
 	sku, count := c.Factory.Order(a.Seq)
 	b.ids, b.seqs = append(b.ids, identity.MessageID(c.Base.Wall(a.Scheduled))), append(b.seqs, a.Seq)
@@ -271,7 +271,7 @@ func (b *orderBatch) order(c *WriterConfig, a publish.Arrival) {
 	b.placed = append(b.placed, time.UnixMicro(c.Base.Micros(a.Scheduled)))
 }
 
-func (b *orderBatch) event(c *WriterConfig, a publish.Arrival) {
+func (b *orderBatch) addEvent(c *WriterConfig, a publish.Arrival) {
 	var m broker.Message
 	c.Factory.Make(&m, nil, a.Seq, a.Scheduled, a.Scheduled)
 	b.messageIDs, b.types, b.keys = append(b.messageIDs, m.MessageID), append(b.types, m.Type), append(b.keys, m.RoutingKey)

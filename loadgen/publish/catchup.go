@@ -31,17 +31,17 @@ const (
 // CatchUp applies a catch-up policy to late arrivals; nil sends them immediately. Only the
 // publishing goroutine may use it, except for Late and Bursts, which are safe for concurrent use.
 type CatchUp struct {
-	policy string
-	rate   func(due time.Duration) float64 // this publisher's scheduled rate at a due time, per second
-	limit  *rate.Limiter
-	behind bool // the previous arrival was late
-	late   atomic.Int64
-	bursts atomic.Int64
+	policy  string
+	rate    func(due time.Duration) float64 // this publisher's scheduled rate at a due time, per second
+	limiter *rate.Limiter
+	behind  bool // the previous arrival was late
+	late    atomic.Int64
+	bursts  atomic.Int64
 }
 
 // NewCatchUp returns a CatchUp for a publisher whose scheduled rate is given by perSecond.
 func NewCatchUp(policy string, perSecond func(due time.Duration) float64) *CatchUp {
-	return &CatchUp{policy: policy, rate: perSecond, limit: rate.NewLimiter(rate.Inf, 1)}
+	return &CatchUp{policy: policy, rate: perSecond, limiter: rate.NewLimiter(rate.Inf, 1)}
 }
 
 // Wait delays an arrival that is late by lag for as long as the policy requires. Punctual arrivals
@@ -56,7 +56,7 @@ func (c *CatchUp) Wait(ctx context.Context, due, lag time.Duration) bool {
 	}
 	if lag < LateAfter {
 		c.behind = false
-		c.limit.Reserve() // takes a token even if none is free; the next late arrival then waits for this token and its own
+		c.limiter.Reserve() // takes a token even if none is free; the next late arrival then waits for this token and its own
 		return true
 	}
 	c.late.Add(1)
@@ -70,12 +70,12 @@ func (c *CatchUp) Wait(ctx context.Context, due, lag time.Duration) bool {
 		}
 		return ctx.Err() == nil
 	default:
-		return c.limit.Wait(ctx) == nil
+		return c.limiter.Wait(ctx) == nil
 	}
 }
 
 // wouldWait reports whether Wait would delay a late arrival.
-func (c *CatchUp) wouldWait() bool { return c != nil && c.policy == Bounded && c.limit.Tokens() < 1 }
+func (c *CatchUp) wouldWait() bool { return c != nil && c.policy == Bounded && c.limiter.Tokens() < 1 }
 
 // minRate keeps a late arrival from waiting forever where the shape's rate is 0, at the edge of a
 // pause.
@@ -86,9 +86,9 @@ const minRate = 1
 func (c *CatchUp) updateLimit(due time.Duration) {
 	perSecond := max(minRate, c.rate(due))
 	bound := rate.Limit(perSecond * pacingRatio)
-	if bound != c.limit.Limit() {
-		c.limit.SetLimit(bound)
-		c.limit.SetBurst(max(1, int(perSecond*LateAfter.Seconds())))
+	if bound != c.limiter.Limit() {
+		c.limiter.SetLimit(bound)
+		c.limiter.SetBurst(max(1, int(perSecond*LateAfter.Seconds())))
 	}
 }
 
@@ -134,8 +134,8 @@ func (d *selfDelay) sent(took time.Duration) {
 
 // record counts an arrival as slow if the publisher's own share of its lag is at least SlowAfter,
 // or at least LateAfter if the catch-up policy shed it.
-func (d *selfDelay) record(own time.Duration, shed bool) {
-	if own >= SlowAfter || shed && own >= LateAfter {
+func (d *selfDelay) record(ownLag time.Duration, shed bool) {
+	if ownLag >= SlowAfter || shed && ownLag >= LateAfter {
 		d.slow.Add(1)
 	}
 }

@@ -31,17 +31,17 @@ type ClosedConfig struct {
 // coordinated omission: they count from the send time, and omit the messages that a slow broker
 // kept from being sent.
 type Closed struct {
-	cfg      ClosedConfig
-	next     atomic.Int64
-	ended    context.Context // cancelled at the end of the span, or by Stop
-	end      context.CancelFunc
-	endTimer sync.Once // starts the timer for the end of the span
+	cfg             ClosedConfig
+	messagesStarted atomic.Int64
+	endedCtx        context.Context // cancelled at the end of the span, or by Stop
+	end             context.CancelFunc
+	endTimer        sync.Once // starts the timer for the end of the span
 }
 
 // NewClosed returns a closed-loop load.
 func NewClosed(cfg ClosedConfig) *Closed {
 	c := &Closed{cfg: cfg}
-	c.ended, c.end = context.WithCancel(context.Background())
+	c.endedCtx, c.end = context.WithCancel(context.Background())
 	return c
 }
 
@@ -50,9 +50,9 @@ func NewClosed(cfg ClosedConfig) *Closed {
 // record of every message), so each page belongs to one instance.
 const blockBits = 12
 
-// sequence returns the next sequence number. Each of n instances uses every n-th block.
-func (c *Closed) sequence() int64 {
-	n := c.next.Add(1) - 1
+// nextSeq returns the next sequence number. Each of n instances uses every n-th block.
+func (c *Closed) nextSeq() int64 {
+	n := c.messagesStarted.Add(1) - 1
 	block := n>>blockBits*int64(max(1, c.cfg.Instances)) + int64(c.cfg.Instance)
 	return block<<blockBits + n&(1<<blockBits-1)
 }
@@ -71,7 +71,7 @@ func (c *Closed) Run(ctx context.Context) error {
 // Walked returns a channel that is closed when the load has stopped offering messages, at the end
 // of its span or after Stop. It is named after loadgen.Generator.Walked, which signals the end of a
 // schedule. A publisher that has just started a message may still report it afterwards.
-func (c *Closed) Walked() <-chan struct{} { return c.ended.Done() }
+func (c *Closed) Walked() <-chan struct{} { return c.endedCtx.Done() }
 
 // Stop stops offering messages. Those already offered still reach their final outcome. It may be
 // called at any time, and more than once.
@@ -82,7 +82,7 @@ func (c *Closed) waitForStart(ctx context.Context) bool {
 	if c.cfg.Begin != nil {
 		select {
 		case <-c.cfg.Begin:
-		case <-c.ended.Done():
+		case <-c.endedCtx.Done():
 			return false
 		case <-ctx.Done():
 			return false
@@ -95,8 +95,8 @@ func (c *Closed) waitForStart(ctx context.Context) bool {
 // fill keeps one publisher's window full. Republishes take priority.
 func (c *Closed) fill(ctx context.Context, p *Publisher) {
 	for more := c.waitForStart(ctx); more; {
-		p.republish(ctx)
-		i, ok := p.acquireSlot(ctx, never, c.ended.Done())
+		p.republishAndReplay(ctx)
+		i, ok := p.acquireSlot(ctx, never, c.endedCtx.Done())
 		more = ok && c.send(ctx, p, i)
 	}
 	p.Finish()
@@ -107,11 +107,11 @@ func (c *Closed) fill(ctx context.Context, p *Publisher) {
 // false.
 func (c *Closed) send(ctx context.Context, p *Publisher, i int) bool {
 	now := c.cfg.Base.Now()
-	if now >= c.cfg.Start+c.cfg.Span || c.ended.Err() != nil {
+	if now >= c.cfg.Start+c.cfg.Span || c.endedCtx.Err() != nil {
 		p.window.releaseUnused(i)
 		return false
 	}
-	a := Arrival{Seq: c.sequence(), Scheduled: now, Warmup: now < c.cfg.Start+c.cfg.Warmup}
+	a := Arrival{Seq: c.nextSeq(), Scheduled: now, Warmup: now < c.cfg.Start+c.cfg.Warmup}
 	p.cfg.Observer.Arrived(event.Arrival(a))
 	p.window.begin(i, a)
 	p.sendAt(ctx, i, now)

@@ -93,12 +93,12 @@ func (f *Factory) draw(seq int64) draws {
 // notBad is the Bad of valid messages. It is never modified.
 var notBad Bad
 
-func pickBad(kinds []Bad, at float64) *Bad {
+func pickBad(kinds []Bad, draw float64) *Bad {
 	for i := range kinds {
-		if at < kinds[i].Share {
+		if draw < kinds[i].Share {
 			return &kinds[i]
 		}
-		at -= kinds[i].Share
+		draw -= kinds[i].Share
 	}
 	return &notBad
 }
@@ -139,15 +139,15 @@ func (f *Factory) Head(m *broker.Message, seq int64, scheduled, sent time.Durati
 // returns the way in which the message is invalid, or "". Fields are set individually because a
 // literal would be built on the stack and then copied.
 func (f *Factory) head(m *broker.Message, order *envelope.Order, seq int64, scheduled, sent time.Duration) (bad string) {
-	content, schema := f.Schemas.versionOf(f.Seed, seq)
-	d := f.draw(content)
-	if content != seq {
+	contentSeq, schema := f.Schemas.versionOf(f.Seed, seq)
+	d := f.draw(contentSeq)
+	if contentSeq != seq {
 		d.bad = f.draw(seq).bad
 	}
 	due := f.Base.Wall(scheduled)
 	uuid := envelope.Identity{Run: f.Run, Instance: f.Instance, Seq: seq}.UUID(due)
-	about, version := f.aggregate(content)
-	ids := idsOf(uuid, f.Traced == 0 || seq%f.Traced == 0, content, about, d.sku)
+	orderNumber, version := f.aggregate(contentSeq)
+	ids := idsOf(uuid, f.Traced == 0 || seq%f.Traced == 0, contentSeq, orderNumber, d.sku)
 	order.ID, order.Type, order.OccurredAt, order.Producer = ids.message, f.eventType(version), due, producerName
 	order.CorrelationID, order.CausationID = ids.request, ids.command
 	order.Aggregate.Type, order.Aggregate.ID, order.Aggregate.Version = "order", ids.order, version
@@ -173,8 +173,8 @@ func (f *Factory) aggregate(seq int64) (order, version int64) {
 		return seq, 1
 	}
 	open := int64(f.Open)
-	group, place := seq/(open*int64(f.Versions)), seq%(open*int64(f.Versions))
-	order, version = group*open+place%open, 1+place/open
+	group, position := seq/(open*int64(f.Versions)), seq%(open*int64(f.Versions))
+	order, version = group*open+position%open, 1+position/open
 	if last := int64(f.Versions); f.Reorder && version >= last-1 {
 		version = 2*last - 1 - version
 	}
@@ -210,18 +210,18 @@ type ids struct{ message, trace, request, command, order, sku string }
 // idsOf builds the identifiers from a message id, a sequence number, and the order and SKU numbers.
 func idsOf(id envelope.UUID, traced bool, seq, orderNumber int64, skuNumber int) ids {
 	var buf [192]byte // enough for all identifiers with the longest numbers
-	all := id.Append(buf[:0])
-	trace := len(all)
-	all = id.Trace().AppendParent(all, traced)
-	request := len(all)
-	all = strconv.AppendInt(append(all, "req-"...), seq, 10)
-	command := len(all)
-	all = append(append(all, "cmd-"...), all[request+len("req-"):]...)
-	order := len(all)
-	all = strconv.AppendInt(append(all, "order-"...), orderNumber, 10)
-	sku := len(all)
-	text := string(envelope.AppendSKU(all, skuNumber))
-	return ids{text[:trace], text[trace:request], text[request:command], text[command:order], text[order:sku], text[sku:]}
+	joined := id.Append(buf[:0])
+	traceStart := len(joined)
+	joined = id.Trace().AppendParent(joined, traced)
+	requestStart := len(joined)
+	joined = strconv.AppendInt(append(joined, "req-"...), seq, 10)
+	commandStart := len(joined)
+	joined = append(append(joined, "cmd-"...), joined[requestStart+len("req-"):]...)
+	orderStart := len(joined)
+	joined = strconv.AppendInt(append(joined, "order-"...), orderNumber, 10)
+	skuStart := len(joined)
+	text := string(envelope.AppendSKU(joined, skuNumber))
+	return ids{text[:traceStart], text[traceStart:requestStart], text[requestStart:commandStart], text[commandStart:orderStart], text[orderStart:skuStart], text[skuStart:]}
 }
 
 // body writes the JSON, corrupted as specified by bad.
@@ -251,17 +251,17 @@ type Schemas struct {
 
 // versionOf returns a message's schema version, and the sequence number that determines its
 // content: its own, or that of the event that it repeats.
-func (s *Schemas) versionOf(seed uint64, seq int64) (content int64, schema int) {
+func (s *Schemas) versionOf(seed uint64, seq int64) (contentSeq int64, schema int) {
 	switch {
 	case s.V2+s.V3 == 0:
 		return seq, envelope.SchemaVersion
 	case s.Own:
 		return s.paired(seed, seq)
 	}
-	switch at := schemaDraw(seed, seq); {
-	case at < s.V3:
+	switch draw := schemaDraw(seed, seq); {
+	case draw < s.V3:
 		return seq, envelope.SchemaVersionV3
-	case at < s.V3+s.V2:
+	case draw < s.V3+s.V2:
 		return seq, envelope.SchemaVersionV2
 	default:
 		return seq, envelope.SchemaVersion
@@ -271,7 +271,7 @@ func (s *Schemas) versionOf(seed uint64, seq int64) (content int64, schema int) 
 // paired implements versionOf when Own is set. Messages then form pairs that start at an even
 // sequence number, whose draw decides whether the pair is one event in versions 2 and 3. The
 // messages of other pairs make up the rest of the share V2, or have version 1.
-func (s *Schemas) paired(seed uint64, seq int64) (content int64, schema int) {
+func (s *Schemas) paired(seed uint64, seq int64) (contentSeq int64, schema int) {
 	first := seq &^ 1
 	if schemaDraw(seed, first) < 2*s.V3 {
 		return first, envelope.SchemaVersionV2 + int(seq&1)

@@ -69,8 +69,8 @@ type Publisher struct {
 	producer    *broker.Producer
 	window      *window
 	backlog     chan Arrival
-	republishes *requeue[int]  // slots of the messages to republish
-	replays     *requeue[slot] // confirmed messages to replay; they hold no slot while they wait
+	republishes *delayQueue[int]  // slots of the messages to republish
+	replays     *delayQueue[slot] // confirmed messages to replay; they hold no slot while they wait
 	selfDelay   selfDelay
 
 	// Scratch space of the publishing goroutine.
@@ -87,11 +87,11 @@ const maxBacklog = 1 << 18
 // New returns a publisher; Run must be called for anything to be sent.
 func New(cfg Config) *Publisher {
 	p := &Publisher{
-		cfg: cfg, window: newWindow(cfg.Window), backlog: make(chan Arrival, maxBacklog), republishes: newRequeue[int](),
-		replays: newRequeue[slot](), timer: time.NewTimer(never),
+		cfg: cfg, window: newWindow(cfg.Window), backlog: make(chan Arrival, maxBacklog), republishes: newDelayQueue[int](),
+		replays: newDelayQueue[slot](), timer: time.NewTimer(never),
 	}
 	p.producer = broker.NewProducer(broker.ProducerConfig{
-		Driver: cfg.Driver, Name: cfg.Name, Window: cfg.Window, Buffered: true, Backoff: broker.Reconnect, Settled: p.settled,
+		Driver: cfg.Driver, Name: cfg.Name, Window: cfg.Window, Buffered: true, Backoff: broker.ReconnectBackoff, Settled: p.settled,
 		Flow:        event.Flow{Links: cfg.Links, Clock: cfg.Base, Role: "producer"},
 		OnConnState: func(why error) { cfg.Links.ConnChanged(event.ConnStateOf("producer", cfg.Name, cfg.Base.Now(), why)) },
 		Reconnected: func() { cfg.Links.Reconnected("producer", cfg.Base.Now()) },
@@ -122,19 +122,19 @@ func (p *Publisher) Run(ctx context.Context) error { return p.run(ctx, p.loop) }
 // run maintains the connection while work runs as the publishing goroutine.
 func (p *Publisher) run(ctx context.Context, work func(context.Context)) error {
 	group, ctx := errgroup.WithContext(ctx)
-	link, unlink := context.WithCancel(ctx)
+	producerCtx, stopProducer := context.WithCancel(ctx)
 	group.Go(func() error {
-		if err := p.producer.Run(link); ctx.Err() == nil && link.Err() == nil {
+		if err := p.producer.Run(producerCtx); ctx.Err() == nil && producerCtx.Err() == nil {
 			return err
 		}
 		return nil
 	})
 	group.Go(func() error {
-		defer unlink()
+		defer stopProducer()
 		work(ctx)
 		// Nothing is in flight any more, so a failed close is harmless and must not stop other
 		// publishers.
-		_ = p.producer.Close(link)
+		_ = p.producer.Close(producerCtx)
 		return nil
 	})
 	return group.Wait()
@@ -142,14 +142,14 @@ func (p *Publisher) run(ctx context.Context, work func(context.Context)) error {
 
 // loop sends messages until the window has drained. Republishes take priority over new arrivals.
 func (p *Publisher) loop(ctx context.Context) {
-	for fresh := (<-chan Arrival)(p.backlog); ; {
+	for arrivals := (<-chan Arrival)(p.backlog); ; {
 		if ctx.Err() != nil {
-			p.abandon(fresh)
+			p.abandon(arrivals)
 			return
 		}
-		wait := p.republish(ctx)
-		if len(fresh) > 0 { // fast path at high rates: a plain receive is much cheaper than a select
-			p.sendOrShed(ctx, <-fresh)
+		wait := p.republishAndReplay(ctx)
+		if len(arrivals) > 0 { // fast path at high rates: a plain receive is much cheaper than a select
+			p.sendOrShed(ctx, <-arrivals)
 			continue
 		}
 		p.flush()
@@ -161,9 +161,9 @@ func (p *Publisher) loop(ctx context.Context) {
 		case <-p.timer.C:
 		case <-p.republishes.wake:
 		case <-p.replays.wake:
-		case a, open := <-fresh:
+		case a, open := <-arrivals:
 			if !open {
-				fresh = nil
+				arrivals = nil
 				p.window.markExhausted()
 				continue
 			}
@@ -181,17 +181,17 @@ func (p *Publisher) flush() {
 	}
 }
 
-// republish sends all due republishes and replays, and returns the time until the next is due.
-func (p *Publisher) republish(ctx context.Context) time.Duration {
+// republishAndReplay sends all due republishes and replays, and returns the time until the next is due.
+func (p *Publisher) republishAndReplay(ctx context.Context) time.Duration {
 	for {
-		wait := p.retry(ctx)
-		s, later, ok := p.replays.take()
+		wait := p.republishDue(ctx)
+		s, replayWait, ok := p.replays.take()
 		if !ok {
-			return min(wait, later)
+			return min(wait, replayWait)
 		}
 		i, ok := p.acquireSlot(ctx, p.cfg.Base.Now()+maxReplayWait, nil)
 		if !ok {
-			p.replays.add(s, replayAgain)
+			p.replays.add(s, replayRetryDelay)
 			return 0
 		}
 		p.window.slots[i] = s
@@ -202,13 +202,13 @@ func (p *Publisher) republish(ctx context.Context) time.Duration {
 // A replay waits for a slot for at most maxReplayWait, and new messages wait behind it. If it gets
 // none, it lets them pass and tries again after replayRetryDelay.
 const (
-	maxReplayWait = time.Second
-	replayAgain   = 100 * time.Millisecond
+	maxReplayWait    = time.Second
+	replayRetryDelay = 100 * time.Millisecond
 )
 
-// retry republishes the messages whose backoff has expired, each in the slot that it kept, and
+// republishDue republishes the messages whose backoff has expired, each in the slot that it kept, and
 // returns the time until the next is due.
-func (p *Publisher) retry(ctx context.Context) time.Duration {
+func (p *Publisher) republishDue(ctx context.Context) time.Duration {
 	for {
 		i, wait, ok := p.republishes.take()
 		if !ok {
@@ -235,31 +235,31 @@ func (p *Publisher) sendOrShed(ctx context.Context, a Arrival) {
 
 // catchUp applies the catch-up policy to an arrival, and reports whether to send it.
 func (p *Publisher) catchUp(ctx context.Context, due, lag time.Duration) bool {
-	own := p.selfDelay.ownLag(lag)
+	ownLag := p.selfDelay.ownLag(lag)
 	if lag >= LateAfter && p.cfg.CatchUp.wouldWait() {
 		p.flush()
 	}
-	goes := p.cfg.CatchUp.Wait(ctx, due, lag)
+	shouldSend := p.cfg.CatchUp.Wait(ctx, due, lag)
 	if lag >= LateAfter {
-		p.selfDelay.record(own, !goes)
+		p.selfDelay.record(ownLag, !shouldSend)
 		p.selfDelay.waited += p.cfg.Base.Now() - due - lag
 	}
-	return goes
+	return shouldSend
 }
 
 // acquireSlot waits for a free slot until deadline, an offset on the run's clock, or until stopped
 // is closed. Messages that await a republish may hold every slot, so it keeps republishing while it
 // waits.
-func (p *Publisher) acquireSlot(ctx context.Context, end time.Duration, stopped <-chan struct{}) (int, bool) {
+func (p *Publisher) acquireSlot(ctx context.Context, deadline time.Duration, stopped <-chan struct{}) (int, bool) {
 	if i, ok := p.window.acquire(); ok {
 		return i, true
 	}
 	started := p.cfg.Base.Now()
 	defer func() { p.selfDelay.waited += p.cfg.Base.Now() - started }()
 	for {
-		wait := p.retry(ctx)
+		wait := p.republishDue(ctx)
 		p.flush()
-		p.timer.Reset(min(wait, end-p.cfg.Base.Now()))
+		p.timer.Reset(min(wait, deadline-p.cfg.Base.Now()))
 		select {
 		case <-p.window.freed:
 		case <-p.republishes.wake:
@@ -272,7 +272,7 @@ func (p *Publisher) acquireSlot(ctx context.Context, end time.Duration, stopped 
 		if i, ok := p.window.acquire(); ok {
 			return i, true
 		}
-		if p.cfg.Base.Now() >= end {
+		if p.cfg.Base.Now() >= deadline {
 			return 0, false
 		}
 	}
@@ -291,11 +291,11 @@ func (p *Publisher) sendAt(ctx context.Context, i int, now time.Duration) {
 	s := &p.window.slots[i]
 	s.sent = now
 	s.tries++
-	a, sent, again := s.arrival, s.sent, s.tries > 1
+	a, sent, isRepublish := s.arrival, s.sent, s.tries > 1
 	p.body = p.cfg.Factory.Make(&p.message, p.body, a.Seq, a.Scheduled, sent)
 	// Report the Sent event before the write, because the confirm could otherwise be reported
 	// first.
-	p.cfg.Observer.Sent(event.Sent{Seq: a.Seq, Scheduled: a.Scheduled, At: sent, Republish: again, Warmup: a.Warmup})
+	p.cfg.Observer.Sent(event.Sent{Seq: a.Seq, Scheduled: a.Scheduled, At: sent, Republish: isRepublish, Warmup: a.Warmup})
 	p.unflushed = true
 	if err := p.producer.Publish(ctx, uint64(i), &p.message); err != nil { // fails only because of our own shutdown, so the settlement has no reason
 		p.settled([]broker.Settlement{{Token: uint64(i), Outcome: broker.Unknown, At: time.Now()}})
@@ -339,11 +339,11 @@ func (p *Publisher) shed(a Arrival) { p.cfg.Observer.Shed(a.Seq, p.cfg.Base.Now(
 
 // abandon sheds all unsent arrivals after a hard stop. It keeps shedding new ones until Finish is
 // called, which follows soon.
-func (p *Publisher) abandon(fresh <-chan Arrival) {
-	if fresh == nil {
+func (p *Publisher) abandon(arrivals <-chan Arrival) {
+	if arrivals == nil {
 		return
 	}
-	for a := range fresh {
+	for a := range arrivals {
 		p.shed(a)
 	}
 }

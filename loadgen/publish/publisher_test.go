@@ -103,7 +103,7 @@ func TestAConnectionThatTheBrokerClosesLosesNothing(t *testing.T) {
 	proxy := b.Proxy(t)
 	x := start(t, b, func(c *publish.Config) { c.Driver = proxy.Driver })
 	x.leaveUnanswered(proxy)
-	b.Kill(t, func() bool { return x.slotBook.count(broker.Unknown) > 0 })
+	b.KillConnections(t, func() bool { return x.slotBook.count(broker.Unknown) > 0 })
 	proxy.Stall(false)
 	x.wantAll(100)
 }

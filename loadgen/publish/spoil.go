@@ -36,7 +36,7 @@ func (b *Bad) Spoil(body []byte) ([]byte, error) {
 	case b.Kind == OutOfRange:
 		return outOfRange(body, field)
 	default:
-		return without(body, field), nil
+		return removeField(body, field), nil
 	}
 }
 
@@ -49,8 +49,8 @@ func truncate(body []byte) ([]byte, error) {
 	return text[:len(text)/2], nil
 }
 
-// without removes a field from its object or array, with one adjacent comma.
-func without(body []byte, f envelope.Field) []byte {
+// removeField removes a field from its object or array, with one adjacent comma.
+func removeField(body []byte, f envelope.Field) []byte {
 	end := f.End
 	if body[f.Begin] != ',' { // the field is the first element
 		if rest := bytes.TrimLeft(body[end:], " \t\r\n"); rest[0] == ',' {
@@ -60,9 +60,9 @@ func without(body []byte, f envelope.Field) []byte {
 	return slices.Delete(body, f.Begin, end)
 }
 
-// farVersion is inserted before the first digit of a version to make it unknown: 2 becomes 992, and
+// unknownVersionPrefix is inserted before the first digit of a version to make it unknown: 2 becomes 992, and
 // v1.0 becomes v991.0.
-const farVersion = "99"
+const unknownVersionPrefix = "99"
 
 func unknownVersion(body []byte, f envelope.Field) ([]byte, error) {
 	value := body[f.Value:f.End]
@@ -73,12 +73,12 @@ func unknownVersion(body []byte, f envelope.Field) ([]byte, error) {
 	case digit < 0:
 		digit = len(value) - 1
 	}
-	return slices.Insert(body, f.Value+digit, []byte(farVersion)...), nil
+	return slices.Insert(body, f.Value+digit, []byte(unknownVersionPrefix)...), nil
 }
 
-// farNumber is an implausible order quantity that still fits a 32-bit integer, so a service does
+// outOfRangeNumber is an implausible order quantity that still fits a 32-bit integer, so a service does
 // not reject it merely for its type.
-const farNumber = "2000000000"
+const outOfRangeNumber = "2000000000"
 
 // outOfRange replaces a number, which may be quoted, with outOfRangeNumber.
 func outOfRange(body []byte, f envelope.Field) ([]byte, error) {
@@ -90,12 +90,12 @@ func outOfRange(body []byte, f envelope.Field) ([]byte, error) {
 	if len(number) == 0 || !strings.ContainsRune("-0123456789", rune(number[0])) || !json.Valid(number) {
 		return body, errNoNumber
 	}
-	return slices.Replace(body, begin, end, []byte(farNumber)...), nil
+	return slices.Replace(body, begin, end, []byte(outOfRangeNumber)...), nil
 }
 
-// apply returns body, corrupted as b specifies. A body that cannot be made invalid in that way is
+// spoilOrTruncate returns body, corrupted as b specifies. A body that cannot be made invalid in that way is
 // truncated instead.
-func (b *Bad) apply(body []byte) []byte {
+func (b *Bad) spoilOrTruncate(body []byte) []byte {
 	if b.Kind == "" {
 		return body
 	}

@@ -41,8 +41,8 @@ type Named struct {
 
 // Make implements Messages.
 func (t *Templates) Make(m *broker.Message, body []byte, seq int64, scheduled, _ time.Duration) []byte {
-	about, bad := t.head(m, seq, scheduled)
-	m.Body = bad.apply(t.bodyOf(seq).Text.Append(body[:0], about))
+	inputs, bad := t.head(m, seq, scheduled)
+	m.Body = bad.spoilOrTruncate(t.bodyOf(seq).Text.Append(body[:0], inputs))
 	return m.Body
 }
 
@@ -55,47 +55,47 @@ func (t *Templates) bodyOf(seq int64) *Body { return &t.Bodies[seq%int64(len(t.B
 
 // head builds everything but the body. It returns the template inputs, and the way in which the
 // body is to be made invalid, if any.
-func (t *Templates) head(m *broker.Message, seq int64, scheduled time.Duration) (about *template.Message, bad *Bad) {
+func (t *Templates) head(m *broker.Message, seq int64, scheduled time.Duration) (inputs *template.Message, bad *Bad) {
 	due := t.Base.Wall(scheduled)
 	uuid := envelope.Identity{Run: t.Run, Instance: t.Instance, Seq: seq}.UUID(due)
 	d := t.draw(seq)
 	var buf [64]byte
 	id := uuid.Append(buf[:0])
-	both := string(envelope.AppendSKU(id, d.sku)) // one string for both, to need only one allocation
-	about = &template.Message{Seed: t.Seed, Seq: seq, ID: both[:len(id)], Due: due, SKU: both[len(id):]}
-	about.Order, about.Version = t.aggregate(seq)
-	own := &broker.Own{}
+	idAndSKU := string(envelope.AppendSKU(id, d.sku)) // one string for both, to need only one allocation
+	inputs = &template.Message{Seed: t.Seed, Seq: seq, ID: idAndSKU[:len(id)], Due: due, SKU: idAndSKU[len(id):]}
+	inputs.Order, inputs.Version = t.aggregate(seq)
+	extras := &broker.Own{}
 	*m = broker.Message{
-		Exchange: t.Exchange, MessageID: about.ID, Timestamp: due, Headers: envelope.Headers{Seq: envelope.NoSeq}, Extras: own,
+		Exchange: t.Exchange, MessageID: inputs.ID, Timestamp: due, Headers: envelope.Headers{Seq: envelope.NoSeq}, Extras: extras,
 	}
 	if c := t.bodyOf(seq).Of; c != nil {
-		m.RoutingKey, m.ContentType, m.CorrelationID, m.Type, *own = c.RoutingKey, c.ContentType, c.CorrelationID, c.Type, c.Own
-		own.Headers = slices.Clip(own.Headers) // appends must not modify the shared slice
+		m.RoutingKey, m.ContentType, m.CorrelationID, m.Type, *extras = c.RoutingKey, c.ContentType, c.CorrelationID, c.Type, c.Own
+		extras.Headers = slices.Clip(extras.Headers) // appends must not modify the shared slice
 	}
 	if t.RoutingKey != nil {
-		m.RoutingKey = t.RoutingKey.Text(about)
+		m.RoutingKey = t.RoutingKey.Text(inputs)
 	}
 	if t.PartitionKey != nil {
-		m.Key = t.PartitionKey.Text(about)
+		m.Key = t.PartitionKey.Text(inputs)
 	}
 	for _, p := range t.Properties {
-		*property(m, p.Name) = p.Text.Text(about)
+		*property(m, p.Name) = p.Text.Text(inputs)
 	}
 	for _, h := range t.Headers {
-		own.Headers = append(own.Headers, broker.Header{Key: h.Name, Value: h.Text.Text(about)})
+		extras.Headers = append(extras.Headers, broker.Header{Key: h.Name, Value: h.Text.Text(inputs)})
 	}
 	switch {
 	case t.ID.Correlation && d.bad.Kind == EmptyID:
 		m.CorrelationID = ""
 	case t.ID.Correlation:
-		m.CorrelationID = about.ID
+		m.CorrelationID = inputs.ID
 	case t.ID.Header != "" && d.bad.Kind != EmptyID:
-		own.Headers = append(own.Headers, broker.Header{Key: t.ID.Header, Value: about.ID})
+		extras.Headers = append(extras.Headers, broker.Header{Key: t.ID.Header, Value: inputs.ID})
 	}
 	if t.Traced > 0 && !slices.ContainsFunc(t.Headers, func(h Named) bool { return h.Name == "traceparent" }) {
 		m.Headers.TraceParent = uuid.Trace().Parent(seq%t.Traced == 0)
 	}
-	return about, d.bad
+	return inputs, d.bad
 }
 
 // property returns the field of m for a property's name in profiles. m.Extras must not be nil.

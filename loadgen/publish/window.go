@@ -15,10 +15,10 @@ type window struct {
 	// sent, and the driver's goroutine after that.
 	slots []slot
 
-	mu        sync.Mutex
-	free      []int // indices of free slots; guarded by mu
-	open      int   // started messages without a final outcome; guarded by mu
-	exhausted bool  // no more messages will be started; guarded by mu
+	mu         sync.Mutex
+	free       []int // indices of free slots; guarded by mu
+	unfinished int   // started messages without a final outcome; guarded by mu
+	exhausted  bool  // no more messages will be started; guarded by mu
 
 	freed   chan struct{} // signals that a slot may be free; capacity 1
 	drained chan struct{} // closed once exhausted is set and unfinished is 0
@@ -66,7 +66,7 @@ func (w *window) hasFreeSlot() bool {
 func (w *window) begin(i int, a Arrival) {
 	w.slots[i] = slot{arrival: a}
 	w.mu.Lock()
-	w.open++
+	w.unfinished++
 	w.mu.Unlock()
 }
 
@@ -86,7 +86,7 @@ func (w *window) release(settlements []broker.Settlement, finals int) {
 			w.free = append(w.free, int(settlements[i].Token))
 		}
 	}
-	w.open -= finals
+	w.unfinished -= finals
 	w.closeIfDrained()
 	w.mu.Unlock()
 	select {
@@ -109,7 +109,7 @@ func (w *window) markExhausted() {
 // closeIfDrained closes drained when the last message has finished, and clears exhausted so that it
 // is closed only once. The caller holds mu.
 func (w *window) closeIfDrained() {
-	if w.exhausted && w.open == 0 {
+	if w.exhausted && w.unfinished == 0 {
 		w.exhausted = false
 		close(w.drained)
 	}

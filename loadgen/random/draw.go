@@ -56,20 +56,20 @@ func mix(z uint64) uint64 {
 	return z ^ z>>31
 }
 
-// unit maps random bits to a number in (0, 1). It excludes 0 and 1, where logarithms and quantiles
+// uniformFloat maps random bits to a number in (0, 1). It excludes 0 and 1, where logarithms and quantiles
 // are infinite.
-func unit(random uint64) float64 {
+func uniformFloat(random uint64) float64 {
 	return (float64(random>>12) + 0.5) / (1 << 52)
 }
 
-// below maps random bits to an integer in [0, n), for n > 0. Its bias is less than n / 2^64.
-func below(random uint64, n int) int {
+// uniformInt maps random bits to an integer in [0, n), for n > 0. Its bias is less than n / 2^64.
+func uniformInt(random uint64, n int) int {
 	high, _ := bits.Mul64(random, uint64(n))
 	return int(high)
 }
 
-// positive returns an error, labelled with name, unless value is finite and above 0.
-func positive(name string, value float64) error {
+// checkPositive returns an error, labelled with name, unless value is finite and above 0.
+func checkPositive(name string, value float64) error {
 	if !(value > 0) || math.IsInf(value, 0) {
 		return fmt.Errorf("%s is %v, not a finite number above 0", name, value)
 	}

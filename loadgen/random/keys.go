@@ -16,9 +16,9 @@ const (
 
 // Keys is a distribution over the keys 0 to n-1, such as SKUs. The zero value always draws 0.
 type Keys struct {
-	n    int
-	hot  float64 // probability of the hot key 0; 0 if there is none
-	zipf *zipf   // distribution of the other keys; nil for uniform
+	n        int
+	hotShare float64 // probability of the hot key 0; 0 if there is none
+	zipf     *zipf   // distribution of the other keys; nil for uniform
 }
 
 // UniformKeys returns n keys, each drawn equally often. n is 1 to MaxKeys. Errors wrap ErrBadKeys.
@@ -49,7 +49,7 @@ func ZipfKeys(s float64, n int) (Keys, error) {
 	if err != nil {
 		return Keys{}, err
 	}
-	if err := positive("the exponent", s); err != nil || s > MaxExponent {
+	if err := checkPositive("the exponent", s); err != nil || s > MaxExponent {
 		return Keys{}, fmt.Errorf("%w: exponent %v; want above 0, at most %d", ErrBadKeys, s, MaxExponent)
 	}
 	k.zipf = newZipf(s, n)
@@ -67,10 +67,10 @@ func (k Keys) WithHot(share float64) (Keys, error) {
 	if !(share > 0 && share <= 1) {
 		return Keys{}, fmt.Errorf("%w: hot share %v; want above 0, at most 1", ErrBadKeys, share)
 	}
-	if k.hot > 0 {
+	if k.hotShare > 0 {
 		return Keys{}, fmt.Errorf("%w: it already has a hot key", ErrBadKeys)
 	}
-	k.hot = share
+	k.hotShare = share
 	if k.zipf != nil && k.n > 1 {
 		k.zipf = newZipf(k.zipf.s, k.n-1)
 	}
@@ -82,21 +82,21 @@ func (k Keys) Index(seed uint64, seq int64) int {
 	if k.n <= 1 {
 		return 0
 	}
-	if k.hot == 0 {
-		return k.among(k.n, seed, seq)
+	if k.hotShare == 0 {
+		return k.drawNonHot(k.n, seed, seq)
 	}
-	if unit(bitsOf(seed, hotStream, seq, 0)) < k.hot {
+	if uniformFloat(bitsOf(seed, hotStream, seq, 0)) < k.hotShare {
 		return 0
 	}
-	return 1 + k.among(k.n-1, seed, seq)
+	return 1 + k.drawNonHot(k.n-1, seed, seq)
 }
 
-// among draws an index in [0, n), where n is the number of keys other than the hot one.
-func (k Keys) among(n int, seed uint64, seq int64) int {
+// drawNonHot draws an index in [0, n), where n is the number of keys other than the hot one.
+func (k Keys) drawNonHot(n int, seed uint64, seq int64) int {
 	if k.zipf != nil {
 		return k.zipf.index(seed, seq)
 	}
-	return below(bitsOf(seed, keyStream, seq, 0), n)
+	return uniformInt(bitsOf(seed, keyStream, seq, 0), n)
 }
 
 // zipf samples by rejection-inversion (Hörmann and Derflinger 1996, "Rejection-inversion to
@@ -134,7 +134,7 @@ const maxAttempts = 16
 func (z *zipf) index(seed uint64, seq int64) int {
 	k := 1.0
 	for attempt := range uint64(maxAttempts) {
-		u := z.low + unit(bitsOf(seed, keyStream, seq, attempt))*(z.high-z.low)
+		u := z.low + uniformFloat(bitsOf(seed, keyStream, seq, attempt))*(z.high-z.low)
 		x := z.inverse(u)
 		k = min(max(math.Round(x), 1), z.n)
 		if k-x <= z.squeeze || u >= z.area(k+0.5)-z.height(k) {

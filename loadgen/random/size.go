@@ -17,7 +17,7 @@ const (
 type Size struct {
 	kind       sizeKind
 	min, max   int       // bytes
-	location   float64   // lognormal: natural logarithm of the median
+	logMedian  float64   // lognormal: natural logarithm of the median
 	sigma      float64   // lognormal: standard deviation of the logarithm
 	sizes      []int     // weighted: bytes
 	cumulative []float64 // weighted: cumulative weights
@@ -79,10 +79,10 @@ func LognormalSize(median, sigma float64, minSize, maxSize int) (Size, error) {
 	if !(median >= float64(minSize) && median <= float64(maxSize) && median > 0) {
 		return Size{}, fmt.Errorf("%w: median %v; want %d to %d bytes", ErrBadSize, median, minSize, maxSize)
 	}
-	if err := positive("sigma", sigma); err != nil {
+	if err := checkPositive("sigma", sigma); err != nil {
 		return Size{}, fmt.Errorf("%w: %w", ErrBadSize, err)
 	}
-	return Size{kind: lognormalSize, min: minSize, max: maxSize, location: math.Log(median), sigma: sigma}, nil
+	return Size{kind: lognormalSize, min: minSize, max: maxSize, logMedian: math.Log(median), sigma: sigma}, nil
 }
 
 // WeightedSize returns sizes from a list.
@@ -101,7 +101,7 @@ func WeightedSize(list []Weight) (Size, error) {
 		if err := checkBytes(each.Bytes, each.Bytes); err != nil {
 			return Size{}, err
 		}
-		if err := positive("a weight", each.Weight); err != nil {
+		if err := checkPositive("a weight", each.Weight); err != nil {
 			return Size{}, fmt.Errorf("%w: %w", ErrBadSize, err)
 		}
 		total += each.Weight
@@ -128,18 +128,18 @@ func (s Size) Bytes(seed uint64, seq int64) int {
 	random := bitsOf(seed, sizeStream, seq, 0)
 	switch s.kind {
 	case lognormalSize:
-		return s.lognormal(unit(random))
+		return s.lognormal(uniformFloat(random))
 	case weightedSize:
-		return s.weighted(unit(random))
+		return s.weighted(uniformFloat(random))
 	default:
-		return s.min + below(random, s.max-s.min+1)
+		return s.min + uniformInt(random, s.max-s.min+1)
 	}
 }
 
 // lognormal returns the quantile of the distribution at u.
 func (s Size) lognormal(u float64) int {
 	z := math.Sqrt2 * math.Erfinv(2*u-1)
-	bytes := math.Round(math.Exp(s.location + s.sigma*z))
+	bytes := math.Round(math.Exp(s.logMedian + s.sigma*z))
 	return int(min(max(bytes, float64(s.min)), float64(s.max)))
 }
 

@@ -35,7 +35,7 @@ type Template struct{ parts []part }
 type part struct {
 	text  string
 	value value
-	draw  uint64 // differs for each value, so that the random values within one message are independent
+	salt  uint64 // differs for each value, so that the random values within one message are independent
 }
 
 // Parse parses a template. Errors refer to it by name.
@@ -64,22 +64,22 @@ func Parse(name, text string, f Format) (*Template, error) {
 // what the user has yet to write in a generated draft.
 func checkUnfilled(tree *parse.Tree) error {
 	const maxNamed = 10 // limits the list, because finding each position takes time linear in the length of the text
-	var left []string
+	var unfilled []string
 	for _, node := range tree.Root.Nodes {
 		action, ok := node.(*parse.ActionNode)
-		if !ok || len(left) == maxNamed {
+		if !ok || len(unfilled) == maxNamed {
 			continue
 		}
 		args := action.Pipe.Cmds[0].Args
 		if what, ok := args[len(args)-1].(*parse.StringNode); ok && args[0].String() == "fill" {
 			where, _ := tree.ErrorContext(node)
-			left = append(left, fmt.Sprintf("%s: replace {{fill ...}} with %s", where, what.Text))
+			unfilled = append(unfilled, fmt.Sprintf("%s: replace {{fill ...}} with %s", where, what.Text))
 		}
 	}
-	if left == nil {
+	if unfilled == nil {
 		return nil
 	}
-	return errors.New(strings.Join(left, "; "))
+	return errors.New(strings.Join(unfilled, "; "))
 }
 
 // Independent returns a copy whose random values are independent of those of other templates for
@@ -90,7 +90,7 @@ func (t *Template) Independent(key string) *Template {
 	_, _ = h.Write([]byte(key))
 	parts := slices.Clone(t.parts)
 	for i := range parts {
-		parts[i].draw += h.Sum64()
+		parts[i].salt += h.Sum64()
 	}
 	return &Template{parts: parts}
 }
@@ -111,7 +111,7 @@ func (t *Template) Append(dst []byte, m *Message) []byte {
 		if p.value == nil {
 			dst = append(dst, p.text...)
 		} else {
-			dst = p.value(dst, m, p.draw)
+			dst = p.value(dst, m, p.salt)
 		}
 	}
 	return dst
@@ -128,10 +128,10 @@ func (t *Template) Text(m *Message) string {
 
 // compiler turns parse nodes into parts, and tracks the context of the next value.
 type compiler struct {
-	format Format
-	state  jsonState
-	out    Template
-	draws  uint64
+	format     Format
+	state      jsonState
+	out        Template
+	valueCount uint64
 	// pending is the text since the last value. Appending each piece to a part would copy the text
 	// repeatedly.
 	pending strings.Builder
@@ -186,8 +186,8 @@ func (c *compiler) action(args []parse.Node) error {
 		c.text(`"`)
 	}
 	c.flush()
-	c.draws++
-	c.out.parts = append(c.out.parts, part{value: v, draw: c.draws})
+	c.valueCount++
+	c.out.parts = append(c.out.parts, part{value: v, salt: c.valueCount})
 	if quote {
 		c.text(`"`)
 	}

@@ -16,7 +16,7 @@ import (
 )
 
 // value appends one value of a message to dst.
-type value func(dst []byte, m *Message, draw uint64) []byte
+type value func(dst []byte, m *Message, salt uint64) []byte
 
 // kind describes a value name that templates may use.
 type kind struct {
@@ -34,26 +34,26 @@ var kinds = map[string]kind{
 	"run":     {number: true, build: noArguments(appendRun)},
 	"sku":     {build: noArguments(func(dst []byte, m *Message, _ uint64) []byte { return append(dst, m.SKU...) })},
 	"uuid":    {build: noArguments(appendUUID)},
-	"int":     {number: true, build: integer},
-	"pick":    {build: pick},
+	"int":     {number: true, build: buildInt},
+	"pick":    {build: buildPick},
 }
 
 func knownValuesHint() string {
 	return "Known values: " + strings.Join(slices.Sorted(maps.Keys(kinds)), ", ")
 }
 
-// action matches a possible value: a name in braces, with any arguments.
-var action = regexp.MustCompile(`\{\{-?\s*([a-z_]+)(?:\s[^{}]*)?\}\}`)
+// valuePattern matches a possible value: a name in braces, with any arguments.
+var valuePattern = regexp.MustCompile(`\{\{-?\s*([a-z_]+)(?:\s[^{}]*)?\}\}`)
 
 // FirstValue returns the name of the first template value in text, or "" if there is none. Use it
 // to detect a value in text that will not be parsed as a template, and would be sent literally.
 func FirstValue(text []byte) string {
-	for at := action.FindSubmatchIndex(text); at != nil; at = action.FindSubmatchIndex(text) {
-		name := string(text[at[2]:at[3]])
+	for match := valuePattern.FindSubmatchIndex(text); match != nil; match = valuePattern.FindSubmatchIndex(text) {
+		name := string(text[match[2]:match[3]])
 		if _, ok := kinds[name]; ok {
 			return name
 		}
-		text = text[at[1]:]
+		text = text[match[1]:]
 	}
 	return ""
 }
@@ -74,13 +74,13 @@ func appendRun(dst []byte, m *Message, _ uint64) []byte {
 	return strconv.AppendInt(dst, id.RunNumber(), 10)
 }
 
-func appendUUID(dst []byte, m *Message, draw uint64) []byte {
+func appendUUID(dst []byte, m *Message, salt uint64) []byte {
 	id, _ := envelope.ParseUUID(m.ID) // a run's message ids are always UUIDs
-	return append(dst, id.Derived(strconv.FormatUint(draw, 10)).String()...)
+	return append(dst, id.Derived(strconv.FormatUint(salt, 10)).String()...)
 }
 
-// integer builds the value {{int}}, which draws an integer between its two arguments, inclusive.
-func integer(args []parse.Node, _ Format) (value, error) {
+// buildInt builds the value {{int}}, which draws an integer between its two arguments, inclusive.
+func buildInt(args []parse.Node, _ Format) (value, error) {
 	var ends [2]int64
 	for i := range ends {
 		if len(args) != len(ends) {
@@ -96,13 +96,13 @@ func integer(args []parse.Node, _ Format) (value, error) {
 	if span < 0 || span >= random.MaxKeys {
 		return nil, fmt.Errorf("the range from %d to %d is empty or has more than %d numbers", ends[0], ends[1], random.MaxKeys)
 	}
-	return func(dst []byte, m *Message, draw uint64) []byte {
-		return strconv.AppendInt(dst, low+int64(choose(m, draw, int(span)+1)), 10)
+	return func(dst []byte, m *Message, salt uint64) []byte {
+		return strconv.AppendInt(dst, low+int64(choose(m, salt, int(span)+1)), 10)
 	}, nil
 }
 
-// pick builds the value {{pick}}, which draws one of its string arguments.
-func pick(args []parse.Node, f Format) (value, error) {
+// buildPick builds the value {{pick}}, which draws one of its string arguments.
+func buildPick(args []parse.Node, f Format) (value, error) {
 	if len(args) == 0 {
 		return nil, errors.New(`want the strings to choose from, as in {{pick "a" "b"}}`)
 	}
@@ -114,14 +114,14 @@ func pick(args []parse.Node, f Format) (value, error) {
 		}
 		texts[i] = f.escape(s.Text)
 	}
-	return func(dst []byte, m *Message, draw uint64) []byte {
-		return append(dst, texts[choose(m, draw, len(texts))]...)
+	return func(dst []byte, m *Message, salt uint64) []byte {
+		return append(dst, texts[choose(m, salt, len(texts))]...)
 	}, nil
 }
 
 // choose draws a number in [0, n).
-func choose(m *Message, draw uint64, n int) int {
-	return int(random.Chance(m.Seed^draw*valueStream, uint64(m.Seq)) * float64(n))
+func choose(m *Message, salt uint64, n int) int {
+	return int(random.Chance(m.Seed^salt*valueStream, uint64(m.Seq)) * float64(n))
 }
 
 // valueStream separates the random values of templates from other uses of the seed.

@@ -31,10 +31,10 @@ func checkAnswers(context.Context, options) (table string, complete bool, err er
 	for _, q := range known.Questions() {
 		t, err := ask(&q, max(1, trials/q.Cost))
 		if err != nil {
-			return "", false, fmt.Errorf("%s, %s: %w", q.Command, q.Known, err)
+			return "", false, fmt.Errorf("%s, %s: %w", q.Command, q.Truth, err)
 		}
-		fmt.Fprintf(os.Stderr, "%s, %s: right %s (at least %s), wrong %s (at most %s): %s\n", q.Command, q.Known,
-			percent(t.Share(known.Right)), percent(q.Min), percent(t.Share(known.Wrong)), percent(q.Max), verdict(q.Met(t)))
+		fmt.Fprintf(os.Stderr, "%s, %s: right %s (at least %s), wrong %s (at most %s): %s\n", q.Command, q.Truth,
+			percent(t.Share(known.Right)), percent(q.MinRight), percent(t.Share(known.Wrong)), percent(q.MaxWrong), grade(q.Met(t)))
 		if len(scores) == 0 || scores[len(scores)-1].command != q.Command {
 			scores = append(scores, &score{command: q.Command, right: 1})
 		}
@@ -75,6 +75,6 @@ func (s *score) add(q *known.Question, t *known.Tally) {
 func (s *score) row() []string {
 	return []string{
 		s.command, fmt.Sprint(s.questions), percent(s.right), percent(s.wrong),
-		fmt.Sprintf("%.1f", float64(s.runs)/float64(s.answers)), verdict(!s.missed),
+		fmt.Sprintf("%.1f", float64(s.runs)/float64(s.answers)), grade(!s.missed),
 	}
 }

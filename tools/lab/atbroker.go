@@ -27,7 +27,7 @@ func addressVariable(broker string) string {
 // brokerOf opens the broker of a profile for a run with this id.
 func brokerOf(p *profile.Profile, id string) (admin.Broker, error) {
 	a := open.Address{Broker: p.Broker, URIs: []string{os.Getenv(addressVariable(p.Broker))}, Management: []string{os.Getenv(variableManagement)}}
-	return open.Broker(a.For(p, id, ""))
+	return open.Broker(a.ForRun(p, id, ""))
 }
 
 // versionAt returns the product and version that a broker reports.
@@ -57,17 +57,17 @@ func removeQueues(ctx context.Context, p *profile.Profile, id string) error {
 // withQueues creates the queues that a run would have, calls work, which points another program at
 // them, and then removes them.
 func withQueues(ctx context.Context, broker string, work func(admin.Namespace, *topology.Plan) (round, error)) (figures round, err error) {
-	like, err := runs.Profile("tools/lab/profiles/publish.yaml", "broker="+broker)
+	runProfile, err := runs.Profile("tools/lab/profiles/publish.yaml", "broker="+broker)
 	if err != nil {
 		return nil, err
 	}
 	id := time.Now().UTC().Format("20060102t150405") + "-peer"
-	b, err := brokerOf(like, id)
+	b, err := brokerOf(runProfile, id)
 	if err != nil {
 		return nil, err
 	}
 	defer b.Close()
-	plan, err := b.Plan("", settings.Topology(like))
+	plan, err := b.Plan("", settings.Topology(runProfile))
 	if err != nil {
 		return nil, err
 	}

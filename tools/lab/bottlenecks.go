@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	wantNamed = 0.9 // required share of runs that name the planted bottleneck
-	wantAfter = 0.5 // advice helps if it lowers the sojourn p95 to this share of what it was
+	minNamedShare   = 0.9 // required share of runs that name the planted bottleneck
+	maxSojournShare = 0.5 // advice helps if it lowers the sojourn p95 to this share of what it was
 )
 
 var errNoBottleneck = errors.New("the result has no bottleneck or no sojourn times")
@@ -120,9 +120,9 @@ func bottleneckTable(planted []plantRuns, controls []*result.Result) string {
 		}
 		all = append(all, p.runs...)
 		before, after := p.runs[0].Latency.Sojourn.P95, p.advised.Latency.Sojourn.P95
-		helped := after <= wantAfter*before && p.advised.Verdict == result.Pass
+		helped := after <= maxSojournShare*before && p.advised.Verdict == result.Pass
 		rows = append(rows, []string{
-			p.name, strings.Join(answers, ", "), "`" + strings.Join(p.advice, " ") + "`", result.DurationText(before), result.DurationText(after), verdict(helped),
+			p.name, strings.Join(answers, ", "), "`" + strings.Join(p.advice, " ") + "`", result.DurationText(before), result.DurationText(after), grade(helped),
 		})
 	}
 	alarms := 0
@@ -137,5 +137,5 @@ func bottleneckTable(planted []plantRuns, controls []*result.Result) string {
 		"\nNamed correctly: %d of %d. Named wrongly: %d. Named in a run without a bottleneck: %d of %d.\n"+
 			evidence.TargetLine+"at least %g %% correct: %s; none wrong: %s; no false alarm: %s.\n",
 		named, total, wrong, alarms, len(controls),
-		100*wantNamed, verdict(float64(named) >= wantNamed*float64(total)), verdict(wrong == 0), verdict(alarms == 0))
+		100*minNamedShare, grade(float64(named) >= minNamedShare*float64(total)), grade(wrong == 0), grade(alarms == 0))
 }

@@ -16,7 +16,7 @@ type scenario struct {
 	file          string // file name of its profile, below brokerProfiles
 	changes       []string
 	native        map[string][]string // by broker: the overrides that select that broker's native mechanism
-	only          string              // the one broker that the scenario applies to; "" for all
+	onlyBroker    string              // the one broker that the scenario applies to; "" for all
 	event         string              // what happens, for the table row
 	label         string              // name of the figure, for the table row
 	figure        figure
@@ -58,23 +58,23 @@ const (
 )
 
 // figureAt returns the figure at a path of result.json.
-func figureAt(path string, good float64) figure {
+func figureAt(path string, sign float64) figure {
 	return figure{
 		func(r *result.Result) (float64, bool) {
 			x, known, err := r.Lookup(path)
 			return x, known && err == nil
 		},
-		func(x float64) string { return result.ValueText(path, x) }, good,
+		func(x float64) string { return result.ValueText(path, x) }, sign,
 	}
 }
 
 // Figures of the study.
 var (
-	longest = figureAt("latency_seconds.sojourn.max", lowerIsBetter)
-	late    = figureAt("latency_seconds.delay_error.p99", lowerIsBetter)
-	lost    = figureAt("messages.lost", lowerIsBetter)
-	median  = figureAt("latency_seconds.sojourn.p50", lowerIsBetter)
-	repeats = figureAt("messages.duplicate_deliveries", lowerIsBetter)
+	maxSojourn          = figureAt("latency_seconds.sojourn.max", lowerIsBetter)
+	delayError          = figureAt("latency_seconds.delay_error.p99", lowerIsBetter)
+	lostMessages        = figureAt("messages.lost", lowerIsBetter)
+	medianSojourn       = figureAt("latency_seconds.sojourn.p50", lowerIsBetter)
+	duplicateDeliveries = figureAt("messages.duplicate_deliveries", lowerIsBetter)
 
 	// outOfOrder is the share of changes that reverted an order to an earlier version.
 	outOfOrder = figure{
@@ -86,9 +86,9 @@ var (
 		},
 		percent, lowerIsBetter,
 	}
-	// untilParked is the number of deliveries per parked message. It is valid only for a run that
+	// deliveriesUntilParked is the number of deliveries per parked message. It is valid only for a run that
 	// redelivers no other messages.
-	untilParked = figure{
+	deliveriesUntilParked = figure{
 		func(r *result.Result) (float64, bool) {
 			if r.Messages.Parked == 0 {
 				return 0, false
@@ -101,35 +101,35 @@ var (
 
 // Scenarios that are the rows of the table in docs/brokers.md.
 var (
-	failsAlways = scenario{
-		name: "failing-message", file: "failing-message", native: nativeLimit, figure: untilParked,
+	poisonMessage = scenario{
+		name: "failing-message", file: "failing-message", native: nativeLimit, figure: deliveriesUntilParked,
 		event: "Poison message", label: "parked after",
 	}
 	retrying = scenario{
 		name: "retries", file: "retries", native: nativeDelay, figure: figureAt("latency_seconds.sojourn.p99", lowerIsBetter),
 		event: "Retry after 2 s", label: "sojourn p99",
 	}
-	killed = scenario{
-		name: "killed-worker", file: "killed-worker", native: nativeAck, figure: longest,
+	workerKilled = scenario{
+		name: "killed-worker", file: "killed-worker", native: nativeAck, figure: maxSojourn,
 		event: "Worker killed", label: "maximum sojourn",
 	}
 	inOrder = scenario{
 		name: "order", file: "order", native: nativeAck, figure: outOfOrder,
 		event: "Four workers, ten events per order", label: "out of order",
 	}
-	crashed = scenario{
-		name: "killed-broker", file: "killed-broker", native: nativeAck, figure: longest,
+	brokerKilled = scenario{
+		name: "killed-broker", file: "killed-broker", native: nativeAck, figure: maxSojourn,
 		event: "Broker killed, restarted after 1 s", label: "maximum sojourn",
 	}
 	databaseDown = scenario{
-		name: "stopped-database", file: "stopped-database", native: nativeDelay, figure: longest, measuresSpeed: true,
+		name: "stopped-database", file: "stopped-database", native: nativeDelay, figure: maxSojourn, measuresSpeed: true,
 		event: "Database down for 3 s", label: "maximum sojourn",
 	}
 	steadyLoad = scenario{
 		name: "steady-load", file: "steady-load", native: nativeAck, figure: figureAt("latency_seconds.sojourn.p99", lowerIsBetter), measuresSpeed: true,
 		event: "Steady load", label: "sojourn p99",
 	}
-	flooded = scenario{
+	fullSpeed = scenario{
 		name: "full-speed", file: "full-speed", native: nativeAck, figure: figureAt("rates.confirmed_per_second", higherIsBetter), measuresSpeed: true,
 		event: "One publisher at full speed", label: "confirmed msg/s",
 	}
@@ -138,18 +138,18 @@ var (
 // Scenarios that show a mistake or its fix; see knownMistakes. Most are another scenario with some
 // overrides.
 var (
-	autoAck   = killed.with("automatic-acks", "workers.ack=auto", "expect.lost=500") // every offered message may be lost
-	retried   = inOrder.with("order-retries", "workers.fail.transient=0.1")
-	keptOrder = retried.with("order-shards", "order.policy=sharded", "order.shards=4", "topology.strategy=sleep", "topology.tiers=[20ms]")
-	ownTTL    = databaseDown.with("own-ttl", "topology.strategy=message-ttl").onlyOn(profile.BrokerRabbitMQ)
+	autoAck          = workerKilled.with("automatic-acks", "workers.ack=auto", "expect.lost=500") // every offered message may be lost
+	orderWithRetries = inOrder.with("order-retries", "workers.fail.transient=0.1")
+	orderWithShards  = orderWithRetries.with("order-shards", "order.policy=sharded", "order.shards=4", "topology.strategy=sleep", "topology.tiers=[20ms]")
+	ownTTL           = databaseDown.with("own-ttl", "topology.strategy=message-ttl").onlyOn(profile.BrokerRabbitMQ)
 
 	fewPending     = retrying.with("max-ack-pending", "jetstream.max_ack_pending=50").onlyOn(profile.BrokerJetStream)
-	longVisibility = scenario{name: "slow-handler", file: "slow-handler", only: profile.BrokerSQS, figure: repeats}
+	longVisibility = scenario{name: "slow-handler", file: "slow-handler", onlyBroker: profile.BrokerSQS, figure: duplicateDeliveries}
 	lowVisibility  = longVisibility.with("short-visibility", "workers.heartbeat=2s")
 )
 
 func (s scenario) onlyOn(broker string) scenario {
-	s.only = broker
+	s.onlyBroker = broker
 	return s
 }
 
@@ -158,24 +158,24 @@ func (s scenario) with(name string, changes ...string) scenario {
 	return s
 }
 
-func tableOfBrokers() []*scenario {
-	return []*scenario{&failsAlways, &retrying, &killed, &inOrder, &crashed, &databaseDown, &steadyLoad, &flooded}
+func tableScenarios() []*scenario {
+	return []*scenario{&poisonMessage, &retrying, &workerKilled, &inOrder, &brokerKilled, &databaseDown, &steadyLoad, &fullSpeed}
 }
 
 func scenarios() []*scenario {
-	return append(tableOfBrokers(), &autoAck, &retried, &keptOrder, &ownTTL, &fewPending, &longVisibility, &lowVisibility)
+	return append(tableScenarios(), &autoAck, &orderWithRetries, &orderWithShards, &ownTTL, &fewPending, &longVisibility, &lowVisibility)
 }
 
 // profileFor returns the profile for a broker, or why the broker cannot run it.
-func (s *scenario) profileFor(b brokerKind) (p *profile.Profile, why string, err error) {
-	if s.only != "" && s.only != b.key {
-		return nil, "it applies only to " + s.only, nil
+func (s *scenario) profileFor(b brokerKind) (p *profile.Profile, skipReason string, err error) {
+	if s.onlyBroker != "" && s.onlyBroker != b.key {
+		return nil, "it applies only to " + s.onlyBroker, nil
 	}
 	if s.measuresSpeed && b.emulator != "" {
 		return nil, fmt.Sprintf("%s emulates %s; its speed and ordering differ from the service's, so speed is left out", b.emulator, b.name), nil
 	}
 	p, err = runs.Profile(brokerProfiles+s.file+".yaml", slices.Concat(s.native[b.key], s.changes, []string{"broker=" + b.key})...)
-	if refused, is := errors.AsType[profile.Problems](err); is {
+	if refused, ok := errors.AsType[profile.Problems](err); ok {
 		return nil, refused[0].Message, nil
 	}
 	return p, "", err

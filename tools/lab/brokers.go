@@ -64,11 +64,11 @@ type study struct {
 type cell struct {
 	*scenario
 
-	broker  brokerKind
-	profile *profile.Profile // nil if the broker cannot run the scenario
-	why     string           // why the broker cannot run the scenario
-	runs    []*result.Result
-	failed  error // error of the run that failed; nil if every run succeeded
+	broker     brokerKind
+	profile    *profile.Profile // nil if the broker cannot run the scenario
+	skipReason string           // why the broker cannot run the scenario
+	runs       []*result.Result
+	runErr     error // error of the run that failed; nil if every run succeeded
 }
 
 const brokersDir = "results/study-brokers"
@@ -86,7 +86,7 @@ func brokers(ctx context.Context, o options) (page string, complete bool, err er
 	if err != nil {
 		return "", false, err
 	}
-	s := &study{dir: cmp.Or(o.dir, brokersDir), rounds: max(1, cmp.Or(o.pairs, retryRounds))}
+	s := &study{dir: cmp.Or(o.dir, brokersDir), rounds: max(1, cmp.Or(o.pairs, comparisonRounds))}
 	for _, b := range studied {
 		if os.Getenv(addressVariable(b.key)) != "" {
 			s.brokers = append(s.brokers, b)
@@ -98,12 +98,12 @@ func brokers(ctx context.Context, o options) (page string, complete bool, err er
 	if len(s.brokers) < 2 {
 		return "", false, errOneBroker
 	}
-	if err := s.plan(picked); err != nil {
+	if err := s.addCells(picked); err != nil {
 		return "", false, err
 	}
 	failed := s.measure(ctx, runs.Make)
 	page, err = s.page()
-	if err != nil || failed != nil || o.only != nil || s.rounds < retryRounds {
+	if err != nil || failed != nil || o.only != nil || s.rounds < comparisonRounds {
 		return page, false, errors.Join(failed, err)
 	}
 	if err := runs.Save("results/baselines/study-brokers.json", s.figures()); err != nil {
@@ -112,14 +112,14 @@ func brokers(ctx context.Context, o options) (page string, complete bool, err er
 	return page, false, os.WriteFile(brokersFile, []byte(page), 0o644)
 }
 
-func (s *study) plan(picked []*scenario) error {
+func (s *study) addCells(picked []*scenario) error {
 	for _, c := range picked {
 		for _, b := range s.brokers {
-			p, why, err := c.profileFor(b)
+			p, skipReason, err := c.profileFor(b)
 			if err != nil {
 				return err
 			}
-			s.cells = append(s.cells, &cell{scenario: c, broker: b, profile: p, why: why})
+			s.cells = append(s.cells, &cell{scenario: c, broker: b, profile: p, skipReason: skipReason})
 		}
 	}
 	return nil
@@ -135,26 +135,26 @@ func (s *study) measure(ctx context.Context, run func(context.Context, string, *
 			slices.Reverse(ordered)
 		}
 		for _, c := range ordered {
-			if c.profile == nil || c.failed != nil {
+			if c.profile == nil || c.runErr != nil {
 				continue
 			}
-			r, err := run(ctx, filepath.Join(s.dir, fmt.Sprint(round+1), c.side()), c.profile)
+			r, err := run(ctx, filepath.Join(s.dir, fmt.Sprint(round+1), c.id()), c.profile)
 			if ctx.Err() != nil {
 				return errStopped
 			}
-			if c.failed = err; err == nil {
+			if c.runErr = err; err == nil {
 				c.runs = append(c.runs, r)
 			}
 		}
 	}
 	var failed []error
 	for _, c := range s.cells {
-		failed = append(failed, c.failed)
+		failed = append(failed, c.runErr)
 	}
 	return errors.Join(failed...)
 }
 
-func (c *cell) side() string { return c.name + "-" + c.broker.key }
+func (c *cell) id() string { return c.name + "-" + c.broker.key }
 
 // values returns a figure from all runs that have it.
 func (c *cell) values(f *figure) (all []float64) {
@@ -171,7 +171,7 @@ func (s *study) figures() map[string][]float64 {
 	all := map[string][]float64{}
 	for _, c := range s.cells {
 		if c.profile != nil {
-			all[c.side()] = c.values(&c.figure)
+			all[c.id()] = c.values(&c.figure)
 		}
 	}
 	return all

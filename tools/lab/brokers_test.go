@@ -25,8 +25,8 @@ func fourBrokers() []brokerKind {
 // studyOf returns a study of all scenarios. It must be called in the repository's root directory.
 func studyOf(t *testing.T, brokers []brokerKind) *study {
 	t.Helper()
-	s := &study{dir: "runs", brokers: brokers, rounds: retryRounds}
-	must.Do(t, s.plan(scenarios()))
+	s := &study{dir: "runs", brokers: brokers, rounds: comparisonRounds}
+	must.Do(t, s.addCells(scenarios()))
 	return s
 }
 
@@ -157,15 +157,15 @@ func TestThePageOfBrokersTellsWhatWasProvedOnly(t *testing.T) {
 func TestThePageOfBrokersIsReadInFiveMinutes(t *testing.T) {
 	t.Chdir("../..")
 	s := studyOf(t, fourBrokers())
-	s.pretend(retryRounds, usual)
+	s.pretend(comparisonRounds, usual)
 	page := s.written(t)
 	t.Log(page)
 	if n := len(regexp.MustCompile(`[\p{L}\p{N}]\S*`).FindAllString(page, -1)); n > 900 || strings.Count(page, "\n**") != len(knownMistakes()) {
 		t.Errorf("%d words, want at most 900, with %d mistakes:\n%s", n, len(knownMistakes()), page)
 	}
 	links := regexp.MustCompile(`\]\(([^)]*)\)`).FindAllStringSubmatch(page, -1)
-	if len(links) <= len(tableOfBrokers()) {
-		t.Errorf("%d links for %d lines", len(links), len(tableOfBrokers()))
+	if len(links) <= len(tableScenarios()) {
+		t.Errorf("%d links for %d lines", len(links), len(tableScenarios()))
 	}
 	for _, link := range links {
 		if _, err := os.Stat(filepath.Join("docs", link[1])); err != nil {
@@ -180,13 +180,13 @@ func TestEachBrokerHasItsPartInTheStudy(t *testing.T) {
 	for _, c := range studyOf(t, studied).cells {
 		lacks := c.measuresSpeed && c.broker.emulator != ""
 		switch {
-		case c.only != "":
-			lacks = c.broker.key != c.only
-		case c.scenario == &crashed:
+		case c.onlyBroker != "":
+			lacks = c.broker.key != c.onlyBroker
+		case c.scenario == &brokerKilled:
 			lacks = c.broker.key == "sqs" // its server keeps queues in memory only
 		}
-		if (c.profile == nil) != lacks || lacks && c.why == "" {
-			t.Errorf("%s on %s: lacks it for %q, want %v", c.name, c.broker.name, c.why, lacks)
+		if (c.profile == nil) != lacks || lacks && c.skipReason == "" {
+			t.Errorf("%s on %s: lacks it for %q, want %v", c.name, c.broker.name, c.skipReason, lacks)
 		}
 	}
 }
@@ -233,9 +233,9 @@ func TestStudy_usesNativeMechanisms(t *testing.T) {
 	t.Chdir("../..")
 	profiles := map[string]*profile.Profile{}
 	for _, c := range studyOf(t, studied).cells {
-		profiles[c.side()] = c.profile
+		profiles[c.id()] = c.profile
 		if c.broker.key == profile.BrokerKafka && c.profile != nil && c.profile.Kafka.Commit != profile.CommitPlain {
-			t.Errorf("%s commits %s, want plain offsets", c.side(), c.profile.Kafka.Commit)
+			t.Errorf("%s commits %s, want plain offsets", c.id(), c.profile.Kafka.Commit)
 		}
 	}
 	for mechanism, used := range map[string]bool{

@@ -29,8 +29,8 @@ func (s *study) page() (string, error) {
 	var b strings.Builder
 	err = text.Execute(&b, map[string]any{
 		"Brokers": enumerate(namesOf(s.brokers)), "Absent": enumerate(s.absent), "Runs": result.RunsText(s.rounds), "Account": s.account(),
-		"Table": evidence.Table(s.caption(), table), "Notes": notes, "Leased": enumerate(s.leased()), "Early": enumerate(s.confirmingEarly()),
-		"Command": failsAlways.command(s.brokers[len(s.brokers)-1]), "Mistakes": s.mistakes(),
+		"Table": evidence.Table(s.caption(), table), "Notes": notes, "Leased": enumerate(s.slowToNoticeKill()), "Early": enumerate(s.confirmingEarly()),
+		"Command": poisonMessage.command(s.brokers[len(s.brokers)-1]), "Mistakes": s.mistakes(),
 	})
 	return b.String(), err
 }
@@ -38,9 +38,9 @@ func (s *study) page() (string, error) {
 // cellsOf returns the cells of a scenario in broker order, or none if it was not selected.
 func (s *study) cellsOf(c *scenario) (cells []*cell) {
 	for _, b := range s.brokers {
-		for _, one := range s.cells {
-			if one.scenario == c && one.broker == b {
-				cells = append(cells, one)
+		for _, candidate := range s.cells {
+			if candidate.scenario == c && candidate.broker == b {
+				cells = append(cells, candidate)
 			}
 		}
 	}
@@ -51,20 +51,20 @@ func (s *study) cellsOf(c *scenario) (cells []*cell) {
 // from one.
 func (s *study) table() (rows [][]string, notes []string) {
 	rows = [][]string{append([]string{""}, namesOf(s.brokers)...)}
-	for _, c := range tableOfBrokers() {
+	for _, c := range tableScenarios() {
 		cells := s.cellsOf(c)
 		if !isComparable(cells) {
 			continue
 		}
 		row, best := []string{fmt.Sprintf("[%s](../%s%s.yaml): %s", c.event, brokerProfiles, c.file, c.label)}, leaders(cells)
-		for _, one := range cells {
-			text := spread(one.values(&c.figure), s.rounds, c.figure.text)
-			if slices.Contains(best, one) {
+		for _, brokerCell := range cells {
+			text := medianAndRange(brokerCell.values(&c.figure), s.rounds, c.figure.text)
+			if slices.Contains(best, brokerCell) {
 				text = "**" + text + "**"
 			}
 			row = append(row, text)
-			if one.why != "" {
-				notes = append(notes, strings.ToUpper(one.why[:1])+one.why[1:])
+			if brokerCell.skipReason != "" {
+				notes = append(notes, strings.ToUpper(brokerCell.skipReason[:1])+brokerCell.skipReason[1:])
 			}
 		}
 		rows = append(rows, row)
@@ -94,7 +94,7 @@ func leaders(cells []*cell) []*cell {
 			continue
 		}
 		values := c.values(&c.figure)
-		if len(values) < retryRounds {
+		if len(values) < comparisonRounds {
 			return nil
 		}
 		for i := range values {
@@ -122,20 +122,20 @@ func leaders(cells []*cell) []*cell {
 func (s *study) account() string {
 	var wrong []string
 	for _, b := range s.brokers {
-		var n, missing, left, doubled int64
+		var n, lostCount, queued, doubled int64
 		for _, c := range s.cells {
-			if c.broker != b || !slices.Contains(tableOfBrokers(), c.scenario) {
+			if c.broker != b || !slices.Contains(tableScenarios(), c.scenario) {
 				continue
 			}
 			for _, r := range c.runs {
-				n, missing, doubled = n+1, missing+r.Messages.Lost, doubled+r.Messages.DuplicateEffects
+				n, lostCount, doubled = n+1, lostCount+r.Messages.Lost, doubled+r.Messages.DuplicateEffects
 				if c.profile.Expect.Queued != nil {
-					left += r.Messages.QueuedAtEnd
+					queued += r.Messages.QueuedAtEnd
 				}
 			}
 		}
-		if missing+left+doubled > 0 {
-			wrong = append(wrong, fmt.Sprintf("In %d runs, %s lost %d messages, left %d queued, and had %d duplicate effects.", n, b.name, missing, left, doubled))
+		if lostCount+queued+doubled > 0 {
+			wrong = append(wrong, fmt.Sprintf("In %d runs, %s lost %d messages, left %d queued, and had %d duplicate effects.", n, b.name, lostCount, queued, doubled))
 		}
 	}
 	if wrong == nil {
@@ -144,12 +144,12 @@ func (s *study) account() string {
 	return strings.Join(wrong, " ")
 }
 
-// leased returns the brokers on which a killed worker's messages waited for over 4 s in every run.
+// slowToNoticeKill returns the brokers on which a killed worker's messages waited for over 4 s in every run.
 // These brokers notice a dead worker only after three missed heartbeats, which are 2 s apart in
 // this study.
-func (s *study) leased() (names []string) {
-	for _, c := range s.cellsOf(&killed) {
-		if values := c.values(&longest); len(values) > 0 && slices.Min(values) > 4 {
+func (s *study) slowToNoticeKill() (names []string) {
+	for _, c := range s.cellsOf(&workerKilled) {
+		if values := c.values(&maxSojourn); len(values) > 0 && slices.Min(values) > 4 {
 			names = append(names, c.broker.name)
 		}
 	}

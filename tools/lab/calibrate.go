@@ -74,7 +74,7 @@ const (
 	ageSampleSeconds   = 0.1
 )
 
-func readings(r *result.Result, seen *observation, closed bool) []reading {
+func readings(r *result.Result, seen *observation, closedLoop bool) []reading {
 	age, p50, p99 := math.NaN(), math.NaN(), math.NaN()
 	if a := r.OldestAge.Unsettled; a != nil {
 		age = a.Max
@@ -87,10 +87,10 @@ func readings(r *result.Result, seen *observation, closed bool) []reading {
 		{"Oldest-message age", "s", 3, age, seen.age, ageSampleSeconds},
 		{"Confirm latency, p50", "ms", 2, p50, seen.confirmP50, toleranceConfirmMS + toleranceShare*seen.confirmP50},
 		{"Confirm latency, p99", "ms", 2, p99, seen.confirmP99, 0},
-		{"Retry storm size, by confirm + TTL", "msg/s", 0, storm, seen.expiries, toleranceShare * seen.expiries},
+		{"Retry storm size, by confirm + TTL", "msg/s", 0, storm, seen.peakExpiries, toleranceShare * seen.peakExpiries},
 	}
-	if !closed { // in a closed-loop load, retries wait behind the work queue's backlog, so deliveries do not show when they came back
-		all = append(all, reading{"Retry storm size, by deliveries", "msg/s", 0, storm, seen.returns, toleranceShare * seen.returns})
+	if !closedLoop { // in a closed-loop load, retries wait behind the work queue's backlog, so deliveries do not show when they came back
+		all = append(all, reading{"Retry storm size, by deliveries", "msg/s", 0, storm, seen.peakDeliveries, toleranceShare * seen.peakDeliveries})
 	}
 	return append(all, reading{"Inbox throughput", "msg/s", 1, orNaN(r.Inbox.AppliedPerSecond), seen.throughput, toleranceShare * seen.throughput})
 }
@@ -106,7 +106,7 @@ func (r *reading) cells() []string {
 	format := func(verb string, x float64) string { return fmt.Sprintf(verb+" %s", r.digits, x, r.unit) }
 	difference, bound, met := r.ours-r.theirs, "-", "-"
 	if r.bound > 0 {
-		bound, met = format("%.*f", r.bound), verdict(math.Abs(difference) <= r.bound)
+		bound, met = format("%.*f", r.bound), grade(math.Abs(difference) <= r.bound)
 	}
 	return []string{r.measure, format("%.*f", r.ours), format("%.*f", r.theirs), format("%+.*f", difference), bound, met}
 }

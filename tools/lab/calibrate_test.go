@@ -26,14 +26,14 @@ func TestObserveWire(t *testing.T) {
 	t.Parallel()
 	at := time.UnixMilli
 	log := tap.Log{
-		Confirms: []time.Duration{time.Second, 250 * time.Millisecond, 500 * time.Millisecond},
-		Retries:  []time.Time{at(1600), at(1900), at(2400)}, Returns: []time.Time{at(7100), at(7400), at(8000)},
+		ConfirmLatencies: []time.Duration{time.Second, 250 * time.Millisecond, 500 * time.Millisecond},
+		RetryConfirms:    []time.Time{at(1600), at(1900), at(2400)}, RetryDeliveries: []time.Time{at(7100), at(7400), at(8000)},
 	}
-	want := observation{confirmP50: 500, confirmP99: 1000, expiries: 3, returns: 2}
+	want := observation{confirmP50: 500, confirmP99: 1000, peakExpiries: 3, peakDeliveries: 2}
 	if got := must.Get(observeWire(&log, at(500), 5500*time.Millisecond))(t); *got != want {
 		t.Errorf("got %+v, want %+v", *got, want)
 	}
-	log.Returns = log.Returns[1:]
+	log.RetryDeliveries = log.RetryDeliveries[1:]
 	if _, err := observeWire(&log, at(500), time.Second); !errors.Is(err, errUnusable) {
 		t.Errorf("a retry that never returned: %v", err)
 	}
@@ -41,7 +41,7 @@ func TestObserveWire(t *testing.T) {
 
 func TestCalibrationBounds(t *testing.T) {
 	t.Parallel()
-	seen := &observation{age: 10, confirmP50: 5, confirmP99: 9, expiries: 1000, returns: 1000, throughput: 200}
+	seen := &observation{age: 10, confirmP50: 5, confirmP99: 9, peakExpiries: 1000, peakDeliveries: 1000, throughput: 200}
 	of := func(age, confirm, storm, throughput float64) *result.Result {
 		r := &result.Result{}
 		r.OldestAge.Unsettled, r.Latency.Confirm = &result.Age{Max: age}, &result.Latency{P50: confirm}

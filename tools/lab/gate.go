@@ -19,12 +19,12 @@ import (
 )
 
 const (
-	gateDir   = "results/gate-power"
-	gatesEach = 5000 // simulated gates per row
-	gatePairs = 15   // maximum number of pairs of runs per gate
+	gateDir     = "results/gate-power"
+	gatesPerRow = 5000 // simulated gates per row
+	gatePairs   = 15   // maximum number of pairs of runs per gate
 
-	falseAlarms = 0.025 // tolerated share of gates that fail without a change
-	detections  = 0.9   // required share of gates that fail with a regression
+	maxFalseAlarms = 0.025 // tolerated share of gates that fail without a change
+	minDetections  = 0.9   // required share of gates that fail with a regression
 )
 
 // gateCase is the profile gate with some overrides (settings), and one more override (change) that
@@ -34,7 +34,7 @@ type gateCase struct {
 	unchangedName, changedName string // names of the case's two table rows
 	settings                   []string
 	change                     string
-	unchanged, slowed          int // number of runs without and with the change
+	unchangedRuns, slowedRuns  int // number of runs without and with the change
 }
 
 var gateCases = []gateCase{
@@ -54,9 +54,9 @@ type gateSample struct {
 	baseline, candidate []*result.Result
 }
 
-// gateErrors measures how often a gate is wrong. It performs real runs of each case, unchanged and
+// checkGates measures how often a gate is wrong. It performs real runs of each case, unchanged and
 // changed, and feeds many samples of them to the gate's own loop.
-func gateErrors(ctx context.Context, _ options) (table string, complete bool, err error) {
+func checkGates(ctx context.Context, _ options) (table string, complete bool, err error) {
 	samples := make([]gateSample, len(gateCases))
 	for i, c := range gateCases {
 		samples[i].gateCase = c
@@ -64,12 +64,12 @@ func gateErrors(ctx context.Context, _ options) (table string, complete bool, er
 			return "", false, err
 		}
 	}
-	table, err = gateTable(samples, gatesEach)
+	table, err = gateTable(samples, gatesPerRow)
 	return table, true, err
 }
 
 func (c gateCase) runs(ctx context.Context) (unchanged, slowed []*result.Result, err error) {
-	for i, slow := range interleave(c.unchanged, c.slowed) {
+	for i, slow := range interleave(c.unchangedRuns, c.slowedRuns) {
 		dir, into, changes := "now", &unchanged, slices.Clone(c.settings)
 		if slow {
 			dir, into, changes = "slowed", &slowed, append(changes, c.change)
@@ -108,13 +108,13 @@ func gateTable(samples []gateSample, gates int) (string, error) {
 	rows := [][]string{{"", "gates", "mean pairs", "failed", "undecided", "passed", evidence.TargetColumn}}
 	var caption string
 	for i, s := range samples {
-		same, err := decide(gates, func(source *rand.Rand) (baseline, candidate []*result.Result) {
+		same, err := runGates(gates, func(source *rand.Rand) (baseline, candidate []*result.Result) {
 			return assignSides(neighbours(source, s.baseline, 2*gatePairs))
 		})
 		if err != nil {
 			return "", err
 		}
-		changed, err := decide(gates, func(source *rand.Rand) (baseline, candidate []*result.Result) {
+		changed, err := runGates(gates, func(source *rand.Rand) (baseline, candidate []*result.Result) {
 			candidate = neighbours(source, s.candidate, gatePairs)
 			return nearest(candidate, s.baseline), candidate
 		})
@@ -122,8 +122,8 @@ func gateTable(samples []gateSample, gates int) (string, error) {
 			return "", err
 		}
 		rows = append(rows,
-			gateRow(s.unchangedName, same, wantedAlarms(), float64(count(same, gate.Fail)) <= falseAlarms*float64(gates)),
-			gateRow(s.changedName, changed, wantedDetections(), float64(count(changed, gate.Fail)) >= detections*float64(gates)))
+			gateRow(s.unchangedName, same, wantedAlarms(), float64(countStatus(same, gate.Fail)) <= maxFalseAlarms*float64(gates)),
+			gateRow(s.changedName, changed, wantedDetections(), float64(countStatus(changed, gate.Fail)) >= minDetections*float64(gates)))
 		if i > 0 {
 			caption += fmt.Sprintf(" With %s: %d and %d runs.", s.dir, len(s.baseline), len(s.candidate))
 			continue
@@ -131,13 +131,13 @@ func gateTable(samples []gateSample, gates int) (string, error) {
 		e := s.baseline[0].Environment
 		caption = fmt.Sprintf("%s: %d unchanged runs and %d with the slower handler. A gate's noise was %s in goodput and %s in handler time (median).",
 			measuredOn(s.baseline[0].Run.StartedAt, e.Host.CPUs, e.Broker.Version, e.Postgres.Version), len(s.baseline), len(s.candidate),
-			format.Magnitude(noise(same, "rates.applied_per_second")), format.Magnitude(noise(same, "latency_seconds.service.p50")))
+			format.Magnitude(medianNoise(same, "rates.applied_per_second")), format.Magnitude(medianNoise(same, "latency_seconds.service.p50")))
 	}
 	return evidence.Table(caption, rows), nil
 }
 
-func wantedAlarms() string     { return fmt.Sprintf("at most %g %% failed", 100*falseAlarms) }
-func wantedDetections() string { return fmt.Sprintf("at least %g %% failed", 100*detections) }
+func wantedAlarms() string     { return fmt.Sprintf("at most %g %% failed", 100*maxFalseAlarms) }
+func wantedDetections() string { return fmt.Sprintf("at least %g %% failed", 100*minDetections) }
 
 // decision is the report of one gate, and the number of pairs that it used.
 type decision struct {
@@ -146,9 +146,9 @@ type decision struct {
 	pairs int
 }
 
-// decide runs the given number of gates. draw picks the runs of each, from a random source that is
+// runGates runs the given number of gates. draw picks the runs of each, from a random source that is
 // seeded with the gate's number, so the outcome is repeatable.
-func decide(gates int, draw func(source *rand.Rand) (baseline, candidate []*result.Result)) ([]decision, error) {
+func runGates(gates int, draw func(source *rand.Rand) (baseline, candidate []*result.Result)) ([]decision, error) {
 	return inParallel(gates, func(i int) (d decision, err error) {
 		baseline, candidate := draw(rand.New(rand.NewPCG(1, uint64(i))))
 		d.Report, d.pairs, err = known.Decide(baseline, candidate)
@@ -185,11 +185,11 @@ func assignSides(all []*result.Result) (a, b []*result.Result) {
 
 // nearest returns, for each of targets, the run of others that is closest in time, in order and
 // without repeats. others must be at least as long as targets.
-func nearest(to, others []*result.Result) []*result.Result {
-	out, k := make([]*result.Result, len(to)), 0
-	for i, r := range to {
+func nearest(targets, others []*result.Result) []*result.Result {
+	out, k := make([]*result.Result, len(targets)), 0
+	for i, r := range targets {
 		apart := func(k int) time.Duration { return others[k].Run.StartedAt.Sub(r.Run.StartedAt).Abs() }
-		for k+len(to)-i < len(others) && apart(k+1) < apart(k) {
+		for k+len(targets)-i < len(others) && apart(k+1) < apart(k) {
 			k++
 		}
 		out[i] = others[k]
@@ -198,8 +198,8 @@ func nearest(to, others []*result.Result) []*result.Result {
 	return out
 }
 
-// noise returns the median noise of a metric over the gates.
-func noise(all []decision, metric string) float64 {
+// medianNoise returns the median noise of a metric over the gates.
+func medianNoise(all []decision, metric string) float64 {
 	var noises []float64
 	for _, d := range all {
 		for _, c := range d.Checks {
@@ -211,7 +211,7 @@ func noise(all []decision, metric string) float64 {
 	return stats.Median(noises)
 }
 
-func count(all []decision, status gate.Status) (n int) {
+func countStatus(all []decision, status gate.Status) (n int) {
 	for _, d := range all {
 		if d.Status == status {
 			n++
@@ -225,10 +225,10 @@ func gateRow(name string, all []decision, wanted string, met bool) []string {
 	for _, d := range all {
 		pairs += d.pairs
 	}
-	failed, passed := count(all, gate.Fail), count(all, gate.Pass)
+	failed, passed := countStatus(all, gate.Fail), countStatus(all, gate.Pass)
 	share := func(n int) string { return fmt.Sprintf("%.2f %%", 100*float64(n)/float64(len(all))) }
 	return []string{
 		name, fmt.Sprint(len(all)), fmt.Sprintf("%.1f", float64(pairs)/float64(len(all))),
-		share(failed), share(len(all) - failed - passed), share(passed), wanted + ": " + verdict(met),
+		share(failed), share(len(all) - failed - passed), share(passed), wanted + ": " + grade(met),
 	}
 }

@@ -68,11 +68,11 @@ func TestAMachineThatChangesWithinTheHourIsNoNoise(t *testing.T) {
 	for i, r := range all {
 		r.Latency.Service.P50 *= 1 + float64(i)/120
 	}
-	gates, err := decide(10, func(source *rand.Rand) (was, is []*result.Result) {
+	gates, err := runGates(10, func(source *rand.Rand) (was, is []*result.Result) {
 		return assignSides(neighbours(source, all, 2*gatePairs))
 	})
 	must.Do(t, err)
-	if got := noise(gates, "latency_seconds.service.p50"); got > 0.04 {
+	if got := medianNoise(gates, "latency_seconds.service.p50"); got > 0.04 {
 		t.Errorf("noise %v, want that of neighbours", got)
 	}
 }
@@ -100,7 +100,7 @@ func TestGateCases_areValidProfiles(t *testing.T) {
 	t.Parallel()
 	for _, c := range gateCases {
 		must.Get(runs.Profile("gate", append(slices.Clone(c.settings), c.change)...))(t)
-		if c.unchanged < 2*gatePairs || c.slowed < gatePairs {
+		if c.unchangedRuns < 2*gatePairs || c.slowedRuns < gatePairs {
 			t.Errorf("%s: too few runs for a gate of %d pairs", c.unchangedName, gatePairs)
 		}
 	}

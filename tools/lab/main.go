@@ -32,9 +32,9 @@ type options struct {
 	remeasure bool           // discard saved measurements of speed, memory and retries
 	pairs     int            // rounds per comparison of speed or brokers; 0 means the default
 
-	seed    uint64 // random seed for the profiles that plan-drawn generates
-	servers bool   // only print the extra servers that speed needs
-	dir     string // where bottlenecks, brokers and plan-drawn keep their runs; "" means the command's default
+	seed         uint64 // random seed for the profiles that plan-drawn generates
+	printServers bool   // only print the extra servers that speed needs
+	dir          string // where bottlenecks, brokers and plan-drawn keep their runs; "" means the command's default
 }
 
 // command is a subcommand. It returns a table, which is printed. If complete is true, run also
@@ -59,8 +59,8 @@ var (
 
 func run(ctx context.Context, args []string) error {
 	commands := map[string]command{
-		"answers": checkAnswers, "bottlenecks": checkBottlenecks, "brokers": brokers, "calibrate": calibrateMeasures, "gate": gateErrors, "installed": installedServers, "memory": memory, "plan": planErrors,
-		"plan-drawn": planRandom, "retries": retries, "search": searchErrors, "speed": speed,
+		"answers": checkAnswers, "bottlenecks": checkBottlenecks, "brokers": brokers, "calibrate": calibrateMeasures, "gate": checkGates, "installed": installedServers, "memory": memory, "plan": checkPlans,
+		"plan-drawn": checkRandomPlans, "retries": retries, "search": checkSearches, "speed": speed,
 	}
 	if len(args) == 0 || commands[args[0]] == nil {
 		return errUsage
@@ -69,7 +69,7 @@ func run(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	if o.servers {
+	if o.printServers {
 		fmt.Fprintln(os.Stdout, strings.Join(extraServers(o), ","))
 		return nil
 	}
@@ -94,7 +94,7 @@ func parse(args []string) (o options, err error) {
 	flags.IntVar(&o.pairs, "pairs", 0, "speed, brokers: number of measurements of each side")
 	flags.StringVar(&o.dir, "o", "", "bottlenecks, brokers: directory of the runs; existing runs are reused")
 	flags.Uint64Var(&o.seed, "seed", 0, "plan-drawn: seed of the random profiles; 0 takes one from the clock")
-	flags.BoolVar(&o.servers, "servers", false, "speed: only print the servers needed besides RabbitMQ, PostgreSQL and Prometheus")
+	flags.BoolVar(&o.printServers, "servers", false, "speed: only print the servers needed besides RabbitMQ, PostgreSQL and Prometheus")
 	if err := flags.Parse(args); err != nil || *only == "" {
 		return o, err
 	}
@@ -129,8 +129,8 @@ func percent(share float64) string { return fmt.Sprintf("%.1f %%", 100*share) }
 // missed grades a value that does not meet its target. lab fails if a table contains it.
 const missed = "**missed**"
 
-// verdict returns the table cell that says whether a target was met.
-func verdict(met bool) string {
+// grade returns the table cell that says whether a target was met.
+func grade(met bool) string {
 	if met {
 		return "met"
 	}

@@ -22,11 +22,11 @@ func measureRun(ctx context.Context, name string, changes []string, flags ...str
 		return nil, err
 	}
 	return untilUsable(ctx, func() (round, error) {
-		r, used, err := runOnce(ctx, p, nil, flags...)
+		r, cpuTime, err := runOnce(ctx, p, nil, flags...)
 		if err != nil {
 			return nil, err
 		}
-		return figuresOfRun(p, r, used), nil
+		return figuresOfRun(p, r, cpuTime), nil
 	})
 }
 
@@ -90,23 +90,23 @@ func checkUsable(p *profile.Profile, r *result.Result) error {
 	// not rejected for it: in a comparison of CPU time it affects both sides, and repeating only
 	// spillway's runs would favour spillway.
 	timed := !p.Load.Closed() && !p.Expect.BusyMachine
-	if stolen := r.Environment.Host.StealRatio; timed && stolen != nil && *stolen > maxStolen {
+	if stolen := r.Environment.Host.StealRatio; timed && stolen != nil && *stolen > maxStealRatio {
 		return fmt.Errorf("%w: the hypervisor took %s of the CPU time", errUnusable, percent(*stolen))
 	}
 	return nil
 }
 
 const (
-	maxStolen = 0.01  // share of CPU time; above it, a run measures the hypervisor rather than the schedule
-	maxUneven = 0.005 // how far one second's messages may deviate from the rate, as a share of it
+	maxStealRatio    = 0.01  // share of CPU time; above it, a run measures the hypervisor rather than the schedule
+	maxRateDeviation = 0.005 // how far one second's messages may deviate from the rate, as a share of it
 )
 
 // figuresOfRun returns the figures of a run that table rows use. Three keys of a scheduled load are
 // bare units: "ms" is the p99 of the schedule lag, "messages" is how far the count was off the
 // plan, and "s" is the number of seconds that kept to the rate.
-func figuresOfRun(p *profile.Profile, r *result.Result, used time.Duration) round {
+func figuresOfRun(p *profile.Profile, r *result.Result, cpuTime time.Duration) round {
 	offered, confirmed := float64(r.Messages.Offered), float64(r.Messages.Confirmed)
-	figures := round{"us/msg": float64(used.Microseconds()) / confirmed}
+	figures := round{"us/msg": float64(cpuTime.Microseconds()) / confirmed}
 	if rate := r.Rates.Confirmed; rate != nil {
 		figures["msg/s"] = *rate
 		if share := r.Process.CPUShareOfMachine; share != nil { // only during the measured load, without setup and audit
@@ -125,7 +125,7 @@ func figuresOfRun(p *profile.Profile, r *result.Result, used time.Duration) roun
 		figures["messages"] = max(math.Abs(planned-offered), math.Abs(planned-confirmed))
 		figures["s"] = 0
 		for _, n := range r.Publish.SentEachSecond {
-			if math.Abs(float64(n)-p.Load.Rate) <= maxUneven*p.Load.Rate {
+			if math.Abs(float64(n)-p.Load.Rate) <= maxRateDeviation*p.Load.Rate {
 				figures["s"]++
 			}
 		}

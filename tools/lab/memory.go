@@ -27,10 +27,10 @@ func memoryBenchmarks() []benchmark {
 		{
 			name: "memory", sides: []side{{"run", measureMemory}},
 			rows: []row{
-				{measure: "peak memory, 10 million messages", ours: "run MB", wanted: atMost, bound: 400, exact: true, rounds: 1},
+				{label: "peak memory, 10 million messages", key: "run MB", wanted: atMost, bound: 400, noInterval: true, needRounds: 1},
 				{
-					measure: "memory after 10 million messages against 1 million", ours: "run million 10 MB", against: "run million 2 MB",
-					wanted: atMost, bound: 1.1, digits: 2, exact: true, rounds: 1,
+					label: "memory after 10 million messages against 1 million", key: "run million 10 MB", baseKey: "run million 2 MB",
+					wanted: atMost, bound: 1.1, digits: 2, noInterval: true, needRounds: 1,
 				},
 			},
 		},
@@ -57,18 +57,18 @@ func measureMemory(ctx context.Context) (round, error) {
 	if err != nil {
 		return nil, err
 	}
-	var seen [][]float64
-	r, _, err := runOnce(ctx, p, func(process *os.Process, dir string) { seen = sampleMemory(process, dir) })
+	var rssByMillion [][]float64
+	r, _, err := runOnce(ctx, p, func(process *os.Process, dir string) { rssByMillion = sampleMemory(process, dir) })
 	if err != nil {
 		return nil, err
 	}
-	return memoryOf(seen, r.Process.MaxRSSBytes)
+	return memoryOf(rssByMillion, r.Process.MaxRSSBytes)
 }
 
 // memoryOf returns the peak memory, and the median during each million messages.
-func memoryOf(seen [][]float64, peak int64) (round, error) {
+func memoryOf(rssByMillion [][]float64, peak int64) (round, error) {
 	figures := round{"MB": float64(peak) / megabyte}
-	for i, levels := range seen {
+	for i, levels := range rssByMillion {
 		if len(levels) == 0 {
 			return nil, errNoMemory
 		}
@@ -80,7 +80,7 @@ func memoryOf(seen [][]float64, peak int64) (round, error) {
 // sampleMemory samples the resident bytes of a process once a second, and interrupts it after ten
 // million messages. Element i of the result has the samples taken during million i+1.
 func sampleMemory(process *os.Process, dir string) [][]float64 {
-	seen := make([][]float64, memoryMillions)
+	rssByMillion := make([][]float64, memoryMillions)
 	ticker := time.Tick(time.Second)
 	for range ticker {
 		rss := residentBytes(process.Pid)
@@ -92,9 +92,9 @@ func sampleMemory(process *os.Process, dir string) [][]float64 {
 			_ = process.Signal(os.Interrupt) // fails if the process has exited
 			break
 		}
-		seen[offered/million] = append(seen[offered/million], rss)
+		rssByMillion[offered/million] = append(rssByMillion[offered/million], rss)
 	}
-	return seen
+	return rssByMillion
 }
 
 // residentBytes returns the resident memory of a process, the second field of proc_pid_statm(5), or

@@ -9,21 +9,21 @@ import (
 // mistake is a common belief about brokers, with a scenario that disproves it (wrong), and one that
 // differs only by the fix (right).
 type mistake struct {
-	belief     string
-	wrong      *scenario
-	label      string // label of the figure
-	figure     figure // figure compared between both runs; lower is better
-	right      *scenario
-	difference string
+	belief   string
+	wrong    *scenario
+	label    string // label of the figure
+	figure   figure // figure compared between both runs; lower is better
+	right    *scenario
+	fixLabel string
 }
 
 func knownMistakes() []mistake {
 	return []mistake{
-		{"Automatic acks are safe", &autoAck, "Messages lost with one killed worker", lost, &killed, "With an ack after the commit"},
-		{"Retries keep the order", &retried, "Out of order when one attempt in ten fails", outOfOrder, &keptOrder, "With `order.policy=sharded`"},
-		{"Each message waits for its own TTL", &ownTTL, "Retry delay error (p99)", late, &databaseDown, "With a queue for each delay"},
-		{"A waiting retry blocks no other message", &fewPending, "Median sojourn with MaxAckPending 50", median, &retrying, "Without that limit"},
-		{"A message has one handler at a time", &lowVisibility, "Duplicates of 100 with a 7 s handler and a 6 s visibility timeout", repeats, &longVisibility, "With 30 s"},
+		{"Automatic acks are safe", &autoAck, "Messages lost with one killed worker", lostMessages, &workerKilled, "With an ack after the commit"},
+		{"Retries keep the order", &orderWithRetries, "Out of order when one attempt in ten fails", outOfOrder, &orderWithShards, "With `order.policy=sharded`"},
+		{"Each message waits for its own TTL", &ownTTL, "Retry delay error (p99)", delayError, &databaseDown, "With a queue for each delay"},
+		{"A waiting retry blocks no other message", &fewPending, "Median sojourn with MaxAckPending 50", medianSojourn, &retrying, "Without that limit"},
+		{"A message has one handler at a time", &lowVisibility, "Duplicates of 100 with a 7 s handler and a 6 s visibility timeout", duplicateDeliveries, &longVisibility, "With 30 s"},
 	}
 }
 
@@ -31,7 +31,7 @@ func knownMistakes() []mistake {
 // for both runs.
 func (s *study) mistakes() (texts []string) {
 	for _, m := range knownMistakes() {
-		var where []string
+		var affected []string
 		var commands string
 		var fixed []float64
 		right := s.cellsOf(m.right)
@@ -39,13 +39,13 @@ func (s *study) mistakes() (texts []string) {
 			if len(right) == 0 || !allBelow(right[i].values(&m.figure), c.values(&m.figure)) {
 				continue
 			}
-			where = append(where, c.broker.name+" "+spread(c.values(&m.figure), s.rounds, m.figure.text))
+			affected = append(affected, c.broker.name+" "+medianAndRange(c.values(&m.figure), s.rounds, m.figure.text))
 			fixed = slices.Concat(fixed, right[i].values(&m.figure))
 			commands = m.wrong.command(c.broker) + "\n    " + m.right.command(c.broker)
 		}
-		if where != nil {
-			texts = append(texts, fmt.Sprintf("**%s.** %s: %s. %s: %s.\n\n    %s", m.belief, m.label, strings.Join(where, ", "),
-				m.difference, spread(fixed, len(fixed), m.figure.text), commands))
+		if affected != nil {
+			texts = append(texts, fmt.Sprintf("**%s.** %s: %s. %s: %s.\n\n    %s", m.belief, m.label, strings.Join(affected, ", "),
+				m.fixLabel, medianAndRange(fixed, len(fixed), m.figure.text), commands))
 		}
 	}
 	return texts

@@ -20,7 +20,7 @@ const maxRounds = 200
 // interval narrows with the square root of the rounds. It returns 0 if the interval already does or
 // does not matter, and maxRounds+1 if more than maxRounds are needed.
 func (r *row) roundsToDecide(value stats.Interval, rounds int) int {
-	if r.wanted == "" || r.exact || rounds < minRounds {
+	if r.wanted == "" || r.noInterval || rounds < minRounds {
 		return 0
 	}
 	if r.bound <= value.Low || r.bound >= value.High {
@@ -34,9 +34,9 @@ func (r *row) roundsToDecide(value stats.Interval, rounds int) int {
 	return int(math.Ceil(min(float64(rounds)*tooWide*tooWide, maxRounds+1)))
 }
 
-// tooNoisy returns a warning for each row that the planned rounds are unlikely to decide, with the
+// noiseWarnings returns a warning for each row that the planned rounds are unlikely to decide, with the
 // time that deciding it would take.
-func (b *benchmark) tooNoisy(rounds []round, planned int, each time.Duration) (sentences []string) {
+func (b *benchmark) noiseWarnings(rounds []round, planned int, perRound time.Duration) (sentences []string) {
 	for _, r := range b.rows {
 		value, err := r.value(rounds)
 		needed := r.roundsToDecide(value, len(rounds))
@@ -46,10 +46,10 @@ func (b *benchmark) tooNoisy(rounds []round, planned int, each time.Duration) (s
 		takes := fmt.Sprintf("a quieter machine, or over %d pairs", maxRounds)
 		if needed <= maxRounds {
 			takes = fmt.Sprintf("a quieter machine, or about %d pairs, %.0f min in all: make bench-self ONLY=%s PAIRS=%.0f",
-				needed, math.Ceil(each.Minutes()*float64(needed)), b.name, math.Ceil(float64(needed)/cmp.Or(b.roundsPerPair, 1)))
+				needed, math.Ceil(perRound.Minutes()*float64(needed)), b.name, math.Ceil(float64(needed)/cmp.Or(b.roundsPerPair, 1)))
 		}
 		sentences = append(sentences, fmt.Sprintf("%s: %s after %d pairs. This is too noisy for %d pairs to decide %q. It takes %s",
-			r.measure, r.result(value, len(rounds)), len(rounds), planned, r.targetText(), takes))
+			r.label, r.resultCell(value, len(rounds)), len(rounds), planned, r.targetText(), takes))
 	}
 	return sentences
 }

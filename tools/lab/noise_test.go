@@ -27,12 +27,12 @@ func TestANoisyMachineIsToldWhatItWouldTake(t *testing.T) {
 		"enough pairs are planned":                {row{wanted: atMost, bound: 3}, six, 24, ""},
 		"it is met":                               {row{wanted: atMost, bound: 4}, six, 6, ""},
 		"it is missed":                            {row{wanted: atLeast, bound: 5}, six, 6, ""},
-		"the interval is not judged":              {row{wanted: atMost, bound: 3, exact: true}, six, 6, ""},
+		"the interval is not judged":              {row{wanted: atMost, bound: 3, noInterval: true}, six, 6, ""},
 		"there is no interval yet":                {row{wanted: atMost, bound: 3}, six[:5], 10, ""},
 	} {
-		line.row.measure, line.row.ours, line.row.against = "speed", "a msg/s", "b msg/s"
+		line.row.label, line.row.key, line.row.baseKey = "speed", "a msg/s", "b msg/s"
 		b := benchmark{name: "test", rows: []row{line.row}, roundsPerPair: 2}
-		got := strings.Join(b.tooNoisy(line.rounds, line.planned, 30*time.Second), "\n")
+		got := strings.Join(b.noiseWarnings(line.rounds, line.planned, 30*time.Second), "\n")
 		if !strings.HasSuffix(got, line.want) || line.want == "" && got != "" {
 			t.Errorf("%s: %q, want %q", name, got, line.want)
 		}
@@ -47,7 +47,7 @@ func TestNoiseIsToldOfBeforeTheSeventhPair(t *testing.T) {
 	os.Stderr = status
 	rate := 0.0
 	b := benchmark{
-		name: "test", rows: []row{{ours: "a msg/s", wanted: atMost, bound: 4}},
+		name: "test", rows: []row{{key: "a msg/s", wanted: atMost, bound: 4}},
 		sides: []side{{"a", func(context.Context) (round, error) { rate++; return round{"msg/s": rate}, nil }}},
 	}
 	must.Get(b.measure(t.Context(), options{}, record{}, 10))(t)

@@ -20,10 +20,10 @@ import (
 // observation holds the four headline measures of a run, derived independently of spillway: only
 // from the AMQP traffic and the table effect_log.
 type observation struct {
-	age                    float64 // oldest-message age, in seconds
-	confirmP50, confirmP99 float64 // milliseconds
-	expiries, returns      float64 // retry storm size, per second: retries whose TTL ended, and retries delivered
-	throughput             float64 // effects per second
+	age                          float64 // oldest-message age, in seconds
+	confirmP50, confirmP99       float64 // milliseconds
+	peakExpiries, peakDeliveries float64 // retry storm size, per second: retries whose TTL ended, and retries delivered
+	throughput                   float64 // effects per second
 }
 
 var errNoTap = errors.New("the tap needs a broker address like amqp://host:port, without TLS")
@@ -105,15 +105,15 @@ func runTapped(ctx context.Context, p *profile.Profile) (*result.Result, tap.Log
 const clockAtStart = 500 * time.Millisecond
 
 func observeWire(log *tap.Log, started time.Time, ttl time.Duration) (*observation, error) {
-	if len(log.Confirms) == 0 || len(log.Retries) == 0 || len(log.Returns) != len(log.Retries) {
-		return nil, fmt.Errorf("%w: the tap saw %d confirms, %d retries and %d returns", errUnusable, len(log.Confirms), len(log.Retries), len(log.Returns))
+	if len(log.ConfirmLatencies) == 0 || len(log.RetryConfirms) == 0 || len(log.RetryDeliveries) != len(log.RetryConfirms) {
+		return nil, fmt.Errorf("%w: the tap saw %d confirms, %d retries and %d returns", errUnusable, len(log.ConfirmLatencies), len(log.RetryConfirms), len(log.RetryDeliveries))
 	}
-	sorted := slices.Sorted(slices.Values(log.Confirms))
+	sorted := slices.Sorted(slices.Values(log.ConfirmLatencies))
 	quantile := func(q float64) float64 { return 1000 * sorted[int(math.Ceil(q*float64(len(sorted))))-1].Seconds() }
 	zero := started.Add(-clockAtStart)
 	return &observation{
 		confirmP50: quantile(0.5), confirmP99: quantile(0.99),
-		expiries: peakPerSecond(log.Retries, zero.Add(-ttl)), returns: peakPerSecond(log.Returns, zero),
+		peakExpiries: peakPerSecond(log.RetryConfirms, zero.Add(-ttl)), peakDeliveries: peakPerSecond(log.RetryDeliveries, zero),
 	}, nil
 }
 

@@ -15,25 +15,27 @@ import (
 func observerOverhead() benchmark {
 	return benchmark{
 		name:  "observers",
-		sides: []side{observers("on"), observers("off")},
+		sides: []side{observersSide("on"), observersSide("off")},
 		rows: []row{
 			// Each CPU profile has a few hundred samples. Their error is purely random, so the mean
 			// is more precise than the median.
-			{measure: "observers' share of the CPU", ours: "on %", summary: mean, digits: 1},
-			{measure: "CPU per message, observers on against off", ours: "on us/msg", against: "off us/msg", digits: 3},
+			{label: "observers' share of the CPU", key: "on %", summary: mean, digits: 1},
+			{label: "CPU per message, observers on against off", key: "on us/msg", baseKey: "off us/msg", digits: 3},
 		},
 	}
 }
 
-// observers returns a side that runs the closed-loop load with ledger, histograms and metrics on or
+// observersSide returns a side that runs the closed-loop load with ledger, histograms and metrics on or
 // off. It runs long enough to make setup negligible.
-func observers(state string) side {
-	return side{state, func(ctx context.Context) (round, error) { return profiled(ctx, observerFuncs, "--observers", state) }}
+func observersSide(state string) side {
+	return side{state, func(ctx context.Context) (round, error) {
+		return measureProfiled(ctx, observerFuncs, "--observers", state)
+	}}
 }
 
-// profiled runs the closed-loop load with a CPU profile. It adds the figure "%", the share of CPU
+// measureProfiled runs the closed-loop load with a CPU profile. It adds the figure "%", the share of CPU
 // time spent in the matching functions.
-func profiled(ctx context.Context, functions *regexp.Regexp, flags ...string) (round, error) {
+func measureProfiled(ctx context.Context, functions *regexp.Regexp, flags ...string) (round, error) {
 	dir, err := os.MkdirTemp("", "spillway-lab-")
 	if err != nil {
 		return nil, err
@@ -44,7 +46,7 @@ func profiled(ctx context.Context, functions *regexp.Regexp, flags ...string) (r
 	if err != nil {
 		return nil, err
 	}
-	figures["%"], err = share(path, functions)
+	figures["%"], err = cpuPercent(path, functions)
 	return figures, err
 }
 
@@ -52,9 +54,9 @@ func profiled(ctx context.Context, functions *regexp.Regexp, flags ...string) (r
 var observerFuncs = regexp.MustCompile(`^(spillway/internal/(event\.(Load|Work|Links)\.|measure/(ledger|latency|storm|metrics)\.|experiment/monitor\.|` +
 	`experiment/load\.\(\*sentPerSecond\)|experiment/injector\.\(\*(evidence|slowResponses)\))|github\.com/(HdrHistogram|prometheus)/)`)
 
-// share returns the percentage of a CPU profile's samples whose stacks include a matching function.
+// cpuPercent returns the percentage of a CPU profile's samples whose stacks include a matching function.
 // It matches names because setting pprof labels would cost more than an observer does.
-func share(path string, functions *regexp.Regexp) (float64, error) {
+func cpuPercent(path string, functions *regexp.Regexp) (float64, error) {
 	file, err := os.Open(path)
 	if err != nil {
 		return 0, err
@@ -64,15 +66,15 @@ func share(path string, functions *regexp.Regexp) (float64, error) {
 	if err != nil {
 		return 0, fmt.Errorf("%s: %w", path, err)
 	}
-	all := samples(p)
+	all := sampleCount(p)
 	if all == 0 {
 		return 0, fmt.Errorf("CPU time %w", errNoFigure)
 	}
 	p.FilterSamplesByName(functions, nil, nil, nil)
-	return 100 * samples(p) / all, nil
+	return 100 * sampleCount(p) / all, nil
 }
 
-func samples(p *profile.Profile) (sum float64) {
+func sampleCount(p *profile.Profile) (sum float64) {
 	for _, s := range p.Sample {
 		sum += float64(s.Value[0])
 	}

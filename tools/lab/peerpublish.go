@@ -36,7 +36,7 @@ func measureNATSBench(ctx context.Context) (round, error) {
 		sampleMessage(namespace.Scope()).WriteHeaders(&arguments)
 		cmd := natsBench.command(ctx, arguments...)
 		cmd.Env = append(cmd.Env, "NATS_URL="+natsBench.server()) // not an argument, which would show the password to other users
-		return rate(cmd, natsRate)
+		return measureRate(cmd, natsRate)
 	})
 }
 
@@ -64,19 +64,19 @@ const (
 	kafkaOverhead = 10   // overhead of a record in a batch, in bytes (DefaultRecord.sizeInBytes in Kafka's client)
 )
 
-// size counts the bytes of headers in Kafka's encoding.
-type size int
+// headerBytes counts the bytes of headers in Kafka's encoding.
+type headerBytes int
 
 // Text implements envelope.HeaderWriter: it adds the size of a header.
-func (s *size) Text(key, value string) { *s += size(len(key) + len(value) + 2) } // the lengths take a byte each
+func (s *headerBytes) Text(key, value string) { *s += headerBytes(len(key) + len(value) + 2) } // the lengths take a byte each
 
 // Integer implements envelope.HeaderWriter.
-func (s *size) Integer(key string, value int64) { s.Text(key, strconv.FormatInt(value, 10)) }
+func (s *headerBytes) Integer(key string, value int64) { s.Text(key, strconv.FormatInt(value, 10)) }
 
-// kafkaRecord returns the record size for kafka-producer-perf-test, in bytes. That tool sends no
+// kafkaRecordSize returns the record size for kafka-producer-perf-test, in bytes. That tool sends no
 // headers, so its records are made as large as spillway's body and headers together.
-func kafkaRecord(run string) int {
-	var headers size
+func kafkaRecordSize(run string) int {
+	var headers headerBytes
 	sampleMessage(run).WriteHeaders(&headers)
 	body, _ := strconv.Atoi(peerSize)
 	return body + int(headers)
@@ -94,7 +94,7 @@ func measureKafkaPerfTest(ctx context.Context) (round, error) {
 	defer os.RemoveAll(dir)
 	file := filepath.Join(dir, "producer.properties")
 	return withQueues(ctx, kafkaPerfTest.broker, func(namespace admin.Namespace, plan *topology.Plan) (round, error) {
-		record := kafkaRecord(namespace.Scope())
+		record := kafkaRecordSize(namespace.Scope())
 		text, err := producerProperties(kafkaPerfTest.server(), record)
 		if err == nil {
 			err = os.WriteFile(file, []byte(text), 0o600)
@@ -102,7 +102,7 @@ func measureKafkaPerfTest(ctx context.Context) (round, error) {
 		if err != nil {
 			return nil, err
 		}
-		return rate(kafkaPerfTest.command(ctx, "--command-config", file, "--topic", namespace.Scope()+"."+plan.Work,
+		return measureRate(kafkaPerfTest.command(ctx, "--command-config", file, "--topic", namespace.Scope()+"."+plan.Work,
 			"--record-size", strconv.Itoa(record), "--throughput", "-1", "--num-records", "800000", "--warmup-records", "300000"), kafkaRate)
 	})
 }
@@ -130,9 +130,9 @@ buffer.memory=%d
 `, u.Host, u.User.Username(), password, window/2, window), nil
 }
 
-// rate runs a command, and returns as "msg/s" the last number that the pattern captures in its
+// measureRate runs a command, and returns as "msg/s" the last number that the pattern captures in its
 // output.
-func rate(cmd *exec.Cmd, pattern *regexp.Regexp) (round, error) {
+func measureRate(cmd *exec.Cmd, pattern *regexp.Regexp) (round, error) {
 	output, err := cmd.CombinedOutput()
 	found := pattern.FindAllSubmatch(output, -1)
 	if err != nil || len(found) == 0 {

@@ -34,9 +34,9 @@ func peerBenchmarks() []benchmark {
 	publishing := func(p *peer, measure func(context.Context) (round, error), window string) benchmark {
 		return benchmark{
 			name: slug(p.name), peer: p,
-			sides: []side{spillway("spillway", "publish", "broker="+p.broker, "load.confirm_window="+window), {p.name, measure}},
+			sides: []side{spillwaySide("spillway", "publish", "broker="+p.broker, "load.confirm_window="+window), {p.name, measure}},
 			rows: []row{{
-				measure: "confirmed messages/s against `" + p.name + "`", ours: "spillway msg/s", against: p.name + " msg/s",
+				label: "confirmed messages/s against `" + p.name + "`", key: "spillway msg/s", baseKey: p.name + " msg/s",
 				wanted: atLeast, bound: 0.95, digits: 3,
 			}},
 		}
@@ -55,8 +55,8 @@ func (p *peer) installed() bool {
 	return err == nil
 }
 
-// missing returns why a benchmark cannot be measured, or "" if it can.
-func (b *benchmark) missing() string {
+// skipReason returns why a benchmark cannot be measured, or "" if it can.
+func (b *benchmark) skipReason() string {
 	switch {
 	case b.peer == nil:
 		return ""
@@ -69,11 +69,11 @@ func (b *benchmark) missing() string {
 	}
 }
 
-// leftOut returns the table rows of a benchmark that was not measured, with the reason instead of a
+// skippedRows returns the table rows of a benchmark that was not measured, with the reason instead of a
 // result.
-func (b *benchmark) leftOut(why string) (lines [][]string) {
+func (b *benchmark) skippedRows(reason string) (lines [][]string) {
 	for _, r := range b.rows {
-		lines = append(lines, []string{r.measure, "left out: " + why, "-", "", "0", b.name})
+		lines = append(lines, []string{r.label, "left out: " + reason, "-", "", "0", b.name})
 	}
 	return lines
 }

@@ -25,7 +25,7 @@ func TestAPeerThatIsMissingIsNamedAndNoWin(t *testing.T) {
 	b := &all[slices.IndexFunc(all, func(b benchmark) bool { return b.name == "nats-bench" })]
 	expect := func(step, missing, servers string) {
 		t.Helper()
-		if why := b.missing(); why != missing {
+		if why := b.skipReason(); why != missing {
 			t.Errorf("%s: %q, want %q", step, why, missing)
 		}
 		if more := strings.Join(extraServers(options{}), ","); more != servers {
@@ -33,7 +33,7 @@ func TestAPeerThatIsMissingIsNamedAndNoWin(t *testing.T) {
 		}
 	}
 	expect("nothing is there", "nats bench is not installed (`make peers`)", "")
-	if lines := b.leftOut("gone"); len(lines) != 1 || !slices.Equal(lines[0], []string{"confirmed messages/s against `nats bench`", "left out: gone", "-", "", "0", "nats-bench"}) {
+	if lines := b.skippedRows("gone"); len(lines) != 1 || !slices.Equal(lines[0], []string{"confirmed messages/s against `nats bench`", "left out: gone", "-", "", "0", "nats-bench"}) {
 		t.Errorf("left out as %q", lines)
 	}
 	must.Do(t, errors.Join(os.MkdirAll(peersDir, 0o755), os.WriteFile(filepath.Join(peersDir, "nats"), nil, 0o755)))
@@ -69,17 +69,17 @@ func TestTheRateOfAPeerIsTheLastThatItWrites(t *testing.T) {
 	kafka := "300000 records sent, 59988.0 records/sec (29.29 MB/sec), 420.1 ms avg latency, 700.0 ms max latency.\n" +
 		"800000 records sent, 80321.285141 records/sec (39.22 MB/sec), 300.00 ms avg latency\n" +
 		"500000 steady state records sent, 101010.101010 records/sec (49.32 MB/sec), 250.00 ms avg latency\n"
-	if got, err := rate(exec.Command("echo", nats), natsRate); err != nil || got["msg/s"] != 41_234 {
+	if got, err := measureRate(exec.Command("echo", nats), natsRate); err != nil || got["msg/s"] != 41_234 {
 		t.Errorf("nats bench: %v, %v", got, err)
 	}
-	if got, err := rate(exec.Command("echo", kafka), kafkaRate); err != nil || got["msg/s"] != 101_010.10101 {
+	if got, err := measureRate(exec.Command("echo", kafka), kafkaRate); err != nil || got["msg/s"] != 101_010.10101 {
 		t.Errorf("kafka-producer-perf-test: %v, %v", got, err)
 	}
 	for what, cmd := range map[string]*exec.Cmd{
 		"without a rate":         exec.Command("echo", "nats: error: no servers"),
 		"with one, and an error": exec.Command("sh", "-c", "echo '1 msgs/sec'; exit 1"),
 	} {
-		if got, err := rate(cmd, natsRate); !errors.Is(err, errNoFigure) {
+		if got, err := measureRate(cmd, natsRate); !errors.Is(err, errNoFigure) {
 			t.Errorf("%s: %v, %v", what, got, err)
 		}
 	}
@@ -113,7 +113,7 @@ func TestPerfTestIsMeasuredWhenJavaHasCompiledIt(t *testing.T) {
 	if want := (round{"msg/s": 1000, "us/msg": 100}); err != nil || !maps.Equal(got, want) {
 		t.Errorf("%v, %v; want %v", got, err, want)
 	}
-	for what, seen := range map[string][]second{
+	for what, seen := range map[string][]perfTestSample{
 		"it ended early":               readSeconds(output(9), clock),
 		"nobody tells processor times": readSeconds(output(15), func() float64 { return 0 }),
 	} {
@@ -151,7 +151,7 @@ func TestKafkasOwnClientHasAsManyMessagesOpenAsSpillway(t *testing.T) {
 // batches of a run: 896 bytes per record.
 func TestKafkasOwnToolSendsAsMuchAsSpillway(t *testing.T) {
 	t.Parallel()
-	if got := kafkaRecord("spillway-20261224t120000-abcd"); got < 830 || got > 896 {
+	if got := kafkaRecordSize("spillway-20261224t120000-abcd"); got < 830 || got > 896 {
 		t.Errorf("a record has %d bytes", got)
 	}
 }

@@ -30,18 +30,18 @@ func perfTestBenchmarks() (all []benchmark) {
 		scheduled := append([]string{"load.rate=" + strconv.Itoa(rate)}, length...)
 		all = append(all, benchmark{
 			name: "perftest-" + strconv.Itoa(rate), peer: &perfTest,
-			sides: []side{atRate(spillway("spillway", "paced", scheduled...), rate), atRate(perfTestSide(perfTestWarmup(rate), "--rate", strconv.Itoa(rate)), rate)},
+			sides: []side{atRate(spillwaySide("spillway", "paced", scheduled...), rate), atRate(perfTestSide(perfTestWarmup(rate), "--rate", strconv.Itoa(rate)), rate)},
 			rows: []row{{
-				measure: fmt.Sprintf("CPU per message against PerfTest, at %d,000/s", thousands), ours: ours, against: theirs, wanted: atMost, bound: 0.5, digits: 3,
+				label: fmt.Sprintf("CPU per message against PerfTest, at %d,000/s", thousands), key: ours, baseKey: theirs, wanted: atMost, bound: 0.5, digits: 3,
 			}},
 		})
 	}
 	return append(all, benchmark{
 		name: "perftest", peer: &perfTest,
-		sides: []side{spillway("spillway", "closed", append(length, "expect.busy_machine=true")...), perfTestSide(warmupSeconds)},
+		sides: []side{spillwaySide("spillway", "closed", append(length, "expect.busy_machine=true")...), perfTestSide(warmupSeconds)},
 		rows: []row{
-			{measure: "CPU per message against PerfTest, closed loop", ours: ours, against: theirs, digits: 3},
-			{measure: "messages/s against PerfTest, closed loop", ours: "spillway msg/s", against: "PerfTest msg/s", digits: 3},
+			{label: "CPU per message against PerfTest, closed loop", key: ours, baseKey: theirs, digits: 3},
+			{label: "messages/s against PerfTest, closed loop", key: "spillway msg/s", baseKey: "PerfTest msg/s", digits: 3},
 		},
 	})
 }
@@ -128,17 +128,17 @@ func measurePerSecond(cmd *exec.Cmd, warmup int) (round, error) {
 	return figures, nil
 }
 
-// second is what PerfTest reports for one second, with its process's CPU time so far.
-type second struct{ at, confirmed, used float64 }
+// perfTestSample is what PerfTest reports for one second, with its process's CPU time so far.
+type perfTestSample struct{ elapsedSeconds, confirmedRate, cpuSeconds float64 }
 
 var perfTestSecond = regexp.MustCompile(`time ([\d.]+) s, .*confirmed: ([\d.]+) msg/s`)
 
-func readSeconds(output io.Reader, used func() float64) (all []second) {
+func readSeconds(output io.Reader, readCPUSeconds func() float64) (all []perfTestSample) {
 	for lines := bufio.NewScanner(output); lines.Scan(); {
 		if found := perfTestSecond.FindStringSubmatch(lines.Text()); found != nil {
 			at, _ := strconv.ParseFloat(found[1], 64)
 			confirmed, _ := strconv.ParseFloat(found[2], 64)
-			all = append(all, second{at, confirmed, used()})
+			all = append(all, perfTestSample{at, confirmed, readCPUSeconds()})
 		}
 	}
 	return all
@@ -147,18 +147,18 @@ func readSeconds(output io.Reader, used func() float64) (all []second) {
 // warmupSeconds is how much of a measurement is discarded, for JVM start-up and JIT compilation.
 const warmupSeconds = 5
 
-func figuresOfSeconds(all []second, warmup int) (round, error) {
+func figuresOfSeconds(all []perfTestSample, warmup int) (round, error) {
 	if len(all) < warmup+warmupSeconds {
 		return nil, errNoFigure
 	}
 	first, last, messages := all[warmup-1], all[len(all)-1], 0.0
 	for i := warmup; i < len(all); i++ {
-		messages += all[i].confirmed * (all[i].at - all[i-1].at)
+		messages += all[i].confirmedRate * (all[i].elapsedSeconds - all[i-1].elapsedSeconds)
 	}
-	if messages == 0 || last.used <= first.used {
+	if messages == 0 || last.cpuSeconds <= first.cpuSeconds {
 		return nil, errNoFigure
 	}
-	return round{"msg/s": messages / (last.at - first.at), "us/msg": 1e6 * (last.used - first.used) / messages}, nil
+	return round{"msg/s": messages / (last.elapsedSeconds - first.elapsedSeconds), "us/msg": 1e6 * (last.cpuSeconds - first.cpuSeconds) / messages}, nil
 }
 
 // cpuSeconds returns the CPU time of a process, or 0 if the system does not report it.

@@ -34,14 +34,14 @@ var planFigures = []planFigure{
 const allowedError = 0.15
 
 type planFigure struct {
-	name   string
-	path   string // path in result.json
-	outage bool   // only settings with an outage have this figure
+	name        string
+	path        string // path in result.json
+	needsOutage bool   // only settings with an outage have this figure
 }
 
-// planErrors compares plans with runs. It performs two calibration runs, predicts other settings
+// checkPlans compares plans with runs. It performs two calibration runs, predicts other settings
 // from them, and then runs every setting.
-func planErrors(ctx context.Context, o options) (table string, complete bool, err error) {
+func checkPlans(ctx context.Context, o options) (table string, complete bool, err error) {
 	all, err := pick(o, planSettings(), func(s setting) string { return s.name })
 	if err != nil {
 		return "", false, err
@@ -50,7 +50,7 @@ func planErrors(ctx context.Context, o options) (table string, complete bool, er
 	if err != nil {
 		return "", false, err
 	}
-	c, err := calibrate(ctx, planDir, calibrations())
+	c, err := calibratePlans(ctx, planDir, planCalibrations())
 	if err != nil {
 		return "", false, err
 	}
@@ -79,8 +79,8 @@ func planPaths() (paths []string) {
 	return paths
 }
 
-// calibrate performs the runs that the predictions are based on.
-func calibrate(ctx context.Context, dir string, settings []setting) (*plan.Calibration, error) {
+// calibratePlans performs the runs that the predictions are based on.
+func calibratePlans(ctx context.Context, dir string, settings []setting) (*plan.Calibration, error) {
 	var measured []plan.Run
 	for _, s := range settings {
 		p, err := s.profile()
@@ -128,7 +128,7 @@ func (s *setting) relativeError(f *planFigure) (share float64, ok bool) {
 	measured := valuesOf(s.rounds, "run "+f.path)
 	seen := 2*len(measured) > len(s.rounds)
 	switch {
-	case f.outage && !s.hasOutage(), !predictedOK && !seen:
+	case f.needsOutage && !s.hasOutage(), !predictedOK && !seen:
 		return 0, false
 	case !predictedOK || !seen:
 		return math.Inf(1), true
@@ -162,7 +162,7 @@ func detailsOf(all []setting) string {
 			if x, predictedOK := s.predicted[f.path]; predictedOK {
 				predicted = x.Text()
 			}
-			measured := spread(valuesOf(s.rounds, "run "+f.path), len(s.rounds), text)
+			measured := medianAndRange(valuesOf(s.rounds, "run "+f.path), len(s.rounds), text)
 			lines = append(lines, []string{fmt.Sprintf("%s (%s)", s.name, s.description), f.name, predicted, measured, errorText("%+.0f %%", share)})
 		}
 	}
@@ -182,29 +182,29 @@ func summaryOf(caption string, all []setting) string {
 }
 
 func (f *planFigure) summaryOf(all []setting) []string {
-	var misses []float64
-	largest, where, intervals := 0.0, "-", 0
+	var absErrors []float64
+	largest, worstSetting, intervals := 0.0, "-", 0
 	for _, s := range all {
 		share, ok := s.relativeError(f)
 		if !ok {
 			continue
 		}
 		share = math.Abs(share)
-		misses = append(misses, share)
+		absErrors = append(absErrors, share)
 		if share >= largest {
-			largest, where = share, s.name
+			largest, worstSetting = share, s.name
 		}
 		if from, to := s.predicted[f.path].Range(); from != to {
 			intervals++
 		}
 	}
 	allowed := fmt.Sprintf("%.0f %%", 100*allowedError)
-	if len(misses) == 0 {
+	if len(absErrors) == 0 {
 		return []string{f.name, "0", "0", "not measured", allowed, "-"}
 	}
-	median := stats.Median(misses)
+	median := stats.Median(absErrors)
 	return []string{
-		f.name, fmt.Sprint(len(misses)), fmt.Sprint(intervals), errorText("%.0f %%", median), allowed + ": " + verdict(median <= allowedError),
-		fmt.Sprintf("%s (%s)", errorText("%.0f %%", largest), where),
+		f.name, fmt.Sprint(len(absErrors)), fmt.Sprint(intervals), errorText("%.0f %%", median), allowed + ": " + grade(median <= allowedError),
+		fmt.Sprintf("%s (%s)", errorText("%.0f %%", largest), worstSetting),
 	}
 }

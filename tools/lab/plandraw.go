@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// drawnCommon are the overrides of all random profiles and their calibration.
-var drawnCommon = []string{"load.warmup=3s", "load.duration=15s", "topology.tiers=[500ms, 1s]", "topology.time_scale=1", "topology.jitter=false"}
+// drawnChanges are the overrides of all random profiles and their calibration.
+var drawnChanges = []string{"load.warmup=3s", "load.duration=15s", "topology.tiers=[500ms, 1s]", "topology.time_scale=1", "topology.jitter=false"}
 
 // In messages per second. The capacity of a random profile is low enough to keep its load below the
 // calibration's rate, above which a plan is undecided.
@@ -22,7 +22,7 @@ const (
 // drawnCalibrations have fixed handler times, and no delay, pool, rate limit, backlog or retry.
 func drawnCalibrations() []setting {
 	at := func(rate int) []string {
-		return append(slices.Clone(drawnCommon), "load.duration=10s", fmt.Sprint("load.rate=", rate))
+		return append(slices.Clone(drawnChanges), "load.duration=10s", fmt.Sprint("load.rate=", rate))
 	}
 	return []setting{{name: "calm", changes: at(drawnCalibrationRate / 3)}, {name: "busy", changes: at(drawnCalibrationRate)}}
 }
@@ -48,8 +48,8 @@ func drawSettings(seed uint64) []setting {
 		for feature := range drawnFeatures {
 			d.has[feature] = source.IntN(5) == 0 || feature == i
 		}
-		d.changes = append(slices.Clone(drawnCommon), fmt.Sprint("seed=", 1+source.IntN(1_000_000)))
-		d.load(d.limits(d.workers()))
+		d.changes = append(slices.Clone(drawnChanges), fmt.Sprint("seed=", 1+source.IntN(1_000_000)))
+		d.drawLoad(d.drawLimits(d.drawWorkers()))
 		all[i] = setting{name: fmt.Sprintf("%02d", i+1), description: strings.Join(d.words, ", "), changes: d.changes}
 	}
 	return all
@@ -75,9 +75,9 @@ func (d *drawing) between(low, high float64) float64 { return low + (high-low)*d
 
 func oneOf[T any](d *drawing, values ...T) T { return values[d.source.IntN(len(values))] }
 
-// workers draws the workers and the network delays, and returns the workers' capacity in messages
+// drawWorkers draws the workers and the network delays, and returns the workers' capacity in messages
 // per second.
-func (d *drawing) workers() float64 {
+func (d *drawing) drawWorkers() float64 {
 	count, concurrency := 2+d.source.IntN(4), oneOf(d, 1, 2, 4, 8)
 	prefetch, handlers := concurrency*oneOf(d, 1, 2, 5), float64(count*concurrency)
 	d.set(fmt.Sprintf("%d × %d handlers, prefetch %d", count, concurrency, prefetch), fmt.Sprint("workers.count=", count),
@@ -103,13 +103,13 @@ func (d *drawing) workers() float64 {
 		d.set(fmt.Sprint("database ", delay, " away"), fmt.Sprint("network.database_delay=", delay))
 		d.databaseSeconds += roundTrips * delay.Seconds()
 	}
-	each := mean.Seconds() + d.databaseSeconds
-	return min(handlers/each, float64(count*prefetch)/(each+refill))
+	secondsPerMessage := mean.Seconds() + d.databaseSeconds
+	return min(handlers/secondsPerMessage, float64(count*prefetch)/(secondsPerMessage+refill))
 }
 
-// limits draws what lowers the capacity (a pool, a rate limit, retries), and returns the capacity
+// drawLimits draws what lowers the capacity (a pool, a rate limit, retries), and returns the capacity
 // that is left for new messages.
-func (d *drawing) limits(capacity float64) float64 {
+func (d *drawing) drawLimits(capacity float64) float64 {
 	if d.has[withPool] {
 		size := math.Ceil(d.between(0.5, 0.9) * capacity * d.databaseSeconds)
 		d.set(fmt.Sprint("pool ", size), fmt.Sprint("workers.pool_size=", size))
@@ -127,7 +127,7 @@ func (d *drawing) limits(capacity float64) float64 {
 	return capacity
 }
 
-func (d *drawing) load(capacity float64) {
+func (d *drawing) drawLoad(capacity float64) {
 	share := d.between(0.4, 0.8)
 	switch {
 	case d.has[withBacklog]:

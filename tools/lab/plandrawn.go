@@ -18,15 +18,15 @@ import (
 
 const drawnProfiles = 10
 
-// planRandom generates random profiles from a seed, predicts their results, and runs each once.
-func planRandom(ctx context.Context, o options) (table string, complete bool, err error) {
+// checkRandomPlans generates random profiles from a seed, predicts their results, and runs each once.
+func checkRandomPlans(ctx context.Context, o options) (table string, complete bool, err error) {
 	seed := cmp.Or(o.seed, uint64(time.Now().Unix()))
 	all, err := pick(o, drawSettings(seed), func(s setting) string { return s.name })
 	if err != nil {
 		return "", false, err
 	}
 	dir := cmp.Or(o.dir, filepath.Join(planDir, fmt.Sprint("drawn-", seed)))
-	c, err := calibrate(ctx, dir, drawnCalibrations())
+	c, err := calibratePlans(ctx, dir, drawnCalibrations())
 	if err != nil {
 		return "", false, err
 	}

@@ -39,8 +39,8 @@ func (s *setting) profile() (*profile.Profile, error) {
 	return runs.Profile(plannedProfile, slices.Concat(plannedChanges, s.changes)...)
 }
 
-// calibrations are a light load and an overload.
-func calibrations() []setting {
+// planCalibrations are a light load and an overload.
+func planCalibrations() []setting {
 	return []setting{
 		{name: "calm", changes: []string{"load.rate=200", "load.duration=15s"}},
 		{name: "backlog", changes: []string{"load.rate=900", "load.duration=10s"}},
@@ -49,8 +49,8 @@ func calibrations() []setting {
 
 // Outages of 8 s: the database stops, or every handler call fails.
 const (
-	stopped = "faults=[{kind: postgres.stop, from: 5s, for: 8s}]"
-	failing = "faults=[{kind: workers.fail, from: 5s, for: 8s, fail: {transient: 1}}]"
+	databaseOutage = "faults=[{kind: postgres.stop, from: 5s, for: 8s}]"
+	handlerOutage  = "faults=[{kind: workers.fail, from: 5s, for: 8s, fail: {transient: 1}}]"
 )
 
 // planSettings returns the settings to predict. None of them is used for calibration.
@@ -62,9 +62,9 @@ func planSettings() []setting {
 		{name: "workers", description: "twice the workers", changes: []string{"load.rate=900", "workers.count=4"}},
 		{name: "retries", description: "every fifth attempt fails", changes: []string{"load.rate=400", "workers.fail.transient=0.2"}},
 		{name: "overload", description: "more than the handlers get through, then a drain", changes: []string{"load.rate=1000", "load.duration=15s"}},
-		{name: "failing", description: "all handlers fail for 8 s", changes: []string{"load.rate=300", failing}},
-		{name: "stopped", description: "PostgreSQL is stopped for 8 s", changes: []string{"load.rate=300", stopped}},
-		{name: "breaker", description: "the same behind a breaker", changes: []string{"load.rate=300", stopped, "workers.breaker.enabled=true"}},
-		{name: "one-tier", description: "all handlers fail, one tier without jitter", changes: []string{"load.rate=300", failing, "topology.tiers=[2m]", "topology.jitter=false"}},
+		{name: "failing", description: "all handlers fail for 8 s", changes: []string{"load.rate=300", handlerOutage}},
+		{name: "stopped", description: "PostgreSQL is stopped for 8 s", changes: []string{"load.rate=300", databaseOutage}},
+		{name: "breaker", description: "the same behind a breaker", changes: []string{"load.rate=300", databaseOutage, "workers.breaker.enabled=true"}},
+		{name: "one-tier", description: "all handlers fail, one tier without jitter", changes: []string{"load.rate=300", handlerOutage, "topology.tiers=[2m]", "topology.jitter=false"}},
 	}
 }

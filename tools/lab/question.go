@@ -48,9 +48,9 @@ func questions() []question {
 
 func (q *question) dir() string { return filepath.Join(searchDir, slug(q.name)) }
 
-// search builds the same Search as `spillway search` does, so that the runs of the grid are set up
+// newSearch builds the same Search as `spillway search` does, so that the runs of the grid are set up
 // and judged like its runs.
-func (q *question) search() (*search.Search, error) {
+func (q *question) newSearch() (*search.Search, error) {
 	changes := slices.Concat(commonChanges, q.changes)
 	if q.outage {
 		changes = append(changes, databaseStopped(1))
@@ -91,18 +91,18 @@ func (q *question) ask(ctx context.Context, start float64) (a answer, err error)
 	if err != nil {
 		return a, err
 	}
-	return q.read(output)
+	return q.parseAnswer(output)
 }
 
 // answer is what a search found.
 type answer struct {
-	holds  float64 // the highest value that passed
-	misses float64 // the lowest value that failed; 0 if none did
-	runs   int
+	highestPassed float64 // the highest value that passed
+	lowestFailed  float64 // the lowest value that failed; 0 if none did
+	runs          int
 }
 
-// read parses the output of `spillway search --json`.
-func (q *question) read(output []byte) (a answer, err error) {
+// parseAnswer parses the output of `spillway search --json`.
+func (q *question) parseAnswer(output []byte) (a answer, err error) {
 	if !q.outage {
 		var found search.RateReport
 		if err := json.Unmarshal(output, &found); err != nil {

@@ -12,10 +12,10 @@ import (
 
 const (
 	retryDetails = "results/baselines/study-retry.md" // has a table of all settings
-	// retryRounds is how often each setting is measured, here and in the broker study. With five
+	// comparisonRounds is how often each setting is measured, here and in the broker study. With five
 	// runs on each side, chance alone puts all runs of either side below all runs of the other in 1
 	// of 126 comparisons.
-	retryRounds = 5
+	comparisonRounds = 5
 	// serviceRate is the capacity, in calls per second, of the service that the handlers call in
 	// profiles/study-retry/outage.yaml: 6 at once, 20 ms each.
 	serviceRate = 300
@@ -96,7 +96,7 @@ func retries(ctx context.Context, o options) (table string, complete bool, err e
 	}
 	var tables []string
 	for _, b := range studies {
-		measured, err := b.measure(ctx, o, current, retryRounds)
+		measured, err := b.measure(ctx, o, current, comparisonRounds)
 		if err != nil {
 			return "", false, err
 		}
@@ -135,7 +135,7 @@ func retryTable(sides []side, measured *record) string {
 
 // retryCell formats a cell. It is bold if its runs do not overlap with those of the first setting.
 func retryCell(format string, values, first []float64, rounds int) string {
-	text := spread(values, rounds, func(x float64) string { return fmt.Sprintf(format, x) })
+	text := medianAndRange(values, rounds, func(x float64) string { return fmt.Sprintf(format, x) })
 	if allBelow(values, first) || allBelow(first, values) {
 		return "**" + text + "**"
 	}

@@ -8,7 +8,7 @@ import (
 func TestOnlyWhatDiffersForCertainIsBold(t *testing.T) {
 	t.Parallel()
 	measured := &record{Measured: "Measured today."}
-	for i := range retryRounds {
+	for i := range comparisonRounds {
 		x := float64(i)
 		measured.Rounds = append(measured.Rounds, round{
 			"a oldest_age_seconds.unsettled.max": 1 + x/10, "b oldest_age_seconds.unsettled.max": 2 + x/10, "c oldest_age_seconds.unsettled.max": 1.4 + x/10,

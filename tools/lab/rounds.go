@@ -46,7 +46,7 @@ type record struct {
 
 // measure returns a record with at least the given number of rounds. It reuses saved rounds of the
 // same build; otherwise it starts from current, which has no rounds yet.
-func (b *benchmark) measure(ctx context.Context, o options, current record, wanted int) (*record, error) {
+func (b *benchmark) measure(ctx context.Context, o options, current record, wantedRounds int) (*record, error) {
 	path := filepath.Join("results/lab", b.name+".json") // Git must ignore this directory, or the build would count as modified
 	saved, err := runs.Load[record](path)
 	if err != nil {
@@ -62,8 +62,8 @@ func (b *benchmark) measure(ctx context.Context, o options, current record, want
 			saved.Server = product + " " + version
 		}
 	}
-	for len(saved.Rounds) < wanted {
-		fmt.Fprintf(os.Stderr, "%s: %d of %d\n", b.name, len(saved.Rounds)+1, wanted)
+	for len(saved.Rounds) < wantedRounds {
+		fmt.Fprintf(os.Stderr, "%s: %d of %d\n", b.name, len(saved.Rounds)+1, wantedRounds)
 		started := time.Now()
 		t, err := b.measureRound(ctx, len(saved.Rounds))
 		if err != nil {
@@ -73,8 +73,8 @@ func (b *benchmark) measure(ctx context.Context, o options, current record, want
 		if err := runs.Save(path, saved); err != nil {
 			return nil, err
 		}
-		if n := len(saved.Rounds); n == minRounds || n == wanted { // warn as soon as there is an interval, and again at the end
-			for _, sentence := range b.tooNoisy(saved.Rounds, wanted, time.Since(started)) {
+		if n := len(saved.Rounds); n == minRounds || n == wantedRounds { // warn as soon as there is an interval, and again at the end
+			for _, sentence := range b.noiseWarnings(saved.Rounds, wantedRounds, time.Since(started)) {
 				fmt.Fprintln(os.Stderr, sentence)
 			}
 		}
@@ -114,12 +114,12 @@ func valuesOf(rounds []round, figure string) (values []float64) {
 // allBelow reports whether every value of low is less than every value of high. It is false if
 // either has fewer than comparisonRounds values, since chance could then explain the gap.
 func allBelow(low, high []float64) bool {
-	return min(len(low), len(high)) >= retryRounds && slices.Max(low) < slices.Min(high)
+	return min(len(low), len(high)) >= comparisonRounds && slices.Max(low) < slices.Min(high)
 }
 
-// spread formats the median, minimum and maximum of values. If there are fewer values than rounds,
+// medianAndRange formats the median, minimum and maximum of values. If there are fewer values than rounds,
 // it says so.
-func spread(values []float64, rounds int, text func(float64) string) string {
+func medianAndRange(values []float64, rounds int, text func(float64) string) string {
 	if len(values) == 0 {
 		return "-"
 	}

@@ -17,9 +17,9 @@ import (
 // row is a line of a benchmark's table: a figure, or the ratio or difference of two, with its
 // target.
 type row struct {
-	measure string
-	ours    string // key of the figure in a round; its last word is the unit
-	against string // key of the baseline figure, by which the figure is divided; "" for none
+	label   string
+	key     string // key of the figure in a round; its last word is the unit
+	baseKey string // key of the baseline figure, by which the figure is divided; "" for none
 	minus   bool   // subtract the baseline instead of dividing by it
 	wanted  string // atLeast, atMost, or "" without a bound
 	bound   float64
@@ -27,9 +27,9 @@ type row struct {
 
 	// summary reduces the values of all rounds; nil means the median. The unfavourable end of its
 	// interval must meet the bound.
-	summary func([]float64) stats.Interval
-	exact   bool // grade the summarised value alone, even if its interval includes the bound
-	rounds  int  // minimum number of rounds needed for a grade; 0 means minRounds
+	summary    func([]float64) stats.Interval
+	noInterval bool // grade the summarised value alone, even if its interval includes the bound
+	needRounds int  // minimum number of rounds needed for a grade; 0 means minRounds
 }
 
 const (
@@ -53,10 +53,10 @@ func (r *row) cells(rounds []round) ([]string, error) {
 		return nil, err
 	}
 	sides := ""
-	if r.against != "" {
-		sides = amount(stats.Median(valuesOf(rounds, r.ours)), r.ours) + ", " + amount(stats.Median(valuesOf(rounds, r.against)), r.against)
+	if r.baseKey != "" {
+		sides = formatAmount(stats.Median(valuesOf(rounds, r.key)), r.key) + ", " + formatAmount(stats.Median(valuesOf(rounds, r.baseKey)), r.baseKey)
 	}
-	return []string{r.measure, r.result(value, len(rounds)), r.target(value, len(rounds)), sides}, nil
+	return []string{r.label, r.resultCell(value, len(rounds)), r.targetCell(value, len(rounds)), sides}, nil
 }
 
 // value summarises all rounds. In a comparison, a side that measured zero is an error, not a win
@@ -64,15 +64,15 @@ func (r *row) cells(rounds []round) ([]string, error) {
 func (r *row) value(rounds []round) (stats.Interval, error) {
 	var values []float64
 	for _, t := range rounds {
-		x, measured := t[r.ours]
+		x, measured := t[r.key]
 		if !measured {
-			return stats.Interval{}, fmt.Errorf("%s %w", r.ours, errNoFigure)
+			return stats.Interval{}, fmt.Errorf("%s %w", r.key, errNoFigure)
 		}
-		if r.against != "" {
-			if x <= 0 || t[r.against] <= 0 {
-				return stats.Interval{}, fmt.Errorf("%s or %s %w", r.ours, r.against, errNoFigure)
+		if r.baseKey != "" {
+			if x <= 0 || t[r.baseKey] <= 0 {
+				return stats.Interval{}, fmt.Errorf("%s or %s %w", r.key, r.baseKey, errNoFigure)
 			}
-			x = r.compare(x, t[r.against])
+			x = r.compare(x, t[r.baseKey])
 		}
 		values = append(values, x)
 	}
@@ -89,7 +89,7 @@ func (r *row) compare(ours, against float64) float64 {
 	return ours / against
 }
 
-func (r *row) result(value stats.Interval, rounds int) string {
+func (r *row) resultCell(value stats.Interval, rounds int) string {
 	number := func(x float64) string { return strconv.FormatFloat(x, 'f', r.digits, 64) }
 	text := r.withUnit(number(value.Mid))
 	if rounds >= minRounds && value.Low != value.High {
@@ -98,15 +98,15 @@ func (r *row) result(value stats.Interval, rounds int) string {
 	return text
 }
 
-// target returns the cell with the row's target and its grade, or "-" if the row has no target.
-func (r *row) target(value stats.Interval, rounds int) string {
+// targetCell returns the cell with the row's target and its grade, or "-" if the row has no target.
+func (r *row) targetCell(value stats.Interval, rounds int) string {
 	switch {
 	case r.wanted == "":
 		return "-"
-	case rounds < cmp.Or(r.rounds, minRounds):
+	case rounds < cmp.Or(r.needRounds, minRounds):
 		return r.targetText() + ": measured too little"
-	case r.exact || !r.meets(value.Mid) || r.meets(value.Low) && r.meets(value.High):
-		return r.targetText() + ": " + verdict(r.meets(value.Mid))
+	case r.noInterval || !r.meets(value.Mid) || r.meets(value.Low) && r.meets(value.High):
+		return r.targetText() + ": " + grade(r.meets(value.Mid))
 	default:
 		return r.targetText() + ": " + undecided
 	}
@@ -125,16 +125,16 @@ func (r *row) meets(x float64) bool {
 }
 
 func (r *row) withUnit(number string) string {
-	if r.against != "" && !r.minus {
+	if r.baseKey != "" && !r.minus {
 		return number + "x"
 	}
-	return number + " " + unitOf(r.ours)
+	return number + " " + unitOf(r.key)
 }
 
 func unitOf(figure string) string { return figure[strings.LastIndex(figure, " ")+1:] }
 
-// amount formats a value with the unit of its figure's key.
-func amount(x float64, figure string) string {
+// formatAmount formats a value with the unit of its figure's key.
+func formatAmount(x float64, figure string) string {
 	digits := 0
 	if x < 100 {
 		digits = 1

@@ -12,14 +12,14 @@ import (
 
 // found returns a setting whose searches found the given rates. The surrounding runs put its limit
 // between 700 and 735.
-func found(rates ...float64) *searched {
-	s := &searched{question: &question{name: "some handlers"}, around: &search.Search{Goal: search.Rate{}}, run: &result.Result{}}
+func found(rates ...float64) *searchCheck {
+	s := &searchCheck{question: &question{name: "some handlers"}, grid: &search.Search{Goal: search.Rate{}}, anyRun: &result.Result{}}
 	for _, rate := range rates {
 		s.answers = append(s.answers, answer{rate, rate * 1.04, 8})
 	}
 	for _, rate := range []float64{670, 700, 735, 770} {
-		for range runsEach {
-			s.around.Probes = append(s.around.Probes, search.Probe{At: rate, Holds: rate <= 700})
+		for range runsPerValue {
+			s.grid.Probes = append(s.grid.Probes, search.Probe{Value: rate, Holds: rate <= 700})
 		}
 	}
 	return s
@@ -28,7 +28,7 @@ func found(rates ...float64) *searched {
 func TestTheWorstSearchCounts(t *testing.T) {
 	t.Parallel()
 	for worst, want := range map[float64]string{728: "| 4.0 % | met |", 805: "| 15.0 % | **missed** |"} {
-		if table := searchTable([]*searched{found(700, worst, 690)}); !strings.Contains(table, want) || !strings.Contains(table, "| 700 msg/s to 735 msg/s |") {
+		if table := searchTable([]*searchCheck{found(700, worst, 690)}); !strings.Contains(table, want) || !strings.Contains(table, "| 700 msg/s to 735 msg/s |") {
 			t.Errorf("want %q in\n%s", want, table)
 		}
 	}
@@ -37,12 +37,12 @@ func TestTheWorstSearchCounts(t *testing.T) {
 func TestWithoutALimitThereIsNothingToCompare(t *testing.T) {
 	t.Parallel()
 	s := found(700)
-	s.around.Probes = s.around.Probes[:2*runsEach] // every rate was sustained
+	s.grid.Probes = s.grid.Probes[:2*runsPerValue] // every rate was sustained
 	if !math.IsInf(s.maxError(), 1) {
 		t.Errorf("without a limit the search is %v apart", s.maxError())
 	}
 	s = found(700)
-	s.answers[0].misses = 0
+	s.answers[0].lowestFailed = 0
 	if !math.IsInf(s.maxError(), 1) {
 		t.Error("a search that found no limit met the bound")
 	}
@@ -51,12 +51,12 @@ func TestWithoutALimitThereIsNothingToCompare(t *testing.T) {
 func TestEveryQuestionIsOneThatTheProgramCanAsk(t *testing.T) {
 	t.Parallel()
 	for _, q := range questions() {
-		s, err := q.search()
+		s, err := q.newSearch()
 		if err != nil {
 			t.Errorf("%s: %v", q.name, err)
 			continue
 		}
-		p := s.Try(10)
+		p := s.ProfileFor(10)
 		if p.Load.Duration == 0 || q.outage != (len(p.Faults) == 1) {
 			t.Errorf("%s: load for %v, faults %+v", q.name, p.Load.Duration, p.Faults)
 		}
@@ -73,7 +73,7 @@ func TestAnswersAreReadAsTheProgramWritesThem(t *testing.T) {
 		`{"loads": [{"survived_seconds": 6, "missed_seconds": null, "probes": [{}, {}, {}]}]}`: {6, 0, 3},
 	} {
 		q := question{outage: strings.Contains(status, "loads")}
-		if got, err := q.read([]byte(status)); err != nil || got != want {
+		if got, err := q.parseAnswer([]byte(status)); err != nil || got != want {
 			t.Errorf("%s: %+v, %v; want %+v", status, got, err, want)
 		}
 	}

@@ -23,8 +23,8 @@ func serviceOverrides(changes ...string) []string {
 	return append(changes, "faults=[]", "message.body="+dir+"order.json", "setup.definitions="+dir+"definitions.json", "setup.sql=["+dir+"schema.sql]")
 }
 
-// services measure the accuracy and overhead of observing a user's service.
-func services() []benchmark {
+// serviceBenchmarks measure the accuracy and overhead of observing a user's service.
+func serviceBenchmarks() []benchmark {
 	overload := serviceOverrides("load.duration=4s", "load.rate=4000", "drain.timeout=1s", "expect.queued=any")
 	steady := serviceOverrides("load.duration=5s")
 	const wire, outside = "service.observe=wire", "service.observe=outside"
@@ -33,56 +33,56 @@ func services() []benchmark {
 		{
 			name: "service-times", roundsPerPair: 0.6,
 			sides: []side{
-				dueToDone("service", exampleService, serviceOverrides("load.duration=10s")...),
-				dueToDone("own workers", "tools/lab/profiles/service.yaml"),
+				sojournSide("service", exampleService, serviceOverrides("load.duration=10s")...),
+				sojournSide("own workers", "tools/lab/profiles/service.yaml"),
 			},
 			rows: []row{
-				{measure: "sojourn p50, a service against built-in workers", ours: "service ms", against: "own workers ms", digits: 3},
+				{label: "sojourn p50, a service against built-in workers", key: "service ms", baseKey: "own workers ms", digits: 3},
 			},
 		},
 		{
 			name: "service-watched", roundsPerPair: 2.4, // machine drift exceeds the overhead, so rounds are short and many
 			sides: []side{
-				runSide("watched", exampleService, with(overload, outside), handled),
-				runSide("alone", exampleService, with(overload, outside, "service.done=null"), handled),
+				runSide("watched", exampleService, with(overload, outside), reportedThroughput),
+				runSide("alone", exampleService, with(overload, outside, "service.done=null"), reportedThroughput),
 			},
 			rows: []row{
-				{measure: "throughput of a service, observed against unobserved", ours: "watched msg/s", against: "alone msg/s", wanted: atLeast, bound: 0.95, digits: 3, exact: true, rounds: 5},
+				{label: "throughput of a service, observed against unobserved", key: "watched msg/s", baseKey: "alone msg/s", wanted: atLeast, bound: 0.95, digits: 3, noInterval: true, needRounds: 5},
 			},
 		},
 		{
 			name: "proxy-latency",
 			sides: []side{
-				dueToDone("wire", exampleService, with(steady, wire)...),
-				dueToDone("outside", exampleService, with(steady, outside)...),
+				sojournSide("wire", exampleService, with(steady, wire)...),
+				sojournSide("outside", exampleService, with(steady, outside)...),
 			},
 			rows: []row{
-				{measure: "sojourn p50 of a service, added by the proxy", ours: "wire ms", against: "outside ms", minus: true, wanted: atMost, bound: 0.3, digits: 2, exact: true, rounds: 5},
+				{label: "sojourn p50 of a service, added by the proxy", key: "wire ms", baseKey: "outside ms", minus: true, wanted: atMost, bound: 0.3, digits: 2, noInterval: true, needRounds: 5},
 			},
 		},
 		{
 			name: "proxy-throughput", roundsPerPair: 2.4, // as for service-watched
 			sides: []side{
-				runSide("wire", exampleService, with(overload, wire), handled),
-				runSide("outside", exampleService, with(overload, outside), handled),
+				runSide("wire", exampleService, with(overload, wire), reportedThroughput),
+				runSide("outside", exampleService, with(overload, outside), reportedThroughput),
 			},
 			rows: []row{
-				{measure: "throughput of a service, with the proxy against without", ours: "wire msg/s", against: "outside msg/s", wanted: atLeast, bound: 0.95, digits: 3, exact: true, rounds: 5},
+				{label: "throughput of a service, with the proxy against without", key: "wire msg/s", baseKey: "outside msg/s", wanted: atLeast, bound: 0.95, digits: 3, noInterval: true, needRounds: 5},
 			},
 		},
 		{
 			name: "templates", roundsPerPair: 0.5,
-			sides: []side{{"spillway", templates}},
+			sides: []side{{"spillway", measureTemplates}},
 			rows: []row{
-				{measure: "CPU per message from a template", ours: "spillway us/msg", wanted: atMost, bound: 50, digits: 1, exact: true, rounds: 5}, // 20,000/s from one core
+				{label: "CPU per message from a template", key: "spillway us/msg", wanted: atMost, bound: 50, digits: 1, noInterval: true, needRounds: 5}, // 20,000/s from one core
 			},
 		},
 	}
 }
 
-// dueToDone returns a side that measures a run's median sojourn (from due to done), in
+// sojournSide returns a side that measures a run's median sojourn (from due to done), in
 // milliseconds.
-func dueToDone(name, profile string, changes ...string) side {
+func sojournSide(name, profile string, changes ...string) side {
 	const path = "latency_seconds.sojourn.p50"
 	base := resultSide(name, profile, []string{path}, changes...)
 	return side{name, func(ctx context.Context) (round, error) {
@@ -97,9 +97,9 @@ func dueToDone(name, profile string, changes ...string) side {
 // serviceSummary matches the summary that the service prints on exit.
 var serviceSummary = regexp.MustCompile(`handled \d+ messages, ([\d.]+) a second`)
 
-// handled returns the throughput that the service itself reports, which is available with and
+// reportedThroughput returns the throughput that the service itself reports, which is available with and
 // without observation.
-func handled(dir string, _ *result.Result) (round, error) {
+func reportedThroughput(dir string, _ *result.Result) (round, error) {
 	log, err := os.ReadFile(filepath.Join(dir, "service-1.log"))
 	if err != nil {
 		return nil, err
@@ -112,17 +112,17 @@ func handled(dir string, _ *result.Result) (round, error) {
 	return round{"msg/s": rate}, err
 }
 
-// templates measures the CPU time per message that is built from a body template, at the broker's
+// measureTemplates measures the CPU time per message that is built from a body template, at the broker's
 // maximum rate. The service is kept mostly idle, since its CPU time is counted with the run's.
-func templates(ctx context.Context) (round, error) {
+func measureTemplates(ctx context.Context) (round, error) {
 	p, err := runs.Profile(exampleService, serviceOverrides("load={mode: closed, duration: 8s, publishers: 1, confirm_window: 200}",
 		"service.env.WORKERS=1", "service.env.PREFETCH=1", "drain.timeout=1s", "expect.queued=any")...)
 	if err != nil {
 		return nil, err
 	}
-	r, used, err := runOnce(ctx, p, nil)
+	r, cpuTime, err := runOnce(ctx, p, nil)
 	if err != nil {
 		return nil, err
 	}
-	return round{"us/msg": float64(used.Microseconds()) / float64(r.Messages.Confirmed)}, nil
+	return round{"us/msg": float64(cpuTime.Microseconds()) / float64(r.Messages.Confirmed)}, nil
 }

@@ -54,7 +54,7 @@ func goBenchmark(name, dir, benchmark, length string) side {
 	pattern := "^Benchmark" + strings.ReplaceAll(benchmark, "/", "$/^") + "$"
 	return side{name, func(ctx context.Context) (round, error) {
 		output, err := exec.CommandContext(ctx, "go", "test", "-run=^$", "-bench="+pattern, "-benchtime="+length, dir).CombinedOutput()
-		figures := reported(output)
+		figures := parseBenchmarkOutput(output)
 		if err != nil || len(figures) == 0 {
 			return nil, fmt.Errorf("%s in %s: %w\n%s", pattern, dir, errors.Join(errNoFigure, err), output)
 		}
@@ -62,7 +62,7 @@ func goBenchmark(name, dir, benchmark, length string) side {
 	}}
 }
 
-func reported(output []byte) round {
+func parseBenchmarkOutput(output []byte) round {
 	figures := round{}
 	for r := benchfmt.NewReader(bytes.NewReader(output), ""); r.Scan(); {
 		if result, ok := r.Result().(*benchfmt.Result); ok {
@@ -77,8 +77,8 @@ func reported(output []byte) round {
 	return figures
 }
 
-// spillway returns a side that runs a profile of tools/lab/profiles, with overrides.
-func spillway(name, profile string, changes ...string) side {
+// spillwaySide returns a side that runs a profile of tools/lab/profiles, with overrides.
+func spillwaySide(name, profile string, changes ...string) side {
 	return side{name, func(ctx context.Context) (round, error) { return measureRun(ctx, profile, changes) }}
 }
 

@@ -23,70 +23,70 @@ func benchmarks() []benchmark {
 		{
 			name: "plain-loop",
 			sides: []side{
-				spillway("spillway", "closed"),
+				spillwaySide("spillway", "closed"),
 				goBenchmark("plain loop", "./internal/broker/rabbit", "PlainLoop", "5s"),
 			},
 			rows: []row{
-				{measure: "messages/s against a plain loop", ours: "spillway msg/s", against: "plain loop msg/s", wanted: atLeast, bound: 1.15, digits: 3},
-				{measure: "CPU per message against a plain loop", ours: "spillway us/msg", against: "plain loop us/msg", wanted: atMost, bound: 0.65, digits: 3},
+				{label: "messages/s against a plain loop", key: "spillway msg/s", baseKey: "plain loop msg/s", wanted: atLeast, bound: 1.15, digits: 3},
+				{label: "CPU per message against a plain loop", key: "spillway us/msg", baseKey: "plain loop us/msg", wanted: atMost, bound: 0.65, digits: 3},
 			},
 		},
 		observerOverhead(),
-		traces(),
-		waiting(),
+		traceOverhead(),
+		runOverhead(),
 		{
 			name: "schedule", roundsPerPair: 0.5,
-			sides: []side{spillway("spillway", "schedule")},
+			sides: []side{spillwaySide("spillway", "schedule")},
 			rows: []row{
-				{measure: "schedule lag at 5,000/s, p99", ours: "spillway ms", wanted: atMost, bound: 2, digits: 2, exact: true, rounds: 5},
-				{measure: "seconds out of 30 within 0.5 % of 5,000/s", ours: "spillway s", summary: smallest},
-				{measure: "messages offered above or below the plan", ours: "spillway messages", summary: largest, wanted: atMost, bound: 0, exact: true, rounds: 5},
+				{label: "schedule lag at 5,000/s, p99", key: "spillway ms", wanted: atMost, bound: 2, digits: 2, noInterval: true, needRounds: 5},
+				{label: "seconds out of 30 within 0.5 % of 5,000/s", key: "spillway s", summary: smallest},
+				{label: "messages offered above or below the plan", key: "spillway messages", summary: largest, wanted: atMost, bound: 0, noInterval: true, needRounds: 5},
 			},
 		},
 		{
 			name:  "inbox",
-			sides: strategies(func(strategy string) side { return inbox(strategy, 1000) }),
-			rows:  []row{{measure: "inbox alone, batch against transaction", ours: "batch msg/s", against: "transaction msg/s", wanted: atLeast, bound: 4, digits: 2}},
+			sides: strategies(func(strategy string) side { return inboxSide(strategy, 1000) }),
+			rows:  []row{{label: "inbox alone, batch against transaction", key: "batch msg/s", baseKey: "transaction msg/s", wanted: atLeast, bound: 4, digits: 2}},
 		},
 		{
 			name:  "inbox-one-sku",
-			sides: strategies(func(strategy string) side { return inbox(strategy, 1) }),
-			rows:  []row{{measure: "inbox alone, all messages for one SKU", ours: "batch msg/s", against: "transaction msg/s", wanted: atLeast, bound: 8, digits: 2}},
+			sides: strategies(func(strategy string) side { return inboxSide(strategy, 1) }),
+			rows:  []row{{label: "inbox alone, all messages for one SKU", key: "batch msg/s", baseKey: "transaction msg/s", wanted: atLeast, bound: 8, digits: 2}},
 		},
 		{
 			name:  "retention",
-			sides: []side{retention("none"), retention("delete"), retention("partitions")},
+			sides: []side{retentionSide("none"), retentionSide("delete"), retentionSide("partitions")},
 			rows: []row{
-				{measure: "inbox alone, deleting old claims", ours: "delete msg/s", against: "none msg/s", digits: 2},
-				{measure: "inbox alone, dropping old partitions", ours: "partitions msg/s", against: "none msg/s", digits: 2},
+				{label: "inbox alone, deleting old claims", key: "delete msg/s", baseKey: "none msg/s", digits: 2},
+				{label: "inbox alone, dropping old partitions", key: "partitions msg/s", baseKey: "none msg/s", digits: 2},
 			},
 		},
 		{
 			name:  "goodput",
 			sides: strategies(func(strategy string) side { return endToEnd(strategy, 1000) }),
-			rows:  []row{{measure: "whole path, batch against transaction", ours: "batch effects/s", against: "transaction effects/s", wanted: atLeast, bound: 2, digits: 2}},
+			rows:  []row{{label: "whole path, batch against transaction", key: "batch effects/s", baseKey: "transaction effects/s", wanted: atLeast, bound: 2, digits: 2}},
 		},
 		{
 			name:  "goodput-one-sku",
 			sides: strategies(func(strategy string) side { return endToEnd(strategy, 1) }),
-			rows:  []row{{measure: "whole path, all messages for one SKU", ours: "batch effects/s", against: "transaction effects/s", wanted: atLeast, bound: 3, digits: 2}},
+			rows:  []row{{label: "whole path, all messages for one SKU", key: "batch effects/s", baseKey: "transaction effects/s", wanted: atLeast, bound: 3, digits: 2}},
 		},
 		{
 			name: "bare-loop", roundsPerPair: 2, // the difference is small, so it needs more rounds
 			sides: []side{goBenchmark("batch", "./workers/inbox", "BatchAndItsSQL", "40000x")},
-			rows:  []row{{measure: "batch inbox against its SQL alone", ours: "batch msg/s", against: "batch sql-msg/s", wanted: atLeast, bound: 0.85, digits: 3}},
+			rows:  []row{{label: "batch inbox against its SQL alone", key: "batch msg/s", baseKey: "batch sql-msg/s", wanted: atLeast, bound: 0.85, digits: 3}},
 		},
 		{
 			name:  "relay",
 			sides: []side{goBenchmark("relay", "./loadgen/outbox", "Relay", "50000x"), goBenchmark("direct", "./loadgen/outbox", "Direct", "50000x")},
-			rows:  []row{{measure: "outbox relay against direct publishing", ours: "relay rows/s", against: "direct rows/s", wanted: atLeast, bound: 0.5, digits: 3}},
+			rows:  []row{{label: "outbox relay against direct publishing", key: "relay rows/s", baseKey: "direct rows/s", wanted: atLeast, bound: 0.5, digits: 3}},
 		},
 		rawSockets(),
 		leadSpeed(),
-	}, services(), peerBenchmarks())
+	}, serviceBenchmarks(), peerBenchmarks())
 }
 
-func inbox(strategy string, skus int) side {
+func inboxSide(strategy string, skus int) side {
 	messages := map[string]string{"batch": "100000x", "transaction": "5000x"}[strategy] // so that each strategy takes a few seconds
 	return goBenchmark(strategy, "./workers/inbox", fmt.Sprintf("Apply/skus=%d/callers=1024/%s", skus, strategy), messages)
 }
@@ -96,11 +96,11 @@ func rawSockets() benchmark {
 	return benchmark{
 		name:  "raw-sockets",
 		sides: []side{using("raw"), using("net")},
-		rows:  []row{{measure: "CPU per round trip at 1,000/s, raw system calls against package net", ours: "raw us/msg", against: "net us/msg", digits: 2}},
+		rows:  []row{{label: "CPU per round trip at 1,000/s, raw system calls against package net", key: "raw us/msg", baseKey: "net us/msg", digits: 2}},
 	}
 }
 
-func retention(policy string) side {
+func retentionSide(policy string) side {
 	return goBenchmark(policy, "./workers/inbox", "Retention/"+policy, "150000x")
 }
 
@@ -111,7 +111,7 @@ func endToEnd(strategy string, skus int) side {
 	if strategy == "batch" {
 		changes = append(changes, "inbox.batch.lanes=4", "workers.concurrency=256")
 	}
-	return spillway(strategy, "backlog", changes...)
+	return spillwaySide(strategy, "backlog", changes...)
 }
 
 // speedFile holds the raw data of the speed table in docs/evidence.md.
@@ -132,14 +132,14 @@ func speed(ctx context.Context, o options) (table string, complete bool, err err
 	if pairs >= defaultPairs {
 		err = writeSpeed(measured, o.only == nil)
 	}
-	table, noTable := tableOf(wanted, measured)
-	return table, false, errors.Join(err, noTable)
+	table, tableErr := tableOf(wanted, measured)
+	return table, false, errors.Join(err, tableErr)
 }
 
 // writeSpeed writes the measurements to docs/evidence.md and speedFile. Unless replaceAll is set,
 // the saved rows of other benchmarks are kept.
-func writeSpeed(measured records, all bool) error {
-	if !all {
+func writeSpeed(measured records, replaceAll bool) error {
+	if !replaceAll {
 		saved, err := runs.Load[records](speedFile)
 		if err != nil || saved == nil {
 			return cmp.Or(err, errNoFigure)

@@ -67,8 +67,8 @@ func TestEveryBenchmarkHasANameAndFiguresForItsRows(t *testing.T) {
 		}
 		seen[b.name] = true
 		for _, r := range b.rows {
-			for _, figure := range []string{r.ours, r.against} {
-				known := figure == "" && r.ours != ""
+			for _, figure := range []string{r.key, r.baseKey} {
+				known := figure == "" && r.key != ""
 				for _, s := range b.sides {
 					known = known || strings.HasPrefix(figure, s.name+" ")
 				}
@@ -132,11 +132,11 @@ func TestTheFiguresOfARun(t *testing.T) {
 
 func TestGoBenchmarksAreReadByTheirUnits(t *testing.T) {
 	t.Parallel()
-	got := reported([]byte("goos: linux\nBenchmarkRelay/lanes=2-2   50000   102711 ns/op   9735 rows/s   64.42 MB\nPASS\n"))
+	got := parseBenchmarkOutput([]byte("goos: linux\nBenchmarkRelay/lanes=2-2   50000   102711 ns/op   9735 rows/s   64.42 MB\nPASS\n"))
 	if got["rows/s"] != 9735 || got["MB"] != 64.42 || got["ns/op"] != 102711 {
 		t.Errorf("%v", got)
 	}
-	if got := reported([]byte("FAIL\n")); len(got) != 0 {
+	if got := parseBenchmarkOutput([]byte("FAIL\n")); len(got) != 0 {
 		t.Errorf("a failure reports %v", got)
 	}
 }
@@ -165,7 +165,7 @@ func TestASampleBelongsToTheObserverOnItsStack(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "cpu.pprof")
 	file := must.Get(os.Create(path))(t)
 	must.Do(t, errors.Join(p.Write(file), file.Close()))
-	if got, err := share(path, observerFuncs); err != nil || got != 50 {
+	if got, err := cpuPercent(path, observerFuncs); err != nil || got != 50 {
 		t.Errorf("%v %%, %v; want half", got, err)
 	}
 }
@@ -198,7 +198,7 @@ func TestEveryObserverIsInTheCode(t *testing.T) {
 func TestTracesCountWhereverTheyAreMade(t *testing.T) {
 	t.Parallel()
 	for _, part := range []any{(*trace.Recorder).Settled, (*traceexport.Traces).Report, (*http.Transport).RoundTrip} {
-		if name := runtime.FuncForPC(reflect.ValueOf(part).Pointer()).Name(); !traceMaker.MatchString(name) {
+		if name := runtime.FuncForPC(reflect.ValueOf(part).Pointer()).Name(); !traceFuncs.MatchString(name) {
 			t.Errorf("%s does not count", name)
 		}
 	}

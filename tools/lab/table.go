@@ -24,7 +24,7 @@ func measureAll(ctx context.Context, o options, all []benchmark, pairs int) (rec
 	}
 	measured := records{}
 	for _, b := range all {
-		if b.missing() != "" {
+		if b.skipReason() != "" {
 			continue
 		}
 		if measured[b.name], err = b.measure(ctx, o, current, max(1, int(cmp.Or(b.roundsPerPair, 1)*float64(pairs)))); err != nil {
@@ -43,12 +43,12 @@ func tableOf(all []benchmark, measured records) (string, error) {
 	for _, b := range all {
 		r := measured[b.name]
 		if r == nil {
-			lines = append(lines, b.leftOut(cmp.Or(b.missing(), "it was not measured"))...)
+			lines = append(lines, b.skippedRows(cmp.Or(b.skipReason(), "it was not measured"))...)
 			continue
 		}
 		_, recordSetup := r.dateAndSetup()
-		mark, known := marks[recordSetup]
-		if !known {
+		mark, hasMark := marks[recordSetup]
+		if !hasMark {
 			mark = "[^" + b.name + "]"
 			marks[recordSetup] = mark
 			notes += "\n" + mark + ": " + r.Measured + "\n"

@@ -9,7 +9,7 @@ import (
 
 func TestTableOf_marksOtherSetups(t *testing.T) {
 	t.Parallel()
-	rows := func(measure string) []row { return []row{{measure: measure, ours: "spillway ms"}} }
+	rows := func(measure string) []row { return []row{{label: measure, key: "spillway ms"}} }
 	all := []benchmark{{name: "a", rows: rows("first")}, {name: "b", rows: rows("second")}, {name: "c", rows: rows("third")}, {name: "d", rows: rows("fourth")}}
 	figures := []round{{"spillway ms": 7}}
 	got := must.Get(tableOf(all, records{

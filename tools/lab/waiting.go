@@ -8,22 +8,22 @@ import (
 	"spillway/tools/lab/runs"
 )
 
-// waiting measures how much longer `spillway run` takes than its load, when the servers are already
+// runOverhead measures how much longer `spillway run` takes than its load, when the servers are already
 // up. The benchmark is named "waiting" because a user waits for this overhead.
-func waiting() benchmark {
+func runOverhead() benchmark {
 	return benchmark{
-		name: "waiting", sides: []side{{"run", measureWaiting}},
+		name: "waiting", sides: []side{{"run", measureOverhead}},
 		rows: []row{
-			{measure: "`run steady -z 5s`, overhead", ours: "run beside s", wanted: atMost, bound: 1, digits: 2},
-			{measure: "of which checks, queues, schema, connections", ours: "run before s", digits: 2},
-			{measure: "of which drain", ours: "run drain s", digits: 2},
-			{measure: "of which audit", ours: "run audit s", digits: 2},
-			{measure: "of which report and cleanup", ours: "run after s", digits: 2},
+			{label: "`run steady -z 5s`, overhead", key: "run beside s", wanted: atMost, bound: 1, digits: 2},
+			{label: "of which checks, queues, schema, connections", key: "run before s", digits: 2},
+			{label: "of which drain", key: "run drain s", digits: 2},
+			{label: "of which audit", key: "run audit s", digits: 2},
+			{label: "of which report and cleanup", key: "run after s", digits: 2},
 		},
 	}
 }
 
-func measureWaiting(ctx context.Context) (round, error) {
+func measureOverhead(ctx context.Context) (round, error) {
 	p, err := runs.Profile("steady", "load.duration=5s")
 	if err != nil {
 		return nil, err
@@ -34,16 +34,16 @@ func measureWaiting(ctx context.Context) (round, error) {
 		if err != nil {
 			return nil, err
 		}
-		return waitsOf(r, started, time.Now()), nil
+		return overheadOf(r, started, time.Now()), nil
 	})
 }
 
-// waitsOf returns the overhead of a run's process, which is its wall time minus the load, and the
+// overheadOf returns the overhead of a run's process, which is its wall time minus the load, and the
 // four parts that add up to it: before the load, drain, audit, and after the audit.
 //
 // Phases are timed on the run's own clock, whereas started and ended are wall-clock times. The end
 // of the audit links the two clocks, because Run.FinishedAt is taken at about that moment.
-func waitsOf(r *result.Result, started, ended time.Time) round {
+func overheadOf(r *result.Result, started, ended time.Time) round {
 	phases := map[string]result.Phase{}
 	for _, phase := range r.Phases {
 		phases[phase.Name] = phase

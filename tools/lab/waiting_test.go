@@ -15,7 +15,7 @@ func TestThePartsBesideTheLoadAddUp(t *testing.T) {
 	}}
 	r.Run.FinishedAt = time.Unix(111, 0)
 	want := round{"beside s": 10, "before s": 1, "drain s": 2, "audit s": 3, "after s": 4}
-	if got := waitsOf(r, time.Unix(100, 0), time.Unix(115, 0)); !maps.Equal(got, want) {
+	if got := overheadOf(r, time.Unix(100, 0), time.Unix(115, 0)); !maps.Equal(got, want) {
 		t.Errorf("%v, want %v", got, want)
 	}
 }

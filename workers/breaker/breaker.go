@@ -68,17 +68,17 @@ type Ticket struct {
 
 // Breaker is a circuit breaker; create it with New. It is not safe for concurrent use.
 type Breaker struct {
-	settings   Settings
-	state      State
-	generation uint64
-	tickets    uint64 // number of tickets issued
-	window     window // results while closed
-	probes     []probe
-	now        time.Duration // the latest time that a caller has passed
-	openedAt   time.Duration // when it last opened, from closed or from half-open
-	brokenAt   time.Duration // when it last left closed
-	broken     time.Duration // total time open or half-open, up to the last close
-	opens      int
+	settings     Settings
+	state        State
+	generation   uint64
+	tickets      uint64 // number of tickets issued
+	window       window // results while closed
+	probes       []probe
+	now          time.Duration // the latest time that a caller has passed
+	openedAt     time.Duration // when it last opened, from closed or from half-open
+	leftClosedAt time.Duration // when it last left closed
+	totalOpen    time.Duration // total time open or half-open, up to the last close
+	opens        int
 }
 
 // probe is one slot of the half-open state.
@@ -104,15 +104,15 @@ func (b *Breaker) Allow(now time.Duration) (t Ticket, ok bool, wait time.Duratio
 	case Open:
 		return Ticket{}, false, b.openedAt + b.settings.OpenFor - b.now
 	case HalfOpen:
-		slot := b.free()
+		slot := b.freeProbe()
 		if slot == nil {
 			return Ticket{}, false, 0
 		}
-		t = b.ticket()
+		t = b.issueTicket()
 		slot.number = t.number
 		return t, true, 0
 	default:
-		return b.ticket(), true, 0
+		return b.issueTicket(), true, 0
 	}
 }
 
@@ -124,12 +124,12 @@ func (b *Breaker) Done(t Ticket, success bool, now time.Duration) {
 		return
 	}
 	if b.state == HalfOpen {
-		b.probed(t, success)
+		b.recordProbe(t, success)
 		return
 	}
 	b.window.add(b.now, success)
 	if !success && b.window.failing(b.settings) {
-		b.brokenAt = b.now
+		b.leftClosedAt = b.now
 		b.open()
 	}
 }
@@ -137,7 +137,7 @@ func (b *Breaker) Done(t Ticket, success bool, now time.Duration) {
 // Cancel returns a ticket without an outcome, and frees its probe slot.
 func (b *Breaker) Cancel(t Ticket, now time.Duration) {
 	b.advance(now)
-	if slot := b.held(t); slot != nil {
+	if slot := b.probeOf(t); slot != nil {
 		*slot = probe{}
 	}
 }
@@ -156,9 +156,9 @@ func (b *Breaker) Opens() int { return b.opens }
 func (b *Breaker) OpenFor(now time.Duration) time.Duration {
 	b.advance(now)
 	if b.state == Closed {
-		return b.broken
+		return b.totalOpen
 	}
-	return b.broken + b.now - b.brokenAt
+	return b.totalOpen + b.now - b.leftClosedAt
 }
 
 // advance updates b.now, and changes an open breaker to half-open once Settings.OpenFor has passed.
@@ -182,14 +182,14 @@ func (b *Breaker) open() {
 }
 
 func (b *Breaker) close() {
-	b.broken += b.now - b.brokenAt
+	b.totalOpen += b.now - b.leftClosedAt
 	b.window = newWindow(b.settings.Window) // what failed before the outage ended must not open it again
 	b.change(Closed)
 }
 
-// probed records the result of a probe.
-func (b *Breaker) probed(t Ticket, success bool) {
-	slot := b.held(t)
+// recordProbe records the result of a probe.
+func (b *Breaker) recordProbe(t Ticket, success bool) {
+	slot := b.probeOf(t)
 	switch {
 	case slot == nil: // already reported
 	case !success:
@@ -202,18 +202,18 @@ func (b *Breaker) probed(t Ticket, success bool) {
 	}
 }
 
-func (b *Breaker) ticket() Ticket {
+func (b *Breaker) issueTicket() Ticket {
 	b.tickets++
 	return Ticket{generation: b.generation, number: b.tickets}
 }
 
-// free returns an unused probe slot, or nil.
-func (b *Breaker) free() *probe {
+// freeProbe returns an unused probe slot, or nil.
+func (b *Breaker) freeProbe() *probe {
 	return b.findProbe(func(p probe) bool { return p.number == 0 })
 }
 
-// held returns the slot of an in-flight probe, or nil for any other ticket.
-func (b *Breaker) held(t Ticket) *probe {
+// probeOf returns the slot of an in-flight probe, or nil for any other ticket.
+func (b *Breaker) probeOf(t Ticket) *probe {
 	if b.state != HalfOpen || t.generation != b.generation {
 		return nil
 	}

@@ -15,31 +15,31 @@ type window struct {
 // bucket counts the results of one interval. number is the interval's start divided by the width,
 // and identifies stale buckets in the ring.
 type bucket struct {
-	at            int64
-	good, failing int
+	number              int64
+	successes, failures int
 }
 
 func newWindow(length time.Duration) window { return window{width: max(length/buckets, 1)} }
 
 func (w *window) add(now time.Duration, success bool) {
-	at := int64(now / w.width)
-	b := &w.ring[uint64(at)%buckets]
-	if b.at != at {
-		*b = bucket{at: at}
+	number := int64(now / w.width)
+	b := &w.ring[uint64(number)%buckets]
+	if b.number != number {
+		*b = bucket{number: number}
 	}
 	if success {
-		b.good++
+		b.successes++
 	} else {
-		b.failing++
+		b.failures++
 	}
-	w.forget(at)
+	w.forget(number)
 }
 
 // forget resets the buckets outside the window that ends with bucket last.
 func (w *window) forget(last int64) {
 	for i := range w.ring {
-		if w.ring[i].at <= last-buckets {
-			w.ring[i] = bucket{at: last}
+		if w.ring[i].number <= last-buckets {
+			w.ring[i] = bucket{number: last}
 		}
 	}
 }
@@ -49,8 +49,8 @@ func (w *window) forget(last int64) {
 func (w *window) failing(s Settings) bool {
 	results, failures := 0, 0
 	for _, b := range w.ring {
-		results += b.good + b.failing
-		failures += b.failing
+		results += b.successes + b.failures
+		failures += b.failures
 	}
 	return results >= s.MinSamples && float64(failures) >= s.FailureRatio*float64(results)
 }

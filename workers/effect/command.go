@@ -63,8 +63,8 @@ func (c *Command) Counts() CommandCounts {
 
 // Trouble returns the error of the last call that got no valid response, or nil if there was none.
 func (c *Command) Trouble() error {
-	if why := c.lastErr.Load(); why != nil {
-		return *why
+	if err := c.lastErr.Load(); err != nil {
+		return *err
 	}
 	return nil
 }
@@ -85,29 +85,29 @@ func (c *Command) do(ctx context.Context, call Call) (answer Answer, responded b
 	if err != nil {
 		return Answer{Outcome: Permanent, Err: err}, true
 	}
-	k, err := c.acquire()
+	proc, err := c.acquire()
 	if err != nil {
 		return Answer{Outcome: Transient, Err: fmt.Errorf("%w: %w", errCannotStart, err)}, false
 	}
-	release := context.AfterFunc(ctx, k.kill)
-	response, err := k.roundTrip(line)
-	inTime := release()
+	cancelKill := context.AfterFunc(ctx, proc.kill)
+	response, err := proc.roundTrip(line)
+	inTime := cancelKill()
 	answer, responded = c.parseResponse(response)
 	switch {
 	case !inTime:
 		c.timedOut.Add(1)
-		answer = Answer{Outcome: Transient, Err: k.timeoutError(response)}
+		answer = Answer{Outcome: Transient, Err: proc.timeoutError(response)}
 	case err == nil && !responded:
 		c.invalid.Add(1)
 		answer = Answer{Outcome: Unknown, Err: fmt.Errorf("%w: %q", errInvalidResponse, response)}
 	case err != nil:
 		c.died.Add(1)
-		answer = Answer{Outcome: Transient, Err: k.exitError()}
+		answer = Answer{Outcome: Transient, Err: proc.exitError()}
 	default:
-		c.release(k)
+		c.release(proc)
 		return answer, true
 	}
-	k.kill()
+	proc.kill()
 	return answer, false
 }
 
@@ -147,24 +147,24 @@ func (c *Command) parseResponse(response string) (a Answer, ok bool) {
 func (c *Command) acquire() (*commandProcess, error) {
 	c.mu.Lock()
 	if n := len(c.idle); n > 0 {
-		k := c.idle[n-1]
+		proc := c.idle[n-1]
 		c.idle = c.idle[:n-1]
 		c.mu.Unlock()
-		return k, nil
+		return proc, nil
 	}
 	c.mu.Unlock()
 	c.started.Add(1)
 	return startChild(c.argv)
 }
 
-func (c *Command) release(k *commandProcess) {
+func (c *Command) release(proc *commandProcess) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.closed {
-		k.kill()
+		proc.kill()
 		return
 	}
-	c.idle = append(c.idle, k)
+	c.idle = append(c.idle, proc)
 }
 
 // Close implements Effect. It closes the children's stdin, and kills those that do not exit in
@@ -174,18 +174,18 @@ func (c *Command) Close() {
 	children := c.idle
 	c.idle, c.closed = nil, true
 	c.mu.Unlock()
-	for _, k := range children {
-		_ = k.in.Close()
+	for _, proc := range children {
+		_ = proc.in.Close()
 	}
 	timer := time.NewTimer(exitTimeout)
 	defer timer.Stop()
-	for _, k := range children {
+	for _, proc := range children {
 		select {
-		case <-k.exited:
+		case <-proc.exited:
 		case <-timer.C:
 			timer.Reset(0) // the timeout has expired for the others, too
 		}
-		k.kill()
+		proc.kill()
 	}
 }
 
@@ -210,30 +210,30 @@ type commandProcess struct {
 }
 
 func startChild(argv []string) (*commandProcess, error) {
-	k := &commandProcess{cmd: exec.CommandContext(context.Background(), argv[0], argv[1:]...), exited: make(chan struct{})} // no deadline: commandProcess.kill ends the whole process group
-	k.cmd.Env = environment()
-	k.cmd.Stderr = &k.stderr
-	k.cmd.WaitDelay = exitTimeout // a surviving grandchild may keep standard error open
+	proc := &commandProcess{cmd: exec.CommandContext(context.Background(), argv[0], argv[1:]...), exited: make(chan struct{})} // no deadline: commandProcess.kill ends the whole process group
+	proc.cmd.Env = environment()
+	proc.cmd.Stderr = &proc.stderr
+	proc.cmd.WaitDelay = exitTimeout // a surviving grandchild may keep standard error open
 	var err error
-	if k.in, err = k.cmd.StdinPipe(); err != nil {
+	if proc.in, err = proc.cmd.StdinPipe(); err != nil {
 		return nil, err
 	}
 	read, write, err := os.Pipe() // not StdoutPipe: Wait would close it before the last response is read
 	if err != nil {
 		return nil, err
 	}
-	k.out, k.lines, k.cmd.Stdout = read, bufio.NewReaderSize(read, maxResponseLine), write
-	ended, err := child.Start(k.cmd)
+	proc.out, proc.lines, proc.cmd.Stdout = read, bufio.NewReaderSize(read, maxResponseLine), write
+	ended, err := child.Start(proc.cmd)
 	_ = write.Close() // the child has its own copy
 	if err != nil {
 		_ = read.Close()
 		return nil, err
 	}
 	go func() {
-		k.waitErr = <-ended
-		close(k.exited)
+		proc.waitErr = <-ended
+		close(proc.exited)
 	}()
-	return k, nil
+	return proc, nil
 }
 
 // environment returns the variables that a command inherits: paths, locale and time zone. Other
@@ -290,12 +290,12 @@ func (p *commandProcess) exitError() error {
 	case <-time.After(exitTimeout):
 		return fmt.Errorf("%w its output", errDied)
 	}
-	how := "exit status 0"
+	status := "exit status 0"
 	if p.waitErr != nil {
-		how = p.waitErr.Error()
+		status = p.waitErr.Error()
 	}
 	if last := p.stderr.String(); last != "" {
-		how += ": " + last
+		status += ": " + last
 	}
-	return fmt.Errorf("%w: %s", errDied, how)
+	return fmt.Errorf("%w: %s", errDied, status)
 }

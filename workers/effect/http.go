@@ -17,12 +17,12 @@ const KeyHeader = "Idempotency-Key"
 
 // HTTP posts the message's body to a service.
 type HTTP struct {
-	url    string
-	keyed  bool
-	bare   bool // whether the key is sent without quotes
-	traced bool // whether requests carry the trace context
-	busy   bool // whether 409 means that an earlier request for the message is still in progress
-	client *http.Client
+	url            string
+	keyed          bool
+	bare           bool // whether the key is sent without quotes
+	traced         bool // whether requests carry the trace context
+	conflictIsBusy bool // whether 409 means that an earlier request for the message is still in progress
+	client         *http.Client
 }
 
 const (
@@ -38,7 +38,7 @@ const (
 // as its idempotency key. Proxy environment variables are ignored and redirects are not followed,
 // because only the host in url was checked against the hosts that a run may contact.
 func NewHTTP(url string, keyed bool) *HTTP {
-	return &HTTP{url: url, keyed: keyed, busy: keyed, client: &http.Client{
+	return &HTTP{url: url, keyed: keyed, conflictIsBusy: keyed, client: &http.Client{
 		Transport:     &http.Transport{MaxIdleConnsPerHost: maxIdleConns, IdleConnTimeout: idleTimeout},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}}
@@ -46,7 +46,7 @@ func NewHTTP(url string, keyed bool) *HTTP {
 
 // RefusedByConflict makes 409 Conflict a business refusal even if requests carry an idempotency
 // key, for services that use the status that way; see Do. Call it before the first Do.
-func (h *HTTP) RefusedByConflict() { h.busy = false }
+func (h *HTTP) RefusedByConflict() { h.conflictIsBusy = false }
 
 // BareKey sends the idempotency key without quotes. Call it before the first Do.
 func (h *HTTP) BareKey() { h.bare = true }
@@ -78,7 +78,7 @@ func (h *HTTP) post(ctx context.Context, c Call) Answer {
 	}
 	_, _ = io.CopyN(io.Discard, response.Body, maxResponseBytes) // only the status matters; an error surfaces in the next call
 	_ = response.Body.Close()
-	if response.StatusCode == http.StatusConflict && h.busy {
+	if response.StatusCode == http.StatusConflict && h.conflictIsBusy {
 		return Answer{Outcome: Transient, Err: errBusy}
 	}
 	return answerOf(response.StatusCode)
@@ -92,9 +92,9 @@ func (h *HTTP) key(messageID string) string {
 }
 
 // quoted encodes a structured field string (RFC 8941, section 3.3.3). Message ids are ASCII.
-func quoted(s string) string { return `"` + escaped.Replace(s) + `"` }
+func quoted(s string) string { return `"` + quoteEscaper.Replace(s) + `"` }
 
-var escaped = strings.NewReplacer(`\`, `\\`, `"`, `\"`)
+var quoteEscaper = strings.NewReplacer(`\`, `\\`, `"`, `\"`)
 
 func answerOf(status int) Answer {
 	err := fmt.Errorf("%w %d %s", errStatus, status, http.StatusText(status))

@@ -45,9 +45,9 @@ func NewRelay(pool *pgxpool.Pool, e Effect, failed ...func(why error)) *Relay {
 	return &Relay{pool: pool, effect: e, onFail: &failed}
 }
 
-func (r *Relay) failed(why error) {
+func (r *Relay) reportFailure(err error) {
 	for _, callback := range *r.onFail {
-		callback(why)
+		callback(err)
 	}
 }
 
@@ -59,7 +59,7 @@ func (r *Relay) Run(ctx context.Context) {
 			for ctx.Err() == nil {
 				n, err := r.round(ctx)
 				if err != nil && ctx.Err() == nil {
-					r.failed(err)
+					r.reportFailure(err)
 				}
 				if err != nil || n == 0 {
 					broker.Wait(ctx, time.Duration(float64(relayPoll)*(0.5+rand.Float64()))) // also the pause after an error, such as an unreachable database
@@ -72,9 +72,9 @@ func (r *Relay) Run(ctx context.Context) {
 
 // intent is one pending effect.
 type intent struct {
-	message string
-	payload []byte
-	tries   int
+	messageID string
+	payload   []byte
+	tries     int
 }
 
 // round claims a batch of rows, performs their effects, and returns the number of rows. A claim is
@@ -91,15 +91,15 @@ returning message_id::text, payload::text::bytea, tries`
 		return 0, fmt.Errorf("claim intents: %w", err)
 	}
 	claimed, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (i intent, err error) {
-		return i, row.Scan(&i.message, &i.payload, &i.tries)
+		return i, row.Scan(&i.messageID, &i.payload, &i.tries)
 	})
 	if err != nil {
 		return 0, fmt.Errorf("claim intents: %w", err)
 	}
 	for _, i := range claimed {
 		err := r.perform(ctx, i)
-		if _, refused := errors.AsType[*pgconn.PgError](err); refused { // the row is retried after its lease, and does not block the others
-			r.failed(err)
+		if _, isServerError := errors.AsType[*pgconn.PgError](err); isServerError { // the row is retried after its lease, and does not block the others
+			r.reportFailure(err)
 		} else if err != nil {
 			return 0, err
 		}
@@ -110,21 +110,21 @@ returning message_id::text, payload::text::bytea, tries`
 // perform makes the call for one row and records the result. If recording fails, the call is
 // repeated, and the idempotency key prevents a second effect.
 func (r *Relay) perform(ctx context.Context, i intent) error {
-	bounded, cancel := context.WithTimeout(ctx, callTimeout)
+	callCtx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	answer := r.effect.Do(bounded, Call{MessageID: i.message, Attempt: i.tries, Body: i.payload}).normalised()
+	answer := r.effect.Do(callCtx, Call{MessageID: i.messageID, Attempt: i.tries, Body: i.payload}).normalised()
 	var err error
 	if answer.Outcome == Done {
-		_, err = r.pool.Exec(ctx, `update effect_intent set had_at = clock_timestamp() where message_id = $1`, i.message)
+		_, err = r.pool.Exec(ctx, `update effect_intent set had_at = clock_timestamp() where message_id = $1`, i.messageID)
 	} else {
 		if ctx.Err() == nil {
-			r.failed(fmt.Errorf("call the service: %w", answer.Err))
+			r.reportFailure(fmt.Errorf("call the service: %w", answer.Err))
 		}
 		wait := min(maxRelayBackoff, minRelayBackoff<<min(i.tries-1, 10))
-		_, err = r.pool.Exec(ctx, `update effect_intent set due = clock_timestamp() + $2 where message_id = $1`, i.message, wait)
+		_, err = r.pool.Exec(ctx, `update effect_intent set due = clock_timestamp() + $2 where message_id = $1`, i.messageID, wait)
 	}
 	if err != nil {
-		return fmt.Errorf("record the effect of %s: %w", i.message, err)
+		return fmt.Errorf("record the effect of %s: %w", i.messageID, err)
 	}
 	return nil
 }

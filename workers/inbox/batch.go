@@ -72,11 +72,11 @@ var (
 //
 // It runs no goroutines while idle: a lane starts when a batch is due, and ends when none is.
 type Batch struct {
-	pool  *pgxpool.Pool
-	o     BatchOptions
-	ctx   context.Context // context of all lanes; only Close cancels it
-	abort context.CancelCauseFunc
-	idle  chan struct{} // closed when Close has been called and the last lane has ended
+	pool    *pgxpool.Pool
+	options BatchOptions
+	ctx     context.Context // context of all lanes; only Close cancels it
+	abort   context.CancelCauseFunc
+	idle    chan struct{} // closed when Close has been called and the last lane has ended
 
 	mu       sync.Mutex
 	waiting  []*call     // in order of arrival; guarded by mu
@@ -98,8 +98,8 @@ type call struct {
 	done     chan outcome // buffered so that a lane never blocks on a caller
 }
 
-// outcomes pools the result channels. Allocating one per message was a tenth of the cost of a call.
-var outcomes = sync.Pool{New: func() any { return make(chan outcome, 1) }}
+// outcomeChannels pools the result channels. Allocating one per message was a tenth of the cost of a call.
+var outcomeChannels = sync.Pool{New: func() any { return make(chan outcome, 1) }}
 
 // outcome is what Apply returns.
 type outcome struct {
@@ -116,7 +116,7 @@ type outcome struct {
 // stock is refused, and a later, smaller one may still fit, as if they had been applied one by one.
 func NewBatch(pool *pgxpool.Pool, o BatchOptions) *Batch {
 	ctx, abort := context.WithCancelCause(context.Background())
-	return &Batch{pool: pool, o: o.withDefaults(), ctx: ctx, abort: abort, idle: make(chan struct{})}
+	return &Batch{pool: pool, options: o.withDefaults(), ctx: ctx, abort: abort, idle: make(chan struct{})}
 }
 
 // Apply implements Inbox. If ctx is done while the message is queued, it is removed and nothing is
@@ -130,21 +130,21 @@ func (b *Batch) Apply(ctx context.Context, c Claim) (event.Result, error) {
 
 func (b *Batch) applyTimed(ctx context.Context, c Claim) (event.Result, time.Duration, error) {
 	if c.Ignore {
-		return (&single{b.pool, ignore}).applyTimed(ctx, c)
+		return (&perMessageInbox{b.pool, ignore}).applyTimed(ctx, c)
 	}
 	k, err := c.key()
 	if err != nil {
 		return 0, 0, err
 	}
-	one := &call{claim: c, key: k, arrived: time.Now(), done: outcomes.Get().(chan outcome)}
-	if err := b.enqueue(ctx, one); err != nil {
+	pending := &call{claim: c, key: k, arrived: time.Now(), done: outcomeChannels.Get().(chan outcome)}
+	if err := b.enqueue(ctx, pending); err != nil {
 		return 0, 0, fmt.Errorf("apply message %s: %w", c.MessageID, err)
 	}
-	o := b.await(ctx, one)
+	o := b.await(ctx, pending)
 	if o.err != nil {
-		return 0, one.waited(), fmt.Errorf("apply message %s: %w", c.MessageID, o.err)
+		return 0, pending.waited(), fmt.Errorf("apply message %s: %w", c.MessageID, o.err)
 	}
-	return o.result, one.waited(), nil
+	return o.result, pending.waited(), nil
 }
 
 // waited returns how long a finished call was queued. It needs no lock, because c.flight does not
@@ -157,7 +157,7 @@ func (c *call) waited() time.Duration {
 }
 
 // enqueue adds the call to the queue.
-func (b *Batch) enqueue(ctx context.Context, one *call) error {
+func (b *Batch) enqueue(ctx context.Context, c *call) error {
 	if ctx.Err() != nil {
 		return notSent(context.Cause(ctx))
 	}
@@ -166,27 +166,27 @@ func (b *Batch) enqueue(ctx context.Context, one *call) error {
 	if b.closed {
 		return notSent(ErrClosed)
 	}
-	b.waiting = append(b.waiting, one)
+	b.waiting = append(b.waiting, c)
 	b.dispatch()
 	return nil
 }
 
 // await returns the call's outcome, or the appropriate error if ctx is done first.
-func (b *Batch) await(ctx context.Context, one *call) outcome {
+func (b *Batch) await(ctx context.Context, c *call) outcome {
 	select {
-	case o := <-one.done:
-		outcomes.Put(one.done) // the channel is empty, since a lane completes a call only once
+	case o := <-c.done:
+		outcomeChannels.Put(c.done) // the channel is empty, since a lane completes a call only once
 		return o
 	case <-ctx.Done():
 	}
-	switch f := b.withdraw(one); {
+	switch f := b.withdraw(c); {
 	case f == nil:
 		return outcome{err: notSent(context.Cause(ctx))}
-	case one.finished.CompareAndSwap(false, true):
+	case c.finished.CompareAndSwap(false, true):
 		f.removeWaiter()
 		return outcome{err: fmt.Errorf("%w: %w", postgres.ErrCommitUnknown, context.Cause(ctx))}
 	default: // the lane finished the call first, and is about to send the outcome
-		return <-one.done
+		return <-c.done
 	}
 }
 

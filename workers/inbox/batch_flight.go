@@ -37,16 +37,16 @@ func (f *flight) removeWaiter() {
 }
 
 // complete delivers a call's outcome, unless its caller has stopped waiting.
-func (f *flight) complete(one *call, o outcome) {
-	if one.finished.CompareAndSwap(false, true) {
-		one.done <- o
+func (f *flight) complete(c *call, o outcome) {
+	if c.finished.CompareAndSwap(false, true) {
+		c.done <- o
 		f.removeWaiter()
 	}
 }
 
 func (f *flight) completeAll(calls []*call, o outcome) {
-	for _, one := range calls {
-		f.complete(one, o)
+	for _, c := range calls {
+		f.complete(c, o)
 	}
 }
 
@@ -56,11 +56,11 @@ func (f *flight) run(conn *pgx.Conn) {
 	for calls := f.calls; len(calls) > 0; {
 		first, copies := distinct(calls)
 		settled := make(map[[16]byte]outcome, len(copies))
-		f.settle(conn, first, func(one *call, o outcome) {
+		f.settle(conn, first, func(c *call, o outcome) {
 			if len(copies) > 0 {
-				settled[one.key.message.Bytes] = o
+				settled[c.key.message.Bytes] = o
 			}
-			f.complete(one, o)
+			f.complete(c, o)
 		})
 		calls = f.settleCopies(copies, settled)
 	}
@@ -70,14 +70,14 @@ func (f *flight) run(conn *pgx.Conn) {
 func distinct(calls []*call) (first, copies []*call) {
 	seen := make(map[[16]byte]struct{}, len(calls))
 	first = make([]*call, 0, len(calls))
-	for _, one := range calls {
-		id := one.key.message.Bytes
+	for _, c := range calls {
+		id := c.key.message.Bytes
 		if _, again := seen[id]; again {
-			copies = append(copies, one)
+			copies = append(copies, c)
 			continue
 		}
 		seen[id] = struct{}{}
-		first = append(first, one)
+		first = append(first, c)
 	}
 	return first, copies
 }
@@ -86,14 +86,14 @@ func distinct(calls []*call) (first, copies []*call) {
 // database rejected the first call's content, the copy is returned for an attempt of its own, since
 // its content may differ.
 func (f *flight) settleCopies(copies []*call, settled map[[16]byte]outcome) (again []*call) {
-	for _, one := range copies {
-		switch o := settled[one.key.message.Bytes]; {
+	for _, c := range copies {
+		switch o := settled[c.key.message.Bytes]; {
 		case o.err == nil:
-			f.complete(one, outcome{result: event.Duplicate})
+			f.complete(c, outcome{result: event.Duplicate})
 		case isMessageError(o.err):
-			again = append(again, one)
+			again = append(again, c)
 		default:
-			f.complete(one, o)
+			f.complete(c, o)
 		}
 	}
 	return again
@@ -110,12 +110,12 @@ func (f *flight) settle(conn *pgx.Conn, calls []*call, complete func(*call, outc
 		f.settle(conn, calls[half:], complete)
 		return
 	}
-	for i, one := range calls {
+	for i, c := range calls {
 		if err != nil {
-			complete(one, outcome{err: err})
+			complete(c, outcome{err: err})
 			continue
 		}
-		complete(one, outcomes[i])
+		complete(c, outcomes[i])
 	}
 }
 
@@ -141,17 +141,17 @@ func (f *flight) apply(conn *pgx.Conn, calls []*call) ([]outcome, error) {
 
 // outcomesOf converts 1-based positions to the outcomes of n calls. Unlisted calls are duplicates.
 func outcomesOf(n int, applied, refused, ignored []int64) []outcome {
-	all := make([]outcome, n)
-	for i := range all {
-		all[i].result = event.Duplicate
+	results := make([]outcome, n)
+	for i := range results {
+		results[i].result = event.Duplicate
 	}
-	for _, of := range [...]struct {
+	for _, group := range [...]struct {
 		places []int64
 		result event.Result
 	}{{applied, event.Applied}, {refused, event.Refused}, {ignored, event.Ignored}} {
-		for _, place := range of.places {
-			all[place-1].result = of.result
+		for _, place := range group.places {
+			results[place-1].result = group.result
 		}
 	}
-	return all
+	return results
 }

@@ -17,7 +17,7 @@ func (b *Batch) dispatch() {
 		b.armTimer()
 		return
 	}
-	if b.lanes < b.o.Lanes { // otherwise the next lane to finish takes the batch
+	if b.lanes < b.options.Lanes { // otherwise the next lane to finish takes the batch
 		b.lanes++
 		go b.lane()
 	}
@@ -28,10 +28,10 @@ func (b *Batch) due() bool {
 	switch n := len(b.waiting); {
 	case n == 0:
 		return false
-	case n >= b.o.Size || b.o.Linger == 0 || b.closed:
+	case n >= b.options.Size || b.options.Linger == 0 || b.closed:
 		return true
 	default:
-		return time.Since(b.waiting[0].arrived) >= b.o.Linger
+		return time.Since(b.waiting[0].arrived) >= b.options.Linger
 	}
 }
 
@@ -42,12 +42,12 @@ func (b *Batch) armTimer() {
 		return
 	}
 	b.timerSet = true
-	left := b.o.Linger - time.Since(b.waiting[0].arrived)
+	remaining := b.options.Linger - time.Since(b.waiting[0].arrived)
 	if b.timer == nil {
-		b.timer = time.AfterFunc(left, b.onLingerExpired)
+		b.timer = time.AfterFunc(remaining, b.onLingerExpired)
 		return
 	}
-	b.timer.Reset(left)
+	b.timer.Reset(remaining)
 }
 
 // onLingerExpired runs when the timer fires.
@@ -59,13 +59,13 @@ func (b *Batch) onLingerExpired() {
 }
 
 // withdraw removes a call from the queue. If the call is already in a batch, it returns that batch.
-func (b *Batch) withdraw(one *call) *flight {
+func (b *Batch) withdraw(c *call) *flight {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if one.flight != nil {
-		return one.flight
+	if c.flight != nil {
+		return c.flight
 	}
-	if i := slices.Index(b.waiting, one); i >= 0 {
+	if i := slices.Index(b.waiting, c); i >= 0 {
 		b.waiting = slices.Delete(b.waiting, i, i+1)
 	}
 	return nil
@@ -123,11 +123,11 @@ func (b *Batch) nextBatch() *flight {
 		b.signalIdle()
 		return nil
 	}
-	n := min(len(b.waiting), b.o.Size)
-	f := newFlight(b.ctx, b.o.Order, slices.Clone(b.waiting[:n]))
+	n := min(len(b.waiting), b.options.Size)
+	f := newFlight(b.ctx, b.options.Order, slices.Clone(b.waiting[:n]))
 	b.waiting = slices.Delete(b.waiting, 0, n)
-	for _, one := range f.calls {
-		one.flight = f
+	for _, c := range f.calls {
+		c.flight = f
 	}
 	return f
 }

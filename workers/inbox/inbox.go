@@ -75,7 +75,7 @@ type Inbox interface {
 // with NewBatch, for its batch to start. The wait is 0 for an Inbox from another package.
 func ApplyTimed(ctx context.Context, i Inbox, c Claim) (result event.Result, wait time.Duration, err error) {
 	switch i := i.(type) {
-	case *single:
+	case *perMessageInbox:
 		return i.applyTimed(ctx, c)
 	case *Batch:
 		return i.applyTimed(ctx, c)
@@ -128,19 +128,19 @@ func Close(ctx context.Context, i Inbox) error {
 	return nil
 }
 
-// single is an inbox that acquires a connection for each message and runs apply on it.
-type single struct {
+// perMessageInbox is an inbox that acquires a connection for each message and runs apply on it.
+type perMessageInbox struct {
 	pool  *pgxpool.Pool
 	apply func(ctx context.Context, conn *pgx.Conn, c Claim, k key) (event.Result, error)
 }
 
 // Apply claims and applies one message on its own connection. It implements Inbox.
-func (s *single) Apply(ctx context.Context, c Claim) (event.Result, error) {
+func (s *perMessageInbox) Apply(ctx context.Context, c Claim) (event.Result, error) {
 	result, _, err := s.applyTimed(ctx, c)
 	return result, err
 }
 
-func (s *single) applyTimed(ctx context.Context, c Claim) (event.Result, time.Duration, error) {
+func (s *perMessageInbox) applyTimed(ctx context.Context, c Claim) (event.Result, time.Duration, error) {
 	k, err := c.key()
 	if err != nil {
 		return 0, 0, err

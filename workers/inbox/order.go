@@ -58,13 +58,13 @@ const (
 
 // classify returns the timing of an event with the given version, for an aggregate that is at
 // currentVersion.
-func (o Order) classify(version, reached int64) timing {
+func (o Order) classify(version, currentVersion int64) timing {
 	switch {
 	case o == Unwatched || o == AsTheyCome:
 		return inOrder
-	case version <= reached:
+	case version <= currentVersion:
 		return stale
-	case o == Gapless && version > reached+1:
+	case o == Gapless && version > currentVersion+1:
 		return early
 	default:
 		return inOrder
@@ -88,11 +88,11 @@ returning before`
 
 // queueAdvance adds sqlAdvance to the statements that are sent with the claim. Once they have run,
 // *currentVersion holds the aggregate's version before this event.
-func (o Order) queueAdvance(to *pgx.Batch, c *Claim, reached *int64) {
+func (o Order) queueAdvance(pipeline *pgx.Batch, c *Claim, currentVersion *int64) {
 	if o == Unwatched {
 		return
 	}
-	to.Queue(sqlAdvance, c.OrderID, c.Version, o != AsTheyCome).QueryRow(func(row pgx.Row) error { return row.Scan(reached) })
+	pipeline.Queue(sqlAdvance, c.OrderID, c.Version, o != AsTheyCome).QueryRow(func(row pgx.Row) error { return row.Scan(currentVersion) })
 }
 
 // sqlEnsureAggregates creates missing aggregate rows, in lock order, because only an existing row
@@ -152,20 +152,20 @@ func (e versionOf) Int64Value() (pgtype.Int8, error) { return number(e.claim.Ver
 // applyInOrder is apply with version tracking. The two statements are pipelined, and form one
 // transaction.
 func (f *flight) applyInOrder(conn *pgx.Conn, calls []*call) ([]outcome, error) {
-	var applied, refused, ignored, early, reached []int64
-	var both pgx.Batch
-	both.Queue(sqlEnsureAggregates, column{calls, func(c *call) any { return orderOf{c} }})
+	var applied, refused, ignored, early, currentVersions []int64
+	var pipeline pgx.Batch
+	pipeline.Queue(sqlEnsureAggregates, column{calls, func(c *call) any { return orderOf{c} }})
 	versions := column{calls, func(c *call) any { return versionOf{c} }}
 	arguments := append(arguments(calls), versions, f.order == Gapless, f.order == AsTheyCome)
-	both.Queue(sqlApplyBatchInOrder, arguments...).QueryRow(func(row pgx.Row) error {
-		return row.Scan(&applied, &refused, &ignored, &early, &reached)
+	pipeline.Queue(sqlApplyBatchInOrder, arguments...).QueryRow(func(row pgx.Row) error {
+		return row.Scan(&applied, &refused, &ignored, &early, &currentVersions)
 	})
-	if err := conn.SendBatch(f.ctx, &both).Close(); err != nil {
+	if err := conn.SendBatch(f.ctx, &pipeline).Close(); err != nil {
 		return nil, postgres.CommitError(err)
 	}
-	all := outcomesOf(len(calls), applied, refused, ignored)
-	for i, place := range early {
-		all[place-1] = outcome{err: &GapError{Version: calls[place-1].claim.Version, Reached: reached[i]}}
+	results := outcomesOf(len(calls), applied, refused, ignored)
+	for i, position := range early {
+		results[position-1] = outcome{err: &GapError{Version: calls[position-1].claim.Version, Reached: currentVersions[i]}}
 	}
-	return all, nil
+	return results, nil
 }

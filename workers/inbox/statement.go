@@ -44,7 +44,7 @@ select case when exists (select from effect where kind = 'reserved') then 'reser
 // NewStatement returns an inbox that uses one statement and one round trip per message. The
 // statement autocommits, so any lost response leaves the outcome unknown:
 // postgres.ErrCommitUnknown.
-func NewStatement(pool *pgxpool.Pool) Inbox { return &single{pool, applyStatement} }
+func NewStatement(pool *pgxpool.Pool) Inbox { return &perMessageInbox{pool, applyStatement} }
 
 func applyStatement(ctx context.Context, conn *pgx.Conn, c Claim, k key) (event.Result, error) {
 	var kind string
@@ -55,7 +55,7 @@ func applyStatement(ctx context.Context, conn *pgx.Conn, c Claim, k key) (event.
 		return event.Duplicate, nil
 	case err != nil:
 		return 0, postgres.CommitError(err)
-	case kind == kinds[event.Applied]:
+	case kind == effectKinds[event.Applied]:
 		return event.Applied, nil
 	default:
 		return event.Refused, nil

@@ -56,7 +56,7 @@ type transaction struct{ order Order }
 // After an error the server skips the rest of them, so the COMMIT never runs. Version tracking
 // needs no extra round trip.
 func NewTransaction(pool *pgxpool.Pool, order Order) Inbox {
-	return &single{pool, transaction{order}.apply}
+	return &perMessageInbox{pool, transaction{order}.apply}
 }
 
 func (t transaction) apply(ctx context.Context, conn *pgx.Conn, c Claim, k key) (result event.Result, err error) {
@@ -65,7 +65,7 @@ func (t transaction) apply(ctx context.Context, conn *pgx.Conn, c Claim, k key) 
 			rollback(ctx, conn)
 		}
 	}()
-	claimed, reached, err := t.beginAndClaim(ctx, conn, &c, k)
+	claimed, currentVersion, err := t.beginAndClaim(ctx, conn, &c, k)
 	if err != nil {
 		return 0, fmt.Errorf("claim: %w", err)
 	}
@@ -73,9 +73,9 @@ func (t transaction) apply(ctx context.Context, conn *pgx.Conn, c Claim, k key) 
 		rollback(ctx, conn)
 		return event.Duplicate, nil
 	}
-	switch t.order.classify(c.Version, reached) {
+	switch t.order.classify(c.Version, currentVersion) {
 	case early:
-		return 0, &GapError{Version: c.Version, Reached: reached}
+		return 0, &GapError{Version: c.Version, Reached: currentVersion}
 	case stale:
 		return t.logAndCommit(ctx, conn, &c, k, event.Ignored)
 	}
@@ -87,16 +87,16 @@ func (t transaction) apply(ctx context.Context, conn *pgx.Conn, c Claim, k key) 
 
 // beginAndClaim opens the transaction and claims the id. claimed is false if another delivery has
 // claimed it. If versions are tracked, currentVersion is the aggregate's version before this event.
-func (t transaction) beginAndClaim(ctx context.Context, conn *pgx.Conn, c *Claim, k key) (claimed bool, reached int64, err error) {
-	var first pgx.Batch
-	first.Queue(sqlBegin)
-	first.Queue(sqlClaim, k.message, c.Seq, c.Instance).Exec(func(tag pgconn.CommandTag) error {
+func (t transaction) beginAndClaim(ctx context.Context, conn *pgx.Conn, c *Claim, k key) (claimed bool, currentVersion int64, err error) {
+	var pipeline pgx.Batch
+	pipeline.Queue(sqlBegin)
+	pipeline.Queue(sqlClaim, k.message, c.Seq, c.Instance).Exec(func(tag pgconn.CommandTag) error {
 		claimed = tag.RowsAffected() == 1
 		return nil
 	})
-	t.order.queueAdvance(&first, c, &reached)
-	err = conn.SendBatch(ctx, &first).Close()
-	return claimed, reached, err
+	t.order.queueAdvance(&pipeline, c, &currentVersion)
+	err = conn.SendBatch(ctx, &pipeline).Close()
+	return claimed, currentVersion, err
 }
 
 // reserve reserves the claim's units. It returns Refused if the stock is too low or Claim.Refuse is
@@ -115,26 +115,26 @@ func reserve(ctx context.Context, conn *pgx.Conn, c *Claim) (event.Result, error
 // logAndCommit logs the effect, writes the event of a refusal, and commits. The result is valid
 // only once the COMMIT has been acknowledged.
 func (t transaction) logAndCommit(ctx context.Context, conn *pgx.Conn, c *Claim, k key, result event.Result) (event.Result, error) {
-	var last pgx.Batch
+	var pipeline pgx.Batch
 	if result == event.Refused {
-		last.Queue(sqlRefuse, k.refusal, k.message, TypeStockRefused, c.OrderID, c.CorrelationID, c.SKU, c.Count, c.reason())
+		pipeline.Queue(sqlRefuse, k.refusal, k.message, TypeStockRefused, c.OrderID, c.CorrelationID, c.SKU, c.Count, c.reason())
 	}
-	last.Queue(sqlLogEffect, c.Seq, c.Instance, k.message, kinds[result], c.SKU, c.Count)
+	pipeline.Queue(sqlLogEffect, c.Seq, c.Instance, k.message, effectKinds[result], c.SKU, c.Count)
 	if t.order != Unwatched && result != event.Ignored {
-		last.Queue(sqlLogOrder, c.OrderID, c.Version, c.Seq)
+		pipeline.Queue(sqlLogOrder, c.OrderID, c.Version, c.Seq)
 	}
 	aboutToCommit(ctx)
-	last.Queue(sqlCommit).Exec(committed)
-	if err := postgres.CommitError(conn.SendBatch(ctx, &last).Close()); err != nil {
+	pipeline.Queue(sqlCommit).Exec(checkCommitted)
+	if err := postgres.CommitError(conn.SendBatch(ctx, &pipeline).Close()); err != nil {
 		return 0, fmt.Errorf("log and commit: %w", err)
 	}
 	return result, nil
 }
 
-// committed checks the response to COMMIT. PostgreSQL answers the COMMIT of a failed transaction
+// checkCommitted checks the response to COMMIT. PostgreSQL answers the COMMIT of a failed transaction
 // with the tag ROLLBACK, not with an error. The statements here cannot cause that, but mistaking it
 // for a commit would ack a message that was not applied.
-func committed(tag pgconn.CommandTag) error {
+func checkCommitted(tag pgconn.CommandTag) error {
 	if tag.String() != "COMMIT" {
 		return pgx.ErrTxCommitRollback
 	}
@@ -152,8 +152,8 @@ func rollback(ctx context.Context, conn *pgx.Conn) {
 	_, _ = conn.Exec(ctx, sqlRollback)
 }
 
-// kinds maps results to their names in the effect log.
-var kinds = [...]string{event.Applied: "reserved", event.Refused: "refused", event.Ignored: "ignored"}
+// effectKinds maps results to their names in the effect log.
+var effectKinds = [...]string{event.Applied: "reserved", event.Refused: "refused", event.Ignored: "ignored"}
 
 // reason returns the reason in a refusal's payload.
 func (c *Claim) reason() string {

@@ -166,7 +166,7 @@ func (b *Budget) Decide(f Failure) Decision {
 		}
 		return park(PermanentFailure)
 	}
-	if reason, over := b.attemptsOver(f); over {
+	if reason, usedUp := b.attemptsUsedUp(f); usedUp {
 		return park(reason)
 	}
 	if f.Class == NotYet && f.Until != 0 && f.Now >= f.Until {
@@ -185,7 +185,7 @@ func (b *Budget) Decide(f Failure) Decision {
 
 func park(r Reason) Decision { return Decision{Park: true, Reason: r} }
 
-func (b *Budget) attemptsOver(f Failure) (Reason, bool) {
+func (b *Budget) attemptsUsedUp(f Failure) (Reason, bool) {
 	if len(b.Tiers) == 0 || slices.ContainsFunc(b.Tiers, func(t Tier) bool { return len(t.Routes) == 0 }) {
 		return AttemptsExhausted, true
 	}

@@ -35,9 +35,9 @@ type Tokens struct {
 // tokenCount counts the first attempts and the retries in one time slot. number is the slot's start
 // divided by tokenSlot.
 type tokenCount struct {
-	number int64
-	first  int
-	spent  int
+	number        int64
+	firstAttempts int
+	retries       int
 }
 
 // NewTokens returns a budget. If the ratio is 0 it returns nil, which allows every retry.
@@ -55,7 +55,7 @@ func (t *Tokens) First(now time.Duration) {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.slot(now).first++
+	t.slot(now).firstAttempts++
 }
 
 // Spend takes a token for a retry, and reports whether there was one.
@@ -65,18 +65,18 @@ func (t *Tokens) Spend(now time.Duration) bool {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	at := t.slot(now)
-	first, spent := 0, 0
+	current := t.slot(now)
+	firstAttempts, retries := 0, 0
 	for _, s := range t.slots {
-		if s.number > at.number-tokenSlots {
-			first += s.first
-			spent += s.spent
+		if s.number > current.number-tokenSlots {
+			firstAttempts += s.firstAttempts
+			retries += s.retries
 		}
 	}
-	if float64(spent+1) > t.settings.Ratio*float64(first)+t.settings.Floor*TokenWindow.Seconds() {
+	if float64(retries+1) > t.settings.Ratio*float64(firstAttempts)+t.settings.Floor*TokenWindow.Seconds() {
 		return false
 	}
-	at.spent++
+	current.retries++
 	return true
 }
 

@@ -19,9 +19,9 @@ type Settings struct {
 // Depth messages, between Min and Max. It ignores whether more workers increase throughput; that is
 // for the run to show. It is not safe for concurrent use. Times are offsets on one time base.
 type Scale struct {
-	settings  Settings
-	overSince time.Duration // when the wait for Hold began; valid while tooMany is set
-	over      bool
+	settings     Settings
+	tooManySince time.Duration // when the wait for Hold began; valid while tooMany is set
+	tooMany      bool
 }
 
 // New returns an autoscaler.
@@ -34,16 +34,16 @@ func (s *Scale) Want(now time.Duration, workers, ready int) int {
 	desired := (ready + s.settings.Depth - 1) / s.settings.Depth
 	desired = min(s.settings.Max, max(s.settings.Min, desired))
 	if desired >= workers {
-		s.over = false
+		s.tooMany = false
 		return desired
 	}
-	if !s.over {
-		s.over, s.overSince = true, now
+	if !s.tooMany {
+		s.tooMany, s.tooManySince = true, now
 	}
-	if now-s.overSince < s.settings.Hold {
+	if now-s.tooManySince < s.settings.Hold {
 		return workers
 	}
-	s.overSince = now
+	s.tooManySince = now
 	return workers - 1
 }
 

@@ -40,21 +40,21 @@ func Draw(s Shares, seed uint64, seq int64, attempt int) SimulatedResult {
 	if s == (Shares{}) {
 		return None
 	}
-	if f := pick(uniform(seed, saltMessage, seq, 0), part{Permanent, s.Permanent}, part{Refused, s.Refused}, part{Dies, s.Dies}); f != None {
-		return f
+	if result := pick(uniform(seed, saltMessage, seq, 0), weightedResult{Permanent, s.Permanent}, weightedResult{Refused, s.Refused}, weightedResult{Dies, s.Dies}); result != None {
+		return result
 	}
-	return pick(uniform(seed, saltAttempt, seq, attempt), part{Transient, s.Transient}, part{Unknown, s.Unknown})
+	return pick(uniform(seed, saltAttempt, seq, attempt), weightedResult{Transient, s.Transient}, weightedResult{Unknown, s.Unknown})
 }
 
-// part is a result and its probability.
-type part struct {
+// weightedResult is a result and its probability.
+type weightedResult struct {
 	result SimulatedResult
 	share  float64
 }
 
 // pick maps u, which is uniform over (0, 1), to one of the results according to their
 // probabilities, or to None for the remainder.
-func pick(u float64, parts ...part) SimulatedResult {
+func pick(u float64, parts ...weightedResult) SimulatedResult {
 	for _, p := range parts {
 		if u < p.share {
 			return p.result
@@ -73,8 +73,8 @@ func pick(u float64, parts ...part) SimulatedResult {
 // computed and burns no CPU time, so its capacity is the same on every machine. It is safe for
 // concurrent use; nil means unlimited capacity.
 type SharedCapacity struct {
-	mu   sync.Mutex      // guards free
-	free []time.Duration // when each slot is next free
+	mu     sync.Mutex      // guards free
+	freeAt []time.Duration // when each slot is next free
 }
 
 // NewSharedCapacity returns an idle service with the given number of slots, or nil for 0.
@@ -82,7 +82,7 @@ func NewSharedCapacity(slots int) *SharedCapacity {
 	if slots == 0 {
 		return nil
 	}
-	return &SharedCapacity{free: make([]time.Duration, slots)}
+	return &SharedCapacity{freeAt: make([]time.Duration, slots)}
 }
 
 // Call queues a call that arrives at now and has the service time work. It does not block, and
@@ -93,12 +93,12 @@ func (s *SharedCapacity) Call(now, work time.Duration) time.Duration {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	first := 0
-	for i, at := range s.free {
-		if at < s.free[first] {
-			first = i
+	earliest := 0
+	for i, at := range s.freeAt {
+		if at < s.freeAt[earliest] {
+			earliest = i
 		}
 	}
-	s.free[first] = max(now, s.free[first]) + work
-	return s.free[first] - now
+	s.freeAt[earliest] = max(now, s.freeAt[earliest]) + work
+	return s.freeAt[earliest] - now
 }

@@ -79,11 +79,11 @@ func (t Time) check() error {
 	}
 }
 
-func require(holds bool, otherwise string) error {
+func require(holds bool, problem string) error {
 	if holds {
 		return nil
 	}
-	return fmt.Errorf("%w: %s", ErrBadTime, otherwise)
+	return fmt.Errorf("%w: %s", ErrBadTime, problem)
 }
 
 // Draw returns the service time of one attempt at one message, never negative and at most MaxTime.

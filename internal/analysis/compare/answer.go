@@ -59,7 +59,7 @@ type RowSummary struct {
 func (c *Comparison) Summary(dir string) Summary {
 	s := Summary{
 		Headline: c.headline(), Certainty: c.certainty(), Paired: c.Paired, Broken: len(c.Broken) > 0,
-		A: c.A.summary(dir), B: c.B.summary(dir), Interval: c.Interval(),
+		A: c.A.summary(dir), B: c.B.summary(dir), Interval: c.IntervalLabel(),
 		Rows: make([]RowSummary, len(c.Rows)), Settings: differenceTexts(c.Settings), Warnings: append([]string{}, c.Warnings...),
 	}
 	for i := range c.Rows {

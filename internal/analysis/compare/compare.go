@@ -31,9 +31,9 @@ var (
 
 // Options configures a comparison.
 type Options struct {
-	Metrics   []Metric
-	IfPresent bool // omit metrics that no run has, instead of adding a row without data
-	Paired    bool // the k-th runs of both sides ran back to back
+	Metrics    []Metric
+	OmitAbsent bool // omit metrics that no run has, instead of adding a row without data
+	Paired     bool // the k-th runs of both sides ran back to back
 }
 
 // Comparison compares side B with side A. A side is the set of runs of one variant.
@@ -47,7 +47,7 @@ type Comparison struct {
 	Environments []Difference // differences between the machines and servers
 	Warnings     []string
 
-	pairs []int // 0-based indices of the pairs that were used
+	usedPairs []int // 0-based indices of the pairs that were used
 }
 
 // Breach is a run that broke a guarantee. It may have been excluded because the other run of its
@@ -68,7 +68,7 @@ type Row struct {
 	NoData string         // why there is nothing to compare; if set, the numbers are 0
 
 	ValuesA, ValuesB []float64    // one per run
-	SplitA, SplitB   *stats.Modes // the two groups of a side's values; nil unless they are bimodal
+	ModesA, ModesB   *stats.Modes // the two groups of a side's values; nil unless they are bimodal
 }
 
 // Change is the verdict on one metric.
@@ -104,7 +104,7 @@ func (r Row) Change() Change {
 // MinMeanPairs is the number of pairs that Row.MeanBounds needs.
 const MinMeanPairs = 4
 
-// Mean returns confidence bounds for the geometric mean of the pairs' ratios, by Student's t on
+// MeanBounds returns confidence bounds for the geometric mean of the pairs' ratios, by Student's t on
 // their logarithms. riskBelow and riskAbove are the probabilities that the true mean is below low
 // and above high. The bounds detect a large change after a few pairs, whereas the rank-based Ratio
 // and P need more.
@@ -112,7 +112,7 @@ const MinMeanPairs = 4
 // The bounds are 0 and infinity if there are too few pairs, if a ratio is 0 or infinite, or if all
 // ratios are equal, which leaves the variance unknown. Ratios that are all exactly 1 give bounds of
 // 1.
-func (r Row) Mean(below, above float64) (low, high float64) {
+func (r Row) MeanBounds(riskBelow, riskAbove float64) (low, high float64) {
 	logs := make([]float64, len(r.Ratios))
 	for i, ratio := range r.Ratios {
 		logs[i] = math.Log(ratio)
@@ -123,7 +123,7 @@ func (r Row) Mean(below, above float64) (low, high float64) {
 	if len(logs) < MinMeanPairs {
 		return 0, math.Inf(1)
 	}
-	low, high = stats.MeanBounds(logs, below, above)
+	low, high = stats.MeanBounds(logs, riskBelow, riskAbove)
 	if low == high && low != 0 {
 		return 0, math.Inf(1)
 	}
@@ -133,9 +133,9 @@ func (r Row) Mean(below, above float64) (low, high float64) {
 // Of compares b with a. Errors wrap ErrNoPairs, ErrSameRun or ErrNoUsableRuns. On error it still
 // returns a comparison, without rows but with the broken guarantees.
 func Of(a, b Side, o Options) (*Comparison, error) {
-	c := &Comparison{A: a, B: b, Paired: o.Paired, Settings: Settings(a.Runs, b.Runs), Environments: environments(a.Runs, b.Runs)}
+	c := &Comparison{A: a, B: b, Paired: o.Paired, Settings: SettingDifferences(a.Runs, b.Runs), Environments: environmentDifferences(a.Runs, b.Runs)}
 	c.recordBroken()
-	if err := sameRun(a, b); err != nil {
+	if err := checkDistinctRuns(a, b); err != nil {
 		return c, err
 	}
 	if o.Paired && len(a.Runs) != len(b.Runs) {
@@ -147,7 +147,7 @@ func Of(a, b Side, o Options) (*Comparison, error) {
 		return c, err
 	}
 	for _, m := range o.Metrics {
-		if row, present := c.row(m); present || !o.IfPresent {
+		if row, present := c.row(m); present || !o.OmitAbsent {
 			c.Rows = append(c.Rows, row)
 		} else {
 			c.Absent = append(c.Absent, m.Path)
@@ -158,8 +158,8 @@ func Of(a, b Side, o Options) (*Comparison, error) {
 	return c, nil
 }
 
-// sameRun returns an error if a run occurs twice, as happens with copied or linked directories.
-func sameRun(a, b Side) error {
+// checkDistinctRuns returns an error if a run occurs twice, as happens with copied or linked directories.
+func checkDistinctRuns(a, b Side) error {
 	sides := map[string]string{}
 	for _, s := range []Side{a, b} {
 		for _, r := range s.Runs {
@@ -187,8 +187,8 @@ func (c *Comparison) recordBroken() {
 	}
 }
 
-// Broke reports whether a run of a side broke a guarantee.
-func (c *Comparison) Broke(side Side) bool {
+// BrokeGuarantee reports whether a run of a side broke a guarantee.
+func (c *Comparison) BrokeGuarantee(side Side) bool {
 	return slices.ContainsFunc(c.Broken, func(b Breach) bool { return b.Side == side.Name })
 }
 
@@ -198,7 +198,7 @@ func (c *Comparison) excludeInvalid() error {
 	c.A.Runs, c.B.Runs = nil, nil
 	for i, r := range a {
 		if r.Measured() && (!c.Paired || b[i].Measured()) {
-			c.A.Runs, c.pairs = append(c.A.Runs, r), append(c.pairs, i)
+			c.A.Runs, c.usedPairs = append(c.A.Runs, r), append(c.usedPairs, i)
 		}
 	}
 	for i, r := range b {
@@ -242,18 +242,18 @@ func (c *Comparison) row(m Metric) (row Row, present bool) {
 
 // RowOf compares the per-run values of both sides. Its P is not adjusted for multiple comparisons.
 func (c *Comparison) RowOf(m Metric, a, b []float64) Row {
-	row := Row{Metric: m, A: stats.Median(a), B: stats.Median(b), ValuesA: a, ValuesB: b, SplitA: stats.Split(a), SplitB: stats.Split(b)}
+	row := Row{Metric: m, A: stats.Median(a), B: stats.Median(b), ValuesA: a, ValuesB: b, ModesA: stats.Split(a), ModesB: stats.Split(b)}
 	c.estimate(&row, a, b)
 	return row
 }
 
-// defaultPairs is the number of pairs that Row.Noise assumes if there are fewer. The noise of four
+// minNoisePairs is the number of pairs that Row.Noise assumes if there are fewer. The noise of four
 // pairs would be so large that no regression could exceed it.
-const defaultPairs = 10
+const minNoisePairs = 10
 
 // estimate fills in the ratio, the unadjusted p-value and the noise.
 func (c *Comparison) estimate(row *Row, a, b []float64) {
-	floor := slices.Max(slices.Concat(a, b)) / negligible
+	floor := slices.Max(slices.Concat(a, b)) / noiseFloorDivisor
 	if !c.Paired {
 		row.Ratio, row.P, row.Noise = stats.RatioInterval(a, b), stats.MannWhitney(a, b), stats.Noise(atLeast(floor, a), len(a), len(b))
 		return
@@ -263,13 +263,13 @@ func (c *Comparison) estimate(row *Row, a, b []float64) {
 		row.Ratios, differences[i] = append(row.Ratios, stats.Ratio(a[i], b[i])), b[i]-a[i]
 	}
 	row.Ratio, row.P = stats.MedianInterval(row.Ratios), stats.SignTest(differences)
-	row.Noise = stats.PairedNoise(controlRatios(c.pairs, atLeast(floor, a), atLeast(floor, b)), max(defaultPairs, len(a)))
+	row.Noise = stats.PairedNoise(controlRatios(c.usedPairs, atLeast(floor, a), atLeast(floor, b)), max(minNoisePairs, len(a)))
 }
 
-// negligible sets the floor for noise estimation: values are raised to at least the largest one
+// noiseFloorDivisor sets the floor for noise estimation: values are raised to at least the largest one
 // divided by it. Otherwise a count that is 0 in one run and 1 in the next would have infinite
 // noise, even if the other side is in the thousands.
-const negligible = 1000
+const noiseFloorDivisor = 1000
 
 func atLeast(floor float64, values []float64) []float64 {
 	out := make([]float64, len(values))
@@ -327,9 +327,9 @@ func (c *Comparison) familySize() int {
 	return max(counted, len(c.Rows)-counted)
 }
 
-// Level returns the confidence level of the rows' intervals: at least 0.95, or 0 if there are too
+// ConfidenceLevel returns the confidence level of the rows' intervals: at least 0.95, or 0 if there are too
 // few runs.
-func (c *Comparison) Level() float64 {
+func (c *Comparison) ConfidenceLevel() float64 {
 	if c.Paired {
 		return stats.MedianLevel(len(c.A.Runs))
 	}

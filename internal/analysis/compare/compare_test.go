@@ -28,7 +28,7 @@ func compared(t *testing.T, a, b Side, o Options) *Comparison {
 
 func TestPairsWithASlowerHandler(t *testing.T) {
 	t.Parallel()
-	golden.Equal(t, "paired.txt", golden.Written(t, compared(t, side("now", 10, 40, 1), side("slowed", 10, 44, 2), Options{Metrics: Default(), IfPresent: true, Paired: true}).Text))
+	golden.Equal(t, "paired.txt", golden.Written(t, compared(t, side("now", 10, 40, 1), side("slowed", 10, 44, 2), Options{Metrics: Default(), OmitAbsent: true, Paired: true}).Text))
 }
 
 func TestRunsThatAreNoPairs(t *testing.T) {
@@ -41,7 +41,7 @@ func TestRunsThatAreNoPairs(t *testing.T) {
 		}
 	}
 	b.Runs[0].Run.ExitCode, b.Runs[0].Verdict = 4, result.Fail
-	golden.Equal(t, "unpaired.txt", golden.Written(t, compared(t, side("here", 6, 40, 1), b, Options{Metrics: Default(), IfPresent: true}).Text))
+	golden.Equal(t, "unpaired.txt", golden.Written(t, compared(t, side("here", 6, 40, 1), b, Options{Metrics: Default(), OmitAbsent: true}).Text))
 }
 
 func TestTwoBrokersAreNamedWithTheirVersions(t *testing.T) {
@@ -65,14 +65,14 @@ func TestTwoBrokersAreNamedWithTheirVersions(t *testing.T) {
 
 func TestSingleRunsDecideNothing(t *testing.T) {
 	t.Parallel()
-	c := compared(t, side("a", 1, 40, 1), side("b", 1, 80, 2), Options{Metrics: Default(), IfPresent: true})
+	c := compared(t, side("a", 1, 40, 1), side("b", 1, 80, 2), Options{Metrics: Default(), OmitAbsent: true})
 	for _, row := range c.Rows {
 		if row.Change() != Undecided {
 			t.Errorf("%s is %s by one run of each", row.Metric.Path, row.Change())
 		}
 	}
-	if want := "1 and 1 runs are too few for statistical significance: at least 5 of each are needed"; c.TooFew() != want {
-		t.Errorf("got %q, want %q", c.TooFew(), want)
+	if want := "1 and 1 runs are too few for statistical significance: at least 5 of each are needed"; c.TooFewRunsText() != want {
+		t.Errorf("got %q, want %q", c.TooFewRunsText(), want)
 	}
 }
 
@@ -124,7 +124,7 @@ func TestAMachineThatSlowsDownIsTold(t *testing.T) {
 		a.Runs[i].Latency.Service.P50 *= 1 + 0.04*float64(i)
 		b.Runs[i].Latency.Service.P50 *= 1 + 0.04*float64(i)
 	}
-	said := golden.Written(t, compared(t, a, b, Options{Metrics: Default(), IfPresent: true, Paired: true}).Text)
+	said := golden.Written(t, compared(t, a, b, Options{Metrics: Default(), OmitAbsent: true, Paired: true}).Text)
 	if want := "latency_seconds.service.p50 of a drifted by +3"; !strings.Contains(said, want) {
 		t.Errorf("no %q in:\n%s", want, said)
 	}
@@ -164,10 +164,10 @@ func TestSidesThatCannotBeCompared(t *testing.T) {
 	for _, r := range invalid.Runs {
 		r.Run.ExitCode = 130
 	}
-	if _, err := Of(side("a", 2, 40, 1), invalid, Options{Metrics: Default(), IfPresent: true}); !errors.Is(err, ErrNoUsableRuns) {
+	if _, err := Of(side("a", 2, 40, 1), invalid, Options{Metrics: Default(), OmitAbsent: true}); !errors.Is(err, ErrNoUsableRuns) {
 		t.Errorf("got %v", err)
 	}
-	if _, err := Of(side("a", 2, 40, 1), side("b", 3, 40, 2), Options{Metrics: Default(), IfPresent: true, Paired: true}); !errors.Is(err, ErrNoPairs) {
+	if _, err := Of(side("a", 2, 40, 1), side("b", 3, 40, 2), Options{Metrics: Default(), OmitAbsent: true, Paired: true}); !errors.Is(err, ErrNoPairs) {
 		t.Errorf("got %v", err)
 	}
 }
@@ -176,7 +176,7 @@ func TestARunSaysNothingAgainstItself(t *testing.T) {
 	t.Parallel()
 	a := side("a", 6, 40, 1)
 	for name, b := range map[string]Side{"the same folder": {"b", a.Runs}, "one run in both": {"b", append(resulttest.Runs(5, 40, 2), a.Runs[3])}} {
-		if c, err := Of(a, b, Options{Metrics: Default(), IfPresent: true}); !errors.Is(err, ErrSameRun) || len(c.Rows) > 0 || !strings.Contains(err.Error(), "in a and again in b") {
+		if c, err := Of(a, b, Options{Metrics: Default(), OmitAbsent: true}); !errors.Is(err, ErrSameRun) || len(c.Rows) > 0 || !strings.Contains(err.Error(), "in a and again in b") {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
@@ -279,10 +279,10 @@ func TestProfilesOfOtherVersionsDifferInWhatTheyMean(t *testing.T) {
 		"keys that only a later version has":             {`{"load": {"rate": 900, "colour": "red"}, "faults": [{"kind": "broker.kill", "depth": 3}], "further": {"key": true}}`, nil},
 		"a whole number written as another program does": {`{"load": {"rate": 900.0}, "faults": [{"kind": "broker.kill"}]}`, nil},
 	} {
-		if got := Settings(of(c.was), of(now)); !slices.Equal(got, c.want) {
+		if got := SettingDifferences(of(c.was), of(now)); !slices.Equal(got, c.want) {
 			t.Errorf("%s: %v, want %v", name, got, c.want)
 		}
-		if got := Settings(of(now), of(c.was)); len(got) != len(c.want) {
+		if got := SettingDifferences(of(now), of(c.was)); len(got) != len(c.want) {
 			t.Errorf("%s: the other way round: %v, want %v", name, got, c.want)
 		}
 	}
@@ -292,7 +292,7 @@ func TestProfilesOfOtherVersionsDifferInWhatTheyMean(t *testing.T) {
 func TestALaterKeyThatBothSidesHaveIsCompared(t *testing.T) {
 	t.Parallel()
 	a, b := of(`{"load": {"colour": "red"}}`), of(`{"load": {"colour": "blue"}}`)
-	if got, want := Settings(a, b), []Difference{{"load.colour", "red", "blue", ""}}; !slices.Equal(got, want) {
+	if got, want := SettingDifferences(a, b), []Difference{{"load.colour", "red", "blue", ""}}; !slices.Equal(got, want) {
 		t.Errorf("%v, want %v", got, want)
 	}
 }
@@ -301,10 +301,10 @@ func TestFilesOfArrivalsAreToldApartByTheirContent(t *testing.T) {
 	t.Parallel()
 	const shape = `{"load": {"shape": [{"kind": "replay", "file": "%s"}]}}`
 	was := of(strings.Replace(shape, "%s", "../day.csv", 1), result.Replay{File: "../day.csv", SHA256: "aa"})
-	if got := Settings(was, of(strings.Replace(shape, "%s", "day-aa.csv", 1), result.Replay{File: "day-aa.csv", SHA256: "aa"})); len(got) > 0 {
+	if got := SettingDifferences(was, of(strings.Replace(shape, "%s", "day-aa.csv", 1), result.Replay{File: "day-aa.csv", SHA256: "aa"})); len(got) > 0 {
 		t.Errorf("a copy: %v", got)
 	}
-	if got := Settings(was, of(strings.Replace(shape, "%s", "../day.csv", 1), result.Replay{File: "../day.csv", SHA256: "bb"})); len(got) != 1 || got[0].Path != "load.shape.0.file" {
+	if got := SettingDifferences(was, of(strings.Replace(shape, "%s", "../day.csv", 1), result.Replay{File: "../day.csv", SHA256: "bb"})); len(got) != 1 || got[0].Path != "load.shape.0.file" {
 		t.Errorf("another day under the same name: %v", got)
 	}
 }

@@ -33,13 +33,13 @@ func (d Difference) String() string {
 // absent is the value of a path that a side lacks.
 const absent = "nothing"
 
-// Settings returns the differences between the profiles of two sides, ignoring keys that only label
+// SettingDifferences returns the differences between the profiles of two sides, ignoring keys that only label
 // or judge a run.
 //
 // The profiles may come from any version of spillway. A key that an older version lacked has its
 // default. A key that this build does not know is compared only if both sides have it, because its
 // default is unknown. Referenced files are compared by content.
-func Settings(a, b []*result.Result) []Difference {
+func SettingDifferences(a, b []*result.Result) []Difference {
 	differs := func(r *result.Result) bool { return !sameProfile(r, a[0]) }
 	if len(a) > 0 && len(b) > 0 && !slices.ContainsFunc(a, differs) && !slices.ContainsFunc(b, differs) {
 		return nil // the common case, which needs no parsing
@@ -58,7 +58,7 @@ func settingsOf(runs []*result.Result) (settings, unknown values) {
 		if i > 0 && sameProfile(r, runs[i-1]) {
 			continue
 		}
-		known, unknownKeys := profile.Recorded(r.Profile)
+		known, unknownKeys := profile.RecordedSettings(r.Profile)
 		nameByContent(known, r.Run.Replays)
 		settings.add("", readable(known, reflect.TypeFor[profile.Profile]()))
 		for path, value := range unknownKeys {
@@ -81,8 +81,8 @@ func nameByContent(settings map[string]any, files []result.Replay) {
 		sums[f.File] = "sha256:" + f.SHA256
 	}
 	load, _ := settings["load"].(map[string]any)
-	for _, naming := range []any{load["shape"], settings["message"], settings["setup"]} {
-		renamed(naming, sums)
+	for _, section := range []any{load["shape"], settings["message"], settings["setup"]} {
+		renamed(section, sums)
 	}
 }
 
@@ -122,10 +122,10 @@ const (
 	pathBrokerVersion = "broker.version"
 )
 
-// environments returns the differences between the machines and servers of two sides. It ignores
+// environmentDifferences returns the differences between the machines and servers of two sides. It ignores
 // values that each run measures again, and values that a side lacks. It includes GOMAXPROCS, which
 // may be lower than the machine's CPU count.
-func environments(a, b []*result.Result) []Difference {
+func environmentDifferences(a, b []*result.Result) []Difference {
 	envA, envB := environmentOf(a), environmentOf(b)
 	out := differences(intersect(envA, envB), intersect(envB, envA), "host.steal_ratio", "host.fsync_seconds")
 	out = slices.DeleteFunc(out, func(d Difference) bool { return d.Path == pathMemory && similarMemory(a, b) })
@@ -144,7 +144,7 @@ func environments(a, b []*result.Result) []Difference {
 // MachineDifference returns a difference that shows that two runs are from different machines, or
 // nil.
 func MachineDifference(a, b *result.Result) *Difference {
-	for _, d := range environments([]*result.Result{a}, []*result.Result{b}) {
+	for _, d := range environmentDifferences([]*result.Result{a}, []*result.Result{b}) {
 		if d.OtherMachine() {
 			return &d
 		}
@@ -225,12 +225,12 @@ func (v values) add(path string, node any) {
 	}
 }
 
-func differences(a, b values, without ...string) []Difference {
+func differences(a, b values, ignored ...string) []Difference {
 	paths := maps.Clone(a)
 	maps.Copy(paths, b)
 	var out []Difference
 	for _, path := range slices.Sorted(maps.Keys(paths)) {
-		skip := slices.ContainsFunc(without, func(w string) bool { return path == w || strings.HasPrefix(path, w+".") })
+		skip := slices.ContainsFunc(ignored, func(w string) bool { return path == w || strings.HasPrefix(path, w+".") })
 		if d := (Difference{Path: path, A: a.text(path), B: b.text(path)}); !skip && d.A != d.B {
 			out = append(out, d)
 		}

@@ -14,9 +14,9 @@ type Loop struct {
 	// Budget limits the total time. A pair is not started if, judging by the longest one so far, it
 	// would exceed the budget. 0 means no limit.
 	Budget time.Duration
-	// Settled is called after each pair and reports whether to stop early. If it is nil, all pairs
+	// CanStop is called after each pair and reports whether to stop early. If it is nil, all pairs
 	// run.
-	Settled func(a, b Side) bool
+	CanStop func(a, b Side) bool
 	// Run performs one run.
 	Run func(ctx context.Context, step Step) (*result.Result, error)
 }
@@ -40,7 +40,7 @@ func (l Loop) Go(ctx context.Context) (a, b Side, err error) {
 			}
 			sides[step.Side].Runs = append(sides[step.Side].Runs, r)
 		}
-		if l.Settled != nil && l.Settled(a, b) {
+		if l.CanStop != nil && l.CanStop(a, b) {
 			break
 		}
 		longest = max(longest, time.Since(pairStart))

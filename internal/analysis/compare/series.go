@@ -31,8 +31,8 @@ type Series struct {
 	Pairs    int
 	// Budget limits the total time, as in Loop.
 	Budget time.Duration
-	// Settled reports whether to stop early, as in Loop.
-	Settled func(a, b Side) bool
+	// CanStop reports whether to stop early, as in Loop.
+	CanStop func(a, b Side) bool
 	// Progress is called before each run with the number of finished runs and the estimated
 	// remaining time. It may be nil.
 	Progress func(step Step, done int, left time.Duration)
@@ -79,7 +79,7 @@ func (s *Series) Go(ctx context.Context) error {
 // performs it. It returns ErrOtherProfile or a file system error.
 func (s *Series) Loop() (Loop, error) {
 	for _, side := range []string{A, B} {
-		if err := Claim(s.SideDir(side), s.Profiles[side]); err != nil {
+		if err := ClaimDir(s.SideDir(side), s.Profiles[side]); err != nil {
 			return Loop{}, err
 		}
 	}
@@ -88,21 +88,21 @@ func (s *Series) Loop() (Loop, error) {
 	run := func(ctx context.Context, step Step) (*result.Result, error) {
 		defer func() { done++ }()
 		dir := filepath.Join(s.SideDir(step.Side), fmt.Sprintf("%02d", step.Pair))
-		return Once(ctx, dir, func(ctx context.Context, dir string) (*result.Result, error) {
+		return ReadOrRun(ctx, dir, func(ctx context.Context, dir string) (*result.Result, error) {
 			perRun := s.Expected
 			if timed > 0 {
 				perRun = spent / time.Duration(timed)
 			}
-			s.report(step, done, perRun, time.Since(loopStart))
+			s.reportProgress(step, done, perRun, time.Since(loopStart))
 			defer func(start time.Time) { spent, timed = spent+time.Since(start), timed+1 }(time.Now())
 			return s.Run(ctx, step, dir)
 		})
 	}
-	return Loop{Pairs: s.Pairs, Budget: s.Budget, Settled: s.Settled, Run: run}, nil
+	return Loop{Pairs: s.Pairs, Budget: s.Budget, CanStop: s.CanStop, Run: run}, nil
 }
 
-// report calls Progress for the step that is starting. perRun is the expected duration of a run.
-func (s *Series) report(step Step, done int, perRun, elapsed time.Duration) {
+// reportProgress calls Progress for the step that is starting. perRun is the expected duration of a run.
+func (s *Series) reportProgress(step Step, done int, perRun, elapsed time.Duration) {
 	if s.Progress == nil {
 		return
 	}
@@ -113,13 +113,13 @@ func (s *Series) report(step Step, done int, perRun, elapsed time.Duration) {
 	s.Progress(step, done, left)
 }
 
-// Claim reserves dir for the runs of one profile by writing the profile's text there, unless it is
+// ClaimDir reserves dir for the runs of one profile by writing the profile's text there, unless it is
 // already there. If a different profile is there, the error wraps ErrOtherProfile.
-func Claim(dir string, text []byte) error {
+func ClaimDir(dir string, text []byte) error {
 	file := filepath.Join(dir, result.FileProfile)
 	existing, err := os.ReadFile(file)
 	switch {
-	case err == nil && !profile.Same(existing, text):
+	case err == nil && !profile.Equivalent(existing, text):
 		return fmt.Errorf("%s %w", dir, ErrOtherProfile)
 	case err == nil:
 		return nil
@@ -143,10 +143,10 @@ func giveUp(attempts int, r *result.Result) bool {
 	return attempts >= maxAttemptsCPUSteal || attempts >= maxAttempts && !r.InvalidOnlyByCPUSteal()
 }
 
-// Once returns the stored result in dir if it is valid. Otherwise it performs the run, and repeats
+// ReadOrRun returns the stored result in dir if it is valid. Otherwise it performs the run, and repeats
 // it while it is invalid, up to the limits above. A run that broke a guarantee is never repeated,
 // even if it is also invalid.
-func Once(ctx context.Context, dir string, run func(ctx context.Context, dir string) (*result.Result, error)) (r *result.Result, err error) {
+func ReadOrRun(ctx context.Context, dir string, run func(ctx context.Context, dir string) (*result.Result, error)) (r *result.Result, err error) {
 	if r, err := result.Read(dir); err == nil && (r.Measured() || r.BrokeGuarantee()) {
 		return r, nil
 	}

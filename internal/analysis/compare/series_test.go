@@ -82,7 +82,7 @@ func TestAFolderStaysThatOfItsProfileAfterAnUpdate(t *testing.T) {
 		text string
 		want error
 	}{{text, nil}, {text + "workers: {count: 2}\n", nil}, {text + "workers: {count: 3}\n", ErrOtherProfile}} {
-		if err := Claim(dir, []byte(c.text)); !errors.Is(err, c.want) {
+		if err := ClaimDir(dir, []byte(c.text)); !errors.Is(err, c.want) {
 			t.Errorf("%q: %v, want %v", c.text, err, c.want)
 		}
 	}
@@ -109,7 +109,7 @@ func TestARunWhoseProcessorsNeighboursTookIsMadeMoreOften(t *testing.T) {
 		"no reason is known":            {nil, 2},
 	} {
 		made := 0
-		_, err := Once(t.Context(), t.TempDir(), func(context.Context, string) (*result.Result, error) {
+		_, err := ReadOrRun(t.Context(), t.TempDir(), func(context.Context, string) (*result.Result, error) {
 			made++
 			return &result.Result{Verdict: result.Invalid, Findings: row.findings}, nil
 		})
@@ -139,7 +139,7 @@ func TestASeriesEndsWhenThereIsNothingMoreToSee(t *testing.T) {
 	t.Parallel()
 	r := &recorder{}
 	s := series(t, r)
-	s.Settled = func(a, b Side) bool { return len(a.Runs) == 2 && len(b.Runs) == 2 }
+	s.CanStop = func(a, b Side) bool { return len(a.Runs) == 2 && len(b.Runs) == 2 }
 	if err := s.Go(t.Context()); err != nil || len(r.made) != 4 {
 		t.Errorf("%v, %v", r.made, err)
 	}

@@ -25,7 +25,7 @@ func (c *Comparison) Text(w io.Writer) error {
 	for _, line := range result.AlignTable(c.cells()) {
 		fmt.Fprintln(&b, line)
 	}
-	fmt.Fprintf(&b, "\n  Values are medians, and the change is shown with its %s. p is from the %s, Holm-adjusted. ~ means not significant.\n", c.Interval(), test)
+	fmt.Fprintf(&b, "\n  Values are medians, and the change is shown with its %s. p is from the %s, Holm-adjusted. ~ means not significant.\n", c.IntervalLabel(), test)
 	result.WriteList(&b, "Settings that differ", differenceTexts(c.Settings))
 	result.WriteList(&b, "Warnings", c.Warnings)
 	if len(c.Absent) > 0 {
@@ -45,7 +45,7 @@ func (c *Comparison) headline() string {
 	switch groups := c.bimodal(); {
 	case len(c.Broken) > 0:
 		return fmt.Sprintf("Run %s of %s broke a guarantee; investigate that first", c.Broken[0].Run.Run.ID, c.Broken[0].Side)
-	case c.TooFew() != "":
+	case c.TooFewRunsText() != "":
 		return "Too few runs to detect any difference; add more runs"
 	case better != "" && worse != "":
 		return "Trade-off: B is better in " + better + ", and worse in " + worse
@@ -64,7 +64,7 @@ func (c *Comparison) headline() string {
 
 // certainty describes the confidence in the headline.
 func (c *Comparison) certainty() string {
-	switch tooFew := c.TooFew(); {
+	switch tooFew := c.TooFewRunsText(); {
 	case len(c.Broken) > 0:
 		return "certain; a single violation is conclusive"
 	case tooFew != "":
@@ -83,7 +83,7 @@ func (c *Comparison) certainty() string {
 }
 
 func (c *Comparison) cells() [][]string {
-	rows := [][]string{{"metric", "A", "B", "change", c.Interval(), "noise", "p", ""}}
+	rows := [][]string{{"metric", "A", "B", "change", c.IntervalLabel(), "noise", "p", ""}}
 	for _, r := range c.Rows {
 		p, verdict := "-", r.NoData
 		if r.NoData == "" {
@@ -101,19 +101,19 @@ func (r Row) Cells() []string {
 	if r.NoData != "" {
 		return []string{path, "-", "-", "-", "-", "-"}
 	}
-	return []string{path, result.ValueText(path, r.A), result.ValueText(path, r.B), format.Change(r.Ratio.Mid - 1), Bounds(r.Ratio), format.Magnitude(r.Noise)}
+	return []string{path, result.ValueText(path, r.A), result.ValueText(path, r.B), format.Change(r.Ratio.Mid - 1), BoundsText(r.Ratio), format.Magnitude(r.Noise)}
 }
 
-// Interval returns the label of the confidence intervals, such as "98 % interval".
-func (c *Comparison) Interval() string {
-	if level := c.Level(); level > 0 {
+// IntervalLabel returns the label of the confidence intervals, such as "98 % interval".
+func (c *Comparison) IntervalLabel() string {
+	if level := c.ConfidenceLevel(); level > 0 {
 		return format.Percent(level) + " interval"
 	}
 	return "interval"
 }
 
-// Bounds formats the interval of a ratio as changes, such as "-1.0 % to +1.8 %".
-func Bounds(ratio stats.Interval) string {
+// BoundsText formats the interval of a ratio as changes, such as "-1.0 % to +1.8 %".
+func BoundsText(ratio stats.Interval) string {
 	if ratio.Low == ratio.High || math.IsInf(ratio.Low, -1) {
 		return "-"
 	}

@@ -13,7 +13,7 @@ import (
 
 // warn adds the warnings that qualify the results.
 func (c *Comparison) warn() {
-	if warning := c.TooFew(); warning != "" {
+	if warning := c.TooFewRunsText(); warning != "" {
 		c.Warnings = append(c.Warnings, warning)
 	}
 	for _, d := range c.Environments {
@@ -36,7 +36,7 @@ func (c *Comparison) bimodal() (out []string) {
 		for _, side := range []struct {
 			side  Side
 			modes *stats.Modes
-		}{{c.A, row.SplitA}, {c.B, row.SplitB}} {
+		}{{c.A, row.ModesA}, {c.B, row.ModesB}} {
 			if side.modes != nil {
 				out = append(out, fmt.Sprintf("%s of %s: %s", row.Metric.Path, side.side.Name, BimodalText(*side.modes)))
 			}
@@ -50,9 +50,9 @@ func BimodalText(p stats.Modes) string {
 	return fmt.Sprintf("the runs form two groups, and %d of %d are %.1f times as high as the rest", p.High, p.Low+p.High, p.Ratio)
 }
 
-// TooFew returns "" if there are enough runs for a difference to be significant. Otherwise it
+// TooFewRunsText returns "" if there are enough runs for a difference to be significant. Otherwise it
 // returns a sentence with the number needed.
-func (c *Comparison) TooFew() string {
+func (c *Comparison) TooFewRunsText() string {
 	n, m, metrics := len(c.A.Runs), len(c.B.Runs), c.familySize()
 	if c.Paired {
 		if needed := stats.MinPairs(metrics); n < needed {

@@ -53,7 +53,7 @@ func (r *Report) Answer(dir string) *Answer {
 		m := MetricAnswer{RowSummary: check.Row.Summary(), Limit: check.limit()}
 		m.Outcome, m.Reason = string(check.Status), check.Reason
 		m.WorseBy, m.Allowed = check.margins()
-		if check.Tail && check.Row.NoData == "" {
+		if check.IsTailMetric && check.Row.NoData == "" {
 			m.Judged = compare.Finite(check.Row.A + check.Worse*check.scale)
 		}
 		a.Metrics = append(a.Metrics, m)
@@ -65,7 +65,7 @@ func (c *Check) limit() *float64 {
 	switch {
 	case c.Row.NoData != "" || c.Status == Info:
 		return nil
-	case c.Tail:
+	case c.IsTailMetric:
 		return compare.Finite(c.Row.A + c.Allowed*c.scale)
 	case c.Row.Metric.HigherIsBetter():
 		return compare.Finite(c.Row.A / (1 + c.Allowed))

@@ -119,7 +119,7 @@ func Accept(dir string, profile []byte, runs []*result.Result, acceptance Accept
 			return fmt.Errorf("run %s %w: %s", r.Run.ID, ErrInvalidBaseline, why)
 		}
 	}
-	next, err := replace(dir)
+	next, err := prepareDir(dir)
 	if err != nil {
 		return err
 	}
@@ -157,9 +157,9 @@ func unusableReason(r *result.Result) string {
 	}
 }
 
-// replace prepares dir for a new baseline and returns that baseline with the inherited history. It
+// prepareDir prepares dir for a new baseline and returns that baseline with the inherited history. It
 // removes only the previous baseline's runs.
-func replace(dir string) (*Baseline, error) {
+func prepareDir(dir string) (*Baseline, error) {
 	runs := filepath.Join(dir, dirRuns)
 	previous, err := Open(dir)
 	switch {
@@ -179,8 +179,8 @@ func replace(dir string) (*Baseline, error) {
 // medians returns the medians of the gated metrics that every run has.
 func medians(runs []*result.Result) map[string]float64 {
 	out := map[string]float64{}
-	metrics := Gated(IsUserService(runs))
-	for _, t := range tails {
+	metrics := GatedMetrics(IsUserService(runs))
+	for _, t := range tailMetrics {
 		metrics = append(metrics, compare.Metric{Path: t.path})
 	}
 	for _, m := range metrics {

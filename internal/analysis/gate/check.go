@@ -13,26 +13,26 @@ import (
 // Parameters of the sequential test. From minPairsToJudge pairs on, each pair is followed by an
 // interim analysis at which the gate may stop; see Report.CanStop.
 const (
-	firstCheck   = compare.MinMeanPairs
-	defaultPairs = 10   // from this many pairs on, the sign test decides
-	minRankPairs = 8    // with fewer pairs, a metric passes only if its bounds are within the limit
-	passRisk     = 0.02 // probability per analysis of passing a regression beyond the limit
-	failRisk     = 0.01 // probability per analysis of failing an unchanged candidate
+	minPairsToJudge = compare.MinMeanPairs
+	defaultPairs    = 10   // from this many pairs on, the sign test decides
+	minRankPairs    = 8    // with fewer pairs, a metric passes only if its bounds are within the limit
+	passRisk        = 0.02 // probability per analysis of passing a regression beyond the limit
+	failRisk        = 0.01 // probability per analysis of failing an unchanged candidate
 )
 
 // check judges one metric, out of metricCount in the comparison.
-func (p Policy) check(row *compare.Row, metrics int) Check {
+func (p Policy) check(row *compare.Row, metricCount int) Check {
 	c := Check{Name: row.Metric.Path, Row: row, Status: Pass}
 	if row.NoData != "" {
 		c.Status, c.Reason = Invalid, row.NoData
 		return c
 	}
-	wait := p.waitAllowance(row)
-	minEffect, maxNoise := max(p.minEffect(row.Metric), wait), max(p.MaxNoise, wait/2)
+	minWaitShare := p.waitAllowance(row)
+	minEffect, maxNoise := max(p.minEffect(row.Metric), minWaitShare), max(p.MaxNoise, minWaitShare/2)
 	c.Worse, c.Allowed = worse(row), max(minEffect, 2*row.Noise)
 	inconclusive := p.inconclusive(row.Metric)
-	low, high := bounds(row, metrics)
-	c.Significant, c.LimitIsWait = low > 0 || significant(row), wait > 0 && c.Allowed == wait
+	low, high := bounds(row, metricCount)
+	c.Significant, c.LimitIsMinWait = low > 0 || significant(row), minWaitShare > 0 && c.Allowed == minWaitShare
 	tooMuch, pairs := c.Worse > c.Allowed, len(row.Ratios)
 	switch {
 	case tooMuch && c.Significant:
@@ -44,8 +44,8 @@ func (p Policy) check(row *compare.Row, metrics int) Check {
 		c.Status, c.Reason = inconclusive, fmt.Sprintf("run-to-run noise is %s, above the %s of --max-noise", format.Magnitude(row.Noise), format.Magnitude(maxNoise))
 	case tooMuch:
 		c.Status, c.Reason = inconclusive, fmt.Sprintf("worse by %s, which is not significant", c.formatShare(c.Worse))
-	case row.SplitB != nil && row.SplitA == nil && high > c.Allowed:
-		c.Status, c.Reason = inconclusive, "in the candidate, "+compare.BimodalText(*row.SplitB)
+	case row.ModesB != nil && row.ModesA == nil && high > c.Allowed:
+		c.Status, c.Reason = inconclusive, "in the candidate, "+compare.BimodalText(*row.ModesB)
 	case high < c.Allowed:
 		c.Conclusive = true
 	case pairs > 0 && pairs < minRankPairs:
@@ -80,9 +80,9 @@ func (p Policy) waitAllowance(row *compare.Row) float64 {
 // absolute, and otherwise as a percentage.
 func (c *Check) formatShare(share float64) string {
 	switch {
-	case c.Tail:
+	case c.IsTailMetric:
 		return result.ValueText(c.Name, share*c.scale)
-	case c.LimitIsWait:
+	case c.LimitIsMinWait:
 		return result.DurationText(share * c.Row.A)
 	default:
 		return format.Magnitude(share)
@@ -91,7 +91,7 @@ func (c *Check) formatShare(share float64) string {
 
 // inconclusive returns the status of a metric that cannot be decided.
 func (p Policy) inconclusive(m compare.Metric) Status {
-	if m.Counted && !p.Explicit {
+	if m.Counted && !p.MetricsChosen {
 		return Noisy
 	}
 	return Undecided
@@ -102,13 +102,13 @@ func significant(row *compare.Row) bool { return row.P/2 < stats.Alpha }
 
 // bounds returns confidence bounds for the mean regression over the pairs. failRisk is divided
 // among the metrics, since any one of them can fail the gate.
-func bounds(row *compare.Row, metrics int) (low, high float64) {
-	fail := failRisk / float64(metrics)
+func bounds(row *compare.Row, metricCount int) (low, high float64) {
+	failRiskPerMetric := failRisk / float64(metricCount)
 	if row.Metric.HigherIsBetter() {
-		low, high = row.Mean(passRisk, fail)
+		low, high = row.MeanBounds(passRisk, failRiskPerMetric)
 		return 1/high - 1, 1/low - 1
 	}
-	low, high = row.Mean(fail, passRisk)
+	low, high = row.MeanBounds(failRiskPerMetric, passRisk)
 	return low - 1, high - 1
 }
 
@@ -120,15 +120,15 @@ func worse(row *compare.Row) float64 {
 	return row.Ratio.Mid - 1
 }
 
-// Settled reports whether the gate can stop early, because every metric is clearly within its limit
+// CanStop reports whether the gate can stop early, because every metric is clearly within its limit
 // or one is clearly beyond it. This is a group-sequential test (Pocock 1977; for a pass, Berger
 // 1982). From defaultPairs on, every pass and failure is final.
-func (r *Report) Settled() bool {
+func (r *Report) CanStop() bool {
 	pairs := len(r.Comparison.A.Runs)
 	switch {
 	case r.Status == Broken:
 		return true
-	case !r.Comparison.Paired || pairs < firstCheck || r.Status != Pass && r.Status != Fail:
+	case !r.Comparison.Paired || pairs < minPairsToJudge || r.Status != Pass && r.Status != Fail:
 		return false
 	case pairs >= defaultPairs:
 		return true

@@ -34,10 +34,10 @@ type Policy struct {
 	MinTailEffect    float64       // for worst-case metrics, on top of each one's absolute floor; see tailMetric
 	OwnCost          bool          // judge spillway's own CPU time and allocations, to compare its builds
 	MaxNoise         float64       // a noisier metric is undecided
-	// Explicit is set if the user chose the metrics. Otherwise a per-message count that is too
+	// MetricsChosen is set if the user chose the metrics. Otherwise a per-message count that is too
 	// noisy, such as CPU time on a shared machine or WAL bytes on a shared server, is reported but
 	// not judged. Times are always judged.
-	Explicit bool
+	MetricsChosen bool
 }
 
 // Default returns the default policy. Ten pairs on a small machine can detect a 5 % change in a
@@ -70,16 +70,16 @@ var statusOrder = []Status{Pass, Undecided, Fail, Invalid, Broken}
 
 // Check is one criterion of the gate.
 type Check struct {
-	Name        string
-	Status      Status
-	Reason      string       // may be empty for a pass
-	Row         *compare.Row // nil unless the check is a metric
-	Worse       float64      // regression, 0.1 for 10 %; negative is an improvement
-	Allowed     float64      // limit for Worse
-	Significant bool         // the change is statistically significant
-	LimitIsWait bool         // Allowed is Policy.MinWaitEffect, as a fraction of the baseline's value
-	Conclusive  bool         // more runs are unlikely to change Status
-	Tail        bool         // the metric is a worst case, such as a p99 or a maximum; Worse and Allowed are then fractions of scale
+	Name           string
+	Status         Status
+	Reason         string       // may be empty for a pass
+	Row            *compare.Row // nil unless the check is a metric
+	Worse          float64      // regression, 0.1 for 10 %; negative is an improvement
+	Allowed        float64      // limit for Worse
+	Significant    bool         // the change is statistically significant
+	LimitIsMinWait bool         // Allowed is Policy.MinWaitEffect, as a fraction of the baseline's value
+	Conclusive     bool         // more runs are unlikely to change Status
+	IsTailMetric   bool         // the metric is a worst case, such as a p99 or a maximum; Worse and Allowed are then fractions of scale
 
 	scale float64 // for a tail metric, the baseline's value plus the offset k of Policy.checkTail
 }
@@ -93,10 +93,10 @@ type Report struct {
 	Comparison *compare.Comparison // A is the baseline, B the candidate
 }
 
-// Gated returns the default metrics with narrow limits: goodput, service time and per-message
+// GatedMetrics returns the default metrics with narrow limits: goodput, service time and per-message
 // costs. For a user's service, whose handlers cannot be observed, the median sojourn time replaces
 // the service time. Worst-case metrics are judged separately; see tailMetric.
-func Gated(userService bool) []compare.Metric {
+func GatedMetrics(userService bool) []compare.Metric {
 	latency := "latency_seconds.service.p50"
 	if userService {
 		latency = "latency_seconds.sojourn.p50"
@@ -132,14 +132,14 @@ func Judge(name string, c *compare.Comparison, p Policy, at time.Time) *Report {
 	var ownCostChecks []Check // checks of spillway's own cost, which are shown last
 	for i := range c.Rows {
 		check := p.check(&c.Rows[i], len(c.Rows))
-		if !strings.HasPrefix(check.Name, ownCostPrefix) || p.Explicit || p.OwnCost {
+		if !strings.HasPrefix(check.Name, ownCostPrefix) || p.MetricsChosen || p.OwnCost {
 			r.Checks = append(r.Checks, check)
 			continue
 		}
 		check.markInfo("it is spillway's own cost, which only --own-cost judges")
 		ownCostChecks = append(ownCostChecks, check)
 	}
-	r.Checks = slices.Concat(r.Checks, p.tails(c), ownCostChecks, thresholds(c))
+	r.Checks = slices.Concat(r.Checks, p.checkTails(c), ownCostChecks, thresholds(c))
 	r.Status = worst(r.Checks)
 	return r
 }
@@ -179,7 +179,7 @@ func comparability(c *compare.Comparison) Check {
 			return reject("%s %v", side.Name, compare.ErrNoUsableRuns)
 		}
 	}
-	if d := OtherLoad(c.Settings); d != nil {
+	if d := WorkloadDifference(c.Settings); d != nil {
 		return reject("the baseline has different settings (%s): accept a new one%s", d, setFlagHint(d))
 	}
 	for _, d := range slices.Concat(c.Environments, c.Settings) {
@@ -192,10 +192,10 @@ func comparability(c *compare.Comparison) Check {
 			return reject("the baseline was recorded on another machine (%s): run both on the same one", d)
 		}
 	}
-	if pairs := len(c.A.Runs); c.Paired && pairs < firstCheck {
-		return reject("%s: at least %d valid pairs are needed, and %d to find a small change", compare.TooFewPairs(pairs), firstCheck, defaultPairs)
+	if pairs := len(c.A.Runs); c.Paired && pairs < minPairsToJudge {
+		return reject("%s: at least %d valid pairs are needed, and %d to find a small change", compare.TooFewPairs(pairs), minPairsToJudge, defaultPairs)
 	}
-	if tooFew := c.TooFew(); tooFew != "" && !c.Paired {
+	if tooFew := c.TooFewRunsText(); tooFew != "" && !c.Paired {
 		return reject("%s", tooFew)
 	}
 	if len(c.Rows) == 0 {
@@ -223,10 +223,10 @@ const ownCostPrefix = "process."
 
 // markInfo keeps a check's numbers but removes its verdict. If the check would have failed,
 // whyNotJudged is appended to its reason.
-func (c *Check) markInfo(why string) {
+func (c *Check) markInfo(whyNotJudged string) {
 	reason := ""
 	if c.Status == Fail {
-		reason = c.Reason + "; " + why
+		reason = c.Reason + "; " + whyNotJudged
 	}
 	c.Status, c.Reason, c.Conclusive = Info, reason, true
 }
@@ -238,18 +238,18 @@ func missingMetrics(c *compare.Comparison) (checks []Check) {
 	if slices.ContainsFunc(slices.Concat(c.A.Runs, c.B.Runs), func(r *result.Result) bool { return r.Messages.Settled > 0 }) {
 		reason += ": " + ErrNoDoneSignal.Error()
 	}
-	decisive := slices.Concat(Gated(false), Gated(true))
+	gated := slices.Concat(GatedMetrics(false), GatedMetrics(true))
 	for _, path := range c.Absent {
-		if slices.ContainsFunc(decisive, func(m compare.Metric) bool { return m.Path == path && !m.Counted }) {
+		if slices.ContainsFunc(gated, func(m compare.Metric) bool { return m.Path == path && !m.Counted }) {
 			checks = append(checks, Check{Name: path, Status: Invalid, Reason: reason})
 		}
 	}
 	return checks
 }
 
-// OtherLoad returns the first difference in load, messages or faults, or nil. Both sides need the
+// WorkloadDifference returns the first difference in load, messages or faults, or nil. Both sides need the
 // same workload to be comparable.
-func OtherLoad(settings []compare.Difference) *compare.Difference {
+func WorkloadDifference(settings []compare.Difference) *compare.Difference {
 	for i := range settings {
 		if path := settings[i].Path; strings.HasPrefix(path, "load.") || strings.HasPrefix(path, "message.") || path == "faults" || strings.HasPrefix(path, "faults.") {
 			return &settings[i]

@@ -34,7 +34,7 @@ func judged(t *testing.T, was, now []*result.Result, paired bool) *Report {
 func judgedBy(t *testing.T, p Policy, was, now []*result.Result, paired bool) *Report {
 	t.Helper()
 	c, err := compare.Of(compare.Side{Name: "the baseline", Runs: was}, compare.Side{Name: "the candidate", Runs: now},
-		compare.Options{Metrics: Gated(IsUserService(now)), IfPresent: true, Paired: paired})
+		compare.Options{Metrics: GatedMetrics(IsUserService(now)), OmitAbsent: true, Paired: paired})
 	if err != nil && !errors.Is(err, compare.ErrNoUsableRuns) {
 		t.Fatal(err)
 	}
@@ -372,12 +372,12 @@ func TestWhatSpillwayItselfTakesDecidesNothingAboutAService(t *testing.T) {
 			was[i].Inbox.WALBytesPerMessage, now[i].Inbox.WALBytesPerMessage = result.Number(700), result.Number(700)
 		}
 		r := judged(t, was, now, true)
-		if r.Status != Pass || !r.Settled() {
-			t.Errorf("%s: %s, settled %v after %d pairs: %s\n%s", name, r.Status, r.Settled(), pairs, r.Headline(), strings.Join(r.notes(), "\n"))
+		if r.Status != Pass || !r.CanStop() {
+			t.Errorf("%s: %s, settled %v after %d pairs: %s\n%s", name, r.Status, r.CanStop(), pairs, r.Headline(), strings.Join(r.notes(), "\n"))
 		}
 		policy := Default()
-		policy.Explicit = true
-		if r := judgedBy(t, policy, was, now, true); r.Settled() && r.Status == Pass {
+		policy.MetricsChosen = true
+		if r := judgedBy(t, policy, was, now, true); r.CanStop() && r.Status == Pass {
 			t.Errorf("%s: it decides nothing though somebody asked for it", name)
 		}
 	}
@@ -395,7 +395,7 @@ func TestHistoryGrowsByARowAndKeepsItsColumns(t *testing.T) {
 		for _, run := range now {
 			spoil(run)
 		}
-		if err := judged(t, resulttest.Runs(10, 40, 1), now, true).AppendHistory(path, "no data"); !errors.Is(err, ErrNoFigures) {
+		if err := judged(t, resulttest.Runs(10, 40, 1), now, true).AppendHistory(path, "no data"); !errors.Is(err, ErrMissingData) {
 			t.Errorf("a gate without data: %v", err)
 		}
 	}
@@ -554,10 +554,10 @@ func TestAGateEndsWhenMorePairsWouldHardlyChangeIt(t *testing.T) {
 			row.change(now)
 		}
 		r := judged(t, was, now, true)
-		if r.Settled() != row.settled || r.Status != row.want {
-			t.Errorf("%s: settled %v, %s\n%s", name, r.Settled(), r.Status, r.Headline())
+		if r.CanStop() != row.settled || r.Status != row.want {
+			t.Errorf("%s: settled %v, %s\n%s", name, r.CanStop(), r.Status, r.Headline())
 		}
-		if notes := strings.Join(r.notes(), "\n"); r.Settled() && r.Status != Broken && strings.Contains(notes, "too few") {
+		if notes := strings.Join(r.notes(), "\n"); r.CanStop() && r.Status != Broken && strings.Contains(notes, "too few") {
 			t.Errorf("%s: settled, and too few: %s", name, notes)
 		}
 	}

@@ -67,9 +67,9 @@ func benchmarkName(name string) string {
 var (
 	// ErrOtherColumns is returned by AppendHistory for a file with the columns of other metrics.
 	ErrOtherColumns = errors.New("has other columns; use another file, or gate on the same metrics")
-	// ErrNoFigures is returned by AppendHistory if a metric has no data. Its text follows the
+	// ErrMissingData is returned by AppendHistory if a metric has no data. Its text follows the
 	// file's path, and is followed by what is missing.
-	ErrNoFigures = errors.New("was not updated")
+	ErrMissingData = errors.New("was not updated")
 )
 
 // AppendHistory appends one row to a CSV file, with a header if the file is new. The row has time,
@@ -88,7 +88,7 @@ func (r *Report) AppendHistory(path, revision string) error {
 	if err != nil {
 		return err
 	}
-	text, err := h.lines(head, row)
+	text, err := h.formatRow(head, row)
 	if err != nil {
 		return fmt.Errorf("%s %w", path, err)
 	}
@@ -102,20 +102,20 @@ func (r *Report) AppendHistory(path, revision string) error {
 
 func (r *Report) historyRow(revision string) (head, row []string, err error) {
 	head, row = []string{"time", "revision", "status"}, []string{r.At.UTC().Format(time.RFC3339), revision, string(r.Status)}
-	checks := slices.DeleteFunc(slices.Clone(r.Checks), func(c Check) bool { return c.Row == nil || c.Tail }) // a tail (worst-case) metric may have no value or no ratio, and every cell needs a number
-	place := func(c Check) int {
+	checks := slices.DeleteFunc(slices.Clone(r.Checks), func(c Check) bool { return c.Row == nil || c.IsTailMetric }) // a tail (worst-case) metric may have no value or no ratio, and every cell needs a number
+	rowIndex := func(c Check) int {
 		return slices.IndexFunc(r.Comparison.Rows, func(row compare.Row) bool { return row.Metric.Path == c.Name })
 	}
-	slices.SortStableFunc(checks, func(a, b Check) int { return place(a) - place(b) })
+	slices.SortStableFunc(checks, func(a, b Check) int { return rowIndex(a) - rowIndex(b) })
 	for _, c := range checks {
 		if c.Row.NoData != "" {
-			return nil, nil, fmt.Errorf("%w: %s has %s", ErrNoFigures, c.Name, c.Row.NoData)
+			return nil, nil, fmt.Errorf("%w: %s has %s", ErrMissingData, c.Name, c.Row.NoData)
 		}
 		head = append(head, c.Name, c.Name+ratioSuffix)
 		row = append(row, strconv.FormatFloat(c.Row.B, 'g', 6, 64), strconv.FormatFloat(c.Row.Ratio.Mid, 'g', 6, 64))
 	}
 	if len(checks) == 0 {
-		return nil, nil, fmt.Errorf("%w: nothing was measured", ErrNoFigures)
+		return nil, nil, fmt.Errorf("%w: nothing was measured", ErrMissingData)
 	}
 	return head, row, nil
 }
@@ -196,8 +196,8 @@ func (h *history) detectDecimalMark(cells []string) {
 // column returns the index of a name in a header, or -1. An exact match wins over one that differs
 // in upper and lower case.
 func column(head []string, name string) int {
-	if at := slices.Index(head, name); at >= 0 {
-		return at
+	if index := slices.Index(head, name); index >= 0 {
+		return index
 	}
 	return slices.IndexFunc(head, func(cell string) bool { return strings.EqualFold(cell, name) })
 }
@@ -214,9 +214,9 @@ func metricOf(name string) string {
 	return ""
 }
 
-// lines formats a row with the file's separator, decimal mark and line ending. It starts with the
+// formatRow formats a row with the file's separator, decimal mark and line ending. It starts with the
 // header if the file is new, and with a line break if the file does not end in one.
-func (h *history) lines(head, row []string) (string, error) {
+func (h *history) formatRow(head, row []string) (string, error) {
 	var b strings.Builder
 	w := csv.NewWriter(&b)
 	w.Comma, w.UseCRLF = h.separator, bytes.Contains(h.text, []byte("\r\n"))
@@ -243,13 +243,13 @@ func (h *history) lines(head, row []string) (string, error) {
 func (h *history) arrange(head, row []string) ([]string, error) {
 	out := make([]string, len(h.head))
 	for i, name := range head {
-		at := column(h.head, name)
-		if at < 0 {
+		index := column(h.head, name)
+		if index < 0 {
 			return nil, ErrOtherColumns
 		}
-		out[at] = row[i]
+		out[index] = row[i]
 		if h.numbers.Mark == ',' && metricOf(name) != "" {
-			out[at] = strings.Replace(row[i], ".", ",", 1)
+			out[index] = strings.Replace(row[i], ".", ",", 1)
 		}
 	}
 	for i := range h.head {
@@ -263,14 +263,14 @@ func (h *history) arrange(head, row []string) ([]string, error) {
 // CheckHistory returns, before any run, the error that AppendHistory would return after a gate on
 // these metrics, as far as it can be predicted. Some setups cannot measure the per-message counts,
 // so the file may lack their columns, unless the user chose the metrics (metricsChosen).
-func CheckHistory(path string, metrics []compare.Metric, explicit bool) error {
+func CheckHistory(path string, metrics []compare.Metric, metricsChosen bool) error {
 	h, err := openHistory(path)
 	if err != nil || h.head == nil {
 		return err
 	}
 	want := []string{"time", "revision", "status"}
 	for _, m := range metrics {
-		if explicit || !m.Counted || column(h.head, m.Path) >= 0 {
+		if metricsChosen || !m.Counted || column(h.head, m.Path) >= 0 {
 			want = append(want, m.Path, m.Path+ratioSuffix)
 		}
 	}

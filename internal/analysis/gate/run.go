@@ -25,7 +25,7 @@ var ErrNotComparable = errors.New("the runs cannot be compared")
 // or one that wraps ErrNotComparable.
 func (g Gate) Run(ctx context.Context, loop compare.Loop) (*Report, error) {
 	if g.StopEarly {
-		loop.Settled = g.settled
+		loop.CanStop = g.canStop
 	}
 	baseline, candidate, err := loop.Go(ctx)
 	if err != nil {
@@ -42,7 +42,7 @@ func (g Gate) Run(ctx context.Context, loop compare.Loop) (*Report, error) {
 // Series.Loop.
 func (g Gate) RunSeries(ctx context.Context, s *compare.Series) (*Report, error) {
 	if g.StopEarly {
-		s.Settled = g.settled // so that its progress output mentions the early stop
+		s.CanStop = g.canStop // so that its progress output mentions the early stop
 	}
 	loop, err := s.Loop()
 	if err != nil {
@@ -51,12 +51,12 @@ func (g Gate) RunSeries(ctx context.Context, s *compare.Series) (*Report, error)
 	return g.Run(ctx, loop)
 }
 
-func (g Gate) settled(baseline, candidate compare.Side) bool {
-	if len(candidate.Runs) < firstCheck { // only a broken guarantee decides this early
+func (g Gate) canStop(baseline, candidate compare.Side) bool {
+	if len(candidate.Runs) < minPairsToJudge { // only a broken guarantee decides this early
 		return slices.ContainsFunc(candidate.Runs, (*result.Result).BrokeGuarantee)
 	}
 	r, err := g.Judge(baseline, candidate, true)
-	return err == nil && r.Settled()
+	return err == nil && r.CanStop()
 }
 
 // Judge compares the candidate's runs, of which there must be at least one, with the baseline's. It
@@ -64,11 +64,11 @@ func (g Gate) settled(baseline, candidate compare.Side) bool {
 func (g Gate) Judge(baseline, candidate compare.Side, paired bool) (*Report, error) {
 	baseline.Name, candidate.Name = "the baseline", "the candidate"
 	policy, metrics := g.Policy, g.Metrics
-	if policy.Explicit = len(metrics) > 0; !policy.Explicit {
-		metrics = Gated(IsUserService(candidate.Runs))
+	if policy.MetricsChosen = len(metrics) > 0; !policy.MetricsChosen {
+		metrics = GatedMetrics(IsUserService(candidate.Runs))
 	}
-	c, err := compare.Of(baseline, candidate, compare.Options{Metrics: metrics, IfPresent: !policy.Explicit, Paired: paired})
-	if err != nil && !errors.Is(err, compare.ErrNoUsableRuns) && !c.Broke(candidate) { // otherwise the report describes the problem
+	c, err := compare.Of(baseline, candidate, compare.Options{Metrics: metrics, OmitAbsent: !policy.MetricsChosen, Paired: paired})
+	if err != nil && !errors.Is(err, compare.ErrNoUsableRuns) && !c.BrokeGuarantee(candidate) { // otherwise the report describes the problem
 		return nil, err
 	}
 	return Judge(candidate.Runs[0].Run.Name, c, policy, time.Now()), nil

@@ -8,17 +8,17 @@ import (
 	"spillway/internal/result"
 )
 
-// tail is a worst-case metric, such as a p99 or a maximum, which every gate shows. Tails vary far
+// tailMetric is a worst-case metric, such as a p99 or a maximum, which every gate shows. Tails vary far
 // more than medians, so they are judged separately and with wider limits: the baseline's value,
 // plus Policy.MinTailEffect of it, plus a floor.
-type tail struct {
+type tailMetric struct {
 	path  string
 	floor float64 // absolute increase that is always allowed, in the metric's unit
 }
 
 const pathRecovery = "retry_storm.recovery_seconds"
 
-var tails = []tail{
+var tailMetrics = []tailMetric{
 	{"latency_seconds.sojourn.p99", 0.05},      // allows for a few pauses of a shared machine
 	{"oldest_age_seconds.unsettled.max", 0.25}, // ages are sampled only ten times a second
 	{"retry_storm.size_per_second", 10},        // allows one more message in a bin of 100 ms
@@ -28,25 +28,25 @@ var tails = []tail{
 // A tail is significantly worse if either of two tests shows it. These are their probabilities of
 // failing an unchanged candidate, per tail and each time that the gate judges the pairs so far.
 const (
-	tailMeanRisk  = 0.001 // by Student's t
-	tailOrderRisk = 0.004 // by the sign test: 8 of 8 pairs, 11 of 12, or 13 of 15
+	tailMeanRisk = 0.001 // by Student's t
+	tailSignRisk = 0.004 // by the sign test: 8 of 8 pairs, 11 of 12, or 13 of 15
 )
 
 // minTailEffect replaces a smaller Policy.MinTailEffect, because checkTail divides the floor by it.
 const minTailEffect = 0.01
 
-// tails checks the tails that are not among the comparison's own metrics. If the user chose the
+// checkTails checks the tails that are not among the comparison's own metrics. If the user chose the
 // metrics, these tails are shown but not judged.
-func (p Policy) tails(c *compare.Comparison) (checks []Check) {
+func (p Policy) checkTails(c *compare.Comparison) (checks []Check) {
 	if len(c.A.Runs) == 0 || len(c.B.Runs) == 0 {
 		return nil
 	}
-	for _, t := range tails {
+	for _, t := range tailMetrics {
 		if slices.ContainsFunc(c.Rows, func(r compare.Row) bool { return r.Metric.Path == t.path }) {
 			continue
 		}
-		check := p.tail(c, t)
-		if p.Explicit && check.Status != Unknown {
+		check := p.checkTail(c, t)
+		if p.MetricsChosen && check.Status != Unknown {
 			check.markInfo("--metric does not name it")
 		}
 		checks = append(checks, check)
@@ -54,9 +54,9 @@ func (p Policy) tails(c *compare.Comparison) (checks []Check) {
 	return checks
 }
 
-// tail judges the ratio (b+k) / (a+k), where k = floor / share. It is above 1+share exactly if b >
+// checkTail judges the ratio (b+k) / (a+k), where k = floor / share. It is above 1+share exactly if b >
 // a + share*a + floor, and it is finite for a baseline of 0.
-func (p Policy) tail(c *compare.Comparison, t tail) Check {
+func (p Policy) checkTail(c *compare.Comparison, t tailMetric) Check {
 	m := compare.Metric{Path: t.path}
 	a, b, note := t.values(c)
 	if len(a) < len(c.A.Runs) || len(b) < len(c.B.Runs) {
@@ -66,11 +66,11 @@ func (p Policy) tail(c *compare.Comparison, t tail) Check {
 	k := t.floor / share
 	row, shifted := c.RowOf(m, a, b), c.RowOf(m, plus(a, k), plus(b, k))
 	check := Check{
-		Name: t.path, Status: Pass, Reason: note, Row: &row, Tail: true, scale: row.A + k,
+		Name: t.path, Status: Pass, Reason: note, Row: &row, IsTailMetric: true, scale: row.A + k,
 		Worse: shifted.Ratio.Mid - 1, Allowed: max(share, 2*shifted.Noise),
 	}
-	low, high := shifted.Mean(tailMeanRisk, passRisk)
-	check.Significant = check.Worse > 0 && (low > 1 || shifted.P/2 < tailOrderRisk)
+	low, high := shifted.MeanBounds(tailMeanRisk, passRisk)
+	check.Significant = check.Worse > 0 && (low > 1 || shifted.P/2 < tailSignRisk)
 	if check.Worse <= check.Allowed {
 		check.Conclusive = high-1 < check.Allowed
 		return check
@@ -91,7 +91,7 @@ func (p Policy) tail(c *compare.Comparison, t tail) Check {
 // values returns the tail's value in each run that has one. For the recovery time, if some runs
 // recovered, a run that never did counts with the time from the earliest end of a fault to the end
 // of the run, and note says so.
-func (t tail) values(c *compare.Comparison) (a, b []float64, note string) {
+func (t tailMetric) values(c *compare.Comparison) (a, b []float64, note string) {
 	m := compare.Metric{Path: t.path}
 	a, missingA := m.Values(c.A.Runs)
 	b, missingB := m.Values(c.B.Runs)
@@ -99,10 +99,10 @@ func (t tail) values(c *compare.Comparison) (a, b []float64, note string) {
 		return a, b, ""
 	}
 	note = fmt.Sprintf("no recovery was seen in %d runs of the candidate and %d of the baseline; these count until the end of the run", missingB, missingA)
-	return recoveries(c.A.Runs), recoveries(c.B.Runs), note
+	return recoveryTimes(c.A.Runs), recoveryTimes(c.B.Runs), note
 }
 
-func recoveries(runs []*result.Result) (out []float64) {
+func recoveryTimes(runs []*result.Result) (out []float64) {
 	for _, r := range runs {
 		switch {
 		case r.RetryStorm.RecoverySeconds != nil:
@@ -120,8 +120,8 @@ func recoveries(runs []*result.Result) (out []float64) {
 
 // unknown returns the check for a tail that some runs lack. It affects the verdict only if every
 // run of the baseline has the tail.
-func (t tail) unknown(c *compare.Comparison, missingA, missingB int) Check {
-	check := Check{Name: t.path, Status: Unknown, Tail: true, Conclusive: true}
+func (t tailMetric) unknown(c *compare.Comparison, missingA, missingB int) Check {
+	check := Check{Name: t.path, Status: Unknown, IsTailMetric: true, Conclusive: true}
 	everywhere := missingA == len(c.A.Runs) && missingB == len(c.B.Runs)
 	switch {
 	case everywhere && t.path == pathRecovery && len(c.B.Runs[0].Faults) == 0:

@@ -66,7 +66,7 @@ func TestTails(t *testing.T) {
 func TestTails_text(t *testing.T) {
 	t.Parallel()
 	r := judged(t, stormRuns(4, calmStorm, 0.02, 1), stormRuns(4, storm{5.6, 5.7, 50, 5.4}, 0.02, 2), true)
-	if !r.Settled() {
+	if !r.CanStop() {
 		t.Errorf("not settled after 4 pairs: %s", r.Headline())
 	}
 	golden.Equal(t, "tails.txt", golden.Written(t, r.Text))

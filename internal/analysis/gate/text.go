@@ -27,7 +27,7 @@ func (r *Report) Headline() string {
 func (r *Report) reason() string {
 	if r.Status == Pass {
 		if c := r.worstMetric(func(c *Check) bool {
-			return c.Status == Pass && c.Worse >= minWorse && (c.Significant || !c.Tail && c.Worse > c.Row.Noise)
+			return c.Status == Pass && c.Worse >= minMentionedRegression && (c.Significant || !c.IsTailMetric && c.Worse > c.Row.Noise)
 		}); c != nil {
 			return fmt.Sprintf("%s is worse by %s, within the %s allowed", c.Name, c.formatShare(c.Worse), c.formatShare(c.Allowed))
 		}
@@ -35,7 +35,7 @@ func (r *Report) reason() string {
 			return r.Checks[i].Name + ": " + r.Checks[i].Reason
 		}
 		text := fmt.Sprintf("no worse than its baseline in %d metrics", r.judgedCount())
-		if c := r.worstMetric(func(c *Check) bool { return c.LimitIsWait && c.Status == Pass }); c != nil {
+		if c := r.worstMetric(func(c *Check) bool { return c.LimitIsMinWait && c.Status == Pass }); c != nil {
 			text += fmt.Sprintf(" (%s may increase by %s)", c.Name, c.formatShare(c.Allowed))
 		}
 		return text
@@ -59,8 +59,8 @@ func (r *Report) worstMetric(match func(*Check) bool) (found *Check) {
 	return found
 }
 
-// minWorse is the smallest regression that the headline of a pass mentions: 0.05 %.
-const minWorse = 0.0005
+// minMentionedRegression is the smallest regression that the headline of a pass mentions: 0.05 %.
+const minMentionedRegression = 0.0005
 
 // Certainty describes the confidence in a pass or a failure. It returns "" for other statuses.
 func (r *Report) Certainty() string {
@@ -73,7 +73,7 @@ func (r *Report) Certainty() string {
 	case Fail:
 		return "Confidence: " + r.evidence(sample)
 	case Pass:
-		if r.Settled() && !slices.ContainsFunc(r.Checks, func(c Check) bool { return !c.Conclusive }) {
+		if r.CanStop() && !slices.ContainsFunc(r.Checks, func(c Check) bool { return !c.Conclusive }) {
 			return fmt.Sprintf("Confidence: high after %s; a regression beyond the limits has at most a %.0f %% chance of such a result", sample, 100*passRisk)
 		}
 		return fmt.Sprintf("Confidence: based on the medians of %s; run-to-run noise is up to %s", sample, format.Magnitude(r.noise()))
@@ -88,19 +88,19 @@ func (r *Report) evidence(sample string) string {
 	if top == nil || !r.Comparison.Paired {
 		return "the difference is significant over " + sample
 	}
-	slower := 0
+	worsePairs := 0
 	for _, ratio := range top.Row.Ratios {
 		if ratio != 1 && ratio > 1 != top.Row.Metric.HigherIsBetter() {
-			slower++
+			worsePairs++
 		}
 	}
-	return fmt.Sprintf("%s was worse in %d of %s", top.Name, slower, sample)
+	return fmt.Sprintf("%s was worse in %d of %s", top.Name, worsePairs, sample)
 }
 
 // noise returns the largest noise among the timed metrics.
 func (r *Report) noise() (noise float64) {
 	for _, c := range r.Checks {
-		if c.Row != nil && !c.Row.Metric.Counted && !c.Tail {
+		if c.Row != nil && !c.Row.Metric.Counted && !c.IsTailMetric {
 			noise = max(noise, c.Row.Noise)
 		}
 	}
@@ -119,7 +119,7 @@ func (r *Report) judgedCount() (n int) {
 
 // cells returns the table of metrics.
 func (r *Report) cells() [][]string {
-	rows := [][]string{{"metric", "baseline", "candidate", "change", r.Comparison.Interval(), "noise", "worse by", "allowed", "outcome"}}
+	rows := [][]string{{"metric", "baseline", "candidate", "change", r.Comparison.IntervalLabel(), "noise", "worse by", "allowed", "outcome"}}
 	for _, c := range r.Checks {
 		if c.Row == nil {
 			continue
@@ -145,7 +145,7 @@ func (c *Check) margins() (worseBy, allowed string) {
 // change formats a metric's regression with its sign.
 func (c *Check) change() string {
 	switch {
-	case !c.LimitIsWait && !c.Tail:
+	case !c.LimitIsMinWait && !c.IsTailMetric:
 		return format.Change(c.Worse)
 	case c.Worse > 0:
 		return "+" + c.formatShare(c.Worse)
@@ -164,7 +164,7 @@ func (r *Report) notes() (out []string) {
 	for _, d := range r.Comparison.Settings {
 		out = append(out, "setting "+d.String())
 	}
-	tooFew := r.Comparison.TooFew() // a warning about the rank-based test only; if it affects the verdict, a check reports it
+	tooFew := r.Comparison.TooFewRunsText() // a warning about the rank-based test only; if it affects the verdict, a check reports it
 	out = append(out, slices.DeleteFunc(slices.Clone(r.Comparison.Warnings), func(w string) bool { return w == tooFew })...)
 	if len(r.Comparison.Absent) > 0 {
 		out = append(out, "not measured in any run: "+strings.Join(r.Comparison.Absent, ", "))

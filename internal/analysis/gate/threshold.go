@@ -18,37 +18,37 @@ func thresholds(c *compare.Comparison) []Check {
 	if len(c.A.Runs) == 0 || len(c.B.Runs) == 0 {
 		return nil
 	}
-	var all []thresholdCounts
+	var counts []thresholdCounts
 	for _, t := range c.B.Runs[0].Thresholds {
-		all = append(all, thresholdCounts{t.Expression, count(c.A.Runs, t.Expression), count(c.B.Runs, t.Expression)})
+		counts = append(counts, thresholdCounts{t.Expression, countOutcomes(c.A.Runs, t.Expression), countOutcomes(c.B.Runs, t.Expression)})
 	}
 	if e := (thresholdCounts{"expectations", unmetExpectations(c.A.Runs), unmetExpectations(c.B.Runs)}); e.baseline.missed+e.candidate.missed > 0 {
-		all = append(all, e)
+		counts = append(counts, e)
 	}
-	p := make([]float64, len(all))
-	for i := range all {
-		p[i] = all[i].p()
+	p := make([]float64, len(counts))
+	for i := range counts {
+		p[i] = counts[i].pValue()
 	}
 	p = stats.Holm(p)
-	out := make([]Check, len(all))
-	for i := range all {
-		out[i] = all[i].check(p[i])
+	out := make([]Check, len(counts))
+	for i := range counts {
+		out[i] = counts[i].check(p[i])
 	}
 	return out
 }
 
 // outcomes counts how many of a side's runs missed a threshold, and how many had no samples for it.
 type outcomes struct {
-	missed, empty, runs int
-	example             string // message of one miss, if the check's name does not describe it
+	missed, noSamples, runs int
+	example                 string // message of one miss, if the check's name does not describe it
 }
 
-func count(runs []*result.Result, expression string) outcomes {
+func countOutcomes(runs []*result.Result, expression string) outcomes {
 	o := outcomes{runs: len(runs)}
 	for _, r := range runs {
 		switch t := r.Threshold(expression); {
 		case t.Observed == nil && t.Word == "":
-			o.empty++
+			o.noSamples++
 		case !t.OK:
 			o.missed++
 		}
@@ -75,7 +75,7 @@ type thresholdCounts struct {
 	baseline, candidate outcomes
 }
 
-func (c thresholdCounts) p() float64 {
+func (c thresholdCounts) pValue() float64 {
 	return stats.Fisher(c.baseline.missed, c.baseline.runs-c.baseline.missed, c.candidate.missed, c.candidate.runs-c.candidate.missed)
 }
 
@@ -85,18 +85,18 @@ func (c thresholdCounts) check(p float64) Check {
 	if c.candidate.example != "" {
 		summary += ": " + c.candidate.example
 	}
-	more := c.candidate.missed*c.baseline.runs > c.baseline.missed*c.candidate.runs
-	check.Conclusive = !more
+	missedMoreOften := c.candidate.missed*c.baseline.runs > c.baseline.missed*c.candidate.runs
+	check.Conclusive = !missedMoreOften
 	switch {
-	case c.candidate.empty > 0:
-		check.Status, check.Reason = Invalid, fmt.Sprintf("no samples in %d of %d runs", c.candidate.empty, c.candidate.runs)
-	case c.baseline.empty > 0 && c.candidate.missed > 0:
-		check.Status, check.Reason = Invalid, fmt.Sprintf("missed in %d of %d runs, and %d of %d runs of the baseline have no samples to compare with", c.candidate.missed, c.candidate.runs, c.baseline.empty, c.baseline.runs)
-	case more && p < stats.Alpha:
+	case c.candidate.noSamples > 0:
+		check.Status, check.Reason = Invalid, fmt.Sprintf("no samples in %d of %d runs", c.candidate.noSamples, c.candidate.runs)
+	case c.baseline.noSamples > 0 && c.candidate.missed > 0:
+		check.Status, check.Reason = Invalid, fmt.Sprintf("missed in %d of %d runs, and %d of %d runs of the baseline have no samples to compare with", c.candidate.missed, c.candidate.runs, c.baseline.noSamples, c.baseline.runs)
+	case missedMoreOften && p < stats.Alpha:
 		check.Status, check.Reason = Fail, summary
 	case c.candidate.majorityMissed() && !c.baseline.majorityMissed():
 		check.Status, check.Reason = Undecided, summary+", which is not significant"
-	case more:
+	case missedMoreOften:
 		check.Reason = summary + ", which is not significant"
 	case c.candidate.majorityMissed():
 		check.Reason = summary + ", so it cannot detect a regression: set a threshold that the baseline meets"

@@ -24,7 +24,7 @@ func planSingle(t *testing.T, req plan.Request, sets ...string) *plan.Plan {
 	t.Helper()
 	for _, set := range sets {
 		path, _, _ := strings.Cut(set, "=")
-		req.Fixed = append(req.Fixed, path)
+		req.KeysSetByUser = append(req.KeysSetByUser, path)
 	}
 	return planned(t, req, single(t, sets...), from(t, single(t), "one", "two"))
 }
@@ -55,7 +55,7 @@ func TestMake_onlyASaturatedServerIsALimit(t *testing.T) {
 		r.Rates.Applied, r.Bottleneck = result.Number(33), row.bottleneck
 		r.Dir = folder(t, "1,33,0,30,closed,", "2,33,0,60,closed,", "3,33,0,90,closed,", "4,33,0,120,closed,")
 		made := planned(t, plan.Request{Rate: 400}, p, calibrated(t, plan.Run{Result: r, Profile: p}))
-		if made.Asked.Stacks != row.stacks || made.Met != row.bottleneck.Server() || !made.Met && made.Undecided == "" {
+		if made.Asked.Stacks != row.stacks || made.Met != row.bottleneck.ServerSaturated() || !made.Met && made.Undecided == "" {
 			t.Errorf("%s: %s on %d brokers, want %d", name, made.Verdict(), made.Asked.Stacks, row.stacks)
 		}
 		wantText(t, made, row.says)

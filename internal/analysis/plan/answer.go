@@ -28,17 +28,17 @@ type Plan struct {
 	Limits      []Limit                   `json:"limits"`      // in ascending order of rate
 	Alarms      Alarms                    `json:"alarms"`
 	Variants    []Variant                 `json:"variants"`
-	Day         []Hour                    `json:"day"`
+	Day         []DayInterval             `json:"day"`
 	Certainty   Certainty                 `json:"certainty"`
 
-	Command      string        `json:"command"`              // always "plan"
-	Misses       []string      `json:"misses"`               // why the plan is missed
-	Connections  *int          `json:"database_connections"` // connections that the handlers open, per database
-	Drain        []DrainRow    `json:"drain"`                // backlog drain time by number of workers
-	Instances    []InstanceRow `json:"instances"`            // measured throughput of a user's service
-	Measure      []string      `json:"measure"`              // --set arguments of the run of a user's service that the plan still needs
-	Verification *Verification `json:"verification"`         // null if no run has verified the plan
-	Next         []Next        `json:"next"`
+	Command        string        `json:"command"`              // always "plan"
+	Misses         []string      `json:"misses"`               // why the plan is missed
+	Connections    *int          `json:"database_connections"` // connections that the handlers open, per database
+	Drain          []DrainRow    `json:"drain"`                // backlog drain time by number of workers
+	Instances      []InstanceRow `json:"instances"`            // measured throughput of a user's service
+	MissingRunSets []string      `json:"measure"`              // --set arguments of the run of a user's service that the plan still needs
+	Verification   *Verification `json:"verification"`         // null if no run has verified the plan
+	Next           []Next        `json:"next"`
 }
 
 func newPlan(req Request) *Plan {
@@ -49,7 +49,7 @@ func newPlan(req Request) *Plan {
 			Stacks: req.Stacks, Queues: req.Queues, Backlog: req.Backlog, WithinSeconds: req.Within.Seconds(),
 		},
 		Objectives: []result.ThresholdOutcome{}, Settings: []Setting{}, Notes: []string{}, Differences: []string{}, Limits: []Limit{},
-		Variants: []Variant{}, Day: []Hour{}, Misses: []string{}, Drain: []DrainRow{}, Instances: []InstanceRow{}, Measure: []string{}, Next: []Next{},
+		Variants: []Variant{}, Day: []DayInterval{}, Misses: []string{}, Drain: []DrainRow{}, Instances: []InstanceRow{}, MissingRunSets: []string{}, Next: []Next{},
 	}
 }
 
@@ -142,8 +142,8 @@ type Variant struct {
 	Outcome string  `json:"outcome"` // Met as text, including whether it still holds in the pessimistic case
 }
 
-// Hour is one interval of the daily load curve.
-type Hour struct {
+// DayInterval is one interval of the daily load curve.
+type DayInterval struct {
 	FromSeconds   float64 `json:"from_seconds"`
 	RatePerSecond float64 `json:"rate_per_second"`
 	Utilisation   float64 `json:"utilisation"`

@@ -13,14 +13,14 @@ import (
 // times the workers' total prefetch if that is more. Drain time is proportional to the backlog once
 // the backlog is much larger than the total prefetch, so the rest is extrapolated.
 const (
-	backlogMessages = 20_000
-	backlogBuffers  = 100
+	simulatedBacklogMessages = 20_000
+	simulatedBacklogBuffers  = 100
 )
 
 // fitBacklog sets the part of the backlog that is simulated, and a load that outlasts it.
 func (pl *planner) fitBacklog() {
-	l := &pl.p.Load
-	part := math.Ceil(min(float64(pl.req.Backlog)/pl.totalQueues(), max(backlogMessages, float64(backlogBuffers*pl.p.Workers.Count*pl.p.Workers.Prefetch))))
+	l := &pl.planned.Load
+	part := math.Ceil(min(float64(pl.req.Backlog)/pl.totalQueues(), max(simulatedBacklogMessages, float64(simulatedBacklogBuffers*pl.planned.Workers.Count*pl.planned.Workers.Prefetch))))
 	l.Backlog, l.Warmup, l.Duration = int64(part), 0, settleTime
 	for _, scenario := range []*planner{pl.pessimistic(), pl} {
 		if drain := scenario.fluidDrain(part); !math.IsInf(drain, 1) {
@@ -36,17 +36,17 @@ func (pl *planner) fitBacklog() {
 // fluidDrain returns the seconds that one queue needs to drain a backlog if messages flow in and
 // out at constant rates (the fluid approximation). It is infinite if the workers do not keep up.
 func (pl *planner) fluidDrain(backlog float64) float64 {
-	return queueing.DrainTime(pl.attemptRate(backlog), pl.capacity(), pl.attemptRate(pl.p.Load.Rate))
+	return queueing.DrainTime(pl.attemptRate(backlog), pl.capacity(), pl.attemptRate(pl.planned.Load.Rate))
 }
 
 // drainTime returns the seconds needed to drain the full backlog, or nil if it does not drain while
 // new messages arrive.
 func (pl *planner) drainTime(f *Forecast) *float64 {
-	if f.Outcome.Drained == 0 || pl.utilisation(pl.p.Load.Rate) >= 1 {
+	if f.Outcome.Drained == 0 || pl.utilisation(pl.planned.Load.Rate) >= 1 {
 		return nil
 	}
 	total := float64(pl.req.Backlog) / pl.totalQueues()
-	if total <= float64(pl.p.Load.Backlog) {
+	if total <= float64(pl.planned.Load.Backlog) {
 		return result.Seconds(f.Outcome.Drained)
 	}
 	// Only the time to empty the queue scales with the backlog; the wait for the last retries does
@@ -54,34 +54,34 @@ func (pl *planner) drainTime(f *Forecast) *float64 {
 	// after the simulated part has ended.
 	emptied := f.Outcome.Emptied.Seconds()
 	retries := max(0, f.Outcome.Drained.Seconds()-emptied)
-	return result.Number(max(pl.fluidDrain(total), emptied*total/float64(pl.p.Load.Backlog)) + retries)
+	return result.Number(max(pl.fluidDrain(total), emptied*total/float64(pl.planned.Load.Backlog)) + retries)
 }
 
 // backlogFigures returns the figures of a backlog plan. Latencies are omitted because only part of
 // the backlog is simulated.
 func (pl *planner) backlogFigures(drain *float64) Figures {
 	backlog := float64(pl.req.Backlog)
-	return Figures{Utilisation: result.Number(pl.utilisation(pl.p.Load.Rate)), DrainSeconds: drain, BacklogMessages: &backlog, DiskBytes: pl.disk(backlog)}
+	return Figures{Utilisation: result.Number(pl.utilisation(pl.planned.Load.Rate)), DrainSeconds: drain, BacklogMessages: &backlog, DiskBytes: pl.diskBytes(backlog)}
 }
 
-// drainTable adds the drain time for other worker counts, up to the first count at which the
+// addDrainTable adds the drain time for other worker counts, up to the first count at which the
 // workers are no longer the bottleneck.
-func (pl *planner) drainTable() error {
+func (pl *planner) addDrainTable() error {
 	if pl.req.Backlog == 0 {
 		return nil
 	}
-	for _, workers := range tableCounts(pl.original.Workers.Count, pl.p.Workers.Count, maximum("workers.count")) {
-		p := *pl.p
-		other := pl.with(pl.c, &p)
-		other.resize(sizing{workers, p.Workers.Concurrency, pl.spare})
-		f, err := Simulate(&p, pl.c, 0, searchEvents)
+	for _, workers := range tableCounts(pl.original.Workers.Count, pl.planned.Workers.Count, maximumOf("workers.count")) {
+		p := *pl.planned
+		other := pl.with(pl.calibration, &p)
+		other.resize(sizing{workers, p.Workers.Concurrency, pl.spareRoundTrips})
+		f, err := Simulate(&p, pl.calibration, 0, searchEvents)
 		if err != nil {
 			return err
 		}
 		b := other.tightestBound()
 		rate := b.rate / pl.attemptRate(1)
-		pl.plan.Drain = append(pl.plan.Drain, DrainRow{workers, other.drainTime(f), rate * pl.totalQueues(), b.name, !pl.c.untested(rate * float64(pl.req.Queues))})
-		if b != other.workerBound() && workers >= pl.p.Workers.Count {
+		pl.plan.Drain = append(pl.plan.Drain, DrainRow{workers, other.drainTime(f), rate * pl.totalQueues(), b.name, !pl.calibration.untested(rate * float64(pl.req.Queues))})
+		if b != other.workerBound() && workers >= pl.planned.Workers.Count {
 			break
 		}
 	}

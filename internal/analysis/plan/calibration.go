@@ -49,19 +49,19 @@ type Calibration struct {
 	Size     int           // body size of the first run, in bytes
 
 	unstalled           sim.Times        // Database without the stalled commits; empty if no stalls were recorded
-	logged              time.Duration    // total time covered by the latency logs that Stalls comes from
+	stallLogSpan        time.Duration    // total time covered by the latency logs that Stalls comes from
 	queues              int              // queues that share these servers; 0 means one
 	ceilingIsLowerBound bool             // Ceiling is the highest measured rate, and the real limit may be higher; see cappedAtMaxRate
 	brokerDelay         time.Duration    // part of Confirm that is due to network.broker_delay
 	databaseDelay       time.Duration    // part of Database that is due to network.database_delay
-	measured            *profile.Profile // profile of the run that Database comes from
+	measuredProfile     *profile.Profile // profile of the run that Database comes from
 	maxConnections      int              // the database's max_connections; 0 if unknown
 	throughputs         []throughput     // one per run
 	curveWorkTime       float64          // mean handler work time in the runs behind Curve, in seconds
 }
 
-// commits returns the distribution of database times, excluding stalls.
-func (c *Calibration) commits() sim.Times {
+// commitTimes returns the distribution of database times, excluding stalls.
+func (c *Calibration) commitTimes() sim.Times {
 	if len(c.unstalled) > 0 {
 		return c.unstalled
 	}
@@ -103,7 +103,7 @@ func Calibrate(runs []Run) (*Calibration, error) {
 		return nil, cmp.Or(missing, fmt.Errorf("%w: %s", ErrNoRun, strings.Join(c.Excluded, "; ")))
 	}
 	c.Spread = (slices.Max(means) - slices.Min(means)) / slices.Min(means)
-	c.countStalls()
+	c.summariseStalls()
 	c.findCeiling()
 	return c, nil
 }
@@ -141,13 +141,13 @@ func hardwareOf(r *result.Result) string {
 	}
 	memory := math.Round(float64(e.Host.MemoryBytes) / memoryStep)
 	return fmt.Sprintf("%s, %d CPUs, %.0f GiB, %s %s, PostgreSQL %s, %s", e.Host.OS, e.Host.CPUs, memory,
-		e.Broker.Product, release(e.Broker.Version, 2), release(e.Postgres.Version, 1), place)
+		e.Broker.Product, leadingVersion(e.Broker.Version, 2), leadingVersion(e.Postgres.Version, 1), place)
 }
 
-// release returns the leading parts of a version, without the patch level.
-func release(version string, parts int) string {
-	all := strings.Split(version, ".")
-	return strings.Join(all[:min(parts, len(all))], ".")
+// leadingVersion returns the leading parts of a version, without the patch level.
+func leadingVersion(version string, parts int) string {
+	numbers := strings.Split(version, ".")
+	return strings.Join(numbers[:min(parts, len(numbers))], ".")
 }
 
 // add adds one run and returns its handlers' mean database time in seconds. It adjusts the run's
@@ -170,7 +170,7 @@ func (c *Calibration) add(r Run) (mean float64, err error) {
 	}
 	database = shifted(database, c.databaseDelay-databaseDelayOf(r.Profile))
 	if c.Database == nil || database.Mean() < c.Database.Mean() {
-		c.Database, c.measured = database, r.Profile
+		c.Database, c.measuredProfile = database, r.Profile
 	}
 	confirm := max(minCallTime, seconds(r.Result.Latency.Confirm.P50)+c.brokerDelay-effectiveDelay(r.Profile.Network.BrokerDelay))
 	c.Confirm = min(cmp.Or(c.Confirm, confirm), confirm)
@@ -181,13 +181,13 @@ func (c *Calibration) add(r Run) (mean float64, err error) {
 
 // forNetwork returns the calibration adjusted to the network delays of p.
 func (c *Calibration) forNetwork(p *profile.Profile) *Calibration {
-	database, broker := databaseDelayOf(p)-c.databaseDelay, effectiveDelay(p.Network.BrokerDelay)-c.brokerDelay
-	if database == 0 && broker == 0 {
+	databaseChange, brokerChange := databaseDelayOf(p)-c.databaseDelay, effectiveDelay(p.Network.BrokerDelay)-c.brokerDelay
+	if databaseChange == 0 && brokerChange == 0 {
 		return c
 	}
 	out := *c
-	out.databaseDelay, out.brokerDelay, out.Curve = c.databaseDelay+database, c.brokerDelay+broker, nil
-	out.Database, out.unstalled, out.Confirm = shifted(c.Database, database), shifted(c.unstalled, database), max(minCallTime, c.Confirm+broker)
+	out.databaseDelay, out.brokerDelay, out.Curve = c.databaseDelay+databaseChange, c.brokerDelay+brokerChange, nil
+	out.Database, out.unstalled, out.Confirm = shifted(c.Database, databaseChange), shifted(c.unstalled, databaseChange), max(minCallTime, c.Confirm+brokerChange)
 	return &out
 }
 
@@ -203,15 +203,15 @@ func (c *Calibration) slower(by float64) *Calibration {
 		curve.Single /= by
 		out.Curve = &curve
 	}
-	network := -scaled(c.databaseDelay, by-1)
-	out.Database, out.unstalled = shifted(c.Database.Scaled(by), network), shifted(c.unstalled.Scaled(by), network)
+	networkCorrection := -scaled(c.databaseDelay, by-1)
+	out.Database, out.unstalled = shifted(c.Database.Scaled(by), networkCorrection), shifted(c.unstalled.Scaled(by), networkCorrection)
 	out.Confirm, out.Stalls = scaled(c.brokerLatency(), by)+c.brokerDelay, c.Stalls.Scaled(by)
 	return &out
 }
 
-// shared returns the calibration for one of several queues that share the servers, and so their
+// sharedBy returns the calibration for one of several queues that share the servers, and so their
 // ceiling, equally.
-func (c *Calibration) shared(queues int) *Calibration {
+func (c *Calibration) sharedBy(queues int) *Calibration {
 	out := *c
 	out.Ceiling /= float64(queues)
 	out.queues = max(1, c.queues) * queues

@@ -10,45 +10,45 @@ import (
 
 // bound is one limit on the attempts per second of a queue.
 type bound struct {
-	name    string
-	reached string // what happens at the limit, for Plan.Limits; "" if the bound is not listed there
-	rate    float64
+	name        string
+	whenReached string // what happens at the limit, for Plan.Limits; "" if the bound is not listed there
+	rate        float64
 }
 
 // bounds returns the throughput limits imposed by the settings and the servers.
 func (pl *planner) bounds() []bound {
-	p := &pl.p.Workers
-	all := []bound{pl.workerBound()}
-	if pool := poolOf(pl.p); pool > 0 {
-		all = append(all, bound{fmt.Sprintf("workers.pool_size=%d", p.PoolSize), "all database connections are in use", float64(pool) / pl.c.Database.Mean().Seconds()})
+	p := &pl.planned.Workers
+	bounds := []bound{pl.workerBound()}
+	if pool := poolSizeOf(pl.planned); pool > 0 {
+		bounds = append(bounds, bound{fmt.Sprintf("workers.pool_size=%d", p.PoolSize), "all database connections are in use", float64(pool) / pl.calibration.Database.Mean().Seconds()})
 	}
 	if p.RateLimit > 0 {
-		all = append(all, bound{fmt.Sprintf("workers.rate_limit=%g", p.RateLimit), "workers.rate_limit is reached", p.RateLimit})
+		bounds = append(bounds, bound{fmt.Sprintf("workers.rate_limit=%g", p.RateLimit), "workers.rate_limit is reached", p.RateLimit})
 	}
-	if slots := p.Service.Slots; slots > 0 && meanWorkTime(pl.p) > 0 {
-		all = append(all, bound{fmt.Sprintf("workers.service.slots=%d", slots), "the dependency that handlers call is saturated", float64(slots) / meanWorkTime(pl.p)})
+	if slots := p.Service.Slots; slots > 0 && meanWorkTime(pl.planned) > 0 {
+		bounds = append(bounds, bound{fmt.Sprintf("workers.service.slots=%d", slots), "the dependency that handlers call is saturated", float64(slots) / meanWorkTime(pl.planned)})
 	}
-	switch servers := pl.c.ceiling(pl.handlers(), meanWorkTime(pl.p)); {
-	case pl.c.saturated():
-		all = append(all, bound{"broker and database", "broker or database is saturated", servers})
+	switch servers := pl.calibration.ceilingFor(pl.handlers(), meanWorkTime(pl.planned)); {
+	case pl.calibration.saturated():
+		bounds = append(bounds, bound{"broker and database", "broker or database is saturated", servers})
 	case servers > 0:
-		all = append(all, bound{"the highest measured rate", "", servers})
+		bounds = append(bounds, bound{"the highest measured rate", "", servers})
 	}
-	return all
+	return bounds
 }
 
 // workerBound returns the limit that scales with the number of workers: their handlers, or their
 // prefetch if that leaves handlers idle.
 func (pl *planner) workerBound() bound {
-	p := &pl.p.Workers
-	handlers := float64(pl.handlers()) / pl.handlerSeconds()
-	if window := float64(p.Count*p.Prefetch) / (pl.handlerSeconds() + pl.refillSeconds()); window < handlers {
+	p := &pl.planned.Workers
+	handlerRate := float64(pl.handlers()) / pl.handlerSeconds()
+	if prefetchRate := float64(p.Count*p.Prefetch) / (pl.handlerSeconds() + pl.refillSeconds()); prefetchRate < handlerRate {
 		if pl.refillSeconds() > idleShare*pl.handlerSeconds() {
-			return bound{fmt.Sprintf("workers.prefetch=%d", p.Prefetch), "the prefetch limit leaves handlers idle", window}
+			return bound{fmt.Sprintf("workers.prefetch=%d", p.Prefetch), "the prefetch limit leaves handlers idle", prefetchRate}
 		}
-		handlers = window
+		handlerRate = prefetchRate
 	}
-	return bound{"the handlers", "all handlers are busy", handlers}
+	return bound{"the handlers", "all handlers are busy", handlerRate}
 }
 
 // idleShare is the fraction of a handler's time that it may spend waiting for the next delivery
@@ -58,10 +58,10 @@ const idleShare = 0.05
 // refillSeconds returns the mean time from the end of a handler until its ack has made the broker
 // deliver the next message.
 func (pl *planner) refillSeconds() float64 {
-	if pl.p.Workers.AckBatch == 1 {
-		return pl.c.Confirm.Seconds()
+	if pl.planned.Workers.AckBatch == 1 {
+		return pl.calibration.Confirm.Seconds()
 	}
-	return (pl.c.Confirm + pl.p.Workers.AckInterval/2).Seconds()
+	return (pl.calibration.Confirm + pl.planned.Workers.AckInterval/2).Seconds()
 }
 
 // tightestBound returns the lowest of the bounds.
@@ -75,25 +75,25 @@ func (pl *planner) capacity() float64 { return pl.tightestBound().rate }
 // attemptRate returns the attempts per second, including retries, that a rate of new messages
 // causes.
 func (pl *planner) attemptRate(rate float64) float64 {
-	return rate * queueing.Amplification(pl.p.Workers.Fail.Transient, pl.p.Retry.Attempts)
+	return rate * queueing.Amplification(pl.planned.Workers.Fail.Transient, pl.planned.Retry.Attempts)
 }
 
 func (pl *planner) utilisation(rate float64) float64 { return pl.attemptRate(rate) / pl.capacity() }
 
-func (pl *planner) handlers() int { return pl.p.Workers.Count * pl.p.Workers.Concurrency }
+func (pl *planner) handlers() int { return pl.planned.Workers.Count * pl.planned.Workers.Concurrency }
 
 // handlerSeconds returns the mean service time: handler work plus database time.
 func (pl *planner) handlerSeconds() float64 {
-	return meanWorkTime(pl.p) + pl.c.Database.Mean().Seconds()
+	return meanWorkTime(pl.planned) + pl.calibration.Database.Mean().Seconds()
 }
 
 // connections returns how many connections the handlers of all queues open to one database.
 func (pl *planner) connections() int {
 	n := pl.handlers()
-	if pl.p.Inbox.Strategy == inboxBatch {
-		n = pl.p.Inbox.Batch.Lanes * max(1, pl.p.Workers.Processes)
+	if pl.planned.Inbox.Strategy == inboxBatch {
+		n = pl.planned.Inbox.Batch.Lanes * max(1, pl.planned.Workers.Processes)
 	}
-	if pool := pl.p.Workers.PoolSize * max(1, pl.p.Workers.Processes); pool > 0 {
+	if pool := pl.planned.Workers.PoolSize * max(1, pl.planned.Workers.Processes); pool > 0 {
 		n = min(n, pool)
 	}
 	return n * pl.req.Queues

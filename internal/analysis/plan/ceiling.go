@@ -32,8 +32,8 @@ func throughputOf(r Run) throughput {
 	return t
 }
 
-// minBacklogged is the number of backlogged seconds needed to measure a throughput.
-const minBacklogged = 3
+// minBackloggedSeconds is the number of backlogged seconds needed to measure a throughput.
+const minBackloggedSeconds = 3
 
 // backloggedRate returns the messages applied or refused per second while the work queue held more
 // messages than there are handlers, no fault was active and no breaker was open. It returns 0 if
@@ -60,7 +60,7 @@ func backloggedRate(r Run) float64 {
 			effects += refused[i]
 		}
 	}
-	if steps < minBacklogged {
+	if steps < minBackloggedSeconds {
 		return 0
 	}
 	return effects / duration
@@ -78,7 +78,7 @@ func textAt(s *result.Series, column string, row int) string {
 // only a lower bound of the servers' limit.
 func (c *Calibration) findCeiling() {
 	for _, t := range c.throughputs {
-		if t.Result.Bottleneck.Server() && len(t.Result.Faults) == 0 {
+		if t.Result.Bottleneck.ServerSaturated() && len(t.Result.Faults) == 0 {
 			c.Ceiling = max(c.Ceiling, t.rate)
 		}
 	}
@@ -96,7 +96,7 @@ func (c *Calibration) fitCurve() {
 	var points []queueing.Point
 	for _, t := range c.throughputs {
 		b, w := t.Result.Bottleneck, &t.Profile.Workers
-		limited := b.Server() || b.Identified() && b.Name == result.BottleneckConcurrency
+		limited := b.ServerSaturated() || b.Identified() && b.Name == result.BottleneckConcurrency
 		if !limited || !t.backlogged || w.Service.Slots > 0 || t.Profile.Network != c.throughputs[0].Profile.Network {
 			continue
 		}
@@ -124,13 +124,13 @@ func (c *Calibration) cappedAtMaxRate() *Calibration {
 // lower bound.
 func (c *Calibration) saturated() bool { return c.Ceiling > 0 && !c.ceilingIsLowerBound }
 
-// ceiling returns the servers' maximum messages per second for a number of handlers with the given
+// ceilingFor returns the servers' maximum messages per second for a number of handlers with the given
 // mean work time in seconds, or 0 if unknown.
 //
 // The curve is capped at the highest measured rate, because a curve fitted to uncontended handlers
 // is unbounded. It applies only to handlers with about the same work time as those it was fitted
 // to.
-func (c *Calibration) ceiling(handlers int, work float64) float64 {
+func (c *Calibration) ceilingFor(handlers int, work float64) float64 {
 	if c.Curve == nil || !similarWorkTime(work, c.curveWorkTime) {
 		return c.Ceiling
 	}
@@ -165,11 +165,11 @@ func (c *Calibration) untested(rate float64) bool {
 func (c *Calibration) untestedReason() string {
 	fastest := slices.MaxFunc(c.throughputs, func(a, b throughput) int { return cmp.Compare(a.rate, b.rate) })
 	return fmt.Sprintf("the plan needs more than %s from one broker and database, the highest rate that any run reached (%s)",
-		format.Rate(c.MaxRate), limitText(fastest.Result.Bottleneck))
+		format.Rate(c.MaxRate), bottleneckText(fastest.Result.Bottleneck))
 }
 
-// limitText describes a run's bottleneck, and whether it was a client's or a server's.
-func limitText(b *result.Bottleneck) string {
+// bottleneckText describes a run's bottleneck, and whether it was a client's or a server's.
+func bottleneckText(b *result.Bottleneck) string {
 	switch {
 	case b == nil:
 		return "bottleneck unknown: a result without stages"
@@ -177,7 +177,7 @@ func limitText(b *result.Bottleneck) string {
 		return "nothing was saturated at that rate"
 	case !b.Identified(): // no single bottleneck was identified
 		return "bottleneck unclear"
-	case b.Server():
+	case b.ServerSaturated():
 		return "the " + b.Name + " was saturated"
 	case slices.Contains([]string{result.BottleneckRowLock, result.BottleneckDatabaseDistance, result.BottleneckBrokerAlarm}, b.Name):
 		return "bottleneck " + b.Name + ", not a saturated server"
@@ -187,19 +187,19 @@ func limitText(b *result.Bottleneck) string {
 }
 
 // bottlenecks lists each distinct bottleneck of the runs, with its highest throughput.
-func bottlenecks(all []throughput) []string {
+func bottlenecks(runsUsed []throughput) []string {
 	var kinds []string
-	runs, maxRate := map[string]int{}, map[string]float64{}
-	for _, t := range all {
-		kind := limitText(t.Result.Bottleneck)
-		if runs[kind]++; runs[kind] == 1 {
+	runCounts, maxRate := map[string]int{}, map[string]float64{}
+	for _, t := range runsUsed {
+		kind := bottleneckText(t.Result.Bottleneck)
+		if runCounts[kind]++; runCounts[kind] == 1 {
 			kinds = append(kinds, kind)
 		}
 		maxRate[kind] = max(maxRate[kind], t.rate)
 	}
 	out := make([]string, len(kinds))
 	for i, kind := range kinds {
-		out[i] = fmt.Sprintf("%s, up to %s (%s)", result.RunsText(runs[kind]), format.Rate(maxRate[kind]), kind)
+		out[i] = fmt.Sprintf("%s, up to %s (%s)", result.RunsText(runCounts[kind]), format.Rate(maxRate[kind]), kind)
 	}
 	return out
 }

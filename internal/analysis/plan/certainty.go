@@ -49,9 +49,9 @@ func (c *Calibration) margin() float64 {
 		return singleRunMargin
 	}
 	spread := c.Spread
-	if c.measured != nil { // make the spread relative to database time plus work, since the work is the same in every run
+	if c.measuredProfile != nil { // make the spread relative to database time plus work, since the work is the same in every run
 		database := (c.Database.Mean() - c.databaseDelay).Seconds()
-		spread *= database / (database + meanWorkTime(c.measured))
+		spread *= database / (database + meanWorkTime(c.measuredProfile))
 	}
 	return math.Min(maxMargin, math.Max(minMargin, spread/2))
 }
@@ -74,21 +74,21 @@ func (c *Certainty) grade() {
 	}
 }
 
-// certainty collects the plan's caveats and grades it.
-func (pl *planner) certainty(f *Forecast) {
-	c := pl.c
+// addCertainty collects the plan's caveats and grades it.
+func (pl *planner) addCertainty(f *Forecast) {
+	c := pl.calibration
 	out := Certainty{
 		Margin: c.margin(), Reasons: append([]string{}, pl.plan.Certainty.Reasons...), Calibration: c.Used, Excluded: append([]string{}, c.Excluded...),
-		Hardware: c.Hardware, Bottlenecks: bottlenecks(c.throughputs), Ignored: append(append([]string{}, f.Missing...), ignored(pl.p, c.measured)...),
+		Hardware: c.Hardware, Bottlenecks: bottlenecks(c.throughputs), Ignored: append(append([]string{}, f.Missing...), ignored(pl.planned, c.measuredProfile)...),
 	}
 	out.addRunCaveats(c.throughputs)
-	if c.Spread > maxMargin && c.Spread*c.Database.Mean().Seconds() > minMargin*meanWorkTime(pl.p) {
+	if c.Spread > maxMargin && c.Spread*c.Database.Mean().Seconds() > minMargin*meanWorkTime(pl.planned) {
 		out.addCaveat("database time differs by %s between the runs: some ran near saturation or on a busy machine", format.Percent(c.Spread))
 	}
 	if requested, measured := float64(pl.req.Size), float64(c.Size); requested > 0 && max(requested, measured) > sizeTolerance*min(requested, measured) {
 		out.addCaveat("the runs used bodies of %d bytes: the requested %d bytes affect only the disk estimate, not the speed of handlers and servers", c.Size, pl.req.Size)
 	}
-	if windowFills(pl.p, c) {
+	if windowFills(pl.planned, c) {
 		out.addCaveat("%s", windowCaveat)
 	}
 	for _, objective := range f.borderline(pl.req.SLOs) {
@@ -103,17 +103,17 @@ func (c *Certainty) addRunCaveats(runs []throughput) {
 	if len(runs) == 1 {
 		c.addCaveat("there is only one run, so the variation between runs is unknown")
 	}
-	has := func(is func(*result.Bottleneck) bool) bool {
-		return slices.ContainsFunc(runs, func(t throughput) bool { return is(t.Result.Bottleneck) })
+	anyRun := func(matches func(*result.Bottleneck) bool) bool {
+		return slices.ContainsFunc(runs, func(t throughput) bool { return matches(t.Result.Bottleneck) })
 	}
-	if has(func(b *result.Bottleneck) bool { return b == nil }) {
+	if anyRun(func(b *result.Bottleneck) bool { return b == nil }) {
 		c.addCaveat("results of an earlier release have no stages, so it is unknown whether a client or a server limited them")
 	}
-	if has(func(b *result.Bottleneck) bool { return b != nil && b.Name == result.BottleneckUnclear }) {
+	if anyRun(func(b *result.Bottleneck) bool { return b != nil && b.Name == result.BottleneckUnclear }) {
 		c.addCaveat("the bottleneck of a run is unclear, so the model may miss it")
 	}
 	c.addCPUCaveat(runs)
-	if has(func(b *result.Bottleneck) bool { return b.Identified() && b.Name == result.BottleneckRowLock }) {
+	if anyRun(func(b *result.Bottleneck) bool { return b.Identified() && b.Name == result.BottleneckRowLock }) {
 		c.addCaveat("a run waited for row locks, which are not modelled: more handlers may not help")
 	}
 }
@@ -144,13 +144,13 @@ func windowFills(p *profile.Profile, c *Calibration) bool {
 // calibration, on the same machine. Servers respond more slowly when nearly idle or busy, and a
 // sleeping handler wakes late.
 const (
-	serversVary = 1.5
+	serverDrift = 1.5
 	workDrift   = 1.02
 )
 
 // findUncertain records which predictions may be off by more than 15 %, and why.
 func (f *Forecast) findUncertain(p *profile.Profile, c *Calibration, events float64) error {
-	varied := c.slower(serversVary)
+	varied := c.slower(serverDrift)
 	varied.Ceiling, varied.Curve = c.Ceiling, c.Curve
 	if p.Network.DatabaseDelay > 0 {
 		late := time.Duration(roundTrips(p)) * timerResolution / 2
@@ -160,25 +160,25 @@ func (f *Forecast) findUncertain(p *profile.Profile, c *Calibration, events floa
 	if err != nil {
 		return err
 	}
-	all := ""
+	commonReason := ""
 	switch applied := f.Result.Rates.Applied; {
 	case len(f.Missing) > 0:
-		all = "the model ignores " + strings.Join(f.Missing, ", ")
+		commonReason = "the model ignores " + strings.Join(f.Missing, ", ")
 	case applied != nil && c.MaxRate > 0 && c.untested(*applied):
-		all = "no run reached more than " + format.Rate(c.MaxRate)
+		commonReason = "no run reached more than " + format.Rate(c.MaxRate)
 	case windowFills(p, c):
-		all = windowCaveat
+		commonReason = windowCaveat
 	}
 	f.uncertain = map[string]string{}
 	for _, m := range f.Measures() {
 		from, to := m.Range()
 		other := numberAt(slow.Result, m.Path)
 		switch {
-		case all != "":
-			f.uncertain[m.Path] = all
+		case commonReason != "":
+			f.uncertain[m.Path] = commonReason
 		case from != to:
 			f.uncertain[m.Path] = "it varies from run to run"
-		case other == nil || math.Abs(*other-m.Value) > pointTolerance*m.Value:
+		case other == nil || math.Abs(*other-m.Value) > predictionTolerance*m.Value:
 			f.uncertain[m.Path] = "it is sensitive to small changes in the speed of handlers or servers"
 		}
 	}

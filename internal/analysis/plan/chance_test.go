@@ -175,7 +175,7 @@ func keepTimes(t *testing.T, r *result.Result, name string, usual time.Duration)
 		for left := stall; left > 0; left -= 5 * time.Millisecond {
 			times.Record(usual + left)
 		}
-		must.Do(t, times.Interval(start, start.Add(5*time.Second), log))
+		must.Do(t, times.WriteInterval(start, start.Add(5*time.Second), log))
 		start = start.Add(5 * time.Second)
 	}
 	must.Do(t, log.Close(times))

@@ -25,45 +25,45 @@ func (pl *planner) fillPlan() error {
 		plan.Least, plan.Greatest = pl.figures(&Forecast{Result: f.Min, Outcome: f.Outcome}), pl.figures(&Forecast{Result: f.Max, Outcome: f.Outcome})
 	}
 	plan.Differences = plan.differences()
-	if pl.p.NeedsDatabase() {
+	if pl.planned.NeedsDatabase() {
 		plan.Connections = new(pl.connections())
 	}
 	slow := pl.pessimistic()
-	worse, err := predict(slow.p, slow.c, searchEvents, minRuns) // a few runs suffice for the median
+	worse, err := predict(slow.planned, slow.calibration, searchEvents, minRuns) // a few runs suffice for the median
 	if err != nil {
 		return err
 	}
 	plan.Pessimistic = slow.figures(worse)
-	pl.certainty(pl.forecast)
-	pl.alarms()
-	return errors.Join(pl.limits(), pl.variants(), pl.day(), pl.drainTable())
+	pl.addCertainty(pl.forecast)
+	pl.addAlarms()
+	return errors.Join(pl.addLimits(), pl.addVariants(), pl.addDay(), pl.addDrainTable())
 }
 
-// messageBytes estimates the per-message overhead on disk: properties, headers and the fields of
+// messageOverheadBytes estimates the per-message overhead on disk: properties, headers and the fields of
 // the queue's log entry.
-const messageBytes = 400
+const messageOverheadBytes = 400
 
-// logBytes is the default maximum size of the write-ahead log that all quorum queues of a node
+// walBytes is the default maximum size of the write-ahead log that all quorum queues of a node
 // share (raft.wal_max_size_bytes, 512 MiB). Entries stay in it until it reaches that size, even
 // after they are written to segment files.
-const logBytes = 512 << 20
+const walBytes = 512 << 20
 
-// disk returns the bytes that a backlog occupies on one node, summed over all stacks (broker and
+// diskBytes returns the bytes that a backlog occupies on one node, summed over all stacks (broker and
 // database pairs).
-func (pl *planner) disk(backlog float64) *float64 {
-	return result.Number(backlog*float64(pl.req.Size+messageBytes) + float64(pl.plan.Asked.Stacks)*logBytes)
+func (pl *planner) diskBytes(backlog float64) *float64 {
+	return result.Number(backlog*float64(pl.req.Size+messageOverheadBytes) + float64(pl.plan.Asked.Stacks)*walBytes)
 }
 
 // figures extracts the plan's predictions from the forecast of one queue, and scales counts and
 // rates to all queues.
 func (pl *planner) figures(f *Forecast) Figures {
-	r, parts := f.Result, pl.totalQueues()
+	r, queues := f.Result, pl.totalQueues()
 	if pl.req.Backlog > 0 {
 		return pl.backlogFigures(pl.drainTime(f))
 	}
 	out := Figures{
-		Utilisation: result.Number(pl.utilisation(pl.p.Load.Rate)), OldestAgeMaxSeconds: &r.OldestAge.Unsettled.Max,
-		Parked: result.Number(float64(r.Messages.Parked) * parts), DrainSeconds: r.RetryStorm.RecoverySeconds,
+		Utilisation: result.Number(pl.utilisation(pl.planned.Load.Rate)), OldestAgeMaxSeconds: &r.OldestAge.Unsettled.Max,
+		Parked: result.Number(float64(r.Messages.Parked) * queues), DrainSeconds: r.RetryStorm.RecoverySeconds,
 	}
 	if r.Latency.Sojourn != nil {
 		out.SojournP99Seconds = &r.Latency.Sojourn.P99
@@ -71,11 +71,11 @@ func (pl *planner) figures(f *Forecast) Figures {
 	if pl.req.Outage == 0 {
 		return out
 	}
-	end := levelsAt(f.Outcome, pl.p.Load.Warmup+beforeOutage+pl.req.Outage)
-	backlog := float64(end.Ready+end.Unacked+end.Waiting) * parts
-	out.BacklogMessages, out.DiskBytes = &backlog, pl.disk(backlog)
+	end := levelsAt(f.Outcome, pl.planned.Load.Warmup+beforeOutage+pl.req.Outage)
+	backlog := float64(end.Ready+end.Unacked+end.Waiting) * queues
+	out.BacklogMessages, out.DiskBytes = &backlog, pl.diskBytes(backlog)
 	if peak := r.RetryStorm.PeakReturnsPerSecond; peak != nil {
-		out.PeakReturnsPerSecond = result.Number(*peak * parts)
+		out.PeakReturnsPerSecond = result.Number(*peak * queues)
 	}
 	return out
 }
@@ -85,21 +85,21 @@ func (pl *planner) formulas() (Figures, error) {
 	if pl.req.Backlog > 0 {
 		return pl.backlogFigures(result.Number(pl.fluidDrain(float64(pl.req.Backlog) / pl.totalQueues()))), nil
 	}
-	rate, outage := pl.p.Load.Rate, pl.req.Outage.Seconds()
+	rate, outage := pl.planned.Load.Rate, pl.req.Outage.Seconds()
 	times, err := pl.handlerTimes()
 	if err != nil {
 		return Figures{}, err
 	}
 	station := queueing.Station{
-		Arrivals: pl.attemptRate(rate), Service: pl.handlerSeconds(), Handlers: pl.p.Workers.Count * pl.p.Workers.Concurrency,
+		Arrivals: pl.attemptRate(rate), Service: pl.handlerSeconds(), Handlers: pl.planned.Workers.Count * pl.planned.Workers.Concurrency,
 		ServiceVariation: times.Variation(),
 	}
-	if pl.p.Load.Arrivals == "poisson" {
+	if pl.planned.Load.Arrivals == "poisson" {
 		station.ArrivalVariation = 1
 	}
 	out := Figures{Utilisation: result.Number(pl.utilisation(rate))}
 	if outage == 0 {
-		out.OldestAgeMaxSeconds = result.Number(station.WaitQuantile(0.999) + slices.Max(times).Seconds() + longestRetryWait(pl.p).Seconds())
+		out.OldestAgeMaxSeconds = result.Number(station.WaitQuantile(0.999) + slices.Max(times).Seconds() + longestRetryWait(pl.planned).Seconds())
 		return out, nil
 	}
 	backlog := rate * outage
@@ -108,27 +108,27 @@ func (pl *planner) formulas() (Figures, error) {
 	// The oldest message may therefore be last in the outage's backlog, but new arrivals queue
 	// behind it.
 	oldest := pl.req.Outage + seconds(backlog/pl.capacity())
-	if !pl.p.Workers.Breaker.Enabled {
-		pattern := retryPatternOf(pl.p, pl.req.Outage)
+	if !pl.planned.Workers.Breaker.Enabled {
+		pattern := retryPatternOf(pl.planned, pl.req.Outage)
 		oldest = max(pattern.oldest, oldest)
-		drain = max(drain, pattern.last.Seconds())
-		out.PeakReturnsPerSecond = result.Number(pl.totalQueues() * min(pl.maxFailureRate(), rate*float64(pattern.returns)))
+		drain = max(drain, pattern.lastReturn.Seconds())
+		out.PeakReturnsPerSecond = result.Number(pl.totalQueues() * min(pl.maxFailureRate(), rate*float64(pattern.retries)))
 	}
-	oldest = max(oldest, longestRetryWait(pl.p))
+	oldest = max(oldest, longestRetryWait(pl.planned))
 	out.OldestAgeMaxSeconds, out.DrainSeconds = result.Seconds(oldest), result.Number(drain)
 	out.BacklogMessages = result.Number(backlog * pl.totalQueues())
-	out.DiskBytes = pl.disk(backlog * pl.totalQueues())
+	out.DiskBytes = pl.diskBytes(backlog * pl.totalQueues())
 	return out, nil
 }
 
 // handlerTimes returns the distribution of service times: handler work plus database time.
 func (pl *planner) handlerTimes() (sim.Times, error) {
-	times, err := workSamples(pl.p, sim.TimesLevels)
+	times, err := workSamples(pl.planned, sim.TimesLevels)
 	if times == nil {
-		return pl.c.Database, err
+		return pl.calibration.Database, err
 	}
 	for i := range times {
-		times[i] += pl.c.Database[i*len(pl.c.Database)/len(times)]
+		times[i] += pl.calibration.Database[i*len(pl.calibration.Database)/len(times)]
 	}
 	return times, nil
 }
@@ -136,16 +136,16 @@ func (pl *planner) handlerTimes() (sim.Times, error) {
 // maxFailureRate returns the maximum failed attempts per second of one queue while the database is
 // down.
 func (pl *planner) maxFailureRate() float64 {
-	return float64(pl.p.Workers.Count*pl.p.Workers.Concurrency) / (meanWorkTime(pl.p) + max(minCallTime, pl.c.Confirm).Seconds())
+	return float64(pl.planned.Workers.Count*pl.planned.Workers.Concurrency) / (meanWorkTime(pl.planned) + max(minCallTime, pl.calibration.Confirm).Seconds())
 }
 
 // maxDeadLetterRate returns the maximum messages per second that one retry tier can dead-letter.
 func (pl *planner) maxDeadLetterRate() float64 {
-	if pl.p.Topology.DeadLetterStrategy != "at-least-once" {
+	if pl.planned.Topology.DeadLetterStrategy != "at-least-once" {
 		return math.Inf(1)
 	}
-	queues := max(1, pl.p.Topology.Shards) * len(pl.p.Topology.Delays(0))
-	return queueing.DeadLetterCeiling(queues, pl.c.brokerLatency().Seconds())
+	queues := max(1, pl.planned.Topology.Shards) * len(pl.planned.Topology.Delays(0))
+	return queueing.DeadLetterCeiling(queues, pl.calibration.brokerLatency().Seconds())
 }
 
 // disagreementFactor is the factor above which simulation and formulas are reported to disagree. It

@@ -25,9 +25,9 @@ type Forecast struct {
 	Min, Max *result.Result
 }
 
-// predicted lists the path prefixes that a forecast fills in. All other counters are zero, and such
+// predictedPrefixes lists the path prefixes that a forecast fills in. All other counters are zero, and such
 // a zero must not satisfy a threshold.
-var predicted = []string{
+var predictedPrefixes = []string{
 	"messages.offered", "messages.applied", "messages.refused", "messages.parked", "messages.delivered", "messages.retries_scheduled",
 	"messages.queued_at_end", "rates.offered_per_second", "rates.applied_per_second", "latency_seconds.sojourn.",
 	"oldest_age_seconds.work.", "oldest_age_seconds.unsettled.", "retry_storm.", "signals.breaker_opens", "signals.breaker_open_seconds",
@@ -36,17 +36,17 @@ var predicted = []string{
 
 // Predicts reports whether forecasts include the metric at a path in result.json.
 func Predicts(path string) bool {
-	return slices.ContainsFunc(predicted, func(known string) bool {
-		return path == known || strings.HasPrefix(path, known) && (strings.HasSuffix(known, ".") || path[len(known)] == '.' || path[len(known)] == '_')
+	return slices.ContainsFunc(predictedPrefixes, func(prefix string) bool {
+		return path == prefix || strings.HasPrefix(path, prefix) && (strings.HasSuffix(prefix, ".") || path[len(prefix)] == '.' || path[len(prefix)] == '_')
 	})
 }
 
 // Number of simulated runs in a forecast. The range of n runs contains the next one with
 // probability (n-1)/(n+1), which is 90 % for 19 runs.
 const (
-	minRuns    = 5
-	maxRuns    = 19
-	runsEvents = 2e6 // maximum events of all runs together, which take a few tenths of a second
+	minRuns       = 5
+	maxRuns       = 19
+	allRunsEvents = 2e6 // maximum events of all runs together, which take a few tenths of a second
 )
 
 // Predict simulates a profile on the calibrated servers up to 19 times and returns the median of
@@ -57,7 +57,7 @@ func Predict(p *profile.Profile, c *Calibration, events float64) (*Forecast, err
 	if err != nil {
 		return nil, err
 	}
-	f.Missing = append(f.Missing, ignored(p, c.measured)...)
+	f.Missing = append(f.Missing, ignored(p, c.measuredProfile)...)
 	err = f.findUncertain(p, c.forNetwork(p), events)
 	return f, err
 }
@@ -67,19 +67,19 @@ func predict(p *profile.Profile, c *Calibration, events, runs float64) (*Forecas
 	if err != nil {
 		return nil, err
 	}
-	n := int(min(runs, runsEvents/float64(max(1, first.Outcome.Events))))
+	n := int(min(runs, allRunsEvents/float64(max(1, first.Outcome.Events))))
 	if n < minRuns || first.Outcome.Slices > 1 {
 		return first, nil
 	}
-	all := []*result.Result{first.Result}
+	results := []*result.Result{first.Result}
 	for replicate := 1; replicate < n; replicate++ {
 		f, err := Simulate(p, c, replicate, events)
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, f.Result)
+		results = append(results, f.Result)
 	}
-	err = first.aggregate(all)
+	err = first.aggregate(results)
 	return first, err
 }
 
@@ -107,7 +107,7 @@ func Simulate(p *profile.Profile, c *Calibration, replicate int, events float64)
 	if err != nil {
 		return nil, err
 	}
-	return &Forecast{Result: s.resultOf(p, o), Outcome: o, Missing: s.missing}, nil
+	return &Forecast{Result: s.resultOf(p, o), Outcome: o, Missing: s.ignoredFaults}, nil
 }
 
 // resultOf converts a simulation outcome to a result, using the same definitions as a real run.
@@ -165,10 +165,10 @@ func sojournOf(o *sim.Outcome) *result.Latency {
 		return nil
 	}
 	seconds := func(ns int64) float64 { return time.Duration(ns).Seconds() }
-	at := func(q float64) float64 { return seconds(h.ValueAtPercentile(q)) }
+	percentile := func(q float64) float64 { return seconds(h.ValueAtPercentile(q)) }
 	return &result.Latency{
-		Count: h.TotalCount(), Min: seconds(h.Min()), Mean: seconds(int64(h.Mean())), P50: at(50), P90: at(90), P95: at(95),
-		P99: at(99), P999: at(99.9), Max: seconds(h.Max()),
+		Count: h.TotalCount(), Min: seconds(h.Min()), Mean: seconds(int64(h.Mean())), P50: percentile(50), P90: percentile(90), P95: percentile(95),
+		P99: percentile(99), P999: percentile(99.9), Max: seconds(h.Max()),
 	}
 }
 

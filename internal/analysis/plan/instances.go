@@ -35,7 +35,7 @@ func BuildInstances(req Request, p *profile.Profile, runs []Run) (*Plan, error) 
 	}
 	ip := &instancePlanner{req: req, p: p, plan: newPlan(req)}
 	ip.plan.Asked.SizeBytes = 0 // the profile's message template determines the size
-	if err := ip.read(runs); err != nil {
+	if err := ip.selectRuns(runs); err != nil {
 		return nil, err
 	}
 	if len(ip.plan.Instances) == 1 {
@@ -49,9 +49,9 @@ func BuildInstances(req Request, p *profile.Profile, runs []Run) (*Plan, error) 
 // loadKeys are the profile keys that may differ between the runs of one service.
 var loadKeys = []string{"service.count", "seed", "faults", "drain", "load.rate", "load.duration", "load.warmup", "load.arrivals", "load.shape", "load.backlog"}
 
-// read keeps the runs of the same service on the same hardware, and the highest throughput at each
+// selectRuns keeps the runs of the same service on the same hardware, and the highest throughput at each
 // count.
-func (ip *instancePlanner) read(runs []Run) error {
+func (ip *instancePlanner) selectRuns(runs []Run) error {
 	c := Certainty{Margin: minMargin, Reasons: []string{}, Excluded: []string{}}
 	for _, r := range runs {
 		t := throughputOf(r)
@@ -110,12 +110,12 @@ func (ip *instancePlanner) addRow(row InstanceRow) {
 		ip.plan.Instances = append(ip.plan.Instances, row)
 		return
 	}
-	switch have := &ip.plan.Instances[i]; {
-	case row.RatePerSecond > have.RatePerSecond:
-		row.Saturated = row.Saturated || have.Saturated && row.RatePerSecond < (1+minMargin)*have.RatePerSecond
-		*have = row
-	case row.Saturated && have.RatePerSecond < (1+minMargin)*row.RatePerSecond:
-		have.Saturated = true
+	switch existing := &ip.plan.Instances[i]; {
+	case row.RatePerSecond > existing.RatePerSecond:
+		row.Saturated = row.Saturated || existing.Saturated && row.RatePerSecond < (1+minMargin)*existing.RatePerSecond
+		*existing = row
+	case row.Saturated && existing.RatePerSecond < (1+minMargin)*row.RatePerSecond:
+		existing.Saturated = true
 	}
 }
 
@@ -124,11 +124,11 @@ func (ip *instancePlanner) requestRun() {
 	const overload = 1.5
 	only := ip.plan.Instances[0]
 	count := 2 * only.Count
-	if count > maximum("service.count") {
+	if count > maximumOf("service.count") {
 		count = only.Count / 2
 	}
 	rate := math.Ceil(overload * only.RatePerSecond * float64(count) / float64(only.Count))
-	ip.plan.Measure = []string{"service.count=" + strconv.Itoa(count), "load.rate=" + format.Exact(rate), "faults=[]"}
+	ip.plan.MissingRunSets = []string{"service.count=" + strconv.Itoa(count), "load.rate=" + format.Exact(rate), "faults=[]"}
 	ip.plan.Certainty.grade()
 	ip.plan.markUndecided(fmt.Sprintf("all runs have service.count=%d, so it is unknown how throughput grows with instances", only.Count))
 }
@@ -143,10 +143,10 @@ func (ip *instancePlanner) capacity(count int) float64 {
 			continue
 		}
 		gain := (high.RatePerSecond - low.RatePerSecond) / float64(high.Count-low.Count)
-		if each := high.RatePerSecond / float64(high.Count); count > high.Count {
-			if gain = min(gain, each); !high.Saturated {
-				gain = each
-			} else if gain < minMargin*each { // so small a gain is within the noise between two runs
+		if perInstance := high.RatePerSecond / float64(high.Count); count > high.Count {
+			if gain = min(gain, perInstance); !high.Saturated {
+				gain = perInstance
+			} else if gain < minMargin*perInstance { // so small a gain is within the noise between two runs
 				gain = 0
 			}
 		}
@@ -158,28 +158,28 @@ func (ip *instancePlanner) capacity(count int) float64 {
 // enough reports whether count instances meet the request even if they are slower by the margin.
 func (ip *instancePlanner) enough(count int) bool {
 	capacity := ip.capacity(count) / (1 + minMargin)
-	return ip.req.Rate <= maxUtilisation*capacity && (ip.req.Within == 0 || *ip.drain(capacity) <= ip.req.Within.Seconds())
+	return ip.req.Rate <= maxUtilisation*capacity && (ip.req.Within == 0 || *ip.drainSeconds(capacity) <= ip.req.Within.Seconds())
 }
 
-// drain returns the seconds needed to drain the backlog at a throughput, or nil if it never drains.
-func (ip *instancePlanner) drain(capacity float64) *float64 {
+// drainSeconds returns the seconds needed to drain the backlog at a throughput, or nil if it never drains.
+func (ip *instancePlanner) drainSeconds(capacity float64) *float64 {
 	if capacity <= ip.req.Rate {
 		return nil
 	}
 	return result.Number(float64(ip.req.Backlog) / (capacity - ip.req.Rate))
 }
 
-// count returns the recommended number of instances, the reason, and whether that number is enough.
-func (ip *instancePlanner) count() (n int, reason string, enough bool) {
-	if ip.req.fixed("service.count") {
+// recommendedCount returns the recommended number of instances, the reason, and whether that number is enough.
+func (ip *instancePlanner) recommendedCount() (n int, reason string, enough bool) {
+	if ip.req.setByUser("service.count") {
 		n = ip.p.Service.Count
-		drain := ip.drain(ip.capacity(n))
+		drain := ip.drainSeconds(ip.capacity(n))
 		return n, "as given with --set", drain != nil && len(missedDrain(drain, ip.req.Within)) == 0
 	}
 	if n = ip.p.Service.Count; ip.req.Backlog > 0 && ip.req.Within == 0 && ip.enough(n) {
 		return n, "as measured; use --within to size the instances for a drain time", true
 	}
-	for n = 1; n <= maximum("service.count"); n++ {
+	for n = 1; n <= maximumOf("service.count"); n++ {
 		if !ip.enough(n) {
 			continue
 		}
@@ -199,8 +199,8 @@ func (ip *instancePlanner) fastest() InstanceRow {
 // requested rate or above, with comparable arrivals. It returns nil if there is none.
 func (ip *instancePlanner) bestPassingRun() (best *throughput) {
 	for i, t := range ip.runs {
-		alike := t.Profile.Load.Arrivals == "poisson" || ip.plan.Asked.Arrivals != "poisson"
-		if len(ip.req.SLOs) == 0 || !alike || t.saturated() || rateTolerance*t.rate < ip.req.Rate || !met(result.Evaluate(ip.req.SLOs, t.Result)) {
+		comparableArrivals := t.Profile.Load.Arrivals == "poisson" || ip.plan.Asked.Arrivals != "poisson"
+		if len(ip.req.SLOs) == 0 || !comparableArrivals || t.saturated() || rateTolerance*t.rate < ip.req.Rate || !met(result.Evaluate(ip.req.SLOs, t.Result)) {
 			continue
 		}
 		if best == nil || t.Profile.Service.Count < best.Profile.Service.Count {
@@ -213,13 +213,13 @@ func (ip *instancePlanner) bestPassingRun() (best *throughput) {
 // decide fills in the plan from runs at two or more instance counts.
 func (ip *instancePlanner) decide() {
 	plan := ip.plan
-	n, reason, enough := ip.count()
+	n, reason, enough := ip.recommendedCount()
 	plan.Settings = append(plan.Settings, Setting{"service.count", strconv.Itoa(n), reason})
 	plan.Simulated, plan.Pessimistic = ip.figures(ip.capacity(n)), ip.figures(ip.capacity(n)/(1+minMargin))
-	ip.drainTable(n)
+	ip.addDrainTable(n)
 	plan.Objectives = ip.objectives(n)
-	saturated := !slices.ContainsFunc(plan.Instances, func(r InstanceRow) bool { return !r.Saturated })
-	if !saturated {
+	allSaturated := !slices.ContainsFunc(plan.Instances, func(r InstanceRow) bool { return !r.Saturated })
+	if !allSaturated {
 		plan.Certainty.addCaveat("not every count was saturated, so fewer instances may be enough")
 	}
 	if len(ip.runs) == len(plan.Instances) {
@@ -257,8 +257,8 @@ func (ip *instancePlanner) objectives(n int) []result.ThresholdOutcome {
 
 // shortfall explains why no number of instances is enough.
 func (ip *instancePlanner) shortfall(n int) string {
-	limit := maximum("service.count")
-	if ip.req.fixed("service.count") {
+	limit := maximumOf("service.count")
+	if ip.req.setByUser("service.count") {
 		return fmt.Sprintf("service.count=%d handles %s, which is not enough", n, format.Rate(ip.capacity(n)))
 	}
 	if last := ip.plan.Instances[len(ip.plan.Instances)-2:]; ip.capacity(limit) <= last[1].RatePerSecond {
@@ -271,18 +271,18 @@ func (ip *instancePlanner) shortfall(n int) string {
 func (ip *instancePlanner) figures(capacity float64) Figures {
 	out := Figures{Utilisation: result.Number(ip.req.Rate / capacity)}
 	if ip.req.Backlog > 0 {
-		out.DrainSeconds = ip.drain(capacity)
+		out.DrainSeconds = ip.drainSeconds(capacity)
 	}
 	return out
 }
 
-func (ip *instancePlanner) drainTable(planned int) {
+func (ip *instancePlanner) addDrainTable(planned int) {
 	if ip.req.Backlog == 0 {
 		return
 	}
-	for _, n := range tableCounts(ip.plan.Instances[0].Count, planned, maximum("service.count")) {
+	for _, n := range tableCounts(ip.plan.Instances[0].Count, planned, maximumOf("service.count")) {
 		rate := ip.capacity(n)
 		measured := n <= ip.plan.Instances[len(ip.plan.Instances)-1].Count
-		ip.plan.Drain = append(ip.plan.Drain, DrainRow{Workers: n, Seconds: ip.drain(rate), RatePerSecond: rate, Measured: measured})
+		ip.plan.Drain = append(ip.plan.Drain, DrainRow{Workers: n, Seconds: ip.drainSeconds(rate), RatePerSecond: rate, Measured: measured})
 	}
 }

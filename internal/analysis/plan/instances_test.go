@@ -51,8 +51,8 @@ func TestMakeInstances(t *testing.T) {
 			row.ask.Stacks, row.ask.Queues = 1, 1
 			made := must.Get(plan.BuildInstances(row.ask, row.runs[0].Profile, row.runs))(t)
 			wantText(t, made, row.says...)
-			if made.Verdict() != row.says[0] || name == "one count" && !slices.Contains(made.Measure, "service.count=2") {
-				t.Errorf("%s, and to measure %q", made.Verdict(), made.Measure)
+			if made.Verdict() != row.says[0] || name == "one count" && !slices.Contains(made.MissingRunSets, "service.count=2") {
+				t.Errorf("%s, and to measure %q", made.Verdict(), made.MissingRunSets)
 			}
 		})
 	}

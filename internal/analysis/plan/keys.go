@@ -143,8 +143,8 @@ func valuesByPath(p *profile.Profile) map[string]string {
 	return out
 }
 
-// maximum returns the highest value that a profile may have for a key.
-func maximum(path string) int {
+// maximumOf returns the highest value that a profile may have for a key.
+func maximumOf(path string) int {
 	fields := profile.Fields()
 	return int(fields[slices.IndexFunc(fields, func(f profile.Field) bool { return f.Path == path })].Range.High)
 }

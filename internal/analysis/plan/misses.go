@@ -17,22 +17,22 @@ import (
 // retries.
 func (pl *planner) misses(f *Forecast) []string {
 	out := append(pl.missesByFormula(), missedObjectives(f.judge(pl.req.SLOs), "expected")...)
-	overloaded := pl.utilisation(pl.p.Load.Rate) >= 1
+	overloaded := pl.utilisation(pl.planned.Load.Rate) >= 1
 	if pl.req.Backlog > 0 && !overloaded {
 		out = append(out, missedDrain(pl.drainTime(f), pl.req.Within)...)
 	}
 	if n := exhausted(f.Result); n > 0 {
 		remedy := "raise retry.attempts, retry.max_age or retry.tokens"
-		if timeout := pl.p.Workers.HandlerTimeout; meanWorkTime(pl.p) >= timeout.Seconds()/2 {
+		if timeout := pl.planned.Workers.HandlerTimeout; meanWorkTime(pl.planned) >= timeout.Seconds()/2 {
 			remedy = "handlers exceed workers.handler_timeout=" + timeout.String()
 		}
 		out = append(out, fmt.Sprintf("%s of the messages are parked after their last retry: %s", format.Share(float64(n)/float64(max(1, f.Result.Messages.Offered))), remedy))
 	}
-	end := levelsAt(f.Outcome, pl.p.Load.Warmup+pl.p.Load.Duration)
+	end := levelsAt(f.Outcome, pl.planned.Load.Warmup+pl.planned.Load.Duration)
 	switch {
 	case overloaded:
 	case f.Result.Messages.QueuedAtEnd > 0:
-		out = append(out, fmt.Sprintf("messages are still queued %s after the load has ended", result.DurationText(pl.p.Drain.Timeout.Seconds())))
+		out = append(out, fmt.Sprintf("messages are still queued %s after the load has ended", result.DurationText(pl.planned.Drain.Timeout.Seconds())))
 	case f.Result.RetryStorm.Outcome == result.StormMetastable && end.Ready+end.Unacked > int64(pl.handlers()): // require a backlog too: with few messages, low goodput may be noise
 		out = append(out, "goodput does not recover after the outage while the load lasts")
 	}
@@ -42,16 +42,16 @@ func (pl *planner) misses(f *Forecast) []string {
 // missesByFormula returns the misses that need no simulation.
 func (pl *planner) missesByFormula() []string {
 	out := []string{}
-	if b := pl.tightestBound(); pl.attemptRate(pl.p.Load.Rate) >= b.rate {
+	if b := pl.tightestBound(); pl.attemptRate(pl.planned.Load.Rate) >= b.rate {
 		out = append(out, fmt.Sprintf("the queue grows without bound: the limit of %s is %s", b.name, format.Rate(pl.totalQueues()*b.rate/pl.attemptRate(1))))
 	}
-	timeout := cmp.Or(pl.p.Topology.ConsumerTimeout, defaultConsumerTimeout)
+	timeout := cmp.Or(pl.planned.Topology.ConsumerTimeout, defaultConsumerTimeout)
 	if held := pl.longestUnacked(); held >= timeout.Seconds() {
 		out = append(out, fmt.Sprintf("a delivery can stay unacked for %s with workers.prefetch=%d, and the consumer timeout is %s",
-			result.DurationText(held), pl.p.Workers.Prefetch, result.DurationText(timeout.Seconds())))
+			result.DurationText(held), pl.planned.Workers.Prefetch, result.DurationText(timeout.Seconds())))
 	}
-	if free := pl.c.freeConnections(); pl.p.NeedsDatabase() && free > 0 && pl.connections() > free {
-		out = append(out, fmt.Sprintf("handlers open %d database connections, too many for max_connections=%d: lower workers.pool_size", pl.connections(), pl.c.maxConnections))
+	if free := pl.calibration.freeConnections(); pl.planned.NeedsDatabase() && free > 0 && pl.connections() > free {
+		out = append(out, fmt.Sprintf("handlers open %d database connections, too many for max_connections=%d: lower workers.pool_size", pl.connections(), pl.calibration.maxConnections))
 	}
 	return out
 }
@@ -62,7 +62,7 @@ const defaultConsumerTimeout = 30 * time.Minute
 // longestUnacked estimates how many seconds a delivery stays unacked when the prefetch buffer is
 // full: the wait in the buffer plus a slow handler.
 func (pl *planner) longestUnacked() float64 {
-	p := &pl.p.Workers
+	p := &pl.planned.Workers
 	times, err := pl.handlerTimes()
 	if err != nil {
 		return 0 // the simulation reports the error
@@ -96,8 +96,8 @@ func missedDrain(drain *float64, within time.Duration) []string {
 
 // exhausted returns how many messages were parked because their retries ran out.
 func exhausted(r *result.Result) int64 {
-	by := r.Messages.ParkedByReason
-	return by["attempts-exhausted"] + by["age-exhausted"] + by["budget-exhausted"]
+	byReason := r.Messages.ParkedByReason
+	return byReason["attempts-exhausted"] + byReason["age-exhausted"] + byReason["budget-exhausted"]
 }
 
 // validationErrors returns the reasons why `spillway run` would reject the plan's settings.

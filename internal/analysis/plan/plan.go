@@ -52,12 +52,12 @@ type Request struct {
 	Backlog int64         // total messages queued at the start; with a backlog, Rate may be 0
 	Within  time.Duration // maximum drain time; 0 means no objective
 
-	Fixed []string // profile keys, such as "workers.count", that the plan must not change
+	KeysSetByUser []string // profile keys, such as "workers.count", that the plan must not change
 }
 
-// fixed reports whether the user has set the key, one of its parents, or one of its children.
-func (r *Request) fixed(path string) bool {
-	return slices.ContainsFunc(r.Fixed, func(set string) bool { return isWithin(path, set) || isWithin(set, path) })
+// setByUser reports whether the user has set the key, one of its parents, or one of its children.
+func (r *Request) setByUser(path string) bool {
+	return slices.ContainsFunc(r.KeysSetByUser, func(set string) bool { return isWithin(path, set) || isWithin(set, path) })
 }
 
 // isWithin reports whether path is key or one of its children.
@@ -73,16 +73,16 @@ const (
 
 // planner holds the state for building one plan.
 type planner struct {
-	req      Request
-	c        *Calibration
-	slow     *Calibration     // calibration, slowed by the safety margin; see Calibration.margin
-	original *profile.Profile // the profile before the plan's changes
-	p        *profile.Profile // the planned profile of one queue
-	plan     *Plan
+	req             Request
+	calibration     *Calibration
+	slowCalibration *Calibration     // calibration, slowed by the safety margin; see Calibration.margin
+	original        *profile.Profile // the profile before the plan's changes
+	planned         *profile.Profile // the planned profile of one queue
+	plan            *Plan
 
-	forecast  *Forecast // forecast for the chosen settings
-	keepTiers bool      // do not shorten the retry tiers: shorter ones were tried and did not help
-	spare     int       // prefetch beyond one message per handler, as a multiple of the messages that a worker finishes during an ack's round trip
+	forecast        *Forecast // forecast for the chosen settings
+	keepTiers       bool      // do not shorten the retry tiers: shorter ones were tried and did not help
+	spareRoundTrips int       // prefetch beyond one message per handler, as a multiple of the messages that a worker finishes during an ack's round trip
 }
 
 // Build returns the plan for a request. p holds the initial settings, usually those of a measured
@@ -95,66 +95,66 @@ func Build(req Request, p *profile.Profile, c *Calibration) (*Plan, error) {
 	if c.MaxRate == 0 {
 		return nil, fmt.Errorf("no result %w: rates.applied_per_second", ErrNoMetric)
 	}
-	pl, measured, err := choose(req, p, c.forNetwork(p))
+	pl, rateMeasured, err := chooseSettings(req, p, c.forNetwork(p))
 	if err != nil {
 		return nil, err
 	}
 	if err := pl.fillPlan(); err != nil {
 		return nil, err
 	}
-	if pl.plan.Met && !measured {
+	if pl.plan.Met && !rateMeasured {
 		pl.plan.markUndecided(c.untestedReason())
 	}
 	return pl.plan, nil
 }
 
-// choose finds the settings, and reports whether the runs show that the servers can deliver the
+// chooseSettings finds the settings, and reports whether the runs show that the servers can deliver the
 // throughput that those settings need.
 //
 // The backlog of an outage drains as fast as the servers allow. If no run showed their limit, an
 // outage is therefore planned with the highest measured rate as the limit, and with no limit only
 // if that plan is missed.
-func choose(req Request, p *profile.Profile, c *Calibration) (pl *planner, measured bool, err error) {
+func chooseSettings(req Request, p *profile.Profile, c *Calibration) (pl *planner, rateMeasured bool, err error) {
 	if req.Outage > 0 && !c.saturated() {
-		if pl, err = find(req, p, c.cappedAtMaxRate()); err != nil || pl.plan.Met {
+		if pl, err = findSettings(req, p, c.cappedAtMaxRate()); err != nil || pl.plan.Met {
 			return pl, true, err
 		}
 	}
-	if pl, err = find(req, p, c); err != nil {
+	if pl, err = findSettings(req, p, c); err != nil {
 		return nil, false, err
 	}
-	return pl, c.saturated() || req.Outage == 0 && !c.untested(pl.peak()*float64(req.Queues)), nil
+	return pl, c.saturated() || req.Outage == 0 && !c.untested(pl.peakRate()*float64(req.Queues)), nil
 }
 
-// peak returns the highest rate, in messages per second, that the plan needs from one queue. A
+// peakRate returns the highest rate, in messages per second, that the plan needs from one queue. A
 // backlog drains at the queue's full capacity.
-func (pl *planner) peak() float64 {
+func (pl *planner) peakRate() float64 {
 	if pl.req.Backlog > 0 {
 		return pl.capacity() / pl.attemptRate(1)
 	}
-	return pl.p.Load.Rate * slices.Max(append([]float64{1}, pl.req.Day...))
+	return pl.planned.Load.Rate * slices.Max(append([]float64{1}, pl.req.Day...))
 }
 
-// find searches for settings within the calibration's server limit; without a limit the servers
+// findSettings searches for settings within the calibration's server limit; without a limit the servers
 // keep up with any rate. If it shortened the retry tiers for an objective on the oldest message and
 // that objective is still missed, the shorter tiers only add retries, so it searches again with the
 // original ones.
-func find(req Request, p *profile.Profile, c *Calibration) (*planner, error) {
-	pl, err := findWith(req, p, c, false)
-	if err != nil || len(pl.p.Topology.Tiers) == len(p.Topology.Tiers) || met(pl.forecast.judge(agesOf(req.SLOs))) {
+func findSettings(req Request, p *profile.Profile, c *Calibration) (*planner, error) {
+	pl, err := findSettingsOnce(req, p, c, false)
+	if err != nil || len(pl.planned.Topology.Tiers) == len(p.Topology.Tiers) || met(pl.forecast.judge(ageObjectives(req.SLOs))) {
 		return pl, err
 	}
-	return findWith(req, p, c, true)
+	return findSettingsOnce(req, p, c, true)
 }
 
-func findWith(req Request, p *profile.Profile, c *Calibration, keepTiers bool) (*planner, error) {
+func findSettingsOnce(req Request, p *profile.Profile, c *Calibration, keepTiers bool) (*planner, error) {
 	copied := *p
-	pl := &planner{req: req, c: c, slow: c.slower(1 + c.margin()), original: p, p: &copied, plan: newPlan(req), keepTiers: keepTiers}
-	pl.stacks()
-	pl.c, pl.slow = pl.c.shared(req.Queues), pl.slow.shared(req.Queues)
-	pl.load()
-	pl.retries()
-	if err := pl.workers(); err != nil {
+	pl := &planner{req: req, calibration: c, slowCalibration: c.slower(1 + c.margin()), original: p, planned: &copied, plan: newPlan(req), keepTiers: keepTiers}
+	pl.planStacks()
+	pl.calibration, pl.slowCalibration = pl.calibration.sharedBy(req.Queues), pl.slowCalibration.sharedBy(req.Queues)
+	pl.planLoad()
+	pl.planRetries()
+	if err := pl.planWorkers(); err != nil {
 		return nil, err
 	}
 	pl.plan.Misses = append(pl.misses(pl.forecast), validationErrors(p, pl.plan)...)
@@ -165,12 +165,14 @@ func findWith(req Request, p *profile.Profile, c *Calibration, keepTiers bool) (
 // with returns a planner for the same request with another calibration or other settings.
 func (pl *planner) with(c *Calibration, p *profile.Profile) *planner {
 	other := *pl
-	other.c, other.p = c, p
+	other.calibration, other.planned = c, p
 	return &other
 }
 
 // pessimistic returns the planner with handlers and servers slowed by the margin.
-func (pl *planner) pessimistic() *planner { return pl.with(pl.slow, slowerWork(pl.p, 1+pl.c.margin())) }
+func (pl *planner) pessimistic() *planner {
+	return pl.with(pl.slowCalibration, slowerWork(pl.planned, 1+pl.calibration.margin()))
+}
 
 // maxOutage bounds a simulation's memory: it keeps ten steps per second for four times the outage.
 const maxOutage = 24 * time.Hour
@@ -184,7 +186,7 @@ func (r *Request) check() error {
 	case r.Outage > maxOutage:
 		return fmt.Errorf("%w: an outage of %v exceeds the maximum of %v", ErrRequest, r.Outage, maxOutage)
 	default:
-		return cmp.Or(r.checkBacklog(), r.checkFixed())
+		return cmp.Or(r.checkBacklog(), r.checkKeysSetByUser())
 	}
 }
 
@@ -201,12 +203,12 @@ func (r *Request) checkBacklog() error {
 	}
 }
 
-// checkFixed rejects a --set of a key that the request itself determines.
-func (r *Request) checkFixed() error {
+// checkKeysSetByUser rejects a --set of a key that the request itself determines.
+func (r *Request) checkKeysSetByUser() error {
 	for _, key := range [][2]string{
 		{"load.rate", "--rate"}, {"load.backlog", "--backlog"}, {"load.mode", "--rate"}, {"load.shape", "--day"}, {"faults", "--outage"}, {"thresholds", "--slo"},
 	} {
-		if r.fixed(key[0]) {
+		if r.setByUser(key[0]) {
 			return fmt.Errorf("%w: --set %s; use %s, or --predict for a whole profile", ErrRequest, key[0], key[1])
 		}
 	}
@@ -232,16 +234,16 @@ func (r *Request) checkObjectives() error {
 // case. Above it, a few simulated minutes cannot predict waiting times.
 const maxUtilisation = 0.95
 
-// stacks determines how many broker and database pairs the load needs. It adds stacks only if a run
+// planStacks determines how many broker and database pairs the load needs. It adds stacks only if a run
 // saturated a server.
-func (pl *planner) stacks() {
-	if !pl.c.saturated() {
+func (pl *planner) planStacks() {
+	if !pl.calibration.saturated() {
 		return
 	}
-	need := int(math.Ceil(pl.attemptRate(pl.req.Rate) / (maxUtilisation * pl.slow.Ceiling)))
+	need := int(math.Ceil(pl.attemptRate(pl.req.Rate) / (maxUtilisation * pl.slowCalibration.Ceiling)))
 	if need > pl.req.Stacks && pl.req.Backlog == 0 { // a backlog stays on the broker that has it
 		pl.plan.Asked.Stacks = need
-		pl.set("", strconv.Itoa(need)+" brokers, each with a database", "one was saturated at "+format.Rate(pl.c.Ceiling))
+		pl.addSetting("", strconv.Itoa(need)+" brokers, each with a database", "one was saturated at "+format.Rate(pl.calibration.Ceiling))
 	}
 }
 
@@ -250,54 +252,54 @@ func (pl *planner) totalQueues() float64 { return float64(pl.plan.Asked.Stacks *
 
 // Timing of the simulated load around the outage.
 const (
-	beforeOutage = 30 * time.Second // load before the outage; long enough to measure the normal age of messages
-	loadAfter    = 3                // load after the outage, as a multiple of it; long enough to reveal a retry storm that does not end
-	settleTime   = time.Minute
-	drainFor     = 12 * time.Hour
+	beforeOutage    = 30 * time.Second // load before the outage; long enough to measure the normal age of messages
+	loadAfterFactor = 3                // load after the outage, as a multiple of it; long enough to reveal a retry storm that does not end
+	settleTime      = time.Minute
+	drainTimeout    = 12 * time.Hour
 )
 
-// load sets the profile to one queue's share of the load, including the outage.
-func (pl *planner) load() {
-	if pl.p.Topology.TimeScale != 1 && !pl.req.fixed("topology.time_scale") {
-		pl.p.Topology.TimeScale = 1
-		pl.set("topology.time_scale", "1", "the measured run had shortened retry delays")
+// planLoad sets the profile to one queue's share of the load, including the outage.
+func (pl *planner) planLoad() {
+	if pl.planned.Topology.TimeScale != 1 && !pl.req.setByUser("topology.time_scale") {
+		pl.planned.Topology.TimeScale = 1
+		pl.addSetting("topology.time_scale", "1", "the measured run had shortened retry delays")
 	}
-	l := &pl.p.Load
+	l := &pl.planned.Load
 	l.Mode, l.Shape, l.Backlog, l.Arrivals, l.Rate = "open", nil, 0, pl.plan.Asked.Arrivals, pl.req.Rate/pl.totalQueues()
-	pl.p.Faults = nil
+	pl.planned.Faults = nil
 	if pl.req.Outage > 0 {
-		pl.p.Faults = []profile.Fault{{Kind: profile.FaultPostgresStop, From: beforeOutage, For: pl.req.Outage}}
+		pl.planned.Faults = []profile.Fault{{Kind: profile.FaultPostgresStop, From: beforeOutage, For: pl.req.Outage}}
 	}
-	if !pl.req.fixed("load.warmup") {
+	if !pl.req.setByUser("load.warmup") {
 		l.Warmup = 0
 	}
-	if !pl.req.fixed("load.duration") {
-		l.Duration = pl.duration()
+	if !pl.req.setByUser("load.duration") {
+		l.Duration = pl.loadDuration()
 	}
-	if !pl.req.fixed("drain.timeout") {
-		pl.p.Drain.Timeout = drainFor
+	if !pl.req.setByUser("drain.timeout") {
+		pl.planned.Drain.Timeout = drainTimeout
 	}
-	if !pl.req.fixed("seed") {
-		pl.p.Seed = 0 // 0 gives each simulated run its own seed: a plan must hold for any messages, not only the measured ones
+	if !pl.req.setByUser("seed") {
+		pl.planned.Seed = 0 // 0 gives each simulated run its own seed: a plan must hold for any messages, not only the measured ones
 	}
 }
 
 // A simulated load needs minLoadMessages messages, and must last minLoadHandlerTimes times the mean
 // service time, to give a stable 99th percentile. maxLoadDuration limits both.
 const (
-	loadMessages     = 5000
-	loadHandlerTimes = 100
-	maxLoadDuration  = 7 * 24 * time.Hour
+	minLoadMessages     = 5000
+	minLoadHandlerTimes = 100
+	maxLoadDuration     = 7 * 24 * time.Hour
 )
 
-func (pl *planner) duration() time.Duration {
-	around := beforeOutage + (1+loadAfter)*pl.req.Outage + settleTime
+func (pl *planner) loadDuration() time.Duration {
+	aroundOutage := beforeOutage + (1+loadAfterFactor)*pl.req.Outage + settleTime
 	if pl.req.Outage > 0 || pl.req.Backlog > 0 {
-		return around
+		return aroundOutage
 	}
-	return max(around, seconds(min(maxLoadDuration.Seconds(), max(loadMessages/pl.p.Load.Rate, loadHandlerTimes*pl.handlerSeconds()))))
+	return max(aroundOutage, seconds(min(maxLoadDuration.Seconds(), max(minLoadMessages/pl.planned.Load.Rate, minLoadHandlerTimes*pl.handlerSeconds()))))
 }
 
-func (pl *planner) set(path, value, reason string) {
+func (pl *planner) addSetting(path, value, reason string) {
 	pl.plan.Settings = append(pl.plan.Settings, Setting{path, value, reason})
 }

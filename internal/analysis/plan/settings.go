@@ -15,17 +15,19 @@ import (
 	"spillway/internal/result"
 )
 
-// retrying reports whether an outage sends messages through the retry tiers. With a breaker they
+// outageUsesTiers reports whether an outage sends messages through the retry tiers. With a breaker they
 // stay in the work queue.
-func (pl *planner) retrying() bool { return pl.req.Outage > 0 && !pl.p.Workers.Breaker.Enabled }
+func (pl *planner) outageUsesTiers() bool {
+	return pl.req.Outage > 0 && !pl.planned.Workers.Breaker.Enabled
+}
 
 // retryPattern describes how the messages of an outage return from the tiers if there is no
 // queueing.
 type retryPattern struct {
-	oldest   time.Duration // maximum age of a message at its first attempt after the outage
-	last     time.Duration // from the end of the outage until all messages have returned
-	returns  int           // retries during the outage of a message that failed at its start
-	fromLast int           // those of the retries that return from the last tier; at least 1
+	oldest          time.Duration // maximum age of a message at its first attempt after the outage
+	lastReturn      time.Duration // from the end of the outage until all messages have returned
+	retries         int           // retries during the outage of a message that failed at its start
+	lastTierRetries int           // those of the retries that return from the last tier; at least 1
 }
 
 // maxAttempts is the maximum of retry.attempts.
@@ -36,20 +38,20 @@ const maxAttempts = 1000
 // just less than the outage, so that it fails once more and waits another delay.
 func retryPatternOf(p *profile.Profile, outage time.Duration) retryPattern {
 	t, out := &p.Topology, retryPattern{}
-	failed := map[time.Duration]bool{0: true} // ages at which an attempt can fail
+	failureAges := map[time.Duration]bool{0: true} // ages at which an attempt can fail
 	nominal := time.Duration(0)
-	for i := 0; len(failed) > 0 && i < maxAttempts; i++ {
+	for i := 0; len(failureAges) > 0 && i < maxAttempts; i++ {
 		delays := t.Delays(i)
 		if nominal += delays[len(delays)/2]; nominal <= outage {
-			out.returns++
+			out.retries++
 			if i >= len(t.Tiers)-1 {
-				out.fromLast++
+				out.lastTierRetries++
 			}
 		}
 		next := make(map[time.Duration]bool)
-		for age := range failed {
+		for age := range failureAges {
 			for _, wait := range delays {
-				out.last = max(out.last, wait)
+				out.lastReturn = max(out.lastReturn, wait)
 				if age+wait < outage {
 					next[age+wait] = true
 				} else {
@@ -57,9 +59,9 @@ func retryPatternOf(p *profile.Profile, outage time.Duration) retryPattern {
 				}
 			}
 		}
-		failed = next
+		failureAges = next
 	}
-	out.fromLast = max(1, out.fromLast)
+	out.lastTierRetries = max(1, out.lastTierRetries)
 	return out
 }
 
@@ -78,32 +80,32 @@ func longestRetryWait(p *profile.Profile) time.Duration {
 	return wait
 }
 
-// retries adjusts the tiers and the retry budget to outlast the outage.
-func (pl *planner) retries() {
-	if !pl.retrying() {
+// planRetries adjusts the tiers and the retry budget to outlast the outage.
+func (pl *planner) planRetries() {
+	if !pl.outageUsesTiers() {
 		return
 	}
-	if !pl.req.fixed("topology.tiers") {
+	if !pl.req.setByUser("topology.tiers") {
 		pl.shortenTiers()
 	}
-	t := &pl.p.Topology
+	t := &pl.planned.Topology
 	covered, attempts := time.Duration(0), 1
-	for covered < pl.req.Outage+pl.p.Topology.LongestDelay() && attempts < maxAttempts {
+	for covered < pl.req.Outage+pl.planned.Topology.LongestDelay() && attempts < maxAttempts {
 		covered += t.Delays(attempts - 1)[0]
 		attempts++
 	}
-	if attempts > pl.p.Retry.Attempts && !pl.req.fixed("retry.attempts") {
-		pl.p.Retry.Attempts = attempts
-		pl.set("retry.attempts", strconv.Itoa(attempts), fmt.Sprintf("with fewer, messages are parked before an outage of %s is over", result.DurationText(pl.req.Outage.Seconds())))
+	if attempts > pl.planned.Retry.Attempts && !pl.req.setByUser("retry.attempts") {
+		pl.planned.Retry.Attempts = attempts
+		pl.addSetting("retry.attempts", strconv.Itoa(attempts), fmt.Sprintf("with fewer, messages are parked before an outage of %s is over", result.DurationText(pl.req.Outage.Seconds())))
 	}
-	if age := pl.req.Outage + 2*pl.p.Topology.LongestDelay(); pl.p.Retry.MaxAge < age && !pl.req.fixed("retry.max_age") {
-		pl.p.Retry.MaxAge = age.Round(time.Minute) + time.Minute
-		pl.set("retry.max_age", pl.p.Retry.MaxAge.String(), "a message from the start of the outage must still be retried at its end")
+	if age := pl.req.Outage + 2*pl.planned.Topology.LongestDelay(); pl.planned.Retry.MaxAge < age && !pl.req.setByUser("retry.max_age") {
+		pl.planned.Retry.MaxAge = age.Round(time.Minute) + time.Minute
+		pl.addSetting("retry.max_age", pl.planned.Retry.MaxAge.String(), "a message from the start of the outage must still be retried at its end")
 	}
 }
 
-// agesOf returns the objectives that limit the age of the oldest message.
-func agesOf(slos []profile.Threshold) (ages []profile.Threshold) {
+// ageObjectives returns the objectives that limit the age of the oldest message.
+func ageObjectives(slos []profile.Threshold) (ages []profile.Threshold) {
 	for _, t := range slos {
 		if strings.HasPrefix(t.Path, "oldest_age_seconds.unsettled.") && strings.HasPrefix(t.Op, "<") {
 			ages = append(ages, t)
@@ -115,57 +117,57 @@ func agesOf(slos []profile.Threshold) (ages []profile.Threshold) {
 // shortenTiers drops the longest tiers for as long as a message waiting in them at the end of the
 // outage would become too old.
 func (pl *planner) shortenTiers() {
-	bound := math.Inf(1)
-	for _, t := range agesOf(pl.req.SLOs) {
-		bound = min(bound, t.Value)
+	maxAge := math.Inf(1)
+	for _, t := range ageObjectives(pl.req.SLOs) {
+		maxAge = min(maxAge, t.Value)
 	}
-	tiers := pl.p.Topology.Tiers
-	tooOld := func() bool { return (pl.req.Outage + pl.p.Topology.LongestDelay()).Seconds() >= bound }
-	for len(pl.p.Topology.Tiers) > 1 && tooOld() {
-		pl.p.Topology.Tiers = pl.p.Topology.Tiers[:len(pl.p.Topology.Tiers)-1]
+	tiers := pl.planned.Topology.Tiers
+	tooOld := func() bool { return (pl.req.Outage + pl.planned.Topology.LongestDelay()).Seconds() >= maxAge }
+	for len(pl.planned.Topology.Tiers) > 1 && tooOld() {
+		pl.planned.Topology.Tiers = pl.planned.Topology.Tiers[:len(pl.planned.Topology.Tiers)-1]
 	}
 	switch {
-	case len(pl.p.Topology.Tiers) == len(tiers):
+	case len(pl.planned.Topology.Tiers) == len(tiers):
 		return
 	case tooOld(), pl.keepTiers:
-		pl.p.Topology.Tiers = tiers
-		pl.plan.Notes = append(pl.plan.Notes, fmt.Sprintf("no retry tier keeps the oldest message below %s through an outage of %s, so the tiers are unchanged", result.DurationText(bound), result.DurationText(pl.req.Outage.Seconds())))
+		pl.planned.Topology.Tiers = tiers
+		pl.plan.Notes = append(pl.plan.Notes, fmt.Sprintf("no retry tier keeps the oldest message below %s through an outage of %s, so the tiers are unchanged", result.DurationText(maxAge), result.DurationText(pl.req.Outage.Seconds())))
 		return
 	}
-	names := make([]string, len(pl.p.Topology.Tiers))
-	for i, d := range pl.p.Topology.Tiers {
+	names := make([]string, len(pl.planned.Topology.Tiers))
+	for i, d := range pl.planned.Topology.Tiers {
 		names[i] = topology.TierName(d)
 	}
-	pl.set("topology.tiers", "["+strings.Join(names, ", ")+"]", fmt.Sprintf("a retry delay of %s makes messages older than the objective allows",
+	pl.addSetting("topology.tiers", "["+strings.Join(names, ", ")+"]", fmt.Sprintf("a retry delay of %s makes messages older than the objective allows",
 		topology.TierName(tiers[len(tiers)-1])))
 }
 
-// batches raises the batch size to the number of messages that arrive during one commit.
-func (pl *planner) batches() {
-	if pl.p.Inbox.Strategy != inboxBatch || pl.req.fixed("inbox.batch.size") {
+// planBatchSize raises the batch size to the number of messages that arrive during one commit.
+func (pl *planner) planBatchSize() {
+	if pl.planned.Inbox.Strategy != inboxBatch || pl.req.setByUser("inbox.batch.size") {
 		return
 	}
 	// Up to inbox.batch.lanes batches commit concurrently, so each takes only its share of the
 	// messages.
-	size := min(pl.handlers(), maximum("inbox.batch.size"), int(math.Ceil(pl.capacity()*pl.c.Database.Mean().Seconds()/float64(pl.p.Inbox.Batch.Lanes))))
-	if size > pl.p.Inbox.Batch.Size { // a higher limit is harmless: a batch takes only what is waiting
-		pl.set("inbox.batch.size", strconv.Itoa(size), "as many messages as arrive during one commit")
+	size := min(pl.handlers(), maximumOf("inbox.batch.size"), int(math.Ceil(pl.capacity()*pl.calibration.Database.Mean().Seconds()/float64(pl.planned.Inbox.Batch.Lanes))))
+	if size > pl.planned.Inbox.Batch.Size { // a higher limit is harmless: a batch takes only what is waiting
+		pl.addSetting("inbox.batch.size", strconv.Itoa(size), "as many messages as arrive during one commit")
 	}
 }
 
 // tierLoad is the fraction of a tier's maximum dead-lettering rate that a plan may use.
 const tierLoad = 0.8
 
-// shards raises topology.shards, which splits each retry tier into several queues, if a tier cannot
+// planTierShards raises topology.shards, which splits each retry tier into several queues, if a tier cannot
 // dead-letter messages as fast as handlers fail them.
-func (pl *planner) shards() {
-	t := &pl.p.Topology
-	if !pl.retrying() || t.Strategy != topology.TTLTiers || pl.req.fixed("topology.shards") {
+func (pl *planner) planTierShards() {
+	t := &pl.planned.Topology
+	if !pl.outageUsesTiers() || t.Strategy != topology.TTLTiers || pl.req.setByUser("topology.shards") {
 		return
 	}
-	returns := min(pl.maxFailureRate(), pl.p.Load.Rate*float64(retryPatternOf(pl.p, pl.req.Outage).fromLast))
-	if need := min(maximum("topology.shards"), int(math.Ceil(returns/(tierLoad*pl.maxDeadLetterRate()/float64(t.Shards))))); need > t.Shards {
+	returns := min(pl.maxFailureRate(), pl.planned.Load.Rate*float64(retryPatternOf(pl.planned, pl.req.Outage).lastTierRetries))
+	if need := min(maximumOf("topology.shards"), int(math.Ceil(returns/(tierLoad*pl.maxDeadLetterRate()/float64(t.Shards))))); need > t.Shards {
 		t.Shards = need
-		pl.set("topology.shards", strconv.Itoa(need), format.Rate(returns)+" return from the longest retry tier")
+		pl.addSetting("topology.shards", strconv.Itoa(need), format.Rate(returns)+" return from the longest retry tier")
 	}
 }

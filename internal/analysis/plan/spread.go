@@ -22,8 +22,8 @@ func (f *Forecast) aggregate(runs []*result.Result) error {
 			return fmt.Errorf("compare simulated runs: %w", err)
 		}
 	}
-	for at, into := range map[int]**result.Result{0: &f.Min, len(runs) / 2: &f.Result, len(runs) - 1: &f.Max} {
-		data, err := json.Marshal(ranked(documents, at))
+	for rank, into := range map[int]**result.Result{0: &f.Min, len(runs) / 2: &f.Result, len(runs) - 1: &f.Max} {
+		data, err := json.Marshal(mergeAtRank(documents, rank))
 		if err == nil {
 			*into = &result.Result{}
 			err = json.Unmarshal(data, *into)
@@ -35,25 +35,25 @@ func (f *Forecast) aggregate(runs []*result.Result) error {
 	return nil
 }
 
-// ranked merges decoded JSON documents into one. For each key it sorts the documents' values and
+// mergeAtRank merges decoded JSON documents into one. For each key it sorts the documents' values and
 // takes the one at index rank, so rank 0 gives the minima.
-func ranked(all []any, at int) any {
-	objects := make([]map[string]any, 0, len(all))
-	for _, value := range all {
-		if object, is := value.(map[string]any); is {
+func mergeAtRank(documents []any, rank int) any {
+	objects := make([]map[string]any, 0, len(documents))
+	for _, value := range documents {
+		if object, isObject := value.(map[string]any); isObject {
 			objects = append(objects, object)
 		}
 	}
-	if len(objects) < len(all) { // scalars, or an object that some run lacks
-		sorted := slices.Clone(all)
+	if len(objects) < len(documents) { // scalars, or an object that some run lacks
+		sorted := slices.Clone(documents)
 		slices.SortStableFunc(sorted, func(a, b any) int { return cmp.Compare(sortKey(a), sortKey(b)) })
-		return sorted[at]
+		return sorted[rank]
 	}
 	out := make(map[string]any)
 	for _, object := range objects {
 		for key := range object {
 			if _, done := out[key]; !done {
-				out[key] = ranked(valuesOf(objects, key), at)
+				out[key] = mergeAtRank(valuesOf(objects, key), rank)
 			}
 		}
 	}
@@ -89,9 +89,9 @@ func sortKey(value any) float64 {
 	}
 }
 
-// pointTolerance is the relative variation up to which a metric is reported as one number rather
+// predictionTolerance is the relative variation up to which a metric is reported as one number rather
 // than a range.
-const pointTolerance = 0.15
+const predictionTolerance = 0.15
 
 // reportedRange returns the range to report for a metric. Both ends are the median if the variation
 // is small or unknown. The upper end is infinite for an event that may never happen, such as
@@ -102,7 +102,7 @@ func reportedRange(median float64, low, high *float64) (from, to float64) {
 		return median, median
 	case high == nil:
 		return *low, math.Inf(1)
-	case median-*low <= pointTolerance*median && *high-median <= pointTolerance*median:
+	case median-*low <= predictionTolerance*median && *high-median <= predictionTolerance*median:
 		return median, median
 	default:
 		return *low, *high

@@ -40,7 +40,7 @@ func (c *Calibration) addStalls(r Run, database sim.Times) error {
 		logged = max(logged, end)
 		c.Stalls.Lengths = append(c.Stalls.Lengths, wait)
 	}
-	c.logged += logged
+	c.stallLogSpan += logged
 	return nil
 }
 
@@ -58,14 +58,14 @@ func fellBehind(r *result.Result) bool {
 // can be longer than its log interval, so the stalls can add up to more than the logged time.
 const minActiveShare = 0.1
 
-// countStalls derives the stall frequency and the stall-free commit times from all runs.
-func (c *Calibration) countStalls() {
+// summariseStalls derives the stall frequency and the stall-free commit times from all runs.
+func (c *Calibration) summariseStalls() {
 	n := time.Duration(len(c.Stalls.Lengths))
 	if n == 0 {
 		return
 	}
 	slices.Sort(c.Stalls.Lengths) // map order is random, and plans must be reproducible
-	c.Stalls.Between = max(c.logged/n-c.Stalls.Lengths.Mean(), time.Duration(minActiveShare*float64(c.logged))/n)
+	c.Stalls.Between = max(c.stallLogSpan/n-c.Stalls.Lengths.Mean(), time.Duration(minActiveShare*float64(c.stallLogSpan))/n)
 	median := c.Database[len(c.Database)/2]
 	if i := slices.IndexFunc(c.Database, func(d time.Duration) bool { return d > stallFactor*median }); i > 0 {
 		c.unstalled = c.Database[:i]

@@ -18,12 +18,12 @@ import (
 type system struct {
 	sim.Config
 
-	missing []string // faults of the profile that are not modelled
+	ignoredFaults []string // faults of the profile that are not modelled
 }
 
-// sampling is the interval at which a real run samples message ages. Sampling more often would
+// samplingInterval is the interval at which a real run samples message ages. Sampling more often would
 // report higher maxima.
-const sampling = 100 * time.Millisecond
+const samplingInterval = 100 * time.Millisecond
 
 // maxSteps limits the number of samples of a load without faults. A longer load is sampled less
 // often.
@@ -48,39 +48,39 @@ func systemOf(p *profile.Profile, c *Calibration) (*system, error) {
 	w := &p.Workers
 	s := &system{}
 	s.Config = sim.Config{
-		Seed: p.Seed, Load: load, Arrivals: p.Load.Arrivals, Warmup: p.Load.Warmup, Backlog: p.Load.Backlog, RateLimit: w.RateLimit, Pool: poolOf(p),
+		Seed: p.Seed, Load: load, Arrivals: p.Load.Arrivals, Warmup: p.Load.Warmup, Backlog: p.Load.Backlog, RateLimit: w.RateLimit, Pool: poolSizeOf(p),
 		Workers: w.Count, Prefetch: w.Prefetch, Concurrency: w.Concurrency, AckBatch: w.AckBatch, AckInterval: w.AckInterval,
 		// The broker returns credit once the queue's nodes have replicated the ack, which takes as
 		// long as a confirm.
-		RoundTrip: c.Confirm, Publish: c.Confirm, Stalls: c.Stalls,
-		Work: work, Slots: w.Service.Slots, Timeout: w.HandlerTimeout, Service: c.commits(), Failing: sim.Constant(max(minCallTime, c.Confirm)),
-		Capacity: c.speed(p), Fail: settings.Shares(w.Fail),
+		AckRoundTrip: c.Confirm, PublishDelay: c.Confirm, Stalls: c.Stalls,
+		Work: work, WorkSlots: w.Service.Slots, Timeout: w.HandlerTimeout, Database: c.commitTimes(), FailedAttempt: sim.Constant(max(minCallTime, c.Confirm)),
+		Capacity: c.rateBetweenStalls(p), Fail: settings.Shares(w.Fail),
 		Budget: settings.Budget(&p.Retry, queues.Tiers), Tokens: settings.Tokens(p.Retry.Tokens), Breaker: settings.Breaker(w.Breaker),
-		Return: returnModeOf(p.Topology.Strategy), Drain: p.Drain.Timeout, Step: sampling, Bin: storm.BinWidth(queues.ShortestTier()),
+		Return: returnModeOf(p.Topology.Strategy), DrainTimeout: p.Drain.Timeout, Step: samplingInterval, Bin: storm.BinWidth(queues.ShortestTierDelay()),
 	}
 	if p.Topology.DeadLetterStrategy == "at-least-once" {
-		s.DeadLetter = c.brokerLatency() / queueing.DeadLetterPrefetch
+		s.DeadLetterGap = c.brokerLatency() / queueing.DeadLetterPrefetch
 	}
 	if load == nil { // without arrivals, the run ends when the backlog has drained
-		s.Drain += p.Load.Duration
+		s.DrainTimeout += p.Load.Duration
 	}
-	if step := p.Load.Duration / maxSteps; step > sampling && len(p.Faults) == 0 {
+	if step := p.Load.Duration / maxSteps; step > samplingInterval && len(p.Faults) == 0 {
 		s.Step, s.Bin = step, step
 	}
 	s.addFaults(p)
 	return s, nil
 }
 
-// speed returns the servers' limit in commits per second while they are not stalled, or 0 for no
+// rateBetweenStalls returns the servers' limit in commits per second while they are not stalled, or 0 for no
 // limit. It exceeds the measured ceiling, which includes stalls, because the simulation adds the
 // stalls itself.
-func (c *Calibration) speed(p *profile.Profile) float64 {
-	return c.ceiling(p.Workers.Count*p.Workers.Concurrency, meanWorkTime(p)) / (1 - c.Stalls.Share())
+func (c *Calibration) rateBetweenStalls(p *profile.Profile) float64 {
+	return c.ceilingFor(p.Workers.Count*p.Workers.Concurrency, meanWorkTime(p)) / (1 - c.Stalls.Share())
 }
 
-// poolOf returns the size of the handlers' shared connection pool, or 0 if they never wait for a
+// poolSizeOf returns the size of the handlers' shared connection pool, or 0 if they never wait for a
 // connection.
-func poolOf(p *profile.Profile) int {
+func poolSizeOf(p *profile.Profile) int {
 	if !p.NeedsDatabase() || p.Inbox.Strategy == inboxBatch {
 		return 0
 	}
@@ -118,7 +118,7 @@ func (s *system) addFaults(p *profile.Profile) {
 		case profile.FaultWorkersFail:
 			o.Fail = settings.Shares(f.Fail)
 		default:
-			s.missing = append(s.missing, "the fault "+f.Kind)
+			s.ignoredFaults = append(s.ignoredFaults, "the fault "+f.Kind)
 			continue
 		}
 		s.Outages = append(s.Outages, o)

@@ -53,7 +53,7 @@ func serviceTimes(r *result.Result) (sim.Times, error) {
 	if err != nil {
 		return nil, err
 	}
-	if shares := recorder.Shares(sim.TimesLevels); shares != nil {
+	if shares := recorder.PartMeans(sim.TimesLevels); shares != nil {
 		return shares, nil
 	}
 	return nil, fmt.Errorf("%w: its histogram of service times is empty", ErrNoMetric)
@@ -62,17 +62,17 @@ func serviceTimes(r *result.Result) (sim.Times, error) {
 // fromQuantiles interpolates linearly between the quantiles and scales the result to the measured
 // mean.
 func fromQuantiles(l *result.Latency) sim.Times {
-	at := []float64{0, 0.5, 0.9, 0.95, 0.99, 0.999, 1}
+	quantiles := []float64{0, 0.5, 0.9, 0.95, 0.99, 0.999, 1}
 	values := []float64{l.Min, l.P50, l.P90, l.P95, l.P99, l.P999, l.Max}
 	times, sum := make(sim.Times, sim.TimesLevels), 0.0
-	between := 0
+	segment := 0
 	for i := range times {
 		q := (float64(i) + 0.5) / sim.TimesLevels
-		for q > at[between+1] {
-			between++
+		for q > quantiles[segment+1] {
+			segment++
 		}
-		share := (q - at[between]) / (at[between+1] - at[between])
-		x := values[between] + share*(values[between+1]-values[between])
+		share := (q - quantiles[segment]) / (quantiles[segment+1] - quantiles[segment])
+		x := values[segment] + share*(values[segment+1]-values[segment])
 		times[i], sum = seconds(x), sum+x
 	}
 	return times.Scaled(l.Mean * sim.TimesLevels / sum)

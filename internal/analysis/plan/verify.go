@@ -65,23 +65,23 @@ func (c Comparison) Cells() []string {
 type Check struct {
 	Sets []string // --set arguments that turn the plan's initial profile into this run
 
-	req      Request
-	plan     *Plan
-	p        *profile.Profile
-	forecast *Forecast // nil for a user's service
-	part     float64   // fraction of one queue's backlog that the run drains
+	req          Request
+	plan         *Plan
+	p            *profile.Profile
+	forecast     *Forecast // nil for a user's service
+	backlogShare float64   // fraction of one queue's backlog that the run drains
 }
 
 // Durations and sizes of a verification run. By default the load lasts checkDuration, or
 // checkHandlerTimes times the handlers' mean work time if that is longer. At a low rate it is
 // lengthened to offer minCheckMessages, up to maxCheckDuration.
 const (
-	checkFor          = 30 * time.Second
+	checkDuration     = 30 * time.Second
 	checkWarmup       = 2 * time.Second
 	checkBeforeOutage = 10 * time.Second
-	checkMessages     = 200
+	minCheckMessages  = 200
 	checkHandlerTimes = 10
-	checkLongest      = time.Hour
+	maxCheckDuration  = time.Hour
 )
 
 // Verifiable reports whether the plan recommends settings that a run can confirm.
@@ -98,7 +98,7 @@ func NewCheck(plan *Plan, req Request, p *profile.Profile, c *Calibration, lengt
 		return nil, fmt.Errorf("%w: there are no settings to verify", ErrRequest)
 	}
 	ch := &Check{req: req, plan: plan}
-	ch.Sets = append(plan.Sets(), ch.load(p, length)...)
+	ch.Sets = append(plan.Sets(), ch.loadSets(p, length)...)
 	var err error
 	if ch.p, err = withSets(p, ch.Sets); err != nil {
 		return nil, fmt.Errorf("the verification run %w: %w", ErrRequest, err)
@@ -112,26 +112,26 @@ func NewCheck(plan *Plan, req Request, p *profile.Profile, c *Calibration, lengt
 // Length returns how long the load of the check lasts.
 func (ch *Check) Length() time.Duration { return ch.p.Load.Warmup + ch.p.Load.Duration }
 
-// load returns the --set arguments for the load, omitting keys that the user has set.
-func (ch *Check) load(p *profile.Profile, length time.Duration) (sets []string) {
+// loadSets returns the --set arguments for the load, omitting keys that the user has set.
+func (ch *Check) loadSets(p *profile.Profile, length time.Duration) (sets []string) {
 	asked := &ch.plan.Asked
 	queues := float64(asked.Stacks * asked.Queues)
 	rate, warmup, backlog, faults := ch.req.Rate/queues, checkWarmup, 0.0, "[]"
-	defaultLength := max(checkFor, seconds(checkHandlerTimes*meanWorkTime(p)))
+	defaultLength := max(checkDuration, seconds(checkHandlerTimes*meanWorkTime(p)))
 	switch {
 	case ch.req.Backlog > 0:
 		drain := *ch.plan.Simulated.DrainSeconds
-		ch.part = min(1, max(cmp.Or(length, defaultLength).Seconds()/drain, checkMessages*queues/float64(ch.req.Backlog))) // a run with too few messages is invalid
-		backlog, warmup = math.Ceil(ch.part*float64(ch.req.Backlog)/queues), 0
-		length = seconds(drainReserve*ch.part*drain) + checkWarmup
+		ch.backlogShare = min(1, max(cmp.Or(length, defaultLength).Seconds()/drain, minCheckMessages*queues/float64(ch.req.Backlog))) // a run with too few messages is invalid
+		backlog, warmup = math.Ceil(ch.backlogShare*float64(ch.req.Backlog)/queues), 0
+		length = seconds(drainReserve*ch.backlogShare*drain) + checkWarmup
 		if rate > 0 { // offer enough new messages too: only they have confirm latencies
-			length = max(length, seconds(min(checkMessages/rate, checkLongest.Seconds())))
+			length = max(length, seconds(min(minCheckMessages/rate, maxCheckDuration.Seconds())))
 		}
 	case ch.req.Outage > 0:
 		faults = fmt.Sprintf("[{kind: %s, from: %s, for: %s}]", profile.FaultPostgresStop, checkBeforeOutage, ch.req.Outage)
-		length = checkBeforeOutage + ch.req.Outage + cmp.Or(length, loadAfter*ch.req.Outage+defaultLength)
+		length = checkBeforeOutage + ch.req.Outage + cmp.Or(length, loadAfterFactor*ch.req.Outage+defaultLength)
 	default:
-		length = cmp.Or(length, max(defaultLength, seconds(min(checkMessages/rate, checkLongest.Seconds()))))
+		length = cmp.Or(length, max(defaultLength, seconds(min(minCheckMessages/rate, maxCheckDuration.Seconds()))))
 	}
 	thresholds := make([]string, len(ch.req.SLOs))
 	for i, t := range ch.req.SLOs {
@@ -148,7 +148,7 @@ func (ch *Check) load(p *profile.Profile, length time.Duration) (sets []string) 
 	}
 	return slices.DeleteFunc(sets, func(set string) bool {
 		path, _, _ := strings.Cut(set, "=")
-		return ch.req.fixed(path)
+		return ch.req.setByUser(path)
 	})
 }
 
@@ -173,7 +173,7 @@ func (ch *Check) Judge(r *result.Result, directory string) {
 		ch.markTested()
 	}
 	for _, row := range v.Rows {
-		if share, ok := row.Deviation(); ok && math.Abs(share) > pointTolerance {
+		if share, ok := row.Deviation(); ok && math.Abs(share) > predictionTolerance {
 			c.addCaveat("the prediction of %s was off by %s", row.Name, format.Percent(math.Abs(share)))
 		}
 	}
@@ -201,7 +201,7 @@ func (ch *Check) markTested() {
 			row.Measured, reached = true, max(reached, row.RatePerSecond)
 		}
 	}
-	ch.plan.Limits = slices.DeleteFunc(ch.plan.Limits, func(l Limit) bool { return l.What == untested && l.RatePerSecond < reached })
+	ch.plan.Limits = slices.DeleteFunc(ch.plan.Limits, func(l Limit) bool { return l.What == untestedLimit && l.RatePerSecond < reached })
 }
 
 func (ch *Check) describe() string {
@@ -223,7 +223,7 @@ func (ch *Check) rows(r *result.Result) []Comparison {
 		if ch.forecast != nil {
 			row.Predicted, row.Unsure = numberAt(ch.forecast.Result, drainPath), ch.forecast.uncertain[drainPath]
 		} else if total := ch.plan.Simulated.DrainSeconds; total != nil {
-			row.Predicted = result.Number(ch.part * *total)
+			row.Predicted = result.Number(ch.backlogShare * *total)
 		}
 		return []Comparison{row}
 	}
@@ -283,7 +283,7 @@ func (ch *Check) fullDrain(r *result.Result, row Comparison) *float64 {
 	if row.Measured == nil || row.Predicted == nil || r.Backlog.OutlastedLoad && *row.Measured > drainReserve**row.Predicted {
 		return nil
 	}
-	if ch.part == 1 {
+	if ch.backlogShare == 1 {
 		return row.Measured
 	}
 	return result.Number(*ch.plan.Simulated.DrainSeconds * *row.Measured / *row.Predicted)

@@ -10,22 +10,22 @@ import (
 
 // sizing holds the variables of the worker search.
 type sizing struct {
-	workers     int
-	concurrency int
-	spare       int // see planner.spareRoundTrips
+	workers         int
+	concurrency     int
+	spareRoundTrips int // see planner.spareRoundTrips
 }
 
-// workers finds the minimum number of workers, and their prefetch, that meets every objective in
+// planWorkers finds the minimum number of workers, and their prefetch, that meets every objective in
 // the pessimistic case or, failing that, at the measured speed.
-func (pl *planner) workers() error {
+func (pl *planner) planWorkers() error {
 	asMeasured := func(w *planner) *planner { return w }
-	reason := fmt.Sprintf("the minimum that meets every objective at no more than %s utilisation, even if handlers and servers are %s slower", format.Percent(maxUtilisation), format.Percent(pl.c.margin()))
-	best, found, err := pl.search((*planner).pessimistic)
+	reason := fmt.Sprintf("the minimum that meets every objective at no more than %s utilisation, even if handlers and servers are %s slower", format.Percent(maxUtilisation), format.Percent(pl.calibration.margin()))
+	best, found, err := pl.searchSizing((*planner).pessimistic)
 	if err == nil && !found {
 		reason = fmt.Sprintf("the minimum that meets every objective at the measured speed and no more than %s utilisation", format.Percent(maxUtilisation))
-		best, found, err = pl.search(asMeasured)
+		best, found, err = pl.searchSizing(asMeasured)
 		if found {
-			pl.plan.Certainty.Reasons = []string{fmt.Sprintf("there is no margin: an objective is missed if handlers and servers are %s slower", format.Percent(pl.c.margin()))}
+			pl.plan.Certainty.Reasons = []string{fmt.Sprintf("there is no margin: an objective is missed if handlers and servers are %s slower", format.Percent(pl.calibration.margin()))}
 		}
 	}
 	if err != nil {
@@ -36,37 +36,37 @@ func (pl *planner) workers() error {
 	}
 	pl.resize(best)
 	pl.addWorkerSettings(reason)
-	pl.batches()
-	pl.shards()
-	pl.forecast, err = predict(pl.p, pl.c, FinalEvents, maxRuns)
+	pl.planBatchSize()
+	pl.planTierShards()
+	pl.forecast, err = predict(pl.planned, pl.calibration, FinalEvents, maxRuns)
 	return err
 }
 
-// maxFactor limits the search to this multiple of the workers that the rate needs without any
+// maxWorkersFactor limits the search to this multiple of the workers that the rate needs without any
 // objective. If that many miss an objective, more workers are not the fix.
-const maxFactor = 16
+const maxWorkersFactor = 16
 
-// search returns the sizing with the fewest workers that meets every objective. scenario selects
+// searchSizing returns the sizing with the fewest workers that meets every objective. scenario selects
 // the speed of handlers and servers: pessimistic or as measured. If no sizing meets them, found is
 // false and best keeps up with the load, if possible. Concurrency is raised only when the maximum
 // of workers.count is not enough.
-func (pl *planner) search(scenario func(*planner) *planner) (best sizing, found bool, err error) {
+func (pl *planner) searchSizing(scenario func(*planner) *planner) (best sizing, found bool, err error) {
 	best = sizing{1, pl.original.Workers.Concurrency, 1}
 	pl.resize(best)
-	limit := maximum("workers.count")
-	needed := scenario(pl).lowerBound() * best.concurrency
-	best.concurrency = max(best.concurrency, min(pl.maxConcurrency(), (needed+limit-1)/limit))
-	for c := best.concurrency; c <= pl.maxConcurrency(); c *= 2 {
-		if s, ok, err := pl.searchPrefetch(scenario, c); ok || err != nil {
+	limit := maximumOf("workers.count")
+	neededHandlers := scenario(pl).initialWorkers() * best.concurrency
+	best.concurrency = max(best.concurrency, min(pl.maxConcurrency(), (neededHandlers+limit-1)/limit))
+	for concurrency := best.concurrency; concurrency <= pl.maxConcurrency(); concurrency *= 2 {
+		if s, ok, err := pl.searchPrefetch(scenario, concurrency); ok || err != nil {
 			return s, ok, err
 		}
-		if c*limit >= maxFactor*needed {
+		if concurrency*limit >= maxWorkersFactor*neededHandlers {
 			break
 		}
 	}
-	best.spare = pl.spares(best.concurrency)[0]
+	best.spareRoundTrips = pl.spareCandidates(best.concurrency)[0]
 	pl.resize(best)
-	best.workers = pl.clamp(max(pl.pessimistic().lowerBound(), pl.original.Workers.Count))
+	best.workers = pl.clampWorkers(max(pl.pessimistic().initialWorkers(), pl.original.Workers.Count))
 	return best, false, nil
 }
 
@@ -74,20 +74,20 @@ func (pl *planner) search(scenario func(*planner) *planner) (best sizing, found 
 func (pl *planner) maxConcurrency() int {
 	original := &pl.original.Workers
 	switch {
-	case pl.req.fixed("workers.concurrency"), pl.req.fixed("workers.count"), pl.original.Sharded():
+	case pl.req.setByUser("workers.concurrency"), pl.req.setByUser("workers.count"), pl.original.Sharded():
 		return original.Concurrency
-	case pl.req.fixed("workers.prefetch"):
+	case pl.req.setByUser("workers.prefetch"):
 		return original.Prefetch
 	default:
-		return maximum("workers.concurrency")
+		return maximumOf("workers.concurrency")
 	}
 }
 
 // searchPrefetch tries each candidate prefetch in order. A later one wins only if it needs fewer
 // workers.
 func (pl *planner) searchPrefetch(scenario func(*planner) *planner, concurrency int) (best sizing, found bool, err error) {
-	for _, spare := range pl.spares(concurrency) {
-		s, limit := sizing{1, concurrency, spare}, maximum("workers.count")
+	for _, spare := range pl.spareCandidates(concurrency) {
+		s, limit := sizing{1, concurrency, spare}, maximumOf("workers.count")
 		if found {
 			limit = best.workers - 1
 		}
@@ -101,13 +101,13 @@ func (pl *planner) searchPrefetch(scenario func(*planner) *planner, concurrency 
 	return best, found, nil
 }
 
-// spares returns the values of planner.spareRoundTrips to try, the preferred one first. A larger
+// spareCandidates returns the values of planner.spareRoundTrips to try, the preferred one first. A larger
 // prefetch keeps fast handlers busy. With slow handlers it only makes messages wait behind a slow
 // job while other workers are idle.
-func (pl *planner) spares(concurrency int) []int {
+func (pl *planner) spareCandidates(concurrency int) []int {
 	pl.resize(sizing{1, concurrency, 0})
 	switch {
-	case pl.req.fixed("workers.prefetch"):
+	case pl.req.setByUser("workers.prefetch"):
 		return []int{0}
 	case pl.refillSeconds() <= idleShare*pl.handlerSeconds():
 		return []int{0}
@@ -128,8 +128,8 @@ func (pl *planner) searchCount(scenario func(*planner) *planner, s sizing, limit
 		return err == nil && len(misses) == 0
 	}
 	pl.resize(s)
-	start := pl.clamp(scenario(pl).lowerBound())
-	limit = min(limit, pl.clamp(maxFactor*start))
+	start := pl.clampWorkers(scenario(pl).initialWorkers())
+	limit = min(limit, pl.clampWorkers(maxWorkersFactor*start))
 	tooFew := start - 1
 	for n = start; n <= limit && !enough(n); n = min(2*n, limit) {
 		if tooFew = n; n == limit {
@@ -149,38 +149,38 @@ func (pl *planner) searchCount(scenario func(*planner) *planner, s sizing, limit
 	return n, err
 }
 
-// lowerBound returns the number of workers at which the search starts.
-func (pl *planner) lowerBound() int {
+// initialWorkers returns the number of workers at which the search starts.
+func (pl *planner) initialWorkers() int {
 	if pl.req.Within > 0 {
 		draining := float64(pl.req.Backlog) / pl.totalQueues() / pl.req.Within.Seconds()
-		return max(pl.workersFor(pl.p.Load.Rate), pl.workersFor(maxUtilisation*(pl.p.Load.Rate+draining)))
+		return max(pl.workersFor(pl.planned.Load.Rate), pl.workersFor(maxUtilisation*(pl.planned.Load.Rate+draining)))
 	}
 	if pl.req.Backlog > 0 { // without an objective, the question is how long the present workers take
-		return max(pl.workersFor(pl.p.Load.Rate), pl.original.Workers.Count)
+		return max(pl.workersFor(pl.planned.Load.Rate), pl.original.Workers.Count)
 	}
-	return pl.workersFor(pl.p.Load.Rate)
+	return pl.workersFor(pl.planned.Load.Rate)
 }
 
 // workersFor returns the number of workers that a rate needs at maxUtilisation.
 func (pl *planner) workersFor(rate float64) int {
-	each := pl.workerBound().rate / float64(pl.p.Workers.Count)
-	return max(1, int(math.Ceil(min(pl.attemptRate(rate)/(maxUtilisation*each), math.MaxInt32))))
+	perWorker := pl.workerBound().rate / float64(pl.planned.Workers.Count)
+	return max(1, int(math.Ceil(min(pl.attemptRate(rate)/(maxUtilisation*perWorker), math.MaxInt32))))
 }
 
 // minWorkers returns the minimum number of workers that the profile's other keys allow.
 func (pl *planner) minWorkers() int {
-	if pl.p.Sharded() {
-		return max(pl.p.Order.Shards, pl.p.Workers.Processes)
+	if pl.planned.Sharded() {
+		return max(pl.planned.Order.Shards, pl.planned.Workers.Processes)
 	}
-	return max(1, pl.p.Workers.Processes)
+	return max(1, pl.planned.Workers.Processes)
 }
 
-// clamp returns the nearest number of workers that the plan may recommend.
-func (pl *planner) clamp(workers int) int {
-	if pl.req.fixed("workers.count") {
+// clampWorkers returns the nearest number of workers that the plan may recommend.
+func (pl *planner) clampWorkers(workers int) int {
+	if pl.req.setByUser("workers.count") {
 		return pl.original.Workers.Count
 	}
-	return min(max(workers, pl.minWorkers()), maximum("workers.count"))
+	return min(max(workers, pl.minWorkers()), maximumOf("workers.count"))
 }
 
 // fewEvents is the number of simulation events below which random variation matters, so that the
@@ -189,15 +189,15 @@ const fewEvents = 30_000
 
 // simulateMisses simulates the settings and returns the reasons why they are insufficient.
 func (pl *planner) simulateMisses() ([]string, error) {
-	if u := pl.attemptRate(pl.p.Load.Rate) / pl.workerBound().rate; u > maxUtilisation {
+	if u := pl.attemptRate(pl.planned.Load.Rate) / pl.workerBound().rate; u > maxUtilisation {
 		return []string{fmt.Sprintf("utilisation is %s, above %s", format.Percent(u), format.Percent(maxUtilisation))}, nil
 	}
 	if misses := pl.missesByFormula(); len(misses) > 0 {
 		return misses, nil
 	}
-	f, err := Simulate(pl.p, pl.c, 0, searchEvents)
+	f, err := Simulate(pl.planned, pl.calibration, 0, searchEvents)
 	if err == nil && f.Outcome.Events < fewEvents && len(pl.req.SLOs) > 0 {
-		f, err = predict(pl.p, pl.c, searchEvents, minRuns)
+		f, err = predict(pl.planned, pl.calibration, searchEvents, minRuns)
 	}
 	if err != nil {
 		return nil, err
@@ -207,19 +207,19 @@ func (pl *planner) simulateMisses() ([]string, error) {
 
 // resize applies a sizing and derives prefetch, ack batch and pool size from it.
 func (pl *planner) resize(s sizing) {
-	p, original := &pl.p.Workers, &pl.original.Workers
-	p.Count, p.Concurrency, pl.spare = s.workers, s.concurrency, s.spare
-	if !pl.req.fixed("workers.prefetch") {
+	p, original := &pl.planned.Workers, &pl.original.Workers
+	p.Count, p.Concurrency, pl.spareRoundTrips = s.workers, s.concurrency, s.spareRoundTrips
+	if !pl.req.setByUser("workers.prefetch") {
 		// The buffer must cover the messages that a worker finishes while an ack is batched and in
 		// transit.
-		inFlight := float64(p.Concurrency) / pl.handlerSeconds() * (pl.c.Confirm + p.AckInterval).Seconds()
-		p.Prefetch = min(maximum("workers.prefetch"), p.Concurrency+int(math.Ceil(float64(s.spare)*inFlight)))
-		if pl.req.fixed("workers.ack_batch") {
+		inFlight := float64(p.Concurrency) / pl.handlerSeconds() * (pl.calibration.Confirm + p.AckInterval).Seconds()
+		p.Prefetch = min(maximumOf("workers.prefetch"), p.Concurrency+int(math.Ceil(float64(s.spareRoundTrips)*inFlight)))
+		if pl.req.setByUser("workers.ack_batch") {
 			p.Prefetch = max(p.Prefetch, original.AckBatch)
 		}
 	}
 	p.AckBatch, p.PoolSize = min(original.AckBatch, p.Prefetch), original.PoolSize
-	if free := pl.c.freeConnections(); p.PoolSize == 0 && free > 0 && pl.connections() > free && !pl.req.fixed("workers.pool_size") {
+	if free := pl.calibration.freeConnections(); p.PoolSize == 0 && free > 0 && pl.connections() > free && !pl.req.setByUser("workers.pool_size") {
 		p.PoolSize = max(1, min(free/pl.req.Queues, pl.poolNeeded())/max(1, p.Processes))
 	}
 	if pl.req.Backlog > 0 {
@@ -231,17 +231,17 @@ func (pl *planner) resize(s sizing) {
 // busy, plus an allowance for bursts.
 func (pl *planner) poolNeeded() int {
 	const bursts = 8
-	return bursts + int(math.Ceil(2*float64(pl.handlers())*pl.c.Database.Mean().Seconds()/pl.handlerSeconds()))
+	return bursts + int(math.Ceil(2*float64(pl.handlers())*pl.calibration.Database.Mean().Seconds()/pl.handlerSeconds()))
 }
 
 // addWorkerSettings adds the workers' settings to the plan.
 func (pl *planner) addWorkerSettings(reason string) {
-	p, original := &pl.p.Workers, &pl.original.Workers
+	p, original := &pl.planned.Workers, &pl.original.Workers
 	add := func(path string, value int, reason string) {
-		if pl.req.fixed(path) {
+		if pl.req.setByUser(path) {
 			reason = "as given with --set"
 		}
-		pl.set(path, strconv.Itoa(value), reason)
+		pl.addSetting(path, strconv.Itoa(value), reason)
 	}
 	if pl.req.Backlog > 0 && pl.req.Within == 0 && p.Count == original.Count {
 		reason = "as measured; use --within to size the workers for a drain time"
@@ -253,20 +253,20 @@ func (pl *planner) addWorkerSettings(reason string) {
 	if p.Concurrency == original.Concurrency {
 		add("workers.concurrency", p.Concurrency, "handlers per worker, as measured")
 	} else {
-		add("workers.concurrency", p.Concurrency, fmt.Sprintf("raised from %d, since a profile has at most %d workers", original.Concurrency, maximum("workers.count")))
+		add("workers.concurrency", p.Concurrency, fmt.Sprintf("raised from %d, since a profile has at most %d workers", original.Concurrency, maximumOf("workers.count")))
 	}
-	if pl.spare == 0 {
+	if pl.spareRoundTrips == 0 {
 		add("workers.prefetch", p.Prefetch, "one message per handler, so that none waits behind a slow one")
 	} else {
 		add("workers.prefetch", p.Prefetch, "one message per handler, plus enough to cover an ack's round trip")
 	}
-	if p.AckBatch != original.AckBatch || pl.c.measured != nil && p.AckBatch < pl.c.measured.Workers.AckBatch {
+	if p.AckBatch != original.AckBatch || pl.calibration.measuredProfile != nil && p.AckBatch < pl.calibration.measuredProfile.Workers.AckBatch {
 		add("workers.ack_batch", p.AckBatch, "must not exceed the prefetch")
 	}
 	if p.PoolSize != original.PoolSize {
-		add("workers.pool_size", p.PoolSize, fmt.Sprintf("one connection per handler would exceed max_connections=%d", pl.c.maxConnections))
+		add("workers.pool_size", p.PoolSize, fmt.Sprintf("one connection per handler would exceed max_connections=%d", pl.calibration.maxConnections))
 	}
-	if limit := original.Scale.Max; limit > 0 && limit < p.Count && !pl.req.fixed("workers.scale.most") {
+	if limit := original.Scale.Max; limit > 0 && limit < p.Count && !pl.req.setByUser("workers.scale.most") {
 		add("workers.scale.most", p.Count, "must not be below workers.count")
 	}
 }

@@ -92,7 +92,7 @@ func (p *Plan) advice() string {
 		return advice
 	case p.Met:
 		return "use " + advice + " and the other settings below"
-	case len(p.Measure) > 0:
+	case len(p.MissingRunSets) > 0:
 		return "another run is needed; see the command below"
 	case p.Undecided != "":
 		return advice + " (predicted; only a run can confirm it)"

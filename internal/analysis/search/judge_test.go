@@ -29,7 +29,7 @@ func TestTheLoadGoesOnUntilTheOutcomeIsDecided(t *testing.T) {
 	} {
 		p := &profile.Profile{Topology: profile.Topology{Tiers: tiers, TimeScale: row.scale}}
 		s := search.ForOutage(search.Outage{Profile: p, Fault: profile.Fault{Kind: profile.FaultBrokerKill, For: time.Minute}}, time.Minute)
-		got := s.Try(row.outage)
+		got := s.ProfileFor(row.outage)
 		if got.Load.Duration != row.load {
 			t.Errorf("%s: load for %v, want %v", name, got.Load.Duration, row.load)
 		}
@@ -132,7 +132,7 @@ func TestABacklogIsSmallerWhenItIsByMoreThanChance(t *testing.T) {
 	if err != nil || !p.Holds || p.RemainingDrainSeconds == nil || *p.RemainingDrainSeconds != 70 { // 1000 messages, minus 10 in each of 30 seconds, draining at 10 per second
 		t.Errorf("%+v, %v; want the rest gone in 70 s", p, err)
 	}
-	if said := (search.Outage{}).Verdict(p); said != "survived, the backlog needs 70.0 s more to drain" {
+	if said := (search.Outage{}).VerdictText(p); said != "survived, the backlog needs 70.0 s more to drain" {
 		t.Error(said)
 	}
 }
@@ -227,7 +227,7 @@ func TestMessagesThatPileUpBeforeTheBrokerAreNotSustained(t *testing.T) {
 			s.Numbers["in_flight"] = append(s.Numbers["in_flight"], 5+more*float64(i))
 		}
 		p, err := search.Rate{}.Judge(&result.Result{Verdict: result.Pass}, s, nil, 100)
-		if err != nil || p.Holds != (want == "") || p.Because != want || !p.Clear {
+		if err != nil || p.Holds != (want == "") || p.Because != want || !p.Decisive {
 			t.Errorf("%v more messages each second without a confirm: %+v, %v; want %q", more, p, err, want)
 		}
 		if (search.Rate{}).Hopeless(s, 100) != (want != "") {
@@ -255,7 +255,7 @@ func TestATierOfMinutesIsNotWaitedFor(t *testing.T) {
 		Load: profile.Load{Rate: 100, Duration: 10 * time.Second}, Expect: profile.Expect{Queued: &none},
 		Drain: profile.Drain{Timeout: time.Minute}, Redrive: profile.Redrive{Rate: 500},
 	}
-	try := search.ForRate(own, search.Fixed{}).Try(200)
+	try := search.ForRate(own, search.Fixed{}).ProfileFor(200)
 	if try.Expect.Queued != nil || own.Expect.Queued == nil {
 		t.Errorf("queued: %v is expected of the run, and %v in the profile", try.Expect.Queued, own.Expect.Queued)
 	}
@@ -263,7 +263,7 @@ func TestATierOfMinutesIsNotWaitedFor(t *testing.T) {
 		t.Errorf("after the load a run drains for %v and redrives %v/s; want 10s and nothing", try.Drain.Timeout, try.Redrive.Rate)
 	}
 	own.Drain.Timeout = time.Second
-	if got := search.ForRate(own, search.Fixed{}).Try(200).Drain.Timeout; got != time.Second {
+	if got := search.ForRate(own, search.Fixed{}).ProfileFor(200).Drain.Timeout; got != time.Second {
 		t.Errorf("a drain of 1s became one of %v", got)
 	}
 }
@@ -273,11 +273,11 @@ func TestATierOfMinutesIsNotWaitedFor(t *testing.T) {
 func TestOneMessageWithoutAConfirmDecidesNothingAlone(t *testing.T) {
 	t.Parallel()
 	r := &result.Result{Verdict: result.Pass}
-	if p, err := (search.Rate{}).Judge(r, series(0), nil, 100); err != nil || !p.Holds || !p.Clear {
+	if p, err := (search.Rate{}).Judge(r, series(0), nil, 100); err != nil || !p.Holds || !p.Decisive {
 		t.Errorf("a calm run: %+v, %v", p, err)
 	}
 	r.Findings = []result.Finding{{Severity: result.Error, Code: result.CodeExpectation, Message: "offered - confirmed is 1, expected at most 0"}}
-	if p, err := (search.Rate{}).Judge(r, series(0), nil, 100); err != nil || p.Holds || p.Clear {
+	if p, err := (search.Rate{}).Judge(r, series(0), nil, 100); err != nil || p.Holds || p.Decisive {
 		t.Errorf("one message without a confirm: %+v, %v; want it tried again", p, err)
 	}
 }
@@ -295,7 +295,7 @@ func TestNoiseIsNotGrowth(t *testing.T) {
 		t.Fatalf("slope = %+v, want an interval from below 0 to above 0.1", slope)
 	}
 	p, err := search.Rate{}.Judge(&result.Result{Verdict: result.Pass}, s, nil, 100)
-	if err != nil || !p.Holds || p.Behind || p.Clear {
+	if err != nil || !p.Holds || p.FellBehind || p.Decisive {
 		t.Errorf("Judge = %+v, %v, want a rate that holds and is not clear", p, err)
 	}
 	if (search.Rate{}).Hopeless(s, 100) {
@@ -315,7 +315,7 @@ func TestGrowthInPrefetchBuffers(t *testing.T) {
 	}}
 	workers := &profile.Profile{Workers: profile.Workers{Count: 4, Concurrency: 1}}
 	p, err := search.Rate{Profile: workers}.Judge(&result.Result{Verdict: result.Pass}, s, nil, 77.1)
-	if err != nil || p.Holds || !p.Behind {
+	if err != nil || p.Holds || !p.FellBehind {
 		t.Errorf("Judge = %+v, %v, want a rate at which the consumers fall behind", p, err)
 	}
 }

@@ -13,12 +13,12 @@ import (
 // Limits on the measured load of one run of a rate search.
 const (
 	// MinDuration is the shortest load that shows a trend.
-	MinDuration = minSeconds * time.Second
-	// defaultLoad leaves a margin above MinDuration.
-	defaultLoad = 10 * time.Second
-	// maxLoad limits the duration that a search chooses by itself. MaxProbes such runs take an
+	MinDuration = minTrendSeconds * time.Second
+	// defaultLoadDuration leaves a margin above MinDuration.
+	defaultLoadDuration = 10 * time.Second
+	// maxLoadDuration limits the duration that a search chooses by itself. MaxProbes such runs take an
 	// hour.
-	maxLoad = 5 * time.Minute
+	maxLoadDuration = 5 * time.Minute
 	// minMessages is twice the number of messages below which a run is invalid.
 	minMessages = 200
 )
@@ -27,8 +27,8 @@ const (
 // longer than the time in which the handlers fill up, because during that time the unacked messages
 // grow just as they do under overload.
 const (
-	handlersPerLoad   = 10
-	handlersPerWarmup = 3
+	loadHandlerTimes   = 10
+	warmupHandlerTimes = 3
 )
 
 // Fixed records which durations the user set on the command line. A search does not lengthen those.
@@ -38,28 +38,28 @@ type Fixed struct{ Duration, Warmup bool }
 func (rt Rate) handlerTime() time.Duration {
 	s := rt.Profile.Workers.Service
 	if s.Distribution == "uniform" {
-		return max(rt.measured, (s.Min+s.Max)/2)
+		return max(rt.firstRunHandlerTime, (s.Min+s.Max)/2)
 	}
-	return max(rt.measured, s.Mean)
+	return max(rt.firstRunHandlerTime, s.Mean)
 }
 
 // neededDuration returns the load duration that a rate needs, without any upper limit.
-func (rt Rate) neededDuration(at float64) time.Duration {
-	seconds := max(minMessages/at, (handlersPerLoad * rt.handlerTime()).Seconds(), defaultLoad.Seconds())
+func (rt Rate) neededDuration(rate float64) time.Duration {
+	seconds := max(minMessages/rate, (loadHandlerTimes * rt.handlerTime()).Seconds(), defaultLoadDuration.Seconds())
 	return time.Duration(math.Ceil(seconds)) * time.Second
 }
 
-// longest returns the longest load duration that the search may use.
-func (rt Rate) longest() time.Duration {
+// longestDuration returns the longest load duration that the search may use.
+func (rt Rate) longestDuration() time.Duration {
 	if rt.Fixed.Duration {
 		return rt.Profile.Load.Duration
 	}
-	return max(rt.Profile.Load.Duration, maxLoad)
+	return max(rt.Profile.Load.Duration, maxLoadDuration)
 }
 
 // duration returns the load duration of a run at a rate.
-func (rt Rate) duration(at float64) time.Duration {
-	return min(max(rt.Profile.Load.Duration, rt.neededDuration(at)), rt.longest())
+func (rt Rate) duration(rate float64) time.Duration {
+	return min(max(rt.Profile.Load.Duration, rt.neededDuration(rate)), rt.longestDuration())
 }
 
 // warmup returns the warm-up that slow handlers need, in whole seconds, and at least the profile's.
@@ -67,25 +67,25 @@ func (rt Rate) warmup() time.Duration {
 	if rt.Fixed.Warmup {
 		return rt.Profile.Load.Warmup
 	}
-	return max(rt.Profile.Load.Warmup, min((handlersPerWarmup*rt.handlerTime()).Truncate(time.Second), maxWarmup))
+	return max(rt.Profile.Load.Warmup, min((warmupHandlerTimes*rt.handlerTime()).Truncate(time.Second), maxWarmup))
 }
 
 // lengthen measures the handler time in the first run of a rate search, because the profile does
 // not give it for a user's service, an external call or a distant database. It reports whether that
 // run was too short by more than a third. If so, later runs are longer and the caller must repeat
 // the first.
-func (s *Search) lengthen(r *result.Result, at float64) (handler time.Duration, longer bool) {
+func (s *Search) lengthen(r *result.Result, rate float64) (handler time.Duration, longer bool) {
 	goal, ok := s.Goal.(Rate)
-	if !ok || len(s.Probes) > 0 || goal.measured > 0 || !r.Measured() {
+	if !ok || len(s.Probes) > 0 || goal.firstRunHandlerTime > 0 || !r.Measured() {
 		return 0, false
 	}
-	had := goal.duration(at)
-	goal.measured = measuredHandlerTime(r, goal.Profile).Round(100 * time.Millisecond)
-	if 2*goal.duration(at) <= 3*had {
+	firstDuration := goal.duration(rate)
+	goal.firstRunHandlerTime = measuredHandlerTime(r, goal.Profile).Round(100 * time.Millisecond)
+	if 2*goal.duration(rate) <= 3*firstDuration {
 		return 0, false
 	}
 	s.Goal = goal
-	return goal.measured, true
+	return goal.firstRunHandlerTime, true
 }
 
 // measuredHandlerTime returns a run's handler time, or 0 if the run does not show it. The times of
@@ -109,9 +109,9 @@ func measuredHandlerTime(r *result.Result, p *profile.Profile) time.Duration {
 func (rt Rate) lengthNotes(rates []float64) (notes []string) {
 	configured, longest, handler := rt.Profile.Load, rt.duration(slices.Min(rates)), rt.handlerTime()
 	if longest > configured.Duration {
-		why := fmt.Sprintf("%v and %d messages", defaultLoad, minMessages)
-		if handlersPerLoad*handler > defaultLoad {
-			why = fmt.Sprintf("%d messages and %d times the handler time of %v", minMessages, handlersPerLoad, handler)
+		why := fmt.Sprintf("%v and %d messages", defaultLoadDuration, minMessages)
+		if loadHandlerTimes*handler > defaultLoadDuration {
+			why = fmt.Sprintf("%d messages and %d times the handler time of %v", minMessages, loadHandlerTimes, handler)
 		}
 		to := longest.String()
 		if rt.duration(slices.Max(rates)) < longest {
@@ -119,11 +119,11 @@ func (rt Rate) lengthNotes(rates []float64) (notes []string) {
 		}
 		notes = append(notes, fmt.Sprintf("load.duration was raised from %v to %s: a run needs %s. --set load.duration=... overrides this.", configured.Duration, to, why))
 	}
-	if warmup := rt.Try(rates[0]).Load.Warmup; warmup > configured.Warmup {
+	if warmup := rt.ProfileFor(rates[0]).Load.Warmup; warmup > configured.Warmup {
 		notes = append(notes, fmt.Sprintf("load.warmup was raised from %v to %v, so that handlers and retry tiers are full before the measurement.", configured.Warmup, warmup))
 	}
-	if want := handlersPerLoad * handler; want > rt.longest() {
-		notes = append(notes, fmt.Sprintf("Runs of %v are short for handlers of %v, so the limit may be inaccurate. Use --set load.duration=%v.", rt.longest(), handler, want))
+	if want := loadHandlerTimes * handler; want > rt.longestDuration() {
+		notes = append(notes, fmt.Sprintf("Runs of %v are short for handlers of %v, so the limit may be inaccurate. Use --set load.duration=%v.", rt.longestDuration(), handler, want))
 	}
 	return notes
 }
@@ -132,8 +132,8 @@ func (rt Rate) lengthNotes(rates []float64) (notes []string) {
 // 0 unless the consumers fell behind at the lowest rate that the search's own duration allows.
 func (s *Search) LongerRuns() time.Duration {
 	goal, ok := s.Goal.(Rate)
-	if low, high := s.Answer(); !ok || low > 0 || high > s.Min || !s.behind(high) {
+	if low, high := s.Answer(); !ok || low > 0 || high > s.Min || !s.fellBehind(high) {
 		return 0
 	}
-	return goal.neededDuration(s.Min / (stride * stride))
+	return goal.neededDuration(s.Min / (stepFactor * stepFactor))
 }

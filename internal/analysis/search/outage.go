@@ -51,10 +51,10 @@ const (
 	tierJitter      = 0.2             // maximum relative deviation from a tier's delay
 )
 
-// Try returns the profile that tests an outage of the given length. Afterwards the load continues
+// ProfileFor returns the profile that tests an outage of the given length. Afterwards the load continues
 // for three times the outage, and at least until the last message that failed in it can have
 // returned from its retry tier.
-func (o Outage) Try(seconds float64) *profile.Profile {
+func (o Outage) ProfileFor(seconds float64) *profile.Profile {
 	p, f := *o.Profile, o.Fault
 	f.From, f.For = leadIn, time.Duration(seconds*float64(time.Second))
 	p.Faults = []profile.Fault{f}
@@ -65,24 +65,24 @@ func (o Outage) Try(seconds float64) *profile.Profile {
 // longestWait returns how long a message can stay in its tier after the outage, if it failed
 // throughout and moved up the tiers.
 func (o Outage) longestWait(outage time.Duration) (wait time.Duration) {
-	delays, scale, reached := o.Profile.Topology.Tiers, o.Profile.Topology.TimeScale, 0.0
+	delays, scale, earliestAge := o.Profile.Topology.Tiers, o.Profile.Topology.TimeScale, 0.0
 	if o.Profile.Service.Configured() {
 		delays, scale = o.Delays, 1
 	}
 	for _, nominal := range delays {
-		if reached > float64(outage) {
+		if earliestAge > float64(outage) {
 			break
 		}
 		delay := float64(nominal) * scale
 		wait = time.Duration(delay * (1 + tierJitter))
-		reached += delay * (1 - tierJitter)
+		earliestAge += delay * (1 - tierJitter)
 	}
 	return wait
 }
 
 // Judge decides from a run whether the outage was survived; see Outage. Errors wrap ErrUndecided.
-func (o Outage) Judge(r *result.Result, s *result.Series, slos []profile.Threshold, at float64) (Probe, error) {
-	p, err := judgeCommon(r, slos, at)
+func (o Outage) Judge(r *result.Result, s *result.Series, slos []profile.Threshold, seconds float64) (Probe, error) {
+	p, err := judgeCommon(r, slos, seconds)
 	if err != nil {
 		return p, err
 	}
@@ -145,11 +145,11 @@ func netDrained(s *result.Series, after float64) []float64 {
 	return out
 }
 
-// Value formats the length of an outage.
-func (Outage) Value(at float64) string { return result.DurationText(at) }
+// ValueText formats the length of an outage.
+func (Outage) ValueText(seconds float64) string { return result.DurationText(seconds) }
 
-// Verdict returns why the probe failed, or "survived" with what is known about the recovery.
-func (Outage) Verdict(p Probe) string {
+// VerdictText returns why the probe failed, or "survived" with what is known about the recovery.
+func (Outage) VerdictText(p Probe) string {
 	switch {
 	case !p.Holds:
 		return p.Because
@@ -162,15 +162,15 @@ func (Outage) Verdict(p Probe) string {
 	}
 }
 
-// Sentence states the longest survived outage, or what is known about it.
-func (o Outage) Sentence(low, high float64, _ bool) string {
-	what := fmt.Sprintf("%s at %s", o.Fault.Kind, Rate{}.Value(o.Profile.Load.Rate))
+// AnswerText states the longest survived outage, or what is known about it.
+func (o Outage) AnswerText(low, high float64, _ bool) string {
+	what := fmt.Sprintf("%s at %s", o.Fault.Kind, Rate{}.ValueText(o.Profile.Load.Rate))
 	switch {
 	case low == 0:
-		return fmt.Sprintf("No tested outage was survived (%s; the shortest was %s)", what, o.Value(high))
+		return fmt.Sprintf("No tested outage was survived (%s; the shortest was %s)", what, o.ValueText(high))
 	case math.IsInf(high, 1):
-		return fmt.Sprintf("Longest survived outage: at least %s (%s; no tested outage failed)", o.Value(low), what)
+		return fmt.Sprintf("Longest survived outage: at least %s (%s; no tested outage failed)", o.ValueText(low), what)
 	default:
-		return fmt.Sprintf("Longest survived outage: %s (%s; %s failed)", o.Value(low), what, o.Value(high))
+		return fmt.Sprintf("Longest survived outage: %s (%s; %s failed)", o.ValueText(low), what, o.ValueText(high))
 	}
 }

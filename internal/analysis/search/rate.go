@@ -20,36 +20,36 @@ type Rate struct {
 	Profile *profile.Profile
 	Fixed   Fixed
 
-	measured time.Duration // measured in the first run; 0 unless it made the search lengthen its runs
+	firstRunHandlerTime time.Duration // measured in the first run; 0 unless it made the search lengthen its runs
 }
 
 // ForRate returns a search for the maximum rate in messages per second, starting at the profile's
 // rate. It tries no rate at which even the longest run would have too few messages.
 func ForRate(p *profile.Profile, fixed Fixed) *Search {
 	goal := Rate{Profile: p, Fixed: fixed}
-	minRate := new(Search).Clamp(minMessages / goal.longest().Seconds())
-	return &Search{Goal: goal, First: max(p.Load.Rate, minRate), Min: minRate, SlowBelow: minMessages / defaultLoad.Seconds(), Resolution: rateResolution}
+	minRate := new(Search).Clamp(minMessages / goal.longestDuration().Seconds())
+	return &Search{Goal: goal, First: max(p.Load.Rate, minRate), Min: minRate, SlowBelow: minMessages / defaultLoadDuration.Seconds(), Resolution: rateResolution}
 }
 
 // rateResolution is the typical ratio between the rates that two runs with the same settings reach,
 // so a narrower interval would be noise.
 const rateResolution = 1.05
 
-// Try returns the profile that tests a rate. It clears expect.parked, because the number of bad
+// ProfileFor returns the profile that tests a rate. It clears expect.parked, because the number of bad
 // messages depends on the rate, and expect.queued, because messages may still be in a long retry
 // tier at the end. The load phase alone shows whether handlers keep up, so the drain is short and
 // there is no redrive.
-func (rt Rate) Try(at float64) *profile.Profile {
-	p := rt.unlengthened(at)
-	p.Load.Duration, p.Load.Warmup = rt.duration(at), max(p.Load.Warmup, rt.warmup())
-	p.Drain.Timeout = min(rt.Profile.Drain.Timeout, max(maxDrain, handlersPerWarmup*rt.handlerTime()))
+func (rt Rate) ProfileFor(rate float64) *profile.Profile {
+	p := rt.unlengthened(rate)
+	p.Load.Duration, p.Load.Warmup = rt.duration(rate), max(p.Load.Warmup, rt.warmup())
+	p.Drain.Timeout = min(rt.Profile.Drain.Timeout, max(maxDrain, warmupHandlerTimes*rt.handlerTime()))
 	return p
 }
 
 // unlengthened is like ProfileFor but does not lengthen runs for slow consumers.
-func (rt Rate) unlengthened(at float64) *profile.Profile {
+func (rt Rate) unlengthened(rate float64) *profile.Profile {
 	p := *rt.Profile
-	p.Load.Rate, p.Expect.Parked, p.Expect.Queued = at, nil, nil
+	p.Load.Rate, p.Expect.Parked, p.Expect.Queued = rate, nil, nil
 	p.Load.Warmup = max(p.Load.Warmup, retryWarmup(&p))
 	p.Drain.Timeout, p.Redrive.Rate = min(p.Drain.Timeout, maxDrain), 0
 	return &p
@@ -59,12 +59,12 @@ func (rt Rate) unlengthened(at float64) *profile.Profile {
 // used for it, so that a resumed search recognises their stored runs. Release 9b83f011 did not
 // lengthen runs. Release fa378d8 also left warm-up, drain, redrive and expect.queued as the profile
 // had them.
-func (s *Search) ProfileVariants(at float64) []*profile.Profile {
-	variants := []*profile.Profile{s.Try(at)}
+func (s *Search) ProfileVariants(value float64) []*profile.Profile {
+	variants := []*profile.Profile{s.ProfileFor(value)}
 	if goal, ok := s.Goal.(Rate); ok {
 		earlier := *goal.Profile
-		earlier.Load.Rate, earlier.Expect.Parked = at, nil
-		variants = append(variants, goal.unlengthened(at), &earlier)
+		earlier.Load.Rate, earlier.Expect.Parked = value, nil
+		variants = append(variants, goal.unlengthened(value), &earlier)
 	}
 	return variants
 }
@@ -94,44 +94,44 @@ func retryWarmup(p *profile.Profile) (wait time.Duration) {
 // below the arrival rate.
 const maxGrowth = 0.01
 
-// clearGrowth is a growth that noise cannot cause: throughput is below 90 % of the arrival rate.
-const clearGrowth = 0.1
+// decisiveGrowth is a growth that noise cannot cause: throughput is below 90 % of the arrival rate.
+const decisiveGrowth = 0.1
 
-// minSeconds is the number of seconds of load that a trend needs.
-const minSeconds = 8
+// minTrendSeconds is the number of seconds of load that a trend needs.
+const minTrendSeconds = 8
 
 // Judge decides from a run whether the rate is sustained; see Rate. Errors wrap ErrUndecided.
-func (rt Rate) Judge(r *result.Result, s *result.Series, slos []profile.Threshold, at float64) (Probe, error) {
+func (rt Rate) Judge(r *result.Result, s *result.Series, slos []profile.Threshold, rate float64) (Probe, error) {
 	if r.InvalidOnlyByOwnLimit() {
-		return Probe{At: at, Run: r.Run.ID, OwnLimit: true, Because: "spillway's own limit: " + r.FirstError()}, nil
+		return Probe{Value: rate, Run: r.Run.ID, OwnLimit: true, Because: "spillway's own limit: " + r.FirstError()}, nil
 	}
-	p, err := judgeCommon(r, slos, at)
+	p, err := judgeCommon(r, slos, rate)
 	if err != nil {
 		return p, err
 	}
-	trend, seconds := rt.trend(s, at)
-	if seconds < minSeconds {
-		return p, fmt.Errorf("run %s %w: it has %d s of samples, and a trend needs %d s; use a longer --set load.duration", r.Run.ID, ErrUndecided, seconds, minSeconds)
+	trend, seconds := rt.trend(s, rate)
+	if seconds < minTrendSeconds {
+		return p, fmt.Errorf("run %s %w: it has %d s of samples, and a trend needs %d s; use a longer --set load.duration", r.Run.ID, ErrUndecided, seconds, minTrendSeconds)
 	}
-	p.Growth, p.Behind = trend.Mid, trend.Low > maxGrowth
-	if p.Behind {
+	p.Growth, p.FellBehind = trend.Mid, trend.Low > maxGrowth
+	if p.FellBehind {
 		p.fail("%s grows by %.2f s per second", trend.what, trend.Mid)
 	}
-	if p.Behind && trend.what == confirmWait && p.CPUShortage != "" {
-		p.OwnLimit, p.Behind = true, false
+	if p.FellBehind && trend.what == confirmWait && p.CPUShortage != "" {
+		p.OwnLimit, p.FellBehind = true, false
 		p.Because = fmt.Sprintf("spillway's own limit: it was short of CPU (%s), and published too slowly", p.CPUShortage)
 	}
 	if message, found := r.FindingMessage(result.CodeExpectation); found {
 		p.fail("%s", message)
 	}
-	p.Clear = trend.Low > clearGrowth || p.Holds && len(slos) == 0 && trend.High < maxGrowth
+	p.Decisive = trend.Low > decisiveGrowth || p.Holds && len(slos) == 0 && trend.High < maxGrowth
 	return p, nil
 }
 
 // Hopeless reports whether a wait grew during the load by more than noise can explain.
-func (rt Rate) Hopeless(s *result.Series, at float64) bool {
-	trend, seconds := rt.trend(s, at)
-	return seconds >= minSeconds && trend.Low > clearGrowth
+func (rt Rate) Hopeless(s *result.Series, rate float64) bool {
+	trend, seconds := rt.trend(s, rate)
+	return seconds >= minTrendSeconds && trend.Low > decisiveGrowth
 }
 
 // Values of trend.what.
@@ -185,7 +185,7 @@ func confirmTrend(s *result.Series, rate float64) trend {
 // waitGrowth converts a series of waiting message counts to the growth of the waiting time. It is
 // NaN if the series is too short.
 func waitGrowth(times, waiting []float64, rate float64) stats.Interval {
-	if len(waiting) < minSeconds {
+	if len(waiting) < minTrendSeconds {
 		return stats.Exactly(math.NaN())
 	}
 	seconds := make([]float64, len(waiting)) // the waiting messages, in seconds of load
@@ -201,41 +201,41 @@ const phaseLoad = "load"
 // loadSamples returns the known values of a column during the measured load, from the given time
 // on, with their times.
 func loadSamples(s *result.Series, column string, from float64) (times, values []float64) {
-	phases, all, at := s.Texts["phase"], s.Numbers[column], s.Numbers[result.ElapsedColumn]
-	if len(phases) != len(all) {
+	phases, cells, elapsed := s.Texts["phase"], s.Numbers[column], s.Numbers[result.ElapsedColumn]
+	if len(phases) != len(cells) {
 		return nil, nil // the series has no phase column
 	}
-	for i := range all {
-		if phases[i] == phaseLoad && at[i] >= from && !math.IsNaN(all[i]) {
-			times, values = append(times, at[i]), append(values, all[i])
+	for i := range cells {
+		if phases[i] == phaseLoad && elapsed[i] >= from && !math.IsNaN(cells[i]) {
+			times, values = append(times, elapsed[i]), append(values, cells[i])
 		}
 	}
 	return times, values
 }
 
-// Value formats a rate with its unit.
-func (Rate) Value(at float64) string { return format.Rate(at) }
+// ValueText formats a rate with its unit.
+func (Rate) ValueText(rate float64) string { return format.Rate(rate) }
 
-// Verdict returns "sustained", or why the probe failed.
-func (Rate) Verdict(p Probe) string {
+// VerdictText returns "sustained", or why the probe failed.
+func (Rate) VerdictText(p Probe) string {
 	if p.Holds {
 		return "sustained"
 	}
 	return p.Because
 }
 
-// Sentence states the maximum sustained rate, or what is known about it.
-func (rt Rate) Sentence(low, high float64, ownLimit bool) string {
+// AnswerText states the maximum sustained rate, or what is known about it.
+func (rt Rate) AnswerText(low, high float64, ownLimit bool) string {
 	switch {
 	case low == 0 && ownLimit:
-		return fmt.Sprintf("Maximum sustained rate: unknown (spillway cannot offer %s on this machine; give it more CPUs, or a machine of its own)", rt.Value(high))
+		return fmt.Sprintf("Maximum sustained rate: unknown (spillway cannot offer %s on this machine; give it more CPUs, or a machine of its own)", rt.ValueText(high))
 	case low == 0:
-		return fmt.Sprintf("No tested rate was sustained (the lowest was %s)", rt.Value(high))
+		return fmt.Sprintf("No tested rate was sustained (the lowest was %s)", rt.ValueText(high))
 	case math.IsInf(high, 1):
-		return fmt.Sprintf("Maximum sustained rate: at least %s (no tested rate failed)", rt.Value(low))
+		return fmt.Sprintf("Maximum sustained rate: at least %s (no tested rate failed)", rt.ValueText(low))
 	case ownLimit:
-		return fmt.Sprintf("Maximum sustained rate: at least %s (spillway cannot offer %s on this machine; the system's limit is unknown)", rt.Value(low), rt.Value(high))
+		return fmt.Sprintf("Maximum sustained rate: at least %s (spillway cannot offer %s on this machine; the system's limit is unknown)", rt.ValueText(low), rt.ValueText(high))
 	default:
-		return fmt.Sprintf("Maximum sustained rate: %s (%s failed)", rt.Value(low), rt.Value(high))
+		return fmt.Sprintf("Maximum sustained rate: %s (%s failed)", rt.ValueText(low), rt.ValueText(high))
 	}
 }

@@ -118,18 +118,18 @@ func (s *Series) Report(next []Next) any {
 		out.Bottleneck, out.BottleneckRate = b, &at
 	}
 	for i, p := range first.Probes {
-		out.Probes[i] = RateProbe{p.At, p.Holds, p.Growth, p.Because, p.Run}
+		out.Probes[i] = RateProbe{p.Value, p.Holds, p.Growth, p.Because, p.Run}
 	}
 	return out
 }
 
 func (s *Series) loads() []LoadReport {
 	loads := make([]LoadReport, len(s.Searches))
-	for i, one := range s.Searches {
-		low, high := one.Answer()
-		loads[i] = LoadReport{one.Try(one.First).Load.Rate, low, result.Number(high), make([]OutageProbe, len(one.Probes))}
-		for k, p := range one.Probes {
-			loads[i].Probes[k] = OutageProbe{p.At, p.Holds, p.RecoverySeconds, p.RemainingDrainSeconds, p.Because, p.Run, p.Dir, p.Bottleneck}
+	for i, search := range s.Searches {
+		low, high := search.Answer()
+		loads[i] = LoadReport{search.ProfileFor(search.First).Load.Rate, low, result.Number(high), make([]OutageProbe, len(search.Probes))}
+		for k, p := range search.Probes {
+			loads[i].Probes[k] = OutageProbe{p.Value, p.Holds, p.RecoverySeconds, p.RemainingDrainSeconds, p.Because, p.Run, p.Dir, p.Bottleneck}
 		}
 	}
 	return loads
@@ -139,7 +139,7 @@ func (s *Series) loads() []LoadReport {
 func (s *Search) values() []float64 {
 	values := make([]float64, len(s.Probes))
 	for i, p := range s.Probes {
-		values[i] = p.At
+		values[i] = p.Value
 	}
 	slices.Sort(values)
 	return slices.Compact(values)
@@ -148,18 +148,18 @@ func (s *Search) values() []float64 {
 // points returns the tested rates in ascending order.
 func (s *Search) points() []RatePoint {
 	points := []RatePoint{}
-	for _, at := range s.values() {
-		probes := slices.DeleteFunc(slices.Clone(s.Probes), func(p Probe) bool { return p.At != at })
-		passed, failed := s.votes(at)
+	for _, value := range s.values() {
+		probes := slices.DeleteFunc(slices.Clone(s.Probes), func(p Probe) bool { return p.Value != value })
+		passed, failed := s.votes(value)
 		point := RatePoint{
-			Rate: at, Holds: passed > failed,
+			Rate: value, Holds: passed > failed,
 			Goodput: median(probes, func(p Probe) *float64 { return p.Goodput }),
 			P50:     median(probes, func(p Probe) *float64 { return p.P50 }),
 			P95:     median(probes, func(p Probe) *float64 { return p.P95 }),
 			P99:     median(probes, func(p Probe) *float64 { return p.P99 }),
 		}
 		if !point.Holds {
-			point.OwnLimit, point.Because = s.HitOwnLimit(at), s.failureReason(at)
+			point.OwnLimit, point.Because = s.HitOwnLimit(value), s.failureReason(value)
 		}
 		for _, p := range probes {
 			point.Dirs = append(point.Dirs, p.Dir)
@@ -210,7 +210,7 @@ func (s *Search) knee() *float64 {
 // the limit a backlog may be too small to show its cause, so Bottleneck takes the lowest failed
 // value whose runs identified one. It returns nil if no value failed, or if spillway's own limit
 // came first.
-func (s *Search) Bottleneck() (b *result.Bottleneck, at float64) {
+func (s *Search) Bottleneck() (b *result.Bottleneck, value float64) {
 	_, high := s.Answer()
 	if math.IsInf(high, 1) || s.HitOwnLimit(high) {
 		return nil, 0
@@ -221,8 +221,8 @@ func (s *Search) Bottleneck() (b *result.Bottleneck, at float64) {
 		case p.Bottleneck.Identified():
 			return p.Bottleneck, p.Rate
 		case b == nil:
-			b, at = p.Bottleneck, p.Rate
+			b, value = p.Bottleneck, p.Rate
 		}
 	}
-	return b, at
+	return b, value
 }

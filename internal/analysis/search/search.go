@@ -25,40 +25,40 @@ const MaxProbes = 12
 
 // Steps of a search.
 const (
-	stride = 2.0 // factor between probes until the limit is bracketed
-	digits = 3   // significant digits of tested values, so that they print exactly
+	stepFactor        = 2.0 // factor between probes until the limit is bracketed
+	significantDigits = 3   // significant digits of tested values, so that they print exactly
 )
 
 // Goal defines what a search tests, and how its results are worded.
 type Goal interface {
-	// Try returns the profile that tests a value.
-	Try(at float64) *profile.Profile
+	// ProfileFor returns the profile that tests a value.
+	ProfileFor(value float64) *profile.Profile
 	// Judge decides from a run whether the value holds. Errors wrap ErrUndecided.
-	Judge(r *result.Result, s *result.Series, slos []profile.Threshold, at float64) (Probe, error)
+	Judge(r *result.Result, s *result.Series, slos []profile.Threshold, value float64) (Probe, error)
 	// Hopeless reports whether the load phase alone shows that the value fails, so that the drain
 	// can be skipped.
-	Hopeless(s *result.Series, at float64) bool
-	// Value formats a value with its unit, VerdictText the outcome of a probe, and AnswerText the
+	Hopeless(s *result.Series, value float64) bool
+	// ValueText formats a value with its unit, VerdictText the outcome of a probe, and AnswerText the
 	// final result, whose low and high are those of Search.Answer. ownLimit means that spillway
 	// itself could not reach high. A low of 0 means that no value held.
-	Value(at float64) string
-	Verdict(p Probe) string
-	Sentence(low, high float64, ownLimit bool) string
+	ValueText(value float64) string
+	VerdictText(p Probe) string
+	AnswerText(low, high float64, ownLimit bool) string
 }
 
 // Probe is the outcome of one run. Fields marked "rate" or "outage" are set only by that Goal.
 type Probe struct {
-	At                    float64 // the tested value
+	Value                 float64 // the tested value
 	Holds                 bool
 	Because               string   // why it failed; "" if it holds
 	OwnLimit              bool     // spillway reached its own limit, not that of the system under test
-	Clear                 bool     // the outcome is so clear that another run is unlikely to disagree
+	Decisive              bool     // the outcome is so clear that another run is unlikely to disagree
 	Run                   string   // run id
 	RemainingDrainSeconds *float64 // outage: estimated seconds that the backlog needs to drain after the load; nil if it has drained or does not shrink
 	Growth                float64  // rate: growth of the waiting time, in seconds per second
 	RecoverySeconds       *float64 // outage: seconds from the end of the outage to recovery; nil if not observed
 	CPUShortage           string   // code of a CPU shortage finding in an otherwise valid run, or ""
-	Behind                bool     // rate: the backlog grew
+	FellBehind            bool     // rate: the backlog grew
 
 	Dir           string   // directory of the run, relative to Series.Dir
 	Goodput       *float64 // messages per second; nil without samples, as are the percentiles
@@ -80,7 +80,7 @@ type Search struct {
 // Next returns the next value to test, or false when the interval is narrow enough or MaxProbes is
 // reached. Noise matters most at the ends of the interval, so an end whose only run was not
 // decisive is tested again, and a third time if the two runs disagree.
-func (s *Search) Next() (at float64, more bool) {
+func (s *Search) Next() (value float64, more bool) {
 	low, high := s.Answer()
 	switch {
 	case len(s.Probes) >= MaxProbes:
@@ -92,9 +92,9 @@ func (s *Search) Next() (at float64, more bool) {
 	case s.Max > 0 && low >= s.Max:
 		return 0, false
 	case math.IsInf(high, 1):
-		return s.Clamp(low * stride), true
+		return s.Clamp(low * stepFactor), true
 	case low == 0 && high > s.Min && !s.futile(high):
-		return s.Clamp(high / stride), true
+		return s.Clamp(high / stepFactor), true
 	case low > 0 && high/low > s.Resolution:
 		return s.Clamp(math.Sqrt(low * high)), true
 	default:
@@ -109,37 +109,37 @@ const futileAfter = 3
 // futile reports whether the next lower value would need a long run and still fail, because load is
 // not the cause of the failures. An example is a latency objective below the service time.
 func (s *Search) futile(high float64) bool {
-	return high/stride < s.SlowBelow && len(slices.DeleteFunc(s.values(), s.behind)) >= futileAfter
+	return high/stepFactor < s.SlowBelow && len(slices.DeleteFunc(s.values(), s.fellBehind)) >= futileAfter
 }
 
-// behind reports whether the backlog grew in a run of the value.
-func (s *Search) behind(at float64) bool {
-	return slices.ContainsFunc(s.Probes, func(p Probe) bool { return p.At == at && p.Behind })
+// fellBehind reports whether the backlog grew in a run of the value.
+func (s *Search) fellBehind(value float64) bool {
+	return slices.ContainsFunc(s.Probes, func(p Probe) bool { return p.Value == value && p.FellBehind })
 }
 
 // Clamp rounds a value to three significant digits and limits it to the bounds.
-func (s *Search) Clamp(at float64) float64 {
-	at, _ = strconv.ParseFloat(strconv.FormatFloat(at, 'g', digits, 64), 64) // a formatted float always parses
-	at = max(s.Min, at)
+func (s *Search) Clamp(value float64) float64 {
+	value, _ = strconv.ParseFloat(strconv.FormatFloat(value, 'g', significantDigits, 64), 64) // a formatted float always parses
+	value = max(s.Min, value)
 	if s.Max > 0 {
-		at = min(at, s.Max)
+		value = min(value, s.Max)
 	}
-	return at
+	return value
 }
 
 // retest returns an end of the interval whose only run was not decisive, or false if there is none.
-func (s *Search) retest(low, high float64) (at float64, more bool) {
+func (s *Search) retest(low, high float64) (value float64, more bool) {
 	for _, end := range []float64{low, high} {
-		if s.Tries(end) == 1 && !s.isClear(end) {
+		if s.RunsAt(end) == 1 && !s.isDecisive(end) {
 			return end, true
 		}
 	}
 	return 0, false
 }
 
-// isClear reports whether a run of the value was decisive; see Probe.Decisive.
-func (s *Search) isClear(at float64) bool {
-	return slices.ContainsFunc(s.Probes, func(p Probe) bool { return p.At == at && p.Clear })
+// isDecisive reports whether a run of the value was decisive; see Probe.Decisive.
+func (s *Search) isDecisive(value float64) bool {
+	return slices.ContainsFunc(s.Probes, func(p Probe) bool { return p.Value == value && p.Decisive })
 }
 
 // Answer returns the highest value that held, or 0, and the lowest that failed, or infinity. A
@@ -147,57 +147,57 @@ func (s *Search) isClear(at float64) bool {
 func (s *Search) Answer() (low, high float64) {
 	high = math.Inf(1)
 	for _, p := range s.Probes {
-		if passed, failed := s.votes(p.At); passed <= failed {
-			high = min(high, p.At)
+		if passed, failed := s.votes(p.Value); passed <= failed {
+			high = min(high, p.Value)
 		}
 	}
 	for _, p := range s.Probes {
-		if p.At < high {
-			low = max(low, p.At)
+		if p.Value < high {
+			low = max(low, p.Value)
 		}
 	}
 	return low, high
 }
 
 // HitOwnLimit reports whether a value has failed runs, all of them because of spillway's own limit.
-func (s *Search) HitOwnLimit(at float64) (own bool) {
+func (s *Search) HitOwnLimit(value float64) (hit bool) {
 	for _, p := range s.Probes {
-		if p.At == at && !p.Holds {
+		if p.Value == value && !p.Holds {
 			if !p.OwnLimit {
 				return false
 			}
-			own = true
+			hit = true
 		}
 	}
-	return own
+	return hit
 }
 
 // failureReason returns the reason of the last failed run at a value.
-func (s *Search) failureReason(at float64) (why string) {
+func (s *Search) failureReason(value float64) (why string) {
 	for _, p := range s.Probes {
-		if p.At == at && !p.Holds {
+		if p.Value == value && !p.Holds {
 			why = p.Because
 		}
 	}
 	return why
 }
 
-// Tries returns the number of runs at a value.
-func (s *Search) Tries(at float64) int {
-	passed, failed := s.votes(at)
+// RunsAt returns the number of runs at a value.
+func (s *Search) RunsAt(value float64) int {
+	passed, failed := s.votes(value)
 	return passed + failed
 }
 
 // Tied reports whether equally many runs of a value passed and failed.
-func (s *Search) Tied(at float64) bool {
-	passed, failed := s.votes(at)
+func (s *Search) Tied(value float64) bool {
+	passed, failed := s.votes(value)
 	return passed > 0 && passed == failed
 }
 
-func (s *Search) votes(at float64) (passed, failed int) {
+func (s *Search) votes(value float64) (passed, failed int) {
 	for _, p := range s.Probes {
 		switch {
-		case p.At != at:
+		case p.Value != value:
 		case p.Holds:
 			passed++
 		default:
@@ -207,10 +207,10 @@ func (s *Search) votes(at float64) (passed, failed int) {
 	return passed, failed
 }
 
-// Follow starts the search at the result of a previous one, since similar loads have similar
+// StartFrom starts the search at the result of a previous one, since similar loads have similar
 // limits.
-func (s *Search) Follow(before *Search) {
-	low, _ := before.Answer()
+func (s *Search) StartFrom(previous *Search) {
+	low, _ := previous.Answer()
 	s.First = max(low, s.Min)
 }
 
@@ -220,10 +220,10 @@ func (s *Search) Remaining() []float64 {
 	var ahead []float64
 	guess := *s
 	guess.Probes = slices.Clone(s.Probes)
-	edge := s.guessLimit()
-	for at, more := guess.Next(); more; at, more = guess.Next() {
-		guess.Probes = append(guess.Probes, Probe{At: at, Holds: at <= edge, Behind: at > edge})
-		ahead = append(ahead, at)
+	limit := s.guessLimit()
+	for value, more := guess.Next(); more; value, more = guess.Next() {
+		guess.Probes = append(guess.Probes, Probe{Value: value, Holds: value <= limit, FellBehind: value > limit})
+		ahead = append(ahead, value)
 	}
 	return ahead
 }
@@ -232,7 +232,7 @@ func (s *Search) Remaining() []float64 {
 // tested so far or, before any run, just below First.
 func (s *Search) guessLimit() float64 {
 	low, high := s.Answer()
-	switch half := math.Sqrt(stride); {
+	switch half := math.Sqrt(stepFactor); {
 	case len(s.Probes) == 0:
 		return s.First / half
 	case math.IsInf(high, 1):
@@ -249,8 +249,8 @@ var ErrUndecided = errors.New("is inconclusive")
 
 // judgeCommon performs the checks common to all goals: the run is valid, every objective holds, and no
 // message was shed or parked after retries. Errors wrap ErrUndecided.
-func judgeCommon(r *result.Result, slos []profile.Threshold, at float64) (Probe, error) {
-	p := Probe{At: at, Holds: true, Run: r.Run.ID}
+func judgeCommon(r *result.Result, slos []profile.Threshold, value float64) (Probe, error) {
+	p := Probe{Value: value, Holds: true, Run: r.Run.ID}
 	if r.Verdict == result.Invalid {
 		return p, fmt.Errorf("run %s %w: %s", r.Run.ID, ErrUndecided, cmp.Or(r.FirstError(), "its measurement is invalid"))
 	}

@@ -19,7 +19,7 @@ import (
 // play runs a search with a judge, and returns its answer.
 func play(s *search.Search, holds func(at float64) bool) (low, high float64) {
 	for at, more := s.Next(); more; at, more = s.Next() {
-		s.Probes = append(s.Probes, search.Probe{At: at, Holds: holds(at)})
+		s.Probes = append(s.Probes, search.Probe{Value: at, Holds: holds(at)})
 	}
 	return s.Answer()
 }
@@ -44,15 +44,15 @@ func TestRunsThatDisagreeAreDecidedByAThird(t *testing.T) {
 		"the third holds":    {true, 100, 104},
 		"the third does not": {false, 0, 100},
 	} {
-		s := search.Search{First: 100, Resolution: 1.05, Probes: []search.Probe{{At: 100, Holds: true}, {At: 104}}}
+		s := search.Search{First: 100, Resolution: 1.05, Probes: []search.Probe{{Value: 100, Holds: true}, {Value: 104}}}
 		if at, more := s.Next(); at != 100 || !more {
 			t.Fatalf("next is %v, %v; want 100 again", at, more)
 		}
-		s.Probes = append(s.Probes, search.Probe{At: 100})
+		s.Probes = append(s.Probes, search.Probe{Value: 100})
 		if at, more := s.Next(); at != 100 || !more {
 			t.Fatalf("after a run for and one against, next is %v, %v; want 100 a third time", at, more)
 		}
-		s.Probes = append(s.Probes, search.Probe{At: 100, Holds: row.third})
+		s.Probes = append(s.Probes, search.Probe{Value: 100, Holds: row.third})
 		if low, high := s.Answer(); low != row.low || high != row.high {
 			t.Errorf("%s: the answer is %v to %v, want %v to %v", name, low, high, row.low, row.high)
 		}
@@ -72,7 +72,7 @@ func TestNothingBeyondTheBoundsIsTried(t *testing.T) {
 		play(&s, func(at float64) bool { return at <= row.edge })
 		var tried []float64
 		for _, p := range s.Probes {
-			tried = append(tried, p.At)
+			tried = append(tried, p.Value)
 		}
 		if !slices.Equal(tried, row.tried) {
 			t.Errorf("%s: tried %v, want %v", name, tried, row.tried)
@@ -89,7 +89,7 @@ func TestWhatIsAheadBeginsWithWhatIsNext(t *testing.T) {
 		if len(ahead) == 0 || ahead[0] != at {
 			t.Fatalf("after %d probes %v is next, and ahead are %v", len(s.Probes), at, ahead)
 		}
-		s.Probes = append(s.Probes, search.Probe{At: at, Holds: at <= 1400})
+		s.Probes = append(s.Probes, search.Probe{Value: at, Holds: at <= 1400})
 	}
 	if after := len(s.Remaining()); after != 0 {
 		t.Errorf("%d probes are ahead of a search that is over", after)
@@ -104,12 +104,12 @@ func TestASearchFollowsTheOneBefore(t *testing.T) {
 	before := search.Search{First: 5, Min: 1, Max: 30, Resolution: 1.1}
 	low, _ := play(&before, func(at float64) bool { return at <= 12 })
 	next := search.Search{First: 5, Min: 1, Max: 30, Resolution: 1.1}
-	if next.Follow(&before); next.First != low {
+	if next.StartFrom(&before); next.First != low {
 		t.Errorf("begins at %v, want %v", next.First, low)
 	}
 	play(&next, func(float64) bool { return false })
 	last := search.Search{First: 5, Min: 1}
-	if last.Follow(&next); last.First != 1 {
+	if last.StartFrom(&next); last.First != 1 {
 		t.Errorf("after nothing held it begins at %v, want the least", last.First)
 	}
 }
@@ -136,7 +136,7 @@ func TestASearchAgreesWithAFineSweep(t *testing.T) {
 		sweep := search.Search{}
 		for rate := capacity / 1.5; rate < capacity*1.5; rate *= step {
 			for range 5 {
-				sweep.Probes = append(sweep.Probes, search.Probe{At: rate, Holds: holds(rate)})
+				sweep.Probes = append(sweep.Probes, search.Probe{Value: rate, Holds: holds(rate)})
 			}
 		}
 		if swept, _ := sweep.Answer(); math.Abs(low/swept-1) > 0.1 {
@@ -154,7 +154,7 @@ func rates() []*search.Search {
 	s := search.ForRate(&profile.Profile{Name: "mine", Load: profile.Load{Rate: 1200, Duration: 10 * time.Second}}, search.Fixed{})
 	probe := func(at, goodput, p99 float64, dir, bottleneck string) search.Probe {
 		p := search.Probe{
-			At: at, Holds: goodput == at, Run: "run-" + dir, Dir: dir, Goodput: &goodput, P50: result.Number(p99 / 4), P95: result.Number(p99 / 2), P99: &p99,
+			Value: at, Holds: goodput == at, Run: "run-" + dir, Dir: dir, Goodput: &goodput, P50: result.Number(p99 / 4), P95: result.Number(p99 / 2), P99: &p99,
 			Bottleneck: &result.Bottleneck{Name: bottleneck},
 		}
 		if !p.Holds {
@@ -178,8 +178,8 @@ func outages() []*search.Search {
 		p := &profile.Profile{Load: profile.Load{Rate: rate}}
 		all[i] = search.ForOutage(search.Outage{Profile: p, Fault: profile.Fault{Kind: profile.FaultPostgresStop}}, 30*time.Second)
 	}
-	all[0].Probes = []search.Probe{{At: 5, Holds: true, RecoverySeconds: result.Number(7.25), Run: "a"}, {At: 10, Because: "312 messages were parked", RecoverySeconds: result.Number(9), Run: "b"}}
-	all[1].Probes = []search.Probe{{At: 5, Because: "312 messages were parked", Run: "c"}}
+	all[0].Probes = []search.Probe{{Value: 5, Holds: true, RecoverySeconds: result.Number(7.25), Run: "a"}, {Value: 10, Because: "312 messages were parked", RecoverySeconds: result.Number(9), Run: "b"}}
+	all[1].Probes = []search.Probe{{Value: 5, Because: "312 messages were parked", Run: "c"}}
 	return all
 }
 
@@ -187,7 +187,7 @@ func TestAnswerGoldens(t *testing.T) {
 	t.Parallel()
 	own := rates()
 	own[0].Probes = own[0].Probes[:3]
-	own[0].Probes[1] = search.Probe{At: 2400, OwnLimit: true, Because: "spillway's own limit: the generator lagged"}
+	own[0].Probes[1] = search.Probe{Value: 2400, OwnLimit: true, Because: "spillway's own limit: the generator lagged"}
 	for name, searches := range map[string][]*search.Search{"rates": rates(), "own-limit": own, "outages": outages(), "nothing": outages()[2:]} {
 		s := search.Series{Searches: searches, Dir: "results/search"}
 		golden.Equal(t, name+".txt", golden.Written(t, s.Text))
@@ -201,8 +201,8 @@ func TestAnswerGoldens(t *testing.T) {
 func TestAnswerWithoutASustainedRate(t *testing.T) {
 	t.Parallel()
 	for want, probe := range map[string]search.Probe{
-		"At 20 msg/s: latency_seconds.sojourn.p99<1ms does not hold.\n":                    {At: 20, Because: "latency_seconds.sojourn.p99<1ms does not hold"},
-		"Maximum sustained rate: unknown (spillway cannot offer 20 msg/s on this machine;": {At: 20, Because: "the generator lagged", OwnLimit: true},
+		"At 20 msg/s: latency_seconds.sojourn.p99<1ms does not hold.\n":                    {Value: 20, Because: "latency_seconds.sojourn.p99<1ms does not hold"},
+		"Maximum sustained rate: unknown (spillway cannot offer 20 msg/s on this machine;": {Value: 20, Because: "the generator lagged", OwnLimit: true},
 	} {
 		s := search.Series{Searches: rates()}
 		s.Searches[0].Probes = []search.Probe{probe}

@@ -36,20 +36,20 @@ type Series struct {
 // Job is one run of a series.
 type Job struct {
 	Search *Search
-	At     float64
+	Value  float64
 	Dir    string // directory of the run; its parent has all runs of the same profile
 }
 
 // Go runs the searches in order. Their probes are kept even on error. It returns the first error
 // from Run, or one that wraps ErrBroken or ErrUndecided.
 func (s *Series) Go(ctx context.Context) error {
-	for i, one := range s.Searches {
+	for i, search := range s.Searches {
 		if i > 0 {
-			one.Follow(s.Searches[i-1])
+			search.StartFrom(s.Searches[i-1])
 		}
-		for at, more := one.Next(); more; at, more = one.Next() {
-			s.announce(s.Searches[i:], at)
-			if err := s.probe(ctx, one, at); err != nil {
+		for value, more := search.Next(); more; value, more = search.Next() {
+			s.announce(s.Searches[i:], value)
+			if err := s.probe(ctx, search, value); err != nil {
 				return err
 			}
 		}
@@ -59,30 +59,30 @@ func (s *Series) Go(ctx context.Context) error {
 
 // Found reports whether any search found a value that holds.
 func (s *Series) Found() bool {
-	return slices.ContainsFunc(s.Searches, func(one *Search) bool {
-		low, _ := one.Answer()
+	return slices.ContainsFunc(s.Searches, func(search *Search) bool {
+		low, _ := search.Answer()
 		return low > 0
 	})
 }
 
 // announce reports through Progress that remaining[0] is about to test a value, with an estimate of
 // the runs and the time left.
-func (s *Series) announce(remaining []*Search, at float64) {
+func (s *Series) announce(remaining []*Search, value float64) {
 	if s.Progress == nil {
 		return
 	}
-	total, left := s.runs, time.Duration(0)
-	for _, one := range remaining {
-		for _, ahead := range one.Remaining() {
-			total, left = total+1, left+s.estimate(one.Try(ahead))
+	total, timeLeft := s.runs, time.Duration(0)
+	for _, search := range remaining {
+		for _, ahead := range search.Remaining() {
+			total, timeLeft = total+1, timeLeft+s.estimate(search.ProfileFor(ahead))
 		}
 	}
-	one := remaining[0]
-	step := fmt.Sprintf("run %d of about %d: %s", s.runs+1, total, one.Value(at))
-	if goal, ok := one.Goal.(Rate); ok && goal.duration(at) != goal.Profile.Load.Duration {
-		step += fmt.Sprintf(", for %v", goal.duration(at))
+	search := remaining[0]
+	step := fmt.Sprintf("run %d of about %d: %s", s.runs+1, total, search.ValueText(value))
+	if goal, ok := search.Goal.(Rate); ok && goal.duration(value) != goal.Profile.Load.Duration {
+		step += fmt.Sprintf(", for %v", goal.duration(value))
 	}
-	s.Progress(step, s.runs, total, left.Round(time.Second))
+	s.Progress(step, s.runs, total, timeLeft.Round(time.Second))
 }
 
 // defaultOverhead is the assumed time for provisioning and audit until a run has been timed.
@@ -103,42 +103,42 @@ func (s *Series) estimate(p *profile.Profile) time.Duration {
 func lengthOf(p *profile.Profile) time.Duration { return p.Load.Warmup + p.Load.Duration }
 
 // probe runs a value once more, and adds the outcome to the search.
-func (s *Series) probe(ctx context.Context, one *Search, at float64) error {
-	dir := s.runDir(one, at)
-	r, series, err := s.Run(ctx, Job{Search: one, At: at, Dir: filepath.Join(s.Dir, dir)})
+func (s *Series) probe(ctx context.Context, search *Search, value float64) error {
+	dir := s.runDir(search, value)
+	r, series, err := s.Run(ctx, Job{Search: search, Value: value, Dir: filepath.Join(s.Dir, dir)})
 	if err != nil {
 		return err
 	}
 	if r.BrokeGuarantee() {
 		s.BrokenDir = filepath.Join(s.Dir, dir)
-		return fmt.Errorf("at %s %w: see %s", one.Value(at), ErrBroken, s.BrokenDir)
+		return fmt.Errorf("at %s %w: see %s", search.ValueText(value), ErrBroken, s.BrokenDir)
 	}
 	s.runs++
-	s.overhead += max(0, r.Run.FinishedAt.Sub(r.Run.StartedAt)-lengthOf(one.Try(at)))
-	if handler, longer := one.lengthen(r, at); longer {
-		s.logf("%s: handlers take %v, so the search starts again with longer runs", one.Value(at), handler)
+	s.overhead += max(0, r.Run.FinishedAt.Sub(r.Run.StartedAt)-lengthOf(search.ProfileFor(value)))
+	if handler, longer := search.lengthen(r, value); longer {
+		s.logf("%s: handlers take %v, so the search starts again with longer runs", search.ValueText(value), handler)
 		return nil
 	}
-	p, err := one.Judge(r, series, s.SLOs, at)
+	p, err := search.Judge(r, series, s.SLOs, value)
 	if err != nil {
-		return fmt.Errorf("at %s: %w", one.Value(at), err)
+		return fmt.Errorf("at %s: %w", search.ValueText(value), err)
 	}
 	p.Dir = filepath.ToSlash(dir)
-	one.Probes = append(one.Probes, p)
-	s.logf("%s: %s", one.Value(at), one.Verdict(p))
+	search.Probes = append(search.Probes, p)
+	s.logf("%s: %s", search.ValueText(value), search.VerdictText(p))
 	return nil
 }
 
 // runDir returns the directory of the next run of a value, relative to s.Dir.
-func (s *Series) runDir(one *Search, at float64) string {
-	dir := format.Exact(at)
-	if goal, ok := one.Goal.(Rate); ok && goal.measured > 0 {
+func (s *Series) runDir(search *Search, value float64) string {
+	dir := format.Exact(value)
+	if goal, ok := search.Goal.(Rate); ok && goal.firstRunHandlerTime > 0 {
 		dir += "-longer" // the first run, which was too short, keeps its directory
 	}
 	if len(s.Searches) > 1 {
-		dir = filepath.Join(format.Exact(one.Try(one.First).Load.Rate), dir)
+		dir = filepath.Join(format.Exact(search.ProfileFor(search.First).Load.Rate), dir)
 	}
-	return filepath.Join(dir, fmt.Sprintf("%02d", one.Tries(at)+1))
+	return filepath.Join(dir, fmt.Sprintf("%02d", search.RunsAt(value)+1))
 }
 
 func (s *Series) logf(format string, args ...any) {

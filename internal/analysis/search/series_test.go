@@ -26,10 +26,10 @@ type system struct {
 }
 
 func (y *system) run(_ context.Context, job search.Job) (*result.Result, *result.Series, error) {
-	y.loads, y.dirs = append(y.loads, job.Search.Try(job.At).Load), append(y.dirs, filepath.ToSlash(job.Dir))
+	y.loads, y.dirs = append(y.loads, job.Search.ProfileFor(job.Value).Load), append(y.dirs, filepath.ToSlash(job.Dir))
 	times := &result.Latency{Count: 200, Min: y.handler.Seconds(), Mean: y.handler.Seconds(), P99: y.handler.Seconds()}
 	r := &result.Result{Verdict: result.Pass, Latency: result.Latencies{Service: times, Sojourn: times}}
-	return r, series(max(0, 1-y.capacity/job.At)), nil
+	return r, series(max(0, 1-y.capacity/job.Value)), nil
 }
 
 // search runs a search, and returns it with the text of its answer.
@@ -78,7 +78,7 @@ func TestRunLength(t *testing.T) {
 		"the profile's is not cut":  {50, 600 * s, 180 * s, search.Fixed{}, 600 * s, 120 * s},
 		"given on the command line": {50, 10 * s, 8 * s, search.Fixed{Duration: true, Warmup: true}, 10 * s, 0},
 	} {
-		got := search.ForRate(consumers(tt.rate, tt.own, tt.handler), tt.fixed).Try(tt.rate).Load
+		got := search.ForRate(consumers(tt.rate, tt.own, tt.handler), tt.fixed).ProfileFor(tt.rate).Load
 		if got.Duration != tt.duration || got.Warmup != tt.warmup {
 			t.Errorf("%s: duration %v and warm-up %v, want %v and %v", name, got.Duration, got.Warmup, tt.duration, tt.warmup)
 		}

@@ -58,32 +58,32 @@ type Modes struct {
 
 // Criteria for a bimodal sample.
 const (
-	minSplit     = 8   // minimum number of values; smaller samples often split by chance
-	minPart      = 3   // the smaller group holds at least 1/minGroupDivisor of the values; a noisy neighbour disturbs fewer runs
-	minGap       = 2   // the gap between the groups must exceed this multiple of the wider group's width, on a log scale
-	minModeRatio = 1.1 // the ratio of the groups' medians must exceed this
+	minBimodalValues = 8   // minimum number of values; smaller samples often split by chance
+	minGroupDivisor  = 3   // the smaller group holds at least 1/minGroupDivisor of the values; a noisy neighbour disturbs fewer runs
+	minGap           = 2   // the gap between the groups must exceed this multiple of the wider group's width, on a log scale
+	minModeRatio     = 1.1 // the ratio of the groups' medians must exceed this
 )
 
 // Split returns the two groups of a bimodal sample, or nil if the sample is not bimodal.
 func Split(values []float64) *Modes {
 	sorted := slices.Sorted(slices.Values(values))
 	n := len(sorted)
-	if n < minSplit {
+	if n < minBimodalValues {
 		return nil
 	}
-	minSize, at, widest := (n+minPart-1)/minPart, 0, 1.0
+	minSize, splitIndex, widest := (n+minGroupDivisor-1)/minGroupDivisor, 0, 1.0
 	for k := minSize; k <= n-minSize; k++ {
 		if gap := sorted[k] / sorted[k-1]; gap > widest {
-			at, widest = k, gap
+			splitIndex, widest = k, gap
 		}
 	}
-	if at == 0 || math.IsInf(widest, 1) {
+	if splitIndex == 0 || math.IsInf(widest, 1) {
 		return nil
 	}
-	parts := &Modes{at, n - at, Median(sorted[at:]) / Median(sorted[:at])}
-	spread := max(sorted[at-1]/sorted[0], sorted[n-1]/sorted[at])
-	if parts.Ratio <= minModeRatio || math.Log(widest) <= minGap*math.Log(spread) {
+	modes := &Modes{splitIndex, n - splitIndex, Median(sorted[splitIndex:]) / Median(sorted[:splitIndex])}
+	spread := max(sorted[splitIndex-1]/sorted[0], sorted[n-1]/sorted[splitIndex])
+	if modes.Ratio <= minModeRatio || math.Log(widest) <= minGap*math.Log(spread) {
 		return nil
 	}
-	return parts
+	return modes
 }

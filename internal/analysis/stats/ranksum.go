@@ -17,8 +17,8 @@ func MannWhitney(a, b []float64) float64 {
 		return 1
 	}
 	ranks, sum := doubledRanks(a, b)
-	n, all := len(a), len(ranks)
-	mean := float64(n * (all + 1)) // expected sum of the doubled ranks
+	n, combinedSize := len(a), len(ranks)
+	mean := float64(n * (combinedSize + 1)) // expected sum of the doubled ranks
 	distance := math.Abs(float64(sum) - mean)
 	if distance == 0 {
 		return 1
@@ -39,17 +39,17 @@ func MannWhitney(a, b []float64) float64 {
 // doubledRanks returns twice the rank of each value in the combined sample, so that the mid-ranks
 // of ties are integers, and their sum for a.
 func doubledRanks(a, b []float64) (ranks []int, sumOfA int) {
-	all := slices.Concat(a, b)
-	sorted := slices.Sorted(slices.Values(all))
-	for i, x := range all {
+	combined := slices.Concat(a, b)
+	sorted := slices.Sorted(slices.Values(combined))
+	for i, x := range combined {
 		first, _ := slices.BinarySearch(sorted, x)
-		behind, _ := slices.BinarySearch(sorted, math.Nextafter(x, math.Inf(1)))
+		afterLast, _ := slices.BinarySearch(sorted, math.Nextafter(x, math.Inf(1)))
 		if math.IsInf(x, 1) {
-			behind = len(sorted)
+			afterLast = len(sorted)
 		}
-		ranks = append(ranks, first+1+behind)
+		ranks = append(ranks, first+1+afterLast)
 		if i < len(a) {
-			sumOfA += first + 1 + behind
+			sumOfA += first + 1 + afterLast
 		}
 	}
 	return ranks, sumOfA
@@ -81,12 +81,12 @@ func waysToSum(numbers []int, n int) []float64 {
 // rankSumNormal is the normal approximation of MannWhitney, for a sum of n doubled ranks at the
 // given distance from its mean.
 func rankSumNormal(ranks []int, n int, distance float64) float64 {
-	all, squares, sum := float64(len(ranks)), 0.0, 0.0
+	combinedSize, squares, sum := float64(len(ranks)), 0.0, 0.0
 	for _, r := range ranks {
 		sum += float64(r)
 		squares += float64(r) * float64(r)
 	}
-	variance := float64(n) * (all - float64(n)) / (all * (all - 1)) * (squares - sum*sum/all)
+	variance := float64(n) * (combinedSize - float64(n)) / (combinedSize * (combinedSize - 1)) * (squares - sum*sum/combinedSize)
 	const continuity = 1 // half a rank, doubled
 	return min(1, math.Erfc(max(0, distance-continuity)/math.Sqrt(2*variance)))
 }
@@ -100,8 +100,8 @@ const maxRatios = 100
 // relative spread (Hodges and Lehmann 1963, Moses 1965). The interval excludes 1 when MannWhitney
 // is below Alpha, and is infinite for too few values.
 func RatioInterval(a, b []float64) Interval {
-	k, _ := rankSumBeyond(len(a), len(b))
-	beyond := float64(k) / float64(len(a)*len(b))
+	k, _ := ratiosOutside(len(a), len(b))
+	outsideShare := float64(k) / float64(len(a)*len(b))
 	a, b = thinned(a), thinned(b)
 	ratios := make([]float64, 0, len(a)*len(b))
 	for _, x := range a {
@@ -110,13 +110,13 @@ func RatioInterval(a, b []float64) Interval {
 		}
 	}
 	slices.Sort(ratios)
-	return between(ratios, int(math.Round(beyond*float64(len(ratios)))), medianInPlace(ratios))
+	return trimmedInterval(ratios, int(math.Round(outsideShare*float64(len(ratios)))), medianInPlace(ratios))
 }
 
 // RatioLevel returns the confidence level of RatioInterval for n and m values: at least 0.95, or 0
 // if there is no interval.
 func RatioLevel(n, m int) float64 {
-	_, level := rankSumBeyond(n, m)
+	_, level := ratiosOutside(n, m)
 	return level
 }
 
@@ -132,9 +132,9 @@ func thinned(values []float64) []float64 {
 	return out
 }
 
-// rankSumBeyond returns how many of the n * m ratios lie outside each bound of RatioInterval, and
+// ratiosOutside returns how many of the n * m ratios lie outside each bound of RatioInterval, and
 // the confidence level. It returns -1 and 0 if the samples are too small.
-func rankSumBeyond(n, m int) (k int, level float64) {
+func ratiosOutside(n, m int) (k int, level float64) {
 	if n*m > exactRankSums {
 		size := float64(n) * float64(m)
 		return int(size/2 - zOfAlpha*math.Sqrt(size*float64(n+m+1)/12)), 1 - Alpha

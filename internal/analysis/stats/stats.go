@@ -53,7 +53,7 @@ func medianInPlace(values []float64) float64 {
 // MeanBounds returns confidence bounds for the population mean, by Student's t. alphaLow and
 // alphaHigh are the error probabilities of the lower and the upper bound. The bounds are infinite
 // for fewer than two values.
-func MeanBounds(values []float64, below, above float64) (low, high float64) {
+func MeanBounds(values []float64, alphaLow, alphaHigh float64) (low, high float64) {
 	n := float64(len(values))
 	if n < 2 {
 		return math.Inf(-1), math.Inf(1)
@@ -67,7 +67,7 @@ func MeanBounds(values []float64, below, above float64) (low, high float64) {
 		return mean, mean
 	}
 	t := moremath.InvCDF(moremath.TDist{V: n - 1})
-	return mean - t(1-below)*stdErr, mean + t(1-above)*stdErr
+	return mean - t(1-alphaLow)*stdErr, mean + t(1-alphaHigh)*stdErr
 }
 
 // Slope returns the Theil-Sen estimate of the trend of y over x: the median of all pairwise slopes,
@@ -94,9 +94,9 @@ func slope(x, y []float64, z float64) Interval {
 		return Exactly(math.NaN())
 	}
 	slices.Sort(slopes)
-	n, all := float64(len(x)), float64(len(slopes))
-	within := z * math.Sqrt(n*(n-1)*(2*n+5)/18) // half-width of the 95 % range of Kendall's statistic
-	low, high := int(math.Round((all-within)/2))-1, int(math.Round((all+within)/2))
+	n, pairs := float64(len(x)), float64(len(slopes))
+	halfWidth := z * math.Sqrt(n*(n-1)*(2*n+5)/18) // half-width of the 95 % range of Kendall's statistic
+	low, high := int(math.Round((pairs-halfWidth)/2))-1, int(math.Round((pairs+halfWidth)/2))
 	return Interval{slopes[max(0, low)], medianInPlace(slopes), slopes[min(len(slopes)-1, high)]}
 }
 

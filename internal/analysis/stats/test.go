@@ -11,13 +11,13 @@ import (
 // Fisher returns the two-sided p-value of Fisher's exact test. The arguments count the members of
 // two samples with and without a property. It returns 1 if a sample is empty.
 func Fisher(withA, withoutA, withB, withoutB int) float64 {
-	a, with := withA+withoutA, withA+withB
-	by := moremath.HypergeometicDist{N: a + withB + withoutB, K: with, Draws: a}
+	sizeA, with := withA+withoutA, withA+withB
+	distribution := moremath.HypergeometicDist{N: sizeA + withB + withoutB, K: with, Draws: sizeA}
 	const rounding = 1 + 1e-7 // equally likely tables may round slightly higher
-	limit, p := by.PMF(float64(withA))*rounding, 0.0
-	for k := range min(a, with) + 1 {
-		if one := by.PMF(float64(k)); one <= limit {
-			p += one
+	limit, p := distribution.PMF(float64(withA))*rounding, 0.0
+	for k := range min(sizeA, with) + 1 {
+		if tableP := distribution.PMF(float64(k)); tableP <= limit {
+			p += tableP
 		}
 	}
 	return min(1, p)
@@ -65,13 +65,13 @@ func Holm(p []float64) []float64 {
 // level. The bounds are infinite for fewer than 6 values.
 func MedianInterval(values []float64) Interval {
 	sorted := slices.Sorted(slices.Values(values))
-	return between(sorted, beyond(len(sorted)), medianInPlace(sorted))
+	return trimmedInterval(sorted, medianOutside(len(sorted)), medianInPlace(sorted))
 }
 
 // MedianLevel returns the confidence level of MedianInterval for n values: at least 0.95, or 0 if
 // there is no interval.
 func MedianLevel(n int) float64 {
-	k := beyond(n)
+	k := medianOutside(n)
 	if k < 0 {
 		return 0
 	}
@@ -100,9 +100,9 @@ func SignTest(differences []float64) float64 {
 
 func fairBinomial(n int) moremath.BinomialDist { return moremath.BinomialDist{N: n, P: 0.5} }
 
-// beyond returns how many of n sorted values lie outside each bound of the median's interval, or -1
+// medianOutside returns how many of n sorted values lie outside each bound of the median's interval, or -1
 // if n is too small.
-func beyond(n int) int {
+func medianOutside(n int) int {
 	k := -1
 	for 2*fairBinomial(n).CDF(float64(k+1)) <= Alpha {
 		k++
@@ -110,11 +110,11 @@ func beyond(n int) int {
 	return k
 }
 
-// between returns the interval around mid whose bounds omit the given number of sorted values on
+// trimmedInterval returns the interval around mid whose bounds omit the given number of sorted values on
 // each side. If that number is negative, the bounds are infinite.
-func between(sorted []float64, beyond int, mid float64) Interval {
-	if beyond < 0 {
+func trimmedInterval(sorted []float64, outside int, mid float64) Interval {
+	if outside < 0 {
 		return Interval{math.Inf(-1), mid, math.Inf(1)}
 	}
-	return Interval{sorted[beyond], mid, sorted[len(sorted)-1-beyond]}
+	return Interval{sorted[outside], mid, sorted[len(sorted)-1-outside]}
 }

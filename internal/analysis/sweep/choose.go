@@ -27,7 +27,7 @@ type option struct {
 
 // groupRows groups the row indices by their values on the selected axes.
 func (r *Report) groupRows(selected func(profile.Axis) bool) (groups [][]int) {
-	places := map[string]int{}
+	groupIndex := map[string]int{}
 	for i, row := range r.Rows {
 		var values []int
 		for axis, v := range row.Cell {
@@ -36,10 +36,10 @@ func (r *Report) groupRows(selected func(profile.Axis) bool) (groups [][]int) {
 			}
 		}
 		key := fmt.Sprint(values)
-		if _, seen := places[key]; !seen {
-			places[key], groups = len(groups), append(groups, nil)
+		if _, seen := groupIndex[key]; !seen {
+			groupIndex[key], groups = len(groups), append(groups, nil)
 		}
-		groups[places[key]] = append(groups[places[key]], i)
+		groups[groupIndex[key]] = append(groups[groupIndex[key]], i)
 	}
 	return groups
 }
@@ -83,7 +83,7 @@ func (r *Report) matchesBest(row *Row) bool {
 // objective and worse in none, ignoring differences within tolerance.
 func (r *Report) dominates(a, b []float64) (dominates bool) {
 	for k, o := range r.Objectives {
-		switch better := o.steps(b[k] / a[k]); {
+		switch better := o.inTolerances(b[k] / a[k]); {
 		case better <= -1:
 			return false
 		case better >= 1:
@@ -107,9 +107,9 @@ func (r *Report) choose() {
 		return
 	}
 	second := r.challenger(options)
-	by := r.decisive(first, second)
-	where := r.widestGap(first, second, by)
-	r.Choice = &Choice{Best: first.rows[where], RunnerUp: &second.rows[where], By: by}
+	by := r.decisiveObjective(first, second)
+	condition := r.widestGap(first, second, by)
+	r.Choice = &Choice{Best: first.rows[condition], RunnerUp: &second.rows[condition], By: by}
 }
 
 // Contested returns the objectives that can decide the final: the one that separates the finalists
@@ -118,7 +118,7 @@ func (r *Report) Contested() []Objective {
 	by, best, second := r.Choice.By, r.Rows[r.Choice.Best].regrets, r.Rows[*r.Choice.RunnerUp].regrets
 	out := []Objective{r.Objectives[by]}
 	for k, o := range r.Objectives {
-		if k != by && math.Abs(o.steps(second[k]/best[k])) >= 1 {
+		if k != by && math.Abs(o.inTolerances(second[k]/best[k])) >= 1 {
 			out = append(out, o)
 		}
 	}
@@ -139,18 +139,18 @@ func (r *Report) options() (all []option) {
 			}
 		}
 		for k, objective := range r.Objectives {
-			o.loss += objective.Weight * objective.steps(o.regrets[k])
+			o.loss += objective.Weight * objective.inTolerances(o.regrets[k])
 		}
 		all = append(all, o)
 	}
 	return all
 }
 
-// decisive returns the objective with the largest weighted difference between a and b.
-func (r *Report) decisive(a, b option) int {
+// decisiveObjective returns the objective with the largest weighted difference between a and b.
+func (r *Report) decisiveObjective(a, b option) int {
 	largest, by := 0.0, 0
 	for k, o := range r.Objectives {
-		if distance := o.Weight * math.Abs(o.steps(b.regrets[k]/a.regrets[k])); distance > largest {
+		if distance := o.Weight * math.Abs(o.inTolerances(b.regrets[k]/a.regrets[k])); distance > largest {
 			largest, by = distance, k
 		}
 	}
@@ -159,11 +159,13 @@ func (r *Report) decisive(a, b option) int {
 
 // widestGap returns the condition, as an index into option.rows, under which b is furthest behind a
 // in an objective.
-func (r *Report) widestGap(a, b option, by int) int {
-	behind := func(k int) float64 { return r.Rows[b.rows[k]].regrets[by] / r.Rows[a.rows[k]].regrets[by] }
-	places := make([]int, len(a.rows))
-	for k := range places {
-		places[k] = k
+func (r *Report) widestGap(a, b option, objective int) int {
+	behind := func(k int) float64 {
+		return r.Rows[b.rows[k]].regrets[objective] / r.Rows[a.rows[k]].regrets[objective]
 	}
-	return slices.MaxFunc(places, func(x, y int) int { return cmp.Compare(behind(x), behind(y)) })
+	conditions := make([]int, len(a.rows))
+	for k := range conditions {
+		conditions[k] = k
+	}
+	return slices.MaxFunc(conditions, func(x, y int) int { return cmp.Compare(behind(x), behind(y)) })
 }

@@ -32,11 +32,11 @@ type Final struct {
 // broken guarantees still count.
 func (r *Report) Decide(c *compare.Comparison) {
 	f := &Final{Ratio: stats.Exactly(1), P: 1, Broken: len(c.Broken) > 0, Missed: []int{}, Warnings: append([]string{}, c.Warnings...)}
-	f.Warnings = slices.DeleteFunc(f.Warnings, func(warning string) bool { return warning == c.TooFew() }) // that warning's advice applies only to the compare command
+	f.Warnings = slices.DeleteFunc(f.Warnings, func(warning string) bool { return warning == c.TooFewRunsText() }) // that warning's advice applies only to the compare command
 	r.Choice.Final = f
 	cells := []int{r.Choice.Best, *r.Choice.RunnerUp}
 	for i, side := range []compare.Side{c.A, c.B} {
-		if missed := failed(side.Runs); missed > 0 {
+		if missed := countFailed(side.Runs); missed > 0 {
 			f.Missed = append(f.Missed, cells[i])
 			f.Warnings = append(f.Warnings, fmt.Sprintf("%s failed the profile's checks in %d of %d runs", side.Name, missed, len(side.Runs)))
 		}
@@ -44,18 +44,18 @@ func (r *Report) Decide(c *compare.Comparison) {
 	if len(c.Rows) == 0 {
 		return
 	}
-	row, verdict := r.decided(c)
+	row, verdict := r.finalVerdict(c)
 	bounded := func(x float64) float64 { return min(max(x, 0), maxRegret) } // JSON has no infinity
 	f.Pairs, f.P, f.Verdict, f.equivalent = len(c.A.Runs), row.P, verdict, r.equivalent(c)
-	if bounds := compare.Bounds(row.Ratio); bounds != "-" {
-		f.bounds = c.Interval() + " " + bounds
+	if bounds := compare.BoundsText(row.Ratio); bounds != "-" {
+		f.bounds = c.IntervalLabel() + " " + bounds
 	}
 	f.Tie = r.tie(c, f)
 	if f.Verdict == compare.Undecided && f.Tie == nil && f.Pairs < stats.MinPairs(1) {
 		f.Warnings = append(f.Warnings, fmt.Sprintf("Too few pairs to detect a small difference or a tie: use --pairs %d or more.", stats.MinPairs(1)))
 	}
 	f.Ratio = stats.Interval{Low: bounded(row.Ratio.Low), Mid: bounded(row.Ratio.Mid), High: bounded(row.Ratio.High)}
-	r.Choice.By = r.index(row.Metric)
+	r.Choice.By = r.objectiveIndex(row.Metric)
 	if row.NoData != "" {
 		f.Warnings = append(f.Warnings, row.Metric.Path+": "+row.NoData)
 	}
@@ -64,19 +64,19 @@ func (r *Report) Decide(c *compare.Comparison) {
 // earlyRisk is the false-positive probability of an early decision, over all contested objectives.
 const earlyRisk = 0.01
 
-// decided returns the verdict on the runner-up, weighing all objectives with a significant
+// finalVerdict returns the verdict on the runner-up, weighing all objectives with a significant
 // difference, and the row that contributes most. If there is no such objective, it returns the
 // first row and Undecided.
-func (r *Report) decided(c *compare.Comparison) (compare.Row, compare.Change) {
+func (r *Report) finalVerdict(c *compare.Comparison) (compare.Row, compare.Change) {
 	sum, losses := 0.0, make([]float64, len(c.Rows)) // weighted losses of the runner-up against the best
 	for i, row := range c.Rows {
 		risk := earlyRisk / float64(2*len(c.Rows))
-		low, high := row.Mean(risk, risk)
+		low, high := row.MeanBounds(risk, risk)
 		if row.NoData != "" || row.Change() == compare.Undecided && low <= 1 && high >= 1 {
 			continue
 		}
-		o := r.Objectives[r.index(row.Metric)]
-		losses[i] = o.Weight * o.steps(min(maxRegret, max(1/maxRegret, row.Ratio.Mid)))
+		o := r.Objectives[r.objectiveIndex(row.Metric)]
+		losses[i] = o.Weight * o.inTolerances(min(maxRegret, max(1/maxRegret, row.Ratio.Mid)))
 		if o.Metric().HigherIsBetter() {
 			losses[i] = -losses[i]
 		}
@@ -92,35 +92,35 @@ func (r *Report) decided(c *compare.Comparison) (compare.Row, compare.Change) {
 	}
 }
 
-// index returns the index of the objective for a metric.
-func (r *Report) index(m compare.Metric) int {
+// objectiveIndex returns the index of the objective for a metric.
+func (r *Report) objectiveIndex(m compare.Metric) int {
 	return slices.IndexFunc(r.Objectives, func(o Objective) bool { return o.Path == m.Path })
 }
 
-// Settled reports whether the final can stop early, because one finalist is better or all contested
+// CanStop reports whether the final can stop early, because one finalist is better or all contested
 // objectives are within tolerance.
-func (r *Report) Settled(c *compare.Comparison) bool {
+func (r *Report) CanStop(c *compare.Comparison) bool {
 	if len(c.Broken) > 0 {
 		return true
 	}
 	if len(c.A.Runs) < compare.MinMeanPairs || len(c.Rows) == 0 {
 		return false
 	}
-	_, verdict := r.decided(c)
+	_, verdict := r.finalVerdict(c)
 	return verdict != compare.Undecided || r.equivalent(c)
 }
 
 // equivalent reports whether every contested objective is shown to be within tolerance.
 func (r *Report) equivalent(c *compare.Comparison) bool {
 	return !slices.ContainsFunc(c.Rows, func(row compare.Row) bool {
-		o := r.Objectives[r.index(row.Metric)]
-		low, high := row.Mean(earlyRisk, earlyRisk)
+		o := r.Objectives[r.objectiveIndex(row.Metric)]
+		low, high := row.MeanBounds(earlyRisk, earlyRisk)
 		return !o.withinTolerance(high) || !o.withinTolerance(1/low)
 	})
 }
 
-// failed counts the runs that missed a threshold or an expectation.
-func failed(runs []*result.Result) (n int) {
+// countFailed counts the runs that missed a threshold or an expectation.
+func countFailed(runs []*result.Result) (n int) {
 	for _, r := range runs {
 		if r.Verdict == result.Fail && !r.BrokeGuarantee() { // a broken guarantee is reported separately
 			n++
@@ -134,10 +134,10 @@ type Outcome string
 
 // Outcomes. The zero value is None, so that an unset report recommends nothing.
 const (
-	None        Outcome = ""            // no cell is eligible
-	Undecided   Outcome = "undecided"   // the final was too short or too noisy, or a finalist failed in it
-	Recommended Outcome = "recommended" // a clear winner, or the cheaper setting of a tie
-	Mapped      Outcome = "mapped"      // every axis is a condition, so there was nothing to choose
+	None           Outcome = ""            // no cell is eligible
+	Undecided      Outcome = "undecided"   // the final was too short or too noisy, or a finalist failed in it
+	Recommended    Outcome = "recommended" // a clear winner, or the cheaper setting of a tie
+	ConditionsOnly Outcome = "mapped"      // every axis is a condition, so there was nothing to choose
 )
 
 // Outcome returns how the sweep ended, and the index of the recommended cell if there is one.
@@ -145,7 +145,7 @@ func (r *Report) Outcome() (Outcome, int) {
 	c := r.Choice
 	switch {
 	case !slices.ContainsFunc(r.Axes, func(a profile.Axis) bool { return !IsCondition(a) }):
-		return Mapped, 0
+		return ConditionsOnly, 0
 	case c == nil:
 		return None, 0
 	case c.RunnerUp == nil && r.Unmeasured() == 0:
@@ -203,11 +203,11 @@ func (r *Report) count(match func(Row) bool) (n int) {
 
 // settingsText formats a cell's settings, and conditionsText its conditions. Either may be empty.
 func (r *Report) settingsText(c Cell) string {
-	return r.name(c, func(a profile.Axis) bool { return !IsCondition(a) })
+	return r.assignmentsText(c, func(a profile.Axis) bool { return !IsCondition(a) })
 }
-func (r *Report) conditionsText(c Cell) string { return r.name(c, IsCondition) }
+func (r *Report) conditionsText(c Cell) string { return r.assignmentsText(c, IsCondition) }
 
-func (r *Report) name(c Cell, selected func(profile.Axis) bool) string {
+func (r *Report) assignmentsText(c Cell, selected func(profile.Axis) bool) string {
 	return strings.Join(r.assignments(c, selected), " ")
 }
 

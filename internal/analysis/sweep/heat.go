@@ -16,9 +16,9 @@ type Heat struct {
 
 // Heat returns the layout of the heat map.
 func (r *Report) Heat() Heat {
-	first := Cell(make([]int, len(r.Axes)))
+	base := Cell(make([]int, len(r.Axes)))
 	if r.Choice != nil {
-		first = r.Rows[r.Choice.Best].Cell
+		base = r.Rows[r.Choice.Best].Cell
 	}
 	across, down := r.Axes[0], []string{""}
 	h := Heat{Across: across.Key, Columns: across.Values}
@@ -28,7 +28,7 @@ func (r *Report) Heat() Heat {
 	h.Rows = down
 	var fixed []string
 	for axis := 2; axis < len(r.Axes); axis++ {
-		fixed = append(fixed, r.Axes[axis].Key+"="+r.Axes[axis].Values[first[axis]])
+		fixed = append(fixed, r.Axes[axis].Key+"="+r.Axes[axis].Values[base[axis]])
 	}
 	h.Fixed = strings.Join(fixed, " ")
 	places := make(map[string]int, len(r.Rows)) // each cell's row index plus 1, so that 0 means absent
@@ -38,12 +38,12 @@ func (r *Report) Heat() Heat {
 	for y := range down {
 		line := make([]int, len(across.Values))
 		for x := range line {
-			at := slices.Clone(first)
-			at[0] = x
-			if len(at) > 1 {
-				at[1] = y
+			cell := slices.Clone(base)
+			cell[0] = x
+			if len(cell) > 1 {
+				cell[1] = y
 			}
-			line[x] = places[at.key()] - 1
+			line[x] = places[cell.key()] - 1
 		}
 		h.Cells = append(h.Cells, line)
 	}

@@ -60,9 +60,11 @@ func (o Objective) regret(x, best float64) float64 {
 	return min(maxRegret, max(1, ratio))
 }
 
-// steps expresses a ratio in multiples of the tolerance, on a log scale: 1 + Tolerance gives 1. The
+// inTolerances expresses a ratio in multiples of the tolerance, on a log scale: 1 + Tolerance gives 1. The
 // result is not rounded, so a tiny difference never has a large effect.
-func (o Objective) steps(ratio float64) float64 { return math.Log(ratio) / math.Log1p(o.Tolerance) }
+func (o Objective) inTolerances(ratio float64) float64 {
+	return math.Log(ratio) / math.Log1p(o.Tolerance)
+}
 
 // withinTolerance reports whether a regret is within the run-to-run variation.
 func (o Objective) withinTolerance(regret float64) bool { return regret < 1+o.Tolerance }

@@ -33,13 +33,13 @@ func (p *Pace) Add(cell int, took time.Duration) {
 
 // Estimate estimates the duration of a run of the cell, from its slowest run so far or else from the
 // median overhead of all runs.
-func (p *Pace) Estimate(cell int) time.Duration { return p.estimate(cell, p.quantile(0.5)) }
+func (p *Pace) Estimate(cell int) time.Duration { return p.estimate(cell, p.overheadQuantile(0.5)) }
 
-func (p *Pace) estimate(cell int, untried time.Duration) time.Duration {
+func (p *Pace) estimate(cell int, untriedOverhead time.Duration) time.Duration {
 	if overheads := p.overheads[cell]; len(overheads) > 0 {
 		return p.loads[cell] + slices.Max(overheads)
 	}
-	return p.loads[cell] + untried
+	return p.loads[cell] + untriedOverhead
 }
 
 // worstCase is a conservative Estimate for budget checks: an untested cell may be as slow as the
@@ -48,10 +48,10 @@ func (p *Pace) worstCase(cell int) time.Duration {
 	if len(p.overheads[cell]) > 0 {
 		return p.Estimate(cell)
 	}
-	return p.loads[cell] + p.quantile(1)
+	return p.loads[cell] + p.overheadQuantile(1)
 }
 
-func (p *Pace) quantile(q float64) time.Duration {
+func (p *Pace) overheadQuantile(q float64) time.Duration {
 	var all []time.Duration
 	for _, overheads := range p.overheads {
 		all = append(all, overheads...)
@@ -66,9 +66,9 @@ func (p *Pace) quantile(q float64) time.Duration {
 // Left estimates the duration of the steps plus a final (the paired runs of the two finalists) with
 // the given number of pairs.
 func (p *Pace) Left(steps []Step, pairs int) time.Duration {
-	sum, untried := p.Final(pairs), p.quantile(0.5)
+	sum, untriedOverhead := p.Final(pairs), p.overheadQuantile(0.5)
 	for _, s := range steps {
-		sum += p.estimate(s.Cell, untried)
+		sum += p.estimate(s.Cell, untriedOverhead)
 	}
 	return sum
 }
@@ -76,7 +76,7 @@ func (p *Pace) Left(steps []Step, pairs int) time.Duration {
 // Final estimates the duration of a final with the given number of pairs. The finalists are not
 // known yet, but are unlikely to be the slow cells.
 func (p *Pace) Final(pairs int) time.Duration {
-	return 2 * time.Duration(pairs) * (slices.Max(p.loads) + p.quantile(0.5))
+	return 2 * time.Duration(pairs) * (slices.Max(p.loads) + p.overheadQuantile(0.5))
 }
 
 // Fits reports whether a step fits into the rest of the budget. It reserves time for the final, but

@@ -54,12 +54,12 @@ type Row struct {
 	regrets []float64 // per objective, the factor by which the cell is worse than the best of the same condition
 }
 
-// Read builds a report from the runs of each cell. A cell without runs counts as skipped. behind
+// NewReport builds a report from the runs of each cell. A cell without runs counts as skipped. behind
 // marks the cells that were deliberately not repeated (see Report.Behind), and may be nil.
-func Read(name string, axes []profile.Axis, repeat int, cells []Cell, runs [][]*result.Result, behind []bool) *Report {
+func NewReport(name string, axes []profile.Axis, repeat int, cells []Cell, runs [][]*result.Result, behind []bool) *Report {
 	r := &Report{Schema: Schema, Command: "sweep", Next: []Next{}, Name: name, Axes: profile.RedactedAxes(axes), Repeat: repeat}
 	for _, o := range Objectives() {
-		if slices.ContainsFunc(slices.Concat(runs...), func(run *result.Result) bool { return run.Measured() && has(run, o) }) {
+		if slices.ContainsFunc(slices.Concat(runs...), func(run *result.Result) bool { return run.Measured() && hasSamples(run, o) }) {
 			r.Objectives = append(r.Objectives, o)
 		}
 	}
@@ -112,7 +112,7 @@ func (r *Report) Behind() []bool {
 	return out
 }
 
-func has(r *result.Result, o Objective) bool {
+func hasSamples(r *result.Result, o Objective) bool {
 	_, ok, _ := r.Lookup(o.Path)
 	return ok
 }

@@ -43,7 +43,7 @@ func read(axes []profile.Axis, runs ...*result.Result) *Report {
 		}
 	}
 	cells, _ := Cells(axes, 0, 1) // too few cells to fail
-	return Read("mine", axes, 1, cells, each, nil)
+	return NewReport("mine", axes, 1, cells, each, nil)
 }
 
 func TestTheBestHasTheGoodputAndThenTheSojourn(t *testing.T) {
@@ -162,7 +162,7 @@ func TestAFinalWhoseRunBrokeAGuaranteeRecommendsNothing(t *testing.T) {
 		if outcome, _ := r.Outcome(); !r.Broken() || outcome != Undecided || r.Choice.Final.Pairs != usable {
 			t.Errorf("%s: broken %v, %q after %d pairs", name, r.Broken(), outcome, r.Choice.Final.Pairs)
 		}
-		if said := strings.Join(r.Margin(), "\n"); !strings.Contains(said, "broke a guarantee") {
+		if said := strings.Join(r.FinalLines(), "\n"); !strings.Contains(said, "broke a guarantee") {
 			t.Errorf("%s: %s", name, said)
 		}
 	}
@@ -187,7 +187,7 @@ func TestAFinalistThatMissesWhatIsAskedForIsNotTaken(t *testing.T) {
 		if outcome, cell := r.Outcome(); outcome != row.want || cell != 1 {
 			t.Errorf("%s: %q, cell %d", name, outcome, cell+1)
 		}
-		if said := strings.Join(r.Margin(), "\n"); !strings.Contains(said, "failed the profile's checks in 1 of 6 runs") {
+		if said := strings.Join(r.FinalLines(), "\n"); !strings.Contains(said, "failed the profile's checks in 1 of 6 runs") {
 			t.Errorf("%s: %s", name, said)
 		}
 	}
@@ -248,8 +248,8 @@ func TestPairsThatDecidedWereNotTooFew(t *testing.T) {
 	} {
 		r := closeRace()
 		final(t, r, row.times...)
-		if said := strings.Contains(strings.Join(r.Margin(), "\n"), "Too few"); said != row.few {
-			t.Errorf("%s: %q", name, r.Margin())
+		if said := strings.Contains(strings.Join(r.FinalLines(), "\n"), "Too few"); said != row.few {
+			t.Errorf("%s: %q", name, r.FinalLines())
 		}
 	}
 }
@@ -264,7 +264,7 @@ func TestWhatIsFarBehindIsNotRunAgain(t *testing.T) {
 	if got := r.Behind(); !slices.Equal(got, []bool{true, false, false}) {
 		t.Errorf("behind: %v, want the one that failed alone", got)
 	}
-	again := Read("mine", r.Axes, 2, []Cell{{0}, {1}}, [][]*result.Result{{measured(200, 20, 1)}, {measured(500, 20, 1), measured(500, 20, 1)}}, []bool{true, false})
+	again := NewReport("mine", r.Axes, 2, []Cell{{0}, {1}}, [][]*result.Result{{measured(200, 20, 1)}, {measured(500, 20, 1), measured(500, 20, 1)}}, []bool{true, false})
 	if notes := strings.Join(again.Notes(), "\n"); again.LeftOut != 0 || !strings.Contains(notes, "cell 1: not repeated: its setting is far behind") {
 		t.Errorf("%d left out, notes %q", again.LeftOut, notes)
 	}

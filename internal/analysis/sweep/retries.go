@@ -60,9 +60,9 @@ func medianOf(values []float64) *float64 {
 	return result.Number(stats.Median(values))
 }
 
-// realTime describes the production equivalents of the retry delays in a profile that scales time.
+// realTimeText describes the production equivalents of the retry delays in a profile that scales time.
 // It returns "" for other profiles.
-func realTime(p *profile.Profile, axes []profile.Axis) string {
+func realTimeText(p *profile.Profile, axes []profile.Axis) string {
 	scale := p.Topology.TimeScale
 	if p.Name == "tune-retry-tiers" && scale == 1 { // this built-in profile has shortened delays instead of a time scale
 		return "The delays and the outage of this profile are a tenth of those in production. Multiply the tiers, the recovery and the retry waits by 10."

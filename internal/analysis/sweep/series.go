@@ -77,7 +77,7 @@ func (s *Series) Go(ctx context.Context) (*Report, error) {
 	if c := report.Choice; c != nil && c.RunnerUp != nil {
 		err = s.final(ctx, report)
 	}
-	report.RealTime = realTime(s.Profiles[report.outcomeCell()], s.Axes)
+	report.RealTime = realTimeText(s.Profiles[report.outcomeCell()], s.Axes)
 	return report, err
 }
 
@@ -87,8 +87,8 @@ func (s *Series) rounds(ctx context.Context) (*Report, error) {
 	for len(steps) > 0 {
 		step := steps[0]
 		if s.StopEarly && step.Round > round {
-			behind, round = Read(s.Name, s.Axes, round, s.Cells, runs, behind).Behind(), step.Round
-			steps = without(steps, behind)
+			behind, round = NewReport(s.Name, s.Axes, round, s.Cells, runs, behind).Behind(), step.Round
+			steps = dropBehind(steps, behind)
 			continue
 		}
 		if !s.pace.Fits(step, time.Since(s.start), s.Budget, s.Pairs) {
@@ -105,11 +105,11 @@ func (s *Series) rounds(ctx context.Context) (*Report, error) {
 		}
 		runs[step.Cell], steps = append(runs[step.Cell], r), steps[1:]
 	}
-	return Read(s.Name, s.Axes, s.Repeat, s.Cells, runs, behind), nil
+	return NewReport(s.Name, s.Axes, s.Repeat, s.Cells, runs, behind), nil
 }
 
-// without returns the steps whose cells are not behind.
-func without(steps []Step, behind []bool) (rest []Step) {
+// dropBehind returns the steps whose cells are not behind.
+func dropBehind(steps []Step, behind []bool) (rest []Step) {
 	for _, step := range steps {
 		if !behind[step.Cell] {
 			rest = append(rest, step)
@@ -137,7 +137,7 @@ const finalPasses = 2
 // one pair, the report stays undecided.
 func (s *Series) final(ctx context.Context, report *Report) error {
 	c := report.Choice
-	metrics := contested(report) // must be read before Decide changes the choice
+	metrics := contestedMetrics(report) // must be read before Decide changes the choice
 	var a, b compare.Side
 	a.Name, b.Name = s.Cells[c.Best].Name(s.Axes), s.Cells[*c.RunnerUp].Name(s.Axes)
 	for i := range finalPasses * s.Pairs {
@@ -152,7 +152,7 @@ func (s *Series) final(ctx context.Context, report *Report) error {
 		if err != nil {
 			return err
 		}
-		a.Runs, b.Runs = put(a.Runs, pair, runs[compare.A]), put(b.Runs, pair, runs[compare.B])
+		a.Runs, b.Runs = setRun(a.Runs, pair, runs[compare.A]), setRun(b.Runs, pair, runs[compare.B])
 		comparison, err := compare.Of(a, b, compare.Options{Metrics: metrics, Paired: true})
 		if err != nil && !errors.Is(err, compare.ErrNoUsableRuns) { // not an error of the sweep: the final is then undecided
 			return err
@@ -160,7 +160,7 @@ func (s *Series) final(ctx context.Context, report *Report) error {
 		if report.Decide(comparison); c.Final.Broken {
 			return nil
 		}
-		if s.StopEarly && report.Settled(comparison) {
+		if s.StopEarly && report.CanStop(comparison) {
 			if len(a.Runs) < s.Pairs {
 				s.logf("decided after %d of %d pairs; --stop-early=false runs them all", len(a.Runs), s.Pairs)
 			}
@@ -170,15 +170,15 @@ func (s *Series) final(ctx context.Context, report *Report) error {
 	return nil
 }
 
-func contested(report *Report) (metrics []compare.Metric) {
+func contestedMetrics(report *Report) (metrics []compare.Metric) {
 	for _, o := range report.Contested() {
 		metrics = append(metrics, o.Metric())
 	}
 	return metrics
 }
 
-// put replaces the i-th run, or appends it.
-func put(runs []*result.Result, i int, r *result.Result) []*result.Result {
+// setRun replaces the i-th run, or appends it.
+func setRun(runs []*result.Result, i int, r *result.Result) []*result.Result {
 	if i == len(runs) {
 		return append(runs, r)
 	}
@@ -191,10 +191,10 @@ func (s *Series) pair(ctx context.Context, c *Choice, n int) (map[string]*result
 	cells, runs := map[string]int{compare.A: c.Best, compare.B: *c.RunnerUp}, map[string]*result.Result{}
 	dir := filepath.Join(s.Dir, "final", fmt.Sprintf("%02d-%02d", c.Best+1, *c.RunnerUp+1))
 	for i, step := range compare.Order(n)[2*(n-1):] {
-		cell, ahead := cells[step.Side], 2*(s.Pairs-n+1)-i
+		cell, runsLeft := cells[step.Side], 2*(s.Pairs-n+1)-i
 		if s.Progress != nil {
 			text := fmt.Sprintf("final, pair %d of at most %d: %s", n, s.Pairs, s.Cells[cell].Name(s.Axes))
-			s.Progress(text, s.runs, s.runs+ahead, time.Duration(ahead)*s.pace.Estimate(cell))
+			s.Progress(text, s.runs, s.runs+runsLeft, time.Duration(runsLeft)*s.pace.Estimate(cell))
 		}
 		p := *s.Profiles[cell]
 		p.Seed = 0 // each run draws its own seed

@@ -42,17 +42,17 @@ type Cell []int
 // Cells returns every combination. If sample is above 0, it returns only that many settings, each
 // under every condition. The same seed gives the same sample.
 func Cells(axes []profile.Axis, sample int, seed uint64) ([]Cell, error) {
-	choice, conditions := divide(axes)
-	if len(choice) == 0 {
-		choice, conditions = conditions, nil
+	settingAxes, conditionAxes := splitAxes(axes)
+	if len(settingAxes) == 0 {
+		settingAxes, conditionAxes = conditionAxes, nil
 	}
 	var settings []Cell
 	var err error
-	switch n, times := size(axes, choice), size(axes, conditions); {
-	case sample > 0 && sample < n && sample*times <= MaxCells:
-		settings, err = latin(axes, choice, sample, seed)
-	case n*times <= MaxCells:
-		settings = grid(axes, choice, make(Cell, len(axes)))
+	switch settingCount, conditionCount := countCombinations(axes, settingAxes), countCombinations(axes, conditionAxes); {
+	case sample > 0 && sample < settingCount && sample*conditionCount <= MaxCells:
+		settings, err = latinHypercube(axes, settingAxes, sample, seed)
+	case settingCount*conditionCount <= MaxCells:
+		settings = grid(axes, settingAxes, make(Cell, len(axes)))
 	default:
 		err = ErrTooMany
 	}
@@ -61,37 +61,37 @@ func Cells(axes []profile.Axis, sample int, seed uint64) ([]Cell, error) {
 	}
 	var cells []Cell
 	for _, setting := range settings {
-		cells = append(cells, grid(axes, conditions, setting)...)
+		cells = append(cells, grid(axes, conditionAxes, setting)...)
 	}
 	slices.SortFunc(cells, slices.Compare[Cell])
 	return cells, nil
 }
 
-// divide returns the indices of the setting axes and of the condition axes.
-func divide(axes []profile.Axis) (choice, conditions []int) {
+// splitAxes returns the indices of the setting axes and of the condition axes.
+func splitAxes(axes []profile.Axis) (settingAxes, conditionAxes []int) {
 	for i, a := range axes {
 		if IsCondition(a) {
-			conditions = append(conditions, i)
+			conditionAxes = append(conditionAxes, i)
 		} else {
-			choice = append(choice, i)
+			settingAxes = append(settingAxes, i)
 		}
 	}
-	return choice, conditions
+	return settingAxes, conditionAxes
 }
 
-// size returns the number of combinations of the axes at axisIndices, capped at MaxCells+1.
-func size(axes []profile.Axis, over []int) int {
+// countCombinations returns the number of combinations of the axes at axisIndices, capped at MaxCells+1.
+func countCombinations(axes []profile.Axis, axisIndices []int) int {
 	n := 1
-	for _, axis := range over {
+	for _, axis := range axisIndices {
 		n = min(n*len(axes[axis].Values), MaxCells+1)
 	}
 	return n
 }
 
 // grid returns copies of base with every combination of values on the axes at axisIndices.
-func grid(axes []profile.Axis, over []int, from Cell) []Cell {
-	cells := []Cell{from}
-	for _, axis := range over {
+func grid(axes []profile.Axis, axisIndices []int, base Cell) []Cell {
+	cells := []Cell{base}
+	for _, axis := range axisIndices {
 		var more []Cell
 		for _, c := range cells {
 			for v := range axes[axis].Values {
@@ -117,9 +117,9 @@ func (c Cell) Name(axes []profile.Axis) string {
 // Sets returns the overrides that turn a profile into this cell. Validation errors name the whole
 // cell, since the combination may be at fault.
 func (c Cell) Sets(axes []profile.Axis) []profile.Set {
-	sets, words := make([]profile.Set, len(c)), "cell "+c.Name(axes)
+	sets, origin := make([]profile.Set, len(c)), "cell "+c.Name(axes)
 	for i, v := range c {
-		sets[i] = profile.Set{Path: axes[i].Key, Value: axes[i].Values[v], Origin: words}
+		sets[i] = profile.Set{Path: axes[i].Key, Value: axes[i].Values[v], Origin: origin}
 	}
 	return sets
 }
@@ -144,16 +144,16 @@ func Order(cells, rounds int, seed uint64) []Step {
 	return steps
 }
 
-// latin returns n distinct cells in which the values of each given axis occur equally often, give
+// latinHypercube returns n distinct cells in which the values of each given axis occur equally often, give
 // or take one. This is a Latin hypercube (McKay, Beckman and Conover 1979) over discrete values.
 // The full grid must have more than n cells.
-func latin(axes []profile.Axis, over []int, n int, seed uint64) ([]Cell, error) {
+func latinHypercube(axes []profile.Axis, axisIndices []int, n int, seed uint64) ([]Cell, error) {
 	source := rand.New(rand.NewPCG(seed, 1))
 	cells := make([]Cell, n)
 	for i := range cells {
 		cells[i] = make(Cell, len(axes))
 	}
-	for _, axis := range over {
+	for _, axis := range axisIndices {
 		values := len(axes[axis].Values)
 		if n < values {
 			return nil, fmt.Errorf("--sample: %d combinations %w to try each of the %d values of %s; want %d or more", n, ErrTooFew, values, axes[axis].Key, values)
@@ -163,7 +163,7 @@ func latin(axes []profile.Axis, over []int, n int, seed uint64) ([]Cell, error) 
 			cells[place][axis] = (first + i) % values
 		}
 	}
-	separate(cells, over, source)
+	makeDistinct(cells, axisIndices, source)
 	return cells, nil
 }
 
@@ -171,15 +171,15 @@ func latin(axes []profile.Axis, over []int, n int, seed uint64) ([]Cell, error) 
 // hundred.
 const maxSwaps = 100_000
 
-// separate removes duplicates by swapping single values between cells, which preserves each value's
+// makeDistinct removes duplicates by swapping single values between cells, which preserves each value's
 // frequency. A swap that adds duplicates is undone.
-func separate(cells []Cell, over []int, source *rand.Rand) {
+func makeDistinct(cells []Cell, axisIndices []int, source *rand.Rand) {
 	counts := cellCounts{}
 	for _, c := range cells {
 		counts[c.key()]++
 	}
 	for swaps := 0; len(counts) < len(cells) && swaps < maxSwaps; {
-		a, b, axis := cells[source.IntN(len(cells))], cells[source.IntN(len(cells))], over[source.IntN(len(over))]
+		a, b, axis := cells[source.IntN(len(cells))], cells[source.IntN(len(cells))], axisIndices[source.IntN(len(axisIndices))]
 		if counts[a.key()] == 1 {
 			continue
 		}

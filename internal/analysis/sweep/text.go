@@ -18,18 +18,18 @@ import (
 // Headline summarises the result in one line.
 func (r *Report) Headline() string {
 	outcome, cell := r.Outcome()
-	word := map[Outcome]string{Mapped: "MEASURED", Recommended: "RECOMMENDED", Undecided: "UNDECIDED"}[outcome]
+	word := map[Outcome]string{ConditionsOnly: "MEASURED", Recommended: "RECOMMENDED", Undecided: "UNDECIDED"}[outcome]
 	return cmp.Or(word, "NONE") + "  " + r.Name + ": " + r.answer(outcome, cell)
 }
 
 func (r *Report) answer(outcome Outcome, cell int) string {
 	switch {
-	case outcome == Mapped:
+	case outcome == ConditionsOnly:
 		return "only conditions were varied, so there is no setting to recommend"
 	case outcome == None && r.Unmeasured() == len(r.Rows):
 		return "no run is valid; see the notes"
-	case outcome == None && r.failsEverywhere() != "":
-		return "with every setting " + r.failsEverywhere() + "; relax the requirement, or vary another key"
+	case outcome == None && r.commonFailure() != "":
+		return "with every setting " + r.commonFailure() + "; relax the requirement, or vary another key"
 	case outcome == None:
 		return "no setting passed under every tested condition; see the notes"
 	case outcome == Undecided && r.Choice.RunnerUp == nil:
@@ -57,8 +57,8 @@ func (r *Report) undecidedText(both string) string {
 	}
 }
 
-// failsEverywhere returns the message of a check that failed in every cell, or "".
-func (r *Report) failsEverywhere() string {
+// commonFailure returns the message of a check that failed in every cell, or "".
+func (r *Report) commonFailure() string {
 	for _, note := range r.Rows[0].Notes {
 		missed, failed := strings.CutPrefix(note, string(result.Fail)+": ")
 		if failed && !r.Broken() && !slices.ContainsFunc(r.Rows, func(row Row) bool { return !slices.Contains(row.Notes, note) }) {
@@ -72,7 +72,7 @@ func (r *Report) failsEverywhere() string {
 func (r *Report) Text(w io.Writer) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s\n", result.Plain(r.Headline()))
-	for _, line := range append(r.Margin(), r.Reasons()...) {
+	for _, line := range append(r.FinalLines(), r.Reasons()...) {
 		fmt.Fprintf(&b, "  %s\n", result.Plain(line))
 	}
 	b.WriteString("\n")
@@ -133,8 +133,8 @@ func (r *Report) Reasons() []string {
 	return lines
 }
 
-// Margin describes the result of the final, the paired comparison of the two finalists.
-func (r *Report) Margin() []string {
+// FinalLines describes the result of the final, the paired comparison of the two finalists.
+func (r *Report) FinalLines() []string {
 	if r.Choice == nil || r.Choice.RunnerUp == nil {
 		return nil
 	}

@@ -113,10 +113,10 @@ func (r *Report) isTied(best, o option) bool {
 	return true
 }
 
-// tieSteps is how far the cheaper finalist may be behind in a tie, in multiples of
+// maxTieTolerances is how far the cheaper finalist may be behind in a tie, in multiples of
 // Objective.Tolerance. A larger gap that is not significant shows that the runs were too noisy to
 // tell.
-const tieSteps = 2
+const maxTieTolerances = 2
 
 // tie returns the tie for a final without a winner, or nil if the final is too inconclusive to
 // count as one.
@@ -126,12 +126,12 @@ func (r *Report) tie(c *compare.Comparison, f *Final) *Tie {
 	}
 	tie := r.cheaper(r.Choice.Best, *r.Choice.RunnerUp)
 	for _, row := range c.Rows {
-		o := r.Objectives[r.index(row.Metric)]
-		behind := o.steps(row.Ratio.Mid) // with the sign set below, how far the cheaper finalist is behind
+		o := r.Objectives[r.objectiveIndex(row.Metric)]
+		behind := o.inTolerances(row.Ratio.Mid) // with the sign set below, how far the cheaper finalist is behind
 		if o.Metric().HigherIsBetter() != (tie.Cheaper == r.Choice.Best) {
 			behind = -behind
 		}
-		if row.NoData != "" || behind > tieSteps {
+		if row.NoData != "" || behind > maxTieTolerances {
 			return nil
 		}
 	}

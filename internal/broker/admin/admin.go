@@ -48,7 +48,7 @@ type Broker interface {
 	// the run with that id started long enough ago to have ended. If certain is set, Leftovers
 	// makes sure that they are unused by waiting until the broker has reported all its clients,
 	// which takes seconds on some brokers.
-	Leftovers(ctx context.Context, old func(runID string) bool, certain bool) ([]Leftover, error)
+	Leftovers(ctx context.Context, isOld func(runID string) bool, certain bool) ([]Leftover, error)
 	// Check tests everything that a run needs from the broker and returns all results, passed and
 	// failed.
 	Check(ctx context.Context) []Check

@@ -20,8 +20,8 @@ const MaxCountAge = 70 * time.Second
 
 // CountAge returns how stale the counts of a namespace may be: MaxCountAge if it is Approximate,
 // otherwise 0.
-func CountAge(s Namespace) time.Duration {
-	if _, approximate := s.(Approximate); approximate {
+func CountAge(ns Namespace) time.Duration {
+	if _, approximate := ns.(Approximate); approximate {
 		return MaxCountAge
 	}
 	return 0

@@ -34,7 +34,7 @@ func (def Defaults) Traffic(context.Context, string) (Traffic, error) {
 
 // DiedAt implements Namespace. It reads the header that the driver set when it parked the message.
 func (Defaults) DiedAt(d *broker.Delivery) time.Time {
-	micros, err := strconv.ParseInt(broker.HeaderIn(d.Baggage, broker.HeaderDiedAt), 10, 64)
+	micros, err := strconv.ParseInt(broker.BaggageHeader(d.Baggage, broker.HeaderDiedAt), 10, 64)
 	if err != nil {
 		return time.Time{}
 	}
@@ -43,7 +43,7 @@ func (Defaults) DiedAt(d *broker.Delivery) time.Time {
 
 // Header implements Namespace. It finds only the headers that spillway does not define.
 func (Defaults) Header(d *broker.Delivery, name string) string {
-	return broker.HeaderIn(d.Baggage, name)
+	return broker.BaggageHeader(d.Baggage, name)
 }
 
 // NotAudited implements Namespace. Everything can be audited.

@@ -13,9 +13,9 @@ var ErrNoPlan = errors.New("no valid topology plan")
 
 // WritePlan encodes a plan. Drivers store it on the broker for processes that attach to the scope.
 func WritePlan(plan *topology.Plan) ([]byte, error) {
-	short := *plan
-	short.Policies = nil // RabbitMQ only, and large
-	text, err := json.Marshal(short)
+	stripped := *plan
+	stripped.Policies = nil // RabbitMQ only, and large
+	text, err := json.Marshal(stripped)
 	if err != nil {
 		return nil, fmt.Errorf("encode the plan: %w", err)
 	}

@@ -17,9 +17,9 @@ func Reversible(inject, restore func(context.Context) error) func(context.Contex
 		if err == nil {
 			return restore, nil
 		}
-		undo, cancel := context.WithTimeout(context.WithoutCancel(ctx), rollbackTimeout)
+		rollbackCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), rollbackTimeout)
 		defer cancel()
-		return nil, errors.Join(err, restore(undo))
+		return nil, errors.Join(err, restore(rollbackCtx))
 	}
 }
 

@@ -10,12 +10,12 @@ import (
 // Scoped implements part of Broker for drivers that keep all of a run's resources in one scope,
 // such as a name prefix. Drivers embed it.
 type Scoped struct {
-	Default string                       // the scope in the broker's address, used when Attach is given none
-	Open    func(scope string) Namespace // returns an existing namespace
+	DefaultScope string                       // the scope in the broker's address, used when Attach is given none
+	Open         func(scope string) Namespace // returns an existing namespace
 }
 
 // Attach implements Broker. It returns the existing namespace of a scope.
-func (s Scoped) Attach(scope string) Namespace { return s.Open(cmp.Or(scope, s.Default)) }
+func (s Scoped) Attach(scope string) Namespace { return s.Open(cmp.Or(scope, s.DefaultScope)) }
 
 // Planned implements Broker. The run's scope is the only resource to clean up.
 func (Scoped) Planned(runID string) []Resource { return []Resource{{Scope: ScopeOf(runID)}} }

@@ -10,8 +10,8 @@ import (
 
 // Unsupported returns the error for a setting that a broker does not support. reason should name
 // the closest alternative.
-func Unsupported(product, setting, why string) error {
-	return fmt.Errorf("%s: %w by %s: %s", setting, errors.ErrUnsupported, product, why)
+func Unsupported(product, setting, reason string) error {
+	return fmt.Errorf("%s: %w by %s: %s", setting, errors.ErrUnsupported, product, reason)
 }
 
 // RejectRabbitMQOnly returns an error if a plan uses a feature that only RabbitMQ has, such as a

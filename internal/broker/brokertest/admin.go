@@ -19,8 +19,8 @@ func testDepth(t testing.TB, r *run) {
 		depth, _ = r.Depth(r.ctx, r.plan.Work)
 		return depth == (admin.Depth{Consumers: 1})
 	})
-	r.fill(t, r.orders(10)...)
-	r.fill(t, r.parked(2)...)
+	r.publishConfirmed(t, r.orders(10)...)
+	r.publishConfirmed(t, r.parkingMessages(2)...)
 	c.ack(t, c.receive(t, 4)[0], false)
 	c.receive(t, 1)
 	r.awaitReady(t, r.plan.Work, 5)
@@ -33,7 +33,7 @@ func testDepth(t testing.TB, r *run) {
 // keeps its publisher open: RabbitMQ may garbage-collect the counters of a closed channel before
 // its statistics have read them (rabbit_core_metrics_gc).
 func testTraffic(t testing.TB, r *run) {
-	p := r.publisher(t, defaultWindow, &Settlements{})
+	p := r.openPublisher(t, defaultWindow, &Settlements{})
 	for i, m := range r.orders(8) {
 		must.Do(t, p.Publish(r.ctx, uint64(i), m))
 	}
@@ -69,7 +69,7 @@ func testCheck(t testing.TB, r *run) {
 }
 
 func testDuplicateRunID(t testing.TB, r *run) {
-	r.fill(t, r.order())
+	r.publishConfirmed(t, r.order())
 	if _, err := r.broker.Provision(r.ctx, r.id, r.plan); err == nil || !strings.Contains(err.Error(), "choose another run id") {
 		t.Errorf("Provision with a duplicate run id: %v, want an error with a remedy", err)
 	}
@@ -77,8 +77,8 @@ func testDuplicateRunID(t testing.TB, r *run) {
 }
 
 func testUnreachable(t testing.TB, r *run) {
-	at := "u:secret@" + porttest.Closed(t)
-	b := r.subject.Open(t, Options{Server: &stack.Addresses{AMQP: "amqp://" + at, JetStream: "nats://" + at, Kafka: "kafka://" + at, SQS: "sqs+http://" + at}})
+	authority := "u:secret@" + porttest.Closed(t)
+	b := r.subject.Open(t, Options{Server: &stack.Addresses{AMQP: "amqp://" + authority, JetStream: "nats://" + authority, Kafka: "kafka://" + authority, SQS: "sqs+http://" + authority}})
 	defer b.Close()
 	_, _, err := b.ServerInfo(r.ctx)
 	if !errors.Is(err, broker.ErrUnreachable) || strings.Contains(err.Error(), "secret") || !strings.Contains(err.Error(), "connection refused") {
@@ -118,13 +118,13 @@ func testRemove(t testing.TB, r *run) {
 	if planned, want := r.broker.Planned(r.id), (admin.Resource{Scope: r.Scope()}); len(planned) != 1 || planned[0] != want {
 		t.Errorf("Planned = %v, want %v", planned, want)
 	}
-	r.fill(t, r.order())
+	r.publishConfirmed(t, r.order())
 	if err := r.Remove(r.ctx); err != nil {
 		t.Fatal(err)
 	}
-	left := r.broker.Attach(r.Scope())
-	defer left.Close()
-	if depth, err := left.Depth(r.ctx, r.plan.Work); err == nil || r.ctx.Err() != nil {
+	removed := r.broker.Attach(r.Scope())
+	defer removed.Close()
+	if depth, err := removed.Depth(r.ctx, r.plan.Work); err == nil || r.ctx.Err() != nil {
 		t.Errorf("the work queue of a run that was removed: %+v, %v", depth, err)
 	}
 	r.checkNoLeftovers(t, r.id)

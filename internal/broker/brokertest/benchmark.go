@@ -10,9 +10,9 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// Publish measures how fast a driver publishes 512-byte messages to an exchange, with at most 256
+// BenchmarkPublish measures how fast a driver publishes 512-byte messages to an exchange, with at most 256
 // unconfirmed at a time. It waits for every outcome.
-func Publish(b *testing.B, driver broker.Driver, exchange string) {
+func BenchmarkPublish(b *testing.B, driver broker.Driver, exchange string) {
 	b.Helper()
 	slots := make(chan struct{}, 256)
 	p := must.Get(driver.OpenPublisher(b.Context(), "bench", cap(slots), func(batch []broker.Settlement) {

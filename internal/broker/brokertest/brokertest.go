@@ -74,20 +74,20 @@ func Run(t *testing.T, s Subject) {
 			if r == nil {
 				return
 			}
-			for i, p := range group.cases {
+			for i, tc := range group.cases {
 				if t.Failed() {
 					t.Logf("skipped %d more cases, since the queues may not be empty", len(group.cases)-i)
 					return
 				}
-				t.Run(p.name, func(t *testing.T) {
+				t.Run(tc.name, func(t *testing.T) {
 					if i < len(group.cases)-1 {
-						t.Cleanup(func() { r.empty(t) }) // runs after the case's consumers close
+						t.Cleanup(func() { r.emptyQueues(t) }) // runs after the case's consumers close
 					}
-					if why := c.unsupported[p.name]; why != "" {
-						r.expectFailure(t, p, why)
+					if reason := c.unsupported[tc.name]; reason != "" {
+						r.expectFailure(t, tc, reason)
 						return
 					}
-					p.test(t, r.withTimeout(t, Timeout))
+					tc.test(t, r.withTimeout(t, Timeout))
 				})
 			}
 		})
@@ -95,13 +95,13 @@ func Run(t *testing.T, s Subject) {
 }
 
 // expectFailure runs a case that is listed as unsupported, and fails if it passes.
-func (r *run) expectFailure(t *testing.T, p testCase, why string) {
+func (r *run) expectFailure(t *testing.T, tc testCase, reason string) {
 	short := r.withTimeout(t, expectedFailureTimeout)
-	failures := captureFailures(t, func(t testing.TB) { p.test(t, short) })
+	failures := captureFailures(t, func(t testing.TB) { tc.test(t, short) })
 	if failures == "" {
-		t.Errorf("the case passes; remove this entry from columns.go: %s", why)
+		t.Errorf("the case passes; remove this entry from columns.go: %s", reason)
 	}
-	t.Logf("expected failure (%s): %s", why, failures)
+	t.Logf("expected failure (%s): %s", reason, failures)
 }
 
 // run is a provisioned topology and the state needed to test it.
@@ -113,7 +113,7 @@ type run struct {
 	id      string
 	server  *stack.Stack // private server that may be disrupted; nil for the shared one
 	dialer  *recordingDialer
-	next    *atomic.Int64 // source of unique sequence numbers
+	lastSeq *atomic.Int64 // source of unique sequence numbers
 
 	// Set per case.
 	ctx       context.Context
@@ -124,23 +124,23 @@ type run struct {
 func (r *run) withTimeout(t *testing.T, d time.Duration) *run {
 	ctx, cancel := context.WithTimeout(t.Context(), d)
 	t.Cleanup(cancel)
-	one := *r
-	one.ctx = ctx
-	return &one
+	clone := *r
+	clone.ctx = ctx
+	return &clone
 }
 
 // provision creates the topology of a group and removes it when the test ends. It returns nil if
 // the broker rejects the topology and all of the group's cases are listed as unsupported.
 func (s *Subject) provision(t *testing.T, group caseGroup, c *column) *run {
-	r := &run{subject: s, id: "ports-" + strings.ToLower(rand.Text()), dialer: &recordingDialer{}, next: &atomic.Int64{}}
+	r := &run{subject: s, id: "ports-" + strings.ToLower(rand.Text()), dialer: &recordingDialer{}, lastSeq: &atomic.Int64{}}
 	o := Options{Dial: r.dialer.dial, Lease: 2 * Timeout}
 	if group.shortLease {
 		o.Lease = s.Lease
 	}
 	if group.disrupts {
-		r.server = s.start(t)
-		at := r.server.Addresses()
-		o.Server = &at
+		r.server = s.startServer(t)
+		addresses := r.server.Addresses()
+		o.Server = &addresses
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), Timeout)
 	defer cancel()
@@ -160,17 +160,17 @@ func (s *Subject) provision(t *testing.T, group caseGroup, c *column) *run {
 			r.Close()
 			return
 		}
-		removing, cancel := context.WithTimeout(context.WithoutCancel(ctx), Timeout)
+		removeCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), Timeout)
 		defer cancel()
-		if err := r.Remove(removing); err != nil {
+		if err := r.Remove(removeCtx); err != nil {
 			t.Errorf("remove: %v", err)
 		}
 	})
 	return r
 }
 
-// start starts a private server, which is killed when the test ends.
-func (s *Subject) start(t *testing.T) *stack.Stack {
+// startServer starts a private server, which is killed when the test ends.
+func (s *Subject) startServer(t *testing.T) *stack.Stack {
 	if testing.Short() {
 		t.Skipf("starts and restarts its own %s: run make test-all", s.Broker)
 	}
@@ -185,16 +185,16 @@ func (s *Subject) start(t *testing.T) *stack.Stack {
 	return server
 }
 
-// empty drains the work queues and the parking queue.
-func (r *run) empty(t *testing.T) {
+// emptyQueues drains the work queues and the parking queue.
+func (r *run) emptyQueues(t *testing.T) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(t.Context()), Timeout)
 	defer cancel()
-	one := *r
-	one.ctx = ctx
+	clone := *r
+	clone.ctx = ctx
 	for _, queue := range append(r.plan.WorkQueues(), r.plan.Parking) {
 		depth, err := r.Depth(ctx, queue)
 		if err == nil && depth.Ready > 0 {
-			err = one.drain(queue, depth.Ready)
+			err = clone.drain(queue, depth.Ready)
 		}
 		if err != nil {
 			t.Errorf("empty queue %s: %v", queue, err)

@@ -26,7 +26,7 @@ type caseGroup struct {
 
 // allUnsupported reports whether every case of the group is listed as unsupported.
 func (g *caseGroup) allUnsupported(unsupported map[string]string) bool {
-	return !slices.ContainsFunc(g.cases, func(p testCase) bool { return unsupported[p.name] == "" })
+	return !slices.ContainsFunc(g.cases, func(tc testCase) bool { return unsupported[tc.name] == "" })
 }
 
 // groups lists the cases in the order of the support matrix.
@@ -104,13 +104,13 @@ const (
 // settings returns the group's topology settings. The defaults are a short and a long retry tier,
 // and no delivery limit. The retry strategy applies unless the group sets its own.
 func (g *caseGroup) settings(strategy string) topology.Settings {
-	all := topology.Settings{
+	s := topology.Settings{
 		DeadLetterStrategy: topology.AtLeastOnce, DeliveryLimit: topology.Unlimited, DeliveryLimitTo: topology.ToParking, ReturnVia: topology.ViaQueue,
 		ParkVia: topology.ViaPublish, Tiers: []time.Duration{time.Second, 10 * time.Minute}, TimeScale: 1, Declare: topology.DeclarePolicy,
 	}
 	if g.change != nil {
-		g.change(&all)
+		g.change(&s)
 	}
-	all.Strategy = cmp.Or(all.Strategy, strategy)
-	return all
+	s.Strategy = cmp.Or(s.Strategy, strategy)
+	return s
 }

@@ -72,16 +72,16 @@ func columnOf(t testing.TB, broker string) column {
 
 // captureFailures runs a test and returns its failure messages, or "" if it passes.
 func captureFailures(t testing.TB, test func(testing.TB)) string {
-	e := &failureRecorder{TB: t}
-	over := make(chan struct{})
+	recorder := &failureRecorder{TB: t}
+	done := make(chan struct{})
 	go func() { // Fatal ends this goroutine only
-		defer close(over)
-		test(e)
+		defer close(done)
+		test(recorder)
 	}()
-	<-over
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	return strings.Join(e.failures, "; ")
+	<-done
+	recorder.mu.Lock()
+	defer recorder.mu.Unlock()
+	return strings.Join(recorder.failures, "; ")
 }
 
 // failureRecorder is a testing.TB that records failures instead of failing the test.

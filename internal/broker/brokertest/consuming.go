@@ -14,7 +14,7 @@ import (
 )
 
 func testPrefetch(t testing.TB, r *run) {
-	r.fill(t, r.orders(30)...)
+	r.publishConfirmed(t, r.orders(30)...)
 	c := r.consume(t, r.plan.Work, 10)
 	held := c.receive(t, 10)
 	r.awaitReady(t, r.plan.Work, 20)
@@ -27,7 +27,7 @@ func testPrefetch(t testing.TB, r *run) {
 // testCompetingConsumers uses two consumers. The prefetch of the first covers only some of the
 // messages.
 func testCompetingConsumers(t testing.TB, r *run) {
-	r.fill(t, r.orders(30)...)
+	r.publishConfirmed(t, r.orders(30)...)
 	first := r.consume(t, r.plan.Work, 10)
 	held := first.receive(t, 10)
 	second := r.consume(t, r.plan.Work, 30)
@@ -39,23 +39,23 @@ func testCompetingConsumers(t testing.TB, r *run) {
 
 func testAck(t testing.TB, r *run) {
 	messages := r.orders(6)
-	r.fill(t, messages...)
+	r.publishConfirmed(t, messages...)
 	first := r.consume(t, r.plan.Work, 6)
 	held := first.receive(t, 6)
 	first.ack(t, held[4], false)
 	first.ack(t, held[2], true)
 	closeConsumer(first)
 	second := r.consume(t, r.plan.Work, 6)
-	left := second.receive(t, 2)
-	if want := sequences([]*broker.Delivery{held[3], held[5]}); !slices.Equal(sequences(left), want) {
-		t.Errorf("remaining messages = %v, want %v", sequences(left), want)
+	remaining := second.receive(t, 2)
+	if want := sequences([]*broker.Delivery{held[3], held[5]}); !slices.Equal(sequences(remaining), want) {
+		t.Errorf("remaining messages = %v, want %v", sequences(remaining), want)
 	}
 	r.awaitReady(t, r.plan.Work, 0)
-	second.ack(t, left[1], true)
+	second.ack(t, remaining[1], true)
 }
 
 func testDeliveryCounts(t testing.TB, r *run) {
-	r.fill(t, r.order())
+	r.publishConfirmed(t, r.order())
 	c := r.consume(t, r.plan.Work, 1)
 	for i, settle := range []func(tag uint64) error{
 		func(tag uint64) error { return c.Reject(tag, true) },
@@ -73,7 +73,7 @@ func testDeliveryCounts(t testing.TB, r *run) {
 
 // testRequeueOnClose relies on Close to requeue: the lease in this group is too long to wait for.
 func testRequeueOnClose(t testing.TB, r *run) {
-	r.fill(t, r.orders(10)...)
+	r.publishConfirmed(t, r.orders(10)...)
 	first := r.consume(t, r.plan.Work, 10)
 	held := slices.Concat(first.receive(t, 5), first.receive(t, 5)) // receiving more must not settle earlier deliveries
 	closeConsumer(first)
@@ -88,7 +88,7 @@ func testRequeueOnClose(t testing.TB, r *run) {
 // testRequeueOnAbort aborts the consumer, so it cannot requeue anything itself. On a busy machine
 // the second consumer may lose its lease too, and receive a message twice.
 func testRequeueOnAbort(t testing.TB, r *run) {
-	r.fill(t, r.orders(10)...)
+	r.publishConfirmed(t, r.orders(10)...)
 	first, unhandled := r.consume(t, r.plan.Work, 10), map[int64]bool{}
 	for _, d := range first.receive(t, 10) {
 		unhandled[d.Headers.Seq] = true
@@ -102,7 +102,7 @@ func testRequeueOnAbort(t testing.TB, r *run) {
 }
 
 func testStaleAck(t testing.TB, r *run) {
-	r.fill(t, r.orders(3)...)
+	r.publishConfirmed(t, r.orders(3)...)
 	first := r.consume(t, r.plan.Work, 3)
 	held := first.receive(t, 3)
 	closeConsumer(first)
@@ -119,7 +119,7 @@ func testStaleAck(t testing.TB, r *run) {
 
 func testReject(t testing.TB, r *run) {
 	m := r.order()
-	r.fill(t, m)
+	r.publishConfirmed(t, m)
 	c := r.consume(t, r.plan.Work, 1)
 	must.Do(t, c.Reject(c.receive(t, 1)[0].Tag, false))
 	r.checkParked(t, m)
@@ -127,7 +127,7 @@ func testReject(t testing.TB, r *run) {
 
 func testDeliveryLimit(t testing.TB, r *run) {
 	m := r.order()
-	r.fill(t, m)
+	r.publishConfirmed(t, m)
 	c := r.consume(t, r.plan.Work, 1)
 	for i := range deliveryLimit + 1 {
 		d := c.receive(t, 1)[0]
@@ -176,7 +176,7 @@ func testConsumerChurn(t testing.TB, r *run) {
 			}
 		})
 	}
-	r.fill(t, all...)
+	r.publishConfirmed(t, all...)
 }
 
 // consumerPool is a set of consumers that share a queue.
@@ -199,14 +199,14 @@ func (c *consumerPool) isDone() bool {
 // consumeOnce opens a consumer and receives one batch. If dies is true, it then aborts. Otherwise
 // it acks all deliveries but the last (or the only one), and closes.
 func (c *consumerPool) consumeOnce(dies bool) error {
-	visitor, err := c.openConsumer(c.plan.Work, 20)
+	member, err := c.openConsumer(c.plan.Work, 20)
 	if err != nil {
 		return err
 	}
-	defer abortConsumer(visitor)
+	defer abortConsumer(member)
 	var batch []*broker.Delivery
 	select {
-	case batch = <-visitor.Deliveries():
+	case batch = <-member.Deliveries():
 	case <-c.done:
 	case <-c.ctx.Done():
 		return context.Cause(c.ctx)
@@ -215,10 +215,10 @@ func (c *consumerPool) consumeOnce(dies bool) error {
 		return nil
 	}
 	handled := batch[:max(1, len(batch)-1)]
-	if err := visitor.Ack(handled[len(handled)-1].Tag, true); err != nil {
+	if err := member.Ack(handled[len(handled)-1].Tag, true); err != nil {
 		return err
 	}
-	if err := visitor.Close(c.ctx); err != nil {
+	if err := member.Close(c.ctx); err != nil {
 		return err
 	}
 	c.record(handled)
@@ -242,7 +242,7 @@ func (c *consumerPool) record(handled []*broker.Delivery) {
 func testLeaseRenewal(t testing.TB, r *run) {
 	first := r.consume(t, r.plan.Work, 1)
 	r.waitFor(t, "a delivery to stay with its consumer", func() bool {
-		r.fill(t, r.order())
+		r.publishConfirmed(t, r.order())
 		d := first.receive(t, 1)[0]
 		second := r.consume(t, r.plan.Work, 1)
 		defer closeConsumer(second)
@@ -261,21 +261,21 @@ func testLeaseRenewal(t testing.TB, r *run) {
 
 // testLeaseExpiry blocks a consumer's writes until another consumer has received its message.
 func testLeaseExpiry(t testing.TB, r *run) {
-	r.fill(t, r.order())
+	r.publishConfirmed(t, r.order())
 	others := r.ungated(t)
 	var gate sync.RWMutex
 	r.dialer.setGate(&gate) // gates every connection dialled from here on, including reconnects
 	defer r.dialer.setGate(nil)
 	first, d := r.withShortHeartbeat().consumeOne(t)
 	gate.Lock()
-	open := sync.OnceFunc(gate.Unlock)
-	t.Cleanup(open)
+	openGate := sync.OnceFunc(gate.Unlock)
+	t.Cleanup(openGate)
 	second := others.consume(t, r.plan.Work, 1)
 	again := second.receive(t, 1)[0]
 	if again.Headers.Seq != d.Headers.Seq {
 		t.Errorf("got message %d, want %d", again.Headers.Seq, d.Headers.Seq)
 	}
-	open()
+	openGate()
 	_ = first.Ack(d.Tag, false) // the broker may accept or reject it
 	second.ack(t, again, false)
 	closeConsumer(second)
@@ -288,9 +288,9 @@ func (r *run) ungated(t testing.TB) *run {
 	t.Helper()
 	b := r.subject.Open(t, Options{Lease: r.subject.Lease})
 	t.Cleanup(b.Close)
-	one := *r
-	one.Namespace = b.Attach(r.Scope())
-	return &one
+	clone := *r
+	clone.Namespace = b.Attach(r.Scope())
+	return &clone
 }
 
 // consumeOne returns a consumer that holds the only message. It retries, because a short heartbeat
@@ -298,13 +298,13 @@ func (r *run) ungated(t testing.TB) *run {
 func (r *run) consumeOne(t testing.TB) (c *consumer, d *broker.Delivery) {
 	t.Helper()
 	r.waitFor(t, "a consumer to receive the message", func() bool {
-		one, err := r.openConsumer(r.plan.Work, 1)
+		opened, err := r.openConsumer(r.plan.Work, 1)
 		if err != nil {
 			t.Log(err)
 			return false
 		}
-		t.Cleanup(func() { closeConsumer(one) })
-		c, d = one, one.next()
+		t.Cleanup(func() { closeConsumer(opened) })
+		c, d = opened, opened.next()
 		return d != nil
 	})
 	return c, d
@@ -313,7 +313,7 @@ func (r *run) consumeOne(t testing.TB) (c *consumer, d *broker.Delivery) {
 // testOrdering uses two consumers on one shard. The broker may pick either.
 func testOrdering(t testing.TB, r *run) {
 	versions := r.orders(5) // five versions of one order
-	r.fill(t, versions...)
+	r.publishConfirmed(t, versions...)
 	var queue string
 	r.waitFor(t, "all versions to be in one shard", func() bool {
 		for _, queue = range r.plan.Shards {

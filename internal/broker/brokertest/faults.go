@@ -38,7 +38,7 @@ func (r *run) disrupt(t testing.TB, d stack.Disruption) (release func()) {
 func testWindowFull(t testing.TB, r *run) {
 	const window = 2
 	var got Settlements
-	p := r.publisher(t, window, &got)
+	p := r.openPublisher(t, window, &got)
 	release := r.disrupt(t, stack.Frozen)
 	r.send(t, p, window)
 	ended := make(chan error, 1)
@@ -50,14 +50,14 @@ func testWindowFull(t testing.TB, r *run) {
 	default:
 	}
 	p.Abort()
-	soon, cancel := context.WithTimeout(r.ctx, time.Minute) // shorter than the heartbeat timeout, which would unblock Publish too
+	timeoutCtx, cancel := context.WithTimeout(r.ctx, time.Minute) // shorter than the heartbeat timeout, which would unblock Publish too
 	defer cancel()
 	select {
 	case err := <-ended:
 		if !errors.Is(err, broker.ErrClosed) {
 			t.Errorf("Publish returned %v after Abort, want ErrClosed", err)
 		}
-	case <-soon.Done():
+	case <-timeoutCtx.Done():
 		t.Fatal("Abort did not unblock Publish")
 	}
 	<-p.Done()
@@ -79,14 +79,14 @@ const shortestHeartbeat = 2 * time.Second
 // withShortHeartbeat returns a run whose connections time out within seconds. On a busy machine
 // they may do so spuriously.
 func (r *run) withShortHeartbeat() *run {
-	one := *r
-	one.heartbeat = shortestHeartbeat
-	return &one
+	clone := *r
+	clone.heartbeat = shortestHeartbeat
+	return &clone
 }
 
 func testFrozenServer(t testing.TB, r *run) {
 	r.waitFor(t, "a publish to a frozen server to be sent", func() bool { return r.withShortHeartbeat().sendToFrozen(t) > 0 })
-	r.fill(t, r.order())
+	r.publishConfirmed(t, r.order())
 }
 
 // sendToFrozen freezes the server, publishes up to three messages, and checks that their outcomes
@@ -123,10 +123,10 @@ func testKilledServer(t testing.TB, r *run) {
 	delayed := map[int64]bool{} // keys: sequence numbers that must still arrive; true for a retry copy, which must not be early
 	var copies []*broker.Message
 	if len(r.plan.TierQueues()) > 0 {
-		copies = r.retries(r.shortTier(), r.orders(50)...)
+		copies = r.retryCopies(r.shortTier(), r.orders(50)...)
 	}
 	since := time.Now()
-	r.fill(t, copies...)
+	r.publishConfirmed(t, copies...)
 	for _, m := range copies {
 		delayed[m.Headers.Seq] = true
 	}
@@ -145,7 +145,7 @@ func testKilledServer(t testing.TB, r *run) {
 		if d == nil {
 			t.Fatalf("%d confirmed messages were not delivered: %v", len(delayed), c.Err())
 		}
-		if took := waited(d, since); delayed[d.Headers.Seq] && took < r.shortTier().Delay {
+		if took := timeToArrive(d, since); delayed[d.Headers.Seq] && took < r.shortTier().Delay {
 			t.Errorf("message %d arrived after %v, want at least %v", d.Headers.Seq, took, r.shortTier().Delay)
 		}
 		delete(delayed, d.Headers.Seq)
@@ -158,7 +158,7 @@ func testKilledServer(t testing.TB, r *run) {
 func (r *run) killUnderLoad(t testing.TB) (confirmed []broker.Settlement) {
 	const enough = 200
 	var got Settlements
-	p, sent := r.publisher(t, defaultWindow, &got), make(chan int, 1)
+	p, sent := r.openPublisher(t, defaultWindow, &got), make(chan int, 1)
 	go func() {
 		n := 0
 		for m := r.order(); p.Publish(r.ctx, uint64(m.Headers.Seq), m) == nil; m = r.order() {

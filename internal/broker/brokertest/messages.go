@@ -17,7 +17,7 @@ import (
 // order returns a new message for the work queue. All messages have the same order id, and so go to
 // the same shard.
 func (r *run) order() *broker.Message {
-	seq := r.next.Add(1)
+	seq := r.lastSeq.Add(1)
 	return &broker.Message{
 		Exchange: r.plan.Orders, RoutingKey: r.plan.Key(envelope.TypeOrderCreated, "order-1"),
 		MessageID: fmt.Sprintf("m-%d", seq), Type: envelope.TypeOrderCreated, ContentType: "application/json",
@@ -33,8 +33,8 @@ func (r *run) orders(n int) []*broker.Message {
 	return all
 }
 
-// retries returns the copies that a worker would publish for the next attempt.
-func (r *run) retries(tier topology.TierQueue, messages ...*broker.Message) []*broker.Message {
+// retryCopies returns the copies that a worker would publish for the next attempt.
+func (r *run) retryCopies(tier topology.TierQueue, messages ...*broker.Message) []*broker.Message {
 	copies := make([]*broker.Message, len(messages))
 	for i, m := range messages {
 		again := *m
@@ -50,8 +50,8 @@ func (r *run) shortTier() topology.TierQueue { return r.plan.Tiers[0].Queues[0] 
 
 func (r *run) longTier() topology.TierQueue { return r.plan.Tiers[len(r.plan.Tiers)-1].Queues[0] }
 
-// parked returns messages addressed to the parking queue.
-func (r *run) parked(n int) []*broker.Message {
+// parkingMessages returns messages addressed to the parking queue.
+func (r *run) parkingMessages(n int) []*broker.Message {
 	all := r.orders(n)
 	for _, m := range all {
 		m.Exchange, m.RoutingKey = r.plan.DeadLetter, r.plan.ParkingKey
@@ -59,8 +59,8 @@ func (r *run) parked(n int) []*broker.Message {
 	return all
 }
 
-// publisher opens a publisher, which is aborted when the test ends.
-func (r *run) publisher(t testing.TB, window int, got *Settlements) broker.Publisher {
+// openPublisher opens a publisher, which is aborted when the test ends.
+func (r *run) openPublisher(t testing.TB, window int, got *Settlements) broker.Publisher {
 	t.Helper()
 	p := must.Get(r.Driver(r.heartbeat).OpenPublisher(r.ctx, "test", window, got.Settled, nil))(t)
 	t.Cleanup(func() {
@@ -74,7 +74,7 @@ func (r *run) publisher(t testing.TB, window int, got *Settlements) broker.Publi
 func (r *run) publish(t testing.TB, window int, messages ...*broker.Message) []broker.Outcome {
 	t.Helper()
 	var got Settlements
-	p := r.publisher(t, window, &got)
+	p := r.openPublisher(t, window, &got)
 	for i, m := range messages {
 		must.Do(t, p.Publish(r.ctx, uint64(i), m))
 	}
@@ -84,7 +84,7 @@ func (r *run) publish(t testing.TB, window int, messages ...*broker.Message) []b
 		t.Error(err)
 	}
 	outcomes := make([]broker.Outcome, len(messages))
-	for token, all := range got.all { // no settlement arrives after Close
+	for token, all := range got.byToken { // no settlement arrives after Close
 		outcomes[token] = all[0].Outcome
 	}
 	return outcomes
@@ -94,8 +94,8 @@ func (r *run) publish(t testing.TB, window int, messages ...*broker.Message) []b
 // matter.
 const defaultWindow = 500
 
-// fill publishes messages and fails the test unless all are confirmed.
-func (r *run) fill(t testing.TB, messages ...*broker.Message) {
+// publishConfirmed publishes messages and fails the test unless all are confirmed.
+func (r *run) publishConfirmed(t testing.TB, messages ...*broker.Message) {
 	t.Helper()
 	for i, o := range r.publish(t, defaultWindow, messages...) {
 		if o != broker.Confirmed {
@@ -112,7 +112,7 @@ type consumer struct {
 }
 
 func (r *run) openConsumer(queue string, prefetch int) (*consumer, error) {
-	tag := fmt.Sprintf("test-%d", r.next.Add(1))
+	tag := fmt.Sprintf("test-%d", r.lastSeq.Add(1))
 	c, err := r.Driver(r.heartbeat).OpenConsumer(r.ctx, tag, broker.ConsumerOptions{Queue: queue, Tag: tag, Prefetch: prefetch})
 	if err != nil {
 		return nil, err

@@ -19,10 +19,10 @@ import (
 )
 
 func testRead(t testing.TB, r *run) {
-	work, parked := r.orders(300), r.parked(20)
-	r.fill(t, slices.Concat(work, parked)...)
-	if not := r.NotAudited(); not != nil {
-		t.Errorf("NotAudited = %v, want nil", not)
+	work, parked := r.orders(300), r.parkingMessages(20)
+	r.publishConfirmed(t, slices.Concat(work, parked)...)
+	if notAudited := r.NotAudited(); notAudited != nil {
+		t.Errorf("NotAudited = %v, want nil", notAudited)
 	}
 	for range 2 {
 		stored := r.read(t, len(work))
@@ -34,16 +34,16 @@ func testRead(t testing.TB, r *run) {
 
 // testReadTier leaves its copies in their tier, which is deleted long before they are due.
 func testReadTier(t testing.TB, r *run) {
-	copies := r.retries(r.longTier(), r.orders(7)...)
-	r.fill(t, copies...)
+	copies := r.retryCopies(r.longTier(), r.orders(7)...)
+	r.publishConfirmed(t, copies...)
 	checkStored(t, r.read(t, 0)[r.longTier().Queue], copies)
 }
 
 // read returns the contents of the queues. wantWork is the expected number of messages in the work
 // queue.
-func (r *run) read(t testing.TB, work int) map[string][]admin.Stored {
+func (r *run) read(t testing.TB, wantWork int) map[string][]admin.Stored {
 	t.Helper()
-	contents := must.Get(r.Read(r.ctx, r.plan.QueueNames(), func(found map[string][]admin.Stored) bool { return len(found[r.plan.Work]) < work }))(t)
+	contents := must.Get(r.Read(r.ctx, r.plan.QueueNames(), func(found map[string][]admin.Stored) bool { return len(found[r.plan.Work]) < wantWork }))(t)
 	if contents.Unreadable != 0 {
 		t.Errorf("Read reports %d unreadable messages, want 0", contents.Unreadable)
 	}
@@ -85,12 +85,12 @@ func testUnbind(t testing.TB, r *run) {
 	if err := unbind.Ping(r.ctx); err != nil {
 		t.Errorf("Ping after release: %v", err)
 	}
-	r.fill(t, r.order())
+	r.publishConfirmed(t, r.order())
 }
 
 func testRoundTrip(t testing.TB, r *run) {
 	headers := envelope.Headers{
-		Run: r.id, Instance: 3, Seq: r.next.Add(1), ScheduledAt: 1_700_000_000_000_001, SentAt: 1_700_000_000_000_002, Retries: 4,
+		Run: r.id, Instance: 3, Seq: r.lastSeq.Add(1), ScheduledAt: 1_700_000_000_000_001, SentAt: 1_700_000_000_000_002, Retries: 4,
 		TraceParent: "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01", RedrivenAt: 5, Deadline: 6, RetriedAt: 7, RetryDelay: 8, WaitingSince: 9,
 		Failure: envelope.Failure{
 			Class: "transient", LastError: "é \"quoted\"\n, and: two lines", FirstFailedAt: 10, OriginalExchange: "orders", OriginalRoutingKey: "order.created",
@@ -98,15 +98,15 @@ func testRoundTrip(t testing.TB, r *run) {
 		},
 	}
 	checkAllSet(t, reflect.ValueOf(headers))
-	every := make([]byte, 256)
-	for i := range every {
-		every[i] = byte(i)
+	everyByte := make([]byte, 256)
+	for i := range everyByte {
+		everyByte[i] = byte(i)
 	}
 	c := r.consume(t, r.plan.Work, 1)
-	for _, body := range [][]byte{every, {}} {
+	for _, body := range [][]byte{everyByte, {}} {
 		m := r.order()
 		m.CorrelationID, m.Timestamp, m.Expiration, m.Headers, m.Body = "c-1", time.Unix(1_700_000_000, 0), time.Hour, headers, body
-		r.fill(t, m)
+		r.publishConfirmed(t, m)
 		d := c.receive(t, 1)[0]
 		if !bytes.Equal(d.Body, body) {
 			t.Errorf("published a body of %d bytes, received a different one of %d bytes", len(body), len(d.Body))
@@ -125,7 +125,7 @@ func testRoundTrip(t testing.TB, r *run) {
 func testLargeBody(t testing.TB, r *run) {
 	m := r.order()
 	m.Body = bytes.Repeat([]byte("0123456789abcdef"), 1<<16)
-	r.fill(t, m)
+	r.publishConfirmed(t, m)
 	c := r.consume(t, r.plan.Work, 1)
 	d := c.receive(t, 1)[0]
 	if !bytes.Equal(d.Body, m.Body) {
@@ -148,7 +148,7 @@ func checkAllSet(t testing.TB, headers reflect.Value) {
 
 func testDuplicateID(t testing.TB, r *run) {
 	m := r.order()
-	r.fill(t, m, m)
+	r.publishConfirmed(t, m, m)
 	c := r.consume(t, r.plan.Work, 2)
 	both := c.receive(t, 2)
 	if both[0].Tag == both[1].Tag || both[0].MessageID != m.MessageID || both[1].MessageID != m.MessageID {
@@ -160,10 +160,10 @@ func testDuplicateID(t testing.TB, r *run) {
 func testVerbatim(t testing.TB, r *run) {
 	m, trace := r.order(), strings.Repeat("e", 2*envelope.MaxErrorRunes)
 	m.Extras = &broker.Own{Headers: []broker.Header{{Key: "x-last-error", Value: trace}, {Key: "tenant", Value: "blue"}}}
-	r.fill(t, m)
+	r.publishConfirmed(t, m)
 	c := r.consume(t, r.plan.Work, 2)
 	d := c.receive(t, 1)[0]
-	r.fill(t, &broker.Message{RoutingKey: r.plan.Work, Verbatim: true, Baggage: d.Baggage, Native: d.Native, Body: d.Body, Headers: envelope.Headers{RedrivenAt: 7}})
+	r.publishConfirmed(t, &broker.Message{RoutingKey: r.plan.Work, Verbatim: true, Baggage: d.Baggage, Native: d.Native, Body: d.Body, Headers: envelope.Headers{RedrivenAt: 7}})
 	again := c.receive(t, 1)[0]
 	if h := again.Headers; again.MessageID != m.MessageID || h.Failure.LastError != trace || h.RedrivenAt != 7 || r.Header(again, "tenant") != "blue" || string(again.Body) != "{}" {
 		t.Errorf("received copy = %+v", again)
@@ -178,10 +178,10 @@ func testSettledOnce(t testing.TB, r *run) {
 	confirmed, published := 0, 0
 	for range connections {
 		var got Settlements
-		p := r.publisher(t, defaultWindow, &got)
-		ending := make(chan struct{})
+		p := r.openPublisher(t, defaultWindow, &got)
+		aborted := make(chan struct{})
 		go func() {
-			defer close(ending)
+			defer close(aborted)
 			for got.Count() < enough && broker.Wait(r.ctx, time.Millisecond) {
 				continue
 			}
@@ -192,13 +192,13 @@ func testSettledOnce(t testing.TB, r *run) {
 			sent++
 		}
 		<-p.Done()
-		<-ending
+		<-aborted
 		got.Check(t, sent)
-		taken, unknown := len(got.Of(broker.Confirmed)), len(got.Of(broker.Unknown))
-		if taken+unknown != sent || taken < enough {
-			t.Errorf("of %d publishes %d were confirmed and %d unknown, want no other outcome", sent, taken, unknown)
+		confirmedHere, unknown := len(got.Of(broker.Confirmed)), len(got.Of(broker.Unknown))
+		if confirmedHere+unknown != sent || confirmedHere < enough {
+			t.Errorf("of %d publishes %d were confirmed and %d unknown, want no other outcome", sent, confirmedHere, unknown)
 		}
-		confirmed, published = confirmed+taken, published+sent
+		confirmed, published = confirmed+confirmedHere, published+sent
 	}
 	ready := 0
 	r.waitFor(t, "the confirmed messages to be ready", func() bool {
@@ -275,12 +275,12 @@ func (g gatedConn) Write(p []byte) (int, error) {
 }
 
 func testHosts(t testing.TB, r *run) {
-	named, _ := r.broker.Hosts()
+	listed, _ := r.broker.Hosts()
 	r.dialer.mu.Lock()
 	defer r.dialer.mu.Unlock()
 	for _, host := range r.dialer.hosts {
-		if !slices.Contains(named, host) {
-			t.Errorf("dialled %s, but Hosts lists only %v", host, named)
+		if !slices.Contains(listed, host) {
+			t.Errorf("dialled %s, but Hosts lists only %v", host, listed)
 		}
 	}
 	if len(r.dialer.hosts) == 0 {

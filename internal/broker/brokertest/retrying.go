@@ -17,16 +17,16 @@ const maxLateness = 2 * time.Second
 // maxLateness.
 func checkOnTime(t testing.TB, d *broker.Delivery, since time.Time, delay time.Duration) bool {
 	t.Helper()
-	took := waited(d, since)
+	took := timeToArrive(d, since)
 	if took < delay {
 		t.Errorf("message %d arrived after %v, want %v", d.Headers.Seq, took, delay)
 	}
 	return took <= delay+maxLateness
 }
 
-// waited returns how long a message took, by the monotonic or the wall clock, whichever is longer.
+// timeToArrive returns how long a message took, by the monotonic or the wall clock, whichever is longer.
 // Some brokers use the wall clock, which may be adjusted.
-func waited(d *broker.Delivery, since time.Time) time.Duration {
+func timeToArrive(d *broker.Delivery, since time.Time) time.Duration {
 	return max(d.ReceivedAt.Sub(since), d.ReceivedAt.Round(0).Sub(since.Round(0)))
 }
 
@@ -41,12 +41,12 @@ func (r *run) retry(t testing.TB, c *consumer) (onTime bool) {
 	const tenant = " a\nb"
 	m := r.order()
 	m.Extras = &broker.Own{AppID: "shop", Headers: []broker.Header{{Key: "tenant", Value: tenant}}}
-	r.fill(t, m)
+	r.publishConfirmed(t, m)
 	original := c.receive(t, 1)[0]
-	copies := r.retries(r.shortTier(), m)
+	copies := r.retryCopies(r.shortTier(), m)
 	copies[0].Extras, copies[0].Baggage = nil, original.Baggage
 	since := time.Now()
-	r.fill(t, copies...)
+	r.publishConfirmed(t, copies...)
 	c.ack(t, original, false)
 	again := c.receive(t, 1)[0]
 	if again.MessageID != m.MessageID || again.Headers.Retries != 1 || r.Header(again, "tenant") != tenant || r.Header(again, "owner") != "" {
@@ -57,8 +57,8 @@ func (r *run) retry(t testing.TB, c *consumer) (onTime bool) {
 }
 
 func testTierBurst(t testing.TB, r *run) {
-	copies := r.retries(r.shortTier(), r.orders(1000)...)
-	r.fill(t, copies...)
+	copies := r.retryCopies(r.shortTier(), r.orders(1000)...)
+	r.publishConfirmed(t, copies...)
 	c := r.consume(t, r.plan.Work, len(copies))
 	received := c.receive(t, len(copies))
 	distinct := slices.Compact(sequences(received))
@@ -70,9 +70,9 @@ func testTierBurst(t testing.TB, r *run) {
 
 // testTierDoesNotBlock leaves its copies in their tier, which is deleted long before they are due.
 func testTierDoesNotBlock(t testing.TB, r *run) {
-	r.fill(t, r.retries(r.longTier(), r.orders(200)...)...)
+	r.publishConfirmed(t, r.retryCopies(r.longTier(), r.orders(200)...)...)
 	m := r.order()
-	r.fill(t, m)
+	r.publishConfirmed(t, m)
 	c := r.consume(t, r.plan.Work, 10)
 	d := c.receive(t, 1)[0]
 	if d.Headers.Seq != m.Headers.Seq {
@@ -89,13 +89,13 @@ func testDelayedRetry(t testing.TB, r *run) {
 // overtake requeues many messages, and then publishes a new one. It reports whether the new one
 // arrived first, and the requeued ones on time.
 func (r *run) overtake(t testing.TB, c *consumer) (onSchedule bool) {
-	r.fill(t, r.orders(100)...)
-	returned, since := c.receive(t, 100), time.Now()
-	for _, d := range returned {
+	r.publishConfirmed(t, r.orders(100)...)
+	requeued, since := c.receive(t, 100), time.Now()
+	for _, d := range requeued {
 		must.Do(t, c.Reject(d.Tag, true))
 	}
 	m := r.order()
-	r.fill(t, m)
+	r.publishConfirmed(t, m)
 	all := c.receive(t, 101)
 	onSchedule = all[0].Headers.Seq == m.Headers.Seq
 	for _, d := range all {

@@ -26,16 +26,16 @@ func RunScoped(t *testing.T, column string, open func(t testing.TB, o Options) a
 	b := open(t, Options{})
 	t.Cleanup(b.Close)
 	c := columnOf(t, column)
-	for _, p := range scopedCases {
-		t.Run(p.name, func(t *testing.T) {
+	for _, tc := range scopedCases {
+		t.Run(tc.name, func(t *testing.T) {
 			t.Parallel()
 			ns, plan := Provision(t, b, func(s *topology.Settings) { s.Strategy = c.strategy })
-			r := &run{Namespace: ns, broker: b, plan: plan, id: strings.TrimPrefix(ns.Scope(), admin.ScopePrefix), next: &atomic.Int64{}}
-			if why := c.unsupported[p.name]; why != "" {
-				r.expectFailure(t, p, why)
+			r := &run{Namespace: ns, broker: b, plan: plan, id: strings.TrimPrefix(ns.Scope(), admin.ScopePrefix), lastSeq: &atomic.Int64{}}
+			if reason := c.unsupported[tc.name]; reason != "" {
+				r.expectFailure(t, tc, reason)
 				return
 			}
-			p.test(t, r.withTimeout(t, Timeout))
+			tc.test(t, r.withTimeout(t, Timeout))
 		})
 	}
 }
@@ -63,16 +63,16 @@ func Provision(t testing.TB, b admin.Broker, change func(*topology.Settings)) (a
 // testStuck checks that Stuck counts a message that cannot be parked only once, however often it is
 // redelivered.
 func testStuck(t testing.TB, r *run) {
-	r.fill(t, r.order())
+	r.publishConfirmed(t, r.order())
 	c := r.consume(t, r.plan.Work, 1)
-	reject := func(stuck int64) {
+	reject := func(wantStuck int64) {
 		t.Helper()
 		if err := c.Reject(c.receive(t, 1)[0].Tag, false); err != nil {
 			t.Fatal(err)
 		}
 		r.waitFor(t, "the parking queue to accept or reject the message", func() bool {
 			depth, err := r.Depth(r.ctx, r.plan.Parking)
-			return err == nil && r.Stuck(r.ctx) == stuck && depth.Ready == int(1-stuck)
+			return err == nil && r.Stuck(r.ctx) == wantStuck && depth.Ready == int(1-wantStuck)
 		})
 	}
 	unbind := r.Unbind(admin.Parking)
@@ -121,10 +121,10 @@ type Refusal struct {
 	Advice string
 }
 
-// Refusals checks that a broker rejects the RabbitMQ-only settings and the extra ones, with errors
+// CheckRefusals checks that a broker rejects the RabbitMQ-only settings and the extra ones, with errors
 // that name the product. It needs no server.
-func Refusals(t *testing.T, b admin.Broker, product string, more map[string]Refusal) {
-	all := map[string]Refusal{
+func CheckRefusals(t *testing.T, b admin.Broker, product string, extra map[string]Refusal) {
+	refusals := map[string]Refusal{
 		"subscriber":          {func(s *topology.Settings) { s.Subscriber = true }, "remove the setting"},
 		"per-message TTL":     {func(s *topology.Settings) { s.Strategy = topology.MessageTTL }, "use ttl-tiers"},
 		"return via exchange": {func(s *topology.Settings) { s.ReturnVia = topology.ViaExchange }, "use queue"},
@@ -132,16 +132,16 @@ func Refusals(t *testing.T, b admin.Broker, product string, more map[string]Refu
 			s.DeliveryLimit, s.DeliveryLimitTo, s.LosingCycle = deliveryLimit, topology.ToRetry, true
 		}, "use parking"},
 	}
-	maps.Copy(all, more)
-	for name, row := range all {
+	maps.Copy(refusals, extra)
+	for name, row := range refusals {
 		s := (&caseGroup{change: row.Change}).settings("")
 		plan, err := topology.Build(s)
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
-		_, planned := b.Plan("", s)
-		_, provisioned := b.Provision(t.Context(), "r", plan)
-		for _, err := range []error{planned, provisioned} {
+		_, planErr := b.Plan("", s)
+		_, provisionErr := b.Provision(t.Context(), "r", plan)
+		for _, err := range []error{planErr, provisionErr} {
 			if !errors.Is(err, errors.ErrUnsupported) || !strings.Contains(err.Error(), row.Advice) || !strings.Contains(err.Error(), product) {
 				t.Errorf("%s: %v, want the advice %q", name, err, row.Advice)
 			}
@@ -156,9 +156,9 @@ func Refusals(t *testing.T, b admin.Broker, product string, more map[string]Refu
 	}
 }
 
-// Addresses checks URI parsing. hosts maps each URI to its host, or to "" if it must be rejected
+// CheckURIParsing checks URI parsing. hosts maps each URI to its host, or to "" if it must be rejected
 // with errBadURI. No error may contain the password.
-func Addresses(t *testing.T, scheme string, refusal error, open func(uri string) (admin.Broker, error), hosts map[string]string) {
+func CheckURIParsing(t *testing.T, scheme string, errBadURI error, open func(uri string) (admin.Broker, error), hosts map[string]string) {
 	for _, text := range []string{
 		"amqp://user:secret@localhost", scheme + "://user:sec/ret@host", scheme + "://user:secret@host/path", scheme + "://", "user:secret@host",
 	} {
@@ -167,7 +167,7 @@ func Addresses(t *testing.T, scheme string, refusal error, open func(uri string)
 	for uri, host := range hosts {
 		b, err := open(uri)
 		if host == "" {
-			if !errors.Is(err, refusal) || strings.Contains(err.Error(), "secret") || strings.Contains(err.Error(), "ret@") {
+			if !errors.Is(err, errBadURI) || strings.Contains(err.Error(), "secret") || strings.Contains(err.Error(), "ret@") {
 				t.Errorf("%s: %v", uri, err)
 			}
 			continue

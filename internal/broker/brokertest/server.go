@@ -5,9 +5,9 @@ import (
 	"testing"
 )
 
-// Server returns the address of a shared broker other than RabbitMQ, from a variable such as
+// SharedServerURI returns the address of a shared broker other than RabbitMQ, from a variable such as
 // SPILLWAY_TEST_KAFKA. With -short it skips the test. Otherwise a missing server fails it.
-func Server(tb testing.TB, variable string) string {
+func SharedServerURI(tb testing.TB, variable string) string {
 	tb.Helper()
 	if testing.Short() {
 		tb.Skipf("needs the broker of %s: run make test-all", variable)

@@ -9,19 +9,19 @@ import (
 
 // Settlements records the outcomes of publishes by token. The zero value is ready to use.
 type Settlements struct {
-	mu  sync.Mutex // guards byToken
-	all map[uint64][]broker.Settlement
+	mu      sync.Mutex // guards byToken
+	byToken map[uint64][]broker.Settlement
 }
 
 // Settled is the callback for broker.Driver.OpenPublisher.
 func (s *Settlements) Settled(batch []broker.Settlement) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.all == nil {
-		s.all = map[uint64][]broker.Settlement{}
+	if s.byToken == nil {
+		s.byToken = map[uint64][]broker.Settlement{}
 	}
-	for _, one := range batch {
-		s.all[one.Token] = append(s.all[one.Token], one)
+	for _, settlement := range batch {
+		s.byToken[settlement.Token] = append(s.byToken[settlement.Token], settlement)
 	}
 }
 
@@ -29,7 +29,7 @@ func (s *Settlements) Settled(batch []broker.Settlement) {
 func (s *Settlements) Of(o broker.Outcome) (found []broker.Settlement) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, settlements := range s.all {
+	for _, settlements := range s.byToken {
 		if settlements[0].Outcome == o {
 			found = append(found, settlements[0])
 		}
@@ -41,7 +41,7 @@ func (s *Settlements) Of(o broker.Outcome) (found []broker.Settlement) {
 func (s *Settlements) Count() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return len(s.all)
+	return len(s.byToken)
 }
 
 // Check fails the test unless each publish was settled exactly once.
@@ -49,10 +49,10 @@ func (s *Settlements) Check(t testing.TB, published int) {
 	t.Helper()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if len(s.all) != published {
-		t.Errorf("%d of %d publishes were settled", len(s.all), published)
+	if len(s.byToken) != published {
+		t.Errorf("%d of %d publishes were settled", len(s.byToken), published)
 	}
-	for token, settlements := range s.all {
+	for token, settlements := range s.byToken {
 		if len(settlements) != 1 {
 			t.Errorf("publish %d was settled as %v", token, settlements)
 		}

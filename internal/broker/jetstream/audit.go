@@ -17,8 +17,8 @@ import (
 
 // Limits of one batched direct get. A batch may exceed auditBatchBytes by one message.
 const (
-	auditBatch = 1000
-	auditBytes = 8 << 20
+	auditBatchMessages = 1000
+	auditBatchBytes    = 8 << 20
 )
 
 // Read implements admin.Namespace. A message stays in its stream until it is acked, so all can be
@@ -29,33 +29,33 @@ func (ns *namespace) Read(ctx context.Context, queues []string, missing func(map
 	if err != nil {
 		return admin.Contents{}, err
 	}
-	r := &audit{conn: c, scope: ns.Scope(), idPlace: ns.driver.config.ID, found: map[string][]admin.Stored{}, queueNames: map[string]string{}, ackFloors: map[string]uint64{}}
+	a := &audit{conn: c, scope: ns.Scope(), idPlace: ns.driver.config.ID, found: map[string][]admin.Stored{}, queueNames: map[string]string{}, ackFloors: map[string]uint64{}}
 	var streams []string
 	for _, name := range queues {
 		_, q, err := ns.driver.scope.queue(ctx, c, name)
 		if err != nil {
 			return admin.Contents{}, fmt.Errorf("audit: %w", err)
 		}
-		if r.ackFloors[q.consumer], err = ackFloor(ctx, c, api, q); err != nil {
+		if a.ackFloors[q.consumer], err = ackFloor(ctx, c, api, q); err != nil {
 			return admin.Contents{}, fmt.Errorf("audit: %w", err)
 		}
-		r.queueNames[q.consumer], r.found[name] = name, nil
+		a.queueNames[q.consumer], a.found[name] = name, nil
 		if !slices.Contains(streams, q.stream) {
 			streams = append(streams, q.stream)
 		}
 	}
 	for _, stream := range streams {
-		if err := r.read(ctx, stream); err != nil {
+		if err := a.read(ctx, stream); err != nil {
 			return admin.Contents{}, fmt.Errorf("audit: %w", err)
 		}
 	}
 	if missing == nil {
-		return admin.Contents{Found: r.found}, nil
+		return admin.Contents{Found: a.found}, nil
 	}
-	if err := checkNoDiscard(ctx, c, api, ns.Scope()); err != nil && missing(r.found) {
-		return admin.Contents{Found: r.found}, err
+	if err := checkNoDiscard(ctx, c, api, ns.Scope()); err != nil && missing(a.found) {
+		return admin.Contents{Found: a.found}, err
 	}
-	return admin.Contents{Found: r.found}, nil
+	return admin.Contents{Found: a.found}, nil
 }
 
 // audit is the state of one read of several queues.
@@ -78,7 +78,7 @@ func (a *audit) read(ctx context.Context, stream string) error {
 	}
 	defer replies.Unsubscribe() //nolint:errcheck // the connection has ended
 	for next, more := uint64(1), true; more; {
-		request := fmt.Appendf(nil, `{"seq":%d,"batch":%d,"max_bytes":%d,"next_by_subj":"%s.>"}`, next, auditBatch, auditBytes, a.scope)
+		request := fmt.Appendf(nil, `{"seq":%d,"batch":%d,"max_bytes":%d,"next_by_subj":"%s.>"}`, next, auditBatchMessages, auditBatchBytes, a.scope)
 		if err := a.conn.PublishRequest(jetstream.DefaultAPIPrefix+"DIRECT.GET."+stream, inbox, request); err != nil {
 			return err
 		}
@@ -121,11 +121,11 @@ func (a *audit) add(m *nats.Msg, seq uint64) {
 	if !wanted || seq <= a.ackFloors[token] {
 		return
 	}
-	var known envelope.HeaderReader
+	var parser envelope.HeaderReader
 	for key, values := range m.Header {
-		known.Parse(key, unquoted(values[0]))
+		parser.Parse(key, unquoted(values[0]))
 	}
-	h := known.Headers()
+	h := parser.Headers()
 	if h.Run != a.run {
 		a.run = h.Run
 	}

@@ -53,7 +53,7 @@ func Open(c Config, o Options) (*Broker, error) {
 	}
 	o.Lease, o.Replicas = cmp.Or(o.Lease, DefaultLease), cmp.Or(o.Replicas, 1)
 	b := &Broker{driver: driver, options: o, client: &adminClient{driver: driver}}
-	b.Scoped = admin.Scoped{Default: c.Scope, Open: func(scope string) admin.Namespace { return b.namespace(scope) }}
+	b.Scoped = admin.Scoped{DefaultScope: c.Scope, Open: func(scope string) admin.Namespace { return b.namespace(scope) }}
 	return b, nil
 }
 

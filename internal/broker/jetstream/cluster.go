@@ -28,9 +28,9 @@ func (c *connection) tickIfClustered(d time.Duration) <-chan time.Time {
 }
 
 const (
-	// firstTimeout is the timeout of the first attempt of retryInCluster. It doubles with each
+	// firstAttemptTimeout is the timeout of the first attempt of retryInCluster. It doubles with each
 	// attempt, since a busy server is slow.
-	firstTimeout = time.Second
+	firstAttemptTimeout = time.Second
 	// retryDelay is the pause between attempts or polls.
 	retryDelay = 100 * time.Millisecond
 	// codeClusterUnavailable is the response of any server that knows of no leader. One that has
@@ -49,10 +49,10 @@ func retryInCluster[T any](ctx context.Context, c *connection, request func(cont
 	}
 	ctx, cancel := context.WithTimeout(ctx, electionTimeout)
 	defer cancel()
-	for timeout := firstTimeout; ; timeout = min(2*timeout, electionTimeout) {
-		attempt, end := context.WithTimeout(ctx, timeout)
-		response, err = request(attempt)
-		end()
+	for timeout := firstAttemptTimeout; ; timeout = min(2*timeout, electionTimeout) {
+		attemptCtx, cancelAttempt := context.WithTimeout(ctx, timeout)
+		response, err = request(attemptCtx)
+		cancelAttempt()
 		if !leaderless(err) || !broker.Wait(ctx, retryDelay) {
 			return response, err
 		}
@@ -119,8 +119,8 @@ type leaderState struct {
 }
 
 const (
-	// leaderPoll is the interval between a consumer's info requests.
-	leaderPoll = time.Second
+	// leaderPollInterval is the interval between a consumer's info requests.
+	leaderPollInterval = time.Second
 	// leaderTimeout is the time without a reply after which the leader is presumed dead. It is
 	// shorter than an election.
 	leaderTimeout = 3 * time.Second
@@ -161,7 +161,7 @@ func (c *consumer) onInfo(reply []byte) error {
 		return nil
 	}
 	if c.leader.name != leader {
-		c.pin = ""
+		c.pinID = ""
 		c.unreserve(math.MaxInt)
 		c.wake()
 	}
@@ -193,14 +193,14 @@ func ackFloor(ctx context.Context, c *connection, api jetstream.JetStream, q *qu
 
 // eachServer connects to every address, passes each connection to visit, and returns the number of
 // failed connections.
-func (d *Driver) eachServer(ctx context.Context, each func(*connection)) (failed int) {
+func (d *Driver) eachServer(ctx context.Context, visit func(*connection)) (failed int) {
 	for _, e := range d.endpoints {
 		c, err := d.connectTo(ctx, e, "spillway-admin")
 		if err != nil {
 			failed++
 			continue
 		}
-		each(c)
+		visit(c)
 		c.abort()
 		<-c.closed
 	}
@@ -238,15 +238,15 @@ func (ns *namespace) Leader(ctx context.Context) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, electionTimeout)
 	defer cancel()
 	for {
-		at, err := ns.workStream(ctx)
-		if leader := leaderOf(at); leader != "" || !broker.Wait(ctx, retryDelay) {
+		cluster, err := ns.workStreamCluster(ctx)
+		if leader := leaderOf(cluster); leader != "" || !broker.Wait(ctx, retryDelay) {
 			return leader, err
 		}
 	}
 }
 
-// workStream returns the cluster info of the work queue's stream.
-func (ns *namespace) workStream(ctx context.Context) (*jetstream.ClusterInfo, error) {
+// workStreamCluster returns the cluster info of the work queue's stream.
+func (ns *namespace) workStreamCluster(ctx context.Context) (*jetstream.ClusterInfo, error) {
 	c, api, err := ns.client.open(ctx)
 	if err != nil {
 		return nil, err
@@ -263,19 +263,19 @@ var errUnhealthy = errors.New("cluster is unhealthy")
 // CheckHealth implements admin.Breakable. It checks that every server accepts a connection, and
 // that every replica of the work stream is online and current.
 func (ns *namespace) CheckHealth(ctx context.Context) error {
-	at, err := ns.workStream(ctx)
+	cluster, err := ns.workStreamCluster(ctx)
 	if err != nil {
 		return err
 	}
 	if n := ns.NodesDown(ctx); n > 0 {
 		return fmt.Errorf("%w: %d servers are unreachable", errUnhealthy, n)
 	}
-	if at == nil {
+	if cluster == nil {
 		return nil
 	}
-	for _, one := range at.Replicas {
-		if !one.Current || one.Offline {
-			return fmt.Errorf("%w: the replica on server %s is offline or not current", errUnhealthy, one.Name)
+	for _, replica := range cluster.Replicas {
+		if !replica.Current || replica.Offline {
+			return fmt.Errorf("%w: the replica on server %s is offline or not current", errUnhealthy, replica.Name)
 		}
 	}
 	return nil

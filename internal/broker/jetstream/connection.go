@@ -32,7 +32,7 @@ type connection struct {
 
 // connect connects to the first address that accepts.
 func (d *Driver) connect(ctx context.Context, name string) (*connection, error) {
-	return broker.DialFirst(ctx, d.endpoints, d.next, func(e endpoint) (*connection, error) { return d.connectTo(ctx, e, name) })
+	return broker.DialFirst(ctx, d.endpoints, d.dialCount, func(e endpoint) (*connection, error) { return d.connectTo(ctx, e, name) })
 }
 
 // connectTo connects to one server. If the address has a user but no password, that name is tried

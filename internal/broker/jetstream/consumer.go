@@ -21,15 +21,15 @@ import (
 type consumer struct {
 	session
 	*unsettled
-	layout   *layout
-	autoAck  bool
-	backoff  bool          // the JetStream consumer has a BackOff list, so the server delays retries
-	lease    time.Duration // AckWait
-	maxBatch int           // messages per pull request; the server's max_request_batch may limit it
+	layout        *layout
+	autoAck       bool
+	serverBackoff bool          // the JetStream consumer has a BackOff list, so the server delays retries
+	lease         time.Duration // AckWait
+	maxBatch      int           // messages per pull request; the server's max_request_batch may limit it
 
 	inbox       string // reply subject of the pull requests
 	pullSubject string // subject of the pull requests
-	pin         string // id that the server gave this client on pinning it as the queue's single active consumer, or ""; owned by run
+	pinID       string // id that the server gave this client on pinning it as the queue's single active consumer, or ""; owned by run
 	in          chan *nats.Msg
 	sub         *nats.Subscription
 	leader      leaderState             // owned by run
@@ -85,7 +85,7 @@ func (d *Driver) consume(ctx context.Context, conn *connection, o broker.Consume
 		session: session{conn: conn, done: make(chan struct{})}, unsettled: newUnsettled(o.Prefetch, q), layout: l, autoAck: o.AutoAck,
 		lease: info.Config.AckWait, inbox: nats.NewInbox(), pullSubject: q.pullSubject(),
 		in: make(chan *nats.Msg, 2*o.Prefetch+statusBuffer), drained: make(chan struct{}), out: make(chan []*broker.Delivery, 2*o.Prefetch), outClosed: make(chan struct{}),
-		wakeup: make(chan struct{}, 1), maxBatch: cmp.Or(info.Config.MaxRequestBatch, o.Prefetch), backoff: len(info.Config.BackOff) > 0,
+		wakeup: make(chan struct{}, 1), maxBatch: cmp.Or(info.Config.MaxRequestBatch, o.Prefetch), serverBackoff: len(info.Config.BackOff) > 0,
 	}
 	c.leader.name = leaderOf(info.Cluster)
 	if info.Config.MaxDeliver > 0 {
@@ -113,7 +113,7 @@ func (c *consumer) pull() {
 		n := min(wanted, c.maxBatch)
 		request := fmt.Appendf(nil, `{"batch":%d}`, n)
 		if c.queue.SingleActive() {
-			request = fmt.Appendf(nil, `{"batch":%d,"group":%q,"id":%q}`, n, workerGroup, c.pin)
+			request = fmt.Appendf(nil, `{"batch":%d,"group":%q,"id":%q}`, n, workerGroup, c.pinID)
 		}
 		_ = c.conn.PublishRequest(c.pullSubject, c.inbox, request)
 	}
@@ -122,7 +122,7 @@ func (c *consumer) pull() {
 // run delivers incoming messages and sends in-progress acks, until the connection ends or the
 // JetStream consumer is deleted.
 func (c *consumer) run() {
-	renewal, leaderTick := time.Tick(c.lease/3), c.conn.tickIfClustered(leaderPoll)
+	renewal, leaderTick := time.Tick(c.lease/3), c.conn.tickIfClustered(leaderPollInterval)
 	drained := c.drained
 	for {
 		select {
@@ -143,7 +143,7 @@ func (c *consumer) run() {
 			c.requestInfo()
 		case <-drained: // everything the server sent is in c.in
 			drained = nil
-			c.flushDrained()
+			c.deliverRemaining()
 		case <-c.conn.closed:
 			c.abandon()
 			c.end(c.endError())
@@ -152,9 +152,9 @@ func (c *consumer) run() {
 	}
 }
 
-// flushDrained delivers the messages that arrived before the drain completed, and closes the
+// deliverRemaining delivers the messages that arrived before the drain completed, and closes the
 // deliveries channel. If the connection has ended, run handles that instead.
-func (c *consumer) flushDrained() {
+func (c *consumer) deliverRemaining() {
 	if c.conn.IsClosed() {
 		return
 	}
@@ -222,12 +222,12 @@ func (c *consumer) onStatus(m *nats.Msg) error {
 		c.leader.name = "" // not fatal: the status may concern another server of the cluster, and a new leader will follow
 		return nil
 	case status == statusWrongPin: // another client is pinned, or none is
-		missed, err := strconv.Atoi(m.Header.Get(headerPending))
+		unfilled, err := strconv.Atoi(m.Header.Get(headerPending))
 		if err != nil {
-			missed = 1
+			unfilled = 1
 		}
-		c.pin = ""
-		c.unreserve(missed)
+		c.pinID = ""
+		c.unreserve(unfilled)
 		c.wake()
 		return nil
 	default:
@@ -238,17 +238,17 @@ func (c *consumer) onStatus(m *nats.Msg) error {
 // accept converts a message to a delivery. If the message exceeds the delivery limit, accept parks
 // it instead and returns nil.
 func (c *consumer) accept(m *nats.Msg, at time.Time) *broker.Delivery {
-	deliveries := numDelivered(m)
-	if c.queue.ExceedsDeliveryLimit(deliveries - 1) {
+	deliveryCount := numDelivered(m)
+	if c.queue.ExceedsDeliveryLimit(deliveryCount - 1) {
 		c.unreserve(1)
 		c.park(m)
 		c.wake()
 		return nil
 	}
 	if pin := m.Header.Get(headerPin); pin != "" {
-		c.pin = pin
+		c.pinID = pin
 	}
-	d := deliveryOf(c.queue, m, deliveries, at)
+	d := deliveryOf(c.queue, m, deliveryCount, at)
 	if d.Tag = c.add(m); c.autoAck {
 		_ = c.Ack(d.Tag, false) // fails only if the connection has ended
 	}

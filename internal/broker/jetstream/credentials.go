@@ -21,10 +21,10 @@ var ErrCredentials = errors.New("cannot use credentials file")
 
 // readCredentials reads and validates the credentials file, if one is configured.
 func (d *Driver) readCredentials() error {
-	if d.config.Credentials == "" {
+	if d.config.CredentialsFile == "" {
 		return nil
 	}
-	text, err := textfile.ReadFile(d.config.Credentials, maxCredentialsBytes)
+	text, err := textfile.ReadFile(d.config.CredentialsFile, maxCredentialsBytes)
 	if err == nil {
 		text, err = textfile.Bytes(text)
 	}
@@ -36,7 +36,7 @@ func (d *Driver) readCredentials() error {
 	}
 	key, err := nkeys.ParseDecoratedUserNKey(text)
 	if err != nil || bytes.Contains(text, []byte("JWT---")) {
-		return fmt.Errorf("%w: %s is neither a .creds file from nsc nor a user's nkey seed (SU...)", ErrCredentials, d.config.Credentials)
+		return fmt.Errorf("%w: %s is neither a .creds file from nsc nor a user's nkey seed (SU...)", ErrCredentials, d.config.CredentialsFile)
 	}
 	public, err := key.PublicKey()
 	d.login = nats.Nkey(public, key.Sign)

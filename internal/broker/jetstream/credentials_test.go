@@ -58,7 +58,7 @@ func TestCredentials_replaceUserAndPassword(t *testing.T) {
 	}()
 	file, public := credentials(t)
 	b, err := jetstream.Open(jetstream.Config{
-		URIs: []string{"nats://u:secret@" + listener.Addr().String()}, Credentials: file, DialTimeout: brokertest.Timeout,
+		URIs: []string{"nats://u:secret@" + listener.Addr().String()}, CredentialsFile: file, DialTimeout: brokertest.Timeout,
 	}, jetstream.Options{})
 	must.Do(t, err)
 	defer b.Close()
@@ -91,7 +91,7 @@ func TestCredentials_invalidFile(t *testing.T) {
 		"a damaged seed":     writeCreds(t, seed[:len(seed)-4]+"\n"),
 		"an account's seed":  writeCreds(t, string(must.Get(must.Get(nkeys.CreateAccount())(t).Seed())(t))),
 	} {
-		_, err := jetstream.New(jetstream.Config{URIs: []string{"nats://127.0.0.1"}, Credentials: file})
+		_, err := jetstream.New(jetstream.Config{URIs: []string{"nats://127.0.0.1"}, CredentialsFile: file})
 		if !errors.Is(err, jetstream.ErrCredentials) || strings.Contains(err.Error(), seed) {
 			t.Errorf("%s: %v", name, err)
 		}

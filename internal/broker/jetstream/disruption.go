@@ -19,7 +19,7 @@ func (ns *namespace) Unbind(target admin.Target) admin.Disruption {
 	setBound := func(bound bool) func(context.Context) error {
 		return func(ctx context.Context) error {
 			return ns.updateStreams(ctx, target, func(c *jetstream.StreamConfig, subject string) {
-				c.Subjects = slices.DeleteFunc(c.Subjects, func(one string) bool { return one == subject || one == ns.unusedSubject(c.Name) })
+				c.Subjects = slices.DeleteFunc(c.Subjects, func(existing string) bool { return existing == subject || existing == ns.unusedSubject(c.Name) })
 				if bound {
 					c.Subjects = append(c.Subjects, subject)
 				}

@@ -44,15 +44,15 @@ const (
 
 // Config holds the server addresses, credentials and client settings.
 type Config struct {
-	URIs        []string          // nats:// or tls://; at least one; connections use them round-robin, with failover
-	Username    string            // overrides the user in the URIs unless empty
-	Password    string            // overrides the password in the URIs unless empty
-	Credentials string            // path of a .creds file or nkey seed; replaces user and password unless empty
-	TLS         admin.TLS         // for tls:// addresses; if set, nats:// also requires TLS
-	Scope       string            // selects the run whose queues are used; "" for none
-	DialTimeout time.Duration     // bounds dial, TLS and login together, and a clean close; 0 means 10 s
-	Heartbeat   time.Duration     // a server that is silent for 1.5 times this is presumed dead; 0 means 2 s
-	ID          *envelope.IDPlace // location of the id in a user's messages; nil for spillway's own
+	URIs            []string          // nats:// or tls://; at least one; connections use them round-robin, with failover
+	Username        string            // overrides the user in the URIs unless empty
+	Password        string            // overrides the password in the URIs unless empty
+	CredentialsFile string            // path of a .creds file or nkey seed; replaces user and password unless empty
+	TLS             admin.TLS         // for tls:// addresses; if set, nats:// also requires TLS
+	Scope           string            // selects the run whose queues are used; "" for none
+	DialTimeout     time.Duration     // bounds dial, TLS and login together, and a clean close; 0 means 10 s
+	Heartbeat       time.Duration     // a server that is silent for 1.5 times this is presumed dead; 0 means 2 s
+	ID              *envelope.IDPlace // location of the id in a user's messages; nil for spillway's own
 	// Dial replaces the default dialer, for example to connect through a proxy.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 }
@@ -63,7 +63,7 @@ type Driver struct {
 	config    Config
 	endpoints []endpoint
 	login     nats.Option    // from the credentials file, or nil
-	next      *atomic.Uint64 // see broker.DialFirst
+	dialCount *atomic.Uint64 // see broker.DialFirst
 	scope     *scope
 }
 
@@ -79,7 +79,7 @@ func New(c Config) (*Driver, error) {
 	if c.Dial == nil {
 		c.Dial = rawio.Dial
 	}
-	d := &Driver{config: c, next: new(atomic.Uint64), scope: &scope{name: c.Scope}}
+	d := &Driver{config: c, dialCount: new(atomic.Uint64), scope: &scope{name: c.Scope}}
 	var problems []error
 	if err := d.readCredentials(); err != nil {
 		problems = append(problems, err)
@@ -107,9 +107,9 @@ func (d *Driver) withScope(name string) *Driver {
 }
 
 // WithHeartbeat returns a copy of the driver with another heartbeat; 0 keeps the current one.
-func (d *Driver) WithHeartbeat(every time.Duration) *Driver {
+func (d *Driver) WithHeartbeat(heartbeat time.Duration) *Driver {
 	other := *d
-	other.config.Heartbeat = cmp.Or(every, d.config.Heartbeat)
+	other.config.Heartbeat = cmp.Or(heartbeat, d.config.Heartbeat)
 	return &other
 }
 

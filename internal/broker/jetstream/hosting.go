@@ -17,14 +17,14 @@ var (
 // the rest of a cluster.
 func (ns *namespace) Address() (*url.URL, admin.TLS) {
 	e := ns.driver.endpoints[0]
-	at := &url.URL{Scheme: e.scheme, Host: net.JoinHostPort(e.host, e.port)}
+	u := &url.URL{Scheme: e.scheme, Host: net.JoinHostPort(e.host, e.port)}
 	switch {
 	case e.token != "":
-		at.User = url.User(e.token)
+		u.User = url.User(e.token)
 	case e.username != "":
-		at.User = url.UserPassword(e.username, e.password)
+		u.User = url.UserPassword(e.username, e.password)
 	}
-	return at, ns.driver.config.TLS
+	return u, ns.driver.config.TLS
 }
 
 // ClientNames implements admin.Hosting. It includes the name of the run's consumer, which the
@@ -34,7 +34,7 @@ func (ns *namespace) ClientNames() map[string]string {
 	work, parking := l.queues[l.plan.Work], l.queues[l.plan.Parking]
 	return map[string]string{
 		"stream": work.stream, "consumer": work.consumer, "queue": work.subject + ".>", "parking": parking.subject + "." + l.plan.ParkingKey,
-		"credentials": ns.driver.config.Credentials,
+		"credentials": ns.driver.config.CredentialsFile,
 	}
 }
 

@@ -124,8 +124,8 @@ type scope struct {
 	layout *layout // nil until loaded; guarded by mu
 }
 
-// metadataPlan is the key of the plan in the metadata of the run's work stream.
-const metadataPlan = "spillway-plan"
+// planMetadataKey is the key of the plan in the metadata of the run's work stream.
+const planMetadataKey = "spillway-plan"
 
 // load returns the run's layout, reading the plan from the server on first use.
 func (s *scope) load(ctx context.Context, c *connection) (*layout, error) {
@@ -145,7 +145,7 @@ func (s *scope) load(ctx context.Context, c *connection) (*layout, error) {
 	if err != nil {
 		return nil, apiError(c, fmt.Sprintf("get info of stream %q", s.name), err)
 	}
-	plan, err := admin.ReadPlan([]byte(stream.CachedInfo().Config.Metadata[metadataPlan]))
+	plan, err := admin.ReadPlan([]byte(stream.CachedInfo().Config.Metadata[planMetadataKey]))
 	if err != nil {
 		return nil, fmt.Errorf("stream %q: %w", s.name, err)
 	}

@@ -28,8 +28,8 @@ func (b *Broker) idleScopes(ctx context.Context, isOld func(runID string) bool, 
 	streams := api.ListStreams(ctx)
 	for info := range streams.Info() {
 		name := info.Config.Name
-		id, ofRun := strings.CutPrefix(name, admin.ScopePrefix)
-		if !ofRun || !isOld(id) || info.State.LastTime.After(since) || info.Created.After(since) {
+		id, hasPrefix := strings.CutPrefix(name, admin.ScopePrefix)
+		if !hasPrefix || !isOld(id) || info.State.LastTime.After(since) || info.Created.After(since) {
 			continue
 		}
 		stream, err := openStream(ctx, c, api, name)
@@ -37,8 +37,8 @@ func (b *Broker) idleScopes(ctx context.Context, isOld func(runID string) bool, 
 			return nil, apiError(c, "get info of stream "+name, err)
 		}
 		consumers, busy := stream.ListConsumers(ctx), false
-		for one := range consumers.Info() {
-			busy = busy || one.NumWaiting > 0 || activeAfter(one.Delivered, since) || activeAfter(one.AckFloor, since)
+		for state := range consumers.Info() {
+			busy = busy || state.NumWaiting > 0 || activeAfter(state.Delivered, since) || activeAfter(state.AckFloor, since)
 		}
 		if err := consumers.Err(); err != nil {
 			return nil, apiError(c, "list consumers of "+name, err)

@@ -23,14 +23,14 @@ const (
 	serverHeaderPrefix   = "Nats-"                 // marks server headers, which are not copied
 )
 
-// headers builds message headers and reuses its buffers. It is not safe for concurrent use.
-type headers struct {
+// headerBuilder builds message headers and reuses its buffers. It is not safe for concurrent use.
+type headerBuilder struct {
 	header nats.Header
 	values []string // backing array for the values in the header map
 }
 
 // build returns the headers of a message. They are valid until the next call.
-func (h *headers) build(m *broker.Message) nats.Header {
+func (h *headerBuilder) build(m *broker.Message) nats.Header {
 	if h.header == nil {
 		h.header = nats.Header{}
 	}
@@ -46,7 +46,7 @@ func (h *headers) build(m *broker.Message) nats.Header {
 
 // copyAll writes a verbatim copy without the server's headers. Nats-Msg-Id, for example, would make
 // the server drop the copy as a duplicate.
-func (h *headers) copyAll(original nats.Header, redrivenAt int64) {
+func (h *headerBuilder) copyAll(original nats.Header, redrivenAt int64) {
 	h.Integer(envelope.HeaderRedrivenAt, redrivenAt)
 	for key, values := range original {
 		if !strings.HasPrefix(key, serverHeaderPrefix) {
@@ -56,17 +56,17 @@ func (h *headers) copyAll(original nats.Header, redrivenAt int64) {
 }
 
 // put sets a header without quoting the value.
-func (h *headers) put(key, value string) {
+func (h *headerBuilder) put(key, value string) {
 	h.values = append(h.values, value)
 	n := len(h.values)
 	h.header[key] = h.values[n-1 : n : n]
 }
 
 // Text implements envelope.HeaderWriter.
-func (h *headers) Text(key, value string) { h.put(key, quoted(value)) }
+func (h *headerBuilder) Text(key, value string) { h.put(key, quoted(value)) }
 
 // Integer implements envelope.HeaderWriter.
-func (h *headers) Integer(key string, value int64) { h.put(key, strconv.FormatInt(value, 10)) }
+func (h *headerBuilder) Integer(key string, value int64) { h.put(key, strconv.FormatInt(value, 10)) }
 
 // quoted returns text as a header value, Go-quoted if it would not survive otherwise: nats.go trims
 // whitespace and replaces line breaks with spaces.
@@ -86,9 +86,9 @@ func unquoted(value string) string {
 }
 
 // deliveryOf converts a message to a delivery. deliveryCount includes this delivery.
-func deliveryOf(q *queue, m *nats.Msg, deliveries int, at time.Time) *broker.Delivery {
+func deliveryOf(q *queue, m *nats.Msg, deliveryCount int, receivedAt time.Time) *broker.Delivery {
 	d := broker.NewDelivery()
-	*d = broker.Delivery{Redelivered: deliveries > 1, DeliveryCount: deliveries - 1, Body: m.Data, Native: m.Header, ReceivedAt: at}
+	*d = broker.Delivery{Redelivered: deliveryCount > 1, DeliveryCount: deliveryCount - 1, Body: m.Data, Native: m.Header, ReceivedAt: receivedAt}
 	d.Exchange, d.RoutingKey = q.origin(m.Subject)
 	var headers broker.HeaderReader
 	for key, values := range m.Header {

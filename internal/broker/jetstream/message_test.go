@@ -52,7 +52,7 @@ func TestHeaders_copyKeepsOnlyProducerHeaders(t *testing.T) {
 		MessageID: "m-1", Headers: envelope.Headers{Run: "r", Seq: 7, Retries: 1},
 		Extras: &broker.Own{ContentEncoding: "gzip", ReplyTo: "answers", AppID: "shop", Headers: []broker.Header{{Key: "tenant", Value: " a\nb"}}},
 	}
-	var h headers
+	var h headerBuilder
 	sent := maps.Clone(h.build(&original))
 	sent["Nats-Schedule"], sent["x-delivery-count"] = []string{"@at now"}, []string{"5"}
 	d := deliveryOf(q, &nats.Msg{Subject: "run.work.order.created", Header: sent}, 3, time.Now())
@@ -83,7 +83,7 @@ func TestHeaders_verbatimCopy(t *testing.T) {
 	sent := maps.Clone(want)
 	sent["Nats-Msg-Id"], want["x-redriven-at"] = []string{"1"}, []string{"7"}
 	d := deliveryOf(&queue{}, &nats.Msg{Header: sent}, 1, time.Now())
-	if got := new(headers).build(&broker.Message{Verbatim: true, Native: d.Native, Headers: envelope.Headers{RedrivenAt: 7}}); !reflect.DeepEqual(got, want) {
+	if got := new(headerBuilder).build(&broker.Message{Verbatim: true, Native: d.Native, Headers: envelope.Headers{RedrivenAt: 7}}); !reflect.DeepEqual(got, want) {
 		t.Errorf("the copy has %v, want %v", got, want)
 	}
 }

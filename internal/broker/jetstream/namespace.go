@@ -51,8 +51,8 @@ func (ns *namespace) Depth(ctx context.Context, name string) (admin.Depth, error
 	if err != nil {
 		return admin.Depth{}, err
 	}
-	returned := max(0, info.NumAckPending-int(q.held.Load()))
-	return admin.Depth{Ready: int(info.NumPending) + returned, Consumers: max(int(q.consumers.Load()), info.NumWaiting)}, nil
+	notHeld := max(0, info.NumAckPending-int(q.held.Load()))
+	return admin.Depth{Ready: int(info.NumPending) + notHeld, Consumers: max(int(q.consumers.Load()), info.NumWaiting)}, nil
 }
 
 // Remove implements admin.Namespace. It deletes the run's streams.

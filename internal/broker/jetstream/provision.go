@@ -19,10 +19,10 @@ const (
 	// maxWaiting is a consumer's limit on pending pull requests. It exceeds what the workers of a
 	// run can send.
 	maxWaiting = 1 << 16
-	// metadataNonce is the key of a random value in each stream's metadata. Creating a stream again
+	// nonceMetadataKey is the key of a random value in each stream's metadata. Creating a stream again
 	// with an identical config succeeds, so without that value a second run with the same id would
 	// go undetected.
-	metadataNonce = "spillway-made"
+	nonceMetadataKey = "spillway-made"
 )
 
 // minVersion is the first release with message schedules and with the subject in "no responders"
@@ -35,13 +35,13 @@ func (b *Broker) Provision(ctx context.Context, runID string, plan *topology.Pla
 	if err := errors.Join(checkPlan(plan), admin.CheckRunID(runID)); err != nil {
 		return nil, err
 	}
-	s := b.namespace(admin.ScopeOf(runID))
-	s.driver.scope.layout = newLayout(s.Scope(), plan)
-	created, err := s.create(ctx, b.options)
+	ns := b.namespace(admin.ScopeOf(runID))
+	ns.driver.scope.layout = newLayout(ns.Scope(), plan)
+	created, err := ns.create(ctx, b.options)
 	if err != nil {
-		return nil, admin.Undo(ctx, err, func(ctx context.Context) error { return s.delete(ctx, created) })
+		return nil, admin.Undo(ctx, err, func(ctx context.Context) error { return ns.delete(ctx, created) })
 	}
-	return s, nil
+	return ns, nil
 }
 
 // checkPlan rejects a plan that JetStream does not support. Its errors wrap errors.ErrUnsupported and
@@ -99,8 +99,8 @@ func (ns *namespace) create(ctx context.Context, o Options) (created []string, e
 
 func checkVersion(c *connection) error {
 	var version [2]int
-	known, _ := fmt.Sscanf(c.ConnectedServerVersion(), "%d.%d", &version[0], &version[1])
-	if known < 2 || slices.Compare(version[:], minVersion[:]) < 0 {
+	parsed, _ := fmt.Sscanf(c.ConnectedServerVersion(), "%d.%d", &version[0], &version[1])
+	if parsed < 2 || slices.Compare(version[:], minVersion[:]) < 0 {
 		return fmt.Errorf("%w: spillway needs NATS %d.%d or later, and %s is %s; upgrade it", broker.ErrTooOld, minVersion[0], minVersion[1], c.endpoint, c.ConnectedServerVersion())
 	}
 	return nil
@@ -112,19 +112,19 @@ func (l *layout) streams(scope string) ([]jetstream.StreamConfig, error) {
 	if err != nil {
 		return nil, err
 	}
-	all := []jetstream.StreamConfig{{Name: scope, Metadata: map[string]string{metadataPlan: string(text)}}}
-	for _, one := range l.plan.Queues {
-		q := l.queues[one.Name]
-		i := slices.IndexFunc(all, func(c jetstream.StreamConfig) bool { return c.Name == q.stream })
+	configs := []jetstream.StreamConfig{{Name: scope, Metadata: map[string]string{planMetadataKey: string(text)}}}
+	for _, planned := range l.plan.Queues {
+		q := l.queues[planned.Name]
+		i := slices.IndexFunc(configs, func(c jetstream.StreamConfig) bool { return c.Name == q.stream })
 		if i < 0 {
-			i, all = len(all), append(all, jetstream.StreamConfig{Name: q.stream, Metadata: map[string]string{}})
+			i, configs = len(configs), append(configs, jetstream.StreamConfig{Name: q.stream, Metadata: map[string]string{}})
 		}
-		q.addTo(&all[i])
+		q.addTo(&configs[i])
 	}
-	for i := range all {
-		all[i].Metadata[metadataNonce] = rand.Text()
+	for i := range configs {
+		configs[i].Metadata[nonceMetadataKey] = rand.Text()
 	}
-	return all, nil
+	return configs, nil
 }
 
 // addTo adds the queue to a stream's config, such that its messages are kept until they are acked.

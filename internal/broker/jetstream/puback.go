@@ -20,12 +20,12 @@ const (
 )
 
 // localStatus builds a status reply for a publish that was never sent.
-func localStatus(subject, status, why string) *nats.Msg {
-	return &nats.Msg{Subject: subject, Header: nats.Header{headerStatus: {status}, headerDescription: {why}}}
+func localStatus(subject, status, description string) *nats.Msg {
+	return &nats.Msg{Subject: subject, Header: nats.Header{headerStatus: {status}, headerDescription: {description}}}
 }
 
-// noStream is the Settlement.Reason of a publish that got a "no responders" reply.
-const noStream = "no stream matches the subject"
+// reasonNoStream is the Settlement.Reason of a publish that got a "no responders" reply.
+const reasonNoStream = "no stream matches the subject"
 
 // unrouted holds the publishes that got "no responders", as indexes into a batch of settlements, by
 // the subject pattern of their queue.
@@ -34,8 +34,8 @@ type unrouted map[string][]int
 // add records a publish. subject is where it was sent, which servers include in the reply since
 // NATS 2.12.
 func (u unrouted) add(subject string, index int) {
-	scope, rest, known := strings.Cut(subject, ".")
-	if queue, _, _ := strings.Cut(rest, "."); known {
+	scope, rest, ok := strings.Cut(subject, ".")
+	if queue, _, _ := strings.Cut(rest, "."); ok {
 		u[scope+"."+queue+".>"] = append(u[scope+"."+queue+".>"], index)
 	}
 }
@@ -67,7 +67,7 @@ func outcomeOf(m *nats.Msg) (outcome broker.Outcome, reason string) {
 	case "":
 	case statusNoResponders:
 		if reason = m.Header.Get(headerDescription); reason == "" {
-			reason = noStream
+			reason = reasonNoStream
 		}
 		return broker.Returned, reason
 	default:

@@ -27,7 +27,7 @@ type publisher struct {
 	replies chan *nats.Msg // capacity is twice the window, so that late replies to expired publishes cause no drops
 
 	// Owned by the publishing goroutine.
-	headers    headers
+	headers    headerBuilder
 	lastNumber uint64 // number of the last publish
 	lastRoute  route  // cached route of the last message
 
@@ -80,7 +80,7 @@ func (p *publisher) Publish(ctx context.Context, token uint64, m *broker.Message
 		return fmt.Errorf("publish: %w", broker.ErrClosed)
 	}
 	reply := p.inbox + "." + strconv.FormatUint(n, 10)
-	subject, header := p.address(m, n)
+	subject, header := p.subjectAndHeader(m, n)
 	if subject == "" {
 		p.replies <- localStatus(reply, statusNoResponders, fmt.Sprintf("no queue is bound to key %q of exchange %q", m.RoutingKey, m.Exchange))
 		return nil
@@ -99,13 +99,13 @@ func (p *publisher) Publish(ctx context.Context, token uint64, m *broker.Message
 	return nil
 }
 
-// address returns the subject and headers of publish number n, or "" if it is unroutable. A message
+// subjectAndHeader returns the subject and headers of publish number n, or "" if it is unroutable. A message
 // for a retry tier is scheduled for the work queue after the tier's delay. Each such message gets a
 // unique subject, because a schedule replaces an earlier one on the same subject.
-func (p *publisher) address(m *broker.Message, n uint64) (subject string, header nats.Header) {
-	if w := &p.lastRoute; w.queue == nil || w.exchange != m.Exchange || w.key != m.RoutingKey {
-		w.exchange, w.key = m.Exchange, m.RoutingKey
-		w.queue, w.subject = p.layout.route(m.Exchange, m.RoutingKey)
+func (p *publisher) subjectAndHeader(m *broker.Message, n uint64) (subject string, header nats.Header) {
+	if cached := &p.lastRoute; cached.queue == nil || cached.exchange != m.Exchange || cached.key != m.RoutingKey {
+		cached.exchange, cached.key = m.Exchange, m.RoutingKey
+		cached.queue, cached.subject = p.layout.route(m.Exchange, m.RoutingKey)
 	}
 	q, subject := p.lastRoute.queue, p.lastRoute.subject
 	if q == nil {
@@ -138,12 +138,12 @@ func (p *publisher) add(token uint64) (n uint64, ok bool) {
 }
 
 // withdraw removes a pending publish. It returns false if it was already settled as unknown.
-func (p *publisher) withdraw(n uint64) (open bool) {
+func (p *publisher) withdraw(n uint64) (wasPending bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	_, open = p.pending[n]
+	_, wasPending = p.pending[n]
 	delete(p.pending, n)
-	return open
+	return wasPending
 }
 
 // Close implements broker.Publisher.
@@ -158,13 +158,13 @@ func (p *publisher) Close(ctx context.Context) error {
 // server always replies, but a cluster may not, so there each tick expires the publishes that were
 // already pending at the previous tick.
 func (p *publisher) run() {
-	expiryTick, before := p.conn.tickIfClustered(p.conn.responseTimeout), uint64(0)
+	expiryTick, expireUpTo := p.conn.tickIfClustered(p.conn.responseTimeout), uint64(0)
 	for open := true; open; {
 		select {
 		case m := <-p.replies:
 			p.settle(m)
 		case <-expiryTick:
-			before = p.expire(before, "no publish acknowledgement: the stream leader may be down")
+			expireUpTo = p.expire(expireUpTo, "no publish acknowledgement: the stream leader may be down")
 		case <-p.conn.closed: // all received replies are in the channel
 			for len(p.replies) > 0 {
 				p.settle(<-p.replies)
@@ -188,17 +188,17 @@ func (p *publisher) run() {
 // latest publish.
 func (p *publisher) expire(upTo uint64, reason string) (last uint64) {
 	p.mu.Lock()
-	var rest []broker.Settlement
+	var expired []broker.Settlement
 	for n, token := range p.pending {
 		if n <= upTo {
 			delete(p.pending, n)
-			rest = append(rest, broker.Settlement{Token: token, Outcome: broker.Unknown, At: time.Now(), Reason: reason})
+			expired = append(expired, broker.Settlement{Token: token, Outcome: broker.Unknown, At: time.Now(), Reason: reason})
 		}
 	}
 	last = p.lastNumber
 	p.mu.Unlock()
-	if len(rest) > 0 {
-		p.settled(rest)
+	if len(expired) > 0 {
+		p.settled(expired)
 	}
 	p.slotFreed.Broadcast()
 	return last
@@ -214,7 +214,7 @@ func (p *publisher) settle(first *nats.Msg) {
 		if token, open := p.pending[n]; err == nil && open {
 			delete(p.pending, n)
 			outcome, reason := outcomeOf(m)
-			if reason == noStream {
+			if reason == reasonNoStream {
 				noResponders.add(m.Header.Get(jetstream.SubjectHeader), len(batch))
 			}
 			batch = append(batch, broker.Settlement{Token: token, Outcome: outcome, At: at, Reason: reason})

@@ -17,5 +17,5 @@ func BenchmarkPublish(b *testing.B) {
 	plan := must.Get(own.Plan("", rabbittest.Settings("4")))(b)
 	ns := must.Get(own.Provision(b.Context(), "bench-"+strings.ToLower(rand.Text()), plan))(b)
 	defer func() { must.Do(b, ns.Remove(b.Context())) }()
-	brokertest.Publish(b, ns.Driver(0), plan.Orders)
+	brokertest.BenchmarkPublish(b, ns.Driver(0), plan.Orders)
 }

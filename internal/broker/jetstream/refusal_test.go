@@ -24,7 +24,7 @@ func openAt(uri string) (admin.Broker, error) {
 func TestPlan_unsupportedSettings(t *testing.T) {
 	t.Parallel()
 	b := must.Get(openAt("nats://" + porttest.Closed(t)))(t)
-	brokertest.Refusals(t, b, jetstream.Product, map[string]brokertest.Refusal{
+	brokertest.CheckRefusals(t, b, jetstream.Product, map[string]brokertest.Refusal{
 		"a limit beside retry tiers": {Change: func(s *topology.Settings) { s.MaxLength = 5 }, Advice: "use strategy delayed-retry"},
 		"a delay of some returns": {Change: func(s *topology.Settings) {
 			s.Strategy, s.DelayedRetryType = topology.DelayedRetry, topology.DelayFailed
@@ -34,7 +34,7 @@ func TestPlan_unsupportedSettings(t *testing.T) {
 
 func TestOpen_addresses(t *testing.T) {
 	t.Parallel()
-	brokertest.Addresses(t, "nats", jetstream.ErrBadURI, openAt, map[string]string{
+	brokertest.CheckURIParsing(t, "nats", jetstream.ErrBadURI, openAt, map[string]string{
 		"nats://127.0.0.1:4222":        "127.0.0.1",
 		"nats://user:p%40ss@localhost": "localhost",
 		"tls://nats.example/":          "nats.example",

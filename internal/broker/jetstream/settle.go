@@ -63,7 +63,7 @@ func (c *consumer) Reject(tag uint64, requeue bool) error {
 // expires; a NAK would redeliver immediately. So Nack sends an in-progress ack instead. That
 // restarts AckWait, so the delay counts from the failure.
 func (c *consumer) Nack(tag uint64) error {
-	if c.backoff {
+	if c.serverBackoff {
 		return c.settle("nack", c.remove(tag, false), func(*nats.Msg) []byte { return ackProgress })
 	}
 	return c.settle("nack", c.remove(tag, false), c.nakPayload)
@@ -91,19 +91,19 @@ func (c *consumer) nakPayload(m *nats.Msg) []byte {
 
 // settle sends an acknowledgement with the given payload for each message. It blocks while the
 // server does not read from the socket; Abort unblocks it.
-func (c *consumer) settle(what string, all []*nats.Msg, payload func(*nats.Msg) []byte) error {
+func (c *consumer) settle(operation string, messages []*nats.Msg, payload func(*nats.Msg) []byte) error {
 	if c.ended() {
-		return fmt.Errorf("%s: %w", what, broker.ErrClosed)
+		return fmt.Errorf("%s: %w", operation, broker.ErrClosed)
 	}
-	return c.sendAcks(what, all, payload)
+	return c.sendAcks(operation, messages, payload)
 }
 
-func (c *consumer) sendAcks(what string, all []*nats.Msg, payload func(*nats.Msg) []byte) error {
+func (c *consumer) sendAcks(operation string, messages []*nats.Msg, payload func(*nats.Msg) []byte) error {
 	defer c.wake()
-	for _, m := range all {
+	for _, m := range messages {
 		if err := c.conn.Publish(m.Reply, payload(m)); err != nil {
 			c.conn.closeSocket()
-			return fmt.Errorf("%s: %w: %w", what, broker.ErrClosed, err)
+			return fmt.Errorf("%s: %w: %w", operation, broker.ErrClosed, err)
 		}
 	}
 	return nil
@@ -134,11 +134,11 @@ func (c *consumer) copyToParking(m *nats.Msg) bool {
 	parking := c.layout.queues[c.layout.plan.Parking]
 	ctx, cancel := context.WithTimeout(context.Background(), parkTimeout)
 	defer cancel()
-	stored, err := c.conn.RequestMsgWithContext(ctx, &nats.Msg{Subject: parking.subject + "." + c.layout.plan.ParkingKey, Header: parkedHeader(m.Header), Data: m.Data})
+	reply, err := c.conn.RequestMsgWithContext(ctx, &nats.Msg{Subject: parking.subject + "." + c.layout.plan.ParkingKey, Header: parkedHeader(m.Header), Data: m.Data})
 	if err != nil {
 		return false
 	}
-	outcome, _ := outcomeOf(stored)
+	outcome, _ := outcomeOf(reply)
 	return outcome == broker.Confirmed
 }
 

@@ -24,42 +24,42 @@ func (ns *namespace) Read(ctx context.Context, queues []string, missing func(map
 }
 
 func (ns *namespace) read(ctx context.Context, queues []string) (admin.Contents, error) {
-	r := &audit{idPlace: ns.driver.config.ID, found: map[string][]admin.Stored{}, queueNames: map[string]string{}, pending: map[string]map[int32]*backlog{}}
+	a := &audit{idPlace: ns.driver.config.ID, found: map[string][]admin.Stored{}, queueNames: map[string]string{}, pending: map[string]map[int32]*backlog{}}
 	from := map[string]map[int32]kgo.Offset{}
 	for _, name := range queues {
 		_, q, err := ns.driver.scope.queue(ctx, ns.driver, name)
 		if err != nil {
 			return admin.Contents{}, fmt.Errorf("audit: %w", err)
 		}
-		all, err := ns.client.backlogs(ctx, q)
+		partitions, err := ns.client.backlogs(ctx, q)
 		if err != nil {
 			return admin.Contents{}, fmt.Errorf("audit: %w", err)
 		}
-		r.queueNames[q.topic], r.found[name] = name, nil
-		r.pending[q.topic], from[q.topic] = map[int32]*backlog{}, map[int32]kgo.Offset{}
-		for _, one := range all {
-			if one.from < one.to {
-				r.pending[q.topic][one.partition], from[q.topic][one.partition] = &one, kgo.NewOffset().At(one.from)
-				r.remaining++
+		a.queueNames[q.topic], a.found[name] = name, nil
+		a.pending[q.topic], from[q.topic] = map[int32]*backlog{}, map[int32]kgo.Offset{}
+		for _, b := range partitions {
+			if b.from < b.to {
+				a.pending[q.topic][b.partition], from[q.topic][b.partition] = &b, kgo.NewOffset().At(b.from)
+				a.remaining++
 			}
 		}
 	}
-	if r.remaining == 0 {
-		return admin.Contents{Found: r.found}, nil
+	if a.remaining == 0 {
+		return admin.Contents{Found: a.found}, nil
 	}
 	reader, err := ns.driver.connect(ctx, "spillway-audit", kgo.ConsumePartitions(from), kgo.FetchMaxWait(fetchMaxWait), kgo.KeepControlRecords())
 	if err != nil {
 		return admin.Contents{}, fmt.Errorf("audit: %w", err)
 	}
 	defer reader.close()
-	for r.remaining > 0 {
+	for a.remaining > 0 {
 		fetched := reader.PollFetches(ctx)
 		if err := fetched.Err(); err != nil {
 			return admin.Contents{}, fmt.Errorf("audit: %w", err)
 		}
-		fetched.EachRecord(r.add)
+		fetched.EachRecord(a.add)
 	}
-	return admin.Contents{Found: r.found}, nil
+	return admin.Contents{Found: a.found}, nil
 }
 
 // audit is the state of one read of several queues.
@@ -84,12 +84,12 @@ func (a *audit) add(m *kgo.Record) {
 	if done, _ := b.meta.lookup(m.Offset); done || m.Attrs.IsControl() {
 		return
 	}
-	var known envelope.HeaderReader
+	var parser envelope.HeaderReader
 	for _, h := range m.Headers {
-		known.Parse(h.Key, string(h.Value))
+		parser.Parse(h.Key, string(h.Value))
 	}
 	id := broker.FindID(a.idPlace, func(name string) string { return lastHeader(m, name) }, m.Value)
-	h := known.Headers()
+	h := parser.Headers()
 	if h.Run != a.run {
 		a.run = h.Run
 	}

@@ -55,7 +55,7 @@ func Open(c Config, t Topics) (*Broker, error) {
 		t.MinReplicas = cmp.Or(t.MinReplicas, 1)
 	}
 	b := &Broker{driver: driver, topics: t, client: &adminClient{driver: driver}}
-	b.Scoped = admin.Scoped{Default: c.Scope, Open: func(scope string) admin.Namespace { return b.namespace(scope) }}
+	b.Scoped = admin.Scoped{DefaultScope: c.Scope, Open: func(scope string) admin.Namespace { return b.namespace(scope) }}
 	return b, nil
 }
 
@@ -72,11 +72,11 @@ func (b *Broker) ServerInfo(ctx context.Context) (product, version string, err e
 		return "", "", err
 	}
 	addresses := make([]string, len(brokers))
-	for i, one := range brokers {
-		if err := b.driver.checkHost(one.Host); err != nil {
+	for i, node := range brokers {
+		if err := b.driver.checkHost(node.Host); err != nil {
 			return "", "", err
 		}
-		addresses[i] = net.JoinHostPort(one.Host, strconv.Itoa(int(one.Port)))
+		addresses[i] = net.JoinHostPort(node.Host, strconv.Itoa(int(node.Port)))
 	}
 	b.driver.observed.brokers.Store(&addresses)
 	var versions *kmsg.ApiVersionsResponse
@@ -109,8 +109,8 @@ func versionOf(supported *kversion.Versions) (string, error) {
 
 func (b *Broker) brokers(ctx context.Context) (brokers kadm.BrokerDetails, err error) {
 	err = b.client.retry(ctx, func(c *adminConn) error {
-		all, err := c.admin.BrokerMetadata(ctx)
-		brokers = all.Brokers
+		metadata, err := c.admin.BrokerMetadata(ctx)
+		brokers = metadata.Brokers
 		return apiError("list brokers", err)
 	})
 	return brokers, err
@@ -140,15 +140,15 @@ func (b *Broker) Runs(ctx context.Context) (int, error) {
 
 // scopes returns the topics of every run, by scope.
 func (b *Broker) scopes(ctx context.Context) (map[string][]string, error) {
-	var all []kmsg.MetadataResponseTopic
+	var topics []kmsg.MetadataResponseTopic
 	if err := b.client.retry(ctx, func(c *adminConn) (err error) {
-		all, err = topicMetadata(ctx, c.Client)
+		topics, err = topicMetadata(ctx, c.Client)
 		return apiError("list topics", err)
 	}); err != nil {
 		return nil, err
 	}
 	scopes := map[string][]string{}
-	for _, topic := range all {
+	for _, topic := range topics {
 		if scope, _, _ := strings.Cut(*topic.Topic, topicSeparator); strings.HasPrefix(scope, admin.ScopePrefix) {
 			scopes[scope] = append(scopes[scope], *topic.Topic)
 		}

@@ -69,8 +69,8 @@ func (a *adminClient) retry(ctx context.Context, do func(*adminConn) error) erro
 }
 
 func isNetworkError(err error) bool {
-	_, is := errors.AsType[*net.OpError](err)
-	return is || kgo.IsRetryableBrokerErr(err) || errors.Is(err, errNoResponse)
+	_, isOpError := errors.AsType[*net.OpError](err)
+	return isOpError || kgo.IsRetryableBrokerErr(err) || errors.Is(err, errNoResponse)
 }
 
 // isTransient reports whether err is temporary, as during a leader election. It excludes unknown

@@ -9,9 +9,9 @@ import (
 // commitMeta is the metadata of an offset commit, for the partition's next owner. The offset alone
 // only shows that all earlier records are finished.
 type commitMeta struct {
-	delivered int64          // records before this offset have been delivered
-	done      []span         // finished ranges, sorted and not adjacent
-	requeued  []requeueCount // unfinished records that were requeued, sorted
+	deliveredUpTo int64          // records before this offset have been delivered
+	done          []span         // finished ranges, sorted and not adjacent
+	requeued      []requeueCount // unfinished records that were requeued, sorted
 }
 
 // span is the offset range [from, to).
@@ -33,7 +33,7 @@ const maxMetaBytes = 4000
 // offset for the first.
 func (m *commitMeta) encode(offset int64) string {
 	var b strings.Builder
-	b.WriteString(strconv.FormatInt(max(0, m.delivered-offset), 10))
+	b.WriteString(strconv.FormatInt(max(0, m.deliveredUpTo-offset), 10))
 	add := func(word string) bool {
 		if b.Len()+len(word) > maxMetaBytes {
 			return false
@@ -67,7 +67,7 @@ func parseCommitMeta(offset int64, text string) (meta commitMeta) {
 	if err != nil || delivered < 0 {
 		return commitMeta{}
 	}
-	meta.delivered = offset + delivered
+	meta.deliveredUpTo = offset + delivered
 	end := offset
 	for _, word := range words[1:] {
 		var a, b int64
@@ -95,7 +95,7 @@ func (m *commitMeta) addFinished(s span) {
 
 // lookup returns whether a record is finished, and its redelivery count. It discards earlier
 // entries, so offsets must be looked up in ascending order.
-func (m *commitMeta) lookup(offset int64) (done bool, times int) {
+func (m *commitMeta) lookup(offset int64) (done bool, redeliveries int) {
 	for len(m.done) > 0 && m.done[0].to <= offset {
 		m.done = m.done[1:]
 	}
@@ -106,12 +106,12 @@ func (m *commitMeta) lookup(offset int64) (done bool, times int) {
 		return true, 0
 	}
 	if len(m.requeued) > 0 && m.requeued[0].offset == offset {
-		times = m.requeued[0].times
+		redeliveries = m.requeued[0].times
 	}
-	if offset < m.delivered { // delivered by an earlier owner, but never settled
-		times++
+	if offset < m.deliveredUpTo { // delivered by an earlier owner, but never settled
+		redeliveries++
 	}
-	return false, times
+	return false, redeliveries
 }
 
 // countFinished returns the number of finished records past the committed offset.

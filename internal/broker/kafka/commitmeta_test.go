@@ -7,7 +7,7 @@ import (
 
 func TestCommitMeta_roundTrip(t *testing.T) {
 	t.Parallel()
-	n := commitMeta{delivered: 20, done: []span{{11, 13}, {15, 16}}, requeued: []requeueCount{{10, 1}, {14, 3}}}
+	n := commitMeta{deliveredUpTo: 20, done: []span{{11, 13}, {15, 16}}, requeued: []requeueCount{{10, 1}, {14, 3}}}
 	text := n.encode(10)
 	if text != "10 1+2 2+1 0*1 4*3" {
 		t.Errorf("it is written as %q", text)
@@ -31,8 +31,8 @@ func TestCommitMeta_roundTrip(t *testing.T) {
 
 func TestCommitMeta_truncates(t *testing.T) {
 	t.Parallel()
-	n := commitMeta{delivered: 100_000}
-	for offset := int64(0); offset < n.delivered; offset += 2 {
+	n := commitMeta{deliveredUpTo: 100_000}
+	for offset := int64(0); offset < n.deliveredUpTo; offset += 2 {
 		n.done = append(n.done, span{offset, offset + 1})
 	}
 	text := n.encode(0)
@@ -48,8 +48,8 @@ func FuzzParseCommitMeta(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, text string) {
 		n := parseCommitMeta(100, text)
-		if n.delivered != 0 && n.delivered < 100 {
-			t.Errorf("%q has the delivered offset %d", text, n.delivered)
+		if n.deliveredUpTo != 0 && n.deliveredUpTo < 100 {
+			t.Errorf("%q has the delivered offset %d", text, n.deliveredUpTo)
 		}
 		end := int64(100)
 		for _, s := range n.done {

@@ -66,7 +66,7 @@ func (c *connection) open(ctx context.Context, name string, options ...kgo.Opt) 
 	d := c.driver
 	options = append(options,
 		kgo.SeedBrokers(d.seeds()...), kgo.ClientID(name), kgo.WithContext(c.ctx), kgo.Dialer(c.dial), kgo.DisableClientMetrics(), kgo.AlwaysRetryEOF(),
-		kgo.MetadataMinAge(metadataMinAge), kgo.RetryBackoffFn(func(tries int) time.Duration { return broker.Reconnect.Delay(tries, rand.Float64()) }),
+		kgo.MetadataMinAge(metadataMinAge), kgo.RetryBackoffFn(func(tries int) time.Duration { return broker.ReconnectBackoff.Delay(tries, rand.Float64()) }),
 		kgo.ProducerBatchMaxBytes(MaxMessage), kgo.ProducerBatchCompression(kgo.NoCompression()),
 		kgo.ProducerLinger(0), // lingering would count as confirm latency
 	)
@@ -123,11 +123,11 @@ func (c *connection) dial(ctx context.Context, network, address string) (net.Con
 		c.end(err) // otherwise franz-go would retry forever
 		return nil, err
 	}
-	bounded, cancel := context.WithTimeout(ctx, c.driver.config.DialTimeout)
+	dialCtx, cancel := context.WithTimeout(ctx, c.driver.config.DialTimeout)
 	defer cancel()
-	conn, err := c.driver.config.Dial(bounded, network, address)
+	conn, err := c.driver.config.Dial(dialCtx, network, address)
 	if err == nil && c.driver.tlsConfig != nil {
-		conn, err = handshakeTLS(bounded, conn, c.driver.tlsConfig, host)
+		conn, err = handshakeTLS(dialCtx, conn, c.driver.tlsConfig, host)
 	}
 	if ctx.Err() == nil { // a cancelled dial is no evidence about the broker
 		c.recordDial(err)
@@ -175,7 +175,7 @@ func (c *connection) recordDial(err error) {
 
 // unreachable returns since when no broker has been reachable, and the first error. The time is
 // zero if the last attempt succeeded.
-func (c *connection) unreachable() (since time.Time, why error) {
+func (c *connection) unreachable() (since time.Time, firstErr error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.downSince, c.dialErr

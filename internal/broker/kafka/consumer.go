@@ -80,14 +80,14 @@ func (c *consumer) poll() {
 func (c *consumer) add(t kgo.FetchTopic) {
 	q, now := c.layout.queueByTopic(t.Topic), time.Now()
 	for _, p := range t.Partitions {
-		all := make([]*broker.Delivery, len(p.Records))
+		deliveries := make([]*broker.Delivery, len(p.Records))
 		for i, r := range p.Records {
-			all[i] = c.layout.deliveryOf(q, r)
+			deliveries[i] = c.layout.deliveryOf(q, r)
 		}
 		c.mu.Lock()
 		if part := c.state.find(t.Topic, p.Partition); part != nil {
 			for i, r := range p.Records {
-				part.add(r.Offset, q.due(r, now), all[i])
+				part.add(r.Offset, q.due(r, now), deliveries[i])
 			}
 		}
 		c.mu.Unlock()
@@ -152,8 +152,8 @@ func (c *consumer) deliverDue() (next time.Time, pending bool) {
 	batch, overLimit := c.state.takeDue(time.Now())
 	next, pending = c.state.nextDue()
 	c.mu.Unlock()
-	for _, at := range overLimit {
-		c.park(at)
+	for _, ref := range overLimit {
+		c.park(ref)
 	}
 	c.deliver(batch, c.Ack)
 	c.throttleFetches()

@@ -71,9 +71,9 @@ func (b *consumerBase) markJoined() {
 }
 
 // wake signals a channel of capacity 1 without blocking.
-func wake(token chan struct{}) {
+func wake(wakeup chan struct{}) {
 	select {
-	case token <- struct{}{}:
+	case wakeup <- struct{}{}:
 	default:
 	}
 }
@@ -95,16 +95,16 @@ func (b *consumerBase) deliver(batch []*broker.Delivery, ack func(tag uint64, mu
 
 // settle removes the delivery with this tag from open, or with multiple all up to it, and calls
 // apply for each while holding b.mu. operation names the call in the error.
-func settle[M any](e *consumerBase, open *broker.Unsettled[M], what string, tag uint64, multiple bool, apply func(M)) error {
-	if e.conn.ended() {
-		return fmt.Errorf("%s: %w", what, broker.ErrClosed)
+func settle[M any](b *consumerBase, open *broker.Unsettled[M], operation string, tag uint64, multiple bool, apply func(M)) error {
+	if b.conn.ended() {
+		return fmt.Errorf("%s: %w", operation, broker.ErrClosed)
 	}
-	e.mu.Lock()
-	for _, one := range open.Take(tag, multiple) {
-		apply(one)
+	b.mu.Lock()
+	for _, item := range open.Take(tag, multiple) {
+		apply(item)
 	}
-	e.mu.Unlock()
-	wake(e.wakeup)
+	b.mu.Unlock()
+	wake(b.wakeup)
 	return nil
 }
 

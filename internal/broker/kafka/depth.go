@@ -40,20 +40,20 @@ func (c *adminConn) backlogs(ctx context.Context, q *queue) ([]backlog, error) {
 		}
 		committed = append(committed, commits)
 	}
-	all, err := c.bounds(ctx, q.topic)
-	for i := range all {
+	partitions, err := c.bounds(ctx, q.topic)
+	for i := range partitions {
 		for _, commits := range committed {
-			if done, has := commits.Lookup(q.topic, all[i].partition); has && done.At >= all[i].from {
-				all[i].from, all[i].meta = done.At, parseCommitMeta(done.At, done.Metadata)
+			if position, has := commits.Lookup(q.topic, partitions[i].partition); has && position.At >= partitions[i].from {
+				partitions[i].from, partitions[i].meta = position.At, parseCommitMeta(position.At, position.Metadata)
 			}
 		}
 	}
-	return all, err
+	return partitions, err
 }
 
 // bounds returns the start and end offset of each partition of a topic. Call it after fetching the
 // group's offsets, so that records produced in between are not missed.
-func (c *adminConn) bounds(ctx context.Context, topic string) (all []backlog, err error) {
+func (c *adminConn) bounds(ctx context.Context, topic string) (partitions []backlog, err error) {
 	starts, err := offsetsOf(ctx, c.admin.ListStartOffsets, topic)
 	if err != nil {
 		return nil, apiError(fmt.Sprintf("list start offsets of topic %q", topic), err)
@@ -63,26 +63,26 @@ func (c *adminConn) bounds(ctx context.Context, topic string) (all []backlog, er
 		return nil, apiError(fmt.Sprintf("list end offsets of topic %q", topic), err)
 	}
 	for number, end := range ends[topic] {
-		all = append(all, backlog{partition: number, from: starts[topic][number].Offset, to: end.Offset})
+		partitions = append(partitions, backlog{partition: number, from: starts[topic][number].Offset, to: end.Offset})
 	}
-	return all, nil
+	return partitions, nil
 }
 
 // offsetsOf calls list for a topic, and also fails on an error of any partition.
-func offsetsOf(ctx context.Context, list func(context.Context, ...string) (kadm.ListedOffsets, error), topic string) (all kadm.ListedOffsets, err error) {
-	if all, err = list(ctx, topic); err == nil {
-		err = all.Error()
+func offsetsOf(ctx context.Context, list func(context.Context, ...string) (kadm.ListedOffsets, error), topic string) (offsets kadm.ListedOffsets, err error) {
+	if offsets, err = list(ctx, topic); err == nil {
+		err = offsets.Error()
 	}
-	return all, err
+	return offsets, err
 }
 
 // backlogs is adminConn.backlogs with retries.
-func (a *adminClient) backlogs(ctx context.Context, q *queue) (all []backlog, err error) {
+func (a *adminClient) backlogs(ctx context.Context, q *queue) (partitions []backlog, err error) {
 	err = a.retry(ctx, func(c *adminConn) error {
-		all, err = c.backlogs(ctx, q)
+		partitions, err = c.backlogs(ctx, q)
 		return err
 	})
-	return all, err
+	return partitions, err
 }
 
 // Depth implements admin.Namespace. Only a consumer knows which records it holds, so every unfinished
@@ -92,16 +92,16 @@ func (ns *namespace) Depth(ctx context.Context, name string) (admin.Depth, error
 	if err != nil {
 		return admin.Depth{}, err
 	}
-	all, err := ns.client.backlogs(ctx, q)
+	partitions, err := ns.client.backlogs(ctx, q)
 	if err != nil {
 		return admin.Depth{}, err
 	}
 	depth := admin.Depth{Consumers: l.countReaders(q)}
-	for _, one := range all {
-		ready := one.size()
+	for _, b := range partitions {
+		ready := b.size()
 		l.eachReader(func(r reader) {
 			if r.source().group == q.group {
-				ready = r.ready(q.topic, &one, ready)
+				ready = r.ready(q.topic, &b, ready)
 			}
 		})
 		depth.Ready += int(ready)
@@ -120,10 +120,10 @@ func (c *consumer) ready(topic string, b *backlog, unfinished int64) int64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	p := c.state.find(topic, b.partition)
-	if p == nil || p.next == noOffset {
+	if p == nil || p.nextOffset == noOffset {
 		return unfinished
 	}
-	return max(0, b.to-p.next) + int64(p.count(func(r *record) bool { return r.state == waiting }))
+	return max(0, b.to-p.nextOffset) + int64(p.count(func(r *record) bool { return r.state == waiting }))
 }
 
 // ready subtracts the records that this consumer has acquired. It implements reader.

@@ -23,14 +23,14 @@ func (ns *namespace) Unbind(target admin.Target) admin.Disruption {
 // FillParking implements admin.Breakable. It sets max.message.bytes to 0, so that the topic rejects
 // every record.
 func (ns *namespace) FillParking() admin.Disruption {
-	limited := func(bytes int) func(context.Context) error {
+	setLimit := func(bytes int) func(context.Context) error {
 		return func(ctx context.Context) error {
 			ctx, cancel := context.WithTimeout(ctx, ns.driver.config.DialTimeout)
 			defer cancel()
 			return ns.withParkingTopic(ctx, func(c *adminConn, topic string) error { return c.setMaxMessageBytes(ctx, topic, bytes) })
 		}
 	}
-	return admin.Disruption{Inject: admin.Reversible(limited(0), limited(MaxMessage)), Ping: func(ctx context.Context) error {
+	return admin.Disruption{Inject: admin.Reversible(setLimit(0), setLimit(MaxMessage)), Ping: func(ctx context.Context) error {
 		return ns.withParkingTopic(ctx, func(c *adminConn, topic string) error { return c.checkMaxMessageBytes(ctx, topic, MaxMessage) })
 	}}
 }
@@ -39,8 +39,8 @@ func (ns *namespace) FillParking() admin.Disruption {
 func (c *adminConn) setMaxMessageBytes(ctx context.Context, topic string, bytes int) error {
 	value := strconv.Itoa(bytes)
 	results, err := c.admin.AlterTopicConfigs(ctx, []kadm.AlterConfig{{Op: kadm.SetConfig, Name: settingMaxMessage, Value: &value}}, topic)
-	for _, one := range results {
-		err = errors.Join(err, one.Err)
+	for _, result := range results {
+		err = errors.Join(err, result.Err)
 	}
 	if err != nil {
 		return apiError(fmt.Sprintf("alter config of topic %q", topic), err)
@@ -54,8 +54,8 @@ func (c *adminConn) checkMaxMessageBytes(ctx context.Context, topic string, byte
 	if err != nil {
 		return apiError(fmt.Sprintf("describe config of topic %q", topic), err)
 	}
-	for _, one := range settings {
-		for _, setting := range one.Configs {
+	for _, resource := range settings {
+		for _, setting := range resource.Configs {
 			if setting.Key == settingMaxMessage && setting.MaybeValue() != strconv.Itoa(bytes) {
 				return fmt.Errorf("topic %q has max.message.bytes %s, want %d", topic, setting.MaybeValue(), bytes)
 			}

@@ -102,7 +102,7 @@ func New(c Config) (*Driver, error) {
 	for i, uri := range c.URIs {
 		e, err := parseEndpoint(uri)
 		if err == nil && i > 0 && (e.scheme != d.endpoints[0].scheme || e.login != d.endpoints[0].login) {
-			err = errMixed
+			err = errMixedAddresses
 		}
 		if err != nil {
 			problems = append(problems, fmt.Errorf("broker address %d: %w", i+1, err))
@@ -120,7 +120,7 @@ func New(c Config) (*Driver, error) {
 	return d, errors.Join(problems...)
 }
 
-var errMixed = errors.New("all addresses of a cluster must have the same scheme and credentials")
+var errMixedAddresses = errors.New("all addresses of a cluster must have the same scheme and credentials")
 
 // observed is what the connections of a driver have learned about the cluster.
 type observed struct {
@@ -130,18 +130,18 @@ type observed struct {
 
 // seeds returns the bootstrap servers for a new client: the configured ones and, in case those are
 // down, all other known brokers.
-func (d *Driver) seeds() (all []string) {
+func (d *Driver) seeds() (addresses []string) {
 	for _, e := range d.endpoints {
-		all = append(all, e.address())
+		addresses = append(addresses, e.address())
 	}
 	if known := d.observed.brokers.Load(); known != nil {
-		for _, one := range *known {
-			if !slices.Contains(all, one) {
-				all = append(all, one)
+		for _, addr := range *known {
+			if !slices.Contains(addresses, addr) {
+				addresses = append(addresses, addr)
 			}
 		}
 	}
-	return all
+	return addresses
 }
 
 // withScope returns a driver for the queues of another run.
@@ -152,9 +152,9 @@ func (d *Driver) withScope(name string) *Driver {
 }
 
 // WithHeartbeat returns a copy of the driver with another heartbeat; 0 keeps the current one.
-func (d *Driver) WithHeartbeat(every time.Duration) *Driver {
+func (d *Driver) WithHeartbeat(heartbeat time.Duration) *Driver {
 	other := *d
-	other.config.Heartbeat = cmp.Or(every, d.config.Heartbeat)
+	other.config.Heartbeat = cmp.Or(heartbeat, d.config.Heartbeat)
 	return &other
 }
 

@@ -19,7 +19,7 @@ var rejections = []error{
 
 // outcomeOf classifies the result of a produce. franz-go retries retriable errors, so err is final.
 func outcomeOf(err error) (outcome broker.Outcome, reason string) {
-	is := func(by error) bool { return errors.Is(err, by) }
+	is := func(target error) bool { return errors.Is(err, target) }
 	switch {
 	case err == nil:
 		return broker.Confirmed, ""
@@ -39,15 +39,15 @@ func isDenied(err error) bool {
 
 // apiError wraps a Kafka error with the operation and the matching sentinel of package broker or
 // admin. It returns nil for nil.
-func apiError(what string, err error) error {
+func apiError(operation string, err error) error {
 	switch {
 	case err == nil:
 		return nil
 	case errors.Is(err, kerr.UnknownTopicOrPartition), errors.Is(err, kerr.UnknownTopicID):
-		return fmt.Errorf("%s: %w", what, admin.ErrNotFound)
+		return fmt.Errorf("%s: %w", operation, admin.ErrNotFound)
 	case isDenied(err):
-		return fmt.Errorf("%s: %w: %w", what, broker.ErrPermissionDenied, err)
+		return fmt.Errorf("%s: %w: %w", operation, broker.ErrPermissionDenied, err)
 	default:
-		return fmt.Errorf("%s: %w", what, err)
+		return fmt.Errorf("%s: %w", operation, err)
 	}
 }

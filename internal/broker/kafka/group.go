@@ -194,28 +194,28 @@ func (c *consumer) commitNow(ctx context.Context) error {
 // session timeout. The caller holds the commit lock.
 func (c *consumer) commit(ctx context.Context, client *kgo.Client) error {
 	c.mu.Lock()
-	all := c.state.commits()
+	commits := c.state.commits()
 	c.mu.Unlock()
-	if len(all) == 0 {
+	if len(commits) == 0 {
 		return nil
 	}
 	request := kmsg.NewPtrOffsetCommitRequest()
 	request.Group, request.InstanceID = c.queue.group, c.instanceID
 	request.MemberID, request.Generation = client.GroupMetadata()
-	topics, covered := map[string]int{}, map[string]map[int32]commit{}
-	for _, one := range all {
-		i, is := topics[one.topic]
-		if !is {
+	topicIndex, sent := map[string]int{}, map[string]map[int32]commit{}
+	for _, pending := range commits {
+		i, ok := topicIndex[pending.topic]
+		if !ok {
 			i = len(request.Topics)
-			topics[one.topic], covered[one.topic] = i, map[int32]commit{}
+			topicIndex[pending.topic], sent[pending.topic] = i, map[int32]commit{}
 			t := kmsg.NewOffsetCommitRequestTopic()
-			t.Topic = one.topic
+			t.Topic = pending.topic
 			request.Topics = append(request.Topics, t)
 		}
 		p := kmsg.NewOffsetCommitRequestTopicPartition()
-		p.Partition, p.Offset, p.Metadata = one.number, one.offset, &one.metadata
+		p.Partition, p.Offset, p.Metadata = pending.number, pending.offset, &pending.metadata
 		request.Topics[i].Partitions = append(request.Topics[i].Partitions, p)
-		covered[one.topic][one.number] = one
+		sent[pending.topic][pending.number] = pending
 	}
 	resp, err := request.RequestWith(ctx, client)
 	if err != nil {
@@ -227,8 +227,8 @@ func (c *consumer) commit(ctx context.Context, client *kgo.Client) error {
 		for _, p := range t.Partitions {
 			if codeErr := kerr.ErrorForCode(p.ErrorCode); codeErr != nil {
 				err = codeErr
-			} else if one, is := covered[t.Topic][p.Partition]; is {
-				one.changesAtCommit = one.changes
+			} else if pending, ok := sent[t.Topic][p.Partition]; ok {
+				pending.changeCountAtCommit = pending.changeCount
 			}
 		}
 	}
@@ -265,21 +265,21 @@ func (c *consumer) compactParking(ctx context.Context) {
 	if c.queue.Name != c.layout.plan.Parking {
 		return
 	}
-	var all []recordRef
+	var refs []recordRef
 	c.mu.Lock()
 	for _, p := range c.state.partitions {
 		for _, offset := range p.scattered() {
-			p.at(offset).state = parking
-			all = append(all, recordRef{p, offset})
+			p.recordAt(offset).state = parking
+			refs = append(refs, recordRef{p, offset})
 		}
 		p.requeued = nil // no more deliveries
 	}
 	c.mu.Unlock()
-	if len(all) > 0 {
+	if len(refs) > 0 {
 		defer context.AfterFunc(ctx, c.Abort)() // Produce blocks while franz-go's buffer is full
 	}
-	for _, at := range all {
-		c.park(at)
+	for _, ref := range refs {
+		c.park(ref)
 	}
 }
 
@@ -287,15 +287,15 @@ func (c *consumer) compactParking(ctx context.Context) {
 // which takes a full session timeout if one is dead. So leave also sends its own LeaveGroup request
 // every leaveInterval.
 func (c *consumer) leave(ctx context.Context) error {
-	left := make(chan struct{})
+	leftGroup := make(chan struct{})
 	go func() {
-		defer close(left)
+		defer close(leftGroup)
 		_ = c.conn.LeaveGroupContext(ctx) // the error for an unknown member means that it has left already
 	}()
 	tick := time.Tick(leaveInterval)
 	for {
 		select {
-		case <-left:
+		case <-leftGroup:
 			if c.instanceID != nil && ctx.Err() == nil { // franz-go does not leave the group as a static member
 				return c.sendLeaveGroup(ctx)
 			}

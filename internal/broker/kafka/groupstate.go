@@ -32,7 +32,7 @@ func newGroupState(prefetch int, limit int64) *groupState {
 func (g *groupState) assign(topic string, number int32, offset int64, metadata string) {
 	g.drop([]*partition{g.find(topic, number)}) // it may be assigned already, because franz-go fetches the offsets again after an interruption
 	meta := parseCommitMeta(offset, metadata)
-	g.partitions = append(g.partitions, &partition{topic: topic, number: number, next: offset, delivered: meta.delivered, inherited: meta})
+	g.partitions = append(g.partitions, &partition{topic: topic, number: number, nextOffset: offset, deliveredUpTo: meta.deliveredUpTo, inherited: meta})
 }
 
 // find returns a partition, or nil if it is not assigned.
@@ -46,8 +46,8 @@ func (g *groupState) find(topic string, number int32) *partition {
 }
 
 // drop removes partitions. Their unsettled deliveries stay open, but settling them has no effect.
-func (g *groupState) drop(all []*partition) {
-	for _, p := range all {
+func (g *groupState) drop(partitions []*partition) {
+	for _, p := range partitions {
 		for i := range g.partitions {
 			if g.partitions[i] == p {
 				p.dropped = true
@@ -60,48 +60,48 @@ func (g *groupState) drop(all []*partition) {
 
 // takeDue returns the due records as deliveries, up to the prefetch limit. overLimit holds the
 // records that exceeded the delivery limit and must be parked.
-func (g *groupState) takeDue(now time.Time) (all []*broker.Delivery, overLimit []recordRef) {
+func (g *groupState) takeDue(now time.Time) (deliveries []*broker.Delivery, overLimit []recordRef) {
 	for g.hasCapacity() {
 		p, due, pending := g.next()
 		if !pending || due.After(now) {
 			break
 		}
 		r := p.takeDue(now)
-		at := recordRef{p, r.offset}
+		ref := recordRef{p, r.offset}
 		if g.deliveryLimit != topology.Unlimited && int64(r.redeliveries) > g.deliveryLimit {
 			r.state = parking
-			overLimit = append(overLimit, at)
+			overLimit = append(overLimit, ref)
 			continue
 		}
 		r.state = held
 		d := broker.NewDelivery()
 		*d = *r.message
-		d.Tag, d.ReceivedAt, d.DeliveryCount, d.Redelivered = g.open.Add(at), now, r.redeliveries, r.redeliveries > 0
-		all = append(all, d)
+		d.Tag, d.ReceivedAt, d.DeliveryCount, d.Redelivered = g.open.Add(ref), now, r.redeliveries, r.redeliveries > 0
+		deliveries = append(deliveries, d)
 	}
-	return all, overLimit
+	return deliveries, overLimit
 }
 
 // next returns the partition whose record is due first, so that new messages and retries are
 // ordered as in a single queue. It returns false if no record is waiting.
-func (g *groupState) next() (first *partition, at time.Time, pending bool) {
+func (g *groupState) next() (first *partition, earliest time.Time, pending bool) {
 	for _, p := range g.partitions {
-		if due, ok := p.nextDue(); ok && (!pending || due.Before(at)) {
-			first, at, pending = p, due, true
+		if due, ok := p.nextDue(); ok && (!pending || due.Before(earliest)) {
+			first, earliest, pending = p, due, true
 		}
 	}
-	return first, at, pending
+	return first, earliest, pending
 }
 
 func (g *groupState) hasCapacity() bool { return g.open.Len() < g.prefetch }
 
 // nextDue returns the time at which the next record is due, or false if none is waiting or the
 // prefetch limit is reached.
-func (g *groupState) nextDue() (at time.Time, pending bool) {
+func (g *groupState) nextDue() (due time.Time, pending bool) {
 	if g.hasCapacity() {
-		_, at, pending = g.next()
+		_, due, pending = g.next()
 	}
-	return at, pending
+	return due, pending
 }
 
 // hasUnsettled reports whether any record of the partitions is held by the worker or being parked.
@@ -117,25 +117,25 @@ func (g *groupState) hasUnsettled(partitions []*partition) bool {
 // commit is the offset and metadata to commit for one partition.
 type commit struct {
 	*partition
-	offset   int64
-	metadata string
-	changes  int // partition.changeCount when the commit was built
+	offset      int64
+	metadata    string
+	changeCount int // partition.changeCount when the commit was built
 }
 
 // commits returns a commit for each partition that has changed since its last one.
-func (g *groupState) commits() (all []commit) {
+func (g *groupState) commits() (pending []commit) {
 	for _, p := range g.partitions {
-		if p.changes == p.changesAtCommit || p.next == noOffset {
+		if p.changeCount == p.changeCountAtCommit || p.nextOffset == noOffset {
 			continue
 		}
 		offset, meta := p.position()
-		one := commit{partition: p, offset: offset, changes: p.changes}
+		c := commit{partition: p, offset: offset, changeCount: p.changeCount}
 		if !g.omitMetadata {
-			one.metadata = meta.encode(offset)
+			c.metadata = meta.encode(offset)
 		}
-		all = append(all, one)
+		pending = append(pending, c)
 	}
-	return all
+	return pending
 }
 
 // A partition with this many buffered records or bytes is paused until half of them are delivered.

@@ -177,7 +177,7 @@ func (w *world) commit(m *member, answered bool) {
 		}
 		l.offset, l.text = c.offset, c.metadata
 		if answered {
-			c.changesAtCommit = c.changes
+			c.changeCountAtCommit = c.changeCount
 		}
 	}
 }
@@ -311,7 +311,7 @@ func TestThrottleFetches(t *testing.T) {
 	steered(0, 1)
 	steered(0, 0)
 	for range 2 { // large records reach the byte limit first
-		h.find("t", 3).add(h.find("t", 3).next, time.Time{}, &broker.Delivery{Body: make([]byte, maxBufferedBytes/2)})
+		h.find("t", 3).add(h.find("t", 3).nextOffset, time.Time{}, &broker.Delivery{Body: make([]byte, maxBufferedBytes/2)})
 	}
 	steered(1, 0)
 	h.prefetch = maxBufferedRecords + 1

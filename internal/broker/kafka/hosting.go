@@ -41,11 +41,11 @@ func (q *queue) groups() []string {
 // admin.Addressable.
 func (ns *namespace) Address() (*url.URL, admin.TLS) {
 	e, login := ns.driver.endpoints[0], ns.driver.login
-	at := &url.URL{Scheme: e.scheme, Host: e.address()}
+	u := &url.URL{Scheme: e.scheme, Host: e.address()}
 	if login.username != "" {
-		at.User = url.UserPassword(login.username, login.password)
+		u.User = url.UserPassword(login.username, login.password)
 	}
-	return at, ns.driver.config.TLS
+	return u, ns.driver.config.TLS
 }
 
 // ClientNames returns the connection settings and the topic and group names that a user's service
@@ -105,12 +105,12 @@ func (ns *namespace) commitStart(ctx context.Context) error {
 func (ns *namespace) checkUnnamedTopics(ctx context.Context) error {
 	var unnamed []string
 	err := ns.client.retry(ctx, func(c *adminConn) error {
-		all, err := topicMetadata(ctx, c.Client)
+		topics, err := topicMetadata(ctx, c.Client)
 		if err != nil {
 			return apiError("list topics", err)
 		}
 		unnamed = nil
-		for _, topic := range all {
+		for _, topic := range topics {
 			name, scoped := strings.CutPrefix(*topic.Topic, ns.Scope()+topicSeparator)
 			if !scoped || ns.driver.scope.layout.queues[name] != nil {
 				continue

@@ -28,7 +28,7 @@ func TestHosting(t *testing.T) {
 	ns := must.Get(b.Provision(ctx, strings.ToLower(rand.Text()), plan))(t)
 	defer func() { must.Do(t, ns.Remove(context.WithoutCancel(ctx))) }()
 	names := ns.(admin.Hosting).ClientNames()
-	if got, want := slices.Sorted(maps.Keys(names)), slices.Sorted(slices.Values(profile.ServiceNames(profile.BrokerKafka))); !slices.Equal(got, want) {
+	if got, want := slices.Sorted(maps.Keys(names)), slices.Sorted(slices.Values(profile.ServicePlaceholders(profile.BrokerKafka))); !slices.Equal(got, want) {
 		t.Errorf("names %v, but profiles may use %v", got, want)
 	}
 	at, _ := ns.(admin.Hosting).Address()

@@ -34,27 +34,27 @@ func (l laneBalancer) MemberBalancer(members []kmsg.JoinGroupResponseMember) (kg
 // Balance assigns the lanes to the members, keeping their current owners where possible. topics
 // holds the number of partitions of each topic. It implements kgo.ConsumerBalancerBalance.
 func (laneBalancer) Balance(b *kgo.ConsumerBalancer, topics map[string]int32) kgo.IntoSyncAssignment {
-	n := int32(0)
+	lanes := int32(0)
 	for _, partitions := range topics {
-		n = max(n, partitions)
+		lanes = max(lanes, partitions)
 	}
-	owners, generations := make([]int, n), make([]int32, n) // per lane: the owning member and its group generation
+	owners, generations := make([]int, lanes), make([]int32, lanes) // per lane: the owning member and its group generation
 	for lane := range owners {
 		owners[lane] = noOwner
 	}
-	i := 0
+	members := 0
 	b.EachMember(func(_ *kmsg.JoinGroupResponseMember, m *kmsg.ConsumerMemberMetadata) {
 		for _, owned := range m.OwnedPartitions {
 			for _, lane := range owned.Partitions {
-				if lane < n && (owners[lane] == noOwner || m.Generation > generations[lane]) {
-					owners[lane], generations[lane] = i, m.Generation
+				if lane < lanes && (owners[lane] == noOwner || m.Generation > generations[lane]) {
+					owners[lane], generations[lane] = members, m.Generation
 				}
 			}
 		}
-		i++
+		members++
 	})
 	plan := b.NewPlan()
-	for lane, member := range assignLanes(owners, i) {
+	for lane, member := range assignLanes(owners, members) {
 		for topic, partitions := range topics {
 			if int32(lane) < partitions {
 				plan.AddPartition(&b.Members()[member], topic, int32(lane))
@@ -86,26 +86,26 @@ const incompleteMark = "incomplete"
 // IntoSyncAssignment encodes the assignments, each with incompleteMark. It implements
 // kgo.IntoSyncAssignment.
 func (in incompletePlan) IntoSyncAssignment() []kmsg.SyncGroupRequestGroupAssignment {
-	all := in.BalancePlan.IntoSyncAssignment()
-	for i := range all {
-		var one kmsg.ConsumerMemberAssignment
-		_ = one.ReadFrom(all[i].MemberAssignment) // cannot fail: the assignment has just been encoded
-		one.UserData = []byte(incompleteMark)
-		all[i].MemberAssignment = one.AppendTo(nil)
+	assignments := in.BalancePlan.IntoSyncAssignment()
+	for i := range assignments {
+		var decoded kmsg.ConsumerMemberAssignment
+		_ = decoded.ReadFrom(assignments[i].MemberAssignment) // cannot fail: the assignment has just been encoded
+		decoded.UserData = []byte(incompleteMark)
+		assignments[i].MemberAssignment = decoded.AppendTo(nil)
 	}
-	return all
+	return assignments
 }
 
 // ParseSyncAssignment decodes this member's assignment, and also passes it to l.synced. It
 // implements kgo.GroupBalancer.
 func (l laneBalancer) ParseSyncAssignment(encoded []byte) (map[string][]int32, error) {
-	var one kmsg.ConsumerMemberAssignment
-	if err := one.ReadFrom(encoded); err == nil && l.synced != nil {
+	var decoded kmsg.ConsumerMemberAssignment
+	if err := decoded.ReadFrom(encoded); err == nil && l.synced != nil {
 		assignment := map[string][]int32{}
-		for _, t := range one.Topics {
+		for _, t := range decoded.Topics {
 			assignment[t.Topic] = t.Partitions
 		}
-		l.synced(assignment, string(one.UserData) != incompleteMark)
+		l.synced(assignment, string(decoded.UserData) != incompleteMark)
 	}
 	return l.GroupBalancer.ParseSyncAssignment(encoded)
 }

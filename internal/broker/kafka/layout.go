@@ -26,7 +26,7 @@ type reader interface {
 	source() *queue
 	// ready returns how many of a partition's records are waiting for delivery. unfinished is the
 	// estimate so far, which the reader corrects for the records that it holds.
-	ready(topic string, of *backlog, unfinished int64) int64
+	ready(topic string, b *backlog, unfinished int64) int64
 	stuck() int64 // number of messages that the reader failed to park
 }
 
@@ -75,13 +75,13 @@ const topicSeparator = "."
 
 // topics returns the topics that a consumer of a queue subscribes to: the queue's own and those of
 // its retry tiers.
-func (l *layout) topics(source *queue) (all []string) {
+func (l *layout) topics(source *queue) (names []string) {
 	for _, q := range l.queues {
 		if q.group == source.group {
-			all = append(all, q.topic)
+			names = append(names, q.topic)
 		}
 	}
-	return all
+	return names
 }
 
 // queueByTopic returns the queue of a topic, or nil.
@@ -121,11 +121,11 @@ func (l *layout) origin(q *queue, key string) (exchange, routingKey string) {
 func (l *layout) work() *queue { return l.queues[l.plan.Work] }
 
 // workQueues returns the work queue, or its shards.
-func (l *layout) workQueues() (all []*queue) {
+func (l *layout) workQueues() (queues []*queue) {
 	for _, name := range l.plan.WorkQueues() {
-		all = append(all, l.queues[name])
+		queues = append(queues, l.queues[name])
 	}
-	return all
+	return queues
 }
 
 // countReaders returns the number of a queue's consumers in this process.

@@ -18,13 +18,13 @@ import (
 // closest equivalent is to remove consumers from their group: they lose their partitions without a
 // final commit, disconnect and rejoin. Publishers are not affected.
 func (ns *namespace) ConnectionCloser(prefixes []string, _ func(context.Context, string) error) func(context.Context) (bool, error) {
-	return func(ctx context.Context) (some bool, err error) {
+	return func(ctx context.Context) (removedAny bool, err error) {
 		err = ns.eachWorkQueue(ctx, func(c *adminConn, q *queue) error {
 			n, err := c.removeMembers(ctx, q.group, prefixes)
-			some = some || n > 0
+			removedAny = removedAny || n > 0
 			return err
 		})
-		return some, err
+		return removedAny, err
 	}
 }
 
@@ -63,9 +63,9 @@ func (c *adminConn) rewind(ctx context.Context, q *queue) (records int64, err er
 	if err != nil {
 		return 0, err
 	}
-	var to kadm.Offsets
+	var startOffsets kadm.Offsets
 	for number, start := range starts[q.topic] {
-		to.AddOffset(q.topic, number, start.Offset, -1)
+		startOffsets.AddOffset(q.topic, number, start.Offset, -1)
 		if commit, has := commits.Lookup(q.topic, number); has {
 			records += max(0, commit.At-start.Offset)
 		}
@@ -74,7 +74,7 @@ func (c *adminConn) rewind(ctx context.Context, q *queue) (records int64, err er
 		if _, err := c.removeMembers(ctx, q.group, nil); err != nil {
 			return 0, err
 		}
-		err := c.admin.CommitAllOffsets(ctx, q.group, to)
+		err := c.admin.CommitAllOffsets(ctx, q.group, startOffsets)
 		if err == nil {
 			break
 		}

@@ -12,8 +12,8 @@ import (
 
 // Record headers in addition to those written by broker.Message.WriteHeaders.
 const (
-	headerRoutingKey = "routing-key"
-	headerReturns    = "x-returns" // redelivery count of the record that this one is a copy of
+	headerRoutingKey   = "routing-key"
+	headerRedeliveries = "x-returns" // redelivery count of the record that this one is a copy of
 )
 
 // recordWriter builds a record. It copies the message's data, because franz-go sends the record
@@ -45,24 +45,24 @@ func (w *recordWriter) writeRecord(r *kgo.Record, topic string, m *broker.Messag
 		w.Text(headerRoutingKey, m.RoutingKey)
 	}
 	if original, ok := m.Native.(*kgo.Record); ok && m.Verbatim {
-		w.copyAll(r, original, m)
+		w.copyVerbatim(r, original, m)
 	} else {
 		m.WriteHeaders(w)
 	}
 	r.Headers = w.headers
 }
 
-// copyAll makes r a verbatim copy: with the original's key, and its headers in their order,
+// copyVerbatim makes r a verbatim copy: with the original's key, and its headers in their order,
 // repeated and null ones included. The driver's own headers are left out, and those of m.Extras and
 // the redrive time are added. The timestamp is new, since retention counts from it.
-func (w *recordWriter) copyAll(r, original *kgo.Record, m *broker.Message) {
+func (w *recordWriter) copyVerbatim(r, original *kgo.Record, m *broker.Message) {
 	r.Key = original.Key
 	if original.Value == nil {
 		r.Value = nil
 	}
 	stamped := m.Headers.RedrivenAt == 0
 	for _, h := range original.Headers {
-		if h.Key != headerRoutingKey && h.Key != headerReturns {
+		if h.Key != headerRoutingKey && h.Key != headerRedeliveries {
 			w.headers = append(w.headers, h)
 		}
 		stamped = stamped || h.Key == envelope.HeaderRedrivenAt
@@ -105,7 +105,7 @@ func (l *layout) deliveryOf(q *queue, r *kgo.Record) *broker.Delivery {
 		switch h.Key {
 		case headerRoutingKey:
 			key = string(h.Value)
-		case headerReturns:
+		case headerRedeliveries:
 			d.DeliveryCount, _ = strconv.Atoi(string(h.Value))
 		default:
 			headers.Read(d, h.Key, string(h.Value))
@@ -120,7 +120,7 @@ func (l *layout) deliveryOf(q *queue, r *kgo.Record) *broker.Delivery {
 // first parked.
 func parkedCopyOf(d *broker.Delivery, key string) *broker.Message {
 	m := copyOf(d, key)
-	if broker.HeaderIn(d.Baggage, broker.HeaderDiedAt) == "" {
+	if broker.BaggageHeader(d.Baggage, broker.HeaderDiedAt) == "" {
 		m.Extras = &broker.Own{Headers: []broker.Header{{Key: broker.HeaderDiedAt, Value: strconv.FormatInt(time.Now().UnixMicro(), 10)}}}
 	}
 	return m

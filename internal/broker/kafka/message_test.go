@@ -90,13 +90,13 @@ func TestSlot_reuse(t *testing.T) {
 	}
 	pack(&broker.Message{RoutingKey: "order.created", Key: "order-1", MessageID: "m-1", Headers: envelope.Headers{Run: "r", Seq: 1, Retries: 3}, Body: []byte("longer")})
 	before := one.record
-	one.clear(true)
+	one.reset(true)
 	short := broker.Message{RoutingKey: "a", MessageID: "m-2", Headers: envelope.Headers{Seq: 2}, Body: []byte("{}")}
 	again := pack(&short)
 	if fresh := l.deliveryOf(work, recordOf(work.topic, &short)); one.record != before || one.record.Key != nil || !reflect.DeepEqual(again, fresh) {
 		t.Errorf("with key %q it comes as %+v, want %+v", one.record.Key, again, fresh)
 	}
-	one.clear(false)
+	one.reset(false)
 	if one.record == before || one.bytes != nil {
 		t.Error("the buffers of an unconfirmed message are reused while franz-go may still read them")
 	}

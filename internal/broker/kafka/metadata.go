@@ -13,9 +13,9 @@ import (
 func metadataRequest(names []string) *kmsg.MetadataRequest {
 	request := kmsg.NewPtrMetadataRequest()
 	for _, name := range names {
-		one := kmsg.NewMetadataRequestTopic()
-		one.Topic = &name
-		request.Topics = append(request.Topics, one)
+		topic := kmsg.NewMetadataRequestTopic()
+		topic.Topic = &name
+		request.Topics = append(request.Topics, topic)
 	}
 	return request
 }
@@ -30,8 +30,8 @@ func topicMetadata(ctx context.Context, from kmsg.Requestor, names ...string) ([
 }
 
 // topicErrors joins the errors of all topics and partitions.
-func topicErrors(all []kmsg.MetadataResponseTopic) (err error) {
-	for _, topic := range all {
+func topicErrors(topics []kmsg.MetadataResponseTopic) (err error) {
+	for _, topic := range topics {
 		err = errors.Join(err, kerr.ErrorForCode(topic.ErrorCode))
 		for _, p := range topic.Partitions {
 			err = errors.Join(err, kerr.ErrorForCode(p.ErrorCode))
@@ -42,8 +42,8 @@ func topicErrors(all []kmsg.MetadataResponseTopic) (err error) {
 
 // checkTopics returns nil if every topic exists and all its partitions are available.
 func checkTopics(ctx context.Context, client *kgo.Client, names ...string) error {
-	all, err := topicMetadata(ctx, client, names...)
-	return errors.Join(err, topicErrors(all))
+	topics, err := topicMetadata(ctx, client, names...)
+	return errors.Join(err, topicErrors(topics))
 }
 
 // checkTopicsOnAllBrokers is checkTopics on every broker that responds, since metadata propagates
@@ -51,8 +51,8 @@ func checkTopics(ctx context.Context, client *kgo.Client, names ...string) error
 func checkTopicsOnAllBrokers(ctx context.Context, client *kgo.Client, names ...string) error {
 	err := checkTopics(ctx, client, names...)
 	for _, b := range client.DiscoveredBrokers() {
-		all, _ := topicMetadata(ctx, b, names...) // a broker that is down can be skipped: it catches up on the metadata before it serves again
-		err = errors.Join(err, topicErrors(all))
+		topics, _ := topicMetadata(ctx, b, names...) // a broker that is down can be skipped: it catches up on the metadata before it serves again
+		err = errors.Join(err, topicErrors(topics))
 	}
 	return err
 }

@@ -45,15 +45,15 @@ func (ns *namespace) FetchThrottled() time.Duration {
 
 // Remove deletes the run's topics and groups. It implements admin.Namespace.
 func (ns *namespace) Remove(ctx context.Context) error {
-	var all []kmsg.MetadataResponseTopic
+	var topics []kmsg.MetadataResponseTopic
 	if err := ns.client.retry(ctx, func(c *adminConn) (err error) {
-		all, err = topicMetadata(ctx, c.Client)
+		topics, err = topicMetadata(ctx, c.Client)
 		return apiError("list topics", err)
 	}); err != nil {
 		return err
 	}
 	var scoped []string
-	for _, topic := range all {
+	for _, topic := range topics {
 		if name := *topic.Topic; name == ns.Scope() || strings.HasPrefix(name, ns.Scope()+topicSeparator) {
 			scoped = append(scoped, name)
 		}
@@ -81,9 +81,9 @@ func (c *adminConn) delete(ctx context.Context, names []string) error {
 		return apiError("delete topics", err)
 	}
 	var problems error
-	for _, one := range results.Sorted() {
-		if !errors.Is(one.Err, kerr.UnknownTopicOrPartition) {
-			problems = errors.Join(problems, apiError(fmt.Sprintf("delete topic %q", one.Topic), one.Err))
+	for _, result := range results.Sorted() {
+		if !errors.Is(result.Err, kerr.UnknownTopicOrPartition) {
+			problems = errors.Join(problems, apiError(fmt.Sprintf("delete topic %q", result.Topic), result.Err))
 		}
 	}
 	if problems != nil {

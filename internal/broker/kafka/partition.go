@@ -15,18 +15,18 @@ type partition struct {
 	topic  string
 	number int32
 
-	next             int64      // offset after the last fetched record; initially the committed offset, or noOffset
+	nextOffset       int64      // offset after the last fetched record; initially the committed offset, or noOffset
 	records          []record   // fetched records, from the first unfinished one
 	firstUndelivered int        // index of the first undelivered record
-	bytes            int        // body bytes of the undelivered records
+	undeliveredBytes int        // body bytes of the undelivered records
 	requeued         []int64    // sorted offsets awaiting redelivery
-	delivered        int64      // records before this offset have been delivered, by any member
+	deliveredUpTo    int64      // records before this offset have been delivered, by any member
 	inherited        commitMeta // the previous owner's metadata on records not yet fetched
 
-	changes, changesAtCommit int  // change count, and its value at the last commit; a commit is due while they differ
-	revoking                 bool // moving to another member; no more deliveries
-	dropped                  bool // no longer assigned; settling has no effect
-	paused                   bool // fetching is paused
+	changeCount, changeCountAtCommit int  // change count, and its value at the last commit; a commit is due while they differ
+	revoking                         bool // moving to another member; no more deliveries
+	dropped                          bool // no longer assigned; settling has no effect
+	paused                           bool // fetching is paused
 }
 
 // noOffset is lower than any offset.
@@ -53,16 +53,16 @@ const (
 
 // add buffers a fetched record, ignoring one that was fetched before.
 func (p *partition) add(offset int64, due time.Time, m *broker.Delivery) {
-	if offset < p.next {
+	if offset < p.nextOffset {
 		return
 	}
-	p.next = offset + 1
-	finished, times := p.inherited.lookup(offset)
-	r := record{offset: offset, redeliveries: times, due: due, message: m}
+	p.nextOffset = offset + 1
+	finished, redeliveries := p.inherited.lookup(offset)
+	r := record{offset: offset, redeliveries: redeliveries, due: due, message: m}
 	if finished {
 		r.state, r.message = done, nil
 	} else {
-		p.bytes += len(m.Body)
+		p.undeliveredBytes += len(m.Body)
 	}
 	p.records = append(p.records, r)
 	p.trim()
@@ -76,12 +76,12 @@ func (p *partition) trim() {
 	}
 	if n > 0 {
 		p.records, p.firstUndelivered = p.records[n:], max(0, p.firstUndelivered-n)
-		p.changes++
+		p.changeCount++
 	}
 }
 
-// at returns the record at an offset, or nil if it is absent or finished.
-func (p *partition) at(offset int64) *record {
+// recordAt returns the record at an offset, or nil if it is absent or finished.
+func (p *partition) recordAt(offset int64) *record {
 	i := sort.Search(len(p.records), func(i int) bool { return p.records[i].offset >= offset })
 	if i == len(p.records) || p.records[i].offset != offset || p.records[i].state == done {
 		return nil
@@ -96,7 +96,7 @@ func (p *partition) takeDue(now time.Time) *record {
 		return nil
 	}
 	for i, offset := range p.requeued {
-		if r := p.at(offset); !r.due.After(now) {
+		if r := p.recordAt(offset); !r.due.After(now) {
 			p.requeued = slices.Delete(p.requeued, i, i+1)
 			return r
 		}
@@ -105,8 +105,8 @@ func (p *partition) takeDue(now time.Time) *record {
 	if r == nil || r.due.After(now) { // later records are due later
 		return nil
 	}
-	p.firstUndelivered, p.bytes = p.firstUndelivered+1, p.bytes-len(r.message.Body)
-	p.delivered, p.changes = max(p.delivered, r.offset+1), p.changes+1
+	p.firstUndelivered, p.undeliveredBytes = p.firstUndelivered+1, p.undeliveredBytes-len(r.message.Body)
+	p.deliveredUpTo, p.changeCount = max(p.deliveredUpTo, r.offset+1), p.changeCount+1
 	return r
 }
 
@@ -122,67 +122,67 @@ func (p *partition) peekUndelivered() *record {
 }
 
 func (p *partition) finish(offset int64) {
-	if r := p.at(offset); r != nil {
+	if r := p.recordAt(offset); r != nil {
 		r.state, r.message = done, nil
-		p.changes++
+		p.changeCount++
 		p.trim()
 	}
 }
 
 // requeue schedules a record for redelivery at due.
 func (p *partition) requeue(offset int64, due time.Time) {
-	r := p.at(offset)
+	r := p.recordAt(offset)
 	if r == nil {
 		return
 	}
 	r.state, r.redeliveries, r.due = waiting, r.redeliveries+1, due
 	i, _ := slices.BinarySearch(p.requeued, offset)
 	p.requeued = slices.Insert(p.requeued, i, offset)
-	p.changes++
+	p.changeCount++
 }
 
 // requeueStuck requeues a record that could not be parked.
 func (p *partition) requeueStuck(offset int64, due time.Time) {
-	if r := p.at(offset); r != nil {
+	if r := p.recordAt(offset); r != nil {
 		r.stuck = true
 	}
 	p.requeue(offset, due)
 }
 
 // nextDue returns the time at which the next waiting record is due, or false if there is none.
-func (p *partition) nextDue() (at time.Time, pending bool) {
+func (p *partition) nextDue() (due time.Time, pending bool) {
 	if p.revoking {
-		return at, false
+		return due, false
 	}
 	if r := p.peekUndelivered(); r != nil {
-		at, pending = r.due, true
+		due, pending = r.due, true
 	}
 	for _, offset := range p.requeued {
-		if r := p.at(offset); !pending || r.due.Before(at) {
-			at, pending = r.due, true
+		if r := p.recordAt(offset); !pending || r.due.Before(due) {
+			due, pending = r.due, true
 		}
 	}
-	return at, pending
+	return due, pending
 }
 
 // buffersAtLeast reports whether the undelivered records reach either limit.
 func (p *partition) buffersAtLeast(records, bytes int) bool {
-	return len(p.records)-p.firstUndelivered >= records || p.bytes >= bytes
+	return len(p.records)-p.firstUndelivered >= records || p.undeliveredBytes >= bytes
 }
 
 // scattered returns the offsets of the waiting records that keep the finished ranges apart, if
 // there are too many ranges for the commit metadata. Otherwise it returns nil. See compactParking.
-func (p *partition) scattered() (all []int64) {
+func (p *partition) scattered() (offsets []int64) {
 	offset, meta := p.position()
 	if len(parseCommitMeta(offset, meta.encode(offset)).done) == len(meta.done) {
 		return nil
 	}
 	for i := range p.records {
 		if r := &p.records[i]; r.state == waiting && r.offset < meta.done[len(meta.done)-1].from {
-			all = append(all, r.offset)
+			offsets = append(offsets, r.offset)
 		}
 	}
-	return all
+	return offsets
 }
 
 // count returns the number of unfinished records that match.
@@ -197,11 +197,11 @@ func (p *partition) count(match func(*record) bool) (n int) {
 
 // position returns the offset and metadata to commit.
 func (p *partition) position() (offset int64, meta commitMeta) {
-	offset = p.next
+	offset = p.nextOffset
 	if len(p.records) > 0 {
 		offset = p.records[0].offset
 	}
-	meta.delivered = p.delivered
+	meta.deliveredUpTo = p.deliveredUpTo
 	for i := range p.records {
 		r := &p.records[i]
 		if r.state == done {
@@ -209,7 +209,7 @@ func (p *partition) position() (offset int64, meta commitMeta) {
 			continue
 		}
 		times := r.redeliveries
-		if r.state == waiting && r.offset < p.delivered { // the next owner's commitMeta.lookup adds one for every record before deliveredUpTo
+		if r.state == waiting && r.offset < p.deliveredUpTo { // the next owner's commitMeta.lookup adds one for every record before deliveredUpTo
 			times--
 		}
 		if times > 0 {
@@ -217,12 +217,12 @@ func (p *partition) position() (offset int64, meta commitMeta) {
 		}
 	}
 	for _, s := range p.inherited.done {
-		if s.from = max(s.from, p.next); s.from < s.to {
+		if s.from = max(s.from, p.nextOffset); s.from < s.to {
 			meta.addFinished(s)
 		}
 	}
 	for _, r := range p.inherited.requeued {
-		if r.offset >= p.next {
+		if r.offset >= p.nextOffset {
 			meta.requeued = append(meta.requeued, r)
 		}
 	}

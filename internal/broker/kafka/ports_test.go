@@ -83,5 +83,5 @@ func open(tb testing.TB, o brokertest.Options, topics kafka.Topics) admin.Broker
 
 func server(tb testing.TB) string {
 	tb.Helper()
-	return brokertest.Server(tb, "SPILLWAY_TEST_KAFKA")
+	return brokertest.SharedServerURI(tb, "SPILLWAY_TEST_KAFKA")
 }

@@ -19,8 +19,8 @@ import (
 func (ns *namespace) preflight(ctx context.Context) error {
 	l := ns.driver.scope.layout
 	names, groups := []string{ns.Scope()}, []string{}
-	for _, one := range l.plan.Queues {
-		q := l.queues[one.Name]
+	for _, planned := range l.plan.Queues {
+		q := l.queues[planned.Name]
 		if names = append(names, q.topic); !slices.Contains(groups, q.group) {
 			groups = append(groups, q.group)
 		}
@@ -45,8 +45,8 @@ func (ns *namespace) preflight(ctx context.Context) error {
 	})
 }
 
-// grantTopics is the advice in errors about a missing topic ACL.
-const grantTopics = "allow Create, Read, Write and Delete on topics with the prefix spillway-"
+// topicACLHint is the advice in errors about a missing topic ACL.
+const topicACLHint = "allow Create, Read, Write and Delete on topics with the prefix spillway-"
 
 // checkTopicACLs requests the user's authorised operations (KIP-430), which Kafka also reports for
 // topics that do not exist yet.
@@ -59,7 +59,7 @@ func (c *adminConn) checkTopicACLs(ctx context.Context, names []string) error {
 	}
 	for _, t := range resp.Topics {
 		if codeErr := kerr.ErrorForCode(t.ErrorCode); isDenied(codeErr) {
-			return fmt.Errorf("%w (%s)", apiError(fmt.Sprintf("describe topic %q", *t.Topic), codeErr), grantTopics)
+			return fmt.Errorf("%w (%s)", apiError(fmt.Sprintf("describe topic %q", *t.Topic), codeErr), topicACLHint)
 		}
 		allowed := kadm.DecodeACLOperations(t.AuthorizedOperations)
 		if !slices.Contains(allowed, kadm.OpDescribe) { // Describe just succeeded, so this server does not report operations
@@ -67,7 +67,7 @@ func (c *adminConn) checkTopicACLs(ctx context.Context, names []string) error {
 		}
 		missing := slices.DeleteFunc([]kadm.ACLOperation{kadm.OpRead, kadm.OpWrite, kadm.OpDelete}, func(op kadm.ACLOperation) bool { return slices.Contains(allowed, op) })
 		if len(missing) > 0 {
-			return fmt.Errorf("%w: %s on topic %q, where the broker allows %s; %s", broker.ErrPermissionDenied, namesOf(missing), *t.Topic, namesOf(allowed), grantTopics)
+			return fmt.Errorf("%w: %s on topic %q, where the broker allows %s; %s", broker.ErrPermissionDenied, namesOf(missing), *t.Topic, namesOf(allowed), topicACLHint)
 		}
 	}
 	return nil

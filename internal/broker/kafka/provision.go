@@ -28,16 +28,16 @@ func (b *Broker) Provision(ctx context.Context, runID string, plan *topology.Pla
 	if err := errors.Join(b.checkPlan(plan), b.topics.check(plan), admin.CheckRunID(runID)); err != nil {
 		return nil, err
 	}
-	s := b.namespace(admin.ScopeOf(runID))
-	s.driver.scope.layout = newLayout(s.Scope(), plan)
-	if err := s.preflight(ctx); err != nil {
+	ns := b.namespace(admin.ScopeOf(runID))
+	ns.driver.scope.layout = newLayout(ns.Scope(), plan)
+	if err := ns.preflight(ctx); err != nil {
 		return nil, err
 	}
-	created, err := s.create(ctx, b.topics)
+	created, err := ns.create(ctx, b.topics)
 	if err != nil {
-		return nil, admin.Undo(ctx, err, func(ctx context.Context) error { return s.delete(ctx, created) })
+		return nil, admin.Undo(ctx, err, func(ctx context.Context) error { return ns.delete(ctx, created) })
 	}
-	return s, nil
+	return ns, nil
 }
 
 // checkPlan rejects a plan that Kafka does not support, and marks the share group in it. Its errors
@@ -49,7 +49,7 @@ func (b *Broker) checkPlan(plan *topology.Plan) error {
 		}
 	}
 	for i := range plan.Queues {
-		if held, _, _ := plan.Queues[i].DelayedRetry(); held != "" {
+		if delayType, _, _ := plan.Queues[i].DelayedRetry(); delayType != "" {
 			return admin.Unsupported(Product, "topology.strategy "+topology.DelayedRetry, "it has no delayed delivery; use "+topology.TTLTiers)
 		}
 		if plan.Queues[i].MaxLength() > 0 {
@@ -109,7 +109,7 @@ func (ns *namespace) create(ctx context.Context, settings Topics) (created []str
 		return nil, err
 	}
 	request := kmsg.NewPtrCreateTopicsRequest()
-	request.Topics = ns.requests(settings)
+	request.Topics = ns.topicRequests(settings)
 	resp, err := request.RequestWith(ctx, c.Client)
 	if err != nil {
 		return topicsIn(request), apiError("create topics", err) // the request may have taken effect
@@ -142,9 +142,9 @@ func (ns *namespace) create(ctx context.Context, settings Topics) (created []str
 
 // createError returns an error if a topic was not created or is unusable.
 func (t *Topics) createError(result *kmsg.CreateTopicsResponseTopic) error {
-	codeErr, why := kerr.ErrorForCode(result.ErrorCode), ""
+	codeErr, detail := kerr.ErrorForCode(result.ErrorCode), ""
 	if result.ErrorMessage != nil {
-		why = " (" + *result.ErrorMessage + ")"
+		detail = " (" + *result.ErrorMessage + ")"
 	}
 	what := fmt.Sprintf("create topic %q", result.Topic)
 	switch {
@@ -156,11 +156,11 @@ func (t *Topics) createError(result *kmsg.CreateTopicsResponseTopic) error {
 	case errors.Is(codeErr, kerr.TopicAlreadyExists):
 		return fmt.Errorf("%w: topic %q already exists; choose another run id", admin.ErrInUse, result.Topic)
 	case errors.Is(codeErr, kerr.InvalidReplicationFactor):
-		return fmt.Errorf("%s: %w: %w%s; set kafka.replicas to a number that the cluster accepts", what, broker.ErrUnavailable, codeErr, why)
+		return fmt.Errorf("%s: %w: %w%s; set kafka.replicas to a number that the cluster accepts", what, broker.ErrUnavailable, codeErr, detail)
 	case isDenied(codeErr):
-		return fmt.Errorf("%w%s (%s)", apiError(what, codeErr), why, grantTopics)
+		return fmt.Errorf("%w%s (%s)", apiError(what, codeErr), detail, topicACLHint)
 	default:
-		return fmt.Errorf("%w%s", apiError(what, codeErr), why)
+		return fmt.Errorf("%w%s", apiError(what, codeErr), detail)
 	}
 }
 
@@ -181,21 +181,21 @@ func topicsIn(request *kmsg.CreateTopicsRequest) (names []string) {
 	return names
 }
 
-// requests returns the topics to create: one for the plan and one per queue.
-func (ns *namespace) requests(settings Topics) []kmsg.CreateTopicsRequestTopic {
-	all := []kmsg.CreateTopicsRequestTopic{settings.topic(ns.Scope(), 1, 0)}
+// topicRequests returns the topics to create: one for the plan and one per queue.
+func (ns *namespace) topicRequests(settings Topics) []kmsg.CreateTopicsRequestTopic {
+	topics := []kmsg.CreateTopicsRequestTopic{settings.topic(ns.Scope(), 1, 0)}
 	l := ns.driver.scope.layout
-	for _, one := range l.plan.Queues {
-		q, partitions, retention := l.queues[one.Name], 1, settings.Retention
+	for _, planned := range l.plan.Queues {
+		q, partitions, retention := l.queues[planned.Name], 1, settings.Retention
 		if q.partitioned {
 			partitions = settings.Partitions
 		}
 		if q.delay == 0 && q.TTL() != 0 {
 			retention = q.TTL()
 		}
-		all = append(all, settings.topic(q.topic, partitions, retention))
+		topics = append(topics, settings.topic(q.topic, partitions, retention))
 	}
-	return all
+	return topics
 }
 
 // topic returns the request for one topic. A retention of 0 means unlimited. Only the replication
@@ -203,20 +203,20 @@ func (ns *namespace) requests(settings Topics) []kmsg.CreateTopicsRequestTopic {
 func (t *Topics) topic(name string, partitions int, retention time.Duration) kmsg.CreateTopicsRequestTopic {
 	topic := kmsg.NewCreateTopicsRequestTopic()
 	topic.Topic, topic.NumPartitions, topic.ReplicationFactor = name, int32(partitions), int16(cmp.Or(t.Replicas, -1))
-	keep := int64(-1)
+	retentionMillis := int64(-1)
 	if retention != 0 {
-		keep = retention.Milliseconds()
+		retentionMillis = retention.Milliseconds()
 	}
 	settings := map[string]string{
-		"cleanup.policy": "delete", "retention.ms": strconv.FormatInt(keep, 10), "retention.bytes": "-1", settingMaxMessage: strconv.Itoa(MaxMessage),
+		"cleanup.policy": "delete", "retention.ms": strconv.FormatInt(retentionMillis, 10), "retention.bytes": "-1", settingMaxMessage: strconv.Itoa(MaxMessage),
 	}
 	if t.MinReplicas > 0 {
 		settings["min.insync.replicas"] = strconv.Itoa(t.MinReplicas)
 	}
 	for _, name := range slices.Sorted(maps.Keys(settings)) {
-		one, value := kmsg.NewCreateTopicsRequestTopicConfig(), settings[name]
-		one.Name, one.Value = name, &value
-		topic.Configs = append(topic.Configs, one)
+		config, value := kmsg.NewCreateTopicsRequestTopicConfig(), settings[name]
+		config.Name, config.Value = name, &value
+		topic.Configs = append(topic.Configs, config)
 	}
 	return topic
 }

@@ -65,10 +65,10 @@ func (d *Driver) OpenPublisher(ctx context.Context, name string, window int, set
 	}
 	p.slotFreed.L = &p.mu
 	for i := range p.window {
-		one := &p.window[i]
-		one.record = &kgo.Record{}
-		one.promise = func(_ *kgo.Record, err error) { p.onProduced(one, err) }
-		p.free = append(p.free, one)
+		s := &p.window[i]
+		s.record = &kgo.Record{}
+		s.promise = func(_ *kgo.Record, err error) { p.onProduced(s, err) }
+		p.free = append(p.free, s)
 	}
 	go p.run()
 	return p, nil
@@ -77,30 +77,30 @@ func (d *Driver) OpenPublisher(ctx context.Context, name string, window int, set
 // Publish implements broker.Publisher. It blocks only while the window is full, which never happens
 // to a caller that limits its in-flight messages.
 func (p *publisher) Publish(ctx context.Context, token uint64, m *broker.Message) error {
-	one := p.acquireSlot(ctx, token)
-	if one == nil {
+	s := p.acquireSlot(ctx, token)
+	if s == nil {
 		return fmt.Errorf("publish: %w", broker.ErrClosed)
 	}
-	if w := &p.lastRoute; w.queue == nil || w.exchange != m.Exchange || w.key != m.RoutingKey {
-		*w = route{m.Exchange, m.RoutingKey, p.layout.route(m.Exchange, m.RoutingKey)}
+	if cached := &p.lastRoute; cached.queue == nil || cached.exchange != m.Exchange || cached.key != m.RoutingKey {
+		*cached = route{m.Exchange, m.RoutingKey, p.layout.route(m.Exchange, m.RoutingKey)}
 	}
 	q := p.lastRoute.queue
 	if q == nil {
-		p.results <- produceResult{one, broker.Returned, fmt.Sprintf("no queue is bound to key %q of exchange %q", m.RoutingKey, m.Exchange), time.Now()}
+		p.results <- produceResult{s, broker.Returned, fmt.Sprintf("no queue is bound to key %q of exchange %q", m.RoutingKey, m.Exchange), time.Now()}
 		return nil
 	}
-	p.conn.Produce(p.conn.ctx, one.pack(q.topic, m), one.promise)
+	p.conn.Produce(p.conn.ctx, s.pack(q.topic, m), s.promise)
 	return nil
 }
 
 // onProduced is called by franz-go with the result of a produce.
-func (p *publisher) onProduced(one *slot, err error) {
+func (p *publisher) onProduced(s *slot, err error) {
 	outcome, reason := outcomeOf(err)
-	p.results <- produceResult{one, outcome, reason, time.Now()}
+	p.results <- produceResult{s, outcome, reason, time.Now()}
 }
 
 // acquireSlot waits for a free slot in the window. It returns nil if the connection has ended.
-func (p *publisher) acquireSlot(ctx context.Context, token uint64) (one *slot) {
+func (p *publisher) acquireSlot(ctx context.Context, token uint64) (s *slot) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if len(p.free) == 0 && !p.conn.ended() {
@@ -113,9 +113,9 @@ func (p *publisher) acquireSlot(ctx context.Context, token uint64) (one *slot) {
 		return nil
 	}
 	last := len(p.free) - 1
-	one, p.free = p.free[last], p.free[:last]
-	one.token, one.publishedAt = token, time.Now()
-	return one
+	s, p.free = p.free[last], p.free[:last]
+	s.token, s.publishedAt = token, time.Now()
+	return s
 }
 
 // run settles publishes until the connection ends, then settles the rest as unknown.
@@ -124,8 +124,8 @@ func (p *publisher) run() {
 	watching.Go(p.watch)
 	for !p.conn.ended() {
 		select {
-		case a := <-p.results:
-			p.settle(a)
+		case result := <-p.results:
+			p.settle(result)
 		case <-p.conn.ctx.Done():
 		}
 	}
@@ -140,15 +140,15 @@ func (p *publisher) run() {
 		reason = err.Error()
 	}
 	p.mu.Lock()
-	var rest []broker.Settlement
+	var unsettled []broker.Settlement
 	for i := range p.window {
-		if one := &p.window[i]; one.inUse() {
-			rest = append(rest, broker.Settlement{Token: one.token, Outcome: broker.Unknown, At: time.Now(), Reason: reason})
+		if s := &p.window[i]; s.inUse() {
+			unsettled = append(unsettled, broker.Settlement{Token: s.token, Outcome: broker.Unknown, At: time.Now(), Reason: reason})
 		}
 	}
 	p.mu.Unlock()
-	if len(rest) > 0 {
-		p.settled(rest)
+	if len(unsettled) > 0 {
+		p.settled(unsettled)
 	}
 	p.slotFreed.Broadcast()
 	close(p.done)
@@ -159,12 +159,12 @@ func (p *publisher) run() {
 func (p *publisher) settle(first produceResult) {
 	batch := make([]broker.Settlement, 0, 1+len(p.results))
 	p.mu.Lock()
-	for a := first; ; a = <-p.results {
-		batch = append(batch, broker.Settlement{Token: a.slot.token, Outcome: a.outcome, At: a.at, Reason: a.reason})
-		a.slot.clear(a.outcome == broker.Confirmed)
-		p.free = append(p.free, a.slot)
-		if a.outcome == broker.Unknown {
-			p.conn.end(errors.New(a.reason))
+	for result := first; ; result = <-p.results {
+		batch = append(batch, broker.Settlement{Token: result.slot.token, Outcome: result.outcome, At: result.at, Reason: result.reason})
+		result.slot.reset(result.outcome == broker.Confirmed)
+		p.free = append(p.free, result.slot)
+		if result.outcome == broker.Unknown {
+			p.conn.end(errors.New(result.reason))
 		}
 		if len(batch) == cap(batch) || len(p.results) == 0 {
 			break
@@ -202,12 +202,12 @@ func (p *publisher) watch() {
 		ctx, cancel := context.WithDeadline(p.conn.ctx, since.Add(p.responseTimeout))
 		err := p.conn.probe(ctx)
 		cancel()
-		downSince, why := p.conn.unreachable()
+		downSince, dialErr := p.conn.unreachable()
 		switch {
 		case err == nil:
 			responded = time.Now()
 		case !downSince.IsZero() && min(time.Since(since), time.Since(downSince)) >= unreachableTimeout:
-			p.conn.end(fmt.Errorf("%w: %w", errClusterTimeout, why))
+			p.conn.end(fmt.Errorf("%w: %w", errClusterTimeout, dialErr))
 		case time.Since(since) >= p.responseTimeout:
 			p.conn.end(fmt.Errorf("%w for %v", errClusterTimeout, time.Since(since).Round(time.Millisecond)))
 		}
@@ -215,15 +215,15 @@ func (p *publisher) watch() {
 }
 
 // oldest returns when the oldest in-flight message was published, or false if there is none.
-func (p *publisher) oldest() (at time.Time, pending bool) {
+func (p *publisher) oldest() (publishedAt time.Time, pending bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for i := range p.window {
-		if one := &p.window[i]; one.inUse() && (!pending || one.publishedAt.Before(at)) {
-			at, pending = one.publishedAt, true
+		if s := &p.window[i]; s.inUse() && (!pending || s.publishedAt.Before(publishedAt)) {
+			publishedAt, pending = s.publishedAt, true
 		}
 	}
-	return at, pending
+	return publishedAt, pending
 }
 
 // Done implements broker.Publisher.

@@ -25,7 +25,7 @@ func openAt(uri string) (admin.Broker, error) {
 func TestPlan_unsupportedSettings(t *testing.T) {
 	t.Parallel()
 	b := must.Get(openAt("kafka://" + porttest.Closed(t)))(t)
-	brokertest.Refusals(t, b, kafka.Product, map[string]brokertest.Refusal{
+	brokertest.CheckRefusals(t, b, kafka.Product, map[string]brokertest.Refusal{
 		"a limit":            {Change: func(s *topology.Settings) { s.MaxLength = 5 }, Advice: "use 0"},
 		"a delay of its own": {Change: func(s *topology.Settings) { s.Strategy, s.DelayedRetryType = topology.DelayedRetry, topology.DelayAll }, Advice: "use ttl-tiers"},
 	})
@@ -74,7 +74,7 @@ func TestProvision_rejectsUnsafeTopics(t *testing.T) {
 
 func TestOpen_addresses(t *testing.T) {
 	t.Parallel()
-	brokertest.Addresses(t, "kafka", kafka.ErrBadURI, openAt, map[string]string{
+	brokertest.CheckURIParsing(t, "kafka", kafka.ErrBadURI, openAt, map[string]string{
 		"kafka://localhost":                                "localhost",
 		"kafka+tls://user:secret@broker.test:9093/":        "broker.test",
 		"kafka://u:secret@[::1]:9092?sasl=scram-sha-512":   "::1",

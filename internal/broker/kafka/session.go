@@ -27,28 +27,28 @@ const finalEpoch = -1
 // advanceEpoch advances the epoch after a response.
 func (s *shareSession) advanceEpoch() { s.epoch = max(1, s.epoch+1) }
 
-// exchange sends a broker the pending acknowledgements and lock renewals, and fetches as many
+// roundTrip sends a broker the pending acknowledgements and lock renewals, and fetches as many
 // records as the prefetch limit allows. wait is how long the broker may wait for the first record.
-func (s *shareConsumer) exchange(session *shareSession, wait time.Duration) (acquired []*acquiredRecord, err error) {
+func (s *shareConsumer) roundTrip(session *shareSession, wait time.Duration) (acquired []*acquiredRecord, err error) {
 	leads := func(partition int32) bool { return s.leaders[partition] == session.node }
 	s.mu.Lock()
 	capacity, acks := s.state.capacity(), s.state.takeAcks(leads)
-	var reads []int32
+	var fetchPartitions []int32
 	if !s.cancelled {
-		reads = slices.DeleteFunc(slices.Clone(s.assigned), func(p int32) bool { return !leads(p) })
+		fetchPartitions = slices.DeleteFunc(slices.Clone(s.assigned), func(p int32) bool { return !leads(p) })
 	}
 	var renewals []*acquiredRecord
 	if now := time.Now(); now.Sub(session.renewed) >= s.conn.driver.config.Lease/renewalsPerLease {
 		session.renewed, renewals = now, s.state.renewals(leads)
 	}
 	s.mu.Unlock()
-	fetches := capacity > 0 && len(reads) > 0
-	if len(renewals) > 0 || len(acks) > 0 && !fetches { // ShareFetch cannot renew locks
+	canFetch := capacity > 0 && len(fetchPartitions) > 0
+	if len(renewals) > 0 || len(acks) > 0 && !canFetch { // ShareFetch cannot renew locks
 		err = s.acknowledge(session, append(acks, renewals...), len(renewals) > 0)
 		acks = nil
 	}
-	if err == nil && fetches {
-		acquired, err = s.fetch(session, reads, acks, capacity, wait)
+	if err == nil && canFetch {
+		acquired, err = s.fetch(session, fetchPartitions, acks, capacity, wait)
 	}
 	s.mu.Lock()
 	s.state.inFlight = nil
@@ -68,17 +68,17 @@ func (s *shareConsumer) request(session *shareSession, request kmsg.Request, wai
 }
 
 // acknowledge sends a ShareAcknowledge request.
-func (s *shareConsumer) acknowledge(session *shareSession, all []*acquiredRecord, renews bool) error {
+func (s *shareConsumer) acknowledge(session *shareSession, acks []*acquiredRecord, renews bool) error {
 	request := kmsg.NewPtrShareAcknowledgeRequest()
 	request.GroupID, request.MemberID, request.ShareSessionEpoch, request.IsRenewAck = &s.queue.group, &s.memberID, session.epoch, renews
-	if len(all) > 0 {
+	if len(acks) > 0 {
 		topic := kmsg.NewShareAcknowledgeRequestTopic()
 		topic.TopicID = s.topicID
-		for partition, items := range ackBatches(all) {
+		for partition, items := range ackBatches(acks) {
 			p := kmsg.NewShareAcknowledgeRequestTopicPartition()
 			p.Partition = partition
-			for _, one := range items {
-				p.AcknowledgementBatches = append(p.AcknowledgementBatches, kmsg.ShareAcknowledgeRequestTopicPartitionAcknowledgementBatch(one))
+			for _, batch := range items {
+				p.AcknowledgementBatches = append(p.AcknowledgementBatches, kmsg.ShareAcknowledgeRequestTopicPartitionAcknowledgementBatch(batch))
 			}
 			topic.Partitions = append(topic.Partitions, p)
 		}
@@ -107,14 +107,14 @@ func lockLost(err error) error {
 }
 
 // fetch sends a ShareFetch request with piggybacked acknowledgements.
-func (s *shareConsumer) fetch(session *shareSession, reads []int32, acks []*acquiredRecord, capacity int, wait time.Duration) ([]*acquiredRecord, error) {
+func (s *shareConsumer) fetch(session *shareSession, fetchPartitions []int32, acks []*acquiredRecord, capacity int, wait time.Duration) ([]*acquiredRecord, error) {
 	request := kmsg.NewPtrShareFetchRequest()
 	request.GroupID, request.MemberID, request.ShareSessionEpoch = &s.queue.group, &s.memberID, session.epoch
 	request.MaxWaitMillis, request.MinBytes, request.MaxBytes = int32(wait.Milliseconds()), 1, fetchMaxBytes
 	request.MaxRecords, request.BatchSize, request.ShareAcquireMode = int32(capacity), int32(capacity), recordLimitMode
 	topic, forgotten := kmsg.NewShareFetchRequestTopic(), kmsg.NewShareFetchRequestForgottenTopicsData()
 	topic.TopicID, forgotten.TopicID = s.topicID, s.topicID
-	if topic.Partitions, forgotten.Partitions = session.changes(reads, ackBatches(acks)); len(topic.Partitions) > 0 {
+	if topic.Partitions, forgotten.Partitions = session.partitionChanges(fetchPartitions, ackBatches(acks)); len(topic.Partitions) > 0 {
 		request.Topics = append(request.Topics, topic)
 	}
 	if len(forgotten.Partitions) > 0 {
@@ -130,35 +130,35 @@ func (s *shareConsumer) fetch(session *shareSession, reads []int32, acks []*acqu
 	}
 	session.advanceEpoch()
 	session.partitions = map[int32]bool{}
-	for _, partition := range reads {
+	for _, partition := range fetchPartitions {
 		session.partitions[partition] = true
 	}
 	return s.recordsIn(resp)
 }
 
-// changes returns the partitions to list in a ShareFetch request, which are those that are new to
+// partitionChanges returns the partitions to list in a ShareFetch request, which are those that are new to
 // the session or have acknowledgements, and the partitions to remove from the session (to
 // "forget"). Listing a partition adds it to the session, so one that is listed only for its
 // acknowledgements must also be forgotten.
-func (s *shareSession) changes(reads []int32, acks map[int32][]kmsg.ShareFetchRequestTopicPartitionAcknowledgementBatch) (
-	listed []kmsg.ShareFetchRequestTopicPartition, forgets []int32,
+func (s *shareSession) partitionChanges(fetchPartitions []int32, acks map[int32][]kmsg.ShareFetchRequestTopicPartitionAcknowledgementBatch) (
+	listed []kmsg.ShareFetchRequestTopicPartition, forgotten []int32,
 ) {
-	all := maps.Clone(s.partitions)
-	for _, partition := range slices.AppendSeq(slices.Clone(reads), maps.Keys(acks)) {
-		all[partition] = true
+	involved := maps.Clone(s.partitions)
+	for _, partition := range slices.AppendSeq(slices.Clone(fetchPartitions), maps.Keys(acks)) {
+		involved[partition] = true
 	}
-	for _, partition := range slices.Sorted(maps.Keys(all)) {
-		wanted := slices.Contains(reads, partition)
+	for _, partition := range slices.Sorted(maps.Keys(involved)) {
+		wanted := slices.Contains(fetchPartitions, partition)
 		if items, hasAcks := acks[partition]; hasAcks || wanted && !s.partitions[partition] {
-			one := kmsg.NewShareFetchRequestTopicPartition()
-			one.Partition, one.PartitionMaxBytes, one.AcknowledgementBatches = partition, fetchMaxBytes, items
-			listed = append(listed, one)
+			entry := kmsg.NewShareFetchRequestTopicPartition()
+			entry.Partition, entry.PartitionMaxBytes, entry.AcknowledgementBatches = partition, fetchMaxBytes, items
+			listed = append(listed, entry)
 		}
 		if !wanted {
-			forgets = append(forgets, partition)
+			forgotten = append(forgotten, partition)
 		}
 	}
-	return listed, forgets
+	return listed, forgotten
 }
 
 // recordLimitMode is the acquire mode in which the broker returns at most MaxRecords, instead of
@@ -167,7 +167,7 @@ const recordLimitMode = 1
 
 // recordsIn returns the records of a response. It tolerates a partition's transient error, as during
 // a leader election; the next fetch tries again.
-func (s *shareConsumer) recordsIn(resp *kmsg.ShareFetchResponse) (all []*acquiredRecord, err error) {
+func (s *shareConsumer) recordsIn(resp *kmsg.ShareFetchResponse) (acquired []*acquiredRecord, err error) {
 	for _, t := range resp.Topics {
 		for i := range t.Partitions {
 			p := &t.Partitions[i]
@@ -182,15 +182,15 @@ func (s *shareConsumer) recordsIn(resp *kmsg.ShareFetchResponse) (all []*acquire
 			if readErr != nil {
 				return nil, readErr
 			}
-			all = append(all, items...)
+			acquired = append(acquired, items...)
 		}
 	}
-	return all, s.tolerate(err)
+	return acquired, s.tolerate(err)
 }
 
 // read returns the acquired records of a partition. The response holds whole record batches, so it
 // may also contain records that were not acquired, which are skipped.
-func (s *shareConsumer) read(p *kmsg.ShareFetchResponseTopicPartition) (all []*acquiredRecord, err error) {
+func (s *shareConsumer) read(p *kmsg.ShareFetchResponseTopicPartition) (acquiredRecords []*acquiredRecord, err error) {
 	if len(p.AcquiredRecords) == 0 {
 		return nil, nil
 	}
@@ -211,8 +211,8 @@ func (s *shareConsumer) read(p *kmsg.ShareFetchResponseTopicPartition) (all []*a
 				rec.message = s.layout.deliveryOf(s.queue, r)
 				rec.redeliveries = rec.message.DeliveryCount + rec.deliveryCount - 1
 			}
-			all = append(all, rec)
+			acquiredRecords = append(acquiredRecords, rec)
 		}
 	}
-	return all, nil
+	return acquiredRecords, nil
 }

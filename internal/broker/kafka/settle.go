@@ -8,7 +8,7 @@ import (
 
 // Ack implements broker.Consumer. The next commit makes the ack durable.
 func (c *consumer) Ack(tag uint64, multiple bool) error {
-	return c.settle("ack", tag, multiple, func(at recordRef) { at.partition.finish(at.offset) })
+	return c.settle("ack", tag, multiple, func(ref recordRef) { ref.partition.finish(ref.offset) })
 }
 
 // FlushAcks implements broker.AckFlusher with a synchronous offset commit.
@@ -21,7 +21,7 @@ func (c *consumer) Nack(tag uint64) error { return c.settle("nack", tag, false, 
 // NackAll requeues every unsettled delivery, as Nack does. It implements broker.Consumer.
 func (c *consumer) NackAll() error { return c.settle("nack", ^uint64(0), true, requeueNow) }
 
-func requeueNow(at recordRef) { at.partition.requeue(at.offset, time.Now()) }
+func requeueNow(ref recordRef) { ref.partition.requeue(ref.offset, time.Now()) }
 
 // Reject implements broker.Consumer. Without requeue, the message is finished once it has been
 // copied to the parking queue, and redelivered if that fails.
@@ -29,38 +29,38 @@ func (c *consumer) Reject(tag uint64, requeue bool) error {
 	if requeue {
 		return c.Nack(tag)
 	}
-	var all []recordRef
-	err := c.settle("reject", tag, false, func(at recordRef) {
-		if r := at.partition.at(at.offset); r != nil && !at.partition.dropped {
+	var toPark []recordRef
+	err := c.settle("reject", tag, false, func(ref recordRef) {
+		if r := ref.partition.recordAt(ref.offset); r != nil && !ref.partition.dropped {
 			r.state = parking
-			all = append(all, at)
+			toPark = append(toPark, ref)
 		}
 	})
-	for _, at := range all {
-		c.park(at)
+	for _, ref := range toPark {
+		c.park(ref)
 	}
 	return err
 }
 
-func (c *consumer) settle(what string, tag uint64, multiple bool, apply func(recordRef)) error {
-	return settle(c.consumerBase, &c.state.open, what, tag, multiple, apply)
+func (c *consumer) settle(operation string, tag uint64, multiple bool, apply func(recordRef)) error {
+	return settle(c.consumerBase, &c.state.open, operation, tag, multiple, apply)
 }
 
 // parkRetryDelay is the delay before a message that could not be parked is redelivered.
 const parkRetryDelay = time.Second
 
 // park copies a record to the parking queue and finishes it when the copy is confirmed.
-func (c *consumer) park(at recordRef) {
+func (c *consumer) park(ref recordRef) {
 	parkingQueue := c.layout.queues[c.layout.plan.Parking]
 	c.mu.Lock()
-	d := at.partition.at(at.offset).message // not nil: only this function finishes a record in state parking
+	d := ref.partition.recordAt(ref.offset).message // not nil: only this function finishes a record in state parking
 	c.mu.Unlock()
 	c.conn.Produce(c.conn.ctx, recordOf(parkingQueue.topic, parkedCopyOf(d, c.layout.plan.ParkingKey)), func(_ *kgo.Record, err error) {
 		c.mu.Lock()
 		if err == nil {
-			at.partition.finish(at.offset)
+			ref.partition.finish(ref.offset)
 		} else {
-			at.partition.requeueStuck(at.offset, time.Now().Add(parkRetryDelay))
+			ref.partition.requeueStuck(ref.offset, time.Now().Add(parkRetryDelay))
 		}
 		c.mu.Unlock()
 		wake(c.wakeup)

@@ -32,29 +32,29 @@ func (d *Driver) shareSettings() map[string]string {
 func (c *adminConn) alterGroupConfigs(ctx context.Context, undo bool, groups ...string) error {
 	request, settings := kmsg.NewPtrIncrementalAlterConfigsRequest(), c.driver.shareSettings()
 	for _, group := range groups {
-		one := kmsg.NewIncrementalAlterConfigsRequestResource()
-		one.ResourceType, one.ResourceName = kmsg.ConfigResourceTypeGroupConfig, group
+		resource := kmsg.NewIncrementalAlterConfigsRequestResource()
+		resource.ResourceType, resource.ResourceName = kmsg.ConfigResourceTypeGroupConfig, group
 		for _, name := range slices.Sorted(maps.Keys(settings)) {
 			setting, value := kmsg.NewIncrementalAlterConfigsRequestResourceConfig(), settings[name]
 			setting.Name, setting.Value = name, &value
 			if undo {
 				setting.Op, setting.Value = kmsg.IncrementalAlterConfigOpDelete, nil
 			}
-			one.Configs = append(one.Configs, setting)
+			resource.Configs = append(resource.Configs, setting)
 		}
-		request.Resources = append(request.Resources, one)
+		request.Resources = append(request.Resources, resource)
 	}
 	resp, err := request.RequestWith(ctx, c.Client)
 	if err != nil {
 		return err
 	}
-	for _, one := range resp.Resources {
-		if codeErr := kerr.ErrorForCode(one.ErrorCode); codeErr != nil {
-			why := ""
-			if one.ErrorMessage != nil {
-				why = ": " + *one.ErrorMessage
+	for _, resource := range resp.Resources {
+		if codeErr := kerr.ErrorForCode(resource.ErrorCode); codeErr != nil {
+			detail := ""
+			if resource.ErrorMessage != nil {
+				detail = ": " + *resource.ErrorMessage
 			}
-			err = fmt.Errorf("%w%s", codeErr, why)
+			err = fmt.Errorf("%w%s", codeErr, detail)
 		}
 	}
 	return err
@@ -94,9 +94,9 @@ func (c *adminConn) configureShareGroup(ctx context.Context, group string) error
 
 // checkShareConfig returns nil once a group's configs have reached a broker.
 func (c *adminConn) checkShareConfig(ctx context.Context, group string) error {
-	request, one := kmsg.NewPtrDescribeConfigsRequest(), kmsg.NewDescribeConfigsRequestResource()
-	one.ResourceType, one.ResourceName = kmsg.ConfigResourceTypeGroupConfig, group
-	request.Resources = append(request.Resources, one)
+	request, resource := kmsg.NewPtrDescribeConfigsRequest(), kmsg.NewDescribeConfigsRequestResource()
+	resource.ResourceType, resource.ResourceName = kmsg.ConfigResourceTypeGroupConfig, group
+	request.Resources = append(request.Resources, resource)
 	resp, err := request.RequestWith(ctx, c.Client)
 	if err != nil {
 		return err
@@ -113,11 +113,11 @@ func (c *adminConn) checkShareConfig(ctx context.Context, group string) error {
 
 // countMembers returns the total number of members of consumer groups and share groups.
 func (c *adminConn) countMembers(ctx context.Context, groups ...string) (n int, err error) {
-	all, err := c.admin.DescribeGroups(ctx, groups...)
+	consumerGroups, err := c.admin.DescribeGroups(ctx, groups...)
 	if err != nil {
 		return 0, err
 	}
-	for _, group := range all {
+	for _, group := range consumerGroups {
 		n += len(group.Members)
 	}
 	shareGroups, err := c.admin.DescribeShareGroups(ctx, groups...)

@@ -17,36 +17,36 @@ func (c *adminConn) shareBacklogs(ctx context.Context, q *queue) ([]backlog, err
 		return nil, err
 	}
 	ends := make(map[int32]int64, len(before))
-	for _, one := range before {
-		ends[one.partition] = one.to
+	for _, b := range before {
+		ends[b.partition] = b.to
 	}
 	offsets, err := c.shareOffsets(ctx, q.group)
 	if err != nil {
 		return nil, fmt.Errorf("describe offsets of share group %q: %w", q.group, err)
 	}
-	all, err := c.bounds(ctx, q.topic)
-	for i := range all {
-		if offset, has := offsets.Lookup(q.topic, all[i].partition); has {
-			all[i].applyShareOffset(&offset, ends[all[i].partition])
+	partitions, err := c.bounds(ctx, q.topic)
+	for i := range partitions {
+		if offset, has := offsets.Lookup(q.topic, partitions[i].partition); has {
+			partitions[i].applyShareOffset(&offset, ends[partitions[i].partition])
 		}
 	}
-	return all, err
+	return partitions, err
 }
 
 // shareOffsets returns a share group's start offset and lag per partition, or nil if no member has
 // ever joined.
-func (c *adminConn) shareOffsets(ctx context.Context, group string) (all kadm.ShareOffsets, err error) {
+func (c *adminConn) shareOffsets(ctx context.Context, group string) (offsets kadm.ShareOffsets, err error) {
 	groups, err := c.admin.DescribeShareGroupOffsets(ctx, group)
 	if err == nil {
-		all, err = groups[group].Offsets, groups[group].Err
+		offsets, err = groups[group].Offsets, groups[group].Err
 	}
-	if partitionErr := all.Error(); err == nil && partitionErr != nil { // the coordinator passes on the partition leader's error, so treat it as a retriable leader problem
+	if partitionErr := offsets.Error(); err == nil && partitionErr != nil { // the coordinator passes on the partition leader's error, so treat it as a retriable leader problem
 		err = fmt.Errorf("%w: %w", kerr.LeaderNotAvailable, partitionErr)
 	}
 	if errors.Is(err, kerr.GroupIDNotFound) {
 		return nil, nil
 	}
-	return all, err
+	return offsets, err
 }
 
 // applyShareOffset removes from the backlog what a share group has finished. The group reports its

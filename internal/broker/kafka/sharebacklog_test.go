@@ -33,7 +33,7 @@ func TestBacklog_applyShareOffset(t *testing.T) {
 func TestShareSession_forgetsUnassignedPartitions(t *testing.T) {
 	t.Parallel()
 	w := &shareSession{partitions: map[int32]bool{0: true, 1: true}}
-	says, forgets := w.changes([]int32{2, 1}, ackBatches([]*acquiredRecord{{partition: 3, ack: ackAccept}, {partition: 0, ack: ackAccept}, {partition: 1, ack: ackAccept}}))
+	says, forgets := w.partitionChanges([]int32{2, 1}, ackBatches([]*acquiredRecord{{partition: 3, ack: ackAccept}, {partition: 0, ack: ackAccept}, {partition: 1, ack: ackAccept}}))
 	told := map[int32]bool{}
 	for _, p := range says {
 		told[p.Partition] = len(p.AcknowledgementBatches) > 0
@@ -41,7 +41,7 @@ func TestShareSession_forgetsUnassignedPartitions(t *testing.T) {
 	if len(told) != 4 || !told[0] || !told[1] || told[2] || !told[3] || !slices.Equal(forgets, []int32{0, 3}) {
 		t.Errorf("the request lists %v and forgets %v", told, forgets)
 	}
-	if says, forgets = w.changes([]int32{0, 1}, nil); len(says)+len(forgets) != 0 {
+	if says, forgets = w.partitionChanges([]int32{0, 1}, nil); len(says)+len(forgets) != 0 {
 		t.Errorf("without a change, the request lists %v and forgets %v", says, forgets)
 	}
 }

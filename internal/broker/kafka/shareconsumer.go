@@ -25,7 +25,7 @@ type shareConsumer struct {
 	memberID      string
 	topicID       [16]byte
 	leaders       map[int32]int32 // node id of each partition's leader
-	left          chan struct{}   // closed after leaving the group cleanly
+	leftGroup     chan struct{}   // closed after leaving the group cleanly
 	heartbeatCtx  context.Context // cancelled when the consumer leaves the group
 	stopHeartbeat context.CancelFunc
 
@@ -38,7 +38,7 @@ type shareConsumer struct {
 // openShareConsumer returns when the consumer has a partition, or after joinTimeout.
 func (d *Driver) openShareConsumer(ctx context.Context, name string, l *layout, q *queue, o broker.ConsumerOptions) (broker.Consumer, error) {
 	s := &shareConsumer{
-		consumerBase: d.newConsumerBase(l, q, o), memberID: memberID(), leaders: map[int32]int32{}, left: make(chan struct{}), state: newShareState(o.Prefetch, q.DeliveryLimit()),
+		consumerBase: d.newConsumerBase(l, q, o), memberID: memberID(), leaders: map[int32]int32{}, leftGroup: make(chan struct{}), state: newShareState(o.Prefetch, q.DeliveryLimit()),
 	}
 	s.heartbeatCtx, s.stopHeartbeat = context.WithCancel(s.conn.ctx)
 	if err := s.conn.open(ctx, name, kgo.ConnIdleTimeout(2*d.config.Lease+time.Minute), kgo.WithHooks(fetchThrottle{d.observed})); err != nil { // the connection must outlast idle periods, because closing it releases all record locks
@@ -90,13 +90,13 @@ func (s *shareConsumer) run() {
 		s.dispatch(due)
 		acquired := 0
 		for _, session := range sessions {
-			all, err := s.exchange(session, wait)
+			records, err := s.roundTrip(session, wait)
 			if err != nil {
 				s.conn.end(apiError(fmt.Sprintf("consume from queue %q", s.queue.Name), err))
 				break
 			}
-			s.dispatch(all)
-			acquired += len(all)
+			s.dispatch(records)
+			acquired += len(records)
 		}
 		wait = 0
 		if n := len(sessions); acquired == 0 && n > 0 { // split the wait, so that one broker does not hold up the others
@@ -137,13 +137,13 @@ func (s *shareConsumer) awaitWork() {
 func (s *shareConsumer) addSessions(sessions []*shareSession) []*shareSession {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	known := map[int32]bool{}
+	hasSession := map[int32]bool{}
 	for _, session := range sessions {
-		known[session.node] = true
+		hasSession[session.node] = true
 	}
 	for _, partition := range s.assigned {
-		if node := s.leaders[partition]; !known[node] {
-			known[node] = true
+		if node := s.leaders[partition]; !hasSession[node] {
+			hasSession[node] = true
 			sessions = append(sessions, &shareSession{node: node, partitions: map[int32]bool{}, renewed: time.Now()})
 		}
 	}
@@ -197,19 +197,19 @@ func (s *shareConsumer) Reject(tag uint64, requeue bool) error {
 	if requeue {
 		return s.Nack(tag)
 	}
-	var all []*acquiredRecord
+	var toPark []*acquiredRecord
 	err := s.settle("reject", tag, false, func(rec *acquiredRecord) {
 		rec.toParking = true
-		all = append(all, rec)
+		toPark = append(toPark, rec)
 	})
-	for _, rec := range all {
+	for _, rec := range toPark {
 		s.republish(rec)
 	}
 	return err
 }
 
-func (s *shareConsumer) settle(what string, tag uint64, multiple bool, apply func(*acquiredRecord)) error {
-	return settle(s.consumerBase, &s.state.open, what, tag, multiple, apply)
+func (s *shareConsumer) settle(operation string, tag uint64, multiple bool, apply func(*acquiredRecord)) error {
+	return settle(s.consumerBase, &s.state.open, operation, tag, multiple, apply)
 }
 
 // republish copies a message to the parking queue, or to the end of its own topic to reset the
@@ -222,7 +222,7 @@ func (s *shareConsumer) republish(rec *acquiredRecord) {
 		r = recordOf(s.layout.queues[s.layout.plan.Parking].topic, parkedCopyOf(rec.message, s.layout.plan.ParkingKey))
 	} else {
 		r = recordOf(s.queue.topic, copyOf(rec.message, rec.message.RoutingKey))
-		r.Headers = append(r.Headers, kgo.RecordHeader{Key: headerReturns, Value: []byte(strconv.Itoa(rec.redeliveries))})
+		r.Headers = append(r.Headers, kgo.RecordHeader{Key: headerRedeliveries, Value: []byte(strconv.Itoa(rec.redeliveries))})
 	}
 	s.conn.Produce(s.conn.ctx, r, func(_ *kgo.Record, err error) {
 		s.mu.Lock()
@@ -248,7 +248,7 @@ func (s *shareConsumer) Close(ctx context.Context) error {
 		s.mu.Unlock()
 		wake(s.wakeup)
 		select {
-		case <-s.left:
+		case <-s.leftGroup:
 			return nil
 		case <-ctx.Done():
 			return ctx.Err()

@@ -33,19 +33,19 @@ const leaveEpoch = -1
 
 // heartbeatLoop keeps the consumer in its group and receives its assignments.
 func (s *shareConsumer) heartbeatLoop() {
-	since, memberEpoch := time.Now(), int32(0)
+	lastSuccess, memberEpoch := time.Now(), int32(0)
 	for pause := time.Duration(0); broker.Wait(s.heartbeatCtx, pause); {
 		resp, err := s.heartbeat(s.heartbeatCtx, memberEpoch)
 		switch {
 		case s.heartbeatCtx.Err() != nil:
 			return
 		case err == nil:
-			since, memberEpoch, pause = time.Now(), resp.MemberEpoch, time.Duration(resp.HeartbeatIntervalMillis)*time.Millisecond
+			lastSuccess, memberEpoch, pause = time.Now(), resp.MemberEpoch, time.Duration(resp.HeartbeatIntervalMillis)*time.Millisecond
 			if !s.assign(resp.Assignment) {
 				pause = joinPoll
 			}
 		case notReady(err, memberEpoch > 0):
-			if pause = joinPoll; time.Since(since) > electionTimeout {
+			if pause = joinPoll; time.Since(lastSuccess) > electionTimeout {
 				s.conn.end(groupError(err))
 			}
 		default:
@@ -121,7 +121,7 @@ func (s *shareConsumer) leave(sessions []*shareSession) {
 		s.conn.end(problems)
 		return
 	}
-	close(s.left)
+	close(s.leftGroup)
 	<-s.conn.ctx.Done()
 }
 

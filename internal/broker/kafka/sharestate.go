@@ -17,11 +17,11 @@ type shareState struct {
 	prefetch      int
 	deliveryLimit int64 // redeliveries after which a message is parked, or topology.Unlimited
 
-	open     broker.Unsettled[*acquiredRecord] // held by the worker
-	all      map[*acquiredRecord]struct{}      // all unsettled records, including those being copied or awaiting redelivery
-	retrying []*acquiredRecord                 // to be redelivered by this consumer after a failed copy
-	settled  []*acquiredRecord                 // acknowledgement not yet sent
-	inFlight []*acquiredRecord                 // acknowledgement in flight
+	open      broker.Unsettled[*acquiredRecord] // held by the worker
+	unsettled map[*acquiredRecord]struct{}      // all unsettled records, including those being copied or awaiting redelivery
+	retrying  []*acquiredRecord                 // to be redelivered by this consumer after a failed copy
+	settled   []*acquiredRecord                 // acknowledgement not yet sent
+	inFlight  []*acquiredRecord                 // acknowledgement in flight
 }
 
 // acquiredRecord is a record that is locked for this consumer until it is acknowledged or the lock
@@ -60,7 +60,7 @@ const (
 )
 
 func newShareState(prefetch int, limit int64) *shareState {
-	return &shareState{prefetch: prefetch, deliveryLimit: limit, all: map[*acquiredRecord]struct{}{}}
+	return &shareState{prefetch: prefetch, deliveryLimit: limit, unsettled: map[*acquiredRecord]struct{}{}}
 }
 
 // capacity returns how many more deliveries the prefetch limit allows.
@@ -68,7 +68,7 @@ func (s *shareState) capacity() int { return max(0, s.prefetch-s.open.Len()) }
 
 // held returns the number of a partition's records that the broker still considers acquired.
 func (s *shareState) held(partition int32) (n int64) {
-	for r := range s.all {
+	for r := range s.unsettled {
 		if r.partition == partition {
 			n++
 		}
@@ -83,9 +83,9 @@ func (s *shareState) held(partition int32) (n int64) {
 
 // accept registers acquired records and returns them as deliveries. copies holds those that must
 // instead be copied, to the parking queue or to reset their delivery count.
-func (s *shareState) accept(acquired []*acquiredRecord, now time.Time) (all []*broker.Delivery, copies []*acquiredRecord) {
+func (s *shareState) accept(acquired []*acquiredRecord, now time.Time) (deliveries []*broker.Delivery, copies []*acquiredRecord) {
 	for _, r := range acquired {
-		s.all[r] = struct{}{}
+		s.unsettled[r] = struct{}{}
 		switch {
 		case r.message == nil:
 			s.settle(r, ackGap)
@@ -98,10 +98,10 @@ func (s *shareState) accept(acquired []*acquiredRecord, now time.Time) (all []*b
 			d := broker.NewDelivery()
 			*d = *r.message
 			d.Tag, d.ReceivedAt, d.DeliveryCount, d.Redelivered = s.open.Add(r), now, r.redeliveries, r.redeliveries > 0
-			all = append(all, d)
+			deliveries = append(deliveries, d)
 		}
 	}
-	return all, copies
+	return deliveries, copies
 }
 
 // takeDue removes and returns the records due for local redelivery, up to the capacity.
@@ -128,18 +128,18 @@ func (s *shareState) retryLater(r *acquiredRecord, due time.Time) {
 
 // settle queues the acknowledgement of a record.
 func (s *shareState) settle(r *acquiredRecord, ack ackType) {
-	if _, is := s.all[r]; !is { // the copy completed after releaseAll
+	if _, ok := s.unsettled[r]; !ok { // the copy completed after releaseAll
 		return
 	}
 	r.ack, r.message = ack, nil
-	delete(s.all, r)
+	delete(s.unsettled, r)
 	s.settled = append(s.settled, r)
 }
 
 // releaseAll releases all unsettled records.
 func (s *shareState) releaseAll() {
 	s.open.Take(^uint64(0), true)
-	for r := range s.all {
+	for r := range s.unsettled {
 		s.settle(r, ackRelease)
 	}
 	s.retrying = nil
@@ -147,32 +147,32 @@ func (s *shareState) releaseAll() {
 
 // takeAcks removes and returns the pending acknowledgements for the partitions that one broker
 // leads.
-func (s *shareState) takeAcks(leads func(partition int32) bool) (all []*acquiredRecord) {
+func (s *shareState) takeAcks(leads func(partition int32) bool) (acks []*acquiredRecord) {
 	s.settled = slices.DeleteFunc(s.settled, func(r *acquiredRecord) bool {
 		match := leads(r.partition)
 		if match {
-			all = append(all, r)
+			acks = append(acks, r)
 		}
 		return match
 	})
-	s.inFlight = slices.Clone(all) // a copy, because the caller sorts the result
-	return all
+	s.inFlight = slices.Clone(acks) // a copy, because the caller sorts the result
+	return acks
 }
 
 // renewals returns a renew acknowledgement for each unsettled record of the partitions that one
 // broker leads.
-func (s *shareState) renewals(leads func(partition int32) bool) (all []*acquiredRecord) {
-	for r := range s.all {
+func (s *shareState) renewals(leads func(partition int32) bool) (acks []*acquiredRecord) {
+	for r := range s.unsettled {
 		if leads(r.partition) {
-			all = append(all, &acquiredRecord{partition: r.partition, offset: r.offset, ack: ackRenew})
+			acks = append(acks, &acquiredRecord{partition: r.partition, offset: r.offset, ack: ackRenew})
 		}
 	}
-	return all
+	return acks
 }
 
 // countStuck returns the number of records that could not be parked.
 func (s *shareState) countStuck() (n int64) {
-	for r := range s.all {
+	for r := range s.unsettled {
 		if r.stuck {
 			n++
 		}
@@ -182,18 +182,18 @@ func (s *shareState) countStuck() (n int64) {
 
 // ackBatches encodes acknowledgements per partition, sorted by offset, and merges adjacent ones of
 // the same type.
-func ackBatches(all []*acquiredRecord) map[int32][]kmsg.ShareFetchRequestTopicPartitionAcknowledgementBatch {
-	slices.SortFunc(all, func(a, b *acquiredRecord) int { return cmp.Compare(a.offset, b.offset) })
-	by := map[int32][]kmsg.ShareFetchRequestTopicPartitionAcknowledgementBatch{}
-	for _, r := range all {
-		items := by[r.partition]
+func ackBatches(acks []*acquiredRecord) map[int32][]kmsg.ShareFetchRequestTopicPartitionAcknowledgementBatch {
+	slices.SortFunc(acks, func(a, b *acquiredRecord) int { return cmp.Compare(a.offset, b.offset) })
+	byPartition := map[int32][]kmsg.ShareFetchRequestTopicPartitionAcknowledgementBatch{}
+	for _, r := range acks {
+		items := byPartition[r.partition]
 		if last := len(items) - 1; last >= 0 && items[last].LastOffset == r.offset-1 && items[last].AcknowledgeTypes[0] == int8(r.ack) {
 			items[last].LastOffset = r.offset
 			continue
 		}
-		one := kmsg.NewShareFetchRequestTopicPartitionAcknowledgementBatch()
-		one.FirstOffset, one.LastOffset, one.AcknowledgeTypes = r.offset, r.offset, []int8{int8(r.ack)}
-		by[r.partition] = append(items, one)
+		batch := kmsg.NewShareFetchRequestTopicPartitionAcknowledgementBatch()
+		batch.FirstOffset, batch.LastOffset, batch.AcknowledgeTypes = r.offset, r.offset, []int8{int8(r.ack)}
+		byPartition[r.partition] = append(items, batch)
 	}
-	return by
+	return byPartition
 }

@@ -91,11 +91,11 @@ func TestAckBatches(t *testing.T) {
 		how       ackType
 	}{{0, 7, ackAccept}, {0, 3, ackAccept}, {1, 4, ackAccept}, {0, 4, ackAccept}, {0, 5, ackRelease}, {2, 1, ackAccept}, {0, 6, ackAccept}} {
 		l := &acquiredRecord{partition: one.partition, offset: one.offset}
-		h.all[l] = struct{}{}
+		h.unsettled[l] = struct{}{}
 		h.settle(l, one.how)
 	}
 	kept := &acquiredRecord{partition: 1, offset: 9}
-	h.all[kept] = struct{}{}
+	h.unsettled[kept] = struct{}{}
 	leads := func(partition int32) bool { return partition < 2 }
 	told := ackBatches(append(h.takeAcks(leads), h.renewals(leads)...))
 	type span struct {
@@ -112,7 +112,7 @@ func TestAckBatches(t *testing.T) {
 		t.Errorf("batches are %v", got)
 	}
 	h.releaseAll()
-	if rest := h.takeAcks(func(int32) bool { return true }); len(rest) != 2 || len(h.all) != 0 {
-		t.Errorf("%d acknowledgements are pending and %d records unsettled", len(rest), len(h.all))
+	if rest := h.takeAcks(func(int32) bool { return true }); len(rest) != 2 || len(h.unsettled) != 0 {
+		t.Errorf("%d acknowledgements are pending and %d records unsettled", len(rest), len(h.unsettled))
 	}
 }

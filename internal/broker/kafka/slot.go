@@ -29,9 +29,9 @@ func (s *slot) pack(topic string, m *broker.Message) *kgo.Record {
 // maxSlotBytes is the largest buffer that a free slot retains.
 const maxSlotBytes = 16 << 10
 
-// clear frees the slot. Its buffers are reused only after a confirm, when franz-go is certain not
+// reset frees the slot. Its buffers are reused only after a confirm, when franz-go is certain not
 // to read them again.
-func (s *slot) clear(confirmed bool) {
+func (s *slot) reset(confirmed bool) {
 	s.publishedAt = time.Time{}
 	if !confirmed || cap(s.bytes) > maxSlotBytes {
 		s.recordWriter, s.record = recordWriter{}, &kgo.Record{}

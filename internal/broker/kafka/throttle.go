@@ -38,8 +38,8 @@ func (t *throttle) OnBrokerThrottle(_ kgo.BrokerMetadata, pause time.Duration, _
 func (t *throttle) expire() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if left := time.Until(t.until); left > 0 && t.timer != nil {
-		t.timer.Reset(left)
+	if remaining := time.Until(t.until); remaining > 0 && t.timer != nil {
+		t.timer.Reset(remaining)
 		return
 	}
 	t.unblock()

@@ -14,7 +14,7 @@ const maxReplicas = 3
 
 func openJetStream(a *Address) (admin.Broker, error) {
 	return jetstream.Open(jetstream.Config{
-		URIs: a.URIs, Username: a.Username, Password: a.Password, Credentials: a.Credentials, TLS: a.TLS, Scope: a.Scope, DialTimeout: a.Timeout, Dial: a.Dial,
+		URIs: a.URIs, Username: a.Username, Password: a.Password, CredentialsFile: a.Credentials, TLS: a.TLS, Scope: a.Scope, DialTimeout: a.Timeout, Dial: a.Dial,
 		ID: a.Run.idPlace(),
 	}, jetstream.Options{
 		Lease: a.Run.lease(), Replicas: min(a.Run.Nodes, maxReplicas),

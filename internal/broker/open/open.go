@@ -74,9 +74,9 @@ func (r *Run) idPlace() *envelope.IDPlace {
 
 func (r *Run) lease() time.Duration { return profile.LeaseOf(r.Heartbeat) }
 
-// For returns the address with Run filled in from a profile. prefix starts the names of the run's
+// ForRun returns the address with Run filled in from a profile. prefix starts the names of the run's
 // resources if it shares its scope with others.
-func (a Address) For(p *profile.Profile, runID, prefix string) Address {
+func (a Address) ForRun(p *profile.Profile, runID, prefix string) Address {
 	t := &p.Topology
 	a.Run = Run{
 		Isolation: t.Isolation, Declare: t.Declare, Management: t.Management, Prefix: prefix, Nodes: t.Nodes,
@@ -152,8 +152,8 @@ func (a Address) WithManagement() Address {
 	return a
 }
 
-// System returns the broker's OpenTelemetry messaging.system, or "" for an unknown broker.
-func (a Address) System() string {
+// MessagingSystem returns the broker's OpenTelemetry messaging.system, or "" for an unknown broker.
+func (a Address) MessagingSystem() string {
 	d, _ := a.driver()
 	return d.system
 }

@@ -17,27 +17,27 @@ func openRabbitMQ(a *Address) (admin.Broker, error) {
 	if a.Credentials != "" {
 		return nil, fmt.Errorf("%w: RabbitMQ logs in with a user and a password", ErrCredentials)
 	}
-	c := a.rabbitMQ()
+	c := a.rabbitConfig()
 	c.ID = a.Run.idPlace()
-	return rabbit.Open(c, a.management(c), rabbit.Options{
+	return rabbit.Open(c, a.managementConfig(c), rabbit.Options{
 		Isolation: a.Run.Isolation, Declare: a.Run.Declare, Management: a.Run.Management, Prefix: a.Run.Prefix,
 	})
 }
 
-func (a *Address) rabbitMQ() rabbit.Config {
+func (a *Address) rabbitConfig() rabbit.Config {
 	return rabbit.Config{URIs: a.URIs, Username: a.Username, Password: a.Password, Vhost: a.Scope, TLS: a.TLS, DialTimeout: a.Timeout, Dial: a.Dial, Run: a.Run.ID}
 }
 
-// management returns the configuration of the management API client. If the first management URL
+// managementConfig returns the configuration of the management API client. If the first management URL
 // has no credentials, the client uses those of the AMQP connection.
-func (a *Address) management(c rabbit.Config) rabbit.ManagementConfig {
+func (a *Address) managementConfig(c rabbit.Config) rabbit.ManagementConfig {
 	if len(a.Management) == 0 {
 		return rabbit.ManagementConfig{}
 	}
 	m := rabbit.ManagementConfig{
 		URL: a.Management[0], Others: a.Management[1:], Username: a.Username, Password: a.Password, TLS: a.TLS, Timeout: a.Timeout,
 	}
-	if own, err := url.Parse(m.URL); err == nil && own.User == nil {
+	if parsed, err := url.Parse(m.URL); err == nil && parsed.User == nil {
 		if driver, err := rabbit.New(c); err == nil { // otherwise Broker reports the error
 			m.Username, m.Password = driver.Login()
 		}
@@ -46,7 +46,7 @@ func (a *Address) management(c rabbit.Config) rabbit.ManagementConfig {
 }
 
 // defaultManagement returns a URL with the default management port for each host.
-func defaultManagement(uris []string) (all []string) {
+func defaultManagement(uris []string) (urls []string) {
 	for _, text := range uris {
 		u, err := url.Parse(text)
 		if err != nil {
@@ -56,9 +56,9 @@ func defaultManagement(uris []string) (all []string) {
 		if u.Scheme == "amqps" {
 			base = "https://" + net.JoinHostPort(u.Hostname(), "15671")
 		}
-		if !slices.Contains(all, base) {
-			all = append(all, base)
+		if !slices.Contains(urls, base) {
+			urls = append(urls, base)
 		}
 	}
-	return all
+	return urls
 }

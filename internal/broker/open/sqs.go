@@ -10,7 +10,7 @@ import (
 
 func openSQS(a *Address) (admin.Broker, error) {
 	b, err := sqs.Open(sqs.Config{
-		URIs: a.URIs, Username: a.Username, Password: a.Password, Credentials: a.Credentials, TLS: a.TLS, Scope: a.Scope, DialTimeout: a.Timeout, Dial: a.Dial,
+		URIs: a.URIs, Username: a.Username, Password: a.Password, CredentialsFile: a.Credentials, TLS: a.TLS, Scope: a.Scope, DialTimeout: a.Timeout, Dial: a.Dial,
 		FixedVisibility: a.Run.SQS.FixedVisibility, ID: a.Run.idPlace(),
 	}, sqs.Options{Lease: a.Run.lease(), RedrivePolicy: a.Run.SQS.RedrivePolicy})
 	if errors.Is(err, sqs.ErrBadCredentials) {

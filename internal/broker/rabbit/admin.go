@@ -50,12 +50,12 @@ func (a *Admin) do(ctx context.Context, what string, do func(*amqp.Channel) erro
 }
 
 // doAll runs independent operations concurrently, each on its own channel.
-func (a *Admin) doAll(ctx context.Context, all []operation) error {
-	if len(all) == 0 {
+func (a *Admin) doAll(ctx context.Context, operations []operation) error {
+	if len(operations) == 0 {
 		return nil
 	}
-	return a.withConnection(ctx, all[0].what, func() error {
-		return concurrently(ctx, all, func(_ int, o operation) error {
+	return a.withConnection(ctx, operations[0].what, func() error {
+		return concurrently(ctx, operations, func(_ int, o operation) error {
 			channel, err := a.conn.Channel()
 			if err == nil {
 				err = o.do(channel)
@@ -129,7 +129,7 @@ func (a *Admin) Declare(ctx context.Context, p *topology.Plan) error {
 		}})
 	}
 	for _, b := range p.Bindings {
-		bindings = append(bindings, binding(b))
+		bindings = append(bindings, bindOperation(b))
 	}
 	if err := a.doAll(ctx, objects); err != nil {
 		return err
@@ -137,7 +137,7 @@ func (a *Admin) Declare(ctx context.Context, p *topology.Plan) error {
 	return a.doAll(ctx, bindings)
 }
 
-func binding(b topology.Binding) operation {
+func bindOperation(b topology.Binding) operation {
 	return operation{fmt.Sprintf("bind queue %q to exchange %q", b.Queue, b.Exchange), func(ch *amqp.Channel) error {
 		return ch.QueueBind(b.Queue, b.Key, b.Exchange, false, nil)
 	}}
@@ -145,8 +145,8 @@ func binding(b topology.Binding) operation {
 
 // Bind creates a binding. It is not an error if the binding exists.
 func (a *Admin) Bind(ctx context.Context, b topology.Binding) error {
-	one := binding(b)
-	return a.do(ctx, one.what, one.do)
+	bind := bindOperation(b)
+	return a.do(ctx, bind.what, bind.do)
 }
 
 // Unbind removes a binding. It is not an error if the binding does not exist.
@@ -200,19 +200,19 @@ func (a *Admin) Undeclared(ctx context.Context, p *topology.Plan) (topology.Plan
 
 // Delete removes the plan's queues and exchanges, ignoring those that do not exist.
 func (a *Admin) Delete(ctx context.Context, p *topology.Plan) error {
-	var all []operation
+	var operations []operation
 	for _, q := range p.Queues {
-		all = append(all, operation{fmt.Sprintf("delete queue %q", q.Name), func(ch *amqp.Channel) error {
+		operations = append(operations, operation{fmt.Sprintf("delete queue %q", q.Name), func(ch *amqp.Channel) error {
 			_, err := ch.QueueDelete(q.Name, false, false, false)
 			return err
 		}})
 	}
 	for _, e := range p.Exchanges {
-		all = append(all, operation{fmt.Sprintf("delete exchange %q", e.Name), func(ch *amqp.Channel) error {
+		operations = append(operations, operation{fmt.Sprintf("delete exchange %q", e.Name), func(ch *amqp.Channel) error {
 			return ch.ExchangeDelete(e.Name, false, false)
 		}})
 	}
-	return a.doAll(ctx, all)
+	return a.doAll(ctx, operations)
 }
 
 // Depth returns the number of ready messages and consumers of a queue. It uses a passive declare,

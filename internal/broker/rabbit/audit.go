@@ -42,8 +42,8 @@ const (
 // Before RabbitMQ 4.3 a requeue counts as a failed delivery, so a message at its delivery limit is
 // dead-lettered after it was read. In a queue with delayed retry, a requeued message is delayed
 // again.
-func (a *Admin) ReadAll(ctx context.Context, queues []string, more func(found map[string][]admin.Stored) bool) (map[string][]admin.Stored, error) {
-	return (&audit{admin: a, keepReading: more}).readAll(ctx, queues)
+func (a *Admin) ReadAll(ctx context.Context, queues []string, keepReading func(found map[string][]admin.Stored) bool) (map[string][]admin.Stored, error) {
+	return (&audit{admin: a, keepReading: keepReading}).readAll(ctx, queues)
 }
 
 func (a *audit) readAll(ctx context.Context, queues []string) (map[string][]admin.Stored, error) {
@@ -63,7 +63,7 @@ func (a *audit) readAll(ctx context.Context, queues []string) (map[string][]admi
 	if closeErr := a.conn.close(ctx); err == nil {
 		err = closeErr // the messages are requeued only once the connection is closed
 	}
-	a.wait()
+	a.awaitReaders()
 	if ctx.Err() != nil { // cancellation aborted the connection, which causes various errors
 		err = context.Cause(ctx)
 	}
@@ -77,24 +77,24 @@ func (a *audit) readAll(ctx context.Context, queues []string) (map[string][]admi
 // isEmpty reports whether there is nothing to read: the caller expects no message, and none is
 // ready once those in transit have had time to arrive.
 func (a *audit) isEmpty(ctx context.Context) bool {
-	if !a.isComplete() || !broker.Wait(ctx, time.Until(a.arrived)) {
+	if !a.isComplete() || !broker.Wait(ctx, time.Until(a.arrivedBy)) {
 		return false
 	}
-	ready, err := a.ready(ctx)
+	ready, err := a.pollReady(ctx)
 	return err == nil && ready == 0
 }
 
 // isComplete reports whether every message that the caller expects has been found. It is false if
 // that cannot be known.
-func (a *audit) isComplete() bool { return a.complete != nil && a.complete(a.found()) }
+func (a *audit) isComplete() bool { return a.allFound != nil && a.allFound(a.found()) }
 
 // awaitRequeue waits until as many messages are ready as were read.
 func (a *audit) awaitRequeue(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, auditRequeueTimeout)
 	defer cancel()
 	for {
-		ready, err := a.ready(ctx)
-		if err != nil || int64(ready) >= a.read.Load() || !broker.Wait(ctx, auditPoll) {
+		ready, err := a.pollReady(ctx)
+		if err != nil || int64(ready) >= a.readCount.Load() || !broker.Wait(ctx, auditPoll) {
 			return
 		}
 	}
@@ -110,11 +110,11 @@ type audit struct {
 
 	// The next two fields let reading end without auditQuietPolls. They are set only if no message
 	// will leave one queue for another any more (see namespace.MarkQuiescent).
-	complete func(found map[string][]admin.Stored) bool // reports whether every expected message is in found
-	arrived  time.Time                                  // by when the last message in transit between queues will have arrived
+	allFound  func(found map[string][]admin.Stored) bool // reports whether every expected message is in found
+	arrivedBy time.Time                                  // by when the last message in transit between queues will have arrived
 
-	readers []*auditReader
-	read    atomic.Int64
+	readers   []*auditReader
+	readCount atomic.Int64
 }
 
 // auditQueue holds the messages found in one queue.
@@ -144,13 +144,13 @@ func (a *audit) run(ctx context.Context) (map[string][]admin.Stored, error) {
 			return nil, err
 		}
 		if a.keepReading != nil && a.keepReading(a.found()) {
-			a.complete = nil // a message that arrives now has moved, so the queues are not quiescent
+			a.allFound = nil // a message that arrives now has moved, so the queues are not quiescent
 			continue
 		}
 		if err := a.stopReaders(); err != nil {
 			return nil, err
 		}
-		ready, err := a.ready(ctx)
+		ready, err := a.pollReady(ctx)
 		if err != nil {
 			return nil, err
 		}
@@ -162,28 +162,28 @@ func (a *audit) run(ctx context.Context) (map[string][]admin.Stored, error) {
 }
 
 func (a *audit) readUntilQuiet(ctx context.Context) error {
-	if _, err := a.ready(ctx); err != nil {
+	if _, err := a.pollReady(ctx); err != nil {
 		return err
 	}
-	before, quiet := int64(-1), 0
-	for quiet < auditQuietPolls {
+	previousCount, quietPolls := int64(-1), 0
+	for quietPolls < auditQuietPolls {
 		if err := a.addReaders(); err != nil {
 			return err
 		}
 		if !broker.Wait(ctx, auditPoll) {
 			return context.Cause(ctx)
 		}
-		ready, err := a.ready(ctx)
+		ready, err := a.pollReady(ctx)
 		if err != nil {
 			return err
 		}
-		switch now := a.read.Load(); {
-		case ready == 0 && time.Now().After(a.arrived) && a.isComplete():
+		switch count := a.readCount.Load(); {
+		case ready == 0 && time.Now().After(a.arrivedBy) && a.isComplete():
 			return nil
-		case ready == 0 && now == before:
-			quiet++
+		case ready == 0 && count == previousCount:
+			quietPolls++
 		default:
-			before, quiet = now, 0
+			previousCount, quietPolls = count, 0
 		}
 	}
 	return nil
@@ -224,18 +224,18 @@ func (a *audit) addReader(q *auditQueue) error {
 
 func (a *audit) collect(q *auditQueue, reader *auditReader, deliveries <-chan amqp.Delivery) {
 	defer close(reader.done)
-	run := "" // most messages have the same run id, so they share one copy of the string
+	runID := "" // most messages have the same run id, so they share one copy of the string
 	for d := range deliveries {
 		m := storedOf(&d, a.admin.driver.config.ID)
-		if m.Run != run {
-			run = m.Run
+		if m.Run != runID {
+			runID = m.Run
 		}
-		m.Run = run
+		m.Run = runID
 		q.mu.Lock()
 		q.stored = append(q.stored, m)
 		q.mu.Unlock()
 		reader.received.Add(1)
-		a.read.Add(1)
+		a.readCount.Add(1)
 	}
 }
 
@@ -243,8 +243,8 @@ func (a *audit) collect(q *auditQueue, reader *auditReader, deliveries <-chan am
 // their headers identify. For a user-defined message, those header names mean something else, so
 // the id is read from idPlace. The fallback is message_id, which is still there when the broker has
 // parked a message with an unparsable body.
-func storedOf(d *amqp.Delivery, place *envelope.IDPlace) admin.Stored {
-	if place == nil {
+func storedOf(d *amqp.Delivery, idPlace *envelope.IDPlace) admin.Stored {
+	if idPlace == nil {
 		h := envelope.ParseHeaders(d.Headers)
 		return admin.Stored{Seq: h.Seq, Run: h.Run, MessageID: d.MessageId}
 	}
@@ -252,12 +252,12 @@ func storedOf(d *amqp.Delivery, place *envelope.IDPlace) admin.Stored {
 		text, _ := d.Headers[name].(string)
 		return text
 	}
-	return admin.Stored{Seq: envelope.NoSeq, MessageID: cmp.Or(place.Find(d.MessageId, d.CorrelationId, header, d.Body), d.MessageId)}
+	return admin.Stored{Seq: envelope.NoSeq, MessageID: cmp.Or(idPlace.Find(d.MessageId, d.CorrelationId, header, d.Body), d.MessageId)}
 }
 
-// ready returns the total number of ready messages in the queues, and updates each queue's
+// pollReady returns the total number of ready messages in the queues, and updates each queue's
 // hasReady.
-func (a *audit) ready(ctx context.Context) (int, error) {
+func (a *audit) pollReady(ctx context.Context) (int, error) {
 	total := 0
 	for _, q := range a.queues {
 		depth, err := a.admin.Depth(ctx, q.name)
@@ -317,8 +317,8 @@ func (a *audit) requeue() error {
 	return nil
 }
 
-// wait waits for the readers to exit. The connection must be closed first.
-func (a *audit) wait() {
+// awaitReaders waits for the readers to exit. The connection must be closed first.
+func (a *audit) awaitReaders() {
 	for _, reader := range a.readers {
 		<-reader.done
 	}

@@ -106,7 +106,7 @@ type queueWithPolicy struct {
 func (ns *namespace) describe(ctx context.Context, queue string) (*queueWithPolicy, error) {
 	for _, query := range []string{"?disable_stats=true&", "?"} {
 		var all []queueWithPolicy
-		if err := ns.do(ctx, http.MethodGet, path(KindQueues, ns.Scope())+query+"columns=name,type,arguments,effective_policy_definition", nil, &all); err != nil {
+		if err := ns.do(ctx, http.MethodGet, apiPath(KindQueues, ns.Scope())+query+"columns=name,type,arguments,effective_policy_definition", nil, &all); err != nil {
 			return nil, err
 		}
 		if i := slices.IndexFunc(all, func(q queueWithPolicy) bool { return q.Name == queue && q.Policy != nil }); i >= 0 {
@@ -121,7 +121,7 @@ func (ns *namespace) BindingsOf(ctx context.Context, queue string) ([]topology.B
 	if ns.Management == nil {
 		return nil, errNoManagement
 	}
-	listed, err := read[[]struct {
+	listed, err := getResource[[]struct {
 		Source string `json:"source"`
 		Key    string `json:"routing_key"`
 	}](ctx, ns.Management, fmt.Sprintf("list the bindings of queue %q", queue), KindQueues, ns.Scope(), queue, "bindings")

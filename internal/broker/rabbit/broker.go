@@ -88,8 +88,8 @@ func (b *Broker) Runs(ctx context.Context) (int, error) {
 	if b.management == nil {
 		return 0, errNoManagement
 	}
-	others, err := b.management.ListVhosts(ctx, VhostPrefix)
-	return len(others), err
+	vhosts, err := b.management.ListVhosts(ctx, VhostPrefix)
+	return len(vhosts), err
 }
 
 // Definitions exports the virtual host of the address. It implements admin.Exporter.

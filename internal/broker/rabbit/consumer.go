@@ -27,19 +27,19 @@ type consumer struct {
 	incoming incoming // owned by the reading goroutine
 
 	mu sync.Mutex
-	// out has capacity for one batch per unsettled delivery, so a send never blocks. It is closed
+	// deliveries has capacity for one batch per unsettled delivery, so a send never blocks. It is closed
 	// under mu.
-	out       chan []*broker.Delivery
-	outClosed bool   // guarded by mu
-	scratch   []byte // buffer for acks, nacks and rejects; used by the goroutine that owns the consumer
+	deliveries       chan []*broker.Delivery
+	deliveriesClosed bool   // guarded by mu
+	scratch          []byte // buffer for acks, nacks and rejects; used by the goroutine that owns the consumer
 
-	// cancels receives the broker's basic.cancel. RabbitMQ 4.3 repeats it for each delivery
+	// brokerCancels receives the broker's basic.cancel. RabbitMQ 4.3 repeats it for each delivery
 	// that exceeds the consumer timeout. The client library blocks for seconds on each one that is
 	// not received, and reads nothing meanwhile, so run drains brokerCancels until the AMQP channel
 	// closes.
-	cancels chan string
+	brokerCancels chan string
 
-	cancelled atomic.Bool // makes a second Cancel do nothing
+	cancelCalled atomic.Bool // makes a second Cancel do nothing
 }
 
 // OpenConsumer implements broker.Driver.
@@ -52,12 +52,12 @@ func (d *Driver) OpenConsumer(ctx context.Context, name string, o broker.Consume
 		return nil, err
 	}
 	stop := context.AfterFunc(ctx, conn.abort)
-	c, in, err := newConsumer(conn, o)
+	c, libraryDeliveries, err := newConsumer(conn, o)
 	if err != nil || !stop() {
 		conn.abort()
 		return nil, channelError(fmt.Sprintf("consume queue %q", o.Queue), errors.Join(err, context.Cause(ctx)))
 	}
-	go c.run(in)
+	go c.run(libraryDeliveries)
 	return c, nil
 }
 
@@ -70,15 +70,15 @@ func newConsumer(conn *connection, o broker.ConsumerOptions) (*consumer, <-chan 
 		return nil, nil, err
 	}
 	c := &consumer{
-		session: session{conn: conn, closes: channel.NotifyClose(make(chan *amqp.Error, 1)), done: make(chan struct{})},
-		channel: channel,
-		tag:     o.Tag,
-		out:     make(chan []*broker.Delivery, bufferSize(&o)),
-		cancels: channel.NotifyCancel(make(chan string, 1)),
+		session:       session{conn: conn, channelClosed: channel.NotifyClose(make(chan *amqp.Error, 1)), done: make(chan struct{})},
+		channel:       channel,
+		tag:           o.Tag,
+		deliveries:    make(chan []*broker.Delivery, bufferSize(&o)),
+		brokerCancels: channel.NotifyCancel(make(chan string, 1)),
 	}
 	c.channelNumber = conn.socket.setFastChannel(c)
-	in, err := channel.Consume(o.Queue, o.Tag, o.AutoAck, false, false, false, nil)
-	return c, in, err
+	libraryDeliveries, err := channel.Consume(o.Queue, o.Tag, o.AutoAck, false, false, false, nil)
+	return c, libraryDeliveries, err
 }
 
 // autoAckBuffer is the number of delivery batches buffered with auto-ack, where the broker sends a
@@ -96,18 +96,18 @@ func bufferSize(o *broker.ConsumerOptions) int {
 func (c *consumer) handleFrame(f *frame.Frame) (bool, error) { return c.incoming.handleFrame(f) }
 
 // endOfRead implements fastChannel. It passes on the deliveries of one socket read as one batch.
-func (c *consumer) endOfRead(at time.Time) {
-	batch := c.incoming.batch(at)
+func (c *consumer) endOfRead(readAt time.Time) {
+	batch := c.incoming.takeBatch(readAt)
 	if batch == nil {
 		return
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.outClosed {
+	if c.deliveriesClosed {
 		return
 	}
 	select {
-	case c.out <- batch:
+	case c.deliveries <- batch:
 	default: // the broker exceeded the prefetch, a protocol violation
 		c.conn.socket.fail(errPrefetchExceeded)
 	}
@@ -118,32 +118,32 @@ func (c *consumer) endOfRead(at time.Time) {
 func (c *consumer) closeDeliveries() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.outClosed = true
-	close(c.out)
+	c.deliveriesClosed = true
+	close(c.deliveries)
 }
 
 // run waits for the deliveries to stop and then for the session to end. The library's delivery
 // channel stays empty, because deliveries take the fast path, but is closed when they stop.
-func (c *consumer) run(in <-chan amqp.Delivery) {
-	for range in {
+func (c *consumer) run(libraryDeliveries <-chan amqp.Delivery) {
+	for range libraryDeliveries {
 		continue
 	}
 	// The library closes its delivery channel for three reasons: the broker cancelled the consumer
 	// (the library sends on brokerCancels first), the AMQP channel closed (the library marks it
 	// closed first), or the broker confirmed our Cancel.
 	select {
-	case _, cancelled := <-c.cancels: // false if brokerCancels was closed, which happens with the AMQP channel
+	case _, cancelled := <-c.brokerCancels: // false if brokerCancels was closed, which happens with the AMQP channel
 		if cancelled {
 			c.end(broker.ErrConsumerCancelled)
 			c.awaitClose() //nolint:errcheck // it carries the end of a connection that was given up already; the owner closes it
 			return
 		}
-		c.endWith(<-c.closes)
+		c.endWith(<-c.channelClosed)
 		return
 	default:
 	}
 	if c.channel.IsClosed() {
-		c.endWith(<-c.closes)
+		c.endWith(<-c.channelClosed)
 		return
 	}
 	c.closeDeliveries()
@@ -154,10 +154,10 @@ func (c *consumer) run(in <-chan amqp.Delivery) {
 
 // awaitClose drains brokerCancels until the AMQP channel closes, and returns the cause.
 func (c *consumer) awaitClose() *amqp.Error {
-	for range c.cancels {
+	for range c.brokerCancels {
 		continue
 	}
-	return <-c.closes
+	return <-c.channelClosed
 }
 
 func (c *consumer) endWith(cause *amqp.Error) {
@@ -172,7 +172,7 @@ func (c *consumer) end(err error) {
 }
 
 // Deliveries implements broker.Consumer.
-func (c *consumer) Deliveries() <-chan []*broker.Delivery { return c.out }
+func (c *consumer) Deliveries() <-chan []*broker.Delivery { return c.deliveries }
 
 // Ack implements broker.Consumer.
 func (c *consumer) Ack(tag uint64, multiple bool) error {
@@ -210,7 +210,7 @@ func (c *consumer) settle(what string, encoded []byte) error {
 
 // Cancel implements broker.Consumer. A second call does nothing.
 func (c *consumer) Cancel() error {
-	if c.cancelled.Swap(true) || c.ended() {
+	if c.cancelCalled.Swap(true) || c.ended() {
 		return nil
 	}
 	return channelError("cancel the consumer", c.channel.Cancel(c.tag, false))

@@ -17,9 +17,9 @@ import (
 	"spillway/internal/broker/topology"
 )
 
-// deadLetterTimeout limits the management API requests of a deadLetterCheck. A firewall may drop
+// deadLetterCheckTimeout limits the management API requests of a deadLetterCheck. A firewall may drop
 // them, and a redrive can go ahead without the check.
-const deadLetterTimeout = 10 * time.Second
+const deadLetterCheckTimeout = 10 * time.Second
 
 // deadLetterCheck determines whether a message that a queue dead-letters reaches any queue, so that
 // a redrive does not move a message to where it would be lost if it failed again. It queries the
@@ -29,7 +29,7 @@ type deadLetterCheck struct {
 	vhost, queue string
 
 	loaded    bool
-	err       error
+	loadErr   error
 	exchange  string                   // the queue's dead-letter exchange; "" for none, or the default exchange
 	key       *string                  // the queue's dead-letter-routing-key; nil for none
 	dropsHead bool                     // the queue discards its oldest messages at its length limit
@@ -56,10 +56,10 @@ type sourceBinding struct {
 // a dead-letter exchange passes: its owner chose to discard every rejected message.
 func (c *deadLetterCheck) check(ctx context.Context, keys []string) error {
 	if !c.loaded {
-		c.loaded, c.err = true, c.load(ctx)
+		c.loaded, c.loadErr = true, c.load(ctx)
 	}
-	if c.err != nil || c.exchange == "" {
-		return c.err
+	if c.loadErr != nil || c.exchange == "" {
+		return c.loadErr
 	}
 	remedy := "bind the parking queue to that exchange with this key, set a dead-letter-routing-key on the queue, or give a bound key with --routing-key"
 	if c.key != nil {
@@ -76,7 +76,7 @@ func (c *deadLetterCheck) load(ctx context.Context) error {
 	if c.management == nil {
 		return errNoManagement
 	}
-	ctx, cancel := context.WithTimeout(ctx, deadLetterTimeout)
+	ctx, cancel := context.WithTimeout(ctx, deadLetterCheckTimeout)
 	defer cancel()
 	e, err := c.readQueue(ctx)
 	if errors.Is(err, admin.ErrNotFound) {
@@ -85,19 +85,19 @@ func (c *deadLetterCheck) load(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	all := settings{}
+	merged := settings{}
 	for _, source := range e.sources() { // arguments come last, and override the policy
-		maps.Copy(all, source)
+		maps.Copy(merged, source)
 		if n, err := strconv.Atoi(source["max-length"]); err == nil { // for max-length, the lower limit applies instead
 			c.maxLength = min(n, cmp.Or(c.maxLength, n))
 		}
 	}
-	exchange, deadLetters := all["dead-letter-exchange"]
-	if key, ok := all["dead-letter-routing-key"]; ok {
+	exchange, hasExchange := merged["dead-letter-exchange"]
+	if key, ok := merged["dead-letter-routing-key"]; ok {
 		c.key = &key
 	}
-	limited := all["max-length"] != "" || all["max-length-bytes"] != ""
-	c.exchange, c.dropsHead = exchange, limited && !deadLetters && !strings.HasPrefix(all["overflow"], "reject-publish")
+	limited := merged["max-length"] != "" || merged["max-length-bytes"] != ""
+	c.exchange, c.dropsHead = exchange, limited && !hasExchange && !strings.HasPrefix(merged["overflow"], "reject-publish")
 	c.exchanges = map[string]exchangeRoute{}
 	return c.loadExchange(ctx, c.exchange)
 }
@@ -108,7 +108,7 @@ func (c *deadLetterCheck) load(ctx context.Context) error {
 // a new queue lacks.
 func (c *deadLetterCheck) readQueue(ctx context.Context) (e effective, err error) {
 	for _, query := range []string{"?disable_stats=true", ""} {
-		if err = c.management.do(ctx, http.MethodGet, path(KindQueues, c.vhost, c.queue)+query, nil, &e); err != nil || e.Policy != nil {
+		if err = c.management.do(ctx, http.MethodGet, apiPath(KindQueues, c.vhost, c.queue)+query, nil, &e); err != nil || e.Policy != nil {
 			return e, err
 		}
 	}
@@ -121,7 +121,7 @@ func (c *deadLetterCheck) loadExchange(ctx context.Context, name string) error {
 		return nil
 	}
 	op := fmt.Sprintf("read exchange %q", name)
-	e, err := read[struct {
+	e, err := getResource[struct {
 		Type      string   `json:"type"`
 		Arguments settings `json:"arguments"`
 		Policy    string   `json:"policy"`
@@ -136,12 +136,12 @@ func (c *deadLetterCheck) loadExchange(ctx context.Context, name string) error {
 		Definition settings `json:"definition"`
 	}
 	if e.Policy != "" {
-		if err := c.management.do(ctx, http.MethodGet, path(KindPolicies, c.vhost, e.Policy), nil, &policy); err != nil {
+		if err := c.management.do(ctx, http.MethodGet, apiPath(KindPolicies, c.vhost, e.Policy), nil, &policy); err != nil {
 			return fmt.Errorf("%s: %w", op, err)
 		}
 	}
 	route := exchangeRoute{kind: e.Type, alternate: cmp.Or(e.Arguments["alternate-exchange"], policy.Definition["alternate-exchange"])}
-	if route.bindings, err = read[[]sourceBinding](ctx, c.management, op, KindExchanges, c.vhost, name, "bindings", "source"); err != nil {
+	if route.bindings, err = getResource[[]sourceBinding](ctx, c.management, op, KindExchanges, c.vhost, name, "bindings", "source"); err != nil {
 		return err
 	}
 	c.exchanges[name] = route

@@ -22,7 +22,7 @@ func (b *Broker) Target(ctx context.Context) (topology.Target, error) {
 	if b.management == nil {
 		return topology.Target{}, errNoManagement
 	}
-	overview, err := read[struct {
+	overview, err := getResource[struct {
 		Overview
 		ExchangeTypes []struct {
 			Name string `json:"name"`
@@ -72,7 +72,7 @@ func (m *Management) listPolicies(ctx context.Context, vhost, query string) (top
 		Exclusive bool     `json:"exclusive"`
 		Policy    settings `json:"effective_policy_definition"`
 	}
-	if err := m.do(ctx, http.MethodGet, path(KindQueues, vhost)+"?"+query+"columns=name,exclusive,effective_policy_definition", nil, &queues); err != nil {
+	if err := m.do(ctx, http.MethodGet, apiPath(KindQueues, vhost)+"?"+query+"columns=name,exclusive,effective_policy_definition", nil, &queues); err != nil {
 		return nil, fmt.Errorf("list the policies of the queues in virtual host %q: %w", vhost, err)
 	}
 	policies := make(topology.Policies, len(queues))

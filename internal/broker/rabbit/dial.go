@@ -30,7 +30,7 @@ type connection struct {
 
 // dial connects to the first address that accepts a connection.
 func (d *Driver) dial(ctx context.Context, name string) (*connection, error) {
-	return broker.DialFirst(ctx, d.endpoints, d.next, func(e endpoint) (*connection, error) { return d.dialTo(ctx, e, name) })
+	return broker.DialFirst(ctx, d.endpoints, d.nextEndpoint, func(e endpoint) (*connection, error) { return d.dialTo(ctx, e, name) })
 }
 
 func (d *Driver) dialTo(ctx context.Context, e endpoint, name string) (*connection, error) {

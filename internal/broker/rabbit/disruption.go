@@ -87,10 +87,10 @@ func (ns *namespace) changePolicies(policies []topology.Policy, change func(cont
 }
 
 // forEachItem returns a function that calls do for each item in order, and stops at the first error.
-func forEachItem[T any](all []T, do func(context.Context, T) error) func(context.Context) error {
+func forEachItem[T any](items []T, do func(context.Context, T) error) func(context.Context) error {
 	return func(ctx context.Context) error {
-		for _, one := range all {
-			if err := do(ctx, one); err != nil {
+		for _, item := range items {
+			if err := do(ctx, item); err != nil {
 				return err
 			}
 		}
@@ -119,7 +119,7 @@ func (ns *namespace) CheckHealth(ctx context.Context) error {
 	if _, _, err := ns.broker.driver.Server(ctx); err != nil {
 		return err
 	}
-	if _, down := ns.Management.DownRange(ctx); down > 0 {
+	if _, down := ns.Management.NodesDownRange(ctx); down > 0 {
 		return fmt.Errorf("%w: a node sees %d nodes as down", errDegraded, down)
 	}
 	q, err := ns.Queue(ctx, ns.Scope(), ns.plan.Work)
@@ -141,7 +141,7 @@ func (ns *namespace) Leader(ctx context.Context) (string, error) {
 // NodesDown returns how many nodes are down, according to the node that sees the most running. It
 // implements admin.Breakable.
 func (ns *namespace) NodesDown(ctx context.Context) int {
-	down, _ := ns.Management.DownRange(ctx)
+	down, _ := ns.Management.NodesDownRange(ctx)
 	return down
 }
 
@@ -171,7 +171,7 @@ type nameFilter struct {
 }
 
 func (n *nameFilter) matches(name string) bool {
-	return len(n.prefixes) == 0 || strings.HasSuffix(name, n.suffix) && slices.ContainsFunc(n.prefixes, func(b string) bool { return strings.HasPrefix(name, b) })
+	return len(n.prefixes) == 0 || strings.HasSuffix(name, n.suffix) && slices.ContainsFunc(n.prefixes, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
 }
 
 // ConnectionCloser returns a function that closes the run's connections whose names have one of the
@@ -201,8 +201,8 @@ func (ns *namespace) ConnectionCloser(prefixes []string, eval func(ctx context.C
 // later. Names are written as byte lists to prevent code injection.
 func closeScript(vhost string, wanted *nameFilter) string {
 	var prefixes []string
-	for _, b := range wanted.prefixes {
-		prefixes = append(prefixes, erlangBinary(b))
+	for _, prefix := range wanted.prefixes {
+		prefixes = append(prefixes, erlangBinary(prefix))
 	}
 	return fmt.Sprintf(`V = %s, Bs = [%s], E = %s,
 Name = fun(I) -> case lists:keyfind(<<"connection_name">>, 1, proplists:get_value(client_properties, I, [])) of {_, _, N} -> N; _ -> <<>> end end,

@@ -60,9 +60,9 @@ func Doctor(ctx context.Context, d *Driver, management *Management) []admin.Chec
 			Fix: "pass --management, or set topology.management to none, which limits the audit",
 		})
 	}
-	reach := checkManagement(ctx, management)
-	checks = append(checks, reach)
-	if !reach.OK {
+	managementCheck := checkManagement(ctx, management)
+	checks = append(checks, managementCheck)
+	if !managementCheck.OK {
 		return checks
 	}
 	return append(checks,
@@ -100,28 +100,28 @@ func checkTags(ctx context.Context, m *Management) admin.Check {
 	if err != nil {
 		return c.Failed(err, "give the user at least the management tag")
 	}
-	has := fmt.Sprintf("user %q has %s", m.Username(), strings.Join(tags, ", "))
+	detail := fmt.Sprintf("user %q has %s", m.Username(), strings.Join(tags, ", "))
 	if slices.Contains(tags, "administrator") {
-		return c.Passed("%s", has)
+		return c.Passed("%s", detail)
 	}
 	return c.Unmet("give the user the administrator tag for topology.isolation vhost, or policymaker for prefix; or set topology.declare to arguments and topology.management to read",
-		"%s", has)
+		"%s", detail)
 }
 
 func checkPermissions(ctx context.Context, d *Driver, m *Management) admin.Check {
 	c := admin.Check{Name: "rights"}
 	r, err := m.Permissions(ctx, d.Vhost(), d.Username())
 	fix := fmt.Sprintf("rabbitmqctl set_permissions -p %q %q '.*' '.*' '.*'", d.Vhost(), d.Username())
-	may := fmt.Sprintf("user %q may configure %q, write %q, read %q in virtual host %q", d.Username(), r.Configure, r.Write, r.Read, d.Vhost())
+	detail := fmt.Sprintf("user %q may configure %q, write %q, read %q in virtual host %q", d.Username(), r.Configure, r.Write, r.Read, d.Vhost())
 	switch {
 	case errors.Is(err, admin.ErrNotFound):
 		return c.Unmet(fix, "user %q has no permissions in virtual host %q", d.Username(), d.Vhost())
 	case err != nil:
 		return c.Failed(err, "give the management user the administrator tag, or check the permissions manually")
 	case r.Configure == "" || r.Write == "" || r.Read == "":
-		return c.Unmet(fix, "%s", may)
+		return c.Unmet(fix, "%s", detail)
 	default:
-		return c.Passed("%s", may)
+		return c.Passed("%s", detail)
 	}
 }
 
@@ -139,13 +139,13 @@ func checkPlugins(ctx context.Context, m *Management) admin.Check {
 		if err != nil {
 			return c.Failed(err, "give the user the monitoring tag")
 		}
-		without := slices.IndexFunc(nodes, func(n Node) bool { return n.Running && !slices.Contains(n.Plugins, "rabbitmq_prometheus") })
-		if without < 0 {
+		firstWithout := slices.IndexFunc(nodes, func(n Node) bool { return n.Running && !slices.Contains(n.Plugins, "rabbitmq_prometheus") })
+		if firstWithout < 0 {
 			return c.Passed("rabbitmq_management and rabbitmq_prometheus are enabled on every node (%d)", len(nodes))
 		}
 		if time.Since(start) > nodeStatisticsAge || !broker.Wait(ctx, nodeStatisticsPoll) {
 			return c.Unmet("rabbitmq-plugins enable rabbitmq_prometheus",
-				"node %s lacks the rabbitmq_prometheus plugin, which provides the broker's metrics", nodes[without].Name)
+				"node %s lacks the rabbitmq_prometheus plugin, which provides the broker's metrics", nodes[firstWithout].Name)
 		}
 	}
 }
@@ -158,8 +158,8 @@ func checkFlags(ctx context.Context, m *Management) admin.Check {
 	}
 	var missing []string
 	for _, f := range flags {
-		if why, needed := neededFlags[f.Name]; needed && f.State != "enabled" {
-			missing = append(missing, fmt.Sprintf("%s is %s, needed for %s", f.Name, f.State, why))
+		if purpose, needed := neededFlags[f.Name]; needed && f.State != "enabled" {
+			missing = append(missing, fmt.Sprintf("%s is %s, needed for %s", f.Name, f.State, purpose))
 		}
 	}
 	if len(missing) > 0 {

@@ -57,9 +57,9 @@ type Config struct {
 
 // Driver opens connections to one broker. It implements broker.Driver and is safe for concurrent use.
 type Driver struct {
-	config    Config
-	endpoints []endpoint
-	next      *atomic.Uint64
+	config       Config
+	endpoints    []endpoint
+	nextEndpoint *atomic.Uint64
 }
 
 var _ broker.Driver = (*Driver)(nil)
@@ -74,7 +74,7 @@ func New(c Config) (*Driver, error) {
 	if c.Dial == nil {
 		c.Dial = rawio.Dial
 	}
-	d := &Driver{config: c, next: new(atomic.Uint64)}
+	d := &Driver{config: c, nextEndpoint: new(atomic.Uint64)}
 	var problems []error
 	for i, uri := range c.URIs {
 		if err := d.addEndpoint(uri); err != nil {
@@ -120,9 +120,9 @@ func (d *Driver) WithVhost(vhost string) *Driver {
 }
 
 // WithHeartbeat returns a driver with a different heartbeat interval; 0 keeps the current one.
-func (d *Driver) WithHeartbeat(every time.Duration) *Driver {
+func (d *Driver) WithHeartbeat(heartbeat time.Duration) *Driver {
 	other := *d
-	other.config.Heartbeat = cmp.Or(every, d.config.Heartbeat)
+	other.config.Heartbeat = cmp.Or(heartbeat, d.config.Heartbeat)
 	return &other
 }
 

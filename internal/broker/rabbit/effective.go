@@ -66,16 +66,16 @@ type effective struct {
 	stale     bool     // the policy came from statistics, which lag, or is absent
 }
 
-// effective returns the settings in effect on a queue. It queries without statistics first, since a
+// effectiveSettings returns the settings in effect on a queue. It queries without statistics first, since a
 // new queue has none for some seconds. Newer brokers (4.3.6) include the policy in that response;
 // older ones (3.10.8) report it only in statistics.
-func (m *Management) effective(ctx context.Context, vhost, queue string) (effective, error) {
-	at := path(KindQueues, vhost, queue)
+func (m *Management) effectiveSettings(ctx context.Context, vhost, queue string) (effective, error) {
+	queuePath := apiPath(KindQueues, vhost, queue)
 	var e effective
-	err := m.do(ctx, http.MethodGet, at+queueTotalsQuery, nil, &e)
+	err := m.do(ctx, http.MethodGet, queuePath+queueTotalsQuery, nil, &e)
 	if err == nil && e.Policy == nil {
 		e = effective{stale: true}
-		err = m.do(ctx, http.MethodGet, at, nil, &e)
+		err = m.do(ctx, http.MethodGet, queuePath, nil, &e)
 	}
 	if err != nil {
 		return effective{}, fmt.Errorf("read the effective settings of queue %q: %w", queue, err)
@@ -131,27 +131,27 @@ func differencesError(found []string) error {
 // differences returns the differences on all queues. stale reports that some response may be out of
 // date.
 func (m *Management) differences(ctx context.Context, vhost string, p *topology.Plan) (found []string, stale bool, err error) {
-	inForce := make([]effective, len(p.Queues))
+	actual := make([]effective, len(p.Queues))
 	err = concurrently(ctx, p.Queues, func(i int, q topology.Queue) (err error) {
-		inForce[i], err = m.effective(ctx, vhost, q.Name)
+		actual[i], err = m.effectiveSettings(ctx, vhost, q.Name)
 		return err
 	})
 	if err != nil {
 		return nil, false, err
 	}
 	for i, q := range p.Queues {
-		stale = stale || inForce[i].stale
-		for _, d := range compare(q, inForce[i]) {
+		stale = stale || actual[i].stale
+		for _, d := range compareQueue(q, actual[i]) {
 			found = append(found, fmt.Sprintf("queue %q: %s", q.Name, d))
 		}
 	}
 	return found, stale, nil
 }
 
-// compare returns the differences between the intended and effective settings of one queue, sorted
+// compareQueue returns the differences between the intended and effective settings of one queue, sorted
 // by key. A key set by both policy and argument must be correct in both, because precedence depends
 // on the key.
-func compare(q topology.Queue, e effective) []string {
+func compareQueue(q topology.Queue, e effective) []string {
 	var found []string
 	if e.Type != "" && e.Type != q.Type() {
 		found = append(found, fmt.Sprintf("type is %q, intended %q", e.Type, q.Type()))
@@ -169,7 +169,7 @@ func compare(q topology.Queue, e effective) []string {
 }
 
 func compareKey(key string, intended map[string]any, sources []settings) []string {
-	want, wanted := intended[key]
+	want, isIntended := intended[key]
 	seen := false
 	var found []string
 	for _, s := range sources {
@@ -179,13 +179,13 @@ func compareKey(key string, intended map[string]any, sources []settings) []strin
 		}
 		seen = true
 		switch {
-		case !wanted:
+		case !isIntended:
 			found = append(found, fmt.Sprintf("%s is %q, intended to be unset", key, have))
 		case have != fmt.Sprint(want):
 			found = append(found, fmt.Sprintf("%s is %q, intended %q", key, have, fmt.Sprint(want)))
 		}
 	}
-	if wanted && !seen {
+	if isIntended && !seen {
 		found = append(found, fmt.Sprintf("%s is not set, intended %q", key, fmt.Sprint(want)))
 	}
 	return found

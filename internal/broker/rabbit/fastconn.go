@@ -53,12 +53,12 @@ type fastConn struct {
 	dataReady sync.Cond // signalled when the flusher has work
 	space     sync.Cond // signalled when the flusher has taken pending, or the fastConn has failed
 	pending   []byte    // bytes that the flusher has not taken yet; guarded by mu
-	due       bool      // the pending bytes should be written now; guarded by mu
+	flushDue  bool      // the pending bytes should be written now; guarded by mu
 	writing   bool      // the flusher is writing a batch; guarded by mu
 	closing   bool      // guarded by mu
 	err       error     // the first failure; guarded by mu
 
-	flushed     chan struct{} // closed when the flusher exits
+	flusherDone chan struct{} // closed when the flusher exits
 	idleTimeout atomic.Int64  // read timeout in nanoseconds; 0 for none
 
 	lastOpened  atomic.Uint32 // number of the most recently opened channel
@@ -69,13 +69,13 @@ type fastConn struct {
 // newFastConn wraps a connection and starts the flusher, which ends with Close or abort.
 func newFastConn(socket, conn net.Conn) *fastConn {
 	fc := &fastConn{
-		Conn:    conn,
-		socket:  socket,
-		pending: make([]byte, 0, writeBufferLimit),
-		flushed: make(chan struct{}),
+		Conn:        conn,
+		socket:      socket,
+		pending:     make([]byte, 0, writeBufferLimit),
+		flusherDone: make(chan struct{}),
 	}
 	fc.dataReady.L, fc.space.L = &fc.mu, &fc.mu
-	go fc.flush()
+	go fc.flushLoop()
 	return fc
 }
 
@@ -116,8 +116,8 @@ func (fc *fastConn) send(ctx context.Context, p []byte, hold bool) error {
 	return nil
 }
 
-// release writes the bytes that send has held back.
-func (fc *fastConn) release() {
+// writeHeld writes the bytes that send has held back.
+func (fc *fastConn) writeHeld() {
 	fc.mu.Lock()
 	defer fc.mu.Unlock()
 	fc.writeNow()
@@ -127,7 +127,7 @@ func (fc *fastConn) release() {
 // leaves the rest to the flusher. Waking the flusher would cost as much as the write itself. mu
 // must be held.
 func (fc *fastConn) writeNow() {
-	if plain, ok := fc.Conn.(*rawio.Conn); ok && !fc.due && !fc.writing && !fc.closing && fc.err == nil && len(fc.pending) > 0 {
+	if plain, ok := fc.Conn.(*rawio.Conn); ok && !fc.flushDue && !fc.writing && !fc.closing && fc.err == nil && len(fc.pending) > 0 {
 		n := plain.WriteNow(fc.pending)
 		fc.pending = fc.pending[:copy(fc.pending, fc.pending[n:])]
 	}
@@ -136,8 +136,8 @@ func (fc *fastConn) writeNow() {
 
 // wakeFlusher tells the flusher to write the pending bytes. mu must be held.
 func (fc *fastConn) wakeFlusher() {
-	if !fc.due && len(fc.pending) > 0 {
-		fc.due = true
+	if !fc.flushDue && len(fc.pending) > 0 {
+		fc.flushDue = true
 		fc.dataReady.Signal()
 	}
 }
@@ -151,10 +151,10 @@ func (fc *fastConn) awaitSpace(ctx context.Context) {
 	}
 }
 
-// flush is the flusher goroutine. It writes the buffered bytes until the fastConn is closed and
+// flushLoop is the flusher goroutine. It writes the buffered bytes until the fastConn is closed and
 // empty, or fails.
-func (fc *fastConn) flush() {
-	defer close(fc.flushed)
+func (fc *fastConn) flushLoop() {
+	defer close(fc.flusherDone)
 	spare := make([]byte, 0, writeBufferLimit)
 	for {
 		batch := fc.nextBatch(spare)
@@ -177,7 +177,7 @@ func (fc *fastConn) nextBatch(spare []byte) []byte {
 	fc.mu.Lock()
 	defer fc.mu.Unlock()
 	fc.writing = false
-	for !fc.due && !fc.closing && fc.err == nil {
+	for !fc.flushDue && !fc.closing && fc.err == nil {
 		fc.dataReady.Wait()
 		fc.mu.Unlock()
 		runtime.Gosched() // a writer usually has more to write; yielding merges it into one system call
@@ -187,7 +187,7 @@ func (fc *fastConn) nextBatch(spare []byte) []byte {
 		return nil
 	}
 	batch := fc.pending
-	fc.pending, fc.due, fc.writing = spare, false, true
+	fc.pending, fc.flushDue, fc.writing = spare, false, true
 	fc.space.Broadcast()
 	return batch
 }
@@ -225,6 +225,6 @@ func (fc *fastConn) Close() error {
 	fc.space.Broadcast()
 	fc.mu.Unlock()
 	_ = fc.socket.SetWriteDeadline(time.Now().Add(closeFlushTimeout)) // fails only on a closed socket
-	<-fc.flushed
+	<-fc.flusherDone
 	return fc.socket.Close()
 }

@@ -35,7 +35,7 @@ type inbound struct {
 	forLibrary    []byte      // bytes for the library, which reads them in pieces
 	full          bool        // the last read filled the buffer, so there may be more
 	deadlineSetAt time.Time
-	raw           bool // the stream is not AMQP frames, so all of it goes to the library
+	passthrough   bool // the stream is not AMQP frames, so all of it goes to the library
 }
 
 // Read returns the bytes meant for the library. Until there are any, it reads from the socket and
@@ -105,11 +105,11 @@ func (fc *fastConn) extendDeadline() error {
 func (fc *fastConn) dispatchAll() error {
 	in := &fc.in
 	in.forLibrary = in.forLibrary[:0]
-	channel, at := fc.fastChannel.Load(), time.Now()
-	for !in.raw {
+	channel, readAt := fc.fastChannel.Load(), time.Now()
+	for !in.passthrough {
 		complete, err := in.frame.Split(in.unread)
 		if err != nil && channel == nil {
-			in.raw = true
+			in.passthrough = true
 			break
 		}
 		if err != nil {
@@ -123,12 +123,12 @@ func (fc *fastConn) dispatchAll() error {
 		}
 		in.unread = in.unread[in.frame.Size:]
 	}
-	if in.raw {
+	if in.passthrough {
 		in.forLibrary = append(in.forLibrary, in.unread...)
 		in.unread = in.unread[:0]
 	}
 	if channel != nil {
-		channel.endOfRead(at)
+		channel.endOfRead(readAt)
 	}
 	return nil
 }

@@ -21,7 +21,7 @@ type fakeFastChannel struct {
 }
 
 func (t *fakeFastChannel) handleFrame(f *frame.Frame) (bool, error) { return t.incoming.handleFrame(f) }
-func (t *fakeFastChannel) endOfRead(at time.Time)                   { t.got = append(t.got, t.batch(at)...) }
+func (t *fakeFastChannel) endOfRead(at time.Time)                   { t.got = append(t.got, t.takeBatch(at)...) }
 
 // deliver appends the frames of a delivery, which differ from a publish only in the method.
 func deliver(dst []byte, channel uint16, tag uint64, body []byte) []byte {

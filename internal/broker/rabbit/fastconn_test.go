@@ -92,7 +92,7 @@ func TestFastConn_keepsOrderOnFullSocket(t *testing.T) {
 		for i := range chunks {
 			_ = w.send(t.Context(), bytes.Repeat([]byte{byte(i)}, size), true) // a failed send shows as missing bytes at the peer
 			if i%3 == 0 || i == chunks-1 {
-				w.release()
+				w.writeHeld()
 			}
 		}
 	}()
@@ -164,7 +164,7 @@ func TestFastConn_writesHeldBytesTogether(t *testing.T) {
 		then func(*fastConn)
 		want int // bytes in one write
 	}{
-		"when they are let go":           {(*fastConn).release, 2},
+		"when they are let go":           {(*fastConn).writeHeld, 2},
 		"with others that do not wait":   {func(w *fastConn) { _, _ = w.Write([]byte("c")) }, 3},
 		"when they are many":             {func(w *fastConn) { _ = w.send(context.Background(), make([]byte, holdLimit), true) }, 2 + holdLimit},
 		"at the end of their connection": {func(w *fastConn) { _ = w.Close() }, 2},
@@ -192,7 +192,7 @@ func TestFastConn_writesHeldBytesTogether(t *testing.T) {
 			row.then(w)
 			synctest.Wait()
 			w.abort()
-			<-w.flushed
+			<-w.flusherDone
 			if n := <-read; n != row.want {
 				t.Errorf("%s: %d bytes in a write, want %d", name, n, row.want)
 			}
@@ -238,7 +238,7 @@ func TestFastConn_abortUnblocksWrite(t *testing.T) {
 	if err := <-ended; !errors.Is(err, net.ErrClosed) {
 		t.Errorf("the write ended with %v", err)
 	}
-	<-w.flushed
+	<-w.flusherDone
 	if took := time.Since(started); took > patience {
 		t.Errorf("it took %v", took)
 	}
@@ -277,7 +277,7 @@ func TestFastConn_readExtendsIdleDeadline(t *testing.T) {
 		w := newFastConn(near, near)
 		defer func() {
 			w.abort()
-			<-w.flushed
+			<-w.flusherDone
 		}()
 		const idle = 8 * time.Second
 		w.setIdleTimeout(idle)

@@ -29,9 +29,9 @@ func (in *incoming) handleFrame(f *frame.Frame) (bool, error) {
 	case in.current == nil || f.Type == frame.TypeMethod:
 		return false, nil
 	case f.Type == frame.TypeHeader:
-		return true, in.header(f)
+		return true, in.readHeader(f)
 	default:
-		in.body(f.Payload)
+		in.readBody(f.Payload)
 		return true, nil
 	}
 }
@@ -47,7 +47,7 @@ func (in *incoming) begin(f *frame.Frame) error {
 	return nil
 }
 
-func (in *incoming) header(f *frame.Frame) error {
+func (in *incoming) readHeader(f *frame.Frame) error {
 	headers := &in.headers
 	*headers = envelope.HeaderReader{}
 	var h frame.Header
@@ -59,33 +59,33 @@ func (in *incoming) header(f *frame.Frame) error {
 	d.DeliveryCount, d.AcquiredCount = headers.DeliveryCount, headers.AcquiredCount
 	d.MessageID, d.CorrelationID, d.Type, d.ContentType = h.MessageID, h.CorrelationID, h.Type, h.ContentType
 	d.Timestamp, d.Expiration, d.Baggage = h.Timestamp, h.Expiration, h.Raw
-	d.Body = in.arena.body(h.Size)
-	in.remaining, in.headerRead = h.Size, true
-	in.finish()
+	d.Body = in.arena.allocate(h.BodySize)
+	in.remaining, in.headerRead = h.BodySize, true
+	in.finishIfComplete()
 	return nil
 }
 
-func (in *incoming) body(part []byte) {
+func (in *incoming) readBody(part []byte) {
 	in.current.Body = append(in.current.Body, part...)
 	in.remaining -= min(in.remaining, uint64(len(part)))
-	in.finish()
+	in.finishIfComplete()
 }
 
-// finish moves the current delivery to finished once it is complete.
-func (in *incoming) finish() {
+// finishIfComplete moves the current delivery to finished once it is complete.
+func (in *incoming) finishIfComplete() {
 	if in.headerRead && in.remaining == 0 {
 		in.finished = append(in.finished, in.current)
 		in.current = nil
 	}
 }
 
-// batch returns the deliveries completed since the last call, or nil.
-func (in *incoming) batch(at time.Time) []*broker.Delivery {
+// takeBatch returns the deliveries completed since the last call, or nil.
+func (in *incoming) takeBatch(receivedAt time.Time) []*broker.Delivery {
 	if len(in.finished) == 0 {
 		return nil
 	}
 	for _, d := range in.finished {
-		d.ReceivedAt = at
+		d.ReceivedAt = receivedAt
 	}
 	out := slices.Clone(in.finished)
 	clear(in.finished)
@@ -105,7 +105,7 @@ const (
 	maxPrealloc  = 1 << 20
 )
 
-func (a *arena) body(size uint64) []byte {
+func (a *arena) allocate(size uint64) []byte {
 	if size > maxArenaBody {
 		return make([]byte, 0, min(size, maxPrealloc))
 	}

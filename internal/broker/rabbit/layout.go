@@ -70,7 +70,7 @@ func (ns *namespace) Total(ctx context.Context, queue string) (int, error) {
 func (m *Management) total(ctx context.Context, vhost, queue string) (int, error) {
 	var q QueueDetails
 	get := func() error {
-		return m.do(ctx, http.MethodGet, path(KindQueues, vhost, queue)+queueTotalsQuery, nil, &q)
+		return m.do(ctx, http.MethodGet, apiPath(KindQueues, vhost, queue)+queueTotalsQuery, nil, &q)
 	}
 	err := get()
 	for retries := 0; errors.Is(err, ErrManagement) && retries < totalRetries && broker.Wait(ctx, totalRetryPause); retries++ {
@@ -89,7 +89,7 @@ func (m *Management) listQueues(ctx context.Context, vhost string) (queues []lis
 	const columns = "columns=name,type,exclusive,auto_delete,arguments,effective_policy_definition"
 	for _, query := range []string{"?disable_stats=true&" + columns, "?" + columns} {
 		queues = nil
-		if err := m.do(ctx, http.MethodGet, path(KindQueues, vhost)+query, nil, &queues); err != nil {
+		if err := m.do(ctx, http.MethodGet, apiPath(KindQueues, vhost)+query, nil, &queues); err != nil {
 			return nil, fmt.Errorf("list the queues of virtual host %q: %w", vhost, err)
 		}
 		if !slices.ContainsFunc(queues, func(q listedQueue) bool { return q.Policy == nil && !q.Exclusive }) {
@@ -108,10 +108,10 @@ func (m *Management) listRoutes(ctx context.Context, vhost string) (routeTable, 
 		Type      string   `json:"type"`
 		Arguments settings `json:"arguments"`
 	}
-	if err := m.do(ctx, http.MethodGet, path(KindExchanges, vhost)+"?disable_stats=true", nil, &exchanges); err != nil {
+	if err := m.do(ctx, http.MethodGet, apiPath(KindExchanges, vhost)+"?disable_stats=true", nil, &exchanges); err != nil {
 		return nil, fmt.Errorf("list the exchanges of virtual host %q: %w", vhost, err)
 	}
-	bindings, err := read[[]struct {
+	bindings, err := getResource[[]struct {
 		sourceBinding
 
 		Source string `json:"source"`
@@ -133,17 +133,17 @@ func (m *Management) listRoutes(ctx context.Context, vhost string) (routeTable, 
 
 func (t routeTable) describe(q *listedQueue) admin.Queue {
 	out := admin.Queue{Name: q.Name, Stream: q.Type == "stream", Exclusive: q.Exclusive, AutoDelete: q.AutoDelete}
-	all := settings{}
+	merged := settings{}
 	for _, source := range q.sources() { // arguments come last, and override the policy
-		maps.Copy(all, source)
+		maps.Copy(merged, source)
 	}
-	exchange, deadLetters := all["dead-letter-exchange"]
-	key, keyed := all["dead-letter-routing-key"]
+	exchange, hasExchange := merged["dead-letter-exchange"]
+	key, hasKey := merged["dead-letter-routing-key"]
 	switch {
-	case !deadLetters:
+	case !hasExchange:
 	case exchange != "":
-		out.DeadLettersTo = t.reachableQueues(exchange, func(e *exchangeRoute, binding string) bool { return !keyed || e.matches(binding, key) })
-	case keyed:
+		out.DeadLettersTo = t.reachableQueues(exchange, func(e *exchangeRoute, binding string) bool { return !hasKey || e.matches(binding, key) })
+	case hasKey:
 		out.DeadLettersTo = []string{key}
 	default:
 		out.DeadLettersByKey = true

@@ -34,8 +34,8 @@ func (b *Broker) Leftovers(ctx context.Context, isOld func(runID string) bool, c
 	if err := b.awaitStatistics(ctx); err != nil {
 		return nil, err
 	}
-	still, err := b.unused(ctx, isOld)
-	return slices.DeleteFunc(still, func(l admin.Leftover) bool { return !slices.Contains(found, l) }), err
+	stillUnused, err := b.unused(ctx, isOld)
+	return slices.DeleteFunc(stillUnused, func(l admin.Leftover) bool { return !slices.Contains(found, l) }), err
 }
 
 func (b *Broker) unused(ctx context.Context, isOld func(runID string) bool) ([]admin.Leftover, error) {

@@ -25,9 +25,9 @@ const (
 	defaultManagementTimeout = 15 * time.Second
 	// maxResponseBytes limits the size of a response. A list of 10,000 queues takes about 20 MB.
 	maxResponseBytes = 64 << 20
-	// idleTimeout is how long an idle HTTP connection is kept. It is below the 5 s after which
+	// httpIdleTimeout is how long an idle HTTP connection is kept. It is below the 5 s after which
 	// RabbitMQ (4.3.6) closes one.
-	idleTimeout = 3 * time.Second
+	httpIdleTimeout = 3 * time.Second
 )
 
 // ErrManagement is wrapped for malformed responses of the management API, and for error responses
@@ -56,7 +56,7 @@ type Management struct {
 // NewManagement validates the configuration. It opens no connection.
 func NewManagement(c ManagementConfig) (*Management, error) {
 	m := &Management{}
-	secured := false
+	usesTLS := false
 	for i, text := range append([]string{c.URL}, c.Others...) {
 		u, err := url.Parse(text)
 		if err != nil || u.Host == "" || address.NeedsEscaping(text) || (u.Scheme != "http" && u.Scheme != "https") {
@@ -67,15 +67,15 @@ func NewManagement(c ManagementConfig) (*Management, error) {
 			m.password, _ = u.User.Password()
 		}
 		u.User = nil
-		secured = secured || u.Scheme == "https"
+		usesTLS = usesTLS || u.Scheme == "https"
 		m.nodes = append(m.nodes, managementNode{base: strings.TrimRight(u.String(), "/"), host: u.Hostname()})
 	}
 	override(&m.username, c.Username)
 	override(&m.password, c.Password)
-	var secure *tls.Config
-	if secured {
+	var tlsConfig *tls.Config
+	if usesTLS {
 		var err error
-		if secure, err = c.TLS.Load(); err != nil {
+		if tlsConfig, err = c.TLS.Load(); err != nil {
 			return nil, fmt.Errorf("management address: %w", err)
 		}
 	}
@@ -83,10 +83,10 @@ func NewManagement(c ManagementConfig) (*Management, error) {
 	m.client = &http.Client{
 		Timeout: timeout,
 		Transport: &http.Transport{
-			TLSClientConfig:     secure,
+			TLSClientConfig:     tlsConfig,
 			DialContext:         (&net.Dialer{Timeout: timeout}).DialContext,
 			MaxIdleConnsPerHost: maxConcurrency,
-			IdleConnTimeout:     idleTimeout,
+			IdleConnTimeout:     httpIdleTimeout,
 		},
 	}
 	return m, nil
@@ -121,8 +121,8 @@ func (m *Management) Username() string { return m.username }
 // Close releases idle connections.
 func (m *Management) Close() { m.client.CloseIdleConnections() }
 
-// path joins escaped segments under /api.
-func path(segments ...string) string {
+// apiPath joins escaped segments under /api.
+func apiPath(segments ...string) string {
 	var b strings.Builder
 	b.WriteString("/api")
 	for _, s := range segments {
@@ -139,10 +139,10 @@ func (m *Management) do(ctx context.Context, method, path string, body, out any)
 	first := m.current.Load()
 	var firstErr error
 	for i := range int64(len(m.nodes)) {
-		k := (first + i) % int64(len(m.nodes))
-		err := m.send(ctx, m.nodes[k].base, method, path, body, out)
+		index := (first + i) % int64(len(m.nodes))
+		err := m.send(ctx, m.nodes[index].base, method, path, body, out)
 		if !errors.Is(err, broker.ErrUnreachable) {
-			m.current.Store(k)
+			m.current.Store(index)
 			return err
 		}
 		if firstErr == nil {

@@ -13,9 +13,9 @@ import (
 	"spillway/internal/broker/topology"
 )
 
-// read gets and decodes the resource at a path. op prefixes the error.
-func read[T any](ctx context.Context, m *Management, op string, segments ...string) (result T, err error) {
-	if err := m.do(ctx, http.MethodGet, path(segments...), nil, &result); err != nil {
+// getResource gets and decodes the resource at a path. op prefixes the error.
+func getResource[T any](ctx context.Context, m *Management, op string, segments ...string) (result T, err error) {
+	if err := m.do(ctx, http.MethodGet, apiPath(segments...), nil, &result); err != nil {
 		return *new(T), fmt.Errorf("%s: %w", op, err)
 	}
 	return result, nil
@@ -23,7 +23,7 @@ func read[T any](ctx context.Context, m *Management, op string, segments ...stri
 
 // put creates or updates the resource at a path.
 func (m *Management) put(ctx context.Context, op string, body any, segments ...string) error {
-	if err := m.do(ctx, http.MethodPut, path(segments...), body, nil); err != nil {
+	if err := m.do(ctx, http.MethodPut, apiPath(segments...), body, nil); err != nil {
 		return fmt.Errorf("%s: %w", op, err)
 	}
 	return nil
@@ -31,7 +31,7 @@ func (m *Management) put(ctx context.Context, op string, body any, segments ...s
 
 // remove deletes the resource at a path, if it exists.
 func (m *Management) remove(ctx context.Context, op string, segments ...string) error {
-	if err := m.do(ctx, http.MethodDelete, path(segments...), nil, nil); err != nil && !errors.Is(err, admin.ErrNotFound) {
+	if err := m.do(ctx, http.MethodDelete, apiPath(segments...), nil, nil); err != nil && !errors.Is(err, admin.ErrNotFound) {
 		return fmt.Errorf("%s: %w", op, err)
 	}
 	return nil
@@ -39,13 +39,13 @@ func (m *Management) remove(ctx context.Context, op string, segments ...string) 
 
 // names returns the sorted names of the resources at a path that start with prefix.
 func (m *Management) names(ctx context.Context, op, prefix string, segments ...string) ([]string, error) {
-	all, err := read[[]struct {
+	resources, err := getResource[[]struct {
 		Name string `json:"name"`
 	}](ctx, m, op, segments...)
 	var names []string
-	for _, one := range all {
-		if strings.HasPrefix(one.Name, prefix) {
-			names = append(names, one.Name)
+	for _, resource := range resources {
+		if strings.HasPrefix(resource.Name, prefix) {
+			names = append(names, resource.Name)
 		}
 	}
 	slices.Sort(names)
@@ -73,12 +73,12 @@ func (m *Management) ListVhosts(ctx context.Context, prefix string) ([]string, e
 
 // Definitions exports a virtual host in the format that Import accepts.
 func (m *Management) Definitions(ctx context.Context, vhost string) ([]byte, error) {
-	return read[json.RawMessage](ctx, m, fmt.Sprintf("export the definitions of virtual host %q", vhost), "definitions", vhost)
+	return getResource[json.RawMessage](ctx, m, fmt.Sprintf("export the definitions of virtual host %q", vhost), "definitions", vhost)
 }
 
 // Import imports definitions into a virtual host. They must not name a virtual host themselves.
 func (m *Management) Import(ctx context.Context, vhost string, definitions []byte) error {
-	if err := m.do(ctx, http.MethodPost, path("definitions", vhost), json.RawMessage(definitions), nil); err != nil {
+	if err := m.do(ctx, http.MethodPost, apiPath("definitions", vhost), json.RawMessage(definitions), nil); err != nil {
 		if errors.Is(err, ErrManagement) {
 			return fmt.Errorf("import setup.definitions: %w; remove that part from the file, or run with --uri on a broker that supports it", err)
 		}
@@ -131,7 +131,7 @@ type listedConnection struct {
 }
 
 func (m *Management) listConnections(ctx context.Context, vhost string) ([]listedConnection, error) {
-	return read[[]listedConnection](ctx, m, fmt.Sprintf("list the connections of virtual host %q", vhost), "vhosts", vhost, "connections")
+	return getResource[[]listedConnection](ctx, m, fmt.Sprintf("list the connections of virtual host %q", vhost), "vhosts", vhost, "connections")
 }
 
 // CloseConnections closes the connections that Connections counts, and returns how many it closed.
@@ -145,7 +145,7 @@ func (m *Management) closeWhere(ctx context.Context, vhost string, wanted func(l
 		if !wanted(c) {
 			continue
 		}
-		err := m.do(ctx, http.MethodDelete, path("connections", c.Name), nil, nil)
+		err := m.do(ctx, http.MethodDelete, apiPath("connections", c.Name), nil, nil)
 		if err != nil && !errors.Is(err, admin.ErrNotFound) {
 			return closed, fmt.Errorf("close connection %q: %w", c.Name, err)
 		}
@@ -172,13 +172,13 @@ type QueueDetails struct {
 
 // Queue returns the statistics of one queue.
 func (m *Management) Queue(ctx context.Context, vhost, queue string) (QueueDetails, error) {
-	return read[QueueDetails](ctx, m, fmt.Sprintf("inspect queue %q", queue), KindQueues, vhost, queue)
+	return getResource[QueueDetails](ctx, m, fmt.Sprintf("inspect queue %q", queue), KindQueues, vhost, queue)
 }
 
 // Traffic returns the message counters of a queue.
 func (m *Management) Traffic(ctx context.Context, vhost, queue string) (admin.Traffic, error) {
 	op := fmt.Sprintf("inspect queue %q", queue)
-	q, err := read[struct {
+	q, err := getResource[struct {
 		QueueDetails
 		Stats struct {
 			Published   int64 `json:"publish"`
@@ -189,11 +189,11 @@ func (m *Management) Traffic(ctx context.Context, vhost, queue string) (admin.Tr
 		} `json:"message_stats"`
 	}](ctx, m, op, KindQueues, vhost, queue)
 	if err == nil && q.Unacked == 0 && q.Consumers > 0 { // the statistics may not show a recent delivery yet
-		var now QueueDetails
-		if err = m.do(ctx, http.MethodGet, path(KindQueues, vhost, queue)+queueTotalsQuery, nil, &now); err != nil {
+		var totals QueueDetails
+		if err = m.do(ctx, http.MethodGet, apiPath(KindQueues, vhost, queue)+queueTotalsQuery, nil, &totals); err != nil {
 			err = fmt.Errorf("%s: %w", op, err)
 		}
-		q.Unacked = now.Unacked
+		q.Unacked = totals.Unacked
 	}
 	s := &q.Stats
 	return admin.Traffic{Published: s.Published, Delivered: s.Delivered, Redelivered: s.Redelivered, Acked: s.Acked + s.AutoAcked, Unacked: q.Unacked}, err
@@ -212,7 +212,7 @@ func (m *Management) Bound(ctx context.Context, vhost string, b topology.Binding
 	type binding struct {
 		Key string `json:"routing_key"`
 	}
-	all, err := read[[]binding](ctx, m, fmt.Sprintf("check the binding of queue %q to exchange %q", b.Queue, b.Exchange),
+	all, err := getResource[[]binding](ctx, m, fmt.Sprintf("check the binding of queue %q to exchange %q", b.Queue, b.Exchange),
 		"bindings", vhost, "e", b.Exchange, "q", b.Queue)
 	return slices.Contains(all, binding{b.Key}), err
 }
@@ -228,28 +228,28 @@ type Node struct {
 
 // Nodes returns the cluster's nodes. It needs the monitoring tag.
 func (m *Management) Nodes(ctx context.Context) ([]Node, error) {
-	return read[[]Node](ctx, m, "list nodes", "nodes")
+	return getResource[[]Node](ctx, m, "list nodes", "nodes")
 }
 
-// DownRange asks each configured node how many nodes of the cluster are down, and returns the
+// NodesDownRange asks each configured node how many nodes of the cluster are down, and returns the
 // lowest and highest answer. For a node that does not respond, the answer is taken to be all of
 // them.
-func (m *Management) DownRange(ctx context.Context) (lowest, highest int) {
+func (m *Management) NodesDownRange(ctx context.Context) (lowest, highest int) {
 	running := make([]int, len(m.nodes))
-	all := 0
+	clusterSize := 0
 	for i, n := range m.nodes {
 		var nodes []Node
-		if m.send(ctx, n.base, http.MethodGet, path("nodes"), nil, &nodes) != nil {
+		if m.send(ctx, n.base, http.MethodGet, apiPath("nodes"), nil, &nodes) != nil {
 			continue
 		}
-		all = max(all, len(nodes))
-		for _, one := range nodes {
-			if one.Running {
+		clusterSize = max(clusterSize, len(nodes))
+		for _, node := range nodes {
+			if node.Running {
 				running[i]++
 			}
 		}
 	}
-	return all - slices.Max(running), all - slices.Min(running)
+	return clusterSize - slices.Max(running), clusterSize - slices.Min(running)
 }
 
 // FeatureFlag is one feature flag; State is "enabled", "disabled" or "unavailable".
@@ -261,7 +261,7 @@ type FeatureFlag struct {
 // FeatureFlags returns the cluster's feature flags. It needs the administrator tag on some
 // versions.
 func (m *Management) FeatureFlags(ctx context.Context) ([]FeatureFlag, error) {
-	return read[[]FeatureFlag](ctx, m, "list feature flags", "feature-flags")
+	return getResource[[]FeatureFlag](ctx, m, "list feature flags", "feature-flags")
 }
 
 // Overview is the broker's product and version, as the API reports them.
@@ -272,12 +272,12 @@ type Overview struct {
 
 // Overview returns the broker's product and version.
 func (m *Management) Overview(ctx context.Context) (Overview, error) {
-	return read[Overview](ctx, m, "read the overview", "overview")
+	return getResource[Overview](ctx, m, "read the overview", "overview")
 }
 
 // Tags returns the tags of the user that the client logs in as.
 func (m *Management) Tags(ctx context.Context) ([]string, error) {
-	who, err := read[struct {
+	who, err := getResource[struct {
 		Tags []string `json:"tags"`
 	}](ctx, m, "read the user's tags", "whoami")
 	return who.Tags, err
@@ -293,5 +293,5 @@ type Permissions struct {
 // Permissions returns a user's permissions. admin.ErrNotFound means that the user has none. It
 // needs the administrator tag.
 func (m *Management) Permissions(ctx context.Context, vhost, user string) (Permissions, error) {
-	return read[Permissions](ctx, m, fmt.Sprintf("read the permissions of user %q in virtual host %q", user, vhost), "permissions", vhost, user)
+	return getResource[Permissions](ctx, m, fmt.Sprintf("read the permissions of user %q in virtual host %q", user, vhost), "permissions", vhost, user)
 }

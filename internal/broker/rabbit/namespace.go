@@ -95,28 +95,28 @@ func (ns *namespace) MarkQuiescent(since time.Time) { ns.quiescentSince = since 
 // Read returns every message in the queues without removing any, and counts those that the broker
 // holds but does not deliver. anyMissing reports whether the caller expects more than were found.
 // It implements admin.Namespace.
-func (ns *namespace) Read(ctx context.Context, queues []string, missing func(found map[string][]admin.Stored) bool) (admin.Contents, error) {
-	seen := &statistics{namespace: ns, queues: queues}
-	r := &audit{admin: ns.admin, keepReading: func(found map[string][]admin.Stored) bool { return seen.keepReading(ctx, found, missing) }}
+func (ns *namespace) Read(ctx context.Context, queues []string, anyMissing func(found map[string][]admin.Stored) bool) (admin.Contents, error) {
+	stats := &statistics{namespace: ns, queues: queues}
+	r := &audit{admin: ns.admin, keepReading: func(found map[string][]admin.Stored) bool { return stats.keepReading(ctx, found, anyMissing) }}
 	if !ns.quiescentSince.IsZero() {
-		r.arrived = ns.quiescentSince.Add(auditQuietPolls * auditPoll)
-		r.complete = func(found map[string][]admin.Stored) bool { return !missing(found) }
+		r.arrivedBy = ns.quiescentSince.Add(auditQuietPolls * auditPoll)
+		r.allFound = func(found map[string][]admin.Stored) bool { return !anyMissing(found) }
 	}
 	found, err := r.readAll(ctx, queues)
 	// The statistics are older than found. That does no harm: no message is removed during a Read,
 	// so their total still holds, even if a message became readable after they were taken.
-	return admin.Contents{Found: found, Unreadable: int64(max(0, seen.total-countMessages(found)))}, err
+	return admin.Contents{Found: found, Unreadable: int64(max(0, stats.total-countMessages(found)))}, err
 }
 
 // keepReading reports whether the audit should continue. If messages are missing, it waits for
 // statistics that are newer than found, polls them and returns true, so the queues are always read
 // once more after the last poll. It polls again only while another consumer holds messages unacked.
-func (s *statistics) keepReading(ctx context.Context, found map[string][]admin.Stored, missing func(map[string][]admin.Stored) bool) bool {
+func (s *statistics) keepReading(ctx context.Context, found map[string][]admin.Stored, anyMissing func(map[string][]admin.Stored) bool) bool {
 	heldByOthers := s.unacked > countMessages(found)
 	if s.Management == nil || s.polls == maxStatisticsPolls || s.polls > 0 && !heldByOthers {
 		return false
 	}
-	if !missing(found) || !broker.Wait(ctx, statisticsAge) {
+	if !anyMissing(found) || !broker.Wait(ctx, statisticsAge) {
 		return false
 	}
 	s.polls++

@@ -43,12 +43,12 @@ func (a *Admin) peek(ctx context.Context, queue string) ([]admin.Stored, error) 
 	}
 	defer context.AfterFunc(ctx, conn.abort)()
 	version, _ := conn.Properties["version"].(string)
-	if !nackIsFree(version) {
+	if !nackIsUncounted(version) {
 		return nil, errors.Join(errPeekUnsupported, conn.close(ctx))
 	}
 	q := &auditQueue{name: queue, hasReady: true}
 	r := &audit{admin: a, conn: conn, queues: []*auditQueue{q}}
-	err = r.hold(ctx, min(depth.Ready, broker.MaxPrefetch))
+	err = r.readAtLeast(ctx, min(depth.Ready, broker.MaxPrefetch))
 	if err == nil {
 		err = r.stopReaders()
 	}
@@ -56,21 +56,21 @@ func (a *Admin) peek(ctx context.Context, queue string) ([]admin.Stored, error) 
 		err = r.requeue()
 	}
 	err = errors.Join(err, conn.close(ctx))
-	r.wait()
+	r.awaitReaders()
 	if err == nil {
-		back, cancel := context.WithTimeout(ctx, peekTimeout)
+		requeueCtx, cancel := context.WithTimeout(ctx, peekTimeout)
 		defer cancel()
-		r.awaitRequeue(back) // so that the next depth query counts them
+		r.awaitRequeue(requeueCtx) // so that the next depth query counts them
 	}
 	return q.stored, err
 }
 
-// hold reads until want messages have arrived or peekTimeout expires.
-func (a *audit) hold(ctx context.Context, want int) error {
+// readAtLeast reads until want messages have arrived or peekTimeout expires.
+func (a *audit) readAtLeast(ctx context.Context, want int) error {
 	if err := a.addReaders(); err != nil {
 		return err
 	}
-	for start := time.Now(); a.read.Load() < int64(want) && time.Since(start) < peekTimeout; {
+	for start := time.Now(); a.readCount.Load() < int64(want) && time.Since(start) < peekTimeout; {
 		if !broker.Wait(ctx, peekPoll) {
 			return context.Cause(ctx)
 		}
@@ -78,9 +78,9 @@ func (a *audit) hold(ctx context.Context, want int) error {
 	return nil
 }
 
-// nackIsFree reports whether a broker version requeues a nacked message without counting a failed
+// nackIsUncounted reports whether a broker version requeues a nacked message without counting a failed
 // delivery.
-func nackIsFree(version string) bool {
+func nackIsUncounted(version string) bool {
 	major, minor, known := MajorMinor(version)
 	return known && (major > 4 || major == 4 && minor >= 3)
 }

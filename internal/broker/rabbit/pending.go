@@ -9,10 +9,10 @@ package rabbit
 // the publisher's window limits, plus the settled ones that are newer than the oldest unconfirmed
 // one. Those are at most as many as the broker accepts while it delays one confirm.
 type pending struct {
-	ring []slot // length is a power of two
-	head uint64 // tag of the oldest entry; 0 before the first publish
-	next uint64 // tag of the next publish
-	open int    // number of entries that are not settled
+	ring        []slot // length is a power of two
+	head        uint64 // tag of the oldest entry; 0 before the first publish
+	next        uint64 // tag of the next publish
+	unconfirmed int    // number of entries that are not settled
 }
 
 // slot is one publish.
@@ -32,7 +32,7 @@ type identity struct {
 // minRing is the initial size of the ring. It equals the default publish window.
 const minRing = 256
 
-func (p *pending) at(tag uint64) *slot { return &p.ring[tag&uint64(len(p.ring)-1)] }
+func (p *pending) slotOf(tag uint64) *slot { return &p.ring[tag&uint64(len(p.ring)-1)] }
 
 // add appends a publish.
 func (p *pending) add(s slot) {
@@ -42,16 +42,16 @@ func (p *pending) add(s slot) {
 	if int(p.next-p.head) == len(p.ring) {
 		p.grow()
 	}
-	*p.at(p.next) = s
+	*p.slotOf(p.next) = s
 	p.next++
-	p.open++
+	p.unconfirmed++
 }
 
 func (p *pending) grow() {
-	isOld := *p
-	p.ring = make([]slot, max(minRing, 2*len(isOld.ring)))
-	for tag := isOld.head; tag < isOld.next; tag++ {
-		*p.at(tag) = *isOld.at(tag)
+	old := *p
+	p.ring = make([]slot, max(minRing, 2*len(old.ring)))
+	for tag := old.head; tag < old.next; tag++ {
+		*p.slotOf(tag) = *old.slotOf(tag)
 	}
 }
 
@@ -60,19 +60,19 @@ func (p *pending) dropLast(token uint64) bool {
 	if p.next == p.head {
 		return false
 	}
-	s := p.at(p.next - 1)
+	s := p.slotOf(p.next - 1)
 	if s.token != token || s.settled {
 		return false
 	}
 	*s = slot{}
 	p.next--
-	p.open--
+	p.unconfirmed--
 	return true
 }
 
 // settle removes the publishes that a confirm covers and calls onSettled for each, in order.
 // Unknown and already settled tags are ignored.
-func (p *pending) settle(tag uint64, multiple bool, found func(slot)) {
+func (p *pending) settle(tag uint64, multiple bool, onSettled func(slot)) {
 	if tag == 0 && multiple { // all outstanding publishes (AMQP specification, basic.ack)
 		tag = p.next - 1
 	}
@@ -84,10 +84,10 @@ func (p *pending) settle(tag uint64, multiple bool, found func(slot)) {
 		from = p.head
 	}
 	for ; from <= tag; from++ {
-		if s := p.at(from); !s.settled {
+		if s := p.slotOf(from); !s.settled {
 			s.settled = true
-			p.open--
-			found(*s)
+			p.unconfirmed--
+			onSettled(*s)
 		}
 	}
 	p.trim()
@@ -95,15 +95,15 @@ func (p *pending) settle(tag uint64, multiple bool, found func(slot)) {
 
 // trim advances head past settled entries.
 func (p *pending) trim() {
-	for p.head < p.next && p.at(p.head).settled {
-		*p.at(p.head) = slot{} // release its strings
+	for p.head < p.next && p.slotOf(p.head).settled {
+		*p.slotOf(p.head) = slot{} // release its strings
 		p.head++
 	}
 }
 
 // settleAll calls onSettled for every unconfirmed publish and empties the ring.
-func (p *pending) settleAll(found func(slot)) {
+func (p *pending) settleAll(onSettled func(slot)) {
 	if p.next > p.head {
-		p.settle(p.next-1, true, found)
+		p.settle(p.next-1, true, onSettled)
 	}
 }

@@ -33,8 +33,8 @@ func TestPending_matchesConfirms(t *testing.T) {
 		{"tag zero is all so far", 0, true, []uint64{4, 5}, 0},
 		{"nothing is left", 0, true, nil, 0},
 	} {
-		if got := tokens(&p, step.tag, step.multiple); !slices.Equal(got, step.want) || p.open != step.open {
-			t.Errorf("%s: found %v with %d open, want %v with %d", step.name, got, p.open, step.want, step.open)
+		if got := tokens(&p, step.tag, step.multiple); !slices.Equal(got, step.want) || p.unconfirmed != step.open {
+			t.Errorf("%s: found %v with %d open, want %v with %d", step.name, got, p.unconfirmed, step.want, step.open)
 		}
 	}
 }
@@ -47,8 +47,8 @@ func TestPending_withdrawsLastPublish(t *testing.T) {
 	}
 	p.add(slot{token: 1})
 	p.add(slot{token: 2})
-	if p.dropLast(1) || !p.dropLast(2) || p.open != 1 {
-		t.Errorf("%d are open", p.open)
+	if p.dropLast(1) || !p.dropLast(2) || p.unconfirmed != 1 {
+		t.Errorf("%d are open", p.unconfirmed)
 	}
 	tokens(&p, 1, false)
 	if p.dropLast(1) {
@@ -78,12 +78,12 @@ func TestPending_settlesOnceInAnyOrder(t *testing.T) {
 			}
 			delete(open, token)
 		}
-		if p.open != len(open) {
-			t.Fatalf("%d are open, want %d", p.open, len(open))
+		if p.unconfirmed != len(open) {
+			t.Fatalf("%d are open, want %d", p.unconfirmed, len(open))
 		}
 	}
 	p.settleAll(func(s slot) { delete(open, s.token) })
-	if len(open) != 0 || p.open != 0 {
+	if len(open) != 0 || p.unconfirmed != 0 {
 		t.Errorf("%d were never answered", len(open))
 	}
 }
@@ -102,5 +102,5 @@ func BenchmarkPending(b *testing.B) {
 			p.settle(p.next-200, true, func(slot) { found++ })
 		}
 	}
-	b.ReportMetric(float64(p.open), "open")
+	b.ReportMetric(float64(p.unconfirmed), "open")
 }

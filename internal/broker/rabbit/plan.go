@@ -20,10 +20,10 @@ func (*Broker) Plan(version string, s topology.Settings) (*topology.Plan, error)
 
 // requirement is a setting that needs a minimum RabbitMQ version.
 type requirement struct {
-	what   string
-	since  [3]int // the first version that supports it
-	wanted func(*topology.Settings) bool
-	fix    string
+	setting string
+	since   [3]int // the first version that supports it
+	usedBy  func(*topology.Settings) bool
+	fix     string
 }
 
 // requirements lists the version-dependent settings. delayed-retry: 4.3.0 rejects its keys, and
@@ -43,22 +43,22 @@ var requirements = [...]requirement{
 }
 
 // checkSettings rejects settings that a version does not support.
-func checkSettings(s *topology.Settings, text string) error {
+func checkSettings(s *topology.Settings, versionText string) error {
 	var version [3]int
-	known, _ := fmt.Sscanf(text, "%d.%d.%d", &version[0], &version[1], &version[2])
+	parsedParts, _ := fmt.Sscanf(versionText, "%d.%d.%d", &version[0], &version[1], &version[2])
 	for _, r := range requirements {
-		if r.wanted(s) && (known < 3 || slices.Compare(version[:], r.since[:]) < 0) {
+		if r.usedBy(s) && (parsedParts < 3 || slices.Compare(version[:], r.since[:]) < 0) {
 			return fmt.Errorf("%s: %w: it needs RabbitMQ %d.%d.%d or later, and this one is %s; %s",
-				r.what, broker.ErrUnavailable, r.since[0], r.since[1], r.since[2], text, r.fix)
+				r.setting, broker.ErrUnavailable, r.since[0], r.since[1], r.since[2], versionText, r.fix)
 		}
 	}
-	if s.ConsumerTimeout > 0 && s.QueueType == topology.Classic && known == 3 && slices.Compare(version[:], quorumTimeoutsOnly[:]) >= 0 {
+	if s.ConsumerTimeout > 0 && s.QueueType == topology.Classic && parsedParts == 3 && slices.Compare(version[:], quorumOnlyTimeoutSince[:]) >= 0 {
 		return fmt.Errorf("topology.consumer_timeout: %w: RabbitMQ %s supports it for quorum queues only, and topology.queue_type is %s; remove it, or set the type to %s",
-			broker.ErrUnavailable, text, topology.Classic, topology.Quorum)
+			broker.ErrUnavailable, versionText, topology.Classic, topology.Quorum)
 	}
 	return nil
 }
 
-// quorumTimeoutsOnly is the first version in which only quorum queues have a consumer timeout.
+// quorumOnlyTimeoutSince is the first version in which only quorum queues have a consumer timeout.
 // Before it, the channel enforced the timeout for all queue types (RabbitMQ's consumer guide).
-var quorumTimeoutsOnly = [3]int{4, 3, 0}
+var quorumOnlyTimeoutSince = [3]int{4, 3, 0}

@@ -52,11 +52,11 @@ func (b *Broker) Provision(ctx context.Context, runID string, plan *topology.Pla
 	if err := b.checkOptions(); err != nil {
 		return nil, err
 	}
-	s := b.namespace(b.driver, plan)
-	if err := s.create(ctx, runID); err != nil {
-		return nil, admin.Undo(ctx, err, func(ctx context.Context) error { return s.undo(ctx, err) })
+	ns := b.namespace(b.driver, plan)
+	if err := ns.create(ctx, runID); err != nil {
+		return nil, admin.Undo(ctx, err, func(ctx context.Context) error { return ns.undo(ctx, err) })
 	}
-	return s, nil
+	return ns, nil
 }
 
 // undo removes what was created before a failure. A user who may not create a resource may not

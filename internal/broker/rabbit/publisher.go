@@ -20,10 +20,10 @@ import (
 // the channel, keeps the connection alive and reports when it ends.
 type publisher struct {
 	session
-	frameMax int // negotiated maximum frame size, in bytes
-	window   int
-	settled  func([]broker.Settlement)
-	hold     bool // messages stay buffered until Flush; set before the first publish
+	frameMax  int // negotiated maximum frame size, in bytes
+	window    int
+	onSettled func([]broker.Settlement)
+	buffering bool // messages stay buffered until Flush; set before the first publish
 
 	// Owned by the publishing goroutine.
 	scratch []byte
@@ -68,10 +68,10 @@ func newPublisher(c *connection, window int, settled func([]broker.Settlement)) 
 		return nil, err
 	}
 	p := &publisher{
-		session:  session{conn: c, closes: channel.NotifyClose(make(chan *amqp.Error, 1)), done: make(chan struct{})},
-		frameMax: c.Config.FrameSize,
-		window:   window,
-		settled:  settled,
+		session:   session{conn: c, channelClosed: channel.NotifyClose(make(chan *amqp.Error, 1)), done: make(chan struct{})},
+		frameMax:  c.Config.FrameSize,
+		window:    window,
+		onSettled: settled,
 	}
 	p.space.L = &p.mu
 	p.out.Headers = func(f *frame.Fields) { p.headers.Write(f) }
@@ -101,7 +101,7 @@ func (p *publisher) Publish(ctx context.Context, token uint64, m *broker.Message
 	if !p.add(ctx, token, m) { // before the write, since the confirm may arrive before the write returns
 		return fmt.Errorf("publish: %w", broker.ErrClosed)
 	}
-	if err := p.conn.socket.send(ctx, p.scratch, p.hold); err != nil {
+	if err := p.conn.socket.send(ctx, p.scratch, p.buffering); err != nil {
 		p.conn.socket.abort() // a tag was used for an unsent message, so our tags no longer match the broker's
 		if p.withdraw(token) {
 			return fmt.Errorf("publish to exchange %q: %w: %w", m.Exchange, broker.ErrClosed, err)
@@ -113,10 +113,10 @@ func (p *publisher) Publish(ctx context.Context, token uint64, m *broker.Message
 }
 
 // EnableBuffering implements broker.BufferedPublisher.
-func (p *publisher) EnableBuffering() { p.hold = true }
+func (p *publisher) EnableBuffering() { p.buffering = true }
 
 // Flush implements broker.BufferedPublisher.
-func (p *publisher) Flush() { p.conn.socket.release() }
+func (p *publisher) Flush() { p.conn.socket.writeHeld() }
 
 // encode writes the frames of a message to scratch.
 func (p *publisher) encode(m *broker.Message) {
@@ -126,17 +126,17 @@ func (p *publisher) encode(m *broker.Message) {
 }
 
 // fillPublish copies a message into out. It sets every field except Headers.
-func fillPublish(o *frame.Publish, m *broker.Message) {
-	o.Exchange, o.RoutingKey, o.ContentType, o.CorrelationID = m.Exchange, m.RoutingKey, m.ContentType, m.CorrelationID
-	o.MessageID, o.Type, o.Timestamp, o.Expiration, o.Body = m.MessageID, m.Type, m.Timestamp, m.Expiration, m.Body
-	o.Baggage, o.Raw = frame.Baggage{}, ""
+func fillPublish(out *frame.Publish, m *broker.Message) {
+	out.Exchange, out.RoutingKey, out.ContentType, out.CorrelationID = m.Exchange, m.RoutingKey, m.ContentType, m.CorrelationID
+	out.MessageID, out.Type, out.Timestamp, out.Expiration, out.Body = m.MessageID, m.Type, m.Timestamp, m.Expiration, m.Body
+	out.Baggage, out.Raw = frame.Baggage{}, ""
 	switch {
 	case m.Verbatim:
-		o.Raw = verbatimHeader(m)
+		out.Raw = verbatimHeader(m)
 	case m.Extras != nil:
-		o.Baggage = baggageOf(m.Extras)
+		out.Baggage = baggageOf(m.Extras)
 	case m.Baggage != "":
-		o.Baggage, _ = frame.BaggageOf(m.Baggage, envelope.IsReserved) // cannot fail: it was parsed when the original was delivered
+		out.Baggage, _ = frame.BaggageOf(m.Baggage, envelope.IsReserved) // cannot fail: it was parsed when the original was delivered
 	}
 }
 
@@ -158,7 +158,7 @@ func baggageOf(extras *broker.Own) frame.Baggage {
 func (p *publisher) add(ctx context.Context, token uint64, m *broker.Message) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.pending.open >= p.window {
+	if p.pending.unconfirmed >= p.window {
 		p.awaitWindow(ctx)
 	}
 	if p.finished {
@@ -172,7 +172,7 @@ func (p *publisher) add(ctx context.Context, token uint64, m *broker.Message) bo
 func (p *publisher) awaitWindow(ctx context.Context) {
 	defer context.AfterFunc(ctx, p.Abort)()
 	p.Flush() // otherwise buffered messages would never be confirmed, and the window would stay full
-	for !p.finished && p.pending.open >= p.window {
+	for !p.finished && p.pending.unconfirmed >= p.window {
 		p.space.Wait()
 	}
 }

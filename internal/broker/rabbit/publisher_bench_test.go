@@ -9,5 +9,5 @@ import (
 
 func BenchmarkPublish(b *testing.B) {
 	own := rabbittest.New(b, nil)
-	brokertest.Publish(b, own.Driver, own.Plan.Orders)
+	brokertest.BenchmarkPublish(b, own.Driver, own.Plan.Orders)
 }

@@ -65,7 +65,7 @@ func TestPublisher_lostConnectionSettlesUnknown(t *testing.T) {
 	for token := uint64(answered); token < n; token++ {
 		must.Do(t, p.Publish(t.Context(), token, created(int64(token))))
 	}
-	b.Kill(t, func() bool {
+	b.KillConnections(t, func() bool {
 		select {
 		case <-p.Done():
 			return true

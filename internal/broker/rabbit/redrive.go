@@ -33,7 +33,7 @@ var originalKeyHeaders = []string{"x-original-routing-key", "x-original-routingK
 // extra routing keys in the header CC, so a copy can keep that header.
 type redriveRoute struct {
 	ns       *namespace
-	o        admin.RouteOptions
+	options  admin.RouteOptions
 	exchange string // the fanout exchange
 	declared bool   // the exchange may exist, so Close deletes it
 
@@ -51,7 +51,7 @@ func (ns *namespace) RedriveRoute(o admin.RouteOptions) admin.Route {
 		o.Warn = func(string) {}
 	}
 	return &redriveRoute{
-		ns: ns, o: o, exchange: RedrivePrefix + strings.ToLower(rand.Text()), checked: map[string]error{},
+		ns: ns, options: o, exchange: RedrivePrefix + strings.ToLower(rand.Text()), checked: map[string]error{},
 		deadLetters: deadLetterCheck{management: ns.Management, vhost: ns.Scope(), queue: o.To},
 	}
 }
@@ -66,22 +66,22 @@ func (r *redriveRoute) Prepare(ctx context.Context, d *broker.Delivery, m *broke
 	if err != nil {
 		return fmt.Errorf("%w: %w", broker.ErrUnsafeCopy, err)
 	}
-	key, proven := r.routingKey(d, &content)
+	key, knownSafe := r.routingKey(d, &content)
 	keys := []string{key}
 	if m.Verbatim {
-		r.edit(&content)
+		r.editContent(&content)
 		m.Baggage = content.String()
 		keys = slices.Concat(keys, content.TextsOf("CC"), content.TextsOf("BCC"))
 	}
 	m.Exchange, m.RoutingKey = "", key
-	if len(keys) > 1 || key != r.o.To {
+	if len(keys) > 1 || key != r.options.To {
 		m.Exchange = r.exchange
 	}
 	if size := headerFrameSize(m); size > r.frameMax {
 		return fmt.Errorf("%w: its properties and headers need a frame of %d bytes, and frame_max is %d", broker.ErrTooLarge, size, r.frameMax)
 	}
-	if m.Verbatim || key != r.o.To {
-		if err := r.checkDeadLettering(ctx, keys, proven); err != nil {
+	if m.Verbatim || key != r.options.To {
+		if err := r.checkDeadLettering(ctx, keys, knownSafe); err != nil {
 			return err
 		}
 	}
@@ -111,16 +111,16 @@ func (r *redriveRoute) readLimits(ctx context.Context) error {
 // routingKey returns the routing key for the copy of d. knownSafe means that dead-lettering is
 // known to work with that key, normally because the destination queue has dead-lettered the message
 // under it before.
-func (r *redriveRoute) routingKey(d *broker.Delivery, content *frame.Content) (key string, proven bool) {
+func (r *redriveRoute) routingKey(d *broker.Delivery, content *frame.Content) (key string, knownSafe bool) {
 	switch {
-	case r.o.RoutingKey != "":
-		return r.o.RoutingKey, false
+	case r.options.RoutingKey != "":
+		return r.options.RoutingKey, false
 	case d.Headers.Republished(): // parked by spillway's workers, whose queues have a dead-letter-routing-key, so any key is safe
-		return r.o.To, true
+		return r.options.To, true
 	}
 	deaths := slices.DeleteFunc(content.Deaths(), func(death frame.Death) bool { return len(death.RoutingKeys) == 0 })
 	for _, death := range slices.Backward(deaths) {
-		if death.Queue == r.o.To {
+		if death.Queue == r.options.To {
 			return death.RoutingKeys[0], true
 		}
 	}
@@ -133,7 +133,7 @@ func (r *redriveRoute) routingKey(d *broker.Delivery, content *frame.Content) (k
 	case len(deaths) > 0:
 		return deaths[len(deaths)-1].RoutingKeys[0], false
 	case d.Exchange == "": // the key is only the name of the parking queue
-		return r.o.To, false
+		return r.options.To, false
 	default:
 		return d.RoutingKey, false
 	}
@@ -142,30 +142,30 @@ func (r *redriveRoute) routingKey(d *broker.Delivery, content *frame.Content) (k
 // maxRoutingKey is the length of an AMQP short string, in bytes.
 const maxRoutingKey = 255
 
-// edit drops user_id if the options ask for it. Before RabbitMQ 4.0, it also renames an x-death
+// editContent drops user_id if the options ask for it. Before RabbitMQ 4.0, it also renames an x-death
 // header that names other queues. Those versions trust a publisher's x-death when they detect
 // dead-letter cycles, and drop a message that expires on its way to a queue named there.
-func (r *redriveRoute) edit(content *frame.Content) {
-	if r.o.DropUserID {
+func (r *redriveRoute) editContent(content *frame.Content) {
+	if r.options.DropUserID {
 		content.DropUserID()
 	}
-	if r.major >= 4 || !slices.ContainsFunc(content.Deaths(), func(death frame.Death) bool { return death.Queue != r.o.To }) {
+	if r.major >= 4 || !slices.ContainsFunc(content.Deaths(), func(death frame.Death) bool { return death.Queue != r.options.To }) {
 		return
 	}
 	content.EditHeaders(func(key string) (string, bool) {
 		if key == "x-death" {
-			return renamedDeaths, true
+			return renamedDeathHeader, true
 		}
-		return key, key != renamedDeaths
+		return key, key != renamedDeathHeader
 	}, func(*frame.Fields) {})
 }
 
-// renamedDeaths is the name under which a copy keeps its x-death header (see editContent).
-const renamedDeaths = "x-redriven-death"
+// renamedDeathHeader is the name under which a copy keeps its x-death header (see editContent).
+const renamedDeathHeader = "x-redriven-death"
 
 // checkDeadLettering returns an error if the destination queue could lose a copy with these routing
 // keys. If that cannot be checked, it warns once, unless the key is known to be safe.
-func (r *redriveRoute) checkDeadLettering(ctx context.Context, keys []string, proven bool) error {
+func (r *redriveRoute) checkDeadLettering(ctx context.Context, keys []string, knownSafe bool) error {
 	err := r.deadLetters.check(ctx, keys)
 	if r.deadLetters.dropsHead {
 		return r.once("overflow", func() error { return r.checkCapacity(ctx) })
@@ -173,11 +173,11 @@ func (r *redriveRoute) checkDeadLettering(ctx context.Context, keys []string, pr
 	if err == nil || errors.Is(err, broker.ErrUnsafeCopy) {
 		return err
 	}
-	if proven {
+	if knownSafe {
 		return nil
 	}
 	return r.once("warning", func() error {
-		r.o.Warn(fmt.Sprintf("could not check whether queue %q can dead-letter routing key %q: %v", r.o.To, keys[0], err))
+		r.options.Warn(fmt.Sprintf("could not check whether queue %q can dead-letter routing key %q: %v", r.options.To, keys[0], err))
 		return nil
 	})
 }
@@ -187,23 +187,23 @@ func (r *redriveRoute) checkDeadLettering(ctx context.Context, keys []string, pr
 // fill the queue and message sizes are unknown.
 func (r *redriveRoute) checkCapacity(ctx context.Context) error {
 	const risk = "queue %q has a length limit and no dead-letter exchange, so it discards its oldest messages when it is full"
-	depth, err := r.ns.Depth(ctx, r.o.To)
+	depth, err := r.ns.Depth(ctx, r.options.To)
 	if err != nil {
 		return err
 	}
 	limit := r.deadLetters.maxLength
-	if free := max(0, limit-depth.Ready); limit > 0 && r.o.Messages > free {
+	if free := max(0, limit-depth.Ready); limit > 0 && r.options.Messages > free {
 		return fmt.Errorf("%w: "+risk+", and it has capacity for %d of up to %d messages; set its overflow to reject-publish, or move fewer at a time with --limit",
-			broker.ErrUnsafeCopy, r.o.To, free, r.o.Messages)
+			broker.ErrUnsafeCopy, r.options.To, free, r.options.Messages)
 	}
-	r.o.Warn(fmt.Sprintf(risk+"; set its overflow to reject-publish, or use --limit and --rate to stay below the limit", r.o.To))
+	r.options.Warn(fmt.Sprintf(risk+"; set its overflow to reject-publish, or use --limit and --rate to stay below the limit", r.options.To))
 	return nil
 }
 
 // checkPermissions checks that the user may publish m. It declares the fanout exchange when the
 // first copy needs it.
 func (r *redriveRoute) checkPermissions(ctx context.Context, m *broker.Message, content *frame.Content) error {
-	if r.o.DryRun {
+	if r.options.DryRun {
 		return nil
 	}
 	if m.Exchange != "" {
@@ -241,11 +241,11 @@ func (r *redriveRoute) declare(ctx context.Context) error {
 		err = r.probe(ctx, r.exchange, "")
 	}
 	if err == nil {
-		err = a.do(ctx, fmt.Sprintf("bind queue %q", r.o.To), func(ch *amqp.Channel) error { return ch.QueueBind(r.o.To, "", r.exchange, false, nil) })
+		err = a.do(ctx, fmt.Sprintf("bind queue %q", r.options.To), func(ch *amqp.Channel) error { return ch.QueueBind(r.options.To, "", r.exchange, false, nil) })
 	}
 	if errors.Is(err, broker.ErrPermissionDenied) {
 		return fmt.Errorf("%w: it needs a temporary exchange to keep its routing keys and reach only queue %q (%w); give the user configure, write and read "+
-			"permission on %s* and write permission on the queue, or replace the key with --routing-key %[2]q", broker.ErrUnsafeCopy, r.o.To, err, RedrivePrefix)
+			"permission on %s* and write permission on the queue, or replace the key with --routing-key %[2]q", broker.ErrUnsafeCopy, r.options.To, err, RedrivePrefix)
 	}
 	return err
 }

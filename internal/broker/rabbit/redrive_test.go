@@ -28,7 +28,7 @@ func deathIn(queue, key string) any {
 
 func TestRedriveRoutingKey(t *testing.T) {
 	t.Parallel()
-	r := redriveRoute{o: admin.RouteOptions{To: "work"}}
+	r := redriveRoute{options: admin.RouteOptions{To: "work"}}
 	for name, row := range map[string]struct {
 		exchange string
 		headers  map[string]any
@@ -51,8 +51,8 @@ func TestRedrive_renamesDeathsBeforeRabbitMQ4(t *testing.T) {
 	t.Parallel()
 	for major, renamed := range map[int]bool{3: true, 4: false} {
 		c := contentWith(t, map[string]any{"x-death": []any{deathIn("wait", "a"), deathIn("work", "a")}})
-		(&redriveRoute{o: admin.RouteOptions{To: "work"}, major: major}).edit(&c)
-		if c.HasHeader(renamedDeaths) != renamed || c.HasHeader("x-death") == renamed {
+		(&redriveRoute{options: admin.RouteOptions{To: "work"}, major: major}).editContent(&c)
+		if c.HasHeader(renamedDeathHeader) != renamed || c.HasHeader("x-death") == renamed {
 			t.Errorf("version %d: %q", major, c.String())
 		}
 	}

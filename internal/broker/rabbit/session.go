@@ -24,7 +24,7 @@ const closeAfterChannelTimeout = time.Second
 type session struct {
 	conn          *connection
 	channelNumber uint16           // number of the channel, which uses the fastConn's fast path
-	closes        chan *amqp.Error // receives why the AMQP channel closed; at most one value
+	channelClosed chan *amqp.Error // receives why the AMQP channel closed; at most one value
 	closing       atomic.Bool
 	done          chan struct{}
 	err           error // written before done is closed

@@ -33,7 +33,7 @@ func (p *publisher) handleFrame(f *frame.Frame) (bool, error) {
 		return true, p.handleConfirm(f, broker.Nacked)
 	}
 	handled, err := p.confirms.returns.handleFrame(f)
-	for _, d := range p.confirms.returns.batch(time.Time{}) {
+	for _, d := range p.confirms.returns.takeBatch(time.Time{}) {
 		p.recordReturn(d)
 	}
 	return handled, err
@@ -56,8 +56,8 @@ func (p *publisher) handleConfirm(f *frame.Frame, outcome broker.Outcome) error 
 // addSettlement appends a settlement to the batch. Returned takes precedence over any other
 // outcome.
 func (p *publisher) addSettlement(s slot, outcome broker.Outcome, reason string) {
-	if why, ok := p.confirms.takeReturn(s.id); ok {
-		outcome, reason = broker.Returned, why
+	if replyText, ok := p.confirms.takeReturn(s.id); ok {
+		outcome, reason = broker.Returned, replyText
 	}
 	p.confirms.batch = append(p.confirms.batch, broker.Settlement{Token: s.token, Outcome: outcome, Reason: reason})
 }
@@ -65,11 +65,11 @@ func (p *publisher) addSettlement(s slot, outcome broker.Outcome, reason string)
 func (p *publisher) recordReturn(d *broker.Delivery) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	a, id := &p.confirms, identity{d.Exchange, d.RoutingKey, d.MessageID, d.Headers.Seq}
-	if a.returned == nil {
-		a.returned = make(map[identity][]string)
+	c, id := &p.confirms, identity{d.Exchange, d.RoutingKey, d.MessageID, d.Headers.Seq}
+	if c.returned == nil {
+		c.returned = make(map[identity][]string)
 	}
-	a.returned[id] = append(a.returned[id], fmt.Sprintf("%d %s", a.returns.route.Code, a.returns.route.Text))
+	c.returned[id] = append(c.returned[id], fmt.Sprintf("%d %s", c.returns.route.Code, c.returns.route.Text))
 }
 
 // takeReturn removes the recorded return of one publish, if any, and returns its reason.
@@ -90,24 +90,24 @@ func (c *confirms) takeReturn(id identity) (reason string, ok bool) {
 }
 
 // endOfRead implements fastChannel. It reports the settlements of one socket read.
-func (p *publisher) endOfRead(at time.Time) {
+func (p *publisher) endOfRead(readAt time.Time) {
 	p.confirms.reportMu.Lock()
 	defer p.confirms.reportMu.Unlock()
-	p.report(at)
+	p.report(readAt)
 }
 
 // report passes the batch of settlements to onSettled, after waking a Publish that waits for the
 // window. reportMu must be held.
-func (p *publisher) report(at time.Time) {
+func (p *publisher) report(settledAt time.Time) {
 	batch := p.confirms.batch
 	if len(batch) == 0 {
 		return
 	}
 	for i := range batch {
-		batch[i].At = at
+		batch[i].At = settledAt
 	}
 	p.space.Broadcast()
-	p.settled(batch)
+	p.onSettled(batch)
 	clear(batch)
 	p.confirms.batch = batch[:0]
 }
@@ -115,7 +115,7 @@ func (p *publisher) report(at time.Time) {
 // awaitEnd settles all remaining publishes when the channel closes. A confirm that is processed
 // later finds the session ended and is ignored.
 func (p *publisher) awaitEnd() {
-	p.end(<-p.closes)
+	p.end(<-p.channelClosed)
 	p.closeAfterChannel()
 }
 

@@ -30,7 +30,7 @@ func (d *Driver) Server(ctx context.Context) (product, version string, err error
 	return product, version, checkVersion(product, version, c.endpoint)
 }
 
-func checkVersion(product, version string, at endpoint) error {
+func checkVersion(product, version string, e endpoint) error {
 	major, minor, ok := MajorMinor(version)
 	if product != productRabbitMQ || !ok {
 		return nil // other products have their own version numbers
@@ -39,7 +39,7 @@ func checkVersion(product, version string, at endpoint) error {
 		return nil
 	}
 	return fmt.Errorf("%w: %s is RabbitMQ %s, and at-least-once dead-lettering needs %d.%d or later: upgrade it, or give another address",
-		broker.ErrTooOld, at, version, oldestMajor, oldestMinor)
+		broker.ErrTooOld, e, version, oldestMajor, oldestMinor)
 }
 
 // MajorMinor parses the first two numbers of a version.

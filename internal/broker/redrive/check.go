@@ -16,7 +16,7 @@ var ErrSkipped = errors.New("selected messages remain parked")
 // checkAll checks the selected messages in a dry run, and returns the first reason to refuse the
 // redrive. It is for a parking queue that is too long to be held in memory while it is checked.
 func checkAll(ctx context.Context, o Options) error {
-	o.DryRun, o.OnSelect, o.Skipped, o.Progress = true, nil, nil, nil
+	o.DryRun, o.OnSelect, o.OnSkip, o.Progress = true, nil, nil, nil
 	_, err := Run(ctx, o)
 	if errors.Is(err, ErrSkipped) {
 		return nil
@@ -44,13 +44,13 @@ func (r *redriver) prepare(ctx context.Context, d *broker.Delivery, id string) (
 	case !unsafe && !errors.Is(err, broker.ErrTooLarge):
 		return nil, err
 	case unsafe && !r.checked: // once checkAll has passed, messages may already have moved, so an unsafe one is skipped instead of failing the redrive
-		if r.refused++; r.refusal == nil {
-			r.refusal = fmt.Errorf("%s: %w", nameOf(id, r.summary.Seen), err)
+		if r.failedChecks++; r.checkFailure == nil {
+			r.checkFailure = fmt.Errorf("%s: %w", nameOf(id, r.summary.Seen), err)
 		}
 	default:
 		r.summary.Skipped++
-		if r.o.Skipped != nil {
-			r.o.Skipped(fmt.Errorf("%s: %w", nameOf(id, r.summary.Seen), err))
+		if r.o.OnSkip != nil {
+			r.o.OnSkip(fmt.Errorf("%s: %w", nameOf(id, r.summary.Seen), err))
 		}
 	}
 	return nil, nil //nolint:nilnil // no copy is a result, not a failure
@@ -64,13 +64,13 @@ func nameOf(id string, position int64) string {
 	return fmt.Sprintf("message %q", id)
 }
 
-// checkResult returns the error that prevents any move if a message failed its check. It returns
+// checkError returns the error that prevents any move if a message failed its check. It returns
 // nil until all selected messages have been checked.
-func (r *redriver) checkResult() error {
-	if r.refusal == nil || r.checking() {
+func (r *redriver) checkError() error {
+	if r.checkFailure == nil || r.checking() {
 		return nil
 	}
-	return fmt.Errorf("nothing was moved, because %d of the %d selected messages failed a check; the first is %w", r.refused, r.summary.Selected, r.refusal)
+	return fmt.Errorf("nothing was moved, because %d of the %d selected messages failed a check; the first is %w", r.failedChecks, r.summary.Selected, r.checkFailure)
 }
 
 // copyOf returns the message to publish. A foreign message, one that spillway did not publish, is

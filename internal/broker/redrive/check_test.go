@@ -147,7 +147,7 @@ func TestRun_skipsLargeMessages(t *testing.T) {
 			q := newQueue(n)
 			o := q.options(failing(1, broker.ErrTooLarge))
 			var named []string
-			o.Skipped = func(why error) { named = append(named, why.Error()) }
+			o.OnSkip = func(why error) { named = append(named, why.Error()) }
 			sum, err := Run(t.Context(), o)
 			if !errors.Is(err, ErrSkipped) || sum.Moved != int64(n-1) || len(q.waiting) != 1 || len(named) != 1 || named[0] != `message "1": too large` {
 				t.Errorf("%d messages: %+v, %d parked, named %q, error %v", n, sum, len(q.waiting), named, err)

@@ -14,12 +14,12 @@ import (
 
 // ReadState is the state of a redrive after the parking queue has delivered nothing for a while.
 type ReadState struct {
-	Complete   bool // every message that was parked at the start has been seen
-	Full       bool // the reader (a consumer of the parking queue) has reached its prefetch
-	Cancelling bool // the reader's cancel was requested
-	Cancelled  bool // the cancel is complete, and all deliveries in transit have arrived
-	Ready      int  // ready messages in the queue
-	SoleReader bool // the broker allows only one reader, so any message that it did not get was parked after the start
+	Complete     bool // every message that was parked at the start has been seen
+	PrefetchFull bool // the reader (a consumer of the parking queue) has reached its prefetch
+	Cancelling   bool // the reader's cancel was requested
+	Cancelled    bool // the cancel is complete, and all deliveries in transit have arrived
+	Ready        int  // ready messages in the queue
+	SoleReader   bool // the broker allows only one reader, so any message that it did not get was parked after the start
 }
 
 // Step is what a redrive does next.
@@ -43,7 +43,7 @@ func (r ReadState) Next() Step {
 		return Wait
 	case r.Cancelled && (r.Ready == 0 || r.SoleReader):
 		return Done
-	case r.Cancelled, r.Ready > 0 && r.Full:
+	case r.Cancelled, r.Ready > 0 && r.PrefetchFull:
 		return OpenReader
 	case r.Ready == 0:
 		return CancelReader
@@ -82,7 +82,7 @@ func (r *redriver) handleIdle(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	state := ReadState{Complete: r.summary.Complete(), Full: r.kept == prefetch, Cancelling: r.cancelling, Cancelled: r.cancelling && r.incoming == nil, Ready: ready, SoleReader: r.soleReader() != nil}
+	state := ReadState{Complete: r.summary.Complete(), PrefetchFull: r.kept == prefetch, Cancelling: r.cancelling, Cancelled: r.cancelling && r.incoming == nil, Ready: ready, SoleReader: r.soleReader() != nil}
 	switch state.Next() {
 	case OpenReader:
 		return r.openReader(ctx)
@@ -92,8 +92,8 @@ func (r *redriver) handleIdle(ctx context.Context) error {
 	case Done:
 		r.summary.Parked = r.summary.Seen
 	case Wait:
-		idle := r.checking() || len(r.selected) == 0 && len(r.freeSlots) == window // otherwise the reader may be silent because pending moves fill its prefetch
-		if idle && !state.Cancelling && time.Since(r.lastDelivery) > stallTimeout {
+		expectsDeliveries := r.checking() || len(r.selected) == 0 && len(r.freeSlots) == window // otherwise the reader may be silent because pending moves fill its prefetch
+		if expectsDeliveries && !state.Cancelling && time.Since(r.lastDelivery) > stallTimeout {
 			return fmt.Errorf("%w for %v, although %d messages are ready: another consumer holds the queue; stop it and try again", errStalled, stallTimeout, ready)
 		}
 	}
@@ -114,7 +114,7 @@ func (r *redriver) receive(ctx context.Context, batch []*broker.Delivery, open b
 	case open:
 		return r.handleBatch(ctx, reader, batch)
 	case !r.cancelling || reader.Err() != nil:
-		return fmt.Errorf("%w: %w", errLost, reader.Err())
+		return fmt.Errorf("%w: %w", errConnectionLost, reader.Err())
 	default:
 		r.incoming = nil // handleIdle checks the queue again
 	}
@@ -122,8 +122,8 @@ func (r *redriver) receive(ctx context.Context, batch []*broker.Delivery, open b
 }
 
 // handleBatch counts deliveries and applies the filter to those that were parked at the start.
-func (r *redriver) handleBatch(ctx context.Context, from broker.Consumer, all []*broker.Delivery) error {
-	for _, d := range all {
+func (r *redriver) handleBatch(ctx context.Context, from broker.Consumer, batch []*broker.Delivery) error {
+	for _, d := range batch {
 		r.received++
 		if r.summary.Seen >= r.summary.Parked || r.limitReached() {
 			r.kept++
@@ -135,7 +135,7 @@ func (r *redriver) handleBatch(ctx context.Context, from broker.Consumer, all []
 		if d.Headers.Failure.Class == "" {
 			r.summary.Unclassified++
 		} else if slices.Contains(r.o.Filter.ErrorClasses, d.Headers.Failure.Class) {
-			r.summary.OfClass++
+			r.summary.ClassMatches++
 		}
 		if !r.o.Filter.Matches(d, id, failedAt, time.Now()) {
 			r.kept++
@@ -156,7 +156,7 @@ func (r *redriver) handleMatch(ctx context.Context, from broker.Consumer, d *bro
 	}
 	if r.o.Remove && !r.o.DryRun {
 		if err := from.Ack(d.Tag, false); err != nil {
-			return fmt.Errorf("%w: %w", errLost, err)
+			return fmt.Errorf("%w: %w", errConnectionLost, err)
 		}
 		r.summary.Moved++
 		return nil
@@ -196,14 +196,14 @@ const (
 // awaitRequeue waits until the messages that were not moved are ready again, which happens some
 // time after the connections close. Otherwise the next command could miss them.
 func (r *redriver) awaitRequeue(ctx context.Context) {
-	if r.o.Count != nil { // an approximate count would not show the requeue
+	if r.o.CountByReceiving != nil { // an approximate count would not show the requeue
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, requeueTimeout)
 	defer cancel()
-	for left := max(r.received, r.summary.Parked) - r.summary.Moved; left > 0; {
+	for unmoved := max(r.received, r.summary.Parked) - r.summary.Moved; unmoved > 0; {
 		ready, err := r.o.Ready(ctx)
-		if err != nil || int64(ready) >= left || !broker.Wait(ctx, requeuePollInterval) {
+		if err != nil || int64(ready) >= unmoved || !broker.Wait(ctx, requeuePollInterval) {
 			return
 		}
 	}
@@ -212,7 +212,7 @@ func (r *redriver) awaitRequeue(ctx context.Context) {
 // idOf returns the id that the filter matches against.
 func (o *Options) idOf(d *broker.Delivery) string {
 	header := func(name string) string { return o.Header(d, name) }
-	return cmp.Or(o.IDAt.Find(d.MessageID, d.CorrelationID, header, d.Body), d.MessageID)
+	return cmp.Or(o.IDPlace.Find(d.MessageID, d.CorrelationID, header, d.Body), d.MessageID)
 }
 
 // Filter selects parked messages. An empty field matches everything. A message must match every

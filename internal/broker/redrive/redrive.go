@@ -34,16 +34,16 @@ type Options struct {
 	From   string                                 // the parking queue
 	To     string                                 // the work queue; no other queue receives the copies
 	Ready  func(ctx context.Context) (int, error) // number of ready messages in From
-	// Count counts the messages of From by receiving them. Set it only if the broker's counts are
+	// CountByReceiving counts the messages of From by receiving them. Set it only if the broker's counts are
 	// approximate. It is called once, and Ready is then never called.
-	Count  func(ctx context.Context) (int, error)
-	Filter Filter
-	Rate   float64 // messages per second, above 0
-	Limit  int64   // maximum number of messages to move; 0 is all
-	DryRun bool    // nothing is moved
-	// IDAt is where messages carry the id that Filter.IDs matches. The fallback is the property
+	CountByReceiving func(ctx context.Context) (int, error)
+	Filter           Filter
+	Rate             float64 // messages per second, above 0
+	Limit            int64   // maximum number of messages to move; 0 is all
+	DryRun           bool    // nothing is moved
+	// IDPlace is where messages carry the id that Filter.IDs matches. The fallback is the property
 	// message_id.
-	IDAt envelope.IDPlace
+	IDPlace envelope.IDPlace
 	// Header returns the value of a header; see admin.Namespace. It is required if IDPlace is a
 	// header.
 	Header func(d *broker.Delivery, name string) string
@@ -60,9 +60,9 @@ type Options struct {
 	// Prepare sets the exchange and routing key of each selected message's copy, and checks the
 	// copy; see admin.Route. If nil, To is the routing key.
 	Prepare func(ctx context.Context, d *broker.Delivery, m *broker.Message) error
-	// Skipped, if set, is called for each selected message that stays parked, with an error that
+	// OnSkip, if set, is called for each selected message that stays parked, with an error that
 	// names the message and the reason.
-	Skipped func(why error)
+	OnSkip func(why error)
 	// StopShare stops the redrive when more than this fraction of the moved messages has been
 	// parked again; 0 disables the check.
 	StopShare float64
@@ -71,18 +71,18 @@ type Options struct {
 
 // Summary is what a redrive saw and did.
 type Summary struct {
-	Parked       int64 // messages parked at the start
-	Seen         int64 // subset of Parked that was read
-	Selected     int64 // subset of Seen that the filter selected
-	Moved        int64 // confirmed in the work queue and acked in parking, or deleted
-	Skipped      int64 // selected but left parked, for example because of their size
-	Unclassified int64 // seen, without an error class
-	OfClass      int64 // seen, with one of the filter's error classes
-	NewlyParked  int64 // messages parked during the redrive
-	Others       int   // other consumers of the parking queue, whose deliveries are not counted; set by the caller of Run
-	// Absent lists the filter's ids that no message has, sorted. It is nil unless all messages were
+	Parked         int64 // messages parked at the start
+	Seen           int64 // subset of Parked that was read
+	Selected       int64 // subset of Seen that the filter selected
+	Moved          int64 // confirmed in the work queue and acked in parking, or deleted
+	Skipped        int64 // selected but left parked, for example because of their size
+	Unclassified   int64 // seen, without an error class
+	ClassMatches   int64 // seen, with one of the filter's error classes
+	NewlyParked    int64 // messages parked during the redrive
+	OtherConsumers int   // other consumers of the parking queue, whose deliveries are not counted; set by the caller of Run
+	// AbsentIDs lists the filter's ids that no message has, sorted. It is nil unless all messages were
 	// seen.
-	Absent []string
+	AbsentIDs []string
 }
 
 // Complete reports whether every message that was parked at the start has been seen.
@@ -92,8 +92,8 @@ var (
 	// ErrParkedAgain is returned when the redrive stopped because moved messages were parked again.
 	ErrParkedAgain = errors.New("the messages are parked again")
 	// ErrRefused is returned when the broker does not accept a copy. The original stays parked.
-	ErrRefused = errors.New("the broker refused the message")
-	errLost    = errors.New("the connection to the parking queue was lost")
+	ErrRefused        = errors.New("the broker refused the message")
+	errConnectionLost = errors.New("the connection to the parking queue was lost")
 )
 
 const (
@@ -114,8 +114,8 @@ const (
 func Run(ctx context.Context, o Options) (Summary, error) {
 	r := &redriver{o: o, limiter: rate.NewLimiter(rate.Limit(o.Rate), 1), settlements: make(chan broker.Settlement, window), absent: maps.Clone(o.Filter.IDs)}
 	count := o.Ready
-	if o.Count != nil {
-		count, r.o.Ready = o.Count, r.notReceived
+	if o.CountByReceiving != nil {
+		count, r.o.Ready = o.CountByReceiving, r.notReceived
 	}
 	ready, err := count(ctx)
 	if err != nil {
@@ -133,28 +133,28 @@ func Run(ctx context.Context, o Options) (Summary, error) {
 		r.checked = true
 	}
 	r.producer = broker.NewProducer(broker.ProducerConfig{
-		Driver: o.Driver, Name: "spillway-redrive", Window: window, Backoff: broker.Reconnect, Flow: ignoreFlow{},
-		Settled: func(all []broker.Settlement) {
-			for _, s := range all {
+		Driver: o.Driver, Name: "spillway-redrive", Window: window, Backoff: broker.ReconnectBackoff, Flow: ignoreFlow{},
+		Settled: func(batch []broker.Settlement) {
+			for _, s := range batch {
 				r.settlements <- s // never blocks: the buffer is as large as the window
 			}
 		},
 	})
-	writing, release := broker.WithGracePeriod(ctx, drainTimeout)
+	graceCtx, release := broker.WithGracePeriod(ctx, drainTimeout)
 	defer release()
-	producerCtx, stopProducer := context.WithCancel(writing)
+	producerCtx, stopProducer := context.WithCancel(graceCtx)
 	defer stopProducer()
 	var publishing errgroup.Group
 	publishing.Go(func() error { return r.producer.Run(producerCtx) })
-	err = r.run(ctx, writing)
+	err = r.run(ctx, graceCtx)
 	r.recordAbsent()
-	closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
+	closeCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
 	defer cancel()
-	r.requeueRest(closing)
+	r.requeueRest(closeCtx)
 	for _, c := range r.readers {
-		_ = c.Close(closing) // forced after the timeout; unacked messages are requeued anyway
+		_ = c.Close(closeCtx) // forced after the timeout; unacked messages are requeued anyway
 	}
-	_ = r.producer.Close(closing) // nothing is in flight
+	_ = r.producer.Close(closeCtx) // nothing is in flight
 	stopProducer()
 	_ = publishing.Wait() // the error only reports the cancellation
 	r.awaitRequeue(context.WithoutCancel(ctx))
@@ -178,7 +178,7 @@ func (r *redriver) notReceived(context.Context) (int, error) {
 // recordAbsent lists the requested ids that were not found, if all messages were seen.
 func (r *redriver) recordAbsent() {
 	if r.summary.Complete() && !r.limitReached() {
-		r.summary.Absent = slices.Sorted(maps.Keys(r.absent))
+		r.summary.AbsentIDs = slices.Sorted(maps.Keys(r.absent))
 	}
 }
 
@@ -201,8 +201,8 @@ type redriver struct {
 	selected     []selection         // selected and not yet published
 	stopping     bool                // the redrive is ending, so refused copies are not retried
 	checked      bool                // checkAll has passed
-	refusal      error               // the first failed check, which prevents any move
-	refused      int64               // number of messages that failed a check
+	checkFailure error               // the first failed check, which prevents any move
+	failedChecks int64               // number of messages that failed a check
 	inFlight     [window]move
 	freeSlots    []int // unused indexes of inFlight; an index is also the token of its publish
 }
@@ -226,29 +226,29 @@ type move struct {
 
 // run moves messages until it is done or ctx is cancelled. graceCtx outlives ctx by drainTimeout,
 // so that the moves in flight can complete.
-func (r *redriver) run(ctx, writing context.Context) error {
+func (r *redriver) run(ctx, graceCtx context.Context) error {
 	for i := range r.inFlight {
 		r.freeSlots = append(r.freeSlots, i)
 	}
 	if err := r.openReader(ctx); err != nil {
 		return err
 	}
-	idle, progress, next := time.NewTimer(idleAfter), time.NewTicker(progressInterval), time.NewTimer(time.Hour)
+	idle, progress, moveTimer := time.NewTimer(idleAfter), time.NewTicker(progressInterval), time.NewTimer(time.Hour)
 	defer idle.Stop()
 	defer progress.Stop()
-	defer next.Stop()
+	defer moveTimer.Stop()
 	for armed := false; !r.done(); {
-		armed = r.schedule(next, armed)
+		armed = r.schedule(moveTimer, armed)
 		var err error
 		select {
-		case <-next.C:
+		case <-moveTimer.C:
 			armed = false
-			err = r.move(writing)
+			err = r.move(graceCtx)
 		case batch, open := <-r.incoming:
 			err = r.receive(ctx, batch, open)
 			idle.Reset(idleAfter)
 		case s := <-r.settlements:
-			err = r.settle(writing, s)
+			err = r.settle(graceCtx, s)
 		case <-idle.C:
 			err = r.handleIdle(ctx)
 			idle.Reset(idleAfter)
@@ -257,10 +257,10 @@ func (r *redriver) run(ctx, writing context.Context) error {
 		case <-ctx.Done():
 			err = context.Cause(ctx)
 		}
-		if err = cmp.Or(err, r.checkResult()); err != nil {
+		if err = cmp.Or(err, r.checkError()); err != nil {
 			r.stopping = true
-			if later := r.drain(writing); !errors.Is(later, ErrRefused) { // reporting one refused message is enough
-				err = errors.Join(err, later)
+			if drainErr := r.drain(graceCtx); !errors.Is(drainErr, ErrRefused) { // reporting one refused message is enough
+				err = errors.Join(err, drainErr)
 			}
 			return err
 		}
@@ -273,11 +273,11 @@ func (r *redriver) run(ctx, writing context.Context) error {
 
 // schedule arms the timer for the next move, unless it is armed already or no move can start. It
 // reports whether the timer is armed.
-func (r *redriver) schedule(next *time.Timer, armed bool) bool {
+func (r *redriver) schedule(moveTimer *time.Timer, armed bool) bool {
 	if armed || len(r.selected) == 0 || len(r.freeSlots) == 0 || r.checking() {
 		return armed
 	}
-	next.Reset(r.limiter.Reserve().Delay())
+	moveTimer.Reset(r.limiter.Reserve().Delay())
 	return true
 }
 
@@ -318,7 +318,7 @@ func (r *redriver) settle(ctx context.Context, s broker.Settlement) error {
 	if s.Outcome == broker.Confirmed {
 		r.freeSlots = append(r.freeSlots, i)
 		if err := m.from.Ack(m.tag, false); err != nil {
-			return fmt.Errorf("%w: %w", errLost, err)
+			return fmt.Errorf("%w: %w", errConnectionLost, err)
 		}
 		r.summary.Moved++
 		return nil

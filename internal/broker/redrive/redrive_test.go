@@ -130,7 +130,7 @@ func TestRun_waitsForDeliveriesInTransit(t *testing.T) {
 		o := l.options()
 		o.Filter.IDs = ids("3", "39", "40")
 		sum, err := Run(t.Context(), o)
-		if err != nil || sum.Parked != 40 || sum.Seen != 40 || sum.Moved != 2 || !slices.Equal(sum.Absent, []string{"40"}) {
+		if err != nil || sum.Parked != 40 || sum.Seen != 40 || sum.Moved != 2 || !slices.Equal(sum.AbsentIDs, []string{"40"}) {
 			t.Errorf("%+v, %v, want 2 of 40 moved, and one id that no message has", sum, err)
 		}
 	})
@@ -265,7 +265,7 @@ func TestFilter_matchesRunByIDPlace(t *testing.T) {
 		"in its property, without that header": {"header:order", mine, "", true},
 	} {
 		place := must.Get(envelope.ParseIDPlace(row.at))(t)
-		o := Options{IDAt: place, Header: func(*broker.Delivery, string) string { return row.own }}
+		o := Options{IDPlace: place, Header: func(*broker.Delivery, string) string { return row.own }}
 		d := &broker.Delivery{MessageID: row.property}
 		id := o.idOf(d)
 		if got := (&Filter{Run: "mine"}).Matches(d, id, time.Time{}, time.Now()); got != row.want {

@@ -56,11 +56,11 @@ func (ns *namespace) Read(ctx context.Context, queues []string, missing func(fou
 		}
 		anyMissing := missing(a.collect())
 		done, doubt := a.conclusion(waited)
-		more, err := a.unblock(ctx, anyMissing, done)
+		released, err := a.unblock(ctx, anyMissing, done)
 		switch {
 		case err != nil:
 			return admin.Contents{}, fmt.Errorf("audit: %w", err)
-		case more:
+		case released:
 		case !anyMissing:
 			return admin.Contents{Found: a.found}, nil
 		case done && doubt == "":
@@ -112,11 +112,11 @@ func (ns *namespace) newAudit(ctx context.Context, queues []string) (*audit, err
 // each calls f for all queues concurrently.
 func (a *audit) each(f func(*reader) error) error {
 	problems := make([]error, len(a.readers))
-	var all sync.WaitGroup
+	var wg sync.WaitGroup
 	for i, r := range a.readers {
-		all.Go(func() { problems[i] = f(r) })
+		wg.Go(func() { problems[i] = f(r) })
 	}
-	all.Wait()
+	wg.Wait()
 	return errors.Join(problems...)
 }
 
@@ -134,19 +134,19 @@ func (a *audit) conclusion(waited time.Duration) (done bool, doubt string) {
 	for _, r := range a.readers {
 		lease = max(lease, r.counts.lease)
 	}
-	hidden := max(lease, a.maxRetryDelay)
+	maxHidden := max(lease, a.maxRetryDelay)
 	if a.quiescent && a.unread() == 0 {
-		hidden = lease
+		maxHidden = lease
 	}
 	switch {
-	case waited >= hidden+visibleMargin:
+	case waited >= maxHidden+visibleMargin:
 		if i := slices.IndexFunc(a.readers, func(r *reader) bool { return r.overLimit }); i >= 0 {
 			return true, fmt.Sprintf("queue %q exceeds the in-flight message limit", a.readers[i].queue.sqsName)
 		}
 		return true, ""
 	case waited >= max(a.countAge, lease+visibleMargin), waited >= maxAuditWait:
 		return true, fmt.Sprintf("%s hides a message for up to %v, the audit has waited %v, and the count of hidden messages (%d) is approximate",
-			Product, hidden, waited.Round(time.Second), a.unread())
+			Product, maxHidden, waited.Round(time.Second), a.unread())
 	default:
 		return false, ""
 	}
@@ -165,7 +165,7 @@ func (a *audit) unread() (n int64) {
 // unblock releases held messages that may keep others from being received, and reports whether it
 // released any. Held messages block others at the in-flight limit, and always on a FIFO queue.
 // finalRound is true if Read would otherwise give up.
-func (a *audit) unblock(ctx context.Context, anyMissing, last bool) (more bool, err error) {
+func (a *audit) unblock(ctx context.Context, anyMissing, finalRound bool) (released bool, err error) {
 	blocked := func(r *reader) bool {
 		if r.queue.SingleActive() {
 			return anyMissing && len(r.held) > 0
@@ -173,10 +173,10 @@ func (a *audit) unblock(ctx context.Context, anyMissing, last bool) (more bool, 
 		// A queue may be at its in-flight limit without any error or count showing it, so release
 		// once before concluding that a message is absent. Skip that on a queue with a redrive
 		// policy, where each further receive brings a message closer to being parked.
-		return len(r.found) > r.released && (r.overLimit || anyMissing && !r.counts.hasRedrivePolicy && (last || r.counts.ready > 0))
+		return len(r.found) > r.foundAtRelease && (r.overLimit || anyMissing && !r.counts.hasRedrivePolicy && (finalRound || r.counts.ready > 0))
 	}
-	more = slices.ContainsFunc(a.readers, blocked)
-	return more, a.each(func(r *reader) error {
+	released = slices.ContainsFunc(a.readers, blocked)
+	return released, a.each(func(r *reader) error {
 		switch {
 		case !blocked(r):
 			return nil

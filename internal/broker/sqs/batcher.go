@@ -8,8 +8,8 @@ import (
 const (
 	// maxBatch is the maximum number of messages per request.
 	maxBatch = 10
-	// maxBytes is the SQS limit on the total size of a batch, and so also on one message.
-	maxBytes = 1 << 20
+	// maxBatchBytes is the SQS limit on the total size of a batch, and so also on one message.
+	maxBatchBytes = 1 << 20
 )
 
 // batcher groups items into requests of up to maxBatch entries. Each request costs a round trip
@@ -45,7 +45,7 @@ func (b *batcher[T]) add(items ...T) {
 // start sends the batches that are ready. The caller holds mu.
 func (b *batcher[T]) start() {
 	for len(b.waiting) > 0 && (b.running == 0 || b.running < b.maxConcurrent && (b.eager || len(b.waiting) >= maxBatch)) {
-		n := b.next()
+		n := b.nextBatchLen()
 		batch := slices.Clone(b.waiting[:n])
 		clear(b.waiting[:n]) // drop the references
 		b.waiting = b.waiting[n:]
@@ -54,14 +54,14 @@ func (b *batcher[T]) start() {
 	}
 }
 
-// next returns how many waiting items fit into one request, at least one.
-func (b *batcher[T]) next() int {
+// nextBatchLen returns how many waiting items fit into one request, at least one.
+func (b *batcher[T]) nextBatchLen() int {
 	total, limit := 0, min(maxBatch, len(b.waiting))
 	for i, item := range b.waiting[:limit] {
 		if b.size == nil {
 			break
 		}
-		if total += b.size(item); total > maxBytes {
+		if total += b.size(item); total > maxBatchBytes {
 			return max(1, i)
 		}
 	}

@@ -65,10 +65,10 @@ func TestBatcher_byteLimit(t *testing.T) {
 	t.Parallel()
 	var got [][]int
 	b := newBatcher(1, func(size int) int { return size }, func(batch []int) { got = append(got, batch) })
-	b.waiting = []int{maxBytes + 1, maxBytes / 2, maxBytes / 2, 1} // the server rejects the first
+	b.waiting = []int{maxBatchBytes + 1, maxBatchBytes / 2, maxBatchBytes / 2, 1} // the server rejects the first
 	b.add()
 	b.flush()
-	if want := [][]int{{maxBytes + 1}, {maxBytes / 2, maxBytes / 2}, {1}}; !slices.EqualFunc(got, want, slices.Equal) {
+	if want := [][]int{{maxBatchBytes + 1}, {maxBatchBytes / 2, maxBatchBytes / 2}, {1}}; !slices.EqualFunc(got, want, slices.Equal) {
 		t.Errorf("sent were %v, want %v", got, want)
 	}
 }

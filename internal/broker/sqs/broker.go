@@ -27,9 +27,9 @@ const Product = "Amazon SQS"
 // ElasticMQ is the display name of the SQS emulator that runs locally.
 const ElasticMQ = "ElasticMQ"
 
-// Emulator is the display name of any other server outside Amazon's domains, such as moto or
+// OtherEmulator is the display name of any other server outside Amazon's domains, such as moto or
 // LocalStack.
-const Emulator = "SQS-compatible server"
+const OtherEmulator = "SQS-compatible server"
 
 // Options configure the queues of a run.
 type Options struct {
@@ -63,7 +63,7 @@ func Open(c Config, o Options) (*Broker, error) {
 	}
 	o.Lease, o.countAge = cmp.Or(o.Lease, DefaultLease), cmp.Or(o.countAge, admin.MaxCountAge)
 	b := &Broker{driver: driver, options: o, client: driver.client("spillway-admin", driver.config.DialTimeout)}
-	b.Scoped = admin.Scoped{Default: c.Scope, Open: func(scope string) admin.Namespace { return b.namespace(scope) }}
+	b.Scoped = admin.Scoped{DefaultScope: c.Scope, Open: func(scope string) admin.Namespace { return b.namespace(scope) }}
 	return b, nil
 }
 
@@ -77,7 +77,7 @@ func (b *Broker) ServerInfo(ctx context.Context) (product, version string, err e
 		return "", "", fmt.Errorf("list queues: %w", err)
 	}
 	server := ""
-	if response, is := middleware.GetRawResponse(found.ResultMetadata).(*smithyhttp.Response); is {
+	if response, ok := middleware.GetRawResponse(found.ResultMetadata).(*smithyhttp.Response); ok {
 		server = response.Header.Get("Server")
 	}
 	return productOf(b.driver.endpoint.host, server), "API " + api.ServiceAPIVersion, nil
@@ -92,14 +92,14 @@ func productOf(host, server string) string {
 	case strings.HasPrefix(server, ElasticMQ) || strings.HasPrefix(server, "pekko-http"):
 		return ElasticMQ
 	default:
-		return Emulator
+		return OtherEmulator
 	}
 }
 
 // Emulates implements admin.Emulator. It returns Product for an emulator, and "" for Amazon's own
 // service.
 func (*Broker) Emulates(product string) string {
-	if product == ElasticMQ || product == Emulator {
+	if product == ElasticMQ || product == OtherEmulator {
 		return Product
 	}
 	return ""

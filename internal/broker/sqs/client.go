@@ -20,9 +20,9 @@ type client struct {
 	transport *http.Transport
 	timeout   time.Duration // a server that is silent for this long is presumed dead
 
-	retryer  aws.RetryerV2
-	retries  *retryCounts
-	pressure throttleTracker
+	retryer    aws.RetryerV2
+	retries    *retryCounts
+	throttling throttleTracker
 }
 
 const (

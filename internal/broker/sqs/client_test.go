@@ -95,7 +95,7 @@ func TestClient_ignoresEnvironment(t *testing.T) {
 func TestProductOf(t *testing.T) {
 	t.Parallel()
 	for server, want := range map[string]string{
-		"": sqs.Emulator, "Werkzeug/3.1.3 Python/3.11.2": sqs.Emulator, "amazon.com": sqs.Emulator, // the last two are moto's
+		"": sqs.OtherEmulator, "Werkzeug/3.1.3 Python/3.11.2": sqs.OtherEmulator, "amazon.com": sqs.OtherEmulator, // the last two are moto's
 		"ElasticMQ/spillway": sqs.ElasticMQ, "pekko-http/1.3.0": sqs.ElasticMQ,
 	} {
 		s := &service{status: http.StatusOK, header: http.Header{"Server": {server}}, body: "{}"}

@@ -39,7 +39,7 @@ type consumer struct {
 
 	deletes *batcher[*message]
 	parks   *batcher[*message]
-	changes *batcher[change] // visibility changes, in order: a renewal must not follow a requeue
+	changes *batcher[visibilityChange] // visibility changes, in order: a renewal must not follow a requeue
 
 	polls        sync.WaitGroup
 	extraPollers atomic.Int32            // pollers in addition to the first
@@ -56,9 +56,9 @@ func (d *Driver) OpenConsumer(ctx context.Context, name string, o broker.Consume
 	}
 	var q *queue
 	var current queueAttributes
-	e, l, err := d.openSession(ctx, name, func(ctx context.Context, c *client, l *layout) (err error) {
+	s, l, err := d.openSession(ctx, name, func(ctx context.Context, c *client, l *layout) (err error) {
 		if q, err = l.queue(o.Queue); err == nil {
-			current, err = c.queueState(ctx, q)
+			current, err = c.fetchAttributes(ctx, q)
 		}
 		return err
 	})
@@ -66,11 +66,11 @@ func (d *Driver) OpenConsumer(ctx context.Context, name string, o broker.Consume
 		return nil, fmt.Errorf("consume queue %q: %w", o.Queue, err)
 	}
 	c := &consumer{
-		session: e, unsettled: newUnsettled(o.Prefetch, q), layout: l, autoAck: o.AutoAck, lease: current.lease,
+		session: s, unsettled: newUnsettled(o.Prefetch, q), layout: l, autoAck: o.AutoAck, lease: current.lease,
 		renews: !d.config.FixedVisibility, enforcesLimit: !current.hasRedrivePolicy,
 		out: make(chan []*broker.Delivery, o.Prefetch), outClosed: make(chan struct{}),
 	}
-	c.deletes, c.parks, c.changes = newBatcher(maxSends, nil, c.delete), newBatcher(1, (*message).size, c.park), newBatcher(1, nil, c.change)
+	c.deletes, c.parks, c.changes = newBatcher(maxConcurrentBatches, nil, c.delete), newBatcher(1, (*message).size, c.park), newBatcher(1, nil, c.sendVisibilityChanges)
 	q.consumers.Add(1)
 	context.AfterFunc(c.ctx, c.stop)
 	c.start()
@@ -194,20 +194,20 @@ func (c *consumer) deliver(messages []types.Message) {
 // accept converts a message to a delivery. If the message exceeds the delivery limit, accept parks
 // it instead and returns nil.
 func (c *consumer) accept(m *message) *broker.Delivery {
-	if c.enforcesLimit && c.queue.ExceedsDeliveryLimit(m.deliveries()-1) {
+	if c.enforcesLimit && c.queue.ExceedsDeliveryLimit(m.receiveCount()-1) {
 		c.unreserve(1)
 		c.parks.add(m)
 		return nil
 	}
-	d := deliveryOf(m.Message, m.deliveries(), m.hiddenSince)
+	d := deliveryOf(m.Message, m.receiveCount(), m.hiddenSince)
 	if d.Tag = c.add(m); c.autoAck {
 		c.deletes.add(c.remove(d.Tag, false)...)
 	}
 	return d
 }
 
-// deliveries returns the message's receive count, which is approximate at Amazon.
-func (m *message) deliveries() int {
+// receiveCount returns the message's receive count, which is approximate at Amazon.
+func (m *message) receiveCount() int {
 	n, err := strconv.Atoi(m.Attributes[string(types.MessageSystemAttributeNameApproximateReceiveCount)])
 	if err != nil {
 		return 1
@@ -227,7 +227,7 @@ func (c *consumer) Cancel() error {
 // Close implements broker.Consumer. SQS does not notice that a consumer has gone, so Close requeues
 // all unsettled messages itself.
 func (c *consumer) Close(ctx context.Context) error {
-	return c.closeWhen(ctx, func() {
+	return c.closeAfter(ctx, func() {
 		c.stop()
 		<-c.outClosed
 		c.requeueAll()

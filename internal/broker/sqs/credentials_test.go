@@ -22,7 +22,7 @@ func openWith(t *testing.T, uri, credentials string) (*sqs.Broker, error) {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "credentials.json")
 	must.Do(t, os.WriteFile(path, []byte(credentials), 0o600))
-	return sqs.Open(sqs.Config{URIs: []string{uri}, Credentials: path}, sqs.Options{})
+	return sqs.Open(sqs.Config{URIs: []string{uri}, CredentialsFile: path}, sqs.Options{})
 }
 
 func TestCredentials_sendsSessionToken(t *testing.T) {

@@ -43,14 +43,14 @@ const (
 
 // Config holds the SQS address, credentials and client settings.
 type Config struct {
-	URIs        []string      // exactly one, sqs+https:// or sqs+http://
-	Username    string        // access key ID; overrides the one in the URI unless empty
-	Password    string        // secret access key; overrides the one in the URI unless empty
-	Credentials string        // path of a file with an access key and session token; overrides the above unless empty
-	TLS         admin.TLS     // for sqs+https://
-	Scope       string        // selects the run whose queues are used; "" for none
-	DialTimeout time.Duration // bounds opening, a graceful close, and each admin request; 0 means 10 s
-	Heartbeat   time.Duration // SQS has no heartbeats: this sets the request timeout of publishers and consumers, to 1.5 times this; 0 means 10 s
+	URIs            []string      // exactly one, sqs+https:// or sqs+http://
+	Username        string        // access key ID; overrides the one in the URI unless empty
+	Password        string        // secret access key; overrides the one in the URI unless empty
+	CredentialsFile string        // path of a file with an access key and session token; overrides the above unless empty
+	TLS             admin.TLS     // for sqs+https://
+	Scope           string        // selects the run whose queues are used; "" for none
+	DialTimeout     time.Duration // bounds opening, a graceful close, and each admin request; 0 means 10 s
+	Heartbeat       time.Duration // SQS has no heartbeats: this sets the request timeout of publishers and consumers, to 1.5 times this; 0 means 10 s
 	// FixedVisibility stops consumers from extending the visibility timeout of held messages.
 	FixedVisibility bool
 	ID              *envelope.IDPlace // location of the id in a user's messages; nil for spillway's own
@@ -87,8 +87,8 @@ func New(c Config) (*Driver, error) {
 		return nil, fmt.Errorf("broker address: %w", err)
 	}
 	e.key.ID, e.key.Secret = cmp.Or(c.Username, e.key.ID), cmp.Or(c.Password, e.key.Secret)
-	if c.Credentials != "" {
-		if e.key, err = readAccessKey(c.Credentials); err != nil {
+	if c.CredentialsFile != "" {
+		if e.key, err = readAccessKey(c.CredentialsFile); err != nil {
 			return nil, err
 		}
 	}
@@ -104,9 +104,9 @@ func (d *Driver) withScope(name string) *Driver {
 
 // WithHeartbeat returns a copy of the driver with another Config.Heartbeat, and so another request
 // timeout; 0 keeps the current one.
-func (d *Driver) WithHeartbeat(every time.Duration) *Driver {
+func (d *Driver) WithHeartbeat(heartbeat time.Duration) *Driver {
 	other := *d
-	other.config.Heartbeat = cmp.Or(every, d.config.Heartbeat)
+	other.config.Heartbeat = cmp.Or(heartbeat, d.config.Heartbeat)
 	return &other
 }
 

@@ -20,8 +20,8 @@ var (
 	errRefused = errors.New("refused")
 	// errThrottled is wrapped when every attempt was throttled, and errServerFault when the last
 	// one failed at the server.
-	errThrottled = errors.New("the broker throttles requests")
-	errFailed    = errors.New("server error")
+	errThrottled   = errors.New("the broker throttles requests")
+	errServerFault = errors.New("server error")
 	// errOverLimit is wrapped when a receive hits the SQS limit on a queue's in-flight (received
 	// but not deleted) messages.
 	errOverLimit = errors.New("too many messages are in flight")
@@ -31,7 +31,7 @@ const codeOverLimit = "OverLimit"
 
 // isTransient reports whether the server responded and the same request may succeed later.
 func isTransient(err error) bool {
-	return errors.Is(err, errThrottled) || errors.Is(err, errFailed) || errors.Is(err, errOverLimit)
+	return errors.Is(err, errThrottled) || errors.Is(err, errServerFault) || errors.Is(err, errOverLimit)
 }
 
 // classify translates an SDK error into the errors of packages broker and admin.
@@ -39,8 +39,8 @@ func (c *client) classify(ctx context.Context, err error) error {
 	if ctx.Err() == nil {
 		return c.responseError(err)
 	}
-	if why := context.Cause(ctx); !errors.Is(why, errNoResponse) && !errors.Is(why, context.DeadlineExceeded) {
-		return why // cancelled by the caller
+	if cause := context.Cause(ctx); !errors.Is(cause, errNoResponse) && !errors.Is(cause, context.DeadlineExceeded) {
+		return cause // cancelled by the caller
 	}
 	return unreachable(c.endpoint, errNoResponse)
 }
@@ -50,8 +50,8 @@ func (c *client) classify(ctx context.Context, err error) error {
 func (c *client) responseError(err error) error {
 	response, responded := errors.AsType[smithy.APIError](err)
 	if !responded {
-		if sending, is := errors.AsType[*url.Error](err); is {
-			err = sending.Err // the wrapper adds nothing useful
+		if urlErr, ok := errors.AsType[*url.Error](err); ok {
+			err = urlErr.Err // the wrapper adds nothing useful
 		}
 		return unreachable(c.endpoint, err)
 	}
@@ -71,7 +71,7 @@ func (c *client) responseError(err error) error {
 		return fmt.Errorf("%w at %s (%s: %s): check key id, secret and region; a temporary key needs its session token, so pass it with --credentials",
 			broker.ErrLoginRefused, c.endpoint, code, message)
 	case status >= http.StatusInternalServerError:
-		return fmt.Errorf("%w at %s (%w: %s: %s)", broker.ErrUnreachable, c.endpoint, errFailed, code, message)
+		return fmt.Errorf("%w at %s (%w: %s: %s)", broker.ErrUnreachable, c.endpoint, errServerFault, code, message)
 	default:
 		return fmt.Errorf("%w: %s: %s", errRefused, code, message)
 	}
@@ -84,10 +84,10 @@ func codeOf(response smithy.APIError) string {
 }
 
 func statusOf(err error) int {
-	if response, is := errors.AsType[interface {
+	if response, ok := errors.AsType[interface {
 		error
 		HTTPStatusCode() int
-	}](err); is {
+	}](err); ok {
 		return response.HTTPStatusCode()
 	}
 	return 0

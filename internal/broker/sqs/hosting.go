@@ -40,10 +40,10 @@ type attributes map[string]types.MessageAttributeValue
 // omits the timestamp, because a message may have only ten attributes and SQS records a timestamp
 // itself.
 func nativeAttributes(m *broker.Message) attributes {
-	all, untimed := attributes{}, *m
+	attrs, untimed := attributes{}, *m
 	untimed.Timestamp = time.Time{}
-	untimed.WriteHeaders(all)
-	return all
+	untimed.WriteHeaders(attrs)
+	return attrs
 }
 
 // Text implements envelope.HeaderWriter. SQS does not allow empty attributes.

@@ -45,16 +45,16 @@ const (
 // newLayout returns the layout of a run. base is the prefix of the queue URLs.
 func newLayout(scope, base string, plan *topology.Plan) *layout {
 	l := &layout{plan: plan, queues: make(map[string]*queue, len(plan.Queues))}
-	for _, one := range plan.Queues {
-		q := &queue{Queue: one, sqsName: scope + separator + strings.ReplaceAll(one.Name, ".", "-")}
-		if one.Name == plan.Parking {
+	for _, planned := range plan.Queues {
+		q := &queue{Queue: planned, sqsName: scope + separator + strings.ReplaceAll(planned.Name, ".", "-")}
+		if planned.Name == plan.Parking {
 			q.sqsName = scope + separator + parkingName
 		}
-		if one.SingleActive() {
+		if planned.SingleActive() {
 			q.sqsName += fifoSuffix
 		}
 		q.url, q.target = base+q.sqsName, q
-		l.queues[one.Name] = q
+		l.queues[planned.Name] = q
 	}
 	for _, tier := range plan.TierQueues() {
 		q := l.queues[tier.Queue]

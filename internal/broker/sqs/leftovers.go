@@ -52,7 +52,7 @@ func (d *Driver) startTagging(l *layout) (stop func()) {
 	var tagging sync.WaitGroup
 	tagging.Go(func() {
 		for more := true; more; more = broker.Wait(ctx, tagInterval) {
-			_, _ = call(ctx, c, 0, c.TagQueue, &api.TagQueueInput{QueueUrl: &parking.url, Tags: seenNow()}) // best effort: the next attempt may succeed
+			_, _ = call(ctx, c, 0, c.TagQueue, &api.TagQueueInput{QueueUrl: &parking.url, Tags: newLastSeenTag()}) // best effort: the next attempt may succeed
 		}
 	})
 	return func() {

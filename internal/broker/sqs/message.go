@@ -25,9 +25,9 @@ const headersAttribute = "headers"
 const (
 	headerExchange   = ":exchange"
 	headerRoutingKey = ":routing-key"
-	// headerBody is set to bodyBase64 if the body was encoded because it is not valid SQS text.
-	headerBody  = ":body"
-	encodedBody = "base64"
+	// headerBodyEncoding is set to bodyBase64 if the body was encoded because it is not valid SQS text.
+	headerBodyEncoding = ":body"
+	bodyBase64         = "base64"
 )
 
 // headers are a message's headers in wire format.
@@ -56,8 +56,8 @@ func (h headers) Text(key, value string) { h[quoted(key)] = quoted(value) }
 // Integer implements envelope.HeaderWriter.
 func (h headers) Integer(key string, value int64) { h[key] = strconv.FormatInt(value, 10) }
 
-// text returns the headers as the value of headersAttribute.
-func (h headers) text() string {
+// toJSON returns the headers as the value of headersAttribute.
+func (h headers) toJSON() string {
 	text, _ := json.Marshal(h) // strings always marshal
 	return string(text)
 }
@@ -89,11 +89,11 @@ func unquoted(value string) string {
 
 // encode returns body and headers in wire format. A body that is not valid SQS text is encoded as
 // base64, plus an = so that the result is never empty, which SQS would reject.
-func encode(body []byte, h headers) (text, attributes string) {
+func encode(body []byte, h headers) (text, headersJSON string) {
 	if text = string(body); !isValidText(text) {
-		text, h[headerBody] = base64.RawStdEncoding.EncodeToString(body)+"=", encodedBody
+		text, h[headerBodyEncoding] = base64.RawStdEncoding.EncodeToString(body)+"=", bodyBase64
 	}
-	return text, h.text()
+	return text, h.toJSON()
 }
 
 // attributesOf returns the attributes of a message with these headers.
@@ -104,21 +104,21 @@ func attributesOf(headers string) map[string]types.MessageAttributeValue {
 // maxAttributes is the SQS limit on attributes per message.
 const maxAttributes = 10
 
-// withAttributes returns the attributes of m with headersAttribute set to h. It returns them
+// attributesWithHeaders returns the attributes of m with headersAttribute set to h. It returns them
 // unchanged if m has no room for another attribute, or uses that name for something else.
-func withAttributes(m *types.Message, h headers) map[string]types.MessageAttributeValue {
+func attributesWithHeaders(m *types.Message, h headers) map[string]types.MessageAttributeValue {
 	present, ok := m.MessageAttributes[headersAttribute]
 	if ok && (aws.ToString(present.DataType) != "String" || json.Unmarshal([]byte(aws.ToString(present.StringValue)), new(headers)) != nil) ||
 		!ok && len(m.MessageAttributes) >= maxAttributes {
 		return m.MessageAttributes
 	}
-	all := attributesOf(h.text())
+	merged := attributesOf(h.toJSON())
 	for name, value := range m.MessageAttributes {
 		if name != headersAttribute {
-			all[name] = value
+			merged[name] = value
 		}
 	}
-	return all
+	return merged
 }
 
 // verbatimAttributes returns the attributes of a verbatim copy.
@@ -128,7 +128,7 @@ func verbatimAttributes(original *types.Message, m *broker.Message) map[string]t
 	if _, stamped := h[envelope.HeaderRedrivenAt]; !stamped {
 		h.Integer(envelope.HeaderRedrivenAt, m.Headers.RedrivenAt)
 	}
-	return withAttributes(original, h)
+	return attributesWithHeaders(original, h)
 }
 
 // headersIn decodes the headers of a message. One that spillway did not publish may have none.
@@ -143,10 +143,10 @@ func headersIn(m *types.Message) headers {
 }
 
 // deliveryOf converts a message to a delivery. receiveCount includes this delivery.
-func deliveryOf(m *types.Message, deliveries int, at time.Time) *broker.Delivery {
+func deliveryOf(m *types.Message, receiveCount int, receivedAt time.Time) *broker.Delivery {
 	d := broker.NewDelivery()
-	*d = broker.Delivery{Redelivered: deliveries > 1, DeliveryCount: deliveries - 1, Body: []byte(aws.ToString(m.Body)), Native: m, ReceivedAt: at}
-	var others broker.HeaderReader
+	*d = broker.Delivery{Redelivered: receiveCount > 1, DeliveryCount: receiveCount - 1, Body: []byte(aws.ToString(m.Body)), Native: m, ReceivedAt: receivedAt}
+	var parser broker.HeaderReader
 	for key, value := range headersIn(m) {
 		text := unquoted(value)
 		switch key {
@@ -154,15 +154,15 @@ func deliveryOf(m *types.Message, deliveries int, at time.Time) *broker.Delivery
 			d.Exchange = text
 		case headerRoutingKey:
 			d.RoutingKey = text
-		case headerBody:
-			if body, err := base64.RawStdEncoding.DecodeString(strings.TrimSuffix(string(d.Body), "=")); err == nil && value == encodedBody {
+		case headerBodyEncoding:
+			if body, err := base64.RawStdEncoding.DecodeString(strings.TrimSuffix(string(d.Body), "=")); err == nil && value == bodyBase64 {
 				d.Body = body
 			}
 		default:
-			others.Read(d, unquoted(key), text)
+			parser.Read(d, unquoted(key), text)
 		}
 	}
-	others.Finish(d)
+	parser.Finish(d)
 	return d
 }
 

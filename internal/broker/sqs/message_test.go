@@ -36,7 +36,7 @@ func FuzzMessageRoundTrip(f *testing.F) {
 			t.Errorf("%q is written as %q with %q, which SQS refuses", text, *m.Body, *m.MessageAttributes[headersAttribute].StringValue)
 		}
 		d := deliveryOf(m, 1, time.Now())
-		if got := broker.HeaderIn(d.Baggage, "key"+text); got != text || !bytes.Equal(d.Body, []byte(text)) {
+		if got := broker.BaggageHeader(d.Baggage, "key"+text); got != text || !bytes.Equal(d.Body, []byte(text)) {
 			t.Errorf("%q came back as %q, in the body as %q", text, got, d.Body)
 		}
 	})
@@ -79,8 +79,8 @@ func TestParked_keepsFirstTimestamp(t *testing.T) {
 	t.Parallel()
 	l, before := testLayout(t), time.Now().Truncate(time.Microsecond)
 	first := l.parkedHeaders(received([]byte{0}, headers{broker.HeaderMessageID: "m-1"}))
-	second := l.parkedHeaders(&types.Message{MessageAttributes: attributesOf(first.text())})
-	d := deliveryOf(&types.Message{Body: aws.String("AA="), MessageAttributes: attributesOf(second.text())}, 1, time.Now())
+	second := l.parkedHeaders(&types.Message{MessageAttributes: attributesOf(first.toJSON())})
+	d := deliveryOf(&types.Message{Body: aws.String("AA="), MessageAttributes: attributesOf(second.toJSON())}, 1, time.Now())
 	if at := admin.Defaults("").DiedAt(d); at.Before(before) || at.After(time.Now()) || !maps.Equal(first, second) || !bytes.Equal(d.Body, []byte{0}) {
 		t.Errorf("parked at %v with body %q, with %v and then %v", at, d.Body, first, second)
 	}

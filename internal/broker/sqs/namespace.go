@@ -50,8 +50,8 @@ type queueAttributes struct {
 	arn                    string
 }
 
-// queueState fetches the attributes of a queue.
-func (c *client) queueState(ctx context.Context, q *queue) (current queueAttributes, err error) {
+// fetchAttributes fetches the attributes of a queue.
+func (c *client) fetchAttributes(ctx context.Context, q *queue) (current queueAttributes, err error) {
 	out, err := call(ctx, c, 0, c.GetQueueAttributes, &api.GetQueueAttributesInput{QueueUrl: &q.url, AttributeNames: []types.QueueAttributeName{
 		types.QueueAttributeNameApproximateNumberOfMessages, types.QueueAttributeNameApproximateNumberOfMessagesNotVisible,
 		types.QueueAttributeNameApproximateNumberOfMessagesDelayed, types.QueueAttributeNameVisibilityTimeout,
@@ -61,8 +61,8 @@ func (c *client) queueState(ctx context.Context, q *queue) (current queueAttribu
 		return queueAttributes{}, fmt.Errorf("get the attributes of queue %q: %w", q.sqsName, err)
 	}
 	number := func(name types.QueueAttributeName) int {
-		n, failed := strconv.Atoi(out.Attributes[string(name)])
-		if failed != nil {
+		n, parseErr := strconv.Atoi(out.Attributes[string(name)])
+		if parseErr != nil {
 			err = fmt.Errorf("get the attributes of queue %q: %s is %q, not a number", q.sqsName, name, out.Attributes[string(name)])
 		}
 		return n
@@ -89,7 +89,7 @@ func (ns *namespace) Depth(ctx context.Context, name string) (admin.Depth, error
 	if q.isTier() && name != l.plan.TierQueues()[0].Queue {
 		return admin.Depth{}, nil
 	}
-	current, err := ns.client.queueState(ctx, q.target)
+	current, err := ns.client.fetchAttributes(ctx, q.target)
 	switch {
 	case err != nil:
 		return admin.Depth{}, err

@@ -68,5 +68,5 @@ func openBroker(tb testing.TB, o brokertest.Options) admin.Broker {
 
 func server(tb testing.TB) string {
 	tb.Helper()
-	return brokertest.Server(tb, "SPILLWAY_TEST_SQS")
+	return brokertest.SharedServerURI(tb, "SPILLWAY_TEST_SQS")
 }

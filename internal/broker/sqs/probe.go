@@ -31,7 +31,7 @@ func (ns *namespace) awaitQueues(ctx context.Context, created []*queue) error {
 	deadline := time.Now().Add(creationTimeout)
 	for _, q := range created {
 		for {
-			_, err := ns.client.queueState(ctx, q)
+			_, err := ns.client.fetchAttributes(ctx, q)
 			if err == nil {
 				break
 			}
@@ -49,16 +49,16 @@ func (ns *namespace) awaitQueues(ctx context.Context, created []*queue) error {
 func (ns *namespace) probePermissions(ctx context.Context, q *queue) error {
 	c, invalid := ns.client, aws.String("probe")
 	var denied []error
-	record := func(right string) func(any, error) {
+	record := func(action string) func(any, error) {
 		return func(_ any, err error) {
 			if errors.Is(err, broker.ErrPermissionDenied) {
-				denied = append(denied, fmt.Errorf("%s on queue %q: %w", right, q.sqsName, err))
+				denied = append(denied, fmt.Errorf("%s on queue %q: %w", action, q.sqsName, err))
 			}
 		}
 	}
 	record("sqs:GetQueueUrl")(call(ctx, c, 0, c.GetQueueUrl, &api.GetQueueUrlInput{QueueName: &q.sqsName}))
 	record("sqs:ListQueueTags")(call(ctx, c, 0, c.ListQueueTags, &api.ListQueueTagsInput{QueueUrl: &q.url}))
-	record("sqs:TagQueue")(call(ctx, c, 0, c.TagQueue, &api.TagQueueInput{QueueUrl: &q.url, Tags: seenNow()}))
+	record("sqs:TagQueue")(call(ctx, c, 0, c.TagQueue, &api.TagQueueInput{QueueUrl: &q.url, Tags: newLastSeenTag()}))
 	record("sqs:ReceiveMessage")(call(ctx, c, 0, c.ReceiveMessage, &api.ReceiveMessageInput{QueueUrl: &q.url}))
 	record("sqs:SendMessage")(call(ctx, c, 0, c.SendMessageBatch, &api.SendMessageBatchInput{
 		QueueUrl: &q.url, Entries: []types.SendMessageBatchRequestEntry{{Id: invalid, MessageBody: aws.String("\x00"), DelaySeconds: int32(maxDelay/time.Second) + 1}},

@@ -95,7 +95,7 @@ func (ns *namespace) createQueues(ctx context.Context, l *layout) (created []*qu
 	if err != nil {
 		return nil, err
 	}
-	maps.Copy(tags, seenNow())
+	maps.Copy(tags, newLastSeenTag())
 	parking := l.queues[l.plan.Parking]
 	if err := ns.create(ctx, parking, parking.attributes(ns.options.Lease), tags); err != nil {
 		return nil, err
@@ -105,8 +105,8 @@ func (ns *namespace) createQueues(ctx context.Context, l *layout) (created []*qu
 	if err != nil {
 		return created, err
 	}
-	for _, one := range l.plan.Queues {
-		q := l.queues[one.Name]
+	for _, planned := range l.plan.Queues {
+		q := l.queues[planned.Name]
 		if q.isTier() || q == parking {
 			continue
 		}
@@ -139,7 +139,7 @@ func (ns *namespace) redriveTarget(ctx context.Context, parking *queue) (string,
 	if err := ns.awaitQueues(ctx, []*queue{parking}); err != nil {
 		return "", err
 	}
-	current, err := ns.client.queueState(ctx, parking)
+	current, err := ns.client.fetchAttributes(ctx, parking)
 	if err == nil && current.arn == "" {
 		err = admin.Unsupported("this server", "sqs.redrive_policy", "it reports no queue ARN; remove the setting")
 	}
@@ -149,12 +149,12 @@ func (ns *namespace) redriveTarget(ctx context.Context, parking *queue) (string,
 // attributes returns the attributes for CreateQueue.
 func (q *queue) attributes(lease time.Duration) map[string]string {
 	seconds := func(d time.Duration) string { return strconv.FormatInt(int64(d/time.Second), 10) }
-	all := map[string]string{
+	values := map[string]string{
 		string(types.QueueAttributeNameVisibilityTimeout):      seconds(lease),
 		string(types.QueueAttributeNameMessageRetentionPeriod): seconds(retention),
 	}
 	if q.SingleActive() {
-		all[string(types.QueueAttributeNameFifoQueue)] = "true"
+		values[string(types.QueueAttributeNameFifoQueue)] = "true"
 	}
-	return all
+	return values
 }

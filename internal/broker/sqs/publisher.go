@@ -44,9 +44,9 @@ type publish struct {
 	size  int
 }
 
-// maxSends limits the concurrent requests that send, delete or release messages of one queue. A
+// maxConcurrentBatches limits the concurrent requests that send, delete or release messages of one queue. A
 // batch of ten messages takes about as long as a batch of one.
-const maxSends = 16
+const maxConcurrentBatches = 16
 
 // OpenPublisher implements broker.Driver. The publisher counts as blocked while one of its requests
 // is throttled.
@@ -54,18 +54,18 @@ func (d *Driver) OpenPublisher(ctx context.Context, name string, window int, set
 	if err := broker.CheckWindow(window); err != nil {
 		return nil, err
 	}
-	e, l, err := d.openSession(ctx, name, func(ctx context.Context, c *client, l *layout) error {
+	s, l, err := d.openSession(ctx, name, func(ctx context.Context, c *client, l *layout) error {
 		q, err := l.queue(l.plan.WorkQueues()[0])
 		if err == nil {
-			_, err = c.queueState(ctx, q)
+			_, err = c.fetchAttributes(ctx, q)
 		}
 		return err
 	})
 	if err != nil {
 		return nil, fmt.Errorf("open publisher: %w", err)
 	}
-	e.client.pressure.flow = flow
-	p := &publisher{session: e, layout: l, window: window, settled: settled, batchers: map[*queue]*batcher[publish]{}, dedupPrefix: rand.Text() + "-"}
+	s.client.throttling.flow = flow
+	p := &publisher{session: s, layout: l, window: window, settled: settled, batchers: map[*queue]*batcher[publish]{}, dedupPrefix: rand.Text() + "-"}
 	p.slotFreed = sync.NewCond(&p.mu)
 	go p.run()
 	return p, nil
@@ -82,19 +82,19 @@ func (p *publisher) Publish(ctx context.Context, token uint64, m *broker.Message
 		p.settleUnsent(token, broker.Returned, fmt.Sprintf("no queue is bound to key %q of exchange %q", m.RoutingKey, m.Exchange))
 		return nil
 	}
-	one := p.newPublish(token, m, q)
-	if one.size > maxBytes {
-		p.settleUnsent(token, broker.Nacked, fmt.Sprintf("message has %d bytes with headers, above the limit of %d bytes", one.size, maxBytes))
+	pub := p.newPublish(token, m, q)
+	if pub.size > maxBatchBytes {
+		p.settleUnsent(token, broker.Nacked, fmt.Sprintf("message has %d bytes with headers, above the limit of %d bytes", pub.size, maxBatchBytes))
 		return nil
 	}
-	p.batcherFor(q.target).add(one)
+	p.batcherFor(q.target).add(pub)
 	return nil
 }
 
 // settleUnsent settles a publish without sending it. It does so asynchronously, because the caller may
 // hold a lock that the settled callback needs.
-func (p *publisher) settleUnsent(token uint64, as broker.Outcome, why string) {
-	go p.settle([]broker.Settlement{{Token: token, Outcome: as, At: time.Now(), Reason: why}})
+func (p *publisher) settleUnsent(token uint64, outcome broker.Outcome, reason string) {
+	go p.settle([]broker.Settlement{{Token: token, Outcome: outcome, At: time.Now(), Reason: reason}})
 }
 
 // acquireSlot waits for a slot in the window. It returns false if the session has ended.
@@ -118,11 +118,11 @@ func (p *publisher) acquireSlot(ctx context.Context) bool {
 func (p *publisher) batcherFor(q *queue) *batcher[publish] {
 	b := p.batchers[q]
 	if b == nil {
-		limit := maxSends
+		limit := maxConcurrentBatches
 		if q.SingleActive() {
 			limit = 1
 		}
-		b = newBatcher(limit, func(one publish) int { return one.size }, func(batch []publish) { p.send(q, batch) })
+		b = newBatcher(limit, func(pub publish) int { return pub.size }, func(batch []publish) { p.send(q, batch) })
 		b.eager = true
 		p.batchers[q] = b
 	}
@@ -134,21 +134,21 @@ func (p *publisher) batcherFor(q *queue) *batcher[publish] {
 const fifoGroup = "all"
 
 func (p *publisher) newPublish(token uint64, m *broker.Message, q *queue) publish {
-	one := publish{token: token, entry: types.SendMessageBatchRequestEntry{DelaySeconds: int32(q.delay / time.Second)}}
+	pub := publish{token: token, entry: types.SendMessageBatchRequestEntry{DelaySeconds: int32(q.delay / time.Second)}}
 	if original, ok := m.Native.(*types.Message); ok && m.Verbatim {
-		one.entry.MessageBody, one.entry.MessageAttributes = original.Body, verbatimAttributes(original, m)
+		pub.entry.MessageBody, pub.entry.MessageAttributes = original.Body, verbatimAttributes(original, m)
 	} else if p.layout.plan.Hosted {
-		one.entry.MessageBody, one.entry.MessageAttributes = aws.String(string(m.Body)), nativeAttributes(m)
+		pub.entry.MessageBody, pub.entry.MessageAttributes = aws.String(string(m.Body)), nativeAttributes(m)
 	} else {
 		body, attributes := encode(m.Body, p.layout.headersOf(m, q))
-		one.entry.MessageBody, one.entry.MessageAttributes = &body, attributesOf(attributes)
+		pub.entry.MessageBody, pub.entry.MessageAttributes = &body, attributesOf(attributes)
 	}
-	one.size = sizeOf(one.entry.MessageBody, one.entry.MessageAttributes)
+	pub.size = sizeOf(pub.entry.MessageBody, pub.entry.MessageAttributes)
 	if q.SingleActive() { // with a reused ID, SQS would drop the message as a duplicate
 		p.lastDedupID++
-		one.entry.MessageGroupId, one.entry.MessageDeduplicationId = aws.String(fifoGroup), aws.String(p.dedupPrefix+strconv.FormatUint(p.lastDedupID, 10))
+		pub.entry.MessageGroupId, pub.entry.MessageDeduplicationId = aws.String(fifoGroup), aws.String(p.dedupPrefix+strconv.FormatUint(p.lastDedupID, 10))
 	}
-	return one
+	return pub
 }
 
 // sizeOf returns a message's size as SQS counts it: the body, plus name, type and value of each
@@ -204,11 +204,11 @@ func readResults(out *api.SendMessageBatchOutput, results []broker.Settlement) {
 			results[i].Outcome, results[i].Reason = outcome, reason
 		}
 	}
-	for _, one := range out.Successful {
-		record(one.Id, broker.Confirmed, "")
+	for _, entry := range out.Successful {
+		record(entry.Id, broker.Confirmed, "")
 	}
-	for _, one := range out.Failed {
-		record(one.Id, broker.Nacked, aws.ToString(one.Code)+": "+aws.ToString(one.Message))
+	for _, entry := range out.Failed {
+		record(entry.Id, broker.Nacked, aws.ToString(entry.Code)+": "+aws.ToString(entry.Message))
 	}
 }
 
@@ -229,12 +229,12 @@ func (p *publisher) run() {
 	p.mu.Lock()
 	p.slotFreed.Broadcast()
 	p.mu.Unlock()
-	p.await()
+	p.awaitSettled()
 	p.finish()
 }
 
-// await returns when every publish is settled.
-func (p *publisher) await() {
+// awaitSettled returns when every publish is settled.
+func (p *publisher) awaitSettled() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for p.inFlight > 0 {
@@ -243,4 +243,4 @@ func (p *publisher) await() {
 }
 
 // Close implements broker.Publisher. It waits for the outstanding publishes to settle.
-func (p *publisher) Close(ctx context.Context) error { return p.closeWhen(ctx, p.await) }
+func (p *publisher) Close(ctx context.Context) error { return p.closeAfter(ctx, p.awaitSettled) }

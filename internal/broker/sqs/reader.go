@@ -37,10 +37,10 @@ type reader struct {
 	idPlace *envelope.IDPlace // location of the id in a user's messages; nil for spillway's own
 	queue   *queue
 
-	counts    queueAttributes // the queue's counts after the last read
-	overLimit bool            // the last read ended at the in-flight limit
-	released  int             // len(found) at the last release
-	rotated   bool            // the queue is FIFO, and rotate has read it to its end
+	counts         queueAttributes // the queue's counts after the last read
+	overLimit      bool            // the last read ended at the in-flight limit
+	foundAtRelease int             // len(found) at the last release
+	rotated        bool            // the queue is FIFO, and rotate has read it to its end
 
 	mu    sync.Mutex      // guards the fields below during a read
 	seen  map[string]bool // by SQS message ID, since a message may be received twice
@@ -63,7 +63,7 @@ func (r *reader) read(ctx context.Context) (err error) {
 	if r.overLimit = errors.Is(err, errOverLimit); err != nil && !r.overLimit {
 		return err
 	}
-	r.counts, err = r.client.queueState(ctx, r.queue)
+	r.counts, err = r.client.fetchAttributes(ctx, r.queue)
 	return err
 }
 
@@ -116,31 +116,31 @@ func (r *reader) stored(m *types.Message) admin.Stored {
 		attribute := func(name string) string { return aws.ToString(m.MessageAttributes[name].StringValue) }
 		return admin.Stored{Seq: envelope.NoSeq, MessageID: broker.FindID(r.idPlace, attribute, []byte(aws.ToString(m.Body)))}
 	}
-	all := headersIn(m)
-	var known envelope.HeaderReader
-	for key, value := range all {
-		known.Parse(key, unquoted(value))
+	wireHeaders := headersIn(m)
+	var parser envelope.HeaderReader
+	for key, value := range wireHeaders {
+		parser.Parse(key, unquoted(value))
 	}
-	h := known.Headers()
+	h := parser.Headers()
 	if h.Run != r.run {
 		r.run = h.Run
 	}
-	return admin.Stored{Seq: h.Seq, Run: r.run, MessageID: unquoted(all[broker.HeaderMessageID])}
+	return admin.Stored{Seq: h.Seq, Run: r.run, MessageID: unquoted(wireHeaders[broker.HeaderMessageID])}
 }
 
 // release makes all held messages visible again.
 func (r *reader) release(ctx context.Context) (err error) {
-	returning := newBatcher(maxSends, nil, func(batch []change) {
-		failed := r.client.changeVisibility(ctx, r.queue, auditTimeout, batch)
+	releases := newBatcher(maxConcurrentBatches, nil, func(batch []visibilityChange) {
+		batchErr := r.client.changeVisibility(ctx, r.queue, auditTimeout, batch)
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		err = cmp.Or(err, failed)
+		err = cmp.Or(err, batchErr)
 	})
 	for _, m := range r.held {
-		returning.add(change{message: m})
+		releases.add(visibilityChange{message: m})
 	}
-	returning.flush()
-	r.held, r.released = nil, len(r.found)
+	releases.flush()
+	r.held, r.foundAtRelease = nil, len(r.found)
 	if err != nil {
 		return fmt.Errorf("release the messages of queue %q: %w", r.queue.sqsName, err)
 	}

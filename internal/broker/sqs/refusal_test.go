@@ -20,7 +20,7 @@ func openAt(uri string) (admin.Broker, error) {
 func TestPlan_unsupportedSettings(t *testing.T) {
 	t.Parallel()
 	b := must.Get(openAt("sqs+http://" + porttest.Closed(t)))(t)
-	brokertest.Refusals(t, b, sqs.Product, map[string]brokertest.Refusal{
+	brokertest.CheckRefusals(t, b, sqs.Product, map[string]brokertest.Refusal{
 		"a limit":                  {Change: func(s *topology.Settings) { s.MaxLength = 5 }, Advice: "use 0"},
 		"a time in parking":        {Change: func(s *topology.Settings) { s.ParkingRetention = time.Hour }, Advice: "use 0"},
 		"a part of a second":       {Change: func(s *topology.Settings) { s.TimeScale = 0.5 }, Advice: "a tier has 500ms"},
@@ -33,7 +33,7 @@ func TestPlan_unsupportedSettings(t *testing.T) {
 
 func TestOpen_addresses(t *testing.T) {
 	t.Parallel()
-	brokertest.Addresses(t, "sqs+https", sqs.ErrBadURI, openAt, map[string]string{
+	brokertest.CheckURIParsing(t, "sqs+https", sqs.ErrBadURI, openAt, map[string]string{
 		"sqs+http://127.0.0.1:9324":                            "127.0.0.1",
 		"sqs+https://KEY:p%2Fss@queues.test?region=eu-north-1": "queues.test",
 		"sqs+http://[::1]:9324/":                               "::1",

@@ -31,9 +31,9 @@ const (
 	maxConnectionRetries = 2
 )
 
-var backoff = broker.Backoff{Min: 50 * time.Millisecond, Max: time.Second}
+var retryBackoff = broker.Backoff{Min: 50 * time.Millisecond, Max: time.Second}
 
-func retryDelay(attempt int) time.Duration { return backoff.Delay(attempt-1, rand.Float64()) }
+func retryDelay(attempt int) time.Duration { return retryBackoff.Delay(attempt-1, rand.Float64()) }
 
 // newRetryer returns the SDK's standard retryer without its retry quota: a load test must continue
 // under sustained throttling.
@@ -61,21 +61,21 @@ func isThrottle(code string) bool {
 type requestRetryer struct {
 	aws.RetryerV2
 
-	client  *client
-	sends   bool        // without a response, the outcome of a publish is unknown, so only the publisher may repeat it
-	timer   *time.Timer // cancels the request when the server is silent for timeout; every response resets it
-	timeout time.Duration
+	client    *client
+	publishes bool        // without a response, the outcome of a publish is unknown, so only the publisher may repeat it
+	timer     *time.Timer // cancels the request when the server is silent for timeout; every response resets it
+	timeout   time.Duration
 
-	connectionErrors int
-	throttled        bool
-	last             error // the last error response, if it was retried
+	connectionErrors  int
+	throttled         bool
+	lastErrorResponse error // the last error response, if it was retried
 }
 
 // IsErrorRetryable implements aws.Retryer. It restricts the SDK's retries of requests that got no
 // response.
 func (r *requestRetryer) IsErrorRetryable(err error) bool {
 	if _, responded := errors.AsType[smithy.APIError](err); !responded {
-		if r.connectionErrors++; r.sends || r.connectionErrors > maxConnectionRetries {
+		if r.connectionErrors++; r.publishes || r.connectionErrors > maxConnectionRetries {
 			return false
 		}
 	}
@@ -87,39 +87,39 @@ func (r *requestRetryer) IsErrorRetryable(err error) bool {
 func (r *requestRetryer) GetRetryToken(ctx context.Context, err error) (func(error) error, error) {
 	response, responded := errors.AsType[smithy.APIError](err)
 	if !responded {
-		r.last = nil
+		r.lastErrorResponse = nil
 		r.client.retries.add("connection error", "no response")
 		return r.RetryerV2.GetRetryToken(ctx, err)
 	}
-	r.last = err
-	r.timer.Reset(r.timeout + backoff.Max)
+	r.lastErrorResponse = err
+	r.timer.Reset(r.timeout + retryBackoff.Max)
 	code, message := codeOf(response), r.client.endpoint.redact(response.ErrorMessage())
 	r.client.retries.add(code, message)
 	if isThrottle(code) && !r.throttled {
 		r.throttled = true
-		r.client.pressure.change(+1, code+": "+message)
+		r.client.throttling.change(+1, code+": "+message)
 	}
 	return r.RetryerV2.GetRetryToken(ctx, err)
 }
 
 // call performs one request, do(in), with retries. longPoll is how long the server may deliberately
 // delay its response, or 0; it is added to the client's timeout for each attempt.
-func call[In, Out any](ctx context.Context, c *client, extra time.Duration, do func(context.Context, *In, ...func(*api.Options)) (*Out, error), in *In) (*Out, error) {
+func call[In, Out any](ctx context.Context, c *client, longPoll time.Duration, do func(context.Context, *In, ...func(*api.Options)) (*Out, error), in *In) (*Out, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	r := &requestRetryer{RetryerV2: c.retryer, client: c, timeout: c.timeout + extra}
-	_, r.sends = any(in).(*api.SendMessageBatchInput)
+	r := &requestRetryer{RetryerV2: c.retryer, client: c, timeout: c.timeout + longPoll}
+	_, r.publishes = any(in).(*api.SendMessageBatchInput)
 	r.timer = time.AfterFunc(r.timeout, func() { cancel(errNoResponse) })
 	defer r.timer.Stop()
 	out, err := do(ctx, in, func(o *api.Options) { o.Retryer = r })
 	if r.throttled {
-		c.pressure.change(-1, "")
+		c.throttling.change(-1, "")
 	}
 	switch {
 	case err == nil:
 		return out, nil
-	case r.last != nil && errors.Is(context.Cause(ctx), context.DeadlineExceeded): // retries used up the caller's deadline
-		return nil, c.responseError(r.last)
+	case r.lastErrorResponse != nil && errors.Is(context.Cause(ctx), context.DeadlineExceeded): // retries used up the caller's deadline
+		return nil, c.responseError(r.lastErrorResponse)
 	default:
 		return nil, c.classify(ctx, err)
 	}
@@ -146,10 +146,10 @@ func retryEntries[T any](ctx context.Context, c *client, timeout time.Duration, 
 func retryable[T any](c *client, batch []T, failed []types.BatchResultErrorEntry) (again []T, err error) {
 	for _, entry := range failed {
 		code, message := aws.ToString(entry.Code), c.endpoint.redact(aws.ToString(entry.Message))
-		i, invalid := strconv.Atoi(aws.ToString(entry.Id))
-		if invalid == nil && i >= 0 && i < len(batch) && (!entry.SenderFault || isThrottle(code)) {
+		i, parseErr := strconv.Atoi(aws.ToString(entry.Id))
+		if parseErr == nil && i >= 0 && i < len(batch) && (!entry.SenderFault || isThrottle(code)) {
 			c.retries.add(code, message)
-			again, err = append(again, batch[i]), fmt.Errorf("%w: %s: %s", errFailed, code, message)
+			again, err = append(again, batch[i]), fmt.Errorf("%w: %s: %s", errServerFault, code, message)
 		}
 	}
 	return again, err
@@ -168,13 +168,13 @@ const maxCauses = 32
 func (r *retryCounts) add(code, message string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	one, known := r.byCode[code]
+	entry, known := r.byCode[code]
 	if !known && len(r.byCode) >= maxCauses {
 		return
 	}
-	one.Cause, one.Throttled = cmp.Or(one.Cause, code+": "+message), isThrottle(code) || code == codeOverLimit
-	one.Count++
-	r.byCode[code] = one
+	entry.Cause, entry.Throttled = cmp.Or(entry.Cause, code+": "+message), isThrottle(code) || code == codeOverLimit
+	entry.Count++
+	r.byCode[code] = entry
 }
 
 // Retries implements admin.Retrier.
@@ -182,8 +182,8 @@ func (b *Broker) Retries() (all []admin.Retries) {
 	r := b.driver.retries
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for _, one := range r.byCode {
-		all = append(all, one)
+	for _, entry := range r.byCode {
+		all = append(all, entry)
 	}
 	slices.SortFunc(all, func(a, b admin.Retries) int {
 		return cmp.Or(cmp.Compare(b.Count, a.Count), cmp.Compare(a.Cause, b.Cause))
@@ -200,12 +200,12 @@ type throttleTracker struct {
 	throttled int // number of requests that are being throttled
 }
 
-func (p *throttleTracker) change(by int, reason string) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	before := p.throttled > 0
-	p.throttled += by
-	if blocked := p.throttled > 0; blocked != before && p.flow != nil {
-		p.flow.Blocked(blocked, reason, time.Now())
+func (t *throttleTracker) change(by int, reason string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	before := t.throttled > 0
+	t.throttled += by
+	if blocked := t.throttled > 0; blocked != before && t.flow != nil {
+		t.flow.Blocked(blocked, reason, time.Now())
 	}
 }

@@ -41,9 +41,9 @@ func (d *Driver) openSession(ctx context.Context, name string, verify func(conte
 		return nil, nil, err
 	}
 	d.retainScope(l)
-	e := &session{client: c, scope: d.scope, closeTimeout: d.config.DialTimeout, done: make(chan struct{})}
-	e.ctx, e.end = context.WithCancelCause(context.Background())
-	return e, l, nil
+	s := &session{client: c, scope: d.scope, closeTimeout: d.config.DialTimeout, done: make(chan struct{})}
+	s.ctx, s.end = context.WithCancelCause(context.Background())
+	return s, l, nil
 }
 
 // Done implements broker.Publisher and broker.Consumer, as do Err and Abort.
@@ -56,8 +56,8 @@ func (s *session) Err() error {
 	default:
 		return nil
 	}
-	if why := context.Cause(s.ctx); !errors.Is(why, errClosed) {
-		return fmt.Errorf("%w: %w", broker.ErrClosed, why)
+	if cause := context.Cause(s.ctx); !errors.Is(cause, errClosed) {
+		return fmt.Errorf("%w: %w", broker.ErrClosed, cause)
 	}
 	return nil
 }
@@ -74,9 +74,9 @@ func (s *session) finish() {
 	close(s.done)
 }
 
-// closeWhen ends the session gracefully once drain returns, or aborts it when ctx or the close
+// closeAfter ends the session gracefully once drain returns, or aborts it when ctx or the close
 // timeout expires.
-func (s *session) closeWhen(ctx context.Context, drain func()) error {
+func (s *session) closeAfter(ctx context.Context, drain func()) error {
 	ctx, cancel := context.WithTimeout(ctx, s.closeTimeout)
 	defer cancel()
 	stop := context.AfterFunc(ctx, s.Abort)

@@ -15,9 +15,9 @@ import (
 	"spillway/internal/broker/admin"
 )
 
-// change is a new visibility timeout for a message, in whole seconds. The message is redelivered
+// visibilityChange is a new visibility timeout for a message, in whole seconds. The message is redelivered
 // when that expires, so 0 requeues it immediately.
-type change struct {
+type visibilityChange struct {
 	*message
 	timeout time.Duration
 }
@@ -50,11 +50,11 @@ func (c *consumer) Nack(tag uint64) error {
 // NackAll requeues every unsettled message. It implements broker.Consumer.
 func (c *consumer) NackAll() error { return c.settle("nack", c.requeueAll) }
 
-func (c *consumer) settle(what string, how func()) error {
+func (c *consumer) settle(operation string, apply func()) error {
 	if c.ended() {
-		return fmt.Errorf("%s: %w", what, broker.ErrClosed)
+		return fmt.Errorf("%s: %w", operation, broker.ErrClosed)
 	}
-	how()
+	apply()
 	return nil
 }
 
@@ -64,26 +64,26 @@ func (c *consumer) requeueAll() { c.requeue(^uint64(0), true) }
 func (c *consumer) requeue(tag uint64, multiple bool) {
 	c.changeMu.Lock()
 	defer c.changeMu.Unlock()
-	var all []change
+	var changes []visibilityChange
 	for _, m := range c.remove(tag, multiple) {
-		all = append(all, change{m, c.queue.RedeliveryDelay(m.deliveries())})
+		changes = append(changes, visibilityChange{m, c.queue.RedeliveryDelay(m.receiveCount())})
 	}
-	c.changes.add(all...)
+	c.changes.add(changes...)
 }
 
 // renew extends the visibility timeouts of held messages before they expire, until the session ends.
 func (c *consumer) renew() {
-	every := c.lease / 4
-	ticker := time.Tick(every)
+	interval := c.lease / 4
+	ticker := time.Tick(interval)
 	for {
 		select {
-		case at := <-ticker:
+		case now := <-ticker:
 			c.changeMu.Lock()
-			var all []change
-			for _, m := range c.markRenewed(at.Add(-every)) {
-				all = append(all, change{m, c.lease})
+			var changes []visibilityChange
+			for _, m := range c.markRenewed(now.Add(-interval)) {
+				changes = append(changes, visibilityChange{m, c.lease})
 			}
-			c.changes.add(all...)
+			c.changes.add(changes...)
 			c.changeMu.Unlock()
 		case <-c.ctx.Done():
 			return
@@ -91,9 +91,9 @@ func (c *consumer) renew() {
 	}
 }
 
-// change sends visibility changes to SQS. It retries for one visibility timeout, after which SQS
+// sendVisibilityChanges sends visibility changes to SQS. It retries for one visibility timeout, after which SQS
 // has made the messages available to other consumers anyway.
-func (c *consumer) change(batch []change) {
+func (c *consumer) sendVisibilityChanges(batch []visibilityChange) {
 	c.endIfFatal(c.client.changeVisibility(c.ctx, c.queue, c.lease, batch))
 }
 
@@ -102,11 +102,11 @@ func (c *consumer) delete(batch []*message) {
 	c.endIfFatal(c.client.deleteMessages(c.ctx, c.queue, c.lease, batch))
 }
 
-func (c *client) changeVisibility(ctx context.Context, q *queue, timeout time.Duration, batch []change) error {
-	return retryEntries(ctx, c, timeout, batch, func(batch []change) ([]types.BatchResultErrorEntry, error) {
+func (c *client) changeVisibility(ctx context.Context, q *queue, retryFor time.Duration, batch []visibilityChange) error {
+	return retryEntries(ctx, c, retryFor, batch, func(batch []visibilityChange) ([]types.BatchResultErrorEntry, error) {
 		entries := make([]types.ChangeMessageVisibilityBatchRequestEntry, len(batch))
-		for i, one := range batch {
-			entries[i] = types.ChangeMessageVisibilityBatchRequestEntry{Id: aws.String(strconv.Itoa(i)), ReceiptHandle: one.ReceiptHandle, VisibilityTimeout: int32(one.timeout / time.Second)}
+		for i, update := range batch {
+			entries[i] = types.ChangeMessageVisibilityBatchRequestEntry{Id: aws.String(strconv.Itoa(i)), ReceiptHandle: update.ReceiptHandle, VisibilityTimeout: int32(update.timeout / time.Second)}
 		}
 		out, err := call(ctx, c, 0, c.ChangeMessageVisibilityBatch, &api.ChangeMessageVisibilityBatchInput{QueueUrl: &q.url, Entries: entries})
 		if err != nil {
@@ -116,8 +116,8 @@ func (c *client) changeVisibility(ctx context.Context, q *queue, timeout time.Du
 	})
 }
 
-func (c *client) deleteMessages(ctx context.Context, q *queue, timeout time.Duration, batch []*message) error {
-	return retryEntries(ctx, c, timeout, batch, func(batch []*message) ([]types.BatchResultErrorEntry, error) {
+func (c *client) deleteMessages(ctx context.Context, q *queue, retryFor time.Duration, batch []*message) error {
+	return retryEntries(ctx, c, retryFor, batch, func(batch []*message) ([]types.BatchResultErrorEntry, error) {
 		entries := make([]types.DeleteMessageBatchRequestEntry, len(batch))
 		for i, m := range batch {
 			entries[i] = types.DeleteMessageBatchRequestEntry{Id: aws.String(strconv.Itoa(i)), ReceiptHandle: m.ReceiptHandle}
@@ -138,8 +138,8 @@ func (c *consumer) endIfFatal(err error) {
 	}
 }
 
-// parkPause is the delay before a message that could not be parked is redelivered.
-const parkPause = time.Second
+// parkRetryDelay is the delay before a message that could not be parked is redelivered.
+const parkRetryDelay = time.Second
 
 // park copies messages to the parking queue and deletes those whose copy is confirmed. The others
 // are redelivered.
@@ -147,7 +147,7 @@ func (c *consumer) park(batch []*message) {
 	parking := c.layout.queues[c.layout.plan.Parking]
 	entries := make([]types.SendMessageBatchRequestEntry, len(batch))
 	for i, m := range batch {
-		entries[i] = types.SendMessageBatchRequestEntry{Id: aws.String(strconv.Itoa(i)), MessageBody: m.Body, MessageAttributes: withAttributes(m.Message, c.layout.parkedHeaders(m.Message))}
+		entries[i] = types.SendMessageBatchRequestEntry{Id: aws.String(strconv.Itoa(i)), MessageBody: m.Body, MessageAttributes: attributesWithHeaders(m.Message, c.layout.parkedHeaders(m.Message))}
 	}
 	out, err := call(c.ctx, c.client, 0, c.client.SendMessageBatch, &api.SendMessageBatchInput{QueueUrl: &parking.url, Entries: entries})
 	results := make([]broker.Settlement, len(batch))
@@ -158,7 +158,7 @@ func (c *consumer) park(batch []*message) {
 		if results[i].Outcome == broker.Confirmed {
 			c.deletes.add(m)
 		} else {
-			c.changes.add(change{m, parkPause})
+			c.changes.add(visibilityChange{m, parkRetryDelay})
 		}
 	}
 	if !isTransient(err) {

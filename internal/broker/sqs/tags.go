@@ -15,32 +15,32 @@ import (
 )
 
 const (
-	// tagPlan is the key prefix of the tags that store the run's plan, in chunks.
-	tagPlan = "spillway-plan-"
-	// maxTag is the maximum length of a tag value, and maxTags is Amazon's recommended maximum
+	// planTagPrefix is the key prefix of the tags that store the run's plan, in chunks.
+	planTagPrefix = "spillway-plan-"
+	// maxTagLength is the maximum length of a tag value, and maxTags is Amazon's recommended maximum
 	// number of tags per queue.
-	maxTag, maxTags = 256, 50
-	// tagSeen is the key of the tag that holds the time at which the run was last active.
-	tagSeen = "spillway-seen"
-	// maxPlan bounds the decompressed size of a plan, since tags are untrusted.
-	maxPlan = 1 << 20
+	maxTagLength, maxTags = 256, 50
+	// lastSeenTagKey is the key of the tag that holds the time at which the run was last active.
+	lastSeenTagKey = "spillway-seen"
+	// maxPlanBytes bounds the decompressed size of a plan, since tags are untrusted.
+	maxPlanBytes = 1 << 20
 )
 
 // planTags encodes a plan as tags.
 func planTags(plan *topology.Plan) (map[string]string, error) {
-	written, err := admin.WritePlan(plan)
+	planJSON, err := admin.WritePlan(plan)
 	if err != nil {
 		return nil, err
 	}
 	var packed bytes.Buffer
 	w := gzip.NewWriter(&packed)
-	_, err = w.Write(written)
+	_, err = w.Write(planJSON)
 	if err := errors.Join(err, w.Close()); err != nil {
 		return nil, fmt.Errorf("compress the plan: %w", err)
 	}
 	text, tags := base64.StdEncoding.EncodeToString(packed.Bytes()), map[string]string{}
-	for ; text != ""; text = text[min(maxTag, len(text)):] {
-		tags[fmt.Sprint(tagPlan, len(tags))] = text[:min(maxTag, len(text))]
+	for ; text != ""; text = text[min(maxTagLength, len(text)):] {
+		tags[fmt.Sprint(planTagPrefix, len(tags))] = text[:min(maxTagLength, len(text))]
 	}
 	if len(tags) >= maxTags {
 		return nil, fmt.Errorf("the plan is too long for the %d tags of a queue: set fewer topology.shards or topology.tiers", maxTags)
@@ -51,7 +51,7 @@ func planTags(plan *topology.Plan) (map[string]string, error) {
 func planFromTags(tags map[string]string) (*topology.Plan, error) {
 	text := ""
 	for i := 0; ; i++ {
-		part, ok := tags[fmt.Sprint(tagPlan, i)]
+		part, ok := tags[fmt.Sprint(planTagPrefix, i)]
 		if !ok {
 			break
 		}
@@ -61,21 +61,21 @@ func planFromTags(tags map[string]string) (*topology.Plan, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", admin.ErrNoPlan, err)
 	}
-	written, err := io.ReadAll(io.LimitReader(r, maxPlan))
+	planJSON, err := io.ReadAll(io.LimitReader(r, maxPlanBytes))
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", admin.ErrNoPlan, err)
 	}
-	return admin.ReadPlan(written)
+	return admin.ReadPlan(planJSON)
 }
 
-// seenNow returns the tag that marks a run as active.
-func seenNow() map[string]string {
-	return map[string]string{tagSeen: time.Now().UTC().Format(time.RFC3339Nano)}
+// newLastSeenTag returns the tag that marks a run as active.
+func newLastSeenTag() map[string]string {
+	return map[string]string{lastSeenTagKey: time.Now().UTC().Format(time.RFC3339Nano)}
 }
 
 // lastSeen returns when a run was last active, or zero without a valid tag.
 func lastSeen(tags map[string]string) time.Time {
-	at, err := time.Parse(time.RFC3339Nano, tags[tagSeen])
+	at, err := time.Parse(time.RFC3339Nano, tags[lastSeenTagKey])
 	if err != nil {
 		return time.Time{}
 	}

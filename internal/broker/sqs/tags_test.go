@@ -19,7 +19,7 @@ func TestPlanTags_roundTrip(t *testing.T) {
 	plan := must.Get(topology.Build(s))(t)
 	tags := must.Get(planTags(plan))(t)
 	for key, value := range tags {
-		if len(value) > maxTag || strings.Trim(value, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/=") != "" {
+		if len(value) > maxTagLength || strings.Trim(value, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/=") != "" {
 			t.Errorf("tag %s is %q, which Amazon refuses", key, value)
 		}
 	}
@@ -28,7 +28,7 @@ func TestPlanTags_roundTrip(t *testing.T) {
 	if asText(t, got) != asText(t, plan) {
 		t.Errorf("it came back as %+v, want %+v", got, plan)
 	}
-	for _, foreign := range []map[string]string{nil, {tagPlan + "0": "?"}, {tagPlan + "0": "AAAA"}} {
+	for _, foreign := range []map[string]string{nil, {planTagPrefix + "0": "?"}, {planTagPrefix + "0": "AAAA"}} {
 		if _, err := planFromTags(foreign); err == nil {
 			t.Errorf("a plan was found in %v", foreign)
 		}

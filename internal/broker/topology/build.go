@@ -91,7 +91,7 @@ func (b *builder) plan() *Plan {
 	}
 	if b.settings.Subscriber {
 		p.Subscriber = b.name(subscriberQueue)
-		b.add(p, p.Subscriber, Binding{p.Orders, p.Subscriber, workBindingKey}, b.eventsSettings())
+		b.add(p, p.Subscriber, Binding{p.Orders, p.Subscriber, workBindingKey}, b.keepAllSettings())
 	}
 	return p
 }
@@ -120,7 +120,7 @@ func shardName(i int) string { return "s" + strconv.Itoa(i+1) }
 func (b *builder) addEvents(p *Plan) {
 	p.Events, p.EventsQueue = b.name(eventsExchange), b.name(eventsQueue)
 	p.Exchanges = append(p.Exchanges, Exchange{p.Events, "topic"})
-	b.add(p, p.EventsQueue, Binding{p.Events, p.EventsQueue, eventsBindingKey}, b.eventsSettings())
+	b.add(p, p.EventsQueue, Binding{p.Events, p.EventsQueue, eventsBindingKey}, b.keepAllSettings())
 }
 
 // name prepends the prefix, joined by a dot unless the prefix ends in a separator.
@@ -222,16 +222,16 @@ func (b *builder) tierSettings(p *Plan, q TierQueue) map[string]any {
 // parkingSettings returns the settings of the parking queue. They are never empty, so that the
 // queue has its own policy and no general policy applies to it.
 func (b *builder) parkingSettings() map[string]any {
-	s := b.eventsSettings()
+	s := b.keepAllSettings()
 	if r := b.settings.ParkingRetention; r > 0 {
 		s[keyMessageTTL] = r.Milliseconds()
 	}
 	return s
 }
 
-// eventsSettings returns the settings of a queue without consumers that must keep every message,
+// keepAllSettings returns the settings of a queue without consumers that must keep every message,
 // however often the audit reads and requeues it.
-func (b *builder) eventsSettings() map[string]any {
+func (b *builder) keepAllSettings() map[string]any {
 	s := map[string]any{keyOverflow: "reject-publish"}
 	b.putDeliveryLimit(s, Unlimited)
 	return s

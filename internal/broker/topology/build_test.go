@@ -98,7 +98,7 @@ func TestBuild_jitterSplitsTiers(t *testing.T) {
 	if !slices.Equal(plan.Tiers[0].Queues, want) {
 		t.Errorf("tier 5s has %v, want %v", plan.Tiers[0].Queues, want)
 	}
-	if got := plan.ShortestTier(); got != 40*time.Millisecond {
+	if got := plan.ShortestTierDelay(); got != 40*time.Millisecond {
 		t.Errorf("shortest tier %v, want 40ms", got)
 	}
 }

@@ -16,23 +16,23 @@ func (d *definitions) usePolicies(reported Policies) {
 	}
 }
 
-// maxEstimated is the largest number of policies for which estimatePolicies matches every pattern
+// maxEstimatedPolicies is the largest number of policies for which estimatePolicies matches every pattern
 // against every queue. With more, it estimates nothing.
-const maxEstimated = 1000
+const maxEstimatedPolicies = 1000
 
 // estimatePolicies works out which policy applies to each queue when there is no broker to ask yet.
 // The result can be wrong: the broker's patterns are PCRE, not Go's syntax, and the broker skips a
 // policy with a key that the queue type does not support.
 func (d *definitions) estimatePolicies() {
 	d.policies = Policies{}
-	if d.uncertain = len(d.Policies) > maxEstimated; d.uncertain {
+	if d.policiesUncertain = len(d.Policies) > maxEstimatedPolicies; d.policiesUncertain {
 		return
 	}
 	slices.SortStableFunc(d.Policies, func(a, b definedPolicy) int { return cmp.Compare(b.Priority, a.Priority) })
 	for _, p := range d.Policies {
 		pattern, err := regexp.Compile(p.Pattern)
 		if err != nil {
-			d.uncertain = true
+			d.policiesUncertain = true
 			continue
 		}
 		for _, q := range d.Queues {
@@ -52,12 +52,12 @@ func appliesTo(applyTo string, q definedQueue) bool {
 // policy.
 func (d *definitions) settings(name string) map[string]any {
 	q, _ := d.queue(name)
-	all := map[string]any{}
-	maps.Copy(all, d.policies[name])
+	merged := map[string]any{}
+	maps.Copy(merged, d.policies[name])
 	for key, value := range q.Arguments {
-		all[strings.TrimPrefix(key, "x-")] = value
+		merged[strings.TrimPrefix(key, "x-")] = value
 	}
-	return all
+	return merged
 }
 
 // bindingsBySource groups bindings by their source exchange. It includes every binding that leads
@@ -77,15 +77,15 @@ func (d *definitions) bindingsBySource(wanted func(queue string) bool) map[strin
 // a candidate.
 func (d *definitions) deadLetterTargets(name string, bindings map[string][]definedBinding) []string {
 	s := d.settings(name)
-	exchange, has := s[keyDeadLetterExchange].(string)
-	key, keyed := s[keyDeadLetterKey].(string)
+	exchange, hasExchange := s[keyDeadLetterExchange].(string)
+	key, hasKey := s[keyDeadLetterKey].(string)
 	switch {
-	case !has:
+	case !hasExchange:
 		return nil
-	case exchange == "" && keyed:
+	case exchange == "" && hasKey:
 		return []string{key}
 	default:
-		return reachableQueues(exchange, bindings, func(b definedBinding) bool { return !keyed || bindingMatches(d.exchangeTypes[b.Source], b.Key, key) })
+		return reachableQueues(exchange, bindings, func(b definedBinding) bool { return !hasKey || bindingMatches(d.exchangeTypes[b.Source], b.Key, key) })
 	}
 }
 
@@ -135,10 +135,10 @@ func (d *definitions) retryQueues(work string) (names []string) {
 // parking returns the single queue that receives the work queue's dead letters, or the reason why
 // that queue is unknown. Both results are "" if the work queue drops its dead letters or sends them
 // only to retry queues.
-func (d *definitions) parking(work string, retry []string) (queue, unknown string) {
+func (d *definitions) parking(work string, retry []string) (queue, whyUnknown string) {
 	targets := d.deadLetterTargets(work, d.bindingsBySource(func(string) bool { return true }))
-	exchange, deadLetters := d.settings(work)[keyDeadLetterExchange]
-	if deadLetters && len(targets) == 0 {
+	exchange, hasExchange := d.settings(work)[keyDeadLetterExchange]
+	if hasExchange && len(targets) == 0 {
 		return "", fmt.Sprintf("queue %q dead-letters to exchange %q, and the definitions bind no matching queue to it", work, exchange)
 	}
 	switch targets = slices.DeleteFunc(targets, func(name string) bool { return name == work || slices.Contains(retry, name) }); {
@@ -146,7 +146,7 @@ func (d *definitions) parking(work string, retry []string) (queue, unknown strin
 		return targets[0], ""
 	case len(targets) > 1:
 		return "", fmt.Sprintf("queue %q may dead-letter to %d queues, such as %q and %q", work, len(targets), targets[0], targets[1])
-	case d.uncertain:
+	case d.policiesUncertain:
 		return "", fmt.Sprintf("the broker does not report which policy applies to queue %q", work)
 	default:
 		return "", ""

@@ -73,18 +73,18 @@ func (d *definitions) hasAlternateExchange() bool {
 
 // routeRemedy suggests settings that reach the work queue.
 func (d *definitions) routeRemedy(work string) string {
-	to := Binding{Key: work}
-	if all := d.bindingsOf(work); len(all) > 0 {
-		to = all[0]
+	binding := Binding{Key: work}
+	if bindings := d.bindingsOf(work); len(bindings) > 0 {
+		binding = bindings[0]
 	}
-	if to.Exchange != "" && strings.ContainsAny(to.Key, "*#") {
-		return fmt.Sprintf("set message.exchange to %q and message.routing_key to a key that matches %q", to.Exchange, to.Key)
+	if binding.Exchange != "" && strings.ContainsAny(binding.Key, "*#") {
+		return fmt.Sprintf("set message.exchange to %q and message.routing_key to a key that matches %q", binding.Exchange, binding.Key)
 	}
-	return fmt.Sprintf("set message.exchange to %q and message.routing_key to %q", to.Exchange, to.Key)
+	return fmt.Sprintf("set message.exchange to %q and message.routing_key to %q", binding.Exchange, binding.Key)
 }
 
-// Names returns the sorted names of the queues and exchanges in an export.
-func Names(text []byte) (queues, exchanges []string, err error) {
+// NamesInExport returns the sorted names of the queues and exchanges in an export.
+func NamesInExport(text []byte) (queues, exchanges []string, err error) {
 	var d definitions
 	if err := json.Unmarshal(text, &d); err != nil {
 		return nil, nil, invalidJSON(text, err)
@@ -100,8 +100,8 @@ func Names(text []byte) (queues, exchanges []string, err error) {
 	return queues, exchanges, nil
 }
 
-// List quotes at most limit names, and counts the rest.
-func List(names []string, limit int) string {
+// QuoteNames quotes at most limit names, and counts the rest.
+func QuoteNames(names []string, limit int) string {
 	var quoted []string
 	for _, name := range names[:min(limit, len(names))] {
 		quoted = append(quoted, strconv.Quote(name))

@@ -44,9 +44,9 @@ func TestDeclared_checksRoute(t *testing.T) {
 	}
 }
 
-func TestList_truncatesAndQuotes(t *testing.T) {
+func TestQuoteNames_truncatesAndQuotes(t *testing.T) {
 	t.Parallel()
-	if got, want := List([]string{"a\n", "b\u0085", "c", "d"}, 2), `"a\n", "b\u0085" and 2 more`; got != want {
+	if got, want := QuoteNames([]string{"a\n", "b\u0085", "c", "d"}, 2), `"a\n", "b\u0085" and 2 more`; got != want {
 		t.Errorf("%s, want %s", got, want)
 	}
 }

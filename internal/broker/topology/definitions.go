@@ -145,13 +145,13 @@ func eventQueuePlan(b Binding) *Plan {
 // checkExchanges returns an error that names the first missing exchange. The default exchange
 // always exists.
 func (d *definitions) checkExchanges(names ...string) error {
-	var known []string
+	var existing []string
 	for _, e := range d.Exchanges {
-		known = append(known, e.Name)
+		existing = append(existing, e.Name)
 	}
 	for _, name := range names {
-		if name != "" && !slices.Contains(known, name) {
-			return fmt.Errorf("%w: there is no exchange %q among %s", ErrBadDefinitions, name, strings.Join(known, ", "))
+		if name != "" && !slices.Contains(existing, name) {
+			return fmt.Errorf("%w: there is no exchange %q among %s", ErrBadDefinitions, name, strings.Join(existing, ", "))
 		}
 	}
 	return nil

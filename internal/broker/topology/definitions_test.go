@@ -25,8 +25,8 @@ func TestFromDefinitions_followsDeadLettering(t *testing.T) {
 	}; !slices.Equal(got, want) {
 		t.Errorf("queues %v, want %v", got, want)
 	}
-	if p.Parking != "inventory.orders.parking" || !slices.Equal(p.TierNames(), []string{"2s", "10s", "1m"}) || p.ShortestTier() != 2*time.Second {
-		t.Errorf("parking %q, tiers %v, the shortest %v", p.Parking, p.TierNames(), p.ShortestTier())
+	if p.Parking != "inventory.orders.parking" || !slices.Equal(p.TierNames(), []string{"2s", "10s", "1m"}) || p.ShortestTierDelay() != 2*time.Second {
+		t.Errorf("parking %q, tiers %v, the shortest %v", p.Parking, p.TierNames(), p.ShortestTierDelay())
 	}
 	if want := []Binding{{"orders", "inventory.orders", "order.created"}}; !slices.Equal(p.Bindings, want) {
 		t.Errorf("bindings %v, want %v", p.Bindings, want)

@@ -19,10 +19,10 @@ type definitions struct {
 
 	items map[string][]map[string]any // the objects above by kind, as raw JSON fields, without the virtual host name
 
-	queueIndex    map[string]int    // index in Queues, by name
-	exchangeTypes map[string]string // exchange types, by name
-	policies      Policies
-	uncertain     bool // policies is an estimate that had to skip some or all policies
+	queueIndex        map[string]int    // index in Queues, by name
+	exchangeTypes     map[string]string // exchange types, by name
+	policies          Policies
+	policiesUncertain bool // policies is an estimate that had to skip some or all policies
 }
 
 type definedExchange struct {
@@ -50,12 +50,12 @@ type definedPolicy struct {
 	Definition map[string]any `json:"definition"`
 }
 
-// builtIn lists the exchanges that every virtual host has. Exports omit them.
-var builtIn = []definedExchange{{"amq.direct", "direct"}, {"amq.fanout", "fanout"}, {"amq.topic", "topic"}, {"amq.headers", "headers"}, {"amq.match", "headers"}}
+// builtInExchanges lists the exchanges that every virtual host has. Exports omit them.
+var builtInExchanges = []definedExchange{{"amq.direct", "direct"}, {"amq.fanout", "fanout"}, {"amq.topic", "topic"}, {"amq.headers", "headers"}, {"amq.match", "headers"}}
 
-// definedKinds lists the sections of an export that a run imports. Users, permissions and
+// importedKinds lists the sections of an export that a run imports. Users, permissions and
 // parameters (such as shovels to other brokers) are left out.
-var definedKinds = []string{"exchanges", "queues", "bindings", "policies"}
+var importedKinds = []string{"exchanges", "queues", "bindings", "policies"}
 
 // Size limits of an export. They bound the memory needed to parse one, and allow about 50,000
 // queues with one binding each.
@@ -80,16 +80,16 @@ func readDefinitions(text []byte, work string) (*definitions, error) {
 	if bytes.Count(text, []byte("{")) > maxObjects || bytes.Count(text, []byte(","))+bytes.Count(text, []byte("[")) > maxValues {
 		return nil, fmt.Errorf("%w: the export has more than %d objects or %d values; export only the virtual host of the service", ErrBadDefinitions, maxObjects, maxValues)
 	}
-	all := map[string]json.RawMessage{}
-	if err := json.Unmarshal(text, &all); err != nil {
+	sections := map[string]json.RawMessage{}
+	if err := json.Unmarshal(text, &sections); err != nil {
 		return nil, invalidJSON(text, err)
 	}
 	d := &definitions{items: map[string][]map[string]any{}}
-	for _, kind := range definedKinds {
-		decoder := json.NewDecoder(bytes.NewReader(all[kind]))
+	for _, kind := range importedKinds {
+		decoder := json.NewDecoder(bytes.NewReader(sections[kind]))
 		decoder.UseNumber() // passes numbers to the broker unchanged
 		var items []map[string]any
-		if err := decoder.Decode(&items); all[kind] != nil && err != nil {
+		if err := decoder.Decode(&items); sections[kind] != nil && err != nil {
 			return nil, invalidJSON(text, err)
 		}
 		if items == nil {
@@ -113,7 +113,7 @@ func readDefinitions(text []byte, work string) (*definitions, error) {
 	if err != nil {
 		return nil, invalidJSON(text, err)
 	}
-	d.Exchanges = append(d.Exchanges, builtIn...)
+	d.Exchanges = append(d.Exchanges, builtInExchanges...)
 	d.index()
 	return d, nil
 }

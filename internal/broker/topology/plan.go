@@ -114,7 +114,7 @@ type TierQueue struct {
 	Queue      string        `json:"queue"` // "" if the message waits in the work queue or its handler
 	RoutingKey string        `json:"routing_key"`
 	Delay      time.Duration `json:"delay"`
-	Max        time.Duration `json:"most,omitempty"` // set only with DelayedRetry: attempt n waits min(n*Delay, MaxDelay)
+	MaxDelay   time.Duration `json:"most,omitempty"` // set only with DelayedRetry: attempt n waits min(n*Delay, MaxDelay)
 }
 
 // WorkQueues returns the queues that workers consume.
@@ -127,15 +127,15 @@ func (p *Plan) WorkQueues() []string {
 
 // TierQueues returns the queues of all tiers, each once.
 func (p *Plan) TierQueues() []TierQueue {
-	var all []TierQueue
+	var queues []TierQueue
 	for _, t := range p.Tiers {
 		for _, q := range t.Queues {
-			if q.Queue != "" && !slices.ContainsFunc(all, func(known TierQueue) bool { return known.Queue == q.Queue }) {
-				all = append(all, q)
+			if q.Queue != "" && !slices.ContainsFunc(queues, func(added TierQueue) bool { return added.Queue == q.Queue }) {
+				queues = append(queues, q)
 			}
 		}
 	}
-	return all
+	return queues
 }
 
 // Type returns the queue's type, Quorum or Classic.
@@ -167,14 +167,14 @@ func (p *Plan) TierNames() []string {
 func (p *Plan) MaxRedeliveryDelay() (longest time.Duration) {
 	for _, t := range p.Tiers {
 		for _, q := range t.Queues {
-			longest = max(longest, q.Max)
+			longest = max(longest, q.MaxDelay)
 		}
 	}
 	return longest
 }
 
-// ShortestTier returns the smallest delay of any tier queue; 0 when there is no tier.
-func (p *Plan) ShortestTier() time.Duration {
+// ShortestTierDelay returns the smallest delay of any tier queue; 0 when there is no tier.
+func (p *Plan) ShortestTierDelay() time.Duration {
 	var shortest time.Duration
 	for _, t := range p.Tiers {
 		for _, q := range t.Queues {

@@ -56,9 +56,9 @@ func (q *Queue) Backoff() (delays []time.Duration) {
 }
 
 // ExceedsDeliveryLimit reports whether a message was requeued more often than the queue allows.
-func (q *Queue) ExceedsDeliveryLimit(returns int) bool {
+func (q *Queue) ExceedsDeliveryLimit(requeues int) bool {
 	limit := q.DeliveryLimit()
-	return limit != Unlimited && int64(returns) > limit
+	return limit != Unlimited && int64(requeues) > limit
 }
 
 // RedeliveryDelay returns how long a requeued message is delayed after that many deliveries, or 0

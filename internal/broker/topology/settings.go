@@ -143,7 +143,7 @@ func (s *Settings) problems() (found problems) {
 	}
 	for _, c := range s.choices() {
 		if !slices.Contains(c.allowed, c.value) {
-			found.add("%s is %q: want %s", c.name, c.value, c.wanted())
+			found.add("%s is %q: want %s", c.name, c.value, c.allowedText())
 		}
 	}
 	if s.DeliveryLimit < Unlimited {
@@ -195,10 +195,10 @@ type choice struct {
 	allowed     []string
 }
 
-func (c choice) wanted() string {
+func (c choice) allowedText() string {
 	quoted := make([]string, len(c.allowed))
-	for i, one := range c.allowed {
-		quoted[i] = strconv.Quote(one)
+	for i, value := range c.allowed {
+		quoted[i] = strconv.Quote(value)
 	}
 	last := len(quoted) - 1
 	return strings.Join(quoted[:last], ", ") + " or " + quoted[last]

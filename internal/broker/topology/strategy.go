@@ -62,7 +62,7 @@ func (b *builder) tiers() []Tier {
 		return []Tier{{Name: requeueTier, Queues: []TierQueue{{}}}}
 	case DelayedRetry:
 		first, last := s.Tiers[0], s.Tiers[len(s.Tiers)-1]
-		return []Tier{{Name: delayedTier, Nominal: first, Queues: []TierQueue{{Delay: s.delay(first, 1), Max: s.delay(last, 1)}}}}
+		return []Tier{{Name: delayedTier, Nominal: first, Queues: []TierQueue{{Delay: s.delay(first, 1), MaxDelay: s.delay(last, 1)}}}}
 	}
 	tiers := make([]Tier, len(s.Tiers))
 	for i, nominal := range s.Tiers {
@@ -121,7 +121,7 @@ func (b *builder) putDelayedRetry(s map[string]any, p *Plan) {
 	}
 	q := p.Tiers[0].Queues[0]
 	s[keyDelayedRetryType] = b.settings.DelayedRetryType
-	s[keyDelayedRetryMin], s[keyDelayedRetryMax] = q.Delay.Milliseconds(), q.Max.Milliseconds()
+	s[keyDelayedRetryMin], s[keyDelayedRetryMax] = q.Delay.Milliseconds(), q.MaxDelay.Milliseconds()
 }
 
 // checkStrategy finds settings that conflict with the strategy or the queue type.
@@ -135,8 +135,8 @@ func (s *Settings) checkStrategy(found *problems) {
 	if s.shards() > 1 && s.strategy() != TTLTiers {
 		found.add("shards is %d: strategy %s has no tiers to split", s.Shards, s.strategy())
 	}
-	beyondClassic := s.strategy() == DelayedRetry || s.DeadLetterStrategy == AtLeastOnce || s.DeliveryLimit != Unlimited
-	if s.QueueType == Classic && beyondClassic {
+	needsQuorum := s.strategy() == DelayedRetry || s.DeadLetterStrategy == AtLeastOnce || s.DeliveryLimit != Unlimited
+	if s.QueueType == Classic && needsQuorum {
 		found.add("queue_type is %q: a classic queue has no delayed retry and no delivery limit, and dead-letters %s", Classic, AtMostOnce)
 	}
 }

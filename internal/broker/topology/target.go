@@ -23,23 +23,23 @@ func (d *definitions) dropUnsupported(t Target, queues []string, exchanges ...st
 }
 
 func (d *definitions) dropUnsupportedExchanges(t Target, queues, exchanges []string) (omitted []string, err error) {
-	toPath := d.bindingsBySource(func(queue string) bool { return slices.Contains(queues, queue) })
+	bindings := d.bindingsBySource(func(queue string) bool { return slices.Contains(queues, queue) })
 	dropped := map[string]bool{}
 	for _, e := range d.Exchanges {
 		if e.Type == "" || slices.Contains(t.ExchangeTypes, e.Type) {
 			continue
 		}
-		if slices.Contains(exchanges, e.Name) || len(reachableQueues(e.Name, toPath, func(definedBinding) bool { return true })) > 0 {
+		if slices.Contains(exchanges, e.Name) || len(reachableQueues(e.Name, bindings, func(definedBinding) bool { return true })) > 0 {
 			return nil, fmt.Errorf("%w: the service's messages pass through exchange %q, and the broker has no exchange type %s; "+
 				"run with --uri on a broker that has the plugin for it", ErrBadDefinitions, e.Name, e.Type)
 		}
 		dropped[e.Name] = true
 		omitted = append(omitted, fmt.Sprintf("exchange %q, since the broker has no type %s and it leads to no queue of the service", e.Name, e.Type))
 	}
-	named := func(item map[string]any, key string) bool { return dropped[fmt.Sprint(item[key])] }
-	d.items["exchanges"] = slices.DeleteFunc(d.items["exchanges"], func(e map[string]any) bool { return named(e, "name") })
+	isDropped := func(item map[string]any, key string) bool { return dropped[fmt.Sprint(item[key])] }
+	d.items["exchanges"] = slices.DeleteFunc(d.items["exchanges"], func(e map[string]any) bool { return isDropped(e, "name") })
 	d.items["bindings"] = slices.DeleteFunc(d.items["bindings"], func(b map[string]any) bool {
-		return named(b, "source") || b["destination_type"] == "exchange" && named(b, "destination")
+		return isDropped(b, "source") || b["destination_type"] == "exchange" && isDropped(b, "destination")
 	})
 	return omitted, nil
 }

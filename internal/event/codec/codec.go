@@ -82,9 +82,9 @@ func (c *codec) flags(all ...*bool) {
 	}
 }
 
-// oneOf encodes an enum with values from 0 to last. Decoding checks the range, because observers
+// enum encodes an enum with values from 0 to last. Decoding checks the range, because observers
 // use the value as an array index.
-func oneOf[T ~uint8](c *codec, v *T, last T) {
+func enum[T ~uint8](c *codec, v *T, last T) {
 	n := c.number(int64(*v))
 	if c.decoding && (n < 0 || n > int64(last)) {
 		c.fail()
@@ -118,13 +118,13 @@ func (c *codec) intern(text []byte) string {
 	if len(text) == 0 { // the common case
 		return ""
 	}
-	known, is := c.interned[string(text)]
-	if is {
-		return known
+	s, ok := c.interned[string(text)]
+	if ok {
+		return s
 	}
-	known = string(text)
+	s = string(text)
 	if len(c.interned) < maxInterned {
-		c.interned[known] = known
+		c.interned[s] = s
 	}
-	return known
+	return s
 }

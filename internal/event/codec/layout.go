@@ -26,7 +26,7 @@ const (
 	acked
 	republished
 
-	linked
+	connChanged
 	unconfirmed
 	reconnected
 	cancelled
@@ -59,7 +59,7 @@ func (c *codec) settled(e *event.Settled) bool {
 }
 
 func (c *codec) outcome(o *broker.Outcome) bool {
-	oneOf(c, o, broker.Unknown)
+	enum(c, o, broker.Unknown)
 	return !c.malformed
 }
 
@@ -77,7 +77,7 @@ func (c *codec) handled(e *event.Handled) bool {
 	c.sequence(&e.Seq)
 	c.ints(&e.Attempt)
 	c.times(&e.Scheduled, &e.SentAt, &e.Delivered, &e.Started, &e.Finished)
-	oneOf(c, &e.Result, event.UnknownError)
+	enum(c, &e.Result, event.UnknownError)
 	c.flags(&e.Simulated, &e.Conflict, &e.Warmup, &e.Redriven)
 	c.durations(&e.Admission, &e.PoolWait, &e.Database)
 	c.texts(&e.Error)
@@ -110,8 +110,8 @@ func (c *codec) released(e *event.Released) bool {
 	return !c.malformed
 }
 
-// message is the layout of an event with only a sequence number and a time.
-func (c *codec) message(seq *int64, at *time.Duration) bool {
+// seqAndTime is the layout of an event with only a sequence number and a time.
+func (c *codec) seqAndTime(seq *int64, at *time.Duration) bool {
 	c.sequence(seq)
 	c.times(at)
 	return !c.malformed
@@ -128,7 +128,7 @@ func (c *codec) republished(o *broker.Outcome, at *time.Duration) bool {
 	return c.outcome(o)
 }
 
-func (c *codec) linked(e *event.ConnState) bool {
+func (c *codec) connState(e *event.ConnState) bool {
 	c.texts(&e.Role, &e.Name, &e.Why)
 	c.times(&e.At)
 	return !c.malformed
@@ -139,14 +139,14 @@ func (c *codec) unconfirmed(role *string, o *broker.Outcome, why *string) bool {
 	return c.outcome(o)
 }
 
-// changed is the layout of a connection or breaker event with only a name and a time.
-func (c *codec) changed(what *string, at *time.Duration) bool {
-	c.texts(what)
+// nameAndTime is the layout of a connection or breaker event with only a name and a time.
+func (c *codec) nameAndTime(name *string, at *time.Duration) bool {
+	c.texts(name)
 	c.times(at)
 	return !c.malformed
 }
 
 func (c *codec) blocked(role *string, on *bool, at *time.Duration) bool {
 	c.flags(on)
-	return c.changed(role, at)
+	return c.nameAndTime(role, at)
 }

@@ -18,8 +18,8 @@ type Observers struct {
 
 // Reader decodes the output of one Writer. It is not safe for concurrent use.
 type Reader struct {
-	from codec
-	to   Observers
+	decoder codec
+	to      Observers
 }
 
 // NewReader returns a reader that emits to the given observers.
@@ -33,20 +33,20 @@ var ErrMalformed = errors.New("malformed or truncated event data")
 // Read decodes one batch from Writer.Take and emits its events in order. An error wraps
 // ErrMalformed; the events before the malformed one have been emitted.
 func (r *Reader) Read(batch []byte) error {
-	r.from = codec{bytes: batch, decoding: true, interned: r.from.interned}
-	for c := &r.from; c.next < len(c.bytes); {
+	r.decoder = codec{bytes: batch, decoding: true, interned: r.decoder.interned}
+	for c := &r.decoder; c.next < len(c.bytes); {
 		k := kind(c.bytes[c.next])
 		c.next++
 		switch {
 		case k < delivered:
-			r.load(k)
-		case k < linked:
-			r.work(k)
+			r.emitLoad(k)
+		case k < connChanged:
+			r.emitWork(k)
 		default:
-			r.links(k)
+			r.emitLinkOrBreaker(k)
 		}
 	}
-	if r.from.malformed {
+	if r.decoder.malformed {
 		return ErrMalformed
 	}
 	return nil
@@ -69,13 +69,13 @@ func emit2[A, B any](c *codec, read func(*codec, *A, *B) bool, to func(A, B)) {
 	}
 }
 
-func (r *Reader) load(k kind) {
-	c, o := &r.from, r.to.Load
+func (r *Reader) emitLoad(k kind) {
+	c, o := &r.decoder, r.to.Load
 	switch k {
 	case arrived:
 		emit(c, (*codec).arrival, o.Arrived)
 	case shed:
-		emit2(c, (*codec).message, o.Shed)
+		emit2(c, (*codec).seqAndTime, o.Shed)
 	case sent:
 		emit(c, (*codec).sent, o.Sent)
 	default:
@@ -83,8 +83,8 @@ func (r *Reader) load(k kind) {
 	}
 }
 
-func (r *Reader) work(k kind) {
-	c, o := &r.from, r.to.Work
+func (r *Reader) emitWork(k kind) {
+	c, o := &r.decoder, r.to.Work
 	switch k {
 	case delivered:
 		emit(c, (*codec).delivered, o.Delivered)
@@ -95,7 +95,7 @@ func (r *Reader) work(k kind) {
 	case parked:
 		emit(c, (*codec).parked, o.Parked)
 	case risked:
-		emit2(c, (*codec).message, o.Risked)
+		emit2(c, (*codec).seqAndTime, o.Risked)
 	case released:
 		emit(c, (*codec).released, o.Released)
 	case acked:
@@ -105,11 +105,11 @@ func (r *Reader) work(k kind) {
 	}
 }
 
-func (r *Reader) links(k kind) {
-	c, o := &r.from, r.to.Links
+func (r *Reader) emitLinkOrBreaker(k kind) {
+	c, o := &r.decoder, r.to.Links
 	switch k {
-	case linked:
-		emit(c, (*codec).linked, o.ConnChanged)
+	case connChanged:
+		emit(c, (*codec).connState, o.ConnChanged)
 	case unconfirmed:
 		var role, why string
 		var outcome broker.Outcome
@@ -117,7 +117,7 @@ func (r *Reader) links(k kind) {
 			o.Unconfirmed(role, outcome, why)
 		}
 	case reconnected:
-		emit2(c, (*codec).changed, o.Reconnected)
+		emit2(c, (*codec).nameAndTime, o.Reconnected)
 	case cancelled:
 		var at time.Duration
 		if c.times(&at); !c.malformed {
@@ -131,7 +131,7 @@ func (r *Reader) links(k kind) {
 			o.Blocked(role, on, at)
 		}
 	case breakerChanged:
-		emit2(c, (*codec).changed, r.to.Breakers.BreakerChanged)
+		emit2(c, (*codec).nameAndTime, r.to.Breakers.BreakerChanged)
 	default:
 		c.fail()
 	}

@@ -24,7 +24,7 @@ const maxBuffered = 4 << 20
 type Writer struct {
 	mu      sync.Mutex
 	notFull sync.Cond // on mu; signalled by Take
-	to      codec     // guarded by mu
+	encoder codec     // guarded by mu
 	first   time.Time // time of the first buffered event; guarded by mu
 	frozen  bool      // set by Freeze; guarded by mu
 	pending chan struct{}
@@ -67,8 +67,8 @@ func (w *Writer) Run(done <-chan struct{}, f func()) {
 func (w *Writer) Take(scratch []byte) (batch []byte, first time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	batch, first = w.to.bytes, w.first
-	w.to = codec{bytes: scratch[:0]}
+	batch, first = w.encoder.bytes, w.first
+	w.encoder = codec{bytes: scratch[:0]}
 	w.notFull.Broadcast()
 	select {
 	case <-w.pending: // the signal was for this batch
@@ -89,18 +89,18 @@ func (w *Writer) Freeze() {
 // encodes the fields and then calls end.
 func (w *Writer) begin(k kind) *codec {
 	w.mu.Lock()
-	for len(w.to.bytes) >= maxBuffered {
+	for len(w.encoder.bytes) >= maxBuffered {
 		w.notFull.Wait()
 	}
 	if w.frozen {
 		w.mu.Unlock()
 		select {}
 	}
-	if len(w.to.bytes) == 0 {
+	if len(w.encoder.bytes) == 0 {
 		w.first = time.Now()
 	}
-	w.to.bytes = append(w.to.bytes, byte(k))
-	return &w.to
+	w.encoder.bytes = append(w.encoder.bytes, byte(k))
+	return &w.encoder
 }
 
 func (w *Writer) end() {
@@ -119,7 +119,7 @@ func (w *Writer) Arrived(e event.Arrival) {
 
 // Shed implements event.LoadObserver.
 func (w *Writer) Shed(seq int64, at time.Duration) {
-	w.begin(shed).message(&seq, &at)
+	w.begin(shed).seqAndTime(&seq, &at)
 	w.end()
 }
 
@@ -161,7 +161,7 @@ func (w *Writer) Parked(e event.Parked) {
 
 // Risked implements event.WorkObserver.
 func (w *Writer) Risked(seq int64, at time.Duration) {
-	w.begin(risked).message(&seq, &at)
+	w.begin(risked).seqAndTime(&seq, &at)
 	w.end()
 }
 
@@ -185,7 +185,7 @@ func (w *Writer) Republished(o broker.Outcome, at time.Duration) {
 
 // ConnChanged implements event.LinkObserver.
 func (w *Writer) ConnChanged(e event.ConnState) {
-	w.begin(linked).linked(&e)
+	w.begin(connChanged).connState(&e)
 	w.end()
 }
 
@@ -197,7 +197,7 @@ func (w *Writer) Unconfirmed(role string, o broker.Outcome, why string) {
 
 // Reconnected implements event.LinkObserver.
 func (w *Writer) Reconnected(role string, at time.Duration) {
-	w.begin(reconnected).changed(&role, &at)
+	w.begin(reconnected).nameAndTime(&role, &at)
 	w.end()
 }
 
@@ -215,6 +215,6 @@ func (w *Writer) Blocked(role string, on bool, at time.Duration) {
 
 // BreakerChanged implements event.BreakerObserver.
 func (w *Writer) BreakerChanged(state string, at time.Duration) {
-	w.begin(breakerChanged).changed(&state, &at)
+	w.begin(breakerChanged).nameAndTime(&state, &at)
 	w.end()
 }

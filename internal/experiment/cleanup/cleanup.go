@@ -70,17 +70,17 @@ func Start(a Access) (*Watchdog, error) {
 	if err := cmd.Start(); err != nil {
 		return nil, fmt.Errorf("watchdog: %w", err)
 	}
-	c := &Watchdog{cmd: cmd, in: in, encoder: json.NewEncoder(in)}
-	if err := c.encoder.Encode(a); err != nil {
-		return nil, errors.Join(fmt.Errorf("watchdog: %w", err), c.Stop())
+	w := &Watchdog{cmd: cmd, in: in, encoder: json.NewEncoder(in)}
+	if err := w.encoder.Encode(a); err != nil {
+		return nil, errors.Join(fmt.Errorf("watchdog: %w", err), w.Stop())
 	}
-	return c, nil
+	return w, nil
 }
 
 // Track registers resources to remove if the parent dies. They need not exist yet.
 func (w *Watchdog) Track(resources ...Resource) error {
-	for _, t := range resources {
-		if err := w.encoder.Encode(message{Resource: t}); err != nil {
+	for _, resource := range resources {
+		if err := w.encoder.Encode(message{Resource: resource}); err != nil {
 			return fmt.Errorf("watchdog: %w", err)
 		}
 	}
@@ -121,20 +121,20 @@ func serve(in io.Reader) error {
 	}
 	var resources []Resource
 	for {
-		var w message
-		if decoder.Decode(&w) != nil { // the parent died, possibly mid-message
+		var msg message
+		if decoder.Decode(&msg) != nil { // the parent died, possibly mid-message
 			break
 		}
-		if w.Stopped {
+		if msg.Stopped {
 			return nil
 		}
-		resources = append(resources, w.Resource)
+		resources = append(resources, msg.Resource)
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), removeTimeout)
 	defer cancel()
 	var problems []error
-	for _, t := range resources {
-		problems = append(problems, retry(ctx, func(ctx context.Context) error { return access.remove(ctx, t) }))
+	for _, resource := range resources {
+		problems = append(problems, retry(ctx, func(ctx context.Context) error { return access.remove(ctx, resource) }))
 	}
 	return errors.Join(problems...)
 }
@@ -142,25 +142,25 @@ func serve(in io.Reader) error {
 // retry calls do with backoff until it succeeds or ctx is done.
 func retry(ctx context.Context, do func(context.Context) error) error {
 	for tries := 0; ; tries++ {
-		if err := do(ctx); err == nil || !broker.Wait(ctx, broker.Reconnect.Delay(tries, rand.Float64())) {
+		if err := do(ctx); err == nil || !broker.Wait(ctx, broker.ReconnectBackoff.Delay(tries, rand.Float64())) {
 			return err
 		}
 	}
 }
 
-func (a *Access) remove(ctx context.Context, t Resource) error {
+func (a *Access) remove(ctx context.Context, resource Resource) error {
 	switch {
-	case t.Group != 0:
-		_ = syscall.Kill(-t.Group, syscall.SIGKILL) // the group may have exited already
+	case resource.Group != 0:
+		_ = syscall.Kill(-resource.Group, syscall.SIGKILL) // the group may have exited already
 		return nil
-	case t.Schema != "":
-		return a.withDatabase(ctx, func(db *postgres.DB) error { return db.DropLeftover(ctx, t.Schema) })
-	case t.Database != "":
-		return a.withDatabase(ctx, func(db *postgres.DB) error { return db.DropDatabase(ctx, t.Database) })
+	case resource.Schema != "":
+		return a.withDatabase(ctx, func(db *postgres.DB) error { return db.DropLeftover(ctx, resource.Schema) })
+	case resource.Database != "":
+		return a.withDatabase(ctx, func(db *postgres.DB) error { return db.DropDatabase(ctx, resource.Database) })
 	case len(a.Broker.URIs) == 0:
 		return nil
 	default:
-		return a.removeAtBroker(ctx, t.AtBroker)
+		return a.removeAtBroker(ctx, resource.AtBroker)
 	}
 }
 

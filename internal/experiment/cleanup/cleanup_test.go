@@ -105,7 +105,7 @@ func TestWatchdog_removesOnlyTrackedResources(t *testing.T) {
 
 func TestWatchdog_removesStreamsWhenParentDies(t *testing.T) {
 	t.Parallel()
-	at := open.Address{URIs: []string{brokertest.Server(t, "SPILLWAY_TEST_JETSTREAM")}}
+	at := open.Address{URIs: []string{brokertest.SharedServerURI(t, "SPILLWAY_TEST_JETSTREAM")}}
 	b, err := open.Broker(at)
 	must.Do(t, err)
 	defer b.Close()

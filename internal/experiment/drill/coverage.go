@@ -69,10 +69,10 @@ func (c *Coverage) Cover(p *profile.Profile) {
 	if p.Workers.Processes > 0 {
 		workers = "processes"
 	}
-	all := []string{p.Publish.Mode, p.Inbox.Strategy, workers, p.Topology.Strategy, orderColumn(p)}
+	columns := []string{p.Publish.Mode, p.Inbox.Strategy, workers, p.Topology.Strategy, orderColumn(p)}
 	for _, o := range options() {
 		if o.has(p) {
-			all = append(all, o.name)
+			columns = append(columns, o.name)
 		}
 	}
 	for _, f := range p.Faults {
@@ -81,8 +81,8 @@ func (c *Coverage) Cover(p *profile.Profile) {
 			row = map[string]int{}
 			c.cells[f.Kind] = row
 		}
-		for _, met := range all {
-			row[met]++
+		for _, column := range columns {
+			row[column]++
 		}
 	}
 }
@@ -93,8 +93,8 @@ func (c *Coverage) Table(w io.Writer) error {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight)
 	fmt.Fprintf(t, "fault\t%s\t\n", strings.Join(columns, "\t"))
 	var kinds []string
-	for _, one := range candidatesOn(c.broker) {
-		if kind := one.kind(); !slices.Contains(kinds, kind) {
+	for _, drawable := range candidatesOn(c.broker) {
+		if kind := drawable.kind(); !slices.Contains(kinds, kind) {
 			kinds = append(kinds, kind)
 		}
 	}

@@ -157,24 +157,24 @@ func Table(w io.Writer, all []Outcome) error {
 	fmt.Fprintln(t, "drill\toutcome\tseconds\tevidence")
 	for i := range all {
 		o := &all[i]
-		fmt.Fprintf(t, "%s\t%s\t%.1f\t%s\n", o.Name, o.verdict(), o.Seconds, o.evidenceText())
-		for _, line := range slices.Concat(o.Reasons, o.attempts(), o.Notes) {
+		fmt.Fprintf(t, "%s\t%s\t%.1f\t%s\n", o.Name, o.statusText(), o.Seconds, o.evidenceText())
+		for _, line := range slices.Concat(o.Reasons, o.earlierAttemptLines(), o.Notes) {
 			fmt.Fprintf(t, "\t\t\t  %s\n", plain(line))
 		}
 	}
 	return t.Flush()
 }
 
-// verdict returns the status, with the attempt number if it was not the first.
-func (o *Outcome) verdict() string {
+// statusText returns the status, with the attempt number if it was not the first.
+func (o *Outcome) statusText() string {
 	if o.Attempts > 1 {
 		return fmt.Sprintf("%s (attempt %d)", o.Status, o.Attempts)
 	}
 	return string(o.Status)
 }
 
-// attempts describes the earlier attempts, one per line.
-func (o *Outcome) attempts() []string {
+// earlierAttemptLines describes the earlier attempts, one per line.
+func (o *Outcome) earlierAttemptLines() []string {
 	all := make([]string, len(o.Earlier))
 	for i, summary := range o.Earlier {
 		all[i] = fmt.Sprintf("attempt %d %s", i+1, summary)
@@ -205,7 +205,7 @@ func JUnit(w io.Writer, all []Outcome) error {
 	s := result.Suite{Name: "spillway drill"}
 	for i := range all {
 		o := &all[i]
-		c := result.Case{Name: o.Name, Class: "spillway.drill", Seconds: o.Seconds, Output: plain(strings.Join(slices.Concat(o.attempts(), []string{cmp.Or(o.Summary, o.evidenceText())}, o.Notes, o.commands()), "; "))}
+		c := result.Case{Name: o.Name, Class: "spillway.drill", Seconds: o.Seconds, Output: plain(strings.Join(slices.Concat(o.earlierAttemptLines(), []string{cmp.Or(o.Summary, o.evidenceText())}, o.Notes, o.commands()), "; "))}
 		why := cmp.Or(plain(strings.Join(o.Reasons, "; ")), string(o.Status))
 		switch o.Status {
 		case Skipped:

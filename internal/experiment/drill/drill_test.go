@@ -102,8 +102,8 @@ func TestOutcome_showsEarlierAttempts(t *testing.T) {
 			t.Errorf("%s:\n%s", name, text)
 		}
 	}
-	if first := all[0]; first.Attempts != 1 || first.verdict() != "pass" || last.verdict() != "pass (attempt 3)" {
-		t.Errorf("%q and %q", first.verdict(), last.verdict())
+	if first := all[0]; first.Attempts != 1 || first.statusText() != "pass" || last.statusText() != "pass (attempt 3)" {
+		t.Errorf("%q and %q", first.statusText(), last.statusText())
 	}
 }
 

@@ -23,30 +23,30 @@ func evidence(res *result.Result, names ...string) (sum int64) {
 
 // requireEvidence returns a check for ServiceDrill.unproved. The check returns reason if a run has
 // none of the named evidence, and "" otherwise.
-func requireEvidence(why string, names ...string) func(*result.Result) string {
+func requireEvidence(reason string, names ...string) func(*result.Result) string {
 	return func(res *result.Result) string {
 		if evidence(res, names...) > 0 {
 			return ""
 		}
-		return why
+		return reason
 	}
 }
 
 // requireBlocked returns a check that a queue rejected a message. If none did, the check returns
 // the error of the fault if that failed, and otherwise reason.
-func requireBlocked(why string) func(*result.Result) string {
+func requireBlocked(reason string) func(*result.Result) string {
 	return func(res *result.Result) string {
 		failure, _ := res.FindingMessage(codeFaultFailed)
-		return requireEvidence(cmp.Or(failure, why), blockEvidence...)(res)
+		return requireEvidence(cmp.Or(failure, reason), blockEvidence...)(res)
 	}
 }
 
 // requireImpact returns a check that the run's only fault had an effect. If the fault was skipped
 // or had none, the check returns reason.
-func requireImpact(why string) func(*result.Result) string {
+func requireImpact(reason string) func(*result.Result) string {
 	return func(res *result.Result) string {
-		if len(res.Faults) == 0 || hasFinding(res, codeFaultWithoutMark, "fault-unseen") {
-			return why
+		if len(res.Faults) == 0 || hasFinding(res, codeFaultWithoutEvidence, "fault-unseen") {
+			return reason
 		}
 		return ""
 	}
@@ -94,15 +94,15 @@ func unprovedPoison(res *result.Result) string {
 	switch {
 	case hasFinding(res, "bad-not-judged"):
 		return "the service handled the invalid messages, and only service.done.effects shows whether they took effect"
-	case m.Parked+m.QueuedAtEnd+refused(m) == 0:
+	case m.Parked+m.QueuedAtEnd+withoutEffect(m) == 0:
 		return "no invalid message was seen"
 	default:
 		return ""
 	}
 }
 
-// refused returns the number of messages that the service handled without an effect.
-func refused(m *result.Messages) int64 {
+// withoutEffect returns the number of messages that the service handled without an effect.
+func withoutEffect(m *result.Messages) int64 {
 	if m.WithoutEffect == nil {
 		return 0
 	}
@@ -152,7 +152,7 @@ func summaryPoison(res *result.Result) string {
 	if res.Messages.Parked > 0 {
 		parts = append(parts, number(res.Messages.Parked)+" parked"+parkedIn(res))
 	}
-	if n := refused(&res.Messages); n > 0 {
+	if n := withoutEffect(&res.Messages); n > 0 {
 		parts = append(parts, number(n)+" handled without effect")
 	}
 	return strings.Join(append(parts, "nothing lost"), ", ")

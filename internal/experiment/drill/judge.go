@@ -15,8 +15,8 @@ type Trial struct {
 	Drill   *ServiceDrill
 	Profile *profile.Profile
 	Result  *result.Result
-	// Working reports whether the service still applied messages in the last seconds of the drain.
-	Working bool
+	// StillApplying reports whether the service still applied messages in the last seconds of the drain.
+	StillApplying bool
 }
 
 // Judgement is the verdict on a trial.
@@ -29,10 +29,10 @@ type Judgement struct {
 
 // Finding codes that the judgement depends on.
 const (
-	codeFaultFailed      = "fault-failed"
-	codeFaultWithoutMark = "fault-without-mark"
-	codeOrderViolations  = "order-violations"
-	codeNotDrained       = "not-drained"
+	codeFaultFailed          = "fault-failed"
+	codeFaultWithoutEvidence = "fault-without-mark"
+	codeOrderViolations      = "order-violations"
+	codeNotDrained           = "not-drained"
 )
 
 // Judge decides a trial. It differs from the run's verdict in two ways: messages may still wait for
@@ -65,10 +65,10 @@ func (t *Trial) decide() Judgement {
 	if len(harm)+len(t.diagnoses()) > 0 {
 		return t.fail(harm...)
 	}
-	if stuck := t.stuck(); stuck > 0 && t.Working {
+	if stuck := t.stuckCount(); stuck > 0 && t.StillApplying {
 		return Judgement{Status: Inconclusive, Summary: "the service was still working on " + count(stuck, "message") + " at the end: lower load.rate or raise drain.timeout with --set"}
 	}
-	if why := cmp.Or(t.stalled(), t.looping(), t.notRecovered()); why != "" {
+	if why := cmp.Or(t.stalledReason(), t.loopingReason(), t.notRecoveredReason()); why != "" {
 		return t.fail(result.Finding{Severity: result.Error, Code: result.CodeExpectation, Message: why})
 	}
 	if why := t.Drill.unproved(res); why != "" {
@@ -110,7 +110,7 @@ func (t *Trial) invalidReason() string {
 		if f.Code == codeFaultFailed {
 			return t.Drill.stopsServer
 		}
-		judged := []string{result.CodeThreshold, result.CodeExpectation, codeFaultWithoutMark, "fault-missing", "too-few-samples"}
+		judged := []string{result.CodeThreshold, result.CodeExpectation, codeFaultWithoutEvidence, "fault-missing", "too-few-samples"}
 		return f.Severity == result.Error && !f.IsHostIssue() && !result.IsDiagnosis(f.Code) && !slices.Contains(judged, f.Code)
 	})
 	switch {
@@ -129,9 +129,9 @@ func (t *Trial) invalidReason() string {
 	}
 }
 
-// stuck returns the number of queued messages that are not waiting for a retry. In a drill without
+// stuckCount returns the number of queued messages that are not waiting for a retry. In a drill without
 // faults or poison messages, nothing should need a retry, so all of them count.
-func (t *Trial) stuck() (n int64) {
+func (t *Trial) stuckCount() (n int64) {
 	m := &t.Result.Messages
 	if m.Queues == nil || len(t.Profile.Faults) == 0 && !t.Drill.poisons {
 		return m.QueuedAtEnd
@@ -155,16 +155,16 @@ func (t *Trial) copiesTo(queue string) (n int64) {
 	return n
 }
 
-func (t *Trial) stalled() string {
-	stuck := t.stuck()
+func (t *Trial) stalledReason() string {
+	stuck := t.stuckCount()
 	if stuck == 0 {
 		return ""
 	}
-	what := fmt.Sprintf("%s still queued %v after the load: ", count(stuck, "message"), t.Profile.Drain.Timeout)
+	prefix := fmt.Sprintf("%s still queued %v after the load: ", count(stuck, "message"), t.Profile.Drain.Timeout)
 	if prefetch := t.prefetchOfRetries(); prefetch > 0 {
-		return what + fmt.Sprintf("retries that are not due yet fill the prefetch of %d; let retries wait in a queue of their own", prefetch)
+		return prefix + fmt.Sprintf("retries that are not due yet fill the prefetch of %d; let retries wait in a queue of their own", prefetch)
 	}
-	return what + "the service does not finish them; look for the cause in service-1.log in the drill's directory"
+	return prefix + "the service does not finish them; look for the cause in service-1.log in the drill's directory"
 }
 
 // prefetchOfRetries returns the prefetch limit of a consumer that was blocked by its own retries,
@@ -187,35 +187,35 @@ func (t *Trial) prefetchOfRetries() int {
 // for 10 deliveries.
 const maxPoisonDeliveries = 10
 
-// looping describes poison messages that loop through a retry queue, or returns "".
-func (t *Trial) looping() string {
+// loopingReason describes poison messages that loop through a retry queue, or returns "".
+func (t *Trial) loopingReason() string {
 	m := &t.Result.Messages
 	if !t.Drill.poisons || m.QueuedAtEnd == 0 || len(t.Profile.Faults) > 0 {
 		return ""
 	}
-	each := 1 + (m.Delivered-m.Offered)/(m.QueuedAtEnd+m.Parked)
-	if each < maxPoisonDeliveries {
+	deliveriesEach := 1 + (m.Delivered-m.Offered)/(m.QueuedAtEnd+m.Parked)
+	if deliveriesEach < maxPoisonDeliveries {
 		return ""
 	}
 	return fmt.Sprintf("%s still retried after about %s deliveries each: the service does not give up on poison messages; limit the attempts, and park the messages that fail",
-		count(m.QueuedAtEnd, "message"), number(each))
+		count(m.QueuedAtEnd, "message"), number(deliveriesEach))
 }
 
-// minRecoveryLoad is how many seconds of load must follow a fault for a service to show its
+// minRecoveryLoadSeconds is how many seconds of load must follow a fault for a service to show its
 // recovery.
-const minRecoveryLoad = 3
+const minRecoveryLoadSeconds = 3
 
-// notRecovered describes a service that keeps failing messages after the fault has ended, or
+// notRecoveredReason describes a service that keeps failing messages after the fault has ended, or
 // returns "". A service has recovered if it applied as many messages as arrived before the fault,
 // plus a quarter of those that arrived after it.
-func (t *Trial) notRecovered() string {
+func (t *Trial) notRecoveredReason() string {
 	res := t.Result
 	i := slices.IndexFunc(res.Phases, func(p result.Phase) bool { return p.Name == "load" })
 	if !t.Drill.mustRecover || i < 0 || len(res.Faults) == 0 {
 		return ""
 	}
 	before, after := res.Faults[0].StartSeconds-res.Phases[i].StartSeconds, res.Phases[i].EndSeconds-res.Faults[0].EndSeconds
-	if after < minRecoveryLoad || float64(res.Messages.Applied) >= t.Profile.Load.Rate*(t.Profile.Load.Warmup.Seconds()+before+after/4) {
+	if after < minRecoveryLoadSeconds || float64(res.Messages.Applied) >= t.Profile.Load.Rate*(t.Profile.Load.Warmup.Seconds()+before+after/4) {
 		return ""
 	}
 	return fmt.Sprintf("only %s: the service still failed %.0f s after the database was back; make it replace broken connections",
@@ -234,8 +234,8 @@ func (t *Trial) unappliedText() (text string) {
 	return text
 }
 
-// Align gives the run the verdict of the drill, so that its report does not contradict the suite.
-func (j Judgement) Align(res *result.Result) {
+// AlignResult gives the run the verdict of the drill, so that its report does not contradict the suite.
+func (j Judgement) AlignResult(res *result.Result) {
 	switch {
 	case j.Status == Pass:
 		for i := range res.Findings {

@@ -51,7 +51,7 @@ func TestJudge(t *testing.T) {
 	}
 	noEvidence := func(t *Trial, _ *result.Messages, f *verdict.Findings) {
 		t.Result.Faults[0].Evidence = nil
-		f.Invalid(codeFaultWithoutMark, "no effect")
+		f.Invalid(codeFaultWithoutEvidence, "no effect")
 	}
 	for name, row := range map[string]struct {
 		drill   string
@@ -76,7 +76,7 @@ func TestJudge(t *testing.T) {
 		}, Pass, "acks cannot be dropped"},
 		"SIGTERM was ignored":          {"rolling-restart", noEvidence, Skipped, "did not exit"},
 		"parking rejected nothing":     {"parking-unavailable", noEvidence, Skipped, "rejected no message"},
-		"a side fault without effect":  {"rolling-restart", invalid(codeFaultWithoutMark), Pass, "nothing lost"},
+		"a side fault without effect":  {"rolling-restart", invalid(codeFaultWithoutEvidence), Pass, "nothing lost"},
 		"a hot loop in an outage":      {databaseOutage, hotLoop, Fail, "requeued at once"},
 		"a hot loop without parking":   {"parking-unavailable", hotLoop, Pass, "rejected 4 messages"},
 		"a busy machine":               {steadyLoad, invalid("probe-gap"), Pass, "500 of 500 applied"},
@@ -97,7 +97,7 @@ func TestJudge(t *testing.T) {
 		}, Fail, "only 250 of 500 applied"},
 		"a slow service": {steadyLoad, func(t *Trial, m *result.Messages, _ *verdict.Findings) {
 			leave(m, 150, "work", result.RoleWork)
-			t.Working = true
+			t.StillApplying = true
 		}, Inconclusive, "was still working on 150 messages"},
 		"poison circles through a retry queue": {poisonMessage, func(_ *Trial, m *result.Messages, _ *verdict.Findings) {
 			leave(m, 10, "retry.2s", result.RoleRetry)
@@ -127,7 +127,7 @@ func TestJudge(t *testing.T) {
 		if j.Status != row.status || !strings.Contains(j.Summary, row.summary) {
 			t.Errorf("%s: %s with %q, want %s with %q", name, j.Status, j.Summary, row.status, row.summary)
 		}
-		j.Align(tr.Result)
+		j.AlignResult(tr.Result)
 		if v := tr.Result.Verdict; row.status == Pass && v != result.Pass || row.status == Fail && v != result.Fail {
 			t.Errorf("%s: the run's verdict is %s", name, v)
 		}

@@ -18,7 +18,7 @@ import (
 // in spillway or the servers.
 func Random(seed uint64, broker string) profile.Source {
 	d := &draws{rand.New(rand.NewPCG(seed, 0x7370696c6c776179))}
-	s, command := d.setting(), fmt.Sprintf("spillway drill --random 1 --seed %d", seed)
+	s, command := d.drawSetting(), fmt.Sprintf("spillway drill --random 1 --seed %d", seed)
 	if broker != profile.BrokerRabbitMQ {
 		s.withoutExchanges()
 		command += " --broker " + broker
@@ -54,10 +54,10 @@ topology: {strategy: %s, shards: %d, return_by: %s, tiers: %s, time_scale: %v, j
 drain: {timeout: %s}
 redrive: {rate: %d, stop_share: 0}
 faults:
-`, command, seed|1, broker, s.rate, randomLoadSeconds, s.arrivals, s.versions, s.bad, s.mode, s.killShare, s.replay, s.replayAfter, s.strategy, s.eventsKilled, s.effect,
+`, command, seed|1, broker, s.rate, randomLoadSeconds, s.arrivals, s.versions, s.bad, s.publishMode, s.killShare, s.replay, s.replayAfter, s.inboxStrategy, s.eventsKillShare, s.effect,
 		s.workers, s.processes, s.ack, s.prefetch, s.concurrency, s.ackBatch, s.heartbeat, s.transient, s.permanent, s.refused, s.dies, s.breaker,
-		s.order, s.workShards, s.attempts, s.attempts, s.ratio, s.over, s.retryStrategy, s.shards, s.returnBy, s.tiers, s.timeScale, s.jitter, s.deliveryLimit, s.limitTo, s.deadLetters, s.drain, s.redrive)
-	for _, f := range d.faults(s, broker) {
+		s.order, s.workShards, s.attempts, s.attempts, s.budgetRatio, s.overBudget, s.retryStrategy, s.tierShards, s.returnBy, s.tiers, s.timeScale, s.jitter, s.deliveryLimit, s.deliveryLimitTo, s.deadLetters, s.drain, s.redrive)
+	for _, f := range d.drawFaults(s, broker) {
 		fmt.Fprintf(text, "  - {%s}\n", f)
 	}
 	fmt.Fprintf(text, "expect: {%s}\n", s.expect())
@@ -82,39 +82,39 @@ const randomLoadSeconds = 7
 // setting holds everything about a random drill except its faults. The template in Random shows the
 // profile key of each field.
 type setting struct {
-	rate                                                int
-	arrivals, bad, mode, strategy, effect, ack          string
-	killShare, replay, eventsKilled                     float64
-	replayAfter, drain                                  string
-	workers, processes, prefetch, concurrency, ackBatch int
-	transient, permanent, refused, dies                 float64
-	breaker, jitter                                     bool
-	retryStrategy, returnBy, over                       string // topology.strategy, topology.return_by, retry.tokens.over
-	tiers, heartbeat                                    string
-	shards, attempts, deliveryLimit, redrive            int
-	limitTo, deadLetters                                string // delivery_limit_to, dead_letter_strategy
-	versions, workShards                                int
-	order                                               string // order.policy
-	ratio, timeScale                                    float64
+	rate                                                   int
+	arrivals, bad, publishMode, inboxStrategy, effect, ack string
+	killShare, replay, eventsKillShare                     float64
+	replayAfter, drain                                     string
+	workers, processes, prefetch, concurrency, ackBatch    int
+	transient, permanent, refused, dies                    float64
+	breaker, jitter                                        bool
+	retryStrategy, returnBy, overBudget                    string // topology.strategy, topology.return_by, retry.tokens.over
+	tiers, heartbeat                                       string
+	tierShards, attempts, deliveryLimit, redrive           int
+	deliveryLimitTo, deadLetters                           string // delivery_limit_to, dead_letter_strategy
+	versions, workShards                                   int
+	order                                                  string // order.policy
+	budgetRatio, timeScale                                 float64
 }
 
 // draws is the random source of one seed. Changing the order of draws changes the drill of every
 // seed.
 type draws struct{ *rand.Rand }
 
-func pick[T any](d *draws, of ...T) T { return of[d.IntN(len(of))] }
+func pick[T any](d *draws, choices ...T) T { return choices[d.IntN(len(choices))] }
 
-func (d *draws) setting() setting {
+func (d *draws) drawSetting() setting {
 	s := setting{
 		rate: 200 + d.IntN(200), arrivals: pick(d, "constant", "poisson"),
-		mode:     pick(d, "direct", "direct", "direct", "outbox", "outbox", "db-first", "publish-first"),
-		strategy: pick(d, "transaction", "statement", "batch"), workers: 2 + d.IntN(3), processes: pick(d, 0, 2),
+		publishMode:   pick(d, "direct", "direct", "direct", "outbox", "outbox", "db-first", "publish-first"),
+		inboxStrategy: pick(d, "transaction", "statement", "batch"), workers: 2 + d.IntN(3), processes: pick(d, 0, 2),
 		prefetch: 50 + d.IntN(150), concurrency: 8 + d.IntN(8), ackBatch: 2 + d.IntN(30), ack: profile.AckAfterCommit,
 		transient: pick(d, 0, 0.05, 0.1), permanent: pick(d, 0, 0.02), refused: pick(d, 0, 0.03),
 		breaker: pick(d, true, false), jitter: pick(d, true, false), replayAfter: pick(d, "500ms", "2s"), effect: "kind: none",
-		deliveryLimit: -1, limitTo: "parking", deadLetters: "at-least-once", drain: fullDrain, tiers: "[5s, 30s, 5m]", timeScale: 0.01, heartbeat: "2s",
+		deliveryLimit: -1, deliveryLimitTo: "parking", deadLetters: "at-least-once", drain: fullDrain, tiers: "[5s, 30s, 5m]", timeScale: 0.01, heartbeat: "2s",
 	}
-	if s.mode == "direct" {
+	if s.publishMode == "direct" {
 		s.replay = pick(d, 0, 0.3)
 	} else {
 		s.killShare = pick(d, 0, 0.02)
@@ -130,9 +130,9 @@ func (d *draws) setting() setting {
 		s.drain, s.timeScale = shortDrain.String(), 0.1
 	}
 	if s.refused > 0 {
-		s.eventsKilled = pick(d, 0, 0.02)
+		s.eventsKillShare = pick(d, 0, 0.02)
 	}
-	if s.strategy == "batch" { // each handler waits for its batch, so few handlers would keep the batches small
+	if s.inboxStrategy == "batch" { // each handler waits for its batch, so few handlers would keep the batches small
 		s.concurrency = s.prefetch
 	}
 	return s
@@ -143,7 +143,7 @@ func (s *setting) withoutExchanges() {
 	if s.retryStrategy == profile.StrategyMessageTTL {
 		s.retryStrategy = profile.StrategyTTLTiers
 	}
-	s.returnBy, s.limitTo, s.deadLetters = profile.ReturnByReject, "parking", "at-least-once"
+	s.returnBy, s.deliveryLimitTo, s.deadLetters = profile.ReturnByReject, "parking", "at-least-once"
 }
 
 // adaptToSQS uses delays that Amazon SQS supports, and a visibility timeout that outlasts the
@@ -157,15 +157,15 @@ func (s *setting) adaptToSQS() {
 
 // drawRetries draws the retry strategy and its budget.
 func (d *draws) drawRetries(s *setting) {
-	s.returnBy, s.over, s.shards = profile.ReturnByReject, profile.OverPark, 1
+	s.returnBy, s.overBudget, s.tierShards = profile.ReturnByReject, profile.OverPark, 1
 	s.attempts = pick(d, manyAttempts, 20, 3) // few attempts are safe: a message that runs out of them is parked, not lost
 	s.retryStrategy = pick(d, profile.StrategyTTLTiers, profile.StrategyTTLTiers, profile.StrategyMessageTTL, profile.StrategyDelayedRetry, profile.StrategySleep,
 		profile.StrategyRequeue)
 	switch s.retryStrategy {
 	case profile.StrategyTTLTiers:
-		s.shards = pick(d, 1, 3)
-		if s.ratio = pick(d, 0, 0.2); s.ratio > 0 {
-			s.over = pick(d, profile.OverPark, profile.OverDefer)
+		s.tierShards = pick(d, 1, 3)
+		if s.budgetRatio = pick(d, 0, 0.2); s.budgetRatio > 0 {
+			s.overBudget = pick(d, profile.OverPark, profile.OverDefer)
 		}
 	case profile.StrategyDelayedRetry:
 		s.returnBy = pick(d, profile.ReturnByReject, profile.ReturnByNack)
@@ -178,21 +178,21 @@ func (d *draws) drawRetries(s *setting) {
 // overrides settings that conflict with it.
 func (d *draws) drawOrdering(s *setting) {
 	s.versions, s.order, s.workShards = 1, profile.OrderNone, defaultWorkShards
-	if s.strategy == "statement" || d.IntN(3) == 0 {
+	if s.inboxStrategy == "statement" || d.IntN(3) == 0 {
 		return
 	}
 	s.versions = 5
 	s.order = pick(d, profile.OrderNone, profile.OrderIgnoreStale, profile.OrderWaitForGap, profile.OrderSharded)
 	switch {
-	case s.order == profile.OrderWaitForGap && (!s.retriesByCopy() || s.mode != "direct"):
+	case s.order == profile.OrderWaitForGap && (!s.retriesByCopy() || s.publishMode != "direct"):
 		s.order = profile.OrderIgnoreStale
 	case s.order == profile.OrderWaitForGap:
-		s.permanent, s.attempts, s.over = 0, manyAttempts, profile.OverDefer // avoid parking: a parked event blocks its successors for a minute
+		s.permanent, s.attempts, s.overBudget = 0, manyAttempts, profile.OverDefer // avoid parking: a parked event blocks its successors for a minute
 	case s.order == profile.OrderSharded:
 		s.workShards, s.workers, s.concurrency, s.rate = 4, 5, 1, 200
-		s.strategy, s.mode, s.retryStrategy, s.returnBy = "transaction", "direct", profile.StrategySleep, profile.ReturnByReject
+		s.inboxStrategy, s.publishMode, s.retryStrategy, s.returnBy = "transaction", "direct", profile.StrategySleep, profile.ReturnByReject
 		s.attempts, s.killShare = manyAttempts, 0
-		s.shards, s.ratio, s.over, s.transient = 1, 0, profile.OverPark, min(s.transient, 0.05)
+		s.tierShards, s.budgetRatio, s.overBudget, s.transient = 1, 0, profile.OverPark, min(s.transient, 0.05)
 	}
 }
 
@@ -203,17 +203,17 @@ func (d *draws) drawLossySettings(s *setting) {
 		return
 	}
 	if s.ack = pick(d, profile.AckAfterCommit, profile.AckBeforeCommit, profile.AckOnDelivery, profile.AckAuto); s.ack == profile.AckBeforeCommit {
-		s.strategy = "transaction"
+		s.inboxStrategy = "transaction"
 	}
 	if s.ack == profile.AckAfterCommit && s.retryStrategy == profile.StrategyTTLTiers && d.IntN(2) == 0 {
-		s.dies, s.deliveryLimit, s.limitTo = 0.02, 3, "retry"
+		s.dies, s.deliveryLimit, s.deliveryLimitTo = 0.02, 3, "retry"
 		s.deadLetters = "at-most-once" // otherwise the broker holds cycling messages forever, where they cannot be read
 	}
 }
 
 // drawParking draws further causes of parking, and whether to redrive.
 func (d *draws) drawParking(s *setting) {
-	if s.limitTo == "parking" && s.ack == profile.AckAfterCommit && d.IntN(4) == 0 {
+	if s.deliveryLimitTo == "parking" && s.ack == profile.AckAfterCommit && d.IntN(4) == 0 {
 		s.dies, s.deliveryLimit = 0.02, 5
 	}
 	if d.IntN(3) == 0 {
@@ -231,16 +231,16 @@ func (d *draws) drawEffect() string {
 // expect returns the profile's expect section, which allows the losses and duplicates that the
 // settings cause. The run and the independent auditor must still agree on their number.
 func (s *setting) expect() string {
-	all := s.rate * (randomLoadSeconds + 1)
+	offered := s.rate * (randomLoadSeconds + 1)
 	declared := []string{"busy_machine: true", "confirmed_shortage: any", "shed: any"} // not all are confirmed: a fault can make messages unroutable, and the broker returns those
-	if s.ack != profile.AckAfterCommit || s.limitTo == "retry" {
-		declared = append(declared, fmt.Sprintf("lost: %d", all))
+	if s.ack != profile.AckAfterCommit || s.deliveryLimitTo == "retry" {
+		declared = append(declared, fmt.Sprintf("lost: %d", offered))
 	}
-	if s.drain != fullDrain || s.limitTo == "retry" {
+	if s.drain != fullDrain || s.deliveryLimitTo == "retry" {
 		declared = append(declared, "queued: any")
 	}
 	if s.keyless() { // each delivery may repeat the effect
-		declared = append(declared, fmt.Sprintf("duplicate_effects: %d", all*manyAttempts))
+		declared = append(declared, fmt.Sprintf("duplicate_effects: %d", offered*manyAttempts))
 	}
 	return strings.Join(declared, ", ")
 }
@@ -291,7 +291,7 @@ func candidates() []candidate {
 		{family: "database", yaml: "kind: postgres.held-snapshot", fits: always},
 		{family: "database", yaml: "kind: postgres.row-lock", fits: always},
 		{family: "database", yaml: "kind: postgres.pool-squeeze, leave: 1", fits: func(s setting) bool {
-			return s.processes == 0 && s.strategy != "batch" && s.arrivals == "poisson" // evenly spaced arrivals would always find the pool idle
+			return s.processes == 0 && s.inboxStrategy != "batch" && s.arrivals == "poisson" // evenly spaced arrivals would always find the pool idle
 		}},
 		{family: "database", yaml: "kind: network.delay, target: database, delay: 50ms", fits: inProcess},
 		{family: "database", yaml: "kind: network.reset, target: database", fits: inProcess},
@@ -301,7 +301,7 @@ func candidates() []candidate {
 		{family: "broker", yaml: "kind: broker.memory-alarm", fits: always},
 		{family: "broker", yaml: "kind: broker.disk-alarm", fits: always},
 		{family: "broker", yaml: "kind: broker.close-connections", fits: always},
-		{family: "broker", yaml: "kind: topology.binding-removed", fits: func(s setting) bool { return s.mode == "direct" && s.order != profile.OrderWaitForGap }},
+		{family: "broker", yaml: "kind: topology.binding-removed", fits: func(s setting) bool { return s.publishMode == "direct" && s.order != profile.OrderWaitForGap }},
 		{family: "broker", yaml: "kind: topology.binding-removed, binding: retry", fits: func(s setting) bool { return s.transient > 0 && s.retriesByCopy() }},
 		{family: "broker", yaml: "kind: topology.parking-unavailable", fits: func(s setting) bool { return s.permanent > 0 }},
 		{family: "broker", yaml: "kind: network.jitter, target: broker, delay: 20ms", fits: inProcess},
@@ -309,22 +309,22 @@ func candidates() []candidate {
 		{family: "broker", yaml: "kind: network.bandwidth, target: broker, bandwidth: 131072", fits: inProcess},
 		{family: "workers", yaml: "kind: workers.fail, fail: {transient: 0.5}", fits: always},
 		{family: "workers", yaml: "kind: workers.kill, point: after-commit, times: 2", fits: multiProcess},
-		{family: "workers", yaml: "kind: workers.kill, point: before-commit, times: 2", fits: func(s setting) bool { return s.processes > 0 && s.strategy == "transaction" }},
+		{family: "workers", yaml: "kind: workers.kill, point: before-commit, times: 2", fits: func(s setting) bool { return s.processes > 0 && s.inboxStrategy == "transaction" }},
 		{family: "workers", yaml: "kind: workers.kill, point: after-retry, times: 2", fits: func(s setting) bool { return s.processes > 0 && s.transient > 0 && s.retriesByCopy() }},
 		{family: "workers", yaml: "kind: workers.freeze", fits: multiProcess},
 	}
 }
 
-// faults draws one or two faults of different families, the slow one last. The second starts during
+// drawFaults draws one or two faults of different families, the slow one last. The second starts during
 // the first and outlasts it by seconds, because it may have no effect until the first is healed.
-func (d *draws) faults(s setting, broker string) []string {
+func (d *draws) drawFaults(s setting, broker string) []string {
 	fitting := slices.DeleteFunc(candidatesOn(broker), func(c candidate) bool { return !c.fits(s) })
 	d.Shuffle(len(fitting), func(i, k int) { fitting[i], fitting[k] = fitting[k], fitting[i] })
 	n := 1 + d.IntN(len(windows))
 	var drawn []candidate
 	for _, c := range fitting {
-		known := slices.ContainsFunc(drawn, func(o candidate) bool { return o.family == c.family })
-		if !known && len(drawn) < n {
+		familyDrawn := slices.ContainsFunc(drawn, func(o candidate) bool { return o.family == c.family })
+		if !familyDrawn && len(drawn) < n {
 			drawn = append(drawn, c)
 		}
 	}

@@ -35,9 +35,9 @@ func (s *Series) passedBefore(job Job) (Outcome, bool) {
 	if err != nil || res.Verdict != result.Pass || res.Run.ExitCode != result.ExitPass || *s.Resume != (Build{res.Run.Version, res.Run.Revision}) {
 		return Outcome{}, false
 	}
-	var then bytes.Buffer
-	now, err := json.Marshal(job.Profile)
-	if err != nil || json.Compact(&then, res.Profile) != nil || !bytes.Equal(then.Bytes(), now) {
+	var earlierProfile bytes.Buffer
+	currentProfile, err := json.Marshal(job.Profile)
+	if err != nil || json.Compact(&earlierProfile, res.Profile) != nil || !bytes.Equal(earlierProfile.Bytes(), currentProfile) {
 		return Outcome{}, false
 	}
 	o := NewOutcome(job.Name, res, nil, res.Run.FinishedAt.Sub(res.Run.StartedAt).Seconds())

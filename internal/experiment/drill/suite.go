@@ -20,9 +20,9 @@ type Suite struct {
 	// OwnBroker and OwnDatabase report whether spillway started that server, and so may stop it.
 	OwnBroker, OwnDatabase bool
 
-	results map[string]*result.Result // by drill name
-	startup time.Duration             // time that the steady-load drill spent outside its phases; estimates the service's start-up time
-	aborted string                    // why the remaining drills are skipped
+	results     map[string]*result.Result // by drill name
+	startup     time.Duration             // time that the steady-load drill spent outside its phases; estimates the service's start-up time
+	abortReason string                    // why the remaining drills are skipped
 }
 
 const (
@@ -77,7 +77,7 @@ func (s *Suite) SkipReason() string {
 	if s.Profile.Service.Unchecked() {
 		return "a lost message could not be detected: set service.done.sql or service.done.event"
 	}
-	return s.aborted
+	return s.abortReason
 }
 
 // Record stores the outcome of a drill that was run. res is nil if the run has no result.
@@ -89,7 +89,7 @@ func (s *Suite) Record(o *Outcome, res *result.Result) {
 	switch {
 	case o.Name != steadyLoad:
 	case o.Status != Pass:
-		s.aborted = "steady load did not pass"
+		s.abortReason = "steady load did not pass"
 	case len(res.Phases) > 0:
 		s.startup = time.Duration(max(0, o.Seconds-res.Phases[len(res.Phases)-1].EndSeconds) * float64(time.Second))
 	}
@@ -121,8 +121,8 @@ func (s *Suite) warmup() time.Duration {
 // cause.
 func (s *Suite) drainTimeout(load time.Duration) time.Duration {
 	timeout := minDrain + 2*s.startup
-	if own := s.Profile.Load.Rate; own > 0 && own < minRate {
-		timeout += time.Duration(float64(load) * minRate / max(own, 1))
+	if profileRate := s.Profile.Load.Rate; profileRate > 0 && profileRate < minRate {
+		timeout += time.Duration(float64(load) * minRate / max(profileRate, 1))
 	}
 	return timeout.Round(time.Second)
 }

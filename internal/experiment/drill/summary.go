@@ -40,14 +40,14 @@ func (r *Report) Verdict() result.Verdict {
 
 // Headline counts the drills by their status.
 func (r *Report) Headline() string {
-	of := " of " + count(int64(len(r.Drills)), "drill")
+	ofTotal := " of " + count(int64(len(r.Drills)), "drill")
 	var parts []string
 	for _, row := range []struct {
 		status Status
 		word   string
 	}{{Fail, "failed"}, {Inconclusive, "inconclusive"}, {Pass, "passed"}, {Skipped, "skipped"}} {
 		if n := r.count(row.status); n > 0 {
-			parts, of = append(parts, number(n)+of+" "+row.word), ""
+			parts, ofTotal = append(parts, number(n)+ofTotal+" "+row.word), ""
 		}
 	}
 	return strings.Join(parts, ", ")
@@ -85,7 +85,7 @@ func (r *Report) Text(w io.Writer) error {
 	for i := range r.Drills {
 		o := &r.Drills[i]
 		fmt.Fprintf(&b, "  %s  %-*s  %s\n", o.Status.Word(), width, o.Title, plain(o.Line()))
-		for _, note := range slices.Concat(o.attempts(), o.Notes) {
+		for _, note := range slices.Concat(o.earlierAttemptLines(), o.Notes) {
 			fmt.Fprintf(&b, "        %-*s  %s\n", width, "", plain(note))
 		}
 	}

@@ -49,18 +49,18 @@ type violation struct{ code, message string }
 
 // violations returns the limits that the pressure exceeds. A closed-loop load has no schedule and
 // is meant to saturate the CPUs, so it is checked only for GC pauses and steal time.
-func (pr *pressure) violations(closed bool) []violation {
+func (pr *pressure) violations(closedLoop bool) []violation {
 	var found []violation
 	add := func(over bool, code, format string, args ...any) {
 		if over {
 			found = append(found, violation{code, fmt.Sprintf(format, args...)})
 		}
 	}
-	if !closed {
-		pr.addStarvation(add)
+	if !closedLoop {
+		pr.checkCPUStarvation(add)
 	}
-	often := pr.pauses >= minPauses && pr.pauseP99 > maxPauseP99
-	add(often || pr.pauseMax > maxPause, "gc-pauses", "garbage collection paused spillway for %v at p99 "+
+	p99Exceeded := pr.pauses >= minPauses && pr.pauseP99 > maxPauseP99
+	add(p99Exceeded || pr.pauseMax > maxPause, "gc-pauses", "garbage collection paused spillway for %v at p99 "+
 		"(limit %v) and for %v at most (limit %v), and each pause added to every latency in progress", pr.pauseP99, maxPauseP99, pr.pauseMax, maxPause)
 	if verdict.Above(pr.steal, maxSteal) {
 		add(true, "stolen-cpu", "the hypervisor took %s of the machine's CPU time (steal time, limit %s), so other virtual machines affected the measurement",
@@ -69,17 +69,17 @@ func (pr *pressure) violations(closed bool) []violation {
 	return found
 }
 
-// addStarvation checks the limits that show whether this process was short of CPU time. add records
+// checkCPUStarvation checks the limits that show whether this process was short of CPU time. add records
 // a violation if its first argument is true.
-func (pr *pressure) addStarvation(add func(over bool, code, format string, args ...any)) {
-	machine, procs := pr.shareOfMachine(), pr.shareOfGOMAXPROCS()
-	add(max(machine, procs) > maxOwnCPU, "own-cpu", "spillway used %s of the machine's %d CPUs and %s of its GOMAXPROCS of %d "+
+func (pr *pressure) checkCPUStarvation(add func(over bool, code, format string, args ...any)) {
+	machineShare, gomaxprocsShare := pr.shareOfMachine(), pr.shareOfGOMAXPROCS()
+	add(max(machineShare, gomaxprocsShare) > maxOwnCPU, "own-cpu", "spillway used %s of the machine's %d CPUs and %s of its GOMAXPROCS of %d "+
 		"(limit %s of either), so it was the bottleneck itself; give it more CPUs or lower the rate",
-		verdict.Percent(machine), pr.cpus, verdict.Percent(procs), pr.procs, verdict.Percent(maxOwnCPU))
-	add(pr.waitP99 > maxGoroutineWait, "goroutines-waited", "spillway's runnable goroutines waited %v for a CPU at p99 (limit %v), so the latencies "+
-		"include its own scheduling delay; give it more CPUs or lower the rate", pr.waitP99, maxGoroutineWait)
+		verdict.Percent(machineShare), pr.cpus, verdict.Percent(gomaxprocsShare), pr.gomaxprocs, verdict.Percent(maxOwnCPU))
+	add(pr.goroutineWaitP99 > maxGoroutineWait, "goroutines-waited", "spillway's runnable goroutines waited %v for a CPU at p99 (limit %v), so the latencies "+
+		"include its own scheduling delay; give it more CPUs or lower the rate", pr.goroutineWaitP99, maxGoroutineWait)
 	add(pr.threads != nil && pr.threads.mean > maxThreadWait, "threads-waited", "spillway's runnable threads waited %v for a CPU on average "+
-		"(limit %v), so the latencies reflect an overloaded machine rather than the servers", pr.waitMean(), maxThreadWait)
+		"(limit %v), so the latencies reflect an overloaded machine rather than the servers", pr.threadWaitMean(), maxThreadWait)
 	add(verdict.Above(pr.throttled, maxThrottled), "throttled-cpu", "the container's CPU limit throttled spillway in %s of the scheduler periods "+
 		"(limit %s), for tens of milliseconds each time; raise or remove the CPU limit", verdict.Percent(pr.throttledShare()), verdict.Percent(maxThrottled))
 }
@@ -92,7 +92,7 @@ func (pr *pressure) throttledShare() float64 {
 	return *pr.throttled
 }
 
-func (pr *pressure) waitMean() time.Duration {
+func (pr *pressure) threadWaitMean() time.Duration {
 	if pr.threads == nil {
 		return 0
 	}

@@ -40,15 +40,15 @@ func readThrottling(root string) throttling {
 func cgroupDirs(line string) []string {
 	_, rest, _ := strings.Cut(line, ":")
 	controllers, path, _ := strings.Cut(rest, ":")
-	top := "sys/fs/cgroup"
+	mountPoint := "sys/fs/cgroup"
 	switch {
 	case controllers == "":
 	case strings.Contains(","+controllers+",", ",cpu,"):
-		top += "/cpu"
+		mountPoint += "/cpu"
 	default:
 		return nil
 	}
-	return []string{filepath.Join(top, path), top}
+	return []string{filepath.Join(mountPoint, path), mountPoint}
 }
 
 func parseThrottling(stat string) (l throttling) {

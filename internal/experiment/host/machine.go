@@ -56,7 +56,7 @@ type cpuTimes struct {
 }
 
 // Indexes of the fields in the first line of /proc/stat (proc(5)).
-const idleField, diskWaitField, stealField = 3, 4, 7
+const idleField, iowaitField, stealField = 3, 4, 7
 
 func readCPU() cpuTimes {
 	fields := strings.Fields(firstLine("/proc/stat"))
@@ -71,7 +71,7 @@ func readCPU() cpuTimes {
 		}
 		t.total += n
 		switch i {
-		case idleField, diskWaitField:
+		case idleField, iowaitField:
 		case stealField:
 			t.steal = n
 		default:

@@ -18,18 +18,18 @@ type process struct {
 // readProcesses returns all visible processes by PID. The map is empty without /proc.
 func readProcesses() map[int]process {
 	names, _ := filepath.Glob("/proc/[0-9]*") // the pattern is valid
-	all := make(map[int]process, len(names))
+	processes := make(map[int]process, len(names))
 	for _, name := range names {
 		text, err := os.ReadFile(name + "/stat")
 		if err != nil {
 			continue // the process has exited
 		}
-		if one, ok := parseProcess(string(text)); ok {
-			number, _ := strconv.Atoi(filepath.Base(name))
-			all[number] = one
+		if p, ok := parseProcess(string(text)); ok {
+			pid, _ := strconv.Atoi(filepath.Base(name))
+			processes[pid] = p
 		}
 	}
-	return all
+	return processes
 }
 
 // parseProcess parses /proc/PID/stat. The command name can contain any character, so fields are
@@ -53,23 +53,23 @@ func parseProcess(line string) (p process, ok bool) {
 }
 
 // treeTicks returns the CPU time of the given processes and all their descendants.
-func treeTicks(all map[int]process, roots []int) (sum uint64) {
+func treeTicks(processes map[int]process, roots []int) (sum uint64) {
 	inTree := map[int]bool{0: false}
-	for _, head := range roots {
-		inTree[head] = true
+	for _, root := range roots {
+		inTree[root] = true
 	}
-	var belongs func(number int) bool
-	belongs = func(number int) bool {
-		if known, ok := inTree[number]; ok {
-			return known
+	var belongs func(pid int) bool
+	belongs = func(pid int) bool {
+		if cached, ok := inTree[pid]; ok {
+			return cached
 		}
-		inTree[number] = false // guards against a cycle
-		inTree[number] = belongs(all[number].parent)
-		return inTree[number]
+		inTree[pid] = false // guards against a cycle
+		inTree[pid] = belongs(processes[pid].parent)
+		return inTree[pid]
 	}
-	for number, one := range all {
-		if belongs(number) {
-			sum += one.ticks
+	for pid, p := range processes {
+		if belongs(pid) {
+			sum += p.ticks
 		}
 	}
 	return sum
@@ -79,10 +79,10 @@ func treeTicks(all map[int]process, roots []int) (sum uint64) {
 // between two readings. It returns nil if the CPU time of the machine or of the run's processes is
 // unknown.
 func (t *totals) othersSince(before *totals) *float64 {
-	all := t.machine.total - before.machine.total
-	if !t.machine.known || !before.machine.known || all == 0 || t.runTicks == 0 || before.runTicks == 0 {
+	machineTicks := t.machine.total - before.machine.total
+	if !t.machine.known || !before.machine.known || machineTicks == 0 || t.runTicks == 0 || before.runTicks == 0 {
 		return nil
 	}
 	busy := float64(t.machine.busy - before.machine.busy)
-	return result.Number(max(0, busy-float64(t.runTicks)+float64(before.runTicks)) / float64(all))
+	return result.Number(max(0, busy-float64(t.runTicks)+float64(before.runTicks)) / float64(machineTicks))
 }

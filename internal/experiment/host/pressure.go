@@ -13,36 +13,36 @@ import (
 
 // Names in runtime/metrics (Go 1.26). All are cumulative since the process started.
 const (
-	pauses         = "/sched/pauses/total/gc:seconds" // stop-the-world GC pauses
-	schedLatencies = "/sched/latencies:seconds"       // time that goroutines spent runnable
-	objects        = "/gc/heap/allocs:objects"        // heap allocations, including freed ones
+	gcPausesMetric       = "/sched/pauses/total/gc:seconds" // stop-the-world GC pauses
+	schedLatenciesMetric = "/sched/latencies:seconds"       // time that goroutines spent runnable
+	heapAllocsMetric     = "/gc/heap/allocs:objects"        // heap allocations, including freed ones
 )
 
 // totals is a snapshot of this process's cumulative resource use and scheduling delays.
 type totals struct {
-	cpu         time.Duration // user and system time
-	pauses      metrics.Float64Histogram
-	waits       metrics.Float64Histogram
-	allocations uint64
-	threads     schedStats
-	throttling  throttling
-	machine     cpuTimes
-	runTicks    uint64 // CPU time of all processes of the run, in clock ticks; 0 if unknown
+	cpu            time.Duration // user and system time
+	pauses         metrics.Float64Histogram
+	goroutineWaits metrics.Float64Histogram
+	allocations    uint64
+	threads        schedStats
+	throttling     throttling
+	machine        cpuTimes
+	runTicks       uint64 // CPU time of all processes of the run, in clock ticks; 0 if unknown
 }
 
 // schedStats is the time that this process's threads spent waiting for a CPU, and the number of
 // times that they ran.
 type schedStats struct {
-	time  time.Duration
-	runs  int64
-	known bool
+	waited time.Duration
+	runs   int64
+	known  bool
 }
 
 func readTotals() totals {
-	samples := []metrics.Sample{{Name: pauses}, {Name: schedLatencies}, {Name: objects}}
+	samples := []metrics.Sample{{Name: gcPausesMetric}, {Name: schedLatenciesMetric}, {Name: heapAllocsMetric}}
 	metrics.Read(samples)
 	return totals{
-		cpu: cpuTime(), pauses: histogramOf(samples[0]), waits: histogramOf(samples[1]), allocations: samples[2].Value.Uint64(),
+		cpu: cpuTime(), pauses: histogramOf(samples[0]), goroutineWaits: histogramOf(samples[1]), allocations: samples[2].Value.Uint64(),
 		threads: readSchedStats(), throttling: readThrottling("/"), machine: readCPU(),
 	}
 }
@@ -70,25 +70,25 @@ func histogramOf(s metrics.Sample) metrics.Float64Histogram {
 
 // pressure is this process's resource use and scheduling delays over the measured load.
 type pressure struct {
-	span        time.Duration
-	cpus, procs int           // NumCPU and GOMAXPROCS
-	cpu         time.Duration // CPU time of all threads of this process
-	pauses      uint64        // number of stop-the-world GC pauses
-	pauseP99    time.Duration
-	pauseMax    time.Duration
-	waitP99     time.Duration // goroutine scheduling latency
-	threads     *threadWait   // nil if unknown
-	throttled   *float64      // share of throttled periods; nil without a CPU limit
-	steal       *float64      // steal time as a share of all CPU time; nil if unknown
-	others      *float64      // share used by processes outside the run; nil if unknown
+	span             time.Duration
+	cpus, gomaxprocs int           // NumCPU and GOMAXPROCS
+	cpu              time.Duration // CPU time of all threads of this process
+	pauses           uint64        // number of stop-the-world GC pauses
+	pauseP99         time.Duration
+	pauseMax         time.Duration
+	goroutineWaitP99 time.Duration // goroutine scheduling latency
+	threads          *threadWait   // nil if unknown
+	throttled        *float64      // share of throttled periods; nil without a CPU limit
+	steal            *float64      // steal time as a share of all CPU time; nil if unknown
+	others           *float64      // share used by processes outside the run; nil if unknown
 }
 
 // since returns the pressure between two readings.
 func (t *totals) since(before *totals, span time.Duration) pressure {
-	gcPauses, waits := difference(&t.pauses, &before.pauses), difference(&t.waits, &before.waits)
+	gcPauses, waits := difference(&t.pauses, &before.pauses), difference(&t.goroutineWaits, &before.goroutineWaits)
 	return pressure{
-		span: span, cpus: runtime.NumCPU(), procs: runtime.GOMAXPROCS(0), cpu: t.cpu - before.cpu,
-		pauses: samples(&gcPauses), pauseP99: quantile(&gcPauses, 0.99), pauseMax: quantile(&gcPauses, 1), waitP99: quantile(&waits, 0.99),
+		span: span, cpus: runtime.NumCPU(), gomaxprocs: runtime.GOMAXPROCS(0), cpu: t.cpu - before.cpu,
+		pauses: valueCount(&gcPauses), pauseP99: quantile(&gcPauses, 0.99), pauseMax: quantile(&gcPauses, 1), goroutineWaitP99: quantile(&waits, 0.99),
 		threads: t.threads.since(before.threads), throttled: t.throttling.since(before.throttling), steal: t.machine.stolenSince(before.machine),
 		others: t.othersSince(before),
 	}
@@ -103,7 +103,7 @@ type threadWait struct {
 // since returns the wait between two readings, or nil if a reading is unknown or no thread ran. The
 // total can be negative, and is then discarded, because an exited thread drops out of the sums.
 func (s schedStats) since(before schedStats) *threadWait {
-	total, runs := s.time-before.time, s.runs-before.runs
+	total, runs := s.waited-before.waited, s.runs-before.runs
 	if !s.known || !before.known || total < 0 || runs <= 0 {
 		return nil
 	}
@@ -116,15 +116,15 @@ func (pr *pressure) shareOfMachine() float64 {
 	return pr.cpu.Seconds() / (pr.span.Seconds() * float64(pr.cpus))
 }
 func (pr *pressure) shareOfGOMAXPROCS() float64 {
-	return pr.cpu.Seconds() / (pr.span.Seconds() * float64(pr.procs))
+	return pr.cpu.Seconds() / (pr.span.Seconds() * float64(pr.gomaxprocs))
 }
 
 // report writes the pressure into the result.
 func (pr *pressure) report(p *result.Process) {
-	p.GOMAXPROCS = pr.procs
+	p.GOMAXPROCS = pr.gomaxprocs
 	p.CPUShareOfMachine, p.CPUShareOfGOMAXPROCS = result.Number(pr.shareOfMachine()), result.Number(pr.shareOfGOMAXPROCS())
 	p.GCPauseP99Seconds, p.GCPauseLoadMaxSeconds = result.Seconds(pr.pauseP99), result.Seconds(pr.pauseMax)
-	p.GoroutineWaitP99Seconds, p.ThrottledRatio, p.StealRatio, p.OthersShareOfMachine = result.Seconds(pr.waitP99), pr.throttled, pr.steal, pr.others
+	p.GoroutineWaitP99Seconds, p.ThrottledRatio, p.StealRatio, p.OthersShareOfMachine = result.Seconds(pr.goroutineWaitP99), pr.throttled, pr.steal, pr.others
 	if w := pr.threads; w != nil {
 		p.ThreadWaitMeanSeconds, p.ThreadWaitRatio = result.Seconds(w.mean), result.Number(w.total.Seconds()/pr.span.Seconds())
 	}
@@ -143,22 +143,22 @@ func difference(now, before *metrics.Float64Histogram) metrics.Float64Histogram 
 // overestimates by at most 25 %. It returns 0 for an empty histogram. For the unbounded last
 // bucket, it uses twice the lower edge.
 func quantile(h *metrics.Float64Histogram, q float64) time.Duration {
-	all := samples(h)
-	rank, seen := max(1, uint64(math.Ceil(float64(all)*q))), uint64(0)
+	total := valueCount(h)
+	rank, seen := max(1, uint64(math.Ceil(float64(total)*q))), uint64(0)
 	for i, n := range h.Counts {
-		if seen += n; n > 0 && seen >= min(rank, all) {
+		if seen += n; n > 0 && seen >= min(rank, total) {
 			return time.Duration(upperEdge(h.Buckets[i], h.Buckets[i+1]) * float64(time.Second))
 		}
 	}
 	return 0
 }
 
-// samples returns the number of values in a histogram.
-func samples(h *metrics.Float64Histogram) (all uint64) {
+// valueCount returns the number of values in a histogram.
+func valueCount(h *metrics.Float64Histogram) (total uint64) {
 	for _, n := range h.Counts {
-		all += n
+		total += n
 	}
-	return all
+	return total
 }
 
 func upperEdge(lower, upper float64) float64 {

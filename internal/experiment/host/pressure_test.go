@@ -17,8 +17,8 @@ import (
 func atLimits() pressure {
 	steal := maxSteal
 	return pressure{
-		span: 10 * time.Second, cpus: 2, procs: 2, cpu: 16 * time.Second, pauses: minPauses, pauseP99: maxPauseP99, pauseMax: maxPause,
-		waitP99: maxGoroutineWait, threads: &threadWait{total: time.Hour, mean: maxThreadWait}, steal: &steal,
+		span: 10 * time.Second, cpus: 2, gomaxprocs: 2, cpu: 16 * time.Second, pauses: minPauses, pauseP99: maxPauseP99, pauseMax: maxPause,
+		goroutineWaitP99: maxGoroutineWait, threads: &threadWait{total: time.Hour, mean: maxThreadWait}, steal: &steal,
 	}
 }
 
@@ -32,13 +32,13 @@ func TestViolations_eachLimit(t *testing.T) {
 	}{
 		"figures at their bounds are trusted":            {func(*pressure) {}, nil, nil},
 		"more than the bound of all processors":          {func(s *pressure) { s.cpu += time.Millisecond }, []string{"own-cpu"}, nil},
-		"less than the bound of more processors":         {func(s *pressure) { s.cpus, s.procs, s.cpu = 4, 4, 31*time.Second }, nil, nil},
-		"all of the few that Go may use":                 {func(s *pressure) { s.cpus, s.procs, s.cpu = 64, 2, 17*time.Second }, []string{"own-cpu"}, nil},
-		"all of the machine's, with more threads for Go": {func(s *pressure) { s.cpus, s.procs, s.cpu = 2, 64, 17*time.Second }, []string{"own-cpu"}, nil},
+		"less than the bound of more processors":         {func(s *pressure) { s.cpus, s.gomaxprocs, s.cpu = 4, 4, 31*time.Second }, nil, nil},
+		"all of the few that Go may use":                 {func(s *pressure) { s.cpus, s.gomaxprocs, s.cpu = 64, 2, 17*time.Second }, []string{"own-cpu"}, nil},
+		"all of the machine's, with more threads for Go": {func(s *pressure) { s.cpus, s.gomaxprocs, s.cpu = 2, 64, 17*time.Second }, []string{"own-cpu"}, nil},
 		"pauses that are longer as a rule":               {func(s *pressure) { s.pauseP99++ }, []string{"gc-pauses"}, []string{"gc-pauses"}},
 		"the longest of few pauses, which is their p99":  {func(s *pressure) { s.pauses, s.pauseP99 = minPauses-1, maxPauseP99+1 }, nil, nil},
 		"one pause of many that is very long":            {func(s *pressure) { s.pauseP99, s.pauseMax = time.Millisecond, maxPause+1 }, []string{"gc-pauses"}, []string{"gc-pauses"}},
-		"goroutines that wait longer":                    {func(s *pressure) { s.waitP99++ }, []string{"goroutines-waited"}, nil},
+		"goroutines that wait longer":                    {func(s *pressure) { s.goroutineWaitP99++ }, []string{"goroutines-waited"}, nil},
 		"threads that wait longer":                       {func(s *pressure) { s.threads.mean++ }, []string{"threads-waited"}, nil},
 		"threads of which nothing is known":              {func(s *pressure) { s.threads = nil }, nil, nil},
 		"a CPU limit that stops it more often":           {func(s *pressure) { s.throttled = share(maxThrottled * little) }, []string{"throttled-cpu"}, nil},
@@ -46,8 +46,8 @@ func TestViolations_eachLimit(t *testing.T) {
 		"a hypervisor that takes more":                   {func(s *pressure) { s.steal = share(maxSteal * little) }, []string{"stolen-cpu"}, []string{"stolen-cpu"}},
 		"a hypervisor of which nothing is known":         {func(s *pressure) { s.steal = nil }, nil, nil},
 		"everything at once is named each by itself": {func(s *pressure) {
-			*s = pressure{span: time.Second, cpus: 2, procs: 2, cpu: 2 * time.Second, pauseP99: time.Second, pauseMax: time.Second,
-				waitP99: time.Second, threads: &threadWait{mean: time.Second}, throttled: share(0.5), steal: share(0.5)}
+			*s = pressure{span: time.Second, cpus: 2, gomaxprocs: 2, cpu: 2 * time.Second, pauseP99: time.Second, pauseMax: time.Second,
+				goroutineWaitP99: time.Second, threads: &threadWait{mean: time.Second}, throttled: share(0.5), steal: share(0.5)}
 		}, []string{"own-cpu", "goroutines-waited", "threads-waited", "throttled-cpu", "gc-pauses", "stolen-cpu"}, []string{"gc-pauses", "stolen-cpu"}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -154,7 +154,7 @@ func TestReadTotals_ownProcess(t *testing.T) {
 	if x == 0 || s.cpu < burnt || s.shareOfMachine() <= 0 || s.shareOfMachine() > 1.01 || s.shareOfGOMAXPROCS() <= 0 {
 		t.Errorf("%+v: share of the machine %v, of the runtime %v", s, s.shareOfMachine(), s.shareOfGOMAXPROCS())
 	}
-	if len(now.waits.Counts) == 0 || len(now.pauses.Counts) == 0 {
+	if len(now.goroutineWaits.Counts) == 0 || len(now.pauses.Counts) == 0 {
 		t.Error("the runtime has no histogram of the names that are asked for")
 	}
 }
@@ -163,7 +163,7 @@ func TestReadTotals_ownProcess(t *testing.T) {
 func TestViolations_starvationIsOwnLimit(t *testing.T) {
 	t.Parallel()
 	found := 0
-	(&pressure{}).addStarvation(func(_ bool, code, _ string, _ ...any) {
+	(&pressure{}).checkCPUStarvation(func(_ bool, code, _ string, _ ...any) {
 		found++
 		if !(result.Finding{Code: code}).IsOwnLimit() {
 			t.Errorf("%s is no limit of spillway's own", code)
@@ -188,7 +188,7 @@ func TestUsage_Report(t *testing.T) {
 		t.Errorf("%+v", p)
 	}
 	own := *p.CPUSeconds
-	u.Children = func() time.Duration { return time.Hour }
+	u.ChildrenCPU = func() time.Duration { return time.Hour }
 	u.Report(o, res, &verdict.Findings{})
 	if p := res.Process; *p.CPUSeconds < own+3600 {
 		t.Errorf("with an hour of its children it is %v s", *p.CPUSeconds)
@@ -208,7 +208,7 @@ func TestUsage_reportsCPUSaturation(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			u, f := &Usage{load: []reading{{at: time.Second}, {at: 2 * time.Second, totals: totals{cpu: row.took}}}}, &verdict.Findings{BusyMachine: true}
+			u, f := &Usage{loadReadings: []reading{{at: time.Second}, {at: 2 * time.Second, totals: totals{cpu: row.took}}}}, &verdict.Findings{BusyMachine: true}
 			u.Report(&part.Outcome{ClosedLoad: row.closed}, &result.Result{}, f)
 			found := f.All()
 			if len(found) > 0 != row.want || row.want && (found[0].Code != "own-cpu" || found[0].Severity != result.Warning || !found[0].IsHostIssue()) {

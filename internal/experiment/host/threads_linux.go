@@ -27,7 +27,7 @@ func readSchedStats() schedStats {
 		if !one.known {
 			return schedStats{}
 		}
-		sum.time += one.time
+		sum.waited += one.waited
 		sum.runs += one.runs
 	}
 	return sum
@@ -44,5 +44,5 @@ func parseSchedstat(line string) schedStats {
 	if badDelay != nil || badRuns != nil {
 		return schedStats{}
 	}
-	return schedStats{time: time.Duration(delay), runs: runs, known: true}
+	return schedStats{waited: time.Duration(delay), runs: runs, known: true}
 }

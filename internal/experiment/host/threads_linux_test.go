@@ -27,7 +27,7 @@ func TestReadSchedStats_neverDecreases(t *testing.T) {
 	if !before.known {
 		t.Skip("this kernel has no scheduler statistics: /proc/self/task/*/schedstat")
 	}
-	if !after.known || after.time < before.time || after.runs < before.runs {
+	if !after.known || after.waited < before.waited || after.runs < before.runs {
 		t.Errorf("waited %+v, then %+v", before, after)
 	}
 }

@@ -20,9 +20,9 @@ import (
 type Usage struct {
 	part.None
 
-	// Children returns the CPU time of other processes that work for the run. It is nil if there
+	// ChildrenCPU returns the CPU time of other processes that work for the run. It is nil if there
 	// are none.
-	Children func() time.Duration
+	ChildrenCPU func() time.Duration
 
 	// RootPIDs are the roots of the run's process trees: this process and the supervisor of its
 	// servers. It is nil with external servers, whose processes cannot be identified.
@@ -30,8 +30,8 @@ type Usage struct {
 
 	start totals
 
-	mu   sync.Mutex // guards loadReadings
-	load []reading
+	mu           sync.Mutex // guards loadReadings
+	loadReadings []reading
 }
 
 // reading is a snapshot at the start or the end of the measured load.
@@ -55,7 +55,7 @@ func (u *Usage) Measure(_ context.Context, at time.Duration) {
 	}
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	u.load = append(u.load, now)
+	u.loadReadings = append(u.loadReadings, now)
 }
 
 // loadPressure returns the pressure over the measured load. ok is false if the run ended before the
@@ -63,10 +63,10 @@ func (u *Usage) Measure(_ context.Context, at time.Duration) {
 func (u *Usage) loadPressure() (p pressure, ok bool) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	if len(u.load) < 2 || u.load[1].at <= u.load[0].at {
+	if len(u.loadReadings) < 2 || u.loadReadings[1].at <= u.loadReadings[0].at {
 		return pressure{}, false
 	}
-	return u.load[1].since(&u.load[0].totals, u.load[1].at-u.load[0].at), true
+	return u.loadReadings[1].since(&u.loadReadings[0].totals, u.loadReadings[1].at-u.loadReadings[0].at), true
 }
 
 // CPU returns the CPU time of this process since NewUsage.
@@ -77,20 +77,20 @@ func (u *Usage) CPU() time.Duration { return cpuTime() - u.start.cpu }
 func (u *Usage) Report(o *part.Outcome, res *result.Result, f *verdict.Findings) {
 	now, p := readTotals(), &res.Process
 	cpu := now.cpu - u.start.cpu
-	if u.Children != nil {
-		cpu += u.Children()
+	if u.ChildrenCPU != nil {
+		cpu += u.ChildrenCPU()
 	}
 	p.CPUSeconds, p.MaxRSSBytes, p.GCPauseMaxSeconds = result.Seconds(cpu), maxRSS(), result.Seconds(quantile(&now.pauses, 1))
 	if offered := float64(o.Account.Offered); offered > 0 {
 		p.CPUMicrosecondsPerMessage = result.Number(float64(cpu.Microseconds()) / offered)
-		if u.Children == nil {
+		if u.ChildrenCPU == nil {
 			p.AllocationsPerMessage = result.Number(float64(now.allocations-u.start.allocations) / offered)
 		}
 	}
 	if measured, ok := u.loadPressure(); ok {
 		measured.report(p)
-		for _, why := range measured.violations(o.ClosedLoad) {
-			f.Machine(why.code, "%s", why.message)
+		for _, v := range measured.violations(o.ClosedLoad) {
+			f.HostIssue(v.code, "%s", v.message)
 		}
 	}
 }

@@ -29,8 +29,8 @@ func (r *Runner) poolSqueeze(f profile.Fault) fault.Fault {
 // heldSnapshot keeps a snapshot open so that dead tuples cannot be vacuumed. Its evidence is read
 // on release.
 func (r *Runner) heldSnapshot(f profile.Fault) fault.Fault {
-	var held atomic.Pointer[postgres.Horizon]
-	held.Store(&postgres.Horizon{})
+	var horizon atomic.Pointer[postgres.Horizon]
+	horizon.Store(&postgres.Horizon{})
 	return &fault.HeldFault{
 		Name: f.Kind, Ping: r.Database.Ping,
 		Hold: func(ctx context.Context) (func(context.Context) error, error) {
@@ -40,12 +40,12 @@ func (r *Runner) heldSnapshot(f profile.Fault) fault.Fault {
 			}
 			return func(ctx context.Context) error {
 				h, err := snapshot.Release(ctx)
-				held.Store(&h)
+				horizon.Store(&h)
 				return err
 			}, nil
 		},
 		Counters: func() []fault.Evidence {
-			h := held.Load()
+			h := horizon.Load()
 			return []fault.Evidence{
 				{Name: "horizon_transactions", Value: float64(h.Transactions)}, {Name: "dead_tuples", Value: float64(h.DeadTuples)},
 			}

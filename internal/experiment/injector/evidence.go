@@ -19,7 +19,7 @@ type evidence struct {
 	transient     atomic.Int64 // attempts with a real, transient database error
 	copiesRefused atomic.Int64 // retry and parking publishes that were returned or nacked
 	confirms      responseGaps // gaps between the broker's responses to publishes
-	effects       responseGaps // gaps between finished handler calls, which wait for the database
+	handlerCalls  responseGaps // gaps between finished handler calls, which wait for the database
 }
 
 // Handled implements event.WorkObserver. It counts transient errors, and records when the call
@@ -28,7 +28,7 @@ func (e *evidence) Handled(h event.Handled) {
 	if h.Result == event.Transient && !h.Simulated {
 		e.transient.Add(1)
 	}
-	e.effects.observe(h.Finished)
+	e.handlerCalls.observe(h.Finished)
 }
 
 // Republished implements event.WorkObserver.
@@ -47,7 +47,7 @@ func fromHandlers(e fault.Evidence) bool { return e.Name == evidenceTransient }
 func (r *Runner) databaseEvidence() []fault.Evidence {
 	return []fault.Evidence{
 		{Name: evidenceTransient, Value: float64(r.evidence.transient.Load())},
-		{Name: "silent_seconds", Value: r.evidence.effects.total(r.Base.Now()).Seconds()},
+		{Name: "silent_seconds", Value: r.evidence.handlerCalls.total(r.Base.Now()).Seconds()},
 	}
 }
 
@@ -158,14 +158,14 @@ func (s *slowResponses) Settled(e event.Settled) {
 	if e.Outcome != broker.Confirmed {
 		return
 	}
-	for _, one := range s.confirms {
-		one.observe(e.At - e.Sent)
+	for _, counter := range s.confirms {
+		counter.observe(e.At - e.Sent)
 	}
 }
 
 // Handled implements event.WorkObserver.
 func (s *slowResponses) Handled(e event.Handled) {
-	for _, one := range s.handlers {
-		one.observe(e.Finished - e.Started)
+	for _, counter := range s.handlers {
+		counter.observe(e.Finished - e.Started)
 	}
 }

@@ -26,26 +26,26 @@ type Runner struct {
 	part.None
 	Config
 
-	workers  Workers
-	timeline *fault.Timeline
-	storm    *storm.Recorder // records retries and message ages over time; unused in a run without faults
-	meter    *storm.Meter    // rate of messages returning from retry tiers; nil if that cannot be observed
-	debtMax  int             // peak number of messages in retry tiers
-	evidence evidence
-	slow     *slowResponses // nil unless the run has a fault proxy
+	workers      Workers
+	timeline     *fault.Timeline
+	storm        *storm.Recorder // records retries and message ages over time; unused in a run without faults
+	meter        *storm.Meter    // rate of messages returning from retry tiers; nil if that cannot be observed
+	maxRetryDebt int             // peak number of messages in retry tiers
+	evidence     evidence
+	slow         *slowResponses // nil unless the run has a fault proxy
 
 	watchers []wiretap.Observer // faults whose evidence comes from Tap; appended to in Prepare only
 }
 
 // Config configures a Runner.
 type Config struct {
-	Profile  *profile.Profile
-	Plan     *topology.Plan
-	Base     *event.Clock
-	Messages Messages
-	Links    Links
-	Gaps     func() ledger.Gaps                               // returns the measurements known to be unavailable; may be nil
-	Changed  func(kind string, active bool, at time.Duration) // called when a fault starts or is healed
+	Profile      *profile.Profile
+	Plan         *topology.Plan
+	Base         *event.Clock
+	Messages     Messages
+	Links        Links
+	Gaps         func() ledger.Gaps                               // returns the measurements known to be unavailable; may be nil
+	FaultChanged func(kind string, active bool, at time.Duration) // called when a fault starts or is healed
 
 	// What faults act on, and how they check it.
 	Control                  func(service string) stack.Control                             // by name, such as stack.PostgreSQL; returns nil for an external server
@@ -75,7 +75,7 @@ type Links interface {
 type Workers interface {
 	Fail(window service.Shares)
 	Heal()
-	Simulated() int64
+	SimulatedFailures() int64
 	KillAt(ctx context.Context, at workers.Point) (bool, error)
 	Freeze(ctx context.Context) (silent func() time.Duration, release func() error, err error)
 }
@@ -109,7 +109,7 @@ func New(c Config) *Runner {
 	if c.Gaps == nil {
 		c.Gaps = func() ledger.Gaps { return 0 }
 	}
-	width := storm.BinWidth(c.Plan.ShortestTier())
+	width := storm.BinWidth(c.Plan.ShortestTierDelay())
 	if c.Tap != nil { // bins of whole seconds can be compared with the service's own log
 		width = time.Second
 	}
@@ -128,7 +128,7 @@ func New(c Config) *Runner {
 func (r *Runner) Prepare(w Workers) error {
 	r.workers = w
 	l := &r.Profile.Load
-	r.timeline = fault.NewTimeline(r.Base, part.LeadTime+l.Warmup+l.Duration, r.entries(), r.Changed)
+	r.timeline = fault.NewTimeline(r.Base, part.LeadTime+l.Warmup+l.Duration, r.timelineEntries(), r.FaultChanged)
 	return r.timeline.Available()
 }
 
@@ -151,10 +151,10 @@ func (r *Runner) LoadObservers() event.Load {
 func (r *Runner) WorkObservers() event.Work {
 	var all event.Work
 	if r.meter != nil {
-		all = append(all, r.returnsTo(r.meter))
+		all = append(all, r.retryReturnObserver(r.meter))
 	}
 	if len(r.Profile.Faults) > 0 {
-		all = append(all, r.returnsTo(r.storm), &r.evidence)
+		all = append(all, r.retryReturnObserver(r.storm), &r.evidence)
 	}
 	if r.slow != nil {
 		all = append(all, r.slow)
@@ -162,9 +162,9 @@ func (r *Runner) WorkObservers() event.Work {
 	return all
 }
 
-// returnsTo wraps a counter of messages that return from retry tiers. If the service is observed on
+// retryReturnObserver wraps a counter of messages that return from retry tiers. If the service is observed on
 // the wire, such a return is visible only as a delivery, so the wrapper counts it then.
-func (r *Runner) returnsTo(counter event.WorkObserver) event.WorkObserver {
+func (r *Runner) retryReturnObserver(counter event.WorkObserver) event.WorkObserver {
 	if r.Tap != nil {
 		return storm.OnDelivery{WorkObserver: counter}
 	}
@@ -185,7 +185,7 @@ func (r *Runner) Meter() *storm.Meter { return r.meter }
 
 // ObserveView records a sample of the oldest message's age and the number of pending retries.
 func (r *Runner) ObserveView(v ledger.View) {
-	r.debtMax = max(r.debtMax, v.RetryDebt)
+	r.maxRetryDebt = max(r.maxRetryDebt, v.RetryDebt)
 	if len(r.Profile.Faults) > 0 {
 		r.storm.Sample(storm.Sample{At: v.At, Age: v.Unsettled, Debt: v.RetryDebt})
 	}

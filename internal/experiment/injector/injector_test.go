@@ -117,11 +117,11 @@ func TestStorm_isNullWithUnknownDeliveries(t *testing.T) {
 	for _, seq := range []int64{0, 0, 1, 1} {
 		r.Messages.(*ledger.Ledger).Delivered(event.Delivered{Seq: seq, Attempt: 1})
 	}
-	if _, s := r.storms(&part.Outcome{}, &result.Result{}); s.Amplification == nil || *s.Amplification != 2 || s.SizePerSecond == nil {
+	if _, s := r.faultsAndWorstStorm(&part.Outcome{}, &result.Result{}); s.Amplification == nil || *s.Amplification != 2 || s.SizePerSecond == nil {
 		t.Errorf("%+v, want an amplification of 2, and a size", s)
 	}
 	r.Gaps = func() ledger.Gaps { return ledger.NoDeliveries }
-	if _, s := r.storms(&part.Outcome{}, &result.Result{}); s.Amplification != nil || s.SizePerSecond != nil {
+	if _, s := r.faultsAndWorstStorm(&part.Outcome{}, &result.Result{}); s.Amplification != nil || s.SizePerSecond != nil {
 		t.Errorf("%+v, want neither amplification nor size", s)
 	}
 }
@@ -136,7 +136,7 @@ func TestStorm_lossIsNotRecovery(t *testing.T) {
 	windows := []storm.Window{{Start: time.Second, End: 3 * time.Second, LoadEnd: 5 * time.Second, RunEnd: 10 * time.Second, Drained: true}}
 	for lost, want := range []storm.Outcome{storm.Recovered, storm.Undecided} {
 		o.Account.Lost = int64(lost)
-		if got := r.analyse(o, windows)[0].Outcome; got != want {
+		if got := r.analyseStorms(o, windows)[0].Outcome; got != want {
 			t.Errorf("%d lost: %s, want %s", lost, got, want)
 		}
 	}
@@ -302,7 +302,7 @@ func TestHeal_leavesNextFaultActive(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := &unbound{}
 		r := New(Config{
-			Base: event.NewClock(), Plan: &topology.Plan{}, Messages: ledger.New(nil, 0, 0), Broker: b, Changed: func(string, bool, time.Duration) {},
+			Base: event.NewClock(), Plan: &topology.Plan{}, Messages: ledger.New(nil, 0, 0), Broker: b, FaultChanged: func(string, bool, time.Duration) {},
 			Profile: &profile.Profile{Load: profile.Load{Duration: time.Minute}, Faults: []profile.Fault{
 				{Kind: profile.FaultBindingRemoved, For: time.Second}, {Kind: profile.FaultBindingRemoved, From: time.Second, For: time.Second},
 			}},
@@ -323,7 +323,7 @@ type handlers struct {
 
 func (h *handlers) Fail(window service.Shares) { h.failing = window.Transient }
 func (h *handlers) Heal()                      { h.failing = 0 }
-func (h *handlers) Simulated() int64           { return 3 }
+func (h *handlers) SimulatedFailures() int64   { return 3 }
 
 func TestWorkersFail_heals(t *testing.T) {
 	t.Parallel()

@@ -20,7 +20,7 @@ type rewinder interface {
 // duplicate effects.
 func (r *Runner) offsetRewind(f profile.Fault) fault.Fault {
 	var rewound atomic.Int64
-	namespace, can := r.Broker.(rewinder)
+	namespace, canRewind := r.Broker.(rewinder)
 	rewind := &fault.Repeated{
 		Name: f.Kind, Times: f.Times, For: f.For, Ping: r.pingBroker,
 		Do: func(ctx context.Context) (bool, error) {
@@ -35,7 +35,7 @@ func (r *Runner) offsetRewind(f profile.Fault) fault.Fault {
 			}
 		},
 	}
-	if !can {
+	if !canRewind {
 		rewind.Unavailable = "the broker has no offsets"
 	}
 	return rewind

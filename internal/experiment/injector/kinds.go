@@ -48,14 +48,14 @@ var builders = map[string]func(*Runner, profile.Fault) fault.Fault{
 	profile.FaultWorkersFreeze: (*Runner).workersFreeze,
 }
 
-// entries schedules the profile's faults relative to the start of the measured load. Faults of the
+// timelineEntries schedules the profile's faults relative to the start of the measured load. Faults of the
 // same kind and target, or on the same server, run one after the other, because healing the first
 // would also heal the second.
-func (r *Runner) entries() []fault.Entry {
+func (r *Runner) timelineEntries() []fault.Entry {
 	var entries []fault.Entry
 	for _, f := range r.Profile.Faults {
 		e := fault.Entry{Fault: builders[f.Kind](r, f), From: part.LeadTime + r.Profile.Load.Warmup + f.From, For: f.For, Server: f.Kind + " " + f.Target}
-		if held, holds := e.Fault.(*fault.HeldFault); holds && held.Server != "" {
+		if held, isHeld := e.Fault.(*fault.HeldFault); isHeld && held.Server != "" {
 			e.Server = held.Server
 		}
 		if f.Kind == profile.FaultServiceLostAck { // queue it behind kills, since a killed service sends no acks to drop

@@ -23,9 +23,9 @@ func NewLink(ctx context.Context, p *profile.Profile, target string) (*fault.Lin
 	return link, nil
 }
 
-// slowResponse is the bound for a slow response under a fault that has no delay of its own. It is
+// slowResponseBound is the bound for a slow response under a fault that has no delay of its own. It is
 // several times a normal response time.
-const slowResponse = 100 * time.Millisecond
+const slowResponseBound = 100 * time.Millisecond
 
 // networkFault makes the proxy in front of the broker or the database add delay or jitter, limit
 // bandwidth, or reset connections.
@@ -42,7 +42,7 @@ func (r *Runner) networkFault(f profile.Fault) fault.Fault {
 	case profile.FaultJitter:
 		degradation.Delay, degradation.Jitter, h.Counters = f.Delay, f.Delay, r.slowEvidence(f.Target, f.Delay)
 	case profile.FaultBandwidth:
-		degradation.Bandwidth, h.Counters = f.Bandwidth, r.slowEvidence(f.Target, slowResponse)
+		degradation.Bandwidth, h.Counters = f.Bandwidth, r.slowEvidence(f.Target, slowResponseBound)
 	default:
 		degradation.Reset, h.Counters = true, r.brokerEvidence
 		if f.Target == profile.TargetDatabase {

@@ -17,7 +17,7 @@ import (
 // Report implements part.Part. It writes each fault and the worst retry storm into the result, and
 // records faults that tested nothing.
 func (r *Runner) Report(o *part.Outcome, res *result.Result, f *verdict.Findings) {
-	res.Faults, res.RetryStorm = r.storms(o, res)
+	res.Faults, res.RetryStorm = r.faultsAndWorstStorm(o, res)
 	orderFaults(r.Profile, res.Faults, f)
 	r.findIneffective(o, f)
 	noteKafka(r.Profile, f)
@@ -45,7 +45,7 @@ func (r *Runner) findIneffective(o *part.Outcome, f *verdict.Findings) {
 		f.Invalid("fault-missing", "fault %s was skipped: the load ended before the preceding faults were healed; leave more time after them, "+
 			"or raise load.duration", kind)
 	}
-	if planned, known := len(r.Profile.Faults), len(windows)+len(tooLate); known < planned && !o.Interrupted && !o.OutOfTime {
+	if planned, accountedFor := len(r.Profile.Faults), len(windows)+len(tooLate); accountedFor < planned && !o.Interrupted && !o.OutOfTime {
 		f.Invalid("fault-missing", "only %d of %d faults were injected", len(windows), planned)
 	}
 }
@@ -62,10 +62,10 @@ func evidenceText(evidence []fault.Evidence) string {
 	return " (" + strings.Join(pairs, ", ") + ")"
 }
 
-// storms returns the result of each fault, with its retry storm, and the worst of these storms: the
+// faultsAndWorstStorm returns the result of each fault, with its retry storm, and the worst of these storms: the
 // one with the largest area (see storm.Storm), then the longest recovery. The worst storm's
 // amplification and size cover the whole run, and are set even without faults.
-func (r *Runner) storms(o *part.Outcome, res *result.Result) ([]result.Fault, result.Storm) {
+func (r *Runner) faultsAndWorstStorm(o *part.Outcome, res *result.Result) ([]result.Fault, result.Storm) {
 	amplification, gaps := r.amplification(), r.Gaps()
 	worst := result.Storm{Amplification: amplification}
 	var worstArea, worstRecovery float64 = -1, -1
@@ -74,11 +74,11 @@ func (r *Runner) storms(o *part.Outcome, res *result.Result) ([]result.Fault, re
 	for i, w := range windows {
 		spans[i] = storm.Window{Start: w.Start, End: w.End, LoadStart: part.LeadTime, LoadEnd: o.OfferedUntil, RunEnd: drainEnd(o, res), Drained: o.Drained}
 	}
-	for i, measured := range r.analyse(o, spans) {
+	for i, measured := range r.analyseStorms(o, spans) {
 		s := stormOf(measured, gaps)
 		s.Amplification, s.SizePerSecond = amplification, s.PeakReturnsPerSecond
 		faults[i] = faultResult(windows[i], &s)
-		area, recovery := measured.AreaMessages, orInfinite(s.RecoverySeconds)
+		area, recovery := measured.AreaMessages, orNoRecovery(s.RecoverySeconds)
 		if s.AreaMessages == nil {
 			area = 0
 		}
@@ -87,7 +87,7 @@ func (r *Runner) storms(o *part.Outcome, res *result.Result) ([]result.Fault, re
 		}
 	}
 	if len(faults) == 0 && !gaps.Has(ledger.NoMessages) {
-		worst.DebtMax = result.Number(float64(r.debtMax))
+		worst.DebtMax = result.Number(float64(r.maxRetryDebt))
 	}
 	worst.SizePerSecond = nil
 	if r.meter != nil && !gaps.Has(ledger.NoDeliveries) {
@@ -96,10 +96,10 @@ func (r *Runner) storms(o *part.Outcome, res *result.Result) ([]result.Fault, re
 	return faults, worst
 }
 
-// analyse measures the storm of each window. For a user's service it takes the age of the oldest
+// analyseStorms measures the storm of each window. For a user's service it takes the age of the oldest
 // message from o.History. That age also falls when messages are lost, so a run with losses never
 // counts as recovered.
-func (r *Runner) analyse(o *part.Outcome, windows []storm.Window) []storm.Storm {
+func (r *Runner) analyseStorms(o *part.Outcome, windows []storm.Window) []storm.Storm {
 	series := r.storm.Series()
 	if o.History == nil {
 		return storm.AnalyseAll(series, windows)
@@ -116,12 +116,12 @@ func (r *Runner) analyse(o *part.Outcome, windows []storm.Window) []storm.Storm 
 	return all
 }
 
-// never is the recovery time used in comparisons when there was no recovery.
-const never = 1e18
+// noRecovery is the recovery time used in comparisons when there was no recovery.
+const noRecovery = 1e18
 
-func orInfinite(x *float64) float64 {
+func orNoRecovery(x *float64) float64 {
 	if x == nil {
-		return never
+		return noRecovery
 	}
 	return *x
 }

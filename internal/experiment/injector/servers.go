@@ -77,14 +77,14 @@ func (r *Runner) pingBroker(ctx context.Context) error {
 // clusterFault disrupts one node of a cluster. The node is chosen when the fault starts, because
 // the leader can move.
 func (r *Runner) clusterFault(f profile.Fault) fault.Fault {
-	w, d, leads := &clusterWatch{Runner: r}, stack.Killed, f.Kind == profile.FaultLeaderLoss
+	w, d, wantLeader := &clusterWatch{Runner: r}, stack.Killed, f.Kind == profile.FaultLeaderLoss
 	if f.Kind == profile.FaultPartition {
-		d, leads = stack.Partitioned, f.Minority == profile.MinorityLeader
+		d, wantLeader = stack.Partitioned, f.Minority == profile.MinorityLeader
 	}
 	h := r.serverFault(f, r.broker(), d)
 	h.Ping, h.Counters, h.NotBefore = r.Broker.CheckHealth, w.counts, r.DeclaredAt.Add(minQueueAge)
 	h.Hold = beforeRelease(func(ctx context.Context) (func(context.Context) error, error) {
-		node, err := w.choose(ctx, leads)
+		node, err := w.chooseNode(ctx, wantLeader)
 		if err != nil {
 			return nil, err
 		}
@@ -103,16 +103,16 @@ type clusterWatch struct {
 	leaderChanges atomic.Int64 // 1 if the leader changed, else 0
 }
 
-// choose returns the node that leads the work queue if wantLeader is set, and otherwise the first
+// chooseNode returns the node that leads the work queue if wantLeader is set, and otherwise the first
 // other node.
-func (w *clusterWatch) choose(ctx context.Context, leads bool) (string, error) {
+func (w *clusterWatch) chooseNode(ctx context.Context, wantLeader bool) (string, error) {
 	leader, err := w.Broker.Leader(ctx)
 	if err != nil {
 		return "", err
 	}
 	w.initialLeader = leader
 	for _, n := range w.Control(w.broker()).Addresses().NodesOf(w.broker()) {
-		if (n.Name == leader) == leads {
+		if (n.Name == leader) == wantLeader {
 			return n.Service, nil
 		}
 	}

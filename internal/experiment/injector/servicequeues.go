@@ -98,13 +98,13 @@ func (w *blockWatch) hold(blocker admin.Blocker) holdFunc {
 			w.routes.Store(nil)
 			return nil, err
 		}
-		start, startErr := w.depth(ctx)
+		depthBefore, beforeErr := w.depth(ctx)
 		w.blocked.Store(true)
 		return func(ctx context.Context) error {
 			w.routes.Store(nil)
 			broker.Wait(ctx, arrivalGrace)
-			if end, err := w.depth(ctx); errors.Join(startErr, err) == nil { // without both depths there is no evidence
-				w.missing.Store(max(0, w.unconfirmed.Load()-max(0, end-start)))
+			if depthAfter, err := w.depth(ctx); errors.Join(beforeErr, err) == nil { // without both depths there is no evidence
+				w.missing.Store(max(0, w.unconfirmed.Load()-max(0, depthAfter-depthBefore)))
 			}
 			return unblock(ctx)
 		}, nil

@@ -67,13 +67,13 @@ func (r *Runner) parkingUnavailable(f profile.Fault) fault.Fault {
 		return r.blockQueues(f, admin.Parking)
 	}
 	var held atomic.Int64
-	closed := r.Broker.Unbind(admin.Parking)
+	disruption := r.Broker.Unbind(admin.Parking)
 	if f.By == profile.ByLength {
-		closed = r.Broker.FillParking()
+		disruption = r.Broker.FillParking()
 	}
 	return &fault.HeldFault{
-		Name: f.Kind, Unavailable: Unsupported(r.Profile, f), Ping: closed.Ping,
-		Hold: beforeRelease(closed.Inject, func(ctx context.Context) { held.Store(r.Broker.Stuck(ctx)) }),
+		Name: f.Kind, Unavailable: Unsupported(r.Profile, f), Ping: disruption.Ping,
+		Hold: beforeRelease(disruption.Inject, func(ctx context.Context) { held.Store(r.Broker.Stuck(ctx)) }),
 		Counters: func() []fault.Evidence {
 			return []fault.Evidence{
 				{Name: "copies_refused", Value: float64(r.evidence.copiesRefused.Load())},

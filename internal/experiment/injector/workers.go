@@ -12,15 +12,15 @@ import (
 
 // workersFail makes handlers simulate failures during the fault.
 func (r *Runner) workersFail(f profile.Fault) fault.Fault {
-	window := settings.Shares(f.Fail)
+	fractions := settings.Shares(f.Fail)
 	return &fault.HeldFault{
 		Name: f.Kind,
 		Hold: func(context.Context) (func(context.Context) error, error) {
-			r.workers.Fail(window)
+			r.workers.Fail(fractions)
 			return func(context.Context) error { r.workers.Heal(); return nil }, nil
 		},
 		Counters: func() []fault.Evidence {
-			return []fault.Evidence{{Name: "simulated_failures", Value: float64(r.workers.Simulated())}}
+			return []fault.Evidence{{Name: "simulated_failures", Value: float64(r.workers.SimulatedFailures())}}
 		},
 	}
 }
@@ -42,14 +42,14 @@ func (r *Runner) workersFreeze(f profile.Fault) fault.Fault {
 	return &fault.HeldFault{
 		Name: f.Kind,
 		Hold: func(ctx context.Context) (func(context.Context) error, error) {
-			since, release, err := r.workers.Freeze(ctx)
+			silentFor, release, err := r.workers.Freeze(ctx)
 			if err != nil {
 				return nil, err
 			}
-			silent = since
+			silent = silentFor
 			return func(context.Context) error {
-				until := since() // read it first: the process reports again as soon as it resumes
-				silent = func() time.Duration { return until }
+				silenceAtRelease := silentFor() // read it first: the process reports again as soon as it resumes
+				silent = func() time.Duration { return silenceAtRelease }
 				return release()
 			}, nil
 		},

@@ -46,9 +46,9 @@ func (l *Lead) serveConn(c net.Conn) {
 		return
 	}
 	m := newMember(h, k)
-	if why := l.admit(m); why != "" {
-		l.cfg.Logf("%s (%s) was rejected: %s", h.Name, h.Role, why)
-		_ = k.send(instruction{Refused: why}) // the peer may have disconnected
+	if refusal := l.admit(m); refusal != "" {
+		l.cfg.Logf("%s (%s) was rejected: %s", h.Name, h.Role, refusal)
+		_ = k.send(instruction{Refused: refusal}) // the peer may have disconnected
 		return
 	}
 	go m.writeLoop()
@@ -63,18 +63,18 @@ func (l *Lead) admit(m *member) (refused string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	want := map[string]int{RoleLoad: l.cfg.Load, RoleWork: l.cfg.Work}[m.Role]
-	same, others := -1, 0
-	for i, one := range l.members {
-		if one.Role == m.Role && one.Name == m.Name {
-			same = i
-		} else if one.Role == m.Role {
-			others++
+	sameNameIndex, othersInRole := -1, 0
+	for i, joined := range l.members {
+		if joined.Role == m.Role && joined.Name == m.Name {
+			sameNameIndex = i
+		} else if joined.Role == m.Role {
+			othersInRole++
 		}
 	}
-	badName := CheckName(m.Name)
+	nameErr := CheckName(m.Name)
 	switch {
-	case badName != nil:
-		return badName.Error()
+	case nameErr != nil:
+		return nameErr.Error()
 	case m.Build != l.cfg.Build:
 		return fmt.Sprintf("the lead runs build %s and this instance runs %s; use the same build for all", l.cfg.Build, m.Build)
 	case l.closing:
@@ -86,9 +86,9 @@ func (l *Lead) admit(m *member) (refused string) {
 		return ""
 	case want == 0:
 		return "the run has no " + m.Role + " instances"
-	case same >= 0: // presumably the instance died, and came back before the lead noticed
-		l.replace(same)
-	case others == want:
+	case sameNameIndex >= 0: // presumably the instance died, and came back before the lead noticed
+		l.replace(sameNameIndex)
+	case othersInRole == want:
 		return fmt.Sprintf("all %d %s instances have already joined", want, m.Role)
 	}
 	l.cfg.Logf("%s (%s) joined", m.Name, m.Role)
@@ -106,26 +106,26 @@ func (l *Lead) replace(i int) {
 
 // handleDisconnect handles a closed connection. During the run the instance counts as lost, unless
 // it had finished its share of the work.
-func (l *Lead) handleDisconnect(m *member, why error) {
+func (l *Lead) handleDisconnect(m *member, cause error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	defer l.notify()
 	i := slices.Index(l.members, m)
-	if m.failed != "" {
-		why = fmt.Errorf("%w: %s: %s", ErrCannotParticipate, m.Name, m.failed)
+	if m.failureReason != "" {
+		cause = fmt.Errorf("%w: %s: %s", ErrCannotParticipate, m.Name, m.failureReason)
 	}
 	switch {
 	case i < 0, l.closing, isClosed(m.done): // not part of the run, or finished
 	case !l.started:
-		l.cfg.Logf("%s (%s) has left: %v", m.Name, m.Role, why)
+		l.cfg.Logf("%s (%s) has left: %v", m.Name, m.Role, cause)
 		l.members = slices.Delete(l.members, i, i+1)
-		if m.failed != "" {
-			l.unfit = why
+		if m.failureReason != "" {
+			l.participationErr = cause
 		}
 	default:
 		at := l.cfg.Clock.Now()
-		l.cfg.Logf("%s (%s) was lost at %.1fs: %v", m.Name, m.Role, at.Seconds(), why)
-		if l.losses = append(l.losses, loss{m, at, why}); len(l.losses) == 1 {
+		l.cfg.Logf("%s (%s) was lost at %.1fs: %v", m.Name, m.Role, at.Seconds(), cause)
+		if l.losses = append(l.losses, loss{m, at, cause}); len(l.losses) == 1 {
 			close(l.lost)
 		}
 	}

@@ -43,8 +43,8 @@ func BenchmarkLead(b *testing.B) {
 	}
 	r.audit(b, messages)
 	late := time.Duration(0)
-	for _, m := range r.all() {
-		late = max(late, m.maxDelay)
+	for _, m := range r.allMembers() {
+		late = max(late, m.peakEventDelay)
 	}
 	r.Close()
 	must.Do(b, others.Wait())
@@ -103,7 +103,7 @@ func (r *leadRun) run(b *testing.B, usage *host.Usage) time.Duration {
 	loading.Go(func() { publishing.Run(b.Context()) })
 	start := time.Now()
 	r.cfg.Clock.Restart(start, start)
-	work.Synchronise(ctx)
+	work.SyncClocks(ctx)
 	watching.Go(func() { r.watch.Run(ctx) })
 	before := usage.CPU()
 	publishing.Begin()

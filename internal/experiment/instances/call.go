@@ -22,10 +22,10 @@ type Options struct {
 	Build      string
 	Timeout    time.Duration // how long to wait for the lead
 	AllowHosts []string      // hosts that the lead may direct the workers to call
-	// Reach returns this machine's addresses for the servers of a profile. If it fails, the
+	// ServersFor returns this machine's addresses for the servers of a profile. If it fails, the
 	// instance exits.
-	Reach func(*profile.Profile) (Servers, error)
-	Logf  func(format string, args ...any)
+	ServersFor func(*profile.Profile) (Servers, error)
+	Logf       func(format string, args ...any)
 
 	dial     func(ctx context.Context, network, address string) (net.Conn, error) // nil uses a net.Dialer
 	newShare func(ctx context.Context, i *instance, s *start) (share, error)      // nil selects by role
@@ -58,17 +58,17 @@ func Join(ctx context.Context, o Options) error {
 }
 
 func joinRun(ctx context.Context, o Options) error {
-	settings, err := tlsConfig(o.Token)
+	tlsCfg, err := tlsConfig(o.Token)
 	if err != nil {
 		return err
 	}
-	k, err := o.connect(ctx, settings)
+	mainLink, err := o.connect(ctx, tlsCfg)
 	if err != nil {
 		return err
 	}
-	defer k.close()
+	defer mainLink.close()
 	h := hello{Name: o.Name, Role: o.Role, Build: o.Build, Clock: true}
-	clockLink, err := o.connectOnce(ctx, settings) // the lead is up, so no retry is needed
+	clockLink, err := o.connectOnce(ctx, tlsCfg) // the lead is up, so no retry is needed
 	if err == nil {
 		defer clockLink.close()
 		err = clockLink.send(h)
@@ -81,26 +81,26 @@ func joinRun(ctx context.Context, o Options) error {
 		return fmt.Errorf("%w: compare clocks: %w", ErrLost, err)
 	}
 	h.Clock = false
-	if err := k.send(h); err != nil {
+	if err := mainLink.send(h); err != nil {
 		return fmt.Errorf("%w: %w", ErrLost, err)
 	}
 	o.Logf("joined %s as %s, in the role %s", o.Lead, o.Name, o.Role)
-	return newInstance(o, k, c).serve(ctx)
+	return newInstance(o, mainLink, c).serve(ctx)
 }
 
 // connect dials the lead with backoff, for up to Timeout.
-func (o *Options) connect(ctx context.Context, settings *tls.Config) (*link, error) {
+func (o *Options) connect(ctx context.Context, tlsCfg *tls.Config) (*link, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, o.Timeout, ErrNoLead)
 	defer cancel()
 	for tries := 0; ; tries++ {
-		k, err := o.connectOnce(ctx, settings)
+		k, err := o.connectOnce(ctx, tlsCfg)
 		if err == nil || errors.Is(err, errOtherToken) {
 			return k, err
 		}
 		if tries == 0 {
 			o.Logf("no lead at %s yet: %v", o.Lead, err)
 		}
-		if broker.Wait(ctx, broker.Reconnect.Delay(tries, rand.Float64())) {
+		if broker.Wait(ctx, broker.ReconnectBackoff.Delay(tries, rand.Float64())) {
 			continue
 		}
 		if cause := context.Cause(ctx); !errors.Is(cause, ErrNoLead) {
@@ -110,7 +110,7 @@ func (o *Options) connect(ctx context.Context, settings *tls.Config) (*link, err
 	}
 }
 
-func (o *Options) connectOnce(ctx context.Context, settings *tls.Config) (*link, error) {
+func (o *Options) connectOnce(ctx context.Context, tlsCfg *tls.Config) (*link, error) {
 	dial := o.dial
 	if dial == nil {
 		dial = (&net.Dialer{Timeout: readTimeout}).DialContext
@@ -119,5 +119,5 @@ func (o *Options) connectOnce(ctx context.Context, settings *tls.Config) (*link,
 	if err != nil {
 		return nil, err
 	}
-	return handshake(c, settings, tls.Client)
+	return handshake(c, tlsCfg, tls.Client)
 }

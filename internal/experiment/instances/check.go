@@ -16,12 +16,12 @@ var validName = regexp.MustCompile(`^[a-zA-Z0-9._-]{1,253}$`)
 // CheckName returns an error if name is not a valid instance name.
 func CheckName(name string) error {
 	if !validName.MatchString(name) {
-		return fmt.Errorf("%w: %s", errName, profile.Printable(name))
+		return fmt.Errorf("%w: %s", errInvalidName, profile.Printable(name))
 	}
 	return nil
 }
 
-var errName = errors.New("want a name of letters, digits, dots, dashes and underscores")
+var errInvalidName = errors.New("want a name of letters, digits, dots, dashes and underscores")
 
 // Check returns the profile rules for a run with the given numbers of load and work instances.
 func Check(load, work int) profile.Check {

@@ -46,8 +46,8 @@ func TestPack_roundTrip(t *testing.T) {
 		packed, named, err := Pack(sent, files)
 		must.Do(t, err)
 		got, there, err := unpack(packed, named)
-		if err != nil || !bytes.Equal(profile.Marshal(got), profile.Marshal(sent)) || !reflect.DeepEqual(there.Of(got), files.Of(sent)) {
-			t.Errorf("%v: got\n%+v with %+v, want\n%+v with %+v", err, got, there.Of(got), sent, files.Of(sent))
+		if err != nil || !bytes.Equal(profile.Marshal(got), profile.Marshal(sent)) || !reflect.DeepEqual(there.UsedBy(got), files.UsedBy(sent)) {
+			t.Errorf("%v: got\n%+v with %+v, want\n%+v with %+v", err, got, there.UsedBy(got), sent, files.UsedBy(sent))
 		}
 	}
 }

@@ -43,13 +43,13 @@ func serveClock(k *link, epoch time.Time) {
 // clock keeps an instance's copy of the run's clock in sync with the lead. It has its own
 // connection, so that other traffic cannot delay it.
 type clock struct {
-	link  *link
-	epoch time.Time
-	run   *event.Clock
+	link     *link
+	epoch    time.Time
+	runClock *event.Clock
 
 	mu          sync.Mutex    // guards all below
 	bounds      offsetBounds  // bounds of the clock offset at the last exchange
-	at          time.Duration // time of the last exchange
+	comparedAt  time.Duration // time of the last exchange
 	started     bool          // the run's clock is set
 	startOffset time.Duration // offset that was assumed when the run's clock was set
 	worstError  time.Duration // largest possible error of the run's clock since it was set
@@ -57,7 +57,7 @@ type clock struct {
 
 // newClock measures the initial offset.
 func newClock(k *link) (*clock, error) {
-	c := &clock{link: k, epoch: time.Now(), run: event.NewClock()}
+	c := &clock{link: k, epoch: time.Now(), runClock: event.NewClock()}
 	err := c.compare(firstExchanges)
 	return c, err
 }
@@ -65,7 +65,7 @@ func newClock(k *link) (*clock, error) {
 // compare narrows the bounds of the clock offset with the given number of round trips to the lead.
 func (c *clock) compare(times int) error {
 	request, reading := []byte{0}, make([]byte, 8)
-	for first := c.at == 0; times > 0; times-- {
+	for first := c.comparedAt == 0; times > 0; times-- {
 		sent := time.Since(c.epoch)
 		if _, err := c.link.conn.Write(request); err != nil {
 			return err
@@ -80,13 +80,13 @@ func (c *clock) compare(times int) error {
 	return nil
 }
 
-func (c *clock) updateBounds(proved offsetBounds, now time.Duration, first bool) {
+func (c *clock) updateBounds(bounds offsetBounds, now time.Duration, first bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !first {
-		proved = c.bounds.widen(now - c.at).intersect(proved)
+		bounds = c.bounds.widen(now - c.comparedAt).intersect(bounds)
 	}
-	c.bounds, c.at = proved, now
+	c.bounds, c.comparedAt = bounds, now
 }
 
 // start sets the run's clock.
@@ -94,7 +94,7 @@ func (c *clock) start(o origin) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.started, c.startOffset = true, c.bounds.middle()
-	c.run.Restart(c.epoch.Add(o.At-c.startOffset), o.Wall)
+	c.runClock.Restart(c.epoch.Add(o.At-c.startOffset), o.Wall)
 	c.worstError = c.bounds.maxError(c.startOffset)
 }
 
@@ -114,8 +114,8 @@ func (c *clock) correct() {
 	if !c.started {
 		return
 	}
-	c.run.Correct(c.bounds.middle() - c.startOffset)
-	c.worstError = max(c.worstError, c.bounds.widen(time.Since(c.epoch)-c.at).maxError(c.startOffset+c.run.Corrected()))
+	c.runClock.Correct(c.bounds.middle() - c.startOffset)
+	c.worstError = max(c.worstError, c.bounds.widen(time.Since(c.epoch)-c.comparedAt).maxError(c.startOffset+c.runClock.Corrected()))
 }
 
 // maxError returns the largest possible error of the run's clock so far.

@@ -50,7 +50,7 @@ func runEmitters(lead string) {
 	for i := range int64(tellers) {
 		for k, role := range []string{RoleLoad, RoleWork} {
 			o := Options{
-				Lead: address, Role: role, Name: fmt.Sprint(role, "-", i), Token: token, Build: "this", Timeout: time.Minute, Reach: reachable,
+				Lead: address, Role: role, Name: fmt.Sprint(role, "-", i), Token: token, Build: "this", Timeout: time.Minute, ServersFor: reachable,
 				Logf: func(string, ...any) {},
 				newShare: func(_ context.Context, in *instance, s *start) (share, error) {
 					a := &testShare{instance: in, start: s, stopped: make(chan struct{}), walked: make(chan struct{})}
@@ -110,7 +110,7 @@ func (e *emitter) now() time.Duration {
 	if !e.clock.started {
 		return 0
 	}
-	return e.clock.run.Now()
+	return e.clock.runClock.Now()
 }
 
 // published emits that a message was sent, and that an earlier one was confirmed.

@@ -49,7 +49,7 @@ type share interface {
 	// workers, which have no schedule.
 	Walked() <-chan struct{}
 	// Fail overrides the default fractions of simulated handler failures until Heal.
-	Fail(window service.Shares)
+	Fail(fractions service.Shares)
 	Heal()
 	Status(s *status)
 	Punctuality() load.Punctuality
@@ -64,26 +64,26 @@ func newInstance(o Options, k *link, c *clock) *instance {
 // serve handles the lead's instructions until the run is over.
 func (i *instance) serve(ctx context.Context) error {
 	defer context.AfterFunc(ctx, i.link.abort)()
-	serving, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	serveCtx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer i.awaitShare()
 	defer cancel()
-	go i.clock.keepSynchronised(serving)
-	go part.Every(serving, heartbeat, func() { _ = i.send(report{}) }) // the receive loop detects a lost lead
+	go i.clock.keepSynchronised(serveCtx)
+	go part.Every(serveCtx, heartbeatInterval, func() { _ = i.send(report{}) }) // the receive loop detects a lost lead
 	for {
-		var o instruction
-		if err := i.link.receive(&o); err != nil {
+		var instr instruction
+		if err := i.link.receive(&instr); err != nil {
 			return i.finishWithoutLead(ctx, err)
 		}
 		switch {
-		case o.End:
+		case instr.End:
 			i.Logf("the last run is over")
 			return nil
-		case o.Again:
+		case instr.Again:
 			return errNextRun
-		case o.Refused != "":
-			return fmt.Errorf("%w: %s", ErrRefused, o.Refused)
+		case instr.Refused != "":
+			return fmt.Errorf("%w: %s", ErrRefused, instr.Refused)
 		}
-		if err := i.handle(serving, &o); err != nil {
+		if err := i.handle(serveCtx, &instr); err != nil {
 			_ = i.send(report{Failed: err.Error()}) // the share's error matters more
 			return err
 		}
@@ -125,22 +125,22 @@ func (i *instance) finishWithoutLead(ctx context.Context, lost error) error {
 }
 
 // handle carries out an instruction. After an error the instance cannot do its share.
-func (i *instance) handle(ctx context.Context, o *instruction) error {
+func (i *instance) handle(ctx context.Context, instr *instruction) error {
 	switch {
-	case o.Late:
+	case instr.Late:
 		i.Logf("the run started without this instance; waiting for it to end")
-	case o.Pause:
+	case instr.Pause:
 		i.pause()
-	case o.Task != nil:
-		return i.prepare(o.Task)
-	case o.Verify != nil:
-		return i.verify(ctx, o.Verify)
-	case o.Start != nil:
-		return i.start(ctx, o.Start)
-	case o.Measure != 0:
-		i.usage.Measure(ctx, o.Measure)
+	case instr.Task != nil:
+		return i.prepare(instr.Task)
+	case instr.Verify != nil:
+		return i.verify(ctx, instr.Verify)
+	case instr.Start != nil:
+		return i.start(ctx, instr.Start)
+	case instr.Measure != 0:
+		i.usage.Measure(ctx, instr.Measure)
 	case i.share != nil:
-		i.control(o)
+		i.control(instr)
 	}
 	return nil
 }
@@ -157,7 +157,7 @@ func (i *instance) prepare(t *Task) (err error) {
 	if i.profile, i.files, err = unpack(t.Profile, t.Files); err != nil {
 		return fmt.Errorf("profile: %w", err)
 	}
-	i.servers, err = i.Reach(i.profile)
+	i.servers, err = i.ServersFor(i.profile)
 	switch {
 	case err != nil:
 		return err
@@ -194,21 +194,21 @@ func (i *instance) start(ctx context.Context, s *start) error {
 }
 
 // control handles the instructions that arrive during the run.
-func (i *instance) control(o *instruction) {
-	if o.Clock != nil {
-		i.clock.start(*o.Clock)
+func (i *instance) control(instr *instruction) {
+	if instr.Clock != nil {
+		i.clock.start(*instr.Clock)
 		_ = i.send(report{InTime: true}) // serve detects a lost lead
 	}
 	switch {
-	case o.Begin:
+	case instr.Begin:
 		i.share.Begin()
-	case o.Stop:
+	case instr.Stop:
 		i.share.Stop()
-	case o.GiveUp:
+	case instr.GiveUp:
 		i.abort()
-	case o.Fail != nil:
-		i.share.Fail(*o.Fail)
-	case o.Heal:
+	case instr.Fail != nil:
+		i.share.Fail(*instr.Fail)
+	case instr.Heal:
 		i.share.Heal()
 	}
 }
@@ -216,15 +216,15 @@ func (i *instance) control(o *instruction) {
 // run runs the share, and reports its events and outcome.
 func (i *instance) run(ctx context.Context) {
 	defer close(i.shareDone)
-	working, stop := context.WithCancel(context.WithoutCancel(ctx)) // outlives ctx: workers may block until their events are sent
+	reportCtx, stop := context.WithCancel(context.WithoutCancel(ctx)) // outlives ctx: workers may block until their events are sent
 	var reporters sync.WaitGroup
-	reporters.Go(func() { i.events.Run(working.Done(), func() { _ = i.send(report{}) }) })
-	reporters.Go(func() { part.Every(working, heartbeat, func() { _ = i.send(report{Status: i.status()}) }) }) // serve detects a lost lead
+	reporters.Go(func() { i.events.Run(reportCtx.Done(), func() { _ = i.send(report{}) }) })
+	reporters.Go(func() { part.Every(reportCtx, heartbeatInterval, func() { _ = i.send(report{Status: i.status()}) }) }) // serve detects a lost lead
 	reporters.Go(func() {
 		select {
 		case <-i.share.Walked():
 			_ = i.send(report{Walked: true}) // serve detects a lost lead
-		case <-working.Done():
+		case <-reportCtx.Done():
 		}
 	})
 	if err := i.share.Run(ctx); err != nil {
@@ -242,7 +242,7 @@ func (i *instance) send(r report) error {
 	taken, first := i.events.Take(i.scratch)
 	r.Events, i.scratch = taken, taken
 	if len(taken) > 0 {
-		r.First = i.clock.run.Offset(first)
+		r.First = i.clock.runClock.Offset(first)
 	}
 	return i.link.send(r)
 }

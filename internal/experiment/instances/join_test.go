@@ -84,7 +84,7 @@ func TestLead_rejectsUnsuitableInstance(t *testing.T) {
 		"one too many":              {RoleLoad, "b", nil, ErrRefused, "all 1 load instances have already joined"},
 		"a name that is none":       {RoleLoad, "b c", nil, ErrRefused, "want a name of letters"},
 		"a role that nobody asked":  {RoleWork, "b", nil, ErrRefused, "the run has no work instances"},
-		"another token":             {RoleLoad, "b", func(o *Options) { o.Token = strings.Repeat("x", minToken) }, errOtherToken, ""},
+		"another token":             {RoleLoad, "b", func(o *Options) { o.Token = strings.Repeat("x", minTokenLength) }, errOtherToken, ""},
 		"a token that is too short": {RoleLoad, "b", func(o *Options) { o.Token = "x" }, ErrShortToken, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -94,8 +94,8 @@ func TestLead_rejectsUnsuitableInstance(t *testing.T) {
 				gathering, slow := make(chan error, 1), make(chan struct{})
 				go func() { gathering <- x.AwaitMembers(t.Context(), x.task) }()
 				first := x.join(t.Context(), RoleLoad, "a", func(o *Options) {
-					reach := o.Reach
-					o.Reach = func(p *profile.Profile) (Servers, error) { <-slow; return reach(p) }
+					reach := o.ServersFor
+					o.ServersFor = func(p *profile.Profile) (Servers, error) { <-slow; return reach(p) }
 				})
 				synctest.Wait()
 				began := time.Now()
@@ -169,7 +169,7 @@ func TestGather_instanceCannotReachServers(t *testing.T) {
 		x := newTestLead(t, 2, 0)
 		other := x.join(t.Context(), RoleLoad, "a", nil)
 		bad := x.join(t.Context(), RoleLoad, "b", func(o *Options) {
-			o.Reach = func(*profile.Profile) (Servers, error) { return Servers{}, nil }
+			o.ServersFor = func(*profile.Profile) (Servers, error) { return Servers{}, nil }
 		})
 		if err := x.AwaitMembers(t.Context(), x.task); !errors.Is(err, ErrCannotParticipate) || !strings.Contains(err.Error(), "b: "+errNoBroker.Error()) {
 			t.Errorf("the run ended with %v", err)

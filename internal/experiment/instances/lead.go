@@ -42,13 +42,13 @@ type Lead struct {
 	changed   chan struct{} // capacity 1: an instance joined, left or became ready
 	lost      chan struct{} // closed when an instance is lost during the run
 
-	mu         sync.Mutex // guards all below
-	members    []*member  // connected instances; once started, a fixed list sorted by role and name
-	started    bool
-	closing    bool
-	unfit      error     // why an instance cannot do its share
-	latecomers []*member // instances that joined after the start
-	losses     []loss
+	mu               sync.Mutex // guards all below
+	members          []*member  // connected instances; once started, a fixed list sorted by role and name
+	started          bool
+	closing          bool
+	participationErr error     // why an instance cannot do its share
+	latecomers       []*member // instances that joined after the start
+	losses           []loss
 }
 
 // loss is the unexpected disconnection of an instance.
@@ -68,7 +68,7 @@ func (l loss) String() string {
 
 // Listen opens the port. Connections are not accepted until AwaitMembers.
 func Listen(ctx context.Context, c Config) (*Lead, error) {
-	settings, err := tlsConfig(c.Token)
+	tlsCfg, err := tlsConfig(c.Token)
 	if err != nil {
 		return nil, err
 	}
@@ -82,11 +82,11 @@ func Listen(ctx context.Context, c Config) (*Lead, error) {
 	if c.Series != nil {
 		c.Series.addr = listener.Addr().String()
 	}
-	return newLead(c, settings, listener), nil
+	return newLead(c, tlsCfg, listener), nil
 }
 
-func newLead(c Config, settings *tls.Config, listener net.Listener) *Lead {
-	return &Lead{cfg: c, epoch: time.Now(), tlsConfig: settings, listener: listener, changed: make(chan struct{}, 1), lost: make(chan struct{})}
+func newLead(c Config, tlsCfg *tls.Config, listener net.Listener) *Lead {
+	return &Lead{cfg: c, epoch: time.Now(), tlsConfig: tlsCfg, listener: listener, changed: make(chan struct{}, 1), lost: make(chan struct{})}
 }
 
 // ErrMissing is wrapped when not all instances join in time, and ErrCannotParticipate when one
@@ -105,9 +105,9 @@ func (l *Lead) AwaitMembers(ctx context.Context, t Task) error {
 	}
 	// Instances of the previous run are reconnecting. Wait for them a little longer even if ctx is
 	// cancelled, or they would never learn that the run was interrupted.
-	graceful, cancel := withGrace(ctx)
+	graceCtx, cancel := withGrace(ctx)
 	defer cancel()
-	return cmp.Or(l.awaitJoins(graceful), context.Cause(ctx))
+	return cmp.Or(l.awaitJoins(graceCtx), context.Cause(ctx))
 }
 
 func (l *Lead) awaitJoins(ctx context.Context) error {
@@ -115,7 +115,7 @@ func (l *Lead) awaitJoins(ctx context.Context) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, l.cfg.Timeout, ErrMissing)
 	defer cancel()
 	for {
-		if all, err := l.begin(); all || err != nil {
+		if started, err := l.startIfAllReady(); started || err != nil {
 			return err
 		}
 		select {
@@ -143,9 +143,9 @@ func (l *Lead) joinedText() string {
 	return cmp.Or(strings.Join(names, ", "), "none")
 }
 
-// begin starts the run if all instances have joined and are ready, and reports whether it did. From
+// startIfAllReady starts the run if all instances have joined and are ready, and reports whether it did. From
 // then on, the instances are numbered in name order, and none can be replaced.
-func (l *Lead) begin() (all bool, err error) {
+func (l *Lead) startIfAllReady() (started bool, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	ready := 0
@@ -156,8 +156,8 @@ func (l *Lead) begin() (all bool, err error) {
 		}
 		m.mu.Unlock()
 	}
-	if l.unfit != nil || ready < l.cfg.Load+l.cfg.Work {
-		return false, l.unfit
+	if l.participationErr != nil || ready < l.cfg.Load+l.cfg.Work {
+		return false, l.participationErr
 	}
 	slices.SortFunc(l.members, func(a, b *member) int { return cmp.Or(cmp.Compare(a.Role, b.Role), cmp.Compare(a.Name, b.Name)) })
 	l.started = true
@@ -193,16 +193,16 @@ func (l *Lead) Close() {
 	l.mu.Lock()
 	first := !l.closing
 	l.closing = true
-	all := slices.Concat(l.members, l.latecomers)
+	members := slices.Concat(l.members, l.latecomers)
 	l.mu.Unlock()
 	if !first {
 		return
 	}
 	_ = l.listener.Close() // no more instances are accepted
 	if l.cfg.Series == nil {
-		dismiss(all, instruction{End: true})
+		dismiss(members, instruction{End: true})
 		return
 	}
-	dismiss(all, instruction{Pause: true})
-	l.cfg.Series.idle = all
+	dismiss(members, instruction{Pause: true})
+	l.cfg.Series.idle = members
 }

@@ -17,8 +17,8 @@ const (
 	// writeTimeout is how long a peer may leave data unread, as an overloaded lead does. It is
 	// generous because liveness is judged by what the peer sends.
 	writeTimeout = time.Minute
-	// heartbeat is the interval at which each side sends a message even if it has nothing to say.
-	heartbeat = 500 * time.Millisecond
+	// heartbeatInterval is the interval at which each side sends a message even if it has nothing to say.
+	heartbeatInterval = 500 * time.Millisecond
 )
 
 var (

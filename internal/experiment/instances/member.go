@@ -19,15 +19,15 @@ type member struct {
 
 	verified, synced, walked, done, idle chan struct{} // each is closed by the matching field of report; synced by InTime
 
-	mu       sync.Mutex    // guards all below
-	ready    bool          // the instance has accepted the task
-	failed   string        // why the instance cannot do its share; "" if it can
-	events   *codec.Reader // nil until the instance is started
-	work     event.Work    // observers of the instance's workers
-	status   status
-	delay    time.Duration // transit time of the instance's latest events
-	maxDelay time.Duration // maximum of eventDelay
-	outcome  outcome
+	mu             sync.Mutex    // guards all below
+	ready          bool          // the instance has accepted the task
+	failureReason  string        // why the instance cannot do its share; "" if it can
+	events         *codec.Reader // nil until the instance is started
+	work           event.Work    // observers of the instance's workers
+	status         status
+	eventDelay     time.Duration // transit time of the instance's latest events
+	peakEventDelay time.Duration // maximum of eventDelay
+	outcome        outcome
 
 	tally tally
 	held  event.Held // messages unacked at the instance's workers; owned by readLoop
@@ -66,25 +66,25 @@ func newMember(h hello, k *link) *member {
 }
 
 // send queues an instruction without waiting for the write. Instructions are written in sequence.
-func (m *member) send(o instruction) {
+func (m *member) send(instr instruction) {
 	select {
-	case m.instructions <- o:
+	case m.instructions <- instr:
 	case <-m.closed:
 	}
 }
 
 // writeLoop writes instructions and heartbeats until the link is closed.
 func (m *member) writeLoop() {
-	beat := time.Tick(heartbeat)
+	beat := time.Tick(heartbeatInterval)
 	for {
-		var o instruction
+		var instr instruction
 		select {
-		case o = <-m.instructions:
+		case instr = <-m.instructions:
 		case <-beat:
 		case <-m.closed:
 			return
 		}
-		if m.link.send(o) != nil {
+		if m.link.send(instr) != nil {
 			m.link.abort()
 			return
 		}
@@ -92,11 +92,11 @@ func (m *member) writeLoop() {
 }
 
 // start starts the instance's share, whose events go to the given observers.
-func (m *member) start(s *start, to codec.Observers) {
+func (m *member) start(s *start, observers codec.Observers) {
 	m.mu.Lock()
-	m.work = to.Work
-	to.Load, to.Work = append(event.Load{&m.tally}, to.Load...), append(event.Work{&m.held, &m.tally}, to.Work...)
-	m.events = codec.NewReader(to)
+	m.work = observers.Work
+	observers.Load, observers.Work = append(event.Load{&m.tally}, observers.Load...), append(event.Work{&m.held, &m.tally}, observers.Work...)
+	m.events = codec.NewReader(observers)
 	m.mu.Unlock()
 	m.send(instruction{Start: s})
 }
@@ -150,10 +150,10 @@ func (m *member) handle(r *report, now func() time.Duration) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if isClosed(m.synced) && len(r.Events) > 0 {
-		m.delay = max(0, now()-r.First)
-		m.maxDelay = max(m.maxDelay, m.delay)
+		m.eventDelay = max(0, now()-r.First)
+		m.peakEventDelay = max(m.peakEventDelay, m.eventDelay)
 	}
-	m.ready, m.failed = m.ready || r.Ready, m.failed+r.Failed
+	m.ready, m.failureReason = m.ready || r.Ready, m.failureReason+r.Failed
 	if r.Status != nil {
 		m.status = *r.Status
 	}
@@ -187,7 +187,7 @@ func isClosed(c chan struct{}) bool {
 func (m *member) failure() string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return cmp.Or(m.failed, "its connection was closed")
+	return cmp.Or(m.failureReason, "its connection was closed")
 }
 
 // latestStatus returns the instance's latest status.

@@ -10,8 +10,8 @@ import (
 )
 
 // Pack serialises a profile and the files that it names.
-func Pack(p *profile.Profile, files load.Files) (text []byte, named map[string][]byte, err error) {
-	if len(files.Of(p)) == 0 {
+func Pack(p *profile.Profile, files load.Files) (text []byte, contents map[string][]byte, err error) {
+	if len(files.UsedBy(p)) == 0 {
 		return marshal(p), nil, nil
 	}
 	dir, err := os.MkdirTemp("", "spillway-")
@@ -23,15 +23,15 @@ func Pack(p *profile.Profile, files load.Files) (text []byte, named map[string][
 	if err != nil {
 		return nil, nil, err
 	}
-	named = map[string][]byte{}
+	contents = map[string][]byte{}
 	err = fs.WalkDir(os.DirFS(dir), ".", func(name string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
 			return err
 		}
-		named[name], err = os.ReadFile(filepath.Join(dir, name))
+		contents[name], err = os.ReadFile(filepath.Join(dir, name))
 		return err
 	})
-	return marshal(kept), named, err
+	return marshal(kept), contents, err
 }
 
 // marshal serialises a profile. It omits all secrets except those in the message section, which
@@ -43,19 +43,19 @@ func marshal(p *profile.Profile) []byte {
 }
 
 // unpack is the inverse of Pack. It leaves no files on disk.
-func unpack(text []byte, named map[string][]byte) (*profile.Profile, load.Files, error) {
+func unpack(text []byte, contents map[string][]byte) (*profile.Profile, load.Files, error) {
 	source, files := profile.Source{Name: "the run's profile", Data: text}, load.Files{}
-	_, err := profile.Parse(source, nil, localFiles)
+	_, err := profile.Parse(source, nil, rejectUnsentFiles)
 	if err != nil {
 		return nil, nil, err
 	}
 	dir := os.DevNull // with no files to unpack, the instance needs no writable directory
-	if len(named) > 0 {
+	if len(contents) > 0 {
 		if dir, err = os.MkdirTemp("", "spillway-"); err != nil {
 			return nil, nil, err
 		}
 		defer func() { _ = os.RemoveAll(dir) }() // best effort
-		if err := writeFiles(dir, named); err != nil {
+		if err := writeFiles(dir, contents); err != nil {
 			return nil, nil, err
 		}
 	}
@@ -63,10 +63,10 @@ func unpack(text []byte, named map[string][]byte) (*profile.Profile, load.Files,
 	return p, files, err
 }
 
-// localFiles rejects a profile that names an absolute path or one that leaves its directory, so
+// rejectUnsentFiles rejects a profile that names an absolute path or one that leaves its directory, so
 // that the lead cannot make an instance read files of its own machine.
-func localFiles(p *profile.Profile, report func(path, message string)) {
-	for key, name := range load.NamedFiles(p) {
+func rejectUnsentFiles(p *profile.Profile, report func(path, message string)) {
+	for key, name := range load.FileNamesByKey(p) {
 		if !filepath.IsLocal(name) {
 			report(key, "a member reads only files that the lead has sent")
 		}
@@ -74,13 +74,13 @@ func localFiles(p *profile.Profile, report func(path, message string)) {
 }
 
 // writeFiles stores files in dir. No name can escape it.
-func writeFiles(dir string, named map[string][]byte) error {
+func writeFiles(dir string, contents map[string][]byte) error {
 	root, err := os.OpenRoot(dir)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = root.Close() }() // the files are already closed
-	for name, text := range named {
+	for name, text := range contents {
 		if parent := filepath.Dir(name); parent != "." {
 			if err := root.MkdirAll(parent, 0o700); err != nil {
 				return err

@@ -23,20 +23,22 @@ const (
 	maxEventDelay = 100 * time.Millisecond
 )
 
-// all returns the instances of the run, load instances first.
-func (l *Lead) all() []*member { return slices.Concat(l.withRole(RoleLoad), l.withRole(RoleWork)) }
+// allMembers returns the instances of the run, load instances first.
+func (l *Lead) allMembers() []*member {
+	return slices.Concat(l.withRole(RoleLoad), l.withRole(RoleWork))
+}
 
 // Measure implements part.Part. Every instance samples its resource usage at the start and end of
 // the measured load.
 func (l *Lead) Measure(_ context.Context, at time.Duration) {
-	for _, m := range l.all() {
+	for _, m := range l.allMembers() {
 		m.send(instruction{Measure: at})
 	}
 }
 
 // Instances returns the run's instances for the result.
 func (l *Lead) Instances() (all []result.Instance) {
-	for i, m := range l.all() {
+	for i, m := range l.allMembers() {
 		s := m.latestStatus()
 		all = append(all, result.Instance{
 			ID: i, Offered: m.tally.offered.Load(), Name: m.Name, Role: m.Role, CPUSeconds: result.Seconds(s.CPU), ClockErrorSeconds: result.Seconds(s.WrongBy),
@@ -47,9 +49,9 @@ func (l *Lead) Instances() (all []result.Instance) {
 
 // Metrics returns the run's instances for the Prometheus metrics.
 func (l *Lead) Metrics() (all []metrics.Instance) {
-	for _, m := range l.all() {
+	for _, m := range l.allMembers() {
 		m.mu.Lock()
-		s, delay := m.status, m.delay
+		s, delay := m.status, m.eventDelay
 		m.mu.Unlock()
 		all = append(all, metrics.Instance{
 			Name: m.Name, Role: m.Role, Messages: m.tally.offered.Load() + m.tally.delivered.Load(), Lag: time.Duration(m.tally.lag.Load()),
@@ -66,7 +68,7 @@ func (l *Lead) Report(_ *part.Outcome, res *result.Result, f *verdict.Findings) 
 		f.Invalid("instance-gone", "%v", lost)
 	}
 	l.mu.Unlock()
-	for _, m := range l.all() {
+	for _, m := range l.allMembers() {
 		m.addFindings(res.Latency.Sojourn, f)
 	}
 }
@@ -76,12 +78,12 @@ func (m *member) addFindings(sojourn *result.Latency, f *verdict.Findings) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if clockError := m.status.WrongBy; clockError > maxClockError && distortsSojourn(clockError, sojourn) {
-		f.Machine("clocks-apart", "the clock of %s may have been off by %v (limit %v, or %s of the median sojourn): latencies that start on one machine "+
+		f.HostIssue("clocks-apart", "the clock of %s may have been off by %v (limit %v, or %s of the median sojourn): latencies that start on one machine "+
 			"and end on another are unreliable", m.Name, clockError.Round(time.Microsecond), maxClockError, verdict.Percent(maxClockErrorShare))
 	}
-	if m.maxDelay > maxEventDelay {
-		f.Machine("events-late", "events from %s arrived up to %v late (limit %v): the network or the lead's machine could not keep up, so "+
-			"message ages are unreliable", m.Name, m.maxDelay.Round(time.Millisecond), maxEventDelay)
+	if m.peakEventDelay > maxEventDelay {
+		f.HostIssue("events-late", "events from %s arrived up to %v late (limit %v): the network or the lead's machine could not keep up, so "+
+			"message ages are unreliable", m.Name, m.peakEventDelay.Round(time.Millisecond), maxEventDelay)
 	}
 	for _, found := range m.outcome.Findings {
 		adderFor(found, f)("%s: %s", m.Name, found.Message)
@@ -100,7 +102,7 @@ func adderFor(found result.Finding, f *verdict.Findings) func(format string, arg
 	add := f.Invalid
 	switch {
 	case found.IsHostIssue():
-		add = f.Machine
+		add = f.HostIssue
 	case found.Severity != result.Error:
 		add = f.Warn
 	}

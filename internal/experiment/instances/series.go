@@ -36,15 +36,15 @@ func (s *Series) Close() {
 
 // dismiss sends an instruction that ends a run, and waits until every member has left or, after
 // Pause, is idle. It drops those that take longer than closeTimeout.
-func dismiss(all []*member, o instruction) {
-	for _, m := range all {
-		m.send(o)
+func dismiss(members []*member, instr instruction) {
+	for _, m := range members {
+		m.send(instr)
 	}
 	timer := time.NewTimer(closeTimeout)
 	defer timer.Stop()
-	for _, m := range all {
+	for _, m := range members {
 		var idle chan struct{}
-		if o.Pause {
+		if instr.Pause {
 			idle = m.idle
 		}
 		select {

@@ -122,7 +122,7 @@ func reachable(*profile.Profile) (Servers, error) {
 func (x *testLead) join(ctx context.Context, role, name string, change func(*Options)) <-chan error {
 	o := Options{
 		Lead: "lead", Role: role, Name: name, Token: token, Build: "this", Timeout: time.Minute, dial: x.port.dial,
-		Reach: reachable, Logf: func(string, ...any) {},
+		ServersFor: reachable, Logf: func(string, ...any) {},
 		newShare: func(_ context.Context, i *instance, s *start) (share, error) {
 			a := &testShare{instance: i, start: s, last: x.last, stopped: make(chan struct{}), walked: make(chan struct{})}
 			x.mu.Lock()
@@ -159,7 +159,7 @@ func (x *testLead) gathered(heard event.Load, worked event.Work) (ended map[stri
 	running.Go(func() { _ = workers.Run(x.t.Context()) })           // never fails
 	start := time.Now()
 	x.cfg.Clock.Restart(start, start)
-	workers.Synchronise(x.t.Context())
+	workers.SyncClocks(x.t.Context())
 	publishers.Begin()
 	return ended, func() {
 		<-publishers.Walked()
@@ -181,7 +181,7 @@ type testShare struct {
 
 func (s *testShare) Run(ctx context.Context) error {
 	if s.Role == RoleWork {
-		s.events.Delivered(event.Delivered{Seq: 7, Attempt: 1, At: s.clock.run.Now()})
+		s.events.Delivered(event.Delivered{Seq: 7, Attempt: 1, At: s.clock.runClock.Now()})
 	}
 	select {
 	case <-s.stopped:
@@ -194,7 +194,7 @@ func (s *testShare) Run(ctx context.Context) error {
 }
 
 func (s *testShare) Begin() {
-	s.events.Arrived(event.Arrival{Seq: int64(s.start.Share.Instance), Scheduled: s.clock.run.Now()})
+	s.events.Arrived(event.Arrival{Seq: int64(s.start.Share.Instance), Scheduled: s.clock.runClock.Now()})
 	close(s.walked)
 }
 

@@ -15,12 +15,12 @@ import (
 type loadShare struct{ *load.Load }
 
 func newLoadShare(_ context.Context, i *instance, s *start) (share, error) {
-	driver, err := open.Driver(i.servers.Broker.For(i.profile, i.task.Run, i.task.Prefix), s.Scope, 0)
+	driver, err := open.Driver(i.servers.Broker.ForRun(i.profile, i.task.Run, i.task.Prefix), s.Scope, 0)
 	if err != nil {
 		return nil, fmt.Errorf("broker: %w", err)
 	}
 	l, err := load.New(load.Config{
-		Profile: i.profile, Run: i.task.Run, Seed: i.task.Seed, Share: s.Share, Files: i.files, Base: i.clock.run, Driver: driver, Plan: &s.Plan,
+		Profile: i.profile, Run: i.task.Run, Seed: i.task.Seed, Share: s.Share, Files: i.files, Base: i.clock.runClock, Driver: driver, Plan: &s.Plan,
 		Observers:  func(...event.LoadObserver) event.LoadObserver { return i.events },
 		Unobserved: true, // the load's own observers run on the lead, which receives all events
 		Links:      i.events, TraceEvery: i.task.Traced,
@@ -57,15 +57,15 @@ func newWorkShare(ctx context.Context, i *instance, s *start) (share, error) {
 	if err := i.checkEffect(&s.Workers.Effect); err != nil { // prepare checked the profile's effect, but this one may differ
 		return nil, err
 	}
-	driver, err := open.Driver(i.servers.Broker.For(i.profile, i.task.Run, i.task.Prefix), s.Scope, s.Workers.Workers.Heartbeat)
+	driver, err := open.Driver(i.servers.Broker.ForRun(i.profile, i.task.Run, i.task.Prefix), s.Scope, s.Workers.Workers.Heartbeat)
 	if err != nil {
 		return nil, fmt.Errorf("broker: %w", err)
 	}
 	if s.Database.URI = ""; s.Database.Schema != "" { // never use an address from the lead
 		s.Database.URI = i.servers.Postgres
 	}
-	in := workergroup.Deps{Base: i.clock.run, Driver: driver, Observer: i.events, Links: i.events, Breakers: i.events}
-	w, err := workergroup.Connect(ctx, s.Workers, in, s.Database, func() { _ = i.send(report{}) }) // serve detects a lost lead
+	deps := workergroup.Deps{Base: i.clock.runClock, Driver: driver, Observer: i.events, Links: i.events, Breakers: i.events}
+	w, err := workergroup.Connect(ctx, s.Workers, deps, s.Database, func() { _ = i.send(report{}) }) // serve detects a lost lead
 	return workShare{w}, err
 }
 
@@ -76,7 +76,7 @@ func (w workShare) Begin() {}
 func (w workShare) Walked() <-chan struct{} { return nil }
 
 // Fail implements share.
-func (w workShare) Fail(window service.Shares) { w.Open(window) }
+func (w workShare) Fail(fractions service.Shares) { w.Open(fractions) }
 
 // Heal implements share. Service.Close ends the simulated failures; the workers keep running.
 func (w workShare) Heal() { w.Service.Close() }

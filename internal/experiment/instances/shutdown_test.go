@@ -73,7 +73,7 @@ func TestLead_reportsInstanceFindings(t *testing.T) {
 		"a clock that is wrong":                   {&member{status: status{WrongBy: 2 * maxClockError}}, quick, "clocks-apart"},
 		"one that is wrong by little of the time": {&member{status: status{WrongBy: 2 * maxClockError}}, slow, ""},
 		"one where nothing was measured":          {&member{status: status{WrongBy: time.Hour}}, nil, ""},
-		"events that come late":                   {&member{maxDelay: maxEventDelay + 1}, slow, "events-late"},
+		"events that come late":                   {&member{peakEventDelay: maxEventDelay + 1}, slow, "events-late"},
 		"a process that had too little":           {&member{outcome: outcome{Findings: throttled}}, slow, "throttled-cpu"},
 	} {
 		f := &verdict.Findings{}
@@ -178,7 +178,7 @@ func TestLead_slowObserverLosesNoInstance(t *testing.T) {
 				t.Errorf("finding %s: %s", found.Code, found.Message)
 			}
 		}
-		for _, m := range x.all() {
+		for _, m := range x.allMembers() {
 			if n := m.tally.offered.Load(); n != 1 || !isClosed(m.done) {
 				t.Errorf("%s has told of %d messages, and of its end: %v", m.Name, n, isClosed(m.done))
 			}

@@ -30,15 +30,15 @@ const giveUpTimeout = 5 * time.Second
 
 // run starts each instance with the instruction that startFor returns for its index. It returns
 // when all are done or lost, or giveUpTimeout after ctx is done.
-func (t *team) run(ctx context.Context, start func(i int) *start, to codec.Observers) {
+func (t *team) run(ctx context.Context, startFor func(i int) *start, observers codec.Observers) {
 	for i, m := range t.members {
-		m.start(start(i), to)
+		m.start(startFor(i), observers)
 	}
 	close(t.started)
 	defer context.AfterFunc(ctx, func() { t.send(instruction{GiveUp: true}) })()
-	bounded, release := broker.WithGracePeriod(ctx, giveUpTimeout)
+	graceCtx, release := broker.WithGracePeriod(ctx, giveUpTimeout)
 	defer release()
-	t.awaitAll(bounded, func(m *member) <-chan struct{} { return m.done })
+	t.awaitAll(graceCtx, func(m *member) <-chan struct{} { return m.done })
 }
 
 // awaitAll waits until each instance has signalled or is lost, or until ctx is done.
@@ -52,15 +52,15 @@ func (t *team) awaitAll(ctx context.Context, signal func(*member) <-chan struct{
 	}
 }
 
-func (t *team) send(o instruction) {
+func (t *team) send(instr instruction) {
 	<-t.started
 	for _, m := range t.members {
-		m.send(o)
+		m.send(instr)
 	}
 }
 
-// clock returns the origin of the run's clock.
-func (t *team) clock() *origin {
+// clockOrigin returns the origin of the run's clock.
+func (t *team) clockOrigin() *origin {
 	start := t.lead.cfg.Clock.Start()
 	return &origin{At: start.Sub(t.lead.epoch), Wall: start.Round(0)}
 }
@@ -106,7 +106,7 @@ func (p *Publishers) Run(ctx context.Context, observer event.LoadObserver) error
 
 // Begin implements load.Remote. It sends the run's clock to the instances and starts their
 // schedules.
-func (p *Publishers) Begin() { p.send(instruction{Clock: p.clock(), Begin: true}) }
+func (p *Publishers) Begin() { p.send(instruction{Clock: p.clockOrigin(), Begin: true}) }
 
 // Walked implements load.Remote. The channel is closed when every instance has reached the end of
 // its schedule or is lost.
@@ -116,10 +116,10 @@ func (p *Publishers) Walked() <-chan struct{} { return p.walked }
 func (p *Publishers) Punctuality() (all []load.Punctuality) {
 	for _, m := range p.members {
 		m.mu.Lock()
-		one := m.outcome.Punctuality
+		timing := m.outcome.Punctuality
 		m.mu.Unlock()
-		one.Instance, one.Offered = m.Name, m.tally.offered.Load()
-		all = append(all, one)
+		timing.Instance, timing.Offered = m.Name, m.tally.offered.Load()
+		all = append(all, timing)
 	}
 	return all
 }
@@ -151,15 +151,15 @@ func (w *Workers) Run(ctx context.Context) error {
 	return nil
 }
 
-// Synchronise implements workergroup.Remote. It sends the run's clock to the instances, and waits
+// SyncClocks implements workergroup.Remote. It sends the run's clock to the instances, and waits
 // until they have adopted it.
-func (w *Workers) Synchronise(ctx context.Context) {
-	w.send(instruction{Clock: w.clock()})
+func (w *Workers) SyncClocks(ctx context.Context) {
+	w.send(instruction{Clock: w.clockOrigin()})
 	w.awaitAll(ctx, func(m *member) <-chan struct{} { return m.synced })
 }
 
 // Open overrides the default fractions of simulated handler failures until Close.
-func (w *Workers) Open(window service.Shares) { w.send(instruction{Fail: &window}) }
+func (w *Workers) Open(fractions service.Shares) { w.send(instruction{Fail: &fractions}) }
 
 // Close restores the default fractions of simulated failures. The instances keep running.
 func (w *Workers) Close() { w.send(instruction{Heal: true}) }

@@ -13,18 +13,18 @@ import (
 	"time"
 )
 
-// minToken is the minimum length of a token, which puts it beyond brute force.
-const minToken = 32
+// minTokenLength is the minimum length of a token, which puts it beyond brute force.
+const minTokenLength = 32
 
 // Token errors.
 var (
-	ErrShortToken = fmt.Errorf("want at least %d characters, such as the output of `openssl rand -hex 32`", minToken)
+	ErrShortToken = fmt.Errorf("want at least %d characters, such as the output of `openssl rand -hex 32`", minTokenLength)
 	errOtherToken = errors.New("the peer has a different token; use the same token for the lead and all instances")
 )
 
 // CheckToken returns an error if the token is too short.
 func CheckToken(token string) error {
-	if len(token) < minToken {
+	if len(token) < minTokenLength {
 		return ErrShortToken
 	}
 	return nil
@@ -51,7 +51,7 @@ func tlsConfig(token string) (*tls.Config, error) {
 		MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{{Certificate: [][]byte{certificate}, PrivateKey: key}},
 		ClientAuth: tls.RequireAnyClientCert, InsecureSkipVerify: true, SessionTicketsDisabled: true,
 		VerifyConnection: func(s tls.ConnectionState) error {
-			if theirs, is := s.PeerCertificates[0].PublicKey.(ed25519.PublicKey); is && theirs.Equal(key.Public()) {
+			if peerKey, ok := s.PeerCertificates[0].PublicKey.(ed25519.PublicKey); ok && peerKey.Equal(key.Public()) {
 				return nil
 			}
 			return errOtherToken

@@ -28,10 +28,10 @@ const verifyTimeout = 30 * time.Second
 // Verify has every member (an instance that joined the lead) check that the run's resources exist
 // on its broker and database. The error names the members whose check failed and that therefore
 // cannot take part in the run; it wraps ErrCannotParticipate.
-func (l *Lead) Verify(ctx context.Context, s Resources) (problems error) {
+func (l *Lead) Verify(ctx context.Context, resources Resources) (problems error) {
 	members := slices.Concat(l.withRole(RoleLoad), l.withRole(RoleWork))
 	for _, m := range members {
-		m.send(instruction{Verify: &s})
+		m.send(instruction{Verify: &resources})
 	}
 	for _, m := range members {
 		select {
@@ -61,7 +61,7 @@ func (i *instance) verify(ctx context.Context, s *Resources) error {
 }
 
 func (i *instance) verifyBroker(ctx context.Context, s *Resources) error {
-	b, err := open.Broker(i.servers.Broker.For(i.profile, i.task.Run, i.task.Prefix))
+	b, err := open.Broker(i.servers.Broker.ForRun(i.profile, i.task.Run, i.task.Prefix))
 	if err != nil {
 		return err
 	}
@@ -96,8 +96,8 @@ func (i *instance) verifyDatabase(ctx context.Context, schema string) error {
 }
 
 var (
-	errCommand = errors.New("effect.kind is command, and a member runs no command that the lead sends")
-	errHost    = errors.New("the host is not allowed on this member")
+	errCommandEffect  = errors.New("effect.kind is command, and a member runs no command that the lead sends")
+	errHostNotAllowed = errors.New("the host is not allowed on this member")
 )
 
 // checkEffect rejects effects that the lead may not make a member perform: commands, and HTTP calls
@@ -106,7 +106,7 @@ var (
 func (i *instance) checkEffect(e *profile.Effect) error {
 	switch {
 	case e.Kind == profile.EffectCommand:
-		return errCommand
+		return errCommandEffect
 	case e.Kind != profile.EffectHTTP:
 		return nil
 	}
@@ -115,7 +115,7 @@ func (i *instance) checkEffect(e *profile.Effect) error {
 		return fmt.Errorf("effect.url: %w", err)
 	}
 	if host := u.Hostname(); !slices.Contains(i.AllowHosts, host) {
-		return fmt.Errorf("effect.url: %w: give --allow-host %s to `spillway join` if its workers may call it", errHost, profile.Printable(host))
+		return fmt.Errorf("effect.url: %w: give --allow-host %s to `spillway join` if its workers may call it", errHostNotAllowed, profile.Printable(host))
 	}
 	return nil
 }

@@ -22,7 +22,7 @@ func TestJoin_rejectsForbiddenTask(t *testing.T) {
 	must.Do(t, os.WriteFile(local, []byte("time_s\n0.1\n0.2\n"), 0o600))
 	const load = "load: {rate: 100, duration: 1s}\n"
 	for keys, want := range map[string]string{
-		load + "effect: {kind: command, command: [touch, x]}":                         errCommand.Error(),
+		load + "effect: {kind: command, command: [touch, x]}":                         errCommandEffect.Error(),
 		load + "effect: {kind: http, url: 'http://other.test/'}":                      "--allow-host other.test",
 		load + "effect: {kind: http, url: 'http://127.0.0.1:1/'}":                     "--allow-host 127.0.0.1",
 		load + "effect: {kind: http, url: 'http://allowed.test/'}":                    "",
@@ -49,8 +49,8 @@ func TestJoin_checksStartOrder(t *testing.T) {
 	p := must.Get(profile.Parse(profile.Source{Data: []byte("name: a\nload: {rate: 100, duration: 1s}\n")}, nil))(t)
 	i := &instance{profile: p, task: &Task{}, servers: must.Get(reachable(p))(t), clock: &clock{}}
 	for want, effect := range map[error]profile.Effect{
-		errCommand: {Kind: profile.EffectCommand, Command: []string{"true"}},
-		errHost:    {Kind: profile.EffectHTTP, URL: "http://other.test/"},
+		errCommandEffect:  {Kind: profile.EffectCommand, Command: []string{"true"}},
+		errHostNotAllowed: {Kind: profile.EffectHTTP, URL: "http://other.test/"},
 	} {
 		if _, err := newWorkShare(t.Context(), i, &start{Workers: &workergroup.WorkerConfig{Effect: effect}}); !errors.Is(err, want) {
 			t.Errorf("%+v: %v, want %v", effect, err, want)

@@ -34,8 +34,8 @@ func NewDatabaseStats(ctx context.Context, db *postgres.DB, m *metrics.Metrics) 
 }
 
 // Start implements part.Part.
-func (s *DatabaseStats) Start(hard context.Context) error {
-	s.polling.Start(hard, func(ctx context.Context) { part.Every(ctx, databaseStatsInterval, func() { s.poll(ctx) }) })
+func (s *DatabaseStats) Start(hardStopCtx context.Context) error {
+	s.polling.Start(hardStopCtx, func(ctx context.Context) { part.Every(ctx, databaseStatsInterval, func() { s.poll(ctx) }) })
 	return nil
 }
 

@@ -10,9 +10,9 @@ import (
 	"spillway/internal/result/verdict"
 )
 
-// maxReturns is the highest count that has a bucket. That bucket also holds all higher counts, as
+// lastBucket is the highest count that has a bucket. That bucket also holds all higher counts, as
 // in the result's retries_per_message.
-const maxReturns = 64
+const lastBucket = 64
 
 // DeliveryCounts is the part that builds histograms of two counters that the broker attaches to
 // each delivery: the delivery count (earlier failures) and the acquired count (earlier deliveries).
@@ -22,13 +22,13 @@ type DeliveryCounts struct {
 	part.None
 	event.NopWork
 
-	byDeliveryCount, byAcquiredCount [maxReturns + 1]atomic.Int64
+	byDeliveryCount, byAcquiredCount [lastBucket + 1]atomic.Int64
 }
 
 // Delivered implements event.WorkObserver.
 func (c *DeliveryCounts) Delivered(e event.Delivered) {
-	c.byDeliveryCount[min(e.DeliveryCount, maxReturns)].Add(1)
-	c.byAcquiredCount[min(e.AcquiredCount, maxReturns)].Add(1)
+	c.byDeliveryCount[min(e.DeliveryCount, lastBucket)].Add(1)
+	c.byAcquiredCount[min(e.AcquiredCount, lastBucket)].Add(1)
 }
 
 // Report implements part.Part. Empty buckets are omitted.
@@ -36,7 +36,7 @@ func (c *DeliveryCounts) Report(_ *part.Outcome, res *result.Result, _ *verdict.
 	res.Messages.ByDeliveryCount, res.Messages.ByAcquiredCount = countsOf(&c.byDeliveryCount), countsOf(&c.byAcquiredCount)
 }
 
-func countsOf(deliveries *[maxReturns + 1]atomic.Int64) map[string]int64 {
+func countsOf(deliveries *[lastBucket + 1]atomic.Int64) map[string]int64 {
 	out := map[string]int64{}
 	for count := range deliveries {
 		if n := deliveries[count].Load(); n > 0 {

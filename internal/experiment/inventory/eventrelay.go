@@ -39,17 +39,17 @@ type EventRelay struct {
 
 // EventsConfig configures an EventRelay.
 type EventsConfig struct {
-	Profile     *profile.Profile
-	Run         string
-	DB          *postgres.DB // a dedicated pool with EventConnections connections, so that relays do not wait for handlers; closed by Close
-	Driver      broker.Driver
-	Exchange    string
-	Base        *event.Clock
-	MeasureFrom time.Duration
-	Links       event.LinkObserver
-	Kill        func(outbox.Point) bool // reports whether a relay should simulate a crash at this point
-	Dead        func() bool             // whether a server has died, so that draining is pointless
-	Undrained   func()                  // called if events are left at the drain timeout
+	Profile        *profile.Profile
+	Run            string
+	DB             *postgres.DB // a dedicated pool with EventConnections connections, so that relays do not wait for handlers; closed by Close
+	Driver         broker.Driver
+	Exchange       string
+	Base           *event.Clock
+	MeasureFrom    time.Duration
+	Links          event.LinkObserver
+	Kill           func(outbox.Point) bool // reports whether a relay should simulate a crash at this point
+	ServerDied     func() bool             // whether a server has died, so that draining is pointless
+	OnDrainTimeout func()                  // called if events are left at the drain timeout
 }
 
 const (
@@ -78,18 +78,18 @@ func NewEventRelay(cfg EventsConfig) *EventRelay {
 }
 
 // Start implements part.Part.
-func (r *EventRelay) Start(hard context.Context) error {
-	r.working.Start(hard, func(ctx context.Context) { _ = r.relays.Run(ctx) }) // the error is always nil
+func (r *EventRelay) Start(hardStopCtx context.Context) error {
+	r.working.Start(hardStopCtx, func(ctx context.Context) { _ = r.relays.Run(ctx) }) // the error is always nil
 	return nil
 }
 
 // Finish implements part.Part. It lets the relays publish the remaining rows, for up to
 // drain.timeout. The workers have stopped, so an empty outbox stays empty.
 func (r *EventRelay) Finish(ctx context.Context) {
-	if !r.cfg.Dead() {
-		bounded, cancel := context.WithTimeout(ctx, r.cfg.Profile.Drain.Timeout)
-		if !r.relays.Drain(bounded) {
-			r.cfg.Undrained()
+	if !r.cfg.ServerDied() {
+		drainCtx, cancel := context.WithTimeout(ctx, r.cfg.Profile.Drain.Timeout)
+		if !r.relays.Drain(drainCtx) {
+			r.cfg.OnDrainTimeout()
 		}
 		cancel()
 	}

@@ -29,7 +29,7 @@ type ExternalCalls struct {
 	relaying part.Background
 
 	relayErr error                  // why the relay did not finish
-	messages sparse.Table[callMark] // flags by sequence number; see Effect
+	marks    sparse.Table[callMark] // flags by sequence number; see Effect
 }
 
 // callMark is a set of flags about a message's external effect.
@@ -41,16 +41,16 @@ const (
 	wasPerformed                      // the simulated service performed the effect
 )
 
-func (ec *ExternalCalls) mark(seq int64, m callMark) { ec.messages.Set(seq, ec.messages.At(seq)|m) }
+func (ec *ExternalCalls) mark(seq int64, m callMark) { ec.marks.Set(seq, ec.marks.At(seq)|m) }
 
 // CallsConfig configures ExternalCalls.
 type CallsConfig struct {
-	Run       string // run id
-	Profile   *profile.Profile
-	Postgres  func(conns int) postgres.Config // configures the relay's pool on the run's schema
-	Command   func() *effect.Command          // returns the command that handlers pass deliveries to, or nil
-	Dead      func() bool                     // whether a server has died, so that draining is pointless
-	Undrained func()                          // called if effects are left at the drain timeout
+	Run            string // run id
+	Profile        *profile.Profile
+	Postgres       func(conns int) postgres.Config // configures the relay's pool on the run's schema
+	Command        func() *effect.Command          // returns the command that handlers pass deliveries to, or nil
+	ServerDied     func() bool                     // whether a server has died, so that draining is pointless
+	OnDrainTimeout func()                          // called if effects are left at the drain timeout
 }
 
 // relayPoll is the interval at which pending rows are counted during the drain. relayTimeout bounds
@@ -104,19 +104,19 @@ func (ec *ExternalCalls) HandlerEffect(e profile.Effect) profile.Effect {
 	return e
 }
 
-// Record returns an iterator over the messages that had effects at the simulated service, with
+// PerformedEffects returns an iterator over the messages that had effects at the simulated service, with
 // their number. It returns nil without such a service.
-func (ec *ExternalCalls) Record() func(each func(messageID string, effects int64)) {
+func (ec *ExternalCalls) PerformedEffects() func(each func(messageID string, effects int64)) {
 	if ec == nil || ec.service == nil {
 		return nil
 	}
-	return func(each func(string, int64)) { ec.service.Record(each) }
+	return func(each func(string, int64)) { ec.service.EachEffect(each) }
 }
 
 // Start implements part.Part.
-func (ec *ExternalCalls) Start(hard context.Context) error {
+func (ec *ExternalCalls) Start(hardStopCtx context.Context) error {
 	if ec.relay != nil {
-		ec.relaying.Start(hard, func(ctx context.Context) { ec.relayErr = ec.relay.Run(ctx) })
+		ec.relaying.Start(hardStopCtx, func(ctx context.Context) { ec.relayErr = ec.relay.Run(ctx) })
 	}
 	return nil
 }
@@ -130,12 +130,12 @@ func (ec *ExternalCalls) Finish(ctx context.Context) {
 	defer ec.relaying.Stop()
 	ctx, cancel := context.WithTimeout(ctx, ec.cfg.Profile.Drain.Timeout)
 	defer cancel()
-	for !ec.cfg.Dead() {
+	for !ec.cfg.ServerDied() {
 		if n, err := effect.Pending(ctx, ec.db.Pool()); err == nil && n == 0 {
 			return
 		}
 		if !broker.Wait(ctx, relayPoll) {
-			ec.cfg.Undrained()
+			ec.cfg.OnDrainTimeout()
 			return
 		}
 	}
@@ -193,8 +193,8 @@ func (ec *ExternalCalls) reportCommand(out *result.Effect, f *verdict.Findings) 
 	}
 	n := c.Counts()
 	out.Command = &result.Command{Started: n.Started, Died: n.Died, Silent: n.Silent, Garbled: n.Garbled}
-	if why := c.Trouble(); why != nil {
-		f.Warn("command-failed", "the command did not respond to some deliveries; last error: %v", why)
+	if lastErr := c.Trouble(); lastErr != nil {
+		f.Warn("command-failed", "the command did not respond to some deliveries; last error: %v", lastErr)
 	}
 }
 
@@ -207,14 +207,14 @@ func (ec *ExternalCalls) reportRelay(out *result.Effect, f *verdict.Findings) {
 	if ec.relayErr != nil {
 		f.Invalid("relay-died", "%v", ec.relayErr)
 	}
-	why := ec.relay.LastError()
-	if why == "" {
+	lastErr := ec.relay.LastError()
+	if lastErr == "" {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), relayTimeout)
 	defer cancel()
 	if n, err := effect.Pending(ctx, ec.db.Pool()); err != nil || n > 0 {
-		f.Warn("effects-failed", "the relay did not finish the pending effects; last error: %s", why)
+		f.Warn("effects-failed", "the relay did not finish the pending effects; last error: %s", lastErr)
 		suggestBareKey(&ec.cfg.Profile.Effect, f)
 	}
 }
@@ -223,16 +223,16 @@ func (ec *ExternalCalls) reportRelay(out *result.Effect, f *verdict.Findings) {
 // database. An effect whose message was not applied counts as unapplied.
 func (ec *ExternalCalls) compare() *result.Service {
 	out := &result.Service{}
-	out.Calls = ec.service.Record(func(id string, effects int64) {
+	out.Calls = ec.service.EachEffect(func(id string, effects int64) {
 		out.Effects += effects
 		out.Duplicates += effects - 1
-		if _, seq, err := envelope.ParseMessageID(id); err == nil && ec.messages.At(seq)&wasApplied != 0 {
+		if _, seq, err := envelope.ParseMessageID(id); err == nil && ec.marks.At(seq)&wasApplied != 0 {
 			ec.mark(seq, wasPerformed)
 		} else {
 			out.Unapplied++
 		}
 	})
-	for _, m := range ec.messages.All() {
+	for _, m := range ec.marks.All() {
 		if m&wasApplied == 0 {
 			continue
 		}

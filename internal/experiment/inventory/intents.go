@@ -57,14 +57,14 @@ func (r *intentRelay) Run(ctx context.Context) (err error) {
 			return nil
 		}
 		r.deaths.Add(1)
-		broker.Wait(ctx, broker.Reconnect.Delay(tries, rand.Float64()))
+		broker.Wait(ctx, broker.ReconnectBackoff.Delay(tries, rand.Float64()))
 	}
 	return err
 }
 
-// intentTimeout is how long a stopping process has to finish its current call before it is killed.
+// intentStopTimeout is how long a stopping process has to finish its current call before it is killed.
 // The intent of an unfinished call stays reserved until its lease expires.
-const intentTimeout = 5 * time.Second
+const intentStopTimeout = 5 * time.Second
 
 // runProcess runs one process. It returns nil when ctx is done, and an error if the process dies
 // first.
@@ -76,7 +76,7 @@ func (r *intentRelay) runProcess(ctx context.Context) error {
 	stderr := new(child.Tail)
 	r.stderr.Store(stderr)
 	cmd.Stderr = stderr
-	in, err := cmd.StdinPipe()
+	stdin, err := cmd.StdinPipe()
 	if err != nil {
 		return fmt.Errorf("intents: %w", err)
 	}
@@ -84,15 +84,15 @@ func (r *intentRelay) runProcess(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("intents: %w", err)
 	}
-	sendErr := gob.NewEncoder(in).Encode(r.task)
+	sendErr := gob.NewEncoder(stdin).Encode(r.task)
 	select {
 	case err := <-ended:
 		return fmt.Errorf("intents: the relay exited unexpectedly: %w: %s", errors.Join(err, sendErr), stderr.String())
 	case <-ctx.Done():
 	}
-	_ = in.Close() // the child may just have died
-	late := time.AfterFunc(intentTimeout, func() { child.KillGroup(cmd) })
-	defer late.Stop()
+	_ = stdin.Close() // the child may just have died
+	killTimer := time.AfterFunc(intentStopTimeout, func() { child.KillGroup(cmd) })
+	defer killTimer.Stop()
 	<-ended //nolint:errcheck // it was told to end, or killed since it was late: neither is a failure
 	return nil
 }

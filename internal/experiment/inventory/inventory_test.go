@@ -86,7 +86,7 @@ func TestRemoteService_recordsEffectsDespiteErrors(t *testing.T) {
 			if row.effects > 0 {
 				want[envelope.NoSeq], want[70_000] = row.effects, row.effects
 			}
-			calls := r.Record(func(id string, n int64) {
+			calls := r.EachEffect(func(id string, n int64) {
 				record[envelope.Sequence("r", &envelope.Headers{Seq: envelope.NoSeq}, id)] = n
 			})
 			if calls != 4 || !maps.Equal(record, want) {

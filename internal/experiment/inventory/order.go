@@ -82,7 +82,7 @@ func (o *Order) beginWait(seq int64, at time.Duration) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.cost.Waits++
-	if _, known := o.waitStarts[seq]; known {
+	if _, alreadyWaiting := o.waitStarts[seq]; alreadyWaiting {
 		return
 	}
 	o.waitStarts[seq] = at

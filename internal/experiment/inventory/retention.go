@@ -53,8 +53,8 @@ func (r *Retention) recordPurged(seqs []int64) {
 }
 
 // Start implements part.Part.
-func (r *Retention) Start(hard context.Context) error {
-	r.purge.Start(hard, r.inbox.Run)
+func (r *Retention) Start(hardStopCtx context.Context) error {
+	r.purge.Start(hardStopCtx, r.inbox.Run)
 	return nil
 }
 

@@ -30,16 +30,16 @@ type remoteService struct {
 
 	run string // id of the run
 
-	mu         sync.Mutex           // guards all below
-	calls      int64                // number of calls, whatever the response
-	runEffects sparse.Table[record] // effects of the run's messages, by sequence number
-	keys       map[string]bool      // idempotency keys that had their effect, of calls not in runEffects
-	effects    map[string]int64     // number of effects by message id, of calls not in runEffects
+	mu           sync.Mutex                 // guards all below
+	calls        int64                      // number of calls, whatever the response
+	runEffects   sparse.Table[effectRecord] // effects of the run's messages, by sequence number
+	appliedKeys  map[string]bool            // idempotency keys that had their effect, of calls not in runEffects
+	otherEffects map[string]int64           // number of effects by message id, of calls not in runEffects
 }
 
-// record counts the effects of one of the run's messages. The idempotency key is the message id, so
+// effectRecord counts the effects of one of the run's messages. The idempotency key is the message id, so
 // it need not be stored.
-type record struct {
+type effectRecord struct {
 	effects uint32
 	keyed   bool // one of the calls carried the key
 }
@@ -56,7 +56,7 @@ func startRemoteService(s profile.Remote, run string) (*remoteService, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &remoteService{settings: s, run: run, address: listener.Addr().String(), keys: map[string]bool{}, effects: map[string]int64{}}
+	r := &remoteService{settings: s, run: run, address: listener.Addr().String(), appliedKeys: map[string]bool{}, otherEffects: map[string]int64{}}
 	r.server = &http.Server{Handler: r, ReadHeaderTimeout: headerTimeout}
 	go func() { _ = r.server.Serve(listener) }() // serves until Close
 	return r, nil
@@ -120,32 +120,32 @@ func (r *remoteService) respond(id, key string, draw float64) int {
 // are stored compactly, by sequence number.
 func (r *remoteService) apply(id, key string) {
 	if seq := envelope.Sequence(r.run, &envelope.Headers{Seq: envelope.NoSeq}, id); seq != envelope.NoSeq && (key == "" || key == strconv.Quote(id)) {
-		known := r.runEffects.At(seq)
-		if key == "" || !known.keyed {
-			known.effects++
+		rec := r.runEffects.At(seq)
+		if key == "" || !rec.keyed {
+			rec.effects++
 		}
-		known.keyed = known.keyed || key != ""
-		r.runEffects.Set(seq, known)
+		rec.keyed = rec.keyed || key != ""
+		r.runEffects.Set(seq, rec)
 		return
 	}
-	if key == "" || !r.keys[key] {
-		r.effects[id]++
+	if key == "" || !r.appliedKeys[key] {
+		r.otherEffects[id]++
 	}
 	if key != "" {
-		r.keys[key] = true
+		r.appliedKeys[key] = true
 	}
 }
 
-// Record calls the given function for every message that had effects, with their number. It returns
+// EachEffect calls the given function for every message that had effects, with their number. It returns
 // how many HTTP calls the service received. The ids of the run's own messages are rebuilt without
 // their timestamp.
-func (r *remoteService) Record(each func(messageID string, effects int64)) (calls int64) {
+func (r *remoteService) EachEffect(each func(messageID string, effects int64)) (calls int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for seq, known := range r.runEffects.All() {
-		each(envelope.Identity{Run: r.run, Seq: seq}.MessageID(time.Unix(0, 0)), int64(known.effects))
+	for seq, rec := range r.runEffects.All() {
+		each(envelope.Identity{Run: r.run, Seq: seq}.MessageID(time.Unix(0, 0)), int64(rec.effects))
 	}
-	for id, n := range r.effects {
+	for id, n := range r.otherEffects {
 		each(id, n)
 	}
 	return r.calls

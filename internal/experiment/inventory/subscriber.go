@@ -27,14 +27,14 @@ type Subscriber struct {
 
 // SubscriberConfig configures a Subscriber.
 type SubscriberConfig struct {
-	Run         string // only this run's messages count
-	Driver      broker.Driver
-	Queue       string
-	Ready       func(ctx context.Context) (int, error) // returns the number of ready messages in Queue
-	Drain       time.Duration                          // bounds the wait in Finish
-	Dead        func() bool                            // whether the broker has died, so that draining is pointless
-	ConnChanged func(e event.ConnState)                // receives the result of each connection attempt
-	Now         func() time.Duration
+	Run          string // only this run's messages count
+	Driver       broker.Driver
+	Queue        string
+	Depth        func(ctx context.Context) (int, error) // returns the number of ready messages in Queue
+	DrainTimeout time.Duration                          // bounds the wait in Finish
+	ServerDied   func() bool                            // whether the broker has died, so that draining is pointless
+	ConnChanged  func(e event.ConnState)                // receives the result of each connection attempt
+	Now          func() time.Duration
 }
 
 // NewSubscriber returns a Subscriber. It connects in Start.
@@ -55,24 +55,24 @@ const (
 )
 
 // Start implements part.Part.
-func (s *Subscriber) Start(hard context.Context) error {
-	s.consuming.Start(hard, s.consume)
+func (s *Subscriber) Start(hardStopCtx context.Context) error {
+	s.consuming.Start(hardStopCtx, s.consume)
 	return nil
 }
 
 // Finish implements part.Part. It waits until the queue is drained.
 func (s *Subscriber) Finish(ctx context.Context) {
 	defer s.consuming.Stop()
-	if s.cfg.Dead() {
+	if s.cfg.ServerDied() {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, s.cfg.Drain)
+	ctx, cancel := context.WithTimeout(ctx, s.cfg.DrainTimeout)
 	defer cancel()
-	seen, since := s.deliveries.Load(), time.Now()
-	for time.Since(since) < subscriberQuiet && broker.Wait(ctx, subscriberPoll) {
-		ready, err := s.cfg.Ready(ctx)
+	seen, quietSince := s.deliveries.Load(), time.Now()
+	for time.Since(quietSince) < subscriberQuiet && broker.Wait(ctx, subscriberPoll) {
+		ready, err := s.cfg.Depth(ctx)
 		if n := s.deliveries.Load(); err != nil || ready > 0 || n != seen {
-			seen, since = n, time.Now()
+			seen, quietSince = n, time.Now()
 		}
 	}
 }
@@ -92,7 +92,7 @@ func (s *Subscriber) consume(ctx context.Context) {
 			s.cfg.ConnChanged(event.ConnStateOf("subscriber", SubscriberName, s.cfg.Now(), err))
 		}
 		if err != nil {
-			broker.Wait(ctx, broker.Reconnect.Delay(tries, rand.Float64()))
+			broker.Wait(ctx, broker.ReconnectBackoff.Delay(tries, rand.Float64()))
 			continue
 		}
 		tries = 0

@@ -19,7 +19,7 @@ import (
 // returns how many messages were offered and confirmed. It gives up when offerCtx is done, or when
 // nothing is confirmed for load.shed_after. In-flight publishes then continue until sendCtx is
 // done, and Run waits for them. Call it once, before Begin.
-func (ld *Load) Fill(graceful, sending context.Context) (offered, confirmed int64) {
+func (ld *Load) Fill(offerCtx, sendCtx context.Context) (offered, confirmed int64) {
 	l := &ld.cfg.Profile.Load
 	window := &fillWindow{LoadObserver: ld.cfg.Observers(), slots: make(chan struct{}, l.Publishers*l.ConfirmWindow), timeout: l.ShedAfter, warmup: !l.BacklogOnly()}
 	publishers := make([]*publish.Publisher, l.Publishers)
@@ -29,22 +29,22 @@ func (ld *Load) Fill(graceful, sending context.Context) (offered, confirmed int6
 			Window: l.ConfirmWindow, ShedAfter: l.ShedAfter, Observer: window, Links: ld.cfg.Links,
 		})
 		publishers[i] = p
-		ld.prefill.Go(func() { _ = p.Run(sending) }) // fails only when sendCtx is done
+		ld.prefill.Go(func() { _ = p.Run(sendCtx) }) // fails only when sendCtx is done
 	}
 	defer func() {
 		for _, p := range publishers {
 			p.Finish()
 		}
 	}()
-	broker.Wait(graceful, part.LeadTime-ld.cfg.Base.Now())
+	broker.Wait(offerCtx, part.LeadTime-ld.cfg.Base.Now())
 	for ; offered < l.Backlog; offered++ {
-		if graceful.Err() != nil || !window.acquire(graceful) {
+		if offerCtx.Err() != nil || !window.acquire(offerCtx) {
 			return offered, window.confirmed.Load()
 		}
 		publishers[offered%int64(len(publishers))].Offer(publish.Arrival{Seq: offered, Scheduled: ld.cfg.Base.Now()})
 	}
 	for range cap(window.slots) { // all slots are free when the last message has its outcome
-		if !window.acquire(graceful) {
+		if !window.acquire(offerCtx) {
 			break
 		}
 	}
@@ -108,7 +108,7 @@ func (ld *Load) Postpone(delay time.Duration, firstSeq int64) {
 	if g, ok := ld.generator.(*loadgen.Generator); ok {
 		g.Postpone(delay, firstSeq)
 	}
-	if shape, ok := ld.shape.(*postponed); ok {
+	if shape, ok := ld.shape.(*postponedShape); ok {
 		shape.delay.Store(int64(delay))
 	}
 	if ld.sent != nil {
@@ -116,23 +116,23 @@ func (ld *Load) Postpone(delay time.Duration, firstSeq int64) {
 	}
 }
 
-// postponed is a shape with rate 0 until a delay that becomes known during the run. It is safe for
+// postponedShape is a shape with rate 0 until a delay that becomes known during the run. It is safe for
 // concurrent use.
-type postponed struct {
+type postponedShape struct {
 	shape arrival.Shape
 	delay atomic.Int64 // a time.Duration
 }
 
-func newPostponed(shape arrival.Shape) *postponed {
-	p := &postponed{shape: shape}
+func newPostponed(shape arrival.Shape) *postponedShape {
+	p := &postponedShape{shape: shape}
 	p.delay.Store(math.MaxInt64 / 2) // not known yet; halved so that sums do not overflow
 	return p
 }
 
-func (p *postponed) start() time.Duration { return time.Duration(p.delay.Load()) }
+func (p *postponedShape) start() time.Duration { return time.Duration(p.delay.Load()) }
 
 // Rate implements arrival.Shape.
-func (p *postponed) Rate(t time.Duration) float64 {
+func (p *postponedShape) Rate(t time.Duration) float64 {
 	if t -= p.start(); t >= 0 {
 		return p.shape.Rate(t)
 	}
@@ -140,44 +140,46 @@ func (p *postponed) Rate(t time.Duration) float64 {
 }
 
 // Integral implements arrival.Shape.
-func (p *postponed) Integral(t time.Duration) float64 { return p.shape.Integral(max(0, t-p.start())) }
+func (p *postponedShape) Integral(t time.Duration) float64 {
+	return p.shape.Integral(max(0, t-p.start()))
+}
 
 // Invert implements arrival.Shape.
-func (p *postponed) Invert(n float64) time.Duration { return p.start() + p.shape.Invert(n) }
+func (p *postponedShape) Invert(n float64) time.Duration { return p.start() + p.shape.Invert(n) }
 
 // Span implements arrival.Shape.
-func (p *postponed) Span() time.Duration { return p.start() + p.shape.Span() }
+func (p *postponedShape) Span() time.Duration { return p.start() + p.shape.Span() }
 
-// idle is the generator after a backlog if load.rate is 0. It offers nothing, and lasts for
+// idleGenerator is the generator after a backlog if load.rate is 0. It offers nothing, and lasts for
 // load.duration or until Stop.
-type idle struct {
+type idleGenerator struct {
 	begin    <-chan struct{}
 	duration time.Duration
-	ended    context.Context
+	endedCtx context.Context
 	end      context.CancelFunc
 }
 
-func (ld *Load) newIdle() (*idle, error) {
-	g := &idle{begin: ld.begin, duration: ld.cfg.Profile.Load.Duration}
-	g.ended, g.end = context.WithCancel(context.Background())
+func (ld *Load) newIdle() (*idleGenerator, error) {
+	g := &idleGenerator{begin: ld.begin, duration: ld.cfg.Profile.Load.Duration}
+	g.endedCtx, g.end = context.WithCancel(context.Background())
 	_, err := ld.buildMessages() // the backlog needs the messages
 	return g, err
 }
 
 // Run implements generator.
-func (i *idle) Run(ctx context.Context) error {
+func (i *idleGenerator) Run(ctx context.Context) error {
 	defer i.end()
 	defer context.AfterFunc(ctx, i.end)()
 	select {
 	case <-i.begin:
-		broker.Wait(i.ended, i.duration)
-	case <-i.ended.Done():
+		broker.Wait(i.endedCtx, i.duration)
+	case <-i.endedCtx.Done():
 	}
 	return ctx.Err()
 }
 
 // Walked implements generator. The channel is closed when the duration has passed, or on Stop.
-func (i *idle) Walked() <-chan struct{} { return i.ended.Done() }
+func (i *idleGenerator) Walked() <-chan struct{} { return i.endedCtx.Done() }
 
 // Stop implements generator.
-func (i *idle) Stop() { i.end() }
+func (i *idleGenerator) Stop() { i.end() }

@@ -14,16 +14,16 @@ import (
 
 // badKinds converts load.bad, the kinds of deliberately invalid message, for the publishers. The
 // kind empty-id empties the location that message.id names, which may be a field of the body.
-func badKinds(p *profile.Profile) (all []publish.Bad) {
+func badKinds(p *profile.Profile) (kinds []publish.Bad) {
 	for _, b := range p.Load.Bad {
-		at := "body:" + b.Field
+		location := "body:" + b.Field
 		if b.Kind == publish.EmptyID {
-			at = p.Message.ID
+			location = p.Message.ID
 		}
-		place, _ := envelope.ParseIDPlace(at) // validated with the profile
-		all = append(all, publish.Bad{Kind: b.Kind, Share: b.Share, Field: place.Body})
+		place, _ := envelope.ParseIDPlace(location) // validated with the profile
+		kinds = append(kinds, publish.Bad{Kind: b.Kind, Share: b.Share, Field: place.Body})
 	}
-	return all
+	return kinds
 }
 
 // checkBadKind returns an error if a kind of load.bad cannot be applied to one of the user's
@@ -51,14 +51,14 @@ func (ld *Load) judgeBad(a *ledger.Account, res *result.Result, f *verdict.Findi
 	if len(p.Load.Bad) == 0 {
 		return
 	}
-	var all, applied int64
+	var invalid, applied int64
 	first, parked := int64(0), map[string]int64{}
 	for seq := range a.Offered {
-		kind := ld.orders.BadKind(seq)
+		kind := ld.orderFactory.BadKind(seq)
 		if kind == "" {
 			continue
 		}
-		all++
+		invalid++
 		switch {
 		case ld.truth.TookEffect(seq), ld.truth.Settled(seq): // a message that left the queues may have taken effect
 			if applied++; applied == 1 {
@@ -78,9 +78,9 @@ func (ld *Load) judgeBad(a *ledger.Account, res *result.Result, f *verdict.Findi
 	case applied == 0:
 	case p.Service.Configured() && p.Service.Done.Effects == "":
 		f.Warn("bad-not-judged", "the service recorded %d of %d deliberately invalid messages as handled, starting with message %d; "+
-			"set service.done.effects to check whether it rejected them", applied, all, first)
+			"set service.done.effects to check whether it rejected them", applied, invalid, first)
 	default:
 		f.Missed(result.CodeExpectation, "%d of %d deliberately invalid messages took effect, starting with message %d (%s); none is allowed to",
-			applied, all, first, ld.orders.BadKind(first))
+			applied, invalid, first, ld.orderFactory.BadKind(first))
 	}
 }

@@ -59,7 +59,7 @@ func TestLoad_judgeBad(t *testing.T) {
 		messages.Shed(4, 0)
 		bad := []profile.Bad{{Kind: publish.BadJSON, Share: 1}}
 		r := &Load{cfg: Config{Profile: &profile.Profile{Load: profile.Load{Bad: bad}, Service: row.service}}, truth: ledger.NewTruth(messages.Span())}
-		r.orders = &publish.Factory{Keys: keys, CountMin: 1, CountMax: 1, Bad: badKinds(r.cfg.Profile)}
+		r.orderFactory = &publish.Factory{Keys: keys, CountMin: 1, CountMax: 1, Bad: badKinds(r.cfg.Profile)}
 		r.truth.Stored(1, ledger.InParking)
 		r.truth.Effects(2, 0, 1)
 		r.truth.Effects(0, 1, 0) // handled, but rejected

@@ -48,7 +48,7 @@ func (s *sample) isJSON() bool {
 		slices.Contains([]string{"", "identity", "utf-8", "utf8", "us-ascii"}, s.encoding)
 }
 
-const notJSON = "if the body is not JSON, set message.properties.content_type to its type"
+const notJSONHint = "if the body is not JSON, set message.properties.content_type to its type"
 
 var errEmptyBody = errors.New("is empty; write the body of a message into it, or set message.properties.content_type to application/octet-stream for an empty body")
 
@@ -85,18 +85,18 @@ func (s *sample) syntaxError() (line int, err error) {
 	if !ok {
 		return 0, nil
 	}
-	at := max(0, min(int(syntax.Offset), len(bytes.TrimRight(s.body, " \t\r\n")))-1) // index of the offending byte, or of the last byte
-	before, rest := s.body[:at], s.body[at:]
-	remedy, comma := "correct it", bytes.TrimRight(before, " \t\r\n")
+	offset := max(0, min(int(syntax.Offset), len(bytes.TrimRight(s.body, " \t\r\n")))-1) // index of the offending byte, or of the last byte
+	before, rest := s.body[:offset], s.body[offset:]
+	remedy, trimmed := "correct it", bytes.TrimRight(before, " \t\r\n")
 	switch {
 	case bytes.HasPrefix(rest, []byte("#")), bytes.HasPrefix(rest, []byte("//")), bytes.HasPrefix(rest, []byte("/*")):
 		remedy = "remove the comment, or write it as {{/* comment */}}"
-	case bytes.HasSuffix(comma, []byte(",")) && bytes.IndexAny(rest, "}]") == 0:
-		remedy, before = "remove the comma before it", comma
+	case bytes.HasSuffix(trimmed, []byte(",")) && bytes.IndexAny(rest, "}]") == 0:
+		remedy, before = "remove the comma before it", trimmed
 	case json.Valid(before) && bytes.IndexAny(rest, "{[") == 0:
 		remedy = "keep one document, or put each on one line of a file named *.jsonl"
 	}
 	const around = 20 // bytes to show on each side
-	near := s.body[max(0, at-around):min(len(s.body), at+around)]
-	return 1 + bytes.Count(before, []byte("\n")), fmt.Errorf("invalid JSON near %q: %w; %s; %s", near, syntax, remedy, notJSON)
+	near := s.body[max(0, offset-around):min(len(s.body), offset+around)]
+	return 1 + bytes.Count(before, []byte("\n")), fmt.Errorf("invalid JSON near %q: %w; %s; %s", near, syntax, remedy, notJSONHint)
 }

@@ -35,19 +35,19 @@ type File struct {
 
 	// The next three fields are for files whose copy, as stored with a run, omits or masks
 	// credentials.
-	definitions bool                            // the file is setup.definitions
-	reread      func(path string) (File, error) // reads another file of the same kind; nil if a plain checksum will do
-	reduced     bool                            // the file is such a stored copy, and SHA256 is the original's
+	isDefinitions bool                            // the file is setup.definitions
+	reread        func(path string) (File, error) // reads another file of the same kind; nil if a plain checksum will do
+	isReducedCopy bool                            // the file is such a stored copy, and SHA256 is the original's
 
-	path     string
-	rejected bool // the file was rejected because it would have exceeded maxArrivals
+	path      string
+	overLimit bool // the file was rejected because it would have exceeded maxArrivals
 }
 
 // maxArrivals bounds the number of arrivals in all files together: twice the limit of one file, or
 // 160 MB.
 const maxArrivals = 2 * arrival.MaxReplay
 
-var errTooMany = fmt.Errorf("the arrival files have more than %s arrivals in total; use shorter ones", result.NumberText(maxArrivals))
+var errTooManyArrivals = fmt.Errorf("the arrival files have more than %s arrivals in total; use shorter ones", result.NumberText(maxArrivals))
 
 // Reader returns a profile.Check that reads the profile's files into fs. Relative names are
 // resolved against dir. The check runs before anything is started, and reports every bad line as a
@@ -77,7 +77,7 @@ func (fs Files) Reader(dir string) profile.Check {
 // average under one per second. A recording in milliseconds would otherwise pass as a run of a few
 // messages.
 func (f File) checkUnit(span time.Duration) error {
-	within := f.within(span)
+	within := f.arrivalsWithin(span)
 	sparse := float64(within) < span.Seconds()
 	if !f.Guessed || within == len(f.Times) || !f.Whole && !sparse {
 		return nil
@@ -86,8 +86,8 @@ func (f File) checkUnit(span time.Duration) error {
 		f.Column, len(f.Times)-within, len(f.Times), span)
 }
 
-// within returns how many arrivals are due in the first span of the recording.
-func (f File) within(span time.Duration) int {
+// arrivalsWithin returns how many arrivals are due in the first span of the recording.
+func (f File) arrivalsWithin(span time.Duration) int {
 	n, _ := slices.BinarySearch(f.Times, span)
 	return n
 }
@@ -120,8 +120,8 @@ func (f File) describe(span time.Duration) string {
 	if f.Whole && f.Moments < n {
 		text += fmt.Sprintf("; its times are whole seconds, so they come in %d bursts, each at the beginning of its second", f.Moments)
 	}
-	if left := n - f.within(span); left > 0 {
-		text += fmt.Sprintf("; arrivals skipped because they come after the part's end at %v: %d", span, left)
+	if skipped := n - f.arrivalsWithin(span); skipped > 0 {
+		text += fmt.Sprintf("; arrivals skipped because they come after the part's end at %v: %d", span, skipped)
 	}
 	return text
 }
@@ -133,23 +133,23 @@ func (fs Files) read(name, dir string, readFile func(path string) (File, error))
 	if !filepath.IsAbs(path) {
 		path = filepath.Join(dir, path)
 	}
-	if known, read := fs[name]; read {
-		if known.path == path {
+	if earlier, wasRead := fs[name]; wasRead {
+		if earlier.path == path {
 			return nil
 		}
-		other, err := known.readSameKind(path)
+		other, err := earlier.readSameKind(path)
 		switch {
 		case err != nil:
-		case other.SHA256 != known.SHA256:
+		case other.SHA256 != earlier.SHA256:
 			err = fmt.Errorf("%w: %s and %s; to compare them, give the changed file a new name, in its profile too; "+
-				"if the first is a gate's baseline and the change is intended, run gate with --accept REASON", errTwoFiles, profile.Printable(known.path), profile.Printable(path))
-		case known.reduced: // prefer the original, which has the passwords that the service may need
+				"if the first is a gate's baseline and the change is intended, run gate with --accept REASON", errTwoFiles, profile.Printable(earlier.path), profile.Printable(path))
+		case earlier.isReducedCopy: // prefer the original, which has the passwords that the service may need
 			fs[name] = other
 		}
 		return err
 	}
-	one, err := readFile(path)
-	fs[name] = one
+	file, err := readFile(path)
+	fs[name] = file
 	return err
 }
 
@@ -157,13 +157,13 @@ func (fs Files) read(name, dir string, readFile func(path string) (File, error))
 func (fs Files) readArrivals(path string) (File, error) {
 	capacity := fs.remainingCapacity()
 	if capacity <= 0 {
-		return File{path: path, rejected: true}, errTooMany
+		return File{path: path, overLimit: true}, errTooManyArrivals
 	}
-	one, err := readReplay(path)
-	if len(one.Times) > capacity {
-		return File{path: path, rejected: true}, errTooMany
+	file, err := readReplay(path)
+	if len(file.Times) > capacity {
+		return File{path: path, overLimit: true}, errTooManyArrivals
 	}
-	return one, err
+	return file, err
 }
 
 // remainingCapacity returns how many more arrivals may be read. It is 0 once a file was rejected,
@@ -171,7 +171,7 @@ func (fs Files) readArrivals(path string) (File, error) {
 func (fs Files) remainingCapacity() int {
 	capacity := maxArrivals
 	for _, r := range fs {
-		if r.rejected {
+		if r.overLimit {
 			return 0
 		}
 		capacity -= len(r.Times)
@@ -210,7 +210,7 @@ func readReplay(path string) (r File, err error) {
 // replayShape returns a shape that replays a file for exactly span. Later arrivals are dropped, and
 // the rate is 0 after the last one.
 func (fs Files) replayShape(name string, span time.Duration) (arrival.Shape, error) {
-	times, n := fs[name].Times, fs[name].within(span)
+	times, n := fs[name].Times, fs[name].arrivalsWithin(span)
 	if n == 0 {
 		return nil, fmt.Errorf("%s has no arrival within %v: %w", profile.Printable(name), span, arrival.ErrNoTimes)
 	}
@@ -242,17 +242,17 @@ func filesOf(p *profile.Profile) []namedFile {
 	return files
 }
 
-// Of returns the name, checksum and number of arrivals of each file that a profile names, sorted by
+// UsedBy returns the name, checksum and number of arrivals of each file that a profile names, sorted by
 // name.
-func (fs Files) Of(p *profile.Profile) []result.Replay {
+func (fs Files) UsedBy(p *profile.Profile) []result.Replay {
 	files := filesOf(p)
-	return slices.DeleteFunc(fs.report(), func(r result.Replay) bool {
+	return slices.DeleteFunc(fs.listAll(), func(r result.Replay) bool {
 		return !slices.ContainsFunc(files, func(f namedFile) bool { return *f.name == r.File })
 	})
 }
 
-// report returns all files that were read, sorted by name.
-func (fs Files) report() []result.Replay {
+// listAll returns all files that were read, sorted by name.
+func (fs Files) listAll() []result.Replay {
 	out := []result.Replay{}
 	for name, r := range fs {
 		out = append(out, result.Replay{File: name, SHA256: r.SHA256, Arrivals: int64(len(r.Times))})

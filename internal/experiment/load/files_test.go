@@ -38,8 +38,8 @@ func TestKeep_arrivals(t *testing.T) {
 				t.Errorf("%s is kept as %s, want %s", name, kept.Load.Shape[0].File, want)
 			}
 			again := Files{}
-			if _, err := profile.Parse(profile.Source{Data: profile.Marshal(kept)}, nil, again.Reader(dir)); err != nil || again.Of(kept)[0].SHA256 != all.Of(p)[0].SHA256 {
-				t.Errorf("%s from its copy: %v, %+v", name, err, again.Of(kept))
+			if _, err := profile.Parse(profile.Source{Data: profile.Marshal(kept)}, nil, again.Reader(dir)); err != nil || again.UsedBy(kept)[0].SHA256 != all.UsedBy(p)[0].SHA256 {
+				t.Errorf("%s from its copy: %v, %+v", name, err, again.UsedBy(kept))
 			}
 		}
 	}
@@ -77,7 +77,7 @@ func TestReader_limitsTotalArrivals(t *testing.T) {
 	for _, file := range []struct {
 		name string
 		want error
-	}{{"one.csv", nil}, {"two.csv", errTooMany}, {"nosuch.csv", errTooMany}} {
+	}{{"one.csv", nil}, {"two.csv", errTooManyArrivals}, {"nosuch.csv", errTooManyArrivals}} {
 		if err := all.read(file.name, home, all.readArrivals); !errors.Is(err, file.want) {
 			t.Errorf("%s: %v, want %v", file.name, err, file.want)
 		}

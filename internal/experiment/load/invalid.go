@@ -7,7 +7,7 @@ func (ld *Load) InvalidParked(offered int64) (n int64) {
 		return 0
 	}
 	for seq := range offered {
-		if ld.orders.BadKind(seq) != "" && (ld.truth.Parked(seq) || !ld.truth.Found(seq)) { // the audit does not read a queue that is in use, so a message that it did not find may be parked
+		if ld.orderFactory.BadKind(seq) != "" && (ld.truth.Parked(seq) || !ld.truth.Found(seq)) { // the audit does not read a queue that is in use, so a message that it did not find may be parked
 			n++
 		}
 	}

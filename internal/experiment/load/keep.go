@@ -26,11 +26,11 @@ func (fs Files) Keep(dir string, p *profile.Profile) (*profile.Profile, error) {
 	kept := *p
 	kept.Load.Shape, kept.Setup.SQL = slices.Clone(p.Load.Shape), slices.Clone(p.Setup.SQL)
 	for _, f := range filesOf(&kept) {
-		r, read := fs[*f.name]
-		if !read || r.SHA256 == "" {
+		file, wasRead := fs[*f.name]
+		if !wasRead || file.SHA256 == "" {
 			continue
 		}
-		name, err := r.keep(dir, *f.name, p.Service.Queue)
+		name, err := file.keep(dir, *f.name, p.Service.Queue)
 		if err != nil {
 			return p, fmt.Errorf("copy %s: %w", profile.Printable(*f.name), err)
 		}
@@ -39,8 +39,8 @@ func (fs Files) Keep(dir string, p *profile.Profile) (*profile.Profile, error) {
 	return &kept, nil
 }
 
-// Names returns the files and directories that a profile names.
-func Names(p *profile.Profile) (names []string) {
+// FileNames returns the files and directories that a profile names.
+func FileNames(p *profile.Profile) (names []string) {
 	for _, f := range filesOf(p) {
 		if *f.name != "" {
 			names = append(names, *f.name)
@@ -73,7 +73,7 @@ func (f *File) keep(dir, name, queue string) (string, error) {
 		return name, writeDir(path, keptScript(f.script))
 	case f.script != nil:
 		return name, writeFile(path, bytes.NewReader(keptScript(f.script)[""]), "")
-	case f.definitions:
+	case f.isDefinitions:
 		text, err := f.keptDefinitions(queue)
 		if err != nil {
 			return "", err

@@ -32,24 +32,24 @@ import (
 type Load struct {
 	part.None
 
-	cfg        Config
-	begin      chan struct{} // closed by Begin
-	generator  generator
-	prefill    sync.WaitGroup // the publishers of the backlog
-	messages   publish.Messages
-	orders     *publish.Factory // knows the order that each message is about, and which messages are invalid
-	truth      *ledger.Truth    // what the audit found in the database and queues; set by Audit
-	observer   event.LoadObserver
-	shape      arrival.Shape        // the rate over time; nil for a load without a schedule
-	lag        *latency.Recorder    // schedule lag of the generator
-	sent       *sentPerSecond       // nil with Config.Unobserved
-	catchUps   []*publish.CatchUp   // one per sink
-	publishers []*publish.Publisher // publishers that the schedule feeds directly
-	db         *postgres.DB         // the load's own pool; nil if publish.mode is direct
-	outbox     *outbox.Sink         // nil unless publish.mode is outbox
-	pending    peak                 // unconfirmed outbox rows
-	rejected   rejectedOrders       // orders that the database rejected
-	published  result.Publish       // set by Audit
+	cfg          Config
+	begin        chan struct{} // closed by Begin
+	generator    generator
+	prefill      sync.WaitGroup // the publishers of the backlog
+	messages     publish.Messages
+	orderFactory *publish.Factory // knows the order that each message is about, and which messages are invalid
+	truth        *ledger.Truth    // what the audit found in the database and queues; set by Audit
+	observer     event.LoadObserver
+	shape        arrival.Shape        // the rate over time; nil for a load without a schedule
+	lag          *latency.Recorder    // schedule lag of the generator
+	sent         *sentPerSecond       // nil with Config.Unobserved
+	catchUps     []*publish.CatchUp   // one per sink
+	publishers   []*publish.Publisher // publishers that the schedule feeds directly
+	db           *postgres.DB         // the load's own pool; nil if publish.mode is direct
+	outbox       *outbox.Sink         // nil unless publish.mode is outbox
+	pending      peak                 // unconfirmed outbox rows
+	rejected     rejectedOrders       // orders that the database rejected
+	published    result.Publish       // set by Audit
 }
 
 // Config configures a Load.
@@ -82,29 +82,29 @@ type generator interface {
 // New builds a Load. A database error wraps ErrDatabase. On error, nothing is left open.
 func New(cfg Config) (*Load, error) {
 	l := &cfg.Profile.Load
-	r := &Load{cfg: cfg, begin: make(chan struct{}), lag: latency.NewRecorder("pacer_lag"), published: result.Publish{Mode: cfg.Profile.Publish.Mode}}
+	ld := &Load{cfg: cfg, begin: make(chan struct{}), lag: latency.NewRecorder("pacer_lag"), published: result.Publish{Mode: cfg.Profile.Publish.Mode}}
 	if cfg.Unobserved {
-		r.observer = cfg.Observers()
+		ld.observer = cfg.Observers()
 	} else {
-		r.sent = newSentPerSecond(part.LeadTime+l.Warmup, l.Duration)
-		r.observer = cfg.Observers(r.sent)
+		ld.sent = newSentPerSecond(part.LeadTime+l.Warmup, l.Duration)
+		ld.observer = cfg.Observers(ld.sent)
 	}
 	var err error
 	switch {
 	case cfg.Remote != nil:
-		r.generator, err = r.newRemote()
+		ld.generator, err = ld.newRemote()
 	case l.BacklogOnly():
-		r.generator, err = r.newIdle()
+		ld.generator, err = ld.newIdle()
 	case l.Closed():
-		r.generator, err = r.newClosed()
+		ld.generator, err = ld.newClosed()
 	default:
-		r.generator, err = r.newGenerator()
+		ld.generator, err = ld.newGenerator()
 	}
 	if err != nil {
-		r.Close()
+		ld.Close()
 		return nil, err
 	}
-	return r, nil
+	return ld, nil
 }
 
 // Begin starts the schedule. Call it once, when all clients have connected and the run's clock is
@@ -172,7 +172,7 @@ func (ld *Load) newClosed() (*publish.Closed, error) {
 		Instance: ld.cfg.Share.Instance, Instances: ld.cfg.Share.Instances,
 	}
 	for _, i := range ld.cfg.Share.publishers(l.Publishers) {
-		cfg.Publishers = append(cfg.Publishers, ld.publisher(i, messages, nil, ld.observer))
+		cfg.Publishers = append(cfg.Publishers, ld.newPublisher(i, messages, nil, ld.observer))
 	}
 	return publish.NewClosed(cfg), nil
 }
@@ -202,17 +202,17 @@ func (ld *Load) newGenerator() (*loadgen.Generator, error) {
 // buildMessages builds the message source: the user's templates for a service, otherwise the
 // built-in orders.
 func (ld *Load) buildMessages() (publish.Messages, error) {
-	factory, err := ld.factory()
+	factory, err := ld.newFactory()
 	if err != nil || !ld.cfg.Profile.Service.Configured() {
 		return factory, err
 	}
-	own, _ := ld.cfg.Files.templates(ld.cfg.Profile) // validated when the profile was read
-	own.Factory = factory
-	ld.messages = &own
-	return &own, nil
+	templates, _ := ld.cfg.Files.templates(ld.cfg.Profile) // validated when the profile was read
+	templates.Factory = factory
+	ld.messages = &templates
+	return &templates, nil
 }
 
-func (ld *Load) factory() (*publish.Factory, error) {
+func (ld *Load) newFactory() (*publish.Factory, error) {
 	l := &ld.cfg.Profile.Load
 	size, err := sizeOf(l)
 	if err != nil {
@@ -226,7 +226,7 @@ func (ld *Load) factory() (*publish.Factory, error) {
 		Base: ld.cfg.Base, Run: ld.cfg.Run, Seed: ld.cfg.Seed, Exchange: ld.cfg.Plan.Orders, Size: size, Keys: keys,
 		CountMin: l.CountMin, CountMax: l.CountMax,
 	}
-	ld.messages, ld.orders, f.Traced = f, f, ld.cfg.TraceEvery
+	ld.messages, ld.orderFactory, f.Traced = f, f, ld.cfg.TraceEvery
 	f.Versions, f.Open, f.Reorder = l.Aggregates.Versions, l.Aggregates.Open, l.Aggregates.Reorder
 	f.Schemas = publish.Schemas{V2: l.Schemas.V2, V3: l.Schemas.V3, Own: l.Schemas.V3Type == profile.SchemaTypeOwn}
 	if len(ld.cfg.Plan.Shards) > 0 {

@@ -43,7 +43,7 @@ func TestFiles_replayShape(t *testing.T) {
 	if _, err := (Files{}).replayShape("b.csv", second); !errors.Is(err, arrival.ErrNoTimes) {
 		t.Errorf("a file without arrivals: %v", err)
 	}
-	if got := late.report(); len(got) != 1 || got[0].File != "a.csv" || got[0].Arrivals != 1 {
+	if got := late.listAll(); len(got) != 1 || got[0].File != "a.csv" || got[0].Arrivals != 1 {
 		t.Errorf("reported as %+v", got)
 	}
 }

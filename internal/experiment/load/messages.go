@@ -20,52 +20,52 @@ import (
 
 // templates parses the message templates. problems is keyed by profile key.
 func (fs Files) templates(p *profile.Profile) (t publish.Templates, problems map[string]error) {
-	r, m := templateParser{}, &p.Message
+	parser, m := templateParser{}, &p.Message
 	t.ID, _ = envelope.ParseIDPlace(m.ID) // validated with the profile
-	t.RoutingKey, t.PartitionKey = fs.keys(r, p)
-	t.Properties, t.Headers = r.named("message.properties", m.Properties), r.named("message.headers", m.Headers)
+	t.RoutingKey, t.PartitionKey = fs.keys(parser, p)
+	t.Properties, t.Headers = parser.parseNamed("message.properties", m.Properties), parser.parseNamed("message.headers", m.Headers)
 	file, err := fs[m.Body], error(nil)
 	if file.captured != nil {
 		t.Bodies, err = bodiesOf(file.captured, &t)
-	} else if body := r.body(m, file.text); body != nil {
+	} else if body := parser.parseBody(m, file.text); body != nil {
 		t.Bodies = []publish.Body{{Text: body}}
 		err = checkID(body, &t.ID)
 	}
 	if err != nil {
-		r["message.id"] = fmt.Errorf("%s: %w", profile.Printable(m.Body), err)
+		parser["message.id"] = fmt.Errorf("%s: %w", profile.Printable(m.Body), err)
 	}
-	if err := checkFirst(&t, m.Body, file.captured); err != nil {
-		delete(r, "message.id") // no field can be found in an invalid body
-		r["message.body"] = fmt.Errorf("%s: %w", profile.Printable(m.Body), err)
-		return t, r
+	if err := checkFirstMessage(&t, m.Body, file.captured); err != nil {
+		delete(parser, "message.id") // no field can be found in an invalid body
+		parser["message.body"] = fmt.Errorf("%s: %w", profile.Printable(m.Body), err)
+		return t, parser
 	}
-	if err := checkKey(&t, p.Service.Done.Key); err != nil && len(r) == 0 {
-		r["service.done.key"] = err
+	if err := checkBusinessKey(&t, p.Service.Done.Key); err != nil && len(parser) == 0 {
+		parser["service.done.key"] = err
 	}
-	if p.Service.Done.Versions != "" && len(r) == 0 && len(t.Bodies) > 0 {
+	if p.Service.Done.Versions != "" && len(parser) == 0 && len(t.Bodies) > 0 {
 		if err := checkVersion(&t); err != nil {
-			r["service.done.versions"] = err
+			parser["service.done.versions"] = err
 		}
 	}
 	for i, b := range badKinds(p) {
 		if err := checkBadKind(&b, t.Bodies); err != nil {
-			r[fmt.Sprintf("load.bad.%d.kind", i)] = fmt.Errorf("%s: %w", profile.Printable(m.Body), err)
+			parser[fmt.Sprintf("load.bad.%d.kind", i)] = fmt.Errorf("%s: %w", profile.Printable(m.Body), err)
 		}
 	}
-	return t, r
+	return t, parser
 }
 
 // keys parses the routing key and the partition key; each is nil if unset. On a broker other than
 // RabbitMQ (p.Hosted), the routing key of a template defaults to the name of the service's queue.
-func (fs Files) keys(r templateParser, p *profile.Profile) (routing, partition *template.Template) {
+func (fs Files) keys(parser templateParser, p *profile.Profile) (routing, partition *template.Template) {
 	m := &p.Message
 	if m.RoutingKey != "" {
-		routing = r.independent("message.routing_key", "routing_key", m.RoutingKey)
+		routing = parser.parseIndependent("message.routing_key", "routing_key", m.RoutingKey)
 	} else if p.Hosted() && fs[m.Body].captured == nil {
-		routing = r.independent("message.routing_key", "routing_key", p.Service.Queue)
+		routing = parser.parseIndependent("message.routing_key", "routing_key", p.Service.Queue)
 	}
 	if m.Key != "" {
-		partition = r.independent("message.key", "key", m.Key)
+		partition = parser.parseIndependent("message.key", "key", m.Key)
 	}
 	return routing, partition
 }
@@ -90,8 +90,8 @@ func (fs Files) RoutingKeys(p *profile.Profile) (keys []string) {
 	return keys
 }
 
-// checkFirst renders and checks the first message, unless its body failed to parse.
-func checkFirst(t *publish.Templates, file string, messages []captured.Message) error {
+// checkFirstMessage renders and checks the first message, unless its body failed to parse.
+func checkFirstMessage(t *publish.Templates, file string, messages []captured.Message) error {
 	if len(t.Bodies) == 0 || file == "" {
 		return nil
 	}
@@ -113,9 +113,9 @@ func (p templateParser) parse(key, name, text string, f template.Format) *templa
 	return parsed
 }
 
-// independent parses a template other than the body. Its random values are seeded by its key, so
+// parseIndependent parses a template other than the body. Its random values are seeded by its key, so
 // they do not change when other templates are added.
-func (p templateParser) independent(key, name, text string) *template.Template {
+func (p templateParser) parseIndependent(key, name, text string) *template.Template {
 	parsed := p.parse(key, name, text, template.Plain)
 	if parsed == nil {
 		return nil
@@ -123,11 +123,11 @@ func (p templateParser) independent(key, name, text string) *template.Template {
 	return parsed.Independent(key)
 }
 
-func (p templateParser) named(key string, texts map[string]string) (all []publish.Named) {
+func (p templateParser) parseNamed(key string, texts map[string]string) (parsed []publish.Named) {
 	for _, name := range slices.Sorted(maps.Keys(texts)) {
-		all = append(all, publish.Named{Name: name, Text: p.independent(key+"."+name, name, texts[name])})
+		parsed = append(parsed, publish.Named{Name: name, Text: p.parseIndependent(key+"."+name, name, texts[name])})
 	}
-	return all
+	return parsed
 }
 
 var (
@@ -135,14 +135,14 @@ var (
 	errRecords  = errors.New("holds captured messages: give the file the extension .jsonl to send them one by one")
 )
 
-// body parses the body template. JSON and XML are normalised to UTF-8; other formats are used byte
+// parseBody parses the body template. JSON and XML are normalised to UTF-8; other formats are used byte
 // for byte.
-func (p templateParser) body(m *profile.Message, raw []byte) *template.Template {
-	kind := m.Properties["content_type"]
+func (p templateParser) parseBody(m *profile.Message, raw []byte) *template.Template {
+	contentType := m.Properties["content_type"]
 	text, err := textfile.Bytes(raw)
-	format := template.FormatOf(kind, string(text))
+	format := template.FormatOf(contentType, string(text))
 	if err != nil || format == template.Plain {
-		text, format = raw, template.FormatOf(kind, string(raw))
+		text, format = raw, template.FormatOf(contentType, string(raw))
 	}
 	switch {
 	case len(text) > captured.MaxBody:
@@ -166,9 +166,9 @@ func checkID(body *template.Template, place *envelope.IDPlace) error {
 	return nil
 }
 
-// checkKey checks that messages contain the placeholders of the business key in service.done.key.
+// checkBusinessKey checks that messages contain the placeholders of the business key in service.done.key.
 // The key's fixed text is not checked, since the service or the query may add it.
-func checkKey(t *publish.Templates, text string) error {
+func checkBusinessKey(t *publish.Templates, text string) error {
 	key, err := envelope.ParseKey(text)
 	if err != nil || key.Value == "" || len(t.Bodies) == 0 { // the key is validated with the profile, and every message has an id
 		return nil //nolint:nilerr // see above
@@ -221,27 +221,27 @@ var errNoField = errors.New("that field holds no string that the message id coul
 // bodiesOf adapts captured messages to the run. Each gets the run's message id, and the profile's
 // headers replace captured headers of the same name.
 func bodiesOf(messages []captured.Message, t *publish.Templates) ([]publish.Body, error) {
-	all := make([]publish.Body, len(messages))
+	bodies := make([]publish.Body, len(messages))
 	for i, m := range messages {
 		text := string(m.Body)
-		all[i].Text = template.Fixed(text)
+		bodies[i].Text = template.Fixed(text)
 		if t.ID.Body != nil {
 			field, ok := envelope.FindField(m.Body, t.ID.Body)
 			if !ok || !strings.ContainsRune(`"n`, rune(text[field.Value])) { // a string or null
 				return nil, fmt.Errorf("line %d: %w", m.Line, errNoField)
 			}
-			all[i].Text = template.WithID(text, field.Value, field.End)
+			bodies[i].Text = template.WithID(text, field.Value, field.End)
 		}
 		if m.Head == nil {
 			continue
 		}
 		head := *m.Head // a copy, because profiles that run together share the captured messages
-		all[i].Of = &head
+		bodies[i].Of = &head
 		head.Own.Headers = slices.DeleteFunc(slices.Clone(head.Own.Headers), func(h broker.Header) bool {
 			return h.Key == t.ID.Header || slices.ContainsFunc(t.Headers, func(n publish.Named) bool { return n.Name == h.Key })
 		})
 	}
-	return all, nil
+	return bodies, nil
 }
 
 // describeCaptured summarises a file of captured messages.

@@ -2,8 +2,8 @@ package load
 
 import "spillway/internal/profile"
 
-// NamedFiles returns the files that a profile names, by profile key, such as "message.body".
-func NamedFiles(p *profile.Profile) map[string]string {
+// FileNamesByKey returns the files that a profile names, by profile key, such as "message.body".
+func FileNamesByKey(p *profile.Profile) map[string]string {
 	names := map[string]string{}
 	for _, f := range filesOf(p) {
 		names[f.key] = *f.name

@@ -35,8 +35,8 @@ type Punctuality struct {
 // it after the load.
 func (ld *Load) Punctuality(offered int64) Punctuality {
 	p := Punctuality{Offered: offered, Lag: ld.lag.Quantiles([]float64{0.50, 0.99}), Publishers: len(ld.publishers)}
-	for _, one := range ld.publishers {
-		p.Slow += one.Slow()
+	for _, publisher := range ld.publishers {
+		p.Slow += publisher.Slow()
 	}
 	for _, c := range ld.catchUps {
 		p.Late += c.Late()
@@ -47,18 +47,18 @@ func (ld *Load) Punctuality(offered int64) Punctuality {
 
 // reportPunctuality reports the totals of all processes, and the lag of the slowest.
 func (ld *Load) reportPunctuality(offered int64, res *result.Result, f *verdict.Findings) {
-	all := []Punctuality{}
+	processes := []Punctuality{}
 	if ld.cfg.Remote != nil {
-		all = ld.cfg.Remote.Punctuality()
+		processes = ld.cfg.Remote.Punctuality()
 	} else {
-		all = append(all, ld.Punctuality(offered))
+		processes = append(processes, ld.Punctuality(offered))
 	}
 	out, sum := &res.Process, Punctuality{Offered: offered}
 	res.Signals.CatchUp.Policy = ld.cfg.Profile.Load.CatchUp
 	if ld.cfg.Profile.Load.Closed() {
 		res.Signals.CatchUp.Policy = noCatchUp
 	}
-	for _, p := range all {
+	for _, p := range processes {
 		p.judge(f)
 		sum.Publishers, sum.Slow = sum.Publishers+p.Publishers, sum.Slow+p.Slow
 		res.Signals.CatchUp.Late += p.Late
@@ -82,18 +82,18 @@ func (p *Punctuality) slowRatio() *float64 {
 // judge checks the generator's lag up to the hand-over to the publishers, which the broker cannot
 // affect, and the delay that the publishers then added themselves.
 func (p *Punctuality) judge(f *verdict.Findings) {
-	of := ""
+	ofInstance := ""
 	if p.Instance != "" {
-		of = " of " + p.Instance
+		ofInstance = " of " + p.Instance
 	}
 	if len(p.Lag) > 0 && (p.Lag[0] > maxLagP50 || p.Lag[1] > maxLagP99) {
-		f.Machine("generator-lagged", "the generator%s lagged behind its schedule by %v at p50 (limit %v) and %v at p99 (limit %v); "+
+		f.HostIssue("generator-lagged", "the generator%s lagged behind its schedule by %v at p50 (limit %v) and %v at p99 (limit %v); "+
 			"it had too little CPU, so these numbers do not describe the broker: give it more CPU or a lower rate",
-			of, p.Lag[0].Round(time.Microsecond), maxLagP50, p.Lag[1].Round(time.Microsecond), maxLagP99)
+			ofInstance, p.Lag[0].Round(time.Microsecond), maxLagP50, p.Lag[1].Round(time.Microsecond), maxLagP99)
 	}
 	if slow := p.slowRatio(); verdict.Above(slow, maxSlowRatio) {
-		f.Machine("publisher-slow", "%s of the messages%s were shed or late by %v or more although their publisher was not blocked (limit %s): the publisher was "+
+		f.HostIssue("publisher-slow", "%s of the messages%s were shed or late by %v or more although their publisher was not blocked (limit %s): the publisher was "+
 			"CPU-bound, and the broker was not the bottleneck; if the machine is otherwise idle, raise load.publishers or lower the rate",
-			verdict.Percent(*slow), of, publish.SlowAfter, verdict.Percent(maxSlowRatio))
+			verdict.Percent(*slow), ofInstance, publish.SlowAfter, verdict.Percent(maxSlowRatio))
 	}
 }

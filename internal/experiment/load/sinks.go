@@ -35,11 +35,11 @@ type Share struct {
 }
 
 // publishers returns the indices of this instance's publishers, out of the total of all instances.
-func (s Share) publishers(all int) (own []int) {
-	for i := s.Instance; i < all; i += max(1, s.Instances) {
-		own = append(own, i)
+func (s Share) publishers(total int) (indices []int) {
+	for i := s.Instance; i < total; i += max(1, s.Instances) {
+		indices = append(indices, i)
 	}
-	return own
+	return indices
 }
 
 // sinks builds the sinks for the arrivals, by index: one publisher per connection, or a single sink
@@ -53,12 +53,12 @@ func (ld *Load) sinks(shape arrival.Shape) (map[int]loadgen.Sink, error) {
 		}
 		sinks := map[int]loadgen.Sink{}
 		for _, i := range ld.cfg.Share.publishers(l.Publishers) {
-			p := ld.publisher(i, messages, ld.catchUp(shape, l.Publishers), ld.observer)
+			p := ld.newPublisher(i, messages, ld.newCatchUp(shape, l.Publishers), ld.observer)
 			ld.publishers, sinks[i] = append(ld.publishers, p), p
 		}
 		return sinks, nil
 	}
-	f, err := ld.factory()
+	f, err := ld.newFactory()
 	if err != nil {
 		return nil, err
 	}
@@ -74,7 +74,7 @@ func (ld *Load) sinks(shape arrival.Shape) (map[int]loadgen.Sink, error) {
 	return map[int]loadgen.Sink{0: ld.dualWrite(mode, shape, f)}, nil
 }
 
-func (ld *Load) publisher(i int, f publish.Messages, c *publish.CatchUp, o event.LoadObserver) *publish.Publisher {
+func (ld *Load) newPublisher(i int, f publish.Messages, c *publish.CatchUp, o event.LoadObserver) *publish.Publisher {
 	l := &ld.cfg.Profile.Load
 	return publish.New(publish.Config{
 		Name: fmt.Sprintf("spillway-producer-%d", i), Driver: ld.cfg.Driver, Base: ld.cfg.Base, Factory: f,
@@ -95,9 +95,9 @@ func (ld *Load) replay() publish.Replay {
 	}
 }
 
-// catchUp builds the catch-up policy, which decides what happens to overdue messages, for one of n
+// newCatchUp builds the catch-up policy, which decides what happens to overdue messages, for one of n
 // sinks. Each sink gets 1/n of the shape's rate.
-func (ld *Load) catchUp(shape arrival.Shape, n int) *publish.CatchUp {
+func (ld *Load) newCatchUp(shape arrival.Shape, n int) *publish.CatchUp {
 	c := publish.NewCatchUp(ld.cfg.Profile.Load.CatchUp, func(due time.Duration) float64 {
 		return shape.Rate(due-part.LeadTime) / float64(n)
 	})
@@ -126,11 +126,11 @@ func (ld *Load) openOrders() (*postgres.DB, error) {
 
 func (ld *Load) outboxConfig(shape arrival.Shape, f *publish.Factory) outbox.Config {
 	o, l := &ld.cfg.Profile.Publish.Outbox, &ld.cfg.Profile.Load
-	writer := ld.writerConfig(f, ld.catchUp(shape, 1))
+	writer := ld.writerConfig(f, ld.newCatchUp(shape, 1))
 	writer.Written = func(a publish.Arrival, start time.Duration) {
 		ld.recordWrite(a, start)
 		ld.pending.add(1)
-		ld.cfg.Metrics.Queued()
+		ld.cfg.Metrics.OutboxRowQueued()
 	}
 	var step atomic.Uint64 // counts the points at which a relay could crash; shared by all relays
 	return outbox.Config{Schema: ld.db.Schema(), Writer: writer, Relays: o.Relays, Relay: outbox.RelayConfig{
@@ -150,14 +150,14 @@ func (ld *Load) writerConfig(f *publish.Factory, c *publish.CatchUp) outbox.Writ
 }
 
 func (ld *Load) dualWrite(mode string, shape arrival.Shape, f *publish.Factory) loadgen.Sink {
-	catchUp := ld.catchUp(shape, 1)
+	catchUp := ld.newCatchUp(shape, 1)
 	cfg := outbox.DualConfig{Writer: ld.writerConfig(f, catchUp), Kill: func(seq int64) bool { return ld.shouldCrash(uint64(seq)) }}
 	if mode == modeDBFirst {
-		cfg.Publisher = func(o event.LoadObserver) *publish.Publisher { return ld.publisher(0, f, nil, secondStep{o}) }
+		cfg.Publisher = func(o event.LoadObserver) *publish.Publisher { return ld.newPublisher(0, f, nil, secondStep{o}) }
 		return outbox.NewDBFirst(cfg)
 	}
 	cfg.Writer.Written = func(publish.Arrival, time.Duration) {} // the publisher records the schedule lag
-	cfg.Publisher = func(o event.LoadObserver) *publish.Publisher { return ld.publisher(0, f, catchUp, o) }
+	cfg.Publisher = func(o event.LoadObserver) *publish.Publisher { return ld.newPublisher(0, f, catchUp, o) }
 	return outbox.NewPublishFirst(cfg)
 }
 
@@ -211,7 +211,7 @@ func (ld *Load) recordRelayed(e outbox.Relayed) {
 		ld.cfg.Latencies.RelayLag.Record(e.Lag)
 	}
 	ld.pending.add(-1)
-	ld.cfg.Metrics.Relayed()
+	ld.cfg.Metrics.OutboxRowRelayed()
 }
 
 // rejectedOrders counts the orders that the database rejected permanently, and keeps the first
@@ -224,11 +224,11 @@ type rejectedOrders struct {
 }
 
 // add records a rejected order.
-func (r *rejectedOrders) add(seq int64, why error) {
+func (r *rejectedOrders) add(seq int64, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.orders == 0 {
-		r.first, r.err = seq, why
+		r.first, r.err = seq, err
 	}
 	r.orders++
 }

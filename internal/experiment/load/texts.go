@@ -27,7 +27,7 @@ func textFiles(p *profile.Profile) []namedFile {
 // readTexts reads the profile's text files, and validates them as far as is possible before the
 // run.
 func (fs Files) readTexts(p *profile.Profile, dir string, report func(path, message string)) {
-	complete := p.Service.Configured()
+	canValidate := p.Service.Configured()
 	for _, f := range textFiles(p) {
 		readFile := readText
 		switch {
@@ -39,12 +39,12 @@ func (fs Files) readTexts(p *profile.Profile, dir string, report func(path, mess
 			readFile = readScript
 		}
 		for _, problem := range splitErrors(fs.read(*f.name, dir, readFile)) {
-			complete = false
+			canValidate = false
 			report(f.key, fmt.Sprintf("%s: %v", profile.Printable(*f.name), problem))
 		}
 	}
 	fs.checkOneDatabase(p, report)
-	if !complete {
+	if !canValidate {
 		return
 	}
 	if p.Setup.Definitions != "" {

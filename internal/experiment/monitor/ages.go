@@ -15,15 +15,15 @@ type ages struct {
 	times                           samples // the time of each sample in work, downsampled alike
 	tiers                           map[string]*samples
 
-	last time.Duration // time of the last sample
-	gap  time.Duration // longest interval between two samples
+	lastSampledAt time.Duration // time of the last sample
+	longestGap    time.Duration // longest interval between two samples
 }
 
 func (a *ages) add(v ledger.View) {
-	if a.last > 0 {
-		a.gap = max(a.gap, v.At-a.last)
+	if a.lastSampledAt > 0 {
+		a.longestGap = max(a.longestGap, v.At-a.lastSampledAt)
 	}
-	a.last = v.At
+	a.lastSampledAt = v.At
 	a.times.add(max(0, v.At))
 	a.work.add(max(v.Work, v.WorkBound)) // an upper bound, which revised corrects after the audit
 	a.retry.add(v.Retry)
@@ -41,9 +41,9 @@ func (a *ages) summary() result.OldestAges {
 	out := result.OldestAges{
 		Work: a.work.summary(), Retry: a.retry.summary(), Parking: a.parking.summary(), Unsettled: a.unsettled.summary(), Tiers: map[string]*result.Age{},
 	}
-	for tier, of := range a.tiers {
-		if of.n > 0 {
-			out.Tiers[tier] = of.summary()
+	for tier, tierSamples := range a.tiers {
+		if tierSamples.n > 0 {
+			out.Tiers[tier] = tierSamples.summary()
 		}
 	}
 	return out
@@ -57,17 +57,17 @@ const maxSamples = 36_000
 type samples struct {
 	kept          []time.Duration // evenly spaced over the run
 	n             int             // total, including dropped samples
-	halved        int             // number of times kept was halved
+	halvings      int             // number of times kept was halved
 	longest, last time.Duration
 }
 
 // add appends a sample, unless the age is unknown.
 func (s *samples) add(age time.Duration) {
-	if age == ledger.Unknown {
+	if age == ledger.UnknownAge {
 		return
 	}
 	s.longest, s.last = max(s.longest, age), age
-	if s.n%(1<<s.halved) == 0 {
+	if s.n%(1<<s.halvings) == 0 {
 		if len(s.kept) == maxSamples {
 			s.halve() // the current sample is also one to keep at the doubled spacing
 		}
@@ -81,7 +81,7 @@ func (s *samples) halve() {
 		s.kept[i] = s.kept[2*i]
 	}
 	s.kept = s.kept[:maxSamples/2]
-	s.halved++
+	s.halvings++
 }
 
 // summary returns nearest-rank quantiles, or nil without samples.

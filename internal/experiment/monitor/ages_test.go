@@ -37,7 +37,7 @@ func TestAges_exactQuantiles(t *testing.T) {
 			}
 		}
 	}
-	if got := of([]time.Duration{ledger.Unknown}).summary(); got != nil {
+	if got := of([]time.Duration{ledger.UnknownAge}).summary(); got != nil {
 		t.Errorf("%+v without samples", got)
 	}
 }

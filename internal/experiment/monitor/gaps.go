@@ -42,8 +42,8 @@ func (m *Monitor) nilIfUnmeasured(gaps ledger.Gaps, x *float64) *float64 {
 	return x
 }
 
-// breakerOr returns the state of the circuit breaker, or unknown if it cannot be observed.
-func (m *Monitor) breakerOr(unknown string) string {
+// breakerStateOr returns the state of the circuit breaker, or unknown if it cannot be observed.
+func (m *Monitor) breakerStateOr(unknown string) string {
 	if m.gaps().Has(ledger.NoInternals) {
 		return unknown
 	}

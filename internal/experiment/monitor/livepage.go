@@ -25,14 +25,14 @@ func (m *Monitor) startPage() {
 // stepLength is the time between two steps, the data points that the live page receives.
 const stepLength = time.Second / live.StepsPerSecond
 
-// step sends the live page its next step when that is due. A pprof label marks the cost in CPU
+// sendStep sends the live page its next step when that is due. A pprof label marks the cost in CPU
 // profiles.
-func (w *seriesWriter) step(v ledger.View) {
+func (w *seriesWriter) sendStep(v ledger.View) {
 	if w.cfg.Page == nil || v.At/stepLength <= w.lastStep {
 		return
 	}
 	w.lastStep = v.At / stepLength
-	pprof.Do(context.Background(), live.Labels, func(context.Context) { w.cfg.Page.Add(w.stepAt(v)) })
+	pprof.Do(context.Background(), live.PprofLabels, func(context.Context) { w.cfg.Page.Add(w.stepAt(v)) })
 }
 
 func (w *seriesWriter) stepAt(v ledger.View) live.Step {
@@ -45,17 +45,17 @@ func (w *seriesWriter) stepAt(v ledger.View) live.Step {
 	return live.Step{
 		At: v.At.Seconds(), Expected: expectedBy(w.sources.Shape, v.At-part.LeadTime),
 		Offered: c.Offered, Shed: c.Shed, Confirmed: c.Confirmed, Returned: c.Returned, Nacked: c.Nacked, Unknown: c.Unknown,
-		Delivered: count(ledger.NoDeliveries, c.Delivered), Applied: w.effects(c.Applied), Refused: c.Refused,
+		Delivered: count(ledger.NoDeliveries, c.Delivered), Applied: w.effectsOrNil(c.Applied), Refused: c.Refused,
 		Duplicates: count(ledger.NoHandlers, c.Duplicates), Retried: count(ledger.NoDeliveries, c.Retried), Parked: c.Parked,
 		Pending: v.Pending, Ready: v.Backlog, Unacked: v.Held, Tiers: tiers,
 		Oldest: live.Ages{
 			Work: v.Work.Seconds(), Retry: secondsOf(v.Retry), Parking: v.Parking.Seconds(), Unsettled: v.Unsettled.Seconds(),
 		},
 		Latency: live.Latency{
-			Acceptance: recent(s.Acceptance), AcceptanceUncorrected: recent(s.AcceptanceUncorrected),
-			Sojourn: recent(s.Sojourn), SojournUncorrected: recent(s.SojournUncorrected),
+			Acceptance: recentQuantiles(s.Acceptance), AcceptanceUncorrected: recentQuantiles(s.AcceptanceUncorrected),
+			Sojourn: recentQuantiles(s.Sojourn), SojournUncorrected: recentQuantiles(s.SojournUncorrected),
 		},
-		Breaker: w.breakerOr(result.NotMeasured), StormReturns: w.nilIfUnmeasured(ledger.NoDeliveries, w.storm.readAndReset(&w.storm.step)),
+		Breaker: w.breakerStateOr(result.NotMeasured), StormReturns: w.nilIfUnmeasured(ledger.NoDeliveries, w.storm.readAndReset(&w.storm.step)),
 	}
 }
 
@@ -69,7 +69,7 @@ func expectedBy(shape arrival.Shape, elapsed time.Duration) *float64 {
 	return &expected
 }
 
-func recent(r *latency.Recorder) *live.Quantiles {
+func recentQuantiles(r *latency.Recorder) *live.Quantiles {
 	q := r.Recent(0.5, 0.99)
 	if q == nil {
 		return nil

@@ -41,16 +41,16 @@ type Monitor struct {
 
 // Config configures a Monitor.
 type Config struct {
-	Run        result.Run // the run's identity
-	Profile    *profile.Profile
-	Plan       *topology.Plan
-	Base       *event.Clock
-	Messages   Messages
-	Gaps       func() ledger.Gaps // returns the measurements known to be unavailable; may be nil
-	Revised    bool               // rewrite series.csv after the audit, for a service whose completions are learnt late
-	Endpoint   *Endpoint          // exports the metrics; nil for none
-	TargetsDir string             // Prometheus file discovery directory, or ""
-	Persistent bool               // the servers outlive the run
+	Run          result.Run // the run's identity
+	Profile      *profile.Profile
+	Plan         *topology.Plan
+	Base         *event.Clock
+	Messages     Messages
+	Gaps         func() ledger.Gaps // returns the measurements known to be unavailable; may be nil
+	ReviseSeries bool               // rewrite series.csv after the audit, for a service whose completions are learnt late
+	Endpoint     *Endpoint          // exports the metrics; nil for none
+	TargetsDir   string             // Prometheus file discovery directory, or ""
+	Persistent   bool               // the servers outlive the run
 
 	Instances func() []metrics.Instance // nil in a single-instance run
 	Stages    func() map[string]float64 // total seconds that messages spent in each stage of processing; nil if not tracked
@@ -93,7 +93,7 @@ func New(c Config) (*Monitor, error) {
 	if err != nil {
 		return nil, fmt.Errorf("metrics: %w", err)
 	}
-	if m.endExport, err = c.Endpoint.export(&m.cfg, metrics.Measured(registry, m.gaps)); err != nil {
+	if m.endExport, err = c.Endpoint.export(&m.cfg, metrics.OmitUnmeasured(registry, m.gaps)); err != nil {
 		return nil, err
 	}
 	return m, nil
@@ -111,7 +111,7 @@ func (m *Monitor) Open(dir string, s Sources) (err error) {
 		return err
 	}
 	m.startPage()
-	m.probe = newProbe(probeConfig{Base: m.cfg.Base, View: m.cfg.Messages.View, Depths: s.Depths, Listen: m.series})
+	m.probe = newProbe(probeConfig{Base: m.cfg.Base, View: m.cfg.Messages.View, Depths: s.Depths, Listener: m.series})
 	return nil
 }
 
@@ -125,8 +125,8 @@ func (m *Monitor) EnterPhase(phase string) {
 	m.series.setPhase(phase)
 }
 
-// Fault records that a fault has started or was healed.
-func (m *Monitor) Fault(kind string, active bool, at time.Duration) {
+// FaultChanged records that a fault has started or was healed.
+func (m *Monitor) FaultChanged(kind string, active bool, at time.Duration) {
 	m.Metrics.SetFault(kind, m.series.setFaultActive(kind, active))
 	m.cfg.Page.Fault(kind, active, at.Seconds())
 	if active {
@@ -137,7 +137,7 @@ func (m *Monitor) Fault(kind string, active bool, at time.Duration) {
 }
 
 // Flush writes buffered latencies to disk, for a run that may be killed soon.
-func (m *Monitor) Flush() { m.series.flush(m.cfg.Base.Now()) }
+func (m *Monitor) Flush() { m.series.flushLatencies(m.cfg.Base.Now()) }
 
 // CloseFiles closes the series and the latency logs. Run must have returned.
 func (m *Monitor) CloseFiles() { m.series.close(m.cfg.Base.Now()) }

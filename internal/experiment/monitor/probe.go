@@ -31,16 +31,16 @@ type depths struct {
 // may run concurrently.
 type listener interface {
 	ObserveView(ledger.View)
-	Measured(depths)
+	ObserveDepths(depths)
 }
 
 // probeConfig configures a probe.
 type probeConfig struct {
-	Base   *event.Clock
-	View   func(now time.Duration) ledger.View
-	Depths func(ctx context.Context) (map[string]int, error) // ready messages by queue; may be nil
-	Listen listener
-	Wall   func() time.Time // wall clock to check for drift; nil is time.Now
+	Base     *event.Clock
+	View     func(now time.Duration) ledger.View
+	Depths   func(ctx context.Context) (map[string]int, error) // ready messages by queue; may be nil
+	Listener listener
+	Wall     func() time.Time // wall clock to check for drift; nil is time.Now
 }
 
 // probe samples one run.
@@ -61,20 +61,20 @@ func newProbe(cfg probeConfig) *probe {
 // Run samples until ctx is done.
 func (p *probe) Run(ctx context.Context) {
 	var group sync.WaitGroup
-	group.Go(func() { part.Every(ctx, viewInterval, p.view) })
+	group.Go(func() { part.Every(ctx, viewInterval, p.sampleAges) })
 	if p.cfg.Depths != nil {
 		group.Go(func() { part.Every(ctx, depthInterval, func() { p.pollDepths(ctx) }) })
 	}
 	group.Wait()
 }
 
-func (p *probe) view() {
+func (p *probe) sampleAges() {
 	if drift := p.cfg.Base.Drift(p.cfg.Wall); drift.Abs() > p.drift.Abs() {
 		p.drift = drift
 	}
 	v := p.cfg.View(p.cfg.Base.Now())
 	p.ages.add(v)
-	p.cfg.Listen.ObserveView(v)
+	p.cfg.Listener.ObserveView(v)
 }
 
 // pollDepths polls the queue depths. A failed poll is skipped silently, because the clients'
@@ -84,6 +84,6 @@ func (p *probe) pollDepths(ctx context.Context) {
 	defer cancel()
 	ready, err := p.cfg.Depths(ctx)
 	if err == nil {
-		p.cfg.Listen.Measured(depths{At: p.cfg.Base.Now(), Ready: ready})
+		p.cfg.Listener.ObserveDepths(depths{At: p.cfg.Base.Now(), Ready: ready})
 	}
 }

@@ -36,7 +36,7 @@ func (l *recordingListener) ObserveView(v ledger.View) {
 	l.views = append(l.views, v.At)
 }
 
-func (l *recordingListener) Measured(d depths) {
+func (l *recordingListener) ObserveDepths(d depths) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.depths = append(l.depths, d)
@@ -48,7 +48,7 @@ func view(now time.Duration) ledger.View { return ledger.View{At: now} }
 func run(t *testing.T, span time.Duration, cfg probeConfig) (*recordingListener, *ages) {
 	t.Helper()
 	heard := &recordingListener{}
-	cfg.Base, cfg.Listen = event.NewClock(), heard
+	cfg.Base, cfg.Listener = event.NewClock(), heard
 	p := newProbe(cfg)
 	ctx, cancel := context.WithTimeout(t.Context(), span)
 	defer cancel()
@@ -85,7 +85,7 @@ func TestProbe_detectsRevertedClockStep(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		base := event.NewClock()
-		p := newProbe(probeConfig{Base: base, View: view, Listen: &recordingListener{}, Wall: func() time.Time {
+		p := newProbe(probeConfig{Base: base, View: view, Listener: &recordingListener{}, Wall: func() time.Time {
 			switch now := time.Now(); base.Now() {
 			case 300 * ms:
 				return now.Add(2 * time.Second)

@@ -25,7 +25,7 @@ func (m *Monitor) Report(o *part.Outcome, res *result.Result, f *verdict.Finding
 	if !gaps.Has(ledger.NoMessages) {
 		res.OldestAge = m.probe.ages.revised(o.History)
 	}
-	if m.cfg.Revised {
+	if m.cfg.ReviseSeries {
 		m.series.revise(o.History, gaps)
 	}
 	now, counts, s := m.cfg.Base.Now(), m.cfg.Messages.Counts(), &res.Signals
@@ -34,12 +34,12 @@ func (m *Monitor) Report(o *part.Outcome, res *result.Result, f *verdict.Finding
 		s.BreakerOpens, s.BreakerOpenSeconds = m.breakerOpens.Load(), result.Seconds(m.breakerOpenFor(now))
 	}
 	s.Nacks, s.Unknowns = counts.Nacked, counts.Unknown
-	res.Process.ProbeGapMaxSeconds, res.Process.ClockDriftSeconds = result.Seconds(m.probe.ages.gap), result.Seconds(m.probe.drift)
+	res.Process.ProbeGapMaxSeconds, res.Process.ClockDriftSeconds = result.Seconds(m.probe.ages.longestGap), result.Seconds(m.probe.drift)
 
 	m.checkMachine(f)
 	m.checkLatencies(f)
 	m.findDisconnected(o.MeasuredUntil, f.Invalid)
-	m.warn(f, o.MeasuredUntil, &res.Messages)
+	m.warnFailures(f, o.MeasuredUntil, &res.Messages)
 	if len(m.cfg.Profile.Faults) == 0 {
 		m.warnDrops(f)
 	}
@@ -49,10 +49,10 @@ func (m *Monitor) Report(o *part.Outcome, res *result.Result, f *verdict.Finding
 // and rates, but not the message counts.
 func (m *Monitor) checkMachine(f *verdict.Findings) {
 	if drift := m.probe.drift; drift.Abs() > maxClockDrift {
-		f.Machine("clock-stepped", "the wall clock drifted by up to %v from the monotonic clock during the run (limit %v)", drift, maxClockDrift)
+		f.HostIssue("clock-stepped", "the wall clock drifted by up to %v from the monotonic clock during the run (limit %v)", drift, maxClockDrift)
 	}
-	if gap := m.probe.ages.gap; gap > maxProbeGap {
-		f.Machine("probe-gap", "message ages were not sampled for %v (limit %v), so the oldest age in that interval is unknown", gap.Round(time.Millisecond), maxProbeGap)
+	if gap := m.probe.ages.longestGap; gap > maxProbeGap {
+		f.HostIssue("probe-gap", "message ages were not sampled for %v (limit %v), so the oldest age in that interval is unknown", gap.Round(time.Millisecond), maxProbeGap)
 	}
 }
 

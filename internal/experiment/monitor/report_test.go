@@ -78,7 +78,7 @@ func TestReport_busyMachineOnlyWarns(t *testing.T) {
 func setClock(m *Monitor, by time.Duration) {
 	ctx, stop := context.WithCancel(context.Background())
 	m.probe = newProbe(probeConfig{
-		Base: m.cfg.Base, View: func(now time.Duration) ledger.View { return ledger.View{At: now} }, Listen: until(stop),
+		Base: m.cfg.Base, View: func(now time.Duration) ledger.View { return ledger.View{At: now} }, Listener: until(stop),
 		Wall: func() time.Time { return m.cfg.Base.Wall(m.cfg.Base.Now() + by) }, // independent of the real wall clock
 	})
 	m.probe.Run(ctx)
@@ -88,12 +88,12 @@ func setClock(m *Monitor, by time.Duration) {
 type until func()
 
 func (stop until) ObserveView(ledger.View) { stop() }
-func (until) Measured(depths)              {}
+func (until) ObserveDepths(depths)         {}
 
 // An entry that result.json does not have would stay at 0 forever.
 func TestMetrics_accountMatchesResult(t *testing.T) {
 	t.Parallel()
-	for _, entry := range metrics.Entries() {
+	for _, entry := range metrics.AccountEntries() {
 		if err := result.CheckPath("messages." + entry); err != nil {
 			t.Error(err)
 		}

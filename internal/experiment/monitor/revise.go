@@ -22,16 +22,16 @@ func (a *ages) revised(h *ledger.History) result.OldestAges {
 		return out
 	}
 	var work, unsettled samples
-	longest := h.MaxAge(a.last)
+	longest := h.MaxAge(a.lastSampledAt)
 	for i, at := range a.times.kept {
 		age := min(h.Age(at), longest)
 		unsettled.add(age)
 		work.add(min(a.work.kept[i], age))
 	}
-	if a.times.halved > 0 { // downsampling may have dropped the highest sample
+	if a.times.halvings > 0 { // downsampling may have dropped the highest sample
 		work.longest = min(a.work.longest, longest)
 	}
-	unsettled.longest, unsettled.last = longest, min(h.Age(a.last), longest)
+	unsettled.longest, unsettled.last = longest, min(h.Age(a.lastSampledAt), longest)
 	work.last = min(a.work.last, unsettled.last)
 	out.Work, out.Unsettled = work.summary(), unsettled.summary()
 	return out

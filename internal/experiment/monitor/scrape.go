@@ -58,11 +58,11 @@ const regularScrapes = 2
 
 // watchedByOthers reports whether a Prometheus other than the stack's has scraped the endpoint.
 func (e *Endpoint) watchedByOthers() bool {
-	own := 0
+	stackScrapers := 0
 	if e.target != "" {
-		own = 1
+		stackScrapers = 1
 	}
-	return len(e.server.Scrapers()) > own
+	return len(e.server.Scrapers()) > stackScrapers
 }
 
 // mustWait reports whether this process, whose id is pid, must itself wait for the final scrape

@@ -37,7 +37,7 @@ type seriesWriter struct {
 
 	lastSecond time.Duration // time of the last row, as a count of whole seconds
 	lastStep   time.Duration // index of the live page's last step
-	rotated    time.Duration // when the latency logs were last rotated
+	rotatedAt  time.Duration // when the latency logs were last rotated
 
 	mu     sync.Mutex // guards all below
 	phase  string
@@ -77,10 +77,10 @@ func (w *seriesWriter) ObserveView(v ledger.View) {
 	w.lastView = v
 	w.storm.poll(v.At)
 	w.updateGauges(v)
-	w.step(v)
+	w.sendStep(v)
 	if v.At/time.Second > w.lastSecond {
 		w.lastSecond = v.At / time.Second
-		w.showProgress(w.tick(v))
+		w.showProgress(w.writeRow(v))
 	}
 }
 
@@ -92,9 +92,9 @@ func (w *seriesWriter) showProgress(p Progress) {
 	}
 }
 
-// Measured implements listener. It passes a poll of the queue depths to the autoscaler, the ledger
+// ObserveDepths implements listener. It passes a poll of the queue depths to the autoscaler, the ledger
 // and the gauges, and keeps it for the next row.
-func (w *seriesWriter) Measured(d depths) {
+func (w *seriesWriter) ObserveDepths(d depths) {
 	m, p := w.Metrics, w.cfg.Plan
 	ready := readyIn(d.Ready, p.WorkQueues())
 	w.sources.ObserveDepth(d.At, ready)
@@ -137,9 +137,9 @@ func (w *seriesWriter) updateGauges(v ledger.View) {
 	m.SetRetryDebt(v.RetryDebt)
 }
 
-// tick writes the row of series.csv for one second, rotates the latency logs when that is due, and
+// writeRow writes the row of series.csv for one second, rotates the latency logs when that is due, and
 // returns the progress for the panel.
-func (w *seriesWriter) tick(v ledger.View) Progress {
+func (w *seriesWriter) writeRow(v ledger.View) Progress {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	pool := w.sources.Pool()
@@ -155,19 +155,19 @@ func (w *seriesWriter) tick(v ledger.View) Progress {
 	}
 	gaps := w.gaps()
 	w.recordErr(w.rows.Write(row, emptyColumns(gaps)...))
-	if w.cfg.Revised {
+	if w.cfg.ReviseSeries {
 		row.OldestWork = result.Seconds(max(v.Work, v.WorkBound)) // an upper bound, which revise corrects after the audit
 		w.kept = append(w.kept, row)
 	}
-	if w.rotated+logInterval <= v.At {
+	if w.rotatedAt+logInterval <= v.At {
 		w.recordErr(w.logs.Rotate(v.At))
-		w.rotated = v.At
+		w.rotatedAt = v.At
 	}
 	w.last = now
 	l := &w.cfg.Profile.Load
 	return Progress{
-		Phase: w.phase, Elapsed: max(0, v.At-part.LeadTime), Planned: l.Warmup + l.Duration, Counts: counts, Since: before.counts,
-		View: v, Breaker: w.breakerOr(""), Faults: slices.Clone(w.faults), Interval: v.At - before.at,
+		Phase: w.phase, Elapsed: max(0, v.At-part.LeadTime), Planned: l.Warmup + l.Duration, Counts: counts, PreviousCounts: before.counts,
+		View: v, Breaker: w.breakerStateOr(""), Faults: slices.Clone(w.faults), Interval: v.At - before.at,
 		Unchecked: gaps.Has(ledger.NoEffects), Gaps: gaps,
 	}
 }
@@ -178,9 +178,9 @@ func (w *seriesWriter) row(v ledger.View, now snapshot) result.Row {
 		Elapsed: v.At.Seconds(), Phase: w.phase,
 		Offered: c.Offered - b.Offered, Sent: c.Publishes - b.Publishes, Confirmed: c.Confirmed - b.Confirmed,
 		Returned: c.Returned - b.Returned, Nacked: c.Nacked - b.Nacked, Unknown: c.Unknown - b.Unknown, Shed: c.Shed - b.Shed,
-		Delivered: c.Delivered - b.Delivered, Applied: w.effects(c.Applied - b.Applied), Refused: c.Refused - b.Refused,
+		Delivered: c.Delivered - b.Delivered, Applied: w.effectsOrNil(c.Applied - b.Applied), Refused: c.Refused - b.Refused,
 		Duplicates: c.Duplicates - b.Duplicates, Acked: c.Acked - b.Acked, Retried: c.Retried - b.Retried,
-		ReturnedFromRetry: c.Returns - b.Returns, Parked: c.Parked - b.Parked,
+		ReturnedFromRetry: c.RetryDeliveries - b.RetryDeliveries, Parked: c.Parked - b.Parked,
 		InFlight: result.Number(float64(v.Pending)), Unacked: result.Number(float64(v.Held)),
 		RetryDebt: result.Number(float64(v.RetryDebt)), OldestWork: result.Number(v.Work.Seconds()),
 		OldestRetry: secondsOf(v.Retry), OldestParking: result.Number(v.Parking.Seconds()),
@@ -196,14 +196,14 @@ func (w *seriesWriter) row(v ledger.View, now snapshot) result.Row {
 	return row
 }
 
-// effects returns n, a number of applied messages, or nil if the run does not observe effects.
-func (w *seriesWriter) effects(n int64) *float64 {
+// effectsOrNil returns n, a number of applied messages, or nil if the run does not observe effects.
+func (w *seriesWriter) effectsOrNil(n int64) *float64 {
 	return w.nilIfUnmeasured(ledger.NoEffects, result.Number(float64(n)))
 }
 
 // secondsOf returns an age in seconds, or nil if it is unknown.
 func secondsOf(age time.Duration) *float64 {
-	if age == ledger.Unknown {
+	if age == ledger.UnknownAge {
 		return nil
 	}
 	return result.Number(age.Seconds())
@@ -235,19 +235,19 @@ func (w *seriesWriter) setFaultActive(kind string, active bool) bool {
 	return slices.Contains(w.faults, kind)
 }
 
-// flush writes buffered latencies to disk, for a run that may be killed soon.
-func (w *seriesWriter) flush(now time.Duration) {
+// flushLatencies writes buffered latencies to disk, for a run that may be killed soon.
+func (w *seriesWriter) flushLatencies(now time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.recordErr(w.logs.Rotate(now))
-	w.rotated = now
+	w.rotatedAt = now
 }
 
 // close closes the series and the latency logs. The probe must have stopped.
 func (w *seriesWriter) close(now time.Duration) {
 	end := w.lastView
 	end.At = min(now, end.At+viewInterval) // the latest time at which the probe can have stopped
-	w.flushStorm(end)
+	w.writeFinalStormPeak(end)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.recordErr(w.logs.Close(now))
@@ -256,15 +256,15 @@ func (w *seriesWriter) close(now time.Duration) {
 
 // Progress is the per-second snapshot for the terminal panel.
 type Progress struct {
-	Phase    string
-	Elapsed  time.Duration // since the first arrival was due
-	Planned  time.Duration // duration of warm-up and load
-	Counts   ledger.Counts
-	Since    ledger.Counts // Counts as it was Interval ago
-	View     ledger.View
-	Breaker  string   // state of the circuit breaker; "" if unknown
-	Faults   []string // active faults
-	Interval time.Duration
+	Phase          string
+	Elapsed        time.Duration // since the first arrival was due
+	Planned        time.Duration // duration of warm-up and load
+	Counts         ledger.Counts
+	PreviousCounts ledger.Counts // Counts as it was Interval ago
+	View           ledger.View
+	Breaker        string   // state of the circuit breaker; "" if unknown
+	Faults         []string // active faults
+	Interval       time.Duration
 
 	Unchecked bool // effects are not observed, so none are counted
 	Gaps      ledger.Gaps

@@ -124,11 +124,11 @@ type linkErrors struct {
 
 // linkState is the state of one client's connection.
 type linkState struct {
-	role   string
-	opened bool          // the client has connected at least once
-	reason string        // current error; "" while connected
-	since  time.Duration // start of the current outage
-	last   time.Duration // time of the latest attempt
+	role          string
+	everConnected bool          // the client has connected at least once
+	reason        string        // current error; "" while connected
+	outageStart   time.Duration // start of the current outage
+	lastAttempt   time.Duration // time of the latest attempt
 
 	drops      int    // open connections that closed with an error
 	dropReason string // error of the first drop
@@ -152,28 +152,28 @@ func (e *linkErrors) ConnChanged(link event.ConnState) {
 		}
 	}
 	if l.reason == "" {
-		l.since = link.At
+		l.outageStart = link.At
 	}
-	if l.opened && l.reason == "" && link.Why != "" {
+	if l.everConnected && l.reason == "" && link.Why != "" {
 		l.drops, l.dropReason = l.drops+1, cmp.Or(l.dropReason, link.Why)
 	}
-	l.opened, l.reason, l.last = l.opened || link.Why == "", link.Why, link.At
+	l.everConnected, l.reason, l.lastAttempt = l.everConnected || link.Why == "", link.Why, link.At
 }
 
 // AwaitConnections waits until n clients have connected or failed to, or ctx is done. It returns
 // how many have. Only one goroutine may call it.
-func (e *linkErrors) AwaitConnections(ctx context.Context, n int) (known int) {
+func (e *linkErrors) AwaitConnections(ctx context.Context, n int) (attempted int) {
 	for {
 		e.mu.Lock()
-		known = len(e.links)
+		attempted = len(e.links)
 		e.mu.Unlock()
-		if known >= n {
-			return known
+		if attempted >= n {
+			return attempted
 		}
 		select {
 		case <-e.added:
 		case <-ctx.Done():
-			return known
+			return attempted
 		}
 	}
 }
@@ -189,7 +189,7 @@ func (e *linkErrors) Unconfirmed(role string, outcome broker.Outcome, why string
 }
 
 // linkRoles lists the client roles in reporting order, with the words that findings use for them.
-var linkRoles = [...]struct{ role, are, did string }{
+var linkRoles = [...]struct{ role, plural, pastVerb string }{
 	{"producer", "publishers", "published"},
 	{"relay", "relays", "published"},
 	{"worker", "workers", "consumed"},
@@ -206,26 +206,26 @@ const notReconnected = "%d of %d %s lost their connection and did not reconnect:
 
 // findDisconnected records clients that never connected, or that were disconnected for the rest of
 // the load. The run then had fewer clients than its profile specifies.
-func (e *linkErrors) findDisconnected(loadEnd time.Duration, found func(code, format string, args ...any)) {
-	e.each(func(l *linkState) bool { return !l.opened }, func(n, of int, are, did, why string) {
-		found("never-connected", "%d of %d %s never %s: %s", n, of, are, did, why)
+func (e *linkErrors) findDisconnected(loadEnd time.Duration, addFinding func(code, format string, args ...any)) {
+	e.eachRole(func(l *linkState) bool { return !l.everConnected }, func(n, total int, plural, pastVerb, reason string) {
+		addFinding("never-connected", "%d of %d %s never %s: %s", n, total, plural, pastVerb, reason)
 	})
-	e.each(func(l *linkState) bool { return l.stayedDisconnected() && l.since+minOutage <= loadEnd }, func(n, of int, are, _, why string) {
-		found("not-reconnected", notReconnected, n, of, are, why)
+	e.eachRole(func(l *linkState) bool { return l.stayedDisconnected() && l.outageStart+minOutage <= loadEnd }, func(n, total int, plural, _, reason string) {
+		addFinding("not-reconnected", notReconnected, n, total, plural, reason)
 	})
 }
 
 // stayedDisconnected reports whether a client lost its connection and failed to reconnect until the
 // end.
 func (l *linkState) stayedDisconnected() bool {
-	return l.opened && l.reason != "" && l.last-l.since >= minOutage
+	return l.everConnected && l.reason != "" && l.lastAttempt-l.outageStart >= minOutage
 }
 
-// warn records clients that lost their connection only near or after the end of the load, and the
+// warnFailures records clients that lost their connection only near or after the end of the load, and the
 // reasons for unconfirmed messages.
-func (e *linkErrors) warn(f *verdict.Findings, loadEnd time.Duration, m *result.Messages) {
-	e.each(func(l *linkState) bool { return l.stayedDisconnected() && l.since+minOutage > loadEnd }, func(n, of int, are, _, why string) {
-		f.Warn("not-reconnected", notReconnected, n, of, are, why)
+func (e *linkErrors) warnFailures(f *verdict.Findings, loadEnd time.Duration, m *result.Messages) {
+	e.eachRole(func(l *linkState) bool { return l.stayedDisconnected() && l.outageStart+minOutage > loadEnd }, func(n, total int, plural, _, reason string) {
+		f.Warn("not-reconnected", notReconnected, n, total, plural, reason)
 	})
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -233,9 +233,9 @@ func (e *linkErrors) warn(f *verdict.Findings, loadEnd time.Duration, m *result.
 		outcome  broker.Outcome
 		messages int64
 	}{{broker.Returned, m.Returned}, {broker.Nacked, m.Nacked}, {broker.Unknown, m.Unknown}} {
-		if why := e.unconfirmed[o.outcome]; why != "" && o.messages > 0 {
+		if reason := e.unconfirmed[o.outcome]; reason != "" && o.messages > 0 {
 			f.Warn("publishes-failed", "%d messages ended as %s; first error: %s",
-				o.messages, o.outcome, why)
+				o.messages, o.outcome, reason)
 		}
 	}
 }
@@ -253,30 +253,30 @@ func (e *linkErrors) warnDrops(f *verdict.Findings) {
 		}
 		if drops > 0 {
 			f.Warn(result.CodeDisconnected, "%d connection(s) of %s closed, although the profile has no fault: %s; this can explain duplicates, delays and a backlog",
-				drops, r.are, reason)
+				drops, r.plural, reason)
 		}
 	}
 }
 
-// each calls f for every role that has matching clients. It passes the number of those clients, the
+// eachRole calls f for every role that has matching clients. It passes the number of those clients, the
 // number of all clients in the role, the role's words from linkRoles, and the current error of one
 // matching client.
-func (e *linkErrors) each(chosen func(*linkState) bool, f func(n, of int, are, did, why string)) {
+func (e *linkErrors) eachRole(matches func(*linkState) bool, f func(n, total int, plural, pastVerb, reason string)) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for _, r := range linkRoles {
-		n, of, why := 0, 0, ""
+		n, total, reason := 0, 0, ""
 		for _, l := range e.links {
 			if l.role != r.role {
 				continue
 			}
-			of++
-			if chosen(l) {
-				n, why = n+1, l.reason
+			total++
+			if matches(l) {
+				n, reason = n+1, l.reason
 			}
 		}
 		if n > 0 {
-			f(n, of, r.are, r.did, why)
+			f(n, total, r.plural, r.pastVerb, reason)
 		}
 	}
 }

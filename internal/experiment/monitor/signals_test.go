@@ -91,7 +91,7 @@ func TestLinkErrors_reportBrokerError(t *testing.T) {
 	f := &verdict.Findings{}
 	const loadEnd = 20 * time.Second
 	troubles.findDisconnected(loadEnd, f.Invalid)
-	troubles.warn(f, loadEnd, &result.Messages{Returned: 7})
+	troubles.warnFailures(f, loadEnd, &result.Messages{Returned: 7})
 	var got []string
 	for _, f := range f.All() {
 		got = append(got, string(f.Severity)+" "+f.Code+": "+f.Message)

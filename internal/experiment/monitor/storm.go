@@ -45,10 +45,10 @@ func (s *stormRates) readAndReset(rate *float64) *float64 {
 	return &taken
 }
 
-// flushStorm adds a last, shorter row to the series and a last step to the live page if the storm
+// writeFinalStormPeak adds a last, shorter row to the series and a last step to the live page if the storm
 // reached its peak after their latest entry, so that both show the peak. The probe must have
 // stopped.
-func (w *seriesWriter) flushStorm(v ledger.View) {
+func (w *seriesWriter) writeFinalStormPeak(v ledger.View) {
 	s := &w.storm
 	if s.meter == nil {
 		return
@@ -58,6 +58,6 @@ func (w *seriesWriter) flushStorm(v ledger.View) {
 		w.cfg.Page.Add(w.stepAt(v))
 	}
 	if s.peak > 0 && s.row == s.peak {
-		w.tick(v)
+		w.writeRow(v)
 	}
 }

@@ -23,7 +23,7 @@ const LeadTime = 500 * time.Millisecond
 type Part interface {
 	// Start starts the part's background work and does not block. Cancelling hardStopCtx aborts
 	// that work; an interrupt does not.
-	Start(hard context.Context) error
+	Start(hardStopCtx context.Context) error
 	// Measure is called at the start and at the end of the measured load. at is an offset on the
 	// run's clock.
 	Measure(ctx context.Context, at time.Duration)

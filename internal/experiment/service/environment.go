@@ -73,16 +73,16 @@ type templates struct {
 }
 
 func (t *templates) fill(text string) (string, error) {
-	known := template.FuncMap{"env": t.env}
+	funcs := template.FuncMap{"env": t.env}
 	for name, value := range t.values {
-		known[name] = func() string {
+		funcs[name] = func() string {
 			t.used[name] = true
 			return value
 		}
 	}
-	parsed, err := template.New("value").Funcs(known).Parse(text)
+	parsed, err := template.New("value").Funcs(funcs).Parse(text)
 	if err != nil {
-		return "", fmt.Errorf("%w; known names are %s", err, strings.Join(slices.Sorted(maps.Keys(known)), ", "))
+		return "", fmt.Errorf("%w; known names are %s", err, strings.Join(slices.Sorted(maps.Keys(funcs)), ", "))
 	}
 	var out strings.Builder
 	err = parsed.Execute(&out, nil)

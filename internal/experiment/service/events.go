@@ -26,11 +26,11 @@ type Events struct {
 	consumer  broker.Consumer // nil while disconnected
 	unreadErr error           // why events may remain in the queue
 
-	effects effects
-	keys    []string // up to maxRoutingKeys routing keys of events about this run's messages
+	effects     effects
+	routingKeys []string // up to maxRoutingKeys routing keys of events about this run's messages
 
 	read, foreign, withoutSubject int64 // counts of all events, of those about other messages, and of those that name no message at From.ID
-	known, withoutEventID         int64 // counts of events about this run's messages, and of those among them without their own message_id
+	aboutRun, withoutEventID      int64 // counts of events about this run's messages, and of those among them without their own message_id
 }
 
 // EventsConfig configures Events.
@@ -40,7 +40,7 @@ type EventsConfig struct {
 	Queue        string // collects the events
 	Driver       broker.Driver
 	Header       func(d *broker.Delivery, name string) string // returns a header of a delivery
-	Ready        func(ctx context.Context) (int, error)       // returns the depth of Queue
+	Depth        func(ctx context.Context) (int, error)       // returns the depth of Queue
 	Span         func() int64                                 // returns a bound above every sequence sent so far
 	KeepsRunning bool                                         // the service keeps running after the run, with other traffic
 }
@@ -107,13 +107,13 @@ func (e *Events) receive() (rows []Row) {
 func (e *Events) drain(ctx context.Context) (rows []Row, err error) {
 	lastEvent := time.Now()
 	for quiet := 0; quiet < quietPolls; quiet++ {
-		before, ready := e.read, 0
-		some, err := e.Poll(ctx, false)
-		rows = append(rows, some...)
+		readBefore, ready := e.read, 0
+		polled, err := e.Poll(ctx, false)
+		rows = append(rows, polled...)
 		if err == nil {
-			ready, err = e.cfg.Ready(ctx)
+			ready, err = e.cfg.Depth(ctx)
 		}
-		progressed := e.read > before && !e.cfg.KeepsRunning
+		progressed := e.read > readBefore && !e.cfg.KeepsRunning
 		if progressed {
 			lastEvent = time.Now()
 		}
@@ -167,12 +167,12 @@ func (e *Events) record(rows []Row, batch []*broker.Delivery) []Row {
 			e.foreign++
 			continue
 		}
-		e.known++
+		e.aboutRun++
 		if d.MessageID == "" {
 			e.withoutEventID++
 		}
-		if len(e.keys) < maxKeys && !slices.Contains(e.keys, d.RoutingKey) {
-			e.keys = append(e.keys, d.RoutingKey)
+		if len(e.routingKeys) < maxRoutingKeys && !slices.Contains(e.routingKeys, d.RoutingKey) {
+			e.routingKeys = append(e.routingKeys, d.RoutingKey)
 		}
 		e.effects.add(seq, d.MessageID)
 		rows = append(rows, Row{seq, d.ReceivedAt})
@@ -180,13 +180,13 @@ func (e *Events) record(rows []Row, batch []*broker.Delivery) []Row {
 	return rows
 }
 
-// maxKeys limits the routing keys that a finding lists.
-const maxKeys = 5
+// maxRoutingKeys limits the routing keys that a finding lists.
+const maxRoutingKeys = 5
 
 // Audit implements Done.
 func (e *Events) Audit(_ context.Context, truth *ledger.Truth) error {
 	e.effects.each(func(seq, n int64) { truth.Effects(seq, n, 0) })
-	if e.known == 0 {
+	if e.aboutRun == 0 {
 		truth.Inconclusive(fmt.Sprintf("exchange %q had no event about any message of this run", e.cfg.From.Exchange))
 	}
 	if e.unreadErr != nil {
@@ -202,21 +202,21 @@ func (e *Events) Report(o *part.Outcome, _ *result.Result, f *verdict.Findings) 
 	case e.read == 0:
 		f.Warn("no-events", "exchange %q received no event with the routing key %q: set service.done.event to the event that the service publishes after handling a message",
 			from.Exchange, from.RoutingKey)
-	case e.known == 0:
+	case e.aboutRun == 0:
 		f.Warn("no-known-id", "%d events came from exchange %q, but none has a message id of this run at %s: set service.done.event.id to the location of the message id",
 			e.read, from.Exchange, from.ID)
 	case e.withoutSubject > 0:
 		f.Warn("events-without-id", "%d of %d events of exchange %q have no id at %s, so they cannot be matched to messages", e.withoutSubject, e.read, from.Exchange, from.ID)
 	}
-	if e.known > 0 && e.foreign > 0 {
+	if e.aboutRun > 0 && e.foreign > 0 {
 		f.Warn("foreign-events", "%d of %d events of exchange %q are about messages that this run did not send; a narrower service.done.event.routing_key may exclude them",
 			e.foreign, e.read, from.Exchange)
 	}
 	if e.withoutEventID > 0 {
 		f.Warn("events-unnamed", "%d events of exchange %q have no message_id, so a duplicate event cannot be distinguished from a duplicate effect", e.withoutEventID, from.Exchange)
 	}
-	if o.Account.DuplicateEffects > 0 && len(e.keys) > 1 {
+	if o.Account.DuplicateEffects > 0 && len(e.routingKeys) > 1 {
 		f.Warn("event-kinds", "messages have events with the routing keys %s, and each counts as an effect: set service.done.event.routing_key to one that occurs once per message",
-			strings.Join(e.keys, ", "))
+			strings.Join(e.routingKeys, ", "))
 	}
 }

@@ -49,7 +49,7 @@ func open(t *testing.T, sent int64) *exchange {
 	x.events = NewEvents(EventsConfig{
 		Run: "r", From: profile.DoneEvent{Exchange: "inventory", RoutingKey: "#", ID: "header:" + aboutHeader}, Queue: "told", Driver: b.Driver,
 		Header: func(d *broker.Delivery, name string) string { return frame.TextOf(d.Baggage, name) },
-		Ready: func(ctx context.Context) (int, error) {
+		Depth: func(ctx context.Context) (int, error) {
 			depth, err := b.Admin.Depth(ctx, "told")
 			return depth.Ready, err
 		},

@@ -78,7 +78,7 @@ func (s *Service) Halt() (release func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.halts++; s.halts == 1 {
-		s.halted = make(chan struct{})
+		s.notHalted = make(chan struct{})
 	}
 	for _, p := range s.processes {
 		if p != nil {
@@ -90,7 +90,7 @@ func (s *Service) Halt() (release func()) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		if s.halts--; s.halts == 0 {
-			close(s.halted)
+			close(s.notHalted)
 		}
 	}
 }
@@ -99,5 +99,5 @@ func (s *Service) Halt() (release func()) {
 func (s *Service) restartAllowed() <-chan struct{} {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.halted
+	return s.notHalted
 }

@@ -27,9 +27,9 @@ func (s *Service) Pause(ctx context.Context) (resume func()) {
 	return resume
 }
 
-func (s *Service) anyRunning() (runs bool) {
-	s.each(func(*process) { runs = true })
-	return runs
+func (s *Service) anyRunning() (running bool) {
+	s.each(func(*process) { running = true })
+	return running
 }
 
 // AwaitResumed waits until the service is ready again after Pause. On timeout it returns the error

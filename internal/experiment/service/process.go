@@ -28,16 +28,16 @@ const waitDelay = 10 * time.Second
 func start(cfg *Config, l *log) (*process, error) {
 	cmd := exec.CommandContext(context.Background(), cfg.Command[0], cfg.Command[1:]...) // stopped by signals, not by a context
 	cmd.Env, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = cfg.Env, l, l, waitDelay
-	guard, err := cleanup.Start(cleanup.Access{})
+	watchdog, err := cleanup.Start(cleanup.Access{})
 	if err != nil {
 		return nil, err
 	}
-	p := &process{cmd: cmd, log: l, watchdog: guard}
+	p := &process{cmd: cmd, log: l, watchdog: watchdog}
 	if p.exited, err = child.Start(cmd); err != nil {
-		_ = guard.Stop() // the start error matters more
+		_ = watchdog.Stop() // the start error matters more
 		return nil, fmt.Errorf("start the service: %w; check service.command", err)
 	}
-	if err := guard.Track(cleanup.Resource{Group: cmd.Process.Pid}); err != nil {
+	if err := watchdog.Track(cleanup.Resource{Group: cmd.Process.Pid}); err != nil {
 		child.KillGroup(cmd)
 		p.wait()
 		return nil, err
@@ -51,12 +51,12 @@ func (p *process) wait() string {
 	err := <-p.exited
 	child.KillGroup(p.cmd)
 	_ = p.watchdog.Stop() // the group is gone
-	how := p.cmd.ProcessState.String()
+	status := p.cmd.ProcessState.String()
 	if p.cmd.ProcessState == nil {
-		how = err.Error()
+		status = err.Error()
 	}
 	if last := p.log.String(); last != "" {
-		how += ": " + last
+		status += ": " + last
 	}
-	return how
+	return status
 }

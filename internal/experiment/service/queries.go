@@ -19,16 +19,16 @@ import (
 // Queries implements Done by running the profile's queries on the service's database, in read-only
 // transactions.
 type Queries struct {
-	Run      string
-	SQL      string       // service.done.sql; see profile.Done
-	Effects  string       // service.done.effects; optional
-	Versions string       // service.done.versions; optional
-	Key      envelope.Key // format of the first column of SQL and Effects
-	Pool     *pgxpool.Pool
-	Settled  func(ctx context.Context) error // waits for open transactions that could still add rows
-	Span     func() int64                    // returns a bound above every sequence sent so far
-	Started  time.Time                       // start of the run; no message was handled earlier
-	Shared   bool                            // the run does not own the database, which may hold years of other rows
+	Run               string
+	SQL               string       // service.done.sql; see profile.Done
+	Effects           string       // service.done.effects; optional
+	Versions          string       // service.done.versions; optional
+	Key               envelope.Key // format of the first column of SQL and Effects
+	Pool              *pgxpool.Pool
+	AwaitTransactions func(ctx context.Context) error // waits for open transactions that could still add rows
+	Span              func() int64                    // returns a bound above every sequence sent so far
+	Started           time.Time                       // start of the run; no message was handled earlier
+	Shared            bool                            // the run does not own the database, which may hold years of other rows
 
 	retired      sparse.Table[bool] // messages that Poll no longer returns
 	deepPollSpan int64              // Span at the last deep poll; see deepEvery
@@ -66,7 +66,7 @@ func (q *Queries) Poll(ctx context.Context, last bool) ([]Row, error) {
 	q.polls++
 	var rows []Row
 	match, span := q.Key.Matcher(q.Run), int64(0)
-	err := q.read(ctx, func(tx pgx.Tx) error {
+	err := q.inReadOnlyTx(ctx, func(tx pgx.Tx) error {
 		return q.eachHandled(ctx, tx, q.since(last || q.polls%deepEvery == 0), func(key string, at time.Time) {
 			if span == 0 { // read after the query has started, so that it covers every row of the snapshot
 				span = q.Span()
@@ -142,13 +142,13 @@ func (q *Queries) checkTimes(rows []Row, now time.Time) {
 
 // Audit implements Done.
 func (q *Queries) Audit(ctx context.Context, truth *ledger.Truth) error {
-	err := q.Settled(ctx)
-	known, others := false, false
+	err := q.AwaitTransactions(ctx)
+	anyOfRun, others := false, false
 	if err == nil {
-		others, err = q.effects(ctx, truth.Span(), func(seq, n int64, idle bool) {
-			known = known || seq != envelope.NoSeq
+		others, err = q.readEffects(ctx, truth.Span(), func(seq, n int64, noEffect bool) {
+			anyOfRun = anyOfRun || seq != envelope.NoSeq
 			truth.Effects(seq, n, 0)
-			if idle {
+			if noEffect {
 				truth.NoEffect(seq)
 			}
 		})
@@ -157,7 +157,7 @@ func (q *Queries) Audit(ctx context.Context, truth *ledger.Truth) error {
 		return fmt.Errorf("service.done: %w", err)
 	}
 	q.audited = true
-	if others && !known {
+	if others && !anyOfRun {
 		truth.Inconclusive("service.done.sql returned no message of this run; " + q.keyHint())
 	}
 	return nil
@@ -171,16 +171,16 @@ func (q *Queries) keyHint() string {
 	return "its first column must be exactly service.done.key"
 }
 
-// effects calls each for every handled message with its number of effects, which is at least 1.
+// readEffects calls each for every handled message with its number of effects, which is at least 1.
 // noEffect is set if the message is known to have had none.
 //
 // The run's sequences are below span. All other rows are reported together under envelope.NoSeq; in
 // a shared database, only those known to be recent count. others reports whether any such row may
 // be recent.
-func (q *Queries) effects(ctx context.Context, span int64, each func(seq, n int64, idle bool)) (others bool, err error) {
+func (q *Queries) readEffects(ctx context.Context, span int64, each func(seq, n int64, noEffect bool)) (others bool, err error) {
 	var rows, effects perMessage
 	match, recent := q.Key.Matcher(q.Run), q.Started.Add(-maxSkew)
-	err = q.read(ctx, func(tx pgx.Tx) error {
+	err = q.inReadOnlyTx(ctx, func(tx pgx.Tx) error {
 		err := q.eachHandled(ctx, tx, q.earliest(), func(key string, at time.Time) {
 			if seq := match(key); !q.Shared || at.After(recent) || seq >= 0 && seq < span {
 				rows.add(seq, span, 1)
@@ -207,10 +207,10 @@ func (q *Queries) effects(ctx context.Context, span int64, each func(seq, n int6
 	return others || foreign > 0, nil
 }
 
-func (q *Queries) eachOfRun(rows, effects *perMessage, each func(seq, n int64, idle bool)) {
+func (q *Queries) eachOfRun(rows, effects *perMessage, each func(seq, n int64, noEffect bool)) {
 	for seq, n := range rows.bySeq.All() {
-		had := effects.bySeq.At(seq)
-		each(seq, max(n, had), q.Effects != "" && had == 0)
+		effectCount := effects.bySeq.At(seq)
+		each(seq, max(n, effectCount), q.Effects != "" && effectCount == 0)
 	}
 	for seq, n := range effects.bySeq.All() {
 		if rows.bySeq.At(seq) == 0 {
@@ -269,7 +269,7 @@ func sequence(run, id string) int64 {
 	return envelope.Sequence(run, &envelope.Headers{Seq: envelope.NoSeq}, id)
 }
 
-func (q *Queries) read(ctx context.Context, f func(pgx.Tx) error) error {
+func (q *Queries) inReadOnlyTx(ctx context.Context, f func(pgx.Tx) error) error {
 	return pgx.BeginTxFunc(ctx, q.Pool, pgx.TxOptions{AccessMode: pgx.ReadOnly, IsoLevel: pgx.RepeatableRead}, f)
 }
 

@@ -34,23 +34,23 @@ func (q *Queries) Check(ctx context.Context) error {
 		return err
 	}
 	defer conn.Release()
-	found, err := conn.Conn().Prepare(ctx, "", q.SQL)
+	statement, err := conn.Conn().Prepare(ctx, "", q.SQL)
 	if err != nil {
 		return fmt.Errorf("service.done.sql: %w", err)
 	}
-	if err := q.checkColumns(found); err != nil {
+	if err := q.checkColumns(statement); err != nil {
 		return fmt.Errorf("service.done.sql %w", err)
 	}
 	if err := q.checkVersions(ctx, conn.Conn()); err != nil || q.Effects == "" {
 		return err
 	}
-	found, err = conn.Conn().Prepare(ctx, "", q.Effects)
+	statement, err = conn.Conn().Prepare(ctx, "", q.Effects)
 	switch {
 	case err != nil:
 		return fmt.Errorf("service.done.effects: %w", err)
-	case len(found.Fields) != 2 || len(found.ParamOIDs) > 0:
+	case len(statement.Fields) != 2 || len(statement.ParamOIDs) > 0:
 		return fmt.Errorf("service.done.effects %w: the message id or service.done.key, and the number of its effects", errQuery)
-	case q.missingKey(found):
+	case q.missingKey(statement):
 		return fmt.Errorf("service.done.effects %w", errNumberID)
 	}
 	return nil
@@ -60,11 +60,11 @@ func (q *Queries) checkVersions(ctx context.Context, conn *pgx.Conn) error {
 	if q.Versions == "" {
 		return nil
 	}
-	found, err := conn.Prepare(ctx, "", q.Versions)
+	statement, err := conn.Prepare(ctx, "", q.Versions)
 	switch {
 	case err != nil:
 		return fmt.Errorf("service.done.versions: %w", err)
-	case len(found.Fields) != 2 || len(found.ParamOIDs) > 0 || !isNumber(found.Fields[1]):
+	case len(statement.Fields) != 2 || len(statement.ParamOIDs) > 0 || !isNumber(statement.Fields[1]):
 		return fmt.Errorf("service.done.versions %w: the order, and its version as an integer", errQuery)
 	default:
 		return nil
@@ -75,14 +75,14 @@ func isNumber(column pgconn.FieldDescription) bool {
 	return slices.Contains([]uint32{pgtype.Int2OID, pgtype.Int4OID, pgtype.Int8OID, pgtype.NumericOID}, column.DataTypeOID)
 }
 
-func (q *Queries) checkColumns(found *pgconn.StatementDescription) error {
-	n := len(found.Fields)
+func (q *Queries) checkColumns(statement *pgconn.StatementDescription) error {
+	n := len(statement.Fields)
 	switch {
-	case n == 2 && found.Fields[1].DataTypeOID == pgtype.TimestampOID:
+	case n == 2 && statement.Fields[1].DataTypeOID == pgtype.TimestampOID:
 		return errNoZone
-	case n < 1, n > 2, n == 2 && found.Fields[1].DataTypeOID != pgtype.TimestamptzOID, len(found.ParamOIDs) > 1:
+	case n < 1, n > 2, n == 2 && statement.Fields[1].DataTypeOID != pgtype.TimestamptzOID, len(statement.ParamOIDs) > 1:
 		return fmt.Errorf("%w: the message id or service.done.key, and optionally its time (timestamptz); its only parameter may be $1, the earliest time to return", errQuery)
-	case q.missingKey(found):
+	case q.missingKey(statement):
 		return errNumberID
 	default:
 		return nil
@@ -91,8 +91,8 @@ func (q *Queries) checkColumns(found *pgconn.StatementDescription) error {
 
 // missingKey reports whether service.done.key is needed but unset: the first column is a number, so
 // it cannot hold message ids.
-func (q *Queries) missingKey(found *pgconn.StatementDescription) bool {
-	return q.Key.Value == "" && isNumber(found.Fields[0])
+func (q *Queries) missingKey(statement *pgconn.StatementDescription) bool {
+	return q.Key.Value == "" && isNumber(statement.Fields[0])
 }
 
 // CheckUnused fails if the tables contain a key of the run before its first message is sent, for
@@ -109,7 +109,7 @@ func (q *Queries) CheckUnused(ctx context.Context) error {
 			used = key
 		}
 	}
-	err := q.read(ctx, func(tx pgx.Tx) error {
+	err := q.inReadOnlyTx(ctx, func(tx pgx.Tx) error {
 		if err := q.eachHandled(ctx, tx, q.earliest(), func(key string, _ time.Time) { note(key) }); err != nil {
 			return err
 		}

@@ -45,7 +45,7 @@ func TestQueries_Poll_businessKeys(t *testing.T) {
 			}
 		}
 		got := map[int64]int64{}
-		must.Get(q.effects(t.Context(), 10, func(seq, n int64, _ bool) { got[seq] = n }))(t)
+		must.Get(q.readEffects(t.Context(), 10, func(seq, n int64, _ bool) { got[seq] = n }))(t)
 		if want := map[int64]int64{0: 2, 7: 2, envelope.NoSeq: 8}; !maps.Equal(got, want) {
 			t.Errorf("%s: effects %v, want %v", row.query, got, want)
 		}
@@ -69,7 +69,7 @@ func TestQueries_ignoresTimesInAnotherZone(t *testing.T) {
 				}
 			}
 			got := map[int64]int64{}
-			must.Get(q.effects(t.Context(), 10, func(seq, n int64, _ bool) { got[seq] = n }))(t)
+			must.Get(q.readEffects(t.Context(), 10, func(seq, n int64, _ bool) { got[seq] = n }))(t)
 			if text := offsetText(q.timeError); got[0] != 1 || got[1] != 1 || (got[envelope.NoSeq] == 0) != shared || !strings.Contains(text, want) {
 				t.Errorf("%s, shared %v: effects %v, %q, want %q", shift, shared, got, text, want)
 			}

@@ -45,7 +45,7 @@ func TestQueries(t *testing.T) {
 	check := func(want map[int64]int64, without ...int64) {
 		t.Helper()
 		got, idle := map[int64]int64{}, []int64(nil)
-		_, err := d.effects(t.Context(), 3, func(seq, n int64, none bool) {
+		_, err := d.readEffects(t.Context(), 3, func(seq, n int64, none bool) {
 			if got[seq] = n; none {
 				idle = append(idle, seq)
 			}

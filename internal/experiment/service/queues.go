@@ -42,8 +42,8 @@ type QueuesConfig struct {
 	Stats     QueueStats
 	Vhost     *Vhost // nil if the service was already running; then only the plan's queues are watched
 
-	Peek   func(ctx context.Context, queue string) ([]admin.Stored, error) // see admin.Peeker; nil if a peek counts as a delivery
-	Parked int                                                             // depth of the parking queue before the run
+	Peek         func(ctx context.Context, queue string) ([]admin.Stored, error) // see admin.Peeker; nil if a peek counts as a delivery
+	ParkedBefore int                                                             // depth of the parking queue before the run
 }
 
 // QueueStats is the part of admin.Namespace that reports on queues.
@@ -58,7 +58,7 @@ func NewQueues(cfg QueuesConfig) *Queues {
 	if cfg.Vhost != nil && cfg.Peek != nil {
 		cfg.Peek = cfg.Vhost.Peek
 	}
-	return &Queues{cfg: cfg, parking: parking{run: cfg.Run, queue: cfg.Plan.Parking, peek: cfg.Peek, seen: cfg.Parked, reported: map[int64]struct{}{}}}
+	return &Queues{cfg: cfg, parking: parking{run: cfg.Run, queue: cfg.Plan.Parking, peek: cfg.Peek, seen: cfg.ParkedBefore, reported: map[int64]struct{}{}}}
 }
 
 // Vhost returns QueuesConfig.Vhost.
@@ -76,8 +76,8 @@ func (q *Queues) Observe(e *wiretap.Event) {
 const queuesInterval = time.Second
 
 // Start implements part.Part.
-func (q *Queues) Start(hard context.Context) error {
-	q.polling.Start(hard, func(ctx context.Context) {
+func (q *Queues) Start(hardStopCtx context.Context) error {
+	q.polling.Start(hardStopCtx, func(ctx context.Context) {
 		for {
 			start := time.Now()
 			q.poll(ctx)
@@ -115,10 +115,10 @@ func (q *Queues) Report(_ *part.Outcome, res *result.Result, f *verdict.Findings
 	if unseen > 0 && q.cfg.Vhost != nil {
 		res.Messages.ParkedByReason[event.ReasonUnseen] += unseen
 	}
-	const named = 5
+	const maxListed = 5
 	omitted := q.cfg.Plan.Omitted
-	if more := len(omitted) - named; more > 0 {
-		omitted = append(omitted[:named:named], fmt.Sprintf("and %d more", more))
+	if more := len(omitted) - maxListed; more > 0 {
+		omitted = append(omitted[:maxListed:maxListed], fmt.Sprintf("and %d more", more))
 	}
 	if len(omitted) > 0 {
 		f.Warn("definitions-omitted", "omitted from setup.definitions: %s", strings.Join(omitted, "; "))
@@ -130,9 +130,9 @@ func (q *Queues) Report(_ *part.Outcome, res *result.Result, f *verdict.Findings
 func (q *Queues) poll(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
-	count := q.count
+	count := q.countPlanQueues
 	if q.cfg.Vhost != nil {
-		count = q.countAll
+		count = q.countVhostQueues
 	}
 	depths, err := count(ctx)
 	if err != nil {
@@ -150,17 +150,17 @@ func (q *Queues) poll(ctx context.Context) {
 	}
 }
 
-// countAll counts the messages in all work and retry queues of the virtual host. It also sets
+// countVhostQueues counts the messages in all work and retry queues of the virtual host. It also sets
 // q.parking.queue, if that queue can be peeked into.
-func (q *Queues) countAll(ctx context.Context) (depths ledger.QueueDepths, err error) {
+func (q *Queues) countVhostQueues(ctx context.Context) (depths ledger.QueueDepths, err error) {
 	snapshot, err := q.cfg.Vhost.Poll(ctx, listEvery)
 	if err != nil {
 		return depths, err
 	}
 	tierOf := map[string]string{}
 	for _, tier := range q.cfg.Plan.Tiers {
-		for _, one := range tier.Queues {
-			tierOf[one.Queue] = tier.Name
+		for _, queue := range tier.Queues {
+			tierOf[queue.Queue] = tier.Name
 		}
 	}
 	depths.Tiers, q.parking.queue = map[string]int{}, ""
@@ -178,16 +178,16 @@ func (q *Queues) countAll(ctx context.Context) (depths ledger.QueueDepths, err e
 	return depths, nil
 }
 
-// count counts the messages in the plan's work queue and retry queues.
-func (q *Queues) count(ctx context.Context) (depths ledger.QueueDepths, err error) {
+// countPlanQueues counts the messages in the plan's work queue and retry queues.
+func (q *Queues) countPlanQueues(ctx context.Context) (depths ledger.QueueDepths, err error) {
 	work, err := q.cfg.Stats.Depth(ctx, q.cfg.Plan.Work)
 	if err != nil {
 		return depths, err
 	}
 	depths.Ready, depths.Tiers = work.Ready, map[string]int{}
 	for _, tier := range q.cfg.Plan.Tiers {
-		for _, one := range tier.Queues {
-			depth, err := q.cfg.Stats.Depth(ctx, one.Queue)
+		for _, queue := range tier.Queues {
+			depth, err := q.cfg.Stats.Depth(ctx, queue.Queue)
 			if err != nil {
 				return depths, err
 			}
@@ -202,9 +202,9 @@ func (q *Queues) count(ctx context.Context) (depths ledger.QueueDepths, err erro
 
 // parking tracks the parking queue. It is not safe for concurrent use.
 type parking struct {
-	run, queue string
-	peek       func(ctx context.Context, queue string) ([]admin.Stored, error) // nil if a peek counts as a delivery
-	failed     int                                                             // failed peeks; each may have counted as a delivery
+	run, queue  string
+	peek        func(ctx context.Context, queue string) ([]admin.Stored, error) // nil if a peek counts as a delivery
+	failedPeeks int                                                             // failed peeks; each may have counted as a delivery
 
 	reported     map[int64]struct{} // sequences that poll has returned
 	seen         int                // messages in the queue that are accounted for, including those not from this run
@@ -227,14 +227,14 @@ func (p *parking) poll(ctx context.Context, stats QueueStats) (parked []int64, e
 		return nil, err
 	}
 	p.seen = min(p.seen, depth.Ready) // some have expired
-	more := depth.Ready - p.seen
+	added := depth.Ready - p.seen
 	switch {
-	case more == 0:
+	case added == 0:
 		return nil, nil
 	case p.peek == nil:
-		return p.addUnidentified(more), nil
+		return p.addUnidentified(added), nil
 	case time.Now().Before(p.nextPeek):
-		p.unidentified = more
+		p.unidentified = added
 		return nil, nil
 	}
 	start := time.Now()
@@ -244,29 +244,29 @@ func (p *parking) poll(ctx context.Context, stats QueueStats) (parked []int64, e
 	case err == nil:
 		p.seen, p.unidentified = len(found), max(0, depth.Ready-len(found))
 		return p.newSequences(found), nil
-	case errors.Is(err, errors.ErrUnsupported), p.failed == maxFailedPeeks:
+	case errors.Is(err, errors.ErrUnsupported), p.failedPeeks == maxFailedPeeks:
 		p.peek, p.unidentified = nil, 0
-		return p.addUnidentified(more), nil
+		return p.addUnidentified(added), nil
 	default:
-		p.failed++
-		p.unidentified = more
+		p.failedPeeks++
+		p.unidentified = added
 		return nil, nil
 	}
 }
 
 // addUnidentified accounts for messages of which only the count is known, and returns
 // envelope.NoSeq for each.
-func (p *parking) addUnidentified(more int) []int64 {
-	p.seen += more
-	p.unidentified += more
-	return slices.Repeat([]int64{envelope.NoSeq}, more)
+func (p *parking) addUnidentified(added int) []int64 {
+	p.seen += added
+	p.unidentified += added
+	return slices.Repeat([]int64{envelope.NoSeq}, added)
 }
 
 // newSequences returns the run's messages among found that were not reported yet.
 func (p *parking) newSequences(found []admin.Stored) (parked []int64) {
 	for _, m := range found {
 		seq := m.Sequence(p.run)
-		if _, known := p.reported[seq]; seq != envelope.NoSeq && !known {
+		if _, reported := p.reported[seq]; seq != envelope.NoSeq && !reported {
 			p.reported[seq] = struct{}{}
 			parked = append(parked, seq)
 		}

@@ -21,28 +21,28 @@ type Queue struct {
 	// letters. In any other queue, the id may belong to an event that the service published about
 	// the message.
 	OnPath bool
-	// Subscriber means that the queue belongs to another subscriber: nothing consumes it, and the
+	// OtherSubscriber means that the queue belongs to another subscriber: nothing consumes it, and the
 	// load reaches it only together with a work queue. A copy of a message in it says nothing about
 	// what the service did with the message.
-	Subscriber bool
+	OtherSubscriber bool
 }
 
 // evidence is the input from which the roles of queues are inferred.
 type evidence struct {
-	layout   admin.Layout
-	named    map[string]ledger.Place // roles given by the profile or the plan
-	consumed map[string]bool         // queues that had a consumer at some time
-	work     string                  // the queue that the profile names
-	load     []Route
+	layout     admin.Layout
+	namedRoles map[string]ledger.Place // roles given by the profile or the plan
+	consumed   map[string]bool         // queues that had a consumer at some time
+	workQueue  string                  // the queue that the profile names
+	loadRoutes []Route
 }
 
-// queues gives each queue its role: work if it had a consumer, retry if its dead letters reach a
+// inferRoles gives each queue its role: work if it had a consumer, retry if its dead letters reach a
 // work or retry queue, else parking.
-func (e *evidence) queues() []Queue {
-	all := make([]Queue, len(e.layout.Queues))
-	byName := make(map[string]*Queue, len(all))
+func (e *evidence) inferRoles() []Queue {
+	queues := make([]Queue, len(e.layout.Queues))
+	byName := make(map[string]*Queue, len(queues))
 	for i, listed := range e.layout.Queues {
-		role, named := e.named[listed.Name]
+		role, named := e.namedRoles[listed.Name]
 		switch {
 		case named:
 		case e.consumed[listed.Name], listed.Exclusive:
@@ -51,33 +51,33 @@ func (e *evidence) queues() []Queue {
 			role = ledger.InParking
 		}
 		if listed.DeadLettersByKey {
-			listed.DeadLettersTo = []string{e.work}
+			listed.DeadLettersTo = []string{e.workQueue}
 		}
-		all[i] = Queue{Queue: listed, Role: role, OnPath: named}
-		byName[listed.Name] = &all[i]
+		queues[i] = Queue{Queue: listed, Role: role, OnPath: named}
+		byName[listed.Name] = &queues[i]
 	}
 	e.markInputs(byName)
 	for changed := true; changed; {
-		changed = e.followDeadLetters(all, byName)
+		changed = e.followDeadLetters(queues, byName)
 	}
-	for i := range all {
-		all[i].Subscriber = all[i].Subscriber && !all[i].OnPath && all[i].Role == ledger.InParking
+	for i := range queues {
+		queues[i].OtherSubscriber = queues[i].OtherSubscriber && !queues[i].OnPath && queues[i].Role == ledger.InParking
 	}
-	return all
+	return queues
 }
 
 // markInputs marks the queues that the load publishes to as on the path, except those that it
 // reaches together with the service's work queue, which belong to other subscribers.
 func (e *evidence) markInputs(byName map[string]*Queue) {
-	for _, route := range e.load {
+	for _, route := range e.loadRoutes {
 		reached := e.layout.Route(route.Exchange, route.Key)
 		consumed := slices.ContainsFunc(reached, func(name string) bool { return byName[name] != nil && byName[name].Role == ledger.InWork })
 		for _, name := range reached {
 			switch q := byName[name]; {
 			case q == nil:
 			case consumed && q.Role == ledger.InParking:
-				q.Subscriber = true
-			case !slices.Contains(reached, e.work):
+				q.OtherSubscriber = true
+			case !slices.Contains(reached, e.workQueue):
 				q.OnPath = true
 			}
 		}
@@ -86,10 +86,10 @@ func (e *evidence) markInputs(byName map[string]*Queue) {
 
 // followDeadLetters takes one step along every dead-letter route, and reports whether that changed
 // a queue.
-func (e *evidence) followDeadLetters(all []Queue, byName map[string]*Queue) (changed bool) {
-	for i := range all {
-		from := &all[i]
-		_, named := e.named[from.Name]
+func (e *evidence) followDeadLetters(queues []Queue, byName map[string]*Queue) (changed bool) {
+	for i := range queues {
+		from := &queues[i]
+		_, named := e.namedRoles[from.Name]
 		for _, name := range from.DeadLettersTo {
 			to := byName[name]
 			if to == nil || to == from {
@@ -138,9 +138,9 @@ type Content uint8
 
 // Kinds of content.
 const (
-	// Copies means that the queue holds parked messages. Overlap.Repeats explains the handled ones
+	// ParkedMessages means that the queue holds parked messages. Overlap.Repeats explains the handled ones
 	// among them.
-	Copies Content = iota
+	ParkedMessages Content = iota
 	// OutputEvents means that the service publishes an event to the queue for every message. An
 	// event about an unhandled message does not mean that the message was parked.
 	OutputEvents
@@ -153,12 +153,12 @@ const (
 func (o Overlap) Content() Content {
 	switch {
 	case o.Handled < minEvents:
-		return Copies
+		return ParkedMessages
 	case 10*o.Handled >= 9*o.AllHandled:
 		return OutputEvents
 	case o.Handled > 2*o.Repeats:
 		return Ambiguous
 	default:
-		return Copies
+		return ParkedMessages
 	}
 }

@@ -35,16 +35,16 @@ func TestQueueRoles(t *testing.T) {
 	}
 	routes := map[string][]string{"a": {"work", "archive", "another service"}, "b": {"second input", "missing"}}
 	e := evidence{
-		layout: admin.Layout{Route: func(_, key string) []string { return routes[key] }}, work: "work", load: []Route{{Key: "a"}, {Key: "b"}},
-		named:    map[string]ledger.Place{"work": ledger.InWork, "named parking": ledger.InParking},
-		consumed: map[string]bool{"second input": true, "downstream": true, "another service": true, "named parking": true},
+		layout: admin.Layout{Route: func(_, key string) []string { return routes[key] }}, workQueue: "work", loadRoutes: []Route{{Key: "a"}, {Key: "b"}},
+		namedRoles: map[string]ledger.Place{"work": ledger.InWork, "named parking": ledger.InParking},
+		consumed:   map[string]bool{"second input": true, "downstream": true, "another service": true, "named parking": true},
 	}
 	for name, q := range queues {
 		q.Name = name
 		e.layout.Queues = append(e.layout.Queues, q.Queue)
 	}
-	for _, q := range e.queues() {
-		if got := (want{q.Role, q.OnPath, q.Subscriber}); got != queues[q.Name].want {
+	for _, q := range e.inferRoles() {
+		if got := (want{q.Role, q.OnPath, q.OtherSubscriber}); got != queues[q.Name].want {
 			t.Errorf("%s: %+v, want %+v", q.Name, got, queues[q.Name].want)
 		}
 	}
@@ -58,9 +58,9 @@ func TestOverlap_Content(t *testing.T) {
 	}{
 		"an event for each message":            {Overlap{Handled: 90, Unhandled: 10, AllHandled: 90, Repeats: 500}, OutputEvents},
 		"an event for each refusal":            {Overlap{Handled: 20, Unhandled: 1, AllHandled: 400}, Ambiguous},
-		"an error queue":                       {Overlap{Unhandled: 10, AllHandled: 90}, Copies},
-		"parked copies of replayed messages":   {Overlap{Handled: 40, Unhandled: 5, AllHandled: 400, Repeats: 80}, Copies},
-		"too few handled messages to conclude": {Overlap{Handled: 2, Unhandled: 1, AllHandled: 2}, Copies},
+		"an error queue":                       {Overlap{Unhandled: 10, AllHandled: 90}, ParkedMessages},
+		"parked copies of replayed messages":   {Overlap{Handled: 40, Unhandled: 5, AllHandled: 400, Repeats: 80}, ParkedMessages},
+		"too few handled messages to conclude": {Overlap{Handled: 2, Unhandled: 1, AllHandled: 2}, ParkedMessages},
 	} {
 		if got := tt.Content(); got != tt.want {
 			t.Errorf("%s: %v, want %v", name, got, tt.want)

@@ -11,29 +11,29 @@ import (
 // routes remembers which queues have delivered each message, in order to tell the kind of each
 // delivery.
 type routes struct {
-	plan   *topology.Plan
-	bits   map[string]uint64    // bit of each queue; with more than 64 queues, bits are shared
-	inputs uint64               // bit set of the input queues: those from which some message had its first delivery
-	seen   sparse.Table[uint64] // by sequence, the bit set of the queues that delivered the message
+	plan        *topology.Plan
+	bits        map[string]uint64    // bit of each queue; with more than 64 queues, bits are shared
+	inputs      uint64               // bit set of the input queues: those from which some message had its first delivery
+	deliveredBy sparse.Table[uint64] // by sequence, the bit set of the queues that delivered the message
 }
 
 func newRoutes(plan *topology.Plan) *routes { return &routes{plan: plan, bits: map[string]uint64{}} }
 
-// hop tells whether a delivery starts an attempt at a message, or only passes the message on.
-type hop uint8
+// deliveryKind tells whether a delivery starts an attempt at a message, or only passes the message on.
+type deliveryKind uint8
 
 const (
-	hopFirst  hop = iota
-	hopReturn     // another attempt: the queue has delivered the message before, or the broker marks it redelivered
-	hopOnward     // the same attempt: from a retry queue that the service consumes, or from the next service's queue
+	firstDelivery  deliveryKind = iota
+	repeatDelivery              // another attempt: the queue has delivered the message before, or the broker marks it redelivered
+	onwardDelivery              // the same attempt: from a retry queue that the service consumes, or from the next service's queue
 )
 
 // maxQueues bounds the names that are kept, for a service that keeps creating queues.
 const maxQueues = 4096
 
 func (r *routes) bit(queue string) uint64 {
-	bit, known := r.bits[queue]
-	if !known {
+	bit, assigned := r.bits[queue]
+	if !assigned {
 		bit = 1 << (len(r.bits) % 64)
 		if len(r.bits) < maxQueues {
 			r.bits[queue] = bit
@@ -42,41 +42,41 @@ func (r *routes) bit(queue string) uint64 {
 	return bit
 }
 
-// deliver records a delivery and classifies it.
-func (r *routes) deliver(seq int64, queue string, redelivered bool) hop {
-	if r.isDelayQueue(queue) {
-		return hopOnward
+// recordDelivery records a delivery and classifies it.
+func (r *routes) recordDelivery(seq int64, queue string, redelivered bool) deliveryKind {
+	if r.isRetryQueue(queue) {
+		return onwardDelivery
 	}
-	bit, seen := r.bit(queue), r.seen.At(seq)
+	bit, deliveredBy := r.bit(queue), r.deliveredBy.At(seq)
 	switch {
-	case seen == 0:
+	case deliveredBy == 0:
 		r.inputs |= bit
-		r.seen.Set(seq, bit)
-		return hopFirst
-	case seen&bit == 0 && !redelivered:
-		r.seen.Set(seq, seen|bit)
-		return hopOnward
+		r.deliveredBy.Set(seq, bit)
+		return firstDelivery
+	case deliveredBy&bit == 0 && !redelivered:
+		r.deliveredBy.Set(seq, deliveredBy|bit)
+		return onwardDelivery
 	case r.inputs&bit != 0: // a new attempt from the start: deliveries from downstream queues count as onward again
-		seen &= r.inputs
+		deliveredBy &= r.inputs
 	}
-	r.seen.Set(seq, seen|bit)
-	return hopReturn
+	r.deliveredBy.Set(seq, deliveredBy|bit)
+	return repeatDelivery
 }
 
 func (r *routes) isInput(queue string) bool { return r.inputs&r.bits[queue] != 0 }
 
-func (r *routes) isDelayQueue(queue string) bool {
-	_, _, known := r.retryTier(queue)
-	return known
+func (r *routes) isRetryQueue(queue string) bool {
+	_, _, isRetry := r.retryTier(queue)
+	return isRetry
 }
 
-// DramatiqDelay ends the names of Dramatiq's retry queues, which it calls delay queues. Its workers
+// DramatiqRetrySuffix ends the names of Dramatiq's retry queues, which it calls delay queues. Its workers
 // consume them, and hold each message unacked until its retry is due.
-const DramatiqDelay = ".DQ"
+const DramatiqRetrySuffix = ".DQ"
 
 // retryTier reports whether queue is a retry queue, and returns its tier and delay. The delay is 0
 // if the queue has no fixed one.
-func (r *routes) retryTier(queue string) (tier string, delay time.Duration, known bool) {
+func (r *routes) retryTier(queue string) (tier string, delay time.Duration, isRetry bool) {
 	for _, t := range r.plan.Tiers {
 		for _, q := range t.Queues {
 			if q.Queue == queue {
@@ -84,5 +84,5 @@ func (r *routes) retryTier(queue string) (tier string, delay time.Duration, know
 			}
 		}
 	}
-	return "", 0, strings.HasSuffix(queue, DramatiqDelay)
+	return "", 0, strings.HasSuffix(queue, DramatiqRetrySuffix)
 }

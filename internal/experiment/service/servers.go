@@ -61,7 +61,7 @@ func (s *Servers) prefix() string {
 // blankServers returns Servers with empty values, for validating templates.
 func blankServers(broker string) *Servers {
 	s := &Servers{}
-	if names := profile.ServiceNames(broker); names != nil {
+	if names := profile.ServicePlaceholders(broker); names != nil {
 		s.Names = map[string]string{}
 		for _, name := range names {
 			s.Names[name] = ""
@@ -77,9 +77,9 @@ func (s *Servers) jdbc() string {
 		return ""
 	}
 	settings := s.Postgres.Query()
-	if how := settings.Get("sslnegotiation"); how != "" {
+	if negotiation := settings.Get("sslnegotiation"); negotiation != "" {
 		settings.Del("sslnegotiation")
-		settings.Set("sslNegotiation", how)
+		settings.Set("sslNegotiation", negotiation)
 	}
 	if settings.Get("sslrootcert") == "system" { // pgjdbc would treat it as a file name
 		settings.Del("sslrootcert")

@@ -54,7 +54,7 @@ type Service struct {
 	exits     []string      // unexpected exits; guarded by mu
 	next      int           // index of the next fault's target, modulo the number of processes; guarded by mu
 	halts     int           // active Halt calls; guarded by mu
-	halted    chan struct{} // closed while halts is 0; guarded by mu
+	notHalted chan struct{} // closed while halts is 0; guarded by mu
 
 	faulted struct{ ended, frozen atomic.Int64 } // processes hit by faults
 }
@@ -69,8 +69,8 @@ const (
 
 // Start starts the service and waits until it is ready. On error, no process is left running.
 func Start(ctx context.Context, cfg Config) (*Service, error) {
-	s := &Service{cfg: cfg, ready: make(chan struct{}), earlyExits: make(chan error, cfg.Count), stopping: make(chan struct{}), processes: make([]*process, cfg.Count), halted: make(chan struct{})}
-	close(s.halted)
+	s := &Service{cfg: cfg, ready: make(chan struct{}), earlyExits: make(chan error, cfg.Count), stopping: make(chan struct{}), processes: make([]*process, cfg.Count), notHalted: make(chan struct{})}
+	close(s.notHalted)
 	for i := range cfg.Count {
 		l, err := openLog(cfg.Dir, strconv.Itoa(i+1), secret.From(ctx))
 		if err != nil {
@@ -155,18 +155,18 @@ const (
 func (s *Service) supervise(i int, p *process) {
 	pause := minBackoff
 	for p != nil {
-		how := p.wait()
+		status := p.wait()
 		s.forget(i)
 		switch {
 		case s.isStopping():
 			return
 		case !isClosed(s.ready):
-			s.earlyExits <- fmt.Errorf("the service exited before it was ready: %s (%s)", how, s.logs[i].path)
+			s.earlyExits <- fmt.Errorf("the service exited before it was ready: %s (%s)", status, s.logs[i].path)
 			return
 		case p.faulted.Load():
 			s.faulted.ended.Add(1)
 		default:
-			s.recordExit(fmt.Sprintf("process %d of the service exited unexpectedly: %s (%s)", i+1, how, filepath.Base(s.logs[i].path)))
+			s.recordExit(fmt.Sprintf("process %d of the service exited unexpectedly: %s (%s)", i+1, status, filepath.Base(s.logs[i].path)))
 			timer := time.NewTimer(pause)
 			await(timer.C, s.stopping)
 			timer.Stop()
@@ -200,11 +200,11 @@ func (s *Service) forget(i int) {
 	s.processes[i] = nil
 }
 
-func (s *Service) recordExit(how string) {
-	s.cfg.Logf("%s", how)
+func (s *Service) recordExit(description string) {
+	s.cfg.Logf("%s", description)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.exits = append(s.exits, how)
+	s.exits = append(s.exits, description)
 }
 
 // Exits describes each unexpected exit of a process.

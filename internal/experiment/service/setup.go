@@ -34,24 +34,24 @@ func (s Setup) Run(ctx context.Context) error {
 	}
 	err = s.run(ctx, l)
 	l.close()
-	end := lastLines(l.path)
-	if end == "" {
+	tail := lastLines(l.path)
+	if tail == "" {
 		_ = os.Remove(l.path) // an empty log would keep a failed run's directory from being removed
 	}
 	switch {
 	case err == nil:
 		return nil
-	case end == "":
+	case tail == "":
 		return fmt.Errorf("setup.command: %w", err)
 	default:
-		return fmt.Errorf("setup.command: %w; the end of its output (%s):\n%s", err, l.path, end)
+		return fmt.Errorf("setup.command: %w; the end of its output (%s):\n%s", err, l.path, tail)
 	}
 }
 
 func (s Setup) run(ctx context.Context, output io.Writer) error {
-	limited, cancel := context.WithTimeout(ctx, s.Timeout)
+	timeoutCtx, cancel := context.WithTimeout(ctx, s.Timeout)
 	defer cancel()
-	cmd := exec.CommandContext(limited, s.Command[0], s.Command[1:]...)
+	cmd := exec.CommandContext(timeoutCtx, s.Command[0], s.Command[1:]...)
 	cmd.Env, cmd.Stdout, cmd.Stderr = s.Env, output, output
 	cmd.WaitDelay = time.Second // for a background process that holds the output open
 	switch err := child.Run(cmd); {
@@ -59,7 +59,7 @@ func (s Setup) run(ctx context.Context, output io.Writer) error {
 		return nil
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
-	case limited.Err() != nil:
+	case timeoutCtx.Err() != nil:
 		return fmt.Errorf("%s did not finish within %v and was killed; it must apply the migrations and exit", s.Command[0], s.Timeout)
 	case cmd.Process == nil:
 		return fmt.Errorf("cannot be started: %w; install the program, or give its path", err)

@@ -83,11 +83,11 @@ func (u *Unchecked) Report(o *part.Outcome, res *result.Result, f *verdict.Findi
 func (u *Unchecked) rate(from, until float64) *float64 {
 	var first, last *departures
 	for i := range u.samples {
-		if l := &u.samples[i]; l.at.Seconds() >= from && l.at.Seconds() <= until {
+		if sample := &u.samples[i]; sample.at.Seconds() >= from && sample.at.Seconds() <= until {
 			if first == nil {
-				first = l
+				first = sample
 			}
-			last = l
+			last = sample
 		}
 	}
 	if first == last {

@@ -21,12 +21,12 @@ import (
 type Versions struct {
 	part.None
 
-	Queries *Queries
-	Event   func(seq int64) (order, version int64) // returns a message's order and version
-	Bad     func(seq int64) bool                   // reports whether load.bad made a message invalid
-	Allowed *int64                                 // expect.order_violations; nil allows none
+	Queries      *Queries
+	OrderVersion func(seq int64) (order, version int64) // returns a message's order and version
+	IsBad        func(seq int64) bool                   // reports whether load.bad made a message invalid
+	AllowedStale *int64                                 // expect.order_violations; nil allows none
 
-	read            bool
+	queried         bool
 	compared, stale int64
 	example         string // the first stale order
 }
@@ -40,7 +40,7 @@ func (v *Versions) Audit(ctx context.Context, truth *ledger.Truth) error {
 	newest := v.newestHandled(truth)
 	var kept sparse.Table[int64] // by order: the highest version among its rows, plus 1 so that 0 means no row
 	var version int64
-	err := v.Queries.read(ctx, func(tx pgx.Tx) error {
+	err := v.Queries.inReadOnlyTx(ctx, func(tx pgx.Tx) error {
 		return eachRow(ctx, tx, v.Queries.Versions, &version, func(id string) {
 			if order, err := strconv.ParseInt(orderNumber.FindString(id), 10, 64); err == nil && order < truth.Span() {
 				kept.Set(order, max(kept.At(order), version+1, 1))
@@ -50,7 +50,7 @@ func (v *Versions) Audit(ctx context.Context, truth *ledger.Truth) error {
 	if err != nil {
 		return fmt.Errorf("service.done.versions: %w", err)
 	}
-	v.read = true
+	v.queried = true
 	for order, want := range newest.All() {
 		if kept.At(order) > 0 {
 			v.compare(order, kept.At(order)-1, want)
@@ -63,8 +63,8 @@ func (v *Versions) Audit(ctx context.Context, truth *ledger.Truth) error {
 func (v *Versions) newestHandled(truth *ledger.Truth) *sparse.Table[int64] {
 	newest := new(sparse.Table[int64])
 	for seq := range truth.Span() {
-		if truth.Handled(seq) && !v.Bad(seq) {
-			order, version := v.Event(seq)
+		if truth.Handled(seq) && !v.IsBad(seq) {
+			order, version := v.OrderVersion(seq)
 			newest.Set(order, max(newest.At(order), version))
 		}
 	}
@@ -84,14 +84,14 @@ func (v *Versions) compare(order, kept, handled int64) {
 // Report implements part.Part.
 func (v *Versions) Report(_ *part.Outcome, res *result.Result, f *verdict.Findings) {
 	if v.compared == 0 {
-		if v.read {
+		if v.queried {
 			f.Warn("no-known-order", "service.done.versions returned no order that the service has handled, so the order of events was not checked; "+
 				"its first column must end with {{order}}")
 		}
 		return
 	}
 	res.Messages.OrderViolations = &v.stale
-	if v.Allowed == nil && v.stale > 0 || v.Allowed != nil && v.stale > *v.Allowed {
+	if v.AllowedStale == nil && v.stale > 0 || v.AllowedStale != nil && v.stale > *v.AllowedStale {
 		f.Broken("order-violations", "%d of %d orders ended at an old version, such as %s; apply an event only if its version is above the stored one",
 			v.stale, v.compared, v.example)
 	}

@@ -37,13 +37,13 @@ type Vhost struct {
 
 // VhostConfig configures a Vhost.
 type VhostConfig struct {
-	Run     string
-	Admin   VhostAdmin
-	Work    string                  // the queue that the profile names
-	Named   map[string]ledger.Place // queues with a fixed role; they need not exist
-	Own     []string                // spillway's own queues, which are ignored
-	Load    func() []Route          // returns the load's routes; not called before the first poll
-	Unacked func() map[string]int   // returns exact unacked counts by queue, or nil if only the broker's statistics have them
+	Run        string
+	Admin      VhostAdmin
+	WorkQueue  string                  // the queue that the profile names
+	NamedRoles map[string]ledger.Place // queues with a fixed role; they need not exist
+	Ignored    []string                // spillway's own queues, which are ignored
+	LoadRoutes func() []Route          // returns the load's routes; not called before the first poll
+	Unacked    func() map[string]int   // returns exact unacked counts by queue, or nil if only the broker's statistics have them
 }
 
 // VhostAdmin is the part of admin.Namespace that a Vhost uses.
@@ -108,9 +108,9 @@ func (v *Vhost) Poll(ctx context.Context, maxAge time.Duration) (Snapshot, error
 	if err := v.list(ctx, maxAge); err != nil {
 		return v.last, err
 	}
-	counts, exact := map[string]Count{}, v.cfg.Unacked()
+	counts, exactUnacked := map[string]Count{}, v.cfg.Unacked()
 	for _, q := range v.layout.Queues {
-		switch c, err := v.count(ctx, q, exact); {
+		switch c, err := v.count(ctx, q, exactUnacked); {
 		case err == nil:
 			counts[q.Name] = c
 		case !errors.Is(err, admin.ErrNotFound):
@@ -118,7 +118,7 @@ func (v *Vhost) Poll(ctx context.Context, maxAge time.Duration) (Snapshot, error
 		}
 	}
 	v.last = nil
-	for _, q := range v.evidence().queues() {
+	for _, q := range v.evidence().inferRoles() {
 		if c, exists := counts[q.Name]; exists {
 			c.Queue = q
 			v.last = append(v.last, c)
@@ -142,7 +142,7 @@ func (v *Vhost) list(ctx context.Context, maxAge time.Duration) error {
 	if err != nil {
 		return err
 	}
-	layout.Queues = slices.DeleteFunc(layout.Queues, func(q admin.Queue) bool { return slices.Contains(v.cfg.Own, q.Name) })
+	layout.Queues = slices.DeleteFunc(layout.Queues, func(q admin.Queue) bool { return slices.Contains(v.cfg.Ignored, q.Name) })
 	v.layout, v.listedAt = layout, time.Now()
 	return nil
 }
@@ -151,11 +151,11 @@ func (v *Vhost) evidence() *evidence {
 	v.wireMu.Lock()
 	consumed := maps.Clone(v.consumed)
 	v.wireMu.Unlock()
-	return &evidence{layout: v.layout, named: v.cfg.Named, consumed: consumed, work: v.cfg.Work, load: v.cfg.Load()}
+	return &evidence{layout: v.layout, namedRoles: v.cfg.NamedRoles, consumed: consumed, workQueue: v.cfg.WorkQueue, loadRoutes: v.cfg.LoadRoutes()}
 }
 
 // count queries the depth of one queue, and records whether it has consumers.
-func (v *Vhost) count(ctx context.Context, q admin.Queue, exact map[string]int) (c Count, err error) {
+func (v *Vhost) count(ctx context.Context, q admin.Queue, exactUnacked map[string]int) (c Count, err error) {
 	if q.Exclusive {
 		c.Unreadable = "is exclusive"
 		c.Unacked, err = v.cfg.Admin.Total(ctx, q.Name)
@@ -177,8 +177,8 @@ func (v *Vhost) count(ctx context.Context, q admin.Queue, exact map[string]int) 
 	switch {
 	case q.Stream:
 		c.Unreadable = "is a stream"
-	case exact != nil:
-		c.Unacked = exact[q.Name]
+	case exactUnacked != nil:
+		c.Unacked = exactUnacked[q.Name]
 	case q.AutoDelete:
 		var total int
 		total, err = v.cfg.Admin.Total(ctx, q.Name)
@@ -200,11 +200,11 @@ func (v *Vhost) noteDeleted(counts map[string]Count) {
 		}
 	}
 	clear(v.transient)
-	path, others := v.last.pending()
+	onPath, others := v.last.pending()
 	v.wireMu.Lock()
 	defer v.wireMu.Unlock()
 	for _, q := range v.last {
-		if (q.Exclusive || q.AutoDelete) && (q.Ready+q.Unacked > 0 || v.carried[q.Name] && path+others > 0) {
+		if (q.Exclusive || q.AutoDelete) && (q.Ready+q.Unacked > 0 || v.carried[q.Name] && onPath+others > 0) {
 			v.transient[q.Name] = true
 		}
 	}
@@ -222,29 +222,29 @@ func (v *Vhost) Peek(ctx context.Context, queue string) ([]admin.Stored, error) 
 // Pending returns what a drain has to wait for: the ready messages on the path (see Queue.OnPath),
 // and all others in work and retry queues, which may be unacked, foreign or output events. While
 // any are pending, it reuses a recent poll, so that polling takes at most a quarter of the time.
-func (v *Vhost) Pending(ctx context.Context) (path, others int, err error) {
+func (v *Vhost) Pending(ctx context.Context) (onPath, others int, err error) {
 	v.mu.Lock()
 	snapshot, fresh := v.last, time.Since(v.polledAt) < 3*v.pollDuration
 	v.mu.Unlock()
-	if path, others = snapshot.pending(); fresh && path+others > 0 {
-		return path, others, nil
+	if onPath, others = snapshot.pending(); fresh && onPath+others > 0 {
+		return onPath, others, nil
 	}
 	snapshot, err = v.Poll(ctx, time.Second)
-	path, others = snapshot.pending()
-	return path, others, err
+	onPath, others = snapshot.pending()
+	return onPath, others, err
 }
 
-func (s Snapshot) pending() (path, others int) {
+func (s Snapshot) pending() (onPath, others int) {
 	for _, q := range s {
 		switch {
 		case q.Role == ledger.InParking, q.Stream:
 		case q.OnPath:
-			path, others = path+q.Ready, others+q.Unacked
+			onPath, others = onPath+q.Ready, others+q.Unacked
 		default:
 			others += q.Ready + q.Unacked
 		}
 	}
-	return path, others
+	return onPath, others
 }
 
 // Parked returns the sequences in the parking queues at the last poll. It peeks into a queue only
@@ -255,7 +255,7 @@ func (v *Vhost) Parked(ctx context.Context) map[int64]struct{} {
 	defer v.mu.Unlock()
 	parked := map[int64]struct{}{}
 	for _, q := range v.last {
-		if q.Role != ledger.InParking || q.Subscriber || q.AutoDelete || q.Unreadable != "" || q.Ready == 0 {
+		if q.Role != ledger.InParking || q.OtherSubscriber || q.AutoDelete || q.Unreadable != "" || q.Ready == 0 {
 			continue
 		}
 		if v.peeked[q.Name].depth != q.Ready {
@@ -279,7 +279,7 @@ func (v *Vhost) Unreadable() (places []string) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	for _, q := range v.last {
-		if q.Unreadable != "" && !q.Subscriber && q.Ready+q.Unacked > 0 {
+		if q.Unreadable != "" && !q.OtherSubscriber && q.Ready+q.Unacked > 0 {
 			places = append(places, fmt.Sprintf("queue %q, which %s", q.Name, q.Unreadable))
 		}
 	}

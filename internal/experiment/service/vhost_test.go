@@ -38,7 +38,7 @@ func TestVhost_deletedQueueThatWasEmptyAtTheLastPoll(t *testing.T) {
 		"it carries foreign messages":      {seq: -1, ready: 5},
 	} {
 		site := &fakeVhost{peekableBroker: peekableBroker{countingBroker: countingBroker{ready: map[string]int{"work": tt.ready}}}}
-		v := NewVhost(VhostConfig{Admin: site, Load: func() []Route { return nil }, Unacked: func() map[string]int { return nil }})
+		v := NewVhost(VhostConfig{Admin: site, LoadRoutes: func() []Route { return nil }, Unacked: func() map[string]int { return nil }})
 		v.Observe(&wiretap.Event{Kind: wiretap.Consuming, Queue: "work"})
 		v.Observe(&wiretap.Event{Kind: wiretap.Delivered, Queue: "private", Seq: tt.seq})
 		must.Get(v.Poll(t.Context(), 0))(t)

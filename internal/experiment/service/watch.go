@@ -38,13 +38,13 @@ type Watcher struct {
 
 // WatcherConfig configures a Watcher.
 type WatcherConfig struct {
-	Service   *Service
-	Done      Done
-	Base      *event.Clock
-	Observer  event.WorkObserver
-	Plan      *topology.Plan                                    // the service's queues
-	SetDepths func(at time.Duration, depths ledger.QueueDepths) // see ledger.Ledger.SetDepths
-	Left      func(seq int64, expected bool)                    // see ledger.Ledger.SettledByService; nil without a proxy
+	Service          *Service
+	Done             Done
+	Base             *event.Clock
+	Observer         event.WorkObserver
+	Plan             *topology.Plan                                    // the service's queues
+	SetDepths        func(at time.Duration, depths ledger.QueueDepths) // see ledger.Ledger.SetDepths
+	SettledByService func(seq int64, expected bool)                    // see ledger.Ledger.SettledByService; nil without a proxy
 }
 
 // message is the state of a message that has no result yet. Times are 0 until the event has
@@ -66,7 +66,7 @@ func NewWatcher(cfg WatcherConfig) *Watcher {
 func (w *Watcher) Arrived(e event.Arrival) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.unchecked == nil || w.onWire() { // otherwise nothing would ever remove the entry
+	if w.unchecked == nil || w.seesDeliveries() { // otherwise nothing would ever remove the entry
 		w.unresolved[e.Seq] = &message{due: e.Scheduled, warmup: e.Warmup}
 	}
 }
@@ -133,7 +133,7 @@ func (w *Watcher) SetDepths(at time.Duration, depths ledger.QueueDepths) {
 func (w *Watcher) Polled() ledger.PollState {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	p := ledger.PollState{Wire: w.onWire(), Unreported: len(w.wire.unreported), Working: w.wire.working, Copied: w.wire.copied}
+	p := ledger.PollState{Wire: w.seesDeliveries(), Unreported: len(w.wire.unreported), Working: w.wire.oldestWorking, Copied: w.wire.oldestCopied}
 	if !w.polledAt.IsZero() && w.unchecked == nil {
 		p.Lag = time.Since(w.polledAt)
 	}
@@ -153,8 +153,8 @@ const (
 func pauseAfter(took time.Duration) time.Duration { return min(pauseFactor*took, maxPollPause) }
 
 // Start implements part.Part.
-func (w *Watcher) Start(hard context.Context) error {
-	w.polling.Start(hard, func(ctx context.Context) {
+func (w *Watcher) Start(hardStopCtx context.Context) error {
+	w.polling.Start(hardStopCtx, func(ctx context.Context) {
 		for {
 			start := time.Now()
 			w.poll(ctx, false)
@@ -208,7 +208,7 @@ func (w *Watcher) handled(r Row) {
 		Seq: r.Seq, Attempt: max(1, m.attempt), Scheduled: m.due, SentAt: m.sent, Finished: at, Result: event.Applied,
 		Warmup: m.warmup || !dated, // either condition keeps the message out of the latencies
 	})
-	if w.cfg.Left == nil {
+	if w.cfg.SettledByService == nil {
 		w.cfg.Observer.Acked(1, now) // without a proxy the real ack is not seen, but a run without a ledger needs one to drain
 		return
 	}
@@ -241,7 +241,7 @@ func (w *Watcher) Audit(ctx context.Context, truth *ledger.Truth) error {
 func (w *Watcher) History(o *part.Outcome) *ledger.History {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.unchecked != nil && !w.onWire() || !w.pollSucceeded {
+	if w.unchecked != nil && !w.seesDeliveries() || !w.pollSucceeded {
 		return nil
 	}
 	for e := range o.Exceptions {
@@ -273,8 +273,8 @@ func (w *Watcher) resolve(m *message, problems ledger.Problem, o *part.Outcome) 
 
 // Report implements part.Part.
 func (w *Watcher) Report(o *part.Outcome, res *result.Result, f *verdict.Findings) {
-	for _, how := range w.cfg.Service.Exits() {
-		f.Warn("service-ended", "%s", how)
+	for _, exit := range w.cfg.Service.Exits() {
+		f.Warn("service-ended", "%s", exit)
 	}
 	if !w.pollSucceeded && w.firstErr != nil {
 		f.Warn("service-unseen", "every poll of service.done failed during the run, so the times at which messages were handled are unknown: %v", w.firstErr)

@@ -17,12 +17,12 @@ type wire struct {
 	routes *routes
 
 	connects, connected int    // total and current connections
-	incomplete          string // why some traffic was not seen; "" if all was
+	whyIncomplete       string // why some traffic was not seen; "" if all was
 
-	unreported      map[int64]*message // messages settled with the broker, but neither done, parked nor in a retry queue with a known delay
-	lastHandled     time.Duration      // time of the latest delivery among the messages that are done
-	working, copied time.Duration      // ages of the oldest unreported messages; see ledger.PollState
-	acked           []int64            // if effects are not checked: messages to resolve, in ack order
+	unreported                  map[int64]*message // messages settled with the broker, but neither done, parked nor in a retry queue with a known delay
+	lastHandled                 time.Duration      // time of the latest delivery among the messages that are done
+	oldestWorking, oldestCopied time.Duration      // ages of the oldest unreported messages; see ledger.PollState
+	acked                       []int64            // if effects are not checked: messages to resolve, in ack order
 }
 
 func newWire(plan *topology.Plan) wire {
@@ -40,20 +40,22 @@ type delivery struct {
 	retried   bool // a retry was reported for this delivery
 }
 
-// onWire reports whether the proxy has seen every delivery to the service. The caller holds mu.
-func (w *Watcher) onWire() bool { return w.cfg.Left != nil && w.wire.incomplete == "" }
+// seesDeliveries reports whether the proxy has seen every delivery to the service. The caller holds mu.
+func (w *Watcher) seesDeliveries() bool {
+	return w.cfg.SettledByService != nil && w.wire.whyIncomplete == ""
+}
 
 // Incomplete returns why the proxy has missed some of the service's traffic, or "" if it has not or
 // there is no proxy.
 func (w *Watcher) Incomplete() string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.wire.incomplete
+	return w.wire.whyIncomplete
 }
 
 // Observe implements wiretap.Observer.
 func (w *Watcher) Observe(e *wiretap.Event) {
-	if w.cfg.Left == nil {
+	if w.cfg.SettledByService == nil {
 		return
 	}
 	w.mu.Lock()
@@ -65,9 +67,9 @@ func (w *Watcher) Observe(e *wiretap.Event) {
 	case wiretap.Disconnected:
 		w.wire.connected--
 	case wiretap.Blind:
-		w.wire.incomplete = cmp.Or(w.wire.incomplete, e.Text)
+		w.wire.whyIncomplete = cmp.Or(w.wire.whyIncomplete, e.Text)
 	default:
-		if e.Seq >= 0 && w.onWire() {
+		if e.Seq >= 0 && w.seesDeliveries() {
 			w.translate(e)
 		}
 	}
@@ -97,12 +99,12 @@ func (w *Watcher) translate(e *wiretap.Event) {
 }
 
 func (w *Watcher) delivered(e *wiretap.Event, m *message, at time.Duration) {
-	if hop := w.wire.routes.deliver(e.Seq, e.Queue, e.Redelivered); hop != hopOnward {
+	if kind := w.wire.routes.recordDelivery(e.Seq, e.Queue, e.Redelivered); kind != onwardDelivery {
 		attempt := 1
-		if hop == hopReturn {
+		if kind == repeatDelivery {
 			attempt = max(1, m.attempt) + 1
 		}
-		if hop == hopReturn && m.copied && !m.retried { // only this delivery shows that the copy was a retry
+		if kind == repeatDelivery && m.copied && !m.retried { // only this delivery shows that the copy was a retry
 			since := max(m.delivered, m.settled)
 			w.cfg.Observer.Retried(event.Retried{Seq: e.Seq, Attempt: m.attempt, Delay: at - since, At: since})
 		}
@@ -118,47 +120,47 @@ func (w *Watcher) delivered(e *wiretap.Event, m *message, at time.Duration) {
 // settled handles the end of a delivery: an ack, also an automatic one, a reject, or the loss of
 // its channel.
 func (w *Watcher) settled(e *wiretap.Event, m *message, at, delivered time.Duration) {
-	if !w.wire.routes.isDelayQueue(e.Queue) { // a retry queue only forwards the message
+	if !w.wire.routes.isRetryQueue(e.Queue) { // a retry queue only forwards the message
 		m.settled = at
 	}
-	input := w.wire.routes.isInput(e.Queue)
-	current := m.held && m.queue == e.Queue && m.delivered == delivered
-	if current {
+	fromInput := w.wire.routes.isInput(e.Queue)
+	isCurrent := m.held && m.queue == e.Queue && m.delivered == delivered
+	if isCurrent {
 		m.held = false
 	}
-	reported := current || input && w.unresolved[e.Seq] == nil
+	shouldReport := isCurrent || fromInput && w.unresolved[e.Seq] == nil
 	switch {
 	case e.Kind == wiretap.Released:
-		if reported {
+		if shouldReport {
 			w.cfg.Observer.Released(event.Released{Seq: e.Seq, Attempt: m.attempt, Delivered: delivered, At: at})
 		}
 		return
 	case e.Requeue:
-		if reported {
+		if shouldReport {
 			m.retried = true
 			w.cfg.Observer.Retried(event.Retried{Seq: e.Seq, Attempt: m.attempt, At: at})
 		}
-	case reported:
+	case shouldReport:
 		m.copied = m.copied || e.Kind == wiretap.Rejected // the broker may dead-letter it
-		w.markLeft(e.Seq, m)
+		w.markLeftQueues(e.Seq, m)
 	}
-	if input {
+	if fromInput {
 		w.cfg.Observer.Acked(1, at)
 	}
 }
 
-// markLeft records that the service has settled a message, and that no queue is known to hold it.
+// markLeftQueues records that the service has settled a message, and that no queue is known to hold it.
 // It tells the ledger whether a result or another delivery is still expected.
-func (w *Watcher) markLeft(seq int64, m *message) {
+func (w *Watcher) markLeftQueues(seq int64, m *message) {
 	switch {
 	case w.unresolved[seq] == nil:
-		w.cfg.Left(seq, false)
+		w.cfg.SettledByService(seq, false)
 	case m.retried && !m.copied, m.parked > 0:
 	case w.unchecked != nil && !m.copied:
-		w.cfg.Left(seq, false)
+		w.cfg.SettledByService(seq, false)
 		w.wire.acked = append(w.wire.acked, seq)
 	default:
-		w.cfg.Left(seq, true)
+		w.cfg.SettledByService(seq, true)
 		w.wire.unreported[seq] = m
 	}
 }
@@ -167,7 +169,7 @@ func (w *Watcher) published(e *wiretap.Event, m *message, at time.Duration) {
 	if m.attempt > 0 && !m.retried {
 		m.copied = true
 		if !m.held { // the service acked the message before publishing the copy
-			w.markLeft(e.Seq, m)
+			w.markLeftQueues(e.Seq, m)
 		}
 	}
 	if !e.Confirming {
@@ -177,15 +179,15 @@ func (w *Watcher) published(e *wiretap.Event, m *message, at time.Duration) {
 
 // reportRetry reports a copy as a retry if its route leads to a retry queue.
 func (w *Watcher) reportRetry(e *wiretap.Event, m *message, at time.Duration) {
-	tier, delay, known := w.wire.routes.retryTier(e.RoutingKey)
+	tier, delay, isRetry := w.wire.routes.retryTier(e.RoutingKey)
 	resolved := w.unresolved[e.Seq] == nil // a service retries even a message that took effect, if it missed the response to its commit
-	if !known || !resolved && (!m.copied || m.retried) {
+	if !isRetry || !resolved && (!m.copied || m.retried) {
 		return
 	}
 	m.retried = true
 	w.cfg.Observer.Retried(event.Retried{Seq: e.Seq, Attempt: m.attempt, Tier: tier, Delay: delay, At: at})
 	if delay == 0 { // the ledger cannot tell when the retry is due
-		w.markLeft(e.Seq, m)
+		w.markLeftQueues(e.Seq, m)
 		return
 	}
 	m.copied = false // the ledger tracks the message from here
@@ -196,14 +198,14 @@ func (w *Watcher) reportRetry(e *wiretap.Event, m *message, at time.Duration) {
 // reports a delivery before forwarding it.
 func (w *wire) handled(seq int64, m *message) {
 	w.lastHandled = max(w.lastHandled, m.delivered)
-	if m.attempt == 0 && w.incomplete == "" {
-		w.incomplete = fmt.Sprintf("message %d took effect, but its delivery did not pass the proxy", seq)
+	if m.attempt == 0 && w.whyIncomplete == "" {
+		w.whyIncomplete = fmt.Sprintf("message %d took effect, but its delivery did not pass the proxy", seq)
 	}
 }
 
-// lateCopy is how long a published copy still counts as a retry of a message that the service has
+// lateCopyWindow is how long a published copy still counts as a retry of a message that the service has
 // already acked, if effects are not checked.
-const lateCopy = 30 * time.Second
+const lateCopyWindow = 30 * time.Second
 
 // updateAges updates the ages of the oldest unreported messages after a poll that started at the
 // given time. The service has probably discarded a message if it has finished one that was
@@ -212,28 +214,28 @@ const lateCopy = 30 * time.Second
 func (w *Watcher) updateAges(at time.Duration) {
 	s := &w.wire
 	if w.unchecked != nil {
-		w.resolveAcked(at - lateCopy)
+		w.resolveAcked(at - lateCopyWindow)
 		return
 	}
-	s.working, s.copied = 0, 0
+	s.oldestWorking, s.oldestCopied = 0, 0
 	for _, m := range s.unreported {
 		if m.delivered > s.lastHandled && m.settled < at {
-			s.working = max(s.working, at-m.due)
+			s.oldestWorking = max(s.oldestWorking, at-m.due)
 		}
 		if m.copied {
-			s.copied = max(s.copied, at-m.due)
+			s.oldestCopied = max(s.oldestCopied, at-m.due)
 		}
 	}
 }
 
 // resolveAcked adds to the history, as done, the messages that were acked before cutoff and not
 // seen since.
-func (w *Watcher) resolveAcked(before time.Duration) {
+func (w *Watcher) resolveAcked(cutoff time.Duration) {
 	for s := &w.wire; len(s.acked) > 0; s.acked = s.acked[1:] {
 		m := w.unresolved[s.acked[0]]
 		switch {
 		case m == nil || m.held || m.copied || m.retried:
-		case m.settled >= before:
+		case m.settled >= cutoff:
 			return
 		default:
 			w.history.Done(m.due, m.settled)
@@ -269,7 +271,7 @@ func (w *Watcher) connections() int {
 func (w *Watcher) CheckConnected() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.onWire() && w.wire.connects == 0 {
-		w.wire.incomplete = "the service did not connect through the proxy"
+	if w.seesDeliveries() && w.wire.connects == 0 {
+		w.wire.whyIncomplete = "the service did not connect through the proxy"
 	}
 }

@@ -29,13 +29,13 @@ func play(t *testing.T, mode, steps string) *scenario {
 	t.Helper()
 	s := &scenario{ledger: ledger.New([]string{"5s"}, 0, 0), delivered: map[string]time.Time{}}
 	cfg := WatcherConfig{
-		Base: event.NewClock(), Observer: s.ledger, SetDepths: s.ledger.SetDepths, Left: s.ledger.SettledByService,
+		Base: event.NewClock(), Observer: s.ledger, SetDepths: s.ledger.SetDepths, SettledByService: s.ledger.SettledByService,
 		Plan: &topology.Plan{Work: "work", Tiers: []topology.Tier{{Name: "5s", Queues: []topology.TierQueue{{Queue: "retry", Delay: 5 * time.Second}}}}},
 		Done: &fakeDone{poll: func(context.Context) ([]Row, error) { return s.rows, nil }},
 	}
 	switch mode {
 	case "outside":
-		cfg.Left = nil
+		cfg.SettledByService = nil
 	case "unchecked":
 		cfg.Done = &Unchecked{Ledger: s.ledger}
 	}
@@ -109,8 +109,8 @@ func TestWatcher_wireCounts(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			s := play(t, "wire", row.steps)
 			c, v := s.ledger.Counts(), s.ledger.View(time.Minute)
-			if c.Delivered != row.delivered || c.Returns != row.returns || c.Retried != row.retries || c.Distinct != 1 || c.Applied != 1 {
-				t.Errorf("%s: %d deliveries, %d returns, %d retries, %d applied; want %+v", name, c.Delivered, c.Returns, c.Retried, c.Applied, row)
+			if c.Delivered != row.delivered || c.RetryDeliveries != row.returns || c.Retried != row.retries || c.Distinct != 1 || c.Applied != 1 {
+				t.Errorf("%s: %d deliveries, %d returns, %d retries, %d applied; want %+v", name, c.Delivered, c.RetryDeliveries, c.Retried, c.Applied, row)
 			}
 			if v.Backlog+v.Held+v.RetryDebt+v.Unreported != 0 || v.Unsettled != 0 || s.Incomplete() != "" {
 				t.Errorf("%s: %+v is left, incomplete %q", name, v, s.Incomplete())

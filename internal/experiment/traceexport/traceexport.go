@@ -46,7 +46,7 @@ func (t *Traces) Report(o *part.Outcome, res *result.Result, f *verdict.Findings
 		}
 	})
 	res.Traces = &result.Traces{
-		Every: t.cfg.Every, Made: sum.Traced, LeftOut: sum.Dropped, UnsentSpans: sum.Unsent, Messages: make([]result.TracedMessage, len(sum.Examples)),
+		Every: t.cfg.SampleEvery, Made: sum.Traced, LeftOut: sum.Dropped, UnsentSpans: sum.Unsent, Messages: make([]result.TracedMessage, len(sum.Examples)),
 	}
 	for i, m := range sum.Examples {
 		res.Traces.Messages[i] = result.TracedMessage{Why: m.Why, Seq: m.Seq, MessageID: m.MessageID, TraceID: m.TraceID, Reason: m.Reason}

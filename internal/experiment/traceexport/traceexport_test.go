@@ -64,7 +64,7 @@ func start(t *testing.T) *traceexport.Traces {
 	t.Helper()
 	to := must.Get(trace.ParseEndpoint(tracetest.Start(t).URL, func(string) string { return "" }))(t)
 	traces := traceexport.New(trace.Config{
-		Endpoint: to, Every: 1000, Run: "run", Clock: event.ClockAt(time.Now().Add(-time.Minute)), Plan: &topology.Plan{},
+		Endpoint: to, SampleEvery: 1000, Run: "run", Clock: event.ClockAt(time.Now().Add(-time.Minute)), Plan: &topology.Plan{},
 		Message: func(int64, time.Duration) broker.Message { return broker.Message{} },
 	})
 	t.Cleanup(traces.Close)

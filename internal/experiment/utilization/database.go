@@ -15,12 +15,12 @@ import (
 
 // databaseSamples sums the samples of pg_stat_activity.
 type databaseSamples struct {
-	n          int // successful samples
-	sessions   map[postgres.Wait]int
-	err        error // first error
-	hidden     bool  // a sample could not see what sessions were doing, so all samples are unreliable
-	trips      int
-	roundTrips []time.Duration // reservoir sample of the round-trip times
+	n              int // successful samples
+	sessions       map[postgres.Wait]int
+	err            error // first error
+	hidden         bool  // a sample could not see what sessions were doing, so all samples are unreliable
+	roundTripCount int
+	roundTrips     []time.Duration // reservoir sample of the round-trip times
 }
 
 // maxRoundTrips bounds the memory of a long run.
@@ -31,8 +31,8 @@ const maxRoundTrips = 1024
 const errorPause = time.Second
 
 func (m *Meter) watchDatabase(ctx context.Context) {
-	m.every(ctx, databaseInterval, func(bounded context.Context) {
-		a, err := m.cfg.Database.Sample(bounded)
+	m.sampleEvery(ctx, databaseInterval, func(sampleCtx context.Context) {
+		a, err := m.cfg.Database.Sample(sampleCtx)
 		if ctx.Err() != nil {
 			return
 		}
@@ -48,9 +48,9 @@ func (m *Meter) watchDatabase(ctx context.Context) {
 
 func (d *databaseSamples) add(a postgres.Activity, err error) {
 	if a.RoundTrip > 0 {
-		if d.trips++; d.trips <= maxRoundTrips {
+		if d.roundTripCount++; d.roundTripCount <= maxRoundTrips {
 			d.roundTrips = append(d.roundTrips, a.RoundTrip)
-		} else if i := rand.N(d.trips); i < maxRoundTrips {
+		} else if i := rand.N(d.roundTripCount); i < maxRoundTrips {
 			d.roundTrips[i] = a.RoundTrip
 		}
 	}

@@ -15,12 +15,12 @@ func WorkerPrefetch(p *profile.Profile, counts func() ledger.Counts, held func()
 	if p.Workers.Ack == profile.AckOnDelivery || p.Workers.Ack == profile.AckAuto {
 		return nil
 	}
-	var lostAcks, losses int64
+	var lostAcks, closeEvents int64
 	return func(workers int) (float64, bool) {
 		c := counts()
 		unacked := c.Delivered - c.Acked - c.Released - rejected(&p.Topology, &c)
-		if now := reconnects() + c.Released; now != losses { // a channel closed, so its pending acks are lost
-			lostAcks, losses = unacked-int64(held()), now
+		if current := reconnects() + c.Released; current != closeEvents { // a channel closed, so its pending acks are lost
+			lostAcks, closeEvents = unacked-int64(held()), current
 		}
 		return float64(max(0, unacked-lostAcks)) / float64(workers*p.Workers.Prefetch), true
 	}
@@ -30,7 +30,7 @@ func WorkerPrefetch(p *profile.Profile, counts func() ledger.Counts, held func()
 func rejected(t *profile.Topology, c *ledger.Counts) (n int64) {
 	switch {
 	case t.Strategy == profile.StrategySleep: // Retried would count a delivery that is still sleeping, and so still unacked
-		n = c.Returns
+		n = c.RetryDeliveries
 	case !t.RetriesByCopy():
 		n = c.Retried
 	}

@@ -24,10 +24,10 @@ type Config struct {
 	Hidden  func() []stages.Stage // stages currently known to be unobservable
 	Redact  func(string) string   // masks secrets in the text of an error
 
-	Workers     int // number of workers at the start
-	Concurrency int // handlers per worker
-	PoolSize    int // connections of all handlers
-	Window      int // maximum unconfirmed publishes of all publishers
+	Workers       int // number of workers at the start
+	Concurrency   int // handlers per worker
+	PoolSize      int // connections of all handlers
+	ConfirmWindow int // maximum unconfirmed publishes of all publishers
 
 	Blocked  func(now time.Duration) time.Duration                   // total time the publishers were blocked
 	Prefetch func(workers int) (float64, bool)                       // unacked deliveries / their limit; false without a limit
@@ -73,12 +73,12 @@ const (
 const sampleTimeout = 5 * time.Second
 
 // Start starts the goroutines that take samples.
-func (m *Meter) Start(hard context.Context) error {
-	m.sampling.Start(hard, func(ctx context.Context) {
+func (m *Meter) Start(hardStopCtx context.Context) error {
+	m.sampling.Start(hardStopCtx, func(ctx context.Context) {
 		var group sync.WaitGroup
-		group.Go(func() { m.every(ctx, levelInterval, m.sampleLevels) })
+		group.Go(func() { m.sampleEvery(ctx, levelInterval, m.sampleLevels) })
 		if m.cfg.Flow != nil {
-			group.Go(func() { m.every(ctx, flowInterval, m.sampleFlow) })
+			group.Go(func() { m.sampleEvery(ctx, flowInterval, m.sampleFlow) })
 		}
 		if m.cfg.Database != nil {
 			group.Go(func() { m.watchDatabase(ctx) })
@@ -88,9 +88,9 @@ func (m *Meter) Start(hard context.Context) error {
 	return nil
 }
 
-// every calls sample during the measured load. The intervals are random to avoid aliasing with a
+// sampleEvery calls sample during the measured load. The intervals are random to avoid aliasing with a
 // constant message rate.
-func (m *Meter) every(ctx context.Context, interval time.Duration, sample func(context.Context)) {
+func (m *Meter) sampleEvery(ctx context.Context, interval time.Duration, sample func(context.Context)) {
 	for broker.Wait(ctx, interval/2+rand.N(interval)) {
 		m.mu.Lock()
 		measures := m.measureCalls
@@ -98,8 +98,8 @@ func (m *Meter) every(ctx context.Context, interval time.Duration, sample func(c
 		switch measures {
 		case 0:
 		case 1:
-			bounded, cancel := context.WithTimeout(ctx, sampleTimeout)
-			sample(bounded)
+			sampleCtx, cancel := context.WithTimeout(ctx, sampleTimeout)
+			sample(sampleCtx)
 			cancel()
 		default:
 			return
@@ -201,7 +201,7 @@ func (m *Meter) reportBusy(u *result.Utilization) {
 	capacity := span * workers * float64(c.Concurrency)
 	u.Handlers, u.Admission = share(busy.Handlers, capacity), share(busy.Admission, capacity)
 	u.Retries = share(busy.Failed, busy.Handlers.Seconds())
-	u.ConfirmWindow = share(busy.Unconfirmed, span*float64(c.Window))
+	u.ConfirmWindow = share(busy.Unconfirmed, span*float64(c.ConfirmWindow))
 	if c.PoolSize == 0 {
 		return
 	}
@@ -212,11 +212,11 @@ func (m *Meter) reportBusy(u *result.Utilization) {
 }
 
 // share returns d / totalSeconds clamped to [0, 1], or nil if totalSeconds is not positive.
-func share(d time.Duration, ofSeconds float64) *float64 {
-	if ofSeconds <= 0 {
+func share(d time.Duration, totalSeconds float64) *float64 {
+	if totalSeconds <= 0 {
 		return nil
 	}
-	return new(min(1, max(0, d.Seconds()/ofSeconds)))
+	return new(min(1, max(0, d.Seconds()/totalSeconds)))
 }
 
 // mean accumulates the mean of samples.

@@ -54,7 +54,7 @@ func TestMeter_coversMeasuredLoad(t *testing.T) {
 	t.Parallel()
 	const s = time.Second
 	c := config()
-	c.Workers, c.Concurrency, c.PoolSize, c.Window = 1, 2, 1, 5
+	c.Workers, c.Concurrency, c.PoolSize, c.ConfirmWindow = 1, 2, 1, 5
 	c.Relay = func() float64 { return 0.5 }
 	c.Prefetch = func(workers int) (float64, bool) { return 0.6 / float64(workers), true }
 	c.Flow = func(context.Context) (bool, bool, error) { return true, true, nil }

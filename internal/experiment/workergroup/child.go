@@ -64,12 +64,12 @@ func serve(in io.Reader, out io.Writer) error {
 	var serving errgroup.Group
 	serving.Go(func() error { return c.service.Run(ctx) })
 
-	over := make(chan struct{})
+	workersDone := make(chan struct{})
 	var reporting errgroup.Group
-	reporting.Go(func() error { c.run(over); return nil })
-	reporting.Go(func() error { c.reportStatus(over); return nil })
+	reporting.Go(func() error { c.run(workersDone); return nil })
+	reporting.Go(func() error { c.reportStatus(workersDone); return nil })
 	err := serving.Wait()
-	close(over)
+	close(workersDone)
 	_ = reporting.Wait()
 	return errors.Join(err, c.flush(report{Status: c.status()}))
 }
@@ -80,8 +80,8 @@ func (t *taskRunner) prepare(ctx context.Context, task *Task) error {
 		return fmt.Errorf("broker: %w", err)
 	}
 	t.base = task.ClockOrigin.newClock()
-	in := Deps{Base: t.base, Driver: driver, Observer: t, Links: t, Breakers: t, Reached: t.reached}
-	t.service, err = Connect(ctx, &task.WorkerConfig, in, task.Postgres, func() { _ = t.flush(report{}) }) // fails only if the parent is gone
+	deps := Deps{Base: t.base, Driver: driver, Observer: t, Links: t, Breakers: t, AtKillPoint: t.blockIfArmed}
+	t.service, err = Connect(ctx, &task.WorkerConfig, deps, task.Postgres, func() { _ = t.flush(report{}) }) // fails only if the parent is gone
 	return err
 }
 
@@ -89,35 +89,35 @@ func (t *taskRunner) prepare(ctx context.Context, task *Task) error {
 // cancel.
 func (t *taskRunner) handleCommands(commands *gob.Decoder, cancel context.CancelFunc) {
 	for {
-		var o command
-		if err := commands.Decode(&o); err != nil {
+		var cmd command
+		if err := commands.Decode(&cmd); err != nil {
 			cancel()
 			return
 		}
 		switch {
-		case o.Stop:
+		case cmd.Stop:
 			t.service.Stop()
-		case o.Fail != nil:
-			t.service.Open(*o.Fail)
-		case o.Heal:
+		case cmd.Fail != nil:
+			t.service.Open(*cmd.Fail)
+		case cmd.Heal:
 			t.service.Close()
-		case o.Clock != nil:
-			t.base.Restart(o.Clock.localStart(), o.Clock.Wall)
-			_ = t.flush(report{InTime: true}) // fails only if the parent is gone
+		case cmd.Clock != nil:
+			t.base.Restart(cmd.Clock.localStart(), cmd.Clock.Wall)
+			_ = t.flush(report{ClockSet: true}) // fails only if the parent is gone
 		default:
-			t.armed.Store(&o.Arm)
+			t.armed.Store(&cmd.Arm)
 		}
 	}
 }
 
-// reached is called at every kill point p of every delivery. It reports the first delivery to reach
+// blockIfArmed is called at every kill point p of every delivery. It reports the first delivery to reach
 // the armed point, and blocks it there until the parent sends SIGKILL.
-func (t *taskRunner) reached(p workers.Point, seq int64) {
+func (t *taskRunner) blockIfArmed(p workers.Point, seq int64) {
 	armed := t.armed.Load()
 	if armed == nil || *armed != p || !t.armed.CompareAndSwap(armed, nil) {
 		return
 	}
-	t.sendLast(reached{p, seq})
+	t.sendLast(killPointHit{p, seq})
 	select {}
 }
 

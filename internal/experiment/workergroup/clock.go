@@ -15,12 +15,12 @@ type ClockOrigin struct {
 }
 
 // clockOriginOf returns the origin of a clock.
-func clockOriginOf(b *event.Clock) ClockOrigin {
-	a := ClockOrigin{Wall: b.Start().Round(0)}
+func clockOriginOf(runClock *event.Clock) ClockOrigin {
+	origin := ClockOrigin{Wall: runClock.Start().Round(0)}
 	if now, clock, ok := bothClocks(); ok {
-		a.Clock = clock - b.Offset(now)
+		origin.Clock = clock - runClock.Offset(now)
 	}
-	return a
+	return origin
 }
 
 // newClock returns a clock with this origin.

@@ -18,13 +18,13 @@ type Connected struct {
 // Connect waits for the database, unless its URI is empty, and creates the workers. After each
 // failed attempt, it reports the error as a failed connection of every worker, and calls flush to
 // send those events.
-func Connect(ctx context.Context, c *WorkerConfig, in Deps, database postgres.Config, flush func()) (*Connected, error) {
+func Connect(ctx context.Context, c *WorkerConfig, deps Deps, database postgres.Config, flush func()) (*Connected, error) {
 	w := &Connected{}
 	var err error
 	if database.URI != "" {
-		w.db, err = postgres.Await(ctx, database, func(why error) {
+		w.db, err = postgres.Await(ctx, database, func(attemptErr error) {
 			for i := range c.Workers.Count {
-				in.Links.ConnChanged(event.ConnStateOf("worker", workers.Name(c.First+i), in.Base.Now(), why))
+				deps.Links.ConnChanged(event.ConnStateOf("worker", workers.Name(c.First+i), deps.Base.Now(), attemptErr))
 			}
 			flush()
 		})
@@ -32,9 +32,9 @@ func Connect(ctx context.Context, c *WorkerConfig, in Deps, database postgres.Co
 			return nil, fmt.Errorf("database: %w", err)
 		}
 		w.db.OpenAll(ctx)
-		in.Pool = w.db.Pool()
+		deps.Pool = w.db.Pool()
 	}
-	w.Service, err = NewService(c, in)
+	w.Service, err = NewService(c, deps)
 	return w, err
 }
 

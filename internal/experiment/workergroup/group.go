@@ -36,7 +36,7 @@ type Group struct {
 type runner interface {
 	Run(ctx context.Context) error
 	Stop()
-	Open(window service.Shares)
+	Open(fractions service.Shares)
 	Close()
 	Simulated() int64
 }
@@ -44,8 +44,8 @@ type runner interface {
 // Remote runs workers in other processes.
 type Remote interface {
 	runner
-	// Synchronise waits until the processes have adopted the run's clock, or ctx is done.
-	Synchronise(ctx context.Context)
+	// SyncClocks waits until the processes have adopted the run's clock, or ctx is done.
+	SyncClocks(ctx context.Context)
 	// Pool and CPU return the statistics of the processes' database pools and their CPU time,
 	// summed as far as they are known.
 	Pool() postgres.PoolStats
@@ -56,8 +56,8 @@ type Remote interface {
 
 // GroupConfig configures a Group.
 type GroupConfig struct {
-	Workers WorkerConfig
-	Deps    Deps // for in-process workers; clock and observers also serve remote ones
+	WorkerConfig WorkerConfig
+	Deps         Deps // for in-process workers; clock and observers also serve remote ones
 
 	// NewRemote creates workers in other instances of spillway, with one configuration for each
 	// instance. If it is nil, worker processes are children of this one.
@@ -73,10 +73,10 @@ type GroupConfig struct {
 
 // NewGroup creates the workers. Run starts them.
 func NewGroup(c GroupConfig) (*Group, error) {
-	g := &Group{workers: &c.Workers.Workers, poolStats: c.PoolStats}
-	if n := c.Workers.Workers.Processes; n > 0 {
+	g := &Group{workers: &c.WorkerConfig.Workers, poolStats: c.PoolStats}
+	if n := c.WorkerConfig.Workers.Processes; n > 0 {
 		if c.NewRemote != nil {
-			g.remote = c.NewRemote(c.Workers.split(n))
+			g.remote = c.NewRemote(c.WorkerConfig.split(n))
 		} else {
 			g.processes = newProcesses(&c)
 			g.remote = g.processes
@@ -85,8 +85,8 @@ func NewGroup(c GroupConfig) (*Group, error) {
 		return g, nil
 	}
 	var err error
-	g.service, err = NewService(&c.Workers, c.Deps)
-	g.runner, g.scaler = g.service, newScaler(&c.Workers.Workers, g.service)
+	g.service, err = NewService(&c.WorkerConfig, c.Deps)
+	g.runner, g.scaler = g.service, newScaler(&c.WorkerConfig.Workers, g.service)
 	return g, err
 }
 
@@ -120,10 +120,10 @@ func (g *Group) Connections() int {
 	return g.workers.Count + max(1, g.workers.Processes)
 }
 
-// Synchronise waits until workers in other processes have adopted the run's clock, or ctx is done.
-func (g *Group) Synchronise(ctx context.Context) {
+// SyncClocks waits until workers in other processes have adopted the run's clock, or ctx is done.
+func (g *Group) SyncClocks(ctx context.Context) {
 	if g.remote != nil {
-		g.remote.Synchronise(ctx)
+		g.remote.SyncClocks(ctx)
 	}
 }
 
@@ -131,13 +131,13 @@ func (g *Group) Synchronise(ctx context.Context) {
 func (g *Group) Stop() { g.runner.Stop() }
 
 // Fail overrides the configured fractions of simulated handler failures until Heal is called.
-func (g *Group) Fail(window service.Shares) { g.runner.Open(window) }
+func (g *Group) Fail(fractions service.Shares) { g.runner.Open(fractions) }
 
 // Heal restores the configured fractions of simulated failures.
 func (g *Group) Heal() { g.runner.Close() }
 
-// Simulated returns the number of simulated failures.
-func (g *Group) Simulated() int64 { return g.runner.Simulated() }
+// SimulatedFailures returns the number of simulated failures.
+func (g *Group) SimulatedFailures() int64 { return g.runner.Simulated() }
 
 // KillAt kills a worker process when its next delivery reaches the given point.
 func (g *Group) KillAt(ctx context.Context, at workers.Point) (bool, error) {
@@ -214,18 +214,18 @@ func (g *Group) Report(_ *part.Outcome, res *result.Result, f *verdict.Findings)
 // scaler adjusts the number of workers to the depth of the work queue. The monitor's goroutine owns
 // it during the run. A nil scaler does nothing.
 type scaler struct {
-	decision *scale.Scale
-	service  *Service
-	current  int // number of workers
-	peak     int // highest number so far
+	policy  *scale.Scale
+	service *Service
+	current int // number of workers
+	peak    int // highest number so far
 }
 
 func newScaler(w *profile.Workers, s *Service) *scaler {
 	if w.Scale.Max == 0 {
 		return nil
 	}
-	decision := scale.New(scale.Settings{Min: w.Count, Max: w.Scale.Max, Depth: w.Scale.Depth, Hold: w.Scale.Hold})
-	return &scaler{decision: decision, service: s, current: w.Count, peak: w.Count}
+	policy := scale.New(scale.Settings{Min: w.Count, Max: w.Scale.Max, Depth: w.Scale.Depth, Hold: w.Scale.Hold})
+	return &scaler{policy: policy, service: s, current: w.Count, peak: w.Count}
 }
 
 // observe scales the workers for the given number of ready messages.
@@ -233,7 +233,7 @@ func (s *scaler) observe(at time.Duration, ready int) {
 	if s == nil {
 		return
 	}
-	want := s.decision.Want(at, s.current, ready)
+	want := s.policy.Want(at, s.current, ready)
 	if want != s.current {
 		s.service.Scale(want)
 	}

@@ -52,16 +52,16 @@ func (p *Processes) Freeze(ctx context.Context) (silent func() time.Duration, re
 	if c == nil {
 		return nil, nil, ErrNoProcess
 	}
-	c.freezing.Lock()
-	defer c.freezing.Unlock()
+	c.freezeMu.Lock()
+	defer c.freezeMu.Unlock()
 	if err := c.cmd.Process.Signal(syscall.SIGSTOP); err != nil {
 		return nil, nil, fmt.Errorf("freeze a worker process: %w", err)
 	}
 	c.freezes++
 	silent = func() time.Duration { return silence(time.Duration(c.reportedAt.Load()), p.deps.Base.Now()) }
 	release = func() error {
-		c.freezing.Lock()
-		defer c.freezing.Unlock()
+		c.freezeMu.Lock()
+		defer c.freezeMu.Unlock()
 		if c.freezes--; c.freezes > 0 { // another fault keeps the process frozen
 			return nil
 		}
@@ -105,9 +105,9 @@ func silence(reportedAt, now time.Duration) time.Duration {
 
 // Open overrides the configured fractions of simulated failures until Close is called, even in
 // processes started later.
-func (p *Processes) Open(window service.Shares) {
+func (p *Processes) Open(fractions service.Shares) {
 	for _, s := range p.slots {
-		s.fail(&window)
+		s.fail(&fractions)
 	}
 }
 

@@ -16,32 +16,32 @@ import (
 
 // process is the parent's handle to one worker process.
 type process struct {
-	cmd      *exec.Cmd
-	in       io.Closer
-	commands *gob.Encoder // guarded by the slot's mutex
-	out      io.ReadCloser
-	stderr   child.Tail
-	last     status // guarded by the slot's mutex
+	cmd          *exec.Cmd
+	stdin        io.Closer
+	commands     *gob.Encoder // guarded by the slot's mutex
+	stdout       io.ReadCloser
+	stderr       child.Tail
+	latestStatus status // guarded by the slot's mutex
 
-	reachedPoint chan reached  // signals that the armed kill point was reached; only one is armed at a time
-	exited       chan struct{} // closed when the process has exited
-	exitErr      chan error    // receives the exit error
-	killed       atomic.Bool   // killed deliberately
-	reportedAt   atomic.Int64  // time of the last report or the start, on the run's clock
-	consuming    atomic.Bool   // one of its workers has started consuming
-	clockSet     chan struct{} // closed when the process has adopted the run's clock
+	reachedPoint chan killPointHit // signals that the armed kill point was reached; only one is armed at a time
+	exited       chan struct{}     // closed when the process has exited
+	exitErr      chan error        // receives the exit error
+	killed       atomic.Bool       // killed deliberately
+	reportedAt   atomic.Int64      // time of the last report or the start, on the run's clock
+	consuming    atomic.Bool       // one of its workers has started consuming
+	clockSet     chan struct{}     // closed when the process has adopted the run's clock
 
-	freezing sync.Mutex // held while suspending or resuming the process
+	freezeMu sync.Mutex // held while suspending or resuming the process
 	freezes  int        // number of faults that keep the process suspended; guarded by freezeMu
 }
 
-// start starts a worker process.
-func start() (*process, error) {
+// startProcess starts a worker process.
+func startProcess() (*process, error) {
 	cmd, err := role.Command() // the caller stops it with kill or killOnPurpose
 	if err != nil {
 		return nil, err
 	}
-	c := &process{cmd: cmd, reachedPoint: make(chan reached, 1), exited: make(chan struct{}), exitErr: make(chan error, 1), clockSet: make(chan struct{})}
+	c := &process{cmd: cmd, reachedPoint: make(chan killPointHit, 1), exited: make(chan struct{}), exitErr: make(chan error, 1), clockSet: make(chan struct{})}
 	c.cmd.Stderr = &c.stderr
 	in, err := c.cmd.StdinPipe()
 	if err != nil {
@@ -52,7 +52,7 @@ func start() (*process, error) {
 		return nil, err
 	}
 	c.cmd.Stdout = write
-	c.in, c.commands, c.out = in, gob.NewEncoder(in), read
+	c.stdin, c.commands, c.stdout = in, gob.NewEncoder(in), read
 	ended, err := child.Start(c.cmd)
 	if err == nil {
 		go func() { c.exitErr <- <-ended; close(c.exited) }()
@@ -68,8 +68,8 @@ func start() (*process, error) {
 // wait waits for the process to exit. It returns nil after a clean exit or a deliberate kill.
 func (p *process) wait() error {
 	err := <-p.exitErr
-	_ = p.out.Close()
-	_ = p.in.Close()
+	_ = p.stdout.Close()
+	_ = p.stdin.Close()
 	if err == nil || p.killed.Load() {
 		return nil
 	}
@@ -85,7 +85,7 @@ func (p *process) killOnPurpose() {
 
 // killAtPoint kills a process that has reached the armed point. The process is blocked for good, so
 // it is killed even if the caller that armed it has stopped waiting.
-func (p *process) killAtPoint(r reached) {
+func (p *process) killAtPoint(r killPointHit) {
 	p.killOnPurpose()
 	select {
 	case p.reachedPoint <- r:
@@ -111,10 +111,10 @@ func (l processLinks) ConnChanged(e event.ConnState) {
 type slot struct {
 	task Task
 
-	mu      sync.Mutex
-	current *process        // nil between processes; guarded by mu
-	window  *service.Shares // nil unless a fault overrides the simulated failures; guarded by mu
-	exited  status          // sum over exited processes; guarded by mu
+	mu               sync.Mutex
+	current          *process        // nil between processes; guarded by mu
+	failureFractions *service.Shares // nil unless a fault overrides the simulated failures; guarded by mu
+	exitedTotals     status          // sum over exited processes; guarded by mu
 }
 
 // occupy puts a new process into the slot, and sends it the task and any current failure fractions.
@@ -125,8 +125,8 @@ func (s *slot) occupy(c *process) error {
 	if err := c.commands.Encode(s.task); err != nil {
 		return fmt.Errorf("send the task to a worker process: %w", err)
 	}
-	if s.window != nil {
-		return c.commands.Encode(command{Fail: s.window})
+	if s.failureFractions != nil {
+		return c.commands.Encode(command{Fail: s.failureFractions})
 	}
 	return nil
 }
@@ -135,8 +135,8 @@ func (s *slot) occupy(c *process) error {
 func (s *slot) vacate() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.exited.add(&s.current.last)
-	s.exited.Pool.Acquired, s.exited.Pool.Idle, s.exited.Pool.Max = 0, 0, 0 // the process's connections are closed
+	s.exitedTotals.add(&s.current.latestStatus)
+	s.exitedTotals.Pool.Acquired, s.exitedTotals.Pool.Idle, s.exitedTotals.Pool.Max = 0, 0, 0 // the process's connections are closed
 	s.current = nil
 }
 
@@ -159,33 +159,33 @@ func (s *slot) setClock(origin ClockOrigin) *process {
 }
 
 // send sends a command. Errors are ignored, because they mean that the process has exited.
-func (s *slot) send(o command) {
+func (s *slot) send(cmd command) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.current != nil {
-		_ = s.current.commands.Encode(o)
+		_ = s.current.commands.Encode(cmd)
 	}
 }
 
-func (s *slot) fail(window *service.Shares) {
+func (s *slot) fail(fractions *service.Shares) {
 	s.mu.Lock()
-	s.window = window
+	s.failureFractions = fractions
 	s.mu.Unlock()
-	s.send(command{Fail: window, Heal: window == nil})
+	s.send(command{Fail: fractions, Heal: fractions == nil})
 }
 
 func (s *slot) setStatus(c *process, latest status) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	c.last = latest
+	c.latestStatus = latest
 }
 
 func (s *slot) addTo(sum *status) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	sum.add(&s.exited)
+	sum.add(&s.exitedTotals)
 	if s.current != nil {
-		sum.add(&s.current.last)
+		sum.add(&s.current.latestStatus)
 	}
 }
 

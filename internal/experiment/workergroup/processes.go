@@ -37,7 +37,7 @@ type Processes struct {
 func newProcesses(c *GroupConfig) *Processes {
 	p := &Processes{deps: c.Deps, stopping: make(chan struct{})}
 	origin := clockOriginOf(c.Deps.Base)
-	for _, share := range c.Workers.split(c.Workers.Workers.Processes) {
+	for _, share := range c.WorkerConfig.split(c.WorkerConfig.Workers.Processes) {
 		task := Task{WorkerConfig: share, Broker: c.Broker, Scope: c.Scope, Postgres: c.Postgres, ClockOrigin: origin}
 		p.slots = append(p.slots, &slot{task: task})
 	}
@@ -65,9 +65,9 @@ func (p *Processes) Stop() {
 	})
 }
 
-// Synchronise implements Remote. It sends the run's clock to the processes, and waits until they
+// SyncClocks implements Remote. It sends the run's clock to the processes, and waits until they
 // have adopted it.
-func (p *Processes) Synchronise(ctx context.Context) {
+func (p *Processes) SyncClocks(ctx context.Context) {
 	origin := clockOriginOf(p.deps.Base)
 	var notified []*process
 	for _, s := range p.slots {
@@ -109,7 +109,7 @@ func (p *Processes) supervise(ctx context.Context, s *slot) error {
 			if deaths++; deaths == maxDeaths {
 				return err
 			}
-			broker.Wait(ctx, broker.Reconnect.Delay(deaths, rand.Float64()))
+			broker.Wait(ctx, broker.ReconnectBackoff.Delay(deaths, rand.Float64()))
 		}
 	}
 	return nil
@@ -118,7 +118,7 @@ func (p *Processes) supervise(ctx context.Context, s *slot) error {
 // runOnce runs one process until it exits. first is false for a replacement, which counts as a
 // reconnect. killed reports a deliberate kill.
 func (p *Processes) runOnce(ctx context.Context, s *slot, first bool) (killed bool, err error) {
-	c, err := start()
+	c, err := startProcess()
 	if err != nil {
 		return false, fmt.Errorf("start a worker process: %w", err)
 	}
@@ -150,7 +150,7 @@ func (p *Processes) readReports(s *slot, c *process, held *event.Held) error {
 	events := codec.NewReader(codec.Observers{
 		Work: event.Work{held, p.deps.Observer}, Links: event.Links{processLinks{process: c}, p.deps.Links}, Breakers: event.Breakers{p.deps.Breakers},
 	})
-	reports := gob.NewDecoder(c.out)
+	reports := gob.NewDecoder(c.stdout)
 	var r report
 	for reports.Decode(&r) == nil { // until EOF or an error; wait reports the cause
 		if err := events.Read(r.Events); err != nil {
@@ -169,11 +169,11 @@ func (p *Processes) handleReport(s *slot, c *process, r *report) {
 	if r.Status != nil {
 		s.setStatus(c, *r.Status)
 	}
-	if r.InTime {
+	if r.ClockSet {
 		close(c.clockSet)
 	}
-	if r.Reached != nil {
-		c.killAtPoint(*r.Reached)
+	if r.KillPoint != nil {
+		c.killAtPoint(*r.KillPoint)
 	}
 }
 

@@ -36,10 +36,10 @@ type command struct {
 
 // report is a message from the child. Its events are handled before its other fields.
 type report struct {
-	Events  []byte // see codec.Writer
-	Status  *status
-	Reached *reached
-	InTime  bool // the child has adopted the run's clock
+	Events    []byte // see codec.Writer
+	Status    *status
+	KillPoint *killPointHit
+	ClockSet  bool // the child has adopted the run's clock
 }
 
 // status holds the child's counters that no event carries.
@@ -48,8 +48,8 @@ type status struct {
 	Simulated int64 // number of simulated failures
 }
 
-// reached identifies the delivery that reached the armed kill point; see command.Arm.
-type reached struct {
+// killPointHit identifies the delivery that reached the armed kill point; see command.Arm.
+type killPointHit struct {
 	Point workers.Point
 	Seq   int64
 }
@@ -71,21 +71,21 @@ func newReporter(w io.Writer) *reporter {
 // sendLast sends the pending events, reports that the kill point was hit, and blocks every later
 // event forever. The process is about to be killed, and must not settle a message with the broker
 // without the parent knowing the result.
-func (r *reporter) sendLast(at reached) {
+func (r *reporter) sendLast(hit killPointHit) {
 	r.Freeze()
-	_ = r.flush(report{Reached: &at}) // fails only if the parent is gone
+	_ = r.flush(report{KillPoint: &hit}) // fails only if the parent is gone
 }
 
 // flush sends a report with the pending events. Events stay in order even with concurrent callers.
-func (r *reporter) flush(with report) error {
+func (r *reporter) flush(rep report) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	with.Events, _ = r.Take(r.scratch)
-	r.scratch = with.Events
-	if len(with.Events) == 0 && with.Status == nil && with.Reached == nil && !with.InTime {
+	rep.Events, _ = r.Take(r.scratch)
+	r.scratch = rep.Events
+	if len(rep.Events) == 0 && rep.Status == nil && rep.KillPoint == nil && !rep.ClockSet {
 		return nil
 	}
-	return r.encoder.Encode(with)
+	return r.encoder.Encode(rep)
 }
 
 // run sends events as they occur, until done is closed.

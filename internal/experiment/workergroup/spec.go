@@ -70,13 +70,13 @@ func ConfigOf(p *profile.Profile, plan *topology.Plan) WorkerConfig {
 
 // Deps are the dependencies of the workers within one process.
 type Deps struct {
-	Base     *event.Clock
-	Driver   broker.Driver
-	Pool     *pgxpool.Pool // nil without a database
-	Observer event.WorkObserver
-	Links    event.LinkObserver
-	Breakers event.BreakerObserver
-	Reached  func(workers.Point, int64) // called with a delivery's sequence number at each point where a fault may kill the process; may be nil
+	Base        *event.Clock
+	Driver      broker.Driver
+	Pool        *pgxpool.Pool // nil without a database
+	Observer    event.WorkObserver
+	Links       event.LinkObserver
+	Breakers    event.BreakerObserver
+	AtKillPoint func(workers.Point, int64) // called with a delivery's sequence number at each point where a fault may kill the process; may be nil
 }
 
 // Service is the workers of one process, with the model that simulates their failures. Its Open,
@@ -91,12 +91,12 @@ type Service struct {
 // Run runs the workers like workers.Service.Run, and then closes the effect and the inbox.
 func (s *Service) Run(ctx context.Context) error {
 	err := s.Service.Run(ctx)
-	closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
+	closeCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
 	defer cancel()
 	if s.effect != nil {
 		s.effect.Close()
 	}
-	return errors.Join(err, inbox.Close(closing, s.inbox))
+	return errors.Join(err, inbox.Close(closeCtx, s.inbox))
 }
 
 // Command returns the effect command, or nil if there is none.
@@ -106,28 +106,28 @@ func (s *Service) Command() *effect.Command {
 }
 
 // NewService creates the workers of one process.
-func NewService(s *WorkerConfig, in Deps) (*Service, error) {
-	w := &s.Workers
-	times, err := settings.ServiceTime(w.Service, s.Seed)
+func NewService(cfg *WorkerConfig, deps Deps) (*Service, error) {
+	w := &cfg.Workers
+	times, err := settings.ServiceTime(w.Service, cfg.Seed)
 	if err != nil {
 		return nil, fmt.Errorf("service time: %w", err)
 	}
-	box, err := inbox.New(s.Inbox.Strategy, in.Pool, inbox.BatchOptions{
-		Size: s.Inbox.Batch.Size, Linger: s.Inbox.Batch.Linger, Lanes: s.Inbox.Batch.Lanes, Order: inboxOrder(s.Order.Policy),
+	box, err := inbox.New(cfg.Inbox.Strategy, deps.Pool, inbox.BatchOptions{
+		Size: cfg.Inbox.Batch.Size, Linger: cfg.Inbox.Batch.Linger, Lanes: cfg.Inbox.Batch.Lanes, Order: inboxOrder(cfg.Order.Policy),
 	})
 	if err != nil {
 		return nil, err
 	}
-	out := &Service{Failing: workers.NewFailing(settings.Shares(w.Fail), s.Seed), inbox: box, effect: effectOf(&s.Effect, s.Traced)}
+	out := &Service{Failing: workers.NewFailing(settings.Shares(w.Fail), cfg.Seed), inbox: box, effect: effectOf(&cfg.Effect, cfg.Traced)}
 	out.Service = workers.New(workers.Config{
-		Base: in.Base, Driver: in.Driver, Version: s.Version, MeasureFrom: s.MeasureFrom, Seed: s.Seed, Run: s.RunID, Queue: s.Queue, Shards: s.Shards,
-		Workers: w.Count, MaxWorkers: w.Scale.Max, First: s.First, Prefetch: w.Prefetch, Concurrency: w.Concurrency, AckBatch: w.AckBatch, AckInterval: w.AckInterval,
+		Base: deps.Base, Driver: deps.Driver, Version: cfg.Version, MeasureFrom: cfg.MeasureFrom, Seed: cfg.Seed, Run: cfg.RunID, Queue: cfg.Queue, Shards: cfg.Shards,
+		Workers: w.Count, MaxWorkers: w.Scale.Max, First: cfg.First, Prefetch: w.Prefetch, Concurrency: w.Concurrency, AckBatch: w.AckBatch, AckInterval: w.AckInterval,
 		Ack: ackOf(w.Ack), HandlerTimeout: w.HandlerTimeout, RetryPublishTimeout: w.RetryPublishTimeout, RateLimit: w.RateLimit,
-		Breaker: settings.Breaker(w.Breaker), Limit: limitOf(w), Inbox: box, Effect: out.effect, ServiceTime: times, Slots: w.Service.Slots, Failing: out.Failing, Budget: &s.Budget, Tokens: s.Tokens,
-		Park: s.Park, DeliveryLimit: deliveryLimit(&s.Topology),
-		RetryBy: retryByOf(&s.Topology), Sleep: s.Topology.Strategy == profile.StrategySleep, Expire: s.Topology.Strategy == profile.StrategyMessageTTL,
-		InPlace: s.Order.Policy == profile.OrderSharded, WaitLimits: workers.WaitLimits{Wait: s.Order.Wait, Ahead: int64(s.Order.Waiters)},
-		Routes: s.Routes, AtPoint: in.Reached, Observer: in.Observer, Links: in.Links, Breakers: in.Breakers,
+		Breaker: settings.Breaker(w.Breaker), Limit: concurrencyLimitOf(w), Inbox: box, Effect: out.effect, ServiceTime: times, Slots: w.Service.Slots, Failing: out.Failing, Budget: &cfg.Budget, Tokens: cfg.Tokens,
+		Park: cfg.Park, DeliveryLimit: deliveryLimit(&cfg.Topology),
+		RetryBy: retryByOf(&cfg.Topology), Sleep: cfg.Topology.Strategy == profile.StrategySleep, Expire: cfg.Topology.Strategy == profile.StrategyMessageTTL,
+		InPlace: cfg.Order.Policy == profile.OrderSharded, WaitLimits: workers.WaitLimits{Wait: cfg.Order.Wait, Ahead: int64(cfg.Order.Waiters)},
+		Routes: cfg.Routes, AtPoint: deps.AtKillPoint, Observer: deps.Observer, Links: deps.Links, Breakers: deps.Breakers,
 	})
 	return out, nil
 }
@@ -205,9 +205,9 @@ func retryByOf(t *profile.Topology) workers.RetryBy {
 	}
 }
 
-// limitOf returns the settings of the adaptive concurrency limit, or nil if it is disabled. Its
+// concurrencyLimitOf returns the settings of the adaptive concurrency limit, or nil if it is disabled. Its
 // maximum is the maximum number of handlers.
-func limitOf(w *profile.Workers) *scale.LimitSettings {
+func concurrencyLimitOf(w *profile.Workers) *scale.LimitSettings {
 	if !w.Adaptive.Enabled {
 		return nil
 	}

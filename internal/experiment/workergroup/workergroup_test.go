@@ -65,9 +65,9 @@ func TestProcesses_adoptClock(t *testing.T) {
 			return
 		}
 		theirs.Restart(o.Clock.localStart(), o.Clock.Wall)
-		p.handleReport(p.slots[0], there, &report{InTime: true})
+		p.handleReport(p.slots[0], there, &report{ClockSet: true})
 	}()
-	p.Synchronise(t.Context())
+	p.SyncClocks(t.Context())
 	for who, joined := range map[string]*event.Clock{"a process": theirs, "one that comes later": p.slots[1].task.ClockOrigin.newClock()} {
 		if apart := joined.Start().Sub(base.Start()); apart.Abs() > time.Millisecond || joined.Micros(0) != base.Micros(0) {
 			t.Errorf("%s: starts %v apart", who, apart)

@@ -27,18 +27,18 @@ func replaceEncoded(text, value string) string {
 
 func replaceDecoded(text, value string, next decoder) string {
 	var out strings.Builder
-	done := 0
+	copied := 0
 	for i := 0; i < len(text); i++ {
 		if c := text[i]; c != value[0] && c != '%' && c != '+' && c != '\\' {
 			continue
 		}
 		if size := encodedSize(text[i:], value, next); size > 0 {
-			out.WriteString(text[done:i] + Placeholder)
-			done = i + size
-			i = done - 1
+			out.WriteString(text[copied:i] + Placeholder)
+			copied = i + size
+			i = copied - 1
 		}
 	}
-	return out.String() + text[done:]
+	return out.String() + text[copied:]
 }
 
 // encodedSize returns the length of the prefix of text that decodes to value, or 0 if there is

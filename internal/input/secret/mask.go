@@ -15,15 +15,15 @@ import (
 // YAML.
 const Placeholder = "xxxxx"
 
-// names are the endings that mark a variable, header or flag as holding a secret.
-var names = strings.Fields(`password passwd passphrase secret token signature authorization apikey api_key api-key
+// secretSuffixes are the endings that mark a variable, header or flag as holding a secret.
+var secretSuffixes = strings.Fields(`password passwd passphrase secret token signature authorization apikey api_key api-key
 	accesskey access_key access-key secretkey secret_key secret-key privatekey private_key private-key accountkey account_key account-key`)
 
-// anyName is a pattern that matches any of secretSuffixes.
-var anyName = strings.Join(names, "|")
+// anySecretSuffix is a pattern that matches any of secretSuffixes.
+var anySecretSuffix = strings.Join(secretSuffixes, "|")
 
 // secretName matches the name of a variable, header or flag that holds a secret.
-var secretName = regexp.MustCompile(`(?i)^[\w.-]*(?:` + anyName + `|[_.-]pass|[_.-]pwd)$`)
+var secretName = regexp.MustCompile(`(?i)^[\w.-]*(?:` + anySecretSuffix + `|[_.-]pass|[_.-]pwd)$`)
 
 // position is a syntactic position that holds a secret, captured by the groups of pattern.
 type position struct {
@@ -40,15 +40,15 @@ var positions = []position{
 	// user:password@tcp(host), the DSN format of Go's MySQL driver.
 	{[]string{"@tcp("}, regexp.MustCompile(`\w:([^\s"']+)@tcp\(`)},
 	// name=value in a query, a connection string or a flag.
-	{append([]string{"sig=", "pwd="}, names...), regexp.MustCompile(`(?i)(?:` + anyName + `|\bsig|;pwd)=(?:'([^'\n]+)'|"([^"\n]+)"|([^\s&;"']+))`)},
+	{append([]string{"sig=", "pwd="}, secretSuffixes...), regexp.MustCompile(`(?i)(?:` + anySecretSuffix + `|\bsig|;pwd)=(?:'([^'\n]+)'|"([^"\n]+)"|([^\s&;"']+))`)},
 	// --name value in a command line that is a single string, as after sh -c.
-	{names, regexp.MustCompile(`(?i)(?:^|\s)--[\w.-]*(?:` + anyName + `) +(?:'([^'\n]+)'|"([^"\n]+)"|([^\s;"'-][^\s;"']*))`)},
+	{secretSuffixes, regexp.MustCompile(`(?i)(?:^|\s)--[\w.-]*(?:` + anySecretSuffix + `) +(?:'([^'\n]+)'|"([^"\n]+)"|([^\s;"'-][^\s;"']*))`)},
 	// An HTTP header as curl -H takes it: at the start of the text, or after a quote.
-	{names, regexp.MustCompile(`(?i)(?:^|["'])(?:authorization|api-key|\w[\w-]*-(?:` + anyName + `)): *([^\s"'][^"'\r\n]*)`)},
+	{secretSuffixes, regexp.MustCompile(`(?i)(?:^|["'])(?:authorization|api-key|\w[\w-]*-(?:` + anySecretSuffix + `)): *([^\s"'][^"'\r\n]*)`)},
 	// "name": "value" in JSON.
-	{names, regexp.MustCompile(`(?i)(?:` + anyName + `)"\s*:\s*"((?:[^"\\\n]|\\.)+)"`)},
+	{secretSuffixes, regexp.MustCompile(`(?i)(?:` + anySecretSuffix + `)"\s*:\s*"((?:[^"\\\n]|\\.)+)"`)},
 	// {NAME: value} in YAML, as after --set or --vary.
-	{[]string{"{"}, regexp.MustCompile(`(?i)[{,]\s*[\w.-]*(?:` + anyName + `|[_.-]pass|[_.-]pwd): +(?:'([^'\n]+)'|"([^"\n]+)"|([^\s,{}"']+))`)},
+	{[]string{"{"}, regexp.MustCompile(`(?i)[{,]\s*[\w.-]*(?:` + anySecretSuffix + `|[_.-]pass|[_.-]pwd): +(?:'([^'\n]+)'|"([^"\n]+)"|([^\s,{}"']+))`)},
 	// PASSWORD 'value' in SQL.
 	{[]string{"password"}, regexp.MustCompile(`(?i)\bpassword\s+E?'((?:[^'\n]|'')+)'`)},
 }
@@ -83,16 +83,16 @@ func replace(name, text string, with func(value string) string) string {
 
 func (p position) replace(text string, with func(value string) string) string {
 	var out strings.Builder
-	done := 0
+	copied := 0
 	for _, match := range p.pattern.FindAllStringSubmatchIndex(text, -1) {
 		for group := 2; group < len(match); group += 2 {
 			if from, to := match[group], match[group+1]; from >= 0 && !isHarmless(text[from:to]) {
-				out.WriteString(text[done:from] + with(text[from:to]))
-				done = to
+				out.WriteString(text[copied:from] + with(text[from:to]))
+				copied = to
 			}
 		}
 	}
-	return out.String() + text[done:]
+	return out.String() + text[copied:]
 }
 
 // isHarmless reports whether a value is a template, or a boolean as in VERIFY_SIGNATURE=false.

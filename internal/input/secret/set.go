@@ -27,9 +27,9 @@ type value struct {
 
 // Minimum lengths of values, in bytes.
 const (
-	minLength   = 4  // a shorter value would match all over a log; it is masked only by position
-	minDistinct = 6  // masked everywhere from this length, unless all letters or all digits
-	minWord     = 16 // masked everywhere from this length, even if all letters or all digits
+	minLength      = 4  // a shorter value would match all over a log; it is masked only by position
+	minDistinctive = 6  // masked everywhere from this length, unless all letters or all digits
+	minWord        = 16 // masked everywhere from this length, even if all letters or all digits
 )
 
 type contextKey struct{}
@@ -96,7 +96,7 @@ func (s *Set) add(text string, credential bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, line := range strings.FieldsFunc(text, func(r rune) bool { return r == '\n' || r == '\r' }) {
-		v := value{text: line, everywhere: credential && distinct(line)}
+		v := value{text: line, everywhere: credential && isDistinctive(line)}
 		if len(line) < minLength || line == Placeholder || slices.Contains(s.values, v) {
 			continue
 		}
@@ -105,10 +105,10 @@ func (s *Set) add(text string, credential bool) {
 	}
 }
 
-// distinct reports whether a text is unlikely to occur by chance.
-func distinct(text string) bool {
+// isDistinctive reports whether a text is unlikely to occur by chance.
+func isDistinctive(text string) bool {
 	plain := strings.TrimFunc(text, unicode.IsLetter) == "" || strings.TrimFunc(text, unicode.IsDigit) == ""
-	return len(text) >= minWord || len(text) >= minDistinct && !plain
+	return len(text) >= minWord || len(text) >= minDistinctive && !plain
 }
 
 // Redact masks secrets in spillway's own messages: the values of the set, and those recognisable by
@@ -120,12 +120,12 @@ func (s *Set) redactForeign(text string) string { return s.replace(Mask("", text
 
 // replace masks the values of the set. Those that may be ordinary words are masked only with
 // includeOrdinary.
-func (s *Set) replace(text string, all bool) string {
+func (s *Set) replace(text string, includeOrdinary bool) string {
 	s.mu.Lock()
 	values := s.values
 	s.mu.Unlock()
 	for _, v := range values {
-		if all || v.everywhere {
+		if includeOrdinary || v.everywhere {
 			text = replaceEncoded(text, v.text)
 		}
 	}

@@ -20,10 +20,10 @@ func JSON(data []byte, into any) error {
 	if _, ok := errors.AsType[*json.UnmarshalTypeError](err); !ok {
 		return err
 	}
-	numbers := json.NewDecoder(bytes.NewReader(text))
-	numbers.UseNumber()
+	decoder := json.NewDecoder(bytes.NewReader(text))
+	decoder.UseNumber()
 	var tree any
-	if numbers.Decode(&tree) != nil {
+	if decoder.Decode(&tree) != nil {
 		return err
 	}
 	normalised, marshalErr := json.Marshal(normaliseIntegers(tree))
@@ -37,16 +37,16 @@ func JSON(data []byte, into any) error {
 func normaliseIntegers(value any) any {
 	switch value := value.(type) {
 	case map[string]any:
-		for key, below := range value {
-			value[key] = normaliseIntegers(below)
+		for key, field := range value {
+			value[key] = normaliseIntegers(field)
 		}
 	case []any:
 		for i, item := range value {
 			value[i] = normaliseIntegers(item)
 		}
 	case json.Number:
-		size, err := strconv.ParseFloat(value.String(), 64)
-		if err != nil || size > 1<<64 || size < -1<<63 { // out of range; 1e999999999 would exhaust memory
+		approx, err := strconv.ParseFloat(value.String(), 64)
+		if err != nil || approx > 1<<64 || approx < -1<<63 { // out of range; 1e999999999 would exhaust memory
 			return value
 		}
 		if exact, ok := new(big.Rat).SetString(value.String()); ok && exact.IsInt() {

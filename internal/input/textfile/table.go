@@ -37,7 +37,7 @@ type Table struct {
 	limit     *limitedReader
 	separator rune
 	skipped   int // lines consumed before the CSV reader started
-	last      int // line of the last row
+	lastLine  int // line of the last row
 	err       error
 }
 
@@ -46,22 +46,22 @@ type Row struct {
 	Line  int      // 1-based
 	Cells []string // trimmed
 
-	table  *Table
-	places []PositionError // cell positions; set only in a clone
+	table     *Table
+	positions []PositionError // cell positions; set only in a clone
 }
 
 // Clone returns a copy that stays valid after Next.
 func (r *Row) Clone() Row {
-	kept := Row{Line: r.Line, Cells: slices.Clone(r.Cells), places: make([]PositionError, len(r.Cells))}
+	kept := Row{Line: r.Line, Cells: slices.Clone(r.Cells), positions: make([]PositionError, len(r.Cells))}
 	for i := range r.Cells {
-		kept.places[i] = r.place(i)
+		kept.positions[i] = r.position(i)
 	}
 	return kept
 }
 
-func (r *Row) place(cell int) PositionError {
-	if r.places != nil {
-		return r.places[cell]
+func (r *Row) position(cell int) PositionError {
+	if r.positions != nil {
+		return r.positions[cell]
 	}
 	line, column := r.table.rows.FieldPos(cell)
 	return PositionError{Line: line + r.table.skipped, Column: column}
@@ -72,9 +72,9 @@ func NewTable(from io.Reader) *Table {
 	in := bufio.NewReaderSize(Text(from), sampleBytes)
 	t := &Table{limit: &limitedReader{from: in}}
 	sample := peekSample(in)
-	if named, line := separatorLine(sample); line > 0 {
-		t.separator, t.skipped = named, 1
-		_, _ = in.Discard(line) // cannot fail: already peeked
+	if separator, length := separatorLine(sample); length > 0 {
+		t.separator, t.skipped = separator, 1
+		_, _ = in.Discard(length) // cannot fail: already peeked
 	} else {
 		t.separator, t.err = separatorOf(sample)
 	}
@@ -118,7 +118,7 @@ func (t *Table) Next() (Row, error) {
 			err = t.translateError(&row, err)
 			return row, err
 		}
-		t.last = row.Line
+		t.lastLine = row.Line
 		if trim(cells) {
 			return row, nil
 		}
@@ -139,9 +139,9 @@ func (r *Row) At(cell int, err error) error {
 	if cell >= len(r.Cells) {
 		return &PositionError{Line: r.Line, Err: err}
 	}
-	place := r.place(cell)
-	place.Err = err
-	return &place
+	position := r.position(cell)
+	position.Err = err
+	return &position
 }
 
 // translateError turns an error of the CSV reader into one that says what to do.
@@ -149,7 +149,7 @@ func (t *Table) translateError(row *Row, err error) error {
 	var parse *csv.ParseError
 	switch {
 	case errors.Is(err, errLongRow):
-		t.err = &PositionError{Line: max(row.Line, t.last+1), Err: ErrQuotes}
+		t.err = &PositionError{Line: max(row.Line, t.lastLine+1), Err: ErrQuotes}
 		return t.err
 	case !errors.As(err, &parse):
 		t.err = err
@@ -189,8 +189,8 @@ const separators = ",;\t|"
 // 12:00:00,250. commaAfterDate matches a comma after a date or a time zone, which must be a
 // separator.
 var (
-	oneNumber = regexp.MustCompile(`^([0-9]+|.*:[0-9]{2}:[0-9]{2}),[0-9]+Z?$|^[0-9]{1,3}(,[0-9]{3})+\.[0-9]*$`)
-	dateOrEnd = regexp.MustCompile(`[0-9][+-][0-9]{2}(:?[0-9]{2})?,`)
+	numberWithComma = regexp.MustCompile(`^([0-9]+|.*:[0-9]{2}:[0-9]{2}),[0-9]+Z?$|^[0-9]{1,3}(,[0-9]{3})+\.[0-9]*$`)
+	commaAfterDate  = regexp.MustCompile(`[0-9][+-][0-9]{2}(:?[0-9]{2})?,`)
 )
 
 // separatorOf detects the cell separator from the first separator in each line. If a comma may be
@@ -198,29 +198,29 @@ var (
 // single column. Without either, it returns ErrAmbiguousSeparator.
 func separatorOf(sample string) (rune, error) {
 	var votes [utf8.RuneSelf]int
-	best, single, open := byte(0), false, 0
+	best, oneColumn, firstAmbiguousLine := byte(0), false, 0
 	for i, line := range strings.Split(sample, "\n") {
-		mark, number := firstSeparator(line)
+		separator, ambiguous := firstSeparator(line)
 		switch {
 		case strings.TrimSpace(line) == "":
-		case number && open == 0:
-			open = i + 1
-		case number:
-		case mark == 0:
-			single = true
+		case ambiguous && firstAmbiguousLine == 0:
+			firstAmbiguousLine = i + 1
+		case ambiguous:
+		case separator == 0:
+			oneColumn = true
 		default:
-			votes[mark]++
-			if best == 0 || votes[mark] > votes[best] {
-				best = mark
+			votes[separator]++
+			if best == 0 || votes[separator] > votes[best] {
+				best = separator
 			}
 		}
 	}
 	switch {
 	case best != 0:
 		return rune(best), nil
-	case open > 0 && !single:
-		return ',', &PositionError{Line: open, Err: ErrAmbiguousSeparator}
-	case open > 0:
+	case firstAmbiguousLine > 0 && !oneColumn:
+		return ',', &PositionError{Line: firstAmbiguousLine, Err: ErrAmbiguousSeparator}
+	case firstAmbiguousLine > 0:
 		return ';', nil
 	default:
 		return ',', nil
@@ -229,7 +229,7 @@ func separatorOf(sample string) (rune, error) {
 
 // firstSeparator returns the first unquoted separator in a line, or 0. It skips a comma that may be
 // part of a number; ambiguous reports that the line has only such commas.
-func firstSeparator(line string) (separator byte, number bool) {
+func firstSeparator(line string) (separator byte, ambiguous bool) {
 	quoted := false
 	at := strings.IndexFunc(line, func(c rune) bool {
 		quoted = quoted != (c == '"')
@@ -244,7 +244,7 @@ func firstSeparator(line string) (separator byte, number bool) {
 	}
 	cell = strings.TrimSpace(cell)
 	switch {
-	case line[at] != ',' || !oneNumber.MatchString(cell) || dateOrEnd.MatchString(cell):
+	case line[at] != ',' || !numberWithComma.MatchString(cell) || commaAfterDate.MatchString(cell):
 		return line[at], false
 	case end < 0:
 		return 0, true

@@ -78,14 +78,14 @@ const (
 
 // binaryFormat describes the format that head's magic number identifies, or returns "".
 func binaryFormat(head []byte) string {
-	for _, known := range []struct{ begins, is string }{
+	for _, format := range []struct{ magic, description string }{
 		{"PK\x03\x04", "a workbook or a zip archive; save the sheet as CSV, or unpack the archive"},
 		{"\xd0\xcf\x11\xe0", "an Excel workbook; save the sheet as CSV"},
 		{"\x1f\x8b", "compressed with gzip; decompress it first"},
 		{"\x28\xb5\x2f\xfd", "compressed with zstd; decompress it first"},
 	} {
-		if bytes.HasPrefix(head, []byte(known.begins)) {
-			return known.is
+		if bytes.HasPrefix(head, []byte(format.magic)) {
+			return format.description
 		}
 	}
 	return ""
@@ -135,10 +135,10 @@ func (l *lineEnds) convert(text []byte) int {
 	}
 	kept := text[:0]
 	for _, c := range text {
-		second := l.afterCR && c == '\n'
+		endsCRLF := l.afterCR && c == '\n'
 		l.afterCR = c == '\r'
 		switch {
-		case second:
+		case endsCRLF:
 		case l.afterCR:
 			kept = append(kept, '\n')
 		default:
@@ -165,27 +165,27 @@ var ErrLongLine = errors.New("is longer than 64 KiB")
 func WithoutComments(from io.Reader) io.Reader {
 	return &lineReader{from: bufio.NewReaderSize(Text(from), maxLine), rewrite: func(line []byte) []byte {
 		content := bytes.TrimLeft(line, " \t")
-		if len(content) == 0 || content[0] != '#' || cellWithSign.Match(content) {
+		if len(content) == 0 || content[0] != '#' || cellWithHash.Match(content) {
 			return line
 		}
 		return []byte("\n")
 	}}
 }
 
-// cellWithSign matches a cell that starts with # but is not a comment: a spreadsheet error value
+// cellWithHash matches a cell that starts with # but is not a comment: a spreadsheet error value
 // (the names are localised), the #### of a column that was too narrow when saved, or # as the
 // header of a column of numbers.
-var cellWithSign = regexp.MustCompile(`^#((\p{Lu}[\p{Lu}0-9/_]*[!?]|N/A|N/D|NV|#+)\s*([,;\t|]|$)|[,;])`)
+var cellWithHash = regexp.MustCompile(`^#((\p{Lu}[\p{Lu}0-9/_]*[!?]|N/A|N/D|NV|#+)\s*([,;\t|]|$)|[,;])`)
 
-// closedCell matches a quoted cell and its trailing spaces.
-var closedCell = regexp.MustCompile(`"(?:[^"]|"")*" *`)
+// quotedCell matches a quoted cell and its trailing spaces.
+var quotedCell = regexp.MustCompile(`"(?:[^"]|"")*" *`)
 
 // trimAfterQuotes removes spaces after quoted cells, which the CSV reader rejects.
 func trimAfterQuotes(line []byte) []byte {
 	if !bytes.Contains(line, []byte(`" `)) {
 		return line
 	}
-	return closedCell.ReplaceAllFunc(line, func(cell []byte) []byte { return bytes.TrimRight(cell, " ") })
+	return quotedCell.ReplaceAllFunc(line, func(cell []byte) []byte { return bytes.TrimRight(cell, " ") })
 }
 
 // lineReader applies rewrite to each line. rewrite may modify the line in place.

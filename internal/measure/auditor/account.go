@@ -9,10 +9,10 @@ import (
 )
 
 // Account is the auditor's count of the messages in each final state, with their sequence numbers.
-type Account struct{ figures []figure }
+type Account struct{ counts []namedCount }
 
-// figure is one count of the account, such as "applied".
-type figure struct {
+// namedCount is one count of the account, such as "applied".
+type namedCount struct {
 	name string
 	n    int64
 	ids  []int64 // sequence numbers of the counted messages; nil if not applicable
@@ -26,7 +26,7 @@ type figure struct {
 // many of the missing messages count as queued instead of lost.
 func (ev evidence) account(held int64) *Account {
 	a, missing := &Account{}, ev.missing()
-	late := min(held, int64(len(missing)))
+	undelivered := min(held, int64(len(missing)))
 	a.count(ev, "offered", func(m *message) bool { return m.offered })
 	a.count(ev, "confirmed", func(m *message) bool { return m.confirmed })
 	a.count(ev, "applied", func(m *message) bool { return m.applied > 0 })
@@ -34,15 +34,15 @@ func (ev evidence) account(held int64) *Account {
 	a.count(ev, "ignored", func(m *message) bool { return m.applied+m.refused == 0 && m.ignored > 0 })
 	a.count(ev, "parked", func(m *message) bool { return m.rows() == 0 && m.parked })
 	a.count(ev, "queued", func(m *message) bool { return m.rows() == 0 && !m.parked && m.queued })
-	a.figures[len(a.figures)-1].n += late
+	a.counts[len(a.counts)-1].n += undelivered
 	a.add("expired", 0, nil) // the auditor assumes a parking queue without a TTL
-	a.add("lost", int64(len(missing))-late, missing)
+	a.add("lost", int64(len(missing))-undelivered, missing)
 	a.sum(ev, "duplicate effects", func(m *message) int64 { return max(0, m.rows()-1) })
 	a.count(ev, "missing effects", func(m *message) bool { return m.claimed && m.rows() == 0 })
-	a.count(ev, "orders without an event", func(m *message) bool { return m.ordered && !m.confirmed && !m.unsent })
+	a.count(ev, "orders without an event", func(m *message) bool { return m.hasOrder && !m.confirmed && !m.unsent })
 	a.sum(ev, "duplicates at the service", func(m *message) int64 { return max(0, m.effects-1) })
-	a.count(ev, "missing at the service", func(m *message) bool { return m.applied > 0 && m.effects == 0 && !m.intended })
-	a.count(ev, "pending at the service", func(m *message) bool { return m.applied > 0 && m.effects == 0 && m.intended })
+	a.count(ev, "missing at the service", func(m *message) bool { return m.applied > 0 && m.effects == 0 && !m.effectPending })
+	a.count(ev, "pending at the service", func(m *message) bool { return m.applied > 0 && m.effects == 0 && m.effectPending })
 	return a
 }
 
@@ -65,43 +65,43 @@ func (ev evidence) filter(match func(*message) bool) (ids []int64) {
 }
 
 func (a *Account) add(name string, n int64, ids []int64) {
-	a.figures = append(a.figures, figure{name, n, ids})
+	a.counts = append(a.counts, namedCount{name, n, ids})
 }
 
-func (a *Account) count(b evidence, name string, match func(*message) bool) {
-	ids := b.filter(match)
+func (a *Account) count(ev evidence, name string, match func(*message) bool) {
+	ids := ev.filter(match)
 	a.add(name, int64(len(ids)), ids)
 }
 
-func (a *Account) sum(b evidence, name string, of func(*message) int64) {
+func (a *Account) sum(ev evidence, name string, valueOf func(*message) int64) {
 	n := int64(0)
-	for _, m := range b {
-		n += of(m)
+	for _, m := range ev {
+		n += valueOf(m)
 	}
-	a.add(name, n, b.filter(func(m *message) bool { return of(m) > 0 }))
+	a.add(name, n, ev.filter(func(m *message) bool { return valueOf(m) > 0 }))
 }
 
 // String formats the counts that every run has as one line.
 func (a *Account) String() string {
 	var parts []string
-	for _, f := range a.figures[:commonFigures] {
-		parts = append(parts, fmt.Sprintf("%d %s", f.n, f.name))
+	for _, c := range a.counts[:commonCounts] {
+		parts = append(parts, fmt.Sprintf("%d %s", c.n, c.name))
 	}
 	return strings.Join(parts, ", ")
 }
 
-// commonFigures is the number of counts, at the start of an account, that every run has.
-const commonFigures = 11
+// commonCounts is the number of counts, at the start of an account, that every run has.
+const commonCounts = 11
 
 // Diff compares the account with the run's own. It returns a readable line with the counts that
 // differ, or "" if none does.
 func (a *Account) Diff(r *result.Result) string {
-	theirs := figuresOf(r)
-	a.resolveUnaudited(theirs, r.Messages.NotAudited)
+	reported := countsOf(r)
+	a.resolveUnaudited(reported, r.Messages.NotAudited)
 	var parts []string
-	for _, f := range a.figures {
-		if n, has := theirs[f.name]; has && n != f.n {
-			parts = append(parts, fmt.Sprintf("%s: %d and not %d%s", f.name, f.n, n, f.samples(n)))
+	for _, c := range a.counts {
+		if n, has := reported[c.name]; has && n != c.n {
+			parts = append(parts, fmt.Sprintf("%s: %d and not %d%s", c.name, c.n, n, c.samples(n)))
 		}
 	}
 	return strings.Join(parts, ", ")
@@ -110,39 +110,39 @@ func (a *Account) Diff(r *result.Result) string {
 // resolveUnaudited corrects the run's reported counts, in which countsOf treats unaudited messages
 // as lost. As many of those as the auditor found in queues move to "queued", because the run does
 // not claim that they are lost.
-func (a *Account) resolveUnaudited(theirs map[string]int64, doubtful int64) {
-	i := slices.IndexFunc(a.figures, func(f figure) bool { return f.name == "queued" })
-	found := min(max(0, a.figures[i].n-theirs["queued"]), doubtful)
-	theirs["queued"] += found
-	theirs["lost"] -= found
+func (a *Account) resolveUnaudited(reported map[string]int64, notAudited int64) {
+	i := slices.IndexFunc(a.counts, func(c namedCount) bool { return c.name == "queued" })
+	found := min(max(0, a.counts[i].n-reported["queued"]), notAudited)
+	reported["queued"] += found
+	reported["lost"] -= found
 }
 
 // maxSamples is the maximum number of messages that Diff lists for one count.
 const maxSamples = 5
 
 // samples lists some of the counted messages, or returns "" if the run reported a higher count.
-func (f *figure) samples(theirs int64) string {
-	if f.n < theirs || len(f.ids) == 0 {
+func (c *namedCount) samples(reported int64) string {
+	if c.n < reported || len(c.ids) == 0 {
 		return ""
 	}
-	return fmt.Sprintf(" (x-seq %v)", f.ids[:min(maxSamples, len(f.ids))])
+	return fmt.Sprintf(" (x-seq %v)", c.ids[:min(maxSamples, len(c.ids))])
 }
 
-// figuresOf returns a run's own account, keyed by the auditor's names. Unaudited messages count as
+// countsOf returns a run's own account, keyed by the auditor's names. Unaudited messages count as
 // lost.
-func figuresOf(r *result.Result) map[string]int64 {
+func countsOf(r *result.Result) map[string]int64 {
 	m := &r.Messages
-	all := map[string]int64{
+	counts := map[string]int64{
 		"offered": m.Offered, "confirmed": m.Confirmed, "applied": m.Applied, "refused": m.Refused, "ignored": m.Ignored, "parked": m.Parked,
 		"queued": m.QueuedAtEnd, "expired": m.Expired, "lost": m.Lost + m.NotAudited, "duplicate effects": m.DuplicateEffects,
 		"missing effects": m.MissingEffects,
 	}
 	if n := r.Publish.OrdersWithoutEvent; n != nil {
-		all["orders without an event"] = *n
+		counts["orders without an event"] = *n
 	}
 	if r.Effect != nil && r.Effect.Service != nil {
 		s := r.Effect.Service
-		all["duplicates at the service"], all["missing at the service"], all["pending at the service"] = s.Duplicates, s.Missing, s.Pending
+		counts["duplicates at the service"], counts["missing at the service"], counts["pending at the service"] = s.Duplicates, s.Missing, s.Pending
 	}
-	return all
+	return counts
 }

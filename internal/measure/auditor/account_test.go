@@ -29,8 +29,8 @@ func TestAccount_precedence(t *testing.T) {
 		7:  {offered: true, confirmed: true, claimed: true}, // claimed, but without an effect
 		8:  {offered: true, confirmed: true},
 		9:  {offered: true, confirmed: true},
-		10: {offered: true, ordered: true},
-		11: {offered: true, ordered: true, unsent: true},
+		10: {offered: true, hasOrder: true},
+		11: {offered: true, hasOrder: true, unsent: true},
 	}
 	const want = "12 offered, 8 confirmed, 2 applied, 1 refused, 1 ignored, 1 parked, 2 queued, 0 expired, 2 lost, 1 duplicate effects, 1 missing effects"
 	a := b.account(1)
@@ -40,36 +40,36 @@ func TestAccount_precedence(t *testing.T) {
 	if held := b.account(100).String(); !strings.Contains(held, "4 queued, 0 expired, 0 lost") {
 		t.Errorf("more are held than are missing: %s", held)
 	}
-	theirs := result.Result{Messages: result.Messages{
+	reported := result.Result{Messages: result.Messages{
 		Offered: 12, Confirmed: 8, Applied: 2, Refused: 1, Ignored: 1, Parked: 1, QueuedAtEnd: 2, Lost: 1, NotAudited: 1, DuplicateEffects: 1, MissingEffects: 1,
 	}, Publish: result.Publish{OrdersWithoutEvent: new(int64(1))}}
-	if differs := a.Diff(&theirs); differs != "" {
+	if differs := a.Diff(&reported); differs != "" {
 		t.Errorf("the same account differs: %s", differs)
 	}
-	theirs.Messages.QueuedAtEnd, theirs.Messages.Lost, theirs.Messages.NotAudited = 1, 0, 3
-	if differs := a.Diff(&theirs); differs != "" {
+	reported.Messages.QueuedAtEnd, reported.Messages.Lost, reported.Messages.NotAudited = 1, 0, 3
+	if differs := a.Diff(&reported); differs != "" {
 		t.Errorf("what the run could not audit differs: %s", differs)
 	}
-	theirs.Messages.Confirmed, theirs.Messages.QueuedAtEnd, theirs.Messages.NotAudited = 7, 2, 0
+	reported.Messages.Confirmed, reported.Messages.QueuedAtEnd, reported.Messages.NotAudited = 7, 2, 0
 	const other = "confirmed: 8 and not 7 (x-seq [0 1 2 3 4]), lost: 2 and not 0 (x-seq [7 8 9])"
-	if differs := a.Diff(&theirs); differs != other {
+	if differs := a.Diff(&reported); differs != other {
 		t.Errorf("got  %s\nwant %s", differs, other)
 	}
 }
 
 func TestAccount_downstreamEffects(t *testing.T) {
 	t.Parallel()
-	b := evidence{3: {applied: 1}, 4: {applied: 1}, 5: {applied: 1, intended: true}, 0xab00000001: {applied: 1}}
-	b.readDownstream(Run{Record: func(each func(string, int64)) {
+	b := evidence{3: {applied: 1}, 4: {applied: 1}, 5: {applied: 1, effectPending: true}, 0xab00000001: {applied: 1}}
+	b.readDownstream(Run{ForEachEffect: func(each func(string, int64)) {
 		each("01936f1e-7c00-7000-8abc-de0000000003", 3)
 		each("01936f1e-7c00-7000-8abc-deab00000001", 1)
 	}})
-	theirs := result.Result{
+	reported := result.Result{
 		Messages: result.Messages{Applied: 4}, Effect: &result.Effect{Service: &result.Service{}},
 	}
 	const want = "duplicates at the service: 2 and not 0 (x-seq [3]), missing at the service: 1 and not 0 (x-seq [4]), " +
 		"pending at the service: 1 and not 0 (x-seq [5])"
-	if got := b.account(0).Diff(&theirs); got != want {
+	if got := b.account(0).Diff(&reported); got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}
 }
@@ -100,7 +100,7 @@ func TestLog_recordsEveryOutcome(t *testing.T) {
 
 func TestReadTopics(t *testing.T) {
 	t.Parallel()
-	uri := brokertest.Server(t, "SPILLWAY_TEST_KAFKA")
+	uri := brokertest.SharedServerURI(t, "SPILLWAY_TEST_KAFKA")
 	b := must.Get(kafka.Open(kafka.Config{URIs: []string{uri}}, kafka.Topics{Partitions: 2}))(t)
 	t.Cleanup(b.Close)
 	site, plan := brokertest.Provision(t, b, audited)
@@ -125,7 +125,7 @@ func TestReadTopics(t *testing.T) {
 
 func TestReadTopics_skipsFinishedShareRecords(t *testing.T) {
 	t.Parallel()
-	uri := brokertest.Server(t, "SPILLWAY_TEST_KAFKA")
+	uri := brokertest.SharedServerURI(t, "SPILLWAY_TEST_KAFKA")
 	b := must.Get(kafka.Open(kafka.Config{URIs: []string{uri}}, kafka.Topics{Share: true}))(t)
 	t.Cleanup(b.Close)
 	site, plan := brokertest.Provision(t, b, func(s *topology.Settings) { s.Strategy = topology.Requeue })

@@ -17,24 +17,24 @@ import (
 
 // Run specifies where a run left its messages, and how to connect.
 type Run struct {
-	Log         string      // path of the publish log; see Log
-	AMQP        string      // address of RabbitMQ, with user, password and virtual host
-	Management  string      // address of its management API, with user and password
-	NATS        string      // NATS address with user and password, instead of AMQP and Management
-	Kafka       string      // Kafka address with user and password, instead of AMQP or NATS
-	AllowHosts  []string    // hosts, besides the one in its address, that the Kafka cluster may advertise
-	SQS         string      // SQS address with key id and secret, instead of AMQP, NATS or Kafka
-	Credentials string      // credentials file, instead of the credentials in the address; optional
-	TLS         *tls.Config // for addresses that use TLS; nil trusts the system roots
-	Postgres    string      // address of the database
-	Schema      string      // schema of the run's tables
-	ID          string      // run id, as in the messages
-	Scope       string      // namespace: the virtual host, or the prefix of subjects, topics or queues
-	Queues      []string    // queues that may hold the run's messages
-	Parking     string      // the parking queue; one of Queues
-	// Record calls its argument for every message that had effects at the downstream service, which
+	LogFile         string      // path of the publish log; see Log
+	AMQP            string      // address of RabbitMQ, with user, password and virtual host
+	Management      string      // address of its management API, with user and password
+	NATS            string      // NATS address with user and password, instead of AMQP and Management
+	Kafka           string      // Kafka address with user and password, instead of AMQP or NATS
+	AllowHosts      []string    // hosts, besides the one in its address, that the Kafka cluster may advertise
+	SQS             string      // SQS address with key id and secret, instead of AMQP, NATS or Kafka
+	CredentialsFile string      // credentials file, instead of the credentials in the address; optional
+	TLS             *tls.Config // for addresses that use TLS; nil trusts the system roots
+	Postgres        string      // address of the database
+	Schema          string      // schema of the run's tables
+	ID              string      // run id, as in the messages
+	Scope           string      // namespace: the virtual host, or the prefix of subjects, topics or queues
+	Queues          []string    // queues that may hold the run's messages
+	Parking         string      // the parking queue; one of Queues
+	// ForEachEffect calls its argument for every message that had effects at the downstream service, which
 	// the handlers call. It is nil without a downstream.
-	Record func(each func(messageID string, effects int64))
+	ForEachEffect func(each func(messageID string, effects int64))
 }
 
 // readTimeout bounds reading the tables and queues, including the wait for the broker's statistics.
@@ -45,24 +45,24 @@ const readTimeout = time.Minute
 func Audit(ctx context.Context, r Run) (*Account, error) {
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
-	b := evidence{}
-	if err := errors.Join(b.readLog(r.Log), b.readTables(ctx, r)); err != nil {
+	ev := evidence{}
+	if err := errors.Join(ev.readLog(r.LogFile), ev.readTables(ctx, r)); err != nil {
 		return nil, fmt.Errorf("auditor: %w", err)
 	}
-	read := b.readQueues
+	read := ev.readRabbitMQ
 	switch {
 	case r.NATS != "":
-		read = b.readStreams
+		read = ev.readStreams
 	case r.Kafka != "":
-		read = b.readTopics
+		read = ev.readTopics
 	case r.SQS != "":
-		read = b.readSQS
+		read = ev.readSQS
 	}
 	held, err := read(ctx, r)
 	if err != nil {
 		return nil, fmt.Errorf("auditor: %w", err)
 	}
-	return b.account(held), nil
+	return ev.account(held), nil
 }
 
 // evidence holds what the auditor has found about each message, by sequence number.
@@ -73,10 +73,10 @@ type message struct {
 	offered, confirmed        bool  // according to the publish log
 	applied, refused, ignored int64 // number of rows of each kind in the effect log
 	claimed                   bool  // its id is in the inbox
-	ordered, unsent           bool  // its order was written; its event is unsent in the outbox
+	hasOrder, unsent          bool  // its order was written; its event is unsent in the outbox
 	parked, queued            bool
 	effects                   int64 // number of effects at the downstream
-	intended                  bool  // its downstream effect is requested and pending
+	effectPending             bool  // its downstream effect is requested and pending
 }
 
 // foundIn records that a message was found in a queue.

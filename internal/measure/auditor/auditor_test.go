@@ -43,7 +43,7 @@ insert into inbox (message_id, seq, instance) values (gen_random_uuid(), 0, 0), 
 	management.User = at.User
 	vhost := b.Driver.Vhost()
 	a, err := auditor.Audit(t.Context(), auditor.Run{
-		Log: log, AMQP: at.Scheme + "://" + at.User.String() + "@" + at.Host + "/" + url.PathEscape(vhost), Management: management.String(),
+		LogFile: log, AMQP: at.Scheme + "://" + at.User.String() + "@" + at.Host + "/" + url.PathEscape(vhost), Management: management.String(),
 		Postgres: postgrestest.URI(t), Schema: db.Schema(), ID: "r", Scope: vhost, Queues: b.Plan.QueueNames(), Parking: b.Plan.Parking,
 	})
 	const want = "3 offered, 3 confirmed, 1 applied, 0 refused, 0 ignored, 1 parked, 1 queued, 0 expired, 0 lost, 1 duplicate effects, 1 missing effects"

@@ -28,29 +28,29 @@ const (
 	maxPrefetch = 65535
 )
 
-// readQueues records the messages in RabbitMQ's queues, and leaves them there. If confirmed
+// readRabbitMQ records the messages in RabbitMQ's queues, and leaves them there. If confirmed
 // messages are missing, it also returns how many the broker holds without delivering them: delayed,
 // or in transit to a queue that rejects them.
-func (ev evidence) readQueues(ctx context.Context, r Run) (held int64, err error) {
+func (ev evidence) readRabbitMQ(ctx context.Context, r Run) (held int64, err error) {
 	conn, err := amqp.DialConfig(r.AMQP, amqp.Config{TLSClientConfig: r.TLS, Properties: amqp.Table{"connection_name": "spillway auditor"}})
 	if err != nil {
 		return 0, err
 	}
 	defer func() { err = errors.Join(err, conn.Close()) }()
-	var open []reader
+	var readers []reader
 	for _, name := range r.Queues {
-		one, err := openReader(conn, name)
+		rd, err := openReader(conn, name)
 		if err != nil {
 			return 0, fmt.Errorf("queue %s: %w", name, err)
 		}
-		open = append(open, one)
+		readers = append(readers, rd)
 	}
-	n, err := ev.consume(ctx, r, open, quietPolls)
+	n, err := ev.consume(ctx, r, readers, quietPolls)
 	if err == nil && len(ev.missing()) > 0 {
-		held, err = ev.waitForHeld(ctx, r, open, n)
+		held, err = ev.waitForHeld(ctx, r, readers, n)
 	}
-	for _, one := range open { // requeue all deliveries; RabbitMQ 4.3 does not count a nack as a failed delivery
-		err = errors.Join(err, one.channel.Nack(0, true, true))
+	for _, rd := range readers { // requeue all deliveries; RabbitMQ 4.3 does not count a nack as a failed delivery
+		err = errors.Join(err, rd.channel.Nack(0, true, true))
 	}
 	return held, err
 }
@@ -62,37 +62,37 @@ type reader struct {
 	deliveries <-chan amqp.Delivery
 }
 
-func openReader(conn *amqp.Connection, queue string) (one reader, err error) {
-	one.queue = queue
-	if one.channel, err = conn.Channel(); err != nil {
-		return one, err
+func openReader(conn *amqp.Connection, queue string) (rd reader, err error) {
+	rd.queue = queue
+	if rd.channel, err = conn.Channel(); err != nil {
+		return rd, err
 	}
-	if err = one.channel.Qos(maxPrefetch, 0, false); err != nil {
-		return one, err
+	if err = rd.channel.Qos(maxPrefetch, 0, false); err != nil {
+		return rd, err
 	}
-	one.deliveries, err = one.channel.Consume(queue, "", false, false, false, false, nil)
-	return one, err
+	rd.deliveries, err = rd.channel.Consume(queue, "", false, false, false, false, nil)
+	return rd, err
 }
 
 // consume records deliveries until the given number of consecutive polls find nothing. It returns
 // the number of deliveries.
-func (ev evidence) consume(ctx context.Context, r Run, open []reader, quiet int) (n int64, err error) {
+func (ev evidence) consume(ctx context.Context, r Run, readers []reader, emptyPolls int) (n int64, err error) {
 	ticker := time.Tick(pollInterval)
 	detail := ""
-	for empty := 0; empty < quiet; empty++ {
+	for empty := 0; empty < emptyPolls; empty++ {
 		select {
 		case <-ticker:
 		case <-ctx.Done():
 			return n, fmt.Errorf("%w%s", ctx.Err(), detail)
 		}
-		for _, one := range open {
-			received := ev.drain(r, one)
-			state, err := one.channel.QueueDeclarePassive(one.queue, true, false, false, false, nil)
+		for _, rd := range readers {
+			received := ev.drain(r, rd)
+			state, err := rd.channel.QueueDeclarePassive(rd.queue, true, false, false, false, nil)
 			if err != nil {
-				return n, fmt.Errorf("queue %s: %w", one.queue, err)
+				return n, fmt.Errorf("queue %s: %w", rd.queue, err)
 			}
 			if n += received; received > 0 || state.Messages > 0 {
-				empty, detail = -1, fmt.Sprintf(": queue %s has %d undelivered messages, after %d were delivered", one.queue, state.Messages, n)
+				empty, detail = -1, fmt.Sprintf(": queue %s has %d undelivered messages, after %d were delivered", rd.queue, state.Messages, n)
 			}
 		}
 	}
@@ -100,12 +100,12 @@ func (ev evidence) consume(ctx context.Context, r Run, open []reader, quiet int)
 }
 
 // drain records the deliveries that a reader has received so far.
-func (ev evidence) drain(r Run, one reader) (n int64) {
+func (ev evidence) drain(r Run, rd reader) (n int64) {
 	idle := time.NewTimer(deliveryTimeout)
 	defer idle.Stop()
 	for ; ; idle.Reset(deliveryTimeout) {
 		select {
-		case d, open := <-one.deliveries:
+		case d, open := <-rd.deliveries:
 			if !open {
 				return n
 			}
@@ -114,7 +114,7 @@ func (ev evidence) drain(r Run, one reader) (n int64) {
 			if run, _ := d.Headers["x-run"].(string); !numbered || run != r.ID {
 				continue
 			}
-			ev.foundIn(r, one.queue, seq)
+			ev.foundIn(r, rd.queue, seq)
 		case <-idle.C:
 			return n
 		}
@@ -124,13 +124,13 @@ func (ev evidence) drain(r Run, one reader) (n int64) {
 // waitForHeld returns how many messages the broker holds without delivering them: its total minus
 // all deliveries, including those received before the call. It first keeps consuming until the
 // broker's counts are fresh, because delayed messages may arrive meanwhile.
-func (ev evidence) waitForHeld(ctx context.Context, r Run, open []reader, n int64) (int64, error) {
-	more, err := ev.consume(ctx, r, open, int(statisticsLag/pollInterval))
+func (ev evidence) waitForHeld(ctx context.Context, r Run, readers []reader, received int64) (int64, error) {
+	more, err := ev.consume(ctx, r, readers, int(statisticsLag/pollInterval))
 	if err != nil {
 		return 0, err
 	}
 	total, err := totalMessages(ctx, r)
-	return max(0, total-n-more), err
+	return max(0, total-received-more), err
 }
 
 // totalMessages returns the management API's total for the run's queues, in any state.
@@ -152,12 +152,12 @@ func totalMessages(ctx context.Context, r Run) (total int64, err error) {
 	if response.StatusCode != http.StatusOK {
 		return 0, fmt.Errorf("%w: %s", errManagement, response.Status)
 	}
-	var all []struct {
+	var queues []struct {
 		Name     string `json:"name"`
 		Messages int64  `json:"messages"`
 	}
-	err = json.NewDecoder(response.Body).Decode(&all)
-	for _, q := range all {
+	err = json.NewDecoder(response.Body).Decode(&queues)
+	for _, q := range queues {
 		if slices.Contains(r.Queues, q.Name) {
 			total += q.Messages
 		}

@@ -35,9 +35,9 @@ func (ev evidence) readSQS(ctx context.Context, r Run) (held int64, err error) {
 	if err != nil {
 		return 0, err
 	}
-	for settled := time.Now().Add(countsLag); ; {
-		last := time.Now().After(settled)
-		if held, err = ev.readAllSQS(ctx, r, client); err != nil || held == 0 || last {
+	for countsFreshAt := time.Now().Add(countsLag); ; {
+		lastPass := time.Now().After(countsFreshAt)
+		if held, err = ev.readAllSQS(ctx, r, client); err != nil || held == 0 || lastPass {
 			return held, err
 		}
 	}
@@ -52,23 +52,23 @@ const (
 
 // readAllSQS reads each queue once, which takes a second or more.
 func (ev evidence) readAllSQS(ctx context.Context, r Run, client *sqs.Client) (held int64, err error) {
-	all, err := client.ListQueues(ctx, &sqs.ListQueuesInput{QueueNamePrefix: aws.String(r.Scope + "_")})
+	listed, err := client.ListQueues(ctx, &sqs.ListQueuesInput{QueueNamePrefix: aws.String(r.Scope + "_")})
 	if err != nil {
 		return 0, err
 	}
-	for _, at := range all.QueueUrls {
-		name := strings.TrimSuffix(at[strings.LastIndex(at, "_")+1:], ".fifo")
+	for _, queueURL := range listed.QueueUrls {
+		name := strings.TrimSuffix(queueURL[strings.LastIndex(queueURL, "_")+1:], ".fifo")
 		i := slices.IndexFunc(r.Queues, func(queue string) bool {
 			return queue == r.Parking && name == "parking" || queue != r.Parking && strings.ReplaceAll(queue, ".", "-") == name
 		})
 		if i < 0 {
 			continue
 		}
-		kept, err := ev.readQueue(ctx, r, client, at, r.Queues[i])
+		undelivered, err := ev.readSQSQueue(ctx, r, client, queueURL, r.Queues[i])
 		if err != nil {
 			return 0, fmt.Errorf("queue %s: %w", name, err)
 		}
-		held += kept
+		held += undelivered
 	}
 	if len(ev.missing()) == 0 {
 		return 0, nil
@@ -78,25 +78,25 @@ func (ev evidence) readAllSQS(ctx context.Context, r Run, client *sqs.Client) (h
 
 // connectSQS returns a client that is configured from the run only, not from the environment.
 func connectSQS(r Run) (*sqs.Client, error) {
-	at, err := url.Parse(strings.TrimPrefix(r.SQS, "sqs+"))
+	uri, err := url.Parse(strings.TrimPrefix(r.SQS, "sqs+"))
 	if err != nil {
 		return nil, errBadAddress // url.Parse's error would quote the secret
 	}
-	region := at.Query().Get("region")
-	if parts := strings.Split(at.Hostname(), "."); region == "" && len(parts) > 3 && parts[0] == "sqs" {
+	region := uri.Query().Get("region")
+	if parts := strings.Split(uri.Hostname(), "."); region == "" && len(parts) > 3 && parts[0] == "sqs" {
 		region = parts[1]
 	}
 	if region == "" {
 		region = "us-east-1"
 	}
 	o := sqs.Options{
-		BaseEndpoint: aws.String(at.Scheme + "://" + at.Host), Region: region,
+		BaseEndpoint: aws.String(uri.Scheme + "://" + uri.Host), Region: region,
 		Retryer: retry.NewStandard(func(o *retry.StandardOptions) {
 			o.MaxAttempts, o.MaxBackoff, o.RateLimiter = sqsAttempts, time.Second, ratelimit.None
 		}),
 		HTTPClient: &http.Client{Transport: &http.Transport{TLSClientConfig: r.TLS}, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }},
 	}
-	key, err := sqsKey(at.User, r.Credentials)
+	key, err := sqsKey(uri.User, r.CredentialsFile)
 	if key.AccessKeyID != "" {
 		o.Credentials = aws.CredentialsProviderFunc(func(context.Context) (aws.Credentials, error) { return key, nil })
 	}
@@ -129,13 +129,13 @@ func sqsKey(user *url.Userinfo, path string) (aws.Credentials, error) {
 	return aws.Credentials{AccessKeyID: file.AccessKeyID, SecretAccessKey: file.SecretAccessKey, SessionToken: file.SessionToken}, nil
 }
 
-// readQueue records the messages of one queue, receiving until a one-second poll is empty, and then
+// readSQSQueue records the messages of one queue, receiving until a one-second poll is empty, and then
 // makes them visible again. It returns how many more messages SQS counts than it delivered.
-func (ev evidence) readQueue(ctx context.Context, r Run, client *sqs.Client, at, queue string) (kept int64, err error) {
+func (ev evidence) readSQSQueue(ctx context.Context, r Run, client *sqs.Client, queueURL, queue string) (remaining int64, err error) {
 	var receipts []*string
 	for {
 		got, err := client.ReceiveMessage(ctx, &sqs.ReceiveMessageInput{
-			QueueUrl: &at, MaxNumberOfMessages: 10, WaitTimeSeconds: 1, VisibilityTimeout: visibilityTimeout, MessageAttributeNames: []string{"headers"},
+			QueueUrl: &queueURL, MaxNumberOfMessages: 10, WaitTimeSeconds: 1, VisibilityTimeout: visibilityTimeout, MessageAttributeNames: []string{"headers"},
 		})
 		if err != nil {
 			return 0, err
@@ -154,22 +154,22 @@ func (ev evidence) readQueue(ctx context.Context, r Run, client *sqs.Client, at,
 			}
 		}
 	}
-	state, err := client.GetQueueAttributes(ctx, &sqs.GetQueueAttributesInput{QueueUrl: &at, AttributeNames: []types.QueueAttributeName{types.QueueAttributeNameAll}})
+	state, err := client.GetQueueAttributes(ctx, &sqs.GetQueueAttributesInput{QueueUrl: &queueURL, AttributeNames: []types.QueueAttributeName{types.QueueAttributeNameAll}})
 	if err != nil {
 		return 0, err
 	}
 	for _, name := range []string{"ApproximateNumberOfMessages", "ApproximateNumberOfMessagesNotVisible", "ApproximateNumberOfMessagesDelayed"} {
 		n, _ := strconv.ParseInt(state.Attributes[name], 10, 64)
-		kept += n
+		remaining += n
 	}
 	for batch := range slices.Chunk(receipts, 10) {
 		entries := make([]types.ChangeMessageVisibilityBatchRequestEntry, len(batch))
 		for i, receipt := range batch {
 			entries[i] = types.ChangeMessageVisibilityBatchRequestEntry{Id: aws.String(strconv.Itoa(i)), ReceiptHandle: receipt}
 		}
-		if _, err := client.ChangeMessageVisibilityBatch(ctx, &sqs.ChangeMessageVisibilityBatchInput{QueueUrl: &at, Entries: entries}); err != nil {
+		if _, err := client.ChangeMessageVisibilityBatch(ctx, &sqs.ChangeMessageVisibilityBatchInput{QueueUrl: &queueURL, Entries: entries}); err != nil {
 			return 0, err
 		}
 	}
-	return max(0, kept-int64(len(receipts))), nil
+	return max(0, remaining-int64(len(receipts))), nil
 }

@@ -11,7 +11,7 @@ import (
 
 func TestReadSQS(t *testing.T) {
 	t.Parallel()
-	uri := brokertest.Server(t, "SPILLWAY_TEST_SQS")
+	uri := brokertest.SharedServerURI(t, "SPILLWAY_TEST_SQS")
 	b := must.Get(sqs.Open(sqs.Config{URIs: []string{uri}}, sqs.Options{}))(t)
 	r := lay(t, b)
 	r.SQS = uri

@@ -27,17 +27,17 @@ func (ev evidence) readStreams(ctx context.Context, r Run) (held int64, err erro
 	if err != nil {
 		return 0, err
 	}
-	all := api.StreamNames(ctx, jetstream.WithStreamListSubject(r.Scope+".>"))
-	for name := range all.Name() {
+	streams := api.StreamNames(ctx, jetstream.WithStreamListSubject(r.Scope+".>"))
+	for name := range streams.Name() {
 		if err := ev.readStream(ctx, r, api, name); err != nil {
 			return 0, fmt.Errorf("stream %s: %w", name, err)
 		}
 	}
-	return 0, all.Err()
+	return 0, streams.Err()
 }
 
 func connectToNATS(r Run) (*nats.Conn, error) {
-	at, err := url.Parse(r.NATS)
+	uri, err := url.Parse(r.NATS)
 	if err != nil {
 		return nil, errors.New("invalid NATS address") // the parser's error contains the password
 	}
@@ -45,24 +45,24 @@ func connectToNATS(r Run) (*nats.Conn, error) {
 	if r.TLS != nil {
 		options = append(options, nats.Secure(r.TLS))
 	}
-	if at.Query().Get("tls_first") == "true" {
+	if uri.Query().Get("tls_first") == "true" {
 		options = append(options, nats.TLSHandshakeFirst())
 	}
-	if password, _ := at.User.Password(); at.User != nil && password == "" { // a user without a password is a token
-		at.User = url.User(at.User.Username())
+	if password, _ := uri.User.Password(); uri.User != nil && password == "" { // a user without a password is a token
+		uri.User = url.User(uri.User.Username())
 	}
-	if r.Credentials != "" {
-		login, err := credentialsOf(r.Credentials)
+	if r.CredentialsFile != "" {
+		login, err := natsLogin(r.CredentialsFile)
 		if err != nil {
 			return nil, err
 		}
-		at.User, options = nil, append(options, login)
+		uri.User, options = nil, append(options, login)
 	}
-	return nats.Connect(at.String(), options...)
+	return nats.Connect(uri.String(), options...)
 }
 
-// credentialsOf reads a .creds file or an nkey seed.
-func credentialsOf(file string) (nats.Option, error) {
+// natsLogin reads a .creds file or an nkey seed.
+func natsLogin(file string) (nats.Option, error) {
 	text, err := os.ReadFile(file)
 	if err != nil || bytes.Contains(text, []byte("JWT")) && bytes.Contains(text, []byte("---")) {
 		return nats.UserCredentialBytes(text), err

@@ -21,13 +21,13 @@ import (
 
 func TestReadStreams(t *testing.T) {
 	t.Parallel()
-	uri := brokertest.Server(t, "SPILLWAY_TEST_JETSTREAM")
+	uri := brokertest.SharedServerURI(t, "SPILLWAY_TEST_JETSTREAM")
 	b := must.Get(jetstream.Open(jetstream.Config{URIs: []string{uri}}, jetstream.Options{}))(t)
 	r := lay(t, b)
 	r.NATS = uri
 	want := evidence{1: {queued: true}, 2: {queued: true}, 3: {parked: true}, 6: {queued: true, parked: true}}
 	foundTwice(t, want, r, evidence.readStreams)
-	r.Credentials = filepath.Join(t.TempDir(), "user.creds")
+	r.CredentialsFile = filepath.Join(t.TempDir(), "user.creds")
 	if _, err := (evidence{}).readStreams(t.Context(), r); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("with a credentials file that is not there: %v", err)
 	}

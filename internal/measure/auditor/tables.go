@@ -28,10 +28,10 @@ func (ev evidence) readTables(ctx context.Context, r Run) error {
 		{"effect_log", `select seq, count(*) from effect_log where kind = 'refused' group by seq`, func(m *message) { m.refused = rows }},
 		{"effect_log", `select seq, count(*) from effect_log where kind = 'ignored' group by seq`, func(m *message) { m.ignored = rows }},
 		{"inbox", `select seq, 1 from inbox`, func(m *message) { m.claimed = true }},
-		{"orders", `select seq, 1 from orders`, func(m *message) { m.ordered = true }},
+		{"orders", `select seq, 1 from orders`, func(m *message) { m.hasOrder = true }},
 		{"outbox", `select seq, 1 from outbox where sent_at is null`, func(m *message) { m.unsent = true }},
 		{"effect_intent", `select distinct seq, 1 from effect_intent join effect_log using (message_id) where had_at is null`,
-			func(m *message) { m.intended = true }},
+			func(m *message) { m.effectPending = true }},
 	} {
 		if err := forEachRow(ctx, db, q.table, q.query, []any{&seq, &rows}, func() { q.note(ev.at(seq)) }); err != nil {
 			return fmt.Errorf("table %s: %w", q.table, err)
@@ -62,10 +62,10 @@ func forEachRow(ctx context.Context, db *pgx.Conn, table, query string, into []a
 // readDownstream records the effects at the downstream service that the handlers call. That service
 // knows messages by id, and an id ends with the sequence number in ten hexadecimal digits.
 func (ev evidence) readDownstream(r Run) {
-	if r.Record == nil {
+	if r.ForEachEffect == nil {
 		return
 	}
-	r.Record(func(id string, effects int64) {
+	r.ForEachEffect(func(id string, effects int64) {
 		digits := strings.ReplaceAll(id, "-", "")
 		if seq, err := strconv.ParseInt(digits[max(0, len(digits)-10):], 16, 64); err == nil {
 			ev.at(seq).effects += effects

@@ -26,7 +26,7 @@ import (
 // leaves them there. A consumer group has finished everything before its committed offset, and the
 // later offsets listed in the commit's metadata. Every record can be read, so held is always 0.
 func (ev evidence) readTopics(ctx context.Context, r Run) (held int64, err error) {
-	options, err := optionsOf(r)
+	options, err := kafkaOptions(r)
 	if err != nil {
 		return 0, err
 	}
@@ -35,7 +35,7 @@ func (ev evidence) readTopics(ctx context.Context, r Run) (held int64, err error
 		return 0, err
 	}
 	defer client.Close()
-	from, to := map[string]map[int32]kgo.Offset{}, map[string]int64{}
+	startOffsets, endOffsets := map[string]map[int32]kgo.Offset{}, map[string]int64{}
 	admin := kadm.NewClient(client)
 	for _, queue := range r.Queues {
 		topic := r.Scope + "." + queue
@@ -46,18 +46,18 @@ func (ev evidence) readTopics(ctx context.Context, r Run) (held int64, err error
 		if err != nil {
 			return 0, fmt.Errorf("topic %s: %w", topic, err)
 		}
-		from[topic] = map[int32]kgo.Offset{}
+		startOffsets[topic] = map[int32]kgo.Offset{}
 		for _, end := range ends[topic] {
 			if end.Offset > 0 {
-				from[topic][end.Partition], to[recordKey(topic, end.Partition, 0)] = kgo.NewOffset().AtStart(), end.Offset
+				startOffsets[topic][end.Partition], endOffsets[recordKey(topic, end.Partition, 0)] = kgo.NewOffset().AtStart(), end.Offset
 			}
 		}
 	}
-	finished, err := finishedBy(ctx, admin, r, to)
+	finished, err := finishedBy(ctx, admin, r, endOffsets)
 	if err != nil {
 		return 0, err
 	}
-	return 0, ev.readUpTo(ctx, r, append(options, kgo.ConsumePartitions(from)), to, finished)
+	return 0, ev.readUpTo(ctx, r, append(options, kgo.ConsumePartitions(startOffsets)), endOffsets, finished)
 }
 
 // finishedBy returns the records that the queues' groups have finished, by recordKey. ends has the
@@ -67,9 +67,9 @@ func finishedBy(ctx context.Context, admin *kadm.Client, r Run, ends map[string]
 	for _, queue := range r.Queues {
 		group := r.Scope + "." + queue
 		shared, err := withRetry(ctx, func() (kadm.ShareOffsets, error) {
-			all, err := admin.DescribeShareGroupOffsets(ctx, group)
-			of := all[group]
-			return of.Offsets, cmp.Or(err, of.Err, of.Offsets.Error())
+			response, err := admin.DescribeShareGroupOffsets(ctx, group)
+			described := response[group]
+			return described.Offsets, cmp.Or(err, described.Err, described.Offsets.Error())
 		})
 		if err != nil && (len(shared) > 0 || kerr.IsRetriable(err)) {
 			return nil, fmt.Errorf("share group of %s: %w", queue, err)
@@ -79,8 +79,8 @@ func finishedBy(ctx context.Context, admin *kadm.Client, r Run, ends map[string]
 			continue
 		}
 		commits, err := withRetry(ctx, func() (kadm.OffsetResponses, error) {
-			all, err := admin.FetchOffsets(ctx, group)
-			return all, cmp.Or(err, all.Error())
+			response, err := admin.FetchOffsets(ctx, group)
+			return response, cmp.Or(err, response.Error())
 		})
 		if err != nil {
 			return nil, fmt.Errorf("group of %s: %w", queue, err)
@@ -137,7 +137,7 @@ func recordKey(topic string, partition int32, offset int64) string {
 // finishedAfter returns the offsets beyond the committed one that a commit's metadata lists as
 // finished. In "7 1+2 3+1", each pair is a number of unfinished records and the number of finished
 // records after them; words without "+" are ignored.
-func finishedAfter(offset int64, metadata string) (all []int64) {
+func finishedAfter(offset int64, metadata string) (offsets []int64) {
 	for _, word := range strings.Fields(metadata) {
 		gap, length, pair := strings.Cut(word, "+")
 		if !pair {
@@ -146,16 +146,16 @@ func finishedAfter(offset int64, metadata string) (all []int64) {
 		skip, _ := strconv.ParseInt(gap, 10, 64)
 		n, _ := strconv.ParseInt(length, 10, 64)
 		for offset += skip; n > 0; n-- {
-			all = append(all, offset)
+			offsets = append(offsets, offset)
 			offset++
 		}
 	}
-	return all
+	return offsets
 }
 
 // readUpTo reads partitions from their start to the given end offsets.
-func (ev evidence) readUpTo(ctx context.Context, r Run, options []kgo.Opt, to map[string]int64, finished map[string]bool) error {
-	if len(to) == 0 {
+func (ev evidence) readUpTo(ctx context.Context, r Run, options []kgo.Opt, endOffsets map[string]int64, finished map[string]bool) error {
+	if len(endOffsets) == 0 {
 		return nil
 	}
 	client, err := kgo.NewClient(options...)
@@ -163,15 +163,15 @@ func (ev evidence) readUpTo(ctx context.Context, r Run, options []kgo.Opt, to ma
 		return err
 	}
 	defer client.Close()
-	for len(to) > 0 {
+	for len(endOffsets) > 0 {
 		fetched := client.PollFetches(ctx)
 		if err := fetched.Err(); err != nil {
 			return err
 		}
 		fetched.EachRecord(func(m *kgo.Record) {
 			partition := recordKey(m.Topic, m.Partition, 0)
-			if m.Offset >= to[partition]-1 {
-				delete(to, partition)
+			if m.Offset >= endOffsets[partition]-1 {
+				delete(endOffsets, partition)
 			}
 			if !finished[recordKey(m.Topic, m.Partition, m.Offset)] {
 				ev.readFromTopic(r, m)
@@ -199,22 +199,22 @@ var (
 	errKafkaHost    = errors.New("the cluster advertises a host that is neither in the address nor allowed")
 )
 
-// optionsOf returns the client options. The client dials only hosts that the run names.
-func optionsOf(r Run) ([]kgo.Opt, error) {
-	at, err := url.Parse(r.Kafka)
+// kafkaOptions returns the client options. The client dials only hosts that the run names.
+func kafkaOptions(r Run) ([]kgo.Opt, error) {
+	uri, err := url.Parse(r.Kafka)
 	if err != nil {
 		return nil, errKafkaAddress // url.Parse's error would quote the password
 	}
-	if at.Port() == "" {
-		at.Host = net.JoinHostPort(at.Hostname(), "9092")
+	if uri.Port() == "" {
+		uri.Host = net.JoinHostPort(uri.Hostname(), "9092")
 	}
-	options := []kgo.Opt{kgo.SeedBrokers(at.Host), kgo.ClientID("spillway auditor"), kgo.DisableClientMetrics(), kgo.Dialer(
+	options := []kgo.Opt{kgo.SeedBrokers(uri.Host), kgo.ClientID("spillway auditor"), kgo.DisableClientMetrics(), kgo.Dialer(
 		func(ctx context.Context, network, to string) (net.Conn, error) {
 			host, _, err := net.SplitHostPort(to)
 			if err != nil {
 				return nil, err
 			}
-			if host != at.Hostname() && !slices.Contains(r.AllowHosts, host) && !(address.IsLoopback(host) && address.IsLoopback(at.Hostname())) {
+			if host != uri.Hostname() && !slices.Contains(r.AllowHosts, host) && !(address.IsLoopback(host) && address.IsLoopback(uri.Hostname())) {
 				return nil, fmt.Errorf("%w: %s", errKafkaHost, host)
 			}
 			if r.TLS != nil {
@@ -222,12 +222,12 @@ func optionsOf(r Run) ([]kgo.Opt, error) {
 			}
 			return new(net.Dialer).DialContext(ctx, network, to)
 		})}
-	password, _ := at.User.Password()
-	switch user := at.User.Username(); {
+	password, _ := uri.User.Password()
+	switch user := uri.User.Username(); {
 	case user == "":
-	case at.Query().Get("sasl") == "scram-sha-256":
+	case uri.Query().Get("sasl") == "scram-sha-256":
 		options = append(options, kgo.SASL(scram.Auth{User: user, Pass: password}.AsSha256Mechanism()))
-	case at.Query().Get("sasl") == "scram-sha-512":
+	case uri.Query().Get("sasl") == "scram-sha-512":
 		options = append(options, kgo.SASL(scram.Auth{User: user, Pass: password}.AsSha512Mechanism()))
 	default:
 		options = append(options, kgo.SASL(plain.Auth{User: user, Pass: password}.AsMechanism()))

@@ -41,45 +41,45 @@ func (a *advice) sentence(set []string) string {
 	return sentences(a.text, "Try "+strings.Join(set, " ")+".")
 }
 
-// target returns the message rate that advice is sized for: the offered rate with headroom. A
+// targetRate returns the message rate that advice is sized for: the offered rate with headroom. A
 // closed-loop load or a backlog uses all available capacity, so there the advice at least doubles the
 // achieved rate.
-func (r *run) target() float64 {
+func (r *run) targetRate() float64 {
 	switch {
-	case r.p.Load.Closed():
+	case r.profile.Load.Closed():
 		return 2 * r.done
-	case r.p.Load.Backlog > 0:
+	case r.profile.Load.Backlog > 0:
 		return max(2*r.done, r.offered/targetUtilization)
 	}
 	return r.offered / targetUtilization
 }
 
-func (r *run) targetAttempts() float64 { return r.target() / (1 - r.retried) }
+func (r *run) targetAttempts() float64 { return r.targetRate() / (1 - r.retriedShare) }
 
-// size advises raising every worker limit that is too low for the target rate, given the service
+// sizeWorkers advises raising every worker limit that is too low for the target rate, given the service
 // time of an attempt in seconds. Raising only the bottleneck would often just move it to the next
 // limit.
-func (r *run) size(service float64) advice {
-	return r.sizeWith(service, finite(r.roundTrip)+r.p.Workers.AckInterval.Seconds())
+func (r *run) sizeWorkers(service float64) advice {
+	return r.sizeWorkersWith(service, finite(r.roundTrip)+r.profile.Workers.AckInterval.Seconds())
 }
 
-// sizeWith applies Little's law to each limit: slots = rate x holding time. A prefetch slot is held
+// sizeWorkersWith applies Little's law to each limit: slots = rate x holding time. A prefetch slot is held
 // for the service time plus the transit time, which runs from the end of a handler to the slot's
 // next delivery. Both are in seconds.
-func (r *run) sizeWith(service, transit float64) (a advice) {
-	w, rate, workers := &r.p.Workers, r.targetAttempts(), r.workers()
+func (r *run) sizeWorkersWith(service, transit float64) (a advice) {
+	w, rate, workers := &r.profile.Workers, r.targetAttempts(), r.workers()
 	if math.IsNaN(service) { // no attempt has finished
-		service = simulatedWork(r.p)
+		service = simulatedWork(r.profile)
 	}
 	if w.RateLimit > 0 {
 		a.raise("workers.rate_limit", int(w.RateLimit), rate)
 	}
 	if workers < float64(w.Count) {
-		workers = float64(a.raise("kafka.partitions", r.p.Kafka.Partitions, float64(w.Count)))
+		workers = float64(a.raise("kafka.partitions", r.profile.Kafka.Partitions, float64(w.Count)))
 	}
 	concurrency := a.raise("workers.concurrency", w.Concurrency, rate*service/workers)
 	a.raise("workers.prefetch", w.Prefetch, max(float64(concurrency), rate*(service+transit)/workers))
-	if !r.p.NeedsDatabase() || r.p.Inbox.Strategy == strategyBatch {
+	if !r.profile.NeedsDatabase() || r.profile.Inbox.Strategy == strategyBatch {
 		return a
 	}
 	processes, limit := float64(max(1, w.Processes)), r.connectionLimit()
@@ -96,7 +96,7 @@ func (r *run) sizeWith(service, transit float64) (a advice) {
 // connectionLimit returns how many database connections advice may use: half of max_connections,
 // because the server has other clients.
 func (r *run) connectionLimit() float64 {
-	n, err := strconv.Atoi(r.r.Environment.Postgres.Settings["max_connections"])
+	n, err := strconv.Atoi(r.result.Environment.Postgres.Settings["max_connections"])
 	if err != nil {
 		n = 100 // PostgreSQL's default
 	}
@@ -105,28 +105,28 @@ func (r *run) connectionLimit() float64 {
 
 func (r *run) lowerPrefetch(n int) (a advice) {
 	a.put("workers.prefetch", n)
-	if r.p.Workers.AckBatch > n {
+	if r.profile.Workers.AckBatch > n {
 		a.put("workers.ack_batch", n)
 	}
 	return a
 }
 
-// valid returns the settings, or none if they fail the profile's validation.
-func (r *run) valid(set []string) []string {
+// validOrNone returns the settings, or none if they fail the profile's validation.
+func (r *run) validOrNone(set []string) []string {
 	var sets []profile.Set
 	for _, text := range set {
 		key, value, _ := strings.Cut(text, "=")
 		sets = append(sets, profile.Set{Path: key, Value: value})
 	}
 	if len(sets) > 0 {
-		if _, err := profile.Parse(profile.Source{Data: profile.MarshalWithSecrets(r.p)}, sets); err == nil {
+		if _, err := profile.Parse(profile.Source{Data: profile.MarshalWithSecrets(r.profile)}, sets); err == nil {
 			return set
 		}
 	}
 	return []string{}
 }
 
-// duration formats seconds as in a profile, rounded up to a millisecond.
-func duration(seconds float64) string {
+// profileDuration formats seconds as in a profile, rounded up to a millisecond.
+func profileDuration(seconds float64) string {
 	return (time.Duration(math.Ceil(seconds*1000)) * time.Millisecond).String()
 }

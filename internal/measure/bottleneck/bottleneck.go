@@ -29,9 +29,9 @@ const (
 	targetUtilization = 0.7
 	// dominant is the share of a time at which one cause is taken to explain it.
 	dominant = 0.5
-	// material is the share of a time, or of the attempts, at which a second cause cannot be
+	// significant is the share of a time, or of the attempts, at which a second cause cannot be
 	// ignored.
-	material = 0.2
+	significant = 0.2
 	// minWait is the mean wait, in seconds, below which no bottleneck is named. Polls, timers and
 	// the scheduler alone cause shorter waits.
 	minWait = 0.1
@@ -43,9 +43,9 @@ type finding struct {
 	unsure   bool     // report "unclear" even if names has a single entry
 	evidence string
 	advice   advice
-	// byProfile is set if the limit follows from the profile's own delays and limits, so a CPU
+	// causedByProfile is set if the limit follows from the profile's own delays and limits, so a CPU
 	// shortage cannot have caused it.
-	byProfile bool
+	causedByProfile bool
 }
 
 // rule tests for one bottleneck. It returns nil if that bottleneck does not fit the run.
@@ -83,44 +83,44 @@ func (r *run) findings() (found []*finding, unexplained string) {
 		return []*finding{f}, ""
 	}
 	consumer := workerRules
-	if r.p.Service.Configured() {
+	if r.profile.Service.Configured() {
 		consumer = serviceRules
 	}
 	retryDelay := r.wait.retry
-	if r.retried < material { // a few retries are normal, however long their delay
+	if r.retriedShare < significant { // a few retries are normal, however long their delay
 		retryDelay = 0
 	}
 	longest := max(r.wait.publish, r.wait.consume, retryDelay)
-	waited := func(wait float64) bool {
-		return wait >= max(minWait, material*longest) && (r.behind || wait >= material*r.work)
+	waitMatters := func(wait float64) bool {
+		return wait >= max(minWait, significant*longest) && (r.behind || wait >= significant*r.work)
 	}
 	for _, path := range []struct {
-		name  string
-		wait  float64
-		check bool
-		rules []rule
+		name    string
+		wait    float64
+		applies bool
+		rules   []rule
 	}{
 		// A closed-loop load publishes as fast as it can, so if the consumers keep up, its limit is
 		// before the queue.
-		{"before the queue", r.wait.publish, waited(r.wait.publish) || r.p.Load.Closed() && !waited(r.wait.consume), publisherRules},
-		{"for the consumers", r.wait.consume, waited(r.wait.consume), consumer},
-		{"in retry delays", retryDelay, waited(retryDelay), []rule{retryDelays}},
+		{"before the queue", r.wait.publish, waitMatters(r.wait.publish) || r.profile.Load.Closed() && !waitMatters(r.wait.consume), publisherRules},
+		{"for the consumers", r.wait.consume, waitMatters(r.wait.consume), consumer},
+		{"in retry delays", retryDelay, waitMatters(retryDelay), []rule{retryDelays}},
 	} {
-		if !path.check {
+		if !path.applies {
 			continue
 		}
-		if f := first(r, path.rules); f != nil {
+		if f := firstFinding(r, path.rules); f != nil {
 			found = append(found, f)
-		} else if path.wait == longest && path.wait >= r.work || r.p.Load.Closed() {
+		} else if path.wait == longest && path.wait >= r.work || r.profile.Load.Closed() {
 			unexplained = path.name
 		}
 	}
 	return found, unexplained
 }
 
-func first(m *run, rules []rule) *finding {
-	for _, r := range rules {
-		if f := r(m); f != nil {
+func firstFinding(r *run, rules []rule) *finding {
+	for _, apply := range rules {
+		if f := apply(r); f != nil {
 			return f
 		}
 	}
@@ -129,18 +129,18 @@ func first(m *run, rules []rule) *finding {
 
 // merge combines the findings of several paths, dropping those that add no name.
 func merge(found []*finding) *finding {
-	all := *found[0]
+	merged := *found[0]
 	for _, f := range found[1:] {
-		added := slices.DeleteFunc(slices.Clone(f.names), func(name string) bool { return slices.Contains(all.names, name) })
+		added := slices.DeleteFunc(slices.Clone(f.names), func(name string) bool { return slices.Contains(merged.names, name) })
 		if len(added) == 0 && len(f.names) > 0 {
 			continue
 		}
-		all.names = slices.Concat(all.names, added)
-		all.unsure, all.byProfile = true, all.byProfile && f.byProfile
-		all.evidence = sentences(all.evidence, f.evidence)
-		all.advice = advice{sentences(all.advice.text, f.advice.text), slices.Concat(all.advice.set, f.advice.set)}
+		merged.names = slices.Concat(merged.names, added)
+		merged.unsure, merged.causedByProfile = true, merged.causedByProfile && f.causedByProfile
+		merged.evidence = sentences(merged.evidence, f.evidence)
+		merged.advice = advice{sentences(merged.advice.text, f.advice.text), slices.Concat(merged.advice.set, f.advice.set)}
 	}
-	return &all
+	return &merged
 }
 
 // conclude checks a finding against the reasons to doubt it, and builds the result.
@@ -149,10 +149,10 @@ func (r *run) conclude(f *finding, unexplained string) *result.Bottleneck {
 	if unexplained != "" {
 		doubts = append(doubts, "Messages waited even longer "+unexplained+", where nothing is saturated on average.")
 	}
-	if len(r.faultWindows(f)) > 0 { // the advice would rest on the same data, which the fault distorts
+	if len(r.distortingFaults(f)) > 0 { // the advice would rest on the same data, which the fault distorts
 		f.advice = advice{}
 	}
-	set := r.valid(f.advice.set)
+	set := r.validOrNone(f.advice.set)
 	b := &result.Bottleneck{Advice: f.advice.sentence(set), Set: set, Candidates: []string{}}
 	if len(f.names) == 1 && !f.unsure && len(doubts) == 0 {
 		b.Name = f.names[0]
@@ -160,11 +160,11 @@ func (r *run) conclude(f *finding, unexplained string) *result.Bottleneck {
 		return b
 	}
 	b.Name, b.Candidates = result.BottleneckUnclear, append(b.Candidates, f.names...)
-	b.Evidence = sentences(append([]string{candidates(f.names), f.evidence}, doubts...)...)
+	b.Evidence = sentences(append([]string{candidatesSentence(f.names), f.evidence}, doubts...)...)
 	return b
 }
 
-func candidates(names []string) string {
+func candidatesSentence(names []string) string {
 	switch len(names) {
 	case 0:
 		return ""

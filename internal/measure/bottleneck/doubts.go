@@ -11,40 +11,40 @@ import (
 
 // doubts returns the reasons why a finding may be wrong, as sentences.
 func (r *run) doubts(f *finding) (doubts []string) {
-	if kinds := r.faultWindows(f); len(kinds) > 0 {
+	if kinds := r.distortingFaults(f); len(kinds) > 0 {
 		doubts = append(doubts, fmt.Sprintf("The figures include the time of a fault (%s); run without faults to find the limit.", strings.Join(kinds, ", ")))
 	}
-	if shortage := r.cpuShortage(); shortage != "" && !f.byProfile {
+	if shortage := r.cpuShortage(); shortage != "" && !f.causedByProfile {
 		doubts = append(doubts, shortage+", which may be the real cause.")
 	}
 	for _, code := range []string{result.CodeDisconnected, "broker-throttled"} {
-		if _, found := r.r.FindingMessage(code); found && !slices.Contains(f.names, result.BottleneckBrokerAlarm) {
+		if _, found := r.result.FindingMessage(code); found && !slices.Contains(f.names, result.BottleneckBrokerAlarm) {
 			doubts = append(doubts, "The warning "+code+" may explain the waits.")
 		}
 	}
-	undelivered := len(f.names) == 0 || slices.Contains(f.names, result.BottleneckPrefetch) || slices.Contains(f.names, result.BottleneckBroker)
-	if n := r.p.JetStream.MaxAckPending; n > 0 && undelivered {
+	mayBeDeliveryLimit := len(f.names) == 0 || slices.Contains(f.names, result.BottleneckPrefetch) || slices.Contains(f.names, result.BottleneckBroker)
+	if n := r.profile.JetStream.MaxAckPending; n > 0 && mayBeDeliveryLimit {
 		doubts = append(doubts, fmt.Sprintf("JetStream stops delivering while %d messages are unacked (jetstream.max_ack_pending), which is not measured.", n))
 	}
 	if len(f.names) > 0 {
 		return doubts
 	}
-	if len(r.p.Load.Shape) > 0 {
+	if len(r.profile.Load.Shape) > 0 {
 		doubts = append(doubts, "Utilizations are averaged over a varying load; run a constant load at the peak rate to find the limit.")
 	}
-	if r.p.Load.Backlog > 0 {
+	if r.profile.Load.Backlog > 0 {
 		doubts = append(doubts, "The initial backlog may have drained before the load ended; use a backlog that outlasts the load to find the limit.")
 	}
 	return doubts
 }
 
-// faultWindows returns the kinds of the faults that may have distorted the measurements. It omits a
+// distortingFaults returns the kinds of the faults that may have distorted the measurements. It omits a
 // fault that the finding names as the bottleneck, or that lasts for nearly the whole load.
-func (r *run) faultWindows(f *finding) (kinds []string) {
-	if r.r.RetryStorm.Outcome == result.StormMetastable && slices.Equal(f.names, []string{result.BottleneckRetries}) { // a metastable storm is observed after the fault has ended
+func (r *run) distortingFaults(f *finding) (kinds []string) {
+	if r.result.RetryStorm.Outcome == result.StormMetastable && slices.Equal(f.names, []string{result.BottleneckRetries}) { // a metastable storm is observed after the fault has ended
 		return nil
 	}
-	for _, fault := range r.p.Faults {
+	for _, fault := range r.profile.Faults {
 		alarm := fault.Kind == profile.FaultMemoryAlarm || fault.Kind == profile.FaultDiskAlarm
 		named := alarm && slices.Contains(f.names, result.BottleneckBrokerAlarm)
 		if !named && !r.spansLoad(fault) && !slices.Contains(kinds, fault.Kind) {
@@ -56,12 +56,12 @@ func (r *run) faultWindows(f *finding) (kinds []string) {
 
 // cpuShortage describes a shortage of CPU time, or returns "" if there was none.
 func (r *run) cpuShortage() string {
-	for _, f := range r.r.Findings {
+	for _, f := range r.result.Findings {
 		if f.IsOwnLimit() || f.Code == "stolen-cpu" {
 			return "Spillway itself was short of CPU (" + f.Code + ")"
 		}
 	}
-	if others := value(r.r.Process.OthersShareOfMachine); others >= dominant {
+	if others := orNaN(r.result.Process.OthersShareOfMachine); others >= dominant {
 		return "Other programs used " + percent(others) + " of the machine's CPU"
 	}
 	return ""
@@ -69,13 +69,13 @@ func (r *run) cpuShortage() string {
 
 // notes returns the caveats for a named bottleneck.
 func (r *run) notes(b *result.Bottleneck) (notes []string) {
-	if b.Server() && r.r.Environment.Colocated {
+	if b.ServerSaturated() && r.result.Environment.Colocated {
 		notes = append(notes, "The servers share this machine's CPUs with spillway, so the limit applies to this setup only.")
 	}
-	if r.p.Load.Closed() {
+	if r.profile.Load.Closed() {
 		notes = append(notes, "A closed load always saturates something.")
 	}
-	if n := r.p.Load.Backlog; n > 0 {
+	if n := r.profile.Load.Backlog; n > 0 {
 		notes = append(notes, fmt.Sprintf("The run started with a backlog of %s messages.", number(float64(n))))
 	}
 	return notes

@@ -11,27 +11,27 @@ import (
 var publisherRules = []rule{brokerAlarm, brokerFlow, confirmWindow, outboxRelay, outboxWriters}
 
 // brokerAlarm applies if the broker blocked the publishers.
-func brokerAlarm(m *run) *finding {
-	blocked := orZero(m.u.BrokerBlocked)
-	if blocked < material/2 { // half the usual share, because messages also wait while the publishers catch up
+func brokerAlarm(r *run) *finding {
+	blocked := orZero(r.util.BrokerBlocked)
+	if blocked < significant/2 { // half the usual share, because messages also wait while the publishers catch up
 		return nil
 	}
 	f := &finding{
-		names: []string{result.BottleneckBrokerAlarm}, byProfile: true,
+		names: []string{result.BottleneckBrokerAlarm}, causedByProfile: true,
 		evidence: fmt.Sprintf("The broker blocked publishers %s of the time.", percent(blocked)),
 		advice: advice{text: "No client setting helps. Free memory or disk space on the broker, or change the limit that raised the alarm " +
 			"(vm_memory_high_watermark, disk_free_limit)."},
 	}
-	if m.p.Broker != profile.BrokerRabbitMQ {
+	if r.profile.Broker != profile.BrokerRabbitMQ {
 		f.advice.text = "No client setting helps. Raise the broker's quota or resource limit."
 	}
 	return f
 }
 
 // brokerFlow applies if the broker throttled the publishers with flow control.
-func brokerFlow(m *run) *finding {
-	if flow := value(m.u.BrokerFlow); flow >= dominant {
-		return m.brokerSaturated(fmt.Sprintf("The broker throttled publishers (flow control) %s of the time.", percent(flow)))
+func brokerFlow(r *run) *finding {
+	if flow := orNaN(r.util.BrokerFlow); flow >= dominant {
+		return r.brokerSaturated(fmt.Sprintf("The broker throttled publishers (flow control) %s of the time.", percent(flow)))
 	}
 	return nil
 }
@@ -44,18 +44,18 @@ func (r *run) brokerSaturated(evidence string) *finding {
 }
 
 // confirmWindow applies if the publishers are at their limit of unconfirmed messages.
-func confirmWindow(m *run) *finding {
-	if value(m.u.ConfirmWindow) >= saturated && m.roundTrip > 0 {
-		l := &m.p.Load
-		key, connections := m.publishers()
+func confirmWindow(r *run) *finding {
+	if orNaN(r.util.ConfirmWindow) >= saturated && r.roundTrip > 0 {
+		l := &r.profile.Load
+		key, connections := r.publishers()
 		var a advice
-		need := m.target() * m.roundTripMean
+		need := r.targetRate() * r.roundTripMean
 		window := a.raise("load.confirm_window", l.ConfirmWindow, need/float64(connections))
 		a.raise(key, connections, need/float64(window))
-		return m.windowOrBroker(float64(l.ConfirmWindow*connections), &finding{
-			names: []string{result.BottleneckConfirmWindow}, advice: a, byProfile: m.delay(profile.TargetBroker) >= dominant*m.roundTrip,
+		return r.windowOrBroker(float64(l.ConfirmWindow*connections), &finding{
+			names: []string{result.BottleneckConfirmWindow}, advice: a, causedByProfile: r.delay(profile.TargetBroker) >= dominant*r.roundTrip,
 			evidence: fmt.Sprintf("The confirm window of %d is %s full, and a confirm takes %s.",
-				l.ConfirmWindow, percent(*m.u.ConfirmWindow), formatSeconds(m.roundTrip)),
+				l.ConfirmWindow, percent(*r.util.ConfirmWindow), formatSeconds(r.roundTrip)),
 		})
 	}
 	return nil
@@ -63,10 +63,10 @@ func confirmWindow(m *run) *finding {
 
 // publishers returns the profile key and the number of connections that have a confirm window.
 func (r *run) publishers() (key string, n int) {
-	if r.r.Publish.Relay != nil {
-		return "publish.outbox.relays", r.p.Publish.Outbox.Relays
+	if r.result.Publish.Relay != nil {
+		return "publish.outbox.relays", r.profile.Publish.Outbox.Relays
 	}
-	return "load.publishers", r.p.Load.Publishers
+	return "load.publishers", r.profile.Load.Publishers
 }
 
 const (
@@ -83,8 +83,8 @@ const (
 // the broker, or one that names both. Network distance makes all round trips equally long, while
 // queueing in the broker makes the median much longer than the fastest.
 func (r *run) windowOrBroker(inFlight float64, window *finding) *finding {
-	fastest := latency(r.r.Latency.Confirm).Min
-	if window.byProfile || inFlight <= smallWindow || fastest >= saturated*r.roundTrip {
+	fastest := latency(r.result.Latency.Confirm).Min
+	if window.causedByProfile || inFlight <= smallWindow || fastest >= saturated*r.roundTrip {
 		return window
 	}
 	queueing := fmt.Sprintf("With %s messages in flight a round trip to the broker takes %s, and the fastest took %s.", number(inFlight), formatSeconds(r.roundTrip), formatSeconds(fastest))
@@ -97,23 +97,23 @@ func (r *run) windowOrBroker(inFlight float64, window *finding) *finding {
 
 // outboxRelay applies if rows wait in the outbox and the relay's batches are full. A relay that
 // keeps up claims partial batches.
-func outboxRelay(m *run) *finding {
-	relay, o, lag := m.r.Publish.Relay, &m.p.Publish.Outbox, latency(m.r.Latency.RelayLag).Mean
+func outboxRelay(r *run) *finding {
+	relay, o, lag := r.result.Publish.Relay, &r.profile.Publish.Outbox, latency(r.result.Latency.RelayLag).Mean
 	if relay == nil || relay.Batches == 0 {
 		return nil
 	}
-	rows, rate := float64(relay.Published)/float64(relay.Batches), *m.r.Rates.Confirmed
-	if value(m.u.Relay) >= saturated && lag >= dominant*m.wait.publish && rows >= dominant*float64(o.Batch) && rate > 0 {
+	rows, rate := float64(relay.Published)/float64(relay.Batches), *r.result.Rates.Confirmed
+	if orNaN(r.util.Relay) >= saturated && lag >= dominant*r.wait.publish && rows >= dominant*float64(o.Batch) && rate > 0 {
 		var a advice
-		need := float64(o.Batch) * m.target() / rate
+		need := float64(o.Batch) * r.targetRate() / rate
 		batch := a.raise("publish.outbox.batch", o.Batch, min(need, largeWindow))
 		a.raise("publish.outbox.relays", o.Relays, float64(o.Relays)*need/float64(batch))
-		claim := float64(o.Relays*o.Lanes) * rows / rate // Little's law
+		batchTime := float64(o.Relays*o.Lanes) * rows / rate // Little's law
 		return &finding{
 			names: []string{result.BottleneckOutboxRelay}, advice: a,
-			byProfile: 2*m.delay(profile.TargetDatabase)+m.delay(profile.TargetBroker) >= dominant*claim, // a batch makes three round trips: claim the rows, publish, mark them sent
+			causedByProfile: 2*r.delay(profile.TargetDatabase)+r.delay(profile.TargetBroker) >= dominant*batchTime, // a batch makes three round trips: claim the rows, publish, mark them sent
 			evidence: fmt.Sprintf("Rows wait %s in the outbox. The relay publishes %s msg/s, in batches of at most %d rows that take %s each.",
-				formatSeconds(lag), number(rate), o.Batch, formatSeconds(claim)),
+				formatSeconds(lag), number(rate), o.Batch, formatSeconds(batchTime)),
 		}
 	}
 	return nil
@@ -121,14 +121,14 @@ func outboxRelay(m *run) *finding {
 
 // outboxWriters applies if messages wait for the producer's transaction that writes them to the
 // outbox. Why those transactions are slow is not measured, so the finding has two candidates.
-func outboxWriters(m *run) *finding {
-	wait := orZero(m.r.Stages.BeforePublish) - finite(latency(m.r.Latency.RelayLag).Mean)
-	if m.r.Publish.Orders == nil || wait < dominant*m.wait.publish || !m.behind {
+func outboxWriters(r *run) *finding {
+	wait := orZero(r.result.Stages.BeforePublish) - finite(latency(r.result.Latency.RelayLag).Mean)
+	if r.result.Publish.Orders == nil || wait < dominant*r.wait.publish || !r.behind {
 		return nil
 	}
 	var a advice
-	writers := m.p.Publish.Outbox.Writers
-	a.raise("publish.outbox.writers", writers, float64(writers)*m.target()/(*m.r.Rates.Confirmed))
+	writers := r.profile.Publish.Outbox.Writers
+	a.raise("publish.outbox.writers", writers, float64(writers)*r.targetRate()/(*r.result.Rates.Confirmed))
 	return &finding{
 		names: []string{result.BottleneckDatabaseDistance, result.BottleneckDatabase}, advice: a,
 		evidence: fmt.Sprintf("Messages wait %s for the producer's own transaction.", formatSeconds(wait)),

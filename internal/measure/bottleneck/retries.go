@@ -12,33 +12,33 @@ import (
 const retryBudget = 0.1
 
 // metastable applies if retries alone keep the system overloaded after a fault.
-func metastable(m *run) *finding {
-	if m.r.RetryStorm.Outcome != result.StormMetastable || m.retried < material {
+func metastable(r *run) *finding {
+	if r.result.RetryStorm.Outcome != result.StormMetastable || r.retriedShare < significant {
 		return nil
 	}
 	a := advice{text: "Set a retry budget that all messages share."}
-	if ratio := m.p.Retry.Tokens.Ratio; !m.p.Service.Configured() && (ratio == 0 || ratio > retryBudget) {
+	if ratio := r.profile.Retry.Tokens.Ratio; !r.profile.Service.Configured() && (ratio == 0 || ratio > retryBudget) {
 		a.put("retry.tokens.ratio", retryBudget)
 		a.put("retry.tokens.floor", 1)
 	}
 	return &finding{
-		names: []string{result.BottleneckRetries}, advice: a, byProfile: true,
-		evidence: fmt.Sprintf("%s of the attempts fail and are retried, and goodput did not recover after the fault.", percent(m.retried)),
+		names: []string{result.BottleneckRetries}, advice: a, causedByProfile: true,
+		evidence: fmt.Sprintf("%s of the attempts fail and are retried, and goodput did not recover after the fault.", percent(r.retriedShare)),
 	}
 }
 
 // orRetries wraps the rule for a resource, for runs with many retries. If the resource would
 // suffice without the retries, the finding names them instead of it; otherwise it names both.
 func orRetries(resource rule) rule {
-	return func(m *run) *finding {
-		f := resource(m)
-		if f == nil || m.retried < material {
+	return func(r *run) *finding {
+		f := resource(r)
+		if f == nil || r.retriedShare < significant {
 			return f
 		}
 		f.evidence = sentences(fmt.Sprintf("%s of the attempts fail and are retried, so a message takes %s attempts.",
-			percent(m.retried), number(1/(1-m.retried))), f.evidence)
+			percent(r.retriedShare), number(1/(1-r.retriedShare))), f.evidence)
 		f.advice.text = sentences("Fix the failures, or add capacity for the retries.", f.advice.text)
-		if m.attempts >= m.offered && m.p.Load.Backlog == 0 {
+		if r.attempts >= r.offered && r.profile.Load.Backlog == 0 {
 			f.names = nil
 		}
 		f.names = append(f.names, result.BottleneckRetries)
@@ -47,13 +47,13 @@ func orRetries(resource rule) rule {
 }
 
 // sleepingRetries applies if the handlers are full because they sleep through the retry delays.
-func sleepingRetries(m *run) *finding {
-	if m.p.Topology.Strategy == "sleep" && m.busy() >= saturated && value(m.u.Retries) >= dominant && m.wait.retry >= m.work {
+func sleepingRetries(r *run) *finding {
+	if r.profile.Topology.Strategy == "sleep" && r.busy() >= saturated && orNaN(r.util.Retries) >= dominant && r.wait.retry >= r.work {
 		a := advice{text: "Fix the failures, or let messages wait for their retry in the broker."}
 		a.put("topology.strategy", "ttl-tiers")
 		return &finding{
-			names: []string{result.BottleneckRetries}, advice: a, byProfile: true,
-			evidence: fmt.Sprintf("Handlers spend %s of their time in failed attempts and sleeping between attempts%s.", percent(*m.u.Retries), m.whileWaiting()),
+			names: []string{result.BottleneckRetries}, advice: a, causedByProfile: true,
+			evidence: fmt.Sprintf("Handlers spend %s of their time in failed attempts and sleeping between attempts%s.", percent(*r.util.Retries), r.whileWaiting()),
 		}
 	}
 	return nil
@@ -61,17 +61,17 @@ func sleepingRetries(m *run) *finding {
 
 // retryDelays applies if enough attempts fail that the retry delays are a large part of the total
 // time.
-func retryDelays(m *run) *finding {
+func retryDelays(r *run) *finding {
 	f := &finding{
-		names: []string{result.BottleneckRetries}, byProfile: true,
-		evidence: fmt.Sprintf("%s of the attempts fail and are retried, and a message spends %s in retry delays on average.", percent(m.retried), formatSeconds(m.wait.retry)),
+		names: []string{result.BottleneckRetries}, causedByProfile: true,
+		evidence: fmt.Sprintf("%s of the attempts fail and are retried, and a message spends %s in retry delays on average.", percent(r.retriedShare), formatSeconds(r.wait.retry)),
 		advice:   advice{text: "Fix the failures. Shorter delays lower the latency, but make the retry storm after an outage larger."},
 	}
-	if !m.p.Service.Configured() {
-		const shorter = 4
+	if !r.profile.Service.Configured() {
+		const divisor = 4
 		var tiers []string
-		for _, t := range m.p.Topology.Tiers {
-			tiers = append(tiers, duration(t.Seconds()/shorter))
+		for _, t := range r.profile.Topology.Tiers {
+			tiers = append(tiers, profileDuration(t.Seconds()/divisor))
 		}
 		f.advice.put("topology.tiers", "["+strings.Join(tiers, ",")+"]")
 	}

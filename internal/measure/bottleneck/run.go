@@ -12,19 +12,19 @@ import (
 // second. An unknown value is NaN, for which every comparison is false, so a rule must test for
 // what it needs, never for the negation.
 type run struct {
-	r *result.Result
-	u *result.Utilization
-	p *profile.Profile
+	result  *result.Result
+	util    *result.Utilization
+	profile *profile.Profile
 
-	seconds  float64 // length of the measured load
-	offered  float64 // rate of offered messages
-	done     float64 // rate of finished messages
-	retried  float64 // share of the attempts that were retried
-	attempts float64 // rate of attempts, including retries
-	ready    float64 // mean number of messages in the work queue
-	behind   bool    // the backlog grew, or messages were shed
+	loadSeconds  float64 // length of the measured load
+	offered      float64 // rate of offered messages
+	done         float64 // rate of finished messages
+	retriedShare float64 // share of the attempts that were retried
+	attempts     float64 // rate of attempts, including retries
+	ready        float64 // mean number of messages in the work queue
+	behind       bool    // the backlog grew, or messages were shed
 
-	service       float64 // how long an attempt holds its handler
+	serviceTime   float64 // how long an attempt holds its handler
 	roundTrip     float64 // median confirm latency, taken as the round trip to the broker
 	roundTripMean float64
 	sessions      sessions
@@ -35,24 +35,24 @@ type run struct {
 
 // sessions are mean numbers of PostgreSQL sessions.
 type sessions struct {
-	all    float64 // sessions in a statement or a transaction
+	busy   float64 // sessions in a statement or a transaction
 	locked float64 // sessions waiting for a row lock
 	active float64 // sessions running, or waiting for the server's own I/O and internal locks
 }
 
 func newRun(r *result.Result, p *profile.Profile) *run {
-	m := &run{r: r, u: r.Utilization, p: p, seconds: p.Load.Duration.Seconds(), offered: value(r.Rates.Offered), sessions: countSessions(r.Utilization)}
+	m := &run{result: r, util: r.Utilization, profile: p, loadSeconds: p.Load.Duration.Seconds(), offered: orNaN(r.Rates.Offered), sessions: countSessions(r.Utilization)}
 	m.done = max(orZero(r.Rates.Applied), orZero(r.Inbox.ClaimsPerSecond)) + orZero(r.Rates.Parked)
 	if n := &r.Messages; n.RetriesScheduled > 0 {
-		m.retried = float64(n.RetriesScheduled) / float64(n.RetriesScheduled+max(1, n.Applied+n.Refused+n.Ignored+n.Settled+n.Parked))
+		m.retriedShare = float64(n.RetriesScheduled) / float64(n.RetriesScheduled+max(1, n.Applied+n.Refused+n.Ignored+n.Settled+n.Parked))
 	}
-	m.attempts = m.done / (1 - m.retried)
-	if m.ready = value(m.u.ReadyMean); m.u.ReadyMean == nil { // the queue depth is unknown: polls of a very distant broker time out
-		m.ready = m.done * value(r.Stages.Ready) // Little's law
+	m.attempts = m.done / (1 - m.retriedShare)
+	if m.ready = orNaN(m.util.ReadyMean); m.util.ReadyMean == nil { // the queue depth is unknown: polls of a very distant broker time out
+		m.ready = m.done * orNaN(r.Stages.Ready) // Little's law
 	}
 	_, fellBehind := r.FindingMessage(result.CodeFellBehind)
 	m.behind = fellBehind || r.Messages.Shed > 0
-	m.service, m.roundTrip = latency(r.Latency.Service).Mean, latency(r.Latency.Confirm).P50
+	m.serviceTime, m.roundTrip = latency(r.Latency.Service).Mean, latency(r.Latency.Confirm).P50
 	m.roundTripMean = latency(r.Latency.Confirm).Mean
 	m.splitTime()
 	if p.Load.BacklogOnly() { // a backlog is published at full speed, so only the fastest confirm is a plain round trip
@@ -66,38 +66,38 @@ func newRun(r *result.Result, p *profile.Profile) *run {
 // omit messages that never finished and so can understate a wait; each wait is therefore at least
 // what the queue depth or the broker's blocking during the load implies.
 func (r *run) splitTime() {
-	s, p := r.r.Stages, r.p
+	s, p := r.result.Stages, r.profile
 	handler, database := orZero(s.Handler), orZero(s.Database)
-	hidden := 0.0 // time that the stages count as work, but that is a wait
+	hiddenWait := 0.0 // time that the stages count as work, but that is a wait
 	if r.sessions.locked > 0 {
-		hidden = database * r.sessions.locked / r.sessions.all
+		hiddenWait = database * r.sessions.locked / r.sessions.busy
 	}
 	if p.Workers.Service.Slots > 0 {
-		hidden += max(0, handler-simulatedWork(p)/(1-r.retried))
+		hiddenWait += max(0, handler-simulatedWork(p)/(1-r.retriedShare))
 	}
 	if p.Service.Configured() {
 		handler = orZero(s.Unseen)
 		if r.behind || p.Load.Backlog > 0 { // time in the service's prefetch buffer is indistinguishable from work
-			hidden = max(0, handler-fastestWork(r.r))
+			hiddenWait = max(0, handler-fastestWork(r.result))
 		}
 	}
 	producing := 0.0 // work before the publish: the producer's transaction and the relay's claim, as the fastest message took them
-	if r.r.Publish.Orders != nil {
-		producing = min(orZero(s.BeforePublish), max(0, finite(latency(r.r.Latency.Acceptance).Min-latency(r.r.Latency.Confirm).Min)))
+	if r.result.Publish.Orders != nil {
+		producing = min(orZero(s.BeforePublish), max(0, finite(latency(r.result.Latency.Acceptance).Min-latency(r.result.Latency.Confirm).Min)))
 	}
-	r.work = producing + handler + database - hidden
+	r.work = producing + handler + database - hiddenWait
 
-	distance := max(finite(latency(r.r.Latency.Confirm).Min), r.delay(profile.TargetBroker))
+	distance := max(finite(latency(r.result.Latency.Confirm).Min), r.delay(profile.TargetBroker))
 	inBroker := max(0, orZero(s.Broker)-2*distance) // excluding the network round trip
-	blocked := orZero(r.u.BrokerBlocked)
-	r.wait.publish = max(orZero(s.BeforePublish)-producing+inBroker, blocked*blocked*r.seconds/2) // the blocked share of the messages waits, on average, for half of the blocked time
-	if r.r.Messages.Shed > 0 {
+	blocked := orZero(r.util.BrokerBlocked)
+	r.wait.publish = max(orZero(s.BeforePublish)-producing+inBroker, blocked*blocked*r.loadSeconds/2) // the blocked share of the messages waits, on average, for half of the blocked time
+	if r.result.Messages.Shed > 0 {
 		r.wait.publish = max(r.wait.publish, minWait)
 	}
 	ready := max(orZero(s.Ready), finite(r.ready/max(r.offered, r.done))) // Little's law
-	r.wait.consume = ready + orZero(s.Prefetch) + orZero(s.Admission) + orZero(s.Pool) + hidden
+	r.wait.consume = ready + orZero(s.Prefetch) + orZero(s.Admission) + orZero(s.Pool) + hiddenWait
 	r.wait.retry = orZero(s.RetryDelay)
-	if p.Topology.MaxLength > 0 && r.r.Signals.Nacks > 0 { // a full queue passes the consumers' wait on to the publisher
+	if p.Topology.MaxLength > 0 && r.result.Signals.Nacks > 0 { // a full queue passes the consumers' wait on to the publisher
 		r.wait.consume, r.wait.publish = r.wait.consume+r.wait.publish, 0
 	}
 }
@@ -110,7 +110,7 @@ func countSessions(u *result.Utilization) sessions {
 	}
 	var s sessions
 	for _, w := range u.DatabaseWaits {
-		s.all += w.Sessions
+		s.busy += w.Sessions
 		switch {
 		case w.Type == "Lock" && (w.Event == "transactionid" || w.Event == "tuple"):
 			s.locked += w.Sessions
@@ -124,30 +124,30 @@ func countSessions(u *result.Utilization) sessions {
 // workers returns the peak number of built-in workers that could receive messages. In a Kafka
 // consumer group, that is at most one per partition.
 func (r *run) workers() float64 {
-	n := r.p.Workers.Count
-	if scaled := r.r.Signals.WorkersMax; scaled != nil {
+	n := r.profile.Workers.Count
+	if scaled := r.result.Signals.WorkersMax; scaled != nil {
 		n = max(n, int(*scaled))
 	}
-	if k := &r.p.Kafka; r.p.Broker == profile.BrokerKafka && k.Group != profile.GroupShare && k.Partitions > 0 {
+	if k := &r.profile.Kafka; r.profile.Broker == profile.BrokerKafka && k.Group != profile.GroupShare && k.Partitions > 0 {
 		n = min(n, k.Partitions)
 	}
 	return float64(n)
 }
 
-func (r *run) handlers() float64 { return r.workers() * float64(r.p.Workers.Concurrency) }
+func (r *run) handlers() float64 { return r.workers() * float64(r.profile.Workers.Concurrency) }
 
 // busy returns the share of time in which the handlers held a message, over the workers that
 // received messages.
 func (r *run) busy() float64 {
-	return min(1, (value(r.u.Handlers)+orZero(r.u.Admission))*max(1, float64(r.p.Workers.Count)/r.workers()))
+	return min(1, (orNaN(r.util.Handlers)+orZero(r.util.Admission))*max(1, float64(r.profile.Workers.Count)/r.workers()))
 }
 
 // databaseTime returns the time that an attempt spends in the database.
-func (r *run) databaseTime() float64 { return r.service * orZero(r.u.Database) }
+func (r *run) databaseTime() float64 { return r.serviceTime * orZero(r.util.Database) }
 
 // databaseTrips returns the number of database round trips per attempt.
 func (r *run) databaseTrips() float64 {
-	if r.p.Inbox.Strategy == strategyTransaction {
+	if r.profile.Inbox.Strategy == strategyTransaction {
 		return 3
 	}
 	return 1
@@ -177,8 +177,8 @@ func simulatedWork(p *profile.Profile) float64 {
 // delay returns the latency that the profile adds, throughout the load, to each round trip to the
 // target: the broker or the database.
 func (r *run) delay(target string) float64 {
-	d := r.p.Network.Delay(target)
-	for _, f := range r.p.Faults {
+	d := r.profile.Network.Delay(target)
+	for _, f := range r.profile.Faults {
 		if r.spansLoad(f) && f.Kind != profile.FaultWorkersFail && f.Target == target {
 			d += f.Delay
 		}
@@ -190,17 +190,17 @@ func (r *run) delay(target string) float64 {
 func (r *run) spansLoad(f profile.Fault) bool {
 	const nearlyAll = 0.9
 	return slices.Contains([]string{profile.FaultDelay, profile.FaultJitter, profile.FaultWorkersFail}, f.Kind) &&
-		min(f.For, r.p.Load.Duration-f.From).Seconds() >= nearlyAll*r.seconds
+		min(f.For, r.profile.Load.Duration-f.From).Seconds() >= nearlyAll*r.loadSeconds
 }
 
-func value(x *float64) float64 {
+func orNaN(x *float64) float64 {
 	if x == nil {
 		return math.NaN()
 	}
 	return *x
 }
 
-func orZero(x *float64) float64 { return finite(value(x)) }
+func orZero(x *float64) float64 { return finite(orNaN(x)) }
 
 // finite returns x, or 0 if x is NaN or infinite.
 func finite(x float64) float64 {

@@ -27,12 +27,12 @@ func Waits(r *result.Result) string {
 	slices.SortStableFunc(stages, func(a, b result.Stage) int { return cmp.Compare(orZero(b.Seconds), orZero(a.Seconds)) })
 	var parts []string
 	for i, s := range stages[:2] {
-		if share := orZero(s.Seconds) / total; i == 0 || share >= material {
+		if share := orZero(s.Seconds) / total; i == 0 || share >= significant {
 			parts = append(parts, percent(share)+" "+place(r, s))
 		}
 	}
 	text := fmt.Sprintf("of a mean %s, messages spent %s", formatSeconds(total), strings.Join(parts, " and "))
-	if m := &r.Messages; m.WhereQueued() != "" && float64(m.QueuedAtEnd) >= material*float64(m.Offered) {
+	if m := &r.Messages; m.WhereQueued() != "" && float64(m.QueuedAtEnd) >= significant*float64(m.Offered) {
 		text += ", not counting those that never finished: " + m.WhereQueued()
 	}
 	return text
@@ -55,16 +55,16 @@ func place(r *result.Result, s result.Stage) string {
 func InProgress(r *result.Result, p *profile.Profile, rate float64) float64 {
 	transit := finite(latency(r.Latency.Confirm).Min)
 	work := fastestWork(r) // in a user's service, any longer time may be waiting
-	capacity := rate * work
+	inHandlers := rate * work
 	if !p.Service.Configured() {
 		w := &p.Workers
 		work = max(work, simulatedWork(p))
 		if r.Stages != nil && w.Service.Slots == 0 {
 			work = max(work, orZero(r.Stages.Handler))
 		}
-		capacity = min(rate*work, float64(cmp.Or(w.Service.Slots, max(w.Count, w.Scale.Max)*w.Concurrency)))
+		inHandlers = min(rate*work, float64(cmp.Or(w.Service.Slots, max(w.Count, w.Scale.Max)*w.Concurrency)))
 	}
-	return max(0, rate*transit+capacity-rate*p.Load.Warmup.Seconds())
+	return max(0, rate*transit+inHandlers-rate*p.Load.Warmup.Seconds())
 }
 
 // fastestWork returns the shortest time that a message spent in a consumer, or 0 if it is unknown.
@@ -77,10 +77,10 @@ func fastestWork(r *result.Result) float64 {
 
 // keptUp returns the evidence for a run without a bottleneck.
 func (r *run) keptUp() string {
-	if r.p.Service.Configured() {
-		return "The service kept up: " + Waits(r.r) + ". Waits inside it cannot be observed."
+	if r.profile.Service.Configured() {
+		return "The service kept up: " + Waits(r.result) + ". Waits inside it cannot be observed."
 	}
-	text := "No queue built up: " + Waits(r.r) + "."
+	text := "No queue built up: " + Waits(r.result) + "."
 	if busy := r.busy(); busy >= 0 {
 		text += " Handlers are busy " + percent(busy) + " of the time."
 	}
@@ -89,7 +89,7 @@ func (r *run) keptUp() string {
 
 // nothingSaturated returns the evidence for waits that no rule explains.
 func (r *run) nothingSaturated() string {
-	return sentences(append([]string{"No measured resource is saturated on average, but " + Waits(r.r) + "."}, r.u.Unknown...)...)
+	return sentences(append([]string{"No measured resource is saturated on average, but " + Waits(r.result) + "."}, r.util.Unknown...)...)
 }
 
 func percent(share float64) string         { return fmt.Sprintf("%.0f %%", 100*share) }

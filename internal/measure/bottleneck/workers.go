@@ -28,96 +28,96 @@ var workerRules = []rule{
 }
 
 // rateLimit applies if attempts start as fast as the limit allows, and handlers wait for it.
-func rateLimit(m *run) *finding {
-	limit := m.p.Workers.RateLimit
-	if limit > 0 && m.attempts >= saturated*limit && (value(m.u.Admission) >= material || orZero(m.r.Stages.Admission) >= dominant*m.wait.consume) {
-		a := m.size(m.service)
+func rateLimit(r *run) *finding {
+	limit := r.profile.Workers.RateLimit
+	if limit > 0 && r.attempts >= saturated*limit && (orNaN(r.util.Admission) >= significant || orZero(r.result.Stages.Admission) >= dominant*r.wait.consume) {
+		a := r.sizeWorkers(r.serviceTime)
 		a.text = "Raise the limit, unless a downstream needs it."
 		return &finding{
-			names: []string{result.BottleneckRateLimit}, advice: a, byProfile: true,
-			evidence: fmt.Sprintf("The limit is %s attempts/s, and handlers wait for it %s of the time%s.", number(limit), percent(orZero(m.u.Admission)), m.whileWaiting()),
+			names: []string{result.BottleneckRateLimit}, advice: a, causedByProfile: true,
+			evidence: fmt.Sprintf("The limit is %s attempts/s, and handlers wait for it %s of the time%s.", number(limit), percent(orZero(r.util.Admission)), r.whileWaiting()),
 		}
 	}
 	return nil
 }
 
 // serviceSlots applies if the simulated downstream that the handlers call is at capacity.
-func serviceSlots(m *run) *finding {
-	slots, call := m.p.Workers.Service.Slots, simulatedWork(m.p)
-	if slots == 0 || m.attempts*call < saturated*float64(slots) {
+func serviceSlots(r *run) *finding {
+	slots, call := r.profile.Workers.Service.Slots, simulatedWork(r.profile)
+	if slots == 0 || r.attempts*call < saturated*float64(slots) {
 		return nil
 	}
-	a := m.size(call + m.databaseTime())
+	a := r.sizeWorkers(call + r.databaseTime())
 	a.text = "More handlers alone do not help: the downstream needs more capacity."
-	a.raise("workers.service.slots", slots, m.targetAttempts()*call)
+	a.raise("workers.service.slots", slots, r.targetAttempts()*call)
 	return &finding{
-		names: []string{result.BottleneckConcurrency}, advice: a, byProfile: true,
+		names: []string{result.BottleneckConcurrency}, advice: a, causedByProfile: true,
 		evidence: fmt.Sprintf("The downstream that the handlers call serves %d calls concurrently, which is %s calls/s.", slots, number(float64(slots)/call)),
 	}
 }
 
 // breaker applies if the circuit breaker was open for a significant share of the load. That is a
 // symptom of failures, not a limit in itself, so the finding names no bottleneck.
-func breaker(m *run) *finding {
-	open := orZero(m.r.Signals.BreakerOpenSeconds)
-	if open < material*m.seconds {
+func breaker(r *run) *finding {
+	open := orZero(r.result.Signals.BreakerOpenSeconds)
+	if open < significant*r.loadSeconds {
 		return nil
 	}
 	return &finding{
-		unsure: true, byProfile: true, evidence: fmt.Sprintf("The circuit breaker was open for %s.", formatSeconds(open)),
+		unsure: true, causedByProfile: true, evidence: fmt.Sprintf("The circuit breaker was open for %s.", formatSeconds(open)),
 		advice: advice{text: "Fix the handler failures; see the run's errors."},
 	}
 }
 
 // shards applies to any sharded run. Each shard is processed serially and so may be the limit, but
 // its utilization is not measured, so the finding is unsure.
-func shards(m *run) *finding {
-	if !m.p.Sharded() {
+func shards(r *run) *finding {
+	if !r.profile.Sharded() {
 		return nil
 	}
 	var a advice
-	n := a.raise("order.shards", m.p.Order.Shards, m.targetAttempts()*(m.service+m.roundTrip))
-	a.raise("workers.count", m.p.Workers.Count, float64(n))
+	n := a.raise("order.shards", r.profile.Order.Shards, r.targetAttempts()*(r.serviceTime+r.roundTrip))
+	a.raise("workers.count", r.profile.Workers.Count, float64(n))
 	return &finding{
 		names: []string{result.BottleneckConcurrency}, unsure: true, advice: a,
-		evidence: fmt.Sprintf("Each of %d shards is processed serially; the load of a single shard is not measured.", m.p.Order.Shards),
+		evidence: fmt.Sprintf("Each of %d shards is processed serially; the load of a single shard is not measured.", r.profile.Order.Shards),
 	}
 }
 
 // prefetchTooLow applies if handlers are idle while messages are ready, and the round trip from an
 // ack to the next delivery explains it.
-func prefetchTooLow(m *run) *finding {
-	w, s := &m.p.Workers, m.r.Stages
-	slots := m.workers() * float64(w.Prefetch)
-	cycle := slots / m.attempts // Little's law: from one delivery of a prefetch slot to its next
-	transit := cycle - m.service - (orZero(s.Prefetch)+orZero(s.Admission))*(1-m.retried)
-	expected := m.roundTripMean + w.AckInterval.Seconds()
-	if w.Ack != profile.AckAuto && m.busy() < saturated && m.ready >= 1 && transit >= material*cycle && transit <= 2*expected {
+func prefetchTooLow(r *run) *finding {
+	w, s := &r.profile.Workers, r.result.Stages
+	slots := r.workers() * float64(w.Prefetch)
+	cycle := slots / r.attempts // Little's law: from one delivery of a prefetch slot to its next
+	transit := cycle - r.serviceTime - (orZero(s.Prefetch)+orZero(s.Admission))*(1-r.retriedShare)
+	expected := r.roundTripMean + w.AckInterval.Seconds()
+	if w.Ack != profile.AckAuto && r.busy() < saturated && r.ready >= 1 && transit >= significant*cycle && transit <= 2*expected {
 		f := &finding{
-			names: []string{result.BottleneckPrefetch}, advice: m.sizeWith(m.service, transit), byProfile: m.delay(profile.TargetBroker) >= dominant*transit,
+			names: []string{result.BottleneckPrefetch}, advice: r.sizeWorkersWith(r.serviceTime, transit), causedByProfile: r.delay(profile.TargetBroker) >= dominant*transit,
 			evidence: fmt.Sprintf("Handlers are idle %s of the time while %s messages are ready: the prefetch is %d, and the next delivery comes %s after a handler is done.",
-				percent(1-m.busy()), number(math.Round(m.ready)), w.Prefetch, formatSeconds(transit)),
+				percent(1-r.busy()), number(math.Round(r.ready)), w.Prefetch, formatSeconds(transit)),
 		}
-		return m.windowOrBroker(m.attempts*transit, f)
+		return r.windowOrBroker(r.attempts*transit, f)
 	}
 	return nil
 }
 
 // prefetchHidesBacklog applies if the scaler, which counts ready messages, misses a backlog in the
 // prefetch buffers.
-func prefetchHidesBacklog(m *run) *finding {
-	w := &m.p.Workers
-	ready, buffered := finite(m.ready), m.attempts*orZero(m.r.Stages.Prefetch)
+func prefetchHidesBacklog(r *run) *finding {
+	w := &r.profile.Workers
+	ready, buffered := finite(r.ready), r.attempts*orZero(r.result.Stages.Prefetch)
 	enough := 2 * w.Concurrency // per handler, one message in progress and one buffered
-	if float64(w.Scale.Max) > m.workers() && m.handlersFull() && w.Prefetch > enough && buffered >= ready {
-		a := m.lowerPrefetch(enough)
-		if need := m.targetAttempts() * m.service / float64(w.Concurrency); float64(w.Scale.Depth)*need > ready+buffered {
+	if float64(w.Scale.Max) > r.workers() && r.handlersFull() && w.Prefetch > enough && buffered >= ready {
+		a := r.lowerPrefetch(enough)
+		if need := r.targetAttempts() * r.serviceTime / float64(w.Concurrency); float64(w.Scale.Depth)*need > ready+buffered {
 			a.put("workers.scale.depth", max(1, int((ready+buffered)/need)))
 		}
 		return &finding{
-			names: []string{result.BottleneckPrefetch}, advice: a, byProfile: simulatedWork(m.p) >= dominant*m.service,
+			names: []string{result.BottleneckPrefetch}, advice: a, causedByProfile: simulatedWork(r.profile) >= dominant*r.serviceTime,
 			evidence: fmt.Sprintf("Prefetch hides the backlog from the scaler, which ran %s of %d workers: it sees %s ready messages, and not the %s in prefetch buffers.",
-				number(m.workers()), w.Scale.Max, number(math.Round(ready)), number(math.Round(buffered))),
+				number(r.workers()), w.Scale.Max, number(math.Round(ready)), number(math.Round(buffered))),
 		}
 	}
 	return nil
@@ -125,15 +125,15 @@ func prefetchHidesBacklog(m *run) *finding {
 
 // prefetchTooHigh applies if service times vary, and messages wait in one worker's buffer while
 // another worker is idle.
-func prefetchTooHigh(m *run) *finding {
-	w, buffered := &m.p.Workers, orZero(m.r.Stages.Prefetch)
-	uneven := w.Service.Distribution != "fixed" && len(m.p.Load.Shape) == 0 && m.p.Load.Backlog == 0
-	enough := max(w.Concurrency, int(math.Round(finite(float64(w.Concurrency)*(m.service+m.roundTrip)/m.service))))
-	if uneven && m.workers() > 1 && m.busy() < saturated && buffered >= saturated*m.wait.consume && buffered >= dominant*m.work && w.Prefetch > enough {
+func prefetchTooHigh(r *run) *finding {
+	w, buffered := &r.profile.Workers, orZero(r.result.Stages.Prefetch)
+	uneven := w.Service.Distribution != "fixed" && len(r.profile.Load.Shape) == 0 && r.profile.Load.Backlog == 0
+	enough := max(w.Concurrency, int(math.Round(finite(float64(w.Concurrency)*(r.serviceTime+r.roundTrip)/r.serviceTime))))
+	if uneven && r.workers() > 1 && r.busy() < saturated && buffered >= saturated*r.wait.consume && buffered >= dominant*r.work && w.Prefetch > enough {
 		return &finding{
-			names: []string{result.BottleneckPrefetch}, advice: m.lowerPrefetch(enough), byProfile: simulatedWork(m.p) >= dominant*m.service,
+			names: []string{result.BottleneckPrefetch}, advice: r.lowerPrefetch(enough), causedByProfile: simulatedWork(r.profile) >= dominant*r.serviceTime,
 			evidence: fmt.Sprintf("The prefetch is too high: messages wait %s in a worker's buffer behind slow ones, while handlers are idle %s of the time.",
-				formatSeconds(buffered), percent(1-m.busy())),
+				formatSeconds(buffered), percent(1-r.busy())),
 		}
 	}
 	return nil
@@ -141,35 +141,35 @@ func prefetchTooHigh(m *run) *finding {
 
 // adaptiveLimit applies if the adaptive limit throttles handlers because calls exceed its target
 // even without contention.
-func adaptiveLimit(m *run) *finding {
-	w := &m.p.Workers
-	if w.Adaptive.Enabled && value(m.u.Admission) >= material && m.service >= dominant*w.Adaptive.Target.Seconds() {
-		a := m.size(m.service)
-		a.put("workers.adaptive.target", duration(2*max(m.r.Latency.Service.P99, w.Adaptive.Target.Seconds())))
+func adaptiveLimit(r *run) *finding {
+	w := &r.profile.Workers
+	if w.Adaptive.Enabled && orNaN(r.util.Admission) >= significant && r.serviceTime >= dominant*w.Adaptive.Target.Seconds() {
+		a := r.sizeWorkers(r.serviceTime)
+		a.put("workers.adaptive.target", profileDuration(2*max(r.result.Latency.Service.P99, w.Adaptive.Target.Seconds())))
 		return &finding{
-			names: []string{result.BottleneckConcurrency}, advice: a, byProfile: simulatedWork(m.p) >= dominant*m.service,
+			names: []string{result.BottleneckConcurrency}, advice: a, causedByProfile: simulatedWork(r.profile) >= dominant*r.serviceTime,
 			evidence: fmt.Sprintf("The adaptive limit throttles handlers %s of the time: an attempt takes %s, and the target is %v.",
-				percent(*m.u.Admission), formatSeconds(m.service), w.Adaptive.Target),
+				percent(*r.util.Admission), formatSeconds(r.serviceTime), w.Adaptive.Target),
 		}
 	}
 	return nil
 }
 
 // concurrency applies if all handlers are busy, and none of their dependencies is saturated.
-func concurrency(m *run) *finding {
-	if !m.handlersFull() {
+func concurrency(r *run) *finding {
+	if !r.handlersFull() {
 		return nil
 	}
 	f := &finding{
-		names: []string{result.BottleneckConcurrency}, advice: m.size(m.service),
-		byProfile: simulatedWork(m.p)+m.databaseTrips()*m.delay(profile.TargetDatabase) >= dominant*m.service,
-		evidence:  fmt.Sprintf("Handlers are busy %s of the time%s.", percent(m.busy()), m.whileWaiting()),
+		names: []string{result.BottleneckConcurrency}, advice: r.sizeWorkers(r.serviceTime),
+		causedByProfile: simulatedWork(r.profile)+r.databaseTrips()*r.delay(profile.TargetDatabase) >= dominant*r.serviceTime,
+		evidence:        fmt.Sprintf("Handlers are busy %s of the time%s.", percent(r.busy()), r.whileWaiting()),
 	}
-	if m.service > 0 {
-		f.evidence += fmt.Sprintf(" With a total concurrency of %s across all workers and %s per attempt, they complete at most %s attempts/s.", number(m.handlers()), formatSeconds(m.service), number(m.handlers()/m.service))
+	if r.serviceTime > 0 {
+		f.evidence += fmt.Sprintf(" With a total concurrency of %s across all workers and %s per attempt, they complete at most %s attempts/s.", number(r.handlers()), formatSeconds(r.serviceTime), number(r.handlers()/r.serviceTime))
 	}
-	if orZero(m.u.Database)+orZero(m.u.PoolWait) >= dominant {
-		m.doubtDatabase(f)
+	if orZero(r.util.Database)+orZero(r.util.PoolWait) >= dominant {
+		r.doubtDatabase(f)
 	}
 	return f
 }
@@ -178,12 +178,12 @@ func concurrency(m *run) *finding {
 // phase to fill up, which lowers their mean utilization. For those it compares the demand (attempt
 // rate x service time) with the number of handlers instead.
 func (r *run) handlersFull() bool {
-	return r.busy() >= saturated || r.busy() >= dominant && r.service >= material*r.seconds && r.offered*r.service/(1-r.retried) >= r.handlers()
+	return r.busy() >= saturated || r.busy() >= dominant && r.serviceTime >= significant*r.loadSeconds && r.offered*r.serviceTime/(1-r.retriedShare) >= r.handlers()
 }
 
 // whileWaiting returns a clause with the number of messages that wait for a handler, or "".
 func (r *run) whileWaiting() string {
-	if n := math.Round(finite(r.ready) + r.attempts*orZero(r.r.Stages.Prefetch)); n >= 2 {
+	if n := math.Round(finite(r.ready) + r.attempts*orZero(r.result.Stages.Prefetch)); n >= 2 {
 		return " while " + number(n) + " messages wait"
 	}
 	return ""

@@ -10,7 +10,7 @@ import (
 type cause int
 
 const (
-	unknown cause = iota
+	unknownCause cause = iota
 
 	lostByAutoAck
 	lostByAck

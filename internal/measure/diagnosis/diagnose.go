@@ -10,14 +10,14 @@ import (
 
 // Audit is what the run knows about its messages after the audit.
 type Audit struct {
-	Exceptions iter.Seq[ledger.Exception]
-	Bad        func(seq int64) bool // whether load.bad made the message invalid on purpose
-	Failing    ledger.Problem       // problems that exceed the profile's expect, and so fail the run
-	Refusals   *int64               // expect.without_effect: how many valid messages may have no effect; nil if not set
+	Exceptions       iter.Seq[ledger.Exception]
+	Bad              func(seq int64) bool // whether load.bad made the message invalid on purpose
+	Failing          ledger.Problem       // problems that exceed the profile's expect, and so fail the run
+	MaxWithoutEffect *int64               // expect.without_effect: how many valid messages may have no effect; nil if not set
 	// Disruptions is the number of times that a fault may have closed the service's connections.
 	Disruptions int
-	// Healed is when the last fault ended. Later failures are not attributed to a fault.
-	Healed time.Time
+	// HealedAt is when the last fault ended. Later failures are not attributed to a fault.
+	HealedAt time.Time
 	// Exits is the number of times that a process of the service exited by itself.
 	Exits int
 	// DeadLettering names the queues whose dead letters have a route to a queue.
@@ -54,7 +54,7 @@ func (r *Recorder) Diagnose(a Audit) []Diagnosis {
 func (r *Recorder) NeverAcked(exceptions iter.Seq[ledger.Exception]) (n int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if !r.complete() {
+	if !r.sawAllTraffic() {
 		return 0
 	}
 	for e := range exceptions {
@@ -68,7 +68,7 @@ func (r *Recorder) NeverAcked(exceptions iter.Seq[ledger.Exception]) (n int64) {
 // heldIdle reports whether an idle consumer held the message until the end. It excludes the
 // service's own copies, which frameworks hold on purpose until a retry is due.
 func (r *Recorder) heldIdle(t *trail) bool {
-	return t.unsettled() && !t.has(ownCopy) && r.queues.at(t.queue).atStop.idle > 0
+	return t.unsettled() && !t.has(ownCopy) && r.queues.at(t.queue).atStop.idleFor > 0
 }
 
 // join is the state of one Diagnose call: it joins the recorder's evidence with the audit, and
@@ -76,12 +76,12 @@ func (r *Recorder) heldIdle(t *trail) bool {
 type join struct {
 	*Recorder
 
-	audit     Audit
-	groups    [numCauses]group
-	waiting   map[string]int64     // stuck messages without a cause of their own, by queue
-	explained map[int64]bool       // looping messages that already have a cause
-	outputs   [maxPlaces + 1]int64 // by route: messages that were published to it, and took effect at their only delivery
-	refusals  int64                // likely business refusals: valid messages without an effect that were delivered only once
+	audit          Audit
+	groups         [numCauses]group
+	waiting        map[string]int64     // stuck messages without a cause of their own, by queue
+	explained      map[int64]bool       // looping messages that already have a cause
+	healthyByRoute [maxPlaces + 1]int64 // by route: messages that were published to it, and took effect at their only delivery
+	refusals       int64                // likely business refusals: valid messages without an effect that were delivered only once
 }
 
 // group is the messages with one cause.
@@ -106,12 +106,12 @@ const outputThreshold = 10
 func (j *join) countOutputs() {
 	for _, t := range j.trails.All() {
 		if !t.has(deliveredAgain) {
-			j.outputs[t.route]++
+			j.healthyByRoute[t.route]++
 		}
 	}
 	for e := range j.audit.Exceptions {
 		if t := j.trails.At(e.Seq); !t.has(deliveredAgain) {
-			j.outputs[t.route]--
+			j.healthyByRoute[t.route]--
 		}
 	}
 }
@@ -119,7 +119,7 @@ func (j *join) countOutputs() {
 // copied reports whether the service's publish after the message's last delivery was a copy of the
 // message, as for a retry, and not an output event.
 func (j *join) copied(t *trail) bool {
-	return t.copy == copyNacked || t.copy != noCopy && j.outputs[t.route] < outputThreshold
+	return t.copy == copyNacked || t.copy != noCopy && j.healthyByRoute[t.route] < outputThreshold
 }
 
 func (j *join) addToGroup(c cause, seq int64, t *trail) *group {
@@ -149,7 +149,7 @@ func (j *join) add(e ledger.Exception) {
 		j.addWithoutEffect(e.Seq, &t)
 	}
 	switch {
-	case !j.complete():
+	case !j.sawAllTraffic():
 	case e.Problems&ledger.Lost != 0:
 		j.addLooping(j.whyLost(e.Seq, &t), e.Seq, &t)
 	case e.Problems&(ledger.Stuck|ledger.Unacked) != 0:
@@ -161,7 +161,7 @@ func (j *join) add(e ledger.Exception) {
 
 func (j *join) whyDuplicated(seq int64, t *trail) cause {
 	switch republished := j.republished.At(seq); {
-	case j.complete() && t.has(delivered) && !t.has(deliveredAgain):
+	case j.sawAllTraffic() && t.has(delivered) && !t.has(deliveredAgain):
 		return duplicatedInOneDelivery
 	case republished:
 		return duplicatedByPublish
@@ -195,10 +195,10 @@ func (j *join) whyLost(seq int64, t *trail) cause {
 		return lostInRequeueLoop
 	case t.has(requeued):
 		return lostAfterRequeue
-	case t.has(released) && j.crashed(t):
+	case t.has(released) && j.inCrashLoop(t):
 		return lostInCrashLoop
 	case !t.has(acked | autoAcked):
-		return unknown // the broker still had it
+		return unknownCause // the broker still had it
 	case j.copied(t):
 		return j.whyCopyLost(t)
 	case t.has(autoAcked):
@@ -216,14 +216,16 @@ func (j *join) whyCopyLost(t *trail) cause {
 		return copyWasNacked
 	case t.copy == copyUnconfirmed && r.failure != "":
 		return copyClosedChannel
-	case t.copy == copyConfirmed && !r.optional:
+	case t.copy == copyConfirmed && !r.notMandatory:
 		return copyWasDropped
 	default:
 		return copyVanished
 	}
 }
 
-func (j *join) crashed(t *trail) bool { return int(t.releases) >= j.audit.Disruptions+crashThreshold }
+func (j *join) inCrashLoop(t *trail) bool {
+	return int(t.releases) >= j.audit.Disruptions+crashThreshold
+}
 
 // addLooping adds a message to the group of its cause and, if the cause is a loop, records how
 // often the message came back.
@@ -247,9 +249,9 @@ func (j *join) addStuck(e ledger.Exception, t *trail) {
 		if g := j.addToGroup(heldUnsettled, e.Seq, t); handled {
 			g.handled++
 		}
-	case j.loops[e.Seq].requeues >= loopThreshold && j.loops[e.Seq].last.After(j.audit.Healed):
+	case j.loops[e.Seq].requeues >= loopThreshold && j.loops[e.Seq].last.After(j.audit.HealedAt):
 		j.addLooping(stuckInRequeueLoop, e.Seq, t)
-	case j.crashed(t):
+	case j.inCrashLoop(t):
 		j.addLooping(stuckInCrashLoop, e.Seq, t)
 	case !handled:
 		j.addWaiting(e)
@@ -271,7 +273,7 @@ func (j *join) addWaiting(e ledger.Exception) {
 // limit, or its copy had no confirm.
 func (j *join) addParked(seq int64, t *trail) {
 	switch {
-	case t.has(released) && j.crashed(t) && j.audit.Exits >= crashThreshold:
+	case t.has(released) && j.inCrashLoop(t) && j.audit.Exits >= crashThreshold:
 		j.addLooping(parkedAfterCrashLoop, seq, t)
 	case t.has(ackedUnconfirmed) && !t.has(ackedEarly) && j.copied(t):
 		j.addToGroup(ackedBeforeConfirm, seq, t)
@@ -288,7 +290,7 @@ func (j *join) addStalled() {
 	g := &j.groups[withoutConsumer]
 	for name, n := range j.waiting {
 		q := j.queues.byName[name]
-		if q.atStop.abandoned == 0 || q == crashing {
+		if q.atStop.abandonedFor == 0 || q == crashing {
 			continue
 		}
 		g.several = g.queue != nil
@@ -309,7 +311,7 @@ func (j *join) addRisks() {
 			j.addToGroup(hotLoop, seq, &t).repeats += l.requeues
 		}
 	}
-	if j.complete() {
+	if j.sawAllTraffic() {
 		for seq, t := range j.trails.All() {
 			if t.has(ackedEarly) {
 				j.addToGroup(ackedBeforeConfirm, seq, &t)
@@ -335,7 +337,7 @@ func (g *group) addQueue(q *queue) {
 
 // diagnoses describes each group that is worth a finding.
 func (j *join) diagnoses() (all []Diagnosis) {
-	for c := unknown + 1; c < numCauses; c++ {
+	for c := unknownCause + 1; c < numCauses; c++ {
 		if j.groups[c].messages == 0 || !j.isReportable(c) {
 			continue
 		}
@@ -357,9 +359,9 @@ func rank(d Diagnosis) int {
 func (j *join) isReportable(c cause) bool {
 	switch c {
 	case withoutEffect: // the profile sets the allowed number of refusals
-		return j.audit.Refusals != nil && j.groups[c].messages > *j.audit.Refusals
+		return j.audit.MaxWithoutEffect != nil && j.groups[c].messages > *j.audit.MaxWithoutEffect
 	case withoutEffectAfterRetry: // without that limit, only a service with no other refusals is suspect
-		return j.audit.Refusals == nil && j.refusals == 0 && j.complete()
+		return j.audit.MaxWithoutEffect == nil && j.refusals == 0 && j.sawAllTraffic()
 	case usesAutoAck:
 		return j.groups[lostByAutoAck].messages == 0
 	case hotLoop:

@@ -97,7 +97,7 @@ func TestDiagnose(t *testing.T) {
 	loop := "consume deliver requeue " + strings.Repeat("redeliver requeue ", 11)
 	crashes := "consume deliver release cancel consume redeliver release cancel wait stop"
 	bad := func(a *Audit) { a.Bad = func(int64) bool { return true } }
-	refusals := func(n int64) func(*Audit) { return func(a *Audit) { a.Refusals = &n } }
+	refusals := func(n int64) func(*Audit) { return func(a *Audit) { a.MaxWithoutEffect = &n } }
 	for name, row := range map[string]struct {
 		script        string
 		problem, next ledger.Problem // of message 0, and of one that was never delivered
@@ -136,7 +136,7 @@ func TestDiagnose(t *testing.T) {
 		"a handled message loops": {script: loop + "stop", problem: ledger.Unacked, next: stuck, want: "error requeue-loop: .* with 1 more waiting:"},
 		"loop to the limit":       {script: loop, problem: lost, want: "error requeue-loop: 1 message was requeued 12 times and lost"},
 		"hot loop that ended":     {script: loop + "redeliver ack", want: "warning requeue-loop: 1 message was requeued 12 times to orders without a backoff"},
-		"backlog after an outage": {script: loop + "stop", problem: stuck, change: func(a *Audit) { a.Healed = epoch.Add(time.Second) }, want: "warning requeue-loop"},
+		"backlog after an outage": {script: loop + "stop", problem: stuck, change: func(a *Audit) { a.HealedAt = epoch.Add(time.Second) }, want: "warning requeue-loop"},
 		"requeues with a backoff": {script: "consume " + strings.Repeat("redeliver requeue wait ", 12) + "redeliver ack"},
 
 		"full prefetch":      {script: "consume-1 deliver wait stop release", problem: stuck, next: stuck, want: "error prefetch-stalled: 1 message was held from orders for 5.00 s without an ack or reject, with 1 more waiting: the prefetch of 1 is full"},
@@ -218,7 +218,7 @@ func TestDiagnose_outputEventIsNotRetryCopy(t *testing.T) {
 func TestCauses_haveCodeCountAndRemedy(t *testing.T) {
 	t.Parallel()
 	j := &join{}
-	for c := unknown + 1; c < numCauses; c++ {
+	for c := unknownCause + 1; c < numCauses; c++ {
 		j.groups[c] = group{messages: 1200, queue: &queue{}}
 		f := result.Finding{Message: j.message(c)}
 		if !result.IsDiagnosis(kinds[c].code) || !strings.HasPrefix(f.Message, "1,200 messages were ") || !strings.Contains(f.Headline(), ": ") ||

@@ -23,15 +23,15 @@ type loop struct {
 }
 
 func (l loops) add(seq int64, at time.Time) {
-	one, known := l[seq]
+	entry, known := l[seq]
 	if !known {
 		if len(l) == maxLoops {
 			return
 		}
-		one.first = at
+		entry.first = at
 	}
-	one.requeues, one.last = one.requeues+1, at
-	l[seq] = one
+	entry.requeues, entry.last = entry.requeues+1, at
+	l[seq] = entry
 }
 
 func (l loop) hot() bool {

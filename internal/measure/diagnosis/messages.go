@@ -66,8 +66,8 @@ func (j *join) placeholders(g *group, c cause) *strings.Replacer {
 	}
 	retried := j.groups[withoutEffectAfterRetry].messages
 	stall := "the service leaves some deliveries unsettled"
-	if state.full > 0 {
-		stall = fmt.Sprintf("the prefetch of %d is full, so the broker delivers no more", state.full)
+	if state.fullPrefetch > 0 {
+		stall = fmt.Sprintf("the prefetch of %d is full, so the broker delivers no more", state.fullPrefetch)
 	}
 	crashes := "closes its channel or connection each time it holds such a message"
 	if j.audit.Exits >= crashThreshold {
@@ -75,15 +75,15 @@ func (j *join) placeholders(g *group, c cause) *strings.Replacer {
 	}
 	return strings.NewReplacer(
 		"{messages}", g.subject(kinds[c].problem != 0),
-		"{queue}", clause(g.queue.counts.Queue)+when(g.several, " and other queues"),
-		"{route}", clause(route),
-		"{failure}", clause(failure),
+		"{queue}", withoutSemicolons(g.queue.counts.Queue)+when(g.several, " and other queues"),
+		"{route}", withoutSemicolons(route),
+		"{failure}", withoutSemicolons(failure),
 		"{repeats}", number(g.repeats),
 		"{behind}", when(j.countWaiting(g) > 0, ", with "+number(j.countWaiting(g))+" more waiting"),
 		"{retried}", when(retried > 0, ", "+number(retried)+" after a second delivery"),
-		"{idle}", formatDuration(state.idle),
-		"{abandoned}", formatDuration(state.abandoned),
-		"{reason}", when(state.reason != "", " ("+clause(state.reason)+")"),
+		"{idle}", formatDuration(state.idleFor),
+		"{abandoned}", formatDuration(state.abandonedFor),
+		"{reason}", when(state.reason != "", " ("+withoutSemicolons(state.reason)+")"),
 		"{stall}", stall,
 		"{crashes}", crashes,
 	)
@@ -113,8 +113,8 @@ func when(condition bool, text string) string {
 	return ""
 }
 
-// clause replaces "; " in a name or reason, because the first "; " of a message starts its remedy.
-func clause(text string) string { return strings.ReplaceAll(text, "; ", ", ") }
+// withoutSemicolons replaces "; " in a name or reason, because the first "; " of a message starts its remedy.
+func withoutSemicolons(text string) string { return strings.ReplaceAll(text, "; ", ", ") }
 
 func number(n int64) string { return result.NumberText(float64(n)) }
 

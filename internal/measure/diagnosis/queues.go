@@ -35,11 +35,11 @@ type queue struct {
 	consumed  bool // the queue has had a consumer, and not only basic.get
 	unlimited bool // the queue has delivered to a consumer without a prefetch limit
 
-	held     int           // unsettled deliveries of the run's messages
-	active   time.Time     // time of the last delivery or settlement
-	holdMax  time.Duration // the longest time from a delivery to its ack or reject
-	cancel   cancellation  // when and why the last consumer stopped
-	lastSeen channel       // channel of the newest consumer
+	held         int           // unsettled deliveries of the run's messages
+	lastActivity time.Time     // time of the last delivery or settlement
+	holdMax      time.Duration // the longest time from a delivery to its ack or reject
+	cancel       cancellation  // when and why the last consumer stopped
+	lastChannel  channel       // channel of the newest consumer
 
 	atStop queueState
 }
@@ -64,10 +64,10 @@ func (c channel) closedBy(e *wiretap.Event) bool {
 
 // queueState is what the consumers of a queue were doing at one time.
 type queueState struct {
-	idle      time.Duration // time since the last settlement while deliveries are held; 0 unless stalled
-	full      int           // the prefetch limit if the consumers have reached it, otherwise 0
-	abandoned time.Duration // time since the last consumer stopped
-	reason    string        // why the last consumer stopped
+	idleFor      time.Duration // time since the last settlement while deliveries are held; 0 unless stalled
+	fullPrefetch int           // the prefetch limit if the consumers have reached it, otherwise 0
+	abandonedFor time.Duration // time since the last consumer stopped
+	reason       string        // why the last consumer stopped
 }
 
 func (qs *queues) consumerChanged(e *wiretap.Event) {
@@ -84,7 +84,7 @@ func (qs *queues) consumerChanged(e *wiretap.Event) {
 			q.counts.Prefetch = e.Prefetch
 		}
 		q.consumers++
-		q.consumed, q.prefetch, q.lastSeen, q.cancel = true, e.Prefetch, channelOf(e), cancellation{}
+		q.consumed, q.prefetch, q.lastChannel, q.cancel = true, e.Prefetch, channelOf(e), cancellation{}
 	case wiretap.PrefetchChanged:
 		q.prefetch = e.Prefetch
 	default:
@@ -107,7 +107,7 @@ func (qs *queues) closed(e *wiretap.Event) {
 		return
 	}
 	for _, q := range qs.byName {
-		if q.lastSeen.closedBy(e) {
+		if q.lastChannel.closedBy(e) {
 			q.cancel.reason = e.Text
 		}
 	}
@@ -143,7 +143,7 @@ func (qs *queues) at(id placeID) *queue {
 func (qs *queues) delivered(e *wiretap.Event) *queue {
 	q := qs.register(e.Queue)
 	q.counts.Deliveries++
-	q.active = e.At
+	q.lastActivity = e.At
 	if e.AutoAck {
 		q.counts.AutoAck = true
 		return q
@@ -155,7 +155,7 @@ func (qs *queues) delivered(e *wiretap.Event) *queue {
 
 func (qs *queues) settled(e *wiretap.Event) {
 	q := qs.register(e.Queue)
-	q.held, q.active = max(0, q.held-1), e.At
+	q.held, q.lastActivity = max(0, q.held-1), e.At
 	switch {
 	case e.Kind == wiretap.Released:
 		q.counts.Released++
@@ -173,18 +173,18 @@ func (qs *queues) settled(e *wiretap.Event) {
 // stalled reports whether the consumers have been idle for the longest time that they took to
 // settle a delivery, plus grace.
 func (q *queue) stalled(now time.Time, grace time.Duration) bool {
-	return now.Sub(q.active) >= q.holdMax+grace
+	return now.Sub(q.lastActivity) >= q.holdMax+grace
 }
 
 func (q *queue) state(now time.Time, grace time.Duration) (s queueState) {
 	if q.held > 0 && q.stalled(now, grace) {
-		s.idle = now.Sub(q.active)
+		s.idleFor = now.Sub(q.lastActivity)
 	}
 	if q.consumers > 0 && q.prefetch > 0 && q.held >= q.prefetch*q.consumers {
-		s.full = q.prefetch
+		s.fullPrefetch = q.prefetch
 	}
 	if q.consumed && q.consumers == 0 && now.Sub(q.cancel.at) >= grace {
-		s.abandoned, s.reason = now.Sub(q.cancel.at), q.cancel.reason
+		s.abandonedFor, s.reason = now.Sub(q.cancel.at), q.cancel.reason
 	}
 	return s
 }

@@ -29,18 +29,18 @@ const maxAhead = 1 << 24
 type Recorder struct {
 	event.NopLoad
 
-	newest atomic.Int64 // the highest sequence number that was due
+	highestSeq atomic.Int64 // the highest sequence number that was due
 
-	mu          sync.Mutex // guards all below
-	onWire      bool
-	blind       string // why some traffic was not observed; "" if all was
-	connections int64
-	trails      sparse.Table[trail]
-	republished sparse.Table[bool] // whether the producer published the message more than once
-	loops       loops
-	queues      queues
-	routes      routes
-	stopped     bool // the run has started to stop the service
+	mu           sync.Mutex // guards all below
+	onWire       bool
+	missedReason string // why some traffic was not observed; "" if all was
+	connections  int64
+	trails       sparse.Table[trail]
+	republished  sparse.Table[bool] // whether the producer published the message more than once
+	loops        loops
+	queues       queues
+	routes       routes
+	stopping     bool // the run has started to stop the service
 }
 
 // NewRecorder returns a recorder. onWire is set if the service's broker connections pass through
@@ -51,8 +51,8 @@ func NewRecorder(onWire bool) *Recorder {
 
 // Arrived tracks the highest sequence number that was due.
 func (r *Recorder) Arrived(e event.Arrival) {
-	if e.Seq > r.newest.Load() {
-		r.newest.Store(e.Seq) // a racing update may be lost, which is harmless next to maxAhead
+	if e.Seq > r.highestSeq.Load() {
+		r.highestSeq.Store(e.Seq) // a racing update may be lost, which is harmless next to maxAhead
 	}
 }
 
@@ -74,7 +74,7 @@ func (r *Recorder) Observe(e *wiretap.Event) {
 	case wiretap.Connected:
 		r.connections++
 	case wiretap.Blind:
-		r.blind = cmp.Or(r.blind, e.Text)
+		r.missedReason = cmp.Or(r.missedReason, e.Text)
 	case wiretap.Disconnected, wiretap.ChannelFailed:
 		r.queues.closed(e)
 		r.routes.closed(e)
@@ -90,7 +90,7 @@ func (r *Recorder) Observe(e *wiretap.Event) {
 }
 
 func (r *Recorder) inRun(e *wiretap.Event) bool {
-	return e.Seq >= 0 && e.Seq <= r.newest.Load()+maxAhead
+	return e.Seq >= 0 && e.Seq <= r.highestSeq.Load()+maxAhead
 }
 
 func (r *Recorder) delivered(e *wiretap.Event) {
@@ -109,7 +109,7 @@ func (r *Recorder) settled(e *wiretap.Event) {
 	}
 	r.queues.settled(e)
 	t := r.trails.At(e.Seq)
-	t.settle(e, r.stopped)
+	t.settle(e, r.stopping)
 	r.trails.Set(e.Seq, t)
 	if e.Kind == wiretap.Rejected && e.Requeue {
 		r.loops.add(e.Seq, e.At)
@@ -139,7 +139,7 @@ func (r *Recorder) Busy(now time.Time, grace time.Duration) bool {
 func (r *Recorder) Stopping(now time.Time, grace time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.stopped = true
+	r.stopping = true
 	for _, q := range r.queues.byName {
 		q.atStop = q.state(now, grace)
 	}
@@ -150,8 +150,8 @@ func (r *Recorder) Stopping(now time.Time, grace time.Duration) {
 func (r *Recorder) Missed(reason string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.blind = cmp.Or(r.blind, reason)
+	r.missedReason = cmp.Or(r.missedReason, reason)
 }
 
-// complete reports whether all of the service's traffic was observed.
-func (r *Recorder) complete() bool { return r.onWire && r.blind == "" }
+// sawAllTraffic reports whether all of the service's traffic was observed.
+func (r *Recorder) sawAllTraffic() bool { return r.onWire && r.missedReason == "" }

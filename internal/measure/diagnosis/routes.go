@@ -28,10 +28,10 @@ type route struct {
 
 	published, confirmed, nacked, returned int64
 	confirming, mandatory                  bool // set if any publish used publisher confirms, or the mandatory flag
-	optional                               bool // set if any publish was not mandatory
+	notMandatory                           bool // set if any publish was not mandatory
 
-	lastSeen channel
-	failure  string // why the broker closed lastChannel
+	lastChannel channel
+	failure     string // why the broker closed lastChannel
 }
 
 // count adds a publish or its response, and returns the route.
@@ -40,8 +40,8 @@ func (rs *routes) count(e *wiretap.Event) *route {
 	switch e.Kind {
 	case wiretap.Published:
 		r.published++
-		r.confirming, r.mandatory, r.optional = r.confirming || e.Confirming, r.mandatory || e.Mandatory, r.optional || !e.Mandatory
-		r.lastSeen = channelOf(e)
+		r.confirming, r.mandatory, r.notMandatory = r.confirming || e.Confirming, r.mandatory || e.Mandatory, r.notMandatory || !e.Mandatory
+		r.lastChannel = channelOf(e)
 	case wiretap.Confirmed:
 		r.confirmed++
 	case wiretap.Nacked:
@@ -73,7 +73,7 @@ func (rs *routes) closed(e *wiretap.Event) {
 		return
 	}
 	for _, r := range rs.used {
-		if r.lastSeen.closedBy(e) {
+		if r.lastChannel.closedBy(e) {
 			r.failure = e.Text
 		}
 	}

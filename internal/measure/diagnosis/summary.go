@@ -14,8 +14,8 @@ func (r *Recorder) Summary() *result.UserService {
 	if !r.onWire {
 		return &result.UserService{Observed: result.ObservedOutside}
 	}
-	s := &result.UserService{Observed: result.ObservedWire, Incomplete: r.blind}
-	if !r.complete() {
+	s := &result.UserService{Observed: result.ObservedWire, Incomplete: r.missedReason}
+	if !r.sawAllTraffic() {
 		return s
 	}
 	s.Connections, s.Consumers, s.Publishes = countIf(true, r.connections), []result.ServiceConsumer{}, []result.ServicePublishes{}

@@ -79,7 +79,7 @@ func (t *trail) deliver(e *wiretap.Event, queue placeID, republished bool) {
 }
 
 // settle ends a delivery. stopping is set if the run is stopping the service.
-func (t *trail) settle(e *wiretap.Event, stopped bool) {
+func (t *trail) settle(e *wiretap.Event, stopping bool) {
 	if t.held > 0 {
 		t.held--
 	}
@@ -93,7 +93,7 @@ func (t *trail) settle(e *wiretap.Event, stopped bool) {
 		t.flags |= requeued
 	case e.Kind == wiretap.Rejected:
 		t.flags |= rejected
-	case stopped:
+	case stopping:
 		t.flags |= released | heldAtStop
 	default:
 		t.flags |= released

@@ -19,7 +19,7 @@ func TestBuckets_cumulative(t *testing.T) {
 	for _, d := range []time.Duration{500 * time.Microsecond, 2 * time.Millisecond, 3 * time.Millisecond, 20 * time.Millisecond} {
 		r.Record(d)
 	}
-	must.Do(t, r.Interval(time.Now(), time.Now())) // samples of finished intervals count too
+	must.Do(t, r.WriteInterval(time.Now(), time.Now())) // samples of finished intervals count too
 	r.Record(2 * time.Second)
 	atMost, count, sum := r.Buckets(bounds)
 	if !slices.Equal(atMost, []uint64{1, 3, 4}) || count != 5 {
@@ -66,14 +66,14 @@ func BenchmarkBuckets(b *testing.B) {
 func TestShares_preserveMean(t *testing.T) {
 	t.Parallel()
 	r := latency.NewRecorder("service")
-	if got := r.Shares(4); got != nil {
+	if got := r.PartMeans(4); got != nil {
 		t.Errorf("shares of nothing are %v", got)
 	}
 	for i := 1; i <= 10; i++ {
 		r.Record(time.Duration(i) * time.Millisecond)
 	}
 	want := []float64{(1 + 2 + 0.5*3) / 2.5, (0.5*3 + 4 + 5) / 2.5, (6 + 7 + 0.5*8) / 2.5, (0.5*8 + 9 + 10) / 2.5}
-	for i, got := range r.Shares(4) {
+	for i, got := range r.PartMeans(4) {
 		if ms := got.Seconds() * 1e3; ms < want[i]*0.999 || ms > want[i]*1.001 {
 			t.Errorf("share %d is %v ms, want %v", i, ms, want[i])
 		}

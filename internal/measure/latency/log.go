@@ -68,10 +68,10 @@ func (l *Log) Close(r *Recorder) error {
 // Logs are the files of a Set, one for each recorder. Not safe for concurrent use: one goroutine
 // rotates and closes.
 type Logs struct {
-	set   *Set
-	start time.Time // wall time of the run's start, to which offsets are added
-	last  time.Duration
-	logs  []*Log // in the order of set.All
+	set       *Set
+	start     time.Time // wall time of the run's start, to which offsets are added
+	rotatedAt time.Duration
+	logs      []*Log // in the order of set.All
 }
 
 // OpenLogs creates dir, and one log in it per recorder, such as dir/confirm.hlog. start is the
@@ -94,13 +94,13 @@ func (s *Set) OpenLogs(dir string, start time.Time) (*Logs, error) {
 // Rotate writes the samples since the last call as an interval that ends at now, an offset on the
 // run's clock. Call it every few seconds. It tries all files and joins their errors.
 func (l *Logs) Rotate(now time.Duration) error {
-	from, to := l.start.Add(l.last), l.start.Add(now)
-	l.last = now
+	from, to := l.start.Add(l.rotatedAt), l.start.Add(now)
+	l.rotatedAt = now
 	var err error
 	all := l.set.All()
 	for i, r := range all {
 		if !r.isAliasOf(all[:i]) {
-			err = errors.Join(err, r.Interval(from, to, l.logsOf(r)...))
+			err = errors.Join(err, r.WriteInterval(from, to, l.logsOf(r)...))
 		}
 	}
 	for _, log := range l.logs { // so that a killed process leaves complete lines

@@ -95,7 +95,7 @@ func TestReadIntervals_relativeToStart(t *testing.T) {
 			r.Record(time.Duration(i) * time.Second)
 		}
 		from := began.Add(time.Duration(i) * 5 * time.Second)
-		must.Do(t, r.Interval(from, from.Add(5*time.Second), log))
+		must.Do(t, r.WriteInterval(from, from.Add(5*time.Second), log))
 	}
 	must.Do(t, log.Close(r))
 	text := must.Get(os.ReadFile(filepath.Join(dir, "sojourn.hlog")))(t)

@@ -39,7 +39,7 @@ func ReadIntervals(name string, from io.Reader, qs []float64, visit func(end tim
 		if err != nil && !last {
 			return nil, fmt.Errorf("read latency log %s: %w", name, err)
 		}
-		if start, length, encoded, is := parseInterval(line); is {
+		if start, length, encoded, ok := parseInterval(line); ok {
 			h, err := hdrhistogram.DecodePacked([]byte(encoded))
 			if err != nil {
 				return nil, fmt.Errorf("read latency log %s: %w", name, err)
@@ -60,7 +60,7 @@ func ReadIntervals(name string, from io.Reader, qs []float64, visit func(end tim
 }
 
 // parseInterval parses an interval line, with an optional leading tag. start and length are in seconds.
-func parseInterval(line string) (start, length float64, histogram string, is bool) {
+func parseInterval(line string) (start, length float64, histogram string, ok bool) {
 	if tag, rest, _ := strings.Cut(line, ","); strings.HasPrefix(tag, "Tag=") {
 		line = rest
 	}

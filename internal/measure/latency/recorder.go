@@ -49,9 +49,9 @@ type samples struct {
 	negatives int64
 	overflows int64
 
-	rotateMu sync.Mutex              // guards the next two fields
-	spare    *hdrhistogram.Histogram // an empty histogram that becomes active at the next swap
-	empty    string                  // cached encoding of an empty histogram
+	rotateMu     sync.Mutex              // guards the next two fields
+	spare        *hdrhistogram.Histogram // an empty histogram that becomes active at the next swap
+	encodedEmpty string                  // cached encoding of an empty histogram
 }
 
 // NewRecorder returns an empty recorder. name is its key in results, and its log's file name.
@@ -74,8 +74,8 @@ func newRecorder(name string, mu *sync.Mutex) *Recorder {
 	}}
 }
 
-// sharingLock returns recorders that share one mutex, because one event updates them all.
-func sharingLock(names ...string) (*sync.Mutex, []*Recorder) {
+// newRecordersWithOneLock returns recorders that share one mutex, because one event updates them all.
+func newRecordersWithOneLock(names ...string) (*sync.Mutex, []*Recorder) {
 	mu, all := newMutex(), make([]*Recorder, len(names))
 	for i, name := range names {
 		all[i] = newRecorder(name, mu)
@@ -85,8 +85,8 @@ func sharingLock(names ...string) (*sync.Mutex, []*Recorder) {
 
 func newHistogram() *hdrhistogram.Histogram { return hdrhistogram.New(lowest, int64(Max), digits) }
 
-// As returns an alias of the recorder, so that a duration with two names is recorded once.
-func (r *Recorder) As(name string) *Recorder { return &Recorder{name, r.samples} }
+// Alias returns an alias of the recorder, so that a duration with two names is recorded once.
+func (r *Recorder) Alias(name string) *Recorder { return &Recorder{name, r.samples} }
 
 // Name returns the recorder's name.
 func (r *Recorder) Name() string { return r.name }
@@ -148,9 +148,9 @@ func (r *Recorder) Overflows() int64 {
 	return r.overflows
 }
 
-// Interval closes the interval between the wall times start and end, and writes it as one line to
+// WriteInterval closes the interval between the wall times start and end, and writes it as one line to
 // each log, even if it is empty. Samples recorded meanwhile belong to the next interval.
-func (r *Recorder) Interval(start, end time.Time, logs ...*Log) error {
+func (r *Recorder) WriteInterval(start, end time.Time, logs ...*Log) error {
 	r.rotateMu.Lock()
 	defer r.rotateMu.Unlock()
 	ended := r.swap()
@@ -170,7 +170,7 @@ func (r *Recorder) Interval(start, end time.Time, logs ...*Log) error {
 // line formats an interval as a log line. Empty histograms are common and cost as much to encode as
 // full ones, so their encoding is cached.
 func (r *Recorder) line(h *hdrhistogram.Histogram, start, end time.Time) (string, error) {
-	encoded := r.empty
+	encoded := r.encodedEmpty
 	if encoded == "" || h.TotalCount() > 0 {
 		bytes, err := h.EncodeV2()
 		if err != nil {
@@ -179,7 +179,7 @@ func (r *Recorder) line(h *hdrhistogram.Histogram, start, end time.Time) (string
 		encoded = string(bytes)
 	}
 	if h.TotalCount() == 0 {
-		r.empty = encoded
+		r.encodedEmpty = encoded
 	}
 	return fmt.Sprintf("%.3f,%.3f,%.3f,%s\n", float64(start.UnixMilli())/1e3, float64(end.UnixMilli()-start.UnixMilli())/1e3,
 		float64(h.ValueAtPercentile(100))/1e6, encoded), nil

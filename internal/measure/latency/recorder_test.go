@@ -52,7 +52,7 @@ func TestSummary_noSamples(t *testing.T) {
 func TestRecent_sinceLastInterval(t *testing.T) {
 	t.Parallel()
 	r := filled(time.Second, time.Second)
-	must.Do(t, r.Interval(time.Unix(0, 0), time.Unix(5, 0)))
+	must.Do(t, r.WriteInterval(time.Unix(0, 0), time.Unix(5, 0)))
 	if q := r.Recent(0.5); q != nil {
 		t.Errorf("%v right after an interval, want none", q)
 	}
@@ -132,7 +132,7 @@ func TestSummary_includesActiveInterval(t *testing.T) {
 	t.Parallel()
 	r := filled(time.Millisecond)
 	for range 3 {
-		must.Do(t, r.Interval(time.Time{}, time.Time{}))
+		must.Do(t, r.WriteInterval(time.Time{}, time.Time{}))
 		r.Record(time.Second)
 	}
 	s := summary(t, r)
@@ -155,7 +155,7 @@ func TestInterval_losesNoSamples(t *testing.T) {
 			case <-stop:
 				return
 			default:
-				_ = r.Interval(time.Time{}, time.Time{})
+				_ = r.WriteInterval(time.Time{}, time.Time{})
 				r.Summary()
 			}
 		}

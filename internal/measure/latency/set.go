@@ -29,23 +29,23 @@ type Set struct {
 	RelayLag              *Recorder // from outbox row written to confirm seen
 	DelayError            *Recorder // from written to a retry tier to delivered again, minus the tier's TTL; warm-up included
 
-	confirming *sync.Mutex // shared by Confirm and Acceptance
-	handling   *sync.Mutex // shared by Service and both sojourns
+	confirmMu *sync.Mutex // shared by Confirm and Acceptance
+	handleMu  *sync.Mutex // shared by Service and both sojourns
 }
 
 // NewSet returns empty recorders.
 func NewSet() *Set {
-	confirming, settled := sharingLock("confirm", "acceptance")
-	handling, handled := sharingLock("service", "sojourn", "sojourn_uncorrected")
+	confirmMu, settled := newRecordersWithOneLock("confirm", "acceptance")
+	handleMu, handled := newRecordersWithOneLock("service", "sojourn", "sojourn_uncorrected")
 	return &Set{
 		Confirm:               settled[0],
 		Acceptance:            settled[1],
-		AcceptanceUncorrected: settled[0].As("acceptance_uncorrected"),
+		AcceptanceUncorrected: settled[0].Alias("acceptance_uncorrected"),
 		Service:               handled[0],
 		Sojourn:               handled[1],
 		SojournUncorrected:    handled[2],
-		confirming:            confirming,
-		handling:              handling,
+		confirmMu:             confirmMu,
+		handleMu:              handleMu,
 		ScheduleLag:           NewRecorder("schedule_lag"),
 		RelayLag:              NewRecorder("relay_lag"),
 		DelayError:            NewRecorder("delay_error"),
@@ -77,10 +77,10 @@ func (s *Set) Settled(e event.Settled) {
 	if e.Warmup || e.Replay || e.Outcome != broker.Confirmed {
 		return
 	}
-	s.confirming.Lock()
+	s.confirmMu.Lock()
 	s.Confirm.record(e.At - e.Sent)
 	s.Acceptance.record(e.At - e.Scheduled)
-	s.confirming.Unlock()
+	s.confirmMu.Unlock()
 }
 
 // Delivered records DelayError, for a message that comes back from a retry tier.
@@ -97,8 +97,8 @@ func (s *Set) Handled(e event.Handled) {
 	if e.Warmup || (e.Result != event.Applied && e.Result != event.Refused) {
 		return
 	}
-	s.handling.Lock()
-	defer s.handling.Unlock()
+	s.handleMu.Lock()
+	defer s.handleMu.Unlock()
 	if e.Started != 0 { // otherwise only completion was observed
 		s.Service.record(e.Finished - e.Started)
 	}

@@ -57,10 +57,10 @@ func seconds(ns int64) float64 { return time.Duration(ns).Seconds() }
 // Recent returns the quantiles (ascending, 0 to 1) of the samples since the logs were last written,
 // or nil if there are none. It reads the histogram in place, which blocks Record for a few
 // microseconds.
-func (r *Recorder) Recent(shares ...float64) []time.Duration {
+func (r *Recorder) Recent(qs ...float64) []time.Duration {
 	r.lockAndFlush()
 	defer r.mu.Unlock()
-	return quantiles(r.active, shares)
+	return quantiles(r.active, qs)
 }
 
 // Buckets returns the data of a Prometheus histogram: the cumulative count at each ascending bound,
@@ -111,9 +111,9 @@ func countAndSum(counts []int64, first int) (samples uint64, sum float64) {
 	return samples, sum
 }
 
-// Shares splits the sorted samples into n equal parts and returns the mean of each, shortest first.
+// PartMeans splits the sorted samples into n equal parts and returns the mean of each, shortest first.
 // The mean of the result equals the mean of the samples. It returns nil without samples.
-func (r *Recorder) Shares(n int) []time.Duration {
+func (r *Recorder) PartMeans(n int) []time.Duration {
 	samples := r.snapshot()
 	total := samples.TotalCount()
 	if total == 0 {
@@ -121,21 +121,21 @@ func (r *Recorder) Shares(n int) []time.Duration {
 	}
 	out := make([]time.Duration, n)
 	part, size, sum := 0, float64(total)/float64(n), 0.0
-	left := size
+	room := size
 	for _, bucket := range samples.Distribution() {
 		value := float64(bucket.From+bucket.To) / 2
 		for count := float64(bucket.Count); count > 0 && part < n; {
-			taken := min(count, left)
+			taken := min(count, room)
 			sum += taken * value
 			count -= taken
-			if left -= taken; left <= size*1e-9 { // the part is full, within rounding error
+			if room -= taken; room <= size*1e-9 { // the part is full, within rounding error
 				out[part] = time.Duration(sum / size)
-				part, left, sum = part+1, size, 0
+				part, room, sum = part+1, size, 0
 			}
 		}
 	}
 	if part < n { // rounding left the last part slightly short
-		out[part] = time.Duration(sum / (size - left))
+		out[part] = time.Duration(sum / (size - room))
 	}
 	return out
 }

@@ -56,17 +56,17 @@ func (l *Ledger) Account(t *Truth) Account {
 	c := l.Counts()
 	a := Account{
 		Offered: c.Offered, Publishes: c.Publishes, Republished: c.Republished,
-		DuplicateEffects: t.excess, Foreign: t.foreign, Unaudited: t.unaudited, Queues: t.queueCounts(),
+		DuplicateEffects: t.duplicateEffects, Foreign: t.foreign, Unaudited: t.unaudited, Queues: t.queueCounts(),
 	}
 	pages := l.table()
-	var waiting absent
+	var waiting absentWaiting
 	for seq := range t.span {
 		s, m := state(0), t.marks.At(seq)
 		if i := int(seq >> pageBits); i < len(pages) {
 			s = pages[i].state(int(seq & (pageSize - 1)))
 		}
 		if s&stateOffered == 0 { // the audit found a sequence number that was never offered
-			a.Foreign += int64(bits.OnesCount16(uint16(m &^ markRows)))
+			a.Foreign += int64(bits.OnesCount16(uint16(m &^ markEffectRows)))
 			continue
 		}
 		if t.unchecked && s.outcome() == broker.Confirmed {
@@ -75,10 +75,10 @@ func (l *Ledger) Account(t *Truth) Account {
 		a.countOutcome(s, m)
 		a.classify(seq, s, m, t, &waiting)
 	}
-	a.Absent = a.Lost + waiting.others
+	a.Absent = a.Lost + waiting.unconfirmed
 	if t.unchecked {
 		a.creditUnread(t)
-		a.settle(t)
+		a.creditSettled(t)
 	} else {
 		a.creditUnreadable(&waiting, t)
 		a.creditUnread(t)
@@ -87,11 +87,11 @@ func (l *Ledger) Account(t *Truth) Account {
 	return a
 }
 
-// absent counts the messages that the audit did not find, although they were last reported as
+// absentWaiting counts the messages that the audit did not find, although they were last reported as
 // waiting at the broker.
-type absent struct {
-	confirmed, others int64 // by the outcome of their publish; only confirmed ones can be lost
-	samples           []int64
+type absentWaiting struct {
+	confirmed, unconfirmed int64 // by the outcome of their publish; only confirmed ones can be lost
+	samples                []int64
 }
 
 // creditUnreadable counts the messages that the broker holds, but that cannot be read, as queued.
@@ -105,23 +105,23 @@ type absent struct {
 //     number of losses. The count then says nothing about which messages survived.
 //
 // Messages that may or may not be lost are counted as NotAudited.
-func (a *Account) creditUnreadable(waiting *absent, t *Truth) {
-	a.Unreadable = min(t.unreadable, waiting.confirmed+waiting.others)
-	missing := waiting.confirmed + waiting.others - a.Unreadable
-	minLost, maxLost := max(0, waiting.confirmed-a.Unreadable), min(waiting.confirmed, missing)
-	elsewhere := min(t.unreadable-a.Unreadable, a.Lost-waiting.confirmed)
-	doubtful := maxLost - minLost + elsewhere
-	if t.unreadable > a.Unreadable+elsewhere {
+func (a *Account) creditUnreadable(waiting *absentWaiting, t *Truth) {
+	a.Unreadable = min(t.unreadable, waiting.confirmed+waiting.unconfirmed)
+	unmatched := waiting.confirmed + waiting.unconfirmed - a.Unreadable
+	minLost, maxLost := max(0, waiting.confirmed-a.Unreadable), min(waiting.confirmed, unmatched)
+	surplus := min(t.unreadable-a.Unreadable, a.Lost-waiting.confirmed)
+	doubtful := maxLost - minLost + surplus
+	if t.unreadable > a.Unreadable+surplus {
 		a.Unreadable, doubtful = a.Unreadable-waiting.confirmed, doubtful+waiting.confirmed
 	}
 	a.Queued += a.Unreadable
-	a.NeverSent += missing - maxLost - waiting.others
-	a.Lost += minLost - waiting.confirmed - elsewhere
+	a.NeverSent += unmatched - maxLost - waiting.unconfirmed
+	a.Lost += minLost - waiting.confirmed - surplus
 	a.NotAudited += doubtful
 	switch {
 	case t.unreadable == 0:
 		a.LostSamples = append(a.LostSamples, waiting.samples...)[:min(maxSamples, len(a.LostSamples)+len(waiting.samples))]
-	case elsewhere > 0: // any sample could be an unreadable message
+	case surplus > 0: // any sample could be an unreadable message
 		a.LostSamples = nil
 	}
 	if doubtful > 0 {
@@ -144,10 +144,10 @@ func (a *Account) creditUnread(t *Truth) {
 	}
 }
 
-// settle reclassifies the lost messages of a run that does not check effects, where a message that
+// creditSettled reclassifies the lost messages of a run that does not check effects, where a message that
 // left the queues cannot be called lost. They count as queued up to the number of unreadable
 // messages at the broker, and the rest as Settled.
-func (a *Account) settle(t *Truth) {
+func (a *Account) creditSettled(t *Truth) {
 	a.Unreadable = min(t.unreadable, a.Lost)
 	a.Queued += a.Unreadable
 	a.Settled, a.Lost, a.LostSamples = a.Lost-a.Unreadable, 0, nil
@@ -174,7 +174,7 @@ func (a *Account) countOutcome(s state, m mark) {
 		a.Shed++
 		return
 	}
-	if s.outcome() == 0 && m&markPending != 0 {
+	if s.outcome() == 0 && m&markUnsent != 0 {
 		a.OutboxPending++
 	}
 	*a.outcomeCount(s.outcome())++
@@ -198,7 +198,7 @@ func (a *Account) outcomeCount(o broker.Outcome) *int64 {
 // classify counts a message under its final state, by precedence: applied | refused | ignored >
 // parked > queued > expired > lost. Only a confirmed id can be lost; the broker never took
 // responsibility for the others. A redriven message can no longer expire in the parking queue.
-func (a *Account) classify(seq int64, s state, m mark, t *Truth, waiting *absent) {
+func (a *Account) classify(seq int64, s state, m mark, t *Truth, waiting *absentWaiting) {
 	switch {
 	case m&markApplied != 0:
 		a.Applied++
@@ -217,21 +217,21 @@ func (a *Account) classify(seq int64, s state, m mark, t *Truth, waiting *absent
 	default:
 		a.NeverSent++
 		if s.waits() {
-			waiting.others++
+			waiting.unconfirmed++
 		}
 	}
-	a.check(seq, m)
+	a.countAnomalies(seq, m)
 	a.checkOrderEvent(s, m, t)
 }
 
-func (a *Account) countLost(seq int64, s state, waiting *absent) {
+func (a *Account) countLost(seq int64, s state, waiting *absentWaiting) {
 	a.Lost++
 	if s.waits() {
 		waiting.confirmed++
-		waiting.samples = sample(waiting.samples, seq)
+		waiting.samples = appendSample(waiting.samples, seq)
 		return
 	}
-	a.LostSamples = sample(a.LostSamples, seq)
+	a.LostSamples = appendSample(a.LostSamples, seq)
 }
 
 // checkOrderEvent counts orders without an event, and events without an order. An event pending in
@@ -241,23 +241,23 @@ func (a *Account) checkOrderEvent(s state, m mark, t *Truth) {
 	switch {
 	case m&markOrdered != 0:
 		a.Orders++
-		if !confirmed && m&markPending == 0 {
+		if !confirmed && m&markUnsent == 0 {
 			a.OrdersWithoutEvent++
 		}
-	case t.ordered && confirmed:
+	case t.hasOrders && confirmed:
 		a.EventsWithoutOrder++
 	}
 }
 
-// check counts what is irregular about a message besides its final state: duplicate or missing
+// countAnomalies counts what is irregular about a message besides its final state: duplicate or missing
 // effects, and copies in several places.
-func (a *Account) check(seq int64, m mark) {
-	if m&markEffects != 0 {
-		a.DuplicateSamples = sample(a.DuplicateSamples, seq)
+func (a *Account) countAnomalies(seq int64, m mark) {
+	if m&markDuplicateEffect != 0 {
+		a.DuplicateSamples = appendSample(a.DuplicateSamples, seq)
 	}
 	if m&markClaimed != 0 && m&markEffect == 0 {
 		a.MissingEffects++
-		a.MissingSamples = sample(a.MissingSamples, seq)
+		a.MissingSamples = appendSample(a.MissingSamples, seq)
 	}
 	if bits.OnesCount16(uint16(m.places())) > 1 {
 		a.Overlaps++
@@ -282,7 +282,7 @@ func (m mark) places() mark {
 	return p | m&markParked
 }
 
-func sample(samples []int64, seq int64) []int64 {
+func appendSample(samples []int64, seq int64) []int64 {
 	if len(samples) < maxSamples {
 		return append(samples, seq)
 	}

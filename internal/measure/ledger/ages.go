@@ -35,13 +35,13 @@ type View struct {
 // message. It is designed to be called about ten times a second: an unchanged page costs a few
 // nanoseconds, a changed one about 10 µs.
 func (l *Ledger) View(now time.Duration) View {
-	return l.view(now, l.scan(now, time.Duration(l.emptied.Load())))
+	return l.view(now, l.scan(now, time.Duration(l.goneBefore.Load())))
 }
 
 // scan merges the summaries of the active pages. A fully closed page is skipped until one of its
 // messages is reopened, so a single stuck message does not make the cost of a scan grow with the
 // run.
-func (l *Ledger) scan(now, emptied time.Duration) pageSummary {
+func (l *Ledger) scan(now, goneBefore time.Duration) pageSummary {
 	l.scanMu.Lock()
 	defer l.scanMu.Unlock()
 	l.mu.Lock()
@@ -53,9 +53,9 @@ func (l *Ledger) scan(now, emptied time.Duration) pageSummary {
 	l.scanned = len(pages)
 	total := emptySummary()
 	l.active = slices.DeleteFunc(l.active, func(p *page) bool {
-		seen, done := p.summary(now, emptied)
+		summary, done := p.summary(now, goneBefore)
 		if p.active = !done; p.active {
-			total.merge(seen)
+			total.merge(summary)
 		}
 		return done
 	})
@@ -74,8 +74,8 @@ func (l *Ledger) activate(pages ...*page) {
 
 func (l *Ledger) view(now time.Duration, total pageSummary) View {
 	v := View{
-		At: now, GracePeriod: l.gracePeriod, Work: age(now, total.ready), Unsettled: age(now, total.unsettled), Backlog: total.backlog, Held: total.held,
-		Pending: total.inFlight, Tiers: make(map[string]time.Duration, len(l.tiers)), InTier: make(map[string]int, len(l.tiers)),
+		At: now, GracePeriod: l.gracePeriod, Work: age(now, total.oldestEntered), Unsettled: age(now, total.oldestDue), Backlog: total.backlog, Held: total.held,
+		Pending: total.pending, Tiers: make(map[string]time.Duration, len(l.tiers)), InTier: make(map[string]int, len(l.tiers)),
 	}
 	for i, name := range l.tiers {
 		t := total.tier(i)
@@ -104,8 +104,8 @@ type DrainState struct {
 	IdleFor time.Duration // time since the last progress
 }
 
-// Unread is a count that could not be read.
-const Unread = -1
+// UnknownCount is a count that could not be read.
+const UnknownCount = -1
 
 // MinGracePeriod is how long the queues must be empty and idle before unsettled messages are given
 // up. It exceeds the time a dead letter takes from an expired tier to the work queue, during which

@@ -12,19 +12,19 @@ import (
 // cache lines to avoid false sharing. Each event increments one counter; readers compute derived
 // totals.
 type counters struct {
-	_                                      [cacheLine]byte // separates these from the fields that every event reads
-	offered, shed, first, republished      atomic.Int64
-	_                                      [cacheLine]byte
-	outcomes                               [broker.Unknown + 1]atomic.Int64
-	repeated                               atomic.Int64 // subset of the confirmed outcomes: the message was already confirmed once
-	_                                      [cacheLine]byte
-	firstDeliveries, redelivered, distinct atomic.Int64
-	returned, released, acked              atomic.Int64
-	handled                                [len(event.Results) + 1]atomic.Int64
-	conflicts                              atomic.Int64 // subset of handled
-	copies                                 [broker.Unknown + 1]atomic.Int64
-	retries                                [maxRetriesCounted + 1]atomic.Int64
-	retriedTo                              []atomic.Int64 // by tier; the last entry is for unknown tiers
+	_                                          [cacheLine]byte // separates these from the fields that every event reads
+	offered, shed, firstPublishes, republished atomic.Int64
+	_                                          [cacheLine]byte
+	outcomes                                   [broker.Unknown + 1]atomic.Int64
+	repeatedConfirms                           atomic.Int64 // subset of the confirmed outcomes: the message was already confirmed once
+	_                                          [cacheLine]byte
+	firstDeliveries, redelivered, distinct     atomic.Int64
+	retryDeliveries, released, acked           atomic.Int64
+	handled                                    [len(event.Results) + 1]atomic.Int64
+	conflicts                                  atomic.Int64 // subset of handled
+	copies                                     [broker.Unknown + 1]atomic.Int64
+	retries                                    [maxRetriesCounted + 1]atomic.Int64
+	retriedTo                                  []atomic.Int64 // by tier; the last entry is for unknown tiers
 }
 
 const cacheLine = 64 // bytes, on common CPUs
@@ -39,7 +39,7 @@ type Counts struct {
 	Confirmed, Returned, Nacked, Unknown int64 // outcomes, per publish
 	Repeated                             int64 // subset of Confirmed: the message was already confirmed once
 	Delivered, Redelivered, Distinct     int64 // Distinct: messages delivered at least once
-	Returns                              int64 // deliveries after a message's first attempt
+	RetryDeliveries                      int64 // deliveries after a message's first attempt
 	Applied, Refused, Duplicates         int64
 	Retried, Parked, Acked, Released     int64
 	Conflicts                            int64                         // attempts rolled back because of a concurrent update
@@ -58,12 +58,12 @@ func (l *Ledger) Counts() Counts {
 		Offered: c.offered.Load(), Shed: c.shed.Load(), Republished: c.republished.Load(),
 		Confirmed: c.outcomes[broker.Confirmed].Load(), Returned: c.outcomes[broker.Returned].Load(),
 		Nacked: c.outcomes[broker.Nacked].Load(), Unknown: c.outcomes[broker.Unknown].Load(),
-		Repeated: c.repeated.Load(), Conflicts: c.conflicts.Load(),
-		Redelivered: c.redelivered.Load(), Distinct: c.distinct.Load(), Returns: c.returned.Load(),
+		Repeated: c.repeatedConfirms.Load(), Conflicts: c.conflicts.Load(),
+		Redelivered: c.redelivered.Load(), Distinct: c.distinct.Load(), RetryDeliveries: c.retryDeliveries.Load(),
 		Acked: c.acked.Load(), Released: c.released.Load(), RetriedTo: make([]int64, len(c.retriedTo)),
 		ParkedFor: l.parking.countsByReason(), RetriesPerMessage: c.histogram(),
 	}
-	out.Publishes = c.first.Load() + out.Republished
+	out.Publishes = c.firstPublishes.Load() + out.Republished
 	out.Delivered = c.firstDeliveries.Load() + out.Redelivered
 	for i := range c.handled {
 		out.Handled[i] = c.handled[i].Load()

@@ -2,8 +2,8 @@ package ledger
 
 import "time"
 
-// Unknown is an age that cannot be determined.
-const Unknown time.Duration = -1
+// UnknownAge is an age that cannot be determined.
+const UnknownAge time.Duration = -1
 
 // QueueDepths are the broker's message counts, for consumers that report only completed messages.
 // The counts carry no ids, so the ledger's records show every unfinished message as in the work
@@ -37,7 +37,7 @@ func (l *Ledger) SetDepths(at time.Duration, d QueueDepths) {
 	l.depths.Store(&d)
 	before := at - l.gracePeriod
 	if time.Duration(l.lastQueued.Load()) <= before || d.CountsOnly && d.Waiting() == d.Held {
-		l.emptied.Store(int64(before))
+		l.goneBefore.Store(int64(before))
 	}
 }
 
@@ -52,28 +52,28 @@ func (v *View) distribute(d *QueueDepths) {
 	}
 	take(d.Parked)
 	for name := range v.Tiers {
-		v.Tiers[name] = Unknown
+		v.Tiers[name] = UnknownAge
 	}
 	for name, counted := range d.Tiers {
 		v.InTier[name] = take(counted)
 		v.RetryDebt += v.InTier[name]
 	}
-	v.Held, v.Retry = take(d.Held), Unknown
+	v.Held, v.Retry = take(d.Held), UnknownAge
 }
 
 // Keep keeps at most n messages in the backlog, and marks the others done. It is for consumers that
 // do not report completions, where only the number of outstanding messages is known, so it assumes
 // that the oldest finished first. It must not be called concurrently.
 func (l *Ledger) Keep(n int, now time.Duration) {
-	emptied := time.Duration(l.emptied.Load())
-	open := l.scan(now, emptied).backlog
-	for more := true; more && open > n && l.keepNext < l.Span(); {
+	goneBefore := time.Duration(l.goneBefore.Load())
+	backlog := l.scan(now, goneBefore).backlog
+	for more := true; more && backlog > n && l.keepNext < l.Span(); {
 		l.update(l.keepNext, func(r *record) {
 			switch r.place {
 			case ready:
 				r.finish(1, reportedDone)
-				if r.due >= emptied { // otherwise it is already gone, and was not counted in backlog
-					open--
+				if r.readyAt >= goneBefore { // otherwise it is already gone, and was not counted in backlog
+					backlog--
 				}
 			case unseen, pending: // not at the broker yet: stop, and resume here at the next call
 				more = false

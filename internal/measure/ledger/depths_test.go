@@ -8,9 +8,9 @@ import (
 	"spillway/internal/measure/ledger"
 )
 
-// counted returns a ledger whose consumers report only completions, with messages 0 to n-1 at the
+// retriesCounted returns a ledger whose consumers report only completions, with messages 0 to n-1 at the
 // broker.
-func counted(n int64) bundle {
+func retriesCounted(n int64) bundle {
 	b := bundle{ledger.New([]string{"5s", "30s"}, 0, 6*time.Second)}
 	b.SetDepths(0, ledger.QueueDepths{})
 	for seq := range n {
@@ -21,13 +21,13 @@ func counted(n int64) bundle {
 
 func TestLedger_SetDepths(t *testing.T) {
 	t.Parallel()
-	b := counted(10)
+	b := retriesCounted(10)
 	b.SetDepths(time.Second, ledger.QueueDepths{Ready: 2, Held: 3, Tiers: map[string]int{"5s": 1, "30s": 2}, Parked: 2})
 	v := b.View(time.Second)
 	if v.Backlog != 2 || v.Held != 3 || v.RetryDebt != 3 || v.InTier["5s"] != 1 || v.InTier["30s"] != 2 {
 		t.Errorf("%+v, want what was counted", v)
 	}
-	if v.Retry != ledger.Unknown || v.Tiers["5s"] != ledger.Unknown || v.Work != time.Second {
+	if v.Retry != ledger.UnknownAge || v.Tiers["5s"] != ledger.UnknownAge || v.Work != time.Second {
 		t.Errorf("ages %+v, want none of a tier", v)
 	}
 	for seq := range int64(9) {
@@ -45,7 +45,7 @@ func TestLedger_SetDepths(t *testing.T) {
 
 func TestSetDepths_gracePeriod(t *testing.T) {
 	t.Parallel()
-	b := counted(1)
+	b := retriesCounted(1)
 	signs := func(at time.Duration) ledger.DrainStatus {
 		b.Emptied(at) // an empty work queue alone must not end the drain
 		s := ledger.DrainState{View: b.View(at), IdleFor: at - 2*time.Second}
@@ -73,7 +73,7 @@ func TestSetDepths_gracePeriod(t *testing.T) {
 
 func TestAccount_unreadQueues(t *testing.T) {
 	t.Parallel()
-	b := counted(10)
+	b := retriesCounted(10)
 	truth := ledger.NewTruth(b.Span())
 	for seq := range int64(4) {
 		truth.Effects(seq, 1, 0)
@@ -96,7 +96,7 @@ func TestAccount_unreadQueues(t *testing.T) {
 
 func TestSetDepths_uncheckedEffects(t *testing.T) {
 	t.Parallel()
-	b := counted(5)
+	b := retriesCounted(5)
 	b.SetDepths(20*time.Second, ledger.QueueDepths{Ready: 1, Held: 2, Tiers: map[string]int{"5s": 3}, CountsOnly: true})
 	if v := b.View(20 * time.Second); v.Unsettled != 20*time.Second || v.Held != 2 || v.RetryDebt != 3 {
 		t.Errorf("%+v, want what the broker says", v)

@@ -80,7 +80,7 @@ func (l *Ledger) problems(seq int64, t *Truth, a *Account) Problem {
 
 // problems returns the problems implied by where a message was found.
 func (m mark) problems() (p Problem) {
-	if m&markEffects != 0 {
+	if m&markDuplicateEffect != 0 {
 		p |= Duplicated
 	}
 	if m&markNoEffect != 0 || m&markClaimed != 0 && m&markEffect == 0 {

@@ -10,16 +10,16 @@ type History struct {
 	// time. Ages are then only upper bounds, and are not reported.
 	Undated bool
 
-	width   time.Duration // width of a slot
-	slots   []slot        // indexed by finish time
-	open    time.Duration // earliest due time of the unfinished messages
-	longest time.Duration // maximum time from due to finish
-	sealed  bool          // Age has been called
+	width          time.Duration // width of a slot
+	slots          []slot        // indexed by finish time
+	oldestOpenDue  time.Duration // earliest due time of the unfinished messages
+	longestSojourn time.Duration // maximum time from due to finish
+	sealed         bool          // Age has been called
 }
 
 // slot summarises the messages that finished in one interval.
 type slot struct {
-	due         time.Duration // earliest due time; once sealed, includes all later slots
+	earliestDue time.Duration // earliest due time; once sealed, includes all later slots
 	ended, done int32         // ended: finished in any way; done: those recorded with Done
 }
 
@@ -31,7 +31,7 @@ const (
 )
 
 // NewHistory returns an empty history.
-func NewHistory() *History { return &History{width: slotWidth, open: never} }
+func NewHistory() *History { return &History{width: slotWidth, oldestOpenDue: never} }
 
 // Done records a message that was applied or, if effects are not checked, settled.
 func (h *History) Done(due, at time.Duration) { h.end(due, at).done++ }
@@ -40,7 +40,7 @@ func (h *History) Done(due, at time.Duration) { h.end(due, at).done++ }
 func (h *History) Dropped(due, at time.Duration) { h.end(due, at) }
 
 // Open records a message that was still waiting at the end of the run.
-func (h *History) Open(due time.Duration) { h.open = min(h.open, due) }
+func (h *History) Open(due time.Duration) { h.oldestOpenDue = min(h.oldestOpenDue, due) }
 
 func (h *History) end(due, at time.Duration) *slot {
 	at = max(0, due, at)
@@ -48,11 +48,11 @@ func (h *History) end(due, at time.Duration) *slot {
 		h.widen()
 	}
 	for len(h.slots) <= int(at/h.width) {
-		h.slots = append(h.slots, slot{due: never})
+		h.slots = append(h.slots, slot{earliestDue: never})
 	}
-	h.longest = max(h.longest, at-due)
+	h.longestSojourn = max(h.longestSojourn, at-due)
 	s := &h.slots[at/h.width]
-	s.due = min(s.due, due)
+	s.earliestDue = min(s.earliestDue, due)
 	s.ended++
 	return s
 }
@@ -62,7 +62,7 @@ func (h *History) widen() {
 	for i, s := range h.slots {
 		if i%2 == 1 {
 			first := h.slots[i/2]
-			s = slot{min(first.due, s.due), first.ended + s.ended, first.done + s.done}
+			s = slot{min(first.earliestDue, s.earliestDue), first.ended + s.ended, first.done + s.done}
 		}
 		h.slots[i/2] = s
 	}
@@ -74,13 +74,13 @@ func (h *History) widen() {
 func (h *History) Age(at time.Duration) time.Duration {
 	if !h.sealed {
 		for i := len(h.slots) - 2; i >= 0; i-- {
-			h.slots[i].due = min(h.slots[i].due, h.slots[i+1].due)
+			h.slots[i].earliestDue = min(h.slots[i].earliestDue, h.slots[i+1].earliestDue)
 		}
 		h.sealed = true
 	}
-	due := h.open
+	due := h.oldestOpenDue
 	if next := int(max(0, at)/h.width) + 1; next < len(h.slots) {
-		due = min(due, h.slots[next].due)
+		due = min(due, h.slots[next].earliestDue)
 	}
 	return age(at, due)
 }
@@ -88,7 +88,7 @@ func (h *History) Age(at time.Duration) time.Duration {
 // MaxAge returns the maximum age of any message, truncated to milliseconds. The age of unfinished
 // messages is taken at the given time.
 func (h *History) MaxAge(until time.Duration) time.Duration {
-	return max(h.longest, age(until, h.open)).Truncate(time.Millisecond)
+	return max(h.longestSojourn, age(until, h.oldestOpenDue)).Truncate(time.Millisecond)
 }
 
 // Count returns how many messages finished in [from, until), and how many of those were done.

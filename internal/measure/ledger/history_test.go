@@ -32,7 +32,7 @@ func TestHistory(t *testing.T) {
 
 func TestView_unreportedMessages(t *testing.T) {
 	t.Parallel()
-	b := counted(3)
+	b := retriesCounted(3)
 	b.SetPoller(func() ledger.PollState { return ledger.PollState{Wire: true, Unreported: 3, Copied: time.Minute} })
 	for seq := range int64(3) {
 		b.Delivered(event.Delivered{Seq: seq, Attempt: 1})
@@ -50,7 +50,7 @@ func TestView_unreportedMessages(t *testing.T) {
 
 func TestView_subtractsPollLag(t *testing.T) {
 	t.Parallel()
-	b := counted(1)
+	b := retriesCounted(1)
 	b.SetPoller(func() ledger.PollState { return ledger.PollState{Lag: 900 * time.Millisecond} })
 	if v := b.View(time.Second); v.Unsettled != 100*time.Millisecond {
 		t.Errorf("age %v, want 100 ms", v.Unsettled)

@@ -35,7 +35,7 @@ const maxPages = 1 << 18
 // event.WorkObserver and is safe for concurrent use.
 type Ledger struct {
 	tiers       []string
-	tier        map[string]uint16 // tier name -> index in tiers; read-only after New
+	tierIndex   map[string]uint16 // tier name -> index in tiers; read-only after New
 	gracePeriod time.Duration     // see View.GracePeriod
 	countAge    time.Duration     // maximum staleness of the counts passed to Emptied
 
@@ -50,25 +50,25 @@ type Ledger struct {
 	active  []*page    // scanned pages that may hold unsettled messages
 	scanned int        // number of pages scanned at least once
 
-	keepNext int64        // first sequence number that Keep has not visited
-	emptied  atomic.Int64 // offset in ns; a message that was ready before this time is considered gone; see Emptied
+	keepNext   int64        // first sequence number that Keep has not visited
+	goneBefore atomic.Int64 // offset in ns; a message that was ready before this time is considered gone; see Emptied
 
 	depths     atomic.Pointer[QueueDepths] // nil if workers report every message
 	lastQueued atomic.Int64                // offset in ns at which the broker last counted a waiting message
 
-	polled func() PollState // nil without a user's service
+	pollState func() PollState // nil without a user's service
 }
 
 // New returns an empty ledger. tiers are the nominal names of the retry tiers, such as "5s".
 // retention is the message TTL of the parking queue, or 0 for none. maxUncounted is the longest
 // time a message can be missing from all of the broker's counts, because the broker delays a
 // redelivery or counts unacked messages late; it extends MinGracePeriod.
-func New(tiers []string, retention, delayed time.Duration) *Ledger {
+func New(tiers []string, retention, maxUncounted time.Duration) *Ledger {
 	index := make(map[string]uint16, len(tiers))
 	for i, name := range tiers {
 		index[name] = uint16(i)
 	}
-	l := &Ledger{tiers: tiers, tier: index, gracePeriod: MinGracePeriod + delayed, parking: parkingQueue{reasons: map[string]int64{}, retention: retention}}
+	l := &Ledger{tiers: tiers, tierIndex: index, gracePeriod: MinGracePeriod + maxUncounted, parking: parkingQueue{reasons: map[string]int64{}, retention: retention}}
 	l.counts.retriedTo = make([]atomic.Int64, len(tiers)+1)
 	l.pages.Store(new([]*page))
 	return l
@@ -92,7 +92,7 @@ func (l *Ledger) Sent(e event.Sent) {
 	if e.Republish {
 		l.counts.republished.Add(1)
 	} else {
-		l.counts.first.Add(1)
+		l.counts.firstPublishes.Add(1)
 	}
 }
 
@@ -100,7 +100,7 @@ func (l *Ledger) Sent(e event.Sent) {
 func (l *Ledger) Settled(e event.Settled) {
 	l.counts.outcomes[e.Outcome].Add(1)
 	if e.Replay && e.Outcome == broker.Confirmed {
-		l.counts.repeated.Add(1)
+		l.counts.repeatedConfirms.Add(1)
 	}
 	l.update(e.Seq, func(r *record) { r.settle(&e) })
 }
@@ -113,7 +113,7 @@ func (l *Ledger) Delivered(e event.Delivered) {
 		l.counts.firstDeliveries.Add(1)
 	}
 	if e.Attempt > 1 {
-		l.counts.returned.Add(1)
+		l.counts.retryDeliveries.Add(1)
 	}
 	first := false
 	l.update(e.Seq, func(r *record) { first = r.deliver(e.Attempt) })
@@ -137,7 +137,7 @@ func (l *Ledger) Handled(e event.Handled) {
 
 // Retried records that a message waits in a retry tier.
 func (l *Ledger) Retried(e event.Retried) {
-	tier, known := l.tier[e.Tier]
+	tier, known := l.tierIndex[e.Tier]
 	counted := len(l.tiers)
 	if known {
 		counted = int(tier)
@@ -161,7 +161,7 @@ func (l *Ledger) Redriven(seq int64, at time.Duration) {
 
 // Risked records that a delivery was acked before its work was done, as with auto-ack, so the
 // broker will not redeliver it.
-func (l *Ledger) Risked(seq int64, _ time.Duration) { l.update(seq, (*record).risk) }
+func (l *Ledger) Risked(seq int64, _ time.Duration) { l.update(seq, (*record).ackEarly) }
 
 // Released records that a worker gave up a delivery without finishing it.
 func (l *Ledger) Released(e event.Released) {
@@ -181,7 +181,7 @@ func (l *Ledger) WithLateCounts(age time.Duration) *Ledger {
 // with it, or the broker lost it. If it is delivered later, it counts again.
 func (l *Ledger) Emptied(at time.Duration) {
 	if l.depths.Load() == nil {
-		l.emptied.Store(int64(at - l.countAge - l.gracePeriod))
+		l.goneBefore.Store(int64(at - l.countAge - l.gracePeriod))
 	}
 }
 
@@ -194,9 +194,9 @@ func (l *Ledger) Republished(outcome broker.Outcome, _ time.Duration) {
 }
 
 // finish records the final result of a message and counts its retries, once.
-func (l *Ledger) finish(seq int64, attempt int, f reportedResult) {
+func (l *Ledger) finish(seq int64, attempt int, reported reportedResult) {
 	retries, first := 0, false
-	l.update(seq, func(r *record) { retries, first = r.finish(attempt, f) })
+	l.update(seq, func(r *record) { retries, first = r.finish(attempt, reported) })
 	if first {
 		l.counts.retries[min(retries, maxRetriesCounted)].Add(1)
 	}

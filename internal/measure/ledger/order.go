@@ -23,7 +23,7 @@ func (o *Order) Changed(seq int64, backwards bool) {
 		o.Skipped++
 	}
 	if backwards || o.RequireEveryVersion {
-		o.samples = sample(o.samples, seq)
+		o.samples = appendSample(o.samples, seq)
 	}
 }
 
@@ -32,7 +32,7 @@ func (o *Order) Changed(seq int64, backwards bool) {
 func (o *Order) Ignored(seq int64) {
 	o.Overtaken++
 	if o.RequireShardOrder {
-		o.samples = sample(o.samples, seq)
+		o.samples = appendSample(o.samples, seq)
 	}
 }
 

@@ -29,14 +29,14 @@ type page struct {
 
 // pageSummary is a snapshot of the ages and counts of one page.
 type pageSummary struct {
-	unsettled  time.Duration // earliest due time of the unsettled messages, or never
-	ready      time.Duration // earliest entry into the work queue, of the messages in it
-	nextDue    time.Duration // when the next message leaves its tier, which makes the summary stale
-	readySince time.Duration // earliest record.readyAt in the work queue; the summary is stale once Ledger.goneBefore passes it
-	inFlight   int           // due, and not known to be at the broker
-	backlog    int           // in the work queue
-	held       int
-	tiers      []tierSummary // up to the last tier that has a message
+	oldestDue     time.Duration // earliest due time of the unsettled messages, or never
+	oldestEntered time.Duration // earliest entry into the work queue, of the messages in it
+	nextReadyAt   time.Duration // when the next message leaves its tier, which makes the summary stale
+	readySince    time.Duration // earliest record.readyAt in the work queue; the summary is stale once Ledger.goneBefore passes it
+	pending       int           // due, and not known to be at the broker
+	backlog       int           // in the work queue
+	held          int
+	tiers         []tierSummary // up to the last tier that has a message
 }
 
 type tierSummary struct {
@@ -79,7 +79,7 @@ func (p *page) update(i int, change func(*record)) (reopened bool) {
 func (p *page) reopen(i int, change func(*record)) (reopened bool) {
 	r, open := p.reopened[i]
 	if !open {
-		closed := p.at(i).record()
+		closed := p.compactState(i).record()
 		r = &closed
 	}
 	change(r)
@@ -93,22 +93,22 @@ func (p *page) reopen(i int, change func(*record)) (reopened bool) {
 	case !r.closed():
 		return false
 	}
-	p.put(i, r.state())
+	p.setCompactState(i, r.state())
 	delete(p.reopened, i)
 	return false
 }
 
-// at returns the state of the i-th message of a compacted page. The caller holds the lock.
-func (p *page) at(i int) state {
+// compactState returns the state of the i-th message of a compacted page. The caller holds the lock.
+func (p *page) compactState(i int) state {
 	if len(p.compact) == 1 {
 		return p.compact[0]
 	}
 	return p.compact[i]
 }
 
-// put replaces the state of the i-th message of a compacted page. The caller holds the lock.
-func (p *page) put(i int, s state) {
-	if p.at(i) == s {
+// setCompactState replaces the state of the i-th message of a compacted page. The caller holds the lock.
+func (p *page) setCompactState(i int, s state) {
+	if p.compactState(i) == s {
 		return
 	}
 	if len(p.compact) == 1 {
@@ -157,7 +157,7 @@ func (p *page) state(i int) state {
 	case open:
 		return r.state()
 	case p.compact != nil:
-		return p.at(i)
+		return p.compactState(i)
 	default: // no events yet
 		return 0
 	}
@@ -166,63 +166,63 @@ func (p *page) state(i int) state {
 // summary returns the page's summary at the given time, without the ready messages that count as
 // gone (see Ledger.goneBefore). It is cached until a record changes or a tier's delay expires. done
 // is true for a compacted page without reopened messages.
-func (p *page) summary(now, emptied time.Duration) (s pageSummary, done bool) {
+func (p *page) summary(now, goneBefore time.Duration) (s pageSummary, done bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.compact != nil && len(p.reopened) == 0 {
 		return emptySummary(), true
 	}
-	if p.dirty || now >= p.cached.nextDue || p.cached.readySince < emptied {
-		p.cached, p.dirty = p.summarise(now, emptied), false
+	if p.dirty || now >= p.cached.nextReadyAt || p.cached.readySince < goneBefore {
+		p.cached, p.dirty = p.summarise(now, goneBefore), false
 	}
 	return p.cached, false
 }
 
 func emptySummary() pageSummary {
-	return pageSummary{unsettled: never, ready: never, nextDue: never, readySince: never}
+	return pageSummary{oldestDue: never, oldestEntered: never, nextReadyAt: never, readySince: never}
 }
 
-func (p *page) summarise(now, emptied time.Duration) pageSummary {
+func (p *page) summarise(now, goneBefore time.Duration) pageSummary {
 	s := emptySummary()
 	if p.records != nil {
 		for i := range p.records[:p.used] {
-			s.add(&p.records[i], now, emptied)
+			s.add(&p.records[i], now, goneBefore)
 		}
 	}
 	for _, r := range p.reopened {
-		s.add(r, now, emptied)
+		s.add(r, now, goneBefore)
 	}
 	return s
 }
 
 // add adds one record to the summary.
-func (s *pageSummary) add(r *record, now, emptied time.Duration) {
-	if r.place == unseen || r.place == finished || r.place == ready && r.due < emptied {
+func (s *pageSummary) add(r *record, now, goneBefore time.Duration) {
+	if r.place == unseen || r.place == finished || r.place == ready && r.readyAt < goneBefore {
 		return
 	}
-	s.unsettled = min(s.unsettled, r.scheduled)
+	s.oldestDue = min(s.oldestDue, r.scheduled)
 	switch r.place {
 	case pending:
-		s.inFlight++
+		s.pending++
 	case ready:
 		s.backlog++
-		s.ready, s.readySince = min(s.ready, r.entered), min(s.readySince, r.due)
+		s.oldestEntered, s.readySince = min(s.oldestEntered, r.entered), min(s.readySince, r.readyAt)
 	case held:
 		s.held++
-	case waiting:
-		s.addWaiting(r, now)
+	case inTier:
+		s.addInTier(r, now)
 	}
 }
 
-// addWaiting adds a message that was sent to a tier. Once the tier's delay has expired, it counts
+// addInTier adds a message that was sent to a tier. Once the tier's delay has expired, it counts
 // as in the work queue, although the broker may still be moving it there.
-func (s *pageSummary) addWaiting(r *record, now time.Duration) {
-	if now >= r.due {
+func (s *pageSummary) addInTier(r *record, now time.Duration) {
+	if now >= r.readyAt {
 		s.backlog++
-		s.ready = min(s.ready, r.due)
+		s.oldestEntered = min(s.oldestEntered, r.readyAt)
 		return
 	}
-	s.nextDue = min(s.nextDue, r.due)
+	s.nextReadyAt = min(s.nextReadyAt, r.readyAt)
 	t := s.tier(int(r.tier))
 	t.count++
 	t.oldest = min(t.oldest, r.entered)
@@ -230,10 +230,10 @@ func (s *pageSummary) addWaiting(r *record, now time.Duration) {
 
 // merge adds another page's summary to this one.
 func (s *pageSummary) merge(o pageSummary) {
-	s.unsettled = min(s.unsettled, o.unsettled)
-	s.ready = min(s.ready, o.ready)
-	s.nextDue = min(s.nextDue, o.nextDue)
-	s.inFlight += o.inFlight
+	s.oldestDue = min(s.oldestDue, o.oldestDue)
+	s.oldestEntered = min(s.oldestEntered, o.oldestEntered)
+	s.nextReadyAt = min(s.nextReadyAt, o.nextReadyAt)
+	s.pending += o.pending
 	s.backlog += o.backlog
 	s.held += o.held
 	for i, other := range o.tiers {

@@ -15,7 +15,7 @@ const (
 	pending               // due, but not at the broker
 	ready                 // in the work queue
 	held                  // delivered, unsettled
-	waiting               // in a retry tier, until readyAt
+	inTier                // in a retry tier, until readyAt
 	finished              // applied, refused, parked, undeliverable, or lost with its worker
 )
 
@@ -35,7 +35,7 @@ const (
 type record struct {
 	scheduled      time.Duration // when it was due, or last redriven
 	entered        time.Duration // when it entered its place; for ready, the work queue
-	due            time.Duration // in a tier: when the delay expires; in the work queue: since when it has been there continuously
+	readyAt        time.Duration // in a tier: when the delay expires; in the work queue: since when it has been there continuously
 	tier           uint16
 	place          place
 	attempt        uint8 // the last attempt delivered, capped
@@ -48,15 +48,15 @@ type record struct {
 type marks uint8
 
 const (
-	final     marks = 1 << iota // no further publish follows
-	wasShed                     // never sent
-	delivered                   // delivered at least once
-	counted                     // its retries have been counted
-	risked                      // acked before its work is done: lost if the worker dies
-	awaited                     // settled by a user's service; a result or redelivery may follow
+	lastPublish    marks = 1 << iota // no further publish follows
+	wasShed                          // never sent
+	delivered                        // delivered at least once
+	retriesCounted                   // its retries have been counted
+	ackedEarly                       // acked before its work is done: lost if the worker dies
+	awaitingResult                   // settled by a user's service; a result or redelivery may follow
 )
 
-func (r *record) is(m marks) bool { return r.marks&m != 0 }
+func (r *record) has(m marks) bool { return r.marks&m != 0 }
 
 func (r *record) set(m marks, on bool) {
 	if on {
@@ -75,7 +75,7 @@ func (r *record) arrive(scheduled time.Duration) {
 
 func (r *record) shed() {
 	r.place = finished
-	r.set(wasShed|final, true)
+	r.set(wasShed|lastPublish, true)
 }
 
 // settle records the outcome of a publish. One confirm makes the broker responsible for the
@@ -89,10 +89,10 @@ func (r *record) settle(e *event.Settled) {
 			r.entered = e.Sent
 		}
 	}
-	r.set(final, e.Final)
+	r.set(lastPublish, e.Final)
 	switch {
 	case r.place == pending && e.Outcome == broker.Confirmed:
-		r.place, r.entered, r.due = ready, e.Sent, e.At
+		r.place, r.entered, r.readyAt = ready, e.Sent, e.At
 	case r.place == pending && e.Final:
 		r.place = finished
 	}
@@ -100,31 +100,31 @@ func (r *record) settle(e *event.Settled) {
 
 // deliver records a delivery and reports whether it is the message's first.
 func (r *record) deliver(attempt int) (first bool) {
-	first = !r.is(delivered)
+	first = !r.has(delivered)
 	r.set(delivered, true)
 	if r.reportedResult != reportedNone {
 		return first // a duplicate of a finished message
 	}
 	r.attempt = uint8(min(max(attempt, int(r.attempt)), 255))
-	if r.place == waiting { // it has been in the work queue since the tier's delay expired
-		r.entered = r.due
+	if r.place == inTier { // it has been in the work queue since the tier's delay expired
+		r.entered = r.readyAt
 	}
 	r.place = held
-	r.set(risked, false)
+	r.set(ackedEarly, false)
 	return first
 }
 
 // retry records a confirmed copy in a tier. With a short delay, the copy may already have been
 // delivered; the event is then ignored.
-func (r *record) retry(tier uint16, attempt int, at, due time.Duration) {
+func (r *record) retry(tier uint16, attempt int, at, readyAt time.Duration) {
 	if r.reportedResult != reportedNone || int(r.attempt) > attempt {
 		return
 	}
-	r.place, r.tier, r.entered, r.due = waiting, tier, at, due
+	r.place, r.tier, r.entered, r.readyAt = inTier, tier, at, readyAt
 }
 
-// risk records that a held message was acked early, so the broker will not redeliver it.
-func (r *record) risk() { r.set(risked, r.place == held) }
+// ackEarly records that a held message was acked early, so the broker will not redeliver it.
+func (r *record) ackEarly() { r.set(ackedEarly, r.place == held) }
 
 // release records that a worker gave up a held message. The message goes back to the work queue
 // with its original entry time. If it was already acked, it is gone until the producer publishes it
@@ -132,37 +132,37 @@ func (r *record) risk() { r.set(risked, r.place == held) }
 func (r *record) release(at time.Duration) {
 	switch {
 	case r.place != held:
-	case r.is(risked) && r.is(final):
+	case r.has(ackedEarly) && r.has(lastPublish):
 		r.place = finished
-	case r.is(risked):
+	case r.has(ackedEarly):
 		r.place, r.entered, r.attempt = pending, r.scheduled, 0
 	default:
-		r.place, r.due = ready, at
+		r.place, r.readyAt = ready, at
 	}
 }
 
 // settleByService records that a user's service acked or rejected the message. If moreExpected is
 // set, the record stays open for a result or a redelivery. A redelivered message keeps its earlier
 // times.
-func (r *record) settleByService(expected bool) {
+func (r *record) settleByService(moreExpected bool) {
 	if r.reportedResult == reportedNone {
 		r.place = finished
-		r.set(awaited, expected)
+		r.set(awaitingResult, moreExpected)
 	}
 }
 
 // finish records the final result of a message at the given attempt. That attempt need not have had
 // its own delivery, because a handler can retry in place. It returns the number of retries; first
 // is false if they were already counted.
-func (r *record) finish(attempt int, f reportedResult) (retries int, first bool) {
+func (r *record) finish(attempt int, reported reportedResult) (retries int, first bool) {
 	if r.reportedResult != reportedNone {
 		return 0, false
 	}
-	r.reportedResult, r.place = f, finished
-	r.set(awaited, false)
+	r.reportedResult, r.place = reported, finished
+	r.set(awaitingResult, false)
 	r.attempt = uint8(min(max(attempt, int(r.attempt)), 255))
-	first = !r.is(counted)
-	r.set(counted, true)
+	first = !r.has(retriesCounted)
+	r.set(retriesCounted, true)
 	return max(int(r.attempt), 1) - 1, first
 }
 
@@ -173,12 +173,14 @@ func (r *record) redrive(at time.Duration) {
 		return
 	}
 	r.reportedResult, r.place, r.attempt = reportedNone, ready, 0
-	r.scheduled, r.entered, r.due = at, at, at
+	r.scheduled, r.entered, r.readyAt = at, at, at
 }
 
 // closed reports whether no more events are expected: the producer is done with the message, and it
 // was either handled or never reached a queue.
-func (r *record) closed() bool { return r.marks&(final|awaited) == final && r.place == finished }
+func (r *record) closed() bool {
+	return r.marks&(lastPublish|awaitingResult) == lastPublish && r.place == finished
+}
 
 // state is the one-byte form of a record. It is all that the account needs, and all that is kept
 // after compaction.
@@ -198,16 +200,16 @@ const stateReportedShift = 6
 
 func (r *record) state() state {
 	s := state(r.outcome) | state(r.reportedResult)<<stateReportedShift
-	if r.is(wasShed) {
+	if r.has(wasShed) {
 		s |= stateShed
 	}
 	if r.place != unseen {
 		s |= stateOffered
 	}
-	if r.is(delivered) {
+	if r.has(delivered) {
 		s |= stateDelivered
 	}
-	if r.place == waiting || r.place == ready && r.is(delivered) { // a released message may not be in the work queue: a delivery limit can remove it
+	if r.place == inTier || r.place == ready && r.has(delivered) { // a released message may not be in the work queue: a delivery limit can remove it
 		s |= stateWaiting
 	}
 	return s
@@ -225,9 +227,9 @@ func (s state) waits() bool {
 
 // record expands the state into a closed record with everything that a later event needs.
 func (s state) record() record {
-	r := record{place: finished, outcome: s.outcome(), reportedResult: s.reportedResult(), marks: final}
+	r := record{place: finished, outcome: s.outcome(), reportedResult: s.reportedResult(), marks: lastPublish}
 	r.set(wasShed, s&stateShed != 0)
 	r.set(delivered, s&stateDelivered != 0)
-	r.set(counted, r.reportedResult != reportedNone)
+	r.set(retriesCounted, r.reportedResult != reportedNone)
 	return r
 }

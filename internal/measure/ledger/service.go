@@ -15,19 +15,19 @@ type PollState struct {
 }
 
 // SetPoller sets the source of PollState for a user's service. Call it before the first View.
-func (l *Ledger) SetPoller(polled func() PollState) { l.polled = polled }
+func (l *Ledger) SetPoller(pollState func() PollState) { l.pollState = pollState }
 
 // SettledByService records that a user's service acked or rejected a delivery, so no queue is known
 // to hold the message. moreExpected keeps its record open for a result or a redelivery.
-func (l *Ledger) SettledByService(seq int64, expected bool) {
-	l.update(seq, func(r *record) { r.settleByService(expected) })
+func (l *Ledger) SettledByService(seq int64, moreExpected bool) {
+	l.update(seq, func(r *record) { r.settleByService(moreExpected) })
 }
 
 // addServiceState adds the broker's counts and the poll results to the view of a user's service.
 func (l *Ledger) addServiceState(v *View, d *QueueDepths) {
 	var p PollState
-	if l.polled != nil {
-		p = l.polled()
+	if l.pollState != nil {
+		p = l.pollState()
 	}
 	if p.Wire {
 		v.addUnreported(&p, d)
@@ -49,7 +49,7 @@ func (v *View) addUnreported(p *PollState, d *QueueDepths) {
 	}
 	take(d.Parked, 0)
 	for name := range v.Tiers {
-		v.Tiers[name] = Unknown // the records miss the service's copies whose target queue is unknown
+		v.Tiers[name] = UnknownAge // the records miss the service's copies whose target queue is unknown
 	}
 	for name, counted := range d.Tiers {
 		n := take(counted, v.InTier[name])
@@ -58,7 +58,7 @@ func (v *View) addUnreported(p *PollState, d *QueueDepths) {
 	}
 	v.Held += take(d.Held, v.Held)
 	v.Backlog += take(d.Ready, v.Backlog)
-	v.Retry, v.Unsettled = Unknown, max(v.Unsettled, p.Working)
+	v.Retry, v.Unsettled = UnknownAge, max(v.Unsettled, p.Working)
 	if v.RetryDebt > 0 {
 		v.Unsettled = max(v.Unsettled, p.Copied)
 	}

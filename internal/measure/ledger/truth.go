@@ -9,11 +9,11 @@ import "spillway/internal/measure/sparse"
 //
 // The zero value is not usable; call NewTruth.
 type Truth struct {
-	marks   sparse.Table[mark]
-	span    int64 // exclusive upper bound of the run's sequence numbers
-	excess  int64 // effects beyond the first, over all ids
-	ordered bool  // the producer commits a row in the orders table with each message
-	foreign int64 // rows and messages without a sequence number of this run
+	marks            sparse.Table[mark]
+	span             int64 // exclusive upper bound of the run's sequence numbers
+	duplicateEffects int64 // effects beyond the first, over all ids
+	hasOrders        bool  // the producer commits a row in the orders table with each message
+	foreign          int64 // rows and messages without a sequence number of this run
 
 	queues     map[string]*foundQueue // by name
 	queuesRead bool
@@ -39,16 +39,16 @@ const (
 	markWork
 	markTier
 	markOrdered   // its order is committed
-	markPending   // its outbox row is unsent
+	markUnsent    // its outbox row is unsent
 	markExpirable // it was parked for longer than the retention
 	markIgnored
-	markNoEffect  // it was handled, and had no effect
-	markConfirmed // confirmed by the broker; set by Account if effects are unchecked
-	markEffect    // it has a row in the effect log
-	markEffects   // it has more than one row in the effect log
+	markNoEffect        // it was handled, and had no effect
+	markConfirmed       // confirmed by the broker; set by Account if effects are unchecked
+	markEffect          // it has a row in the effect log
+	markDuplicateEffect // it has more than one row in the effect log
 
-	markRows    = markEffect | markEffects
-	markHandled = markApplied | markRefused | markIgnored
+	markEffectRows = markEffect | markDuplicateEffect
+	markHandled    = markApplied | markRefused | markIgnored
 )
 
 // Place is a kind of queue in which the audit found a message.
@@ -101,8 +101,8 @@ func (t *Truth) count(seq int64, m mark, rows int64) {
 		rows--
 	}
 	if rows > 0 {
-		m |= markEffects
-		t.excess += rows
+		m |= markDuplicateEffect
+		t.duplicateEffects += rows
 	}
 	t.marks.Set(seq, m)
 }
@@ -118,12 +118,12 @@ func (t *Truth) Stored(seq int64, where Place) {
 // Ordered records a message for which the producer committed a row in the orders table. Only modes
 // that publish through a database have orders.
 func (t *Truth) Ordered(seq int64) {
-	t.ordered = true
+	t.hasOrders = true
 	t.mark(seq, markOrdered)
 }
 
 // Pending records a message whose outbox row is not marked sent.
-func (t *Truth) Pending(seq int64) { t.mark(seq, markPending) }
+func (t *Truth) Pending(seq int64) { t.mark(seq, markUnsent) }
 
 // Expirable records a message that was parked for longer than the retention, so that its absence
 // counts as expiry; see Ledger.Expired.
@@ -143,7 +143,7 @@ func (t *Truth) Unaudited(what string) { t.unaudited = append(t.unaudited, what)
 // Inconclusive records why a missing message need not be lost: for example, the query for effects
 // found no message at all, or a place cannot be read. Unlike Unaudited, it has no consequence if
 // every message is found.
-func (t *Truth) Inconclusive(why string) { t.inconclusive = append(t.inconclusive, why) }
+func (t *Truth) Inconclusive(reason string) { t.inconclusive = append(t.inconclusive, reason) }
 
 // Unchecked records that the run does not check effects. A message that is not found is then only
 // known to have left the queues.
@@ -151,9 +151,9 @@ func (t *Truth) Unchecked() { t.unchecked = true }
 
 // UnreadDatabase records that claims and effects could not be read, so their absence proves
 // nothing.
-func (t *Truth) UnreadDatabase(why string) {
+func (t *Truth) UnreadDatabase(reason string) {
 	t.databaseUnread = true
-	t.Unaudited("the database: " + why)
+	t.Unaudited("the database: " + reason)
 }
 
 // Found reports whether the audit found an effect of the message, or a copy in a queue.

@@ -77,8 +77,8 @@ func familyOf[T any](series func(...string) T, values []string) family[T] {
 	return f
 }
 
-// at returns the series of a value, or that of "other" for an unknown value.
-func (f family[T]) at(value string) T {
+// get returns the series of a value, or that of "other" for an unknown value.
+func (f family[T]) get(value string) T {
 	if series, ok := f.byValue[value]; ok {
 		return series
 	}
@@ -101,10 +101,10 @@ func boolValue(b bool) float64 {
 	return 0
 }
 
-// names returns the String of each element, for use as label values.
-func names[T interface{ String() string }](of []T) []string {
-	out := make([]string, len(of))
-	for i, v := range of {
+// stringsOf returns the String of each element, for use as label values.
+func stringsOf[T interface{ String() string }](values []T) []string {
+	out := make([]string, len(values))
+	for i, v := range values {
 		out[i] = v.String()
 	}
 	return out

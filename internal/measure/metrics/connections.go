@@ -29,13 +29,13 @@ func newConnMetrics(b *builder) connMetrics {
 		reconnects: b.counters("reconnects_total", "Reconnections after a lost connection.", "role", roles),
 		cancels:    b.counter("consumer_cancels_total", "Consumers that the broker cancelled."),
 		blocked: familyOf(func(role ...string) *stateTime {
-			return &stateTime{current: current.at(role[0]), seconds: seconds.at(role[0])}
+			return &stateTime{current: current.get(role[0]), seconds: seconds.get(role[0])}
 		}, roles),
 	}
 }
 
 // Reconnected counts a reconnection.
-func (m *connMetrics) Reconnected(role string, _ time.Duration) { m.reconnects.at(role).Inc() }
+func (m *connMetrics) Reconnected(role string, _ time.Duration) { m.reconnects.get(role).Inc() }
 
 // ConsumerCancelled counts a consumer that the broker cancelled.
 func (m *connMetrics) ConsumerCancelled(time.Duration) { m.cancels.Inc() }
@@ -43,9 +43,9 @@ func (m *connMetrics) ConsumerCancelled(time.Duration) { m.cancels.Inc() }
 // Blocked records that the broker has blocked or unblocked a connection.
 func (m *connMetrics) Blocked(role string, blocked bool, at time.Duration) {
 	if blocked {
-		m.blocked.at(role).change(1, at)
+		m.blocked.get(role).change(1, at)
 	} else {
-		m.blocked.at(role).change(-1, at)
+		m.blocked.get(role).change(-1, at)
 	}
 }
 
@@ -96,7 +96,7 @@ type breakerMetrics struct {
 func newBreakerMetrics(b *builder) breakerMetrics {
 	c := breakerMetrics{
 		states: b.gauges("breaker_state", "1 for the current state of the circuit breaker, 0 for the others.",
-			"state", names(breaker.States[:])),
+			"state", stringsOf(breaker.States[:])),
 		opens: b.counter("breaker_opens_total", "Times that the circuit breaker opened, including from half-open."),
 		open: &stateTime{seconds: b.counter("breaker_open_seconds_total",
 			"Total time that the circuit breaker was open or half-open. Updated when the state changes.")},

@@ -12,15 +12,15 @@ import (
 	"spillway/internal/measure/latency"
 )
 
-// durations exports a latency.Recorder as a histogram. It reads the recorder at scrape time, so a
+// latencyHistogram exports a latency.Recorder as a histogram. It reads the recorder at scrape time, so a
 // sample costs nothing here. Recording six durations a second time, in Prometheus's own histograms,
 // would take half of the CPU time of all metrics.
-type durations struct {
+type latencyHistogram struct {
 	recorder *latency.Recorder
 	desc     *prometheus.Desc
 }
 
-func (b *builder) latencies(l *latency.Set) {
+func (b *builder) registerLatencies(l *latency.Set) {
 	for _, d := range []struct {
 		recorder   *latency.Recorder
 		name, help string
@@ -33,22 +33,22 @@ func (b *builder) latencies(l *latency.Set) {
 		{l.Service, "service_seconds", "Time from handler start to COMMIT, for effects and refusals. Excludes the warm-up."},
 		{l.DelayError, "delay_error_seconds", "Time by which a retry is delivered later than its tier's delay. Includes the warm-up."},
 	} {
-		b.register(durations{d.recorder, describe(d.name, d.help)})
+		b.register(latencyHistogram{d.recorder, describe(d.name, d.help)})
 	}
 }
 
 // Describe implements prometheus.Collector.
-func (d durations) Describe(to chan<- *prometheus.Desc) { to <- d.desc }
+func (d latencyHistogram) Describe(to chan<- *prometheus.Desc) { to <- d.desc }
 
 // Collect implements prometheus.Collector. It reads the recorder once, so that the classic and the
 // native buckets describe the same samples.
-func (d durations) Collect(to chan<- prometheus.Metric) {
-	atMost, count, sum := d.recorder.Buckets(edges)
-	native, lowest := nativeBuckets(atMost)
+func (d latencyHistogram) Collect(to chan<- prometheus.Metric) {
+	atMost, count, sum := d.recorder.Buckets(allBounds)
+	native, zeroCount := nativeBuckets(atMost)
 	to <- dualHistogram{
 		Metric: prometheus.MustNewConstHistogram(d.desc, count, sum.Seconds(), classicBuckets(atMost)),
-		native: prometheus.MustNewConstNativeHistogram(d.desc, count, sum.Seconds(), native, nil, lowest, nativeSchema,
-			nativeEdge(nativeLowest).Seconds(), time.Time{}),
+		native: prometheus.MustNewConstNativeHistogram(d.desc, count, sum.Seconds(), native, nil, zeroCount, nativeSchema,
+			nativeBound(nativeLowest).Seconds(), time.Time{}),
 	}
 }
 
@@ -60,55 +60,55 @@ const (
 	nativeHighest = 95   // 2^(95/8) s, 3,750 s: above latency.Max
 )
 
-// nativeEdge returns the upper bound of a native bucket.
-func nativeEdge(index int) time.Duration {
+// nativeBound returns the upper bound of a native bucket.
+func nativeBound(index int) time.Duration {
 	return time.Duration(math.Exp2(float64(index)/8) * float64(time.Second))
 }
 
-// edges are the sorted upper bounds of the classic and the native buckets together. classicIndexes
+// allBounds are the sorted upper bounds of the classic and the native buckets together. classicIndexes
 // and nativeIndexes give the position of each classic and each native bound in that list. All three
 // are read-only.
-var edges, classicAt, nativeAt = layout()
+var allBounds, classicIndexes, nativeIndexes = bucketLayout()
 
-func layout() (all []time.Duration, classic, native []int) {
-	known := make(map[time.Duration]bool)
+func bucketLayout() (bounds []time.Duration, classic, native []int) {
+	unique := make(map[time.Duration]bool)
 	for _, s := range latencyBuckets {
-		known[inSeconds(s)] = true
+		unique[secondsToDuration(s)] = true
 	}
 	for i := nativeLowest; i <= nativeHighest; i++ {
-		known[nativeEdge(i)] = true
+		unique[nativeBound(i)] = true
 	}
-	all = slices.Sorted(maps.Keys(known))
+	bounds = slices.Sorted(maps.Keys(unique))
 	for _, s := range latencyBuckets {
-		classic = append(classic, slices.Index(all, inSeconds(s)))
+		classic = append(classic, slices.Index(bounds, secondsToDuration(s)))
 	}
 	for i := nativeLowest; i <= nativeHighest; i++ {
-		native = append(native, slices.Index(all, nativeEdge(i)))
+		native = append(native, slices.Index(bounds, nativeBound(i)))
 	}
-	return all, classic, native
+	return bounds, classic, native
 }
 
-func inSeconds(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }
+func secondsToDuration(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }
 
 // classicBuckets selects the classic buckets from atMost, which holds the cumulative count for each
 // of allBounds.
 func classicBuckets(atMost []uint64) map[float64]uint64 {
 	buckets := make(map[float64]uint64, len(latencyBuckets))
 	for i, s := range latencyBuckets {
-		buckets[s] = atMost[classicAt[i]]
+		buckets[s] = atMost[classicIndexes[i]]
 	}
 	return buckets
 }
 
 // nativeBuckets returns the non-empty native buckets by index, and the count of the zero bucket.
-func nativeBuckets(atMost []uint64) (buckets map[int]int64, lowest uint64) {
+func nativeBuckets(atMost []uint64) (buckets map[int]int64, zeroCount uint64) {
 	buckets = make(map[int]int64)
-	for i := 1; i < len(nativeAt); i++ {
-		if n := atMost[nativeAt[i]] - atMost[nativeAt[i-1]]; n > 0 {
+	for i := 1; i < len(nativeIndexes); i++ {
+		if n := atMost[nativeIndexes[i]] - atMost[nativeIndexes[i-1]]; n > 0 {
 			buckets[nativeLowest+i] = int64(n)
 		}
 	}
-	return buckets, atMost[nativeAt[0]]
+	return buckets, atMost[nativeIndexes[0]]
 }
 
 // dualHistogram is one histogram in both forms: classic buckets, which every Prometheus reads, and

@@ -15,57 +15,57 @@ func Verdicts() []string {
 	return []string{string(result.Pass), string(result.Fail), string(result.Invalid)}
 }
 
-// Entries returns, as a new slice, the values of the entry label: the keys under "messages" in
+// AccountEntries returns, as a new slice, the values of the entry label: the keys under "messages" in
 // result.json that account for what became of the messages.
-func Entries() []string {
+func AccountEntries() []string {
 	return []string{
 		"offered", "shed", "outbox_pending", "confirmed", "returned", "nacked", "unknown", "applied", "refused", "ignored", "parked",
 		"queued_at_end", "expired", "settled", "not_audited", "lost", "duplicate_effects", "missing_effects", "order_violations",
 	}
 }
 
-// final exports a run's result. It has no series until SetResult is called, and none for a value
+// resultCollector exports a run's result. It has no series until SetResult is called, and none for a value
 // that is null in result.json.
-type final struct {
+type resultCollector struct {
 	result atomic.Pointer[result.Result]
 
-	verdict, account, finished *prometheus.Desc
-	measures                   map[string]*prometheus.Desc // by path into result.json
+	verdict, account, finishedAt *prometheus.Desc
+	measures                     map[string]*prometheus.Desc // by path into result.json
 }
 
-func (b *builder) final() *final {
-	f := &final{
-		verdict:  describe("verdict", "1 for the run's verdict, 0 for the others. Absent until the audit is done.", "verdict"),
-		account:  describe("account_messages", "Messages by outcome and final state, named as in result.json. Absent until the audit is done.", "entry"),
-		finished: describe("result_finished_timestamp_seconds", "When the run ended, in Unix time. Absent until the audit is done."),
-		measures: map[string]*prometheus.Desc{},
+func (b *builder) registerResult() *resultCollector {
+	f := &resultCollector{
+		verdict:    describe("verdict", "1 for the run's verdict, 0 for the others. Absent until the audit is done.", "verdict"),
+		account:    describe("account_messages", "Messages by outcome and final state, named as in result.json. Absent until the audit is done.", "entry"),
+		finishedAt: describe("result_finished_timestamp_seconds", "When the run ended, in Unix time. Absent until the audit is done."),
+		measures:   map[string]*prometheus.Desc{},
 	}
-	names := map[string]string{
+	metricNames := map[string]string{
 		result.OldestAgeName: "oldest_age_seconds", result.ConfirmLatencyName: "confirm_latency_seconds",
 		result.RetryStormName: "retry_storm_per_second", result.InboxThroughputName: "inbox_throughput_per_second",
 	}
 	for _, m := range result.Measures() {
-		f.measures[m.Path] = describe("result_"+names[m.Name], m.Name+" of the run: "+m.Path+" in result.json. Absent until the audit is done.")
+		f.measures[m.Path] = describe("result_"+metricNames[m.Name], m.Name+" of the run: "+m.Path+" in result.json. Absent until the audit is done.")
 	}
 	b.register(f)
 	return f
 }
 
 // SetResult exports a copy of the run's result.
-func (f *final) SetResult(res *result.Result) { f.result.Store(new(*res)) }
+func (f *resultCollector) SetResult(res *result.Result) { f.result.Store(new(*res)) }
 
 // Describe implements prometheus.Collector.
-func (f *final) Describe(to chan<- *prometheus.Desc) {
+func (f *resultCollector) Describe(to chan<- *prometheus.Desc) {
 	to <- f.verdict
 	to <- f.account
-	to <- f.finished
+	to <- f.finishedAt
 	for _, desc := range f.measures {
 		to <- desc
 	}
 }
 
 // Collect implements prometheus.Collector.
-func (f *final) Collect(to chan<- prometheus.Metric) {
+func (f *resultCollector) Collect(to chan<- prometheus.Metric) {
 	res := f.result.Load()
 	if res == nil {
 		return
@@ -81,7 +81,7 @@ func (f *final) Collect(to chan<- prometheus.Metric) {
 	for _, verdict := range Verdicts() {
 		gauge(f.verdict, boolValue(verdict == string(res.Verdict)), verdict)
 	}
-	for _, entry := range Entries() {
+	for _, entry := range AccountEntries() {
 		if !unproven(&res.Messages, entry) {
 			lookup(f.account, "messages."+entry, entry)
 		}
@@ -89,7 +89,7 @@ func (f *final) Collect(to chan<- prometheus.Metric) {
 	for path, desc := range f.measures {
 		lookup(desc, path)
 	}
-	gauge(f.finished, float64(res.Run.FinishedAt.UnixMilli())/1000)
+	gauge(f.finishedAt, float64(res.Run.FinishedAt.UnixMilli())/1000)
 }
 
 // unproven reports whether an entry is 0 only because messages were not audited, or their effects
@@ -110,7 +110,7 @@ func Labels(res *result.Result) prometheus.Labels { return seriesLabels(runLabel
 func OfResult(res *result.Result) (prometheus.Gatherer, error) {
 	registry := prometheus.NewRegistry()
 	b := newBuilder(registry, optionsOf(res), res.Environment.Go)
-	b.final().SetResult(res)
+	b.registerResult().SetResult(res)
 	if b.err != nil {
 		return nil, fmt.Errorf("metrics of run %s: %w", res.Run.ID, b.err)
 	}

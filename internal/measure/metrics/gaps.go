@@ -10,10 +10,10 @@ import (
 	"spillway/internal/measure/ledger"
 )
 
-// absentWith lists, for each metric, the gaps (measurements that a run cannot make) of which any
+// removedByGaps lists, for each metric, the gaps (measurements that a run cannot make) of which any
 // one removes it from a scrape. A key of the form "name label=value" applies to that series only,
 // and takes precedence.
-var absentWith = map[string]ledger.Gaps{
+var removedByGaps = map[string]ledger.Gaps{
 	"deliveries_total":              ledger.NoDeliveries,
 	"distinct_deliveries_total":     ledger.NoDeliveries,
 	"released_total":                ledger.NoDeliveries,
@@ -55,10 +55,10 @@ var absentWith = map[string]ledger.Gaps{
 	"sojourn_seconds":            ledger.NoMessages | ledger.NoEffects,
 }
 
-// Measured filters out the series that the run cannot measure. It calls gaps on each scrape.
-func Measured(all prometheus.Gatherer, gaps func() ledger.Gaps) prometheus.Gatherer {
+// OmitUnmeasured filters out the series that the run cannot measure. It calls gaps on each scrape.
+func OmitUnmeasured(gatherer prometheus.Gatherer, gaps func() ledger.Gaps) prometheus.Gatherer {
 	return prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) {
-		families, err := all.Gather()
+		families, err := gatherer.Gather()
 		missing := gaps()
 		if missing == 0 {
 			return families, err
@@ -73,9 +73,9 @@ func Measured(all prometheus.Gatherer, gaps func() ledger.Gaps) prometheus.Gathe
 
 func gapsOf(name string, m *dto.Metric) ledger.Gaps {
 	for _, l := range m.GetLabel() {
-		if gaps, listed := absentWith[name+" "+l.GetName()+"="+l.GetValue()]; listed {
+		if gaps, listed := removedByGaps[name+" "+l.GetName()+"="+l.GetValue()]; listed {
 			return gaps
 		}
 	}
-	return absentWith[name]
+	return removedByGaps[name]
 }

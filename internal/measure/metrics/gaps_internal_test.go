@@ -18,13 +18,13 @@ func TestUnmeasuredSeriesAreAbsent(t *testing.T) {
 	m.SetRetryStorm(0)
 	series := func(gaps ledger.Gaps) map[string]int {
 		out := map[string]int{}
-		for _, f := range must.Get(Measured(registry, func() ledger.Gaps { return gaps }).Gather())(t) {
+		for _, f := range must.Get(OmitUnmeasured(registry, func() ledger.Gaps { return gaps }).Gather())(t) {
 			out[strings.TrimPrefix(f.GetName(), "spillway_")] = len(f.GetMetric())
 		}
 		return out
 	}
 	all := series(0)
-	for key := range absentWith {
+	for key := range removedByGaps {
 		if name, _, _ := strings.Cut(key, " "); all[name] == 0 {
 			t.Errorf("%s is not a metric", name)
 		}

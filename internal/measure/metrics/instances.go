@@ -19,23 +19,23 @@ type Instance struct {
 // instances exports the other instances of a run. Their names are not a closed set, but their
 // number is fixed when the run starts.
 type instances struct {
-	read func() []Instance
-	all  []instanceValue
+	read        func() []Instance
+	perInstance []instanceMetric
 }
 
-type instanceValue struct {
+type instanceMetric struct {
 	desc  *prometheus.Desc
 	kind  prometheus.ValueType
 	value func(*Instance) float64
 }
 
-func (b *builder) instances(read func() []Instance) {
+func (b *builder) registerInstances(read func() []Instance) {
 	if read == nil {
 		return
 	}
 	c := &instances{read: read}
-	add := func(name, help string, kind prometheus.ValueType, of func(*Instance) float64) {
-		c.all = append(c.all, instanceValue{describe("instance_"+name, help, "instance", "role"), kind, of})
+	add := func(name, help string, kind prometheus.ValueType, value func(*Instance) float64) {
+		c.perInstance = append(c.perInstance, instanceMetric{describe("instance_"+name, help, "instance", "role"), kind, value})
 	}
 	add("messages_total", "Messages that became due at an instance, or were delivered to it.", prometheus.CounterValue,
 		func(i *Instance) float64 { return float64(i.Messages) })
@@ -51,16 +51,16 @@ func (b *builder) instances(read func() []Instance) {
 
 // Describe implements prometheus.Collector.
 func (in *instances) Describe(to chan<- *prometheus.Desc) {
-	for _, one := range in.all {
-		to <- one.desc
+	for _, metric := range in.perInstance {
+		to <- metric.desc
 	}
 }
 
 // Collect implements prometheus.Collector.
 func (in *instances) Collect(to chan<- prometheus.Metric) {
 	for _, i := range in.read() {
-		for _, one := range in.all {
-			to <- prometheus.MustNewConstMetric(one.desc, one.kind, one.value(&i), i.Name, i.Role)
+		for _, metric := range in.perInstance {
+			to <- prometheus.MustNewConstMetric(metric.desc, metric.kind, metric.value(&i), i.Name, i.Role)
 		}
 	}
 }

@@ -22,33 +22,33 @@ const labelPrefix = "label_"
 // sanitised: an invalid character in a name becomes "_", and invalid UTF-8 in a value becomes
 // U+FFFD. Names that then collide get a numeric suffix, in sorted order.
 func runLabels(o Options) prometheus.Labels {
-	all := prometheus.Labels{"run_id": o.RunID, "profile": o.Profile, "broker": o.Broker}
+	labels := prometheus.Labels{"run_id": o.RunID, "profile": o.Profile, "broker": o.Broker}
 	for _, name := range slices.Sorted(maps.Keys(o.Labels)) {
-		tag := labelPrefix + strings.Map(labelRune, name)
-		all[uniqueName(tag, all)] = strings.ToValidUTF8(o.Labels[name], "\uFFFD")
+		labelName := labelPrefix + strings.Map(labelRune, name)
+		labels[uniqueName(labelName, labels)] = strings.ToValidUTF8(o.Labels[name], "\uFFFD")
 	}
-	return all
+	return labels
 }
 
 // seriesLabels returns the labels for every series. It drops the user's longest labels until the
 // rest fit in maxLabelBytes.
-func seriesLabels(all prometheus.Labels) prometheus.Labels {
-	out, own := prometheus.Labels{}, []string{}
-	for name, text := range all {
+func seriesLabels(allLabels prometheus.Labels) prometheus.Labels {
+	out, userLabelNames := prometheus.Labels{}, []string{}
+	for name, text := range allLabels {
 		if strings.HasPrefix(name, labelPrefix) {
-			own = append(own, name)
+			userLabelNames = append(userLabelNames, name)
 		} else {
 			out[name] = text
 		}
 	}
-	size := func(name string) int { return len(name) + len(all[name]) }
-	slices.SortFunc(own, func(a, b string) int { return cmp.Or(size(a)-size(b), strings.Compare(a, b)) })
-	sum := 0
-	for _, name := range own {
-		if sum += size(name); sum > maxLabelBytes {
+	size := func(name string) int { return len(name) + len(allLabels[name]) }
+	slices.SortFunc(userLabelNames, func(a, b string) int { return cmp.Or(size(a)-size(b), strings.Compare(a, b)) })
+	totalBytes := 0
+	for _, name := range userLabelNames {
+		if totalBytes += size(name); totalBytes > maxLabelBytes {
 			break
 		}
-		out[name] = all[name]
+		out[name] = allLabels[name]
 	}
 	return out
 }

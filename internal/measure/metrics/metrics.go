@@ -50,7 +50,7 @@ type Metrics struct {
 	connMetrics
 	breakerMetrics
 	state
-	*final
+	*resultCollector
 }
 
 var (
@@ -63,11 +63,11 @@ var (
 // be discarded.
 func New(reg prometheus.Registerer, o Options) (*Metrics, error) {
 	b := newBuilder(reg, o, runtime.Version())
-	b.sums(o.Counts, o.Tiers)
-	b.latencies(o.Latencies)
-	b.stages(o.Stages)
-	b.instances(o.Instances)
-	m := &Metrics{connMetrics: newConnMetrics(b), breakerMetrics: newBreakerMetrics(b), state: newState(b, o), final: b.final()}
+	b.registerLedgerCounters(o.Counts, o.Tiers)
+	b.registerLatencies(o.Latencies)
+	b.registerStages(o.Stages)
+	b.registerInstances(o.Instances)
+	m := &Metrics{connMetrics: newConnMetrics(b), breakerMetrics: newBreakerMetrics(b), state: newState(b, o), resultCollector: b.registerResult()}
 	if b.err != nil {
 		return nil, fmt.Errorf("register metrics: %w", b.err)
 	}
@@ -77,9 +77,9 @@ func New(reg prometheus.Registerer, o Options) (*Metrics, error) {
 // newBuilder registers the series that identify a run, and returns a builder that adds the run's
 // labels to all other series.
 func newBuilder(reg prometheus.Registerer, o Options, goVersion string) *builder {
-	all := runLabels(o)
-	b := &builder{reg: prometheus.WrapRegistererWith(seriesLabels(all), reg)}
-	b.runInfo(prometheus.WrapRegistererWith(all, reg))
+	allLabels := runLabels(o)
+	b := &builder{reg: prometheus.WrapRegistererWith(seriesLabels(allLabels), reg)}
+	b.runInfo(prometheus.WrapRegistererWith(allLabels, reg))
 	b.buildInfo(o, goVersion)
 	return b
 }

@@ -14,20 +14,20 @@ func TestWaitScrape_ignoresEarlierScrapes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &Server{changed: make(chan struct{})}
 		r := httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/metrics", nil)
-		s.finish(s.begin(), r)
+		s.finishScrape(s.beginScrape(), r)
 		var answered error
 		waited := make(chan struct{})
-		early := s.begin()
+		early := s.beginScrape()
 		go func() { answered = s.WaitScrape(t.Context(), false); close(waited) }()
 		synctest.Wait()
-		s.finish(early, r)
+		s.finishScrape(early, r)
 		synctest.Wait()
 		select {
 		case <-waited:
 			t.Fatal("a scrape that began before the call was taken for the last")
 		default:
 		}
-		s.finish(s.begin(), r)
+		s.finishScrape(s.beginScrape(), r)
 		<-waited
 		if answered != nil {
 			t.Error(answered)
@@ -54,7 +54,7 @@ func TestWaitScrape_waitsForPrometheus(t *testing.T) {
 		if prometheus {
 			r.Header.Set(timeoutHeader, "1")
 		}
-		s.finish(s.begin(), r)
+		s.finishScrape(s.beginScrape(), r)
 	}
 	scrape("curl", false)
 	if !s.scrapedAfter(0, false) || s.scrapedAfter(0, true) {
@@ -99,7 +99,7 @@ func TestServer_countsOnlyCompleteGets(t *testing.T) {
 		t.Run(row.name, func(t *testing.T) {
 			t.Parallel()
 			s := &Server{changed: make(chan struct{})}
-			s.count(row.handler).ServeHTTP(row.client, httptest.NewRequestWithContext(t.Context(), row.method, "/metrics", nil))
+			s.countScrapes(row.handler).ServeHTTP(row.client, httptest.NewRequestWithContext(t.Context(), row.method, "/metrics", nil))
 			if got := s.Scrapes(); got != row.want {
 				t.Errorf("%d scrapes, want %d", got, row.want)
 			}

@@ -63,13 +63,13 @@ func Serve(ctx context.Context, g prometheus.Gatherer, addr string) (*Server, er
 
 // ServeListener serves g on an open listener. scraperIDs names Prometheus servers that WaitScrape
 // must wait for even before their first scrape here; Handoff returns them.
-func ServeListener(listener net.Listener, g prometheus.Gatherer, known []string) *Server {
-	s := &Server{listener: listener, stopped: make(chan struct{}), changed: make(chan struct{}), scrapers: make(map[string]scraper, len(known))}
-	for _, who := range known {
-		s.scrapers[who] = scraper{prometheus: true}
+func ServeListener(listener net.Listener, g prometheus.Gatherer, scraperIDs []string) *Server {
+	s := &Server{listener: listener, stopped: make(chan struct{}), changed: make(chan struct{}), scrapers: make(map[string]scraper, len(scraperIDs))}
+	for _, id := range scraperIDs {
+		s.scrapers[id] = scraper{isPrometheus: true}
 	}
 	mux := http.NewServeMux()
-	mux.Handle("GET /metrics", s.count(promhttp.HandlerFor(g, promhttp.HandlerOpts{
+	mux.Handle("GET /metrics", s.countScrapes(promhttp.HandlerFor(g, promhttp.HandlerOpts{
 		MaxRequestsInFlight: maxConcurrentScrapes, EnableOpenMetrics: true, DisableCompression: true, // during a run, CPU is scarcer than bandwidth
 	})))
 	s.http = &http.Server{Handler: mux, ReadHeaderTimeout: headerTimeout, WriteTimeout: writeTimeout}
@@ -79,7 +79,7 @@ func ServeListener(listener net.Listener, g prometheus.Gatherer, known []string)
 
 // Handoff returns a duplicate of the listener for another process, and the ids of the Prometheus
 // servers that have scraped. The caller must close the file.
-func (s *Server) Handoff() (port *os.File, known []string, err error) {
+func (s *Server) Handoff() (port *os.File, scraperIDs []string, err error) {
 	if port, err = duplicate(s.listener.(*net.TCPListener)); err != nil {
 		return nil, nil, fmt.Errorf("hand off the metrics port: %w", err)
 	}
@@ -104,15 +104,15 @@ func duplicate(listener *net.TCPListener) (*os.File, error) {
 }
 
 // Scrapers returns the id (host and user agent) of every Prometheus server that has scraped.
-func (s *Server) Scrapers() (known []string) {
+func (s *Server) Scrapers() (ids []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for who, one := range s.scrapers {
-		if one.prometheus {
-			known = append(known, who)
+	for id, client := range s.scrapers {
+		if client.isPrometheus {
+			ids = append(ids, id)
 		}
 	}
-	return known
+	return ids
 }
 
 func (s *Server) accept() {
@@ -135,7 +135,7 @@ func (s *Server) Close(ctx context.Context) error {
 
 // listen listens on addr, or on another port if that one is in use.
 func listen(ctx context.Context, addr string) (net.Listener, error) {
-	host, port, err := split(addr)
+	host, port, err := splitAddr(addr)
 	if err != nil {
 		return nil, err
 	}
@@ -154,12 +154,12 @@ func CheckAddr(addr string) error {
 	if addr == "" {
 		return nil
 	}
-	_, _, err := split(addr)
+	_, _, err := splitAddr(addr)
 	return err
 }
 
-// split parses addr, mapping localhost to 127.0.0.1.
-func split(addr string) (host string, port int, err error) {
+// splitAddr parses addr, mapping localhost to 127.0.0.1.
+func splitAddr(addr string) (host string, port int, err error) {
 	host, text, err := net.SplitHostPort(addr)
 	if err != nil {
 		return "", 0, err
@@ -182,8 +182,8 @@ func (s *Server) Scrapes() int64 {
 
 // scraper is a client of /metrics.
 type scraper struct {
-	prometheus bool  // it sends timeoutHeader, as compatible scrapers also do
-	latest     int64 // its latest completed scrape; the server numbers all scrapes as they start, from 1
+	isPrometheus bool  // it sends timeoutHeader, as compatible scrapers also do
+	latest       int64 // its latest completed scrape; the server numbers all scrapes as they start, from 1
 }
 
 // timeoutHeader is sent by Prometheus 2.0 and later, but not by browsers or curl.
@@ -193,11 +193,11 @@ const timeoutHeader = "X-Prometheus-Scrape-Timeout-Seconds"
 // and so has the run's final values. A scrape in progress does not count: it may have gathered
 // earlier values. If no Prometheus is known, it waits for the first one if expectPrometheus is set,
 // and otherwise for any client. It returns the context's error if ctx is done first.
-func (s *Server) WaitScrape(ctx context.Context, expected bool) error {
+func (s *Server) WaitScrape(ctx context.Context, expectPrometheus bool) error {
 	s.mu.Lock()
-	before := s.started
+	lastStale := s.started
 	s.mu.Unlock()
-	return s.waitScrapeAfter(ctx, before, expected)
+	return s.waitScrapeAfter(ctx, lastStale, expectPrometheus)
 }
 
 // WaitFirstScrape is WaitScrape for a server whose values never change, so earlier scrapes count
@@ -206,10 +206,10 @@ func (s *Server) WaitFirstScrape(ctx context.Context) error {
 	return s.waitScrapeAfter(ctx, 0, true)
 }
 
-func (s *Server) waitScrapeAfter(ctx context.Context, before int64, expected bool) error {
+func (s *Server) waitScrapeAfter(ctx context.Context, lastStale int64, expectPrometheus bool) error {
 	for {
 		s.mu.Lock()
-		seen, changed := s.scrapedAfter(before, expected), s.changed
+		seen, changed := s.scrapedAfter(lastStale, expectPrometheus), s.changed
 		s.mu.Unlock()
 		if seen {
 			return nil
@@ -224,51 +224,51 @@ func (s *Server) waitScrapeAfter(ctx context.Context, before int64, expected boo
 
 // scrapedAfter reports whether the scrapers that WaitScrape waits for have each completed a scrape
 // with a number above lastStale. The caller holds the lock.
-func (s *Server) scrapedAfter(before int64, expected bool) bool {
-	anyFresh, known, all := false, false, true
-	for _, one := range s.scrapers {
-		fresh := one.latest > before
+func (s *Server) scrapedAfter(lastStale int64, expectPrometheus bool) bool {
+	anyFresh, anyPrometheus, allFresh := false, false, true
+	for _, client := range s.scrapers {
+		fresh := client.latest > lastStale
 		anyFresh = anyFresh || fresh
-		if one.prometheus {
-			known, all = true, all && fresh
+		if client.isPrometheus {
+			anyPrometheus, allFresh = true, allFresh && fresh
 		}
 	}
-	if known || expected {
-		return known && all
+	if anyPrometheus || expectPrometheus {
+		return anyPrometheus && allFresh
 	}
 	return anyFresh
 }
 
-// count wraps next to count its scrapes.
-func (s *Server) count(next http.Handler) http.Handler {
+// countScrapes wraps next to count its scrapes.
+func (s *Server) countScrapes(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		number := s.begin()
+		number := s.beginScrape()
 		response := &responseWriter{ResponseWriter: w}
 		next.ServeHTTP(response, r)
 		if r.Method == http.MethodGet && response.complete() { // the route also matches HEAD, which is not a scrape
-			s.finish(number, r)
+			s.finishScrape(number, r)
 		}
 	})
 }
 
-func (s *Server) begin() int64 {
+func (s *Server) beginScrape() int64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.started++
 	return s.started
 }
 
-func (s *Server) finish(number int64, r *http.Request) {
+func (s *Server) finishScrape(number int64, r *http.Request) {
 	host, _, _ := net.SplitHostPort(r.RemoteAddr) // the port differs per connection
-	who := host + " " + r.UserAgent()
+	id := host + " " + r.UserAgent()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.finished++
 	if s.scrapers == nil {
 		s.scrapers = map[string]scraper{}
 	}
-	if _, known := s.scrapers[who]; known || len(s.scrapers) < maxScrapers {
-		s.scrapers[who] = scraper{prometheus: r.Header.Get(timeoutHeader) != "", latest: max(s.scrapers[who].latest, number)}
+	if _, known := s.scrapers[id]; known || len(s.scrapers) < maxScrapers {
+		s.scrapers[id] = scraper{isPrometheus: r.Header.Get(timeoutHeader) != "", latest: max(s.scrapers[id].latest, number)}
 	}
 	close(s.changed)
 	s.changed = make(chan struct{})

@@ -9,7 +9,7 @@ type stageSeconds struct {
 	desc *prometheus.Desc
 }
 
-func (b *builder) stages(read func() map[string]float64) {
+func (b *builder) registerStages(read func() map[string]float64) {
 	if read != nil {
 		b.register(&stageSeconds{read, describe("stage_seconds_total",
 			"Total time from due to done by stage, added when a message takes effect. Excludes the warm-up and stages that cannot be observed.", "stage")})

@@ -10,20 +10,20 @@ import (
 
 // state holds the instruments that the monitor and other parts of the run set explicitly.
 type state struct {
-	offered      prometheus.Gauge
-	pending      prometheus.Gauge // unconfirmed rows in the outbox
-	inFlight     prometheus.Gauge
-	unacked      prometheus.Gauge
-	retryDebt    prometheus.Gauge
-	storm        *prometheus.GaugeVec // without labels: it has no series until it is set
-	ready        family[prometheus.Gauge]
-	age          family[prometheus.Gauge]
-	phase        family[prometheus.Gauge]
-	fault        family[prometheus.Gauge]
-	pool         family[prometheus.Gauge]
-	poolLimit    prometheus.Gauge
-	poolWait     *total
-	inboxDeleted prometheus.Counter
+	offered       prometheus.Gauge
+	outboxPending prometheus.Gauge // unconfirmed rows in the outbox
+	inFlight      prometheus.Gauge
+	unacked       prometheus.Gauge
+	retryDebt     prometheus.Gauge
+	storm         *prometheus.GaugeVec // without labels: it has no series until it is set
+	ready         family[prometheus.Gauge]
+	age           family[prometheus.Gauge]
+	phase         family[prometheus.Gauge]
+	fault         family[prometheus.Gauge]
+	pool          family[prometheus.Gauge]
+	poolLimit     prometheus.Gauge
+	poolWait      *durationCounter
+	inboxDeleted  prometheus.Counter
 
 	// PostgreSQL's own statistics.
 	wal, commits prometheus.Counter
@@ -52,19 +52,19 @@ func newState(b *builder, o Options) state {
 	return state{
 		offered: b.gauge("offered_messages_per_second",
 			"Current offered rate of the profile. 0 before and after the load, NaN for a load without a schedule."),
-		pending:   b.gauge("outbox_pending_messages", "Outbox rows that are not yet confirmed."),
-		inFlight:  b.gauge("in_flight_messages", "Messages that are due and not known to be at the broker."),
-		unacked:   b.gauge("unacked_messages", "Messages that workers have received and not yet settled."),
-		retryDebt: b.gauge("retry_debt_messages", "Messages waiting in retry tiers."),
-		storm:     b.optionalGauge("retry_storm_per_second", "Highest rate at which retry tiers released messages during the last second. Absent if not measured."),
-		ready:     b.gauges("queue_ready_messages", "Ready messages in a queue, as counted by the broker.", "queue", queues),
+		outboxPending: b.gauge("outbox_pending_messages", "Outbox rows that are not yet confirmed."),
+		inFlight:      b.gauge("in_flight_messages", "Messages that are due and not known to be at the broker."),
+		unacked:       b.gauge("unacked_messages", "Messages that workers have received and not yet settled."),
+		retryDebt:     b.gauge("retry_debt_messages", "Messages waiting in retry tiers."),
+		storm:         b.optionalGauge("retry_storm_per_second", "Highest rate at which retry tiers released messages during the last second. Absent if not measured."),
+		ready:         b.gauges("queue_ready_messages", "Ready messages in a queue, as counted by the broker.", "queue", queues),
 		age: b.gauges("oldest_age_seconds",
 			"Age of the oldest message in the place: since it entered, or for unsettled since it was due.", "place", places),
 		phase:     b.gauges("phase", "1 for the current phase of the run, 0 for the others.", "phase", Phases()),
 		fault:     b.gauges("fault_active", "1 while a fault of this kind is active.", "kind", o.Faults),
 		pool:      b.gauges("pool_connections", "Connections in the database pool.", "state", []string{"acquired", "idle"}),
 		poolLimit: b.gauge("pool_limit_connections", "Maximum size of the database pool."),
-		poolWait: &total{counter: b.counter("pool_wait_seconds_total",
+		poolWait: &durationCounter{counter: b.counter("pool_wait_seconds_total",
 			"Total time that handlers waited for a database connection.")},
 		inboxDeleted: b.counter("inbox_forgotten_total", "Claims deleted by the inbox's retention."),
 		wal:          b.counter("postgres_wal_bytes_total", "Write-ahead log written by the entire server since the run started."),
@@ -79,11 +79,11 @@ func newState(b *builder, o Options) state {
 // SetOfferedRate sets the offered rate, or NaN for a load without a schedule.
 func (s *state) SetOfferedRate(perSecond float64) { s.offered.Set(perSecond) }
 
-// Queued counts an outbox row as pending, once the transaction that wrote it has committed.
-func (s *state) Queued() { s.pending.Inc() }
+// OutboxRowQueued counts an outbox row as pending, once the transaction that wrote it has committed.
+func (s *state) OutboxRowQueued() { s.outboxPending.Inc() }
 
-// Relayed takes an outbox row off the pending count. Call it at the row's first confirm only.
-func (s *state) Relayed() { s.pending.Dec() }
+// OutboxRowRelayed takes an outbox row off the pending count. Call it at the row's first confirm only.
+func (s *state) OutboxRowRelayed() { s.outboxPending.Dec() }
 
 // SetInFlight sets the number of messages that are due and not known to be at the broker.
 func (s *state) SetInFlight(n int) { s.inFlight.Set(float64(n)) }
@@ -101,7 +101,7 @@ func (s *state) SetRetryStorm(perSecond float64) { s.storm.WithLabelValues().Set
 
 // SetDepth sets the number of ready messages in a queue: Work, Parking, or a retry tier, named
 // after its configured delay ("30s"). The caller sums the queues of a tier.
-func (s *state) SetDepth(queue string, ready int) { s.ready.at(queue).Set(float64(ready)) }
+func (s *state) SetDepth(queue string, ready int) { s.ready.get(queue).Set(float64(ready)) }
 
 // SetOldestAge sets the age of the oldest message in a place: Work, Retry, Parking, Unsettled, or a
 // retry tier, named as for SetDepth. 0 means empty. A negative age means unknown, and is exported
@@ -111,19 +111,19 @@ func (s *state) SetOldestAge(place string, age time.Duration) {
 	if age < 0 {
 		seconds = math.NaN()
 	}
-	s.age.at(place).Set(seconds)
+	s.age.get(place).Set(seconds)
 }
 
 // SetPhase sets the current phase, one of Phases.
 func (s *state) SetPhase(phase string) { setOneHot(s.phase, phase) }
 
 // SetFault sets whether a fault is active.
-func (s *state) SetFault(kind string, active bool) { s.fault.at(kind).Set(boolValue(active)) }
+func (s *state) SetFault(kind string, active bool) { s.fault.get(kind).Set(boolValue(active)) }
 
 // SetPool sets the database pool's acquired, idle and maximum connections.
 func (s *state) SetPool(acquired, idle, limit int) {
-	s.pool.at("acquired").Set(float64(acquired))
-	s.pool.at("idle").Set(float64(idle))
+	s.pool.get("acquired").Set(float64(acquired))
+	s.pool.get("idle").Set(float64(idle))
 	s.poolLimit.Set(float64(limit))
 }
 
@@ -131,8 +131,8 @@ func (s *state) SetPool(acquired, idle, limit int) {
 // last is ignored, because a counter never decreases.
 func (s *state) SetPoolWait(sum time.Duration) { s.poolWait.set(sum) }
 
-// Forgotten counts the claims (recorded message ids) that the inbox's retention has deleted.
-func (s *state) Forgotten(n int) { s.inboxDeleted.Add(float64(n)) }
+// AddDeletedClaims counts the claims (recorded message ids) that the inbox's retention has deleted.
+func (s *state) AddDeletedClaims(n int) { s.inboxDeleted.Add(float64(n)) }
 
 // AddDatabaseWrites adds the server's WAL bytes and commits since the last call.
 func (s *state) AddDatabaseWrites(walBytes, commits int64) {
@@ -157,15 +157,15 @@ func (s *state) DatabaseUnreachable() {
 	s.lockWaits.Set(math.NaN())
 }
 
-// total is a counter that is set to a running total instead of being incremented.
-type total struct {
+// durationCounter is a counter that is set to a running total instead of being incremented.
+type durationCounter struct {
 	counter prometheus.Counter
 
 	mu   sync.Mutex // guards last
 	last time.Duration
 }
 
-func (t *total) set(sum time.Duration) {
+func (t *durationCounter) set(sum time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if sum > t.last {

@@ -9,28 +9,28 @@ import (
 	"spillway/workers/retry"
 )
 
-// sums exports the ledger's counts. It reads them at scrape time, so each event is counted once and
+// ledgerCounters exports the ledger's counts. It reads them at scrape time, so each event is counted once and
 // metrics add no cost per message.
-type sums struct {
-	read    func() ledger.Counts
-	tiers   []string
-	all     []sum
-	retries *prometheus.Desc
+type ledgerCounters struct {
+	read     func() ledger.Counts
+	tiers    []string
+	counters []ledgerCounter
+	retries  *prometheus.Desc
 }
 
-// sum is one counter, with a series for each value of its label.
-type sum struct {
+// ledgerCounter is one counter, with a series for each value of its label.
+type ledgerCounter struct {
 	desc    *prometheus.Desc
 	collect func(c *ledger.Counts, series func(n int64, label ...string))
 }
 
-func (b *builder) sums(read func() ledger.Counts, tiers []string) {
-	s := &sums{
+func (b *builder) registerLedgerCounters(read func() ledger.Counts, tiers []string) {
+	s := &ledgerCounters{
 		read: read, tiers: tiers,
 		retries: describe("message_retries", "Retries per message until it was first applied, refused, ignored or parked."),
 	}
-	s.countLoad()
-	s.countWork()
+	s.addLoadCounters()
+	s.addWorkCounters()
 	b.register(s)
 }
 
@@ -38,15 +38,15 @@ func describe(name, help string, labels ...string) *prometheus.Desc {
 	return prometheus.NewDesc(prometheus.BuildFQName(namespace, "", name), help, labels, nil)
 }
 
-func (s *sums) counter(name, help string, n func(*ledger.Counts) int64) {
-	s.all = append(s.all, sum{describe(name, help), func(c *ledger.Counts, series func(int64, ...string)) { series(n(c)) }})
+func (s *ledgerCounters) counter(name, help string, n func(*ledger.Counts) int64) {
+	s.counters = append(s.counters, ledgerCounter{describe(name, help), func(c *ledger.Counts, series func(int64, ...string)) { series(n(c)) }})
 }
 
-func (s *sums) counterVec(name, help, label string, collect func(c *ledger.Counts, series func(n int64, label ...string))) {
-	s.all = append(s.all, sum{describe(name, help, label), collect})
+func (s *ledgerCounters) counterVec(name, help, label string, collect func(c *ledger.Counts, series func(n int64, label ...string))) {
+	s.counters = append(s.counters, ledgerCounter{describe(name, help, label), collect})
 }
 
-func (s *sums) countLoad() {
+func (s *ledgerCounters) addLoadCounters() {
 	s.counter("arrivals_total", "Messages that became due.", func(c *ledger.Counts) int64 { return c.Offered })
 	s.counter("shed_total", "Messages that were due and never sent.",
 		func(c *ledger.Counts) int64 { return c.Shed })
@@ -64,14 +64,14 @@ func (s *sums) countLoad() {
 		})
 }
 
-func (s *sums) countWork() {
+func (s *ledgerCounters) addWorkCounters() {
 	s.counterVec("deliveries_total", "Deliveries to workers. redelivered is the broker's flag.", "redelivered",
 		func(c *ledger.Counts, series func(int64, ...string)) {
 			series(c.Delivered-c.Redelivered, "false")
 			series(c.Redelivered, "true")
 		})
 	s.counter("distinct_deliveries_total", "Messages delivered at least once.", func(c *ledger.Counts) int64 { return c.Distinct })
-	s.counter("retry_returns_total", "Deliveries of messages that returned from a retry.", func(c *ledger.Counts) int64 { return c.Returns })
+	s.counter("retry_returns_total", "Deliveries of messages that returned from a retry.", func(c *ledger.Counts) int64 { return c.RetryDeliveries })
 	s.counter("released_total", "Deliveries that returned to the work queue because their channel closed.",
 		func(c *ledger.Counts) int64 { return c.Released })
 	s.counter("acks_total", "Deliveries settled with the broker.", func(c *ledger.Counts) int64 { return c.Acked })
@@ -91,7 +91,7 @@ func (s *sums) countWork() {
 	s.counterVec("parked_total", "Parked messages, by reason. A message counts each time that it is parked.", "reason", byReason)
 }
 
-func (s *sums) byTier(c *ledger.Counts, series func(int64, ...string)) {
+func (s *ledgerCounters) byTier(c *ledger.Counts, series func(int64, ...string)) {
 	for i, n := range c.RetriedTo {
 		if i < len(s.tiers) {
 			series(n, s.tiers[i])
@@ -102,29 +102,29 @@ func (s *sums) byTier(c *ledger.Counts, series func(int64, ...string)) {
 }
 
 func byReason(c *ledger.Counts, series func(int64, ...string)) {
-	outside := c.Parked
+	forOtherReasons := c.Parked
 	for _, r := range retry.Reasons() {
 		n := c.ParkedFor[string(r)]
-		outside -= n
+		forOtherReasons -= n
 		series(n, string(r))
 	}
-	series(outside, other)
+	series(forOtherReasons, other)
 }
 
 // Describe implements prometheus.Collector.
-func (s *sums) Describe(to chan<- *prometheus.Desc) {
-	for _, one := range s.all {
-		to <- one.desc
+func (s *ledgerCounters) Describe(to chan<- *prometheus.Desc) {
+	for _, counter := range s.counters {
+		to <- counter.desc
 	}
 	to <- s.retries
 }
 
 // Collect implements prometheus.Collector.
-func (s *sums) Collect(to chan<- prometheus.Metric) {
+func (s *ledgerCounters) Collect(to chan<- prometheus.Metric) {
 	c := s.read()
-	for _, one := range s.all {
-		one.collect(&c, func(n int64, label ...string) {
-			to <- prometheus.MustNewConstMetric(one.desc, prometheus.CounterValue, float64(n), label...)
+	for _, counter := range s.counters {
+		counter.collect(&c, func(n int64, label ...string) {
+			to <- prometheus.MustNewConstMetric(counter.desc, prometheus.CounterValue, float64(n), label...)
 		})
 	}
 	to <- retriesHistogram(s.retries, c.RetriesPerMessage)
@@ -134,14 +134,14 @@ func (s *sums) Collect(to chan<- prometheus.Metric) {
 // 5, then steps of about 50 %.
 var retriesBuckets = []float64{0, 1, 2, 3, 4, 5, 7, 10, 15, 20, 30, 50}
 
-func retriesHistogram(desc *prometheus.Desc, messages map[int]int64) prometheus.Metric {
+func retriesHistogram(desc *prometheus.Desc, messagesByRetries map[int]int64) prometheus.Metric {
 	buckets := make(map[float64]uint64, len(retriesBuckets))
 	var count uint64
 	var sum float64
 	for _, bound := range retriesBuckets {
 		buckets[bound] = 0
 	}
-	for retries, n := range messages {
+	for retries, n := range messagesByRetries {
 		count += uint64(n)
 		sum += float64(retries) * float64(n)
 		for _, bound := range retriesBuckets {

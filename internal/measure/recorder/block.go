@@ -40,21 +40,21 @@ func (b *block) append(seq int64, e *entry) {
 		b.minSeq, b.maxSeq = seq, seq
 	}
 	b.minSeq, b.maxSeq = min(b.minSeq, seq), max(b.maxSeq, seq)
-	previous, first := &b.previous[e.kind], byte(e.kind)
+	previous, header := &b.previous[e.kind], byte(e.kind)
 	if e.flag {
-		first |= flagBit
+		header |= flagBit
 	}
 	if e.number != previous.number {
-		first |= numberBit
+		header |= numberBit
 	}
 	if e.text != previous.text || e.extra != previous.extra {
-		first |= stringsBit
+		header |= stringsBit
 	}
-	data := binary.AppendVarint(binary.AppendVarint(append(b.data, first), seq-b.seq), int64(e.at-b.at))
-	if first&numberBit != 0 {
+	data := binary.AppendVarint(binary.AppendVarint(append(b.data, header), seq-b.seq), int64(e.at-b.at))
+	if header&numberBit != 0 {
 		data, previous.number = binary.AppendVarint(data, e.number), e.number
 	}
-	if first&stringsBit != 0 {
+	if header&stringsBit != 0 {
 		data = appendText(appendText(data, e.text), e.extra)
 		previous.text, previous.extra = e.text, e.extra
 	}
@@ -104,20 +104,20 @@ func decode(data []byte, visit func(seq int64, e *entry)) error {
 		at       time.Duration
 	)
 	for len(d.data) > 0 {
-		first := d.data[0]
+		header := d.data[0]
 		d.data = d.data[1:]
-		k := kind(first & kindMask)
+		k := kind(header & kindMask)
 		if k >= kindCount {
 			return errCorrupt
 		}
 		seq += d.varint()
 		at += time.Duration(d.varint())
 		e := &previous[k]
-		e.kind, e.at, e.flag = k, at, first&flagBit != 0
-		if first&numberBit != 0 {
+		e.kind, e.at, e.flag = k, at, header&flagBit != 0
+		if header&numberBit != 0 {
 			e.number = d.varint()
 		}
-		if first&stringsBit != 0 {
+		if header&stringsBit != 0 {
 			e.text, e.extra = d.text(), d.text()
 		}
 		if d.err == nil {

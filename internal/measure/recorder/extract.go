@@ -31,15 +31,15 @@ type Audit struct {
 // extraction picks the entries of the selected messages out of the recording.
 type extraction struct {
 	*selection
-	cfg       *Config
-	faults    []result.Fault
-	limits    limits
-	due       [len(problemNames)]*dueTimes
-	sequences int64             // one more than the highest recorded sequence number
-	texts     map[string]string // redacted texts, keyed by their recorded form
-	textsSize int
-	lost      loss
-	blind     *string
+	cfg          *Config
+	faults       []result.Fault
+	limits       limits
+	due          [len(problemNames)]*dueTimes
+	sequences    int64             // one more than the highest recorded sequence number
+	texts        map[string]string // redacted texts, keyed by their recorded form
+	textsSize    int
+	dropped      droppedRange
+	parseFailure *string
 }
 
 // Extract closes the recorder and returns the content of the run's journal: a summary of the
@@ -55,7 +55,7 @@ func (r *Recorder) extract(a Audit, maxListed int64) (*journal.Summary, iter.Seq
 	if x.total == 0 {
 		return nil, nil
 	}
-	x.limits, x.lost, x.blind = limitsFor(len(x.listed)), r.spool.lost, r.blind.Load()
+	x.limits, x.dropped, x.parseFailure = limitsFor(len(x.listed)), r.spool.dropped, r.parseFailure.Load()
 	for i := range x.due {
 		x.due[i] = newDueTimes(r.cfg.Start, a.OfferedUntil)
 	}
@@ -64,7 +64,7 @@ func (r *Recorder) extract(a Audit, maxListed int64) (*journal.Summary, iter.Seq
 		err = errors.Join(err, r.shards[i].scan(x.visit))
 	}
 	if err != nil {
-		x.lost = loss{err: fmt.Errorf("read the recording: %w", err), maxSeq: math.MaxInt64}
+		x.dropped = droppedRange{err: fmt.Errorf("read the recording: %w", err), maxSeq: math.MaxInt64}
 	}
 	s := x.summary(a.Messages.Offered)
 	s.Notes = x.notes(a.Messages, r.onWire.Load())
@@ -78,7 +78,7 @@ func (ex *extraction) visit(seq int64, e *entry) {
 		return
 	}
 	if e.kind == due {
-		for i := range indexes(problems) {
+		for i := range problemIndexes(problems) {
 			ex.due[i].add(e.at, ex.faults)
 		}
 	}
@@ -154,10 +154,10 @@ func (ex *extraction) notes(m *result.Messages, onWire bool) []string {
 	count := func(n int64) string { return result.NumberText(float64(n)) }
 	listed := int64(len(ex.listed))
 	add(listed < ex.total, "Only %s of the %s messages with a problem are listed: the first of each problem.", count(listed), count(ex.total))
-	add(ex.lost.err != nil, "Events of some messages, from sequence number %d on, were not recorded: %v.", ex.lost.minSeq, ex.lost.err)
-	add(ex.cfg.Service && !onWire, "The service was observed from outside, so timelines lack its deliveries, acks and publishes.")
-	if ex.blind != nil {
-		add(true, "Some of the service's traffic could not be parsed, so timelines may lack deliveries, acks and publishes: %s.", *ex.blind)
+	add(ex.dropped.err != nil, "Events of some messages, from sequence number %d on, were not recorded: %v.", ex.dropped.minSeq, ex.dropped.err)
+	add(ex.cfg.UserService && !onWire, "The service was observed from outside, so timelines lack its deliveries, acks and publishes.")
+	if ex.parseFailure != nil {
+		add(true, "Some of the service's traffic could not be parsed, so timelines may lack deliveries, acks and publishes: %s.", *ex.parseFailure)
 	}
 	add(m.Settled > 0, journal.NoteUnchecked)
 	return notes
@@ -182,10 +182,10 @@ func (ex *extraction) messages(yield func(*journal.Message) bool) {
 func (ex *extraction) message(t *timeline) *journal.Message {
 	m := &journal.Message{
 		ID: ex.id(t), Seq: t.Seq, Queues: []string{}, Faults: []string{}, Events: t.events(),
-		DueSeconds: optionalSeconds(t.due), ConfirmedSeconds: optionalSeconds(t.confirmed), Incomplete: ex.lost.affects(t.Seq) || ex.blind != nil,
+		DueSeconds: optionalSeconds(t.due), ConfirmedSeconds: optionalSeconds(t.confirmed), Incomplete: ex.dropped.affects(t.Seq) || ex.parseFailure != nil,
 	}
 	m.Key = ex.cfg.Key.Format(ex.cfg.Run, t.Seq, m.ID)
-	for i := range indexes(t.Problems) {
+	for i := range problemIndexes(t.Problems) {
 		m.Problems = append(m.Problems, problemNames[i])
 	}
 	for _, queue := range t.Queues {

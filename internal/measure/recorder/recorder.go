@@ -19,23 +19,23 @@ import (
 
 // Config configures a Recorder.
 type Config struct {
-	Run     string
-	Clock   *event.Clock
-	Start   time.Duration // when the first message is due
-	TempDir string
-	Key     journal.KeyTemplate
-	Service bool                // a user's service consumes the messages, not the built-in workers
-	Redact  func(string) string // masks secrets
+	Run         string
+	Clock       *event.Clock
+	Start       time.Duration // when the first message is due
+	TempDir     string
+	Key         journal.KeyTemplate
+	UserService bool                // a user's service consumes the messages, not the built-in workers
+	Redact      func(string) string // masks secrets
 }
 
 // Recorder records the events of every message. It is an event.LoadObserver, an event.WorkObserver
 // and a wiretap.Observer, and the methods of those interfaces are safe for concurrent use.
 type Recorder struct {
-	cfg    Config
-	shards [shardCount]shard
-	spool  *spool
-	onWire atomic.Bool            // the wiretap proxy has seen a connection of the service
-	blind  atomic.Pointer[string] // why the proxy first failed to parse a connection
+	cfg          Config
+	shards       [shardCount]shard
+	spool        *spool
+	onWire       atomic.Bool            // the wiretap proxy has seen a connection of the service
+	parseFailure atomic.Pointer[string] // why the proxy first failed to parse a connection
 }
 
 // New returns a recorder. The caller must close it.
@@ -70,7 +70,7 @@ func (r *Recorder) record(seq int64, e entry) {
 // recordWorker records an event that only built-in workers report first-hand. For a user's service
 // it does nothing: there the event is only inferred, or the proxy reports it too.
 func (r *Recorder) recordWorker(seq int64, e entry) {
-	if !r.cfg.Service {
+	if !r.cfg.UserService {
 		r.record(seq, e)
 	}
 }
@@ -103,7 +103,7 @@ func (r *Recorder) Delivered(e event.Delivered) {
 // Handled records the result of an attempt. For a user's service, it records only that the message
 // was applied.
 func (r *Recorder) Handled(e event.Handled) {
-	if r.cfg.Service {
+	if r.cfg.UserService {
 		if e.Result == event.Applied {
 			r.record(e.Seq, entry{kind: done, at: e.Finished})
 		}
@@ -145,7 +145,7 @@ func (r *Recorder) Observe(e *wiretap.Event) {
 		return
 	case wiretap.Blind:
 		r.onWire.Store(true)
-		r.blind.CompareAndSwap(nil, new(e.Text))
+		r.parseFailure.CompareAndSwap(nil, new(e.Text))
 		return
 	case wiretap.Delivered:
 		out.kind, out.flag, out.number = wireDelivered, e.Redelivered, int64(e.Connection)

@@ -28,7 +28,7 @@ var outage = []result.Fault{{Kind: "postgres.stop", StartSeconds: 1, EndSeconds:
 func setup(tb testing.TB, service bool) *Recorder {
 	tb.Helper()
 	redact := strings.NewReplacer("hunter2", "***").Replace
-	r := New(Config{Run: "run", Clock: event.NewClock(), TempDir: tb.TempDir(), Service: service, Redact: redact})
+	r := New(Config{Run: "run", Clock: event.NewClock(), TempDir: tb.TempDir(), UserService: service, Redact: redact})
 	tb.Cleanup(r.Close)
 	return r
 }
@@ -228,8 +228,8 @@ func TestRecorder_stalledDisk(t *testing.T) {
 	s := &spool{queue: make(chan chunk, 1)}
 	s.submit(chunk{minSeq: 0, maxSeq: 9})
 	s.submit(chunk{minSeq: 10, maxSeq: 19})
-	if s.lost.affects(9) || !s.lost.affects(10) || !s.lost.affects(19) || s.lost.affects(20) {
-		t.Errorf("loss %+v, want 10 to 19", s.lost)
+	if s.dropped.affects(9) || !s.dropped.affects(10) || !s.dropped.affects(19) || s.dropped.affects(20) {
+		t.Errorf("loss %+v, want 10 to 19", s.dropped)
 	}
 }
 

@@ -19,8 +19,8 @@ var problemNames = [...]string{
 // perProblem has a count for each problem, indexed like problemNames.
 type perProblem [len(problemNames)]int64
 
-// indexes yields the index in problemNames of each problem in the set, the worst first.
-func indexes(problems ledger.Problem) iter.Seq[int] {
+// problemIndexes yields the index in problemNames of each problem in the set, the worst first.
+func problemIndexes(problems ledger.Problem) iter.Seq[int] {
 	return func(yield func(int) bool) {
 		for i := range problemNames {
 			if problems&(1<<i) != 0 && !yield(i) {
@@ -30,7 +30,7 @@ func indexes(problems ledger.Problem) iter.Seq[int] {
 	}
 }
 
-func worst(problems ledger.Problem) int { return bits.TrailingZeros8(uint8(problems)) }
+func worstProblem(problems ledger.Problem) int { return bits.TrailingZeros8(uint8(problems)) }
 
 // selection holds the messages with a problem, and the subset that the journal lists with a
 // timeline.
@@ -50,14 +50,14 @@ func selectMessages(exceptions iter.Seq[ledger.Exception], limit int64) *selecti
 	for e := range exceptions {
 		s.problems.Set(e.Seq, e.Problems)
 		s.total++
-		byWorst[worst(e.Problems)]++
-		for i := range indexes(e.Problems) {
+		byWorst[worstProblem(e.Problems)]++
+		for i := range problemIndexes(e.Problems) {
 			s.counts[i]++
 		}
 	}
 	quotas := fairShares(byWorst, limit)
 	for e := range exceptions {
-		if quota := &quotas[worst(e.Problems)]; *quota > 0 {
+		if quota := &quotas[worstProblem(e.Problems)]; *quota > 0 {
 			*quota--
 			e.Queues = slices.Clone(e.Queues)
 			t := &timeline{Exception: e}
@@ -70,7 +70,7 @@ func selectMessages(exceptions iter.Seq[ledger.Exception], limit int64) *selecti
 // fairShares divides total equally among the demands. The unused part of a small demand's share
 // goes to the larger ones.
 func fairShares(demands perProblem, total int64) (shares perProblem) {
-	order := slices.SortedFunc(indexes(1<<len(problemNames)-1), func(a, b int) int { return cmp.Compare(demands[a], demands[b]) })
+	order := slices.SortedFunc(problemIndexes(1<<len(problemNames)-1), func(a, b int) int { return cmp.Compare(demands[a], demands[b]) })
 	for n, i := range order {
 		shares[i] = min(demands[i], total/int64(len(order)-n))
 		total -= shares[i]

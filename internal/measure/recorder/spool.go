@@ -31,24 +31,26 @@ type chunk struct {
 	minSeq, maxSeq int64
 }
 
-// loss is the range of messages whose events may have been in dropped blocks. The zero value means
+// droppedRange is the range of messages whose events may have been in dropped blocks. The zero value means
 // that no block was dropped.
-type loss struct {
+type droppedRange struct {
 	err            error // the first cause
 	minSeq, maxSeq int64
 }
 
-func (l *loss) affects(seq int64) bool { return l.err != nil && l.minSeq <= seq && seq <= l.maxSeq }
+func (l *droppedRange) affects(seq int64) bool {
+	return l.err != nil && l.minSeq <= seq && seq <= l.maxSeq
+}
 
 // spool appends blocks to a temporary file, which is created for the first one.
 type spool struct {
-	dir      string
-	limit    int64
-	reserve  uint64
-	queue    chan chunk
-	free     chan []byte
-	stopOnce sync.Once
-	writing  sync.WaitGroup
+	dir         string
+	limit       int64
+	reserve     uint64
+	queue       chan chunk
+	freeBuffers chan []byte
+	stopOnce    sync.Once
+	writing     sync.WaitGroup
 
 	// The writing goroutine owns the next four fields until stop returns.
 	file    *os.File
@@ -56,12 +58,12 @@ type spool struct {
 	lengths []int32 // lengths of the blocks in the file
 	err     error   // the first write error; nothing is written after it
 
-	mu   sync.Mutex
-	lost loss // guarded by mu
+	mu      sync.Mutex
+	dropped droppedRange // guarded by mu
 }
 
 func newSpool(dir string) *spool {
-	s := &spool{dir: dir, limit: maxSpoolSize, reserve: diskReserve, queue: make(chan chunk, queueLength), free: make(chan []byte, queueLength)}
+	s := &spool{dir: dir, limit: maxSpoolSize, reserve: diskReserve, queue: make(chan chunk, queueLength), freeBuffers: make(chan []byte, queueLength)}
 	s.writing.Go(s.run)
 	return s
 }
@@ -69,7 +71,7 @@ func newSpool(dir string) *spool {
 // buffer returns an empty buffer for a block.
 func (s *spool) buffer() []byte {
 	select {
-	case data := <-s.free:
+	case data := <-s.freeBuffers:
 		return data[:0]
 	default:
 		return make([]byte, 0, blockSize)
@@ -78,7 +80,7 @@ func (s *spool) buffer() []byte {
 
 func (s *spool) recycle(data []byte) {
 	select {
-	case s.free <- data:
+	case s.freeBuffers <- data:
 	default:
 	}
 }
@@ -96,10 +98,10 @@ func (s *spool) submit(c chunk) {
 func (s *spool) drop(c chunk, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.lost.err == nil {
-		s.lost = loss{err: err, minSeq: c.minSeq, maxSeq: c.maxSeq}
+	if s.dropped.err == nil {
+		s.dropped = droppedRange{err: err, minSeq: c.minSeq, maxSeq: c.maxSeq}
 	}
-	s.lost.minSeq, s.lost.maxSeq = min(s.lost.minSeq, c.minSeq), max(s.lost.maxSeq, c.maxSeq)
+	s.dropped.minSeq, s.dropped.maxSeq = min(s.dropped.minSeq, c.minSeq), max(s.dropped.maxSeq, c.maxSeq)
 }
 
 func (s *spool) run() {

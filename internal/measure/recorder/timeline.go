@@ -18,8 +18,8 @@ type limits struct{ head, tail int }
 
 // limitsFor shortens the timelines if there are many.
 func limitsFor(listed int) limits {
-	each := min(headLength+tailLength, maxEvents/max(1, listed))
-	return limits{head: each - each/4, tail: each / 4}
+	perTimeline := min(headLength+tailLength, maxEvents/max(1, listed))
+	return limits{head: perTimeline - perTimeline/4, tail: perTimeline / 4}
 }
 
 // timeline collects the entries of a listed message.

@@ -55,7 +55,7 @@ func (b *Busy) addFailed(d time.Duration) {
 // Busy returns the sums so far.
 func (t *Tracker) Busy() (sum Busy) {
 	for i := range t.shards {
-		s := t.lock(int64(i))
+		s := t.lockShard(int64(i))
 		sum.Handlers += s.busy.Handlers
 		sum.PoolWait += s.busy.PoolWait
 		sum.Database += s.busy.Database

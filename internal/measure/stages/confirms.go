@@ -48,9 +48,9 @@ func (c *confirms) slot(seq int64) (s *slot, lap uint32) {
 	return &c.ring[i%ringSize], uint32(i/ringSize) + 1
 }
 
-// confirmed records a message's confirm latency. It returns a transit to charge: the message's own
+// addConfirm records a message's confirm latency. It returns a transit to charge: the message's own
 // if that was waiting, one that the confirm displaced from its slot, or the zero transit.
-func (c *confirms) confirmed(seq int64, latency time.Duration) transit {
+func (c *confirms) addConfirm(seq int64, latency time.Duration) transit {
 	c.sum, c.n = c.sum+latency, c.n+1
 	s, lap := c.slot(seq)
 	switch {
@@ -64,9 +64,9 @@ func (c *confirms) confirmed(seq int64, latency time.Duration) transit {
 	}
 }
 
-// arrived records a message's transit time. It returns a transit to charge: the message's own if
+// addTransit records a message's transit time. It returns a transit to charge: the message's own if
 // that can already be split, one that it displaced from its slot, or the zero transit.
-func (c *confirms) arrived(seq int64, length time.Duration, stage Stage) transit {
+func (c *confirms) addTransit(seq int64, length time.Duration, stage Stage) transit {
 	s, lap := c.slot(seq)
 	switch {
 	case s.lap == lap && s.holds == confirmLatency:
@@ -80,11 +80,11 @@ func (c *confirms) arrived(seq int64, length time.Duration, stage Stage) transit
 }
 
 // replace overwrites a slot. A transit in it is returned, attributed entirely to the broker.
-func (c *confirms) replace(s *slot, with slot) (old transit) {
+func (c *confirms) replace(s *slot, next slot) (old transit) {
 	if s.holds == transitTime {
 		c.pending -= s.length
 		old = transit{broker: s.length, stage: s.stage}
 	}
-	*s = with
+	*s = next
 	return old
 }

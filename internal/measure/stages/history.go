@@ -14,32 +14,32 @@ const never time.Duration = math.MaxInt64
 // only moves forward, and each move is charged to one stage, so spent always adds up to cursor -
 // firstDelivery.
 type history struct {
-	first   time.Duration // time of the first known delivery; 0 if none was seen
-	at      time.Duration // the time up to which the stages are charged
-	readyAt time.Duration // while waiting: when it is back in the work queue
-	waiting bool          // the message has failed or was released, and has not been delivered since
-	partial bool          // there were attempts before the first known delivery
-	spent   [numStages]time.Duration
+	firstDelivery time.Duration // time of the first known delivery; 0 if none was seen
+	cursor        time.Duration // the time up to which the stages are charged
+	readyAt       time.Duration // while waiting: when it is back in the work queue
+	waiting       bool          // the message has failed or was released, and has not been delivered since
+	partial       bool          // there were attempts before the first known delivery
+	spent         [numStages]time.Duration
 }
 
 func (h *history) advance(to time.Duration, stage Stage) {
-	if to > h.at {
-		h.spent[stage] += to - h.at
-		h.at = to
+	if to > h.cursor {
+		h.spent[stage] += to - h.cursor
+		h.cursor = to
 	}
 }
 
 // deliver advances to a delivery. takenAt is when a handler took the message. For a retry within
 // the handler, which has no new delivery, takenAt ends the retry delay.
-func (h *history) deliver(delivered, taken time.Duration) {
+func (h *history) deliver(delivered, takenAt time.Duration) {
 	switch {
 	case !h.waiting:
 		h.advance(delivered, Unseen)
-	case delivered > h.at:
+	case delivered > h.cursor:
 		h.advance(min(h.readyAt, delivered), RetryDelay)
 		h.advance(delivered, Ready)
 	default:
-		h.advance(min(h.readyAt, taken), RetryDelay)
+		h.advance(min(h.readyAt, takenAt), RetryDelay)
 	}
 	h.waiting = false
 }
@@ -49,9 +49,9 @@ func (h *history) attempt(e *event.Handled) {
 	if e.Started == 0 { // only completion was observed
 		return
 	}
-	taken := e.Started - e.Admission
-	h.deliver(e.Delivered, taken)
-	h.advance(taken, Prefetch)
+	takenAt := e.Started - e.Admission
+	h.deliver(e.Delivered, takenAt)
+	h.advance(takenAt, Prefetch)
 	h.advance(e.Started, Admission)
 	h.advance(e.Finished-e.Database-e.PoolWait, Handler)
 	h.advance(e.Finished-e.Database, Pool)
@@ -62,7 +62,7 @@ func (h *history) attempt(e *event.Handled) {
 // release advances to the moment when a consumer released the message. What the consumer did with
 // it is unknown, except for the wait for admission.
 func (h *history) release(e *event.Released) {
-	if e.Delivered > h.at {
+	if e.Delivered > h.cursor {
 		h.deliver(e.Delivered, e.Delivered)
 	}
 	stage := Unseen
@@ -78,7 +78,7 @@ func (h *history) release(e *event.Released) {
 // Unseen. A history can be too long if two copies were handled concurrently, or if clocks differ;
 // the excess is taken from the earliest stages.
 func (h *history) fit(first, end time.Duration) {
-	excess := h.at - h.first - (end - first)
+	excess := h.cursor - h.firstDelivery - (end - first)
 	if excess <= 0 {
 		h.spent[Unseen] -= excess
 		return

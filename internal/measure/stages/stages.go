@@ -37,11 +37,11 @@ const (
 
 // Config describes the consumers.
 type Config struct {
-	// Service is set for a user's service whose effects are checked. Its Handled events carry only
+	// UserService is set for a user's service whose effects are checked. Its Handled events carry only
 	// the finish time, so the tracker takes the delivery times from Delivered events.
-	Service bool
-	// Sleep is set if a handler holds a failed message during its retry delay.
-	Sleep bool
+	UserService bool
+	// RetriesSleep is set if a handler holds a failed message during its retry delay.
+	RetriesSleep bool
 }
 
 // Tracker sums the stages of a run's messages (see Totals) and the busy times (see Busy). It
@@ -79,8 +79,8 @@ func New(cfg Config) *Tracker {
 	return t
 }
 
-// lock locks and returns the shard of a message. seq may be negative.
-func (t *Tracker) lock(seq int64) *shard {
+// lockShard locks and returns the shard of a message. seq may be negative.
+func (t *Tracker) lockShard(seq int64) *shard {
 	s := &t.shards[uint64(seq)%numShards]
 	s.mu.Lock()
 	return s
@@ -88,21 +88,21 @@ func (t *Tracker) lock(seq int64) *shard {
 
 // Settled records how long a publish waited for its outcome.
 func (t *Tracker) Settled(e event.Settled) {
-	s := t.lock(e.Seq)
+	s := t.lockShard(e.Seq)
 	defer s.mu.Unlock()
 	s.busy.Unconfirmed += t.inWindow(e.Sent, e.At)
 	if e.Outcome == broker.Confirmed && !e.Replay && e.Seq >= 0 { // includes the warm-up: an initial backlog is published as warm-up, but counts when handled
-		s.charge(s.confirms.confirmed(e.Seq, max(0, e.At-e.Sent)))
+		s.charge(s.confirms.addConfirm(e.Seq, max(0, e.At-e.Sent)))
 	}
 }
 
 // Delivered advances a message's history to a delivery to a user's service. Built-in workers report
 // the time of delivery in Handled instead.
 func (t *Tracker) Delivered(e event.Delivered) {
-	if !t.cfg.Service || e.Seq < 0 {
+	if !t.cfg.UserService || e.Seq < 0 {
 		return
 	}
-	s := t.lock(e.Seq)
+	s := t.lockShard(e.Seq)
 	defer s.mu.Unlock()
 	h := s.history(e.Seq, e.Attempt, e.At)
 	h.deliver(e.At, e.At)
@@ -111,7 +111,7 @@ func (t *Tracker) Delivered(e event.Delivered) {
 
 // Handled records an attempt. If the message took effect, its stages are added to the totals.
 func (t *Tracker) Handled(e event.Handled) {
-	s := t.lock(e.Seq)
+	s := t.lockShard(e.Seq)
 	defer s.mu.Unlock()
 	t.addAttempt(&s.busy, &e)
 	if e.Seq < 0 {
@@ -136,7 +136,7 @@ func failed(r event.Result) bool {
 
 // Retried records when a failed message's retry delay ends.
 func (t *Tracker) Retried(e event.Retried) {
-	s := t.lock(e.Seq)
+	s := t.lockShard(e.Seq)
 	defer s.mu.Unlock()
 	h, ok := s.histories[e.Seq]
 	if !ok {
@@ -144,15 +144,15 @@ func (t *Tracker) Retried(e event.Retried) {
 	}
 	h.readyAt = e.At + e.Delay
 	switch {
-	case t.cfg.Service:
+	case t.cfg.UserService:
 		h.advance(e.At, Unseen)
 		if e.Tier != "" && e.Delay == 0 { // a retry queue whose delay is unknown
 			h.readyAt = never
 		}
-	case t.cfg.Sleep:
-		s.busy.addFailed(t.inWindow(h.at, h.readyAt))
+	case t.cfg.RetriesSleep:
+		s.busy.addFailed(t.inWindow(h.cursor, h.readyAt))
 	default:
-		s.busy.addFailed(t.inWindow(h.at, e.At)) // the handler waited for the confirm of the copy
+		s.busy.addFailed(t.inWindow(h.cursor, e.At)) // the handler waited for the confirm of the copy
 	}
 	h.waiting = true
 	s.histories[e.Seq] = h
@@ -163,10 +163,10 @@ func (t *Tracker) Released(e event.Released) {
 	if e.Seq < 0 {
 		return
 	}
-	s := t.lock(e.Seq)
+	s := t.lockShard(e.Seq)
 	defer s.mu.Unlock()
 	s.busy.Admission += t.inWindow(e.At-e.Admission, e.At)
-	if _, ok := s.histories[e.Seq]; !ok && t.cfg.Service { // the message has already taken effect
+	if _, ok := s.histories[e.Seq]; !ok && t.cfg.UserService { // the message has already taken effect
 		return
 	}
 	h := s.history(e.Seq, e.Attempt, e.Delivered)
@@ -176,7 +176,7 @@ func (t *Tracker) Released(e event.Released) {
 
 // Parked discards the history of a parked message, which counts in no stage.
 func (t *Tracker) Parked(e event.Parked) {
-	s := t.lock(e.Seq)
+	s := t.lockShard(e.Seq)
 	defer s.mu.Unlock()
 	delete(s.histories, e.Seq)
 }
@@ -186,14 +186,14 @@ func (s *shard) history(seq int64, attempt int, delivered time.Duration) history
 	if h, ok := s.histories[seq]; ok {
 		return h
 	}
-	return history{first: delivered, at: delivered, partial: attempt > 1}
+	return history{firstDelivery: delivered, cursor: delivered, partial: attempt > 1}
 }
 
 // finish adds the stages of a message that took effect to the shard's totals.
 func (s *shard) finish(h *history, e *event.Handled) {
 	sent := min(max(e.SentAt, e.Scheduled), e.Finished)
-	first := min(max(h.first, sent), e.Finished)
-	seen := h.first != 0
+	first := min(max(h.firstDelivery, sent), e.Finished)
+	seen := h.firstDelivery != 0
 	if !seen {
 		first = e.Finished
 	}
@@ -203,9 +203,9 @@ func (s *shard) finish(h *history, e *event.Handled) {
 	case e.SentAt == 0, seen && (h.partial || e.Redriven):
 		h.spent[Unseen] += first - sent
 	case seen:
-		s.charge(s.confirms.arrived(e.Seq, first-sent, Ready))
+		s.charge(s.confirms.addTransit(e.Seq, first-sent, Ready))
 	default:
-		s.charge(s.confirms.arrived(e.Seq, first-sent, Unseen))
+		s.charge(s.confirms.addTransit(e.Seq, first-sent, Unseen))
 	}
 	s.messages++
 	for stage, d := range h.spent {
@@ -230,7 +230,7 @@ type Totals struct {
 // Totals returns the sums so far.
 func (t *Tracker) Totals() (sum Totals) {
 	for i := range t.shards {
-		s := t.lock(int64(i))
+		s := t.lockShard(int64(i))
 		sum.Messages += s.messages
 		sum.Unconfirmed += s.confirms.pending.Seconds()
 		for stage, seconds := range s.seconds {

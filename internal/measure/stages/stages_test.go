@@ -96,7 +96,7 @@ func TestStagesOfOneMessage(t *testing.T) {
 		}, millis{1, 6, 3, 0, 0, 0, 0, 0, 510, 20 + 30}},
 		"service from outside": {true, []any{confirm(107 * ms), done(670 * ms)}, millis{1, 6, 0, 0, 0, 0, 0, 0, 0, 563}},
 	} {
-		tracker := New(Config{Service: c.service})
+		tracker := New(Config{UserService: c.service})
 		send(tracker, c.events...)
 		for i, stage := range tracker.Totals().Means().List() {
 			if got := *stage.Seconds * 1000; math.Abs(got-c.want[i]) > 1e-6 {
@@ -161,7 +161,7 @@ func TestStagesAddUpToTheSojournTime(t *testing.T) {
 	for seed := range uint64(24) {
 		rng := rand.New(rand.NewPCG(seed, 0))
 		service, shuffle, skew := seed%2 == 1, seed%4 >= 2, time.Duration(seed%3)*40*ms
-		tracker, latencies := New(Config{Service: service}), latency.NewSet()
+		tracker, latencies := New(Config{UserService: service}), latency.NewSet()
 		var before Totals
 		sojourn := 0.0
 		for range 500 {
@@ -209,7 +209,7 @@ func TestBacklogBeyondTheRingUsesTheMeanConfirmLatency(t *testing.T) {
 func TestBusyCountsOnlyTheWindow(t *testing.T) {
 	t.Parallel()
 	for sleep, retrying := range map[bool]time.Duration{false: 2 * ms, true: 102 * ms} {
-		tracker := New(Config{Sleep: sleep})
+		tracker := New(Config{RetriesSleep: sleep})
 		send(tracker, attempt(1, 10*ms, event.Applied))
 		tracker.Begin(104 * ms)
 		send(tracker, confirm(107*ms), attempt(1, 110*ms, event.Transient), event.Retried{At: 146 * ms, Delay: 100 * ms})

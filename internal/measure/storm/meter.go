@@ -18,11 +18,11 @@ type Meter struct {
 	event.NopWork
 	width time.Duration
 
-	mu     sync.Mutex    // guards all below
-	counts map[int64]int // returns by bin
-	next   int64         // the first bin that was not polled yet
-	late   int           // the highest count among polled bins that have grown since the last poll
-	peak   int           // the highest count that Poll has reported
+	mu       sync.Mutex    // guards all below
+	counts   map[int64]int // returns by bin
+	next     int64         // the first bin that was not polled yet
+	latePeak int           // the highest count among polled bins that have grown since the last poll
+	peak     int           // the highest count that Poll has reported
 }
 
 // NewMeter returns a meter with bins of the given width.
@@ -35,7 +35,7 @@ func (m *Meter) Retried(e event.Retried) {
 	defer m.mu.Unlock()
 	m.counts[bin]++
 	if bin < m.next {
-		m.late = max(m.late, m.counts[bin])
+		m.latePeak = max(m.latePeak, m.counts[bin])
 	}
 }
 
@@ -44,12 +44,12 @@ func (m *Meter) Retried(e event.Retried) {
 func (m *Meter) Poll(now time.Duration) float64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	highest := m.late
+	highest := m.latePeak
 	for ; m.next < int64(now/m.width); m.next++ {
 		highest = max(highest, m.counts[m.next])
 		delete(m.counts, m.next-int64(retention/m.width))
 	}
-	m.late, m.peak = 0, max(m.peak, highest)
+	m.latePeak, m.peak = 0, max(m.peak, highest)
 	return float64(highest) / m.width.Seconds()
 }
 

@@ -135,11 +135,11 @@ func (s Storm) HasRecovered() bool { return s.Outcome == Stable || s.Outcome == 
 func (s Series) analyse(w Window, calm interval) Storm {
 	out := Storm{BaselinePerSecond: s.baseline(w)}
 	out.CapacityPerSecond = max(out.BaselinePerSecond, float64(slices.Max(append([]int{0}, s.Goodput...))))
-	ends := s.findRecovery(w, s.boundsOf(calm))
-	out.Recovery = max(0, ends.at-w.End)
-	out.Outcome = s.outcome(w, ends, out.BaselinePerSecond)
-	until := ends.at
-	if !ends.found {
+	recovered := s.findRecovery(w, s.boundsOf(calm))
+	out.Recovery = max(0, recovered.at-w.End)
+	out.Outcome = s.outcome(w, recovered, out.BaselinePerSecond)
+	until := recovered.at
+	if !recovered.found {
 		until = w.RunEnd
 	}
 	s.measureReturns(&out, w.Start, until)
@@ -168,21 +168,21 @@ func (s Series) rate(from, until time.Duration) float64 {
 	}
 	arrivals := 0
 	for i := first; i < end; i++ {
-		arrivals += at(s.Arrivals, i)
+		arrivals += countAt(s.Arrivals, i)
 	}
 	return float64(arrivals) / (float64(end-first) * s.Width.Seconds())
 }
 
 // measureReturns sets the peak, synchronisation and area of out over an interval.
 func (s Series) measureReturns(out *Storm, from, until time.Duration) {
-	bins := s.bins(s.Returns, from, until)
-	peak := slices.Max(append([]int{0}, bins...))
+	returns := s.bins(s.Returns, from, until)
+	peak := slices.Max(append([]int{0}, returns...))
 	out.PeakReturnsPerSecond = float64(peak) / s.Width.Seconds()
-	out.Synchronisation = synchronisation(bins, peak)
+	out.Synchronisation = synchronisation(returns, peak)
 	capacity := out.CapacityPerSecond * s.Width.Seconds()
-	fresh := s.bins(s.Arrivals, from, until)
-	for i := range max(len(bins), len(fresh)) {
-		out.AreaMessages += max(0, float64(at(bins, i)+at(fresh, i))-capacity)
+	arrivals := s.bins(s.Arrivals, from, until)
+	for i := range max(len(returns), len(arrivals)) {
+		out.AreaMessages += max(0, float64(countAt(returns, i)+countAt(arrivals, i))-capacity)
 	}
 }
 
@@ -191,13 +191,13 @@ func synchronisation(bins []int, peak int) float64 {
 	if first < 0 {
 		return 0
 	}
-	last, all := first, 0
+	last, total := first, 0
 	for i, n := range bins {
-		if all += n; n > 0 {
+		if total += n; n > 0 {
 			last = i
 		}
 	}
-	return float64(peak) * float64(last-first+1) / float64(all)
+	return float64(peak) * float64(last-first+1) / float64(total)
 }
 
 // bounds are the levels to which the system has to return.
@@ -226,9 +226,9 @@ func (s Series) boundsOf(calm interval) bounds {
 
 // recovery is the time at which the system was back within its bounds.
 type recovery struct {
-	at      time.Duration
-	found   bool
-	settled bool // the bounds held from this fault's start until the next fault
+	at            time.Duration
+	found         bool
+	neverExceeded bool // the bounds held from this fault's start until the next fault
 }
 
 // findRecovery finds the earliest instant after the fault from which the bounds hold for at least
@@ -236,11 +236,11 @@ type recovery struct {
 // effects are delayed.
 func (s Series) findRecovery(w Window, b bounds) recovery {
 	during := s.between(w.Start, w.End)
-	settled := !slices.ContainsFunc(during, func(x Sample) bool { return !b.hold(x) })
-	r := recovery{at: w.End, found: true, settled: settled}
+	neverExceeded := !slices.ContainsFunc(during, func(x Sample) bool { return !b.hold(x) })
+	r := recovery{at: w.End, found: true, neverExceeded: neverExceeded}
 	after := s.between(w.End, w.RunEnd+1)
 	for _, sample := range after {
-		if r.settled && w.belongsToNext(sample.At) {
+		if r.neverExceeded && w.belongsToNext(sample.At) {
 			return r
 		}
 		switch {
@@ -249,7 +249,7 @@ func (s Series) findRecovery(w Window, b bounds) recovery {
 		case !r.found:
 			r = recovery{at: sample.At, found: true}
 		}
-		if r.found && !r.settled && sample.At-r.at >= holdFor {
+		if r.found && !r.neverExceeded && sample.At-r.at >= holdFor {
 			return r
 		}
 	}
@@ -270,7 +270,7 @@ func (w Window) belongsToNext(at time.Duration) bool {
 
 func (s Series) outcome(w Window, r recovery, baseline float64) Outcome {
 	switch {
-	case r.found && r.settled:
+	case r.found && r.neverExceeded:
 		return Stable
 	case r.found && r.at <= w.LoadEnd:
 		return Recovered
@@ -295,33 +295,33 @@ func (s Series) lastGoodput(w Window) float64 {
 	}
 	effects := 0
 	for i := first; i < end; i++ {
-		effects += at(s.Goodput, i)
+		effects += countAt(s.Goodput, i)
 	}
 	return float64(effects) / float64(end-first)
 }
 
 // bins returns the bins that start in [from, until).
-func (s Series) bins(of []int, from, until time.Duration) []int {
+func (s Series) bins(counts []int, from, until time.Duration) []int {
 	first := int((from + s.Width - 1) / s.Width)
-	end := min(int((until+s.Width-1)/s.Width), len(of))
+	end := min(int((until+s.Width-1)/s.Width), len(counts))
 	if first >= end {
 		return nil
 	}
-	return of[first:end]
+	return counts[first:end]
 }
 
 // between returns the samples taken in [from, until).
 func (s Series) between(from, until time.Duration) []Sample {
-	by := func(x Sample, t time.Duration) int { return int(x.At - t) }
-	first, _ := slices.BinarySearchFunc(s.Samples, from, by)
-	end, _ := slices.BinarySearchFunc(s.Samples, until, by)
+	compareTime := func(x Sample, t time.Duration) int { return int(x.At - t) }
+	first, _ := slices.BinarySearchFunc(s.Samples, from, compareTime)
+	end, _ := slices.BinarySearchFunc(s.Samples, until, compareTime)
 	if first >= end {
 		return nil
 	}
 	return s.Samples[first:end]
 }
 
-func at(bins []int, i int) int {
+func countAt(bins []int, i int) int {
 	if i < 0 || i >= len(bins) {
 		return 0
 	}

@@ -17,7 +17,7 @@ import (
 // is applied at its first attempt.
 func BenchmarkSteps(b *testing.B) {
 	cfg := configOf(b, "http://"+porttest.Closed(b)) // nothing is sent
-	cfg.Every = 1 << 40
+	cfg.SampleEvery = 1 << 40
 	r := trace.New(cfg)
 	defer r.Close()
 	b.ReportAllocs()

@@ -21,15 +21,15 @@ func destination(parts ...string) string {
 
 // consumedFrom returns the destination from which an attempt was consumed. For a retry it can
 // differ, because the retried copy comes back from its tier with a different routing key.
-func (s *spans) consumedFrom(attempt int) string {
+func (s *spanBuilder) consumedFrom(attempt int) string {
 	plan := s.cfg.Plan
 	if len(plan.Shards) > 0 { // the work queue is sharded by routing key, so no single queue is named
-		return s.published
+		return s.publishedTo
 	}
-	if attempt > 1 && s.cfg.Copies {
+	if attempt > 1 && s.cfg.RetriesByCopy {
 		return destination(plan.Orders, s.cfg.retryKey, plan.Work)
 	}
-	return destination(plan.Orders, s.key, plan.Work)
+	return destination(plan.Orders, s.routingKey, plan.Work)
 }
 
 // retryRoutingKey returns the routing key of copies that return from a tier, or "" if it is
@@ -48,14 +48,14 @@ func retryRoutingKey(p *topology.Plan) string {
 
 // tierOf returns the name of a step's tier and the routing key of its queue. The key is "" if
 // several queues have the same delay.
-func (c *Config) tierOf(n *step) (name, key string) {
-	if int(n.what) >= len(c.Plan.Tiers) {
+func (c *Config) tierOf(st *step) (name, key string) {
+	if int(st.detail) >= len(c.Plan.Tiers) {
 		return "unknown", ""
 	}
-	tier := &c.Plan.Tiers[n.what]
+	tier := &c.Plan.Tiers[st.detail]
 	for _, q := range tier.Queues {
 		switch {
-		case q.Delay.Round(time.Microsecond) != (n.to - n.from).Round(time.Microsecond):
+		case q.Delay.Round(time.Microsecond) != (st.to - st.from).Round(time.Microsecond):
 		case key != "" && key != q.RoutingKey:
 			return tier.Name, ""
 		default:

@@ -39,7 +39,7 @@ const (
 // finalState gives the audit's result for an open message: Lost, Parked, or anything else for
 // neither. Lost counts only if a publish of the message was confirmed. wasReportedParked is true if
 // the workers reported the message as parked, which a redrive may have undone.
-func (r *Recorder) End(finalState func(seq int64, reported bool) string) Summary {
+func (r *Recorder) End(finalState func(seq int64, wasReportedParked bool) string) Summary {
 	timeout := r.endTimeout
 	if r.exporter.isFailing() {
 		timeout = failingEndTimeout
@@ -49,11 +49,11 @@ func (r *Recorder) End(finalState func(seq int64, reported bool) string) Summary
 	defer context.AfterFunc(ctx, r.exporter.abort)()
 	r.evictAll()
 	var sum Summary
-	sum.addExamples(&r.cfg, r.traceOpen(ctx, Lost, func(seq int64, n *step) bool {
-		return n.marks&confirmed != 0 && finalState(seq, n.marks&reportedParked != 0) == Lost
+	sum.addExamples(&r.cfg, r.traceOpen(ctx, Lost, func(seq int64, first *step) bool {
+		return first.marks&confirmed != 0 && finalState(seq, first.marks&reportedParked != 0) == Lost
 	}))
 	sum.addExamples(&r.cfg, r.traceSlowest(ctx))
-	sum.addExamples(&r.cfg, r.traceOpen(ctx, Parked, func(seq int64, n *step) bool { return finalState(seq, n.marks&reportedParked != 0) == Parked }))
+	sum.addExamples(&r.cfg, r.traceOpen(ctx, Parked, func(seq int64, first *step) bool { return finalState(seq, first.marks&reportedParked != 0) == Parked }))
 	r.traceOpen(ctx, Sampled, func(seq int64, _ *step) bool { return r.sampled(seq) })
 	r.flush()
 	sum.Traced, sum.Dropped = r.traced.Load(), r.dropped.Load()
@@ -63,44 +63,44 @@ func (r *Recorder) End(finalState func(seq int64, reported bool) string) Summary
 
 // traceOpen traces the open messages that match wanted, and returns up to maxExamples of them,
 // those with the lowest sequence numbers.
-func (r *Recorder) traceOpen(ctx context.Context, why string, wanted func(int64, *step) bool) (first []message) {
+func (r *Recorder) traceOpen(ctx context.Context, tracedFor string, wanted func(int64, *step) bool) (examples []message) {
 	for i := range r.shards {
-		for _, m := range r.shards[i].extract(why, wanted) {
+		for _, m := range r.shards[i].extract(tracedFor, wanted) {
 			if r.enqueue(ctx, &m) {
-				first = append(first, m)
+				examples = append(examples, m)
 			}
 		}
-		slices.SortFunc(first, func(a, b message) int { return cmp.Compare(a.seq, b.seq) })
-		first = first[:min(maxExamples, len(first))]
+		slices.SortFunc(examples, func(a, b message) int { return cmp.Compare(a.seq, b.seq) })
+		examples = examples[:min(maxExamples, len(examples))]
 	}
-	return first
+	return examples
 }
 
 // extract removes the open messages that match wanted from the shard, and returns them.
-func (s *shard) extract(why string, wanted func(int64, *step) bool) (all []message) {
+func (s *shard) extract(tracedFor string, wanted func(int64, *step) bool) (extracted []message) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for seq, i := range s.open {
 		if first := s.at(i); wanted(seq, first) {
-			all = append(all, message{seq: seq, due: first.since, why: why, steps: s.steps(first)})
+			extracted = append(extracted, message{seq: seq, due: first.since, tracedFor: tracedFor, steps: s.steps(first)})
 		}
 	}
-	for i := range all {
-		s.forget(all[i].seq)
+	for i := range extracted {
+		s.forget(extracted[i].seq)
 	}
-	return all
+	return extracted
 }
 
-func (r *Recorder) traceSlowest(ctx context.Context) (all []message) {
+func (r *Recorder) traceSlowest(ctx context.Context) (traced []message) {
 	r.slowest.mu.Lock()
 	defer r.slowest.mu.Unlock()
 	for _, m := range r.slowest.messages {
-		m.why = Slowest
+		m.tracedFor = Slowest
 		if m.queued || r.enqueue(ctx, &m) {
-			all = append(all, m)
+			traced = append(traced, m)
 		}
 	}
-	return all
+	return traced
 }
 
 // enqueue queues a message for tracing, blocking until there is capacity or ctx is done. It reports
@@ -109,7 +109,7 @@ func (r *Recorder) enqueue(ctx context.Context, m *message) bool {
 	if ctx.Err() == nil {
 		select {
 		case r.queue <- *m:
-			r.wake()
+			r.wakeWriter()
 			r.traced.Add(1)
 			return true
 		case <-ctx.Done():
@@ -120,11 +120,11 @@ func (r *Recorder) enqueue(ctx context.Context, m *message) bool {
 }
 
 // addExamples adds messages to the summary.
-func (s *Summary) addExamples(cfg *Config, all []message) {
-	for _, m := range all {
+func (s *Summary) addExamples(cfg *Config, messages []message) {
+	for _, m := range messages {
 		id := traceOf(cfg, &m).ID
-		out := Example{Why: m.why, Seq: m.seq, MessageID: cfg.Message(m.seq, m.due).MessageID, TraceID: hex.EncodeToString(id[:]), Took: m.took}
-		if i := slices.IndexFunc(m.steps, func(n step) bool { return n.kind == parked }); m.why == Parked && i >= 0 { // i is -1 if only the audit found it parked
+		out := Example{Why: m.tracedFor, Seq: m.seq, MessageID: cfg.Message(m.seq, m.due).MessageID, TraceID: hex.EncodeToString(id[:]), Took: m.took}
+		if i := slices.IndexFunc(m.steps, func(st step) bool { return st.kind == parked }); m.tracedFor == Parked && i >= 0 { // i is -1 if only the audit found it parked
 			out.Took, out.Reason = m.steps[i].from-m.due, m.steps[i].reason()
 		}
 		s.Examples = append(s.Examples, out)

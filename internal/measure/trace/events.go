@@ -17,9 +17,9 @@ func (r *Recorder) Arrived(e event.Arrival) {
 	if !r.sampled(e.Seq) {
 		return
 	}
-	if u := r.lockSlot(e.Seq); u != nil {
-		u.setDue(e.Scheduled, e.Warmup)
-		u.mu.Unlock()
+	if sl := r.lockSlot(e.Seq); sl != nil {
+		sl.setDue(e.Scheduled, e.Warmup)
+		sl.mu.Unlock()
 		return
 	}
 	first := step{kind: published}
@@ -53,22 +53,22 @@ func (r *Recorder) Settled(e event.Settled) {
 	if e.Final && e.Outcome == broker.Returned {
 		m |= done
 	}
-	u := r.lockSlot(e.Seq)
-	if u != nil && u.sent == 0 {
-		u.setDue(e.Scheduled, e.Warmup)
-		u.sent, u.settled, u.outcome = e.Sent, e.At, e.Outcome
-		u.marks |= m
-		r.unlockSlot(u, e.Seq)
+	sl := r.lockSlot(e.Seq)
+	if sl != nil && sl.sent == 0 {
+		sl.setDue(e.Scheduled, e.Warmup)
+		sl.sent, sl.settled, sl.outcome = e.Sent, e.At, e.Outcome
+		sl.marks |= m
+		r.unlockSlot(sl, e.Seq)
 		return
 	}
-	r.update(u, e.Seq, func(s *shard, first *step) {
+	r.update(sl, e.Seq, func(s *shard, first *step) {
 		first.setDue(e.Scheduled, e.Warmup)
 		first.marks |= m
 		if first.from == 0 {
-			first.from, first.to, first.what = e.Sent, e.At, uint8(e.Outcome)
+			first.from, first.to, first.detail = e.Sent, e.At, uint8(e.Outcome)
 			return
 		}
-		s.add(first, step{kind: published, from: e.Sent, to: e.At, what: uint8(e.Outcome)})
+		s.add(first, step{kind: published, from: e.Sent, to: e.At, detail: uint8(e.Outcome)})
 	})
 }
 
@@ -83,35 +83,35 @@ func (r *Recorder) Handled(e event.Handled) {
 		m = done
 	default: // not finished yet
 	}
-	u := r.lockSlot(e.Seq)
-	if u != nil && u.finished == 0 && e.Attempt == 1 {
-		u.delivered, u.started, u.finished, u.result = e.Delivered, e.Started, e.Finished, e.Result
-		u.marks |= m
-		r.unlockSlot(u, e.Seq)
+	sl := r.lockSlot(e.Seq)
+	if sl != nil && sl.finished == 0 && e.Attempt == 1 {
+		sl.delivered, sl.started, sl.finished, sl.result = e.Delivered, e.Started, e.Finished, e.Result
+		sl.marks |= m
+		r.unlockSlot(sl, e.Seq)
 		return
 	}
-	known := r.update(u, e.Seq, func(s *shard, first *step) {
+	found := r.update(sl, e.Seq, func(s *shard, first *step) {
 		if s.hasDelivery(first, e.Delivered) { // a retry within the same delivery
 			e.Delivered = e.Started
 		}
-		s.add(first, handled(&e))
+		s.add(first, handledStep(&e))
 		first.marks |= m
 	})
-	if !known && e.Seq >= 0 && r.sampled(e.Seq) {
+	if !found && e.Seq >= 0 && r.sampled(e.Seq) {
 		e.Delivered = e.Started
-		r.tryEnqueue(&message{seq: e.Seq, due: e.Scheduled, late: true, steps: []step{handled(&e)}})
+		r.tryEnqueue(&message{seq: e.Seq, due: e.Scheduled, late: true, steps: []step{handledStep(&e)}})
 	}
 }
 
-func handled(e *event.Handled) step {
-	return step{kind: delivered, since: e.Delivered, from: e.Started, to: e.Finished, what: uint8(e.Result), attempt: attempt(e.Attempt)}
+func handledStep(e *event.Handled) step {
+	return step{kind: delivered, since: e.Delivered, from: e.Started, to: e.Finished, detail: uint8(e.Result), attempt: clampAttempt(e.Attempt)}
 }
 
 // Released records a delivery that went back to its queue without being settled.
 func (r *Recorder) Released(e event.Released) {
 	r.update(r.lockSlot(e.Seq), e.Seq, func(s *shard, first *step) {
 		if !s.hasDelivery(first, e.Delivered) { // otherwise Handled has recorded it
-			s.add(first, step{kind: delivered, since: e.Delivered, to: e.At, attempt: attempt(e.Attempt)})
+			s.add(first, step{kind: delivered, since: e.Delivered, to: e.At, attempt: clampAttempt(e.Attempt)})
 		}
 	})
 }
@@ -119,7 +119,7 @@ func (r *Recorder) Released(e event.Released) {
 // Retried records a message's entry into a retry tier.
 func (r *Recorder) Retried(e event.Retried) {
 	r.update(r.lockSlot(e.Seq), e.Seq, func(s *shard, first *step) {
-		s.add(first, step{kind: retried, from: e.At, to: e.At + e.Delay, what: r.tier(e.Tier), attempt: attempt(e.Attempt)})
+		s.add(first, step{kind: retried, from: e.At, to: e.At + e.Delay, detail: r.tierIndex(e.Tier), attempt: clampAttempt(e.Attempt)})
 	})
 }
 
@@ -127,11 +127,11 @@ func (r *Recorder) Retried(e event.Retried) {
 // the message may be redriven.
 func (r *Recorder) Parked(e event.Parked) {
 	r.update(r.lockSlot(e.Seq), e.Seq, func(s *shard, first *step) {
-		n := step{kind: parked, from: e.At, what: uint8(slices.Index(reasons, retry.Reason(e.Reason)) + 1), attempt: attempt(e.Attempt)}
+		st := step{kind: parked, from: e.At, detail: uint8(slices.Index(reasons, retry.Reason(e.Reason)) + 1), attempt: clampAttempt(e.Attempt)}
 		if e.ByBroker {
-			n.marks = byBroker
+			st.marks = byBroker
 		}
-		s.add(first, n)
+		s.add(first, st)
 		first.marks |= reportedParked
 	})
 }
@@ -140,18 +140,18 @@ func (r *Recorder) Parked(e event.Parked) {
 var reasons = retry.Reasons()
 
 func (s *step) reason() string {
-	if s.what == 0 {
+	if s.detail == 0 {
 		return ""
 	}
-	return string(reasons[s.what-1])
+	return string(reasons[s.detail-1])
 }
 
-// tier returns the index of a retry tier in the plan, or 255 for an unknown tier.
-func (r *Recorder) tier(name string) uint8 {
+// tierIndex returns the index of a retry tier in the plan, or 255 for an unknown tier.
+func (r *Recorder) tierIndex(name string) uint8 {
 	return uint8(slices.IndexFunc(r.cfg.Plan.Tiers, func(t topology.Tier) bool { return t.Name == name }))
 }
 
-func attempt(n int) uint8 { return uint8(min(n, 255)) }
+func clampAttempt(n int) uint8 { return uint8(min(n, 255)) }
 
 func (r *Recorder) shard(seq int64) *shard { return &r.shards[seq&(shards-1)] }
 
@@ -160,37 +160,37 @@ const ended = final | done
 
 // unlockSlot unlocks a message's slot. If the message has ended and may need a trace, it passes the
 // message to handleEnded.
-func (r *Recorder) unlockSlot(u *slot, seq int64) {
-	if u.marks&ended != ended {
-		u.mu.Unlock()
+func (r *Recorder) unlockSlot(sl *slot, seq int64) {
+	if sl.marks&ended != ended {
+		sl.mu.Unlock()
 		return
 	}
-	u.open = false
-	took := u.sojourn()
-	if !r.wanted(seq, took) {
-		u.mu.Unlock()
+	sl.open = false
+	took := sl.sojourn()
+	if !r.mayNeedTrace(seq, took) {
+		sl.mu.Unlock()
 		return
 	}
-	m := message{seq: seq, due: u.due, why: Sampled, took: took, steps: u.steps()}
-	u.mu.Unlock()
-	r.end(&m)
+	m := message{seq: seq, due: sl.due, tracedFor: Sampled, took: took, steps: sl.steps()}
+	sl.mu.Unlock()
+	r.handleEnded(&m)
 }
 
 // update applies change to an open message in its shard, and reports whether the message was found.
 // If sl is not nil, it first evicts the message from that locked slot and unlocks it. If the change
 // ends the message, it is removed, and passed to handleEnded if it may need a trace.
-func (r *Recorder) update(u *slot, seq int64, change func(*shard, *step)) (known bool) {
-	if u != nil {
-		r.evict(u, seq&(numSlots-1))
-		u.mu.Unlock()
+func (r *Recorder) update(sl *slot, seq int64, change func(*shard, *step)) (found bool) {
+	if sl != nil {
+		r.evict(sl, seq&(numSlots-1))
+		sl.mu.Unlock()
 	}
 	if seq < 0 {
 		return false
 	}
 	s := r.shard(seq)
 	s.mu.Lock()
-	i, known := s.open[seq]
-	if !known {
+	i, found := s.open[seq]
+	if !found {
 		s.mu.Unlock()
 		return false
 	}
@@ -200,27 +200,27 @@ func (r *Recorder) update(u *slot, seq int64, change func(*shard, *step)) (known
 		s.mu.Unlock()
 		return true
 	}
-	m := message{seq: seq, due: first.since, why: Sampled, took: s.sojourn(first)}
-	wanted := r.wanted(seq, m.took)
+	m := message{seq: seq, due: first.since, tracedFor: Sampled, took: s.sojourn(first)}
+	wanted := r.mayNeedTrace(seq, m.took)
 	if wanted {
 		m.steps = s.steps(first)
 	}
 	s.forget(seq)
 	s.mu.Unlock()
 	if wanted {
-		r.end(&m)
+		r.handleEnded(&m)
 	}
 	return true
 }
 
-// wanted reports whether an ended message may need a trace.
-func (r *Recorder) wanted(seq int64, took time.Duration) bool {
+// mayNeedTrace reports whether an ended message may need a trace.
+func (r *Recorder) mayNeedTrace(seq int64, took time.Duration) bool {
 	return r.slowest.qualifies(took) || r.sampled(seq)
 }
 
-// end queues an ended message for tracing if it is sampled, and keeps it if it is among the
+// handleEnded queues an ended message for tracing if it is sampled, and keeps it if it is among the
 // slowest.
-func (r *Recorder) end(m *message) {
+func (r *Recorder) handleEnded(m *message) {
 	if r.sampled(m.seq) {
 		m.queued = r.tryEnqueue(m)
 	}
@@ -233,10 +233,10 @@ func (s *shard) sojourn(first *step) time.Duration {
 	if first.marks&warmup != 0 {
 		return 0
 	}
-	for i := first.next; i != 0; i = s.at(i).next {
-		n := s.at(i)
-		if n.kind == delivered && (event.Result(n.what) == event.Applied || event.Result(n.what) == event.Refused) {
-			return n.to - first.since
+	for i := first.link; i != 0; i = s.at(i).link {
+		st := s.at(i)
+		if st.kind == delivered && (event.Result(st.detail) == event.Applied || event.Result(st.detail) == event.Refused) {
+			return st.to - first.since
 		}
 	}
 	return 0
@@ -247,7 +247,7 @@ func (s *shard) sojourn(first *step) time.Duration {
 func (r *Recorder) tryEnqueue(m *message) bool {
 	select {
 	case r.queue <- *m:
-		r.wake()
+		r.wakeWriter()
 		if !m.late {
 			r.traced.Add(1)
 		}

@@ -164,20 +164,20 @@ func retryAfter(header string) time.Duration {
 // rejectedSpans reads partial_success.rejected_spans from an ExportTraceServiceResponse (OTLP 1.0,
 // partial success). Both fields have number 1.
 func rejectedSpans(response []byte) int64 {
-	partial, ok := field(response, protowire.BytesType)
+	partial, ok := seekFieldOne(response, protowire.BytesType)
 	if !ok {
 		return 0
 	}
 	inner, _ := protowire.ConsumeBytes(partial)
-	if number, ok := field(inner, protowire.VarintType); ok {
+	if number, ok := seekFieldOne(inner, protowire.VarintType); ok {
 		n, _ := protowire.ConsumeVarint(number)
 		return int64(n)
 	}
 	return 0
 }
 
-// field returns the rest of a protobuf message, starting at the value of field 1.
-func field(message []byte, want protowire.Type) (value []byte, ok bool) {
+// seekFieldOne returns the rest of a protobuf message, starting at the value of field 1.
+func seekFieldOne(message []byte, want protowire.Type) (value []byte, ok bool) {
 	for len(message) > 0 {
 		number, kind, tag := protowire.ConsumeTag(message)
 		if tag < 0 {
@@ -196,7 +196,7 @@ func field(message []byte, want protowire.Type) (value []byte, ok bool) {
 }
 
 // state returns how many spans were accepted, how many were not, and why.
-func (e *exporter) state() (sent, unsent int64, why error) {
+func (e *exporter) state() (sent, unsent int64, err error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.sent, e.unsent, e.lastErr

@@ -42,7 +42,7 @@ func events(r *trace.Recorder) time.Duration {
 	startedAt := time.Now()
 	for seq := int64(0); seq < 1_000_000; seq += 100 {
 		publish(r, seq, time.Second)
-		attempt(r, seq, 1, 2*time.Second, event.Applied)
+		clampAttempt(r, seq, 1, 2*time.Second, event.Applied)
 	}
 	return time.Since(startedAt)
 }
@@ -155,7 +155,7 @@ func TestStepAndSlotSizes(t *testing.T) {
 // parallel, because other tests would allocate too.
 func TestRecorder_memoryBound(t *testing.T) { //nolint:paralleltest // see above
 	cfg := configOf(t, tracetest.Start(t).URL)
-	cfg.Every = 1
+	cfg.SampleEvery = 1
 	r := startWith(t, cfg)
 	before := heap()
 	const filled, more = 8, 10_000

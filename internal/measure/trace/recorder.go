@@ -22,16 +22,16 @@ import (
 
 // Config configures a Recorder.
 type Config struct {
-	Endpoint Endpoint
-	Every    int64 // sample every n-th message; at least 1
+	Endpoint    Endpoint
+	SampleEvery int64 // sample every n-th message; at least 1
 
 	Run, Profile, Version string // Version is spillway's
 	Clock                 *event.Clock
 	System                string // the broker, as named by OpenTelemetry's messaging conventions
 	Server                string // the broker's host; "" if there are several
 	Plan                  *topology.Plan
-	Copies                bool                                              // retries publish a copy instead of returning the message
-	Rejects               bool                                              // parking rejects the message instead of publishing a copy
+	RetriesByCopy         bool                                              // retries publish a copy instead of returning the message
+	ParksByReject         bool                                              // parking rejects the message instead of publishing a copy
 	Message               func(seq int64, due time.Duration) broker.Message // returns the message as published; the body may be missing
 
 	retryKey string // see retryRoutingKey
@@ -55,20 +55,20 @@ type Recorder struct {
 	exporter   *exporter
 	writer     *writer
 	endTimeout time.Duration // timeout of End if the receiver is healthy
-	closing    sync.Once
+	closeOnce  sync.Once
 	quit       chan struct{} // closed when no more messages will be queued
 	stopped    chan struct{} // closed when the last trace has been written
 }
 
 // message is the input for one trace.
 type message struct {
-	seq    int64
-	due    time.Duration
-	why    string
-	late   bool          // holds only steps that came after its trace was built
-	queued bool          // already queued for tracing
-	took   time.Duration // from due time to effect; 0 without an effect, or during warm-up
-	steps  []step
+	seq       int64
+	due       time.Duration
+	tracedFor string
+	late      bool          // holds only steps that came after its trace was built
+	queued    bool          // already queued for tracing
+	took      time.Duration // from due time to effect; 0 without an effect, or during warm-up
+	steps     []step
 }
 
 // Reasons for a trace.
@@ -94,14 +94,14 @@ func New(cfg Config) *Recorder {
 		quit: make(chan struct{}), stopped: make(chan struct{}),
 	}
 	r.writer = newWriter(&r.cfg, r.exporter)
-	go r.write()
+	go r.runWriter()
 	return r
 }
 
-// write builds and sends traces until quit is closed.
-func (r *Recorder) write() {
+// runWriter builds and sends traces until quit is closed.
+func (r *Recorder) runWriter() {
 	defer close(r.stopped)
-	tick := time.Tick(sendEvery)
+	tick := time.Tick(sendInterval)
 	for {
 		select {
 		case <-r.batchReady:
@@ -125,8 +125,8 @@ func (r *Recorder) writeQueued() {
 	}
 }
 
-// wake wakes the writer if a batch is ready. Call it after adding to the queue.
-func (r *Recorder) wake() {
+// wakeWriter wakes the writer if a batch is ready. Call it after adding to the queue.
+func (r *Recorder) wakeWriter() {
 	if len(r.queue) < batchSize {
 		return
 	}
@@ -144,10 +144,10 @@ func (r *Recorder) Close() {
 
 // flush stops the writer, and returns when all traces are sent or dropped.
 func (r *Recorder) flush() {
-	r.closing.Do(func() {
+	r.closeOnce.Do(func() {
 		close(r.quit)
 		<-r.stopped
 	})
 }
 
-func (r *Recorder) sampled(seq int64) bool { return seq%r.cfg.Every == 0 }
+func (r *Recorder) sampled(seq int64) bool { return seq%r.cfg.SampleEvery == 0 }

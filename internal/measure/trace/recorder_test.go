@@ -20,7 +20,7 @@ func lines(spans []*tracepb.Span) (out []string) {
 	for _, s := range spans {
 		from := time.Unix(0, int64(s.StartTimeUnixNano)).Sub(epoch).Milliseconds()
 		out = append(out, fmt.Sprintf("%d+%d %s %s %s", from, (s.EndTimeUnixNano-s.StartTimeUnixNano)/1e6, s.Kind.String()[len("SPAN_KIND_"):], s.Name,
-			tracetest.Text(s, "error.type")))
+			tracetest.AttributeText(s, "error.type")))
 	}
 	return out
 }
@@ -29,11 +29,11 @@ func TestRecorder_twoRetryTiers(t *testing.T) {
 	t.Parallel()
 	r, to := receive(t)
 	publish(r, 200, time.Second)
-	attempt(r, 200, 1, 1010*time.Millisecond, event.Transient)
+	clampAttempt(r, 200, 1, 1010*time.Millisecond, event.Transient)
 	r.Retried(event.Retried{Seq: 200, Attempt: 1, Tier: "5s", Delay: 4 * time.Second, At: 1017 * time.Millisecond})
-	attempt(r, 200, 2, 5020*time.Millisecond, event.Transient)
+	clampAttempt(r, 200, 2, 5020*time.Millisecond, event.Transient)
 	r.Retried(event.Retried{Seq: 200, Attempt: 2, Tier: "30s", Delay: 30 * time.Second, At: 5027 * time.Millisecond})
-	attempt(r, 200, 3, 35_030*time.Millisecond, event.Applied)
+	clampAttempt(r, 200, 3, 35_030*time.Millisecond, event.Applied)
 	if sum := r.End(asReported); sum.Traced != 1 || sum.Sent != 12 || sum.Unsent != 0 || sum.Err != nil {
 		t.Errorf("summary %+v", sum)
 	}
@@ -56,7 +56,7 @@ func TestRecorder_twoRetryTiers(t *testing.T) {
 		t.Fatalf("got\n%q, want\n%q", got, want)
 	}
 	created := spans[0]
-	if parent := idOf(200, time.Second); hex.EncodeToString(created.TraceId) != parent || len(created.ParentSpanId) != 0 || tracetest.Text(created, "spillway.end") != "applied" {
+	if parent := idOf(200, time.Second); hex.EncodeToString(created.TraceId) != parent || len(created.ParentSpanId) != 0 || tracetest.AttributeText(created, "spillway.end") != "applied" {
 		t.Errorf("the message is created in %v", created)
 	}
 	for _, s := range spans[1:] {
@@ -72,7 +72,7 @@ func TestRecorder_twoRetryTiers(t *testing.T) {
 		"messaging.destination.name": "orders:order.retry:work", "messaging.message.conversation_id": "req-1", "server.address": "broker.test",
 		"spillway.attempt": "3", "spillway.result": "applied",
 	} {
-		if got := tracetest.Text(spans[11], key); got != want {
+		if got := tracetest.AttributeText(spans[11], key); got != want {
 			t.Errorf("%s of the last attempt is %q, want %q", key, got, want)
 		}
 	}
@@ -86,12 +86,12 @@ func TestRecorder_selection(t *testing.T) {
 		publish(r, seq, due)
 		switch seq {
 		case 30: // parked
-			attempt(r, seq, 1, due+10*time.Millisecond, event.Permanent)
+			clampAttempt(r, seq, 1, due+10*time.Millisecond, event.Permanent)
 			r.Parked(event.Parked{Seq: seq, Attempt: 1, Reason: "bad-json", At: due + 20*time.Millisecond})
 		case 40, 41: // one is lost with its worker, the other stays queued
 			r.Released(event.Released{Seq: seq, Attempt: 1, Delivered: due + 10*time.Millisecond, At: due + 15*time.Millisecond})
 		default:
-			attempt(r, seq, 1, due+10*time.Millisecond+time.Duration(seq%50)*time.Millisecond, event.Applied)
+			clampAttempt(r, seq, 1, due+10*time.Millisecond+time.Duration(seq%50)*time.Millisecond, event.Applied)
 		}
 	}
 	sum := r.End(func(seq int64, reported bool) string {
@@ -152,7 +152,7 @@ func TestRecorder_outcomes(t *testing.T) {
 			func(r *trace.Recorder) {
 				arrive(r)
 				settle(r, broker.Nacked, 1, false)
-				attempt(r, 0, 1, due+8*time.Millisecond, event.Applied)
+				clampAttempt(r, 0, 1, due+8*time.Millisecond, event.Applied)
 				settle(r, broker.Confirmed, 7, true)
 			}, "applied",
 			[]string{
@@ -164,7 +164,7 @@ func TestRecorder_outcomes(t *testing.T) {
 			func(r *trace.Recorder) {
 				arrive(r)
 				settle(r, broker.Confirmed, 1, true)
-				attempt(r, 0, 1, due+8*time.Millisecond, event.Applied)
+				clampAttempt(r, 0, 1, due+8*time.Millisecond, event.Applied)
 				r.Handled(event.Handled{Seq: 0, Scheduled: due, Attempt: 1, Started: 2 * due, Finished: 2*due + 4*time.Millisecond, Result: event.Duplicate})
 			}, "applied",
 			[]string{
@@ -202,9 +202,9 @@ func TestRecorder_outcomes(t *testing.T) {
 			func(r *trace.Recorder) {
 				arrive(r)
 				settle(r, broker.Confirmed, 1, true)
-				attempt(r, 0, 1, due+8*time.Millisecond, event.Permanent)
+				clampAttempt(r, 0, 1, due+8*time.Millisecond, event.Permanent)
 				r.Parked(event.Parked{Seq: 0, Attempt: 1, Reason: "permanent", At: due + 15*time.Millisecond})
-				attempt(r, 0, 1, 2*due, event.Refused)
+				clampAttempt(r, 0, 1, 2*due, event.Refused)
 			}, "refused",
 			[]string{
 				"1000+1 PRODUCER create orders:order.created ", "1001+1 CLIENT publish orders:order.created ", "1008+2 INTERNAL wait for handler ",
@@ -224,7 +224,7 @@ func TestRecorder_outcomes(t *testing.T) {
 			if got := lines(spans); !slices.Equal(got, c.want) {
 				t.Fatalf("got\n%q, want\n%q", got, c.want)
 			}
-			if end := tracetest.Text(spans[0], "spillway.end"); end != c.end {
+			if end := tracetest.AttributeText(spans[0], "spillway.end"); end != c.end {
 				t.Errorf("its end is %q, want %q", end, c.end)
 			}
 		})
@@ -239,7 +239,7 @@ func TestRecorder_slotCollision(t *testing.T) {
 	publish(r, first, time.Second)
 	publish(r, second, 2*time.Second)
 	r.Handled(event.Handled{Seq: first, Attempt: 1, Delivered: 1010 * time.Millisecond, Started: 3 * time.Second, Finished: 3010 * time.Millisecond, Result: event.Applied})
-	attempt(r, second, 1, 4*time.Second, event.Refused)
+	clampAttempt(r, second, 1, 4*time.Second, event.Refused)
 	if sum := r.End(asReported); sum.Traced != 2 || sum.Dropped != 0 {
 		t.Errorf("%d traces were made and %d left out, want 2", sum.Traced, sum.Dropped)
 	}
@@ -265,13 +265,13 @@ func TestRecorder_slotAlreadyReused(t *testing.T) {
 	r, to := receive(t)
 	for _, seq := range []int64{200, 201} {
 		publish(r, seq+trace.NumSlots, time.Second)
-		attempt(r, seq+trace.NumSlots, 1, 1010*time.Millisecond, event.Applied)
+		clampAttempt(r, seq+trace.NumSlots, 1, 1010*time.Millisecond, event.Applied)
 	}
 	r.Handled(event.Handled{Seq: 1 << 39, Attempt: 1, Finished: time.Second, Result: event.Applied}) // beyond the range of any run
 	publish(r, 200, 2*time.Second)
-	attempt(r, 200, 1, 2010*time.Millisecond, event.Refused)
+	clampAttempt(r, 200, 1, 2010*time.Millisecond, event.Refused)
 	publish(r, 201, 2*time.Second)
-	attempt(r, 201, 1, 2010*time.Millisecond, event.Permanent)
+	clampAttempt(r, 201, 1, 2010*time.Millisecond, event.Permanent)
 	r.Parked(event.Parked{Seq: 201, Attempt: 1, Reason: "permanent", At: 2017 * time.Millisecond})
 	r.End(asReported)
 	want := []string{
@@ -297,7 +297,7 @@ func TestRecorder_otherBroker(t *testing.T) {
 	publish(r, 0, time.Second)
 	r.End(asReported)
 	for _, s := range to.Traces()[idOf(0, time.Second)] {
-		if system, key := tracetest.Text(s, "messaging.system.name"), tracetest.Text(s, "rabbitmq.destination.routing_key"); system != "nats" || key != "" {
+		if system, key := tracetest.AttributeText(s, "messaging.system.name"), tracetest.AttributeText(s, "rabbitmq.destination.routing_key"); system != "nats" || key != "" {
 			t.Errorf("%s is of %q, with the key %q of RabbitMQ", s.Name, system, key)
 		}
 	}

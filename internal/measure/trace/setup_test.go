@@ -22,7 +22,7 @@ func configOf(tb testing.TB, url string) trace.Config {
 	tb.Helper()
 	to := must.Get(trace.ParseEndpoint(url, func(string) string { return "" }))(tb)
 	return trace.Config{
-		Endpoint: to, Every: 100, Run: run, Profile: "steady", Version: "1.2.3", Clock: event.ClockAt(epoch), System: "rabbitmq", Server: "broker.test", Copies: true,
+		Endpoint: to, SampleEvery: 100, Run: run, Profile: "steady", Version: "1.2.3", Clock: event.ClockAt(epoch), System: "rabbitmq", Server: "broker.test", RetriesByCopy: true,
 		Plan: &topology.Plan{
 			Queues: []topology.Queue{{Name: "work"}, {Name: "again.5s.1", Intended: map[string]any{"dead-letter-routing-key": "order.retry"}}},
 			Orders: "orders", Work: "work", Retry: "again", DeadLetter: "dlx", ParkingKey: "failed",
@@ -63,8 +63,8 @@ func publish(r *trace.Recorder, seq int64, due time.Duration) {
 	r.Settled(event.Settled{Seq: seq, Scheduled: due, Sent: due + 1*time.Millisecond, At: due + 3*time.Millisecond, Outcome: broker.Confirmed, Final: true})
 }
 
-// attempt delivers a message, and handles it from 2 to 5 ms later.
-func attempt(r *trace.Recorder, seq int64, number int, at time.Duration, result event.Result) {
+// clampAttempt delivers a message, and handles it from 2 to 5 ms later.
+func clampAttempt(r *trace.Recorder, seq int64, number int, at time.Duration, result event.Result) {
 	r.Handled(event.Handled{Seq: seq, Attempt: number, Delivered: at, Started: at + 2*time.Millisecond, Finished: at + 5*time.Millisecond, Result: result})
 }
 

@@ -22,7 +22,7 @@ type slot struct {
 // evicted. settled is the time at which the outcome of its publish was known. A time of 0 means not
 // recorded yet.
 type slotData struct {
-	next                         uint32 // turn (seq / numSlots) of the next message to use the slot
+	nextTurn                     uint32 // turn (seq / numSlots) of the next message to use the slot
 	open                         bool
 	marks                        marks
 	outcome                      broker.Outcome
@@ -50,12 +50,12 @@ func (d *slotData) setDue(at time.Duration, isWarmup bool) {
 
 // publishStep returns the step of the message's publish.
 func (d *slotData) publishStep() step {
-	return step{kind: published, since: d.due, from: d.sent, to: d.settled, what: uint8(d.outcome), marks: d.marks}
+	return step{kind: published, since: d.due, from: d.sent, to: d.settled, detail: uint8(d.outcome), marks: d.marks}
 }
 
 // deliveryStep returns the step of its delivery.
 func (d *slotData) deliveryStep() step {
-	return step{kind: delivered, since: d.delivered, from: d.started, to: d.finished, what: uint8(d.result), attempt: 1}
+	return step{kind: delivered, since: d.delivered, from: d.started, to: d.finished, detail: uint8(d.result), attempt: 1}
 }
 
 // steps returns the steps recorded so far.
@@ -87,19 +87,19 @@ func (r *Recorder) lockSlot(seq int64) *slot {
 		return nil
 	}
 	index, turn := seq&(numSlots-1), uint32(seq>>slotBits)
-	u := &r.slots[index]
-	u.mu.Lock()
-	for u.next <= turn {
-		if u.open {
-			r.evict(u, index)
+	sl := &r.slots[index]
+	sl.mu.Lock()
+	for sl.nextTurn <= turn {
+		if sl.open {
+			r.evict(sl, index)
 		}
-		u.slotData = slotData{next: u.next + 1, open: u.next == turn || !r.sampled(int64(u.next)<<slotBits|index)}
+		sl.slotData = slotData{nextTurn: sl.nextTurn + 1, open: sl.nextTurn == turn || !r.sampled(int64(sl.nextTurn)<<slotBits|index)}
 	}
-	if u.next != turn+1 || !u.open {
-		u.mu.Unlock()
+	if sl.nextTurn != turn+1 || !sl.open {
+		sl.mu.Unlock()
 		return nil
 	}
-	return u
+	return sl
 }
 
 // maxMessages is the maximum number of messages in a run, as in the ledger. Higher sequence numbers
@@ -107,28 +107,28 @@ func (r *Recorder) lockSlot(seq int64) *slot {
 const maxMessages = 1 << 30
 
 // evict moves the message in a slot to its shard. The caller holds the slot's lock.
-func (r *Recorder) evict(u *slot, index int64) {
-	u.open = false
-	seq := int64(u.next-1)<<slotBits | index
+func (r *Recorder) evict(sl *slot, index int64) {
+	sl.open = false
+	seq := int64(sl.nextTurn-1)<<slotBits | index
 	s := r.shard(seq)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	switch first := s.begin(seq, u.publishStep()); {
+	switch first := s.begin(seq, sl.publishStep()); {
 	case first == nil:
 		r.dropped.Add(1)
-	case u.finished != 0:
-		s.add(first, u.deliveryStep())
+	case sl.finished != 0:
+		s.add(first, sl.deliveryStep())
 	}
 }
 
 // evictAll moves every open message to its shard.
 func (r *Recorder) evictAll() {
 	for i := range r.slots {
-		u := &r.slots[i]
-		u.mu.Lock()
-		if u.open {
-			r.evict(u, int64(i))
+		sl := &r.slots[i]
+		sl.mu.Lock()
+		if sl.open {
+			r.evict(sl, int64(i))
 		}
-		u.mu.Unlock()
+		sl.mu.Unlock()
 	}
 }

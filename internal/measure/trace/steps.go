@@ -21,9 +21,9 @@ const (
 // A message's first step, its publish, heads a list of the others, newest first.
 type step struct {
 	since, from, to time.Duration
-	next            uint32 // index in the shard of the next step in that list, or in the free list; 0 at the end
+	link            uint32 // index in the shard of the next step in that list, or in the free list; 0 at the end
 	kind            kind
-	what            uint8
+	detail          uint8
 	attempt         uint8
 	marks           marks
 }
@@ -78,7 +78,7 @@ func (s *shard) at(i uint32) *step { return &s.chunks[(i-1)/chunkSize][(i-1)%chu
 // alloc returns the index of an unused step, or 0 if the shard is full.
 func (s *shard) alloc() uint32 {
 	if i := s.free; i != 0 {
-		s.free = s.at(i).next
+		s.free = s.at(i).link
 		return i
 	}
 	if s.used == maxSteps {
@@ -92,7 +92,7 @@ func (s *shard) alloc() uint32 {
 }
 
 // begin adds a message and returns its first step, or nil if the shard is full.
-func (s *shard) begin(seq int64, n step) *step {
+func (s *shard) begin(seq int64, st step) *step {
 	i := s.alloc()
 	if i == 0 {
 		return nil
@@ -101,26 +101,26 @@ func (s *shard) begin(seq int64, n step) *step {
 		s.open = map[int64]uint32{}
 	}
 	s.open[seq] = i
-	*s.at(i) = n
+	*s.at(i) = st
 	return s.at(i)
 }
 
 // add appends a step to a message. If the shard is full, it drops the step and marks the message as
 // truncated.
-func (s *shard) add(first *step, n step) {
+func (s *shard) add(first *step, st step) {
 	i := s.alloc()
 	if i == 0 {
 		first.marks |= truncated
 		return
 	}
-	n.next, first.next = first.next, i
-	*s.at(i) = n
+	st.link, first.link = first.link, i
+	*s.at(i) = st
 }
 
 // hasDelivery reports whether the message has a delivery that was received at the given time.
 func (s *shard) hasDelivery(first *step, at time.Duration) bool {
-	for i := first.next; i != 0; i = s.at(i).next {
-		if n := s.at(i); n.kind == delivered && n.since == at {
+	for i := first.link; i != 0; i = s.at(i).link {
+		if st := s.at(i); st.kind == delivered && st.since == at {
 			return true
 		}
 	}
@@ -130,12 +130,12 @@ func (s *shard) hasDelivery(first *step, at time.Duration) bool {
 // steps returns a message's steps in the order in which they were recorded.
 func (s *shard) steps(first *step) []step {
 	count := 1
-	for i := first.next; i != 0; i = s.at(i).next {
+	for i := first.link; i != 0; i = s.at(i).link {
 		count++
 	}
 	out := make([]step, count)
 	out[0] = *first
-	for i := first.next; i != 0; i = s.at(i).next {
+	for i := first.link; i != 0; i = s.at(i).link {
 		count--
 		out[count] = *s.at(i)
 	}
@@ -146,9 +146,9 @@ func (s *shard) steps(first *step) []step {
 func (s *shard) forget(seq int64) {
 	first := s.open[seq]
 	last := first
-	for s.at(last).next != 0 {
-		last = s.at(last).next
+	for s.at(last).link != 0 {
+		last = s.at(last).link
 	}
-	s.at(last).next, s.free = s.free, first
+	s.at(last).link, s.free = s.free, first
 	delete(s.open, seq)
 }

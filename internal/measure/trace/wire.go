@@ -16,7 +16,7 @@ type wire []byte
 // Field numbers of opentelemetry/proto, version 1.11: trace/v1/trace.proto and
 // common/v1/common.proto.
 const (
-	allResources = 1 // fields of ExportTraceServiceRequest
+	requestResources = 1 // fields of ExportTraceServiceRequest
 
 	resourceField      = 1 // fields of ResourceSpans
 	resourceScopes     = 2
@@ -80,26 +80,26 @@ func (w *wire) fixed64(field protowire.Number, value uint64) {
 
 // begin opens a nested message, and returns the offset of its content. The message contains
 // everything that is added until end is called with that offset.
-func (w *wire) begin(field protowire.Number) (inner int) {
+func (w *wire) begin(field protowire.Number) (offset int) {
 	*w = append(protowire.AppendTag(*w, field, protowire.BytesType), 0) // placeholder for a one-byte length
 	return len(*w)
 }
 
-func (w *wire) end(inner int) {
-	length := len(*w) - inner
+func (w *wire) end(offset int) {
+	length := len(*w) - offset
 	if more := protowire.SizeVarint(uint64(length)) - 1; more > 0 {
 		*w = append(*w, make([]byte, more)...)
-		copy((*w)[inner+more:], (*w)[inner:inner+length])
+		copy((*w)[offset+more:], (*w)[offset:offset+length])
 	}
-	protowire.AppendVarint((*w)[:inner-1], uint64(length))
+	protowire.AppendVarint((*w)[:offset-1], uint64(length))
 }
 
-func (w *wire) attributes(field protowire.Number, all ...attribute.KeyValue) {
-	for i := range all {
+func (w *wire) attributes(field protowire.Number, attrs ...attribute.KeyValue) {
+	for i := range attrs {
 		pair := w.begin(field)
-		w.text(pairKey, string(all[i].Key))
+		w.text(pairKey, string(attrs[i].Key))
 		value := w.begin(pairValue)
-		switch v := &all[i].Value; v.Type() {
+		switch v := &attrs[i].Value; v.Type() {
 		case attribute.INT64:
 			w.number(valueInt, uint64(v.AsInt64()))
 		case attribute.BOOL:

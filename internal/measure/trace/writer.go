@@ -24,10 +24,10 @@ import (
 // concurrent use.
 type writer struct {
 	cfg             *Config
-	to              *exporter
+	exporter        *exporter
 	resource, scope wire // shared by all spans
 	spans           wire // encoded spans that are not sent yet
-	buffered        int64
+	bufferedSpans   int64
 
 	// Scratch space for the current message.
 	attrs wire   // attributes shared by its operations
@@ -37,41 +37,41 @@ type writer struct {
 // Limits of the unsent spans, which take a few hundred kilobytes.
 const (
 	spansPerBatch = 512
-	sendEvery     = time.Second
+	sendInterval  = time.Second
 )
 
 func newWriter(cfg *Config, to *exporter) *writer {
-	w := &writer{cfg: cfg, to: to}
+	w := &writer{cfg: cfg, exporter: to}
 	attrs, _ := resource.New(context.Background(), resource.WithAttributes( // invalid environment variables are ignored
 		semconv.ServiceName("spillway"), semconv.ServiceVersion(cfg.Version), semconv.ServiceInstanceID(cfg.Run),
 		attribute.String("spillway.profile", cfg.Profile),
 	), resource.WithFromEnv())
-	inner := w.resource.begin(resourceField)
+	offset := w.resource.begin(resourceField)
 	w.resource.attributes(resourceAttributes, attrs.Attributes()...)
-	w.resource.end(inner)
+	w.resource.end(offset)
 	w.resource.text(resourceSchema, attrs.SchemaURL())
-	inner = w.scope.begin(scopeField)
+	offset = w.scope.begin(scopeField)
 	w.scope.text(scopeName, "spillway")
 	w.scope.text(scopeVersion, cfg.Version)
-	w.scope.end(inner)
+	w.scope.end(offset)
 	w.scope.text(scopeSchema, semconv.SchemaURL)
 	return w
 }
 
 // send exports the buffered spans, within the exporter's timeout.
 func (w *writer) send() {
-	if w.buffered == 0 {
+	if w.bufferedSpans == 0 {
 		return
 	}
 	body := make(wire, 0, len(w.resource)+len(w.scope)+len(w.spans)+64) // not reused: a broken connection may still be reading the previous body
-	all := body.begin(allResources)
+	resources := body.begin(requestResources)
 	body = append(body, w.resource...)
 	scope := body.begin(resourceScopes)
 	body = append(append(body, w.scope...), w.spans...)
 	body.end(scope)
-	body.end(all)
-	w.to.export(body, w.buffered)
-	w.spans, w.buffered = w.spans[:0], 0
+	body.end(resources)
+	w.exporter.export(body, w.bufferedSpans)
+	w.spans, w.bufferedSpans = w.spans[:0], 0
 }
 
 // write adds the spans of a message's trace, or of its late steps.
@@ -87,18 +87,18 @@ func (w *writer) write(m *message) {
 	// Each worker reports its steps in order, but several workers may have had the message.
 	slices.SortStableFunc(w.steps, func(a, b step) int { return cmp.Compare(a.start(), b.start()) })
 	for i := range w.steps {
-		switch n := &w.steps[i]; n.kind {
+		switch st := &w.steps[i]; st.kind {
 		case published:
-			s.publish(n)
+			s.publish(st)
 		case delivered:
-			s.attempt(n)
+			s.attempt(st)
 		case retried:
-			s.retry(n)
+			s.retry(st)
 		case parked:
-			s.park(n)
+			s.park(st)
 		}
 	}
-	if w.buffered >= spansPerBatch {
+	if w.bufferedSpans >= spansPerBatch {
 		w.send()
 	}
 }
@@ -115,19 +115,19 @@ func (s *step) start() time.Duration {
 	return s.from
 }
 
-// spans builds the spans of one message.
-type spans struct {
+// spanBuilder builds the spans of one message.
+type spanBuilder struct {
 	*writer
 	trace          envelope.Trace // includes the id of the create span
-	key            string         // the producer's routing key
-	published      string         // the producer's destination
+	routingKey     string         // the producer's routing key
+	publishedTo    string         // the producer's destination
 	lastAttemptEnd time.Duration  // when its last attempt ended
 }
 
-// flags mark a span as sampled, and its parent as local.
-const flags = 1 | uint32(tracepb.SpanFlags_SPAN_FLAGS_CONTEXT_HAS_IS_REMOTE_MASK)
+// sampledLocalFlags mark a span as sampled, and its parent as local.
+const sampledLocalFlags = 1 | uint32(tracepb.SpanFlags_SPAN_FLAGS_CONTEXT_HAS_IS_REMOTE_MASK)
 
-func (w *writer) spansOf(m *message) *spans {
+func (w *writer) spansOf(m *message) *spanBuilder {
 	source := w.cfg.Message(m.seq, m.due)
 	w.attrs = w.attrs[:0]
 	w.attrs.attributes(spanAttributes, semconv.MessagingSystemNameKey.String(w.cfg.System))
@@ -140,15 +140,15 @@ func (w *writer) spansOf(m *message) *spans {
 	if w.cfg.Server != "" {
 		w.attrs.attributes(spanAttributes, semconv.ServerAddress(w.cfg.Server))
 	}
-	return &spans{writer: w, trace: traceOf(w.cfg, m), key: source.RoutingKey, published: destination(w.cfg.Plan.Orders, source.RoutingKey)}
+	return &spanBuilder{writer: w, trace: traceOf(w.cfg, m), routingKey: source.RoutingKey, publishedTo: destination(w.cfg.Plan.Orders, source.RoutingKey)}
 }
 
 // routing returns the RabbitMQ-specific attributes.
-func (s *spans) routing() []attribute.KeyValue {
+func (s *spanBuilder) routing() []attribute.KeyValue {
 	if s.cfg.System != semconv.MessagingSystemNameRabbitMQ.Value.AsString() {
 		return nil
 	}
-	return []attribute.KeyValue{semconv.RabbitMQDestinationRoutingKey(s.key)}
+	return []attribute.KeyValue{semconv.RabbitMQDestinationRoutingKey(s.routingKey)}
 }
 
 // span describes a span to encode. errorType is its error.type, or "" on success.
@@ -162,10 +162,10 @@ type span struct {
 }
 
 // add encodes a span: the create span if its kind is PRODUCER, and otherwise a child of it.
-func (s *spans) add(p span, more ...attribute.KeyValue) {
+func (s *spanBuilder) add(p span, more ...attribute.KeyValue) {
 	to := max(p.from, min(p.to, s.cfg.Clock.Now())) // a wait in a retry tier may end in the future
 	out := &s.writer.spans
-	s.buffered++
+	s.bufferedSpans++
 	defer out.end(out.begin(scopeSpans))
 	out.bytes(spanTrace, s.trace.ID[:])
 	if p.kind == tracepb.Span_SPAN_KIND_PRODUCER {
@@ -176,7 +176,7 @@ func (s *spans) add(p span, more ...attribute.KeyValue) {
 		out.bytes(spanID, id[:])
 		out.bytes(spanParent, s.trace.Span[:])
 	}
-	out.fixed32(spanFlags, flags)
+	out.fixed32(spanFlags, sampledLocalFlags)
 	out.text(spanName, p.name)
 	out.number(spanKind, uint64(p.kind))
 	out.fixed64(spanStart, uint64(s.cfg.Clock.Wall(p.from).UnixNano()))
@@ -196,48 +196,48 @@ func (s *spans) add(p span, more ...attribute.KeyValue) {
 		link := out.begin(spanLinks)
 		out.bytes(linkTrace, s.trace.ID[:])
 		out.bytes(linkSpan, s.trace.Span[:])
-		out.fixed32(linkFlags, flags)
+		out.fixed32(linkFlags, sampledLocalFlags)
 		out.end(link)
 	}
 }
 
 // operation adds the span of a messaging operation on a destination.
-func (s *spans) operation(name, on string, kind attribute.KeyValue, p span) {
-	p.name, p.linked = name+" "+on, p.kind != tracepb.Span_SPAN_KIND_PRODUCER
-	s.add(p, semconv.MessagingOperationName(name), kind, semconv.MessagingDestinationName(on))
+func (s *spanBuilder) operation(name, destinationName string, kind attribute.KeyValue, p span) {
+	p.name, p.linked = name+" "+destinationName, p.kind != tracepb.Span_SPAN_KIND_PRODUCER
+	s.add(p, semconv.MessagingOperationName(name), kind, semconv.MessagingDestinationName(destinationName))
 }
 
 // create adds the root span, from a message's due time to its first write.
-func (s *spans) create(m *message) {
+func (s *spanBuilder) create(m *message) {
 	first := &m.steps[0]
 	p := span{kind: tracepb.Span_SPAN_KIND_PRODUCER, from: first.since, to: first.from, attrs: append(s.routing(),
-		attribute.Int64("spillway.seq", m.seq), attribute.String("spillway.traced", m.why), attribute.String("spillway.end", endOf(m)))}
+		attribute.Int64("spillway.seq", m.seq), attribute.String("spillway.traced", m.tracedFor), attribute.String("spillway.end", endOf(m)))}
 	if first.marks&unsent != 0 {
 		p.to, p.errorType = first.to, "shed"
 	}
-	if m.why == Lost {
+	if m.tracedFor == Lost {
 		p.errorType = Lost
 	}
 	if first.marks&truncated != 0 {
 		p.attrs = append(p.attrs, attribute.Bool("spillway.incomplete", true))
 	}
-	s.operation("create", s.published, semconv.MessagingOperationTypeCreate, p)
+	s.operation("create", s.publishedTo, semconv.MessagingOperationTypeCreate, p)
 }
 
 // endOf returns the final state of a message, according to its steps.
 func endOf(m *message) string {
 	first := &m.steps[0]
 	switch {
-	case m.why == Lost, m.why == Parked:
-		return m.why
+	case m.tracedFor == Lost, m.tracedFor == Parked:
+		return m.tracedFor
 	case first.marks&unsent != 0:
 		return "shed"
 	case first.marks&done == 0:
 		return "open"
 	}
 	end := event.Result(0)
-	for _, n := range m.steps[1:] {
-		if result := event.Result(n.what); n.kind == delivered && (end == 0 || result == event.Applied || result == event.Refused) {
+	for _, st := range m.steps[1:] {
+		if result := event.Result(st.detail); st.kind == delivered && (end == 0 || result == event.Applied || result == event.Refused) {
 			end = result
 		}
 	}
@@ -249,69 +249,69 @@ func endOf(m *message) string {
 
 // publish adds the span of one write by the producer, until the broker's response. A shed message
 // has no such span.
-func (s *spans) publish(n *step) {
-	if n.from == 0 {
+func (s *spanBuilder) publish(st *step) {
+	if st.from == 0 {
 		return
 	}
-	p := span{kind: tracepb.Span_SPAN_KIND_CLIENT, from: n.from, to: n.to, attrs: s.routing()}
-	if o := broker.Outcome(n.what); o != broker.Confirmed {
+	p := span{kind: tracepb.Span_SPAN_KIND_CLIENT, from: st.from, to: st.to, attrs: s.routing()}
+	if o := broker.Outcome(st.detail); o != broker.Confirmed {
 		p.errorType = o.String()
 	}
-	s.operation("publish", s.published, semconv.MessagingOperationTypeSend, p)
+	s.operation("publish", s.publishedTo, semconv.MessagingOperationTypeSend, p)
 }
 
 // attempt adds the spans of a delivery: its wait in the worker, then the handler.
-func (s *spans) attempt(n *step) {
-	number := attribute.Int("spillway.attempt", int(n.attempt))
-	wait := span{name: "wait for handler", kind: tracepb.Span_SPAN_KIND_INTERNAL, from: n.since, to: n.from, attrs: []attribute.KeyValue{number}}
-	if n.from == 0 {
-		wait.to, wait.errorType = max(n.since, n.to), "released"
+func (s *spanBuilder) attempt(st *step) {
+	number := attribute.Int("spillway.attempt", int(st.attempt))
+	wait := span{name: "wait for handler", kind: tracepb.Span_SPAN_KIND_INTERNAL, from: st.since, to: st.from, attrs: []attribute.KeyValue{number}}
+	if st.from == 0 {
+		wait.to, wait.errorType = max(st.since, st.to), "released"
 	}
 	if wait.to > wait.from || wait.errorType != "" { // a retry within a delivery has no wait
 		s.add(wait)
 	}
-	s.lastAttemptEnd = max(n.to, wait.to)
-	if n.from == 0 {
+	s.lastAttemptEnd = max(st.to, wait.to)
+	if st.from == 0 {
 		return
 	}
-	result := event.Result(n.what)
-	p := span{kind: tracepb.Span_SPAN_KIND_CONSUMER, from: n.from, to: n.to, attrs: []attribute.KeyValue{number, attribute.String("spillway.result", result.String())}}
+	result := event.Result(st.detail)
+	p := span{kind: tracepb.Span_SPAN_KIND_CONSUMER, from: st.from, to: st.to, attrs: []attribute.KeyValue{number, attribute.String("spillway.result", result.String())}}
 	if result == event.Transient || result == event.Permanent || result == event.UnknownError {
 		p.errorType = result.String()
 	}
-	s.operation("consume", s.consumedFrom(int(n.attempt)), semconv.MessagingOperationTypeProcess, p)
+	s.operation("consume", s.consumedFrom(int(st.attempt)), semconv.MessagingOperationTypeProcess, p)
 }
 
 // retry adds the spans of a retry: the publish of a copy to a retry tier, if any, and the wait
 // there.
-func (s *spans) retry(n *step) {
-	tier, key := s.cfg.tierOf(n)
+func (s *spanBuilder) retry(st *step) {
+	tier, key := s.cfg.tierOf(st)
 	attrs := attribute.String("spillway.tier", tier)
-	if s.cfg.Copies {
-		s.publishCopy(n, destination(s.cfg.Plan.Retry, key), attrs)
+	if s.cfg.RetriesByCopy {
+		s.publishCopy(st, destination(s.cfg.Plan.Retry, key), attrs)
 	}
-	s.add(span{name: "wait in tier " + tier, kind: tracepb.Span_SPAN_KIND_INTERNAL, from: n.from, to: n.to, attrs: []attribute.KeyValue{attrs}})
+	s.add(span{name: "wait in tier " + tier, kind: tracepb.Span_SPAN_KIND_INTERNAL, from: st.from, to: st.to, attrs: []attribute.KeyValue{attrs}})
 }
 
 // park adds the span of the move to the parking queue.
-func (s *spans) park(n *step) {
-	if n.reason() == "" { // found by the audit, but never reported
+func (s *spanBuilder) park(st *step) {
+	if st.reason() == "" { // found by the audit, but never reported
 		return
 	}
-	attrs := attribute.String("spillway.parked", n.reason())
-	if s.cfg.Rejects || n.marks&byBroker != 0 {
-		p := span{kind: tracepb.Span_SPAN_KIND_CLIENT, from: n.from, to: n.from, attrs: []attribute.KeyValue{attrs}}
-		s.operation("reject", s.consumedFrom(int(n.attempt)), semconv.MessagingOperationTypeSettle, p)
+	attrs := attribute.String("spillway.parked", st.reason())
+	if s.cfg.ParksByReject || st.marks&byBroker != 0 {
+		p := span{kind: tracepb.Span_SPAN_KIND_CLIENT, from: st.from, to: st.from, attrs: []attribute.KeyValue{attrs}}
+		s.operation("reject", s.consumedFrom(int(st.attempt)), semconv.MessagingOperationTypeSettle, p)
 		return
 	}
-	s.publishCopy(n, destination(s.cfg.Plan.DeadLetter, s.cfg.Plan.ParkingKey), attrs)
+	s.publishCopy(st, destination(s.cfg.Plan.DeadLetter, s.cfg.Plan.ParkingKey), attrs)
 }
 
 // publishCopy adds the span of a publish by a worker, which starts when its handler returns.
-func (s *spans) publishCopy(n *step, to string, attrs attribute.KeyValue) {
-	p := span{kind: tracepb.Span_SPAN_KIND_CLIENT, from: min(s.lastAttemptEnd, n.from), to: n.from, attrs: []attribute.KeyValue{attrs}}
+func (s *spanBuilder) publishCopy(st *step, to string, attrs attribute.KeyValue) {
+	p := span{kind: tracepb.Span_SPAN_KIND_CLIENT, from: min(s.lastAttemptEnd, st.from), to: st.from, attrs: []attribute.KeyValue{attrs}}
 	if s.lastAttemptEnd == 0 {
-		p.from = n.from
+		p.from = st.from
 	}
 	s.operation("publish", to, semconv.MessagingOperationTypeSend, p)
 }

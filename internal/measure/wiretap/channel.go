@@ -16,10 +16,10 @@ var (
 // channel is the state of one channel, from channel.open to its close. A reused channel number gets
 // new state.
 type channel struct {
-	session *session
-	tracker *tracker
-	number  uint16
-	charged int
+	session      *session
+	tracker      *tracker
+	number       uint16
+	chargedBytes int
 
 	closing  bool       // the service has closed the channel, and the broker has not confirmed that yet
 	ignored  bool       // the broker discards the service's frames: the channel is closing, or about to fail
@@ -168,7 +168,7 @@ func (c *channel) updateMemory() {
 		size += heldCost * (c.unacked.live + len(c.tx.settlements))
 		size += namedCost * (c.unconfirmed.live + len(c.tx.publishes) + len(c.gets) + c.consumers.count())
 	}
-	c.tracker.charge(&c.charged, size)
+	c.tracker.charge(&c.chargedBytes, size)
 }
 
 func (c *channel) emit(e *Event) {

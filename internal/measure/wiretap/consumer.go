@@ -33,11 +33,11 @@ type consumers struct {
 func (cs *consumers) count() int { return len(cs.starting) + len(cs.running) + len(cs.cancelled) }
 
 // limit returns a consumer's maximum number of unacked deliveries; 0 is unlimited.
-func (cs *consumers) limit(one *consumer) int {
-	if one.autoAck {
+func (cs *consumers) limit(cons *consumer) int {
+	if cons.autoAck {
 		return 0
 	}
-	return min(cmp.Or(one.prefetch, cs.globalPrefetch), cmp.Or(cs.globalPrefetch, one.prefetch))
+	return min(cmp.Or(cons.prefetch, cs.globalPrefetch), cmp.Or(cs.globalPrefetch, cons.prefetch))
 }
 
 func (cs *consumers) runningTags() []string { return slices.Sorted(maps.Keys(cs.running)) }
@@ -45,32 +45,32 @@ func (cs *consumers) runningTags() []string { return slices.Sorted(maps.Keys(cs.
 // qos handles basic.qos as RabbitMQ does (rabbit_channel.erl): a limit per consumer applies only to
 // new consumers, and removes the global limit.
 func (c *channel) qos(m *frame.Method) {
-	all := &c.consumers
-	before := *all
+	cs := &c.consumers
+	before := *cs
 	if m.Global && !c.session.noGlobalQos {
-		all.globalPrefetch = m.Prefetch
+		cs.globalPrefetch = m.Prefetch
 	} else {
-		all.prefetch, all.globalPrefetch = m.Prefetch, 0
+		cs.prefetch, cs.globalPrefetch = m.Prefetch, 0
 	}
-	if all.globalPrefetch == before.globalPrefetch {
+	if cs.globalPrefetch == before.globalPrefetch {
 		return
 	}
-	for _, tag := range all.runningTags() {
-		if one := all.running[tag]; all.limit(one) != before.limit(one) {
-			c.emit(&Event{Kind: PrefetchChanged, Seq: envelope.NoSeq, Queue: one.queue, Prefetch: all.limit(one)})
+	for _, tag := range cs.runningTags() {
+		if cons := cs.running[tag]; cs.limit(cons) != before.limit(cons) {
+			c.emit(&Event{Kind: PrefetchChanged, Seq: envelope.NoSeq, Queue: cons.queue, Prefetch: cs.limit(cons)})
 		}
 	}
 }
 
 func (c *channel) consume(m *frame.Method) error {
-	one := &consumer{tag: strings.Clone(m.ConsumerTag), queue: c.tracker.intern(m.Queue), autoAck: m.NoAck, prefetch: c.consumers.prefetch}
+	cons := &consumer{tag: strings.Clone(m.ConsumerTag), queue: c.tracker.intern(m.Queue), autoAck: m.NoAck, prefetch: c.consumers.prefetch}
 	switch {
 	case !m.NoWait:
-		c.consumers.starting = append(c.consumers.starting, one)
-	case one.queue == "" && len(c.declares) > 0, one.tag == "" && c.consumers.running[""] != nil:
+		c.consumers.starting = append(c.consumers.starting, cons)
+	case cons.queue == "" && len(c.declares) > 0, cons.tag == "" && c.consumers.running[""] != nil:
 		return errUnknownConsumer
 	default:
-		c.start(one)
+		c.start(cons)
 	}
 	return nil
 }
@@ -79,64 +79,64 @@ func (c *channel) consume(m *frame.Method) error {
 // itself, so responses arrive in any order, and are matched by tag. Failing that, the tag is a
 // generated one, for the oldest request without a tag.
 func (c *channel) consumeOk(tag string) error {
-	all := &c.consumers
-	i := slices.IndexFunc(all.starting, func(one *consumer) bool { return one.tag == tag })
+	cs := &c.consumers
+	i := slices.IndexFunc(cs.starting, func(cons *consumer) bool { return cons.tag == tag })
 	if i < 0 {
-		i = slices.IndexFunc(all.starting, func(one *consumer) bool { return one.tag == "" })
+		i = slices.IndexFunc(cs.starting, func(cons *consumer) bool { return cons.tag == "" })
 	}
 	if i < 0 {
 		return errUnrequested
 	}
-	one := all.starting[i]
-	all.starting = slices.Delete(all.starting, i, i+1)
-	one.tag = strings.Clone(tag)
-	c.start(one)
+	cons := cs.starting[i]
+	cs.starting = slices.Delete(cs.starting, i, i+1)
+	cons.tag = strings.Clone(tag)
+	c.start(cons)
 	return nil
 }
 
-func (c *channel) start(one *consumer) {
-	all := &c.consumers
-	c.cancel(one.tag) // a reused tag means that the broker cancelled its previous consumer, without notifying a client that opted out
-	if all.running == nil {
-		all.running = map[string]*consumer{}
+func (c *channel) start(cons *consumer) {
+	cs := &c.consumers
+	c.cancel(cons.tag) // a reused tag means that the broker cancelled its previous consumer, without notifying a client that opted out
+	if cs.running == nil {
+		cs.running = map[string]*consumer{}
 	}
-	one.queue = cmp.Or(one.queue, c.lastQueue)
-	all.running[one.tag] = one
-	c.emit(&Event{Kind: Consuming, Seq: envelope.NoSeq, Queue: one.queue, AutoAck: one.autoAck, Prefetch: all.limit(one)})
+	cons.queue = cmp.Or(cons.queue, c.lastQueue)
+	cs.running[cons.tag] = cons
+	c.emit(&Event{Kind: Consuming, Seq: envelope.NoSeq, Queue: cons.queue, AutoAck: cons.autoAck, Prefetch: cs.limit(cons)})
 }
 
 // find returns the consumer of a delivery, or nil.
 func (cs *consumers) find(tag string) *consumer {
-	if one := cs.running[tag]; one != nil {
-		return one
+	if cons := cs.running[tag]; cons != nil {
+		return cons
 	}
-	for _, one := range slices.Backward(cs.cancelled) {
-		if one.tag == tag {
-			return one
+	for _, cons := range slices.Backward(cs.cancelled) {
+		if cons.tag == tag {
+			return cons
 		}
 	}
-	one := cs.running[""]
-	if one != nil {
+	cons := cs.running[""]
+	if cons != nil {
 		delete(cs.running, "")
-		one.tag = strings.Clone(tag)
-		cs.running[one.tag] = one
+		cons.tag = strings.Clone(tag)
+		cs.running[cons.tag] = cons
 	}
-	return one
+	return cons
 }
 
 // cancel ends a consumer. Its deliveries stay unacked.
 func (c *channel) cancel(tag string) {
-	all := &c.consumers
-	one := all.running[tag]
-	if one == nil {
+	cs := &c.consumers
+	cons := cs.running[tag]
+	if cons == nil {
 		return
 	}
-	delete(all.running, tag)
-	if len(all.cancelled) == maxCancelled {
-		all.cancelled = slices.Delete(all.cancelled, 0, 1)
+	delete(cs.running, tag)
+	if len(cs.cancelled) == maxCancelled {
+		cs.cancelled = slices.Delete(cs.cancelled, 0, 1)
 	}
-	all.cancelled = append(all.cancelled, one)
-	c.emit(&Event{Kind: Cancelled, Seq: envelope.NoSeq, Queue: one.queue})
+	cs.cancelled = append(cs.cancelled, cons)
+	c.emit(&Event{Kind: Cancelled, Seq: envelope.NoSeq, Queue: cons.queue})
 }
 
 func (c *channel) cancelAll() {

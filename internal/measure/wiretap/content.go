@@ -56,12 +56,12 @@ func (t *tracker) readHeader(in *content, f *frame.Frame) error {
 		return err
 	}
 	id := h.MessageID
-	if t.place.Body == nil {
-		id = cmp.Or(t.place.Find(h.MessageID, h.CorrelationID, func(string) string { return t.header.text }, nil), id)
+	if t.idPlace.Body == nil {
+		id = cmp.Or(t.idPlace.Find(h.MessageID, h.CorrelationID, func(string) string { return t.header.text }, nil), id)
 	}
 	in.event.Seq = t.sequence(id)
-	in.awaits, in.remaining, in.keepsBody = frame.TypeBody, h.Size, t.place.Body != nil && h.Size <= maxBody
-	if t.place.Body != nil && !in.keepsBody && in.event.Seq == envelope.NoSeq {
+	in.awaits, in.remaining, in.keepsBody = frame.TypeBody, h.BodySize, t.idPlace.Body != nil && h.BodySize <= maxBody
+	if t.idPlace.Body != nil && !in.keepsBody && in.event.Seq == envelope.NoSeq {
 		return errBodySize
 	}
 	return nil
@@ -70,10 +70,10 @@ func (t *tracker) readHeader(in *content, f *frame.Frame) error {
 func (c *channel) complete(in *content) {
 	in.awaits = 0
 	if in.keepsBody {
-		if id := c.tracker.place.Find("", "", nil, in.body); id != "" {
+		if id := c.tracker.idPlace.Find("", "", nil, in.body); id != "" {
 			in.event.Seq = c.tracker.sequence(id)
 		}
-		in.body = reuse(in.body, keptBody)
+		in.body = reuse(in.body, maxKeptBodyBytes)
 	}
 	switch in.event.Kind {
 	case Delivered:
@@ -85,8 +85,8 @@ func (c *channel) complete(in *content) {
 	}
 }
 
-// keptBody is the size up to which a channel keeps its body buffer between messages, in bytes.
-const keptBody = 8 << 10
+// maxKeptBodyBytes is the size up to which a channel keeps its body buffer between messages, in bytes.
+const maxKeptBodyBytes = 8 << 10
 
 func (t *tracker) sequence(id string) int64 {
 	return envelope.Sequence(t.run, &envelope.Headers{Seq: envelope.NoSeq}, id)

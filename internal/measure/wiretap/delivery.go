@@ -25,11 +25,11 @@ type get struct {
 }
 
 func (c *channel) deliver(m *frame.Method) error {
-	one := c.consumers.find(m.ConsumerTag)
-	if one == nil {
+	cons := c.consumers.find(m.ConsumerTag)
+	if cons == nil {
 		return errUnknownConsumer
 	}
-	return c.beginDelivery(m, one.queue, one.autoAck)
+	return c.beginDelivery(m, cons.queue, cons.autoAck)
 }
 
 func (c *channel) getResponse(m *frame.Method) error {
@@ -72,8 +72,8 @@ func (c *channel) delivered(e *Event) {
 
 // settle handles the service's ack, nack or reject.
 func (c *channel) settle(m *frame.Method) error {
-	covered, known := c.unacked.covered(m.Tag, m.Multiple)
-	if !known { // RabbitMQ settles nothing, even with multiple set, and closes the channel with "unknown delivery tag"
+	covered, isPending := c.unacked.covered(m.Tag, m.Multiple)
+	if !isPending { // RabbitMQ settles nothing, even with multiple set, and closes the channel with "unknown delivery tag"
 		c.ignored = true
 		return nil
 	}

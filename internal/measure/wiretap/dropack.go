@@ -14,8 +14,8 @@ var ErrClosed = errors.New("the AMQP proxy is closed")
 // errAckDropped tells the session that the current frame must not be forwarded.
 var errAckDropped = errors.New("ack dropped")
 
-// drop is a pending call of DropAck.
-type drop struct {
+// dropRequest is a pending call of DropAck.
+type dropRequest struct {
 	afterPublish bool
 	done         chan struct{} // closed when an ack has been dropped
 }
@@ -43,16 +43,16 @@ func (p *Proxy) DropAck(ctx context.Context, afterPublish bool) (bool, error) {
 	return true, nil
 }
 
-func (t *tracker) addDrop(afterPublish bool) *drop {
+func (t *tracker) addDrop(afterPublish bool) *dropRequest {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	d := &drop{afterPublish: afterPublish, done: make(chan struct{})}
+	d := &dropRequest{afterPublish: afterPublish, done: make(chan struct{})}
 	t.drops = append(t.drops, d)
 	return d
 }
 
 // removeDrop cancels d, and reports whether it was still waiting.
-func (t *tracker) removeDrop(d *drop) bool {
+func (t *tracker) removeDrop(d *dropRequest) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	i := slices.Index(t.drops, d)

@@ -13,17 +13,17 @@ const (
 	// maxMemory bounds the state of all connections together, in bytes as estimated from the costs
 	// below: about a million unacked deliveries.
 	maxMemory = 128 << 20
-	// maxBacklog is the number of events that may wait for Attach. Beyond it, connections go Blind.
-	maxBacklog = 1 << 16
+	// maxEarlyEvents is the number of events that may wait for Attach. Beyond it, connections go Blind.
+	maxEarlyEvents = 1 << 16
 	// maxNames is the size of the cache of queue names, exchange names and routing keys. It is
 	// cleared when full.
 	maxNames = 4096
 	// maxCancelled is the number of cancelled consumers that a channel remembers, for deliveries
 	// that were in flight.
 	maxCancelled = 256
-	// readBuffer is the maximum size of a read, in bytes. Nothing more is read until those bytes
+	// readBufferSize is the maximum size of a read, in bytes. Nothing more is read until those bytes
 	// are forwarded.
-	readBuffer = 64 << 10
+	readBufferSize = 64 << 10
 )
 
 // Estimated memory of the state, in bytes.
@@ -35,10 +35,10 @@ const (
 )
 
 var (
-	errFrameSize = fmt.Errorf("a frame is larger than %d MiB", maxFrame>>20)
-	errBodySize  = fmt.Errorf("a body is larger than %d MiB, too large to search for the message id", maxBody>>20)
-	errMemory    = fmt.Errorf("unacked deliveries, unconfirmed publishes and channels need more than %d MiB to track", maxMemory>>20)
-	errBacklog   = fmt.Errorf("more than %d events occurred before the run started", maxBacklog)
+	errFrameSize   = fmt.Errorf("a frame is larger than %d MiB", maxFrame>>20)
+	errBodySize    = fmt.Errorf("a body is larger than %d MiB, too large to search for the message id", maxBody>>20)
+	errMemory      = fmt.Errorf("unacked deliveries, unconfirmed publishes and channels need more than %d MiB to track", maxMemory>>20)
+	errEarlyEvents = fmt.Errorf("more than %d events occurred before the run started", maxEarlyEvents)
 )
 
 // reuse empties a slice, and frees it if it has grown beyond limit elements.

@@ -103,7 +103,7 @@ func TestHugeBodies(t *testing.T) {
 				if o.tracker.memory > 32<<10 {
 					t.Fatalf("%d bytes are kept", o.tracker.memory)
 				}
-				return readBuffer
+				return readBufferSize
 			})
 			o.expect(t, "Consuming q", row.want)
 		})
@@ -122,9 +122,9 @@ func TestEventsBeforeAttachAreReplayed(t *testing.T) {
 func TestFullBacklogEndsInBlind(t *testing.T) {
 	t.Parallel()
 	s, late := newSession(newTracker(testRun, envelope.IDPlace{}), 1), new(counter)
-	play(t, s, join(opened, service(slices.Repeat(ch1.publish(1, 0), maxBacklog+100))), nil)
+	play(t, s, join(opened, service(slices.Repeat(ch1.publish(1, 0), maxEarlyEvents+100))), nil)
 	s.tracker.attach(late)
-	if p := (Proxy{tracker: s.tracker}); late[Published] != maxBacklog || late[Blind] != 1 || p.Incomplete() != errBacklog.Error() {
+	if p := (Proxy{tracker: s.tracker}); late[Published] != maxEarlyEvents || late[Blind] != 1 || p.Incomplete() != errEarlyEvents.Error() {
 		t.Errorf("%d published, %d Blind, incomplete %q", late[Published], late[Blind], p.Incomplete())
 	}
 }

@@ -33,7 +33,7 @@ func (p *pending[T]) all() []entry[T] { return p.entries[p.head:] }
 
 // covered returns the entries that an ack refers to, and whether its tag is pending. With multiple,
 // tag 0 covers all entries.
-func (p *pending[T]) covered(tag uint64, multiple bool) (entries []entry[T], known bool) {
+func (p *pending[T]) covered(tag uint64, multiple bool) (entries []entry[T], isPending bool) {
 	all := p.all()
 	if multiple && tag == 0 {
 		return all, true

@@ -16,8 +16,8 @@ import (
 const (
 	// dialTimeout bounds the wait for a broker that neither accepts nor refuses a connection.
 	dialTimeout = 5 * time.Second
-	// acceptRetry is the delay after a failed accept, as when no file descriptor is free.
-	acceptRetry = 50 * time.Millisecond
+	// acceptRetryDelay is the delay after a failed accept, as when no file descriptor is free.
+	acceptRetryDelay = 50 * time.Millisecond
 )
 
 // Config configures a Proxy.
@@ -76,7 +76,7 @@ func (p *Proxy) accept(ctx context.Context) {
 		case err != nil:
 			select {
 			case <-ctx.Done():
-			case <-time.After(acceptRetry):
+			case <-time.After(acceptRetryDelay):
 			}
 		default:
 			s := newSession(p.tracker, id)

@@ -38,10 +38,10 @@ func (c *channel) emitPublished(p *publish) {
 // unconfirmed publish that matches.
 func (c *channel) returned(e *Event) {
 	wanted := publish{seq: e.Seq, exchange: e.Exchange, routingKey: e.RoutingKey, mandatory: true}
-	all := c.unconfirmed.all()
-	for i := range all {
-		if !all[i].removed && all[i].value == wanted {
-			all[i].value.returned = true
+	unconfirmed := c.unconfirmed.all()
+	for i := range unconfirmed {
+		if !unconfirmed[i].removed && unconfirmed[i].value == wanted {
+			unconfirmed[i].value.returned = true
 			break
 		}
 	}

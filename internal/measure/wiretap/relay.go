@@ -44,7 +44,7 @@ func (r *relay) run(ctx context.Context) {
 // write is complete, so a peer that stops reading blocks the other one, as without a proxy.
 func (r *relay) copy(from direction, src, dst *net.TCPConn) {
 	in, out := rawio.New(src), rawio.New(dst)
-	buffer := make([]byte, readBuffer)
+	buffer := make([]byte, readBufferSize)
 	for {
 		n, err := in.Read(buffer)
 		if err != nil {
@@ -54,7 +54,7 @@ func (r *relay) copy(from direction, src, dst *net.TCPConn) {
 		}
 		n, dropped := r.session.observe(from, buffer[:n])
 		if dropped {
-			cut(src, dst, buffer[:n])
+			cutAtDroppedAck(src, dst, buffer[:n])
 			return
 		}
 		if _, err := out.Write(buffer[:n]); err != nil {
@@ -77,9 +77,9 @@ func propagateClose(readErr error, src, dst *net.TCPConn) {
 	_ = src.Close()
 }
 
-// cut ends a connection at a dropped ack. The broker gets the bytes before the ack and then a
+// cutAtDroppedAck ends a connection at a dropped ack. The broker gets the bytes before the ack and then a
 // half-close, since a reset could discard them.
-func cut(service, broker *net.TCPConn, before []byte) {
+func cutAtDroppedAck(service, broker *net.TCPConn, before []byte) {
 	reset(service)
 	_ = broker.SetDeadline(time.Now().Add(flushTimeout))
 	_, _ = broker.Write(before)

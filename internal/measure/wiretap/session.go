@@ -17,12 +17,12 @@ var errFrameType = errors.New("a frame has an unknown type")
 // session is the protocol state of one connection. It does no I/O. Only observe and closed take the
 // tracker's lock; the other methods need it held.
 type session struct {
-	tracker  *tracker
-	id       int
-	at       time.Time // time of the read that is being parsed
-	streams  [2]stream // by direction
-	channels map[uint16]*channel
-	charged  int // memory of the streams, as last counted in tracker.memory
+	tracker      *tracker
+	id           int
+	at           time.Time // time of the read that is being parsed
+	streams      [2]stream // by direction
+	channels     map[uint16]*channel
+	chargedBytes int // memory of the streams, as last counted in tracker.memory
 
 	noGlobalQos bool // the broker treats a global basic.qos as per consumer
 	connected   bool
@@ -47,7 +47,7 @@ func (s *session) observe(from direction, chunk []byte) (forward int, dropped bo
 			return offset, true
 		}
 		if err != nil && !s.done {
-			s.blind(err.Error())
+			s.goBlind(err.Error())
 		}
 		offset += used
 	}
@@ -58,7 +58,7 @@ func (s *session) observe(from direction, chunk []byte) (forward int, dropped bo
 func (s *session) step(from direction, chunk []byte) (used int, err error) {
 	var f frame.Frame
 	used, complete, err := s.streams[from].next(chunk, &f)
-	s.tracker.charge(&s.charged, cap(s.streams[fromService].partial)+cap(s.streams[fromBroker].partial))
+	s.tracker.charge(&s.chargedBytes, cap(s.streams[fromService].partial)+cap(s.streams[fromBroker].partial))
 	if complete {
 		err = s.frame(from, &f)
 	}
@@ -161,10 +161,10 @@ func (s *session) end(reason string) {
 		s.emit(&Event{Kind: Disconnected, Seq: envelope.NoSeq, Text: reason})
 	}
 	s.done, s.streams = true, [2]stream{}
-	s.tracker.charge(&s.charged, 0)
+	s.tracker.charge(&s.chargedBytes, 0)
 }
 
-func (s *session) blind(reason string) {
+func (s *session) goBlind(reason string) {
 	s.tracker.incomplete.CompareAndSwap(nil, &reason)
 	s.emit(&Event{Kind: Blind, Seq: envelope.NoSeq, Text: reason})
 	s.done = true // the outcome of the session's deliveries is unknown, so none is Released

@@ -13,7 +13,7 @@ import (
 // tracker is the state that all connections share.
 type tracker struct {
 	run         string
-	place       envelope.IDPlace
+	idPlace     envelope.IDPlace
 	now         func() time.Time
 	memoryLimit int
 
@@ -23,15 +23,15 @@ type tracker struct {
 	incomplete atomic.Pointer[string]
 	unacked    queueCounts
 
-	mu       sync.Mutex // guards all below, and every session
-	observer Observer
-	backlog  []Event // events that occurred before Attach
-	event    Event   // the event being observed; reused, to avoid an allocation for each event
-	header   headerSink
-	memory   int // estimated memory of all sessions, in bytes
-	names    map[string]string
-	held     map[int64]heldMessage // by sequence number
-	drops    []*drop
+	mu          sync.Mutex // guards all below, and every session
+	observer    Observer
+	earlyEvents []Event // events that occurred before Attach
+	event       Event   // the event being observed; reused, to avoid an allocation for each event
+	header      headerSink
+	memory      int // estimated memory of all sessions, in bytes
+	names       map[string]string
+	held        map[int64]heldMessage // by sequence number
+	drops       []*dropRequest
 }
 
 // heldMessage is one of the run's messages with unsettled deliveries.
@@ -42,7 +42,7 @@ type heldMessage struct {
 
 func newTracker(run string, place envelope.IDPlace) *tracker {
 	return &tracker{
-		run: run, place: place, now: time.Now, memoryLimit: maxMemory, header: headerSink{name: place.Header},
+		run: run, idPlace: place, now: time.Now, memoryLimit: maxMemory, header: headerSink{name: place.Header},
 		unacked: queueCounts{counts: map[string]int{}}, names: map[string]string{}, held: map[int64]heldMessage{},
 	}
 }
@@ -50,10 +50,10 @@ func newTracker(run string, place envelope.IDPlace) *tracker {
 func (t *tracker) attach(o Observer) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for i := range t.backlog {
-		o.Observe(&t.backlog[i])
+	for i := range t.earlyEvents {
+		o.Observe(&t.earlyEvents[i])
 	}
-	t.observer, t.backlog = o, nil
+	t.observer, t.earlyEvents = o, nil
 }
 
 func (t *tracker) emit(e *Event) {
@@ -61,8 +61,8 @@ func (t *tracker) emit(e *Event) {
 	case t.observer != nil:
 		t.event = *e
 		t.observer.Observe(&t.event)
-	case e.Kind != Blind || len(t.backlog) < 2*maxBacklog: // bounded, since each new connection adds a Blind event once the limit is exceeded
-		t.backlog = append(t.backlog, *e)
+	case e.Kind != Blind || len(t.earlyEvents) < 2*maxEarlyEvents: // bounded, since each new connection adds a Blind event once the limit is exceeded
+		t.earlyEvents = append(t.earlyEvents, *e)
 	}
 }
 
@@ -71,8 +71,8 @@ func (t *tracker) checkLimits() error {
 	switch {
 	case t.memory > t.memoryLimit:
 		return errMemory
-	case len(t.backlog) > maxBacklog:
-		return errBacklog
+	case len(t.earlyEvents) > maxEarlyEvents:
+		return errEarlyEvents
 	default:
 		return nil
 	}

@@ -25,23 +25,23 @@ const (
 	annotationUnknown
 )
 
-// maxAnnotation is longer than any annotation, so longer comment lines need no parsing.
-const maxAnnotation = 200
+// maxAnnotationBytes is longer than any annotation, so longer comment lines need no parsing.
+const maxAnnotationBytes = 200
 
 var gooseAnnotations = map[string]annotationKind{
 	"up": annotationUp, "down": annotationDown, "statementbegin": annotationBoundary, "statementend": annotationBoundary,
 	"no transaction": annotationNoTransaction, "envsub on": annotationEnvsubOn, "envsub off": annotationEnvsubOff,
 }
 
-// otherDowns are the comments that begin the Down part in files of sql-migrate, tern, Play
+// otherDownAnnotations are the comments that begin the Down part in files of sql-migrate, tern, Play
 // Evolutions, MyBatis Migrations and node-pg-migrate. Such files are read as plain SQL, without
 // their Down part.
-var otherDowns = []string{"+migrate down", "+migrate down notransaction", "create above / drop below", "!downs", "//@undo", "down migration"}
+var otherDownAnnotations = []string{"+migrate down", "+migrate down notransaction", "create above / drop below", "!downs", "//@undo", "down migration"}
 
 // parseAnnotation parses a line that begins with "--".
 func parseAnnotation(line string) annotation {
 	line = strings.Trim(line, "- \t\r")
-	if line == "" || len(line) > maxAnnotation {
+	if line == "" || len(line) > maxAnnotationBytes {
 		return annotation{}
 	}
 	words := strings.Fields(strings.ToLower(line))
@@ -57,7 +57,7 @@ func parseAnnotation(line string) annotation {
 		return annotation{kind: annotationUp, tool: dbmate, autocommit: slices.Contains(words, "transaction:false")}
 	case first == "migrate:down":
 		return annotation{kind: annotationDown, tool: dbmate}
-	case slices.Contains(otherDowns, text):
+	case slices.Contains(otherDownAnnotations, text):
 		return annotation{kind: annotationDown}
 	case first == "+migrate" && strings.HasPrefix(rest, "up"), text == "!ups", text == "up migration":
 		return annotation{kind: annotationUp}

@@ -20,10 +20,10 @@ type Target struct {
 // Session applies scripts one after the other on one connection, as psql does with several files.
 // It is not safe for concurrent use.
 type Session struct {
-	target     Target
-	conn       *pgconn.PgConn // opened lazily
-	watchRoles bool           // a function or DO block seen so far may create roles, which must be marked
-	omitted    Omissions      // what the current script has skipped
+	target         Target
+	conn           *pgconn.PgConn // opened lazily
+	mayCreateRoles bool           // a function or DO block seen so far may create roles, which must be marked
+	omitted        Omissions      // what the current script has skipped
 }
 
 // NewSession returns a session that is not connected yet. The caller closes it.
@@ -73,35 +73,35 @@ func (s *Session) SearchPath(ctx context.Context) (string, error) {
 	if s.conn == nil {
 		return "", nil
 	}
-	found, err := s.column(ctx, `SELECT setting FROM pg_catalog.pg_settings WHERE name = 'search_path' AND source = 'session' AND setting <> '""'`)
+	found, err := s.queryColumn(ctx, `SELECT setting FROM pg_catalog.pg_settings WHERE name = 'search_path' AND source = 'session' AND setting <> '""'`)
 	return strings.Join(found, ""), err
 }
 
-// outsideTransaction lists the SQLSTATEs of statements that work only outside a transaction block
+// needsAutocommitCodes lists the SQLSTATEs of statements that work only outside a transaction block
 // and that needsAutocommit cannot detect. In order: the use of a new enum value, ALTER TABLE with
 // pending trigger events, a procedure that commits, and any other command that cannot run in a
 // block. After one of them, applyUnit runs the unit again without a transaction.
-var outsideTransaction = []string{"55P04", "55006", "2D000", "25001"}
+var needsAutocommitCodes = []string{"55P04", "55006", "2D000", "25001"}
 
-// begin starts a transaction that reads one snapshot, even after a script has run RESET ALL.
-const begin = "BEGIN ISOLATION LEVEL REPEATABLE READ"
+// sqlBegin starts a transaction that reads one snapshot, even after a script has run RESET ALL.
+const sqlBegin = "BEGIN ISOLATION LEVEL REPEATABLE READ"
 
 // applyUnit runs a unit in a transaction, as migration tools do, unless the unit or the server
 // requires autocommit.
 func (s *Session) applyUnit(ctx context.Context, u *unit) error {
-	s.watchRoles = s.watchRoles || u.createsRoles
+	s.mayCreateRoles = s.mayCreateRoles || u.createsRoles
 	if err := s.connect(ctx); err != nil {
 		return err
 	}
 	if u.autocommit {
 		return s.applyStatements(ctx, u)
 	}
-	if err := s.exec(ctx, begin); err != nil {
+	if err := s.exec(ctx, sqlBegin); err != nil {
 		return err
 	}
 	before := slices.Clone(s.omitted)
 	err := s.applyStatements(ctx, u)
-	if !slices.Contains(outsideTransaction, sqlState(err)) {
+	if !slices.Contains(needsAutocommitCodes, sqlState(err)) {
 		return err
 	}
 	if err := s.exec(ctx, "ROLLBACK"); err != nil {
@@ -144,7 +144,7 @@ func (s *Session) applyStatement(ctx context.Context, st *statement) (reason str
 		s.Close(ctx)
 		return "", s.connect(ctx)
 	case procedural:
-		if s.watchRoles && !st.autocommit {
+		if s.mayCreateRoles && !st.autocommit {
 			return "", s.markNewRoles(ctx, func() error { return s.exec(ctx, st.sql) })
 		}
 	case createRole:
@@ -204,8 +204,8 @@ func (s *Session) try(ctx context.Context, sql string) error {
 
 func (s *Session) inTransaction() bool { return s.conn.TxStatus() != 'I' }
 
-// column returns the first column of a query's rows.
-func (s *Session) column(ctx context.Context, query string) (values []string, err error) {
+// queryColumn returns the first column of a query's rows.
+func (s *Session) queryColumn(ctx context.Context, query string) (values []string, err error) {
 	result := s.conn.ExecParams(ctx, query, nil, nil, nil, nil).Read()
 	for _, row := range result.Rows {
 		values = append(values, string(row[0]))
@@ -227,9 +227,9 @@ func locate(at position, st *statement, err error) error {
 	if !ok {
 		return fmt.Errorf("%s: %w", at, err)
 	}
-	position := int(failure.Position) // in characters, from 1
+	charsLeft := int(failure.Position) // in characters, from 1
 	for _, c := range st.sql {
-		if position--; position <= 0 {
+		if charsLeft--; charsLeft <= 0 {
 			break
 		}
 		if c == '\n' {

@@ -55,7 +55,7 @@ func (d *database) want(query, want string) {
 	s := d.session()
 	defer s.Close(d.t.Context())
 	must.Do(d.t, s.connect(d.t.Context()))
-	if got := strings.Join(must.Get(s.column(d.t.Context(), query))(d.t), " "); got != want {
+	if got := strings.Join(must.Get(s.queryColumn(d.t.Context(), query))(d.t), " "); got != want {
 		d.t.Errorf("%s: got %q, want %q", query, got, want)
 	}
 }

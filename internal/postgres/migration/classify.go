@@ -34,11 +34,11 @@ const (
 )
 
 var (
-	errServerWide = errors.New("this statement changes the whole server, not only the run's database; remove it")
-	errReplicate  = errors.New("a subscription connects to another database; remove it, or dump with --no-subscriptions")
-	errProgram    = errors.New("COPY with PROGRAM runs a shell command on the server; put the rows into the file with COPY FROM stdin")
-	errCopyToFile = errors.New("COPY TO writes a file on the server; remove it")
-	errDblink     = errors.New("dblink connects to another database; remove the call, since the run creates its own database")
+	errServerWide   = errors.New("this statement changes the whole server, not only the run's database; remove it")
+	errSubscription = errors.New("a subscription connects to another database; remove it, or dump with --no-subscriptions")
+	errProgram      = errors.New("COPY with PROGRAM runs a shell command on the server; put the rows into the file with COPY FROM stdin")
+	errCopyToFile   = errors.New("COPY TO writes a file on the server; remove it")
+	errDblink       = errors.New("dblink connects to another database; remove the call, since the run creates its own database")
 )
 
 // Patterns for the bodies of DO blocks and functions.
@@ -58,8 +58,8 @@ func classify(it item, dump bool) (statement, error) {
 	switch ts := it.tokens; {
 	case ts.startsWith("COPY") && ts.contains("FROM STDIN"):
 		st.kind = copyIn
-	case preparesDrop(it):
-		st.kind, st.extra = skipped, omitDatabase
+	case preparesDropDatabase(it):
+		st.kind, st.extra = skipped, omitDatabaseStatement
 	case ts.startsWith("DO", "SELECT", "CALL"):
 		st.kind = procedural
 	case ts.startsWith("INSERT"):
@@ -75,7 +75,7 @@ func checkForbidden(it item) error {
 	case ts.startsWith("ALTER SYSTEM", "CREATE TABLESPACE", "ALTER TABLESPACE", "DROP TABLESPACE", "PREPARE TRANSACTION"):
 		return errServerWide
 	case ts.startsWith("CREATE SUBSCRIPTION"):
-		return errReplicate
+		return errSubscription
 	case ts.startsWith("COPY") && ts.contains("FROM PROGRAM", "TO PROGRAM"), ts.startsWith("DO") && bodyProgram.MatchString(it.text):
 		return errProgram
 	case ts.startsWith("COPY") && ts.contains("TO") && !ts.contains("TO STDOUT"):
@@ -91,10 +91,10 @@ func callsDblink(sql string) bool { // the pattern alone is slow on megabytes of
 	return (strings.Contains(sql, "dblink") || strings.Contains(sql, "DBLINK")) && bodyDblink.MatchString(sql)
 }
 
-// preparesDrop reports whether a statement ends sessions or edits the catalogue of databases.
+// preparesDropDatabase reports whether a statement ends sessions or edits the catalogue of databases.
 // Scripts do that before DROP DATABASE, and it would affect the user's real database, which they
 // name, instead of the run's.
-func preparesDrop(it item) bool {
+func preparesDropDatabase(it item) bool {
 	return it.tokens.startsWith("UPDATE pg_database", "UPDATE pg_catalog . pg_database") ||
 		it.tokens.startsWith("SELECT", "WITH") && hasWord(it.text, "pg_terminate_backend", "pg_cancel_backend")
 }
@@ -137,7 +137,7 @@ func classifyDatabase(st *statement, ts tokens) bool {
 		names := ts.list(on + 2)
 		st.replaceWithDatabase(names[0].offset, max(names[0].end(), names[len(names)-1].end()), "")
 	case ts.startsWith("CREATE DATABASE", "DROP DATABASE", "ALTER DATABASE", "COMMENT ON DATABASE"), ts.startsWith("SECURITY LABEL") && on > 0:
-		st.kind, st.extra = skipped, omitDatabase
+		st.kind, st.extra = skipped, omitDatabaseStatement
 	default:
 		return false
 	}
@@ -161,7 +161,7 @@ func classifyRole(st *statement, ts tokens) bool {
 		granted, members := ts.list(max(1, ts.index("OPTION FOR")+2)), ts.list(ts.index("TO", "FROM")+1)
 		st.kind, st.roles = alterRole, [][]string{granted.names(), members.names()}
 	case ts.startsWith("COMMENT ON ROLE"), ts.startsWith("SECURITY LABEL") && ts.contains("ON ROLE"):
-		st.kind, st.extra = skipped, omitForeign
+		st.kind, st.extra = skipped, omitForeignRole
 	default:
 		return false
 	}
@@ -184,19 +184,19 @@ func classifyRoleDefinition(st *statement, ts tokens) {
 
 // classifyPrivilege handles statements that affect only privileges and ownership.
 func classifyPrivilege(st *statement, ts tokens) bool {
-	switch owner := ts.index("AUTHORIZATION"); {
+	switch authorizationAt := ts.index("AUTHORIZATION"); {
 	case ts.startsWith("GRANT", "REVOKE", "COMMENT", "SECURITY LABEL") && isServerObject(ts):
-		st.kind, st.extra = skipped, omitForeign
+		st.kind, st.extra = skipped, omitForeignRole
 	case ts.startsWith("GRANT", "REVOKE", "ALTER DEFAULT PRIVILEGES", "CREATE POLICY", "CREATE USER MAPPING"),
 		ts.startsWith("ALTER") && ts.index("OWNER TO") == len(ts)-3 && !ts.contains(",", "RENAME"):
 		st.kind = privilege
 	case ts.startsWith("SET ROLE", "SET LOCAL ROLE", "SET SESSION ROLE", "SET SESSION AUTHORIZATION", "SET LOCAL SESSION AUTHORIZATION"):
 		st.kind = setRole
-	case ts.startsWith("CREATE SCHEMA") && owner > 0 && owner+1 < len(ts):
-		role := ts[owner+1]
-		st.kind, st.extra = ownedSchema, st.sql[:ts[owner].offset]+st.sql[role.end():]
-		if ts[owner-1].is("SCHEMA", "EXISTS") { // the schema is named after the role
-			st.extra = st.sql[:ts[owner].offset] + st.sql[role.offset:]
+	case ts.startsWith("CREATE SCHEMA") && authorizationAt > 0 && authorizationAt+1 < len(ts):
+		role := ts[authorizationAt+1]
+		st.kind, st.extra = ownedSchema, st.sql[:ts[authorizationAt].offset]+st.sql[role.end():]
+		if ts[authorizationAt-1].is("SCHEMA", "EXISTS") { // the schema is named after the role
+			st.extra = st.sql[:ts[authorizationAt].offset] + st.sql[role.offset:]
 		}
 	default:
 		return false

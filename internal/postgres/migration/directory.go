@@ -19,15 +19,15 @@ import (
 const maxEntries = 20_000
 
 var (
-	errNoSQL       = errors.New("has no .sql file that a supported tool would apply; name the directory that holds the migrations, or run the tool with setup.command")
-	errManyEntries = fmt.Errorf("has more than %d entries; name the directory that holds the migrations", maxEntries)
-	errTooLarge    = fmt.Errorf("has more than %d MiB of SQL; load large data with setup.command", maxBytes>>20)
-	errCode        = errors.New("is a migration that is not plain SQL; run the tool with setup.command")
-	errNotRegular  = errors.New("is not a regular file; move it out of the directory")
+	errNoSQL          = errors.New("has no .sql file that a supported tool would apply; name the directory that holds the migrations, or run the tool with setup.command")
+	errTooManyEntries = fmt.Errorf("has more than %d entries; name the directory that holds the migrations", maxEntries)
+	errTooLarge       = fmt.Errorf("has more than %d MiB of SQL; load large data with setup.command", maxBytes>>20)
+	errNotSQL         = errors.New("is a migration that is not plain SQL; run the tool with setup.command")
+	errNotRegular     = errors.New("is not a regular file; move it out of the directory")
 
-	// codeName matches the file name of a migration that is not plain SQL, such as 002_seed.go,
+	// notSQLMigrationName matches the file name of a migration that is not plain SQL, such as 002_seed.go,
 	// V2__Seed.java or 003_data.sql.gz.
-	codeName = regexp.MustCompile(`^(?:\d+[_-]|[VBR][\d._]*__).*\.(?:go|java|kt|scala|js|ts|py|rb|php|cs|sh|sql\.gz)$`)
+	notSQLMigrationName = regexp.MustCompile(`^(?:\d+[_-]|[VBR][\d._]*__).*\.(?:go|java|kt|scala|js|ts|py|rb|php|cs|sh|sql\.gz)$`)
 )
 
 // directory is a migration directory that is being read.
@@ -52,7 +52,7 @@ func readDir(root string) (*Script, error) {
 			return nil, err
 		}
 		f := File{Name: name, Data: data}
-		if !isEachCallback(name) || !slices.ContainsFunc(d.script.Files, func(known File) bool { return known.Name == name }) {
+		if !isPerMigrationCallback(name) || !slices.ContainsFunc(d.script.Files, func(listed File) bool { return listed.Name == name }) {
 			d.script.Files = append(d.script.Files, f)
 		}
 		if problems = append(problems, d.script.parse(f)...); len(problems) >= maxProblems {
@@ -71,15 +71,15 @@ func (d *directory) migrations() ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	if d.script.tool, err = d.detect(names); err != nil {
+	if d.script.tool, err = d.detectTool(names); err != nil {
 		return nil, err
 	}
 	for ; d.script.tool == flyway && len(subdirs) > 0; subdirs = subdirs[1:] { // only Flyway searches subdirectories
-		more, below, err := d.list(subdirs[0])
+		subdirNames, nestedDirs, err := d.list(subdirs[0])
 		if err != nil {
 			return nil, err
 		}
-		names, subdirs = append(names, more...), append(subdirs, below...)
+		names, subdirs = append(names, subdirNames...), append(subdirs, nestedDirs...)
 	}
 	ordered, err := order(d.script.tool, slices.Clone(names))
 	if err == nil && len(ordered) == 0 {
@@ -91,7 +91,7 @@ func (d *directory) migrations() ([]string, error) {
 	}
 	for _, name := range names {
 		if !used[name] && !isDownFile(path.Base(name)) {
-			d.script.omitted.add(omitName, position{file: name})
+			d.script.omitted.add(omitUnappliedFile, position{file: name})
 		}
 	}
 	return ordered, err
@@ -105,8 +105,8 @@ func (d *directory) list(dir string) (names, subdirs []string, err error) {
 		case strings.HasPrefix(entry.Name(), "."):
 		case entry.IsDir():
 			subdirs = append(subdirs, name)
-		case codeName.MatchString(entry.Name()) && !strings.HasSuffix(name, "_test.go"):
-			return nil, nil, inFile(name, errCode)
+		case notSQLMigrationName.MatchString(entry.Name()) && !strings.HasSuffix(name, "_test.go"):
+			return nil, nil, inFile(name, errNotSQL)
 		case strings.EqualFold(path.Ext(name), ".sql"):
 			names = append(names, name)
 		}
@@ -124,7 +124,7 @@ func (d *directory) readEntries(dir string) ([]fs.DirEntry, error) {
 	defer f.Close()
 	entries, err := f.ReadDir(maxEntries + 1)
 	if d.entries += len(entries); d.entries > maxEntries {
-		return nil, errManyEntries
+		return nil, errTooManyEntries
 	}
 	if errors.Is(err, io.EOF) {
 		return nil, nil
@@ -132,11 +132,11 @@ func (d *directory) readEntries(dir string) ([]fs.DirEntry, error) {
 	return entries, err
 }
 
-// detect returns the migration tool that a directory's top-level SQL files were written for. If
+// detectTool returns the migration tool that a directory's top-level SQL files were written for. If
 // there are none, or only Flyway callbacks, it assumes Flyway, the only tool that looks for
 // migrations in subdirectories.
-func (d *directory) detect(names []string) (tool, error) {
-	found, first := plain, ""
+func (d *directory) detectTool(names []string) (tool, error) {
+	found, firstFile := plain, ""
 	for _, name := range names {
 		t, err := d.toolOf(name)
 		switch {
@@ -144,9 +144,9 @@ func (d *directory) detect(names []string) (tool, error) {
 			return "", err
 		case t == plain, t == found:
 		case found == plain:
-			found, first = t, name
+			found, firstFile = t, name
 		default:
-			return "", fmt.Errorf("%s is for %s, but %s is for %s; keep the migrations of each tool in a directory of their own", first, found, name, t)
+			return "", fmt.Errorf("%s is for %s, but %s is for %s; keep the migrations of each tool in a directory of their own", firstFile, found, name, t)
 		}
 	}
 	if !slices.ContainsFunc(names, func(name string) bool { return !flywayCallback.MatchString(name) }) {
@@ -178,7 +178,7 @@ func (d *directory) toolOf(name string) (tool, error) {
 }
 
 func (d *directory) read(name string) ([]byte, error) {
-	if data, known := d.data[name]; known {
+	if data, cached := d.data[name]; cached {
 		return data, nil
 	}
 	file := filepath.Join(d.root, name)

@@ -13,19 +13,19 @@ import (
 // (baseline) and R (repeatable). The optional eight hex digits are a checksum, which may be added
 // to the name when a single file is copied into a run's directory.
 var (
-	flywayName     = regexp.MustCompile(`^(?:([VUB])(\d+(?:[._]\d+)*)(?:__.*)?|(R)__(.*))\.sql$`)
-	flywayCallback = regexp.MustCompile(`^((?:before|after)(?:Each)?Migrate|afterMigrateApplied|afterVersioned|beforeRepeatables)(?:__.*)?\.sql$`)
-	migrateName    = regexp.MustCompile(`^(\d+)_.*\.(up|down)(?:-[0-9a-f]{8})?\.sql$`)
-	gooseName      = regexp.MustCompile(`^(\d+)_.*\.sql$`)
-	numberedName   = regexp.MustCompile(`^(\d+).*\.sql$`)
-	downName       = regexp.MustCompile(`^U\d[\d._]*__|(?:^|\.)down(?:-[0-9a-f]{8})?\.sql$`)
+	flywayName        = regexp.MustCompile(`^(?:([VUB])(\d+(?:[._]\d+)*)(?:__.*)?|(R)__(.*))\.sql$`)
+	flywayCallback    = regexp.MustCompile(`^((?:before|after)(?:Each)?Migrate|afterMigrateApplied|afterVersioned|beforeRepeatables)(?:__.*)?\.sql$`)
+	golangMigrateName = regexp.MustCompile(`^(\d+)_.*\.(up|down)(?:-[0-9a-f]{8})?\.sql$`)
+	gooseName         = regexp.MustCompile(`^(\d+)_.*\.sql$`)
+	numberedName      = regexp.MustCompile(`^(\d+).*\.sql$`)
+	downName          = regexp.MustCompile(`^U\d[\d._]*__|(?:^|\.)down(?:-[0-9a-f]{8})?\.sql$`)
 )
 
 func toolByName(name string) tool {
 	switch {
 	case flywayName.MatchString(name):
 		return flyway
-	case migrateName.MatchString(name):
+	case golangMigrateName.MatchString(name):
 		return golangMigrate
 	default:
 		return plain
@@ -34,9 +34,11 @@ func toolByName(name string) tool {
 
 func isDownFile(name string) bool { return downName.MatchString(name) }
 
-// isEachCallback reports whether a file is a Flyway callback that runs before or after every
+// isPerMigrationCallback reports whether a file is a Flyway callback that runs before or after every
 // migration, and so occurs several times in the order.
-func isEachCallback(name string) bool { return strings.Contains(path.Base(name), "EachMigrate") }
+func isPerMigrationCallback(name string) bool {
+	return strings.Contains(path.Base(name), "EachMigrate")
+}
 
 // order returns the files that a tool applies, in its order. names must be sorted, and may be
 // modified.
@@ -48,10 +50,10 @@ func order(t tool, names []string) ([]string, error) {
 	case goose:
 		return byVersion(numbered(names, gooseName))
 	case golangMigrate:
-		return byVersion(numbered(names, migrateName))
+		return byVersion(numbered(names, golangMigrateName))
 	case dbmate: // applies files in order of name, so 10_ comes before 2_
-		all := numbered(names, numberedName)
-		return namesOf(all), checkUnique(slices.SortedStableFunc(slices.Values(all), compareVersions))
+		versions := numbered(names, numberedName)
+		return namesOf(versions), checkUnique(slices.SortedStableFunc(slices.Values(versions), compareVersions))
 	default:
 		return names, cmp.Or(checkNoUndo(names), checkUnambiguous(numbered(names, numberedName)))
 	}
@@ -79,25 +81,25 @@ func compareVersions(a, b versioned) int {
 }
 
 // numbered returns the names that match a pattern, whose first group is the version.
-func numbered(names []string, pattern *regexp.Regexp) (all []versioned) {
+func numbered(names []string, pattern *regexp.Regexp) (versions []versioned) {
 	for _, name := range names {
 		if m := pattern.FindStringSubmatch(name); m != nil {
-			all = append(all, newVersioned(name, m[1]))
+			versions = append(versions, newVersioned(name, m[1]))
 		}
 	}
-	return all
+	return versions
 }
 
-func namesOf(all []versioned) (names []string) {
-	for _, v := range all {
+func namesOf(versions []versioned) (names []string) {
+	for _, v := range versions {
 		names = append(names, v.name)
 	}
 	return names
 }
 
-func byVersion(all []versioned) ([]string, error) {
-	slices.SortStableFunc(all, compareVersions)
-	return namesOf(all), checkUnique(all)
+func byVersion(versions []versioned) ([]string, error) {
+	slices.SortStableFunc(versions, compareVersions)
+	return namesOf(versions), checkUnique(versions)
 }
 
 func checkUnique(sorted []versioned) error {
@@ -168,13 +170,13 @@ func flywayOrder(names []string) ([]string, error) {
 		return nil, err
 	}
 	slices.SortStableFunc(repeatable, func(a, b string) int { return cmp.Compare(description(a), description(b)) })
-	each := func(migrations []string) (all []string) {
+	withCallbacks := func(migrations []string) (sequence []string) {
 		for _, name := range migrations {
-			all = append(append(append(all, callbacks["beforeEachMigrate"]...), name), callbacks["afterEachMigrate"]...)
+			sequence = append(append(append(sequence, callbacks["beforeEachMigrate"]...), name), callbacks["afterEachMigrate"]...)
 		}
-		return all
+		return sequence
 	}
-	return slices.Concat(callbacks["beforeMigrate"], each(ordered), callbacks["afterVersioned"], callbacks["beforeRepeatables"], each(repeatable),
+	return slices.Concat(callbacks["beforeMigrate"], withCallbacks(ordered), callbacks["afterVersioned"], callbacks["beforeRepeatables"], withCallbacks(repeatable),
 		callbacks["afterMigrateApplied"], callbacks["afterMigrate"]), nil
 }
 

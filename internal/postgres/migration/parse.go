@@ -28,7 +28,7 @@ type parser struct {
 	tool    tool    // the tool that the file's Up annotations name; plain until then
 	units   []*unit // the last one is being filled
 
-	down          bool // within a Down part
+	inDown        bool // within a Down part
 	envsub        bool // goose would substitute environment variables here
 	otherEncoding bool // the file has set client_encoding
 	beginLine     int  // line of a BEGIN without COMMIT so far; 0 for none
@@ -37,13 +37,13 @@ type parser struct {
 }
 
 var (
-	errArchive      = errors.New("is a pg_dump archive or another binary file; convert it to SQL with pg_restore --file schema.sql")
-	errTooMany      = fmt.Errorf("more than %d statements; load the rows with COPY, which pg_dump writes by default", maxStatements)
-	errAnnotation   = errors.New("unknown goose annotation; want Up, Down, StatementBegin, StatementEnd, NO TRANSACTION or ENVSUB")
-	errNoUp         = errors.New("has no Up part; add -- +goose Up or -- migrate:up, or move the file out of the directory")
-	errNotCommitted = errors.New("this transaction is never committed; add COMMIT")
-	errEncoding     = errors.New("is not UTF-8; save the file as UTF-8, or name its encoding with SET client_encoding")
-	errPlaceholder  = errors.New("has no value here; write the value into the file, or run the tool with setup.command")
+	errArchive           = errors.New("is a pg_dump archive or another binary file; convert it to SQL with pg_restore --file schema.sql")
+	errTooManyStatements = fmt.Errorf("more than %d statements; load the rows with COPY, which pg_dump writes by default", maxStatements)
+	errAnnotation        = errors.New("unknown goose annotation; want Up, Down, StatementBegin, StatementEnd, NO TRANSACTION or ENVSUB")
+	errNoUp              = errors.New("has no Up part; add -- +goose Up or -- migrate:up, or move the file out of the directory")
+	errNotCommitted      = errors.New("this transaction is never committed; add COMMIT")
+	errEncoding          = errors.New("is not UTF-8; save the file as UTF-8, or name its encoding with SET client_encoding")
+	errPlaceholder       = errors.New("has no value here; write the value into the file, or run the tool with setup.command")
 )
 
 // Placeholders that a tool would replace.
@@ -53,9 +53,9 @@ var (
 )
 
 const (
-	flywayOwnSchema = "${flyway:defaultSchema}"
-	dumpHeader      = "--\n-- PostgreSQL database "
-	emptySearchPath = "set_config('search_path', '', false)"
+	flywayDefaultSchema = "${flyway:defaultSchema}"
+	dumpHeader          = "--\n-- PostgreSQL database "
+	emptySearchPath     = "set_config('search_path', '', false)"
 )
 
 // parse appends the units of a file to the script, and returns its problems.
@@ -68,7 +68,7 @@ func (s *Script) parse(f File) []error {
 		return []error{inFile(f.Name, err)}
 	}
 	if s.tool == flyway {
-		text = strings.ReplaceAll(text, flywayOwnSchema, "public")
+		text = strings.ReplaceAll(text, flywayDefaultSchema, "public")
 	}
 	p := &parser{script: s, scanner: newScanner(text), file: f.Name, tool: plain}
 	p.units = []*unit{{file: f.Name, dump: strings.HasPrefix(text, dumpHeader)}}
@@ -104,16 +104,16 @@ func (p *parser) run() {
 	for len(p.problems) < maxProblems {
 		it, err := p.scanner.next()
 		switch {
-		case err != nil && !p.down:
+		case err != nil && !p.inDown:
 			p.report(it.line, err)
 			return
 		case it.kind == itemEOF:
 			return
 		case it.kind == itemAnnotation:
 			p.annotation(it)
-		case p.down:
+		case p.inDown:
 		case p.script.statements >= maxStatements:
-			p.report(it.line, errTooMany)
+			p.report(it.line, errTooManyStatements)
 			return
 		case it.kind == itemCommand:
 			p.command(it)
@@ -133,12 +133,12 @@ func (p *parser) annotation(it item) {
 		if len(p.unit().statements) > 0 {
 			p.units = append(p.units, &unit{file: p.file})
 		}
-		p.down, p.unit().autocommit = false, p.unit().autocommit || a.autocommit
+		p.inDown, p.unit().autocommit = false, p.unit().autocommit || a.autocommit
 		if a.tool != "" {
 			p.tool = a.tool
 		}
 	case annotationDown:
-		if p.down = true; a.tool == "" { // not worth reporting for goose and dbmate, whose files normally have Down parts
+		if p.inDown = true; a.tool == "" { // not worth reporting for goose and dbmate, whose files normally have Down parts
 			p.script.omitted.add(omitDown, position{p.file, it.line})
 		}
 	case annotationNoTransaction: // applies to the whole file, wherever it appears
@@ -174,22 +174,22 @@ func (p *parser) statement(it item) {
 // checkText reports what the server would refuse or misread in any statement.
 func (p *parser) checkText(it item) {
 	if !p.otherEncoding && !utf8.ValidString(it.text) {
-		valid := strings.IndexRune(it.text, utf8.RuneError)
-		p.report(it.line+strings.Count(it.text[:valid], "\n"), errEncoding)
+		firstInvalid := strings.IndexRune(it.text, utf8.RuneError)
+		p.report(it.line+strings.Count(it.text[:firstInvalid], "\n"), errEncoding)
 	}
-	var variable *regexp.Regexp
+	var placeholder *regexp.Regexp
 	switch {
 	case !strings.Contains(it.text, "$"):
 		return
 	case p.envsub:
-		variable = gooseVariable
+		placeholder = gooseVariable
 	case p.script.tool == flyway && p.script.IsDir, it.tokens.contains("$ {"): // without Flyway, ${x} within quotes is ordinary text
-		variable = flywayVariable
+		placeholder = flywayVariable
 	default:
 		return
 	}
-	if at := variable.FindStringIndex(it.text); at != nil {
-		p.report(it.line+strings.Count(it.text[:at[0]], "\n"), fmt.Errorf("the placeholder %.60q %w", it.text[at[0]:at[1]], errPlaceholder))
+	if match := placeholder.FindStringIndex(it.text); match != nil {
+		p.report(it.line+strings.Count(it.text[:match[0]], "\n"), fmt.Errorf("the placeholder %.60q %w", it.text[match[0]:match[1]], errPlaceholder))
 	}
 }
 

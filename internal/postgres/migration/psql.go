@@ -55,8 +55,8 @@ func cutWord(text string) (word, rest string) {
 // connection tracks the database that psql would be connected to. A file may write to only one
 // database, which the run's database replaces.
 type connection struct {
-	current string  // "" until the first \connect
-	filled  *string // the database in which the first statement with an effect ran; nil before that statement
+	current   string  // "" until the first \connect
+	writtenTo *string // the database in which the first statement with an effect ran; nil before that statement
 }
 
 // connectArgument matches the database among the arguments of \connect. pg_dump writes an unusual
@@ -79,12 +79,12 @@ func (p *parser) trackDatabase(it item, st statement) {
 	if st.kind != ordinary && st.kind != copyIn || it.tokens.startsWith("SET", "RESET", "SELECT") {
 		return
 	}
-	other := c.filled != nil && *c.filled != c.current || c.current != "" && p.script.Database != "" && p.script.Database != c.current
-	if other {
+	isSecondDatabase := c.writtenTo != nil && *c.writtenTo != c.current || c.current != "" && p.script.Database != "" && p.script.Database != c.current
+	if isSecondDatabase {
 		p.report(it.line, fmt.Errorf("this statement is for a second database, %q: %w", c.current, ErrTwoDatabases))
 	}
-	if c.filled == nil || other {
-		c.filled = new(c.current)
+	if c.writtenTo == nil || isSecondDatabase {
+		c.writtenTo = new(c.current)
 	}
 	if c.current != "" {
 		p.script.Database = c.current

@@ -32,7 +32,7 @@ func (s *Session) tryPrivilege(ctx context.Context, sql string) (reason string, 
 	err = s.try(ctx, sql)
 	switch {
 	case isMissingRole(err):
-		return omitMissing, nil
+		return omitMissingRole, nil
 	case sqlState(err) == insufficientPrivilege:
 		return omitPermission, nil
 	default:
@@ -44,7 +44,7 @@ func (s *Session) tryPrivilege(ctx context.Context, sql string) (reason string, 
 // value.
 func (s *Session) setRole(ctx context.Context, sql string) (reason string, err error) {
 	if reason, err = s.tryPrivilege(ctx, sql); sqlState(err) == invalidParameterValue {
-		return omitMissing, nil
+		return omitMissingRole, nil
 	}
 	return reason, err
 }
@@ -53,7 +53,7 @@ func (s *Session) createRole(ctx context.Context, sql string) (reason string, er
 	err = s.markNewRoles(ctx, func() error {
 		reason, err = s.tryPrivilege(ctx, sql)
 		if code := sqlState(err); code == duplicateObject || code == uniqueViolation { // the latter if another run creates it concurrently
-			reason, err = omitForeign, nil
+			reason, err = omitForeignRole, nil
 		}
 		return err
 	})
@@ -63,24 +63,24 @@ func (s *Session) createRole(ctx context.Context, sql string) (reason string, er
 // markNewRoles calls execute, and puts Target.RoleMark on the roles that it created, in the same
 // transaction, so that none is ever left unmarked. The transaction reads one snapshot, so a role
 // that another session creates concurrently is not mistaken for ours.
-func (s *Session) markNewRoles(ctx context.Context, run func() error) error {
+func (s *Session) markNewRoles(ctx context.Context, execute func() error) error {
 	if !s.inTransaction() {
-		if err := s.exec(ctx, begin); err != nil {
+		if err := s.exec(ctx, sqlBegin); err != nil {
 			return err
 		}
-		if err := s.markNewRoles(ctx, run); err != nil {
+		if err := s.markNewRoles(ctx, execute); err != nil {
 			return err
 		}
 		return s.exec(ctx, "COMMIT")
 	}
-	before, err := s.column(ctx, "SELECT pg_catalog.array_agg(oid) FROM pg_catalog.pg_roles")
+	before, err := s.queryColumn(ctx, "SELECT pg_catalog.array_agg(oid) FROM pg_catalog.pg_roles")
 	if err != nil {
 		return err
 	}
-	if err := run(); err != nil {
+	if err := execute(); err != nil {
 		return err
 	}
-	created, err := s.column(ctx, "SELECT rolname FROM pg_catalog.pg_roles WHERE oid <> ALL ("+quoteLiteral(before[0])+")")
+	created, err := s.queryColumn(ctx, "SELECT rolname FROM pg_catalog.pg_roles WHERE oid <> ALL ("+quoteLiteral(before[0])+")")
 	for _, role := range created {
 		if err := s.exec(ctx, fmt.Sprintf("COMMENT ON ROLE %s IS %s", quoteName(role), quoteLiteral(s.target.RoleMark))); err != nil {
 			return err
@@ -92,14 +92,14 @@ func (s *Session) markNewRoles(ctx context.Context, run func() error) error {
 // alterRole runs a statement on roles only if the scripts created every role in one of its lists.
 // Dropping those roles after the run then undoes its effect. Otherwise the statement is skipped.
 func (s *Session) alterRole(ctx context.Context, st *statement) (reason string, err error) {
-	own, err := s.column(ctx, "SELECT rolname FROM pg_catalog.pg_roles WHERE pg_catalog.shobj_description(oid, 'pg_authid') = "+quoteLiteral(s.target.RoleMark))
+	createdRoles, err := s.queryColumn(ctx, "SELECT rolname FROM pg_catalog.pg_roles WHERE pg_catalog.shobj_description(oid, 'pg_authid') = "+quoteLiteral(s.target.RoleMark))
 	if err != nil {
 		return "", err
 	}
 	for _, roles := range st.roles {
-		if !slices.ContainsFunc(roles, func(role string) bool { return !slices.Contains(own, role) }) {
+		if !slices.ContainsFunc(roles, func(role string) bool { return !slices.Contains(createdRoles, role) }) {
 			return s.tryPrivilege(ctx, st.sql)
 		}
 	}
-	return omitForeign, nil
+	return omitForeignRole, nil
 }

@@ -11,7 +11,7 @@ type scanner struct {
 	text string
 	pos  int
 
-	line, counted int // cache of lineAt: line is the line number at lineOffset
+	line, lineOffset int // cache of lineAt: line is the line number at lineOffset
 
 	backslashEscapes bool    // standard_conforming_strings is off
 	tokens           []token // reused for each statement
@@ -48,8 +48,8 @@ func newScanner(text string) *scanner { return &scanner{text: text, line: 1} }
 
 // lineAt returns the line of an offset. Offsets must not decrease from call to call.
 func (s *scanner) lineAt(offset int) int {
-	s.line += strings.Count(s.text[s.counted:offset], "\n")
-	s.counted = offset
+	s.line += strings.Count(s.text[s.lineOffset:offset], "\n")
+	s.lineOffset = offset
 	return s.line
 }
 
@@ -82,19 +82,19 @@ func (s *scanner) statement() (item, error) {
 	var depth nesting
 	s.tokens = s.tokens[:0]
 	for s.pos < len(s.text) {
-		at, c := s.pos, s.text[s.pos]
+		tokenStart, c := s.pos, s.text[s.pos]
 		if c == '\\' || c == ';' && depth.outermost() || s.atAnnotation() {
 			break
 		}
 		isToken, err := s.advance()
 		if err != nil {
-			return item{line: s.lineAt(at)}, err
+			return item{line: s.lineAt(tokenStart)}, err
 		}
 		if !isToken {
 			continue
 		}
 		end = s.pos
-		t := token{text: s.text[at:end], offset: at - start}
+		t := token{text: s.text[tokenStart:end], offset: tokenStart - start}
 		if depth.consume(t) && len(s.tokens) < maxTokens {
 			s.tokens = append(s.tokens, t)
 		}

@@ -130,12 +130,12 @@ func (p position) String() string {
 
 // Reasons for which something is skipped.
 const (
-	omitDown       = "Down migrations"
-	omitName       = "files that the tool does not apply"
-	omitDatabase   = "statements on the database itself, since the run has its own"
-	omitMissing    = "statements for roles that do not exist"
-	omitForeign    = "changes to roles that setup.sql did not create"
-	omitPermission = "role, owner and privilege statements that the user may not run"
+	omitDown              = "Down migrations"
+	omitUnappliedFile     = "files that the tool does not apply"
+	omitDatabaseStatement = "statements on the database itself, since the run has its own"
+	omitMissingRole       = "statements for roles that do not exist"
+	omitForeignRole       = "changes to roles that setup.sql did not create"
+	omitPermission        = "role, owner and privilege statements that the user may not run"
 )
 
 // Omissions counts what was skipped, by reason.
@@ -160,8 +160,8 @@ func (o *Omissions) add(reason string, at position) {
 // String lists each reason with its count and first position.
 func (o Omissions) String() string {
 	parts := make([]string, len(o))
-	for i, one := range o {
-		parts[i] = fmt.Sprintf("skipped %s (%d, first at %s)", one.reason, one.count, one.first)
+	for i, entry := range o {
+		parts[i] = fmt.Sprintf("skipped %s (%d, first at %s)", entry.reason, entry.count, entry.first)
 	}
 	return strings.Join(parts, "; ")
 }

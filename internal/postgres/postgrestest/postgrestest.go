@@ -15,8 +15,8 @@ import (
 	"spillway/internal/postgres"
 )
 
-// Variable is the environment variable with the address of the server that tests use.
-const Variable = "SPILLWAY_TEST_POSTGRES"
+// URIVariable is the environment variable with the address of the server that tests use.
+const URIVariable = "SPILLWAY_TEST_POSTGRES"
 
 // Timeout bounds every wait of a test; nothing takes that long unless it hangs.
 const Timeout = 2 * time.Minute
@@ -25,9 +25,9 @@ const Timeout = 2 * time.Minute
 // server is not a pass.
 func URI(tb testing.TB) string {
 	tb.Helper()
-	uri := os.Getenv(Variable)
+	uri := os.Getenv(URIVariable)
 	if uri == "" {
-		tb.Fatalf("%s is not set; run make test, which starts the servers that this test needs", Variable)
+		tb.Fatalf("%s is not set; run make test, which starts the servers that this test needs", URIVariable)
 	}
 	return uri
 }

@@ -137,7 +137,7 @@ func Explain(res *result.Result, text string) (*Explanation, error) {
 	default:
 		e.Status = StatusNoProblem
 	}
-	e.Log = searchLogs(res.Dir, IDSuffix(s.Run, e.Seq), keys.withoutID(s.Run, e.Seq))
+	e.Log = searchLogs(res.Dir, IDSuffix(s.Run, e.Seq), keys.formatWithoutID(s.Run, e.Seq))
 	return e, nil
 }
 

@@ -136,9 +136,9 @@ func (p *Problem) Sentence() string {
 }
 
 func (p *Problem) dueSentence() string {
-	all := p.noun()
+	messages := p.noun()
 	if p.FirstDueSeconds == nil || p.LastDueSeconds == nil {
-		return "The due time of " + all + " was not recorded"
+		return "The due time of " + messages + " was not recorded"
 	}
 	when := "at " + result.DurationText(*p.FirstDueSeconds)
 	if *p.LastDueSeconds > *p.FirstDueSeconds {
@@ -148,10 +148,10 @@ func (p *Problem) dueSentence() string {
 		when += " (the due time of " + count(p.DueUnknown) + " was not recorded)"
 	}
 	if len(p.DueDuring) == 0 {
-		return fmt.Sprintf("%s %s due %s, while no fault was active", all, wasOrWere(p.Count), when)
+		return fmt.Sprintf("%s %s due %s, while no fault was active", messages, wasOrWere(p.Count), when)
 	}
 	first := p.DueDuring[0]
-	parts := []string{fmt.Sprintf("%s of %s %s due during %s", count(first.Count), all, wasOrWere(first.Count), first.Fault)}
+	parts := []string{fmt.Sprintf("%s of %s %s due during %s", count(first.Count), messages, wasOrWere(first.Count), first.Fault)}
 	for _, f := range p.DueDuring[1:] {
 		parts = append(parts, count(f.Count)+" during "+f.Fault)
 	}

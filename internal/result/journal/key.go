@@ -16,7 +16,7 @@ import (
 // "" if the service uses the message id.
 type KeyTemplate string
 
-var keyValue = regexp.MustCompile(`\{\{\s*(run|seq|order|id)\s*\}\}`)
+var placeholder = regexp.MustCompile(`\{\{\s*(run|seq|order|id)\s*\}\}`)
 
 // keyTemplateOf returns the template in the profile of a result.
 func keyTemplateOf(res *result.Result) KeyTemplate {
@@ -29,7 +29,7 @@ func keyTemplateOf(res *result.Result) KeyTemplate {
 
 // Format returns the key of a message.
 func (t KeyTemplate) Format(run string, seq int64, id string) string {
-	return keyValue.ReplaceAllStringFunc(string(t), func(value string) string {
+	return placeholder.ReplaceAllStringFunc(string(t), func(value string) string {
 		switch strings.Trim(value, "{} \t\r\n") {
 		case "run":
 			return strconv.FormatInt(envelope.Identity{Run: run}.UUID(time.Time{}).RunNumber(), 10)
@@ -50,9 +50,9 @@ func (t KeyTemplate) sequence(run, text string) int64 {
 	return key.Matcher(run)(strings.Trim(text, " \t\r\n\"'"))
 }
 
-// withoutID returns the key of a message whose id is not known, or "" if there is no key or it
+// formatWithoutID returns the key of a message whose id is not known, or "" if there is no key or it
 // contains the id.
-func (t KeyTemplate) withoutID(run string, seq int64) string {
+func (t KeyTemplate) formatWithoutID(run string, seq int64) string {
 	if key, err := envelope.ParseKey(string(t)); err != nil || key.Value == "" {
 		return ""
 	}
@@ -79,15 +79,15 @@ func indexWord(line, word []byte) int {
 // continues reports whether the byte at i extends the word next to it. direction is -1 for the byte
 // before the word, and 1 for the byte after it.
 func continues(line []byte, i, direction int) bool {
-	at := func(i int) byte {
+	byteAt := func(i int) byte {
 		if i < 0 || i >= len(line) {
 			return ' '
 		}
 		return line[i]
 	}
 	isDigit := func(c byte) bool { return '0' <= c && c <= '9' }
-	c := at(i)
+	c := byteAt(i)
 	isLetter := 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || c == '_'
-	inNumber := strings.IndexByte(".:/-", c) >= 0 && isDigit(at(i+direction)) && isDigit(at(i-direction))
+	inNumber := strings.IndexByte(".:/-", c) >= 0 && isDigit(byteAt(i+direction)) && isDigit(byteAt(i-direction))
 	return isDigit(c) || isLetter || inNumber
 }

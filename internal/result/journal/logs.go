@@ -25,8 +25,8 @@ const distinctDigits = 8
 // A run marks a log that exceeded its limit with logTruncated. Logs that an earlier release stored
 // have oldLogTruncated.
 const (
-	logTruncated         = " more bytes were omitted)"
-	releasedLogTruncated = " more bytes were left out)"
+	logTruncated    = " more bytes were omitted)"
+	oldLogTruncated = " more bytes were left out)"
 )
 
 // Log holds the lines of a service's logs that contain the id or the key of a message.
@@ -88,7 +88,7 @@ func readLog(path string) ([]byte, error) {
 
 func (l *Log) search(name string, text []byte, spellings [][]byte) {
 	l.Files = append(l.Files, name)
-	if bytes.Contains(text, []byte(logTruncated)) || bytes.Contains(text, []byte(releasedLogTruncated)) {
+	if bytes.Contains(text, []byte(logTruncated)) || bytes.Contains(text, []byte(oldLogTruncated)) {
 		l.Notes = append(l.Notes, name+" was truncated during the run, so later lines are missing.")
 	}
 	number, key := 0, []byte(l.Key)

@@ -34,16 +34,16 @@ type reader struct {
 // recordLimit is a reader that fails after bytesLeft bytes. reader.decode resets that for each
 // record.
 type recordLimit struct {
-	from io.Reader
-	left int
+	from      io.Reader
+	bytesLeft int
 }
 
 func (l *recordLimit) Read(p []byte) (int, error) {
-	if l.left <= 0 {
+	if l.bytesLeft <= 0 {
 		return 0, errRecordSize
 	}
 	n, err := l.from.Read(p)
-	l.left -= n
+	l.bytesLeft -= n
 	return n, err
 }
 
@@ -122,7 +122,7 @@ func (r *reader) next() (*Message, error) {
 }
 
 func (r *reader) decode(into any) error {
-	r.limit.left = maxRecordSize
+	r.limit.bytesLeft = maxRecordSize
 	var record json.RawMessage
 	err := r.decoder.Decode(&record)
 	if errors.Is(err, io.EOF) {

@@ -14,18 +14,18 @@ import (
 // createArchive packs dir into a temporary .tar.gz, in which the top-level directory is called
 // topDir. The file is created in dir, which is known to be writable, and unlinked first, so it is
 // not packed itself and disappears on Close.
-func createArchive(dir, name string) (*os.File, error) {
+func createArchive(dir, topDir string) (*os.File, error) {
 	file, err := os.CreateTemp(dir, ".archive-")
 	if err != nil {
 		return nil, err
 	}
-	if err = errors.Join(os.Remove(file.Name()), pack(file, dir, name)); err != nil {
+	if err = errors.Join(os.Remove(file.Name()), pack(file, dir, topDir)); err != nil {
 		return nil, errors.Join(err, file.Close())
 	}
 	return file, nil
 }
 
-func pack(to io.Writer, dir, name string) error {
+func pack(to io.Writer, dir, topDir string) error {
 	zipped := gzip.NewWriter(to)
 	archive := tar.NewWriter(zipped)
 	err := filepath.WalkDir(dir, func(from string, entry fs.DirEntry, err error) error {
@@ -36,7 +36,7 @@ func pack(to io.Writer, dir, name string) error {
 		if err != nil {
 			return err
 		}
-		return addFile(archive, from, path.Join(name, filepath.ToSlash(rel)))
+		return addFile(archive, from, path.Join(topDir, filepath.ToSlash(rel)))
 	})
 	return errors.Join(err, archive.Close(), zipped.Close())
 }

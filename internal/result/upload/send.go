@@ -21,8 +21,8 @@ const (
 )
 
 // Send uploads dir as a .tar.gz archive, in which the top-level directory is called topDir.
-func (t *Target) Send(ctx context.Context, dir, name string) error {
-	archive, err := createArchive(dir, name)
+func (t *Target) Send(ctx context.Context, dir, topDir string) error {
+	archive, err := createArchive(dir, topDir)
 	if err != nil {
 		return fmt.Errorf("pack %s: %w", dir, err)
 	}
@@ -82,7 +82,7 @@ func (t *Target) put(ctx context.Context, client *http.Client, archive *os.File)
 // requestError returns the cause of a failed request. It unwraps url.Error, which contains the
 // secret URL.
 func requestError(ctx, attemptCtx context.Context, err error) error {
-	if urlErr, is := errors.AsType[*url.Error](err); is {
+	if urlErr, ok := errors.AsType[*url.Error](err); ok {
 		err = urlErr.Err
 	}
 	switch {
@@ -125,7 +125,7 @@ func (e *statusError) Error() string {
 
 // isRetryable reports whether err is a connection error or a transient status.
 func isRetryable(err error) bool {
-	r, is := errors.AsType[*statusError](err)
-	return !is || r.status/100 == 5 || r.status == http.StatusTooManyRequests || r.status == http.StatusRequestTimeout ||
-		bytes.Contains(r.body, []byte("<Code>RequestTimeout</Code>")) // S3 sends it with status 400, and its SDK retries it
+	statusErr, isStatus := errors.AsType[*statusError](err)
+	return !isStatus || statusErr.status/100 == 5 || statusErr.status == http.StatusTooManyRequests || statusErr.status == http.StatusRequestTimeout ||
+		bytes.Contains(statusErr.body, []byte("<Code>RequestTimeout</Code>")) // S3 sends it with status 400, and its SDK retries it
 }

@@ -49,7 +49,7 @@ func signatureExpiry(q url.Values) (time.Time, error) {
 		if !q.Has(prefix + "Algorithm") {
 			continue
 		}
-		from, err := time.Parse("20060102T150405Z", q.Get(prefix+"Date"))
+		signedAt, err := time.Parse("20060102T150405Z", q.Get(prefix+"Date"))
 		seconds, expiresErr := strconv.ParseUint(q.Get(prefix+"Expires"), 10, 31)
 		switch {
 		case !q.Has(prefix + "Signature"):
@@ -59,7 +59,7 @@ func signatureExpiry(q url.Values) (time.Time, error) {
 		case err != nil || expiresErr != nil:
 			return time.Time{}, errExpires
 		}
-		return from.Add(time.Duration(seconds) * time.Second), nil
+		return signedAt.Add(time.Duration(seconds) * time.Second), nil
 	}
 	if end, err := strconv.ParseInt(q.Get("Expires"), 10, 64); err == nil && q.Has("Signature") {
 		return time.Unix(end, 0).UTC(), nil

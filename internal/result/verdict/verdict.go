@@ -25,7 +25,7 @@ const (
 	missed                // a missed threshold or expectation
 	cause                 // the diagnosis of another error
 	remark                // a warning or a note
-	weights
+	weightCount
 )
 
 // Findings collects the findings of a run. The zero value is ready to use. It is not safe for
@@ -34,7 +34,7 @@ type Findings struct {
 	// BusyMachine downgrades the findings of HostIssue to warnings (expect.busy_machine).
 	BusyMachine bool
 
-	byWeight [weights][]result.Finding
+	byWeight [weightCount][]result.Finding
 }
 
 func (f *Findings) add(w weight, severity result.Severity, code, format string, args []any) {
@@ -51,9 +51,9 @@ func (f *Findings) Invalid(code, format string, args ...any) {
 	f.add(invalid, result.Error, code, format, args)
 }
 
-// Machine records interference by the machine, which distorts latencies and rates but not the
+// HostIssue records interference by the machine, which distorts latencies and rates but not the
 // message counts. It invalidates the run unless BusyMachine is set.
-func (f *Findings) Machine(code, format string, args ...any) {
+func (f *Findings) HostIssue(code, format string, args ...any) {
 	if f.BusyMachine {
 		f.Warn(code, format, args...)
 		return
@@ -130,7 +130,7 @@ func (f *Findings) CheckExpectations(res *result.Result, p *profile.Profile) {
 		}
 	}
 	for _, e := range expectations(&p.Expect, &res.Messages) {
-		if e.broken() {
+		if e.unmet() {
 			f.Missed(result.CodeExpectation, "%s", e)
 		}
 	}
@@ -158,7 +158,7 @@ func expectations(e *profile.Expect, m *result.Messages) []expectation {
 	return all
 }
 
-func (e expectation) broken() bool {
+func (e expectation) unmet() bool {
 	switch {
 	case e.limit == nil:
 		return false

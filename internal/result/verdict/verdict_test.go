@@ -26,10 +26,10 @@ func TestDecide_mostSevereFindingWins(t *testing.T) {
 		"a threshold is missed":               {func(f *Findings) { f.Missed("a", "") }, true, result.Fail, result.ExitMissed, []string{"a"}},
 		"invalid outranks a missed threshold": {func(f *Findings) { f.Missed("a", ""); f.Invalid("b", "") }, false, result.Invalid, result.ExitInvalid, []string{"b", "a"}},
 		"a lost message outranks everything":  {func(f *Findings) { f.Warn("a", ""); f.Invalid("b", ""); f.Broken("c", "") }, true, result.Fail, result.ExitBroken, []string{"c", "b", "a"}},
-		"the machine was busy":                {func(f *Findings) { f.Machine("a", "") }, false, result.Invalid, result.ExitInvalid, []string{"a"}},
+		"the machine was busy":                {func(f *Findings) { f.HostIssue("a", "") }, false, result.Invalid, result.ExitInvalid, []string{"a"}},
 		"the machine may be busy": {func(f *Findings) {
 			f.BusyMachine = true
-			f.Machine("a", "")
+			f.HostIssue("a", "")
 		}, false, result.Pass, result.ExitPass, []string{"a"}},
 	} {
 		f, res := &Findings{}, &result.Result{}
@@ -61,7 +61,7 @@ func TestExpectations(t *testing.T) {
 	} {
 		broken := ""
 		for _, e := range expectations(&tt.expect, &tt.found) {
-			if e.broken() {
+			if e.unmet() {
 				broken += e.String()
 			}
 		}

@@ -49,16 +49,16 @@ type Archive struct {
 
 // Open fetches the package lists into dir, which the caller removes afterwards.
 func Open(ctx context.Context, dir string) (*Archive, error) {
-	host, err := output(ctx, exec.CommandContext(ctx, "apt-config", "dump"))
+	hostConfig, err := output(ctx, exec.CommandContext(ctx, "apt-config", "dump"))
 	if err != nil {
 		return nil, err
 	}
-	config := privateConfig + strings.Join(networkSetting.FindAllString(host, -1), "\n") + "\n"
+	config := privateConfig + strings.Join(networkSetting.FindAllString(hostConfig, -1), "\n") + "\n"
 	mirror, keyring, err := findMirror(ctx, filepath.Join(dir, "host"), config)
 	if err != nil {
 		return nil, err
 	}
-	a := &Archive{Mirror: credentials.ReplaceAllString(mirror, "//")}
+	a := &Archive{Mirror: urlCredentials.ReplaceAllString(mirror, "//")}
 	if a.apt, err = newApt(ctx, filepath.Join(dir, Suite), config, "netrc", "netrcparts"); err != nil {
 		return nil, err
 	}
@@ -103,8 +103,8 @@ var (
 	// networkSetting matches the lines of `apt-config dump` that are kept: proxies, certificates,
 	// timeouts and retries.
 	networkSetting = regexp.MustCompile(`(?mi)^Acquire::(https?|ForceIPv[46]|Retries)\b.*$`)
-	// credentials matches the user and password of a URL.
-	credentials = regexp.MustCompile(`//[^/@\s]*@`)
+	// urlCredentials matches the user and password of a URL.
+	urlCredentials = regexp.MustCompile(`//[^/@\s]*@`)
 )
 
 // apt runs apt-get with all of its state below one directory.
@@ -155,7 +155,7 @@ func output(ctx context.Context, cmd *exec.Cmd) (string, error) {
 	case ctx.Err() != nil:
 		return "", context.Cause(ctx)
 	case err != nil:
-		lines := strings.Split(strings.TrimSpace(credentials.ReplaceAllString(stderr.String(), "//")), "\n")
+		lines := strings.Split(strings.TrimSpace(urlCredentials.ReplaceAllString(stderr.String(), "//")), "\n")
 		lines = slices.DeleteFunc(lines, func(line string) bool { return strings.Contains(line, "unsandboxed") }) // this warning is never the cause
 		return "", fmt.Errorf("%s: %w\n  %s", cmd.Args[0], err, strings.Join(lines[:min(len(lines), errorLines)], "\n  "))
 	default:

@@ -32,7 +32,7 @@ func checkTree(t *testing.T, made, suite string) {
 		"usr/lib/jvm/java-25/lib/jvm.cfg":  "-server KNOWN", // the link stays in the tree
 		"usr/bin/promtool.elf":             "\x7fELF tool",
 		"usr/bin/.loader/promtool":         "\x7fELF",
-		"usr/lib/erlang/erts-17.1/bin/erl": erl,
+		"usr/lib/erlang/erts-17.1/bin/erl": erlScript,
 	} {
 		if got, err := os.ReadFile(filepath.Join(tree, name)); err != nil || string(got) != want {
 			t.Errorf("%s has %q, %v; want %q", name, got, err, want)

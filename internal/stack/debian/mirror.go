@@ -24,15 +24,15 @@ const (
 		" to a current debian-archive-keyring.gpg"
 )
 
-// listIndexes holds the arguments that make apt-get print one line for each package list that it
+// listIndexesArgs holds the arguments that make apt-get print one line for each package list that it
 // has fetched.
-var listIndexes = []string{"indextargets", "--format", "$(ORIGIN)|$(SUITE)|$(COMPONENT)|$(REPO_URI)", "Created-By: Packages"}
+var listIndexesArgs = []string{"indextargets", "--format", "$(ORIGIN)|$(SUITE)|$(COMPONENT)|$(REPO_URI)", "Created-By: Packages"}
 
 // findMirror returns the URL of a Debian mirror and the keys that sign it. A Debian host whose apt
 // has fetched its package lists provides both.
 func findMirror(ctx context.Context, dir, config string) (mirror string, keyring []byte, err error) {
 	if mirror = os.Getenv(mirrorVariable); mirror == "" {
-		indexes, _ := output(ctx, exec.CommandContext(ctx, "apt-get", listIndexes...)) // on failure, queryHostArchive retries and reports the error
+		indexes, _ := output(ctx, exec.CommandContext(ctx, "apt-get", listIndexesArgs...)) // on failure, queryHostArchive retries and reports the error
 		mirror = pickMirror(indexes)
 	}
 	keyring, err = os.ReadFile(cmp.Or(os.Getenv(keyringVariable), keyringPath))
@@ -60,15 +60,15 @@ func queryHostArchive(ctx context.Context, dir, config, mirror string, keyring [
 	}
 	_, updateErr := host.get(ctx, "update", "-o", "APT::Update::Error-Mode=any") // the error may come from an unrelated repository
 	if keyring == nil {
-		if keyring, err = host.fileOf(ctx, "debian-archive-keyring", keyringPath); err != nil {
+		if keyring, err = host.fileFromPackage(ctx, "debian-archive-keyring", keyringPath); err != nil {
 			return "", nil, cmp.Or(updateErr, err)
 		}
 	}
-	indexes, err := host.get(ctx, listIndexes...)
+	indexes, err := host.get(ctx, listIndexesArgs...)
 	if mirror = cmp.Or(mirror, pickMirror(indexes)); mirror != "" || err != nil {
 		return mirror, keyring, err
 	}
-	script, err := host.fileOf(ctx, "debootstrap", "/usr/sbin/debootstrap")
+	script, err := host.fileFromPackage(ctx, "debootstrap", "/usr/sbin/debootstrap")
 	if err != nil {
 		return "", nil, cmp.Or(updateErr, err)
 	}
@@ -79,8 +79,8 @@ func queryHostArchive(ctx context.Context, dir, config, mirror string, keyring [
 	return string(match[1]), keyring, nil
 }
 
-// fileOf downloads the named package and returns the content of one of its files.
-func (a apt) fileOf(ctx context.Context, name, path string) ([]byte, error) {
+// fileFromPackage downloads the named package and returns the content of one of its files.
+func (a apt) fileFromPackage(ctx context.Context, name, path string) ([]byte, error) {
 	if _, err := a.get(ctx, "download", name); err != nil {
 		return nil, err
 	}

@@ -14,19 +14,19 @@ import (
 	"strings"
 )
 
-// marker is the file that distinguishes a tree (a directory of unpacked packages) from an installed
+// markerFile is the file that distinguishes a tree (a directory of unpacked packages) from an installed
 // system. It holds the name of the suite.
-const marker = "suite"
+const markerFile = "suite"
 
 // IsTree reports whether Unpack or Copy made dir.
 func IsTree(dir string) bool {
-	_, err := os.Stat(filepath.Join(dir, marker))
+	_, err := os.Stat(filepath.Join(dir, markerFile))
 	return err == nil
 }
 
 // SuiteOf returns the Debian release of a tree or of an installed system; "" if it is unknown.
 func SuiteOf(dir string) string {
-	if suite, err := os.ReadFile(filepath.Join(dir, marker)); err == nil {
+	if suite, err := os.ReadFile(filepath.Join(dir, markerFile)); err == nil {
 		return strings.TrimSpace(string(suite))
 	}
 	release, _ := os.ReadFile(filepath.Join(dir, "etc/os-release")) // nothing matches in a file that is missing
@@ -67,7 +67,7 @@ func build(dir, suite string, fill func(tree) error) error {
 	if err := t.wrapPrograms(); err != nil {
 		return err
 	}
-	if err := t.addFile(marker, 0, strings.NewReader(suite+"\n")); err != nil {
+	if err := t.addFile(markerFile, 0, strings.NewReader(suite+"\n")); err != nil {
 		return err
 	}
 	return fs.WalkDir(t.FS(), ".", func(name string, entry fs.DirEntry, err error) error {
@@ -107,25 +107,25 @@ func (t tree) addSymlink(name, target string) error {
 // relativeRoot returns the relative path from the directory of a file to the top of the tree.
 func relativeRoot(name string) string { return "." + strings.Repeat("/..", strings.Count(name, "/")) }
 
-// programs matches the executables that get a launcher script: those that spillway starts, or that
+// programPatterns matches the executables that get a launcher script: those that spillway starts, or that
 // start each other.
-var programs = []string{
+var programPatterns = []string{
 	"usr/lib/erlang/erts-*/bin/*", "usr/lib/postgresql/*/bin/*", "usr/lib/jvm/java-*/bin/java", "usr/bin/*", "usr/sbin/*",
 }
 
-// launcher is the shell script that replaces a program. It starts the dynamic loader through a link
+// launcherScript is the shell script that replaces a program. It starts the dynamic loader through a link
 // with the program's name, so that process lists show that name. --argv0 (glibc 2.33) lets
 // PostgreSQL find its other files. The variables keep OpenSSL from loading the host's modules. The
 // format arguments are the relative path to the top of the tree, the library directory and the
 // program's name.
-const launcher = `#!/bin/sh
+const launcherScript = `#!/bin/sh
 top=${0%%/*}/%[1]s
 export OPENSSL_CONF=/dev/null OPENSSL_MODULES="$top/%[2]s/ossl-modules"
 exec "${0%%/*}/.loader/%[3]s" --inhibit-cache --library-path "$top/%[2]s" --argv0 "$0" "$0.elf" "$@"
 `
 
-// erl replaces Debian's erl script, which hard-codes /usr/lib/erlang.
-const erl = `#!/bin/sh
+// erlScript replaces Debian's erl script, which hard-codes /usr/lib/erlang.
+const erlScript = `#!/bin/sh
 export BINDIR="${0%/*}" ROOTDIR="${0%/*/*/*}" EMU=beam PROGNAME=erl
 exec "$BINDIR/erlexec" "$@"
 `
@@ -135,7 +135,7 @@ func (t tree) wrapPrograms() error {
 	if len(loaders) == 0 {
 		return errors.New("the packages have no dynamic loader")
 	}
-	for _, pattern := range programs {
+	for _, pattern := range programPatterns {
 		names, _ := fs.Glob(t.FS(), pattern) // as above
 		for _, name := range names {
 			if err := t.wrap(name, loaders[0]); err != nil {
@@ -150,12 +150,12 @@ func (t tree) wrapPrograms() error {
 func (t tree) wrap(name, loader string) error {
 	base := path.Base(name)
 	if base == "erl" {
-		return t.addFile(name, 0o755, strings.NewReader(erl))
+		return t.addFile(name, 0o755, strings.NewReader(erlScript))
 	}
 	if !t.isELF(name) {
 		return nil
 	}
-	script := fmt.Sprintf(launcher, relativeRoot(name), path.Dir(loader), base)
+	script := fmt.Sprintf(launcherScript, relativeRoot(name), path.Dir(loader), base)
 	return errors.Join(t.Rename(name, name+".elf"), t.addFile(name, 0o755, strings.NewReader(script)),
 		t.addSymlink(path.Join(path.Dir(name), ".loader", base), "/"+loader))
 }

@@ -20,7 +20,7 @@ func Start(cmd *exec.Cmd) (ended <-chan error, err error) {
 	if cmd.SysProcAttr == nil {
 		cmd.SysProcAttr = attributes()
 	}
-	started, over := make(chan error, 1), make(chan error, 1)
+	started, waited := make(chan error, 1), make(chan error, 1)
 	go func() {
 		// Linux sends the parent-death signal when the thread that started the child exits, so that
 		// thread must outlive the child. The thread is never unlocked, and exits with this
@@ -29,10 +29,10 @@ func Start(cmd *exec.Cmd) (ended <-chan error, err error) {
 		err := cmd.Start()
 		started <- err
 		if err == nil {
-			over <- cmd.Wait()
+			waited <- cmd.Wait()
 		}
 	}()
-	return over, <-started
+	return waited, <-started
 }
 
 // Run runs a command from exec.CommandContext in a new process group. It kills the group when the
@@ -70,8 +70,8 @@ func (t *Tail) Write(p []byte) (int, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.text = append(t.text, p...)
-	if over := len(t.text) - tailBytes; over > 0 {
-		t.text = append(t.text[:0], t.text[over:]...)
+	if excess := len(t.text) - tailBytes; excess > 0 {
+		t.text = append(t.text[:0], t.text[excess:]...)
 	}
 	return len(p), nil
 }
@@ -124,8 +124,8 @@ func environment() (kept []string) {
 	return kept
 }
 
-// firstInherited is the first file descriptor after the three standard streams.
-const firstInherited = 3
+// firstInheritedFD is the first file descriptor after the three standard streams.
+const firstInheritedFD = 3
 
 // CloseInheritedOnExec keeps inherited file descriptors, other than the standard streams, from
 // leaking to child processes. A shell passes down pipes and locks (`3>&1`, `flock`), which a server
@@ -134,7 +134,7 @@ const firstInherited = 3
 func CloseInheritedOnExec() {
 	open, _ := os.ReadDir("/dev/fd") // a partial listing is still useful
 	for _, entry := range open {
-		if fd, err := strconv.Atoi(entry.Name()); err == nil && fd >= firstInherited {
+		if fd, err := strconv.Atoi(entry.Name()); err == nil && fd >= firstInheritedFD {
 			syscall.CloseOnExec(fd) // the listing's own descriptor is already closed, which is harmless
 		}
 	}

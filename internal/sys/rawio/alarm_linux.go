@@ -43,11 +43,11 @@ func (a *kernelAlarm) Sleep(d time.Duration) bool {
 // expired reports whether the sleep has ended. If not, it sets the timer for the remainder. Setting
 // it also clears past expirations, so the timerfd never has to be read.
 func (a *kernelAlarm) expired(fd uintptr) bool {
-	left := time.Until(a.end)
-	if left <= 0 {
+	remaining := time.Until(a.end)
+	if remaining <= 0 {
 		return true
 	}
-	a.err = unix.TimerfdSettime(int(fd), 0, &unix.ItimerSpec{Value: unix.NsecToTimespec(int64(left))}, nil)
+	a.err = unix.TimerfdSettime(int(fd), 0, &unix.ItimerSpec{Value: unix.NsecToTimespec(int64(remaining))}, nil)
 	return a.err != nil
 }
 

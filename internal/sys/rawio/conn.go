@@ -20,8 +20,8 @@ type Conn struct {
 
 // New wraps c, unless it is already wrapped.
 func New(c net.Conn) *Conn {
-	if known, ok := c.(*Conn); ok {
-		return known
+	if wrapped, ok := c.(*Conn); ok {
+		return wrapped
 	}
 	conn := &Conn{Conn: c}
 	if s, ok := c.(syscall.Conn); ok {
@@ -34,11 +34,11 @@ func New(c net.Conn) *Conn {
 
 // Dial is net.Dialer.DialContext with a wrapped connection.
 func Dial(ctx context.Context, network, address string) (net.Conn, error) {
-	return Through(new(net.Dialer).DialContext)(ctx, network, address)
+	return WrapDial(new(net.Dialer).DialContext)(ctx, network, address)
 }
 
-// Through returns a dial function that wraps each connection from dial in a Conn.
-func Through(dial func(ctx context.Context, network, address string) (net.Conn, error)) func(ctx context.Context, network, address string) (net.Conn, error) {
+// WrapDial returns a dial function that wraps each connection from dial in a Conn.
+func WrapDial(dial func(ctx context.Context, network, address string) (net.Conn, error)) func(ctx context.Context, network, address string) (net.Conn, error) {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		c, err := dial(ctx, network, address)
 		if err != nil {

@@ -15,9 +15,9 @@ func (c *Conn) write(p []byte) (written int, err error) {
 		return c.Conn.Write(p)
 	}
 	for written < len(p) {
-		n, errno, failed := transfer(c.raw.Write, sysWrite, p[written:], true)
+		n, errno, rawErr := transfer(c.raw.Write, sysWrite, p[written:], true)
 		written += n
-		if err := c.failure("write", failed, errno); err != nil {
+		if err := c.netError("write", rawErr, errno); err != nil {
 			return written, err
 		}
 	}
@@ -37,8 +37,8 @@ func (c *Conn) read(p []byte) (int, error) {
 	if c.raw == nil {
 		return c.Conn.Read(p)
 	}
-	n, errno, failed := transfer(c.raw.Read, sysRead, p, true)
-	if err := c.failure("read", failed, errno); err != nil {
+	n, errno, rawErr := transfer(c.raw.Read, sysRead, p, true)
+	if err := c.netError("read", rawErr, errno); err != nil {
 		return 0, err
 	}
 	if n == 0 && len(p) > 0 {
@@ -47,15 +47,15 @@ func (c *Conn) read(p []byte) (int, error) {
 	return n, nil
 }
 
-// failure builds the error that package net would return.
-func (c *Conn) failure(operation string, failed error, errno syscall.Errno) error {
-	var known *net.OpError
+// netError builds the error that package net would return.
+func (c *Conn) netError(operation string, rawErr error, errno syscall.Errno) error {
+	var opErr *net.OpError
 	switch {
-	case errors.As(failed, &known): // closed, or a deadline
-		known.Op = strings.TrimPrefix(known.Op, "raw-")
-		return known
-	case failed != nil:
-		return failed
+	case errors.As(rawErr, &opErr): // closed, or a deadline
+		opErr.Op = strings.TrimPrefix(opErr.Op, "raw-")
+		return opErr
+	case rawErr != nil:
+		return rawErr
 	case errno != 0:
 		local, remote := c.LocalAddr(), c.RemoteAddr()
 		return &net.OpError{Op: operation, Net: local.Network(), Source: local, Addr: remote, Err: os.NewSyscallError(operation, errno)}
@@ -66,18 +66,18 @@ func (c *Conn) failure(operation string, failed error, errno syscall.Errno) erro
 // call is one read or write and its result. Calls are pooled, because a closure would allocate each
 // time.
 type call struct {
-	system func(fd uintptr, p []byte) (int, syscall.Errno)
-	p      []byte
-	wait   bool
-	n      int
-	errno  syscall.Errno
-	try    func(fd uintptr) (done bool)
+	sysCall func(fd uintptr, p []byte) (int, syscall.Errno)
+	p       []byte
+	wait    bool
+	n       int
+	errno   syscall.Errno
+	try     func(fd uintptr) (done bool)
 }
 
 var calls = sync.Pool{New: func() any {
 	c := new(call)
 	c.try = func(fd uintptr) bool {
-		c.n, c.errno = retried(c.system, fd, c.p)
+		c.n, c.errno = retryOnEINTR(c.sysCall, fd, c.p)
 		return !c.wait || c.errno != syscall.EAGAIN
 	}
 	return c
@@ -85,19 +85,19 @@ var calls = sync.Pool{New: func() any {
 
 // transfer makes the system call sysCall inside rawOp, which is Read or Write of a syscall.RawConn.
 // If wait is true, it blocks until the socket is ready.
-func transfer(through func(func(uintptr) bool) error, system func(uintptr, []byte) (int, syscall.Errno), p []byte, wait bool) (int, syscall.Errno, error) {
+func transfer(rawOp func(func(uintptr) bool) error, sysCall func(uintptr, []byte) (int, syscall.Errno), p []byte, wait bool) (int, syscall.Errno, error) {
 	c := calls.Get().(*call)
 	defer calls.Put(c)
-	*c = call{system: system, p: p, wait: wait, try: c.try}
-	err := through(c.try)
+	*c = call{sysCall: sysCall, p: p, wait: wait, try: c.try}
+	err := rawOp(c.try)
 	c.p = nil
 	return c.n, c.errno, err
 }
 
-// retried repeats a system call on EINTR. It never returns a negative count.
-func retried(call func(fd uintptr, p []byte) (int, syscall.Errno), fd uintptr, p []byte) (int, syscall.Errno) {
+// retryOnEINTR repeats a system call on EINTR. It never returns a negative count.
+func retryOnEINTR(sysCall func(fd uintptr, p []byte) (int, syscall.Errno), fd uintptr, p []byte) (int, syscall.Errno) {
 	for {
-		switch n, errno := call(fd, p); errno {
+		switch n, errno := sysCall(fd, p); errno {
 		case 0:
 			return n, 0
 		case syscall.EINTR:

@@ -21,7 +21,7 @@ type waitingRun struct{ *testing.M }
 // Run runs the tests and, if they pass, waits up to gracePeriod for their goroutines to exit.
 func (r waitingRun) Run() int {
 	code := r.M.Run()
-	for limit := time.Now().Add(gracePeriod); code == 0 && goleak.Find() != nil && time.Now().Before(limit); {
+	for deadline := time.Now().Add(gracePeriod); code == 0 && goleak.Find() != nil && time.Now().Before(deadline); {
 		continue // goleak.Find sleeps between its own retries, so this does not spin
 	}
 	return code

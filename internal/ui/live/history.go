@@ -15,7 +15,7 @@ type history struct {
 	steps      []Step
 	stride     int // number of added steps that are merged into each stored step; a power of two
 	inLastStep int // number of added steps in the last stored step, 1 to stride
-	halved     int // times the resolution was halved; after each time, readers need all steps again
+	halvings   int // times the resolution was halved; after each time, readers need all steps again
 	added      int // number of steps ever added
 }
 
@@ -43,27 +43,27 @@ func (h *history) halve() {
 	}
 	h.steps = kept
 	h.stride *= 2
-	h.halved++
+	h.halvings++
 }
 
 // cursor is a reader's position in the history. The zero value is the start.
 type cursor struct {
-	halved, added int // the history's counters when the reader last read it
-	settled       int // number of steps that the reader has and that can no longer grow
+	halvings, added int // the history's counters when the reader last read it
+	finalSteps      int // number of steps that the reader has and that can no longer grow
 }
 
 // since returns a copy of the steps that changed after the cursor, if any, and the new cursor. The
 // reader replaces its own steps with them, starting at the returned index.
 func (h *history) since(p cursor) (from int, update []Step, next cursor) {
-	next = cursor{halved: h.halved, added: h.added, settled: len(h.steps)}
+	next = cursor{halvings: h.halvings, added: h.added, finalSteps: len(h.steps)}
 	if h.inLastStep < h.stride {
-		next.settled--
+		next.finalSteps--
 	}
 	if p.added == h.added {
 		return 0, nil, next
 	}
-	if p.halved == h.halved {
-		from = p.settled
+	if p.halvings == h.halvings {
+		from = p.finalSteps
 	}
 	return from, slices.Clone(h.steps[from:]), next
 }
@@ -132,28 +132,28 @@ func QuantilesOf(p50, p99 time.Duration) *Quantiles {
 // merge combines a step with the next one, b. The time and the cumulative counts are those of b.
 func merge(a, b Step) Step {
 	b.Pending, b.Ready, b.Unacked = max(a.Pending, b.Pending), max(a.Ready, b.Ready), max(a.Unacked, b.Unacked)
-	b.StormReturns = higher(a.StormReturns, b.StormReturns)
-	b.Tiers = highest(a.Tiers, b.Tiers)
+	b.StormReturns = maxKnown(a.StormReturns, b.StormReturns)
+	b.Tiers = maxEach(a.Tiers, b.Tiers)
 	b.Oldest = Ages{
-		Work: max(a.Oldest.Work, b.Oldest.Work), Retry: higher(a.Oldest.Retry, b.Oldest.Retry),
+		Work: max(a.Oldest.Work, b.Oldest.Work), Retry: maxKnown(a.Oldest.Retry, b.Oldest.Retry),
 		Parking: max(a.Oldest.Parking, b.Oldest.Parking), Unsettled: max(a.Oldest.Unsettled, b.Oldest.Unsettled),
 	}
 	b.Latency = Latency{
-		Acceptance:            slower(a.Latency.Acceptance, b.Latency.Acceptance),
-		AcceptanceUncorrected: slower(a.Latency.AcceptanceUncorrected, b.Latency.AcceptanceUncorrected),
-		Sojourn:               slower(a.Latency.Sojourn, b.Latency.Sojourn),
-		SojournUncorrected:    slower(a.Latency.SojournUncorrected, b.Latency.SojournUncorrected),
+		Acceptance:            maxQuantiles(a.Latency.Acceptance, b.Latency.Acceptance),
+		AcceptanceUncorrected: maxQuantiles(a.Latency.AcceptanceUncorrected, b.Latency.AcceptanceUncorrected),
+		Sojourn:               maxQuantiles(a.Latency.Sojourn, b.Latency.Sojourn),
+		SojournUncorrected:    maxQuantiles(a.Latency.SojournUncorrected, b.Latency.SojournUncorrected),
 	}
-	if b.Breaker == closed {
+	if b.Breaker == breakerClosed {
 		b.Breaker = a.Breaker
 	}
 	return b
 }
 
-// closed is the normal breaker state. In a merged step, any other state takes precedence.
-const closed = "closed"
+// breakerClosed is the normal breaker state. In a merged step, any other state takes precedence.
+const breakerClosed = "closed"
 
-func highest(a, b []int) []int {
+func maxEach(a, b []int) []int {
 	if len(a) != len(b) {
 		return b
 	}
@@ -164,14 +164,14 @@ func highest(a, b []int) []int {
 	return out
 }
 
-func higher(a, b *float64) *float64 {
+func maxKnown(a, b *float64) *float64 {
 	if a == nil || b != nil && *b > *a {
 		return b
 	}
 	return a
 }
 
-func slower(a, b *Quantiles) *Quantiles {
+func maxQuantiles(a, b *Quantiles) *Quantiles {
 	if a == nil || b == nil {
 		if b == nil {
 			return a

@@ -10,7 +10,7 @@ import (
 // raw returns the i-th step of a run: totals grow by one, and the age spikes once in a hundred
 // steps.
 func raw(i int) Step {
-	s := Step{At: float64(i+1) / StepsPerSecond, Offered: int64(i + 1), Tiers: []int{i % 7}, Breaker: closed}
+	s := Step{At: float64(i+1) / StepsPerSecond, Offered: int64(i + 1), Tiers: []int{i % 7}, Breaker: breakerClosed}
 	if i%100 == 50 {
 		s.Oldest.Work, s.Breaker = float64(i), "open"
 		s.Latency.Sojourn = &Quantiles{P99: float64(i)}

@@ -77,16 +77,16 @@ type state struct {
 type Page struct {
 	writeTimeout time.Duration // write timeout per event; constant once the page is served
 
-	mu      sync.Mutex // guards all below
-	state   state
-	changes int // counts the changes to state, from 1, so that a new reader is behind
-	history history
-	changed chan struct{} // closed, and replaced, at each change
+	mu           sync.Mutex // guards all below
+	state        state
+	stateVersion int // counts the changes to state, from 1, so that a new reader is behind
+	history      history
+	changed      chan struct{} // closed, and replaced, at each change
 }
 
 // NewPage returns the page of a run that has not started.
 func NewPage() *Page {
-	return &Page{writeTimeout: defaultWriteTimeout, state: state{Faults: []Fault{}, Log: []string{}, Measures: result.Measures()}, changes: 1, changed: make(chan struct{})}
+	return &Page{writeTimeout: defaultWriteTimeout, state: state{Faults: []Fault{}, Log: []string{}, Measures: result.Measures()}, stateVersion: 1, changed: make(chan struct{})}
 }
 
 // Begin records the start of the load.
@@ -95,24 +95,24 @@ func (p *Page) Begin(r Run) { p.change(func(s *state) { s.Run = &r }) }
 // SetPhase records the start of a phase.
 func (p *Page) SetPhase(phase string) { p.change(func(s *state) { s.Phase = phase }) }
 
-// Stopping records that the run was asked to stop.
-func (p *Page) Stopping() { p.change(func(s *state) { s.Stopping = true }) }
+// SetStopping records that the run was asked to stop.
+func (p *Page) SetStopping() { p.change(func(s *state) { s.Stopping = true }) }
 
 // Finish records the outcome of the run. It is the last update.
 func (p *Page) Finish(e End) { p.change(func(s *state) { s.End = &e }) }
 
 // Fault records the start (if active) or the end of a fault. atSeconds counts from the start of the
 // run.
-func (p *Page) Fault(kind string, active bool, at float64) {
+func (p *Page) Fault(kind string, active bool, atSeconds float64) {
 	p.change(func(s *state) {
 		if active {
-			s.Faults = append(slices.Clone(s.Faults), Fault{Kind: kind, StartSeconds: at})
+			s.Faults = append(slices.Clone(s.Faults), Fault{Kind: kind, StartSeconds: atSeconds})
 			return
 		}
 		s.Faults = slices.Clone(s.Faults) // a stream may still be encoding the old slice
 		for i := range s.Faults {
 			if f := &s.Faults[i]; f.Kind == kind && f.EndSeconds == nil {
-				f.EndSeconds = &at
+				f.EndSeconds = &atSeconds
 				return
 			}
 		}
@@ -150,7 +150,7 @@ func (p *Page) change(f func(*state)) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	f(&p.state)
-	p.changes++
+	p.stateVersion++
 	p.notify()
 }
 

@@ -26,9 +26,9 @@ const DefaultAddr = "127.0.0.1:0"
 // not pile up.
 const headerTimeout = 5 * time.Second
 
-// Labels marks the page's goroutines in a CPU profile, so that their cost can be measured with go
+// PprofLabels marks the page's goroutines in a CPU profile, so that their cost can be measured with go
 // tool pprof -tagfocus part=live.
-var Labels = pprof.Labels("part", "live")
+var PprofLabels = pprof.Labels("part", "live")
 
 // Config configures a Server.
 type Config struct {
@@ -59,7 +59,7 @@ func Serve(ctx context.Context, c Config) (*Server, error) {
 	}
 	s := &Server{listener: listener, token: rand.Text(), stopped: make(chan struct{})}
 	s.http = &http.Server{Handler: guard(c.routes(), host, s.token), ReadHeaderTimeout: headerTimeout}
-	go pprof.Do(context.Background(), Labels, s.accept) // connections inherit the labels
+	go pprof.Do(context.Background(), PprofLabels, s.accept) // connections inherit the labels
 	return s, nil
 }
 
@@ -70,11 +70,11 @@ func (s *Server) accept(context.Context) {
 
 // URL returns the address of the page, including its token.
 func (s *Server) URL() string {
-	at := s.listener.Addr().(*net.TCPAddr).AddrPort()
-	if at.Addr().IsUnspecified() {
-		at = netip.AddrPortFrom(netip.AddrFrom4([4]byte{127, 0, 0, 1}), at.Port())
+	addr := s.listener.Addr().(*net.TCPAddr).AddrPort()
+	if addr.Addr().IsUnspecified() {
+		addr = netip.AddrPortFrom(netip.AddrFrom4([4]byte{127, 0, 0, 1}), addr.Port())
 	}
-	return fmt.Sprintf("http://%s/%s/", at, s.token)
+	return fmt.Sprintf("http://%s/%s/", addr, s.token)
 }
 
 // Exposed reports whether other machines may reach the page.
@@ -96,10 +96,10 @@ func (s *Server) Close(ctx context.Context) error {
 // routes returns the handler for the paths after the /TOKEN prefix, which guard removes.
 func (c Config) routes() http.Handler {
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET /{$}", text("text/html", document))
-	mux.HandleFunc("GET /icon.svg", text("image/svg+xml", icon))
-	mux.HandleFunc("GET /style.css", text("text/css", c.Assets.Style))
-	mux.HandleFunc("GET /live.js", text("text/javascript", c.Assets.Script))
+	mux.HandleFunc("GET /{$}", serveText("text/html", document))
+	mux.HandleFunc("GET /icon.svg", serveText("image/svg+xml", icon))
+	mux.HandleFunc("GET /style.css", serveText("text/css", c.Assets.Style))
+	mux.HandleFunc("GET /live.js", serveText("text/javascript", c.Assets.Script))
 	mux.Handle("GET /events", limitConcurrency(maxStreams, http.HandlerFunc(c.Page.stream)))
 	mux.HandleFunc("POST /stop", func(w http.ResponseWriter, _ *http.Request) {
 		c.Stop()
@@ -114,7 +114,7 @@ var document string
 //go:embed page/icon.svg
 var icon string
 
-func text(kind, content string) http.HandlerFunc {
+func serveText(kind, content string) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", kind+"; charset=utf-8")
 		_, _ = io.WriteString(w, content) // fails only if the browser has disconnected
@@ -170,7 +170,7 @@ const policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src
 // rebinding; the path must begin with the token; and a request that changes state must be
 // same-origin.
 func guard(next http.Handler, host, token string) http.Handler {
-	inside := http.StripPrefix("/"+token, http.NewCrossOriginProtection().Handler(next))
+	protected := http.StripPrefix("/"+token, http.NewCrossOriginProtection().Handler(next))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		h := w.Header()
 		h.Set("Content-Security-Policy", policy)
@@ -187,7 +187,7 @@ func guard(next http.Handler, host, token string) http.Handler {
 		case r.URL.Path == "/"+token: // the trailing slash is easily lost in copying, and relative URLs need it
 			http.Redirect(w, r, "/"+token+"/", http.StatusSeeOther)
 		default:
-			inside.ServeHTTP(w, r)
+			protected.ServeHTTP(w, r)
 		}
 	})
 }

@@ -147,7 +147,7 @@ func TestABrowserIsToldWhatARunTells(t *testing.T) {
 		t.Errorf("fault %+v, steps %+v", f, b.steps)
 	}
 	s.Fault("postgres.stop", false, 8)
-	s.Stopping()
+	s.SetStopping()
 	b.until("the healing and the stop", func() bool { return b.state.Faults[0].EndSeconds != nil && b.state.Stopping })
 	if end := *b.state.Faults[0].EndSeconds; end != 8 {
 		t.Errorf("healed at %v, want 8", end)

@@ -19,8 +19,8 @@ const (
 
 // reader tracks what one browser has received. The zero value has received nothing.
 type reader struct {
-	changes int // the Page.stateVersion that it has
-	steps   cursor
+	stateVersion int // the Page.stateVersion that it has
+	steps        cursor
 }
 
 // update is the JSON of one event: the changes that a browser has not received.
@@ -37,9 +37,9 @@ func (p *Page) since(r *reader) update {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	next := update{changed: p.changed}
-	if r.changes != p.changes {
+	if r.stateVersion != p.stateVersion {
 		latest := p.state // a shallow copy is enough: its slices are copy-on-write
-		next.State, r.changes = &latest, p.changes
+		next.State, r.stateVersion = &latest, p.stateVersion
 	}
 	next.From, next.Steps, r.steps = p.history.since(r.steps)
 	return next

@@ -12,9 +12,9 @@ import (
 // Chart limits. A chart is about 1,000 pixels wide, and the page of a one-hour run stays under 1
 // MB.
 const (
-	drawnRows      = 1000 // runs up to this many seconds are not downsampled
-	drawnPerColumn = 250  // points per line after downsampling
-	otherLines     = 6    // lines per chart of otherCharts: there are six colours
+	maxFullRows   = 1000 // runs up to this many seconds are not downsampled
+	pointsPerLine = 250  // points per line after downsampling
+	maxOtherLines = 6    // lines per chart of otherCharts: there are six colours
 )
 
 // chart is the specification of a chart in internal/ui/web/src/chart.js.
@@ -58,12 +58,12 @@ func (c column) MarshalJSON() ([]byte, error) {
 		if i > 0 {
 			out = append(out, ',')
 		}
-		out = appendShort(out, x)
+		out = appendRounded(out, x)
 	}
 	return append(out, ']'), nil
 }
 
-func appendShort(out []byte, x float64) []byte {
+func appendRounded(out []byte, x float64) []byte {
 	if math.IsNaN(x) || math.IsInf(x, 0) {
 		return append(out, "null"...)
 	}
@@ -79,15 +79,15 @@ func appendShort(out []byte, x float64) []byte {
 // timeChart is a chart of columns of series.csv.
 type timeChart struct {
 	chart
-	rate     bool // the columns hold a count for each row, and are drawn per second
-	optional bool // lines that are always zero are omitted
+	rate          bool // the columns hold a count for each row, and are drawn per second
+	omitZeroLines bool // lines that are always zero are omitted
 }
 
 // timeCharts returns the charts for the columns of series.csv that measureCharts does not draw.
 func timeCharts() []timeChart {
-	const each = "messages/s"
+	const rateUnit = "messages/s"
 	return []timeChart{
-		{chart: chart{Title: "Publishing and delivery", Unit: each, Series: []line{
+		{chart: chart{Title: "Publishing and delivery", Unit: rateUnit, Series: []line{
 			{Label: "confirmed", Colour: "blue", column: "confirmed"},
 			{Label: "delivered", Colour: "sky", column: "delivered"},
 			{Label: "sent", Colour: "blue", Dash: true, Hidden: true, column: "sent"},
@@ -99,28 +99,28 @@ func timeCharts() []timeChart {
 			{Label: "in retry tiers", Colour: "orange", column: "retry_debt"},
 			{Label: "in flight, unconfirmed", Colour: "grey", Dash: true, column: "in_flight"},
 		}}},
-		{chart: chart{Title: "Retries and parking", Unit: each, Series: []line{
+		{chart: chart{Title: "Retries and parking", Unit: rateUnit, Series: []line{
 			{Label: "into retry tiers", Colour: "orange", column: "retried"},
 			{Label: "retries delivered", Colour: "orange", Dash: true, column: "returned_from_retry"},
 			{Label: "parked", Colour: "purple", column: "parked"},
-		}}, rate: true, optional: true},
-		{chart: chart{Title: "Anomalies", Unit: each, Series: []line{
+		}}, rate: true, omitZeroLines: true},
+		{chart: chart{Title: "Anomalies", Unit: rateUnit, Series: []line{
 			{Label: "shed, never sent", Colour: "grey", column: "shed"},
 			{Label: "returned as unroutable", Colour: "purple", column: "returned"},
 			{Label: "nacked by the broker", Colour: "orange", column: "nacked"},
 			{Label: "no confirm received", Colour: "orange", Dash: true, column: "unknown"},
 			{Label: "refused by the business", Colour: "sky", column: "refused"},
 			{Label: "duplicates skipped", Colour: "blue", column: "duplicates"},
-		}}, rate: true, optional: true},
+		}}, rate: true, omitZeroLines: true},
 		{chart: chart{Title: "Publishing blocked by the broker", Unit: "s", YTitle: "time blocked (s per second)", Series: []line{
 			{Label: "blocked", Colour: "purple", column: "blocked_seconds"},
-		}}, optional: true},
+		}}, omitZeroLines: true},
 	}
 }
 
-// overTime returns the charts of a run's series.csv: the four measures, timeCharts, the circuit
+// chartsOverTime returns the charts of a run's series.csv: the four measures, timeCharts, the circuit
 // breaker, and any columns that a later release added.
-func overTime(s *result.Series) []chart {
+func chartsOverTime(s *result.Series) []chart {
 	var out []chart
 	drawn := []string{result.ElapsedColumn}
 	for _, c := range append(measureCharts(), timeCharts()...) {
@@ -144,7 +144,7 @@ func (c *timeChart) fill(s *result.Series) bool {
 	var columns [][]float64
 	for _, l := range c.Series {
 		ys := s.Numbers[l.column]
-		if !anyKnown(ys) || c.optional && !anyPositive(ys) {
+		if !anyKnown(ys) || c.omitZeroLines && !anyPositive(ys) {
 			continue
 		}
 		if c.rate {
@@ -180,7 +180,7 @@ func perSecond(xs, counts []float64) []float64 {
 
 // chartData returns the downsampled columns, preceded by their common x values.
 func chartData(xs []float64, columns [][]float64) []column {
-	rows := downsample(xs, columns, drawnRows, drawnPerColumn)
+	rows := downsample(xs, columns, maxFullRows, pointsPerLine)
 	pick := func(from []float64) column {
 		out := make(column, len(rows))
 		for i, row := range rows {
@@ -229,7 +229,7 @@ func otherCharts(s *result.Series, drawn []string) []chart {
 				continue
 			}
 			c.Series = append(c.Series, line{Label: name, Colour: colours[len(c.Series)], column: name})
-			if len(c.Series) == otherLines {
+			if len(c.Series) == maxOtherLines {
 				c.fill(s)
 				out = append(out, c.chart)
 				c.Series = nil

@@ -45,7 +45,7 @@ func comparePage(a *compare.Answer, links linker) *answerPage {
 			section{Title: prefix + "Changes", Text: []string{s.legend(changes)}, Changes: changesOf(s.axisTitle(), changes), Table: metrics},
 			section{Title: prefix + "Settings that differ", List: c.Settings},
 			section{Title: prefix + "Warnings", List: slices.Concat(c.Warnings, metricReasons(c.Rows))},
-			s.runs(prefix, c.Rows, links),
+			s.runsSection(prefix, c.Rows, links),
 		)
 	}
 	return p
@@ -112,7 +112,7 @@ func gatePage(a *gate.Answer, links linker) *answerPage {
 		section{Title: "Changes against their limits", Text: []string{legend}, Changes: changesOf(s.axisTitle(), changes), Table: metrics},
 		section{Title: "Other checks", Table: checks},
 		section{Title: "Notes", List: a.Notes},
-		s.runs("", rows, links),
+		s.runsSection("", rows, links),
 	)
 	return p
 }
@@ -198,9 +198,9 @@ func metricCells(r *compare.RowSummary) []cell {
 	return append(row, cells(orUnmeasured(r.A, value), orUnmeasured(r.B, value), change, interval)...)
 }
 
-// runs returns the section that links to the runs. If they are paired, each pair gets a column,
+// runsSection returns the section that links to the runs. If they are paired, each pair gets a column,
 // with the change of every metric.
-func (s *sides) runs(prefix string, rows []compare.RowSummary, links linker) section {
+func (s *sides) runsSection(prefix string, rows []compare.RowSummary, links linker) section {
 	pairs := min(len(s.a.Dirs), len(s.b.Dirs))
 	if !s.paired || pairs == 0 {
 		a, b := links.runs(s.a.Dirs...), links.runs(s.b.Dirs...)

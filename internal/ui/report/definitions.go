@@ -17,19 +17,19 @@ import (
 	"spillway/docs"
 )
 
-// otherPage matches a link to another documentation page. It would be broken in a report, so only
+// otherPageLink matches a link to another documentation page. It would be broken in a report, so only
 // its text is kept.
-var otherPage = regexp.MustCompile(`\[([^\[\]]+)\]\([^()#]+\.md\)`)
+var otherPageLink = regexp.MustCompile(`\[([^\[\]]+)\]\([^()#]+\.md\)`)
 
 // definitions returns docs/measurement.md as HTML. Headings and table rows get ids from
 // definitionID, so that the report can link to them. A row's id comes from its first cell. If
 // several would have the same id, only the first gets it.
 func definitions() (template.HTML, error) {
 	markdown := goldmark.New(goldmark.WithExtensions(extension.Table))
-	source := otherPage.ReplaceAll(bytes.ReplaceAll(docs.Measurement, []byte("](#"), []byte("](#def-")), []byte("$1"))
+	source := otherPageLink.ReplaceAll(bytes.ReplaceAll(docs.Measurement, []byte("](#"), []byte("](#def-")), []byte("$1"))
 	page := markdown.Parser().Parse(text.NewReader(source), parser.WithContext(parser.NewContext()))
 	taken := map[string]bool{}
-	name := func(n ast.Node, label string) {
+	setID := func(n ast.Node, label string) {
 		if id := definitionID(label); !taken[id] {
 			taken[id] = true
 			n.SetAttributeString("id", []byte(id))
@@ -41,10 +41,10 @@ func definitions() (template.HTML, error) {
 		}
 		switch n := n.(type) {
 		case *ast.Heading:
-			name(n, plainText(n, source))
+			setID(n, plainText(n, source))
 			n.Level++ // the report has its own h1
 		case *extast.TableRow:
-			name(n, plainText(n.FirstChild(), source))
+			setID(n, plainText(n.FirstChild(), source))
 		}
 		return ast.WalkContinue, nil
 	})

@@ -92,7 +92,7 @@ func TestALongGapStaysAGap(t *testing.T) {
 			ys[i] = math.NaN()
 		}
 	}
-	kept := downsample(xs, [][]float64{ys}, drawnRows, drawnPerColumn)
+	kept := downsample(xs, [][]float64{ys}, maxFullRows, pointsPerLine)
 	if at, _ := slices.BinarySearch(kept, 1200); !math.IsNaN(ys[kept[at]]) {
 		t.Errorf("rows %v follow each other, and a line joins them over a minute of which nothing is known", kept[at-1:at+1])
 	}

@@ -18,7 +18,7 @@ type finalState struct {
 // finalStates partitions the offered messages by final state. It omits empty states, but a zero is
 // worth showing for parked, and for applied and lost if effects were checked.
 func finalStates(m *result.Messages) []finalState {
-	all := []finalState{
+	states := []finalState{
 		{Name: "applied to the database", Count: m.Applied, Colour: "teal"},
 		{Name: "settled, effects unknown", Count: m.Settled, Colour: "sky"},
 		{Name: "refused by the business", Count: m.Refused, Colour: "sky"},
@@ -30,15 +30,15 @@ func finalStates(m *result.Messages) []finalState {
 		{Name: "not audited, possibly lost", Count: m.NotAudited, Colour: "orange", Bad: true},
 	}
 	rest := m.Offered
-	for _, f := range all {
+	for _, f := range states {
 		rest -= f.Count
 	}
-	all = append(all, finalState{Name: "not accepted by the broker", Count: max(rest, 0), Colour: "grey"})
-	checked := m.Settled == 0
-	always := map[string]bool{"applied to the database": checked, "parked": true, "lost": checked}
+	states = append(states, finalState{Name: "not accepted by the broker", Count: max(rest, 0), Colour: "grey"})
+	effectsChecked := m.Settled == 0
+	showZero := map[string]bool{"applied to the database": effectsChecked, "parked": true, "lost": effectsChecked}
 	var out []finalState
-	for _, f := range all {
-		if f.Count > 0 || always[f.Name] {
+	for _, f := range states {
+		if f.Count > 0 || showZero[f.Name] {
 			out = append(out, f)
 		}
 	}
@@ -73,27 +73,27 @@ type flow struct {
 
 func flowOf(m *result.Messages) flow {
 	f := flow{Offered: format.Count(m.Offered), Words: format.Count(m.Offered) + " messages offered"}
-	all := finalStates(m)
-	thickness := make([]int, len(all))
-	for i, state := range all {
+	states := finalStates(m)
+	thickness := make([]int, len(states))
+	for i, state := range states {
 		thickness[i] = bandHeight(state.Count, m.Offered)
 		f.Bar += thickness[i]
 		f.Height += max(rowHeightMin, thickness[i]+rowHeightMin/4)
 	}
 	f.Top = (f.Height - f.Bar) / 2
-	from, row := f.Top, 0
-	for i, state := range all {
+	barY, rowY := f.Top, 0
+	for i, state := range states {
 		height := max(rowHeightMin, thickness[i]+rowHeightMin/4)
-		middle := row + height/2
+		middle := rowY + height/2
 		r := band{finalState: state, Count: format.Count(state.Count), Y: middle}
 		if thickness[i] > 0 {
 			r.Share = format.Share(float64(state.Count) / float64(m.Offered))
-			r.Path = outline(from, middle-thickness[i]/2, thickness[i])
+			r.Path = outline(barY, middle-thickness[i]/2, thickness[i])
 		}
 		f.Bands = append(f.Bands, r)
 		f.Words += fmt.Sprintf(", %s %s", r.Count, state.Name)
-		from += thickness[i]
-		row += height
+		barY += thickness[i]
+		rowY += height
 	}
 	return f
 }
@@ -107,8 +107,8 @@ func bandHeight(n, total int64) int {
 
 // outline returns the SVG path of a band: two curves with horizontal ends. Its upper edge runs from
 // leftY to rightY.
-func outline(from, to, thickness int) string {
+func outline(leftY, rightY, thickness int) string {
 	const half = flowWidth / 2
-	return fmt.Sprintf("M0 %dC%d %d %d %d %d %dV%dC%d %d %d %d 0 %dZ", from, half, from, half, to, flowWidth, to,
-		to+thickness, half, to+thickness, half, from+thickness, from+thickness)
+	return fmt.Sprintf("M0 %dC%d %d %d %d %d %dV%dC%d %d %d %d 0 %dZ", leftY, half, leftY, half, rightY, flowWidth, rightY,
+		rightY+thickness, half, rightY+thickness, half, leftY+thickness, leftY+thickness)
 }

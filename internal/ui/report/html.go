@@ -74,9 +74,9 @@ type row struct {
 	Cells  []string
 }
 
-// FitsPage returns ErrTooMany unless one page can show this number of runs: 1 to MaxRuns. Call it
+// CheckRunCount returns ErrTooMany unless one page can show this number of runs: 1 to MaxRuns. Call it
 // before reading the runs, which is slow.
-func FitsPage(runs int) error {
+func CheckRunCount(runs int) error {
 	if runs == 0 || runs > MaxRuns {
 		return fmt.Errorf("%w: %d, want 1 to %d", ErrTooMany, runs, MaxRuns)
 	}
@@ -86,7 +86,7 @@ func FitsPage(runs int) error {
 // HTML renders runs as one self-contained page. Several runs are compared with the first. It
 // returns ErrTooMany for more than MaxRuns.
 func HTML(w io.Writer, runs ...*Run) error {
-	if err := FitsPage(len(runs)); err != nil {
+	if err := CheckRunCount(len(runs)); err != nil {
 		return err
 	}
 	p, err := newPage(runs)
@@ -97,13 +97,13 @@ func HTML(w io.Writer, runs ...*Run) error {
 }
 
 // render executes a template, and writes to w only if that succeeds.
-func render(w io.Writer, name string, with any) error {
+func render(w io.Writer, name string, data any) error {
 	t, err := template.New(name).Funcs(template.FuncMap{"anchor": definitionID, "pathParts": pathParts}).ParseFS(pages, name, "parts.html")
 	if err != nil {
 		return err
 	}
 	var out bytes.Buffer
-	if err := t.Execute(&out, with); err != nil {
+	if err := t.Execute(&out, data); err != nil {
 		return err
 	}
 	_, err = w.Write(out.Bytes())
@@ -165,14 +165,14 @@ func chartsOf(runs []*Run) chartSet {
 		return d
 	}
 	if r.Series != nil {
-		d.Charts = overTime(r.Series)
+		d.Charts = chartsOverTime(r.Series)
 	}
 	d.Charts = addLatencyCharts(d.Charts, r)
 	if c, ok := dueChart(r.Journal); ok {
 		d.Charts = slices.Insert(d.Charts, 0, c)
 	}
-	lines, histories := make([]line, len(latencies)), make([]*History, len(latencies))
-	for i, name := range latencies {
+	lines, histories := make([]line, len(latencyLogs)), make([]*History, len(latencyLogs))
+	for i, name := range latencyLogs {
 		lines[i], histories[i] = latencyLines[name], r.Latency[name]
 	}
 	if c, ok := percentileChart("Latency by percentile", lines, histories); ok {
@@ -198,8 +198,8 @@ func figureRows(runs []*Run) []row {
 
 // diffTables returns the non-empty tables of differences between the runs.
 func diffTables(runs []*Run) []diffTable {
-	all := []diffTable{{"Settings that differ", "setting", settingDiffs(runs)}, {"Servers and machines that differ", "part", environmentDiffs(runs)}}
-	return slices.DeleteFunc(all, func(u diffTable) bool { return len(u.Rows) == 0 })
+	tables := []diffTable{{"Settings that differ", "setting", settingDiffs(runs)}, {"Servers and machines that differ", "part", environmentDiffs(runs)}}
+	return slices.DeleteFunc(tables, func(u diffTable) bool { return len(u.Rows) == 0 })
 }
 
 // settingDiffs returns the settings in which the runs' profiles differ.
@@ -214,14 +214,14 @@ func settingDiffs(runs []*Run) []row {
 
 // environmentDiffs returns the differences between the runs' environments.
 func environmentDiffs(runs []*Run) []row {
-	known := make([]map[string]string, len(runs))
+	environments := make([]map[string]string, len(runs))
 	for i, r := range runs {
-		known[i] = map[string]string{}
-		for _, one := range environmentRows(r.Result) {
-			known[i][one.Name] = one.Cells[0]
+		environments[i] = map[string]string{}
+		for _, entry := range environmentRows(r.Result) {
+			environments[i][entry.Name] = entry.Cells[0]
 		}
 	}
-	return differing(known)
+	return differing(environments)
 }
 
 // differing returns a row for each key whose value is not the same in all maps.

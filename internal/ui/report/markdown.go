@@ -21,7 +21,7 @@ func Markdown(w io.Writer, runs ...*Run) error {
 	for _, r := range runs {
 		b.WriteString("**" + r.Result.Verdict.Word() + "** " + result.EscapeMarkdown(r.Result.Run.Name+": "+r.Result.Sentence()) + "  \n")
 		bottleneck := bottleneckOf(r.Result.Bottleneck)
-		for _, s := range slices.Insert(reasons(r.Result), 0, strings.TrimSpace("Bottleneck: "+bottleneck.Name+". "+bottleneck.Text)) {
+		for _, s := range slices.Insert(verdictReasons(r.Result), 0, strings.TrimSpace("Bottleneck: "+bottleneck.Name+". "+bottleneck.Text)) {
 			b.WriteString("- " + result.EscapeMarkdown(s) + "\n")
 		}
 		b.WriteString("\n")
@@ -100,8 +100,8 @@ func settingsOf(r *result.Result) map[string]string {
 // addDefaults adds the defaults of the settings that did not exist in the release that recorded the
 // run, so that they do not show as differences.
 func addDefaults(settings map[string]string, r *result.Result) {
-	known, _ := profile.Recorded(r.Profile)
-	text, _ := json.Marshal(known) // cannot fail: the value was decoded from JSON
+	withDefaults, _ := profile.RecordedSettings(r.Profile)
+	text, _ := json.Marshal(withDefaults) // cannot fail: the value was decoded from JSON
 	flatten(text, func(path string, value any) {
 		if _, written := settings[path]; !written {
 			settings[path] = result.Plain(fmt.Sprint(value))

@@ -38,7 +38,7 @@ func measureCharts() []timeChart {
 		{chart: chart{Title: result.ConfirmLatencyName, Unit: "s", YTitle: "latency (log scale)", Log: true, Series: []line{
 			{Label: "p99", Colour: "orange", column: confirmP99Column},
 			{Label: "p50", Colour: "blue", column: "confirm_p50_seconds"},
-		}}, optional: true},
+		}}, omitZeroLines: true},
 		{chart: chart{Title: result.RetryStormName, Unit: "returns/s", Series: []line{
 			{Label: "peak in each second", Colour: "orange", column: stormColumn},
 		}}},

@@ -140,7 +140,7 @@ func instancesSection(rows []plan.InstanceRow) section {
 	}
 	return section{
 		Title: "Your service", Text: []string{"A hollow dot is a run that was not saturated: its capacity may be higher."}, Table: g,
-		Plots: views(plot{title: "Throughput", x: countAxis("instances"), y: axis{title: "processed (msg/s)", format: result.NumberText}, lines: []plotLine{line}}),
+		Plots: plotViews(plot{title: "Throughput", x: countAxis("instances"), y: axis{title: "processed (msg/s)", format: result.NumberText}, lines: []plotLine{line}}),
 	}
 }
 
@@ -172,7 +172,7 @@ func drainSection(a *plan.Plan) section {
 		p.lines = append(p.lines, deadline)
 	}
 	return section{
-		Title: "Draining " + format.Count(a.Asked.Backlog) + " messages", Text: []string{"A hollow dot needs a rate that no run has reached."}, Plots: views(p), Table: g,
+		Title: "Draining " + format.Count(a.Asked.Backlog) + " messages", Text: []string{"A hollow dot needs a rate that no run has reached."}, Plots: plotViews(p), Table: g,
 	}
 }
 
@@ -192,7 +192,7 @@ func planLimits(a *plan.Plan) (lines []string) {
 	return lines
 }
 
-func daySection(day []plan.Hour) section {
+func daySection(day []plan.DayInterval) section {
 	g := &grid{Head: []string{"from", "msg/s", "utilization", "workers needed", "oldest message"}}
 	for _, h := range day {
 		minutes := int(h.FromSeconds) / 60

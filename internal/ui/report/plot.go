@@ -89,8 +89,8 @@ const (
 	markHeight = 16
 )
 
-// views lays out the plots that have data.
-func views(plots ...plot) (out []plotView) {
+// plotViews lays out the plots that have data.
+func plotViews(plots ...plot) (out []plotView) {
 	for _, p := range plots {
 		if v, ok := p.view(); ok {
 			out = append(out, v)
@@ -117,17 +117,17 @@ func (p *plot) view() (plotView, bool) {
 	v := plotView{Title: p.title, XTitle: p.x.title, YTitle: p.y.title, Height: plotHeight, Top: markHeight*len(p.marks) + markHeight/2}
 	for _, at := range x.ticks {
 		if !p.x.integer || at == math.Trunc(at) {
-			v.XTicks = append(v.XTicks, tick{At: percentOf(x.share(at)), Text: p.x.format(at)})
+			v.XTicks = append(v.XTicks, tick{At: percentOf(x.position(at)), Text: p.x.format(at)})
 		}
 	}
 	for _, at := range y.ticks {
-		v.YTicks = append(v.YTicks, tick{At: percentOf(1 - y.share(at)), Text: p.y.format(at)})
+		v.YTicks = append(v.YTicks, tick{At: percentOf(1 - y.position(at)), Text: p.y.format(at)})
 	}
 	for i, m := range p.marks {
-		v.Marks = append(v.Marks, markView{At: percentOf(x.share(m.x)), Y: -markHeight * (i + 1), Text: m.text})
+		v.Marks = append(v.Marks, markView{At: percentOf(x.position(m.x)), Y: -markHeight * (i + 1), Text: m.text})
 	}
 	if p.shadedFrom != nil {
-		v.Shade = between(percentOf(x.share(*p.shadedFrom)), 100)
+		v.Shade = between(percentOf(x.position(*p.shadedFrom)), 100)
 	}
 	for _, l := range p.lines {
 		v.Lines = append(v.Lines, p.lineView(l, x, y))
@@ -151,7 +151,7 @@ func (p *plot) lineView(l plotLine, x, y scale) lineView {
 			last = nil
 			continue
 		}
-		d := dot{percentOf(x.share(pt.x)), percentOf(1 - y.share(*pt.y)), pt.hollow, l.name + " at " + p.x.format(pt.x) + ": " + p.y.format(*pt.y)}
+		d := dot{percentOf(x.position(pt.x)), percentOf(1 - y.position(*pt.y)), pt.hollow, l.name + " at " + p.x.format(pt.x) + ": " + p.y.format(*pt.y)}
 		if last != nil {
 			v.Segments = append(v.Segments, segment{last.X, last.Y, d.X, d.Y})
 		}
@@ -197,8 +197,8 @@ func newScale(values []float64, log bool) scale {
 	return s
 }
 
-// share returns the position of a value on the axis, from 0 to 1.
-func (s scale) share(x float64) float64 {
+// position returns the position of a value on the axis, from 0 to 1.
+func (s scale) position(x float64) float64 {
 	low, high := s.ticks[0], s.ticks[len(s.ticks)-1]
 	if s.log {
 		return math.Log(x/low) / math.Log(high/low)

@@ -41,10 +41,10 @@ type History struct {
 	Quantiles [][]time.Duration
 }
 
-// latencies names the latency logs (.hlog files) that a report plots. Sojourn lasts until a message
+// latencyLogs names the latency logs (.hlog files) that a report plots. Sojourn lasts until a message
 // is processed, and acceptance until the broker confirms it. Both start when the message was due,
 // or, if uncorrected, when it was sent.
-var latencies = []string{"sojourn", "sojourn_uncorrected", "acceptance", "acceptance_uncorrected"}
+var latencyLogs = []string{"sojourn", "sojourn_uncorrected", "acceptance", "acceptance_uncorrected"}
 
 // intervalQuantiles are drawn over time: p50, p99 and the maximum.
 var intervalQuantiles = []float64{0.5, 0.99, 1}
@@ -75,17 +75,17 @@ func Open(path string) (*Run, error) {
 		r.note(err)
 	}
 	r.Logs = journal.ServiceLogs(res.Dir)
-	histories := make([]*History, len(latencies))
-	errs := make([]error, len(latencies))
-	var all errgroup.Group // decoding the logs takes most of the time, and they are independent
-	for i, name := range latencies {
-		all.Go(func() error {
+	histories := make([]*History, len(latencyLogs))
+	errs := make([]error, len(latencyLogs))
+	var readers errgroup.Group // decoding the logs takes most of the time, and they are independent
+	for i, name := range latencyLogs {
+		readers.Go(func() error {
 			histories[i], errs[i] = readHistory(filepath.Join(res.Dir, result.DirLatency), name)
 			return nil
 		})
 	}
-	_ = all.Wait() // the errors are in errs
-	for i, name := range latencies {
+	_ = readers.Wait() // the errors are in errs
+	for i, name := range latencyLogs {
 		r.note(errs[i])
 		if histories[i] != nil && histories[i].samples() > 0 {
 			r.Latency[name] = histories[i]

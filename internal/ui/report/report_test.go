@@ -248,7 +248,7 @@ func sweepPage(t *testing.T) string {
 		}
 		runs[i] = []*result.Result{r}
 	}
-	r := sweep.Read(hostile, axes, 1, cells, runs, nil)
+	r := sweep.NewReport(hostile, axes, 1, cells, runs, nil)
 	r.Dir, r.Next = t.TempDir(), []sweep.Next{{Why: "Confirm it:", Command: hostile}}
 	first := filepath.Join(r.Dir, r.Rows[0].Dir, "01")
 	must.Do(t, os.MkdirAll(first, 0o755))

@@ -12,14 +12,14 @@ import (
 
 // searchPage builds the header of a search page. anyPassed and anyFailed summarise the tested rates
 // or outages.
-func searchPage(s *search.Summary, held, failed bool) *answerPage {
+func searchPage(s *search.Summary, anyPassed, anyFailed bool) *answerPage {
 	p := &answerPage{Verdict: "UNKNOWN", Class: "warn", Name: s.Name, Headline: s.Headline, Details: s.Details}
 	switch {
-	case held && failed:
+	case anyPassed && anyFailed:
 		p.Verdict, p.Class = "LIMIT FOUND", "good"
-	case held:
+	case anyPassed:
 		p.Verdict = "LOWER BOUND"
-	case failed:
+	case anyFailed:
 		p.Verdict, p.Class = "ALL FAILED", "bad"
 	}
 	for _, next := range s.Next {
@@ -63,7 +63,7 @@ func rateTiles(r *search.RateReport) []tile {
 	}
 	add("latency knee", knee(r))
 	add("maximum sustained rate", &r.Sustained)
-	add(failedName(r), r.Missed)
+	add(failedRateLabel(r), r.Missed)
 	return tiles
 }
 
@@ -76,7 +76,7 @@ func knee(r *search.RateReport) *float64 {
 	return r.Knee
 }
 
-func failedName(r *search.RateReport) string {
+func failedRateLabel(r *search.RateReport) string {
 	if r.OwnLimit {
 		return "spillway's own limit"
 	}
@@ -113,7 +113,7 @@ func ratePlots(r *search.RateReport) []plotView {
 	offered.dashed = true
 	goodput.title, goodput.y = "Goodput", axis{title: "processed (msg/s)", format: result.NumberText}
 	goodput.lines = []plotLine{offered, line("goodput", "teal", func(p *search.RatePoint) *float64 { return p.Goodput })}
-	return views(latency, goodput)
+	return plotViews(latency, goodput)
 }
 
 func rateTable(rates []search.RatePoint, links linker) *grid {
@@ -129,9 +129,9 @@ func rateTable(rates []search.RatePoint, links linker) *grid {
 	return g
 }
 
-func outcomeCell(held bool, word string) cell {
-	if held {
-		return cell{Text: word, Class: "good"}
+func outcomeCell(passed bool, passedText string) cell {
+	if passed {
+		return cell{Text: passedText, Class: "good"}
 	}
 	return cell{Text: "failed", Class: "bad"}
 }
@@ -143,7 +143,7 @@ func outagePage(r *search.OutageReport, links linker) *answerPage {
 	p := searchPage(&r.Summary, slices.ContainsFunc(r.Loads, func(l search.LoadReport) bool { return l.Survived > 0 }),
 		slices.ContainsFunc(r.Loads, func(l search.LoadReport) bool { return l.Missed != nil }))
 	if len(r.Loads) > 1 {
-		p.add(section{Title: "Outage over the offered rate", Plots: views(loadsPlot(r.Loads))})
+		p.add(section{Title: "Outage over the offered rate", Plots: plotViews(loadsPlot(r.Loads))})
 	}
 	for _, l := range r.Loads {
 		if len(l.Probes) == 0 {
@@ -162,7 +162,7 @@ func outagePage(r *search.OutageReport, links linker) *answerPage {
 			t.Statistic = result.DurationText(*l.Missed) + " failed"
 		}
 		p.Tiles = append(p.Tiles, t)
-		p.add(section{Title: r.Fault + " at " + format.Rate(l.Rate), Plots: views(recoveryPlot(&l)), Table: outageTable(l.Probes, links), Text: []string{
+		p.add(section{Title: r.Fault + " at " + format.Rate(l.Rate), Plots: plotViews(recoveryPlot(&l)), Table: outageTable(l.Probes, links), Text: []string{
 			"Recovery is the time from the end of the outage until the system was back to normal. A hollow dot is a run that failed, and a run without a recovery has no dot. The shading begins at the shortest outage that failed.",
 		}})
 	}

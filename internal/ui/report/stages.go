@@ -23,7 +23,7 @@ type bottleneckView struct {
 
 func bottleneckOf(b *result.Bottleneck) *bottleneckView {
 	if b == nil {
-		return &bottleneckView{Name: "unknown", Text: noStages}
+		return &bottleneckView{Name: "unknown", Text: noStagesText}
 	}
 	return &bottleneckView{Name: b.Name, Text: strings.TrimSpace(b.Evidence + " " + b.Advice), Try: setFlags(b.Set), Identified: b.Identified()}
 }
@@ -37,7 +37,7 @@ func setFlags(sets []string) string {
 	return strings.Join(flags, " ")
 }
 
-const noStages = "This result has no stages: it is from an earlier release, or its run was aborted. Run the profile again to get them."
+const noStagesText = "This result has no stages: it is from an earlier release, or its run was aborted. Run the profile again to get them."
 
 // stagesView is the latency breakdown of a run.
 type stagesView struct {
@@ -137,7 +137,7 @@ func percentOf(share float64) float64 { return math.Round(10000*max(0, min(1, sh
 
 // markdownStages writes the stages, utilization and wait events, with a column for each run.
 func markdownStages(b *strings.Builder, runs []*Run) {
-	var stages, utilization, waits columns
+	var stages, utilization, waits sparseTable
 	for i, r := range runs {
 		v := stagesOf(r.Result)
 		if v == nil {
@@ -177,16 +177,16 @@ func (s stageRow) markdown() string {
 	return strings.TrimSpace(fmt.Sprintf("%s (%s) %s", s.Mean, s.Share, strings.Repeat("█", int(math.Round(s.Percent/5)))))
 }
 
-// columns is a table with a column for each run, in which cells may be missing. Its rows are in the
+// sparseTable is a table with a column for each run, in which cells may be missing. Its rows are in the
 // order in which they were first set.
-type columns []sparseRow
+type sparseTable []sparseRow
 
 type sparseRow struct {
 	name  string
 	cells map[int]string
 }
 
-func (c *columns) set(name string, column int, text string) {
+func (c *sparseTable) set(name string, column int, text string) {
 	i := slices.IndexFunc(*c, func(r sparseRow) bool { return r.name == name })
 	if i < 0 {
 		i, *c = len(*c), append(*c, sparseRow{name, map[int]string{}})
@@ -195,7 +195,7 @@ func (c *columns) set(name string, column int, text string) {
 }
 
 // markdown writes the table, if it has rows. missing gives the text of a cell that was not set.
-func (c columns) markdown(b *strings.Builder, title string, runs []*Run, missing func(*result.Result) string) {
+func (c sparseTable) markdown(b *strings.Builder, title string, runs []*Run, missing func(*result.Result) string) {
 	if len(c) == 0 {
 		return
 	}

@@ -18,7 +18,7 @@ const maxFaultsInSummary = 3
 // summary describes the run in a few sentences, for readers who read nothing else.
 func summary(run *Run) []string {
 	r := run.Result
-	out := append(reasons(r), dueSentences(run.Journal)...)
+	out := append(verdictReasons(r), dueSentences(run.Journal)...)
 	for i, f := range r.Faults {
 		if i == maxFaultsInSummary {
 			out = append(out, fmt.Sprintf("%d more faults followed.", len(r.Faults)-maxFaultsInSummary))
@@ -26,7 +26,7 @@ func summary(run *Run) []string {
 		}
 		out = append(out, faultSentence(f))
 	}
-	if s := costSentence(r); s != "" {
+	if s := retryCostSentence(r); s != "" {
 		out = append(out, s)
 	}
 	if r.Latency.Sojourn != nil {
@@ -56,9 +56,9 @@ func sojournSentence(r *result.Result) string {
 // noSamples is shown for a threshold without an observed value.
 const noSamples = "there were no samples"
 
-// reasons returns sentences that explain the verdict, and the warnings that must be seen even if
+// verdictReasons returns sentences that explain the verdict, and the warnings that must be seen even if
 // the run passed.
-func reasons(r *result.Result) []string {
+func verdictReasons(r *result.Result) []string {
 	var out []string
 	for _, f := range r.Findings {
 		isError := f.Severity == result.Error && f.Code != result.CodeThreshold // thresholds follow, with their observed values
@@ -103,9 +103,9 @@ func faultSentence(f result.Fault) string {
 	}
 }
 
-// costSentence describes the extra deliveries that retries caused, or returns "" if there were no
+// retryCostSentence describes the extra deliveries that retries caused, or returns "" if there were no
 // retries or they were not measured.
-func costSentence(r *result.Result) string {
+func retryCostSentence(r *result.Result) string {
 	s := &r.RetryStorm
 	if s.Amplification == nil || s.DebtMax == nil || *s.DebtMax == 0 {
 		return ""

@@ -14,7 +14,7 @@ func TestStoryHasTheStormPeakOfTheResult(t *testing.T) {
 	t.Parallel()
 	x := result.Number
 	r := &Run{Result: &result.Result{RetryStorm: result.Storm{Amplification: x(2), DebtMax: x(900), BaselinePerSecond: x(200), PeakReturnsPerSecond: x(1750)}}}
-	if got, want := costSentence(r.Result), "peaked at 1,750/s, 8.75 times the arrival rate before the fault."; !strings.HasSuffix(got, want) {
+	if got, want := retryCostSentence(r.Result), "peaked at 1,750/s, 8.75 times the arrival rate before the fault."; !strings.HasSuffix(got, want) {
 		t.Errorf("the story says %q, want %q at its end", got, want)
 	}
 }

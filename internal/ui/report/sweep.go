@@ -56,7 +56,7 @@ func newSweepView(r *sweep.Report) *sweepView {
 	heat, table := r.Heat(), r.Table()
 	v := &sweepView{
 		Style:   template.CSS(web.Report().Style), //nolint:gosec // our own
-		Reasons: append(r.Margin(), r.Reasons()...), Across: heat.Across, Down: heat.Down,
+		Reasons: append(r.FinalLines(), r.Reasons()...), Across: heat.Across, Down: heat.Down,
 		Fixed: heat.Fixed, Columns: heat.Columns, Head: table[0], Legend: r.Legend(), Notes: r.Notes(),
 	}
 	v.Verdict, v.Title = splitHeadline(r.Headline())
@@ -100,15 +100,15 @@ func cellRuns(r *sweep.Report, cell int) (runs []link) {
 
 // heatCellOf returns one cell of an objective's heat map. cell indexes r.Rows, or is -1 for a
 // combination of settings that was not run.
-func heatCellOf(r *sweep.Report, cell, k int) heatCell {
+func heatCellOf(r *sweep.Report, cell, objective int) heatCell {
 	out := heatCell{Class: "out", Text: "–"}
 	if cell < 0 {
 		return out
 	}
-	if x := r.Rows[cell].Medians[k]; x != nil {
-		out.Text = r.Objectives[k].Text(*x)
+	if x := r.Rows[cell].Medians[objective]; x != nil {
+		out.Text = r.Objectives[objective].Text(*x)
 	}
-	if shade := r.Shade(cell, k); shade != sweep.NoShade {
+	if shade := r.Shade(cell, objective); shade != sweep.NoShade {
 		out.Class = fmt.Sprintf("h%d", shade)
 	}
 	if r.IsRecommended(cell) {

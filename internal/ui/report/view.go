@@ -90,37 +90,37 @@ func errorRows(errs *result.Errors) []row {
 func accountRows(r *result.Result) []row {
 	m := &r.Messages
 	var rows []row
-	always := func(name, definition string, n int64) {
+	addAlways := func(name, definition string, n int64) {
 		rows = append(rows, row{name, definitionID(definition), []string{format.Count(n)}})
 	}
-	add := func(name, definition string, n int64) {
+	addIfPositive := func(name, definition string, n int64) {
 		if n > 0 {
-			always(name, definition, n)
+			addAlways(name, definition, n)
 		}
 	}
-	observed := func(name, path string, n int64) {
+	addIfMeasured := func(name, path string, n int64) {
 		if slices.Contains(r.NotMeasured, path) {
 			rows = append(rows, row{name, definitionID("The account"), []string{result.NotMeasured}})
 			return
 		}
-		add(name, "The account", n)
+		addIfPositive(name, "The account", n)
 	}
-	always("confirmed by the broker", "confirmed", m.Confirmed)
-	add("returned as unroutable", "returned", m.Returned)
-	add("nacked by the broker", "nacked", m.Nacked)
-	add("unknown, no confirm received", "unknown", m.Unknown)
-	add("shed, never sent", "The schedule", m.Shed)
-	add("waiting in the outbox", "The account", m.OutboxPending)
-	add("publishes", "The account", m.Publishes)
-	observed("deliveries", "messages.delivered", m.Delivered)
-	observed("retries", "messages.retries_scheduled", m.RetriesScheduled)
-	observed("duplicates skipped", "messages.duplicate_deliveries", m.DuplicateDeliveries)
+	addAlways("confirmed by the broker", "confirmed", m.Confirmed)
+	addIfPositive("returned as unroutable", "returned", m.Returned)
+	addIfPositive("nacked by the broker", "nacked", m.Nacked)
+	addIfPositive("unknown, no confirm received", "unknown", m.Unknown)
+	addIfPositive("shed, never sent", "The schedule", m.Shed)
+	addIfPositive("waiting in the outbox", "The account", m.OutboxPending)
+	addIfPositive("publishes", "The account", m.Publishes)
+	addIfMeasured("deliveries", "messages.delivered", m.Delivered)
+	addIfMeasured("retries", "messages.retries_scheduled", m.RetriesScheduled)
+	addIfMeasured("duplicates skipped", "messages.duplicate_deliveries", m.DuplicateDeliveries)
 	for _, reason := range slices.Sorted(maps.Keys(m.ParkedByReason)) {
-		add("parked: "+reason, "parked", m.ParkedByReason[reason])
+		addIfPositive("parked: "+reason, "parked", m.ParkedByReason[reason])
 	}
 	if m.Settled == 0 { // Settled counts the messages of a service whose effects were not checked
-		always("duplicate effects", "no effect twice", m.DuplicateEffects)
-		always("missing effects", "no claim without effect", m.MissingEffects)
+		addAlways("duplicate effects", "no effect twice", m.DuplicateEffects)
+		addAlways("missing effects", "no claim without effect", m.MissingEffects)
 	}
 	return rows
 }

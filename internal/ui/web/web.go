@@ -34,9 +34,9 @@ import _ "embed"
 
 var (
 	//go:embed src/page.css
-	shared string
+	pageStyle string
 	//go:embed src/figures.css
-	figures string
+	figuresStyle string
 	//go:embed dist/report.js
 	reportScript string
 	//go:embed dist/report.css
@@ -54,7 +54,7 @@ type Page struct {
 }
 
 // Report returns the style and script of report.html.
-func Report() Page { return Page{Style: reportStyle + shared + figures, Script: reportScript} }
+func Report() Page { return Page{Style: reportStyle + pageStyle + figuresStyle, Script: reportScript} }
 
 // Live returns the style and script of the live page.
-func Live() Page { return Page{Style: liveStyle + shared, Script: liveScript} }
+func Live() Page { return Page{Style: liveStyle + pageStyle, Script: liveScript} }

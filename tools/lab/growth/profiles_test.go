@@ -51,7 +51,7 @@ func queues(t *testing.T, n int) func() any {
 	text := must.Get(json.Marshal(all))(t)
 	return func() any {
 		p := must.Get(topology.FromDefinitions(text, topology.Path{Exchange: "orders", Work: "work-0"}))(t)
-		if p.ShortestTier() != time.Second {
+		if p.ShortestTierDelay() != time.Second {
 			t.Errorf("retry queues %v, want one", p.Tiers)
 		}
 		return p

@@ -56,7 +56,7 @@ func comparison(t *testing.T, n int) func() any {
 
 func judgedOf(t *testing.T, a, b compare.Side) (*compare.Comparison, *gate.Report) {
 	t.Helper()
-	c := must.Get(compare.Of(a, b, compare.Options{Metrics: compare.Default(), IfPresent: true}))(t)
+	c := must.Get(compare.Of(a, b, compare.Options{Metrics: compare.Default(), OmitAbsent: true}))(t)
 	return c, gate.Judge("busy", c, gate.Default(), time.Unix(0, 0))
 }
 
@@ -125,7 +125,7 @@ func sweeping(t *testing.T, n int) func() any {
 			pace.Add(i, time.Duration(i)*time.Second)
 		}
 		pace.Left(sweep.Order(len(cells), 1, 1), 1)
-		r := sweep.Read("busy", axes, 1, cells, runs, nil)
+		r := sweep.NewReport("busy", axes, 1, cells, runs, nil)
 		r.Behind()
 		check(t, r.Text(io.Discard), report.Sweep(io.Discard, r))
 		return r

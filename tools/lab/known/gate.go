@@ -32,14 +32,14 @@ type change struct {
 // neighbourSlowdown is the factor by which another busy process lengthens the handler time.
 const neighbourSlowdown = 1.3
 
-// sides generates simulated runs for a gate's baseline or candidate.
-type sides interface {
+// runGenerator generates simulated runs for a gate's baseline or candidate.
+type runGenerator interface {
 	generate(source *rand.Rand, candidate bool) *result.Result
 }
 
 func gates() []Question {
-	ask := func(known string, runs sides, want gate.Status, minShare float64) Question {
-		return Question{Command: "`gate`", Known: known, Cost: 1, Min: minShare, Max: 0.01, answer: func(source *rand.Rand) (Verdict, int, error) {
+	ask := func(known string, runs runGenerator, want gate.Status, minShare float64) Question {
+		return Question{Command: "`gate`", Truth: known, Cost: 1, MinRight: minShare, MaxWrong: 0.01, answer: func(source *rand.Rand) (Verdict, int, error) {
 			status, pairs, err := decide(runs, source)
 			switch status {
 			case want:
@@ -91,7 +91,7 @@ const maxPairs = 15
 
 // decide runs a gate on generated runs, and returns its status and the number of pairs that it
 // used.
-func decide(runs sides, source *rand.Rand) (gate.Status, int, error) {
+func decide(runs runGenerator, source *rand.Rand) (gate.Status, int, error) {
 	baseline, candidate := make([]*result.Result, maxPairs), make([]*result.Result, maxPairs)
 	for i := range baseline {
 		baseline[i], candidate[i] = runs.generate(source, false), runs.generate(source, true)
@@ -106,12 +106,12 @@ func decide(runs sides, source *rand.Rand) (gate.Status, int, error) {
 // Decide runs a default gate on existing runs, and returns its report and the number of pairs that
 // it used.
 func Decide(baseline, candidate []*result.Result) (r *gate.Report, pairs int, err error) {
-	made := map[string][]*result.Result{compare.A: baseline, compare.B: candidate}
+	runsBySide := map[string][]*result.Result{compare.A: baseline, compare.B: candidate}
 	r, err = gate.Gate{Policy: gate.Default(), StopEarly: true}.Run(context.Background(), compare.Loop{
 		Pairs: len(baseline),
 		Run: func(_ context.Context, step compare.Step) (*result.Result, error) {
 			pairs = step.Pair
-			return made[step.Side][step.Pair-1], nil
+			return runsBySide[step.Side][step.Pair-1], nil
 		},
 	})
 	return r, pairs, err

@@ -17,11 +17,11 @@ const (
 
 // Question is put to a command many times, each time with different runs.
 type Question struct {
-	Command string
-	Known   string  // describes the known truth
-	Cost    int     // cost of one trial, relative to other questions
-	Min     float64 // required share of right answers
-	Max     float64 // tolerated share of wrong answers
+	Command  string
+	Truth    string  // describes the known truth
+	Cost     int     // cost of one trial, relative to other questions
+	MinRight float64 // required share of right answers
+	MaxWrong float64 // tolerated share of wrong answers
 
 	answer func(source *rand.Rand) (Verdict, int, error)
 }
@@ -59,4 +59,6 @@ func (t *Tally) Add(v Verdict, runs int) {
 func (t *Tally) Share(v Verdict) float64 { return float64(t.Answers[v]) / float64(t.Trials) }
 
 // Met reports whether the shares of right and wrong answers meet the question's targets.
-func (q *Question) Met(t *Tally) bool { return t.Share(Right) >= q.Min && t.Share(Wrong) <= q.Max }
+func (q *Question) Met(t *Tally) bool {
+	return t.Share(Right) >= q.MinRight && t.Share(Wrong) <= q.MaxWrong
+}

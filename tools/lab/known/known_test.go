@@ -12,7 +12,7 @@ const asked = 60
 func TestAnswersAreRightAsOftenAsTheyHaveToBe(t *testing.T) {
 	t.Parallel()
 	for _, q := range Questions() {
-		t.Run(q.Command+" "+q.Known, func(t *testing.T) {
+		t.Run(q.Command+" "+q.Truth, func(t *testing.T) {
 			t.Parallel()
 			var tally Tally
 			for n := range max(3, asked/q.Cost) {
@@ -21,7 +21,7 @@ func TestAnswersAreRightAsOftenAsTheyHaveToBe(t *testing.T) {
 				tally.Add(v, runs)
 			}
 			if !q.Met(&tally) {
-				t.Errorf("right, undecided, wrong: %v; want right in %v, wrong in %v at most", tally.Answers, q.Min, q.Max)
+				t.Errorf("right, undecided, wrong: %v; want right in %v, wrong in %v at most", tally.Answers, q.MinRight, q.MaxWrong)
 			}
 		})
 	}

@@ -10,9 +10,9 @@ import (
 
 // survivor is a simulated system for which the longest outage that it survives is known.
 type survivor struct {
-	busy     float64 // offered load as a share of the handlers' capacity
-	attempts int
-	survives time.Duration // longest survivable outage; longestOutage if all are survived, 0 if none is
+	utilisation float64 // offered load as a share of the handlers' capacity
+	attempts    int
+	survives    time.Duration // longest survivable outage; longestOutage if all are survived, 0 if none is
 }
 
 // The range of outages that is searched, and the retry tier that decides how soon a message
@@ -24,7 +24,7 @@ const (
 
 func outages() []Question {
 	ask := func(known string, s survivor) Question {
-		return Question{Command: "`search --for outage`", Known: known, Cost: 20, Min: 0.95, Max: 0.05, answer: s.find}
+		return Question{Command: "`search --for outage`", Truth: known, Cost: 20, MinRight: 0.95, MaxWrong: 0.05, answer: s.find}
 	}
 	return []Question{
 		ask("a message is parked after 8 s of failures", survivor{0.1, 5, 4 * tier}),
@@ -35,12 +35,12 @@ func outages() []Question {
 
 // find searches for the longest outage, from a random starting length.
 func (s survivor) find(source *rand.Rand) (Verdict, int, error) {
-	system := searchedSystem{handlers: 16, work: 20 * time.Millisecond, spread: "lognormal", tiers: "[" + tier.String() + "]"}
+	system := searchedSystem{handlers: 16, serviceTime: 20 * time.Millisecond, distribution: "lognormal", tiers: "[" + tier.String() + "]"}
 	p, err := system.profile()
 	if err != nil {
 		return Undecided, 0, err
 	}
-	p.Load.Rate, p.Load.Warmup = s.busy*system.limit(p), 0
+	p.Load.Rate, p.Load.Warmup = s.utilisation*system.limit(p), 0
 	p.Retry.Attempts, p.Retry.MaxAge, p.Topology.Jitter = s.attempts, time.Hour, false
 	fault := profile.Fault{Kind: profile.FaultPostgresStop, For: search.ShortestOutage + time.Duration(source.Int64N(int64(longestOutage-search.ShortestOutage)))}
 	asked := search.ForOutage(search.Outage{Profile: p, Fault: fault}, longestOutage)

@@ -19,13 +19,13 @@ const (
 
 // planned is a load to plan workers for, with its objective.
 type planned struct {
-	slo  string
-	sets []string
+	slo       string
+	overrides []string
 }
 
 func plans() []Question {
 	ask := func(known string, s planned) Question {
-		return Question{Command: "`plan`", Known: known, Cost: 10, Min: 0.95, Max: 0.05, answer: s.find}
+		return Question{Command: "`plan`", Truth: known, Cost: 10, MinRight: 0.95, MaxWrong: 0.05, answer: s.find}
 	}
 	return []Question{
 		ask("50 ms handlers", planned{"latency_seconds.sojourn.p99<200ms", []string{"workers.service.mean=50ms"}}),
@@ -43,12 +43,12 @@ func (pl planned) find(source *rand.Rand) (Verdict, int, error) {
 	if err != nil {
 		return Undecided, 0, err
 	}
-	p, err := steady(pl.sets...)
+	p, err := steady(pl.overrides...)
 	if err != nil {
 		return Undecided, 0, err
 	}
 	noisy := func() float64 { return 1 + noiseRuns*source.NormFloat64() }
-	measured, err := servers(noisy(), noisy())
+	measured, err := calibrateServers(noisy(), noisy())
 	if err != nil {
 		return Undecided, calibrationRuns, err
 	}
@@ -58,9 +58,9 @@ func (pl planned) find(source *rand.Rand) (Verdict, int, error) {
 		return Undecided, calibrationRuns, err
 	}
 	for _, setting := range built.Settings {
-		pl.sets = append(pl.sets, setting.Path+"="+setting.Value)
+		pl.overrides = append(pl.overrides, setting.Path+"="+setting.Value)
 	}
-	if p, err = steady(pl.sets...); err != nil {
+	if p, err = steady(pl.overrides...); err != nil {
 		return Undecided, calibrationRuns, err
 	}
 	p.Load.Rate, p.Load.Arrivals, p.Seed = ask.Rate, "poisson", source.Uint64()
@@ -79,7 +79,7 @@ func (pl planned) find(source *rand.Rand) (Verdict, int, error) {
 
 // meets reports whether a profile meets an objective on the true (noise-free) servers.
 func (planned) meets(p *profile.Profile, slo profile.Threshold) (bool, error) {
-	truth, err := servers(1, 1)
+	truth, err := calibrateServers(1, 1)
 	if err != nil {
 		return false, err
 	}
@@ -90,15 +90,15 @@ func (planned) meets(p *profile.Profile, slo profile.Threshold) (bool, error) {
 	return result.Evaluate([]profile.Threshold{slo}, f.Result)[0].OK, nil
 }
 
-// servers returns the calibration from a light run and an overload, in which the servers were
+// calibrateServers returns the calibration from a light run and an overload, in which the servers were
 // slower than their true speed by these factors.
-func servers(calm, full float64) (*plan.Calibration, error) {
+func calibrateServers(lightSlowdown, overloadSlowdown float64) (*plan.Calibration, error) {
 	p, err := steady()
 	if err != nil {
 		return nil, err
 	}
 	measured := make([]plan.Run, 2)
-	for i, noisy := range []float64{calm, full} {
+	for i, noisy := range []float64{lightSlowdown, overloadSlowdown} {
 		r := &result.Result{Verdict: result.Pass, Run: result.Run{ID: fmt.Sprint(i)}}
 		ms := noisy / 1000
 		r.Latency.Service = &result.Latency{Count: 5400, Min: 2 * ms, Mean: 5 * ms, P50: 4.5 * ms, P90: 8 * ms, P95: 9 * ms, P99: 12 * ms, P999: 20 * ms, Max: 40 * ms}
@@ -106,7 +106,7 @@ func servers(calm, full float64) (*plan.Calibration, error) {
 		r.Rates = result.Rates{Offered: result.Number(serverCapacity / 3), Confirmed: result.Number(serverCapacity / 3), Applied: result.Number(serverCapacity / 3)}
 		measured[i] = plan.Run{Result: r, Profile: p}
 	}
-	measured[1].Result.Rates = result.Rates{Offered: result.Number(2 * serverCapacity), Confirmed: result.Number(serverCapacity / full), Applied: result.Number(serverCapacity / full)}
+	measured[1].Result.Rates = result.Rates{Offered: result.Number(2 * serverCapacity), Confirmed: result.Number(serverCapacity / overloadSlowdown), Applied: result.Number(serverCapacity / overloadSlowdown)}
 	measured[0].Result.Bottleneck = &result.Bottleneck{Name: result.BottleneckNone}
 	measured[1].Result.Bottleneck = &result.Bottleneck{Name: result.BottleneckBroker}
 	return plan.Calibrate(measured)

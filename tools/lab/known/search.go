@@ -16,11 +16,11 @@ import (
 // searchedSystem is a simulated system whose highest sustainable rate is known: it follows from the
 // handlers, their service time, and the attempts per message.
 type searchedSystem struct {
-	handlers  int
-	work      time.Duration
-	spread    string // of the service time
-	transient float64
-	tiers     string
+	handlers       int
+	serviceTime    time.Duration
+	distribution   string // of the service time
+	transientShare float64
+	tiers          string
 }
 
 const (
@@ -31,7 +31,7 @@ const (
 
 func searches() []Question {
 	ask := func(known string, s searchedSystem) Question {
-		return Question{Command: "`search`", Known: known, Cost: 20, Min: 0.95, Max: 0.05, answer: s.find}
+		return Question{Command: "`search`", Truth: known, Cost: 20, MinRight: 0.95, MaxWrong: 0.05, answer: s.find}
 	}
 	return []Question{
 		ask("20 ms handlers", searchedSystem{16, 20 * time.Millisecond, "lognormal", 0, "[5s]"}),
@@ -44,7 +44,7 @@ func searches() []Question {
 
 // limit returns the handlers' capacity in messages per second.
 func (s searchedSystem) limit(p *profile.Profile) float64 {
-	return float64(s.handlers) / (s.work + databaseTime).Seconds() / queueing.Amplification(s.transient, p.Retry.Attempts)
+	return float64(s.handlers) / (s.serviceTime + databaseTime).Seconds() / queueing.Amplification(s.transientShare, p.Retry.Attempts)
 }
 
 // find searches for the limit, from a rate up to four times too high or too low.
@@ -68,7 +68,7 @@ func (s searchedSystem) find(source *rand.Rand) (Verdict, int, error) {
 // runSearch runs a search on a simulated machine whose speed varies between runs.
 func runSearch(asked *search.Search, source *rand.Rand) error {
 	series := search.Series{Searches: []*search.Search{asked}, Run: func(_ context.Context, job search.Job) (*result.Result, *result.Series, error) {
-		try := asked.Try(job.At)
+		try := asked.ProfileFor(job.Value)
 		try.Seed = source.Uint64()
 		speed := 1 + noiseSpeed*source.NormFloat64()
 		forecast, err := plan.Simulate(try, &plan.Calibration{Database: sim.Constant(time.Duration(float64(databaseTime) * speed)), Confirm: time.Millisecond}, 0, simulatedEvents)
@@ -99,8 +99,8 @@ func (s searchedSystem) profile() (*profile.Profile, error) {
 		return nil, err
 	}
 	p.Workers.Count, p.Workers.Concurrency, p.Workers.Prefetch = 1, s.handlers, 2*s.handlers+p.Workers.AckBatch
-	p.Workers.Service.Mean, p.Workers.Service.Distribution = s.work, s.spread
-	p.Workers.Fail.Transient = s.transient
+	p.Workers.Service.Mean, p.Workers.Service.Distribution = s.serviceTime, s.distribution
+	p.Workers.Fail.Transient = s.transientShare
 	p.Load.Duration, p.Load.Warmup = 15*time.Second, 2*time.Second
 	return p, nil
 }
@@ -108,8 +108,8 @@ func (s searchedSystem) profile() (*profile.Profile, error) {
 // seriesOf converts a simulated run to a per-second series, as a real run writes it.
 func seriesOf(p *profile.Profile, o *sim.Outcome) *result.Series {
 	s := &result.Series{Numbers: map[string][]float64{}, Texts: map[string][]string{}}
-	each := int(time.Second / o.Step)
-	for i := each - 1; i < len(o.Steps); i += each {
+	stepsPerSecond := int(time.Second / o.Step)
+	for i := stepsPerSecond - 1; i < len(o.Steps); i += stepsPerSecond {
 		at, phase := time.Duration(i+1)*o.Step, "load"
 		switch {
 		case at <= p.Load.Warmup:
@@ -119,7 +119,7 @@ func seriesOf(p *profile.Profile, o *sim.Outcome) *result.Series {
 		}
 		s.Texts["phase"] = append(s.Texts["phase"], phase)
 		s.Numbers[result.ElapsedColumn] = append(s.Numbers[result.ElapsedColumn], at.Seconds())
-		second := sum(o.Steps[i+1-each : i+1])
+		second := sum(o.Steps[i+1-stepsPerSecond : i+1])
 		for column, value := range map[string]float64{
 			"oldest_work_seconds": o.Steps[i].WorkAge.Seconds(), "ready": float64(o.Steps[i].Ready), "unacked": float64(o.Steps[i].Unacked),
 			"offered": float64(second.Arrived), "applied": float64(second.Applied), "refused": 0,

@@ -17,24 +17,24 @@ type cell struct{ goodput, sojourn float64 }
 
 const (
 	settings          = 16
-	noiseWait         = 0.10 // standard deviation of the logarithm of the sojourn p99
+	noiseSweepSojourn = 0.10 // standard deviation of the logarithm of the sojourn p99
 	repeats           = 2
 	maxFinalPairs     = 8 // maximum number of pairs of runs in the final, where the sweep compares its best settings
 	noiseSweepGoodput = 0.015
 )
 
 func sweeps() []Question {
-	ask := func(known string, one, others cell, minShare float64) Question {
-		return Question{Command: "`sweep`", Known: known, Cost: 5, Min: minShare, Max: 0.02, answer: func(source *rand.Rand) (Verdict, int, error) {
+	ask := func(known string, special, others cell, minShare float64) Question {
+		return Question{Command: "`sweep`", Truth: known, Cost: 5, MinRight: minShare, MaxWrong: 0.02, answer: func(source *rand.Rand) (Verdict, int, error) {
 			best := source.IntN(settings)
 			cells := slices.Repeat([]cell{others}, settings)
-			cells[best] = one
+			cells[best] = special
 			r, runs, err := choose(source, cells)
 			if err != nil {
 				return Undecided, runs, err
 			}
 			outcome, taken := r.Outcome()
-			switch alike := one == others; {
+			switch alike := special == others; {
 			case outcome != sweep.Recommended:
 				return Undecided, runs, nil
 			case alike && r.Choice.Final.Tie != nil, !alike && taken == best:
@@ -56,7 +56,7 @@ func sweeps() []Question {
 func (c cell) run(source *rand.Rand) *result.Result {
 	return &result.Result{
 		Verdict: result.Pass, Rates: result.Rates{Applied: result.Number(c.goodput * (1 + noiseSweepGoodput*source.NormFloat64()))},
-		Latency: result.Latencies{Sojourn: &result.Latency{Count: 5000, P99: c.sojourn * math.Exp(noiseWait*source.NormFloat64())}},
+		Latency: result.Latencies{Sojourn: &result.Latency{Count: 5000, P99: c.sojourn * math.Exp(noiseSweepSojourn*source.NormFloat64())}},
 	}
 }
 

@@ -90,7 +90,7 @@ func cached(dir string, p *profile.Profile) *result.Result {
 		return nil
 	}
 	written, err := os.ReadFile(filepath.Join(dir, result.FileProfile))
-	if err != nil || !profile.Same(written, profile.Marshal(p)) {
+	if err != nil || !profile.Equivalent(written, profile.Marshal(p)) {
 		return nil
 	}
 	return r

@@ -26,8 +26,8 @@ func Load[T any](path string) (*T, error) {
 }
 
 // Save writes a value to a file as JSON, and creates the directory if necessary.
-func Save(path string, figures any) error {
-	data, err := json.MarshalIndent(figures, "", " ")
+func Save(path string, value any) error {
+	data, err := json.MarshalIndent(value, "", " ")
 	if err != nil {
 		return err
 	}

@@ -114,7 +114,7 @@ func (c *connection) fromBroker(data []byte, at time.Time) {
 			ch.firstDelivery = !redelivered(f.payload)
 		case 0:
 			if ch.firstDelivery && bytes.Contains(f.payload, []byte(retryHeader)) {
-				c.log.Returns = append(c.log.Returns, at)
+				c.log.RetryDeliveries = append(c.log.RetryDeliveries, at)
 			}
 			ch.firstDelivery = false
 		}
@@ -135,9 +135,9 @@ func (c *connection) settle(ch *channel, f frame, at time.Time) {
 		switch {
 		case f.method == basicNack:
 		case p.retry:
-			c.log.Retries = append(c.log.Retries, at)
+			c.log.RetryConfirms = append(c.log.RetryConfirms, at)
 		default:
-			c.log.Confirms = append(c.log.Confirms, at.Sub(p.at))
+			c.log.ConfirmLatencies = append(c.log.ConfirmLatencies, at.Sub(p.at))
 		}
 	}
 }

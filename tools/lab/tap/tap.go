@@ -12,9 +12,9 @@ import (
 
 // Log is what a tap has seen. A publish that the broker nacked is not recorded.
 type Log struct {
-	Confirms []time.Duration // from publish to confirm, of original messages
-	Retries  []time.Time     // when the broker confirmed each copy sent to a retry tier
-	Returns  []time.Time     // when each such copy was first delivered, after its delay
+	ConfirmLatencies []time.Duration // from publish to confirm, of original messages
+	RetryConfirms    []time.Time     // when the broker confirmed each copy sent to a retry tier
+	RetryDeliveries  []time.Time     // when each such copy was first delivered, after its delay
 }
 
 // Tap forwards connections to a broker.

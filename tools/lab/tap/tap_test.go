@@ -68,9 +68,9 @@ func TestLogIsTheSameForAnyReadSize(t *testing.T) {
 				step.observe(chunk, at(ms))
 			}
 		}
-		slices.Sort(log.Confirms)
-		if !slices.Equal(log.Confirms, []time.Duration{3 * time.Millisecond, 5 * time.Millisecond, 7 * time.Millisecond}) ||
-			!slices.Equal(log.Retries, []time.Time{at(7)}) || !slices.Equal(log.Returns, []time.Time{at(10)}) {
+		slices.Sort(log.ConfirmLatencies)
+		if !slices.Equal(log.ConfirmLatencies, []time.Duration{3 * time.Millisecond, 5 * time.Millisecond, 7 * time.Millisecond}) ||
+			!slices.Equal(log.RetryConfirms, []time.Time{at(7)}) || !slices.Equal(log.RetryDeliveries, []time.Time{at(10)}) {
 			t.Errorf("reads of %d bytes: %+v", size, log)
 		}
 	}
@@ -97,8 +97,8 @@ func TestTapForwardsAndTimes(t *testing.T) {
 	send(client, server, slices.Concat(opening(), published(1, "")))
 	send(server, client, confirm(1, ack, 1, 0))
 	roundTrip := time.Since(began)
-	if log := tap.Close(); len(log.Confirms) != 1 || log.Confirms[0] <= 0 || log.Confirms[0] > roundTrip {
-		t.Errorf("confirms %v, want one within %v", log.Confirms, roundTrip)
+	if log := tap.Close(); len(log.ConfirmLatencies) != 1 || log.ConfirmLatencies[0] <= 0 || log.ConfirmLatencies[0] > roundTrip {
+		t.Errorf("confirms %v, want one within %v", log.ConfirmLatencies, roundTrip)
 	}
 }
 

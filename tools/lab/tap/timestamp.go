@@ -30,11 +30,11 @@ func newTimestampReader(conn net.Conn) (*timestampReader, error) {
 // kernel does not report that.
 func (r *timestampReader) read(p []byte) (n int, at time.Time, err error) {
 	var controlSize int
-	if closed := r.raw.Read(func(fd uintptr) bool {
+	if readErr := r.raw.Read(func(fd uintptr) bool {
 		n, controlSize, _, _, err = syscall.Recvmsg(int(fd), p, r.control[:], 0)
 		return err != syscall.EAGAIN
-	}); closed != nil {
-		return 0, at, closed
+	}); readErr != nil {
+		return 0, at, readErr
 	}
 	if err != nil {
 		return 0, at, err

@@ -91,14 +91,14 @@ func (s Station) regularity(rho float64) float64 {
 // The tail is exponential in M/M/c. For other systems it is assumed to be, with the mean from Wait.
 func (s Station) WaitQuantile(q float64) float64 {
 	mean := s.Wait()
-	waits := ErlangC(s.Handlers, s.Arrivals*s.Service)
+	waitProbability := ErlangC(s.Handlers, s.Arrivals*s.Service)
 	switch {
 	case math.IsInf(mean, 1):
 		return mean
-	case 1-q >= waits: // at least a fraction q of the messages do not wait at all
+	case 1-q >= waitProbability: // at least a fraction q of the messages do not wait at all
 		return 0
 	default:
-		return mean / waits * math.Log(waits/(1-q))
+		return mean / waitProbability * math.Log(waitProbability/(1-q))
 	}
 }
 

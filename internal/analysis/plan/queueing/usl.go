@@ -60,7 +60,7 @@ func FitUSL(points []Point) (USL, error) {
 	best, minResidual := USL{}, math.Inf(1)
 	for _, free := range [][3]bool{{true, true, true}, {true, true, false}, {true, false, true}, {true, false, false}} {
 		u := refine(points, free)
-		if residual := u.residual(points); u.Contention >= 0 && u.Coherence >= 0 && residual < minResidual*(1-improvement) {
+		if residual := u.residual(points); u.Contention >= 0 && u.Coherence >= 0 && residual < minResidual*(1-minImprovement) {
 			best, minResidual = u, residual
 		}
 	}
@@ -69,18 +69,18 @@ func FitUSL(points []Point) (USL, error) {
 
 // Parameters of the Levenberg-Marquardt iteration.
 const (
-	rounds      = 200   // far more than the dozen that real sweeps take
-	improvement = 1e-12 // minimum relative reduction of the residual
-	damping     = 1e-3  // initial value
-	maxDamping  = 1e12  // steps are negligible beyond it
+	maxIterations  = 200   // far more than the dozen that real sweeps take
+	minImprovement = 1e-12 // minimum relative reduction of the residual
+	initialDamping = 1e-3  // initial value
+	maxDamping     = 1e12  // steps are negligible beyond it
 )
 
 // residual returns the residual sum of squares.
 func (u USL) residual(points []Point) float64 {
 	sum := 0.0
 	for _, p := range points {
-		miss := p.Throughput - u.Throughput(p.Concurrency)
-		sum += miss * miss
+		deviation := p.Throughput - u.Throughput(p.Concurrency)
+		sum += deviation * deviation
 	}
 	return sum
 }
@@ -89,9 +89,9 @@ func (u USL) residual(points []Point) float64 {
 // fitted; the others stay 0.
 func refine(points []Point, free [3]bool) USL {
 	u := USL{Single: initialGuess(points)}
-	minResidual, damp := u.residual(points), damping
-	for range rounds {
-		matrix, gradient := u.normal(points, free)
+	minResidual, damp := u.residual(points), initialDamping
+	for range maxIterations {
+		matrix, gradient := u.normalEquations(points, free)
 		for i := range matrix {
 			matrix[i][i] *= 1 + damp
 		}
@@ -104,7 +104,7 @@ func refine(points []Point, free [3]bool) USL {
 			}
 			continue
 		}
-		done := residual >= minResidual*(1-improvement)
+		done := residual >= minResidual*(1-minImprovement)
 		u, minResidual, damp = next, residual, damp/10
 		if done {
 			break
@@ -122,9 +122,9 @@ func initialGuess(points []Point) float64 {
 	return single
 }
 
-// normal returns the normal equations of one linearised step. A fixed parameter gets the equation
+// normalEquations returns the normal equations of one linearised step. A fixed parameter gets the equation
 // step = 0.
-func (u USL) normal(points []Point, free [3]bool) (matrix [3][3]float64, gradient [3]float64) {
+func (u USL) normalEquations(points []Point, free [3]bool) (matrix [3][3]float64, gradient [3]float64) {
 	for _, p := range points {
 		n, d := p.Concurrency, u.divisor(p.Concurrency)
 		x := u.Throughput(n)

@@ -13,7 +13,7 @@ import (
 func busy(b *testing.B, span time.Duration) sim.Config {
 	b.Helper()
 	c := calm(b)
-	c.Load, c.Arrivals, c.Service = flat(b, 10_000, span), arrival.Poisson, exponential(5*time.Millisecond)
+	c.Load, c.Arrivals, c.Database = flat(b, 10_000, span), arrival.Poisson, exponential(5*time.Millisecond)
 	c.Workers, c.Concurrency, c.Prefetch, c.AckBatch = 10, 8, 100, 32
 	c.Outages = []sim.Outage{{From: span / 6, For: span / 6}}
 	c.Step = time.Second

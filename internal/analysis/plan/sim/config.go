@@ -55,36 +55,36 @@ type Config struct {
 	Warmup    time.Duration // messages due before it are excluded from Outcome.Sojourn
 	Backlog   int64         // messages in the work queue at the start, due at 0
 
-	Workers     int
-	Prefetch    int           // deliveries that a worker may hold unacked
-	Concurrency int           // handlers per worker
-	AckBatch    int           // acks that a worker batches
-	AckInterval time.Duration // maximum delay of an incomplete batch; 0 means none
-	RoundTrip   time.Duration // from an ack to the next delivery
-	Publish     time.Duration // from when a message is due until it is in the work queue
+	Workers      int
+	Prefetch     int           // deliveries that a worker may hold unacked
+	Concurrency  int           // handlers per worker
+	AckBatch     int           // acks that a worker batches
+	AckInterval  time.Duration // maximum delay of an incomplete batch; 0 means none
+	AckRoundTrip time.Duration // from an ack to the next delivery
+	PublishDelay time.Duration // from when a message is due until it is in the work queue
 
 	RateLimit float64 // total handler starts per second; 0 means no limit
 	Pool      int     // total database connections; 0 means one per handler
 
-	Work     service.Time   // handler work before the transaction
-	Slots    int            // handlers that may do Work at the same time, as when it calls a shared dependency; 0 means no limit
-	Timeout  time.Duration  // limit for Work; 0 means none
-	Service  Times          // database time after Work
-	Failing  Times          // time that a failed attempt takes after Work, until the broker confirms its retry copy
-	Capacity float64        // total commits per second; 0 means no limit
-	Stalls   Stalls         // pauses of broker and database together
-	Fail     service.Shares // failure probabilities; handler crashes (Dies) are not simulated, since the broker's delivery limit, not the retry budget, ends their retries
-	Outages  []Outage       // sorted and non-overlapping
+	Work          service.Time   // handler work before the transaction
+	WorkSlots     int            // handlers that may do Work at the same time, as when it calls a shared dependency; 0 means no limit
+	Timeout       time.Duration  // limit for Work; 0 means none
+	Database      Times          // database time after Work
+	FailedAttempt Times          // time that a failed attempt takes after Work, until the broker confirms its retry copy
+	Capacity      float64        // total commits per second; 0 means no limit
+	Stalls        Stalls         // pauses of broker and database together
+	Fail          service.Shares // failure probabilities; handler crashes (Dies) are not simulated, since the broker's delivery limit, not the retry budget, ends their retries
+	Outages       []Outage       // sorted and non-overlapping
 
-	Budget     retry.Budget
-	Tokens     retry.TokenSettings
-	Breaker    *breaker.Settings // nil means no breaker
-	Return     ReturnMode
-	DeadLetter time.Duration // minimum gap between dead letters of one tier queue; see queueing.DeadLetterCeiling
+	Budget        retry.Budget
+	Tokens        retry.TokenSettings
+	Breaker       *breaker.Settings // nil means no breaker
+	Return        ReturnMode
+	DeadLetterGap time.Duration // minimum gap between dead letters of one tier queue; see queueing.DeadLetterCeiling
 
-	Drain time.Duration // how long the simulation may continue after the load
-	Step  time.Duration // sampling interval of the outcome's series, above 0
-	Bin   time.Duration // bin width for arrivals and returns; 0 means Step
+	DrainTimeout time.Duration // how long the simulation may continue after the load
+	Step         time.Duration // sampling interval of the outcome's series, above 0
+	Bin          time.Duration // bin width for arrivals and returns; 0 means Step
 }
 
 // Outage is a period in which the database refuses all connections. If Fail is set, handlers fail
@@ -133,7 +133,7 @@ func (c *Config) checkTimes() error {
 	switch {
 	case c.Step <= 0 || c.Bin < 0:
 		return configError("a series in steps of %s and bins of %s", c.Step, c.Bin)
-	case c.Service.Mean() <= 0 || c.Failing.Mean() <= 0:
+	case c.Database.Mean() <= 0 || c.FailedAttempt.Mean() <= 0:
 		return configError("handlers that take no time")
 	case len(c.Stalls.Lengths) > 0 && c.Stalls.Between <= 0:
 		return configError("stalls need a positive interval between them")
@@ -153,11 +153,11 @@ type Times []time.Duration
 func Constant(d time.Duration) Times { return Times{d} }
 
 // draw returns one of the durations.
-func (t Times) draw(from *rand.PCG) time.Duration {
+func (t Times) draw(rng *rand.PCG) time.Duration {
 	if len(t) == 1 {
 		return t[0]
 	}
-	return t[(from.Uint64()>>32)*uint64(len(t))>>32]
+	return t[(rng.Uint64()>>32)*uint64(len(t))>>32]
 }
 
 // Mean returns the mean, or 0 for an empty distribution.

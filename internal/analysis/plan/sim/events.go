@@ -46,14 +46,14 @@ func (e event) before(o event) bool { return e.at < o.at || e.at == o.at && e.ta
 // message, so it stays in the CPU cache.
 type calendar []event
 
-const children = 4
+const heapArity = 4
 
 func (c *calendar) add(e event) {
 	h := append(*c, e)
 	*c = h
 	i := len(h) - 1
 	for i > 0 {
-		parent := (i - 1) / children
+		parent := (i - 1) / heapArity
 		if !e.before(h[parent]) {
 			break
 		}
@@ -74,12 +74,12 @@ func (c *calendar) pop() event {
 	}
 	i := 0
 	for {
-		child := i*children + 1
+		child := i*heapArity + 1
 		if child >= len(h) {
 			break
 		}
 		earliest := child
-		for j := child + 1; j < min(child+children, len(h)); j++ {
+		for j := child + 1; j < min(child+heapArity, len(h)); j++ {
 			if h[j].before(h[earliest]) {
 				earliest = j
 			}

@@ -42,11 +42,11 @@ type Outcome struct {
 // Bins holds counts for equal intervals from the start of the load.
 type Bins []int
 
-func (b *Bins) count(i time.Duration) {
-	if missing := int(i) + 1 - len(*b); missing > 0 {
+func (b *Bins) increment(bin time.Duration) {
+	if missing := int(bin) + 1 - len(*b); missing > 0 {
 		*b = append(*b, make(Bins, missing)...)
 	}
-	(*b)[i]++
+	(*b)[bin]++
 }
 
 func (b Bins) multiply(by float64) {
@@ -86,7 +86,7 @@ const sojournDigits = 2
 
 // stepAt returns the step that contains at, extending the series if needed.
 func (s *simulation) stepAt(at time.Duration) *Step {
-	i := int(at / s.c.Step)
+	i := int(at / s.config.Step)
 	for i >= len(s.out.Steps) {
 		s.out.Steps = append(s.out.Steps, Step{})
 	}
@@ -97,15 +97,15 @@ func (s *simulation) stepAt(at time.Duration) *Step {
 func (s *simulation) sample(until time.Duration) {
 	for s.sampleAt <= until {
 		step := s.stepAt(s.sampleAt - 1)
-		step.At, step.Ready, step.Unacked, step.Waiting = s.sampleAt, int64(s.ready.len()), int64(s.unacked), int64(s.waiting)
+		step.At, step.Ready, step.Unacked, step.Waiting = s.sampleAt, int64(s.ready.len()), int64(s.unacked), int64(s.inTiers)
 		if s.ready.len() > 0 {
 			step.WorkAge = s.sampleAt - s.ready.first().at
 		}
-		due, ok := s.openMessages.oldest()
+		due, ok := s.unsettled.oldest()
 		if !ok {
-			due = s.due // the next message may be due but not yet queued
+			due = s.nextDue // the next message may be due but not yet queued
 		}
 		step.Age = max(0, s.sampleAt-due)
-		s.sampleAt += s.c.Step
+		s.sampleAt += s.config.Step
 	}
 }

@@ -14,18 +14,18 @@ type request struct {
 	slot  int32
 }
 
-// acquire starts a handler's transaction, or queues it if no connection is free.
-func (s *simulation) acquire(n int32) {
+// acquireConnection starts a handler's transaction, or queues it if no connection is free.
+func (s *simulation) acquireConnection(slotIndex int32) {
 	if s.pool.free == 0 {
-		s.pool.waiting.push(request{s.now, n})
+		s.pool.waiting.push(request{s.now, slotIndex})
 		return
 	}
 	s.pool.free--
-	s.transact(request{s.now, n})
+	s.transact(request{s.now, slotIndex})
 }
 
-// release hands a connection to the next handler that waits.
-func (s *simulation) release() {
+// releaseConnection hands a connection to the next handler that waits.
+func (s *simulation) releaseConnection() {
 	if s.pool.waiting.len() == 0 {
 		s.pool.free++
 		return
@@ -36,6 +36,6 @@ func (s *simulation) release() {
 func (s *simulation) transact(r request) {
 	s.slots[r.slot].pooled = true
 	end := s.now + s.commit(s.now)
-	s.busy += end - r.since
+	s.busyTime += end - r.since
 	s.events.add(event{end, tagOf(handlerEnds, int(r.slot), 0)})
 }

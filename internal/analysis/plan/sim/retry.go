@@ -34,10 +34,10 @@ func (s *simulation) allow() (breaker.Ticket, bool) {
 	return ticket, false
 }
 
-// report passes a handler's result to the breaker, and then tries again to start any handlers that
+// reportToBreaker passes a handler's result to the breaker, and then tries again to start any handlers that
 // the breaker denied. As in the real workers, a failure that the database did not cause cancels the
 // ticket, so the breaker does not count it.
-func (s *simulation) report(t breaker.Ticket, class retry.Class) {
+func (s *simulation) reportToBreaker(t breaker.Ticket, class retry.Class) {
 	if s.gate.breaker == nil {
 		return
 	}
@@ -71,26 +71,26 @@ func (s *slot) class(down bool) retry.Class {
 
 // fail applies the retry budget to a failed attempt. It reports whether the handler stays busy,
 // sleeping for the retry delay.
-func (s *simulation) fail(n int32, h *slot, class retry.Class) (sleeps bool) {
+func (s *simulation) fail(slotIndex int32, h *slot, class retry.Class) (sleeps bool) {
 	seq, attempt := h.seq(), h.attempt()
-	d := s.c.Budget.Decide(retry.Failure{
-		Class: class, Attempt: attempt, Born: s.openMessages.due(h.message), Now: s.now, Spread: retry.Spread("", seq, attempt, s.jitter),
+	d := s.config.Budget.Decide(retry.Failure{
+		Class: class, Attempt: attempt, Born: s.unsettled.due(h.message), Now: s.now, Spread: retry.Spread("", seq, attempt, s.jitterSeed),
 	})
 	if !d.Park && !s.tokens.Spend(s.now) {
-		d = s.c.Budget.Over(d, s.c.Tokens)
+		d = s.config.Budget.Over(d, s.config.Tokens)
 	}
 	if d.Park {
 		s.out.Parked[d.Reason]++
-		s.openMessages.settle(h.message)
+		s.unsettled.settle(h.message)
 		return false
 	}
 	s.out.Retries++
 	h.message++ // increments the attempt number
-	s.out.Returned.count((s.now + d.Delay) / s.out.Bin)
-	switch s.c.Return {
+	s.out.Returned.increment((s.now + d.Delay) / s.out.Bin)
+	switch s.config.Return {
 	case AfterSleep:
-		s.busy += d.Delay
-		s.events.add(event{s.now + d.Delay, tagOf(sleeperWakes, int(n), 0)})
+		s.busyTime += d.Delay
+		s.events.add(event{s.now + d.Delay, tagOf(sleeperWakes, int(slotIndex), 0)})
 		return true
 	case Immediately:
 		s.ready.pushFirst(queued{s.now, h.message})
@@ -101,9 +101,9 @@ func (s *simulation) fail(n int32, h *slot, class retry.Class) (sleeps bool) {
 }
 
 // wake ends a handler's sleep and requeues its message at the head of the work queue.
-func (s *simulation) wake(n int32) {
-	s.ready.pushFirst(queued{s.now, s.slots[n].message})
-	s.freeSlot(n)
+func (s *simulation) wake(slotIndex int32) {
+	s.ready.pushFirst(queued{s.now, s.slots[slotIndex].message})
+	s.freeSlot(slotIndex)
 	s.deliver()
 }
 
@@ -124,39 +124,39 @@ type tier struct {
 // enqueueRetry puts a message into its tier.
 func (s *simulation) enqueueRetry(m message, d retry.Decision) {
 	to := route{d.Key, d.Delay}
-	if s.c.Return == BySharedQueue {
+	if s.config.Return == BySharedQueue {
 		to = route{}
 	}
-	i, known := s.routes[to]
+	tierIndex, known := s.routes[to]
 	if !known {
-		i = int32(len(s.tiers))
-		s.routes[to] = i
+		tierIndex = int32(len(s.tiers))
+		s.routes[to] = tierIndex
 		s.tiers = append(s.tiers, tier{})
 	}
-	t := &s.tiers[i]
+	t := &s.tiers[tierIndex]
 	t.messages.push(queued{s.now + d.Delay, m})
-	s.waiting++
+	s.inTiers++
 	if t.messages.len() == 1 {
-		s.arm(i)
+		s.scheduleExpiry(tierIndex)
 	}
 }
 
-// arm schedules the expiry of the message at the head of a tier.
-func (s *simulation) arm(i int32) {
-	t := &s.tiers[i]
-	s.events.add(event{max(t.messages.first().at, t.freeAt), tagOf(tierExpires, int(i), 0)})
+// scheduleExpiry schedules the expiry of the message at the head of a tier.
+func (s *simulation) scheduleExpiry(tierIndex int32) {
+	t := &s.tiers[tierIndex]
+	s.events.add(event{max(t.messages.first().at, t.freeAt), tagOf(tierExpires, int(tierIndex), 0)})
 }
 
 // expire moves the message at the head of a tier back to the work queue.
-func (s *simulation) expire(i int32) {
-	t := &s.tiers[i]
+func (s *simulation) expire(tierIndex int32) {
+	t := &s.tiers[tierIndex]
 	m := t.messages.pop().message
-	s.waiting--
-	if s.c.Return != ByBroker {
-		t.freeAt = s.now + s.c.DeadLetter
+	s.inTiers--
+	if s.config.Return != ByBroker {
+		t.freeAt = s.now + s.config.DeadLetterGap
 	}
 	if t.messages.len() > 0 {
-		s.arm(i)
+		s.scheduleExpiry(tierIndex)
 	}
 	s.ready.push(queued{s.now, m})
 	s.deliver()

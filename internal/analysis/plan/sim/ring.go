@@ -66,10 +66,10 @@ type queued struct {
 	message
 }
 
-// openMessages tracks the due time of each unsettled message, and the oldest one. Messages arrive
+// unsettledMessages tracks the due time of each unsettled message, and the oldest one. Messages arrive
 // in order and settle nearly in order, so a sliding window over sequence numbers holds them at
 // eight bytes each.
-type openMessages struct {
+type unsettledMessages struct {
 	dues  []time.Duration // ring indexed by sequence number; the constant settled marks finished entries
 	first int64           // lowest sequence number that may be unsettled
 	next  int64
@@ -78,7 +78,7 @@ type openMessages struct {
 const settled = time.Duration(-1)
 
 // add registers the next message, and returns it at its first attempt.
-func (o *openMessages) add(due time.Duration) message {
+func (o *unsettledMessages) add(due time.Duration) message {
 	if o.next-o.first == int64(len(o.dues)) {
 		o.grow()
 	}
@@ -87,7 +87,7 @@ func (o *openMessages) add(due time.Duration) message {
 	return message((o.next-1)<<attemptBits | 1)
 }
 
-func (o *openMessages) grow() {
+func (o *unsettledMessages) grow() {
 	dues := make([]time.Duration, max(minRing, 2*len(o.dues)))
 	for seq := o.first; seq < o.next; seq++ {
 		dues[seq&int64(len(dues)-1)] = o.dues[seq&int64(len(o.dues)-1)]
@@ -95,9 +95,9 @@ func (o *openMessages) grow() {
 	o.dues = dues
 }
 
-func (o *openMessages) due(m message) time.Duration { return o.dues[m.seq()&int64(len(o.dues)-1)] }
+func (o *unsettledMessages) due(m message) time.Duration { return o.dues[m.seq()&int64(len(o.dues)-1)] }
 
-func (o *openMessages) settle(m message) {
+func (o *unsettledMessages) settle(m message) {
 	o.dues[m.seq()&int64(len(o.dues)-1)] = settled
 	for o.first < o.next && o.dues[o.first&int64(len(o.dues)-1)] == settled {
 		o.first++
@@ -105,7 +105,7 @@ func (o *openMessages) settle(m message) {
 }
 
 // oldest returns when the oldest unsettled message was due, and false when all are settled.
-func (o *openMessages) oldest() (time.Duration, bool) {
+func (o *unsettledMessages) oldest() (time.Duration, bool) {
 	if o.first == o.next {
 		return 0, false
 	}

@@ -17,41 +17,41 @@ import (
 // simulation is the state of one simulated run. Events cause no allocation; only the queues grow,
 // with the backlog.
 type simulation struct {
-	c   *Config
-	out *Outcome
-	now time.Duration
+	config *Config
+	out    *Outcome
+	now    time.Duration
 
-	arrivals  arrival.Process
-	due       time.Duration // due time of the next message; the constant never after the last message
-	enqueueAt time.Duration // when that message reaches the work queue
-	servers   servers
-	events    calendar
-	rng       *rand.PCG
-	jitter    uint64 // seed of retry jitter; a real run derives it from its unique message ids
+	arrivals   arrival.Process
+	nextDue    time.Duration // due time of the next message; the constant never after the last message
+	enqueueAt  time.Duration // when that message reaches the work queue
+	servers    servers
+	events     calendar
+	rng        *rand.PCG
+	jitterSeed uint64 // seed of retry jitter; a real run derives it from its unique message ids
 
-	openMessages openMessages
-	ready        ring[queued]
-	roundRobin   ring[int32] // indexes of the workers with credit (unused prefetch), in round-robin order
-	workers      []worker
-	slots        []slot
-	free         []int32 // indexes of the unused slots
-	tiers        []tier
-	routes       map[route]int32
-	tokens       *retry.Tokens
-	workSlots    *service.SharedCapacity
-	gate         gate
+	unsettled  unsettledMessages
+	ready      ring[queued]
+	roundRobin ring[int32] // indexes of the workers with credit (unused prefetch), in round-robin order
+	workers    []worker
+	slots      []slot
+	freeSlots  []int32 // indexes of the unused slots
+	tiers      []tier
+	routes     map[route]int32
+	tokens     *retry.Tokens
+	workSlots  *service.SharedCapacity
+	gate       gate
 
-	outage   int           // index of the current or next outage
-	spacing  time.Duration // minimum gap between commits, from Config.Capacity
-	commitAt time.Duration // earliest time of the next commit
-	admitAt  time.Duration // when the rate limiter's bucket is full again
-	pool     pool
-	unacked  int
-	drainAt  int64 // number of deliveries made when the work queue was first empty; see Outcome.Emptied
-	attempts int64 // finished attempts
-	waiting  int   // messages in retry tiers
-	busy     time.Duration
-	sampleAt time.Duration // time of the next sample
+	outageIndex       int           // index of the current or next outage
+	commitGap         time.Duration // minimum gap between commits, from Config.Capacity
+	nextCommitAt      time.Duration // earliest time of the next commit
+	bucketFullAt      time.Duration // when the rate limiter's bucket is full again
+	pool              pool
+	unacked           int
+	deliveriesToEmpty int64 // number of deliveries made when the work queue was first empty; see Outcome.Emptied
+	attempts          int64 // finished attempts
+	inTiers           int   // messages in retry tiers
+	busyTime          time.Duration
+	sampleAt          time.Duration // time of the next sample
 }
 
 // never is later than any simulated time.
@@ -68,7 +68,7 @@ func Run(c Config) (*Outcome, error) {
 		return nil, err
 	}
 	var arrivals arrival.Process
-	end := c.Drain
+	end := c.DrainTimeout
 	if c.Load != nil {
 		var err error
 		if arrivals, err = arrival.FromShape(c.Load, c.Arrivals, c.Seed); err != nil {
@@ -85,30 +85,30 @@ func Run(c Config) (*Outcome, error) {
 func newSimulation(c *Config, arrivals arrival.Process) *simulation {
 	rng := rand.NewPCG(c.Seed, rngStream+c.Replicate)
 	s := &simulation{
-		c: c, arrivals: arrivals, rng: rng,
-		servers: newServers(&c.Stalls, rng), jitter: rng.Uint64(),
+		config: c, arrivals: arrivals, rng: rng,
+		servers: newServers(&c.Stalls, rng), jitterSeed: rng.Uint64(),
 		sampleAt: 1 + time.Duration(rng.Uint64()%uint64(c.Step)), // real sampling is not in phase with the load
 		out:      &Outcome{Slices: 1, Step: c.Step, Bin: cmp.Or(c.Bin, c.Step), Parked: make(map[retry.Reason]int64), Sojourn: hdrhistogram.New(1, int64(maxSojourn), sojournDigits)},
 		workers:  make([]worker, c.Workers), slots: make([]slot, c.Workers*c.Concurrency),
 		tokens: retry.NewTokens(c.Tokens), routes: make(map[route]int32),
-		workSlots: service.NewSharedCapacity(c.Slots),
+		workSlots: service.NewSharedCapacity(c.WorkSlots),
 	}
 	if c.Breaker != nil {
 		s.gate.breaker = breaker.New(*c.Breaker)
 	}
 	if c.Capacity > 0 {
-		s.spacing = time.Duration(float64(time.Second) / c.Capacity)
+		s.commitGap = time.Duration(float64(time.Second) / c.Capacity)
 	}
 	for i := range s.workers {
 		s.workers[i] = worker{credit: int32(c.Prefetch), inRoundRobin: true}
 		s.roundRobin.push(int32(i))
 	}
 	for i := len(s.slots) - 1; i >= 0; i-- {
-		s.free = append(s.free, int32(i))
+		s.freeSlots = append(s.freeSlots, int32(i))
 	}
 	s.pool.free = c.Pool
 	for range c.Backlog {
-		s.ready.push(queued{0, s.openMessages.add(0)})
+		s.ready.push(queued{0, s.unsettled.add(0)})
 	}
 	s.out.Offered = c.Backlog
 	s.deliver()
@@ -146,7 +146,7 @@ func (s *simulation) dispatch(e event) {
 	case creditBack:
 		s.giveCredit(int32(e.target()), int32(e.amount()))
 	case acksDue:
-		s.sendAcks(int32(e.target()))
+		s.onAckTimer(int32(e.target()))
 	case tierExpires:
 		s.expire(int32(e.target()))
 	case gateOpens:
@@ -155,40 +155,40 @@ func (s *simulation) dispatch(e event) {
 	case sleeperWakes:
 		s.wake(int32(e.target()))
 	case workEnds:
-		s.acquire(int32(e.target()))
+		s.acquireConnection(int32(e.target()))
 	}
 }
 
 func (s *simulation) nextArrival() {
-	s.due, s.enqueueAt = never, never
+	s.nextDue, s.enqueueAt = never, never
 	if s.arrivals == nil {
 		return
 	}
 	if due, ok := s.arrivals.Next(); ok {
-		s.due, s.enqueueAt = due, s.servers.ready(s.now, max(s.now, due+s.c.Publish)) // a message cannot overtake the previous one
+		s.nextDue, s.enqueueAt = due, s.servers.readyAt(s.now, max(s.now, due+s.config.PublishDelay)) // a message cannot overtake the previous one
 	}
 }
 
 func (s *simulation) arrive() {
 	s.out.Offered++
-	s.stepAt(s.due).Arrived++
-	s.out.Arrived.count(s.due / s.out.Bin)
-	s.ready.push(queued{s.now, s.openMessages.add(s.due)})
+	s.stepAt(s.nextDue).Arrived++
+	s.out.Arrived.increment(s.nextDue / s.out.Bin)
+	s.ready.push(queued{s.now, s.unsettled.add(s.nextDue)})
 	s.nextArrival()
 	s.deliver()
 }
 
 // activeOutage returns the current outage, or nil.
 func (s *simulation) activeOutage() *Outage {
-	for s.outage < len(s.c.Outages) {
-		o := &s.c.Outages[s.outage]
+	for s.outageIndex < len(s.config.Outages) {
+		o := &s.config.Outages[s.outageIndex]
 		if s.now < o.From+o.For {
 			if s.now < o.From {
 				return nil
 			}
 			return o
 		}
-		s.outage++
+		s.outageIndex++
 	}
 	return nil
 }
@@ -201,11 +201,11 @@ func (s *simulation) databaseDown() bool {
 
 // finish computes the totals of the outcome.
 func (s *simulation) finish() {
-	s.sample(s.now + s.c.Step)
+	s.sample(s.now + s.config.Step)
 	o := s.out
 	o.End = s.now
 	o.Left = o.Offered - o.Applied - o.Refused - o.TotalParked()
-	o.Busy = float64(s.busy) / (float64(len(s.slots)) * float64(max(s.now, 1)))
+	o.Busy = float64(s.busyTime) / (float64(len(s.slots)) * float64(max(s.now, 1)))
 	if b := s.gate.breaker; b != nil {
 		o.BreakerOpens, o.BreakerOpen = int64(b.Opens()), b.OpenFor(s.now)
 	}

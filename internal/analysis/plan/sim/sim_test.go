@@ -73,8 +73,8 @@ func calm(tb testing.TB) sim.Config {
 	return sim.Config{
 		Seed: 1, Load: flat(tb, 400, time.Minute), Arrivals: arrival.Constant,
 		Workers: 2, Prefetch: 50, Concurrency: 4, AckBatch: 16, AckInterval: 5 * time.Millisecond,
-		Service: sim.Constant(10 * time.Millisecond), Failing: sim.Constant(2 * time.Millisecond), Budget: tiers(10),
-		DeadLetter: 80 * time.Microsecond, Drain: time.Hour, Step: 100 * time.Millisecond,
+		Database: sim.Constant(10 * time.Millisecond), FailedAttempt: sim.Constant(2 * time.Millisecond), Budget: tiers(10),
+		DeadLetterGap: 80 * time.Microsecond, DrainTimeout: time.Hour, Step: 100 * time.Millisecond,
 	}
 }
 
@@ -104,7 +104,7 @@ func TestACalmPathAppliesEveryMessageAtOnce(t *testing.T) {
 func TestRandomArrivalsWaitAsErlangSays(t *testing.T) {
 	t.Parallel()
 	c := calm(t)
-	c.Load, c.Arrivals, c.Service = flat(t, 680, 5*time.Minute), arrival.Poisson, exponential(10*time.Millisecond)
+	c.Load, c.Arrivals, c.Database = flat(t, 680, 5*time.Minute), arrival.Poisson, exponential(10*time.Millisecond)
 	c.Workers, c.Concurrency, c.Prefetch, c.AckBatch = 1, 8, 5000, 1 // one queue for eight handlers: M/M/8
 	o := run(t, c)
 	station := queueing.Station{Arrivals: 680, Service: 0.01, Handlers: 8, ArrivalVariation: 1, ServiceVariation: 1}
@@ -185,7 +185,7 @@ func TestTiersGiveBackNoFasterThanDeadLettersTravel(t *testing.T) {
 	c.Outages = []sim.Outage{{From: 0, For: 10 * time.Second}}
 	c.Budget.Tiers = c.Budget.Tiers[1:2]
 	c.Budget.Tiers[0].Routes = c.Budget.Tiers[0].Routes[1:2]
-	c.DeadLetter = 10 * time.Millisecond // 100 per second
+	c.DeadLetterGap = 10 * time.Millisecond // 100 per second
 	o := run(t, c)
 	waiting := func(second int) int64 { return o.Steps[10*second-1].Waiting }
 	within(t, "messages that left in 5 s", float64(waiting(35)-waiting(40)), 500, 0.01)
@@ -194,7 +194,7 @@ func TestTiersGiveBackNoFasterThanDeadLettersTravel(t *testing.T) {
 func TestALowPrefetchStarvesHandlers(t *testing.T) {
 	t.Parallel()
 	c := calm(t)
-	c.Load, c.RoundTrip = flat(t, 780, time.Minute), 5*time.Millisecond
+	c.Load, c.AckRoundTrip = flat(t, 780, time.Minute), 5*time.Millisecond
 	ample := run(t, c)
 	c.Prefetch, c.AckBatch = 4, 4
 	scarce := run(t, c)
@@ -225,7 +225,7 @@ func TestATokenBudgetParksWhatIsOverIt(t *testing.T) {
 func TestTheSameSeedGivesTheSameAnswer(t *testing.T) {
 	t.Parallel()
 	c := calm(t)
-	c.Arrivals, c.Service = arrival.Poisson, exponential(10*time.Millisecond)
+	c.Arrivals, c.Database = arrival.Poisson, exponential(10*time.Millisecond)
 	c.Outages = []sim.Outage{{From: 20 * time.Second, For: 5 * time.Second}}
 	c.Fail = service.Shares{Transient: 0.1}
 	first, again := run(t, c), run(t, c)
@@ -254,7 +254,7 @@ func TestWhatCannotBeIsRefused(t *testing.T) {
 		"no steps":             func(c *sim.Config) { c.Step = 0 },
 		"stalls without end":   func(c *sim.Config) { c.Stalls.Lengths = sim.Constant(time.Second) },
 		"capacity unknown":     func(c *sim.Config) { c.Capacity = math.NaN() },
-		"no service time":      func(c *sim.Config) { c.Service = nil },
+		"no service time":      func(c *sim.Config) { c.Database = nil },
 		"unknown arrivals":     func(c *sim.Config) { c.Arrivals = "uneven" },
 	} {
 		c := calm(t)
@@ -310,13 +310,13 @@ func TestImpatientHandlersKeepAnOverloadAlive(t *testing.T) {
 	c := calm(t)
 	work := must.Get(service.NewTime(service.Fixed, 10*time.Millisecond, 0, 0, 0, 1))(t)
 	c.Load, c.Workers, c.Concurrency = flat(t, 380, time.Minute), 4, 16
-	c.Work, c.Slots, c.Service = work, 4, sim.Constant(time.Millisecond)
+	c.Work, c.WorkSlots, c.Database = work, 4, sim.Constant(time.Millisecond)
 	patient := run(t, c)
 	within(t, "longest sojourn, ms", float64(patient.Sojourn.Max())/1e6, 11, 0.02)
 	c.Budget.Tiers = c.Budget.Tiers[:1]
 	c.Timeout = 100 * time.Millisecond
 	c.Outages = []sim.Outage{{From: 10 * time.Second, For: 5 * time.Second, Fail: service.Shares{Transient: 1}}}
-	c.Drain = 0
+	c.DrainTimeout = 0
 	impatient := run(t, c)
 	last := impatient.Steps[len(impatient.Steps)-20:]
 	applied := int64(0)

@@ -55,10 +55,10 @@ func (c *Config) divide(n float64) (parts float64) {
 	if c.Pool > 0 {
 		c.Pool = int(math.Ceil(float64(c.Pool) / parts))
 	}
-	if c.Slots > 0 {
-		c.Slots = max(1, int(math.Round(float64(c.Slots)/parts)))
+	if c.WorkSlots > 0 {
+		c.WorkSlots = max(1, int(math.Round(float64(c.WorkSlots)/parts)))
 	}
-	c.DeadLetter = time.Duration(float64(c.DeadLetter) * parts)
+	c.DeadLetterGap = time.Duration(float64(c.DeadLetterGap) * parts)
 	c.Tokens.Floor /= parts
 	if c.Breaker != nil {
 		scaled := *c.Breaker
@@ -83,19 +83,19 @@ func (s scaledShape) Invert(n float64) time.Duration    { return s.Shape.Invert(
 // scaled.
 func (o *Outcome) multiply(parts float64) {
 	o.Slices = parts
-	times := func(counts ...*int64) {
+	scale := func(counts ...*int64) {
 		for _, n := range counts {
 			*n = int64(math.Round(float64(*n) * parts))
 		}
 	}
-	times(&o.Offered, &o.Applied, &o.Refused, &o.Left, &o.Deliveries, &o.Retries)
+	scale(&o.Offered, &o.Applied, &o.Refused, &o.Left, &o.Deliveries, &o.Retries)
 	for reason, n := range o.Parked {
-		times(&n)
+		scale(&n)
 		o.Parked[reason] = n
 	}
 	for i := range o.Steps {
 		s := &o.Steps[i]
-		times(&s.Arrived, &s.Applied, &s.Ready, &s.Unacked, &s.Waiting)
+		scale(&s.Arrived, &s.Applied, &s.Ready, &s.Unacked, &s.Waiting)
 	}
 	o.Arrived.multiply(parts)
 	o.Returned.multiply(parts)

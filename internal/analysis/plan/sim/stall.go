@@ -26,41 +26,41 @@ func (s Stalls) Share() float64 {
 
 // servers generates the stalls of broker and database.
 type servers struct {
-	c      *Stalls
-	rng    *rand.PCG
-	next   time.Duration // start of the next stall, or the constant never if there are none
-	stalls []stall       // stalls that may not have ended, in order
+	settings    *Stalls
+	rng         *rand.PCG
+	nextStallAt time.Duration // start of the next stall, or the constant never if there are none
+	stalls      []stall       // stalls that may not have ended, in order
 }
 
 type stall struct{ from, until time.Duration }
 
 func newServers(c *Stalls, rng *rand.PCG) servers {
-	s := servers{c: c, rng: rng, next: never}
+	s := servers{settings: c, rng: rng, nextStallAt: never}
 	if len(c.Lengths) > 0 {
-		s.next = s.gap()
+		s.nextStallAt = s.gap()
 	}
 	return s
 }
 
 // gap draws an exponentially distributed time between two stalls.
 func (s *servers) gap() time.Duration {
-	return 1 + time.Duration(rand.New(s.rng).ExpFloat64()*float64(s.c.Between))
+	return 1 + time.Duration(rand.New(s.rng).ExpFloat64()*float64(s.settings.Between))
 }
 
-// ready returns when the servers can process a request made at time at: at itself, or the end of
+// readyAt returns when the servers can process a request made at time at: at itself, or the end of
 // the stall that contains it. at must not be before now, and now must not decrease between calls.
-func (s *servers) ready(now, at time.Duration) time.Duration {
+func (s *servers) readyAt(now, at time.Duration) time.Duration {
 	for len(s.stalls) > 0 && s.stalls[0].until <= now {
 		s.stalls = s.stalls[1:]
 	}
-	for s.next <= at {
-		until := s.next + s.c.Lengths.draw(s.rng)
-		s.stalls = append(s.stalls, stall{s.next, until})
-		s.next = until + s.gap()
+	for s.nextStallAt <= at {
+		until := s.nextStallAt + s.settings.Lengths.draw(s.rng)
+		s.stalls = append(s.stalls, stall{s.nextStallAt, until})
+		s.nextStallAt = until + s.gap()
 	}
-	for _, one := range s.stalls {
-		if one.from <= at && at < one.until {
-			return one.until
+	for _, pause := range s.stalls {
+		if pause.from <= at && at < pause.until {
+			return pause.until
 		}
 	}
 	return at

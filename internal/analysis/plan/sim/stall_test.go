@@ -59,7 +59,7 @@ func TestAMessageIsOldBeforeTheBrokerHasWrittenIt(t *testing.T) {
 func TestRunsOfOneSeedHaveTheirMessagesInCommonAndNothingElse(t *testing.T) {
 	t.Parallel()
 	c := calm(t)
-	c.Arrivals, c.Service = "poisson", exponential(10*time.Millisecond)
+	c.Arrivals, c.Database = "poisson", exponential(10*time.Millisecond)
 	c.Outages = []sim.Outage{{From: 20 * time.Second, For: 5 * time.Second}}
 	first := run(t, c)
 	c.Replicate = 1

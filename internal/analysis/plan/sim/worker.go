@@ -41,23 +41,23 @@ func (s *simulation) deliver() {
 		}
 		s.unacked++
 		s.out.Deliveries++
-		s.start(i)
+		s.startBuffered(i)
 	}
-	if s.drainAt == 0 && s.c.Backlog > 0 && s.ready.len() == 0 {
-		s.drainAt = s.out.Deliveries
+	if s.deliveriesToEmpty == 0 && s.config.Backlog > 0 && s.ready.len() == 0 {
+		s.deliveriesToEmpty = s.out.Deliveries
 	}
 }
 
-// start starts handlers for a worker's buffered messages.
-func (s *simulation) start(i int32) {
-	w := &s.workers[i]
-	for w.busy < int32(s.c.Concurrency) && w.buffered.len() > 0 {
+// startBuffered starts handlers for a worker's buffered messages.
+func (s *simulation) startBuffered(workerIndex int32) {
+	w := &s.workers[workerIndex]
+	for w.busy < int32(s.config.Concurrency) && w.buffered.len() > 0 {
 		ticket, ok := s.allow()
 		if !ok {
 			return
 		}
 		w.busy++
-		s.startHandler(i, w.buffered.pop(), ticket)
+		s.startHandler(workerIndex, w.buffered.pop(), ticket)
 	}
 }
 
@@ -67,61 +67,61 @@ func (s *simulation) startAll() {
 	s.gate.blocked = false
 	for range s.workers {
 		s.gate.lastWorker = (s.gate.lastWorker + 1) % int32(len(s.workers))
-		if s.start(s.gate.lastWorker); s.gate.blocked {
+		if s.startBuffered(s.gate.lastWorker); s.gate.blocked {
 			return
 		}
 	}
 }
 
-func (s *simulation) startHandler(i int32, m message, ticket breaker.Ticket) {
+func (s *simulation) startHandler(workerIndex int32, m message, ticket breaker.Ticket) {
 	if m.attempt() == 1 {
 		s.tokens.First(s.now)
 	}
-	n := s.free[len(s.free)-1]
-	s.free = s.free[:len(s.free)-1]
-	h := &s.slots[n]
-	*h = slot{message: m, worker: i, databaseDown: s.databaseDown(), ticket: ticket, result: service.Draw(s.shares(), s.c.Seed, m.seq(), m.attempt())}
-	end, next := s.work(h, s.admit()), handlerEnds
+	slotIndex := s.freeSlots[len(s.freeSlots)-1]
+	s.freeSlots = s.freeSlots[:len(s.freeSlots)-1]
+	h := &s.slots[slotIndex]
+	*h = slot{message: m, worker: workerIndex, databaseDown: s.databaseDown(), ticket: ticket, result: service.Draw(s.failureShares(), s.config.Seed, m.seq(), m.attempt())}
+	end, next := s.work(h, s.rateLimitedStart()), handlerEnds
 	switch {
 	case h.class(false) != noFailure:
-		end += s.c.Failing.draw(s.rng)
-	case s.c.Pool > 0:
+		end += s.config.FailedAttempt.draw(s.rng)
+	case s.config.Pool > 0:
 		next = workEnds
 	default:
 		end += s.commit(end)
 	}
-	s.busy += end - s.now
-	s.events.add(event{end, tagOf(next, int(n), 0)})
+	s.busyTime += end - s.now
+	s.events.add(event{end, tagOf(next, int(slotIndex), 0)})
 }
 
-// admit returns when the rate limit lets the next handler start. Like the workers' token bucket, it
+// rateLimitedStart returns when the rate limit lets the next handler start. Like the workers' token bucket, it
 // allows a burst of 10 ms.
-func (s *simulation) admit() time.Duration {
-	if s.c.RateLimit == 0 {
+func (s *simulation) rateLimitedStart() time.Duration {
+	if s.config.RateLimit == 0 {
 		return s.now
 	}
-	interval := time.Duration(float64(time.Second) / s.c.RateLimit)
-	burst := max(1, int(s.c.RateLimit/100))
-	s.admitAt = max(s.admitAt, s.now) + interval
-	return max(s.now, s.admitAt-time.Duration(burst)*interval)
+	interval := time.Duration(float64(time.Second) / s.config.RateLimit)
+	burst := max(1, int(s.config.RateLimit/100))
+	s.bucketFullAt = max(s.bucketFullAt, s.now) + interval
+	return max(s.now, s.bucketFullAt-time.Duration(burst)*interval)
 }
 
-// shares returns the failure rates of handlers at the current time.
-func (s *simulation) shares() service.Shares {
+// failureShares returns the failure rates of handlers at the current time.
+func (s *simulation) failureShares() service.Shares {
 	if o := s.activeOutage(); o != nil && o.Fail != (service.Shares{}) {
 		return o.Fail
 	}
-	return s.c.Fail
+	return s.config.Fail
 }
 
 // work returns when a handler's own work ends. A handler that times out has failed.
 func (s *simulation) work(h *slot, start time.Duration) time.Duration {
 	d := time.Duration(0)
-	if !s.c.Work.IsZero() {
-		d = s.workSlots.Call(start, s.c.Work.Draw(h.seq(), h.attempt()))
+	if !s.config.Work.IsZero() {
+		d = s.workSlots.Call(start, s.config.Work.Draw(h.seq(), h.attempt()))
 	}
-	if s.c.Timeout > 0 && d > s.c.Timeout {
-		d, h.result = s.c.Timeout, service.Transient
+	if s.config.Timeout > 0 && d > s.config.Timeout {
+		d, h.result = s.config.Timeout, service.Transient
 	}
 	return start + d
 }
@@ -129,30 +129,30 @@ func (s *simulation) work(h *slot, start time.Duration) time.Duration {
 // commit draws the database time of a request made at the given time, including any stall. If
 // Config.Capacity is set, commits also wait their turn, commitGap apart.
 func (s *simulation) commit(at time.Duration) time.Duration {
-	d := s.c.Service.draw(s.rng) + s.servers.ready(s.now, at) - at
-	if s.spacing == 0 {
+	d := s.config.Database.draw(s.rng) + s.servers.readyAt(s.now, at) - at
+	if s.commitGap == 0 {
 		return d
 	}
-	turn := max(s.now, s.commitAt)
-	s.commitAt = turn + s.spacing
+	turn := max(s.now, s.nextCommitAt)
+	s.nextCommitAt = turn + s.commitGap
 	return turn - s.now + d
 }
 
 // endHandler processes the result of a handler.
-func (s *simulation) endHandler(n int32) {
-	h := &s.slots[n]
+func (s *simulation) endHandler(slotIndex int32) {
+	h := &s.slots[slotIndex]
 	if h.pooled {
-		s.release()
+		s.releaseConnection()
 	}
 	class := h.class(s.databaseDown())
-	s.report(h.ticket, class)
+	s.reportToBreaker(h.ticket, class)
 	defer s.watchBacklog()
 	if class == noFailure {
 		s.apply(h)
-	} else if s.fail(n, h, class) {
+	} else if s.fail(slotIndex, h, class) {
 		return
 	}
-	s.freeSlot(n)
+	s.freeSlot(slotIndex)
 	s.deliver() // the message may have been requeued immediately
 }
 
@@ -162,16 +162,16 @@ const caughtUpWithin = 0.1
 
 // watchBacklog records when Config.Backlog has drained. It is called after each attempt.
 func (s *simulation) watchBacklog() {
-	if s.c.Backlog == 0 {
+	if s.config.Backlog == 0 {
 		return
 	}
-	if s.attempts++; s.attempts == s.drainAt {
+	if s.attempts++; s.attempts == s.deliveriesToEmpty {
 		s.out.Emptied = s.now
 	}
-	if s.out.Drained > 0 || s.openMessages.first < s.c.Backlog {
+	if s.out.Drained > 0 || s.unsettled.first < s.config.Backlog {
 		return
 	}
-	if s.ready.len() == 0 || s.c.Load != nil && float64(s.ready.len()) <= caughtUpWithin*s.c.Load.Rate(s.now) {
+	if s.ready.len() == 0 || s.config.Load != nil && float64(s.ready.len()) <= caughtUpWithin*s.config.Load.Rate(s.now) {
 		s.out.Drained = s.now
 	}
 }
@@ -184,57 +184,57 @@ func (s *simulation) apply(h *slot) {
 		s.out.Applied++
 	}
 	s.stepAt(s.now).Applied++
-	if due := s.openMessages.due(h.message); due >= s.c.Warmup {
+	if due := s.unsettled.due(h.message); due >= s.config.Warmup {
 		_ = s.out.Sojourn.RecordValue(int64(s.now - due)) // out-of-range values are dropped
 	}
-	s.openMessages.settle(h.message)
+	s.unsettled.settle(h.message)
 }
 
 // freeSlot frees a handler's slot, acks its message and starts the worker's next one.
-func (s *simulation) freeSlot(n int32) {
-	i := s.slots[n].worker
-	s.free = append(s.free, n)
-	w := &s.workers[i]
+func (s *simulation) freeSlot(slotIndex int32) {
+	workerIndex := s.slots[slotIndex].worker
+	s.freeSlots = append(s.freeSlots, slotIndex)
+	w := &s.workers[workerIndex]
 	w.busy--
 	w.finished++
 	switch {
-	case w.finished >= int32(s.c.AckBatch):
-		s.flush(i)
+	case w.finished >= int32(s.config.AckBatch):
+		s.flushAcks(workerIndex)
 	case !w.ackTimerArmed:
 		w.ackTimerArmed = true
-		next := s.now - s.now%s.c.AckInterval + s.c.AckInterval // timers of all workers tick together
-		s.events.add(event{next, tagOf(acksDue, int(i), 0)})
+		next := s.now - s.now%s.config.AckInterval + s.config.AckInterval // timers of all workers tick together
+		s.events.add(event{next, tagOf(acksDue, int(workerIndex), 0)})
 	}
-	s.start(i)
+	s.startBuffered(workerIndex)
 }
 
-// sendAcks handles a tick of a worker's ack timer.
-func (s *simulation) sendAcks(i int32) {
-	s.workers[i].ackTimerArmed = false
-	if s.workers[i].finished > 0 {
-		s.flush(i)
+// onAckTimer handles a tick of a worker's ack timer.
+func (s *simulation) onAckTimer(workerIndex int32) {
+	s.workers[workerIndex].ackTimerArmed = false
+	if s.workers[workerIndex].finished > 0 {
+		s.flushAcks(workerIndex)
 	}
 }
 
-// flush acks all finished messages. The credit returns after a round trip.
-func (s *simulation) flush(i int32) {
-	w := &s.workers[i]
+// flushAcks acks all finished messages. The credit returns after a round trip.
+func (s *simulation) flushAcks(workerIndex int32) {
+	w := &s.workers[workerIndex]
 	n := w.finished
 	w.finished = 0
 	s.unacked -= int(n)
-	if s.c.RoundTrip > 0 {
-		s.events.add(event{s.now + s.c.RoundTrip, tagOf(creditBack, int(i), int(n))})
+	if s.config.AckRoundTrip > 0 {
+		s.events.add(event{s.now + s.config.AckRoundTrip, tagOf(creditBack, int(workerIndex), int(n))})
 		return
 	}
-	s.giveCredit(i, n)
+	s.giveCredit(workerIndex, n)
 }
 
-func (s *simulation) giveCredit(i, n int32) {
-	w := &s.workers[i]
+func (s *simulation) giveCredit(workerIndex, n int32) {
+	w := &s.workers[workerIndex]
 	w.credit += n
 	if !w.inRoundRobin {
 		w.inRoundRobin = true
-		s.roundRobin.push(i)
+		s.roundRobin.push(workerIndex)
 	}
 	s.deliver()
 }

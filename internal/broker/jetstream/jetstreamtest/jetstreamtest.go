@@ -16,19 +16,19 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-var ready = regexp.MustCompile(`(?s)client connections on (127\.0\.0\.1:\d+).*Server is ready`)
+var readyLog = regexp.MustCompile(`(?s)client connections on (127\.0\.0\.1:\d+).*Server is ready`)
 
 // Start starts a server that is stopped when the test ends, and returns its host and port.
 // jetstreamConfig goes into the jetstream block of the server's configuration, and config at its
 // top level; other settings keep their defaults. With -short it skips the test.
-func Start(t *testing.T, jetstream, config string) string {
+func Start(t *testing.T, jetstreamConfig, config string) string {
 	t.Helper()
 	if testing.Short() {
 		t.Skip("starts its own NATS server: run make test-all")
 	}
 	dir := t.TempDir()
 	file, log := filepath.Join(dir, "nats.conf"), filepath.Join(dir, "log")
-	text := fmt.Sprintf("listen: \"127.0.0.1:-1\"\nlog_file: %q\njetstream { store_dir: %q, %s }\n%s\n", log, dir, jetstream, config)
+	text := fmt.Sprintf("listen: \"127.0.0.1:-1\"\nlog_file: %q\njetstream { store_dir: %q, %s }\n%s\n", log, dir, jetstreamConfig, config)
 	must.Do(t, os.WriteFile(file, []byte(text), 0o600))
 	program := must.Get(stack.Program(stack.SourceAuto, os.Getenv("SPILLWAY_STACK_ROOT"), stack.JetStream))(t)
 	cmd := exec.CommandContext(context.WithoutCancel(t.Context()), program, "--config", file) // other cleanups still need the server after t.Context is cancelled
@@ -37,7 +37,7 @@ func Start(t *testing.T, jetstream, config string) string {
 	t.Cleanup(func() { _, _ = cmd.Process.Kill(), <-ended })
 	for timeout, poll := time.After(time.Minute), time.Tick(10*time.Millisecond); ; {
 		logged, _ := os.ReadFile(log) // it may not exist yet
-		if found := ready.FindSubmatch(logged); found != nil {
+		if found := readyLog.FindSubmatch(logged); found != nil {
 			return string(found[1])
 		}
 		select {

@@ -31,7 +31,7 @@ func filterFields(table string, drop func(key string) bool) (string, error) {
 	r := reader{rest: table}
 	for len(r.rest) > 0 && r.err == nil {
 		from := r.rest
-		key := r.short()
+		key := r.shortString()
 		r.field(key, discard{})
 		if r.err == nil && !drop(key) {
 			kept.WriteString(from[:len(from)-len(r.rest)])

@@ -22,13 +22,13 @@ func (rt *Route) Read(f *Frame) error {
 	r := reader{rest: f.View()[4:]} // aliases the payload, so store strings only with cloneIfChanged
 	if f.Kind() == Return {
 		rt.Tag, rt.Redelivered, rt.Code = 0, false, int(r.uint(2))
-		cloneIfChanged(&rt.Text, r.short())
+		cloneIfChanged(&rt.Text, r.shortString())
 	} else {
-		r.short() // consumer tag; there is only one consumer
+		r.shortString() // consumer tag; there is only one consumer
 		rt.Tag, rt.Redelivered, rt.Code, rt.Text = r.uint(8), r.octet()&1 != 0, 0, ""
 	}
-	cloneIfChanged(&rt.Exchange, r.short())
-	cloneIfChanged(&rt.RoutingKey, r.short())
+	cloneIfChanged(&rt.Exchange, r.shortString())
+	cloneIfChanged(&rt.RoutingKey, r.shortString())
 	return r.err
 }
 
@@ -42,7 +42,7 @@ func cloneIfChanged(last *string, s string) {
 // Header is a parsed content header: the frame between a message's method and its body, which
 // carries the properties and message headers. Its strings are substrings of Raw.
 type Header struct {
-	Size          uint64 // in bytes
+	BodySize      uint64 // in bytes
 	ContentType   string
 	CorrelationID string
 	MessageID     string
@@ -60,7 +60,7 @@ func (h *Header) Read(raw string, sink Sink) error {
 	h.Raw = raw
 	r := reader{rest: raw}
 	r.take(2 + 2) // class, and the unused field "weight"
-	h.Size = r.uint(8)
+	h.BodySize = r.uint(8)
 	flags := uint16(r.uint(2))
 	if flags&1 != 0 {
 		return malformed("more property flags than there are properties")
@@ -68,14 +68,14 @@ func (h *Header) Read(raw string, sink Sink) error {
 	has := func(bit uint16) bool { return flags&bit != 0 }
 	text := func(bit uint16) string {
 		if has(bit) {
-			return r.short()
+			return r.shortString()
 		}
 		return ""
 	}
 	h.ContentType = text(hasContentType)
 	h.passthrough.ContentEncoding = text(hasContentEncoding)
 	if has(hasHeaders) {
-		if h.passthrough.Fields = r.long(); r.err == nil {
+		if h.passthrough.Fields = r.longString(); r.err == nil {
 			if err := eachField(h.passthrough.Fields, sink); err != nil {
 				return err
 			}

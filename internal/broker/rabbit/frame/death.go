@@ -14,14 +14,14 @@ func FirstDeath(raw string) time.Time {
 	var first deathTime
 	r := reader{rest: h.passthrough.Fields}
 	for len(r.rest) > 0 && r.err == nil {
-		key := r.short()
+		key := r.shortString()
 		if key != "x-death" || len(r.rest) == 0 || r.rest[0] != 'A' {
 			r.field(key, discard{})
 			continue
 		}
 		r.take(1)
-		for deaths := (reader{rest: r.long()}); len(deaths.rest) > 0 && deaths.octet() == 'F'; {
-			_ = eachField(deaths.long(), &first) // fields before an error still count
+		for deaths := (reader{rest: r.longString()}); len(deaths.rest) > 0 && deaths.octet() == 'F'; {
+			_ = eachField(deaths.longString(), &first) // fields before an error still count
 		}
 	}
 	if first == 0 {

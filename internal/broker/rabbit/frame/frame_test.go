@@ -60,7 +60,7 @@ func TestAppendPublish_roundTrips(t *testing.T) {
 	headers := bag{}
 	h, err := content(frames[1].Payload, headers)
 	want := frame.Header{
-		Size: 5000, ContentType: "application/json", CorrelationID: "c", MessageID: "m", Type: "t", Timestamp: p.Timestamp, Expiration: p.Expiration,
+		BodySize: 5000, ContentType: "application/json", CorrelationID: "c", MessageID: "m", Type: "t", Timestamp: p.Timestamp, Expiration: p.Expiration,
 	}
 	if err != nil || named(h) != want {
 		t.Errorf("read %+v (%v), want %+v", h, err, want)
@@ -73,7 +73,7 @@ func TestAppendPublish_roundTrips(t *testing.T) {
 // named returns a header without the data that it retains for copies.
 func named(h frame.Header) frame.Header {
 	return frame.Header{
-		Size: h.Size, ContentType: h.ContentType, CorrelationID: h.CorrelationID, MessageID: h.MessageID, Type: h.Type,
+		BodySize: h.BodySize, ContentType: h.ContentType, CorrelationID: h.CorrelationID, MessageID: h.MessageID, Type: h.Type,
 		Timestamp: h.Timestamp, Expiration: h.Expiration,
 	}
 }

@@ -74,17 +74,17 @@ func (m *Method) Read(f *Frame) error {
 func (m *Method) readMessage(r *reader) bool {
 	switch m.ID {
 	case BasicDeliver:
-		m.ConsumerTag = r.short()
+		m.ConsumerTag = r.shortString()
 		fallthrough
 	case BasicGetOk:
 		m.Tag, m.Redelivered = r.uint(8), bit(r.octet(), 0)
-		m.Exchange, m.RoutingKey = r.short(), r.short()
+		m.Exchange, m.RoutingKey = r.shortString(), r.shortString()
 	case BasicPublish:
 		r.take(2) // reserved
-		m.Exchange, m.RoutingKey, m.Mandatory = r.short(), r.short(), bit(r.octet(), 0)
+		m.Exchange, m.RoutingKey, m.Mandatory = r.shortString(), r.shortString(), bit(r.octet(), 0)
 	case BasicReturn:
 		r.take(2) // reply code
-		m.Text, m.Exchange, m.RoutingKey = r.short(), r.short(), r.short()
+		m.Text, m.Exchange, m.RoutingKey = r.shortString(), r.shortString(), r.shortString()
 	case BasicAck:
 		m.Tag, m.Multiple = r.uint(8), bit(r.octet(), 0)
 	case BasicReject:
@@ -104,33 +104,33 @@ func (m *Method) readControl(r *reader) {
 	case ConnectionStart:
 		r.take(2) // protocol version
 		version := textFinder{name: "version"}
-		_ = eachField(r.long(), &version) // the version is optional
+		_ = eachField(r.longString(), &version) // the version is optional
 		m.Text = version.text
 	case ConnectionClose, ChannelClose:
 		r.take(2) // reply code
-		m.Text = r.short()
+		m.Text = r.shortString()
 	case QueueDeclare:
 		r.take(2) // reserved
-		m.Queue = r.short()
+		m.Queue = r.shortString()
 		flags := r.octet()
 		m.Passive, m.NoWait = bit(flags, 0), bit(flags, 4)
 	case QueueDeclareOk:
-		m.Queue = r.short()
+		m.Queue = r.shortString()
 	case BasicQos:
 		r.take(4) // prefetch size
 		m.Prefetch, m.Global = int(r.uint(2)), bit(r.octet(), 0)
 	case BasicConsume:
 		r.take(2) // reserved
-		m.Queue, m.ConsumerTag = r.short(), r.short()
+		m.Queue, m.ConsumerTag = r.shortString(), r.shortString()
 		flags := r.octet()
 		m.NoAck, m.NoWait = bit(flags, 1), bit(flags, 3)
 	case BasicConsumeOk, BasicCancelOk:
-		m.ConsumerTag = r.short()
+		m.ConsumerTag = r.shortString()
 	case BasicCancel:
-		m.ConsumerTag, m.NoWait = r.short(), bit(r.octet(), 0)
+		m.ConsumerTag, m.NoWait = r.shortString(), bit(r.octet(), 0)
 	case BasicGet:
 		r.take(2) // reserved
-		m.Queue, m.NoAck = r.short(), bit(r.octet(), 0)
+		m.Queue, m.NoAck = r.shortString(), bit(r.octet(), 0)
 	}
 }
 

@@ -80,11 +80,11 @@ func appendBody(dst []byte, channel uint16, maxFrame int, body []byte) []byte {
 }
 
 // HeaderSize returns the size of the message's content header frame, in bytes.
-func (p *Publish) HeaderSize() int { return Overhead + flagsAt + len(p.appendProperties(nil)) }
+func (p *Publish) HeaderSize() int { return Overhead + flagsOffset + len(p.appendProperties(nil)) }
 
 func (p *Publish) appendProperties(dst []byte) []byte {
-	if len(p.Raw) > flagsAt {
-		return append(dst, p.Raw[flagsAt:]...)
+	if len(p.Raw) > flagsOffset {
+		return append(dst, p.Raw[flagsOffset:]...)
 	}
 	dst = binary.BigEndian.AppendUint16(dst, p.flags())
 	dst = appendProperty(dst, p.ContentType)

@@ -31,9 +31,9 @@ func (r *reader) octet() byte {
 func (r *reader) uint(n uint) uint64 {
 	switch b := r.take(n); len(b) {
 	case 8:
-		return uint64(bigEndian(b))<<32 | uint64(bigEndian(b[4:]))
+		return uint64(bigEndian32(b))<<32 | uint64(bigEndian32(b[4:]))
 	case 4:
-		return uint64(bigEndian(b))
+		return uint64(bigEndian32(b))
 	case 2:
 		return uint64(b[0])<<8 | uint64(b[1])
 	case 1:
@@ -43,11 +43,11 @@ func (r *reader) uint(n uint) uint64 {
 	}
 }
 
-func bigEndian(b string) uint32 {
+func bigEndian32(b string) uint32 {
 	return uint32(b[3]) | uint32(b[2])<<8 | uint32(b[1])<<16 | uint32(b[0])<<24
 }
 
-func (r *reader) short() string {
+func (r *reader) shortString() string {
 	s := r.rest
 	if s == "" || int(s[0]) >= len(s) {
 		r.rest, r.err = "", errTruncated
@@ -58,4 +58,4 @@ func (r *reader) short() string {
 	return s[1:end]
 }
 
-func (r *reader) long() string { return r.take(uint(r.uint(4))) }
+func (r *reader) longString() string { return r.take(uint(r.uint(4))) }

@@ -88,7 +88,7 @@ type Sink interface {
 func eachField(table string, sink Sink) error {
 	r := reader{rest: table}
 	for len(r.rest) > 0 && r.err == nil {
-		key := r.short()
+		key := r.shortString()
 		r.field(key, sink)
 	}
 	return r.err
@@ -100,21 +100,21 @@ func eachField(table string, sink Sink) error {
 func (r *reader) field(key string, sink Sink) {
 	switch kind := r.octet(); kind {
 	case 'S', 'x':
-		if text := r.long(); r.err == nil {
+		if text := r.longString(); r.err == nil {
 			sink.Text(key, text)
 		}
 	case 'A', 'F':
-		r.long()
+		r.longString()
 	case 't', 'V', 'f', 'd', 'D':
 		r.take(width(kind))
 	default:
-		r.number(kind, key, sink)
+		r.integer(kind, key, sink)
 	}
 }
 
-// number reads an integer of the given type and passes it to sink. 'b', 's' and 'I' are signed and
+// integer reads an integer of the given type and passes it to sink. 'b', 's' and 'I' are signed and
 // need their sign extended. A timestamp ('T') is converted from seconds to microseconds.
-func (r *reader) number(kind byte, key string, sink Sink) {
+func (r *reader) integer(kind byte, key string, sink Sink) {
 	n := width(kind)
 	if n == 0 {
 		r.rest, r.err = "", cmp.Or(r.err, malformed("unknown field type"))

@@ -3,11 +3,11 @@ package frame
 // TextOf returns the named string header from a content header (see Header.Raw), or "" if it is
 // absent.
 func TextOf(raw, name string) string {
-	w := textFinder{name: name}
-	if err := new(Header).Read(raw, &w); err != nil {
+	finder := textFinder{name: name}
+	if err := new(Header).Read(raw, &finder); err != nil {
 		return ""
 	}
-	return w.text
+	return finder.text
 }
 
 // textFinder is a Sink that keeps the value of one string field.

@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// flagsAt is the offset of the property flags in a content header, after class, weight and body size.
-const flagsAt = 2 + 2 + 8
+// flagsOffset is the offset of the property flags in a content header, after class, weight and body size.
+const flagsOffset = 2 + 2 + 8
 
 // Content is a content header split into its properties, each in wire format, so that a copy can
 // edit some and keep the rest byte for byte.
@@ -27,20 +27,20 @@ func SplitContent(raw string) (Content, error) {
 		return Content{}, err
 	}
 	r := reader{rest: raw}
-	c := Content{prefix: r.take(flagsAt)}
+	c := Content{prefix: r.take(flagsOffset)}
 	flags := uint16(r.uint(2))
 	for i := range c.properties {
 		from := r.rest
 		switch flags & (1 << (15 - i)) {
 		case 0:
 		case hasHeaders:
-			r.long()
+			r.longString()
 		case hasDeliveryMode, hasPriority:
 			r.take(1)
 		case hasTimestamp:
 			r.take(8)
 		default:
-			r.short()
+			r.shortString()
 		}
 		c.properties[i] = from[:len(from)-len(r.rest)]
 	}
@@ -61,7 +61,7 @@ func (c *Content) String() string {
 // UserID returns the property user_id, and whether it is present.
 func (c *Content) UserID() (string, bool) {
 	r := reader{rest: c.properties[userIDIndex]}
-	return r.short(), r.err == nil
+	return r.shortString(), r.err == nil
 }
 
 // DropUserID removes the property user_id.
@@ -70,8 +70,8 @@ func (c *Content) DropUserID() { c.properties[userIDIndex] = "" }
 // eachHeader calls visit with the name and the encoded value of each header.
 func (c *Content) eachHeader(visit func(key, value string)) {
 	table := reader{rest: c.properties[headersIndex]}
-	for r := (reader{rest: table.long()}); len(r.rest) > 0; {
-		key := r.short()
+	for r := (reader{rest: table.longString()}); len(r.rest) > 0; {
+		key := r.shortString()
 		from := r.rest
 		r.field(key, discard{})
 		visit(key, from[:len(from)-len(r.rest)])
@@ -114,13 +114,13 @@ func textsIn(value string) (texts []string) {
 	if array.octet() != 'A' {
 		return nil
 	}
-	for r := (reader{rest: array.long()}); len(r.rest) > 0; {
+	for r := (reader{rest: array.longString()}); len(r.rest) > 0; {
 		if r.rest[0] != 'S' {
 			r.field("", discard{})
 			continue
 		}
 		r.take(1)
-		texts = append(texts, r.long())
+		texts = append(texts, r.longString())
 	}
 	return texts
 }
@@ -137,14 +137,14 @@ func (c *Content) Deaths() (all []Death) {
 	if array.octet() != 'A' {
 		return nil
 	}
-	for r := (reader{rest: array.long()}); r.octet() == 'F'; {
+	for r := (reader{rest: array.longString()}); r.octet() == 'F'; {
 		from := r.rest
-		r.long()
+		r.longString()
 		var entry Content // an entry is a table like the headers, so Content's methods can read it
 		entry.properties[headersIndex] = from[:len(from)-len(r.rest)]
 		queue := reader{rest: entry.header("queue")}
 		if queue.octet() == 'S' {
-			all = append(all, Death{Queue: queue.long(), RoutingKeys: entry.TextsOf("routing-keys")})
+			all = append(all, Death{Queue: queue.longString(), RoutingKeys: entry.TextsOf("routing-keys")})
 		}
 	}
 	return all

@@ -37,17 +37,17 @@ func (b *Broker) Proxy(tb testing.TB) *Proxy {
 }
 
 // SecureProxy is like Proxy, but serves TLS unless tlsConfig is nil.
-func (b *Broker) SecureProxy(tb testing.TB, secure *tls.Config) *Proxy {
+func (b *Broker) SecureProxy(tb testing.TB, tlsConfig *tls.Config) *Proxy {
 	tb.Helper()
-	at := must.Get(url.Parse(b.uri))(tb)
-	p := &Proxy{backend: at.Host}
+	brokerURL := must.Get(url.Parse(b.uri))(tb)
+	p := &Proxy{backend: brokerURL.Host}
 	p.changed = sync.NewCond(&p.mu)
 	p.listener = must.Get(net.Listen("tcp", "127.0.0.1:0"))(tb)
-	at.Host = p.listener.Addr().String()
-	if secure != nil {
-		p.listener, at.Scheme = tls.NewListener(p.listener, secure), "amqps"
+	brokerURL.Host = p.listener.Addr().String()
+	if tlsConfig != nil {
+		p.listener, brokerURL.Scheme = tls.NewListener(p.listener, tlsConfig), "amqps"
 	}
-	p.URI = at.String()
+	p.URI = brokerURL.String()
 	config := Config(tb)
 	config.URIs, config.Vhost, config.DialTimeout = []string{p.URI}, b.Driver.Vhost(), 2*Timeout // longer than Timeout, so that a hanging graceful close fails the test
 	p.Driver = must.Get(rabbit.New(config))(tb)

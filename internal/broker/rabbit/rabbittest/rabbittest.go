@@ -115,8 +115,8 @@ const minPollInterval, maxPollInterval = 5 * time.Millisecond, 100 * time.Millis
 func Eventually(tb testing.TB, what string, condition func() bool) {
 	tb.Helper()
 	pause := minPollInterval
-	for limit := time.Now().Add(Timeout); !condition(); pause = min(pause*5/4, maxPollInterval) {
-		if time.Now().After(limit) {
+	for deadline := time.Now().Add(Timeout); !condition(); pause = min(pause*5/4, maxPollInterval) {
+		if time.Now().After(deadline) {
 			tb.Fatalf("timed out after %v waiting until: %s", Timeout, what)
 		}
 		time.Sleep(pause)
@@ -132,9 +132,9 @@ func Config(tb testing.TB) rabbit.Config {
 // ManagementConfig returns the configuration for the test server's management API.
 func ManagementConfig(tb testing.TB) rabbit.ManagementConfig {
 	tb.Helper()
-	at := must.Get(url.Parse(Variable(tb, URIVariable)))(tb)
-	password, _ := at.User.Password()
-	return rabbit.ManagementConfig{URL: Variable(tb, ManagementVariable), Username: at.User.Username(), Password: password, Timeout: Timeout}
+	brokerURL := must.Get(url.Parse(Variable(tb, URIVariable)))(tb)
+	password, _ := brokerURL.User.Password()
+	return rabbit.ManagementConfig{URL: Variable(tb, ManagementVariable), Username: brokerURL.User.Username(), Password: password, Timeout: Timeout}
 }
 
 func (b *Broker) remove(tb testing.TB, vhost string) {
@@ -166,17 +166,17 @@ func (b *Broker) Messages(tb testing.TB, queue string) []admin.Stored {
 // channel in confirm mode, on a new connection.
 func (b *Broker) Tamper(tb testing.TB, operation func(*amqp.Channel) error) {
 	tb.Helper()
-	at := must.Get(url.Parse(b.uri))(tb)
-	conn := must.Get(amqp.DialConfig(at.String(), amqp.Config{Vhost: b.Driver.Vhost()}))(tb)
+	brokerURL := must.Get(url.Parse(b.uri))(tb)
+	conn := must.Get(amqp.DialConfig(brokerURL.String(), amqp.Config{Vhost: b.Driver.Vhost()}))(tb)
 	defer func() { _ = conn.Close() }()
 	channel := must.Get(conn.Channel())(tb)
 	must.Do(tb, errors.Join(channel.Confirm(false), operation(channel)))
 }
 
-// Kill closes the virtual host's connections through the management API, repeatedly, until closed
+// KillConnections closes the virtual host's connections through the management API, repeatedly, until closed
 // returns true. It has to repeat, because the API's list of connections lags by up to 5 s, for
 // opening and for closing.
-func (b *Broker) Kill(tb testing.TB, closed func() bool) {
+func (b *Broker) KillConnections(tb testing.TB, closed func() bool) {
 	tb.Helper()
 	ctx := Context(tb)
 	b.Admin.Close() // otherwise its connection would be found first

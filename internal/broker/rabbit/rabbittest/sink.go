@@ -13,19 +13,19 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// sink is the role of a child process that acts as a fake broker.
-const sink child.Role = "sink"
+// sinkRole is the role of a child process that acts as a fake broker.
+const sinkRole child.Role = "sink"
 
 // IsSink reports whether this process was started by Sink. The TestMain of a package that uses Sink
 // must check this first and, if it is true, call RunSink in place of the tests.
-func IsSink() bool { return sink.IsCurrent() }
+func IsSink() bool { return sinkRole.IsCurrent() }
 
 // Sink starts a process that confirms and discards every message immediately, and returns its URI.
 // It allows measuring a publisher's cost at rates that no broker sustains. It has one virtual host
 // and accepts any user, password and exchange.
 func Sink(tb testing.TB) (uri string) {
 	tb.Helper()
-	cmd := must.Get(sink.Command())(tb)
+	cmd := must.Get(sinkRole.Command())(tb)
 	stdin := must.Get(cmd.StdinPipe())(tb)
 	stdout := must.Get(cmd.StdoutPipe())(tb)
 	exited := must.Get(child.Start(cmd))(tb)
@@ -90,16 +90,16 @@ func (c *sinkConnection) serve() error {
 		return err
 	}
 	c.appendMethod(0, connectionStart, "\x00\x09"+"\x00\x00\x00\x00"+"\x00\x00\x00\x05PLAIN"+"\x00\x00\x00\x05en_US")
-	for buffer, rest := make([]byte, 1<<20), 0; ; {
+	for buffer, carriedOver := make([]byte, 1<<20), 0; ; {
 		if _, err := c.Write(c.response); err != nil {
 			return err
 		}
 		c.response = c.response[:0]
-		n, err := c.Read(buffer[rest:])
+		n, err := c.Read(buffer[carriedOver:])
 		if err != nil {
 			return err
 		}
-		unread := buffer[:rest+n]
+		unread := buffer[:carriedOver+n]
 		for {
 			f, complete, err := frame.Split(unread)
 			if err != nil {
@@ -111,7 +111,7 @@ func (c *sinkConnection) serve() error {
 			c.handleFrame(&f)
 			unread = unread[f.Size:]
 		}
-		rest = copy(buffer, unread)
+		carriedOver = copy(buffer, unread)
 		if c.published > c.confirmed {
 			c.confirmed = c.published
 			c.response = frame.AppendAck(c.response, c.channel, c.confirmed, true)
@@ -125,14 +125,14 @@ func (c *sinkConnection) handleFrame(f *frame.Frame) {
 		c.reply(f.Channel, binary.BigEndian.Uint32(f.Payload))
 	case frame.TypeHeader:
 		c.channel, c.remaining = f.Channel, binary.BigEndian.Uint64(f.Payload[4:])
-		c.count(0)
+		c.countBody(0)
 	case frame.TypeBody:
-		c.count(len(f.Payload))
+		c.countBody(len(f.Payload))
 	}
 }
 
-// count records n body bytes of the current message.
-func (c *sinkConnection) count(bytes int) {
+// countBody records n body bytes of the current message.
+func (c *sinkConnection) countBody(bytes int) {
 	if c.remaining -= uint64(bytes); c.remaining == 0 {
 		c.published++
 	}

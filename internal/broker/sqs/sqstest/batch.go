@@ -9,9 +9,9 @@ import (
 	"strings"
 )
 
-// batch applies the faults to each entry of a batch request, and forwards the entries that neither
+// handleBatch applies the faults to each entry of a batch request, and forwards the entries that neither
 // fail nor are dropped.
-func (p *Proxy) batch(ctx context.Context, f *Faults, action string, request object) (out response, err error) {
+func (p *Proxy) handleBatch(ctx context.Context, f *Faults, action string, request object) (out response, err error) {
 	sends := action == "SendMessageBatch"
 	standard := !isFIFO(request)
 	var kept, twice, failed, dropped []any
@@ -49,14 +49,14 @@ func listOf(value any) []any {
 	return list
 }
 
-// maxDelay is the longest valid delay of a message, in seconds.
-const maxDelay = 900
+// maxDelaySeconds is the longest valid delay of a message, in seconds.
+const maxDelaySeconds = 900
 
 // drops reports whether to drop a message: the first Faults.Drop delayed messages are lost.
 func (p *Proxy) drops(f *Faults, entry object) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if delay, _ := entry["DelaySeconds"].(float64); delay == 0 || delay > maxDelay || p.injected["Drop"] >= f.Drop {
+	if delay, _ := entry["DelaySeconds"].(float64); delay == 0 || delay > maxDelaySeconds || p.injected["Drop"] >= f.Drop {
 		return false
 	}
 	p.injected["Drop"]++

@@ -9,9 +9,9 @@ import (
 	"time"
 )
 
-const countInFlight = "ApproximateNumberOfMessagesNotVisible"
+const inFlightAttribute = "ApproximateNumberOfMessagesNotVisible"
 
-var countNames = []string{"ApproximateNumberOfMessages", countInFlight, "ApproximateNumberOfMessagesDelayed"}
+var countAttributes = []string{"ApproximateNumberOfMessages", inFlightAttribute, "ApproximateNumberOfMessagesDelayed"}
 
 // queue holds the sampled counts of a queue that was created through the proxy.
 type queue struct {
@@ -26,7 +26,7 @@ type sample struct {
 
 func (p *Proxy) trackQueue(url string) {
 	zeros := object{}
-	for _, name := range countNames {
+	for _, name := range countAttributes {
 		zeros[name] = "0"
 	}
 	p.mu.Lock()
@@ -81,7 +81,7 @@ func (q *queue) asOf(lag time.Duration) int {
 
 // counts returns the exact counts of a queue; nil after an error.
 func (p *Proxy) counts(ctx context.Context, url string) object {
-	out, _ := p.forward(ctx, "GetQueueAttributes", object{"QueueUrl": url, "AttributeNames": countNames})
+	out, _ := p.forward(ctx, "GetQueueAttributes", object{"QueueUrl": url, "AttributeNames": countAttributes})
 	counts, _ := out.body["Attributes"].(object)
 	return counts
 }
@@ -104,7 +104,7 @@ func (p *Proxy) receive(ctx context.Context, f *Faults, request object) (respons
 	if f.InFlight == 0 {
 		return p.forward(ctx, "ReceiveMessage", request)
 	}
-	text, _ := p.counts(ctx, urlOf(request))[countInFlight].(string)
+	text, _ := p.counts(ctx, urlOf(request))[inFlightAttribute].(string)
 	if inFlight, _ := strconv.Atoi(text); !p.inject("InFlight", inFlight >= f.InFlight) {
 		return p.forward(ctx, "ReceiveMessage", request)
 	}

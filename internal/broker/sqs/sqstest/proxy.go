@@ -68,9 +68,9 @@ func New(upstream string, f Faults) *Proxy {
 }
 
 const (
-	maxIdleConns = 128
-	idleTimeout  = 10 * time.Second // shorter than the emulator's
-	maxRequest   = 16 << 20         // a batch has 1 MiB, and JSON may escape every byte
+	maxIdleConns    = 128
+	idleTimeout     = 10 * time.Second // shorter than the emulator's
+	maxRequestBytes = 16 << 20         // a batch has 1 MiB, and JSON may escape every byte
 )
 
 // Start serves a proxy on loopback until the test ends, and returns it with its address.
@@ -107,7 +107,7 @@ func (p *Proxy) Injected() map[string]int {
 	return maps.Clone(p.injected)
 }
 
-func (p *Proxy) current() Faults {
+func (p *Proxy) currentFaults() Faults {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.faults
@@ -143,12 +143,12 @@ const targetPrefix = "AmazonSQS."
 // ServeHTTP implements http.Handler. If the upstream does not respond, it resets the connection.
 func (p *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	var request object
-	data, err := io.ReadAll(io.LimitReader(r.Body, maxRequest)) // read to EOF, or the context is not cancelled when the connection closes
+	data, err := io.ReadAll(io.LimitReader(r.Body, maxRequestBytes)) // read to EOF, or the context is not cancelled when the connection closes
 	if err != nil || json.Unmarshal(data, &request) != nil || request == nil {
 		http.Error(w, "want a JSON object", http.StatusBadRequest)
 		return
 	}
-	action, f := strings.TrimPrefix(r.Header.Get("X-Amz-Target"), targetPrefix), p.current()
+	action, f := strings.TrimPrefix(r.Header.Get("X-Amz-Target"), targetPrefix), p.currentFaults()
 	out, rejected := p.reject(&f, action, request, r.Header.Get("X-Amz-Security-Token"))
 	if !rejected {
 		if out, err = p.handle(r.Context(), &f, action, request); err != nil {
@@ -184,7 +184,7 @@ func (p *Proxy) reject(f *Faults, action string, request object, token string) (
 func (p *Proxy) handle(ctx context.Context, f *Faults, action string, request object) (response, error) {
 	switch action {
 	case "SendMessageBatch", "DeleteMessageBatch", "ChangeMessageVisibilityBatch":
-		return p.batch(ctx, f, action, request)
+		return p.handleBatch(ctx, f, action, request)
 	case "ReceiveMessage":
 		return p.receive(ctx, f, request)
 	}

@@ -35,7 +35,7 @@ func Attach(o *experiment.Options) {
 		if err == nil {
 			err = addressErr
 		}
-		where.ID, where.Log = id, path
+		where.ID, where.LogFile = id, path
 		account := &auditor.Account{}
 		if err == nil {
 			account, err = auditor.Audit(ctx, where)
@@ -52,8 +52,8 @@ func Attach(o *experiment.Options) {
 func auditedRun(s experiment.Servers, left experiment.Leftovers) (auditor.Run, error) {
 	a := &s.Broker
 	r := auditor.Run{
-		Postgres: s.Postgres, Schema: left.Schema, Scope: left.Vhost, Queues: left.Queues, Parking: left.Parking, Record: left.Record,
-		Credentials: a.Credentials, AllowHosts: a.AllowHosts,
+		Postgres: s.Postgres, Schema: left.Schema, Scope: left.Vhost, Queues: left.Queues, Parking: left.Parking, ForEachEffect: left.Record,
+		CredentialsFile: a.Credentials, AllowHosts: a.AllowHosts,
 	}
 	var err error
 	switch a.Broker {

@@ -52,8 +52,8 @@ func TestAuditedRun(t *testing.T) {
 		if err != nil || at[name] != uri || other.NATS+other.Kafka+other.SQS+other.AMQP != uri || (other.TLS != nil) != secure {
 			t.Errorf("%v, %+v", err, other)
 		}
-		if other.Credentials != "user.creds" || !slices.Equal(other.AllowHosts, []string{"h"}) {
-			t.Errorf("%s: logs in with %q, and may be led to %q", uri, other.Credentials, other.AllowHosts)
+		if other.CredentialsFile != "user.creds" || !slices.Equal(other.AllowHosts, []string{"h"}) {
+			t.Errorf("%s: logs in with %q, and may be led to %q", uri, other.CredentialsFile, other.AllowHosts)
 		}
 	}
 	nats, err := auditedRun(experiment.Servers{Broker: open.Address{

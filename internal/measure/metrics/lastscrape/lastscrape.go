@@ -50,12 +50,12 @@ var valuesFormat = expfmt.NewFormat(expfmt.TypeProtoDelim)
 // stays open until the last scrape or the timeout. target is the path of Prometheus's discovery
 // file, which the child removes on exit.
 func Start(s *metrics.Server, g prometheus.Gatherer, target string, timeout time.Duration) error {
-	port, known, err := s.Handoff()
+	port, scraperIDs, err := s.Handoff()
 	if err != nil {
 		return err
 	}
 	defer port.Close() // the child has its own copy
-	req := request{Known: known, Target: target, Timeout: timeout}
+	req := request{Known: scraperIDs, Target: target, Timeout: timeout}
 	if req.Values, err = encode(g); err != nil {
 		return err
 	}
@@ -138,7 +138,7 @@ func serve(in io.Reader, port *os.File) error {
 	ctx, cancel := context.WithTimeout(context.Background(), req.Timeout)
 	defer cancel()
 	err = server.WaitFirstScrape(ctx)
-	closing, cancel := context.WithTimeout(context.Background(), closeTimeout)
+	closeCtx, cancel := context.WithTimeout(context.Background(), closeTimeout)
 	defer cancel()
-	return errors.Join(err, server.Close(closing), os.Remove(req.Target))
+	return errors.Join(err, server.Close(closeCtx), os.Remove(req.Target))
 }

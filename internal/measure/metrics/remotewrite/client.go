@@ -20,19 +20,19 @@ import (
 
 // limits bounds the memory and time that a client uses.
 type limits struct {
-	queue   int           // maximum number of queued samples
-	batch   int           // samples per request
-	request time.Duration // timeout of one attempt
-	retry   time.Duration // timeout of all attempts for one batch of a stored run
-	flush   time.Duration // timeout of Close
+	queueSize      int           // maximum number of queued samples
+	batchSize      int           // samples per request
+	requestTimeout time.Duration // timeout of one attempt
+	retryTimeout   time.Duration // timeout of all attempts for one batch of a stored run
+	flushTimeout   time.Duration // timeout of Close
 }
 
 var defaultLimits = limits{
-	queue:   500_000, // 12 MB, and over 15 minutes of a run with 500 series
-	batch:   2000,    // the default of Prometheus, so receivers are sized for it
-	request: 10 * time.Second,
-	retry:   15 * time.Second,
-	flush:   5 * time.Second,
+	queueSize:      500_000, // 12 MB, and over 15 minutes of a run with 500 series
+	batchSize:      2000,    // the default of Prometheus, so receivers are sized for it
+	requestTimeout: 10 * time.Second,
+	retryTimeout:   15 * time.Second,
+	flushTimeout:   5 * time.Second,
 }
 
 // Options configures a Client.
@@ -52,19 +52,19 @@ type Client struct {
 	host      string
 	limits    limits
 
-	start   sync.Once          // starts the sender
-	abort   context.CancelFunc // cancels the sender's request
-	wake    chan struct{}      // signals that the queue is not empty
-	closing chan struct{}
-	done    chan struct{} // closed when the sender has returned
-	close   sync.Once
+	startOnce sync.Once          // starts the sender
+	abort     context.CancelFunc // cancels the sender's request
+	wake      chan struct{}      // signals that the queue is not empty
+	closing   chan struct{}
+	done      chan struct{} // closed when the sender has returned
+	closeOnce sync.Once
 
-	mu      sync.Mutex // guards all below
-	queue   []Sample
-	last    int64 // the latest timestamp of a live sample
-	total   int   // samples that were queued
-	dropped int
-	cause   error // error of the latest failed attempt
+	mu            sync.Mutex // guards all below
+	queue         []Sample
+	lastTimestamp int64 // the latest timestamp of a live sample
+	totalQueued   int   // samples that were queued
+	dropped       int
+	cause         error // error of the latest failed attempt
 }
 
 // New returns a client. It fails for an invalid URL, and does not contact the receiver.
@@ -81,7 +81,7 @@ func newClient(o Options, l limits) (*Client, error) {
 	if u.Path == "" || u.Path == "/" {
 		u.Path = "/api/v1/write"
 	}
-	t := newTransport(o, l.request)
+	t := newTransport(o, l.requestTimeout)
 	// A redirect could turn the POST into a GET that succeeds, or pass the credentials to another host.
 	client := &http.Client{Transport: t, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	api, err := remote.NewAPI(u.String(), remote.WithAPIPath(""), remote.WithAPIHTTPClient(client),
@@ -103,7 +103,7 @@ func (c *Client) Host() string { return c.host }
 func (c *Client) write(ctx context.Context, batch []Sample) error {
 	var last attempt
 	_, err := c.api.Write(context.WithValue(ctx, attemptKey{}, &last), remote.WriteV1MessageType, remote.WriteModeNone, encode(batch),
-		remote.WithWriteRetryCallback(func(error) { c.failed(0, last.err) }))
+		remote.WithWriteRetryCallback(func(error) { c.recordFailure(0, last.err) }))
 	if last.err != nil {
 		return last.err
 	}
@@ -114,9 +114,9 @@ func (c *Client) write(ctx context.Context, batch []Sample) error {
 // newest hold the run's result.
 func (c *Client) enqueue(samples []Sample) {
 	c.mu.Lock()
-	c.total += len(samples)
+	c.totalQueued += len(samples)
 	c.queue = append(c.queue, samples...)
-	if excess := len(c.queue) - c.limits.queue; excess > 0 {
+	if excess := len(c.queue) - c.limits.queueSize; excess > 0 {
 		c.queue = c.queue[excess:]
 		c.dropped += excess
 	}
@@ -130,13 +130,13 @@ func (c *Client) enqueue(samples []Sample) {
 func (c *Client) dequeue() []Sample {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	n := min(len(c.queue), c.limits.batch)
+	n := min(len(c.queue), c.limits.batchSize)
 	batch := c.queue[:n:n]
 	c.queue = c.queue[n:]
 	return batch
 }
 
-func (c *Client) failed(dropped int, cause error) {
+func (c *Client) recordFailure(dropped int, cause error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.dropped += dropped
@@ -167,7 +167,7 @@ func (c *Client) drain(ctx context.Context) {
 			return
 		}
 		if err := c.write(ctx, batch); err != nil {
-			c.failed(len(batch), err)
+			c.recordFailure(len(batch), err)
 		}
 	}
 }
@@ -177,25 +177,25 @@ func (c *Client) drain(ctx context.Context) {
 // client.
 func (c *Client) Close() (err error) {
 	if c != nil {
-		c.close.Do(func() {
+		c.closeOnce.Do(func() {
 			c.flush()
-			err = c.loss()
+			err = c.lossError()
 		})
 	}
 	return err
 }
 
 func (c *Client) flush() {
-	c.start.Do(c.startSender)
+	c.startOnce.Do(c.startSender)
 	close(c.closing)
-	timeout := time.AfterFunc(c.limits.flush, c.abort)
+	timeout := time.AfterFunc(c.limits.flushTimeout, c.abort)
 	<-c.done
 	timeout.Stop()
 	c.abort()
 	c.transport.base.CloseIdleConnections()
 }
 
-func (c *Client) loss() error {
+func (c *Client) lossError() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	dropped, cause := c.dropped+len(c.queue), c.cause
@@ -205,8 +205,8 @@ func (c *Client) loss() error {
 	if cause == nil {
 		cause = errSlow
 	}
-	err := fmt.Errorf("remote write to %s dropped %d of %d samples: %w", c.host, dropped, c.total, cause)
-	if dropped == c.total { // if some had arrived, pushing the stored run would conflict with them
+	err := fmt.Errorf("remote write to %s dropped %d of %d samples: %w", c.host, dropped, c.totalQueued, cause)
+	if dropped == c.totalQueued { // if some had arrived, pushing the stored run would conflict with them
 		return fmt.Errorf(`%w; "spillway push RESULT" sends the run later`, err)
 	}
 	return err

@@ -64,7 +64,7 @@ func TestNilClientDoesNothing(t *testing.T) {
 func TestWatchEndsWithLastSampleAndStaleMarker(t *testing.T) {
 	t.Parallel()
 	c := must.Get(New(Options{URL: "http://" + porttest.Closed(t)}))(t)
-	c.start.Do(func() {}) // without a sender, the samples stay in the queue
+	c.startOnce.Do(func() {}) // without a sender, the samples stay in the queue
 	g, gauge := oneGauge()
 	stop := c.Watch(g)
 	gauge.Set(7)
@@ -86,7 +86,7 @@ func TestRetriesServerErrorsAndRateLimits(t *testing.T) {
 	for _, status := range []int{http.StatusTooManyRequests, http.StatusInternalServerError, http.StatusServiceUnavailable} {
 		var requests atomic.Int32
 		l := defaultLimits
-		l.flush = time.Minute
+		l.flushTimeout = time.Minute
 		c := clientOf(t, l, func(w http.ResponseWriter, _ *http.Request) {
 			if requests.Add(1) == 1 {
 				w.WriteHeader(status)
@@ -124,8 +124,8 @@ func TestRejectionsAreCountedAndNotRetried(t *testing.T) {
 		})
 		shortRun(c)
 		wantError(t, c.Close(), "dropped", "spillway push", tc.want)
-		if c.dropped != c.total {
-			t.Errorf("status %d: dropped %d of %d", tc.status, c.dropped, c.total)
+		if c.dropped != c.totalQueued {
+			t.Errorf("status %d: dropped %d of %d", tc.status, c.dropped, c.totalQueued)
 		}
 	}
 }
@@ -133,7 +133,7 @@ func TestRejectionsAreCountedAndNotRetried(t *testing.T) {
 func TestReceiverDown(t *testing.T) {
 	t.Parallel()
 	l := defaultLimits
-	l.flush, l.retry = time.Second, time.Second
+	l.flushTimeout, l.retryTimeout = time.Second, time.Second
 	c := must.Get(newClient(Options{URL: "http://" + porttest.Closed(t)}, l))(t)
 	shortRun(c)
 	_, err := c.Push(t.Context(), load(t, storedRun(t, table)))
@@ -145,7 +145,7 @@ func TestReceiverDown(t *testing.T) {
 func TestSlowReceiverBlocksNoRunAndQueueKeepsNewest(t *testing.T) {
 	t.Parallel()
 	l := defaultLimits
-	l.queue, l.request, l.flush = 4, time.Hour, time.Millisecond
+	l.queueSize, l.requestTimeout, l.flushTimeout = 4, time.Hour, time.Millisecond
 	stuck := make(chan struct{})
 	arrived := sync.OnceFunc(func() { close(stuck) })
 	c := clientOf(t, l, func(_ http.ResponseWriter, r *http.Request) {
@@ -157,8 +157,8 @@ func TestSlowReceiverBlocksNoRunAndQueueKeepsNewest(t *testing.T) {
 	for range 10 {
 		shortRun(c)
 	}
-	if len(c.queue) != l.queue || c.queue[l.queue-1].at != c.last {
-		t.Errorf("the queue is %v, want the %d newest samples", c.queue, l.queue)
+	if len(c.queue) != l.queueSize || c.queue[l.queueSize-1].at != c.lastTimestamp {
+		t.Errorf("the queue is %v, want the %d newest samples", c.queue, l.queueSize)
 	}
 	wantError(t, c.Close(), "dropped", "timeout waiting for the receiver", "spillway push")
 }
@@ -166,7 +166,7 @@ func TestSlowReceiverBlocksNoRunAndQueueKeepsNewest(t *testing.T) {
 func TestRetriesAfterRequestTimeout(t *testing.T) {
 	t.Parallel()
 	l := defaultLimits
-	l.request, l.flush = 200*time.Millisecond, time.Minute
+	l.requestTimeout, l.flushTimeout = 200*time.Millisecond, time.Minute
 	c := clientOf(t, l, func(_ http.ResponseWriter, r *http.Request) {
 		if r.Header.Get("Retry-Attempt") == "" {
 			<-r.Context().Done()
@@ -179,7 +179,7 @@ func TestRetriesAfterRequestTimeout(t *testing.T) {
 func TestLabelsAreSortedAndNotEmpty(t *testing.T) {
 	t.Parallel()
 	got := newSeries("m", nil, []label{{"z", "1"}, {"empty", ""}, {"A", "2"}})
-	if want := encodeLabels([]label{{"A", "2"}, {"__name__", "m"}, {"z", "1"}}); !slices.Equal(got.wire, want) {
-		t.Errorf("got %q, want %q", got.wire, want)
+	if want := encodeLabels([]label{{"A", "2"}, {"__name__", "m"}, {"z", "1"}}); !slices.Equal(got.encodedLabels, want) {
+		t.Errorf("got %q, want %q", got.encodedLabels, want)
 	}
 }

@@ -22,8 +22,8 @@ import (
 // every bucket in use, is less than half as long.
 const maxLogLine = 1 << 20
 
-// histograms maps latency logs to metrics.
-var histograms = []struct{ log, metric string }{
+// latencyLogMetrics maps latency logs to metrics.
+var latencyLogMetrics = []struct{ log, metric string }{
 	{"confirm", "confirm_latency_seconds"},
 	{"acceptance", "acceptance_latency_seconds"},
 	{"schedule_lag", "schedule_lag_seconds"},
@@ -44,7 +44,7 @@ type latencyLog struct {
 // readLatencyLogs returns the latency logs in a run's directory. It skips those that are missing or
 // empty.
 func readLatencyLogs(dir string) (logs []latencyLog, err error) {
-	for _, h := range histograms {
+	for _, h := range latencyLogMetrics {
 		path := filepath.Join(dir, result.DirLatency, h.log+".hlog")
 		file, err := os.Open(path)
 		if errors.Is(err, fs.ErrNotExist) {
@@ -117,32 +117,32 @@ func (l *latencyLog) addInterval(line string) error {
 // addHistogram adds the _bucket, _count and _sum series of a log, unless it has no samples.
 func (r *Run) addHistogram(l latencyLog) {
 	bounds := latencyBounds("spillway_" + l.metric)
-	count, sum := len(bounds), len(bounds)+1
-	if l.totals[len(l.totals)-1][count] == 0 {
+	countIndex, sumIndex := len(bounds), len(bounds)+1
+	if l.totals[len(l.totals)-1][countIndex] == 0 {
 		return
 	}
 	for i, bound := range bounds {
 		l.interpolate(i, r.times, r.addSeries(l.metric+"_bucket", label{"le", formatBound(bound)}))
 	}
-	l.interpolate(count, r.times, r.addSeries(l.metric+"_bucket", label{"le", "+Inf"}))
-	l.interpolate(count, r.times, r.addSeries(l.metric+"_count"))
-	l.interpolate(sum, r.times, r.addSeries(l.metric+"_sum"))
+	l.interpolate(countIndex, r.times, r.addSeries(l.metric+"_bucket", label{"le", "+Inf"}))
+	l.interpolate(countIndex, r.times, r.addSeries(l.metric+"_count"))
+	l.interpolate(sumIndex, r.times, r.addSeries(l.metric+"_sum"))
 }
 
 // interpolate fills values with one of the log's running totals at each of times. It spreads each
 // interval's increase evenly over its seconds: an interval is 5 s long, so a rate over a shorter
 // window would otherwise have gaps.
-func (l *latencyLog) interpolate(total int, times []int64, values []float64) {
+func (l *latencyLog) interpolate(totalIndex int, times []int64, values []float64) {
 	next := 1
 	for i, at := range times {
 		for next < len(l.times) && l.times[next] <= at {
 			next++
 		}
-		values[i] = l.totals[next-1][total]
+		values[i] = l.totals[next-1][totalIndex]
 		if next < len(l.times) && at > l.times[next-1] {
 			share := float64(at-l.times[next-1]) / float64(l.times[next]-l.times[next-1])
-			values[i] += share * (l.totals[next][total] - values[i])
+			values[i] += share * (l.totals[next][totalIndex] - values[i])
 		}
 	}
-	values[len(values)-1] = l.totals[len(l.totals)-1][total]
+	values[len(values)-1] = l.totals[len(l.totals)-1][totalIndex]
 }

@@ -19,15 +19,15 @@ func WriteOpenMetrics(w io.Writer, runs ...*Run) error {
 		track
 		times []int64
 	}
-	var all []timed
+	var tracks []timed
 	for _, r := range runs {
 		for _, t := range r.tracks {
-			all = append(all, timed{t, r.times})
+			tracks = append(tracks, timed{t, r.times})
 		}
 	}
-	slices.SortStableFunc(all, func(a, b timed) int { return strings.Compare(a.series.name, b.series.name) }) // a family must be contiguous
+	slices.SortStableFunc(tracks, func(a, b timed) int { return strings.Compare(a.series.name, b.series.name) }) // a family must be contiguous
 	out := bufio.NewWriter(w)
-	for _, t := range all {
+	for _, t := range tracks {
 		name := t.series.String()
 		for i, at := range t.times {
 			if !t.has(i) {

@@ -10,9 +10,9 @@ import (
 // Push sends a finished run, oldest samples first, and returns how many the receiver accepted. It
 // stops at the first request that is rejected, or that still fails after 15 s of retries.
 func (c *Client) Push(ctx context.Context, r *Run) (sent int, err error) {
-	for batch := range batches(r.samples(), c.limits.batch) {
-		attempts, cancel := context.WithTimeout(ctx, c.limits.retry)
-		err := c.write(attempts, batch)
+	for batch := range batches(r.samples(), c.limits.batchSize) {
+		retryCtx, cancel := context.WithTimeout(ctx, c.limits.retryTimeout)
+		err := c.write(retryCtx, batch)
 		cancel()
 		if err != nil {
 			return sent, err

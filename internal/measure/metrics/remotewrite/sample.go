@@ -19,9 +19,9 @@ type label struct{ name, value string }
 
 // series is a metric name with a set of labels. It is immutable, and shared by its samples.
 type series struct {
-	name   string
-	labels []label // without the name; sorted
-	wire   []byte  // name and labels, as fields of a TimeSeries message
+	name          string
+	labels        []label // without the name; sorted
+	encodedLabels []byte  // name and labels, as fields of a TimeSeries message
 }
 
 // index holds series by name and labels.
@@ -29,32 +29,32 @@ type index map[string]*series
 
 // get returns the series that has the name and the labels of both pairs and extra. It creates the
 // series on first use.
-func (ix index) get(name string, pairs []*dto.LabelPair, more ...label) *series {
+func (ix index) get(name string, pairs []*dto.LabelPair, extra ...label) *series {
 	key := append(make([]byte, 0, 256), name...)
 	for _, p := range pairs {
 		key = append(append(append(append(key, 0xff), p.GetName()...), 0xff), p.GetValue()...) // a safe separator: 0xff never occurs in UTF-8
 	}
-	for _, l := range more {
+	for _, l := range extra {
 		key = append(append(append(append(key, 0xff), l.name...), 0xff), l.value...)
 	}
 	s := ix[string(key)]
 	if s == nil {
-		s = newSeries(name, pairs, more)
+		s = newSeries(name, pairs, extra)
 		ix[string(key)] = s
 	}
 	return s
 }
 
-func newSeries(name string, pairs []*dto.LabelPair, more []label) *series {
-	labels := slices.Clone(more)
+func newSeries(name string, pairs []*dto.LabelPair, extra []label) *series {
+	labels := slices.Clone(extra)
 	for _, p := range pairs {
 		labels = append(labels, label{p.GetName(), p.GetValue()})
 	}
 	labels = slices.DeleteFunc(labels, func(l label) bool { return l.value == "" }) // the specification forbids empty label values
 	slices.SortFunc(labels, byName)
-	all := append([]label{{"__name__", name}}, labels...)
-	slices.SortFunc(all, byName)
-	return &series{name: name, labels: labels, wire: encodeLabels(all)}
+	withName := append([]label{{"__name__", name}}, labels...)
+	slices.SortFunc(withName, byName)
+	return &series{name: name, labels: labels, encodedLabels: encodeLabels(withName)}
 }
 
 func byName(a, b label) int { return strings.Compare(a.name, b.name) }

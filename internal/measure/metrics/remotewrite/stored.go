@@ -92,8 +92,8 @@ func (r *Run) setTimes(start int64, elapsed []float64, end time.Time) {
 	add(end.UnixMilli())
 }
 
-// add adds a track for s, and returns its values, all NaN, for the caller to fill in.
-func (r *Run) add(s *series) []float64 {
+// addTrack adds a track for s, and returns its values, all NaN, for the caller to fill in.
+func (r *Run) addTrack(s *series) []float64 {
 	values := make([]float64, len(r.times))
 	for i := range values {
 		values[i] = math.NaN()
@@ -104,7 +104,7 @@ func (r *Run) add(s *series) []float64 {
 
 // addSeries calls addTrack for a metric with the run's labels. name lacks the "spillway_" prefix.
 func (r *Run) addSeries(name string, more ...label) []float64 {
-	return r.add(newSeries("spillway_"+name, r.labels, more))
+	return r.addTrack(newSeries("spillway_"+name, r.labels, more))
 }
 
 // addResult adds the info series for the whole run, and the final values at its end.
@@ -118,7 +118,7 @@ func (r *Run) addResult(res *result.Result) error {
 		return fmt.Errorf("metrics of run %s: %w", res.Run.ID, err)
 	}
 	for _, s := range (index{}).flatten(families, 0) {
-		values := r.add(s.series)
+		values := r.addTrack(s.series)
 		if !strings.HasSuffix(s.series.name, "_info") {
 			values = values[len(values)-1:]
 		}

@@ -98,7 +98,7 @@ func TestStoredNamesAreThoseOfALiveRun(t *testing.T) {
 	m.SetRetryStorm(0)
 	live := index{}.flatten(must.Get(registry.Gather())(t), 0)
 	all := slices.Clone(columns)
-	for _, h := range histograms {
+	for _, h := range latencyLogMetrics {
 		all = append(all, column{metric: h.metric + "_bucket", label: label{"le", "1.0"}})
 	}
 	for _, c := range all {

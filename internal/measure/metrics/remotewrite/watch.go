@@ -14,7 +14,7 @@ func (c *Client) Watch(g prometheus.Gatherer) (stop func()) {
 	if c == nil {
 		return func() {}
 	}
-	c.start.Do(c.startSender)
+	c.startOnce.Do(c.startSender)
 	w := &watcher{client: c, gatherer: g, index: index{}}
 	stopping, done := make(chan struct{}), make(chan struct{})
 	go func() {
@@ -45,7 +45,7 @@ func (w *watcher) run(stopping <-chan struct{}) {
 			w.sample()
 		case <-stopping:
 			w.sample()
-			w.client.enqueue(stale(w.previous, nil, w.client.timestamp()))
+			w.client.enqueue(staleMarkers(w.previous, nil, w.client.timestamp()))
 			return
 		}
 	}
@@ -55,7 +55,7 @@ func (w *watcher) sample() {
 	at := w.client.timestamp()
 	families, _ := w.gatherer.Gather() // on an error, Gather still returns the valid families
 	samples := w.index.flatten(families, at)
-	w.client.enqueue(append(stale(w.previous, samples, at), samples...))
+	w.client.enqueue(append(staleMarkers(w.previous, samples, at), samples...))
 	w.previous = samples
 }
 
@@ -64,15 +64,15 @@ func (w *watcher) sample() {
 func (c *Client) timestamp() int64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.last = max(c.last+1, time.Now().UnixMilli())
-	return c.last
+	c.lastTimestamp = max(c.lastTimestamp+1, time.Now().UnixMilli())
+	return c.lastTimestamp
 }
 
 // staleBits is the NaN that ends a series. Without it, queries repeat the last value for five minutes.
 const staleBits = 0x7ff0000000000002
 
-// stale returns a stale marker for each series of previous that current lacks.
-func stale(previous, current []Sample, at int64) (markers []Sample) {
+// staleMarkers returns a stale marker for each series of previous that current lacks.
+func staleMarkers(previous, current []Sample, at int64) (markers []Sample) {
 	present := make(map[*series]bool, len(current))
 	for _, s := range current {
 		present[s.series] = true

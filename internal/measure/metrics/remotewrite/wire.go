@@ -37,7 +37,7 @@ func encode(samples []Sample) request {
 	}
 	var out, message []byte
 	for _, s := range order {
-		message = append(append(message[:0], s.wire...), encoded[s]...)
+		message = append(append(message[:0], s.encodedLabels...), encoded[s]...)
 		out = appendField(out, 1, message)
 	}
 	return out

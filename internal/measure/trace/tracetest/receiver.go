@@ -78,8 +78,8 @@ func (r *Receiver) Traces() map[string][]*tracepb.Span {
 	return out
 }
 
-// Text returns an attribute of a span as text, or "" if it is absent.
-func Text(s *tracepb.Span, key string) string {
+// AttributeText returns an attribute of a span as text, or "" if it is absent.
+func AttributeText(s *tracepb.Span, key string) string {
 	for _, a := range s.Attributes {
 		if a.Key == key {
 			switch v := a.Value.Value.(type) {

@@ -134,10 +134,10 @@ func (p *Page) Drag(selector string, from, to float64) {
 	box := Eval[struct{ X, Y, Width, Height float64 }](p,
 		fmt.Sprintf(`(({ x, y, width, height }) => ({ X: x, Y: y, Width: width, Height: height }))(document.querySelector(%q).getBoundingClientRect())`, selector))
 	y, left, right := box.Y+box.Height/2, box.X+box.Width*from, box.X+box.Width*to
-	held := func(e *input.DispatchMouseEventParams) {
+	holdLeftButton := func(e *input.DispatchMouseEventParams) {
 		e.Button, e.Buttons, e.ClickCount = input.MouseButtonLeft, 1, 1
 	}
-	p.do(chromedp.MouseEvent(chromedp.MousePressed, left, y, held), chromedp.MouseEvent(chromedp.MouseMoved, right, y, held),
+	p.do(chromedp.MouseEvent(chromedp.MousePressed, left, y, holdLeftButton), chromedp.MouseEvent(chromedp.MouseMoved, right, y, holdLeftButton),
 		chromedp.MouseEvent(chromedp.MouseReleased, right, y, chromedp.ButtonLeft, chromedp.ClickCount(1)))
 }
 
@@ -158,7 +158,7 @@ func (p *Page) DrawnAfter() time.Duration {
 func (p *Page) Violations() []string {
 	p.tb.Helper()
 	if !Eval[bool](p, `'axe' in window`) {
-		code, err := os.ReadFile(filepath.Join(root(p.tb), "internal/ui/web/node_modules/axe-core/axe.min.js"))
+		code, err := os.ReadFile(filepath.Join(moduleRoot(p.tb), "internal/ui/web/node_modules/axe-core/axe.min.js"))
 		if err != nil {
 			p.tb.Fatalf("axe-core is needed: %v; `make verify` gets it", err)
 		}
@@ -188,13 +188,13 @@ func (p *Page) Print(name string) {
 
 func (p *Page) save(name string, data []byte) {
 	p.tb.Helper()
-	dir := filepath.Join(root(p.tb), "results", "screenshots")
+	dir := filepath.Join(moduleRoot(p.tb), "results", "screenshots")
 	must.Do(p.tb, os.MkdirAll(dir, 0o755))
 	must.Do(p.tb, os.WriteFile(filepath.Join(dir, name), data, 0o644))
 }
 
-// root returns the module's root directory.
-func root(tb testing.TB) string {
+// moduleRoot returns the module's root directory.
+func moduleRoot(tb testing.TB) string {
 	tb.Helper()
 	dir := must.Get(os.Getwd())(tb)
 	for dir != filepath.Dir(dir) {

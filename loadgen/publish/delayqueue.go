@@ -10,26 +10,26 @@ import (
 	"spillway/internal/broker"
 )
 
-// requeue holds messages, each represented by a T, until they are due to be republished or
+// delayQueue holds messages, each represented by a T, until they are due to be republished or
 // replayed. It is safe for concurrent use: the driver's goroutine adds, and the publishing
 // goroutine takes.
-type requeue[T any] struct {
+type delayQueue[T any] struct {
 	mu   sync.Mutex
 	heap waitHeap[T]
 	wake chan struct{} // signals that the earliest due time may have changed; capacity 1
 }
 
-type waiting[T any] struct {
+type delayedItem[T any] struct {
 	item T
 	due  time.Time
 }
 
-func newRequeue[T any]() *requeue[T] { return &requeue[T]{wake: make(chan struct{}, 1)} }
+func newDelayQueue[T any]() *delayQueue[T] { return &delayQueue[T]{wake: make(chan struct{}, 1)} }
 
 // add adds a message that is due after wait.
-func (r *requeue[T]) add(item T, wait time.Duration) {
+func (r *delayQueue[T]) add(item T, wait time.Duration) {
 	r.mu.Lock()
-	heap.Push(&r.heap, waiting[T]{item, time.Now().Add(wait)})
+	heap.Push(&r.heap, delayedItem[T]{item, time.Now().Add(wait)})
 	r.mu.Unlock()
 	select {
 	case r.wake <- struct{}{}:
@@ -39,7 +39,7 @@ func (r *requeue[T]) add(item T, wait time.Duration) {
 
 // take removes and returns a due message. If there is none, ok is false, and wait is the time until
 // the next is due, or the constant never if the queue is empty.
-func (r *requeue[T]) take() (item T, wait time.Duration, ok bool) {
+func (r *delayQueue[T]) take() (item T, wait time.Duration, ok bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if len(r.heap) == 0 {
@@ -48,7 +48,7 @@ func (r *requeue[T]) take() (item T, wait time.Duration, ok bool) {
 	if wait = time.Until(r.heap[0].due); wait > 0 {
 		return item, wait, false
 	}
-	return heap.Pop(&r.heap).(waiting[T]).item, 0, true
+	return heap.Pop(&r.heap).(delayedItem[T]).item, 0, true
 }
 
 // never is an infinite wait.
@@ -64,12 +64,12 @@ func republishDelay(tries int) time.Duration {
 }
 
 // waitHeap implements heap.Interface, the earliest first.
-type waitHeap[T any] []waiting[T]
+type waitHeap[T any] []delayedItem[T]
 
 func (h waitHeap[T]) Len() int           { return len(h) }
 func (h waitHeap[T]) Less(i, j int) bool { return h[i].due.Before(h[j].due) }
 func (h waitHeap[T]) Swap(i, j int)      { h[i], h[j] = h[j], h[i] }
-func (h *waitHeap[T]) Push(x any)        { *h = append(*h, x.(waiting[T])) }
+func (h *waitHeap[T]) Push(x any)        { *h = append(*h, x.(delayedItem[T])) }
 func (h *waitHeap[T]) Pop() any {
 	old := *h
 	last := old[len(old)-1]

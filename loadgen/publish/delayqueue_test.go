@@ -10,7 +10,7 @@ import (
 func TestMessagesComeOutInTheOrderOfTheirTime(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		q := newRequeue[int64]()
+		q := newDelayQueue[int64]()
 		if _, wait, ok := q.take(); ok || wait != never {
 			t.Errorf("an empty queue gave %v, wait %v; want never", ok, wait)
 		}
@@ -38,7 +38,7 @@ func TestMessagesComeOutInTheOrderOfTheirTime(t *testing.T) {
 
 func TestAnEarlierMessageWakesTheTaker(t *testing.T) {
 	t.Parallel()
-	q := newRequeue[int64]()
+	q := newDelayQueue[int64]()
 	q.add(1, time.Hour)
 	<-q.wake
 	q.add(2, time.Minute)
@@ -53,7 +53,7 @@ func TestAnEarlierMessageWakesTheTaker(t *testing.T) {
 
 func TestTheQueueServesTwoGoroutines(t *testing.T) {
 	t.Parallel()
-	q := newRequeue[int64]()
+	q := newDelayQueue[int64]()
 	const n = 2000
 	var adding sync.WaitGroup
 	for part := range int64(4) {

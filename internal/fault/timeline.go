@@ -17,7 +17,7 @@ import (
 const healTimeout = 60 * time.Second
 
 // lateEvidence is how long to wait after a fault for its first evidence. Closed connections are
-// reopened after up to 2 s (broker.Reconnect), and worker processes report some counters twice a
+// reopened after up to 2 s (broker.ReconnectBackoff), and worker processes report some counters twice a
 // second.
 const lateEvidence = 3 * time.Second
 

@@ -63,7 +63,7 @@ func (b *benchmark) skipReason() string {
 	case !b.peer.installed():
 		return b.peer.name + " is not installed (`make peers`)"
 	case b.peer.server() == "":
-		return b.peer.broker + " is not among the servers that are up (`bin/spillway stack down`)"
+		return b.peer.broker + " is not in the running stack (stop it with `bin/spillway stack down`, and try again)"
 	default:
 		return ""
 	}

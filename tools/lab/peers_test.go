@@ -37,7 +37,7 @@ func TestAPeerThatIsMissingIsNamedAndNoWin(t *testing.T) {
 		t.Errorf("left out as %q", lines)
 	}
 	must.Do(t, errors.Join(os.MkdirAll(peersDir, 0o755), os.WriteFile(filepath.Join(peersDir, "nats"), nil, 0o755)))
-	expect("it is installed", "jetstream is not among the servers that are up (`bin/spillway stack down`)", "jetstream")
+	expect("it is installed", "jetstream is not in the running stack (stop it with `bin/spillway stack down`, and try again)", "jetstream")
 	t.Setenv("SPILLWAY_TEST_JETSTREAM", "nats://127.0.0.1:4222")
 	expect("its server is there", "", "jetstream")
 }

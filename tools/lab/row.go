@@ -104,7 +104,7 @@ func (r *row) targetCell(value stats.Interval, rounds int) string {
 	case r.wanted == "":
 		return "-"
 	case rounds < cmp.Or(r.needRounds, minRounds):
-		return r.targetText() + ": measured too little"
+		return r.targetText() + ": too few pairs"
 	case r.noInterval || !r.meets(value.Mid) || r.meets(value.Low) && r.meets(value.High):
 		return r.targetText() + ": " + grade(r.meets(value.Mid))
 	default:

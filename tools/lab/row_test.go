@@ -30,7 +30,7 @@ func TestTheEndOfTheIntervalThatSpeaksAgainstUsIsJudged(t *testing.T) {
 		"the median is above a most":            {row{wanted: atMost, bound: 1.44}, ten, "at most 1.44x: **missed**"},
 		"the median is below a least":           {row{wanted: atLeast, bound: 1.46}, ten, "at least 1.46x: **missed**"},
 		"the value itself is judged if exact":   {row{wanted: atMost, bound: 1.45, noInterval: true}, ten, "at most 1.45x: met"},
-		"five turns have no interval":           {row{wanted: atLeast, bound: 1}, ten[5:], "at least 1x: measured too little"},
+		"five turns have no interval":           {row{wanted: atLeast, bound: 1}, ten[5:], "at least 1x: too few pairs"},
 		"five turns are enough where that does": {row{wanted: atLeast, bound: 1.5, noInterval: true, needRounds: 5}, ten[5:], "at least 1.5x: met"},
 		"a row for information":                 {row{}, ten, "-"},
 		"the worst turn":                        {row{wanted: atLeast, bound: 1.01, summary: smallest}, ten, "at least 1.01x: **missed**"},

@@ -14,7 +14,7 @@ func runOverhead() benchmark {
 	return benchmark{
 		name: "waiting", sides: []side{{"run", measureOverhead}},
 		rows: []row{
-			{label: "`run steady -z 5s`, overhead", key: "run beside s", wanted: atMost, bound: 1, digits: 2},
+			{label: "`run steady -z 5s`, overhead", key: "run overhead s", wanted: atMost, bound: 1, digits: 2},
 			{label: "of which checks, queues, schema, connections", key: "run before s", digits: 2},
 			{label: "of which drain", key: "run drain s", digits: 2},
 			{label: "of which audit", key: "run audit s", digits: 2},
@@ -50,7 +50,7 @@ func overheadOf(r *result.Result, started, ended time.Time) round {
 	}
 	load, drain, audit := phases["load"], phases["drain"], phases["audit"]
 	return round{
-		"beside s": ended.Sub(started).Seconds() - (load.EndSeconds - load.StartSeconds),
+		"overhead s": ended.Sub(started).Seconds() - (load.EndSeconds - load.StartSeconds),
 		"before s": r.Run.FinishedAt.Sub(started).Seconds() - (audit.EndSeconds - load.StartSeconds),
 		"drain s":  drain.EndSeconds - load.EndSeconds,
 		"audit s":  audit.EndSeconds - drain.EndSeconds,

@@ -23,7 +23,7 @@ var (
 	// ErrNoRun is returned when no valid result remains.
 	ErrNoRun = errors.New("no result to plan from")
 
-	errOtherBroker = errors.New("NATS JetStream, and plans model only RabbitMQ's retries; use `spillway search` to find the maximum rate or outage")
+	errOtherBroker = errors.New("another broker, and plans model only RabbitMQ's retries; use `spillway search` to find the maximum rate or outage")
 	errOwnService  = errors.New("a service of your own, which is not simulated; plan it with --rate or --backlog, from its runs alone")
 )
 

@@ -93,7 +93,7 @@ func Build(req Request, p *profile.Profile, c *Calibration) (*Plan, error) {
 		return nil, err
 	}
 	if c.MaxRate == 0 {
-		return nil, fmt.Errorf("no result %w: rates.applied_per_second", ErrNoMetric)
+		return nil, fmt.Errorf("every result %w: rates.applied_per_second", ErrNoMetric)
 	}
 	pl, rateMeasured, err := chooseSettings(req, p, c.forNetwork(p))
 	if err != nil {

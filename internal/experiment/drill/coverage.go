@@ -24,7 +24,7 @@ func options() []option {
 		{"replay", func(p *profile.Profile) bool { return p.Publish.Replay.Share > 0 }},
 		{"calls", func(p *profile.Profile) bool { return p.Effect.Kind != profile.EffectNone }},
 		{"redrive", func(p *profile.Profile) bool { return p.Redrive.Rate > 0 }},
-		{"cut drain", func(p *profile.Profile) bool { return p.Drain.Timeout <= shortDrain }},
+		{"short drain", func(p *profile.Profile) bool { return p.Drain.Timeout <= shortDrain }},
 	}
 }
 

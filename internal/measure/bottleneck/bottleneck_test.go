@@ -252,7 +252,7 @@ func TestFind(t *testing.T) {
 			"workers.breaker.enabled=true", []change{queued(0.1, 0.01), func(r *result.Result) { r.Signals.BreakerOpenSeconds = new(5.0) }}, "unclear", "", "open for 5.00 s",
 		},
 		"a spike":                      {"load.shape.0.kind=spike", []change{func(r *result.Result) { r.Stages.Ready = new(1.0) }}, "unclear", "", "a varying load"},
-		"closed load":                  {"load.mode=closed", []change{windowFull, confirms(0.001, 0.01)}, "broker", "", "A closed load always"},
+		"closed load":                  {"load.mode=closed", []change{windowFull, confirms(0.001, 0.01)}, "broker", "", "A closed-loop load always"},
 		"closed load, nothing is full": {"load.mode=closed", nil, "unclear", "", ""},
 		"a backlog": {"load.backlog=5000 load.rate=0", []change{slowHandlers, func(r *result.Result) { r.Rates.Offered = new(0.0) }},
 			"concurrency", "workers.concurrency=16", "a backlog of 5,000"},

@@ -12,7 +12,7 @@ import (
 // doubts returns the reasons why a finding may be wrong, as sentences.
 func (r *run) doubts(f *finding) (doubts []string) {
 	if kinds := r.distortingFaults(f); len(kinds) > 0 {
-		doubts = append(doubts, fmt.Sprintf("The figures include the time of a fault (%s); run without faults to find the limit.", strings.Join(kinds, ", ")))
+		doubts = append(doubts, fmt.Sprintf("The measurements include the time of a fault (%s); run without faults to find the limit.", strings.Join(kinds, ", ")))
 	}
 	if shortage := r.cpuShortage(); shortage != "" && !f.causedByProfile {
 		doubts = append(doubts, shortage+", which may be the real cause.")
@@ -73,7 +73,7 @@ func (r *run) notes(b *result.Bottleneck) (notes []string) {
 		notes = append(notes, "The servers share this machine's CPUs with spillway, so the limit applies to this setup only.")
 	}
 	if r.profile.Load.Closed() {
-		notes = append(notes, "A closed load always saturates something.")
+		notes = append(notes, "A closed-loop load always saturates something.")
 	}
 	if n := r.profile.Load.Backlog; n > 0 {
 		notes = append(notes, fmt.Sprintf("The run started with a backlog of %s messages.", number(float64(n))))

@@ -66,7 +66,7 @@ func detailStats() []panel {
 		},
 		statPanel{
 			title: "Parked", thresholds: []threshold{{"green", 0}, {"orange", 1}},
-			description: "Messages that the audit found in the parking lot; they need manual review. Before the audit, this counts park operations, and " +
+			description: "Messages that the audit found in the parking queue; they need manual review. Before the audit, this counts park operations, and " +
 				"a message whose delivery was not acked in time is parked twice.",
 			expr: "(max(" + lastInRange(`spillway_account_messages{@,entry="parked"}`) + ") and " + audited + ") or sum(" + lastInRange("spillway_parked_total{@}") + ") > 0",
 		},

@@ -79,7 +79,7 @@ func delaysAndCauses() []panel {
 		},
 		graph{
 			title: "Unconfirmed retry and parking publishes", axis: "publishes per second", unit: units.Short, criticalLevel: 1,
-			description: "Workers' publishes to retry tiers and the parking lot that were not confirmed. Returned or nacked publishes mean that dead-lettering itself is broken.",
+			description: "Workers' publishes to retry tiers and the parking queue that were not confirmed. Returned or nacked publishes mean that dead-lettering itself is broken.",
 			series:      []series{{"{{outcome}}", peakRate(`spillway_worker_publish_outcomes_total{@,outcome=~"returned|nacked|unknown"}`, "outcome")}},
 		},
 	}

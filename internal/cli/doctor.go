@@ -65,7 +65,7 @@ broker's version, permissions, plugins, feature flags and alarms; the database's
 and connections; the available faults; and this machine's resources.
 
 doctor checks the servers of --uri and --postgres, or else a running stack. Without either, it
-starts the servers that a run would start, and freezes, kills and restarts them. If they are not
+starts temporary servers as a run would, and freezes, kills and restarts only those. If they are not
 installed yet, it only checks the cache directory and the package mirror. It installs nothing and
 starts no containers.
 

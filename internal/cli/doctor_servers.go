@@ -131,7 +131,7 @@ func (d *diagnosis) checkFaults() {
 		case kind.Server != "" && d.servers.Control == nil:
 			d.add(check{"faults", kind.Name, checkNote, "not checked, since no server was started", ""})
 		default:
-			d.add(required("faults", kind.Name, true, "can be injected: "+kind.Doc, ""))
+			d.add(required("faults", kind.Name, true, "can be injected, with this effect: "+kind.Doc, ""))
 		}
 	}
 }

@@ -60,9 +60,9 @@ whether the machine is quiet enough for a gate.
 
 The gate fails if the candidate breaks a guarantee, or if a metric is worse by more than
 --min-effect, by more than twice its noise, and in nearly all pairs. Sojourn time (from due to done)
-must also grow by more than --min-wait-effect. Too few or too noisy pairs leave the gate undecided,
-which fails unless you give --undecided pass. The gate stops when more pairs are unlikely to change
-the result.
+never fails for an increase below --min-wait-effect. Too few or too noisy pairs leave the gate
+undecided, which fails unless you give --undecided pass. The gate stops when more pairs are unlikely
+to change the result.
 
 Four tail metrics are always shown. Each fails the gate if it is worse by more than
 --min-tail-effect plus a fixed margin:

@@ -186,6 +186,9 @@ func (a *app) acceptBaseline(cmd *cobra.Command, args []string, f *gateFlags) er
 		return environmentError(err)
 	}
 	fmt.Fprintf(a.stdout, "wrote baseline %s: profile %q with %d recorded runs, valid until %s\n", f.baseline, p.Name, len(side.Runs), acceptance.Until.Format(time.DateOnly))
+	if len(side.Runs) == 0 {
+		fmt.Fprintln(a.stdout, "No recorded runs are needed: each gate runs this profile in pairs with the candidate.")
+	}
 	return nil
 }
 

@@ -51,9 +51,10 @@ func (a *app) newRedrive() *cobra.Command {
 a new retry budget. A message is removed from the parking queue only after the broker has confirmed
 its copy. The redrive stops if too many messages are parked again (--stop-share).
 
-RUN-DIR identifies the queues. It is the directory of a kept run: one with --keep, or one that did
-not pass on persistent servers. Without RUN-DIR, --from and --to name the queues. Without those,
-redrive uses the newest kept run or drill under results.
+RUN-DIR identifies the queues. It is the directory of a run whose queues still exist: it used
+--keep, or it did not pass and its servers are yours or those of a running stack. Without RUN-DIR,
+--from and --to name the queues. Without those, redrive uses the newest such run or drill under
+results.
 
 Messages from other producers keep their body, properties, headers and original routing key, and
 reach only the --to queue. If the broker cannot guarantee that, nothing is moved. A message that is
@@ -351,7 +352,7 @@ func newestKeptRun(dir string) (string, error) {
 		}
 	}
 	if newest == nil {
-		return "", usageError(fmt.Errorf("%w: no run under %s left parked messages on its servers; name the parking queue with --from and the work queue with --to, or give the directory of a run made with --keep", errFlag, dir))
+		return "", usageError(fmt.Errorf("nothing to redrive: no run in the directory %s has kept parked messages on its servers; name the parking queue with --from and the work queue with --to, or give the directory of a run made with --keep", dir))
 	}
 	return newest.Dir, nil
 }

@@ -58,9 +58,9 @@ settings come from --vary, or from the profile's sweep section.
 Each combination is scored by goodput, p99 sojourn time, deliveries and commits per message, and
 memory. Goodput has the most weight: losing 3 % of it costs as much as tripling the sojourn time.
 
-If you vary a key of the load, the network or the faults, sweep recommends no value for it: the
-recommended settings must do well under each of its values. The exceptions are load.publishers,
-load.confirm_window and load.catch_up.
+Keys of the load, the network and the faults are test conditions. If you vary one, the recommended
+settings must do well under each of its values. load.publishers, load.confirm_window and
+load.catch_up are not conditions: they are tuned like any other setting.
 
 In a final round, the best combination runs in pairs against the second best, or against the
 cheapest one with an equal score. A tie goes to the cheaper one: fewer workers, handlers or

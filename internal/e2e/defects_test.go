@@ -26,25 +26,25 @@ var defects = []defect{
 	},
 	{ // a worker that acks first and is killed before it has published the copy, for one message in five
 		"ack-before-retry",
-		"workers/settle.go", "	at, ok := s.publishCopy(ctx, &m)\n	if !ok {\n		return release\n	}\n	s.cfg.Observer.Retried(",
+		"workers/settle.go", "	confirmedAt, ok := s.publishCopy(ctx, &m)\n	if !ok {\n		return release\n	}\n	s.cfg.Observer.Retried(",
 		"	if defect.Is(\"ack-before-retry\") && d.Headers.Seq%5 == 0 {\n		return ack\n	}\n" +
-			"	at, ok := s.publishCopy(ctx, &m)\n	if !ok {\n		return release\n	}\n	s.cfg.Observer.Retried(",
+			"	confirmedAt, ok := s.publishCopy(ctx, &m)\n	if !ok {\n		return release\n	}\n	s.cfg.Observer.Retried(",
 	},
 	{ // claims the id and commits without the effect, for one message in five
-		"no-effect", "workers/inbox/transaction.go", "	last.Queue(sqlLogEffect,",
-		"	if defect.Is(\"no-effect\") && c.Seq%5 == 0 {\n		last.Queue(sqlCommit).Exec(committed)\n" +
-			"		return result, conn.SendBatch(ctx, &last).Close()\n	}\n	last.Queue(sqlLogEffect,",
+		"no-effect", "workers/inbox/transaction.go", "	pipeline.Queue(sqlLogEffect,",
+		"	if defect.Is(\"no-effect\") && c.Seq%5 == 0 {\n		pipeline.Queue(sqlCommit).Exec(checkCommitted)\n" +
+			"		return result, conn.SendBatch(ctx, &pipeline).Close()\n	}\n	pipeline.Queue(sqlLogEffect,",
 	},
 	{ // trusts the confirm that RabbitMQ sends for an unroutable message
-		"returned-is-confirmed", "internal/broker/rabbit/settle.go", "outcome, reason = broker.Returned, why\n",
-		"outcome, reason = broker.Returned, why\n		if defect.Is(\"returned-is-confirmed\") {\n			outcome = broker.Confirmed\n		}\n",
+		"returned-is-confirmed", "internal/broker/rabbit/settle.go", "outcome, reason = broker.Returned, replyText\n",
+		"outcome, reason = broker.Returned, replyText\n		if defect.Is(\"returned-is-confirmed\") {\n			outcome = broker.Confirmed\n		}\n",
 	},
 	{ // applies a stale event
-		"overtaken-applied", "workers/inbox/order.go", "	case version <= reached:\n", "	case !defect.Is(\"overtaken-applied\") && version <= reached:\n",
+		"overtaken-applied", "workers/inbox/order.go", "	case version <= currentVersion:\n", "	case !defect.Is(\"overtaken-applied\") && version <= currentVersion:\n",
 	},
 	{ // applies an event before its predecessors
 		"early-applied", "workers/inbox/order.go",
-		"	case o == Gapless && version > reached+1:\n", "	case !defect.Is(\"early-applied\") && o == Gapless && version > reached+1:\n",
+		"	case o == Gapless && version > currentVersion+1:\n", "	case !defect.Is(\"early-applied\") && o == Gapless && version > currentVersion+1:\n",
 	},
 	{ // requeues a failed message to its shard instead of retrying it in place
 		"shard-left", "workers/settle.go", "	if s.cfg.InPlace {\n", "	if !defect.Is(\"shard-left\") && s.cfg.InPlace {\n",
@@ -58,10 +58,10 @@ var defects = []defect{
 		"			if !defect.Is(\"effects-not-read\") {\n				truth.Effects(e.Seq, int64(e.Applied), int64(e.Refused))\n			}\n",
 	},
 	{ // marks one in three of the inventory's outbox rows as confirmed without publishing
-		"marked-unpublished", "loadgen/outbox/lane.go", "	if err := s.publish(uint64(token), &w.message); err != nil {",
-		"	if defect.Is(\"marked-unpublished\") && !r.cfg.Source.orders && w.id[15]%3 == 0 {\n" +
+		"marked-unpublished", "loadgen/outbox/lane.go", "	if err := s.publish(uint64(token), &claimed.message); err != nil {",
+		"	if defect.Is(\"marked-unpublished\") && !r.cfg.Source.isOrders && claimed.id[15]%3 == 0 {\n" +
 			"		r.settled([]broker.Settlement{{Token: uint64(token), Outcome: broker.Confirmed, At: time.Now()}})\n		return\n	}\n" +
-			"	if err := s.publish(uint64(token), &w.message); err != nil {",
+			"	if err := s.publish(uint64(token), &claimed.message); err != nil {",
 	},
 	{ // refuses without writing the event, for one message in three
 		"refused-untold", "workers/inbox/statement.go", "conn.QueryRow(ctx, sqlApply, ",

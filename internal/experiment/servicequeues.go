@@ -10,9 +10,9 @@ import (
 	"spillway/internal/settings"
 )
 
-// servicePath returns the queues through which messages pass in the user's service, as the profile
+// serviceQueuePath returns the queues through which messages pass in the user's service, as the profile
 // names them.
-func (srv *servers) servicePath() topology.Path {
+func (srv *servers) serviceQueuePath() topology.Path {
 	path := settings.Path(srv.opts.Profile)
 	path.Events.Queue = "spillway-" + srv.opts.RunID + ".done"
 	return path
@@ -23,7 +23,7 @@ func (srv *servers) servicePath() topology.Path {
 // declares its own queues, and startDeclaring completes the plan. On a broker other than RabbitMQ,
 // the queue names in the profile are enough.
 func (srv *servers) planStartedService(ctx context.Context) (err error) {
-	path := srv.servicePath()
+	path := srv.serviceQueuePath()
 	if srv.opts.Profile.Hosted() {
 		srv.plan = topology.Hosted(path)
 		return nil
@@ -59,7 +59,7 @@ func (srv *servers) replanFromPolicies(ctx context.Context) (err error) {
 	if srv.plan.Definitions == nil {
 		return nil
 	}
-	path := srv.servicePath()
+	path := srv.serviceQueuePath()
 	if path.Policies, err = srv.effectivePolicies(ctx, srv.namespace.Scope()); err != nil {
 		return err
 	}

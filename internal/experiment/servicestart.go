@@ -33,8 +33,8 @@ func (srv *servers) startAndCheck(ctx context.Context, c service.Config) (*servi
 // checkQueries checks the queries of service.done again, because the service may have created its
 // tables while it started.
 func (srv *servers) checkQueries(ctx context.Context) error {
-	db, ownsDatabase := srv.db.(*serviceDatabase)
-	if !ownsDatabase || srv.opts.Profile.Service.Done.SQL == "" {
+	db, isServiceDB := srv.db.(*serviceDatabase)
+	if !isServiceDB || srv.opts.Profile.Service.Done.SQL == "" {
 		return nil
 	}
 	err := db.queries().Check(ctx)
@@ -44,14 +44,14 @@ func (srv *servers) checkQueries(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return db.queries().CheckUnused(ctx)
+	return db.queries().CheckNoRunKeys(ctx)
 }
 
 // declaredNamespace is a namespace in which a service declares its own queues.
 type declaredNamespace interface {
 	Depth(ctx context.Context, queue string) (admin.Depth, error)
 	Export(ctx context.Context) ([]byte, error)
-	AddExtra(ctx context.Context) error
+	DeclareExtraQueues(ctx context.Context) error
 }
 
 // startDeclaring starts a service that declares its own queues, and completes the plan from them.
@@ -62,7 +62,7 @@ func (srv *servers) startDeclaring(ctx context.Context, c service.Config) (*serv
 	}
 	starting, abort := context.WithCancelCause(ctx)
 	defer abort(nil)
-	d := &declarations{namespace: namespace, path: srv.servicePath(), keys: srv.opts.Files.RoutingKeys(srv.opts.Profile), ready: c.Ready, abort: abort, now: time.Now}
+	d := &declarations{namespace: namespace, path: srv.serviceQueuePath(), keys: srv.opts.Files.RoutingKeys(srv.opts.Profile), ready: c.Ready, abort: abort, now: time.Now}
 	c.Ready = d.poll
 	s, err := service.Start(starting, c)
 	if err != nil {
@@ -72,7 +72,7 @@ func (srv *servers) startDeclaring(ctx context.Context, c service.Config) (*serv
 		return nil, fmt.Errorf("%w%s", err, d.explain())
 	}
 	*srv.plan = *d.plan // in place, because the namespace shares the pointer
-	if err := namespace.AddExtra(ctx); err != nil {
+	if err := namespace.DeclareExtraQueues(ctx); err != nil {
 		s.Close()
 		return nil, fmt.Errorf("broker: %w", err)
 	}

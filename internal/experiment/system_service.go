@@ -122,7 +122,7 @@ func (runningService) openDatabase(ctx context.Context, srv *servers) (database,
 }
 
 func (runningService) makePlan(ctx context.Context, r *run) (err error) {
-	r.plan, err = r.planInUse(ctx, r.servicePath())
+	r.plan, err = r.planInUse(ctx, r.serviceQueuePath())
 	return err
 }
 

@@ -102,3 +102,11 @@ func (a *adapter) extendOutages(oldBudget time.Duration) {
 		}
 	}
 }
+
+// fitSQSEvidence replaces a threshold that assumes that a frozen worker holds a full prefetch.
+func fitSQSEvidence(a *adapter) {
+	if i := slices.Index(a.Thresholds, "faults.0.evidence.redelivered>=10"); i >= 0 && a.hasFault(FaultWorkersFreeze) {
+		a.change("Amazon SQS does not push messages, so a frozen worker holds only those that it has already requested",
+			setTo(fmt.Sprintf("thresholds.%d", i), "messages.redelivered>=1"))
+	}
+}

@@ -2,6 +2,7 @@ package result
 
 import (
 	"cmp"
+	"encoding/json"
 	"maps"
 	"slices"
 	"strings"
@@ -131,6 +132,10 @@ func (s *summary) latencies() {
 		}
 	}
 	s.table(rows)
+	if len(rows) > 1 {
+		s.printf("  Due time: the scheduled send time. Acceptance: until the broker confirms, including republishes.\n")
+		s.printf("  Sojourn: end to end, until the message is done. The warm-up is excluded.\n")
+	}
 }
 
 // table writes the header row as a section title, and the other rows below it.
@@ -161,6 +166,20 @@ func (s *summary) ages() {
 	add("in the parking queue", a.Parking)
 	add("unsettled anywhere", a.Unsettled)
 	s.table(rows)
+	if scale := s.timeScale(); len(a.Tiers) > 0 && scale != 1 {
+		s.printf("  A tier's actual delay is the one in its name times %g (topology.time_scale).\n", scale)
+	}
+}
+
+// timeScale returns the factor by which the run scaled its retry delays.
+func (s *summary) timeScale() float64 {
+	var p struct {
+		Topology struct {
+			TimeScale float64 `json:"time_scale"`
+		} `json:"topology"`
+	}
+	_ = json.Unmarshal(s.r.Profile, &p) // without a profile, the scale is the default
+	return cmp.Or(p.Topology.TimeScale, 1)
 }
 
 // byDelay orders tiers, whose names are their nominal delays.
@@ -183,10 +202,10 @@ func (s *summary) storm() {
 	}{
 		{"deliveries per message", storm.Amplification},
 		{"baseline arrivals/s", storm.BaselinePerSecond},
-		{"peak returns/s from tiers", storm.PeakReturnsPerSecond},
-		{"peak-to-mean ratio", storm.Synchronisation},
+		{"peak retries/s from tiers", storm.PeakReturnsPerSecond},
+		{"peak / mean retry rate", storm.Synchronisation},
 		{"peak messages in tiers", storm.DebtMax},
-		{"total excess over capacity", storm.AreaMessages},
+		{"messages above capacity", storm.AreaMessages},
 	} {
 		if row.x != nil {
 			s.printf("  %-27s%10s\n", row.name, NumberText(*row.x))

@@ -46,7 +46,7 @@ func (c *Comparison) headline() string {
 	case len(c.Broken) > 0:
 		return fmt.Sprintf("Run %s of %s broke a guarantee; investigate that first", c.Broken[0].Run.Run.ID, c.Broken[0].Side)
 	case c.TooFewRunsText() != "":
-		return "Too few runs to detect any difference; add more runs"
+		return "Undecided: too few runs to tell a change from noise; add more runs"
 	case better != "" && worse != "":
 		return "Trade-off: B is better in " + better + ", and worse in " + worse
 	case worse != "":

@@ -20,9 +20,9 @@ func (c *Comparison) warn() {
 		c.Warnings = append(c.Warnings, "the environments differ in "+d.String())
 	}
 	for _, s := range []Side{c.A, c.B} {
-		if quiet := slices.DeleteFunc(slices.Clone(s.Runs), onBusyMachine); len(quiet) < len(s.Runs) {
+		if strict := slices.DeleteFunc(slices.Clone(s.Runs), allowsBusyMachine); len(strict) < len(s.Runs) {
 			c.Warnings = append(c.Warnings, fmt.Sprintf("%d of %d runs of %s allowed a busy machine (expect.busy_machine), so their times are unreliable",
-				len(s.Runs)-len(quiet), len(s.Runs), s.Name))
+				len(s.Runs)-len(strict), len(s.Runs), s.Name))
 		}
 	}
 	c.Warnings = append(c.Warnings, c.bimodal()...)
@@ -53,7 +53,7 @@ func BimodalText(p stats.Modes) string {
 // TooFewRunsText returns "" if there are enough runs for a difference to be significant. Otherwise it
 // returns a sentence with the number needed.
 func (c *Comparison) TooFewRunsText() string {
-	n, m, metrics := len(c.A.Runs), len(c.B.Runs), c.familySize()
+	n, m, metrics := len(c.A.Runs), len(c.B.Runs), c.familySize() // the metrics that are tested together
 	if c.Paired {
 		if needed := stats.MinPairs(metrics); n < needed {
 			return fmt.Sprintf("%s for statistical significance: at least %d are needed", TooFewPairs(n), needed)
@@ -71,6 +71,8 @@ func (c *Comparison) TooFewRunsText() string {
 }
 
 // MinPairs returns the number of pairs needed for a difference in the metrics to be significant.
+// Counted and timed metrics are corrected for multiple comparisons separately, so the larger group
+// decides.
 func MinPairs(metrics []Metric) int {
 	counted := 0
 	for _, m := range metrics {
@@ -89,7 +91,7 @@ func TooFewPairs(n int) string {
 	return fmt.Sprintf("%d pairs are too few", n)
 }
 
-func onBusyMachine(r *result.Result) bool {
+func allowsBusyMachine(r *result.Result) bool {
 	var p struct {
 		Expect struct {
 			BusyMachine bool `json:"busy_machine"`
@@ -98,8 +100,8 @@ func onBusyMachine(r *result.Result) bool {
 	return json.Unmarshal(r.Profile, &p) == nil && p.Expect.BusyMachine
 }
 
-// maxDrift is the trend over a series of pairs above which a warning is given. Less is harmless,
-// because the runs of a pair are adjacent in time.
+// maxDrift is the relative change from the first pair to the last (0.1 is 10 %) above which a
+// warning is given. Less is harmless, because the runs of a pair are adjacent in time.
 const maxDrift = 0.1
 
 // warnOfDrift warns about metrics of side A that trended during the series, although its settings

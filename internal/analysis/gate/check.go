@@ -38,6 +38,9 @@ func (p Policy) check(row *compare.Row, metricCount int) Check {
 	case tooMuch && c.Significant:
 		c.Status, c.Conclusive = Fail, low > 0
 		c.Reason = fmt.Sprintf("worse by %s (limit %s)", c.formatShare(c.Worse), c.formatShare(c.Allowed))
+		if row.Metric.HigherIsBetter() { // half the throughput is worse by 100 %, which the values make clear
+			c.Reason += fmt.Sprintf(", down from %s to %s", result.ValueText(c.Name, row.A), result.ValueText(c.Name, row.B))
+		}
 	case high < minEffect:
 		c.Conclusive = true // the change is within the limit regardless of noise
 	case row.Noise > maxNoise:

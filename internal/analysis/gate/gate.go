@@ -136,7 +136,7 @@ func Judge(name string, c *compare.Comparison, p Policy, at time.Time) *Report {
 			r.Checks = append(r.Checks, check)
 			continue
 		}
-		check.markInfo("it is spillway's own cost, which only --own-cost judges")
+		check.markInfo("this is spillway's own cost, and affects the verdict only with --own-cost")
 		ownCostChecks = append(ownCostChecks, check)
 	}
 	r.Checks = slices.Concat(r.Checks, p.checkTails(c), ownCostChecks, thresholds(c))

@@ -251,7 +251,7 @@ func (pl *planner) addWorkerSettings(reason string) {
 	}
 	add("workers.count", p.Count, reason)
 	if p.Concurrency == original.Concurrency {
-		add("workers.concurrency", p.Concurrency, "handlers per worker, as measured")
+		add("workers.concurrency", p.Concurrency, "handlers per worker, as in the input runs")
 	} else {
 		add("workers.concurrency", p.Concurrency, fmt.Sprintf("raised from %d, since a profile has at most %d workers", original.Concurrency, maximumOf("workers.count")))
 	}

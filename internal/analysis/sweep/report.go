@@ -70,7 +70,7 @@ func NewReport(name string, axes []profile.Axis, repeat int, cells []Cell, runs 
 		switch {
 		case missing == 0:
 		case len(behind) > 0 && behind[i]:
-			row.note("not repeated: its setting is far behind the best, or failed")
+			row.note("not repeated: under some condition, its setting failed or was far behind the best")
 		default:
 			r.LeftOut += missing
 			row.note("%d of %d runs were skipped", missing, repeat)

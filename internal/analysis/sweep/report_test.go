@@ -265,7 +265,7 @@ func TestWhatIsFarBehindIsNotRunAgain(t *testing.T) {
 		t.Errorf("behind: %v, want the one that failed alone", got)
 	}
 	again := NewReport("mine", r.Axes, 2, []Cell{{0}, {1}}, [][]*result.Result{{measured(200, 20, 1)}, {measured(500, 20, 1), measured(500, 20, 1)}}, []bool{true, false})
-	if notes := strings.Join(again.Notes(), "\n"); again.LeftOut != 0 || !strings.Contains(notes, "cell 1: not repeated: its setting is far behind") {
+	if notes := strings.Join(again.Notes(), "\n"); again.LeftOut != 0 || !strings.Contains(notes, "cell 1: not repeated: under some condition, its setting failed or was far behind") {
 		t.Errorf("%d left out, notes %q", again.LeftOut, notes)
 	}
 }

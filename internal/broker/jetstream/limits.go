@@ -10,13 +10,13 @@ import (
 	"spillway/internal/broker/admin"
 )
 
-// maxRequiredSize caps the default MaxBytes of a stream in an account that requires one. The server
+// defaultMaxBytesCap caps the default MaxBytes of a stream in an account that requires one. The server
 // reserves that much storage.
-const maxRequiredSize = 1 << 30
+const defaultMaxBytesCap = 1 << 30
 
-// requiredSize returns a MaxBytes with which a run's streams together take half of the account's
+// defaultMaxBytes returns a MaxBytes with which a run's streams together take half of the account's
 // free storage, or 0 if the account requires none.
-func requiredSize(account *jetstream.AccountInfo, streams, replicas int) int64 {
+func defaultMaxBytes(account *jetstream.AccountInfo, streams, replicas int) int64 {
 	tier, tiered := account.Tiers["R"+strconv.Itoa(replicas)]
 	if tiered { // an account may have limits by replica count (R1, R3), which count each byte only once
 		replicas = 1
@@ -26,11 +26,12 @@ func requiredSize(account *jetstream.AccountInfo, streams, replicas int) int64 {
 	if !tier.Limits.MaxBytesRequired {
 		return 0
 	}
-	size := int64(maxRequiredSize)
+	size := int64(defaultMaxBytesCap)
 	if limit := tier.Limits.StoreMaxStreamBytes; limit > 0 {
 		size = min(size, limit)
 	}
-	if free := tier.Limits.MaxStore - int64(max(tier.ReservedStore, tier.Store)); tier.Limits.MaxStore > 0 && free > 0 { // otherwise the server rejects the stream with its own explanation
+	// A negative MaxStore is unlimited. If nothing is free, the server rejects the stream and says why.
+	if free := tier.Limits.MaxStore - int64(max(tier.ReservedStore, tier.Store)); tier.Limits.MaxStore > 0 && free > 0 {
 		size = min(size, free/int64(2*streams*replicas))
 	}
 	return size

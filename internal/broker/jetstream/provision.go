@@ -79,7 +79,7 @@ func (ns *namespace) create(ctx context.Context, o Options) (created []string, e
 	}
 	for _, config := range streams {
 		config.Replicas = o.Replicas
-		limitSize(&config, cmp.Or(o.MaxBytes, requiredSize(account, len(streams), o.Replicas)))
+		limitSize(&config, cmp.Or(o.MaxBytes, defaultMaxBytes(account, len(streams), o.Replicas)))
 		_, err := api.CreateStream(ctx, config)
 		if errors.Is(err, jetstream.ErrStreamNameAlreadyInUse) {
 			return created, fmt.Errorf("%w: stream %q already exists; choose another run id", admin.ErrInUse, config.Name)

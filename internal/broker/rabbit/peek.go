@@ -20,9 +20,10 @@ const (
 )
 
 // errPeekUnsupported is returned by Peek on older brokers.
-var errPeekUnsupported = fmt.Errorf("%w before RabbitMQ 4.3: requeueing a message counts as a failed delivery", errors.ErrUnsupported)
+var errPeekUnsupported = fmt.Errorf("%w before RabbitMQ 4.3: older versions count a requeue as a failed delivery", errors.ErrUnsupported)
 
-// Peek returns the ready messages of a queue and requeues them. It implements admin.Peeker.
+// Peek returns the ready messages of a queue, up to the maximum prefetch, and requeues them. It
+// implements admin.Peeker.
 func (ns *namespace) Peek(ctx context.Context, queue string) ([]admin.Stored, error) {
 	found, err := ns.admin.peek(ctx, queue)
 	if err != nil {
@@ -37,7 +38,7 @@ func (a *Admin) peek(ctx context.Context, queue string) ([]admin.Stored, error) 
 	if err != nil || depth.Ready == 0 {
 		return nil, err
 	}
-	conn, err := a.driver.dial(ctx, "spillway look")
+	conn, err := a.driver.dial(ctx, "spillway peek")
 	if err != nil {
 		return nil, err
 	}

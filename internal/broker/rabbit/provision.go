@@ -98,7 +98,7 @@ func (ns *namespace) create(ctx context.Context, runID string) error {
 	case ns.plan.InUse, ns.plan.SelfDeclared:
 		steps = nil
 	}
-	for _, step := range append(steps, ns.AddExtra) {
+	for _, step := range append(steps, ns.DeclareExtraQueues) {
 		if err := step(ctx); err != nil {
 			return err
 		}
@@ -118,9 +118,9 @@ func (ns *namespace) Export(ctx context.Context) ([]byte, error) {
 	return ns.Definitions(ctx, ns.Scope())
 }
 
-// AddExtra creates Plan.Extra: the queues and policies that the run needs next to those of the
+// DeclareExtraQueues creates Plan.Extra: the queues and policies that the run needs next to those of the
 // user's service.
-func (ns *namespace) AddExtra(ctx context.Context) error {
+func (ns *namespace) DeclareExtraQueues(ctx context.Context) error {
 	extra := ns.plan.Extra
 	if extra == nil {
 		return nil

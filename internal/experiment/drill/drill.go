@@ -147,6 +147,9 @@ func (o *Outcome) evidenceText() string {
 	slices.Sort(parts)
 	if m := o.Messages; m != nil {
 		parts = append(parts, fmt.Sprintf("%d offered, %d applied, %d parked, %d duplicates absorbed, %d lost", m.Offered, m.Applied, m.Parked, m.DuplicateDeliveries, m.Lost))
+		if m.Lost > 0 && o.Status == Pass {
+			parts = append(parts, "which this drill expects")
+		}
 	}
 	return strings.Join(parts, ", ")
 }

@@ -188,7 +188,7 @@ func (s *Suite) planReordering() plan {
 	}}
 	switch done := &s.Profile.Service.Done; {
 	case done.Versions == "":
-		p.skip = "spillway cannot check whether an older event overwrites a newer one: set service.done.versions"
+		p.skip = "spillway cannot check whether an older event overwrites a newer one: set service.done.versions to a query for each order's stored version"
 	case strings.Contains(done.Key, "{{order}}"):
 		p.skip = "service.done.key has {{order}}, which the events of an order share: use {{seq}}"
 	}

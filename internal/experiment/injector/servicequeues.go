@@ -47,11 +47,11 @@ type blockWatch struct {
 	countsRejects bool // the queues receive dead letters, so a reject without requeue counts as sent to them
 	depths        func(ctx context.Context) (map[string]int, error)
 
-	routes      atomic.Pointer[[]topology.Binding] // bindings to the queues; nil outside the fault
-	blocked     atomic.Bool                        // set once all queues are blocked, which can take a while
-	refused     atomic.Int64                       // publishes that were nacked or returned
-	unconfirmed atomic.Int64                       // messages sent to the queues without asking for a confirm
-	missing     atomic.Int64                       // unconfirmed messages that did not arrive
+	routes         atomic.Pointer[[]topology.Binding] // bindings to the queues; nil outside the fault
+	blocked        atomic.Bool                        // set once all queues are blocked, which can take a while
+	refused        atomic.Int64                       // copies (retried or parked messages) that were nacked or returned
+	withoutConfirm atomic.Int64                       // publishes outside confirm mode, and rejects if countsRejects is set
+	missing        atomic.Int64                       // those of withoutConfirm that did not arrive
 }
 
 // Observe implements wiretap.Observer. During the fault, it counts the messages that the service
@@ -65,7 +65,7 @@ func (w *blockWatch) Observe(e *wiretap.Event) {
 	case e.Kind == wiretap.Rejected && !e.Requeue && w.countsRejects,
 		e.Kind == wiretap.Published && !e.Confirming && mayRoute(*routes, e):
 		if w.blocked.Load() {
-			w.unconfirmed.Add(1)
+			w.withoutConfirm.Add(1)
 		}
 	case (e.Kind == wiretap.Nacked || e.Kind == wiretap.Returned) && mayRoute(*routes, e):
 		w.refused.Add(1)
@@ -81,7 +81,7 @@ func mayRoute(bindings []topology.Binding, e *wiretap.Event) bool {
 }
 
 // hold returns a function that blocks the queues. On release, it works out how many of the
-// unconfirmed messages are missing from them.
+// messages sent without a confirm are missing from them.
 func (w *blockWatch) hold(blocker admin.Blocker) holdFunc {
 	return func(ctx context.Context) (func(context.Context) error, error) {
 		var routes []topology.Binding
@@ -104,7 +104,7 @@ func (w *blockWatch) hold(blocker admin.Blocker) holdFunc {
 			w.routes.Store(nil)
 			broker.Wait(ctx, arrivalGrace)
 			if depthAfter, err := w.depth(ctx); errors.Join(beforeErr, err) == nil { // without both depths there is no evidence
-				w.missing.Store(max(0, w.unconfirmed.Load()-max(0, depthAfter-depthBefore)))
+				w.missing.Store(max(0, w.withoutConfirm.Load()-max(0, depthAfter-depthBefore)))
 			}
 			return unblock(ctx)
 		}, nil

@@ -95,9 +95,9 @@ func (q *Queries) missingKey(statement *pgconn.StatementDescription) bool {
 	return q.Key.Value == "" && isNumber(statement.Fields[0])
 }
 
-// CheckUnused fails if the tables contain a key of the run before its first message is sent, for
+// CheckNoRunKeys fails if the tables contain a key of the run before its first message is sent, for
 // example from seed data.
-func (q *Queries) CheckUnused(ctx context.Context) error {
+func (q *Queries) CheckNoRunKeys(ctx context.Context) error {
 	if q.Key.UniqueToRun() {
 		return nil
 	}

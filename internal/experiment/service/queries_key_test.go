@@ -77,15 +77,15 @@ func TestQueries_ignoresTimesInAnotherZone(t *testing.T) {
 	}
 }
 
-func TestQueries_CheckUnused(t *testing.T) {
+func TestQueries_CheckNoRunKeys(t *testing.T) {
 	t.Parallel()
 	q, insert := ordersOf(t, "7{{seq}}", "select id from placed")
 	insert("values (1), (7)")
-	must.Do(t, q.CheckUnused(t.Context()))
+	must.Do(t, q.CheckNoRunKeys(t.Context()))
 	insert("values (70)")
 	for _, queries := range [][2]string{{q.SQL, ""}, {q.SQL + " where false", "select id, 1 from placed"}} {
 		q.SQL, q.Effects = queries[0], queries[1]
-		if err := q.CheckUnused(t.Context()); err == nil || !strings.Contains(err.Error(), `returns the key "70" before the first message`) {
+		if err := q.CheckNoRunKeys(t.Context()); err == nil || !strings.Contains(err.Error(), `returns the key "70" before the first message`) {
 			t.Errorf("%v: %v", queries, err)
 		}
 	}

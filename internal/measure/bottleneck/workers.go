@@ -166,7 +166,8 @@ func concurrency(r *run) *finding {
 		evidence:        fmt.Sprintf("Handlers are busy %s of the time%s.", percent(r.busy()), r.whileWaiting()),
 	}
 	if r.serviceTime > 0 {
-		f.evidence += fmt.Sprintf(" With a total concurrency of %s across all workers and %s per attempt, they complete at most %s attempts/s.", number(r.handlers()), formatSeconds(r.serviceTime), number(r.handlers()/r.serviceTime))
+		f.evidence += fmt.Sprintf(" With %d handlers per worker, %s in total, and %s per attempt, they complete at most %s attempts/s.",
+			r.profile.Workers.Concurrency, number(r.handlers()), formatSeconds(r.serviceTime), number(r.handlers()/r.serviceTime))
 	}
 	if orZero(r.util.Database)+orZero(r.util.PoolWait) >= dominant {
 		r.doubtDatabase(f)

@@ -23,7 +23,7 @@ const (
 	WithoutEffect
 	// Stuck: not handled, and still in a work or retry queue.
 	Stuck
-	// Parked: not handled, and in a queue that nothing consumes.
+	// Parked: not handled, and moved to a dead-letter queue.
 	Parked
 	// Unacked: handled, and still in a work queue.
 	Unacked

@@ -34,7 +34,7 @@ type Script struct {
 	Database string // the database that \connect names, which the run's database replaces; "" for none
 
 	tool       tool
-	units      []*unit
+	units      []*unit // files, or their Up parts, in order
 	omitted    Omissions
 	statements int
 }
@@ -132,7 +132,7 @@ func (p position) String() string {
 const (
 	omitDown              = "Down migrations"
 	omitUnappliedFile     = "files that the tool does not apply"
-	omitDatabaseStatement = "statements on the database itself, since the run has its own"
+	omitDatabaseStatement = "statements such as CREATE DATABASE, since the run has its own database"
 	omitMissingRole       = "statements for roles that do not exist"
 	omitForeignRole       = "changes to roles that setup.sql did not create"
 	omitPermission        = "role, owner and privilege statements that the user may not run"

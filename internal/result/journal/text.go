@@ -18,7 +18,7 @@ var meanings = map[string]string{
 	Duplicated:    "took effect more than once",
 	WithoutEffect: "recorded as handled, without an effect",
 	Stuck:         "not handled, and still in a work or retry queue",
-	Parked:        "not handled, and in a queue that nothing consumes",
+	Parked:        "not handled, and moved to a dead-letter queue",
 	Unacked:       "handled, but still in a work queue",
 }
 

@@ -20,11 +20,11 @@ type Target struct {
 
 // Errors for invalid URLs. None includes the URL.
 var (
-	errInvalidURL  = errors.New("invalid URL; want one presigned for PUT, such as https://bucket.s3.region.amazonaws.com/run.tar.gz?X-Amz-Signature=abc")
-	errPlainHTTP   = errors.New("plain HTTP would expose the files and the signed URL; use https://")
-	errNoSignature = errors.New("the URL has no signature; quote it, since a shell cuts it off at an unquoted &")
-	errHeaders     = errors.New("the URL was signed with extra headers; sign only the host header, without a content type")
-	errExpires     = errors.New("the URL has no valid expiry time; check that it was not changed after signing")
+	errInvalidURL    = errors.New("invalid URL; want one presigned for PUT, such as https://bucket.s3.region.amazonaws.com/run.tar.gz?X-Amz-Signature=abc")
+	errPlainHTTP     = errors.New("plain HTTP would expose the files and the signed URL; use https://")
+	errNoSignature   = errors.New("the URL has no signature; quote it, since a shell cuts it off at an unquoted &")
+	errHeaders       = errors.New("the URL was signed with extra headers; sign only the host header, without a content type")
+	errInvalidExpiry = errors.New("the URL has no valid expiry time; check that it was not changed after signing")
 )
 
 // Parse parses a presigned URL. It checks the signature parameters against the request that Send
@@ -57,7 +57,7 @@ func signatureExpiry(q url.Values) (time.Time, error) {
 		case q.Get(prefix+"SignedHeaders") != "host":
 			return time.Time{}, errHeaders
 		case err != nil || expiresErr != nil:
-			return time.Time{}, errExpires
+			return time.Time{}, errInvalidExpiry
 		}
 		return signedAt.Add(time.Duration(seconds) * time.Second), nil
 	}

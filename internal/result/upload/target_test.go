@@ -21,7 +21,7 @@ func TestParse_rejectsInvalidURLs(t *testing.T) {
 		"http://b.s3.test/o?secret":    errPlainHTTP,
 		s3:                             errNoSignature,
 		s3 + "&X-Amz-Signature=secret&X-Amz-SignedHeaders=content-type%3Bhost": errHeaders,
-		s3 + "&X-Amz-Signature=secret&X-Amz-SignedHeaders=host":                errExpires,
+		s3 + "&X-Amz-Signature=secret&X-Amz-SignedHeaders=host":                errInvalidExpiry,
 	} {
 		if _, err := Parse(text); !errors.Is(err, want) || strings.Contains(err.Error(), "secret") {
 			t.Errorf("%q: error %v, want %v", text, err, want)

@@ -83,7 +83,7 @@ type emission struct {
 
 // severityOf maps the methods of verdict.Findings to the severity that they record.
 var severityOf = map[string]string{
-	"Broken": "error", "Invalid": "error", "Machine": "error", "Missed": "error", "Cause": "error",
+	"Broken": "error", "Invalid": "error", "HostIssue": "error", "Missed": "error", "Cause": "error",
 	"Warn": "warning", "Info": "info",
 }
 
@@ -118,7 +118,7 @@ func codeExprs(file string, n ast.Node) (candidates []ast.Expr, severity string)
 			return n.Args[:1], severity
 		}
 		// Callbacks through which the parts of a run report findings.
-		if _, local := n.Fun.(*ast.Ident); local && (name == "found" || name == "add") && strings.HasPrefix(file, "experiment/") {
+		if _, local := n.Fun.(*ast.Ident); local && (name == "found" || name == "add" || name == "addFinding") && strings.HasPrefix(file, "experiment/") {
 			return n.Args, ""
 		}
 	case *ast.KeyValueExpr: // of a result.Finding literal

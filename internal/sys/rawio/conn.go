@@ -1,8 +1,9 @@
 // Package rawio does socket I/O and short sleeps with raw system calls, to save CPU time.
 //
-// The calls do not block, so the Go runtime need not know about them. Each call of package net that
-// follows a pause wakes the runtime's sysmon thread, which then polls every 20 µs for a while (Go
-// 1.26). When messages are sent at a fixed rate, nearly every call follows a pause.
+// The socket calls do not block, so the Go runtime need not know about them. Each call of package
+// net in an idle process wakes the runtime's sysmon thread, which then polls every 20 µs for a
+// while (Go 1.26). When messages are sent at a fixed rate, the process is idle before nearly every
+// call.
 // BenchmarkSchedule measures the cost.
 package rawio
 

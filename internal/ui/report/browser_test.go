@@ -22,7 +22,7 @@ func TestPagesInABrowser(t *testing.T) {
 		// Colours do not depend on the width, so two displays cover both themes and both widths.
 		isForEverybody(t, browser.Open(t, address, webtest.Display{Dark: true, Width: 360}), "report-phone")
 		p := browser.Open(t, address, webtest.Display{})
-		t.Logf("drawn after %v", p.DrawnAfter()) // before anything is clicked
+		t.Logf("drawn after %v", p.TimeToLastDraw()) // before anything is clicked
 		if got := p.Requests(); len(got) != 1 {
 			t.Errorf("requests %q, want the page alone", got)
 		}

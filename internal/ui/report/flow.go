@@ -25,7 +25,7 @@ func finalStates(m *result.Messages) []finalState {
 		{Name: "ignored by the workers", Count: m.Ignored, Colour: "sky"},
 		{Name: "parked", Count: m.Parked, Colour: "purple"},
 		{Name: "still queued at the end", Count: m.QueuedAtEnd, Colour: "blue"},
-		{Name: "expired in the parking lot", Count: m.Expired, Colour: "purple"},
+		{Name: "expired in the parking queue", Count: m.Expired, Colour: "purple"},
 		{Name: "lost", Count: m.Lost, Colour: "bad", Bad: true},
 		{Name: "not audited, possibly lost", Count: m.NotAudited, Colour: "orange", Bad: true},
 	}

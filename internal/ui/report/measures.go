@@ -33,7 +33,7 @@ func measureCharts() []timeChart {
 			{Label: "all unsettled", Colour: "grey", column: "oldest_unsettled_seconds"},
 			{Label: "in the work queue", Colour: "blue", column: "oldest_work_seconds"},
 			{Label: "in retry tiers", Colour: "orange", column: "oldest_retry_seconds"},
-			{Label: "in the parking lot", Colour: "purple", Hidden: true, column: "oldest_parking_seconds"},
+			{Label: "in the parking queue", Colour: "purple", Hidden: true, column: "oldest_parking_seconds"},
 		}}},
 		{chart: chart{Title: result.ConfirmLatencyName, Unit: "s", YTitle: "latency (log scale)", Log: true, Series: []line{
 			{Label: "p99", Colour: "orange", column: confirmP99Column},

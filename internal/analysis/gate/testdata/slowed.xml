@@ -3,7 +3,7 @@
   <testcase name="guarantees" classname="spillway.gate" time="0"></testcase>
   <testcase name="comparable" classname="spillway.gate" time="0"></testcase>
   <testcase name="rates.applied_per_second" classname="spillway.gate" time="0">
-    <failure message="fail: worse by 10.0 % (limit 5.0 %)"></failure>
+    <failure message="fail: worse by 10.0 % (limit 5.0 %), down from 797 to 726"></failure>
     <system-out>baseline 797.0172331763724, candidate 725.6338042396965, worse by +10.0 %, allowed 5.0 %</system-out>
   </testcase>
   <testcase name="latency_seconds.service.p50" classname="spillway.gate" time="0">

@@ -147,8 +147,8 @@ func (p *Page) DrawnTexts() []string {
 	return Eval[[]string](p, `[...drawn.texts]`)
 }
 
-// DrawnAfter returns the time from the start of loading until text was last drawn on a canvas.
-func (p *Page) DrawnAfter() time.Duration {
+// TimeToLastDraw returns the time from the start of loading until text was last drawn on a canvas.
+func (p *Page) TimeToLastDraw() time.Duration {
 	p.tb.Helper()
 	return time.Duration(Eval[float64](p, `drawn.at`) * float64(time.Millisecond))
 }

@@ -28,7 +28,7 @@ const definitions = ({ run, measures: [age, confirm, storm, inbox] }) => [
       value('all unsettled', 'grey', (s) => s.oldest_seconds.unsettled),
       value('in the work queue', 'blue', (s) => s.oldest_seconds.work),
       value('in retry tiers', 'orange', (s) => s.oldest_seconds.retry),
-      value('in the parking lot', 'purple', (s) => s.oldest_seconds.parking, { hidden: true }), // it only grows, and would dwarf the others
+      value('in the parking queue', 'purple', (s) => s.oldest_seconds.parking, { hidden: true }), // it only grows, and would dwarf the others
     ],
   },
   {

@@ -2,11 +2,11 @@
 # your own (--postgres).
 name: tune-inbox
 description: >-
-  Compares three inbox strategies with handlers that only claim a message and update the stock. The
-  strategies are a transaction of several statements, a single statement, and batches of several
+  Compares three inbox strategies with handlers that only insert the message id and update one row.
+  The strategies are a transaction of several statements, a single statement, and batches of several
   messages per COMMIT. Each runs against a local database and with 2 ms of added latency, where
-  every round trip counts. The load exceeds the capacity of a single handler, so a slow strategy
-  raises the sojourn time, and one that is too slow lowers the goodput.
+  every round trip counts. The rate is fixed, so a slow strategy raises the sojourn time, and one
+  that cannot keep up applies fewer messages per second.
 
 load:
   rate: 1000

@@ -114,7 +114,7 @@ func (a *app) doctor(ctx context.Context, f *doctorFlags) error {
 	if f.clean {
 		err = found.remove(ctx, d)
 	}
-	d.add(found.check(f.clean && err == nil))
+	d.add(found.asCheck(f.clean && err == nil))
 	if err := errors.Join(err, printChecks(a.stdout, d.checks, f.asJSON)); err != nil {
 		return environmentError(err)
 	}

@@ -85,7 +85,8 @@ func (l leftovers) remove(ctx context.Context, d *diagnosis) error {
 	return errors.Join(problems...)
 }
 
-func (l leftovers) check(removed bool) check {
+// asCheck returns doctor's line for the leftovers. removed says that they were just deleted.
+func (l leftovers) asCheck(removed bool) check {
 	c := check{Area: "servers", Name: "leftovers", Condition: checkOK, Detail: "none"}
 	names, kinds := map[string][]string{}, []string(nil)
 	for _, leftover := range l.atBroker {

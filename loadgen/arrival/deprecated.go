@@ -13,7 +13,7 @@ import (
 
 // ErrBadRate is returned by New for a rate that is not a finite number above 0.
 //
-// Deprecated: NewFlat returns ErrNegativeRate.
+// Deprecated: Use NewFlat, which accepts a rate of 0 and returns ErrNegativeRate below it.
 var ErrBadRate = errors.New("the rate is not a finite number above 0")
 
 // LineError is an error in one line of a file. It has the fields Line, counted from 1, and Err.
@@ -93,7 +93,7 @@ func totalAt(rate float64, span time.Duration) (int64, error) {
 	return floor(expected), nil
 }
 
-// ReadReplayTimes is ReadReplay with the signature that it had in release fa378d8.
+// ReadReplayTimes is like ReadReplay, but returns only the arrival times.
 //
 // Deprecated: Use ReadReplay and Recording.Times.
 func ReadReplayTimes(r io.Reader) ([]time.Duration, error) {

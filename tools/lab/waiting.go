@@ -51,9 +51,9 @@ func overheadOf(r *result.Result, started, ended time.Time) round {
 	load, drain, audit := phases["load"], phases["drain"], phases["audit"]
 	return round{
 		"overhead s": ended.Sub(started).Seconds() - (load.EndSeconds - load.StartSeconds),
-		"before s": r.Run.FinishedAt.Sub(started).Seconds() - (audit.EndSeconds - load.StartSeconds),
-		"drain s":  drain.EndSeconds - load.EndSeconds,
-		"audit s":  audit.EndSeconds - drain.EndSeconds,
-		"after s":  ended.Sub(r.Run.FinishedAt).Seconds(),
+		"before s":   r.Run.FinishedAt.Sub(started).Seconds() - (audit.EndSeconds - load.StartSeconds),
+		"drain s":    drain.EndSeconds - load.EndSeconds,
+		"audit s":    audit.EndSeconds - drain.EndSeconds,
+		"after s":    ended.Sub(r.Run.FinishedAt).Seconds(),
 	}
 }

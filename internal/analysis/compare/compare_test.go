@@ -194,7 +194,7 @@ func TestTheAnswerComesFirst(t *testing.T) {
 		"Choose B: it is better in latency_seconds.service.p50 (-50.0 %)\nConfidence: 10 pairs":                                        {10, handler, func(_ int, b *result.Result) { b.Latency.Service.P50 /= 2 }},
 		"B is neither better nor worse, but differs in messages.delivered (+100.0 %)\n":                                                {10, "messages.delivered", func(_ int, b *result.Result) { b.Messages.Delivered *= 2 }},
 		"No significant difference; more runs may reveal a small one\nConfidence: 10 pairs":                                            {10, handler, func(_ int, _ *result.Result) {}},
-		"Undecided: too few runs to tell a change from noise; add more runs\nConfidence: none, because 1 pair is too few":                            {1, handler, func(_ int, b *result.Result) { b.Latency.Service.P50 *= 2 }},
+		"Undecided: too few runs to tell a change from noise; add more runs\nConfidence: none, because 1 pair is too few":              {1, handler, func(_ int, b *result.Result) { b.Latency.Service.P50 *= 2 }},
 		"Run run-1-3 of b broke a guarantee; investigate that first\nConfidence: certain; a single violation is conclusive\n": {10, handler, func(i int, b *result.Result) {
 			if i == 2 {
 				b.Verdict, b.Run.ExitCode = result.Fail, result.ExitBroken

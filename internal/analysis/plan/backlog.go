@@ -21,7 +21,7 @@ const (
 func (pl *planner) fitBacklog() {
 	l := &pl.planned.Load
 	part := math.Ceil(min(float64(pl.req.Backlog)/pl.totalQueues(), max(simulatedBacklogMessages, float64(simulatedBacklogBuffers*pl.planned.Workers.Count*pl.planned.Workers.Prefetch))))
-	l.Backlog, l.Warmup, l.Duration = int64(part), 0, settleTime
+	l.Backlog, l.Warmup, l.Duration = int64(part), 0, extraLoadTime
 	for _, scenario := range []*planner{pl.pessimistic(), pl} {
 		if drain := scenario.fluidDrain(part); !math.IsInf(drain, 1) {
 			l.Duration += seconds(min(maxLoadDuration.Seconds(), 2*drain))
@@ -73,7 +73,7 @@ func (pl *planner) addDrainTable() error {
 	for _, workers := range tableCounts(pl.original.Workers.Count, pl.planned.Workers.Count, maximumOf("workers.count")) {
 		p := *pl.planned
 		other := pl.with(pl.calibration, &p)
-		other.resize(sizing{workers, p.Workers.Concurrency, pl.spareRoundTrips})
+		other.resize(sizing{workers, p.Workers.Concurrency, pl.prefetchHeadroom})
 		f, err := Simulate(&p, pl.calibration, 0, searchEvents)
 		if err != nil {
 			return err

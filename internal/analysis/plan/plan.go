@@ -13,7 +13,7 @@
 //     run reached is undecided.
 //   - Every profile key is classified in keys.go.
 //   - A key that the user has set is never changed.
-//   - A missed plan gives the reason.
+//   - A plan that misses an objective gives the reason.
 package plan
 
 import (
@@ -80,9 +80,9 @@ type planner struct {
 	planned         *profile.Profile // the planned profile of one queue
 	plan            *Plan
 
-	forecast        *Forecast // forecast for the chosen settings
-	keepTiers       bool      // do not shorten the retry tiers: shorter ones were tried and did not help
-	spareRoundTrips int       // prefetch beyond one message per handler, as a multiple of the messages that a worker finishes during an ack's round trip
+	forecast         *Forecast // forecast for the chosen settings
+	keepTiers        bool      // do not shorten the retry tiers: shorter ones were tried and did not help
+	prefetchHeadroom int       // prefetch beyond one message per handler, as a multiple of the messages that a worker finishes during an ack's round trip
 }
 
 // Build returns the plan for a request. p holds the initial settings, usually those of a measured
@@ -95,14 +95,14 @@ func Build(req Request, p *profile.Profile, c *Calibration) (*Plan, error) {
 	if c.MaxRate == 0 {
 		return nil, fmt.Errorf("every result %w: rates.applied_per_second", ErrNoMetric)
 	}
-	pl, rateMeasured, err := chooseSettings(req, p, c.forNetwork(p))
+	pl, throughputProven, err := chooseSettings(req, p, c.forNetwork(p))
 	if err != nil {
 		return nil, err
 	}
 	if err := pl.fillPlan(); err != nil {
 		return nil, err
 	}
-	if pl.plan.Met && !rateMeasured {
+	if pl.plan.Met && !throughputProven {
 		pl.plan.markUndecided(c.untestedReason())
 	}
 	return pl.plan, nil
@@ -113,8 +113,8 @@ func Build(req Request, p *profile.Profile, c *Calibration) (*Plan, error) {
 //
 // The backlog of an outage drains as fast as the servers allow. If no run showed their limit, an
 // outage is therefore planned with the highest measured rate as the limit, and with no limit only
-// if that plan is missed.
-func chooseSettings(req Request, p *profile.Profile, c *Calibration) (pl *planner, rateMeasured bool, err error) {
+// if that plan misses an objective.
+func chooseSettings(req Request, p *profile.Profile, c *Calibration) (pl *planner, throughputProven bool, err error) {
 	if req.Outage > 0 && !c.saturated() {
 		if pl, err = findSettings(req, p, c.cappedAtMaxRate()); err != nil || pl.plan.Met {
 			return pl, true, err
@@ -209,7 +209,7 @@ func (r *Request) checkKeysSetByUser() error {
 		{"load.rate", "--rate"}, {"load.backlog", "--backlog"}, {"load.mode", "--rate"}, {"load.shape", "--day"}, {"faults", "--outage"}, {"thresholds", "--slo"},
 	} {
 		if r.setByUser(key[0]) {
-			return fmt.Errorf("%w: --set %s; use %s, or --predict for a whole profile", ErrRequest, key[0], key[1])
+			return fmt.Errorf("%w: the plan sets %s itself; use %s, or --predict for a whole profile", ErrRequest, key[0], key[1])
 		}
 	}
 	return nil
@@ -221,7 +221,7 @@ func (r *Request) checkObjectives() error {
 			return fmt.Errorf("%q %w: a plan does not predict it", t.Path, ErrNoMetric)
 		}
 		if t.Path == drainPath {
-			return fmt.Errorf("%w: --slo %s; use --backlog and --within", ErrRequest, t.Path)
+			return fmt.Errorf("%w: --slo cannot limit %s; use --backlog and --within", ErrRequest, t.Path)
 		}
 		if r.Outage == 0 && strings.HasPrefix(t.Path, "retry_storm.") {
 			return fmt.Errorf("%q %w: there is no retry storm without --outage", t.Path, ErrNoMetric)
@@ -254,7 +254,7 @@ func (pl *planner) totalQueues() float64 { return float64(pl.plan.Asked.Stacks *
 const (
 	beforeOutage    = 30 * time.Second // load before the outage; long enough to measure the normal age of messages
 	loadAfterFactor = 3                // load after the outage, as a multiple of it; long enough to reveal a retry storm that does not end
-	settleTime      = time.Minute
+	extraLoadTime   = time.Minute      // load with a backlog, and further load after an outage, so that a short one also has time to recover
 	drainTimeout    = 12 * time.Hour
 )
 
@@ -293,7 +293,7 @@ const (
 )
 
 func (pl *planner) loadDuration() time.Duration {
-	aroundOutage := beforeOutage + (1+loadAfterFactor)*pl.req.Outage + settleTime
+	aroundOutage := beforeOutage + (1+loadAfterFactor)*pl.req.Outage + extraLoadTime
 	if pl.req.Outage > 0 || pl.req.Backlog > 0 {
 		return aroundOutage
 	}

@@ -39,7 +39,8 @@ func databaseTimes(r Run) (sim.Times, error) {
 }
 
 // serviceTimes returns the distribution of service times from the histogram in the run's directory.
-// If only result.json was kept, it uses the quantiles there.
+// If only result.json was kept, it uses the quantiles there. A measured service time includes the
+// pool wait and the database, whereas the profile key workers.service is the simulated work alone.
 func serviceTimes(r *result.Result) (sim.Times, error) {
 	f, err := os.Open(latencyLog(r, "service"))
 	if errors.Is(err, os.ErrNotExist) {
@@ -53,8 +54,8 @@ func serviceTimes(r *result.Result) (sim.Times, error) {
 	if err != nil {
 		return nil, err
 	}
-	if shares := recorder.PartMeans(sim.TimesLevels); shares != nil {
-		return shares, nil
+	if times := recorder.PartMeans(sim.TimesLevels); times != nil {
+		return times, nil
 	}
 	return nil, fmt.Errorf("%w: its histogram of service times is empty", ErrNoMetric)
 }

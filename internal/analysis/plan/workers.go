@@ -10,9 +10,9 @@ import (
 
 // sizing holds the variables of the worker search.
 type sizing struct {
-	workers         int
-	concurrency     int
-	spareRoundTrips int // see planner.spareRoundTrips
+	workers          int
+	concurrency      int
+	prefetchHeadroom int // see planner.prefetchHeadroom
 }
 
 // planWorkers finds the minimum number of workers, and their prefetch, that meets every objective in
@@ -64,7 +64,7 @@ func (pl *planner) searchSizing(scenario func(*planner) *planner) (best sizing, 
 			break
 		}
 	}
-	best.spareRoundTrips = pl.spareCandidates(best.concurrency)[0]
+	best.prefetchHeadroom = pl.spareCandidates(best.concurrency)[0]
 	pl.resize(best)
 	best.workers = pl.clampWorkers(max(pl.pessimistic().initialWorkers(), pl.original.Workers.Count))
 	return best, false, nil
@@ -101,7 +101,7 @@ func (pl *planner) searchPrefetch(scenario func(*planner) *planner, concurrency 
 	return best, found, nil
 }
 
-// spareCandidates returns the values of planner.spareRoundTrips to try, the preferred one first. A larger
+// spareCandidates returns the values of planner.prefetchHeadroom to try, the preferred one first. A larger
 // prefetch keeps fast handlers busy. With slow handlers it only makes messages wait behind a slow
 // job while other workers are idle.
 func (pl *planner) spareCandidates(concurrency int) []int {
@@ -208,12 +208,12 @@ func (pl *planner) simulateMisses() ([]string, error) {
 // resize applies a sizing and derives prefetch, ack batch and pool size from it.
 func (pl *planner) resize(s sizing) {
 	p, original := &pl.planned.Workers, &pl.original.Workers
-	p.Count, p.Concurrency, pl.spareRoundTrips = s.workers, s.concurrency, s.spareRoundTrips
+	p.Count, p.Concurrency, pl.prefetchHeadroom = s.workers, s.concurrency, s.prefetchHeadroom
 	if !pl.req.setByUser("workers.prefetch") {
 		// The buffer must cover the messages that a worker finishes while an ack is batched and in
 		// transit.
 		inFlight := float64(p.Concurrency) / pl.handlerSeconds() * (pl.calibration.Confirm + p.AckInterval).Seconds()
-		p.Prefetch = min(maximumOf("workers.prefetch"), p.Concurrency+int(math.Ceil(float64(s.spareRoundTrips)*inFlight)))
+		p.Prefetch = min(maximumOf("workers.prefetch"), p.Concurrency+int(math.Ceil(float64(s.prefetchHeadroom)*inFlight)))
 		if pl.req.setByUser("workers.ack_batch") {
 			p.Prefetch = max(p.Prefetch, original.AckBatch)
 		}
@@ -255,7 +255,7 @@ func (pl *planner) addWorkerSettings(reason string) {
 	} else {
 		add("workers.concurrency", p.Concurrency, fmt.Sprintf("raised from %d, since a profile has at most %d workers", original.Concurrency, maximumOf("workers.count")))
 	}
-	if pl.spareRoundTrips == 0 {
+	if pl.prefetchHeadroom == 0 {
 		add("workers.prefetch", p.Prefetch, "one message per handler, so that none waits behind a slow one")
 	} else {
 		add("workers.prefetch", p.Prefetch, "one message per handler, plus enough to cover an ack's round trip")

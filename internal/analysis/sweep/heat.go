@@ -11,7 +11,7 @@ type Heat struct {
 	Across, Down  string   // profile keys of the two axes; Down is "" with a single axis
 	Columns, Rows []string // values of the two axes
 	Fixed         string   // values of the other axes; may be empty
-	Cells         [][]int  // cell index by row and column; -1 if not sampled
+	Cells         [][]int  // index in Report.Rows, by the map's row and column; -1 if not sampled
 }
 
 // Heat returns the layout of the heat map.
@@ -31,7 +31,7 @@ func (r *Report) Heat() Heat {
 		fixed = append(fixed, r.Axes[axis].Key+"="+r.Axes[axis].Values[base[axis]])
 	}
 	h.Fixed = strings.Join(fixed, " ")
-	places := make(map[string]int, len(r.Rows)) // each cell's row index plus 1, so that 0 means absent
+	places := make(map[string]int, len(r.Rows)) // each cell's index in r.Rows plus 1, so that 0 means absent
 	for i, row := range r.Rows {
 		places[row.Cell.key()] = i + 1
 	}
@@ -50,13 +50,15 @@ func (r *Report) Heat() Heat {
 	return h
 }
 
-// Shades of a heat map, from matching the best cell of the same condition to several times worse.
+// Shades of a heat map, from matching the best cell under the same conditions (the axes that are
+// not tuned, such as a network delay) to several times worse.
 const (
 	NoShade   = -1 // the cell is not eligible
 	BestShade = 0
 )
 
-// Shade returns how dark a cell is in the map of the k-th objective: BestShade up to 4, or NoShade.
+// Shade returns how dark a cell is in the map of the k-th objective: from 0 (BestShade) to 4,
+// or NoShade. cell is an index in r.Rows.
 func (r *Report) Shade(cell, k int) int {
 	row := &r.Rows[cell]
 	switch {

@@ -166,7 +166,7 @@ func (r *Runner) WorkObservers() event.Work {
 // the wire, such a return is visible only as a delivery, so the wrapper counts it then.
 func (r *Runner) retryReturnObserver(counter event.WorkObserver) event.WorkObserver {
 	if r.Tap != nil {
-		return storm.OnDelivery{WorkObserver: counter}
+		return storm.RetryOnRedelivery{WorkObserver: counter}
 	}
 	return counter
 }

@@ -16,7 +16,8 @@ import (
 )
 
 // readStreams records the messages in JetStream's streams, and leaves them there. A message stays
-// in its stream until it is acked, and is readable even while delivered, so held is always 0.
+// in its stream until it is acked, and is readable even while delivered. So held, the number of
+// messages that the audit cannot read, is always 0.
 func (ev evidence) readStreams(ctx context.Context, r Run) (held int64, err error) {
 	conn, err := connectToNATS(r)
 	if err != nil {

@@ -6,8 +6,8 @@ import (
 )
 
 // View is a snapshot of the ledger: the number of messages in each place, and the age of the
-// oldest. An age is 0 for an empty place, and UnknownAge for tiers that workers do not report; see
-// SetDepths.
+// oldest. An age is 0 for an empty place, and UnknownAge for retry tiers (one queue per retry
+// delay) that workers do not report; see SetDepths.
 //
 // Ages are exact, except for the delay in reporting an event and, for messages back from a tier,
 // the difference between the tier's actual and configured delay. The broker cannot provide ages:
@@ -18,15 +18,15 @@ type View struct {
 	Retry     time.Duration            // oldest in any tier
 	Parking   time.Duration            // oldest in the parking queue
 	Unsettled time.Duration            // oldest unsettled anywhere, since it was due
-	WorkBound time.Duration            // for a polled service, the upper bound of Work: as if nothing finished since the last poll; otherwise 0
-	Tiers     map[string]time.Duration // age of the oldest in each tier, by nominal name
+	WorkBound time.Duration            // if spillway polls a user's service for progress, the upper bound of Work: as if nothing finished since the last poll; otherwise 0
+	Tiers     map[string]time.Duration // age of the oldest in each tier, by its delay before topology.time_scale
 	InTier    map[string]int           // number of messages in each tier
 	Backlog   int                      // in the work queue, according to events
 	Held      int                      // delivered, unsettled
 	Pending   int                      // due, not known to be at the broker
 	RetryDebt int                      // waiting in the retry tiers
 
-	Unreported int // settled by a user's service, but not known to be done or parked
+	Unreported int // acked or rejected by a user's service, but not known to be done or parked
 
 	GracePeriod time.Duration // how long a message may have no events and be in no queue before it is given up
 }

@@ -36,11 +36,7 @@ func (p Policy) check(row *compare.Row, metricCount int) Check {
 	tooMuch, pairs := c.Worse > c.Allowed, len(row.Ratios)
 	switch {
 	case tooMuch && c.Significant:
-		c.Status, c.Conclusive = Fail, low > 0
-		c.Reason = fmt.Sprintf("worse by %s (limit %s)", c.formatShare(c.Worse), c.formatShare(c.Allowed))
-		if row.Metric.HigherIsBetter() { // half the throughput is worse by 100 %, which the values make clear
-			c.Reason += fmt.Sprintf(", down from %s to %s", result.ValueText(c.Name, row.A), result.ValueText(c.Name, row.B))
-		}
+		c.Status, c.Conclusive, c.Reason = Fail, low > 0, c.regressionText()
 	case high < minEffect:
 		c.Conclusive = true // the change is within the limit regardless of noise
 	case row.Noise > maxNoise:
@@ -55,6 +51,16 @@ func (p Policy) check(row *compare.Row, metricCount int) Check {
 		c.Status, c.Reason = inconclusive, fmt.Sprintf("%d pairs cannot show whether it is worse by more than %s", pairs, c.formatShare(c.Allowed))
 	}
 	return c
+}
+
+// regressionText describes a regression beyond the limit. For a throughput it adds both values,
+// because half the throughput counts as worse by 100 %.
+func (c *Check) regressionText() string {
+	text := fmt.Sprintf("worse by %s (limit %s)", c.formatShare(c.Worse), c.formatShare(c.Allowed))
+	if c.Row.Metric.HigherIsBetter() {
+		text += fmt.Sprintf(", down from %s to %s", result.ValueText(c.Name, c.Row.A), result.ValueText(c.Name, c.Row.B))
+	}
+	return text
 }
 
 // minEffect returns the regression that is always allowed for a metric, regardless of noise.

@@ -240,3 +240,14 @@ func TestRead_masksStoredSecrets(t *testing.T) {
 		t.Errorf("want three masked addresses in %s", read)
 	}
 }
+
+func TestSummary_namesTimeScaleOfTiers(t *testing.T) {
+	t.Parallel()
+	for scale, want := range map[string]bool{"0.02": true, "1": false} {
+		r := sample()
+		r.Profile, r.OldestAge.Tiers = json.RawMessage(`{"topology":{"time_scale":`+scale+`}}`), map[string]*Age{"5s": {Max: 0.1}}
+		if got := summaryOf(t, r); strings.Contains(got, "times "+scale+" (topology.time_scale)") != want {
+			t.Errorf("scale %s is mentioned: %t, want %t\n%s", scale, !want, want, got)
+		}
+	}
+}

@@ -122,3 +122,14 @@ func TestJSONAndJUnit(t *testing.T) {
 		t.Errorf("suite %+v", s)
 	}
 }
+
+func TestTable_marksExpectedLoss(t *testing.T) {
+	t.Parallel()
+	for verdict, want := range map[result.Verdict]bool{result.Pass: true, result.Fail: false} {
+		res := &result.Result{Verdict: verdict, Messages: result.Messages{Lost: 14}}
+		table := render(t, Table, []Outcome{NewOutcome("early-ack", res, nil, 1)})
+		if got := strings.Contains(table, "14 lost, which this drill expects"); got != want {
+			t.Errorf("%s: marked as expected: %t, want %t\n%s", verdict, got, want, table)
+		}
+	}
+}

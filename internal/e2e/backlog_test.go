@@ -50,8 +50,8 @@ func TestBacklog_aloneEndsWhenDrained(t *testing.T) {
 func TestBacklog_loadAndFaultsStartWithTheConsumers(t *testing.T) {
 	t.Parallel()
 	// A window of 1 makes publishing the backlog take a while.
-	args := fourHandlers("load.backlog=200", "load.rate=50", "load.duration=2s", "load.confirm_window=1", "network.broker_delay=5ms", "topology.tiers=[100ms]",
-		"faults=[{kind: workers.fail, from: 500ms, for: 1s, fail: {transient: 0.3}}]")
+	args := fourHandlers("load.backlog=200", "load.rate=25", "load.duration=4s", "load.confirm_window=1", "network.broker_delay=5ms", "topology.tiers=[100ms]",
+		"load.shed_after=3m", "drain.timeout=3m", "retry.attempts=50", "faults=[{kind: workers.fail, from: 500ms, for: 3s, fail: {transient: 0.3}}]")
 	r := runProfile(t, sharedServers(t).call(args...), 0)
 	r.noErrors(t)
 	b := r.Backlog
@@ -65,7 +65,7 @@ func TestBacklog_loadAndFaultsStartWithTheConsumers(t *testing.T) {
 		t.Errorf("%v s ready and %v s in the broker; a backlog waits in the queue", number(s.Ready), number(s.Broker))
 	}
 	load := r.Phases[1]
-	if load.Name != "load" || load.StartSeconds < 0.5+b.FillSeconds || load.EndSeconds-load.StartSeconds < 1.9 || r.Faults[0].StartSeconds < load.StartSeconds+0.499 {
+	if load.Name != "load" || load.StartSeconds < 0.5+b.FillSeconds || load.EndSeconds-load.StartSeconds < 3.9 || r.Faults[0].StartSeconds < load.StartSeconds+0.499 {
 		t.Errorf("phases %+v, fault at %v s; want both after the backlog", r.Phases, r.Faults[0].StartSeconds)
 	}
 	for _, row := range series(t, r) {
@@ -99,21 +99,36 @@ func TestBacklog_ofAService(t *testing.T) {
 	}
 }
 
+// poolBacklog returns a call whose handlers drain a backlog of 400 messages as fast as the pool allows.
+func poolBacklog(t *testing.T, settings ...string) call {
+	t.Helper()
+	return sharedServers(t).call(fourHandlers(append(settings, "load.backlog=400", "load.rate=0", "load.duration=1s", "workers.service.mean=0s")...)...)
+}
+
+func (r run) checkPoolWait(t *testing.T) {
+	t.Helper()
+	r.noErrors(t)
+	if wait := number(r.Signals.PoolWaitSeconds); r.Messages.Applied != 400 || wait < 0.02 {
+		t.Errorf("%d applied after %v s of waiting for connections", r.Messages.Applied, wait)
+	}
+}
+
 func TestPoolSize_handlersWait(t *testing.T) {
 	t.Parallel()
-	for name, settings := range map[string][]string{
-		"one process": {"workers.pool_size=1"},
-		"processes":   {"workers.pool_size=1", "workers.processes=2"},
-		"squeezed":    {"workers.pool_size=4", "faults=[{kind: postgres.pool-squeeze, from: 0s, for: 1s}]"},
-	} {
-		t.Run(name, func(t *testing.T) {
+	for _, processes := range []string{"0", "2"} {
+		t.Run(processes+" processes", func(t *testing.T) {
 			t.Parallel()
-			args := fourHandlers(append(settings, "load.backlog=400", "load.rate=0", "load.duration=1s", "workers.service.mean=0s")...)
-			r := runProfile(t, sharedServers(t).call(args...), 0)
-			r.noErrors(t)
-			if wait := number(r.Signals.PoolWaitSeconds); r.Messages.Applied != 400 || wait < 0.02 {
-				t.Errorf("%d applied after %v s of waiting for connections", r.Messages.Applied, wait)
-			}
+			runProfile(t, poolBacklog(t, "workers.pool_size=1", "workers.processes="+processes), 0).checkPoolWait(t)
 		})
+	}
+}
+
+func TestPoolSqueeze_handlersWait(t *testing.T) {
+	t.Parallel()
+	c := poolBacklog(t, "workers.pool_size=4", "faults=[{kind: postgres.pool-squeeze, from: 0s, for: "+endless+"}]")
+	r := runUntil(t, c, func(p *process) { p.awaitMetric("spillway_handled_total", `result="applied"`, 400) })
+	r.checkPoolWait(t)
+	if waits := r.evidence(t, "postgres.pool-squeeze", "pool_waits"); waits < 1 {
+		t.Errorf("%v handlers waited during the fault", waits)
 	}
 }

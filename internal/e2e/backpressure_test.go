@@ -11,21 +11,22 @@ import (
 	"spillway/internal/result"
 )
 
-// fullDatabase runs the full-database profile briefly, at a rate far above its capacity. The
-// database delay applies to the entire run, however long it takes.
-func fullDatabase(t *testing.T, rate, duration, delay string, sets ...string) run {
-	t.Helper()
-	s := sharedServers(t)
-	args := slices.Concat([]string{"run", "full-database", "-r", rate, "-z", duration}, set("thresholds=[]", "faults=[]", "network.database_delay="+delay), fewQueues)
-	return runProfile(t, s.call(append(args, set(sets...)...)...), 0)
+// fullDatabase returns the arguments that run the full-database profile at a rate far above its
+// capacity. The database delay applies to the entire run, however long it takes.
+func fullDatabase(rate, delay string, sets ...string) []string {
+	return slices.Concat([]string{"run", "full-database", "-r", rate},
+		set("thresholds=[]", "faults=[]", "network.database_delay="+delay), fewQueues, set(sets...))
 }
 
 func TestBoundedQueue_appliesBackpressure(t *testing.T) {
 	t.Parallel()
 	long(t)
-	// The queue accepts more than the 100 messages that a valid measurement needs, however slow the
-	// database is.
-	r := fullDatabase(t, "120", "3s", "20ms", "topology.max_length=100", "load.confirm_window=10", "load.shed_after=500ms")
+	args := fullDatabase("120", "20ms", "topology.max_length=20", "load.confirm_window=10", "load.shed_after=500ms")
+	r := runUntil(t, sharedServers(t).call(args...), func(p *process) {
+		p.awaitValidSample()
+		p.awaitMetric("spillway_publish_outcomes_total", `outcome="nacked"`, 11)
+		p.awaitMetric("spillway_shed_total", "", 1)
+	})
 	m := r.Messages
 	// At most 10 publishes are in flight, so more nacks mean that the queue stayed full and
 	// publishes were retried.
@@ -37,9 +38,10 @@ func TestBoundedQueue_appliesBackpressure(t *testing.T) {
 func TestWorkers_autoscaleAndAdaptConcurrency(t *testing.T) {
 	t.Parallel()
 	long(t)
-	r := fullDatabase(t, "110", "1s", "50ms", "load.shed_after=1m", "workers.scale={most: 4, depth: 3}", "workers.adaptive={enabled: true, target: 300ms}")
+	args := fullDatabase("110", "50ms", "load.duration=1s", "load.shed_after=1m", "workers.scale={most: 4, depth: 3}", "workers.adaptive={enabled: true, target: 300ms}")
+	r := runProfile(t, sharedServers(t).call(args...), 0)
 	if peak := r.Signals.WorkersMax; peak == nil {
-		t.Error("nobody told how many workers there were")
+		t.Error("the peak number of workers is missing")
 	} else if *peak != 4 {
 		t.Errorf("workers went up to %d, want 4", *peak)
 	}

@@ -43,7 +43,7 @@ workers: {rate_limit: 25}`,
 func TestBottleneck_adviceRemovesIt(t *testing.T) {
 	t.Parallel()
 	long(t)
-	const yaml = "load: {rate: 40, duration: 4s}\nworkers: {concurrency: 4, service: {mean: 400ms}}"
+	const yaml = "load: {rate: 40, duration: 4s}\nworkers: {concurrency: 4, service: {mean: 800ms}}"
 	before := plantedRun(t, yaml)
 	behind, _ := before.FindingMessage(result.CodeFellBehind)
 	if before.Bottleneck.Name != result.BottleneckConcurrency || !strings.Contains(behind, "in a prefetch buffer") {

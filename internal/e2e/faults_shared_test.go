@@ -67,11 +67,11 @@ faults:
 func TestFaults_brokenTopologyLosesNothing(t *testing.T) {
 	t.Parallel()
 	long(t)
-	r := runWithSharedFaults(t, `load: {rate: 100, duration: 10s, warmup: 0s, bad: [{kind: bad-json, share: 0.1}]}
+	r := runWithSharedFaults(t, `load: {rate: 60, duration: 16s, warmup: 0s, bad: [{kind: bad-json, share: 0.2}]}
 faults:
-  - {kind: topology.binding-removed, from: 500ms, for: 1s}
-  - {kind: topology.parking-unavailable, from: 3s, for: 1500ms}
-  - {kind: topology.parking-unavailable, from: 6s, for: 1500ms, by: length}
+  - {kind: topology.binding-removed, from: 500ms, for: 3s}
+  - {kind: topology.parking-unavailable, from: 5s, for: 4s}
+  - {kind: topology.parking-unavailable, from: 10s, for: 4s, by: length}
 expect: {confirmed_shortage: any}
 `)
 	m := r.Messages
@@ -92,10 +92,10 @@ expect: {confirmed_shortage: any}
 func TestFaults_removedPolicyLosesRetries(t *testing.T) {
 	t.Parallel()
 	long(t)
-	r := runWithSharedFaults(t, `load: {rate: 100, duration: 5s, warmup: 0s}
+	r := runWithSharedFaults(t, `load: {rate: 60, duration: 8s, warmup: 0s}
 workers: {fail: {transient: 0.5}} # there are always some in the tiers
 drain: {timeout: 8s}
-faults: [{kind: topology.policy-removed, from: 2s, for: 1s}]
+faults: [{kind: topology.policy-removed, from: 2s, for: 4s}]
 expect: {lost: 500, queued: any, confirmed_shortage: any} # on a busy machine the drain may end before the last confirm
 `)
 	m := r.Messages

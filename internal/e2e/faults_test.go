@@ -18,6 +18,7 @@ load: {%s, warmup: 0s, shed_after: 3m}
 inbox: {strategy: batch}
 workers: {prefetch: 128, concurrency: 64, ack_batch: 32}
 topology: {time_scale: 0.02, jitter: false}
+drain: {timeout: 3m}
 faults: [%s]
 `, load, strings.Join(faults, ", "))
 }

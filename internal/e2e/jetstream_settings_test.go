@@ -137,7 +137,7 @@ func TestJetStream_maxDeliver(t *testing.T) {
 func TestJetStream_maxAckPending(t *testing.T) {
 	t.Parallel()
 	sets := []string{
-		"topology.strategy=delayed-retry", "topology.tiers=[5m]", "topology.time_scale=1", "workers.fail.transient=1", "drain.timeout=1s", "expect.queued=any",
+		"topology.strategy=delayed-retry", "topology.tiers=[5m]", "topology.time_scale=1", "workers.fail.transient=1", "drain.timeout=8s", "expect.queued=any",
 	}
 	r := runProfile(t, onSharedNATS(t, slices.Concat(sets, []string{"jetstream.max_ack_pending=20"})...), 0)
 	if m := r.Messages; m.Delivered != 20 || m.QueuedAtEnd != shortOffers {

@@ -98,7 +98,7 @@ func TestSecrets_redactedInAllOutputs(t *testing.T) {
 		args: slices.Concat(p.args, []string{"-z", endless, "-o", dir, "--otlp", collector.URL}),
 		env:  slices.Concat(p.env, []string{"CRASH=" + p.crash, "SPILLWAY_UPLOAD=" + storage.URL + "/run?sig=s3cr3t-upload", "OTEL_EXPORTER_OTLP_HEADERS=key=s3cr3t-otlp"}),
 	})
-	running.awaitSecond(1)
+	running.awaitValidSample()
 	must.Do(t, os.WriteFile(p.crash, nil, 0o600))
 	running.awaitOutput("exited unexpectedly")
 	outputs := map[string]string{"the metrics": metricsPage(t, running)}

@@ -28,7 +28,7 @@ func TestPasswords_absentFromAllOutputs(t *testing.T) {
 	storage, signature := newStorage(t), brokerPassword // a secret that is searched for anyway
 	p := start(t, call{args: short("-z", "5m", "--set", "thresholds=[messages.offered==1]", "-o", dir), env: append(s.env(),
 		"SPILLWAY_UPLOAD="+storage.URL+"/run.tar.gz?Signature="+signature)})
-	p.awaitSecond(2)
+	p.awaitValidSample()
 	page := metricsPage(t, p)
 	arguments := must.Get(os.ReadFile(filepath.Join("/proc", strconv.Itoa(p.cmd.Process.Pid), "cmdline")))(t)
 	p.signal(syscall.SIGINT)

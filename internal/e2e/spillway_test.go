@@ -183,6 +183,18 @@ func runProfile(t *testing.T, c call, want int) run {
 	return readRun(t, spillway(t, c), dir, want)
 }
 
+// runUntil runs a profile whose load is endless, interrupts it when await returns, and reads its
+// result. Use it where a fixed duration would assume a speed of the machine.
+func runUntil(t *testing.T, c call, await func(*process)) run {
+	t.Helper()
+	dir := filepath.Join(t.TempDir(), "out")
+	c.args = slices.Concat(c.args, set("load.duration="+endless), []string{"-o", dir}, busy)
+	p := start(t, c)
+	await(p)
+	p.signal(syscall.SIGINT)
+	return readRun(t, p.wait(), dir, result.ExitInterrupted)
+}
+
 // busy are the flags that let a run be valid on a busy machine.
 var busy = []string{"--set", "expect.busy_machine=true"}
 

@@ -103,7 +103,7 @@ func TestStop_hangupDrainsAuditsAndSaves(t *testing.T) {
 	s := sharedServers(t)
 	dir := t.TempDir()
 	p := start(t, call{args: inProcesses("-z", "5m", "-o", dir), env: s.env()})
-	p.awaitSecond(2)
+	p.awaitValidSample()
 	workers := p.twoWorkers()
 	p.out.close()
 	p.err.close()

@@ -23,7 +23,9 @@ var (
 type handler func(d amqp.Delivery)
 
 func main() {
-	db = get(pgxpool.New(context.Background(), os.Getenv("DATABASE_URL")))
+	config := get(pgxpool.ParseConfig(os.Getenv("DATABASE_URL")))
+	config.ConnConfig.RuntimeParams["synchronous_commit"] = "off" // commits are serial, and must fit into a short drain on a slow disk
+	db = get(pgxpool.NewWithConfig(context.Background(), config))
 	ch = get(get(amqp.Dial(os.Getenv("AMQP_URL"))).Channel())
 	check(ch.Qos(1000, 0, false))
 	consume("orders", shape(os.Args[1]))

@@ -22,6 +22,7 @@ import (
 type Relay struct {
 	pool   *pgxpool.Pool
 	effect Effect
+	lease  time.Duration      // how long a claim lasts; another caller may then claim a row that is still pending
 	onFail *[]func(why error) // behind a pointer, so that a Relay stays comparable
 }
 
@@ -29,8 +30,7 @@ const (
 	relayCallers    = 8                      // concurrent calls; enough for 1,000 per second at a latency of a few milliseconds
 	relayBatch      = 16                     // rows per claim
 	relayPoll       = 50 * time.Millisecond  // poll interval of an idle caller
-	relayLease      = 10 * time.Second       // how long a claim lasts; another caller may then claim a row that is still pending
-	callTimeout     = relayLease / 4         // timeout of one call
+	relayLease      = 10 * time.Second       // see Relay.lease
 	minRelayBackoff = 100 * time.Millisecond // delay before a row's first retry; it doubles with each one
 	maxRelayBackoff = 5 * time.Second        // maximum retry delay
 )
@@ -42,8 +42,10 @@ const RelayConnections = relayCallers + 1
 // schema. Nothing happens until Run. The optional callbacks receive, from many goroutines, the
 // error of each call or claim that fails; the relay retries these regardless.
 func NewRelay(pool *pgxpool.Pool, e Effect, failed ...func(why error)) *Relay {
-	return &Relay{pool: pool, effect: e, onFail: &failed}
+	return &Relay{pool: pool, effect: e, lease: relayLease, onFail: &failed}
 }
+
+func (r *Relay) callTimeout() time.Duration { return r.lease / 4 }
 
 func (r *Relay) reportFailure(err error) {
 	for _, callback := range *r.onFail {
@@ -79,14 +81,15 @@ type intent struct {
 
 // round claims a batch of rows, performs their effects, and returns the number of rows. A claim is
 // a lease rather than a lock: it postpones the row's due time, so no transaction stays open during
-// the calls.
+// the calls. A call that could outlast the lease is not started: its row is left to a later claim.
 func (r *Relay) round(ctx context.Context) (int, error) {
 	const claim = `
 update effect_intent set due = clock_timestamp() + $2, tries = tries + 1
  where message_id in (select message_id from effect_intent where had_at is null and due <= clock_timestamp()
                        order by due limit $1 for update skip locked)
 returning message_id::text, payload::text::bytea, tries`
-	rows, err := r.pool.Query(ctx, claim, relayBatch, relayLease)
+	lastStart := time.Now().Add(r.lease - r.callTimeout())
+	rows, err := r.pool.Query(ctx, claim, relayBatch, r.lease)
 	if err != nil {
 		return 0, fmt.Errorf("claim intents: %w", err)
 	}
@@ -97,6 +100,9 @@ returning message_id::text, payload::text::bytea, tries`
 		return 0, fmt.Errorf("claim intents: %w", err)
 	}
 	for _, i := range claimed {
+		if time.Now().After(lastStart) {
+			break
+		}
 		err := r.perform(ctx, i)
 		if _, isServerError := errors.AsType[*pgconn.PgError](err); isServerError { // the row is retried after its lease, and does not block the others
 			r.reportFailure(err)
@@ -110,7 +116,7 @@ returning message_id::text, payload::text::bytea, tries`
 // perform makes the call for one row and records the result. If recording fails, the call is
 // repeated, and the idempotency key prevents a second effect.
 func (r *Relay) perform(ctx context.Context, i intent) error {
-	callCtx, cancel := context.WithTimeout(ctx, callTimeout)
+	callCtx, cancel := context.WithTimeout(ctx, r.callTimeout())
 	defer cancel()
 	answer := r.effect.Do(callCtx, Call{MessageID: i.messageID, Attempt: i.tries, Body: i.payload}).normalised()
 	var err error

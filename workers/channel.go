@@ -284,7 +284,7 @@ func (s *session) reportAllReleased() {
 		s.reportReleased(d)
 	}
 	for _, result := range s.results.drain() {
-		if result.settlement == release {
+		if result.settlement == release || result.settlement == requeue {
 			s.reportReleased(result.delivery)
 		}
 	}

@@ -19,3 +19,9 @@ func (m *Management) DeleteUser(ctx context.Context, name string) error {
 // LoginError returns the error reported when a login fails with err in the library and with lost in
 // the fastConn.
 func LoginError(err, lost error) error { return loginError(endpoint{}, err, lost) }
+
+// QueuesReached returns the queues that a publish is certain to reach.
+func (m *Management) QueuesReached(ctx context.Context, vhost, exchange, key string) ([]string, error) {
+	routes, err := m.listRoutes(ctx, vhost)
+	return routes.certainQueues(exchange, key), err
+}

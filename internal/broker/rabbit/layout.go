@@ -1,6 +1,7 @@
 package rabbit
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -107,6 +108,7 @@ func (m *Management) listRoutes(ctx context.Context, vhost string) (routeTable, 
 		Name      string   `json:"name"`
 		Type      string   `json:"type"`
 		Arguments settings `json:"arguments"`
+		Policy    string   `json:"policy"`
 	}
 	if err := m.do(ctx, http.MethodGet, apiPath(KindExchanges, vhost)+"?disable_stats=true", nil, &exchanges); err != nil {
 		return nil, fmt.Errorf("list the exchanges of virtual host %q: %w", vhost, err)
@@ -120,8 +122,14 @@ func (m *Management) listRoutes(ctx context.Context, vhost string) (routeTable, 
 		return nil, err
 	}
 	routes := routeTable{}
+	var byPolicy map[string]string
 	for _, e := range exchanges {
-		routes[e.Name] = exchangeRoute{kind: e.Type, alternate: e.Arguments["alternate-exchange"]}
+		if e.Policy != "" && byPolicy == nil {
+			if byPolicy, err = m.alternateExchanges(ctx, vhost); err != nil {
+				return nil, err
+			}
+		}
+		routes[e.Name] = exchangeRoute{kind: e.Type, alternate: cmp.Or(e.Arguments["alternate-exchange"], byPolicy[e.Policy])}
 	}
 	for _, b := range bindings {
 		e := routes[b.Source]
@@ -129,6 +137,23 @@ func (m *Management) listRoutes(ctx context.Context, vhost string) (routeTable, 
 		routes[b.Source] = e
 	}
 	return routes, nil
+}
+
+// alternateExchanges returns the alternate exchange that each policy sets, by the policy's name. The
+// map is empty for a user without the policymaker tag, which observing a service does not require.
+func (m *Management) alternateExchanges(ctx context.Context, vhost string) (map[string]string, error) {
+	policies, err := getResource[[]struct {
+		Name       string   `json:"name"`
+		Definition settings `json:"definition"`
+	}](ctx, m, fmt.Sprintf("list the policies of virtual host %q", vhost), KindPolicies, vhost)
+	if err != nil && !errors.Is(err, broker.ErrLoginRefused) && !errors.Is(err, broker.ErrPermissionDenied) {
+		return nil, err
+	}
+	alternates := map[string]string{}
+	for _, p := range policies {
+		alternates[p.Name] = p.Definition["alternate-exchange"]
+	}
+	return alternates, nil
 }
 
 func (t routeTable) describe(q *listedQueue) admin.Queue {

@@ -70,6 +70,7 @@ func TestCheaper(t *testing.T) {
 		"a key before a cost":    {"workers.count", "2", "4", 0.5, 0, "fewer workers"},
 		"a measured cost":        {"inbox.strategy", "statement", "batch", 0.5, 1, "lower in commits/message"},
 		"fewer tiers":            {keyTiers, "[1s, 5s]", "[5s]", 1, 1, "fewer retry tiers"},
+		"no tiers":               {keyTiers, "[1s]", "[]", 1, 1, "fewer retry tiers"},
 		"a pool of 0 is no size": {"workers.pool_size", "4", "0", 1, 0, ""},
 		"neither":                {"inbox.strategy", "statement", "batch", 0.99, 0, ""},
 	} {

@@ -76,7 +76,10 @@ func (r *Report) byMeasuredCost(a, b *Row) (order int, why string) {
 }
 
 func (r *Report) byTiers(a, b *Row) (order int, why string) {
-	return cmp.Compare(strings.Count(r.value(a, keyTiers), ","), strings.Count(r.value(b, keyTiers), ",")), "fewer retry tiers mean fewer queues"
+	tiers := func(row *Row) int {
+		return len(strings.FieldsFunc(r.value(row, keyTiers), func(c rune) bool { return strings.ContainsRune("[], ", c) }))
+	}
+	return cmp.Compare(tiers(a), tiers(b)), "fewer retry tiers mean fewer queues"
 }
 
 // value returns a cell's value of a key, or "" if the key is not varied.

@@ -127,6 +127,7 @@ func wireKinds() map[string]error {
 		"already_up":      ErrAlreadyUp,
 		"no_root":         ErrNoRoot,
 		"no_servers":      ErrNoServers,
+		"no_cluster":      ErrNoCluster,
 		"process_done":    os.ErrProcessDone,
 		"unsupported":     errors.ErrUnsupported,
 	}

@@ -127,9 +127,9 @@ func TestMake_keepsWhatIsSet(t *testing.T) {
 func TestMake_badDaySlowsTheHandlersWork(t *testing.T) {
 	t.Parallel()
 	made := planSingle(t, plan.Request{Rate: 20}, "workers.service.mean=1s")
-	near(t, "utilisation if 10 % slower", *made.Pessimistic.Utilisation, 1.1**made.Simulated.Utilisation, 0.001)
-	wantText(t, made, "workers.count=24 ", "at no more than 95 % utilisation", "database connections: 24",
-		"with one worker fewer: every objective is met at the measured speed, but if 10 % slower, utilisation is 96 %, above 95 %")
+	near(t, "utilization if 10 % slower", *made.Pessimistic.Utilisation, 1.1**made.Simulated.Utilisation, 0.001)
+	wantText(t, made, "workers.count=24 ", "at no more than 95 % utilization", "database connections: 24",
+		"with one worker fewer: every objective is met at the measured speed, but if 10 % slower, utilization is 96 %, above 95 %")
 }
 
 func TestMake_advisesOnlyWhatRuns(t *testing.T) {
@@ -198,10 +198,16 @@ func TestCheck_theRunDecides(t *testing.T) {
 	} {
 		made := planned(t, req, p, c)
 		wantText(t, made, "UNDECIDED", "Not verified")
-		run := &result.Result{}
+		run := &result.Result{Bottleneck: &result.Bottleneck{Name: result.BottleneckConcurrency, Advice: "Try more handlers."}}
 		run.Rates.Applied, run.Latency.Sojourn = &row.goodput, &result.Latency{Count: 1200, P50: 0.05, P99: row.p99}
 		must.Get(plan.NewCheck(made, req, p, c, 0))(t).Judge(run, "verify-01")
 		wantText(t, made, want, " by a run: 40 msg/s for 30.0 s", "predicted")
+		if said := text(t, made); strings.Contains(said, run.Bottleneck.Advice) == made.Met {
+			t.Errorf("want the run's advice only if the plan failed:\n%s", said)
+		}
+		if row.p99 == 12 {
+			wantText(t, made, "sojourn p99 was predicted as ", ", but the run measured 12.0 s")
+		}
 		if made.Undecided != "" || made.Met != strings.HasPrefix(want, "MET") {
 			t.Errorf("%s: %s", want, made.Verdict())
 		}

@@ -186,7 +186,7 @@ func (ip *instancePlanner) recommendedCount() (n int, reason string, enough bool
 		if passing := ip.bestPassingRun(); passing != nil && passing.Profile.Service.Count > n {
 			return passing.Profile.Service.Count, "the minimum with which a run met every objective at this rate", true
 		}
-		return n, fmt.Sprintf("the minimum that keeps up at no more than %s utilisation, even if instances are %s slower", format.Percent(maxUtilisation), format.Percent(minMargin)), true
+		return n, fmt.Sprintf("the minimum that keeps up at no more than %s utilization, even if instances are %s slower", format.Percent(maxUtilisation), format.Percent(minMargin)), true
 	}
 	return ip.fastest().Count, "the count with the highest measured throughput", false
 }

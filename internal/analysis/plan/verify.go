@@ -161,7 +161,9 @@ func (ch *Check) Judge(r *result.Result, directory string) {
 	v := &Verification{Directory: directory, Run: ch.describe(), Rows: ch.rows(r), Bottleneck: r.Bottleneck.String()}
 	outcomes := result.Evaluate(ch.req.SLOs, r)
 	v.Misses = append(ch.misses(r, v.Rows), missedObjectives(outcomes, "measured")...)
-	v.Met = len(v.Misses) == 0
+	if v.Met = len(v.Misses) == 0; v.Met && r.Bottleneck != nil { // the run's own advice would compete with the plan's settings
+		v.Bottleneck = (&result.Bottleneck{Name: r.Bottleneck.Name, Evidence: r.Bottleneck.Evidence}).String()
+	}
 	plan, c := ch.plan, &ch.plan.Certainty
 	c.Reasons = slices.DeleteFunc(c.Reasons, func(reason string) bool { return reason == plan.Undecided })
 	undecided := plan.Undecided
@@ -174,7 +176,8 @@ func (ch *Check) Judge(r *result.Result, directory string) {
 	}
 	for _, row := range v.Rows {
 		if share, ok := row.Deviation(); ok && math.Abs(share) > predictionTolerance {
-			c.addCaveat("the prediction of %s was off by %s", row.Name, format.Percent(math.Abs(share)))
+			cells := row.Cells()
+			c.addCaveat("%s was predicted as %s, but the run measured %s", row.Name, cells[1], cells[2])
 		}
 	}
 	switch {

@@ -19,10 +19,10 @@ type sizing struct {
 // the pessimistic case or, failing that, at the measured speed.
 func (pl *planner) planWorkers() error {
 	asMeasured := func(w *planner) *planner { return w }
-	reason := fmt.Sprintf("the minimum that meets every objective at no more than %s utilisation, even if handlers and servers are %s slower", format.Percent(maxUtilisation), format.Percent(pl.calibration.margin()))
+	reason := fmt.Sprintf("the minimum that meets every objective at no more than %s utilization, even if handlers and servers are %s slower", format.Percent(maxUtilisation), format.Percent(pl.calibration.margin()))
 	best, found, err := pl.searchSizing((*planner).pessimistic)
 	if err == nil && !found {
-		reason = fmt.Sprintf("the minimum that meets every objective at the measured speed and no more than %s utilisation", format.Percent(maxUtilisation))
+		reason = fmt.Sprintf("the minimum that meets every objective at the measured speed and no more than %s utilization", format.Percent(maxUtilisation))
 		best, found, err = pl.searchSizing(asMeasured)
 		if found {
 			pl.plan.Certainty.Reasons = []string{fmt.Sprintf("there is no margin: an objective is missed if handlers and servers are %s slower", format.Percent(pl.calibration.margin()))}
@@ -190,7 +190,7 @@ const fewEvents = 30_000
 // simulateMisses simulates the settings and returns the reasons why they are insufficient.
 func (pl *planner) simulateMisses() ([]string, error) {
 	if u := pl.attemptRate(pl.planned.Load.Rate) / pl.workerBound().rate; u > maxUtilisation {
-		return []string{fmt.Sprintf("utilisation is %s, above %s", format.Percent(u), format.Percent(maxUtilisation))}, nil
+		return []string{fmt.Sprintf("utilization is %s, above %s", format.Percent(u), format.Percent(maxUtilisation))}, nil
 	}
 	if misses := pl.missesByFormula(); len(misses) > 0 {
 		return misses, nil

@@ -112,6 +112,9 @@ func (w *writer) answer(p *Plan) {
 		}
 	}
 	w.objectives(p)
+	if p.Met && len(p.Objectives) == 0 && p.Asked.Backlog == 0 {
+		w.line("  The objective is to keep up with the load; add a latency objective with --slo.")
+	}
 	w.line("Confidence: %s", p.Certainty.Level)
 	for _, reason := range p.Certainty.Reasons {
 		w.line("  - %s", profile.Printable(reason))
@@ -237,7 +240,7 @@ func (p *Plan) Expected() [][]string {
 		}
 	}
 	if p.Asked.RatePerSecond > 0 {
-		row("utilisation", format.Percent, func(f *Figures) *float64 { return f.Utilisation })
+		row("utilization", format.Percent, func(f *Figures) *float64 { return f.Utilisation })
 	}
 	row("sojourn p99", result.DurationText, func(f *Figures) *float64 { return f.SojournP99Seconds })
 	row("oldest message age", result.DurationText, func(f *Figures) *float64 { return f.OldestAgeMaxSeconds })
@@ -296,7 +299,7 @@ func (w *writer) day(p *Plan) {
 	if len(p.Day) == 0 {
 		return
 	}
-	w.line("\n%-10s%14s%14s%10s%18s", "From", "msg/s", "utilisation", "workers", "oldest message")
+	w.line("\n%-10s%14s%14s%10s%18s", "From", "msg/s", "utilization", "workers", "oldest message")
 	for _, h := range p.Day {
 		minutes := int(h.FromSeconds) / 60
 		w.line("  %02d:%02d   %14s%14s%10d%18s", minutes/60, minutes%60, result.NumberText(h.RatePerSecond), format.Percent(h.Utilisation), h.Workers, result.DurationText(h.OldestSeconds))

@@ -163,7 +163,7 @@ func (a *app) stackUp(ctx context.Context, f stackFlags) error {
 	return a.stackSupervise(ctx, f)
 }
 
-var errFlag = errors.New("invalid flag")
+var errFlag = errors.New("invalid usage")
 
 // checkSource validates --source.
 func checkSource(source string) error {

@@ -100,10 +100,11 @@ returning message_id::text, payload::text::bytea, tries`
 		return 0, fmt.Errorf("claim intents: %w", err)
 	}
 	for _, i := range claimed {
+		handle := r.perform
 		if time.Now().After(lastStart) {
-			break
+			handle = r.unclaim
 		}
-		err := r.perform(ctx, i)
+		err := handle(ctx, i)
 		if _, isServerError := errors.AsType[*pgconn.PgError](err); isServerError { // the row is retried after its lease, and does not block the others
 			r.reportFailure(err)
 		} else if err != nil {
@@ -111,6 +112,15 @@ returning message_id::text, payload::text::bytea, tries`
 		}
 	}
 	return len(claimed), nil
+}
+
+// unclaim undoes the claim of a row that was not called, unless another caller has claimed it since.
+func (r *Relay) unclaim(ctx context.Context, i intent) error {
+	const undo = `update effect_intent set due = clock_timestamp(), tries = tries - 1 where message_id = $1 and tries = $2`
+	if _, err := r.pool.Exec(ctx, undo, i.messageID, i.tries); err != nil {
+		return fmt.Errorf("undo the claim of %s: %w", i.messageID, err)
+	}
+	return nil
 }
 
 // perform makes the call for one row and records the result. If recording fails, the call is

@@ -30,10 +30,12 @@ func TestRelay_callsOnlyWithinLease(t *testing.T) {
 	relay := NewRelay(pool, service)
 	relay.lease = 400 * time.Millisecond
 	claimed := must.Get(relay.round(t.Context()))(t)
-	if fit := int(relay.lease / relay.callTimeout()); claimed != relayBatch || service.calls > fit {
-		t.Errorf("%d calls for %d claimed rows, want at most %d for %d", service.calls, claimed, fit, relayBatch)
+	if whole := int(relay.lease / relay.callTimeout()); claimed != relayBatch || service.calls >= whole {
+		t.Errorf("%d calls for %d claimed rows, want fewer than %d for %d", service.calls, claimed, whole, relayBatch)
 	}
-	if pending := must.Get(Pending(t.Context(), pool))(t); pending != relayBatch {
-		t.Errorf("%d intents are pending, want %d", pending, relayBatch)
+	var pending, tries int
+	must.Do(t, pool.QueryRow(t.Context(), `select count(*), sum(tries) from effect_intent where had_at is null`).Scan(&pending, &tries))
+	if pending != relayBatch || tries != service.calls {
+		t.Errorf("%d intents are pending after %d tries, want %d after %d", pending, tries, relayBatch, service.calls)
 	}
 }

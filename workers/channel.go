@@ -210,9 +210,7 @@ func (s *session) settle(result handlerResult) {
 		if s.acks.remove(result.delivery.Tag) {
 			s.requeueForRetry(result.delivery.Tag)
 		}
-		if reason := s.brokerParkReason(result.delivery); reason != "" { // reported as a retry, but the broker will park it instead
-			s.service.cfg.Observer.Parked(event.Parked{Seq: result.delivery.Headers.Seq, Reason: reason, At: s.service.cfg.Base.Now(), ByBroker: true})
-		}
+		s.reportParkedByBroker(result.delivery)
 	case release: // stays unacked until the channel ends
 		s.reportReleased(result.delivery)
 	}
@@ -229,6 +227,13 @@ func (s *session) brokerParkReason(d *broker.Delivery) string {
 		return ""
 	}
 	return string(retry.DeliveryLimit)
+}
+
+// reportParkedByBroker corrects the report of a retry if the broker will park the message instead.
+func (s *session) reportParkedByBroker(d *broker.Delivery) {
+	if reason := s.brokerParkReason(d); reason != "" {
+		s.service.cfg.Observer.Parked(event.Parked{Seq: d.Headers.Seq, Reason: reason, At: s.service.cfg.Base.Now(), ByBroker: true})
+	}
 }
 
 func (s *session) reportReleased(d *broker.Delivery) {
@@ -284,8 +289,12 @@ func (s *session) reportAllReleased() {
 		s.reportReleased(d)
 	}
 	for _, result := range s.results.drain() {
-		if result.settlement == release || result.settlement == requeue {
+		switch result.settlement {
+		case release, requeue:
 			s.reportReleased(result.delivery)
+		case requeueRetry:
+			s.reportParkedByBroker(result.delivery)
+		default: // the observer already has the final event
 		}
 	}
 }

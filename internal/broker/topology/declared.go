@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -48,12 +50,13 @@ func (d *definitions) checkRoute(path Path, keys []string) error {
 		return fmt.Errorf("message.exchange: %w, since exchange %q does not exist; %s", ErrNoRoute, path.Exchange, d.routeRemedy(path.Work))
 	}
 	bindings := d.bindingsBySource(func(string) bool { return true })
+	hasAlternate := d.mayUseAlternateExchange(path.Exchange, bindings)
 	routed := func(key string) bool {
 		if path.Exchange == "" {
 			_, exists := d.queue(key)
 			return exists
 		}
-		return d.hasAlternateExchange() || len(reachableQueues(path.Exchange, bindings, func(b definedBinding) bool { return bindingMatches(d.exchangeTypes[b.Source], b.Key, key) })) > 0
+		return hasAlternate || len(reachableQueues(path.Exchange, bindings, func(b definedBinding) bool { return bindingMatches(d.exchangeTypes[b.Source], b.Key, key) })) > 0
 	}
 	if slices.ContainsFunc(keys, routed) {
 		return nil
@@ -61,13 +64,28 @@ func (d *definitions) checkRoute(path Path, keys []string) error {
 	return fmt.Errorf("message.routing_key: %w, since exchange %q has no route for the key %q; %s", ErrNoRoute, path.Exchange, keys[0], d.routeRemedy(path.Work))
 }
 
-// hasAlternateExchange reports whether any argument or policy sets an alternate exchange for
-// unroutable messages. If so, checkRoute assumes that every key reaches a queue.
-func (d *definitions) hasAlternateExchange() bool {
-	byPolicy := slices.ContainsFunc(d.Policies, func(p definedPolicy) bool { return p.Definition["alternate-exchange"] != nil })
-	return byPolicy || slices.ContainsFunc(d.items["exchanges"], func(e map[string]any) bool {
+// mayUseAlternateExchange reports whether an exchange, or one that it is bound to, may have an
+// alternate exchange for unroutable messages. If so, checkRoute assumes that every key reaches a queue.
+func (d *definitions) mayUseAlternateExchange(exchange string, bindings map[string][]definedBinding) bool {
+	reached := map[string]bool{exchange: true}
+	for next := []string{exchange}; len(next) > 0; next = next[1:] {
+		for _, b := range bindings[next[0]] {
+			if b.Kind != "queue" && !reached[b.Destination] {
+				reached[b.Destination], next = true, append(next, b.Destination)
+			}
+		}
+	}
+	byPolicy := func(p definedPolicy) bool {
+		if p.Definition["alternate-exchange"] == nil || !slices.Contains([]string{"", "all", "exchanges"}, p.ApplyTo) {
+			return false
+		}
+		pattern, err := regexp.Compile(p.Pattern) // the broker's patterns are PCRE, so one that fails here may match there
+		return err != nil || len(d.Policies) > maxEstimatedPolicies || slices.ContainsFunc(slices.Collect(maps.Keys(reached)), pattern.MatchString)
+	}
+	return slices.ContainsFunc(d.Policies, byPolicy) || slices.ContainsFunc(d.items["exchanges"], func(e map[string]any) bool {
+		name, _ := e["name"].(string)
 		arguments, _ := e["arguments"].(map[string]any)
-		return arguments["alternate-exchange"] != nil
+		return reached[name] && arguments["alternate-exchange"] != nil
 	})
 }
 

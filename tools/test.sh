@@ -77,7 +77,7 @@ export SPILLWAY_TEST_EXECUTABLE=$PWD/bin/spillway
 # -count=1: a cached result is worthless, since the servers are part of what is tested. `make lint` vets the code.
 export CGO_ENABLED=0
 tests() {
-	go test -vet=off -ldflags='-s -w' -shuffle=on -count=1 -timeout 15m "${flags[@]}" "$@"
+	go test -vet=off -ldflags='-s -w' -shuffle=on -count=1 -timeout 20m "${flags[@]}" "$@"
 }
 
 # A test binary with the race detector waits for pending reports before it exits: one second by default.

@@ -59,10 +59,10 @@ or the baseline's profile with --set. With neither, the baseline runs against it
 whether the machine is quiet enough for a gate.
 
 The gate fails if the candidate breaks a guarantee, or if a metric is worse by more than
---min-effect, by more than twice its noise, and in nearly all pairs. Sojourn time (from due to done)
-never fails for an increase below --min-wait-effect. Too few or too noisy pairs leave the gate
-undecided, which fails unless you give --undecided pass. The gate stops when more pairs are unlikely
-to change the result.
+--min-effect, by more than twice its noise, and in nearly all pairs. The median sojourn time (from
+due to done) never fails for an increase below --min-wait-effect. Too few or too noisy pairs leave
+the gate undecided, which fails unless you give --undecided pass. The gate stops when more pairs are
+unlikely to change the result.
 
 Four tail metrics are always shown. Each fails the gate if it is worse by more than
 --min-tail-effect plus a fixed margin:
@@ -113,7 +113,7 @@ func (a *app) addGateFlags(cmd *cobra.Command, f *gateFlags) {
 	flags.Var((*ratioFlag)(&f.policy.MinCountedEffect), "min-counted-effect", "tolerated regression of a per-message count: WAL bytes, commits, deliveries and, with --own-cost, CPU time and allocations")
 	flags.Var((*ratioFlag)(&f.policy.MinTailEffect), "min-tail-effect", "tolerated regression of the tail metrics, on top of their fixed margins")
 	flags.BoolVar(&f.policy.OwnCost, "own-cost", false, "also judge spillway's own CPU time and allocations, to compare two builds of it")
-	durationVar(flags, &f.policy.MinWaitEffect, "min-wait-effect", f.policy.MinWaitEffect, "tolerated absolute increase of the sojourn time, whatever the percentage")
+	durationVar(flags, &f.policy.MinWaitEffect, "min-wait-effect", f.policy.MinWaitEffect, "tolerated absolute increase of the median sojourn time, whatever the percentage")
 	flags.Var((*ratioFlag)(&f.policy.MaxNoise), "max-noise", "run-to-run noise above which a metric is undecided")
 	flags.StringVar(&f.undecided, "undecided", undecidedFails, "`outcome` of an undecided gate: fail (exit code 5) or pass")
 	flags.BoolVar(&f.stopEarly, "stop-early", true, "stop when more pairs are unlikely to change the result")

@@ -56,7 +56,7 @@ func TestOutput_writeErrorKeepsVerdict(t *testing.T) {
 		"of one that returns the trouble":  {lost, result.ExitEnvironment, "no space left"},
 		"of one that failed":               {exitWith(result.ExitMissed), result.ExitMissed, "no space left"},
 		"of one that failed and says both": {&exitError{result.ExitBroken, lost}, result.ExitBroken, "no space left"},
-		"of one with an error of its own":  {usageError(errFlag), result.ExitUsage, "invalid flag\nno space left"},
+		"of one with an error of its own":  {usageError(errFlag), result.ExitUsage, "invalid usage\nno space left"},
 	} {
 		o := &output{to: &failingWriter{err: lost}}
 		_, _ = o.Write([]byte("text"))

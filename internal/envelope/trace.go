@@ -19,8 +19,8 @@ const (
 )
 
 // Trace returns the trace context of the message with this id. It is the same for every publish and
-// differs between runs, even with the same seed. Samplers treat the second half of a trace id as
-// random, so the sequence number is spread over it.
+// differs between runs, even with the same seed. A message id ends in the message's sequence number.
+// Samplers expect the second half of a trace id to be random, so Trace scrambles that half.
 func (id UUID) Trace() (t Trace) {
 	low := binary.BigEndian.Uint64(id[8:])
 	copy(t.ID[:8], id[:8])

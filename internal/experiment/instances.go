@@ -25,7 +25,7 @@ func (r *run) awaitInstances(ctx context.Context) error {
 	}
 	r.parts = append(r.parts, r.leader)
 	err = r.leader.AwaitMembers(ctx, instances.Task{
-		Run: r.opts.RunID, Profile: profile, Files: files, Seed: r.id.Seed, Prefix: r.prefix(), Traced: r.opts.Traces.sampleInterval(),
+		Run: r.opts.RunID, Profile: profile, Files: files, Seed: r.id.Seed, Prefix: r.prefix(), TraceEvery: r.opts.Traces.sampleInterval(),
 	})
 	if err != nil {
 		return environmentErrorf("%w", err)

@@ -191,7 +191,7 @@ var keyTable = []Field{
 
 	{Path: "inbox.retention", Doc: "How long the inbox keeps message ids. A duplicate that arrives after its id was purged is applied again."},
 	{Path: "inbox.retention.policy", Doc: "How old ids are purged. none: they are kept forever. delete: old rows are deleted. partitions: rows are partitioned by the timestamp in their id, and old partitions are dropped.", Default: RetainAll, Choices: []string{RetainAll, "delete", "partitions"}},
-	{Path: "inbox.retention.keep", Doc: "How long the inbox remembers a message id, from the message's scheduled time; a later duplicate is applied again. It must exceed replay_horizon + topology.parking_retention + 2 x (retry.max_age + the longest retry delay), because a redrive restarts the retry budget.", Default: "168h", Range: above(0, maxSeconds)},
+	{Path: "inbox.retention.keep", Doc: "With the policy delete or partitions: how long the inbox remembers a message id, from the message's scheduled time; a later duplicate is applied again. It must exceed replay_horizon + topology.parking_retention + 2 x (retry.max_age + the longest retry delay), because a redrive restarts the retry budget.", Default: "168h", Range: above(0, maxSeconds)},
 	{Path: "inbox.retention.every", Doc: "Interval between purges, and the time span of one partition.", Default: "1m", Range: from(0.1, maxSeconds), AtMost: "inbox.retention.keep"},
 	{Path: "inbox.retention.replay_horizon", Doc: "How long after its scheduled time a message may still be republished, manually or from an archive.", Default: "24h", Range: from(0, maxSeconds)},
 

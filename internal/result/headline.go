@@ -24,7 +24,7 @@ func Measures() []Measure {
 	return []Measure{
 		{Name: OldestAgeName, Path: "oldest_age_seconds.unsettled.max", Statistic: "maximum"},
 		{Name: ConfirmLatencyName, Path: "latency_seconds.confirm.p99", Statistic: "p99"},
-		{Name: RetryStormName, Path: "retry_storm.size_per_second", Unit: "returns/s", Statistic: "peak"},
+		{Name: RetryStormName, Path: "retry_storm.size_per_second", Unit: "returns/s", Statistic: "peak"}, // from the retry tiers, not basic.return
 		{Name: InboxThroughputName, Path: "inbox.applied_per_second", Unit: "messages/s", Statistic: "mean"},
 	}
 }

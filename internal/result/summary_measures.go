@@ -134,7 +134,7 @@ func (s *summary) latencies() {
 	s.table(rows)
 	if len(rows) > 1 {
 		s.printf("  Due time: the scheduled send time. Acceptance: until the broker confirms, including republishes.\n")
-		s.printf("  Sojourn: end to end, until the message is done. The warm-up is excluded.\n")
+		s.printf("  Sojourn: end to end, until the message is done. Both exclude the warm-up.\n")
 	}
 }
 
@@ -167,7 +167,7 @@ func (s *summary) ages() {
 	add("unsettled anywhere", a.Unsettled)
 	s.table(rows)
 	if scale := s.timeScale(); len(a.Tiers) > 0 && scale != 1 {
-		s.printf("  A tier's actual delay is the one in its name times %g (topology.time_scale).\n", scale)
+		s.printf("  A tier's delay, before jitter, is the one in its name times %g (topology.time_scale).\n", scale)
 	}
 }
 

@@ -79,7 +79,7 @@ func hold(ctx context.Context, c disruptable, service string, d Disruption) (Rel
 	if err := apply(ctx); err != nil {
 		revertCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), releaseTimeout)
 		defer cancel()
-		return nil, errors.Join(fmt.Errorf("hold %s %s: %w", service, d, err), revert(revertCtx))
+		return nil, errors.Join(fmt.Errorf("apply %s to %s: %w", d, service, err), revert(revertCtx))
 	}
 	return revert, nil
 }
@@ -94,7 +94,7 @@ func transitions(c disruptable, service string, d Disruption) (apply, revert fun
 		return func(ctx context.Context) error { return c.Eval(ctx, service, fmt.Sprintf(format, limit)) }
 	}
 	peers := func(format string) func(context.Context) error {
-		return func(ctx context.Context) error { return evalOnPeers(ctx, c, service, format) }
+		return func(ctx context.Context) error { return evalWithPeerNames(ctx, c, service, format) }
 	}
 	switch d {
 	case Stopped:
@@ -125,9 +125,9 @@ const (
 	rejoinNode  = `[begin erlang:set_cookie(P, erlang:get_cookie()), net_kernel:connect_node(P) end || P <- [%s]], ok.`
 )
 
-// evalOnPeers evaluates isolateNode or rejoinNode on the service's node, with the names of the
+// evalWithPeerNames evaluates isolateNode or rejoinNode on the service's node, with the names of the
 // other nodes filled in.
-func evalOnPeers(ctx context.Context, c Control, service, format string) error {
+func evalWithPeerNames(ctx context.Context, c Control, service, format string) error {
 	var peers []string
 	nodes := c.Addresses().NodesOf(baseServiceName(service))
 	for _, n := range nodes {

@@ -19,7 +19,7 @@ type RelayTracker struct {
 	claims, published, republished, duplicates, overlaps atomic.Int64
 	outcomes                                             [broker.Unknown + 1]atomic.Int64
 	claimed, marked, lostClaims                          atomic.Int64
-	busyLanes                                            atomic.Int64 // lanes that are claiming, publishing or marking rows
+	busyLanes                                            atomic.Int64 // lanes (a relay's concurrent claim loops) that are claiming, publishing or marking rows
 }
 
 // entry is one row that was published.

@@ -19,7 +19,7 @@ func (f *Forecast) aggregate(runs []*result.Result) error {
 			err = json.Unmarshal(data, &documents[i])
 		}
 		if err != nil {
-			return fmt.Errorf("compare simulated runs: %w", err)
+			return fmt.Errorf("aggregate simulated runs: %w", err)
 		}
 	}
 	for rank, into := range map[int]**result.Result{0: &f.Min, len(runs) / 2: &f.Result, len(runs) - 1: &f.Max} {
@@ -29,7 +29,7 @@ func (f *Forecast) aggregate(runs []*result.Result) error {
 			err = json.Unmarshal(data, *into)
 		}
 		if err != nil {
-			return fmt.Errorf("compare simulated runs: %w", err)
+			return fmt.Errorf("aggregate simulated runs: %w", err)
 		}
 	}
 	return nil

@@ -42,8 +42,8 @@ type Plan struct {
 
 	Subscriber string `json:"subscriber,omitempty"` // another service's queue on Orders; "" if none
 
-	// Hosted means that a user's service consumes the queues, on a broker without exchanges. Tiers
-	// are then plain queues without a delay.
+	// Hosted means that the run creates the queues of a user's service from their names alone, as it
+	// does on every broker but RabbitMQ. Tiers are then plain queues without a delay.
 	Hosted bool `json:"hosted,omitempty"`
 
 	// Definitions is the RabbitMQ export of a user's service, which the broker imports unchanged.
@@ -114,7 +114,7 @@ type TierQueue struct {
 	Queue      string        `json:"queue"` // "" if the message waits in the work queue or its handler
 	RoutingKey string        `json:"routing_key"`
 	Delay      time.Duration `json:"delay"`
-	MaxDelay   time.Duration `json:"most,omitempty"` // set only with DelayedRetry: attempt n waits min(n*Delay, MaxDelay)
+	MaxDelay   time.Duration `json:"most,omitempty"` // set only with DelayedRetry: attempt n waits min(n*Delay, MaxDelay); stored plans have the key "most"
 }
 
 // WorkQueues returns the queues that workers consume.
@@ -173,7 +173,7 @@ func (p *Plan) MaxRedeliveryDelay() (longest time.Duration) {
 	return longest
 }
 
-// ShortestTierDelay returns the smallest delay of any tier queue; 0 when there is no tier.
+// ShortestTierDelay returns the smallest positive delay of any tier queue, or 0 if none has a delay.
 func (p *Plan) ShortestTierDelay() time.Duration {
 	var shortest time.Duration
 	for _, t := range p.Tiers {

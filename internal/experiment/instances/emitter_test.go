@@ -53,7 +53,7 @@ func runEmitters(lead string) {
 				Lead: address, Role: role, Name: fmt.Sprint(role, "-", i), Token: token, Build: "this", Timeout: time.Minute, ServersFor: reachable,
 				Logf: func(string, ...any) {},
 				newShare: func(_ context.Context, in *instance, s *start) (share, error) {
-					a := &testShare{instance: in, start: s, stopped: make(chan struct{}), walked: make(chan struct{})}
+					a := &testShare{instance: in, start: s, stopped: make(chan struct{}), scheduleEnded: make(chan struct{})}
 					return &emitter{a, i, messages, &told[2*int(i)+k], told}, nil
 				},
 			}
@@ -85,7 +85,7 @@ func (e *emitter) Run(ctx context.Context) error {
 		}
 		tell(seq)
 	}
-	close(e.walked)
+	close(e.scheduleEnded)
 	if e.Role == RoleWork {
 		<-e.stopped
 	}

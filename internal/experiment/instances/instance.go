@@ -129,7 +129,7 @@ func (i *instance) handle(ctx context.Context, instr *instruction) error {
 	switch {
 	case instr.Late:
 		i.Logf("the run started without this instance; waiting for it to end")
-	case instr.Pause:
+	case instr.EndAndStay:
 		i.pause()
 	case instr.Task != nil:
 		return i.prepare(instr.Task)
@@ -137,8 +137,8 @@ func (i *instance) handle(ctx context.Context, instr *instruction) error {
 		return i.verify(ctx, instr.Verify)
 	case instr.Start != nil:
 		return i.start(ctx, instr.Start)
-	case instr.Measure != 0:
-		i.usage.Measure(ctx, instr.Measure)
+	case instr.ReadUsageAt != 0:
+		i.usage.Measure(ctx, instr.ReadUsageAt)
 	case i.share != nil:
 		i.control(instr)
 	}
@@ -197,7 +197,7 @@ func (i *instance) start(ctx context.Context, s *start) error {
 func (i *instance) control(instr *instruction) {
 	if instr.Clock != nil {
 		i.clock.start(*instr.Clock)
-		_ = i.send(report{InTime: true}) // serve detects a lost lead
+		_ = i.send(report{ClockSet: true}) // serve detects a lost lead
 	}
 	switch {
 	case instr.Begin:
@@ -206,8 +206,8 @@ func (i *instance) control(instr *instruction) {
 		i.share.Stop()
 	case instr.GiveUp:
 		i.abort()
-	case instr.Fail != nil:
-		i.share.Fail(*instr.Fail)
+	case instr.FailureRates != nil:
+		i.share.Fail(*instr.FailureRates)
 	case instr.Heal:
 		i.share.Heal()
 	}
@@ -223,7 +223,7 @@ func (i *instance) run(ctx context.Context) {
 	reporters.Go(func() {
 		select {
 		case <-i.share.Walked():
-			_ = i.send(report{Walked: true}) // serve detects a lost lead
+			_ = i.send(report{ScheduleEnded: true}) // serve detects a lost lead
 		case <-reportCtx.Done():
 		}
 	})
@@ -256,7 +256,7 @@ func (i *instance) outcome() *outcome {
 }
 
 func (i *instance) status() *status {
-	s := &status{CPU: i.usage.CPU(), WrongBy: i.clock.maxError()}
+	s := &status{CPU: i.usage.CPU(), MaxClockError: i.clock.maxError()}
 	i.share.Status(s)
 	return s
 }

@@ -203,6 +203,6 @@ func (l *Lead) Close() {
 		dismiss(members, instruction{End: true})
 		return
 	}
-	dismiss(members, instruction{Pause: true})
+	dismiss(members, instruction{EndAndStay: true})
 	l.cfg.Series.idle = members
 }

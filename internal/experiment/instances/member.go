@@ -17,7 +17,7 @@ type member struct {
 	instructions chan instruction
 	closed       chan struct{} // closed when the link has ended
 
-	verified, synced, walked, done, idle chan struct{} // each is closed by the matching field of report; synced by InTime
+	verified, synced, scheduleEnded, done, idle chan struct{} // each is closed by the matching field of report; synced by ClockSet
 
 	mu             sync.Mutex    // guards all below
 	ready          bool          // the instance has accepted the task
@@ -61,7 +61,7 @@ const instructionBuffer = 256
 func newMember(h hello, k *link) *member {
 	return &member{
 		hello: h, link: k, instructions: make(chan instruction, instructionBuffer), closed: make(chan struct{}),
-		verified: make(chan struct{}), synced: make(chan struct{}), walked: make(chan struct{}), done: make(chan struct{}), idle: make(chan struct{}),
+		verified: make(chan struct{}), synced: make(chan struct{}), scheduleEnded: make(chan struct{}), done: make(chan struct{}), idle: make(chan struct{}),
 	}
 }
 
@@ -161,8 +161,8 @@ func (m *member) handle(r *report, now func() time.Duration) error {
 		m.outcome = *r.Done
 	}
 	closeIf(m.verified, r.Verified)
-	closeIf(m.synced, r.InTime)
-	closeIf(m.walked, r.Walked || r.Done != nil)
+	closeIf(m.synced, r.ClockSet)
+	closeIf(m.scheduleEnded, r.ScheduleEnded || r.Done != nil)
 	closeIf(m.done, r.Done != nil)
 	return nil
 }

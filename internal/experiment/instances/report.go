@@ -32,7 +32,7 @@ func (l *Lead) allMembers() []*member {
 // the measured load.
 func (l *Lead) Measure(_ context.Context, at time.Duration) {
 	for _, m := range l.allMembers() {
-		m.send(instruction{Measure: at})
+		m.send(instruction{ReadUsageAt: at})
 	}
 }
 
@@ -41,7 +41,7 @@ func (l *Lead) Instances() (all []result.Instance) {
 	for i, m := range l.allMembers() {
 		s := m.latestStatus()
 		all = append(all, result.Instance{
-			ID: i, Offered: m.tally.offered.Load(), Name: m.Name, Role: m.Role, CPUSeconds: result.Seconds(s.CPU), ClockErrorSeconds: result.Seconds(s.WrongBy),
+			ID: i, Offered: m.tally.offered.Load(), Name: m.Name, Role: m.Role, CPUSeconds: result.Seconds(s.CPU), ClockErrorSeconds: result.Seconds(s.MaxClockError),
 		})
 	}
 	return all
@@ -55,7 +55,7 @@ func (l *Lead) Metrics() (all []metrics.Instance) {
 		m.mu.Unlock()
 		all = append(all, metrics.Instance{
 			Name: m.Name, Role: m.Role, Messages: m.tally.offered.Load() + m.tally.delivered.Load(), Lag: time.Duration(m.tally.lag.Load()),
-			CPU: s.CPU, ClockError: s.WrongBy, EventDelay: delay,
+			CPU: s.CPU, ClockError: s.MaxClockError, EventDelay: delay,
 		})
 	}
 	return all
@@ -77,7 +77,7 @@ func (l *Lead) Report(_ *part.Outcome, res *result.Result, f *verdict.Findings) 
 func (m *member) addFindings(sojourn *result.Latency, f *verdict.Findings) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if clockError := m.status.WrongBy; clockError > maxClockError && distortsSojourn(clockError, sojourn) {
+	if clockError := m.status.MaxClockError; clockError > maxClockError && distortsSojourn(clockError, sojourn) {
 		f.HostIssue("clocks-apart", "the clock of %s may have been off by %v (limit %v, or %s of the median sojourn): latencies that start on one machine "+
 			"and end on another are unreliable", m.Name, clockError.Round(time.Microsecond), maxClockError, verdict.Percent(maxClockErrorShare))
 	}

@@ -35,7 +35,7 @@ func (s *Series) Close() {
 }
 
 // dismiss sends an instruction that ends a run, and waits until every member has left or, after
-// Pause, is idle. It drops those that take longer than closeTimeout.
+// EndAndStay, is idle. It drops those that take longer than closeTimeout.
 func dismiss(members []*member, instr instruction) {
 	for _, m := range members {
 		m.send(instr)
@@ -44,7 +44,7 @@ func dismiss(members []*member, instr instruction) {
 	defer timer.Stop()
 	for _, m := range members {
 		var idle chan struct{}
-		if instr.Pause {
+		if instr.EndAndStay {
 			idle = m.idle
 		}
 		select {

@@ -124,7 +124,7 @@ func (x *testLead) join(ctx context.Context, role, name string, change func(*Opt
 		Lead: "lead", Role: role, Name: name, Token: token, Build: "this", Timeout: time.Minute, dial: x.port.dial,
 		ServersFor: reachable, Logf: func(string, ...any) {},
 		newShare: func(_ context.Context, i *instance, s *start) (share, error) {
-			a := &testShare{instance: i, start: s, last: x.last, stopped: make(chan struct{}), walked: make(chan struct{})}
+			a := &testShare{instance: i, start: s, last: x.last, stopped: make(chan struct{}), scheduleEnded: make(chan struct{})}
 			x.mu.Lock()
 			defer x.mu.Unlock()
 			x.shares = append(x.shares, a)
@@ -172,11 +172,11 @@ func (x *testLead) gathered(heard event.Load, worked event.Work) (ended map[stri
 // testShare reports one message, and then waits until it is stopped.
 type testShare struct {
 	*instance
-	start   *start
-	last    func(*testShare)
-	once    sync.Once
-	stopped chan struct{}
-	walked  chan struct{}
+	start         *start
+	last          func(*testShare)
+	once          sync.Once
+	stopped       chan struct{}
+	scheduleEnded chan struct{}
 }
 
 func (s *testShare) Run(ctx context.Context) error {
@@ -195,11 +195,11 @@ func (s *testShare) Run(ctx context.Context) error {
 
 func (s *testShare) Begin() {
 	s.events.Arrived(event.Arrival{Seq: int64(s.start.Share.Instance), Scheduled: s.clock.runClock.Now()})
-	close(s.walked)
+	close(s.scheduleEnded)
 }
 
 func (s *testShare) Stop()                         { s.once.Do(func() { close(s.stopped) }) }
-func (s *testShare) Walked() <-chan struct{}       { return s.walked }
+func (s *testShare) Walked() <-chan struct{}       { return s.scheduleEnded }
 func (s *testShare) Fail(service.Shares)           {}
 func (s *testShare) Heal()                         {}
 func (s *testShare) Status(st *status)             { st.Simulated = 3 }

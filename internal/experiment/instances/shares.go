@@ -23,7 +23,7 @@ func newLoadShare(_ context.Context, i *instance, s *start) (share, error) {
 		Profile: i.profile, Run: i.task.Run, Seed: i.task.Seed, Share: s.Share, Files: i.files, Base: i.clock.runClock, Driver: driver, Plan: &s.Plan,
 		Observers:  func(...event.LoadObserver) event.LoadObserver { return i.events },
 		Unobserved: true, // the load's own observers run on the lead, which receives all events
-		Links:      i.events, TraceEvery: i.task.Traced,
+		Links:      i.events, TraceEvery: i.task.TraceEvery,
 	})
 	if err != nil {
 		return nil, err

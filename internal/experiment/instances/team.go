@@ -79,24 +79,24 @@ func (t *team) CPU() (sum time.Duration) {
 // Publishers controls the load instances of a run.
 type Publishers struct {
 	team
-	plan   topology.Plan
-	scope  string
-	links  event.LinkObserver
-	walked chan struct{}
+	plan          topology.Plan
+	scope         string
+	links         event.LinkObserver
+	scheduleEnded chan struct{}
 }
 
 // Publishers returns the load instances. The queues must exist.
 func (l *Lead) Publishers(plan *topology.Plan, scope string, links event.LinkObserver) *Publishers {
 	requested := topology.Plan{Orders: plan.Orders, Shards: plan.Shards}
-	return &Publishers{team: l.team(RoleLoad), plan: requested, scope: scope, links: links, walked: make(chan struct{})}
+	return &Publishers{team: l.team(RoleLoad), plan: requested, scope: scope, links: links, scheduleEnded: make(chan struct{})}
 }
 
 // Run implements load.Remote. It gives each load instance its share of the schedule, and passes
 // their events to observer until all are done.
 func (p *Publishers) Run(ctx context.Context, observer event.LoadObserver) error {
 	go func() {
-		p.awaitAll(context.WithoutCancel(ctx), func(m *member) <-chan struct{} { return m.walked })
-		close(p.walked)
+		p.awaitAll(context.WithoutCancel(ctx), func(m *member) <-chan struct{} { return m.scheduleEnded })
+		close(p.scheduleEnded)
 	}()
 	p.run(ctx, func(i int) *start {
 		return &start{Scope: p.scope, Plan: p.plan, Share: load.Share{Instance: i, Instances: len(p.members)}}
@@ -110,7 +110,7 @@ func (p *Publishers) Begin() { p.send(instruction{Clock: p.clockOrigin(), Begin:
 
 // Walked implements load.Remote. The channel is closed when every instance has reached the end of
 // its schedule or is lost.
-func (p *Publishers) Walked() <-chan struct{} { return p.walked }
+func (p *Publishers) Walked() <-chan struct{} { return p.scheduleEnded }
 
 // Punctuality implements load.Remote. It returns how well each instance kept to its schedule.
 func (p *Publishers) Punctuality() (all []load.Punctuality) {
@@ -159,7 +159,7 @@ func (w *Workers) SyncClocks(ctx context.Context) {
 }
 
 // Open overrides the default fractions of simulated handler failures until Close.
-func (w *Workers) Open(fractions service.Shares) { w.send(instruction{Fail: &fractions}) }
+func (w *Workers) Open(fractions service.Shares) { w.send(instruction{FailureRates: &fractions}) }
 
 // Close restores the default fractions of simulated failures. The instances keep running.
 func (w *Workers) Close() { w.send(instruction{Heal: true}) }

@@ -71,7 +71,7 @@ func TestAdapt(t *testing.T) {
 		"a shard has no redrive policy":  {profile: "drills/reorder-sharded", sets: []string{"sqs.redrive_policy=true", "topology.delivery_limit=3"}, refused: "FIFO"},
 		"nothing to adapt":               {profile: "steady"},
 		"an outage outlasts the retries": {profile: "drills/db-outage-long",
-			want: []string{"topology.tiers=[1s, 2s, 3s], topology.time_scale=1", "faults.0.for=17s, load.duration=23s"}},
+			want: []string{"topology.tiers=[1s, 2s, 3s], topology.time_scale=1", "faults.0.for=17s, load.duration=23s", "load.rate=100, faults.0.for=28s, load.duration=34s"}},
 		"a given duration stays": {profile: "drills/db-outage-long", sets: []string{"load.duration=20s"},
 			want: []string{"topology.tiers=[1s, 2s, 3s], topology.time_scale=1"}},
 		"given tiers stay":                     {profile: "outage", sets: []string{"topology.tiers=[1s, 2s]"}, want: []string{"topology.jitter=false", "topology.time_scale=1"}},

@@ -26,7 +26,7 @@ func ParseAdapted(source Source, sets []Set, checks ...Check) (*Profile, error) 
 var adaptations = map[string][]func(*adapter){
 	BrokerJetStream: {replaceCloseWithKill, shortenLease},
 	BrokerKafka:     {spreadKills, outlastAutoCommit, relaxKafkaThresholds},
-	BrokerSQS:       {replaceCloseWithKill, shortenLease, fitHandlerTimeout, roundRetryDelays, roundSweptTiers, fitSQSEvidence},
+	BrokerSQS:       {replaceCloseWithKill, shortenLease, fitHandlerTimeout, roundRetryDelays, spreadOutages, roundSweptTiers, fitSQSEvidence},
 }
 
 // adapter holds a profile while it is adapted. The profile is decoded, but not yet validated.

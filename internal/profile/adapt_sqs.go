@@ -103,6 +103,20 @@ func (a *adapter) extendOutages(oldBudget time.Duration) {
 	}
 }
 
+// spreadOutages halves the rate of a profile that counts the messages that an outage parks, and
+// doubles the part of the outage that parks them, so that the count stays the same. At the full
+// rate, retries queue up at a small server and are still pending when the outage ends.
+func spreadOutages(a *adapter) {
+	counted := slices.ContainsFunc(a.Thresholds, func(t string) bool { return strings.HasPrefix(t, "redrive.parked") })
+	i := slices.IndexFunc(a.Faults, func(f Fault) bool { return f.Kind == FaultPostgresStop && f.For > a.retryBudget() })
+	if !counted || i < 0 {
+		return
+	}
+	parking := ceilSecond(a.Faults[i].For - a.retryBudget())
+	a.change("each retry takes several requests, so the same number of messages is parked at half the rate", setTo("load.rate", a.Load.Rate/2),
+		setTo(fmt.Sprintf("faults.%d.for", i), a.Faults[i].For+parking), setTo("load.duration", a.Load.Duration+parking))
+}
+
 // fitSQSEvidence replaces a threshold that assumes that a frozen worker holds a full prefetch.
 func fitSQSEvidence(a *adapter) {
 	if i := slices.Index(a.Thresholds, "faults.0.evidence.redelivered>=10"); i >= 0 && a.hasFault(FaultWorkersFreeze) {

@@ -167,7 +167,7 @@ func relayExits(ctx context.Context, stream io.Reader, events chan<- Exit) error
 		if err := lines.Decode(&exit); err != nil {
 			return err
 		}
-		sendExit(ctx, events, Exit{exit.Service, &remoteError{text: exit.Text}})
+		sendExit(ctx, events, Exit{exit.Service, &remoteError{Text: exit.Text}})
 	}
 }
 

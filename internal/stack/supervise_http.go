@@ -7,6 +7,8 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"slices"
+	"strings"
 )
 
 // routes returns the handler of the control socket. The socket uses HTTP, which provides framing
@@ -112,13 +114,13 @@ func (s *supervisor) shutdown(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// wireError is an error on the wire: its text, and the name of the sentinel that it wraps.
+// wireError is an error on the wire: its text, and the names of the sentinels that it wraps.
 type wireError struct {
 	Text string `json:"text"`
-	Kind string `json:"kind,omitempty"`
+	Kind string `json:"kind,omitempty"` // separated by spaces
 }
 
-// wireKinds maps wireError.Kind to the sentinel errors that a client can match with errors.Is.
+// wireKinds maps the names in wireError.Kind to the sentinel errors that a client can match with errors.Is.
 func wireKinds() map[string]error {
 	return map[string]error{
 		"unknown_service": ErrUnknownService,
@@ -134,25 +136,26 @@ func wireKinds() map[string]error {
 }
 
 func toWire(err error) wireError {
-	wireErr := wireError{Text: err.Error()}
+	var kinds []string
 	for kind, sentinel := range wireKinds() {
 		if errors.Is(err, sentinel) {
-			wireErr.Kind = kind
+			kinds = append(kinds, kind)
 		}
 	}
-	return wireErr
+	return wireError{Text: err.Error(), Kind: strings.Join(kinds, " ")}
 }
 
 // remoteError is an error that happened in the supervisor.
-type remoteError struct {
-	text string
-	kind error // nil if it wraps no sentinel
+type remoteError wireError
+
+func (e *remoteError) Error() string { return e.Text }
+
+// Is reports whether the supervisor's error wrapped the sentinel target.
+func (e *remoteError) Is(target error) bool {
+	return slices.ContainsFunc(strings.Fields(e.Kind), func(kind string) bool { return errors.Is(wireKinds()[kind], target) })
 }
 
-func (e *remoteError) Error() string { return e.text }
-func (e *remoteError) Unwrap() error { return e.kind }
-
-func fromWire(wireErr wireError) error { return &remoteError{wireErr.Text, wireKinds()[wireErr.Kind]} }
+func fromWire(wireErr wireError) error { return (*remoteError)(&wireErr) }
 
 func writeJSON(w http.ResponseWriter, value any) {
 	w.Header().Set("Content-Type", "application/json")

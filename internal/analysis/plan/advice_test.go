@@ -160,7 +160,7 @@ func TestMake_missedHasAReason(t *testing.T) {
 	} {
 		wantText(t, planSingle(t, plan.Request{Rate: row.rate}, row.sets...), "MISSED", want)
 	}
-	wantText(t, planSingle(t, plan.Request{Rate: 0.05}, slow...), "MET  0.05 msg/s", "workers.prefetch=1 ")
+	wantText(t, planSingle(t, plan.Request{Rate: 0.05}, slow...), "MET  0.05 msg/s", "The objective is to keep up", "workers.prefetch=1 ")
 	wantText(t, planSingle(t, plan.Request{Rate: 0.05, Outage: 2 * time.Minute}), "MET  0.05 msg/s")
 }
 

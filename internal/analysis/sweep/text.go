@@ -184,7 +184,7 @@ func (r *Report) Table() [][]string {
 		head = append(head, o.Name)
 	}
 	if r.Rows[0].Retries != nil {
-		head = append(head, "recovery", "peak returns/s", "parked")
+		head = append(head, "recovery", "peak retries/s", "parked")
 	}
 	bottlenecks := r.count(func(row Row) bool { return row.Bottleneck != nil }) > 0
 	if bottlenecks {

@@ -68,19 +68,19 @@ func (d *definitions) checkRoute(path Path, keys []string) error {
 // alternate exchange for unroutable messages. If so, checkRoute assumes that every key reaches a queue.
 func (d *definitions) mayUseAlternateExchange(exchange string, bindings map[string][]definedBinding) bool {
 	reached := map[string]bool{exchange: true}
-	for next := []string{exchange}; len(next) > 0; next = next[1:] {
-		for _, b := range bindings[next[0]] {
-			if b.Kind != "queue" && !reached[b.Destination] {
-				reached[b.Destination], next = true, append(next, b.Destination)
-			}
+	reachableQueues(exchange, bindings, func(b definedBinding) bool {
+		if b.Kind != "queue" {
+			reached[b.Destination] = true
 		}
-	}
+		return true
+	})
+	names := slices.Collect(maps.Keys(reached))
 	byPolicy := func(p definedPolicy) bool {
 		if p.Definition["alternate-exchange"] == nil || !slices.Contains([]string{"", "all", "exchanges"}, p.ApplyTo) {
 			return false
 		}
 		pattern, err := regexp.Compile(p.Pattern) // the broker's patterns are PCRE, so one that fails here may match there
-		return err != nil || len(d.Policies) > maxEstimatedPolicies || slices.ContainsFunc(slices.Collect(maps.Keys(reached)), pattern.MatchString)
+		return err != nil || len(d.Policies) > maxEstimatedPolicies || slices.ContainsFunc(names, pattern.MatchString)
 	}
 	return slices.ContainsFunc(d.Policies, byPolicy) || slices.ContainsFunc(d.items["exchanges"], func(e map[string]any) bool {
 		name, _ := e["name"].(string)

@@ -44,7 +44,7 @@ func (d *Driver) openShareConsumer(ctx context.Context, name string, l *layout, 
 	if err := s.conn.open(ctx, name, kgo.ConnIdleTimeout(2*d.config.Lease+time.Minute), kgo.WithHooks(fetchThrottle{d.observed})); err != nil { // the connection must outlast idle periods, because closing it releases all record locks
 		return nil, err
 	}
-	if err := s.loadMetadata(ctx); err != nil { // checked first, because joining would create the group even for a deleted topic
+	if err := awaitElection(ctx, s.loadMetadata); err != nil { // checked first, because joining would create the group even for a deleted topic
 		s.conn.close()
 		return nil, apiError(fmt.Sprintf("describe topic %q", q.topic), err)
 	}
@@ -53,6 +53,16 @@ func (d *Driver) openShareConsumer(ctx context.Context, name string, l *layout, 
 	go s.run()
 	s.awaitAssignment(ctx)
 	return s.opened(s)
+}
+
+// awaitElection repeats a request while it fails for lack of a leader, for up to electionTimeout.
+func awaitElection(ctx context.Context, request func(context.Context) error) error {
+	deadline := time.Now().Add(electionTimeout)
+	for {
+		if err := request(ctx); !electionPending(err) || time.Now().After(deadline) || !broker.Wait(ctx, retryPause) {
+			return err
+		}
+	}
 }
 
 // loadMetadata fetches the topic id and the partition leaders.

@@ -16,6 +16,7 @@ func inboxAndDatabase() board {
 			{"Handlers", handlers()},
 			{"PostgreSQL", postgresPanels()},
 			{"Outbox and retention", outboxAndRetention()},
+			{"HTTP requests", requestPanels()},
 		},
 	}
 }

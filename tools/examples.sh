@@ -51,7 +51,7 @@ lint() {
 	build spring
 	build spring-kafka
 	# A program of its own may print and exit.
-	for name in watermill jetstream sqs; do
+	for name in watermill jetstream sqs shop; do
 		(cd "examples/$name" && "$@" --disable forbidigo)
 	done
 }

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Runs every cell of internal/e2e/matrix, or those that $ONLY matches: BEHAVIOUR/DRILL/BROKER/START/OBSERVATION, as for go test -run.
 # With the argument Commits, it runs the services that spillway knows only by their commits: SERVICE/with-writes or without-writes.
+# With Requests, it drills a producer: DEFECT/DRILL/queue, path or key.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . tools/stack.sh
@@ -8,7 +9,9 @@ trap stack_down EXIT
 
 stack_life=2h # for a busy machine
 part=${1:-Matrix}
-if [ "$part" = Commits ]; then
+if [ "$part" = Requests ]; then
+	stack_up --services rabbitmq,postgres
+elif [ "$part" = Commits ]; then
 	tools/test-needs.sh npm pip mvn javac
 	stack_up --services rabbitmq,postgres
 else

@@ -42,7 +42,8 @@ type suiteRun struct {
 
 func (a *app) drillService(cmd *cobra.Command, args []string, f *drillFlags) error {
 	ctx := cmd.Context()
-	drills, err := chosenServiceDrills(args, f)
+	r, dir := &suiteRun{app: a, flags: f}, f.dir()
+	drills, err := r.chooseDrills(args, cmd.InOrStdin())
 	if err != nil {
 		return err
 	}
@@ -50,10 +51,6 @@ func (a *app) drillService(cmd *cobra.Command, args []string, f *drillFlags) err
 		return listServiceDrills(a.stdout, drills)
 	}
 	a.warnIgnoredInstances()
-	r, dir := &suiteRun{app: a, flags: f}, f.dir()
-	if err := r.readProfile(args[0], cmd.InOrStdin()); err != nil {
-		return err
-	}
 	page := filepath.Join(dir, drill.FilePage)
 	if err := experiment.CheckDir(dir); err != nil {
 		return environmentError(err)
@@ -85,8 +82,9 @@ func (a *app) drillService(cmd *cobra.Command, args []string, f *drillFlags) err
 	return withWriteError(f.exit(ctx, outcomes), errors.Join(err, pageErr, a.printDrills(outcomes, f, report.Text)))
 }
 
-// chosenServiceDrills returns the drills of --only, or all, in the order of the suite.
-func chosenServiceDrills(args []string, f *drillFlags) ([]drill.ServiceDrill, error) {
+// chooseDrills reads the profile, and returns the drills of --only, or all, in the order of its suite.
+func (r *suiteRun) chooseDrills(args []string, stdin io.Reader) ([]drill.ServiceDrill, error) {
+	f := r.flags
 	switch {
 	case len(args) > 1 || f.all || f.random != 0:
 		return nil, usageError(fmt.Errorf("%w: a profile cannot be combined with drill names, --all or --random; select its drills with --only", errFlag))
@@ -94,6 +92,11 @@ func chosenServiceDrills(args []string, f *drillFlags) ([]drill.ServiceDrill, er
 		return nil, usageError(fmt.Errorf("%w: --again %d: want 0 or more", errFlag, f.maxReruns))
 	}
 	drills := drill.ServiceDrills()
+	if err := r.readProfile(args[0], stdin); err == nil {
+		drills = drill.DrillsOf(r.suite.Profile)
+	} else if !f.list { // the list of a consumer's drills needs no valid profile
+		return nil, err
+	}
 	var names []string
 	for i := range drills {
 		names = append(names, drills[i].Name)

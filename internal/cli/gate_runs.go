@@ -107,7 +107,7 @@ func (a *app) gateProfiles(cmd *cobra.Command, args []string, f *gateFlags) (map
 // checkDoneSignal returns an error if the runs would have none of the default metrics.
 func checkDoneSignal(f *gateFlags, profiles map[string]*profile.Profile) error {
 	blind := func(p *profile.Profile) bool {
-		return p.Service.Unchecked() && !p.ReadsCommits() && !p.Service.HasSources()
+		return p.Unchecked() && !p.ReadsCommits() && !p.Service.HasSources()
 	}
 	if len(f.metrics) == 0 && (blind(profiles[compare.A]) || blind(profiles[compare.B])) {
 		return invalidError(fmt.Errorf("%w, or choose the metrics to judge with --metric", gate.ErrNoDoneSignal))

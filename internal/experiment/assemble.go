@@ -127,7 +127,7 @@ func (r *run) addFaults() error {
 		Profile: r.Profile, Plan: r.Plan, Base: r.clock, Messages: r.ledger, Links: r.monitor, FaultChanged: r.monitor.FaultChanged, Observed: r.observed,
 		Control: r.controlOf, Login: r.Broker.ServerInfo, Depths: r.ReadyDepths, Broker: r.Namespace, DeclaredAt: r.DeclaredAt,
 		Commits: r.traits.Commits, CommitsUnavailable: r.traits.CommitsUnavailable, Dependency: r.traits.Dependency,
-		Service: r.traits.Service, Tap: r.traits.Tap, Database: r.DB, BrokerLink: r.BrokerLink, DatabaseLink: r.DatabaseLink,
+		Processes: r.traits.Service, Producer: r.traits.Producer, Tap: r.traits.Tap, Database: r.DB, BrokerLink: r.BrokerLink, DatabaseLink: r.DatabaseLink,
 	})
 	r.parts = append(r.parts, r.faults)
 	r.addQuotas()
@@ -139,7 +139,7 @@ func (r *run) addSystem() (err error) {
 	w := system.Wiring{
 		Clock: r.clock, Seed: r.id.Seed, Messages: r.ledger, Monitor: r.monitor, Traced: r.opts.Traces != nil, Usage: r.usage, Outcome: &r.Outcome,
 		Add: func(parts ...part.Part) { r.parts = append(r.parts, parts...) }, Observer: r.workObserver,
-		Load: func() *load.Load { return r.load }, ServerDied: r.serverExits.anyExited, DatabaseLog: r.databaseLog, Committed: r.recorder.Committed,
+		Load: func() *load.Load { return r.load }, ServerDied: r.serverExits.anyExited, DatabaseLog: r.databaseLog, Committed: r.recorder.Committed, Timeline: r.recorder,
 	}
 	if r.opts.Instances.Work > 0 {
 		w.Remote = r.remoteWorkers
@@ -154,7 +154,7 @@ func (r *run) addLoad() (err error) {
 		Profile: r.Profile, Run: r.RunID, Seed: r.id.Seed, Files: r.Files, Base: r.clock, Driver: r.Namespace.Driver(0), Plan: r.Plan,
 		Postgres:  func(conns int) postgres.Config { return r.DatabaseConfig(r.DB.Schema(), conns, "spillway-orders") },
 		Observers: r.loadObserver, Unobserved: r.Unobserved, Links: r.monitor.Links(), Latencies: r.monitor.Latencies, Metrics: r.monitor.Metrics,
-		TraceEvery: r.opts.Traces.sampleInterval(),
+		TraceEvery: r.opts.Traces.sampleInterval(), Requests: r.traits.Requests,
 	}
 	if r.Pairing != nil {
 		c.Reversed = r.Pairing.Reversed

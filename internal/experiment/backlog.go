@@ -115,7 +115,7 @@ func (b *backlog) poll(ctx context.Context, patience time.Duration) {
 		b.firstUnresolved++
 	}
 	blind := r.observed().Lacks(result.SeeEffects)
-	if b.firstUnresolved < b.offered && !blind && !r.Profile.Service.Unchecked() || !b.caughtUp(ctx) {
+	if b.firstUnresolved < b.offered && !blind && !r.Profile.Unchecked() || !b.caughtUp(ctx) {
 		return
 	}
 	var unresolved int64

@@ -121,6 +121,7 @@ func (r *run) offer(offerCtx, sendCtx context.Context, abandonUnconfirmed contex
 	var faultsGroup, confirmLimitGroup errgroup.Group
 	faultsGroup.Go(func() error {
 		if r.faults.Run(offerCtx); r.opts.UntilHealed {
+			r.awaitRecovery(offerCtx)
 			r.load.Stop()
 		}
 		return nil
@@ -138,6 +139,17 @@ func (r *run) offer(offerCtx, sendCtx context.Context, abandonUnconfirmed contex
 	_ = faultsGroup.Wait()
 
 	r.phases = append(r.phases, r.loadPhases(loadStart, r.OfferedUntil)...)
+}
+
+// awaitRecovery waits, for as long as the load lasts, until the system shows that it works again.
+func (r *run) awaitRecovery(ctx context.Context) {
+	if r.consumers.Recovered == nil {
+		return
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	go func() { <-r.load.Walked(); cancel() }()
+	r.consumers.Recovered(ctx)
 }
 
 // limitConfirmWait gives the publishers drain.timeout, from the end of the load, to get a final

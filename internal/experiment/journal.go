@@ -15,7 +15,11 @@ const maxNamedIDs = 3
 
 // problemsByCode maps the finding code of a violated guarantee to the journal's name for the
 // problem.
-var problemsByCode = map[string]string{"lost": journal.Lost, "duplicate-effects": journal.Duplicated, "missing-effects": journal.WithoutEffect}
+var problemsByCode = map[string]string{
+	"lost": journal.Lost, "duplicate-effects": journal.Duplicated, "missing-effects": journal.WithoutEffect,
+	result.CodeOrderWithoutEvent: journal.OrderWithoutEvent, result.CodeEventWithoutOrder: journal.EventWithoutOrder,
+	result.CodeAcceptedWithoutOrder: journal.AcceptedWithoutOrder, result.CodeChangedEventID: journal.ChangedEventID,
+}
 
 // journalPart records the timelines of messages, and saves the timelines of messages with a
 // problem. It must report after the fault injector, because it reads the faults from the result.
@@ -31,8 +35,9 @@ func (r *run) addJournal() error {
 	if !r.Unobserved {
 		r.recorder = recorder.New(recorder.Config{
 			Run: r.RunID, Clock: r.clock, Start: part.LeadTime, TempDir: r.opts.Dir, UserService: r.Profile.Service.Configured(), Redact: r.secrets.Redact,
-			FromCommits: r.Profile.Service.Unchecked() && r.Profile.ReadsCommits(), Key: journal.KeyTemplate(r.Profile.Service.Done.Key),
-			Unchecked: func() bool { return r.Profile.Service.Unchecked() && r.observed().Lacks(result.SeeEffects) },
+			FromCommits: r.Profile.Unchecked() && r.Profile.ReadsCommits(), Key: journal.KeyTemplate(r.Profile.Service.Done.Key),
+			Requests: r.Profile.SendsRequests(), EndsAtQueue: r.Profile.EndsAtQueue(),
+			Unchecked: func() bool { return r.Profile.Unchecked() && r.observed().Lacks(result.SeeEffects) },
 		})
 		r.parts = append(r.parts, &journalPart{output: &r.outputDir, Recorder: r.recorder})
 	}

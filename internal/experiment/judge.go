@@ -88,7 +88,7 @@ func (r *run) addWarnings(res *result.Result, f *verdict.Findings) {
 		f.Warn("held-by-broker", "the broker holds %d messages until a delay expires or a dead-letter target accepts them; "+
 			"their ids cannot be read, so they count as queued by number only", r.Account.Unreadable)
 	}
-	if r.Account.Foreign > 0 {
+	if r.Account.Foreign > 0 && !r.Profile.SendsRequests() { // the request before the load is foreign
 		f.Warn("foreign", "the audit found %d messages or rows that this run did not send", r.Account.Foreign)
 	}
 }

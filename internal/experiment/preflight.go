@@ -22,6 +22,9 @@ func (r *run) preflight(ctx context.Context) error {
 	if r.Profile.Load.Backlog > 0 && r.opts.Instances.Load+r.opts.Instances.Work > 0 {
 		return system.Errorf("load.backlog is not supported with load or work instances; run it in one instance")
 	}
+	if r.Profile.SendsRequests() && r.opts.Instances.Load+r.opts.Instances.Work > 0 {
+		return system.Errorf("request is not supported with load or work instances; run it in one instance")
+	}
 	if err := r.makeDir(); err != nil {
 		return err
 	}

@@ -115,7 +115,7 @@ func (r *run) rates() result.Rates {
 		Offered: per(e.Offered - s.Offered), Confirmed: per(e.Confirmed - e.Repeated - s.Confirmed + s.Repeated), Delivered: per(e.Delivered - s.Delivered),
 		Acked: per(e.Acked - s.Acked), Applied: per(r.doneBetween(&start, &end)), Parked: per(e.Parked - s.Parked),
 	}
-	if r.History != nil && r.Profile.Service.Unchecked() {
+	if r.History != nil && r.Profile.Unchecked() {
 		rates.Settled = rates.Applied
 	}
 	if r.History != nil && r.Account.Settled > 0 && !r.observed().Lacks(result.SeeEffects) { // the commits name only some messages

@@ -3,6 +3,7 @@ package profile
 import (
 	"fmt"
 	"reflect"
+	"strconv"
 	"strings"
 )
 
@@ -35,7 +36,7 @@ func (d *decoder) value(n *node, v reflect.Value, path string) {
 	case v.Kind() == reflect.Slice:
 		d.list(n, v, path)
 	case v.Kind() == reflect.Map:
-		d.stringMap(n, v, path)
+		d.namedValues(n, v, path)
 	default:
 		d.scalar(n, v, path)
 	}
@@ -118,8 +119,8 @@ func (d *decoder) list(n *node, v reflect.Value, path string) {
 	}
 }
 
-// stringMap decodes a mapping with arbitrary keys and string values.
-func (d *decoder) stringMap(n *node, v reflect.Value, path string) {
+// namedValues decodes a mapping with arbitrary keys, whose values are strings or commands.
+func (d *decoder) namedValues(n *node, v reflect.Value, path string) {
 	if n.kind == null {
 		return
 	}
@@ -131,21 +132,40 @@ func (d *decoder) stringMap(n *node, v reflect.Value, path string) {
 		d.fail(n.at, path, "has %d entries; at most %d are allowed", len(n.entries), maxItems)
 		return
 	}
-	out := make(map[string]string, len(n.entries))
+	out := reflect.MakeMap(v.Type())
 	for _, e := range n.entries {
 		keyPath := join(path, e.key)
 		d.positions[keyPath] = e.value.at
-		switch _, duplicate := out[e.key]; {
-		case duplicate:
+		switch key := reflect.ValueOf(e.key); {
+		case out.MapIndex(key).IsValid():
 			d.fail(e.at, keyPath, "duplicate key; the first is at line %d", n.find(e.key).at.line)
 		case e.key == "" || len(e.key) > maxText:
 			d.fail(e.at, keyPath, "is not a valid name: it is empty or too long")
-		case e.value.kind != scalar || len(e.value.text) > maxText:
-			d.fail(e.value.at, keyPath, "is %s; want a string of at most %d bytes", e.value.kind, maxText)
+		case v.Type().Elem().Kind() == reflect.Slice:
+			out.SetMapIndex(key, reflect.ValueOf(d.command(e.value, keyPath)))
+		default:
+			out.SetMapIndex(key, reflect.ValueOf(d.word(e.value, keyPath)))
 		}
-		out[e.key] = e.value.text
 	}
-	if len(out) > 0 {
-		v.Set(reflect.ValueOf(out))
+	if out.Len() > 0 {
+		v.Set(out)
 	}
+}
+
+func (d *decoder) word(n *node, path string) string {
+	if n.kind != scalar || len(n.text) > maxText {
+		d.fail(n.at, path, "is %s; want a string of at most %d bytes", n.kind, maxText)
+	}
+	return n.text
+}
+
+func (d *decoder) command(n *node, path string) (words []string) {
+	if len(n.items) == 0 || len(n.items) > maxItems {
+		d.fail(n.at, path, "want a list of a program and up to %d arguments, such as [python, relay.py]", maxItems-1)
+		return nil
+	}
+	for i, item := range n.items {
+		words = append(words, d.word(item, join(path, strconv.Itoa(i))))
+	}
+	return words
 }

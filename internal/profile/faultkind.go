@@ -13,6 +13,8 @@ const (
 	FaultPoolSqueeze          = "postgres.pool-squeeze"
 	FaultHeldSnapshot         = "postgres.held-snapshot"
 	FaultRowLock              = "postgres.row-lock"
+	FaultCommitFails          = "postgres.commit-fails"
+	FaultCommitDelay          = "postgres.commit-delay"
 	FaultBrokerRestart        = "broker.restart"
 	FaultBrokerKill           = "broker.kill"
 	FaultBrokerFreeze         = "broker.freeze"
@@ -26,6 +28,7 @@ const (
 	FaultBindingRemoved       = "topology.binding-removed"
 	FaultParkingUnavailable   = "topology.parking-unavailable"
 	FaultPolicyRemoved        = "topology.policy-removed"
+	FaultQueueFull            = "topology.queue-full"
 	FaultDelay                = "network.delay"
 	FaultJitter               = "network.jitter"
 	FaultReset                = "network.reset"
@@ -38,6 +41,7 @@ const (
 	FaultLostCommitResponse   = "service.lost-commit-response"
 	FaultSerializationFailure = "service.serialization-failure"
 	FaultLostResponse         = "service.lost-response"
+	FaultLostConfirm          = "service.lost-confirm"
 	FaultWorkersFail          = "workers.fail"
 	FaultWorkersKill          = "workers.kill"
 	FaultWorkersFreeze        = "workers.freeze"
@@ -119,6 +123,8 @@ var (
 	evidenceRedelivered    = Evidence{Name: "redelivered", Doc: "redeliveries by the broker; not proof if the retry strategy requeues failed messages anyway"}
 	evidenceRounds         = Evidence{Name: "rounds", Doc: "times that a kill or close was performed", Informative: true}
 	evidenceBlocked        = Evidence{Name: "blocked_seconds", Doc: "time during which a publisher connection was blocked"}
+	evidenceCommitsFailed  = Evidence{Name: "commits_failed", Doc: "commits of your own service that the fault made fail"}
+	evidencePublished      = Evidence{Name: "events_published", Doc: "with `request`: publishes of your own service during a fault of the broker or of its queue"}
 	evidenceCopiesRefused  = Evidence{Name: "copies_refused", Doc: "publishes to a retry tier or the parking queue that the broker returned or nacked"}
 	evidenceNotEnqueued    = Evidence{Name: "not_enqueued", Doc: "messages that your own service rejected, or published without confirms, and that never reached the unavailable queue"}
 	evidenceEnqueuedAnyway = Evidence{Name: "enqueued_anyway", Doc: "messages of your own service that reached the unavailable queue in spite of its limit", Informative: true}
@@ -128,7 +134,7 @@ var (
 
 // FaultKinds returns all fault kinds, in documentation order.
 func FaultKinds() []FaultKind {
-	return slices.Concat(databaseFaultKinds(), brokerFaultKinds(), clusterFaultKinds(), topologyFaultKinds(), networkFaultKinds(), workersFaultKinds(), serviceFaultKinds())
+	return slices.Concat(databaseFaultKinds(), brokerFaultKinds(), clusterFaultKinds(), topologyFaultKinds(), networkFaultKinds(), workersFaultKinds(), serviceFaultKinds(), producerFaultKinds())
 }
 
 func workersFaultKinds() []FaultKind {
@@ -156,12 +162,12 @@ func serviceFaultKinds() []FaultKind {
 	}
 	ended := []Evidence{{Name: "processes_ended", Doc: "processes of your own service that exited"}}
 	return []FaultKind{
-		{Name: FaultServiceKill, Keys: []string{"times"}, Doc: "A process of your own service is killed and replaced. `times` is the number of kills. " +
+		{Name: FaultServiceKill, Keys: []string{"times", "process"}, Doc: "A `process` of your own service is killed and replaced. `times` is the number of kills. " +
 			"The first [waits until it has work in hand](checks.md#a-fault-must-hit).",
 			Evidence: []Evidence{{Name: "messages_in_hand", Doc: "messages that your own service had taken and not finished when a kill hit it"}, ended[0], evidenceRounds}},
-		{Name: FaultServiceFreeze, Doc: "A process of your own service is frozen.",
+		{Name: FaultServiceFreeze, Keys: []string{"process"}, Doc: "A `process` of your own service is frozen.",
 			Evidence: []Evidence{{Name: "processes_frozen", Doc: "frozen processes of your own service"}}},
-		{Name: FaultServiceStop, Doc: "Your own service is stopped gracefully (SIGTERM), and killed if that takes more than 10 s.", Evidence: ended},
+		{Name: FaultServiceStop, Keys: []string{"process"}, Doc: "Your own service, or one `process`, is stopped gracefully (SIGTERM), and killed if that takes more than 10 s.", Evidence: ended},
 		{Name: FaultServiceLostAck, Keys: []string{"times", "point"},
 			Doc:      "An ack from your own service is dropped and its connection is closed. `times` is the number of repetitions; `point` selects whether the ack must follow a retry.",
 			Evidence: []Evidence{{Name: "acks_dropped", Doc: "acks of your own service that did not reach the broker"}, evidenceRounds}},
@@ -170,9 +176,22 @@ func serviceFaultKinds() []FaultKind {
 		{Name: FaultLostCommitResponse, Server: "postgres", Evidence: held,
 			Doc: "A commit of your own service succeeds, but its connection ends before the response, once for each shape of transaction. The window starts after that."},
 		{Name: FaultSerializationFailure, Doc: "For each table that your own service writes, two commits fail with SQLSTATE 40001.",
-			Evidence: []Evidence{{Name: "commits_failed", Doc: "commits of your own service that the fault made fail"}}},
+			Evidence: []Evidence{evidenceCommitsFailed}},
 		{Name: FaultLostResponse, Doc: "Calls to `{{dependency}}` take effect, but [get no response](other-effects.md#lost-responses) until the SDK has given up.",
 			Evidence: []Evidence{{Name: "responses_lost", Doc: "calls of your own service that took effect, and whose connection was closed instead of a response"}}},
+	}
+}
+
+// producerFaultKinds are the faults that need a profile with a request.
+func producerFaultKinds() []FaultKind {
+	return []FaultKind{
+		{Name: FaultCommitFails, Doc: "One in ten commits of your producer's orders fails with SQLSTATE 40001.", Evidence: []Evidence{evidenceCommitsFailed}},
+		{Name: FaultCommitDelay, Doc: "Three commits of your producer's orders take a second longer.",
+			Evidence: []Evidence{{Name: "commits_delayed", Doc: "commits of your own service that the fault delayed"},
+				{Name: "commits_overtaken", Doc: "orders that were committed well after a later one", Informative: true}}},
+		{Name: FaultLostConfirm, Keys: []string{"times"}, Doc: "The confirm of your producer's event is dropped and its connection is closed. `times` is the number of repetitions.",
+			Evidence: []Evidence{{Name: "confirms_dropped", Doc: "confirms that did not reach your own service"}, evidenceRounds}},
+		{Name: FaultQueueFull, Doc: "`service.queue` rejects your producer's events.", Evidence: []Evidence{evidenceCopiesRefused, evidenceNotEnqueued, evidenceEnqueuedAnyway}},
 	}
 }
 
@@ -193,15 +212,15 @@ func databaseFaultKinds() []FaultKind {
 }
 
 func brokerFaultKinds() []FaultKind {
-	down := []Evidence{evidenceSilence, evidenceReconnect}
+	down := []Evidence{evidenceSilence, evidenceReconnect, evidencePublished}
 	return []FaultKind{
 		{Name: FaultBrokerRestart, Server: "rabbitmq", Doc: "The broker is stopped gracefully.", Evidence: down},
 		{Name: FaultBrokerKill, Server: "rabbitmq", Doc: "The broker is killed (SIGKILL).", Evidence: down},
 		{Name: FaultBrokerFreeze, Server: "rabbitmq", Doc: "The broker's processes are frozen.", Evidence: down},
 		{Name: FaultMemoryAlarm, Server: "rabbitmq", Doc: "RabbitMQ raises its memory alarm and blocks publishing connections.",
-			Evidence: []Evidence{evidenceBlocked}},
+			Evidence: []Evidence{evidenceBlocked, evidencePublished}},
 		{Name: FaultDiskAlarm, Server: "rabbitmq", Doc: "RabbitMQ raises its disk alarm and blocks publishing connections.",
-			Evidence: []Evidence{evidenceBlocked}},
+			Evidence: []Evidence{evidenceBlocked, evidencePublished}},
 		{Name: FaultCloseConnections, Keys: []string{"times", "side"}, Doc: "RabbitMQ closes the connections of one `side` or both; Kafka removes the workers from their group. `times` is the number of repetitions.",
 			Evidence: []Evidence{evidenceReconnect, {Name: "connections_closed", Doc: "closed connections of your own service"},
 				evidenceRounds}},
@@ -233,7 +252,7 @@ func clusterFaultKinds() []FaultKind {
 func topologyFaultKinds() []FaultKind {
 	return []FaultKind{
 		{Name: FaultBindingRemoved, Keys: []string{"binding"}, Doc: "A `binding` is removed, so new messages or retries are unroutable.",
-			Evidence: []Evidence{{Name: "returned", Doc: "messages from the producer that the broker returned"}, evidenceCopiesRefused, evidenceNotEnqueued, evidenceEnqueuedAnyway}},
+			Evidence: []Evidence{{Name: "returned", Doc: "messages from the producer that the broker returned"}, evidenceCopiesRefused, evidenceNotEnqueued, evidenceEnqueuedAnyway, evidencePublished}},
 		{Name: FaultParkingUnavailable, Keys: []string{"by"}, Doc: "No message can be parked, because the parking queue is unbound or full (`by`).",
 			Evidence: []Evidence{evidenceCopiesRefused, {Name: "dead_letters_held", Doc: "dead letters that the broker was still holding for the parking queue at the end"}, evidenceNotEnqueued, evidenceEnqueuedAnyway}},
 		{Name: FaultPolicyRemoved, Doc: "The policies of the retry tiers are removed, so messages in the tiers are lost.",

@@ -2,6 +2,7 @@ package profile
 
 import (
 	"reflect"
+	"slices"
 	"strings"
 	"time"
 )
@@ -181,4 +182,9 @@ func canonicalPath(path string) string {
 		out = join(out, canonicalKey(out, part))
 	}
 	return out
+}
+
+// sortedKeys returns the keys of a map with string keys.
+func sortedKeys(m reflect.Value) []reflect.Value {
+	return slices.SortedFunc(m.Seq(), func(a, b reflect.Value) int { return strings.Compare(a.String(), b.String()) })
 }

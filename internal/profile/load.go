@@ -151,4 +151,5 @@ type Message struct {
 	Headers      map[string]string `yaml:"headers"`       // templates
 	TypedHeaders map[string]string `yaml:"typed_headers"` // templates of JSON values
 	ID           string            `yaml:"id"`            // location of the message id, see envelope.IDPlace
+	RequestKey   string            `yaml:"request_key"`   // with a request: location of the key that service.committed returns
 }

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"reflect"
 	"slices"
 	"strconv"
@@ -48,7 +47,7 @@ func (w *yamlWriter) value(v reflect.Value, indent int) {
 	case v.Kind() == reflect.Slice:
 		w.list(v, indent)
 	case v.Kind() == reflect.Map:
-		w.stringMap(v, indent)
+		w.namedValues(v, indent)
 	case v.Kind() == reflect.String && canFold(v.String()):
 		w.folded(v.String(), indent)
 	default:
@@ -72,15 +71,19 @@ func (w *yamlWriter) list(v reflect.Value, indent int) {
 	}
 }
 
-func (w *yamlWriter) stringMap(v reflect.Value, indent int) {
+func (w *yamlWriter) namedValues(v reflect.Value, indent int) {
 	if v.Len() == 0 {
 		w.WriteString(" {}\n")
 		return
 	}
 	w.WriteString("\n")
-	texts := v.Interface().(map[string]string)
-	for _, name := range slices.Sorted(maps.Keys(texts)) {
-		w.WriteString(strings.Repeat(" ", indent) + quote(name) + ": " + quote(texts[name]) + "\n")
+	for _, name := range sortedKeys(v) {
+		w.WriteString(strings.Repeat(" ", indent) + quote(name.String()) + ":")
+		if value := v.MapIndex(name); value.Kind() == reflect.Slice {
+			w.list(value, indent+2)
+		} else {
+			w.WriteString(" " + quote(value.String()) + "\n")
+		}
 	}
 }
 

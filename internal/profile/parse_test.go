@@ -67,6 +67,7 @@ func TestTheDefaultsAreThoseOfTheDocumentation(t *testing.T) {
 			SKUDraw: SKUDraw{Distribution: "uniform", Exponent: 1}, Aggregates: Aggregates{Versions: 1, Open: 100}, Schemas: Schemas{V3Type: SchemaTypeSame}},
 		Publish: Publish{Mode: "direct", Outbox: Outbox{Writers: 1, Gather: 64, Relays: 1, Lanes: 2, Batch: 512, Poll: 100 * time.Millisecond},
 			Replay: Replay{After: 10 * time.Second}},
+		Request: Request{Method: "POST", Timeout: 10 * time.Second},
 		Message: Message{ID: "message_id"},
 		Service: UserService{Dependency: Dependency{Key: "Idempotency-Key"}, Observe: ObserveAuto, Count: 1, Ready: ReadyConsumers, Done: Done{Event: DoneEvent{RoutingKey: "#", ID: "correlation_id"}}},
 		Workers: Workers{Count: 2, Ack: AckAfterCommit, Heartbeat: 10 * time.Second, Prefetch: 50, Concurrency: 8, AckBatch: 16, AckInterval: 5 * time.Millisecond,

@@ -26,6 +26,7 @@ type Profile struct {
 	Adapted     []string          `yaml:"adapted"`     // what ParseAdapted has changed for the broker, and why
 	Load        Load              `yaml:"load"`
 	Publish     Publish           `yaml:"publish"`
+	Request     Request           `yaml:"request"` // replaces the messages, if it has a URL
 	Message     Message           `yaml:"message"` // Message, Service and Setup apply only to a user's service
 	Service     UserService       `yaml:"service"`
 	Setup       Setup             `yaml:"setup"`
@@ -284,13 +285,14 @@ type Redrive struct {
 // Fault is one injected failure. It starts From after the start of the measured load, and its
 // window lasts For.
 type Fault struct {
-	Kind  string        `yaml:"kind"` // see FaultKinds
-	From  time.Duration `yaml:"from"`
-	For   time.Duration `yaml:"for"`
-	Fail  Fail          `yaml:"fail"`  // for workers.fail: the fractions during the fault
-	Times int           `yaml:"times"` // repetitions, spread evenly over the window
-	Side  string        `yaml:"side"`  // for broker.close-connections: whose are closed, "producer", "workers" or "both"
-	Point string        `yaml:"point"` // for workers.kill and service.lost-ack: when in a delivery it strikes
+	Kind    string        `yaml:"kind"` // see FaultKinds
+	From    time.Duration `yaml:"from"`
+	For     time.Duration `yaml:"for"`
+	Fail    Fail          `yaml:"fail"`    // for workers.fail: the fractions during the fault
+	Times   int           `yaml:"times"`   // repetitions, spread evenly over the window
+	Side    string        `yaml:"side"`    // for broker.close-connections: whose are closed, "producer", "workers" or "both"
+	Point   string        `yaml:"point"`   // for workers.kill and service.lost-ack: when in a delivery it strikes
+	Process string        `yaml:"process"` // for service.kill, .freeze and .stop: ProcessMain, ProcessAll or a name in service.also
 
 	Leave     int           `yaml:"leave"`     // for postgres.pool-squeeze: remaining connections
 	Binding   string        `yaml:"binding"`   // for topology.binding-removed: "orders" or "retry"

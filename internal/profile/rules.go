@@ -56,6 +56,8 @@ func rules() []rule {
 		{[]string{"effect", "workers.processes", "inbox.strategy"}, checkEffect},
 		{[]string{"network", "workers.processes"}, checkNetworkDelays},
 		{[]string{"message", "service", "setup"}, checkService},
+		{[]string{"request", "message", "service", "load", "publish", "broker", "faults"}, checkRequest},
+		{[]string{"service.also", "faults"}, checkProcesses},
 		{[]string{"service"}, checkBuiltinOnlyKeys},
 		{[]string{"service", "setup", "topology"}, checkRunningService},
 		{[]string{"service.observe", "service.command", "topology.isolation"}, checkObserveWire},

@@ -39,8 +39,8 @@ func checkService(v *validator) {
 	}
 	v.reject("is required for a service of your own: ", []rejection{
 		{"service.command", len(s.Command) == 0 && !v.ServiceAlreadyRunning(), "the program and its arguments, such as [java, -jar, inventory.jar]; for an already running service, set topology.isolation to predeclared"},
-		{"message.body", v.Message.Body == "", "a file with the message body"},
-		{"message.routing_key", v.Message.RoutingKey == "" && v.Message.Exchange == "" && !v.Hosted(), "the name of a queue, since message.exchange is empty"},
+		{"message.body", v.Message.Body == "" && !v.SendsRequests(), "a file with the message body"},
+		{"message.routing_key", v.Message.RoutingKey == "" && v.Message.Exchange == "" && !v.Hosted() && !v.SendsRequests(), "the name of a queue, since message.exchange is empty"},
 	})
 	for _, name := range slices.Sorted(maps.Keys(v.Message.Properties)) {
 		if !slices.Contains(MessageProperties, name) {
@@ -92,7 +92,7 @@ func (p *Profile) hasServiceKeys() bool {
 	message, def := Message{}, UserService{}
 	setDefaults(&message, "message")
 	setDefaults(&def, "service")
-	return !reflect.DeepEqual(p.Message, message) || !reflect.DeepEqual(p.Service, def) || !reflect.DeepEqual(p.Setup, Setup{})
+	return p.SendsRequests() || !reflect.DeepEqual(p.Message, message) || !reflect.DeepEqual(p.Service, def) || !reflect.DeepEqual(p.Setup, Setup{})
 }
 
 // checkBuiltinOnlyKeys rejects the settings of spillway's workers, queues, retries and inbox in a
@@ -131,7 +131,7 @@ func checkBuiltinOnlyKeys(v *validator) {
 		v.rejectOtherKeys(structFieldAt(v.Profile, s.path).Addr().Interface(), sectionDefaults, s.allowed, s.path, s.message)
 	}
 	for i, f := range v.Faults {
-		if reason := unsupportedWithService(f); reason != "" {
+		if reason := v.unsupportedWithService(f); reason != "" {
 			v.report(fmt.Sprintf("faults.%d.kind", i), "%s %s", f.Kind, reason)
 		}
 	}
@@ -180,7 +180,7 @@ func checkCommitFaults(v *validator) {
 			return other.Kind != f.Kind && kind.Server == "postgres" && f.From < other.From+other.For && other.From < f.From+f.For
 		}
 		switch {
-		case (holds || f.Kind == FaultSerializationFailure) && len(v.Service.Command) > 0 && !v.ReadsCommits():
+		case (holds || slices.Contains([]string{FaultSerializationFailure, FaultCommitFails, FaultCommitDelay}, f.Kind)) && len(v.Service.Command) > 0 && !v.ReadsCommits():
 			v.report(fmt.Sprintf("faults.%d.kind", i), "%s %s", f.Kind, needsRunDatabase)
 		case holds && slices.ContainsFunc(v.Faults, overlaps):
 			v.report(fmt.Sprintf("faults.%d.from", i), "overlaps with another fault that needs PostgreSQL to itself")

@@ -131,7 +131,7 @@ func checkFaultOverlap(v *validator) {
 			if !v.valid(fmt.Sprintf("faults.%d", i)) || !v.valid(fmt.Sprintf("faults.%d", k)) {
 				continue
 			}
-			if a.Kind == b.Kind && a.Target == b.Target && a.From < b.From+b.For && b.From < a.From+a.For {
+			if a.Kind == b.Kind && a.Target == b.Target && a.Process == b.Process && a.From < b.From+b.For && b.From < a.From+a.For {
 				v.report(fmt.Sprintf("faults.%d.from", i), "overlaps with item %d, which is also a %s", k, a.Kind)
 			}
 		}

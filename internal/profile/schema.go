@@ -44,8 +44,11 @@ func schemaOf(t reflect.Type, path string) orderedObject {
 		out = append(out, property{"type", []string{"array", "null"}}, property{"maxItems", maxItemsAt(path)},
 			property{"items", schemaOf(t.Elem(), path+"[]")})
 	case t.Kind() == reflect.Map:
-		return append(out, property{"type", []string{"object", "null"}}, property{"maxProperties", maxItems},
-			property{"additionalProperties", orderedObject{{"type", []string{"string", "number", "boolean"}}}})
+		value := orderedObject{{"type", []string{"string", "number", "boolean"}}}
+		if t.Elem().Kind() == reflect.Slice {
+			value = orderedObject{{"type", "array"}, {"minItems", 1}, {"maxItems", maxItems}, {"items", value}}
+		}
+		return append(out, property{"type", []string{"object", "null"}}, property{"maxProperties", maxItems}, property{"additionalProperties", value})
 	case t == durationType:
 		out = append(out, durationSchema(f)...)
 	case t.Kind() == reflect.Pointer:

@@ -2,7 +2,6 @@ package profile
 
 import (
 	"encoding/json"
-	"maps"
 	"reflect"
 	"regexp"
 	"slices"
@@ -129,12 +128,24 @@ func (m textMapper) apply(v reflect.Value, path, name string) {
 	case reflect.Slice:
 		m.applyToList(v, path, name)
 	case reflect.Map:
-		texts := maps.Clone(v.Interface().(map[string]string))
-		for _, name := range slices.Sorted(maps.Keys(texts)) {
-			texts[name] = m(join(path, name), name, texts[name])
-		}
-		v.Set(reflect.ValueOf(texts))
+		m.applyToMap(v, path)
 	}
+}
+
+func (m textMapper) applyToMap(v reflect.Value, path string) {
+	if v.Len() == 0 {
+		return
+	}
+	mapped := reflect.MakeMap(v.Type())
+	for _, key := range sortedKeys(v) {
+		value, name := reflect.New(v.Type().Elem()).Elem(), key.String()
+		if value.Set(v.MapIndex(key)); value.Kind() == reflect.Slice { // a command is not the value of its name
+			name = ""
+		}
+		m.apply(value, join(path, key.String()), name)
+		mapped.SetMapIndex(key, value)
+	}
+	v.Set(mapped)
 }
 
 // applyToList is apply for a slice. It treats an item that follows a flag, as in [migrate,

@@ -10,18 +10,21 @@ import (
 // UserService is the user's service, which consumes instead of spillway's workers. The zero value
 // means that there is none.
 type UserService struct {
-	Dir     string            `yaml:"dir"`     // working directory, relative to spillway's; "" is that one
-	Build   []string          `yaml:"build"`   // program and arguments that build it; may be empty
-	Command []string          `yaml:"command"` // program and arguments; empty for an already running service
-	Count   int               `yaml:"count"`   // processes
-	Env     map[string]string `yaml:"env"`     // environment variables; the values are templates, see internal/experiment/service
-	Files   map[string]string `yaml:"files"`   // configuration files: the file with the template, by the path that the service reads
-	Ready   string            `yaml:"ready"`   // readiness check: "consumers", or a URL that must respond with 2xx
-	Queue   string            `yaml:"queue"`   // the work queue; required
-	Retry   []string          `yaml:"retry"`   // retry queues; if empty, discovered from dead-letter settings
-	Parking string            `yaml:"parking"` // parking queue; if empty, discovered from dead-letter settings
+	Dir     string              `yaml:"dir"`     // working directory, relative to spillway's; "" is that one
+	Build   []string            `yaml:"build"`   // program and arguments that build it; may be empty
+	Command []string            `yaml:"command"` // program and arguments; empty for an already running service
+	Also    map[string][]string `yaml:"also"`    // further commands by name; each runs once
+	Count   int                 `yaml:"count"`   // processes
+	Env     map[string]string   `yaml:"env"`     // environment variables; the values are templates, see internal/experiment/service
+	Files   map[string]string   `yaml:"files"`   // configuration files: the file with the template, by the path that the service reads
+	Ready   string              `yaml:"ready"`   // readiness check: "consumers", or a URL that must respond with 2xx
+	Queue   string              `yaml:"queue"`   // the work queue; required
+	Retry   []string            `yaml:"retry"`   // retry queues; if empty, discovered from dead-letter settings
+	Parking string              `yaml:"parking"` // parking queue; if empty, discovered from dead-letter settings
 
-	StandardPorts bool `yaml:"standard_ports"` // the servers are also reachable at their standard ports
+	Committed     string `yaml:"committed"`      // with a request: query for the requests whose order is committed
+	Pending       string `yaml:"pending"`        // with a request: query for those whose event is still in the outbox
+	StandardPorts bool   `yaml:"standard_ports"` // the servers are also reachable at their standard ports
 
 	Observe string `yaml:"observe"` // how deliveries are seen: "wire" (AMQP proxy), "outside" (queue depths) or "auto"
 	Done    Done   `yaml:"done"`
@@ -48,7 +51,7 @@ func (p *Profile) ReadsCommits() bool { return !p.ServiceAlreadyRunning() && p.S
 
 // ComparesWrites reports whether drills compare the writes of the service with those of a calm run.
 func (p *Profile) ComparesWrites() bool {
-	return p.ReadsCommits() && (p.Service.Unchecked() || p.Service.Writes.Configured())
+	return p.ReadsCommits() && !p.SendsRequests() && (p.Service.Unchecked() || p.Service.Writes.Configured())
 }
 
 // Values of service.observe.
@@ -64,6 +67,9 @@ func (s *UserService) Configured() bool { return s.Queue != "" }
 // Unchecked reports whether there is a user's service without service.done, so that only its commits
 // and the stand-ins can show its effects.
 func (s *UserService) Unchecked() bool { return s.Configured() && !s.Done.Configured() }
+
+// Unchecked is UserService.Unchecked for a run whose load is messages. A request needs no consumer.
+func (p *Profile) Unchecked() bool { return p.Service.Unchecked() && !p.SendsRequests() }
 
 // Done specifies how a run finds out which messages the service has handled: by a query, by events,
 // by a command, or else from its commits or the stand-ins.

@@ -29,10 +29,13 @@ func (r *Result) figures(p *profile.Profile) []Field {
 	if r.Service == nil { // otherwise perMessageText has it
 		retries = joined("; ", retries, r.amplificationText())
 	}
-	return slices.Concat([]Field{
-		{Label: "Load", Text: r.loadText(p)},
+	account := r.accountText()
+	if r.EndsAtQueue() { // the requests are the whole account
+		account, retries = "", ""
+	}
+	return slices.Concat([]Field{{Label: "Load", Text: r.loadText(p)}}, r.requestFields(timing), []Field{
 		throughput,
-		{Label: "Messages", Text: r.accountText(), Lines: 2},
+		{Label: "Messages", Text: account, Lines: 2},
 		latency,
 		timing("Oldest age", oldest.withStatistic(r)),
 		timing("Confirms", confirm.withStatistic(r)),
@@ -57,7 +60,9 @@ func (r *Result) loadText(p *profile.Profile) string {
 		if planned := p.Load.Duration.Seconds(); math.Abs(planned-seconds) < 1 { // the phase ends with the last arrival
 			seconds = planned
 		}
-		load = NumberText(*offered) + " msg/s for " + DurationText(seconds)
+		if load = NumberText(*offered) + " msg/s for " + DurationText(seconds); r.Requests != nil {
+			load = strings.Replace(load, "msg", "requests", 1)
+		}
 	}
 	if len(r.Profile) == 0 {
 		return load
@@ -177,7 +182,9 @@ func (r *Result) accountText() string {
 		elsewhere = some(r.Effect.Service.Duplicates, "duplicate calls took effect")
 	}
 	unconfirmed := joined(", ", some(m.Shed, "shed"), some(m.OutboxPending, "in the outbox"), some(m.Returned, "returned"), some(m.Nacked, "nacked"), some(m.Unknown, "unconfirmed"))
-	if unconfirmed != "" {
+	if r.Requests != nil { // requestFields has them
+		unconfirmed = ""
+	} else if unconfirmed != "" {
 		unconfirmed = "(" + unconfirmed + ")"
 	}
 	return joined("; ",

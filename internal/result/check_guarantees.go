@@ -14,7 +14,7 @@ import (
 func CheckRun(r *Result, p *profile.Profile) Checks {
 	j := checker{r, &r.Messages, p}
 	all := Checks{j.loss(), j.effects(), j.duplicates(), j.acks(), j.loops(), j.order(), j.parking(), j.poison()}
-	return slices.Concat(all, j.thresholds(), j.expectations())
+	return slices.Concat(j.requests(all), j.thresholds(), j.expectations())
 }
 
 type checker struct {
@@ -62,7 +62,7 @@ func SetDone(r *Result) string {
 
 // EffectsKey returns the profile key that says what an effect of the run's service is.
 func EffectsKey(r *Result, p *profile.Profile) string {
-	if r.Commits() != nil && p.Service.Unchecked() {
+	if r.Commits() != nil && p.Unchecked() {
 		return "service.writes.effects"
 	}
 	return "service.done.effects"

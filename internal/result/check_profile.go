@@ -44,7 +44,7 @@ func (j checker) expectations() (all Checks) {
 	without := expectation{key: "without_effect", count: "without_effect", limit: e.WithoutEffect, found: orZero(m.WithoutEffect)}
 	if m.WithoutEffect == nil {
 		without.unknown = j.whyUnknown(setEffects)
-		if j.p.Service.Unchecked() {
+		if j.p.Unchecked() {
 			without.unknown = j.whyUnknown("the commits that write service.writes.effects do not each name one message")
 		}
 	}
@@ -52,7 +52,7 @@ func (j checker) expectations() (all Checks) {
 		{key: "shed", count: "shed", limit: e.Shed, found: m.Shed}, queued, parked,
 		{key: "confirmed_shortage", count: "offered - confirmed", limit: e.ConfirmedShortage, found: m.Offered - m.Confirmed}, without,
 	} {
-		if x.limit != nil {
+		if x.limit != nil && (j.r.Requests == nil || x.key != "shed" && x.key != "confirmed_shortage") { // CheckResponses replaces these
 			all = append(all, x.check())
 		}
 	}

@@ -24,6 +24,21 @@ const (
 	CodeConsumerTimeout           = "consumer-timeout"
 	CodeTransientQueue            = "transient-queue"
 
+	// These are about a producer. The first five are warnings until they have lost an event.
+	CodeNoConfirms             = "no-confirms"
+	CodeNotMandatory           = "not-mandatory"
+	CodeTransient              = "transient"
+	CodeNoEventID              = "no-event-id"
+	CodeRequestsBlocked        = "requests-blocked"
+	CodePublishedBeforeCommit  = "published-before-commit"
+	CodeAcceptedWithoutCommit  = "accepted-without-commit"
+	CodeLateCommitSkipped      = "late-commit-skipped"
+	CodeUnconfirmedNotRepeated = "unconfirmed-not-repeated"
+	CodeEventOnlyInMemory      = "event-only-in-memory"
+	CodeIDChangesOnRetry       = "id-changes-on-retry"
+	CodeNackIgnored            = "nack-ignored"
+	CodeReturnIgnored          = "return-ignored"
+
 	// These are always warnings. The cause of CodeBrokerRefused may be in the set-up of the run.
 	CodeBrokerRefused     = "broker-refused"
 	CodeUnlimitedPrefetch = "unlimited-prefetch"
@@ -37,6 +52,8 @@ func DiagnosisCodes() []string {
 		CodeAutoAck, CodeAckedWithoutEffect, CodeRejectedWithoutDeadLetter, CodeRetryUnroutable, CodeRequeueLoop, CodePrefetchStalled,
 		CodeNoReconnect, CodeCrashLoop, CodeNotIdempotent, CodeClaimedWithoutEffect, CodeUnlimitedPrefetch, CodeAckBeforeConfirm,
 		CodeConsumerTimeout, CodeBrokerRefused, CodeAckBeforeCommit, CodeTransientQueue, CodeNoIdempotencyKey, CodeKeyChangesOnRetry,
+		CodeNoConfirms, CodeNotMandatory, CodeTransient, CodeNoEventID, CodeRequestsBlocked, CodePublishedBeforeCommit, CodeAcceptedWithoutCommit,
+		CodeLateCommitSkipped, CodeUnconfirmedNotRepeated, CodeEventOnlyInMemory, CodeIDChangesOnRetry, CodeNackIgnored, CodeReturnIgnored,
 	}
 }
 

@@ -49,6 +49,9 @@ func (r *Result) LatencyEndSentence() string {
 	case EndAck:
 		return "Latency ends at the service's ack, which may come before or after its commit."
 	case EndEvent:
+		if r.EndsAtQueue() {
+			return "Latency ends when the broker confirms the event, or without confirms when it is published."
+		}
 		return "Latency ends when the event of service.done.event arrives."
 	case EndEffect:
 		return "Latency ends when the first call or mail of a message arrives."

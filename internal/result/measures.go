@@ -100,6 +100,7 @@ type Latencies struct {
 	ScheduleLag           *Latency `json:"schedule_lag"`           // from due to sent; high if the generator fell behind
 	RelayLag              *Latency `json:"relay_lag"`              // from the commit of the outbox row to the confirm
 	DelayError            *Latency `json:"delay_error"`            // from sent to a retry tier until delivered again, minus the tier's delay
+	Response              *Latency `json:"response"`               // from due to the end of an HTTP response
 }
 
 // Latency is one distribution in seconds, from a full histogram.
@@ -205,7 +206,7 @@ type Redrive struct {
 
 // Publish describes how messages reached the broker, and what that publish mode lost.
 type Publish struct {
-	Mode               string `json:"mode"`                 // direct, outbox, db-first or publish-first
+	Mode               string `json:"mode"`                 // direct, outbox, db-first or publish-first; request if the user's service publishes
 	Orders             *int64 `json:"orders"`               // business rows committed; null without a database on the load side
 	OrdersWithoutEvent *int64 `json:"orders_without_event"` // committed, but the event is neither confirmed nor pending
 	EventsWithoutOrder *int64 `json:"events_without_order"` // confirmed, but the order is not committed

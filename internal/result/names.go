@@ -18,6 +18,7 @@ var pathNames = map[string]string{
 	"latency_seconds.service":                "Service time",
 	"latency_seconds.schedule_lag":           "Schedule lag",
 	"latency_seconds.relay_lag":              "Relay lag",
+	"latency_seconds.response":               "Response time",
 	"latency_seconds.delay_error":            "Retry delay error",
 
 	"oldest_age_seconds.unsettled":     OldestAgeName,

@@ -34,6 +34,13 @@ func (r *Result) violations() map[string]violation {
 			m.MissingEffects, "claimed without effect", "", "commit id and effect in one transaction",
 			[]string{CodeClaimedWithoutEffect},
 		},
+		// Without a diagnosis, these findings speak for themselves.
+		CodeOrderWithoutEvent: {diagnoses: []string{
+			CodeNoConfirms, CodeNotMandatory, CodeTransient, CodeLateCommitSkipped, CodeUnconfirmedNotRepeated, CodeEventOnlyInMemory, CodeNackIgnored, CodeReturnIgnored,
+		}},
+		CodeEventWithoutOrder:    {diagnoses: []string{CodePublishedBeforeCommit}},
+		CodeAcceptedWithoutOrder: {diagnoses: []string{CodeAcceptedWithoutCommit}},
+		CodeChangedEventID:       {diagnoses: []string{CodeIDChangesOnRetry}},
 	}
 }
 

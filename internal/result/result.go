@@ -31,7 +31,8 @@ type Result struct {
 	Findings    []Finding          `json:"findings"`
 	Thresholds  []ThresholdOutcome `json:"thresholds"`
 	Messages    Messages           `json:"messages"`
-	Drain       *Drain             `json:"drain"` // null if there was no drain, and in results of earlier releases
+	Requests    *Requests          `json:"requests"` // null unless the load was HTTP requests
+	Drain       *Drain             `json:"drain"`    // null if there was no drain, and in results of earlier releases
 	Rates       Rates              `json:"rates"`
 	Latency     Latencies          `json:"latency_seconds"`
 	Stages      *Stages            `json:"stages_seconds"` // null in results of earlier releases, as are Utilization and Bottleneck

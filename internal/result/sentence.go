@@ -69,6 +69,11 @@ func (r *Result) countSentence() (text string, complete bool) {
 	if m.NotAudited > 0 {
 		return countText(m.NotAudited) + " of " + countText(m.Offered) + " messages could not be audited", false
 	}
+	if q := r.Requests; q != nil && q.Published+q.NotTaken < m.Offered {
+		return countText(q.Published) + " of " + countText(m.Offered) + " requests were published", false
+	} else if q != nil {
+		return "every one of " + countText(m.Offered) + " requests is accounted for", true
+	}
 	accounted := "every one of " + countText(m.Offered) + " messages is accounted for"
 	if m.OnlyCounted != nil && *m.OnlyCounted > 0 {
 		accounted += ", " + countText(*m.OnlyCounted) + " of them only by a count"

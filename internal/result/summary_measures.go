@@ -13,6 +13,9 @@ import (
 // itself is a result.
 func (s *summary) account() {
 	m := &s.r.Messages
+	if s.requests(); s.r.EndsAtQueue() {
+		return
+	}
 	s.section("Message accounting             messages")
 	s.row(0, "offered", m.Offered, true)
 	s.row(1, "confirmed by the broker", m.Confirmed, true)
@@ -128,6 +131,7 @@ func (s *summary) latencies() {
 		name    string
 		latency *Latency
 	}{
+		{"response (from due time)", l.Response},
 		{"confirm (from send time)", l.Confirm},
 		{"acceptance (from due time)", l.Acceptance},
 		{"acceptance (from send time)", l.AcceptanceUncorrected},

@@ -19,7 +19,7 @@ func (r *Result) upgrade() {
 		if _, unnamed := r.FindingMessage("events-unnamed"); unnamed || !p.Service.Done.CountsEffects() {
 			r.Observed &^= SeeDuplicates
 		}
-		if p.Service.Unchecked() {
+		if p.Unchecked() {
 			r.Observed &^= SeeEffects | SeeDuplicates
 		}
 	}

@@ -46,7 +46,7 @@ var treatments = map[treatment][]string{
 	calibrated: {
 		"load.catch_up", "load.publishers", "load.confirm_window", "load.shed_after", "load.size", "load.sizes", "load.skus", "load.sku_draw",
 		"load.count_min", "load.count_max", "load.aggregates", "load.schemas.v2",
-		"message", "service", "setup", "workers.processes", "inbox.strategy", "inbox.batch", "inbox.events", "inbox.retention",
+		"request", "message", "service", "setup", "workers.processes", "inbox.strategy", "inbox.batch", "inbox.events", "inbox.retention",
 		"topology.nodes", "topology.queue_type", "topology.subscriber", "topology.delivery_limit", "topology.delivery_limit_to",
 		"topology.return_via", "topology.park_via",
 	},

@@ -1,6 +1,10 @@
 package admin
 
-import "context"
+import (
+	"context"
+
+	"spillway/internal/envelope"
+)
 
 // Lister is a Namespace that lists every queue of its scope, including those that the run did not
 // declare.
@@ -42,4 +46,11 @@ type Queue struct {
 	DeadLettersTo []string // the queues that its dead letters may reach
 	// DeadLettersByKey means that each dead letter goes to the queue that its own routing key names.
 	DeadLettersByKey bool
+}
+
+// Identifier is a Namespace that can read queues whose messages a user's service has made.
+type Identifier interface {
+	// IdentifyBy makes Read and Peek take each Stored.MessageID from id, which must be safe for concurrent
+	// use. Call it before either.
+	IdentifyBy(id func(*envelope.Content) string)
 }

@@ -11,13 +11,15 @@ import (
 	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
 	"spillway/internal/broker/topology"
+	"spillway/internal/envelope"
 )
 
 // Admin declares, inspects and deletes a topology over AMQP. It keeps one connection, which it
 // opens on first use and reopens after an error. It is safe for concurrent use; calls are
 // serialised.
 type Admin struct {
-	driver *Driver
+	driver   *Driver
+	identify func(*envelope.Content) string // see admin.Identifier; may be nil
 
 	mu      sync.Mutex
 	conn    *connection   // nil while disconnected; guarded by mu

@@ -227,6 +227,9 @@ func (a *audit) collect(q *auditQueue, reader *auditReader, deliveries <-chan am
 	runID := "" // most messages have the same run id, so they share one copy of the string
 	for d := range deliveries {
 		m := storedOf(&d, a.admin.driver.config.ID)
+		if identify := a.admin.identify; identify != nil {
+			m.MessageID = identify(contentOf(&d))
+		}
 		if m.Run != runID {
 			runID = m.Run
 		}
@@ -253,6 +256,22 @@ func storedOf(d *amqp.Delivery, idPlace *envelope.IDPlace) admin.Stored {
 		return text
 	}
 	return admin.Stored{Seq: envelope.NoSeq, MessageID: cmp.Or(idPlace.Find(d.MessageId, d.CorrelationId, header, d.Body), d.MessageId)}
+}
+
+var _ admin.Identifier = (*namespace)(nil)
+
+// IdentifyBy implements admin.Identifier.
+func (ns *namespace) IdentifyBy(id func(*envelope.Content) string) { ns.admin.identify = id }
+
+func contentOf(d *amqp.Delivery) *envelope.Content {
+	c := &envelope.Content{Exchange: d.Exchange, RoutingKey: d.RoutingKey, MessageID: d.MessageId, CorrelationID: d.CorrelationId, Body: d.Body}
+	for name, value := range d.Headers {
+		if bytes, ok := value.([]byte); ok {
+			value = string(bytes)
+		}
+		c.Headers = append(c.Headers, [2]string{name, fmt.Sprint(value)})
+	}
+	return c
 }
 
 // pollReady returns the total number of ready messages in the queues, and updates each queue's

@@ -9,7 +9,7 @@
 //
 // The cells share the servers of SPILLWAY_TEST_*, so none of their drills stops a server.
 //
-// TestCommits does the same for many ways of writing to PostgreSQL: see services_test.go.
+// TestCommits does the same for many ways of writing to PostgreSQL: see services_test.go. TestRequests drills a producer.
 package matrix
 
 import (

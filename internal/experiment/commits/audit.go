@@ -24,7 +24,7 @@ type judgement struct {
 }
 
 // isDone reports whether the commits stand in for service.done.
-func (o *Observer) isDone() bool { return o.cfg.Profile.Service.Unchecked() && o.Names() }
+func (o *Observer) isDone() bool { return o.cfg.Profile.Unchecked() && o.Names() }
 
 // MarkHandled adds the messages that wrote all that most do to truth. For the others, that depends on the
 // queues; see Reconcile.

@@ -165,6 +165,9 @@ func (t *Trial) recovery() result.Check {
 	if !t.Drill.mustRecover || i < 0 || len(res.Faults) == 0 {
 		return c.With(result.CheckNotApplicable, "the drill has no outage to recover from")
 	}
+	if res.Requests != nil {
+		return t.producerRecovery(c, res.Phases[i].EndSeconds)
+	}
 	before, after := res.Faults[0].StartSeconds-res.Phases[i].StartSeconds, res.Phases[i].EndSeconds-res.Faults[0].EndSeconds
 	switch {
 	case res.Messages.Settled > 0 && res.Known("messages.applied"):

@@ -94,13 +94,15 @@ func (t *Trial) passOrDoubt(checks result.Checks) Judgement {
 	progress, loss, hit := checks.Named(result.CheckProgress), checks.Named(result.CheckLoss), checks.Named(result.CheckFault)
 	differing := t.findings(func(f result.Finding) bool { return f.Code == result.CodeWritesDiffer })
 	switch order := checks.Named(result.CheckOrder); {
+	case t.needed(checks).Name != "":
+		return Judgement{Status: Inconclusive, Summary: t.needed(checks).Name + " not checked: " + t.needed(checks).Evidence}
 	case progress.Status == result.CheckUnknown:
 		return Judgement{Status: Inconclusive, Summary: progress.Evidence}
 	case hit.Status == result.CheckNotApplicable && t.Drill.Name != steadyLoad:
 		return Judgement{Status: Skipped, Summary: hit.Evidence}
 	case len(differing) > 0:
 		return Judgement{Status: Inconclusive, Summary: differing[0].Headline(), Failures: differing}
-	case loss.Status == result.CheckUnknown && !t.isCalmRun(): // a twin shows which messages write nothing
+	case loss.Status == result.CheckUnknown && !t.isCalmRun() && !t.Result.EndsAtQueue(): // a twin shows which messages write nothing
 		return Judgement{Status: Inconclusive, Summary: "a lost message could not be detected: " + loss.Evidence}
 	case t.Drill.Name == reordering && order.Status == result.CheckUnknown:
 		return Judgement{Status: Inconclusive, Summary: order.Evidence}
@@ -111,7 +113,10 @@ func (t *Trial) passOrDoubt(checks result.Checks) Judgement {
 	}
 }
 
-var guarantees = []string{"lost", "duplicate-effects", "missing-effects", codeOrderViolations}
+var guarantees = []string{
+	"lost", "duplicate-effects", "missing-effects", codeOrderViolations,
+	result.CodeOrderWithoutEvent, result.CodeEventWithoutOrder, result.CodeAcceptedWithoutOrder, result.CodeChangedEventID,
+}
 
 func (t *Trial) findings(keep func(result.Finding) bool) []result.Finding {
 	return slices.DeleteFunc(slices.Clone(t.Result.Findings), func(f result.Finding) bool { return !keep(f) })
@@ -139,7 +144,7 @@ func (t *Trial) asFindings(failed result.Checks) (all []result.Finding) {
 func (t *Trial) fail(harm []result.Finding) Judgement {
 	j := Judgement{Status: Fail, Failures: append(t.diagnoses(), harm...)}
 	j.Summary, j.problems = j.Failures[0].Headline(), t.problems(j.Failures)
-	if len(t.diagnoses()) == 0 && t.Result.BrokeGuarantee() && !hasFinding(t.Result, codeOrderViolations) {
+	if len(t.diagnoses()) == 0 && t.Result.BrokeGuarantee() && !hasFinding(t.Result, codeOrderViolations) && t.Result.Requests == nil {
 		j.Summary = strings.TrimSuffix(t.Result.Sentence(), result.NotChecked(t.Result.Unchecked()))
 	}
 	return j
@@ -168,11 +173,11 @@ func (t *Trial) invalidReason() string {
 	switch {
 	case res.Interrupted():
 		return "interrupted"
-	case m.Returned > 0:
+	case m.Returned > 0 && res.Requests == nil:
 		return count(m.Returned, "message") + " had no route to a queue: check message.exchange and message.routing_key"
 	case len(invalid) > 0:
 		return invalid[0].Message
-	case m.Confirmed < m.Offered:
+	case m.Confirmed < m.Offered && res.Requests == nil:
 		return "the broker confirmed only " + number(m.Confirmed) + " of " + count(m.Offered, "message")
 	case m.NotAudited > 0:
 		return count(m.NotAudited, "message") + " could not be audited"

@@ -68,7 +68,7 @@ func (s *Suite) Settings(d *ServiceDrill) (sets []profile.Set, skip string) {
 // inherited lists the keys that a drill takes from the user's profile: what the messages are, and where
 // and how the service runs. All others get their defaults, so that none can change what a drill does.
 var inherited = []string{
-	"name", "labels", "seed", "broker", "adapted", "message", "service", "setup", "topology", "jetstream", "kafka", "sqs", "network", "drain",
+	"name", "labels", "seed", "broker", "adapted", "request", "message", "service", "setup", "topology", "jetstream", "kafka", "sqs", "network", "drain",
 	"load.publishers", "load.confirm_window", "load.skus", "load.sku_draw", "load.aggregates",
 }
 
@@ -105,7 +105,7 @@ func (s *Suite) Record(o *Outcome, res *result.Result) {
 // onlyLossUnknown reports whether a drill was inconclusive just because the profile has no service.done.
 // Later drills can still find loops and stalls.
 func (s *Suite) onlyLossUnknown(o *Outcome) bool {
-	return s.Profile.Service.Unchecked() && o.Status == Inconclusive && o.Checks.Named(result.CheckProgress).Status == result.CheckPass
+	return s.Profile.Unchecked() && o.Status == Inconclusive && o.Checks.Named(result.CheckProgress).Status == result.CheckPass
 }
 
 // maxWarmup limits the time that a slow service adds to each drill.

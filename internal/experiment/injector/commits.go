@@ -43,11 +43,8 @@ type heldCommits struct {
 }
 
 func (r *Runner) crashAfterCommit(f profile.Fault) fault.Fault {
-	return r.atHeldCommits(f, func(ctx context.Context, _ func() bool) (killed bool) {
-		for range r.Profile.Service.Count { // it is unknown which process has committed
-			killed = r.Service.Kill(ctx, func() bool { return true }) || killed
-		}
-		return killed
+	return r.atHeldCommits(f, func(ctx context.Context, _ func() bool) bool {
+		return r.Processes(profile.ProcessAll).Kill(ctx, func() bool { return true }) // it is unknown which process has committed
 	})
 }
 
@@ -61,7 +58,7 @@ func (r *Runner) atHeldCommits(f profile.Fault, strike func(context.Context, fun
 		h.Unavailable = r.CommitsUnavailable
 	}
 	synchronise := h.Hold
-	h.Ping, h.Counters = r.Service.Ready, c.counts
+	h.Ping, h.Counters = r.service.Ready, c.counts
 	h.Hold = func(ctx context.Context) (func(context.Context) error, error) {
 		r.awaitSample(ctx)
 		release, err := synchronise(ctx)

@@ -28,6 +28,7 @@ type Runner struct {
 	Config
 
 	workers      Workers
+	service      Service // all of its processes
 	timeline     *fault.Timeline
 	storm        *storm.Recorder // records retries and message ages over time; unused in a run without faults
 	meter        *storm.Meter    // rate of messages returning from retry tiers; nil if that cannot be observed
@@ -55,12 +56,13 @@ type Config struct {
 	Broker                   admin.Breakable
 	DeclaredAt               time.Time // when the queues were declared
 	Database                 Database
-	Service                  Service        // the user's service; unused with built-in workers
-	Tap                      *wiretap.Proxy // proxy that observes the service's AMQP traffic ("the wire"); may be nil
-	Commits                  Commits        // the service's commits; nil if they are not read
-	CommitsUnavailable       string         // then why not
-	Dependency               Dependency     // nil without that stand-in
-	BrokerLink, DatabaseLink *fault.Link    // fault proxies; nil unless a fault or network delay needs them
+	Processes                func(process string) Service // returns those of the user's service that a fault names; nil with built-in workers
+	Producer                 Producer                     // nil unless the load is HTTP requests
+	Tap                      *wiretap.Proxy               // proxy that observes the service's AMQP traffic ("the wire"); may be nil
+	Commits                  Commits                      // the service's commits; nil if they are not read
+	CommitsUnavailable       string                       // then why not
+	Dependency               Dependency                   // nil without that stand-in
+	BrokerLink, DatabaseLink *fault.Link                  // fault proxies; nil unless a fault or network delay needs them
 }
 
 // Messages is the part of the ledger that the Runner reads.
@@ -123,6 +125,9 @@ func New(c Config) *Runner {
 		width = time.Second
 	}
 	r := &Runner{Config: c, storm: storm.NewRecorder(width)}
+	if c.Processes != nil {
+		r.service = c.Processes("")
+	}
 	if !c.Observed().Lacks(result.SeeDeliveries) {
 		r.meter = storm.NewMeter(width)
 	}

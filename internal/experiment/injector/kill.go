@@ -32,7 +32,8 @@ const evidenceInHand = "messages_in_hand"
 // such a moment. The others, and one that waited in vain, are still sent.
 type kills struct {
 	fault.Repeated
-	runner *Runner
+	runner  *Runner
+	targets Service
 
 	aimUntil time.Time // these belong to the goroutine of the rounds
 	offsets  *int64    // the committed offsets at the last attempt
@@ -41,8 +42,8 @@ type kills struct {
 }
 
 func (r *Runner) serviceKill(f profile.Fault) fault.Fault {
-	k := &kills{runner: r}
-	k.Repeated = fault.Repeated{Name: f.Kind, Times: f.Times, For: f.For, Ping: r.Service.Ready, Do: k.kill, Counters: k.counts}
+	k := &kills{runner: r, targets: r.Processes(f.Process)}
+	k.Repeated = fault.Repeated{Name: f.Kind, Times: f.Times, For: f.For, Ping: r.service.Ready, Do: k.kill, Counters: k.counts}
 	r.watchers = append(r.watchers, k)
 	return k
 }
@@ -83,13 +84,13 @@ func (k *kills) kill(ctx context.Context) (bool, error) {
 	aim := func() bool {
 		counting, cancel := context.WithTimeout(ctx, proofTimeout)
 		defer cancel()
-		inHand, _ = r.Service.InHand(counting) // 0 if it is unknown
+		inHand, _ = r.service.InHand(counting) // 0 if it is unknown
 		held, disconnects = gate.Held(), k.disconnects.Load()
 		return inHand > 0 || !aiming
 	}
-	killed := r.Service.Kill(ctx, aim)
+	killed := k.targets.Kill(ctx, aim)
 	if !killed { // a fast service is idle most of the time, but not just after it was frozen
-		killed = r.Service.Kill(ctx, aim)
+		killed = k.targets.Kill(ctx, aim)
 	}
 	if killed && k.awaitClosed(ctx, gate, held, disconnects) && due {
 		k.inHand.Add(int64(inHand))
@@ -101,7 +102,7 @@ func (k *kills) kill(ctx context.Context) (bool, error) {
 // offsets. Only then can they be ahead of its work.
 func (k *kills) due(ctx context.Context) bool {
 	r := k.runner
-	offsets, commits, err := r.Service.Committed(ctx)
+	offsets, commits, err := r.service.Committed(ctx)
 	if err != nil {
 		return false
 	}
@@ -114,7 +115,10 @@ func (k *kills) due(ctx context.Context) bool {
 // run's proxies can see. They do not if the command is only a client of the consumer, as with ssh.
 func (k *kills) awaitClosed(ctx context.Context, gate *fault.Gate, held, disconnects int64) bool {
 	r := k.runner
-	single := r.Profile.Service.Count == 1 // otherwise the statements may be another process's
+	if r.Producer != nil { // it may have no connection at the moment
+		return true
+	}
+	single := r.Profile.Service.Count+len(r.Profile.Service.Also) == 1 // otherwise the statements may be another process's
 	timeout := proofTimeout
 	if !single {
 		timeout = statementTimeout

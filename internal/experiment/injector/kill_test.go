@@ -68,7 +68,7 @@ func TestKill_countsOnlyWithWorkInHand(t *testing.T) {
 				messages.Handled(event.Handled{Attempt: 1, Result: event.Applied})
 			}
 			observed := map[bool]result.Observed{false: result.SeeEffects, true: result.SeeAll}[row.wire]
-			r := &Runner{Config: Config{Profile: &profile.Profile{}, Service: s, Messages: messages, Observed: func() result.Observed { return observed }}}
+			r := &Runner{Config: Config{Profile: &profile.Profile{}, Processes: func(string) Service { return s }, Messages: messages, Observed: func() result.Observed { return observed }}, service: s}
 			kill := r.serviceKill(profile.Fault{Times: 1, For: time.Second})
 			must.Do(t, errors.Join(kill.Inject(t.Context()), kill.Heal(t.Context())))
 			w := fault.Window{Evidence: kill.Evidence()}

@@ -3,6 +3,7 @@ package injector
 import (
 	"strings"
 
+	"spillway/internal/broker/admin"
 	"spillway/internal/broker/topology"
 	"spillway/internal/experiment/part"
 	"spillway/internal/fault"
@@ -48,6 +49,11 @@ var builders = map[string]func(*Runner, profile.Fault) fault.Fault{
 	profile.FaultSerializationFailure: (*Runner).serializationFailure,
 	profile.FaultLostResponse:         (*Runner).lostResponse,
 
+	profile.FaultCommitFails: (*Runner).orderCommitFault,
+	profile.FaultCommitDelay: (*Runner).orderCommitFault,
+	profile.FaultLostConfirm: (*Runner).lostConfirm,
+	profile.FaultQueueFull:   func(r *Runner, f profile.Fault) fault.Fault { return r.blockQueues(f, admin.WorkQueues) },
+
 	profile.FaultWorkersFail:   (*Runner).workersFail,
 	profile.FaultWorkersKill:   (*Runner).workersKill,
 	profile.FaultWorkersFreeze: (*Runner).workersFreeze,
@@ -59,7 +65,7 @@ var builders = map[string]func(*Runner, profile.Fault) fault.Fault{
 func (r *Runner) timelineEntries() []fault.Entry {
 	var entries []fault.Entry
 	for _, f := range r.Profile.Faults {
-		e := fault.Entry{Fault: builders[f.Kind](r, f), From: part.LeadTime + r.Profile.Load.Warmup + f.From, For: f.For, Server: f.Kind + " " + f.Target}
+		e := fault.Entry{Fault: builders[f.Kind](r, f), From: part.LeadTime + r.Profile.Load.Warmup + f.From, For: f.For, Server: f.Kind + " " + f.Target + f.Process}
 		if held, isHeld := e.Fault.(*fault.HeldFault); isHeld && held.Server != "" {
 			e.Server = held.Server
 		}

@@ -23,7 +23,7 @@ type lostAcks struct {
 
 func (r *Runner) lostAck(f profile.Fault) fault.Fault {
 	l := &lostAcks{tap: r.Tap, afterRetry: f.Point == profile.PointAfterRetry}
-	l.Repeated = fault.Repeated{Name: f.Kind, Times: f.Times, For: f.For, Ping: r.Service.Ready, Do: l.drop, Counters: l.counts}
+	l.Repeated = fault.Repeated{Name: f.Kind, Times: f.Times, For: f.For, Ping: r.service.Ready, Do: l.drop, Counters: l.counts}
 	if r.Tap == nil {
 		l.Unavailable = "the service is not observed on the wire; that needs service.command, AMQP without TLS, and service.observe auto or wire"
 	}

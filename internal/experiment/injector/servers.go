@@ -61,6 +61,7 @@ func brokerFault(d stack.Disruption) func(*Runner, profile.Fault) fault.Fault {
 			h.Counters = r.blockedEvidence
 		default:
 		}
+		h.Counters = r.withPublishes(h.Counters)
 		return h
 	}
 }

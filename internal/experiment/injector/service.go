@@ -12,16 +12,16 @@ import (
 // until it resumes or the broker drops its connection.
 func (r *Runner) serviceFreeze(f profile.Fault) fault.Fault {
 	return &fault.HeldFault{
-		Name: f.Kind, Ping: r.Service.Ready,
+		Name: f.Kind, Ping: r.service.Ready,
 		Hold: func(context.Context) (func(context.Context) error, error) {
-			release, err := r.Service.Freeze()
+			release, err := r.Processes(f.Process).Freeze()
 			if err != nil {
 				return nil, err
 			}
 			return func(context.Context) error { release(); return nil }, nil
 		},
 		Counters: func() []fault.Evidence {
-			_, frozen := r.Service.FaultCounts()
+			_, frozen := r.service.FaultCounts()
 			return []fault.Evidence{{Name: "processes_frozen", Value: float64(frozen)}}
 		},
 	}
@@ -30,9 +30,9 @@ func (r *Runner) serviceFreeze(f profile.Fault) fault.Fault {
 // serviceStop stops the service and restarts it after a pause, as a deployment does.
 func (r *Runner) serviceStop(f profile.Fault) fault.Fault {
 	return &fault.HeldFault{
-		Name: f.Kind, Ping: r.Service.Ready, Counters: r.processesEnded,
+		Name: f.Kind, Ping: r.service.Ready, Counters: r.processesEnded,
 		Hold: func(context.Context) (func(context.Context) error, error) {
-			release := r.Service.Halt()
+			release := r.Processes(f.Process).Halt()
 			return func(context.Context) error { release(); return nil }, nil
 		},
 	}
@@ -43,7 +43,7 @@ func (r *Runner) serviceStop(f profile.Fault) fault.Fault {
 func (r *Runner) closeServiceConnections(f profile.Fault) fault.Fault {
 	var closed atomic.Int64
 	return &fault.Repeated{
-		Name: f.Kind, Times: f.Times, For: f.For, Ping: r.Service.Ready,
+		Name: f.Kind, Times: f.Times, For: f.For, Ping: r.service.Ready,
 		Do: func(ctx context.Context) (bool, error) {
 			n, err := r.Broker.CloseExternalClients(ctx)
 			closed.Add(int64(n))
@@ -56,6 +56,6 @@ func (r *Runner) closeServiceConnections(f profile.Fault) fault.Fault {
 }
 
 func (r *Runner) processesEnded() []fault.Evidence {
-	ended, _ := r.Service.FaultCounts()
+	ended, _ := r.service.FaultCounts()
 	return []fault.Evidence{{Name: "processes_ended", Value: float64(ended)}}
 }

@@ -21,7 +21,7 @@ import (
 // setting a length limit. Removing a binding, as for the built-in workers, would not do: a service
 // may publish through the default exchange, whose routes cannot be unbound.
 func (r *Runner) blockQueues(f profile.Fault, target admin.Target) fault.Fault {
-	w := &blockWatch{queues: target.Queues(r.Plan), countsRejects: target == admin.Parking, depths: r.Depths}
+	w := &blockWatch{queues: target.Queues(r.Plan), countsRejects: target == admin.Parking, countsAll: r.Producer != nil, depths: r.Depths}
 	h := &fault.HeldFault{Name: f.Kind, Counters: w.evidence}
 	blocker, canBlock := r.Broker.(admin.Blocker)
 	switch {
@@ -45,6 +45,7 @@ func (r *Runner) blockQueues(f profile.Fault, target admin.Target) fault.Fault {
 type blockWatch struct {
 	queues        []string
 	countsRejects bool // the queues receive dead letters, so a reject without requeue counts as sent to them
+	countsAll     bool // also publishes that name no message, as those of a producer do
 	depths        func(ctx context.Context) (map[string]int, error)
 
 	routes         atomic.Pointer[[]topology.Binding] // bindings to the queues; nil outside the fault
@@ -59,7 +60,7 @@ type blockWatch struct {
 // sends to the blocked queues.
 func (w *blockWatch) Observe(e *wiretap.Event) {
 	routes := w.routes.Load()
-	if routes == nil || e.Seq == envelope.NoSeq {
+	if routes == nil || e.Seq == envelope.NoSeq && !w.countsAll {
 		return
 	}
 	switch {

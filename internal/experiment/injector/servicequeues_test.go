@@ -93,7 +93,7 @@ func TestBlockQueues_unavailable(t *testing.T) {
 func TestServiceKill_waitsForLostAck(t *testing.T) {
 	t.Parallel()
 	p := &profile.Profile{Faults: []profile.Fault{{Kind: profile.FaultServiceLostAck}, {Kind: profile.FaultServiceKill}}}
-	if e := New(Config{Profile: p, Plan: &topology.Plan{}, Service: readyService{}}).timelineEntries(); e[0].Server != e[1].Server {
+	if e := New(Config{Profile: p, Plan: &topology.Plan{}, Processes: func(string) Service { return readyService{} }}).timelineEntries(); e[0].Server != e[1].Server {
 		t.Errorf("the faults wait for %q and %q, want the same", e[0].Server, e[1].Server)
 	}
 }

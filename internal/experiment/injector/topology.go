@@ -19,10 +19,13 @@ func (r *Runner) bindingRemoved(f profile.Fault) fault.Fault {
 	if f.Binding == profile.BindingRetry {
 		target = admin.RetryTiers
 	}
-	if r.Profile.Service.Configured() {
+	if r.Profile.Service.Configured() && target == admin.RetryTiers {
 		return r.blockQueues(f, target)
 	}
 	unbound := r.Broker.Unbind(target)
+	if r.Producer != nil {
+		return r.unrouteEvents(f, unbound)
+	}
 	return &fault.HeldFault{
 		Name: f.Kind, Unavailable: Unsupported(r.Profile, f), Ping: unbound.Ping,
 		Hold: func(ctx context.Context) (func(context.Context) error, error) {

@@ -48,10 +48,10 @@ func (fs Files) keyTemplates(p *profile.Profile, seq int64) (texts []string) {
 	return texts
 }
 
-// Text rebuilds the body, the headers and the key of a message for a user's service, as one text.
+// Text rebuilds the body, the headers and the keys of a message for a user's service, as one text.
 func (ld *Load) Text(seq int64, due time.Duration) string {
 	var m broker.Message
-	parts := []string{string(ld.messages.Make(&m, nil, seq, due, due)), m.CorrelationID, m.Key}
+	parts := []string{string(ld.messages.Make(&m, nil, seq, due, due)), m.CorrelationID, m.Key, m.RoutingKey}
 	for _, h := range m.Extras.Headers {
 		parts = append(parts, h.Value)
 	}

@@ -57,8 +57,9 @@ type Config struct {
 	Profile    *profile.Profile
 	Run        string
 	Seed       uint64
-	Share      Share  // selects this instance's publishers
-	Remote     Remote // publishers in other processes, used instead of local ones; optional
+	Share      Share    // selects this instance's publishers
+	Remote     Remote   // publishers in other processes, used instead of local ones; optional
+	Requests   Requests // replaces the publishers; nil unless the profile has a request
 	Files      Files
 	Base       *event.Clock // the run's clock
 	Driver     broker.Driver
@@ -127,7 +128,7 @@ func (ld *Load) Run(ctx context.Context) {
 // Connections returns the number of connections to the broker.
 func (ld *Load) Connections() int {
 	switch p := ld.cfg.Profile; {
-	case p.Load.BacklogOnly():
+	case p.Load.BacklogOnly(), p.SendsRequests():
 		return 0
 	case ld.outbox != nil:
 		return p.Publish.Outbox.Relays

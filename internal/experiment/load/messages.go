@@ -20,6 +20,13 @@ import (
 
 // templates parses the message templates. problems is keyed by profile key.
 func (fs Files) templates(p *profile.Profile) (t publish.Templates, problems map[string]error) {
+	if p.SendsRequests() {
+		return fs.requestTemplates(p, "1", func(string) string { return "" })
+	}
+	return fs.messageTemplates(p)
+}
+
+func (fs Files) messageTemplates(p *profile.Profile) (t publish.Templates, problems map[string]error) {
 	parser, m := templateParser{}, &p.Message
 	t.ID, _ = envelope.ParseIDPlace(m.ID) // validated with the profile
 	t.RoutingKey, t.PartitionKey = fs.keys(parser, p)
@@ -76,7 +83,7 @@ func (fs Files) RoutingKeys(p *profile.Profile) (keys []string) {
 	const samples = 1000
 	t, _ := fs.templates(p) // validated when the profile was read
 	m := testMessage()
-	for m.Seq = 0; m.Seq < samples && len(t.Bodies) > 0; m.Seq++ {
+	for m.Seq = 0; m.Seq < samples && len(t.Bodies) > 0 && !p.SendsRequests(); m.Seq++ {
 		key := ""
 		m.Order, m.SKU = m.Seq, envelope.SKU(int(m.Seq))
 		if t.RoutingKey != nil {

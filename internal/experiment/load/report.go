@@ -17,7 +17,7 @@ import (
 
 // Report implements part.Part.
 func (ld *Load) Report(o *part.Outcome, res *result.Result, f *verdict.Findings) {
-	res.Publish = ld.published
+	res.Publish.Mode, res.Publish.Relay = ld.published.Mode, ld.published.Relay
 	if ld.db != nil {
 		a := &o.Account
 		res.Publish.Orders, res.Publish.OrdersWithoutEvent, res.Publish.EventsWithoutOrder = &a.Orders, &a.OrdersWithoutEvent, &a.EventsWithoutOrder

@@ -46,6 +46,9 @@ func (s Share) publishers(total int) (indices []int) {
 // that writes to the database.
 func (ld *Load) sinks(shape arrival.Shape) (map[int]loadgen.Sink, error) {
 	l, mode := &ld.cfg.Profile.Load, ld.cfg.Profile.Publish.Mode
+	if ld.cfg.Requests != nil {
+		return ld.requestSink()
+	}
 	if mode == modeDirect {
 		messages, err := ld.buildMessages()
 		if err != nil {

@@ -17,7 +17,7 @@ import (
 
 // textFiles returns the profile keys that name a text file.
 func textFiles(p *profile.Profile) []namedFile {
-	files := []namedFile{{"message.body", &p.Message.Body}, {"setup.definitions", &p.Setup.Definitions}, {"service.dependency.response", &p.Service.Dependency.Response}}
+	files := []namedFile{{"message.body", &p.Message.Body}, {"request.body", &p.Request.Body}, {"setup.definitions", &p.Setup.Definitions}, {"service.dependency.response", &p.Service.Dependency.Response}}
 	for i := range p.Setup.SQL {
 		files = append(files, namedFile{fmt.Sprintf("setup.sql.%d", i), &p.Setup.SQL[i]})
 	}

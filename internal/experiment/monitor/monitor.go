@@ -80,6 +80,9 @@ type Sources struct {
 // New returns a Monitor and starts exporting the run's metrics.
 func New(c Config) (*Monitor, error) {
 	m := &Monitor{cfg: c, signals: newSignals(), Latencies: latency.NewSet()}
+	if c.Profile.SendsRequests() {
+		m.Latencies.WithResponses()
+	}
 	registry := prometheus.NewRegistry()
 	var kinds []string
 	for _, k := range profile.FaultKinds() {

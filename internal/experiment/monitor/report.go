@@ -1,6 +1,7 @@
 package monitor
 
 import (
+	"cmp"
 	"time"
 
 	"spillway/internal/experiment/part"
@@ -65,8 +66,9 @@ func (m *Monitor) checkLatencies(f *verdict.Findings) {
 			f.Warn("negative-durations", "%d samples of %s were negative and were not recorded", n, rec.Name())
 		}
 	}
-	if s, _ := m.Latencies.Confirm.Summary(); s.Count < minSamples {
-		f.Invalid("too-few-samples", "only %d confirm latencies were recorded, and %d are needed; raise load.rate or load.duration", s.Count, minSamples)
+	needed := cmp.Or(m.Latencies.Response, m.Latencies.Confirm) // a user's producer need not ask for confirms
+	if s, _ := needed.Summary(); s.Count < minSamples {
+		f.Invalid("too-few-samples", "only %d %s latencies were recorded, and %d are needed; raise load.rate or load.duration", s.Count, needed.Name(), minSamples)
 	}
 }
 
@@ -76,11 +78,14 @@ func (m *Monitor) LatencySummaries() result.Latencies {
 	return result.Latencies{
 		Confirm: summary(s.Confirm), Acceptance: summary(s.Acceptance), AcceptanceUncorrected: summary(s.AcceptanceUncorrected),
 		Sojourn: summary(s.Sojourn), SojournUncorrected: summary(s.SojournUncorrected), Service: summary(s.Service),
-		ScheduleLag: summary(s.ScheduleLag), RelayLag: summary(s.RelayLag), DelayError: summary(s.DelayError),
+		ScheduleLag: summary(s.ScheduleLag), RelayLag: summary(s.RelayLag), DelayError: summary(s.DelayError), Response: summary(s.Response),
 	}
 }
 
 func summary(r *latency.Recorder) *result.Latency {
+	if r == nil {
+		return nil
+	}
 	s, ok := r.Summary()
 	if !ok {
 		return nil

@@ -11,7 +11,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -61,6 +60,9 @@ const (
 	// or still be locked.
 	commandAttempts, commandBackoff = 3, 500 * time.Millisecond
 )
+
+// maxOfLoad is above the sequence numbers of every load.
+const maxOfLoad = 1 << 30
 
 // permanentError marks an error that a further attempt would only repeat.
 type permanentError struct{ error }
@@ -155,8 +157,8 @@ func withLogs(args []string, service *Config) (replaced []string, err error) {
 		return args, nil
 	}
 	var paths, words []string
-	for i := range service.Count {
-		path, err := filepath.Abs(filepath.Join(service.Dir, strings.Replace(Logs, "*", strconv.Itoa(i+1), 1)))
+	for _, slot := range service.slots() {
+		path, err := filepath.Abs(filepath.Join(service.Dir, strings.Replace(Logs, "*", slot.label, 1)))
 		if info, _ := os.Stat(path); err != nil || info != nil && info.Size() >= maxLog {
 			return nil, cmp.Or(err, errLogFull)
 		}
@@ -209,6 +211,8 @@ func (c *Command) parse(output []byte) (p printed) {
 			}
 		}
 		switch {
+		case seq >= maxOfLoad: // the request before the load
+			p.keys++
 		case seq >= 0:
 			p.keys, p.firstKey = p.keys+1, cmp.Or(p.firstKey, line)
 		case line == "":

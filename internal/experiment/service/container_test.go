@@ -43,7 +43,7 @@ func TestService_signalsReachContainer(t *testing.T) {
 		return string(must.Get(exec.Command("docker", "ps", "--all", "--filter", "name="+name, "--format", "{{.Status}}").Output())(t))
 	}
 	s := begin(t, cfg)
-	if !s.Kill(t.Context(), func() bool { return strings.Contains(status(), "Paused") }) {
+	if !s.Select("").Kill(t.Context(), func() bool { return strings.Contains(status(), "Paused") }) {
 		t.Fatalf("not killed while paused: %s", status())
 	}
 	eventually(t, "a new container with the same name", func() bool { return countInLog(cfg.Dir, "ready") == 2 })

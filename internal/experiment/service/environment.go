@@ -60,6 +60,11 @@ func AddSecrets(p *profile.Profile, to *secret.Set) {
 	for _, text := range p.Service.Texts() {
 		_, _ = t.fill(text) // Environment reports an invalid template
 	}
+	for _, text := range append(slices.Collect(maps.Values(p.Request.Headers)), p.Request.URL) {
+		for _, placeholder := range profile.EnvPlaceholder.FindAllString(text, -1) {
+			_, _ = t.fill(placeholder) // it is valid
+		}
+	}
 	for _, text := range p.Service.Templates {
 		to.Scan("", text)
 		for _, m := range setting.FindAllStringSubmatch(text, -1) {

@@ -6,8 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"sync"
 	"time"
+
+	"spillway/internal/profile"
 )
 
 // Ready runs the readiness probe once, and returns nil if it passes.
@@ -22,57 +25,79 @@ func (s *Service) FaultCounts() (ended, frozen int64) {
 	return s.faulted.ended.Load(), s.faulted.frozen.Load()
 }
 
-// nextTarget picks the next running process for a fault, round-robin, or nil if none is running.
-func (s *Service) nextTarget() *process {
+// Selection is the processes that a fault acts on.
+type Selection struct {
+	*Service
+	name string
+}
+
+// Select returns the processes that a value of faults[].process names.
+func (s *Service) Select(name string) Selection { return Selection{s, name} }
+
+func (s Selection) has(i int) bool {
+	return s.name == "" || s.name == profile.ProcessAll || s.name == s.slots[i].name
+}
+
+// nextTargets picks the next running process, round-robin, or all of them for profile.ProcessAll.
+func (s Selection) nextTargets() (targets []*process) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for range s.processes {
-		p := s.processes[s.next%len(s.processes)]
-		s.next++
-		if p != nil {
-			return p
+	for n := 0; n < len(s.processes) && (targets == nil || s.name == profile.ProcessAll); n++ {
+		i := s.next % len(s.processes)
+		if s.next++; s.processes[i] != nil && s.has(i) {
+			targets = append(targets, s.processes[i])
 		}
 	}
-	return nil
+	return targets
 }
 
 // ErrNotRunning is returned by Freeze when no process is running.
 var ErrNotRunning = errors.New("no process of the service is running")
 
-// freezeNext freezes the next target and its descendants.
-func (s *Service) freezeNext() (p *process, resume func(), err error) {
-	if p = s.nextTarget(); p == nil {
-		return nil, nil, ErrNotRunning
+// freezeNext freezes the next targets and their descendants. It fails only if it froze none.
+func (s Selection) freezeNext() (frozen []*process, resume func(), err error) {
+	var resumes []func()
+	for _, p := range s.nextTargets() {
+		if resumeOne, failed := p.Freeze(); failed == nil {
+			frozen, resumes = append(frozen, p), append(resumes, resumeOne)
+		} else if !errors.Is(failed, os.ErrProcessDone) {
+			err = failed
+		}
 	}
-	if resume, err = p.Freeze(); errors.Is(err, os.ErrProcessDone) {
-		err = ErrNotRunning
+	if frozen == nil {
+		return nil, nil, cmp.Or(err, ErrNotRunning)
 	}
-	return p, resume, err
+	return frozen, func() {
+		for _, resumeOne := range resumes {
+			resumeOne()
+		}
+	}, nil
 }
 
-// Kill freezes one process and its descendants, and calls aim, which thus sees the work that they
+// Kill freezes the next targets and their descendants, and calls aim, which thus sees the work that they
 // have in hand. If aim returns true, it kills them, and otherwise resumes them. It reports whether
-// they are all gone. The process is restarted immediately.
-func (s *Service) Kill(ctx context.Context, aim func() bool) (killed bool) {
-	p, resume, err := s.freezeNext()
+// they are all gone. They are restarted immediately.
+func (s Selection) Kill(ctx context.Context, aim func() bool) (killed bool) {
+	targets, resume, err := s.freezeNext()
 	if err != nil {
 		return false
 	}
-	if !aim() || isClosed(p.ended) {
+	if !aim() || slices.ContainsFunc(targets, func(p *process) bool { return isClosed(p.ended) }) {
 		resume()
 		return false
 	}
-	p.faulted.Store(true)
-	p.Kill()
-	return await(p.ended, ctx.Done())
+	for _, p := range targets {
+		p.faulted.Store(true)
+		p.Kill()
+	}
+	return !slices.ContainsFunc(targets, func(p *process) bool { return !await(p.ended, ctx.Done()) })
 }
 
-// Freeze sends SIGSTOP to one process and its descendants, until release is called. If freezes of a
+// Freeze sends SIGSTOP to the next targets and their descendants, until release is called. If freezes of a
 // process overlap, the last release resumes it.
-func (s *Service) Freeze() (release func(), err error) {
-	if _, release, err = s.freezeNext(); err == nil {
-		s.faulted.frozen.Add(1)
-	}
+func (s Selection) Freeze() (release func(), err error) {
+	targets, release, err := s.freezeNext()
+	s.faulted.frozen.Add(int64(len(targets)))
 	return release, err
 }
 
@@ -82,22 +107,20 @@ const haltGrace = 10 * time.Second
 // Halt sends SIGTERM to every process and its descendants. As a deployment does, it kills those
 // that outlast the grace period, which Exits then reports. None is restarted before release, which
 // waits until they are gone. If halts overlap, the last release counts.
-func (s *Service) Halt() (release func()) {
+func (s Selection) Halt() (release func()) {
 	_, release = s.halt()
 	return release
 }
 
 // halt is Halt with a channel that is closed when the processes are gone.
-func (s *Service) halt() (gone <-chan struct{}, release func()) {
+func (s Selection) halt() (gone <-chan struct{}, release func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.halts++; s.halts == 1 {
-		s.notHalted = make(chan struct{})
-	}
+	s.countHalt(1)
 	var exiting sync.WaitGroup
 	for i, p := range s.processes {
 		switch {
-		case p == nil:
+		case p == nil || !s.has(i):
 		case p.faulted.Swap(true): // an earlier fault is ending it
 			exiting.Go(func() { <-p.ended })
 		default:
@@ -111,8 +134,16 @@ func (s *Service) halt() (gone <-chan struct{}, release func()) {
 		<-exited
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		if s.halts--; s.halts == 0 {
-			close(s.notHalted)
+		s.countHalt(-1)
+		close(s.released)
+		s.released = make(chan struct{})
+	}
+}
+
+func (s Selection) countHalt(n int) {
+	for i := range s.halts {
+		if s.has(i) {
+			s.halts[i] += n
 		}
 	}
 }
@@ -121,7 +152,7 @@ func (s *Service) halt() (gone <-chan struct{}, release func()) {
 func (s *Service) killAfterGrace(i int, p *process) {
 	grace := cmp.Or(s.cfg.HaltGrace, haltGrace)
 	if await(time.After(grace), p.ended) {
-		s.recordExit(fmt.Sprintf("process %d of the service did not exit within %v of SIGTERM, and was killed", i+1, grace))
+		s.recordExit(fmt.Sprintf("process %s of the service did not exit within %v of SIGTERM, and was killed", s.slots[i].label, grace))
 		p.Kill()
 		<-p.ended
 	}

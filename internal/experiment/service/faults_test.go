@@ -49,10 +49,10 @@ func TestKill_reachesEveryDescendant(t *testing.T) {
 			t.Parallel()
 			s, dir := beginWrapped(t, wrapper)
 			pid := pidIn(t, dir, "pid")
-			if s.Kill(t.Context(), func() bool { return false }) || isStopped(pid) || isGone(pid) {
+			if s.Select("").Kill(t.Context(), func() bool { return false }) || isStopped(pid) || isGone(pid) {
 				t.Fatal("the consumer does not run on after a kill that was called off")
 			}
-			killed := s.Kill(t.Context(), always)
+			killed := s.Select("").Kill(t.Context(), always)
 			if ended, _ := s.FaultCounts(); !killed || !isGone(pid) || ended != 1 {
 				t.Fatalf("killed %v, gone %v, %d ended", killed, isGone(pid), ended)
 			}
@@ -69,7 +69,7 @@ func TestKill_aimsAtFrozenProcess(t *testing.T) {
 	t.Parallel()
 	cfg := program(t, `setsid sh -c 'echo $$ > pid; echo ready; exec sleep 600' &`)
 	s := begin(t, cfg)
-	if !s.Kill(t.Context(), func() bool { return isStopped(pidIn(t, cfg.Dir, "pid")) && len(s.Exits()) == 0 }) {
+	if !s.Select("").Kill(t.Context(), func() bool { return isStopped(pidIn(t, cfg.Dir, "pid")) && len(s.Exits()) == 0 }) {
 		t.Error("the daemon was running during aim")
 	}
 }
@@ -81,7 +81,7 @@ func TestHalt_reachesEveryDescendant(t *testing.T) {
 			t.Parallel()
 			s, dir := beginWrapped(t, wrapper)
 			pid := pidIn(t, dir, "pid")
-			release := s.Halt()
+			release := s.Select("").Halt()
 			eventually(t, "SIGTERM", func() bool { return countInLog(dir, "term\n") > 0 })
 			must.Do(t, os.WriteFile(filepath.Join(dir, "may-exit"), nil, 0o600))
 			release()
@@ -103,7 +103,7 @@ func TestHalt_killsAfterGrace(t *testing.T) {
 	cfg.HaltGrace = time.Millisecond
 	s := begin(t, cfg)
 	pid := pidIn(t, cfg.Dir, "pid")
-	s.Halt()()
+	s.Select("").Halt()()
 	want := []string{"process 1 of the service did not exit within 1ms of SIGTERM, and was killed"}
 	if ended, _ := s.FaultCounts(); !isGone(pid) || ended != 1 || !slices.Equal(s.Exits(), want) {
 		t.Errorf("gone %v, %d ended, exits %v", isGone(pid), ended, s.Exits())

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"spillway/internal/broker"
+	"spillway/internal/profile"
 )
 
 const pausePoll = 10 * time.Millisecond
@@ -12,7 +13,7 @@ const pausePoll = 10 * time.Millisecond
 // Pause stops every process, like Halt, but waits until all have exited or ctx is done. resume
 // restarts them.
 func (s *Service) Pause(ctx context.Context) (resume func()) {
-	gone, resume := s.halt()
+	gone, resume := s.Select(profile.ProcessAll).halt()
 	await(gone, ctx.Done())
 	return resume
 }

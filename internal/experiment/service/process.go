@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"sync/atomic"
 
+	"spillway/internal/profile"
 	"spillway/internal/sys/child"
 )
 
@@ -16,8 +17,11 @@ type process struct {
 	ended   chan struct{} // closed when the process is gone and FaultCounts includes it
 }
 
-func start(cfg *Config, l *log) (*process, error) {
-	started, err := cfg.Checkout.start(child.Program{Args: cfg.Command, Env: cfg.Env, MayDaemonize: true}, cfg.Variables, l)
+func start(cfg *Config, in slot, l *log) (*process, error) {
+	started, err := cfg.Checkout.start(child.Program{Args: in.command, Env: cfg.Env, MayDaemonize: true}, cfg.Variables, l)
+	if err != nil && in.name != profile.ProcessMain {
+		return nil, fmt.Errorf("start the service: %w; check service.also.%s", err, in.name)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("start the service: %w; check service.command", err)
 	}

@@ -29,6 +29,7 @@ type Queries struct {
 	Span              func() int64                    // returns a bound above every sequence sent so far
 	Started           time.Time                       // start of the run; no message was handled earlier
 	Shared            bool                            // the run does not own the database, which may hold years of other rows
+	OfEvent           func(id string) int64           // returns the request of an event, or envelope.NoSeq; may be nil
 
 	retired      sparse.Table[bool] // messages that Poll no longer returns
 	deepPollSpan int64              // Span at the last deep poll; see deepEvery
@@ -65,7 +66,7 @@ func (q *Queries) Poll(ctx context.Context, last bool) ([]Row, error) {
 	defer cancel()
 	q.polls++
 	var rows []Row
-	match, span := q.Key.Matcher(q.Run), int64(0)
+	match, span := q.matcher(), int64(0)
 	err := q.inReadOnlyTx(ctx, func(tx pgx.Tx) error {
 		return q.eachHandled(ctx, tx, q.since(last || q.polls%deepEvery == 0), func(key string, at time.Time) {
 			if span == 0 { // read after the query has started, so that it covers every row of the snapshot
@@ -84,6 +85,20 @@ func (q *Queries) Poll(ctx context.Context, last bool) ([]Row, error) {
 		q.retire(rows, span)
 	}
 	return rows, nil
+}
+
+// matcher returns the function that finds the message of a first column.
+func (q *Queries) matcher() func(key string) int64 {
+	match := q.Key.Matcher(q.Run)
+	if q.OfEvent == nil {
+		return match
+	}
+	return func(key string) int64 {
+		if seq := match(key); seq >= 0 {
+			return seq
+		}
+		return q.OfEvent(key)
+	}
 }
 
 // retire marks the given rows so that Poll does not return them again, which keeps its result small
@@ -179,7 +194,7 @@ func (q *Queries) keyHint() string {
 // be recent.
 func (q *Queries) readEffects(ctx context.Context, span int64, each func(seq, n int64, noEffect bool)) (others bool, err error) {
 	var rows, effects perMessage
-	match, recent := q.Key.Matcher(q.Run), q.Started.Add(-maxSkew)
+	match, recent := q.matcher(), q.Started.Add(-maxSkew)
 	err = q.inReadOnlyTx(ctx, func(tx pgx.Tx) error {
 		err := q.eachHandled(ctx, tx, q.earliest(), func(key string, at time.Time) {
 			if seq := match(key); !q.Shared || at.After(recent) || seq >= 0 && seq < span {

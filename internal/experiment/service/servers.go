@@ -21,6 +21,7 @@ type Servers struct {
 	Postgres   url.URL           // a libpq URI with credentials, database and TLS settings; a Unix socket is a parameter
 
 	Dependency, SMTPHost, SMTPPort string // of the stand-ins; "" if they are not used
+	Port                           string // on which the service is to listen
 }
 
 // TLSConfig holds the TLS settings for the broker. The zero value means no TLS.
@@ -38,7 +39,7 @@ func (s *Servers) values() map[string]string {
 	values := map[string]string{
 		"postgres": s.Postgres.String(), "postgres_host": cmp.Or(s.Postgres.Hostname(), socket.Get("host")), "postgres_port": cmp.Or(s.Postgres.Port(), socket.Get("port")),
 		"postgres_user": s.Postgres.User.Username(), "postgres_password": password, "postgres_database": strings.TrimPrefix(s.Postgres.Path, "/"),
-		"jdbc": s.jdbc(), "dependency": s.Dependency, "smtp_host": s.SMTPHost, "smtp_port": s.SMTPPort,
+		"jdbc": s.jdbc(), "dependency": s.Dependency, "smtp_host": s.SMTPHost, "smtp_port": s.SMTPPort, "port": s.Port,
 	}
 	brokerPassword, _ := s.Broker.User.Password()
 	for suffix, value := range map[string]string{

@@ -26,14 +26,16 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/input/secret"
+	"spillway/internal/profile"
 )
 
 // Config configures a Service.
 type Config struct {
 	Command []string
-	Count   int      // number of processes; 0 if the service is already running
-	Env     []string // the complete environment
-	Dir     string   // directory for the logs
+	Count   int                 // number of processes; 0 if the service is already running
+	Also    map[string][]string // further commands by name, with one process each
+	Env     []string            // the complete environment
+	Dir     string              // directory for the logs
 	// Variables names those of Env that the profile sets. A container gets only these.
 	Variables []string
 	// Checkout is where the processes run; nil is spillway's working directory.
@@ -47,10 +49,28 @@ type Config struct {
 	HaltGrace time.Duration
 }
 
+// slot is the place of one process, which is refilled when that exits.
+type slot struct {
+	name    string // as in faults[].process
+	label   string // in messages, and in the name of its log
+	command []string
+}
+
+func (c *Config) slots() (all []slot) {
+	for i := range c.Count {
+		all = append(all, slot{profile.ProcessMain, strconv.Itoa(i + 1), c.Command})
+	}
+	for _, name := range slices.Sorted(maps.Keys(c.Also)) {
+		all = append(all, slot{name, name, c.Also[name]})
+	}
+	return all
+}
+
 // Service supervises the processes of the user's service, and restarts any that exits unexpectedly.
 type Service struct {
 	cfg         Config
 	logs        []*log
+	slots       []slot
 	ready       chan struct{} // closed when the load may begin
 	earlyExits  chan error    // receives exits that happen before ready is closed
 	supervisors sync.WaitGroup
@@ -60,8 +80,8 @@ type Service struct {
 	processes  []*process    // by index; an entry is nil while its process is down; guarded by mu
 	exits      []string      // unexpected exits; guarded by mu
 	next       int           // index of the next fault's target, modulo the number of processes; guarded by mu
-	halts      int           // active Halt calls; guarded by mu
-	notHalted  chan struct{} // closed while halts is 0; guarded by mu
+	halts      []int         // active Halt calls, by index; guarded by mu
+	released   chan struct{} // closed and replaced when one ends; guarded by mu
 	generation int           // rises when a process starts or exits, and at Stop; guarded by mu
 
 	faulted struct{ ended, frozen atomic.Int64 } // processes hit by faults
@@ -80,17 +100,20 @@ var ErrExitedEarly = errors.New("the service exited before it was ready")
 
 // Start starts the service and waits until it is ready. On error, no process is left running.
 func Start(ctx context.Context, cfg Config) (*Service, error) {
-	s := &Service{cfg: cfg, ready: make(chan struct{}), earlyExits: make(chan error, cfg.Count), stopping: make(chan struct{}), processes: make([]*process, cfg.Count), notHalted: make(chan struct{})}
-	close(s.notHalted)
-	for i := range cfg.Count {
-		l, err := openLog(cfg.Dir, strconv.Itoa(i+1), secret.From(ctx))
+	slots := cfg.slots()
+	s := &Service{
+		cfg: cfg, slots: slots, ready: make(chan struct{}), earlyExits: make(chan error, len(slots)), stopping: make(chan struct{}),
+		processes: make([]*process, len(slots)), halts: make([]int, len(slots)), released: make(chan struct{}),
+	}
+	for _, slot := range slots {
+		l, err := openLog(cfg.Dir, slot.label, secret.From(ctx))
 		if err != nil {
 			s.Close()
 			return nil, err
 		}
 		s.logs = append(s.logs, l)
 	}
-	for i := range cfg.Count {
+	for i := range slots {
 		first, err := s.start(i)
 		if err != nil {
 			s.Close()
@@ -139,16 +162,16 @@ func (s *Service) awaitReady(ctx context.Context) error {
 func (s *Service) start(i int) (*process, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for s.halts > 0 && !s.isStopping() {
-		notHalted := s.notHalted
+	for s.halts[i] > 0 && !s.isStopping() {
+		released := s.released
 		s.mu.Unlock()
-		await(notHalted, s.stopping)
+		await(released, s.stopping)
 		s.mu.Lock()
 	}
 	if s.isStopping() {
 		return nil, nil
 	}
-	p, err := start(&s.cfg, s.logs[i])
+	p, err := start(&s.cfg, s.slots[i], s.logs[i])
 	s.processes[i] = p
 	s.generation++
 	return p, err
@@ -185,7 +208,7 @@ func (s *Service) supervise(i int, p *process) {
 			s.earlyExits <- fmt.Errorf("%w: %s (%s)", ErrExitedEarly, status, s.logs[i].path)
 			return
 		case !p.faulted.Load():
-			s.recordExit(fmt.Sprintf("process %d of the service exited unexpectedly: %s (%s)", i+1, status, filepath.Base(s.logs[i].path)))
+			s.recordExit(fmt.Sprintf("process %s of the service exited unexpectedly: %s (%s)", s.slots[i].label, status, filepath.Base(s.logs[i].path)))
 			timer := time.NewTimer(pause)
 			await(timer.C, s.stopping)
 			timer.Stop()
@@ -193,7 +216,7 @@ func (s *Service) supervise(i int, p *process) {
 		}
 		var err error
 		if p, err = s.start(i); err != nil {
-			s.recordExit(fmt.Sprintf("process %d of the service could not be restarted: %v", i+1, err))
+			s.recordExit(fmt.Sprintf("process %s of the service could not be restarted: %v", s.slots[i].label, err))
 			return
 		}
 	}

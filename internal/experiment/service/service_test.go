@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -145,23 +146,23 @@ func TestService_recoversFromFaults(t *testing.T) {
 	t.Parallel()
 	cfg := program(t, healthyScript)
 	s := begin(t, cfg)
-	if !s.Kill(t.Context(), always) {
+	if !s.Select("").Kill(t.Context(), always) {
 		t.Fatal("there was nobody to kill")
 	}
 	eventually(t, "its second life", func() bool { return countInLog(cfg.Dir, "ready") == 2 })
-	release, releaseLast := s.Halt(), s.Halt()
+	release, releaseLast := s.Select("").Halt(), s.Select("").Halt()
 	eventually(t, "its end", func() bool { ended, _ := s.FaultCounts(); return ended == 2 })
-	if s.Kill(t.Context(), always) {
+	if s.Select("").Kill(t.Context(), always) {
 		t.Error("it runs while it is halted")
 	}
 	release()
-	if isClosed(s.notHalted) {
+	if s.halts[0] == 0 {
 		t.Error("the first of two faults that overlap has ended the second")
 	}
 	releaseLast()
 	eventually(t, "its third life", func() bool { return countInLog(cfg.Dir, "ready") == 3 })
-	thaw, err := s.Freeze()
-	thawLast, errLast := s.Freeze()
+	thaw, err := s.Select("").Freeze()
+	thawLast, errLast := s.Select("").Freeze()
 	must.Do(t, errors.Join(err, errLast))
 	number := pidIn(t, cfg.Dir, "pid")
 	eventually(t, "it to stand still", func() bool { return isStopped(number) })
@@ -224,6 +225,23 @@ func TestStart_namesCauseOfExit(t *testing.T) {
 	} {
 		if _, err := Start(t.Context(), program(t, script+"; exit 1")); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", script, err, want)
+		}
+	}
+}
+
+func TestSelect_hitsTheNamedProcesses(t *testing.T) {
+	t.Parallel()
+	cfg := program(t, healthyScript)
+	cfg.Also = map[string][]string{"relay": cfg.Command}
+	s := begin(t, cfg)
+	for name, want := range map[string][]int{"main": {0}, "relay": {1}, "all": {0, 1}} {
+		var before []*process
+		eventually(t, "both processes", func() bool { before, _ = s.running(); return len(before) == 2 })
+		killed := s.Select(name).Kill(t.Context(), always)
+		for i, p := range before {
+			if !killed || isClosed(p.ended) != slices.Contains(want, i) {
+				t.Errorf("%s: killed %v, process %d ended %v", name, killed, i, isClosed(p.ended))
+			}
 		}
 	}
 }

@@ -373,7 +373,7 @@ func (w *Watcher) resolve(m *message, problems ledger.Problem, o *part.Outcome) 
 	end := cmp.Or(m.settled, m.parked)
 	gone := problems&ledger.Parked != 0 || problems&ledger.Lost != 0 && o.Account.Lost > 0
 	switch {
-	case problems&ledger.Stuck != 0, end == 0 && !gone && !o.Drained:
+	case problems&(ledger.Stuck|ledger.EventPending) != 0, end == 0 && !gone && !o.Drained:
 		w.history.Open(m.due)
 	case w.isUnchecked() && end > 0 && m.parked == 0 && !gone:
 		w.history.Done(m.due, end)

@@ -16,6 +16,7 @@ import (
 	"spillway/internal/experiment/load"
 	"spillway/internal/experiment/monitor"
 	"spillway/internal/experiment/part"
+	"spillway/internal/experiment/requests"
 	"spillway/internal/experiment/utilization"
 	"spillway/internal/experiment/workergroup"
 	"spillway/internal/measure/ledger"
@@ -59,13 +60,17 @@ type Traits struct {
 	// The times at which they were really handled then come from System.History.
 	Polled  bool
 	Stages  stages.Config
-	Service injector.Service // the target of service faults; nil with built-in workers
-	Tap     *wiretap.Proxy   // the wire observer: a proxy that reads the service's AMQP traffic; may be nil
+	Service func(process string) injector.Service // returns the target of a service fault; nil with built-in workers
+	Tap     *wiretap.Proxy                        // the wire observer: a proxy that reads the service's AMQP traffic; may be nil
 
 	Commits            injector.Commits // the target of faults at commits; nil if they are not read
 	CommitsUnavailable string           // then why not
 
 	Dependency injector.Dependency // the target of lost responses; nil without that stand-in
+
+	// These are nil unless the load is HTTP requests.
+	Requests load.Requests
+	Producer injector.Producer
 }
 
 // Wiring is what a system's parts are connected to.
@@ -84,6 +89,7 @@ type Wiring struct {
 	ServerDied  func() bool
 	DatabaseLog func() string                                    // returns what PostgreSQL has logged during the run; "" if that is unknown
 	Committed   func(seq int64, at time.Duration, tables string) // adds a commit to the timeline of a message; not with Env.Unobserved
+	Timeline    requests.Timeline                                // the same
 	// Remote returns the constructor of workers in other instances. It is nil if there are none.
 	Remote func(c *workergroup.GroupConfig) func([]workergroup.WorkerConfig) workergroup.Remote
 }
@@ -109,6 +115,8 @@ type Consumers struct {
 	Timer func(ctx context.Context) (admin.Progress, error)
 	// Pause stops consumers that are already running. resume returns when they are ready again.
 	Pause func(ctx context.Context) (resume func(context.Context) error, err error)
+	// Recovered returns when the system has shown that it works after its faults, or when ctx is done.
+	Recovered func(ctx context.Context)
 }
 
 // MessageLog tracks the messages of a run. It is the ledger, which records each message, or

@@ -83,7 +83,7 @@ func isSecret(name, value string) bool {
 
 func likelihoodOf(name string) (l likelihood) {
 	switch {
-	case !containsAny(strings.ToLower(name), stems) || strings.ContainsFunc(name, isNotInName):
+	case !containsAny(strings.ToLower(name), stems) || strings.ContainsFunc(name, isNotInName), name == "message.request_key": // a location, unlike REQUEST_KEY
 		return never
 	case HasSecretSuffix(name):
 		return certain

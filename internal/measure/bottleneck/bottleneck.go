@@ -86,7 +86,10 @@ func (r *run) findings() (found []*finding, unexplained string) {
 	if f := metastable(r); f != nil { // few messages finish in a retry storm, so the stages are unreliable
 		return []*finding{f}, ""
 	}
-	consumer := workerRules
+	producer, consumer := publisherRules, workerRules
+	if r.profile.SendsRequests() {
+		producer = []rule{slowProducer}
+	}
 	if r.profile.Service.Configured() {
 		consumer = serviceRules
 	}
@@ -106,7 +109,7 @@ func (r *run) findings() (found []*finding, unexplained string) {
 	}{
 		// A closed-loop load publishes as fast as it can, so if the consumers keep up, its limit is
 		// before the queue.
-		{"before the queue", r.wait.publish, waitMatters(r.wait.publish) || r.profile.Load.Closed() && !waitMatters(r.wait.consume), publisherRules},
+		{"before the queue", r.wait.publish, waitMatters(r.wait.publish) || r.profile.Load.Closed() && !waitMatters(r.wait.consume), producer},
 		{"for the consumers", r.wait.consume, waitMatters(r.wait.consume), consumer},
 		{"in retry delays", retryDelay, waitMatters(retryDelay), []rule{retryDelays}},
 	} {

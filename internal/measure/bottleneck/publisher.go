@@ -134,3 +134,14 @@ func outboxWriters(r *run) *finding {
 		evidence: fmt.Sprintf("Messages wait %s for the producer's own transaction.", formatSeconds(wait)),
 	}
 }
+
+// slowProducer applies to a user's producer, whose inside is not measured. It says on which side of the
+// response the events wait.
+func slowProducer(r *run) *finding {
+	response := finite(latency(r.result.Latency.Response).Mean)
+	f := &finding{unsure: true, evidence: fmt.Sprintf("A response takes %s, and an event is published after %s.", formatSeconds(response), formatSeconds(r.wait.publish))}
+	if f.advice.text = "Events wait for the relay: let it poll more often, or publish larger batches."; response >= dominant*r.wait.publish {
+		f.advice.text = "Requests wait in the API: look at its workers, its pool and its statements."
+	}
+	return f
+}

@@ -28,6 +28,7 @@ type Set struct {
 	ScheduleLag           *Recorder // from due to sent, of first publishes: how late the generator itself is
 	RelayLag              *Recorder // from outbox row written to confirm seen
 	DelayError            *Recorder // from written to a retry tier to delivered again, minus the tier's TTL; warm-up included
+	Response              *Recorder // from due to the end of an HTTP response; nil unless the load is requests
 
 	confirmMu *sync.Mutex // shared by Confirm and Acceptance
 	handleMu  *sync.Mutex // shared by Service and both sojourns
@@ -54,10 +55,20 @@ func NewSet() *Set {
 
 // All returns the recorders in the order in which they are reported.
 func (s *Set) All() []*Recorder {
-	return []*Recorder{
+	all := []*Recorder{
 		s.Confirm, s.Acceptance, s.AcceptanceUncorrected, s.Sojourn, s.SojournUncorrected, s.Service, s.ScheduleLag,
 		s.RelayLag, s.DelayError,
 	}
+	if s.Response != nil {
+		all = append(all, s.Response)
+	}
+	return all
+}
+
+// WithResponses adds the recorder of a load of HTTP requests, and returns s.
+func (s *Set) WithResponses() *Set {
+	s.Response = NewRecorder("response")
+	return s
 }
 
 // isAliasOf reports whether r is an alias of one of the others.

@@ -9,7 +9,7 @@ import (
 )
 
 // Problem is why a message needs a follow-up. A message can have several.
-type Problem uint8
+type Problem uint16
 
 // The problems.
 const (
@@ -29,6 +29,16 @@ const (
 	Unacked
 	// WritesDiffer: it wrote something else than in a calm run, which need not be an effect.
 	WritesDiffer
+	// OrderWithoutEvent: the order of a request is committed, and its event is nowhere.
+	OrderWithoutEvent
+	// EventWithoutOrder: the event of a request has reached the queue, and its order is not committed.
+	EventWithoutOrder
+	// AcceptedWithoutOrder: a request had a 2xx response, and neither an order nor an event.
+	AcceptedWithoutOrder
+	// ChangedEventID: the event of a request was published again under another id.
+	ChangedEventID
+	// EventPending: the order of a request is committed, and its event may yet be published.
+	EventPending
 )
 
 // Exception is a message that did not end normally: it has at least one Problem.
@@ -63,7 +73,7 @@ func (l *Ledger) Exceptions(t *Truth, a Account) iter.Seq[Exception] {
 
 func (l *Ledger) problems(seq int64, t *Truth, a *Account) Problem {
 	m := t.marks.At(seq)
-	p := m.problems()
+	p := m.problems() | t.ofRequests.At(seq)
 	if t.databaseUnread { // without the database, it is unknown whether an effect is missing
 		p &^= WithoutEffect
 	}

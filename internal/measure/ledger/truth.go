@@ -14,8 +14,9 @@ type Truth struct {
 	duplicateEffects                         int64 // effects beyond the first, over all ids
 	unattributedRepeats, unattributedMissing int64 // see Unattributed
 
-	hasOrders bool  // the producer commits a row in the orders table with each message
-	foreign   int64 // rows and messages without a sequence number of this run
+	hasOrders  bool                  // the producer commits a row in the orders table with each message
+	ofRequests sparse.Table[Problem] // see Flag
+	foreign    int64                 // rows and messages without a sequence number of this run
 
 	queues     map[string]*foundQueue // by name
 	queuesRead bool

@@ -32,8 +32,11 @@ func (b *builder) registerLatencies(l *latency.Set) {
 		{l.Sojourn, "sojourn_seconds", "Time from when a message is due to the commit of its effect or refusal. Excludes the warm-up."},
 		{l.Service, "service_seconds", "Time from handler start to COMMIT, for effects and refusals. Excludes the warm-up."},
 		{l.DelayError, "delay_error_seconds", "Time by which a retry is delivered later than its tier's delay. Includes the warm-up."},
+		{l.Response, "response_seconds", "Time from when an HTTP request is due to the end of its response. Only with request; excludes the warm-up."},
 	} {
-		b.register(latencyHistogram{d.recorder, describe(d.name, d.help)})
+		if d.recorder != nil {
+			b.register(latencyHistogram{d.recorder, describe(d.name, d.help)})
+		}
 	}
 }
 

@@ -22,6 +22,7 @@ func failedRun() *result.Result {
 	res.Latency.Acceptance, res.Latency.Sojourn = &result.Latency{P99: 0.42}, &result.Latency{P99: 25.1}
 	res.RetryStorm.SizePerSecond, res.RetryStorm.Amplification = new(813.0), new(1.6)
 	res.Inbox.AppliedPerSecond = new(201.0)
+	res.Latency.Response, res.Publish.OrdersWithoutEvent, res.Publish.EventsWithoutOrder = &result.Latency{P99: 0.08}, new(int64(3)), new(int64(2))
 	res.Service = &result.UserService{CPUSecondsPerMessage: new(0.0004), CPUCores: new(0.08), MemoryPeakBytes: new(18e6), MemoryGrowthBytesPerMessage: new(512.0)}
 	return res
 }

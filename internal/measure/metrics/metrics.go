@@ -51,6 +51,7 @@ type Metrics struct {
 	breakerMetrics
 	state
 	*resultCollector
+	responses family[prometheus.Counter] // zero unless the load is HTTP requests
 }
 
 var (
@@ -68,11 +69,18 @@ func New(reg prometheus.Registerer, o Options) (*Metrics, error) {
 	b.registerStages(o.Stages)
 	b.registerInstances(o.Instances)
 	m := &Metrics{connMetrics: newConnMetrics(b), breakerMetrics: newBreakerMetrics(b), state: newState(b, o), resultCollector: b.registerResult()}
+	if o.Latencies.Response != nil {
+		m.responses = b.counters("responses_total", "HTTP requests by what their response says: 2xx, 4xx, unknown, or that they were not sent. Only with request.",
+			"class", []string{"accepted", "rejected", "unknown", "unsent"})
+	}
 	if b.err != nil {
 		return nil, fmt.Errorf("register metrics: %w", b.err)
 	}
 	return m, nil
 }
+
+// Responded counts the outcome of an HTTP request.
+func (m *Metrics) Responded(class string) { m.responses.get(class).Inc() }
 
 // newBuilder registers the series that identify a run, and returns a builder that adds the run's
 // labels to all other series.

@@ -29,7 +29,7 @@ const ms = time.Millisecond
 func options(counts func() ledger.Counts) metrics.Options {
 	return metrics.Options{
 		RunID: "run-1", Profile: "steady", Broker: "jetstream", Version: "1.2.3", Revision: "abc",
-		Tiers: []string{"5s", "30s", "5m"}, Faults: []string{"postgres.stop", "workers.fail"}, Latencies: latency.NewSet(),
+		Tiers: []string{"5s", "30s", "5m"}, Faults: []string{"postgres.stop", "workers.fail"}, Latencies: latency.NewSet().WithResponses(),
 		Labels: map[string]string{"team": "blue"}, Counts: counts,
 		Stages: func() map[string]float64 {
 			var totals stages.Totals

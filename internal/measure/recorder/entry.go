@@ -28,6 +28,8 @@ const (
 	released
 	done      // flag: known from commits
 	committed // text: the tables
+	requested
+	responded // text: the status, or why there was no response
 
 	wireDelivered // text: the queue, also for the next four; number: the connection; flag: redelivered
 	wireAutoAcked // the same fields as wireDelivered
@@ -92,6 +94,10 @@ func (e *entry) describe() (name, detail string) {
 		return "released", "by its worker before the work was done"
 	case committed:
 		return "committed", e.text
+	case requested:
+		return "requested", "over HTTP"
+	case responded:
+		return "response", e.text
 	default:
 		return "done", choose(e.flag, "according to its commits", "according to service.done")
 	}

@@ -26,6 +26,8 @@ type Config struct {
 	Key         journal.KeyTemplate
 	UserService bool                // a user's service consumes the messages, not the built-in workers
 	FromCommits bool                // only its commits can tell which messages it has handled
+	Requests    bool                // the service publishes the messages, which the proxy reports
+	EndsAtQueue bool                // see profile.Profile.EndsAtQueue
 	Unchecked   func() bool         // reports at the end whether its effects were not checked; may be nil
 	Redact      func(string) string // masks secrets
 }
@@ -85,16 +87,26 @@ func (r *Recorder) Shed(seq int64, at time.Duration) { r.record(seq, entry{kind:
 
 // Sent records a publish by the producer.
 func (r *Recorder) Sent(e event.Sent) {
-	r.record(e.Seq, entry{kind: sent, at: e.At, flag: e.Republish})
+	if !r.cfg.Requests {
+		r.record(e.Seq, entry{kind: sent, at: e.At, flag: e.Republish})
+	}
 }
 
 // Settled records the outcome of a publish by the producer.
 func (r *Recorder) Settled(e event.Settled) {
-	if e.Outcome == broker.Confirmed {
+	switch {
+	case r.cfg.Requests:
+	case e.Outcome == broker.Confirmed:
 		r.record(e.Seq, entry{kind: confirmed, at: e.At})
-		return
+	default:
+		r.record(e.Seq, entry{kind: unconfirmed, at: e.At, text: e.Outcome.String()})
 	}
-	r.record(e.Seq, entry{kind: unconfirmed, at: e.At, text: e.Outcome.String()})
+}
+
+// Requested records an HTTP request, with its status or why it had no response.
+func (r *Recorder) Requested(seq int64, sent, ended time.Duration, outcome string) {
+	r.record(seq, entry{kind: requested, at: sent})
+	r.record(seq, entry{kind: responded, at: ended, text: outcome})
 }
 
 // Delivered records a delivery to a built-in worker.
@@ -106,7 +118,7 @@ func (r *Recorder) Delivered(e event.Delivered) {
 // was applied.
 func (r *Recorder) Handled(e event.Handled) {
 	if r.cfg.UserService {
-		if e.Result == event.Applied {
+		if e.Result == event.Applied && !r.cfg.EndsAtQueue {
 			r.record(e.Seq, entry{kind: done, at: e.Finished, flag: r.cfg.FromCommits})
 		}
 		return

@@ -14,6 +14,7 @@ import (
 // problemNames has the name of each ledger.Problem, indexed by its bit position, the worst first.
 var problemNames = [...]string{
 	journal.Lost, journal.NotAudited, journal.Duplicated, journal.WithoutEffect, journal.Stuck, journal.Parked, journal.Unacked, journal.WritesDiffer,
+	journal.OrderWithoutEvent, journal.EventWithoutOrder, journal.AcceptedWithoutOrder, journal.ChangedEventID, journal.EventPending,
 }
 
 // perProblem has a count for each problem, indexed like problemNames.
@@ -30,7 +31,7 @@ func problemIndexes(problems ledger.Problem) iter.Seq[int] {
 	}
 }
 
-func worstProblem(problems ledger.Problem) int { return bits.TrailingZeros8(uint8(problems)) }
+func worstProblem(problems ledger.Problem) int { return bits.TrailingZeros16(uint16(problems)) }
 
 // selection holds the messages with a problem, and the subset that the journal lists with a
 // timeline.

@@ -98,7 +98,7 @@ func (c *channel) brokerMethod(m *frame.Method) error {
 	case frame.BasicGetOk, frame.BasicGetEmpty:
 		return c.getResponse(m)
 	case frame.BasicAck, frame.BasicNack:
-		c.confirm(m)
+		return c.confirm(m)
 	case frame.BasicReturn:
 		c.incoming[fromBroker].begin(Returned, Event{Exchange: c.tracker.intern(m.Exchange), RoutingKey: c.tracker.intern(m.RoutingKey)})
 	case frame.QueueDeclareOk:

@@ -3,6 +3,7 @@ package wiretap
 import (
 	"cmp"
 	"errors"
+	"strconv"
 
 	"spillway/internal/broker/rabbit/frame"
 	"spillway/internal/envelope"
@@ -17,6 +18,7 @@ type content struct {
 	remaining uint64 // body bytes still to come
 	keepsBody bool
 	body      []byte
+	header    string // the content header, for Config.Identify
 }
 
 func (c *content) begin(kind Kind, e Event) {
@@ -55,6 +57,13 @@ func (t *tracker) readHeader(in *content, f *frame.Frame) error {
 	if err := h.Read(f.View(), &t.header); err != nil {
 		return err
 	}
+	if in.event.Persistent = h.Persistent && in.event.Kind == Published; t.identify != nil {
+		in.awaits, in.remaining, in.keepsBody, in.header = frame.TypeBody, h.BodySize, true, string(f.Payload)
+		if h.BodySize > maxBody {
+			return errBodySize
+		}
+		return nil
+	}
 	id := h.MessageID
 	if t.idPlace.Body == nil {
 		id = cmp.Or(t.idPlace.Find(h.MessageID, h.CorrelationID, func(string) string { return t.header.text }, nil), id)
@@ -70,7 +79,9 @@ func (t *tracker) readHeader(in *content, f *frame.Frame) error {
 func (c *channel) complete(in *content) {
 	in.awaits = 0
 	if in.keepsBody {
-		if id := c.tracker.idPlace.Find("", "", nil, in.body); id != "" {
+		if c.tracker.identify != nil {
+			in.event.Seq, in.event.Origin = c.tracker.identify(in.whole())
+		} else if id := c.tracker.idPlace.Find("", "", nil, in.body); id != "" {
 			in.event.Seq = c.tracker.sequence(id)
 		}
 		in.body = reuse(in.body, maxKeptBodyBytes)
@@ -105,3 +116,21 @@ func (h *headerSink) Text(key, value string) {
 
 // Integer ignores a numeric header.
 func (*headerSink) Integer(string, int64) {}
+
+// whole returns a complete message that has kept its header.
+func (c *content) whole() *envelope.Content {
+	var h frame.Header
+	m := &envelope.Content{Published: c.event.Kind == Published, Exchange: c.event.Exchange, RoutingKey: c.event.RoutingKey, Body: c.body}
+	_ = h.Read(c.header, allHeaders{m}) // it was read before
+	m.MessageID, m.CorrelationID, c.header = h.MessageID, h.CorrelationID, ""
+	return m
+}
+
+// allHeaders implements frame.Sink.
+type allHeaders struct{ to *envelope.Content }
+
+func (a allHeaders) Text(key, value string) {
+	a.to.Headers = append(a.to.Headers, [2]string{key, value})
+}
+
+func (a allHeaders) Integer(key string, value int64) { a.Text(key, strconv.FormatInt(value, 10)) }

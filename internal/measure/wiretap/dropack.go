@@ -14,9 +14,10 @@ var ErrClosed = errors.New("the AMQP proxy is closed")
 // errAckDropped tells the session that the current frame must not be forwarded.
 var errAckDropped = errors.New("ack dropped")
 
-// dropRequest is a pending call of DropAck.
+// dropRequest is a pending call of DropAck or DropConfirm.
 type dropRequest struct {
 	afterPublish bool
+	confirm      bool          // it waits for the broker's ack
 	done         chan struct{} // closed when an ack has been dropped
 }
 
@@ -26,10 +27,20 @@ type dropRequest struct {
 // Released, not Acked. DropAck reports whether it dropped an ack; if ctx ends first, it returns
 // false and no error.
 func (p *Proxy) DropAck(ctx context.Context, afterPublish bool) (bool, error) {
+	return p.drop(ctx, &dropRequest{afterPublish: afterPublish})
+}
+
+// DropConfirm is DropAck for the broker's next confirm of one of the run's messages. That publish gets no
+// Confirmed event.
+func (p *Proxy) DropConfirm(ctx context.Context) (bool, error) {
+	return p.drop(ctx, &dropRequest{confirm: true})
+}
+
+func (p *Proxy) drop(ctx context.Context, d *dropRequest) (bool, error) {
 	if ctx.Err() != nil {
 		return false, nil //nolint:nilerr // the end of the wait is no failure
 	}
-	d := p.tracker.addDrop(afterPublish)
+	p.tracker.addDrop(d)
 	var err error
 	select {
 	case <-d.done:
@@ -43,12 +54,11 @@ func (p *Proxy) DropAck(ctx context.Context, afterPublish bool) (bool, error) {
 	return true, nil
 }
 
-func (t *tracker) addDrop(afterPublish bool) *dropRequest {
+func (t *tracker) addDrop(d *dropRequest) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	d := &dropRequest{afterPublish: afterPublish, done: make(chan struct{})}
+	d.done = make(chan struct{})
 	t.drops = append(t.drops, d)
-	return d
 }
 
 // removeDrop cancels d, and reports whether it was still waiting.
@@ -64,14 +74,27 @@ func (t *tracker) removeDrop(d *dropRequest) bool {
 
 // dropsAck reports whether a call of DropAck waits for an ack of these deliveries, and ends that wait.
 func (t *tracker) dropsAck(covered []entry[delivery]) bool {
-	for i, d := range t.drops {
-		if slices.ContainsFunc(covered, func(e entry[delivery]) bool {
+	return t.takeDrop(func(d *dropRequest) bool {
+		return !d.confirm && slices.ContainsFunc(covered, func(e entry[delivery]) bool {
 			return !e.removed && e.value.seq != envelope.NoSeq && (!d.afterPublish || t.republished(&e.value))
-		}) {
-			t.drops = slices.Delete(t.drops, i, i+1)
-			close(d.done)
-			return true
-		}
+		})
+	})
+}
+
+// dropsConfirm is dropsAck for DropConfirm.
+func (t *tracker) dropsConfirm(covered []entry[publish]) bool {
+	return t.takeDrop(func(d *dropRequest) bool {
+		return d.confirm && slices.ContainsFunc(covered, func(e entry[publish]) bool {
+			return !e.removed && !e.value.returned && (e.value.seq != envelope.NoSeq || e.value.origin.Key != "")
+		})
+	})
+}
+
+func (t *tracker) takeDrop(waits func(*dropRequest) bool) bool {
+	i := slices.IndexFunc(t.drops, waits)
+	if i >= 0 {
+		close(t.drops[i].done)
+		t.drops = slices.Delete(t.drops, i, i+1)
 	}
-	return false
+	return i >= 0
 }

@@ -77,10 +77,12 @@ type Event struct {
 
 	Seq         int64 // the message's sequence number, from its id; envelope.NoSeq if it is not the run's, or there is no message
 	Queue       string
+	Origin      // of a message that Config.Identify has read
 	Exchange    string
 	RoutingKey  string
 	DeliveredAt time.Time
-	Prefetch    int // 0 is unlimited
+	PublishedAt time.Time // of Confirmed and Nacked
+	Prefetch    int       // 0 is unlimited
 	Code        int
 	Text        string
 
@@ -90,6 +92,13 @@ type Event struct {
 	Mandatory   bool
 	Confirming  bool // the channel has publisher confirms, so Confirmed, Nacked or Returned follows unless the channel ends first
 	Transacted  bool // the publish is part of a transaction
+	Persistent  bool // of a publish: it has delivery mode 2
+}
+
+// Origin is what a service has given the event of a request.
+type Origin struct {
+	EventID string // "" if it has none
+	Key     string // if it has a key instead of the request's id; Seq is then envelope.NoSeq
 }
 
 // Observer receives events one at a time. An effect never comes before its cause, such as an ack

@@ -29,6 +29,8 @@ type Config struct {
 	Vhost    string           // connections to any other virtual host are refused; "" allows all
 	Port     int              // 0 is a free one
 	Opaque   bool             // only forward, whatever the protocol
+	// Identify, if not nil, replaces ID. It is called like Observer.Observe, for each message.
+	Identify func(*envelope.Content) (seq int64, origin Origin)
 }
 
 // Proxy forwards connections to the broker and observes them. Its methods are safe for concurrent use.
@@ -53,7 +55,7 @@ func Listen(c Config) (*Proxy, error) {
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	p := &Proxy{tracker: newTracker(c.Run, c.ID), upstream: c.Upstream, opaque: c.Opaque, listener: listener, stop: stop, stopped: ctx.Done()}
-	p.tracker.vhost = c.Vhost
+	p.tracker.vhost, p.tracker.identify = c.Vhost, c.Identify
 	p.running.Go(func() { p.accept(ctx) })
 	return p, nil
 }

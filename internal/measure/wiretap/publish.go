@@ -1,6 +1,10 @@
 package wiretap
 
-import "spillway/internal/broker/rabbit/frame"
+import (
+	"time"
+
+	"spillway/internal/broker/rabbit/frame"
+)
 
 // publish is a publish that awaits its confirm or its commit.
 type publish struct {
@@ -9,12 +13,15 @@ type publish struct {
 	routingKey string
 	mandatory  bool
 	returned   bool
+	persistent bool
+	origin     Origin
+	at         time.Time
 }
 
 // publish handles a publish whose content is complete.
 func (c *channel) publish(e *Event) {
 	c.tracker.notePublish(e.Seq)
-	p := publish{seq: e.Seq, exchange: e.Exchange, routingKey: e.RoutingKey, mandatory: e.Mandatory}
+	p := publish{seq: e.Seq, exchange: e.Exchange, routingKey: e.RoutingKey, mandatory: e.Mandatory, persistent: e.Persistent, origin: e.Origin, at: c.session.at}
 	if c.tx.selected {
 		c.tx.publishes = append(c.tx.publishes, p)
 		return
@@ -29,7 +36,7 @@ func (c *channel) publish(e *Event) {
 func (c *channel) emitPublished(p *publish) {
 	c.emit(&Event{
 		Kind: Published, Seq: p.seq, Exchange: p.exchange, RoutingKey: p.routingKey,
-		Mandatory: p.mandatory, Confirming: c.confirming, Transacted: c.tx.selected,
+		Mandatory: p.mandatory, Confirming: c.confirming, Transacted: c.tx.selected, Persistent: p.persistent, Origin: p.origin,
 	})
 }
 
@@ -37,11 +44,10 @@ func (c *channel) emitPublished(p *publish) {
 // comes before the publish's ack, and in the order of publishing, so it belongs to the oldest
 // unconfirmed publish that matches.
 func (c *channel) returned(e *Event) {
-	wanted := publish{seq: e.Seq, exchange: e.Exchange, routingKey: e.RoutingKey, mandatory: true}
 	unconfirmed := c.unconfirmed.all()
 	for i := range unconfirmed {
-		if !unconfirmed[i].removed && unconfirmed[i].value == wanted {
-			unconfirmed[i].value.returned = true
+		if p := &unconfirmed[i].value; !unconfirmed[i].removed && p.mandatory && !p.returned && p.seq == e.Seq && p.origin == e.Origin && p.exchange == e.Exchange && p.routingKey == e.RoutingKey {
+			p.returned = true
 			break
 		}
 	}
@@ -49,15 +55,19 @@ func (c *channel) returned(e *Event) {
 }
 
 // confirm handles the broker's ack or nack.
-func (c *channel) confirm(m *frame.Method) {
+func (c *channel) confirm(m *frame.Method) error {
 	kind := Confirmed
 	if m.ID == frame.BasicNack {
 		kind = Nacked
 	}
 	covered, _ := c.unconfirmed.covered(m.Tag, m.Multiple)
+	if kind == Confirmed && c.tracker.dropsConfirm(covered) {
+		return errAckDropped
+	}
 	c.unconfirmed.remove(covered, func(_ uint64, p *publish) {
 		if !p.returned {
-			c.emit(&Event{Kind: kind, Seq: p.seq, Exchange: p.exchange, RoutingKey: p.routingKey})
+			c.emit(&Event{Kind: kind, Seq: p.seq, Exchange: p.exchange, RoutingKey: p.routingKey, Origin: p.origin, PublishedAt: p.at})
 		}
 	})
+	return nil
 }

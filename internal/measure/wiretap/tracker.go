@@ -15,6 +15,7 @@ type tracker struct {
 	run         string
 	vhost       string // see Config.Vhost
 	idPlace     envelope.IDPlace
+	identify    func(*envelope.Content) (int64, Origin) // see Config.Identify
 	now         func() time.Time
 	memoryLimit int
 

@@ -75,7 +75,7 @@ create constraint trigger %[1]s after insert or update or delete on %[2]s deferr
 // several calls apart.
 func FailCommits(ctx context.Context, pool *pgxpool.Pool, id int, tables []string) (*Failures, error) {
 	f := &Failures{pool, "spillway_fault_" + strconv.Itoa(id)}
-	names, err := queryNames(ctx, pool, "select distinct format('%I.%I', rn.nspname, root.relname)"+sqlTables+" and name = any($1) order by 1", tables)
+	names, err := quotedNames(ctx, pool, tables)
 	if err == nil {
 		_, err = pool.Exec(ctx, fmt.Sprintf(sqlFailures, f.schema))
 	}
@@ -87,6 +87,11 @@ func FailCommits(ctx context.Context, pool *pgxpool.Pool, id int, tables []strin
 		return nil, fmt.Errorf("create the triggers that fail commits: %w", err)
 	}
 	return f, nil
+}
+
+// quotedNames returns the names for SQL of those tables that exist.
+func quotedNames(ctx context.Context, pool *pgxpool.Pool, tables []string) ([]string, error) {
+	return queryNames(ctx, pool, "select distinct format('%I.%I', rn.nspname, root.relname)"+sqlTables+" and name = any($1) order by 1", tables)
 }
 
 // End lets all commits succeed, and returns how many have failed. The triggers stay, since dropping them

@@ -29,14 +29,19 @@ const MaxListed = 100_000
 
 // Names of the problems, the worst first.
 const (
-	Lost          = "lost"
-	NotAudited    = "not-audited"
-	Duplicated    = "duplicated"
-	WithoutEffect = "without-effect"
-	Stuck         = "stuck"
-	Parked        = "parked"
-	Unacked       = "unacked"
-	WritesDiffer  = "writes-differ"
+	Lost                 = "lost"
+	NotAudited           = "not-audited"
+	Duplicated           = "duplicated"
+	WithoutEffect        = "without-effect"
+	Stuck                = "stuck"
+	Parked               = "parked"
+	Unacked              = "unacked"
+	WritesDiffer         = "writes-differ"
+	OrderWithoutEvent    = result.CodeOrderWithoutEvent
+	EventWithoutOrder    = result.CodeEventWithoutOrder
+	AcceptedWithoutOrder = result.CodeAcceptedWithoutOrder
+	ChangedEventID       = result.CodeChangedEventID
+	EventPending         = result.CodeEventPending
 )
 
 // Summary counts the messages with a problem, whether they are listed or not.
@@ -175,6 +180,8 @@ func (p *Problem) noun() string {
 		return n + " " + messages + " without effect"
 	case WritesDiffer:
 		return n + " " + messages + " with other writes than in a calm run"
+	case OrderWithoutEvent, EventWithoutOrder, AcceptedWithoutOrder, ChangedEventID, EventPending:
+		return n + strings.Replace(messages, "message", " request", 1) + " (" + strings.ReplaceAll(p.Name, "-", " ") + ")"
 	default:
 		return n + " " + p.Name + " " + messages
 	}

@@ -47,6 +47,26 @@ var catalogue = []section{
 				"Apply an event only if its version is above the stored one. For the built-in workers, see `order.policy`.",
 			},
 			{
+				"order-without-event", "error",
+				"With `request`: an order is committed, and its event is neither in the queue nor pending.",
+				"See the diagnosis. If an outbox may still have the event, set `service.pending`.",
+			},
+			{
+				"event-without-order", "error",
+				"With `request`: an event reached the queue, and its order is not committed.",
+				"Publish from an outbox that is written in the transaction of the order.",
+			},
+			{
+				"accepted-without-order", "error",
+				"A request had a 2xx response, and neither an order nor an event.",
+				"Respond only after the commit, and do not hide errors.",
+			},
+			{
+				"changed-event-id", "error",
+				"An event was published again under another id.",
+				"Choose the id once, and store it with the event.",
+			},
+			{
 				"rows-skipped", "error",
 				"The relay published later outbox rows, but never these.",
 				"Report it as a bug in spillway's relay, with the run's directory.",
@@ -143,6 +163,11 @@ var catalogue = []section{
 				"Clients lost their connection and failed to reconnect for at least 5 s. It is a warning if that began in " +
 					"the last 5 s of the load, or later.",
 				"See the broker's error in the message.",
+			},
+			{
+				"event-pending", "error, warning",
+				"Orders still lacked their events when the drain ended, and may yet get them. A backlog without faults is judged like `expect.queued` (exit code 3).",
+				"Raise `drain.timeout`, or find out why the relay is late.",
 			},
 			{
 				"drain-too-short", "error",
@@ -352,6 +377,71 @@ var catalogue = []section{
 				"transient-queue", "error, warning",
 				"Messages were lost, and the broker deletes the work queue when the service disconnects.",
 				"Consume from a durable queue with a fixed name.",
+			},
+			{
+				"published-before-commit", "error",
+				"An event has no order.",
+				"Write the event to an outbox in the transaction of the order.",
+			},
+			{
+				"accepted-without-commit", "error",
+				"A 2xx response has no order.",
+				"Respond with 2xx only after the commit.",
+			},
+			{
+				"event-only-in-memory", "error",
+				"After a fault of the broker or the service, an order has no publish on the wire.",
+				"Write the event to an outbox in the transaction of the order.",
+			},
+			{
+				"late-commit-skipped", "error",
+				"An order that was committed after later ones has no publish on the wire.",
+				"Let the relay select the unsent rows, not those after the last id or time.",
+			},
+			{
+				"no-confirms", "error, warning",
+				"The producer publishes without confirms or a transaction.",
+				"Publish with confirms, and keep each event until it is confirmed.",
+			},
+			{
+				"unconfirmed-not-repeated", "error",
+				"The last publish of a lost event had no confirm.",
+				"Keep each event in an outbox until it is confirmed.",
+			},
+			{
+				"nack-ignored", "error",
+				"The last publish of a lost event was nacked.",
+				"Treat a nack as a failure, and publish again.",
+			},
+			{
+				"return-ignored", "error",
+				"The last publish of a lost event was returned.",
+				"Treat a return as a failure, although a confirm follows it.",
+			},
+			{
+				"not-mandatory", "error, warning",
+				"The producer publishes without `mandatory`, so the broker drops an unroutable event silently.",
+				"Set it if the event must have a subscriber.",
+			},
+			{
+				"transient", "error, warning",
+				"The producer publishes with delivery mode 1, which a restart of the broker can lose.",
+				"Use delivery mode 2 and a durable queue.",
+			},
+			{
+				"id-changes-on-retry", "error",
+				"A request has more event ids than any before the fault.",
+				"Choose the id once, and store it with the event.",
+			},
+			{
+				"no-event-id", "warning",
+				"An event has no id at `message.id`.",
+				"Give each event a stable id, or set `message.id` to where it is.",
+			},
+			{
+				"requests-blocked", "warning",
+				"Requests timed out during an alarm of the broker.",
+				"Respond without waiting for the broker: use an outbox.",
 			},
 			{
 				"unlimited-prefetch", "warning",

@@ -133,7 +133,7 @@ func (f *Findings) Check(res *result.Result, p *profile.Profile) {
 		switch {
 		case isThreshold && c.Status != result.CheckPass: // what is unknown meets no threshold
 			f.Missed(result.CodeThreshold, "%s does not hold", c.Name)
-		case c.Status == result.CheckFail && (c.Name == result.CheckAcks || c.Name == result.CheckParking || strings.HasPrefix(c.Name, "expect.")):
+		case c.Status == result.CheckFail && (c.Name == result.CheckAcks || c.Name == result.CheckParking || c.Name == result.CheckResponses || strings.HasPrefix(c.Name, "expect.")):
 			f.Missed(result.CodeExpectation, "%s", c.Evidence) // the other checks rest on a finding
 		case c.Status == result.CheckUnknown && c.Name == result.CheckQueued && res.Drain.TooShort() != "":
 			f.Invalid("drain-too-short", "%s", c.Evidence)

@@ -2,6 +2,8 @@ package report
 
 import (
 	"cmp"
+	"maps"
+	"slices"
 
 	"spillway/internal/analysis/format"
 	"spillway/internal/result"
@@ -70,4 +72,18 @@ func optionalCount(n *int64) string {
 		return result.NotMeasured
 	}
 	return format.Count(*n)
+}
+
+// requestRows returns the account of a run's HTTP requests: by status, and then by final state.
+func requestRows(r *result.Result) (rows []row) {
+	if r.Requests == nil {
+		return nil
+	}
+	for _, status := range slices.Sorted(maps.Keys(r.Requests.ByStatus)) {
+		rows = append(rows, row{Name: "response " + status, Cells: []string{format.Count(r.Requests.ByStatus[status])}})
+	}
+	for _, c := range r.RequestCounts() {
+		rows = append(rows, row{Name: c.Name, Cells: []string{optionalCount(c.Count)}})
+	}
+	return rows
 }

@@ -30,6 +30,7 @@ type view struct {
 	Errors      []row
 	FollowUp    *followUp
 	Service     *serviceView
+	Requests    []row  // nil unless the load was HTTP requests
 	Resources   []row  // of the service
 	NoResources string // why there are none
 	Queues      []row
@@ -58,7 +59,7 @@ func newView(r *Run) view {
 		Facts: facts(res), Thresholds: thresholdsTable(res), Flow: flowOf(res),
 		Latencies: latencyRows(&res.Latency), Storms: stormsOf(res), Traces: traceRows(res.Traces), Notes: r.Notes,
 		Bottleneck: bottleneckOf(res.Bottleneck), Stages: stagesOf(res),
-		Main: measureTiles(res), Errors: errorRows(res.Errors), FollowUp: followUpOf(r), Service: serviceOf(res.Service), Queues: queueRows(res.Messages.Queues),
+		Main: measureTiles(res), Errors: errorRows(res.Errors), FollowUp: followUpOf(r), Service: serviceOf(res.Service), Requests: requestRows(res), Queues: queueRows(res.Messages.Queues),
 	}
 	v.Failures, v.Remarks = findingsOf(res)
 	v.Resources, v.NoResources = resourceRows(res)
@@ -130,6 +131,7 @@ func latencyRows(l *result.Latencies) []row {
 		{"end-to-end, from send time", "sojourn_uncorrected", l.SojournUncorrected},
 		{"acceptance, from due time", "acceptance", l.Acceptance},
 		{"service time", "service", l.Service},
+		{"response time", "response", l.Response},
 		{"schedule lag", "schedule_lag", l.ScheduleLag},
 		{"relay lag", "relay_lag", l.RelayLag},
 		{"tier delay error", "delay_error", l.DelayError},

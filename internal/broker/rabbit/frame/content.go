@@ -44,6 +44,7 @@ func cloneIfChanged(last *string, s string) {
 type Header struct {
 	BodySize      uint64 // in bytes
 	ContentType   string
+	Persistent    bool // delivery mode 2
 	CorrelationID string
 	MessageID     string
 	Type          string
@@ -82,7 +83,7 @@ func (h *Header) Read(raw string, sink Sink) error {
 		}
 	}
 	if has(hasDeliveryMode) {
-		r.take(1)
+		h.Persistent = r.octet() == 2
 	}
 	if has(hasPriority) {
 		h.passthrough.Priority = r.octet()

@@ -73,23 +73,30 @@ func (u *System) addCommits() {
 	}
 	w := &u.wiring
 	u.commits.Wire(commits.Wiring{
-		Clock: w.Clock, Messages: w.Messages, Committed: w.Committed,
+		Clock: w.Clock, Messages: w.Messages, Committed: u.committed,
 		IsBad: func(seq int64) bool { return w.Load().IsBad(seq) },
 		Text:  func(seq int64, due time.Duration) string { return w.Load().Text(seq, due) },
 	})
 	w.Add(u.commits)
 }
 
+func (u *System) committed(seq int64, at time.Duration, shape string) {
+	if u.wiring.Committed(seq, at, shape); u.producer != nil {
+		u.producer.Committed(seq, at, shape)
+		u.commits.Forget(seq) // the watcher does not ask for its times
+	}
+}
+
 // unchecked reports whether the run does not know, so far, which messages the service has handled.
 func (u *System) unchecked() bool {
-	return u.Profile.Service.Unchecked() && !u.commits.Names() && !u.effects.Load().Names()
+	return u.Profile.Unchecked() && !u.commits.Names() && !u.effects.Load().Names()
 }
 
 // mayIgnoreRest reports whether a drain need not wait for the messages that no commit has named. The service
 // may mean to ignore them, so a run without faults waits only until it has stopped finishing any.
 func (u *System) mayIgnoreRest() bool {
 	p := u.Profile
-	if !p.Service.MayIgnore() || len(p.Faults)+len(p.Load.Bad) > 0 || p.Expect.WithoutEffect != nil {
+	if !p.Service.MayIgnore() || p.SendsRequests() || len(p.Faults)+len(p.Load.Bad) > 0 || p.Expect.WithoutEffect != nil {
 		return false
 	}
 	last := u.watcher.Load().LastHandled()

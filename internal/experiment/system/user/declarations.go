@@ -17,7 +17,7 @@ import (
 // startAndCheck starts the service and waits until it is ready, the plan has its queues, and the
 // queries match its tables. On error, the service is stopped.
 func (u *System) startAndCheck(ctx context.Context, c service.Config) (*service.Service, error) {
-	start := service.Start
+	start := u.launcher()
 	if u.Plan.SelfDeclared {
 		start = u.startDeclaring
 	} else if u.Plan.Hosted {
@@ -27,11 +27,21 @@ func (u *System) startAndCheck(ctx context.Context, c service.Config) (*service.
 	if err != nil {
 		return nil, system.Errorf("%w", err)
 	}
-	if err := u.checkQueries(ctx); err != nil {
+	if err = u.checkQueries(ctx); err == nil && u.producer != nil {
+		err = u.producer.awaitEvent(ctx)
+	}
+	if err != nil {
 		s.Close()
 		return nil, system.Errorf("%w", err)
 	}
 	return s, nil
+}
+
+func (u *System) launcher() startFunc {
+	if u.producer != nil {
+		return u.producer.start
+	}
+	return service.Start
 }
 
 // checkQueries checks the queries of service.done again, because the service may have created its
@@ -44,7 +54,7 @@ func (u *System) checkQueries(ctx context.Context) error {
 	if isUndefinedTable(err) {
 		return fmt.Errorf("%w; create the tables with setup.sql or setup.command, or in the service before it is ready", err)
 	}
-	if err != nil {
+	if err != nil || u.producer != nil { // its first request may have left a key
 		return err
 	}
 	return u.db.queries().CheckNoRunKeys(ctx)
@@ -66,9 +76,9 @@ func (u *System) startDeclaring(ctx context.Context, c service.Config) (*service
 	starting, abort := context.WithCancelCause(ctx)
 	defer abort(nil)
 	d := &declarations{namespace: namespace, path: u.serviceQueuePath(), keys: u.Files.RoutingKeys(u.Profile), ready: c.Ready, abort: abort, now: time.Now}
-	d.byConsumers = u.Profile.Service.Ready == profile.ReadyConsumers
+	d.byConsumers, d.produces = u.Profile.Service.Ready == profile.ReadyConsumers, u.producer != nil
 	c.Ready = d.poll
-	s, err := service.Start(starting, c)
+	s, err := u.launcher()(starting, c)
 	if err != nil {
 		if ctx.Err() != nil {
 			return nil, err
@@ -116,6 +126,7 @@ type declarations struct {
 	now       func() time.Time
 
 	byConsumers bool // service.ready waits for a consumer
+	produces    bool // the service has accepted a request before the first poll
 
 	polledAt          time.Time
 	lastPollErr       error // result of the last poll
@@ -201,6 +212,9 @@ func (d *declarations) missingQueue(ctx context.Context) error {
 		missing = fmt.Errorf("%w, and the service consumes %s", missing, topology.QuoteNames(consumed, maxListed))
 		d.abort(missing)
 	}
+	if d.produces {
+		d.abort(missing)
+	}
 	return missing
 }
 
@@ -210,6 +224,8 @@ func (d *declarations) explain() string {
 	switch {
 	case d.changedAt.IsZero(): // the broker never responded
 		return ""
+	case d.produces && !d.hasWorkQueue():
+		return "; it declared " + d.summary() + ": set service.queue to the queue that its events must reach, and if a consumer declares that, define it in setup.definitions"
 	case len(d.queues)+len(d.exclusive) == 0:
 		return "; it declared no queue: check that service.env passes it {{amqp}}, and if it expects its queues to exist, set setup.definitions (`spillway init --uri` writes them); if its address is fixed, set service.standard_ports"
 	case d.path.Work == topology.AutoQueue:

@@ -9,11 +9,16 @@ import (
 func (u *System) doneSource() service.Done {
 	done := &u.Profile.Service.Done
 	switch {
+	case u.Profile.EndsAtQueue():
+		return service.Handed(u.producer.Handed)
 	case !done.Configured():
 		return &service.Unchecked{Ledger: u.wiring.Messages}
 	case done.SQL != "":
 		q := u.db.queries()
 		q.Started, q.Span = u.wiring.Clock.Start(), u.wiring.Messages.Span
+		if u.producer != nil {
+			q.OfEvent = u.producer.OfEvent
+		}
 		return q
 	case done.Event.Exchange != "":
 		return u.newEvents()

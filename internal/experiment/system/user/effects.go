@@ -105,7 +105,12 @@ func (u *System) teachNames(counters map[string]service.Counter) {
 		}
 	}
 	if u.command != nil {
-		u.command.Find = names.Find
+		u.command.Find = func(line string) []int64 {
+			if found := names.Find(line); len(found) > 0 || u.producer == nil {
+				return found
+			}
+			return []int64{u.producer.OfEvent(line)}
+		}
 	}
 	u.wiring.Add(&uuidLearner{names: names, wiring: &u.wiring})
 }

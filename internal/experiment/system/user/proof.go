@@ -15,6 +15,11 @@ import (
 
 // missing implements system.Consumers.Missing.
 func (u *System) missing(ctx context.Context) int {
+	if u.producer != nil {
+		if n := u.producer.Outstanding(ctx); n > 0 || u.Profile.EndsAtQueue() {
+			return n
+		}
+	}
 	if u.unchecked() || u.mayIgnoreRest() || u.effects.Load().Failing() {
 		return 0
 	}
@@ -28,6 +33,10 @@ func (u *System) missing(ctx context.Context) int {
 // unfinished returns the number of confirmed messages that no event has reported as applied or parked.
 func (u *System) unfinished() int {
 	c := u.wiring.Messages.Counts()
+	if u.producer != nil { // a confirm does not prove that an event was enqueued
+		_, delivered := u.producer.Traffic()
+		return int(delivered - c.Applied - c.Parked)
+	}
 	return int(c.Confirmed - c.Repeated - c.Applied - c.Parked)
 }
 
@@ -68,7 +77,7 @@ const stillFinishing = time.Second
 // doubtLosses records why messages that the audit has not found need not be lost.
 func (u *System) doubtLosses(o *part.Outcome, truth *ledger.Truth) {
 	p := u.Profile
-	if u.unchecked() || u.Unobserved {
+	if u.unchecked() || u.Unobserved || p.EndsAtQueue() {
 		return
 	}
 	if d := o.Drain; d != nil && !d.Completed && d.IdleSeconds < stillFinishing.Seconds() {

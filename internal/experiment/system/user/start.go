@@ -18,7 +18,16 @@ import (
 // start starts the service, unless it is already running, and waits until it is ready.
 func (u *System) start(ctx context.Context, dir string) (err error) {
 	p := &u.Profile.Service
-	c := service.Config{Command: p.Command, Dir: dir, Checkout: u.Checkout.In(p.Dir), Logf: u.Logf}
+	if u.port, err = freePort(); err == nil && u.Profile.SendsRequests() {
+		u.producer, err = u.newProducer()
+	}
+	if err != nil {
+		return err
+	}
+	c := service.Config{Command: u.withPort(p.Command), Also: map[string][]string{}, Dir: dir, Checkout: u.Checkout.In(p.Dir), Logf: u.Logf}
+	for name, command := range p.Also {
+		c.Also[name] = u.withPort(command)
+	}
 	if c.Ready, err = u.readiness(); err != nil {
 		return err
 	}
@@ -72,6 +81,7 @@ func (u *System) configureProcesses(c *service.Config) error {
 	if err != nil {
 		return err
 	}
+	servers.Port = u.port
 	if err := u.startStandIns(servers); err != nil {
 		return err
 	}
@@ -104,6 +114,9 @@ func (u *System) readiness() (func(ctx context.Context) error, error) {
 	p := &u.Profile.Service
 	if p.Ready == profile.ReadyConsumers && u.Profile.Broker == profile.BrokerSQS {
 		u.Logf("service: SQS does not report consumers, so the load starts immediately; set service.ready to an HTTP URL to wait for the service")
+		return func(context.Context) error { return nil }, nil
+	}
+	if p.Ready == profile.ReadyConsumers && u.Profile.EndsAtQueue() {
 		return func(context.Context) error { return nil }, nil
 	}
 	if p.Ready == profile.ReadyConsumers {

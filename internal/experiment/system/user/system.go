@@ -13,6 +13,7 @@ import (
 	"spillway/internal/broker/admin"
 	"spillway/internal/experiment/cleanup"
 	"spillway/internal/experiment/commits"
+	"spillway/internal/experiment/injector"
 	"spillway/internal/experiment/part"
 	"spillway/internal/experiment/service"
 	"spillway/internal/experiment/system"
@@ -37,6 +38,8 @@ type System struct {
 	initialReady map[string]int   // for a running service: ready messages by queue at the start
 	service      *service.Service
 	files        service.Files    // the rendered service.files
+	port         string           // the value of {{port}}
+	producer     *producer        // nil unless the load is HTTP requests
 	ports        []int            // at which a service that the run starts reaches the servers
 	counter      admin.Counter    // of deliveries on other brokers; nil if there is none
 	tap          *wiretap.Proxy   // nil if the service is observed from outside
@@ -89,8 +92,12 @@ func (u *System) Start(ctx context.Context, dir string) (system.Traits, error) {
 	}
 	u.openWork(ctx) // first, so that the commit of its extension is not read
 	u.openCommits(ctx)
-	t := system.Traits{UnseenFor: service.StatisticsLag, Polled: true, Service: target{u.service, u}, Tap: u.tap}
-	t.Stages = stages.Config{UserService: true, Unreported: func() bool { return u.Profile.Service.Unchecked() && !u.commits.MayName() && u.effects.Load() == nil }}
+	t := system.Traits{UnseenFor: service.StatisticsLag, Polled: true, Tap: u.tap}
+	t.Service = func(process string) injector.Service { return target{u.service.Select(process), u} }
+	if u.producer != nil {
+		t.Requests, t.Producer = u.producer, u.producer
+	}
+	t.Stages = stages.Config{UserService: true, Unreported: func() bool { return u.Profile.Unchecked() && !u.commits.MayName() && u.effects.Load() == nil }}
 	t.Commits, t.CommitsUnavailable = u.commitTarget()
 	t.Dependency = u.dependencyTarget()
 	return t, nil
@@ -104,6 +111,9 @@ func (u *System) Assemble(w system.Wiring) (system.Consumers, error) {
 	}
 	w.Add(&diagnoser{Recorder: u.recorder, system: u})
 	u.addCommits()
+	if u.producer != nil {
+		u.addProducer()
+	}
 	u.addWatchers()
 	u.addCounted()
 	u.addResources()
@@ -111,10 +121,13 @@ func (u *System) Assemble(w system.Wiring) (system.Consumers, error) {
 	c := system.Consumers{Workers: workergroup.GroupOf(u.service), Meter: u.configureMeter, Attach: u.attachTap, Pause: u.pause, Timer: u.timer}
 	w.Add(c.Workers)
 	u.addVersions()
-	if u.vhost != nil {
+	if u.vhost != nil && !u.Profile.EndsAtQueue() {
 		c.Parked = u.parkedInVhost
 	}
-	if (u.Profile.Service.Done.Configured() || u.commits != nil || u.effects.Load() != nil) && !u.Unobserved {
+	if u.producer != nil {
+		c.Recovered = u.producer.AwaitRecovery
+	}
+	if (!u.Profile.Unchecked() || u.commits != nil || u.effects.Load() != nil) && !u.Unobserved {
 		c.Missing, c.LastFinished = u.missing, u.watcher.Load().LastHandled
 	}
 	return c, nil
@@ -123,20 +136,28 @@ func (u *System) Assemble(w system.Wiring) (system.Consumers, error) {
 // addWatchers adds the parts that watch the service's queues and results.
 func (u *System) addWatchers() {
 	w := &u.wiring
-	u.effects.Store(u.newEffects())
+	if !u.Profile.EndsAtQueue() {
+		u.effects.Store(u.newEffects())
+	}
 	c := service.WatcherConfig{Service: u.service, Done: u.doneSource(), Effects: u.effects.Load(), Commits: u.commits, Base: w.Clock, Observer: w.Observer(), Plan: u.Plan, SetDepths: w.Messages.SetDepths}
 	if p := u.Pairing; p != nil && p.Twins != nil && !p.Refuses && len(u.Profile.Faults) > 0 { // a missing write would fail the drill
 		c.AwaitsRest = func(seq int64) bool { return !w.Load().IsBad(seq) }
 	}
+	if u.producer != nil { // the producer's commits name a request too
+		c.Commits = nil
+	}
 	fullLedger, observed := w.Messages.(*ledger.Ledger)
-	if observed && u.tap != nil {
+	if observed && u.tap != nil && u.tapNamesDeliveries() {
 		c.SettledByService = fullLedger.SettledByService
 	}
 	watcher := service.NewWatcher(c)
 	if observed {
 		fullLedger.SetPoller(watcher.Polled)
 	}
-	u.watcher.Store(watcher)
+	if u.watcher.Store(watcher); u.Profile.EndsAtQueue() {
+		w.Add(watcher)
+		return
+	}
 	queues := service.NewQueues(service.QueuesConfig{
 		Run: u.RunID, Plan: u.Plan, Base: w.Clock, Observer: watcher.Parking(), SetDepths: watcher.SetDepths, Stats: u.Namespace, Vhost: u.vhost,
 		Peek: u.peekFunc(), ParkedBefore: u.initialReady[u.Plan.Parking],
@@ -150,7 +171,7 @@ func (u *System) addResources() {
 		return
 	}
 	c := service.ResourcesConfig{Service: u.service, Base: u.wiring.Clock, Ports: u.ports}
-	if u.Profile.Service.Count > 1 && u.Profile.Broker != profile.BrokerSQS { // SQS does not report consumers
+	if u.Profile.Service.Count > 1 && u.producer == nil && u.Profile.Broker != profile.BrokerSQS { // SQS does not report consumers
 		c.Consumers = func(ctx context.Context) (int, error) {
 			depth, err := u.Namespace.Depth(ctx, u.Plan.Work)
 			return depth.Consumers, err
@@ -172,7 +193,7 @@ func (u *System) configureMeter(c *utilization.Config) {
 	if u.service != nil {
 		c.MainThreads = u.service.MainThreads
 	}
-	if u.tap == nil {
+	if u.tap == nil || !u.tapNamesDeliveries() {
 		return
 	}
 	limits := utilization.NewWirePrefetch(u.Plan.Work, u.tap.Unacked)
@@ -210,7 +231,7 @@ func (u *System) pause(ctx context.Context) (func(context.Context) error, error)
 // Observes implements system.System.
 func (u *System) Observes() (seen result.Observed) {
 	seen = result.SeeMessages
-	if u.seesWire() && !u.Unobserved {
+	if u.seesWire() && u.tapNamesDeliveries() && !u.Unobserved {
 		seen |= result.SeeDeliveries | result.SeeAcks | result.SeeUnacked
 	}
 	if u.countsDeliveries() {
@@ -228,6 +249,9 @@ func (u *System) Observes() (seen result.Observed) {
 // Pending implements system.System. Messages that may belong to another producer, or may be the
 // service's output events, count only up to the number of the run's unresolved messages.
 func (u *System) Pending(ctx context.Context) (int, error) {
+	if u.Profile.EndsAtQueue() {
+		return 0, nil
+	}
 	if u.vhost != nil {
 		onPath, others, err := u.vhost.Pending(ctx)
 		return onPath + min(others, u.view().Unresolved()), err
@@ -280,10 +304,15 @@ func (u *System) ReadQueues(ctx context.Context, o *part.Outcome, truth *ledger.
 	switch {
 	case u.Plan.InUse:
 		u.readInUse(ctx, o, truth)
+	case u.Profile.EndsAtQueue():
+		u.readEvents(ctx, truth)
 	case u.vhost != nil:
 		u.readVhost(ctx, u.vhost, truth)
 	default:
 		u.ReadPlanQueues(ctx, &u.wiring, truth)
+	}
+	if u.producer != nil {
+		u.producer.Reconcile(o, truth, u.seesWire())
 	}
 	u.doubtLosses(o, truth)
 	u.release() // Reconcile may start a nested run

@@ -18,6 +18,9 @@ import (
 // deliveries where the broker allows it.
 func (u *System) startTap(address *url.URL) error {
 	wire, err := observesWire(u.Profile.Service.Observe, address.Scheme)
+	if !wire && u.producer != nil {
+		return system.Errorf("request: the run cannot see the service's publishes inside TLS; use the broker's amqp:// address, or omit --uri")
+	}
 	if !wire {
 		return cmp.Or(err, u.startCounting(address))
 	}
@@ -25,6 +28,9 @@ func (u *System) startTap(address *url.URL) error {
 	c := wiretap.Config{Host: proxyHost, Upstream: address.Host, Run: u.RunID, ID: id}
 	if !u.BrokerAddress.Dedicated {
 		c.Vhost = strings.TrimPrefix(address.Path, "/")
+	}
+	if u.producer != nil {
+		c.Identify = u.producer.Identify
 	}
 	u.tap, err = wiretap.Listen(c)
 	if err != nil {
@@ -55,7 +61,11 @@ func (u *System) attachTap(parts []part.Part) {
 			all = append(all, o)
 		}
 	}
-	u.tap.Attach(all)
+	if u.producer != nil {
+		u.tap.Attach(u.producer.Before(all))
+	} else {
+		u.tap.Attach(all)
+	}
 	if u.Profile.Service.Ready == profile.ReadyConsumers {
 		u.watcher.Load().CheckConnected()
 	}
@@ -63,6 +73,11 @@ func (u *System) attachTap(parts []part.Part) {
 
 // seesWire reports whether a proxy has seen all of the service's traffic so far.
 func (u *System) seesWire() bool { return u.tap != nil && u.wireIncomplete() == "" }
+
+// tapNamesDeliveries reports whether the proxy follows the run's messages to their consumer.
+func (u *System) tapNamesDeliveries() bool {
+	return !u.Profile.EndsAtQueue() && u.Profile.Message.RequestKey == ""
+}
 
 // wireIncomplete returns the reason why the proxy missed some of the service's traffic, or "" if it
 // saw everything or there is no proxy.

@@ -13,7 +13,7 @@ import (
 // target implements injector.Service: the service's processes, and what a kill needs to know to hit
 // them at work.
 type target struct {
-	*service.Service
+	service.Selection
 	system *System
 }
 
@@ -37,6 +37,9 @@ func (t target) InHand(ctx context.Context) (int, error) {
 		for _, n := range u.exactUnacked() {
 			unacked += n
 		}
+	}
+	if u.producer != nil {
+		return unacked + u.producer.InHand(), nil
 	}
 	if u.unchecked() || u.Unobserved || unacked > 0 {
 		return unacked, nil

@@ -49,6 +49,12 @@ func (u *System) namedQueues() map[string]ledger.Place {
 const routeSample = 500
 
 func (u *System) loadRoutes() (routes []service.Route) {
+	if u.producer != nil {
+		for _, r := range u.producer.Routes() {
+			routes = append(routes, service.Route{Exchange: r.Exchange, Key: r.RoutingKey})
+		}
+		return routes
+	}
 	for seq := range int64(routeSample) {
 		m := u.wiring.Load().Message(seq, 0)
 		if route := (service.Route{Exchange: m.Exchange, Key: m.RoutingKey}); !slices.Contains(routes, route) {
@@ -61,7 +67,7 @@ func (u *System) loadRoutes() (routes []service.Route) {
 // exactUnacked returns the unacked messages by queue as observed on the wire, or nil if they are
 // unknown.
 func (u *System) exactUnacked() map[string]int {
-	if !u.seesWire() {
+	if !u.seesWire() || u.Profile.Message.RequestKey != "" {
 		return nil
 	}
 	return u.tap.Unacked()

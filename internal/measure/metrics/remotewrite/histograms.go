@@ -28,6 +28,7 @@ var latencyLogMetrics = []struct{ log, metric string }{
 	{"acceptance", "acceptance_latency_seconds"},
 	{"schedule_lag", "schedule_lag_seconds"},
 	{"relay_lag", "relay_lag_seconds"},
+	{"response", "response_seconds"},
 	{"sojourn", "sojourn_seconds"},
 	{"service", "service_seconds"},
 	{"delay_error", "delay_error_seconds"},

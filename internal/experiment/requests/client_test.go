@@ -1,0 +1,85 @@
+package requests
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"strconv"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"spillway/internal/broker"
+	"spillway/internal/profile"
+	"spillway/internal/testutil/must"
+)
+
+func send(t *testing.T, c *client, url, body string, headers ...broker.Header) response {
+	t.Helper()
+	return c.do(t.Context(), &broker.Message{RoutingKey: url, Body: []byte(body), Extras: &broker.Own{Headers: headers}})
+}
+
+func serve(t *testing.T, method string, timeout time.Duration, h http.HandlerFunc) (*client, *httptest.Server) {
+	t.Helper()
+	server, c := httptest.NewServer(h), newClient(&profile.Request{Method: method, Timeout: timeout})
+	t.Cleanup(func() { c.transport.CloseIdleConnections(); server.Close() })
+	return c, server
+}
+
+func TestClient_classes(t *testing.T) {
+	t.Parallel()
+	var calls atomic.Int64
+	c, server := serve(t, "POST", time.Minute, func(w http.ResponseWriter, r *http.Request) {
+		calls.Add(1)
+		w.Header().Set("Location", "/201")
+		w.WriteHeader(must.Get(strconv.Atoi(r.URL.Path[1:]))(t))
+	})
+	want := map[string]class{"201": accepted, "302": unknown, "404": rejected, "503": unknown}
+	for status, class := range want {
+		if got := send(t, c, server.URL+"/"+status, "{}"); got.class != class || got.status != status {
+			t.Errorf("%s is %+v, want %v", status, got, class)
+		}
+	}
+	if calls.Load() != int64(len(want)) {
+		t.Errorf("the server got %d requests: a redirect was followed", calls.Load())
+	}
+	c.transport.CloseIdleConnections()
+	if got := send(t, c, "http://127.0.0.1:0/", "{}"); got.class != unsent || got.status != statusRefused {
+		t.Errorf("a closed port gives %+v", got)
+	}
+}
+
+// net/http repeats some requests whose reused connection breaks.
+func TestClient_repeatsNothing(t *testing.T) {
+	t.Parallel()
+	key := broker.Header{Key: "Idempotency-Key", Value: "1"}
+	for _, row := range []struct{ method, body string }{{"POST", "{}"}, {"POST", ""}, {"PUT", ""}, {"GET", ""}} {
+		var calls atomic.Int64
+		c, server := serve(t, row.method, time.Minute, func(_ http.ResponseWriter, r *http.Request) {
+			if calls.Add(1) == 2 || r.Header.Get(key.Key) != "1" {
+				panic(http.ErrAbortHandler)
+			}
+		})
+		first, second := send(t, c, server.URL, row.body, key), send(t, c, server.URL, row.body, key)
+		if first.class != accepted || second.class != unknown || second.status != statusBroken || calls.Load() != 2 {
+			t.Errorf("%+v: %+v and %+v after %d calls", row, first, second, calls.Load())
+		}
+	}
+}
+
+func TestClient_endlessAndSilentResponses(t *testing.T) {
+	t.Parallel()
+	c, server := serve(t, "POST", time.Hour, func(w http.ResponseWriter, _ *http.Request) {
+		for err := error(nil); err == nil; {
+			_, err = w.Write(make([]byte, 1<<16))
+		}
+	})
+	if got := send(t, c, server.URL, "{}"); got.class != accepted {
+		t.Errorf("an endless body gives %+v", got)
+	}
+	released := make(chan struct{})
+	defer close(released)
+	c, server = serve(t, "POST", 50*time.Millisecond, func(http.ResponseWriter, *http.Request) { <-released })
+	if got := send(t, c, server.URL, "{}"); got.status != statusTimeout && got.status != statusRefused { // on a busy machine, the dial can time out
+		t.Errorf("silence gives %+v", got)
+	}
+}

@@ -1,0 +1,118 @@
+package requests
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"spillway/internal/broker"
+	"spillway/internal/event"
+	"spillway/loadgen"
+	"spillway/loadgen/publish"
+)
+
+// sink implements loadgen.Sink. Each request in flight has a sender, which then waits for another.
+type sink struct {
+	*Tracker
+	messages publish.Messages
+	next     chan publish.Arrival // unbuffered: a send succeeds only if a sender is idle
+	finished chan struct{}
+	senders  sync.WaitGroup
+	started  int // senders; belongs to the caller of Offer
+
+	ctx   context.Context // of the requests
+	abort context.CancelFunc
+}
+
+// Sink returns the sink that sends the messages as requests. observer receives their arrivals, and the
+// service's publishes.
+func (t *Tracker) Sink(messages publish.Messages, observer event.LoadObserver) loadgen.Sink {
+	t.observer = observer
+	s := &sink{Tracker: t, messages: messages, next: make(chan publish.Arrival), finished: make(chan struct{})}
+	s.ctx, s.abort = context.WithCancel(context.Background())
+	return s
+}
+
+// Offer implements loadgen.Sink.
+func (s *sink) Offer(a publish.Arrival) {
+	s.mu.Lock()
+	if s.began.IsZero() {
+		s.began = time.Now()
+	}
+	s.requests = append(s.requests, request{due: a.Scheduled, warmup: a.Warmup})
+	s.mu.Unlock()
+	s.observer.Arrived(event.Arrival{Seq: a.Seq, Scheduled: a.Scheduled, Warmup: a.Warmup})
+	select {
+	case s.next <- a:
+		return
+	default:
+	}
+	if s.started == maxInFlight {
+		s.responded(a, s.wiring.Clock.Now(), response{class: unsent, status: statusShed})
+		return
+	}
+	s.started++
+	s.senders.Go(func() {
+		for more := true; more; a, more = <-s.next {
+			s.send(a)
+		}
+	})
+}
+
+func (s *sink) send(a publish.Arrival) {
+	m := s.render(s.messages, a.Seq, a.Scheduled)
+	sent := s.wiring.Clock.Now()
+	if !a.Warmup {
+		s.wiring.Latencies.ScheduleLag.Record(sent - a.Scheduled)
+	}
+	s.responded(a, sent, s.client.do(s.ctx, m))
+}
+
+// render builds a request, and learns its values of {{uuid}}.
+func (t *Tracker) render(messages publish.Messages, seq int64, due time.Duration) *broker.Message {
+	m := new(broker.Message)
+	messages.Make(m, nil, seq, due, due) // a new body, since the transport may read it after the response
+	t.names.Learn(seq, string(m.Body))
+	t.names.Learn(seq, m.RoutingKey)
+	for _, h := range m.Extras.Headers {
+		t.names.Learn(seq, h.Value)
+	}
+	return m
+}
+
+func (t *Tracker) responded(a publish.Arrival, sent time.Duration, r response) {
+	w := &t.wiring
+	now := w.Clock.Now()
+	if !a.Warmup && r.class != unsent { // a timeout counts too, or an overload would look faster
+		w.Latencies.Response.Record(now - a.Scheduled)
+	}
+	w.Responded(r.class.String())
+	w.Timeline.Requested(a.Seq, sent, now, r.status)
+
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	q := t.at(a.Seq)
+	q.class, q.responded = r.class, now
+	t.byStatus[r.status]++
+	switch {
+	case r.class == unsent:
+		t.observer.Shed(a.Seq, now)
+	case r.class != accepted && q.publishes == 0: // so that it does not age; an event revives it
+		w.Enqueued(a.Seq, false)
+	}
+}
+
+// Finish implements loadgen.Sink.
+func (s *sink) Finish() {
+	close(s.next)
+	close(s.finished)
+}
+
+// Run implements loadgen.Sink.
+func (s *sink) Run(ctx context.Context) error {
+	defer s.abort()
+	defer context.AfterFunc(ctx, s.abort)()
+	<-s.finished
+	s.senders.Wait()
+	return ctx.Err()
+}

@@ -1,0 +1,36 @@
+package profile
+
+import (
+	"regexp"
+	"time"
+)
+
+// Request is the HTTP request that a run sends to the user's producer, instead of publishing a message.
+type Request struct {
+	URL     string            `yaml:"url"` // a template; "" if the load is messages
+	Method  string            `yaml:"method"`
+	Headers map[string]string `yaml:"headers"` // templates
+	Body    string            `yaml:"body"`    // a file with the template of the body; "" for none
+	Timeout time.Duration     `yaml:"timeout"`
+}
+
+// SendsRequests reports whether the load is HTTP requests, whose events the service publishes.
+func (p *Profile) SendsRequests() bool { return p.Request.URL != "" }
+
+// EndsAtQueue reports whether a run follows a request only until its event is in the queue.
+func (p *Profile) EndsAtQueue() bool { return p.SendsRequests() && !p.Service.Done.Configured() }
+
+// MaxRequests is the number of requests in a run, each of which takes about 200 bytes until the audit.
+const MaxRequests = 10_000_000
+
+// Values of faults[].process, besides the names in service.also.
+const (
+	ProcessMain = "main" // service.command
+	ProcessAll  = "all"
+)
+
+// The placeholders of a request that are the same for the whole run.
+var (
+	PortPlaceholder = regexp.MustCompile(`\{\{\s*port\s*\}\}`)
+	EnvPlaceholder  = regexp.MustCompile(`\{\{\s*env\s+"([^"]*)"\s*\}\}`)
+)

@@ -1,0 +1,127 @@
+package result
+
+import (
+	"maps"
+	"slices"
+	"strings"
+)
+
+// Requests accounts for every HTTP request of a run, warm-up included. Its order is what the service
+// commits for it, and its event what the service publishes. Publish counts the orders, and those without
+// an event or the other way round.
+//
+//	messages.offered = accepted + rejected + unknown + unsent
+type Requests struct {
+	Accepted int64            `json:"accepted"`  // 2xx
+	Rejected int64            `json:"rejected"`  // 4xx
+	Unknown  int64            `json:"unknown"`   // 3xx, 5xx, a timeout or a broken connection
+	Unsent   int64            `json:"unsent"`    // no connection, or too many requests in flight
+	ByStatus map[string]int64 `json:"by_status"` // by status code, or by why there was none
+
+	OrdersFrom           string `json:"orders_from"`            // OrdersFromQuery or one of the others
+	Published            int64  `json:"published"`              // order and event
+	Pending              int64  `json:"pending"`                // an order whose event may yet be published
+	NotTaken             int64  `json:"not_taken"`              // neither order nor event, and not accepted
+	NotAudited           int64  `json:"not_audited"`            // an order whose event may be in a place that was not read
+	AcceptedWithoutOrder *int64 `json:"accepted_without_order"` // null with OrdersFromResponses
+	Repeated             int64  `json:"repeated"`               // the event was published more often than usual
+	Delivered            int64  `json:"delivered"`              // the event was delivered from service.queue
+	ChangedEventIDs      *int64 `json:"changed_event_ids"`      // of those, under a new id; null if that cannot be told
+
+	// These are true if every publish of an event had the setting.
+	Confirms   bool `json:"confirms"`
+	Mandatory  bool `json:"mandatory"`
+	Persistent bool `json:"persistent"`
+
+	EndsAtQueue bool `json:"ends_at_queue"` // without service.done, a message counts as applied once it is in the queue
+	// LastPublishedDueSeconds is when the last published request was due, since the run's start; null without any.
+	LastPublishedDueSeconds *float64 `json:"last_published_due_seconds"`
+}
+
+// Values of Requests.OrdersFrom: how the run knows that an order is committed.
+const (
+	OrdersFromQuery     = "query"
+	OrdersFromCommits   = "commits"
+	OrdersFromResponses = "responses" // it does not, and takes a 2xx response for a commit
+)
+
+// Codes of the findings about requests.
+const (
+	CodeOrderWithoutEvent    = "order-without-event"
+	CodeEventWithoutOrder    = "event-without-order"
+	CodeAcceptedWithoutOrder = "accepted-without-order"
+	CodeChangedEventID       = "changed-event-id"
+	CodeEventPending         = "event-pending"
+)
+
+// EndsAtQueue reports whether the run followed its requests only until their events were in the queue.
+func (r *Result) EndsAtQueue() bool { return r.Requests != nil && r.Requests.EndsAtQueue }
+
+// StatusText lists the number of requests by status, such as "201: 290, 500: 10".
+func (q *Requests) StatusText() string {
+	var parts []string
+	for _, status := range slices.Sorted(maps.Keys(q.ByStatus)) {
+		parts = append(parts, Plain(status)+": "+countText(q.ByStatus[status]))
+	}
+	return strings.Join(parts, ", ")
+}
+
+// RequestCount is a line of the account of requests.
+type RequestCount struct {
+	Name  string
+	Count *int64 // nil if it was not measured
+	Bad   bool   // any such request fails the run
+}
+
+// RequestCounts returns the final states of the requests, or nil if the run sent none.
+func (r *Result) RequestCounts() []RequestCount {
+	q := r.Requests
+	if q == nil {
+		return nil
+	}
+	return []RequestCount{
+		{"published", &q.Published, false}, {"pending", &q.Pending, false}, {"not taken", &q.NotTaken, false}, {"not audited", &q.NotAudited, false},
+		{"order without event", r.Publish.OrdersWithoutEvent, true}, {"event without order", r.Publish.EventsWithoutOrder, true},
+		{"accepted without order", q.AcceptedWithoutOrder, true}, {"changed event id", q.ChangedEventIDs, true},
+	}
+}
+
+// requestFields returns the lines of an answer about requests.
+func (r *Result) requestFields(timing func(label, text string) Field) []Field {
+	if r.Requests == nil {
+		return nil
+	}
+	states, response := []string{countText(r.Messages.Offered) + " offered"}, ""
+	for _, c := range r.RequestCounts() {
+		if orZero(c.Count) > 0 {
+			states = append(states, countText(*c.Count)+" "+c.Name)
+		}
+	}
+	if l := r.Latency.Response; l != nil {
+		response = "p50 " + DurationText(l.P50) + ", p99 " + DurationText(l.P99)
+	}
+	return []Field{{Label: "Requests", Text: strings.Join(states, ", "), Lines: 2}, timing("Responses", joined("; ", response, r.Requests.StatusText()))}
+}
+
+// requests prints the account of requests.
+func (s *summary) requests() {
+	q := s.r.Requests
+	if q == nil {
+		return
+	}
+	s.section("Request accounting             requests")
+	s.row(0, "offered", s.r.Messages.Offered, true)
+	s.row(1, "accepted (2xx)", q.Accepted, true)
+	s.row(1, "rejected (4xx)", q.Rejected, false)
+	s.row(1, "unknown", q.Unknown, false)
+	s.row(1, "unsent", q.Unsent, false)
+	s.note(q.StatusText())
+	s.printf("  final state, by %s\n", Plain(q.OrdersFrom))
+	for _, c := range s.r.RequestCounts() {
+		if c.Count == nil {
+			s.printf("    %-23s%12s\n", c.Name, NotMeasured)
+		} else {
+			s.row(1, c.Name, *c.Count, c.Bad)
+		}
+	}
+}

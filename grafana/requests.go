@@ -4,7 +4,7 @@ import "github.com/grafana/grafana-foundation-sdk/go/units"
 
 // requestPanels shows a load of HTTP requests.
 func requestPanels() []panel {
-	const needs, onlyRequests = "spillway_responses_total", "Only runs with HTTP load have this."
+	const needs, onlyRequests = "spillway_responses_total{@}", "Only runs with HTTP load have this."
 	return []panel{
 		graph{
 			title: "Responses", axis: "requests per second", unit: units.Short, requiredSeries: needs, noDataText: onlyRequests,

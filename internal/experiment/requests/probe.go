@@ -51,11 +51,12 @@ var ErrRejected = errors.New("the service did not accept the first request")
 // Probe sends one request, and returns nil if it is accepted.
 func (t *Tracker) Probe(ctx context.Context, messages publish.Messages) error {
 	t.sent++
+	began := time.Now()
 	r := t.client.do(ctx, t.render(messages, t.probe(), 0))
 	if r.class == accepted {
 		return nil
 	}
-	t.failingSince = cmp.Or(t.failingSince, time.Now())
+	t.failingSince = cmp.Or(t.failingSince, began)
 	text := fmt.Sprintf("%s %q", r.status, t.cfg.Redact(strings.Join(strings.Fields(r.detail), " ")))
 	switch {
 	case r.status == "401" || r.status == "403":
@@ -64,7 +65,7 @@ func (t *Tracker) Probe(ctx context.Context, messages publish.Messages) error {
 		return fmt.Errorf("%w: %s; check request.url, request.method and request.body", ErrRejected, text)
 	case r.status[0] == '3':
 		return fmt.Errorf("%w: %s; no redirect is followed, so set request.url to its target", ErrRejected, text)
-	case time.Since(t.failingSince) >= startingFor || r.status == statusTimeout:
+	case time.Since(t.failingSince) >= startingFor:
 		return fmt.Errorf("%w: %s; see the service's log, or set service.ready to a health check if it starts slowly", ErrRejected, text)
 	default:
 		return fmt.Errorf("the first request got %s", text)

@@ -106,6 +106,8 @@ func run(m observers) {
 	m.OutboxRowRelayed()
 	m.latencies.RelayLag.Record(7 * ms)
 	m.latencies.DelayError.Record(25 * ms)
+	m.latencies.Response.Record(9 * ms)
+	m.Responded("accepted")
 	m.Sent(event.Sent{Scheduled: 100 * ms, At: 102 * ms})
 	m.Sent(event.Sent{Scheduled: 100 * ms, At: 150 * ms, Republish: true})
 	m.Settled(event.Settled{Scheduled: 100 * ms, Sent: 102 * ms, At: 140 * ms, Outcome: broker.Nacked})
@@ -218,6 +220,8 @@ var shown = []struct {
 	{"spillway_pool_limit_connections", nil, 8},
 	{"spillway_pool_wait_seconds_total", nil, 0.75},
 	{"spillway_delay_error_seconds", nil, 0.025},
+	{"spillway_response_seconds", nil, 0.009},
+	{"spillway_responses_total", []string{"class", "accepted"}, 1},
 	{"spillway_distinct_deliveries_total", nil, 1},
 	{"spillway_retry_returns_total", nil, 1},
 	{"spillway_offered_messages_per_second", nil, 1200},

@@ -129,8 +129,8 @@ func codeExprs(file string, n ast.Node) (candidates []ast.Expr, severity string)
 		if file == "experiment/judge.go" {
 			return n.Results, ""
 		}
-	case *ast.SelectorExpr: // in the table of diagnoses
-		if strings.HasPrefix(file, "measure/diagnosis/") {
+	case *ast.SelectorExpr: // in the tables of diagnoses
+		if strings.HasPrefix(file, "measure/diagnosis/") || strings.HasPrefix(file, "experiment/requests/") {
 			return []ast.Expr{n}, ""
 		}
 	}

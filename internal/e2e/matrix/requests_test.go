@@ -65,6 +65,7 @@ func TestRequests_verdictsAreTrue(t *testing.T) {
 }
 
 func (c producerCell) run(t *testing.T, spillway string, profile object) {
+	t.Helper()
 	cmd := exec.CommandContext(t.Context(), spillway, "drill")
 	cmd.Env = append(os.Environ(), "SPILLWAY_URI="+brokertest.SharedServerURI(t, "SPILLWAY_TEST_URI"),
 		"SPILLWAY_POSTGRES="+brokertest.SharedServerURI(t, "SPILLWAY_TEST_POSTGRES"), "SPILLWAY_MANAGEMENT="+os.Getenv("SPILLWAY_TEST_MANAGEMENT"))

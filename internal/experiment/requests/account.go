@@ -83,14 +83,12 @@ func (a *tally) classify(r *request, hasOrder, hasEvent, pending bool) ledger.Pr
 	}
 	count, problem := &a.NotTaken, ledger.Problem(0)
 	switch {
-	case a.OrdersFrom == "", hasOrder && !hasEvent && !pending && !a.complete:
+	case a.OrdersFrom == "":
 		count, problem = &a.NotAudited, ledger.NotAudited
 	case hasOrder && hasEvent:
 		count = &a.Published
-	case hasOrder && (pending || a.cut):
-		count, problem = &a.Pending, ledger.EventPending
 	case hasOrder:
-		count, problem = &a.withoutEvent, ledger.OrderWithoutEvent
+		count, problem = a.lacksEvent(pending)
 	case hasEvent:
 		count, problem = &a.withoutOrder, ledger.EventWithoutOrder
 	case r.class == accepted:
@@ -98,6 +96,18 @@ func (a *tally) classify(r *request, hasOrder, hasEvent, pending bool) ledger.Pr
 	}
 	*count++
 	return problem
+}
+
+// lacksEvent returns the final state of an order whose event was not found.
+func (a *tally) lacksEvent(pending bool) (count *int64, problem ledger.Problem) {
+	switch {
+	case !pending && !a.complete:
+		return &a.NotAudited, ledger.NotAudited
+	case pending || a.cut:
+		return &a.Pending, ledger.EventPending
+	default:
+		return &a.withoutEvent, ledger.OrderWithoutEvent
+	}
 }
 
 // usualEvents returns the fewest and the most events of a request that no fault can have reached.

@@ -12,24 +12,31 @@ import (
 // causeOf returns the code of the diagnosis of an order without an event, or "" if there is no evidence.
 func (t *Tracker) causeOf(r *request, overtaken bool) string {
 	switch {
+	case r.fate != unpublished:
+		return t.causeAfterPublish(r)
+	case t.disturbsPublishing():
+		return result.CodeEventOnlyInMemory
+	case overtaken:
+		return result.CodeLateCommitSkipped
+	default:
+		return ""
+	}
+}
+
+func (t *Tracker) causeAfterPublish(r *request) string {
+	switch {
 	case r.fate == nacked:
 		return result.CodeNackIgnored
 	case r.fate == returned:
 		return result.CodeReturnIgnored
 	case r.fate == unconfirmed:
 		return result.CodeUnconfirmedNotRepeated
-	case r.fate != unpublished && r.transient && t.hadFault(profile.FaultBrokerRestart, profile.FaultBrokerKill):
+	case r.transient && t.hadFault(profile.FaultBrokerRestart, profile.FaultBrokerKill):
 		return result.CodeTransient
-	case r.fate != unpublished && t.lax && t.hadFault(profile.FaultBindingRemoved):
+	case t.lax && t.hadFault(profile.FaultBindingRemoved):
 		return result.CodeNotMandatory
 	case r.fate == withoutConfirms && t.unsafe:
 		return result.CodeNoConfirms
-	case r.fate != unpublished:
-		return ""
-	case overtaken && !t.disturbsPublishing():
-		return result.CodeLateCommitSkipped
-	case t.disturbsPublishing():
-		return result.CodeEventOnlyInMemory
 	default:
 		return ""
 	}

@@ -65,16 +65,24 @@ func (e *entry) event() journal.Event {
 	return journal.Event{AtSeconds: seconds(e.at), Name: name, Detail: detail}
 }
 
+// fixedTexts has the name and the detail of the kinds without fields.
+var fixedTexts = map[kind][2]string{
+	shed:       {"shed", "without being sent"},
+	confirmed:  {"confirmed", "by the broker"},
+	ackedEarly: {"acked", "before the work was done"},
+	released:   {"released", "by its worker before the work was done"},
+	requested:  {"requested", "over HTTP"},
+}
+
 func (e *entry) describe() (name, detail string) {
+	if text, ok := fixedTexts[e.kind]; ok {
+		return text[0], text[1]
+	}
 	switch e.kind {
 	case omitted:
 		return journal.Omitted, result.NumberText(float64(e.number)) + " events"
-	case shed:
-		return "shed", "without being sent"
 	case sent:
 		return "sent", choose(e.flag, "again by the producer", "by the producer")
-	case confirmed:
-		return "confirmed", "by the broker"
 	case unconfirmed:
 		return e.text, "as the outcome of the producer's publish"
 	case delivered:
@@ -88,14 +96,8 @@ func (e *entry) describe() (name, detail string) {
 			return "parked", ""
 		}
 		return "parked", choose(e.flag, "by the broker: ", "by a worker: ") + e.text
-	case ackedEarly:
-		return "acked", "before the work was done"
-	case released:
-		return "released", "by its worker before the work was done"
 	case committed:
 		return "committed", e.text
-	case requested:
-		return "requested", "over HTTP"
 	case responded:
 		return "response", e.text
 	default:

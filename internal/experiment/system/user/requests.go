@@ -78,7 +78,7 @@ func (u *System) newProducer() (p *producer, err error) {
 
 // freePort returns a port of the loopback address on which nothing listens.
 func freePort() (string, error) {
-	listener, err := net.Listen("tcp", net.JoinHostPort(proxyHost, "0"))
+	listener, err := new(net.ListenConfig).Listen(context.Background(), "tcp", net.JoinHostPort(proxyHost, "0"))
 	if err != nil {
 		return "", system.Errorf("find a port for {{port}}: %w", err)
 	}

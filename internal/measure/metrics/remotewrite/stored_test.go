@@ -128,7 +128,7 @@ func TestBatchesSplitNoTimestamp(t *testing.T) {
 func TestStoredNamesAreThoseOfALiveRun(t *testing.T) {
 	t.Parallel()
 	registry := prometheus.NewRegistry()
-	m := must.Get(metrics.New(registry, metrics.Options{Latencies: latency.NewSet(), Counts: func() ledger.Counts { return ledger.Counts{RetriedTo: []int64{0}} }}))(t)
+	m := must.Get(metrics.New(registry, metrics.Options{Latencies: latency.NewSet().WithResponses(), Counts: func() ledger.Counts { return ledger.Counts{RetriedTo: []int64{0}} }}))(t)
 	m.SetRetryStorm(0)
 	live := index{}.flatten(must.Get(registry.Gather())(t), 0)
 	all := slices.Clone(columns)

@@ -127,6 +127,8 @@ type BufferedPublisher interface {
 	// Flush writes the buffered messages. The publishing goroutine must call it before it blocks on
 	// anything.
 	Flush()
+	// Idle reports whether everything has been written, so that a Publish within the window does not block.
+	Idle() bool
 }
 
 // Delivery is one message delivered to a worker. Tag is valid only on the consumer that delivered

@@ -147,21 +147,51 @@ func (p *Producer) Publish(ctx context.Context, token uint64, m *Message) error 
 	if err != nil {
 		return err
 	}
+	p.publishOn(ctx, publisher, token, m)
+	return nil
+}
+
+func (p *Producer) publishOn(ctx context.Context, publisher Publisher, token uint64, m *Message) {
 	if err := publisher.Publish(ctx, token, m); err != nil { // the broker may have received the message
 		p.cfg.Settled([]Settlement{{Token: token, Outcome: Unknown, At: time.Now(), Reason: err.Error()}})
 	}
-	return nil
+}
+
+// TryPublish is Publish and Flush for a caller that must not block. Only if the connection is open and idle, it
+// calls build, and publishes unless that returns nil. It reports whether it has published.
+func (p *Producer) TryPublish(build func() (token uint64, m *Message)) bool {
+	select {
+	case p.writeLock <- struct{}{}:
+		defer func() { <-p.writeLock }()
+	default:
+		return false
+	}
+	publisher := p.buffered()
+	if publisher == nil || !publisher.Idle() {
+		return false
+	}
+	token, m := build()
+	if m != nil {
+		p.publishOn(context.Background(), publisher, token, m)
+		publisher.Flush()
+	}
+	return m != nil
 }
 
 // Flush writes the buffered messages; see ProducerConfig.Buffered. Messages buffered in a publisher
 // that has ended settle as Unknown.
 func (p *Producer) Flush() {
-	p.mu.Lock()
-	publisher := p.publisher
-	p.mu.Unlock()
-	if buffered, ok := publisher.(BufferedPublisher); ok {
-		buffered.Flush()
+	if publisher := p.buffered(); publisher != nil {
+		publisher.Flush()
 	}
+}
+
+// buffered returns the open publisher, or nil if there is none or it cannot buffer.
+func (p *Producer) buffered() BufferedPublisher {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	publisher, _ := p.publisher.(BufferedPublisher)
+	return publisher
 }
 
 // Close closes the current publisher gracefully, within ctx, and makes Run return. While

@@ -88,7 +88,7 @@ func (r *drillRunner) Run(ctx context.Context, job drill.Job, dir string) drill.
 	options := experiment.Options{
 		Profile: job.Profile, Servers: r.servers.current, RunID: newRunID(started), Dir: dir, Version: version, Revision: revision(),
 		Keep: keepPolicy(r.flags.keep, experiment.KeepNone), AllowHosts: r.flags.servers.allowHosts, Files: r.app.files, Log: r.panel, Progress: r.panel.show,
-		DefaultDrain: r.defaultDrain, Pairing: job.Pairing,
+		DefaultDrain: r.defaultDrain, Pairing: job.Pairing, Drill: job.Nested,
 	}
 	if job.Nested {
 		options.Servers.Shared, options.Keep = nil, experiment.KeepNone // a second lease could wait for the first

@@ -23,7 +23,7 @@ type serviceTrial struct {
 // attach adds the settings and the callback of the trial to a run.
 func (t *serviceTrial) attach(o *experiment.Options) {
 	t.Result = nil // discard the result of an earlier attempt
-	o.UntilHealed = t.Drill.UntilHealed
+	o.Drill, o.UntilHealed, o.CatchUp = true, t.Drill.UntilHealed || t.CatchUp, t.CatchUp
 	o.Judged = func(_ context.Context, res *result.Result, _ experiment.Leftovers) {
 		t.Result = res
 		t.judgement = t.Judge()

@@ -40,7 +40,7 @@ var commandFlagGroups = map[string][]flagGroup{
 	"spillway init": {{"Service", "framework queue running uri management allow-host"}},
 	"spillway join": {{"Instance", "role name join-timeout"}},
 	"spillway search": {
-		{"Search", "for slo fault longest rates set"},
+		{"Search", "for slo fault longest rates set stop-early"},
 		{"Output", "out json quiet verbose"},
 	},
 	"spillway sweep": {

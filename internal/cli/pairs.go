@@ -115,14 +115,14 @@ func (rn *runner) close() (err error) {
 }
 
 // run executes one run and leaves nothing on the servers. An interrupted run returns both a result
-// and an error. settingsLabel distinguishes the run from the others. skipDrain, if not nil, is
-// called when the load has ended; if it returns true, the run does not wait for its backlog.
-func (rn *runner) run(ctx context.Context, p *profile.Profile, settingsLabel, dir string, skipDrain func(dir string) bool) (*result.Result, error) {
+// and an error. settingsLabel distinguishes the run from the others.
+func (rn *runner) run(ctx context.Context, p *profile.Profile, settingsLabel, dir string, early earlyEnd) (*result.Result, error) {
 	options := experiment.Options{
 		Profile: p, Servers: rn.servers, RunID: newRunID(time.Now()), Dir: dir, Version: version, Revision: revision(),
-		Keep: experiment.KeepNone, AllowHosts: rn.allowHosts, Files: rn.files, Log: rn.panel, Progress: rn.panel.show, SkipDrain: skipDrain,
+		Keep: experiment.KeepNone, AllowHosts: rn.allowHosts, Files: rn.files, Log: rn.panel, Progress: rn.panel.show,
 		Instances: rn.instances, Counts: rn.counts, Checkout: rn.checkout,
 	}
+	early.attach(&options)
 	rn.export.add(&options, settingsLabel)
 	res, err := experiment.Run(ctx, options)
 	if err == nil && context.Cause(ctx) != nil {
@@ -158,7 +158,7 @@ func (rn *runner) series(dir string, n int, profiles map[string]*profile.Profile
 		rn.counts = s.Counts
 		p := profiles[step.Side]
 		run := func() (*result.Result, error) {
-			return rn.forSide(step.Side).run(ctx, p, settingsLabels[step.Side], dir, nil)
+			return rn.forSide(step.Side).run(ctx, p, settingsLabels[step.Side], dir, earlyEnd{})
 		}
 		if rn.base != nil && step.Side == compare.A {
 			return rn.base.watch(p, run)

@@ -181,7 +181,7 @@ func (f *planFlags) plan() (*planning, error) {
 	if err != nil {
 		return nil, usageError(err)
 	}
-	runs, err := f.readRuns()
+	runs, shortened, err := f.readRuns()
 	if err != nil {
 		return nil, err
 	}
@@ -203,6 +203,9 @@ func (f *planFlags) plan() (*planning, error) {
 	}
 	if err != nil {
 		return nil, planError(err)
+	}
+	if shortened > 0 {
+		pl.Notes = append(pl.Notes, result.RunsText(shortened)+" ended early, and did not count; repeat the search or the sweep with --stop-early=false to use overloads")
 	}
 	return pl, nil
 }
@@ -297,7 +300,7 @@ func parseBytesFlag(flag, text string) (float64, error) {
 
 // predict prints the measures that the model predicts for a run of a profile.
 func (a *app) predict(f *planFlags) error {
-	runs, err := f.readRuns()
+	runs, _, err := f.readRuns()
 	if err != nil {
 		return err
 	}

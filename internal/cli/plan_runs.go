@@ -18,27 +18,36 @@ import (
 	"spillway/internal/result"
 )
 
-// readRuns reads the results with their profiles.
-func (f *planFlags) readRuns() (runs []plan.Run, err error) {
+// readRuns reads the results with their profiles. It only counts those of shortened runs.
+func (f *planFlags) readRuns() (runs []plan.Run, shortened int, err error) {
 	for _, from := range f.from {
 		dirs, err := runsBelow(from)
 		if err != nil {
-			return nil, usageError(fmt.Errorf("--from %w", err))
+			return nil, 0, usageError(fmt.Errorf("--from %w", err))
 		}
 		for _, dir := range dirs {
 			r, err := result.Read(dir)
 			if err != nil {
-				return nil, invalidError(err)
+				return nil, 0, invalidError(err)
+			}
+			if r.Run.Shortened != nil {
+				shortened++
+				continue
 			}
 			measured, err := readProfile(filepath.Join(dir, result.FileProfile), nil)
 			if err != nil {
-				return nil, err
+				return nil, 0, err
 			}
 			runs = append(runs, plan.Run{Result: r, Profile: measured})
 		}
 	}
-	return runs, nil
+	if len(runs) == 0 {
+		return nil, 0, invalidError(errShortened)
+	}
+	return runs, shortened, nil
 }
+
+var errShortened = errors.New("every run was ended early, so none can calibrate a plan; repeat the search or the sweep with --stop-early=false")
 
 // planBase is the profile that a plan starts from: that of the first run, with --set applied.
 type planBase struct {

@@ -82,6 +82,7 @@ func TestPlan_exitCodes(t *testing.T) {
 	must.Do(t, os.WriteFile(filepath.Join(old, result.FileResult), data, 0o644))
 	empty := writeSteadyRun(t, func(r *result.Result) { r.Latency.Service = nil })
 	invalid := writeSteadyRun(t, func(r *result.Result) { r.Verdict = result.Invalid })
+	shortened := writeSteadyRun(t, func(r *result.Result) { r.Run.Shortened = &result.Shortened{} })
 	service := t.TempDir()
 	writeRun(t, service, exampleService, func(r *result.Result) { r.Latency.Service = nil })
 	for name, row := range map[string]struct {
@@ -94,6 +95,7 @@ func TestPlan_exitCodes(t *testing.T) {
 		"a result of another schema version": {[]string{old, "--rate", "100"}, result.ExitInvalid, `schema is "spillway.result/0"`},
 		"a result without a measure":         {[]string{empty, "--rate", "100"}, result.ExitInvalid, "latency_seconds.service"},
 		"an invalid result alone":            {[]string{invalid, "--rate", "100"}, result.ExitInvalid, "its measurement is invalid"},
+		"a shortened run alone":              {[]string{shortened, "--rate", "100"}, result.ExitInvalid, "--stop-early=false"},
 		"a service at one count":             {[]string{service, "--rate", "100"}, result.ExitInvalid, ""},
 		"a service through an outage":        {[]string{service, "--rate", "100", "--outage", "1m"}, result.ExitUsage, "search --for outage"},
 		"a backlog":                          {[]string{good, "--backlog", "1000", "--set", "workers.service.mean=1s"}, result.ExitPass, ""},

@@ -48,9 +48,9 @@ func (a *app) verify(ctx context.Context, f *planFlags, pl *planning) error {
 	}
 	name := freeVerifyName(pl.dir)
 	dir := filepath.Join(pl.dir, name)
-	res, err := compare.ReadOrRun(ctx, dir, func(ctx context.Context, dir string) (*result.Result, error) {
+	res, err := compare.ReadOrRun(ctx, dir, "", func(ctx context.Context, dir string) (*result.Result, error) {
 		runner.panel.progress("verifying the plan", 0, 1, check.Length()+verifyOverhead)
-		return runner.run(ctx, p, strings.Join(pl.Sets(), " "), dir, nil)
+		return runner.run(ctx, p, strings.Join(pl.Sets(), " "), dir, earlyEnd{})
 	})
 	closeErr := runner.close()
 	if err != nil {

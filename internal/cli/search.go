@@ -33,6 +33,8 @@ type searchFlags struct {
 	quiet   bool
 	verbose bool
 
+	stopEarly bool
+
 	instances instanceFlags
 }
 
@@ -88,6 +90,7 @@ Exit codes:
 	durationVar(flags, &f.longest, "longest", 30*time.Second, "longest outage to test")
 	flags.Float64SliceVar(&f.rates, "rates", nil, "comma-separated `rates` at which to search for the outage, in messages per second")
 	flags.StringArrayVar(&f.slos, "slo", nil, "`objective` to meet, such as 'oldest_age_seconds.work.p99<1s'; repeatable")
+	flags.BoolVar(&f.stopEarly, "stop-early", true, "end a run once its rate is clearly too high; plan does not use such a run")
 	flags.StringVarP(&f.out, "out", "o", "", "`directory` for the runs; finished runs in it are reused (default results/search-<id>)")
 	flags.BoolVar(&f.json, "json", false, "print the result as JSON")
 	flags.BoolVar(&f.quiet, "quiet", false, "print only the result, without progress")
@@ -140,7 +143,7 @@ func (a *app) search(cmd *cobra.Command, arg string, f *searchFlags) error {
 	if err != nil {
 		return err
 	}
-	s := &search.Series{Searches: searches, SLOs: slos, Dir: cmp.Or(f.out, filepath.Join("results", "search-"+newRunID(time.Now())))}
+	s := &search.Series{Searches: searches, SLOs: slos, StopEarly: f.stopEarly, Dir: cmp.Or(f.out, filepath.Join("results", "search-"+newRunID(time.Now())))}
 	export, err := a.newExporter(cmd.Context(), &f.export, "search")
 	if err != nil {
 		return err

@@ -8,20 +8,43 @@ import (
 
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/search"
+	"spillway/internal/experiment"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 )
 
+// earlyEnd says how a run may end early. The zero value lets it take its time.
+type earlyEnd struct {
+	skipDrain func(dir string) bool // see experiment.Options
+	objective string                // what a clear overload misses, which then ends the load; "" if it must not
+}
+
+func (s earlyEnd) attach(o *experiment.Options) {
+	if o.SkipDrain = s.skipDrain; s.objective == "" {
+		return
+	}
+	o.Shorten = func(dir string) *result.Shortened {
+		series, err := result.ReadSeries(dir)
+		if err != nil {
+			return nil
+		}
+		if why := search.Overload(o.Profile, series); why != "" {
+			return &result.Shortened{Objective: s.objective, Reason: why}
+		}
+		return nil
+	}
+}
+
 // runOnce returns the run stored in dir, executing it first if there is none. variants holds the
 // current profile, followed by those that earlier releases used for the same run. See runner.run
-// for settingsLabel and skipDrain.
-func (rn *runner) runOnce(ctx context.Context, dir, settingsLabel string, skipDrain func(dir string) bool, variants ...*profile.Profile) (*result.Result, error) {
+// for settingsLabel.
+func (rn *runner) runOnce(ctx context.Context, dir, settingsLabel string, early earlyEnd, variants ...*profile.Profile) (*result.Result, error) {
 	p, err := rn.claim(filepath.Dir(dir), variants...)
 	if err != nil {
 		return nil, err
 	}
-	res, err := compare.ReadOrRun(ctx, dir, func(ctx context.Context, dir string) (*result.Result, error) {
-		return rn.run(ctx, p, settingsLabel, dir, skipDrain)
+	res, err := compare.ReadOrRun(ctx, dir, early.objective, func(ctx context.Context, dir string) (*result.Result, error) {
+		return rn.run(ctx, p, settingsLabel, dir, early)
 	})
 	if err != nil {
 		return nil, err
@@ -43,7 +66,7 @@ func (rn *runner) runProbe(ctx context.Context, job search.Job) (*result.Result,
 		return err == nil && job.Search.Hopeless(series, job.Value)
 	}
 	variants := job.Search.ProfileVariants(job.Value)
-	res, err := rn.runOnce(ctx, job.Dir, probeSettings(job.Search, variants[0], job.Value), hopeless, variants...)
+	res, err := rn.runOnce(ctx, job.Dir, probeSettings(job.Search, variants[0], job.Value), earlyEnd{hopeless, job.Objective}, variants...)
 	if err != nil || res.BrokeGuarantee() {
 		return res, nil, err
 	}

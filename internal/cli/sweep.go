@@ -94,7 +94,7 @@ Exit codes:
 	flags.IntVar(&f.sample, "sample", 0, "try only this many combinations, chosen by Latin hypercube sampling; 0 tries all")
 	flags.IntVar(&f.pairs, "pairs", defaultFinalPairs(), "maximum number of pairs in the final between the two best combinations")
 	flags.Uint64Var(&f.seed, "seed", 1, "seed for the run order and the sample")
-	flags.BoolVar(&f.stopEarly, "stop-early", true, "stop running combinations that are far behind, and stop the final once it is decided")
+	flags.BoolVar(&f.stopEarly, "stop-early", true, "shorten or skip the runs of combinations that are far behind, and stop the final once it is decided")
 	durationVar(flags, &f.budget, "budget", 0, "time limit for all runs; those that would exceed it are skipped and reported")
 	flags.StringVarP(&f.out, "out", "o", "", "`directory` for the runs; finished runs in it are reused (default results/sweep-<id>)")
 	flags.BoolVar(&f.json, "json", false, "print the result as JSON")

@@ -22,7 +22,7 @@ func (rn *runner) runSweep(ctx context.Context, s *sweep.Series) (*sweep.Report,
 	}
 	s.Progress, s.Logf = rn.panel.progress, rn.panel.logf
 	s.Run = func(ctx context.Context, job sweep.Job) (*result.Result, error) {
-		return rn.runOnce(ctx, job.Dir, s.Cells[job.Cell].Name(s.Axes), nil, job.Profile)
+		return rn.runOnce(ctx, job.Dir, s.Cells[job.Cell].Name(s.Axes), earlyEnd{objective: job.Objective}, job.Profile)
 	}
 	return s.Go(ctx)
 }

@@ -25,6 +25,7 @@ import (
 	"spillway/internal/measure/stages"
 	"spillway/internal/measure/trace"
 	"spillway/internal/postgres"
+	"spillway/internal/result"
 )
 
 // assembly holds the parts of a run: the components that each own one concern (see part.Part).
@@ -40,7 +41,8 @@ type assembly struct {
 	meter     *utilization.Meter
 	recorder  *recorder.Recorder
 
-	workersExited atomic.Bool // all workers have exited, so the queues cannot drain
+	workersExited atomic.Bool                      // all workers have exited, so the queues cannot drain
+	shortened     atomic.Pointer[result.Shortened] // see Options.Shorten
 }
 
 // assemble creates the parts of the run and wires them together, without connecting to a server. It

@@ -31,11 +31,11 @@ func drainPollInterval(elapsed time.Duration) time.Duration {
 }
 
 // drain waits up to drain.timeout for all offered messages to settle. It returns false if
-// Options.SkipDrain skipped it.
+// Options.Shorten or SkipDrain skipped it.
 func (r *run) drain(ctx context.Context) bool {
 	start := r.OfferedUntil
 	defer func() { r.phases = append(r.phases, phase(part.PhaseDrain, start, r.clock.Now())) }()
-	if r.opts.SkipDrain != nil && r.opts.SkipDrain(r.dir) {
+	if r.shortened.Load() != nil || r.opts.SkipDrain != nil && r.opts.SkipDrain(r.dir) {
 		r.Logf("drain: skipped, because the load phase already decided the result")
 		return false
 	}

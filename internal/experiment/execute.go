@@ -127,6 +127,8 @@ func (r *run) offer(offerCtx, sendCtx context.Context, abandonUnconfirmed contex
 		return nil
 	})
 
+	faultsGroup.Go(func() error { r.shortenWhenDecided(offerCtx); return nil })
+
 	loadStart := r.loadStart()
 	r.monitor.EnterPhase(part.PhaseWarmup)
 	loadPhaseTimer := time.AfterFunc(loadStart-r.clock.Now(), func() { r.monitor.EnterPhase(part.PhaseLoad) })
@@ -139,17 +141,6 @@ func (r *run) offer(offerCtx, sendCtx context.Context, abandonUnconfirmed contex
 	_ = faultsGroup.Wait()
 
 	r.phases = append(r.phases, r.loadPhases(loadStart, r.OfferedUntil)...)
-}
-
-// awaitRecovery waits, for as long as the load lasts, until the system shows that it works again.
-func (r *run) awaitRecovery(ctx context.Context) {
-	if r.consumers.Recovered == nil {
-		return
-	}
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	go func() { <-r.load.Walked(); cancel() }()
-	r.consumers.Recovered(ctx)
 }
 
 // limitConfirmWait gives the publishers drain.timeout, from the end of the load, to get a final

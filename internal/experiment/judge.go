@@ -77,7 +77,9 @@ func (r *run) addWarnings(res *result.Result, f *verdict.Findings) {
 	r.warnMaskedSecrets(f)
 	r.warnBehind(res, f)
 	r.warnEmulator(f)
-	if !r.Drained {
+	if why := res.Run.Shortened; why != nil {
+		f.Warn("not-drained", "the run was ended early, without a drain: %s", why.Reason)
+	} else if !r.Drained {
 		f.Warn("not-drained", "a backlog remained when the drain ended (drain.timeout is %v)", r.Profile.Drain.Timeout)
 	}
 	if !r.Profile.RelaysEvents() && r.Account.Refused > 0 {

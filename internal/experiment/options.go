@@ -79,14 +79,20 @@ type Options struct {
 	Strict       bool // a check that could not be made gives a run that passes the exit code of an invalid one
 	// Counts is for the runs of a gate that judges what a service does for each message. The drained service
 	// is watched for the work of its timers, and a busy machine does not invalidate its run.
-	Counts      bool
-	UntilHealed bool      // the load ends as soon as all faults are healed
-	Log         io.Writer // receives one line per step
-	Progress    func(Progress)
+	Counts bool
+	// Drill marks the run of a service's drill, which does not wait for a whole second to start.
+	Drill bool
+	// UntilHealed ends the load as soon as all faults are healed. With CatchUp, it goes on until the consumers have
+	// applied more messages than were offered by then.
+	UntilHealed, CatchUp bool
+	Log                  io.Writer // receives one line per step
+	Progress             func(Progress)
 	// SkipDrain, if not nil, is called when the load has ended and the time series file in dir is
 	// up to date. If it returns true, the backlog stays in the queues and is counted there.
 	SkipDrain func(dir string) bool
-	Page      *live.Page // live view in the browser; nil for none
+	// Shorten, if not nil, is polled during the load. If it returns a reason, the load ends, and there is no drain.
+	Shorten func(dir string) *result.Shortened
+	Page    *live.Page // live view in the browser; nil for none
 	// Pairing has the writes of a service compared between runs. Its Twins may run further experiments on the
 	// same servers, during the audit. It is nil outside drills.
 	Pairing *writes.Pairing

@@ -57,6 +57,7 @@ func identityOf(o *Options) result.Run {
 // identity returns the run's identity with the current time as its finish time.
 func (r *run) identity() result.Run {
 	id := r.id
+	id.Shortened = r.shortened.Load()
 	id.FinishedAt, id.Instances, id.Replays = time.Now().UTC(), r.instances(r.Account.Offered), r.Files.UsedBy(r.Profile)
 	return id
 }

@@ -30,6 +30,8 @@ type expectation struct {
 	atLeast    bool   // with unknown: found is a lower bound
 }
 
+const endedEarly = "the run was ended early, without a drain"
+
 func (j checker) expectations() (all Checks) {
 	e, m := &j.p.Expect, j.m
 	queued := expectation{key: "queued", count: "queued_at_end", limit: e.Queued, found: m.QueuedAtEnd, where: m.WhereQueued()}
@@ -40,6 +42,9 @@ func (j checker) expectations() (all Checks) {
 	}
 	if why := j.r.Drain.TooShort(); why != "" && e.Queued != nil && m.QueuedAtEnd > *e.Queued {
 		queued.unknown, queued.atLeast = countText(m.QueuedAtEnd)+" messages were still queued, but "+why, false
+	}
+	if j.r.Run.Shortened != nil {
+		queued.unknown, parked.unknown, queued.atLeast, parked.atLeast = endedEarly, endedEarly, false, true
 	}
 	without := expectation{key: "without_effect", count: "without_effect", limit: e.WithoutEffect, found: orZero(m.WithoutEffect)}
 	if m.WithoutEffect == nil {

@@ -75,7 +75,14 @@ type Run struct {
 	Kept       bool              `json:"kept"`      // the run's virtual host and schema were left on the servers
 	LoadMode   string            `json:"load_mode"` // "open" (arrivals follow a schedule) or "closed" (they do not); "" in older results
 	Instances  []Instance        `json:"instances"`
-	Replays    []Replay          `json:"replays"` // files of replayed arrival times
+	Replays    []Replay          `json:"replays"`   // files of replayed arrival times
+	Shortened  *Shortened        `json:"shortened"` // null unless a search or a sweep has ended the load early
+}
+
+// Shortened says why a run's load was ended early. Such a run answers only one question.
+type Shortened struct {
+	Objective string `json:"objective"` // what the run was certain to miss
+	Reason    string `json:"reason"`
 }
 
 // Replay is a file of arrival times.

@@ -15,6 +15,8 @@ package publish
 
 import (
 	"context"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -73,6 +75,10 @@ type Publisher struct {
 	replays     *delayQueue[slot] // confirmed messages to replay; they hold no slot while they wait
 	selfDelay   selfDelay
 
+	// turn is held by the publishing goroutine, except while it waits for work. Offer then takes its place.
+	turn   sync.Mutex
+	queued atomic.Int64 // arrivals in backlog, or on their way from it to the holder of turn
+
 	// Scratch space of the publishing goroutine.
 	timer     *time.Timer
 	message   broker.Message
@@ -102,14 +108,42 @@ func New(cfg Config) *Publisher {
 // Offer submits one arrival. It never blocks, and is safe for concurrent use.
 func (p *Publisher) Offer(a Arrival) {
 	p.cfg.Observer.Arrived(event.Arrival(a))
+	if p.sendAtOnce(a) {
+		return
+	}
+	p.queued.Add(1)
 	select {
 	case p.backlog <- a:
 	default:
+		p.queued.Add(-1)
 		p.shed(a)
 		if p.window.hasFreeSlot() {
 			p.selfDelay.slow.Add(1)
 		}
 	}
+}
+
+// maxOwnLag is the lag up to which Offer sends an arrival itself. A caller that is later has no time to spare.
+const maxOwnLag = 200 * time.Microsecond
+
+// sendAtOnce sends an arrival on the caller's goroutine, if that involves no wait and overtakes no other.
+// Waking the publishing goroutine would cost more than the send.
+func (p *Publisher) sendAtOnce(a Arrival) bool {
+	now := p.cfg.Base.Now()
+	if now-a.Scheduled > maxOwnLag || !p.turn.TryLock() {
+		return false
+	}
+	defer p.turn.Unlock()
+	return p.queued.Load() == 0 && p.producer.TryPublish(func() (uint64, *broker.Message) {
+		i, ok := p.window.acquire()
+		if !ok {
+			return 0, nil
+		}
+		p.catchUp(context.Background(), a.Scheduled, now-a.Scheduled) // a punctual arrival passes at once
+		p.window.begin(i, a)
+		p.prepare(i, now)
+		return uint64(i), &p.message
+	})
 }
 
 // Finish signals that there are no more arrivals. Offer must not be called afterwards.
@@ -142,6 +176,8 @@ func (p *Publisher) run(ctx context.Context, work func(context.Context)) error {
 
 // loop sends messages until the window has drained. Republishes take priority over new arrivals.
 func (p *Publisher) loop(ctx context.Context) {
+	p.turn.Lock()
+	defer p.turn.Unlock()
 	for arrivals := (<-chan Arrival)(p.backlog); ; {
 		if ctx.Err() != nil {
 			p.abandon(arrivals)
@@ -154,19 +190,27 @@ func (p *Publisher) loop(ctx context.Context) {
 		}
 		p.flush()
 		p.timer.Reset(wait)
+		var a Arrival
+		var arrived, drained bool
+		p.turn.Unlock()
 		select {
 		case <-ctx.Done():
 		case <-p.window.drained:
-			return
+			drained = true
 		case <-p.timer.C:
 		case <-p.republishes.wake:
 		case <-p.replays.wake:
-		case a, open := <-arrivals:
-			if !open {
+		case a, arrived = <-arrivals:
+			if !arrived {
 				arrivals = nil
 				p.window.markExhausted()
-				continue
 			}
+		}
+		p.turn.Lock()
+		if drained {
+			return
+		}
+		if arrived {
 			p.sendOrShed(ctx, a)
 		}
 	}
@@ -220,6 +264,7 @@ func (p *Publisher) republishDue(ctx context.Context) time.Duration {
 
 // sendOrShed sends a new arrival once a slot is free, or sheds it.
 func (p *Publisher) sendOrShed(ctx context.Context, a Arrival) {
+	p.queued.Add(-1)
 	if !p.catchUp(ctx, a.Scheduled, p.cfg.Base.Now()-a.Scheduled) {
 		p.shed(a)
 		return
@@ -288,18 +333,22 @@ func (p *Publisher) send(ctx context.Context, i int) {
 
 // sendAt is like send, with now as the send time.
 func (p *Publisher) sendAt(ctx context.Context, i int, now time.Duration) {
-	s := &p.window.slots[i]
-	s.sent = now
-	s.tries++
-	a, sent, isRepublish := s.arrival, s.sent, s.tries > 1
-	p.body = p.cfg.Factory.Make(&p.message, p.body, a.Seq, a.Scheduled, sent)
-	// Report the Sent event before the write, because the confirm could otherwise be reported
-	// first.
-	p.cfg.Observer.Sent(event.Sent{Seq: a.Seq, Scheduled: a.Scheduled, At: sent, Republish: isRepublish, Warmup: a.Warmup})
+	p.prepare(i, now)
 	p.unflushed = true
 	if err := p.producer.Publish(ctx, uint64(i), &p.message); err != nil { // fails only because of our own shutdown, so the settlement has no reason
 		p.settled([]broker.Settlement{{Token: uint64(i), Outcome: broker.Unknown, At: time.Now()}})
 	}
+}
+
+// prepare builds the message of slot i. It reports the Sent event before the write, because the confirm could
+// otherwise be reported first.
+func (p *Publisher) prepare(i int, now time.Duration) {
+	s := &p.window.slots[i]
+	s.sent = now
+	s.tries++
+	a := s.arrival
+	p.body = p.cfg.Factory.Make(&p.message, p.body, a.Seq, a.Scheduled, now)
+	p.cfg.Observer.Sent(event.Sent{Seq: a.Seq, Scheduled: a.Scheduled, At: now, Republish: s.tries > 1, Warmup: a.Warmup})
 }
 
 // settled receives the outcomes of publishes, on the driver's goroutine.

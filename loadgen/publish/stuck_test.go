@@ -60,6 +60,7 @@ func (p *puppet) Publish(_ context.Context, token uint64, m *broker.Message) err
 }
 
 func (p *puppet) EnableBuffering() {}
+func (p *puppet) Idle() bool       { return p.hold == 0 }
 
 func (p *puppet) Flush() {
 	p.mu.Lock()
@@ -139,6 +140,42 @@ func TestARefusedMessageKeepsItsSlot(t *testing.T) {
 		d.answer(2, broker.Confirmed)
 		must.Do(t, <-ended)
 		b.balance(t, 2, true)
+	})
+}
+
+func TestOfferSendsOnlyWithoutWaitingOrOvertaking(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		d, p, b, now, ended := puppeteer(t, 3)
+		synctest.Wait()
+		p.Offer(publish.Arrival{Seq: 0, Scheduled: now.Now()})
+		want(t, "when Offer has returned", d.seqs(), []int64{0})
+		p.Offer(publish.Arrival{Seq: 1, Scheduled: now.Now() - time.Millisecond}) // too late to be sent by Offer
+		p.Offer(publish.Arrival{Seq: 2, Scheduled: now.Now()})
+		synctest.Wait()
+		p.Offer(publish.Arrival{Seq: 3, Scheduled: now.Now()})
+		want(t, "with a full window", d.seqs(), []int64{0, 1, 2})
+		for i := range 4 {
+			d.answer(i, broker.Confirmed)
+			synctest.Wait()
+		}
+		p.Finish()
+		must.Do(t, <-ended)
+		b.balance(t, 4, true)
+	})
+}
+
+func TestOfferDoesNotWaitForABlockedConnection(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		d := &puppet{done: make(chan struct{}), hold: time.Second, answers: time.Millisecond}
+		_, p, _, now, ended := puppeteer(t, 1, func(c *publish.Config) { c.Driver = d })
+		synctest.Wait()
+		if p.Offer(publish.Arrival{Scheduled: now.Now()}); now.Now() != 0 {
+			t.Errorf("Offer took %v", now.Now())
+		}
+		p.Finish()
+		must.Do(t, <-ended)
 	})
 }
 

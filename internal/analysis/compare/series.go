@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"spillway/internal/profile"
@@ -90,7 +91,7 @@ func (s *Series) Loop() (Loop, error) {
 	run := func(ctx context.Context, step Step) (*result.Result, error) {
 		defer func() { done++ }()
 		dir := filepath.Join(s.SideDir(step.Side), fmt.Sprintf("%02d", step.Pair))
-		return ReadOrRun(ctx, dir, func(ctx context.Context, dir string) (*result.Result, error) {
+		return ReadOrRun(ctx, dir, "", func(ctx context.Context, dir string) (*result.Result, error) {
 			perRun := s.Expected
 			if timed > 0 {
 				perRun = spent / time.Duration(timed)
@@ -147,9 +148,9 @@ func giveUp(attempts int, r *result.Result) bool {
 
 // ReadOrRun returns the stored result in dir if it is valid. Otherwise it performs the run, and repeats
 // it while it is invalid, up to the limits above. A run that broke a guarantee is never repeated,
-// even if it is also invalid.
-func ReadOrRun(ctx context.Context, dir string, run func(ctx context.Context, dir string) (*result.Result, error)) (r *result.Result, err error) {
-	if r, err := result.Read(dir); err == nil && (r.Measured() || r.BrokeGuarantee()) {
+// even if it is also invalid. A shortened run is reused only for its own objective.
+func ReadOrRun(ctx context.Context, dir, objective string, run func(ctx context.Context, dir string) (*result.Result, error)) (r *result.Result, err error) {
+	if r, err := result.Read(dir); err == nil && (r.Measured() && (r.Run.Shortened == nil || r.Run.Shortened.Objective == objective) || r.BrokeGuarantee()) {
 		return r, nil
 	}
 	for attempt := 1; ; attempt++ {
@@ -160,6 +161,14 @@ func ReadOrRun(ctx context.Context, dir string, run func(ctx context.Context, di
 			return r, err
 		}
 	}
+}
+
+// ShortenedNotes says how many of the runs were ended early, if any were.
+func ShortenedNotes(runs []*result.Result) []string {
+	if n := len(slices.DeleteFunc(slices.Clone(runs), func(r *result.Result) bool { return r.Run.Shortened == nil })); n > 0 {
+		return []string{result.RunsText(n) + " ended early under a clear overload; --stop-early=false prevents that."}
+	}
+	return nil
 }
 
 // ErrNoRuns is returned by Load for a directory without results.

@@ -109,7 +109,7 @@ func TestARunWhoseProcessorsNeighboursTookIsMadeMoreOften(t *testing.T) {
 		"no reason is known":            {nil, 2},
 	} {
 		made := 0
-		_, err := ReadOrRun(t.Context(), t.TempDir(), func(context.Context, string) (*result.Result, error) {
+		_, err := ReadOrRun(t.Context(), t.TempDir(), "", func(context.Context, string) (*result.Result, error) {
 			made++
 			return &result.Result{Verdict: result.Invalid, Findings: row.findings}, nil
 		})
@@ -163,4 +163,19 @@ func TestSeries_progressCountsStoredRunsAndTimesNewOnes(t *testing.T) {
 			t.Errorf("done and left are %v, want %v", got, want)
 		}
 	})
+}
+
+func TestReadOrRun_reusesAShortenedRunOnlyForItsObjective(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	stored := &result.Result{Schema: result.Schema, Verdict: result.Pass, Run: result.Run{ID: "stored", Shortened: &result.Shortened{Objective: "a"}}}
+	must.Do(t, result.Write(dir, stored))
+	for objective, want := range map[string]string{"a": "stored", "b": "new", "": "new"} {
+		r := must.Get(ReadOrRun(t.Context(), dir, objective, func(context.Context, string) (*result.Result, error) {
+			return &result.Result{Verdict: result.Pass, Run: result.Run{ID: "new"}}, nil
+		}))(t)
+		if r.Run.ID != want {
+			t.Errorf("for %q: the %s run, want the %s one", objective, r.Run.ID, want)
+		}
+	}
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"spillway/internal/analysis/compare"
 	"spillway/internal/result"
 )
 
@@ -46,7 +47,7 @@ func (s *Series) notes() []string {
 func (s *Series) lengthNotes() []string {
 	first := s.Searches[0]
 	if goal, ok := first.Goal.(Rate); ok && len(first.Probes) > 0 {
-		return goal.lengthNotes(first.values())
+		return append(goal.lengthNotes(first.values()), compare.ShortenedNotes(s.results)...)
 	}
 	return nil
 }

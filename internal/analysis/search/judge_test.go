@@ -319,3 +319,41 @@ func TestGrowthInPrefetchBuffers(t *testing.T) {
 		t.Errorf("Judge = %+v, %v, want a rate at which the consumers fall behind", p, err)
 	}
 }
+
+func TestOverload_needsGrowthThatLasts(t *testing.T) {
+	t.Parallel()
+	growing := []float64{0.3, 0.6, 0.9, 1.2, 1.5}
+	for name, tt := range map[string]struct {
+		ages    []float64
+		applied float64
+		change  func(*profile.Profile)
+		want    string
+	}{
+		"certain":            {growing, 70, func(*profile.Profile) {}, "consumers fall behind: queue wait grows by 0.30 s per second"},
+		"four samples":       {growing[:4], 70, func(*profile.Profile) {}, ""},
+		"too few messages":   {growing, 39, func(*profile.Profile) {}, ""},
+		"early in the load":  {growing, 70, func(p *profile.Profile) { p.Load.Duration = 16 * time.Second }, ""},
+		"under a fault":      {growing, 70, func(p *profile.Profile) { p.Faults = []profile.Fault{{}} }, ""},
+		"in a burst":         {growing, 70, func(p *profile.Profile) { p.Load.Shape = []profile.ShapePart{{}} }, ""},
+		"after a slow start": {[]float64{1, 2, 3, 4, 5, 6, 7, 6.9}, 70, func(*profile.Profile) {}, ""},
+		"a recent stall":     {[]float64{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1, 2, 3, 4}, 70, func(*profile.Profile) {}, ""},
+	} {
+		p, s := consumers(100, 10*time.Second, 0), &result.Series{Numbers: map[string][]float64{"oldest_work_seconds": tt.ages}, Texts: map[string][]string{}}
+		for i := range tt.ages {
+			s.Numbers[result.ElapsedColumn], s.Numbers["applied"] = append(s.Numbers[result.ElapsedColumn], float64(i)), append(s.Numbers["applied"], tt.applied)
+			s.Texts["phase"] = append(s.Texts["phase"], "load")
+		}
+		if tt.change(p); search.Overload(p, s) != tt.want {
+			t.Errorf("%s: %q, want %q", name, search.Overload(p, s), tt.want)
+		}
+	}
+}
+
+func TestShortenedRunFailsItsRate(t *testing.T) {
+	t.Parallel()
+	r := &result.Result{Verdict: result.Pass}
+	r.Run.Shortened = &result.Shortened{Reason: "why"}
+	if p, err := (search.Rate{}).Judge(r, &result.Series{}, nil, 100); err != nil || p.Holds || !p.Decisive || p.Because != "why" {
+		t.Errorf("%+v, %v; want a decisive failure", p, err)
+	}
+}

@@ -3,11 +3,9 @@ package search
 import (
 	"fmt"
 	"math"
-	"slices"
 	"time"
 
 	"spillway/internal/analysis/format"
-	"spillway/internal/analysis/stats"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 )
@@ -109,13 +107,16 @@ func (rt Rate) Judge(r *result.Result, s *result.Series, slos []profile.Threshol
 	if err != nil {
 		return p, err
 	}
-	trend, seconds := rt.trend(s, rate)
-	if seconds < minTrendSeconds {
+	trend, seconds := rt.trend(s, rate, 0)
+	if seconds < minTrendSeconds && r.Run.Shortened == nil {
 		return p, fmt.Errorf("run %s %w: it has %d s of samples, and a trend needs %d s; use a longer --set load.duration", r.Run.ID, ErrUndecided, seconds, minTrendSeconds)
 	}
 	p.Growth, p.FellBehind = trend.Mid, trend.Low > maxGrowth
-	if p.FellBehind {
-		p.fail("%s grows by %.2f s per second", trend.what, trend.Mid)
+	if why := r.Run.Shortened; why != nil {
+		p.FellBehind = true
+		p.fail("%s", why.Reason)
+	} else if p.FellBehind {
+		p.fail("%s", trend)
 	}
 	if p.FellBehind && trend.what == confirmWait && p.CPUShortage != "" {
 		p.OwnLimit, p.FellBehind = true, false
@@ -124,93 +125,14 @@ func (rt Rate) Judge(r *result.Result, s *result.Series, slos []profile.Threshol
 	if message, found := r.FindingMessage(result.CodeExpectation); found {
 		p.fail("%s", message)
 	}
-	p.Decisive = trend.Low > decisiveGrowth || p.Holds && len(slos) == 0 && trend.High < maxGrowth
+	p.Decisive = r.Run.Shortened != nil || trend.Low > decisiveGrowth || p.Holds && len(slos) == 0 && trend.High < maxGrowth
 	return p, nil
 }
 
 // Hopeless reports whether a wait grew during the load by more than noise can explain.
 func (rt Rate) Hopeless(s *result.Series, rate float64) bool {
-	trend, seconds := rt.trend(s, rate)
+	trend, seconds := rt.trend(s, rate, 0)
 	return seconds >= minTrendSeconds && trend.Low > decisiveGrowth
-}
-
-// Values of trend.what.
-const (
-	queueWait   = "consumers fall behind: queue wait"
-	confirmWait = "publishers fall behind: confirm wait"
-)
-
-// trend is the growth of a waiting time, in seconds per second.
-type trend struct {
-	stats.Interval
-
-	what string // name of the wait
-}
-
-// trend returns the wait whose growth has the highest lower bound, and the number of seconds of
-// load sampled.
-func (rt Rate) trend(s *result.Series, rate float64) (steepest trend, seconds int) {
-	times, ages := loadSamples(s, "oldest_work_seconds", 0)
-	steepest = trend{stats.Slope(times, ages), queueWait}
-	for _, other := range []trend{rt.handlerTrend(s, rate), confirmTrend(s, rate)} {
-		if other.Low > steepest.Low {
-			steepest = other
-		}
-	}
-	return steepest, len(ages)
-}
-
-// handlerTrend derives a trend from the messages that wait for a handler, in the work queue or in a
-// prefetch buffer. The queue alone shows nothing until the buffers are full.
-func (rt Rate) handlerTrend(s *result.Series, rate float64) trend {
-	var times, waiting []float64
-	readyAt, ready := loadSamples(s, "ready", 0)
-	unackedAt, unacked := loadSamples(s, "unacked", 0)
-	for i, at := range readyAt {
-		if j, known := slices.BinarySearch(unackedAt, at); known && rt.Profile != nil { // a row may lack either count
-			w := &rt.Profile.Workers
-			times, waiting = append(times, at), append(waiting, max(0, ready[i]+unacked[j]-float64(max(w.Count, w.Scale.Max)*w.Concurrency)))
-		}
-	}
-	return trend{waitGrowth(times, waiting, rate), queueWait}
-}
-
-// confirmTrend derives a trend from the messages that are due but unconfirmed. If publishing is too
-// slow, the work queue stays empty.
-func confirmTrend(s *result.Series, rate float64) trend {
-	times, waiting := loadSamples(s, "in_flight", 0)
-	return trend{waitGrowth(times, waiting, rate), confirmWait}
-}
-
-// waitGrowth converts a series of waiting message counts to the growth of the waiting time. It is
-// NaN if the series is too short.
-func waitGrowth(times, waiting []float64, rate float64) stats.Interval {
-	if len(waiting) < minTrendSeconds {
-		return stats.Exactly(math.NaN())
-	}
-	seconds := make([]float64, len(waiting)) // the waiting messages, in seconds of load
-	for i := range waiting {
-		seconds[i] = waiting[i] / rate
-	}
-	return stats.Slope(times, seconds)
-}
-
-// phaseLoad is the name of the measured load in a result.
-const phaseLoad = "load"
-
-// loadSamples returns the known values of a column during the measured load, from the given time
-// on, with their times.
-func loadSamples(s *result.Series, column string, from float64) (times, values []float64) {
-	phases, cells, elapsed := s.Texts["phase"], s.Numbers[column], s.Numbers[result.ElapsedColumn]
-	if len(phases) != len(cells) {
-		return nil, nil // the series has no phase column
-	}
-	for i := range cells {
-		if phases[i] == phaseLoad && elapsed[i] >= from && !math.IsNaN(cells[i]) {
-			times, values = append(times, elapsed[i]), append(values, cells[i])
-		}
-	}
-	return times, values
 }
 
 // ValueText formats a rate with its unit.

@@ -82,7 +82,7 @@ type Search struct {
 // decisive is tested again, and a third time if the two runs disagree.
 func (s *Search) Next() (value float64, more bool) {
 	low, high := s.Answer()
-	switch {
+	switch guess := s.nearGoodput(low, high); {
 	case len(s.Probes) >= MaxProbes:
 		return 0, false
 	case len(s.Probes) == 0:
@@ -93,6 +93,8 @@ func (s *Search) Next() (value float64, more bool) {
 		return 0, false
 	case math.IsInf(high, 1):
 		return s.Clamp(low * stepFactor), true
+	case guess > 0:
+		return guess, true
 	case low == 0 && high > s.Min && !s.futile(high):
 		return s.Clamp(high / stepFactor), true
 	case low > 0 && high/low > s.Resolution:
@@ -100,6 +102,25 @@ func (s *Search) Next() (value float64, more bool) {
 	default:
 		return s.retest(low, high)
 	}
+}
+
+// Rates that bracket the goodput of an overload, as multiples of it. They are less than rateResolution apart,
+// also when rounded.
+const belowGoodput, aboveGoodput = 0.98, 1.018
+
+// nearGoodput returns an untested rate within the interval that is near the goodput of the first overload, or 0.
+// Consumers that fall behind work at their limit. If they do less or more than that, bisection still finds it.
+func (s *Search) nearGoodput(low, high float64) float64 {
+	i := slices.IndexFunc(s.Probes, func(p Probe) bool { return p.FellBehind && p.Decisive && p.Goodput != nil })
+	if i < 0 || high <= low*s.Resolution {
+		return 0
+	}
+	for _, factor := range []float64{belowGoodput, aboveGoodput} {
+		if rate := s.Clamp(*s.Probes[i].Goodput * factor); low < rate && rate < high {
+			return rate
+		}
+	}
+	return 0
 }
 
 // futileAfter is the number of values, each half the one before, that must fail without a growing

@@ -19,9 +19,10 @@ var ErrBroken = errors.New("a guarantee was broken")
 
 // Series runs one search, or one search for each of several loads.
 type Series struct {
-	Searches []*Search // at least one
-	SLOs     []profile.Threshold
-	Dir      string // directory of all runs, with subdirectories [load/]value/number; load only if there are several
+	Searches  []*Search // at least one
+	SLOs      []profile.Threshold
+	StopEarly bool   // end a run of a rate search once it is certain to fail
+	Dir       string // directory of all runs, with subdirectories [load/]value/number; load only if there are several
 	// Run performs a run, or reads its stored result.
 	Run func(ctx context.Context, job Job) (*result.Result, *result.Series, error)
 	// Progress is called before each run, and Logf after it. Both may be nil.
@@ -41,6 +42,8 @@ type Job struct {
 	Search *Search
 	Value  float64
 	Dir    string // directory of the run; its parent has all runs of the same profile
+	// Objective names what the run tests, if it may end early under Overload. Otherwise it is "".
+	Objective string
 }
 
 // Go runs the searches in order. Their probes are kept even on error. It returns the first error
@@ -129,7 +132,7 @@ func lengthOf(p *profile.Profile) time.Duration { return p.Load.Warmup + p.Load.
 // probe runs a value once more, and adds the outcome to the search.
 func (s *Series) probe(ctx context.Context, search *Search, value float64) error {
 	dir := s.runDir(search, value)
-	r, series, err := s.Run(ctx, Job{Search: search, Value: value, Dir: filepath.Join(s.Dir, dir)})
+	r, series, err := s.Run(ctx, Job{Search: search, Value: value, Dir: filepath.Join(s.Dir, dir), Objective: s.objective(search)})
 	if err != nil {
 		return err
 	}
@@ -151,6 +154,17 @@ func (s *Series) probe(ctx context.Context, search *Search, value float64) error
 	search.Probes = append(search.Probes, p)
 	s.logf("%s: %s", search.ValueText(value), search.VerdictText(p))
 	return nil
+}
+
+func (s *Series) objective(search *Search) string {
+	if !s.StopEarly || !search.isRate() {
+		return ""
+	}
+	text := "sustain the rate"
+	for _, slo := range s.SLOs {
+		text += ", " + slo.Text
+	}
+	return text
 }
 
 // runDir returns the directory of the next run of a value, relative to s.Dir.

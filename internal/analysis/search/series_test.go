@@ -171,3 +171,21 @@ func TestAnswerShowsTheValueThatWasJudged(t *testing.T) {
 		}
 	}
 }
+
+func TestGoodputOfAnOverloadIsOnlyAGuess(t *testing.T) {
+	t.Parallel()
+	const capacity = 760
+	for goodput, mostRuns := range map[float64]int{capacity: 4, 0.6 * capacity: 9, 1.1 * capacity: 10} {
+		y := system{capacity: capacity}
+		s := search.Series{Searches: []*search.Search{search.ForRate(consumers(900, 10*time.Second, 0), search.Fixed{})}}
+		s.Run = func(ctx context.Context, job search.Job) (*result.Result, *result.Series, error) {
+			r, series, err := y.run(ctx, job)
+			r.Rates.Applied = new(min(job.Value, goodput))
+			return r, series, err
+		}
+		must.Do(t, s.Go(t.Context()))
+		if low, high := s.Searches[0].Answer(); low > 1.01*capacity || high < capacity || high > 1.05*low || len(y.loads) > mostRuns {
+			t.Errorf("with a goodput of %v: %v to %v after %d runs, want about %d after at most %d", goodput, low, high, len(y.loads), capacity, mostRuns)
+		}
+	}
+}

@@ -139,6 +139,9 @@ func (r *Report) row(cell Cell, runs []*result.Result, retries bool) Row {
 		if run.Verdict != result.Pass {
 			row.note("%s: %s", run.Verdict, cmp.Or(run.FirstError(), run.Sentence()))
 		}
+		if why := run.Run.Shortened; why != nil {
+			row.note("ended early, since another setting kept up: %s", why.Reason)
+		}
 		row.countGivenUp(run)
 		row.Broken = row.Broken || run.BrokeGuarantee()
 		row.failed = row.failed || run.Verdict == result.Fail

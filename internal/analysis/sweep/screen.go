@@ -36,7 +36,7 @@ func (r *Report) Screen(columns int) result.Screen {
 	if r.LeftOut > 0 {
 		unchecked = append(unchecked, result.RunsText(r.LeftOut)+" beyond --budget")
 	}
-	s.Fields = append(s.Fields, format.List("Not checked", 2, unchecked...), format.List("Notes", 2, r.screenNotes()...), format.List("Time scale", 2, r.RealTime))
+	s.Fields = append(s.Fields, format.List("Not checked", 2, unchecked...), format.List("Notes", 2, append(r.screenNotes(), compare.ShortenedNotes(r.results)...)...), format.List("Time scale", 2, r.RealTime))
 	return s
 }
 

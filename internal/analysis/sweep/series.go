@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"spillway/internal/analysis/compare"
@@ -23,7 +24,7 @@ type Series struct {
 	Pairs     int                // maximum number of pairs in the final
 	Seed      uint64             // seed of the run order
 	Budget    time.Duration      // time limit for all runs; 0 means no limit
-	StopEarly bool               // skip runs that are unlikely to change the result
+	StopEarly bool               // skip or shorten runs that are unlikely to change the result
 	Dir       string
 	// Run performs a run, or reads its stored result.
 	Run func(ctx context.Context, job Job) (*result.Result, error)
@@ -31,9 +32,11 @@ type Series struct {
 	Progress func(step string, done, total int, left time.Duration)
 	Logf     func(format string, args ...any)
 
-	pace  *Pace
-	start time.Time
-	runs  int // number of runs so far
+	pace   *Pace
+	start  time.Time
+	runs   int  // number of runs so far
+	leader *int // the first cell that kept up with the load
+	full   bool // no run may be shortened
 }
 
 // Job is one run of a series.
@@ -41,6 +44,8 @@ type Job struct {
 	Cell    int // index into Series.Cells
 	Profile *profile.Profile
 	Dir     string // directory of the run; its parent has all runs of the same profile
+	// Objective is not "" if the run may end once it is certain to fall behind the load.
+	Objective string
 }
 
 // Errors returned by Check.
@@ -69,6 +74,17 @@ func CellDir(cell int) string { return fmt.Sprintf("cells/%02d", cell+1) }
 // Run.
 func (s *Series) Go(ctx context.Context) (*Report, error) {
 	s.pace, s.start = NewPace(s.Profiles), time.Now()
+	report, err := s.contest(ctx)
+	if err == nil && s.leader != nil && !report.Rows[*s.leader].Eligible && compare.ShortenedNotes(report.results) != nil {
+		s.logf("the setting that kept up is ruled out; repeating the shortened runs in full")
+		s.full = true
+		return s.contest(ctx)
+	}
+	return report, err
+}
+
+// contest performs the rounds and the final.
+func (s *Series) contest(ctx context.Context) (*Report, error) {
 	report, err := s.rounds(ctx)
 	if err != nil {
 		return nil, err
@@ -100,13 +116,34 @@ func (s *Series) rounds(ctx context.Context) (*Report, error) {
 			text := fmt.Sprintf("run %d of %d: %s", s.runs+1, s.runs+len(steps), s.Cells[step.Cell].Name(s.Axes))
 			s.Progress(text, s.runs, s.runs+len(steps)+2*s.Pairs, s.pace.Left(steps, s.Pairs))
 		}
-		r, err := s.run(ctx, Job{step.Cell, s.Profiles[step.Cell], filepath.Join(s.Dir, CellDir(step.Cell), fmt.Sprintf("%02d", step.Round))})
+		dir := filepath.Join(s.Dir, CellDir(step.Cell), fmt.Sprintf("%02d", step.Round))
+		r, err := s.run(ctx, Job{step.Cell, s.Profiles[step.Cell], dir, s.objective(step.Cell)})
 		if err != nil {
 			return nil, err
 		}
 		runs[step.Cell], steps = append(runs[step.Cell], r), steps[1:]
+		if s.leader == nil && keptUp(r) {
+			s.leader = &step.Cell
+		}
 	}
 	return NewReport(s.Name, s.Axes, s.Repeat, s.Cells, runs, behind), nil
+}
+
+// keptUp reports whether a run has passed with the goodput of its load, and has given up on no message.
+func keptUp(r *result.Result) bool {
+	n, known := givenUp(r)
+	rates := &r.Rates
+	return r.Verdict == result.Pass && n == 0 && known && rates.Offered != nil && rates.Applied != nil &&
+		Objectives()[0].withinTolerance(*rates.Offered / *rates.Applied)
+}
+
+// objective returns what a run of the cell must reach to matter, or "". Under several conditions, a setting that
+// falls behind in one may still be the best.
+func (s *Series) objective(cell int) string {
+	if !s.StopEarly || s.full || s.leader == nil || *s.leader == cell || slices.ContainsFunc(s.Axes, IsCondition) {
+		return ""
+	}
+	return "keep up with the load, as another setting does"
 }
 
 // dropBehind returns the steps whose cells are not behind.
@@ -204,7 +241,7 @@ func (s *Series) pair(ctx context.Context, c *Choice, n int) (map[string]*result
 		}
 		p := *s.Profiles[cell]
 		p.Seed = 0 // each run draws its own seed
-		r, err := s.run(ctx, Job{cell, &p, filepath.Join(dir, step.Side, fmt.Sprintf("%02d", n))})
+		r, err := s.run(ctx, Job{cell, &p, filepath.Join(dir, step.Side, fmt.Sprintf("%02d", n)), ""})
 		if err != nil {
 			return nil, err
 		}

@@ -118,3 +118,31 @@ func TestDocsShowRecordedAnswer(t *testing.T) {
 	t.Parallel()
 	golden.Shown(t, "../../../docs/sweep-reference.md", "recommended.screen.txt")
 }
+
+// The cell that runs first keeps up. The other is shortened, and counts in full only if the first is ruled out later.
+func TestRunsAreShortenedOnlyBehindAnEligibleSetting(t *testing.T) {
+	t.Parallel()
+	for _, failsLater := range []bool{false, true} {
+		first, shortened := Order(2, 2, 0)[0].Cell, 0
+		s, _ := seriesOf(t, profile.Axis{Key: "workers.prefetch", Values: []string{"8", "64"}}, func(job Job) *result.Result {
+			r := measured(500, 20, 1)
+			switch {
+			case job.Cell != first:
+				r = measured(200, 900, 1)
+			case failsLater && filepath.Base(job.Dir) == "02":
+				return fails(result.Fail, 3, "a threshold")
+			}
+			if r.Rates.Offered = new(500.0); job.Objective != "" {
+				r.Run.Shortened = &result.Shortened{Objective: job.Objective, Reason: "it falls behind"}
+				shortened++
+			}
+			return r
+		})
+		r := must.Get(s.Go(t.Context()))(t)
+		outcome, cell := r.Outcome()
+		noted := strings.Contains(r.Screen(0).Text(0), "1 run ended early")
+		if outcome != Recommended || (cell == first) == failsLater || shortened != 1 || noted == failsLater {
+			t.Errorf("the first cell fails later: %t; %s cell %d after %d shortened runs:\n%s", failsLater, outcome, cell, shortened, r.Screen(0).Text(0))
+		}
+	}
+}

@@ -123,6 +123,13 @@ func (fc *fastConn) writeHeld() {
 	fc.writeNow()
 }
 
+// idle reports whether all bytes have been written.
+func (fc *fastConn) idle() bool {
+	fc.mu.Lock()
+	defer fc.mu.Unlock()
+	return len(fc.pending) == 0 && !fc.writing
+}
+
 // writeNow writes, on the caller's goroutine, as much as the socket accepts without blocking, and
 // leaves the rest to the flusher. Waking the flusher would cost as much as the write itself. mu
 // must be held.

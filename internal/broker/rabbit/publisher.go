@@ -119,6 +119,9 @@ func (p *publisher) EnableBuffering() { p.buffering = true }
 // Flush implements broker.BufferedPublisher.
 func (p *publisher) Flush() { p.conn.socket.writeHeld() }
 
+// Idle implements broker.BufferedPublisher.
+func (p *publisher) Idle() bool { return p.conn.socket.idle() }
+
 // encode writes the frames of a message to scratch.
 func (p *publisher) encode(m *broker.Message) {
 	p.headers = m.Headers

@@ -168,7 +168,11 @@ func (t *Trial) recovery() result.Check {
 	if res.Requests != nil {
 		return t.producerRecovery(c, res.Phases[i].EndSeconds)
 	}
-	before, after := res.Faults[0].StartSeconds-res.Phases[i].StartSeconds, res.Phases[i].EndSeconds-res.Faults[0].EndSeconds
+	load := res.Phases[i]
+	if t.CatchUp { // an early end does not lower the bar
+		load.EndSeconds = load.StartSeconds + t.Profile.Load.Duration.Seconds()
+	}
+	before, after := res.Faults[0].StartSeconds-load.StartSeconds, load.EndSeconds-res.Faults[0].EndSeconds
 	switch {
 	case res.Messages.Settled > 0 && res.Known("messages.applied"):
 		return c.With(result.CheckUnknown, "it is unknown whether the service meant to ignore the messages without a commit")

@@ -13,6 +13,8 @@ type Trial struct {
 	Drill   *ServiceDrill
 	Profile *profile.Profile
 	Result  *result.Result
+	// CatchUp means that the load ends once the faults are healed and the service has caught up.
+	CatchUp bool
 }
 
 // Judgement is the verdict on a trial.

@@ -141,6 +141,10 @@ func TestJudge(t *testing.T) {
 			t.Result.Service.Publishes = []result.ServicePublishes{{RoutingKey: "work", Published: 18}}
 			t.Result.Service.Consumers = []result.ServiceConsumer{{Queue: "work", Prefetch: 8, Released: 8}}
 		}, Fail, "fill the prefetch of 8"},
+		"an early end hides no failure to recover": {databaseOutage, func(t *Trial, m *result.Messages, _ *verdict.Findings) {
+			t.CatchUp, t.Profile.Load.Duration = true, 40*time.Second
+			leave(m, 250, "error", result.RoleParking)
+		}, Fail, "only 250 of 500 applied"},
 		"a warm-up hides no failure to recover": {databaseOutage, func(t *Trial, m *result.Messages, _ *verdict.Findings) {
 			t.Profile.Load.Warmup = 4 * time.Second
 			leave(m, 250, "error", result.RoleParking)

@@ -3,6 +3,8 @@ package drill
 import (
 	"cmp"
 	"time"
+
+	"spillway/internal/profile"
 )
 
 // This file decides how many messages a drill sends.
@@ -39,6 +41,17 @@ func (s *Suite) sustainedRate() float64 {
 // rate returns the rate of a drill whose load lasts for the duration.
 func (s *Suite) rate(duration time.Duration) float64 {
 	return float64(int(100*max(s.sustainedRate(), minMessages/duration.Seconds()))) / 100
+}
+
+// lengthIsFree reports whether a drill may have any number of messages. Otherwise each number needs a twin of its own,
+// which costs more time than an early end saves.
+func (s *Suite) lengthIsFree() bool {
+	return s.calm == nil || len(s.calm.twins) == 0 || s.calm.twins[0].AllOwned()
+}
+
+// endsWhenCaughtUp returns Trial.CatchUp. A duration from --set is kept.
+func (s *Suite) endsWhenCaughtUp(d *ServiceDrill, p *profile.Profile) bool {
+	return len(p.Faults) > 0 && !d.UntilHealed && s.lengthIsFree() && p.Load.Duration == d.plan(s).duration
 }
 
 // share returns usual, or a larger share of the messages of a short drill that has few.

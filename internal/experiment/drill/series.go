@@ -109,7 +109,8 @@ func (s *Series) RunSuite(ctx context.Context, suite *Suite, drills []ServiceDri
 		case err != nil:
 			o = notRun(d.Name, "the drill's profile is invalid: "+err.Error(), result.ExitInvalid)
 		default:
-			job := Job{Name: d.Name, Profile: p, Trial: &Trial{Drill: d, Profile: p}, Pairing: s.pairing(ctx, suite, d, p)}
+			trial := &Trial{Drill: d, Profile: p, CatchUp: suite.endsWhenCaughtUp(d, p)}
+			job := Job{Name: d.Name, Profile: p, Trial: trial, Pairing: s.pairing(ctx, suite, d, p)}
 			ahead := slices.Repeat([]Job{job}, len(drills)-i) // an estimate: the later profiles are not derived until this run has ended
 			s.Progress(stepText(i, len(drills), d.Title()), i, len(drills), s.timeLeft(ahead))
 			o = s.untilConclusive(ctx, job)

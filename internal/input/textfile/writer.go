@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 )
 
 // TableWriter is a csv.Writer whose text a spreadsheet never evaluates as a formula. Every CSV file
@@ -47,8 +48,8 @@ var formulaStart = regexp.MustCompile(`(^|[;\t\r\n])([ "]*[` + formulaSigns + `]
 
 // escapeFormula puts an apostrophe before whatever could start a formula. Numbers stay numbers.
 func escapeFormula(cell string) string {
-	if !strings.ContainsAny(cell, formulaSigns) {
-		return cell
+	if first, _ := utf8.DecodeRuneInString(strings.TrimLeft(cell, ` "`)); !strings.ContainsRune(formulaSigns, first) && !strings.ContainsAny(cell, ";\t\r\n") {
+		return cell // such as an id, for which the expression is slow
 	}
 	if _, err := strconv.ParseFloat(strings.Replace(cell, ",", ".", 1), 64); err == nil {
 		return cell

@@ -682,7 +682,7 @@ var catalogue = []section{
 			},
 			{
 				"not-drained", "warning",
-				"A backlog remained when the drain ended.",
+				"A backlog remained when the drain ended, or a search or a sweep ended the run early.",
 				"Raise `drain.timeout`, or lower the rate. `spillway explain` lists the messages.",
 			},
 			{

@@ -7,6 +7,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -225,5 +226,25 @@ func TestCounts_keepTheColumnsOfAHistory(t *testing.T) {
 	must.Do(t, released.AppendHistory(path))
 	if text := golden.Written(t, released.Text); released.Status != Invalid || strings.Contains(text, "Statements") {
 		t.Errorf("without counts, two pairs give:\n%s", text)
+	}
+}
+
+// The values are those of an unchanged service with a poller, in ms. The three lowest are all the baseline's.
+func TestCounts_luckyRunsFailNoCandidate(t *testing.T) {
+	t.Parallel()
+	lows := map[string][]float64{
+		compare.A: {6.07, 7.04, 6.21, 7.46, 7.29, 7.44, 6.92, 6.73, 7.71, 7.04, 6.18},
+		compare.B: {6.83, 7.14, 8.11, 7.0, 6.92, 8.49, 7.03, 7.41, 7.09, 7.05, 7.15},
+	}
+	source := rand.New(rand.NewPCG(1, 1))
+	run := func(_ context.Context, step compare.Step) (*result.Result, error) {
+		r := (&service{pair: step.Pair, handler: 0.02, cpu: 0.002, commits: 1, busy: true}).result(fmt.Sprint(step), source)
+		r.Latency.Sojourn.P1 = new(lows[step.Side][step.Pair-1] / 1000)
+		return r, nil
+	}
+	report := must.Get(Gate{Policy: Default(), Counts: true}.Run(t.Context(), compare.Loop{Pairs: len(lows[compare.A]), Run: run}))(t)
+	i := slices.IndexFunc(report.Checks, func(c Check) bool { return c.Name == pathLowLatency })
+	if check := report.Checks[i]; check.Status == Fail {
+		t.Errorf("the gate fails: %s", check.Reason)
 	}
 }

@@ -32,6 +32,8 @@ type Layout struct {
 	// Route returns the queues that a publish is certain to reach. Exchanges that route by anything
 	// but the key are left out.
 	Route func(exchange, key string) []string
+	// MayRoute is Route with the queues behind those other exchanges.
+	MayRoute func(exchange, key string) []string
 	// DelayedExchanges names the delayed-message exchanges, which hold messages that cannot be read.
 	DelayedExchanges []string
 }

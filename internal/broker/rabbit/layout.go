@@ -41,7 +41,7 @@ func (ns *namespace) Layout(ctx context.Context) (admin.Layout, error) {
 	if err != nil {
 		return admin.Layout{}, err
 	}
-	layout := admin.Layout{Route: routes.certainQueues}
+	layout := admin.Layout{Route: routes.certainQueues, MayRoute: routes.possibleQueues}
 	for _, q := range queues {
 		layout.Queues = append(layout.Queues, routes.describe(&q))
 	}
@@ -186,6 +186,14 @@ func (t routeTable) certainQueues(exchange, key string) []string {
 	return t.reachableQueues(exchange, func(e *exchangeRoute, binding string) bool {
 		return slices.Contains([]string{"direct", "topic", "fanout"}, e.kind) && e.matches(binding, key)
 	})
+}
+
+// possibleQueues returns the queues that a publish may reach, whatever its headers.
+func (t routeTable) possibleQueues(exchange, key string) []string {
+	if exchange == "" {
+		return []string{key}
+	}
+	return t.reachableQueues(exchange, func(e *exchangeRoute, binding string) bool { return e.matches(binding, key) })
 }
 
 // reachableQueues returns the queues reachable through the bindings that matches accepts, following

@@ -76,7 +76,7 @@ func (t *Tracker) Probe(ctx context.Context, messages publish.Messages) error {
 func (t *Tracker) probe() int64 { return firstProbe + 1 - t.sent }
 
 // AwaitEvent waits until the accepted probe has an order and an event, as the profile describes them. route
-// returns the queues that a publish is certain to reach.
+// returns the queues that a publish may reach.
 func (t *Tracker) AwaitEvent(ctx context.Context, route func(exchange, key string) []string) error {
 	for deadline := time.Now().Add(eventTimeout); ; {
 		key, missing, err := t.probeOrder(ctx)
@@ -84,7 +84,7 @@ func (t *Tracker) AwaitEvent(ctx context.Context, route func(exchange, key strin
 			return err
 		}
 		if missing == nil {
-			missing = t.probeEvent(key, route, time.Now().After(deadline.Add(startingFor-eventTimeout)))
+			missing = t.probeEvent(key, route)
 		}
 		if missing == nil || time.Now().After(deadline) || t.hopeless(deadline) {
 			return missing
@@ -120,9 +120,8 @@ func (t *Tracker) probeOrder(ctx context.Context) (key string, missing, err erro
 	return key, missing, err
 }
 
-// probeEvent looks for the probe's event. If no route to the queue is certain by now, as with a headers
-// exchange, and it is late, every publish that names a request counts as its event.
-func (t *Tracker) probeEvent(key string, route func(exchange, key string) []string, late bool) error {
+// probeEvent looks for the probe's event.
+func (t *Tracker) probeEvent(key string, route func(exchange, key string) []string) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	own := slices.DeleteFunc(slices.Clone(t.sightings), func(s sighting) bool { return s.seq != t.probe() && (s.Key == "" || s.Key != key) })
@@ -134,9 +133,6 @@ func (t *Tracker) probeEvent(key string, route func(exchange, key string) []stri
 	}
 	switch {
 	case t.usual.publishes > 0:
-		return nil
-	case len(own) > 0 && late && own[0].Exchange != "" && t.cfg.MayRoute(own[0].Exchange):
-		t.route, t.reaches = nil, map[Route]bool{own[0].Route: true}
 		return nil
 	case len(own) > 0:
 		return fmt.Errorf("the first request's event goes to exchange %q with the key %q, which does not lead to queue %q; correct service.queue, or bind it in setup.definitions",

@@ -31,8 +31,6 @@ type Config struct {
 	Keys    []envelope.Key // by which a text may name a request, besides its id
 	Pool    func() *pgxpool.Pool
 	Redact  func(string) string
-	// MayRoute reports whether the queue is bound to an exchange in a way that the run cannot evaluate.
-	MayRoute func(exchange string) bool
 }
 
 // Wiring is what a Tracker needs of the assembled run.

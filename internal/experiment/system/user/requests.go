@@ -14,7 +14,6 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
-	"spillway/internal/broker/topology"
 	"spillway/internal/envelope"
 	"spillway/internal/event"
 	"spillway/internal/experiment/load"
@@ -69,9 +68,6 @@ func (u *System) newProducer() (p *producer, err error) {
 	}
 	p.Tracker = requests.New(requests.Config{
 		Run: u.RunID, Profile: u.Profile, Keys: u.Files.BusinessKeys(u.Profile), Pool: u.DB.Pool, Redact: u.Redact,
-		MayRoute: func(exchange string) bool {
-			return slices.ContainsFunc(u.Plan.Bindings, func(b topology.Binding) bool { return b.Exchange != exchange || b.Key == "" })
-		},
 	})
 	return p, nil
 }
@@ -148,7 +144,7 @@ func (p *producer) awaitEvent(ctx context.Context) error {
 		return fmt.Errorf("broker: %w", err)
 	}
 	namespace.IdentifyBy(p.StoredID)
-	return p.AwaitEvent(ctx, layout.Route)
+	return p.AwaitEvent(ctx, layout.MayRoute)
 }
 
 // addProducer adds the part that follows the requests. It must finish before the watcher's last poll.

@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"net/url"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -58,6 +59,36 @@ faults: [{kind: workers.kill, point: before-commit, times: 3, from: 0s, for: 2s}
 thresholds: [messages.lost==0]
 `
 
+// producer is examples/shop with a defect, and the fault that exposes it.
+const producer = `name: producer
+load: {rate: 50, warmup: 0s, duration: 6s}
+request: {url: "http://127.0.0.1:{{port}}/orders", body: %[1]s/order.json}
+service:
+  command: [%[2]s, api]
+  also: {relay: [%[2]s, relay]}
+  env: {PORT: "{{port}}", AMQP_URL: "{{amqp}}", DATABASE_URL: "{{postgres}}", DEFECT: %[3]s}
+  queue: shipping
+  committed: select ref from orders
+  pending: select ref from outbox where not sent
+setup: {sql: [%[1]s/schema.sql]}
+faults: [{kind: %[4]s, from: 2s, for: 3s}]
+expect: {busy_machine: true}
+`
+
+// runProducers returns a run with events that have no order, and one with orders that have no event.
+func runProducers(t *testing.T, env []string, address string) (runs []run) {
+	t.Helper()
+	dir, shop := filepath.Join(suite.repository, "examples", "shop"), filepath.Join(t.TempDir(), "shop")
+	if output, err := exec.CommandContext(t.Context(), "go", "build", "-C", dir, "-buildvcs=false", "-o", shop, ".").CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, output)
+	}
+	for defect, fault := range map[string]string{"publish-before-commit": "postgres.commit-fails", "no-confirms": "topology.queue-full"} {
+		awaitFreeAddress(t, address)
+		runs = append(runs, runProfile(t, call{args: []string{"run", "-", "--metrics-addr", address}, env: env, stdin: fmt.Sprintf(producer, dir, shop, defect, fault)}, 4))
+	}
+	return runs
+}
+
 // startInstances starts a run with two instances. Like them, it is given the stack's addresses, so
 // it does not register with Prometheus.
 func (o *ownStack) startInstances(t *testing.T, metricsAddr string) *instanceRun {
@@ -102,7 +133,7 @@ func awaitFreeAddress(t *testing.T, address string) {
 	})
 }
 
-// TestDashboardsAndAlerts runs six loads against a real Prometheus, then sends every query that
+// TestDashboardsAndAlerts runs eight loads against a real Prometheus, then sends every query that
 // Grafana would.
 func TestDashboardsAndAlerts(t *testing.T) {
 	t.Parallel()
@@ -127,6 +158,7 @@ func TestDashboardsAndAlerts(t *testing.T) {
 		t.Fatal("the run that should fail lost no message")
 	}
 	services := awaitServices()
+	s.runs = append(s.runs, runProducers(t, servers.env(), address)...)
 	compared := slices.SortedFunc(slices.Values(append(services, s.runs[0], failed)), func(a, b run) int { return a.Run.FinishedAt.Compare(b.Run.FinishedAt) })
 	for _, r := range slices.Concat(s.runs, services) {
 		eventually(t, "the last values", func() bool { return len(s.show(t, `spillway_verdict{run_id="$run"} == 1`, r)) == 1 })

@@ -63,6 +63,17 @@ func reservePorts(n int) (*reservation, error) {
 	return nil, fmt.Errorf("cannot find %d free ports between %d and %d on 127.0.0.1", n, portFloor, ceiling)
 }
 
+// FreePort returns an unused loopback port for a program that binds it later. It is below the ephemeral
+// range, so the kernel gives it to no other socket meanwhile.
+func FreePort() (string, error) {
+	r, err := reservePorts(1)
+	if err != nil {
+		return "", err
+	}
+	r.release() // the program may not set SO_REUSEADDR
+	return strconv.Itoa(r.ports[0]), nil
+}
+
 // bindExclusive binds a socket to an unused port and only then sets SO_REUSEADDR. In this order, no
 // two reservations can get the same port.
 func bindExclusive(port int) (int, error) {

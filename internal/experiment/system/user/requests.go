@@ -72,16 +72,6 @@ func (u *System) newProducer() (p *producer, err error) {
 	return p, nil
 }
 
-// freePort returns a port of the loopback address on which nothing listens.
-func freePort() (string, error) {
-	listener, err := new(net.ListenConfig).Listen(context.Background(), "tcp", net.JoinHostPort(proxyHost, "0"))
-	if err != nil {
-		return "", system.Errorf("find a port for {{port}}: %w", err)
-	}
-	_, port, _ := net.SplitHostPort(listener.Addr().String()) // it is a TCP address
-	return port, listener.Close()
-}
-
 // withPort fills in {{port}} in a command.
 func (u *System) withPort(command []string) []string {
 	command = slices.Clone(command)

@@ -13,12 +13,13 @@ import (
 	"spillway/internal/experiment/service"
 	"spillway/internal/experiment/system"
 	"spillway/internal/profile"
+	"spillway/internal/stack"
 )
 
 // start starts the service, unless it is already running, and waits until it is ready.
 func (u *System) start(ctx context.Context, dir string) (err error) {
 	p := &u.Profile.Service
-	if u.port, err = freePort(); err == nil && u.Profile.SendsRequests() {
+	if u.port, err = stack.FreePort(); err == nil && u.Profile.SendsRequests() {
 		u.producer, err = u.newProducer()
 	}
 	if err != nil {

@@ -56,3 +56,15 @@ func TestTail_isBounded(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestFreePort(t *testing.T) {
+	t.Parallel()
+	port := must.Get(strconv.Atoi(must.Get(FreePort())(t)))(t)
+	if port < portFloor || port >= ephemeralStart() {
+		t.Errorf("port %d, want one in [%d, %d), which no outgoing connection takes", port, portFloor, ephemeralStart())
+	}
+	eventually(t, func() bool { // a forked child may briefly hold a copy of the reservation
+		socket, err := bindExclusive(port)
+		return err == nil && unix.Close(socket) == nil
+	})
+}

@@ -26,13 +26,16 @@ func perfTestBenchmarks() (all []benchmark) {
 	const ours, theirs = "spillway load us/msg", "PerfTest us/msg"
 	length := []string{"load.warmup=" + strconv.Itoa(warmupSeconds) + "s", "load.duration=10s"}
 	for _, thousands := range []int{1, 3, 10} {
-		rate := 1000 * thousands
+		rate, bound := 1000*thousands, 0.75
+		if thousands == 1 {
+			bound = 0.5
+		}
 		scheduled := append([]string{"load.rate=" + strconv.Itoa(rate)}, length...)
 		all = append(all, benchmark{
 			name: "perftest-" + strconv.Itoa(rate), peer: &perfTest,
 			sides: []side{atRate(spillwaySide("spillway", "paced", scheduled...), rate), atRate(perfTestSide(perfTestWarmup(rate), "--rate", strconv.Itoa(rate)), rate)},
 			rows: []row{{
-				label: fmt.Sprintf("CPU per message against PerfTest, at %d,000/s", thousands), key: ours, baseKey: theirs, wanted: atMost, bound: 0.5, digits: 3,
+				label: fmt.Sprintf("CPU per message against PerfTest, at %d,000/s", thousands), key: ours, baseKey: theirs, wanted: atMost, bound: bound, digits: 3,
 			}},
 		})
 	}

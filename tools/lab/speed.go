@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 
 	"spillway/tools/lab/evidence"
@@ -117,6 +118,9 @@ func endToEnd(strategy string, skus int) side {
 // speedFile holds the raw data of the speed table in docs/evidence.md.
 const speedFile = "results/baselines/speed.json"
 
+// onPage names the benchmarks that users decide by. The others only guard against regressions.
+var onPage = regexp.MustCompile(`^(perftest.*|schedule|goodput|lead|service-(watched|limited)|proxy-.*)$`)
+
 // speed measures the benchmarks. It writes docs/evidence.md itself, so that the rows that were not
 // measured this time are kept.
 func speed(ctx context.Context, o options) (table string, complete bool, err error) {
@@ -136,8 +140,8 @@ func speed(ctx context.Context, o options) (table string, complete bool, err err
 	return table, false, errors.Join(err, tableErr)
 }
 
-// writeSpeed writes the measurements to docs/evidence.md and speedFile. Unless replaceAll is set,
-// the saved rows of other benchmarks are kept.
+// writeSpeed writes the measurements of onPage to docs/evidence.md and speedFile. Unless replaceAll
+// is set, the saved rows of other benchmarks are kept.
 func writeSpeed(measured records, replaceAll bool) error {
 	if !replaceAll {
 		saved, err := runs.Load[records](speedFile)
@@ -147,6 +151,8 @@ func writeSpeed(measured records, replaceAll bool) error {
 		maps.Copy(*saved, measured)
 		measured = *saved
 	}
+	measured = maps.Clone(measured) // the caller prints all
+	maps.DeleteFunc(measured, func(name string, _ *record) bool { return !onPage.MatchString(name) })
 	table, err := tableOf(slices.DeleteFunc(benchmarks(), func(b benchmark) bool { return measured[b.name] == nil }), measured)
 	if err == nil {
 		err = evidence.WritePart(evidence.Page, "speed", table)

@@ -242,6 +242,20 @@ func TestSuite_dropsBacklogAndKeepsDrainTimeout(t *testing.T) {
 	}
 }
 
+func TestSuite_endsWhenCaughtUp(t *testing.T) {
+	t.Parallel()
+	for name, want := range map[string]bool{steadyLoad: false, poisonMessage: false, "database-outage": true, "rolling-restart": true} {
+		s := newSuite(t)
+		p, _ := s.derive(t, name)
+		if got := s.endsWhenCaughtUp(serviceDrill(name), p); got != want {
+			t.Errorf("%s ends early: %v, want %v", name, got, want)
+		}
+		if p.Load.Duration += time.Second; s.endsWhenCaughtUp(serviceDrill(name), p) {
+			t.Errorf("%s ends before the user's load.duration", name)
+		}
+	}
+}
+
 // scripted is a Runner whose drills end as its function says.
 type scripted struct {
 	Runner

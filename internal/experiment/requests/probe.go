@@ -51,12 +51,11 @@ var ErrRejected = errors.New("the service did not accept the first request")
 // Probe sends one request, and returns nil if it is accepted.
 func (t *Tracker) Probe(ctx context.Context, messages publish.Messages) error {
 	t.sent++
-	began := time.Now()
 	r := t.client.do(ctx, t.render(messages, t.probe(), 0))
 	if r.class == accepted {
 		return nil
 	}
-	t.failingSince = cmp.Or(t.failingSince, began)
+	t.failingSince = cmp.Or(t.failingSince, time.Now()) // so a request that times out on a cold service is repeated
 	text := fmt.Sprintf("%s %q", r.status, t.cfg.Redact(strings.Join(strings.Fields(r.detail), " ")))
 	switch {
 	case r.status == "401" || r.status == "403":

@@ -18,7 +18,7 @@ type Route struct{ Exchange, RoutingKey string }
 
 // wire is what the tracker knows of the service's AMQP traffic.
 type wire struct {
-	route     func(exchange, key string) []string // nil if every route counts
+	route     func(exchange, key string) []string // the queues that a publish may reach; set before the load
 	reaches   map[Route]bool                      // caches route
 	producers map[int]bool                        // the connections that have published an event
 	closedAt  map[int]time.Duration               // of those
@@ -98,7 +98,7 @@ const maxRoutes = 4096
 func (t *Tracker) leadsToQueue(r Route) bool {
 	leads, known := t.reaches[r]
 	if !known {
-		leads = t.route == nil || slices.Contains(t.route(r.Exchange, r.RoutingKey), t.cfg.Profile.Service.Queue)
+		leads = slices.Contains(t.route(r.Exchange, r.RoutingKey), t.cfg.Profile.Service.Queue)
 	}
 	if !known && len(t.reaches) < maxRoutes {
 		t.reaches[r] = leads

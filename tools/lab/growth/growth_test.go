@@ -76,8 +76,8 @@ func TestTenTimesTheInputCostsTenTimesAsMuch(t *testing.T) { //nolint:parallelte
 			}
 		})
 	}
-	if len(rows) == len(all) {
-		writeTable(t, rows)
+	if len(rows) > 0 {
+		logTable(t, rows)
 	}
 }
 

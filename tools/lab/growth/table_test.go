@@ -2,7 +2,6 @@ package growth
 
 import (
 	"fmt"
-	"path/filepath"
 	"runtime"
 	"strconv"
 	"testing"
@@ -25,10 +24,10 @@ func (in *input) cells(usual, more cost, ratios []float64, excess string) []stri
 	}
 }
 
-// writeTable writes the rows of all inputs to the page.
-func writeTable(t *testing.T, rows [][]string) {
+// logTable prints the rows of the inputs.
+func logTable(t *testing.T, rows [][]string) {
 	t.Helper()
 	caption := fmt.Sprintf("Measured on %s with %d CPUs and %s.", time.Now().UTC().Format(time.DateOnly), runtime.NumCPU(), runtime.Version())
 	head := []string{"input", "typical size", "CPU time at ten times the size (95 % interval)", "pairs", "MB retained at both sizes", evidence.TargetColumn}
-	check(t, evidence.WritePart(filepath.Join("../../..", evidence.Page), "growth", evidence.Table(caption, append([][]string{head}, rows...))))
+	t.Log(evidence.Table(caption, append([][]string{head}, rows...)))
 }

@@ -307,3 +307,13 @@ func BenchmarkMessage(b *testing.B) {
 		process(r, seq)
 	}
 }
+
+func TestProblemNames_areExplained(t *testing.T) {
+	t.Parallel()
+	for _, name := range problemNames {
+		s := journal.Summary{Messages: 1, Problems: []journal.Problem{{Name: name, Count: 1}}}
+		if text := s.Text("out"); !strings.Contains(text, "\n"+name+": ") {
+			t.Errorf("%s has no meaning in\n%s", name, text)
+		}
+	}
+}

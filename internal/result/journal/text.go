@@ -20,6 +20,13 @@ var meanings = map[string]string{
 	Stuck:         "not handled, and still in a work or retry queue",
 	Parked:        "not handled, and moved to a dead-letter queue",
 	Unacked:       "handled, but still in a work queue",
+	WritesDiffer:  "caused other writes than in a calm run",
+
+	OrderWithoutEvent:    "the order is committed, and its event was neither delivered nor found in a queue",
+	EventWithoutOrder:    "the event was published, and no order is committed",
+	AcceptedWithoutOrder: "the response was 2xx, and no order is committed",
+	ChangedEventID:       "the event was published again with another id",
+	EventPending:         "the order is committed, and its event may yet be published",
 }
 
 // page builds terminal output. Each line has its control characters escaped.

@@ -2,6 +2,7 @@ package requests
 
 import (
 	"context"
+	"runtime"
 	"sync"
 	"time"
 
@@ -108,8 +109,13 @@ func (s *sink) Finish() {
 	close(s.finished)
 }
 
+// ballast raises the heap's goal, and so makes garbage collections rarer. net/http allocates some kilobytes
+// for each request, and on a small heap the collections would delay over 1 % of 1,000 requests/s.
+const ballast = 32 << 20
+
 // Run implements loadgen.Sink.
 func (s *sink) Run(ctx context.Context) error {
+	defer runtime.KeepAlive(make([]byte, ballast))
 	defer s.abort()
 	defer context.AfterFunc(ctx, s.abort)()
 	<-s.finished

@@ -150,7 +150,7 @@ web: $(WEB) ## bundle internal/ui/web/src into dist; needs Node.js
 
 ##@ Measure spillway itself
 
-# These write the tables of docs/evidence.md. An interrupted target resumes; AGAIN=1 restarts it. ONLY= takes comma-separated names or
+# Most of these write the tables of docs/evidence.md. An interrupted target resumes; AGAIN=1 restarts it. ONLY= takes comma-separated names or
 # regular expressions. With ONLY=, bench-self updates just those rows, and the other targets leave the page unchanged.
 
 calibrate: setup ## compare the four measures with a wire tap and the database's own timestamps: a minute (ONLY=closed)

@@ -104,9 +104,9 @@ func (s *Search) Next() (value float64, more bool) {
 	}
 }
 
-// Rates that bracket the goodput of an overload, as multiples of it. They are less than rateResolution apart,
-// also when rounded.
-const belowGoodput, aboveGoodput = 0.98, 1.018
+// goodputFactors are the rates to try near the goodput of an overload, as multiples of it. They are less than
+// rateResolution apart, also when rounded. None is just above 1, where a short run passes or fails by chance.
+var goodputFactors = []float64{0.99, 1.028, 1.067}
 
 // nearGoodput returns an untested rate within the interval that is near the goodput of the first overload, or 0.
 // Consumers that fall behind work at their limit. If they do less or more than that, bisection still finds it.
@@ -115,7 +115,7 @@ func (s *Search) nearGoodput(low, high float64) float64 {
 	if i < 0 || high <= low*s.Resolution {
 		return 0
 	}
-	for _, factor := range []float64{belowGoodput, aboveGoodput} {
+	for _, factor := range goodputFactors {
 		if rate := s.Clamp(*s.Probes[i].Goodput * factor); low < rate && rate < high {
 			return rate
 		}

@@ -49,6 +49,13 @@ func TestRequests_verdictsAreTrue(t *testing.T) {
 	const atOnce = 4
 	turns := make(chan struct{}, atOnce)
 	var running sync.WaitGroup
+	running.Go(func() {
+		t.Run("late-binding/unroutable/queue", func(t *testing.T) {
+			profile := shopProfile(dir, shop, "", "queue")
+			profile["service"].(object)["also"] = object{"relay": []string{build(t, "./testdata/latebinding"), "shipping", shop, "relay"}}
+			producerCell{drill: "unroutable"}.run(t, spillway, profile)
+		})
+	})
 	for i, c := range producerCells {
 		for k, way := range []string{"queue", "path", "key"} {
 			if !*whole && (!c.quick || i%3 != k) {

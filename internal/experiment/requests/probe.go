@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"spillway/internal/broker"
+	"spillway/internal/broker/admin"
 	"spillway/internal/measure/wiretap"
 	"spillway/loadgen/publish"
 )
@@ -26,7 +27,7 @@ const (
 	startingFor = 5 * time.Second
 	// eventTimeout is how long the first event may take. A relay may start after the API.
 	eventTimeout = 30 * time.Second
-	probePoll    = 20 * time.Millisecond
+	probePoll    = 50 * time.Millisecond
 	maxSightings = 1000
 )
 
@@ -74,16 +75,15 @@ func (t *Tracker) Probe(ctx context.Context, messages publish.Messages) error {
 // probe returns the sequence number of the latest probe.
 func (t *Tracker) probe() int64 { return firstProbe + 1 - t.sent }
 
-// AwaitEvent waits until the accepted probe has an order and an event, as the profile describes them. route
-// returns the queues that a publish may reach.
-func (t *Tracker) AwaitEvent(ctx context.Context, route func(exchange, key string) []string) error {
+// AwaitEvent waits until the accepted probe has an order and an event, as the profile describes them.
+func (t *Tracker) AwaitEvent(ctx context.Context, queues admin.Lister) error {
 	for deadline := time.Now().Add(eventTimeout); ; {
 		key, missing, err := t.probeOrder(ctx)
+		if err == nil && missing == nil {
+			missing, err = t.probeEvent(ctx, key, queues)
+		}
 		if err != nil {
 			return err
-		}
-		if missing == nil {
-			missing = t.probeEvent(key, route)
 		}
 		if missing == nil || time.Now().After(deadline) || t.hopeless(deadline) {
 			return missing
@@ -119,29 +119,47 @@ func (t *Tracker) probeOrder(ctx context.Context) (key string, missing, err erro
 	return key, missing, err
 }
 
-// probeEvent looks for the probe's event.
-func (t *Tracker) probeEvent(key string, route func(exchange, key string) []string) error {
+// probeEvent looks for the probe's event. It reads the bindings only after the publish, since a service may
+// declare them just before.
+func (t *Tracker) probeEvent(ctx context.Context, key string, queues admin.Lister) (missing, err error) {
+	own, missing := t.probePublishes(key)
+	if missing != nil {
+		return missing, nil
+	}
+	layout, err := queues.Layout(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("broker: %w", err)
+	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	own := slices.DeleteFunc(slices.Clone(t.sightings), func(s sighting) bool { return s.seq != t.probe() && (s.Key == "" || s.Key != key) })
-	t.route, t.usual = route, trail{}
+	t.route = layout.MayRoute
+	clear(t.reaches)
 	for _, s := range own {
 		if t.leadsToQueue(s.Route) {
 			t.usual.addPublish(s.EventID)
 		}
 	}
-	switch {
-	case t.usual.publishes > 0:
-		return nil
-	case len(own) > 0:
-		return fmt.Errorf("the first request's event goes to exchange %q with the key %q, which does not lead to queue %q; correct service.queue, or bind it in setup.definitions",
+	if t.usual.publishes == 0 {
+		missing = fmt.Errorf("the first request's event goes to exchange %q with the key %q, which does not lead to queue %q; correct service.queue, or bind it in setup.definitions",
 			own[0].Exchange, own[0].RoutingKey, t.cfg.Profile.Service.Queue)
+	}
+	return missing, nil
+}
+
+// probePublishes returns the publishes that name the probe, or says why there is none.
+func (t *Tracker) probePublishes(key string) ([]sighting, error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	own := slices.DeleteFunc(slices.Clone(t.sightings), func(s sighting) bool { return s.seq != t.probe() && (s.Key == "" || s.Key != key) })
+	switch {
+	case len(own) > 0:
+		return own, nil
 	case len(t.sightings) > 0 && t.keyAt != nil:
-		return fmt.Errorf("no event has the first request's key %q at message.request_key; the first event has %.100q there", key, t.sightings[0].Key)
+		return nil, fmt.Errorf("no event has the first request's key %q at message.request_key; the first event has %.100q there", key, t.sightings[0].Key)
 	case len(t.sightings) > 0:
-		return errors.New("the service has published, but no event contains the first request's {{id}}; put {{id}} into a field of the request that the event repeats, " +
+		return nil, errors.New("the service has published, but no event contains the first request's {{id}}; put {{id}} into a field of the request that the event repeats, " +
 			"or if the event has only a key that the service assigns, set message.request_key")
 	default:
-		return fmt.Errorf("the service accepted the first request, but published nothing through {{amqp}} within %v; if a relay publishes, start it with service.also", eventTimeout)
+		return nil, fmt.Errorf("the service accepted the first request, but published nothing through {{amqp}} within %v; if a relay publishes, start it with service.also", eventTimeout)
 	}
 }

@@ -27,10 +27,7 @@ func (u *System) startAndCheck(ctx context.Context, c service.Config) (*service.
 	if err != nil {
 		return nil, system.Errorf("%w", err)
 	}
-	if err = u.checkQueries(ctx); err == nil && u.producer != nil {
-		err = u.producer.awaitEvent(ctx)
-	}
-	if err != nil {
+	if err := u.checkQueries(ctx); err != nil {
 		s.Close()
 		return nil, system.Errorf("%w", err)
 	}
@@ -84,6 +81,12 @@ func (u *System) startDeclaring(ctx context.Context, c service.Config) (*service
 			return nil, err
 		}
 		return nil, fmt.Errorf("%w%s", err, d.explain())
+	}
+	if d.produces { // only its first event shows that it has bound the queue
+		if err := d.replan(ctx); err != nil {
+			s.Close()
+			return nil, err
+		}
 	}
 	d.plan.Omitted = u.Plan.Omitted
 	*u.Plan = *d.plan // in place, because the namespace shares the pointer
@@ -169,6 +172,16 @@ func (d *declarations) check(ctx context.Context) error {
 	if d.plan, err = topology.Declared(text, d.path, d.keys); err != nil && d.now().Sub(d.readySince) >= routeTimeout {
 		d.abort(err)
 	}
+	return err
+}
+
+// replan builds the plan again, from what is declared now.
+func (d *declarations) replan(ctx context.Context) error {
+	text, err := d.export(ctx)
+	if err != nil {
+		return fmt.Errorf("broker: %w", err)
+	}
+	d.plan, err = topology.Declared(text, d.path, d.keys)
 	return err
 }
 

@@ -93,7 +93,8 @@ func (p *producer) listening(ctx context.Context) error {
 type startFunc func(ctx context.Context, c service.Config) (*service.Service, error)
 
 // start is service.Start with a first request as soon as the service is up. The rest of c.Ready follows that,
-// since the request may make the service declare its queue. After a fault, the service only has to be up.
+// since the request may make the service declare its queue, and then the wait for the request's event. After a
+// fault, the service only has to be up.
 func (p *producer) start(ctx context.Context, c service.Config) (*service.Service, error) {
 	starting, abort := context.WithCancelCause(ctx)
 	defer abort(nil)
@@ -116,8 +117,15 @@ func (p *producer) start(ctx context.Context, c service.Config) (*service.Servic
 		return declared(starting)
 	}
 	s, err := service.Start(starting, c)
+	if err != nil {
+		return nil, err
+	}
 	started = true
-	return s, err
+	if err := p.awaitEvent(ctx); err != nil {
+		s.Close()
+		return nil, err
+	}
+	return s, nil
 }
 
 // awaitEvent waits for the first request's event, and lets the audit recognise events.
@@ -129,12 +137,8 @@ func (p *producer) awaitEvent(ctx context.Context) error {
 	if !ok {
 		return fmt.Errorf("request: %w by this broker", errors.ErrUnsupported)
 	}
-	layout, err := namespace.Layout(ctx)
-	if err != nil {
-		return fmt.Errorf("broker: %w", err)
-	}
 	namespace.IdentifyBy(p.StoredID)
-	return p.AwaitEvent(ctx, layout.MayRoute)
+	return p.AwaitEvent(ctx, namespace)
 }
 
 // addProducer adds the part that follows the requests. It must finish before the watcher's last poll.

@@ -191,7 +191,7 @@ linters:
             - "!**/tools/lab/**"
             - "!$test"
           deny:
-            - { pkg: spillway/internal/experiment, desc: take a run function or a result }
+            - { pkg: spillway/internal/run, desc: take a run function or a result }
             - { pkg: spillway/internal/stack, desc: take server addresses }
         analysis-reads-results: # and never touches a server
           list-mode: strict
@@ -203,16 +203,16 @@ linters:
             - spillway/internal/analysis
             - spillway/internal/broker/topology$
             - spillway/internal/input
-            - spillway/internal/measure/latency$
-            - spillway/internal/measure/storm$
+            - spillway/internal/observe/latency$
+            - spillway/internal/observe/storm$
             - spillway/internal/profile$
             - spillway/internal/result$
-            - spillway/internal/settings$
+            - spillway/internal/profile/settings$
             - spillway/loadgen/arrival$
             - spillway/workers/
         measure-only-observes:
           list-mode: lax
-          files: ["**/internal/measure/**", "!$test"]
+          files: ["**/internal/observe/**", "!$test"]
           deny:
             - { pkg: spillway/internal/analysis, desc: higher layer }
             - { pkg: spillway/internal/ui, desc: higher layer }
@@ -221,9 +221,9 @@ linters:
             - { pkg: spillway/workers$, desc: observers receive events }
         auditor-is-independent: # it shares no code with the ledger or the drivers
           list-mode: lax
-          files: ["**/internal/measure/auditor/**", "!$test"]
+          files: ["**/internal/drill/auditor/**", "!$test"]
           deny:
-            - { pkg: spillway/internal/measure, desc: the auditor keeps its own account }
+            - { pkg: spillway/internal/observe, desc: the auditor keeps its own account }
             - { pkg: spillway/internal/broker/, desc: the auditor uses the client libraries directly }
             - { pkg: spillway/internal/postgres, desc: the auditor uses the client libraries directly }
             - { pkg: spillway/internal/envelope, desc: the auditor decodes messages itself }
@@ -241,8 +241,8 @@ linters:
           deny:
             - { pkg: spillway/internal/analysis, desc: higher layer }
             - { pkg: spillway/internal/fault, desc: higher layer }
-            - { pkg: spillway/internal/measure, desc: higher layer }
-            - { pkg: spillway/internal/settings, desc: higher layer }
+            - { pkg: spillway/internal/observe, desc: higher layer }
+            - { pkg: spillway/internal/profile/settings, desc: higher layer }
             - { pkg: spillway/internal/ui, desc: higher layer }
             - { pkg: spillway/loadgen, desc: higher layer }
             - { pkg: spillway/workers, desc: higher layer }
@@ -251,10 +251,10 @@ linters:
           files: ["**/*.go", "!**/internal/broker/**", "!**/tools/**", "!$test"]
           allow: [spillway/internal/broker/rabbit/frame$]
           deny:
-            - { pkg: spillway/internal/broker/jetstream, desc: use internal/broker/open }
-            - { pkg: spillway/internal/broker/kafka, desc: use internal/broker/open }
-            - { pkg: spillway/internal/broker/rabbit, desc: use internal/broker/open }
-            - { pkg: spillway/internal/broker/sqs, desc: use internal/broker/open }
+            - { pkg: spillway/internal/broker/jetstream, desc: use internal/broker/drivers }
+            - { pkg: spillway/internal/broker/kafka, desc: use internal/broker/drivers }
+            - { pkg: spillway/internal/broker/rabbit, desc: use internal/broker/drivers }
+            - { pkg: spillway/internal/broker/sqs, desc: use internal/broker/drivers }
         clients-only-in-drivers: # and in the stack's readiness probes and the auditor
           list-mode: lax
           files:

@@ -5,7 +5,7 @@ BIN := bin/spillway
 # as in another user's checkout, so would the build.
 VCS := $(if $(shell git rev-parse HEAD 2>/dev/null),true,false)
 # Tools that bundle and test the web pages. Nothing else needs Node.js.
-WEB := internal/ui/web/node_modules/.package-lock.json
+WEB := internal/report/web/node_modules/.package-lock.json
 
 LINT := go run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0 run ./...
 
@@ -41,7 +41,7 @@ package: build ## write a .deb and a .tar.gz into dist/
 	@packaging/package.sh
 
 clean: ## remove build output; results and downloaded servers stay
-	rm -rf bin dist internal/ui/web/node_modules
+	rm -rf bin dist internal/report/web/node_modules
 
 ##@ Try it
 
@@ -115,7 +115,7 @@ api: ## fail when the public Go packages break a release: apidiff, and a program
 	go test -C tools/api -count=1 .
 
 verify: $(WEB) ## fail when a generated file is out of date, and name the command that updates it
-	go test -count=1 -run 'IsTheCommittedOne$$|^TestThePageOfMetrics|^TestTheDashboardsAre|^TestReleasedNames' ./grafana ./internal/cli ./internal/measure/metrics ./internal/profile ./internal/result/verdict ./internal/ui/web ./profiles
+	go test -count=1 -run 'IsTheCommittedOne$$|^TestThePageOfMetrics|^TestTheDashboardsAre|^TestReleasedNames' ./grafana ./internal/cli ./internal/observe/metrics ./internal/profile ./internal/validate ./internal/report/web ./profiles
 
 ##@ Regenerate files
 
@@ -123,7 +123,7 @@ schema: ## regenerate the profile schema, docs/profile.md and the table of fault
 	go test ./internal/profile -count=1 -update
 
 reference: schema ## regenerate docs/commands.md, docs/profile.md and docs/findings.md
-	go test ./internal/cli ./internal/result/verdict -count=1 -run PageIsTheCommittedOne -update
+	go test ./internal/cli ./internal/validate -count=1 -run PageIsTheCommittedOne -update
 
 released: ## add new names (flags, keys, metrics, codes) to the list of released names
 	go test ./internal/cli -count=1 -run TestReleasedNames -update
@@ -132,7 +132,7 @@ api-data: ## regenerate the API data of each release in tools/api/testdata; need
 	go test -C tools/api -count=1 . -update
 
 metrics: ## regenerate the table in METRICS.md
-	go test ./internal/measure/metrics -count=1 -run TestThePageOfMetrics -update
+	go test ./internal/observe/metrics -count=1 -run TestThePageOfMetrics -update
 
 dashboards: ## regenerate grafana/dashboards
 	go test ./grafana -count=1 -update
@@ -140,13 +140,13 @@ dashboards: ## regenerate grafana/dashboards
 screenshots: setup ## retake docs/report.png and docs/live.png from a real run; needs Chromium: a minute
 	@tools/test-needs.sh chromium && go run ./tools/screenshots
 
-$(WEB): internal/ui/web/package-lock.json
+$(WEB): internal/report/web/package-lock.json
 	@command -v npm >/dev/null || { echo "Node.js and npm are missing, which bundle and test the pages: install Debian's package npm" >&2; exit 1; }
-	cd internal/ui/web && npm ci --silent --prefer-offline
+	cd internal/report/web && npm ci --silent --prefer-offline
 	@touch $@
 
-web: $(WEB) ## bundle internal/ui/web/src into dist; needs Node.js
-	cd internal/ui/web && rm -rf dist && node build.mjs
+web: $(WEB) ## bundle internal/report/web/src into dist; needs Node.js
+	cd internal/report/web && rm -rf dist && node build.mjs
 
 ##@ Measure spillway itself
 
@@ -216,7 +216,7 @@ frameworks-nightly: setup ## run the framework examples in four scenarios and co
 
 compose-nightly: setup ## bring the compose file up ten times, each time with a run, and kill a service in a container, on Docker or Podman: ten minutes
 	@tools/compose.sh 10
-	@tools/podman/run.sh env SPILLWAY_TEST_IMAGE=localhost/tools go test -count=1 -run Container ./internal/experiment/service
+	@tools/podman/run.sh env SPILLWAY_TEST_IMAGE=localhost/tools go test -count=1 -run Container ./internal/target/process
 
 workflows-nightly: setup ## run the example workflows as GitHub and GitLab do: ten minutes
 	NIGHTLY=1 go test ./docs -count=1 -timeout 1h -run TestAWorkflow -v

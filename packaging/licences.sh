@@ -29,7 +29,7 @@ texts() {
 echo "spillway has the Apache License 2.0, which is the first text below. It holds the parts that are named after it, each with its own licence."
 part spillway LICENSE
 part "The Go runtime and standard library, $(go env GOVERSION)" "$(go env GOROOT)/LICENSE"
-part "uPlot, in the pages" internal/ui/web/dist/LICENSE.uPlot
+part "uPlot, in the pages" internal/report/web/dist/LICENSE.uPlot
 texts | while IFS=$'\t' read -r module file; do
 	part "$module, $(basename "$file")" "$file"
 done

@@ -118,11 +118,11 @@ concurrent_tests() {
 
 # These packages compute in one goroutine, which the linter holds them to (depguard, single-goroutine). The race detector would find nothing in
 # them and make them ten times slower.
-alone=(./internal/analysis/{compare,gate,plan,plan/sim,search,stats,sweep} ./internal/measure/{ledger/worlds,sparse} ./internal/experiment/drill
-	./internal/input/textfile ./tools/lab/{growth,known} ./loadgen/{captured,random,template})
+alone=(./internal/analysis/{compare,gate,plan,plan/sim,search,stats,sweep} ./internal/observe/ledger/simulation ./internal/sys/sparse ./internal/drill
+	./internal/input/textfile ./tools/lab/{growth,simulated} ./loadgen/{captured,random,template})
 # What these do can all be reached by their own tests, so nine tenths of it must be. Those that share nothing are like the ones above.
 covered_alone=(./internal/broker/topology ./loadgen/arrival ./workers/breaker)
-covered=(./internal/measure/ledger ./workers/retry "${covered_alone[@]}")
+covered=(./internal/observe/ledger ./workers/retry "${covered_alone[@]}")
 
 # low_coverage prints the covered packages of which less than 90 % is known to be reached, from the output of go test.
 low_coverage() {
@@ -145,7 +145,7 @@ compute() {
 	local failed=0
 	tests "${alone[@]}" || failed=1
 	tests -cover "${covered_alone[@]}" || failed=1
-	concurrent_tests -cover ./internal/measure/ledger ./workers/retry || failed=1
+	concurrent_tests -cover ./internal/observe/ledger ./workers/retry || failed=1
 	concurrent_tests "${others[@]}" || failed=1
 	[ "$tier" = short ] || step "servers on PATH" tools/test-host.sh || failed=1
 	return "$failed"

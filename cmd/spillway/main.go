@@ -7,12 +7,12 @@ import (
 	"os"
 
 	"spillway/internal/cli"
-	"spillway/internal/experiment/cleanup"
-	"spillway/internal/experiment/inventory"
-	"spillway/internal/experiment/workergroup"
-	"spillway/internal/measure/metrics/lastscrape"
+	"spillway/internal/observe/metrics/lastscrape"
 	"spillway/internal/stack"
 	"spillway/internal/sys/child"
+	"spillway/internal/target/builtin/workload"
+	"spillway/internal/target/cleanup"
+	"spillway/internal/target/workergroup"
 )
 
 func main() {
@@ -30,8 +30,8 @@ func main() {
 	if cleanup.IsChild() { // cleans up if the parent is killed
 		os.Exit(cleanup.RunChild())
 	}
-	if inventory.IsChild() { // makes the external calls that the parent's workers have recorded
-		os.Exit(inventory.RunChild())
+	if workload.IsChild() { // makes the external calls that the parent's workers have recorded
+		os.Exit(workload.RunChild())
 	}
 	if lastscrape.IsChild() { // serves Prometheus's last scrape after the run
 		os.Exit(lastscrape.RunChild())

@@ -13,8 +13,8 @@ import (
 
 	"spillway/internal/input/secret"
 	"spillway/internal/profile"
+	"spillway/internal/report"
 	"spillway/internal/result"
-	"spillway/internal/ui/report"
 )
 
 // saveAnswer saves an answer, which is the result of a command with several runs, such as search or

@@ -8,10 +8,10 @@ import (
 
 	"spillway/internal/analysis/gate"
 	"spillway/internal/input/secret"
+	"spillway/internal/report"
 	"spillway/internal/result"
 	"spillway/internal/result/resulttest"
 	"spillway/internal/testutil/must"
-	"spillway/internal/ui/report"
 )
 
 func passedGate() *gate.Answer {

@@ -17,8 +17,8 @@ import (
 	"spillway/internal/analysis/sweep"
 	"spillway/internal/input/textfile"
 	"spillway/internal/profile"
+	"spillway/internal/report"
 	"spillway/internal/result"
-	"spillway/internal/ui/report"
 )
 
 // followUp is a command to run after an answer, and the reason. The zero value is none.

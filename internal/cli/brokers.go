@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"spillway/internal/broker/admin"
-	"spillway/internal/broker/open"
+	"spillway/internal/broker/drivers"
 	"spillway/internal/profile"
 )
 
@@ -18,7 +18,7 @@ func (f *serverFlags) uriBroker() string {
 	if f == nil {
 		return ""
 	}
-	return open.BrokerName(f.uris)
+	return drivers.BrokerName(f.uris)
 }
 
 // broker is like uriBroker, but defaults to RabbitMQ.
@@ -118,16 +118,16 @@ func userIn(uris []string) *url.Userinfo {
 }
 
 // openBroker returns the broker at an address. Errors name the flag or variable at fault.
-func (f *serverFlags) openBroker(a open.Address) (admin.Broker, error) {
-	b, err := open.Broker(a)
+func (f *serverFlags) openBroker(a drivers.Address) (admin.Broker, error) {
+	b, err := drivers.Broker(a)
 	if err == nil {
 		return b, nil
 	}
 	origin := f.origin("uri")
 	switch {
-	case errors.Is(err, open.ErrManagement):
+	case errors.Is(err, drivers.ErrManagement):
 		origin = f.origin("management")
-	case errors.Is(err, open.ErrCredentials):
+	case errors.Is(err, drivers.ErrCredentials):
 		origin = f.origin("credentials")
 	case errors.Is(err, admin.ErrBadTLS):
 		origin = cmp.Or(f.tlsOrigins(), origin)

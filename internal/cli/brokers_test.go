@@ -10,10 +10,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"spillway/internal/experiment/load"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
+	"spillway/internal/traffic"
 	"spillway/profiles"
 )
 
@@ -85,7 +85,7 @@ func runIn(t *testing.T, variables map[string]string, args ...string) error {
 func callIn(t *testing.T, variables map[string]string, args ...string) error {
 	t.Helper()
 	var output strings.Builder
-	a := &app{stdout: &output, stderr: &output, getenv: func(name string) string { return variables[name] }, files: load.Files{}}
+	a := &app{stdout: &output, stderr: &output, getenv: func(name string) string { return variables[name] }, files: traffic.Files{}}
 	root := a.newRoot()
 	root.SetArgs(args)
 	return root.ExecuteContext(t.Context())

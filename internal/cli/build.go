@@ -7,9 +7,9 @@ import (
 	"io"
 	"slices"
 
-	"spillway/internal/experiment/service"
 	"spillway/internal/input/secret"
 	"spillway/internal/profile"
+	"spillway/internal/target/process"
 )
 
 var errTwoBuilds = errors.New("the profiles have the same service.command, so one service.build would overwrite the other; " +
@@ -47,14 +47,14 @@ func overwrite(a, b *profile.UserService) bool {
 }
 
 // runBuild runs the service.build of a profile, if it has one. what names the code that it builds.
-func runBuild(ctx context.Context, log io.Writer, p *profile.Profile, in *service.Checkout, what string) error {
+func runBuild(ctx context.Context, log io.Writer, p *profile.Profile, in *process.Checkout, what string) error {
 	if len(p.Service.Build) == 0 {
 		return nil
 	}
 	p.AddSecrets(secret.From(ctx))
-	service.AddSecrets(p, secret.From(ctx))
+	process.AddSecrets(p, secret.From(ctx))
 	fmt.Fprintf(log, "service.build: building %s\n", what)
-	switch err := service.Build(ctx, p.Service.Build, in.In(p.Service.Dir)); {
+	switch err := process.Build(ctx, p.Service.Build, in.In(p.Service.Dir)); {
 	case err == nil:
 		return nil
 	case in != nil:

@@ -12,10 +12,10 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"spillway/internal/experiment/load"
 	"spillway/internal/input/secret"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/traffic"
 	"spillway/profiles"
 )
 
@@ -27,7 +27,7 @@ type app struct {
 	status *statusLine // nil unless stdout is a terminal
 
 	interrupted    <-chan struct{}        // closed when the command's context is done; may be nil
-	files          load.Files             // files that this command's profiles refer to
+	files          traffic.Files          // files that this command's profiles refer to
 	built          []*profile.UserService // the services that this command has built
 	printedNotices []string               // notices and warnings, so that each is printed once
 }
@@ -39,7 +39,7 @@ func Run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	secrets := secretsOf(args)
 	status := newStatusLine(stdout, os.Getenv, secrets.Redact)
 	ctx, stderr = secret.NewContext(ctx, secrets), secrets.Messages(status.above(stderr))
-	a := &app{stdout: secrets.Documents(out), stderr: stderr, getenv: os.Getenv, status: status, interrupted: ctx.Done(), files: load.Files{}}
+	a := &app{stdout: secrets.Documents(out), stderr: stderr, getenv: os.Getenv, status: status, interrupted: ctx.Done(), files: traffic.Files{}}
 	root := a.newRoot()
 	root.SetArgs(args)
 	err := out.finish(root.ExecuteContext(ctx))

@@ -10,10 +10,10 @@ import (
 	"runtime"
 	"syscall"
 
-	"spillway/internal/experiment/host"
-	"spillway/internal/experiment/system/builtin"
-	"spillway/internal/measure/metrics"
+	"spillway/internal/observe/host"
+	"spillway/internal/observe/metrics"
 	"spillway/internal/stack"
+	"spillway/internal/target/builtin"
 )
 
 // Recommended resources for a run with local servers. Too little CPU or memory is only a note.

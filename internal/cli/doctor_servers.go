@@ -7,14 +7,14 @@ import (
 	"slices"
 
 	"spillway/internal/broker/admin"
-	"spillway/internal/experiment"
-	"spillway/internal/experiment/injector"
-	"spillway/internal/experiment/system"
-	"spillway/internal/experiment/system/builtin"
 	"spillway/internal/fault"
+	"spillway/internal/fault/injector"
 	"spillway/internal/postgres"
 	"spillway/internal/profile"
+	"spillway/internal/run"
 	"spillway/internal/stack"
+	"spillway/internal/target"
+	"spillway/internal/target/builtin"
 )
 
 // diagnosis collects the doctor's checks. It is not safe for concurrent use.
@@ -27,7 +27,7 @@ type diagnosis struct {
 	source        *stack.Candidate // where a run would get local servers; nil if no source is usable
 	started       *stack.Selection // servers started for the checks, or nil
 	disruptionErr error            // why faults cannot be injected into the started servers, or nil
-	servers       experiment.Servers
+	servers       run.Servers
 	broker        admin.Broker // nil if there is no broker to check
 	db            *postgres.DB // nil if there is no database to check
 }
@@ -90,7 +90,7 @@ func (d *diagnosis) hostsAllowed() bool {
 		}
 		hosts = append(hosts, database...)
 	}
-	err := system.CheckHosts(hosts, d.flags.allowHosts)
+	err := target.CheckHosts(hosts, d.flags.allowHosts)
 	if err != nil {
 		d.add(required("servers", "hosts", false, err.Error(), ""))
 	}

@@ -11,12 +11,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"spillway/internal/experiment"
-	"spillway/internal/experiment/drill"
-	"spillway/internal/experiment/drill/audit"
+	"spillway/internal/drill"
+	"spillway/internal/drill/crosscheck"
 	"spillway/internal/fault"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/run"
 	"spillway/profiles"
 )
 
@@ -131,7 +131,7 @@ func (a *app) drill(cmd *cobra.Command, names []string, f *drillFlags) error {
 		return err
 	}
 	dir := f.dir()
-	lock, err := experiment.LockDir(dir)
+	lock, err := run.LockDir(dir)
 	if err != nil {
 		return environmentError(err)
 	}
@@ -285,7 +285,7 @@ func drillExit(ctx context.Context, outcomes []drill.Outcome) error {
 	skipped, codes := 0, map[int]bool{}
 	for _, o := range outcomes {
 		switch {
-		case audit.Disagrees(&o):
+		case crosscheck.Disagrees(&o):
 			return exitWith(result.ExitInternal)
 		case o.Status == drill.Skipped:
 			skipped++

@@ -9,12 +9,12 @@ import (
 	"strings"
 	"time"
 
-	"spillway/internal/experiment"
-	"spillway/internal/experiment/drill"
-	"spillway/internal/experiment/drill/audit"
+	"spillway/internal/drill"
+	"spillway/internal/drill/crosscheck"
 	"spillway/internal/fault"
 	"spillway/internal/input/secret"
 	"spillway/internal/profile"
+	"spillway/internal/run"
 	"spillway/internal/stack"
 )
 
@@ -27,7 +27,7 @@ type drillRunner struct {
 	servers *drillServers
 	export  *exporter
 
-	defaultDrain bool // see experiment.Options.DefaultDrain
+	defaultDrain bool // see run.Options.DefaultDrain
 }
 
 // newDrillRunner opens the progress panel. The caller must close the runner.
@@ -85,24 +85,24 @@ func (r *drillRunner) ExitCode(err error) int { return exitCode(err) }
 
 func (r *drillRunner) Run(ctx context.Context, job drill.Job, dir string) drill.Outcome {
 	started := time.Now()
-	options := experiment.Options{
+	options := run.Options{
 		Profile: job.Profile, Servers: r.servers.current, RunID: newRunID(started), Dir: dir, Version: version, Revision: revision(),
-		Keep: keepPolicy(r.flags.keep, experiment.KeepNone), AllowHosts: r.flags.servers.allowHosts, Files: r.app.files, Log: r.panel, Progress: r.panel.show,
+		Keep: keepPolicy(r.flags.keep, run.KeepNone), AllowHosts: r.flags.servers.allowHosts, Files: r.app.files, Log: r.panel, Progress: r.panel.show,
 		DefaultDrain: r.defaultDrain, Pairing: job.Pairing, Drill: job.Nested,
 	}
 	if job.Nested {
-		options.Servers.Shared, options.Keep = nil, experiment.KeepNone // a second lease could wait for the first
+		options.Servers.Shared, options.Keep = nil, run.KeepNone // a second lease could wait for the first
 	} else {
 		r.export.add(&options, job.Name)
 	}
 	if drill.IsRandom(job.Name) {
-		audit.Attach(&options)
+		crosscheck.Attach(&options)
 	}
 	trial := &serviceTrial{Trial: job.Trial, servers: &r.flags.servers}
 	if job.Trial != nil {
 		trial.attach(&options)
 	}
-	res, err := experiment.Run(ctx, options)
+	res, err := run.Run(ctx, options)
 	o := drill.NewOutcome(job.Name, res, err, time.Since(started).Seconds())
 	if res == nil && err != nil {
 		o.ExitCode = exitCode(runError(ctx, err))
@@ -124,18 +124,18 @@ type drillServers struct {
 	panel *panel
 
 	nodes   int // node count of the current broker; 0 if there is none
-	current experiment.Servers
+	current run.Servers
 	stop    func() error // nil if there is nothing to stop
 }
 
 // acquire returns servers for a profile. The error wraps fault.ErrUnavailable if this machine
 // cannot run the required cluster.
-func (s *drillServers) acquire(ctx context.Context, p *profile.Profile) (experiment.Servers, error) {
+func (s *drillServers) acquire(ctx context.Context, p *profile.Profile) (run.Servers, error) {
 	if p.Topology.Nodes <= s.nodes {
 		return s.current, nil
 	}
 	if err := s.release(); err != nil {
-		return experiment.Servers{}, err
+		return run.Servers{}, err
 	}
 	servers, stop, err := s.app.acquireServers(ctx, s.flags, p, s.panel)
 	if errors.Is(err, stack.ErrNoCluster) {

@@ -14,9 +14,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"spillway/internal/experiment"
-	"spillway/internal/experiment/drill"
+	"spillway/internal/drill"
 	"spillway/internal/profile"
+	"spillway/internal/run"
 	"spillway/internal/stack"
 	"spillway/profiles"
 )
@@ -52,13 +52,13 @@ func (a *app) drillService(cmd *cobra.Command, args []string, f *drillFlags) err
 	}
 	a.warnIgnoredInstances()
 	page := filepath.Join(dir, drill.FilePage)
-	if err := experiment.CheckDir(dir); err != nil {
+	if err := run.CheckDir(dir); err != nil {
 		return environmentError(err)
 	}
 	if err := checkWritable(f.outputFiles()...); err != nil {
 		return err
 	}
-	lock, err := experiment.LockDir(dir)
+	lock, err := run.LockDir(dir)
 	if err != nil {
 		return environmentError(err)
 	}
@@ -159,7 +159,7 @@ func (r *suiteRun) parse(sets ...[]profile.Set) (*profile.Profile, error) {
 // runAll starts the servers, unless no drill can run, and returns an outcome for every drill. It
 // fails only if the build fails, or the servers do not start.
 func (r *suiteRun) runAll(ctx context.Context, runner *drillRunner, dir string, drills []drill.ServiceDrill) (_ []drill.Outcome, err error) {
-	var servers experiment.Servers
+	var servers run.Servers
 	best := drill.Suite{Profile: r.suite.Profile, OwnBroker: true, OwnDatabase: true}
 	if slices.ContainsFunc(drills, func(d drill.ServiceDrill) bool { _, skip := best.Settings(&d); return skip == "" }) {
 		if err := r.app.build(ctx, runner.panel, r.suite.Profile); err != nil {

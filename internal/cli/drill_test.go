@@ -8,11 +8,11 @@ import (
 	"testing"
 	"time"
 
-	"spillway/internal/broker/open"
-	"spillway/internal/experiment"
-	"spillway/internal/experiment/drill"
+	"spillway/internal/broker/drivers"
+	"spillway/internal/drill"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/run"
 	"spillway/internal/stack"
 	"spillway/internal/testutil/must"
 	"spillway/profiles"
@@ -50,7 +50,7 @@ func TestDrill_keepsOutcomesIfServersFailToStart(t *testing.T) {
 	runner := a.newDrillRunner(f, &exporter{})
 	t.Cleanup(runner.panel.close)
 	at := closedAddress(t)
-	servers := experiment.Servers{Broker: open.Address{URIs: []string{"amqp://" + at + "/"}}, Postgres: "postgres://" + at + "/d"}
+	servers := run.Servers{Broker: drivers.Address{URIs: []string{"amqp://" + at + "/"}}, Postgres: "postgres://" + at + "/d"}
 	runner.servers.nodes, runner.servers.current = 1, servers
 	run := runner.series(t.TempDir())
 	must.Do(t, run.Run(t.Context(), []drill.Job{drillNamed(t, "poison"), drillNamed(t, "leader-loss"), drillNamed(t, "partition")}))

@@ -5,12 +5,12 @@ import (
 	"path/filepath"
 	"strings"
 
-	"spillway/internal/experiment"
-	"spillway/internal/experiment/drill"
+	"spillway/internal/drill"
 	"spillway/internal/input/secret"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/result/journal"
+	"spillway/internal/run"
 )
 
 // serviceTrial judges the run of a service drill before its result is saved.
@@ -21,10 +21,10 @@ type serviceTrial struct {
 }
 
 // attach adds the settings and the callback of the trial to a run.
-func (t *serviceTrial) attach(o *experiment.Options) {
+func (t *serviceTrial) attach(o *run.Options) {
 	t.Result = nil // discard the result of an earlier attempt
 	o.Drill, o.UntilHealed, o.CatchUp = true, t.Drill.UntilHealed || t.CatchUp, t.CatchUp
-	o.Judged = func(_ context.Context, res *result.Result, _ experiment.Leftovers) {
+	o.Judged = func(_ context.Context, res *result.Result, _ run.Leftovers) {
 		t.Result = res
 		t.judgement = t.Judge()
 		t.judgement.AlignResult(res)

@@ -7,9 +7,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"spillway/internal/report"
 	"spillway/internal/result"
 	"spillway/internal/result/journal"
-	"spillway/internal/ui/report"
 )
 
 func (a *app) newExplain() *cobra.Command {

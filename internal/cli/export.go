@@ -12,9 +12,9 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"spillway/internal/experiment"
-	"spillway/internal/measure/metrics"
-	"spillway/internal/measure/metrics/remotewrite"
+	"spillway/internal/observe/metrics"
+	"spillway/internal/observe/metrics/remotewrite"
+	"spillway/internal/run"
 )
 
 // exportFlags configure the export of metrics to Prometheus, and the Grafana link.
@@ -34,7 +34,7 @@ func (f *exportFlags) register(flags *pflag.FlagSet) {
 
 // exporter exports the metrics of all runs of one command.
 type exporter struct {
-	endpoint *experiment.Endpoint
+	endpoint *run.Endpoint
 	remote   *remotewrite.Client // nil without --remote-write
 	warn     func(format string, args ...any)
 	command  string
@@ -59,14 +59,14 @@ func (a *app) newExporter(ctx context.Context, f *exportFlags, command string) (
 		return nil, err
 	}
 	return &exporter{
-		endpoint: &experiment.Endpoint{Addr: f.addr, Push: remote.Watch}, remote: remote, warn: a.warn,
+		endpoint: &run.Endpoint{Addr: f.addr, Push: remote.Watch}, remote: remote, warn: a.warn,
 		command: command, labels: f.labels, grafana: grafana, started: time.Now(),
 	}, nil
 }
 
 // add registers a run and gives it two labels: "command", and "settings", which distinguishes it
 // from the command's other runs. The user's labels take precedence.
-func (e *exporter) add(o *experiment.Options, settingsLabel string) {
+func (e *exporter) add(o *run.Options, settingsLabel string) {
 	o.Metrics, o.Labels = e.endpoint, map[string]string{"command": e.command, "settings": settingsLabel}
 	maps.DeleteFunc(o.Labels, func(name, _ string) bool { return o.Profile.Labels[name] != "" })
 	maps.Copy(o.Labels, e.labels)

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"spillway/internal/analysis/search"
-	"spillway/internal/experiment"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/run"
 	"spillway/internal/testutil/must"
 )
 
@@ -56,7 +56,7 @@ func TestExportFlags_validatedBeforeAnyRun(t *testing.T) {
 func TestExporter_labelsRunsWithSettings(t *testing.T) {
 	t.Parallel()
 	e := exporter{command: "sweep", labels: map[string]string{"commit": "abc"}}
-	o := experiment.Options{Profile: &profile.Profile{Labels: map[string]string{"command": "mine"}}}
+	o := run.Options{Profile: &profile.Profile{Labels: map[string]string{"command": "mine"}}}
 	e.add(&o, "workers.count=2")
 	if want := map[string]string{"commit": "abc", "settings": "workers.count=2"}; !maps.Equal(o.Labels, want) {
 		t.Errorf("labels %v, want %v", o.Labels, want)

@@ -16,13 +16,13 @@ import (
 
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/gate"
-	"spillway/internal/experiment/service"
 	"spillway/internal/input/secret"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/stack"
 	"spillway/internal/sys/child"
 	"spillway/internal/sys/git"
+	"spillway/internal/target/process"
 )
 
 // baseGate compares the working tree, the candidate, with a copy of the commit at which HEAD left
@@ -150,7 +150,7 @@ func (b *baseGate) checkOut(ctx context.Context, dir string) error {
 			originals = append(originals, path)
 		}
 	}
-	b.base.checkout, b.base.workingTree = service.NewCheckout(root, b.repo.Prefix, originals...), b.repo.Root
+	b.base.checkout, b.base.workingTree = process.NewCheckout(root, b.repo.Prefix, originals...), b.repo.Root
 	return os.MkdirAll(b.base.checkout.Dir, 0o755)
 }
 

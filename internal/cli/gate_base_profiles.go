@@ -13,9 +13,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"spillway/internal/analysis/compare"
-	"spillway/internal/experiment/load"
-	"spillway/internal/experiment/service"
 	"spillway/internal/profile"
+	"spillway/internal/target/process"
+	"spillway/internal/traffic"
 	"spillway/profiles"
 )
 
@@ -62,12 +62,12 @@ func (b *baseGate) readBaseProfile(path, name string, o overrides) (*profile.Pro
 	if err != nil {
 		return nil, err
 	}
-	source.Name, b.base.files = name, load.Files{}
-	p, err := parseProfile(source, o, b.base.files.Reader(filepath.Dir(path)), service.Check(b.base.checkout))
+	source.Name, b.base.files = name, traffic.Files{}
+	p, err := parseProfile(source, o, b.base.files.Reader(filepath.Dir(path)), process.Check(b.base.checkout))
 	if err != nil {
 		return nil, err
 	}
-	files := append(load.FileNames(p), path, b.base.checkout.Path(p.Service.Dir))
+	files := append(traffic.FileNames(p), path, b.base.checkout.Path(p.Service.Dir))
 	for _, template := range p.Service.Files {
 		files = append(files, b.base.checkout.Path(template))
 	}
@@ -110,7 +110,7 @@ func (b *baseGate) withWorkloadOf(base, candidate *profile.Profile) (*profile.Pr
 			reflect.ValueOf(key.to).Elem().Set(reflect.ValueOf(key.from).Elem())
 		}
 	}
-	for _, name := range load.FileNames(&profile.Profile{Load: base.Load, Message: base.Message}) {
+	for _, name := range traffic.FileNames(&profile.Profile{Load: base.Load, Message: base.Message}) {
 		if own, found := b.app.files[name]; found && own.SHA256 != b.base.files[name].SHA256 {
 			edited = append(edited, profile.Printable(name))
 		}
@@ -121,7 +121,7 @@ func (b *baseGate) withWorkloadOf(base, candidate *profile.Profile) (*profile.Pr
 	}
 	keys := strings.Join(slices.Compact(edited), ", ")
 	b.caveats = append(b.caveats, "edits of "+keys+" apply only once merged")
-	merged, err := parseProfile(profile.Source{Name: "the combined profile", Data: profile.MarshalWithSecrets(&p)}, overrides{}, service.Check(nil))
+	merged, err := parseProfile(profile.Source{Name: "the combined profile", Data: profile.MarshalWithSecrets(&p)}, overrides{}, process.Check(nil))
 	if err != nil {
 		return nil, usageError(fmt.Errorf("the candidate cannot run with the %s of %s, so merge that edit by itself first: %w", keys, b.name, err))
 	}

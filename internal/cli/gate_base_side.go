@@ -11,17 +11,17 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"spillway/internal/experiment/load"
-	"spillway/internal/experiment/service"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/target/process"
+	"spillway/internal/traffic"
 )
 
 // baseSide is the base of a gate with --base. Its checks keep it from running the candidate's code,
 // with which every change would pass.
 type baseSide struct {
-	checkout    *service.Checkout
-	files       load.Files
+	checkout    *process.Checkout
+	files       traffic.Files
 	inputs      []string // real paths of the profile and its files, which spillway reads itself
 	workingTree string
 
@@ -39,7 +39,7 @@ func (s *baseSide) checkOwn(path string) error {
 
 // checkComplete returns an error if a command names a file of the working tree that the base lacks.
 func (s *baseSide) checkComplete(command []string, dir string) error {
-	for _, file := range filesOf(command, service.InDir(dir)) {
+	for _, file := range filesOf(command, process.InDir(dir)) {
 		if isWithin(realPath(filepath.Dir(file)), s.workingTree) && !fileExists(s.checkout.Path(file)) {
 			return fmt.Errorf("its checkout has no %s, which Git does not track; let service.build create it", profile.Printable(file))
 		}

@@ -8,8 +8,8 @@ import (
 	"unicode"
 
 	"spillway/internal/analysis/compare"
-	"spillway/internal/experiment/service"
 	"spillway/internal/profile"
+	"spillway/internal/target/process"
 )
 
 // commandKeys are the profile keys that start the user's code. In a baseline they name the build of
@@ -74,7 +74,7 @@ func pointToBase(settings []compare.Difference, candidate *profile.Profile) []st
 func sameProgram(baseline, candidate *profile.Profile) string {
 	for i := range commandKeys {
 		a, b := *commandsOf(baseline)[i], *commandsOf(candidate)[i]
-		filesA, filesB := filesOf(a, service.InDir(baseline.Service.Dir)), filesOf(b, service.InDir(candidate.Service.Dir))
+		filesA, filesB := filesOf(a, process.InDir(baseline.Service.Dir)), filesOf(b, process.InDir(candidate.Service.Dir))
 		if len(filesB) == 0 || !slices.EqualFunc(filesA, filesB, sameFile) {
 			continue
 		}
@@ -89,7 +89,7 @@ func sameProgram(baseline, candidate *profile.Profile) string {
 
 // filesOf returns the program of a command, and the files and directories that its arguments name:
 // the code may be the script of an interpreter, or be on a class path.
-func filesOf(command []string, in *service.Checkout) []string {
+func filesOf(command []string, in *process.Checkout) []string {
 	if len(command) == 0 {
 		return nil
 	}

@@ -15,9 +15,9 @@ import (
 
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/gate"
-	"spillway/internal/experiment/load"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/traffic"
 )
 
 // gateRecorded judges existing runs.
@@ -241,14 +241,14 @@ func baselineProfile(dir string) *profile.Profile {
 // them there. A baseline lists such copies so that obsolete ones can be removed, but those of
 // earlier releases have no list.
 func unlistedCopies(p *profile.Profile) []string {
-	return slices.DeleteFunc(load.FileNames(p), func(name string) bool { return !gate.IsCopyName(name) })
+	return slices.DeleteFunc(traffic.FileNames(p), func(name string) bool { return !gate.IsCopyName(name) })
 }
 
 // copyFiles copies the files that a profile refers to into the baseline in dir, which needs them to
 // run, and removes obsolete copies. copies names the earlier copies that the baseline does not
 // list.
 func (a *app) copyFiles(dir string, p *profile.Profile, copies []string) error {
-	existing := slices.DeleteFunc(load.FileNames(p), func(name string) bool { return !fileExists(filepath.Join(dir, name)) }) // these may be the user's own, so they are not listed as copies
+	existing := slices.DeleteFunc(traffic.FileNames(p), func(name string) bool { return !fileExists(filepath.Join(dir, name)) }) // these may be the user's own, so they are not listed as copies
 	kept, err := a.files.Keep(dir, p)
 	if err != nil {
 		return err
@@ -260,10 +260,10 @@ func (a *app) copyFiles(dir string, p *profile.Profile, copies []string) error {
 	if err != nil {
 		return err
 	}
-	for _, name := range load.FileNames(kept) {
+	for _, name := range traffic.FileNames(kept) {
 		if !slices.Contains(existing, name) {
 			copies = append(copies, name)
 		}
 	}
-	return b.UpdateCopies(copies, load.FileNames(kept))
+	return b.UpdateCopies(copies, traffic.FileNames(kept))
 }

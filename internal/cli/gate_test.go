@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"spillway/internal/analysis/gate"
-	"spillway/internal/experiment/load"
 	"spillway/internal/result"
 	"spillway/internal/result/resulttest"
 	"spillway/internal/testutil/must"
+	"spillway/internal/traffic"
 )
 
 // gateFixture holds the directories of a baseline with recorded runs, of equivalent runs, and of
@@ -298,6 +298,6 @@ func TestGate_acceptsServiceWhoseCommitsAreRead(t *testing.T) {
 	if code, out, errs := runCommand(t, "", "gate", "--baseline", baseline, "--accept", "first", filepath.Join(home, "p.yaml")); code != result.ExitPass {
 		t.Fatalf("exit %d\n%s%s", code, out, errs)
 	}
-	a := &app{stdout: t.Output(), stderr: t.Output(), getenv: func(string) string { return "" }, files: load.Files{}}
+	a := &app{stdout: t.Output(), stderr: t.Output(), getenv: func(string) string { return "" }, files: traffic.Files{}}
 	must.Get(a.gateProfiles(a.newRoot(), nil, &gateFlags{baseline: baseline}))(t)
 }

@@ -11,8 +11,8 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"spillway/internal/experiment/instances"
 	"spillway/internal/profile"
+	"spillway/internal/run/instances"
 )
 
 // tokenVariable holds the shared secret that authenticates the instances of a run. It has no flag,

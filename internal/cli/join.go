@@ -10,9 +10,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"spillway/internal/experiment/instances"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/run/instances"
 )
 
 type joinFlags struct {

@@ -11,7 +11,7 @@ import (
 	"github.com/goccy/go-yaml"
 	"github.com/spf13/pflag"
 
-	"spillway/internal/experiment/instances"
+	"spillway/internal/run/instances"
 	"spillway/internal/testutil/must"
 )
 

@@ -14,28 +14,28 @@ import (
 
 	"spillway/internal/analysis/compare"
 	"spillway/internal/broker/topology"
-	"spillway/internal/experiment"
-	"spillway/internal/experiment/instances"
-	"spillway/internal/experiment/load"
-	"spillway/internal/experiment/service"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/run"
+	"spillway/internal/run/instances"
 	"spillway/internal/stack"
+	"spillway/internal/target/process"
+	"spillway/internal/traffic"
 )
 
 // runner executes a series of comparable runs on one set of servers. It holds the machine-wide
 // lock, so that no other series runs at the same time and disturbs the measurements.
 type runner struct {
-	servers             experiment.Servers
+	servers             run.Servers
 	allowHosts          []string
-	files               load.Files
-	checkout            *service.Checkout // where the service runs; nil is the working directory
+	files               traffic.Files
+	checkout            *process.Checkout // where the service runs; nil is the working directory
 	base                *baseSide         // side A of a series, if that is another revision
 	panel               *panel
 	export              *exporter
 	release             []func() error   // in order of acquisition
 	instances           instances.Config // the zero value means this machine only
-	counts              bool             // see experiment.Options
+	counts              bool             // see run.Options
 	first               *result.Result   // first run executed or loaded
 	notedEarlierRelease bool             // the user was told that a directory is from an earlier release
 }
@@ -117,14 +117,14 @@ func (rn *runner) close() (err error) {
 // run executes one run and leaves nothing on the servers. An interrupted run returns both a result
 // and an error. settingsLabel distinguishes the run from the others.
 func (rn *runner) run(ctx context.Context, p *profile.Profile, settingsLabel, dir string, early earlyEnd) (*result.Result, error) {
-	options := experiment.Options{
+	options := run.Options{
 		Profile: p, Servers: rn.servers, RunID: newRunID(time.Now()), Dir: dir, Version: version, Revision: revision(),
-		Keep: experiment.KeepNone, AllowHosts: rn.allowHosts, Files: rn.files, Log: rn.panel, Progress: rn.panel.show,
+		Keep: run.KeepNone, AllowHosts: rn.allowHosts, Files: rn.files, Log: rn.panel, Progress: rn.panel.show,
 		Instances: rn.instances, Counts: rn.counts, Checkout: rn.checkout,
 	}
 	early.attach(&options)
 	rn.export.add(&options, settingsLabel)
-	res, err := experiment.Run(ctx, options)
+	res, err := run.Run(ctx, options)
 	if err == nil && context.Cause(ctx) != nil {
 		err = context.Cause(ctx)
 	}

@@ -12,9 +12,9 @@ import (
 
 	"golang.org/x/term"
 
-	"spillway/internal/experiment"
+	"spillway/internal/report/live"
 	"spillway/internal/result"
-	"spillway/internal/ui/live"
+	"spillway/internal/run"
 )
 
 // panel displays a run's progress: on a terminal as a few lines redrawn each second, in a pipe as
@@ -32,8 +32,8 @@ type panel struct {
 
 	everySecond atomic.Bool // a pipe gets every state
 
-	logs     chan string              // capacity logBuffer
-	states   chan experiment.Progress // capacity 1: the latest state
+	logs     chan string       // capacity logBuffer
+	states   chan run.Progress // capacity 1: the latest state
 	dropped  atomic.Int64
 	stopOnce sync.Once
 	stop     chan struct{}
@@ -52,7 +52,7 @@ type panel struct {
 	drawnLines int      // lines on the screen; only the output goroutine uses this field and those below
 	lines      []string // the panel's current lines
 	stopping   bool     // after Ctrl-C
-	lastPiped  experiment.Progress
+	lastPiped  run.Progress
 }
 
 // logBuffer is the capacity of panel.logs, in lines: enough for the log of a run with a fault, plus
@@ -62,7 +62,7 @@ const logBuffer = 256
 func (a *app) newPanel(quiet bool) *panel {
 	p := &panel{
 		out: a.stdout, terminal: canRedraw(a.stdout, a.getenv), quiet: quiet, logs: make(chan string, logBuffer),
-		states: make(chan experiment.Progress, 1), stop: make(chan struct{}), done: make(chan struct{}),
+		states: make(chan run.Progress, 1), stop: make(chan struct{}), done: make(chan struct{}),
 		stepChanged: make(chan struct{}, 1), interrupted: a.interrupted,
 	}
 	if !quiet {
@@ -100,7 +100,7 @@ func (p *panel) enqueue(line string) {
 }
 
 // show receives the state of the run, once a second. It never blocks.
-func (p *panel) show(s experiment.Progress) {
+func (p *panel) show(s run.Progress) {
 	if p.quiet || p.step.Load() != nil {
 		return
 	}
@@ -184,7 +184,7 @@ func (p *panel) write(text string) {
 	p.draw()
 }
 
-func (p *panel) drawState(s experiment.Progress) {
+func (p *panel) drawState(s run.Progress) {
 	if p.step.Load() != nil { // a stale state, sent before the progress bar took over
 		return
 	}
@@ -241,7 +241,7 @@ const defaultWidth = 80
 const pipeInterval = 10 * time.Second
 
 // pipeLine formats the state of a run for a pipe.
-func pipeLine(s experiment.Progress) string {
+func pipeLine(s run.Progress) string {
 	per := rates(s)
 	text := fmt.Sprintf("%6.1fs %-7s offered %s/s confirmed %s/s applied %s/s | oldest %s backlog %d retry %d | parked %d",
 		s.Elapsed.Seconds(), s.Phase, per.offered, per.confirmed, per.applied,
@@ -256,7 +256,7 @@ func pipeLine(s experiment.Progress) string {
 }
 
 // panelLines formats the state of a run for a terminal.
-func panelLines(s experiment.Progress) []string {
+func panelLines(s run.Progress) []string {
 	per := rates(s)
 	return []string{
 		loadBar(s),
@@ -271,7 +271,7 @@ func panelLines(s experiment.Progress) []string {
 const barWidth = 30
 
 // loadBar formats the progress of the load and the time left. The drain has no estimate.
-func loadBar(s experiment.Progress) string {
+func loadBar(s run.Progress) string {
 	left := "draining"
 	filled := barWidth
 	if s.Elapsed < s.Planned && s.Planned > 0 {
@@ -285,7 +285,7 @@ func loadBar(s experiment.Progress) string {
 // perSecond holds formatted rates.
 type perSecond struct{ offered, confirmed, delivered, applied string }
 
-func rates(s experiment.Progress) perSecond {
+func rates(s run.Progress) perSecond {
 	per := func(now, before int64) string {
 		if s.Interval <= 0 {
 			return "0"

@@ -16,8 +16,8 @@ import (
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/plan"
 	"spillway/internal/profile"
+	"spillway/internal/report"
 	"spillway/internal/result"
-	"spillway/internal/ui/report"
 )
 
 type planFlags struct {

@@ -12,10 +12,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"spillway/internal/experiment/load"
-	"spillway/internal/experiment/service"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/target/process"
+	"spillway/internal/traffic"
 	"spillway/profiles"
 )
 
@@ -163,8 +163,8 @@ func (a *app) validateOne(arg string, sets []string, stdin io.Reader) error {
 	if err != nil {
 		return err
 	}
-	files := load.Files{}
-	p, err := profiles.Parse(source, settings, result.CheckThresholds, files.Reader(profileDir(source)), service.Check(nil))
+	files := traffic.Files{}
+	p, err := profiles.Parse(source, settings, result.CheckThresholds, files.Reader(profileDir(source)), process.Check(nil))
 	if err != nil {
 		return err
 	}
@@ -247,7 +247,7 @@ func readProfile(arg string, sets []string) (*profile.Profile, error) {
 // reports each of them once.
 func (a *app) profileToRun(source profile.Source, o overrides, extraChecks ...profile.Check) (*profile.Profile, error) {
 	p, err := interruptible(a, func() (*profile.Profile, error) {
-		return parseProfile(source, o, append(extraChecks, a.files.Reader(profileDir(source)), service.Check(nil))...)
+		return parseProfile(source, o, append(extraChecks, a.files.Reader(profileDir(source)), process.Check(nil))...)
 	})
 	if err != nil {
 		return nil, err

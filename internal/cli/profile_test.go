@@ -6,17 +6,17 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/experiment/load"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
+	"spillway/internal/traffic"
 )
 
 // runCommand executes one command line and returns its exit code and what it printed.
 func runCommand(t *testing.T, stdin string, args ...string) (code int, stdout, stderr string) {
 	t.Helper()
 	var out, errs strings.Builder
-	a := &app{stdout: &out, stderr: &errs, getenv: func(string) string { return "" }, files: load.Files{}}
+	a := &app{stdout: &out, stderr: &errs, getenv: func(string) string { return "" }, files: traffic.Files{}}
 	root := a.newRoot()
 	root.SetArgs(args)
 	root.SetIn(strings.NewReader(stdin))

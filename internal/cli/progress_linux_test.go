@@ -13,8 +13,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"spillway/internal/experiment"
 	"spillway/internal/input/secret"
+	"spillway/internal/run"
 	"spillway/internal/testutil/must"
 )
 
@@ -113,7 +113,7 @@ func TestProgressBar_staysBelowWarningsAndIsErased(t *testing.T) {
 	terminal.await(t, bar)
 	fmt.Fprintln(p, "provision: a virtual host")
 	fmt.Fprintln(p, "warning: from a run")
-	p.show(experiment.Progress{Phase: "load"})
+	p.show(run.Progress{Phase: "load"})
 	terminal.await(t, "warning: from a run", bar)
 	a.warn("on stderr")
 	fmt.Fprint(a.stderr, "in two ")

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"spillway/internal/experiment"
+	"spillway/internal/run"
 )
 
 func TestProgress_oneLinePerStepInPipe(t *testing.T) {
@@ -20,7 +20,7 @@ func TestProgress_oneLinePerStepInPipe(t *testing.T) {
 		fmt.Fprintln(p, "backlog: 500 confirmed, starting the consumers")
 		fmt.Fprintln(p, "drain: skipped, because the load phase already decided the result")
 		fmt.Fprintln(p, "warning: the same in each run")
-		p.show(experiment.Progress{Phase: "load"})
+		p.show(run.Progress{Phase: "load"})
 	}
 	fmt.Fprintln(p, "backlog: the service is not ready again")
 	p.close()

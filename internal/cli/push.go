@@ -13,10 +13,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"spillway/internal/measure/metrics/remotewrite"
+	"spillway/internal/observe/metrics/remotewrite"
 	"spillway/internal/profile"
+	"spillway/internal/report"
 	"spillway/internal/result"
-	"spillway/internal/ui/report"
 )
 
 func (a *app) newPush() *cobra.Command {

@@ -16,9 +16,9 @@ import (
 	"spillway/internal/broker"
 	"spillway/internal/broker/redrive"
 	"spillway/internal/envelope"
-	"spillway/internal/experiment"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/run"
 	"spillway/workers/retry"
 )
 
@@ -225,7 +225,7 @@ func (f *redriveFlags) checkRemove() error {
 
 // parking finds the parking queue, the work queue and their servers. The caller must call stop,
 // even after an error.
-func (a *app) parking(ctx context.Context, args []string, f *redriveFlags) (p experiment.Parking, stop func() error, err error) {
+func (a *app) parking(ctx context.Context, args []string, f *redriveFlags) (p run.Parking, stop func() error, err error) {
 	stop = func() error { return nil }
 	effective := &profile.Profile{Broker: f.servers.broker()}
 	var kept *result.Result
@@ -238,7 +238,7 @@ func (a *app) parking(ctx context.Context, args []string, f *redriveFlags) (p ex
 	if !f.work {
 		needs.Inbox.Strategy = profile.InboxNone // moving messages needs no database
 	}
-	var servers experiment.Servers
+	var servers run.Servers
 	servers, stop, err = a.acquireServers(ctx, f.servers, &needs, io.Discard)
 	if err != nil {
 		return p, stop, runError(ctx, err)
@@ -246,9 +246,9 @@ func (a *app) parking(ctx context.Context, args []string, f *redriveFlags) (p ex
 	if !servers.Persistent {
 		return p, stop, usageError(fmt.Errorf("%w: no broker to redrive on; give --uri, or start one with `spillway stack up --detach` before the run", errFlag))
 	}
-	p = experiment.Parking{Servers: servers}
+	p = run.Parking{Servers: servers}
 	if kept != nil {
-		if p, err = experiment.ParkingOf(effective, kept.Run.ID, kept.Environment.Broker.Version, kept.Run.Seed, servers); err != nil {
+		if p, err = run.ParkingOf(effective, kept.Run.ID, kept.Environment.Broker.Version, kept.Run.Seed, servers); err != nil {
 			return p, stop, usageError(err) // the run is the user's input
 		}
 	}
@@ -280,7 +280,7 @@ func (a *app) showParked(d *broker.Delivery, id string, failedAt time.Time, body
 	}
 }
 
-func (a *app) printRedrive(s redrive.Summary, processed experiment.Processed, f *redriveFlags) {
+func (a *app) printRedrive(s redrive.Summary, processed run.Processed, f *redriveFlags) {
 	a.printUnmatched(s, f)
 	verb := "moved"
 	if f.remove {

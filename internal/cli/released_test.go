@@ -17,7 +17,7 @@ import (
 	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/search"
 	"spillway/internal/analysis/sweep"
-	"spillway/internal/experiment/drill"
+	"spillway/internal/drill"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/result/journal"

@@ -16,7 +16,7 @@ import (
 
 	"spillway/internal/input/secret"
 	"spillway/internal/input/textfile"
-	"spillway/internal/measure/metrics/remotewrite"
+	"spillway/internal/observe/metrics/remotewrite"
 )
 
 // remoteWritePrefix starts the names of the variables with the receiver's credentials. They have no

@@ -13,11 +13,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"spillway/internal/measure/latency"
-	"spillway/internal/measure/metrics/remotewrite"
+	"spillway/internal/observe/latency"
+	"spillway/internal/observe/metrics/remotewrite"
 	"spillway/internal/profile"
+	"spillway/internal/report"
 	"spillway/internal/result"
-	"spillway/internal/ui/report"
 )
 
 type reportFlags struct {

@@ -6,10 +6,10 @@ import (
 	"strings"
 	"testing"
 
+	"spillway/internal/report"
 	"spillway/internal/result"
 	"spillway/internal/result/resulttest"
 	"spillway/internal/testutil/must"
-	"spillway/internal/ui/report"
 )
 
 // The latency log is unreadable, so any format that reads it fails.

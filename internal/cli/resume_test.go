@@ -14,10 +14,10 @@ import (
 
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/search"
-	"spillway/internal/experiment/load"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
+	"spillway/internal/traffic"
 )
 
 // forEachRelease runs a test on a copy of what each release wrote for the built-in profile metastable:
@@ -37,7 +37,7 @@ func forEachRelease(t *testing.T, test func(t *testing.T, a *app, dir string, du
 			t.Parallel()
 			dir := t.TempDir()
 			must.Do(t, os.CopyFS(dir, os.DirFS(filepath.Join("testdata", "releases", release))))
-			test(t, &app{stdout: t.Output(), stderr: t.Output(), getenv: func(string) string { return "" }, files: load.Files{}}, dir, duration)
+			test(t, &app{stdout: t.Output(), stderr: t.Output(), getenv: func(string) string { return "" }, files: traffic.Files{}}, dir, duration)
 		})
 	}
 }
@@ -120,7 +120,7 @@ func TestResume_ignoresAddedProfileKeys(t *testing.T) {
 // Releases fa378d8 and 9b83f011 stored the password in the directory's profile.
 func TestResume_acceptsUnmaskedSecret(t *testing.T) {
 	t.Parallel()
-	a := &app{stdout: t.Output(), stderr: t.Output(), getenv: func(string) string { return "" }, files: load.Files{}}
+	a := &app{stdout: t.Output(), stderr: t.Output(), getenv: func(string) string { return "" }, files: traffic.Files{}}
 	p, dir := metastable(t, a, "effect={kind: command, command: [./handler, 'mysql://app:correct-horse@db/orders']}"), t.TempDir()
 	writeTestFile(t, filepath.Join(dir, result.FileProfile), string(profile.MarshalWithSecrets(p)))
 	if _, err := claim(a, dir, p); err != nil {

@@ -16,11 +16,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"spillway/internal/experiment"
-	"spillway/internal/measure/trace"
+	"spillway/internal/observe/trace"
 	"spillway/internal/profile"
+	"spillway/internal/report/live"
 	"spillway/internal/result"
-	"spillway/internal/ui/live"
+	"spillway/internal/run"
 )
 
 type runFlags struct {
@@ -118,7 +118,7 @@ Exit codes:
 }
 
 // traces returns the trace configuration, or nil without --otlp.
-func (f *runFlags) traces(getenv func(string) string) (*experiment.Traces, error) {
+func (f *runFlags) traces(getenv func(string) string) (*run.Traces, error) {
 	if f.otlp == "" {
 		return nil, nil //nolint:nilnil // without traces there is no exporter
 	}
@@ -132,7 +132,7 @@ func (f *runFlags) traces(getenv func(string) string) (*experiment.Traces, error
 	if err != nil {
 		return nil, usageError(fmt.Errorf("--otlp: %w", err))
 	}
-	return &experiment.Traces{To: to, Every: f.otlpEvery}, nil
+	return &run.Traces{To: to, Every: f.otlpEvery}, nil
 }
 
 // labelOverrides returns the labels that override the profile's. An explicit --set overrides a
@@ -148,9 +148,9 @@ func (f *runFlags) labelOverrides(p *profile.Profile) map[string]string {
 
 // keepPolicy returns which runs keep their resources on the servers. keepAll is the value of
 // --keep.
-func keepPolicy(keepAll bool, otherwise experiment.Keep) experiment.Keep {
+func keepPolicy(keepAll bool, otherwise run.Keep) run.Keep {
 	if keepAll {
-		return experiment.KeepAll
+		return run.KeepAll
 	}
 	return otherwise
 }
@@ -178,7 +178,7 @@ func (f *runFlags) check() error {
 // outputDir returns the directory for a run's files, after checking that it is usable.
 func (f *runFlags) outputDir(id string, p *profile.Profile) (string, error) {
 	out := cmp.Or(f.out, filepath.Join("results", id))
-	if err := experiment.CheckDir(out); err != nil {
+	if err := run.CheckDir(out); err != nil {
 		return "", environmentError(err)
 	}
 	return out, f.upload.preflight(out, p, f.maxTime)
@@ -236,9 +236,9 @@ func (a *app) run(cmd *cobra.Command, arg string, f *runFlags) error {
 		return errors.Join(ui.finish(nil, err), stop())
 	}
 	defer stopProfile()
-	res, err := experiment.Run(cmd.Context(), experiment.Options{
+	res, err := run.Run(cmd.Context(), run.Options{
 		Profile: p, Servers: servers, RunID: id, Dir: out, Labels: f.labelOverrides(p), Version: version, Revision: revision(),
-		Keep: keepPolicy(f.keep, experiment.KeepFailed), AllowHosts: f.servers.allowHosts, Unobserved: f.observers == observersOff, Metrics: export.endpoint, Traces: traces, MaxTime: f.maxTime,
+		Keep: keepPolicy(f.keep, run.KeepFailed), AllowHosts: f.servers.allowHosts, Unobserved: f.observers == observersOff, Metrics: export.endpoint, Traces: traces, MaxTime: f.maxTime,
 		Instances: f.instances.config(a.getenv), Strict: f.strict, DefaultDrain: !setsDrainTimeout(source, sets),
 		Files: a.files, Log: panel, Progress: panel.show, Page: ui.livePage(),
 	})
@@ -268,13 +268,13 @@ func runExit(res *result.Result, err error) error {
 // runError attaches an exit code to the error of a run without a result. A setup failure after
 // Ctrl-C is attributed to the interrupt.
 func runError(ctx context.Context, err error) error {
-	isEnvironmentErr := errors.Is(err, experiment.ErrEnvironment) || exitCode(err) == result.ExitEnvironment
+	isEnvironmentErr := errors.Is(err, run.ErrEnvironment) || exitCode(err) == result.ExitEnvironment
 	switch {
 	case err == nil:
 		return nil
 	case isEnvironmentErr && errors.Is(context.Cause(ctx), errInterrupted):
 		return &exitError{result.ExitInterrupted, errInterruptedEarly}
-	case isEnvironmentErr, errors.Is(err, experiment.ErrUnsaved):
+	case isEnvironmentErr, errors.Is(err, run.ErrUnsaved):
 		return environmentError(err)
 	default:
 		return err

@@ -9,10 +9,10 @@ import (
 	"testing"
 	"time"
 
-	"spillway/internal/experiment"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/result/journal"
+	"spillway/internal/run"
 	"spillway/internal/testutil/must"
 )
 
@@ -85,7 +85,7 @@ func TestPanel_pipeGetsLinePerIntervalAndPhase(t *testing.T) {
 		p := &panel{out: &out}
 		p.everySecond.Store(everySecond)
 		for second := range 25 {
-			s := experiment.Progress{Elapsed: time.Duration(second) * time.Second, Phase: "load"}
+			s := run.Progress{Elapsed: time.Duration(second) * time.Second, Phase: "load"}
 			if second > 22 {
 				s.Phase = "drain"
 			}

@@ -7,10 +7,10 @@ import (
 
 	"spillway/internal/analysis/search"
 	"spillway/internal/analysis/sweep"
-	"spillway/internal/experiment/load"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
+	"spillway/internal/traffic"
 	"spillway/profiles"
 )
 
@@ -95,7 +95,7 @@ func TestSearch_keepsExplicitDuration(t *testing.T) {
 	t.Parallel()
 	source := must.Get(profiles.Resolve("tune-prefetch"))(t)
 	for set, want := range map[string]time.Duration{"workers.count=4": 10 * time.Second, "load.duration=8s": 8 * time.Second} {
-		all := must.Get((&app{files: load.Files{}}).searches(&searchFlags{goal: forRate, sets: []string{set}}, source))(t)
+		all := must.Get((&app{files: traffic.Files{}}).searches(&searchFlags{goal: forRate, sets: []string{set}}, source))(t)
 		if got := all[0].ProfileFor(280).Load.Duration; got != want {
 			t.Errorf("--set %s: load.duration = %v, want %v", set, got, want)
 		}

@@ -8,18 +8,18 @@ import (
 
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/search"
-	"spillway/internal/experiment"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/run"
 )
 
 // earlyEnd says how a run may end early. The zero value lets it take its time.
 type earlyEnd struct {
-	skipDrain func(dir string) bool // see experiment.Options
+	skipDrain func(dir string) bool // see run.Options
 	objective string                // what a clear overload misses, which then ends the load; "" if it must not
 }
 
-func (s earlyEnd) attach(o *experiment.Options) {
+func (s earlyEnd) attach(o *run.Options) {
 	if o.SkipDrain = s.skipDrain; s.objective == "" {
 		return
 	}

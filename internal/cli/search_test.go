@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"spillway/internal/analysis/search"
-	"spillway/internal/experiment/load"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
+	"spillway/internal/traffic"
 	"spillway/profiles"
 )
 
@@ -51,7 +51,7 @@ func TestSearch_outageFaultFromProfileOrFlag(t *testing.T) {
 	} {
 		source := must.Get(profiles.Resolve(row.profile))(t)
 		f := searchFlags{goal: forOutage, fault: row.fault, longest: 30 * time.Second, rates: []float64{20, 40}}
-		all, err := (&app{files: load.Files{}}).searches(&f, source)
+		all, err := (&app{files: traffic.Files{}}).searches(&f, source)
 		if err != nil || len(all) != 2 {
 			t.Fatalf("%s: %d searches, %v", name, len(all), err)
 		}
@@ -67,7 +67,7 @@ func TestSearch_outageWaitsForServiceRetries(t *testing.T) {
 	t.Parallel()
 	source := must.Get(profiles.Resolve(exampleService))(t)
 	f := searchFlags{goal: forOutage, longest: 30 * time.Second}
-	all := must.Get((&app{files: load.Files{}, stderr: io.Discard}).searches(&f, source))(t)
+	all := must.Get((&app{files: traffic.Files{}, stderr: io.Discard}).searches(&f, source))(t)
 	// A message that failed for 10 s waits for 2 s and 10 s, and then for a minute, up to a fifth
 	// longer.
 	if got, want := all[0].ProfileFor(10).Load.Duration, (5+10+2+72+5)*time.Second; got != want {

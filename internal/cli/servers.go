@@ -14,15 +14,15 @@ import (
 	"github.com/spf13/pflag"
 
 	"spillway/internal/broker/admin"
-	"spillway/internal/broker/open"
+	"spillway/internal/broker/drivers"
 	"spillway/internal/broker/topology"
-	"spillway/internal/experiment"
-	"spillway/internal/experiment/system"
-	"spillway/internal/experiment/system/user"
 	"spillway/internal/input/textfile"
 	"spillway/internal/postgres"
 	"spillway/internal/profile"
+	"spillway/internal/run"
 	"spillway/internal/stack"
+	"spillway/internal/target"
+	"spillway/internal/target/userservice"
 )
 
 // serverFlags locate the servers. Secrets come from the environment or from files, which keeps them
@@ -99,11 +99,11 @@ func (f *serverFlags) origin(flag string) string {
 
 // acquireServers returns the server addresses, starting local servers for those that are missing, and a
 // function that stops what was started.
-func (a *app) acquireServers(ctx context.Context, f serverFlags, p *profile.Profile, log io.Writer) (experiment.Servers, func() error, error) {
+func (a *app) acquireServers(ctx context.Context, f serverFlags, p *profile.Profile, log io.Writer) (run.Servers, func() error, error) {
 	stopNothing := func() error { return nil }
 	f, err := a.forBroker(f, p.Broker)
 	if err != nil {
-		return experiment.Servers{}, stopNothing, err
+		return run.Servers{}, stopNothing, err
 	}
 	external, err := a.externalServers(f, p)
 	if err != nil {
@@ -115,7 +115,7 @@ func (a *app) acquireServers(ctx context.Context, f serverFlags, p *profile.Prof
 	if err := f.checkRunningService(p); err != nil {
 		return external, stopNothing, err
 	}
-	if err := user.CheckStandardPorts(p, len(f.uris) == 0, f.postgres == ""); err != nil {
+	if err := userservice.CheckStandardPorts(p, len(f.uris) == 0, f.postgres == ""); err != nil {
 		return external, stopNothing, environmentError(err)
 	}
 	needed := f.missingServers(p)
@@ -151,7 +151,7 @@ func (f *serverFlags) checkRunningService(p *profile.Profile) error {
 }
 
 // checkExternal validates the addresses before anything is started or dialled.
-func checkExternal(external experiment.Servers, f serverFlags) error {
+func checkExternal(external run.Servers, f serverFlags) error {
 	if err := checkSource(f.source); err != nil {
 		return usageError(err)
 	}
@@ -172,7 +172,7 @@ func checkExternal(external experiment.Servers, f serverFlags) error {
 		}
 		hosts = append(hosts, database...)
 	}
-	if err := system.CheckHosts(hosts, f.allowHosts); err != nil {
+	if err := target.CheckHosts(hosts, f.allowHosts); err != nil {
 		return environmentError(err)
 	}
 	return nil
@@ -196,19 +196,19 @@ func (f *serverFlags) missingServers(p *profile.Profile) []string {
 
 // externalServers converts the flags to addresses. Local servers are filled in later, with their
 // own logins.
-func (a *app) externalServers(f serverFlags, p *profile.Profile) (experiment.Servers, error) {
+func (a *app) externalServers(f serverFlags, p *profile.Profile) (run.Servers, error) {
 	username, password, credentialsFile, err := a.brokerLogin(&f)
 	if err != nil {
-		return experiment.Servers{}, err
+		return run.Servers{}, err
 	}
-	s := experiment.Servers{Broker: open.Address{Broker: p.Broker}, Postgres: f.postgres}
+	s := run.Servers{Broker: drivers.Address{Broker: p.Broker}, Postgres: f.postgres}
 	if len(f.uris) == 0 && slices.ContainsFunc([]string{"tls-ca", "tls-cert", "tls-key", "tls-server-name"}, f.onCommandLine) {
 		return s, usageError(fmt.Errorf("%w: %s: local servers have no TLS; give your broker's address with --uri", errFlag, f.tlsOrigins()))
 	}
 	if len(f.uris) == 0 { // any login is for an external broker, not for the local one
 		return s, nil
 	}
-	s.Broker = open.Address{Broker: p.Broker, URIs: f.uris, Username: username, Password: password, Credentials: credentialsFile, TLS: f.tls, AllowHosts: f.allowHosts}
+	s.Broker = drivers.Address{Broker: p.Broker, URIs: f.uris, Username: username, Password: password, Credentials: credentialsFile, TLS: f.tls, AllowHosts: f.allowHosts}
 	if p.Topology.Management != topology.ManagementNone {
 		s.Broker.Management = a.managementOf(&f)
 		s.Broker = s.Broker.WithManagement()
@@ -217,7 +217,7 @@ func (a *app) externalServers(f serverFlags, p *profile.Profile) (experiment.Ser
 }
 
 // addLocalServers fills in the addresses that the stack provides.
-func addLocalServers(s *experiment.Servers, chosen *stack.Selection, f serverFlags) {
+func addLocalServers(s *run.Servers, chosen *stack.Selection, f serverFlags) {
 	local := chosen.Addresses()
 	s.Control, s.TargetsDir = hideUnusedServers(chosen.Control, f), local.TargetsDir
 	s.Shared, _ = chosen.Control.(*stack.Remote)

@@ -18,8 +18,8 @@ import (
 	"spillway/internal/analysis/stats"
 	"spillway/internal/analysis/sweep"
 	"spillway/internal/profile"
+	"spillway/internal/report"
 	"spillway/internal/result"
-	"spillway/internal/ui/report"
 )
 
 type sweepFlags struct {

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"spillway/internal/input/secret"
+	"spillway/internal/report/live"
+	"spillway/internal/report/web"
 	"spillway/internal/result"
-	"spillway/internal/ui/live"
-	"spillway/internal/ui/web"
 )
 
 // uiCloseTimeout limits the wait for browsers to receive the final result.

@@ -8,11 +8,11 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/experiment"
 	"spillway/internal/input/secret"
+	"spillway/internal/report/live"
+	"spillway/internal/report/web"
+	"spillway/internal/run"
 	"spillway/internal/testutil/must"
-	"spillway/internal/ui/live"
-	"spillway/internal/ui/web"
 )
 
 func TestUI_printsAddressEvenIfQuiet(t *testing.T) {
@@ -50,7 +50,7 @@ func TestPanel_showsUIAddress(t *testing.T) {
 	t.Parallel()
 	var out strings.Builder
 	p := &panel{out: &out, terminal: true, pageURL: "http://127.0.0.1:1/token/"}
-	p.drawState(experiment.Progress{})
+	p.drawState(run.Progress{})
 	if !strings.Contains(out.String(), "  live page http://127.0.0.1:1/token/\n") {
 		t.Errorf("the panel is\n%s", out.String())
 	}

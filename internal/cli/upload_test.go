@@ -9,9 +9,9 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/experiment/load"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
+	"spillway/internal/traffic"
 )
 
 func TestUpload_validatedBeforeRun(t *testing.T) {
@@ -29,7 +29,7 @@ func TestUpload_validatedBeforeRun(t *testing.T) {
 		"one that ends before": {[]string{"--upload", "http://127.0.0.1:1/o?Signature=secret&Expires=1"}, result.ExitUsage, "--upload: the URL expires at 1970-"},
 	} {
 		var out strings.Builder
-		a := &app{stdout: &out, stderr: &out, files: load.Files{}, getenv: func(string) string { return "" }}
+		a := &app{stdout: &out, stderr: &out, files: traffic.Files{}, getenv: func(string) string { return "" }}
 		root := a.newRoot()
 		root.SetArgs(append([]string{"run", "steady"}, row.args...))
 		err := root.ExecuteContext(t.Context())

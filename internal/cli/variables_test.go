@@ -9,10 +9,10 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/experiment/load"
 	"spillway/internal/input/textfile"
 	"spillway/internal/profile"
 	"spillway/internal/testutil/must"
+	"spillway/internal/traffic"
 )
 
 func TestEnvironment_sharedVariableIsFallback(t *testing.T) {
@@ -82,7 +82,7 @@ func TestEnvironment_warnsOfIgnoredInstanceVariables(t *testing.T) {
 			env = map[string]string{"SPILLWAY_WORK_INSTANCES": "2"}
 		}
 		var stderr strings.Builder
-		a := &app{stdout: t.Output(), stderr: &stderr, getenv: func(name string) string { return env[name] }, files: load.Files{}}
+		a := &app{stdout: t.Output(), stderr: &stderr, getenv: func(name string) string { return env[name] }, files: traffic.Files{}}
 		root := a.newRoot()
 		root.SetArgs(append(args, "--uri", "invalid", "--quiet", "-o", t.TempDir()))
 		_ = root.ExecuteContext(canceled(t)) // the invalid address ends it before any server is started

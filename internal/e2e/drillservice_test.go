@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/experiment/drill"
+	"spillway/internal/drill"
 	"spillway/internal/testutil/must"
 )
 

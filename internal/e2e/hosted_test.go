@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"spillway/internal/broker/brokertest"
-	"spillway/internal/experiment/drill"
+	"spillway/internal/drill"
 	"spillway/internal/testutil/must"
 )
 

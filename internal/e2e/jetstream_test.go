@@ -6,7 +6,7 @@ import (
 
 	"spillway/internal/broker/admin"
 	"spillway/internal/broker/brokertest"
-	"spillway/internal/broker/open"
+	"spillway/internal/broker/drivers"
 	"spillway/internal/testutil/must"
 )
 
@@ -31,7 +31,7 @@ func runOn(t *testing.T, name, variable, uri string, more ...string) {
 	if m.Lost+m.DuplicateEffects+m.MissingEffects+m.QueuedAtEnd != 0 {
 		t.Errorf("not all zero: %+v", m)
 	}
-	b := must.Get(open.Broker(open.Address{URIs: []string{uri}}))(t)
+	b := must.Get(drivers.Broker(drivers.Address{URIs: []string{uri}}))(t)
 	defer b.Close()
 	if product, _, err := b.ServerInfo(t.Context()); err != nil || r.Environment.Broker.Product != product {
 		t.Errorf("the result says that it was on %+v, and not on %s (%v)", r.Environment.Broker, product, err)

@@ -12,9 +12,9 @@ import (
 
 	"github.com/chromedp/chromedp/kb"
 
+	"spillway/internal/report/web/webtest"
 	"spillway/internal/testutil/must"
 	"spillway/internal/testutil/porttest"
-	"spillway/internal/ui/web/webtest"
 )
 
 // livePage matches the line with the page's URL.

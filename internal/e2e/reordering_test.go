@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/experiment/drill"
+	"spillway/internal/drill"
 )
 
 // The example stores no versions, so the message carries its version as the count, and the query

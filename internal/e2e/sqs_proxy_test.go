@@ -14,7 +14,7 @@ import (
 
 	"spillway/internal/broker/admin"
 	"spillway/internal/broker/brokertest"
-	"spillway/internal/broker/open"
+	"spillway/internal/broker/drivers"
 	"spillway/internal/broker/sqs/sqstest"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
@@ -78,7 +78,7 @@ func TestSQS_redriveIgnoresStaleCounts(t *testing.T) {
 // removeSQSRun deletes the queues and the schema of a kept run.
 func removeSQSRun(t *testing.T, r run) {
 	t.Helper()
-	b := must.Get(open.Broker(open.Address{URIs: []string{brokertest.SharedServerURI(t, "SPILLWAY_TEST_SQS")}}))(t)
+	b := must.Get(drivers.Broker(drivers.Address{URIs: []string{brokertest.SharedServerURI(t, "SPILLWAY_TEST_SQS")}}))(t)
 	defer b.Close()
 	must.Do(t, b.Attach(admin.ScopeOf(r.Run.ID)).Remove(t.Context()))
 	must.Get(sharedServers(t).connect(t).Exec(t.Context(), "DROP SCHEMA IF EXISTS "+pgx.Identifier{"spillway_" + r.Run.ID}.Sanitize()+" CASCADE"))(t)

@@ -14,7 +14,7 @@ import (
 	tracepb "go.opentelemetry.io/proto/otlp/trace/v1"
 
 	"spillway/internal/broker/rabbit"
-	"spillway/internal/measure/trace/tracetest"
+	"spillway/internal/observe/trace/tracetest"
 	"spillway/internal/testutil/must"
 )
 

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/measure/trace/tracetest"
+	"spillway/internal/observe/trace/tracetest"
 	"spillway/internal/testutil/must"
 )
 

@@ -97,7 +97,7 @@ const (
 )
 
 // FaultKind describes one type of fault. A new fault needs a FaultKind here and an implementation
-// in internal/experiment/injector.
+// in internal/fault/injector.
 type FaultKind struct {
 	Name      string
 	Doc       string

@@ -15,7 +15,7 @@ type UserService struct {
 	Command []string            `yaml:"command"` // program and arguments; empty for an already running service
 	Also    map[string][]string `yaml:"also"`    // further commands by name; each runs once
 	Count   int                 `yaml:"count"`   // processes
-	Env     map[string]string   `yaml:"env"`     // environment variables; the values are templates, see internal/experiment/service
+	Env     map[string]string   `yaml:"env"`     // environment variables; the values are templates, see internal/target/process
 	Files   map[string]string   `yaml:"files"`   // configuration files: the file with the template, by the path that the service reads
 	Ready   string              `yaml:"ready"`   // readiness check: "consumers", or a URL that must respond with 2xx
 	Queue   string              `yaml:"queue"`   // the work queue; required

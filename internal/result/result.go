@@ -1,6 +1,6 @@
 // Package result defines the output of a run: result.json, series.csv and the terminal summary. It
 // reads and writes the files, looks up numbers by path, and evaluates thresholds. It measures
-// nothing: experiment fills in a Result, and report, compare and gate read it.
+// nothing: package run fills in a Result, and report, compare and gate read it.
 //
 // Invariants: keys are added, never renamed (a golden file lists them all); times are in seconds
 // and sizes in bytes; NaN and infinity are never written; a value that was not measured is null,

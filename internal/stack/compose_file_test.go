@@ -14,7 +14,7 @@ import (
 	"github.com/compose-spec/compose-go/v2/cli"
 	"github.com/compose-spec/compose-go/v2/types"
 
-	"spillway/internal/measure/metrics"
+	"spillway/internal/observe/metrics"
 	"spillway/internal/testutil/must"
 )
 

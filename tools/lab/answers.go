@@ -6,7 +6,7 @@ import (
 	"os"
 
 	"spillway/tools/lab/evidence"
-	"spillway/tools/lab/known"
+	"spillway/tools/lab/simulated"
 )
 
 // trials is how often a question with a Cost of 1 is simulated. Costlier questions get
@@ -28,13 +28,13 @@ type score struct {
 // It logs each question and returns one row per command.
 func checkAnswers(context.Context, options) (table string, complete bool, err error) {
 	var scores []*score
-	for _, q := range known.Questions() {
+	for _, q := range simulated.Questions() {
 		t, err := ask(&q, max(1, trials/q.Cost))
 		if err != nil {
 			return "", false, fmt.Errorf("%s, %s: %w", q.Command, q.Truth, err)
 		}
 		fmt.Fprintf(os.Stderr, "%s, %s: right %s (at least %s), wrong %s (at most %s): %s\n", q.Command, q.Truth,
-			percent(t.Share(known.Right)), percent(q.MinRight), percent(t.Share(known.Wrong)), percent(q.MaxWrong), grade(q.Met(t)))
+			percent(t.Share(simulated.Right)), percent(q.MinRight), percent(t.Share(simulated.Wrong)), percent(q.MaxWrong), grade(q.Met(t)))
 		if len(scores) == 0 || scores[len(scores)-1].command != q.Command {
 			scores = append(scores, &score{command: q.Command, right: 1})
 		}
@@ -48,27 +48,27 @@ func checkAnswers(context.Context, options) (table string, complete bool, err er
 }
 
 // ask runs a question the given number of times.
-func ask(q *known.Question, times int) (*known.Tally, error) {
+func ask(q *simulated.Question, times int) (*simulated.Tally, error) {
 	type answer struct {
-		verdict known.Verdict
+		verdict simulated.Verdict
 		runs    int
 	}
 	all, err := inParallel(times, func(i int) (a answer, err error) {
 		a.verdict, a.runs, err = q.Ask(i)
 		return a, err
 	})
-	t := &known.Tally{}
+	t := &simulated.Tally{}
 	for _, a := range all {
 		t.Add(a.verdict, a.runs)
 	}
 	return t, err
 }
 
-func (s *score) add(q *known.Question, t *known.Tally) {
+func (s *score) add(q *simulated.Question, t *simulated.Tally) {
 	s.questions++
 	s.answers += t.Trials
 	s.runs += t.Runs
-	s.right, s.wrong = min(s.right, t.Share(known.Right)), max(s.wrong, t.Share(known.Wrong))
+	s.right, s.wrong = min(s.right, t.Share(simulated.Right)), max(s.wrong, t.Share(simulated.Wrong))
 	s.missed = s.missed || !q.Met(t)
 }
 

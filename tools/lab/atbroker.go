@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"spillway/internal/broker/admin"
-	"spillway/internal/broker/open"
+	"spillway/internal/broker/drivers"
 	"spillway/internal/broker/topology"
 	"spillway/internal/profile"
-	"spillway/internal/settings"
+	"spillway/internal/profile/settings"
 	"spillway/tools/lab/runs"
 )
 
@@ -26,8 +26,8 @@ func addressVariable(broker string) string {
 
 // brokerOf opens the broker of a profile for a run with this id.
 func brokerOf(p *profile.Profile, id string) (admin.Broker, error) {
-	a := open.Address{Broker: p.Broker, URIs: []string{os.Getenv(addressVariable(p.Broker))}, Management: []string{os.Getenv(variableManagement)}}
-	return open.Broker(a.ForRun(p, id, ""))
+	a := drivers.Address{Broker: p.Broker, URIs: []string{os.Getenv(addressVariable(p.Broker))}, Management: []string{os.Getenv(variableManagement)}}
+	return drivers.Broker(a.ForRun(p, id, ""))
 }
 
 // versionAt returns the product and version that a broker reports.

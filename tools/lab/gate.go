@@ -14,7 +14,7 @@ import (
 	"spillway/internal/analysis/stats"
 	"spillway/internal/result"
 	"spillway/tools/lab/evidence"
-	"spillway/tools/lab/known"
+	"spillway/tools/lab/simulated"
 	"spillway/tools/lab/runs"
 )
 
@@ -151,7 +151,7 @@ type decision struct {
 func runGates(gates int, draw func(source *rand.Rand) (baseline, candidate []*result.Result)) ([]decision, error) {
 	return inParallel(gates, func(i int) (d decision, err error) {
 		baseline, candidate := draw(rand.New(rand.NewPCG(1, uint64(i))))
-		d.Report, d.pairs, err = known.Decide(baseline, candidate)
+		d.Report, d.pairs, err = simulated.Decide(baseline, candidate)
 		return d, err
 	})
 }

@@ -3,7 +3,7 @@ package main
 // leadSide returns a side that benchmarks the lead, the instance that coordinates a run on several
 // machines. benchtime is the number of messages, in the form of go test's -benchtime: "1000x".
 func leadSide(benchtime string) side {
-	return goBenchmark("lead", "./internal/experiment/instances", "Lead", benchtime)
+	return goBenchmark("lead", "./internal/run/instances", "Lead", benchtime)
 }
 
 func leadSpeed() benchmark {

@@ -51,8 +51,8 @@ func measureProfiled(ctx context.Context, functions *regexp.Regexp, flags ...str
 }
 
 // observerFuncs matches the observers' functions, and the libraries that they call.
-var observerFuncs = regexp.MustCompile(`^(spillway/internal/(event\.(Load|Work|Links)\.|measure/(ledger|latency|storm|metrics)\.|experiment/monitor\.|` +
-	`experiment/load\.\(\*sentPerSecond\)|experiment/injector\.\(\*(evidence|slowResponses)\))|github\.com/(HdrHistogram|prometheus)/)`)
+var observerFuncs = regexp.MustCompile(`^(spillway/internal/(event\.(Load|Work|Links)\.|observe/(ledger|latency|storm|metrics)\.|observe/monitor\.|` +
+	`traffic\.\(\*sentPerSecond\)|fault/injector\.\(\*(evidence|slowResponses)\))|github\.com/(HdrHistogram|prometheus)/)`)
 
 // cpuPercent returns the percentage of a CPU profile's samples whose stacks include a matching function.
 // It matches names because setting pprof labels would cost more than an observer does.

@@ -17,8 +17,8 @@ import (
 
 	pprof "github.com/google/pprof/profile"
 
-	"spillway/internal/experiment/traceexport"
-	"spillway/internal/measure/trace"
+	"spillway/internal/observe/trace"
+	"spillway/internal/observe/traceexport"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
 	"spillway/tools/lab/runs"
@@ -145,12 +145,12 @@ func TestASampleBelongsToTheObserverOnItsStack(t *testing.T) {
 	t.Parallel()
 	p := &pprof.Profile{SampleType: []*pprof.ValueType{{Type: "samples", Unit: "count"}}, PeriodType: &pprof.ValueType{}, Period: 1}
 	for _, stack := range []string{ // leaf first
-		"sync.(*Mutex).Lock spillway/internal/measure/ledger.(*Ledger).update spillway/loadgen/publish.(*Publisher).settled",
+		"sync.(*Mutex).Lock spillway/internal/observe/ledger.(*Ledger).update spillway/loadgen/publish.(*Publisher).settled",
 		"spillway/internal/event.Work.Acked spillway/workers.(*session).loop",
 		"compress/flate.(*compressor).deflate github.com/prometheus/client_golang/prometheus/promhttp.HandlerFor net/http.(*conn).serve",
-		"syscall.Write spillway/internal/experiment/injector.(*evidence).Delivered",
+		"syscall.Write spillway/internal/fault/injector.(*evidence).Delivered",
 		"syscall.Write spillway/internal/broker/rabbit.(*wire).flush",
-		"spillway/internal/experiment/injector.(*timeline).run",
+		"spillway/internal/fault/injector.(*timeline).run",
 		"spillway/internal/eventual.Load.Nothing",
 		"runtime.gcBgMarkWorker",
 	} {
@@ -174,9 +174,9 @@ func TestASampleBelongsToTheObserverOnItsStack(t *testing.T) {
 func TestEveryObserverIsInTheCode(t *testing.T) {
 	t.Parallel()
 	for _, observed := range []string{
-		"event Load", "event Work", "event Links", "experiment/monitor Monitor",
-		"measure/ledger Ledger", "measure/latency Set", "measure/storm Storm", "measure/metrics Metrics",
-		"experiment/load sentPerSecond", "experiment/injector evidence", "experiment/injector slowResponses",
+		"event Load", "event Work", "event Links", "observe/monitor Monitor",
+		"observe/ledger Ledger", "observe/latency Set", "observe/storm Storm", "observe/metrics Metrics",
+		"traffic sentPerSecond", "fault/injector evidence", "fault/injector slowResponses",
 	} {
 		dir, name, _ := strings.Cut(observed, " ")
 		if !observerFuncs.MatchString("spillway/internal/"+dir+"."+name+".F") && !observerFuncs.MatchString("spillway/internal/"+dir+".(*"+name+").F") {

@@ -22,7 +22,7 @@ func traceOverhead() benchmark {
 
 // traceFuncs matches the functions that build and export traces. It includes the whole HTTP client,
 // since nothing else in a run sends much over HTTP.
-var traceFuncs = regexp.MustCompile(`^(spillway/internal/(measure/trace|experiment/traceexport)|net/http\.\(\*(Transport|persistConn)\))\.`)
+var traceFuncs = regexp.MustCompile(`^(spillway/internal/(observe/trace|observe/traceexport)|net/http\.\(\*(Transport|persistConn)\))\.`)
 
 // measureTraced runs the load with tracing on. This process receives the traces, so receiving them adds
 // nothing to the run's CPU time.

@@ -9,7 +9,7 @@ import (
 
 	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/plan/sim"
-	"spillway/internal/measure/latency"
+	"spillway/internal/observe/latency"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"

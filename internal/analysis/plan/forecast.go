@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"spillway/internal/analysis/plan/sim"
-	"spillway/internal/measure/storm"
+	"spillway/internal/observe/storm"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 )

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"spillway/internal/analysis/plan/sim"
-	"spillway/internal/measure/latency"
+	"spillway/internal/observe/latency"
 	"spillway/internal/result"
 )
 

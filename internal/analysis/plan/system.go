@@ -8,9 +8,9 @@ import (
 	"spillway/internal/analysis/plan/queueing"
 	"spillway/internal/analysis/plan/sim"
 	"spillway/internal/broker/topology"
-	"spillway/internal/measure/storm"
+	"spillway/internal/observe/storm"
 	"spillway/internal/profile"
-	"spillway/internal/settings"
+	"spillway/internal/profile/settings"
 	"spillway/loadgen/arrival"
 )
 

@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"spillway/internal/analysis/plan/sim"
-	"spillway/internal/measure/latency"
+	"spillway/internal/observe/latency"
 	"spillway/internal/profile"
+	"spillway/internal/profile/settings"
 	"spillway/internal/result"
-	"spillway/internal/settings"
 	"spillway/workers/service"
 )
 

@@ -8,8 +8,8 @@ import (
 	"spillway/internal/event"
 	"spillway/internal/event/codec"
 	"spillway/internal/event/eventtest"
-	"spillway/internal/measure/latency"
-	"spillway/internal/measure/ledger"
+	"spillway/internal/observe/latency"
+	"spillway/internal/observe/ledger"
 )
 
 // perReport is the number of messages in a report: 2 ms at 25,000 msg/s.

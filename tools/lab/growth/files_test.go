@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"spillway/internal/analysis/search"
-	"spillway/internal/measure/latency"
+	"spillway/internal/observe/latency"
+	"spillway/internal/report"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
-	"spillway/internal/ui/report"
 	"spillway/loadgen/arrival"
 	"spillway/loadgen/captured"
 )

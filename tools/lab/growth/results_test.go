@@ -14,10 +14,10 @@ import (
 	"spillway/internal/analysis/gate"
 	"spillway/internal/analysis/sweep"
 	"spillway/internal/profile"
+	"spillway/internal/report"
 	"spillway/internal/result"
 	"spillway/internal/result/resulttest"
 	"spillway/internal/testutil/must"
-	"spillway/internal/ui/report"
 )
 
 // ofResults are inputs of subcommands that read results.

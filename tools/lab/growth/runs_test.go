@@ -6,10 +6,10 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/event"
-	"spillway/internal/measure/latency"
-	"spillway/internal/measure/ledger"
-	"spillway/internal/measure/storm"
-	"spillway/internal/ui/live"
+	"spillway/internal/observe/latency"
+	"spillway/internal/observe/ledger"
+	"spillway/internal/observe/storm"
+	"spillway/internal/report/live"
 )
 
 // ofRuns are inputs of a run in progress.

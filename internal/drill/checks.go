@@ -1,0 +1,191 @@
+package drill
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"spillway/internal/result"
+	"spillway/internal/validate/diagnosis"
+)
+
+// checks makes the checks of a trial: those of its run, with a stricter one for loops, and with
+// progress in place of expect.queued, since messages may still wait for a retry. A load that was not
+// confirmed is no fault of the service (see invalidReason), and effects covers expect.without_effect.
+func (t *Trial) checks() (all result.Checks) {
+	for _, c := range result.CheckRun(t.Result, t.Profile) {
+		switch c.Name {
+		case result.CheckLoops:
+			all = append(all, t.loops(c))
+		case result.CheckDuplicates:
+			all = append(all, t.unlessCalm(t.duplicates(c)))
+		case result.CheckEffects:
+			all = append(all, t.unlessCalm(c))
+		case result.CheckQueued, "expect.shed", "expect.confirmed_shortage", "expect.without_effect":
+		default:
+			all = append(all, c)
+		}
+	}
+	return append(all, t.progress(), t.recovery(), t.Drill.hit(t.Result))
+}
+
+// isCalmRun reports whether the trial is the one whose writes the others are compared with.
+func (t *Trial) isCalmRun() bool {
+	return t.Drill.Name == steadyLoad && t.Profile.ComparesWrites() && t.Result.Commits() != nil && t.Result.Known("messages.applied")
+}
+
+// unlessCalm replaces a check that is unknown because the run has no twin.
+func (t *Trial) unlessCalm(c result.Check) result.Check {
+	if c.Status == result.CheckUnknown && t.isCalmRun() && t.Result.Messages.NotAudited == 0 {
+		return c.With(result.CheckNotApplicable, "this is the calm run, whose writes the other drills are compared with")
+	}
+	return c
+}
+
+// duplicates is unknown while the second delivery that the drill provoked may still be waiting.
+func (t *Trial) duplicates(c result.Check) result.Check {
+	res := t.Result
+	if c.Status == result.CheckPass && t.Drill.Name == lostRetryAck && (res.Messages.QueuedAtEnd > 0 || hasFinding(res, "not-drained")) {
+		return c.With(result.CheckUnknown, "retries were still waiting at the end, so a duplicate effect could not be detected yet: raise drain.timeout")
+	}
+	return c
+}
+
+// loops also fails for a requeue loop that ended, of which a run only warns, and for poison messages
+// that circle through a retry queue. A drill tolerates a requeue loop only while a queue is blocked,
+// since the service then has nowhere else to put the message.
+func (t *Trial) loops(c result.Check) result.Check {
+	res, m := t.Result, &t.Result.Messages
+	if i := slices.IndexFunc(res.Findings, func(f result.Finding) bool { return f.Code == result.CodeRequeueLoop }); i >= 0 && !t.Drill.blocksQueue {
+		return c.With(result.CheckFail, "%s", res.Findings[i].Headline())
+	}
+	if c.Status == result.CheckFail || !t.Drill.poisons || m.QueuedAtEnd == 0 || len(t.Profile.Faults) > 0 || res.Observed.Lacks(result.SeeEachDelivery) {
+		return c
+	}
+	if each := 1 + (m.Delivered-m.Offered)/(m.QueuedAtEnd+m.Parked); each >= diagnosis.MaxPoisonDeliveries {
+		return c.With(result.CheckFail, "%s still retried after about %s deliveries each: the service does not give up on poison messages; "+
+			"limit the attempts, and park the messages that fail", count(m.QueuedAtEnd, "message"), number(each))
+	}
+	return c
+}
+
+// progress fails if messages are stuck: they wait for no retry and no timer of the broker, and the
+// service has stopped finishing any.
+func (t *Trial) progress() result.Check {
+	c, drain, stuck := result.Check{Name: result.CheckProgress}, t.Result.Drain, t.stuckCount()
+	for _, f := range t.Result.Findings {
+		if f.Severity == result.Error && slices.Contains([]string{result.CodePrefetchStalled, result.CodeNoReconnect, result.CodeConsumerTimeout}, f.Code) {
+			return c.With(result.CheckFail, "%s", f.Headline())
+		}
+	}
+	m := &t.Result.Messages
+	switch queued := m.QueuedAtEnd; {
+	case queued > 0 && drain.TooShort() != "":
+		return c.With(result.CheckUnknown, "%s still queued, but %s", count(queued, "message"), drain.TooShort())
+	case stuck == 0 && m.NotAudited > 0:
+		return c.With(result.CheckUnknown, "the audit was incomplete")
+	case stuck == 0 && mayLackAcks(m):
+		return c.With(result.CheckNotApplicable, "only applied messages are left, which the check of acks judges")
+	case stuck == 0:
+		return c.With(result.CheckPass, "no message is stuck")
+	case drain == nil || drain.IdleSeconds < result.StallTime.Seconds():
+		return c.With(result.CheckUnknown, "the service was still working on %s at the end: lower load.rate or raise drain.timeout", count(stuck, "message"))
+	}
+	return c.With(result.CheckFail, "%s still queued after %.0f s without progress: %s", count(stuck, "message"), drain.IdleSeconds, t.stallCause())
+}
+
+// mayLackAcks reports whether applied messages are left that the service is not known to have acked.
+func mayLackAcks(m *result.Messages) bool {
+	n := cmp.Or(m.NeverAcked, m.Unacked)
+	return n != nil && *n > 0
+}
+
+func (t *Trial) stallCause() string {
+	if prefetch := t.prefetchOfRetries(); prefetch > 0 {
+		return fmt.Sprintf("retries that are not due yet fill the prefetch of %d; let retries wait in a queue of their own", prefetch)
+	}
+	return "the service does not finish them; look for the cause in service-1.log in the drill's directory"
+}
+
+// stuckCount returns the number of queued messages that are not waiting for a retry. In a drill without
+// faults or poison messages, nothing should need a retry, so all of them count. Otherwise the count at
+// the end of the drain limits it, since a retry can fall due after the service has been stopped.
+func (t *Trial) stuckCount() (n int64) {
+	m := &t.Result.Messages
+	if m.Queues == nil || len(t.Profile.Faults) == 0 && !t.Drill.poisons {
+		return m.QueuedAtEnd
+	}
+	for _, q := range m.Queues {
+		if q.Role == result.RoleWork && q.Messages > t.copiesTo(q.Name) {
+			n += q.Messages
+		}
+	}
+	if t.Result.Drain != nil {
+		n = min(n, t.Result.Drain.Waiting)
+	}
+	return min(n, m.QueuedAtEnd)
+}
+
+// copiesTo returns how many retries the service published to a queue that it consumes. Celery and
+// Dramatiq hold them unacked until they are due.
+func (t *Trial) copiesTo(queue string) (n int64) {
+	for _, route := range publishesOf(t.Result) {
+		if route.RoutingKey == queue {
+			n += route.Published
+		}
+	}
+	return n
+}
+
+// prefetchOfRetries returns the prefetch limit of a consumer that was blocked by its own retries,
+// or 0 if there is none. Such a consumer ended with a full prefetch window, and the service
+// published at least that many retries to its queue.
+func (t *Trial) prefetchOfRetries() int {
+	if t.Result.Service == nil {
+		return 0
+	}
+	for _, c := range t.Result.Service.Consumers {
+		if c.Prefetch > 0 && min(c.Released, t.copiesTo(c.Queue)) >= int64(c.Prefetch) {
+			return c.Prefetch
+		}
+	}
+	return 0
+}
+
+// minRecoveryLoadSeconds is how many seconds of load must follow a fault for a service to show its
+// recovery.
+const minRecoveryLoadSeconds = 3
+
+// recovery fails for a service that keeps failing messages after the fault has ended. A service has
+// recovered if it applied as many messages as arrived before the fault, plus a quarter of those that
+// arrived after it.
+func (t *Trial) recovery() result.Check {
+	c, res := result.Check{Name: result.CheckRecovery}, t.Result
+	i := slices.IndexFunc(res.Phases, func(p result.Phase) bool { return p.Name == "load" })
+	if !t.Drill.mustRecover || i < 0 || len(res.Faults) == 0 {
+		return c.With(result.CheckNotApplicable, "the drill has no outage to recover from")
+	}
+	if res.Requests != nil {
+		return t.producerRecovery(c, res.Phases[i].EndSeconds)
+	}
+	load := res.Phases[i]
+	if t.CatchUp { // an early end does not lower the bar
+		load.EndSeconds = load.StartSeconds + t.Profile.Load.Duration.Seconds()
+	}
+	before, after := res.Faults[0].StartSeconds-load.StartSeconds, load.EndSeconds-res.Faults[0].EndSeconds
+	switch {
+	case res.Messages.Settled > 0 && res.Known("messages.applied"):
+		return c.With(result.CheckUnknown, "it is unknown whether the service meant to ignore the messages without a commit")
+	case !res.Known("messages.applied"):
+		return c.With(result.CheckUnknown, "%s", result.SetDone(res))
+	case after < minRecoveryLoadSeconds:
+		return c.With(result.CheckUnknown, "only %.1f s of load followed the outage", max(0, after))
+	case float64(res.Messages.Applied+res.Messages.Ignored) >= t.Profile.Load.Rate*(t.Profile.Load.Warmup.Seconds()+before+after/4):
+		return c.With(result.CheckPass, "%s", summaryApplied(t))
+	case res.Messages.NotAudited > 0 || t.progress().Status == result.CheckUnknown:
+		return c.With(result.CheckUnknown, "the service may not have had the time to apply the rest")
+	default:
+		return c.With(result.CheckFail, "only %s: the service still failed %.0f s after the database was back; make it replace broken connections",
+			summaryApplied(t), after*3/4)
+	}
+}

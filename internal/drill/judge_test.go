@@ -1,0 +1,206 @@
+package drill
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"spillway/internal/profile"
+	"spillway/internal/result"
+	"spillway/internal/validate"
+)
+
+// trial returns a run of a drill in which 500 messages were applied and the fault occurred, after
+// change. Its verdict is that of a real run.
+func trial(t *testing.T, name string, change func(*Trial, *result.Messages, *validate.Findings)) *Trial {
+	t.Helper()
+	p, _ := newSuite(t).derive(t, name)
+	res := published()
+	res.Drain = &result.Drain{IdleSeconds: 30, Waiting: 500}
+	res.Service.Consumers = []result.ServiceConsumer{{Queue: "work", Acked: 500}}
+	res.Messages = result.Messages{Offered: 500, Confirmed: 500, Delivered: 500, Applied: 500, Republished: 100, Queues: []result.QueueAtEnd{},
+		ParkedValid: new(int64), Unacked: new(int64), WithoutEffect: new(int64), InvalidApplied: new(int64)}
+	res.Phases = []result.Phase{{Name: "load", EndSeconds: 10}}
+	res.Faults = []result.Fault{{Kind: profile.FaultServiceLostAck, StartSeconds: 1, EndSeconds: 4, Evidence: map[string]float64{"acks_dropped": 2, "processes_ended": 1, "messages_in_hand": 8, "copies_refused": 4}}}
+	tr, f := &Trial{Drill: serviceDrill(name), Profile: p, Result: res}, &validate.Findings{}
+	change(tr, &res.Messages, f)
+	res.OmitUnobserved()
+	f.Check(res, p)
+	f.Decide(res, false)
+	return tr
+}
+
+// leave moves applied messages into a queue.
+func leave(m *result.Messages, n int64, queue, role string) {
+	m.Applied -= n
+	m.Queues = append(m.Queues, result.QueueAtEnd{Name: queue, Role: role, Messages: n})
+	if role == result.RoleParking {
+		m.Parked += n
+	} else {
+		m.QueuedAtEnd += n
+	}
+}
+
+func TestJudge(t *testing.T) {
+	t.Parallel()
+	type change = func(*Trial, *result.Messages, *validate.Findings)
+	left := func(n int64, queue, role string) change {
+		return func(_ *Trial, m *result.Messages, _ *validate.Findings) { leave(m, n, queue, role) }
+	}
+	invalid := func(code string) change {
+		return func(_ *Trial, _ *result.Messages, f *validate.Findings) { f.Invalid(code, "%s", code) }
+	}
+	hotLoop := func(_ *Trial, _ *result.Messages, f *validate.Findings) {
+		f.Warn(result.CodeRequeueLoop, "requeued at once; add a delay")
+	}
+	noEvidence := func(t *Trial, _ *result.Messages, f *validate.Findings) {
+		t.Result.Faults[0].Evidence = nil
+		f.Invalid(codeFaultWithoutEvidence, "no effect")
+	}
+	without := func(evidence ...string) change {
+		return func(t *Trial, _ *result.Messages, _ *validate.Findings) {
+			for _, name := range evidence {
+				delete(t.Result.Faults[0].Evidence, name)
+			}
+		}
+	}
+	for name, row := range map[string]struct {
+		drill   string
+		change  change
+		status  Status
+		summary string
+	}{
+		"a long back-off passes":     {databaseOutage, left(150, "retry.3m", result.RoleRetry), Pass, "150 still waiting for a retry"},
+		"parked valid messages pass": {databaseOutage, left(150, "error", result.RoleParking), Pass, "150 valid messages parked in error"},
+		"parking after the outage":   {databaseOutage, left(450, "error", result.RoleParking), Fail, "only 50 of 500 applied"},
+		"retrying after the outage":  {databaseOutage, left(450, "retry.3m", result.RoleRetry), Fail, "only 50 of 500 applied"},
+		"a stalled consumer":         {"broker-restart", left(150, "work", result.RoleWork), Fail, "150 messages still queued"},
+		"retries without a fault":    {steadyLoad, left(3, "retry.3m", result.RoleRetry), Fail, "3 messages still queued"},
+		"parked poison":              {poisonMessage, left(10, "error", result.RoleParking), Pass, "10 parked in error"},
+		"poison in a long back-off":  {poisonMessage, left(10, "retry.3m", result.RoleRetry), Pass, "10 still waiting"},
+		"no poison was seen":         {poisonMessage, left(0, "error", result.RoleParking), Inconclusive, "no invalid message"},
+		"doubled retries still wait": {"lost-ack-after-retry", left(9, "retry.3m", result.RoleRetry), Pass, "; duplicates not checked"},
+		"an outage without effect":   {databaseOutage, noEvidence, Inconclusive, "did not notice"},
+		"no process was killed":      {"crash-before-ack", noEvidence, Inconclusive, "was not killed"},
+		"no ack was dropped":         {"crash-before-ack", without("acks_dropped"), Inconclusive, "no ack was dropped"},
+		"the kill hit no work":       {"crash-before-ack", without("messages_in_hand"), Inconclusive, "did not hit a consumer at work"},
+		"a crash":                    {"crash-before-ack", without(), Pass, "2 acks dropped, then SIGKILL with 8 messages in hand: nothing lost, no second effect in service.done.effects"},
+		"a quorum parking queue": {"parking-unavailable", func(t *Trial, _ *result.Messages, _ *validate.Findings) {
+			t.Result.Faults[0].Evidence = map[string]float64{"enqueued_anyway": 9}
+		}, Skipped, "cannot be made to reject"},
+		"a retry falls due during the audit": {poisonMessage, func(t *Trial, m *result.Messages, _ *validate.Findings) {
+			leave(m, 1, "work", result.RoleWork)
+			t.Result.Drain.Waiting = 0
+		}, Pass, "1 still waiting for a retry"},
+		"a rebalance outlasts the drain": {"crash-before-ack", func(t *Trial, m *result.Messages, _ *validate.Findings) {
+			leave(m, 115, "work", result.RoleWork)
+			t.Result.Drain.Timer, t.Result.Drain.NeededSeconds = "the group's rebalance", new(54.2)
+		}, Inconclusive, "set drain.timeout to 55s or more"},
+		"a loop that nobody counted": {poisonMessage, func(t *Trial, m *result.Messages, _ *validate.Findings) {
+			leave(m, 10, "retry.2s", result.RoleRetry)
+			m.Delivered, t.Result.Observed = 650, result.SeeAll&^result.SeeDeliveries
+		}, Pass, "; loops not checked"},
+		"unconfirmed messages": {steadyLoad, func(_ *Trial, m *result.Messages, _ *validate.Findings) {
+			m.Confirmed, m.Applied = 490, 490
+		}, Inconclusive, "confirmed only 490"},
+		"an incomplete audit": {steadyLoad, func(_ *Trial, m *result.Messages, _ *validate.Findings) {
+			m.NotAudited, m.Applied = 10, 490
+		}, Inconclusive, "10 messages could not be audited"},
+		"the broker refuses the service": {steadyLoad, func(_ *Trial, m *result.Messages, f *validate.Findings) {
+			m.Lost = 4
+			f.Broken("lost", "lost")
+			f.Warn(result.CodeBrokerRefused, "no exchange 'shipping'; add it")
+		}, Inconclusive, "no exchange 'shipping'"},
+		"nothing took effect": {steadyLoad, func(_ *Trial, m *result.Messages, f *validate.Findings) {
+			leave(m, 500, "error", result.RoleParking)
+			m.ParkedValid = new(int64(500))
+			f.Warn(result.CodeSetupSuspect, "column sku does not exist; check")
+		}, Inconclusive, "column sku"},
+		"no service.done": {steadyLoad, func(t *Trial, _ *result.Messages, _ *validate.Findings) {
+			t.Result.Observed &^= result.SeeEffects
+		}, Inconclusive, "a lost message could not be detected: set service.done.sql"},
+		"a kill without the wire": {"crash-before-ack", func(t *Trial, _ *result.Messages, _ *validate.Findings) {
+			delete(t.Result.Faults[0].Evidence, "acks_dropped")
+			t.Result.Service.Consumers, t.Result.Observed = nil, result.SeeAll&^result.SeeDeliveries
+		}, Pass, "SIGKILL with 8 messages in hand: nothing lost"},
+		"SIGTERM hit no process":       {"rolling-restart", noEvidence, Inconclusive, "no process"},
+		"parking rejected nothing":     {"parking-unavailable", noEvidence, Inconclusive, "rejected no message"},
+		"a side fault without effect":  {"rolling-restart", invalid(codeFaultWithoutEvidence), Pass, "nothing lost"},
+		"a hot loop in an outage":      {databaseOutage, hotLoop, Fail, "requeued at once"},
+		"a hot loop without parking":   {"parking-unavailable", hotLoop, Pass, "rejected 4 messages"},
+		"a busy machine":               {steadyLoad, invalid("probe-gap"), Pass, "500 of 500 applied"},
+		"the database did not restart": {databaseOutage, invalid(codeFaultFailed), Inconclusive, codeFaultFailed},
+		"a server died":                {steadyLoad, invalid("server-died"), Inconclusive, "server-died"},
+		"retries held in the work queue": {databaseOutage, func(t *Trial, m *result.Messages, _ *validate.Findings) {
+			leave(m, 150, "work", result.RoleWork)
+			t.Result.Service.Publishes = []result.ServicePublishes{{RoutingKey: "work", Published: 150}}
+		}, Pass, "150 still waiting"},
+		"retries block the work queue": {databaseOutage, func(t *Trial, m *result.Messages, _ *validate.Findings) {
+			leave(m, 396, "work", result.RoleWork)
+			t.Result.Service.Publishes = []result.ServicePublishes{{RoutingKey: "work", Published: 18}}
+			t.Result.Service.Consumers = []result.ServiceConsumer{{Queue: "work", Prefetch: 8, Released: 8}}
+		}, Fail, "fill the prefetch of 8"},
+		"an early end hides no failure to recover": {databaseOutage, func(t *Trial, m *result.Messages, _ *validate.Findings) {
+			t.CatchUp, t.Profile.Load.Duration = true, 40*time.Second
+			leave(m, 250, "error", result.RoleParking)
+		}, Fail, "only 250 of 500 applied"},
+		"a warm-up hides no failure to recover": {databaseOutage, func(t *Trial, m *result.Messages, _ *validate.Findings) {
+			t.Profile.Load.Warmup = 4 * time.Second
+			leave(m, 250, "error", result.RoleParking)
+		}, Fail, "only 250 of 500 applied"},
+		"a slow service": {steadyLoad, func(t *Trial, m *result.Messages, _ *validate.Findings) {
+			leave(m, 150, "work", result.RoleWork)
+			t.Result.Drain.IdleSeconds = 0.2
+		}, Inconclusive, "was still working on 150 messages"},
+		"poison circles through a retry queue": {poisonMessage, func(_ *Trial, m *result.Messages, _ *validate.Findings) {
+			leave(m, 10, "retry.2s", result.RoleRetry)
+			m.Delivered += 150
+		}, Fail, "after about 16 deliveries each"},
+		"poison took effect": {poisonMessage, func(_ *Trial, m *result.Messages, f *validate.Findings) {
+			m.InvalidApplied = new(int64(3))
+			f.Missed(result.CodeExpectation, "3 took effect; none may")
+		}, Fail, "3 deliberately invalid messages took effect"},
+		"a wrong routing key": {steadyLoad, func(_ *Trial, m *result.Messages, _ *validate.Findings) {
+			m.Returned, m.Confirmed, m.Applied = 500, 0, 0
+		}, Inconclusive, "message.routing_key"},
+		"a loss although the fault left no evidence": {"rolling-restart", func(t *Trial, m *result.Messages, f *validate.Findings) {
+			noEvidence(t, m, f)
+			m.Lost = 4
+			f.Broken("lost", "lost")
+		}, Fail, "4 lost"},
+		"the diagnosis leads": {"duplicate-delivery", func(_ *Trial, _ *result.Messages, f *validate.Findings) {
+			f.Broken("duplicate-effects", "doubled")
+			f.Broken(result.CodeNotIdempotent, "100 applied twice: not idempotent; add an inbox")
+		}, Fail, "100 applied twice: not idempotent"},
+		"events without ids": {"duplicate-delivery", func(t *Trial, _ *result.Messages, _ *validate.Findings) {
+			t.Result.Observed &^= result.SeeDuplicates
+		}, Pass, "duplicates not checked"},
+	} {
+		tr := trial(t, row.drill, row.change)
+		j := tr.Judge()
+		if j.Status != row.status || !strings.Contains(j.Summary, row.summary) {
+			t.Errorf("%s: %s with %q, want %s with %q", name, j.Status, j.Summary, row.status, row.summary)
+		}
+		broken := tr.Result.BrokeGuarantee()
+		faultOrder := result.Finding{Severity: result.Info, Code: "fault-order"}
+		tr.Result.Findings = append(tr.Result.Findings, faultOrder)
+		if j.AlignResult(tr.Result); slices.Contains(tr.Result.Findings, faultOrder) {
+			t.Errorf("%s: the result advises on faults that the user did not write", name)
+		}
+		if v := tr.Result.Verdict; row.status == Pass && v != result.Pass || row.status == Fail && v != result.Fail {
+			t.Errorf("%s: the run's verdict is %s", name, v)
+		}
+		o := NewOutcome(row.drill, tr.Result, nil, 1)
+		j.Apply(&o)
+		if want := map[bool]int{true: result.ExitBroken, false: result.ExitMissed}[broken]; row.status == Fail && o.ExitCode != want {
+			t.Errorf("%s: exit code %d, want %d", name, o.ExitCode, want)
+		}
+		if failed := len(o.Checks.With(result.CheckFail)) > 0; failed && row.status == Pass || !failed && row.status == Fail {
+			t.Errorf("%s: %s with the checks %+v", name, o.Status, o.Checks)
+		}
+		if o.Status != row.status || (o.ExitCode == result.ExitPass) != (row.status == Pass) || (len(o.Reasons) == 0) != (row.status == Pass) {
+			t.Errorf("%s: outcome %+v", name, o)
+		}
+	}
+}

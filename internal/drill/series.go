@@ -1,0 +1,237 @@
+package drill
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"spillway/internal/fault"
+	"spillway/internal/profile"
+	"spillway/internal/result"
+	"spillway/internal/validate/writes"
+)
+
+// Job is a drill to run.
+type Job struct {
+	Name        string
+	Profile     *profile.Profile
+	Unsupported error  // why the broker cannot run the drill; nil if it can
+	Trial       *Trial // nil for a built-in drill
+	// Pairing is nil unless the run's writes are compared with those of others.
+	Pairing *writes.Pairing
+	// Nested marks a calm run that a drill has asked for. That drill is still in its audit, and has the servers.
+	Nested bool
+}
+
+// Runner executes the runs of a Series.
+type Runner interface {
+	// Prepare provides the servers for a profile, and reports whether they outlive the command. The
+	// error wraps fault.ErrUnavailable if this machine cannot provide them.
+	Prepare(ctx context.Context, p *profile.Profile) (persistent bool, err error)
+	// Run executes one run on the servers of the last Prepare, and writes its files to dir.
+	Run(ctx context.Context, job Job, dir string) Outcome
+	// ExitCode returns the exit code for an error of Prepare.
+	ExitCode(err error) int
+}
+
+// Series runs drills in sequence. Outcomes holds the finished ones, even if a later drill fails to
+// start.
+type Series struct {
+	Runner       Runner
+	Dir          string // parent of the drills' directories
+	MaxRepeats   int    // how often an inconclusive drill may be repeated
+	RepeatMissed bool   // a drill whose fault missed is repeated once, even if MaxRepeats is 0
+	Keep         bool   // the runs leave their queues and schemas for inspection
+	Resume       *Build // random drills that this build has passed in Dir are not run again; nil runs all
+	ReplayFlags  string // appended to the command that replays a random drill; starts with a space
+
+	Progress func(step string, done, total int, left time.Duration) // called before each drill
+	Log      func(format string, args ...any)
+
+	Outcomes []Outcome
+	Coverage Coverage // covers the drills that passed or failed
+
+	persistent bool
+	runs       int
+	overhead   time.Duration // total time that the runs took beyond their load
+}
+
+// Run runs built-in drills. It stops at a drill whose servers cannot be started, since later drills
+// would need them too. If that is the first drill, it returns the error.
+func (s *Series) Run(ctx context.Context, jobs []Job) error {
+	for i := 0; i < len(jobs) && ctx.Err() == nil; i++ {
+		job := jobs[i]
+		if job.Unsupported != nil {
+			s.Outcomes = append(s.Outcomes, NewOutcome(job.Name, nil, job.Unsupported, 0))
+			continue
+		}
+		if before, ok := s.passedBefore(job); ok {
+			s.Outcomes = append(s.Outcomes, before)
+			s.Coverage.Cover(job.Profile)
+			continue
+		}
+		s.Progress(stepText(i, len(jobs), job.Name), i, len(jobs), s.timeLeft(jobs[i:]))
+		var err error
+		if s.persistent, err = s.Runner.Prepare(ctx, job.Profile); errors.Is(err, fault.ErrUnavailable) {
+			s.Outcomes = append(s.Outcomes, NewOutcome(job.Name, nil, err, 0))
+			continue
+		}
+		if err != nil {
+			return s.notStarted(job.Name, err, len(jobs)-i-1)
+		}
+		o := s.untilConclusive(ctx, job)
+		if o.Status == Pass || o.Status == Fail {
+			s.Coverage.Cover(job.Profile)
+		}
+		s.Outcomes = append(s.Outcomes, o)
+	}
+	return nil
+}
+
+// RunSuite runs the drills of a user's service on servers that the caller has prepared. derive
+// returns the profile of a drill, or the reason to skip it, or an error if the profile is invalid.
+func (s *Series) RunSuite(ctx context.Context, suite *Suite, drills []ServiceDrill, persistent bool, derive func(*ServiceDrill) (p *profile.Profile, skip string, err error)) {
+	s.persistent = persistent
+	for i := range drills {
+		d := &drills[i]
+		p, skip, err := (*profile.Profile)(nil), "interrupted", error(nil)
+		if ctx.Err() == nil {
+			p, skip, err = derive(d)
+		}
+		o := Skip(d.Name, skip)
+		switch {
+		case skip != "":
+		case suite.failedStart != nil:
+			o = notRun(d.Name, "not run: steady load did not pass", suite.failedStart.ExitCode)
+		case err != nil:
+			o = notRun(d.Name, "the drill's profile is invalid: "+err.Error(), result.ExitInvalid)
+		default:
+			trial := &Trial{Drill: d, Profile: p, CatchUp: suite.endsWhenCaughtUp(d, p)}
+			job := Job{Name: d.Name, Profile: p, Trial: trial, Pairing: s.pairing(ctx, suite, d, p)}
+			ahead := slices.Repeat([]Job{job}, len(drills)-i) // an estimate: the later profiles are not derived until this run has ended
+			s.Progress(stepText(i, len(drills), d.Title()), i, len(drills), s.timeLeft(ahead))
+			o = s.untilConclusive(ctx, job)
+			suite.Record(&o, job.Trial.Result)
+		}
+		if ctx.Err() != nil && o.Status != Pass && o.Status != Fail && !slices.ContainsFunc(s.Outcomes, wasInterrupted) {
+			o.Status, o.ExitCode = Inconclusive, result.ExitInterrupted // so that the suite does not pass
+		}
+		o.Title, o.Description = d.Title(), d.Doc
+		s.Outcomes = append(s.Outcomes, o)
+	}
+}
+
+// pairing returns how the writes of a drill are compared, or nil if they are not.
+func (s *Series) pairing(ctx context.Context, suite *Suite, d *ServiceDrill, p *profile.Profile) *writes.Pairing {
+	if suite.calm == nil {
+		suite.calm = &calmRuns{controls: map[*writes.Tally]*writes.Tally{}}
+	}
+	switch {
+	case !p.ComparesWrites() || d.Name == reordering: // the order decides what its messages write
+		return nil
+	case d.Name == steadyLoad:
+		return &writes.Pairing{Record: func(t *writes.Tally) { suite.calm.twins = []*writes.Tally{t} }} // the last attempt counts
+	}
+	steady := suite.results[steadyLoad]
+	refuses := steady != nil && steady.Messages.WithoutEffect != nil && *steady.Messages.WithoutEffect > 0
+	return &writes.Pairing{Refuses: refuses, Twins: twinsOf{suite.calm, p, func(job Job) Outcome {
+		s.Log("drill %s: running %s to compare the writes", d.Name, job.Name)
+		return s.Runner.Run(ctx, job, filepath.Join(s.Dir, DirTwins, job.Name))
+	}}}
+}
+
+func wasInterrupted(o Outcome) bool { return o.ExitCode == result.ExitInterrupted }
+
+func stepText(i, total int, name string) string {
+	return fmt.Sprintf("drill %d of %d: %s", i+1, total, name)
+}
+
+// defaultOverhead is the estimated time for provisioning, drain and audit, used until a run has
+// been timed.
+const defaultOverhead = 5 * time.Second
+
+func (s *Series) timeLeft(jobs []Job) (left time.Duration) {
+	overhead := defaultOverhead
+	if s.runs > 0 {
+		overhead = s.overhead / time.Duration(s.runs)
+	}
+	for _, job := range jobs {
+		if job.Unsupported == nil {
+			left += loadTime(job.Profile) + overhead
+		}
+	}
+	return left
+}
+
+func loadTime(p *profile.Profile) time.Duration { return p.Load.Warmup + p.Load.Duration }
+
+// notStarted records a drill whose servers did not start, which also cancels the remaining drills.
+// If it is the first, it returns the error instead.
+func (s *Series) notStarted(name string, err error, remaining int) error {
+	if len(s.Outcomes) == 0 {
+		return err
+	}
+	o := NewOutcome(name, nil, err, 0)
+	o.ExitCode, o.Attempts = s.Runner.ExitCode(err), 0
+	switch {
+	case remaining == 1:
+		o.Reasons = append(o.Reasons, "1 later drill was not run for the same reason")
+	case remaining > 1:
+		o.Reasons = append(o.Reasons, fmt.Sprintf("%d later drills were not run for the same reason", remaining))
+	}
+	s.Outcomes = append(s.Outcomes, o)
+	return nil
+}
+
+// untilConclusive runs a drill, and repeats it up to MaxRepeats times while it is inconclusive.
+func (s *Series) untilConclusive(ctx context.Context, job Job) Outcome {
+	o := s.runOnce(ctx, job)
+	for again := 0; o.Status == Inconclusive && (again < s.MaxRepeats || again == 0 && s.RepeatMissed && o.missed) && ctx.Err() == nil; again++ {
+		next := s.runOnce(ctx, job)
+		next.RecordPrevious(&o)
+		o = next
+	}
+	return o
+}
+
+// drillTimeout is how long a built-in drill may take before its load is stopped and it fails. The
+// backlog is still drained, within the profile's drain.timeout.
+const drillTimeout = 4 * time.Minute
+
+var errTimeout = fmt.Errorf("the drill timed out after %v", drillTimeout)
+
+func (s *Series) runOnce(ctx context.Context, job Job) Outcome {
+	var dropped []string
+	if s.Keep && s.persistent {
+		job.Profile, dropped = withoutRedrive(job.Profile)
+	}
+	if job.Trial == nil { // no limit for a service's drill: --set may lengthen it, and each of its steps has a timeout
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeoutCause(ctx, drillTimeout, errTimeout)
+		defer cancel()
+	}
+	o := s.Runner.Run(ctx, job, filepath.Join(s.Dir, job.Name))
+	s.runs++
+	s.overhead += max(0, time.Duration(o.Seconds*float64(time.Second))-loadTime(job.Profile))
+	if errors.Is(context.Cause(ctx), errTimeout) {
+		o.failOnTimeout()
+	}
+	if o.Status != Pass && IsRandom(job.Name) {
+		o.Reasons = append(o.Reasons, "to reproduce: "+replayCommand(job.Name)+s.ReplayFlags)
+	}
+	if s.Keep {
+		o.noteKept(s.persistent, dropped)
+	}
+	s.Log("drill %s: %s", job.Name, o.Status)
+	return o
+}
+
+func (o *Outcome) failOnTimeout() {
+	o.Status, o.Reasons = Fail, append(o.Reasons, errTimeout.Error())
+	if o.ExitCode != result.ExitBroken && o.ExitCode != result.ExitInternal {
+		o.ExitCode = result.ExitMissed
+	}
+}

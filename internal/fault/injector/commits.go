@@ -1,0 +1,144 @@
+package injector
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"time"
+
+	"spillway/internal/fault"
+	"spillway/internal/profile"
+	"spillway/internal/run/lifecycle"
+	"spillway/internal/stack"
+)
+
+// Commits is what faults do at the commits of the user's service; see commits.Observer.
+type Commits interface {
+	Shapes() (shapes []string, commits int64)
+	Hold(ctx context.Context, shape string, act func(terminate func() bool)) (seen bool, err error)
+	FailCommits(ctx context.Context) (end func(context.Context) (int64, error), err error)
+}
+
+const (
+	// sampleCommits is how many commits show the shapes of a service's transactions, and sampleTimeout how
+	// long a fault waits for them.
+	sampleCommits, sampleTimeout = 5, 10 * time.Second
+	// shapeTimeout bounds the wait for a commit. It covers a restart, and a rebalance on Kafka.
+	shapeTimeout = 75 * time.Second
+	// afterLoad is how long a fault still waits for a commit once the load has ended.
+	afterLoad = 10 * time.Second
+	// holdTries is how many commits of a shape may pass without waiting. The first can precede the server's
+	// new setting.
+	holdTries = 10
+)
+
+// heldCommits is a fault that strikes after a commit and before its response, once for each shape of
+// transaction. The server withholds the response until the run's reader, as its synchronous standby, has
+// confirmed the commit.
+type heldCommits struct {
+	*Runner
+	strike func(ctx context.Context, terminate func() bool) (hit bool)
+
+	shapes, held, passed atomic.Int64
+}
+
+func (r *Runner) crashAfterCommit(f profile.Fault) fault.Fault {
+	return r.atHeldCommits(f, func(ctx context.Context, _ func() bool) bool {
+		return r.Processes(profile.ProcessAll).Kill(ctx, func() bool { return true }) // it is unknown which process has committed
+	})
+}
+
+func (r *Runner) lostCommitResponse(f profile.Fault) fault.Fault {
+	return r.atHeldCommits(f, func(_ context.Context, terminate func() bool) bool { return terminate() })
+}
+
+func (r *Runner) atHeldCommits(f profile.Fault, strike func(context.Context, func() bool) bool) fault.Fault {
+	c, h := &heldCommits{Runner: r, strike: strike}, r.serverFault(f, stack.PostgreSQL, stack.Synchronous)
+	if h.Unavailable == "" {
+		h.Unavailable = r.CommitsUnavailable
+	}
+	synchronise := h.Hold
+	h.Ping, h.Counters = r.service.Ready, c.counts
+	h.Hold = func(ctx context.Context) (func(context.Context) error, error) {
+		r.awaitSample(ctx)
+		release, err := synchronise(ctx)
+		if err != nil {
+			return nil, err
+		}
+		if err := c.strikeEachShape(ctx); err != nil {
+			return nil, errors.Join(err, release(context.WithoutCancel(ctx)))
+		}
+		return release, nil
+	}
+	return h
+}
+
+// awaitSample waits until the service has shown what it writes.
+func (r *Runner) awaitSample(ctx context.Context) {
+	eventually(ctx, sampleTimeout, func() bool {
+		_, n := r.Commits.Shapes()
+		return n >= sampleCommits
+	})
+}
+
+func (c *heldCommits) strikeEachShape(ctx context.Context) error {
+	l := &c.Profile.Load
+	ctx, cancel := context.WithTimeout(ctx, max(0, lifecycle.LeadTime+l.Warmup+l.Duration-c.Base.Now())+afterLoad)
+	defer cancel()
+	shapes, _ := c.Commits.Shapes()
+	c.shapes.Add(int64(len(shapes)))
+	for _, shape := range shapes[:min(len(shapes), profile.MaxCommitShapes)] {
+		if err := c.strikeShape(ctx, shape); err != nil && ctx.Err() == nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *heldCommits) strikeShape(ctx context.Context, shape string) error {
+	ctx, cancel := context.WithTimeout(ctx, shapeTimeout)
+	defer cancel()
+	for range holdTries {
+		hit := false
+		seen, err := c.Commits.Hold(ctx, shape, func(terminate func() bool) { hit = c.strike(ctx, terminate) })
+		if hit {
+			c.held.Add(1)
+		}
+		if hit || !seen || err != nil {
+			return err
+		}
+	}
+	c.passed.Add(1)
+	return nil
+}
+
+func (c *heldCommits) counts() []fault.Evidence {
+	return []fault.Evidence{
+		{Name: "commits_held", Value: float64(c.held.Load())},
+		{Name: "shapes", Value: float64(c.shapes.Load()), Informative: true},
+		{Name: "shapes_not_waiting", Value: float64(c.passed.Load()), Informative: true},
+	}
+}
+
+// serializationFailure makes some commits of the user's service fail with SQLSTATE 40001.
+func (r *Runner) serializationFailure(f profile.Fault) fault.Fault {
+	var failed atomic.Int64
+	return &fault.HeldFault{
+		Name: f.Kind, Unavailable: r.CommitsUnavailable, Ping: r.Database.Ping,
+		Hold: func(ctx context.Context) (func(context.Context) error, error) {
+			r.awaitSample(ctx)
+			end, err := r.Commits.FailCommits(ctx)
+			if err != nil {
+				return nil, err
+			}
+			return func(ctx context.Context) error {
+				n, err := end(ctx)
+				failed.Store(n)
+				return err
+			}, nil
+		},
+		Counters: func() []fault.Evidence {
+			return []fault.Evidence{{Name: "commits_failed", Value: float64(failed.Load())}}
+		},
+	}
+}

@@ -1,0 +1,171 @@
+package injector
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"spillway/internal/fault"
+	"spillway/internal/observe/storm"
+	"spillway/internal/result"
+	"spillway/internal/run/lifecycle"
+	"spillway/internal/validate"
+)
+
+// Report implements part.Part. It writes each fault and the worst retry storm into the result, and
+// records faults that tested nothing.
+func (r *Runner) Report(o *lifecycle.Outcome, res *result.Result, f *validate.Findings) {
+	res.Faults, res.RetryStorm = r.faultsAndWorstStorm(o, res)
+	orderFaults(r.Profile, res.Faults, f)
+	r.findIneffective(o, f)
+	noteKafka(r.Profile, f)
+	if res.RetryStorm.Outcome == string(storm.Metastable) {
+		f.Warn("metastable", "goodput did not recover after the fault for as long as the load lasted")
+	}
+}
+
+// findIneffective records the faults that failed, were skipped or had no effect.
+func (r *Runner) findIneffective(o *lifecycle.Outcome, f *validate.Findings) {
+	windows := r.timeline.Windows()
+	for _, w := range windows {
+		switch {
+		case w.Err != nil:
+			f.Invalid("fault-failed", "fault %s: %v", w.Kind, w.Err)
+		case !w.HadEffect() && r.Observed().Lacks(result.SeeEffects) && slices.ContainsFunc(w.Evidence, fromHandlers):
+			f.Warn("fault-unseen", "it is unknown whether fault %s affected the service; set service.done.sql, event or command", w.Kind)
+		case !w.HadEffect() && !w.Truncated: // a truncated fault may have had no time to take effect
+			f.Invalid("fault-without-mark", "fault %s had no effect, so it tested nothing; check that its target is under load%s",
+				w.Kind, evidenceText(w.Evidence))
+		}
+	}
+	tooLate := r.timeline.TooLate()
+	for _, kind := range tooLate {
+		f.Invalid("fault-missing", "fault %s was skipped: the load ended before the preceding faults were healed; leave more time after them, "+
+			"or raise load.duration", kind)
+	}
+	if planned, accountedFor := len(r.Profile.Faults), len(windows)+len(tooLate); accountedFor < planned && !o.Interrupted && !o.OutOfTime {
+		f.Invalid("fault-missing", "only %d of %d faults were injected", len(windows), planned)
+	}
+}
+
+// evidenceText returns the evidence as " (name value, ...)", or "" if there is none.
+func evidenceText(evidence []fault.Evidence) string {
+	if len(evidence) == 0 {
+		return ""
+	}
+	pairs := make([]string, len(evidence))
+	for i, e := range evidence {
+		pairs[i] = fmt.Sprintf("%s %.4g", e.Name, e.Value)
+	}
+	return " (" + strings.Join(pairs, ", ") + ")"
+}
+
+// faultsAndWorstStorm returns the result of each fault, with its retry storm, and the worst of these storms: the
+// one with the largest area (see storm.Storm), then the longest recovery. The worst storm's
+// amplification and size cover the whole run, and are set even without faults.
+func (r *Runner) faultsAndWorstStorm(o *lifecycle.Outcome, res *result.Result) ([]result.Fault, result.Storm) {
+	amplification, observed := r.amplification(), r.Observed()
+	worst := result.Storm{Amplification: amplification}
+	var worstArea, worstRecovery float64 = -1, -1
+	windows := r.timeline.Windows()
+	faults, spans := make([]result.Fault, len(windows)), make([]storm.Window, len(windows))
+	for i, w := range windows {
+		spans[i] = storm.Window{Start: w.Start, End: w.End, LoadStart: lifecycle.LeadTime, LoadEnd: o.OfferedUntil, RunEnd: drainEnd(o, res), Drained: o.Drained}
+	}
+	for i, measured := range r.analyseStorms(o, spans) {
+		s := stormOf(measured, observed)
+		s.Amplification, s.SizePerSecond = amplification, s.PeakReturnsPerSecond
+		faults[i] = faultResult(windows[i], &s)
+		area, recovery := measured.AreaMessages, orNoRecovery(s.RecoverySeconds)
+		if s.AreaMessages == nil {
+			area = 0
+		}
+		if area > worstArea || (area == worstArea && recovery > worstRecovery) {
+			worstArea, worstRecovery, worst = area, recovery, s
+		}
+	}
+	if len(faults) == 0 && !observed.Lacks(result.SeeMessages) {
+		worst.DebtMax = result.Number(float64(r.maxRetryDebt))
+	}
+	worst.SizePerSecond = nil
+	if r.meter != nil && !observed.Lacks(result.SeeDeliveries) {
+		worst.SizePerSecond = result.Number(r.meter.Peak())
+	}
+	return faults, worst
+}
+
+// analyseStorms measures the storm of each window. For a user's service it takes the age of the oldest
+// message from o.History. That age also falls when messages are lost, so a run with losses never
+// counts as recovered.
+func (r *Runner) analyseStorms(o *lifecycle.Outcome, windows []storm.Window) []storm.Storm {
+	series := r.storm.Series()
+	if o.History == nil {
+		return storm.AnalyseAll(series, windows)
+	}
+	for i, s := range series.Samples {
+		series.Samples[i].Age = o.History.Age(s.At)
+	}
+	all := storm.AnalyseAll(series, windows)
+	for i := range all {
+		if o.Account.Lost > 0 && all[i].Outcome == storm.Recovered {
+			all[i].Outcome = storm.Undecided
+		}
+	}
+	return all
+}
+
+// noRecovery is the recovery time used in comparisons when there was no recovery.
+const noRecovery = 1e18
+
+func orNoRecovery(x *float64) float64 {
+	if x == nil {
+		return noRecovery
+	}
+	return *x
+}
+
+func stormOf(s storm.Storm, observed result.Observed) result.Storm {
+	if observed.Lacks(result.SeeMessages) {
+		return result.Storm{}
+	}
+	out := result.Storm{BaselinePerSecond: result.Number(s.BaselinePerSecond), DebtMax: result.Number(float64(s.DebtMax)), Outcome: string(s.Outcome)}
+	if !observed.Lacks(result.SeeDeliveries) {
+		out.PeakReturnsPerSecond, out.Synchronisation = result.Number(s.PeakReturnsPerSecond), result.Number(s.Synchronisation)
+		out.AreaMessages = result.Number(s.AreaMessages)
+	}
+	if s.HasRecovered() {
+		out.RecoverySeconds = result.Seconds(s.Recovery)
+	}
+	return out
+}
+
+// drainEnd returns when the drain ended, or when the load did if there was no drain.
+func drainEnd(o *lifecycle.Outcome, res *result.Result) time.Duration {
+	for _, p := range res.Phases {
+		if p.Name == lifecycle.PhaseDrain {
+			return time.Duration(p.EndSeconds * float64(time.Second))
+		}
+	}
+	return o.OfferedUntil
+}
+
+// amplification returns the deliveries per distinct delivered message, or nil if there were none or
+// they are unknown.
+func (r *Runner) amplification() *float64 {
+	c := r.Messages.Counts()
+	if c.Distinct == 0 || r.Observed().Lacks(result.SeeDeliveries) {
+		return nil
+	}
+	return result.Number(float64(c.Delivered) / float64(c.Distinct))
+}
+
+func faultResult(w fault.Window, s *result.Storm) result.Fault {
+	out := result.Fault{
+		Kind: w.Kind, StartSeconds: w.Start.Seconds(), EndSeconds: w.End.Seconds(), Evidence: map[string]float64{}, Storm: s,
+	}
+	for _, m := range w.Evidence {
+		out.Evidence[m.Name] = m.Value
+	}
+	return out
+}

@@ -1,0 +1,60 @@
+package injector
+
+import (
+	"context"
+	"time"
+
+	"spillway/internal/fault"
+	"spillway/internal/profile"
+	"spillway/internal/profile/settings"
+	"spillway/workers"
+)
+
+// workersFail makes handlers simulate failures during the fault.
+func (r *Runner) workersFail(f profile.Fault) fault.Fault {
+	fractions := settings.Shares(f.Fail)
+	return &fault.HeldFault{
+		Name: f.Kind,
+		Hold: func(context.Context) (func(context.Context) error, error) {
+			r.workers.Fail(fractions)
+			return func(context.Context) error { r.workers.Heal(); return nil }, nil
+		},
+		Counters: func() []fault.Evidence {
+			return []fault.Evidence{{Name: "simulated_failures", Value: float64(r.workers.SimulatedFailures())}}
+		},
+	}
+}
+
+// workersKill sends SIGKILL to a worker process when one of its deliveries reaches the configured
+// point.
+func (r *Runner) workersKill(f profile.Fault) fault.Fault {
+	return &fault.Repeated{
+		Name: f.Kind, Times: f.Times, For: f.For,
+		Do:       func(ctx context.Context) (bool, error) { return r.workers.KillAt(ctx, workers.Point(f.Point)) },
+		Counters: func() []fault.Evidence { return append(r.reconnectEvidence(), r.redelivered()) },
+	}
+}
+
+// workersFreeze suspends one worker process. Its unacked messages, and any that the broker still
+// sends it, are stuck until it resumes or its connection is dropped.
+func (r *Runner) workersFreeze(f profile.Fault) fault.Fault {
+	silent := func() time.Duration { return 0 }
+	return &fault.HeldFault{
+		Name: f.Kind,
+		Hold: func(ctx context.Context) (func(context.Context) error, error) {
+			silentFor, release, err := r.workers.Freeze(ctx)
+			if err != nil {
+				return nil, err
+			}
+			silent = silentFor
+			return func(context.Context) error {
+				silenceAtRelease := silentFor() // read it first: the process reports again as soon as it resumes
+				silent = func() time.Duration { return silenceAtRelease }
+				return release()
+			}, nil
+		},
+		Counters: func() []fault.Evidence {
+			return []fault.Evidence{r.redelivered(), {Name: "silent_seconds", Value: silent().Seconds()}}
+		},
+	}
+}

@@ -1,0 +1,251 @@
+// Package commits is the part of a run that reads the commits of a user's service. It tells when each
+// message took effect, and without service.done which ones did. In a drill it compares the writes with
+// those of a calm run. It also holds a commit for the faults that strike there.
+//
+// Invariant: if a commit may have been missed, none is evidence.
+package commits
+
+import (
+	"context"
+	"fmt"
+	"iter"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"spillway/internal/envelope"
+	"spillway/internal/event"
+	"spillway/internal/observe/ledger"
+	"spillway/internal/postgres/decoding"
+	"spillway/internal/profile"
+	"spillway/internal/run/lifecycle"
+	"spillway/internal/validate/writes"
+)
+
+// Config configures an Observer.
+type Config struct {
+	Run               string
+	Profile           *profile.Profile
+	Reader            decoding.Config
+	Keys              []envelope.Key
+	Pairing           *writes.Pairing                 // nil unless the run's writes are compared with another's
+	AwaitTransactions func(ctx context.Context) error // waits for the open transactions that have written
+}
+
+// Wiring is what an Observer needs of the assembled run.
+type Wiring struct {
+	Clock    *event.Clock
+	Messages Messages
+	IsBad    func(seq int64) bool                      // whether load.bad made a message invalid
+	Text     func(seq int64, due time.Duration) string // renders a message
+	// Committed receives each commit that names a message, with the tables that it changed.
+	Committed func(seq int64, at time.Duration, shape string)
+}
+
+// Messages is the part of the ledger that an Observer reads.
+type Messages interface {
+	Span() int64
+	Account(t *ledger.Truth) ledger.Account
+	Exceptions(t *ledger.Truth, a ledger.Account) iter.Seq[ledger.Exception]
+}
+
+// Observer reads the commits. Call Open, then Wire.
+type Observer struct {
+	lifecycle.None
+	event.NopLoad
+
+	cfg     Config
+	wiring  Wiring
+	reader  *decoding.Reader
+	reading lifecycle.Background
+	names   *writes.Names
+	tx      *writes.Transaction // belongs to the reader's goroutine
+	trap    atomic.Pointer[trap]
+
+	named, abandoned, finished, withoutUUIDs atomic.Bool
+	gap                                      atomic.Pointer[error] // why commits may have been missed
+	lastExposed                              atomic.Int64          // the last message that a fault may have reached
+	exposedUntil                             time.Duration
+	failures                                 atomic.Int64 // calls of FailCommits
+
+	mu    sync.Mutex // guards log and tally
+	rules writes.Rules
+	log   *writes.Log
+	tally *writes.Tally // nil without a pairing
+
+	unlogged []string
+	judgement
+}
+
+// Open starts to keep the commits of a service that is ready. The error says why they cannot be read.
+func Open(ctx context.Context, c Config) (*Observer, error) {
+	if c.Pairing != nil {
+		if err := decoding.LogOldRows(ctx, c.Reader.Pool); err != nil {
+			return nil, err
+		}
+	}
+	reader, err := decoding.Open(ctx, c.Reader)
+	if err != nil {
+		return nil, err
+	}
+	w := &c.Profile.Service.Writes
+	return &Observer{cfg: c, reader: reader, rules: writes.Rules{Effects: w.Effects, Ignore: w.Ignore}, exposedUntil: exposedUntil(c.Profile)}, nil
+}
+
+// Wire connects the observer to the run.
+func (o *Observer) Wire(w Wiring) {
+	reversed := int64(0)
+	if o.cfg.Pairing != nil {
+		reversed = o.cfg.Pairing.Reversed
+	}
+	o.wiring, o.names, o.log = w, writes.NewNames(o.cfg.Run, o.cfg.Keys, w.Messages.Span, reversed), writes.NewLog(&o.rules)
+	if o.tx = writes.NewTransaction(o.names, o.cfg.Pairing != nil); o.cfg.Pairing != nil {
+		o.tally = writes.NewTally(&o.rules, o.names)
+	}
+}
+
+// Arrived implements event.LoadObserver. It comes before the message is sent.
+func (o *Observer) Arrived(e event.Arrival) {
+	if e.Scheduled <= o.exposedUntil {
+		o.lastExposed.Store(max(o.lastExposed.Load(), e.Seq))
+	}
+	if !o.withoutUUIDs.Load() && !o.names.Learn(e.Seq, o.wiring.Text(e.Seq, e.Scheduled)) && !o.wiring.IsBad(e.Seq) {
+		o.withoutUUIDs.Store(true)
+	}
+}
+
+// Start implements part.Part.
+func (o *Observer) Start(hardStopCtx context.Context) error {
+	o.reading.Start(hardStopCtx, func(ctx context.Context) {
+		if o.reader.Run(ctx, handler{o, ctx.Done()}); ctx.Err() == nil {
+			o.gap.CompareAndSwap(nil, new(o.reader.Err()))
+		}
+	})
+	return nil
+}
+
+// handler implements decoding.Handler.
+type handler struct {
+	*Observer
+	stopped <-chan struct{}
+}
+
+func (h handler) Begin()                    { h.tx.Reset() }
+func (h handler) Change(c *decoding.Change) { h.tx.Add(c) }
+
+func (h handler) Commit(c decoding.Commit) {
+	h.mu.Lock()
+	counts := h.log.Add(h.tx, c.At)
+	if h.tally != nil {
+		h.tally.Add(h.tx, c.At, counts)
+	}
+	h.named.Store(h.log.NamesAny())
+	h.mu.Unlock()
+	shape := h.tx.Shape()
+	for _, seq := range h.tx.Messages() {
+		h.wiring.Committed(seq, h.wiring.Clock.Offset(c.At), shape)
+	}
+	h.spring(shape, c)
+}
+
+// Names reports whether the commits tell which messages were handled: some have named a message, and
+// none was missed. The observer may be nil.
+func (o *Observer) Names() bool { return o.MayName() && o.named.Load() }
+
+// MayName reports whether Names is true, or may become so. The observer may be nil.
+func (o *Observer) MayName() bool { return o != nil && o.gap.Load() == nil && !o.abandoned.Load() }
+
+// Count returns the number of commits so far that changed a row. The observer may be nil.
+func (o *Observer) Count() int64 {
+	if o == nil {
+		return 0
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.log.Commits()
+}
+
+// Abandon makes Names stay false, unless it is true already.
+func (o *Observer) Abandon() { o.abandoned.Store(o.abandoned.Load() || !o.named.Load()) }
+
+// catchUpTimeout is how long a poll waits for the reader.
+const catchUpTimeout = 100 * time.Millisecond
+
+// CatchUp waits briefly for the commits that were made before the call.
+func (o *Observer) CatchUp(ctx context.Context) error {
+	if !o.MayName() || o.finished.Load() {
+		return nil
+	}
+	return o.reader.CatchUp(ctx, catchUpTimeout)
+}
+
+// Open returns the messages that commits name, and that were not forgotten.
+func (o *Observer) Open() []writes.Progress {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.log.Open()
+}
+
+// Times returns the times of a message's commits; see writes.Log.Times. The observer may be nil.
+func (o *Observer) Times(seq int64, from, ack time.Time) writes.Times {
+	if !o.MayName() {
+		return writes.Times{}
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.log.Times(seq, from, ack)
+}
+
+// Forget releases the times of a message. The observer may be nil.
+func (o *Observer) Forget(seq int64) {
+	if o == nil {
+		return
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.log.Close(seq)
+}
+
+// ClockError returns by how much the time of a commit may be off.
+func (o *Observer) ClockError(at time.Time) time.Duration { return o.reader.ClockError(at) }
+
+// Quiet reports whether the service has stopped writing, as far as a comparison needs to know. Call it
+// until it is true or the time is up, and then stop the service.
+func (o *Observer) Quiet(drained time.Time) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.tally == nil || o.gap.Load() != nil || o.tally.Settled(drained)
+}
+
+// finishTimeout bounds the wait for the last commits. The server decodes a million rows in some seconds.
+const finishTimeout = 3 * time.Minute
+
+// Finish implements part.Part. The service has exited, so it reads the last commits.
+func (o *Observer) Finish(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, finishTimeout)
+	defer cancel()
+	if o.gap.Load() == nil {
+		if err := o.readRest(ctx); err != nil {
+			o.gap.CompareAndSwap(nil, &err)
+		}
+	}
+	o.Close()
+}
+
+func (o *Observer) readRest(ctx context.Context) (err error) {
+	o.cfg.Reader.Pool.Reset() // a fault may have broken its connections
+	if err := o.cfg.AwaitTransactions(ctx); err != nil {
+		return err
+	}
+	if o.unlogged, err = decoding.Unlogged(ctx, o.cfg.Reader.Pool); err != nil {
+		return fmt.Errorf("list the unlogged tables: %w", err)
+	}
+	return o.reader.Sync(ctx)
+}
+
+// Close implements part.Part. It removes the slot, which would make the server keep its WAL.
+func (o *Observer) Close() {
+	o.finished.Store(true)
+	o.reading.Stop()
+	o.reader.Close()
+}

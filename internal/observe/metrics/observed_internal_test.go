@@ -1,0 +1,40 @@
+package metrics
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"spillway/internal/observe/latency"
+	"spillway/internal/observe/ledger"
+	"spillway/internal/result"
+	"spillway/internal/testutil/must"
+)
+
+func TestUnmeasuredSeriesAreAbsent(t *testing.T) {
+	t.Parallel()
+	registry := prometheus.NewRegistry()
+	m := must.Get(New(registry, Options{Latencies: latency.NewSet(), Counts: ledger.New(nil, 0, 0).Counts}))(t)
+	m.SetRetryStorm(0)
+	without := func(unseen result.Observed) map[string]int {
+		out := map[string]int{}
+		for _, f := range must.Get(OmitUnmeasured(registry, func() result.Observed { return result.SeeAll &^ unseen }).Gather())(t) {
+			out[strings.TrimPrefix(f.GetName(), "spillway_")] = len(f.GetMetric())
+		}
+		return out
+	}
+	all := without(0)
+	for key := range needs {
+		if name, _, _ := strings.Cut(key, " "); all[name] == 0 {
+			t.Errorf("%s is not a metric", name)
+		}
+	}
+	wire := without(result.SeeHandlers | result.SeeInternals)
+	if wire["breaker_state"] != 0 || wire["handled_total"] != 1 || wire["deliveries_total"] != 2 {
+		t.Errorf("on the wire: %v, want deliveries and applied messages, and no breaker", wire)
+	}
+	if outside := without(result.SeeDeliveries); outside["deliveries_total"]+outside["retry_storm_per_second"] != 0 || outside["arrivals_total"] != 1 {
+		t.Errorf("from outside: %v, want arrivals and no deliveries", outside)
+	}
+}

@@ -1,0 +1,134 @@
+package monitor
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	dto "github.com/prometheus/client_model/go"
+
+	"spillway/internal/observe/metrics"
+	"spillway/internal/result"
+)
+
+// resultRetention is how long the result of an earlier run stays on /metrics: twice Prometheus's
+// default scrape interval.
+const resultRetention = 2 * time.Minute
+
+// closeTimeout bounds the shutdown of the server.
+const closeTimeout = 5 * time.Second
+
+// Endpoint exports the consecutive runs of one command on one address. It serves all metrics of the
+// latest run and the results of recent ones. It listens from the first run until Close. A nil
+// Endpoint exports nothing.
+type Endpoint struct {
+	Addr string                                  // host:port; "" is metrics.DefaultAddr
+	Push func(prometheus.Gatherer) (stop func()) // starts pushing a run's metrics elsewhere; may be nil
+
+	// The goroutine that starts the runs owns the next four fields.
+	server     *metrics.Server
+	target     string // file that announces the server to the Prometheus that spillway started; "" if none
+	persistent bool   // the servers of the latest run outlive the command
+	logf       func(format string, args ...any)
+
+	mu      sync.Mutex // guards all below
+	latest  prometheus.Gatherer
+	result  *finished // result of the latest run; nil until the run has one
+	earlier []finished
+}
+
+// finished holds the final metrics of a run.
+type finished struct {
+	metrics prometheus.Gatherer
+	at      time.Time
+}
+
+// export exports a run until the returned function is called with its result, or with nil if it has
+// none. Scrapes and pushes each get a reader of their own; see metrics.Metrics.WithPeaks.
+func (e *Endpoint) export(c *Config, newReader func() prometheus.Gatherer) (end func(*result.Result), err error) {
+	if e == nil {
+		return func(*result.Result) {}, nil
+	}
+	run := newReader()
+	e.replace(run, time.Now())
+	if e.server == nil {
+		if e.server, err = metrics.Serve(context.Background(), e, e.Addr); err != nil {
+			return nil, fmt.Errorf("metrics: %w", err)
+		}
+		c.Logf("metrics: http://%s/metrics", e.server.Addr())
+	}
+	e.persistent, e.logf = c.Persistent, c.Logf
+	if err := e.announce(c.TargetsDir, c.Run.ID); err != nil {
+		return nil, err
+	}
+	stopPush := func() {}
+	if e.Push != nil {
+		stopPush = e.Push(newReader())
+	}
+	return func(res *result.Result) {
+		stopPush()
+		e.freeze(run, res, time.Now())
+	}, nil
+}
+
+// replace makes run the latest run. Only the result of the previous run stays exported.
+func (e *Endpoint) replace(run prometheus.Gatherer, now time.Time) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.earlier = slices.DeleteFunc(e.earlier, func(f finished) bool { return now.Sub(f.at) > resultRetention })
+	if e.result != nil {
+		e.earlier = append(e.earlier, *e.result)
+	}
+	e.latest, e.result = run, nil
+}
+
+// freeze replaces the live metrics of the latest run with a copy of their last values, so that the
+// run's ledger can be freed.
+func (e *Endpoint) freeze(run prometheus.Gatherer, res *result.Result, now time.Time) {
+	last := snapshotOf(run)
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.latest = last
+	if res == nil {
+		return
+	}
+	if final, err := metrics.OfResult(res); err == nil { // an error is not expected: the run has already registered the same series
+		e.result = &finished{snapshotOf(final), now} // collecting it anew for each scrape would count towards the next run's cost
+	}
+}
+
+// snapshotOf returns a gatherer of the current values of g.
+func snapshotOf(g prometheus.Gatherer) prometheus.Gatherer {
+	families, err := g.Gather()
+	return prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) { return families, err })
+}
+
+// Gather implements prometheus.Gatherer.
+func (e *Endpoint) Gather() ([]*dto.MetricFamily, error) {
+	e.mu.Lock()
+	all := prometheus.Gatherers{e.latest}
+	for _, f := range e.earlier {
+		all = append(all, f.metrics)
+	}
+	e.mu.Unlock()
+	return all.Gather()
+}
+
+// Close lets Prometheus scrape the last values and stops serving. Call it after the last run,
+// before its servers stop.
+func (e *Endpoint) Close() {
+	if e == nil || e.server == nil {
+		return
+	}
+	if (e.result != nil || len(e.earlier) > 0) && (e.persistent || e.watchedByOthers()) { // otherwise nobody could query the final values
+		e.serveFinalScrape()
+	}
+	e.withdraw()
+	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
+	defer cancel()
+	_ = e.server.Close(ctx) // force-closes connections after the timeout
+	e.server = nil
+}

@@ -1,0 +1,80 @@
+package monitor
+
+import (
+	"context"
+	"runtime/pprof"
+	"time"
+
+	"spillway/internal/observe/latency"
+	"spillway/internal/observe/ledger"
+	"spillway/internal/report/live"
+	"spillway/internal/result"
+	"spillway/internal/run/lifecycle"
+	"spillway/loadgen/arrival"
+)
+
+// startPage announces the run to the live page.
+func (m *Monitor) startPage() {
+	l := &m.cfg.Profile.Load
+	m.cfg.Page.Begin(live.Run{
+		ID: m.cfg.Run.ID, Name: m.cfg.Run.Name, Labels: m.cfg.Run.Labels, StartSeconds: lifecycle.LeadTime.Seconds(),
+		PlannedSeconds: (l.Warmup + l.Duration).Seconds(), DrainSeconds: m.cfg.Profile.Drain.Timeout.Seconds(), Tiers: m.cfg.Plan.TierNames(),
+	})
+}
+
+// stepLength is the time between two steps, the data points that the live page receives.
+const stepLength = time.Second / live.StepsPerSecond
+
+// sendStep sends the live page its next step when that is due. A pprof label marks the cost in CPU
+// profiles.
+func (w *seriesWriter) sendStep(v ledger.View) {
+	if w.cfg.Page == nil || v.At/stepLength <= w.lastStep {
+		return
+	}
+	w.lastStep = v.At / stepLength
+	pprof.Do(context.Background(), live.PprofLabels, func(context.Context) { w.cfg.Page.Add(w.stepAt(v)) })
+}
+
+func (w *seriesWriter) stepAt(v ledger.View) live.Step {
+	c, s, highest := w.cfg.Messages.Counts(), w.Latencies, w.stepPeaks.endInterval()
+	tiers := make([]int, len(w.cfg.Plan.Tiers))
+	for i, t := range w.cfg.Plan.Tiers {
+		tiers[i] = v.InTier[t.Name]
+	}
+	count := func(needs result.Observed, n int64) *float64 {
+		return w.nilIfUnmeasured(needs, result.Number(float64(n)))
+	}
+	return live.Step{
+		At: v.At.Seconds(), Expected: expectedBy(w.sources.Shape, v.At-lifecycle.LeadTime),
+		Offered: c.Offered, Shed: c.Shed, Confirmed: c.Confirmed, Returned: c.Returned, Nacked: c.Nacked, Unknown: c.Unknown,
+		Delivered: count(result.SeeDeliveries, c.Delivered), Applied: w.effectsOrNil(c.Applied), Refused: c.Refused,
+		Duplicates: count(result.SeeHandlers, c.Duplicates), Retried: count(result.SeeDeliveries, c.Retried), Parked: c.Parked,
+		Pending: v.Pending, Ready: v.Backlog, Unacked: v.Held, Tiers: tiers,
+		Oldest: live.Ages{
+			Work: highest.work.Seconds(), Retry: secondsOf(highest.retry), Parking: highest.parking.Seconds(), Unsettled: highest.unsettled.Seconds(),
+		},
+		Latency: live.Latency{
+			Acceptance: recentQuantiles(s.Acceptance), AcceptanceUncorrected: recentQuantiles(s.AcceptanceUncorrected),
+			Sojourn: recentQuantiles(s.Sojourn), SojournUncorrected: recentQuantiles(s.SojournUncorrected),
+		},
+		Breaker: w.breakerStateOr(result.NotMeasured), StormReturns: w.nilIfUnmeasured(result.SeeDeliveries, w.stormOrNil(highest)),
+	}
+}
+
+// expectedBy returns the number of arrivals that shape schedules within elapsed, or nil without a
+// shape.
+func expectedBy(shape arrival.Shape, elapsed time.Duration) *float64 {
+	if shape == nil {
+		return nil
+	}
+	expected := shape.Integral(elapsed)
+	return &expected
+}
+
+func recentQuantiles(r *latency.Recorder) *live.Quantiles {
+	q := r.Recent(0.5, 0.99)
+	if q == nil {
+		return nil
+	}
+	return live.QuantilesOf(q[0], q[1])
+}

@@ -1,0 +1,120 @@
+package monitor
+
+import (
+	"errors"
+	"math"
+	"os"
+	"slices"
+	"time"
+
+	"spillway/internal/observe/ledger"
+	"spillway/internal/observe/metrics"
+	"spillway/internal/result"
+)
+
+// revised returns the ages, corrected by the messages' actual completion times in h. A user's
+// service is polled for completions, so the ages sampled during its run are too high. h is nil if
+// the samples need no correction.
+func (a *ages) revised(h *ledger.History) result.OldestAges {
+	out := a.summary()
+	switch {
+	case h == nil || a.times.n == 0:
+		return out
+	case h.Undated:
+		out.Work, out.Unsettled = nil, nil
+		return out
+	}
+	var work, unsettled samples
+	longest := h.MaxAge(a.lastSampledAt)
+	for i, at := range a.times.kept {
+		age := min(h.Age(at), longest)
+		unsettled.add(age)
+		work.add(min(a.work.kept[i], age))
+	}
+	if a.times.halvings > 0 { // downsampling may have dropped the highest sample
+		work.longest = min(a.work.longest, longest)
+	}
+	unsettled.longest, unsettled.last = longest, min(h.Age(a.lastSampledAt), longest)
+	work.last = min(a.work.last, unsettled.last)
+	out.Work, out.Unsettled = work.summary(), unsettled.summary()
+	return out
+}
+
+// revise rewrites the series with the ages and effects from h, which may be nil. It empties the
+// columns that turned out to be unmeasurable.
+func (w *seriesWriter) revise(h *ledger.History, observed result.Observed) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if h != nil {
+		w.probe.ages.reviseRows(w.kept, h)
+	}
+	w.recordErr(replaceSeries(w.file.Name(), w.kept, emptyColumns(observed)))
+}
+
+// reviseRows corrects the rows as revised corrects the result. The ages of the last row also cover
+// the rest of the run.
+func (a *ages) reviseRows(rows []result.Row, h *ledger.History) {
+	var before time.Duration
+	longest := h.MaxAge(a.lastSampledAt)
+	for i := range rows {
+		row := &rows[i]
+		at := durationOf(row.Elapsed)
+		_, done := h.Count(before, at)
+		until, age := at, h.Age(at)
+		if i == len(rows)-1 {
+			until, age = math.MaxInt64, max(age, h.Age(a.lastSampledAt))
+		}
+		age = min(max(age, h.LongestEnded(before, until)), longest)
+		work := a.highestWork(before, until, h)
+		if a.times.halvings > 0 { // downsampling may have dropped the highest sample
+			work = durationOf(*row.OldestWork)
+		}
+		row.Applied, row.OldestUnsettled, row.OldestWork = result.Number(float64(done)), result.Seconds(age), result.Seconds(min(work, age))
+		if h.Undated {
+			row.OldestUnsettled, row.OldestWork = nil, nil
+		}
+		before = at
+	}
+}
+
+// highestWork returns the highest corrected age in the work queue among the samples in (from, until].
+func (a *ages) highestWork(from, until time.Duration, h *ledger.History) (highest time.Duration) {
+	first, _ := slices.BinarySearch(a.times.kept, from+1)
+	for i := first; i < len(a.times.kept) && a.times.kept[i] <= until; i++ {
+		highest = max(highest, min(a.work.kept[i], h.Age(a.times.kept[i])))
+	}
+	return highest
+}
+
+// reviseGauge ends the gauge of the unsettled age at its corrected value. If the corrected maximum
+// is above every sample, as when only the last poll found it, the gauge has that peak first.
+func (m *Monitor) reviseGauge(age *result.Age) {
+	if age == nil {
+		return
+	}
+	if highest := durationOf(age.Max); highest > m.probe.ages.unsettled.longest {
+		m.Metrics.SetOldestAge(metrics.Unsettled, highest)
+	}
+	m.Metrics.SetOldestAge(metrics.Unsettled, durationOf(age.End))
+}
+
+func durationOf(seconds float64) time.Duration {
+	return time.Duration(math.Round(seconds * float64(time.Second)))
+}
+
+// replaceSeries writes a series to a temporary file and renames it, so that a failure leaves the
+// old file intact.
+func replaceSeries(path string, rows []result.Row, empty []string) error {
+	file, err := os.Create(path + ".new")
+	if err != nil {
+		return err
+	}
+	series, err := result.NewSeriesWriter(file)
+	for i := 0; err == nil && i < len(rows); i++ {
+		err = series.Write(rows[i], empty...)
+	}
+	if err = errors.Join(err, file.Close()); err != nil {
+		return errors.Join(err, os.Remove(file.Name()))
+	}
+	return os.Rename(file.Name(), path)
+}

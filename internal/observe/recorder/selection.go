@@ -1,0 +1,80 @@
+package recorder
+
+import (
+	"cmp"
+	"iter"
+	"math/bits"
+	"slices"
+
+	"spillway/internal/observe/ledger"
+	"spillway/internal/result/journal"
+	"spillway/internal/sys/sparse"
+)
+
+// problemNames has the name of each ledger.Problem, indexed by its bit position, the worst first.
+var problemNames = [...]string{
+	journal.Lost, journal.NotAudited, journal.Duplicated, journal.WithoutEffect, journal.Stuck, journal.Parked, journal.Unacked, journal.WritesDiffer,
+	journal.OrderWithoutEvent, journal.EventWithoutOrder, journal.AcceptedWithoutOrder, journal.ChangedEventID, journal.EventPending,
+}
+
+// perProblem has a count for each problem, indexed like problemNames.
+type perProblem [len(problemNames)]int64
+
+// problemIndexes yields the index in problemNames of each problem in the set, the worst first.
+func problemIndexes(problems ledger.Problem) iter.Seq[int] {
+	return func(yield func(int) bool) {
+		for i := range problemNames {
+			if problems&(1<<i) != 0 && !yield(i) {
+				return
+			}
+		}
+	}
+}
+
+func worstProblem(problems ledger.Problem) int { return bits.TrailingZeros16(uint16(problems)) }
+
+// selection holds the messages with a problem, and the subset that the journal lists with a
+// timeline.
+type selection struct {
+	problems sparse.Table[ledger.Problem]
+	total    int64
+	counts   perProblem
+	listed   []*timeline // in sequence order
+	bySeq    map[int64]*timeline
+}
+
+// selectMessages lists at most limit messages: the first of each problem, so that a large backlog
+// cannot displace a few lost ones.
+func selectMessages(exceptions iter.Seq[ledger.Exception], limit int64) *selection {
+	s := &selection{bySeq: map[int64]*timeline{}}
+	var byWorst perProblem
+	for e := range exceptions {
+		s.problems.Set(e.Seq, e.Problems)
+		s.total++
+		byWorst[worstProblem(e.Problems)]++
+		for i := range problemIndexes(e.Problems) {
+			s.counts[i]++
+		}
+	}
+	quotas := fairShares(byWorst, limit)
+	for e := range exceptions {
+		if quota := &quotas[worstProblem(e.Problems)]; *quota > 0 {
+			*quota--
+			e.Queues = slices.Clone(e.Queues)
+			t := &timeline{Exception: e}
+			s.listed, s.bySeq[e.Seq] = append(s.listed, t), t
+		}
+	}
+	return s
+}
+
+// fairShares divides total equally among the demands. The unused part of a small demand's share
+// goes to the larger ones.
+func fairShares(demands perProblem, total int64) (shares perProblem) {
+	order := slices.SortedFunc(problemIndexes(1<<len(problemNames)-1), func(a, b int) int { return cmp.Compare(demands[a], demands[b]) })
+	for n, i := range order {
+		shares[i] = min(demands[i], total/int64(len(order)-n))
+		total -= shares[i]
+	}
+	return shares
+}

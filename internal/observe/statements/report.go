@@ -1,0 +1,100 @@
+package statements
+
+import (
+	"cmp"
+	"errors"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+
+	"spillway/internal/postgres"
+	"spillway/internal/result"
+	"spillway/internal/run/lifecycle"
+	"spillway/internal/validate"
+)
+
+// Report implements part.Part. res.Service must be complete.
+func (c *Counter) Report(o *lifecycle.Outcome, res *result.Result, f *validate.Findings) {
+	c.measuring.Wait()
+	from, to, last := c.span()
+	err := cmp.Or(c.unread, from.err, to.err, last.err)
+	if err != nil {
+		f.Info(result.CodeStatementsUnread, "the service's statements were not counted: %s", strings.ReplaceAll(err.Error(), "; ", ", "))
+	}
+	if o.History == nil || from.at.IsZero() || to.at.IsZero() {
+		return
+	}
+	until := c.Clock.Offset(to.at)
+	if o.Drained && !c.underLoad() { // also the messages that were found done only later
+		until = math.MaxInt64
+	}
+	messages, _ := o.History.Count(c.Clock.Offset(from.at), until)
+	if messages == 0 {
+		return
+	}
+	w := &result.Work{Messages: messages, Seconds: to.at.Sub(from.at).Seconds()}
+	if res.Service.Publishes != nil { // the wire was observed
+		w.PublishesPerMessage = perMessage(w, to.publishes-from.publishes)
+		w.IdlePublishesPerSecond = c.idleRate(c.idle[1].publishes - c.idle[0].publishes)
+	}
+	if res.Work = w; res.Commits() != nil {
+		w.CommitsPerMessage = perMessage(w, last.commits-from.commits)
+	}
+	if c.statements == nil || err != nil {
+		return
+	}
+	w.ActiveSecondsPerMessage = perMessage(w, (last.times.Active - from.times.Active).Seconds())
+	w.IdleInTransactionSecondsPerMessage = perMessage(w, (last.times.IdleInTransaction - from.times.IdleInTransaction).Seconds())
+	c.addStatements(w, from, to)
+}
+
+// span returns the readings between which the work is counted. last has the counters that lag behind.
+func (c *Counter) span() (from, to, last *reading) {
+	switch {
+	case c.underLoad():
+		return &c.load[0], &c.load[1], &c.load[1]
+	case c.cfg.Load.Backlog > 0: // the service has been restarted since it was ready
+		return &c.load[0], &c.drained, &c.stopped
+	default:
+		return &c.ready, &c.drained, &c.stopped
+	}
+}
+
+// perMessage returns nil for a negative total, which means that its counter was reset.
+func perMessage[T int64 | float64](w *result.Work, total T) *float64 {
+	if total < 0 {
+		return nil
+	}
+	return new(float64(total) / float64(w.Messages))
+}
+
+// maxStatements is the number of statements in a result.
+const maxStatements = 100
+
+func (c *Counter) addStatements(w *result.Work, from, to *reading) {
+	var total postgres.Executed
+	all := []result.Statement{}
+	for _, text := range slices.Sorted(maps.Keys(to.statements)) {
+		if e := to.statements[text].Since(from.statements[text]); e.Calls > 0 {
+			total = total.Plus(e)
+			idle := c.idleRate(c.idle[1].statements[text].Since(c.idle[0].statements[text]).Calls)
+			all = append(all, result.Statement{Text: text, Calls: e.Calls, Rows: e.Rows, Blocks: e.Blocks, Seconds: e.Seconds, IdleCallsPerSecond: idle})
+		}
+	}
+	share := func(s result.Statement) float64 {
+		return max(float64(s.Calls)/float64(total.Calls), float64(s.Blocks)/float64(max(1, total.Blocks)), s.Seconds/cmp.Or(total.Seconds, 1))
+	}
+	slices.SortStableFunc(all, func(a, b result.Statement) int { return cmp.Compare(share(b), share(a)) })
+	w.Statements = slices.Clone(all[:min(len(all), maxStatements)])
+	w.StatementsPerMessage, w.RowsPerMessage, w.BlocksPerMessage = perMessage(w, total.Calls), perMessage(w, total.Rows), perMessage(w, total.Blocks)
+}
+
+// idleRate returns the rate of what happened n times while there were no messages, or nil.
+func (c *Counter) idleRate(n int64) *float64 {
+	from, to := &c.idle[0], &c.idle[1]
+	if to.at.IsZero() || errors.Join(from.err, to.err) != nil {
+		return nil
+	}
+	return result.Number(float64(n) / to.at.Sub(from.at).Seconds())
+}

@@ -1,0 +1,154 @@
+// Package statements is the part of a run that counts what a user's service does for each message: its
+// statements, with their rows and blocks, its commits and its publishes.
+//
+// Messages in progress blur a reading, so both readings are taken in the same state: under load if the run
+// has a warm-up, and otherwise before the first message and after the last.
+//
+// Invariants: no statement is kept before it is normalised; if a reading fails, no statement is reported.
+package statements
+
+import (
+	"cmp"
+	"context"
+	"sync"
+	"time"
+
+	"spillway/internal/broker"
+	"spillway/internal/event"
+	"spillway/internal/postgres"
+	"spillway/internal/postgres/migration"
+	"spillway/internal/profile"
+	"spillway/internal/result"
+	"spillway/internal/run/lifecycle"
+)
+
+// Config configures a Counter.
+type Config struct {
+	Load    *profile.Load
+	DB      *postgres.DB // untracked, on the service's database; nil if the service has none
+	Commits func() int64 // those that were read so far
+	Redact  func(text string) string
+	Idle    bool // measure the service without messages, too
+}
+
+// Counter counts the work. Call Open, then set Clock and Publishes.
+type Counter struct {
+	lifecycle.None
+
+	Clock     *event.Clock
+	Publishes func() int64 // those on the wire so far
+
+	cfg        Config
+	statements *postgres.Statements // nil if they cannot be read
+	unread     error                // why not
+
+	// Each reading has one writer, which is done when Report reads it.
+	ready, drained, stopped reading
+	load, idle              [2]reading // at the start and the end
+	measures                int        // calls of Measure
+	measuring               sync.WaitGroup
+}
+
+// reading is a snapshot of the cumulative counters.
+type reading struct {
+	at         time.Time // zero if it was not taken
+	commits    int64
+	publishes  int64
+	statements map[string]postgres.Executed
+	times      postgres.SessionTimes
+	err        error
+}
+
+// readTimeout bounds a reading, since a fault may have frozen the database.
+const readTimeout = 30 * time.Second
+
+// Open starts to count the work of a service that is ready, so that its migrations have run.
+func Open(ctx context.Context, cfg Config) *Counter {
+	c := &Counter{cfg: cfg}
+	if cfg.DB != nil {
+		opening, cancel := context.WithTimeout(ctx, readTimeout)
+		defer cancel()
+		c.statements, c.unread = cfg.DB.OpenStatements(opening)
+	}
+	c.ready = c.read(ctx)
+	return c
+}
+
+func (c *Counter) read(ctx context.Context) (r reading) {
+	r.at, r.commits = time.Now(), c.cfg.Commits()
+	if c.Publishes != nil { // there are none before the load
+		r.publishes = c.Publishes()
+	}
+	if c.statements == nil {
+		return r
+	}
+	ctx, cancel := context.WithTimeout(ctx, readTimeout)
+	defer cancel()
+	var timesErr error
+	r.statements, r.err = c.statements.Read(ctx, c.normalised)
+	r.at = r.at.Add(time.Since(r.at) / 2)
+	r.times, timesErr = c.statements.Times(ctx)
+	r.err = cmp.Or(r.err, timesErr)
+	return r
+}
+
+// maxText is the number of runes that a result has of a statement.
+const maxText = 1000
+
+func (c *Counter) normalised(text string) string {
+	return result.Abridged(c.cfg.Redact(migration.Normalise(text)), maxText)
+}
+
+// underLoad reports whether the work is counted from the start of the measured load to its end.
+func (c *Counter) underLoad() bool { return c.cfg.Load.Warmup > 0 && c.cfg.Load.Backlog == 0 }
+
+// Measure implements part.Part. It reads in the background, so that the other parts are not late.
+func (c *Counter) Measure(ctx context.Context, _ time.Duration) {
+	into := &c.load[c.measures]
+	if c.measures++; c.underLoad() || c.measures == 1 && c.cfg.Load.Backlog > 0 {
+		c.measuring.Go(func() { *into = c.read(context.WithoutCancel(ctx)) })
+	}
+}
+
+// A service is watched without messages for as long as idleMessages of them take, within these bounds.
+// A timer that does not fire in that time causes less than one call in idleMessages messages.
+const (
+	idleMessages     = 10
+	minIdle, maxIdle = 500 * time.Millisecond, 10 * time.Second
+	idleDelay        = 200 * time.Millisecond // for what follows the last message, such as the batch of a relay
+)
+
+// Stopping takes the last readings of the running service.
+func (c *Counter) Stopping(ctx context.Context, o *lifecycle.Outcome, offered int64) {
+	if !c.underLoad() {
+		c.drained = c.read(ctx)
+	}
+	if !c.cfg.Idle || !o.Drained {
+		return
+	}
+	broker.Wait(ctx, idleDelay)
+	c.idle[0] = c.read(ctx)
+	broker.Wait(ctx, min(max(minIdle, idleMessages*o.OfferedUntil/time.Duration(max(1, offered))), maxIdle))
+	c.idle[1] = c.read(ctx)
+}
+
+// Bounds of the wait for the sessions of a service that has exited.
+const (
+	exitTimeout = time.Second
+	exitPoll    = 10 * time.Millisecond
+)
+
+// Finish implements part.Part. The sessions report the rest of their times as they end.
+func (c *Counter) Finish(ctx context.Context) {
+	if c.underLoad() {
+		return
+	}
+	for start := time.Now(); ; {
+		if c.stopped = c.read(ctx); c.stopped.times.Open == 0 || time.Since(start) > exitTimeout || !broker.Wait(ctx, exitPoll) {
+			return
+		}
+	}
+}
+
+// Close implements part.Part.
+func (c *Counter) Close() { c.measuring.Wait() }

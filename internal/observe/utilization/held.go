@@ -1,0 +1,101 @@
+package utilization
+
+import (
+	"slices"
+	"sync"
+	"time"
+
+	"spillway/internal/observe/wiretap"
+)
+
+// Held describes the deliveries that a service has not settled yet.
+type Held struct {
+	Unacked    int
+	InProgress int           // how many of them it works on, at least
+	Fastest    time.Duration // the shortest time from a delivery to its ack so far; 0 if there was none
+}
+
+// WireHeld tracks the deliveries of one queue on the wire. It is safe for concurrent use.
+//
+// Clients pass a channel's deliveries to their handlers in order. An ack that overtakes n earlier
+// deliveries therefore shows that the channel's consumers work on n+1 at once.
+type WireHeld struct {
+	queue string
+
+	mu       sync.Mutex
+	channels map[channelID]*heldChannel
+	fastest  time.Duration
+	seen     bool // a delivery has needed an ack
+}
+
+type heldChannel struct {
+	delivered []time.Time // of the unacked deliveries, in order
+	firstAck  time.Time
+	overtaken int // the most deliveries that an ack has overtaken
+}
+
+// NewWireHeld returns a WireHeld, which the caller must attach to the proxy.
+func NewWireHeld(queue string) *WireHeld {
+	return &WireHeld{queue: queue, channels: map[channelID]*heldChannel{}}
+}
+
+// Observe records a delivery, or its end.
+func (w *WireHeld) Observe(e *wiretap.Event) {
+	if e.Queue != w.queue || e.AutoAck {
+		return
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	id := channelID{e.Connection, e.Channel}
+	c := w.channels[id]
+	switch {
+	case e.Kind == wiretap.Delivered && c == nil:
+		w.channels[id], w.seen = &heldChannel{delivered: []time.Time{e.At}}, true
+	case e.Kind == wiretap.Delivered:
+		c.delivered = append(c.delivered, e.At)
+	case c == nil:
+	case e.Kind == wiretap.Acked:
+		c.ack(e)
+		if took := e.At.Sub(e.DeliveredAt); w.fastest == 0 || took < w.fastest {
+			w.fastest = took
+		}
+	case e.Kind == wiretap.Rejected:
+		c.remove(e.DeliveredAt)
+	case e.Kind == wiretap.Released, e.Kind == wiretap.Cancelled && len(c.delivered) == 0:
+		delete(w.channels, id) // a channel releases all its deliveries at once
+	}
+}
+
+// ack ignores the order of the first deliveries, which pile up while the service opens its connections.
+func (c *heldChannel) ack(e *wiretap.Event) {
+	if c.firstAck.IsZero() {
+		c.firstAck = e.At
+	}
+	if earlier := c.remove(e.DeliveredAt); e.DeliveredAt.After(c.firstAck) {
+		c.overtaken = max(c.overtaken, earlier)
+	}
+}
+
+// remove forgets a delivery, and returns the number of earlier ones. It moves only those, because
+// the later ones are many without a prefetch limit.
+func (c *heldChannel) remove(deliveredAt time.Time) (earlier int) {
+	earlier, found := slices.BinarySearchFunc(c.delivered, deliveredAt, time.Time.Compare)
+	if !found {
+		return 0
+	}
+	copy(c.delivered[1:], c.delivered[:earlier])
+	c.delivered = c.delivered[1:]
+	return earlier
+}
+
+// Held returns the current state, for Config.Held. It returns false until a delivery needs an ack.
+func (w *WireHeld) Held() (Held, bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	h := Held{Fastest: w.fastest}
+	for _, c := range w.channels {
+		h.Unacked += len(c.delivered)
+		h.InProgress += min(len(c.delivered), c.overtaken+1)
+	}
+	return h, w.seen
+}

@@ -1,0 +1,238 @@
+package report
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"html/template"
+	"io"
+	"io/fs"
+	"net/url"
+	"os"
+	"path/filepath"
+
+	"spillway/internal/analysis/format"
+	"spillway/internal/analysis/search"
+	"spillway/internal/input/textfile"
+	"spillway/internal/report/web"
+	"spillway/internal/result"
+)
+
+// FileAnswer is the file in which a command that makes or compares several runs saves its answer,
+// which is its --json output.
+const FileAnswer = "answer.json"
+
+// maxAnswerBytes limits the size of answer.json. The largest, a sweep's, is a few hundred kB.
+const maxAnswerBytes = 16 << 20
+
+var (
+	// ErrNotAnswer is returned for a file that is not an answer in a format that this build knows.
+	ErrNotAnswer = errors.New("not an answer that this build reads")
+	// ErrNoPage is returned for an answer that cannot be rendered from its JSON, such as a sweep's.
+	ErrNoPage = errors.New("has no page")
+)
+
+// Answer is the saved --json output of search, plan, compare or gate.
+type Answer struct {
+	Command string
+	JSON    []byte
+	goal    string // for a search, what it looked for: rate or outage
+	dir     string
+}
+
+// ReadAnswer reads the answer.json in dir. It returns file system errors, or wraps ErrNotAnswer.
+func ReadAnswer(dir string) (*Answer, error) {
+	path := filepath.Join(dir, FileAnswer)
+	data, err := textfile.ReadFile(path, maxAnswerBytes)
+	if err != nil && !errors.Is(err, textfile.ErrTooLarge) {
+		return nil, err
+	}
+	var head struct {
+		Command string `json:"command"`
+		For     string `json:"for"`
+	}
+	if err == nil {
+		err = textfile.JSON(data, &head)
+	}
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("%s: %w: %w", path, ErrNotAnswer, err)
+	case head.Command == "":
+		return nil, fmt.Errorf(`%s: %w: it has no key "command"`, path, ErrNotAnswer)
+	}
+	return &Answer{Command: head.Command, JSON: data, goal: head.For, dir: dir}, nil
+}
+
+// HTML renders the answer as a self-contained page without scripts, and returns its headline. Links
+// to runs are relative to pageDir, where the page will be saved. Errors wrap ErrNotAnswer or
+// ErrNoPage, or come from w.
+func (a *Answer) HTML(w io.Writer, pageDir string) (headline string, err error) {
+	p, err := a.page(linker{a.dir, pageDir})
+	if err != nil {
+		return "", fmt.Errorf("%s: %w", filepath.Join(a.dir, FileAnswer), err)
+	}
+	p.useNames()
+	p.Command, p.Style = a.Command, template.CSS(web.Report().Style) //nolint:gosec // our own
+	return p.Verdict + "  " + p.Headline, render(w, "answer.html", p)
+}
+
+func (a *Answer) page(links linker) (*answerPage, error) {
+	switch a.Command {
+	case search.Command:
+		if a.goal == search.ForOutages {
+			return decodePage(a.JSON, links, outagePage)
+		}
+		return decodePage(a.JSON, links, ratePage)
+	case "plan":
+		return decodePage(a.JSON, links, planPage)
+	case "compare":
+		return decodePage(a.JSON, links, comparePage)
+	case "gate":
+		return decodePage(a.JSON, links, gatePage)
+	default:
+		return nil, fmt.Errorf("the answer of %q %w", a.Command, ErrNoPage)
+	}
+}
+
+// decodePage decodes an answer of type T and builds its page.
+func decodePage[T any](data []byte, links linker, page func(*T, linker) *answerPage) (*answerPage, error) {
+	answer := new(T)
+	if err := textfile.JSON(data, answer); err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrNotAnswer, err)
+	}
+	return page(answer, links), nil
+}
+
+// answerPage is the data of answer.html. Its strings are raw; html/template escapes them.
+type answerPage struct {
+	Command    string
+	Style      template.CSS
+	Verdict    string
+	Class      string // good, bad or warn
+	Headline   string
+	Name       string // name of the profile, unless the headline has it
+	Details    []string
+	Problems   []Note // cause and fix of a broken guarantee
+	Bottleneck *bottleneckView
+	Tiles      []tile
+	Sections   []section
+	Next       []nextCommand
+	NextFirst  bool // Next is a remedy, so it precedes the sections
+}
+
+// section is a heading followed by its non-empty parts, in field order.
+type section struct {
+	Title   string
+	Text    []string
+	Plots   []plotView
+	Changes *changesView
+	Table   *grid
+	Hint    string // what the table leaves out
+	Code    string
+	List    []string
+}
+
+// add appends the sections, leaving out those that have nothing but Title and Text.
+func (p *answerPage) add(sections ...section) {
+	for _, s := range sections {
+		if s.Table != nil && len(s.Table.Rows) == 0 {
+			s.Table = nil
+		}
+		if len(s.Plots) > 0 || s.Changes != nil || s.Table != nil || s.Hint != "" || s.Code != "" || len(s.List) > 0 {
+			p.Sections = append(p.Sections, s)
+		}
+	}
+}
+
+// useNames replaces the paths of result.json, which the texts of answer.json have, by their names.
+func (p *answerPage) useNames() {
+	p.Headline = inWords(p.Headline)
+	for i, text := range p.Details {
+		p.Details[i] = inWords(text)
+	}
+	for i := range p.Sections {
+		s := &p.Sections[i]
+		s.List = format.AllNames(s.List) // a note may advise a threshold, which must stay as it is typed
+		if s.Table == nil {
+			continue
+		}
+		for _, row := range s.Table.Rows {
+			for k := range row {
+				if row[k].Class == "prose" {
+					row[k].Text = inWords(row[k].Text)
+				}
+			}
+		}
+	}
+}
+
+func inWords(text string) string { return thresholdsInWords(format.Names(text)) }
+
+type nextCommand struct{ Why, Command string }
+
+// linker builds links from a page to the reports of runs.
+type linker struct {
+	answerDir string // run directories are relative to it
+	pageDir   string
+}
+
+// path returns the path of a run directory that the answer names.
+func (l linker) path(runDir string) string {
+	if filepath.IsAbs(runDir) {
+		return runDir
+	}
+	return filepath.Join(l.answerDir, runDir)
+}
+
+// href returns the relative URL of a run's report, or "" if there is no such file.
+func (l linker) href(runDir string) string {
+	if runDir == "" {
+		return ""
+	}
+	target, targetErr := filepath.Abs(filepath.Join(l.path(runDir), result.FileReport))
+	base, baseErr := filepath.Abs(l.pageDir)
+	path, relErr := filepath.Rel(base, target)
+	_, statErr := os.Stat(target)
+	if errors.Join(targetErr, baseErr, relErr, statErr) != nil {
+		return ""
+	}
+	return "./" + (&url.URL{Path: filepath.ToSlash(path)}).EscapedPath() // "./" prevents a colon from being read as a scheme
+}
+
+// runs returns a cell that names the directories of runs, with links to the reports that exist.
+func (l linker) runs(dirs ...string) cell {
+	var c cell
+	for _, dir := range dirs {
+		if dir != "" {
+			c.Links = append(c.Links, link{dir, l.href(dir)})
+		}
+	}
+	return c
+}
+
+// orUnmeasured formats a value that may be null.
+func orUnmeasured(x *float64, text func(float64) string) string {
+	if x == nil {
+		return result.NotMeasured
+	}
+	return text(*x)
+}
+
+// IsReplaceable reports whether an answer page may be written to path: the file is missing, empty,
+// or an answer page.
+func IsReplaceable(path string) bool {
+	page, err := textfile.ReadFile(path, maxAnswerBytes)
+	return errors.Is(err, fs.ErrNotExist) || err == nil && (len(page) == 0 || bytes.Contains(page, []byte(`<body class="answer">`)))
+}
+
+// nextOf returns the suggested next command of an answer that has at most one, with the reason for
+// it.
+func nextOf(why, command string) []nextCommand {
+	if command == "" {
+		return nil
+	}
+	if why != "" {
+		why = result.Capitalised(why) + ":"
+	}
+	return []nextCommand{{why, command}}
+}

@@ -1,0 +1,119 @@
+// Package report renders results as a self-contained HTML page, a Markdown comment for a pull
+// request, or CSV. It only reads the directories of finished runs. It neither runs nor judges them:
+// every statement about a run comes from its result.json.
+//
+// All strings in a result are untrusted: names, labels and error texts come from profiles, brokers
+// and command lines. HTML is written only by html/template, and the page's Content-Security-Policy
+// allows no script but its own.
+package report
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"spillway/internal/observe/latency"
+	"spillway/internal/result"
+	"spillway/internal/result/journal"
+)
+
+// Run is the saved output of one run.
+type Run struct {
+	Result  *result.Result
+	Series  *result.Series      // nil without series.csv
+	Latency map[string]*History // keyed by latencyLogs; no entry for a log that is missing or has no samples
+	Journal *journal.Summary    // the messages with a problem; nil without timelines.jsonl
+	Logs    []string            // file names of the logs of a user's service
+	Notes   []string            // read errors, shown in the report
+}
+
+// History is one latency metric over a run.
+type History struct {
+	All *latency.Recorder // all samples of the run
+	// Ends and Quantiles have one entry for each interval of the latency log; an interval lasts a
+	// few seconds. Ends holds its end, in seconds since the start of the run. Quantiles holds its
+	// latencies at intervalQuantiles, or nil if it has no samples.
+	Ends      []float64
+	Quantiles [][]time.Duration
+}
+
+// latencyLogs names the latency logs (.hlog files) that a report plots. Sojourn lasts until a message
+// is processed, and acceptance until the broker confirms it. Both start when the message was due,
+// or, if uncorrected, when it was sent.
+var latencyLogs = []string{"sojourn", "sojourn_uncorrected", "acceptance", "acceptance_uncorrected"}
+
+// intervalQuantiles are drawn over time: p50, p99 and the maximum.
+var intervalQuantiles = []float64{0.5, 0.99, 1}
+
+// Read reads a run's result from its directory or file. Unlike Open, it skips the data for charts,
+// since the latency logs of one run are larger than the results of a hundred. Errors come from
+// result.Read.
+func Read(path string) (*Run, error) {
+	res, err := result.Read(path)
+	if err != nil {
+		return nil, err
+	}
+	return &Run{Result: res, Latency: map[string]*History{}}, nil
+}
+
+// Open is like Read, but also reads the run's other files. Missing files are skipped, and corrupt
+// ones are listed in Notes.
+func Open(path string) (*Run, error) {
+	r, err := Read(path)
+	if err != nil {
+		return nil, err
+	}
+	res := r.Result
+	if r.Series, err = result.ReadSeries(res.Dir); err != nil {
+		r.note(err)
+	}
+	if r.Journal, err = journal.ReadSummary(res); err != nil {
+		r.note(err)
+	}
+	r.Logs = journal.ServiceLogs(res.Dir)
+	histories := make([]*History, len(latencyLogs))
+	errs := make([]error, len(latencyLogs))
+	var readers errgroup.Group // decoding the logs takes most of the time, and they are independent
+	for i, name := range latencyLogs {
+		readers.Go(func() error {
+			histories[i], errs[i] = readHistory(filepath.Join(res.Dir, result.DirLatency), name)
+			return nil
+		})
+	}
+	_ = readers.Wait() // the errors are in errs
+	for i, name := range latencyLogs {
+		r.note(errs[i])
+		if histories[i] != nil && histories[i].samples() > 0 {
+			r.Latency[name] = histories[i]
+		}
+	}
+	return r, nil
+}
+
+// note records a read error. A missing file is not an error, since not every run writes every file.
+func (r *Run) note(err error) {
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		r.Notes = append(r.Notes, err.Error())
+	}
+}
+
+func readHistory(dir, name string) (*History, error) {
+	f, err := os.Open(filepath.Join(dir, name+".hlog"))
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = f.Close() }() // read-only
+	h := new(History)
+	h.All, err = latency.ReadIntervals(name, f, intervalQuantiles, func(end time.Duration, quantiles []time.Duration) {
+		h.Ends = append(h.Ends, end.Seconds())
+		h.Quantiles = append(h.Quantiles, quantiles)
+	})
+	if err != nil {
+		return nil, err
+	}
+	return h, nil
+}

@@ -1,0 +1,119 @@
+package report
+
+import (
+	"fmt"
+	"html/template"
+	"io"
+	"path/filepath"
+
+	"spillway/internal/analysis/sweep"
+	"spillway/internal/report/web"
+)
+
+// sweepView is the data of sweep.html. Its strings are raw; html/template escapes them.
+type sweepView struct {
+	Verdict, Class string
+	Title          string
+	Style          template.CSS
+	Reasons        []string
+	Across, Down   string // profile keys of the heat maps' horizontal and vertical axes
+	Fixed          string // values of the other varied keys, which all heat maps share
+	Columns        []string
+	Maps           []heatMap
+	Head           []string
+	Table          []sweepRow
+	Legend         []string
+	Notes          []string
+	Next           []nextCommand
+}
+
+// heatMap shows one objective, a metric that the sweep optimises, for each combination of two
+// settings.
+type heatMap struct {
+	Title string
+	Rows  []heatRow
+}
+
+type heatRow struct {
+	Name  string
+	Cells []heatCell
+}
+
+type heatCell struct{ Class, Text, Href string }
+
+type sweepRow struct {
+	Cells []string
+	Runs  []link
+}
+
+// Sweep renders a sweep as a self-contained page without scripts. Its links are relative to the
+// sweep's directory.
+func Sweep(w io.Writer, r *sweep.Report) error {
+	return render(w, "sweep.html", newSweepView(r))
+}
+
+func newSweepView(r *sweep.Report) *sweepView {
+	heat, table := r.Heat(), r.Table()
+	v := &sweepView{
+		Style:   template.CSS(web.Report().Style), //nolint:gosec // our own
+		Reasons: append(r.FinalLines(), r.Reasons()...), Across: heat.Across, Down: heat.Down,
+		Fixed: heat.Fixed, Columns: heat.Columns, Head: table[0], Legend: r.Legend(), Notes: r.Notes(),
+	}
+	v.Verdict, v.Title = splitHeadline(r.Headline())
+	v.Title = inWords(v.Title)
+	outcome, _ := r.Outcome()
+	v.Class = map[sweep.Outcome]string{sweep.Recommended: "good", sweep.Undecided: "warn", sweep.None: "bad"}[outcome]
+	for i, cells := range table[1:] {
+		v.Table = append(v.Table, sweepRow{cells, cellRuns(r, i)})
+	}
+	for _, next := range r.Next {
+		v.Next = append(v.Next, nextCommand{next.Why, next.Command})
+	}
+	for k, o := range r.Scored() {
+		m := heatMap{Title: o.Title()}
+		for y, cells := range heat.Cells {
+			row := heatRow{Name: heat.Rows[y]}
+			for _, cell := range cells {
+				c := heatCellOf(r, cell, k)
+				if cell >= 0 && len(v.Table[cell].Runs) > 0 {
+					c.Href = v.Table[cell].Runs[0].Href
+				}
+				row.Cells = append(row.Cells, c)
+			}
+			m.Rows = append(m.Rows, row)
+		}
+		v.Maps = append(v.Maps, m)
+	}
+	return v
+}
+
+// cellRuns returns links to the reports of the runs of one cell, which is a combination of
+// settings.
+func cellRuns(r *sweep.Report, cell int) (runs []link) {
+	dir := r.Rows[cell].Dir
+	for round := 1; round <= r.Repeat; round++ {
+		if href := (linker{r.Dir, r.Dir}).href(filepath.Join(dir, fmt.Sprintf("%02d", round))); href != "" {
+			runs = append(runs, link{fmt.Sprintf("run %d", round), href})
+		}
+	}
+	return runs
+}
+
+// heatCellOf returns one cell of an objective's heat map. cell indexes r.Rows, or is -1 for a
+// combination of settings that was not run.
+func heatCellOf(r *sweep.Report, cell, objective int) heatCell {
+	out := heatCell{Class: "out", Text: "–"}
+	if cell < 0 {
+		return out
+	}
+	if x := r.Rows[cell].Medians[objective]; x != nil {
+		out.Text = r.Objectives[objective].Text(*x)
+	}
+	if shade := r.Shade(cell, objective); shade != sweep.NoShade {
+		out.Class = fmt.Sprintf("h%d", shade)
+	}
+	if r.IsRecommended(cell) {
+		out.Class += " taken"
+	}
+	return out
+}

@@ -1,0 +1,100 @@
+package run
+
+import (
+	"context"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"spillway/internal/broker"
+	"spillway/internal/broker/admin"
+	"spillway/internal/event"
+	"spillway/internal/observe/ledger"
+	"spillway/internal/result"
+)
+
+// drainOf drains one confirmed message that is applied after appliedAt, if that is positive. Until
+// then, queued messages are ready and the broker reports what timer returns.
+func drainOf(t *testing.T, w *drainWatch, queued int, appliedAt time.Duration) (took time.Duration, d *result.Drain) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		clock, messages := event.NewClock(), ledger.New(nil, 0, 0)
+		messages.Arrived(event.Arrival{})
+		messages.Settled(event.Settled{Outcome: broker.Confirmed, Final: true})
+		if appliedAt > 0 {
+			defer time.AfterFunc(appliedAt, func() { messages.Handled(event.Handled{Attempt: 1, Finished: clock.Now(), Result: event.Applied}) }).Stop()
+		}
+		missing := func(context.Context) int { return int(1 - messages.Counts().Applied) }
+		drainer := drainer{now: clock.Now, messageLog: messages, workersExited: new(atomic.Bool), watch: w, missing: missing,
+			ready: func(ctx context.Context) (int, error) { return queued * missing(ctx), nil }}
+		status, _ := drainer.settle(t.Context())
+		took, d = clock.Now().Truncate(time.Second), w.result(clock.Now(), status != ledger.Draining)
+	})
+	return took, d
+}
+
+func TestDrain_waitsOutTimeoutBeforeLoss(t *testing.T) {
+	t.Parallel()
+	for appliedAt, want := range map[time.Duration]time.Duration{20 * time.Second: 20 * time.Second, 0: time.Minute} {
+		if took, d := drainOf(t, &drainWatch{timeout: time.Minute}, 0, appliedAt); took != want || !d.Completed {
+			t.Errorf("applied after %v: the drain took %v, want %v: %+v", appliedAt, took, want, d)
+		}
+	}
+}
+
+func TestDrain_waitsOutBrokerTimers(t *testing.T) {
+	t.Parallel()
+	const never = 0
+	hidden := func(hold time.Duration) admin.Progress { return admin.Progress{Timer: "timer", Hold: hold, Hidden: 1} }
+	for name, row := range map[string]struct {
+		progress        admin.Progress
+		mayExtend       bool
+		appliedAt, took time.Duration
+		needed          string
+		waiting         int64
+	}{
+		"a visibility timeout is waited out": {hidden(40 * time.Second), true, 41 * time.Second, 41 * time.Second, "", 0},
+		"the user's timeout is not exceeded": {hidden(40 * time.Second), false, 41 * time.Second, 30 * time.Second, "57s", 0},
+		"a hidden message waits for a retry": {hidden(40 * time.Second), true, never, 57 * time.Second, "", 0},
+		"an hour is not waited for":          {hidden(time.Hour), true, never, 30 * time.Second, "3617s", 0},
+		"a rebalance is waited out":          {admin.Progress{Timer: "timer", Paused: true}, true, 45 * time.Second, 45 * time.Second, "", 0},
+		"but not for ever":                   {admin.Progress{Timer: "timer", Paused: true}, true, never, 330 * time.Second, "375s", 1},
+		"nor beyond the user's timeout":      {admin.Progress{Timer: "timer", Paused: true}, false, never, 30 * time.Second, "75s", 1},
+		"a ready message waits for no timer": {admin.Progress{Timer: "timer", Hold: time.Minute}, true, never, 30 * time.Second, "", 1},
+	} {
+		w := &drainWatch{timeout: 30 * time.Second, mayExtend: row.mayExtend, timer: func(context.Context) (admin.Progress, error) { return row.progress, nil }}
+		took, d := drainOf(t, w, 1, row.appliedAt)
+		if why := d.TooShort(); took != row.took || d.Waiting != row.waiting || (why == "") != (row.needed == "") || !strings.Contains(why, row.needed) {
+			t.Errorf("%s: took %v with %+v, %q; want %v and %q", name, took, d, why, row.took, row.needed)
+		}
+	}
+}
+
+func TestDrain_stallOfAServerIsNotIdleTime(t *testing.T) {
+	t.Parallel()
+	var polls int
+	for name, row := range map[string]struct {
+		timer   func(context.Context) (admin.Progress, error)
+		stalled bool
+		why     string
+	}{
+		"no stall": {func(context.Context) (admin.Progress, error) { return admin.Progress{}, nil }, true, ""},
+		"the broker does not respond": {func(ctx context.Context) (admin.Progress, error) {
+			<-ctx.Done()
+			return admin.Progress{}, ctx.Err()
+		}, false, ""},
+		"the database has just recovered": {func(context.Context) (admin.Progress, error) {
+			if polls++; polls < 20 {
+				return admin.Progress{Timer: "a stall", Paused: true}, nil
+			}
+			return admin.Progress{Timer: "the ack wait"}, nil
+		}, false, "did not outlast a stall"},
+	} {
+		_, d := drainOf(t, &drainWatch{timeout: 8 * time.Second, timer: row.timer}, 1, 0)
+		if d.IdleSeconds >= result.StallTime.Seconds() != row.stalled || !strings.Contains(d.TooShort(), row.why) {
+			t.Errorf("%s: %+v, %q", name, d, d.TooShort())
+		}
+	}
+}

@@ -1,0 +1,189 @@
+package run
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"spillway/internal/broker"
+	"spillway/internal/result"
+	"spillway/internal/run/lifecycle"
+)
+
+// phase builds a result.Phase from offsets on the run's clock.
+func phase(name string, start, end time.Duration) result.Phase {
+	return result.Phase{Name: name, StartSeconds: start.Seconds(), EndSeconds: end.Seconds()}
+}
+
+// stopTimeout bounds the graceful shutdown of the workers, in which they finish their deliveries
+// and flush their acks.
+const stopTimeout = 10 * time.Second
+
+var errOutOfTime = errors.New("--max-time expired")
+
+// execute runs the workers, the load and the faults until the drain ends. Cancelling ctx only stops
+// the offered load; the later steps are bounded by their own timeouts.
+//
+// The steps use these contexts:
+//
+//   - hardStopCtx ignores an interrupt. Cancelling it aborts the workers.
+//   - aliveCtx ends on an interrupt, or when a server or an instance dies.
+//   - offerCtx ends with aliveCtx or when --max-time expires, and stops the load.
+//   - sendCtx ends when the run abandons its unconfirmed messages.
+func (r *run) execute(ctx context.Context) error {
+	hardStopCtx, hardStop := context.WithCancel(context.WithoutCancel(ctx))
+	defer hardStop()
+	watchCtx, stopWatching := context.WithCancel(hardStopCtx)
+	defer stopWatching()
+	aliveCtx, cancelAlive := context.WithCancel(ctx)
+	defer cancelAlive()
+	offerCtx, cancel := r.offerContext(aliveCtx)
+	defer cancel()
+
+	finishParts, err := r.startParts(ctx)
+	if err != nil {
+		return err
+	}
+
+	sendCtx, abandonUnconfirmed := context.WithCancel(hardStopCtx)
+	defer abandonUnconfirmed()
+	var workersGroup, loadGroup, background errgroup.Group
+	background.Go(func() error { r.serverExits.follow(watchCtx, &r.servers, cancelAlive); return nil })
+	background.Go(func() error { r.watchInstances(watchCtx, cancelAlive); return nil })
+	workersGroup.Go(func() error { r.backlog.awaitRelease(); return r.serve(hardStopCtx) })
+	loadGroup.Go(func() error { r.load.Run(sendCtx); return nil })
+	r.startClock(offerCtx)
+	background.Go(func() error { r.monitor.Run(watchCtx); return nil })
+	finishPartialSave := r.saveWhenInterrupted(ctx)
+	r.fillBacklog(offerCtx, sendCtx)
+	r.load.Begin()
+	background.Go(func() error {
+		r.measured.follow(watchCtx, r.loadStart()-r.clock.Now(), r.load.Walked(), r.takeReading)
+		return nil
+	})
+
+	r.offer(offerCtx, sendCtx, abandonUnconfirmed, &loadGroup)
+	if !r.serverExits.anyExited() && r.drain(hardStopCtx) { // the queues cannot drain once a server has died
+		r.redriveParked(aliveCtx, hardStopCtx)
+	}
+	r.backlog.stopWatching(hardStopCtx)
+	r.system.Stopping(hardStopCtx, &r.Outcome)
+	r.Interrupted = ctx.Err() != nil // checked this late because an interrupt may also arrive during the drain
+	r.stopWorkers(hardStop, &workersGroup)
+	finishParts()
+	stopWatching()
+	err = background.Wait()
+	finishPartialSave()
+	r.monitor.CloseFiles()
+	return err
+}
+
+// serve runs the consumers that the run controls until they exit. A service that is already running
+// has none, and still drains the queues.
+func (r *run) serve(hardStopCtx context.Context) error {
+	defer r.workersExited.Store(!r.Profile.Service.Configured())
+	return r.consumers.Workers.Run(hardStopCtx)
+}
+
+// startParts starts the parts' background work. Call finish after the workers have stopped.
+func (r *run) startParts(ctx context.Context) (finish func(), err error) {
+	hardStopCtx, hardStop := context.WithCancel(context.WithoutCancel(ctx))
+	for _, p := range r.parts {
+		if err := p.Start(hardStopCtx); err != nil {
+			hardStop()
+			return nil, err
+		}
+	}
+	return func() {
+		defer hardStop()
+		for _, p := range r.parts {
+			p.Finish(hardStopCtx)
+		}
+	}, nil
+}
+
+// offerContext returns a context that is cancelled when the load must stop: on an interrupt, or
+// when --max-time expires.
+func (r *run) offerContext(ctx context.Context) (context.Context, context.CancelFunc) {
+	if r.opts.MaxTime == 0 {
+		return context.WithCancel(ctx)
+	}
+	return context.WithTimeoutCause(ctx, r.opts.MaxTime, errOutOfTime)
+}
+
+// offer runs the faults concurrently with the load, which has already started. It returns when
+// every publish has a final outcome and every fault is healed. abandonUnconfirmed cancels sendCtx.
+func (r *run) offer(offerCtx, sendCtx context.Context, abandonUnconfirmed context.CancelFunc, loadGroup *errgroup.Group) {
+	stop := context.AfterFunc(offerCtx, r.load.Stop)
+	defer stop()
+	var faultsGroup, confirmLimitGroup errgroup.Group
+	faultsGroup.Go(func() error {
+		if r.faults.Run(offerCtx); r.opts.UntilHealed {
+			r.awaitRecovery(offerCtx)
+			r.load.Stop()
+		}
+		return nil
+	})
+
+	faultsGroup.Go(func() error { r.shortenWhenDecided(offerCtx); return nil })
+
+	loadStart := r.loadStart()
+	r.monitor.EnterPhase(lifecycle.PhaseWarmup)
+	loadPhaseTimer := time.AfterFunc(loadStart-r.clock.Now(), func() { r.monitor.EnterPhase(lifecycle.PhaseLoad) })
+	defer loadPhaseTimer.Stop()
+
+	confirmLimitGroup.Go(func() error { r.limitConfirmWait(offerCtx, sendCtx, abandonUnconfirmed); return nil })
+	_ = loadGroup.Wait()
+	abandonUnconfirmed()
+	_ = confirmLimitGroup.Wait()
+	_ = faultsGroup.Wait()
+
+	r.phases = append(r.phases, r.loadPhases(loadStart, r.OfferedUntil)...)
+}
+
+// limitConfirmWait gives the publishers drain.timeout, from the end of the load, to get a final
+// outcome for every message. An unreachable broker thus cannot block the run forever. --max-time
+// counts as exceeded only if it expired before the schedule ended.
+func (r *run) limitConfirmWait(offerCtx, sendCtx context.Context, abandonUnconfirmed context.CancelFunc) {
+	<-r.load.Walked() // the channel is also closed when the load is stopped early
+	r.OutOfTime = errors.Is(context.Cause(offerCtx), errOutOfTime)
+	r.OfferedUntil = r.clock.Now()
+	r.monitor.EnterPhase(lifecycle.PhaseDrain)
+	if r.serverExits.anyExited() || broker.Wait(sendCtx, r.Profile.Drain.Timeout) {
+		abandonUnconfirmed()
+	}
+}
+
+// loadStart returns when the measured load starts on the run's clock: after the warm-up, or after
+// the backlog is published.
+func (r *run) loadStart() time.Duration {
+	if r.backlog != nil {
+		return time.Duration(r.backlog.start.Load())
+	}
+	return lifecycle.LeadTime + r.Profile.Load.Warmup
+}
+
+// loadPhases splits the offered load into the warm-up and load phases. Publishing a backlog counts
+// as warm-up.
+func (r *run) loadPhases(loadStart, end time.Duration) []result.Phase {
+	switch {
+	case end <= loadStart:
+		return []result.Phase{phase(lifecycle.PhaseWarmup, lifecycle.LeadTime, end)}
+	case loadStart == lifecycle.LeadTime:
+		return []result.Phase{phase(lifecycle.PhaseLoad, loadStart, end)}
+	default:
+		return []result.Phase{phase(lifecycle.PhaseWarmup, lifecycle.LeadTime, loadStart), phase(lifecycle.PhaseLoad, loadStart, end)}
+	}
+}
+
+// stopWorkers stops the workers gracefully, and aborts them after stopTimeout.
+func (r *run) stopWorkers(hardStop context.CancelFunc, workersGroup *errgroup.Group) {
+	r.consumers.Workers.Stop()
+	timer := time.AfterFunc(stopTimeout, hardStop)
+	defer timer.Stop()
+	if err := workersGroup.Wait(); err != nil {
+		r.Logf("workers: %v", err)
+	}
+}

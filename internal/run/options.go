@@ -1,0 +1,135 @@
+// Package run executes one run: preflight, provision, warm-up, load with faults, drain,
+// audit and save. It wires the run's components (see part.Part) together and makes no decisions
+// about messages. The verdict follows from the ledger, which records what happened to each message,
+// and from the profile's thresholds.
+//
+// When the caller's context is cancelled, the load stops immediately, the backlog drains for up to
+// drain.timeout, and the run is audited and saved normally. By default, a run that passes or that
+// fails before its load leaves nothing on the servers.
+package run
+
+import (
+	"context"
+	"errors"
+	"io"
+	"time"
+
+	"spillway/internal/broker/drivers"
+	"spillway/internal/event"
+	"spillway/internal/observe/monitor"
+	"spillway/internal/observe/trace"
+	"spillway/internal/profile"
+	"spillway/internal/report/live"
+	"spillway/internal/result"
+	"spillway/internal/run/instances"
+	"spillway/internal/stack"
+	"spillway/internal/target"
+	"spillway/internal/target/process"
+	"spillway/internal/traffic"
+	"spillway/internal/validate/writes"
+)
+
+// ErrEnvironment is wrapped by the errors that prevent a run with a valid profile from starting.
+var ErrEnvironment = target.ErrEnvironment
+
+// ErrUnsaved marks a failure to write some files of a completed run, for example on a full disk.
+var ErrUnsaved = errors.New("not saved")
+
+// Servers holds the addresses of a run's servers.
+type Servers struct {
+	Broker     drivers.Address
+	Postgres   string        // connection URI
+	Control    stack.Control // controls servers that spillway started; nil for external servers
+	Shared     *stack.Remote // the running stack, which other commands may use too; nil for other servers
+	TargetsDir string        // where Prometheus, if spillway started it, discovers scrape targets; otherwise ""
+	Persistent bool          // the servers outlive the run
+}
+
+// Keep selects the runs whose queues and schema stay on persistent servers for inspection.
+type Keep int
+
+// Values of Keep.
+const (
+	KeepFailed Keep = iota // runs that did not pass or were killed
+	KeepAll
+	KeepNone // no runs, not even killed ones
+)
+
+// Options configures a run.
+type Options struct {
+	Profile    *profile.Profile
+	Servers    Servers
+	RunID      string
+	Dir        string // results directory; Run creates it
+	Labels     map[string]string
+	Version    string
+	Revision   string
+	Keep       Keep
+	Files      traffic.Files     // files that the profile refers to
+	Checkout   *process.Checkout // where a user's service runs; nil is the working directory
+	Unobserved bool              // disables ledger, recorders and metrics to measure their overhead
+	AllowHosts []string          // non-loopback hosts that may receive load
+	Metrics    *Endpoint         // exports the metrics; nil for none
+	Traces     *Traces           // nil disables tracing
+	Instances  instances.Config  // other spillway processes that publish or consume for this run
+	MaxTime    time.Duration     // stops the load and starts the drain; 0 is no limit
+	// DefaultDrain means that the user has not set drain.timeout, so the drain may exceed it to
+	// outlast the broker's own timers.
+	DefaultDrain bool
+	Strict       bool // a check that could not be made gives a run that passes the exit code of an invalid one
+	// Counts is for the runs of a gate that judges what a service does for each message. The drained service
+	// is watched for the work of its timers, and a busy machine does not invalidate its run.
+	Counts bool
+	// Drill marks the run of a service's drill, which does not wait for a whole second to start.
+	Drill bool
+	// UntilHealed ends the load as soon as all faults are healed. With CatchUp, it goes on until the consumers have
+	// applied more messages than were offered by then.
+	UntilHealed, CatchUp bool
+	Log                  io.Writer // receives one line per step
+	Progress             func(Progress)
+	// SkipDrain, if not nil, is called when the load has ended and the time series file in dir is
+	// up to date. If it returns true, the backlog stays in the queues and is counted there.
+	SkipDrain func(dir string) bool
+	// Shorten, if not nil, is polled during the load. If it returns a reason, the load ends, and there is no drain.
+	Shorten func(dir string) *result.Shortened
+	Page    *live.Page // live view in the browser; nil for none
+	// Pairing has the writes of a service compared between runs. Its Twins may run further experiments on the
+	// same servers, during the audit. It is nil outside drills.
+	Pairing *writes.Pairing
+
+	// Hooks for an independent audit; both may be nil. Publishes is an additional observer of the
+	// load. Judged is called after the verdict, before the result is saved or anything is removed.
+	// It may add findings and change the verdict.
+	Publishes event.LoadObserver
+	Judged    func(ctx context.Context, res *result.Result, left Leftovers)
+}
+
+// Traces configures trace export. Every is the sampling interval: with 100, one message in 100 is
+// traced regardless of its outcome.
+type Traces struct {
+	To    trace.Endpoint
+	Every int64
+}
+
+// sampleInterval returns the sampling interval in messages, or 0 if tracing is disabled.
+func (t *Traces) sampleInterval() int64 {
+	if t == nil {
+		return 0
+	}
+	return t.Every
+}
+
+// Leftovers locates the messages and effects of a finished run.
+type Leftovers struct {
+	Vhost   string
+	Queues  []string // queues that may hold the load's messages; excludes the workers' events queue
+	Parking string   // the parking queue, which is also in Queues
+	Schema  string
+	Record  func(each func(messageID string, effects int64)) // iterates over the effects at the built-in HTTP service; nil if that is not used
+}
+
+// Progress is the per-second snapshot for the terminal panel.
+type Progress = monitor.Progress
+
+// Endpoint exports the metrics of all runs of a command on one address.
+type Endpoint = monitor.Endpoint

@@ -1,0 +1,341 @@
+package run
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"strings"
+	"syscall"
+
+	"spillway/internal/input/textfile"
+	"spillway/internal/profile"
+	"spillway/internal/result"
+	"spillway/internal/result/journal"
+	"spillway/internal/stack"
+	"spillway/internal/target"
+	"spillway/internal/target/process"
+)
+
+// unfinishedPrefix is the name prefix of the staging directory, which holds a run's files until
+// they replace an earlier result.
+const unfinishedPrefix = ".unfinished-"
+
+// outputDir is where a run writes its files.
+type outputDir struct {
+	createdDir bool     // this run created the directory
+	dir        string   // the results directory, or the staging directory inside it
+	lock       *DirLock // nil until makeDir
+}
+
+// makeDir creates the results directory and checks that it is writable. An earlier run's files stay
+// until this run has a result (see replaceEarlier). Files that no run wrote are never overwritten:
+// makeDir fails if the run would need one of their names.
+func (r *run) makeDir() (err error) {
+	if r.lock, err = LockDir(r.opts.Dir); err != nil {
+		return err
+	}
+	r.createdDir = r.lock.created
+	if err := checkWritable(r.opts.Dir); err != nil {
+		return target.Errorf("cannot write to results directory %s: %w; %s", r.opts.Dir, err, remedy(r.opts.Dir, err))
+	}
+	if name := foreignFile(r.opts.Dir, profile.Marshal(r.opts.Profile)); name != "" {
+		return target.Errorf("results directory %s: %s was not written by a run, or was edited since, and will not be overwritten; choose another directory with -o", r.opts.Dir, name)
+	}
+	r.dir = r.opts.Dir
+	if isResult(filepath.Join(r.opts.Dir, result.FileResult)) {
+		r.dir = filepath.Join(r.opts.Dir, unfinishedPrefix+r.opts.RunID)
+	}
+	return nil
+}
+
+// DirLock keeps other commands out of a results directory, until Unlock or the end of this process.
+type DirLock struct {
+	dir     *os.File
+	created bool
+}
+
+// LockDir creates a results directory and locks it. The error wraps ErrEnvironment.
+func LockDir(dir string) (*DirLock, error) {
+	_, missing := os.Stat(dir)
+	err := os.MkdirAll(dir, 0o755)
+	lock := &DirLock{created: missing != nil}
+	if err == nil {
+		lock.dir, err = os.Open(dir)
+	}
+	if err != nil {
+		return nil, target.Errorf("cannot create results directory %s: %w; %s", dir, err, remedy(dir, err))
+	}
+	// Other errors come from file systems that cannot lock a directory, such as NFS.
+	if errors.Is(syscall.Flock(int(lock.dir.Fd()), syscall.LOCK_EX|syscall.LOCK_NB), syscall.EWOULDBLOCK) {
+		_ = lock.dir.Close() // read-only
+		return nil, target.Errorf("results directory %s is in use by another spillway command; wait for it, or choose another directory with -o", dir)
+	}
+	return lock, nil
+}
+
+// Unlock releases the directory, and removes it if LockDir created it and it is still empty. A nil
+// lock does nothing.
+func (l *DirLock) Unlock() {
+	if l == nil {
+		return
+	}
+	if l.created {
+		_ = os.Remove(l.dir.Name()) // fails unless empty
+	}
+	// Closing is not enough while a new child process still has a copy of the descriptor.
+	_, _ = syscall.Flock(int(l.dir.Fd()), syscall.LOCK_UN), l.dir.Close()
+}
+
+// CheckDir checks that a run could write its files to dir, so that a caller can fail before it
+// starts servers. It creates nothing. The error wraps ErrEnvironment.
+func CheckDir(dir string) error {
+	if err := checkWritable(existingAncestor(dir)); err != nil {
+		return target.Errorf("cannot write to results directory %s: %w; %s", dir, err, remedy(dir, err))
+	}
+	return nil
+}
+
+// existingAncestor returns dir or its nearest ancestor that exists.
+func existingAncestor(dir string) string {
+	dir = filepath.Clean(dir)
+	for _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) && dir != filepath.Dir(dir); _, err = os.Stat(dir) {
+		dir = filepath.Dir(dir)
+	}
+	return dir
+}
+
+// remedy suggests a fix for a results directory that cannot be created or written. SPILLWAY_USER is
+// set in the container of docker-compose.yml. No other directory can be chosen there, so the fix is
+// to run as the owner of this one.
+func remedy(dir string, err error) string {
+	if os.Getenv("SPILLWAY_USER") == "" || !errors.Is(err, fs.ErrPermission) {
+		return "choose another directory with -o"
+	}
+	info, err := os.Stat(existingAncestor(dir))
+	if err != nil {
+		return "set SPILLWAY_USER to the owner of the directory, as user:group"
+	}
+	owner := info.Sys().(*syscall.Stat_t)
+	return fmt.Sprintf("set SPILLWAY_USER=%d:%d, the owner of the directory, and restart the container", owner.Uid, owner.Gid)
+}
+
+// checkWritable writes a page to a temporary file, because an empty file can be created even on a
+// full disk.
+func checkWritable(dir string) error {
+	file, err := os.CreateTemp(dir, ".write-test-")
+	if err != nil {
+		return err
+	}
+	_, err = file.Write(make([]byte, os.Getpagesize()))
+	return errors.Join(err, file.Close(), os.Remove(file.Name()))
+}
+
+// foreignFile returns the first file in dir that a run might overwrite but that no run wrote, or ""
+// if there is none. profileText is the run's profile; an identical copy of it may be overwritten.
+func foreignFile(dir string, profileText []byte) string {
+	names := []string{result.FileResult, result.FileProfile, result.FileSeries, result.FileReport, journal.FileMessages, journal.FileTimelines}
+	for _, pattern := range []string{filepath.Join(result.DirLatency, "*.hlog"), filepath.Join(result.DirStackLogs, "*.log")} {
+		paths, _ := fs.Glob(os.DirFS(dir), filepath.ToSlash(pattern)) // the patterns are valid
+		names = append(names, paths...)
+	}
+	hasEarlierResult := isResult(filepath.Join(dir, result.FileResult))
+	for _, name := range names {
+		path := filepath.Join(dir, name)
+		info, err := os.Lstat(path)
+		if errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
+		var writtenByRun bool
+		switch {
+		case err == nil && info.Mode().IsRegular() && info.Size() == 0 && filepath.Ext(name) == ".hlog": // left unflushed by a killed run
+			writtenByRun = true
+		case name == result.FileProfile:
+			writtenByRun = mayOverwriteProfile(path, profileText, dir)
+		case name == journal.FileMessages:
+			writtenByRun = hasMarker(path, messagesMarker)
+		case filepath.Ext(name) == ".log": // a copied log has no marker
+			writtenByRun = hasEarlierResult || !isServerLog(name)
+		default:
+			writtenByRun = hasMarker(path, markers[filepath.Ext(name)])
+		}
+		if !writtenByRun {
+			return name
+		}
+	}
+	return ""
+}
+
+// markers maps a file extension to the text that a run writes near the start of such a file.
+var markers = map[string]string{
+	".json":  `"schema": "spillway.result/`,
+	".csv":   "elapsed_seconds,phase,",
+	".html":  `<meta name="generator" content="spillway">`,
+	".hlog":  "#[spillway ",
+	".jsonl": `"spillway.timelines/`,
+}
+
+// messagesMarker is the start of the header of messages.csv.
+const messagesMarker = "id,problem,seq,"
+
+// headBytes is how much of a file is searched for a marker.
+const headBytes = 4096
+
+// hasMarker reports whether a file contains marker near its start.
+func hasMarker(path, marker string) bool {
+	file, err := os.Open(path)
+	if err != nil {
+		return false
+	}
+	defer func() { _ = file.Close() }() // read-only
+	head, err := io.ReadAll(io.LimitReader(file, headBytes))
+	return err == nil && bytes.Contains(head, []byte(marker))
+}
+
+// isResult reports whether a file is the result of a run, in any schema version.
+func isResult(path string) bool { return hasMarker(path, markers[".json"]) }
+
+// maxKeptProfile limits how many bytes of a saved profile are read. No profile that a run saves is
+// this large.
+const maxKeptProfile = 16 << 20
+
+// mayOverwriteProfile reports whether the profile at path may be overwritten: it equals profileText, or it
+// is the profile of the earlier result in dir.
+func mayOverwriteProfile(path string, profileText []byte, dir string) bool {
+	existing, err := textfile.ReadFile(path, maxKeptProfile)
+	if err != nil || bytes.Equal(existing, profileText) {
+		return err == nil
+	}
+	earlier, err := result.Read(dir)
+	if err != nil {
+		return false
+	}
+	p, err := profile.Parse(profile.Source{Data: existing}, nil)
+	if err != nil {
+		return false
+	}
+	document, err := json.Marshal(p)
+	if err != nil {
+		return false
+	}
+	onDisk, _ := profile.RecordedSettings(document)
+	inResult, _ := profile.RecordedSettings(earlier.Profile)
+	stripFileNames(onDisk)
+	stripFileNames(inResult)
+	return onDisk != nil && reflect.DeepEqual(onDisk, inResult)
+}
+
+// stripFileNames removes file names from a profile's settings, because the copies saved with a
+// result may be named differently.
+func stripFileNames(settings map[string]any) {
+	message, _ := settings["message"].(map[string]any)
+	delete(message, "body")
+	setup, _ := settings["setup"].(map[string]any)
+	delete(setup, "definitions")
+	scripts, _ := setup["sql"].([]any)
+	clear(scripts) // the number of scripts is still compared
+	load, _ := settings["load"].(map[string]any)
+	shape, _ := load["shape"].([]any)
+	for _, part := range shape {
+		if part, ok := part.(map[string]any); ok {
+			delete(part, "file")
+		}
+	}
+}
+
+// isServerLog reports whether name belongs to a log that a run copies from a server or one of its
+// nodes.
+func isServerLog(name string) bool {
+	service, _, _ := strings.Cut(strings.TrimSuffix(filepath.Base(name), ".log"), "-")
+	return slices.Contains(stack.AllServices(), service)
+}
+
+// replaceEarlier moves this run's files from the staging directory over those of the earlier
+// result. It does nothing if there was no earlier result.
+func (r *run) replaceEarlier() error {
+	if r.dir == r.opts.Dir {
+		return nil
+	}
+	logs, _ := fs.Glob(os.DirFS(r.opts.Dir), result.DirStackLogs+"/*.log") // the pattern is valid
+	old, _ := fs.Glob(os.DirFS(r.opts.Dir), process.Logs)                  // the pattern is valid
+	// Remove the earlier run's files that the move might leave in place: this run writes its report
+	// later, and may have no journal.
+	old = append(old, result.FileReport, journal.FileMessages, journal.FileTimelines)
+	for _, name := range append(old, slices.DeleteFunc(logs, func(name string) bool { return !isServerLog(name) })...) {
+		if err := os.Remove(filepath.Join(r.opts.Dir, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	_ = os.Remove(filepath.Join(r.opts.Dir, result.DirStackLogs)) // fails unless empty
+	if err := moveFiles(r.dir, r.opts.Dir); err != nil {
+		return err
+	}
+	staged := r.dir
+	r.dir = r.opts.Dir
+	stagingDirs, _ := filepath.Glob(filepath.Join(r.opts.Dir, unfinishedPrefix+"*")) // best effort: the path may contain glob characters
+	for _, dir := range stagingDirs {
+		if onlyServiceLogs(dir) { // left by runs without a result
+			_ = os.RemoveAll(dir) // best effort
+		}
+	}
+	return os.RemoveAll(staged)
+}
+
+// onlyServiceLogs reports whether dir contains nothing but service logs.
+func onlyServiceLogs(dir string) bool {
+	entries, err := os.ReadDir(dir)
+	return err == nil && !slices.ContainsFunc(entries, func(entry os.DirEntry) bool { return !isServiceLog(entry) })
+}
+
+// isServiceLog reports whether entry is a non-empty log of the user's service.
+func isServiceLog(entry os.DirEntry) bool {
+	matched, _ := filepath.Match(process.Logs, entry.Name()) // the pattern is valid
+	info, err := entry.Info()
+	return matched && err == nil && info.Size() > 0
+}
+
+// moveFiles moves the files under from to the same relative paths under to. Both must be on one
+// file system.
+func moveFiles(from, to string) error {
+	return filepath.WalkDir(from, func(path string, entry fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		name, err := filepath.Rel(from, path)
+		switch {
+		case err != nil:
+			return err
+		case entry.IsDir():
+			return os.MkdirAll(filepath.Join(to, name), 0o755)
+		default:
+			return os.Rename(path, filepath.Join(to, name))
+		}
+	})
+}
+
+// discardDir removes the files of a run that produced no result, and the results directory if the
+// run created it and it is empty. Logs of the user's service stay until the next result, because
+// they may explain the failure.
+func (r *run) discardDir() {
+	if r.dir != "" && r.dir != r.opts.Dir {
+		entries, _ := os.ReadDir(r.dir) // may not exist yet
+		for _, entry := range entries {
+			if !isServiceLog(entry) {
+				_ = os.RemoveAll(filepath.Join(r.dir, entry.Name())) // best effort
+			}
+		}
+		_ = os.Remove(r.dir) // fails unless empty
+	}
+	if r.createdDir {
+		for _, name := range []string{result.FileSeries, result.DirLatency} {
+			_ = os.RemoveAll(filepath.Join(r.opts.Dir, name)) // best effort
+		}
+		_ = os.Remove(r.opts.Dir) // fails unless empty
+	}
+}

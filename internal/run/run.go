@@ -1,0 +1,145 @@
+package run
+
+import (
+	"context"
+	"errors"
+	"os"
+	"sync"
+
+	"spillway/internal/event"
+	"spillway/internal/input/secret"
+	"spillway/internal/observe/host"
+	"spillway/internal/result"
+	"spillway/internal/run/lifecycle"
+	"spillway/internal/stack"
+	"spillway/internal/target"
+)
+
+// run is one experiment in progress. A single goroutine fills in its fields as the steps proceed.
+// The parts (see part.Part) do their own synchronisation.
+type run struct {
+	servers           // connections and created resources
+	outputDir         // where the run's files are written
+	lifecycle.Outcome // filled in as the run proceeds
+
+	secrets  *secret.Set
+	id       result.Run
+	system   target.System // nil until the preflight
+	traits   target.Traits
+	clock    *event.Clock
+	ledger   target.MessageLog
+	phases   []result.Phase
+	measured measured
+	backlog  *backlog           // nil without load.backlog
+	env      result.Environment // set by the audit
+
+	assembly
+}
+
+// Run executes one experiment, writes its files to o.Dir and returns its result.
+//
+// If it returns both a result and an error, the error wraps ErrUnsaved. An error without a result
+// wraps ErrEnvironment if the run could not start, and is an internal error otherwise.
+func Run(ctx context.Context, o Options) (*result.Result, error) {
+	release, err := leaseServers(ctx, &o)
+	if err != nil {
+		return nil, err
+	}
+	defer release()
+	usage := host.NewUsage()
+	if serversPID := stack.OwnerPID(o.Servers.Control); serversPID != 0 {
+		usage.RootPIDs = []int{os.Getpid(), serversPID}
+	}
+	ctx, secrets := collectSecrets(ctx, &o)
+	r := &run{servers: serversOf(&o), secrets: secrets, id: identityOf(&o), assembly: assembly{usage: usage}, clock: event.NewClock()}
+	r.Redact = secrets.Redact
+	defer r.close()
+	if text := r.maskedSecretsWarning(); text != "" { // the service may fail before there is a result
+		r.Logf("warning: %s", text)
+	}
+	if o.Servers.Control != nil {
+		r.logEnds = o.Servers.Control.LogEnds(ctx)
+	}
+	if err := r.prepare(ctx); err != nil {
+		r.discardDir()
+		return nil, err
+	}
+	res, err := r.measure(ctx)
+	if err != nil {
+		r.discardDir()
+		_ = r.clean(r.nothingOffered()) // the original error matters more
+		return nil, err
+	}
+	return res, r.finish(res)
+}
+
+// prepare runs the steps before the workers connect. On error, it leaves nothing on the servers.
+func (r *run) prepare(ctx context.Context) error {
+	if err := r.preflight(ctx); err != nil {
+		return err
+	}
+	if err := r.awaitInstances(ctx); err != nil {
+		return err
+	}
+	if err := r.provision(ctx); err != nil {
+		return err
+	}
+	var err error
+	if r.traits, err = r.system.Start(ctx, r.dir); err != nil { // before verifyInstances: a service may declare the queue that the instances look for
+		return errors.Join(err, r.remove())
+	}
+	if err := r.verifyInstances(ctx); err != nil {
+		return errors.Join(err, r.remove())
+	}
+	if err := r.assemble(); err != nil {
+		return errors.Join(err, r.remove())
+	}
+	if err := r.prepareBacklog(ctx); err != nil {
+		return errors.Join(err, r.remove())
+	}
+	return nil
+}
+
+// measure runs the steps from connecting the workers to the verdict.
+func (r *run) measure(ctx context.Context) (*result.Result, error) {
+	if err := r.execute(ctx); err != nil {
+		return nil, err
+	}
+	if r.Interrupted && r.nothingOffered() {
+		return nil, target.Errorf("interrupted before the first message")
+	}
+	r.audit()
+	r.History = r.system.History(&r.Outcome)
+	res, err := r.result()
+	if err == nil && r.opts.Judged != nil {
+		r.opts.Judged(context.WithoutCancel(ctx), res, r.leftovers())
+	}
+	return res, err
+}
+
+// finish saves the result while it cleans up the servers.
+func (r *run) finish(res *result.Result) error {
+	r.monitor.ShowVerdict(res)
+	passed := res.Verdict == result.Pass
+	var background sync.WaitGroup
+	background.Go(func() {
+		if err := r.clean(passed); err != nil {
+			r.Logf("clean up: %v", err)
+		}
+	})
+	err := r.save(res)
+	background.Wait()
+	return err
+}
+
+// close releases the run's resources in this process. It is safe to call at any step.
+func (r *run) close() {
+	for _, p := range r.parts {
+		p.Close()
+	}
+	if r.system != nil {
+		r.system.Close()
+	}
+	r.servers.close()
+	r.lock.Unlock()
+}

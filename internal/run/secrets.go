@@ -1,0 +1,94 @@
+package run
+
+import (
+	"context"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"spillway/internal/input/secret"
+	"spillway/internal/postgres"
+	"spillway/internal/result"
+	"spillway/internal/stack"
+	"spillway/internal/target/process"
+	"spillway/internal/validate"
+)
+
+// collectSecrets adds the secrets in o to the command's set, and redacts the run's labels and log.
+func collectSecrets(ctx context.Context, o *Options) (context.Context, *secret.Set) {
+	secrets, broker := secret.From(ctx), &o.Servers.Broker
+	secrets.Add(broker.Password)
+	for _, address := range slices.Concat(broker.URIs, broker.Management, []string{o.Servers.Postgres}) {
+		secrets.Scan("", address)
+	}
+	if resolved, err := postgres.AddressOf(o.Servers.Postgres, ""); o.Servers.Postgres != "" && err == nil { // resolving also finds a password in a password file
+		secrets.Scan("", resolved.String())
+	}
+	o.Profile.AddSecrets(secrets)
+	process.AddSecrets(o.Profile, secrets)
+	o.Labels = maps.Clone(o.Labels)
+	for name, value := range o.Labels {
+		o.Labels[name] = secrets.Redact(value)
+	}
+	o.Log = secrets.Messages(o.Log)
+	return secret.NewContext(ctx, secrets), secrets
+}
+
+// redactFindings masks secrets in the findings and checks, which may quote errors of servers and programs.
+func (r *run) redactFindings(res *result.Result) {
+	for i := range res.Findings {
+		res.Findings[i].Message = r.secrets.Redact(res.Findings[i].Message)
+	}
+	for i := range res.Checks {
+		res.Checks[i].Evidence = r.secrets.Redact(res.Checks[i].Evidence)
+	}
+}
+
+// databaseLog returns what the stack's PostgreSQL has logged during the run, or "" if that is unknown.
+func (r *run) databaseLog() string {
+	control := r.controlOf(stack.PostgreSQL)
+	dir, err := os.MkdirTemp("", "spillway-logs-")
+	if err != nil {
+		return ""
+	}
+	defer func() { _ = os.RemoveAll(dir) }() // nothing depends on it
+	if control == nil || control.CopyLogs(dir, r.logEnds) != nil {
+		return ""
+	}
+	text, _ := os.ReadFile(filepath.Join(dir, stack.PostgreSQL+".log")) // missing if nothing was logged
+	return string(text)
+}
+
+// copyServerLogs saves the logs of the stack's servers and redacts them, because PostgreSQL logs
+// failed statements in full.
+func (r *run) copyServerLogs() {
+	dir := filepath.Join(r.dir, result.DirStackLogs)
+	if err := r.opts.Servers.Control.CopyLogs(dir, r.logEnds); err != nil {
+		r.Logf("stack logs: %v", err)
+	}
+	logs, _ := os.ReadDir(dir) // the directory is missing if no logs were copied
+	for _, log := range logs {
+		if err := r.secrets.RedactFile(filepath.Join(dir, log.Name())); err != nil {
+			r.Logf("stack logs: %v", err)
+		}
+	}
+}
+
+// maskedSecretsWarning returns a warning if the profile was saved by a run with its secrets masked, and ""
+// otherwise.
+func (r *run) maskedSecretsWarning() string {
+	keys := r.Profile.MaskedKeys()
+	if len(keys) == 0 {
+		return ""
+	}
+	return result.Plain(strings.Join(keys, ", ")) + ": a secret was replaced by " + secret.Placeholder + " when this profile was saved; " +
+		`supply the value with --set, or write {{env "NAME"}} in service.env`
+}
+
+func (r *run) warnMaskedSecrets(f *validate.Findings) {
+	if text := r.maskedSecretsWarning(); text != "" {
+		f.Warn("masked-secret", "%s", text)
+	}
+}

@@ -1,0 +1,68 @@
+package run
+
+import (
+	"context"
+
+	"spillway/internal/observe/stages"
+	"spillway/internal/observe/utilization"
+	"spillway/internal/profile"
+	"spillway/internal/result"
+)
+
+// newTracker returns the observer that splits the time of messages into stages, or nil with
+// Options.Unobserved.
+func (r *run) newTracker() *stages.Tracker {
+	if r.Unobserved {
+		return nil
+	}
+	return stages.New(r.traits.Stages)
+}
+
+// hiddenStages returns the stages that the run is currently known to be unable to observe.
+func (r *run) hiddenStages() (hidden []stages.Stage) {
+	observed := r.observed()
+	if observed.Lacks(result.SeeEachDelivery) {
+		hidden = append(hidden, stages.Ready, stages.RetryDelay)
+	}
+	if observed.Lacks(result.SeeHandlers) {
+		hidden = append(hidden, stages.Prefetch, stages.Admission, stages.Pool, stages.Handler, stages.Database)
+	}
+	return hidden
+}
+
+// flowReporter is a namespace whose broker has flow control, such as RabbitMQ.
+type flowReporter interface {
+	InFlow(ctx context.Context, prefixes ...string) (flow, known bool, err error)
+}
+
+// addMeter adds the part that reports stages and utilization. Call it after the workers and the
+// load are added.
+func (r *run) addMeter() {
+	if r.tracker == nil {
+		return
+	}
+	c := utilization.Config{
+		Tracker: r.tracker, Hidden: r.hiddenStages, ConfirmWindow: totalConfirmWindow(r.Profile), Blocked: r.monitor.BlockedFor, Relay: r.load.RelayBusy(),
+		Redact: r.secrets.Redact,
+	}
+	if namespace, ok := r.Namespace.(flowReporter); ok {
+		c.Flow = func(ctx context.Context) (bool, bool, error) {
+			return namespace.InFlow(ctx, "spillway-producer", "spillway-relay")
+		}
+	}
+	r.consumers.Meter(&c)
+	r.meter = utilization.New(c)
+	r.parts = append(r.parts, r.meter)
+}
+
+// totalConfirmWindow returns the maximum number of unconfirmed publishes across all publishers.
+func totalConfirmWindow(p *profile.Profile) int {
+	switch p.Publish.Mode {
+	case "direct":
+		return p.Load.Publishers * p.Load.ConfirmWindow
+	case "outbox":
+		return p.Publish.Outbox.Relays * p.Load.ConfirmWindow
+	default:
+		return p.Load.ConfirmWindow
+	}
+}

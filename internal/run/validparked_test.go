@@ -1,0 +1,47 @@
+package run
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"spillway/internal/profile"
+	"spillway/internal/result"
+	"spillway/internal/testutil/must"
+)
+
+func profileWith(t *testing.T, keys string) *profile.Profile {
+	t.Helper()
+	return must.Get(profile.Parse(profile.Source{Data: []byte("name: a\n" + keys)}, nil))(t)
+}
+
+const plainLoad = "load: {rate: 10, duration: 10s}\n"
+
+func TestUnexplainedParked(t *testing.T) {
+	t.Parallel()
+	for name, row := range map[string]struct {
+		keys          string
+		invalid, shed int64
+		want          int64
+	}{
+		"nothing explains it":    {keys: plainLoad, want: 10},
+		"refusals do not":        {keys: plainLoad + "workers: {fail: {refused: 0.1}}", want: 10},
+		"another threshold":      {keys: plainLoad + "thresholds: [messages.lost==0]", want: 10},
+		"a fault":                {keys: plainLoad + "faults: [{kind: postgres.stop, from: 1s, for: 1s}]"},
+		"a failure share":        {keys: plainLoad + "workers: {fail: {permanent: 0.1}}"},
+		"a failing service":      {keys: plainLoad + "effect: {kind: http, service: {down: 0.1}}"},
+		"an expectation":         {keys: plainLoad + "expect: {parked: 10}"},
+		"a threshold":            {keys: plainLoad + "thresholds: [messages.parked<=20]"},
+		"invalid messages":       {keys: plainLoad, invalid: 4, want: 4},
+		"an unreadable schema":   {keys: "load: {rate: 10, duration: 10s, schemas: {v3: 0.1}}", want: 5},
+		"a gap by shed messages": {keys: plainLoad, shed: 1, want: 8},
+	} {
+		m := &result.Messages{Offered: 100, Confirmed: 100 - row.shed, Parked: 9, Expired: 1, ParkedByReason: map[string]int64{"unknown-schema": 3, "version-missing": 2}}
+		p := profileWith(t, row.keys)
+		countValidParked(p, m, row.invalid)
+		c := result.CheckRun(&result.Result{Messages: *m}, p).Named(result.CheckParking)
+		if failed := c.Status == result.CheckFail; failed != (row.want > 0) || failed && !strings.HasPrefix(c.Evidence, fmt.Sprint(row.want, " valid")) {
+			t.Errorf("%s: %+v, want %d unexplained", name, c, row.want)
+		}
+	}
+}

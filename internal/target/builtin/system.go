@@ -1,0 +1,181 @@
+// Package builtin is the system under test of a profile without a service: spillway's own workers, on
+// queues and a schema that the run creates. They emit an event for every step.
+package builtin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"spillway/internal/broker"
+	"spillway/internal/broker/admin"
+	"spillway/internal/observe/ledger"
+	"spillway/internal/observe/monitor"
+	"spillway/internal/observe/stages"
+	"spillway/internal/observe/utilization"
+	"spillway/internal/postgres"
+	"spillway/internal/profile"
+	"spillway/internal/result"
+	"spillway/internal/run/lifecycle"
+	"spillway/internal/target"
+	"spillway/internal/target/builtin/workload"
+	"spillway/internal/target/cleanup"
+	"spillway/internal/target/workergroup"
+	"spillway/workers/inbox"
+)
+
+// System implements system.System.
+type System struct {
+	*target.Env
+
+	wiring  target.Wiring
+	parts   []lifecycle.Part // the parts of the inventory service
+	workers *workergroup.Group
+	events  *workload.EventRelay    // nil unless the profile relays events
+	calls   *workload.ExternalCalls // nil without external effects
+}
+
+// New checks the profile's effect, and returns the system.
+func New(env *target.Env) (*System, error) {
+	s := &System{Env: env}
+	err := s.checkEffect()
+	return s, err
+}
+
+// OpenDatabase implements system.System.
+func (s *System) OpenDatabase(ctx context.Context) (target.Database, cleanup.Resource, error) {
+	created := cleanup.Resource{Schema: target.SchemaPrefix + s.RunID}
+	if w := &s.Profile.Workers; w.PoolSize > 0 && w.Processes == 0 {
+		db, err := s.openTwoPools(ctx, created.Schema)
+		return db, created, err
+	}
+	db, err := postgres.Open(ctx, s.DatabaseConfig(created.Schema, pooledConnections(s.Profile), "spillway"))
+	if err != nil {
+		return nil, created, target.Errorf("database: %w", err)
+	}
+	return db, created, nil
+}
+
+// MakePlan implements system.System.
+func (s *System) MakePlan(context.Context) (err error) {
+	s.Plan, err = s.Broker.Plan(s.BrokerVersion, s.TopologySettings())
+	switch {
+	case errors.Is(err, broker.ErrUnavailable), errors.Is(err, errors.ErrUnsupported):
+		return target.Errorf("%w", err)
+	case err != nil:
+		return fmt.Errorf("topology: %w", err)
+	default:
+		return nil
+	}
+}
+
+// Start implements system.System. It starts nothing, because the workers are one of the run's
+// parts, and connect when the publishers do.
+func (s *System) Start(context.Context, string) (target.Traits, error) {
+	t := target.Traits{UnseenFor: s.Plan.MaxRedeliveryDelay(), Stages: stages.Config{RetriesSleep: s.Profile.Topology.Strategy == profile.StrategySleep}}
+	if namespace, ok := s.Namespace.(admin.Approximate); ok {
+		t.UnseenFor += namespace.HiddenFor()
+	}
+	return t, nil
+}
+
+// Assemble implements system.System.
+func (s *System) Assemble(w target.Wiring) (target.Consumers, error) {
+	s.wiring = w
+	if err := s.addInventory(); err != nil { // first, because some of its parts observe the workers
+		return target.Consumers{}, err
+	}
+	if !s.Unobserved {
+		w.Add(monitor.NewErrors(s.Redact))
+	}
+	if err := s.addWorkers(); err != nil {
+		return target.Consumers{}, err
+	}
+	w.Add(&conflicts{system: s})
+	c := target.Consumers{Workers: s.workers, Connections: s.workers.Connections(), Meter: s.configureMeter}
+	if s.Profile.RelaysEvents() {
+		c.Connections += s.Profile.Inbox.Events.Relays
+	}
+	if s.Plan.Subscriber != "" {
+		c.Connections++
+	}
+	return c, nil
+}
+
+// add adds a part of the inventory service to the run.
+func (s *System) add(p lifecycle.Part) {
+	s.parts = append(s.parts, p)
+	s.wiring.Add(p)
+}
+
+func (s *System) addWorkers() (err error) {
+	w, config := &s.wiring, WorkerConfig(s.Env, s.wiring.Seed, s.calls)
+	config.Traced = w.Traced
+	c := workergroup.GroupConfig{
+		WorkerConfig: config, Broker: s.RunAddress(), Scope: s.Namespace.Scope(),
+		Deps: workergroup.Deps{
+			Base: w.Clock, Driver: s.Namespace.Driver(config.Workers.Heartbeat), Pool: s.DB.Pool(), Observer: w.Observer(),
+			Links: w.Monitor.Links(), Breakers: w.Monitor.Breakers(),
+		},
+	}
+	if s.DB.Schema() != "" {
+		c.Postgres, c.PoolStats = s.DatabaseConfig(s.DB.Schema(), HandlerConnections(s.Profile), "spillway-worker"), s.DB.PoolStats
+	}
+	if w.Remote != nil {
+		c.NewRemote = w.Remote(&c)
+	}
+	if s.workers, err = workergroup.NewGroup(c); err != nil {
+		return err
+	}
+	w.Usage.ChildrenCPU = s.workers.ChildrenCPU()
+	w.Add(s.workers)
+	return nil
+}
+
+// WorkerConfig returns the settings of the workers of a run. calls may be nil.
+func WorkerConfig(e *target.Env, seed uint64, calls *workload.ExternalCalls) workergroup.WorkerConfig {
+	c := workergroup.ConfigOf(e.Profile, e.Plan)
+	c.RunID, c.Version, c.Seed, c.Effect = e.RunID, e.Version, seed, calls.HandlerEffect(e.Profile.Effect)
+	return c
+}
+
+// configureMeter fills in c with the capacities of the built-in workers, and the functions that
+// sample their use.
+func (s *System) configureMeter(c *utilization.Config) {
+	p := s.Profile
+	c.Workers, c.Concurrency = p.Workers.Count, p.Workers.Concurrency
+	c.Prefetch = utilization.WorkerPrefetch(p, s.wiring.Messages.Counts, func() int { return s.wiring.Messages.View(s.wiring.Clock.Now()).Held }, s.wiring.Monitor.Reconnects)
+	if s.DB.Schema() == "" {
+		return
+	}
+	c.Database = postgres.NewHandlerSampler(s.DatabaseConfig(s.DB.Schema(), 1, "spillway-sampler"))
+	perProcess := HandlerConnections(p)
+	switch p.Inbox.Strategy {
+	case inbox.StrategyNone:
+		perProcess = 0
+	case inbox.StrategyBatch:
+		perProcess = min(perProcess, p.Inbox.Batch.Lanes)
+		c.Acquired = func() int { return s.workers.Pool().Acquired }
+	}
+	c.PoolSize = perProcess * max(1, p.Workers.Processes)
+}
+
+// Observes implements system.System.
+func (*System) Observes() result.Observed { return result.SeeAll }
+
+// Pending implements system.System.
+func (s *System) Pending(ctx context.Context) (int, error) { return s.ReadyInPlan(ctx) }
+
+// Stopping implements system.System.
+func (*System) Stopping(context.Context, *lifecycle.Outcome) {}
+
+// History implements system.System.
+func (*System) History(*lifecycle.Outcome) *ledger.History { return nil }
+
+// Close implements system.System. The run closes the workers with its other parts.
+func (*System) Close() {}
+
+// PerformedEffects returns the effects at the built-in HTTP service, or nil if that is not used.
+func (s *System) PerformedEffects() func(each func(messageID string, effects int64)) {
+	return s.calls.PerformedEffects()
+}

@@ -1,0 +1,258 @@
+package workload
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"spillway/internal/broker"
+	"spillway/internal/envelope"
+	"spillway/internal/observe/ledger"
+	"spillway/internal/postgres"
+	"spillway/internal/profile"
+	"spillway/internal/result"
+	"spillway/internal/run/lifecycle"
+	"spillway/internal/sys/sparse"
+	"spillway/internal/validate"
+	"spillway/workers/effect"
+)
+
+// ExternalCalls is the part that manages effects outside the database: the simulated HTTP service
+// that handlers call and, with effect.via intent, the relay that makes the calls for them.
+type ExternalCalls struct {
+	lifecycle.None
+
+	cfg      CallsConfig
+	service  *remoteService // nil if the profile names a real service
+	db       *postgres.DB   // for reading the relay's pending rows; nil without a relay
+	relay    *intentRelay
+	relaying lifecycle.Background
+
+	relayErr error                  // why the relay did not finish
+	marks    sparse.Table[callMark] // flags by sequence number; see Effect
+}
+
+// callMark is a set of flags about a message's external effect.
+type callMark uint8
+
+const (
+	wasApplied   callMark = 1 << iota // the audit found the message applied
+	isPending                         // still pending in the relay at the end
+	wasPerformed                      // the simulated service performed the effect
+)
+
+func (ec *ExternalCalls) mark(seq int64, m callMark) { ec.marks.Set(seq, ec.marks.At(seq)|m) }
+
+// CallsConfig configures ExternalCalls.
+type CallsConfig struct {
+	Run            string // run id
+	Profile        *profile.Profile
+	Postgres       func(conns int) postgres.Config // configures the relay's pool on the run's schema
+	Command        func() *effect.Command          // returns the command that handlers pass deliveries to, or nil
+	ServerDied     func() bool                     // whether a server has died, so that draining is pointless
+	OnDrainTimeout func()                          // called if effects are left at the drain timeout
+}
+
+// relayPoll is the interval at which pending rows are counted during the drain. relayTimeout bounds
+// the final count.
+const (
+	relayPoll    = 100 * time.Millisecond
+	relayTimeout = 2 * time.Second
+)
+
+// NewExternalCalls starts the simulated service and builds the relay, if the profile asks for them.
+// On error, nothing is left open.
+func NewExternalCalls(ctx context.Context, cfg CallsConfig) (*ExternalCalls, error) {
+	e, x := &cfg.Profile.Effect, &ExternalCalls{cfg: cfg}
+	if e.UsesBuiltinEndpoint() {
+		var err error
+		if x.service, err = startRemoteService(e.Service, cfg.Run); err != nil {
+			return nil, fmt.Errorf("effect.service: %w", err)
+		}
+	}
+	if e.Via != profile.ViaIntent {
+		return x, nil
+	}
+	var err error
+	if x.db, err = postgres.Open(ctx, cfg.Postgres(1)); err != nil {
+		x.Close()
+		return nil, fmt.Errorf("database: %w", err)
+	}
+	x.relay = &intentRelay{task: intentTask{
+		Postgres: cfg.Postgres(effect.RelayConnections), URL: x.url(e), Key: e.Key, BareKey: e.KeyFormat == profile.KeyBare,
+	}}
+	return x, nil
+}
+
+func (ec *ExternalCalls) url(e *profile.Effect) string {
+	if ec.service != nil {
+		return ec.service.URL()
+	}
+	return e.URL
+}
+
+// HandlerEffect returns the effect that the workers should perform. It is none if a relay makes the
+// calls. The receiver may be nil, as in a redrive after the run; the simulated service has then
+// ended with its run, so calls to it become none too.
+func (ec *ExternalCalls) HandlerEffect(e profile.Effect) profile.Effect {
+	if e.Via == profile.ViaIntent || e.UsesBuiltinEndpoint() && ec == nil {
+		return profile.Effect{Kind: profile.EffectNone}
+	}
+	if ec != nil {
+		e.URL = ec.url(&e)
+	}
+	return e
+}
+
+// PerformedEffects returns an iterator over the messages that had effects at the simulated service, with
+// their number. It returns nil without such a service.
+func (ec *ExternalCalls) PerformedEffects() func(each func(messageID string, effects int64)) {
+	if ec == nil || ec.service == nil {
+		return nil
+	}
+	return func(each func(string, int64)) { ec.service.EachEffect(each) }
+}
+
+// Start implements part.Part.
+func (ec *ExternalCalls) Start(hardStopCtx context.Context) error {
+	if ec.relay != nil {
+		ec.relaying.Start(hardStopCtx, func(ctx context.Context) { ec.relayErr = ec.relay.Run(ctx) })
+	}
+	return nil
+}
+
+// Finish implements part.Part. It lets the relay perform the remaining effects, for up to
+// drain.timeout, and then stops it.
+func (ec *ExternalCalls) Finish(ctx context.Context) {
+	if ec.relay == nil {
+		return
+	}
+	defer ec.relaying.Stop()
+	ctx, cancel := context.WithTimeout(ctx, ec.cfg.Profile.Drain.Timeout)
+	defer cancel()
+	for !ec.cfg.ServerDied() {
+		if n, err := effect.Pending(ctx, ec.db.Pool()); err == nil && n == 0 {
+			return
+		}
+		if !broker.Wait(ctx, relayPoll) {
+			ec.cfg.OnDrainTimeout()
+			return
+		}
+	}
+}
+
+// Effect records a message that the audit found applied, for comparison with the simulated
+// service's record.
+func (ec *ExternalCalls) Effect(e postgres.EffectRow) {
+	if ec.service != nil && e.Applied > 0 && e.Seq >= 0 {
+		ec.mark(e.Seq, wasApplied)
+	}
+}
+
+// Audit implements part.Part. It reads the effects that are still pending in the relay.
+func (ec *ExternalCalls) Audit(ctx context.Context, truth *ledger.Truth) error {
+	if ec.relay == nil {
+		return nil
+	}
+	return effect.EachPending(ctx, ec.db.Pool(), func(id string) {
+		if _, seq, err := envelope.ParseMessageID(id); err == nil && seq < truth.Span() {
+			ec.mark(seq, isPending)
+		}
+	})
+}
+
+// Report implements part.Part. It compares the simulated service's record with the applied
+// messages, under the same limits that the profile sets for database effects.
+func (ec *ExternalCalls) Report(_ *lifecycle.Outcome, res *result.Result, f *validate.Findings) {
+	e, allowed := &ec.cfg.Profile.Effect, &ec.cfg.Profile.Expect
+	res.Effect = &result.Effect{Kind: e.Kind}
+	ec.reportCommand(res.Effect, f)
+	ec.reportRelay(res.Effect, f)
+	if ec.service == nil {
+		if e.Kind == profile.EffectHTTP {
+			f.Warn("remote-not-audited", "effects at %s cannot be audited, so duplicate and missing effects there were not checked", e.URL)
+			suggestHTTPSettings(e, &res.Messages, f)
+		}
+		return
+	}
+	s := ec.compare()
+	res.Effect.Service = s
+	if s.Duplicates > allowed.DuplicateEffects {
+		f.Broken("remote-duplicates", "the service had %d duplicate effects, allowed %d: repeated calls "+
+			"were not deduplicated by an idempotency key", s.Duplicates, allowed.DuplicateEffects)
+	}
+	if s.Missing > allowed.MissingEffects {
+		f.Broken("remote-missing", "%d messages were applied without their effect at the service, allowed %d", s.Missing, allowed.MissingEffects)
+	}
+}
+
+func (ec *ExternalCalls) reportCommand(out *result.Effect, f *validate.Findings) {
+	c := ec.cfg.Command()
+	if c == nil {
+		return
+	}
+	n := c.Counts()
+	out.Command = &result.Command{Started: n.Started, Died: n.Died, Silent: n.Silent, Garbled: n.Garbled}
+	if lastErr := c.Trouble(); lastErr != nil {
+		f.Warn("command-failed", "the command did not respond to some deliveries; last error: %v", lastErr)
+	}
+}
+
+// reportRelay reports the relay's crashes, and its last error if effects are still pending.
+func (ec *ExternalCalls) reportRelay(out *result.Effect, f *validate.Findings) {
+	if ec.relay == nil {
+		return
+	}
+	out.RelayDeaths = new(ec.relay.Deaths())
+	if ec.relayErr != nil {
+		f.Invalid("relay-died", "%v", ec.relayErr)
+	}
+	lastErr := ec.relay.LastError()
+	if lastErr == "" {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), relayTimeout)
+	defer cancel()
+	if n, err := effect.Pending(ctx, ec.db.Pool()); err != nil || n > 0 {
+		f.Warn("effects-failed", "the relay did not finish the pending effects; last error: %s", lastErr)
+		suggestBareKey(&ec.cfg.Profile.Effect, f)
+	}
+}
+
+// compare reconciles the simulated service's record with the messages that were applied in the
+// database. An effect whose message was not applied counts as unapplied.
+func (ec *ExternalCalls) compare() *result.Service {
+	out := &result.Service{}
+	out.Calls = ec.service.EachEffect(func(id string, effects int64) {
+		out.Effects += effects
+		out.Duplicates += effects - 1
+		if _, seq, err := envelope.ParseMessageID(id); err == nil && ec.marks.At(seq)&wasApplied != 0 {
+			ec.mark(seq, wasPerformed)
+		} else {
+			out.Unapplied++
+		}
+	})
+	for _, m := range ec.marks.All() {
+		if m&wasApplied == 0 {
+			continue
+		}
+		switch ledger.ExternalStatusOf(m&wasPerformed != 0, m&isPending != 0) {
+		case ledger.EffectPending:
+			out.Pending++
+		case ledger.EffectMissing:
+			out.Missing++
+		default:
+		}
+	}
+	return out
+}
+
+// Close implements part.Part.
+func (ec *ExternalCalls) Close() {
+	if ec.service != nil {
+		_ = ec.service.Close() // the service holds only sockets
+	}
+	if ec.db != nil {
+		ec.db.Close()
+	}
+}

@@ -1,0 +1,280 @@
+package process
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"spillway/internal/broker"
+	"spillway/internal/envelope"
+	"spillway/internal/observe/standin"
+	"spillway/internal/profile"
+	"spillway/internal/result"
+	"spillway/internal/run/lifecycle"
+	"spillway/internal/sys/child"
+	"spillway/internal/sys/sparse"
+	"spillway/internal/validate"
+)
+
+// Command implements Counter by service.done.command, which prints a line for each effect. Call Check, and
+// set Span, before the first poll.
+type Command struct {
+	Run     string
+	Args    []string
+	Key     string  // service.done.key
+	Service *Config // whose directory, environment and logs the command has
+	Timeout time.Duration
+	Span    func() int64 // returns a bound above every sequence sent so far
+	// Find returns the messages that have a value of {{uuid}}. It may be nil.
+	Find func(text string) []int64
+
+	last        printed
+	otherBefore int64               // lines of other text before the load
+	highest     sparse.Table[int32] // the most effects that any call has printed, by sequence
+}
+
+// printed is the output of one call.
+type printed struct {
+	effects    sparse.Table[int32] // by sequence
+	firstKey   string              // the first line with a key of this run
+	keys       int64               // lines with a key of any run
+	other      int64               // lines of other text
+	firstOther string
+}
+
+const (
+	// CommandTimeout is enough for the shell of a database to start on a busy machine.
+	CommandTimeout = 10 * time.Second
+	// maxOutput holds 1.8 million message ids.
+	maxOutput = 64 << 20
+	// Before and after the load, a command that fails gets further attempts. Its store may be starting,
+	// or still be locked.
+	commandAttempts, commandBackoff = 3, 500 * time.Millisecond
+)
+
+// maxOfLoad is above the sequence numbers of every load.
+const maxOfLoad = 1 << 30
+
+// permanentError marks an error that a further attempt would only repeat.
+type permanentError struct{ error }
+
+func isPermanent(err error) bool { return errors.As(err, &permanentError{}) }
+
+func commandError(format string, args ...any) error {
+	return fmt.Errorf("service.done.command "+format, args...)
+}
+
+// Check runs the command before the load.
+func (c *Command) Check(ctx context.Context) error {
+	p, err := c.read(ctx, commandAttempts)
+	if key, _ := envelope.ParseKey(c.Key); err == nil && p.firstKey != "" && !key.UniqueToRun() {
+		return commandError("prints the key %s before the first message was sent, since its store outlives a run; "+
+			"put {{run}} into the key, in the message and in service.done.key, or empty the store in setup.command", quote(p.firstKey))
+	}
+	c.otherBefore = p.other
+	return err
+}
+
+// Poll implements Counter. Row.At is zero.
+func (c *Command) Poll(ctx context.Context, last bool) (rows []Row, err error) {
+	attempts := 1
+	if last {
+		attempts = commandAttempts
+	}
+	p, err := c.read(ctx, attempts)
+	if err != nil {
+		return nil, err
+	}
+	for seq, n := range p.effects.All() {
+		if n > c.highest.At(seq) {
+			c.highest.Set(seq, n)
+			rows = append(rows, Row{Seq: seq})
+		}
+	}
+	c.last = p
+	return rows, nil
+}
+
+// read runs the command, and counts the effects of the messages that were sent.
+func (c *Command) read(ctx context.Context, attempts int) (p printed, err error) {
+	output, err := c.run(ctx)
+	for ; err != nil && !isPermanent(err) && attempts > 1 && broker.Wait(ctx, commandBackoff); attempts-- {
+		output, err = c.run(ctx)
+	}
+	if err != nil {
+		return p, err
+	}
+	if p = c.parse(output); p.other > 0 && p.keys == 0 {
+		return p, permanentError{errors.New(c.otherText(&p))}
+	}
+	return p, nil
+}
+
+func (c *Command) run(ctx context.Context) ([]byte, error) {
+	program, err := c.Service.Checkout.program(withEngine(child.Program{Args: c.Args, Env: c.Service.Env}))
+	if err == nil {
+		program.Args, err = withLogs(program.Args, c.Service)
+	}
+	if err != nil {
+		return nil, permanentError{commandError("cannot be run: %w", err)}
+	}
+	limited, cancel := context.WithTimeout(ctx, c.Timeout)
+	defer cancel()
+	stdout, stderr := &cappedBuffer{full: cancel}, &child.Tail{}
+	cmd := exec.CommandContext(limited, cmp.Or(program.Path, program.Args[0]), program.Args[1:]...)
+	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = program.Dir, program.Env, stdout, stderr, time.Second
+	err = child.Run(cmd)
+	switch silent := len(stdout.data) == 0 && stderr.String() == ""; {
+	case ctx.Err() != nil:
+		return nil, context.Cause(ctx)
+	case stdout.overflowed:
+		return nil, permanentError{commandError("printed more than %d MiB; print only the ids, and leave out those of earlier runs", maxOutput>>20)}
+	case err == nil, silent && cmd.ProcessState.ExitCode() == 1: // as grep does without a match
+		return stdout.data, nil
+	case limited.Err() != nil:
+		return nil, permanentError{commandError("did not finish within %v, and was killed; it must print the ids so far and exit", c.Timeout)}
+	case cmd.ProcessState == nil:
+		return nil, permanentError{commandError("cannot be started: %w; install the program, or give its path", err)}
+	default:
+		return nil, commandError("failed with %w and the output %s; it must succeed from before the first message until after the service has exited, "+
+			"so create its table or file in setup.command", err, quote(cmp.Or(stderr.String(), lastLine(stdout.data))))
+	}
+}
+
+// withLogs replaces {{log}} with the logs of the service's processes: as an argument each, or as words
+// within an argument for a shell.
+func withLogs(args []string, service *Config) (replaced []string, err error) {
+	if !slices.ContainsFunc(args, profile.LogPlaceholder.MatchString) {
+		return args, nil
+	}
+	var paths, words []string
+	for _, slot := range service.slots() {
+		path, err := filepath.Abs(filepath.Join(service.Dir, strings.Replace(Logs, "*", slot.label, 1)))
+		if info, _ := os.Stat(path); err != nil || info != nil && info.Size() >= maxLog {
+			return nil, cmp.Or(err, errLogFull)
+		}
+		paths, words = append(paths, path), append(words, profile.ShellWord(path))
+	}
+	for _, argument := range args {
+		if argument != "" && profile.LogPlaceholder.FindString(argument) == argument {
+			replaced = append(replaced, paths...)
+		} else {
+			replaced = append(replaced, profile.LogPlaceholder.ReplaceAllLiteralString(argument, strings.Join(words, " ")))
+		}
+	}
+	return replaced, nil
+}
+
+var errLogFull = fmt.Errorf("{{log}} has reached its limit of %d MiB; make the service log less, or shorten the run", maxLog>>20)
+
+// cappedBuffer keeps up to maxOutput bytes, and calls full if there are more.
+type cappedBuffer struct {
+	data       []byte
+	overflowed bool
+	full       func()
+}
+
+func (b *cappedBuffer) Write(p []byte) (int, error) {
+	if b.overflowed = b.overflowed || len(b.data)+len(p) > maxOutput; b.overflowed {
+		b.full()
+	} else {
+		b.data = append(b.data, p...)
+	}
+	return len(p), nil
+}
+
+func (c *Command) parse(output []byte) (p printed) {
+	key, _ := envelope.ParseKey(c.Key) // validated with the profile
+	match, ofAnyRun, span := key.Matcher(c.Run), keyPattern(c.Key), int64(0)
+	if c.Span != nil { // read after the command has run, so that it covers every line
+		span = c.Span()
+	}
+	for line := range strings.Lines(string(output)) {
+		line = strings.Trim(line, " \t\r\n\"'")
+		seq := match(line)
+		if seq < 0 {
+			seq = sequence(c.Run, strings.ToLower(line))
+		}
+		isKey := seq < 0 && ofAnyRun.MatchString(line)
+		if isKey && c.Find != nil {
+			if found := c.Find(line); len(found) == 1 {
+				seq = found[0]
+			}
+		}
+		switch {
+		case seq >= maxOfLoad: // the request before the load
+			p.keys++
+		case seq >= 0:
+			p.keys, p.firstKey = p.keys+1, cmp.Or(p.firstKey, line)
+		case line == "":
+		case isKey:
+			p.keys++
+		default:
+			p.other, p.firstOther = p.other+1, cmp.Or(p.firstOther, line)
+		}
+		if seq >= 0 && seq < span {
+			p.effects.Set(seq, p.effects.At(seq)+1)
+		}
+	}
+	return p
+}
+
+// keyPattern matches the message ids and the keys of any run.
+func keyPattern(template string) *regexp.Regexp {
+	const id = `(?i:[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12})`
+	key := quotedPlaceholder.ReplaceAllLiteralString(regexp.QuoteMeta(template), `(?:\d+|`+id+`)`)
+	return regexp.MustCompile(`^(?:` + id + `|` + key + `)$`)
+}
+
+var quotedPlaceholder = regexp.MustCompile(`\\\{\\\{[\w\s]*\\\}\\\}`)
+
+func (c *Command) otherText(p *printed) string {
+	return fmt.Sprintf("service.done.command printed %s, which is not %s; print one on each line and nothing else, or set service.done.key to the template of a business key",
+		quote(p.firstOther), cmp.Or(c.Key, "a message id"))
+}
+
+// quote shortens foreign text for a finding, whose first "; " starts its remedy.
+func quote(text string) string { return fmt.Sprintf("%.200q", strings.ReplaceAll(text, "; ", ", ")) }
+
+func lastLine(text []byte) string {
+	text = bytes.TrimSpace(text)
+	return string(text[bytes.LastIndexByte(text, '\n')+1:])
+}
+
+// Count implements Counter. The lines of a message cannot differ, so each further one is a repeat.
+func (c *Command) Count(seq int64) standin.Count {
+	n := int(c.last.effects.At(seq))
+	return standin.Count{Effects: n, Repeats: max(0, n-1)}
+}
+
+// Doubt implements Counter.
+func (c *Command) Doubt() string {
+	if c.last.other > c.otherBefore {
+		return c.otherText(&c.last)
+	}
+	for seq, n := range c.highest.All() {
+		if c.last.effects.At(seq) < n {
+			return fmt.Sprintf("service.done.command no longer prints an effect of message %d; it must print all effects each time, without a limit or an expiry", seq)
+		}
+	}
+	return ""
+}
+
+// Report implements Counter.
+func (c *Command) Report(_ *lifecycle.Outcome, _ *result.Result, f *validate.Findings) {
+	if doubt := c.Doubt(); doubt != "" {
+		f.Warn(result.CodeEffectsUnread, "%s", doubt)
+	}
+}
+
+// Close implements Counter.
+func (*Command) Close() {}

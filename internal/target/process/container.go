@@ -1,0 +1,138 @@
+package process
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"spillway/internal/sys/child"
+)
+
+// container is what a command `docker run` or `podman run` has started. It need not be a descendant of
+// that command, so signals go through the engine.
+type container struct {
+	engine string   // the path of its client
+	env    []string // of that client
+	filter string   // selects the container by its label
+	remove func()   // runs removeScript; that also happens if this process dies
+
+	mu     sync.Mutex // guards all below, and is held during a request to the engine
+	id     string     // "" until the engine has listed it
+	pauses int
+}
+
+// removeScript removes the containers of the engine $1 that match the filter $2. A paused one dies only
+// when it runs again.
+const removeScript = `for id in $("$1" ps --all --quiet --filter "$2"); do "$1" kill "$id"; "$1" unpause "$id"; "$1" rm --force --volumes "$id"; done`
+
+// engineVariables tell a client where its engine is.
+var engineVariables = strings.Fields(`DOCKER_HOST DOCKER_CONTEXT DOCKER_CONFIG DOCKER_CERT_PATH DOCKER_TLS_VERIFY
+	CONTAINER_HOST CONTAINER_CONNECTION CONTAINERS_CONF CONTAINERS_STORAGE_CONF XDG_RUNTIME_DIR`)
+
+func isEngine(program string) bool {
+	return filepath.Base(program) == "docker" || filepath.Base(program) == "podman"
+}
+
+// withEngine returns p with engineVariables, if it is the client of an engine.
+func withEngine(p child.Program) child.Program {
+	for _, name := range engineVariables {
+		if value, set := os.LookupEnv(name); set && isEngine(p.Args[0]) {
+			p.Env = append([]string{name + "=" + value}, p.Env...)
+		}
+	}
+	return p
+}
+
+// inContainer returns nil and p unless p runs a container. Then it adds the host's network, in which the
+// run's addresses are valid, and the named variables. Their values stay out of the arguments.
+func inContainer(p child.Program, variables []string) (*container, child.Program, error) {
+	options := slices.Index(p.Args, "run") + 1
+	if !isEngine(p.Args[0]) || options != 2 && (options != 3 || p.Args[1] != "container") {
+		return nil, p, nil
+	}
+	label := "spillway=" + rand.Text()
+	added := []string{"--label", label}
+	if !slices.ContainsFunc(p.Args, isNetworkOption) {
+		added = append(added, "--network", "host")
+	}
+	for _, name := range variables {
+		added = append(added, "--env", name)
+	}
+	c := &container{engine: cmp.Or(p.Path, p.Args[0]), env: p.Env, filter: "label=" + label}
+	remove, err := child.Cleanup{Script: removeScript, Args: []string{c.engine, c.filter}, Env: p.Env}.Defer()
+	c.remove, p.Args = remove, slices.Insert(slices.Clone(p.Args), options, added...)
+	return c, p, err
+}
+
+func isNetworkOption(argument string) bool {
+	name, _, _ := strings.Cut(argument, "=")
+	return name == "--network" || name == "--net" || name == "--pod"
+}
+
+const engineTimeout = 30 * time.Second
+
+func (c *container) ask(args ...string) (string, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), engineTimeout)
+	defer cancel()
+	var output strings.Builder
+	stderr := &child.Tail{}
+	cmd := exec.CommandContext(ctx, c.engine, args...)
+	cmd.Env, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = c.env, &output, stderr, time.Second
+	if err := child.Run(cmd); err != nil {
+		return "", fmt.Errorf("%s %s: %w: %s", filepath.Base(c.engine), args[0], err, stderr.String())
+	}
+	return strings.TrimSpace(output.String()), nil
+}
+
+// do applies a command of the engine to the container. The error is os.ErrProcessDone if none has started.
+// The caller holds mu.
+func (c *container) do(args ...string) (err error) {
+	if c.id == "" {
+		if c.id, err = c.ask("ps", "--quiet", "--filter", c.filter); err != nil {
+			return err
+		}
+	}
+	if c.id == "" {
+		return os.ErrProcessDone
+	}
+	_, err = c.ask(append(args, c.id)...)
+	return err
+}
+
+// signal sends a signal to the container's first process, and lets it run if it is paused.
+func (c *container) signal(name string) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	err := c.do("kill", "--signal", name)
+	if c.pauses > 0 {
+		_ = c.do("unpause") // the signal may have ended it
+	}
+	return err
+}
+
+// pause is child.Tree.Freeze for a container.
+func (c *container) pause() (resume func(), err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.pauses == 0 {
+		if err := c.do("pause"); err != nil {
+			return nil, err
+		}
+	}
+	c.pauses++
+	return func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if c.pauses--; c.pauses == 0 {
+			_ = c.do("unpause") // it may have ended
+		}
+	}, nil
+}

@@ -1,0 +1,78 @@
+package process
+
+import (
+	"io"
+	"sync"
+
+	"spillway/internal/sys/child"
+)
+
+// job is a running command of the profile: its process tree, and the container that it may have started.
+type job struct {
+	*child.Tree
+
+	container      *container // nil for most commands
+	killed, termed sync.Once
+}
+
+// start starts a program in the copy. variables names those of p.Env that a container gets.
+func (c *Checkout) start(p child.Program, variables []string, output io.Writer) (*job, error) {
+	p, err := c.program(withEngine(p))
+	if err != nil {
+		return nil, err
+	}
+	started := &job{}
+	if started.container, p, err = inContainer(p, variables); err != nil {
+		return nil, err
+	}
+	if started.Tree, err = child.StartTree(p, output); err != nil && started.container != nil {
+		started.container.remove()
+	}
+	return started, err
+}
+
+// Wait is child.Tree.Wait, and removes the container. Call it once.
+func (p *job) Wait() error {
+	if p.container != nil {
+		defer p.container.remove()
+	}
+	return p.Tree.Wait()
+}
+
+// Kill is child.Tree.Kill. A container gets the signal first, because a paused process would not die.
+func (p *job) Kill() {
+	if p.container == nil {
+		p.Tree.Kill()
+		return
+	}
+	go p.killed.Do(func() {
+		_ = p.container.signal("KILL") // Wait removes one that this has missed
+		p.Tree.Kill()
+	})
+}
+
+// Terminate is child.Tree.Terminate. As in a deployment, only the first process of a container gets the signal.
+func (p *job) Terminate() {
+	if p.container == nil {
+		p.Tree.Terminate()
+		return
+	}
+	go p.termed.Do(func() {
+		if p.container.signal("TERM") != nil { // it is yet to start, or has ended
+			p.Tree.Terminate()
+		}
+	})
+}
+
+// Freeze is child.Tree.Freeze.
+func (p *job) Freeze() (resume func(), err error) {
+	if p.container == nil {
+		return p.Tree.Freeze()
+	}
+	return p.container.pause()
+}
+
+// ConnectedTo is child.Tree.ConnectedTo, and false for a container, whose usage is not that of the tree.
+func (p *job) ConnectedTo(ports []int) bool {
+	return p.container == nil && p.Tree.ConnectedTo(ports)
+}

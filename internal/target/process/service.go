@@ -1,0 +1,325 @@
+// Package process runs and observes the user's own program, the consumer that a profile describes
+// under the key "service". In such a run it is the system under test, in place of spillway's
+// built-in workers.
+//
+// A [Service] supervises the program's processes. They start before the run's clock, since the load
+// must wait until the program is ready, and are stopped with the run whatever its outcome.
+//
+// A [Watcher] learns which messages were handled from the program's database or events (see
+// [Done]), and which were delivered from the AMQP proxy. It reports both as the same events that
+// the built-in workers emit. [Queues] polls the depths of the program's queues, and [Resources]
+// samples its CPU time and memory.
+package process
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"spillway/internal/broker"
+	"spillway/internal/input/secret"
+	"spillway/internal/profile"
+)
+
+// Config configures a Service.
+type Config struct {
+	Command []string
+	Count   int                 // number of processes; 0 if the service is already running
+	Also    map[string][]string // further commands by name, with one process each
+	Env     []string            // the complete environment
+	Dir     string              // directory for the logs
+	// Variables names those of Env that the profile sets. A container gets only these.
+	Variables []string
+	// Checkout is where the processes run; nil is spillway's working directory.
+	Checkout *Checkout
+	// Ready is the readiness probe. Its error describes what is still missing.
+	Ready func(ctx context.Context) error
+	Logf  func(format string, args ...any)
+	// StartTimeout bounds the wait for readiness; 0 means readyTimeout.
+	StartTimeout time.Duration
+	// HaltGrace is how long a halted process has to exit; 0 means haltGrace.
+	HaltGrace time.Duration
+}
+
+// slot is the place of one process, which is refilled when that exits.
+type slot struct {
+	name    string // as in faults[].process
+	label   string // in messages, and in the name of its log
+	command []string
+}
+
+func (c *Config) slots() (all []slot) {
+	for i := range c.Count {
+		all = append(all, slot{profile.ProcessMain, strconv.Itoa(i + 1), c.Command})
+	}
+	for _, name := range slices.Sorted(maps.Keys(c.Also)) {
+		all = append(all, slot{name, name, c.Also[name]})
+	}
+	return all
+}
+
+// Service supervises the processes of the user's service, and restarts any that exits unexpectedly.
+type Service struct {
+	cfg         Config
+	logs        []*log
+	slots       []slot
+	ready       chan struct{} // closed when the load may begin
+	earlyExits  chan error    // receives exits that happen before ready is closed
+	supervisors sync.WaitGroup
+
+	mu         sync.Mutex
+	stopping   chan struct{} // closed by Stop; guarded by mu
+	processes  []*process    // by index; an entry is nil while its process is down; guarded by mu
+	exits      []string      // unexpected exits; guarded by mu
+	next       int           // index of the next fault's target, modulo the number of processes; guarded by mu
+	halts      []int         // active Halt calls, by index; guarded by mu
+	released   chan struct{} // closed and replaced when one ends; guarded by mu
+	generation int           // rises when a process starts or exits, and at Stop; guarded by mu
+
+	faulted struct{ ended, frozen atomic.Int64 } // processes hit by faults
+}
+
+// Timing of the readiness probe. readyTimeout is long because a large Java program on a busy
+// machine takes a minute to start.
+const (
+	readyTimeout = 2 * time.Minute
+	readyPoll    = 100 * time.Millisecond
+	probeTimeout = 5 * time.Second // a starting server may accept a probe and never respond to it
+)
+
+// ErrExitedEarly is wrapped by Start if a process exits.
+var ErrExitedEarly = errors.New("the service exited before it was ready")
+
+// Start starts the service and waits until it is ready. On error, no process is left running.
+func Start(ctx context.Context, cfg Config) (*Service, error) {
+	slots := cfg.slots()
+	s := &Service{
+		cfg: cfg, slots: slots, ready: make(chan struct{}), earlyExits: make(chan error, len(slots)), stopping: make(chan struct{}),
+		processes: make([]*process, len(slots)), halts: make([]int, len(slots)), released: make(chan struct{}),
+	}
+	for _, slot := range slots {
+		l, err := openLog(cfg.Dir, slot.label, secret.From(ctx))
+		if err != nil {
+			s.Close()
+			return nil, err
+		}
+		s.logs = append(s.logs, l)
+	}
+	for i := range slots {
+		first, err := s.start(i)
+		if err != nil {
+			s.Close()
+			return nil, err
+		}
+		s.supervisors.Go(func() { s.supervise(i, first) })
+	}
+	if err := s.awaitReady(ctx); err != nil {
+		s.Close()
+		return nil, err
+	}
+	close(s.ready)
+	return s, nil
+}
+
+func (s *Service) awaitReady(ctx context.Context) error {
+	timeout := cmp.Or(s.cfg.StartTimeout, readyTimeout)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	for {
+		missing := s.Ready(ctx)
+		select {
+		case err := <-s.earlyExits:
+			return err
+		default:
+		}
+		if missing == nil {
+			return nil
+		}
+		if i := slices.IndexFunc(s.logs, (*log).isHopeless); i >= 0 {
+			return fmt.Errorf("the service is not ready (%s)%s", s.logs[i].path, s.logs[i].hint())
+		}
+		if !broker.Wait(ctx, readyPoll) {
+			if errors.Is(ctx.Err(), context.DeadlineExceeded) && len(s.logs) == 0 {
+				return fmt.Errorf("the service was not ready within %v: %w", timeout, missing)
+			}
+			if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+				return fmt.Errorf("the service was not ready within %v: %w; its last output was %q (%s)", timeout, missing, s.logs[0].String(), s.logs[0].path)
+			}
+			return context.Cause(ctx)
+		}
+	}
+}
+
+// start starts process i once no Halt is in effect. It returns nil if the service is stopping.
+func (s *Service) start(i int) (*process, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for s.halts[i] > 0 && !s.isStopping() {
+		released := s.released
+		s.mu.Unlock()
+		await(released, s.stopping)
+		s.mu.Lock()
+	}
+	if s.isStopping() {
+		return nil, nil
+	}
+	p, err := start(&s.cfg, s.slots[i], s.logs[i])
+	s.processes[i] = p
+	s.generation++
+	return p, err
+}
+
+func (s *Service) isStopping() bool { return isClosed(s.stopping) }
+
+func isClosed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
+}
+
+// Backoff before a crashed process is restarted. It is short enough for a crash loop to show, and
+// grows so that the loop does not saturate the machine.
+const (
+	minBackoff = time.Second
+	maxBackoff = 30 * time.Second
+)
+
+// supervise restarts process i whenever it exits, until the service is stopped.
+func (s *Service) supervise(i int, p *process) {
+	pause := minBackoff
+	for p != nil {
+		status := p.wait()
+		s.forget(i, p)
+		switch {
+		case s.isStopping():
+			return
+		case !isClosed(s.ready):
+			s.earlyExits <- fmt.Errorf("%w: %s (%s)", ErrExitedEarly, status, s.logs[i].path)
+			return
+		case !p.faulted.Load():
+			s.recordExit(fmt.Sprintf("process %s of the service exited unexpectedly: %s (%s)", s.slots[i].label, status, filepath.Base(s.logs[i].path)))
+			timer := time.NewTimer(pause)
+			await(timer.C, s.stopping)
+			timer.Stop()
+			pause = min(2*pause, maxBackoff)
+		}
+		var err error
+		if p, err = s.start(i); err != nil {
+			s.recordExit(fmt.Sprintf("process %s of the service could not be restarted: %v", s.slots[i].label, err))
+			return
+		}
+	}
+}
+
+// await receives from c, and returns false if stopping is closed first.
+func await[T any](c <-chan T, stopping <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	case <-stopping:
+		return false
+	}
+}
+
+// forget removes a process that has exited, and counts it if a fault ended it.
+func (s *Service) forget(i int, p *process) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.processes[i] = nil
+	s.generation++
+	if p.faulted.Load() {
+		s.faulted.ended.Add(1)
+	}
+	close(p.ended)
+}
+
+func (s *Service) recordExit(description string) {
+	s.cfg.Logf("%s", description)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.exits = append(s.exits, description)
+}
+
+// LastOutput returns the last line that the first process wrote. Call it after the processes have
+// exited.
+func (s *Service) LastOutput() string {
+	if len(s.logs) == 0 {
+		return ""
+	}
+	return s.logs[0].String()
+}
+
+// Exits describes each unexpected exit of a process.
+func (s *Service) Exits() []string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return append([]string(nil), s.exits...)
+}
+
+// Run blocks until all processes have exited after Stop. When ctx (the run's hard stop) is done,
+// the remaining ones are killed.
+func (s *Service) Run(ctx context.Context) error {
+	defer context.AfterFunc(ctx, func() {
+		s.recordExit("the service did not exit in time after SIGTERM, and was killed")
+		s.each((*process).Kill)
+	})()
+	s.supervisors.Wait()
+	return nil
+}
+
+// Stop sends SIGTERM to all processes. It may be called at any time, and more than once.
+func (s *Service) Stop() {
+	s.mu.Lock()
+	if !s.isStopping() {
+		close(s.stopping)
+		s.generation++
+	}
+	s.mu.Unlock()
+	s.each((*process).Terminate)
+}
+
+// MainThreads returns child.Tree.MainThreads for all instances.
+func (s *Service) MainThreads() map[int]time.Duration {
+	threads := map[int]time.Duration{}
+	s.each(func(p *process) { maps.Copy(threads, p.MainThreads()) })
+	return threads
+}
+
+// Close kills the remaining processes and closes the logs.
+func (s *Service) Close() {
+	s.Stop()
+	s.each((*process).Kill)
+	s.supervisors.Wait()
+	for _, l := range s.logs {
+		l.close()
+	}
+}
+
+// running returns the running processes, and a number that changes whenever they do.
+func (s *Service) running() (all []*process, generation int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.DeleteFunc(slices.Clone(s.processes), func(p *process) bool { return p == nil }), s.generation
+}
+
+// each calls do for every running process.
+func (s *Service) each(do func(*process)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, p := range s.processes {
+		if p != nil {
+			do(p)
+		}
+	}
+}

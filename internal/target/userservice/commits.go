@@ -1,0 +1,118 @@
+package userservice
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"spillway/internal/broker"
+	"spillway/internal/fault/injector"
+	"spillway/internal/observe/commits"
+	"spillway/internal/postgres/decoding"
+	"spillway/internal/profile"
+	"spillway/internal/result"
+	"spillway/internal/run/lifecycle"
+	"spillway/internal/stack"
+)
+
+// openCommits starts to read the commits of a service that uses the run's database. If the server does not
+// allow that, the run goes on without them.
+func (u *System) openCommits(ctx context.Context) {
+	p := u.Profile
+	if !p.ReadsCommits() || u.Unobserved {
+		return
+	}
+	has := func(kinds ...string) bool {
+		return slices.ContainsFunc(p.Faults, func(f profile.Fault) bool { return slices.Contains(kinds, f.Kind) })
+	}
+	reader := decoding.Config{
+		Database: u.db.runConfig, Pool: u.db.Pool(), Slot: slotName(u.db.name),
+		Durable: u.OwnDatabase && has(profile.FaultPostgresStop, profile.FaultPostgresFreeze),
+		Standby: u.OwnDatabase && has(profile.FaultCrashAfterCommit, profile.FaultLostCommitResponse),
+	}
+	if reader.Standby {
+		reader.Database.ApplicationName = stack.StandbyName
+	}
+	var err error
+	u.commits, err = commits.Open(ctx, commits.Config{
+		Run: u.RunID, Profile: p, Reader: reader, Keys: u.Files.BusinessKeys(p), Pairing: u.Pairing, AwaitTransactions: u.db.AwaitTransactions,
+	})
+	if err != nil {
+		u.commitsUnread = "the service's commits cannot be read: " + strings.ReplaceAll(err.Error(), "; ", ", ")
+		u.Logf("%s", u.commitsUnread)
+	}
+}
+
+// slotName replaces what the name of a replication slot cannot have.
+func slotName(database string) string {
+	return strings.Map(func(r rune) rune {
+		if 'a' <= r && r <= 'z' || '0' <= r && r <= '9' {
+			return r
+		}
+		return '_'
+	}, strings.ToLower(database))
+}
+
+// commitTarget returns what faults at commits act on, or why they cannot.
+func (u *System) commitTarget() (target injector.Commits, unavailable string) {
+	switch {
+	case u.commits != nil:
+		return u.commits, ""
+	case u.commitsUnread != "":
+		return nil, u.commitsUnread
+	default:
+		return nil, "the run reads commits only with its observers on, and with {{postgres}} or {{jdbc}} in service.env"
+	}
+}
+
+// addCommits adds the part that reads the commits. It must finish before the watcher's last poll.
+func (u *System) addCommits() {
+	if u.commits == nil {
+		return
+	}
+	w := &u.wiring
+	u.commits.Wire(commits.Wiring{
+		Clock: w.Clock, Messages: w.Messages, Committed: u.committed,
+		IsBad: func(seq int64) bool { return w.Load().IsBad(seq) },
+		Text:  func(seq int64, due time.Duration) string { return w.Load().Text(seq, due) },
+	})
+	w.Add(u.commits)
+}
+
+func (u *System) committed(seq int64, at time.Duration, shape string) {
+	if u.wiring.Committed(seq, at, shape); u.producer != nil {
+		u.producer.Committed(seq, at, shape)
+		u.commits.Forget(seq) // the watcher does not ask for its times
+	}
+}
+
+// unchecked reports whether the run does not know, so far, which messages the service has handled.
+func (u *System) unchecked() bool {
+	return u.Profile.Unchecked() && !u.commits.Names() && !u.effects.Load().Names()
+}
+
+// mayIgnoreRest reports whether a drain need not wait for the messages that no commit has named. The service
+// may mean to ignore them, so a run without faults waits only until it has stopped finishing any.
+func (u *System) mayIgnoreRest() bool {
+	p := u.Profile
+	if !p.Service.MayIgnore() || p.SendsRequests() || len(p.Faults)+len(p.Load.Bad) > 0 || p.Expect.WithoutEffect != nil {
+		return false
+	}
+	last := u.watcher.Load().LastHandled()
+	return last > 0 && u.wiring.Clock.Now()-last >= result.StallTime
+}
+
+// awaitQuiet waits for the writes that follow the acks, if they are to be compared.
+func (u *System) awaitQuiet(ctx context.Context, o *lifecycle.Outcome) {
+	if u.commits == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, u.Profile.Drain.Timeout)
+	defer cancel()
+	for drained := time.Now(); !u.commits.Quiet(drained) && o.Drained; {
+		if !broker.Wait(ctx, ackPoll) {
+			return
+		}
+	}
+}

@@ -1,0 +1,109 @@
+package userservice
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"spillway/internal/observe/ledger"
+	"spillway/internal/profile"
+	"spillway/internal/result"
+	"spillway/internal/run/lifecycle"
+	"spillway/internal/validate"
+	"spillway/internal/validate/diagnosis"
+)
+
+// diagnoser is the part that diagnoses defects of a user's service. Its recorder observes the load
+// and the wire: the service's AMQP traffic, as seen by the run's proxy.
+type diagnoser struct {
+	lifecycle.None
+	*diagnosis.Recorder
+	system *System
+}
+
+// Report adds what was observed of the service, and a finding for each diagnosed defect.
+func (d *diagnoser) Report(o *lifecycle.Outcome, res *result.Result, f *validate.Findings) {
+	u := d.system
+	d.Missed(u.wireIncomplete())
+	res.Service = d.Summary()
+	audit := diagnosis.Audit{
+		Exceptions: u.effects.Load().Unexplained(o.Exceptions), Bad: u.wiring.Load().IsBad, Failing: exceededProblems(&u.Profile.Expect, o), MaxWithoutEffect: u.Profile.Expect.WithoutEffect,
+		Disruptions: disruptions(u.Profile.Faults), HealedAt: d.lastHealedAt(res.Faults), Exits: len(u.service.Exits()), DeadLettering: u.vhost.DeadLettering(),
+	}
+	audit.QueueDeleted = u.Plan.Transient && (audit.Disruptions+audit.Exits > 0 || u.vhost.DroppedWorkQueue())
+	compared := u.commits.Diagnoses(o) // these name the writes, so they replace others with their code
+	others := slices.DeleteFunc(d.Diagnose(audit), func(other diagnosis.Diagnosis) bool {
+		return slices.ContainsFunc(compared, func(c diagnosis.Diagnosis) bool { return c.Code == other.Code })
+	})
+	for _, found := range slices.Concat(compared, u.effects.Load().Diagnoses(o), u.diagnoseHosted(o, &audit), others) {
+		if found.Failing {
+			f.Cause(found.Code, "%s", found.Message)
+		} else {
+			f.Warn(found.Code, "%s", found.Message)
+		}
+	}
+	if u.Plan.InUse {
+		u.warnInUse(&o.Account, f)
+	} else {
+		u.countAcks(o, &res.Messages)
+	}
+	if u.commitsUnread != "" {
+		f.Info(result.CodeCommitsUnread, "%s", u.commitsUnread)
+	}
+	if u.suspicion != "" {
+		f.Warn(result.CodeSetupSuspect, "%s", u.suspicion)
+	}
+}
+
+// diagnoseHosted returns the diagnoses that need no wire observer, on brokers other than RabbitMQ.
+func (u *System) diagnoseHosted(o *lifecycle.Outcome, audit *diagnosis.Audit) []diagnosis.Diagnosis {
+	p := u.Profile
+	if !p.Hosted() {
+		return nil
+	}
+	h := diagnosis.Hosted{
+		Broker: p.Broker, Queue: p.Service.Queue, IdleRepeats: u.counted.Load().IdleRepeats(),
+		BrokerFault: slices.ContainsFunc(p.Faults, func(f profile.Fault) bool { return strings.HasPrefix(f.Kind, "broker.") }),
+		Stalled:     o.Drain != nil && o.Drain.IdleSeconds >= result.StallTime.Seconds() && o.Drain.TooShort() == "",
+	}
+	return h.Diagnose(audit)
+}
+
+// lastHealedAt returns when the last fault ended. faults is complete, because the fault injector reports
+// before this part.
+func (d *diagnoser) lastHealedAt(faults []result.Fault) time.Time {
+	seconds := 0.0
+	for _, f := range faults {
+		seconds = max(seconds, f.EndSeconds)
+	}
+	return d.system.wiring.Clock.Start().Add(time.Duration(seconds * float64(time.Second)))
+}
+
+// exceededProblems returns the problems whose counts exceed what the profile allows.
+func exceededProblems(e *profile.Expect, o *lifecycle.Outcome) (problems ledger.Problem) {
+	a := &o.Account
+	for problem, exceeded := range map[ledger.Problem]bool{
+		ledger.Lost:          a.Lost > e.Lost,
+		ledger.Duplicated:    a.DuplicateEffects > e.DuplicateEffects,
+		ledger.Stuck:         e.Queued != nil && a.Queued > *e.Queued && o.Drain.TooShort() == "",
+		ledger.WithoutEffect: e.WithoutEffect != nil && a.WithoutEffect > *e.WithoutEffect,
+	} {
+		if exceeded {
+			problems |= problem
+		}
+	}
+	return problems
+}
+
+// disruptions returns how many times the faults may close a service's connections to the broker.
+func disruptions(faults []profile.Fault) (n int) {
+	for _, f := range faults {
+		switch {
+		case f.Kind == profile.FaultCrashAfterCommit:
+			n += profile.MaxCommitShapes
+		case !strings.HasPrefix(f.Kind, "postgres.") && f.Target != profile.TargetDatabase:
+			n += max(1, f.Times)
+		}
+	}
+	return n
+}

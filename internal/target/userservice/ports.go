@@ -1,0 +1,120 @@
+package userservice
+
+import (
+	"errors"
+	"maps"
+	"net"
+	"net/url"
+	"slices"
+	"strconv"
+	"syscall"
+
+	"spillway/internal/input/address"
+	"spillway/internal/observe/wiretap"
+	"spillway/internal/profile"
+	"spillway/internal/target"
+	"spillway/internal/target/process"
+)
+
+// This file implements service.standard_ports.
+
+const postgresPort, managementPort = 5432, 15672
+
+// brokerPorts returns the standard ports of a broker. Those of SQS are ElasticMQ's and LocalStack's.
+func brokerPorts(broker string) []int {
+	switch broker {
+	case profile.BrokerKafka:
+		return []int{9092}
+	case profile.BrokerJetStream:
+		return []int{4222}
+	case profile.BrokerSQS:
+		return []int{9324, 4566}
+	default:
+		return []int{5672}
+	}
+}
+
+// CheckStandardPorts returns an error if a port is in use that the profile needs for a server that is yet
+// to be started.
+func CheckStandardPorts(p *profile.Profile, startsBroker, startsDatabase bool) error {
+	if !p.Service.StandardPorts {
+		return nil
+	}
+	var ports []int
+	if startsBroker {
+		if ports = brokerPorts(p.Broker); !p.Hosted() {
+			ports = append(ports, managementPort)
+		}
+	}
+	if startsDatabase && p.Service.UsesDatabase() {
+		ports = append(ports, postgresPort)
+	}
+	var u System
+	defer u.closeStandardPorts()
+	for _, port := range ports {
+		if err := u.forward(port, net.JoinHostPort(proxyHost, "0")); err != nil { // nothing listens at port 0
+			return err
+		}
+	}
+	return nil
+}
+
+// openStandardPorts forwards the standard ports to the addresses that the placeholders have, so that a
+// connection passes the same proxies either way.
+func (u *System) openStandardPorts(s *process.Servers) error {
+	if !u.Profile.Service.StandardPorts {
+		return nil
+	}
+	if slices.Contains([]string{"amqps", "tls", "kafka+tls", "https", "sqs+https"}, s.Broker.Scheme) {
+		return target.Errorf("service.standard_ports: the broker uses TLS, which clients do not expect at its standard port; use its plain address, or omit --uri")
+	}
+	targets := map[int]string{}
+	for _, port := range brokerPorts(u.Profile.Broker) {
+		targets[port] = s.Broker.Host
+	}
+	if all := u.BrokerAddress.Management; len(all) > 0 && !u.Profile.Hosted() {
+		if api, err := url.Parse(all[0]); err == nil && api.Scheme == "http" && api.Port() != "" {
+			targets[managementPort] = api.Host
+		}
+	}
+	if u.Profile.Service.UsesDatabase() && s.Postgres.Host != "" {
+		targets[postgresPort] = s.Postgres.Host
+	}
+	for _, port := range slices.Sorted(maps.Keys(targets)) {
+		if err := u.forward(port, targets[port]); err != nil {
+			return err
+		}
+		if port != managementPort {
+			u.ports = append(u.ports, port)
+		}
+	}
+	return nil
+}
+
+// forward listens on a port of both loopback addresses, since "localhost" may mean either. It does nothing
+// for a server that is there already.
+func (u *System) forward(port int, server string) error {
+	if host, at, _ := net.SplitHostPort(server); at == strconv.Itoa(port) && address.IsLoopback(host) {
+		return nil
+	}
+	for _, host := range []string{proxyHost, "::1"} {
+		proxy, err := wiretap.Listen(wiretap.Config{Host: host, Port: port, Upstream: server, Opaque: true})
+		switch {
+		case err == nil:
+			u.forwarders = append(u.forwarders, proxy)
+		case errors.Is(err, syscall.EADDRINUSE):
+			return target.Errorf("service.standard_ports: port %d is in use, so the service would reach another server; "+
+				"stop what listens there (`lsof -i :%[1]d` names it), or remove the key and pass the addresses in service.env", port)
+		case host == proxyHost: // a machine need not have IPv6
+			return target.Errorf("service.standard_ports: %w", err)
+		}
+	}
+	return nil
+}
+
+func (u *System) closeStandardPorts() {
+	for _, proxy := range u.forwarders {
+		proxy.Close()
+	}
+	u.forwarders = nil
+}

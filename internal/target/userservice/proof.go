@@ -1,0 +1,134 @@
+package userservice
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"spillway/internal/broker/admin"
+	"spillway/internal/observe/ledger"
+	"spillway/internal/run/lifecycle"
+)
+
+// This file has what keeps a run from accusing a service without proof.
+
+// missing implements system.Consumers.Missing.
+func (u *System) missing(ctx context.Context) int {
+	if u.producer != nil {
+		if n := u.producer.Outstanding(ctx); n > 0 || u.Profile.EndsAtQueue() {
+			return n
+		}
+	}
+	if u.unchecked() || u.mayIgnoreRest() || u.effects.Load().Failing() {
+		return 0
+	}
+	n := u.unfinished()
+	if n > 0 && u.vhost != nil {
+		n -= u.parkedInVhost(ctx)
+	}
+	return n
+}
+
+// unfinished returns the number of confirmed messages that no event has reported as applied or parked.
+func (u *System) unfinished() int {
+	c := u.wiring.Messages.Counts()
+	if u.producer != nil { // a confirm does not prove that an event was enqueued
+		_, delivered := u.producer.Traffic()
+		return int(delivered - c.Applied - c.Parked)
+	}
+	return int(c.Confirmed - c.Repeated - c.Applied - c.Parked)
+}
+
+// timer implements system.Consumers.Timer. A stall of the database pauses a service as a rebalance does.
+func (u *System) timer(ctx context.Context) (admin.Progress, error) {
+	p, err := u.brokerTimer(ctx)
+	if err == nil && !p.Paused && u.db != nil && !u.Plan.InUse && u.db.Stalled(ctx) {
+		p.Timer, p.Paused = "a stall of PostgreSQL", true
+	}
+	return p, err
+}
+
+// brokerTimer returns the broker's timer. On RabbitMQ that is the TTL of a retry queue. It matters only
+// in a calm run: after a fault or an invalid message, retries are expected to wait.
+func (u *System) brokerTimer(ctx context.Context) (p admin.Progress, err error) {
+	if namespace, ok := u.Namespace.(admin.Timed); ok {
+		return namespace.Progress(ctx, u.Plan.Work)
+	}
+	if len(u.Profile.Faults)+len(u.Profile.Load.Bad) > 0 {
+		return p, nil
+	}
+	p.Timer = "the TTL of a retry queue"
+	waiting := u.view().InTier
+	for _, tier := range u.Plan.Tiers {
+		for _, q := range tier.Queues {
+			if waiting[tier.Name] > 0 && q.Delay > p.Hold {
+				p.Hold, p.Hidden = q.Delay, waiting[tier.Name]
+			}
+		}
+	}
+	return p, nil
+}
+
+// stillFinishing is how recently a service must have finished a message to count as working on
+// those that it has stored for later.
+const stillFinishing = time.Second
+
+// doubtLosses records why messages that the audit has not found need not be lost.
+func (u *System) doubtLosses(o *lifecycle.Outcome, truth *ledger.Truth) {
+	p := u.Profile
+	if u.unchecked() || u.Unobserved || p.EndsAtQueue() {
+		return
+	}
+	if d := o.Drain; d != nil && !d.Completed && d.IdleSeconds < stillFinishing.Seconds() {
+		truth.Inconclusive("the service was still applying messages when the drain ended, so it may yet apply the missing ones; raise drain.timeout")
+	}
+	invalid := 0.0
+	for _, bad := range p.Load.Bad {
+		invalid += bad.Share
+	}
+	c := u.wiring.Messages.Counts()
+	if truth.HandledCount() > 0 || len(p.Faults) > 0 || invalid >= 1 || c.Confirmed == 0 || o.Interrupted || u.effects.Load().Failing() {
+		return
+	}
+	u.suspicion = "no message took effect, which suggests a problem of the set-up" + u.quoteError() +
+		"; check message, setup and service.done, or raise drain.timeout if the service applies messages later"
+	truth.Inconclusive(u.suspicion)
+}
+
+// quoteError returns a clause with the first error of a server, or else the service's last output.
+func (u *System) quoteError() string {
+	quote := func(who, text string) string {
+		return fmt.Sprintf(" (%s %q)", who, strings.ReplaceAll(text, "; ", ", "))
+	}
+	if text := u.refusal(); text != "" {
+		return quote("the broker answered", text)
+	}
+	if text := firstError(u.wiring.DatabaseLog(), u.databaseName()); text != "" {
+		return quote("PostgreSQL answered", text)
+	}
+	if text := u.service.LastOutput(); text != "" {
+		return quote("the service's last output was", text)
+	}
+	return ""
+}
+
+// refusal returns the error with which the broker first refused the service, or "".
+func (u *System) refusal() string {
+	if u.tap == nil {
+		return ""
+	}
+	return u.tap.Refusal()
+}
+
+// firstError returns the first error about a database in the log of the stack's PostgreSQL, whose
+// lines name user and database.
+func firstError(log, database string) string {
+	for line := range strings.Lines(log) {
+		_, text, _ := strings.Cut(line, "@"+database+" ")
+		if database != "" && (strings.HasPrefix(text, "ERROR:") || strings.HasPrefix(text, "FATAL:")) {
+			return strings.Join(strings.Fields(text), " ")
+		}
+	}
+	return ""
+}

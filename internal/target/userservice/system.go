@@ -1,0 +1,349 @@
+// Package userservice is the system under test of a profile with a service: the user's own program, which
+// the run starts, or which is already running. It connects the parts of package service, the wire
+// observer and the diagnosis.
+package userservice
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"spillway/internal/broker/admin"
+	"spillway/internal/fault/injector"
+	"spillway/internal/observe/commits"
+	"spillway/internal/observe/ledger"
+	"spillway/internal/observe/stages"
+	"spillway/internal/observe/statements"
+	"spillway/internal/observe/utilization"
+	"spillway/internal/observe/wiretap"
+	"spillway/internal/postgres"
+	"spillway/internal/profile"
+	"spillway/internal/result"
+	"spillway/internal/run/lifecycle"
+	"spillway/internal/target"
+	"spillway/internal/target/cleanup"
+	"spillway/internal/target/process"
+	"spillway/internal/target/workergroup"
+	"spillway/internal/validate/diagnosis"
+)
+
+// System implements system.System. A service that the run starts gets a namespace and a database of
+// its own. One that is already running (Plan.InUse) shares them, so the run does not modify them.
+type System struct {
+	*target.Env
+
+	db           *serviceDatabase // nil without a database
+	initialReady map[string]int   // for a running service: ready messages by queue at the start
+	service      *process.Service
+	files        process.Files    // the rendered service.files
+	port         string           // the value of {{port}}
+	producer     *producer        // nil unless the load is HTTP requests
+	ports        []int            // at which a service that the run starts reaches the servers
+	counter      admin.Counter    // of deliveries on other brokers; nil if there is none
+	tap          *wiretap.Proxy   // nil if the service is observed from outside
+	forwarders   []*wiretap.Proxy // at the standard ports
+
+	commits       *commits.Observer   // nil if they are not read
+	work          *statements.Counter // nil if the service's work is not counted
+	commitsUnread string              // why the server does not allow that, or ""
+
+	wiring    target.Wiring
+	watcher   atomic.Pointer[process.Watcher] // atomic because a metrics scrape may read it during Assemble
+	vhost     *process.Vhost                  // nil if only the plan's queues are watched
+	resources *process.Resources              // nil if the processes are not sampled
+	counted   atomic.Pointer[process.Counted]
+	recorder  *diagnosis.Recorder
+	suspicion string                         // why the set-up is suspect; set by the audit
+	events    atomic.Pointer[process.Events] // nil without service.done.event
+
+	sources
+	effects atomic.Pointer[process.Effects] // nil without sources
+}
+
+// New returns the system.
+func New(env *target.Env) *System { return &System{Env: env} }
+
+// OpenDatabase implements system.System.
+func (u *System) OpenDatabase(ctx context.Context) (target.Database, cleanup.Resource, error) {
+	if u.Profile.ServiceAlreadyRunning() {
+		db, err := u.openDatabaseInUse(ctx)
+		return db, cleanup.Resource{}, err
+	}
+	name := target.SchemaPrefix + strings.ReplaceAll(u.RunID, "-", "_") // scripts use it without quotes
+	db, err := u.openServiceDatabase(ctx, name)
+	return db, cleanup.Resource{Database: name}, err
+}
+
+// MakePlan implements system.System.
+func (u *System) MakePlan(ctx context.Context) (err error) {
+	if u.Profile.ServiceAlreadyRunning() {
+		u.Plan, err = u.planInUse(ctx, u.serviceQueuePath())
+		return err
+	}
+	return u.planStartedService(ctx)
+}
+
+// Start implements system.System.
+func (u *System) Start(ctx context.Context, dir string) (target.Traits, error) {
+	if err := u.start(ctx, dir); err != nil {
+		return target.Traits{}, err
+	}
+	u.openWork(ctx) // first, so that the commit of its extension is not read
+	u.openCommits(ctx)
+	t := target.Traits{UnseenFor: process.StatisticsLag, Polled: true, Tap: u.tap}
+	t.Service = func(name string) injector.Service { return faultTarget{u.service.Select(name), u} }
+	if u.producer != nil {
+		t.Requests, t.Producer = u.producer, u.producer
+	}
+	t.Stages = stages.Config{UserService: true, Unreported: func() bool { return u.Profile.Unchecked() && !u.commits.MayName() && u.effects.Load() == nil }}
+	t.Commits, t.CommitsUnavailable = u.commitTarget()
+	t.Dependency = u.dependencyTarget()
+	return t, nil
+}
+
+// Assemble implements system.System.
+func (u *System) Assemble(w target.Wiring) (target.Consumers, error) {
+	u.wiring, u.recorder = w, diagnosis.NewRecorder(u.tap != nil)
+	if !u.Plan.InUse { // a running service shares its virtual host
+		u.vhost = u.newVhostWatcher()
+	}
+	w.Add(&diagnoser{Recorder: u.recorder, system: u})
+	u.addCommits()
+	if u.producer != nil {
+		u.addProducer()
+	}
+	u.addWatchers()
+	u.addCounted()
+	u.addResources()
+	u.addWork()
+	c := target.Consumers{Workers: workergroup.GroupOf(u.service), Meter: u.configureMeter, Attach: u.attachTap, Pause: u.pause, Timer: u.timer}
+	w.Add(c.Workers)
+	u.addVersions()
+	if u.vhost != nil && !u.Profile.EndsAtQueue() {
+		c.Parked = u.parkedInVhost
+	}
+	if u.producer != nil {
+		c.Recovered = u.producer.AwaitRecovery
+	}
+	if (!u.Profile.Unchecked() || u.commits != nil || u.effects.Load() != nil) && !u.Unobserved {
+		c.Missing, c.LastFinished = u.missing, u.watcher.Load().LastHandled
+	}
+	return c, nil
+}
+
+// addWatchers adds the parts that watch the service's queues and results.
+func (u *System) addWatchers() {
+	w := &u.wiring
+	if !u.Profile.EndsAtQueue() {
+		u.effects.Store(u.newEffects())
+	}
+	c := process.WatcherConfig{Service: u.service, Done: u.doneSource(), Effects: u.effects.Load(), Commits: u.commits, Base: w.Clock, Observer: w.Observer(), Plan: u.Plan, SetDepths: w.Messages.SetDepths}
+	if p := u.Pairing; p != nil && p.Twins != nil && !p.Refuses && len(u.Profile.Faults) > 0 { // a missing write would fail the drill
+		c.AwaitsRest = func(seq int64) bool { return !w.Load().IsBad(seq) }
+	}
+	if u.producer != nil { // the producer's commits name a request too
+		c.Commits = nil
+	}
+	fullLedger, observed := w.Messages.(*ledger.Ledger)
+	if observed && u.tap != nil && u.tapNamesDeliveries() {
+		c.SettledByService = fullLedger.SettledByService
+	}
+	watcher := process.NewWatcher(c)
+	if observed {
+		fullLedger.SetPoller(watcher.Polled)
+	}
+	if u.watcher.Store(watcher); u.Profile.EndsAtQueue() {
+		w.Add(watcher)
+		return
+	}
+	queues := process.NewQueues(process.QueuesConfig{
+		Run: u.RunID, Plan: u.Plan, Base: w.Clock, Observer: watcher.Parking(), SetDepths: watcher.SetDepths, Stats: u.Namespace, Vhost: u.vhost,
+		Peek: u.peekFunc(), ParkedBefore: u.initialReady[u.Plan.Parking],
+	})
+	w.Add(queues, watcher) // queues must finish first, so that the watcher learns of the last parked messages
+}
+
+// addResources adds the part that samples the processes of a service that the run started.
+func (u *System) addResources() {
+	if u.Plan.InUse || u.Unobserved {
+		return
+	}
+	c := process.ResourcesConfig{Service: u.service, Base: u.wiring.Clock, Ports: u.ports}
+	if u.Profile.Service.Count > 1 && u.producer == nil && u.Profile.Broker != profile.BrokerSQS { // SQS does not report consumers
+		c.Consumers = func(ctx context.Context) (int, error) {
+			depth, err := u.Namespace.Depth(ctx, u.Plan.Work)
+			return depth.Consumers, err
+		}
+	}
+	u.resources = process.NewResources(c)
+	u.wiring.Add(u.resources)
+}
+
+// configureMeter samples the database of a service that the run started, and its prefetch on the
+// wire. The sessions of a running service cannot be distinguished from those of other clients.
+func (u *System) configureMeter(c *utilization.Config) {
+	if u.db != nil && !u.Plan.InUse && target.UsesDatabase(u.Profile) {
+		sampled := u.DatabaseConfig("", 1, "spillway-sampler")
+		sampled.URI, _ = postgres.InDatabase(sampled.URI, u.db.name) // already succeeded in Provision
+		sampled.Untracked = true
+		c.Database = postgres.NewServiceSampler(sampled)
+	}
+	if u.service != nil {
+		c.MainThreads = u.service.MainThreads
+	}
+	if u.tap == nil || !u.tapNamesDeliveries() {
+		return
+	}
+	limits := utilization.NewWirePrefetch(u.Plan.Work, u.tap.Unacked)
+	c.Prefetch = func(workers int) (float64, bool) {
+		share, ok := limits.Share(workers)
+		return share, ok && u.seesWire()
+	}
+	deliveries := utilization.NewWireHeld(u.Plan.Work)
+	c.Held = func() (utilization.Held, bool) {
+		held, ok := deliveries.Held()
+		return held, ok && u.seesWire()
+	}
+	u.wiring.Add(wirePart{Observer: limits}, wirePart{Observer: deliveries})
+}
+
+// wirePart is a part that only observes the wire.
+type wirePart struct {
+	lifecycle.None
+	wiretap.Observer
+}
+
+// pause stops the service, which has declared its queues and tables by this point.
+func (u *System) pause(ctx context.Context) (func(context.Context) error, error) {
+	u.Logf("backlog: stopping the service")
+	resume := u.service.Pause(ctx)
+	if _, err := u.Namespace.Depth(ctx, u.Plan.Work); err != nil && ctx.Err() == nil {
+		return nil, target.Errorf("load.backlog: queue %q disappeared when the service stopped: %w; declare it durable and without auto-delete", u.Plan.Work, err)
+	}
+	return func(ctx context.Context) error {
+		resume()
+		return u.service.AwaitResumed(ctx)
+	}, nil
+}
+
+// Observes implements system.System.
+func (u *System) Observes() (seen result.Observed) {
+	seen = result.SeeMessages
+	if u.seesWire() && u.tapNamesDeliveries() && !u.Unobserved {
+		seen |= result.SeeDeliveries | result.SeeAcks | result.SeeUnacked
+	}
+	if u.countsDeliveries() {
+		seen |= result.SeeDeliveries
+	}
+	if !u.unchecked() {
+		seen |= result.SeeEffects
+	}
+	if u.seesDuplicates() {
+		seen |= result.SeeDuplicates
+	}
+	return seen
+}
+
+// Pending implements system.System. Messages that may belong to another producer, or may be the
+// service's output events, count only up to the number of the run's unresolved messages.
+func (u *System) Pending(ctx context.Context) (int, error) {
+	if u.Profile.EndsAtQueue() {
+		return 0, nil
+	}
+	if u.vhost != nil {
+		onPath, others, err := u.vhost.Pending(ctx)
+		return onPath + min(others, u.view().Unresolved()), err
+	}
+	ready, err := u.ReadyInPlan(ctx)
+	if u.Plan.InUse {
+		ready = min(ready, u.view().Backlog)
+	}
+	return ready, err
+}
+
+func (u *System) view() *ledger.View { return new(u.wiring.Messages.View(u.wiring.Clock.Now())) }
+
+// Stopping implements system.System. It gives a drained service time to ack, and then records the
+// state of its consumers for the diagnosis.
+func (u *System) Stopping(ctx context.Context, o *lifecycle.Outcome) {
+	u.effects.Load().Await(ctx, o.Drained)
+	if u.Plan.InUse {
+		return
+	}
+	if u.vhost != nil { // count the queues now, because some disappear when the service stops
+		polling, cancel := context.WithTimeout(ctx, target.StepTimeout)
+		defer cancel()
+		_, _ = u.vhost.Poll(polling, 0) // the audit reports an unresponsive broker
+		u.vhost.Stopping()
+	}
+	if o.Drained {
+		u.awaitAcks(ctx)
+	}
+	u.awaitQuiet(ctx, o)
+	if u.work != nil {
+		u.work.Stopping(ctx, o, u.wiring.Messages.Counts().Offered)
+	}
+	if u.resources != nil {
+		u.resources.Sample()
+	}
+	u.recorder.Stopping(time.Now(), result.AckGrace)
+}
+
+// ReadDatabase implements system.System. It only waits until the database responds. The profile's
+// queries are run afterwards, by the Audit method of service.Watcher.
+func (u *System) ReadDatabase(ctx context.Context, _ *lifecycle.Outcome, truth *ledger.Truth) {
+	if err := u.AwaitDatabase(ctx); err != nil && !errors.Is(err, target.ErrNoDatabase) {
+		truth.UnreadDatabase(err.Error())
+	}
+}
+
+// ReadQueues implements system.System.
+func (u *System) ReadQueues(ctx context.Context, o *lifecycle.Outcome, truth *ledger.Truth) {
+	switch {
+	case u.Plan.InUse:
+		u.readInUse(ctx, o, truth)
+	case u.Profile.EndsAtQueue():
+		u.readEvents(ctx, truth)
+	case u.vhost != nil:
+		u.readVhost(ctx, u.vhost, truth)
+	default:
+		u.ReadPlanQueues(ctx, &u.wiring, truth)
+	}
+	if u.producer != nil {
+		u.producer.Reconcile(o, truth, u.seesWire())
+	}
+	u.doubtLosses(o, truth)
+	u.release() // Reconcile may start a nested run
+	if u.commits != nil {
+		u.commits.Reconcile(o, truth)
+	}
+	u.watcher.Load().Reconcile(truth)
+}
+
+// History implements system.System.
+func (u *System) History(o *lifecycle.Outcome) *ledger.History {
+	if u.Unobserved {
+		return nil
+	}
+	return u.watcher.Load().History(o)
+}
+
+// Close implements system.System.
+func (u *System) Close() {
+	if u.service != nil {
+		u.service.Close()
+	}
+	u.sources.close()
+	u.release()
+	if u.commits != nil {
+		u.commits.Close()
+	}
+	if u.tap != nil {
+		u.tap.Close()
+	}
+	if u.counter != nil {
+		u.counter.Close()
+	}
+}

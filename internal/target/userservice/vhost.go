@@ -1,0 +1,259 @@
+package userservice
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"spillway/internal/broker"
+	"spillway/internal/broker/admin"
+	"spillway/internal/envelope"
+	"spillway/internal/observe/ledger"
+	"spillway/internal/target/process"
+)
+
+// newVhostWatcher returns the watcher of all queues of a started service, or nil if the broker cannot list
+// queues.
+func (u *System) newVhostWatcher() *process.Vhost {
+	namespace, ok := u.Namespace.(process.VhostAdmin)
+	if !ok {
+		return nil
+	}
+	c := process.VhostConfig{Run: u.RunID, Admin: namespace, WorkQueue: u.Plan.Work, Transient: u.Plan.Transient, NamedRoles: u.namedQueues(), LoadRoutes: sync.OnceValue(u.loadRoutes), Unacked: u.exactUnacked}
+	if u.Plan.Extra != nil {
+		c.Ignored = u.Plan.Extra.QueueNames()
+	}
+	return process.NewVhost(c)
+}
+
+// namedQueues returns the queue roles that the profile specifies. It omits roles that the plan
+// inferred, so that evidence from the run can override them.
+func (u *System) namedQueues() map[string]ledger.Place {
+	p := &u.Profile.Service
+	named := map[string]ledger.Place{u.Plan.Work + process.DramatiqRetrySuffix: ledger.InTier} // Dramatiq's delay queue is a retry queue, although the service consumes it
+	for _, name := range p.Retry {
+		named[name] = ledger.InTier
+	}
+	if p.Parking != "" {
+		named[p.Parking] = ledger.InParking
+	}
+	named[u.Plan.Work] = ledger.InWork
+	return named
+}
+
+// routeSample is the number of messages sampled to find the routes of the load.
+const routeSample = 500
+
+func (u *System) loadRoutes() (routes []process.Route) {
+	if u.producer != nil {
+		for _, r := range u.producer.Routes() {
+			routes = append(routes, process.Route{Exchange: r.Exchange, Key: r.RoutingKey})
+		}
+		return routes
+	}
+	for seq := range int64(routeSample) {
+		m := u.wiring.Load().Message(seq, 0)
+		if route := (process.Route{Exchange: m.Exchange, Key: m.RoutingKey}); !slices.Contains(routes, route) {
+			routes = append(routes, route)
+		}
+	}
+	return routes
+}
+
+// exactUnacked returns the unacked messages by queue as observed on the wire, or nil if they are
+// unknown.
+func (u *System) exactUnacked() map[string]int {
+	if !u.seesWire() || u.Profile.Message.RequestKey != "" {
+		return nil
+	}
+	return u.tap.Unacked()
+}
+
+// readVhost reads the ids in every queue of the run's virtual host.
+func (u *System) readVhost(ctx context.Context, vhost *process.Vhost, truth *ledger.Truth) {
+	snapshot, err := pollForAudit(ctx, vhost)
+	if err != nil {
+		truth.Unaudited(fmt.Sprintf("read the queues: %v", err))
+		return
+	}
+	reading := &vhostAudit{System: u, truth: truth, queues: map[string]process.Queue{}, recorded: map[string]int{}, mayHoldEvents: map[string]bool{}}
+	var names []string
+	for _, q := range snapshot {
+		if q.Unreadable == "" && !q.OtherSubscriber {
+			names, reading.queues[q.Name] = append(names, q.Name), q.Queue
+		}
+	}
+	contents, err := u.Namespace.Read(ctx, names, reading.anyMissing)
+	if err != nil {
+		truth.Unaudited(fmt.Sprintf("read the queues: %v", err))
+		return
+	}
+	reading.record(contents.Found)
+	if err := reading.readOtherVhosts(ctx); err != nil {
+		truth.Unaudited(fmt.Sprintf("read the other virtual hosts: %v", err))
+		return
+	}
+	u.doubtWorkQueue(snapshot, truth)
+	truth.Unreadable(contents.Unreadable)
+	truth.QueuesRead()
+	places := vhost.Unreadable()
+	if slices.ContainsFunc(snapshot, func(q process.Count) bool { return q.Stream }) && u.wiring.Messages.Account(truth).Lost > 0 {
+		_, _ = vhost.Poll(ctx, 0) // a stream's depth lags; on error, keep the last poll
+		places = vhost.Unreadable()
+	}
+	if len(places) > 0 {
+		truth.Inconclusive("messages that were not found may be in " + strings.Join(places[:min(len(places), maxListedQueues)], ", or in "))
+	}
+}
+
+// doubtWorkQueue records that the load began too early if the service has declared the profile's queue
+// after all (see serverNamedWait).
+func (u *System) doubtWorkQueue(snapshot process.Snapshot, truth *ledger.Truth) {
+	named := u.Profile.Service.Queue
+	if named != u.Plan.Work && slices.ContainsFunc(snapshot, func(q process.Count) bool { return q.Name == named }) {
+		truth.Inconclusive(fmt.Sprintf("the service declared queue %q only after the load had begun; declare it before the queue that the broker names", named))
+	}
+}
+
+// pollForAudit retries after a timeout, because the management API of a busy or restarted broker
+// responds slowly.
+func pollForAudit(ctx context.Context, vhost *process.Vhost) (process.Snapshot, error) {
+	const attempts, pause = 4, time.Second
+	for attempt := 1; ; attempt++ {
+		snapshot, err := vhost.Poll(ctx, 0)
+		if !errors.Is(err, broker.ErrUnreachable) || attempt == attempts || !broker.Wait(ctx, pause) {
+			return snapshot, err
+		}
+	}
+}
+
+// maxListedQueues is the maximum number of unreadable queues listed in a finding.
+const maxListedQueues = 5
+
+// vhostAudit records the contents of a virtual host's queues in the audit. A service may publish
+// output events that carry the id of the message that caused them. In a queue that the load's
+// messages do not pass through (see service.Queue.OnPath), the id of a handled message is therefore
+// taken for such an event.
+type vhostAudit struct {
+	*System
+	truth         *ledger.Truth
+	queues        map[string]process.Queue
+	recorded      map[string]int  // number of messages already recorded, by queue
+	mayHoldEvents map[string]bool // parking queues that may hold output events
+}
+
+func (a *vhostAudit) record(found map[string][]admin.Stored) {
+	for name, messages := range found {
+		q := a.queues[name]
+		if a.recorded[name] == 0 && len(messages) > 0 && q.Role == ledger.InParking && !q.OnPath {
+			a.classify(name, a.overlap(messages))
+		}
+		for _, m := range messages[a.recorded[name]:] {
+			if seq := m.Sequence(a.RunID); a.isMessage(&q, seq) {
+				a.truth.StoredIn(name, seq, q.Role)
+			}
+		}
+		a.recorded[name] = len(messages)
+	}
+}
+
+// readOtherVhosts looks for missing messages in the rest of a broker that belongs to the service. Its
+// queues count as parking queues.
+func (a *vhostAudit) readOtherVhosts(ctx context.Context) error {
+	owner, ok := a.Namespace.(admin.Owner)
+	if !ok || !a.BrokerAddress.Dedicated || !a.anyMissing(nil) {
+		return nil
+	}
+	scopes, err := owner.OtherScopes(ctx)
+	for i := 0; err == nil && i < len(scopes); i++ {
+		err = a.readOtherVhost(ctx, scopes[i])
+	}
+	return err
+}
+
+func (a *vhostAudit) readOtherVhost(ctx context.Context, scope string) error {
+	namespace := a.Broker.Attach(scope)
+	defer namespace.Close()
+	lister, ok := namespace.(admin.Lister)
+	if !ok {
+		return errors.ErrUnsupported
+	}
+	layout, err := lister.Layout(ctx)
+	var names []string
+	for _, q := range layout.Queues {
+		if q.Stream || q.Exclusive {
+			a.truth.Inconclusive(fmt.Sprintf("messages that were not found may be in queue %q of virtual host %q, which cannot be read", q.Name, scope))
+		} else {
+			names = append(names, q.Name)
+		}
+	}
+	if err != nil || len(names) == 0 {
+		return err
+	}
+	contents, err := namespace.Read(ctx, names, func(map[string][]admin.Stored) bool { return false })
+	for name, messages := range contents.Found {
+		name += " in " + scope
+		a.queues[name] = process.Queue{Queue: admin.Queue{Name: name}, Role: ledger.InParking}
+		a.record(map[string][]admin.Stored{name: messages})
+	}
+	return err
+}
+
+func (a *vhostAudit) classify(queue string, o process.Overlap) {
+	content := o.Content()
+	a.mayHoldEvents[queue] = content != process.ParkedMessages
+	if content == process.Ambiguous && o.Unhandled > 0 {
+		a.truth.Inconclusive(fmt.Sprintf("queue %q has the ids of %d handled and %d unhandled messages, so the unhandled ones are either parked there or were lost after an output event; "+
+			"if it is a parking queue, name it in service.parking", queue, o.Handled, o.Unhandled))
+	}
+}
+
+// isMessage reports whether an id found in q stands for a message to account for, rather than for
+// an output event.
+func (a *vhostAudit) isMessage(q *process.Queue, seq int64) bool {
+	return q.OnPath || seq != envelope.NoSeq && !a.mayHoldEvents[q.Name] && !a.truth.Handled(seq)
+}
+
+// overlap compares the ids in a queue with those of the handled messages. If the service does not
+// report what it handled, every message counts as handled.
+func (a *vhostAudit) overlap(messages []admin.Stored) process.Overlap {
+	c, unchecked := a.wiring.Messages.Counts(), a.unchecked()
+	o := process.Overlap{AllHandled: a.truth.HandledCount(), Repeats: c.Republished + c.Redelivered}
+	if unchecked {
+		o.AllHandled = c.Confirmed - c.Repeated
+		o.Repeats = o.AllHandled // so that only a queue with nearly all ids counts as certainly holding output events
+	}
+	seen := map[int64]bool{envelope.NoSeq: true}
+	for _, m := range messages {
+		seq := m.Sequence(a.RunID)
+		switch {
+		case seen[seq]:
+		case unchecked || a.truth.Handled(seq):
+			o.Handled++
+		default:
+			o.Unhandled++
+		}
+		seen[seq] = true
+	}
+	return o
+}
+
+// anyMissing records the messages found so far, and reports whether any are still unaccounted for.
+func (a *vhostAudit) anyMissing(found map[string][]admin.Stored) bool {
+	a.record(found)
+	return a.wiring.Messages.Account(a.truth).Absent > 0
+}
+
+// parkedInVhost returns how many unresolved messages are in the parking queues.
+func (u *System) parkedInVhost(ctx context.Context) (n int) {
+	for seq := range u.vhost.Parked(ctx) {
+		if u.wiring.Messages.Unresolved(seq) {
+			n++
+		}
+	}
+	return n
+}

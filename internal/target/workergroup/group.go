@@ -1,0 +1,250 @@
+package workergroup
+
+import (
+	"context"
+	"time"
+
+	"spillway/internal/broker/drivers"
+	"spillway/internal/postgres"
+	"spillway/internal/profile"
+	"spillway/internal/result"
+	"spillway/internal/run/lifecycle"
+	"spillway/internal/validate"
+	"spillway/workers"
+	"spillway/workers/effect"
+	"spillway/workers/scale"
+	"spillway/workers/service"
+)
+
+// Group is the part that runs the workers, in this process or in others.
+type Group struct {
+	lifecycle.None
+
+	runner    runner
+	workers   *profile.Workers
+	poolStats func() postgres.PoolStats // statistics of the pool in this process
+
+	remote    Remote     // same as runner; nil for in-process workers
+	processes *Processes // same as runner; nil unless the workers are child processes
+	service   *Service   // same as runner; nil unless the workers are in-process
+	scaler    *scaler    // nil without autoscaling
+}
+
+// runner runs workers. Its last three methods are those of workers.Failing: Open overrides the
+// fractions of simulated handler failures, Close restores them and leaves the workers running, and
+// Simulated returns the number of simulated failures.
+type runner interface {
+	Run(ctx context.Context) error
+	Stop()
+	Open(fractions service.Shares)
+	Close()
+	Simulated() int64
+}
+
+// Remote runs workers in other processes.
+type Remote interface {
+	runner
+	// SyncClocks waits until the processes have adopted the run's clock, or ctx is done.
+	SyncClocks(ctx context.Context)
+	// Pool and CPU return the statistics of the processes' database pools and their CPU time,
+	// summed as far as they are known.
+	Pool() postgres.PoolStats
+	CPU() time.Duration
+	// Deaths returns an error for each process that exited unexpectedly.
+	Deaths() []error
+}
+
+// GroupConfig configures a Group.
+type GroupConfig struct {
+	WorkerConfig WorkerConfig
+	Deps         Deps // for in-process workers; clock and observers also serve remote ones
+
+	// NewRemote creates workers in other instances of spillway, with one configuration for each
+	// instance. If it is nil, worker processes are children of this one.
+	NewRemote func(shares []WorkerConfig) Remote
+
+	// For child processes, which open their own connections.
+	Broker   drivers.Address
+	Scope    string          // the run's namespace on the broker
+	Postgres postgres.Config // an empty URI means no database
+
+	PoolStats func() postgres.PoolStats // statistics of the pool in this process; nil without a database
+}
+
+// NewGroup creates the workers. Run starts them.
+func NewGroup(c GroupConfig) (*Group, error) {
+	g := &Group{workers: &c.WorkerConfig.Workers, poolStats: c.PoolStats}
+	if n := c.WorkerConfig.Workers.Processes; n > 0 {
+		if c.NewRemote != nil {
+			g.remote = c.NewRemote(c.WorkerConfig.split(n))
+		} else {
+			g.processes = newProcesses(&c)
+			g.remote = g.processes
+		}
+		g.runner = g.remote
+		return g, nil
+	}
+	var err error
+	g.service, err = NewService(&c.WorkerConfig, c.Deps)
+	g.runner, g.scaler = g.service, newScaler(&c.WorkerConfig.Workers, g.service)
+	return g, err
+}
+
+// External is a user's service, which can only be run and stopped.
+type External interface {
+	Run(ctx context.Context) error
+	Stop()
+}
+
+// external adapts an External to runner. It cannot simulate failures.
+type external struct{ External }
+
+func (external) Open(service.Shares) {}
+func (external) Close()              {}
+func (external) Simulated() int64    { return 0 }
+
+// GroupOf returns a Group that runs a user's service.
+func GroupOf(w External) *Group { return &Group{runner: external{w}, workers: &profile.Workers{}} }
+
+// Run runs the workers until Stop is called and their deliveries are settled. Cancelling ctx aborts
+// them.
+func (g *Group) Run(ctx context.Context) error { return g.runner.Run(ctx) }
+
+// Connections returns how many broker connections the workers open at startup: one per worker, plus
+// one per process for publishing. It returns 0 for a user's service, whose connections are not
+// observed.
+func (g *Group) Connections() int {
+	if g.remote == nil && g.service == nil {
+		return 0
+	}
+	return g.workers.Count + max(1, g.workers.Processes)
+}
+
+// SyncClocks waits until workers in other processes have adopted the run's clock, or ctx is done.
+func (g *Group) SyncClocks(ctx context.Context) {
+	if g.remote != nil {
+		g.remote.SyncClocks(ctx)
+	}
+}
+
+// Stop makes the workers stop consuming, finish their deliveries and exit.
+func (g *Group) Stop() { g.runner.Stop() }
+
+// Fail overrides the configured fractions of simulated handler failures until Heal is called.
+func (g *Group) Fail(fractions service.Shares) { g.runner.Open(fractions) }
+
+// Heal restores the configured fractions of simulated failures.
+func (g *Group) Heal() { g.runner.Close() }
+
+// SimulatedFailures returns the number of simulated failures.
+func (g *Group) SimulatedFailures() int64 { return g.runner.Simulated() }
+
+// KillAt kills a worker process when its next delivery reaches the given point.
+func (g *Group) KillAt(ctx context.Context, at workers.Point) (bool, error) {
+	return g.processes.KillAt(ctx, at)
+}
+
+// Freeze suspends a worker process until release is called. silent returns the time since the
+// process last sent a report.
+func (g *Group) Freeze(ctx context.Context) (silent func() time.Duration, release func() error, err error) {
+	return g.processes.Freeze(ctx)
+}
+
+// ObserveDepth passes the number of ready messages to the autoscaler. The monitor calls it.
+func (g *Group) ObserveDepth(at time.Duration, ready int) { g.scaler.observe(at, ready) }
+
+// Count returns the current number of workers. Call it only from the goroutine that calls
+// ObserveDepth.
+func (g *Group) Count() int {
+	if g.scaler != nil {
+		return g.scaler.current
+	}
+	return g.workers.Count
+}
+
+// Command returns the effect command of the in-process workers, or nil if there is none.
+func (g *Group) Command() *effect.Command {
+	if g.service == nil {
+		return nil
+	}
+	return g.service.Command()
+}
+
+// ChildrenCPU returns a function that reports the CPU time of the worker processes, or nil for
+// in-process workers.
+func (g *Group) ChildrenCPU() func() time.Duration {
+	if g.remote == nil {
+		return nil
+	}
+	return g.remote.CPU
+}
+
+// Pool returns the statistics of the handlers' database pools, or the zero value without a
+// database.
+func (g *Group) Pool() postgres.PoolStats {
+	switch {
+	case g.poolStats == nil:
+		return postgres.PoolStats{}
+	case g.remote != nil:
+		return g.remote.Pool()
+	default:
+		return g.poolStats()
+	}
+}
+
+// Report implements part.Part. It writes the peak number of workers, the pool wait and the
+// concurrency limit into the result, and records processes that died.
+func (g *Group) Report(_ *lifecycle.Outcome, res *result.Result, f *validate.Findings) {
+	s := &res.Signals
+	s.WorkersMax = g.scaler.report()
+	if g.poolStats != nil { // without a database, the wait is null rather than 0
+		s.PoolWaitSeconds = result.Seconds(g.Pool().Wait)
+	}
+	if g.workers.Adaptive.Enabled {
+		c := g.service.Concurrency()
+		s.ConcurrencyLimit = &result.ConcurrencyLimit{Min: int64(c.Min), Max: int64(c.Max), End: int64(c.Now)}
+	}
+	if g.remote != nil {
+		for _, err := range g.remote.Deaths() {
+			f.Invalid("worker-died", "%v", err)
+		}
+	}
+}
+
+// scaler adjusts the number of workers to the depth of the work queue. The monitor's goroutine owns
+// it during the run. A nil scaler does nothing.
+type scaler struct {
+	policy  *scale.Scale
+	service *Service
+	current int // number of workers
+	peak    int // highest number so far
+}
+
+func newScaler(w *profile.Workers, s *Service) *scaler {
+	if w.Scale.Max == 0 {
+		return nil
+	}
+	policy := scale.New(scale.Settings{Min: w.Count, Max: w.Scale.Max, Depth: w.Scale.Depth, Hold: w.Scale.Hold})
+	return &scaler{policy: policy, service: s, current: w.Count, peak: w.Count}
+}
+
+// observe scales the workers for the given number of ready messages.
+func (s *scaler) observe(at time.Duration, ready int) {
+	if s == nil {
+		return
+	}
+	want := s.policy.Want(at, s.current, ready)
+	if want != s.current {
+		s.service.Scale(want)
+	}
+	s.current, s.peak = want, max(s.peak, want)
+}
+
+// report returns the peak number of workers, or nil without autoscaling.
+func (s *scaler) report() *int64 {
+	if s == nil {
+		return nil
+	}
+	peak := int64(s.peak)
+	return &peak
+}

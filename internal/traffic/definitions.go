@@ -1,0 +1,67 @@
+package traffic
+
+import (
+	"bytes"
+	"encoding/json"
+	"regexp"
+
+	"spillway/internal/broker/topology"
+	"spillway/internal/input/textfile"
+)
+
+// keptDefinitions is the copy of a RabbitMQ definitions export that is stored with a run. It omits
+// users, permissions, parameters and other virtual hosts, which hold credentials. Unless it is
+// edited, it counts as having the checksum of the original, so stored results and baselines still
+// match.
+type keptDefinitions struct {
+	Origin *origin `json:"spillway,omitempty"`
+
+	// These fields are in the order in which topology.UsedParts writes them, because origin.Parts
+	// is a checksum of that text.
+	Bindings  json.RawMessage `json:"bindings"`
+	Exchanges json.RawMessage `json:"exchanges"`
+	Policies  json.RawMessage `json:"policies"`
+	Queues    json.RawMessage `json:"queues"`
+}
+
+type origin struct {
+	Original string `json:"original_sha256"` // hash of the original file
+	Parts    string `json:"parts_sha256"`    // hash of the rest of the copy, as compact JSON
+}
+
+var checksumPattern = regexp.MustCompile(`^[0-9a-f]{64}$`)
+
+func readDefinitions(path string) (File, error) {
+	r, err := readText(path)
+	r.isDefinitions, r.reread = true, readDefinitions
+	text, _ := textfile.Bytes(r.text) // encoding errors are reported when it is parsed
+	var kept keptDefinitions
+	if err != nil || !bytes.Contains(text, []byte("original_sha256")) || json.Unmarshal(text, &kept) != nil || kept.Origin == nil {
+		return r, err
+	}
+	from := kept.Origin
+	kept.Origin = nil
+	parts, err := json.Marshal(kept)
+	if checksum(parts) == from.Parts && checksumPattern.MatchString(from.Original) {
+		r.SHA256, r.isReducedCopy = from.Original, true
+	}
+	return r, err
+}
+
+// keptDefinitions returns the copy to store for the service that consumes queue.
+func (f *File) keptDefinitions(queue string) ([]byte, error) {
+	text, err := textfile.Bytes(f.text)
+	if err != nil {
+		return nil, err
+	}
+	parts, err := topology.UsedParts(text, queue)
+	if err != nil {
+		return nil, err
+	}
+	kept := keptDefinitions{Origin: &origin{Original: f.SHA256, Parts: checksum(parts)}}
+	if err := json.Unmarshal(parts, &kept); err != nil {
+		return nil, err
+	}
+	text, err = json.MarshalIndent(kept, "", "  ")
+	return append(text, '\n'), err
+}

@@ -1,0 +1,183 @@
+package traffic
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"spillway/internal/profile"
+	"spillway/internal/result"
+)
+
+var errChanged = errors.New("has changed since it was read")
+
+// Keep copies a profile's files into dir, and returns a profile that refers to the copies; the
+// caller writes that profile to dir too. A file inside the profile's directory keeps its name. Any
+// other name would point outside dir, so the copy gets a new one. Existing files are never
+// overwritten. On error, p is returned unchanged.
+func (fs Files) Keep(dir string, p *profile.Profile) (*profile.Profile, error) {
+	kept := *p
+	kept.Load.Shape, kept.Setup.SQL = slices.Clone(p.Load.Shape), slices.Clone(p.Setup.SQL)
+	for _, f := range filesOf(&kept) {
+		file, wasRead := fs[*f.name]
+		if !wasRead || file.SHA256 == "" {
+			continue
+		}
+		name, err := file.keep(dir, *f.name, p.Service.Queue)
+		if err != nil {
+			return p, fmt.Errorf("copy %s: %w", profile.Printable(*f.name), err)
+		}
+		*f.name = name
+	}
+	return &kept, nil
+}
+
+// FileNames returns the files and directories that a profile names.
+func FileNames(p *profile.Profile) (names []string) {
+	for _, f := range filesOf(p) {
+		if *f.name != "" {
+			names = append(names, *f.name)
+		}
+	}
+	return names
+}
+
+// keep copies the file into dir unless it is already there, and returns its name in dir. queue is
+// the service's queue, which selects what is kept of a definitions file.
+func (f *File) keep(dir, name, queue string) (string, error) {
+	ext := filepath.Ext(name)
+	unique := strings.TrimSuffix(filepath.Base(name), ext) + "-" + f.SHA256[:8] + ext
+	if f.isDir() {
+		unique = "migrations-" + f.SHA256[:8]
+	}
+	if !filepath.IsLocal(name) || filepath.Clean(name) == "." || isReserved(name) {
+		name = unique
+	}
+	// The name may be taken by another file. A directory of migrations is always renamed: the
+	// original gains files over time, and a gate reads both the original and the baseline's copy.
+	if _, err := os.Lstat(filepath.Join(dir, name)); (err == nil || f.isDir()) && !f.isAt(filepath.Join(dir, name)) {
+		name = unique
+	}
+	path := filepath.Join(dir, name)
+	switch {
+	case f.isAt(path):
+		return name, nil
+	case f.isDir():
+		return name, writeDir(path, keptScript(f.script))
+	case f.script != nil:
+		return name, writeFile(path, bytes.NewReader(keptScript(f.script)[""]), "")
+	case f.isDefinitions:
+		text, err := f.keptDefinitions(queue)
+		if err != nil {
+			return "", err
+		}
+		return name, writeFile(path, bytes.NewReader(text), "")
+	default:
+		return name, f.copyTo(path)
+	}
+}
+
+func (f *File) isDir() bool { return f.script != nil && f.script.IsDir }
+
+// isAt reports whether path holds this file, or a stored copy of it.
+func (f *File) isAt(path string) bool {
+	other, err := f.readSameKind(path)
+	return err == nil && other.SHA256 == f.SHA256
+}
+
+// readSameKind reads another file of the same kind, as far as is needed for its checksum.
+func (f *File) readSameKind(path string) (other File, err error) {
+	if f.reread != nil {
+		return f.reread(path)
+	}
+	other.SHA256, err = fileChecksum(path)
+	return other, err
+}
+
+// isReserved reports whether a run or a baseline writes its own output under name.
+func isReserved(name string) bool {
+	first, _, _ := strings.Cut(filepath.ToSlash(filepath.Clean(name)), "/")
+	return slices.Contains([]string{result.FileResult, result.FileProfile, result.FileSeries, result.FileReport, result.DirLatency, result.DirStackLogs, "baseline.json", "runs", "messages.csv", "timelines.jsonl"}, first)
+}
+
+func fileChecksum(path string) (string, error) {
+	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() { // a device or a pipe may never end
+		return "", fmt.Errorf("%s is not a regular file", path)
+	}
+	file, err := os.Open(path)
+	if err != nil {
+		return "", err
+	}
+	defer file.Close()
+	sum := sha256.New()
+	_, err = io.Copy(sum, file)
+	return hex.EncodeToString(sum.Sum(nil)), err
+}
+
+func checksum(data []byte) string {
+	sum := sha256.Sum256(data)
+	return hex.EncodeToString(sum[:])
+}
+
+func (f *File) copyTo(path string) error {
+	from, err := os.Open(f.path)
+	if err != nil {
+		return err
+	}
+	defer from.Close()
+	return writeFile(path, from, f.SHA256)
+}
+
+// writeFile writes a file atomically, through a temporary file. Unless wantSum is empty, the
+// content must have that checksum.
+func writeFile(path string, from io.Reader, wantSum string) (err error) {
+	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		return err
+	}
+	to, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*")
+	if err != nil {
+		return err
+	}
+	defer func() {
+		if err != nil {
+			err = errors.Join(err, os.Remove(to.Name()))
+		}
+	}()
+	sum := sha256.New()
+	_, err = io.Copy(io.MultiWriter(to, sum), from)
+	if err == nil && wantSum != "" && hex.EncodeToString(sum.Sum(nil)) != wantSum {
+		err = errChanged
+	}
+	if err = errors.Join(err, to.Chmod(0o644), to.Close()); err != nil {
+		return err
+	}
+	return os.Rename(to.Name(), path)
+}
+
+// writeDir writes a directory atomically. It fails if the directory exists.
+func writeDir(path string, files map[string][]byte) error {
+	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		return err
+	}
+	staged, err := os.MkdirTemp(filepath.Dir(path), "."+filepath.Base(path)+".*")
+	if err != nil {
+		return err
+	}
+	defer func() { _ = os.RemoveAll(staged) }() // gone after the rename
+	for name, data := range files {
+		if err := writeFile(filepath.Join(staged, name), bytes.NewReader(data), ""); err != nil {
+			return err
+		}
+	}
+	if err := os.Chmod(staged, 0o755); err != nil {
+		return err
+	}
+	return os.Rename(staged, path)
+}

@@ -1,0 +1,59 @@
+package traffic
+
+import (
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"spillway/internal/broker"
+	"spillway/internal/envelope"
+	"spillway/internal/profile"
+)
+
+// BusinessKeys returns the keys by which a service's rows may name a message: service.done.key, and each word
+// of the message that has {{seq}}, or {{order}} if that is as unique.
+func (fs Files) BusinessKeys(p *profile.Profile) (keys []envelope.Key) {
+	texts, again := fs.keyTemplates(p, envelope.MaxSeq), fs.keyTemplates(p, envelope.MaxSeq-1)
+	texts = slices.DeleteFunc(texts, func(text string) bool { return !slices.Contains(again, text) }) // it has another value, too
+	for _, text := range append(texts, p.Service.Done.Key) {
+		key, err := envelope.ParseKey(strings.ReplaceAll(text, "{{order}}", "{{seq}}"))
+		if err == nil && !slices.Contains(keys, key) {
+			keys = append(keys, key)
+		}
+	}
+	return keys
+}
+
+var word = regexp.MustCompile(`[\w-]+`)
+
+// keyTemplates renders a message, and returns its words with the sequence number as templates.
+func (fs Files) keyTemplates(p *profile.Profile, seq int64) (texts []string) {
+	t, _ := fs.templates(p) // validated when the profile was read
+	if len(t.Bodies) == 0 {
+		return nil
+	}
+	m := testMessage()
+	if m.Seq, m.SKU = seq, envelope.SKU(int(seq%2)); p.Load.Aggregates.Versions <= 1 {
+		m.Order = seq
+	}
+	id, _ := envelope.ParseUUID(m.ID)
+	placeholders := strings.NewReplacer(strconv.FormatInt(seq, 10), "{{seq}}", strconv.FormatInt(id.RunNumber(), 10), "{{run}}")
+	for _, text := range word.FindAllString(render(&t, m), -1) {
+		if text = placeholders.Replace(text); strings.Contains(text, "{{seq}}") {
+			texts = append(texts, text)
+		}
+	}
+	return texts
+}
+
+// Text rebuilds the body, the headers and the keys of a message for a user's service, as one text.
+func (ld *Load) Text(seq int64, due time.Duration) string {
+	var m broker.Message
+	parts := []string{string(ld.messages.Make(&m, nil, seq, due, due)), m.CorrelationID, m.Key, m.RoutingKey}
+	for _, h := range m.Extras.Headers {
+		parts = append(parts, h.Value)
+	}
+	return strings.Join(parts, " ")
+}

@@ -1,0 +1,269 @@
+// Package traffic is the part of a run that offers its messages. It builds the schedule and the
+// publishers or outbox writers, and reads the files that a profile refers to.
+package traffic
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"spillway/internal/broker"
+	"spillway/internal/broker/topology"
+	"spillway/internal/event"
+	"spillway/internal/observe/latency"
+	"spillway/internal/observe/ledger"
+	"spillway/internal/observe/metrics"
+	"spillway/internal/postgres"
+	"spillway/internal/profile"
+	"spillway/internal/profile/settings"
+	"spillway/internal/result"
+	"spillway/internal/run/lifecycle"
+	"spillway/internal/sys/rawio"
+	"spillway/loadgen"
+	"spillway/loadgen/arrival"
+	"spillway/loadgen/outbox"
+	"spillway/loadgen/publish"
+	"spillway/loadgen/random"
+)
+
+// Load offers the messages of a run, on a schedule or as fast as the broker accepts them, and
+// audits the order rows that were written with them.
+type Load struct {
+	lifecycle.None
+
+	cfg          Config
+	begin        chan struct{} // closed by Begin
+	generator    generator
+	prefill      sync.WaitGroup // the publishers of the backlog
+	messages     publish.Messages
+	orderFactory *publish.Factory // knows the order that each message is about, and which messages are invalid
+	truth        *ledger.Truth    // what the audit found in the database and queues; set by Audit
+	observer     event.LoadObserver
+	shape        arrival.Shape        // the rate over time; nil for a load without a schedule
+	lag          *latency.Recorder    // schedule lag of the generator
+	sent         *sentPerSecond       // nil with Config.Unobserved
+	catchUps     []*publish.CatchUp   // one per sink
+	publishers   []*publish.Publisher // publishers that the schedule feeds directly
+	db           *postgres.DB         // the load's own pool; nil if publish.mode is direct
+	outbox       *outbox.Sink         // nil unless publish.mode is outbox
+	pending      peak                 // unconfirmed outbox rows
+	rejected     rejectedOrders       // orders that the database rejected
+	published    result.Publish       // set by Audit
+}
+
+// Config configures a Load.
+type Config struct {
+	Profile    *profile.Profile
+	Run        string
+	Seed       uint64
+	Share      Share    // selects this instance's publishers
+	Remote     Remote   // publishers in other processes, used instead of local ones; optional
+	Requests   Requests // replaces the publishers; nil unless the profile has a request
+	Files      Files
+	Base       *event.Clock // the run's clock
+	Driver     broker.Driver
+	Plan       *topology.Plan
+	Postgres   func(conns int) postgres.Config                    // configures a separate pool on the run's schema
+	Observers  func(own ...event.LoadObserver) event.LoadObserver // combines the run's observers with the load's own
+	Unobserved bool                                               // disables the load's own observers
+	Links      event.LinkObserver
+	Latencies  *latency.Set
+	Metrics    *metrics.Metrics
+	TraceEvery int64 // one in this many messages is marked as sampled; 0 means all
+	Reversed   int64 // see publish.Templates
+}
+
+// generator is a load with or without a schedule; see loadgen.Generator and publish.Closed.
+type generator interface {
+	Run(ctx context.Context) error
+	Walked() <-chan struct{} // closed when the schedule has ended or was stopped
+	Stop()
+}
+
+// New builds a Load. A database error wraps ErrDatabase. On error, nothing is left open.
+func New(cfg Config) (*Load, error) {
+	l := &cfg.Profile.Load
+	ld := &Load{cfg: cfg, begin: make(chan struct{}), lag: latency.NewRecorder("pacer_lag"), published: result.Publish{Mode: cfg.Profile.Publish.Mode}}
+	if cfg.Unobserved {
+		ld.observer = cfg.Observers()
+	} else {
+		ld.sent = newSentPerSecond(lifecycle.LeadTime+l.Warmup, l.Duration)
+		ld.observer = cfg.Observers(ld.sent)
+	}
+	var err error
+	switch {
+	case cfg.Remote != nil:
+		ld.generator, err = ld.newRemote()
+	case l.BacklogOnly():
+		ld.generator, err = ld.newIdle()
+	case l.Closed():
+		ld.generator, err = ld.newClosed()
+	default:
+		ld.generator, err = ld.newGenerator()
+	}
+	if err != nil {
+		ld.Close()
+		return nil, err
+	}
+	return ld, nil
+}
+
+// Begin starts the schedule. Call it once, when all clients have connected and the run's clock is
+// set.
+func (ld *Load) Begin() {
+	close(ld.begin)
+	if ld.cfg.Remote != nil {
+		ld.cfg.Remote.Begin()
+	}
+}
+
+// Run connects, waits for Begin, and offers messages. It returns when the schedule has ended and
+// every message has its final outcome, or when ctx is done.
+func (ld *Load) Run(ctx context.Context) {
+	_ = ld.generator.Run(ctx) // fails only when ctx is done, and counts unsent messages
+	ld.prefill.Wait()
+}
+
+// Connections returns the number of connections to the broker.
+func (ld *Load) Connections() int {
+	switch p := ld.cfg.Profile; {
+	case p.Load.BacklogOnly(), p.SendsRequests():
+		return 0
+	case ld.outbox != nil:
+		return p.Publish.Outbox.Relays
+	case p.Publish.Mode == modeDirect:
+		return len(ld.cfg.Share.publishers(p.Load.Publishers))
+	default:
+		return 1
+	}
+}
+
+// Walked returns a channel that is closed when the schedule has ended or was stopped.
+func (ld *Load) Walked() <-chan struct{} { return ld.generator.Walked() }
+
+// Stop ends the schedule. Messages already offered still get their outcome.
+func (ld *Load) Stop() { ld.generator.Stop() }
+
+// Shape returns the rate over time; nil without a schedule.
+func (ld *Load) Shape() arrival.Shape { return ld.shape }
+
+// Message rebuilds message seq, without its body, as if it were published exactly when due.
+func (ld *Load) Message(seq int64, due time.Duration) (m broker.Message) {
+	ld.messages.Head(&m, seq, due, due)
+	return m
+}
+
+// Close implements part.Part.
+func (ld *Load) Close() {
+	if ld.db != nil {
+		ld.db.Close()
+	}
+}
+
+// newClosed builds the closed-loop load, which keeps each publisher's confirm window full. It has
+// no schedule, and so no catch-up policy.
+func (ld *Load) newClosed() (*publish.Closed, error) {
+	messages, err := ld.buildMessages()
+	if err != nil {
+		return nil, err
+	}
+	l := &ld.cfg.Profile.Load
+	cfg := publish.ClosedConfig{
+		Base: ld.cfg.Base, Begin: ld.begin, Start: lifecycle.LeadTime, Warmup: l.Warmup, Span: l.Warmup + l.Duration,
+		Instance: ld.cfg.Share.Instance, Instances: ld.cfg.Share.Instances,
+	}
+	for _, i := range ld.cfg.Share.publishers(l.Publishers) {
+		cfg.Publishers = append(cfg.Publishers, ld.newPublisher(i, messages, nil, ld.observer))
+	}
+	return publish.NewClosed(cfg), nil
+}
+
+// newGenerator builds the open-loop load: the shape (the rate over time), and the sinks that
+// publish or store each message when it is due.
+func (ld *Load) newGenerator() (*loadgen.Generator, error) {
+	l := &ld.cfg.Profile.Load
+	shape, err := settings.Shape(l, ld.cfg.Files.replayShape)
+	if err != nil {
+		return nil, fmt.Errorf("load.shape: %w", err)
+	}
+	ld.shape = shape
+	if l.Backlog > 0 {
+		ld.shape = newPostponed(shape)
+	}
+	cfg := loadgen.Config{
+		Base: ld.cfg.Base, Begin: ld.begin, Start: lifecycle.LeadTime, Warmup: l.Warmup, Shape: shape, Arrivals: l.Arrivals, Seed: ld.cfg.Seed, Lag: ld.lag,
+		Of: l.Publishers, Alarm: rawio.NewAlarm,
+	}
+	if cfg.Sinks, err = ld.sinks(ld.shape); err != nil {
+		return nil, err
+	}
+	return loadgen.New(cfg)
+}
+
+// buildMessages builds the message source: the user's templates for a service, otherwise the
+// built-in orders.
+func (ld *Load) buildMessages() (publish.Messages, error) {
+	factory, err := ld.newFactory()
+	if err != nil || !ld.cfg.Profile.Service.Configured() {
+		return factory, err
+	}
+	templates, _ := ld.cfg.Files.templates(ld.cfg.Profile) // validated when the profile was read
+	templates.Factory, templates.Reversed = factory, ld.cfg.Reversed
+	ld.messages = &templates
+	return &templates, nil
+}
+
+func (ld *Load) newFactory() (*publish.Factory, error) {
+	l := &ld.cfg.Profile.Load
+	size, err := sizeOf(l)
+	if err != nil {
+		return nil, fmt.Errorf("load.sizes: %w", err)
+	}
+	keys, err := skuKeysOf(l)
+	if err != nil {
+		return nil, fmt.Errorf("load.sku_draw: %w", err)
+	}
+	f := &publish.Factory{
+		Base: ld.cfg.Base, Run: ld.cfg.Run, Seed: ld.cfg.Seed, Exchange: ld.cfg.Plan.Orders, Size: size, Keys: keys,
+		CountMin: l.CountMin, CountMax: l.CountMax,
+	}
+	ld.messages, ld.orderFactory, f.Traced = f, f, ld.cfg.TraceEvery
+	f.Versions, f.Open, f.Reorder = l.Aggregates.Versions, l.Aggregates.Open, l.Aggregates.Reorder
+	f.Schemas = publish.Schemas{V2: l.Schemas.V2, V3: l.Schemas.V3, Own: l.Schemas.V3Type == profile.SchemaTypeOwn}
+	if len(ld.cfg.Plan.Shards) > 0 {
+		f.Key = ld.cfg.Plan.Key
+	}
+	f.Bad = badKinds(ld.cfg.Profile)
+	return f, nil
+}
+
+func sizeOf(l *profile.Load) (random.Size, error) {
+	s := &l.Sizes
+	switch s.Distribution {
+	case "uniform":
+		return random.UniformSize(s.Min, s.Max)
+	case "lognormal":
+		return random.LognormalSize(s.Median, s.Sigma, s.Min, s.Max)
+	case "list":
+		list := make([]random.Weight, len(s.List))
+		for i, w := range s.List {
+			list[i] = random.Weight{Bytes: w.Bytes, Weight: w.Weight}
+		}
+		return random.WeightedSize(list)
+	default:
+		return random.Fixed(l.Size), nil
+	}
+}
+
+func skuKeysOf(l *profile.Load) (keys random.Keys, err error) {
+	if l.SKUDraw.Distribution == "zipf" {
+		keys, err = random.ZipfKeys(l.SKUDraw.Exponent, l.SKUs)
+	} else {
+		keys, err = random.UniformKeys(l.SKUs)
+	}
+	if err != nil || l.SKUDraw.HotShare == 0 {
+		return keys, err
+	}
+	return keys.WithHot(l.SKUDraw.HotShare)
+}

@@ -1,0 +1,99 @@
+package traffic
+
+import (
+	"time"
+
+	"spillway/internal/result"
+	"spillway/internal/validate"
+	"spillway/loadgen/publish"
+)
+
+// Limits on the delay that spillway itself may cause. Beyond them, the run may have measured the
+// generator instead of the system under test.
+const (
+	maxLagP50    = 10 * time.Millisecond // from due time to hand-over to a publisher; more means a constant lack of CPU (typically 0.05 ms)
+	maxLagP99    = 50 * time.Millisecond // more means a temporary lack of CPU (typically 0.2 to 25 ms)
+	maxSlowRatio = 0.01                  // share of messages that a publisher's own work delayed by publish.SlowAfter or more
+)
+
+// noCatchUp is the catch-up policy reported for a load without a schedule, where nothing can be
+// late.
+const noCatchUp = "none"
+
+// Punctuality describes the delays that one process's generator and publishers caused themselves.
+type Punctuality struct {
+	Instance   string // instance name; "" in a single-instance run
+	Offered    int64
+	Lag        []time.Duration // p50 and p99 of the time from due to hand-over to a publisher; nil without a schedule
+	Publishers int             // number of publishers that a schedule feeds directly
+	Slow       int64           // messages that the publishers' own work made late
+	Late       int64           // late arrivals seen by the catch-up policy
+	Bursts     int64
+}
+
+// Punctuality returns the timing of this process, which has offered the given number of messages. Call
+// it after the load.
+func (ld *Load) Punctuality(offered int64) Punctuality {
+	p := Punctuality{Offered: offered, Lag: ld.lag.Quantiles([]float64{0.50, 0.99}), Publishers: len(ld.publishers)}
+	for _, publisher := range ld.publishers {
+		p.Slow += publisher.Slow()
+	}
+	for _, c := range ld.catchUps {
+		p.Late += c.Late()
+		p.Bursts += c.Bursts()
+	}
+	return p
+}
+
+// reportPunctuality reports the totals of all processes, and the lag of the slowest.
+func (ld *Load) reportPunctuality(offered int64, res *result.Result, f *validate.Findings) {
+	processes := []Punctuality{}
+	if ld.cfg.Remote != nil {
+		processes = ld.cfg.Remote.Punctuality()
+	} else {
+		processes = append(processes, ld.Punctuality(offered))
+	}
+	out, sum := &res.Process, Punctuality{Offered: offered}
+	res.Signals.CatchUp.Policy = ld.cfg.Profile.Load.CatchUp
+	if ld.cfg.Profile.Load.Closed() {
+		res.Signals.CatchUp.Policy = noCatchUp
+	}
+	for _, p := range processes {
+		p.judge(f)
+		sum.Publishers, sum.Slow = sum.Publishers+p.Publishers, sum.Slow+p.Slow
+		res.Signals.CatchUp.Late += p.Late
+		res.Signals.CatchUp.Bursts += p.Bursts
+		if len(p.Lag) > 0 && !validate.Above(out.GeneratorLagP99Seconds, p.Lag[1].Seconds()) {
+			out.GeneratorLagP50Seconds, out.GeneratorLagP99Seconds = result.Seconds(p.Lag[0]), result.Seconds(p.Lag[1])
+		}
+	}
+	out.PublisherSlowRatio = sum.slowRatio()
+}
+
+// slowRatio returns the share of messages that a publisher's own work made late, or nil if no
+// publisher is fed directly by a schedule.
+func (p *Punctuality) slowRatio() *float64 {
+	if p.Publishers == 0 || p.Offered == 0 {
+		return nil
+	}
+	return result.Number(float64(p.Slow) / float64(p.Offered))
+}
+
+// judge checks the generator's lag up to the hand-over to the publishers, which the broker cannot
+// affect, and the delay that the publishers then added themselves.
+func (p *Punctuality) judge(f *validate.Findings) {
+	ofInstance := ""
+	if p.Instance != "" {
+		ofInstance = " of " + p.Instance
+	}
+	if len(p.Lag) > 0 && (p.Lag[0] > maxLagP50 || p.Lag[1] > maxLagP99) {
+		f.HostIssue("generator-lagged", "the generator%s lagged behind its schedule by %v at p50 (limit %v) and %v at p99 (limit %v); "+
+			"it had too little CPU, so these numbers do not describe the broker: give it more CPU or a lower rate",
+			ofInstance, p.Lag[0].Round(time.Microsecond), maxLagP50, p.Lag[1].Round(time.Microsecond), maxLagP99)
+	}
+	if slow := p.slowRatio(); validate.Above(slow, maxSlowRatio) {
+		f.HostIssue("publisher-slow", "%s of the messages%s were shed or late by %v or more although their publisher was not blocked (limit %s): the publisher was "+
+			"CPU-bound, and the broker was not the bottleneck; if the machine is otherwise idle, raise load.publishers or lower the rate",
+			validate.Percent(*slow), ofInstance, publish.SlowAfter, validate.Percent(maxSlowRatio))
+	}
+}

@@ -1,0 +1,126 @@
+// Package requests is the part of a run whose load is HTTP requests to a user's producer. A request's order
+// is what the service commits for it, and its event what the service publishes.
+//
+// A [Tracker] sends the requests (sink.go), finds their events on the wire (wire.go) and their orders in the
+// database (orders.go), and after the run accounts for each (account.go). It reports the service's publishes
+// as the events of a load, so the rest of the run follows them like messages of its own.
+//
+// Invariant: a confirm is no proof. An event exists only if it was delivered, or found in a queue.
+package requests
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"spillway/internal/envelope"
+	"spillway/internal/event"
+	"spillway/internal/observe/latency"
+	"spillway/internal/observe/wiretap"
+	"spillway/internal/profile"
+	"spillway/internal/run/lifecycle"
+	"spillway/internal/validate/writes"
+)
+
+// Config configures a Tracker.
+type Config struct {
+	Run     string
+	Profile *profile.Profile
+	Keys    []envelope.Key // by which a text may name a request, besides its id
+	Pool    func() *pgxpool.Pool
+	Redact  func(string) string
+}
+
+// Wiring is what a Tracker needs of the assembled run.
+type Wiring struct {
+	Clock     *event.Clock
+	Enqueued  func(seq int64, enqueued bool) // see ledger.Ledger.Enqueued
+	Forget    func(seq int64)                // says that no effect of a request is expected
+	Latencies *latency.Set
+	Responded func(class string) // counts a response
+	Timeline  Timeline
+	Commits   Commits
+}
+
+// Timeline records what happens to each request.
+type Timeline interface {
+	wiretap.Observer
+	Requested(seq int64, sent, ended time.Duration, outcome string)
+}
+
+// Commits is the reader of the service's commits, which calls Tracker.Committed.
+type Commits interface {
+	MayName() bool // no commit was missed
+	CatchUp(ctx context.Context) error
+}
+
+// Tracker follows every request. Call New, Probe, AwaitEvent and Wire in this order.
+type Tracker struct {
+	lifecycle.None
+	cfg    Config
+	wiring Wiring
+	client *client
+	names  *writes.Names
+	idAt   envelope.IDPlace
+	keyAt  *envelope.IDPlace // nil if events name their requests
+
+	observer event.LoadObserver // set by Sink
+	polling  lifecycle.Background
+	audited  orders // set by Audit
+	tally    tally  // set by Reconcile
+
+	outstanding int // the last result of Outstanding, whose caller owns it and readAt
+	readAt      time.Time
+
+	mu       sync.Mutex // guards all below; held while events are reported, to keep their order
+	requests []request  // by sequence number
+	byStatus map[string]int64
+	began    time.Time // of the load; zero before
+	probes
+	wire
+	keys
+	shapes
+}
+
+// request is what is known of one request. Times are 0 until the event has happened.
+type request struct {
+	due, responded time.Duration
+	commits        []commit
+	trail
+	class  class
+	warmup bool
+}
+
+// New returns a Tracker.
+func New(c Config) *Tracker {
+	t := &Tracker{
+		cfg: c, client: newClient(&c.Profile.Request), byStatus: map[string]int64{}, names: writes.NewNames(c.Run, c.Keys, func() int64 { return firstProbe + 1 }, 0),
+		wire: wire{reaches: map[Route]bool{}, producers: map[int]bool{}, closedAt: map[int]time.Duration{}, byEventID: map[string]int64{}},
+		keys: keys{known: map[string]int64{}, waiting: map[string][]wiretap.Event{}, stored: map[string]bool{}},
+	}
+	t.idAt, _ = envelope.ParseIDPlace(c.Profile.Message.ID) // validated with the profile, as is the key
+	if at := c.Profile.Message.RequestKey; at != "" {
+		place, _ := envelope.ParseIDPlace(at)
+		t.keyAt = &place
+	}
+	return t
+}
+
+// Wire connects the tracker to the run.
+func (t *Tracker) Wire(w Wiring) { t.wiring = w }
+
+// at returns a request of the load, or nil. The caller holds mu.
+func (t *Tracker) at(seq int64) *request {
+	if seq < 0 || seq >= int64(len(t.requests)) {
+		return nil
+	}
+	return &t.requests[seq]
+}
+
+// Close implements part.Part.
+func (t *Tracker) Close() {
+	t.polling.Stop()
+	t.client.transport.CloseIdleConnections()
+}

@@ -1,0 +1,109 @@
+package traffic
+
+import (
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+
+	"spillway/internal/broker/topology"
+	"spillway/internal/input/textfile"
+	"spillway/internal/profile"
+	"spillway/internal/profile/settings"
+	"spillway/loadgen/captured"
+)
+
+// textFiles returns the profile keys that name a text file.
+func textFiles(p *profile.Profile) []namedFile {
+	files := []namedFile{{"message.body", &p.Message.Body}, {"request.body", &p.Request.Body}, {"setup.definitions", &p.Setup.Definitions}, {"service.dependency.response", &p.Service.Dependency.Response}}
+	for i := range p.Setup.SQL {
+		files = append(files, namedFile{fmt.Sprintf("setup.sql.%d", i), &p.Setup.SQL[i]})
+	}
+	return slices.DeleteFunc(files, func(f namedFile) bool { return *f.name == "" })
+}
+
+// readTexts reads the profile's text files, and validates them as far as is possible before the
+// run.
+func (fs Files) readTexts(p *profile.Profile, dir string, report func(path, message string)) {
+	canValidate := p.Service.Configured()
+	for _, f := range textFiles(p) {
+		readFile := readText
+		switch {
+		case f.name == &p.Message.Body && captured.IsFile(*f.name):
+			readFile = readCaptured
+		case f.name == &p.Setup.Definitions:
+			readFile = readDefinitions
+		case strings.HasPrefix(f.key, "setup.sql."):
+			readFile = readScript
+		}
+		for _, problem := range splitErrors(fs.read(*f.name, dir, readFile)) {
+			canValidate = false
+			report(f.key, fmt.Sprintf("%s: %v", profile.Printable(*f.name), problem))
+		}
+	}
+	fs.checkOneDatabase(p, report)
+	if !canValidate {
+		return
+	}
+	if p.Setup.Definitions != "" {
+		if _, err := topology.FromDefinitions(fs.Text(p.Setup.Definitions), settings.Path(p)); err != nil {
+			report("setup.definitions", fmt.Sprintf("%s: %v", profile.Printable(p.Setup.Definitions), err))
+		}
+	}
+	_, problems := fs.templates(p)
+	for _, key := range slices.Sorted(maps.Keys(problems)) {
+		report(key, problems[key].Error())
+	}
+}
+
+// maxTextFile is the size limit of a text file, in bytes. Files of captured messages can be large.
+const maxTextFile = 64 << 20
+
+var errTooLong = fmt.Errorf("is larger than %d MiB", maxTextFile>>20)
+
+func readText(path string) (r File, err error) {
+	r.path = path
+	file, err := os.Open(path)
+	if err != nil {
+		return r, err
+	}
+	defer func() { _ = file.Close() }() // read only: nothing to lose
+	if info, err := file.Stat(); err == nil && info.Size() > maxTextFile {
+		return r, errTooLong
+	}
+	if r.text, err = readLimited(file, maxTextFile); err != nil { // Stat has no size for a pipe or a device
+		return r, err
+	}
+	r.SHA256 = checksum(r.text)
+	return r, nil
+}
+
+// readLimited reads to EOF, and returns errTooLong if there are more than limit bytes.
+func readLimited(from io.Reader, limit int64) ([]byte, error) {
+	text, err := io.ReadAll(io.LimitReader(from, limit+1))
+	if err == nil && int64(len(text)) > limit {
+		return nil, errTooLong
+	}
+	return text, err
+}
+
+// readCaptured reads a file of captured messages.
+func readCaptured(path string) (File, error) {
+	r, err := readText(path)
+	if err == nil {
+		r.captured, err = captured.Read(r.text)
+	}
+	r.text = nil // only the parsed messages are needed
+	return r, err
+}
+
+// Text returns the content of a text file, normalised to UTF-8.
+func (fs Files) Text(name string) []byte {
+	text, err := textfile.Bytes(fs[name].text)
+	if err != nil { // the caller's parser reports the error
+		return fs[name].text
+	}
+	return text
+}

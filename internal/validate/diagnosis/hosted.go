@@ -1,0 +1,71 @@
+package diagnosis
+
+import (
+	"fmt"
+
+	"spillway/internal/observe/ledger"
+	"spillway/internal/profile"
+	"spillway/internal/result"
+)
+
+// Hosted is what the run knows of a service on a broker without a wire observer.
+type Hosted struct {
+	Broker, Queue string
+	BrokerFault   bool  // the broker itself may have lost messages
+	Stalled       bool  // the service finished nothing for result.StallTime, and waited for no timer
+	IdleRepeats   int64 // deliveries that were repeated after it had finished its last message
+}
+
+// hostedTexts has, by broker, how a message leaves its queue, how to keep it there, and how to end its retries.
+var hostedTexts = map[string]struct{ removed, keep, limit string }{
+	profile.BrokerKafka: {
+		"the group committed past them", "turn off auto-commit, commit an offset only after its effect, and publish a record that fails to a retry or dead-letter topic first",
+		"limit the attempts, and then publish the record to a dead-letter topic and commit its offset",
+	},
+	profile.BrokerJetStream: {
+		"the service acked or terminated them", "ack after the commit, nak with a delay after an error, and publish a message to a dead-letter subject before you terminate it",
+		"nak with a delay, and after a few deliveries publish the message to a dead-letter subject and terminate it",
+	},
+	profile.BrokerSQS: {
+		"the service deleted them", "delete a message only after the commit, and leave one that fails to a redrive policy",
+		"give the queue a redrive policy with a maxReceiveCount (sqs.redrive_policy), and let a retry wait",
+	},
+}
+
+// MaxPoisonDeliveries is the number of deliveries per message from which a service counts as looping. A
+// backoff would not reach it during a drill: a delay that doubles from 0.1 s needs 50 s for 10 deliveries.
+const MaxPoisonDeliveries = 10
+
+// Diagnose returns the defects that the audit and the broker's counts show.
+func (h *Hosted) Diagnose(a *Audit) (all []Diagnosis) {
+	var lost, stuck group
+	var queued int64 // also the applied ones, which come back as well
+	blockedByBad := false
+	for e := range a.Exceptions {
+		switch {
+		case e.Problems&ledger.Lost != 0:
+			lost.count(a.Bad(e.Seq))
+		case e.Problems&ledger.Stuck != 0:
+			blockedByBad = blockedByBad || stuck.messages == 0 && a.Bad(e.Seq)
+			stuck.count(a.Bad(e.Seq))
+		}
+		if e.Problems&(ledger.Stuck|ledger.Unacked) != 0 {
+			queued++
+		}
+	}
+	texts, queue := hostedTexts[h.Broker], withoutSemicolons(h.Queue)
+	add := func(code string, problem ledger.Problem, format string, args ...any) {
+		all = append(all, Diagnosis{Code: code, Message: fmt.Sprintf(format, args...), Failing: a.Failing&problem != 0})
+	}
+	if lost.messages > 0 && !h.BrokerFault {
+		add(result.CodeAckedWithoutEffect, ledger.Lost, "%s lost from %s: %s before the effect, or after an error; %s", lost.subject(true), queue, texts.removed, texts.keep)
+	}
+	switch {
+	case stuck.messages > 0 && h.IdleRepeats >= MaxPoisonDeliveries*queued:
+		add(result.CodeRequeueLoop, ledger.Stuck, "%s delivered about %s times each from %s and never finished: the service does not give up on a failing message; %s",
+			stuck.subject(true), number(1+h.IdleRepeats/queued), queue, texts.limit)
+	case blockedByBad && h.Stalled && h.Broker == profile.BrokerKafka: // the first unfinished record heads its partition
+		add(result.CodeRequeueLoop, ledger.Stuck, "%s left in %s: the service does not get past an invalid record, which blocks its partition; %s", stuck.subject(true), queue, texts.limit)
+	}
+	return all
+}

@@ -1,0 +1,148 @@
+// Package validate collects the findings of a run and derives its verdict and exit code.
+//
+// The most severe kind of finding decides: a violated guarantee outranks an invalid measurement,
+// which outranks a missed threshold. In any other order, a slow load generator could hide a lost
+// message. An interrupted run without errors passes, but has its own exit code so that a script
+// does not mistake it for a complete run.
+//
+// docs/findings.md lists every finding code.
+package validate
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"spillway/internal/profile"
+	"spillway/internal/result"
+)
+
+// weight is the effect of a finding on the verdict. A result lists its findings in this order.
+type weight int
+
+const (
+	broken  weight = iota // a violated guarantee
+	invalid               // the measurement cannot be trusted
+	missed                // a missed threshold or expectation
+	cause                 // the diagnosis of another error
+	remark                // a warning or a note
+	weightCount
+)
+
+// Findings collects the findings of a run. The zero value is ready to use. It is not safe for
+// concurrent use.
+type Findings struct {
+	// BusyMachine downgrades the findings of HostIssue to warnings (expect.busy_machine).
+	BusyMachine bool
+
+	byWeight [weightCount][]result.Finding
+}
+
+func (f *Findings) add(w weight, severity result.Severity, code, format string, args []any) {
+	f.byWeight[w] = append(f.byWeight[w], result.Finding{Severity: severity, Code: code, Message: fmt.Sprintf(format, args...)})
+}
+
+// Broken records a violated guarantee. The run fails.
+func (f *Findings) Broken(code, format string, args ...any) {
+	f.add(broken, result.Error, code, format, args)
+}
+
+// Invalid records a problem that invalidates the measurement.
+func (f *Findings) Invalid(code, format string, args ...any) {
+	f.add(invalid, result.Error, code, format, args)
+}
+
+// HostIssue records interference by the machine, which distorts latencies and rates but not the
+// message counts. It invalidates the run unless BusyMachine is set.
+func (f *Findings) HostIssue(code, format string, args ...any) {
+	if f.BusyMachine {
+		f.Warn(code, format, args...)
+		return
+	}
+	f.Invalid(code, format, args...)
+}
+
+// Missed records a missed threshold or expectation. The run fails.
+func (f *Findings) Missed(code, format string, args ...any) {
+	f.add(missed, result.Error, code, format, args)
+}
+
+// Cause records the diagnosis of a violated guarantee or a missed expectation. It has error
+// severity but does not affect the verdict.
+func (f *Findings) Cause(code, format string, args ...any) {
+	f.add(cause, result.Error, code, format, args)
+}
+
+// Warn records a warning. It does not affect the verdict.
+func (f *Findings) Warn(code, format string, args ...any) {
+	f.add(remark, result.Warning, code, format, args)
+}
+
+// Info records context for the result or for another finding. It does not affect the verdict.
+func (f *Findings) Info(code, format string, args ...any) {
+	f.add(remark, result.Info, code, format, args)
+}
+
+// Append appends text to the message of every finding with the given code.
+func (f *Findings) Append(code, text string) {
+	for _, findings := range f.byWeight {
+		for i := range findings {
+			if findings[i].Code == code {
+				findings[i].Message += text
+			}
+		}
+	}
+}
+
+// All returns the findings, most severe first and otherwise in insertion order. It never returns
+// nil.
+func (f *Findings) All() []result.Finding {
+	all := []result.Finding{}
+	for _, some := range f.byWeight {
+		all = append(all, some...)
+	}
+	return all
+}
+
+// Decide sets the findings, verdict and exit code of res. An interrupted run that otherwise passes
+// gets result.ExitInterrupted.
+func (f *Findings) Decide(res *result.Result, interrupted bool) {
+	res.Findings = f.All()
+	switch {
+	case len(f.byWeight[broken]) > 0:
+		res.Verdict, res.Run.ExitCode = result.Fail, result.ExitBroken
+	case len(f.byWeight[invalid]) > 0:
+		res.Verdict, res.Run.ExitCode = result.Invalid, result.ExitInvalid
+	case len(f.byWeight[missed]) > 0:
+		res.Verdict, res.Run.ExitCode = result.Fail, result.ExitMissed
+	case interrupted:
+		res.Verdict, res.Run.ExitCode = result.Pass, result.ExitInterrupted
+	default:
+		res.Verdict, res.Run.ExitCode = result.Pass, result.ExitPass
+	}
+}
+
+// Check evaluates the profile's thresholds, makes the run's checks, and records the findings of
+// those that decide the verdict. Call it after all other findings, and before Decide.
+func (f *Findings) Check(res *result.Result, p *profile.Profile) {
+	res.Findings, res.Thresholds = f.All(), result.Evaluate(p.ParsedThresholds(), res)
+	res.Checks = result.CheckRun(res, p)
+	for _, c := range res.Checks {
+		isThreshold := slices.ContainsFunc(res.Thresholds, func(t result.ThresholdOutcome) bool { return t.Expression == c.Name })
+		switch {
+		case isThreshold && c.Status != result.CheckPass: // what is unknown meets no threshold
+			f.Missed(result.CodeThreshold, "%s does not hold", c.Name)
+		case c.Status == result.CheckFail && (c.Name == result.CheckAcks || c.Name == result.CheckParking || c.Name == result.CheckResponses || strings.HasPrefix(c.Name, "expect.")):
+			f.Missed(result.CodeExpectation, "%s", c.Evidence) // the other checks rest on a finding
+		case c.Status == result.CheckUnknown && c.Name == result.CheckQueued && res.Drain.TooShort() != "":
+			f.Invalid("drain-too-short", "%s", c.Evidence)
+		}
+	}
+}
+
+// Above reports whether x is non-nil and greater than bound.
+func Above(x *float64, bound float64) bool { return x != nil && *x > bound }
+
+// Percent formats a ratio as a percentage with at most one decimal.
+func Percent(x float64) string { return fmt.Sprintf("%v %%", math.Round(x*1000)/10) }

@@ -1,0 +1,214 @@
+package writes
+
+import (
+	"cmp"
+	"iter"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"spillway/internal/sys/sparse"
+)
+
+// footprint is the set of tables that the commits of a message wrote, as bits.
+type footprint uint64
+
+const (
+	otherTables footprint = 1 << 62 // all tables beyond the first 62
+	hasEffect   footprint = 1 << 63 // one of the tables has a listed effect
+)
+
+// Log follows the commits of a run. It takes almost no memory for messages that were handled alike.
+type Log struct {
+	rules *Rules
+
+	commits    int64
+	tables     map[string]footprint // without the ignored ones
+	shapes     map[string]int64     // number of commits
+	footprints sparse.Table[footprint]
+	messages   map[footprint]int64 // number of messages
+	open       map[int64]*history  // messages that were not closed yet
+	closed     sparse.Table[bool]
+	// sharedEffects means that a commit with an effect named no message, or several.
+	sharedEffects bool
+}
+
+// history has the times of a message's commits.
+type history struct {
+	commits []time.Time // the first, and the newest
+	grown   time.Time   // the last one that wrote a further table
+}
+
+// maxHistory is the number of commits that a history keeps.
+const maxHistory = 16
+
+// NewLog returns an empty log.
+func NewLog(rules *Rules) *Log {
+	return &Log{rules: rules, tables: map[string]footprint{}, shapes: map[string]int64{}, messages: map[footprint]int64{}, open: map[int64]*history{}}
+}
+
+// Add records a commit, and reports whether it wrote more than bookkeeping.
+func (l *Log) Add(t *Transaction, at time.Time) bool {
+	if len(t.writes) > 0 {
+		l.commits++
+	}
+	var wrote footprint
+	for w := range t.writes {
+		wrote |= l.footprintOf(w.table)
+	}
+	if wrote == 0 {
+		return false
+	}
+	if shape := t.Shape(); l.shapes[shape] > 0 || len(l.shapes) < maxTables {
+		l.shapes[shape]++
+	}
+	l.sharedEffects = l.sharedEffects || wrote&hasEffect != 0 && len(t.named()) != 1
+	for seq := range t.named() {
+		before := l.footprints.At(seq)
+		if before|wrote != before {
+			l.footprints.Set(seq, before|wrote)
+			l.messages[before|wrote]++
+			if l.messages[before]--; l.messages[before] <= 0 {
+				delete(l.messages, before)
+			}
+		}
+		if !l.closed.At(seq) {
+			l.open[seq] = l.open[seq].with(at, before|wrote != before)
+		}
+	}
+	return true
+}
+
+func (h *history) with(at time.Time, grew bool) *history {
+	if h == nil {
+		h = &history{}
+	}
+	if len(h.commits) == maxHistory {
+		h.commits = slices.Delete(h.commits, 1, 2)
+	}
+	if h.commits = append(h.commits, at); grew {
+		h.grown = at
+	}
+	return h
+}
+
+func (l *Log) footprintOf(table string) footprint {
+	f, known := l.tables[table]
+	if known || l.rules.IgnoresTable(table) {
+		return f
+	}
+	if f = 1 << len(l.tables); f == 0 || f > otherTables {
+		f = otherTables
+	}
+	if l.rules.hasEffectIn(table) {
+		f |= hasEffect
+	}
+	if len(l.tables) < maxTables {
+		l.tables[table] = f
+	}
+	return f
+}
+
+// Commits returns the number of commits that changed a row.
+func (l *Log) Commits() int64 { return l.commits }
+
+// NamesAny reports whether a commit has named a message.
+func (l *Log) NamesAny() bool { return len(l.messages) > 0 }
+
+// Tables returns the tables that were written, without the ignored ones.
+func (l *Log) Tables() []string { return slices.Sorted(maps.Keys(l.tables)) }
+
+// Shapes returns the regular shapes of transactions (see Transaction.Shape), the most frequent first.
+// Those with less than a tenth of its number may never come again.
+func (l *Log) Shapes() []string {
+	all := slices.SortedFunc(maps.Keys(l.shapes), func(a, b string) int { return cmp.Or(cmp.Compare(l.shapes[b], l.shapes[a]), strings.Compare(a, b)) })
+	if i := slices.IndexFunc(all, func(shape string) bool { return 10*l.shapes[shape] < l.shapes[all[0]] }); i >= 0 {
+		return all[:i]
+	}
+	return all
+}
+
+// usual returns the footprint that most messages have.
+func (l *Log) usual() (usual footprint) {
+	for f, n := range l.messages {
+		if n > l.messages[usual] || n == l.messages[usual] && f > usual {
+			usual = f
+		}
+	}
+	return usual
+}
+
+// Progress is how far the service is with a message that its commits name.
+type Progress struct {
+	Seq int64
+	// Partial means that the message lacks a table that most messages wrote. The service may have
+	// refused it, or only have noted its arrival.
+	Partial   bool
+	HasEffect bool      // it wrote a table with a listed effect
+	Last      time.Time // its newest commit; set only by Open
+}
+
+func (l *Log) progress(seq int64, usual footprint) Progress {
+	f := l.footprints.At(seq)
+	return Progress{Seq: seq, Partial: f&usual != usual, HasEffect: f&hasEffect != 0}
+}
+
+// Named yields every message that a commit has named, in sequence order.
+func (l *Log) Named() iter.Seq[Progress] {
+	return func(yield func(Progress) bool) {
+		usual := l.usual()
+		for seq := range l.footprints.All() {
+			if !yield(l.progress(seq, usual)) {
+				return
+			}
+		}
+	}
+}
+
+// KnowsEffects reports whether Progress.HasEffect is evidence: effects are listed, were written, and
+// always with the name of one message.
+func (l *Log) KnowsEffects() bool {
+	return !l.sharedEffects && slices.ContainsFunc(l.Tables(), l.rules.hasEffectIn)
+}
+
+// Open returns the named messages that were not closed.
+func (l *Log) Open() (all []Progress) {
+	usual := l.usual()
+	for seq, h := range l.open {
+		p := l.progress(seq, usual)
+		p.Last = h.commits[len(h.commits)-1]
+		all = append(all, p)
+	}
+	return all
+}
+
+// Times are the commits of a message that matter for its latency. All are zero if it has none.
+type Times struct {
+	First time.Time
+	// BeforeAck is the last commit before the ack. Without one, it is the first.
+	BeforeAck time.Time
+	Grown     time.Time // the last commit that wrote a further table
+}
+
+// Times returns the times of an open message. BeforeAck leaves out the commits before from, unless there
+// are no others. ack is zero if it is unknown.
+func (l *Log) Times(seq int64, from, ack time.Time) Times {
+	h := l.open[seq]
+	if h == nil {
+		return Times{}
+	}
+	t := Times{First: h.commits[0], Grown: h.grown}
+	for _, at := range h.commits {
+		if t.BeforeAck.IsZero() || t.BeforeAck.Before(from) || !at.After(ack) {
+			t.BeforeAck = at
+		}
+	}
+	return t
+}
+
+// Close forgets the times of a message, also those of later commits.
+func (l *Log) Close(seq int64) {
+	delete(l.open, seq)
+	l.closed.Set(seq, true)
+}

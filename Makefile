@@ -119,10 +119,10 @@ verify: $(WEB) ## fail when a generated file is out of date, and name the comman
 
 ##@ Regenerate files
 
-schema: ## regenerate the profile schema, docs/profile.md and the table of faults
+schema: ## regenerate the profile schema, docs/reference/profile.md and the table of faults
 	go test ./internal/profile -count=1 -update
 
-reference: schema ## regenerate docs/commands.md, docs/profile.md and docs/findings.md
+reference: schema ## regenerate docs/reference/commands.md, docs/reference/profile.md and docs/reference/findings.md
 	go test ./internal/cli ./internal/validate -count=1 -run PageIsTheCommittedOne -update
 
 released: ## add new names (flags, keys, metrics, codes) to the list of released names
@@ -150,7 +150,7 @@ web: $(WEB) ## bundle internal/report/web/src into dist; needs Node.js
 
 ##@ Measure spillway itself
 
-# Most of these write the tables of docs/evidence.md. An interrupted target resumes; AGAIN=1 restarts it. ONLY= takes comma-separated names or
+# Most of these write the tables of docs/design/evidence.md. An interrupted target resumes; AGAIN=1 restarts it. ONLY= takes comma-separated names or
 # regular expressions. With ONLY=, bench-self updates just those rows, and the other targets leave the page unchanged.
 
 calibrate: setup ## compare the four measures with a wire tap and the database's own timestamps: a minute (ONLY=closed)

@@ -1,4 +1,4 @@
-# A GitHub Action; docs/gate.md shows its use. Values reach the scripts only through env, so none is run as code.
+# A GitHub Action; docs/guides/gate.md shows its use. Values reach the scripts only through env, so none is run as code.
 name: spillway gate
 description: Fail a pull request that makes your service slower, or lose or duplicate messages.
 

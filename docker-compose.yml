@@ -79,7 +79,7 @@ services:
       postgres:
         condition: service_healthy
 
-  # One run of several instances, see docs/instances.md. They reach the servers, and each other, by the names of their services.
+  # One run of several instances, see docs/guides/instances.md. They reach the servers, and each other, by the names of their services.
   lead: &instance
     image: spillway
     profiles: [run]

@@ -1,4 +1,4 @@
-# Servers for `--source host`, on systems without apt. See docs/servers.md.
+# Servers for `--source host`, on systems without apt. See docs/reference/servers.md.
 #
 #   micromamba create --file environment.yml
 #   micromamba run --name spillway spillway run steady --source host

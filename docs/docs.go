@@ -5,5 +5,5 @@ import _ "embed" // a page as text
 
 // Measurement is measurement.md: what every number means. Reports carry it, so that a definition is written in one place.
 //
-//go:embed measurement.md
+//go:embed reference/measurement.md
 var Measurement []byte

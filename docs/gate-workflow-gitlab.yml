@@ -1,4 +1,4 @@
-# For GitLab CI/CD; see docs/gate.md of spillway. Copy it into .gitlab-ci.yml, and name spillway's repository and commit (all 40 digits).
+# For GitLab CI/CD; see docs/guides/gate.md of spillway. Copy it into .gitlab-ci.yml, and name spillway's repository and commit (all 40 digits).
 gate:
   image: golang:1.26-bookworm # install your toolchain in a before_script
   rules: [{if: $CI_PIPELINE_SOURCE == "merge_request_event"}]

@@ -1,4 +1,4 @@
-# For GitHub Actions; see docs/gate.md of spillway. Copy it to .github/workflows/gate.yml, and name spillway's repository and commit.
+# For GitHub Actions; see docs/guides/gate.md of spillway. Copy it to .github/workflows/gate.yml, and name spillway's repository and commit.
 on: pull_request
 permissions: {contents: read, pull-requests: write} # the second only for a comment
 jobs:

@@ -38,7 +38,7 @@ func TestIndex_hasEveryPageInOneGroup(t *testing.T) {
 	if want := []string{"Start", "How to", "Reference", "Background"}; !slices.Equal(groups, want) {
 		t.Errorf("the groups are %q, want %q", groups, want)
 	}
-	for _, pattern := range []string{"*.md", "docs/*.md", "examples/README.md", "results/README.md"} {
+	for _, pattern := range []string{"*.md", "docs/*/*.md", "examples/README.md", "results/README.md"} {
 		for _, page := range must.Get(fs.Glob(os.DirFS(".."), pattern))(t) {
 			if page != "README.md" && len(groupsOf[page]) != 1 {
 				t.Errorf("the README's index has %s in %q, want one group", page, groupsOf[page])

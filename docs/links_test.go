@@ -18,7 +18,7 @@ var (
 	link      = regexp.MustCompile(`\]\(([^)\s]+)\)`)
 	heading   = regexp.MustCompile(`(?m)^#+ (.*)$`)
 	notInSlug = regexp.MustCompile(`[^\p{L}\p{N}_ -]`)
-	page      = regexp.MustCompile(`\bdocs/[a-z.-]+\.(md|yml|json)\b`)
+	page      = regexp.MustCompile(`\bdocs/[a-z./-]+\.(md|yml|json)\b`)
 )
 
 // anchors returns the names that GitHub gives to the headings of a page.

@@ -254,7 +254,7 @@ func breakerState() panel {
 func account() panel {
 	return table{
 		title: "Message account", width: graphWidth, sortBy: "Messages",
-		description: "As in result.json; empty until the audit is done. docs/measurement.md explains how the entries add up.",
+		description: "As in result.json; empty until the audit is done. docs/reference/measurement.md explains how the entries add up.",
 		labels:      []labelColumn{{label: "entry", title: "Entry"}},
 		columns: []column{{
 			title: "Messages", unit: allDigits,

@@ -74,7 +74,7 @@ func TestPackages_completeAndReproducible(t *testing.T) {
 			}
 		}
 		inside := run(t, nil, list[0], append(list[1:], file)...)
-		for _, end := range append(ends, "/spillway/README.md", "/spillway/docs/faults.md", "/spillway/examples/inventory/spillway.yaml", "/spillway/environment.yml") {
+		for _, end := range append(ends, "/spillway/README.md", "/spillway/docs/reference/faults.md", "/spillway/examples/inventory/spillway.yaml", "/spillway/environment.yml") {
 			if !strings.Contains(inside, end+"\n") {
 				t.Errorf("%s has no %s", name, end)
 			}

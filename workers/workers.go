@@ -34,7 +34,7 @@ import (
 	"spillway/workers/service"
 )
 
-// Config configures a [Pool]. The caller validates it; docs/profile.md lists the ranges.
+// Config configures a [Pool]. The caller validates it; docs/reference/profile.md lists the ranges.
 type Config struct {
 	Base        *event.Clock // the run's clock; all times are offsets from its start
 	Driver      broker.Driver

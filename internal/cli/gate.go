@@ -85,7 +85,7 @@ There are also four tail metrics. Each fails the gate if it is worse by more tha
 
 With --base, a service is also judged by its statements, rows, blocks, commits, publishes, CPU time
 and memory, as soon as they repeat, and by the first percentile of its latency. A busy machine then
-invalidates no run, and a pass names what noise left open. See docs/gate-reference.md.
+invalidates no run, and a pass names what noise left open. See docs/reference/gate.md.
 
 spillway's own CPU time and allocations are shown with --verbose, and judged only with --own-cost.
 

@@ -86,13 +86,13 @@ func TestMan_createsTheDirectory(t *testing.T) {
 
 func TestCommandsPageIsTheCommittedOne(t *testing.T) {
 	t.Parallel()
-	const path = "../../docs/commands.md"
+	const path = "../../docs/reference/commands.md"
 	page := commandsPage(t)
 	if *update {
 		must.Do(t, os.WriteFile(path, []byte(page), 0o644))
 	}
 	if string(must.Get(os.ReadFile(path))(t)) != page {
-		t.Errorf("docs/commands.md is out of date; run: go test ./internal/cli -run %s -update", t.Name())
+		t.Errorf("docs/reference/commands.md is out of date; run: go test ./internal/cli -run %s -update", t.Name())
 	}
 }
 

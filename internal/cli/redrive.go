@@ -58,7 +58,7 @@ results.
 
 Messages from other producers keep their body, properties, headers and original routing key, and
 reach only the --to queue. If the broker cannot guarantee that, nothing is moved. A message that is
-too large for the broker is skipped and reported. See docs/redrive-reference.md.
+too large for the broker is skipped and reported. See docs/reference/redrive.md.
 
 --remove deletes the selected messages instead, for example those that a run left in the parking
 queue of your own service.

@@ -26,7 +26,7 @@ import (
 	"spillway/workers/retry"
 )
 
-var update = flag.Bool("update", false, "add new names to testdata/released.txt, and write docs/commands.md")
+var update = flag.Bool("update", false, "add new names to testdata/released.txt, and write docs/reference/commands.md")
 
 // TestReleasedNames compares the names that users write into scripts, profiles, queries and
 // thresholds with testdata/released.txt. Lines of that file are added, never changed or removed.
@@ -186,11 +186,11 @@ func metricLines(t *testing.T) (lines []string) {
 
 var findingRow = regexp.MustCompile("(?m)^\\| `([a-z-]+)` \\|")
 
-// findingLines lists the codes of docs/findings.md, which a test in package verdict compares with
+// findingLines lists the codes of docs/reference/findings.md, which a test in package verdict compares with
 // the codes that the source emits.
 func findingLines(t *testing.T) (lines []string) {
 	t.Helper()
-	page := must.Get(os.ReadFile("../../docs/findings.md"))(t)
+	page := must.Get(os.ReadFile("../../docs/reference/findings.md"))(t)
 	for _, row := range findingRow.FindAllSubmatch(page, -1) {
 		lines = append(lines, "finding "+string(row[1]))
 	}

@@ -155,13 +155,13 @@ func TestService_requeueLoopMissesAmplificationThreshold(t *testing.T) {
 	stackServers(t, env).discard(t, r.Run.ID)
 }
 
-// The test follows docs/existing.md, and the steps of docs/service.md that it refers to, with the
+// The test follows docs/guides/existing.md, and the steps of docs/guides/service.md that it refers to, with the
 // example as the user's service: its queues exist on a broker, and its binary is in spillway's
 // working directory.
 func TestService_documentedWalkthrough(t *testing.T) {
 	t.Parallel()
 	long(t)
-	blocks, steps := pageBlocks(t, "existing.md"), pageBlocks(t, "service.md")
+	blocks, steps := pageBlocks(t, "guides/existing.md"), pageBlocks(t, "guides/service.md")
 	example := filepath.Dir(inventoryExample(t, change{"definitions.json", `"routing_key": "order.created"`, `"routing_key": "order.*"`})[1])
 	s, vhost := sharedServers(t).vhost(t)
 	s.define(t, vhost, filepath.Join(example, "definitions.json"))

@@ -195,7 +195,7 @@ var keyTable = []Field{
 	{Path: "workers.scale.hold", Doc: "Scale-down delay: one worker is removed after fewer workers have been sufficient for this long.", Default: "30s", Range: above(0, maxSeconds)},
 
 	{Path: "effect", Doc: "Side effect that a handler has outside the database before it commits. No transaction covers both."},
-	{Path: "effect.kind", Doc: "Type of side effect. http: a request to an HTTP endpoint. command: a program of yours that receives each delivery (see docs/effects.md).", Default: EffectNone, Choices: []string{EffectNone, EffectHTTP, EffectCommand}},
+	{Path: "effect.kind", Doc: "Type of side effect. http: a request to an HTTP endpoint. command: a program of yours that receives each delivery (see docs/reference/effects.md).", Default: EffectNone, Choices: []string{EffectNone, EffectHTTP, EffectCommand}},
 	{Path: "effect.command", Doc: "For command: the program and its arguments. One process is started per concurrent handler, without a shell."},
 	{Path: "effect.command[]", Doc: "The program or one argument.", Required: true},
 	{Path: "effect.url", Doc: "For http: the URL to POST to. If empty, spillway starts a built-in endpoint and audits its record of effects; effects at any other URL are not verified. A remote host requires --allow-host."},
@@ -295,7 +295,7 @@ var keyTable = []Field{
 	{Path: "redrive.rate", Doc: "Rate at which parked messages are moved back. 0 disables the redrive.", Unit: "messages/s", Default: "0", Range: from(0, 1_000_000)},
 	{Path: "redrive.stop_share", Doc: "The redrive stops when more than this fraction of the moved messages is parked again. 0 disables this check.", Default: "0.5", Range: from(0, 1)},
 
-	{Path: "faults", Doc: "Faults to inject during the measured load. docs/faults.md describes each kind."},
+	{Path: "faults", Doc: "Faults to inject during the measured load. docs/reference/faults.md describes each kind."},
 	{Path: "faults[].kind", Doc: "Type of fault.", Required: true, Choices: faultKindNames()},
 	{Path: "faults[].from", Doc: "Start of the fault, relative to the start of the measured load.", Required: true, Range: from(0, maxSeconds)},
 	{Path: "faults[].for", Doc: "Duration of the fault.", Required: true, Range: above(0, maxSeconds)},

@@ -14,7 +14,7 @@ import (
 
 func TestProfilePageIsTheCommittedOne(t *testing.T) {
 	t.Parallel()
-	path := filepath.Join("..", "..", "docs", "profile.md")
+	path := filepath.Join("..", "..", "docs", "reference", "profile.md")
 	page := profilePage()
 	if *update {
 		must.Do(t, os.WriteFile(path, []byte(page), 0o644))
@@ -53,13 +53,13 @@ workers:
 - A size in bytes may have a unit: '4kB' is 4,000 bytes, and '4KiB' is 4,096.
 - Ranges include both ends unless they say "above". For a list, the unit and range apply to each item.
 - Unknown keys are errors. Some combinations of valid keys are rejected, too; the error names the key to change.
-- [profile.schema.json](profile.schema.json) gives an editor the same information, and
+- [profile.schema.json](../profile.schema.json) gives an editor the same information, and
   [faults.md](faults.md) describes each kind of fault.
 `
 
 const tableHead = "| key | type | default | unit | range | meaning |\n|---|---|---|---|---|---|\n"
 
-// profilePage renders docs/profile.md: the top-level values, then one table per section.
+// profilePage renders docs/reference/profile.md: the top-level values, then one table per section.
 func profilePage() string {
 	var links []string
 	var top, sections strings.Builder

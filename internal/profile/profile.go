@@ -7,7 +7,7 @@
 //
 // The yaml tags of the structs define the keys. The key table in fields.go holds each key's
 // default, range, choices and documentation, and drives decoding, validation, the JSON Schema and
-// docs/profile.md. The package does not depend on servers or results.
+// docs/reference/profile.md. The package does not depend on servers or results.
 package profile
 
 import (
@@ -16,7 +16,7 @@ import (
 	"time"
 )
 
-// Profile describes one experiment. The defaults are in fields.go, and docs/profile.md lists them.
+// Profile describes one experiment. The defaults are in fields.go, and docs/reference/profile.md lists them.
 type Profile struct {
 	Name        string            `yaml:"name"`        // letters, digits, dashes; required
 	Description string            `yaml:"description"` // what the profile shows, in a paragraph

@@ -104,11 +104,11 @@ func TestTheFaultKindsAreKnownByName(t *testing.T) {
 	}
 }
 
-// TestTheTableOfFaultsIsTheCommittedOne checks docs/faults.md against the table, from which its
+// TestTheTableOfFaultsIsTheCommittedOne checks docs/reference/faults.md against the table, from which its
 // middle part is generated.
 func TestTheTableOfFaultsIsTheCommittedOne(t *testing.T) {
 	t.Parallel()
-	path := filepath.Join("..", "..", "docs", "faults.md")
+	path := filepath.Join("..", "..", "docs", "reference", "faults.md")
 	text := must.Get(os.ReadFile(path))(t)
 	const begin, end = "<!-- made from internal/profile/faultkind.go by make schema -->\n", "<!-- end -->\n"
 	head, rest, found := strings.Cut(string(text), begin)

@@ -21,7 +21,7 @@ import (
 // its text is kept.
 var otherPageLink = regexp.MustCompile(`\[([^\[\]]+)\]\([^()#]+\.md\)`)
 
-// definitions returns docs/measurement.md as HTML. Headings and table rows get ids from
+// definitions returns docs/reference/measurement.md as HTML. Headings and table rows get ids from
 // definitionID, so that the report can link to them. A row's id comes from its first cell. If
 // several would have the same id, only the first gets it.
 func definitions() (template.HTML, error) {
@@ -72,7 +72,7 @@ func plainText(n ast.Node, source []byte) string {
 
 var notInIDs = regexp.MustCompile(`[^a-z0-9_]+`)
 
-// definitionID returns the HTML id for a heading of docs/measurement.md, or the first cell of a
+// definitionID returns the HTML id for a heading of docs/reference/measurement.md, or the first cell of a
 // row.
 func definitionID(label string) string {
 	return "def-" + strings.Trim(notInIDs.ReplaceAllString(strings.ToLower(label), "-"), "-")

@@ -12,7 +12,7 @@ type Figure struct {
 	Name       string
 	Path       string // path in result.json; it also determines the format
 	Unit       string // such as messages/s; "" if the formatted value includes it
-	Definition string // a heading, or the first cell of a row, of docs/measurement.md
+	Definition string // a heading, or the first cell of a row, of docs/reference/measurement.md
 }
 
 // noValue stands in a table for a value that one run lacks.

@@ -268,7 +268,7 @@ type Process struct {
 	GCPauseMaxSeconds         *float64 `json:"gc_pause_max_seconds"`    // since the process started
 
 	// The following fields cover the measured load. They are null, and GOMAXPROCS is 0, if the run
-	// ended before it. The validity limits are in docs/measurement.md.
+	// ended before it. The validity limits are in docs/reference/measurement.md.
 	GOMAXPROCS              int      `json:"gomaxprocs"`
 	CPUShareOfMachine       *float64 `json:"cpu_share_of_machine"`    // own CPU time / capacity of all CPUs
 	CPUShareOfGOMAXPROCS    *float64 `json:"cpu_share_of_gomaxprocs"` // own CPU time / capacity of GOMAXPROCS CPUs

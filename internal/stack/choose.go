@@ -88,7 +88,7 @@ func chooseAttached(ctx context.Context, o Options) (*Selection, error) {
 }
 
 // Remedy is the advice for when no source is usable.
-const Remedy = "put the servers on PATH (see docs/servers.md), start a Docker engine, or give the addresses of your own servers with --uri and --postgres"
+const Remedy = "put the servers on PATH (see docs/reference/servers.md), start a Docker engine, or give the addresses of your own servers with --uri and --postgres"
 
 // Candidate is a source of servers, and whether it is usable on this machine.
 type Candidate struct {

@@ -1,6 +1,6 @@
 package validate_test
 
-// section is a group of findings in docs/findings.md.
+// section is a group of findings in docs/reference/findings.md.
 type section struct {
 	title, intro string
 	entries      []entry
@@ -17,11 +17,11 @@ const pageHead = "# Findings\n\n" +
 	"which outranks a missed threshold or expectation (3). A [drill](drill.md) of your own service applies its own\n" +
 	"criteria: if it passes, the errors of its run become warnings. Searches, sweeps, plans and gates add no codes.\n"
 
-// catalogue is the source of docs/findings.md.
+// catalogue is the source of docs/reference/findings.md.
 var catalogue = []section{
 	{
 		title: "Violated guarantees",
-		intro: "These fail the run with exit code 4. [`spillway explain`](explain.md) shows the timelines of lost and " +
+		intro: "These fail the run with exit code 4. [`spillway explain`](../guides/explain.md) shows the timelines of lost and " +
 			"duplicated messages.",
 		entries: []entry{
 			{
@@ -452,7 +452,7 @@ var catalogue = []section{
 	},
 	{
 		title: "Observation of your own service",
-		intro: "These report what spillway could not observe or check in a run of [your own service](service.md). They do" +
+		intro: "These report what spillway could not observe or check in a run of [your own service](../guides/service.md). They do" +
 			" not affect the verdict.",
 		entries: []entry{
 			{
@@ -463,7 +463,7 @@ var catalogue = []section{
 			},
 			{
 				"statements-unread", "info",
-				"The service's [statements](gate-reference.md#what-is-counted) could not be counted, so their numbers in `work` are null.",
+				"The service's [statements](gate.md#what-is-counted) could not be counted, so their numbers in `work` are null.",
 				"Fix the cause in the message, or use a server that spillway starts.",
 			},
 			{

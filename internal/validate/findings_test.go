@@ -17,15 +17,15 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-var update = flag.Bool("update", false, "rewrite docs/findings.md")
+var update = flag.Bool("update", false, "rewrite docs/reference/findings.md")
 
 const (
 	internalDir  = ".."
-	findingsPage = "../../docs/findings.md"
+	findingsPage = "../../docs/reference/findings.md"
 )
 
 // TestFindingsPageIsTheCommittedOne checks the catalogue against the code that emits findings, and
-// docs/findings.md against the catalogue.
+// docs/reference/findings.md against the catalogue.
 func TestFindingsPageIsTheCommittedOne(t *testing.T) {
 	t.Parallel()
 	listed := map[string]entry{}
@@ -58,7 +58,7 @@ func TestFindingsPageIsTheCommittedOne(t *testing.T) {
 		must.Do(t, os.WriteFile(findingsPage, []byte(want), 0o644))
 	}
 	if got := must.Get(os.ReadFile(findingsPage))(t); string(got) != want {
-		t.Error("docs/findings.md differs from the catalogue; run `go test ./internal/validate -update`")
+		t.Error("docs/reference/findings.md differs from the catalogue; run `go test ./internal/validate -update`")
 	}
 }
 

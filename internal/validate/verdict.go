@@ -5,7 +5,7 @@
 // message. An interrupted run without errors passes, but has its own exit code so that a script
 // does not mistake it for a complete run.
 //
-// docs/findings.md lists every finding code.
+// docs/reference/findings.md lists every finding code.
 package validate
 
 import (

@@ -169,7 +169,7 @@ func TestThePageOfBrokersIsReadInFiveMinutes(t *testing.T) {
 		t.Errorf("%d links for %d lines", len(links), len(tableScenarios()))
 	}
 	for _, link := range links {
-		if _, err := os.Stat(filepath.Join("docs", link[1])); err != nil {
+		if _, err := os.Stat(filepath.Join("docs", "design", link[1])); err != nil {
 			t.Error(err)
 		}
 	}

@@ -17,7 +17,7 @@ import (
 //go:embed brokers.tmpl
 var brokersText string
 
-var brokersFile = filepath.Join("docs", "brokers.md")
+var brokersFile = filepath.Join("docs", "design", "brokers.md")
 
 // page renders the study. It claims no difference or mistake that the runs do not prove.
 func (s *study) page() (string, error) {

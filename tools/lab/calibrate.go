@@ -29,7 +29,7 @@ func tappedLoads() []tappedLoad {
 }
 
 // calibrateMeasures compares spillway's measures with the observer's. Its table is printed, and not
-// written to docs/evidence.md.
+// written to docs/design/evidence.md.
 func calibrateMeasures(ctx context.Context, o options) (table string, complete bool, err error) {
 	wanted, err := pick(o, tappedLoads(), func(c tappedLoad) string { return c.name })
 	if err != nil {

@@ -52,10 +52,10 @@ func TestGatesOverQuietRunsAreRight(t *testing.T) {
 // Targets are checked by the tool's exit code; the page has only figures.
 func TestEvidencePage_hasNoGrades(t *testing.T) {
 	t.Parallel()
-	page := string(must.Get(os.ReadFile("../../docs/evidence.md"))(t))
+	page := string(must.Get(os.ReadFile("../../docs/design/evidence.md"))(t))
 	for _, grade := range []string{" met |", missed, undecided, "left out:"} {
 		if strings.Contains(page, grade) {
-			t.Errorf("docs/evidence.md contains %q", grade)
+			t.Errorf("docs/design/evidence.md contains %q", grade)
 		}
 	}
 }

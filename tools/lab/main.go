@@ -1,7 +1,7 @@
 // Lab measures spillway itself: its speed, its memory, and the error rates of gate, search and
 // plan. It also compares retry strategies and brokers.
 //
-// Each command writes a table to docs/evidence.md, except brokers, which writes its own page, and
+// Each command writes a table to docs/design/evidence.md, except brokers, which writes its own page, and
 // calibrate and installed, which only print. Lab starts no server: it uses a running stack. An
 // interrupted command resumes when it is called again.
 //
@@ -38,7 +38,7 @@ type options struct {
 }
 
 // command is a subcommand. It returns a table, which is printed. If complete is true, run also
-// writes the table to docs/evidence.md; a command that writes its own page returns false.
+// writes the table to docs/design/evidence.md; a command that writes its own page returns false.
 type command func(ctx context.Context, o options) (table string, complete bool, err error)
 
 func main() {

@@ -98,7 +98,7 @@ func runTapped(ctx context.Context, p *profile.Profile) (*result.Result, tap.Log
 	return r, log, nil
 }
 
-// clockAtStart is what the run's clock reads when the load starts (docs/measurement.md). spillway
+// clockAtStart is what the run's clock reads when the load starts (docs/reference/measurement.md). spillway
 // counts retries in bins that start at 0 on that clock, and are one second wide with a tier of 5 s
 // or more. The observer's bins must line up with those, since a few milliseconds move a burst into
 // another bin. They are therefore aligned by the first due time; the first publish comes too late.

@@ -22,7 +22,7 @@ const (
 )
 
 // retryStudies returns the studies, each of which compares its settings with its first one. The
-// table of the first study goes to docs/evidence.md.
+// table of the first study goes to docs/design/evidence.md.
 func retryStudies() []benchmark {
 	strategies := func(load int) (all []side) {
 		for _, strategy := range []string{"ttl-tiers", "delayed-retry", "message-ttl", "sleep", "requeue"} {

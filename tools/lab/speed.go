@@ -115,13 +115,13 @@ func endToEnd(strategy string, skus int) side {
 	return spillwaySide(strategy, "backlog", changes...)
 }
 
-// speedFile holds the raw data of the speed table in docs/evidence.md.
+// speedFile holds the raw data of the speed table in docs/design/evidence.md.
 const speedFile = "results/baselines/speed.json"
 
 // onPage names the benchmarks that users decide by. The others only guard against regressions.
 var onPage = regexp.MustCompile(`^(perftest.*|schedule|goodput|lead|service-(watched|limited)|proxy-.*)$`)
 
-// speed measures the benchmarks. It writes docs/evidence.md itself, so that the rows that were not
+// speed measures the benchmarks. It writes docs/design/evidence.md itself, so that the rows that were not
 // measured this time are kept.
 func speed(ctx context.Context, o options) (table string, complete bool, err error) {
 	wanted, err := pick(o, benchmarks(), benchmark.String)
@@ -140,7 +140,7 @@ func speed(ctx context.Context, o options) (table string, complete bool, err err
 	return table, false, errors.Join(err, tableErr)
 }
 
-// writeSpeed writes the measurements of onPage to docs/evidence.md and speedFile. Unless replaceAll
+// writeSpeed writes the measurements of onPage to docs/design/evidence.md and speedFile. Unless replaceAll
 // is set, the saved rows of other benchmarks are kept.
 func writeSpeed(measured records, replaceAll bool) error {
 	if !replaceAll {

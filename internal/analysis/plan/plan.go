@@ -6,7 +6,7 @@
 // the simulation in package sim and the formulas in package queueing, and disagreements are
 // reported. BuildInstances plans a user's service from measured throughput alone. A Check compares
 // a plan with a real run. Apart from reading result files, the package is pure.
-// docs/plan-reference.md lists what the model ignores.
+// docs/reference/plan.md lists what the model ignores.
 //
 // Invariants:
 //   - Only a run that saturated a server shows that server's limit. A plan that needs more than any

@@ -116,7 +116,7 @@ func TestAPlanForAnOutage(t *testing.T) {
 
 func TestDocsShowARecordedAnswer(t *testing.T) {
 	t.Parallel()
-	golden.Shown(t, "../../../docs/plan-reference.md", "outage.screen.txt")
+	golden.Shown(t, "../../../docs/reference/plan.md", "outage.screen.txt")
 }
 
 func TestABreakerNeedsNoTiers(t *testing.T) {

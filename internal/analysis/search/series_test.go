@@ -129,7 +129,7 @@ func TestBrokenGuaranteeEndsASearch(t *testing.T) {
 
 func TestDocsShowRecordedAnswer(t *testing.T) {
 	t.Parallel()
-	golden.Shown(t, "../../../docs/search-reference.md", "rates.screen.txt")
+	golden.Shown(t, "../../../docs/reference/search.md", "rates.screen.txt")
 }
 
 // TestBusyMachineIsNotTheSystemsLimit uses runs that are valid although spillway lagged, as with

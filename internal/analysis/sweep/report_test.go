@@ -315,7 +315,7 @@ func TestReportsForPeopleAndPrograms(t *testing.T) {
 	final(t, r, 1.1, 0.9)
 	golden.Equal(t, "undecided.txt", golden.Written(t, r.Text))
 	golden.Equal(t, "undecided.screen.txt", r.Screen(0).Text(0))
-	// docs/sweep-reference.md shows this with its command, so a profile must accept every combination.
+	// docs/reference/sweep.md shows this with its command, so a profile must accept every combination.
 	r = read([]profile.Axis{prefetch, concurrency}, measured(90, 4000, 1), measured(440, 900, 1), measured(480, 700, 1), measured(500, 21, 1), measured(480, 750, 1), measured(500, 30, 1))
 	final(t, r, 1.4, 1.5, 1.3, 1.6, 1.4, 1.5)
 	golden.Equal(t, "recommended.screen.txt", r.Screen(0).Text(0))

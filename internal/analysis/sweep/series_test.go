@@ -116,7 +116,7 @@ func TestRetryTiers(t *testing.T) {
 
 func TestDocsShowRecordedAnswer(t *testing.T) {
 	t.Parallel()
-	golden.Shown(t, "../../../docs/sweep-reference.md", "recommended.screen.txt")
+	golden.Shown(t, "../../../docs/reference/sweep.md", "recommended.screen.txt")
 }
 
 // The cell that runs first keeps up. The other is shortened, and counts in full only if the first is ruled out later.

@@ -102,7 +102,7 @@ func addUser(t *testing.T, uri, name string, onTopics, onGroups []kadm.ACLOperat
 	return u.String()
 }
 
-// documentedACLs returns the operations listed in docs/kafka.md.
+// documentedACLs returns the operations listed in docs/reference/kafka.md.
 func documentedACLs() (onTopics, onGroups []kadm.ACLOperation) {
 	return []kadm.ACLOperation{kadm.OpCreate, kadm.OpRead, kadm.OpWrite, kadm.OpDelete}, []kadm.ACLOperation{kadm.OpRead, kadm.OpDelete}
 }

@@ -62,7 +62,7 @@ func TestBlock(t *testing.T) {
 	}
 }
 
-// TestBlock_quorumQueueTakesAtMostOnceDeadLetters guards what docs/faults.md says about the broker.
+// TestBlock_quorumQueueTakesAtMostOnceDeadLetters guards what docs/reference/faults.md says about the broker.
 func TestBlock_quorumQueueTakesAtMostOnceDeadLetters(t *testing.T) {
 	t.Parallel()
 	b, blocker := usersQueue(t, amqp.Table{"x-queue-type": "quorum"})

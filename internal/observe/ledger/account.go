@@ -11,7 +11,7 @@ import (
 // maxSamples bounds the sequence numbers listed for each violated guarantee.
 const maxSamples = 10
 
-// Account is the final state of every message, counted over distinct ids. docs/measurement.md
+// Account is the final state of every message, counted over distinct ids. docs/reference/measurement.md
 // defines each count.
 type Account struct {
 	Offered, Shed                        int64

@@ -1,6 +1,6 @@
 // Package stages splits a message's sojourn time, from when it was due until it took effect, into
 // stages, and sums how long handlers and publishes were busy. It only observes events;
-// docs/measurement.md describes the method.
+// docs/reference/measurement.md describes the method.
 //
 // Invariants: no stage is negative, and the stages of a message add up to its sojourn time,
 // regardless of event order and clock error. Memory is constant, except for one history per message

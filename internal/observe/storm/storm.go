@@ -32,7 +32,7 @@ const (
 	Undecided Outcome = "undecided"
 )
 
-// Parameters of the outcomes' definitions; see docs/measurement.md.
+// Parameters of the outcomes' definitions; see docs/reference/measurement.md.
 const (
 	ageFactor    = 3                      // the age bound is this multiple of the pre-fault p99 of the oldest age
 	ageFloor     = 250 * time.Millisecond // minimum age bound

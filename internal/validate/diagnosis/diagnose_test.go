@@ -252,10 +252,10 @@ func TestCauses_haveCodeCountAndRemedy(t *testing.T) {
 
 func TestEveryCodeIsDocumented(t *testing.T) {
 	t.Parallel()
-	page := string(must.Get(os.ReadFile("../../../docs/diagnoses.md"))(t))
+	page := string(must.Get(os.ReadFile("../../../docs/reference/diagnoses.md"))(t))
 	for _, code := range result.DiagnosisCodes() {
 		if !strings.Contains(page, "| `"+code+"` |") {
-			t.Errorf("docs/diagnoses.md has no row for %s", code)
+			t.Errorf("docs/reference/diagnoses.md has no row for %s", code)
 		}
 	}
 }

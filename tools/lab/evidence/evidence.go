@@ -1,4 +1,4 @@
-// Package evidence writes tables of measurements to docs/evidence.md.
+// Package evidence writes tables of measurements to docs/design/evidence.md.
 package evidence
 
 import (
@@ -10,7 +10,7 @@ import (
 )
 
 // Page is the path of the page, relative to the repository.
-const Page = "docs/evidence.md"
+const Page = "docs/design/evidence.md"
 
 var errMarks = errors.New("lacks the marks")
 

@@ -124,25 +124,6 @@ func (s *Series) RunSuite(ctx context.Context, suite *Suite, drills []ServiceDri
 	}
 }
 
-// pairing returns how the writes of a drill are compared, or nil if they are not.
-func (s *Series) pairing(ctx context.Context, suite *Suite, d *ServiceDrill, p *profile.Profile) *writes.Pairing {
-	if suite.calm == nil {
-		suite.calm = &calmRuns{controls: map[*writes.Tally]*writes.Tally{}}
-	}
-	switch {
-	case !p.ComparesWrites() || d.Name == reordering: // the order decides what its messages write
-		return nil
-	case d.Name == steadyLoad:
-		return &writes.Pairing{Record: func(t *writes.Tally) { suite.calm.twins = []*writes.Tally{t} }} // the last attempt counts
-	}
-	steady := suite.results[steadyLoad]
-	refuses := steady != nil && steady.Messages.WithoutEffect != nil && *steady.Messages.WithoutEffect > 0
-	return &writes.Pairing{Refuses: refuses, Twins: twinsOf{suite.calm, p, func(job Job) Outcome {
-		s.Log("drill %s: running %s to compare the writes", d.Name, job.Name)
-		return s.Runner.Run(ctx, job, filepath.Join(s.Dir, DirTwins, job.Name))
-	}}}
-}
-
 func wasInterrupted(o Outcome) bool { return o.ExitCode == result.ExitInterrupted }
 
 func stepText(i, total int, name string) string {

@@ -1,7 +1,6 @@
 package result
 
 import (
-	"fmt"
 	"slices"
 
 	"spillway/internal/profile"
@@ -76,27 +75,4 @@ func MessagesText(n int) string {
 		return "1 message"
 	}
 	return countText(int64(n)) + " messages"
-}
-
-// whyUneven explains the first source whose number of effects varies in a way that the check cannot judge.
-func (j checker) whyUneven(matters func(e *Effects, perMessage int) bool) string {
-	for _, e := range j.r.Counted() {
-		switch perMessage := j.p.Service.Done.PerMessage.Of(e.Source); {
-		case !matters(&e, perMessage):
-		case perMessage > 0:
-			return "some effects in " + SourceText(e.Source) + " were not found, but the broker may still hold their messages"
-		default:
-			return fmt.Sprintf("a message had %d to %d effects in %s, so only identical ones count as a defect; if the number should be fixed, set service.done.per_message.%s",
-				e.Fewest, e.Most, SourceText(e.Source), e.Source)
-		}
-	}
-	return ""
-}
-
-// mayLack reports whether messages have fewer effects than others, and nothing says whether they may.
-func (j checker) mayLack(e *Effects, perMessage int) bool {
-	if e.Fewest == 0 && j.p.Expect.WithoutEffect != nil {
-		return e.Uneven(perMessage)
-	}
-	return e.Fewest < max(perMessage, e.Most) && (perMessage == 0 || e.Fewest < perMessage && j.m.MissingEffects == 0)
 }

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"errors"
-	"strings"
 
 	"spillway/internal/result"
 )
@@ -15,5 +14,5 @@ func strictExit(checks result.Checks) error {
 	if len(names) == 0 {
 		return nil
 	}
-	return &exitError{result.ExitInvalid, errors.New("--strict: " + strings.TrimPrefix(result.NotChecked(names), "; "))}
+	return &exitError{result.ExitInvalid, errors.New("--strict: " + result.NotCheckedClause(names))}
 }

@@ -84,14 +84,6 @@ func metricReasons(rows []compare.RowSummary) (lines []string) {
 	return lines
 }
 
-// splitHeadline separates the verdict from a headline such as "PASS  steady: no regression".
-func splitHeadline(headline string) (verdict, rest string) {
-	if verdict, rest, ok := strings.Cut(headline, "  "); ok {
-		return verdict, rest
-	}
-	return "NO VERDICT", headline
-}
-
 // sides holds the compared runs and their names on the page.
 type sides struct {
 	nameA, nameB string

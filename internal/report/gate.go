@@ -2,7 +2,6 @@ package report
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -15,10 +14,13 @@ import (
 // its limit.
 func gatePage(a *gate.Answer, links linker) *answerPage {
 	p := &answerPage{Class: cmp.Or(outcomeClasses[string(a.Status)], "warn"), Next: nextOf(a.NextWhy, a.Next)}
-	verdict, headline := splitHeadline(a.Headline)
-	clauses := strings.Split(headline, "; ") // the outcome, and then each reason
-	p.Verdict, p.Headline, p.NextFirst = verdict, clauses[0], a.Status != gate.Pass
-	p.Details = gateReasons(append(clauses[1:], a.Certainty))
+	verdict, outcome, reasons := a.HeadlineParts()
+	p.Verdict, p.Headline, p.NextFirst = verdict, outcome, a.Status != gate.Pass
+	for _, clause := range append(reasons, a.Certainty) {
+		if clause != "" {
+			p.Details = append(p.Details, sentence(clause))
+		}
+	}
 	if a.Status == gate.Broken {
 		explainBreach(p, a, links)
 	}
@@ -26,7 +28,7 @@ func gatePage(a *gate.Answer, links linker) *answerPage {
 		withdrawOutcomes(a)
 	}
 	for _, c := range a.Checks { // their table has the reasons
-		dropNotesOn(a, c.Name)
+		a.DropNotesOn(c.Name)
 	}
 	s := sides{"baseline", "candidate", a.Baseline, a.Candidate, a.Paired, a.Interval}
 	var rows []compare.RowSummary
@@ -47,26 +49,8 @@ func withdrawOutcomes(a *gate.Answer) {
 	for i := range a.Metrics {
 		m := &a.Metrics[i]
 		m.Outcome, m.Limit, m.WorseBy, m.Allowed = "not judged", nil, noValue, noValue
-		dropNotesOn(a, m.Metric)
+		a.DropNotesOn(m.Metric)
 	}
-}
-
-// dropNotesOn removes the notes that give the reason of a check, which begin "name (status)".
-func dropNotesOn(a *gate.Answer, name string) {
-	a.Notes = slices.DeleteFunc(a.Notes, func(note string) bool { return strings.HasPrefix(note, name+" (") })
-}
-
-// idClause matches the clauses in which the finding of a violation lists its messages.
-var idClause = regexp.MustCompile("^(x-seq |first ids |run `spillway explain)")
-
-// gateReasons returns clauses as sentences, without lists of messages.
-func gateReasons(clauses []string) (reasons []string) {
-	for _, clause := range clauses {
-		if clause != "" && !idClause.MatchString(clause) {
-			reasons = append(reasons, sentence(clause))
-		}
-	}
-	return reasons
 }
 
 // explainBreach gives the cause and the fix from the first run of the candidate that broke a

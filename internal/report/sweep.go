@@ -59,8 +59,7 @@ func newSweepView(r *sweep.Report) *sweepView {
 		Reasons: append(r.FinalLines(), r.Reasons()...), Across: heat.Across, Down: heat.Down,
 		Fixed: heat.Fixed, Columns: heat.Columns, Head: table[0], Legend: r.Legend(), Notes: r.Notes(),
 	}
-	v.Verdict, v.Title = splitHeadline(r.Headline())
-	v.Title = inWords(v.Title)
+	v.Verdict, v.Title = r.Verdict(), inWords(r.Conclusion())
 	outcome, _ := r.Outcome()
 	v.Class = map[sweep.Outcome]string{sweep.Recommended: "good", sweep.Undecided: "warn", sweep.None: "bad"}[outcome]
 	for i, cells := range table[1:] {

@@ -89,13 +89,21 @@ func (r *Result) Unchecked() []string { return r.Checks.Unchecked() }
 // NotChecked returns the end of a verdict's first line, such as "; acks and order not checked", or ""
 // without names.
 func NotChecked(names []string) string {
+	if len(names) == 0 {
+		return ""
+	}
+	return "; " + NotCheckedClause(names)
+}
+
+// NotCheckedClause is NotChecked without the semicolon.
+func NotCheckedClause(names []string) string {
 	switch last := len(names) - 1; last {
 	case -1:
 		return ""
 	case 0:
-		return "; " + Plain(names[0]) + " not checked"
+		return Plain(names[0]) + " not checked"
 	default:
-		return "; " + Plain(strings.Join(names[:last], ", ")+" and "+names[last]) + " not checked"
+		return Plain(strings.Join(names[:last], ", ")+" and "+names[last]) + " not checked"
 	}
 }
 

@@ -5,7 +5,9 @@ package format
 import (
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
+	"strings"
 
 	"spillway/internal/result"
 )
@@ -67,3 +69,9 @@ func Bytes(n float64) string {
 
 // Exact formats a number without rounding, grouping or an exponent, for flags and directory names.
 func Exact(x float64) string { return strconv.FormatFloat(x, 'f', -1, 64) }
+
+// Clauses joins the texts that are not empty with semicolons, which replace their full stops.
+func Clauses(texts ...string) string {
+	texts = slices.DeleteFunc(slices.Clone(texts), func(text string) bool { return text == "" })
+	return strings.ReplaceAll(strings.Join(texts, "; "), ".; ", "; ")
+}

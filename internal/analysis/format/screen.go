@@ -3,7 +3,6 @@ package format
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"unicode/utf8"
 
 	"spillway/internal/result"
@@ -57,6 +56,5 @@ func longest(lines []string) (n int) {
 
 // List returns a field that joins the non-empty items. It is left out of a screen without any.
 func List(label string, lines int, items ...string) result.Field {
-	items = slices.DeleteFunc(slices.Clone(items), func(item string) bool { return item == "" })
-	return result.Field{Label: label, Text: strings.ReplaceAll(strings.Join(items, "; "), ".; ", "; "), Lines: lines}
+	return result.Field{Label: label, Text: Clauses(items...), Lines: lines}
 }

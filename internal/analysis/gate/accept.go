@@ -7,7 +7,6 @@ import (
 
 	"spillway/internal/analysis/format"
 	"spillway/internal/profile"
-	"spillway/internal/result"
 )
 
 // AcceptTrailer is the key of the commit trailer that accepts the slowdown of a change.
@@ -77,16 +76,13 @@ func (r *Report) howToAccept() string {
 	return `if the slowdown is intended, end a commit message with "` + AcceptTrailer + `: REASON"`
 }
 
-// changeFields returns the fields of a screen about the revisions that were compared.
-func (r *Report) changeFields() []result.Field {
-	return []result.Field{format.List("Accepted", 2, r.AcceptedFor...), format.List("To accept", 2, r.howToAccept()), format.List("Base", 2, r.Base)}
-}
-
-// changeNotes is changeFields for the full answer.
+// changeNotes returns the notes about the revisions that were compared.
 func (r *Report) changeNotes() (out []string) {
-	for _, f := range r.changeFields() {
-		if f.Text != "" {
-			out = append(out, strings.ToLower(f.Label)+": "+f.Text)
+	for _, note := range []struct{ label, text string }{
+		{"accepted", format.Clauses(r.AcceptedFor...)}, {"to accept", r.howToAccept()}, {"base", format.Clauses(r.Base)},
+	} {
+		if note.text != "" {
+			out = append(out, note.label+": "+note.text)
 		}
 	}
 	return out

@@ -1,6 +1,12 @@
 package gate
 
-import "spillway/internal/analysis/compare"
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"spillway/internal/analysis/compare"
+)
 
 // Answer is the output of `gate --json` and the content of answer.json.
 type Answer struct {
@@ -42,8 +48,11 @@ type CheckAnswer struct {
 func (r *Report) Answer(dir string) *Answer {
 	c := r.Comparison.Summary(dir)
 	a := &Answer{
-		Command: "gate", Name: r.Name, Status: r.Status, Headline: r.Headline(), Certainty: r.Certainty(), Paired: c.Paired,
+		Command: "gate", Name: r.Name, Status: r.Status, Headline: r.Headline(), Paired: c.Paired,
 		Baseline: c.A, Candidate: c.B, Interval: c.Interval, Metrics: []MetricAnswer{}, Notes: append([]string{}, r.notes()...),
+	}
+	if certainty := r.Certainty(); certainty != "" {
+		a.Certainty = "Confidence: " + certainty
 	}
 	for _, check := range r.Checks {
 		if check.Row == nil {
@@ -72,4 +81,24 @@ func (c *Check) limit() *float64 {
 	default:
 		return compare.Finite(c.Row.A * (1 + c.Allowed))
 	}
+}
+
+// HeadlineParts reads the headline of a stored answer, which has its parts only as Report.Headline
+// joined them: the verdict, the profile's name with the outcome, and each reason. It leaves out the
+// lists of messages.
+func (a *Answer) HeadlineParts() (verdict, outcome string, reasons []string) {
+	verdict, rest, ok := strings.Cut(a.Headline, "  ")
+	if !ok {
+		verdict, rest = noVerdict, a.Headline
+	}
+	clauses := strings.Split(rest, "; ")
+	return verdict, clauses[0], slices.DeleteFunc(clauses[1:], idClause.MatchString)
+}
+
+// idClause matches the clauses in which the finding of a violation lists its messages.
+var idClause = regexp.MustCompile("^(x-seq |first ids |run `spillway explain)")
+
+// DropNotesOn removes the notes of a stored answer that give the reason of a check.
+func (a *Answer) DropNotesOn(check string) {
+	a.Notes = slices.DeleteFunc(a.Notes, func(note string) bool { return strings.HasPrefix(note, check+" (") })
 }

@@ -16,6 +16,9 @@ import (
 // maxName limits the profile's name in the headline of a screen.
 const maxName = 40
 
+// minMetricsShown is the number of metrics that a full screen keeps: as many as a gate has tails.
+const minMetricsShown = 4
+
 // longChecksum matches the checksum that stands for a file in a setting. A screen shows its start.
 var longChecksum = regexp.MustCompile(`(sha256:[0-9a-f]{8})[0-9a-f]{56}`)
 
@@ -34,14 +37,15 @@ func (r *Report) Screen(columns int) result.Screen {
 	unjudged := r.notJudged()
 	switch {
 	case r.comparable():
-		s.Fields = format.Table(r.screenTable(), len(tailMetrics), columns, 4, 1, 2, 3)
+		s.Fields = format.Table(r.screenTable(), minMetricsShown, columns, 4, 1, 2, 3)
 	case r.Status == Broken:
 		unjudged = append(r.unchecked(), "performance")
 	default:
 		unjudged = nil // the verdict says that nothing was judged
 	}
-	s.Fields = slices.Concat(s.Fields, fields, r.changeFields(), r.Comparison.Busy().Fields(r.Status == Undecided || r.TooBusy()), []result.Field{
-		format.List("Confidence", 2, format.Names(strings.TrimPrefix(r.Certainty(), confidence))),
+	revisions := []result.Field{format.List("Accepted", 2, r.AcceptedFor...), format.List("To accept", 2, r.howToAccept()), format.List("Base", 2, r.Base)}
+	s.Fields = slices.Concat(s.Fields, fields, revisions, r.Comparison.Busy().Fields(r.Status == Undecided || r.TooBusy()), []result.Field{
+		format.List("Confidence", 2, format.Names(r.Certainty())),
 		format.List("Not checked", 2, unjudged...),
 		format.List("Changed", 1, longChecksum.ReplaceAllString(strings.Join(r.Comparison.Summary("").Settings, "; "), "$1")),
 		format.List("Notes", 1, r.screenNotes()...),
@@ -99,6 +103,7 @@ func (r *Report) reasons() (texts []string, regressions int) {
 	return slices.Compact(texts), regressions
 }
 
+// worstFirst returns the checks by decreasing severity.
 func worstFirst(checks []Check) []Check {
 	order := slices.Insert(slices.Clone(statusOrder), 1, Accepted) // after Pass
 	return slices.SortedStableFunc(slices.Values(checks), func(a, b Check) int {

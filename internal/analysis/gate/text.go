@@ -20,6 +20,8 @@ func (r *Report) Headline() string {
 	return fmt.Sprintf("%s  %s: %s; %s%s", word, r.Name, outcome, r.reason(), r.limits())
 }
 
+const noVerdict = "NO VERDICT"
+
 // verdict returns the first word of an answer, and what it means. That is "" for an unset status.
 func (r *Report) verdict() (word, outcome string) {
 	switch {
@@ -38,7 +40,7 @@ func (r *Report) verdict() (word, outcome string) {
 	case r.Status == Invalid:
 		return "INVALID", "cannot be judged"
 	default:
-		return "NO VERDICT", ""
+		return noVerdict, ""
 	}
 }
 
@@ -128,8 +130,6 @@ func (r *Report) worstMetric(match func(*Check) bool) (found *Check) {
 // minMentionedRegression is the smallest regression that the headline of a pass mentions: 0.05 %.
 const minMentionedRegression = 0.0005
 
-const confidence = "Confidence: "
-
 // Certainty describes the confidence in a pass or a failure. It returns "" for other statuses.
 func (r *Report) Certainty() string {
 	pairs := len(r.Comparison.A.Runs)
@@ -139,15 +139,15 @@ func (r *Report) Certainty() string {
 	}
 	switch r.Status {
 	case Fail:
-		return confidence + r.evidence(sample)
+		return r.evidence(sample)
 	case Pass:
 		if r.counts {
-			return confidence + "based on " + sample + "; the limits are those that their noise allows"
+			return "based on " + sample + "; the limits are those that their noise allows"
 		}
 		if r.CanStop() && len(r.AcceptedFor) == 0 && !slices.ContainsFunc(r.Checks, func(c Check) bool { return !c.Conclusive }) {
-			return confidence + fmt.Sprintf("high after %s; a regression beyond the limits has at most a %.0f %% chance of such a result", sample, 100*passRisk)
+			return fmt.Sprintf("high after %s; a regression beyond the limits has at most a %.0f %% chance of such a result", sample, 100*passRisk)
 		}
-		return confidence + fmt.Sprintf("based on the medians of %s; run-to-run noise is up to %s", sample, format.Magnitude(r.noise()))
+		return fmt.Sprintf("based on the medians of %s; run-to-run noise is up to %s", sample, format.Magnitude(r.noise()))
 	default:
 		return ""
 	}

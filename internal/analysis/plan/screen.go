@@ -141,13 +141,20 @@ func (p *Plan) limitTexts() []string {
 	return append([]string{"above " + format.Rate(p.Limits[0].RatePerSecond) + ", " + p.Limits[0].What}, p.Alarms.texts()...)
 }
 
-func (p *Plan) confidenceText() string {
+// Caveats returns the reasons for the level of confidence, the decisive one first. It leaves out
+// Plan.Undecided.
+func (p *Plan) Caveats() []string {
 	reasons := slices.DeleteFunc(slices.Clone(p.Certainty.Reasons), func(reason string) bool { return reason == p.Undecided })
 	if len(p.Certainty.Ignored) > 0 { // it comes last, but decides the level
 		slices.SortStableFunc(reasons, func(a, b string) int {
 			return strings.Count(b, ignoresPrefix) - strings.Count(a, ignoresPrefix)
 		})
 	}
+	return reasons
+}
+
+func (p *Plan) confidenceText() string {
+	reasons := p.Caveats()
 	if len(reasons) == 0 {
 		return p.Certainty.Level
 	}

@@ -75,7 +75,7 @@ func (s *Search) screenTable() [][]string {
 	for _, p := range points[max(0, limit-valuesBeside):min(len(points), limit+valuesBeside)] {
 		value, middle := result.NumberText(p.Rate), p.P50
 		if !s.isRate() {
-			value, middle = s.ValueText(p.Rate), median(s.probesAt(p.Rate), func(p Probe) *float64 { return p.RecoverySeconds })
+			value, middle = s.ValueText(p.Rate), s.RecoveryAt(p.Rate)
 		}
 		rows = append(rows, []string{value, orDash(p.Goodput, result.NumberText), orDash(middle, result.DurationText), orDash(p.P99, result.DurationText), s.outcome(p.Rate)})
 	}
@@ -99,13 +99,13 @@ func (s *Search) outcome(value float64) string {
 
 // loadFields returns the result at each load, and why each found no longer outage.
 func loadFields(searches []*Search, columns int) []result.Field {
-	table, reasons := [][]string{loadHeader}, []string{}
+	rows, reasons := [][]string{loadHeader}, []string{}
 	for _, s := range searches {
 		load := s.load()
-		table = append(table, load.cells())
+		rows = append(rows, load.cells())
 		if _, high := s.Answer(); !math.IsInf(high, 1) {
 			reasons = append(reasons, fmt.Sprintf("%s at %s: %s", s.ValueText(high), format.Rate(load.Rate), s.failureReason(high)))
 		}
 	}
-	return append(format.Table(table, 2*valuesBeside, columns, 3), format.List("Failed", 3, reasons...))
+	return append(format.Table(rows, 2*valuesBeside, columns, 3), format.List("Failed", 3, reasons...))
 }

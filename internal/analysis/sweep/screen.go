@@ -21,10 +21,9 @@ const (
 // Screen returns the answer that fits a screen, without its links. columns is the width of the
 // terminal, or 0.
 func (r *Report) Screen(columns int) result.Screen {
-	verdict, headline, _ := strings.Cut(r.Headline(), "  ")
-	table, optional := r.screenTable()
+	rows, optional := r.screenTable()
 	outcome, _ := r.Outcome()
-	s := result.Screen{Verdict: verdict, Headline: result.Clip(headline, format.MaxClause), Fields: format.Table(table, minCellsShown, columns, optional...)}
+	s := result.Screen{Verdict: r.Verdict(), Headline: result.Clip(r.Conclusion(), format.MaxClause), Fields: format.Table(rows, minCellsShown, columns, optional...)}
 	if r.Broken() {
 		s.Headline += "; a run BROKE A GUARANTEE"
 	}

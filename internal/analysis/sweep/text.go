@@ -16,11 +16,17 @@ import (
 )
 
 // Headline summarises the result in one line.
-func (r *Report) Headline() string {
-	outcome, cell := r.Outcome()
+func (r *Report) Headline() string { return r.Verdict() + "  " + r.Conclusion() }
+
+// Verdict returns the first word of the headline.
+func (r *Report) Verdict() string {
+	outcome, _ := r.Outcome()
 	word := map[Outcome]string{ConditionsOnly: "MEASURED", Recommended: "RECOMMENDED", Undecided: "UNDECIDED"}[outcome]
-	return cmp.Or(word, "NONE") + "  " + r.Name + ": " + r.answer(outcome, cell)
+	return cmp.Or(word, "NONE")
 }
+
+// Conclusion returns the rest of the headline: the profile's name, and the setting or why there is none.
+func (r *Report) Conclusion() string { return r.Name + ": " + r.answer(r.Outcome()) }
 
 func (r *Report) answer(outcome Outcome, cell int) string {
 	switch {
@@ -101,7 +107,7 @@ func (r *Report) Legend() []string {
 	if r.Repeat > 1 {
 		lines[0] = fmt.Sprintf("Each value is the median of up to %d runs.", r.Repeat)
 	}
-	if r.count(func(row Row) bool { return row.mark() == "*" }) > 0 {
+	if slices.ContainsFunc(r.Rows, func(row Row) bool { return row.mark() == "*" }) {
 		lines = append(lines, "* Pareto-optimal: under the same conditions, no other cell is better in one metric without being worse in another.")
 	}
 	if r.Ineligible() > 0 {
@@ -211,7 +217,7 @@ func (r *Report) Table() [][]string {
 	if r.Rows[0].Retries != nil {
 		head = append(head, "recovery", "peak retries/s", "parked")
 	}
-	bottlenecks := r.count(func(row Row) bool { return row.Bottleneck != nil }) > 0
+	bottlenecks := slices.ContainsFunc(r.Rows, func(row Row) bool { return row.Bottleneck != nil })
 	if bottlenecks {
 		head = append(head, "bottleneck")
 	}

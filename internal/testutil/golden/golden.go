@@ -35,6 +35,12 @@ func Written(tb testing.TB, write func(io.Writer) error) string {
 	return b.String()
 }
 
+// Rendered returns what a renderer writes for a value.
+func Rendered[T any](tb testing.TB, render func(io.Writer, T) error, value T) string {
+	tb.Helper()
+	return Written(tb, func(w io.Writer) error { return render(w, value) })
+}
+
 // Shown checks the example in a page of the documentation against a file in testdata. The example is
 // the indented block that starts with the file's first line. It may omit lines, but not change them.
 func Shown(tb testing.TB, page, name string) {

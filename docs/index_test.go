@@ -3,6 +3,7 @@ package docs_test
 import (
 	"io/fs"
 	"os"
+	"path"
 	"slices"
 	"strings"
 	"testing"
@@ -10,38 +11,49 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// readIndex returns the groups of the README's index in their order, and for each page the groups
-// that link to it. A row with an empty first cell continues the group above.
-func readIndex(t *testing.T) (groups []string, groupsOf map[string][]string) {
+// readIndex returns, for each page, the sections of the index that have a table row for it. The
+// paths of the pages are relative to the repository.
+func readIndex(t *testing.T) map[string][]string {
 	t.Helper()
-	_, table, found := strings.Cut(string(must.Get(os.ReadFile("../README.md"))(t)), "| group | pages |\n|---|---|\n")
-	if !found {
-		t.Fatal("the README has no index")
-	}
-	table, _, _ = strings.Cut(table, "\n\n")
-	groupsOf = map[string][]string{}
-	for row := range strings.Lines(table) {
-		cell, pages, _ := strings.Cut(strings.TrimPrefix(row, "|"), "|")
-		if name := strings.TrimSpace(cell); name != "" || groups == nil {
-			groups = append(groups, name)
+	index := string(must.Get(os.ReadFile("README.md"))(t))
+	sectionsOf := map[string][]string{}
+	section := ""
+	for line := range strings.Lines(index) {
+		if title, ok := strings.CutPrefix(line, "## "); ok {
+			section = strings.TrimSpace(title)
 		}
-		for _, to := range link.FindAllStringSubmatch(pages, -1) {
-			groupsOf[to[1]] = append(groupsOf[to[1]], groups[len(groups)-1])
+		if !strings.HasPrefix(line, "|") {
+			continue
+		}
+		for _, to := range link.FindAllStringSubmatch(line, -1) {
+			name := path.Join("docs", to[1])
+			sectionsOf[name] = append(sectionsOf[name], section)
 		}
 	}
-	return groups, groupsOf
+	return sectionsOf
 }
 
-func TestIndex_hasEveryPageInOneGroup(t *testing.T) {
+func TestIndex_listsEveryPageOnceUnderItsFolder(t *testing.T) {
 	t.Parallel()
-	groups, groupsOf := readIndex(t)
-	if want := []string{"Start", "How to", "Reference", "Background"}; !slices.Equal(groups, want) {
-		t.Errorf("the groups are %q, want %q", groups, want)
+	const elsewhere = "Elsewhere in the repository"
+	sectionOfFolder := map[string]string{
+		"docs":           "Where to start",
+		"docs/guides":    "Guides",
+		"docs/reference": "Reference",
+		"docs/design":    "Design",
+		".":              elsewhere,
+		"examples":       elsewhere,
+		"results":        elsewhere,
 	}
-	for _, pattern := range []string{"*.md", "docs/*/*.md", "examples/README.md", "results/README.md"} {
-		for _, page := range must.Get(fs.Glob(os.DirFS(".."), pattern))(t) {
-			if page != "README.md" && len(groupsOf[page]) != 1 {
-				t.Errorf("the README's index has %s in %q, want one group", page, groupsOf[page])
+	sectionsOf := readIndex(t)
+	for _, pattern := range []string{"*.md", "docs/*.md", "docs/*/*.md", "examples/README.md", "results/README.md"} {
+		for _, name := range must.Get(fs.Glob(os.DirFS(".."), pattern))(t) {
+			if name == "README.md" || name == "docs/README.md" {
+				continue
+			}
+			want := []string{sectionOfFolder[path.Dir(name)]}
+			if !slices.Equal(sectionsOf[name], want) {
+				t.Errorf("docs/README.md lists %s under %q, want %q", name, sectionsOf[name], want)
 			}
 		}
 	}

@@ -33,7 +33,7 @@ const stolen = "the hypervisor took 10.6 % of the machine's CPU time"
 // steal makes a run invalid, as a busy hypervisor does.
 func steal(r *result.Result) {
 	r.Verdict, r.Run.ExitCode = result.Invalid, result.ExitInvalid
-	r.Findings = []result.Finding{{Severity: result.Error, Code: "stolen-cpu", Message: stolen}}
+	r.Findings = []result.Finding{{Severity: result.Error, Code: "stolen-cpu", What: stolen}}
 }
 
 // troubledRuns returns runs with as much to report as possible.
@@ -60,7 +60,7 @@ func worstGates(t *testing.T) map[string]answerText {
 		}
 	}
 	broken, busy := troubledRuns(10, 80, 2), troubledRuns(10, 40, 2)
-	broken[0].Verdict, broken[0].Run.ExitCode, broken[0].Findings = result.Fail, result.ExitBroken, []result.Finding{{Severity: result.Error, Message: longText}}
+	broken[0].Verdict, broken[0].Run.ExitCode, broken[0].Findings = result.Fail, result.ExitBroken, []result.Finding{{Severity: result.Error, What: longText}}
 	for _, r := range busy[3:] {
 		steal(r)
 	}
@@ -125,7 +125,7 @@ func worstSweep(t *testing.T) answerText {
 		if cell%3 == 1 {
 			steal(r)
 		} else if cell%3 == 2 {
-			r.Verdict, r.Findings = result.Fail, []result.Finding{{Severity: result.Error, Message: fmt.Sprint(cell, longText)}}
+			r.Verdict, r.Findings = result.Fail, []result.Finding{{Severity: result.Error, What: fmt.Sprint(cell, longText)}}
 		}
 	})
 	r.RealTime, r.LeftOut = longText, 3

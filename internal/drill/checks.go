@@ -45,7 +45,7 @@ func (t *Trial) unlessCalm(c result.Check) result.Check {
 // duplicates is unknown while the second delivery that the drill provoked may still be waiting.
 func (t *Trial) duplicates(c result.Check) result.Check {
 	res := t.Result
-	if c.Status == result.CheckPass && t.Drill.Name == lostRetryAck && (res.Messages.QueuedAtEnd > 0 || hasFinding(res, "not-drained")) {
+	if c.Status == result.CheckPass && t.Drill.Name == lostRetryAck && (res.Messages.QueuedAtEnd > 0 || hasFinding(res, result.CodeNotDrained)) {
 		return c.With(result.CheckUnknown, "retries were still waiting at the end, so a duplicate effect could not be detected yet: raise drain.timeout")
 	}
 	return c
@@ -63,8 +63,8 @@ func (t *Trial) loops(c result.Check) result.Check {
 		return c
 	}
 	if each := 1 + (m.Delivered-m.Offered)/(m.QueuedAtEnd+m.Parked); each >= diagnosis.MaxPoisonDeliveries {
-		return c.With(result.CheckFail, "%s still retried after about %s deliveries each: the service does not give up on poison messages; "+
-			"limit the attempts, and park the messages that fail", count(m.QueuedAtEnd, "message"), number(each))
+		return c.With(result.CheckFail, "%s still retried after about %s deliveries each: the service does not give up on poison messages", count(m.QueuedAtEnd, "message"), number(each)).
+			WithFix("limit the attempts, and park the messages that fail")
 	}
 	return c
 }
@@ -80,8 +80,8 @@ func (t *Trial) progress() result.Check {
 	}
 	m := &t.Result.Messages
 	switch queued := m.QueuedAtEnd; {
-	case queued > 0 && drain.TooShort() != "":
-		return c.With(result.CheckUnknown, "%s still queued, but %s", count(queued, "message"), drain.TooShort())
+	case queued > 0 && drain.TooShort():
+		return c.With(result.CheckUnknown, "%s still queued, but %s", count(queued, "message"), drain.Shortfall().Message())
 	case stuck == 0 && m.NotAudited > 0:
 		return c.With(result.CheckUnknown, "the audit was incomplete")
 	case stuck == 0 && mayLackAcks(m):
@@ -91,20 +91,19 @@ func (t *Trial) progress() result.Check {
 	case drain == nil || drain.IdleSeconds < result.StallTime.Seconds():
 		return c.With(result.CheckUnknown, "the service was still working on %s at the end: lower load.rate or raise drain.timeout", count(stuck, "message"))
 	}
-	return c.With(result.CheckFail, "%s still queued after %.0f s without progress: %s", count(stuck, "message"), drain.IdleSeconds, t.stallCause())
+	stalled := fmt.Sprintf("%s still queued after %.0f s without progress", count(stuck, "message"), drain.IdleSeconds)
+	if prefetch := t.prefetchOfRetries(); prefetch > 0 {
+		return c.With(result.CheckFail, "%s: retries that are not due yet fill the prefetch of %d", stalled, prefetch).
+			WithFix("let retries wait in a queue of their own")
+	}
+	return c.With(result.CheckFail, "%s: the service does not finish them", stalled).
+		WithFix("look for the cause in service-1.log in the drill's directory")
 }
 
 // mayLackAcks reports whether applied messages are left that the service is not known to have acked.
 func mayLackAcks(m *result.Messages) bool {
 	n := cmp.Or(m.NeverAcked, m.Unacked)
 	return n != nil && *n > 0
-}
-
-func (t *Trial) stallCause() string {
-	if prefetch := t.prefetchOfRetries(); prefetch > 0 {
-		return fmt.Sprintf("retries that are not due yet fill the prefetch of %d; let retries wait in a queue of their own", prefetch)
-	}
-	return "the service does not finish them; look for the cause in service-1.log in the drill's directory"
 }
 
 // stuckCount returns the number of queued messages that are not waiting for a retry. In a drill without
@@ -185,7 +184,8 @@ func (t *Trial) recovery() result.Check {
 	case res.Messages.NotAudited > 0 || t.progress().Status == result.CheckUnknown:
 		return c.With(result.CheckUnknown, "the service may not have had the time to apply the rest")
 	default:
-		return c.With(result.CheckFail, "only %s: the service still failed %.0f s after the database was back; make it replace broken connections",
-			summaryApplied(t), after*3/4)
+		return c.With(result.CheckFail, "only %s: the service still failed %.0f s after the database was back",
+			summaryApplied(t), after*3/4).
+			WithFix("make it replace broken connections")
 	}
 }

@@ -119,10 +119,11 @@ func (o *Outcome) Redact(redact func(string) string) {
 		o.problems[i] = result.Problem{What: redact(p.What), Why: redact(p.Why), Fix: redact(p.Fix)}
 	}
 	for i := range o.Warnings {
-		o.Warnings[i].Message = redact(o.Warnings[i].Message)
+		o.Warnings[i].Redact(redact)
 	}
 	for i := range o.Checks {
 		o.Checks[i].Evidence = redact(o.Checks[i].Evidence)
+		o.Checks[i].Finding.Redact(redact)
 	}
 }
 
@@ -143,7 +144,7 @@ func (o *Outcome) fillFromResult(res *result.Result) {
 		o.Tables = c.Tables
 	}
 	o.counted = res.CountedText()
-	o.Checks, o.notMeasured, o.missed = res.Checks, res.NotMeasured, hasFinding(res, codeFaultWithoutEvidence, codeFaultMissing)
+	o.Checks, o.notMeasured, o.missed = res.Checks, res.NotMeasured, hasFinding(res, result.CodeFaultWithoutEvidence, result.CodeFaultMissing)
 	for _, f := range res.Faults {
 		for name, value := range f.Evidence {
 			o.Evidence[name] += value
@@ -159,10 +160,10 @@ func (o *Outcome) fillFromResult(res *result.Result) {
 	}
 	for _, f := range res.Findings {
 		if f.Severity == result.Error && f.Code != result.CodeThreshold { // thresholds follow below, with their observed values
-			o.Reasons = append(o.Reasons, f.Message)
+			o.Reasons = append(o.Reasons, f.Message())
 		}
 		if f.Severity == result.Info && f.Code == result.CodeAuditor {
-			o.Notes = append(o.Notes, f.Message)
+			o.Notes = append(o.Notes, f.Message())
 		}
 	}
 	for _, t := range res.Thresholds {

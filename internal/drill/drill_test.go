@@ -25,7 +25,7 @@ func outcomes() []Outcome {
 	}
 	invalid := &result.Result{
 		Run: result.Run{ExitCode: 5}, Verdict: result.Invalid,
-		Findings: []result.Finding{{Severity: result.Info, Message: "no reason"}, {Severity: result.Error, Message: "no mark\x1b[31m"}},
+		Findings: []result.Finding{{Severity: result.Info, What: "no reason"}, {Severity: result.Error, What: "no mark\x1b[31m"}},
 	}
 	return []Outcome{
 		NewOutcome("passes", &result.Result{Verdict: result.Pass}, nil, 1),

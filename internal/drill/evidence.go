@@ -44,14 +44,14 @@ func hitIf(res *result.Result, n int64, what, miss string) result.Check {
 	if n > 0 {
 		return faultCheck.With(result.CheckPass, "%s: %s", what, number(n))
 	}
-	failure, _ := res.FindingMessage(codeFaultFailed)
+	failure, _ := res.FindingMessage(result.CodeFaultFailed)
 	return faultCheck.With(result.CheckUnknown, "%s", cmp.Or(failure, miss))
 }
 
 // hitServer returns the check of a drill whose only fault disrupts a server.
 func hitServer(miss string) func(*result.Result) result.Check {
 	return func(res *result.Result) result.Check {
-		if len(res.Faults) == 0 || hasFinding(res, codeFaultWithoutEvidence, "fault-unseen") {
+		if len(res.Faults) == 0 || hasFinding(res, result.CodeFaultWithoutEvidence, result.CodeFaultUnseen) {
 			return faultCheck.With(result.CheckUnknown, "%s", miss)
 		}
 		return faultCheck.With(result.CheckPass, "%s had an effect", res.Faults[0].Kind)
@@ -98,7 +98,7 @@ func hitRestart(res *result.Result) result.Check {
 func hitPoison(res *result.Result) result.Check {
 	m := &res.Messages
 	seen := m.Parked + m.QueuedAtEnd + m.Lost + withoutEffect(m)
-	if seen == 0 && (hasFinding(res, "bad-not-judged") || m.InvalidApplied != nil && *m.InvalidApplied > 0) {
+	if seen == 0 && (hasFinding(res, result.CodeBadNotJudged) || m.InvalidApplied != nil && *m.InvalidApplied > 0) {
 		return faultCheck.With(result.CheckPass, "the service handled invalid messages")
 	}
 	return hitIf(res, seen, "messages without an effect", "no invalid message was seen")

@@ -29,14 +29,6 @@ type Judgement struct {
 	missed   bool             // the drill is inconclusive because its fault did not hit
 }
 
-// Finding codes that the judgement depends on.
-const (
-	codeFaultFailed          = "fault-failed"
-	codeFaultWithoutEvidence = "fault-without-mark"
-	codeFaultMissing         = "fault-missing"
-	codeOrderViolations      = "order-violations"
-)
-
 // Judge decides a trial by its checks.
 func (t *Trial) Judge() Judgement {
 	checks := t.checks()
@@ -60,7 +52,7 @@ func (t *Trial) Judge() Judgement {
 // setupWarnings are the warnings about the profile or the service. Other warnings concern
 // measurement quality, which does not matter to a drill.
 var setupWarnings = []string{
-	"no-known-id", "no-events", "events-without-id", "event-kinds", "definitions-omitted", "masked-secret", "left-behind", "service-ended", "foreign", result.CodeCommitsUnread, result.CodeEffectsUnread,
+	result.CodeNoKnownID, result.CodeNoEvents, result.CodeEventsWithoutID, result.CodeEventKinds, result.CodeDefinitionsOmitted, result.CodeMaskedSecret, result.CodeLeftBehind, result.CodeServiceEnded, result.CodeForeign, result.CodeCommitsUnread, result.CodeEffectsUnread,
 }
 
 // suspectedSetup returns the finding that the broker refused the service or that nothing took effect,
@@ -116,7 +108,7 @@ func (t *Trial) passOrDoubt(checks result.Checks) Judgement {
 }
 
 var guarantees = []string{
-	"lost", "duplicate-effects", "missing-effects", codeOrderViolations,
+	result.CodeLost, result.CodeDuplicateEffects, result.CodeMissingEffects, result.CodeOrderViolations,
 	result.CodeOrderWithoutEvent, result.CodeEventWithoutOrder, result.CodeAcceptedWithoutOrder, result.CodeChangedEventID,
 }
 
@@ -137,7 +129,8 @@ func (t *Trial) asFindings(failed result.Checks) (all []result.Finding) {
 		diagnosed := slices.ContainsFunc(t.diagnoses(), func(f result.Finding) bool { return f.Headline() == c.Evidence })
 		isThreshold := slices.ContainsFunc(t.Result.Thresholds, func(o result.ThresholdOutcome) bool { return o.Expression == c.Name })
 		if !diagnosed && !isThreshold {
-			all = append(all, result.Finding{Severity: result.Error, Code: result.CodeExpectation, Message: c.Evidence})
+			c.Finding.Severity, c.Finding.Code = result.Error, result.CodeExpectation
+			all = append(all, c.Finding)
 		}
 	}
 	return all
@@ -146,7 +139,7 @@ func (t *Trial) asFindings(failed result.Checks) (all []result.Finding) {
 func (t *Trial) fail(harm []result.Finding) Judgement {
 	j := Judgement{Status: Fail, Failures: append(t.diagnoses(), harm...)}
 	j.Summary, j.problems = j.Failures[0].Headline(), t.problems(j.Failures)
-	if len(t.diagnoses()) == 0 && t.Result.BrokeGuarantee() && !hasFinding(t.Result, codeOrderViolations) && t.Result.Requests == nil {
+	if len(t.diagnoses()) == 0 && t.Result.BrokeGuarantee() && !hasFinding(t.Result, result.CodeOrderViolations) && t.Result.Requests == nil {
 		j.Summary = strings.TrimSuffix(t.Result.Sentence(), result.NotChecked(t.Result.Unchecked()))
 	}
 	return j
@@ -166,10 +159,10 @@ func (t *Trial) problems(failures []result.Finding) []result.Problem {
 func (t *Trial) invalidReason() string {
 	res, m := t.Result, &t.Result.Messages
 	invalid := t.findings(func(f result.Finding) bool {
-		if f.Code == codeFaultFailed {
+		if f.Code == result.CodeFaultFailed {
 			return t.Drill.stopsServer
 		}
-		judged := []string{result.CodeThreshold, result.CodeExpectation, codeFaultWithoutEvidence, codeFaultMissing, "too-few-samples", "drain-too-short"}
+		judged := []string{result.CodeThreshold, result.CodeExpectation, result.CodeFaultWithoutEvidence, result.CodeFaultMissing, result.CodeTooFewSamples, result.CodeDrainTooShort}
 		return f.Severity == result.Error && !f.IsHostIssue() && !result.IsDiagnosis(f.Code) && !slices.Contains(judged, f.Code)
 	})
 	switch {
@@ -178,7 +171,7 @@ func (t *Trial) invalidReason() string {
 	case m.Returned > 0 && res.Requests == nil:
 		return count(m.Returned, "message") + " had no route to a queue: check message.exchange and message.routing_key"
 	case len(invalid) > 0:
-		return invalid[0].Message
+		return invalid[0].Message()
 	case m.Confirmed < m.Offered && res.Requests == nil:
 		return "the broker confirmed only " + number(m.Confirmed) + " of " + count(m.Offered, "message")
 	case m.NotAudited > 0:
@@ -235,16 +228,16 @@ func (j *Judgement) AlignResult(res *result.Result) {
 // DropFaultOrder removes the advice on how to number faults from the result of a drill that wrote
 // the faults itself.
 func DropFaultOrder(res *result.Result) {
-	res.Findings = slices.DeleteFunc(res.Findings, func(f result.Finding) bool { return f.Code == "fault-order" })
+	res.Findings = slices.DeleteFunc(res.Findings, func(f result.Finding) bool { return f.Code == result.CodeFaultOrder })
 }
 
 // Apply writes the judgement into the outcome of the run.
 func (j *Judgement) Apply(o *Outcome) {
 	o.Status, o.Summary, o.Reasons = j.Status, j.Summary, []string{}
 	for _, f := range j.Failures {
-		o.Reasons = append(o.Reasons, f.Message)
+		o.Reasons = append(o.Reasons, f.Message())
 		if f.Code == result.CodeWritesDiffer { // each line to paste is a remedy of its own
-			o.Remedies = append(o.Remedies, strings.Split(f.Remedy(), "; ")...)
+			o.Remedies = append(o.Remedies, f.Fix, f.OrFix)
 		} else if remedy := f.Remedy(); remedy != "" && (result.IsDiagnosis(f.Code) || f.Headline() == j.Summary) {
 			o.Remedies = append(o.Remedies, remedy)
 		}

@@ -56,7 +56,7 @@ func TestJudge(t *testing.T) {
 	}
 	noEvidence := func(t *Trial, _ *result.Messages, f *validate.Findings) {
 		t.Result.Faults[0].Evidence = nil
-		f.Invalid(codeFaultWithoutEvidence, "no effect")
+		f.Invalid(result.CodeFaultWithoutEvidence, "no effect")
 	}
 	without := func(evidence ...string) change {
 		return func(t *Trial, _ *result.Messages, _ *validate.Findings) {
@@ -126,11 +126,11 @@ func TestJudge(t *testing.T) {
 		}, Pass, "SIGKILL with 8 messages in hand: nothing lost"},
 		"SIGTERM hit no process":       {"rolling-restart", noEvidence, Inconclusive, "no process"},
 		"parking rejected nothing":     {"parking-unavailable", noEvidence, Inconclusive, "rejected no message"},
-		"a side fault without effect":  {"rolling-restart", invalid(codeFaultWithoutEvidence), Pass, "nothing lost"},
+		"a side fault without effect":  {"rolling-restart", invalid(result.CodeFaultWithoutEvidence), Pass, "nothing lost"},
 		"a hot loop in an outage":      {databaseOutage, hotLoop, Fail, "requeued at once"},
 		"a hot loop without parking":   {"parking-unavailable", hotLoop, Pass, "rejected 4 messages"},
 		"a busy machine":               {steadyLoad, invalid("probe-gap"), Pass, "500 of 500 applied"},
-		"the database did not restart": {databaseOutage, invalid(codeFaultFailed), Inconclusive, codeFaultFailed},
+		"the database did not restart": {databaseOutage, invalid(result.CodeFaultFailed), Inconclusive, result.CodeFaultFailed},
 		"a server died":                {steadyLoad, invalid("server-died"), Inconclusive, "server-died"},
 		"retries held in the work queue": {databaseOutage, func(t *Trial, m *result.Messages, _ *validate.Findings) {
 			leave(m, 150, "work", result.RoleWork)

@@ -144,7 +144,8 @@ func (t *Trial) producerRecovery(c result.Check, loadEnd float64) result.Check {
 	case t.Result.Requests.Pending+t.Result.Requests.NotAudited > 0:
 		return c.With(result.CheckUnknown, "the service may yet publish the later requests")
 	default:
-		return c.With(result.CheckFail, "no request was published in the %.0f s after the fault; make the service replace broken connections", after)
+		return c.With(result.CheckFail, "no request was published in the %.0f s after the fault", after).
+			WithFix("make the service replace broken connections")
 	}
 }
 

@@ -157,8 +157,8 @@ func (s *Suite) needsCommits() string {
 	if why := cmp.Or(s.needsStarted(), s.needsDatabase()); why != "" || steady == nil {
 		return why
 	}
-	if why, unread := steady.FindingMessage(result.CodeCommitsUnread); unread {
-		return result.Finding{Message: why}.Headline()
+	if why, unread := steady.Finding(result.CodeCommitsUnread); unread {
+		return why.Headline()
 	}
 	if c := steady.Commits(); c == nil || c.Count == 0 {
 		return "the service committed nothing to a logged table under steady load"

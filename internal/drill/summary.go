@@ -94,7 +94,7 @@ func (r *Report) Warnings() (messages []string) {
 	for i := range r.Drills {
 		for _, f := range r.Drills[i].Warnings {
 			if !slices.Contains(codes, f.Code) {
-				codes, messages = append(codes, f.Code), append(messages, f.Message+" ("+r.Drills[i].Title+")")
+				codes, messages = append(codes, f.Code), append(messages, f.Message()+" ("+r.Drills[i].Title+")")
 			}
 		}
 	}

@@ -12,7 +12,7 @@ import (
 
 func TestReportText(t *testing.T) {
 	t.Parallel()
-	warnings := []result.Finding{{Code: result.CodeUnlimitedPrefetch, Message: "no prefetch limit"}}
+	warnings := []result.Finding{{Code: result.CodeUnlimitedPrefetch, What: "no prefetch limit"}}
 	skipped := Skip("reordering", "no order")
 	skipped.Title = "reordering"
 	r := &Report{Name: "inventory", Page: "out/drills.html", Drills: []Outcome{
@@ -49,7 +49,7 @@ func TestReportHTML(t *testing.T) {
 	const markup = "<script>alert(1)</script>"
 	r := &Report{Name: markup, Drills: []Outcome{
 		{Name: "poison-message", Status: Fail, Folder: "/tmp/out/poison-message", Summary: markup, Reasons: []string{markup}, Details: markup, Reproduce: markup,
-			Warnings: []result.Finding{{Message: markup}}},
+			Warnings: []result.Finding{{What: markup}}},
 		Skip("reordering", markup),
 	}}
 	var page strings.Builder

@@ -99,7 +99,7 @@ func TestDiagnoses(t *testing.T) {
 				t.Fatalf("%d diagnoses, want %d:\n%s", len(found), len(row.want), r.stdout)
 			}
 			for i, f := range found {
-				if got := string(f.Severity) + " " + f.Code + " " + f.Message; !regexp.MustCompile("^" + row.want[i]).MatchString(got) {
+				if got := string(f.Severity) + " " + f.Code + " " + f.Message(); !regexp.MustCompile("^" + row.want[i]).MatchString(got) {
 					t.Errorf("got  %s\nwant %s", got, row.want[i])
 				}
 			}

@@ -176,7 +176,7 @@ func compareAccount(t *testing.T, r run, log serviceLog, s frameworkScenario) (c
 	}
 	for _, f := range r.Findings {
 		if result.IsDiagnosis(f.Code) {
-			t.Errorf("diagnosis %s for a sound service: %s", f.Code, f.Message)
+			t.Errorf("diagnosis %s for a sound service: %s", f.Code, f.Message())
 		}
 	}
 	if m.Applied != log.applied || m.Parked != log.parked || m.Applied+m.Parked != frameworkMessages || s.poison != (m.Parked > 0) {

@@ -235,10 +235,10 @@ func (r run) finding(t *testing.T, code string) string {
 	t.Helper()
 	for _, f := range r.Findings {
 		if f.Code == code {
-			if !strings.Contains(r.stdout, f.Message) {
-				t.Errorf("the summary does not name %q:\n%s", f.Message, r.stdout)
+			if !strings.Contains(r.stdout, f.Message()) {
+				t.Errorf("the summary does not name %q:\n%s", f.Message(), r.stdout)
 			}
-			return f.Message
+			return f.Message()
 		}
 	}
 	t.Fatalf("no finding %q in %+v\n%s", code, r.Findings, r.output())
@@ -250,7 +250,7 @@ func (r run) noErrors(t *testing.T) {
 	t.Helper()
 	for _, f := range r.Findings {
 		if f.Severity == result.Error {
-			t.Errorf("finding %s: %s", f.Code, f.Message)
+			t.Errorf("finding %s: %s", f.Code, f.Message())
 		}
 	}
 }

@@ -67,7 +67,7 @@ func TestVerdictsAndExitCodes(t *testing.T) {
 			}
 			for names, code := range row.found {
 				if !slices.ContainsFunc(r.Findings, func(f result.Finding) bool {
-					return f.Code == code && f.Severity == result.Error && strings.Contains(f.Message, names) && strings.Contains(r.stdout, f.Message)
+					return f.Code == code && f.Severity == result.Error && strings.Contains(f.Message(), names) && strings.Contains(r.stdout, f.Message())
 				}) {
 					t.Errorf("no error %s in the result and the summary names %q: %+v\n%s", code, names, r.Findings, r.stdout)
 				}

@@ -245,7 +245,7 @@ func TestGatePageExplainsABrokenGuarantee(t *testing.T) {
 	contains(t, withoutRun, ">Lost: 7, allowed 0.<")
 	must.Do(t, result.Write(filepath.Join(dir, "b/01"), &result.Result{
 		Run: result.Run{ID: "r1", ExitCode: result.ExitBroken}, Verdict: result.Fail, Profile: []byte("{}"),
-		Findings: []result.Finding{{Severity: result.Error, Code: result.CodeAutoAck, Message: "7 messages were lost: auto-ack; ack after the commit"}},
+		Findings: []result.Finding{{Severity: result.Error, Code: result.CodeAutoAck, What: "7 messages were lost", Why: "auto-ack", Fix: "ack after the commit"}},
 	}))
 	withRun := render(t, dir, dir)
 	contains(t, withRun, ">In run r1, 7 messages were lost.<", ">Auto-ack.<", ">Ack after the commit.<")

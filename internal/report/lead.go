@@ -69,8 +69,8 @@ func LeadOfProblems(problems []result.Problem) Lead {
 // busy to tell.
 func speedNotes(r *result.Result, problems []result.Problem) []Note {
 	var notes noteList
-	if message, found := r.FindingMessage(result.CodeFellBehind); found {
-		notes.add("Fell behind", result.Finding{Message: message}.Headline())
+	if behind, found := r.Finding(result.CodeFellBehind); found {
+		notes.add("Fell behind", behind.Headline())
 	}
 	if b := bottleneckOf(r.Bottleneck); b.Identified {
 		notes = append(notes, Note{"Bottleneck", sentence(b.Name) + " " + b.Text, b.Try})

@@ -17,8 +17,8 @@ func lostRun() *result.Result {
 		Verdict: result.Fail, Messages: result.Messages{Offered: 150, Applied: 143, Lost: 7},
 		Bottleneck: &result.Bottleneck{Name: result.BottleneckNone, Evidence: "The service kept up."},
 		Findings: []result.Finding{
-			{Severity: result.Error, Code: "lost", Message: "confirmed messages were found nowhere: lost: 7, allowed 0; x-seq [19 39]; run `spillway explain out`"},
-			{Severity: result.Error, Code: result.CodeAckedWithoutEffect, Message: "7 messages were acked and lost from orders: the service acks before its commit; ack after the commit"},
+			{Severity: result.Error, Code: "lost", What: "confirmed messages were found nowhere: lost: 7, allowed 0", Detail: "x-seq [19 39]; run `spillway explain out`"},
+			{Severity: result.Error, Code: result.CodeAckedWithoutEffect, What: "7 messages were acked and lost from orders", Why: "the service acks before its commit", Fix: "ack after the commit"},
 		},
 	}
 }
@@ -26,7 +26,7 @@ func lostRun() *result.Result {
 func TestLeadOf(t *testing.T) {
 	t.Parallel()
 	const accounted, noThresholds = "every one of 0 messages is accounted for", "Thresholds: None were set, so the verdict says nothing about latency or throughput."
-	behind := result.Finding{Severity: result.Warning, Code: result.CodeFellBehind, Message: "only 30 of 50 msg/s were processed; see the stages"}
+	behind := result.Finding{Severity: result.Warning, Code: result.CodeFellBehind, What: "only 30 of 50 msg/s were processed", Fix: "see the stages"}
 	met := result.ThresholdOutcome{Expression: "messages.parked<=3", OK: true}
 	for name, c := range map[string]struct {
 		run  *result.Result
@@ -51,7 +51,7 @@ func TestLeadOf(t *testing.T) {
 		},
 		"a busy machine, and checks that were not made": {
 			&result.Result{
-				Verdict: result.Pass, Findings: []result.Finding{{Severity: result.Warning, Code: "stolen-cpu", Message: "the hypervisor took 11 %"}},
+				Verdict: result.Pass, Findings: []result.Finding{{Severity: result.Warning, Code: "stolen-cpu", What: "the hypervisor took 11 %"}},
 				Checks: result.Checks{
 					{Name: result.CheckAcks, Status: result.CheckUnknown, Evidence: "they were not observed"},
 					{Name: result.CheckLoops, Status: result.CheckUnknown, Evidence: "they were not observed"},

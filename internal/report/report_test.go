@@ -42,7 +42,7 @@ func folder(tb testing.TB, steps, moreColumns int) string {
 		Faults: []result.Fault{{Kind: "postgres.stop", StartSeconds: 20, EndSeconds: 35, Storm: &result.Storm{Outcome: result.StormRecovered,
 			RecoverySeconds: x(7.15), Amplification: x(2.16), BaselinePerSecond: x(400), PeakReturnsPerSecond: x(4125), DebtMax: x(5452)}}},
 		Verdict:    result.Fail,
-		Findings:   []result.Finding{{Severity: result.Error, Code: "lost", Message: hostile}},
+		Findings:   []result.Finding{{Severity: result.Error, Code: "lost", What: hostile}},
 		Thresholds: []result.ThresholdOutcome{{Expression: "latency_seconds.sojourn.p99<1s", Observed: x(19.4)}},
 		Messages: result.Messages{Offered: 18000, Confirmed: 17990, Shed: 10, Publishes: 17990, Delivered: 38833, Applied: 17899, Refused: 50, Parked: 40, Lost: 1,
 			ParkedByReason: map[string]int64{hostile: 40}},
@@ -244,7 +244,7 @@ func sweepPage(t *testing.T) string {
 		r := &result.Result{Verdict: result.Pass, Rates: result.Rates{Applied: &goodput}, Latency: result.Latencies{Sojourn: &result.Latency{Count: 9, P99: sojourn}}}
 		r.Bottleneck = &result.Bottleneck{Name: result.BottleneckPrefetch}
 		if i == 2 {
-			r.Verdict, r.Run.ExitCode, r.Findings = result.Fail, 4, []result.Finding{{Severity: result.Error, Message: hostile}}
+			r.Verdict, r.Run.ExitCode, r.Findings = result.Fail, 4, []result.Finding{{Severity: result.Error, What: hostile}}
 		}
 		runs[i] = []*result.Result{r}
 	}

@@ -60,7 +60,7 @@ func (r *Result) headline(problems []Problem) string {
 	if tail := NotChecked(unchecked); len(tail) <= maxHeadlinePart {
 		text += tail
 	} else {
-		text += "; " + countText(int64(len(unchecked))) + " checks were not made"
+		text += "; " + CountText(int64(len(unchecked))) + " checks were not made"
 	}
 	return Clip(cmp.Or(r.Run.Name, "unknown"), maxHeadlinePart) + ": " + text
 }
@@ -113,11 +113,11 @@ func (r *Result) limitFields() []Field {
 
 // warningFields lists the warnings that no other field covers.
 func (r *Result) warningFields() []Field {
-	covered := []string{CodeFellBehind, CodeInterrupted, CodeEffectsNotChecked, "metastable"}
+	covered := []string{CodeFellBehind, CodeInterrupted, CodeEffectsNotChecked, CodeMetastable}
 	var texts []string
 	for _, f := range r.Findings {
 		if f.Severity == Warning && !f.IsHostIssue() && !slices.Contains(covered, f.Code) {
-			texts = append(texts, f.Message)
+			texts = append(texts, f.Message())
 		}
 	}
 	return listed("Warning", texts, 2)

@@ -88,7 +88,7 @@ func prefetchText(n int) string {
 	if n == 0 {
 		return "unlimited prefetch"
 	}
-	return "prefetch " + countText(int64(n))
+	return "prefetch " + CountText(int64(n))
 }
 
 // phaseSeconds returns the length of a phase, or 0 if the run had none.
@@ -109,10 +109,10 @@ const (
 // and the warning fell-behind, it gives only the share.
 func (r *Result) throughputText(p *profile.Profile) string {
 	text, rates := r.finishedText(), &r.Rates
-	if text == NotMeasured || orZero(rates.Offered) == 0 || p.Load.Closed() || p.Load.Backlog > 0 && !r.FellBehind() {
+	if text == NotMeasured || OrZero(rates.Offered) == 0 || p.Load.Closed() || p.Load.Backlog > 0 && !r.FellBehind() {
 		return text
 	}
-	done := max(orZero(rates.Applied), orZero(rates.Settled), orZero(r.Inbox.ClaimsPerSecond)) + orZero(rates.Parked)
+	done := max(OrZero(rates.Applied), OrZero(rates.Settled), OrZero(r.Inbox.ClaimsPerSecond)) + OrZero(rates.Parked)
 	offered := *rates.Offered
 	short := offered - done
 	switch {
@@ -143,7 +143,7 @@ func (r *Result) finishedText() string {
 
 // settledMore reports whether the applied rate omits messages, because no commit names them.
 func (r *Result) settledMore() bool {
-	return r.Messages.Settled > 0 && orZero(r.Rates.Settled) > orZero(r.Rates.Applied)
+	return r.Messages.Settled > 0 && OrZero(r.Rates.Settled) > OrZero(r.Rates.Applied)
 }
 
 // behindText describes the backlog of a run that finished this many messages per second too few.
@@ -169,13 +169,13 @@ func (r *Result) accountText() string {
 		if n == 0 {
 			return ""
 		}
-		return countText(n) + " " + what
+		return CountText(n) + " " + what
 	}
 	known := func(path, check string, n int64, what string) string {
 		if !r.Known("messages."+path) || n == 0 && (m.NotAudited > 0 || r.Checks.Named(check).Status == CheckUnknown) { // the headline names it
 			return ""
 		}
-		return countText(n) + " " + what
+		return CountText(n) + " " + what
 	}
 	elsewhere := ""
 	if r.Effect != nil && r.Effect.Service != nil {
@@ -188,10 +188,10 @@ func (r *Result) accountText() string {
 		unconfirmed = "(" + unconfirmed + ")"
 	}
 	return joined("; ",
-		joined(", ", joined(" ", countText(m.Offered)+" offered", unconfirmed), known("applied", CheckLoss, m.Applied, "applied"), some(m.Settled, "left the queues"),
+		joined(", ", joined(" ", CountText(m.Offered)+" offered", unconfirmed), known("applied", CheckLoss, m.Applied, "applied"), some(m.Settled, "left the queues"),
 			some(m.Refused, "refused"), some(m.Ignored, "ignored"), some(m.QueuedAtEnd, "still queued"), some(m.Expired, "expired")),
 		joined(", ", known("lost", CheckLoss, m.Lost, "lost"), some(m.NotAudited, "not audited"), known("duplicate_effects", CheckDuplicates, m.DuplicateEffects, "duplicated"),
-			elsewhere, some(max(m.MissingEffects, orZero(m.WithoutEffect)), "without effect"), some(orZero(m.OrderViolations), "out of order"), known("parked", CheckParking, m.Parked, "parked")),
+			elsewhere, some(max(m.MissingEffects, OrZero(m.WithoutEffect)), "without effect"), some(OrZero(m.OrderViolations), "out of order"), known("parked", CheckParking, m.Parked, "parked")),
 		r.EffectsText())
 }
 
@@ -212,16 +212,16 @@ func (r *Result) latencyText() string {
 	default:
 		text += " end to end"
 	}
-	if r.Stages == nil || orZero(r.Stages.Total) <= 0 {
+	if r.Stages == nil || OrZero(r.Stages.Total) <= 0 {
 		return text
 	}
-	longest := slices.MaxFunc(r.Stages.List(), func(a, b Stage) int { return cmp.Compare(orZero(a.Seconds), orZero(b.Seconds)) })
-	return text + "; " + PercentText(orZero(longest.Seconds) / *r.Stages.Total) + " " + longest.Title
+	longest := slices.MaxFunc(r.Stages.List(), func(a, b Stage) int { return cmp.Compare(OrZero(a.Seconds), OrZero(b.Seconds)) })
+	return text + "; " + PercentText(OrZero(longest.Seconds) / *r.Stages.Total) + " " + longest.Title
 }
 
 func (r *Result) amplificationText() string {
 	const noticeable = 1.005 // shown as 1.01
-	if x := orZero(r.RetryStorm.Amplification); x >= noticeable {
+	if x := OrZero(r.RetryStorm.Amplification); x >= noticeable {
 		return NumberText(x) + " deliveries per message"
 	}
 	return ""
@@ -253,7 +253,7 @@ func (r *Result) perMessageText() string {
 	}
 	if s.MemoryPeakBytes != nil {
 		peak = "peak memory " + BytesText(*s.MemoryPeakBytes)
-		if x := orZero(s.MemoryGrowthBytesPerMessage); x*float64(r.Messages.Offered) / *s.MemoryPeakBytes > notableGrowth {
+		if x := OrZero(s.MemoryGrowthBytesPerMessage); x*float64(r.Messages.Offered) / *s.MemoryPeakBytes > notableGrowth {
 			growth = "growing by " + BytesText(x) + " per message"
 		}
 	}
@@ -286,5 +286,5 @@ func (r *Result) thresholdsText() string {
 	if len(met) == 0 {
 		return ""
 	}
-	return countText(int64(len(met))) + " of " + countText(int64(len(r.Thresholds))) + " met"
+	return CountText(int64(len(met))) + " of " + CountText(int64(len(r.Thresholds))) + " met"
 }

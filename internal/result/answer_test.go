@@ -31,21 +31,21 @@ func TestAnswer_golden(t *testing.T) {
 	t.Parallel()
 	overloaded, failed, noisy, faulted := calmService(), calmService(), calmService(), sample()
 
-	overloaded.Findings = []Finding{{Warning, CodeFellBehind, "400 msg/s were offered"}}
+	overloaded.Findings = []Finding{{Severity: Warning, Code: CodeFellBehind, What: "400 msg/s were offered"}}
 	overloaded.Rates.Applied, overloaded.Inbox.AppliedPerSecond, overloaded.Drain = Number(300), Number(300), &Drain{Completed: true}
 	overloaded.Bottleneck = &Bottleneck{Name: BottleneckPrefetch, Evidence: "The service's prefetch is 1.", Advice: "Try a prefetch of 2."}
 
 	failed.Verdict, failed.Messages.Applied, failed.Messages.Lost, failed.NotMeasured = Fail, 15993, 7, []string{"messages.duplicate_effects"}
-	failed.Checks = Checks{{CheckEffects, CheckUnknown, "set service.done.effects"}, {CheckDuplicates, CheckUnknown, "set service.done.effects"}}
+	failed.Checks = Checks{{Name: CheckEffects, Status: CheckUnknown, Evidence: "set service.done.effects"}, {Name: CheckDuplicates, Status: CheckUnknown, Evidence: "set service.done.effects"}}
 	failed.Findings = []Finding{
-		{Error, "lost", "confirmed messages were found nowhere: lost: 7, allowed 0; x-seq [19 39]; run `spillway explain`"},
-		{Error, CodeAckedWithoutEffect, "7 messages were acked and lost from orders: the service acks before its commit; ack after the commit"},
+		{Severity: Error, Code: "lost", What: "confirmed messages were found nowhere: lost: 7, allowed 0", Detail: "x-seq [19 39]; run `spillway explain`"},
+		{Severity: Error, Code: CodeAckedWithoutEffect, What: "7 messages were acked and lost from orders", Why: "the service acks before its commit", Fix: "ack after the commit"},
 	}
 
-	noisy.Verdict, noisy.Findings = Invalid, []Finding{{Error, "stolen-cpu", "the hypervisor took 10.6 % of the CPU time (limit 10 %)"}}
+	noisy.Verdict, noisy.Findings = Invalid, []Finding{{Severity: Error, Code: "stolen-cpu", What: "the hypervisor took 10.6 % of the CPU time (limit 10 %)"}}
 
 	faulted.Bottleneck = &Bottleneck{Name: BottleneckUnclear, Faults: []string{"postgres.stop"}, Evidence: "The waits follow from the injected postgres.stop."}
-	faulted.Findings = []Finding{{Warning, "threads-waited", "threads waited 9 ms for a CPU; stop other work"}, {Warning, "stand-in", "ElasticMQ stood in for SQS"}}
+	faulted.Findings = []Finding{{Severity: Warning, Code: "threads-waited", What: "threads waited 9 ms for a CPU", Fix: "stop other work"}, {Severity: Warning, Code: "stand-in", What: "ElasticMQ stood in for SQS"}}
 
 	var all []string
 	for _, r := range []*Result{calmService(), overloaded, failed, noisy, faulted, {}} {
@@ -117,8 +117,8 @@ func TestAnswer_fitsScreenWhateverTheRun(t *testing.T) {
 		r.Bottleneck, r.Backlog = &Bottleneck{Name: BottleneckPool, Evidence: text(), Advice: text()}, &Backlog{Messages: 1e6}
 		for range random.IntN(12) {
 			code := []string{"stolen-cpu", CodeAutoAck, CodeFellBehind, "other"}[random.IntN(4)]
-			r.Findings = append(r.Findings, Finding{[]Severity{Error, Warning}[random.IntN(2)], code, text() + ": " + text() + "; " + text()})
-			r.Checks, r.Faults = append(r.Checks, Check{text(), CheckUnknown, text()}), append(r.Faults, r.Faults[0])
+			r.Findings = append(r.Findings, Finding{Severity: []Severity{Error, Warning}[random.IntN(2)], Code: code, What: text(), Why: text(), Fix: text()})
+			r.Checks, r.Faults = append(r.Checks, Check{Name: text(), Status: CheckUnknown, Evidence: text()}), append(r.Faults, r.Faults[0])
 		}
 		s := r.Answer()
 		s.Links = append(s.Links, Field{Label: "Next", Text: "spillway explain " + r.Dir})
@@ -160,10 +160,10 @@ func TestProblems(t *testing.T) {
 	r := sample()
 	r.Verdict, r.Messages.DuplicateEffects, r.Messages.Lost, r.Thresholds[0].OK = Fail, 1, 7, false
 	r.Findings = []Finding{
-		{Error, "lost", "lost: 7, allowed 0; x-seq [1]"}, {Error, "duplicate-effects", "duplicates: 1, allowed 0; x-seq [2]"},
-		{Error, "order-violations", "3 events were out of sequence; x-seq [3]"}, {Error, "threads-waited", "threads waited; stop it"},
-		{Error, "gc-pauses", "pauses"}, {Error, "out-of-time", "--max-time expired; raise it"}, {Error, CodeThreshold, "it does not hold"},
-		{Error, CodeAutoAck, "7 messages were lost: auto-ack; ack by hand"}, {Warning, CodeNotIdempotent, "allowed: yes; nothing"},
+		{Severity: Error, Code: "lost", What: "lost: 7, allowed 0", Detail: "x-seq [1]"}, {Severity: Error, Code: "duplicate-effects", What: "duplicates: 1, allowed 0", Detail: "x-seq [2]"},
+		{Severity: Error, Code: "order-violations", What: "3 events were out of sequence", Detail: "x-seq [3]"}, {Severity: Error, Code: "threads-waited", What: "threads waited", Fix: "stop it"},
+		{Severity: Error, Code: "gc-pauses", What: "pauses"}, {Severity: Error, Code: "out-of-time", What: "--max-time expired", Fix: "raise it"}, {Severity: Error, Code: CodeThreshold, What: "it does not hold"},
+		{Severity: Error, Code: CodeAutoAck, What: "7 messages were lost", Why: "auto-ack", Fix: "ack by hand"}, {Severity: Warning, Code: CodeNotIdempotent, What: "allowed", Why: "yes", Fix: "nothing"},
 	}
 	want := []Problem{
 		{"7 messages were lost", "auto-ack", "ack by hand"},

@@ -20,9 +20,9 @@ func (b *Backlog) text() string {
 	case b == nil:
 		return ""
 	case b.DrainSeconds == nil || b.DrainPerSecond == nil:
-		return countText(b.Messages) + " messages, not drained when the run ended"
+		return CountText(b.Messages) + " messages, not drained when the run ended"
 	}
-	text := countText(b.Messages) + " messages, drained in " + DurationText(*b.DrainSeconds) + " at " + NumberText(*b.DrainPerSecond) + " msg/s"
+	text := CountText(b.Messages) + " messages, drained in " + DurationText(*b.DrainSeconds) + " at " + NumberText(*b.DrainPerSecond) + " msg/s"
 	if b.OutlastedLoad {
 		text += ", partly after the load had ended"
 	}

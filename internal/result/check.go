@@ -14,6 +14,9 @@ type Check struct {
 	Name     string      `json:"name"` // one of the constants below, a key of expect, or a threshold
 	Status   CheckStatus `json:"status"`
 	Evidence string      `json:"evidence"` // what was found, or why the check was not made
+
+	// Finding has the parts of the evidence. It is not saved, so only a check that was just made has it.
+	Finding Finding `json:"-"`
 }
 
 // CheckStatus is the outcome of a check.
@@ -109,8 +112,18 @@ func NotCheckedClause(names []string) string {
 
 // With returns the check with a status and its evidence.
 func (c Check) With(status CheckStatus, format string, args ...any) Check {
-	c.Status, c.Evidence = status, fmt.Sprintf(format, args...)
+	return c.WithFinding(status, Finding{What: fmt.Sprintf(format, args...)})
+}
+
+// WithFinding returns the check with a status, and with the texts of a finding as its evidence.
+func (c Check) WithFinding(status CheckStatus, f Finding) Check {
+	c.Status, c.Evidence, c.Finding = status, f.Message(), f
 	return c
+}
+
+// WithFix returns the check with a fix at the end of its evidence.
+func (c Check) WithFix(format string, args ...any) Check {
+	return c.WithFinding(c.Status, *c.Finding.WithFix(format, args...))
 }
 
 // Drain is the state of the queues when the drain ended, before the consumers were stopped.
@@ -130,10 +143,13 @@ type Drain struct {
 // StallTime is how long consumers must have finished no message to count as stalled.
 const StallTime = 5 * time.Second
 
-// TooShort returns why the drain proves nothing about the remaining messages, or "".
-func (d *Drain) TooShort() string {
-	if d == nil || d.NeededSeconds == nil {
-		return ""
+// TooShort reports whether the drain proves nothing about the remaining messages. d may be nil.
+func (d *Drain) TooShort() bool { return d != nil && d.NeededSeconds != nil }
+
+// Shortfall says why the drain was too short. It returns the zero value if it was not.
+func (d *Drain) Shortfall() Finding {
+	if !d.TooShort() {
+		return Finding{}
 	}
-	return fmt.Sprintf("the drain did not outlast %s; set drain.timeout to %.0fs or more", d.Timer, math.Ceil(*d.NeededSeconds))
+	return Finding{What: "the drain did not outlast " + d.Timer, Fix: fmt.Sprintf("set drain.timeout to %.0fs or more", math.Ceil(*d.NeededSeconds))}
 }

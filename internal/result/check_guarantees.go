@@ -52,8 +52,8 @@ func (j checker) whyUnknown(remedy string) string {
 // SetDone says what a run needs in order to know which messages its service has handled.
 func SetDone(r *Result) string {
 	const set = "set service.done.sql, event or command"
-	if why, unread := r.FindingMessage(CodeCommitsUnread); unread {
-		return Finding{Message: why}.Headline() + "; " + set
+	if why, unread := r.Finding(CodeCommitsUnread); unread {
+		return why.Headline() + "; " + set
 	}
 	if c := r.Commits(); c != nil && c.Count > 0 {
 		return "no commit names a message by its id or by a key such as order-{{seq}}; " + set
@@ -91,7 +91,7 @@ func (j checker) compared() string {
 
 func (j checker) loss() Check {
 	c := Check{Name: CheckLoss}
-	if headline, found := j.violation("lost", "rows-skipped", "events-mismatch"); found {
+	if headline, found := j.violation(CodeLost, CodeRowsSkipped, CodeEventsMismatch); found {
 		return c.With(CheckFail, "%s", headline)
 	}
 	_, disputed := j.r.FindingMessage(CodeAccount)
@@ -100,9 +100,9 @@ func (j checker) loss() Check {
 	case disputed || !j.r.Known("messages.lost") || j.m.NotAudited > 0:
 		return c.With(CheckUnknown, "%s", j.whyUnknown(cmp.Or(silent, "the run was not audited")))
 	case j.p.ServiceAlreadyRunning() && j.m.QueuedAtEnd > 0:
-		return c.With(CheckUnknown, "%s messages count as queued, but the queues of a running service are not read", countText(j.m.QueuedAtEnd))
+		return c.With(CheckUnknown, "%s messages count as queued, but the queues of a running service are not read", CountText(j.m.QueuedAtEnd))
 	default:
-		return c.With(CheckPass, "%s of %s confirmed messages were not found, allowed %d", countText(j.m.Lost), countText(j.m.Confirmed), j.p.Expect.Lost)
+		return c.With(CheckPass, "%s of %s confirmed messages were not found, allowed %d", CountText(j.m.Lost), CountText(j.m.Confirmed), j.p.Expect.Lost)
 	}
 }
 
@@ -110,7 +110,7 @@ const setEffects = "set service.done.effects to a query that counts each message
 
 func (j checker) duplicates() Check {
 	c := Check{Name: CheckDuplicates}
-	if headline, found := j.violation("duplicate-effects", "remote-duplicates"); found {
+	if headline, found := j.violation(CodeDuplicateEffects, CodeRemoteDuplicates); found {
 		return c.With(CheckFail, "%s", headline)
 	}
 	switch uneven := j.whyUneven((*Effects).Uneven); {
@@ -123,7 +123,7 @@ func (j checker) duplicates() Check {
 	case j.externalUnread():
 		return c.With(CheckUnknown, "the effects outside the database cannot be read")
 	case j.m.DuplicateEffects > 0:
-		return c.With(CheckPass, "%s duplicate effects in %s, allowed %d", countText(j.m.DuplicateEffects), j.effectSource(), j.p.Expect.DuplicateEffects)
+		return c.With(CheckPass, "%s duplicate effects in %s, allowed %d", CountText(j.m.DuplicateEffects), j.effectSource(), j.p.Expect.DuplicateEffects)
 	default:
 		return c.With(CheckPass, "no second effect in %s", j.effectSource())
 	}
@@ -179,13 +179,13 @@ func EffectSource(p *profile.Profile) string {
 
 func (j checker) effects() Check {
 	c := Check{Name: CheckEffects}
-	if headline, found := j.violation("missing-effects", "remote-missing"); found {
+	if headline, found := j.violation(CodeMissingEffects, CodeRemoteMissing); found {
 		return c.With(CheckFail, "%s", headline)
 	}
 	without, limit := j.m.WithoutEffect, j.p.Expect.WithoutEffect
 	switch {
-	case limit != nil && orZero(without) > *limit:
-		return c.With(CheckFail, "%s messages were handled without an effect, allowed %d", countText(*without), *limit)
+	case limit != nil && OrZero(without) > *limit:
+		return c.With(CheckFail, "%s messages were handled without an effect, allowed %d", CountText(*without), *limit)
 	case j.whyUneven(j.mayLack) != "":
 		return c.With(CheckUnknown, "%s", j.whyUnknown(j.whyUneven(j.mayLack)))
 	case j.writesLeftOut() && limit == nil:
@@ -208,29 +208,29 @@ func (j checker) countedEffects(c Check) Check {
 	case j.externalUnread():
 		return c.With(CheckUnknown, "the effects outside the database cannot be read")
 	case without == nil:
-		return c.With(CheckPass, "%s messages were claimed without an effect, allowed %d", countText(j.m.MissingEffects), j.p.Expect.MissingEffects)
+		return c.With(CheckPass, "%s messages were claimed without an effect, allowed %d", CountText(j.m.MissingEffects), j.p.Expect.MissingEffects)
 	case limit == nil && *without > 0:
-		return c.With(CheckNotApplicable, "%s messages were handled without an effect, and expect.without_effect allows any", countText(*without))
+		return c.With(CheckNotApplicable, "%s messages were handled without an effect, and expect.without_effect allows any", CountText(*without))
 	default:
-		return c.With(CheckPass, "%s messages were handled without an effect", countText(*without))
+		return c.With(CheckPass, "%s messages were handled without an effect", CountText(*without))
 	}
 }
 
 func (j checker) order() Check {
 	c := Check{Name: CheckOrder}
-	if headline, found := j.violation("order-violations"); found {
+	if headline, found := j.violation(CodeOrderViolations); found {
 		return c.With(CheckFail, "%s", headline)
 	}
 	switch n := j.m.OrderViolations; {
 	case !j.p.ChecksOrder():
 		return c.With(CheckNotApplicable, "each order has one event")
 	case n == nil:
-		why, _ := j.r.FindingMessage("no-known-order")
+		why, _ := j.r.FindingMessage(CodeNoKnownOrder)
 		return c.With(CheckUnknown, "%s", j.whyUnknown(cmp.Or(why, "set service.done.versions to a query for each order's stored version")))
 	case *n > 0 && j.p.Expect.OrderViolations == nil:
-		return c.With(CheckNotApplicable, "%s violations, which order.policy %s allows", countText(*n), j.p.Order.Policy)
+		return c.With(CheckNotApplicable, "%s violations, which order.policy %s allows", CountText(*n), j.p.Order.Policy)
 	default:
-		return c.With(CheckPass, "%s violations", countText(*n))
+		return c.With(CheckPass, "%s violations", CountText(*n))
 	}
 }
 

@@ -25,32 +25,32 @@ type expectation struct {
 	limit      *int64 // nil disables the check
 	found      int64
 	exact      bool
-	where      string // the queues that hold the messages; "" if unknown
-	unknown    string // why found proves nothing; "" if it is the whole count
-	atLeast    bool   // with unknown: found is a lower bound
+	where      string  // the queues that hold the messages; "" if unknown
+	unknown    Finding // why found proves nothing; zero if it is the whole count
+	atLeast    bool    // with unknown: found is a lower bound
 }
-
-const endedEarly = "the run was ended early, without a drain"
 
 func (j checker) expectations() (all Checks) {
 	e, m := &j.p.Expect, j.m
 	queued := expectation{key: "queued", count: "queued_at_end", limit: e.Queued, found: m.QueuedAtEnd, where: m.WhereQueued()}
 	parked := expectation{key: "parked", count: "parked", limit: e.Parked, found: m.Parked, exact: true, where: m.WhereParked()}
 	if m.NotAudited > 0 {
-		why := j.whyUnknown("the run was not audited")
+		why := Finding{What: j.whyUnknown("the run was not audited")}
 		queued.unknown, parked.unknown, queued.atLeast, parked.atLeast = why, why, true, true
 	}
-	if why := j.r.Drain.TooShort(); why != "" && e.Queued != nil && m.QueuedAtEnd > *e.Queued {
-		queued.unknown, queued.atLeast = countText(m.QueuedAtEnd)+" messages were still queued, but "+why, false
+	if why := j.r.Drain.Shortfall(); why.What != "" && e.Queued != nil && m.QueuedAtEnd > *e.Queued {
+		why.What = CountText(m.QueuedAtEnd) + " messages were still queued, but " + why.What
+		queued.unknown, queued.atLeast = why, false
 	}
 	if j.r.Run.Shortened != nil {
-		queued.unknown, parked.unknown, queued.atLeast, parked.atLeast = endedEarly, endedEarly, false, true
+		why := Finding{What: "the run was ended early, without a drain"}
+		queued.unknown, parked.unknown, queued.atLeast, parked.atLeast = why, why, false, true
 	}
-	without := expectation{key: "without_effect", count: "without_effect", limit: e.WithoutEffect, found: orZero(m.WithoutEffect)}
+	without := expectation{key: "without_effect", count: "without_effect", limit: e.WithoutEffect, found: OrZero(m.WithoutEffect)}
 	if m.WithoutEffect == nil {
-		without.unknown = j.whyUnknown(setEffects)
+		without.unknown.What = j.whyUnknown(setEffects)
 		if j.p.Unchecked() {
-			without.unknown = j.whyUnknown("the commits that write service.writes.effects do not each name one message")
+			without.unknown.What = j.whyUnknown("the commits that write service.writes.effects do not each name one message")
 		}
 	}
 	for _, x := range []expectation{
@@ -69,16 +69,13 @@ func (e *expectation) check() Check {
 	if e.exact {
 		bound = "exactly"
 	}
-	text := fmt.Sprintf("%s is %d, expected %s %d", e.count, e.found, bound, *e.limit)
-	if e.where != "" {
-		text += "; " + e.where
-	}
+	found := Finding{What: fmt.Sprintf("%s is %d, expected %s %d", e.count, e.found, bound, *e.limit), Detail: e.where}
 	switch over := e.found > *e.limit; {
-	case e.unknown != "" && (!over || !e.atLeast):
-		return c.With(CheckUnknown, "%s", e.unknown)
+	case e.unknown.What != "" && (!over || !e.atLeast):
+		return c.WithFinding(CheckUnknown, e.unknown)
 	case over || e.exact && e.found != *e.limit:
-		return c.With(CheckFail, "%s", text)
+		return c.WithFinding(CheckFail, found)
 	default:
-		return c.With(CheckPass, "%s", text)
+		return c.WithFinding(CheckPass, found)
 	}
 }

@@ -38,9 +38,9 @@ func (j checker) events() Check {
 	case q.Pending > 0:
 		return c.With(CheckUnknown, "%s", why)
 	case q.OrdersFrom == OrdersFromResponses && q.Unknown > 0:
-		return c.With(CheckUnknown, "%s requests may have committed an order without a 2xx response; %s", countText(q.Unknown), setCommitted)
+		return c.With(CheckUnknown, "%s requests may have committed an order without a 2xx response; %s", CountText(q.Unknown), setCommitted)
 	default:
-		return c.With(CheckPass, "each of %s orders has its event", countText(q.Published))
+		return c.With(CheckPass, "each of %s orders has its event", CountText(q.Published))
 	}
 }
 
@@ -70,7 +70,7 @@ func (j checker) eventIDs() Check {
 	case q.ChangedEventIDs == nil:
 		return c.With(CheckUnknown, "that needs an id at message.id, and the same number of events for every request")
 	default:
-		return c.With(CheckPass, "%s repeated events kept their ids", countText(q.Repeated))
+		return c.With(CheckPass, "%s repeated events kept their ids", CountText(q.Repeated))
 	}
 }
 
@@ -78,11 +78,12 @@ func (j checker) responses() Check {
 	c, limit := Check{Name: CheckResponses}, j.p.Expect.ConfirmedShortage
 	switch failed := j.m.Offered - j.r.Requests.Accepted; {
 	case len(j.p.Faults) > 0 || limit == nil:
-		return c.With(CheckNotApplicable, "%s requests were not accepted, which a fault or expect.confirmed_shortage allows", countText(failed))
+		return c.With(CheckNotApplicable, "%s requests were not accepted, which a fault or expect.confirmed_shortage allows", CountText(failed))
 	case failed > *limit:
-		return c.With(CheckFail, "%s of %s requests had no 2xx response (%s); see the service's log, or allow it with expect.confirmed_shortage",
-			countText(failed), countText(j.m.Offered), j.r.Requests.StatusText())
+		return c.With(CheckFail, "%s of %s requests had no 2xx response (%s)",
+			CountText(failed), CountText(j.m.Offered), j.r.Requests.StatusText()).
+			WithFix("see the service's log, or allow it with expect.confirmed_shortage")
 	default:
-		return c.With(CheckPass, "%s requests had no 2xx response, allowed %d", countText(failed), *limit)
+		return c.With(CheckPass, "%s requests had no 2xx response, allowed %d", CountText(failed), *limit)
 	}
 }

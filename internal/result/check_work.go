@@ -33,13 +33,13 @@ func (j checker) acks() Check {
 	case *j.m.Unacked == 0 || never != nil && *never == 0:
 		return c.With(CheckPass, "the service left no applied message unacked")
 	case limit == nil || *j.m.Unacked <= *limit || never != nil && *never <= *limit:
-		return c.With(CheckNotApplicable, "%s applied messages are still queued, which expect.queued allows", countText(*j.m.Unacked))
+		return c.With(CheckNotApplicable, "%s applied messages are still queued, which expect.queued allows", CountText(*j.m.Unacked))
 	case never == nil:
-		why := cmp.Or(j.r.Drain.TooShort(), "they may be duplicates that the service had not reached")
-		return c.With(CheckUnknown, "%s applied messages are still queued: %s", countText(*j.m.Unacked), why)
+		why := cmp.Or(j.r.Drain.Shortfall().Message(), "they may be duplicates that the service had not reached")
+		return c.With(CheckUnknown, "%s applied messages are still queued: %s", CountText(*j.m.Unacked), why)
 	default:
-		return c.With(CheckFail, "%s applied messages were never acked and returned to the work queue when the service stopped; "+
-			"make the service ack within %v of its commit, or on SIGTERM", countText(*never), AckGrace)
+		return c.With(CheckFail, "%s applied messages were never acked and returned to the work queue when the service stopped", CountText(*never)).
+			WithFix("make the service ack within %v of its commit, or on SIGTERM", AckGrace)
 	}
 }
 
@@ -58,9 +58,9 @@ func (j checker) loops() Check {
 	case j.r.Observed.Lacks(SeeDeliveries):
 		return c.With(CheckUnknown, "deliveries were not counted: that needs AMQP 0-9-1 or SQS without TLS, JetStream, or service.retry on Kafka")
 	case j.m.QueuedAtEnd > 0 && (len(j.p.Load.Bad) > 0 || j.r.Observed.Lacks(SeeEachDelivery)):
-		return c.With(CheckUnknown, "%s messages were still queued, and the service may never give up on them; raise drain.timeout", countText(j.m.QueuedAtEnd))
+		return c.With(CheckUnknown, "%s messages were still queued, and the service may never give up on them; raise drain.timeout", CountText(j.m.QueuedAtEnd))
 	default:
-		return c.With(CheckPass, "no message was looping at the end, after %s deliveries of %s messages", countText(j.m.Delivered), countText(j.m.Confirmed))
+		return c.With(CheckPass, "no message was looping at the end, after %s deliveries of %s messages", CountText(j.m.Delivered), CountText(j.m.Confirmed))
 	}
 }
 
@@ -69,20 +69,21 @@ func (j checker) parking() Check {
 	if m.Parked+m.Expired > 0 && (m.ParkedValid == nil || m.Expired > 0 && m.ExpiredValid == nil) {
 		return c.With(CheckUnknown, "the result does not say which parked messages were valid")
 	}
-	switch valid := orZero(m.ParkedValid) + orZero(m.ExpiredValid); {
+	switch valid := OrZero(m.ParkedValid) + OrZero(m.ExpiredValid); {
 	case valid == 0 && m.NotAudited > 0:
 		return c.With(CheckUnknown, "%s", j.whyUnknown("the run was not audited"))
 	case valid == 0:
 		return c.With(CheckPass, "no valid message was parked")
 	case expectsParking(j.p):
-		return c.With(CheckNotApplicable, "%s valid messages were parked, which the profile's faults, failures or limits allow", countText(valid))
+		return c.With(CheckNotApplicable, "%s valid messages were parked, which the profile's faults, failures or limits allow", CountText(valid))
 	default:
-		return c.With(CheckFail, "%s valid messages were parked without a fault or failure setting%s; %s, or allow it with the threshold messages.parked<=%d",
-			countText(valid), parkingReasons(m), parkedRemedy(j.p), m.Parked)
+		return c.With(CheckFail, "%s valid messages were parked without a fault or failure setting%s",
+			CountText(valid), parkingReasons(m)).
+			WithFix("%s, or allow it with the threshold messages.parked<=%d", parkedRemedy(j.p), m.Parked)
 	}
 }
 
-func orZero[N int64 | float64](n *N) N {
+func OrZero[N int64 | float64](n *N) N {
 	if n == nil {
 		return 0
 	}
@@ -130,7 +131,7 @@ func parkedRemedy(p *profile.Profile) string {
 
 func (j checker) poison() Check {
 	c := Check{Name: CheckPoison}
-	why, unjudged := j.r.FindingMessage("bad-not-judged")
+	why, unjudged := j.r.FindingMessage(CodeBadNotJudged)
 	switch applied := j.m.InvalidApplied; {
 	case len(j.p.Load.Bad) == 0:
 		return c.With(CheckNotApplicable, "load.bad is empty")
@@ -139,7 +140,8 @@ func (j checker) poison() Check {
 	case applied == nil, *applied == 0 && j.m.NotAudited > 0:
 		return c.With(CheckUnknown, "%s", j.whyUnknown("the run did not count them"))
 	case *applied > 0:
-		return c.With(CheckFail, "%s deliberately invalid messages took effect; validate a message before its effect, and dead-letter an invalid one", countText(*applied))
+		return c.With(CheckFail, "%s deliberately invalid messages took effect", CountText(*applied)).
+			WithFix("validate a message before its effect, and dead-letter an invalid one")
 	default:
 		return c.With(CheckPass, "no invalid message took effect")
 	}

@@ -8,8 +8,8 @@ import (
 func TestSentence_namesDiagnosis(t *testing.T) {
 	t.Parallel()
 	const accounted = "every one of 16,000 messages is accounted for"
-	queued := Finding{Error, CodeExpectation, "queued_at_end is 3, expected at most 0"}
-	loop := Finding{Error, CodeRequeueLoop, "3 messages looped: no limit; add one"}
+	queued := Finding{Severity: Error, Code: CodeExpectation, What: "queued_at_end is 3, expected at most 0"}
+	loop := Finding{Severity: Error, Code: CodeRequeueLoop, What: "3 messages looped", Why: "no limit", Fix: "add one"}
 	for name, row := range map[string]struct {
 		verdict  Verdict
 		findings []Finding
@@ -17,13 +17,13 @@ func TestSentence_namesDiagnosis(t *testing.T) {
 	}{
 		"in place of its symptom": {Fail, []Finding{queued, loop}, "3 messages looped: no limit; " + accounted + "; 2 parked"},
 		"beside another error": {
-			Fail, []Finding{{Error, CodeThreshold, "a<1 does not hold"}, queued, loop}, "3 messages looped: no limit (and 1 more); " + accounted + "; 2 parked",
+			Fail, []Finding{{Severity: Error, Code: CodeThreshold, What: "a<1 does not hold"}, queued, loop}, "3 messages looped: no limit (and 1 more); " + accounted + "; 2 parked",
 		},
 		"not a warning": {
-			Fail, []Finding{queued, {Warning, CodeAutoAck, "a risk; avoid it"}}, "queued_at_end is 3, expected at most 0; " + accounted + "; 2 parked",
+			Fail, []Finding{queued, {Severity: Warning, Code: CodeAutoAck, What: "a risk", Fix: "avoid it"}}, "queued_at_end is 3, expected at most 0; " + accounted + "; 2 parked",
 		},
 		"not in an invalid run": {
-			Invalid, []Finding{{Error, "own-cpu", "too busy"}, queued, loop}, accounted + ", but timings and rates cannot be trusted: too busy (and 1 more); 2 parked",
+			Invalid, []Finding{{Severity: Error, Code: "own-cpu", What: "too busy"}, queued, loop}, accounted + ", but timings and rates cannot be trusted: too busy (and 1 more); 2 parked",
 		},
 	} {
 		r := sample()
@@ -45,8 +45,8 @@ func TestSentence_countsValidMessagesParkedAfterFault(t *testing.T) {
 
 func TestDiagnoses(t *testing.T) {
 	t.Parallel()
-	loop := Finding{Error, CodeRequeueLoop, "3 looped: no limit; add one; or two"}
-	r := &Result{Findings: []Finding{{Error, "lost", "3"}, loop, {Warning, "not-drained", "a backlog"}}}
+	loop := Finding{Severity: Error, Code: CodeRequeueLoop, What: "3 looped", Why: "no limit", Fix: "add one; or two"}
+	r := &Result{Findings: []Finding{{Severity: Error, Code: "lost", What: "3"}, loop, {Severity: Warning, Code: "not-drained", What: "a backlog"}}}
 	if got := r.Diagnoses(); !slices.Equal(got, []Finding{loop}) {
 		t.Errorf("got %v, want %v", got, loop)
 	}

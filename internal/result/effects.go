@@ -6,9 +6,6 @@ import (
 	"spillway/internal/profile"
 )
 
-// CodeEffectsUnread is the code of the warning that a source may have missed effects.
-const CodeEffectsUnread = "effects-unread"
-
 // Effects is what one source has counted of a service's effects outside PostgreSQL.
 type Effects struct {
 	Source   string `json:"source"`   // one of profile.Sources
@@ -48,7 +45,7 @@ func (r *Result) CountedText() (texts []string) {
 			text += " that name a message"
 		}
 		if e.Source == profile.SourceMail && e.Absorbed > 0 { // the recipient may still see them
-			text += " (" + countText(e.Absorbed) + " sent again with the same Message-ID)"
+			text += " (" + CountText(e.Absorbed) + " sent again with the same Message-ID)"
 		}
 		texts = append(texts, text)
 	}
@@ -62,9 +59,9 @@ func (r *Result) EffectsText() (text string) {
 			profile.SourceEvent: "events", profile.SourceCommand: "effects of service.done.command", profile.SourceHTTP: "HTTP calls", profile.SourceMail: "mails",
 		}[e.Source]
 		if e.Unnamed > 0 {
-			noun += " (and " + countText(e.Unnamed) + " about no message)"
+			noun += " (and " + CountText(e.Unnamed) + " about no message)"
 		}
-		text = joined(", ", text, countText(e.Total)+" "+noun)
+		text = joined(", ", text, CountText(e.Total)+" "+noun)
 	}
 	return text
 }
@@ -74,5 +71,5 @@ func MessagesText(n int) string {
 	if n == 1 {
 		return "1 message"
 	}
-	return countText(int64(n)) + " messages"
+	return CountText(int64(n)) + " messages"
 }

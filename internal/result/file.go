@@ -220,9 +220,6 @@ func (r *Result) redact() {
 	for name, value := range r.Run.Labels {
 		r.Run.Labels[name] = secret.Mask(name, value)
 	}
-	for i := range r.Findings {
-		r.Findings[i].Message = secret.Mask("", r.Findings[i].Message)
-	}
 	for i := range r.Checks {
 		r.Checks[i].Evidence = secret.Mask("", r.Checks[i].Evidence)
 	}

@@ -10,8 +10,8 @@ import (
 	"unicode/utf8"
 )
 
-// countText formats a count with thousands separators.
-func countText(n int64) string {
+// CountText formats a count with thousands separators.
+func CountText(n int64) string {
 	digits := strconv.FormatInt(n, 10)
 	sign := ""
 	if n < 0 {
@@ -29,7 +29,7 @@ func NumberText(x float64) string {
 	case math.IsNaN(x) || math.IsInf(x, 0) || size >= 1e15:
 		return strconv.FormatFloat(x, 'g', 3, 64)
 	case size >= 99.95 || x == math.Trunc(x):
-		return countText(int64(math.Round(x)))
+		return CountText(int64(math.Round(x)))
 	case size >= 10:
 		return strconv.FormatFloat(x, 'f', 1, 64)
 	case size >= 0.01:
@@ -52,7 +52,7 @@ func DurationText(seconds float64) string {
 		return digits3(seconds) + " s"
 	case size < 1e9:
 		total := int64(math.Round(seconds))
-		return countText(total/60) + " min " + strconv.FormatInt(max(total%60, -(total%60)), 10) + " s"
+		return CountText(total/60) + " min " + strconv.FormatInt(max(total%60, -(total%60)), 10) + " s"
 	default:
 		return NumberText(seconds) + " s"
 	}
@@ -87,7 +87,7 @@ func Plural(n int, noun string) string {
 	if n != 1 {
 		noun += "s"
 	}
-	return countText(int64(n)) + " " + noun
+	return CountText(int64(n)) + " " + noun
 }
 
 // plainWord matches a first word that is not a name such as a profile key, a path or spillway.

@@ -3,7 +3,6 @@ package result
 import (
 	"cmp"
 	"slices"
-	"strings"
 )
 
 // Problem is one reason that a run did not pass, for a reader. Its parts are clauses without a full
@@ -21,16 +20,16 @@ type violation struct {
 func (r *Result) violations() map[string]violation {
 	m := &r.Messages
 	return map[string]violation{
-		"lost": {
+		CodeLost: {
 			m.Lost, "lost", "the broker confirmed them, but they are neither in the database nor in a queue",
 			"ack only after the commit, and give rejected messages a dead-letter route",
 			[]string{CodeAutoAck, CodeAckedWithoutEffect, CodeRejectedWithoutDeadLetter, CodeRetryUnroutable},
 		},
-		"duplicate-effects": {
+		CodeDuplicateEffects: {
 			m.DuplicateEffects, "applied twice", "", "record the message id under a unique key in the transaction of the effect",
 			[]string{CodeNotIdempotent, CodeNoIdempotencyKey, CodeKeyChangesOnRetry},
 		},
-		"missing-effects": {
+		CodeMissingEffects: {
 			m.MissingEffects, "claimed without effect", "", "commit id and effect in one transaction",
 			[]string{CodeClaimedWithoutEffect},
 		},
@@ -54,8 +53,7 @@ func (r *Result) Problems() []Problem {
 		switch {
 		case f.Severity != Error, f.Code == CodeThreshold, f.IsHostIssue() && hostShown, isViolation && r.diagnosed(v.diagnoses):
 		case IsDiagnosis(f.Code):
-			what, why, _ := strings.Cut(f.Headline(), ": ")
-			diagnoses = append(diagnoses, Problem{what, why, f.Remedy()})
+			diagnoses = append(diagnoses, Problem{f.What, f.Why, f.Remedy()})
 		case isViolation && v.count > 0:
 			others = append(others, Problem{messagesWere(v.count) + " " + v.what, v.why, v.fix})
 		case f.IsHostIssue():
@@ -76,17 +74,15 @@ func (r *Result) diagnosed(codes []string) bool {
 	return slices.ContainsFunc(r.Findings, func(f Finding) bool { return f.Severity == Error && slices.Contains(codes, f.Code) })
 }
 
-// problemOf splits the message of a finding, which has the form "what happened; remedy".
+// problemOf returns the problem of an error that is no diagnosis.
 func (r *Result) problemOf(f Finding) Problem {
 	m := &r.Messages
 	switch {
 	case f.Code == CodeAccount: // it lists the places that could not be read
-		return Problem{What: f.Message}
-	case strings.HasPrefix(f.Remedy(), "x-seq "):
-		return Problem{What: f.Headline()}
-	case f.Message == r.Checks.Named(CheckQueued).Evidence:
+		return Problem{What: f.Message()}
+	case f.Message() == r.Checks.Named(CheckQueued).Evidence:
 		return Problem{messagesWere(m.QueuedAtEnd) + " still queued at the end, more than expect.queued allows", m.WhereQueued(), ""}
-	case f.Code == CodeExpectation && f.Message == r.Checks.Named("expect.parked").Evidence:
+	case f.Code == CodeExpectation && f.Message() == r.Checks.Named("expect.parked").Evidence:
 		return Problem{What: f.Headline(), Why: m.WhereParked()}
 	default:
 		return Problem{What: f.Headline(), Fix: f.Remedy()}
@@ -109,5 +105,5 @@ func messagesWere(n int64) string {
 	if n == 1 {
 		return "1 message was"
 	}
-	return countText(n) + " messages were"
+	return CountText(n) + " messages were"
 }

@@ -22,7 +22,7 @@ func (m *Messages) where(parked bool) string {
 	slices.SortStableFunc(queues, func(a, b QueueAtEnd) int { return cmp.Compare(b.Messages, a.Messages) })
 	var parts []string
 	for _, q := range queues[:min(len(queues), maxQueuesNamed)] {
-		part := countText(q.Messages) + " in " + Plain(q.Name)
+		part := CountText(q.Messages) + " in " + Plain(q.Name)
 		if !parked {
 			part += " (" + Plain(q.Role) + ")"
 		}
@@ -32,7 +32,7 @@ func (m *Messages) where(parked bool) string {
 	case more == 1:
 		parts = append(parts, "and 1 more queue")
 	case more > 1:
-		parts = append(parts, "and "+countText(int64(more))+" more queues")
+		parts = append(parts, "and "+CountText(int64(more))+" more queues")
 	}
 	return strings.Join(parts, ", ")
 }

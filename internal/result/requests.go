@@ -45,15 +45,6 @@ const (
 	OrdersFromResponses = "responses" // it does not, and takes a 2xx response for a commit
 )
 
-// Codes of the findings about requests.
-const (
-	CodeOrderWithoutEvent    = "order-without-event"
-	CodeEventWithoutOrder    = "event-without-order"
-	CodeAcceptedWithoutOrder = "accepted-without-order"
-	CodeChangedEventID       = "changed-event-id"
-	CodeEventPending         = "event-pending"
-)
-
 // EndsAtQueue reports whether the run followed its requests only until their events were in the queue.
 func (r *Result) EndsAtQueue() bool { return r.Requests != nil && r.Requests.EndsAtQueue }
 
@@ -61,7 +52,7 @@ func (r *Result) EndsAtQueue() bool { return r.Requests != nil && r.Requests.End
 func (q *Requests) StatusText() string {
 	var parts []string
 	for _, status := range slices.Sorted(maps.Keys(q.ByStatus)) {
-		parts = append(parts, Plain(status)+": "+countText(q.ByStatus[status]))
+		parts = append(parts, Plain(status)+": "+CountText(q.ByStatus[status]))
 	}
 	return strings.Join(parts, ", ")
 }
@@ -91,10 +82,10 @@ func (r *Result) requestFields(timing func(label, text string) Field) []Field {
 	if r.Requests == nil {
 		return nil
 	}
-	states, response := []string{countText(r.Messages.Offered) + " offered"}, ""
+	states, response := []string{CountText(r.Messages.Offered) + " offered"}, ""
 	for _, c := range r.RequestCounts() {
-		if orZero(c.Count) > 0 {
-			states = append(states, countText(*c.Count)+" "+c.Name)
+		if OrZero(c.Count) > 0 {
+			states = append(states, CountText(*c.Count)+" "+c.Name)
 		}
 	}
 	if l := r.Latency.Response; l != nil {

@@ -221,14 +221,6 @@ func (r *Result) Interrupted() bool {
 	return found || r.Run.ExitCode == ExitInterrupted
 }
 
-// FindingMessage returns the message of the first finding with a code, and whether there is one.
-func (r *Result) FindingMessage(code string) (message string, found bool) {
-	if i := slices.IndexFunc(r.Findings, func(f Finding) bool { return f.Code == code }); i >= 0 {
-		return r.Findings[i].Message, true
-	}
-	return "", false
-}
-
 // FirstError returns the message of the first error finding, or "" if there is none. For a broken
 // guarantee, whose finding lists message ids, it returns the first of Problems.
 func (r *Result) FirstError() string {
@@ -237,7 +229,7 @@ func (r *Result) FirstError() string {
 	}
 	for _, f := range r.Findings {
 		if f.Severity == Error {
-			return f.Message
+			return f.Message()
 		}
 	}
 	return ""
@@ -246,50 +238,6 @@ func (r *Result) FirstError() string {
 // BrokeGuarantee reports whether messages were lost, or effects duplicated or missing, beyond what
 // the profile expects.
 func (r *Result) BrokeGuarantee() bool { return r.Run.ExitCode == ExitBroken }
-
-// Severity is the importance of a finding.
-type Severity string
-
-// The severities.
-const (
-	Info    Severity = "info"
-	Warning Severity = "warning"
-	Error   Severity = "error" // decides the verdict, or is the diagnosis of an error that does
-)
-
-// Codes of findings that other packages check for.
-const (
-	CodeExpectation       = "expectation" // message counts differ from the profile's expectations
-	CodeThreshold         = "threshold"
-	CodeAccount           = "account"       // the audit is incomplete, or does not add up
-	CodeSetupSuspect      = "setup-suspect" // no message took effect, although nothing was broken on purpose
-	CodeInterrupted       = "interrupted"
-	CodeFellBehind        = "fell-behind"
-	CodeDisconnected      = "disconnected"        // connections closed without a fault
-	CodeEffectsNotChecked = "effects-not-checked" // messages left the queues, and it is unknown whether they took effect
-	CodeCommitsUnread     = "commits-unread"
-	CodeWritesDiffer      = "writes-differ" // from those of a calm run, which need not be a defect
-	CodeAuditor           = "auditor"       // reported by the independent auditor
-)
-
-// Finding is an error, warning or note about a run.
-type Finding struct {
-	Severity Severity `json:"severity"`
-	Code     string   `json:"code"` // from a closed set, for programs
-	Message  string   `json:"message"`
-}
-
-// IsOwnLimit reports whether the finding means that spillway itself, not the system under test, was
-// the bottleneck.
-func (f Finding) IsOwnLimit() bool {
-	return slices.Contains([]string{"generator-lagged", "publisher-slow", "own-cpu", "goroutines-waited", "threads-waited", "throttled-cpu"}, f.Code)
-}
-
-// IsHostIssue reports whether the finding is about interference by a machine that spillway ran on.
-// Such findings invalidate timings and rates, but not message counts.
-func (f Finding) IsHostIssue() bool {
-	return f.IsOwnLimit() || slices.Contains([]string{"clock-stepped", "gc-pauses", "stolen-cpu", "probe-gap", "clocks-apart", "events-late"}, f.Code)
-}
 
 // invalidOnlyBy reports whether the run is invalid and all its errors satisfy matches. Diagnoses
 // and errors with the ignored codes do not count.
@@ -319,7 +267,7 @@ func (r *Result) InvalidOnlyByOwnLimit() bool { return r.invalidOnlyBy(Finding.I
 // InvalidOnlyByCPUSteal reports whether CPU steal is the only reason that the run is invalid. Steal
 // is transient, so a rerun may succeed.
 func (r *Result) InvalidOnlyByCPUSteal() bool {
-	return r.invalidOnlyBy(func(f Finding) bool { return f.Code == "stolen-cpu" })
+	return r.invalidOnlyBy(func(f Finding) bool { return f.Code == CodeStolenCPU })
 }
 
 // ThresholdOutcome is one threshold and what was observed.

@@ -230,7 +230,7 @@ func sample() *Result {
 		Faults: []Fault{{Kind: "postgres.stop", StartSeconds: 13, EndSeconds: 28.4, Evidence: map[string]float64{"errors": 5210, "blocked_seconds": 0.25},
 			Storm: sampleStorm()}},
 		Verdict:    Pass,
-		Findings:   []Finding{{Info, "host.steal.unknown", "the share of stolen CPU time is not known"}, {Warning, "schedule.lag", "p99 of the schedule lag was 3 ms"}},
+		Findings:   []Finding{{Severity: Info, Code: "host.steal.unknown", What: "the share of stolen CPU time is not known"}, {Severity: Warning, Code: "schedule.lag", What: "p99 of the schedule lag was 3 ms"}},
 		Thresholds: []ThresholdOutcome{{"latency_seconds.confirm.p99<50ms", Number(0.0123), true, ""}, {"retry_storm.amplification>1.2", Number(1.62), true, ""}},
 		Messages: Messages{Offered: 16000, Confirmed: 16000, Publishes: 16003, Republished: 3, Delivered: 25980, Redelivered: 12,
 			Applied: 15988, Refused: 10, DuplicateDeliveries: 2, RetriesScheduled: 9970, OrderViolations: new(int64(1)), Parked: 2, ParkedByReason: map[string]int64{"attempts": 2, "age": 0},

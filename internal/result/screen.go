@@ -139,7 +139,7 @@ func (r Field) cut(lines, width int) Field {
 	if shown := lines - text; shown <= 0 {
 		r.Table = nil
 	} else if shown < len(r.Table) {
-		r.Table = append(slices.Clone(r.Table[:shown-1]), "  … and "+countText(int64(len(r.Table)-shown+1))+" more rows")
+		r.Table = append(slices.Clone(r.Table[:shown-1]), "  … and "+CountText(int64(len(r.Table)-shown+1))+" more rows")
 	}
 	if lines == 0 {
 		r.Text = ""

@@ -20,12 +20,12 @@ func (r *Result) Sentence() string {
 // on purpose) may be parked without failing the run, so their number is shown too.
 func (r *Result) parkedSentence() string {
 	m := &r.Messages
-	parked := countText(m.Parked) + " parked"
+	parked := CountText(m.Parked) + " parked"
 	if m.NotAudited > 0 { // some unaudited messages may be parked
 		parked = "at least " + parked
 	}
 	if m.ParkedValid != nil && *m.ParkedValid > 0 && len(r.Faults) > 0 {
-		parked += ", " + countText(*m.ParkedValid) + " of them valid"
+		parked += ", " + CountText(*m.ParkedValid) + " of them valid"
 	}
 	return parked
 }
@@ -60,26 +60,26 @@ func (r *Result) countSentence() (text string, complete bool) {
 		what string
 	}{{m.Lost, "lost"}, {m.DuplicateEffects, "applied twice"}, {m.MissingEffects, "claimed without effect"}} {
 		if v.n > 0 {
-			broken = append(broken, countText(v.n)+" "+v.what)
+			broken = append(broken, CountText(v.n)+" "+v.what)
 		}
 	}
 	if len(broken) > 0 {
-		return "of " + countText(m.Offered) + " messages, " + strings.Join(broken, ", "), false
+		return "of " + CountText(m.Offered) + " messages, " + strings.Join(broken, ", "), false
 	}
 	if m.NotAudited > 0 {
-		return countText(m.NotAudited) + " of " + countText(m.Offered) + " messages could not be audited", false
+		return CountText(m.NotAudited) + " of " + CountText(m.Offered) + " messages could not be audited", false
 	}
 	if q := r.Requests; q != nil && q.Published+q.NotTaken < m.Offered {
-		return countText(q.Published) + " of " + countText(m.Offered) + " requests were published", false
+		return CountText(q.Published) + " of " + CountText(m.Offered) + " requests were published", false
 	} else if q != nil {
-		return "every one of " + countText(m.Offered) + " requests is accounted for", true
+		return "every one of " + CountText(m.Offered) + " requests is accounted for", true
 	}
-	accounted := "every one of " + countText(m.Offered) + " messages is accounted for"
+	accounted := "every one of " + CountText(m.Offered) + " messages is accounted for"
 	if m.OnlyCounted != nil && *m.OnlyCounted > 0 {
-		accounted += ", " + countText(*m.OnlyCounted) + " of them only by a count"
+		accounted += ", " + CountText(*m.OnlyCounted) + " of them only by a count"
 	}
 	if !r.Known("messages.applied") {
-		accounted = countText(m.Settled) + " of " + countText(m.Offered) + " messages left the queues, and their effects were not checked"
+		accounted = CountText(m.Settled) + " of " + CountText(m.Offered) + " messages left the queues, and their effects were not checked"
 	}
 	return accounted, true
 }
@@ -134,11 +134,11 @@ func andMore(n int) string {
 	if n == 0 {
 		return ""
 	}
-	return " (and " + countText(int64(n)) + " more)"
+	return " (and " + CountText(int64(n)) + " more)"
 }
 
 // accountShows reports whether accountSentence already covers the finding with this code.
 func (r *Result) accountShows(code string) bool {
 	m := &r.Messages
-	return map[string]int64{"lost": m.Lost, "duplicate-effects": m.DuplicateEffects, "missing-effects": m.MissingEffects}[code] > 0
+	return map[string]int64{CodeLost: m.Lost, CodeDuplicateEffects: m.DuplicateEffects, CodeMissingEffects: m.MissingEffects}[code] > 0
 }

@@ -94,7 +94,7 @@ func (s *summary) findings() {
 	sorted := slices.Clone(s.r.Findings)
 	slices.SortStableFunc(sorted, func(a, b Finding) int { return slices.Index(rank, a.Severity) - slices.Index(rank, b.Severity) })
 	for _, f := range sorted {
-		s.printf("  %-8s %s (%s)\n", Plain(string(f.Severity)), Plain(f.Message), Plain(f.Code))
+		s.printf("  %-8s %s (%s)\n", Plain(string(f.Severity)), Plain(f.Message()), Plain(f.Code))
 	}
 }
 

@@ -52,29 +52,29 @@ func (s *summary) account() {
 		s.row(0, "out of order", *m.OrderViolations, true)
 	}
 	if parkings > m.Parked {
-		s.printf("  the reasons above count %s parking events; %s messages remained parked\n", countText(parkings), countText(m.Parked))
+		s.printf("  the reasons above count %s parking events; %s messages remained parked\n", CountText(parkings), CountText(m.Parked))
 	}
 	if o := s.r.Order; o != nil {
 		s.printf("  order policy %s: %s version regressions, %s version gaps, %s overtaken; %s deferred for up to %s; shards blocked for %s\n", Plain(o.Policy),
-			countText(o.WentBack), countText(o.Skipped), countText(o.Overtaken), countText(o.Waiters), DurationText(o.WaitedSecondsMax), DurationText(o.BlockedSeconds))
+			CountText(o.WentBack), CountText(o.Skipped), CountText(o.Overtaken), CountText(o.Waiters), DurationText(o.WaitedSecondsMax), DurationText(o.BlockedSeconds))
 	}
 	if e := s.r.Inbox.Events; e != nil && e.Refused+e.Rows+e.Distinct > 0 {
 		s.printf("  %s refusals: %s events in the outbox, %s at the broker (plus %s duplicates)\n",
-			countText(e.Refused), countText(e.Rows), countText(e.Distinct), countText(e.Duplicates))
+			CountText(e.Refused), CountText(e.Rows), CountText(e.Distinct), CountText(e.Duplicates))
 	}
 	if f := s.r.Inbox.Retention; f != nil {
-		s.printf("  %s inbox claims removed in %s purges (longest %s)\n", countText(f.Claims), countText(f.Purges), DurationText(f.LongestSeconds))
+		s.printf("  %s inbox claims removed in %s purges (longest %s)\n", CountText(f.Claims), CountText(f.Purges), DurationText(f.LongestSeconds))
 	}
 	if e := s.r.Effect; e != nil && e.Service != nil {
 		s.printf("  %s effects at the called service from %s calls: %s duplicated, %s missing\n",
-			countText(e.Service.Effects), countText(e.Service.Calls), countText(e.Service.Duplicates), countText(e.Service.Missing))
+			CountText(e.Service.Effects), CountText(e.Service.Calls), CountText(e.Service.Duplicates), CountText(e.Service.Missing))
 	}
 	if e := s.r.Effect; e != nil && e.Command != nil {
 		s.printf("  %s commands started; %s exited, %s timed out, %s sent an invalid response\n",
-			countText(e.Command.Started), countText(e.Command.Died), countText(e.Command.Silent), countText(e.Command.Garbled))
+			CountText(e.Command.Started), CountText(e.Command.Died), CountText(e.Command.Silent), CountText(e.Command.Garbled))
 	}
 	if b := s.r.Subscriber; b != nil {
-		s.printf("  %s deliveries to the second subscriber, %s of them leaked retries\n", countText(b.Deliveries), countText(b.Retries))
+		s.printf("  %s deliveries to the second subscriber, %s of them leaked retries\n", CountText(b.Deliveries), CountText(b.Retries))
 	}
 	s.traffic()
 }
@@ -82,7 +82,7 @@ func (s *summary) account() {
 // row writes one line of the account, indented by depth.
 func (s *summary) row(depth int, name string, n int64, always bool) {
 	if n != 0 || always {
-		s.printf("  %-27s%10s\n", strings.Repeat("  ", depth)+Plain(name), countText(n))
+		s.printf("  %-27s%10s\n", strings.Repeat("  ", depth)+Plain(name), CountText(n))
 	}
 }
 
@@ -143,7 +143,7 @@ func (s *summary) latencies() {
 		{"tier delay error", l.DelayError},
 	} {
 		if row.latency != nil {
-			rows = append(rows, []string{row.name, DurationText(row.latency.P50), DurationText(row.latency.P99), DurationText(row.latency.P999), DurationText(row.latency.Max), countText(row.latency.Count)})
+			rows = append(rows, []string{row.name, DurationText(row.latency.P50), DurationText(row.latency.P99), DurationText(row.latency.P999), DurationText(row.latency.Max), CountText(row.latency.Count)})
 		}
 	}
 	s.table(rows)
@@ -225,7 +225,7 @@ func byDelay(a, b string) int {
 // storm prints the run's worst fault window, without the values that were not measured.
 func (s *summary) storm() {
 	storm := &s.r.RetryStorm
-	if storm.Outcome == "" && orZero(storm.DebtMax) == 0 && s.r.amplificationText() == "" { // no fault, and no retries
+	if storm.Outcome == "" && OrZero(storm.DebtMax) == 0 && s.r.amplificationText() == "" { // no fault, and no retries
 		return
 	}
 	s.section("Retry storm: " + stormOutcome(storm))
@@ -294,7 +294,7 @@ func (s *summary) signals() {
 		{signals.Nacks, "publishes nacked"}, {signals.Unknowns, "publishes with unknown outcome"}, {signals.CatchUp.Late, "messages behind schedule at the publisher"}, {signals.CatchUp.Bursts, "bursts"},
 	} {
 		if c.n > 0 {
-			parts = append(parts, countText(c.n)+" "+c.what)
+			parts = append(parts, CountText(c.n)+" "+c.what)
 		}
 	}
 	for _, d := range []struct {
@@ -306,10 +306,10 @@ func (s *summary) signals() {
 		}
 	}
 	if l := signals.ConcurrencyLimit; l != nil {
-		parts = append(parts, countText(l.Min)+" to "+countText(l.Max)+" concurrent handlers")
+		parts = append(parts, CountText(l.Min)+" to "+CountText(l.Max)+" concurrent handlers")
 	}
 	if signals.WorkersMax != nil {
-		parts = append(parts, "up to "+countText(*signals.WorkersMax)+" workers")
+		parts = append(parts, "up to "+CountText(*signals.WorkersMax)+" workers")
 	}
 	if len(parts) > 0 {
 		s.section("Signals")

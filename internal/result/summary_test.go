@@ -28,7 +28,7 @@ func TestSummary_brokenGuarantee(t *testing.T) {
 	t.Parallel()
 	r := sample()
 	r.Verdict, r.Messages.Lost, r.Messages.DuplicateEffects, r.Faults, r.RetryStorm = Fail, 3, 1200, nil, Storm{}
-	r.Findings = append(r.Findings, Finding{Error, "lost", "3 confirmed messages were found nowhere"})
+	r.Findings = append(r.Findings, Finding{Severity: Error, Code: "lost", What: "3 confirmed messages were found nowhere"})
 	r.Thresholds = append(r.Thresholds, ThresholdOutcome{Expression: "latency_seconds.relay_lag.p99<1s"})
 	golden.Equal(t, "summary-fail.txt", summaryOf(t, r))
 }
@@ -36,7 +36,7 @@ func TestSummary_brokenGuarantee(t *testing.T) {
 func TestSummary_namesOtherProcessesOnBusyHost(t *testing.T) {
 	t.Parallel()
 	r := sample()
-	r.Verdict, r.Findings = Invalid, []Finding{{Error, "publisher-slow", "messages were late"}}
+	r.Verdict, r.Findings = Invalid, []Finding{{Severity: Error, Code: "publisher-slow", What: "messages were late"}}
 	for share, want := range map[float64]string{0.74: "stop the other programs, and rerun; to accept noisy timings, add --set expect.busy_machine=true", 0.1: "rerun when the machine is less busy"} {
 		r.Process.OthersShareOfMachine = &share
 		if got := r.Advice(); !strings.HasPrefix(got, want) {
@@ -47,16 +47,16 @@ func TestSummary_namesOtherProcessesOnBusyHost(t *testing.T) {
 
 func TestSummary_starvedRunStatesValidFactsFirst(t *testing.T) {
 	t.Parallel()
-	starved := Finding{Error, "threads-waited", "this process's threads waited"}
+	starved := Finding{Severity: Error, Code: "threads-waited", What: "this process's threads waited"}
 	for name, tt := range map[string]struct {
 		findings []Finding
 		want     string
 	}{
-		"its machine was busy": {[]Finding{starved, {Error, CodeThreshold, "p99 does not hold"}, {Warning, "not-drained", "a remark"}},
+		"its machine was busy": {[]Finding{starved, {Severity: Error, Code: CodeThreshold, What: "p99 does not hold"}, {Severity: Warning, Code: "not-drained", What: "a remark"}},
 			"INVALID  outage: every one of 16,000 messages is accounted for, but timings and rates cannot be trusted: this process's threads waited (and 1 more); 2 parked\n      why: this process's threads waited\n      what to do: rerun when the machine is less busy"},
-		"a fault left no mark, too": {[]Finding{starved, {Error, "fault-without-mark", "it tested nothing"}},
+		"a fault left no mark, too": {[]Finding{starved, {Severity: Error, Code: "fault-without-mark", What: "it tested nothing"}},
 			"INVALID  outage: every one of 16,000 messages is accounted for, but the measurement cannot be trusted: this process's threads waited (and 1 more); 2 parked\n      run "},
-		"its account is not sound": {[]Finding{starved, {Error, "account", "a queue could not be read"}},
+		"its account is not sound": {[]Finding{starved, {Severity: Error, Code: "account", What: "a queue could not be read"}},
 			"INVALID  outage: the measurement cannot be trusted: this process's threads waited (and 1 more); 2 parked\n      run "},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -96,7 +96,7 @@ func TestSummary_missedThresholdWithTwoFaults(t *testing.T) {
 	t.Parallel()
 	r := sample()
 	r.Verdict, r.Thresholds[0] = Fail, ThresholdOutcome{"latency_seconds.confirm.p99<5ms", Number(0.0123), false, ""}
-	r.Findings = append(r.Findings, Finding{Error, CodeThreshold, "latency_seconds.confirm.p99<5ms does not hold"})
+	r.Findings = append(r.Findings, Finding{Severity: Error, Code: CodeThreshold, What: "latency_seconds.confirm.p99<5ms does not hold"})
 	r.Faults = append(r.Faults, Fault{Kind: "workers.fail", StartSeconds: 30, EndSeconds: 130, Storm: &Storm{Outcome: StormMetastable}})
 	golden.Equal(t, "summary-missed.txt", summaryOf(t, r))
 }
@@ -152,7 +152,7 @@ func TestSummary_escapesUntrustedText(t *testing.T) {
 	r.Run.Labels = map[string]string{evil: evil}
 	r.Environment.Broker = Broker{Product: evil, Version: evil}
 	r.Environment.Postgres.Version = evil
-	r.Findings = []Finding{{Severity(evil), evil, evil}}
+	r.Findings = []Finding{{Severity: Severity(evil), Code: evil, What: evil}}
 	r.Thresholds = []ThresholdOutcome{{Expression: evil}}
 	r.Messages.ParkedByReason = map[string]int64{evil: 1}
 	r.OldestAge.Tiers = map[string]*Age{evil: {}}
@@ -191,7 +191,7 @@ func TestSummary_returnsWriteError(t *testing.T) {
 func TestNumberFormats(t *testing.T) {
 	t.Parallel()
 	for n, want := range map[int64]string{0: "0", 999: "999", 1000: "1,000", 1234567: "1,234,567", -1000: "-1,000", math.MinInt64: "-9,223,372,036,854,775,808"} {
-		if got := countText(n); got != want {
+		if got := CountText(n); got != want {
 			t.Errorf("whole(%d) is %s, want %s", n, got, want)
 		}
 	}
@@ -212,16 +212,20 @@ func TestSentence_givesReasonAndParkedCount(t *testing.T) {
 	t.Parallel()
 	const accounted = "every one of 16,000 messages is accounted for; 2 parked"
 	for want, change := range map[string]func(r *Result){
-		"threshold a<1 does not hold; " + accounted: func(r *Result) { r.Findings = []Finding{{Error, CodeThreshold, "a<1 does not hold"}} },
-		"2 valid messages were parked (and 1 more); " + accounted: func(r *Result) {
-			r.Findings = []Finding{{Warning, "w", "remark"}, {Error, CodeExpectation, "2 valid messages were parked; check the body"}, {Error, CodeThreshold, "b"}}
+		"threshold a<1 does not hold; " + accounted: func(r *Result) {
+			r.Findings = []Finding{{Severity: Error, Code: CodeThreshold, What: "a<1 does not hold"}}
 		},
-		"of 16,000 messages, 3 lost; 2 parked": func(r *Result) { r.Messages.Lost, r.Findings = 3, []Finding{{Error, "lost", "3 were found nowhere"}} },
+		"2 valid messages were parked (and 1 more); " + accounted: func(r *Result) {
+			r.Findings = []Finding{{Severity: Warning, Code: "w", What: "remark"}, {Severity: Error, Code: CodeExpectation, What: "2 valid messages were parked", Fix: "check the body"}, {Severity: Error, Code: CodeThreshold, What: "b"}}
+		},
+		"of 16,000 messages, 3 lost; 2 parked": func(r *Result) {
+			r.Messages.Lost, r.Findings = 3, []Finding{{Severity: Error, Code: "lost", What: "3 were found nowhere"}}
+		},
 		"shed is 1; of 16,000 messages, 3 lost; 2 parked": func(r *Result) { // expect.lost allows these
-			r.Messages.Lost, r.Findings = 3, []Finding{{Error, CodeExpectation, "shed is 1"}}
+			r.Messages.Lost, r.Findings = 3, []Finding{{Severity: Error, Code: CodeExpectation, What: "shed is 1"}}
 		},
 		"5 of 16,000 messages could not be audited: a queue was not read; at least 2 parked": func(r *Result) {
-			r.Verdict, r.Messages.NotAudited, r.Findings = Invalid, 5, []Finding{{Error, "account", "a queue was not read"}}
+			r.Verdict, r.Messages.NotAudited, r.Findings = Invalid, 5, []Finding{{Severity: Error, Code: "account", What: "a queue was not read"}}
 		},
 	} {
 		r := sample()
@@ -238,7 +242,7 @@ func TestRead_masksStoredSecrets(t *testing.T) {
 	r, dir := sample(), t.TempDir()
 	const address = "mysql://app:hunter2@db"
 	r.Profile = []byte(`{"service": {"env": {"DB": "` + address + `"}}}`)
-	r.Run.Labels["db"], r.Findings[0].Message = address, "the service said "+address
+	r.Run.Labels["db"], r.Findings[0].What = address, "the service said "+address
 	must.Do(t, Write(dir, r))
 	if read := string(must.Get(json.Marshal(must.Get(Read(dir))(t)))(t)); strings.Count(read, "app:xxxxx@db") != 3 {
 		t.Errorf("want three masked addresses in %s", read)

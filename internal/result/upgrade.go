@@ -16,7 +16,7 @@ func (r *Result) upgrade() {
 		if s := r.Service; s == nil || s.Observed != ObservedWire || s.Incomplete != "" {
 			r.Observed &^= SeeDeliveries | SeeAcks | SeeUnacked
 		}
-		if _, unnamed := r.FindingMessage("events-unnamed"); unnamed || !p.Service.Done.CountsEffects() {
+		if _, unnamed := r.FindingMessage(CodeEventsUnnamed); unnamed || !p.Service.Done.CountsEffects() {
 			r.Observed &^= SeeDuplicates
 		}
 		if p.Unchecked() {

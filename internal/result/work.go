@@ -5,9 +5,6 @@ import (
 	"strings"
 )
 
-// CodeStatementsUnread is the finding that says why Work has no statements.
-const CodeStatementsUnread = "statements-unread"
-
 // Work counts what a user's service did for its messages, without set-up and warm-up, and without
 // spillway's own queries. The work of the service's timers is included.
 type Work struct {

@@ -24,7 +24,7 @@ type brokerReport struct {
 func (b *brokerReport) Report(o *lifecycle.Outcome, res *result.Result, f *validate.Findings) {
 	res.Messages.OnlyCounted = new(o.Account.OnlyCounted())
 	if len(b.profile.Adapted) > 0 {
-		f.Info("adapted", "the profile was adapted to %s: %s", b.profile.Broker, result.Plain(strings.Join(b.profile.Adapted, "; ")))
+		f.Info(result.CodeAdapted, "the profile was adapted to %s: %s", b.profile.Broker, result.Plain(strings.Join(b.profile.Adapted, "; ")))
 	}
 	retrier, ok := b.broker.(admin.Retrier)
 	if !ok {
@@ -44,9 +44,11 @@ func (b *brokerReport) Report(o *lifecycle.Outcome, res *result.Result, f *valid
 		uncounted = " (excluding worker processes)"
 	}
 	if len(throttled) > 0 {
-		f.Warn("broker-throttled", "the broker throttled requests, so rates and latencies reflect its quota; retries%s: %s", uncounted, strings.Join(throttled, ", "))
+		f.Warn(result.CodeBrokerThrottled, "the broker throttled requests, so rates and latencies reflect its quota").
+			WithDetail("retries%s: %s", uncounted, strings.Join(throttled, ", "))
 	}
 	if len(failed) > 0 {
-		f.Info("broker-retries", "requests to the broker failed; retries%s: %s", uncounted, strings.Join(failed, ", "))
+		f.Info(result.CodeBrokerRetries, "requests to the broker failed").
+			WithDetail("retries%s: %s", uncounted, strings.Join(failed, ", "))
 	}
 }

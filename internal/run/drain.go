@@ -224,6 +224,6 @@ type redriveReport struct {
 func (r *redriveReport) Report(o *lifecycle.Outcome, res *result.Result, f *validate.Findings) {
 	res.Redrive = &r.moved
 	if r.err != nil && !o.Interrupted { // an interrupt explains the error
-		f.Invalid("redrive-ended", "%v", r.err)
+		f.Invalid(result.CodeRedriveEnded, "%v", r.err)
 	}
 }

@@ -66,7 +66,7 @@ func TestDrain_waitsOutBrokerTimers(t *testing.T) {
 	} {
 		w := &drainWatch{timeout: 30 * time.Second, mayExtend: row.mayExtend, timer: func(context.Context) (admin.Progress, error) { return row.progress, nil }}
 		took, d := drainOf(t, w, 1, row.appliedAt)
-		if why := d.TooShort(); took != row.took || d.Waiting != row.waiting || (why == "") != (row.needed == "") || !strings.Contains(why, row.needed) {
+		if why := d.Shortfall().Message(); took != row.took || d.Waiting != row.waiting || (why == "") != (row.needed == "") || !strings.Contains(why, row.needed) {
 			t.Errorf("%s: took %v with %+v, %q; want %v and %q", name, took, d, why, row.took, row.needed)
 		}
 	}
@@ -93,8 +93,8 @@ func TestDrain_stallOfAServerIsNotIdleTime(t *testing.T) {
 		}, false, "did not outlast a stall"},
 	} {
 		_, d := drainOf(t, &drainWatch{timeout: 8 * time.Second, timer: row.timer}, 1, 0)
-		if d.IdleSeconds >= result.StallTime.Seconds() != row.stalled || !strings.Contains(d.TooShort(), row.why) {
-			t.Errorf("%s: %+v, %q", name, d, d.TooShort())
+		if d.IdleSeconds >= result.StallTime.Seconds() != row.stalled || !strings.Contains(d.Shortfall().Message(), row.why) {
+			t.Errorf("%s: %+v, %q", name, d, d.Shortfall().Message())
 		}
 	}
 }

@@ -16,7 +16,7 @@ const maxNamedIDs = 3
 // problemsByCode maps the finding code of a violated guarantee to the journal's name for the
 // problem.
 var problemsByCode = map[string]string{
-	"lost": journal.Lost, "duplicate-effects": journal.Duplicated, "missing-effects": journal.WithoutEffect,
+	result.CodeLost: journal.Lost, result.CodeDuplicateEffects: journal.Duplicated, result.CodeMissingEffects: journal.WithoutEffect,
 	result.CodeOrderWithoutEvent: journal.OrderWithoutEvent, result.CodeEventWithoutOrder: journal.EventWithoutOrder,
 	result.CodeAcceptedWithoutOrder: journal.AcceptedWithoutOrder, result.CodeChangedEventID: journal.ChangedEventID,
 }
@@ -56,13 +56,13 @@ func (j *journalPart) Report(o *lifecycle.Outcome, res *result.Result, f *valida
 	}
 	details := "; run `" + journal.Command(res.Dir) + "`"
 	if err := journal.Write(j.output.dir, summary, messages); err != nil {
-		f.Warn("timelines-unsaved", "the timelines of the affected messages were not saved: %v", err)
+		f.Warn(result.CodeTimelinesUnsaved, "the timelines of the affected messages were not saved: %v", err)
 		details = ""
 	}
 	for _, p := range summary.Problems {
 		for code, problem := range problemsByCode {
 			if problem == p.Name && len(p.FirstIDs) > 0 {
-				f.Append(code, "; first ids "+strings.Join(p.FirstIDs[:min(maxNamedIDs, len(p.FirstIDs))], ", ")+details)
+				f.AddDetail(code, "first ids "+strings.Join(p.FirstIDs[:min(maxNamedIDs, len(p.FirstIDs))], ", ")+details)
 			}
 		}
 	}

@@ -27,7 +27,7 @@ func TestJournal_warnsOfUnsavedTimelines(t *testing.T) {
 	f.Broken("lost", "lost")
 	j.Report(&lifecycle.Outcome{Exceptions: slices.Values([]ledger.Exception{{Seq: 7, Problems: ledger.Lost}})}, &result.Result{Dir: dir}, &f)
 	all := f.All()
-	if len(all) != 2 || !strings.HasSuffix(all[0].Message, journal.IDSuffix("id", 7)) || all[1].Severity != result.Warning || all[1].Code != journal.CodeUnsaved {
+	if len(all) != 2 || !strings.HasSuffix(all[0].Message(), journal.IDSuffix("id", 7)) || all[1].Severity != result.Warning || all[1].Code != result.CodeTimelinesUnsaved {
 		t.Errorf("findings %+v, want the id without a command, and a warning", all)
 	}
 }

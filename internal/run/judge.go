@@ -44,11 +44,11 @@ func (r *run) findViolations(f *validate.Findings) {
 func guaranteeCode(err error) string {
 	switch {
 	case errors.Is(err, ledger.ErrLost):
-		return "lost"
+		return result.CodeLost
 	case errors.Is(err, ledger.ErrDuplicateEffects):
-		return "duplicate-effects"
+		return result.CodeDuplicateEffects
 	default:
-		return "missing-effects"
+		return result.CodeMissingEffects
 	}
 }
 
@@ -58,40 +58,43 @@ func (r *run) findInvalid(f *validate.Findings) {
 		f.Invalid(result.CodeAccount, "%v", err)
 	}
 	if r.OutOfTime {
-		f.Invalid("out-of-time", "--max-time %v expired before the end of the schedule; raise it, or shorten load.duration", r.opts.MaxTime)
+		f.Invalid(result.CodeOutOfTime, "--max-time %v expired before the end of the schedule", r.opts.MaxTime).
+			WithFix("raise it, or shorten load.duration")
 	}
 	for _, d := range r.serverExits.seen() {
-		f.Invalid("server-died", "%s exited unexpectedly: %v", d.Service, d.Err)
+		f.Invalid(result.CodeServerDied, "%s exited unexpectedly: %v", d.Service, d.Err)
 	}
 }
 
 // addWarnings records the run-level findings that do not affect the verdict.
 func (r *run) addWarnings(res *result.Result, f *validate.Findings) {
 	if r.Interrupted {
-		f.Warn(result.CodeInterrupted, "the run was interrupted; the messages offered until then were drained and audited")
+		f.Warn(result.CodeInterrupted, "the run was interrupted").
+			WithDetail("the messages offered until then were drained and audited")
 	}
 	if r.Profile.Load.Closed() {
-		f.Warn("closed-load", "the load was closed-loop, with no schedule: acceptance and sojourn latencies start when a message is sent, "+
-			"so they omit the time for which a slow broker delayed the sending (coordinated omission); rely on the rates")
+		f.Warn(result.CodeClosedLoad, "the load was closed-loop, with no schedule: acceptance and sojourn latencies start when a message is sent, "+
+			"so they omit the time for which a slow broker delayed the sending (coordinated omission)").
+			WithFix("rely on the rates")
 	}
-	r.warnMaskedSecrets(f)
+	f.WarnOf(result.CodeMaskedSecret, r.maskedSecretsWarning())
 	r.warnBehind(res, f)
 	r.warnEmulator(f)
 	if why := res.Run.Shortened; why != nil {
-		f.Warn("not-drained", "the run was ended early, without a drain: %s", why.Reason)
+		f.Warn(result.CodeNotDrained, "the run was ended early, without a drain: %s", why.Reason)
 	} else if !r.Drained {
-		f.Warn("not-drained", "a backlog remained when the drain ended (drain.timeout is %v)", r.Profile.Drain.Timeout)
+		f.Warn(result.CodeNotDrained, "a backlog remained when the drain ended (drain.timeout is %v)", r.Profile.Drain.Timeout)
 	}
 	if !r.Profile.RelaysEvents() && r.Account.Refused > 0 {
-		f.Warn("events-not-relayed", "%d refusal events remain in the database, because no relay runs with "+
+		f.Warn(result.CodeEventsNotRelayed, "%d refusal events remain in the database, because no relay runs with "+
 			"inbox.events.relay %s", r.Account.Refused, r.Profile.Inbox.Events.Relay)
 	}
 	if r.Account.Unreadable > 0 {
-		f.Warn("held-by-broker", "the broker holds %d messages until a delay expires or a dead-letter target accepts them; "+
-			"their ids cannot be read, so they count as queued by number only", r.Account.Unreadable)
+		f.Warn(result.CodeHeldByBroker, "the broker holds %d messages until a delay expires or a dead-letter target accepts them", r.Account.Unreadable).
+			WithDetail("their ids cannot be read, so they count as queued by number only")
 	}
 	if r.Account.Foreign > 0 && !r.Profile.SendsRequests() { // the request before the load is foreign
-		f.Warn("foreign", "the audit found %d messages or rows that this run did not send", r.Account.Foreign)
+		f.Warn(result.CodeForeign, "the audit found %d messages or rows that this run did not send", r.Account.Foreign)
 	}
 }
 
@@ -124,8 +127,9 @@ func (r *run) warnBehind(res *result.Result, f *validate.Findings) {
 	}
 	perSecond := func(n int64) string { return result.NumberText(float64(n) / span.Seconds()) }
 	f.Warn(result.CodeFellBehind, "%s msg/s were offered, but only %s msg/s were processed during the load, which left a backlog of %s messages: "+
-		"message ages and sojourn times grow for as long as this load lasts; %s",
-		perSecond(offered), perSecond(done), result.NumberText(float64(offered-done)), bottleneck.Waits(res))
+		"message ages and sojourn times grow for as long as this load lasts",
+		perSecond(offered), perSecond(done), result.NumberText(float64(offered-done))).
+		WithDetail("%s", bottleneck.Waits(res))
 }
 
 // completed returns the number of messages that reached a final state.
@@ -141,7 +145,7 @@ func behind(offered, done int64, span time.Duration) bool {
 // warnEmulator warns if the broker is an emulator of a hosted service.
 func (r *run) warnEmulator(f *validate.Findings) {
 	if b, can := r.Broker.(admin.Emulator); can && b.Emulates(r.Product) != "" {
-		f.Warn("stand-in", "%[1]s stood in for %[2]s: all rates and latencies are those of %[1]s, which has none of the real service's delayed counts, "+
+		f.Warn(result.CodeStandIn, "%[1]s stood in for %[2]s: all rates and latencies are those of %[1]s, which has none of the real service's delayed counts, "+
 			"duplicates and quotas", r.Product, b.Emulates(r.Product))
 	}
 }

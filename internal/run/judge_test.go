@@ -64,7 +64,7 @@ func TestWarnStandIn(t *testing.T) {
 		r.warnEmulator(f)
 		said := ""
 		for _, found := range f.All() {
-			said += found.Message
+			said += found.Message()
 		}
 		if !strings.HasPrefix(said, want) || (said == "") != (want == "") {
 			t.Errorf("%s: got %q, want %q", product, said, want)
@@ -98,7 +98,7 @@ func TestWarnBehind(t *testing.T) {
 			r.warnBehind(&result.Result{}, f)
 			said := ""
 			for _, found := range f.All() {
-				said += found.Message
+				said += found.Message()
 			}
 			if !strings.HasPrefix(said, tt.want) || (said == "") != (tt.want == "") {
 				t.Errorf("got %q, want %q", said, tt.want)

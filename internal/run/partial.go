@@ -60,8 +60,8 @@ func (r *run) partialResult() *result.Result {
 	res.Observed &^= result.SeeDuplicates // only the audit counts effects
 	res.OmitUnobserved()
 	f := &validate.Findings{}
-	f.Invalid(result.CodeInterrupted, "the run was interrupted, and then killed before its drain and audit finished; "+
-		"these figures are from the time of the interrupt")
+	f.Invalid(result.CodeInterrupted, "the run was interrupted, and then killed before its drain and audit finished").
+		WithDetail("these figures are from the time of the interrupt")
 	f.Decide(res, true)
 	for _, c := range result.CheckRun(res, r.Profile) {
 		if c.Status != result.CheckNotApplicable {

@@ -31,11 +31,12 @@ func (r *run) addQuotas() {
 
 // Report warns if a quota throttled the publishers or the consumers.
 func (q *quotas) Report(_ *lifecycle.Outcome, _ *result.Result, f *validate.Findings) {
-	const remedy = "latencies and rates reflect the quota, not the broker's capacity; raise %s or request_percentage for this user or client id"
+	const effect = "latencies and rates reflect the quota, not the broker's capacity"
+	const fix = "raise %s or request_percentage for this user or client id"
 	if d := q.blocked().Round(time.Millisecond); d > 0 {
-		f.Warn("quota", "a client quota throttled the publishers for %v: "+remedy, d, "producer_byte_rate")
+		f.Warn(result.CodeQuota, "a client quota throttled the publishers for %v: %s", d, effect).WithFix(fix, "producer_byte_rate")
 	}
 	if d := q.namespace.FetchThrottled().Round(time.Millisecond); d > 0 {
-		f.Warn("quota", "a client quota throttled the consumers for %v in total: "+remedy, d, "consumer_byte_rate")
+		f.Warn(result.CodeQuota, "a client quota throttled the consumers for %v in total: %s", d, effect).WithFix(fix, "consumer_byte_rate")
 	}
 }

@@ -54,7 +54,7 @@ func Run(ctx context.Context, o Options) (*result.Result, error) {
 	r := &run{servers: serversOf(&o), secrets: secrets, id: identityOf(&o), assembly: assembly{usage: usage}, clock: event.NewClock()}
 	r.Redact = secrets.Redact
 	defer r.close()
-	if text := r.maskedSecretsWarning(); text != "" { // the service may fail before there is a result
+	if text := r.maskedSecretsWarning().Message(); text != "" { // the service may fail before there is a result
 		r.Logf("warning: %s", text)
 	}
 	if o.Servers.Control != nil {

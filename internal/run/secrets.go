@@ -13,7 +13,6 @@ import (
 	"spillway/internal/result"
 	"spillway/internal/stack"
 	"spillway/internal/target/process"
-	"spillway/internal/validate"
 )
 
 // collectSecrets adds the secrets in o to the command's set, and redacts the run's labels and log.
@@ -39,10 +38,11 @@ func collectSecrets(ctx context.Context, o *Options) (context.Context, *secret.S
 // redactFindings masks secrets in the findings and checks, which may quote errors of servers and programs.
 func (r *run) redactFindings(res *result.Result) {
 	for i := range res.Findings {
-		res.Findings[i].Message = r.secrets.Redact(res.Findings[i].Message)
+		res.Findings[i].Redact(r.secrets.Redact)
 	}
 	for i := range res.Checks {
 		res.Checks[i].Evidence = r.secrets.Redact(res.Checks[i].Evidence)
+		res.Checks[i].Finding.Redact(r.secrets.Redact)
 	}
 }
 
@@ -76,19 +76,15 @@ func (r *run) copyServerLogs() {
 	}
 }
 
-// maskedSecretsWarning returns a warning if the profile was saved by a run with its secrets masked, and ""
-// otherwise.
-func (r *run) maskedSecretsWarning() string {
+// maskedSecretsWarning returns a warning if the profile was saved by a run with its secrets masked, and the
+// zero value otherwise.
+func (r *run) maskedSecretsWarning() result.Finding {
 	keys := r.Profile.MaskedKeys()
 	if len(keys) == 0 {
-		return ""
+		return result.Finding{}
 	}
-	return result.Plain(strings.Join(keys, ", ")) + ": a secret was replaced by " + secret.Placeholder + " when this profile was saved; " +
-		`supply the value with --set, or write {{env "NAME"}} in service.env`
-}
-
-func (r *run) warnMaskedSecrets(f *validate.Findings) {
-	if text := r.maskedSecretsWarning(); text != "" {
-		f.Warn("masked-secret", "%s", text)
+	return result.Finding{
+		What: result.Plain(strings.Join(keys, ", ")) + ": a secret was replaced by " + secret.Placeholder + " when this profile was saved",
+		Fix:  `supply the value with --set, or write {{env "NAME"}} in service.env`,
 	}
 }

@@ -37,7 +37,7 @@ func TestRun_masksSecrets(t *testing.T) {
 	_, r.secrets = collectSecrets(t.Context(), o)
 	r.Env = envOf(o)
 	r.Logf("hunter2")
-	must.Do(t, r.saveResult(&result.Result{Findings: []result.Finding{{Message: "hunter2"}}}))
+	must.Do(t, r.saveResult(&result.Result{Findings: []result.Finding{{What: "hunter2"}}}))
 	r.copyServerLogs()
 	read := func(name string) string { return string(must.Get(os.ReadFile(filepath.Join(r.dir, name)))(t)) }
 	for where, text := range map[string]string{

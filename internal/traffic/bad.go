@@ -79,10 +79,11 @@ func (ld *Load) judgeBad(a *ledger.Account, res *result.Result, f *validate.Find
 	case applied == 0:
 	case p.Service.Configured() && p.Service.Done.Effects == "" && res.Messages.WithoutEffect == nil:
 		res.Messages.InvalidApplied = nil
-		f.Warn("bad-not-judged", "the service recorded %d of %d deliberately invalid messages as handled, starting with message %d; "+
-			"set %s to check whether it rejected them", applied, invalid, first, result.EffectsKey(res, p))
+		f.Warn(result.CodeBadNotJudged, "the service recorded %d of %d deliberately invalid messages as handled, starting with message %d", applied, invalid, first).
+			WithFix("set %s to check whether it rejected them", result.EffectsKey(res, p))
 	default:
-		f.Missed(result.CodeExpectation, "%d of %d deliberately invalid messages took effect, starting with message %d (%s); validate a message before its effect, and dead-letter an invalid one",
-			applied, invalid, first, ld.orderFactory.BadKind(first))
+		f.Missed(result.CodeExpectation, "%d of %d deliberately invalid messages took effect, starting with message %d (%s)",
+			applied, invalid, first, ld.orderFactory.BadKind(first)).
+			WithFix("validate a message before its effect, and dead-letter an invalid one")
 	}
 }

@@ -103,7 +103,7 @@ func (fs Files) Describe(p *profile.Profile) (lines []string) {
 	if messages := fs[p.Message.Body].captured; messages != nil {
 		lines = append(lines, profile.Printable(p.Message.Body)+": "+describeCaptured(messages))
 	}
-	if text := fs.bodyWarning(p); text != "" {
+	if text := fs.bodyWarning(p).Message(); text != "" {
 		lines = append(lines, "warning: "+text)
 	}
 	for _, name := range p.Setup.SQL {

@@ -13,6 +13,7 @@ import (
 	"spillway/internal/envelope"
 	"spillway/internal/input/textfile"
 	"spillway/internal/profile"
+	"spillway/internal/result"
 	"spillway/loadgen/captured"
 	"spillway/loadgen/publish"
 	"spillway/loadgen/template"
@@ -284,8 +285,8 @@ func describeCaptured(messages []captured.Message) string {
 }
 
 // literalValuesWarning returns a warning if captured messages contain placeholders such as {{seq}},
-// which are not expanded there, and "" otherwise.
-func literalValuesWarning(messages []captured.Message, id envelope.IDPlace) string {
+// which are not expanded there, and the zero value otherwise.
+func literalValuesWarning(messages []captured.Message, id envelope.IDPlace) result.Finding {
 	for _, m := range messages {
 		body := m.Body
 		if template.FirstValue(body) == "" {
@@ -295,18 +296,21 @@ func literalValuesWarning(messages []captured.Message, id envelope.IDPlace) stri
 			body = slices.Concat(body[:field.Value], body[field.End:])
 		}
 		if name := template.FirstValue(body); name != "" {
-			return fmt.Sprintf("line %d has {{%s}}, which is sent literally: captured messages are not templates; "+
-				"for values use a .json file, or set message.id to body:/path/to/field for the id", m.Line, name)
+			return result.Finding{
+				What: fmt.Sprintf("line %d has {{%s}}, which is sent literally: captured messages are not templates", m.Line, name),
+				Fix:  "for values use a .json file, or set message.id to body:/path/to/field for the id",
+			}
 		}
 	}
-	return ""
+	return result.Finding{}
 }
 
-// bodyWarning describes a likely mistake in message.body, or returns "".
-func (fs Files) bodyWarning(p *profile.Profile) string {
+// bodyWarning describes a likely mistake in message.body, or returns the zero value.
+func (fs Files) bodyWarning(p *profile.Profile) result.Finding {
 	id, _ := envelope.ParseIDPlace(p.Message.ID) // validated with the profile
-	if text := literalValuesWarning(fs[p.Message.Body].captured, id); text != "" {
-		return profile.Printable(p.Message.Body) + ": " + text
+	warning := literalValuesWarning(fs[p.Message.Body].captured, id)
+	if warning.What != "" {
+		warning.What = profile.Printable(p.Message.Body) + ": " + warning.What
 	}
-	return ""
+	return warning
 }

@@ -87,13 +87,14 @@ func (p *Punctuality) judge(f *validate.Findings) {
 		ofInstance = " of " + p.Instance
 	}
 	if len(p.Lag) > 0 && (p.Lag[0] > maxLagP50 || p.Lag[1] > maxLagP99) {
-		f.HostIssue("generator-lagged", "the generator%s lagged behind its schedule by %v at p50 (limit %v) and %v at p99 (limit %v); "+
-			"it had too little CPU, so these numbers do not describe the broker: give it more CPU or a lower rate",
-			ofInstance, p.Lag[0].Round(time.Microsecond), maxLagP50, p.Lag[1].Round(time.Microsecond), maxLagP99)
+		f.HostIssue(result.CodeGeneratorLagged, "the generator%s lagged behind its schedule by %v at p50 (limit %v) and %v at p99 (limit %v)",
+			ofInstance, p.Lag[0].Round(time.Microsecond), maxLagP50, p.Lag[1].Round(time.Microsecond), maxLagP99).
+			WithFix("it had too little CPU, so these numbers do not describe the broker: give it more CPU or a lower rate")
 	}
 	if slow := p.slowRatio(); validate.Above(slow, maxSlowRatio) {
-		f.HostIssue("publisher-slow", "%s of the messages%s were shed or late by %v or more although their publisher was not blocked (limit %s): the publisher was "+
-			"CPU-bound, and the broker was not the bottleneck; if the machine is otherwise idle, raise load.publishers or lower the rate",
-			validate.Percent(*slow), ofInstance, publish.SlowAfter, validate.Percent(maxSlowRatio))
+		f.HostIssue(result.CodePublisherSlow, "%s of the messages%s were shed or late by %v or more although their publisher was not blocked (limit %s): the publisher was "+
+			"CPU-bound, and the broker was not the bottleneck",
+			validate.Percent(*slow), ofInstance, publish.SlowAfter, validate.Percent(maxSlowRatio)).
+			WithFix("if the machine is otherwise idle, raise load.publishers or lower the rate")
 	}
 }

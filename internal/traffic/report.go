@@ -28,9 +28,7 @@ func (ld *Load) Report(o *lifecycle.Outcome, res *result.Result, f *validate.Fin
 	ld.reportPunctuality(o.Account.Offered, res, f)
 	lifecycle.ReportSkippedRows(res.Publish.Relay, f)
 	ld.judgeBad(&o.Account, res, f)
-	if text := ld.cfg.Files.bodyWarning(ld.cfg.Profile); text != "" {
-		f.Warn("literal-values", "%s", text)
-	}
+	f.WarnOf(result.CodeLiteralValues, ld.cfg.Files.bodyWarning(ld.cfg.Profile))
 	ld.rejected.warn(f, o.Account.Offered)
 }
 

@@ -126,7 +126,7 @@ func TestRejectedOrders_warn(t *testing.T) {
 	u.add(18, errors.New("ERROR: another"))
 	u.warn(f, 2400)
 	const want = "the database rejected 2 of 2400 orders, and the others were written; the error for message 17 was: ERROR: new row violates check constraint"
-	if found := f.All(); len(found) != 1 || found[0].Message != want {
+	if found := f.All(); len(found) != 1 || found[0].Message() != want {
 		t.Errorf("found %+v, want %q", found, want)
 	}
 }

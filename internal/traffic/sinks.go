@@ -10,6 +10,7 @@ import (
 
 	"spillway/internal/event"
 	"spillway/internal/postgres"
+	"spillway/internal/result"
 	"spillway/internal/run/lifecycle"
 	"spillway/internal/validate"
 	"spillway/loadgen"
@@ -242,7 +243,8 @@ func (r *rejectedOrders) warn(f *validate.Findings, offered int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.orders > 0 {
-		f.Warn("orders-refused", "the database rejected %d of %d orders, and the others were written; the error for message %d was: %v",
-			r.orders, offered, r.first, r.err)
+		f.Warn(result.CodeOrdersRefused, "the database rejected %d of %d orders, and the others were written",
+			r.orders, offered).
+			WithDetail("the error for message %d was: %v", r.first, r.err)
 	}
 }

@@ -31,66 +31,100 @@ const (
 )
 
 // Findings collects the findings of a run. The zero value is ready to use. It is not safe for
-// concurrent use.
+// concurrent use. The methods that take a format record what happened, and return the finding so that
+// the caller can add a cause and a fix.
 type Findings struct {
 	// BusyMachine downgrades the findings of HostIssue to warnings (expect.busy_machine).
 	BusyMachine bool
 
-	byWeight [weightCount][]result.Finding
+	byWeight [weightCount][]*result.Finding
 }
 
-func (f *Findings) add(w weight, severity result.Severity, code, format string, args []any) {
-	f.byWeight[w] = append(f.byWeight[w], result.Finding{Severity: severity, Code: code, Message: fmt.Sprintf(format, args...)})
+func (f *Findings) add(w weight, severity result.Severity, code, format string, args []any) *result.Finding {
+	return f.record(w, severity, code, result.Finding{What: fmt.Sprintf(format, args...)})
+}
+
+func (f *Findings) record(w weight, severity result.Severity, code string, texts result.Finding) *result.Finding {
+	texts.Severity, texts.Code = severity, code
+	f.byWeight[w] = append(f.byWeight[w], &texts)
+	return &texts
 }
 
 // Broken records a violated guarantee. The run fails.
-func (f *Findings) Broken(code, format string, args ...any) {
-	f.add(broken, result.Error, code, format, args)
+func (f *Findings) Broken(code, format string, args ...any) *result.Finding {
+	return f.add(broken, result.Error, code, format, args)
 }
 
 // Invalid records a problem that invalidates the measurement.
-func (f *Findings) Invalid(code, format string, args ...any) {
-	f.add(invalid, result.Error, code, format, args)
+func (f *Findings) Invalid(code, format string, args ...any) *result.Finding {
+	return f.add(invalid, result.Error, code, format, args)
 }
 
 // HostIssue records interference by the machine, which distorts latencies and rates but not the
 // message counts. It invalidates the run unless BusyMachine is set.
-func (f *Findings) HostIssue(code, format string, args ...any) {
+func (f *Findings) HostIssue(code, format string, args ...any) *result.Finding {
 	if f.BusyMachine {
-		f.Warn(code, format, args...)
-		return
+		return f.Warn(code, format, args...)
 	}
-	f.Invalid(code, format, args...)
+	return f.Invalid(code, format, args...)
 }
 
 // Missed records a missed threshold or expectation. The run fails.
-func (f *Findings) Missed(code, format string, args ...any) {
-	f.add(missed, result.Error, code, format, args)
+func (f *Findings) Missed(code, format string, args ...any) *result.Finding {
+	return f.add(missed, result.Error, code, format, args)
 }
 
 // Cause records the diagnosis of a violated guarantee or a missed expectation. It has error
 // severity but does not affect the verdict.
-func (f *Findings) Cause(code, format string, args ...any) {
-	f.add(cause, result.Error, code, format, args)
+func (f *Findings) Cause(code, format string, args ...any) *result.Finding {
+	return f.add(cause, result.Error, code, format, args)
 }
 
 // Warn records a warning. It does not affect the verdict.
-func (f *Findings) Warn(code, format string, args ...any) {
-	f.add(remark, result.Warning, code, format, args)
+func (f *Findings) Warn(code, format string, args ...any) *result.Finding {
+	return f.add(remark, result.Warning, code, format, args)
 }
 
 // Info records context for the result or for another finding. It does not affect the verdict.
-func (f *Findings) Info(code, format string, args ...any) {
-	f.add(remark, result.Info, code, format, args)
+func (f *Findings) Info(code, format string, args ...any) *result.Finding {
+	return f.add(remark, result.Info, code, format, args)
 }
 
-// Append appends text to the message of every finding with the given code.
-func (f *Findings) Append(code, text string) {
-	for _, findings := range f.byWeight {
-		for i := range findings {
-			if findings[i].Code == code {
-				findings[i].Message += text
-			}
+// WarnOf records a warning with the texts of a finding, unless that is the zero value.
+func (f *Findings) WarnOf(code string, texts result.Finding) {
+	if texts.What != "" {
+		f.record(remark, result.Warning, code, texts)
+	}
+}
+
+// Diagnosed records diagnoses: those with error severity as causes, and the others as warnings.
+func (f *Findings) Diagnosed(diagnoses []result.Finding) {
+	for _, d := range diagnoses {
+		if d.Severity == result.Error {
+			f.record(cause, result.Error, d.Code, d)
+		} else {
+			f.WarnOf(d.Code, d)
+		}
+	}
+}
+
+// OfInstance records a finding that another instance has made about itself, as if it were made here.
+func (f *Findings) OfInstance(name string, found result.Finding) {
+	add := f.Invalid
+	switch {
+	case found.IsHostIssue():
+		add = f.HostIssue
+	case found.Severity != result.Error:
+		add = f.Warn
+	}
+	add(found.Code, "%s: %s", name, found.What).WithFix("%s", found.Fix)
+}
+
+// AddDetail adds evidence to every finding with the given code.
+func (f *Findings) AddDetail(code, text string) {
+	for _, finding := range slices.Concat(f.byWeight[:]...) {
+		if finding.Code == code {
+			finding.WithDetail("%s", text)
 		}
 	}
 }
@@ -100,7 +134,9 @@ func (f *Findings) Append(code, text string) {
 func (f *Findings) All() []result.Finding {
 	all := []result.Finding{}
 	for _, some := range f.byWeight {
-		all = append(all, some...)
+		for _, finding := range some {
+			all = append(all, *finding)
+		}
 	}
 	return all
 }
@@ -134,9 +170,9 @@ func (f *Findings) Check(res *result.Result, p *profile.Profile) {
 		case isThreshold && c.Status != result.CheckPass: // what is unknown meets no threshold
 			f.Missed(result.CodeThreshold, "%s does not hold", c.Name)
 		case c.Status == result.CheckFail && (c.Name == result.CheckAcks || c.Name == result.CheckParking || c.Name == result.CheckResponses || strings.HasPrefix(c.Name, "expect.")):
-			f.Missed(result.CodeExpectation, "%s", c.Evidence) // the other checks rest on a finding
-		case c.Status == result.CheckUnknown && c.Name == result.CheckQueued && res.Drain.TooShort() != "":
-			f.Invalid("drain-too-short", "%s", c.Evidence)
+			f.record(missed, result.Error, result.CodeExpectation, c.Finding) // the other checks rest on a finding
+		case c.Status == result.CheckUnknown && c.Name == result.CheckQueued && res.Drain.TooShort():
+			f.record(invalid, result.Error, result.CodeDrainTooShort, c.Finding)
 		}
 	}
 }

@@ -64,7 +64,7 @@ func TestExpectations(t *testing.T) {
 		var f Findings
 		f.Check(&result.Result{Messages: tt.found}, &profile.Profile{Expect: tt.expect})
 		for _, found := range f.All() {
-			broken += found.Message
+			broken += found.Message()
 		}
 		if broken != tt.broken {
 			t.Errorf("%s: broken %q, want %q", name, broken, tt.broken)
@@ -90,8 +90,8 @@ func TestExpectations_nameQueues(t *testing.T) {
 	var f Findings
 	res := result.Result{Messages: result.Messages{QueuedAtEnd: 3, Queues: []result.QueueAtEnd{{Name: "orders", Role: result.RoleWork, Messages: 3}}}}
 	f.Check(&res, &profile.Profile{Expect: profile.Expect{Queued: new(int64)}})
-	f.Append(result.CodeExpectation, "!")
-	if got, want := f.All()[0].Message, "queued_at_end is 3, expected at most 0; 3 in orders (work)!"; got != want {
+	f.AddDetail(result.CodeExpectation, "!")
+	if got, want := f.All()[0].Message(), "queued_at_end is 3, expected at most 0; 3 in orders (work)!"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

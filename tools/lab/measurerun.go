@@ -75,9 +75,9 @@ var errUnusable = errors.New("the run cannot be used")
 // since a run with --observers off has no timings.
 func checkUsable(p *profile.Profile, r *result.Result) error {
 	for _, f := range r.Findings {
-		expected := f.Code == "too-few-samples" || f.Code == "account" && !p.NeedsDatabase()
+		expected := f.Code == result.CodeTooFewSamples || f.Code == result.CodeAccount && !p.NeedsDatabase()
 		if f.Severity == result.Error && !expected {
-			return fmt.Errorf("%w: %s", errUnusable, f.Message)
+			return fmt.Errorf("%w: %s", errUnusable, f.Message())
 		}
 	}
 	// Messages that are still queued count as accounted for: if the profile does not expect them,

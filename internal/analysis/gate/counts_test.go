@@ -72,7 +72,7 @@ func (s *service) result(id string, source *rand.Rand) *result.Result {
 		r.Verdict = result.Invalid
 	}
 	if s.unread != "" {
-		r.Findings = []result.Finding{{Severity: result.Info, Code: result.CodeStatementsUnread, Message: s.unread}}
+		r.Findings = []result.Finding{{Severity: result.Info, Code: result.CodeStatementsUnread, What: s.unread}}
 		return r
 	}
 	w.Statements, w.StatementsPerMessage, w.RowsPerMessage, w.BlocksPerMessage = s.statements, new(0.0), new(0.0), new(0.0)

@@ -45,7 +45,7 @@ func judgedBy(t *testing.T, p Policy, was, now []*result.Result, paired bool) *R
 // loses marks a run as having violated a guarantee.
 func loses(r *result.Result) {
 	r.Verdict, r.Run.ExitCode = result.Fail, 4
-	r.Findings = []result.Finding{{Severity: result.Warning, Message: "busy"}, {Severity: result.Error, Code: "lost", Message: "2 messages lost"}}
+	r.Findings = []result.Finding{{Severity: result.Warning, What: "busy"}, {Severity: result.Error, Code: "lost", What: "2 messages lost"}}
 }
 
 // surprise marks a run as having an account that its profile does not expect.
@@ -584,7 +584,7 @@ func TestAGateEndsWhenMorePairsWouldHardlyChangeIt(t *testing.T) {
 // invalid marks a run as one whose broker died.
 func invalid(r *result.Result) {
 	r.Verdict, r.Run.ExitCode = result.Invalid, result.ExitInvalid
-	r.Findings = []result.Finding{{Severity: result.Error, Code: "server-died", Message: "the broker died"}}
+	r.Findings = []result.Finding{{Severity: result.Error, Code: "server-died", What: "the broker died"}}
 }
 
 func TestValidity_countsInvalidRunsOfBothSides(t *testing.T) {

@@ -166,7 +166,7 @@ func TestARateHoldsWhileNoMessageGrowsOlder(t *testing.T) {
 	brought.Redrive = &result.Redrive{Parked: 12, Moved: 12, Back: 5}
 	parked.Messages.Parked, parked.Messages.ParkedByReason = 5, map[string]int64{"attempts-exhausted": 5}
 	poisoned.Messages.Parked, poisoned.Messages.ParkedByReason = 5, map[string]int64{"bad-json": 5}
-	left.Findings = []result.Finding{{Severity: result.Error, Code: result.CodeExpectation, Message: "offered - confirmed is 7, expected at most 0"}}
+	left.Findings = []result.Finding{{Severity: result.Error, Code: result.CodeExpectation, What: "offered - confirmed is 7, expected at most 0"}}
 	shed.Messages.Shed, late.OldestAge.Work.P99, unsure.Verdict, silent.OldestAge.Work = 5, 2, result.Invalid, nil
 	slos := objective(t, "oldest_age_seconds.work.p99<1s")
 	for name, row := range map[string]struct {
@@ -191,7 +191,7 @@ func TestARateHoldsWhileNoMessageGrowsOlder(t *testing.T) {
 			t.Errorf("%s: %+v, %v", name, p, err)
 		}
 	}
-	lagged := result.Finding{Severity: result.Error, Code: "generator-lagged", Message: "the generator lagged"}
+	lagged := result.Finding{Severity: result.Error, Code: "generator-lagged", What: "the generator lagged"}
 	unsure.Findings = []result.Finding{lagged}
 	if p, err := (search.Rate{}).Judge(unsure, series(0), slos, 100); err != nil || p.Holds || !p.OwnLimit || !strings.Contains(p.Because, "the generator lagged") {
 		t.Errorf("spillway's own limit: %+v, %v", p, err)
@@ -239,7 +239,7 @@ func TestMessagesThatPileUpBeforeTheBrokerAreNotSustained(t *testing.T) {
 func TestARunThatSaysNothingTellsWhy(t *testing.T) {
 	t.Parallel()
 	r := &result.Result{Verdict: result.Invalid, Run: result.Run{ID: "a"}, Findings: []result.Finding{
-		{Severity: result.Warning, Message: "a storm"}, {Severity: result.Error, Message: "the clock stepped"},
+		{Severity: result.Warning, What: "a storm"}, {Severity: result.Error, What: "the clock stepped"},
 	}}
 	_, err := search.Rate{}.Judge(r, series(0), nil, 100)
 	if want := "run a is inconclusive: the clock stepped"; err == nil || err.Error() != want {
@@ -276,7 +276,7 @@ func TestOneMessageWithoutAConfirmDecidesNothingAlone(t *testing.T) {
 	if p, err := (search.Rate{}).Judge(r, series(0), nil, 100); err != nil || !p.Holds || !p.Decisive {
 		t.Errorf("a calm run: %+v, %v", p, err)
 	}
-	r.Findings = []result.Finding{{Severity: result.Error, Code: result.CodeExpectation, Message: "offered - confirmed is 1, expected at most 0"}}
+	r.Findings = []result.Finding{{Severity: result.Error, Code: result.CodeExpectation, What: "offered - confirmed is 1, expected at most 0"}}
 	if p, err := (search.Rate{}).Judge(r, series(0), nil, 100); err != nil || p.Holds || p.Decisive {
 		t.Errorf("one message without a confirm: %+v, %v; want it tried again", p, err)
 	}

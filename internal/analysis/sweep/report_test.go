@@ -28,7 +28,7 @@ func measured(goodput, sojourn, commits float64) *result.Result {
 func fails(verdict result.Verdict, exit int, message string) *result.Result {
 	r := measured(500, 20, 1)
 	r.Verdict, r.Run.ExitCode = verdict, exit
-	r.Findings = []result.Finding{{Severity: result.Warning, Message: "a remark"}, {Severity: result.Error, Message: message}}
+	r.Findings = []result.Finding{{Severity: result.Warning, What: "a remark"}, {Severity: result.Error, What: message}}
 	return r
 }
 

@@ -147,7 +147,7 @@ func noteNoAccount(res *result.Result, err error) {
 }
 
 func noteAuditor(res *result.Result, severity result.Severity, message string) {
-	res.Findings = append(res.Findings, result.Finding{Severity: severity, Code: result.CodeAuditor, Message: message})
+	res.Findings = append(res.Findings, result.Finding{Severity: severity, Code: result.CodeAuditor, What: message})
 }
 
 // Disagrees reports whether the auditor disagreed with a drill's run. No other failure has this

@@ -57,7 +57,7 @@ func TestReport_explainsLateFault(t *testing.T) {
 	r.Run(t.Context())
 	f := &validate.Findings{}
 	r.Report(&lifecycle.Outcome{}, &result.Result{}, f)
-	if found := f.All(); len(found) != 1 || found[0].Code != "fault-missing" || !strings.Contains(found[0].Message, "broker.memory-alarm was skipped: the load ended") {
+	if found := f.All(); len(found) != 1 || found[0].Code != "fault-missing" || !strings.Contains(found[0].Message(), "broker.memory-alarm was skipped: the load ended") {
 		t.Errorf("findings %+v, want one that names the fault and says why", found)
 	}
 }
@@ -74,7 +74,7 @@ func TestReport_explainsIneffectiveFault(t *testing.T) {
 		r.Run(t.Context())
 		f := &validate.Findings{}
 		r.Report(&lifecycle.Outcome{}, &result.Result{}, f)
-		if found := f.All(); len(found) != 1 || found[0].Code != "fault-without-mark" || !strings.HasSuffix(found[0].Message, "; check that its target is under load (errors 0)") {
+		if found := f.All(); len(found) != 1 || found[0].Code != "fault-without-mark" || !strings.HasSuffix(found[0].Message(), "; check that its target is under load (errors 0)") {
 			t.Errorf("findings %+v, want one that says what to look at", found)
 		}
 	})

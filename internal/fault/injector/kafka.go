@@ -7,6 +7,7 @@ import (
 
 	"spillway/internal/fault"
 	"spillway/internal/profile"
+	"spillway/internal/result"
 	"spillway/internal/validate"
 )
 
@@ -47,11 +48,11 @@ func noteKafka(p *profile.Profile, f *validate.Findings) {
 		return
 	}
 	if p.Kafka.Membership == profile.MembershipAuto && p.StaticMembers() {
-		f.Info("static-members", "the workers were static members (group.instance.id), so each replacement took over immediately; "+
-			"with kafka.membership dynamic, each kill stalls the partitions for the session timeout of %v", profile.LeaseOf(p.Workers.Heartbeat))
+		f.Info(result.CodeStaticMembers, "the workers were static members (group.instance.id), so each replacement took over immediately").
+			WithDetail("with kafka.membership dynamic, each kill stalls the partitions for the session timeout of %v", profile.LeaseOf(p.Workers.Heartbeat))
 	}
 	if slices.ContainsFunc(p.Faults, func(f profile.Fault) bool { return f.Kind == profile.FaultCloseConnections }) {
-		f.Info("members-removed", "Kafka cannot close connections on request, so %s removed the workers from their group: "+
+		f.Info(result.CodeMembersRemoved, "Kafka cannot close connections on request, so %s removed the workers from their group: "+
 			"they lost their partitions without a final commit, and reconnected", profile.FaultCloseConnections)
 	}
 }

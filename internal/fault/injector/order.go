@@ -22,11 +22,10 @@ func orderFaults(p *profile.Profile, faults []result.Fault, f *validate.Findings
 	if slices.IsSortedFunc(faults, byEnd) {
 		return
 	}
-	const message = "faults.0 is the first fault in the profile, although the faults ended in a different order; " +
-		"to number them by end time, set fault_order: end"
+	note := f.Info
 	if slices.ContainsFunc(p.Thresholds, func(t string) bool { return strings.Contains(t, "faults.") }) {
-		f.Warn("fault-order", message)
-	} else {
-		f.Info("fault-order", message)
+		note = f.Warn
 	}
+	note(result.CodeFaultOrder, "faults.0 is the first fault in the profile, although the faults ended in a different order").
+		WithFix("to number them by end time, set fault_order: end")
 }

@@ -27,7 +27,7 @@ func TestOrderFaults(t *testing.T) {
 		orderFaults(&profile.Profile{FaultOrder: tt.order, Thresholds: []string{tt.threshold}}, faults, &findings)
 		var severity result.Severity
 		for _, f := range findings.All() {
-			if strings.Contains(f.Message, "fault_order: end") {
+			if strings.Contains(f.Message(), "fault_order: end") {
 				severity = f.Severity
 			}
 		}

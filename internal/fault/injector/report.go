@@ -21,7 +21,7 @@ func (r *Runner) Report(o *lifecycle.Outcome, res *result.Result, f *validate.Fi
 	r.findIneffective(o, f)
 	noteKafka(r.Profile, f)
 	if res.RetryStorm.Outcome == string(storm.Metastable) {
-		f.Warn("metastable", "goodput did not recover after the fault for as long as the load lasted")
+		f.Warn(result.CodeMetastable, "goodput did not recover after the fault for as long as the load lasted")
 	}
 }
 
@@ -31,21 +31,23 @@ func (r *Runner) findIneffective(o *lifecycle.Outcome, f *validate.Findings) {
 	for _, w := range windows {
 		switch {
 		case w.Err != nil:
-			f.Invalid("fault-failed", "fault %s: %v", w.Kind, w.Err)
+			f.Invalid(result.CodeFaultFailed, "fault %s: %v", w.Kind, w.Err)
 		case !w.HadEffect() && r.Observed().Lacks(result.SeeEffects) && slices.ContainsFunc(w.Evidence, fromHandlers):
-			f.Warn("fault-unseen", "it is unknown whether fault %s affected the service; set service.done.sql, event or command", w.Kind)
+			f.Warn(result.CodeFaultUnseen, "it is unknown whether fault %s affected the service", w.Kind).
+				WithFix("set service.done.sql, event or command")
 		case !w.HadEffect() && !w.Truncated: // a truncated fault may have had no time to take effect
-			f.Invalid("fault-without-mark", "fault %s had no effect, so it tested nothing; check that its target is under load%s",
-				w.Kind, evidenceText(w.Evidence))
+			f.Invalid(result.CodeFaultWithoutEvidence, "fault %s had no effect, so it tested nothing",
+				w.Kind).
+				WithFix("check that its target is under load%s", evidenceText(w.Evidence))
 		}
 	}
 	tooLate := r.timeline.TooLate()
 	for _, kind := range tooLate {
-		f.Invalid("fault-missing", "fault %s was skipped: the load ended before the preceding faults were healed; leave more time after them, "+
-			"or raise load.duration", kind)
+		f.Invalid(result.CodeFaultMissing, "fault %s was skipped: the load ended before the preceding faults were healed", kind).
+			WithFix("leave more time after them, or raise load.duration")
 	}
 	if planned, accountedFor := len(r.Profile.Faults), len(windows)+len(tooLate); accountedFor < planned && !o.Interrupted && !o.OutOfTime {
-		f.Invalid("fault-missing", "only %d of %d faults were injected", len(windows), planned)
+		f.Invalid(result.CodeFaultMissing, "only %d of %d faults were injected", len(windows), planned)
 	}
 }
 

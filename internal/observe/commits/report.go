@@ -11,7 +11,6 @@ import (
 	"spillway/internal/result"
 	"spillway/internal/run/lifecycle"
 	"spillway/internal/validate"
-	"spillway/internal/validate/diagnosis"
 	"spillway/internal/validate/writes"
 )
 
@@ -22,7 +21,7 @@ func (o *Observer) Report(outcome *lifecycle.Outcome, res *result.Result, f *val
 		if o.cfg.Profile.ComparesWrites() {
 			report = f.Warn
 		}
-		report(result.CodeCommitsUnread, "not all commits of the service were read, so none counts as evidence: %s", strings.ReplaceAll((*err).Error(), "; ", ", "))
+		report(result.CodeCommitsUnread, "not all commits of the service were read, so none counts as evidence: %s", (*err).Error())
 		return
 	}
 	c := &result.Commits{Count: o.log.Commits(), Tables: append([]string{}, o.log.Tables()...), Compared: o.compared.Load(), NotCompared: o.notCompared}
@@ -31,19 +30,20 @@ func (o *Observer) Report(outcome *lifecycle.Outcome, res *result.Result, f *val
 	}
 	if doubts := slices.DeleteFunc(slices.Clone(o.differences), func(d writes.Difference) bool { return !isDoubt(d) }); len(doubts) > 0 {
 		c.NotCompared = doubtText(doubts)
-		f.Warn(result.CodeWritesDiffer, "%s; %s", c.NotCompared, o.answers(doubts))
+		fix, orFix := o.answers(doubts)
+		f.WarnOf(result.CodeWritesDiffer, result.Finding{What: c.NotCompared, Fix: fix, OrFix: orFix})
 	}
 	if o.twinFailed {
-		f.Invalid("twin-failed", "the writes could not be compared, since %s", o.notCompared)
+		f.Invalid(result.CodeReferenceFailed, "the writes could not be compared, since %s", o.notCompared)
 	}
 	if len(o.silent) > 0 {
-		f.Warn(result.CodeEffectsNotChecked, "%s left the queues without a commit that names them, starting with message %d, and the service may mean to ignore them; "+
-			"list its effects in service.writes.effects, and allow a number without any in expect.without_effect", result.Plural(len(o.silent), "message"), o.silent[0])
+		f.Warn(result.CodeEffectsNotChecked, "%s left the queues without a commit that names them, starting with message %d, and the service may mean to ignore them", result.Plural(len(o.silent), "message"), o.silent[0]).
+			WithFix("list its effects in service.writes.effects, and allow a number without any in expect.without_effect")
 	}
 }
 
 // Diagnoses describes the repeated and the missing effects. The observer may be nil.
-func (o *Observer) Diagnoses(a *lifecycle.Outcome) (all []diagnosis.Diagnosis) {
+func (o *Observer) Diagnoses(a *lifecycle.Outcome) (all []result.Finding) {
 	if o == nil {
 		return nil
 	}
@@ -63,7 +63,7 @@ func (o *Observer) Diagnoses(a *lifecycle.Outcome) (all []diagnosis.Diagnosis) {
 			if d.Seqs != nil {
 				subject = result.Plural(len(d.Seqs), "message")
 			}
-			all = append(all, diagnosis.Diagnosis{Code: kind.code, Failing: kind.failing, Message: fmt.Sprintf("%s %s: %s; %s", subject, kind.what, describe(d), kind.remedy)})
+			all = append(all, result.Finding{Severity: result.ErrorIf(kind.failing), Code: kind.code, What: subject + " " + kind.what, Why: describe(d), Fix: kind.remedy})
 		}
 	}
 	return all
@@ -71,7 +71,7 @@ func (o *Observer) Diagnoses(a *lifecycle.Outcome) (all []diagnosis.Diagnosis) {
 
 // describe shows a difference by its numbers of writes. Its amounts would reveal the values of rows.
 func describe(d *writes.Difference) string {
-	subject, action := "the service", strings.ReplaceAll(d.Kind.Action(), "; ", ", ") // the first "; " of a finding starts its remedy
+	subject, action := "the service", d.Kind.Action()
 	if d.Seqs != nil {
 		subject = "message " + strconv.FormatInt(d.Seqs[0], 10)
 	}
@@ -101,8 +101,8 @@ func doubtText(doubts []writes.Difference) string {
 	return describe(&d) + ", and service.writes does not say whether that is an effect"
 }
 
-// answers returns the lines that would settle the doubts, separated by "; ".
-func (o *Observer) answers(doubts []writes.Difference) string {
+// answers returns the two ways to settle the doubts.
+func (o *Observer) answers(doubts []writes.Difference) (fix, orFix string) {
 	var unlisted, all []string
 	for _, d := range doubts {
 		if all = append(all, d.Kind.Name()); d.Outcome == writes.Unlisted {
@@ -112,9 +112,9 @@ func (o *Observer) answers(doubts []writes.Difference) string {
 	effects := slices.DeleteFunc(slices.Clone(o.rules.Effects), func(name string) bool { return slices.Contains(all, name) })
 	ignore := "if it is bookkeeping, put under service: " + writesLine(effects, slices.Concat(o.rules.Ignore, all))
 	if len(unlisted) == 0 {
-		return ignore + "; if it is a business effect, count it with service.done.sql and service.done.effects"
+		return ignore, "if it is a business effect, count it with service.done.sql and service.done.effects"
 	}
-	return "if it is a business effect, put under service: " + writesLine(slices.Concat(o.rules.Effects, unlisted), o.rules.Ignore) + "; " + ignore
+	return "if it is a business effect, put under service: " + writesLine(slices.Concat(o.rules.Effects, unlisted), o.rules.Ignore), ignore
 }
 
 // plainName matches the names that YAML takes for text without quotes.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"spillway/internal/result"
 	"spillway/internal/validate"
 )
 
@@ -60,10 +61,10 @@ func (pr *pressure) violations(closedLoop bool) []violation {
 		pr.checkCPUStarvation(add)
 	}
 	p99Exceeded := pr.pauses >= minPauses && pr.pauseP99 > maxPauseP99
-	add(p99Exceeded || pr.pauseMax > maxPause, "gc-pauses", "garbage collection paused spillway for %v at p99 "+
+	add(p99Exceeded || pr.pauseMax > maxPause, result.CodeGCPauses, "garbage collection paused spillway for %v at p99 "+
 		"(limit %v) and for %v at most (limit %v), and each pause added to every latency in progress", pr.pauseP99, maxPauseP99, pr.pauseMax, maxPause)
 	if validate.Above(pr.steal, maxSteal) {
-		add(true, "stolen-cpu", "the hypervisor took %s of the machine's CPU time (steal time, limit %s), so other virtual machines affected the measurement",
+		add(true, result.CodeStolenCPU, "the hypervisor took %s of the machine's CPU time (steal time, limit %s), so other virtual machines affected the measurement",
 			validate.Percent(*pr.steal), validate.Percent(maxSteal))
 	}
 	return found
@@ -73,14 +74,14 @@ func (pr *pressure) violations(closedLoop bool) []violation {
 // a violation if its first argument is true.
 func (pr *pressure) checkCPUStarvation(add func(over bool, code, format string, args ...any)) {
 	machineShare, gomaxprocsShare := pr.shareOfMachine(), pr.shareOfGOMAXPROCS()
-	add(max(machineShare, gomaxprocsShare) > maxOwnCPU, "own-cpu", "spillway used %s of the machine's %d CPUs and %s of its GOMAXPROCS of %d "+
+	add(max(machineShare, gomaxprocsShare) > maxOwnCPU, result.CodeOwnCPU, "spillway used %s of the machine's %d CPUs and %s of its GOMAXPROCS of %d "+
 		"(limit %s of either), so it was the bottleneck itself; give it more CPUs or lower the rate",
 		validate.Percent(machineShare), pr.cpus, validate.Percent(gomaxprocsShare), pr.gomaxprocs, validate.Percent(maxOwnCPU))
-	add(pr.goroutineWaitP99 > maxGoroutineWait, "goroutines-waited", "spillway's runnable goroutines waited %v for a CPU at p99 (limit %v), so the latencies "+
+	add(pr.goroutineWaitP99 > maxGoroutineWait, result.CodeGoroutinesWaited, "spillway's runnable goroutines waited %v for a CPU at p99 (limit %v), so the latencies "+
 		"include its own scheduling delay; give it more CPUs or lower the rate", pr.goroutineWaitP99, maxGoroutineWait)
-	add(pr.threads != nil && pr.threads.mean > maxThreadWait, "threads-waited", "spillway's runnable threads waited %v for a CPU on average "+
+	add(pr.threads != nil && pr.threads.mean > maxThreadWait, result.CodeThreadsWaited, "spillway's runnable threads waited %v for a CPU on average "+
 		"(limit %v), so the latencies reflect an overloaded machine rather than the servers", pr.threadWaitMean(), maxThreadWait)
-	add(validate.Above(pr.throttled, maxThrottled), "throttled-cpu", "the container's CPU limit throttled spillway in %s of the scheduler periods "+
+	add(validate.Above(pr.throttled, maxThrottled), result.CodeThrottledCPU, "the container's CPU limit throttled spillway in %s of the scheduler periods "+
 		"(limit %s), for tens of milliseconds each time; raise or remove the CPU limit", validate.Percent(pr.throttledShare()), validate.Percent(maxThrottled))
 }
 

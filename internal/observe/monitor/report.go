@@ -50,25 +50,26 @@ func (m *Monitor) Report(o *lifecycle.Outcome, res *result.Result, f *validate.F
 // and rates, but not the message counts.
 func (m *Monitor) checkMachine(f *validate.Findings) {
 	if drift := m.probe.drift; drift.Abs() > maxClockDrift {
-		f.HostIssue("clock-stepped", "the wall clock drifted by up to %v from the monotonic clock during the run (limit %v)", drift, maxClockDrift)
+		f.HostIssue(result.CodeClockStepped, "the wall clock drifted by up to %v from the monotonic clock during the run (limit %v)", drift, maxClockDrift)
 	}
 	if gap := m.probe.ages.longestGap; gap > maxProbeGap {
-		f.HostIssue("probe-gap", "message ages were not sampled for %v (limit %v), so the oldest age in that interval is unknown", gap.Round(time.Millisecond), maxProbeGap)
+		f.HostIssue(result.CodeProbeGap, "message ages were not sampled for %v (limit %v), so the oldest age in that interval is unknown", gap.Round(time.Millisecond), maxProbeGap)
 	}
 }
 
 func (m *Monitor) checkLatencies(f *validate.Findings) {
 	for _, rec := range m.Latencies.All() {
 		if n := rec.Overflows(); n > 0 {
-			f.Invalid("recorder-overflow", "%d samples of %s exceeded the histogram's range", n, rec.Name())
+			f.Invalid(result.CodeRecorderOverflow, "%d samples of %s exceeded the histogram's range", n, rec.Name())
 		}
 		if n := rec.Negatives(); n > 0 {
-			f.Warn("negative-durations", "%d samples of %s were negative and were not recorded", n, rec.Name())
+			f.Warn(result.CodeNegativeDurations, "%d samples of %s were negative and were not recorded", n, rec.Name())
 		}
 	}
 	needed := cmp.Or(m.Latencies.Response, m.Latencies.Confirm) // a user's producer need not ask for confirms
 	if s, _ := needed.Summary(); s.Count < minSamples {
-		f.Invalid("too-few-samples", "only %d %s latencies were recorded, and %d are needed; raise load.rate or load.duration", s.Count, needed.Name(), minSamples)
+		f.Invalid(result.CodeTooFewSamples, "only %d %s latencies were recorded, and %d are needed", s.Count, needed.Name(), minSamples).
+			WithFix("raise load.rate or load.duration")
 	}
 }
 

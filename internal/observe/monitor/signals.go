@@ -206,12 +206,12 @@ const notReconnected = "%d of %d %s lost their connection and did not reconnect:
 
 // findDisconnected records clients that never connected, or that were disconnected for the rest of
 // the load. The run then had fewer clients than its profile specifies.
-func (e *linkErrors) findDisconnected(loadEnd time.Duration, addFinding func(code, format string, args ...any)) {
+func (e *linkErrors) findDisconnected(loadEnd time.Duration, addFinding func(code, format string, args ...any) *result.Finding) {
 	e.eachRole(func(l *linkState) bool { return !l.everConnected }, func(n, total int, plural, pastVerb, reason string) {
-		addFinding("never-connected", "%d of %d %s never %s: %s", n, total, plural, pastVerb, reason)
+		addFinding(result.CodeNeverConnected, "%d of %d %s never %s: %s", n, total, plural, pastVerb, reason)
 	})
 	e.eachRole(func(l *linkState) bool { return l.stayedDisconnected() && l.outageStart+minOutage <= loadEnd }, func(n, total int, plural, _, reason string) {
-		addFinding("not-reconnected", notReconnected, n, total, plural, reason)
+		addFinding(result.CodeNotReconnected, notReconnected, n, total, plural, reason)
 	})
 }
 
@@ -225,7 +225,7 @@ func (l *linkState) stayedDisconnected() bool {
 // reasons for unconfirmed messages.
 func (e *linkErrors) warnFailures(f *validate.Findings, loadEnd time.Duration, m *result.Messages) {
 	e.eachRole(func(l *linkState) bool { return l.stayedDisconnected() && l.outageStart+minOutage > loadEnd }, func(n, total int, plural, _, reason string) {
-		f.Warn("not-reconnected", notReconnected, n, total, plural, reason)
+		f.Warn(result.CodeNotReconnected, notReconnected, n, total, plural, reason)
 	})
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -234,8 +234,9 @@ func (e *linkErrors) warnFailures(f *validate.Findings, loadEnd time.Duration, m
 		messages int64
 	}{{broker.Returned, m.Returned}, {broker.Nacked, m.Nacked}, {broker.Unknown, m.Unknown}} {
 		if reason := e.unconfirmed[o.outcome]; reason != "" && o.messages > 0 {
-			f.Warn("publishes-failed", "%d messages ended as %s; first error: %s",
-				o.messages, o.outcome, reason)
+			f.Warn(result.CodePublishesFailed, "%d messages ended as %s",
+				o.messages, o.outcome).
+				WithDetail("first error: %s", reason)
 		}
 	}
 }
@@ -252,8 +253,9 @@ func (e *linkErrors) warnDrops(f *validate.Findings) {
 			}
 		}
 		if drops > 0 {
-			f.Warn(result.CodeDisconnected, "%d connection(s) of %s closed, although the profile has no fault: %s; this can explain duplicates, delays and a backlog",
-				drops, r.plural, reason)
+			f.Warn(result.CodeDisconnected, "%d connection(s) of %s closed, although the profile has no fault: %s",
+				drops, r.plural, reason).
+				WithDetail("this can explain duplicates, delays and a backlog")
 		}
 	}
 }

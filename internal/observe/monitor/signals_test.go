@@ -94,7 +94,7 @@ func TestLinkErrors_reportBrokerError(t *testing.T) {
 	troubles.warnFailures(f, loadEnd, &result.Messages{Returned: 7})
 	var got []string
 	for _, f := range f.All() {
-		got = append(got, string(f.Severity)+" "+f.Code+": "+f.Message)
+		got = append(got, string(f.Severity)+" "+f.Code+": "+f.Message())
 	}
 	want := []string{
 		"error never-connected: 1 of 6 workers never consumed: connection limit (5) is reached",
@@ -117,7 +117,7 @@ func TestWarnDrops(t *testing.T) {
 	troubles.ConnChanged(event.ConnStateOf("producer", "p", 0, nil))
 	f := &validate.Findings{}
 	troubles.warnDrops(f)
-	want := []result.Finding{{Severity: result.Warning, Code: "disconnected", Message: "2 connection(s) of workers closed, although the profile has no fault: " +
+	want := []result.Finding{{Severity: result.Warning, Code: "disconnected", What: "2 connection(s) of workers closed, although the profile has no fault: " +
 		"409 Exceeded MaxRequestBatch of 100; this can explain duplicates, delays and a backlog"}}
 	if got := f.All(); !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"math"
 	"slices"
-	"strings"
 
 	"spillway/internal/postgres"
 	"spillway/internal/result"
@@ -20,7 +19,7 @@ func (c *Counter) Report(o *lifecycle.Outcome, res *result.Result, f *validate.F
 	from, to, last := c.span()
 	err := cmp.Or(c.unread, from.err, to.err, last.err)
 	if err != nil {
-		f.Info(result.CodeStatementsUnread, "the service's statements were not counted: %s", strings.ReplaceAll(err.Error(), "; ", ", "))
+		f.Info(result.CodeStatementsUnread, "the service's statements were not counted: %s", err.Error())
 	}
 	if o.History == nil || from.at.IsZero() || to.at.IsZero() {
 		return

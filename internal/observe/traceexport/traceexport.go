@@ -55,6 +55,6 @@ func (t *Traces) Report(o *lifecycle.Outcome, res *result.Result, f *validate.Fi
 		}
 	}
 	if sum.Unsent > 0 {
-		f.Warn("traces-unsent", "%v did not accept %d of %d spans: %v", t.cfg.Endpoint, sum.Unsent, sum.Sent+sum.Unsent, sum.Err)
+		f.Warn(result.CodeTracesUnsent, "%v did not accept %d of %d spans: %v", t.cfg.Endpoint, sum.Unsent, sum.Sent+sum.Unsent, sum.Err)
 	}
 }

@@ -114,8 +114,8 @@ var shown = map[string]func(t *testing.T, b *webtest.Browser){
 	"a failure has its cause and fix": func(t *testing.T, b *webtest.Browser) {
 		s := played(t)
 		s.Finish(End{Result: &result.Result{Verdict: result.Fail, Messages: result.Messages{Lost: 2}, Findings: []result.Finding{
-			{Severity: result.Error, Code: "lost", Message: "lost: 2; x-seq [1 2]"},
-			{Severity: result.Error, Code: result.CodeAutoAck, Message: "2 messages were lost: auto-ack; ack after the commit"},
+			{Severity: result.Error, Code: "lost", What: "lost: 2", Detail: "x-seq [1 2]"},
+			{Severity: result.Error, Code: result.CodeAutoAck, What: "2 messages were lost", Why: "auto-ack", Fix: "ack after the commit"},
 		}}})
 		p := b.Open(t, s.URL(), webtest.Display{})
 		p.Await(`!document.getElementById('verdict').hidden`)
@@ -177,7 +177,7 @@ func isForEverybody(look webtest.Display) func(*testing.T, *webtest.Browser) {
 		p.Await(`document.querySelectorAll('canvas').length === 7`)
 		running := p.Violations()
 		s.Finish(End{Report: "/results/run-1/report.html", Result: &result.Result{
-			Verdict: result.Fail, Findings: []result.Finding{{Severity: result.Error, Message: "threshold"}, {Severity: result.Warning, Message: "slow"}},
+			Verdict: result.Fail, Findings: []result.Finding{{Severity: result.Error, What: "threshold"}, {Severity: result.Warning, What: "slow"}},
 		}})
 		p.Await(`!document.getElementById('verdict').hidden`)
 		if over := p.Violations(); len(running)+len(over) > 0 {

@@ -63,7 +63,7 @@ func Summarise(res *result.Result) (*Summary, error) {
 	m := &res.Messages
 	if problems := problemsOf(m); problems != "" {
 		why := "spillway writes none with --observers off or when it is killed, and earlier versions wrote none"
-		if finding, ok := res.FindingMessage(CodeUnsaved); ok {
+		if finding, ok := res.FindingMessage(result.CodeTimelinesUnsaved); ok {
 			why = finding
 		}
 		return nil, fmt.Errorf("%w: %s has no %s, although its result counts %s: %s; repeat the run from its %s",
@@ -75,9 +75,6 @@ func Summarise(res *result.Result) (*Summary, error) {
 	}
 	return s, nil
 }
-
-// CodeUnsaved is the code of the warning that the files could not be written.
-const CodeUnsaved = "timelines-unsaved"
 
 // NoteUnchecked is the note of a run whose service does not report what it has done.
 const NoteUnchecked = "Without service.done or commits that name the messages, lost and duplicated ones cannot be detected."

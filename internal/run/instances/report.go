@@ -65,7 +65,7 @@ func (l *Lead) Metrics() (all []metrics.Instance) {
 func (l *Lead) Report(_ *lifecycle.Outcome, res *result.Result, f *validate.Findings) {
 	l.mu.Lock()
 	for _, lost := range l.losses {
-		f.Invalid("instance-gone", "%v", lost)
+		f.Invalid(result.CodeInstanceGone, "%v", lost)
 	}
 	l.mu.Unlock()
 	for _, m := range l.allMembers() {
@@ -78,15 +78,15 @@ func (m *member) addFindings(sojourn *result.Latency, f *validate.Findings) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if clockError := m.status.MaxClockError; clockError > maxClockError && distortsSojourn(clockError, sojourn) {
-		f.HostIssue("clocks-apart", "the clock of %s may have been off by %v (limit %v, or %s of the median sojourn): latencies that start on one machine "+
+		f.HostIssue(result.CodeClocksApart, "the clock of %s may have been off by %v (limit %v, or %s of the median sojourn): latencies that start on one machine "+
 			"and end on another are unreliable", m.Name, clockError.Round(time.Microsecond), maxClockError, validate.Percent(maxClockErrorShare))
 	}
 	if m.peakEventDelay > maxEventDelay {
-		f.HostIssue("events-late", "events from %s arrived up to %v late (limit %v): the network or the lead's machine could not keep up, so "+
+		f.HostIssue(result.CodeEventsLate, "events from %s arrived up to %v late (limit %v): the network or the lead's machine could not keep up, so "+
 			"message ages are unreliable", m.Name, m.peakEventDelay.Round(time.Millisecond), maxEventDelay)
 	}
 	for _, found := range m.outcome.Findings {
-		adderFor(found, f)("%s: %s", m.Name, found.Message)
+		f.OfInstance(m.Name, found)
 	}
 }
 
@@ -94,17 +94,4 @@ func (m *member) addFindings(sojourn *result.Latency, f *validate.Findings) {
 // is false if no sojourn was measured.
 func distortsSojourn(clockError time.Duration, sojourn *result.Latency) bool {
 	return sojourn != nil && clockError.Seconds() > maxClockErrorShare*sojourn.P50
-}
-
-// adderFor returns a function that adds a remote finding with the severity that it would have
-// locally.
-func adderFor(found result.Finding, f *validate.Findings) func(format string, args ...any) {
-	add := f.Invalid
-	switch {
-	case found.IsHostIssue():
-		add = f.HostIssue
-	case found.Severity != result.Error:
-		add = f.Warn
-	}
-	return func(format string, args ...any) { add(found.Code, format, args...) }
 }

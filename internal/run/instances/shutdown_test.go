@@ -46,7 +46,7 @@ func TestLead_lostInstanceInvalidatesRun(t *testing.T) {
 				over()
 				f := &validate.Findings{}
 				x.Report(&lifecycle.Outcome{}, &result.Result{}, f)
-				if found := f.All(); len(found) != 1 || found[0].Code != "instance-gone" || !strings.HasPrefix(found[0].Message, lost.Name+" was lost at ") {
+				if found := f.All(); len(found) != 1 || found[0].Code != "instance-gone" || !strings.HasPrefix(found[0].Message(), lost.Name+" was lost at ") {
 					t.Errorf("findings %v", found)
 				}
 				x.Close()
@@ -63,7 +63,7 @@ func TestLead_lostInstanceInvalidatesRun(t *testing.T) {
 func TestLead_reportsInstanceFindings(t *testing.T) {
 	t.Parallel()
 	slow, quick := &result.Latency{P50: 0.1}, &result.Latency{P50: 0.005}
-	throttled := []result.Finding{{Severity: result.Error, Code: "throttled-cpu", Message: "it was stopped"}}
+	throttled := []result.Finding{{Severity: result.Error, Code: "throttled-cpu", What: "it was stopped"}}
 	for name, row := range map[string]struct {
 		member  *member
 		sojourn *result.Latency
@@ -81,7 +81,7 @@ func TestLead_reportsInstanceFindings(t *testing.T) {
 		row.member.addFindings(row.sojourn, f)
 		switch found := f.All(); {
 		case len(found) == 0 && row.want == "":
-		case len(found) != 1 || found[0].Code != row.want || found[0].Severity != result.Error || !found[0].IsHostIssue() || !strings.Contains(found[0].Message, "a"):
+		case len(found) != 1 || found[0].Code != row.want || found[0].Severity != result.Error || !found[0].IsHostIssue() || !strings.Contains(found[0].Message(), "a"):
 			t.Errorf("%s: findings %v, want %q", name, found, row.want)
 		}
 	}
@@ -150,7 +150,7 @@ func TestJoin_interrupted(t *testing.T) {
 		<-x.Lost()
 		f := &validate.Findings{}
 		x.Report(&lifecycle.Outcome{}, &result.Result{}, f)
-		if found := f.All(); len(found) != 1 || !strings.Contains(found[0].Message, "its last publishes may be missing") {
+		if found := f.All(); len(found) != 1 || !strings.Contains(found[0].Message(), "its last publishes may be missing") {
 			t.Errorf("findings %v", found)
 		}
 		x.Close()
@@ -175,7 +175,7 @@ func TestLead_slowObserverLosesNoInstance(t *testing.T) {
 		x.Report(&lifecycle.Outcome{}, &result.Result{}, f)
 		for _, found := range f.All() {
 			if found.Code != "events-late" {
-				t.Errorf("finding %s: %s", found.Code, found.Message)
+				t.Errorf("finding %s: %s", found.Code, found.Message())
 			}
 		}
 		for _, m := range x.allMembers() {

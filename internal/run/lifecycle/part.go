@@ -100,6 +100,6 @@ func RelaySummary(c outbox.Counts, kills int64, skipped int64) *result.Relay {
 // nil.
 func ReportSkippedRows(relay *result.Relay, f *validate.Findings) {
 	if relay != nil && relay.Skipped > 0 {
-		f.Broken("rows-skipped", "the relay skipped %d outbox rows: it published later rows but never these", relay.Skipped)
+		f.Broken(result.CodeRowsSkipped, "the relay skipped %d outbox rows: it published later rows but never these", relay.Skipped)
 	}
 }

@@ -33,7 +33,8 @@ func (c *conflicts) Report(_ *lifecycle.Outcome, _ *result.Result, f *validate.F
 }
 
 func warnConflicts(f *validate.Findings, n int64, level string) {
-	f.Warn("serialization-failures", "the database rolled back %d attempts because of concurrent updates (SQLSTATE 40001), and they were "+
-		"retried: its default_transaction_isolation is %s; the handlers need only %s, and a higher load.skus makes conflicts rarer",
-		n, level, postgres.ReadCommitted)
+	f.Warn(result.CodeSerializationFailures, "the database rolled back %d attempts because of concurrent updates (SQLSTATE 40001), and they were "+
+		"retried: its default_transaction_isolation is %s",
+		n, level).
+		WithFix("the handlers need only %s, and a higher load.skus makes conflicts rarer", postgres.ReadCommitted)
 }

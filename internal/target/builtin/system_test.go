@@ -23,7 +23,7 @@ func TestWarnConflicts_namesIsolationLevel(t *testing.T) {
 	l.Handled(event.Handled{Seq: 1, Result: event.Transient, Conflict: true})
 	f := &validate.Findings{}
 	warnConflicts(f, l.Counts().Conflicts, "serializable")
-	if found := f.All(); len(found) != 1 || !strings.Contains(found[0].Message, "rolled back 1 attempts") || !strings.Contains(found[0].Message, "default_transaction_isolation is serializable") {
+	if found := f.All(); len(found) != 1 || !strings.Contains(found[0].Message(), "rolled back 1 attempts") || !strings.Contains(found[0].Message(), "default_transaction_isolation is serializable") {
 		t.Errorf("found %+v", found)
 	}
 }

@@ -114,7 +114,7 @@ func (c *Command) read(ctx context.Context, attempts int) (p printed, err error)
 		return p, err
 	}
 	if p = c.parse(output); p.other > 0 && p.keys == 0 {
-		return p, permanentError{errors.New(c.otherText(&p))}
+		return p, permanentError{errors.New(c.otherText(&p).Message())}
 	}
 	return p, nil
 }
@@ -237,13 +237,15 @@ func keyPattern(template string) *regexp.Regexp {
 
 var quotedPlaceholder = regexp.MustCompile(`\\\{\\\{[\w\s]*\\\}\\\}`)
 
-func (c *Command) otherText(p *printed) string {
-	return fmt.Sprintf("service.done.command printed %s, which is not %s; print one on each line and nothing else, or set service.done.key to the template of a business key",
-		quote(p.firstOther), cmp.Or(c.Key, "a message id"))
+func (c *Command) otherText(p *printed) result.Finding {
+	return result.Finding{
+		What: fmt.Sprintf("service.done.command printed %s, which is not %s", quote(p.firstOther), cmp.Or(c.Key, "a message id")),
+		Fix:  "print one on each line and nothing else, or set service.done.key to the template of a business key",
+	}
 }
 
-// quote shortens foreign text for a finding, whose first "; " starts its remedy.
-func quote(text string) string { return fmt.Sprintf("%.200q", strings.ReplaceAll(text, "; ", ", ")) }
+// quote shortens foreign text for a finding.
+func quote(text string) string { return fmt.Sprintf("%.200q", text) }
 
 func lastLine(text []byte) string {
 	text = bytes.TrimSpace(text)
@@ -257,23 +259,24 @@ func (c *Command) Count(seq int64) standin.Count {
 }
 
 // Doubt implements Counter.
-func (c *Command) Doubt() string {
+func (c *Command) Doubt() result.Finding {
 	if c.last.other > c.otherBefore {
 		return c.otherText(&c.last)
 	}
 	for seq, n := range c.highest.All() {
 		if c.last.effects.At(seq) < n {
-			return fmt.Sprintf("service.done.command no longer prints an effect of message %d; it must print all effects each time, without a limit or an expiry", seq)
+			return result.Finding{
+				What: fmt.Sprintf("service.done.command no longer prints an effect of message %d", seq),
+				Fix:  "it must print all effects each time, without a limit or an expiry",
+			}
 		}
 	}
-	return ""
+	return result.Finding{}
 }
 
 // Report implements Counter.
 func (c *Command) Report(_ *lifecycle.Outcome, _ *result.Result, f *validate.Findings) {
-	if doubt := c.Doubt(); doubt != "" {
-		f.Warn(result.CodeEffectsUnread, "%s", doubt)
-	}
+	f.WarnOf(result.CodeEffectsUnread, c.Doubt())
 }
 
 // Close implements Counter.

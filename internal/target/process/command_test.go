@@ -59,14 +59,14 @@ func TestCommand_countsTheLinesOfTheRunInTheLogs(t *testing.T) {
 			return len(must.Get(c.Poll(t.Context(), false))(t))
 		}
 		lines := []string{`"` + strings.ToUpper(idOf("run", 0)) + `"`, idOf("run", 1), idOf("earlier", 2), idOf("run", 3)}
-		if poll(lines...) != 2 || poll(lines...) != 0 || c.Count(0).Effects != 1 || c.Count(1).Repeats != 1 || c.Count(2).Effects != 0 || c.Doubt() != "" {
-			t.Errorf("%v: counts %+v %+v %+v, doubt %q", args, c.Count(0), c.Count(1), c.Count(2), c.Doubt())
+		if poll(lines...) != 2 || poll(lines...) != 0 || c.Count(0).Effects != 1 || c.Count(1).Repeats != 1 || c.Count(2).Effects != 0 || c.Doubt().Message() != "" {
+			t.Errorf("%v: counts %+v %+v %+v, doubt %q", args, c.Count(0), c.Count(1), c.Count(2), c.Doubt().Message())
 		}
-		if poll(append(lines, "Error")...); !strings.Contains(c.Doubt(), `printed "Error"`) {
-			t.Errorf("with other text: %q", c.Doubt())
+		if poll(append(lines, "Error")...); !strings.Contains(c.Doubt().Message(), `printed "Error"`) {
+			t.Errorf("with other text: %q", c.Doubt().Message())
 		}
-		if poll(lines[1:]...); !strings.Contains(c.Doubt(), "no longer prints an effect of message 0") {
-			t.Errorf("without an id: %q", c.Doubt())
+		if poll(lines[1:]...); !strings.Contains(c.Doubt().Message(), "no longer prints an effect of message 0") {
+			t.Errorf("without an id: %q", c.Doubt().Message())
 		}
 		must.Do(t, os.Truncate(first, maxLog))
 		if _, err := c.Poll(t.Context(), true); err == nil || !strings.Contains(err.Error(), "limit of 32 MiB") {
@@ -85,7 +85,7 @@ func TestCommand_countsUUIDsOfMessages(t *testing.T) {
 	names := writes.NewNames("run", nil, c.Span, 0)
 	c.Find = names.Find
 	names.Learn(2, `{"order": "`+uuidOf("run")+`"}`)
-	if rows := must.Get(c.Poll(t.Context(), false))(t); len(rows) != 1 || rows[0].Seq != 2 || c.Doubt() != "" {
-		t.Errorf("rows %+v, doubt %q; want message 2", rows, c.Doubt())
+	if rows := must.Get(c.Poll(t.Context(), false))(t); len(rows) != 1 || rows[0].Seq != 2 || c.Doubt().Message() != "" {
+		t.Errorf("rows %+v, doubt %q; want message 2", rows, c.Doubt().Message())
 	}
 }

@@ -27,8 +27,8 @@ type Counter interface {
 	Poll(ctx context.Context, last bool) ([]Row, error)
 	// Count returns the effects of a message, as of the last poll or later.
 	Count(seq int64) standin.Count
-	// Doubt returns why an effect may have been missed, or "".
-	Doubt() string
+	// Doubt returns why an effect may have been missed, or the zero value.
+	Doubt() result.Finding
 	Report(o *lifecycle.Outcome, res *result.Result, f *validate.Findings)
 	Close()
 }

@@ -12,7 +12,6 @@ import (
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/run/lifecycle"
-	"spillway/internal/validate/diagnosis"
 )
 
 // This file judges the effects that the sources have counted. The polls have ended by then.
@@ -149,7 +148,7 @@ func (e *Effects) markMissing(s *source, truth *ledger.Truth) {
 
 // doubt returns why the absence of an effect proves nothing, or "".
 func (e *Effects) doubt(s *source) string {
-	if doubt := s.Doubt(); doubt != "" || e.stoppedAt.Sub(s.changedAt) > time.Second {
+	if doubt := s.Doubt().Message(); doubt != "" || e.stoppedAt.Sub(s.changedAt) > time.Second {
 		return doubt
 	}
 	return "effects still appeared in " + result.SourceText(s.Source) + " when the service was stopped; raise drain.timeout, or make the service flush its output"
@@ -206,27 +205,29 @@ var remedies = map[string]string{
 }
 
 // Diagnoses describes the repeated and the missing effects.
-func (e *Effects) Diagnoses(o *lifecycle.Outcome) (all []diagnosis.Diagnosis) {
+func (e *Effects) Diagnoses(o *lifecycle.Outcome) (all []result.Finding) {
 	if e == nil {
 		return nil
 	}
 	expect := &e.cfg.Profile.Expect
-	add := func(seqs []int64, code string, failing bool, format string, args ...any) {
+	add := func(seqs []int64, code string, severity result.Severity, what, why, fix string) {
 		if len(seqs) > 0 {
-			all = append(all, diagnosis.Diagnosis{Code: code, Failing: failing, Message: result.MessagesText(len(seqs)) + " " + fmt.Sprintf(format, args...)})
+			all = append(all, result.Finding{Severity: severity, Code: code, What: result.MessagesText(len(seqs)) + " " + what, Why: why, Fix: fix})
 		}
 	}
+	ofRepeated := result.ErrorIf(o.Account.DuplicateEffects > expect.DuplicateEffects)
+	ofMissing := result.ErrorIf(o.Account.MissingEffects > expect.MissingEffects)
 	for _, s := range e.sources {
-		const repeated = "had a second effect in %s: %s; %s"
-		where, tooMany := result.SourceText(s.Source), o.Account.DuplicateEffects > expect.DuplicateEffects
+		repeated := "had a second effect in " + result.SourceText(s.Source)
 		if s.Source == profile.SourceHTTP {
-			add(s.repeated, result.CodeNoIdempotencyKey, tooMany, repeated, where, "the repeated call has no idempotency key", remedies[s.Source])
+			add(s.repeated, result.CodeNoIdempotencyKey, ofRepeated, repeated, "the repeated call has no idempotency key", remedies[s.Source])
 		} else {
-			add(s.repeated, result.CodeNotIdempotent, tooMany, repeated, where, "the service is not idempotent", remedies[s.Source])
+			add(s.repeated, result.CodeNotIdempotent, ofRepeated, repeated, "the service is not idempotent", remedies[s.Source])
 		}
-		add(s.keyed, result.CodeKeyChangesOnRetry, tooMany, repeated, where, "the repeated call has a new idempotency key", remedies[s.Source])
-		add(s.missing, result.CodeClaimedWithoutEffect, o.Account.MissingEffects > expect.MissingEffects,
-			"lacked an effect in %s: the service finished without it, and each should have %d; ack and record a message only after its effects, or commit them to an outbox", where, s.perMessage)
+		add(s.keyed, result.CodeKeyChangesOnRetry, ofRepeated, repeated, "the repeated call has a new idempotency key", remedies[s.Source])
+		add(s.missing, result.CodeClaimedWithoutEffect, ofMissing, "lacked an effect in "+result.SourceText(s.Source),
+			fmt.Sprintf("the service finished without it, and each should have %d", s.perMessage),
+			"ack and record a message only after its effects, or commit them to an outbox")
 	}
 	return all
 }

@@ -14,6 +14,7 @@ import (
 	"spillway/internal/observe/ledger"
 	"spillway/internal/observe/standin"
 	"spillway/internal/profile"
+	"spillway/internal/result"
 	"spillway/internal/run/lifecycle"
 )
 
@@ -26,7 +27,7 @@ type letters struct {
 }
 
 func (l *letters) Poll(context.Context, bool) ([]Row, error) { return nil, l.err }
-func (l *letters) Doubt() string                             { return l.doubt }
+func (l *letters) Doubt() result.Finding                     { return result.Finding{What: l.doubt} }
 
 func (l *letters) Count(seq int64) (c standin.Count) {
 	word := strings.Trim(l.words[seq], "-")

@@ -213,30 +213,31 @@ func (e *Events) Count(seq int64) standin.Count {
 }
 
 // Doubt implements Counter. The last poll fails if it leaves events unread.
-func (*Events) Doubt() string { return "" }
+func (*Events) Doubt() result.Finding { return result.Finding{} }
 
 // Report implements Done.
 func (e *Events) Report(o *lifecycle.Outcome, _ *result.Result, f *validate.Findings) {
 	from := &e.cfg.From
 	switch {
 	case e.read == 0:
-		f.Warn("no-events", "exchange %q received no event with the routing key %q: set service.done.event to the event that the service publishes after handling a message",
+		f.Warn(result.CodeNoEvents, "exchange %q received no event with the routing key %q: set service.done.event to the event that the service publishes after handling a message",
 			from.Exchange, from.RoutingKey)
 	case e.aboutRun == 0:
-		f.Warn("no-known-id", "%d events came from exchange %q, but none has a message id of this run at %s: set service.done.event.id to the location of the message id",
+		f.Warn(result.CodeNoKnownID, "%d events came from exchange %q, but none has a message id of this run at %s: set service.done.event.id to the location of the message id",
 			e.read, from.Exchange, from.ID)
 	case e.withoutSubject > 0:
-		f.Warn("events-without-id", "%d of %d events of exchange %q have no id at %s, so they cannot be matched to messages", e.withoutSubject, e.read, from.Exchange, from.ID)
+		f.Warn(result.CodeEventsWithoutID, "%d of %d events of exchange %q have no id at %s, so they cannot be matched to messages", e.withoutSubject, e.read, from.Exchange, from.ID)
 	}
 	if e.aboutRun > 0 && e.foreign > 0 {
-		f.Warn("foreign-events", "%d of %d events of exchange %q are about messages that this run did not send; a narrower service.done.event.routing_key may exclude them",
-			e.foreign, e.read, from.Exchange)
+		f.Warn(result.CodeForeignEvents, "%d of %d events of exchange %q are about messages that this run did not send",
+			e.foreign, e.read, from.Exchange).
+			WithFix("a narrower service.done.event.routing_key may exclude them")
 	}
 	if !e.AllNamed() {
-		f.Warn("events-unnamed", "%d events of exchange %q have no message_id, so a duplicate event cannot be distinguished from a duplicate effect", e.withoutEventID.Load(), from.Exchange)
+		f.Warn(result.CodeEventsUnnamed, "%d events of exchange %q have no message_id, so a duplicate event cannot be distinguished from a duplicate effect", e.withoutEventID.Load(), from.Exchange)
 	}
 	if o.Account.DuplicateEffects > 0 && len(e.routingKeys) > 1 {
-		f.Warn("event-kinds", "messages have events with the routing keys %s, and each counts as an effect: set service.done.event.routing_key to one that occurs once per message",
+		f.Warn(result.CodeEventKinds, "messages have events with the routing keys %s, and each counts as an effect: set service.done.event.routing_key to one that occurs once per message",
 			strings.Join(e.routingKeys, ", "))
 	}
 }

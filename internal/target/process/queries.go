@@ -254,26 +254,28 @@ func (q *Queries) Report(o *lifecycle.Outcome, res *result.Result, f *validate.F
 		res.Messages.WithoutEffect = &o.Account.WithoutEffect
 	}
 	if a := &o.Account; a.Applied == 0 && a.Foreign > 0 {
-		f.Warn("no-known-id", "service.done.sql returned %d rows, but none with an id that this run sent: %s", a.Foreign, q.keyHint())
+		f.Warn(result.CodeNoKnownID, "service.done.sql returned %d rows, but none with an id that this run sent: %s", a.Foreign, q.keyHint())
 	}
 	if q.timeError != 0 {
-		f.Warn("row-times-off", "%s", offsetText(q.timeError))
+		f.WarnOf(result.CodeRowTimesOff, offsetText(q.timeError))
 	}
 }
 
 // offsetText explains implausible row times. All time zones differ by multiples of 15 minutes.
-func offsetText(offset time.Duration) string {
+func offsetText(offset time.Duration) result.Finding {
 	const zoneStep, tolerance = 15 * time.Minute, 2 * time.Minute
 	direction, size := "ahead of", offset.Abs()
 	if offset < 0 {
 		direction = "behind"
 	}
 	if zone := size.Round(zoneStep); size <= maxZoneError+tolerance && (size-zone).Abs() <= tolerance {
-		return fmt.Sprintf("the times of service.done.sql are %g h %s the run's clock, and were ignored: they are read in the wrong time zone; "+
-			"name the zone in which the service writes them, as in processed_at at time zone 'America/New_York'", zone.Hours(), direction)
+		return result.Finding{
+			What: fmt.Sprintf("the times of service.done.sql are %g h %s the run's clock, and were ignored: they are read in the wrong time zone", zone.Hours(), direction),
+			Fix:  "name the zone in which the service writes them, as in processed_at at time zone 'America/New_York'",
+		}
 	}
-	return fmt.Sprintf("the times of service.done.sql are %.1f h %s the run's clock, and were ignored: "+
-		"return the time at which the message was handled, or omit the column", size.Hours(), direction)
+	return result.Finding{What: fmt.Sprintf("the times of service.done.sql are %.1f h %s the run's clock, and were ignored: "+
+		"return the time at which the message was handled, or omit the column", size.Hours(), direction)}
 }
 
 // Close implements Done. It leaves the pool open, since the run owns it.

@@ -70,7 +70,7 @@ func TestQueries_ignoresTimesInAnotherZone(t *testing.T) {
 			}
 			got := map[int64]int64{}
 			must.Get(q.readEffects(t.Context(), 10, func(seq, n int64, _ bool) { got[seq] = n }))(t)
-			if text := offsetText(q.timeError); got[0] != 1 || got[1] != 1 || (got[envelope.NoSeq] == 0) != shared || !strings.Contains(text, want) {
+			if text := offsetText(q.timeError).Message(); got[0] != 1 || got[1] != 1 || (got[envelope.NoSeq] == 0) != shared || !strings.Contains(text, want) {
 				t.Errorf("%s, shared %v: effects %v, %q, want %q", shift, shared, got, text, want)
 			}
 		}

@@ -121,7 +121,7 @@ func (q *Queues) Report(_ *lifecycle.Outcome, res *result.Result, f *validate.Fi
 		omitted = append(omitted[:maxListed:maxListed], fmt.Sprintf("and %d more", more))
 	}
 	if len(omitted) > 0 {
-		f.Warn("definitions-omitted", "omitted from setup.definitions: %s", strings.Join(omitted, "; "))
+		f.Warn(result.CodeDefinitionsOmitted, "omitted from setup.definitions: %s", strings.Join(omitted, "; "))
 	}
 }
 

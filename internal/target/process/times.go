@@ -103,8 +103,9 @@ func (w *Watcher) reportTimes(res *result.Result, f *validate.Findings) {
 		}
 	}
 	if w.earlyAcks > 0 {
-		f.Warn(result.CodeAckBeforeCommit, "at least %s of %s messages were acked before their first commit: a crash or an error in between loses the message; ack after the commit",
-			result.NumberText(float64(w.earlyAcks)), result.NumberText(float64(dated)))
+		f.Warn(result.CodeAckBeforeCommit, "at least %s of %s messages were acked before their first commit",
+			result.NumberText(float64(w.earlyAcks)), result.NumberText(float64(dated))).
+			WithWhy("a crash or an error in between loses the message").WithFix("ack after the commit")
 	}
 }
 

@@ -85,14 +85,15 @@ func (v *Versions) compare(order, kept, handled int64) {
 func (v *Versions) Report(_ *lifecycle.Outcome, res *result.Result, f *validate.Findings) {
 	if v.compared == 0 {
 		if v.queried {
-			f.Warn("no-known-order", "service.done.versions returned no order that the service has handled, so the order of events was not checked; "+
-				"its first column must end with {{order}}")
+			f.Warn(result.CodeNoKnownOrder, "service.done.versions returned no order that the service has handled, so the order of events was not checked").
+				WithFix("its first column must end with {{order}}")
 		}
 		return
 	}
 	res.Messages.OrderViolations = &v.stale
 	if v.AllowedStale == nil && v.stale > 0 || v.AllowedStale != nil && v.stale > *v.AllowedStale {
-		f.Broken("order-violations", "%d of %d orders ended at an old version, such as %s; apply an event only if its version is above the stored one",
-			v.stale, v.compared, v.example)
+		f.Broken(result.CodeOrderViolations, "%d of %d orders ended at an old version, such as %s",
+			v.stale, v.compared, v.example).
+			WithFix("apply an event only if its version is above the stored one")
 	}
 }

@@ -260,14 +260,14 @@ func (w *Watcher) resolve(m *message, problems ledger.Problem, o *lifecycle.Outc
 // Report implements part.Part.
 func (w *Watcher) Report(o *lifecycle.Outcome, res *result.Result, f *validate.Findings) {
 	for _, exit := range w.cfg.Service.Exits() {
-		f.Warn("service-ended", "%s", exit)
+		f.Warn(result.CodeServiceEnded, "%s", exit)
 	}
 	if !w.pollSucceeded && w.firstErr != nil {
-		f.Warn("service-unseen", "every poll of service.done failed during the run, so the times at which messages were handled are unknown: %v", w.firstErr)
+		f.Warn(result.CodeServiceUnseen, "every poll of service.done failed during the run, so the times at which messages were handled are unknown: %v", w.firstErr)
 	}
 	if why := w.Incomplete(); why != "" {
-		f.Warn("wire-incomplete", "deliveries, retries and storm size were not measured: %s; connect the service to {{amqp}} with AMQP 0-9-1, "+
-			"or set service.observe to outside", why)
+		f.Warn(result.CodeWireIncomplete, "deliveries, retries and storm size were not measured: %s", why).
+			WithFix("connect the service to {{amqp}} with AMQP 0-9-1, or set service.observe to outside")
 	}
 	w.reportTimes(res, f)
 	w.done().Report(o, res, f)

@@ -55,7 +55,7 @@ func neverAcked(p *profile.Profile, back, applied int64, d *result.Drain, heldId
 	switch {
 	case back == 0:
 		return &back
-	case d == nil, faults && d.TooShort() != "": // a process that was killed may still hold them
+	case d == nil, faults && d.TooShort(): // a process that was killed may still hold them
 		return nil
 	case d.Completed && !faults && p.Publish.Replay.Share == 0, back >= applied:
 		return &back

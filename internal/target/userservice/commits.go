@@ -39,7 +39,7 @@ func (u *System) openCommits(ctx context.Context) {
 		Run: u.RunID, Profile: p, Reader: reader, Keys: u.Files.BusinessKeys(p), Pairing: u.Pairing, AwaitTransactions: u.db.AwaitTransactions,
 	})
 	if err != nil {
-		u.commitsUnread = "the service's commits cannot be read: " + strings.ReplaceAll(err.Error(), "; ", ", ")
+		u.commitsUnread = "the service's commits cannot be read: " + err.Error()
 		u.Logf("%s", u.commitsUnread)
 	}
 }

@@ -32,16 +32,10 @@ func (d *diagnoser) Report(o *lifecycle.Outcome, res *result.Result, f *validate
 	}
 	audit.QueueDeleted = u.Plan.Transient && (audit.Disruptions+audit.Exits > 0 || u.vhost.DroppedWorkQueue())
 	compared := u.commits.Diagnoses(o) // these name the writes, so they replace others with their code
-	others := slices.DeleteFunc(d.Diagnose(audit), func(other diagnosis.Diagnosis) bool {
-		return slices.ContainsFunc(compared, func(c diagnosis.Diagnosis) bool { return c.Code == other.Code })
+	others := slices.DeleteFunc(d.Diagnose(audit), func(other result.Finding) bool {
+		return slices.ContainsFunc(compared, func(c result.Finding) bool { return c.Code == other.Code })
 	})
-	for _, found := range slices.Concat(compared, u.effects.Load().Diagnoses(o), u.diagnoseHosted(o, &audit), others) {
-		if found.Failing {
-			f.Cause(found.Code, "%s", found.Message)
-		} else {
-			f.Warn(found.Code, "%s", found.Message)
-		}
-	}
+	f.Diagnosed(slices.Concat(compared, u.effects.Load().Diagnoses(o), u.diagnoseHosted(o, &audit), others))
 	if u.Plan.InUse {
 		u.warnInUse(&o.Account, f)
 	} else {
@@ -50,13 +44,11 @@ func (d *diagnoser) Report(o *lifecycle.Outcome, res *result.Result, f *validate
 	if u.commitsUnread != "" {
 		f.Info(result.CodeCommitsUnread, "%s", u.commitsUnread)
 	}
-	if u.suspicion != "" {
-		f.Warn(result.CodeSetupSuspect, "%s", u.suspicion)
-	}
+	f.WarnOf(result.CodeSetupSuspect, u.suspicion)
 }
 
 // diagnoseHosted returns the diagnoses that need no wire observer, on brokers other than RabbitMQ.
-func (u *System) diagnoseHosted(o *lifecycle.Outcome, audit *diagnosis.Audit) []diagnosis.Diagnosis {
+func (u *System) diagnoseHosted(o *lifecycle.Outcome, audit *diagnosis.Audit) []result.Finding {
 	p := u.Profile
 	if !p.Hosted() {
 		return nil
@@ -64,7 +56,7 @@ func (u *System) diagnoseHosted(o *lifecycle.Outcome, audit *diagnosis.Audit) []
 	h := diagnosis.Hosted{
 		Broker: p.Broker, Queue: p.Service.Queue, IdleRepeats: u.counted.Load().IdleRepeats(),
 		BrokerFault: slices.ContainsFunc(p.Faults, func(f profile.Fault) bool { return strings.HasPrefix(f.Kind, "broker.") }),
-		Stalled:     o.Drain != nil && o.Drain.IdleSeconds >= result.StallTime.Seconds() && o.Drain.TooShort() == "",
+		Stalled:     o.Drain != nil && o.Drain.IdleSeconds >= result.StallTime.Seconds() && !o.Drain.TooShort(),
 	}
 	return h.Diagnose(audit)
 }
@@ -85,7 +77,7 @@ func exceededProblems(e *profile.Expect, o *lifecycle.Outcome) (problems ledger.
 	for problem, exceeded := range map[ledger.Problem]bool{
 		ledger.Lost:          a.Lost > e.Lost,
 		ledger.Duplicated:    a.DuplicateEffects > e.DuplicateEffects,
-		ledger.Stuck:         e.Queued != nil && a.Queued > *e.Queued && o.Drain.TooShort() == "",
+		ledger.Stuck:         e.Queued != nil && a.Queued > *e.Queued && !o.Drain.TooShort(),
 		ledger.WithoutEffect: e.WithoutEffect != nil && a.WithoutEffect > *e.WithoutEffect,
 	} {
 		if exceeded {

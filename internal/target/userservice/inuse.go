@@ -14,6 +14,7 @@ import (
 	"spillway/internal/envelope"
 	"spillway/internal/observe/ledger"
 	"spillway/internal/profile"
+	"spillway/internal/result"
 	"spillway/internal/run/lifecycle"
 	"spillway/internal/target"
 	"spillway/internal/validate"
@@ -177,14 +178,16 @@ func (u *System) inProgress(ctx context.Context, drained bool) (n int64) {
 // service.
 func (u *System) warnInUse(a *ledger.Account, f *validate.Findings) {
 	if a.UnreadParked > 0 {
-		f.Warn("not-read", "%d messages count as parked because queue %q grew by that many during the run; their ids were not read, because peeking counts as a failed delivery "+
-			"before RabbitMQ 4.3, and is slow with more than %d messages in the queue", a.UnreadParked, u.Plan.Parking, maxPeekDepth)
+		f.Warn(result.CodeNotRead, "%d messages count as parked because queue %q grew by that many during the run", a.UnreadParked, u.Plan.Parking).
+			WithDetail("their ids were not read, because peeking counts as a failed delivery before RabbitMQ 4.3, and is slow with more than %d messages in the queue", maxPeekDepth)
 	}
 	if a.UnreadQueued > 0 {
-		f.Warn("not-read", "%d messages count as queued because the service was still busy when the drain ended; it is unknown whether any of them was lost", a.UnreadQueued)
+		f.Warn(result.CodeNotRead, "%d messages count as queued because the service was still busy when the drain ended", a.UnreadQueued).
+			WithDetail("it is unknown whether any of them was lost")
 	}
 	if a.Parked > 0 {
-		f.Warn("left-behind", "%d messages of this run remain in queue %q, which the run does not own; to remove them: %s", a.Parked, u.Plan.Parking, u.removeCommand())
+		f.Warn(result.CodeLeftBehind, "%d messages of this run remain in queue %q, which the run does not own", a.Parked, u.Plan.Parking).
+			WithFix("to remove them: %s", u.removeCommand())
 	}
 }
 

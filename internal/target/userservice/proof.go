@@ -8,6 +8,7 @@ import (
 
 	"spillway/internal/broker/admin"
 	"spillway/internal/observe/ledger"
+	"spillway/internal/result"
 	"spillway/internal/run/lifecycle"
 )
 
@@ -91,15 +92,17 @@ func (u *System) doubtLosses(o *lifecycle.Outcome, truth *ledger.Truth) {
 	if truth.HandledCount() > 0 || len(p.Faults) > 0 || invalid >= 1 || c.Confirmed == 0 || o.Interrupted || u.effects.Load().Failing() {
 		return
 	}
-	u.suspicion = "no message took effect, which suggests a problem of the set-up" + u.quoteError() +
-		"; check message, setup and service.done, or raise drain.timeout if the service applies messages later"
-	truth.Inconclusive(u.suspicion)
+	u.suspicion = result.Finding{
+		What: "no message took effect, which suggests a problem of the set-up" + u.quoteError(),
+		Fix:  "check message, setup and service.done, or raise drain.timeout if the service applies messages later",
+	}
+	truth.Inconclusive(u.suspicion.Message())
 }
 
 // quoteError returns a clause with the first error of a server, or else the service's last output.
 func (u *System) quoteError() string {
 	quote := func(who, text string) string {
-		return fmt.Sprintf(" (%s %q)", who, strings.ReplaceAll(text, "; ", ", "))
+		return fmt.Sprintf(" (%s %q)", who, text)
 	}
 	if text := u.refusal(); text != "" {
 		return quote("the broker answered", text)

@@ -55,7 +55,7 @@ type System struct {
 	resources *process.Resources              // nil if the processes are not sampled
 	counted   atomic.Pointer[process.Counted]
 	recorder  *diagnosis.Recorder
-	suspicion string                         // why the set-up is suspect; set by the audit
+	suspicion result.Finding                 // why the set-up is suspect; set by the audit
 	events    atomic.Pointer[process.Events] // nil without service.done.event
 
 	sources

@@ -206,7 +206,7 @@ func (g *Group) Report(_ *lifecycle.Outcome, res *result.Result, f *validate.Fin
 	}
 	if g.remote != nil {
 		for _, err := range g.remote.Deaths() {
-			f.Invalid("worker-died", "%v", err)
+			f.Invalid(result.CodeWorkerDied, "%v", err)
 		}
 	}
 }

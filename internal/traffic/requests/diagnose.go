@@ -59,44 +59,44 @@ const (
 )
 
 // losses has the cause and the fix of each way to lose an event, in the order in which they are reported.
-var losses = []struct{ code, text string }{
-	{result.CodeEventOnlyInMemory, "no publish was seen on the wire, so after the commit the event was only in memory; " + useOutbox},
-	{result.CodeLateCommitSkipped, "the relay passed over a commit that came after later ones; select the unsent rows, not those after the last id or time"},
-	{result.CodeNoConfirms, "the service publishes without confirms, and did not notice the loss; " + useConfirms},
-	{result.CodeUnconfirmedNotRepeated, "a publish had no confirm, and was not repeated; keep each event in an outbox until it is confirmed"},
-	{result.CodeNackIgnored, "the broker nacked the publish, and it was not repeated; treat a nack as a failure, and publish again"},
-	{result.CodeReturnIgnored, "the broker returned the publish as unroutable, and it was not repeated; treat a return as a failure, although a confirm follows it"},
-	{result.CodeTransient, "a transient message does not survive a restart of the broker; publish with delivery mode 2 to a durable queue"},
-	{result.CodeNotMandatory, "the broker drops an unroutable publish silently; set mandatory, and handle returns"},
+var losses = []struct{ code, why, fix string }{
+	{result.CodeEventOnlyInMemory, "no publish was seen on the wire, so after the commit the event was only in memory", useOutbox},
+	{result.CodeLateCommitSkipped, "the relay passed over a commit that came after later ones", "select the unsent rows, not those after the last id or time"},
+	{result.CodeNoConfirms, "the service publishes without confirms, and did not notice the loss", useConfirms},
+	{result.CodeUnconfirmedNotRepeated, "a publish had no confirm, and was not repeated", "keep each event in an outbox until it is confirmed"},
+	{result.CodeNackIgnored, "the broker nacked the publish, and it was not repeated", "treat a nack as a failure, and publish again"},
+	{result.CodeReturnIgnored, "the broker returned the publish as unroutable, and it was not repeated", "treat a return as a failure, although a confirm follows it"},
+	{result.CodeTransient, "a transient message does not survive a restart of the broker", "publish with delivery mode 2 to a durable queue"},
+	{result.CodeNotMandatory, "the broker drops an unroutable publish silently", "set mandatory, and handle returns"},
 }
 
 // diagnose records the cause of each violation, and warns of the settings that risk one.
 func (t *Tracker) diagnose(f *validate.Findings) {
 	a := &t.tally
-	cause := func(n int64, code, noun, text string) {
+	cause := func(n int64, code, noun, what, why, fix string) {
 		if n > 0 {
-			f.Cause(code, "%s %s", count(n, noun), text)
+			f.Cause(code, "%s %s", count(n, noun), what).WithWhy("%s", why).WithFix("%s", fix)
 		}
 	}
-	cause(a.withoutOrder, result.CodePublishedBeforeCommit, "event", "had no order: the service publishes before its commit; "+useOutbox)
+	cause(a.withoutOrder, result.CodePublishedBeforeCommit, "event", "had no order", "the service publishes before its commit", useOutbox)
 	for _, loss := range losses {
-		cause(a.causes[loss.code], loss.code, "order", "had no event: "+loss.text)
+		cause(a.causes[loss.code], loss.code, "order", "had no event", loss.why, loss.fix)
 	}
 	cause(a.acceptedWithoutOrder, result.CodeAcceptedWithoutCommit, "request",
-		"had a 2xx response and no order: the service responds before its commit, or hides the error; respond with 2xx only after the commit")
+		"had a 2xx response and no order", "the service responds before its commit, or hides the error", "respond with 2xx only after the commit")
 	cause(a.changedIDs, result.CodeIDChangesOnRetry, "event",
-		"came again under a new id: an inbox cannot recognise the copy; choose the id once, and store it with the event")
+		"came again under a new id", "an inbox cannot recognise the copy", "choose the id once, and store it with the event")
 
-	warn := func(applies bool, code, text string) {
+	warn := func(applies bool, code, what, why, fix string) {
 		if applies && a.causes[code] == 0 {
-			f.Warn(code, "%s", text)
+			f.WarnOf(code, result.Finding{What: what, Why: why, Fix: fix})
 		}
 	}
-	warn(t.unsafe, result.CodeNoConfirms, "the service publishes without confirms: it cannot notice a lost event; "+useConfirms)
-	warn(t.forgetful, result.CodeTransient, "the service publishes transient messages: a restart of the broker can lose them; use delivery mode 2")
-	warn(t.anonymous, result.CodeNoEventID, "events have no id at message.id: an inbox cannot recognise a copy; give each a stable id, or set message.id to where it is")
-	warn(t.lax, result.CodeNotMandatory, "the service publishes without mandatory: the broker drops an unroutable event silently; set it if the event must have a subscriber")
+	warn(t.unsafe, result.CodeNoConfirms, "the service publishes without confirms", "it cannot notice a lost event", useConfirms)
+	warn(t.forgetful, result.CodeTransient, "the service publishes transient messages", "a restart of the broker can lose them", "use delivery mode 2")
+	warn(t.anonymous, result.CodeNoEventID, "events have no id at message.id", "an inbox cannot recognise a copy", "give each a stable id, or set message.id to where it is")
+	warn(t.lax, result.CodeNotMandatory, "the service publishes without mandatory", "the broker drops an unroutable event silently", "set it if the event must have a subscriber")
 	timeouts := t.byStatus[statusTimeout]
 	warn(timeouts > 0 && t.hadFault(profile.FaultMemoryAlarm, profile.FaultDiskAlarm), result.CodeRequestsBlocked,
-		count(timeouts, "request")+" timed out while the broker blocked publishers: the service publishes before it responds; "+useOutbox)
+		count(timeouts, "request")+" timed out while the broker blocked publishers", "the service publishes before it responds", useOutbox)
 }

@@ -1,7 +1,6 @@
 package requests
 
 import (
-	"fmt"
 	"slices"
 
 	"spillway/internal/result"
@@ -43,16 +42,16 @@ func (t *Tracker) reportViolations(f *validate.Findings) {
 		late = "if an outbox may still have them, set service.pending, or raise drain.timeout"
 	}
 	for _, v := range []struct {
-		n          int64
-		code, text string
+		n               int64
+		code, what, fix string
 	}{
-		{a.withoutEvent, result.CodeOrderWithoutEvent, count(a.withoutEvent, "order") + " had no event; " + late},
-		{a.withoutOrder, result.CodeEventWithoutOrder, count(a.withoutOrder, "event") + " had no order; publish only what is committed"},
-		{a.acceptedWithoutOrder, result.CodeAcceptedWithoutOrder, count(a.acceptedWithoutOrder, "request") + " had a 2xx response and no order; respond after the commit"},
-		{a.changedIDs, result.CodeChangedEventID, count(a.changedIDs, "event") + " came again under a new id; keep the id"},
+		{a.withoutEvent, result.CodeOrderWithoutEvent, count(a.withoutEvent, result.CodeOrder) + " had no event", late},
+		{a.withoutOrder, result.CodeEventWithoutOrder, count(a.withoutOrder, "event") + " had no order", "publish only what is committed"},
+		{a.acceptedWithoutOrder, result.CodeAcceptedWithoutOrder, count(a.acceptedWithoutOrder, "request") + " had a 2xx response and no order", "respond after the commit"},
+		{a.changedIDs, result.CodeChangedEventID, count(a.changedIDs, "event") + " came again under a new id", "keep the id"},
 	} {
 		if v.n > 0 {
-			f.Broken(v.code, "%s", v.text)
+			f.Broken(v.code, "%s", v.what).WithFix("%s", v.fix)
 		}
 	}
 }
@@ -64,16 +63,17 @@ func (t *Tracker) reportPending(res *result.Result, f *validate.Findings) {
 	if reported := slices.ContainsFunc(f.All(), func(x result.Finding) bool { return x.Code == result.CodeAccount }); a.NotAudited > 0 && !reported {
 		f.Invalid(result.CodeAccount, "%s could not be audited, since a queue or some of the service's traffic was not read", count(a.NotAudited, "request"))
 	}
-	text := fmt.Sprintf("%s still lacked an event when the drain ended; raise drain.timeout (%v), or find out why the relay is late", count(a.Pending, "order"), p.Drain.Timeout)
+	record := f.Invalid
 	switch behind := a.cut && len(p.Faults) == 0; {
 	case a.Pending == 0:
+		return
 	case res.Drain == nil, behind && (p.Expect.Queued == nil || a.Pending <= *p.Expect.Queued):
-		f.Warn(result.CodeEventPending, "%s", text)
+		record = f.Warn
 	case behind:
-		f.Missed(result.CodeEventPending, "%s", text)
-	default:
-		f.Invalid(result.CodeEventPending, "%s", text)
+		record = f.Missed
 	}
+	record(result.CodeEventPending, "%s still lacked an event when the drain ended", count(a.Pending, "order")).
+		WithFix("raise drain.timeout (%v), or find out why the relay is late", p.Drain.Timeout)
 }
 
 func count(n int64, noun string) string { return result.Plural(int(n), noun) }

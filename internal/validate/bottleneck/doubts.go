@@ -14,7 +14,7 @@ func (r *run) doubts(f *finding) (doubts []string) {
 		doubts = append(doubts, shortage+", which may be the real cause.")
 	}
 	explained := slices.Contains(f.names, result.BottleneckBrokerAlarm) || r.timedOut() // both close connections
-	for _, code := range []string{result.CodeDisconnected, "broker-throttled"} {
+	for _, code := range []string{result.CodeDisconnected, result.CodeBrokerThrottled} {
 		if _, found := r.result.FindingMessage(code); found && !explained {
 			doubts = append(doubts, "The warning "+code+" may explain the waits.")
 		}
@@ -54,7 +54,7 @@ func (r *run) distortingFaults(f *finding) (kinds []string) {
 // cpuShortage describes a shortage of CPU time, or returns "" if there was none.
 func (r *run) cpuShortage() string {
 	for _, f := range r.result.Findings {
-		if f.IsOwnLimit() || f.Code == "stolen-cpu" {
+		if f.IsOwnLimit() || f.Code == result.CodeStolenCPU {
 			return "Spillway itself was short of CPU (" + f.Code + ")"
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"spillway/internal/observe/ledger"
+	"spillway/internal/result"
 )
 
 // Audit is what the run knows about its messages after the audit.
@@ -26,19 +27,12 @@ type Audit struct {
 	QueueDeleted bool
 }
 
-// Diagnosis is one defect or risk.
-type Diagnosis struct {
-	Code    string
-	Message string // "what happened: cause; remedy"
-	Failing bool   // it explains why the run fails
-}
-
 // crashThreshold is how often a message must be released, beyond the releases that faults explain,
 // to count as a crash loop. A delivery is released when its channel closes before an ack or reject.
 const crashThreshold = 2
 
 // Diagnose returns the defects that the evidence shows, most severe first, and then the risks.
-func (r *Recorder) Diagnose(a Audit) []Diagnosis {
+func (r *Recorder) Diagnose(a Audit) []result.Finding {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	j := &join{Recorder: r, audit: a, waiting: map[string]int64{}, explained: map[int64]bool{}}
@@ -217,21 +211,20 @@ func (g *group) addQueue(q *queue) {
 }
 
 // diagnoses describes each group that is worth a finding.
-func (j *join) diagnoses() []Diagnosis {
+func (j *join) diagnoses() []result.Finding {
 	all := j.refused.diagnoses(&j.audit)
 	for c := unknownCause + 1; c < numCauses; c++ {
 		if j.groups[c].messages == 0 || !j.isReportable(c) {
 			continue
 		}
-		kind := kinds[c]
-		all = append(all, Diagnosis{Code: kind.code, Message: j.message(c), Failing: j.audit.Failing&kind.problem != 0})
+		all = append(all, j.finding(c))
 	}
-	slices.SortStableFunc(all, func(a, b Diagnosis) int { return rank(a) - rank(b) })
+	slices.SortStableFunc(all, func(a, b result.Finding) int { return rank(a) - rank(b) })
 	return all
 }
 
-func rank(d Diagnosis) int {
-	if d.Failing {
+func rank(d result.Finding) int {
+	if d.Severity == result.Error {
 		return 0
 	}
 	return 1

@@ -88,9 +88,9 @@ func audit(problems ...ledger.Problem) Audit {
 	return Audit{Exceptions: slices.Values(all), Bad: func(int64) bool { return false }, Failing: ^ledger.Problem(0)}
 }
 
-func lines(all []Diagnosis) (out []string) {
+func lines(all []result.Finding) (out []string) {
 	for _, d := range all {
-		out = append(out, fmt.Sprintf("%s %s: %s", map[bool]string{true: "error", false: "warning"}[d.Failing], d.Code, d.Message))
+		out = append(out, fmt.Sprintf("%s %s: %s", map[bool]string{true: "error", false: "warning"}[(d.Severity == result.Error)], d.Code, d.Message()))
 	}
 	return out
 }
@@ -242,10 +242,10 @@ func TestCauses_haveCodeCountAndRemedy(t *testing.T) {
 	j := &join{}
 	for c := unknownCause + 1; c < numCauses; c++ {
 		j.groups[c] = group{messages: 1200, queue: &queue{}}
-		f := result.Finding{Message: j.message(c)}
-		if !result.IsDiagnosis(kinds[c].code) || !strings.HasPrefix(f.Message, "1,200 messages were ") || !strings.Contains(f.Headline(), ": ") ||
-			f.Remedy() == "" || strings.Contains(f.Message, "{") {
-			t.Errorf("cause %d: code %q, message %q", c, kinds[c].code, f.Message)
+		f := j.finding(c)
+		if !result.IsDiagnosis(kinds[c].code) || !strings.HasPrefix(f.Message(), "1,200 messages were ") || !strings.Contains(f.Headline(), ": ") ||
+			f.Remedy() == "" || strings.Contains(f.Message(), "{") {
+			t.Errorf("cause %d: code %q, message %q", c, kinds[c].code, f.Message())
 		}
 	}
 }
@@ -253,7 +253,7 @@ func TestCauses_haveCodeCountAndRemedy(t *testing.T) {
 func TestEveryCodeIsDocumented(t *testing.T) {
 	t.Parallel()
 	page := string(must.Get(os.ReadFile("../../../docs/reference/diagnoses.md"))(t))
-	for _, code := range result.DiagnosisCodes() {
+	for _, code := range result.Codes[result.KindDiagnosis] {
 		if !strings.Contains(page, "| `"+code+"` |") {
 			t.Errorf("docs/reference/diagnoses.md has no row for %s", code)
 		}

@@ -37,7 +37,7 @@ var hostedTexts = map[string]struct{ removed, keep, limit string }{
 const MaxPoisonDeliveries = 10
 
 // Diagnose returns the defects that the audit and the broker's counts show.
-func (h *Hosted) Diagnose(a *Audit) (all []Diagnosis) {
+func (h *Hosted) Diagnose(a *Audit) (all []result.Finding) {
 	var lost, stuck group
 	var queued int64 // also the applied ones, which come back as well
 	blockedByBad := false
@@ -53,19 +53,21 @@ func (h *Hosted) Diagnose(a *Audit) (all []Diagnosis) {
 			queued++
 		}
 	}
-	texts, queue := hostedTexts[h.Broker], withoutSemicolons(h.Queue)
-	add := func(code string, problem ledger.Problem, format string, args ...any) {
-		all = append(all, Diagnosis{Code: code, Message: fmt.Sprintf(format, args...), Failing: a.Failing&problem != 0})
+	texts := hostedTexts[h.Broker]
+	add := func(code string, problem ledger.Problem, what, why, fix string) {
+		all = append(all, result.Finding{Severity: result.ErrorIf(a.Failing&problem != 0), Code: code, What: what, Why: why, Fix: fix})
 	}
 	if lost.messages > 0 && !h.BrokerFault {
-		add(result.CodeAckedWithoutEffect, ledger.Lost, "%s lost from %s: %s before the effect, or after an error; %s", lost.subject(true), queue, texts.removed, texts.keep)
+		what := lost.subject(true) + " lost from " + h.Queue
+		add(result.CodeAckedWithoutEffect, ledger.Lost, what, texts.removed+" before the effect, or after an error", texts.keep)
 	}
 	switch {
 	case stuck.messages > 0 && h.IdleRepeats >= MaxPoisonDeliveries*queued:
-		add(result.CodeRequeueLoop, ledger.Stuck, "%s delivered about %s times each from %s and never finished: the service does not give up on a failing message; %s",
-			stuck.subject(true), number(1+h.IdleRepeats/queued), queue, texts.limit)
+		what := fmt.Sprintf("%s delivered about %s times each from %s and never finished", stuck.subject(true), number(1+h.IdleRepeats/queued), h.Queue)
+		add(result.CodeRequeueLoop, ledger.Stuck, what, "the service does not give up on a failing message", texts.limit)
 	case blockedByBad && h.Stalled && h.Broker == profile.BrokerKafka: // the first unfinished record heads its partition
-		add(result.CodeRequeueLoop, ledger.Stuck, "%s left in %s: the service does not get past an invalid record, which blocks its partition; %s", stuck.subject(true), queue, texts.limit)
+		what := stuck.subject(true) + " left in " + h.Queue
+		add(result.CodeRequeueLoop, ledger.Stuck, what, "the service does not get past an invalid record, which blocks its partition", texts.limit)
 	}
 	return all
 }

@@ -20,47 +20,52 @@ const (
 	findCrash       = "find the crash in the service's log, and let a delivery limit dead-letter such a message"
 )
 
-// texts has the message of each cause. The first "; " starts the remedy. The method placeholders
-// fills in the names in braces.
-var texts = [numCauses]string{
-	lostWithQueue:     "{messages} lost, and the work queue is exclusive or auto-delete: the broker deletes it with its messages when the service disconnects, and drops what arrives until there is a new one; consume from a durable queue with a fixed name",
-	lostByAutoAck:     "{messages} lost from {queue} under auto-ack: the broker forgets a message on delivery, so a failed one never comes back; " + ackAfterCommit,
-	lostByAck:         "{messages} acked and lost from {queue}: the service acks before its commit, or after an error; ack after the commit, and retry or dead-letter a message that fails",
-	lostByReject:      "{messages} rejected and lost from {queue}: the queue has no dead-letter route; " + addDeadLetter,
-	lostAsDeadLetter:  "{messages} rejected and lost from {queue}: the dead-letter queue rejected or dropped them, and dead-lettering is at-most-once by default; check its limits, and use a quorum queue with dead-letter-strategy at-least-once",
-	lostAfterRequeue:  "{messages} requeued and lost from {queue}: the queue has a delivery limit or TTL, and no dead-letter route; " + addDeadLetter,
-	lostInRequeueLoop: "{messages} requeued {repeats} times and lost from {queue}: the loop ran into a delivery limit or TTL without a dead-letter route; retry after a delay, and " + addDeadLetter,
-	lostInCrashLoop:   "{messages} lost from {queue} after up to {repeats} deliveries without an ack: the service {crashes} until a delivery limit drops the message; " + findCrash,
+// texts has the finding of each cause. The method placeholders fills in the names in braces.
+var texts = [numCauses]struct{ what, why, fix string }{
+	lostWithQueue:     {"{messages} lost, and the work queue is exclusive or auto-delete", "the broker deletes it with its messages when the service disconnects, and drops what arrives until there is a new one", "consume from a durable queue with a fixed name"},
+	lostByAutoAck:     {"{messages} lost from {queue} under auto-ack", "the broker forgets a message on delivery, so a failed one never comes back", ackAfterCommit},
+	lostByAck:         {"{messages} acked and lost from {queue}", "the service acks before its commit, or after an error", "ack after the commit, and retry or dead-letter a message that fails"},
+	lostByReject:      {"{messages} rejected and lost from {queue}", "the queue has no dead-letter route", addDeadLetter},
+	lostAsDeadLetter:  {"{messages} rejected and lost from {queue}", "the dead-letter queue rejected or dropped them, and dead-lettering is at-most-once by default", "check its limits, and use a quorum queue with dead-letter-strategy at-least-once"},
+	lostAfterRequeue:  {"{messages} requeued and lost from {queue}", "the queue has a delivery limit or TTL, and no dead-letter route", addDeadLetter},
+	lostInRequeueLoop: {"{messages} requeued {repeats} times and lost from {queue}", "the loop ran into a delivery limit or TTL without a dead-letter route", "retry after a delay, and " + addDeadLetter},
+	lostInCrashLoop:   {"{messages} lost from {queue} after up to {repeats} deliveries without an ack", "the service {crashes} until a delivery limit drops the message", findCrash},
 
-	copyWasReturned:   "{messages} lost as a copy to {route}: the broker returned it as unroutable, and the service acked the original; bind a queue to that route, " + ackAfterConfirm,
-	copyWasNacked:     "{messages} lost as a copy to {route}: the broker nacked it, and the service acked the original; " + ackAfterConfirm,
-	copyClosedChannel: "{messages} lost as a copy to {route}: the broker closed the channel ({failure}), and the service acked the original; fix that error, " + ackAfterConfirm,
-	copyWasDropped:    "{messages} lost as a copy to {route}: a queue took it, and dropped it by a TTL or length limit without a dead-letter route; " + addDeadLetter,
-	copyVanished:      "{messages} lost as a copy to {route}: no queue is bound to that route, or the queue dropped it; check the route, " + ackAfterConfirm,
+	copyWasReturned:   {"{messages} lost as a copy to {route}", "the broker returned it as unroutable, and the service acked the original", "bind a queue to that route, " + ackAfterConfirm},
+	copyWasNacked:     {"{messages} lost as a copy to {route}", "the broker nacked it, and the service acked the original", ackAfterConfirm},
+	copyClosedChannel: {"{messages} lost as a copy to {route}", "the broker closed the channel ({failure}), and the service acked the original", "fix that error, " + ackAfterConfirm},
+	copyWasDropped:    {"{messages} lost as a copy to {route}", "a queue took it, and dropped it by a TTL or length limit without a dead-letter route", addDeadLetter},
+	copyVanished:      {"{messages} lost as a copy to {route}", "no queue is bound to that route, or the queue dropped it", "check the route, " + ackAfterConfirm},
 
-	duplicatedByPublish:     "{messages} applied more than once after a duplicate publish: the service is not idempotent; " + recordID,
-	duplicatedByRedelivery:  "{messages} applied more than once after a redelivery: the service is not idempotent; " + recordID,
-	duplicatedByRetry:       "{messages} applied more than once after a retry: the service is not idempotent; " + recordID,
-	duplicatedInOneDelivery: "{messages} applied more than once in a single delivery: a retry inside the service is not idempotent, or service.done counts one effect twice; " + recordID,
-	duplicated:              "{messages} applied more than once: the service is not idempotent; " + recordID,
+	duplicatedByPublish:     {"{messages} applied more than once after a duplicate publish", "the service is not idempotent", recordID},
+	duplicatedByRedelivery:  {"{messages} applied more than once after a redelivery", "the service is not idempotent", recordID},
+	duplicatedByRetry:       {"{messages} applied more than once after a retry", "the service is not idempotent", recordID},
+	duplicatedInOneDelivery: {"{messages} applied more than once in a single delivery", "a retry inside the service is not idempotent, or service.done counts one effect twice", recordID},
+	duplicated:              {"{messages} applied more than once", "the service is not idempotent", recordID},
 
-	stuckInCrashLoop:   "{messages} delivered up to {repeats} times from {queue} and never settled{behind}: the service {crashes}; " + findCrash,
-	stuckInRequeueLoop: "{messages} requeued {repeats} times to {queue} and never acked{behind}: the service requeues a failing message without a limit; " + limitAttempts,
-	stuckAfterTimeout:  "{messages} left in {queue} after a consumer timeout{behind}: {timeout}; " + holdLess,
-	heldUnsettled:      "{messages} held from {queue} for {idle} without an ack or reject{behind}: {stall}; settle every delivery, also after an error, and give the handler a timeout",
-	withoutConsumer:    "{messages} left in {queue} without a consumer for {abandoned}: the service did not resubscribe after its consumer stopped{reason}; reconnect and resubscribe, or exit so that a supervisor restarts it",
-	withoutEffect:      "{messages} recorded as handled without an effect{retried}: the service commits the id before the effect, or refuses more than expect.without_effect allows; " + claimWithEffect,
+	stuckInCrashLoop:   {"{messages} delivered up to {repeats} times from {queue} and never settled{behind}", "the service {crashes}", findCrash},
+	stuckInRequeueLoop: {"{messages} requeued {repeats} times to {queue} and never acked{behind}", "the service requeues a failing message without a limit", limitAttempts},
+	stuckAfterTimeout:  {"{messages} left in {queue} after a consumer timeout{behind}", "{timeout}", holdLess},
+	heldUnsettled:      {"{messages} held from {queue} for {idle} without an ack or reject{behind}", "{stall}", "settle every delivery, also after an error, and give the handler a timeout"},
+	withoutConsumer:    {"{messages} left in {queue} without a consumer for {abandoned}", "the service did not resubscribe after its consumer stopped{reason}", "reconnect and resubscribe, or exit so that a supervisor restarts it"},
+	withoutEffect:      {"{messages} recorded as handled without an effect{retried}", "the service commits the id before the effect, or refuses more than expect.without_effect allows", claimWithEffect},
 
-	withoutEffectAfterRetry: "{messages} recorded as handled without an effect, each after a second delivery: the service seems to commit the id before the effect; " + claimWithEffect + ", and set expect.without_effect to fail on this",
-	parkedAfterCrashLoop:    "{messages} parked after up to {repeats} deliveries from {queue} without an ack: the service {crashes}; find the crash in the service's log",
-	heldUntilTimeout:        "{messages} taken back to {queue} at a consumer timeout: {timeout}; " + holdLess,
-	hotLoop:                 "{messages} requeued {repeats} times to {queue} without a backoff: each failure immediately puts more load on the broker and the database; " + limitAttempts,
-	usesAutoAck:             "{messages} delivered from {queue} under auto-ack: a crash or an error loses what the service holds; " + ackAfterCommit,
-	ackedBeforeConfirm:      "{messages} acked before the broker had confirmed the copy: a nacked copy or a lost connection loses the message; " + ackAfterConfirm,
-	unlimitedPrefetch:       "{messages} delivered from {queue} without a prefetch limit: one consumer loads the entire backlog into memory; set a prefetch count (basic.qos)",
+	withoutEffectAfterRetry: {"{messages} recorded as handled without an effect, each after a second delivery", "the service seems to commit the id before the effect", claimWithEffect + ", and set expect.without_effect to fail on this"},
+	parkedAfterCrashLoop:    {"{messages} parked after up to {repeats} deliveries from {queue} without an ack", "the service {crashes}", "find the crash in the service's log"},
+	heldUntilTimeout:        {"{messages} taken back to {queue} at a consumer timeout", "{timeout}", holdLess},
+	hotLoop:                 {"{messages} requeued {repeats} times to {queue} without a backoff", "each failure immediately puts more load on the broker and the database", limitAttempts},
+	usesAutoAck:             {"{messages} delivered from {queue} under auto-ack", "a crash or an error loses what the service holds", ackAfterCommit},
+	ackedBeforeConfirm:      {"{messages} acked before the broker had confirmed the copy", "a nacked copy or a lost connection loses the message", ackAfterConfirm},
+	unlimitedPrefetch:       {"{messages} delivered from {queue} without a prefetch limit", "one consumer loads the entire backlog into memory", "set a prefetch count (basic.qos)"},
 }
 
-func (j *join) message(c cause) string { return j.placeholders(&j.groups[c], c).Replace(texts[c]) }
+func (j *join) finding(c cause) result.Finding {
+	fill, kind := j.placeholders(&j.groups[c], c).Replace, kinds[c]
+	return result.Finding{
+		Severity: result.ErrorIf(j.audit.Failing&kind.problem != 0), Code: kind.code,
+		What: fill(texts[c].what), Why: fill(texts[c].why), Fix: texts[c].fix,
+	}
+}
 
 func (j *join) placeholders(g *group, c cause) *strings.Replacer {
 	state := g.queue.atStop
@@ -79,15 +84,15 @@ func (j *join) placeholders(g *group, c cause) *strings.Replacer {
 	}
 	return strings.NewReplacer(
 		"{messages}", g.subject(kinds[c].problem != 0),
-		"{queue}", withoutSemicolons(g.queue.counts.Queue)+when(g.several, " and other queues"),
-		"{route}", withoutSemicolons(route),
-		"{failure}", withoutSemicolons(failure),
+		"{queue}", g.queue.counts.Queue+when(g.several, " and other queues"),
+		"{route}", route,
+		"{failure}", failure,
 		"{repeats}", number(g.repeats),
 		"{behind}", when(j.countWaiting(g) > 0, ", with "+number(j.countWaiting(g))+" more waiting"),
 		"{retried}", when(retried > 0, ", "+number(retried)+" after a second delivery"),
 		"{idle}", formatDuration(state.idleFor),
 		"{abandoned}", formatDuration(state.abandonedFor),
-		"{reason}", when(state.reason != "", " ("+withoutSemicolons(state.reason)+")"),
+		"{reason}", when(state.reason != "", " ("+state.reason+")"),
 		"{stall}", stall,
 		"{timeout}", "the broker stopped the consumer when it had held a delivery for "+formatDuration(g.queue.revokedAfter),
 		"{crashes}", crashes,
@@ -117,9 +122,6 @@ func when(condition bool, text string) string {
 	}
 	return ""
 }
-
-// withoutSemicolons replaces "; " in a name or reason, because the first "; " of a message starts its remedy.
-func withoutSemicolons(text string) string { return strings.ReplaceAll(text, "; ", ", ") }
 
 func number(n int64) string { return result.NumberText(float64(n)) }
 

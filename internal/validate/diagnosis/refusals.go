@@ -26,7 +26,7 @@ func (r *brokerRefusals) add(e *wiretap.Event) {
 // diagnoses returns the finding about the refusals, if any. Refusals that ended with the faults may
 // be their effect: a node that restarts has no queues yet, and a lost connection still holds its
 // exclusive ones.
-func (r *brokerRefusals) diagnoses(a *Audit) []Diagnosis {
+func (r *brokerRefusals) diagnoses(a *Audit) []result.Finding {
 	if r.count == 0 || a.Disruptions > 0 && !r.last.After(a.HealedAt) {
 		return nil
 	}
@@ -34,8 +34,8 @@ func (r *brokerRefusals) diagnoses(a *Audit) []Diagnosis {
 	if r.count > 1 {
 		times = number(r.count) + " times"
 	}
-	message := "the broker refused the service " + times + when(r.several, ", at first with") + ": " + withoutSemicolons(r.first.Text) + "; " + r.remedy()
-	return []Diagnosis{{Code: result.CodeBrokerRefused, Message: message}}
+	what := "the broker refused the service " + times + when(r.several, ", at first with")
+	return []result.Finding{{Severity: result.Warning, Code: result.CodeBrokerRefused, What: what, Why: r.first.Text, Fix: r.remedy()}}
 }
 
 func (r *brokerRefusals) remedy() string {

@@ -153,7 +153,7 @@ func (r *EventRelay) Report(_ *lifecycle.Outcome, res *result.Result, f *validat
 	out.Refused, out.Rows, out.Unsent, out.Distinct, out.Duplicates = account.Refused, account.Rows, account.Unsent, account.Distinct, account.Duplicates
 	res.Inbox.Events = out
 	if err := account.Check(); err != nil {
-		f.Broken("events-mismatch", "%v", err)
+		f.Broken(result.CodeEventsMismatch, "%v", err)
 	}
 	lifecycle.ReportSkippedRows(out.Relay, f)
 }

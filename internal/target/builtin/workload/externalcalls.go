@@ -170,7 +170,7 @@ func (ec *ExternalCalls) Report(_ *lifecycle.Outcome, res *result.Result, f *val
 	ec.reportRelay(res.Effect, f)
 	if ec.service == nil {
 		if e.Kind == profile.EffectHTTP {
-			f.Warn("remote-not-audited", "effects at %s cannot be audited, so duplicate and missing effects there were not checked", e.URL)
+			f.Warn(result.CodeRemoteNotAudited, "effects at %s cannot be audited, so duplicate and missing effects there were not checked", e.URL)
 			suggestHTTPSettings(e, &res.Messages, f)
 		}
 		return
@@ -178,11 +178,11 @@ func (ec *ExternalCalls) Report(_ *lifecycle.Outcome, res *result.Result, f *val
 	s := ec.compare()
 	res.Effect.Service = s
 	if s.Duplicates > allowed.DuplicateEffects {
-		f.Broken("remote-duplicates", "the service had %d duplicate effects, allowed %d: repeated calls "+
+		f.Broken(result.CodeRemoteDuplicates, "the service had %d duplicate effects, allowed %d: repeated calls "+
 			"were not deduplicated by an idempotency key", s.Duplicates, allowed.DuplicateEffects)
 	}
 	if s.Missing > allowed.MissingEffects {
-		f.Broken("remote-missing", "%d messages were applied without their effect at the service, allowed %d", s.Missing, allowed.MissingEffects)
+		f.Broken(result.CodeRemoteMissing, "%d messages were applied without their effect at the service, allowed %d", s.Missing, allowed.MissingEffects)
 	}
 }
 
@@ -194,7 +194,8 @@ func (ec *ExternalCalls) reportCommand(out *result.Effect, f *validate.Findings)
 	n := c.Counts()
 	out.Command = &result.Command{Started: n.Started, Died: n.Died, Silent: n.Silent, Garbled: n.Garbled}
 	if lastErr := c.Trouble(); lastErr != nil {
-		f.Warn("command-failed", "the command did not respond to some deliveries; last error: %v", lastErr)
+		f.Warn(result.CodeCommandFailed, "the command did not respond to some deliveries").
+			WithDetail("last error: %v", lastErr)
 	}
 }
 
@@ -205,7 +206,7 @@ func (ec *ExternalCalls) reportRelay(out *result.Effect, f *validate.Findings) {
 	}
 	out.RelayDeaths = new(ec.relay.Deaths())
 	if ec.relayErr != nil {
-		f.Invalid("relay-died", "%v", ec.relayErr)
+		f.Invalid(result.CodeRelayDied, "%v", ec.relayErr)
 	}
 	lastErr := ec.relay.LastError()
 	if lastErr == "" {
@@ -214,7 +215,8 @@ func (ec *ExternalCalls) reportRelay(out *result.Effect, f *validate.Findings) {
 	ctx, cancel := context.WithTimeout(context.Background(), relayTimeout)
 	defer cancel()
 	if n, err := effect.Pending(ctx, ec.db.Pool()); err != nil || n > 0 {
-		f.Warn("effects-failed", "the relay did not finish the pending effects; last error: %s", lastErr)
+		f.Warn(result.CodeEffectsFailed, "the relay did not finish the pending effects").
+			WithDetail("last error: %s", lastErr)
 		suggestBareKey(&ec.cfg.Profile.Effect, f)
 	}
 }

@@ -18,7 +18,7 @@ func suggestHTTPSettings(e *profile.Effect, m *result.Messages, f *validate.Find
 		suggestBareKey(e, f)
 	}
 	if unfinished > 0 && m.RetriesScheduled > 0 && e.Conflict == profile.ConflictBusy {
-		f.Warn("effect-conflict", "messages were retried, and %d are still queued or parked. A 409 response is retried: "+
+		f.Warn(result.CodeEffectConflict, "messages were retried, and %d are still queued or parked. A 409 response is retried: "+
 			"if your service refuses orders with 409, set effect.conflict: refused", unfinished)
 	}
 }
@@ -26,7 +26,7 @@ func suggestHTTPSettings(e *profile.Effect, m *result.Messages, f *validate.Find
 // suggestBareKey suggests an unquoted idempotency key, for a run whose calls kept failing.
 func suggestBareKey(e *profile.Effect, f *validate.Findings) {
 	if e.Key && e.KeyFormat == profile.KeyQuoted && !e.UsesBuiltinEndpoint() {
-		f.Warn("effect-key-format", "calls to the service failed. The Idempotency-Key header is sent in double quotes: "+
+		f.Warn(result.CodeEffectKeyFormat, "calls to the service failed. The Idempotency-Key header is sent in double quotes: "+
 			"if your service expects the id alone, set effect.key_format: bare")
 	}
 }

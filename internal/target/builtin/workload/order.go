@@ -137,11 +137,12 @@ func (o *Order) Report(_ *lifecycle.Outcome, res *result.Result, f *validate.Fin
 		limit = *o.limit
 	case o.policy == profile.OrderNone:
 		if n := o.found.Backwards; n > 0 {
-			f.Warn("order", "an order returned to an earlier state %d times; order.policy none does not prevent that", n)
+			f.Warn(result.CodeOrder, "an order returned to an earlier state %d times", n).
+				WithDetail("order.policy none does not prevent that")
 		}
 		return
 	}
 	if err := o.found.Check(limit); err != nil {
-		f.Broken("order-violations", "%v", err)
+		f.Broken(result.CodeOrderViolations, "%v", err)
 	}
 }

@@ -78,7 +78,7 @@ func (r *Retention) Report(o *lifecycle.Outcome, res *result.Result, f *validate
 		BusySeconds: c.Busy.Seconds(), LongestSeconds: c.Longest.Seconds(),
 	}
 	if c.Claims > 0 && o.Account.DuplicateEffects > 0 {
-		f.Info("forgotten", "the inbox had purged %d claims: a message that is redelivered more than %s after it was due is applied again", c.Claims, r.cfg.Keep)
+		f.Info(result.CodeForgotten, "the inbox had purged %d claims: a message that is redelivered more than %s after it was due is applied again", c.Claims, r.cfg.Keep)
 	}
 }
 

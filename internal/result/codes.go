@@ -1,0 +1,206 @@
+package result
+
+import "slices"
+
+// Kind is the group of a finding code.
+type Kind uint8
+
+// The kinds. The zero value is that of a code that this version does not know.
+const (
+	KindViolation    Kind = iota + 1 // a violated guarantee
+	KindMiss                         // a missed threshold or expectation
+	KindInvalidity                   // the measurement cannot be trusted
+	KindOwnLimit                     // spillway itself, not the system under test, was the bottleneck
+	KindInterference                 // a machine that spillway ran on distorted the timings
+	KindDiagnosis                    // a defect of a user's service; it explains an error, and never decides the verdict
+	KindObservation                  // what could not be observed of a user's service
+	KindRemark                       // any other warning or note
+)
+
+// Codes is the table of all finding codes. docs/reference/findings.md explains each.
+var Codes = map[Kind][]string{
+	KindViolation: {
+		CodeAcceptedWithoutOrder, CodeChangedEventID, CodeDuplicateEffects, CodeEventWithoutOrder, CodeEventsMismatch, CodeLost,
+		CodeMissingEffects, CodeOrderViolations, CodeOrderWithoutEvent, CodeRemoteDuplicates, CodeRemoteMissing, CodeRowsSkipped,
+	},
+	KindMiss: {
+		CodeExpectation, CodeThreshold,
+	},
+	KindInvalidity: {
+		CodeAccount, CodeAuditor, CodeBacklogIncomplete, CodeDrainTooShort, CodeEventPending, CodeFaultFailed, CodeFaultMissing,
+		CodeFaultWithoutEvidence, CodeInstanceGone, CodeInterrupted, CodeNeverConnected, CodeNotReconnected, CodeOutOfTime,
+		CodeRecorderOverflow, CodeRedriveEnded, CodeRelayDied, CodeServerDied, CodeTooFewSamples, CodeReferenceFailed,
+		CodeWorkerDied,
+	},
+	KindOwnLimit: {
+		CodeGeneratorLagged, CodeGoroutinesWaited, CodeOwnCPU, CodePublisherSlow, CodeThreadsWaited, CodeThrottledCPU,
+	},
+	KindInterference: {
+		CodeClockStepped, CodeClocksApart, CodeEventsLate, CodeGCPauses, CodeProbeGap, CodeStolenCPU,
+	},
+	KindDiagnosis: {
+		CodeAcceptedWithoutCommit, CodeAckBeforeCommit, CodeAckBeforeConfirm, CodeAckedWithoutEffect, CodeAutoAck, CodeBrokerRefused,
+		CodeClaimedWithoutEffect, CodeConsumerTimeout, CodeCrashLoop, CodeEventOnlyInMemory, CodeIDChangesOnRetry,
+		CodeKeyChangesOnRetry, CodeLateCommitSkipped, CodeNackIgnored, CodeNoConfirms, CodeNoEventID, CodeNoIdempotencyKey,
+		CodeNoReconnect, CodeNotIdempotent, CodeNotMandatory, CodePrefetchStalled, CodePublishedBeforeCommit,
+		CodeRejectedWithoutDeadLetter, CodeRequestsBlocked, CodeRequeueLoop, CodeRetryUnroutable, CodeReturnIgnored, CodeTransient,
+		CodeTransientQueue, CodeUnconfirmedNotRepeated, CodeUnlimitedPrefetch,
+	},
+	KindObservation: {
+		CodeBadNotJudged, CodeCommitsUnread, CodeDefinitionsOmitted, CodeEffectsNotChecked, CodeEffectsUnread, CodeEventKinds,
+		CodeEventsUnnamed, CodeEventsWithoutID, CodeFaultUnseen, CodeForeignEvents, CodeLeftBehind, CodeNoEvents, CodeNoKnownID,
+		CodeNoKnownOrder, CodeNotRead, CodeRowTimesOff, CodeServiceEnded, CodeServiceUnseen, CodeSetupSuspect, CodeStatementsUnread,
+		CodeWireIncomplete, CodeWritesDiffer,
+	},
+	KindRemark: {
+		CodeAdapted, CodeBrokerRetries, CodeBrokerThrottled, CodeClosedLoad, CodeCommandFailed, CodeDisconnected, CodeEffectConflict,
+		CodeEffectKeyFormat, CodeEffectsFailed, CodeEventsNotRelayed, CodeFaultOrder, CodeFellBehind, CodeForeign, CodeForgotten,
+		CodeHeldByBroker, CodeLiteralValues, CodeMaskedSecret, CodeMembersRemoved, CodeMetastable, CodeNegativeDurations,
+		CodeNotDrained, CodeOrder, CodeOrdersRefused, CodePublishesFailed, CodeQuota, CodeRemoteNotAudited,
+		CodeSerializationFailures, CodeStandIn, CodeStaticMembers, CodeTimelinesUnsaved, CodeTracesUnsent,
+	},
+}
+
+// KindOf returns the kind of a finding code.
+func KindOf(code string) Kind {
+	for kind, codes := range Codes {
+		if slices.Contains(codes, code) {
+			return kind
+		}
+	}
+	return 0
+}
+
+// The finding codes. Their values are released names.
+const (
+	CodeAcceptedWithoutCommit     = "accepted-without-commit"
+	CodeAcceptedWithoutOrder      = "accepted-without-order"
+	CodeAccount                   = "account"
+	CodeAckBeforeCommit           = "ack-before-commit"
+	CodeAckBeforeConfirm          = "ack-before-confirm"
+	CodeAckedWithoutEffect        = "acked-without-effect"
+	CodeAdapted                   = "adapted"
+	CodeAuditor                   = "auditor"
+	CodeAutoAck                   = "auto-ack"
+	CodeBacklogIncomplete         = "backlog-incomplete"
+	CodeBadNotJudged              = "bad-not-judged"
+	CodeBrokerRefused             = "broker-refused"
+	CodeBrokerRetries             = "broker-retries"
+	CodeBrokerThrottled           = "broker-throttled"
+	CodeChangedEventID            = "changed-event-id"
+	CodeClaimedWithoutEffect      = "claimed-without-effect"
+	CodeClockStepped              = "clock-stepped"
+	CodeClocksApart               = "clocks-apart"
+	CodeClosedLoad                = "closed-load"
+	CodeCommandFailed             = "command-failed"
+	CodeCommitsUnread             = "commits-unread"
+	CodeConsumerTimeout           = "consumer-timeout"
+	CodeCrashLoop                 = "crash-loop"
+	CodeDefinitionsOmitted        = "definitions-omitted"
+	CodeDisconnected              = "disconnected"
+	CodeDrainTooShort             = "drain-too-short"
+	CodeDuplicateEffects          = "duplicate-effects"
+	CodeEffectConflict            = "effect-conflict"
+	CodeEffectKeyFormat           = "effect-key-format"
+	CodeEffectsFailed             = "effects-failed"
+	CodeEffectsNotChecked         = "effects-not-checked"
+	CodeEffectsUnread             = "effects-unread"
+	CodeEventKinds                = "event-kinds"
+	CodeEventOnlyInMemory         = "event-only-in-memory"
+	CodeEventPending              = "event-pending"
+	CodeEventWithoutOrder         = "event-without-order"
+	CodeEventsLate                = "events-late"
+	CodeEventsMismatch            = "events-mismatch"
+	CodeEventsNotRelayed          = "events-not-relayed"
+	CodeEventsUnnamed             = "events-unnamed"
+	CodeEventsWithoutID           = "events-without-id"
+	CodeExpectation               = "expectation"
+	CodeFaultFailed               = "fault-failed"
+	CodeFaultMissing              = "fault-missing"
+	CodeFaultOrder                = "fault-order"
+	CodeFaultUnseen               = "fault-unseen"
+	CodeFaultWithoutEvidence      = "fault-without-mark"
+	CodeFellBehind                = "fell-behind"
+	CodeForeign                   = "foreign"
+	CodeForeignEvents             = "foreign-events"
+	CodeForgotten                 = "forgotten"
+	CodeGCPauses                  = "gc-pauses"
+	CodeGeneratorLagged           = "generator-lagged"
+	CodeGoroutinesWaited          = "goroutines-waited"
+	CodeHeldByBroker              = "held-by-broker"
+	CodeIDChangesOnRetry          = "id-changes-on-retry"
+	CodeInstanceGone              = "instance-gone"
+	CodeInterrupted               = "interrupted"
+	CodeKeyChangesOnRetry         = "key-changes-on-retry"
+	CodeLateCommitSkipped         = "late-commit-skipped"
+	CodeLeftBehind                = "left-behind"
+	CodeLiteralValues             = "literal-values"
+	CodeLost                      = "lost"
+	CodeMaskedSecret              = "masked-secret"
+	CodeMembersRemoved            = "members-removed"
+	CodeMetastable                = "metastable"
+	CodeMissingEffects            = "missing-effects"
+	CodeNackIgnored               = "nack-ignored"
+	CodeNegativeDurations         = "negative-durations"
+	CodeNeverConnected            = "never-connected"
+	CodeNoConfirms                = "no-confirms"
+	CodeNoEventID                 = "no-event-id"
+	CodeNoEvents                  = "no-events"
+	CodeNoIdempotencyKey          = "no-idempotency-key"
+	CodeNoKnownID                 = "no-known-id"
+	CodeNoKnownOrder              = "no-known-order"
+	CodeNoReconnect               = "no-reconnect"
+	CodeNotDrained                = "not-drained"
+	CodeNotIdempotent             = "not-idempotent"
+	CodeNotMandatory              = "not-mandatory"
+	CodeNotRead                   = "not-read"
+	CodeNotReconnected            = "not-reconnected"
+	CodeOrder                     = "order"
+	CodeOrderViolations           = "order-violations"
+	CodeOrderWithoutEvent         = "order-without-event"
+	CodeOrdersRefused             = "orders-refused"
+	CodeOutOfTime                 = "out-of-time"
+	CodeOwnCPU                    = "own-cpu"
+	CodePrefetchStalled           = "prefetch-stalled"
+	CodeProbeGap                  = "probe-gap"
+	CodePublishedBeforeCommit     = "published-before-commit"
+	CodePublisherSlow             = "publisher-slow"
+	CodePublishesFailed           = "publishes-failed"
+	CodeQuota                     = "quota"
+	CodeRecorderOverflow          = "recorder-overflow"
+	CodeRedriveEnded              = "redrive-ended"
+	CodeReferenceFailed           = "twin-failed"
+	CodeRejectedWithoutDeadLetter = "rejected-without-dead-letter"
+	CodeRelayDied                 = "relay-died"
+	CodeRemoteDuplicates          = "remote-duplicates"
+	CodeRemoteMissing             = "remote-missing"
+	CodeRemoteNotAudited          = "remote-not-audited"
+	CodeRequestsBlocked           = "requests-blocked"
+	CodeRequeueLoop               = "requeue-loop"
+	CodeRetryUnroutable           = "retry-unroutable"
+	CodeReturnIgnored             = "return-ignored"
+	CodeRowTimesOff               = "row-times-off"
+	CodeRowsSkipped               = "rows-skipped"
+	CodeSerializationFailures     = "serialization-failures"
+	CodeServerDied                = "server-died"
+	CodeServiceEnded              = "service-ended"
+	CodeServiceUnseen             = "service-unseen"
+	CodeSetupSuspect              = "setup-suspect"
+	CodeStandIn                   = "stand-in"
+	CodeStatementsUnread          = "statements-unread"
+	CodeStaticMembers             = "static-members"
+	CodeStolenCPU                 = "stolen-cpu"
+	CodeThreadsWaited             = "threads-waited"
+	CodeThreshold                 = "threshold"
+	CodeThrottledCPU              = "throttled-cpu"
+	CodeTimelinesUnsaved          = "timelines-unsaved"
+	CodeTooFewSamples             = "too-few-samples"
+	CodeTracesUnsent              = "traces-unsent"
+	CodeTransient                 = "transient"
+	CodeTransientQueue            = "transient-queue"
+	CodeUnconfirmedNotRepeated    = "unconfirmed-not-repeated"
+	CodeUnlimitedPrefetch         = "unlimited-prefetch"
+	CodeWireIncomplete            = "wire-incomplete"
+	CodeWorkerDied                = "worker-died"
+	CodeWritesDiffer              = "writes-differ"
+)

@@ -10,6 +10,7 @@ import (
 	"spillway/internal/report"
 	"spillway/internal/result"
 	"spillway/internal/result/journal"
+	"spillway/internal/result/stored"
 )
 
 func (a *app) newExplain() *cobra.Command {
@@ -87,7 +88,7 @@ func completeExplain(cmd *cobra.Command, args []string, prefix string) ([]string
 	if len(args) == 0 {
 		return completeRuns(cmd, args, prefix)
 	}
-	res, err := result.Read(args[0])
+	res, err := stored.Read(args[0])
 	if err != nil || len(args) > 1 {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}

@@ -16,6 +16,7 @@ import (
 	"spillway/internal/analysis/sweep"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/stored"
 )
 
 // readRuns reads the results with their profiles. It only counts those of shortened runs.
@@ -26,7 +27,7 @@ func (f *planFlags) readRuns() (runs []plan.Run, shortened int, err error) {
 			return nil, 0, usageError(fmt.Errorf("--from %w", err))
 		}
 		for _, dir := range dirs {
-			r, err := result.Read(dir)
+			r, err := stored.Read(dir)
 			if err != nil {
 				return nil, 0, invalidError(err)
 			}

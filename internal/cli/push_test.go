@@ -14,6 +14,7 @@ import (
 
 	"spillway/internal/input/secret"
 	"spillway/internal/result"
+	"spillway/internal/result/stored"
 	"spillway/internal/testutil/must"
 )
 
@@ -32,7 +33,7 @@ func runsToPush(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
 	for i, id := range []string{"old", "new"} {
-		res := must.Get(result.Read("../result/testdata"))(t)
+		res := must.Get(stored.Read("../result/testdata"))(t)
 		res.Run.ID, res.Run.StartedAt = id, res.Run.StartedAt.Add(time.Duration(i)*time.Second)
 		must.Do(t, os.MkdirAll(filepath.Join(dir, "runs", id), 0o755))
 		must.Do(t, result.Write(filepath.Join(dir, "runs", id), res))

@@ -18,6 +18,7 @@ import (
 	"spillway/internal/envelope"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/stored"
 	"spillway/internal/run"
 	"spillway/workers/retry"
 )
@@ -259,7 +260,7 @@ func (a *app) parking(ctx context.Context, args []string, f *redriveFlags) (p ru
 
 // keptRun reads the result and profile in a run directory.
 func keptRun(dir string) (*result.Result, *profile.Profile, error) {
-	kept, err := result.Read(dir)
+	kept, err := stored.Read(dir)
 	if err != nil {
 		return nil, nil, usageError(err)
 	}
@@ -345,7 +346,7 @@ func newestKeptRun(dir string) (string, error) {
 	for _, depth := range []string{"*", "*/*"} { // a run, or a drill in a subdirectory
 		found, _ := filepath.Glob(filepath.Join(dir, depth, result.FileResult)) // the pattern is valid
 		for _, path := range found {
-			r, err := result.Read(path)
+			r, err := stored.Read(path)
 			if err == nil && r.Run.Kept && r.Messages.Parked > 0 && (newest == nil || r.Run.StartedAt.After(newest.Run.StartedAt)) {
 				newest = r
 			}

@@ -16,6 +16,7 @@ import (
 	"spillway/internal/analysis/search"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/stored"
 	"spillway/internal/testutil/must"
 	"spillway/internal/traffic"
 )
@@ -138,7 +139,7 @@ func TestRead_checksOfReleasedResults(t *testing.T) {
 		"fac2fe9b/service": {result.CheckEffects, result.CheckDuplicates},
 	} {
 		dir = filepath.Join("testdata", "releases", dir)
-		r := must.Get(result.Read(dir))(t)
+		r := must.Get(stored.Read(dir))(t)
 		if got := r.Unchecked(); !slices.Equal(got, unchecked) || r.Checks.Named(result.CheckLoss).Status != result.CheckPass {
 			t.Errorf("%s: %v not checked, want %v; %v", dir, got, unchecked, r.Checks)
 		}

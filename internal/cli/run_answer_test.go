@@ -12,6 +12,7 @@ import (
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/result/journal"
+	"spillway/internal/result/stored"
 	"spillway/internal/run"
 	"spillway/internal/testutil/must"
 )
@@ -64,7 +65,7 @@ func TestAnswer_ofReleasedResults(t *testing.T) {
 		if err != nil || entry.Name() != result.FileResult {
 			return err
 		}
-		res, err := result.Read(path)
+		res, err := stored.Read(path)
 		must.Do(t, err)
 		seen++
 		got := res.Answer().Text(80)

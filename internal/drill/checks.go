@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"spillway/internal/result"
+	"spillway/internal/validate"
 	"spillway/internal/validate/diagnosis"
 )
 
@@ -13,7 +14,7 @@ import (
 // progress in place of expect.queued, since messages may still wait for a retry. A load that was not
 // confirmed is no fault of the service (see invalidReason), and effects covers expect.without_effect.
 func (t *Trial) checks() (all result.Checks) {
-	for _, c := range result.CheckRun(t.Result, t.Profile) {
+	for _, c := range validate.CheckRun(t.Result, t.Profile) {
 		switch c.Name {
 		case result.CheckLoops:
 			all = append(all, t.loops(c))
@@ -176,7 +177,7 @@ func (t *Trial) recovery() result.Check {
 	case res.Messages.Settled > 0 && res.Known("messages.applied"):
 		return c.With(result.CheckUnknown, "it is unknown whether the service meant to ignore the messages without a commit")
 	case !res.Known("messages.applied"):
-		return c.With(result.CheckUnknown, "%s", result.SetDone(res))
+		return c.With(result.CheckUnknown, "%s", validate.SetDone(res))
 	case after < minRecoveryLoadSeconds:
 		return c.With(result.CheckUnknown, "only %.1f s of load followed the outage", max(0, after))
 	case float64(res.Messages.Applied+res.Messages.Ignored) >= t.Profile.Load.Rate*(t.Profile.Load.Warmup.Seconds()+before+after/4):

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"spillway/internal/result"
+	"spillway/internal/result/stored"
 )
 
 const randomPrefix = "random-"
@@ -31,7 +32,7 @@ func (s *Series) passedBefore(job Job) (Outcome, bool) {
 	if s.Resume == nil || !IsRandom(job.Name) {
 		return Outcome{}, false
 	}
-	res, err := result.Read(filepath.Join(s.Dir, job.Name))
+	res, err := stored.Read(filepath.Join(s.Dir, job.Name))
 	if err != nil || res.Verdict != result.Pass || res.Run.ExitCode != result.ExitPass || *s.Resume != (Build{res.Run.Version, res.Run.Revision}) {
 		return Outcome{}, false
 	}

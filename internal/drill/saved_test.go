@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"spillway/internal/profile"
-	"spillway/internal/result"
+	"spillway/internal/result/stored"
 	"spillway/internal/testutil/must"
 )
 
@@ -24,7 +24,7 @@ func TestJudge_savedRuns(t *testing.T) {
 		"sqs-poison-hidden":            {poisonMessage, Pass, "still waiting for a retry; loops not checked"},
 		"jetstream-duplicates-unacked": {"duplicate-delivery", Fail, "applied messages were never acked"},
 	} {
-		res := must.Get(result.Read(filepath.Join("testdata", file+".json")))(t)
+		res := must.Get(stored.Read(filepath.Join("testdata", file+".json")))(t)
 		trial := Trial{Drill: serviceDrill(row.drill), Profile: profile.Recorded(res.Profile), Result: res}
 		if j := trial.Judge(); j.Status != row.status || !strings.Contains(j.Summary, row.summary) {
 			t.Errorf("%s: %s with %q, want %s with %q", file, j.Status, j.Summary, row.status, row.summary)

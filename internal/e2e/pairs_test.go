@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"spillway/internal/result"
+	"spillway/internal/result/stored"
 	"spillway/internal/testutil/must"
 )
 
@@ -36,7 +37,7 @@ func TestCompare_reusesFinishedPairs(t *testing.T) {
 	if first.code != 5 || !strings.Contains(first.stdout, "1 pair is too few for statistical significance") || !strings.Contains(first.stdout, "workers.service.mean: 0s vs 60ms") {
 		t.Fatalf("exit %d\n%s", first.code, first.output())
 	}
-	before, err := result.Read(filepath.Join(dir, "b", "01"))
+	before, err := stored.Read(filepath.Join(dir, "b", "01"))
 	if err != nil || before.Messages.Applied != 200 {
 		t.Fatalf("%v, account %+v", err, before)
 	}
@@ -44,7 +45,7 @@ func TestCompare_reusesFinishedPairs(t *testing.T) {
 	if _, table, found := strings.Cut(again.stdout, "A  "); again.code != 5 || !found || !strings.Contains(first.stdout, table) {
 		t.Errorf("the same runs compare differently: exit %d\n%s\nbefore\n%s", again.code, again.output(), first.stdout)
 	}
-	if after, err := result.Read(filepath.Join(dir, "b", "01")); err != nil || after.Run.ID != before.Run.ID {
+	if after, err := stored.Read(filepath.Join(dir, "b", "01")); err != nil || after.Run.ID != before.Run.ID {
 		t.Errorf("a run that was there was made again: %v", err)
 	}
 	other := spillway(t, call{args: append(args, "--set", "workers.prefetch=300"), env: s.env()})
@@ -75,7 +76,7 @@ expect: {order_violations: 0, busy_machine: true}
 		t.Errorf("exit %d\n%s", end.code, end.output())
 	}
 	for side, want := range map[string]int{"a": 0, "b": 4} {
-		if r, err := result.Read(filepath.Join(runs, side, "01")); err != nil || r.Run.ExitCode != want {
+		if r, err := stored.Read(filepath.Join(runs, side, "01")); err != nil || r.Run.ExitCode != want {
 			t.Errorf("%s: %v, want a run with exit code %d", side, err, want)
 		}
 		if _, err := os.Stat(filepath.Join(runs, side, "02")); err == nil {
@@ -142,7 +143,7 @@ func TestSweep_resumesAfterInterrupt(t *testing.T) {
 	}
 	before := map[string]string{}
 	for _, path := range created {
-		if r, err := result.Read(path); err == nil && r.Measured() {
+		if r, err := stored.Read(path); err == nil && r.Measured() {
 			before[path] = r.Run.ID
 		}
 	}
@@ -158,7 +159,7 @@ func TestSweep_resumesAfterInterrupt(t *testing.T) {
 		t.Fatalf("one pair decides nothing: exit %d, %v\n%s", again.code, err, again.output())
 	}
 	for path, id := range before {
-		r, err := result.Read(path)
+		r, err := stored.Read(path)
 		if err != nil || r.Run.ID != id {
 			t.Errorf("a run that was there was made again: %v", err)
 		} else if r.Latency.Confirm.Min < 0.008 || r.Latency.Service.Min < 0.004 {

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"spillway/internal/result"
+	"spillway/internal/result/stored"
 	"spillway/internal/testutil/must"
 )
 
@@ -208,7 +209,7 @@ func readRun(t *testing.T, end exitResult, dir string, want int) run {
 	if end.code != want {
 		t.Fatalf("exit %d, want %d\n%s", end.code, want, end.output())
 	}
-	res, err := result.Read(filepath.Join(dir, "result.json"))
+	res, err := stored.Read(filepath.Join(dir, "result.json"))
 	if err != nil {
 		t.Fatalf("%v\n%s", err, end.output())
 	}

@@ -8,6 +8,7 @@ import (
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/gate"
 	"spillway/internal/result"
+	"spillway/internal/result/stored"
 )
 
 // gatePage shows why the gate decided as it did and what to do, then each metric's change against
@@ -57,7 +58,7 @@ func withdrawOutcomes(a *gate.Answer) {
 // guarantee, since the answer has only the violation. Without that run, the page stays as it is.
 func explainBreach(p *answerPage, a *gate.Answer, links linker) {
 	for _, dir := range a.Candidate.Dirs {
-		r, err := result.Read(links.path(dir))
+		r, err := stored.Read(links.path(dir))
 		if err != nil || !r.BrokeGuarantee() {
 			continue
 		}

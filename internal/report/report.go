@@ -19,6 +19,7 @@ import (
 	"spillway/internal/observe/latency"
 	"spillway/internal/result"
 	"spillway/internal/result/journal"
+	"spillway/internal/result/stored"
 )
 
 // Run is the saved output of one run.
@@ -53,7 +54,7 @@ var intervalQuantiles = []float64{0.5, 0.99, 1}
 // since the latency logs of one run are larger than the results of a hundred. Errors come from
 // result.Read.
 func Read(path string) (*Run, error) {
-	res, err := result.Read(path)
+	res, err := stored.Read(path)
 	if err != nil {
 		return nil, err
 	}

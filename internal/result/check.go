@@ -153,3 +153,16 @@ func (d *Drain) Shortfall() Finding {
 	}
 	return Finding{What: "the drain did not outlast " + d.Timer, Fix: fmt.Sprintf("set drain.timeout to %.0fs or more", math.Ceil(*d.NeededSeconds))}
 }
+
+// AckGrace is how long a user's service has to ack, from its last observed commit until SIGTERM.
+// Many services exit immediately on that signal.
+const AckGrace = time.Second
+
+// Names of the checks of a run whose load is HTTP requests.
+const (
+	CheckEvents     = "events"     // every committed order has its event
+	CheckPhantoms   = "phantoms"   // every event has its order
+	CheckAcceptance = "acceptance" // every accepted request has its order
+	CheckEventIDs   = "event-ids"  // an event that was published again kept its id
+	CheckResponses  = "responses"  // without faults, every request was accepted
+)

@@ -29,7 +29,7 @@ const (
 )
 
 var (
-	// ErrSchema is returned by Read for a file that is not a result or has another schema version.
+	// ErrSchema is returned by ReadWith for a file that is not a result or has another schema version.
 	ErrSchema = errors.New("not a supported result file")
 	// ErrNotFinite is returned by Write for a NaN or an infinity in a field that cannot be null.
 	ErrNotFinite = errors.New("is not a finite number")
@@ -155,9 +155,12 @@ func writeAtomically(path string, data []byte) (err error) {
 	return os.Rename(f.Name(), path)
 }
 
-// Read reads a result.json, given its path or its directory. It returns ErrSchema for another
+// Checker makes the checks of a result of a release that stored none.
+type Checker func(*Result, *profile.Profile) Checks
+
+// ReadWith reads a result.json for stored.Read, given its path or its directory. It returns ErrSchema for another
 // schema version. Unknown keys are ignored, since a later build may add keys to the same version.
-func Read(path string) (*Result, error) {
+func ReadWith(path string, check Checker) (*Result, error) {
 	if info, err := os.Stat(path); err == nil && info.IsDir() {
 		path = filepath.Join(path, FileResult)
 	}
@@ -166,7 +169,7 @@ func Read(path string) (*Result, error) {
 		return nil, err
 	}
 	defer func() { _ = f.Close() }() // read-only
-	r, err := decode(io.LimitReader(f, maxBytes))
+	r, err := decode(io.LimitReader(f, maxBytes), check)
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", path, err)
 	}
@@ -175,7 +178,7 @@ func Read(path string) (*Result, error) {
 }
 
 // decode checks the schema version first, since another version may use other types.
-func decode(from io.Reader) (*Result, error) {
+func decode(from io.Reader, check Checker) (*Result, error) {
 	text := getBuffer()
 	defer buffers.Put(text) // encoding/json copies what it keeps
 	if _, err := text.ReadFrom(from); err != nil {
@@ -205,7 +208,7 @@ func decode(from io.Reader) (*Result, error) {
 		r.RetryStorm.SizePerSecond = r.RetryStorm.PeakReturnsPerSecond
 	}
 	if head.Observed == nil {
-		r.upgrade()
+		r.upgrade(check)
 	}
 	if service, _ := head.Service.(map[string]any); service["latency_end"] == nil {
 		r.deriveLatencyEnd()

@@ -25,7 +25,7 @@ func TestMeasures_stormSizeOfStoredResult(t *testing.T) {
 		`{"peak_returns_per_second": 813, "size_per_second": 900}`: "900 returns/s",
 		`{"peak_returns_per_second": 0, "size_per_second": null}`:  NotMeasured,
 	} {
-		r, err := decode(strings.NewReader(`{"schema": "` + Schema + `", "retry_storm": ` + storm + `}`))
+		r, err := decode(strings.NewReader(`{"schema": "`+Schema+`", "retry_storm": `+storm+`}`), noChecks)
 		if err != nil {
 			t.Fatal(err)
 		}

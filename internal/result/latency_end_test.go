@@ -20,7 +20,7 @@ func TestRead_derivesLatencyEnd(t *testing.T) {
 		`"profile": {"service": {"queue": "q"}}`:                                       "",
 		`"profile": {}`:                                                                EndCommit,
 	} {
-		r := must.Get(decode(strings.NewReader(`{"schema": "` + Schema + `", ` + keys + `}`)))(t)
+		r := must.Get(decode(strings.NewReader(`{"schema": "`+Schema+`", `+keys+`}`), noChecks))(t)
 		if got := r.LatencyEnd(); got != want {
 			t.Errorf("%s: latency ends at %q, want %q", keys, got, want)
 		}

@@ -297,3 +297,11 @@ func Number(x float64) *float64 {
 
 // Seconds converts a duration for a nullable field in seconds.
 func Seconds(d time.Duration) *float64 { return Number(d.Seconds()) }
+
+// OrZero returns the value of a nullable field, or 0 if it is null.
+func OrZero[N int64 | float64](n *N) N {
+	if n == nil {
+		return 0
+	}
+	return *n
+}

@@ -33,7 +33,7 @@ func TestRead_roundTrip(t *testing.T) {
 	dir, want := t.TempDir(), sample()
 	must.Do(t, Write(dir, want))
 	for _, path := range []string{dir, filepath.Join(dir, FileResult)} {
-		got := must.Get(Read(path))(t)
+		got := must.Get(ReadWith(path, noChecks))(t)
 		if got.Profile = compact(t, got.Profile); !reflect.DeepEqual(got, want) {
 			t.Errorf("read %+v\nwrote %+v", got, want)
 		}
@@ -101,18 +101,18 @@ func TestRead_rejectsOtherSchema(t *testing.T) {
 	} {
 		path := filepath.Join(t.TempDir(), FileResult)
 		must.Do(t, os.WriteFile(path, []byte(c.text), 0o600))
-		if _, err := Read(path); !errors.Is(err, ErrSchema) || !strings.Contains(err.Error(), c.want) || !strings.Contains(err.Error(), path) {
+		if _, err := ReadWith(path, noChecks); !errors.Is(err, ErrSchema) || !strings.Contains(err.Error(), c.want) || !strings.Contains(err.Error(), path) {
 			t.Errorf("%s: got %v, want ErrSchema with %q and the path", name, err, c.want)
 		}
 	}
-	if _, err := Read(filepath.Join(t.TempDir(), "none")); !errors.Is(err, os.ErrNotExist) {
+	if _, err := ReadWith(filepath.Join(t.TempDir(), "none"), noChecks); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("an absent file gave %v", err)
 	}
 }
 
 func TestRead_ignoresUnknownKeys(t *testing.T) {
 	t.Parallel()
-	r, err := decode(strings.NewReader(`{"schema":"spillway.result/1","new":1,"messages":{"offered":5,"newer":2}}`))
+	r, err := decode(strings.NewReader(`{"schema":"spillway.result/1","new":1,"messages":{"offered":5,"newer":2}}`), noChecks)
 	if err != nil || r.Messages.Offered != 5 {
 		t.Errorf("got %+v and %v, want 5 offered", r, err)
 	}
@@ -260,7 +260,7 @@ func sampleStorm() *Storm {
 func TestRead_doesNotAliasBuffer(t *testing.T) {
 	t.Parallel()
 	read := func(name string) *Result {
-		return must.Get(decode(strings.NewReader(`{"schema":"spillway.result/1","run":{"name":"` + name + `"},"profile":{"name":"` + name + `"}}`)))(t)
+		return must.Get(decode(strings.NewReader(`{"schema":"spillway.result/1","run":{"name":"`+name+`"},"profile":{"name":"`+name+`"}}`), noChecks))(t)
 	}
 	first := read("one")
 	read("two")
@@ -268,3 +268,6 @@ func TestRead_doesNotAliasBuffer(t *testing.T) {
 		t.Errorf("the first is %q with the profile %s now", first.Run.Name, first.Profile)
 	}
 }
+
+// noChecks is a Checker for tests that read no checks.
+func noChecks(*Result, *profile.Profile) Checks { return nil }

@@ -8,7 +8,7 @@ import (
 
 // upgrade completes a result of a release that recorded neither what it observed nor its checks
 // (up to fac2fe9b), from what the result and its profile show. The stored verdict stays.
-func (r *Result) upgrade() {
+func (r *Result) upgrade(check Checker) {
 	r.Observed = SeeAll
 	p := profile.Recorded(r.Profile)
 	if p.Service.Configured() {
@@ -32,7 +32,7 @@ func (r *Result) upgrade() {
 			r.Thresholds[i] = ThresholdOutcome{Expression: t.Expression}
 		}
 	}
-	r.Checks = CheckRun(r, p)
+	r.Checks = check(r, p)
 	if b := r.Bottleneck; b != nil && b.Name == BottleneckUnclear {
 		for _, f := range r.Faults {
 			b.Faults = append(b.Faults, f.Kind)

@@ -18,6 +18,7 @@ import (
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/result/journal"
+	"spillway/internal/result/stored"
 	"spillway/internal/stack"
 	"spillway/internal/target"
 	"spillway/internal/target/process"
@@ -212,7 +213,7 @@ func mayOverwriteProfile(path string, profileText []byte, dir string) bool {
 	if err != nil || bytes.Equal(existing, profileText) {
 		return err == nil
 	}
-	earlier, err := result.Read(dir)
+	earlier, err := stored.Read(dir)
 	if err != nil {
 		return false
 	}

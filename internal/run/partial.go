@@ -63,7 +63,7 @@ func (r *run) partialResult() *result.Result {
 	f.Invalid(result.CodeInterrupted, "the run was interrupted, and then killed before its drain and audit finished").
 		WithDetail("these figures are from the time of the interrupt")
 	f.Decide(res, true)
-	for _, c := range result.CheckRun(res, r.Profile) {
+	for _, c := range validate.CheckRun(res, r.Profile) {
 		if c.Status != result.CheckNotApplicable {
 			c = c.With(result.CheckUnknown, "the run was not audited")
 		}

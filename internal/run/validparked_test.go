@@ -8,6 +8,7 @@ import (
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
+	"spillway/internal/validate"
 )
 
 func profileWith(t *testing.T, keys string) *profile.Profile {
@@ -39,7 +40,7 @@ func TestUnexplainedParked(t *testing.T) {
 		m := &result.Messages{Offered: 100, Confirmed: 100 - row.shed, Parked: 9, Expired: 1, ParkedByReason: map[string]int64{"unknown-schema": 3, "version-missing": 2}}
 		p := profileWith(t, row.keys)
 		countValidParked(p, m, row.invalid)
-		c := result.CheckRun(&result.Result{Messages: *m}, p).Named(result.CheckParking)
+		c := validate.CheckRun(&result.Result{Messages: *m}, p).Named(result.CheckParking)
 		if failed := c.Status == result.CheckFail; failed != (row.want > 0) || failed && !strings.HasPrefix(c.Evidence, fmt.Sprint(row.want, " valid")) {
 			t.Errorf("%s: %+v, want %d unexplained", name, c, row.want)
 		}

@@ -80,7 +80,7 @@ func (ld *Load) judgeBad(a *ledger.Account, res *result.Result, f *validate.Find
 	case p.Service.Configured() && p.Service.Done.Effects == "" && res.Messages.WithoutEffect == nil:
 		res.Messages.InvalidApplied = nil
 		f.Warn(result.CodeBadNotJudged, "the service recorded %d of %d deliberately invalid messages as handled, starting with message %d", applied, invalid, first).
-			WithFix("set %s to check whether it rejected them", result.EffectsKey(res, p))
+			WithFix("set %s to check whether it rejected them", validate.EffectsKey(res, p))
 	default:
 		f.Missed(result.CodeExpectation, "%d of %d deliberately invalid messages took effect, starting with message %d (%s)",
 			applied, invalid, first, ld.orderFactory.BadKind(first)).

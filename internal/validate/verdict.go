@@ -163,7 +163,7 @@ func (f *Findings) Decide(res *result.Result, interrupted bool) {
 // those that decide the verdict. Call it after all other findings, and before Decide.
 func (f *Findings) Check(res *result.Result, p *profile.Profile) {
 	res.Findings, res.Thresholds = f.All(), result.Evaluate(p.ParsedThresholds(), res)
-	res.Checks = result.CheckRun(res, p)
+	res.Checks = CheckRun(res, p)
 	for _, c := range res.Checks {
 		isThreshold := slices.ContainsFunc(res.Thresholds, func(t result.ThresholdOutcome) bool { return t.Expression == c.Name })
 		switch {

@@ -14,8 +14,8 @@ import (
 	"spillway/internal/analysis/stats"
 	"spillway/internal/result"
 	"spillway/tools/lab/evidence"
-	"spillway/tools/lab/simulated"
 	"spillway/tools/lab/runs"
+	"spillway/tools/lab/simulated"
 )
 
 const (

@@ -11,6 +11,7 @@ import (
 
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/stored"
 	"spillway/tools/lab/runs"
 )
 
@@ -58,7 +59,7 @@ func runOnce(ctx context.Context, p *profile.Profile, watch func(*os.Process, st
 		watch(cmd.Process, dir)
 	}
 	waitErr := cmd.Wait() // a run without an audit exits with a non-zero code
-	r, err := result.Read(dir)
+	r, err := stored.Read(dir)
 	if err != nil {
 		return nil, 0, fmt.Errorf("%w\n%s", errors.Join(err, waitErr), output.Bytes())
 	}

@@ -13,6 +13,7 @@ import (
 	"spillway/internal/postgres"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/stored"
 	"spillway/tools/lab/runs"
 	"spillway/tools/lab/tap"
 )
@@ -91,7 +92,7 @@ func runTapped(ctx context.Context, p *profile.Profile) (*result.Result, tap.Log
 		"SPILLWAY_URI="+address.String(), "SPILLWAY_MANAGEMENT="+os.Getenv(variableManagement), "SPILLWAY_POSTGRES="+os.Getenv(variablePostgres))
 	output, runErr := cmd.CombinedOutput()
 	log := wire.Close()
-	r, err := result.Read(dir)
+	r, err := stored.Read(dir)
 	if err != nil {
 		return nil, log, fmt.Errorf("%w\n%s", errors.Join(err, runErr), output)
 	}

@@ -11,6 +11,7 @@ import (
 	"strconv"
 
 	"spillway/internal/result"
+	"spillway/internal/result/stored"
 	"spillway/tools/lab/runs"
 )
 
@@ -119,7 +120,7 @@ func unobservedSide(name string, changes []string) side {
 		}
 		defer os.RemoveAll(dir)
 		output, runErr := runs.Command(ctx, dir, p, "--observers", "off", "--keep=false").CombinedOutput() // without timings, the exit code is not 0
-		r, err := result.Read(dir)
+		r, err := stored.Read(dir)
 		if err != nil {
 			return nil, fmt.Errorf("%w\n%s", errors.Join(err, runErr), output)
 		}

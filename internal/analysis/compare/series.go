@@ -12,6 +12,7 @@ import (
 
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/stored"
 )
 
 // Names of the sides, which are also their directory names.
@@ -150,7 +151,7 @@ func giveUp(attempts int, r *result.Result) bool {
 // it while it is invalid, up to the limits above. A run that broke a guarantee is never repeated,
 // even if it is also invalid. A shortened run is reused only for its own objective.
 func ReadOrRun(ctx context.Context, dir, objective string, run func(ctx context.Context, dir string) (*result.Result, error)) (r *result.Result, err error) {
-	if r, err := result.Read(dir); err == nil && (r.Measured() && (r.Run.Shortened == nil || r.Run.Shortened.Objective == objective) || r.BrokeGuarantee()) {
+	if r, err := stored.Read(dir); err == nil && (r.Measured() && (r.Run.Shortened == nil || r.Run.Shortened.Objective == objective) || r.BrokeGuarantee()) {
 		return r, nil
 	}
 	for attempt := 1; ; attempt++ {
@@ -190,7 +191,7 @@ func Load(path string) (Side, error) {
 		return side, err
 	}
 	if !info.IsDir() || exists(filepath.Join(path, result.FileResult)) {
-		r, err := result.Read(path)
+		r, err := stored.Read(path)
 		side.Runs = []*result.Result{r}
 		return side, err
 	}
@@ -203,7 +204,7 @@ func Load(path string) (Side, error) {
 		if !exists(file) { // not a run, or an aborted one
 			continue
 		}
-		r, err := result.Read(file)
+		r, err := stored.Read(file)
 		if err != nil {
 			return side, err
 		}

@@ -12,6 +12,7 @@ import (
 	"spillway/internal/run/lifecycle"
 	"spillway/internal/target"
 	"spillway/internal/testutil/must"
+	"spillway/internal/validate"
 	"spillway/internal/validate/diagnosis"
 )
 
@@ -46,7 +47,7 @@ func TestNeverAcked(t *testing.T) {
 		p := *must.Get(profile.Parse(profile.Source{Data: []byte("name: a\nload: {rate: 10, duration: 10s}\n" + row.keys)}, nil))(t)
 		p.Service = profile.UserService{Queue: "work", Command: []string{"service"}}
 		res := &result.Result{Drain: row.drain, Messages: result.Messages{Unacked: &row.unacked, NeverAcked: neverAcked(&p, row.unacked, 16, row.drain, row.held)}}
-		if c := result.CheckRun(res, &p).Named(result.CheckAcks); c.Status != row.want || row.count != "" && !strings.HasPrefix(c.Evidence, row.count+" applied") {
+		if c := validate.CheckRun(res, &p).Named(result.CheckAcks); c.Status != row.want || row.count != "" && !strings.HasPrefix(c.Evidence, row.count+" applied") {
 			t.Errorf("%s: %+v, want %s %s", name, c, row.want, row.count)
 		}
 	}

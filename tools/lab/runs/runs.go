@@ -15,6 +15,7 @@ import (
 
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/stored"
 	"spillway/profiles"
 )
 
@@ -79,13 +80,13 @@ func Command(ctx context.Context, dir string, p *profile.Profile, flags ...strin
 
 // isInvalid reports whether a run ended with an invalid measurement.
 func isInvalid(dir string) bool {
-	r, err := result.Read(dir)
+	r, err := stored.Read(dir)
 	return err == nil && r.Verdict == result.Invalid
 }
 
 // cached returns the result in a directory if it is a valid run of this profile, or nil.
 func cached(dir string, p *profile.Profile) *result.Result {
-	r, err := result.Read(dir)
+	r, err := stored.Read(dir)
 	if err != nil || !r.Measured() {
 		return nil
 	}

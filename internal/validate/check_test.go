@@ -1,15 +1,16 @@
-package result
+package validate
 
 import (
 	"strings"
 	"testing"
 
 	"spillway/internal/profile"
+	"spillway/internal/result"
 	"spillway/workers/retry"
 )
 
 // serviceRun returns a sound run of a fully observed service, with a fault and invalid messages.
-func serviceRun() (*Result, *profile.Profile) {
+func serviceRun() (*result.Result, *profile.Profile) {
 	p := &profile.Profile{
 		Service: profile.UserService{Queue: "work", Command: []string{"service"}, Done: profile.Done{
 			SQL: "select id from inbox", Effects: "select id, count(*) from reservations r join stock using (sku) group by id", Versions: "select",
@@ -17,7 +18,7 @@ func serviceRun() (*Result, *profile.Profile) {
 		Load:   profile.Load{Bad: []profile.Bad{{Share: 0.1}}, Aggregates: profile.Aggregates{Versions: 3}},
 		Expect: profile.Expect{Queued: new(int64), OrderViolations: new(int64)},
 	}
-	return &Result{Verdict: Pass, Observed: SeeAll, Drain: &Drain{Completed: true}, Messages: Messages{
+	return &result.Result{Verdict: result.Pass, Observed: result.SeeAll, Drain: &result.Drain{Completed: true}, Messages: result.Messages{
 		Offered: 100, Confirmed: 100, Delivered: 100, Applied: 90, Parked: 10,
 		ParkedValid: new(int64), Unacked: new(int64), WithoutEffect: new(int64), OrderViolations: new(int64), InvalidApplied: new(int64),
 	}}, p
@@ -26,31 +27,31 @@ func serviceRun() (*Result, *profile.Profile) {
 func TestCheckRun_missingObservationsAreUnknown(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
-		remove func(*Result, *profile.Profile)
+		remove func(*result.Result, *profile.Profile)
 		want   string
 	}{
-		"nothing": {func(*Result, *profile.Profile) {}, ""},
-		"the effects query": {func(r *Result, p *profile.Profile) {
+		"nothing": {func(*result.Result, *profile.Profile) {}, ""},
+		"the effects query": {func(r *result.Result, p *profile.Profile) {
 			p.Service.Done.Effects, r.Messages.WithoutEffect = "", nil
-			r.Observed &^= SeeDuplicates
+			r.Observed &^= result.SeeDuplicates
 		}, "; effects and duplicates not checked"},
-		"the wire":           {func(r *Result, _ *profile.Profile) { r.Observed &^= SeeDeliveries }, "; loops not checked"},
-		"the versions query": {func(r *Result, _ *profile.Profile) { r.Messages.OrderViolations = nil }, "; order not checked"},
-		"service.done": {func(r *Result, p *profile.Profile) {
+		"the wire":           {func(r *result.Result, _ *profile.Profile) { r.Observed &^= result.SeeDeliveries }, "; loops not checked"},
+		"the versions query": {func(r *result.Result, _ *profile.Profile) { r.Messages.OrderViolations = nil }, "; order not checked"},
+		"service.done": {func(r *result.Result, p *profile.Profile) {
 			p.Service.Done, r.Messages.WithoutEffect, r.Messages.Unacked, r.Messages.OrderViolations = profile.Done{}, nil, nil, nil
-			r.Observed &^= SeeEffects | SeeDuplicates
+			r.Observed &^= result.SeeEffects | result.SeeDuplicates
 		}, "; loss, effects, duplicates, acks and order not checked"},
-		"a queue": {func(r *Result, _ *profile.Profile) { r.Messages.NotAudited, r.Messages.Unacked = 1, nil },
+		"a queue": {func(r *result.Result, _ *profile.Profile) { r.Messages.NotAudited, r.Messages.Unacked = 1, nil },
 			"; loss, effects, duplicates, acks, parking, poison and expect.queued not checked"},
 	} {
 		r, p := serviceRun()
 		row.remove(r, p)
 		r.OmitUnobserved()
 		r.Checks = CheckRun(r, p)
-		if got := NotChecked(r.Unchecked()); got != row.want || !strings.HasSuffix(r.Sentence(), "10 parked"+row.want) {
+		if got := result.NotChecked(r.Unchecked()); got != row.want || !strings.HasSuffix(r.Sentence(), "10 parked"+row.want) {
 			t.Errorf("without %s: %q, want it to end with %q", name, r.Sentence(), row.want)
 		}
-		if others := len(r.Checks) - len(r.Checks.With(CheckPass)) - len(r.Unchecked()); others > 0 {
+		if others := len(r.Checks) - len(r.Checks.With(result.CheckPass)) - len(r.Unchecked()); others > 0 {
 			t.Errorf("without %s, %d checks neither pass nor are unknown: %+v", name, others, r.Checks)
 		}
 	}
@@ -59,7 +60,7 @@ func TestCheckRun_missingObservationsAreUnknown(t *testing.T) {
 func TestOmitUnobserved_keepsDuplicatesThatWereSeen(t *testing.T) {
 	t.Parallel()
 	for found, known := range map[int64]bool{0: false, 47: true} {
-		r := &Result{Observed: SeeAll &^ SeeDuplicates, Messages: Messages{DuplicateEffects: found}}
+		r := &result.Result{Observed: result.SeeAll &^ result.SeeDuplicates, Messages: result.Messages{DuplicateEffects: found}}
 		r.OmitUnobserved()
 		if r.Known("messages.duplicate_effects") != known || r.Threshold("messages.duplicate_effects==0").OK {
 			t.Errorf("%d duplicates: known %v, want %v and a missed threshold", found, !known, known)
@@ -84,7 +85,7 @@ func TestEffectSource_namesTables(t *testing.T) {
 
 func TestParkingReasons(t *testing.T) {
 	t.Parallel()
-	m := &Messages{ParkedByReason: map[string]int64{string(retry.ForbiddenTransition): 3, "attempts-exhausted": 2, "bad-json": 0}}
+	m := &result.Messages{ParkedByReason: map[string]int64{string(retry.ForbiddenTransition): 3, "attempts-exhausted": 2, "bad-json": 0}}
 	if got, want := parkingReasons(m), " (attempts-exhausted 2, rejected by the effect 3)"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
@@ -94,20 +95,20 @@ func TestCheckRun_namesTheSourcesOfEffects(t *testing.T) {
 	t.Parallel()
 	const query = "service.done.effects (reservations, stock)"
 	for name, row := range map[string]struct {
-		mails               Effects
+		mails               result.Effects
 		perMessage          int
 		duplicates, effects string // the start of the status and the evidence
 	}{
-		"two each":       {Effects{Total: 9, Fewest: 2, Most: 2}, 0, "pass no second effect in " + query + " or the mails", "pass no effect is missing in " + query + " or the mails"},
-		"some have none": {Effects{Total: 9, Most: 1, Absorbed: 3}, 0, "pass no second effect in " + query + " or the mails (3 sent again", "unknown a message had 0 to 1 effects in the mails"},
-		"it varies":      {Effects{Total: 9, Fewest: 1, Most: 2}, 0, "unknown a message had 1 to 2", "unknown a message had 1 to 2"},
-		"one may follow": {Effects{Total: 9, Most: 1}, 1, "pass", "unknown some effects in the mails were not found"},
-		"none arrived":   {Effects{}, 0, "pass no second effect in " + query + "$", "pass 0 messages"},
+		"two each":       {result.Effects{Total: 9, Fewest: 2, Most: 2}, 0, "pass no second effect in " + query + " or the mails", "pass no effect is missing in " + query + " or the mails"},
+		"some have none": {result.Effects{Total: 9, Most: 1, Absorbed: 3}, 0, "pass no second effect in " + query + " or the mails (3 sent again", "unknown a message had 0 to 1 effects in the mails"},
+		"it varies":      {result.Effects{Total: 9, Fewest: 1, Most: 2}, 0, "unknown a message had 1 to 2", "unknown a message had 1 to 2"},
+		"one may follow": {result.Effects{Total: 9, Most: 1}, 1, "pass", "unknown some effects in the mails were not found"},
+		"none arrived":   {result.Effects{}, 0, "pass no second effect in " + query + "$", "pass 0 messages"},
 	} {
 		r, p := serviceRun()
 		row.mails.Source, p.Service.Done.PerMessage.Mail = profile.SourceMail, row.perMessage
-		r.Service = &UserService{Effects: []Effects{row.mails}}
-		for check, want := range map[string]string{CheckDuplicates: row.duplicates, CheckEffects: row.effects} {
+		r.Service = &result.UserService{Effects: []result.Effects{row.mails}}
+		for check, want := range map[string]string{result.CheckDuplicates: row.duplicates, result.CheckEffects: row.effects} {
 			if c := CheckRun(r, p).Named(check); !strings.HasPrefix(string(c.Status)+" "+c.Evidence+"$", want) {
 				t.Errorf("%s: %+v, want %q", name, c, want)
 			}

@@ -1,4 +1,4 @@
-package result
+package validate
 
 import (
 	"cmp"
@@ -8,19 +8,20 @@ import (
 	"strings"
 
 	"spillway/internal/profile"
+	"spillway/internal/result"
 )
 
 // CheckRun makes the checks of a run of profile p. It reads only what a result saves, so it also
 // judges the results of earlier releases. It expects r.Thresholds to be evaluated.
-func CheckRun(r *Result, p *profile.Profile) Checks {
+func CheckRun(r *result.Result, p *profile.Profile) result.Checks {
 	j := checker{r, &r.Messages, p}
-	all := Checks{j.loss(), j.effects(), j.duplicates(), j.acks(), j.loops(), j.order(), j.parking(), j.poison()}
+	all := result.Checks{j.loss(), j.effects(), j.duplicates(), j.acks(), j.loops(), j.order(), j.parking(), j.poison()}
 	return slices.Concat(j.requests(all), j.thresholds(), j.expectations())
 }
 
 type checker struct {
-	r *Result
-	m *Messages
+	r *result.Result
+	m *result.Messages
 	p *profile.Profile
 }
 
@@ -28,7 +29,7 @@ type checker struct {
 // violated guarantee as a finding, since only it knows the messages concerned.
 func (j checker) violation(codes ...string) (headline string, found bool) {
 	for _, f := range j.r.Findings {
-		if f.Severity == Error && slices.Contains(codes, f.Code) {
+		if f.Severity == result.Error && slices.Contains(codes, f.Code) {
 			return f.Headline(), true
 		}
 	}
@@ -37,22 +38,22 @@ func (j checker) violation(codes ...string) (headline string, found bool) {
 
 // whyUnknown explains a count that is null. remedy applies if the audit was complete.
 func (j checker) whyUnknown(remedy string) string {
-	if why, incomplete := j.r.FindingMessage(CodeAccount); incomplete {
+	if why, incomplete := j.r.FindingMessage(result.CodeAccount); incomplete {
 		return why
 	}
 	if !j.p.Service.Configured() {
 		return "the run was not audited"
 	}
-	if !j.r.Observed.Lacks(SeeEffects) {
+	if !j.r.Observed.Lacks(result.SeeEffects) {
 		return remedy
 	}
 	return SetDone(j.r)
 }
 
 // SetDone says what a run needs in order to know which messages its service has handled.
-func SetDone(r *Result) string {
+func SetDone(r *result.Result) string {
 	const set = "set service.done.sql, event or command"
-	if why, unread := r.Finding(CodeCommitsUnread); unread {
+	if why, unread := r.Finding(result.CodeCommitsUnread); unread {
 		return why.Headline() + "; " + set
 	}
 	if c := r.Commits(); c != nil && c.Count > 0 {
@@ -62,7 +63,7 @@ func SetDone(r *Result) string {
 }
 
 // EffectsKey returns the profile key that says what an effect of the run's service is.
-func EffectsKey(r *Result, p *profile.Profile) string {
+func EffectsKey(r *result.Result, p *profile.Profile) string {
 	if r.Commits() != nil && p.Unchecked() {
 		return "service.writes.effects"
 	}
@@ -89,43 +90,43 @@ func (j checker) compared() string {
 	return ""
 }
 
-func (j checker) loss() Check {
-	c := Check{Name: CheckLoss}
-	if headline, found := j.violation(CodeLost, CodeRowsSkipped, CodeEventsMismatch); found {
-		return c.With(CheckFail, "%s", headline)
+func (j checker) loss() result.Check {
+	c := result.Check{Name: result.CheckLoss}
+	if headline, found := j.violation(result.CodeLost, result.CodeRowsSkipped, result.CodeEventsMismatch); found {
+		return c.With(result.CheckFail, "%s", headline)
 	}
-	_, disputed := j.r.FindingMessage(CodeAccount)
-	silent, _ := j.r.FindingMessage(CodeEffectsNotChecked)
+	_, disputed := j.r.FindingMessage(result.CodeAccount)
+	silent, _ := j.r.FindingMessage(result.CodeEffectsNotChecked)
 	switch {
 	case disputed || !j.r.Known("messages.lost") || j.m.NotAudited > 0:
-		return c.With(CheckUnknown, "%s", j.whyUnknown(cmp.Or(silent, "the run was not audited")))
+		return c.With(result.CheckUnknown, "%s", j.whyUnknown(cmp.Or(silent, "the run was not audited")))
 	case j.p.ServiceAlreadyRunning() && j.m.QueuedAtEnd > 0:
-		return c.With(CheckUnknown, "%s messages count as queued, but the queues of a running service are not read", CountText(j.m.QueuedAtEnd))
+		return c.With(result.CheckUnknown, "%s messages count as queued, but the queues of a running service are not read", result.CountText(j.m.QueuedAtEnd))
 	default:
-		return c.With(CheckPass, "%s of %s confirmed messages were not found, allowed %d", CountText(j.m.Lost), CountText(j.m.Confirmed), j.p.Expect.Lost)
+		return c.With(result.CheckPass, "%s of %s confirmed messages were not found, allowed %d", result.CountText(j.m.Lost), result.CountText(j.m.Confirmed), j.p.Expect.Lost)
 	}
 }
 
 const setEffects = "set service.done.effects to a query that counts each message's business effect, not its inbox row"
 
-func (j checker) duplicates() Check {
-	c := Check{Name: CheckDuplicates}
-	if headline, found := j.violation(CodeDuplicateEffects, CodeRemoteDuplicates); found {
-		return c.With(CheckFail, "%s", headline)
+func (j checker) duplicates() result.Check {
+	c := result.Check{Name: result.CheckDuplicates}
+	if headline, found := j.violation(result.CodeDuplicateEffects, result.CodeRemoteDuplicates); found {
+		return c.With(result.CheckFail, "%s", headline)
 	}
-	switch uneven := j.whyUneven((*Effects).Uneven); {
+	switch uneven := j.whyUneven((*result.Effects).Uneven); {
 	case uneven != "":
-		return c.With(CheckUnknown, "%s", j.whyUnknown(uneven))
-	case j.r.Observed.Lacks(SeeDuplicates) && j.p.Service.Done.CountsEffects():
-		return c.With(CheckUnknown, "%s", j.whyUnknown("the service's events have no message_id"))
-	case j.r.Observed.Lacks(SeeDuplicates) || j.m.NotAudited > 0 || j.writesLeftOut():
-		return c.With(CheckUnknown, "%s", j.whyNotCounted())
+		return c.With(result.CheckUnknown, "%s", j.whyUnknown(uneven))
+	case j.r.Observed.Lacks(result.SeeDuplicates) && j.p.Service.Done.CountsEffects():
+		return c.With(result.CheckUnknown, "%s", j.whyUnknown("the service's events have no message_id"))
+	case j.r.Observed.Lacks(result.SeeDuplicates) || j.m.NotAudited > 0 || j.writesLeftOut():
+		return c.With(result.CheckUnknown, "%s", j.whyNotCounted())
 	case j.externalUnread():
-		return c.With(CheckUnknown, "the effects outside the database cannot be read")
+		return c.With(result.CheckUnknown, "the effects outside the database cannot be read")
 	case j.m.DuplicateEffects > 0:
-		return c.With(CheckPass, "%s duplicate effects in %s, allowed %d", CountText(j.m.DuplicateEffects), j.effectSource(), j.p.Expect.DuplicateEffects)
+		return c.With(result.CheckPass, "%s duplicate effects in %s, allowed %d", result.CountText(j.m.DuplicateEffects), j.effectSource(), j.p.Expect.DuplicateEffects)
 	default:
-		return c.With(CheckPass, "no second effect in %s", j.effectSource())
+		return c.With(result.CheckPass, "no second effect in %s", j.effectSource())
 	}
 }
 
@@ -177,80 +178,80 @@ func EffectSource(p *profile.Profile) string {
 	return "service.done.effects (" + strings.Join(tables, ", ") + ")"
 }
 
-func (j checker) effects() Check {
-	c := Check{Name: CheckEffects}
-	if headline, found := j.violation(CodeMissingEffects, CodeRemoteMissing); found {
-		return c.With(CheckFail, "%s", headline)
+func (j checker) effects() result.Check {
+	c := result.Check{Name: result.CheckEffects}
+	if headline, found := j.violation(result.CodeMissingEffects, result.CodeRemoteMissing); found {
+		return c.With(result.CheckFail, "%s", headline)
 	}
 	without, limit := j.m.WithoutEffect, j.p.Expect.WithoutEffect
 	switch {
-	case limit != nil && OrZero(without) > *limit:
-		return c.With(CheckFail, "%s messages were handled without an effect, allowed %d", CountText(*without), *limit)
+	case limit != nil && result.OrZero(without) > *limit:
+		return c.With(result.CheckFail, "%s messages were handled without an effect, allowed %d", result.CountText(*without), *limit)
 	case j.whyUneven(j.mayLack) != "":
-		return c.With(CheckUnknown, "%s", j.whyUnknown(j.whyUneven(j.mayLack)))
+		return c.With(result.CheckUnknown, "%s", j.whyUnknown(j.whyUneven(j.mayLack)))
 	case j.writesLeftOut() && limit == nil:
-		return c.With(CheckUnknown, "%s", j.whyNotCounted())
+		return c.With(result.CheckUnknown, "%s", j.whyNotCounted())
 	case j.m.MissingEffects == 0 && (j.compared() != "" || len(j.r.Counted()) > 0 && without != nil && *without == 0 && j.m.NotAudited == 0):
-		return c.With(CheckPass, "no effect is missing in %s", j.effectSource())
+		return c.With(result.CheckPass, "no effect is missing in %s", j.effectSource())
 	default:
 		return j.countedEffects(c)
 	}
 }
 
 // countedEffects judges effects that no calm run was compared with, and that exceed no limit.
-func (j checker) countedEffects(c Check) Check {
+func (j checker) countedEffects(c result.Check) result.Check {
 	done, without, limit := &j.p.Service.Done, j.m.WithoutEffect, j.p.Expect.WithoutEffect
 	switch {
 	case done.Event.Exchange != "" && done.SQL == "" && without == nil:
-		return c.With(CheckNotApplicable, "the event is the effect")
+		return c.With(result.CheckNotApplicable, "the event is the effect")
 	case !j.r.Known("messages.missing_effects"), done.SQL != "" && without == nil:
-		return c.With(CheckUnknown, "%s", j.whyNotCounted())
+		return c.With(result.CheckUnknown, "%s", j.whyNotCounted())
 	case j.externalUnread():
-		return c.With(CheckUnknown, "the effects outside the database cannot be read")
+		return c.With(result.CheckUnknown, "the effects outside the database cannot be read")
 	case without == nil:
-		return c.With(CheckPass, "%s messages were claimed without an effect, allowed %d", CountText(j.m.MissingEffects), j.p.Expect.MissingEffects)
+		return c.With(result.CheckPass, "%s messages were claimed without an effect, allowed %d", result.CountText(j.m.MissingEffects), j.p.Expect.MissingEffects)
 	case limit == nil && *without > 0:
-		return c.With(CheckNotApplicable, "%s messages were handled without an effect, and expect.without_effect allows any", CountText(*without))
+		return c.With(result.CheckNotApplicable, "%s messages were handled without an effect, and expect.without_effect allows any", result.CountText(*without))
 	default:
-		return c.With(CheckPass, "%s messages were handled without an effect", CountText(*without))
+		return c.With(result.CheckPass, "%s messages were handled without an effect", result.CountText(*without))
 	}
 }
 
-func (j checker) order() Check {
-	c := Check{Name: CheckOrder}
-	if headline, found := j.violation(CodeOrderViolations); found {
-		return c.With(CheckFail, "%s", headline)
+func (j checker) order() result.Check {
+	c := result.Check{Name: result.CheckOrder}
+	if headline, found := j.violation(result.CodeOrderViolations); found {
+		return c.With(result.CheckFail, "%s", headline)
 	}
 	switch n := j.m.OrderViolations; {
 	case !j.p.ChecksOrder():
-		return c.With(CheckNotApplicable, "each order has one event")
+		return c.With(result.CheckNotApplicable, "each order has one event")
 	case n == nil:
-		why, _ := j.r.FindingMessage(CodeNoKnownOrder)
-		return c.With(CheckUnknown, "%s", j.whyUnknown(cmp.Or(why, "set service.done.versions to a query for each order's stored version")))
+		why, _ := j.r.FindingMessage(result.CodeNoKnownOrder)
+		return c.With(result.CheckUnknown, "%s", j.whyUnknown(cmp.Or(why, "set service.done.versions to a query for each order's stored version")))
 	case *n > 0 && j.p.Expect.OrderViolations == nil:
-		return c.With(CheckNotApplicable, "%s violations, which order.policy %s allows", CountText(*n), j.p.Order.Policy)
+		return c.With(result.CheckNotApplicable, "%s violations, which order.policy %s allows", result.CountText(*n), j.p.Order.Policy)
 	default:
-		return c.With(CheckPass, "%s violations", CountText(*n))
+		return c.With(result.CheckPass, "%s violations", result.CountText(*n))
 	}
 }
 
 // whyUneven explains the first source whose number of effects varies in a way that the check cannot judge.
-func (j checker) whyUneven(matters func(e *Effects, perMessage int) bool) string {
+func (j checker) whyUneven(matters func(e *result.Effects, perMessage int) bool) string {
 	for _, e := range j.r.Counted() {
 		switch perMessage := j.p.Service.Done.PerMessage.Of(e.Source); {
 		case !matters(&e, perMessage):
 		case perMessage > 0:
-			return "some effects in " + SourceText(e.Source) + " were not found, but the broker may still hold their messages"
+			return "some effects in " + result.SourceText(e.Source) + " were not found, but the broker may still hold their messages"
 		default:
 			return fmt.Sprintf("a message had %d to %d effects in %s, so only identical ones count as a defect; if the number should be fixed, set service.done.per_message.%s",
-				e.Fewest, e.Most, SourceText(e.Source), e.Source)
+				e.Fewest, e.Most, result.SourceText(e.Source), e.Source)
 		}
 	}
 	return ""
 }
 
 // mayLack reports whether messages have fewer effects than others, and nothing says whether they may.
-func (j checker) mayLack(e *Effects, perMessage int) bool {
+func (j checker) mayLack(e *result.Effects, perMessage int) bool {
 	if e.Fewest == 0 && j.p.Expect.WithoutEffect != nil {
 		return e.Uneven(perMessage)
 	}

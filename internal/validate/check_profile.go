@@ -1,18 +1,22 @@
-package result
+package validate
 
-import "fmt"
+import (
+	"fmt"
+
+	"spillway/internal/result"
+)
 
 // This file has the checks that a profile asks for.
 
-func (j checker) thresholds() (all Checks) {
+func (j checker) thresholds() (all result.Checks) {
 	for _, t := range j.r.Thresholds {
-		switch c := (Check{Name: t.Expression}); {
+		switch c := (result.Check{Name: t.Expression}); {
 		case t.OK:
-			all = append(all, c.With(CheckPass, "observed %s", t.Text()))
+			all = append(all, c.With(result.CheckPass, "observed %s", t.Text()))
 		case t.Text() == "":
-			all = append(all, c.With(CheckUnknown, "%s", NotMeasured))
+			all = append(all, c.With(result.CheckUnknown, "%s", result.NotMeasured))
 		default:
-			all = append(all, c.With(CheckFail, "observed %s", t.Text()))
+			all = append(all, c.With(result.CheckFail, "observed %s", t.Text()))
 		}
 	}
 	return all
@@ -25,28 +29,28 @@ type expectation struct {
 	limit      *int64 // nil disables the check
 	found      int64
 	exact      bool
-	where      string  // the queues that hold the messages; "" if unknown
-	unknown    Finding // why found proves nothing; zero if it is the whole count
-	atLeast    bool    // with unknown: found is a lower bound
+	where      string         // the queues that hold the messages; "" if unknown
+	unknown    result.Finding // why found proves nothing; zero if it is the whole count
+	atLeast    bool           // with unknown: found is a lower bound
 }
 
-func (j checker) expectations() (all Checks) {
+func (j checker) expectations() (all result.Checks) {
 	e, m := &j.p.Expect, j.m
 	queued := expectation{key: "queued", count: "queued_at_end", limit: e.Queued, found: m.QueuedAtEnd, where: m.WhereQueued()}
 	parked := expectation{key: "parked", count: "parked", limit: e.Parked, found: m.Parked, exact: true, where: m.WhereParked()}
 	if m.NotAudited > 0 {
-		why := Finding{What: j.whyUnknown("the run was not audited")}
+		why := result.Finding{What: j.whyUnknown("the run was not audited")}
 		queued.unknown, parked.unknown, queued.atLeast, parked.atLeast = why, why, true, true
 	}
 	if why := j.r.Drain.Shortfall(); why.What != "" && e.Queued != nil && m.QueuedAtEnd > *e.Queued {
-		why.What = CountText(m.QueuedAtEnd) + " messages were still queued, but " + why.What
+		why.What = result.CountText(m.QueuedAtEnd) + " messages were still queued, but " + why.What
 		queued.unknown, queued.atLeast = why, false
 	}
 	if j.r.Run.Shortened != nil {
-		why := Finding{What: "the run was ended early, without a drain"}
+		why := result.Finding{What: "the run was ended early, without a drain"}
 		queued.unknown, parked.unknown, queued.atLeast, parked.atLeast = why, why, false, true
 	}
-	without := expectation{key: "without_effect", count: "without_effect", limit: e.WithoutEffect, found: OrZero(m.WithoutEffect)}
+	without := expectation{key: "without_effect", count: "without_effect", limit: e.WithoutEffect, found: result.OrZero(m.WithoutEffect)}
 	if m.WithoutEffect == nil {
 		without.unknown.What = j.whyUnknown(setEffects)
 		if j.p.Unchecked() {
@@ -64,18 +68,18 @@ func (j checker) expectations() (all Checks) {
 	return all
 }
 
-func (e *expectation) check() Check {
-	c, bound := Check{Name: "expect." + e.key}, "at most"
+func (e *expectation) check() result.Check {
+	c, bound := result.Check{Name: "expect." + e.key}, "at most"
 	if e.exact {
 		bound = "exactly"
 	}
-	found := Finding{What: fmt.Sprintf("%s is %d, expected %s %d", e.count, e.found, bound, *e.limit), Detail: e.where}
+	found := result.Finding{What: fmt.Sprintf("%s is %d, expected %s %d", e.count, e.found, bound, *e.limit), Detail: e.where}
 	switch over := e.found > *e.limit; {
 	case e.unknown.What != "" && (!over || !e.atLeast):
-		return c.WithFinding(CheckUnknown, e.unknown)
+		return c.WithFinding(result.CheckUnknown, e.unknown)
 	case over || e.exact && e.found != *e.limit:
-		return c.WithFinding(CheckFail, found)
+		return c.WithFinding(result.CheckFail, found)
 	default:
-		return c.WithFinding(CheckPass, found)
+		return c.WithFinding(result.CheckPass, found)
 	}
 }

@@ -1,0 +1,12 @@
+// Package stored opens the result of a run, whichever release wrote it. It is apart from package result
+// because the checks that early releases did not store must be made again, by package validate.
+package stored
+
+import (
+	"spillway/internal/result"
+	"spillway/internal/validate"
+)
+
+// Read reads a result.json, given its path or its directory. It returns result.ErrSchema for a file that
+// is no result, or has another schema version.
+func Read(path string) (*result.Result, error) { return result.ReadWith(path, validate.CheckRun) }

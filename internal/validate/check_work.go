@@ -1,0 +1,137 @@
+package validate
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"spillway/internal/event"
+	"spillway/internal/profile"
+	"spillway/internal/result"
+)
+
+// This file has the checks of how the consumers finished their work.
+
+func (j checker) acks() result.Check {
+	c := result.Check{Name: result.CheckAcks}
+	never, limit := j.m.NeverAcked, j.p.Expect.Queued
+	switch {
+	case !j.p.Service.Configured():
+		return c.With(result.CheckNotApplicable, "the workers are spillway's own")
+	case j.p.ServiceAlreadyRunning():
+		return c.With(result.CheckUnknown, "the service keeps running, so the broker does not return what it holds")
+	case j.m.Unacked == nil && j.r.Drain == nil:
+		return c.With(result.CheckUnknown, "%s", j.whyUnknown("the run did not count them"))
+	case j.m.Unacked == nil:
+		return c.With(result.CheckUnknown, "%s", j.whyUnknown("the broker hides messages that the audit could not read"))
+	case *j.m.Unacked == 0 || never != nil && *never == 0:
+		return c.With(result.CheckPass, "the service left no applied message unacked")
+	case limit == nil || *j.m.Unacked <= *limit || never != nil && *never <= *limit:
+		return c.With(result.CheckNotApplicable, "%s applied messages are still queued, which expect.queued allows", result.CountText(*j.m.Unacked))
+	case never == nil:
+		why := cmp.Or(j.r.Drain.Shortfall().Message(), "they may be duplicates that the service had not reached")
+		return c.With(result.CheckUnknown, "%s applied messages are still queued: %s", result.CountText(*j.m.Unacked), why)
+	default:
+		return c.With(result.CheckFail, "%s applied messages were never acked and returned to the work queue when the service stopped", result.CountText(*never)).
+			WithFix("make the service ack within %v of its commit, or on SIGTERM", result.AckGrace)
+	}
+}
+
+// loops fails only with the diagnosis of a loop that did harm. A drill is stricter.
+func (j checker) loops() result.Check {
+	c := result.Check{Name: result.CheckLoops}
+	if headline, found := j.violation(result.CodeRequeueLoop, result.CodeCrashLoop); found {
+		return c.With(result.CheckFail, "%s", headline)
+	}
+	provoked := len(j.p.Faults)+len(j.p.Load.Bad) > 0
+	switch {
+	case !j.p.Service.Configured():
+		return c.With(result.CheckNotApplicable, "spillway's own workers stop at retry.attempts")
+	case !provoked && j.m.QueuedAtEnd+j.m.Parked == 0:
+		return c.With(result.CheckNotApplicable, "no fault or invalid message made the service retry")
+	case j.r.Observed.Lacks(result.SeeDeliveries):
+		return c.With(result.CheckUnknown, "deliveries were not counted: that needs AMQP 0-9-1 or SQS without TLS, JetStream, or service.retry on Kafka")
+	case j.m.QueuedAtEnd > 0 && (len(j.p.Load.Bad) > 0 || j.r.Observed.Lacks(result.SeeEachDelivery)):
+		return c.With(result.CheckUnknown, "%s messages were still queued, and the service may never give up on them; raise drain.timeout", result.CountText(j.m.QueuedAtEnd))
+	default:
+		return c.With(result.CheckPass, "no message was looping at the end, after %s deliveries of %s messages", result.CountText(j.m.Delivered), result.CountText(j.m.Confirmed))
+	}
+}
+
+func (j checker) parking() result.Check {
+	c, m := result.Check{Name: result.CheckParking}, j.m
+	if m.Parked+m.Expired > 0 && (m.ParkedValid == nil || m.Expired > 0 && m.ExpiredValid == nil) {
+		return c.With(result.CheckUnknown, "the result does not say which parked messages were valid")
+	}
+	switch valid := result.OrZero(m.ParkedValid) + result.OrZero(m.ExpiredValid); {
+	case valid == 0 && m.NotAudited > 0:
+		return c.With(result.CheckUnknown, "%s", j.whyUnknown("the run was not audited"))
+	case valid == 0:
+		return c.With(result.CheckPass, "no valid message was parked")
+	case expectsParking(j.p):
+		return c.With(result.CheckNotApplicable, "%s valid messages were parked, which the profile's faults, failures or limits allow", result.CountText(valid))
+	default:
+		return c.With(result.CheckFail, "%s valid messages were parked without a fault or failure setting%s",
+			result.CountText(valid), parkingReasons(m)).
+			WithFix("%s, or allow it with the threshold messages.parked<=%d", parkedRemedy(j.p), m.Parked)
+	}
+}
+
+// expectsParking reports whether the profile makes valid messages fail, or states how many may be
+// parked.
+func expectsParking(p *profile.Profile) bool {
+	fail, remote := p.Workers.Fail, p.Effect.Service
+	failures := fail.Transient + fail.Permanent + fail.Dies + fail.Unknown + remote.Busy + remote.Down + remote.Unclear
+	hasParkedThreshold := slices.ContainsFunc(p.ParsedThresholds(), func(t profile.Threshold) bool {
+		return strings.HasPrefix(t.Path, "messages.parked") || strings.HasPrefix(t.Path, "rates.parked")
+	})
+	return len(p.Faults) > 0 || failures > 0 || p.Expect.Parked != nil || hasParkedThreshold
+}
+
+// parkingReasons lists the known reasons in parentheses, or returns "" if there are none.
+func parkingReasons(m *result.Messages) string {
+	var reasons []string
+	for _, reason := range slices.Sorted(maps.Keys(m.ParkedByReason)) {
+		if n := m.ParkedByReason[reason]; n > 0 && reason != event.ReasonUnseen {
+			if reason == "forbidden-transition" { // without a failure setting, only a permanent failure of the effect gives this reason
+				reason = "rejected by the effect"
+			}
+			reasons = append(reasons, fmt.Sprintf("%s %d", reason, n))
+		}
+	}
+	if reasons == nil {
+		return ""
+	}
+	return " (" + strings.Join(reasons, ", ") + ")"
+}
+
+func parkedRemedy(p *profile.Profile) string {
+	switch {
+	case p.Service.Configured():
+		return "check message.body against the service's log"
+	case p.Effect.Kind != profile.EffectNone:
+		return "check the responses of the effect's service or command"
+	default:
+		return "check workers.handler_timeout and the servers' logs"
+	}
+}
+
+func (j checker) poison() result.Check {
+	c := result.Check{Name: result.CheckPoison}
+	why, unjudged := j.r.FindingMessage(result.CodeBadNotJudged)
+	switch applied := j.m.InvalidApplied; {
+	case len(j.p.Load.Bad) == 0:
+		return c.With(result.CheckNotApplicable, "load.bad is empty")
+	case unjudged:
+		return c.With(result.CheckUnknown, "%s", why)
+	case applied == nil, *applied == 0 && j.m.NotAudited > 0:
+		return c.With(result.CheckUnknown, "%s", j.whyUnknown("the run did not count them"))
+	case *applied > 0:
+		return c.With(result.CheckFail, "%s deliberately invalid messages took effect", result.CountText(*applied)).
+			WithFix("validate a message before its effect, and dead-letter an invalid one")
+	default:
+		return c.With(result.CheckPass, "no invalid message took effect")
+	}
+}

@@ -32,7 +32,12 @@ import (
 // 9b83f011 on, service/ holds one of a user's service with done.sql and without done.effects.
 func forEachRelease(t *testing.T, test func(t *testing.T, a *app, dir string, duration time.Duration)) {
 	t.Helper()
-	durations := map[string]time.Duration{"fa378d8": 42 * time.Second, "9b83f011": 48 * time.Second, "fac2fe9b": 48 * time.Second}
+	durations := map[string]time.Duration{
+		"fa378d8":  42 * time.Second,
+		"9b83f011": 48 * time.Second,
+		"fac2fe9b": 48 * time.Second,
+		"16933ef2": 48 * time.Second,
+	}
 	for release, duration := range durations {
 		t.Run(release, func(t *testing.T) {
 			t.Parallel()
@@ -137,6 +142,8 @@ func TestRead_checksOfReleasedResults(t *testing.T) {
 		"9b83f011/service": {result.CheckEffects, result.CheckDuplicates, result.CheckAcks},
 		"fac2fe9b/run":     nil,
 		"fac2fe9b/service": {result.CheckEffects, result.CheckDuplicates},
+		"16933ef2/run":     nil,
+		"16933ef2/service": {result.CheckEffects, result.CheckDuplicates},
 	} {
 		dir = filepath.Join("testdata", "releases", dir)
 		r := must.Get(stored.Read(dir))(t)

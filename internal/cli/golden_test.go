@@ -1,0 +1,217 @@
+package cli
+
+import (
+	"cmp"
+	"flag"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"spillway/internal/testutil/must"
+)
+
+var goldenBinary = flag.String("binary", "", "absolute `path` of the spillway that TestGolden runs instead of this build")
+
+// goldenInputs holds what a release stored on real servers, without the files that no output needs:
+//
+//	run/         a run that passed
+//	fault/       a run with a database outage and a missed threshold
+//	service/     a run of a user's service whose effects were not checked
+//	duplicates/  a run of a user's service that is not idempotent
+//	requests/    a run of examples/shop with the defect always-201
+//	gate/        a gate whose candidate is slower
+//	limit/       the search of storedSearch
+//	tuning/      the sweep of storedSweep
+//	plan/        the answer of a plan
+//	comparison/  the answer of a comparison
+const goldenInputs = "testdata/releases/16933ef2"
+
+// These commands find all their runs in goldenInputs, so they only judge and render.
+const (
+	storedLoad   = " steady --quiet --set load.warmup=0s --set load.rate=60 --set expect.busy_machine=true"
+	storedSearch = "search" + storedLoad + " --set load.duration=8s --set workers.count=1 --set workers.concurrency=4 --set workers.service.mean=40ms -o limit"
+	storedSweep  = "sweep" + storedLoad + " --set load.duration=2s --vary inbox.batch.linger=1ms,300ms --repeat 1 --pairs 2 -o tuning"
+	storedGate   = "gate --against gate/a --results gate/b -o out"
+	storedPlan   = "plan --from limit --rate 50 --outage 1m --slo latency_seconds.sojourn.p99<10m -o out"
+)
+
+// goldenCase is a command whose output is in testdata/golden/NAME.txt.
+type goldenCase struct {
+	name  string
+	args  string // separated by spaces
+	files string // the written files to compare, separated by spaces
+}
+
+var goldenCases = []goldenCase{
+	{"run-text", "report run", ""},
+	{"run-markdown", "report run --format markdown", ""},
+	{"run-html", "report run --format html", ""},
+	{"run-hdr", "report run --format hdr", ""},
+	{"run-openmetrics", "report run --format openmetrics", ""},
+	{"run-explain", "explain run", ""},
+	{"fault-text", "report fault", ""},
+	{"fault-markdown", "report fault --format markdown", ""},
+	{"fault-html", "report fault --format html", ""},
+	{"service-text", "report service", ""},
+	{"service-markdown", "report service --format markdown", ""},
+	{"duplicates-text", "report duplicates", ""},
+	{"duplicates-markdown", "report duplicates --format markdown", ""},
+	{"duplicates-html", "report duplicates --format html", ""},
+	{"duplicates-json", "report duplicates --format json", ""},
+	{"duplicates-explain", "explain duplicates", ""},
+	{"duplicates-explain-json", "explain duplicates --json", ""},
+	{"duplicates-timeline", "explain duplicates 14", ""},
+	{"duplicates-timeline-json", "explain duplicates 14 --json", ""},
+	{"requests-text", "report requests", ""},
+	{"requests-markdown", "report requests --format markdown", ""},
+	{"requests-html", "report requests --format html", ""},
+	{"requests-json", "report requests --format json", ""},
+	{"requests-explain", "explain requests", ""},
+	{"requests-timeline", "explain requests 30", ""},
+	{"runs-csv", "report run fault service duplicates requests --format csv", ""},
+	{"runs-markdown", "report run fault duplicates --format markdown", ""},
+	{"runs-html", "report run fault --format html -o runs.html", "runs.html"},
+
+	{"gate-screen", storedGate + " --markdown gate.md --junit gate.xml --bench gate.bench --csv gate.csv", "gate.md gate.xml gate.bench gate.csv"},
+	{"gate-verbose", storedGate + " --verbose", ""},
+	{"gate-json", storedGate + " --json", ""},
+	{"gate-pass", "gate --against gate/b --results gate/a -o out --undecided pass --markdown gate.md --junit gate.xml", "gate.md gate.xml"},
+	{"gate-broken", "gate --against service --results duplicates -o out --markdown gate.md --junit gate.xml", "gate.md gate.xml"},
+	{"gate-report", "report gate", "gate/report.html"},
+
+	{"search-screen", storedSearch, ""},
+	{"search-verbose", storedSearch + " --verbose", ""},
+	{"search-json", storedSearch + " --json", ""},
+	{"search-report", "report limit", "limit/report.html"},
+
+	{"sweep-screen", storedSweep, "tuning/report.html tuning/sweep.csv"},
+	{"sweep-verbose", storedSweep + " --verbose", ""},
+	{"sweep-json", storedSweep + " --json", ""},
+	{"sweep-report", "report tuning", ""},
+
+	{"plan-screen", storedPlan, ""},
+	{"plan-verbose", storedPlan + " --verbose", ""},
+	{"plan-json", storedPlan + " --json", ""},
+	{"plan-backlog", "plan --from limit --backlog 10000 --rate 10 --within 15m -o out", ""},
+	{"plan-predict", "plan --from run --predict steady", ""},
+	{"plan-report", "report plan", "plan/report.html"},
+
+	{"compare-paired", "compare --paired gate/a gate/b -o out", ""},
+	{"compare-unpaired", "compare gate/a gate/b -o out", ""},
+	{"compare-significant", "compare gate/a gate/b --metric latency_seconds.service.p50 -o out", ""},
+	{"compare-single", "compare run fault -o out", ""},
+	{"compare-json", "compare --paired gate/a gate/b -o out --json", ""},
+	{"compare-report", "report comparison", "comparison/report.html"},
+}
+
+// childVariable makes the test binary act as spillway. A process of its own gives each command its
+// working directory and an empty environment.
+const childVariable = "GOLDEN_TEST_CHILD"
+
+// TestGolden pins every output that the command line renders from stored files. To record the
+// output of another build:
+//
+//	go test ./internal/cli -run 'TestGolden$' -update -binary /path/to/spillway
+func TestGolden(t *testing.T) {
+	if os.Getenv(childVariable) != "" {
+		os.Exit(Run(t.Context(), flag.Args(), os.Stdout, os.Stderr))
+	}
+	t.Parallel()
+	// A search or a sweep starts servers unless it is given addresses, even if it has nothing to run.
+	server := httptest.NewServer(http.NotFoundHandler())
+	t.Cleanup(server.Close)
+	for _, c := range goldenCases {
+		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
+			output := c.run(t, server.Listener.Addr().String())
+			equalGolden(t, c.name, withoutBundles(output))
+		})
+	}
+}
+
+// run returns the command's exit code, what it printed and the files that it wrote.
+func (c goldenCase) run(t *testing.T, serverAddress string) string {
+	t.Helper()
+	args := strings.Fields(c.args)
+	dir := copyGoldenInputs(t, args)
+	if *goldenBinary == "" {
+		args = append([]string{"-test.run=^TestGolden$", "--"}, args...)
+	}
+	var stdout, stderr strings.Builder
+	cmd := exec.CommandContext(t.Context(), cmp.Or(*goldenBinary, must.Get(os.Executable())(t)), args...)
+	cmd.Dir, cmd.Stdout, cmd.Stderr = dir, &stdout, &stderr
+	cmd.Env = []string{
+		childVariable + "=1", "HOME=" + dir, "TMPDIR=" + dir, "TZ=UTC", "GORACE=atexit_sleep_ms=0",
+		"SPILLWAY_URI=amqp://" + serverAddress,
+		"SPILLWAY_MANAGEMENT=http://" + serverAddress,
+		"SPILLWAY_POSTGRES=postgres://" + serverAddress,
+		"SPILLWAY_METRICS_ADDR=127.0.0.1:0",
+	}
+	if err := cmd.Run(); cmd.ProcessState == nil {
+		t.Fatal(err)
+	}
+
+	var output strings.Builder
+	fmt.Fprintf(&output, "$ spillway %s\nexit code %d\n", c.args, cmd.ProcessState.ExitCode())
+	fmt.Fprintf(&output, "-- stdout --\n%s-- stderr --\n%s", &stdout, &stderr)
+	for name := range strings.FieldsSeq(c.files) {
+		text, err := os.ReadFile(filepath.Join(dir, name))
+		if err != nil {
+			t.Fatalf("%v, after\n%s", err, &output)
+		}
+		fmt.Fprintf(&output, "-- %s --\n%s", name, text)
+	}
+	return output.String()
+}
+
+// copyGoldenInputs returns a new directory with the stored directories that a command's arguments name.
+func copyGoldenInputs(t *testing.T, args []string) string {
+	t.Helper()
+	dir := t.TempDir()
+	for _, arg := range args[1:] {
+		stored := filepath.Join(goldenInputs, arg)
+		if _, err := os.Stat(stored); err == nil {
+			must.Do(t, os.CopyFS(filepath.Join(dir, arg), os.DirFS(stored)))
+		}
+	}
+	return dir
+}
+
+// bundles matches what a report embeds: the style sheet, the script and a page of the manual. The
+// groups are the tags, which are kept.
+var bundles = []*regexp.Regexp{
+	regexp.MustCompile(`(?s)(<style>).*?(</style>)`),
+	regexp.MustCompile(`(?s)(<script>).*?(</script>)`),
+	regexp.MustCompile(`(?s)(<details id="definitions">).*?(</details>)`),
+}
+
+func withoutBundles(output string) string {
+	for _, bundle := range bundles {
+		output = bundle.ReplaceAllString(output, "${1}…${2}")
+	}
+	return output
+}
+
+// equalGolden compares output with a golden file, or writes that file with -update. It shows only the
+// first line that differs, because a page has hundreds.
+func equalGolden(t *testing.T, name, output string) {
+	t.Helper()
+	path := filepath.Join("testdata", "golden", name+".txt")
+	if *update {
+		must.Do(t, os.WriteFile(path, []byte(output), 0o644))
+	}
+	got := strings.SplitAfter(output, "\n")
+	want := strings.SplitAfter(string(must.Get(os.ReadFile(path))(t)), "\n")
+	for i := range min(len(got), len(want)) { // only a last element lacks the newline, so a shorter text differs there
+		if got[i] != want[i] {
+			t.Errorf("%s:%d has changed; if that is intended, run with -update\n got %q\nwant %q", path, i+1, got[i], want[i])
+			return
+		}
+	}
+}

@@ -1,0 +1,99 @@
+package drill
+
+import (
+	"encoding/json"
+	"io"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"testing"
+
+	"spillway/internal/profile"
+	"spillway/internal/result"
+	"spillway/internal/testutil/golden"
+	"spillway/internal/testutil/must"
+)
+
+// recordedDrill is an entry of recorded.json: the part of an outcome that is not in the run's result.
+type recordedDrill struct {
+	Name      string  `json:"name"`
+	Seconds   float64 `json:"seconds"`
+	Skipped   string  `json:"skipped"` // the reason; "" if the drill ran
+	Details   string  `json:"details"`
+	Reproduce string  `json:"reproduce"`
+}
+
+var styleSheet = regexp.MustCompile(`(?s)<style>.*?</style>`)
+
+// The results are those of real drills: of examples/inventory without the unique key of its inbox, and of
+// examples/shop with the defect publish-before-commit.
+func TestGolden_serviceSuites(t *testing.T) {
+	t.Parallel()
+	for dir, service := range map[string]string{"drills": "inventory", "producer": "shop"} {
+		t.Run(service, func(t *testing.T) {
+			t.Parallel()
+			r := &Report{Name: service, Page: filepath.Join(dir, FilePage)}
+			for _, d := range recordedDrills(t, dir) {
+				r.Drills = append(r.Drills, d.judge(t, dir))
+			}
+			equalGoldenOutcomes(t, dir, r.Drills, r.Text)
+			page := styleSheet.ReplaceAllString(golden.Written(t, r.HTML), "<style>…</style>")
+			golden.Equal(t, filepath.Join("golden", dir+".html"), page)
+		})
+	}
+}
+
+func TestGolden_builtInDrills(t *testing.T) {
+	t.Parallel()
+	const dir = "builtin"
+	var outcomes []Outcome
+	for _, d := range recordedDrills(t, dir) {
+		outcomes = append(outcomes, NewOutcome(d.Name, recordedResult(t, dir, d.Name), nil, d.Seconds))
+	}
+	equalGoldenOutcomes(t, dir, outcomes, func(w io.Writer) error { return Table(w, outcomes) })
+}
+
+func equalGoldenOutcomes(t *testing.T, dir string, outcomes []Outcome, text func(io.Writer) error) {
+	t.Helper()
+	for extension, write := range map[string]func(io.Writer) error{
+		".txt":  text,
+		".json": func(w io.Writer) error { return JSON(w, outcomes) },
+		".xml":  func(w io.Writer) error { return JUnit(w, outcomes) },
+	} {
+		golden.Equal(t, filepath.Join("golden", dir+extension), golden.Written(t, write))
+	}
+}
+
+// judge returns the outcome of a service's drill.
+func (d recordedDrill) judge(t *testing.T, dir string) Outcome {
+	t.Helper()
+	drills := DrillsOf(profile.Recorded(recordedResult(t, dir, "steady-load").Profile))
+	definition := &drills[slices.IndexFunc(drills, func(s ServiceDrill) bool { return s.Name == d.Name })]
+	o := Skip(d.Name, d.Skipped)
+	if d.Skipped == "" {
+		res := recordedResult(t, dir, d.Name)
+		trial := Trial{Drill: definition, Profile: profile.Recorded(res.Profile), Result: res}
+		judgement := trial.Judge()
+		judgement.AlignResult(res)
+		o = NewOutcome(d.Name, res, nil, d.Seconds)
+		judgement.Apply(&o)
+	}
+	o.Title, o.Description = definition.Title(), definition.Doc
+	o.Details, o.Reproduce = d.Details, d.Reproduce
+	return o
+}
+
+func recordedDrills(t *testing.T, dir string) (drills []recordedDrill) {
+	t.Helper()
+	text := must.Get(os.ReadFile(filepath.Join("testdata", "16933ef2", dir, "recorded.json")))(t)
+	must.Do(t, json.Unmarshal(text, &drills))
+	return drills
+}
+
+func recordedResult(t *testing.T, dir, name string) *result.Result {
+	t.Helper()
+	res := must.Get(result.Read(filepath.Join("testdata", "16933ef2", dir, name+".json")))(t)
+	res.Dir = filepath.Join(dir, name)
+	return res
+}

@@ -5,11 +5,12 @@ import (
 	"testing"
 
 	"spillway/internal/stack"
+	"spillway/internal/sys/child"
 )
 
 func TestMain(m *testing.M) {
-	if stack.IsChild() { // the watchdog of a server that doctor starts
-		os.Exit(stack.RunChild())
+	if child.IsKeeper() { // the watchdog of a server that doctor starts
+		os.Exit(child.RunKeeper(stack.FreeSharedMemory))
 	}
 	os.Exit(m.Run())
 }

@@ -6,6 +6,8 @@ import (
 	"net"
 	"strconv"
 	"strings"
+
+	"spillway/internal/sys/child"
 )
 
 // cluster holds what the nodes of one RabbitMQ share: their names, the Erlang cookie and the
@@ -44,7 +46,7 @@ func (c *cluster) discovery() string {
 
 // epmd is the Erlang port mapper, the name server of RabbitMQ's nodes. It keeps running while nodes
 // restart. The stack starts it explicitly, because Erlang would start it as a daemon, which a
-// keeper (see RunChild) could not kill on macOS.
+// keeper (see child.Tree) could not kill on macOS.
 type epmd struct{ base }
 
 func (*epmd) addresses(*Addresses) {}
@@ -54,7 +56,7 @@ func (e *epmd) prepare(ports []int) error {
 	return nil
 }
 
-func (e *epmd) spec() childSpec {
+func (e *epmd) spec() child.Program {
 	return e.command(nil, e.programs["epmd"], "-address", "127.0.0.1", "-port", strconv.Itoa(e.ports[0]))
 }
 

@@ -18,7 +18,7 @@
 //
 // # Process supervision
 //
-// Each server is the child of a keeper: this same binary, re-executed (RunChild). The keeper drops
+// Each server is the child of a keeper: this same binary, re-executed (child.Tree). The keeper drops
 // root privileges, starts the server, forwards signals and reaps children. When the server exits,
 // or a pipe that only spillway holds open is closed, it kills all its descendants. So it cleans up
 // after kill -9 too. A process group is not enough, since PostgreSQL's processes leave it, and

@@ -54,7 +54,7 @@ func TestExits_onlyUnexpected(t *testing.T) {
 		if err := end(); err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
-		<-p.exited
+		<-p.Done()
 		if err := s.Start(ctx, PostgreSQL); err != nil {
 			t.Fatalf("after %s: %v", name, err)
 		}
@@ -102,7 +102,7 @@ func TestExits_slowSubscriber(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	events := d.subscribe(ctx)
 	for range 2 * exitBuffer {
-		d.publish(Exit{Service: PostgreSQL, Err: errExitedCleanly})
+		d.publish(Exit{Service: PostgreSQL, Err: os.ErrProcessDone})
 	}
 	cancel()
 	count := 0

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"spillway/internal/stack/debian"
+	"spillway/internal/sys/child"
 )
 
 // installMegabytes is the free space that an installation needs for package lists, downloads and
@@ -119,12 +120,11 @@ func (in *installer) prepare() error {
 	if err != nil {
 		return err
 	}
-	owner := serverAccount()
-	p, err := launch("probe", childSpec{Dir: in.scratch, Argv: []string{script}, UID: owner.uid, GID: owner.gid}, log, log)
+	p, err := launch("probe", child.Program{Dir: in.scratch, Args: []string{script}}, log, log)
 	if err != nil {
 		return err
 	}
-	if <-p.exited; p.err != nil {
+	if err := p.Wait(); err != nil {
 		return fmt.Errorf("programs cannot run in %s (%s); if it is mounted noexec, %s", in.root, tail(log.Name(), 1), cacheRemedy)
 	}
 	return nil

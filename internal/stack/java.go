@@ -4,11 +4,13 @@ import (
 	"context"
 	"strconv"
 	"strings"
+
+	"spillway/internal/sys/child"
 )
 
 // javaSpec returns the spec of a Java server with a maximum heap such as "256m". It uses IPv4, like
 // the rest of the stack, and writes no performance data file that other users could read.
-func (b *base) javaSpec(heap string, arguments ...string) childSpec {
+func (b *base) javaSpec(heap string, arguments ...string) child.Program {
 	return b.command(nil, append([]string{
 		b.programs["java"], "-Xmx" + heap, "-XX:+UseSerialGC", "-XX:-UsePerfData", "-Djava.net.preferIPv4Stack=true",
 		"-Djava.io.tmpdir=.", "-cp", b.programs[jarDirName(baseServiceName(b.service))] + "/*",
@@ -28,7 +30,7 @@ func (e *elasticMQ) prepare(ports []int) error {
 	return e.write("elasticmq.conf", config)
 }
 
-func (e *elasticMQ) spec() childSpec {
+func (e *elasticMQ) spec() child.Program {
 	// Only the C1 compiler: a run is over before the optimising one pays off.
 	spec := e.javaSpec("256m", "-XX:TieredStopAtLevel=1", "-Dconfig.file=elasticmq.conf", "org.elasticmq.server.Main")
 	spec.Env = append(spec.Env, "SQS_HOST=127.0.0.1", "SQS_PORT="+strconv.Itoa(e.ports[0]), "SQS_NAME="+e.data.id)

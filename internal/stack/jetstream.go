@@ -8,6 +8,8 @@ import (
 
 	"github.com/nats-io/nats.go"
 	streams "github.com/nats-io/nats.go/jetstream"
+
+	"spillway/internal/sys/child"
 )
 
 // jetstream is a NATS server with JetStream, standalone or a cluster node.
@@ -88,7 +90,7 @@ func (j *jetstream) cluster() string {
 
 func (j *jetstream) listen() string { return "127.0.0.1:" + strconv.Itoa(j.ports[0]) }
 
-func (j *jetstream) spec() childSpec {
+func (j *jetstream) spec() child.Program {
 	return j.command([]string{"GOMEMLIMIT=256MiB"}, j.programs["nats-server"], "--config", "nats.conf")
 }
 

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+
+	"spillway/internal/sys/child"
 )
 
 // kafka is one Kafka server, which is both broker and controller: a single one, or a node of a cluster.
@@ -117,9 +119,9 @@ share.coordinator.state.topic.min.isr=%[2]d
 }
 
 // setup formats the data directory, which Kafka does not do by itself.
-func (k *kafka) setup() (childSpec, bool) {
+func (k *kafka) setup() (child.Program, bool) {
 	if exists(k.data.path(k.name(), "data", "meta.properties")) {
-		return childSpec{}, false
+		return child.Program{}, false
 	}
 	return k.programSpec(quickCompiler, "kafka.tools.StorageTool", "format", "--cluster-id="+k.clusterID(), "--config=server.properties"), true
 }
@@ -133,7 +135,7 @@ func (k *kafka) clusterID() string {
 // short-lived process.
 const quickCompiler = "-XX:TieredStopAtLevel=1"
 
-func (k *kafka) spec() childSpec {
+func (k *kafka) spec() child.Program {
 	if len(k.controllerPorts) > 0 { // a cluster on one machine is for failovers, not for speed
 		return k.programSpec(quickCompiler, "kafka.Kafka", "server.properties")
 	}
@@ -141,7 +143,7 @@ func (k *kafka) spec() childSpec {
 }
 
 // programSpec returns the spec of a Kafka program, at log level INFO: by default it logs only errors.
-func (k *kafka) programSpec(program ...string) childSpec {
+func (k *kafka) programSpec(program ...string) child.Program {
 	return k.javaSpec("512m", append([]string{"-Dlog4j2.level=INFO"}, program...)...)
 }
 

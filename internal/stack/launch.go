@@ -2,11 +2,9 @@ package stack
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -14,62 +12,26 @@ import (
 	"spillway/internal/sys/child"
 )
 
-// process is a running server together with its keeper, the parent process that supervises it (see
-// RunChild).
+// process is a running server or helper program, with its descendants.
 type process struct {
-	cmd           *exec.Cmd
-	lifeline      *os.File      // write end of a pipe; closing it makes the keeper kill the server
-	stopRequested atomic.Bool   // the exit is expected
-	exited        chan struct{} // closed when the process is gone and reaped
-	err           error         // exit status; read only after exited is closed
+	*child.Tree
+
+	stopRequested atomic.Bool // the exit is expected
 }
 
-// launch starts this program as the keeper of a server, in its own session, so that Ctrl-C reaches
-// only spillway. Output goes to log. The keeper inherits lock and holds it open until it
-// exits.
-func launch(name string, spec childSpec, log, lock *os.File) (*process, error) {
-	executable, err := os.Executable()
+// launch starts a program under the servers' account. See child.StartServer.
+func launch(name string, program child.Program, log, lock *os.File) (*process, error) {
+	owner := serverAccount()
+	tree, err := child.StartServer(program, child.Server{Name: name, UID: owner.uid, GID: owner.gid}, log, lock)
 	if err != nil {
-		return nil, fmt.Errorf("find this executable: %w", err)
+		return nil, fmt.Errorf("start the keeper of %s: %w", name, err)
 	}
-	encoded, err := json.Marshal(spec)
-	if err != nil {
-		return nil, fmt.Errorf("encode the spec of %s: %w", name, err)
-	}
-	read, write, err := os.Pipe()
-	if err != nil {
-		return nil, fmt.Errorf("create the lifeline pipe for %s: %w", name, err)
-	}
-	defer read.Close()
-	cmd := &exec.Cmd{
-		Path:        executable,
-		Args:        []string{"keeper", name},
-		Env:         []string{childVariable + "=" + string(encoded)},
-		Stdout:      log,
-		Stderr:      log,
-		ExtraFiles:  []*os.File{read, lock},
-		SysProcAttr: &syscall.SysProcAttr{Setsid: true},
-	}
-	ended, err := child.Start(cmd)
-	if err != nil {
-		return nil, errors.Join(fmt.Errorf("start the keeper of %s: %w", name, err), write.Close())
-	}
-	p := &process{cmd: cmd, lifeline: write, exited: make(chan struct{})}
-	go p.wait(ended)
-	return p, nil
+	return &process{Tree: tree}, nil
 }
-
-func (p *process) wait(ended <-chan error) {
-	p.err = <-ended
-	_ = p.lifeline.Close() // the reader has exited
-	close(p.exited)
-}
-
-func (p *process) pid() int { return p.cmd.Process.Pid }
 
 func (p *process) alive() bool {
 	select {
-	case <-p.exited:
+	case <-p.Done():
 		return false
 	default:
 		return true
@@ -81,9 +43,26 @@ func (p *process) exitsWithin(ctx context.Context, d time.Duration) bool {
 	ctx, cancel := context.WithTimeout(ctx, d)
 	defer cancel()
 	select {
-	case <-p.exited:
+	case <-p.Done():
 		return true
 	case <-ctx.Done():
 		return false
 	}
+}
+
+// exitError describes how a process exited. As in a shell, signal n counts as status 128 + n.
+func exitError(p *process) error {
+	err := p.Wait()
+	exit, ok := errors.AsType[child.ExitError](err)
+	if err != nil && !ok {
+		return errors.Unwrap(err) // how the keeper itself exited
+	}
+	code := exit.ExitStatus()
+	if exit.Signaled() {
+		code = 128 + int(exit.Signal())
+	}
+	if code > 128 {
+		return fmt.Errorf("exit status %d (%v)", code, syscall.Signal(code-128))
+	}
+	return fmt.Errorf("exit status %d", code)
 }

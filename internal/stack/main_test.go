@@ -15,6 +15,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"spillway/internal/sys/child"
 	"spillway/internal/testutil/leaktest"
 )
 
@@ -27,8 +28,8 @@ const executableVariable = "SPILLWAY_TEST_EXECUTABLE"
 const atOnce = 4
 
 func TestMain(m *testing.M) {
-	if IsChild() { // of a server that tests start
-		os.Exit(RunChild())
+	if child.IsKeeper() { // of a server that tests start
+		os.Exit(child.RunKeeper(FreeSharedMemory))
 	}
 	if os.Getenv(machineVariable) != "" {
 		os.Exit(installMain())

@@ -12,6 +12,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"golang.org/x/sys/unix"
+
+	"spillway/internal/sys/child"
 )
 
 // postgres is one PostgreSQL server with default durability: fsync and synchronous_commit stay on,
@@ -49,9 +51,9 @@ exec nice "$@"`
 
 // setup creates the database cluster. It runs at low priority to leave the CPU to RabbitMQ, which
 // takes three times as long to start. The C locale keeps sorting independent of the machine.
-func (p *postgres) setup() (childSpec, bool) {
+func (p *postgres) setup() (child.Program, bool) {
 	if p.initialised() {
-		return childSpec{}, false
+		return child.Program{}, false
 	}
 	return p.command(cLocale, "/bin/sh", "-c", initdbScript, "sh", p.programs["initdb"],
 		"--pgdata=data",
@@ -64,7 +66,7 @@ func (p *postgres) setup() (childSpec, bool) {
 	), true
 }
 
-func (p *postgres) spec() childSpec {
+func (p *postgres) spec() child.Program {
 	return p.command(cLocale, append([]string{p.programs["postgres"],
 		"-D", p.data.path(PostgreSQL, "data"),
 		"-c", "listen_addresses=127.0.0.1",
@@ -118,10 +120,10 @@ func setStandby(ctx context.Context, uri, name string) error {
 	return err
 }
 
-// freeSharedMemory removes the System V shared memory that a killed PostgreSQL left behind. Every
+// FreeSharedMemory removes the System V shared memory that a killed PostgreSQL left behind. Every
 // keeper calls it in its server's directory; for other servers it does nothing. The seventh line of
 // PostgreSQL's lock file has the segment's key and id (pidfile.h).
-func freeSharedMemory() {
+func FreeSharedMemory() {
 	const lockFile = "data/postmaster.pid"
 	text, _ := os.ReadFile(lockFile) // a clean shutdown removes it
 	var key, id int

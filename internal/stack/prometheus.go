@@ -8,6 +8,8 @@ import (
 	"os"
 	"strconv"
 	"strings"
+
+	"spillway/internal/sys/child"
 )
 
 // prometheus is one Prometheus server that finds its targets in files.
@@ -71,7 +73,7 @@ func (p *prometheus) histograms() string {
 	}
 }
 
-func (p *prometheus) spec() childSpec {
+func (p *prometheus) spec() child.Program {
 	argv := []string{
 		p.programs["prometheus"],
 		"--config.file=prometheus.yml",

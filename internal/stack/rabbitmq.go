@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"spillway/internal/stack/debian"
+	"spillway/internal/sys/child"
 )
 
 // rabbitmq is one RabbitMQ node, 3.10 or later, that no other machine can reach.
@@ -103,7 +104,9 @@ func (r *rabbitmq) settings() string {
 		r.ports[rabbitManagement], r.ports[rabbitPrometheus])
 }
 
-func (r *rabbitmq) spec() childSpec { return r.command(r.environment(), r.programs["rabbitmq-server"]) }
+func (r *rabbitmq) spec() child.Program {
+	return r.command(r.environment(), r.programs["rabbitmq-server"])
+}
 
 // evalScript is a shell script that evaluates the Erlang expressions in $1 on a node. It prefers
 // erl_call, which takes milliseconds but exits with 0 whatever the result, so the script checks the
@@ -117,7 +120,7 @@ case $answer in "{ok,"*) ;; *) exit 1 ;; esac`
 
 // eval returns a command that runs evalScript in the server's own environment, which gives it the
 // node's name and cookie.
-func (r *rabbitmq) eval(expressions string) (childSpec, bool) {
+func (r *rabbitmq) eval(expressions string) (child.Program, bool) {
 	tool := filepath.Join(filepath.Dir(r.programs["rabbitmq-server"]), rabbitTool)
 	return r.command(r.environment(), "/bin/sh", "-c", evalScript, "sh", expressions, tool), true
 }

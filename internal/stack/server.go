@@ -5,6 +5,8 @@ import (
 	"os"
 	"path/filepath"
 	"syscall"
+
+	"spillway/internal/sys/child"
 )
 
 // server describes how to set up, start and verify one kind of server. It holds no process.
@@ -16,12 +18,12 @@ type server interface {
 	portCount() int
 	// setup returns a command to run to completion before the first start, or false if none is
 	// needed.
-	setup() (childSpec, bool)
-	// spec returns the server's command, which its keeper (see RunChild) starts.
-	spec() childSpec
+	setup() (child.Program, bool)
+	// spec returns the server's command.
+	spec() child.Program
 	// eval returns a command that evaluates Erlang expressions on the running server, or false if
 	// the server does not support that.
-	eval(expressions string) (childSpec, bool)
+	eval(expressions string) (child.Program, bool)
 	// stopSignal returns the signal for a graceful shutdown.
 	stopSignal() syscall.Signal
 	// verify checks that the responses come from this server, not from another one that took its
@@ -62,18 +64,18 @@ type base struct {
 	password string // empty if the server has no authentication
 }
 
-func (b *base) name() string             { return b.service }
-func (*base) portCount() int             { return 1 }
-func (*base) setup() (childSpec, bool)   { return childSpec{}, false }
-func (*base) stopSignal() syscall.Signal { return syscall.SIGTERM }
-func (b *base) addresses(a *Addresses)   { a.add(b.service, b.password, b.ports...) }
+func (b *base) name() string               { return b.service }
+func (*base) portCount() int               { return 1 }
+func (*base) setup() (child.Program, bool) { return child.Program{}, false }
+func (*base) stopSignal() syscall.Signal   { return syscall.SIGTERM }
+func (b *base) addresses(a *Addresses)     { a.add(b.service, b.password, b.ports...) }
 
 // verify does nothing by default. A server with a password is verified by the login, which no
 // other server would accept.
 func (*base) verify(context.Context) error { return nil }
 
 // eval is the default for servers that do not run on Erlang.
-func (*base) eval(string) (childSpec, bool) { return childSpec{}, false }
+func (*base) eval(string) (child.Program, bool) { return child.Program{}, false }
 
 // write creates a file in the server's directory.
 func (b *base) write(name, content string) error { return b.data.write(content, b.service, name) }
@@ -81,16 +83,14 @@ func (b *base) write(name, content string) error { return b.data.write(content, 
 // command returns the spec of a program that runs in the server's directory. Configuration files
 // name other files relative to that directory, so that no character of the cache's path needs
 // quoting. Erlang's directory is added to PATH, where its programs look for each other.
-func (b *base) command(env []string, argv ...string) childSpec {
+func (b *base) command(env []string, argv ...string) child.Program {
 	dir, path := b.data.path(b.service), os.Getenv("PATH")+":/usr/bin:/bin"
 	if erl := b.programs["erl"]; erl != "" {
 		path = filepath.Dir(erl) + ":" + path
 	}
-	return childSpec{
+	return child.Program{
 		Dir:  dir,
-		Argv: argv,
+		Args: argv,
 		Env:  append([]string{"PATH=" + path, "LANG=C.UTF-8", "TZ=UTC", "HOME=" + dir, "TMPDIR=" + dir}, env...),
-		UID:  b.data.owner.uid,
-		GID:  b.data.owner.gid,
 	}
 }

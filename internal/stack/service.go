@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"slices"
 	"sync"
 	"syscall"
@@ -90,8 +89,7 @@ func (s *service) startAndWait(ctx context.Context) error {
 	s.mu.Unlock()
 	version, err := s.waitReady(ctx, p)
 	if err != nil {
-		// Kill the server: a keeper (see RunChild) that has only just started could miss a graceful
-		// stop signal.
+		// Kill the server: one that has only just started could miss a graceful stop signal.
 		return s.withLogTail(errors.Join(err, s.kill(p)))
 	}
 	s.mu.Lock()
@@ -103,13 +101,13 @@ func (s *service) startAndWait(ctx context.Context) error {
 
 // watch waits for a ready server to exit, and reports the exit if it was unexpected.
 func (s *service) watch(p *process) {
-	<-p.exited
+	<-p.Done()
 	if !p.stopRequested.Load() {
 		s.onExit(Exit{Service: s.server.name(), Err: exitError(p)})
 	}
 }
 
-func (s *service) launch(spec childSpec) (*process, error) {
+func (s *service) launch(spec child.Program) (*process, error) {
 	log, err := os.OpenFile(s.logPath(), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
 	if err != nil {
 		return nil, fmt.Errorf("open the log of %s: %w", s.server.name(), err)
@@ -122,14 +120,14 @@ func (s *service) logPath() string { return s.data.path(s.server.name() + ".log"
 
 // runToEnd runs a helper program to completion. If the program fails, the returned error wraps
 // errFailed.
-func (s *service) runToEnd(ctx context.Context, spec childSpec, errFailed error) error {
+func (s *service) runToEnd(ctx context.Context, spec child.Program, errFailed error) error {
 	p, err := s.launch(spec)
 	if err != nil {
 		return err
 	}
 	select {
-	case <-p.exited:
-		if p.err != nil {
+	case <-p.Done():
+		if err := p.Wait(); err != nil {
 			return fmt.Errorf("%w: %w", errFailed, exitError(p))
 		}
 		return nil
@@ -155,28 +153,12 @@ func (s *service) waitReady(ctx context.Context, p *process) (string, error) {
 			return version, nil
 		}
 		select {
-		case <-p.exited:
+		case <-p.Done():
 			return "", fmt.Errorf("%w: it exited (%w)", ErrNotReady, exitError(p))
 		case <-ctx.Done():
 			return "", fmt.Errorf("%w within %v: %w; last error: %w", ErrNotReady, s.readyTimeout, context.Cause(ctx), err)
 		case <-tick:
 		}
-	}
-}
-
-var errExitedCleanly = errors.New("exit status 0")
-
-// exitError describes how a process exited. A keeper reports a server killed by signal n as code
-// 128 + n.
-func exitError(p *process) error {
-	var exit *exec.ExitError
-	switch {
-	case p.err == nil:
-		return errExitedCleanly
-	case errors.As(p.err, &exit) && exit.ExitCode() > 128:
-		return fmt.Errorf("%w (%v)", p.err, syscall.Signal(exit.ExitCode()-128))
-	default:
-		return p.err
 	}
 }
 
@@ -222,7 +204,7 @@ func (s *service) releasePorts() { s.ports.release() }
 // shutDown requests a graceful shutdown, and kills the server after stopGrace or when ctx ends.
 func (s *service) shutDown(ctx context.Context, p *process) error {
 	p.stopRequested.Store(true)
-	_ = p.cmd.Process.Signal(s.server.stopSignal()) // the keeper may have exited already
+	_ = p.Signal(s.server.stopSignal()) // the keeper may have exited already
 	if p.exitsWithin(ctx, stopGrace) {
 		return nil
 	}
@@ -234,7 +216,7 @@ var errUnkillable = errors.New("still running after SIGKILL")
 // kill makes the keeper kill every process of the server, and waits until they have exited.
 func (s *service) kill(p *process) error {
 	p.stopRequested.Store(true)
-	_ = p.lifeline.Close() // the pipe may be closed already
+	p.Kill()
 	if p.exitsWithin(context.Background(), killGrace) {
 		return nil
 	}
@@ -251,15 +233,15 @@ func (s *service) signal(sig syscall.Signal) error {
 	case syscall.SIGKILL:
 		return s.kill(p)
 	case syscall.SIGSTOP:
-		return child.FreezeDescendants(p.pid())
+		return child.FreezeDescendants(p.PID())
 	case syscall.SIGCONT:
-		child.SignalDescendants(p.pid(), sig)
+		child.SignalDescendants(p.PID(), sig)
 		return nil
 	default:
 		if endsServer(sig) {
 			p.stopRequested.Store(true)
 		}
-		return p.cmd.Process.Signal(sig)
+		return p.Signal(sig)
 	}
 }
 
@@ -276,7 +258,7 @@ func (s *service) runningProcess() *process {
 func (s *service) status() Status {
 	st := Status{Service: s.server.name()}
 	if p := s.runningProcess(); p != nil {
-		st.Running, st.PID = true, p.pid()
+		st.Running, st.PID = true, p.PID()
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -153,13 +153,56 @@ func TestKeeper_killsOrphans(t *testing.T) {
 	t.Parallel()
 	log := must.Get(os.Create(filepath.Join(t.TempDir(), "log")))(t)
 	defer log.Close()
-	owner := serverAccount()
-	spec := childSpec{Dir: "/", Argv: []string{"/bin/sh", "-c", "setsid sleep 1000 & echo $!; exit 3"}, UID: owner.uid, GID: owner.gid}
+	spec := child.Program{Dir: "/", Args: []string{"/bin/sh", "-c", "setsid sleep 1000 & echo $!; exit 3"}}
 	p := must.Get(launch("test", spec, log, log))(t)
-	<-p.exited
+	<-p.Done()
 	if daemon := tail(log.Name(), 1); exitError(p).Error() != "exit status 3" || exists("/proc/"+daemon) {
 		t.Errorf("the keeper ends with %v, and process %s is there: %v; want exit status 3, and no process", exitError(p), daemon, exists("/proc/"+daemon))
 	}
+}
+
+func TestLaunch_reportsHowItEnded(t *testing.T) {
+	t.Parallel()
+	for name, row := range map[string]struct {
+		args          []string
+		want, wantLog string
+	}{
+		"success":            {[]string{"/bin/sh", "-c", "umask"}, "exit status 0", "0077\n"},
+		"a signal":           {[]string{"/bin/sh", "-c", "kill -9 $$"}, "exit status 137 (killed)", ""},
+		"a wrapper's status": {[]string{"/bin/sh", "-c", "exit 143"}, "exit status 143 (terminated)", ""},
+		"a killed keeper":    {[]string{"/bin/sh", "-c", "kill -9 $PPID"}, "signal: killed", ""},
+		"no environment":     {[]string{"/usr/bin/env"}, "exit status 0", ""},
+		"a missing program":  {[]string{"/missing"}, "exit status 70", "spillway stack: start /missing: no such file or directory\n"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			log := must.Get(os.Create(filepath.Join(t.TempDir(), "log")))(t)
+			defer log.Close()
+			got := exitError(must.Get(launch("test", child.Program{Dir: "/", Args: row.args}, log, log))(t))
+			gotLog := string(must.Get(os.ReadFile(log.Name()))(t))
+			if got.Error() != row.want || gotLog != row.wantLog {
+				t.Errorf("got %q with log %q, want %q with log %q", got, gotLog, row.want, row.wantLog)
+			}
+		})
+	}
+}
+
+func TestLaunch_holdsLockUntilExit(t *testing.T) {
+	t.Parallel()
+	path := filepath.Join(t.TempDir(), "lock")
+	lock := must.Get(tryLock(path))(t)
+	p := must.Get(launch("test", child.Program{Dir: "/", Args: []string{"/bin/sleep", "1000"}}, os.Stderr, lock))(t)
+	must.Do(t, lock.Close())
+	free := func() bool {
+		other, err := tryLock(path)
+		return err == nil && other.Close() == nil
+	}
+	if free() {
+		t.Error("the lock is free while the server runs")
+	}
+	p.Kill()
+	<-p.Done()
+	eventually(t, free)
 }
 
 func TestDetach_lifecycle(t *testing.T) {

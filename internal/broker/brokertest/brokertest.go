@@ -26,7 +26,7 @@ import (
 )
 
 // Subject is a driver under test. The test binary also acts as the keeper (the supervising process)
-// of the servers that the suite disrupts, so its TestMain must start with stack.IsChild, as
+// of the servers that the suite disrupts, so its TestMain must start with child.IsKeeper, as
 // cmd/spillway does.
 type Subject struct {
 	Broker  string // the broker's name in columns.go

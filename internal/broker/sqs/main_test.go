@@ -5,12 +5,13 @@ import (
 	"testing"
 
 	"spillway/internal/stack"
+	"spillway/internal/sys/child"
 	"spillway/internal/testutil/leaktest"
 )
 
 func TestMain(m *testing.M) {
-	if stack.IsChild() { // helper process of a server that a test started
-		os.Exit(stack.RunChild())
+	if child.IsKeeper() { // helper process of a server that a test started
+		os.Exit(child.RunKeeper(stack.FreeSharedMemory))
 	}
 	leaktest.Main(m)
 }

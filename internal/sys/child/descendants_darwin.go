@@ -6,9 +6,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// AdoptOrphans does nothing: macOS has neither subreapers nor a parent-death signal. An orphan is
+// adoptOrphans does nothing: macOS has neither subreapers nor a parent-death signal. An orphan is
 // found only while it stays in its process group.
-func AdoptOrphans() *syscall.SysProcAttr { return &syscall.SysProcAttr{} }
+func adoptOrphans() *syscall.SysProcAttr { return &syscall.SysProcAttr{} }
 
 // children includes the orphans in the process group that pid leads.
 func children(pid int) (all []int) {

@@ -12,12 +12,12 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// AdoptOrphans makes this process the parent of orphaned descendants, and returns the attributes
+// adoptOrphans makes this process the parent of orphaned descendants, and returns the attributes
 // that make a child die with this process. It also renames this process to "keeper", so that
 // `killall -9 spillway` spares the process that cleans up.
-func AdoptOrphans() *syscall.SysProcAttr {
-	_ = unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)  // every kernel since 3.4 has it
-	_ = os.WriteFile("/proc/self/comm", []byte("keeper"), 0) // the keeper also works if the rename fails
+func adoptOrphans() *syscall.SysProcAttr {
+	_ = unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)    // every kernel since 3.4 has it
+	_ = os.WriteFile("/proc/self/comm", []byte(keeperRole), 0) // the keeper also works if the rename fails
 	return &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 }
 

@@ -4,8 +4,8 @@ package child
 
 import "syscall"
 
-// AdoptOrphans does nothing. Only the library packages build here, and they use process groups.
-func AdoptOrphans() *syscall.SysProcAttr { return &syscall.SysProcAttr{} }
+// adoptOrphans does nothing. Only the library packages build here, and they use process groups.
+func adoptOrphans() *syscall.SysProcAttr { return &syscall.SysProcAttr{} }
 
 func children(int) []int { return nil }
 

@@ -3,6 +3,7 @@ package child
 import (
 	"encoding/gob"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"os/signal"
@@ -15,51 +16,84 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// keeperRole is also the name in process listings.
 const keeperRole Role = "keeper"
 
-// A Tree's keeper reads a Program from its lifeline, a pipe whose write end only spillway holds. It
-// reports the errno of the start, and later the wait status.
-const lifelineFD, reportFD = 3, 4
+// A keeper reads a request from its lifeline, whose write end only spillway holds. It
+// reports the errno of the start, and later the wait status. That of a server also inherits a lock.
+const lifelineFD, reportFD, lockFD = 3, 4, 5
+
+// request tells a keeper what to run.
+type request struct {
+	Program Program
+	Server  *Server // nil unless it comes from StartServer
+}
 
 // IsKeeper reports whether this process was started as the keeper of a Tree.
 func IsKeeper() bool { return keeperRole.IsCurrent() }
 
-// RunKeeper is the main function of a Tree's keeper, and returns its exit code.
-func RunKeeper() int {
+// RunKeeper is the main function of a Tree's keeper, and returns its exit code. If the
+// program is a server, it calls afterServer in the server's directory once every process is gone.
+func RunKeeper(afterServer func()) int {
 	runtime.LockOSThread() // Linux sends the parent-death signal when the thread that started the program exits
 	syscall.CloseOnExec(lifelineFD)
 	syscall.CloseOnExec(reportFD)
 	lifeline, report := os.NewFile(lifelineFD, "lifeline"), gob.NewEncoder(os.NewFile(reportFD, "report"))
-	var program Program
-	if gob.NewDecoder(lifeline).Decode(&program) != nil {
+	var r request
+	err := gob.NewDecoder(lifeline).Decode(&r)
+	if err != nil {
 		return 1
 	}
-	signals := make(chan os.Signal, 1)
-	signal.Notify(signals, syscall.SIGTERM)
-	attributes := AdoptOrphans()
-	attributes.Setpgid = true
-	pid, err := syscall.ForkExec(program.Path, program.Args, &syscall.ProcAttr{Dir: program.Dir, Env: program.Env, Files: []uintptr{0, 1, 2}, Sys: attributes})
+	attributes := adoptOrphans()
+	var pid int
+	var terminating atomic.Bool
+	if r.Server == nil {
+		pid, err = r.Program.start(attributes, &terminating)
+	} else {
+		pid, err = r.Server.start(r.Program, attributes)
+		if err != nil {
+			fmt.Fprintf(os.Stderr, "spillway stack: %v\n", err)
+			return exitNotStarted
+		}
+		defer afterServer()
+	}
 	errno, _ := errors.AsType[syscall.Errno](err)
 	_ = report.Encode(errno) // if spillway has died, the lifeline is closed too
 	if err != nil {
 		return 1
 	}
-	var terminating atomic.Bool
+	// A wrapper that dies of SIGTERM must not cut short the shutdown of the program behind it.
+	spare := func(status syscall.WaitStatus) bool {
+		return terminating.Load() || r.Program.MayDaemonize && status == 0
+	}
+	_ = report.Encode(reap(pid, lifeline, spare))
+	return 0
+}
+
+// start runs in the keeper, and starts the program in a new process group. The first SIGTERM
+// sets terminating, and goes to every descendant.
+func (p Program) start(attributes *syscall.SysProcAttr, terminating *atomic.Bool) (pid int, err error) {
+	signals := make(chan os.Signal, 1)
+	signal.Notify(signals, syscall.SIGTERM)
+	attributes.Setpgid = true
+	pid, err = p.forkExec(attributes)
 	go func() {
 		<-signals
 		terminating.Store(true)
 		terminateDescendants()
 	}()
-	// A wrapper that dies of SIGTERM must not cut short the shutdown of the program behind it.
-	_ = report.Encode(Keep(pid, lifeline, func(status syscall.WaitStatus) bool { return terminating.Load() || program.MayDaemonize && status == 0 }))
-	return 0
+	return pid, err
 }
 
-// Keep is the main loop of a keeper, a process that has called AdoptOrphans and started first as
+func (p Program) forkExec(attributes *syscall.SysProcAttr) (pid int, err error) {
+	return syscall.ForkExec(p.Path, p.Args, &syscall.ProcAttr{Dir: p.Dir, Env: p.Env, Files: []uintptr{0, 1, 2}, Sys: attributes})
+}
+
+// reap is the main loop of a keeper, which has called adoptOrphans and started first as
 // the leader of a process group. It returns when no descendant is left. It kills them all when the
 // lifeline closes, or when first exits and spare returns false. The status is that of first, or
 // that of the last process if first succeeded and the others were spared.
-func Keep(first int, lifeline io.Reader, spare func(syscall.WaitStatus) bool) (result syscall.WaitStatus) {
+func reap(first int, lifeline io.Reader, spare func(syscall.WaitStatus) bool) (result syscall.WaitStatus) {
 	killAll := func() {
 		for tick := time.Tick(10 * statePoll); ; <-tick { // until the keeper exits, since a listing may miss a new process
 			killDescendants(os.Getpid())

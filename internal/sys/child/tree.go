@@ -50,6 +50,12 @@ func StartTree(program Program, output io.Writer) (*Tree, error) {
 	if err != nil {
 		return nil, err
 	}
+	cmd.Args = []string{string(keeperRole)}
+	return startKeeper(cmd, request{Program: program}, output)
+}
+
+// startKeeper starts cmd, sends it the request, and waits until it has tried to start the program.
+func startKeeper(cmd *exec.Cmd, r request, output io.Writer) (*Tree, error) {
 	lifelineEnd, lifeline, err := os.Pipe()
 	if err != nil {
 		return nil, err
@@ -58,7 +64,7 @@ func StartTree(program Program, output io.Writer) (*Tree, error) {
 	if err != nil {
 		return nil, errors.Join(err, lifelineEnd.Close(), lifeline.Close())
 	}
-	cmd.Args, cmd.ExtraFiles = []string{"keeper"}, []*os.File{lifelineEnd, reportsEnd}
+	cmd.ExtraFiles = append([]*os.File{lifelineEnd, reportsEnd}, cmd.ExtraFiles...)
 	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = output, output, outputDelay
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // no signal for this process or its group may reach the keeper
 	err = cmd.Start()
@@ -68,7 +74,7 @@ func StartTree(program Program, output io.Writer) (*Tree, error) {
 	}
 	t, decoder := &Tree{keeper: cmd.Process, lifeline: lifeline, gone: make(chan struct{})}, gob.NewDecoder(reports)
 	var errno syscall.Errno
-	if err = errors.Join(gob.NewEncoder(lifeline).Encode(program), decoder.Decode(&errno)); errno != 0 {
+	if err = errors.Join(gob.NewEncoder(lifeline).Encode(r), decoder.Decode(&errno)); errno != 0 {
 		err = errno
 	}
 	go func() {
@@ -76,28 +82,45 @@ func StartTree(program Program, output io.Writer) (*Tree, error) {
 		_, _ = lifeline.Close(), reports.Close() // their other ends are closed
 		close(t.gone)
 	}()
-	if err != nil {
+	if err != nil && r.Server == nil { // Wait reports the failure of a server
 		t.Kill()
 		<-t.gone
-		return nil, fmt.Errorf("exec %s: %w", path, err)
+		return nil, fmt.Errorf("exec %s: %w", r.Program.Path, err)
 	}
 	return t, nil
 }
 
-// exitError words the status that a keeper has reported as package exec does.
+// ExitError is the wait status of a program that has failed.
+type ExitError struct{ syscall.WaitStatus }
+
+// Error words the status as package exec does.
+func (e ExitError) Error() string {
+	if e.Signaled() {
+		return fmt.Sprintf("signal: %v", e.Signal())
+	}
+	return fmt.Sprintf("exit status %d", e.ExitStatus())
+}
+
+// exitError reads the last report of a keeper that has exited.
 func exitError(keeperErr error, reports *gob.Decoder) error {
 	var status syscall.WaitStatus
-	switch err := reports.Decode(&status); {
-	case err != nil:
+	if err := reports.Decode(&status); err != nil {
 		return fmt.Errorf("its keeper process failed: %w", cmp.Or(keeperErr, err))
-	case status.Signaled():
-		return fmt.Errorf("signal: %v", status.Signal())
-	case status.ExitStatus() != 0:
-		return fmt.Errorf("exit status %d", status.ExitStatus())
-	default:
-		return nil
 	}
+	if status != 0 {
+		return ExitError{status}
+	}
+	return nil
 }
+
+// PID returns the process id of the keeper.
+func (t *Tree) PID() int { return t.keeper.Pid }
+
+// Done returns a channel that is closed when every process is gone.
+func (t *Tree) Done() <-chan struct{} { return t.gone }
+
+// Signal sends a signal to the keeper. That of a server forwards it to the first process.
+func (t *Tree) Signal(signal syscall.Signal) error { return t.keeper.Signal(signal) }
 
 // Wait waits until every process is gone. It returns nil if the program exited with status 0.
 func (t *Tree) Wait() error {

@@ -18,8 +18,8 @@ import (
 func main() {
 	// The binary re-executes itself in several child roles. The environment selects the role, so no
 	// command-line argument can.
-	if child.IsKeeper() { // the parent of a server, or of the user's service or setup command
-		os.Exit(child.RunKeeper(stack.FreeSharedMemory))
+	if child.IsSupervisor() { // the parent of a server, or of the user's service or setup command
+		os.Exit(child.RunSupervisor(stack.FreeSharedMemory))
 	}
 	if workergroup.IsChild() { // runs workers for the parent
 		os.Exit(workergroup.RunChild())

@@ -9,8 +9,8 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	if child.IsKeeper() { // the watchdog of a server that doctor starts
-		os.Exit(child.RunKeeper(stack.FreeSharedMemory))
+	if child.IsSupervisor() { // the watchdog of a server that doctor starts
+		os.Exit(child.RunSupervisor(stack.FreeSharedMemory))
 	}
 	os.Exit(m.Run())
 }

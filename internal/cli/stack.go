@@ -231,7 +231,7 @@ func (a *app) stackDetach(ctx context.Context, f stackFlags) error {
 func (a *app) stackSupervise(ctx context.Context, f stackFlags) error {
 	o := stack.SuperviseOptions{Stack: f.stack, TTL: f.ttl, Socket: f.socket}
 	if f.lifeline {
-		o.Lifeline = os.Stdin
+		o.ParentPipe = os.Stdin
 	}
 	ready := false
 	o.Ready = func(s stack.State) {

@@ -46,7 +46,7 @@ func (c *cluster) discovery() string {
 
 // epmd is the Erlang port mapper, the name server of RabbitMQ's nodes. It keeps running while nodes
 // restart. The stack starts it explicitly, because Erlang would start it as a daemon, which a
-// keeper (see child.Tree) could not kill on macOS.
+// supervisor (see child.Tree) could not kill on macOS.
 type epmd struct{ base }
 
 func (*epmd) addresses(*Addresses) {}

@@ -208,7 +208,7 @@ type Control interface {
 type Status struct {
 	Service string `json:"service"`
 	Running bool   `json:"running"`
-	PID     int    `json:"pid,omitempty"` // process id of the server's keeper (see child.Tree); 0 when stopped, and for containers
+	PID     int    `json:"pid,omitempty"` // process id of the server's supervisor (see child.Tree); 0 when stopped, and for containers
 	Version string `json:"version,omitempty"`
 }
 

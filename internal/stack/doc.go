@@ -18,11 +18,12 @@
 //
 // # Process supervision
 //
-// Each server is the child of a keeper: this same binary, re-executed (child.Tree). The keeper drops
-// root privileges, starts the server, forwards signals and reaps children. When the server exits,
-// or a pipe that only spillway holds open is closed, it kills all its descendants. So it cleans up
-// after kill -9 too. A process group is not enough, since PostgreSQL's processes leave it, and
-// namespaces and cgroups need privileges that containers lack.
+// Each server is the child of its own supervisor: this same binary, re-executed (child.StartServer).
+// It drops root privileges, starts the server, forwards signals and reaps children. When the server
+// exits, or the parent pipe that only spillway holds open is closed, it kills all its descendants.
+// So it cleans up after kill -9 too. A process group is not enough, since PostgreSQL's processes
+// leave it, and namespaces and cgroups need privileges that containers lack. The supervisor of a
+// whole stack (Supervise) is their parent, and serves the control socket.
 //
 // Containers belong to the engine and outlive a killed spillway. Each project has a lock file that
 // only its spillway holds; once it is free, the next start or `spillway stack down` removes the
@@ -31,8 +32,8 @@
 // # Invariants
 //
 //   - A stack's data is in one directory under WorkDir, next to a lock file that spillway and every
-//     keeper hold. An unlocked file therefore means that nothing of that stack is running, and only
-//     such leftovers are removed.
+//     server's supervisor hold. An unlocked file therefore means that nothing of that stack is
+//     running, and only such leftovers are removed.
 //   - Ports are below the kernel's ephemeral range. Otherwise a client that dials a stopped server
 //     could get the server's port as its source port, and connect to itself.
 //   - A stop requested through Control is not an Exit; every other exit of a ready server is.

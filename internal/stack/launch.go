@@ -24,7 +24,7 @@ func launch(name string, program child.Program, log, lock *os.File) (*process, e
 	owner := serverAccount()
 	tree, err := child.StartServer(program, child.Server{Name: name, UID: owner.uid, GID: owner.gid}, log, lock)
 	if err != nil {
-		return nil, fmt.Errorf("start the keeper of %s: %w", name, err)
+		return nil, fmt.Errorf("start the supervisor of %s: %w", name, err)
 	}
 	return &process{Tree: tree}, nil
 }
@@ -55,7 +55,7 @@ func exitError(p *process) error {
 	err := p.Wait()
 	exit, ok := errors.AsType[child.ExitError](err)
 	if err != nil && !ok {
-		return errors.Unwrap(err) // how the keeper itself exited
+		return errors.Unwrap(err) // how the supervisor itself exited
 	}
 	code := exit.ExitStatus()
 	if exit.Signaled() {

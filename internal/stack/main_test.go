@@ -28,8 +28,8 @@ const executableVariable = "SPILLWAY_TEST_EXECUTABLE"
 const atOnce = 4
 
 func TestMain(m *testing.M) {
-	if child.IsKeeper() { // of a server that tests start
-		os.Exit(child.RunKeeper(FreeSharedMemory))
+	if child.IsSupervisor() { // of a server that tests start
+		os.Exit(child.RunSupervisor(FreeSharedMemory))
 	}
 	if os.Getenv(machineVariable) != "" {
 		os.Exit(installMain())

@@ -121,8 +121,8 @@ func setStandby(ctx context.Context, uri, name string) error {
 }
 
 // FreeSharedMemory removes the System V shared memory that a killed PostgreSQL left behind. Every
-// keeper calls it in its server's directory; for other servers it does nothing. The seventh line of
-// PostgreSQL's lock file has the segment's key and id (pidfile.h).
+// server's supervisor calls it in the server's directory; for other servers it does nothing. The
+// seventh line of PostgreSQL's lock file has the segment's key and id (pidfile.h).
 func FreeSharedMemory() {
 	const lockFile = "data/postmaster.pid"
 	text, _ := os.ReadFile(lockFile) // a clean shutdown removes it

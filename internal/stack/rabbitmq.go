@@ -146,7 +146,7 @@ func (r *rabbitmq) environment() []string {
 		"RABBITMQ_LOG_BASE=" + r.file("log"),
 		"RABBITMQ_LOGS=-",
 		"RABBITMQ_PID_FILE=" + r.file("pid"),
-		"RUNNING_UNDER_SYSTEMD=true", // rabbitmq-server then execs Erlang, making it the keeper's child
+		"RUNNING_UNDER_SYSTEMD=true", // rabbitmq-server then execs Erlang, making it the supervisor's child
 	}, r.layoutEnv...)
 }
 

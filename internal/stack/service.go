@@ -204,7 +204,7 @@ func (s *service) releasePorts() { s.ports.release() }
 // shutDown requests a graceful shutdown, and kills the server after stopGrace or when ctx ends.
 func (s *service) shutDown(ctx context.Context, p *process) error {
 	p.stopRequested.Store(true)
-	_ = p.Signal(s.server.stopSignal()) // the keeper may have exited already
+	_ = p.Signal(s.server.stopSignal()) // the supervisor may have exited already
 	if p.exitsWithin(ctx, stopGrace) {
 		return nil
 	}
@@ -213,7 +213,7 @@ func (s *service) shutDown(ctx context.Context, p *process) error {
 
 var errUnkillable = errors.New("still running after SIGKILL")
 
-// kill makes the keeper kill every process of the server, and waits until they have exited.
+// kill makes the supervisor kill every process of the server, and waits until they have exited.
 func (s *service) kill(p *process) error {
 	p.stopRequested.Store(true)
 	p.Kill()

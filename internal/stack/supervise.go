@@ -29,11 +29,11 @@ type State struct {
 // SuperviseOptions configure a supervisor. With the zero value it uses the default socket and runs
 // until it is asked to stop.
 type SuperviseOptions struct {
-	Stack    Options
-	TTL      time.Duration // time to live, after which the stack stops; 0 means no limit
-	Socket   string        // control socket; empty means the one that Attach uses
-	Lifeline io.Reader     // the stack stops when this reaches EOF; may be nil. If it stops for another reason, the read stays blocked
-	Ready    func(State)   // called once when all services are ready; may be nil
+	Stack      Options
+	TTL        time.Duration // time to live, after which the stack stops; 0 means no limit
+	Socket     string        // control socket; empty means the one that Attach uses
+	ParentPipe io.Reader     // the stack stops when this reaches EOF; may be nil. If it stops for another reason, the read stays blocked
+	Ready      func(State)   // called once when all services are ready; may be nil
 }
 
 const (
@@ -63,7 +63,7 @@ type managed interface {
 }
 
 // Supervise starts a stack and serves its control socket until ctx ends, the TTL expires, the
-// lifeline closes or a client requests a shutdown. ErrAlreadyUp means that another supervisor has
+// parent pipe closes or a client requests a shutdown. ErrAlreadyUp means that another supervisor has
 // the socket.
 func Supervise(ctx context.Context, o SuperviseOptions) error {
 	if err := o.Stack.CheckRoot(); err != nil {
@@ -179,7 +179,7 @@ func (s *supervisor) serve(ctx context.Context, socket string, o SuperviseOption
 	select {
 	case <-ctx.Done():
 	case <-expired:
-	case <-onEOF(o.Lifeline):
+	case <-onEOF(o.ParentPipe):
 	case <-s.shutdownRequested:
 	case err := <-failed:
 		return fmt.Errorf("control socket: %w", err)
@@ -222,13 +222,13 @@ func removeSocket(socket string) error {
 }
 
 // onEOF returns a channel that is closed when the reader ends, or nil for a nil reader.
-func onEOF(lifeline io.Reader) <-chan struct{} {
-	if lifeline == nil {
+func onEOF(parentPipe io.Reader) <-chan struct{} {
+	if parentPipe == nil {
 		return nil
 	}
 	gone := make(chan struct{})
 	go func() {
-		_, _ = io.Copy(io.Discard, lifeline) // an error counts as EOF
+		_, _ = io.Copy(io.Discard, parentPipe) // an error counts as EOF
 		close(gone)
 	}()
 	return gone

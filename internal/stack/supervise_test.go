@@ -102,15 +102,15 @@ func allGone(pids []int) func() bool {
 	}
 }
 
-// TestKeeper_cleansUpAfterKill freezes the servers first, so that none of their processes can exit
+// TestSupervisor_cleansUpAfterKill freezes the servers first, so that none of their processes can exit
 // by itself.
-func TestKeeper_cleansUpAfterKill(t *testing.T) {
+func TestSupervisor_cleansUpAfterKill(t *testing.T) {
 	t.Parallel()
 	s := newShell(t)
 	s.cache = filepath.Join(s.cache, "o'a $b é") // the servers must start there
 	cmd, state := s.hold(nil)
 	pids := child.Descendants(cmd.Process.Pid)
-	if len(pids) < 10 { // four keepers, four servers, and PostgreSQL's and Erlang's children
+	if len(pids) < 10 { // four supervisors, four servers, and PostgreSQL's and Erlang's children
 		t.Fatalf("the stack has processes %v only", pids)
 	}
 	data := filepath.Dir(state.Addresses.TargetsDir)
@@ -127,7 +127,7 @@ func TestKeeper_cleansUpAfterKill(t *testing.T) {
 	if out, code := s.run("status"); code != 6 {
 		t.Errorf("status after the kill: exit %d, %q; want 6", code, out)
 	}
-	eventually(t, func() bool { // the last thread of a keeper may still hold the lock
+	eventually(t, func() bool { // the last thread of a supervisor may still hold the lock
 		must.Do(t, must.Get(openData(t.Context(), filepath.Dir(data), randomHex(4)))(t).remove()) // as the next start does
 		return !exists(data)
 	})
@@ -148,8 +148,8 @@ func sharedMemoryOf(t *testing.T, data string) func() bool {
 	return there
 }
 
-// TestKeeper_killsOrphans has a server that starts a daemon and exits.
-func TestKeeper_killsOrphans(t *testing.T) {
+// TestSupervisor_killsOrphans has a server that starts a daemon and exits.
+func TestSupervisor_killsOrphans(t *testing.T) {
 	t.Parallel()
 	log := must.Get(os.Create(filepath.Join(t.TempDir(), "log")))(t)
 	defer log.Close()
@@ -157,7 +157,7 @@ func TestKeeper_killsOrphans(t *testing.T) {
 	p := must.Get(launch("test", spec, log, log))(t)
 	<-p.Done()
 	if daemon := tail(log.Name(), 1); exitError(p).Error() != "exit status 3" || exists("/proc/"+daemon) {
-		t.Errorf("the keeper ends with %v, and process %s is there: %v; want exit status 3, and no process", exitError(p), daemon, exists("/proc/"+daemon))
+		t.Errorf("the supervisor ends with %v, and process %s is there: %v; want exit status 3, and no process", exitError(p), daemon, exists("/proc/"+daemon))
 	}
 }
 
@@ -167,12 +167,12 @@ func TestLaunch_reportsHowItEnded(t *testing.T) {
 		args          []string
 		want, wantLog string
 	}{
-		"success":            {[]string{"/bin/sh", "-c", "umask"}, "exit status 0", "0077\n"},
-		"a signal":           {[]string{"/bin/sh", "-c", "kill -9 $$"}, "exit status 137 (killed)", ""},
-		"a wrapper's status": {[]string{"/bin/sh", "-c", "exit 143"}, "exit status 143 (terminated)", ""},
-		"a killed keeper":    {[]string{"/bin/sh", "-c", "kill -9 $PPID"}, "signal: killed", ""},
-		"no environment":     {[]string{"/usr/bin/env"}, "exit status 0", ""},
-		"a missing program":  {[]string{"/missing"}, "exit status 70", "spillway stack: start /missing: no such file or directory\n"},
+		"success":             {[]string{"/bin/sh", "-c", "umask"}, "exit status 0", "0077\n"},
+		"a signal":            {[]string{"/bin/sh", "-c", "kill -9 $$"}, "exit status 137 (killed)", ""},
+		"a wrapper's status":  {[]string{"/bin/sh", "-c", "exit 143"}, "exit status 143 (terminated)", ""},
+		"a killed supervisor": {[]string{"/bin/sh", "-c", "kill -9 $PPID"}, "signal: killed", ""},
+		"no environment":      {[]string{"/usr/bin/env"}, "exit status 0", ""},
+		"a missing program":   {[]string{"/missing"}, "exit status 70", "spillway stack: start /missing: no such file or directory\n"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -292,7 +292,7 @@ func writeProgram(t *testing.T, path, text string) {
 	must.Do(t, os.WriteFile(path, []byte(text), 0o755))
 }
 
-func TestSupervise_lifelineAndTTL(t *testing.T) {
+func TestSupervise_parentPipeAndTTL(t *testing.T) {
 	t.Parallel()
 	s := newShell(t)
 	read, write, err := os.Pipe()
@@ -304,7 +304,7 @@ func TestSupervise_lifelineAndTTL(t *testing.T) {
 	}
 	write.Close()
 	if err := cmd.Wait(); err != nil {
-		t.Errorf("after its lifeline ended the stack ends with %v, want success", err)
+		t.Errorf("after its parent pipe ended the stack ends with %v, want success", err)
 	}
 	if exists(filepath.Dir(state.Addresses.TargetsDir)) {
 		t.Error("its data is still there")

@@ -25,8 +25,8 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// Subject is a driver under test. The test binary also acts as the keeper (the supervising process)
-// of the servers that the suite disrupts, so its TestMain must start with child.IsKeeper, as
+// Subject is a driver under test. The test binary also acts as the supervisor
+// of the servers that the suite disrupts, so its TestMain must start with child.IsSupervisor, as
 // cmd/spillway does.
 type Subject struct {
 	Broker  string // the broker's name in columns.go

@@ -10,8 +10,8 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	if child.IsKeeper() { // helper process of a server that a test started
-		os.Exit(child.RunKeeper(stack.FreeSharedMemory))
+	if child.IsSupervisor() { // helper process of a server that a test started
+		os.Exit(child.RunSupervisor(stack.FreeSharedMemory))
 	}
 	leaktest.Main(m)
 }

@@ -42,15 +42,15 @@ func Start(cmd *exec.Cmd) (ended <-chan error, err error) {
 func Run(cmd *exec.Cmd) error {
 	leader := exec.CommandContext(context.Background(), "/bin/sh", "-c", "read -r line; kill -s KILL 0")
 	leader.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	lifeline, err := leader.StdinPipe()
+	parentPipe, err := leader.StdinPipe()
 	if err == nil {
 		err = leader.Start()
 	}
 	if err != nil {
 		return err
 	}
-	defer func() { _, _ = lifeline.Close(), leader.Wait() }() // the leader kills itself too
-	cmd.SysProcAttr, cmd.Cancel = &syscall.SysProcAttr{Setpgid: true, Pgid: leader.Process.Pid}, lifeline.Close
+	defer func() { _, _ = parentPipe.Close(), leader.Wait() }() // the leader kills itself too
+	cmd.SysProcAttr, cmd.Cancel = &syscall.SysProcAttr{Setpgid: true, Pgid: leader.Process.Pid}, parentPipe.Close
 	return cmd.Run()
 }
 

@@ -20,12 +20,12 @@ func (c Cleanup) Defer() (run func(), err error) {
 	shell := exec.CommandContext(context.Background(), "/bin/sh", append([]string{"-c", "read -r line; " + c.Script, "cleanup"}, c.Args...)...)
 	shell.Env, shell.ExtraFiles = c.Env, []*os.File{c.Lock}
 	shell.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // no signal for this process or its group may reach it
-	lifeline, err := shell.StdinPipe()
+	parentPipe, err := shell.StdinPipe()
 	if err == nil {
 		err = shell.Start()
 	}
 	if err != nil {
 		return nil, err
 	}
-	return func() { _, _ = lifeline.Close(), shell.Wait() }, nil // a caller that cares checks the outcome itself
+	return func() { _, _ = parentPipe.Close(), shell.Wait() }, nil // a caller that cares checks the outcome itself
 }

@@ -16,8 +16,8 @@ import (
 // that make a child die with this process. It also renames this process to "keeper", so that
 // `killall -9 spillway` spares the process that cleans up.
 func adoptOrphans() *syscall.SysProcAttr {
-	_ = unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)    // every kernel since 3.4 has it
-	_ = os.WriteFile("/proc/self/comm", []byte(keeperRole), 0) // the keeper also works if the rename fails
+	_ = unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)        // every kernel since 3.4 has it
+	_ = os.WriteFile("/proc/self/comm", []byte(supervisorRole), 0) // the supervisor also works if the rename fails
 	return &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 }
 

@@ -14,7 +14,7 @@ func (t *Tree) MainThreads() map[int]time.Duration {
 	if !t.alive() {
 		return threads
 	}
-	for _, pid := range Descendants(t.keeper.Pid) {
+	for _, pid := range Descendants(t.supervisor.Pid) {
 		var ran, waited time.Duration
 		line, _ := os.ReadFile(fmt.Sprintf("/proc/%d/schedstat", pid)) // empty if the process is gone
 		if _, err := fmt.Sscan(string(line), &ran, &waited); err == nil {

@@ -15,7 +15,7 @@ type Server struct {
 }
 
 const (
-	// exitNotStarted distinguishes a failure of the keeper from one of the server.
+	// exitNotStarted distinguishes a failure of the supervisor from one of the server.
 	exitNotStarted = 70
 	// maxOpenFiles is a server's limit on open files: enough for thousands of connections, and small
 	// enough that Erlang's tables stay cheap.
@@ -23,21 +23,21 @@ const (
 )
 
 // StartServer is StartTree for a server, which runs without root privileges in a session of its own.
-// The first of program.Args is its absolute path, and it inherits no environment. The keeper holds
+// The first of program.Args is its absolute path, and it inherits no environment. The supervisor holds
 // lock open until it exits. If it cannot start the server, it writes the reason to log, and Wait fails.
 func StartServer(program Program, server Server, log, lock *os.File) (*Tree, error) {
-	cmd, err := keeperRole.Command()
+	cmd, err := supervisorRole.Command()
 	if err != nil {
 		return nil, err
 	}
-	cmd.Args = []string{string(keeperRole), server.Name}
-	cmd.Env = []string{keeperRole.variable() + "=1"}
+	cmd.Args = []string{string(supervisorRole), server.Name}
+	cmd.Env = []string{supervisorRole.variable() + "=1"}
 	cmd.ExtraFiles = []*os.File{lock}
 	program.Path = program.Args[0]
-	return startKeeper(cmd, request{Program: program, Server: &server}, log)
+	return startSupervisor(cmd, request{Program: program, Server: &server}, log)
 }
 
-// start runs in the keeper. It gives that process the account and the limits that the server
+// start runs in the supervisor. It gives that process the account and the limits that the server
 // inherits, starts the server, and forwards signals to it.
 func (s *Server) start(program Program, attributes *syscall.SysProcAttr) (pid int, err error) {
 	signals := make(chan os.Signal, 64) // the buffer holds more than a user can send before the first is forwarded

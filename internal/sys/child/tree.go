@@ -23,20 +23,20 @@ type Program struct {
 	MayDaemonize bool
 }
 
-// Tree is a program and all of its descendants. They run below a keeper, a copy of this binary that
-// adopts orphans, so that a process cannot escape with a new session or a double fork. The keeper
-// kills them if this process dies. The main function must call RunKeeper if IsKeeper.
+// Tree is a program and all of its descendants. They run below a supervisor, a copy of this binary that
+// adopts orphans, so that a process cannot escape with a new session or a double fork. The supervisor
+// kills them if this process dies. The main function must call RunSupervisor if IsSupervisor.
 type Tree struct {
-	keeper   *os.Process
-	lifeline *os.File // closing it makes the keeper kill the tree
-	gone     chan struct{}
-	err      error // valid once gone is closed
+	supervisor *os.Process
+	parentPipe *os.File // closing it makes the supervisor kill the tree
+	gone       chan struct{}
+	err        error // valid once gone is closed
 
 	mu      sync.Mutex
 	freezes int // active Freeze calls; guarded by mu
 }
 
-// outputDelay bounds the wait for output from a process that the keeper could not reach.
+// outputDelay bounds the wait for output from a process that the supervisor could not reach.
 const outputDelay = time.Second
 
 // StartTree starts a program, whose standard output and error go to output.
@@ -46,40 +46,40 @@ func StartTree(program Program, output io.Writer) (*Tree, error) {
 		return nil, err
 	}
 	program.Path, program.Env = path, (&exec.Cmd{Env: program.Env}).Environ() // the last of two values counts
-	cmd, err := keeperRole.Command()
+	cmd, err := supervisorRole.Command()
 	if err != nil {
 		return nil, err
 	}
-	cmd.Args = []string{string(keeperRole)}
-	return startKeeper(cmd, request{Program: program}, output)
+	cmd.Args = []string{string(supervisorRole)}
+	return startSupervisor(cmd, request{Program: program}, output)
 }
 
-// startKeeper starts cmd, sends it the request, and waits until it has tried to start the program.
-func startKeeper(cmd *exec.Cmd, r request, output io.Writer) (*Tree, error) {
-	lifelineEnd, lifeline, err := os.Pipe()
+// startSupervisor starts cmd, sends it the request, and waits until it has tried to start the program.
+func startSupervisor(cmd *exec.Cmd, r request, output io.Writer) (*Tree, error) {
+	parentPipeEnd, parentPipe, err := os.Pipe()
 	if err != nil {
 		return nil, err
 	}
 	reports, reportsEnd, err := os.Pipe()
 	if err != nil {
-		return nil, errors.Join(err, lifelineEnd.Close(), lifeline.Close())
+		return nil, errors.Join(err, parentPipeEnd.Close(), parentPipe.Close())
 	}
-	cmd.ExtraFiles = append([]*os.File{lifelineEnd, reportsEnd}, cmd.ExtraFiles...)
+	cmd.ExtraFiles = append([]*os.File{parentPipeEnd, reportsEnd}, cmd.ExtraFiles...)
 	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = output, output, outputDelay
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // no signal for this process or its group may reach the keeper
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // no signal for this process or its group may reach the supervisor
 	err = cmd.Start()
-	_, _ = lifelineEnd.Close(), reportsEnd.Close() // the keeper has its own copies
+	_, _ = parentPipeEnd.Close(), reportsEnd.Close() // the supervisor has its own copies
 	if err != nil {
-		return nil, errors.Join(err, lifeline.Close(), reports.Close())
+		return nil, errors.Join(err, parentPipe.Close(), reports.Close())
 	}
-	t, decoder := &Tree{keeper: cmd.Process, lifeline: lifeline, gone: make(chan struct{})}, gob.NewDecoder(reports)
+	t, decoder := &Tree{supervisor: cmd.Process, parentPipe: parentPipe, gone: make(chan struct{})}, gob.NewDecoder(reports)
 	var errno syscall.Errno
-	if err = errors.Join(gob.NewEncoder(lifeline).Encode(r), decoder.Decode(&errno)); errno != 0 {
+	if err = errors.Join(gob.NewEncoder(parentPipe).Encode(r), decoder.Decode(&errno)); errno != 0 {
 		err = errno
 	}
 	go func() {
 		t.err = exitError(cmd.Wait(), decoder)
-		_, _ = lifeline.Close(), reports.Close() // their other ends are closed
+		_, _ = parentPipe.Close(), reports.Close() // their other ends are closed
 		close(t.gone)
 	}()
 	if err != nil && r.Server == nil { // Wait reports the failure of a server
@@ -101,11 +101,11 @@ func (e ExitError) Error() string {
 	return fmt.Sprintf("exit status %d", e.ExitStatus())
 }
 
-// exitError reads the last report of a keeper that has exited.
-func exitError(keeperErr error, reports *gob.Decoder) error {
+// exitError reads the last report of a supervisor that has exited.
+func exitError(supervisorErr error, reports *gob.Decoder) error {
 	var status syscall.WaitStatus
 	if err := reports.Decode(&status); err != nil {
-		return fmt.Errorf("its keeper process failed: %w", cmp.Or(keeperErr, err))
+		return fmt.Errorf("its supervisor process failed: %w", cmp.Or(supervisorErr, err))
 	}
 	if status != 0 {
 		return ExitError{status}
@@ -113,14 +113,14 @@ func exitError(keeperErr error, reports *gob.Decoder) error {
 	return nil
 }
 
-// PID returns the process id of the keeper.
-func (t *Tree) PID() int { return t.keeper.Pid }
+// PID returns the process id of the supervisor.
+func (t *Tree) PID() int { return t.supervisor.Pid }
 
 // Done returns a channel that is closed when every process is gone.
 func (t *Tree) Done() <-chan struct{} { return t.gone }
 
-// Signal sends a signal to the keeper. That of a server forwards it to the first process.
-func (t *Tree) Signal(signal syscall.Signal) error { return t.keeper.Signal(signal) }
+// Signal sends a signal to the supervisor. That of a server forwards it to the first process.
+func (t *Tree) Signal(signal syscall.Signal) error { return t.supervisor.Signal(signal) }
 
 // Wait waits until every process is gone. It returns nil if the program exited with status 0.
 func (t *Tree) Wait() error {
@@ -128,12 +128,12 @@ func (t *Tree) Wait() error {
 	return t.err
 }
 
-// Kill makes the keeper send SIGKILL to every process.
-func (t *Tree) Kill() { _ = t.lifeline.Close() } // it may be closed already
+// Kill makes the supervisor send SIGKILL to every process.
+func (t *Tree) Kill() { _ = t.parentPipe.Close() } // it may be closed already
 
-// Terminate makes the keeper send SIGTERM to every process, and resume those that are frozen. Only
+// Terminate makes the supervisor send SIGTERM to every process, and resume those that are frozen. Only
 // the first call has an effect.
-func (t *Tree) Terminate() { _ = t.keeper.Signal(syscall.SIGTERM) } // the keeper may have exited
+func (t *Tree) Terminate() { _ = t.supervisor.Signal(syscall.SIGTERM) } // the supervisor may have exited
 
 // Freeze stops every process, and returns when none of them runs. If freezes overlap, the last
 // call of resume counts. The error is os.ErrProcessDone if no process is left.
@@ -145,11 +145,11 @@ func (t *Tree) Freeze() (resume func(), err error) {
 		t.mu.Lock()
 		defer t.mu.Unlock()
 		if t.freezes--; t.freezes == 0 && t.alive() {
-			SignalDescendants(t.keeper.Pid, syscall.SIGCONT)
+			SignalDescendants(t.supervisor.Pid, syscall.SIGCONT)
 		}
 	}
 	if t.alive() {
-		err = freeze(t.keeper.Pid, held)
+		err = freeze(t.supervisor.Pid, held)
 	}
 	if !t.alive() {
 		err = os.ErrProcessDone
@@ -161,7 +161,7 @@ func (t *Tree) Freeze() (resume func(), err error) {
 	return resume, nil
 }
 
-// alive reports whether a process is left. It asks the keeper first, whose pid may have been reused.
+// alive reports whether a process is left. It asks the supervisor first, whose pid may have been reused.
 func (t *Tree) alive() bool {
-	return t.keeper.Signal(syscall.Signal(0)) == nil && len(children(t.keeper.Pid)) > 0
+	return t.supervisor.Signal(syscall.Signal(0)) == nil && len(children(t.supervisor.Pid)) > 0
 }

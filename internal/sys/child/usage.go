@@ -31,13 +31,13 @@ func (u Usage) Plus(other Usage) Usage {
 	return Usage{u.CPU + other.CPU, u.Anonymous + other.Anonymous, max(u.Mapped, other.Mapped), max(u.HighWater, other.HighWater)}
 }
 
-// Usage returns what the program and its descendants use, without the keeper.
+// Usage returns what the program and its descendants use, without the supervisor.
 func (t *Tree) Usage() Usage {
-	if t.keeper.Signal(syscall.Signal(0)) != nil { // its pid may have been reused
+	if t.supervisor.Signal(syscall.Signal(0)) != nil { // its pid may have been reused
 		return Usage{}
 	}
-	u := Usage{CPU: reapedCPU(t.keeper.Pid)} // parents first, so that a child that exits meanwhile never counts twice
-	all := Descendants(t.keeper.Pid)
+	u := Usage{CPU: reapedCPU(t.supervisor.Pid)} // parents first, so that a child that exits meanwhile never counts twice
+	all := Descendants(t.supervisor.Pid)
 	mayShare := slices.ContainsFunc(all, isFork)
 	for _, pid := range all {
 		u.CPU += CPUTime(pid)
@@ -48,5 +48,5 @@ func (t *Tree) Usage() Usage {
 
 // ConnectedTo reports whether one of the processes has a TCP connection to one of the ports.
 func (t *Tree) ConnectedTo(ports []int) bool {
-	return slices.ContainsFunc(Descendants(t.keeper.Pid), func(pid int) bool { return connectedTo(pid, ports) })
+	return slices.ContainsFunc(Descendants(t.supervisor.Pid), func(pid int) bool { return connectedTo(pid, ports) })
 }

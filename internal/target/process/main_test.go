@@ -7,10 +7,10 @@ import (
 	"spillway/internal/sys/child"
 )
 
-// TestMain lets the test binary act as a keeper, as spillway's binary does.
+// TestMain lets the test binary act as a supervisor, as spillway's binary does.
 func TestMain(m *testing.M) {
-	if child.IsKeeper() {
-		os.Exit(child.RunKeeper(nil))
+	if child.IsSupervisor() {
+		os.Exit(child.RunSupervisor(nil))
 	}
 	os.Exit(m.Run())
 }

@@ -16,31 +16,31 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// keeperRole is also the name in process listings.
-const keeperRole Role = "keeper"
+// supervisorRole is also the name in process listings, which `pkill supervisor` must not match.
+const supervisorRole Role = "keeper"
 
-// A keeper reads a request from its lifeline, whose write end only spillway holds. It
+// A supervisor reads a request from its parent pipe, whose write end only spillway holds. It
 // reports the errno of the start, and later the wait status. That of a server also inherits a lock.
-const lifelineFD, reportFD, lockFD = 3, 4, 5
+const parentPipeFD, reportFD, lockFD = 3, 4, 5
 
-// request tells a keeper what to run.
+// request tells a supervisor what to run.
 type request struct {
 	Program Program
 	Server  *Server // nil unless it comes from StartServer
 }
 
-// IsKeeper reports whether this process was started as the keeper of a Tree.
-func IsKeeper() bool { return keeperRole.IsCurrent() }
+// IsSupervisor reports whether this process was started as the supervisor of a Tree.
+func IsSupervisor() bool { return supervisorRole.IsCurrent() }
 
-// RunKeeper is the main function of a Tree's keeper, and returns its exit code. If the
+// RunSupervisor is the main function of a Tree's supervisor, and returns its exit code. If the
 // program is a server, it calls afterServer in the server's directory once every process is gone.
-func RunKeeper(afterServer func()) int {
+func RunSupervisor(afterServer func()) int {
 	runtime.LockOSThread() // Linux sends the parent-death signal when the thread that started the program exits
-	syscall.CloseOnExec(lifelineFD)
+	syscall.CloseOnExec(parentPipeFD)
 	syscall.CloseOnExec(reportFD)
-	lifeline, report := os.NewFile(lifelineFD, "lifeline"), gob.NewEncoder(os.NewFile(reportFD, "report"))
+	parentPipe, report := os.NewFile(parentPipeFD, "parent pipe"), gob.NewEncoder(os.NewFile(reportFD, "report"))
 	var r request
-	err := gob.NewDecoder(lifeline).Decode(&r)
+	err := gob.NewDecoder(parentPipe).Decode(&r)
 	if err != nil {
 		return 1
 	}
@@ -58,7 +58,7 @@ func RunKeeper(afterServer func()) int {
 		defer afterServer()
 	}
 	errno, _ := errors.AsType[syscall.Errno](err)
-	_ = report.Encode(errno) // if spillway has died, the lifeline is closed too
+	_ = report.Encode(errno) // if spillway has died, the parent pipe is closed too
 	if err != nil {
 		return 1
 	}
@@ -66,11 +66,11 @@ func RunKeeper(afterServer func()) int {
 	spare := func(status syscall.WaitStatus) bool {
 		return terminating.Load() || r.Program.MayDaemonize && status == 0
 	}
-	_ = report.Encode(reap(pid, lifeline, spare))
+	_ = report.Encode(reap(pid, parentPipe, spare))
 	return 0
 }
 
-// start runs in the keeper, and starts the program in a new process group. The first SIGTERM
+// start runs in the supervisor, and starts the program in a new process group. The first SIGTERM
 // sets terminating, and goes to every descendant.
 func (p Program) start(attributes *syscall.SysProcAttr, terminating *atomic.Bool) (pid int, err error) {
 	signals := make(chan os.Signal, 1)
@@ -89,18 +89,18 @@ func (p Program) forkExec(attributes *syscall.SysProcAttr) (pid int, err error) 
 	return syscall.ForkExec(p.Path, p.Args, &syscall.ProcAttr{Dir: p.Dir, Env: p.Env, Files: []uintptr{0, 1, 2}, Sys: attributes})
 }
 
-// reap is the main loop of a keeper, which has called adoptOrphans and started first as
+// reap is the main loop of a supervisor, which has called adoptOrphans and started first as
 // the leader of a process group. It returns when no descendant is left. It kills them all when the
-// lifeline closes, or when first exits and spare returns false. The status is that of first, or
+// parent pipe closes, or when first exits and spare returns false. The status is that of first, or
 // that of the last process if first succeeded and the others were spared.
-func reap(first int, lifeline io.Reader, spare func(syscall.WaitStatus) bool) (result syscall.WaitStatus) {
+func reap(first int, parentPipe io.Reader, spare func(syscall.WaitStatus) bool) (result syscall.WaitStatus) {
 	killAll := func() {
-		for tick := time.Tick(10 * statePoll); ; <-tick { // until the keeper exits, since a listing may miss a new process
+		for tick := time.Tick(10 * statePoll); ; <-tick { // until the supervisor exits, since a listing may miss a new process
 			killDescendants(os.Getpid())
 		}
 	}
 	go func() {
-		_, _ = io.Copy(io.Discard, lifeline) // returns when spillway closes it or dies
+		_, _ = io.Copy(io.Discard, parentPipe) // returns when spillway closes it or dies
 		killAll()
 	}()
 	if runtime.GOOS != "linux" { // orphans are not adopted

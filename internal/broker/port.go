@@ -12,6 +12,7 @@ package broker
 import (
 	"context"
 	"fmt"
+	"sync"
 	"time"
 
 	"spillway/internal/envelope"
@@ -250,4 +251,25 @@ type Driver interface {
 	OpenPublisher(ctx context.Context, name string, window int, settled func([]Settlement), flow Flow) (Publisher, error)
 	// OpenConsumer opens a new connection and starts consuming.
 	OpenConsumer(ctx context.Context, name string, o ConsumerOptions) (Consumer, error)
+}
+
+// AckFlusher is a Consumer that sends its acks in the background: Kafka commits offsets
+// periodically, and SQS deletes messages in batches.
+type AckFlusher interface {
+	// FlushAcks sends all earlier acks and waits for the broker's response, or for the driver's
+	// timeout. It is safe for concurrent use.
+	FlushAcks() error
+}
+
+// deliveryPool avoids one allocation per message.
+var deliveryPool = sync.Pool{New: func() any { return new(Delivery) }}
+
+// NewDelivery returns an empty delivery, for a driver to fill.
+func NewDelivery() *Delivery { return deliveryPool.Get().(*Delivery) }
+
+// Recycle returns d to the pool behind NewDelivery. The owner may call it once and must not use d
+// afterwards. The body and strings that d referred to stay valid.
+func (d *Delivery) Recycle() {
+	*d = Delivery{}
+	deliveryPool.Put(d)
 }

@@ -128,3 +128,6 @@ func (p *prometheus) addTarget(service string, port int) error {
 	}
 	return os.Rename(p.data.path(Prometheus, service+".part"), p.data.path(Prometheus, service+".json"))
 }
+
+// AlertRules returns the Prometheus rule file that a stack's Prometheus loads.
+func AlertRules() ([]byte, error) { return composeFiles.ReadFile("compose/" + alertRulesFile) }

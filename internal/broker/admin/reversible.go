@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"spillway/internal/broker"
+	"spillway/internal/broker/topology"
 )
 
 // Reversible builds a Disruption.Inject from a change and its inverse. If inject fails, restore is
@@ -40,3 +41,13 @@ func retryUntilDone(restore func(context.Context) error) func(context.Context) e
 
 // rollbackTimeout limits the rollback of a partially injected disruption.
 const rollbackTimeout = 30 * time.Second
+
+// Blocker is a Namespace that can make any of its queues reject publishes, including those that the
+// run did not declare.
+type Blocker interface {
+	// Block makes the queues reject new messages on every route. They keep their messages and their
+	// other settings.
+	Block(queues []string) Disruption
+	// BindingsOf returns the bindings of a queue, including that of the default exchange.
+	BindingsOf(ctx context.Context, queue string) ([]topology.Binding, error)
+}

@@ -1,6 +1,7 @@
 package rabbit
 
 import (
+	"cmp"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"spillway/internal/broker/admin"
 	"spillway/internal/input/address"
 )
 
@@ -83,4 +85,20 @@ func (e endpoint) fullURL() *url.URL {
 // String returns the address with user and virtual host, without the password.
 func (e endpoint) String() string {
 	return fmt.Sprintf("%s://%s@%s/%s", e.Scheme, url.User(e.Username), e.address(), url.PathEscape(e.Vhost))
+}
+
+// TLS is the TLS configuration common to all drivers. It applies only to amqps and https addresses.
+type TLS = admin.TLS
+
+// ErrBadTLS is admin.ErrBadTLS.
+var ErrBadTLS = admin.ErrBadTLS
+
+// withURIDefaults fills unset fields from the URI's query parameters (cacertfile, certfile,
+// keyfile, server_name_indication).
+func withURIDefaults(t TLS, e endpoint) TLS {
+	t.CAFile, t.ServerName = cmp.Or(t.CAFile, e.CACertFile), cmp.Or(t.ServerName, e.ServerName)
+	if t.CertFile == "" && t.KeyFile == "" {
+		t.CertFile, t.KeyFile = e.CertFile, e.KeyFile
+	}
+	return t
 }

@@ -93,7 +93,8 @@ func withInstaller(ctx context.Context, o Options, do func(*installer, *location
 		return errors.Join(err, os.RemoveAll(in.scratch))
 	}
 	// apt and Maven report a full disk only as text, so check the free space after a failure.
-	if err = do(in, l); err != nil && (errors.Is(err, syscall.EDQUOT) || checkSpace(root, dataMegabytes) != nil) {
+	err = do(in, l)
+	if err != nil && (errors.Is(err, syscall.EDQUOT) || checkSpace(root, dataMegabytes) != nil) {
 		err = fmt.Errorf("%w\nThe disk is full: free %d MB in %s, or %s", err, installMegabytes, root, cacheRemedy)
 	}
 	return errors.Join(err, os.RemoveAll(in.scratch))

@@ -149,7 +149,8 @@ func (k *kafka) programSpec(program ...string) child.Program {
 
 func (k *kafka) addresses(a *Addresses) {
 	var nodeAddresses Addresses
-	if nodeAddresses.add(Kafka, k.password, k.ports...); k.noLogin {
+	nodeAddresses.add(Kafka, k.password, k.ports...)
+	if k.noLogin {
 		nodeAddresses.Kafka = "kafka://127.0.0.1:" + strconv.Itoa(k.ports[kafkaClients])
 	}
 	if len(k.controllerPorts) > 0 {

@@ -55,7 +55,8 @@ func (s *service) firstStart(ctx context.Context) error {
 		if err = s.server.prepare(s.ports.ports); err != nil {
 			return err
 		}
-		if err = s.startAndWait(ctx); err == nil || !slices.ContainsFunc(s.ports.ports, portTaken) { // on failure the server has exited, so a listener means that another process took the port
+		err = s.startAndWait(ctx)
+		if err == nil || !slices.ContainsFunc(s.ports.ports, portTaken) { // on failure the server has exited, so a listener means that another process took the port
 			return err
 		}
 	}

@@ -211,7 +211,8 @@ func (r *run) drain(queue string, n int) error {
 	}
 	var last *broker.Delivery
 	for range n {
-		if last = c.next(); last == nil {
+		last = c.next()
+		if last == nil {
 			return errors.Join(errMissing, c.Close(r.ctx))
 		}
 	}

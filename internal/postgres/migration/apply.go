@@ -159,12 +159,14 @@ func (s *Session) applyStatement(ctx context.Context, st *statement) (reason str
 	case ownDatabase:
 		return s.tryPrivilege(ctx, st.sql+quoteName(s.target.Database)+st.extra)
 	case ownedSchema:
-		if reason, err = s.tryPrivilege(ctx, st.sql); reason == "" {
+		reason, err = s.tryPrivilege(ctx, st.sql)
+		if reason == "" {
 			return "", err
 		}
 		return "", s.exec(ctx, st.extra)
 	case dumpBoilerplate:
-		if err = s.try(ctx, st.sql); slices.Contains(harmlessInDump, sqlState(err)) {
+		err = s.try(ctx, st.sql)
+		if slices.Contains(harmlessInDump, sqlState(err)) {
 			return "", nil
 		}
 		return "", err
@@ -230,7 +232,8 @@ func locate(at position, st *statement, err error) error {
 	}
 	charsLeft := int(failure.Position) // in characters, from 1
 	for _, c := range st.sql {
-		if charsLeft--; charsLeft <= 0 {
+		charsLeft--
+		if charsLeft <= 0 {
 			break
 		}
 		if c == '\n' {

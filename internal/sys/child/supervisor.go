@@ -108,13 +108,15 @@ func reap(first int, parentPipe io.Reader, spare func(syscall.WaitStatus) bool) 
 	}
 	for daemonized := false; ; {
 		var status syscall.WaitStatus
-		switch pid, err := syscall.Wait4(-1, &status, 0, nil); {
+		pid, err := syscall.Wait4(-1, &status, 0, nil)
+		switch {
 		case errors.Is(err, syscall.ECHILD):
 			return result
 		case daemonized && err == nil:
 			result = status
 		case pid == first:
-			if result = status; spare(status) {
+			result = status
+			if spare(status) {
 				daemonized = status == 0
 			} else {
 				go killAll()

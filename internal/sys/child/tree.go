@@ -74,7 +74,8 @@ func startSupervisor(cmd *exec.Cmd, r request, output io.Writer) (*Tree, error) 
 	}
 	t, decoder := &Tree{supervisor: cmd.Process, parentPipe: parentPipe, gone: make(chan struct{})}, gob.NewDecoder(reports)
 	var errno syscall.Errno
-	if err = errors.Join(gob.NewEncoder(parentPipe).Encode(r), decoder.Decode(&errno)); errno != 0 {
+	err = errors.Join(gob.NewEncoder(parentPipe).Encode(r), decoder.Decode(&errno))
+	if errno != 0 {
 		err = errno
 	}
 	go func() {
@@ -144,7 +145,8 @@ func (t *Tree) Freeze() (resume func(), err error) {
 	resume = func() {
 		t.mu.Lock()
 		defer t.mu.Unlock()
-		if t.freezes--; t.freezes == 0 && t.alive() {
+		t.freezes--
+		if t.freezes == 0 && t.alive() {
 			SignalDescendants(t.supervisor.Pid, syscall.SIGCONT)
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"spillway/internal/analysis/gate"
 	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/search"
+	"spillway/internal/analysis/series"
 	"spillway/internal/analysis/sweep"
 	"spillway/internal/input/textfile"
 	"spillway/internal/profile"
@@ -21,26 +22,14 @@ import (
 	"spillway/internal/result"
 )
 
-// followUp is a command to run after an answer, and the reason. The zero value is none.
-type followUp struct{ why, command string }
-
 // acceptNoise is the reason for repeating a command with compare.SetBusyMachine.
 const acceptNoise = "Accept noisy timings"
-
-// followUps converts the commands in the JSON of a search, a sweep or a plan.
-func followUps[T search.Next | sweep.Next | plan.Next](all []T) (out []followUp) {
-	for _, n := range all {
-		next := search.Next(n)
-		out = append(out, followUp{next.Why, next.Command})
-	}
-	return out
-}
 
 // answerText is the answer of a command with several runs, in its forms for a terminal.
 type answerText struct {
 	screen func(columns int) result.Screen // without links; nil if there is only the full form
 	full   func(w io.Writer) error         // without links
-	next   []followUp
+	next   []series.Next
 	page   string // path of report.html, beside answer.json; "" if the answer was not saved
 }
 
@@ -80,16 +69,16 @@ func (t answerText) withLinks(s result.Screen) result.Screen {
 	}
 	links, label := []result.Field{{Label: "Details", Text: details}}, "Next"
 	for _, n := range t.next {
-		if n.command == "" {
+		if n.Command == "" {
 			continue
 		}
-		why := result.Field{Label: label, Text: "# " + result.Capitalised(n.why)}
-		if room -= 2 + utf8.RuneCountInString(n.command)/commandColumns; room < 0 {
+		why := result.Field{Label: label, Text: "# " + result.Capitalised(n.Why)}
+		if room -= 2 + utf8.RuneCountInString(n.Command)/commandColumns; room < 0 {
 			why.Text += ": see Details"
 			links = append(links, why)
 			break
 		}
-		links, label = append(links, why, result.Field{Text: n.command}), ""
+		links, label = append(links, why, result.Field{Text: n.Command}), ""
 	}
 	s.Links = slices.Concat(links, []result.Field{{Label: "Report", Text: t.page}})
 	return s
@@ -100,8 +89,8 @@ func (t answerText) writeLinks(w io.Writer) error {
 	var b strings.Builder
 	title := "\nNext\n"
 	for _, n := range t.next {
-		if n.command != "" {
-			fmt.Fprintf(&b, "%s  # %s\n  %s\n", title, result.Plain(result.Capitalised(n.why)), result.Plain(n.command))
+		if n.Command != "" {
+			fmt.Fprintf(&b, "%s  # %s\n  %s\n", title, result.Plain(result.Capitalised(n.Why)), result.Plain(n.Command))
 			title = ""
 		}
 	}
@@ -118,11 +107,11 @@ func savedText(answer *report.Answer) (t answerText, err error) {
 	case "gate":
 		var g gate.Answer
 		err = textfile.JSON(answer.JSON, &g)
-		t = answerText{full: g.Text, next: []followUp{{g.NextWhy, g.Next}}}
+		t = answerText{full: g.Text, next: []series.Next{{Why: g.NextWhy, Command: g.Next}}}
 	case "compare":
 		var c compare.Answer
 		err = textfile.JSON(answer.JSON, &c)
-		t = answerText{full: c.Text, next: []followUp{{c.NextWhy, c.Next}}}
+		t = answerText{full: c.Text, next: []series.Next{{Why: c.NextWhy, Command: c.Next}}}
 	case "plan":
 		var p plan.Plan
 		err = textfile.JSON(answer.JSON, &p)
@@ -136,7 +125,7 @@ func savedText(answer *report.Answer) (t answerText, err error) {
 		var rates search.RateReport
 		var outages search.OutageReport
 		err = errors.Join(textfile.JSON(answer.JSON, &rates), textfile.JSON(answer.JSON, &outages))
-		if t = (answerText{full: rates.Text, next: followUps(rates.Summary.Next)}); rates.For == search.ForOutages {
+		if t = (answerText{full: rates.Text, next: rates.Summary.Next}); rates.For == search.ForOutages {
 			t.full = outages.Text
 		}
 	default:

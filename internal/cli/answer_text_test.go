@@ -17,6 +17,7 @@ import (
 	"spillway/internal/analysis/gate"
 	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/search"
+	"spillway/internal/analysis/series"
 	"spillway/internal/analysis/sweep"
 	"spillway/internal/input/secret"
 	"spillway/internal/profile"
@@ -159,7 +160,7 @@ func TestAnswer_fitsAScreen(t *testing.T) {
 		s := text.screen(80)
 		for _, runes := range []int{20, 130, 400, 3000} {
 			command := "spillway " + strings.Repeat("x", runes)
-			text.next, text.page = []followUp{{"why", command}, {"why", command}}, "results/gate-20261201t101500-1a2b/report.html"
+			text.next, text.page = []series.Next{{"why", command}, {"why", command}}, "results/gate-20261201t101500-1a2b/report.html"
 			got, lines := text.withLinks(s).Text(80), 0
 			for line := range strings.Lines(got) {
 				width := utf8.RuneCountInString(line) - 1
@@ -213,7 +214,7 @@ func TestGate_busyMachineAppliesToBothSides(t *testing.T) {
 	must.Do(t, compare.ClaimDir(filepath.Join(earlier, compare.A), []byte("name: busy\nload: {rate: 900, duration: 6s}\n")))
 	for out, want := range map[string]bool{"": true, t.TempDir(): true, earlier: false} {
 		a := &app{stderr: io.Discard, getenv: func(string) string { return "" }}
-		cmd, f := a.newGate(), &gateFlags{baseline: g.baseline, sets: []string{"workers.count=7", compare.SetBusyMachine}, pairs: pairFlags{out: out}}
+		cmd, f := a.newGate(), &gateFlags{baseline: g.baseline, sets: []string{"workers.count=7", compare.SetBusyMachine}, pairs: pairFlags{seriesFlags: seriesFlags{out: out}}}
 		f.pairs.servers.flags = cmd.Flags()
 		profiles := must.Get(a.gateProfiles(cmd, nil, f))(t)
 		if baseline := profiles[compare.A]; baseline.Expect.BusyMachine != want || baseline.Workers.Count == 7 || !profiles[compare.B].Expect.BusyMachine {

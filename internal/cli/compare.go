@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"spillway/internal/analysis/compare"
+	"spillway/internal/analysis/series"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 )
@@ -126,12 +127,12 @@ func compareDirs(dirs, metrics []string, o compare.Options) (comparisons []*comp
 	return comparisons, compareExit(tooFew, brokeGuarantee)
 }
 
-func (a *app) printComparisons(ctx context.Context, comparisons []*compare.Comparison, next followUp, f *pairFlags) error {
-	answer := &compare.Answer{Command: "compare", Next: next.command, NextWhy: next.why}
+func (a *app) printComparisons(ctx context.Context, comparisons []*compare.Comparison, next series.Next, f *pairFlags) error {
+	answer := &compare.Answer{Command: "compare", Next: next.Command, NextWhy: next.Why}
 	for _, c := range comparisons {
 		answer.Comparisons = append(answer.Comparisons, c.Summary(f.out))
 	}
-	return a.finishAnswer(ctx, f.out, answer, answerText{full: answer.Text, next: []followUp{next}}, f.json, true)
+	return a.finishAnswer(ctx, f.out, answer, answerText{full: answer.Text, next: []series.Next{next}}, f.json, true)
 }
 
 // compareExit attaches the exit code to the error of a comparison. A broken guarantee takes

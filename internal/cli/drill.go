@@ -136,11 +136,10 @@ func (a *app) drill(cmd *cobra.Command, names []string, f *drillFlags) error {
 		return environmentError(err)
 	}
 	defer lock.Unlock()
-	export, err := a.newExporter(cmd.Context(), &f.export, "drill")
+	runner, err := a.newDrillRunner(cmd.Context(), f)
 	if err != nil {
 		return err
 	}
-	runner := a.newDrillRunner(f, export)
 	series := runner.series(dir)
 	err = errors.Join(series.Run(cmd.Context(), drills), runner.close())
 	if len(series.Outcomes) == 0 && err != nil {

@@ -1,11 +1,9 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"strings"
 	"time"
 
@@ -30,11 +28,16 @@ type drillRunner struct {
 	defaultDrain bool // see run.Options.DefaultDrain
 }
 
-// newDrillRunner opens the progress panel. The caller must close the runner.
-func (a *app) newDrillRunner(f *drillFlags, export *exporter) *drillRunner {
+// newDrillRunner sets up the export of metrics, and opens the progress panel. The caller must close
+// the runner.
+func (a *app) newDrillRunner(ctx context.Context, f *drillFlags) (*drillRunner, error) {
+	export, err := a.newExporter(ctx, &f.export, "drill")
+	if err != nil {
+		return nil, err
+	}
 	panel := a.newPanel(f.quiet || f.json == "-")
 	panel.showFaults = true
-	return &drillRunner{app: a, flags: f, panel: panel, export: export, servers: &drillServers{app: a, flags: f.servers, panel: panel}}
+	return &drillRunner{app: a, flags: f, panel: panel, export: export, servers: &drillServers{app: a, flags: f.servers, panel: panel}}, nil
 }
 
 // close stops the servers and clears the progress display.
@@ -49,12 +52,12 @@ func (r *drillRunner) close() error {
 
 // dir returns the directory for the drills.
 func (f *drillFlags) dir() string {
-	return cmp.Or(f.out, filepath.Join("results", "drill-"+newRunID(time.Now())))
+	return outputDir(f.out, "drill")
 }
 
 func (r *drillRunner) series(dir string) *drill.Series {
 	f := r.flags
-	s := &drill.Series{Runner: r, Dir: dir, MaxRepeats: f.maxReruns, RepeatMissed: !f.againGiven, Keep: f.keep, ReplayFlags: f.replayFlags(), Progress: r.panel.progress, Log: r.panel.logf}
+	s := &drill.Series{Runner: r, Dir: dir, MaxRepeats: f.maxReruns, RepeatMissed: !f.againGiven, Keep: f.keep, ReplayFlags: f.replayFlags(), Reporter: r.panel.reporter()}
 	if f.out != "" {
 		s.Resume = &drill.Build{Version: version, Revision: revision()}
 	}

@@ -63,11 +63,10 @@ func (a *app) drillService(cmd *cobra.Command, args []string, f *drillFlags) err
 		return environmentError(err)
 	}
 	defer lock.Unlock()
-	export, err := a.newExporter(ctx, &f.export, "drill")
+	runner, err := a.newDrillRunner(ctx, f)
 	if err != nil {
 		return err
 	}
-	runner := a.newDrillRunner(f, export)
 	runner.defaultDrain = r.suite.DefaultDrain
 	outcomes, err := r.runAll(ctx, runner, dir, drills)
 	err = errors.Join(err, runner.close())

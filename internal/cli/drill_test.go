@@ -47,7 +47,7 @@ func TestDrill_keepsOutcomesIfServersFailToStart(t *testing.T) {
 	t.Setenv("XDG_CACHE_HOME", t.TempDir())
 	a := &app{stdout: t.Output(), stderr: t.Output(), getenv: func(string) string { return "" }}
 	f := &drillFlags{quiet: true, servers: serverFlags{source: string(stack.SourceCompose)}}
-	runner := a.newDrillRunner(f, &exporter{})
+	runner := must.Get(a.newDrillRunner(t.Context(), f))(t)
 	t.Cleanup(runner.panel.close)
 	at := closedAddress(t)
 	servers := run.Servers{Broker: drivers.Address{URIs: []string{"amqp://" + at + "/"}}, Postgres: "postgres://" + at + "/d"}

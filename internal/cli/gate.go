@@ -13,6 +13,7 @@ import (
 
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/gate"
+	"spillway/internal/analysis/series"
 	"spillway/internal/input/secret"
 	"spillway/internal/result"
 )
@@ -228,7 +229,7 @@ func (a *app) judge(cmd *cobra.Command, args []string, f *gateFlags, g gate.Gate
 }
 
 // next returns the follow-up command to suggest.
-func (f *gateFlags) next(cmd *cobra.Command, args []string, r *gate.Report) followUp {
+func (f *gateFlags) next(cmd *cobra.Command, args []string, r *gate.Report) series.Next {
 	const extraPairs = 10
 	switch {
 	case f.results == "" && r.TooBusy():
@@ -243,7 +244,7 @@ func (f *gateFlags) next(cmd *cobra.Command, args []string, r *gate.Report) foll
 }
 
 // suggestAccept returns the command that makes the candidate the baseline.
-func (f *gateFlags) suggestAccept(secrets *secret.Set, args []string) followUp {
+func (f *gateFlags) suggestAccept(secrets *secret.Set, args []string) series.Next {
 	words := []string{"gate", "--baseline", f.baseline, "--accept", "REASON"}
 	switch {
 	case f.results != "":
@@ -298,10 +299,10 @@ func gatedMetrics(paths []string, userService bool) ([]compare.Metric, error) {
 }
 
 // printGate prints the report and writes the requested files.
-func (a *app) printGate(ctx context.Context, r *gate.Report, next followUp, f *gateFlags) error {
+func (a *app) printGate(ctx context.Context, r *gate.Report, next series.Next, f *gateFlags) error {
 	answer := r.Answer(f.pairs.out)
-	answer.Next, answer.NextWhy = next.command, next.why
-	text := answerText{screen: r.Screen, full: answer.Text, next: []followUp{next}}
+	answer.Next, answer.NextWhy = next.Command, next.Why
+	text := answerText{screen: r.Screen, full: answer.Text, next: []series.Next{next}}
 	err := errors.Join(a.finishAnswer(ctx, f.pairs.out, answer, text, f.pairs.json, f.verbose), writeFile(f.markdown, r.Markdown), writeFile(f.junit, r.JUnit), writeFile(f.bench, r.Benchmarks))
 	if f.csv != "" {
 		switch csvErr := r.AppendHistory(f.csv); {

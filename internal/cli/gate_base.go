@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -43,7 +42,7 @@ type baseGate struct {
 // gateBase runs the gate of --base.
 func (a *app) gateBase(cmd *cobra.Command, arg string, f *gateFlags, g gate.Gate) (*gate.Report, error) {
 	ctx, b := cmd.Context(), &baseGate{app: a, flags: f}
-	f.pairs.out = cmp.Or(f.pairs.out, filepath.Join("results", "gate-"+newRunID(time.Now())))
+	f.pairs.out = outputDir(f.pairs.out, "gate")
 	dir, remove, err := child.TempDir("spillway-base-")
 	if err != nil {
 		return nil, environmentError(err)
@@ -180,7 +179,7 @@ func (b *baseGate) claimOutput() error {
 
 // build builds both sides. It holds the machine's lock, so that it disturbs no other comparison.
 func (b *baseGate) build(ctx context.Context) error {
-	panel := b.app.newPanel(b.flags.pairs.quiet || b.flags.pairs.json)
+	panel := b.app.newPanel(b.flags.pairs.hidesProgress())
 	defer panel.close()
 	lock, err := stack.LockMachine(ctx, func() { panel.logf(waitingForMachine) })
 	if err != nil {

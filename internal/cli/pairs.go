@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"spillway/internal/analysis/compare"
+	"spillway/internal/analysis/series"
 	"spillway/internal/broker/topology"
 	"spillway/internal/profile"
 	"spillway/internal/result"
@@ -22,6 +23,30 @@ import (
 	"spillway/internal/target/process"
 	"spillway/internal/traffic"
 )
+
+// seriesFlags are the flags that search, sweep, plan, compare and gate share.
+type seriesFlags struct {
+	servers serverFlags
+	export  exportFlags
+	out     string
+	json    bool
+	quiet   bool
+}
+
+func (f *seriesFlags) registerShared(flags *pflag.FlagSet, getenv func(string) string, outUsage string) {
+	flags.StringVarP(&f.out, "out", "o", "", outUsage)
+	flags.BoolVar(&f.json, "json", false, "print the result as JSON")
+	flags.BoolVar(&f.quiet, "quiet", false, "print only the result, without progress")
+	f.export.register(flags)
+	f.servers.register(flags, getenv)
+}
+
+func (f *seriesFlags) hidesProgress() bool { return f.quiet || f.json }
+
+// outputDir returns the value of --out, or else a new directory that is named after the command.
+func outputDir(out, command string) string {
+	return cmp.Or(out, filepath.Join("results", command+"-"+newRunID(time.Now())))
+}
 
 // runner executes a series of comparable runs on one set of servers. It holds the machine-wide
 // lock, so that no other series runs at the same time and disturbs the measurements.
@@ -42,14 +67,18 @@ type runner struct {
 
 const waitingForMachine = "waiting: another comparison is running on this machine"
 
-// newRunner acquires the machine lock, builds the service, and acquires servers that suit all
-// profiles. The caller must close the runner.
-func (a *app) newRunner(ctx context.Context, f serverFlags, export *exporter, quiet bool, profiles ...*profile.Profile) (*runner, error) {
-	if f.flags == nil || f.flags.Lookup("load-instances") == nil {
+// newRunner sets up the export of metrics, acquires the machine lock, builds the service, and
+// acquires servers that suit all profiles. The caller must close the runner.
+func (a *app) newRunner(ctx context.Context, f *seriesFlags, command string, profiles ...*profile.Profile) (*runner, error) {
+	export, err := a.newExporter(ctx, &f.export, command)
+	if err != nil {
+		return nil, err
+	}
+	if f.servers.flags == nil || f.servers.flags.Lookup("load-instances") == nil {
 		a.warnIgnoredInstances()
 	}
 	for _, p := range profiles {
-		if err := f.checkRunningService(p); err != nil { // per profile, since acquireServers sees only their merged requirements
+		if err := f.servers.checkRunningService(p); err != nil { // per profile, since acquireServers sees only their merged requirements
 			export.close()
 			return nil, err
 		}
@@ -57,7 +86,7 @@ func (a *app) newRunner(ctx context.Context, f serverFlags, export *exporter, qu
 			a.warn("%s: a secret was masked when this profile was saved; pass your own profile, or the value with --set", result.Plain(strings.Join(keys, ", ")))
 		}
 	}
-	rn := &runner{allowHosts: f.allowHosts, files: a.files, panel: a.newPanel(quiet), export: export}
+	rn := &runner{allowHosts: f.servers.allowHosts, files: a.files, panel: a.newPanel(f.hidesProgress()), export: export}
 	rn.release = append(rn.release, func() error {
 		rn.panel.close()
 		export.close()
@@ -79,7 +108,7 @@ func (a *app) newRunner(ctx context.Context, f serverFlags, export *exporter, qu
 	if err := a.build(ctx, rn.panel, profiles...); err != nil {
 		return nil, errors.Join(err, rn.close())
 	}
-	servers, stop, err := a.acquireServers(ctx, f, merged, rn.panel)
+	servers, stop, err := a.acquireServers(ctx, f.servers, merged, rn.panel)
 	if err != nil {
 		return nil, errors.Join(runError(ctx, err), rn.close())
 	}
@@ -152,7 +181,7 @@ func (rn *runner) series(dir string, n int, profiles map[string]*profile.Profile
 	for side, p := range profiles {
 		profiles[side] = rn.forSide(side).profileForDir(s.SideDir(side), p)
 		s.Profiles[side] = rn.forSide(side).storedProfile(s.SideDir(side), profiles[side])
-		s.Expected = max(s.Expected, p.Load.Warmup+p.Load.Duration+time.Second)
+		s.Expected = max(s.Expected, series.LoadTime(p)+time.Second)
 	}
 	s.Run = func(ctx context.Context, step compare.Step, dir string) (*result.Result, error) {
 		rn.counts = s.Counts
@@ -212,25 +241,18 @@ func seriesError(ctx context.Context, err error, dir string) error {
 
 // pairFlags are the flags of commands that run two profiles in pairs.
 type pairFlags struct {
-	servers serverFlags
-	export  exportFlags
+	seriesFlags
+
 	pairs   int
-	out     string
 	maxTime time.Duration
-	quiet   bool
-	json    bool
 
 	base *baseSide // set by a gate with --base
 }
 
 func (f *pairFlags) register(flags *pflag.FlagSet, getenv func(string) string, defaultPairs int, pairsUsage string) {
 	flags.IntVar(&f.pairs, "pairs", defaultPairs, pairsUsage)
-	flags.StringVarP(&f.out, "out", "o", "", "`directory` for the runs, answer.json and report.html; finished runs in it are reused (default results/<command>-<id>)")
 	durationVar(flags, &f.maxTime, "max-time", 0, "time limit; a pair that would exceed it is not started")
-	flags.BoolVar(&f.quiet, "quiet", false, "print only the result, without progress")
-	flags.BoolVar(&f.json, "json", false, "print the result as JSON")
-	f.export.register(flags)
-	f.servers.register(flags, getenv)
+	f.registerShared(flags, getenv, "`directory` for the runs, answer.json and report.html; finished runs in it are reused (default results/<command>-<id>)")
 }
 
 func (f *pairFlags) check() error {
@@ -246,16 +268,12 @@ func (a *app) runPairs(ctx context.Context, f *pairFlags, command string, profil
 	if err := f.check(); err != nil {
 		return err
 	}
-	export, err := a.newExporter(ctx, &f.export, command)
-	if err != nil {
-		return err
-	}
-	rn, err := a.newRunner(ctx, f.servers, export, f.quiet || f.json, profiles[compare.A], profiles[compare.B])
+	rn, err := a.newRunner(ctx, &f.seriesFlags, command, profiles[compare.A], profiles[compare.B])
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, rn.close()) }()
-	f.out = cmp.Or(f.out, filepath.Join("results", command+"-"+newRunID(time.Now())))
+	f.out = outputDir(f.out, command)
 	rn.base = f.base
 	s := rn.series(f.out, f.pairs, profiles, settingsLabels)
 	s.Budget = f.maxTime

@@ -8,19 +8,22 @@ import (
 	"github.com/spf13/pflag"
 
 	"spillway/internal/analysis/compare"
+	"spillway/internal/analysis/series"
 	"spillway/internal/input/secret"
 )
 
-func newFollowUp(why string, words ...string) followUp { return followUp{why, shellCommand(words...)} }
+func newFollowUp(why string, words ...string) series.Next {
+	return series.Next{Why: why, Command: shellCommand(words...)}
+}
 
 // suggestMorePairs returns the same command line with more pairs, resuming the runs in dir.
-func suggestMorePairs(cmd *cobra.Command, args []string, dir string, pairs int) followUp {
+func suggestMorePairs(cmd *cobra.Command, args []string, dir string, pairs int) series.Next {
 	return newFollowUp("to add pairs", append(typedWords(cmd, args, "pairs", "out"), "--pairs", strconv.Itoa(pairs), "-o", dir)...)
 }
 
 // suggestBusyMachine returns the same command line with noisy timings accepted. It has no -o, since
 // a directory holds the runs of one profile.
-func suggestBusyMachine(cmd *cobra.Command, args []string) followUp {
+func suggestBusyMachine(cmd *cobra.Command, args []string) series.Next {
 	return newFollowUp("to accept noisy timings", append(typedWords(cmd, args, "out"), "--set", compare.SetBusyMachine)...)
 }
 
@@ -44,13 +47,13 @@ func typedWords(cmd *cobra.Command, args []string, without ...string) []string {
 
 // suggestInspection returns the command that explains a run that broke a guarantee, or else the one that
 // shows the first run of each side.
-func suggestInspection(c *compare.Comparison) followUp {
+func suggestInspection(c *compare.Comparison) series.Next {
 	switch {
 	case len(c.Broken) > 0:
 		return newFollowUp("to see the affected messages", "explain", c.Broken[len(c.Broken)-1].Run.Dir)
 	case len(c.A.Runs) > 0 && len(c.B.Runs) > 0:
 		return newFollowUp("to see two runs side by side", "report", c.A.Runs[0].Dir, c.B.Runs[0].Dir)
 	default:
-		return followUp{}
+		return series.Next{}
 	}
 }

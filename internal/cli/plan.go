@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -21,6 +20,8 @@ import (
 )
 
 type planFlags struct {
+	seriesFlags
+
 	from      []string
 	predict   string
 	rate      float64
@@ -33,16 +34,11 @@ type planFlags struct {
 	disk      string
 	memory    string
 	day       []float64
-	json      bool
 	backlog   int64
 	within    time.Duration
 	verify    bool
 	verifyFor time.Duration
-	out       string
-	quiet     bool
 	verbose   bool
-	servers   serverFlags
-	export    exportFlags
 }
 
 func (a *app) newPlan() *cobra.Command {
@@ -110,18 +106,14 @@ func (f *planFlags) register(cmd *cobra.Command, getenv func(string) string) {
 	flags.StringVar(&f.disk, "disk", "", "disk space that a broker may use before its alarm, as a `size` such as 50GB")
 	flags.StringVar(&f.memory, "memory", "", "memory that a broker may use before its alarm, as a `size` such as 4GB")
 	flags.Float64SliceVar(&f.day, "day", nil, "daily load curve, as comma-separated `fractions` of --rate for equal intervals")
-	flags.BoolVar(&f.json, "json", false, "print the result as JSON")
 	flags.Int64Var(&f.backlog, "backlog", 0, "number of queued messages to drain; --rate is then the load that still arrives")
 	durationVar(flags, &f.within, "within", 0, "target drain time for --backlog, such as 15m")
 	flags.BoolVar(&f.verify, "verify", false, "run the recommended settings and compare predicted with measured values")
 	durationVar(flags, &f.verifyFor, "verify-for", 0, "length of the --verify run, after any outage (default 30s, longer at low rates)")
-	flags.StringVarP(&f.out, "out", "o", "", "`directory` for answer.json, report.html and the --verify run (default results/plan-<id>)")
 	useCommandVariable(flags, "plan", "out")
-	flags.BoolVar(&f.quiet, "quiet", false, "print only the result, without progress")
 	addVerboseFlag(cmd, &f.verbose)
 	addSetFlag(cmd, &f.sets)
-	f.export.register(flags)
-	f.servers.register(flags, getenv)
+	f.registerShared(flags, getenv, "`directory` for answer.json, report.html and the --verify run (default results/plan-<id>)")
 }
 
 // check requires --from, and rejects flags that --predict would ignore. Values from the environment
@@ -185,7 +177,7 @@ func (f *planFlags) plan() (*planning, error) {
 	if err != nil {
 		return nil, err
 	}
-	pl := &planning{req: *req, dir: cmp.Or(f.out, filepath.Join("results", "plan-"+newRunID(time.Now())))}
+	pl := &planning{req: *req, dir: outputDir(f.out, "plan")}
 	if pl.base, err = newPlanBase(runs[0], f.sets); err != nil {
 		return nil, err
 	}
@@ -244,7 +236,7 @@ func planText(p *plan.Plan, run *result.Result) answerText {
 	return answerText{
 		screen: func(columns int) result.Screen { return p.Screen(run, columns) },
 		full:   func(w io.Writer) error { return plan.Write(w, p) },
-		next:   followUps(p.Next),
+		next:   p.Next,
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/plan"
+	"spillway/internal/analysis/series"
 	"spillway/internal/input/secret"
 	"spillway/internal/result"
 )
@@ -38,11 +39,7 @@ func (a *app) verify(ctx context.Context, f *planFlags, pl *planning) error {
 	if err != nil {
 		return err
 	}
-	export, err := a.newExporter(ctx, &f.export, "plan")
-	if err != nil {
-		return err
-	}
-	runner, err := a.newRunner(ctx, f.servers, export, f.quiet || f.json, p)
+	runner, err := a.newRunner(ctx, &f.seriesFlags, "plan", p)
 	if err != nil {
 		return err
 	}
@@ -84,30 +81,30 @@ func freeVerifyName(dir string) string {
 }
 
 // next returns the commands to run after a plan. Each keeps the given flags that apply to it.
-func (f *planFlags) next(pl *planning) []plan.Next {
+func (f *planFlags) next(pl *planning) []series.Next {
 	given := newRerunWithExports(pl.base.file, f.servers.flags, pl.base.profile).without("from", "verify")
 	elsewhere := given.without("rate", "size", "backlog", "within", "outage", "brokers", "queues", "disk", "memory", "day", "verify-for")
 	switch v := pl.Verification; {
 	case pl.run != nil && pl.run.InvalidOnlyByHost():
-		return []plan.Next{{Why: acceptNoise, Command: planCommand(given.set(compare.SetBusyMachine), f.from, true)}}
+		return []series.Next{{Why: acceptNoise, Command: planCommand(given.set(compare.SetBusyMachine), f.from, true)}}
 	case pl.run != nil && v == nil:
-		return []plan.Next{{Why: "Inspect the run", Command: shellCommand("report", pl.run.Dir)}}
+		return []series.Next{{Why: "Inspect the run", Command: shellCommand("report", pl.run.Dir)}}
 	case v != nil && v.Met && f.backlog == 0:
 		elsewhere.profile = filepath.Join(pl.dir, v.Directory, result.FileProfile)
-		return []plan.Next{{Why: "Find the highest rate that these settings sustain", Command: elsewhere.command("search")}}
+		return []series.Next{{Why: "Find the highest rate that these settings sustain", Command: elsewhere.command("search")}}
 	case v != nil:
-		return []plan.Next{{Why: "See where the time went in that run", Command: shellCommand("report", filepath.Join(pl.dir, v.Directory))}}
+		return []series.Next{{Why: "See where the time went in that run", Command: shellCommand("report", filepath.Join(pl.dir, v.Directory))}}
 	case len(pl.MissingRunSets) > 0:
 		out := filepath.Join(pl.dir, "run")
 		run := elsewhere.without("slo").unset(pl.unmeasuredKeys()...).set(pl.MissingRunSets...).with("out", out)
-		return []plan.Next{
+		return []series.Next{
 			{Why: "Measure with a different number of instances", Command: run.command("run")},
 			{Why: "Plan again", Command: planCommand(given, append(slices.Clone(f.from), out), f.verify)},
 		}
 	case pl.Verifiable():
-		return []plan.Next{{Why: "Run these settings and compare", Command: planCommand(given, f.from, true)}}
+		return []series.Next{{Why: "Run these settings and compare", Command: planCommand(given, f.from, true)}}
 	default:
-		return []plan.Next{{Why: "Measure what these settings sustain", Command: f.searchCommand(elsewhere, pl)}}
+		return []series.Next{{Why: "Measure what these settings sustain", Command: f.searchCommand(elsewhere, pl)}}
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/text/width"
 
+	"spillway/internal/analysis/series"
 	"spillway/internal/result"
 )
 
@@ -37,6 +38,9 @@ func (p *panel) progress(step string, done, total int, timeLeft time.Duration) {
 	default: // a redraw is pending
 	}
 }
+
+// reporter shows the progress of a series on the panel.
+func (p *panel) reporter() series.Reporter { return series.Reporter{Progress: p.progress, Log: p.logf} }
 
 // routineLine matches the log lines that healthy runs have.
 var routineLine = regexp.MustCompile(`^(provision: |service: |setup\.command: |traces: |drain: skipped|backlog: (stopping|publishing|\d))`)

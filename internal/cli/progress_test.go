@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"spillway/internal/run"
+	"spillway/internal/testutil/must"
 )
 
 func TestProgress_oneLinePerStepInPipe(t *testing.T) {
@@ -34,7 +35,7 @@ func TestProgress_oneLinePerStepInPipe(t *testing.T) {
 func TestProgress_showsDrillFaults(t *testing.T) {
 	t.Parallel()
 	var out strings.Builder
-	p := (&app{stdout: &out}).newDrillRunner(&drillFlags{}, &exporter{}).panel
+	p := must.Get((&app{stdout: &out}).newDrillRunner(t.Context(), &drillFlags{}))(t).panel
 	p.progress("drill 1 of 1", 0, 1, -1)
 	fmt.Fprintln(p, "fault: postgres.stop begins at 1.0s")
 	p.close()

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"time"
@@ -20,17 +19,14 @@ import (
 )
 
 type searchFlags struct {
-	servers serverFlags
-	export  exportFlags
+	seriesFlags
+
 	goal    string
 	fault   string
 	longest time.Duration
 	rates   []float64
 	slos    []string
 	sets    []string
-	out     string
-	json    bool
-	quiet   bool
 	verbose bool
 
 	stopEarly bool
@@ -91,14 +87,10 @@ Exit codes:
 	flags.Float64SliceVar(&f.rates, "rates", nil, "comma-separated `rates` at which to search for the outage, in messages per second")
 	flags.StringArrayVar(&f.slos, "slo", nil, "`objective` to meet, such as 'oldest_age_seconds.work.p99<1s'; repeatable")
 	flags.BoolVar(&f.stopEarly, "stop-early", true, "end a run once its rate is clearly too high; plan does not use such a run")
-	flags.StringVarP(&f.out, "out", "o", "", "`directory` for the runs; finished runs in it are reused (default results/search-<id>)")
-	flags.BoolVar(&f.json, "json", false, "print the result as JSON")
-	flags.BoolVar(&f.quiet, "quiet", false, "print only the result, without progress")
 	addVerboseFlag(cmd, &f.verbose)
 	addSetFlag(cmd, &f.sets)
 	f.instances.register(flags)
-	f.export.register(flags)
-	f.servers.register(flags, a.getenv)
+	f.registerShared(flags, a.getenv, "`directory` for the runs; finished runs in it are reused (default results/search-<id>)")
 	return cmd
 }
 
@@ -143,18 +135,14 @@ func (a *app) search(cmd *cobra.Command, arg string, f *searchFlags) error {
 	if err != nil {
 		return err
 	}
-	s := &search.Series{Searches: searches, SLOs: slos, StopEarly: f.stopEarly, Dir: cmp.Or(f.out, filepath.Join("results", "search-"+newRunID(time.Now())))}
-	export, err := a.newExporter(cmd.Context(), &f.export, "search")
-	if err != nil {
-		return err
-	}
+	s := &search.Series{Searches: searches, SLOs: slos, StopEarly: f.stopEarly, Dir: outputDir(f.out, "search")}
 	first := searches[0].ProfileFor(searches[0].First)
-	rn, err := a.newRunner(cmd.Context(), f.servers, export, f.quiet || f.json, first)
+	rn, err := a.newRunner(cmd.Context(), &f.seriesFlags, "search", first)
 	if err != nil {
 		return err
 	}
 	rn.shareRuns(f.instances.config(a.getenv))
-	s.Run, s.Progress, s.Logf = rn.runProbe, rn.panel.progress, rn.panel.logf
+	s.Run, s.Reporter = rn.runProbe, rn.panel.reporter()
 	verdict := seriesError(cmd.Context(), searchError(s.Go(cmd.Context())), s.Dir)
 	next := afterSearch(s, newRerun(arg, cmd.Flags(), first), f, verdict == nil)
 	switch {

@@ -10,6 +10,7 @@ import (
 
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/search"
+	"spillway/internal/analysis/series"
 	"spillway/internal/input/secret"
 	"spillway/internal/profile"
 	"spillway/internal/result"
@@ -148,19 +149,19 @@ func shellCommand(args ...string) string {
 
 // afterSearch returns the commands to suggest after a search. For an incomplete search, that is the
 // command to resume it.
-func afterSearch(s *search.Series, r rerun, f *searchFlags, complete bool) []search.Next {
+func afterSearch(s *search.Series, r rerun, f *searchFlags, complete bool) []series.Next {
 	last := s.Searches[len(s.Searches)-1]
 	if s.BrokenDir != "" {
-		return []search.Next{{Why: "Inspect the run that broke a guarantee", Command: shellCommand("report", s.BrokenDir)}}
+		return []series.Next{{Why: "Inspect the run that broke a guarantee", Command: shellCommand("report", s.BrokenDir)}}
 	}
 	if s.TooBusy() {
-		return []search.Next{
+		return []series.Next{
 			{Why: acceptNoise, Command: r.set(compare.SetBusyMachine).command("search")},
 			{Why: "Or continue when the machine is less busy", Command: r.with("out", s.Dir).command("search")},
 		}
 	}
 	if !complete || len(last.Probes) == 0 {
-		return []search.Next{{Why: "Continue the search", Command: r.with("out", s.Dir).command("search")}}
+		return []series.Next{{Why: "Continue the search", Command: r.with("out", s.Dir).command("search")}}
 	}
 	if r.profile == stdinArg { // standard input cannot be read again, but each run has a copy of the profile
 		r.profile = filepath.Join(s.Dir, last.Probes[0].Dir, result.FileProfile)
@@ -172,18 +173,18 @@ func afterSearch(s *search.Series, r rerun, f *searchFlags, complete bool) []sea
 		for _, slo := range f.slos {
 			args = append(args, "--slo", slo)
 		}
-		next = append(next, search.Next{Why: "Size the system for twice this rate, or for your own", Command: shellCommand(args...)})
+		next = append(next, series.Next{Why: "Size the system for twice this rate, or for your own", Command: shellCommand(args...)})
 	}
 	if len(next) > 0 {
 		return next
 	}
 	_, high := last.Answer()
 	failed := max(0, slices.IndexFunc(last.Probes, func(p search.Probe) bool { return p.Value == high && !p.Holds }))
-	return []search.Next{{Why: "Inspect the run at " + last.ValueText(last.Probes[failed].Value), Command: shellCommand("report", filepath.Join(s.Dir, last.Probes[failed].Dir))}}
+	return []series.Next{{Why: "Inspect the run at " + last.ValueText(last.Probes[failed].Value), Command: shellCommand("report", filepath.Join(s.Dir, last.Probes[failed].Dir))}}
 }
 
 // suggestFurtherSearch returns a search that may get further than this one, if there is any.
-func suggestFurtherSearch(finished *search.Search, r rerun, f *searchFlags) []search.Next {
+func suggestFurtherSearch(finished *search.Search, r rerun, f *searchFlags) []series.Next {
 	low, high := finished.Answer()
 	b, _ := finished.Bottleneck()
 	var why string
@@ -201,5 +202,5 @@ func suggestFurtherSearch(finished *search.Search, r rerun, f *searchFlags) []se
 	default:
 		return nil
 	}
-	return []search.Next{{Why: why, Command: r.command("search")}}
+	return []series.Next{{Why: why, Command: r.command("search")}}
 }

@@ -8,6 +8,7 @@ import (
 
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/search"
+	"spillway/internal/analysis/series"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/run"
@@ -100,14 +101,14 @@ func probeSettings(s *search.Search, p *profile.Profile, tried float64) string {
 
 // printSearch prints the findings so far, also after an error, and saves them if there are any
 // runs.
-func (a *app) printSearch(ctx context.Context, s *search.Series, next []search.Next, f *searchFlags) error {
+func (a *app) printSearch(ctx context.Context, s *search.Series, next []series.Next, f *searchFlags) error {
 	answer, dir := s.Report(next), ""
 	text := answerText{screen: s.Screen, full: answer.Text}
 	if len(s.Searches[0].Probes) > 0 {
 		dir = s.Dir
 	}
 	if dir != "" || s.TooBusy() || s.BrokenDir != "" {
-		text.next = followUps(next)
+		text.next = next
 	}
 	return a.finishAnswer(ctx, dir, answer, text, f.json, f.verbose)
 }

@@ -25,7 +25,7 @@ func TestRunner_warnsOfMaskedSecretEvenIfQuiet(t *testing.T) {
 	p := must.Get(profile.Parse(profile.Source{Data: []byte(text)}, nil))(t)
 	var out, errs strings.Builder
 	a := &app{stdout: &out, stderr: &errs, getenv: func(string) string { return "" }}
-	if _, err := a.newRunner(canceled(t), serverFlags{uris: []string{"invalid"}}, &exporter{}, true, p, p); err == nil {
+	if _, err := a.newRunner(canceled(t), &seriesFlags{servers: serverFlags{uris: []string{"invalid"}}, quiet: true}, "compare", p, p); err == nil {
 		t.Fatal("want an error before any server is used")
 	}
 	if strings.Count(errs.String(), "warning: effect.url: a secret was masked") != 1 {

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -23,8 +22,8 @@ import (
 )
 
 type sweepFlags struct {
-	servers   serverFlags
-	export    exportFlags
+	seriesFlags
+
 	vary      []string
 	sets      []string
 	repeat    int
@@ -33,9 +32,6 @@ type sweepFlags struct {
 	seed      uint64
 	budget    time.Duration
 	stopEarly bool
-	out       string
-	json      bool
-	quiet     bool
 	verbose   bool
 
 	instances instanceFlags
@@ -96,14 +92,10 @@ Exit codes:
 	flags.Uint64Var(&f.seed, "seed", 1, "seed for the run order and the sample")
 	flags.BoolVar(&f.stopEarly, "stop-early", true, "shorten or skip the runs of combinations that are far behind, and stop the final once it is decided")
 	durationVar(flags, &f.budget, "budget", 0, "time limit for all runs; those that would exceed it are skipped and reported")
-	flags.StringVarP(&f.out, "out", "o", "", "`directory` for the runs; finished runs in it are reused (default results/sweep-<id>)")
-	flags.BoolVar(&f.json, "json", false, "print the result as JSON")
-	flags.BoolVar(&f.quiet, "quiet", false, "print only the result, without progress")
 	addVerboseFlag(cmd, &f.verbose)
 	addSetFlag(cmd, &f.sets)
 	f.instances.register(flags)
-	f.export.register(flags)
-	f.servers.register(flags, a.getenv)
+	f.registerShared(flags, a.getenv, "`directory` for the runs; finished runs in it are reused (default results/sweep-<id>)")
 	return cmd
 }
 
@@ -115,11 +107,7 @@ func (a *app) sweep(cmd *cobra.Command, arg string, f *sweepFlags) error {
 	if err != nil {
 		return err
 	}
-	export, err := a.newExporter(cmd.Context(), &f.export, "sweep")
-	if err != nil {
-		return err
-	}
-	rn, err := a.newRunner(cmd.Context(), f.servers, export, f.quiet || f.json, s.Profiles...)
+	rn, err := a.newRunner(cmd.Context(), &f.seriesFlags, "sweep", s.Profiles...)
 	if err != nil {
 		return err
 	}
@@ -157,7 +145,7 @@ func (a *app) planSweep(cmd *cobra.Command, arg string, f *sweepFlags) (*sweep.S
 	}
 	s := &sweep.Series{
 		Name: base.Name, Axes: base.Sweep.Vary, Repeat: base.Sweep.Repeat, Pairs: f.pairs, Seed: f.seed, Budget: f.budget, StopEarly: f.stopEarly,
-		Dir: cmp.Or(f.out, filepath.Join("results", "sweep-"+newRunID(time.Now()))),
+		Dir: outputDir(f.out, "sweep"),
 	}
 	if err := checkSweepDir(s.Dir); err != nil {
 		return nil, err
@@ -256,7 +244,7 @@ func (a *app) printSweep(r *sweep.Report, dir string, f *sweepFlags) error {
 }
 
 func sweepText(r *sweep.Report) answerText {
-	return answerText{screen: r.Screen, full: r.Text, next: followUps(r.Next)}
+	return answerText{screen: r.Screen, full: r.Text, next: r.Next}
 }
 
 func sweepExit(r *sweep.Report) error {

@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"spillway/internal/analysis/compare"
+	"spillway/internal/analysis/series"
 	"spillway/internal/analysis/sweep"
 	"spillway/internal/result"
 )
@@ -20,7 +21,7 @@ func (rn *runner) runSweep(ctx context.Context, s *sweep.Series) (*sweep.Report,
 			return nil, err
 		}
 	}
-	s.Progress, s.Logf = rn.panel.progress, rn.panel.logf
+	s.Reporter = rn.panel.reporter()
 	s.Run = func(ctx context.Context, job sweep.Job) (*result.Result, error) {
 		return rn.runOnce(ctx, job.Dir, s.Cells[job.Cell].Name(s.Axes), earlyEnd{objective: job.Objective}, job.Profile)
 	}
@@ -31,38 +32,38 @@ func (rn *runner) runSweep(ctx context.Context, s *sweep.Series) (*sweep.Report,
 func cellDir(dir string, cell int) string { return filepath.Join(dir, sweep.CellDir(cell)) }
 
 // afterSweep returns the command that follows a sweep.
-func afterSweep(s *sweep.Series, report *sweep.Report, r rerun) []sweep.Next {
+func afterSweep(s *sweep.Series, report *sweep.Report, r rerun) []series.Next {
 	outcome, cell := report.Outcome()
 	again := r.with("out", s.Dir).without("budget")
 	switch c := report.Choice; {
 	case outcome == sweep.Recommended:
-		return []sweep.Next{afterRecommendation(s, report, cell, r)}
+		return []series.Next{afterRecommendation(s, report, cell, r)}
 	case report.TooBusy():
-		return []sweep.Next{
+		return []series.Next{
 			{Why: acceptNoise, Command: r.set(compare.SetBusyMachine).command("sweep")},
 			{Why: "Or repeat the invalid runs when the machine is less busy", Command: again.command("sweep")},
 		}
 	case report.Unmeasured() > 0 || outcome == sweep.Undecided && (c.Final == nil || c.Final.Pairs == 0) && !report.Broken():
-		return []sweep.Next{{Why: "Repeat the runs that are missing or invalid", Command: again.command("sweep")}}
+		return []series.Next{{Why: "Repeat the runs that are missing or invalid", Command: again.command("sweep")}}
 	case outcome == sweep.Undecided && !report.Broken() && len(c.Final.Missed) == 0:
-		return []sweep.Next{{Why: "Continue the final with more pairs", Command: again.with("pairs", strconv.Itoa(max(2*s.Pairs, defaultFinalPairs()))).command("sweep")}}
+		return []series.Next{{Why: "Continue the final with more pairs", Command: again.with("pairs", strconv.Itoa(max(2*s.Pairs, defaultFinalPairs()))).command("sweep")}}
 	}
 	cell = max(0, slices.IndexFunc(report.Rows, func(row sweep.Row) bool { return row.Broken || !report.Broken() && !row.Eligible }))
-	return []sweep.Next{{Why: "Inspect a run of cell " + strconv.Itoa(cell+1), Command: shellCommand("report", filepath.Join(cellDir(s.Dir, cell), "01"))}}
+	return []series.Next{{Why: "Inspect a run of cell " + strconv.Itoa(cell+1), Command: shellCommand("report", filepath.Join(cellDir(s.Dir, cell), "01"))}}
 }
 
 // afterRecommendation returns the command that finds the limit of the recommended setting.
-func afterRecommendation(s *sweep.Series, report *sweep.Report, cell int, r rerun) sweep.Next {
+func afterRecommendation(s *sweep.Series, report *sweep.Report, cell int, r rerun) series.Next {
 	if r.profile == stdinArg { // standard input cannot be read again, but each run has a copy of the profile
 		r.profile = filepath.Join(cellDir(s.Dir, cell), result.FileProfile)
 	}
 	r = r.without("vary", "repeat", "sample", "pairs", "seed", "stop-early", "budget").set(report.Settings(cell)...)
 	switch p := s.Profiles[cell]; {
 	case p.Load.Closed() || p.Load.ReplaysOnly():
-		return sweep.Next{Why: "Run the recommended setting", Command: r.command("run")}
+		return series.Next{Why: "Run the recommended setting", Command: r.command("run")}
 	case len(p.Faults) > 0:
-		return sweep.Next{Why: "Find the longest outage that the recommended setting survives", Command: r.with("for", forOutage).command("search")}
+		return series.Next{Why: "Find the longest outage that the recommended setting survives", Command: r.with("for", forOutage).command("search")}
 	default: // a search chooses the length of its runs
-		return sweep.Next{Why: "Find the highest rate that the recommended setting sustains", Command: r.unset("load.duration").command("search")}
+		return series.Next{Why: "Find the highest rate that the recommended setting sustains", Command: r.unset("load.duration").command("search")}
 	}
 }

@@ -1,6 +1,7 @@
 package drill
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"spillway/internal/analysis/series"
 	"spillway/internal/fault"
 	"spillway/internal/profile"
 	"spillway/internal/result"
@@ -48,15 +50,13 @@ type Series struct {
 	Resume       *Build // random drills that this build has passed in Dir are not run again; nil runs all
 	ReplayFlags  string // appended to the command that replays a random drill; starts with a space
 
-	Progress func(step string, done, total int, left time.Duration) // called before each drill
-	Log      func(format string, args ...any)
+	series.Reporter
 
 	Outcomes []Outcome
 	Coverage Coverage // covers the drills that passed or failed
 
 	persistent bool
-	runs       int
-	overhead   time.Duration // total time that the runs took beyond their load
+	overheads  series.Overheads
 }
 
 // Run runs built-in drills. It stops at a drill whose servers cannot be started, since later drills
@@ -73,7 +73,7 @@ func (s *Series) Run(ctx context.Context, jobs []Job) error {
 			s.Coverage.Cover(job.Profile)
 			continue
 		}
-		s.Progress(stepText(i, len(jobs), job.Name), i, len(jobs), s.timeLeft(jobs[i:]))
+		s.Announce(stepText(i, len(jobs), job.Name), i, len(jobs), s.timeLeft(jobs[i:]))
 		var err error
 		if s.persistent, err = s.Runner.Prepare(ctx, job.Profile); errors.Is(err, fault.ErrUnavailable) {
 			s.Outcomes = append(s.Outcomes, NewOutcome(job.Name, nil, err, 0))
@@ -95,6 +95,7 @@ func (s *Series) Run(ctx context.Context, jobs []Job) error {
 // returns the profile of a drill, or the reason to skip it, or an error if the profile is invalid.
 func (s *Series) RunSuite(ctx context.Context, suite *Suite, drills []ServiceDrill, persistent bool, derive func(*ServiceDrill) (p *profile.Profile, skip string, err error)) {
 	s.persistent = persistent
+	var setDuration time.Duration // from --set, which applies to every drill; 0 if there is none
 	for i := range drills {
 		d := &drills[i]
 		p, skip, err := (*profile.Profile)(nil), "interrupted", error(nil)
@@ -111,8 +112,10 @@ func (s *Series) RunSuite(ctx context.Context, suite *Suite, drills []ServiceDri
 		default:
 			trial := &Trial{Drill: d, Profile: p, CatchUp: suite.endsWhenCaughtUp(d, p)}
 			job := Job{Name: d.Name, Profile: p, Trial: trial, Pairing: s.pairing(ctx, suite, d, p)}
-			ahead := slices.Repeat([]Job{job}, len(drills)-i) // an estimate: the later profiles are not derived until this run has ended
-			s.Progress(stepText(i, len(drills), d.Title()), i, len(drills), s.timeLeft(ahead))
+			if p.Load.Duration != d.plan(suite).duration {
+				setDuration = p.Load.Duration
+			}
+			s.Announce(stepText(i, len(drills), d.Title()), i, len(drills), s.suiteTimeLeft(suite, drills[i:], setDuration))
 			o = s.untilConclusive(ctx, job)
 			suite.Record(&o, job.Trial.Result)
 		}
@@ -130,24 +133,50 @@ func stepText(i, total int, name string) string {
 	return fmt.Sprintf("drill %d of %d: %s", i+1, total, name)
 }
 
-// defaultOverhead is the estimated time for provisioning, drain and audit, used until a run has
-// been timed.
-const defaultOverhead = 5 * time.Second
-
 func (s *Series) timeLeft(jobs []Job) (left time.Duration) {
-	overhead := defaultOverhead
-	if s.runs > 0 {
-		overhead = s.overhead / time.Duration(s.runs)
-	}
+	overhead := s.overheads.Mean(series.DefaultOverhead)
 	for _, job := range jobs {
 		if job.Unsupported == nil {
-			left += loadTime(job.Profile) + overhead
+			left += job.loadTime() + overhead
 		}
 	}
 	return left
 }
 
-func loadTime(p *profile.Profile) time.Duration { return p.Load.Warmup + p.Load.Duration }
+// suiteTimeLeft estimates the time of a service's drills from their plans, since the profile of each
+// is derived only after the one before has ended. The median overhead keeps one slow drill from
+// being charged to all the others.
+func (s *Series) suiteTimeLeft(suite *Suite, drills []ServiceDrill, setDuration time.Duration) (left time.Duration) {
+	overhead := s.overheads.Median(series.DefaultOverhead)
+	for _, d := range drills {
+		planned := d.plan(suite)
+		if planned.skip != "" {
+			continue
+		}
+		hasFaults := len(planned.faults) > 0
+		endsEarly := d.UntilHealed || hasFaults && suite.lengthIsFree() && setDuration == 0
+		left += expectedLoad(cmp.Or(setDuration, planned.duration), endsEarly) + overhead
+		if hasFaults {
+			left += suite.warmup()
+		}
+	}
+	return left
+}
+
+// expectedLoad returns how long a load will last. If it ends with its faults, or once the service has
+// caught up, its duration is only a limit.
+func expectedLoad(duration time.Duration, endsEarly bool) time.Duration {
+	if endsEarly {
+		return min(duration, longestLoad)
+	}
+	return duration
+}
+
+// loadTime returns how long the job is expected to offer load, including its warm-up.
+func (j Job) loadTime() time.Duration {
+	endsEarly := j.Trial != nil && (j.Trial.Drill.UntilHealed || j.Trial.CatchUp)
+	return j.Profile.Load.Warmup + expectedLoad(j.Profile.Load.Duration, endsEarly)
+}
 
 // notStarted records a drill whose servers did not start, which also cancels the remaining drills.
 // If it is the first, it returns the error instead.
@@ -195,8 +224,7 @@ func (s *Series) runOnce(ctx context.Context, job Job) Outcome {
 		defer cancel()
 	}
 	o := s.Runner.Run(ctx, job, filepath.Join(s.Dir, job.Name))
-	s.runs++
-	s.overhead += max(0, time.Duration(o.Seconds*float64(time.Second))-loadTime(job.Profile))
+	s.overheads.Add(job.loadTime(), time.Duration(o.Seconds*float64(time.Second)))
 	if errors.Is(context.Cause(ctx), errTimeout) {
 		o.failOnTimeout()
 	}
@@ -206,7 +234,7 @@ func (s *Series) runOnce(ctx context.Context, job Job) Outcome {
 	if s.Keep {
 		o.noteKept(s.persistent, dropped)
 	}
-	s.Log("drill %s: %s", job.Name, o.Status)
+	s.Logf("drill %s: %s", job.Name, o.Status)
 	return o
 }
 

@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"spillway/internal/analysis/series"
 	"spillway/internal/drill"
 	"spillway/internal/profile"
 	"spillway/internal/result"
@@ -44,9 +45,9 @@ func (r *fakeRunner) Run(ctx context.Context, job drill.Job, dir string) drill.O
 }
 
 func (r *fakeRunner) series() *drill.Series {
-	return &drill.Series{Runner: r, Dir: "out", Log: func(string, ...any) {}, Progress: func(step string, done, total int, left time.Duration) {
+	return &drill.Series{Runner: r, Dir: "out", Reporter: series.Reporter{Progress: func(step string, done, total int, left time.Duration) {
 		r.steps = append(r.steps, fmt.Sprintf("%s, %d/%d, %v", step, done, total, left))
-	}}
+	}}}
 }
 
 func builtInJob(t *testing.T, name string) drill.Job {

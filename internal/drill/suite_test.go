@@ -280,7 +280,7 @@ func TestRunSuite_whatDidNotHappenIsInconclusive(t *testing.T) {
 		"steady load keeps its exit code": {Outcome{Status: Fail, ExitCode: 3}, Outcome{}, nil, true, 0, 3},
 	} {
 		suite := newSuite(t)
-		s := &Series{RepeatMissed: row.byDefault, Progress: func(string, int, int, time.Duration) {}, Log: t.Logf, Runner: scripted{outcome: func(name string) Outcome {
+		s := &Series{RepeatMissed: row.byDefault, Runner: scripted{outcome: func(name string) Outcome {
 			o := map[bool]Outcome{true: row.steady, false: row.restart}[name == steadyLoad]
 			o.Name, o.Attempts = name, 1
 			return o

@@ -99,7 +99,7 @@ func (s *Series) pairing(ctx context.Context, suite *Suite, d *ServiceDrill, p *
 	steady := suite.results[steadyLoad]
 	refuses := steady != nil && steady.Messages.WithoutEffect != nil && *steady.Messages.WithoutEffect > 0
 	return &writes.Pairing{Refuses: refuses, Twins: twinsOf{suite.calm, p, func(job Job) Outcome {
-		s.Log("drill %s: running %s to compare the writes", d.Name, job.Name)
+		s.Logf("drill %s: running %s to compare the writes", d.Name, job.Name)
 		return s.Runner.Run(ctx, job, filepath.Join(s.Dir, DirTwins, job.Name))
 	}}}
 }

@@ -13,6 +13,7 @@ import (
 
 	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/search"
+	"spillway/internal/analysis/series"
 	"spillway/internal/input/textfile"
 	"spillway/internal/report/web"
 	"spillway/internal/result"
@@ -116,7 +117,7 @@ type answerPage struct {
 	Bottleneck *bottleneckView
 	Tiles      []tile
 	Sections   []section
-	Next       []nextCommand
+	Next       []series.Next
 	NextFirst  bool // Next is a remedy, so it precedes the sections
 }
 
@@ -167,8 +168,6 @@ func (p *answerPage) useNames() {
 }
 
 func inWords(text string) string { return thresholdsInWords(format.Names(text)) }
-
-type nextCommand struct{ Why, Command string }
 
 // linker builds links from a page to the reports of runs.
 type linker struct {
@@ -227,12 +226,12 @@ func IsReplaceable(path string) bool {
 
 // nextOf returns the suggested next command of an answer that has at most one, with the reason for
 // it.
-func nextOf(why, command string) []nextCommand {
+func nextOf(why, command string) []series.Next {
 	if command == "" {
 		return nil
 	}
 	if why != "" {
 		why = result.Capitalised(why) + ":"
 	}
-	return []nextCommand{{why, command}}
+	return []series.Next{{Why: why, Command: command}}
 }

@@ -15,6 +15,7 @@ import (
 	"spillway/internal/analysis/gate"
 	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/search"
+	"spillway/internal/analysis/series"
 	"spillway/internal/report"
 	"spillway/internal/result"
 	"spillway/internal/testutil/golden"
@@ -57,7 +58,7 @@ func rateAnswer() *search.RateReport {
 	bottleneck := &result.Bottleneck{Name: "concurrency", Evidence: hostile, Set: []string{"workers.concurrency=8"}}
 	return &search.RateReport{
 		Command: "search", For: "rate", Sustained: 300, Missed: x(400), Knee: x(100), Bottleneck: bottleneck, BottleneckRate: x(400),
-		Summary: search.Summary{Name: hostile, Headline: "300 msg/s", Details: []string{hostile}, Notes: []string{hostile}, Next: []search.Next{{Why: hostile, Command: hostile}}},
+		Summary: search.Summary{Name: hostile, Headline: "300 msg/s", Details: []string{hostile}, Notes: []string{hostile}, Next: []series.Next{{Why: hostile, Command: hostile}}},
 		Rates: []search.RatePoint{
 			{Rate: 100, Holds: true, Goodput: x(100), P50: x(0.001), P99: x(0.01), Dirs: []string{"a/01"}},
 			{Rate: 300, Holds: true, Goodput: x(300), P50: x(0.01), P99: x(0.1), Dirs: []string{awkwardDir, "removed"}},
@@ -107,7 +108,7 @@ func gateAnswer() *gate.Answer {
 func planAnswer() *plan.Plan {
 	x := result.Number
 	return &plan.Plan{
-		Command: "plan", Met: true, Asked: plan.Asked{RatePerSecond: 200, Backlog: 180000, WithinSeconds: 600}, Next: []plan.Next{{Command: hostile}}, Notes: []string{hostile},
+		Command: "plan", Met: true, Asked: plan.Asked{RatePerSecond: 200, Backlog: 180000, WithinSeconds: 600}, Next: []series.Next{{Command: hostile}}, Notes: []string{hostile},
 		Simulated:  plan.Figures{DrainSeconds: x(500)},
 		Settings:   []plan.Setting{{Path: "service.count", Value: "2", Reason: hostile}},
 		Objectives: []result.ThresholdOutcome{{Expression: "latency_seconds.sojourn.p99<1s", Observed: x(0.2), OK: true}},

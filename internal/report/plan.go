@@ -15,9 +15,7 @@ import (
 // planPage shows the recommendation and its confidence.
 func planPage(a *plan.Plan, links linker) *answerPage {
 	p := &answerPage{Verdict: a.Verdict(), Headline: a.Headline(), Details: planDetails(a)}
-	for _, next := range a.Next {
-		p.Next = append(p.Next, nextCommand{next.Why, next.Command})
-	}
+	p.Next = a.Next
 	p.Class = cmp.Or(map[string]string{"MET": "good", "MISSED": "bad"}[p.Verdict], "warn")
 	p.add(
 		section{Title: "Ignored by the model", Text: []string{"The plan does not account for these settings, so any of its figures may be wrong."}, List: a.Certainty.Ignored},

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"spillway/internal/analysis/series"
 	"spillway/internal/analysis/sweep"
 	"spillway/internal/observe/latency"
 	"spillway/internal/profile"
@@ -249,7 +250,7 @@ func sweepPage(t *testing.T) string {
 		runs[i] = []*result.Result{r}
 	}
 	r := sweep.NewReport(hostile, axes, 1, cells, runs, nil)
-	r.Dir, r.Next = t.TempDir(), []sweep.Next{{Why: "Confirm it:", Command: hostile}}
+	r.Dir, r.Next = t.TempDir(), []series.Next{{Why: "Confirm it:", Command: hostile}}
 	first := filepath.Join(r.Dir, r.Rows[0].Dir, "01")
 	must.Do(t, os.MkdirAll(first, 0o755))
 	must.Do(t, os.WriteFile(filepath.Join(first, result.FileReport), nil, 0o600))

@@ -22,9 +22,7 @@ func searchPage(s *search.Summary, anyPassed, anyFailed bool) *answerPage {
 	case anyFailed:
 		p.Verdict, p.Class = "ALL FAILED", "bad"
 	}
-	for _, next := range s.Next {
-		p.Next = append(p.Next, nextCommand{next.Why, next.Command})
-	}
+	p.Next = s.Next
 	return p
 }
 

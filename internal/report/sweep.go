@@ -6,6 +6,7 @@ import (
 	"io"
 	"path/filepath"
 
+	"spillway/internal/analysis/series"
 	"spillway/internal/analysis/sweep"
 	"spillway/internal/report/web"
 )
@@ -24,7 +25,7 @@ type sweepView struct {
 	Table          []sweepRow
 	Legend         []string
 	Notes          []string
-	Next           []nextCommand
+	Next           []series.Next
 }
 
 // heatMap shows one objective, a metric that the sweep optimises, for each combination of two
@@ -65,9 +66,7 @@ func newSweepView(r *sweep.Report) *sweepView {
 	for i, cells := range table[1:] {
 		v.Table = append(v.Table, sweepRow{cells, cellRuns(r, i)})
 	}
-	for _, next := range r.Next {
-		v.Next = append(v.Next, nextCommand{next.Why, next.Command})
-	}
+	v.Next = r.Next
 	for k, o := range r.Scored() {
 		m := heatMap{Title: o.Title()}
 		for y, cells := range heat.Cells {

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"spillway/internal/analysis/series"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/result/stored"
@@ -88,18 +89,16 @@ func (s *Series) Loop() (Loop, error) {
 		}
 	}
 	loopStart, done := time.Now(), 0
-	spent, timed := time.Duration(0), 0 // total duration and number of the runs performed, excluding stored ones
+	var took series.Overheads // the whole time of each run, since the loads are not known here; stored runs do not count
 	run := func(ctx context.Context, step Step) (*result.Result, error) {
 		defer func() { done++ }()
 		dir := filepath.Join(s.SideDir(step.Side), fmt.Sprintf("%02d", step.Pair))
 		return ReadOrRun(ctx, dir, "", func(ctx context.Context, dir string) (*result.Result, error) {
-			perRun := s.Expected
-			if timed > 0 {
-				perRun = spent / time.Duration(timed)
-			}
-			s.reportProgress(step, done, perRun, time.Since(loopStart))
-			defer func(start time.Time) { spent, timed = spent+time.Since(start), timed+1 }(time.Now())
-			return s.Run(ctx, step, dir)
+			s.reportProgress(step, done, took.Mean(s.Expected), time.Since(loopStart))
+			start := time.Now()
+			r, err := s.Run(ctx, step, dir)
+			took.Add(0, time.Since(start))
+			return r, err
 		})
 	}
 	return Loop{Pairs: s.Pairs, Budget: s.Budget, CanStop: s.CanStop, Run: run}, nil

@@ -40,7 +40,7 @@ func (r *recorder) run(_ context.Context, step Step, dir string) (*result.Result
 	return res, result.Write(dir, res)
 }
 
-func series(t *testing.T, r *recorder) *Series {
+func testSeries(t *testing.T, r *recorder) *Series {
 	t.Helper()
 	return &Series{Dir: t.TempDir(), Pairs: 3, Run: r.run, Profiles: map[string][]byte{A: []byte("name: a"), B: []byte("name: b")}}
 }
@@ -48,7 +48,7 @@ func series(t *testing.T, r *recorder) *Series {
 func TestPairsAreRunInTurn(t *testing.T) {
 	t.Parallel()
 	r := &recorder{}
-	must.Do(t, series(t, r).Go(t.Context()))
+	must.Do(t, testSeries(t, r).Go(t.Context()))
 	if got, want := strings.Join(r.made, " "), "a/01 b/01 b/02 a/02 a/03 b/03"; got != want {
 		t.Errorf("%s, want %s", got, want)
 	}
@@ -57,7 +57,7 @@ func TestPairsAreRunInTurn(t *testing.T) {
 func TestAKilledSeriesGoesOnWhereItWas(t *testing.T) {
 	t.Parallel()
 	r := &recorder{failAt: 3}
-	s := series(t, r)
+	s := testSeries(t, r)
 	if err := s.Go(t.Context()); !errors.Is(err, errKilled) {
 		t.Fatalf("got %v", err)
 	}
@@ -91,7 +91,7 @@ func TestAFolderStaysThatOfItsProfileAfterAnUpdate(t *testing.T) {
 func TestAnInvalidRunIsMadeAgainOnce(t *testing.T) {
 	t.Parallel()
 	r := &recorder{verdicts: map[string][]result.Verdict{"b/01": {result.Invalid}, "a/02": {result.Invalid, result.Invalid}}}
-	must.Do(t, series(t, r).Go(t.Context()))
+	must.Do(t, testSeries(t, r).Go(t.Context()))
 	if got, want := strings.Join(r.made, " "), "a/01 b/01 b/01 b/02 a/02 a/02 a/03 b/03"; got != want {
 		t.Errorf("%s, want %s", got, want)
 	}
@@ -123,7 +123,7 @@ func TestNoPairIsBegunThatWouldNotEndInTime(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		r := &recorder{}
-		s := series(t, r)
+		s := testSeries(t, r)
 		s.Budget = 5 * time.Minute
 		s.Run = func(ctx context.Context, step Step, dir string) (*result.Result, error) {
 			time.Sleep(time.Minute)
@@ -138,7 +138,7 @@ func TestNoPairIsBegunThatWouldNotEndInTime(t *testing.T) {
 func TestASeriesEndsWhenThereIsNothingMoreToSee(t *testing.T) {
 	t.Parallel()
 	r := &recorder{}
-	s := series(t, r)
+	s := testSeries(t, r)
 	s.CanStop = func(a, b Side) bool { return len(a.Runs) == 2 && len(b.Runs) == 2 }
 	if err := s.Go(t.Context()); err != nil || len(r.made) != 4 {
 		t.Errorf("%v, %v", r.made, err)
@@ -149,7 +149,7 @@ func TestSeries_progressCountsStoredRunsAndTimesNewOnes(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		r := &recorder{failAt: 3}
-		s := series(t, r)
+		s := testSeries(t, r)
 		_ = s.Go(t.Context()) // leaves three runs
 		r.failAt, s.Expected = 0, time.Second
 		s.Run = func(ctx context.Context, step Step, dir string) (*result.Result, error) {

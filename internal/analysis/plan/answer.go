@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"spillway/internal/analysis/series"
 	"spillway/internal/result"
 )
 
@@ -38,7 +39,7 @@ type Plan struct {
 	Instances      []InstanceRow `json:"instances"`            // measured throughput of a user's service
 	MissingRunSets []string      `json:"measure"`              // --set arguments of the run of a user's service that the plan still needs
 	Verification   *Verification `json:"verification"`         // null if no run has verified the plan
-	Next           []Next        `json:"next"`
+	Next           []series.Next `json:"next"`
 }
 
 func newPlan(req Request) *Plan {
@@ -49,7 +50,7 @@ func newPlan(req Request) *Plan {
 			Stacks: req.Stacks, Queues: req.Queues, Backlog: req.Backlog, WithinSeconds: req.Within.Seconds(),
 		},
 		Objectives: []result.ThresholdOutcome{}, Settings: []Setting{}, Notes: []string{}, Differences: []string{}, Limits: []Limit{},
-		Variants: []Variant{}, Day: []DayInterval{}, Misses: []string{}, Drain: []DrainRow{}, Instances: []InstanceRow{}, MissingRunSets: []string{}, Next: []Next{},
+		Variants: []Variant{}, Day: []DayInterval{}, Misses: []string{}, Drain: []DrainRow{}, Instances: []InstanceRow{}, MissingRunSets: []string{}, Next: []series.Next{},
 	}
 }
 
@@ -82,12 +83,6 @@ func (p *Plan) markUndecided(why string) {
 	for i := range p.Objectives {
 		p.Objectives[i].OK = false
 	}
-}
-
-// Next is a command to run after the plan.
-type Next struct {
-	Why     string `json:"why"`
-	Command string `json:"command"`
 }
 
 // Asked echoes the request.

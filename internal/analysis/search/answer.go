@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"spillway/internal/analysis/compare"
+	"spillway/internal/analysis/series"
 	"spillway/internal/result"
 )
 
@@ -22,9 +23,9 @@ func (s *Series) started() []*Search {
 
 // summary returns the text of the result, under the first search's headline. The headlines of other
 // loads go into the details.
-func (s *Series) summary(next []Next) Summary {
+func (s *Series) summary(next []series.Next) Summary {
 	first := s.Searches[0]
-	out := Summary{Name: first.ProfileFor(first.First).Name, Dir: s.Dir, Headline: noRun, Details: []string{}, Notes: s.notes(), Next: append([]Next{}, next...)}
+	out := Summary{Name: first.ProfileFor(first.First).Name, Dir: s.Dir, Headline: noRun, Details: []string{}, Notes: s.notes(), Next: append([]series.Next{}, next...)}
 	for i, search := range s.started() {
 		if i == 0 {
 			out.Headline = search.headline()

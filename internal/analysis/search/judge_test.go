@@ -137,9 +137,9 @@ func TestABacklogIsSmallerWhenItIsByMoreThanChance(t *testing.T) {
 	}
 }
 
-// series returns 20 s of load in which the age of the work queue's oldest message grows at the
+// backlogSeries returns 20 s of load in which the age of the work queue's oldest message grows at the
 // given rate. Another message waits in a retry tier throughout.
-func series(growth float64) *result.Series {
+func backlogSeries(growth float64) *result.Series {
 	s := &result.Series{Numbers: map[string][]float64{}, Texts: map[string][]string{}}
 	for i := range 20 {
 		s.Numbers[result.ElapsedColumn] = append(s.Numbers[result.ElapsedColumn], float64(i+1))
@@ -186,18 +186,18 @@ func TestARateHoldsWhileNoMessageGrowsOlder(t *testing.T) {
 		"an invalid run":                 {unsure, 0, "", search.ErrUndecided},
 		"no samples":                     {silent, 0, "", search.ErrUndecided},
 	} {
-		p, err := search.Rate{}.Judge(row.r, series(row.growth), slos, 100)
+		p, err := search.Rate{}.Judge(row.r, backlogSeries(row.growth), slos, 100)
 		if !errors.Is(err, row.err) || err == nil && (p.Holds != (row.because == "") || !strings.Contains(p.Because, row.because)) {
 			t.Errorf("%s: %+v, %v", name, p, err)
 		}
 	}
 	lagged := result.Finding{Severity: result.Error, Code: "generator-lagged", What: "the generator lagged"}
 	unsure.Findings = []result.Finding{lagged}
-	if p, err := (search.Rate{}).Judge(unsure, series(0), slos, 100); err != nil || p.Holds || !p.OwnLimit || !strings.Contains(p.Because, "the generator lagged") {
+	if p, err := (search.Rate{}).Judge(unsure, backlogSeries(0), slos, 100); err != nil || p.Holds || !p.OwnLimit || !strings.Contains(p.Because, "the generator lagged") {
 		t.Errorf("spillway's own limit: %+v, %v", p, err)
 	}
 	unsure.Findings = append(unsure.Findings, result.Finding{Severity: result.Error, Code: "stolen-cpu"})
-	if _, err := (search.Rate{}).Judge(unsure, series(0), slos, 100); !errors.Is(err, search.ErrUndecided) {
+	if _, err := (search.Rate{}).Judge(unsure, backlogSeries(0), slos, 100); !errors.Is(err, search.ErrUndecided) {
 		t.Errorf("its limit where a neighbour took the processors: %v, want ErrUndecided", err)
 	}
 	if _, err := (search.Rate{}).Judge(good(), &result.Series{}, nil, 100); !errors.Is(err, search.ErrUndecided) {
@@ -208,7 +208,7 @@ func TestARateHoldsWhileNoMessageGrowsOlder(t *testing.T) {
 func TestOnlyAQueueThatGrowsFastIsHopeless(t *testing.T) {
 	t.Parallel()
 	for growth, want := range map[float64]bool{0: false, 0.05: false, 0.3: true} {
-		if got := (search.Rate{}).Hopeless(series(growth), 100); got != want {
+		if got := (search.Rate{}).Hopeless(backlogSeries(growth), 100); got != want {
 			t.Errorf("work that waits longer by %v s each second is hopeless: %v, want %v", growth, got, want)
 		}
 	}
@@ -222,7 +222,7 @@ func TestOnlyAQueueThatGrowsFastIsHopeless(t *testing.T) {
 func TestMessagesThatPileUpBeforeTheBrokerAreNotSustained(t *testing.T) {
 	t.Parallel()
 	for more, want := range map[float64]string{0: "", 30: "publishers fall behind: confirm wait grows by 0.30 s per second"} {
-		s := series(0)
+		s := backlogSeries(0)
 		for i := range s.Numbers[result.ElapsedColumn] {
 			s.Numbers["in_flight"] = append(s.Numbers["in_flight"], 5+more*float64(i))
 		}
@@ -241,7 +241,7 @@ func TestARunThatSaysNothingTellsWhy(t *testing.T) {
 	r := &result.Result{Verdict: result.Invalid, Run: result.Run{ID: "a"}, Findings: []result.Finding{
 		{Severity: result.Warning, What: "a storm"}, {Severity: result.Error, What: "the clock stepped"},
 	}}
-	_, err := search.Rate{}.Judge(r, series(0), nil, 100)
+	_, err := search.Rate{}.Judge(r, backlogSeries(0), nil, 100)
 	if want := "run a is inconclusive: the clock stepped"; err == nil || err.Error() != want {
 		t.Errorf("%v, want %s", err, want)
 	}
@@ -273,11 +273,11 @@ func TestATierOfMinutesIsNotWaitedFor(t *testing.T) {
 func TestOneMessageWithoutAConfirmDecidesNothingAlone(t *testing.T) {
 	t.Parallel()
 	r := &result.Result{Verdict: result.Pass}
-	if p, err := (search.Rate{}).Judge(r, series(0), nil, 100); err != nil || !p.Holds || !p.Decisive {
+	if p, err := (search.Rate{}).Judge(r, backlogSeries(0), nil, 100); err != nil || !p.Holds || !p.Decisive {
 		t.Errorf("a calm run: %+v, %v", p, err)
 	}
 	r.Findings = []result.Finding{{Severity: result.Error, Code: result.CodeExpectation, What: "offered - confirmed is 1, expected at most 0"}}
-	if p, err := (search.Rate{}).Judge(r, series(0), nil, 100); err != nil || p.Holds || p.Decisive {
+	if p, err := (search.Rate{}).Judge(r, backlogSeries(0), nil, 100); err != nil || p.Holds || p.Decisive {
 		t.Errorf("one message without a confirm: %+v, %v; want it tried again", p, err)
 	}
 }
@@ -286,7 +286,7 @@ func TestOneMessageWithoutAConfirmDecidesNothingAlone(t *testing.T) {
 // limit. Only significant growth may fail a rate, so the run is inconclusive and is repeated.
 func TestNoiseIsNotGrowth(t *testing.T) {
 	t.Parallel()
-	s := series(0)
+	s := backlogSeries(0)
 	ages := s.Numbers["oldest_work_seconds"]
 	for i := range ages {
 		ages[i] = 4 + 3*math.Sin(2.4*float64(i))

@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 
+	"spillway/internal/analysis/series"
 	"spillway/internal/analysis/stats"
 	"spillway/internal/result"
 )
@@ -19,18 +20,12 @@ const (
 
 // Summary is the text of a result.
 type Summary struct {
-	Name     string   `json:"name"`      // name of the profile
-	Dir      string   `json:"directory"` // directory of all runs
-	Headline string   `json:"headline"`
-	Details  []string `json:"details"` // lines below the headline: confidence, knee, bottleneck
-	Notes    []string `json:"notes"`   // what the search changed in the profile
-	Next     []Next   `json:"next"`
-}
-
-// Next is a command to run after this one.
-type Next struct {
-	Why     string `json:"why"`
-	Command string `json:"command"` // quoted for a POSIX shell
+	Name     string        `json:"name"`      // name of the profile
+	Dir      string        `json:"directory"` // directory of all runs
+	Headline string        `json:"headline"`
+	Details  []string      `json:"details"` // lines below the headline: confidence, knee, bottleneck
+	Notes    []string      `json:"notes"`   // what the search changed in the profile
+	Next     []series.Next `json:"next"`
 }
 
 // RateReport is the result of a rate search.
@@ -111,7 +106,7 @@ type Report interface {
 }
 
 // Report returns the result: a RateReport, or an OutageReport with every load.
-func (s *Series) Report(next []Next) Report {
+func (s *Series) Report(next []series.Next) Report {
 	first := s.Searches[0]
 	if goal, ok := first.Goal.(Outage); ok {
 		return OutageReport{Command: Command, For: ForOutages, Fault: goal.Fault.Kind, Summary: s.summary(next), Loads: s.loads()}

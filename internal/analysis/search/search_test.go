@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"spillway/internal/analysis/search"
+	"spillway/internal/analysis/series"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/testutil/golden"
@@ -192,7 +193,7 @@ func TestAnswerGoldens(t *testing.T) {
 		s := search.Series{Searches: searches, Dir: "results/search"}
 		golden.Equal(t, name+".txt", golden.Written(t, s.Text))
 		golden.Equal(t, name+".screen.txt", s.Screen(0).Text(0))
-		data := must.Get(json.MarshalIndent(s.Report([]search.Next{{Why: "why", Command: "spillway plan"}}), "", "  "))(t)
+		data := must.Get(json.MarshalIndent(s.Report([]series.Next{{Why: "why", Command: "spillway plan"}}), "", "  "))(t)
 		golden.Equal(t, name+".json", string(data)+"\n")
 	}
 }

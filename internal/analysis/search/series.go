@@ -10,6 +10,7 @@ import (
 
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/format"
+	"spillway/internal/analysis/series"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 )
@@ -25,16 +26,13 @@ type Series struct {
 	Dir       string // directory of all runs, with subdirectories [load/]value/number; load only if there are several
 	// Run performs a run, or reads its stored result.
 	Run func(ctx context.Context, job Job) (*result.Result, *result.Series, error)
-	// Progress is called before each run, and Logf after it. Both may be nil.
-	Progress func(step string, done, total int, left time.Duration)
-	Logf     func(format string, args ...any)
+	series.Reporter
 
 	BrokenDir string // directory of the run that broke a guarantee; set by Series.Go
 
-	results  []*result.Result // of all runs so far
-	stopped  string           // why Go ended early, or ""
-	runs     int              // number of runs so far
-	overhead time.Duration    // total time of those runs beyond their load
+	results   []*result.Result // of all runs so far
+	stopped   string           // why Go ended early, or ""
+	overheads series.Overheads // of the runs that broke no guarantee
 }
 
 // Job is one run of a series.
@@ -98,41 +96,34 @@ func (s *Series) announce(remaining []*Search, value float64) {
 	if s.Progress == nil {
 		return
 	}
-	total, timeLeft := s.runs, time.Duration(0)
+	done := len(s.overheads)
+	total, timeLeft := done, time.Duration(0)
 	for _, search := range remaining {
 		for _, ahead := range search.Remaining() {
 			total, timeLeft = total+1, timeLeft+s.estimate(search.ProfileFor(ahead))
 		}
 	}
 	search := remaining[0]
-	step := fmt.Sprintf("run %d of about %d: %s", s.runs+1, total, search.ValueText(value))
+	step := fmt.Sprintf("run %d of about %d: %s", done+1, total, search.ValueText(value))
 	if goal, ok := search.Goal.(Rate); ok && goal.duration(value) != goal.Profile.Load.Duration {
 		step += fmt.Sprintf(", for %v", goal.duration(value))
 	}
-	s.Progress(step, s.runs, total, timeLeft.Round(time.Second))
+	s.Progress(step, done, total, timeLeft.Round(time.Second))
 }
-
-// defaultOverhead is the assumed time for provisioning and audit until a run has been timed.
-const defaultOverhead = 5 * time.Second
 
 // estimate returns how long a run will take.
 func (s *Series) estimate(p *profile.Profile) time.Duration {
-	switch {
-	case s.runs > 0:
-		return lengthOf(p) + s.overhead/time.Duration(s.runs)
-	case p.Workers.Fail.Transient > 0: // messages in retry tiers keep the drain going
-		return lengthOf(p) + defaultOverhead + p.Drain.Timeout
-	default:
-		return lengthOf(p) + defaultOverhead
+	assumed := series.DefaultOverhead
+	if p.Workers.Fail.Transient > 0 { // messages in retry tiers keep the drain going
+		assumed += p.Drain.Timeout
 	}
+	return series.LoadTime(p) + s.overheads.Mean(assumed)
 }
-
-func lengthOf(p *profile.Profile) time.Duration { return p.Load.Warmup + p.Load.Duration }
 
 // probe runs a value once more, and adds the outcome to the search.
 func (s *Series) probe(ctx context.Context, search *Search, value float64) error {
 	dir := s.runDir(search, value)
-	r, series, err := s.Run(ctx, Job{Search: search, Value: value, Dir: filepath.Join(s.Dir, dir), Objective: s.objective(search)})
+	r, samples, err := s.Run(ctx, Job{Search: search, Value: value, Dir: filepath.Join(s.Dir, dir), Objective: s.objective(search)})
 	if err != nil {
 		return err
 	}
@@ -140,19 +131,18 @@ func (s *Series) probe(ctx context.Context, search *Search, value float64) error
 		s.BrokenDir = filepath.Join(s.Dir, dir)
 		return fmt.Errorf("at %s %w: see %s", search.ValueText(value), ErrBroken, s.BrokenDir)
 	}
-	s.runs++
-	s.overhead += max(0, r.Run.FinishedAt.Sub(r.Run.StartedAt)-lengthOf(search.ProfileFor(value)))
+	s.overheads.Add(series.LoadTime(search.ProfileFor(value)), r.Run.FinishedAt.Sub(r.Run.StartedAt))
 	if handler, longer := search.lengthen(r, value); longer {
-		s.logf("%s: handlers take %v, so the search starts again with longer runs", search.ValueText(value), handler)
+		s.Logf("%s: handlers take %v, so the search starts again with longer runs", search.ValueText(value), handler)
 		return nil
 	}
-	p, err := search.Judge(r, series, s.SLOs, value)
+	p, err := search.Judge(r, samples, s.SLOs, value)
 	if err != nil {
 		return fmt.Errorf("at %s: %w", search.ValueText(value), err)
 	}
 	p.Dir = filepath.ToSlash(dir)
 	search.Probes = append(search.Probes, p)
-	s.logf("%s: %s", search.ValueText(value), search.VerdictText(p))
+	s.Logf("%s: %s", search.ValueText(value), search.VerdictText(p))
 	return nil
 }
 
@@ -177,10 +167,4 @@ func (s *Series) runDir(search *Search, value float64) string {
 		dir = filepath.Join(format.Exact(search.ProfileFor(search.First).Load.Rate), dir)
 	}
 	return filepath.Join(dir, fmt.Sprintf("%02d", search.RunsAt(value)+1))
-}
-
-func (s *Series) logf(format string, args ...any) {
-	if s.Logf != nil {
-		s.Logf(format, args...)
-	}
 }

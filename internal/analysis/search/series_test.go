@@ -28,7 +28,7 @@ func (y *system) run(_ context.Context, job search.Job) (*result.Result, *result
 	y.loads, y.dirs = append(y.loads, job.Search.ProfileFor(job.Value).Load), append(y.dirs, filepath.ToSlash(job.Dir))
 	times := &result.Latency{Count: 200, Min: y.handler.Seconds(), Mean: y.handler.Seconds(), P99: y.handler.Seconds()}
 	r := &result.Result{Verdict: result.Pass, Latency: result.Latencies{Service: times, Sojourn: times}}
-	return r, series(max(0, 1-y.capacity/job.Value)), nil
+	return r, backlogSeries(max(0, 1-y.capacity/job.Value)), nil
 }
 
 // search runs a search, and returns it with the text of its answer.
@@ -136,13 +136,13 @@ func TestDocsShowRecordedAnswer(t *testing.T) {
 // expect.busy_machine.
 func TestBusyMachineIsNotTheSystemsLimit(t *testing.T) {
 	t.Parallel()
-	publishers := series(0)
+	publishers := backlogSeries(0)
 	for i := range publishers.Numbers[result.ElapsedColumn] {
 		publishers.Numbers["in_flight"] = append(publishers.Numbers["in_flight"], 30*float64(i))
 	}
 	for want, behind := range map[string]*result.Series{
 		"Maximum sustained rate: unknown (spillway cannot offer 20 msg/s":                  publishers,
-		"short of CPU at 20 msg/s (generator-lagged), so the system's limit may be higher": series(0.3),
+		"short of CPU at 20 msg/s (generator-lagged), so the system's limit may be higher": backlogSeries(0.3),
 	} {
 		s := search.Series{Searches: []*search.Search{search.ForRate(consumers(20, 10*time.Second, 0), search.Fixed{Duration: true})}}
 		s.Run = func(context.Context, search.Job) (*result.Result, *result.Series, error) {
@@ -162,7 +162,7 @@ func TestAnswerShowsTheValueThatWasJudged(t *testing.T) {
 	one, slos := s.Searches[0], objective(t, "latency_seconds.sojourn.p99<1s")
 	for _, p99 := range []float64{0.76, 1.02} {
 		r := &result.Result{Verdict: result.Pass, Latency: result.Latencies{Sojourn: &result.Latency{Count: 200, P99: p99}}}
-		one.Probes = append(one.Probes, must.Get(one.Judge(r, series(0), slos, 20))(t))
+		one.Probes = append(one.Probes, must.Get(one.Judge(r, backlogSeries(0), slos, 20))(t))
 	}
 	const why = "in 1 of 2 runs, latency_seconds.sojourn.p99<1s does not hold (observed 1.02 s)"
 	for want, text := range map[string]string{"890 ms 2 - " + why: golden.Written(t, s.Text), "890 ms failed 1 of 2 Failed at 20 msg/s: " + why: s.Screen(0).Text(0)} {

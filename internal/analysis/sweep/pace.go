@@ -4,69 +4,56 @@ import (
 	"slices"
 	"time"
 
+	"spillway/internal/analysis/series"
 	"spillway/internal/profile"
 )
 
-// defaultOverhead is the assumed time for provisioning, draining an empty queue and the audit,
-// until a run has been timed.
-const defaultOverhead = 6 * time.Second
+// defaultOverhead is assumed until a run has been timed. It has a margin, since it decides what fits
+// into a budget.
+const defaultOverhead = series.DefaultOverhead + time.Second
 
 // Pace estimates run durations: the load from the profile, and the overhead from completed runs.
 type Pace struct {
-	loads     []time.Duration         // duration of the load, by cell index
-	overheads map[int][]time.Duration // time beyond the load in each run, by cell index
+	loads  []time.Duration // duration of the load, by cell index
+	byCell []series.Overheads
+	all    series.Overheads
 }
 
 // NewPace returns a Pace for the cells' profiles.
 func NewPace(profiles []*profile.Profile) *Pace {
-	p := &Pace{overheads: map[int][]time.Duration{}}
+	p := &Pace{byCell: make([]series.Overheads, len(profiles))}
 	for _, cell := range profiles {
-		p.loads = append(p.loads, cell.Load.Warmup+cell.Load.Duration)
+		p.loads = append(p.loads, series.LoadTime(cell))
 	}
 	return p
 }
 
 // Add records the duration of a run of a cell.
 func (p *Pace) Add(cell int, took time.Duration) {
-	p.overheads[cell] = append(p.overheads[cell], max(0, took-p.loads[cell]))
+	p.byCell[cell].Add(p.loads[cell], took)
+	p.all.Add(p.loads[cell], took)
 }
 
 // Estimate estimates the duration of a run of the cell, from its slowest run so far or else from the
 // median overhead of all runs.
-func (p *Pace) Estimate(cell int) time.Duration { return p.estimate(cell, p.overheadQuantile(0.5)) }
+func (p *Pace) Estimate(cell int) time.Duration {
+	return p.estimate(cell, p.all.Median(defaultOverhead))
+}
 
 func (p *Pace) estimate(cell int, untriedOverhead time.Duration) time.Duration {
-	if overheads := p.overheads[cell]; len(overheads) > 0 {
-		return p.loads[cell] + slices.Max(overheads)
-	}
-	return p.loads[cell] + untriedOverhead
+	return p.loads[cell] + p.byCell[cell].Max(untriedOverhead)
 }
 
 // worstCase is a conservative Estimate for budget checks: an untested cell may be as slow as the
 // slowest one, whose backlog had to drain.
 func (p *Pace) worstCase(cell int) time.Duration {
-	if len(p.overheads[cell]) > 0 {
-		return p.Estimate(cell)
-	}
-	return p.loads[cell] + p.overheadQuantile(1)
-}
-
-func (p *Pace) overheadQuantile(q float64) time.Duration {
-	var all []time.Duration
-	for _, overheads := range p.overheads {
-		all = append(all, overheads...)
-	}
-	if len(all) == 0 {
-		return defaultOverhead
-	}
-	slices.Sort(all)
-	return all[int(q*float64(len(all)-1))]
+	return p.estimate(cell, p.all.Max(defaultOverhead))
 }
 
 // Left estimates the duration of the steps plus a final (the paired runs of the two finalists) with
 // the given number of pairs.
 func (p *Pace) Left(steps []Step, pairs int) time.Duration {
-	sum, untriedOverhead := p.Final(pairs), p.overheadQuantile(0.5)
+	sum, untriedOverhead := p.Final(pairs), p.all.Median(defaultOverhead)
 	for _, s := range steps {
 		sum += p.estimate(s.Cell, untriedOverhead)
 	}
@@ -76,7 +63,7 @@ func (p *Pace) Left(steps []Step, pairs int) time.Duration {
 // Final estimates the duration of a final with the given number of pairs. The finalists are not
 // known yet, but are unlikely to be the slow cells.
 func (p *Pace) Final(pairs int) time.Duration {
-	return 2 * time.Duration(pairs) * (slices.Max(p.loads) + p.overheadQuantile(0.5))
+	return 2 * time.Duration(pairs) * (slices.Max(p.loads) + p.all.Median(defaultOverhead))
 }
 
 // Fits reports whether a step fits into the rest of the budget. It reserves time for the final, but

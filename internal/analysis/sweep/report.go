@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"spillway/internal/analysis/compare"
+	"spillway/internal/analysis/series"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 )
@@ -27,16 +28,10 @@ type Report struct {
 	LeftOut    int            `json:"runs_left_out"` // runs skipped for lack of budget
 	Choice     *Choice        `json:"choice"`        // null if no cell is eligible
 	RealTime   string         `json:"real_time"`     // the retry delays in production, as a sentence; "" unless the profile scales time
-	Next       []Next         `json:"next"`
+	Next       []series.Next  `json:"next"`
 
 	results   []*result.Result // of all runs, the final's too; nil in a report that was read
 	uncounted bool             // it is from a release without Row.GivenUp
-}
-
-// Next is a command to run after this one.
-type Next struct {
-	Why     string `json:"why"`
-	Command string `json:"command"` // quoted for a POSIX shell
 }
 
 // Row holds the results of one cell.
@@ -66,7 +61,7 @@ type Row struct {
 // NewReport builds a report from the runs of each cell. A cell without runs counts as skipped. behind
 // marks the cells that were deliberately not repeated (see Report.Behind), and may be nil.
 func NewReport(name string, axes []profile.Axis, repeat int, cells []Cell, runs [][]*result.Result, behind []bool) *Report {
-	r := &Report{Schema: Schema, Command: "sweep", Next: []Next{}, Name: name, Axes: profile.RedactedAxes(axes), Repeat: repeat, results: slices.Concat(runs...)}
+	r := &Report{Schema: Schema, Command: "sweep", Next: []series.Next{}, Name: name, Axes: profile.RedactedAxes(axes), Repeat: repeat, results: slices.Concat(runs...)}
 	r.Objectives = objectivesOf(runs)
 	retries := aboutRetries(axes, slices.Concat(runs...))
 	for i, cell := range cells {

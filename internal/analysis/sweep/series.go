@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"spillway/internal/analysis/compare"
+	"spillway/internal/analysis/series"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 )
@@ -28,9 +29,7 @@ type Series struct {
 	Dir       string
 	// Run performs a run, or reads its stored result.
 	Run func(ctx context.Context, job Job) (*result.Result, error)
-	// Progress is called before each run, and Logf for other events. Both may be nil.
-	Progress func(step string, done, total int, left time.Duration)
-	Logf     func(format string, args ...any)
+	series.Reporter
 
 	pace   *Pace
 	start  time.Time
@@ -76,7 +75,7 @@ func (s *Series) Go(ctx context.Context) (*Report, error) {
 	s.pace, s.start = NewPace(s.Profiles), time.Now()
 	report, err := s.contest(ctx)
 	if err == nil && s.leader != nil && !report.Rows[*s.leader].Eligible && compare.ShortenedNotes(report.results) != nil {
-		s.logf("the setting that kept up is ruled out; repeating the shortened runs in full")
+		s.Logf("the setting that kept up is ruled out; repeating the shortened runs in full")
 		s.full = true
 		return s.contest(ctx)
 	}
@@ -109,13 +108,11 @@ func (s *Series) rounds(ctx context.Context) (*Report, error) {
 			continue
 		}
 		if !s.pace.Fits(step, time.Since(s.start), s.Budget, s.Pairs) {
-			s.logf("the budget is exhausted; skipping %s", result.RunsText(len(steps)))
+			s.Logf("the budget is exhausted; skipping %s", result.RunsText(len(steps)))
 			break
 		}
-		if s.Progress != nil {
-			text := fmt.Sprintf("run %d of %d: %s", s.runs+1, s.runs+len(steps), s.Cells[step.Cell].Name(s.Axes))
-			s.Progress(text, s.runs, s.runs+len(steps)+2*s.Pairs, s.pace.Left(steps, s.Pairs))
-		}
+		text := fmt.Sprintf("run %d of %d: %s", s.runs+1, s.runs+len(steps), s.Cells[step.Cell].Name(s.Axes))
+		s.Announce(text, s.runs, s.runs+len(steps)+2*s.Pairs, s.pace.Left(steps, s.Pairs))
 		dir := filepath.Join(s.Dir, CellDir(step.Cell), fmt.Sprintf("%02d", step.Round))
 		r, err := s.run(ctx, Job{step.Cell, s.Profiles[step.Cell], dir, s.objective(step.Cell)})
 		if err != nil {
@@ -200,12 +197,12 @@ func (s *Series) final(ctx context.Context, report *Report) error {
 			return nil
 		}
 		if report.withdraw(runs[compare.A], runs[compare.B]) {
-			s.logf("a finalist lost or parked valid messages, or may have; choosing again without it")
+			s.Logf("a finalist lost or parked valid messages, or may have; choosing again without it")
 			return nil
 		}
 		if s.StopEarly && report.CanStop(comparison) {
 			if len(a.Runs) < s.Pairs {
-				s.logf("decided after %d of %d pairs; --stop-early=false runs them all", len(a.Runs), s.Pairs)
+				s.Logf("decided after %d of %d pairs; --stop-early=false runs them all", len(a.Runs), s.Pairs)
 			}
 			return nil
 		}
@@ -235,10 +232,8 @@ func (s *Series) pair(ctx context.Context, c *Choice, n int) (map[string]*result
 	dir := filepath.Join(s.Dir, "final", fmt.Sprintf("%02d-%02d", c.Best+1, *c.RunnerUp+1))
 	for i, step := range compare.Order(n)[2*(n-1):] {
 		cell, runsLeft := cells[step.Side], 2*(s.Pairs-n+1)-i
-		if s.Progress != nil {
-			text := fmt.Sprintf("final, pair %d of at most %d: %s", n, s.Pairs, s.Cells[cell].Name(s.Axes))
-			s.Progress(text, s.runs, s.runs+runsLeft, time.Duration(runsLeft)*s.pace.Estimate(cell))
-		}
+		text := fmt.Sprintf("final, pair %d of at most %d: %s", n, s.Pairs, s.Cells[cell].Name(s.Axes))
+		s.Announce(text, s.runs, s.runs+runsLeft, time.Duration(runsLeft)*s.pace.Estimate(cell))
 		p := *s.Profiles[cell]
 		p.Seed = 0 // each run draws its own seed
 		r, err := s.run(ctx, Job{cell, &p, filepath.Join(dir, step.Side, fmt.Sprintf("%02d", n)), ""})
@@ -248,10 +243,4 @@ func (s *Series) pair(ctx context.Context, c *Choice, n int) (map[string]*result
 		runs[step.Side] = r
 	}
 	return runs, nil
-}
-
-func (s *Series) logf(format string, args ...any) {
-	if s.Logf != nil {
-		s.Logf(format, args...)
-	}
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"spillway/internal/result"
+	"spillway/internal/result/stored"
 	"spillway/internal/testutil/must"
 )
 
@@ -13,7 +14,7 @@ import (
 func TestGolden_runScreens(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"run", "fault", "service", "duplicates", "requests"} {
-		res := must.Get(result.Read(filepath.Join(goldenInputs, name)))(t)
+		res := must.Get(stored.Read(filepath.Join(goldenInputs, name)))(t)
 		res.Dir = name
 		res.Files = []string{result.FileReport}
 		var screen strings.Builder

@@ -11,6 +11,7 @@ import (
 
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/stored"
 	"spillway/internal/testutil/golden"
 	"spillway/internal/testutil/must"
 )
@@ -93,7 +94,7 @@ func recordedDrills(t *testing.T, dir string) (drills []recordedDrill) {
 
 func recordedResult(t *testing.T, dir, name string) *result.Result {
 	t.Helper()
-	res := must.Get(result.Read(filepath.Join("testdata", "16933ef2", dir, name+".json")))(t)
+	res := must.Get(stored.Read(filepath.Join("testdata", "16933ef2", dir, name+".json")))(t)
 	res.Dir = filepath.Join(dir, name)
 	return res
 }

@@ -4,10 +4,10 @@ import (
 	"context"
 	"time"
 
-	"spillway/internal/observe/ledger"
 	"spillway/internal/result"
 	"spillway/internal/run/lifecycle"
 	"spillway/internal/target/builtin"
+	"spillway/internal/validate/account"
 )
 
 // auditTimeout returns the timeout for auditing the given number of messages. The database returns
@@ -25,7 +25,7 @@ func (r *run) audit() {
 	start := r.clock.Now()
 	ctx, cancel := context.WithTimeout(context.Background(), auditTimeout(r.ledger.Span()))
 	defer cancel()
-	truth := ledger.NewTruth(r.ledger.Span())
+	truth := account.NewTruth(r.ledger.Span())
 	r.system.ReadDatabase(ctx, &r.Outcome, truth)
 	for _, p := range r.parts {
 		if err := p.Audit(ctx, truth); err != nil {
@@ -49,12 +49,12 @@ func (r *run) queuesAtEnd() []result.QueueAtEnd {
 	a := &r.Account
 	counts := a.Queues
 	if r.Plan.InUse && a.Queued == 0 && a.Parked > 0 { // for a running service, only the parking queue is known
-		counts = []ledger.QueueCount{{Name: r.Plan.Parking, Role: ledger.InParking, Messages: a.Parked}}
+		counts = []account.QueueCount{{Name: r.Plan.Parking, Role: account.InParking, Messages: a.Parked}}
 	}
 	if counts == nil || r.Unobserved {
 		return nil
 	}
-	roles := [...]string{ledger.InWork: result.RoleWork, ledger.InTier: result.RoleRetry, ledger.InParking: result.RoleParking}
+	roles := [...]string{account.InWork: result.RoleWork, account.InTier: result.RoleRetry, account.InParking: result.RoleParking}
 	queues := make([]result.QueueAtEnd, len(counts))
 	for i, c := range counts {
 		queues[i] = result.QueueAtEnd{Name: c.Name, Role: roles[c.Role], Messages: c.Messages}

@@ -174,9 +174,8 @@ func (b *backlog) Report(o *lifecycle.Outcome, res *result.Result, f *validate.F
 		res.Backlog.ProcessedPerSecond = result.Number(float64(b.confirmed+b.loadConfirmed) / took)
 		res.Backlog.OutlastedLoad = !l.BacklogOnly() && b.drainedAt > o.OfferedUntil
 	}
-	if b.confirmed < l.Backlog && !o.Interrupted && !o.OutOfTime {
-		f.Invalid(result.CodeBacklogIncomplete, "only %d of the %d messages of load.backlog were confirmed when the consumers started", b.confirmed, l.Backlog).
-			WithFix("check the broker's alarms and the queue's length limit and bindings, or raise load.shed_after (%v)", l.ShedAfter)
+	if !o.Interrupted && !o.OutOfTime {
+		f.Backlog(b.confirmed, l)
 	}
 }
 

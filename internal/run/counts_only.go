@@ -8,6 +8,7 @@ import (
 	"spillway/internal/broker"
 	"spillway/internal/event"
 	"spillway/internal/observe/ledger"
+	"spillway/internal/validate/account"
 )
 
 // countsOnly replaces all observers in a run that measures their overhead. It tracks no individual
@@ -70,8 +71,8 @@ func (c *countsOnly) Keep(int, time.Duration) {}
 func (c *countsOnly) Expired(time.Duration, func(int64)) {}
 
 // Exceptions returns an empty sequence.
-func (c *countsOnly) Exceptions(*ledger.Truth, ledger.Account) iter.Seq[ledger.Exception] {
-	return func(func(ledger.Exception) bool) {}
+func (c *countsOnly) Exceptions(*account.Truth, account.Account) iter.Seq[account.Exception] {
+	return func(func(account.Exception) bool) {}
 }
 
 // Unresolved returns false.
@@ -102,10 +103,10 @@ func (c *countsOnly) Span() int64 { return 0 }
 
 // Account returns the totals with every message marked as not audited. A message that was waiting
 // to be republished when the producer stopped is not counted.
-func (c *countsOnly) Account(*ledger.Truth) ledger.Account {
+func (c *countsOnly) Account(*account.Truth) account.Account {
 	n := c.Counts()
 	withoutReplays := func(o broker.Outcome) int64 { return c.final[o].Load() - c.failedReplays[o].Load() }
-	return ledger.Account{
+	return account.Account{
 		Offered: n.Offered, Shed: n.Shed, Publishes: n.Publishes, Republished: n.Republished,
 		Confirmed: withoutReplays(broker.Confirmed) + c.failedReplays.sum(), Returned: withoutReplays(broker.Returned), Nacked: withoutReplays(broker.Nacked), Unknown: withoutReplays(broker.Unknown),
 		NotAudited: n.Offered, Unaudited: []string{"all messages, because the run had no observers"},

@@ -7,7 +7,8 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/event"
-	"spillway/internal/observe/ledger"
+	"spillway/internal/profile"
+	"spillway/internal/validate/account"
 )
 
 func TestCountsOnly_countsButAuditsNothing(t *testing.T) {
@@ -32,8 +33,8 @@ func TestCountsOnly_countsButAuditsNothing(t *testing.T) {
 	if v := c.View(0); v.Backlog != 0 {
 		t.Errorf("backlog %d after the last ack", v.Backlog)
 	}
-	a := c.Account(ledger.NewTruth(c.Span()))
-	if a.Offered != 5 || a.Shed != 1 || a.Confirmed != 3 || a.Returned != 1 || a.NotAudited != 5 || len(a.Violations(ledger.Allowance{})) != 0 {
+	a := c.Account(account.NewTruth(c.Span()))
+	if a.Offered != 5 || a.Shed != 1 || a.Confirmed != 3 || a.Returned != 1 || a.NotAudited != 5 || len(a.Violations(&profile.Expect{})) != 0 {
 		t.Errorf("account %+v, want 5 offered, 1 shed, 3 confirmed, 1 returned, none audited", a)
 	}
 	if err := a.Balance(); err != nil {

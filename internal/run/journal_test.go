@@ -8,12 +8,12 @@ import (
 
 	"spillway/internal/event"
 	"spillway/internal/input/secret"
-	"spillway/internal/observe/ledger"
 	"spillway/internal/result"
 	"spillway/internal/result/journal"
 	"spillway/internal/run/lifecycle"
 	"spillway/internal/testutil/must"
 	"spillway/internal/validate"
+	"spillway/internal/validate/account"
 )
 
 func TestJournal_warnsOfUnsavedTimelines(t *testing.T) {
@@ -25,7 +25,7 @@ func TestJournal_warnsOfUnsavedTimelines(t *testing.T) {
 	j.Arrived(event.Arrival{Seq: 7})
 	var f validate.Findings
 	f.Broken("lost", "lost")
-	j.Report(&lifecycle.Outcome{Exceptions: slices.Values([]ledger.Exception{{Seq: 7, Problems: ledger.Lost}})}, &result.Result{Dir: dir}, &f)
+	j.Report(&lifecycle.Outcome{Exceptions: slices.Values([]account.Exception{{Seq: 7, Problems: account.Lost}})}, &result.Result{Dir: dir}, &f)
 	all := f.All()
 	if len(all) != 2 || !strings.HasSuffix(all[0].Message(), journal.IDSuffix("id", 7)) || all[1].Severity != result.Warning || all[1].Code != result.CodeTimelinesUnsaved {
 		t.Errorf("findings %+v, want the id without a command, and a warning", all)

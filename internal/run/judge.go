@@ -1,62 +1,31 @@
 package run
 
 import (
-	"errors"
-	"time"
-
 	"spillway/internal/broker/admin"
 	"spillway/internal/event"
 	"spillway/internal/observe/ledger"
 	"spillway/internal/result"
 	"spillway/internal/validate"
-	"spillway/internal/validate/bottleneck"
 )
 
-// judge collects all findings and sets the verdict of res.
+// judge passes the evidence of the run and of its parts to package validate, which sets the verdict of res.
 func (r *run) judge(res *result.Result) {
 	f := &validate.Findings{BusyMachine: r.Profile.Expect.BusyMachine || r.Counts && r.Profile.Service.Configured()}
 	res.Messages.Queues = r.queuesAtEnd()
-	r.findViolations(f)
-	r.findInvalid(f)
+	r.findErrors(f)
 	r.ClosedLoad, r.MeasuredUntil = r.Profile.Load.Closed(), r.measured.endedAt()
 	for _, p := range r.parts {
 		p.Report(&r.Outcome, res, f)
 	}
-	countValidParked(r.Profile, &res.Messages, r.load.InvalidParked(res.Messages.Offered))
+	validate.CountValidParked(r.Profile, &res.Messages, r.load.InvalidParked(res.Messages.Offered))
 	r.addWarnings(res, f)
-	res.Findings = f.All()
-	res.Bottleneck = bottleneck.Find(res, r.Profile)
-	f.Check(res, r.Profile)
-	f.Decide(res, r.Interrupted)
-	if r.opts.Strict && res.Run.ExitCode == result.ExitPass && len(res.Unchecked()) > 0 {
-		res.Run.ExitCode = result.ExitInvalid
-	}
+	f.Conclude(res, r.Profile, r.Interrupted, r.opts.Strict)
 	res.Run.Kept = r.keeps(res.Verdict == result.Pass)
 }
 
-// findViolations records the violated guarantees.
-func (r *run) findViolations(f *validate.Findings) {
-	for _, err := range r.Account.Violations(r.allowance()) {
-		f.Broken(guaranteeCode(err), "%v", err)
-	}
-}
-
-func guaranteeCode(err error) string {
-	switch {
-	case errors.Is(err, ledger.ErrLost):
-		return result.CodeLost
-	case errors.Is(err, ledger.ErrDuplicateEffects):
-		return result.CodeDuplicateEffects
-	default:
-		return result.CodeMissingEffects
-	}
-}
-
-// findInvalid records the run-level problems that invalidate the measurement.
-func (r *run) findInvalid(f *validate.Findings) {
-	if err := r.Account.Validate(); err != nil {
-		f.Invalid(result.CodeAccount, "%v", err)
-	}
+// findErrors has the account judged, and records what went wrong with the run itself.
+func (r *run) findErrors(f *validate.Findings) {
+	f.Account(&r.Account, &r.Profile.Expect)
 	if r.OutOfTime {
 		f.Invalid(result.CodeOutOfTime, "--max-time %v expired before the end of the schedule", r.opts.MaxTime).
 			WithFix("raise it, or shorten load.duration")
@@ -98,48 +67,22 @@ func (r *run) addWarnings(res *result.Result, f *validate.Findings) {
 	}
 }
 
-const (
-	// minProcessedShare is the share of the offered load that must be processed during the load
-	// phase. Below it, the run has fallen behind.
-	minProcessedShare = 0.9
-	// maxInProgress is a tolerance for short runs: the messages offered in this much time may be
-	// unfinished when the load ends, because they have had no time to complete.
-	maxInProgress = time.Second
-)
-
-// warnBehind warns if messages were processed more slowly than they arrived. Such a run can still
-// apply every message and meet every threshold, but only because the load ended. Messages in retry
-// tiers do not count as behind, because the tiers reach a steady state. Neither do those in
-// progress because of slow handlers or network latency.
+// warnBehind has the progress during the measured load judged.
 func (r *run) warnBehind(res *result.Result, f *validate.Findings) {
 	start, end, ok := r.measured.span()
 	if !ok || r.History == nil && r.observed().Lacks(result.SeeEffects) { // completions are unknown; only queue depths are known
 		return
 	}
-	span := end.at - start.at
 	offered, done := end.counts.Offered-start.counts.Offered, completed(&end.counts)-completed(&start.counts)
 	if r.History != nil { // its count includes messages that the service discarded, which are not a backlog
 		done, _ = r.History.Count(start.at, end.at)
 	}
-	inProgress := int64(bottleneck.InProgress(res, r.Profile, float64(offered)/span.Seconds()))
-	if !behind(offered, done+int64(end.inRetry-start.inRetry)+inProgress, span) {
-		return
-	}
-	perSecond := func(n int64) string { return result.NumberText(float64(n) / span.Seconds()) }
-	f.Warn(result.CodeFellBehind, "%s msg/s were offered, but only %s msg/s were processed during the load, which left a backlog of %s messages: "+
-		"message ages and sojourn times grow for as long as this load lasts",
-		perSecond(offered), perSecond(done), result.NumberText(float64(offered-done))).
-		WithDetail("%s", bottleneck.Waits(res))
+	f.Progress(validate.Progress{Span: end.at - start.at, Offered: offered, Done: done, InRetry: int64(end.inRetry - start.inRetry)}, res, r.Profile)
 }
 
 // completed returns the number of messages that reached a final state.
 func completed(c *ledger.Counts) int64 {
 	return c.Applied + c.Refused + c.Handled[event.Ignored] + c.Parked
-}
-
-func behind(offered, done int64, span time.Duration) bool {
-	allowedInProgress := float64(offered) * maxInProgress.Seconds() / span.Seconds()
-	return float64(done) < minProcessedShare*float64(offered) && float64(offered-done) > allowedInProgress
 }
 
 // warnEmulator warns if the broker is an emulator of a hosted service.

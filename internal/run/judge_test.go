@@ -16,6 +16,7 @@ import (
 	"spillway/internal/target"
 	"spillway/internal/target/userservice"
 	"spillway/internal/validate"
+	"spillway/internal/validate/account"
 )
 
 // runOf returns a run that has no servers.
@@ -25,7 +26,7 @@ func runOf(p *profile.Profile) *run {
 	return r
 }
 
-func TestFindInvalid(t *testing.T) {
+func TestFindErrors(t *testing.T) {
 	t.Parallel()
 	for name, tt := range map[string]struct {
 		spoil func(*run)
@@ -39,10 +40,10 @@ func TestFindInvalid(t *testing.T) {
 	} {
 		r, f := &run{
 			servers: serversOf(&Options{Profile: &profile.Profile{}}),
-			Outcome: lifecycle.Outcome{Account: ledger.Account{Offered: 200, Confirmed: 200, Applied: 200, Publishes: 200}},
+			Outcome: lifecycle.Outcome{Account: account.Account{Offered: 200, Confirmed: 200, Applied: 200, Publishes: 200}},
 		}, &validate.Findings{}
 		tt.spoil(r)
-		r.findInvalid(f)
+		r.findErrors(f)
 		if found := f.All(); (len(found) > 0) != (tt.code != "") || len(found) > 0 && found[0].Code != tt.code {
 			t.Errorf("%s: found %v, want %q", name, found, tt.code)
 		}

@@ -12,7 +12,6 @@ import (
 
 	"spillway/internal/event"
 	"spillway/internal/input/secret"
-	"spillway/internal/observe/ledger"
 	"spillway/internal/profile"
 	"spillway/internal/report"
 	"spillway/internal/result"
@@ -207,12 +206,6 @@ func (r *run) saveResult(res *result.Result) error {
 	}
 	res.Dir = r.opts.Dir
 	return r.replaceEarlier()
-}
-
-// allowance returns the violations that the profile tolerates.
-func (r *run) allowance() ledger.Allowance {
-	e := &r.Profile.Expect
-	return ledger.Allowance{Lost: e.Lost, DuplicateEffects: e.DuplicateEffects, MissingEffects: e.MissingEffects}
 }
 
 // observed returns what the run can see so far. It is safe for concurrent use.

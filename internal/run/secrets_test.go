@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"spillway/internal/broker/redrive"
+	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/stack"
 	"spillway/internal/testutil/must"
@@ -48,3 +49,10 @@ func TestRun_masksSecrets(t *testing.T) {
 		}
 	}
 }
+
+func profileWith(t *testing.T, keys string) *profile.Profile {
+	t.Helper()
+	return must.Get(profile.Parse(profile.Source{Data: []byte("name: a\n" + keys)}, nil))(t)
+}
+
+const plainLoad = "load: {rate: 10, duration: 10s}\n"

@@ -7,13 +7,13 @@ import (
 	"slices"
 
 	"spillway/internal/broker/admin"
-	"spillway/internal/observe/ledger"
+	"spillway/internal/validate/account"
 )
 
 // ReadPlanQueues records the message ids in every queue of the plan, and returns what it found, and
 // whether they could be read. It reads all queues together, because a retry whose delay
 // expires moves between them.
-func (e *Env) ReadPlanQueues(ctx context.Context, w *Wiring, truth *ledger.Truth) (map[string][]admin.Stored, bool) {
+func (e *Env) ReadPlanQueues(ctx context.Context, w *Wiring, truth *account.Truth) (map[string][]admin.Stored, bool) {
 	reading := &queueAudit{Env: e, wiring: w, truth: truth, recorded: map[string]int{}}
 	contents, err := e.Namespace.Read(ctx, e.Plan.QueueNames(), reading.anyMissing)
 	if errors.Is(err, admin.ErrIncomplete) {
@@ -31,14 +31,14 @@ func (e *Env) ReadPlanQueues(ctx context.Context, w *Wiring, truth *ledger.Truth
 	return contents.Found, true
 }
 
-func (a *queueAudit) placeOf(queue string) ledger.Place {
+func (a *queueAudit) placeOf(queue string) account.Place {
 	switch {
 	case slices.Contains(a.Plan.WorkQueues(), queue):
-		return ledger.InWork
+		return account.InWork
 	case queue == a.Plan.Parking:
-		return ledger.InParking
+		return account.InParking
 	default:
-		return ledger.InTier
+		return account.InTier
 	}
 }
 
@@ -46,7 +46,7 @@ func (a *queueAudit) placeOf(queue string) ledger.Place {
 type queueAudit struct {
 	*Env
 	wiring   *Wiring
-	truth    *ledger.Truth
+	truth    *account.Truth
 	recorded map[string]int // number of messages already recorded, by queue
 }
 

@@ -23,6 +23,7 @@ import (
 	"spillway/internal/target/workergroup"
 	"spillway/internal/traffic"
 	"spillway/internal/traffic/requests"
+	"spillway/internal/validate/account"
 )
 
 // System is the system under test. Its methods are listed in calling order. Observes may be called
@@ -45,8 +46,8 @@ type System interface {
 	// Stopping is called after the drain, just before the consumers are stopped.
 	Stopping(ctx context.Context, o *lifecycle.Outcome)
 	// ReadDatabase and ReadQueues add what the servers hold to truth, for the audit.
-	ReadDatabase(ctx context.Context, o *lifecycle.Outcome, truth *ledger.Truth)
-	ReadQueues(ctx context.Context, o *lifecycle.Outcome, truth *ledger.Truth)
+	ReadDatabase(ctx context.Context, o *lifecycle.Outcome, truth *account.Truth)
+	ReadQueues(ctx context.Context, o *lifecycle.Outcome, truth *account.Truth)
 	// History returns when each message completed, or nil if events report completions promptly.
 	History(o *lifecycle.Outcome) *ledger.History
 	// Close ends the system's processes. It may be called at any time.
@@ -127,8 +128,8 @@ type MessageLog interface {
 	Counts() ledger.Counts
 	View(now time.Duration) ledger.View
 	Span() int64
-	Account(t *ledger.Truth) ledger.Account
-	Exceptions(t *ledger.Truth, a ledger.Account) iter.Seq[ledger.Exception]
+	Account(t *account.Truth) account.Account
+	Exceptions(t *account.Truth, a account.Account) iter.Seq[account.Exception]
 	Unresolved(seq int64) bool
 	Redriven(seq int64, at time.Duration)
 	Expired(now time.Duration, f func(seq int64))

@@ -11,6 +11,7 @@ import (
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
 	"spillway/internal/validate"
+	"spillway/internal/validate/account"
 	"spillway/loadgen/publish"
 	"spillway/loadgen/random"
 )
@@ -34,7 +35,7 @@ func TestReader_badKindMustFitMessages(t *testing.T) {
 
 // Of five invalid messages, two are rejected, one is parked, one takes effect and one is never
 // sent.
-func TestLoad_judgeBad(t *testing.T) {
+func TestLoad_poison(t *testing.T) {
 	t.Parallel()
 	keys := must.Get(random.UniformKeys(1))(t)
 	for name, row := range map[string]struct {
@@ -58,9 +59,9 @@ func TestLoad_judgeBad(t *testing.T) {
 		messages.Arrived(event.Arrival{Seq: 4})
 		messages.Shed(4, 0)
 		bad := []profile.Bad{{Kind: publish.BadJSON, Share: 1}}
-		r := &Load{cfg: Config{Profile: &profile.Profile{Load: profile.Load{Bad: bad}, Service: row.service}}, truth: ledger.NewTruth(messages.Span())}
+		r := &Load{cfg: Config{Profile: &profile.Profile{Load: profile.Load{Bad: bad}, Service: row.service}}, truth: account.NewTruth(messages.Span())}
 		r.orderFactory = &publish.Factory{Keys: keys, CountMin: 1, CountMax: 1, Bad: badKinds(r.cfg.Profile)}
-		r.truth.Stored(1, ledger.InParking)
+		r.truth.Stored(1, account.InParking)
 		r.truth.Effects(2, 0, 1)
 		r.truth.Effects(0, 1, 0) // handled, but rejected
 		r.truth.NoEffect(0)
@@ -72,7 +73,7 @@ func TestLoad_judgeBad(t *testing.T) {
 		}
 		account := messages.Account(r.truth)
 		res, f := &result.Result{Messages: result.Messages{ParkedByReason: map[string]int64{event.ReasonUnseen: 3}}}, &validate.Findings{}
-		r.judgeBad(&account, res, f)
+		f.Poison(r.orderFactory.BadKind, r.truth, &account, res, r.cfg.Profile)
 		all := f.All()
 		if row.code == "" && len(all) > 0 || row.code != "" && (len(all) != 1 || all[0].Code != row.code || !strings.Contains(all[0].Message(), "1 of 5") || !strings.Contains(all[0].Message(), "message 3")) {
 			t.Errorf("%s: %+v, want %q", name, all, row.code)

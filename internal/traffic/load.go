@@ -12,7 +12,6 @@ import (
 	"spillway/internal/broker/topology"
 	"spillway/internal/event"
 	"spillway/internal/observe/latency"
-	"spillway/internal/observe/ledger"
 	"spillway/internal/observe/metrics"
 	"spillway/internal/postgres"
 	"spillway/internal/profile"
@@ -20,6 +19,7 @@ import (
 	"spillway/internal/result"
 	"spillway/internal/run/lifecycle"
 	"spillway/internal/sys/rawio"
+	"spillway/internal/validate/account"
 	"spillway/loadgen"
 	"spillway/loadgen/arrival"
 	"spillway/loadgen/outbox"
@@ -38,7 +38,7 @@ type Load struct {
 	prefill      sync.WaitGroup // the publishers of the backlog
 	messages     publish.Messages
 	orderFactory *publish.Factory // knows the order that each message is about, and which messages are invalid
-	truth        *ledger.Truth    // what the audit found in the database and queues; set by Audit
+	truth        *account.Truth   // what the audit found in the database and queues; set by Audit
 	observer     event.LoadObserver
 	shape        arrival.Shape        // the rate over time; nil for a load without a schedule
 	lag          *latency.Recorder    // schedule lag of the generator

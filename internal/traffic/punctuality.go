@@ -8,14 +8,6 @@ import (
 	"spillway/loadgen/publish"
 )
 
-// Limits on the delay that spillway itself may cause. Beyond them, the run may have measured the
-// generator instead of the system under test.
-const (
-	maxLagP50    = 10 * time.Millisecond // from due time to hand-over to a publisher; more means a constant lack of CPU (typically 0.05 ms)
-	maxLagP99    = 50 * time.Millisecond // more means a temporary lack of CPU (typically 0.2 to 25 ms)
-	maxSlowRatio = 0.01                  // share of messages that a publisher's own work delayed by publish.SlowAfter or more
-)
-
 // noCatchUp is the catch-up policy reported for a load without a schedule, where nothing can be
 // late.
 const noCatchUp = "none"
@@ -59,7 +51,7 @@ func (ld *Load) reportPunctuality(offered int64, res *result.Result, f *validate
 		res.Signals.CatchUp.Policy = noCatchUp
 	}
 	for _, p := range processes {
-		p.judge(f)
+		f.Punctuality(p.Instance, p.Lag, p.slowRatio(), publish.SlowAfter)
 		sum.Publishers, sum.Slow = sum.Publishers+p.Publishers, sum.Slow+p.Slow
 		res.Signals.CatchUp.Late += p.Late
 		res.Signals.CatchUp.Bursts += p.Bursts
@@ -77,24 +69,4 @@ func (p *Punctuality) slowRatio() *float64 {
 		return nil
 	}
 	return result.Number(float64(p.Slow) / float64(p.Offered))
-}
-
-// judge checks the generator's lag up to the hand-over to the publishers, which the broker cannot
-// affect, and the delay that the publishers then added themselves.
-func (p *Punctuality) judge(f *validate.Findings) {
-	ofInstance := ""
-	if p.Instance != "" {
-		ofInstance = " of " + p.Instance
-	}
-	if len(p.Lag) > 0 && (p.Lag[0] > maxLagP50 || p.Lag[1] > maxLagP99) {
-		f.HostIssue(result.CodeGeneratorLagged, "the generator%s lagged behind its schedule by %v at p50 (limit %v) and %v at p99 (limit %v)",
-			ofInstance, p.Lag[0].Round(time.Microsecond), maxLagP50, p.Lag[1].Round(time.Microsecond), maxLagP99).
-			WithFix("it had too little CPU, so these numbers do not describe the broker: give it more CPU or a lower rate")
-	}
-	if slow := p.slowRatio(); validate.Above(slow, maxSlowRatio) {
-		f.HostIssue(result.CodePublisherSlow, "%s of the messages%s were shed or late by %v or more although their publisher was not blocked (limit %s): the publisher was "+
-			"CPU-bound, and the broker was not the bottleneck",
-			validate.Percent(*slow), ofInstance, publish.SlowAfter, validate.Percent(maxSlowRatio)).
-			WithFix("if the machine is otherwise idle, raise load.publishers or lower the rate")
-	}
 }

@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"spillway/internal/event"
-	"spillway/internal/observe/ledger"
 	"spillway/internal/postgres"
 	"spillway/internal/result"
 	"spillway/internal/run/lifecycle"
 	"spillway/internal/validate"
+	"spillway/internal/validate/account"
 	"spillway/loadgen/outbox"
 )
 
@@ -26,15 +26,15 @@ func (ld *Load) Report(o *lifecycle.Outcome, res *result.Result, f *validate.Fin
 		res.Publish.SentEachSecond = ld.sent.until(o.OfferedUntil)
 	}
 	ld.reportPunctuality(o.Account.Offered, res, f)
-	lifecycle.ReportSkippedRows(res.Publish.Relay, f)
-	ld.judgeBad(&o.Account, res, f)
+	f.Relay(res.Publish.Relay)
+	f.Poison(ld.orderFactory.BadKind, ld.truth, &o.Account, res, ld.cfg.Profile)
 	f.WarnOf(result.CodeLiteralValues, ld.cfg.Files.bodyWarning(ld.cfg.Profile))
 	ld.rejected.warn(f, o.Account.Offered)
 }
 
 // Audit implements part.Part. It reads the tables that the load writes: the orders, the pending
 // outbox rows, and the rows that the relay skipped.
-func (ld *Load) Audit(ctx context.Context, truth *ledger.Truth) error {
+func (ld *Load) Audit(ctx context.Context, truth *account.Truth) error {
 	ld.truth = truth
 	if ld.db == nil {
 		return nil
@@ -52,7 +52,7 @@ func (ld *Load) Audit(ctx context.Context, truth *ledger.Truth) error {
 	return nil
 }
 
-func (ld *Load) readOutbox(ctx context.Context, truth *ledger.Truth) error {
+func (ld *Load) readOutbox(ctx context.Context, truth *account.Truth) error {
 	err := ld.db.Unsent(ctx, func(seq int64) error {
 		truth.Pending(seq)
 		return nil

@@ -1,4 +1,10 @@
-// Package validate collects the findings of a run and derives its verdict and exit code.
+// Package validate judges a run. It and the packages below it are pure functions from evidence to
+// findings and checks: they have no clock, socket or goroutine. The parts of a run record the evidence,
+// and pass it to the methods of [Findings]. [Findings.Conclude] then derives the verdict and the exit code.
+//
+// What became of each message is decided in account, from the servers' contents. For a user's service,
+// writes adds what its commits show, effects its calls and mails, and orders the requests to a producer.
+// diagnosis names the defect behind a violation, and trial judges a run as a drill.
 //
 // The most severe kind of finding decides: a violated guarantee outranks an invalid measurement,
 // which outranks a missed threshold. In any other order, a slow load generator could hide a lost
@@ -16,6 +22,7 @@ import (
 
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/validate/bottleneck"
 )
 
 // weight is the effect of a finding on the verdict. A result lists its findings in this order.
@@ -108,18 +115,6 @@ func (f *Findings) Diagnosed(diagnoses []result.Finding) {
 	}
 }
 
-// OfInstance records a finding that another instance has made about itself, as if it were made here.
-func (f *Findings) OfInstance(name string, found result.Finding) {
-	add := f.Invalid
-	switch {
-	case found.IsHostIssue():
-		add = f.HostIssue
-	case found.Severity != result.Error:
-		add = f.Warn
-	}
-	add(found.Code, "%s: %s", name, found.What).WithFix("%s", found.Fix)
-}
-
 // AddDetail adds evidence to every finding with the given code.
 func (f *Findings) AddDetail(code, text string) {
 	for _, finding := range slices.Concat(f.byWeight[:]...) {
@@ -139,6 +134,18 @@ func (f *Findings) All() []result.Finding {
 		}
 	}
 	return all
+}
+
+// Conclude names the bottleneck, makes the checks, and decides the verdict of res. Call it after all other
+// findings. With strict, a check that could not be made gives a pass the exit code of an invalid run.
+func (f *Findings) Conclude(res *result.Result, p *profile.Profile, interrupted, strict bool) {
+	res.Findings = f.All()
+	res.Bottleneck = bottleneck.Find(res, p)
+	f.Check(res, p)
+	f.Decide(res, interrupted)
+	if strict && res.Run.ExitCode == result.ExitPass && len(res.Unchecked()) > 0 {
+		res.Run.ExitCode = result.ExitInvalid
+	}
 }
 
 // Decide sets the findings, verdict and exit code of res. An interrupted run that otherwise passes
@@ -180,5 +187,5 @@ func (f *Findings) Check(res *result.Result, p *profile.Profile) {
 // Above reports whether x is non-nil and greater than bound.
 func Above(x *float64, bound float64) bool { return x != nil && *x > bound }
 
-// Percent formats a ratio as a percentage with at most one decimal.
-func Percent(x float64) string { return fmt.Sprintf("%v %%", math.Round(x*1000)/10) }
+// percent formats a ratio as a percentage with at most one decimal.
+func percent(x float64) string { return fmt.Sprintf("%v %%", math.Round(x*1000)/10) }

@@ -25,30 +25,20 @@ func (r *Runner) Report(o *lifecycle.Outcome, res *result.Result, f *validate.Fi
 	}
 }
 
-// findIneffective records the faults that failed, were skipped or had no effect.
+// findIneffective has the evidence of the faults judged.
 func (r *Runner) findIneffective(o *lifecycle.Outcome, f *validate.Findings) {
-	windows := r.timeline.Windows()
-	for _, w := range windows {
-		switch {
-		case w.Err != nil:
-			f.Invalid(result.CodeFaultFailed, "fault %s: %v", w.Kind, w.Err)
-		case !w.HadEffect() && r.Observed().Lacks(result.SeeEffects) && slices.ContainsFunc(w.Evidence, fromHandlers):
-			f.Warn(result.CodeFaultUnseen, "it is unknown whether fault %s affected the service", w.Kind).
-				WithFix("set service.done.sql, event or command")
-		case !w.HadEffect() && !w.Truncated: // a truncated fault may have had no time to take effect
-			f.Invalid(result.CodeFaultWithoutEvidence, "fault %s had no effect, so it tested nothing",
-				w.Kind).
-				WithFix("check that its target is under load%s", evidenceText(w.Evidence))
-		}
+	var injected []validate.Fault
+	for _, w := range r.timeline.Windows() {
+		injected = append(injected, validate.Fault{
+			Kind: w.Kind, Err: w.Err, HadEffect: w.HadEffect(), Truncated: w.Truncated, Counters: evidenceText(w.Evidence),
+			Unobserved: slices.ContainsFunc(w.Evidence, fromHandlers) && r.Observed().Lacks(result.SeeEffects),
+		})
 	}
-	tooLate := r.timeline.TooLate()
-	for _, kind := range tooLate {
-		f.Invalid(result.CodeFaultMissing, "fault %s was skipped: the load ended before the preceding faults were healed", kind).
-			WithFix("leave more time after them, or raise load.duration")
+	planned := len(r.Profile.Faults)
+	if o.Interrupted || o.OutOfTime {
+		planned = 0
 	}
-	if planned, accountedFor := len(r.Profile.Faults), len(windows)+len(tooLate); accountedFor < planned && !o.Interrupted && !o.OutOfTime {
-		f.Invalid(result.CodeFaultMissing, "only %d of %d faults were injected", len(windows), planned)
-	}
+	f.Faults(injected, r.timeline.TooLate(), planned)
 }
 
 // evidenceText returns the evidence as " (name value, ...)", or "" if there is none.

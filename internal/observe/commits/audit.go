@@ -7,9 +7,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"spillway/internal/observe/ledger"
 	"spillway/internal/profile"
 	"spillway/internal/run/lifecycle"
+	"spillway/internal/validate/account"
 	"spillway/internal/validate/writes"
 )
 
@@ -28,7 +28,7 @@ func (o *Observer) isDone() bool { return o.cfg.Profile.Unchecked() && o.Names()
 
 // MarkHandled adds the messages that wrote all that most do to truth. For the others, that depends on the
 // queues; see Reconcile.
-func (o *Observer) MarkHandled(truth *ledger.Truth) {
+func (o *Observer) MarkHandled(truth *account.Truth) {
 	for p := range o.log.Named() {
 		if !p.Partial {
 			truth.Effects(p.Seq, 1, 0)
@@ -37,26 +37,26 @@ func (o *Observer) MarkHandled(truth *ledger.Truth) {
 }
 
 // Reconcile completes truth once the queues are read. In a drill it has the calm runs made that it needs.
-func (o *Observer) Reconcile(outcome *lifecycle.Outcome, truth *ledger.Truth) {
+func (o *Observer) Reconcile(outcome *lifecycle.Outcome, truth *account.Truth) {
 	if o.gap.Load() != nil {
 		return
 	}
 	if o.isDone() {
 		o.markPartial(truth)
 	}
-	account := o.wiring.Messages.Account(truth)
+	sum := o.wiring.Messages.Account(truth)
 	var absent []int64
 	unfinished := map[int64]bool{}
-	for e := range o.wiring.Messages.Exceptions(truth, account) {
-		if o.isDone() && e.Problems&(ledger.Lost|ledger.NotAudited) != 0 {
+	for e := range o.wiring.Messages.Exceptions(truth, sum) {
+		if o.isDone() && e.Problems&(account.Lost|account.NotAudited) != 0 {
 			absent = append(absent, e.Seq)
-		} else if o.tally != nil && e.Problems&(ledger.Lost|ledger.NotAudited|ledger.Stuck|ledger.Parked) != 0 {
+		} else if o.tally != nil && e.Problems&(account.Lost|account.NotAudited|account.Stuck|account.Parked) != 0 {
 			unfinished[e.Seq] = true
 		}
 	}
 	lossKnown := false
-	if o.tally != nil && account.Confirmed == account.Offered && !outcome.Interrupted {
-		o.tally.End(account.Offered, func(seq int64) bool { return unfinished[seq] || o.wiring.IsBad(seq) })
+	if o.tally != nil && sum.Confirmed == sum.Offered && !outcome.Interrupted {
+		o.tally.End(sum.Offered, func(seq int64) bool { return unfinished[seq] || o.wiring.IsBad(seq) })
 		lossKnown = o.pair(absent, truth)
 	}
 	if !lossKnown && len(absent) > 0 {
@@ -65,7 +65,7 @@ func (o *Observer) Reconcile(outcome *lifecycle.Outcome, truth *ledger.Truth) {
 }
 
 // markPartial adds the named messages that no queue holds to truth, and marks those without an effect.
-func (o *Observer) markPartial(truth *ledger.Truth) {
+func (o *Observer) markPartial(truth *account.Truth) {
 	o.knowsEffects = o.log.KnowsEffects()
 	for p := range o.log.Named() {
 		if p.Partial && !truth.Found(p.Seq) {
@@ -79,7 +79,7 @@ func (o *Observer) markPartial(truth *ledger.Truth) {
 
 // pair records the tally of a calm run, or compares that of a drill. It reports whether the absent messages
 // that it leaves unmarked are lost.
-func (o *Observer) pair(absent []int64, truth *ledger.Truth) (lossKnown bool) {
+func (o *Observer) pair(absent []int64, truth *account.Truth) (lossKnown bool) {
 	pairing := o.cfg.Pairing
 	if pairing.Twins == nil {
 		if pairing.Record != nil && truth.Complete() {
@@ -115,7 +115,7 @@ func isDoubt(d writes.Difference) bool {
 	return d.Outcome == writes.Unlisted || d.Outcome == writes.Unstable
 }
 
-func mark(d *writes.Difference, truth *ledger.Truth) {
+func mark(d *writes.Difference, truth *account.Truth) {
 	record := map[writes.Outcome]func(int64){writes.Duplicate: truth.Repeated, writes.Missing: truth.Incomplete}[d.Outcome]
 	if record == nil {
 		record = truth.Differs
@@ -132,7 +132,7 @@ func mark(d *writes.Difference, truth *ledger.Truth) {
 
 // judgeSilent decides about messages that left the queues without a commit, when no twin does. A service
 // may well ignore some messages, so they are lost only with further evidence. Otherwise loss is unknown.
-func (o *Observer) judgeSilent(absent []int64, truth *ledger.Truth) {
+func (o *Observer) judgeSilent(absent []int64, truth *account.Truth) {
 	valid := slices.DeleteFunc(slices.Clone(absent), o.wiring.IsBad)
 	switch allowed := o.cfg.Profile.Expect.WithoutEffect; {
 	case allowed != nil && int64(len(absent)) <= *allowed:

@@ -15,10 +15,10 @@ import (
 
 	"spillway/internal/envelope"
 	"spillway/internal/event"
-	"spillway/internal/observe/ledger"
 	"spillway/internal/postgres/decoding"
 	"spillway/internal/profile"
 	"spillway/internal/run/lifecycle"
+	"spillway/internal/validate/account"
 	"spillway/internal/validate/writes"
 )
 
@@ -45,8 +45,8 @@ type Wiring struct {
 // Messages is the part of the ledger that an Observer reads.
 type Messages interface {
 	Span() int64
-	Account(t *ledger.Truth) ledger.Account
-	Exceptions(t *ledger.Truth, a ledger.Account) iter.Seq[ledger.Exception]
+	Account(t *account.Truth) account.Account
+	Exceptions(t *account.Truth, a account.Account) iter.Seq[account.Exception]
 }
 
 // Observer reads the commits. Call Open, then Wire.

@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"time"
 
-	"spillway/internal/result"
+	"spillway/internal/validate"
 )
 
 // Names in runtime/metrics (Go 1.26). All are cumulative since the process started.
@@ -68,66 +68,25 @@ func histogramOf(s metrics.Sample) metrics.Float64Histogram {
 	return metrics.Float64Histogram{Counts: slices.Clone(h.Counts), Buckets: slices.Clone(h.Buckets)}
 }
 
-// pressure is this process's resource use and scheduling delays over the measured load.
-type pressure struct {
-	span             time.Duration
-	cpus, gomaxprocs int           // NumCPU and GOMAXPROCS
-	cpu              time.Duration // CPU time of all threads of this process
-	pauses           uint64        // number of stop-the-world GC pauses
-	pauseP99         time.Duration
-	pauseMax         time.Duration
-	goroutineWaitP99 time.Duration // goroutine scheduling latency
-	threads          *threadWait   // nil if unknown
-	throttled        *float64      // share of throttled periods; nil without a CPU limit
-	steal            *float64      // steal time as a share of all CPU time; nil if unknown
-	others           *float64      // share used by processes outside the run; nil if unknown
-}
-
 // since returns the pressure between two readings.
-func (t *totals) since(before *totals, span time.Duration) pressure {
+func (t *totals) since(before *totals, span time.Duration) validate.Pressure {
 	gcPauses, waits := difference(&t.pauses, &before.pauses), difference(&t.goroutineWaits, &before.goroutineWaits)
-	return pressure{
-		span: span, cpus: runtime.NumCPU(), gomaxprocs: runtime.GOMAXPROCS(0), cpu: t.cpu - before.cpu,
-		pauses: valueCount(&gcPauses), pauseP99: quantile(&gcPauses, 0.99), pauseMax: quantile(&gcPauses, 1), goroutineWaitP99: quantile(&waits, 0.99),
-		threads: t.threads.since(before.threads), throttled: t.throttling.since(before.throttling), steal: t.machine.stolenSince(before.machine),
-		others: t.othersSince(before),
+	return validate.Pressure{
+		Span: span, CPUs: runtime.NumCPU(), GOMAXPROCS: runtime.GOMAXPROCS(0), CPU: t.cpu - before.cpu,
+		Pauses: valueCount(&gcPauses), PauseP99: quantile(&gcPauses, 0.99), PauseMax: quantile(&gcPauses, 1), GoroutineWaitP99: quantile(&waits, 0.99),
+		Threads: t.threads.since(before.threads), Throttled: t.throttling.since(before.throttling), Steal: t.machine.stolenSince(before.machine),
+		Others: t.othersSince(before),
 	}
-}
-
-// threadWait is how long this process's threads waited for a CPU between two readings.
-type threadWait struct {
-	total time.Duration // sum over all threads
-	mean  time.Duration // per wake-up
 }
 
 // since returns the wait between two readings, or nil if a reading is unknown or no thread ran. The
 // total can be negative, and is then discarded, because an exited thread drops out of the sums.
-func (s schedStats) since(before schedStats) *threadWait {
+func (s schedStats) since(before schedStats) *validate.ThreadWait {
 	total, runs := s.waited-before.waited, s.runs-before.runs
 	if !s.known || !before.known || total < 0 || runs <= 0 {
 		return nil
 	}
-	return &threadWait{total: total, mean: total / time.Duration(runs)}
-}
-
-// shareOfMachine and shareOfGOMAXPROCS return the process's CPU use as a share of all CPUs and of
-// GOMAXPROCS.
-func (pr *pressure) shareOfMachine() float64 {
-	return pr.cpu.Seconds() / (pr.span.Seconds() * float64(pr.cpus))
-}
-func (pr *pressure) shareOfGOMAXPROCS() float64 {
-	return pr.cpu.Seconds() / (pr.span.Seconds() * float64(pr.gomaxprocs))
-}
-
-// report writes the pressure into the result.
-func (pr *pressure) report(p *result.Process) {
-	p.GOMAXPROCS = pr.gomaxprocs
-	p.CPUShareOfMachine, p.CPUShareOfGOMAXPROCS = result.Number(pr.shareOfMachine()), result.Number(pr.shareOfGOMAXPROCS())
-	p.GCPauseP99Seconds, p.GCPauseLoadMaxSeconds = result.Seconds(pr.pauseP99), result.Seconds(pr.pauseMax)
-	p.GoroutineWaitP99Seconds, p.ThrottledRatio, p.StealRatio, p.OthersShareOfMachine = result.Seconds(pr.goroutineWaitP99), pr.throttled, pr.steal, pr.others
-	if w := pr.threads; w != nil {
-		p.ThreadWaitMeanSeconds, p.ThreadWaitRatio = result.Seconds(w.mean), result.Number(w.total.Seconds()/pr.span.Seconds())
-	}
+	return &validate.ThreadWait{Total: total, Mean: total / time.Duration(runs)}
 }
 
 // difference returns the counts that a histogram gained between two readings.

@@ -3,87 +3,14 @@ package host
 import (
 	"math"
 	"runtime/metrics"
-	"slices"
 	"testing"
 	"time"
 
-	"spillway/internal/observe/ledger"
 	"spillway/internal/result"
 	"spillway/internal/run/lifecycle"
 	"spillway/internal/validate"
+	"spillway/internal/validate/account"
 )
-
-// atLimits returns a pressure on two CPUs with every figure at its limit.
-func atLimits() pressure {
-	steal := maxSteal
-	return pressure{
-		span: 10 * time.Second, cpus: 2, gomaxprocs: 2, cpu: 16 * time.Second, pauses: minPauses, pauseP99: maxPauseP99, pauseMax: maxPause,
-		goroutineWaitP99: maxGoroutineWait, threads: &threadWait{total: time.Hour, mean: maxThreadWait}, steal: &steal,
-	}
-}
-
-func TestViolations_eachLimit(t *testing.T) {
-	t.Parallel()
-	const little = 1 + 1e-6
-	share := func(x float64) *float64 { return &x }
-	for name, row := range map[string]struct {
-		change       func(*pressure)
-		open, closed []string // codes
-	}{
-		"figures at their bounds are trusted":            {func(*pressure) {}, nil, nil},
-		"more than the bound of all processors":          {func(s *pressure) { s.cpu += time.Millisecond }, []string{"own-cpu"}, nil},
-		"less than the bound of more processors":         {func(s *pressure) { s.cpus, s.gomaxprocs, s.cpu = 4, 4, 31*time.Second }, nil, nil},
-		"all of the few that Go may use":                 {func(s *pressure) { s.cpus, s.gomaxprocs, s.cpu = 64, 2, 17*time.Second }, []string{"own-cpu"}, nil},
-		"all of the machine's, with more threads for Go": {func(s *pressure) { s.cpus, s.gomaxprocs, s.cpu = 2, 64, 17*time.Second }, []string{"own-cpu"}, nil},
-		"pauses that are longer as a rule":               {func(s *pressure) { s.pauseP99++ }, []string{"gc-pauses"}, []string{"gc-pauses"}},
-		"the longest of few pauses, which is their p99":  {func(s *pressure) { s.pauses, s.pauseP99 = minPauses-1, maxPauseP99+1 }, nil, nil},
-		"one pause of many that is very long":            {func(s *pressure) { s.pauseP99, s.pauseMax = time.Millisecond, maxPause+1 }, []string{"gc-pauses"}, []string{"gc-pauses"}},
-		"goroutines that wait longer":                    {func(s *pressure) { s.goroutineWaitP99++ }, []string{"goroutines-waited"}, nil},
-		"threads that wait longer":                       {func(s *pressure) { s.threads.mean++ }, []string{"threads-waited"}, nil},
-		"threads of which nothing is known":              {func(s *pressure) { s.threads = nil }, nil, nil},
-		"a CPU limit that stops it more often":           {func(s *pressure) { s.throttled = share(maxThrottled * little) }, []string{"throttled-cpu"}, nil},
-		"a CPU limit that stops it now and then":         {func(s *pressure) { s.throttled = share(maxThrottled) }, nil, nil},
-		"a hypervisor that takes more":                   {func(s *pressure) { s.steal = share(maxSteal * little) }, []string{"stolen-cpu"}, []string{"stolen-cpu"}},
-		"a hypervisor of which nothing is known":         {func(s *pressure) { s.steal = nil }, nil, nil},
-		"everything at once is named each by itself": {func(s *pressure) {
-			*s = pressure{span: time.Second, cpus: 2, gomaxprocs: 2, cpu: 2 * time.Second, pauseP99: time.Second, pauseMax: time.Second,
-				goroutineWaitP99: time.Second, threads: &threadWait{mean: time.Second}, throttled: share(0.5), steal: share(0.5)}
-		}, []string{"own-cpu", "goroutines-waited", "threads-waited", "throttled-cpu", "gc-pauses", "stolen-cpu"}, []string{"gc-pauses", "stolen-cpu"}},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			s := atLimits()
-			row.change(&s)
-			if got := codes(s.violations(false)); !slices.Equal(got, row.open) {
-				t.Errorf("open-loop load: got %v, want %v", got, row.open)
-			}
-			if got := codes(s.violations(true)); !slices.Equal(got, row.closed) {
-				t.Errorf("closed-loop load: got %v, want %v", got, row.closed)
-			}
-		})
-	}
-}
-
-func codes(of []violation) (out []string) {
-	for _, r := range of {
-		if !(result.Finding{Code: r.code}).IsHostIssue() {
-			panic(r.code + " is not known as a finding about the machine")
-		}
-		out = append(out, r.code)
-	}
-	return out
-}
-
-func TestViolations_nameValueAndLimit(t *testing.T) {
-	t.Parallel()
-	s := atLimits()
-	s.cpu = 19 * time.Second
-	want := "spillway used 95 % of the machine's 2 CPUs and 95 % of its GOMAXPROCS of 2 (limit 80 % of either), " +
-		"so it was the bottleneck itself; give it more CPUs or lower the rate"
-	if got := s.violations(false); len(got) != 1 || got[0].message != want {
-		t.Errorf("got %q, want %q", got, want)
-	}
-}
 
 // histogram returns four buckets with the upper edges 1 s, 2 s, 4 s and infinity.
 func histogram(counts ...uint64) *metrics.Float64Histogram {
@@ -120,10 +47,10 @@ func TestSchedStats_meanWaitPerWakeup(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
 		now, before schedStats
-		want        *threadWait
+		want        *validate.ThreadWait
 	}{
-		"no wait":                  {schedStats{5, 9, true}, schedStats{5, 7, true}, &threadWait{0, 0}},
-		"three runs after a wait":  {schedStats{605, 10, true}, schedStats{5, 7, true}, &threadWait{600, 200}},
+		"no wait":                  {schedStats{5, 9, true}, schedStats{5, 7, true}, &validate.ThreadWait{Total: 0, Mean: 0}},
+		"three runs after a wait":  {schedStats{605, 10, true}, schedStats{5, 7, true}, &validate.ThreadWait{Total: 600, Mean: 200}},
 		"a thread that ended":      {schedStats{3, 4, true}, schedStats{5, 7, true}, nil},
 		"nothing ran":              {schedStats{5, 7, true}, schedStats{5, 7, true}, nil},
 		"a first reading unknown":  {schedStats{5, 7, true}, schedStats{}, nil},
@@ -151,32 +78,19 @@ func TestReadTotals_ownProcess(t *testing.T) {
 	}
 	now := readTotals()
 	s := now.since(&before, time.Since(began))
-	if x == 0 || s.cpu < burnt || s.shareOfMachine() <= 0 || s.shareOfMachine() > 1.01 || s.shareOfGOMAXPROCS() <= 0 {
-		t.Errorf("%+v: share of the machine %v, of the runtime %v", s, s.shareOfMachine(), s.shareOfGOMAXPROCS())
+	var p result.Process
+	s.Report(&p)
+	if x == 0 || s.CPU < burnt || *p.CPUShareOfMachine <= 0 || *p.CPUShareOfMachine > 1.01 || *p.CPUShareOfGOMAXPROCS <= 0 {
+		t.Errorf("%+v: share of the machine %v, of the runtime %v", s, *p.CPUShareOfMachine, *p.CPUShareOfGOMAXPROCS)
 	}
 	if len(now.goroutineWaits.Counts) == 0 || len(now.pauses.Counts) == 0 {
 		t.Error("the runtime has no histogram of the names that are asked for")
 	}
 }
 
-// Package result must know every starvation code as a limit of spillway itself.
-func TestViolations_starvationIsOwnLimit(t *testing.T) {
-	t.Parallel()
-	found := 0
-	(&pressure{}).checkCPUStarvation(func(_ bool, code, _ string, _ ...any) {
-		found++
-		if !(result.Finding{Code: code}).IsOwnLimit() {
-			t.Errorf("%s is no limit of spillway's own", code)
-		}
-	})
-	if found == 0 {
-		t.Error("nothing is found of a starved process")
-	}
-}
-
 func TestUsage_Report(t *testing.T) {
 	t.Parallel()
-	o := &lifecycle.Outcome{Account: ledger.Account{Offered: 1000}}
+	o := &lifecycle.Outcome{Account: account.Account{Offered: 1000}}
 	u, res := NewUsage(), &result.Result{}
 	u.Measure(t.Context(), time.Second)
 	for began := cpuTime(); cpuTime() < began+10*time.Millisecond; { // something to report

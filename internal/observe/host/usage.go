@@ -60,11 +60,11 @@ func (u *Usage) Measure(_ context.Context, at time.Duration) {
 
 // loadPressure returns the pressure over the measured load. ok is false if the run ended before the
 // measured load did.
-func (u *Usage) loadPressure() (p pressure, ok bool) {
+func (u *Usage) loadPressure() (p validate.Pressure, ok bool) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if len(u.loadReadings) < 2 || u.loadReadings[1].at <= u.loadReadings[0].at {
-		return pressure{}, false
+		return validate.Pressure{}, false
 	}
 	return u.loadReadings[1].since(&u.loadReadings[0].totals, u.loadReadings[1].at-u.loadReadings[0].at), true
 }
@@ -88,9 +88,7 @@ func (u *Usage) Report(o *lifecycle.Outcome, res *result.Result, f *validate.Fin
 		}
 	}
 	if measured, ok := u.loadPressure(); ok {
-		measured.report(p)
-		for _, v := range measured.violations(o.ClosedLoad) {
-			f.HostIssue(v.code, "%s", v.message)
-		}
+		measured.Report(p)
+		f.Pressure(&measured, o.ClosedLoad)
 	}
 }

@@ -6,6 +6,7 @@ import (
 
 	"spillway/internal/event"
 	"spillway/internal/observe/ledger"
+	"spillway/internal/validate/account"
 )
 
 // retriesCounted returns a ledger whose consumers report only completions, with messages 0 to n-1 at the
@@ -74,7 +75,7 @@ func TestSetDepths_gracePeriod(t *testing.T) {
 func TestAccount_unreadQueues(t *testing.T) {
 	t.Parallel()
 	b := retriesCounted(10)
-	truth := ledger.NewTruth(b.Span())
+	truth := account.NewTruth(b.Span())
 	for seq := range int64(4) {
 		truth.Effects(seq, 1, 0)
 	}

@@ -10,6 +10,7 @@ import (
 	"spillway/internal/broker"
 	"spillway/internal/event"
 	"spillway/internal/observe/ledger"
+	"spillway/internal/validate/account"
 )
 
 func confirmedLedger(tiers []string, messages int64) *ledger.Ledger {
@@ -24,41 +25,41 @@ func confirmedLedger(tiers []string, messages int64) *ledger.Ledger {
 func TestExceptions(t *testing.T) {
 	t.Parallel()
 	for name, tt := range map[string]struct {
-		audit  func(*ledger.Truth)
-		absent ledger.Problem
+		audit  func(*account.Truth)
+		absent account.Problem
 	}{
-		"every place was read":          {func(*ledger.Truth) {}, ledger.Lost},
-		"a place is unreadable":         {func(t *ledger.Truth) { t.Inconclusive("a stream") }, ledger.NotAudited},
-		"the broker may keep it":        {func(t *ledger.Truth) { t.Unreadable(1) }, ledger.NotAudited},
-		"a running service has parked":  {func(t *ledger.Truth) { t.Unread(1, 0) }, ledger.Parked},
-		"a running service is not done": {func(t *ledger.Truth) { t.Unread(0, 1) }, ledger.Stuck},
+		"every place was read":          {func(*account.Truth) {}, account.Lost},
+		"a place is unreadable":         {func(t *account.Truth) { t.Inconclusive("a stream") }, account.NotAudited},
+		"the broker may keep it":        {func(t *account.Truth) { t.Unreadable(1) }, account.NotAudited},
+		"a running service has parked":  {func(t *account.Truth) { t.Unread(1, 0) }, account.Parked},
+		"a running service is not done": {func(t *account.Truth) { t.Unread(0, 1) }, account.Stuck},
 	} {
 		l := confirmedLedger(nil, 7)
-		truth := ledger.NewTruth(l.Span())
+		truth := account.NewTruth(l.Span())
 		truth.Effects(0, 1, 0)
 		truth.Effects(1, 2, 0)
-		truth.StoredIn("work", 1, ledger.InWork)
+		truth.StoredIn("work", 1, account.InWork)
 		truth.Claimed(2)
-		truth.StoredIn("work", 2, ledger.InWork)
-		truth.StoredIn("delay", 3, ledger.InTier)
-		truth.StoredIn("delay", 4, ledger.InTier)
-		truth.StoredIn("errors", 4, ledger.InParking)
-		truth.StoredIn("errors", 4, ledger.InParking)
+		truth.StoredIn("work", 2, account.InWork)
+		truth.StoredIn("delay", 3, account.InTier)
+		truth.StoredIn("delay", 4, account.InTier)
+		truth.StoredIn("errors", 4, account.InParking)
+		truth.StoredIn("errors", 4, account.InParking)
 		truth.Effects(5, 0, 1)
 		truth.QueuesRead()
 		tt.audit(truth)
 		a := l.Account(truth)
-		want := []ledger.Exception{
-			{Seq: 1, Problems: ledger.Duplicated | ledger.Unacked, Queues: []string{"work"}},
-			{Seq: 2, Problems: ledger.WithoutEffect | ledger.Stuck, Queues: []string{"work"}},
-			{Seq: 3, Problems: ledger.Stuck, Queues: []string{"delay"}},
-			{Seq: 4, Problems: ledger.Parked, Queues: []string{"delay", "errors"}},
+		want := []account.Exception{
+			{Seq: 1, Problems: account.Duplicated | account.Unacked, Queues: []string{"work"}},
+			{Seq: 2, Problems: account.WithoutEffect | account.Stuck, Queues: []string{"work"}},
+			{Seq: 3, Problems: account.Stuck, Queues: []string{"delay"}},
+			{Seq: 4, Problems: account.Parked, Queues: []string{"delay", "errors"}},
 			{Seq: 6, Problems: tt.absent},
 		}
 		if got := slices.Collect(l.Exceptions(truth, a)); !reflect.DeepEqual(got, want) {
 			t.Errorf("%s: exceptions %+v, want %+v", name, got, want)
 		}
-		queues := []ledger.QueueCount{{Name: "delay", Role: ledger.InTier, Messages: 1}, {Name: "errors", Role: ledger.InParking, Messages: 1}, {Name: "work", Role: ledger.InWork, Messages: 1}}
+		queues := []account.QueueCount{{Name: "delay", Role: account.InTier, Messages: 1}, {Name: "errors", Role: account.InParking, Messages: 1}, {Name: "work", Role: account.InWork, Messages: 1}}
 		if !slices.Equal(a.Queues, queues) {
 			t.Errorf("%s: queues %+v, want %+v", name, a.Queues, queues)
 		}
@@ -83,8 +84,8 @@ func TestView_manyTiers(t *testing.T) {
 func TestAccount_retryCopyOfHandledMessageIsNotUnacked(t *testing.T) {
 	t.Parallel()
 	l := confirmedLedger(nil, 2)
-	truth := ledger.NewTruth(l.Span())
-	for seq, place := range []ledger.Place{ledger.InWork, ledger.InTier} {
+	truth := account.NewTruth(l.Span())
+	for seq, place := range []account.Place{account.InWork, account.InTier} {
 		truth.Effects(int64(seq), 1, 0)
 		truth.Stored(int64(seq), place)
 	}

@@ -1,8 +1,8 @@
-// Package ledger tracks the state of every message, and accounts for each one at the end of a run.
+// Package ledger tracks the state of every message.
 //
 // The ledger observes every event (see package event). During the run, it reports how many messages
-// are in each place and the age of the oldest. After the run, it builds an Account from what the
-// audit read from the servers (see Truth). A verdict never relies on what the workers reported.
+// are in each place and the age of the oldest. After the run, it is evidence for package account,
+// which decides what became of each.
 //
 // Messages are keyed by their dense sequence number, because a malformed message may have no id.
 // Records are stored in pages of 4096, each with its own lock. A fully settled page is compacted to
@@ -14,12 +14,14 @@
 package ledger
 
 import (
+	"iter"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"spillway/internal/broker"
 	"spillway/internal/event"
+	"spillway/internal/validate/account"
 )
 
 // pageSize is the number of messages per page. 4096 records take 128 KiB: large enough to keep
@@ -244,3 +246,33 @@ func (l *Ledger) Span() int64 { return int64(len(l.table())) * pageSize }
 
 // table returns the current pages.
 func (l *Ledger) table() []*page { return *l.pages.Load() }
+
+// Unresolved reports whether a message was offered, and no event has reported it as handled or parked.
+func (l *Ledger) Unresolved(seq int64) bool {
+	s := l.stateOf(seq)
+	return s&stateOffered != 0 && s.reportedResult() != reportedDone && s.reportedResult() != reportedParked
+}
+
+// stateOf returns the state of any sequence number, or 0 if it had no event.
+func (l *Ledger) stateOf(seq int64) state {
+	pages := l.table()
+	if seq < 0 || seq>>pageBits >= int64(len(pages)) {
+		return 0
+	}
+	return pages[seq>>pageBits].state(int(seq & (pageSize - 1)))
+}
+
+// log returns the evidence for the account. It reads the pages, and copies none.
+func (l *Ledger) log() account.Log {
+	c := l.Counts()
+	entry := func(seq int64) account.Entry { return l.stateOf(seq).entry() }
+	return account.Log{Offered: c.Offered, Publishes: c.Publishes, Republished: c.Republished, Entry: entry}
+}
+
+// Account implements account.Messages. Call it after the last event.
+func (l *Ledger) Account(t *account.Truth) account.Account { return l.log().Account(t) }
+
+// Exceptions implements account.Messages.
+func (l *Ledger) Exceptions(t *account.Truth, a account.Account) iter.Seq[account.Exception] {
+	return l.log().Exceptions(t, a)
+}

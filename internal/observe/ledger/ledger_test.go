@@ -11,7 +11,10 @@ import (
 	"spillway/internal/broker"
 	"spillway/internal/event"
 	"spillway/internal/observe/ledger"
+	"spillway/internal/profile"
+	"spillway/internal/result"
 	"spillway/internal/testutil/must"
+	"spillway/internal/validate/account"
 )
 
 const ms = time.Millisecond
@@ -171,7 +174,7 @@ func TestAccount_lostAfterFailedReplay(t *testing.T) {
 			}
 			b.Sent(event.Sent{Republish: true})
 			b.Settled(event.Settled{Outcome: o, Replay: true, Final: true})
-			truth := ledger.NewTruth(b.Span())
+			truth := account.NewTruth(b.Span())
 			for seq := int64(1); seq < others; seq++ {
 				truth.Effects(seq, 1, 0)
 			}
@@ -194,7 +197,7 @@ func TestAccount_redrivenCannotExpire(t *testing.T) {
 		b.Parked(event.Parked{Seq: seq, At: ms})
 	}
 	b.Redriven(1, 2*ms)
-	truth := ledger.NewTruth(b.Span())
+	truth := account.NewTruth(b.Span())
 	b.Expired(2*time.Second, truth.Expirable)
 	if a := b.Account(truth); a.Expired != 1 || a.Lost != 1 {
 		t.Fatalf("%d expired, %d lost; want the first expired in parking, and the second lost after it", a.Expired, a.Lost)
@@ -319,7 +322,7 @@ func TestAccount_conservesUnderAnyInterleaving(t *testing.T) {
 		})
 	}
 	group.Wait()
-	truth := ledger.NewTruth(b.Span())
+	truth := account.NewTruth(b.Span())
 	want := map[string]int64{}
 	for seq := range int64(messages) {
 		want[fillTruth(truth, seq)]++
@@ -365,7 +368,7 @@ func (b bundle) live(seq int64, r *rand.Rand) {
 }
 
 // fillTruth records a location chosen by the sequence number, and returns the expected final state.
-func fillTruth(t *ledger.Truth, seq int64) string {
+func fillTruth(t *account.Truth, seq int64) string {
 	switch seq % 6 {
 	case 0:
 		t.Claimed(seq)
@@ -376,10 +379,10 @@ func fillTruth(t *ledger.Truth, seq int64) string {
 		t.Effects(seq, 0, 1)
 		return "refused"
 	case 2:
-		t.Stored(seq, ledger.InParking)
+		t.Stored(seq, account.InParking)
 		return "parked"
 	case 3:
-		t.Stored(seq, ledger.InTier)
+		t.Stored(seq, account.InTier)
 		return "queued"
 	case 4:
 		t.Expirable(seq)
@@ -393,50 +396,50 @@ func TestAccount_Violations(t *testing.T) {
 	t.Parallel()
 	tests := []struct {
 		name       string
-		tell       func(*ledger.Truth)
-		want       error
+		tell       func(*account.Truth)
+		want       string
 		notAudited int64
 	}{
-		{"a confirmed message that is nowhere is lost", func(*ledger.Truth) {}, ledger.ErrLost, 0},
-		{"two rows in the effect log are a duplicate effect", func(tr *ledger.Truth) {
+		{"a confirmed message that is nowhere is lost", func(*account.Truth) {}, result.CodeLost, 0},
+		{"two rows in the effect log are a duplicate effect", func(tr *account.Truth) {
 			tr.Claimed(0)
 			tr.Effects(0, 2, 0)
-		}, ledger.ErrDuplicateEffects, 0},
-		{"an effect and a refusal of one message are a duplicate effect", func(tr *ledger.Truth) {
+		}, result.CodeDuplicateEffects, 0},
+		{"an effect and a refusal of one message are a duplicate effect", func(tr *account.Truth) {
 			tr.Claimed(0)
 			tr.Effects(0, 1, 1)
-		}, ledger.ErrDuplicateEffects, 0},
-		{"a claim without an effect is a missing effect, wherever the message is", func(tr *ledger.Truth) {
+		}, result.CodeDuplicateEffects, 0},
+		{"a claim without an effect is a missing effect, wherever the message is", func(tr *account.Truth) {
 			tr.Claimed(0)
-			tr.Stored(0, ledger.InWork)
-		}, ledger.ErrMissingEffects, 0},
-		{"a missing effect is proved even if the queues were not read", func(tr *ledger.Truth) {
+			tr.Stored(0, account.InWork)
+		}, result.CodeMissingEffects, 0},
+		{"a missing effect is proved even if the queues were not read", func(tr *account.Truth) {
 			tr.Claimed(0)
 			tr.Unaudited("the queues")
-		}, ledger.ErrMissingEffects, 1},
-		{"a duplicate effect is proved even if the database was only partly read", func(tr *ledger.Truth) {
+		}, result.CodeMissingEffects, 1},
+		{"a duplicate effect is proved even if the database was only partly read", func(tr *account.Truth) {
 			tr.Effects(0, 2, 0)
 			tr.UnreadDatabase("unreachable")
-		}, ledger.ErrDuplicateEffects, 0},
-		{"a missing effect is not proved if the database was not read", func(tr *ledger.Truth) {
+		}, result.CodeDuplicateEffects, 0},
+		{"a missing effect is not proved if the database was not read", func(tr *account.Truth) {
 			tr.Claimed(0)
 			tr.UnreadDatabase("unreachable")
-		}, nil, 1},
-		{"a loss is not proved if the database was not read", func(tr *ledger.Truth) { tr.UnreadDatabase("unreachable") }, nil, 1},
+		}, "", 1},
+		{"a loss is not proved if the database was not read", func(tr *account.Truth) { tr.UnreadDatabase("unreachable") }, "", 1},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 			b := setup(t)
 			b.confirmed(0, 0)
-			truth := ledger.NewTruth(b.Span())
+			truth := account.NewTruth(b.Span())
 			tt.tell(truth)
 			a := b.Account(truth)
-			broken := a.Violations(ledger.Allowance{})
-			if (tt.want == nil) != (len(broken) == 0) || len(broken) > 1 || !errors.Is(errors.Join(broken...), tt.want) || a.NotAudited != tt.notAudited {
+			broken := a.Violations(&profile.Expect{})
+			if (tt.want == "") != (len(broken) == 0) || len(broken) > 1 || len(broken) == 1 && broken[0].Code != tt.want || a.NotAudited != tt.notAudited {
 				t.Fatalf("broken %v, %d not audited; want %v and %d", broken, a.NotAudited, tt.want, tt.notAudited)
 			}
-			if allowed := a.Violations(ledger.Allowance{Lost: 1, DuplicateEffects: 1, MissingEffects: 1}); allowed != nil {
+			if allowed := a.Violations(&profile.Expect{Lost: 1, DuplicateEffects: 1, MissingEffects: 1}); allowed != nil {
 				t.Fatalf("declared, yet reported: %v", allowed)
 			}
 		})
@@ -449,7 +452,7 @@ func TestAccount_unconfirmedIsNotLost(t *testing.T) {
 		b := setup(t)
 		b.arrive(0, 0)
 		b.publish(0, 0, o)
-		a := b.Account(ledger.NewTruth(b.Span()))
+		a := b.Account(account.NewTruth(b.Span()))
 		if a.Lost != 0 || a.NeverSent != 1 || a.Confirmed != 0 {
 			t.Errorf("%v: lost %d, never sent %d", o, a.Lost, a.NeverSent)
 		}
@@ -460,12 +463,12 @@ func TestAccount_overlap(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.confirmed(0, 0)
-	truth := ledger.NewTruth(b.Span())
+	truth := account.NewTruth(b.Span())
 	truth.Claimed(0)
 	truth.Effects(0, 1, 0)
-	truth.Stored(0, ledger.InParking)
+	truth.Stored(0, account.InParking)
 	a := b.Account(truth)
-	if a.Applied != 1 || a.Parked != 0 || a.Overlaps != 1 || len(a.Violations(ledger.Allowance{})) != 0 {
+	if a.Applied != 1 || a.Parked != 0 || a.Overlaps != 1 || len(a.Violations(&profile.Expect{})) != 0 {
 		t.Fatalf("account %+v", a)
 	}
 }
@@ -493,7 +496,7 @@ func TestAccount_unreadableMessages(t *testing.T) {
 		}
 		b.Retried(event.Retried{Seq: 0, Attempt: 1, Tier: "5s", Delay: time.Minute})
 		b.Released(event.Released{Seq: 1, At: 0}) // its handler died, and the delivery limit took it
-		truth := ledger.NewTruth(b.Span())
+		truth := account.NewTruth(b.Span())
 		truth.Unreadable(tt.kept)
 		a := b.Account(truth)
 		if a.Lost != tt.lost || a.Queued != tt.queued || a.NotAudited != tt.notAudited || a.Balance() != nil {
@@ -510,23 +513,23 @@ func TestValidate_unauditedPlace(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.confirmed(0, 0)
-	truth := ledger.NewTruth(b.Span())
+	truth := account.NewTruth(b.Span())
 	truth.Effects(0, 1, 0)
 	truth.Unaudited("the parking queue")
 	a := b.Account(truth)
-	if err := a.Validate(); !errors.Is(err, ledger.ErrUnaudited) {
+	if err := a.Validate(); !errors.Is(err, account.ErrUnaudited) {
 		t.Fatalf("Validate: %v, want ErrUnaudited", err)
 	}
 }
 
 func TestAccount_Balance(t *testing.T) {
 	t.Parallel()
-	for name, a := range map[string]ledger.Account{
+	for name, a := range map[string]account.Account{
 		"outcomes":  {Offered: 2, Confirmed: 1, Applied: 2, Publishes: 2},
 		"fates":     {Offered: 2, Confirmed: 2, Applied: 1, Publishes: 2},
 		"publishes": {Offered: 2, Confirmed: 2, Applied: 2, Publishes: 5, Republished: 1},
 	} {
-		if err := a.Balance(); !errors.Is(err, ledger.ErrUnbalanced) {
+		if err := a.Balance(); !errors.Is(err, account.ErrUnbalanced) {
 			t.Errorf("%s: %v, want ErrUnbalanced", name, err)
 		}
 	}
@@ -536,7 +539,7 @@ func TestAccount_foreign(t *testing.T) {
 	t.Parallel()
 	b := setup(t)
 	b.confirmed(0, 0)
-	truth := ledger.NewTruth(b.Span())
+	truth := account.NewTruth(b.Span())
 	truth.Effects(0, 1, 0)
 	truth.Effects(5, 1, 0)
 	truth.Effects(-1, 1, 0)
@@ -565,8 +568,8 @@ func TestLedger_compactsSettledPages(t *testing.T) {
 	if live := b.LivePages(); live != 0 {
 		t.Fatalf("%d pages still hold records of settled messages", live)
 	}
-	a := b.Account(func() *ledger.Truth {
-		truth := ledger.NewTruth(b.Span())
+	a := b.Account(func() *account.Truth {
+		truth := account.NewTruth(b.Span())
 		for seq := range int64(messages - 1) {
 			truth.Effects(seq, 1, 0)
 		}
@@ -659,14 +662,14 @@ func TestAccount_inconclusive(t *testing.T) {
 	b := setup(t)
 	b.confirmed(0, 0)
 	b.confirmed(1, 0)
-	truth := ledger.NewTruth(b.Span())
+	truth := account.NewTruth(b.Span())
 	truth.Inconclusive("no effects reported")
-	truth.Stored(0, ledger.InParking)
+	truth.Stored(0, account.InParking)
 	a := b.Account(truth)
-	if a.Lost != 0 || a.NotAudited != 1 || a.Parked != 1 || !errors.Is(a.Validate(), ledger.ErrUnaudited) {
+	if a.Lost != 0 || a.NotAudited != 1 || a.Parked != 1 || !errors.Is(a.Validate(), account.ErrUnaudited) {
 		t.Errorf("account %+v", a)
 	}
-	truth.Stored(1, ledger.InWork)
+	truth.Stored(1, account.InWork)
 	if a := b.Account(truth); a.Queued != 1 || a.Validate() != nil {
 		t.Errorf("nothing is missing, but the account is invalid: %+v", a)
 	}
@@ -678,13 +681,13 @@ func TestAccount_uncheckedEffects(t *testing.T) {
 	for seq := range int64(5) {
 		b.confirmed(seq, 0)
 	}
-	truth := ledger.NewTruth(b.Span())
+	truth := account.NewTruth(b.Span())
 	truth.Unchecked()
-	truth.Stored(0, ledger.InParking)
-	truth.Stored(1, ledger.InTier)
+	truth.Stored(0, account.InParking)
+	truth.Stored(1, account.InTier)
 	truth.Unreadable(1)
 	a := b.Account(truth)
-	if a.Settled != 2 || a.Parked != 1 || a.Queued != 2 || a.Lost != 0 || a.Absent != 3 || a.Validate() != nil || len(a.Violations(ledger.Allowance{})) > 0 {
+	if a.Settled != 2 || a.Parked != 1 || a.Queued != 2 || a.Lost != 0 || a.Absent != 3 || a.Validate() != nil || len(a.Violations(&profile.Expect{})) > 0 {
 		t.Errorf("account %+v: %v", a, a.Validate())
 	}
 	truth.Unaudited("a queue")

@@ -5,6 +5,7 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/event"
+	"spillway/internal/validate/account"
 )
 
 // place is the location of a message, according to events.
@@ -219,12 +220,6 @@ func (s state) outcome() broker.Outcome { return broker.Outcome(s & stateOutcome
 
 func (s state) reportedResult() reportedResult { return reportedResult(s >> stateReportedShift) }
 
-// waits reports whether the message was last reported as handed to the broker: for its next
-// attempt, or for the parking queue, to which a rejected message may still be in transit.
-func (s state) waits() bool {
-	return s.reportedResult() == reportedParked || s&stateReported == stateWaiting
-}
-
 // record expands the state into a closed record with everything that a later event needs.
 func (s state) record() record {
 	r := record{place: finished, outcome: s.outcome(), reportedResult: s.reportedResult(), marks: lastPublish}
@@ -232,4 +227,13 @@ func (s state) record() record {
 	r.set(delivered, s&stateDelivered != 0)
 	r.set(retriesCounted, r.reportedResult != reportedNone)
 	return r
+}
+
+// entry returns what the account needs of the state.
+func (s state) entry() account.Entry {
+	parked := s.reportedResult() == reportedParked
+	return account.Entry{
+		Offered: s&stateOffered != 0, Shed: s&stateShed != 0, Outcome: s.outcome(),
+		Parked: parked, Waiting: parked || s&stateReported == stateWaiting,
+	}
 }

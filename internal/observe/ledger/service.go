@@ -1,6 +1,10 @@
 package ledger
 
-import "time"
+import (
+	"time"
+
+	"spillway/internal/broker"
+)
 
 // PollState is what the poller of a user's service knows in addition to the events it has reported.
 type PollState struct {
@@ -66,4 +70,20 @@ func (v *View) addUnreported(p *PollState, d *QueueDepths) {
 	if v.RetryDebt > 0 {
 		v.Unsettled = max(v.Unsettled, p.Copied)
 	}
+}
+
+// Enqueued records whether the event of a request is known to have reached the queue. That replaces the
+// outcome of its publishes, so only such an event can be lost. The last call counts. A confirm proves
+// little here: the broker also confirms an event that has no route, and a producer need not ask for confirms.
+func (l *Ledger) Enqueued(seq int64, enqueued bool) {
+	l.update(seq, func(r *record) {
+		switch r.set(lastPublish, true); {
+		case enqueued:
+			r.outcome = broker.Confirmed
+		case r.outcome == broker.Confirmed:
+			r.outcome, r.place = broker.Unknown, finished
+		default:
+			r.place = finished
+		}
+	})
 }

@@ -2,19 +2,11 @@ package monitor
 
 import (
 	"cmp"
-	"time"
 
 	"spillway/internal/observe/latency"
 	"spillway/internal/result"
 	"spillway/internal/run/lifecycle"
 	"spillway/internal/validate"
-)
-
-// Validity limits. A run that violates one is invalid.
-const (
-	maxProbeGap   = 2 * time.Second        // time between two age samples, normally 100 ms
-	maxClockDrift = 100 * time.Millisecond // drift of the wall clock, which TTLs and server logs use
-	minSamples    = 100                    // number of confirm latencies; with fewer, the p99 is the maximum
 )
 
 // Report implements part.Part. It writes the latencies, ages and signals into the result, and
@@ -37,23 +29,12 @@ func (m *Monitor) Report(o *lifecycle.Outcome, res *result.Result, f *validate.F
 	s.Nacks, s.Unknowns = counts.Nacked, counts.Unknown
 	res.Process.ProbeGapMaxSeconds, res.Process.ClockDriftSeconds = result.Seconds(m.probe.ages.longestGap), result.Seconds(m.probe.drift)
 
-	m.checkMachine(f)
+	f.Clock(m.probe.drift, m.probe.ages.longestGap)
 	m.checkLatencies(f)
 	m.findDisconnected(o.MeasuredUntil, f.Invalid)
 	m.warnFailures(f, o.MeasuredUntil, &res.Messages)
 	if len(m.cfg.Profile.Faults) == 0 {
 		m.warnDrops(f)
-	}
-}
-
-// checkMachine records stalls of this process and steps of the wall clock. Both distort latencies
-// and rates, but not the message counts.
-func (m *Monitor) checkMachine(f *validate.Findings) {
-	if drift := m.probe.drift; drift.Abs() > maxClockDrift {
-		f.HostIssue(result.CodeClockStepped, "the wall clock drifted by up to %v from the monotonic clock during the run (limit %v)", drift, maxClockDrift)
-	}
-	if gap := m.probe.ages.longestGap; gap > maxProbeGap {
-		f.HostIssue(result.CodeProbeGap, "message ages were not sampled for %v (limit %v), so the oldest age in that interval is unknown", gap.Round(time.Millisecond), maxProbeGap)
 	}
 }
 
@@ -67,10 +48,8 @@ func (m *Monitor) checkLatencies(f *validate.Findings) {
 		}
 	}
 	needed := cmp.Or(m.Latencies.Response, m.Latencies.Confirm) // a user's producer need not ask for confirms
-	if s, _ := needed.Summary(); s.Count < minSamples {
-		f.Invalid(result.CodeTooFewSamples, "only %d %s latencies were recorded, and %d are needed", s.Count, needed.Name(), minSamples).
-			WithFix("raise load.rate or load.duration")
-	}
+	s, _ := needed.Summary()
+	f.Samples(needed.Name(), s.Count)
 }
 
 // LatencySummaries returns the latencies so far. It is safe to call while the run is in progress.

@@ -38,7 +38,7 @@ func TestReport_invalidMeasurements(t *testing.T) {
 		"a value above the range":         {func(m *Monitor) { m.Latencies.Sojourn.Record(2 * latency.Max) }, "recorder-overflow"},
 		"too few samples":                 {func(m *Monitor) { m.Latencies = latency.NewSet() }, "too-few-samples"},
 		"a wall clock that was set":       {func(m *Monitor) { setClock(m, -time.Hour) }, "clock-stepped"},
-		"one that was set by very little": {func(m *Monitor) { setClock(m, maxClockDrift/2) }, ""},
+		"one that was set by very little": {func(m *Monitor) { setClock(m, 50*time.Millisecond) }, ""},
 	} {
 		m, f := validMonitor(), &validate.Findings{}
 		tt.spoil(m)

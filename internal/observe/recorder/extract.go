@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"spillway/internal/envelope"
-	"spillway/internal/observe/ledger"
 	"spillway/internal/result"
 	"spillway/internal/result/journal"
+	"spillway/internal/validate/account"
 )
 
 const (
@@ -22,7 +22,7 @@ const (
 
 // Audit is what is known about a run after its audit.
 type Audit struct {
-	Exceptions   iter.Seq[ledger.Exception]
+	Exceptions   iter.Seq[account.Exception]
 	Messages     *result.Messages
 	Faults       []result.Fault
 	OfferedUntil time.Duration // when the load ended
@@ -127,7 +127,7 @@ func (ex *extraction) summary(offered int64) *journal.Summary {
 }
 
 // addListed adds to the summary of a problem what only timelines show.
-func (ex *extraction) addListed(p *journal.Problem, problem ledger.Problem) {
+func (ex *extraction) addListed(p *journal.Problem, problem account.Problem) {
 	inFlight := map[string]int64{}
 	for _, t := range ex.listed {
 		if t.Problems&problem == 0 {

@@ -14,11 +14,11 @@ import (
 	"spillway/internal/broker"
 	"spillway/internal/envelope"
 	"spillway/internal/event"
-	"spillway/internal/observe/ledger"
 	"spillway/internal/observe/wiretap"
 	"spillway/internal/result"
 	"spillway/internal/result/journal"
 	"spillway/internal/testutil/must"
+	"spillway/internal/validate/account"
 )
 
 const ms = time.Millisecond
@@ -48,14 +48,14 @@ func process(r *Recorder, seq int64) {
 	r.Handled(event.Handled{Seq: seq, Finished: at + 4000, Result: event.Applied})
 }
 
-func exceptions(problem ledger.Problem, seqs ...int64) (all []ledger.Exception) {
+func exceptions(problem account.Problem, seqs ...int64) (all []account.Exception) {
 	for _, seq := range seqs {
-		all = append(all, ledger.Exception{Seq: seq, Problems: problem})
+		all = append(all, account.Exception{Seq: seq, Problems: problem})
 	}
 	return all
 }
 
-func extract(r *Recorder, maxListed int64, all []ledger.Exception) (*journal.Summary, []*journal.Message) {
+func extract(r *Recorder, maxListed int64, all []account.Exception) (*journal.Summary, []*journal.Message) {
 	s, messages := r.extract(Audit{Exceptions: slices.Values(all), Messages: &result.Messages{}, Faults: outage, OfferedUntil: 3 * time.Second}, maxListed)
 	return s, slices.Collect(messages)
 }
@@ -83,7 +83,7 @@ func TestTimelineOfBuiltInWorkers(t *testing.T) {
 	r.Released(event.Released{Seq: 999, At: at + 6*ms})
 	r.Delivered(event.Delivered{Seq: envelope.NoSeq})
 	process(r, 1500)
-	s, messages := extract(r, 10, exceptions(ledger.Lost, 999, 1500))
+	s, messages := extract(r, 10, exceptions(account.Lost, 999, 1500))
 	m := messages[0]
 	wantEvents(t, m, "sent by the producer", "confirmed by the broker", "delivered to a worker, attempt 1", "handled as transient: password *** refused",
 		"retried with a delay of 5s, tier 5s", "delivered to a worker, attempt 2, redelivered", "acked before the work was done",
@@ -120,7 +120,7 @@ func TestTimelineOfAService(t *testing.T) {
 	}
 	r.Delivered(event.Delivered{Seq: 0, Attempt: 1, At: ms}) // the same delivery again, as reported to the ledger
 	r.Handled(event.Handled{Seq: 0, Finished: 9 * ms, Result: event.Applied})
-	s, messages := extract(r, 10, exceptions(ledger.Duplicated|ledger.Unacked, 0))
+	s, messages := extract(r, 10, exceptions(account.Duplicated|account.Unacked, 0))
 	wantEvents(t, messages[0], "sent by the producer", "confirmed by the broker", "delivered from orders on connection 2",
 		"rejected by the service, from orders, with requeue", "released unacked, back to orders",
 		"published by the service to the default exchange with key retry", "returned the service's publish to the default exchange with key retry: no route",
@@ -136,7 +136,7 @@ func TestUnobservedTrafficIsNoted(t *testing.T) {
 	blind.Observe(&wiretap.Event{Kind: wiretap.Blind, Seq: envelope.NoSeq, Text: "TLS"})
 	for r, want := range map[*Recorder]string{outside: "observed from outside", blind: "publishes: TLS."} {
 		publish(r, 0)
-		s, messages := extract(r, 10, exceptions(ledger.Lost, 0))
+		s, messages := extract(r, 10, exceptions(account.Lost, 0))
 		if len(s.Notes) != 1 || !strings.Contains(s.Notes[0], want) || r == blind && !messages[0].Incomplete {
 			t.Errorf("notes %q, want %q", s.Notes, want)
 		}
@@ -163,7 +163,7 @@ func TestConcurrentEventsSurviveTheTemporaryFile(t *testing.T) {
 	if size, left := r.spool.size, must.Get(os.ReadDir(r.cfg.TempDir))(t); size == 0 || size > 32*many || len(left) > 0 {
 		t.Errorf("the file has %d bytes, want 1 to 32 a message; the directory has %v, want nothing", size, left)
 	}
-	_, messages := extract(r, 10, exceptions(ledger.Duplicated, 0, 54_321, many-1))
+	_, messages := extract(r, 10, exceptions(account.Duplicated, 0, 54_321, many-1))
 	for _, m := range messages {
 		wantEvents(t, m, "sent by the producer", "confirmed by the broker", "delivered to a worker, attempt 1", "handled as applied")
 	}
@@ -182,7 +182,7 @@ func TestRecorder_hotLoop(t *testing.T) {
 			process(r, shardCount*slotCount) // takes the slot
 		}
 	}
-	s, messages := extract(r, 10, exceptions(ledger.Stuck, 0, shardCount*slotCount))
+	s, messages := extract(r, 10, exceptions(account.Stuck, 0, shardCount*slotCount))
 	events := messages[0].Events
 	if len(events) != headLength+1+tailLength || len(s.Notes) > 0 || len(messages[1].Events) != 4 {
 		t.Fatalf("%d and %d events, notes %q", len(events), len(messages[1].Events), s.Notes)
@@ -211,7 +211,7 @@ func TestExtract_notesDroppedEvents(t *testing.T) {
 			for seq := range int64(many) {
 				process(r, seq)
 			}
-			s, messages := extract(r, 10, exceptions(ledger.Lost, 5, many-1))
+			s, messages := extract(r, 10, exceptions(account.Lost, 5, many-1))
 			first, last := messages[0], messages[1]
 			if !first.Incomplete || first.DueSeconds != nil || first.ID != "*-"+journal.IDSuffix("run", 5) || last.Incomplete || len(last.Events) != 4 {
 				t.Errorf("first %+v, want it incomplete; last %+v, want it whole", first, last)
@@ -236,12 +236,12 @@ func TestRecorder_stalledDisk(t *testing.T) {
 func TestExtract_backlogDoesNotDisplaceLost(t *testing.T) {
 	t.Parallel()
 	r := setup(t, false)
-	var all []ledger.Exception
+	var all []account.Exception
 	for seq := range int64(1502) {
 		publish(r, seq)
-		all = append(all, ledger.Exception{Seq: seq, Problems: ledger.Stuck})
+		all = append(all, account.Exception{Seq: seq, Problems: account.Stuck})
 	}
-	all[1500].Problems, all[1501].Problems = ledger.Lost, ledger.Lost
+	all[1500].Problems, all[1501].Problems = account.Lost, account.Lost
 	s, messages := extract(r, 5, all)
 	var listed []int64
 	for _, m := range messages {
@@ -259,7 +259,7 @@ func TestExtract_masksBeforeTruncating(t *testing.T) {
 	t.Parallel()
 	r := setup(t, false)
 	r.Handled(event.Handled{Seq: 0, Result: event.Transient, Error: strings.Repeat("x", maxShownText-4) + "hunter2" + strings.Repeat("y", blockSize)})
-	_, messages := extract(r, 1, exceptions(ledger.Lost, 0))
+	_, messages := extract(r, 1, exceptions(account.Lost, 0))
 	if got := messages[0].Events[0].Detail; !strings.HasSuffix(got, "x***y…") {
 		t.Errorf("detail %q", got)
 	}
@@ -287,13 +287,13 @@ func FuzzDecode(f *testing.F) {
 func BenchmarkExtract(b *testing.B) {
 	for b.Loop() {
 		r := setup(b, false)
-		var all []ledger.Exception
+		var all []account.Exception
 		for seq := range int64(journal.MaxListed + 1000) {
 			at := publish(r, seq)
 			for attempt := range 20 {
 				r.Delivered(event.Delivered{Seq: seq, Attempt: attempt, At: at + ms})
 			}
-			all = append(all, ledger.Exception{Seq: seq, Problems: ledger.Stuck})
+			all = append(all, account.Exception{Seq: seq, Problems: account.Stuck})
 		}
 		s, messages := r.Extract(Audit{Exceptions: slices.Values(all), Messages: &result.Messages{}, Faults: outage, OfferedUntil: time.Hour})
 		must.Do(b, journal.Write(r.cfg.TempDir, s, messages))

@@ -6,12 +6,12 @@ import (
 	"math/bits"
 	"slices"
 
-	"spillway/internal/observe/ledger"
 	"spillway/internal/result/journal"
 	"spillway/internal/sys/sparse"
+	"spillway/internal/validate/account"
 )
 
-// problemNames has the name of each ledger.Problem, indexed by its bit position, the worst first.
+// problemNames has the name of each account.Problem, indexed by its bit position, the worst first.
 var problemNames = [...]string{
 	journal.Lost, journal.NotAudited, journal.Duplicated, journal.WithoutEffect, journal.Stuck, journal.Parked, journal.Unacked, journal.WritesDiffer,
 	journal.OrderWithoutEvent, journal.EventWithoutOrder, journal.AcceptedWithoutOrder, journal.ChangedEventID, journal.EventPending,
@@ -21,7 +21,7 @@ var problemNames = [...]string{
 type perProblem [len(problemNames)]int64
 
 // problemIndexes yields the index in problemNames of each problem in the set, the worst first.
-func problemIndexes(problems ledger.Problem) iter.Seq[int] {
+func problemIndexes(problems account.Problem) iter.Seq[int] {
 	return func(yield func(int) bool) {
 		for i := range problemNames {
 			if problems&(1<<i) != 0 && !yield(i) {
@@ -31,12 +31,12 @@ func problemIndexes(problems ledger.Problem) iter.Seq[int] {
 	}
 }
 
-func worstProblem(problems ledger.Problem) int { return bits.TrailingZeros16(uint16(problems)) }
+func worstProblem(problems account.Problem) int { return bits.TrailingZeros16(uint16(problems)) }
 
 // selection holds the messages with a problem, and the subset that the journal lists with a
 // timeline.
 type selection struct {
-	problems sparse.Table[ledger.Problem]
+	problems sparse.Table[account.Problem]
 	total    int64
 	counts   perProblem
 	listed   []*timeline // in sequence order
@@ -45,7 +45,7 @@ type selection struct {
 
 // selectMessages lists at most limit messages: the first of each problem, so that a large backlog
 // cannot displace a few lost ones.
-func selectMessages(exceptions iter.Seq[ledger.Exception], limit int64) *selection {
+func selectMessages(exceptions iter.Seq[account.Exception], limit int64) *selection {
 	s := &selection{bySeq: map[int64]*timeline{}}
 	var byWorst perProblem
 	for e := range exceptions {

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"spillway/internal/observe/ledger"
 	"spillway/internal/result"
 	"spillway/internal/result/journal"
+	"spillway/internal/validate/account"
 )
 
 // maxEvents is the number of events in all timelines together, which bounds the memory to extract them.
@@ -24,7 +24,7 @@ func limitsFor(listed int) limits {
 
 // timeline collects the entries of a listed message.
 type timeline struct {
-	ledger.Exception
+	account.Exception
 	due, confirmed *time.Duration
 	head, tail     []entry
 	omitted        int64 // entries between head and tail

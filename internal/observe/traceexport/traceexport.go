@@ -5,11 +5,11 @@ package traceexport
 import (
 	"context"
 
-	"spillway/internal/observe/ledger"
 	"spillway/internal/observe/trace"
 	"spillway/internal/result"
 	"spillway/internal/run/lifecycle"
 	"spillway/internal/validate"
+	"spillway/internal/validate/account"
 )
 
 // Traces observes the run's messages and exports their traces.
@@ -18,7 +18,7 @@ type Traces struct {
 	*trace.Recorder
 
 	cfg   trace.Config
-	truth *ledger.Truth // what the audit found
+	truth *account.Truth // what the audit found
 }
 
 // New returns a part that is ready to observe events.
@@ -28,7 +28,7 @@ func New(cfg trace.Config) *Traces { return &Traces{Recorder: trace.New(cfg), cf
 func (t *Traces) Close() { t.Recorder.Close() }
 
 // Audit keeps truth for Report, and adds nothing to it.
-func (t *Traces) Audit(_ context.Context, truth *ledger.Truth) error {
+func (t *Traces) Audit(_ context.Context, truth *account.Truth) error {
 	t.truth = truth
 	return nil
 }

@@ -9,7 +9,6 @@ import (
 	"spillway/internal/broker"
 	"spillway/internal/broker/topology"
 	"spillway/internal/event"
-	"spillway/internal/observe/ledger"
 	"spillway/internal/observe/trace"
 	"spillway/internal/observe/trace/tracetest"
 	"spillway/internal/observe/traceexport"
@@ -17,6 +16,7 @@ import (
 	"spillway/internal/run/lifecycle"
 	"spillway/internal/testutil/must"
 	"spillway/internal/validate"
+	"spillway/internal/validate/account"
 )
 
 // The audit overrides what the workers reported, or did not report, about a message.
@@ -41,14 +41,14 @@ func TestTraces_markParkedAndLostFromAudit(t *testing.T) {
 			for _, seq := range []int64{1, 3, 5} {
 				traces.Parked(event.Parked{Seq: seq, Attempt: 1, Reason: "permanent", At: 2 * time.Second})
 			}
-			truth := ledger.NewTruth(6)
-			truth.Stored(0, ledger.InWork)
-			truth.Stored(1, ledger.InWork) // redriven
-			truth.Stored(2, ledger.InParking)
-			truth.Stored(3, ledger.InParking)
+			truth := account.NewTruth(6)
+			truth.Stored(0, account.InWork)
+			truth.Stored(1, account.InWork) // redriven
+			truth.Stored(2, account.InParking)
+			truth.Stored(3, account.InParking)
 			must.Do(t, traces.Audit(t.Context(), truth))
 			var res result.Result
-			traces.Report(&lifecycle.Outcome{Account: ledger.Account{Lost: row.lost}}, &res, &validate.Findings{})
+			traces.Report(&lifecycle.Outcome{Account: account.Account{Lost: row.lost}}, &res, &validate.Findings{})
 			var got []string
 			for _, m := range res.Traces.Messages {
 				got = append(got, fmt.Sprintf("%s %d %s", m.Why, m.Seq, m.Reason))

@@ -21,6 +21,7 @@ import (
 	"spillway/internal/target/workergroup"
 	"spillway/internal/testutil/must"
 	"spillway/internal/traffic"
+	"spillway/internal/validate/account"
 )
 
 // BenchmarkLead runs a lead on one CPU, with instances in another process that report 500,000
@@ -119,7 +120,7 @@ func (r *leadRun) run(b *testing.B, usage *host.Usage) time.Duration {
 // audit records each message's outcome, and computes the account.
 func (r *leadRun) audit(b *testing.B, messages int64) {
 	b.Helper()
-	truth, parked := ledger.NewTruth(r.heard.Span()), int64(0)
+	truth, parked := account.NewTruth(r.heard.Span()), int64(0)
 	for seq := range messages {
 		if seq%parkedEvery != 0 {
 			truth.Claimed(seq)
@@ -130,7 +131,7 @@ func (r *leadRun) audit(b *testing.B, messages int64) {
 			truth.Effects(seq, 1, 0)
 			continue
 		}
-		truth.Stored(seq, ledger.InParking)
+		truth.Stored(seq, account.InParking)
 		parked++
 	}
 	a := r.heard.Account(truth)

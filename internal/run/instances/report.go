@@ -11,18 +11,6 @@ import (
 	"spillway/internal/validate"
 )
 
-// Validity limits of a distributed run.
-const (
-	// Clock error distorts latencies that start on one machine and end on another. It is reported
-	// when it exceeds both maxClockError and maxClockErrorShare of the median sojourn, the time
-	// from when a message is due until it is done.
-	maxClockError      = time.Millisecond
-	maxClockErrorShare = 0.1
-	// maxEventDelay limits how long an event may take to reach the lead. It is the interval at
-	// which the lead samples message ages, so a slower event misses its sample.
-	maxEventDelay = 100 * time.Millisecond
-)
-
 // allMembers returns the instances of the run, load instances first.
 func (l *Lead) allMembers() []*member {
 	return slices.Concat(l.withRole(RoleLoad), l.withRole(RoleWork))
@@ -73,25 +61,12 @@ func (l *Lead) Report(_ *lifecycle.Outcome, res *result.Result, f *validate.Find
 	}
 }
 
-// addFindings reports how the instance, its clock or its network may have distorted the results.
+// addFindings has the instance judged, and adds what it has found about itself.
 func (m *member) addFindings(sojourn *result.Latency, f *validate.Findings) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if clockError := m.status.MaxClockError; clockError > maxClockError && distortsSojourn(clockError, sojourn) {
-		f.HostIssue(result.CodeClocksApart, "the clock of %s may have been off by %v (limit %v, or %s of the median sojourn): latencies that start on one machine "+
-			"and end on another are unreliable", m.Name, clockError.Round(time.Microsecond), maxClockError, validate.Percent(maxClockErrorShare))
-	}
-	if m.peakEventDelay > maxEventDelay {
-		f.HostIssue(result.CodeEventsLate, "events from %s arrived up to %v late (limit %v): the network or the lead's machine could not keep up, so "+
-			"message ages are unreliable", m.Name, m.peakEventDelay.Round(time.Millisecond), maxEventDelay)
-	}
+	f.Instance(m.Name, m.status.MaxClockError, m.peakEventDelay, sojourn)
 	for _, found := range m.outcome.Findings {
 		f.OfInstance(m.Name, found)
 	}
-}
-
-// distortsSojourn reports whether a clock error is significant relative to the median sojourn. It
-// is false if no sojourn was measured.
-func distortsSojourn(clockError time.Duration, sojourn *result.Latency) bool {
-	return sojourn != nil && clockError.Seconds() > maxClockErrorShare*sojourn.P50
 }

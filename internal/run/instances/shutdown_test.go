@@ -69,11 +69,11 @@ func TestLead_reportsInstanceFindings(t *testing.T) {
 		sojourn *result.Latency
 		want    string // code
 	}{
-		"a clock that is right":                   {&member{status: status{MaxClockError: maxClockError}}, quick, ""},
-		"a clock that is wrong":                   {&member{status: status{MaxClockError: 2 * maxClockError}}, quick, "clocks-apart"},
-		"one that is wrong by little of the time": {&member{status: status{MaxClockError: 2 * maxClockError}}, slow, ""},
+		"a clock that is right":                   {&member{status: status{MaxClockError: time.Millisecond}}, quick, ""},
+		"a clock that is wrong":                   {&member{status: status{MaxClockError: 2 * time.Millisecond}}, quick, "clocks-apart"},
+		"one that is wrong by little of the time": {&member{status: status{MaxClockError: 2 * time.Millisecond}}, slow, ""},
 		"one where nothing was measured":          {&member{status: status{MaxClockError: time.Hour}}, nil, ""},
-		"events that come late":                   {&member{peakEventDelay: maxEventDelay + 1}, slow, "events-late"},
+		"events that come late":                   {&member{peakEventDelay: 100*time.Millisecond + 1}, slow, "events-late"},
 		"a process that had too little":           {&member{outcome: outcome{Findings: throttled}}, slow, "throttled-cpu"},
 	} {
 		f := &validate.Findings{}

@@ -11,6 +11,7 @@ import (
 	"spillway/internal/observe/ledger"
 	"spillway/internal/result"
 	"spillway/internal/validate"
+	"spillway/internal/validate/account"
 	"spillway/loadgen/outbox"
 )
 
@@ -31,7 +32,7 @@ type Part interface {
 	Finish(ctx context.Context)
 	// Audit adds what the part finds on the servers to truth, which the run then compares with the
 	// ledger's record of each message. An error marks the audit as incomplete.
-	Audit(ctx context.Context, truth *ledger.Truth) error
+	Audit(ctx context.Context, truth *account.Truth) error
 	// Report fills in the part's keys of the result and records its findings.
 	Report(o *Outcome, res *result.Result, f *validate.Findings)
 	// Close releases the part's resources in this process. It may be called at any time.
@@ -54,14 +55,14 @@ const (
 
 // Outcome is what is known about a run when its parts report.
 type Outcome struct {
-	Account       ledger.Account
-	Exceptions    iter.Seq[ledger.Exception] // the messages with a problem, in sequence order; can be iterated repeatedly
-	History       *ledger.History            // completion times for a user's service; nil if events report them promptly
-	Commits       int64                      // transactions with an effect
-	OfferedUntil  time.Duration              // end of the offered load, on the run's clock
-	MeasuredUntil time.Duration              // end of the measured load; 0 if the run stopped earlier
-	Drained       bool                       // the drain left no backlog
-	Drain         *result.Drain              // the state of the queues at its end; nil if there was none
+	Account       account.Account
+	Exceptions    iter.Seq[account.Exception] // the messages with a problem, in sequence order; can be iterated repeatedly
+	History       *ledger.History             // completion times for a user's service; nil if events report them promptly
+	Commits       int64                       // transactions with an effect
+	OfferedUntil  time.Duration               // end of the offered load, on the run's clock
+	MeasuredUntil time.Duration               // end of the measured load; 0 if the run stopped earlier
+	Drained       bool                        // the drain left no backlog
+	Drain         *result.Drain               // the state of the queues at its end; nil if there was none
 	Interrupted   bool
 	OutOfTime     bool // --max-time expired before the end of the schedule
 	ClosedLoad    bool // the load is closed-loop: it has no schedule, and is meant to saturate the CPUs
@@ -80,7 +81,7 @@ func (None) Measure(context.Context, time.Duration) {}
 func (None) Finish(context.Context) {}
 
 // Audit does nothing.
-func (None) Audit(context.Context, *ledger.Truth) error { return nil }
+func (None) Audit(context.Context, *account.Truth) error { return nil }
 
 // Report does nothing.
 func (None) Report(*Outcome, *result.Result, *validate.Findings) {}
@@ -93,13 +94,5 @@ func RelaySummary(c outbox.Counts, kills int64, skipped int64) *result.Relay {
 	return &result.Relay{
 		Batches: c.Claims, Published: c.Published, Duplicates: c.Duplicates, LostClaims: c.LostClaims, Kills: kills,
 		Skipped: skipped,
-	}
-}
-
-// ReportSkippedRows records a violated guarantee if the relay skipped outbox rows. relay may be
-// nil.
-func ReportSkippedRows(relay *result.Relay, f *validate.Findings) {
-	if relay != nil && relay.Skipped > 0 {
-		f.Broken(result.CodeRowsSkipped, "the relay skipped %d outbox rows: it published later rows but never these", relay.Skipped)
 	}
 }

@@ -6,14 +6,14 @@ import (
 	"time"
 
 	"spillway/internal/broker/admin"
-	"spillway/internal/observe/ledger"
 	"spillway/internal/postgres"
 	"spillway/internal/run/lifecycle"
 	"spillway/internal/target"
+	"spillway/internal/validate/account"
 )
 
 // ReadDatabase implements system.System.
-func (s *System) ReadDatabase(ctx context.Context, o *lifecycle.Outcome, truth *ledger.Truth) {
+func (s *System) ReadDatabase(ctx context.Context, o *lifecycle.Outcome, truth *account.Truth) {
 	if o.Drained {
 		s.markQuiescent(ctx)
 	}
@@ -43,7 +43,7 @@ type effectReader interface{ Effect(e postgres.EffectRow) }
 // readInbox reads the inbox's claims (its deduplication rows) before the effects. A transaction
 // that commits in between then appears as an effect without a claim, and never as a claim without
 // an effect.
-func (s *System) readInbox(ctx context.Context, o *lifecycle.Outcome, truth *ledger.Truth) {
+func (s *System) readInbox(ctx context.Context, o *lifecycle.Outcome, truth *account.Truth) {
 	var readers []effectReader
 	for _, p := range s.parts {
 		if reader, ok := p.(effectReader); ok {
@@ -80,7 +80,7 @@ func (s *System) readInbox(ctx context.Context, o *lifecycle.Outcome, truth *led
 
 // ReadQueues implements system.System. It also checks the events queue against the output events
 // that the workers must have published.
-func (s *System) ReadQueues(ctx context.Context, _ *lifecycle.Outcome, truth *ledger.Truth) {
+func (s *System) ReadQueues(ctx context.Context, _ *lifecycle.Outcome, truth *account.Truth) {
 	stored, read := s.ReadPlanQueues(ctx, &s.wiring, truth)
 	if !read || s.events == nil {
 		return

@@ -4,10 +4,10 @@ import (
 	"context"
 
 	"spillway/internal/observe/commits"
-	"spillway/internal/observe/ledger"
 	"spillway/internal/result"
 	"spillway/internal/run/lifecycle"
 	"spillway/internal/validate"
+	"spillway/internal/validate/account"
 )
 
 // fromCommits implements Done by the messages that the service's commits name. It replaces Unchecked from
@@ -26,7 +26,7 @@ func (c fromCommits) Poll(ctx context.Context, _ bool) (rows []Row, err error) {
 }
 
 // Audit implements Done.
-func (c fromCommits) Audit(_ context.Context, truth *ledger.Truth) error {
+func (c fromCommits) Audit(_ context.Context, truth *account.Truth) error {
 	c.observer.MarkHandled(truth)
 	return nil
 }

@@ -4,10 +4,10 @@ import (
 	"context"
 	"time"
 
-	"spillway/internal/observe/ledger"
 	"spillway/internal/result"
 	"spillway/internal/run/lifecycle"
 	"spillway/internal/validate"
+	"spillway/internal/validate/account"
 )
 
 // Done is the source from which a run learns which messages the service has handled, as configured
@@ -17,7 +17,7 @@ type Done interface {
 	// The last poll comes after the service has exited, and must not omit any.
 	Poll(ctx context.Context, last bool) ([]Row, error)
 	// Audit adds every effect to truth.
-	Audit(ctx context.Context, truth *ledger.Truth) error
+	Audit(ctx context.Context, truth *account.Truth) error
 	// Report adds the findings about this source, and adjusts the result to what the source can
 	// measure.
 	Report(o *lifecycle.Outcome, res *result.Result, f *validate.Findings)

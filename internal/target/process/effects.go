@@ -11,13 +11,13 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/observe/commits"
-	"spillway/internal/observe/ledger"
 	"spillway/internal/observe/standin"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/run/lifecycle"
 	"spillway/internal/sys/sparse"
 	"spillway/internal/validate"
+	"spillway/internal/validate/account"
 )
 
 // Counter counts the effects of each message in one place outside PostgreSQL. It is not safe for
@@ -48,7 +48,7 @@ type Effects struct {
 	took      time.Duration // by the last poll
 	handled   sparse.Table[bool]
 	stoppedAt time.Time
-	explained map[int64]ledger.Problem // by the diagnoses of the sources
+	explained map[int64]account.Problem // by the diagnoses of the sources
 }
 
 // EffectsConfig configures Effects.
@@ -79,7 +79,7 @@ func NewEffects(cfg EffectsConfig) *Effects {
 	if len(cfg.Counters) == 0 {
 		return nil
 	}
-	e, done := &Effects{cfg: cfg, explained: map[int64]ledger.Problem{}}, &cfg.Profile.Service.Done
+	e, done := &Effects{cfg: cfg, explained: map[int64]account.Problem{}}, &cfg.Profile.Service.Done
 	for _, name := range profile.Sources {
 		if c := cfg.Counters[name]; c != nil {
 			leads := name == profile.SourceCommand || !done.Configured()
@@ -228,7 +228,7 @@ func (e fromEffects) Poll(context.Context, bool) (rows []Row, err error) {
 	return e.rows, err
 }
 
-func (e fromEffects) Audit(_ context.Context, truth *ledger.Truth) error {
+func (e fromEffects) Audit(_ context.Context, truth *account.Truth) error {
 	for seq := range truth.Span() {
 		if slices.ContainsFunc(e.sources, func(s *source) bool { return s.leads && s.Count(seq).Effects > 0 }) {
 			truth.Effects(seq, 1, 0)

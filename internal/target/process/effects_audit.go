@@ -7,11 +7,11 @@ import (
 	"slices"
 	"time"
 
-	"spillway/internal/observe/ledger"
 	"spillway/internal/observe/standin"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/run/lifecycle"
+	"spillway/internal/validate/account"
 )
 
 // This file judges the effects that the sources have counted. The polls have ended by then.
@@ -25,7 +25,7 @@ type verdicts struct {
 
 // reconcile completes truth once it has the handled messages and the queues. leading means that
 // Effects.Done has supplied the former.
-func (e *Effects) reconcile(truth *ledger.Truth, leading bool) {
+func (e *Effects) reconcile(truth *account.Truth, leading bool) {
 	if e == nil {
 		return
 	}
@@ -64,12 +64,12 @@ func (s *source) number(c standin.Count) int {
 }
 
 // isFinished reports whether a message should have all its effects. One that a queue holds may get them yet.
-func isFinished(truth *ledger.Truth, seq int64) bool {
+func isFinished(truth *account.Truth, seq int64) bool {
 	return truth.TookEffect(seq) && !truth.Held(seq)
 }
 
 // measure counts the effects of all messages, and their range for valid ones.
-func (s *source) measure(truth *ledger.Truth, isBad func(int64) bool) {
+func (s *source) measure(truth *account.Truth, isBad func(int64) bool) {
 	fewest, repeats := math.MaxInt, math.MaxInt
 	for seq := range truth.Span() {
 		c := s.Count(seq)
@@ -90,7 +90,7 @@ func (s *source) measure(truth *ledger.Truth, isBad func(int64) bool) {
 
 // judge marks a message that has a second effect, or none in some source. An invalid message is without an
 // effect only if it has none anywhere.
-func (e *Effects) judge(seq int64, counted []*source, truth *ledger.Truth) {
+func (e *Effects) judge(seq int64, counted []*source, truth *account.Truth) {
 	bad, finished, none := e.cfg.IsBad(seq), isFinished(truth, seq), 0
 	for _, s := range counted {
 		c := s.Count(seq)
@@ -122,9 +122,9 @@ func (s *source) lacks(c standin.Count, expect *profile.Expect) bool {
 	return c.Effects < s.perMessage && (c.Effects > 0 || expect.WithoutEffect == nil)
 }
 
-func (e *Effects) markRepeated(s *source, seq int64, c standin.Count, truth *ledger.Truth) {
+func (e *Effects) markRepeated(s *source, seq int64, c standin.Count, truth *account.Truth) {
 	truth.Repeated(seq)
-	e.explained[seq] |= ledger.Duplicated
+	e.explained[seq] |= account.Duplicated
 	if c.Keyed && s.Source == profile.SourceHTTP {
 		s.keyed = append(s.keyed, seq)
 	} else {
@@ -133,7 +133,7 @@ func (e *Effects) markRepeated(s *source, seq int64, c standin.Count, truth *led
 }
 
 // markMissing marks the messages that lack an effect, if that is proof.
-func (e *Effects) markMissing(s *source, truth *ledger.Truth) {
+func (e *Effects) markMissing(s *source, truth *account.Truth) {
 	if doubt := e.doubt(s); doubt != "" && len(s.missing) > 0 {
 		truth.Unaudited(doubt)
 	}
@@ -142,7 +142,7 @@ func (e *Effects) markMissing(s *source, truth *ledger.Truth) {
 	}
 	for _, seq := range s.missing {
 		truth.Incomplete(seq)
-		e.explained[seq] |= ledger.WithoutEffect
+		e.explained[seq] |= account.WithoutEffect
 	}
 }
 
@@ -156,10 +156,10 @@ func (e *Effects) doubt(s *source) string {
 
 // judgeAbsent decides about the messages that left the queues without any effect. Nobody has said that
 // each message has a mail or a call, so the service may mean to ignore them.
-func (e *Effects) judgeAbsent(truth *ledger.Truth) {
+func (e *Effects) judgeAbsent(truth *account.Truth) {
 	var absent []int64
 	for x := range e.cfg.Messages.Exceptions(truth, e.cfg.Messages.Account(truth)) {
-		if x.Problems&ledger.Lost != 0 {
+		if x.Problems&account.Lost != 0 {
 			absent = append(absent, x.Seq)
 		}
 	}
@@ -183,11 +183,11 @@ func (e *Effects) judgeAbsent(truth *ledger.Truth) {
 }
 
 // Unexplained removes from the exceptions the problems that Diagnoses explains.
-func (e *Effects) Unexplained(all iter.Seq[ledger.Exception]) iter.Seq[ledger.Exception] {
+func (e *Effects) Unexplained(all iter.Seq[account.Exception]) iter.Seq[account.Exception] {
 	if e == nil {
 		return all
 	}
-	return func(yield func(ledger.Exception) bool) {
+	return func(yield func(account.Exception) bool) {
 		for x := range all {
 			if x.Problems &^= e.explained[x.Seq]; !yield(x) {
 				return

@@ -16,6 +16,7 @@ import (
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/run/lifecycle"
+	"spillway/internal/validate/account"
 )
 
 // letters is a Counter with a word for each message, and in it a letter for each effect, or "-" for none.
@@ -72,7 +73,7 @@ func (r *effectsRun) audit(ctx context.Context) string {
 	e, _, messages := r.start()
 	e.Await(ctx, false)
 	e.poll(ctx, true)
-	truth := ledger.NewTruth(3)
+	truth := account.NewTruth(3)
 	if r.inbox {
 		for seq := range truth.Span() {
 			truth.Effects(seq, 1, 0)
@@ -81,7 +82,7 @@ func (r *effectsRun) audit(ctx context.Context) string {
 		truth.Unaudited(err.Error())
 	}
 	if r.queued {
-		truth.Stored(2, ledger.InTier)
+		truth.Stored(2, account.InTier)
 	}
 	e.reconcile(truth, !r.inbox)
 	a := messages.Account(truth)

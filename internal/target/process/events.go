@@ -11,12 +11,12 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/envelope"
-	"spillway/internal/observe/ledger"
 	"spillway/internal/observe/standin"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/run/lifecycle"
 	"spillway/internal/validate"
+	"spillway/internal/validate/account"
 )
 
 // Events implements Done and Counter by consuming the events that the service publishes about its work. They
@@ -191,7 +191,7 @@ func (e *Events) AllNamed() bool { return e.withoutEventID.Load() == 0 }
 const maxRoutingKeys = 5
 
 // Audit implements Done.
-func (e *Events) Audit(_ context.Context, truth *ledger.Truth) error {
+func (e *Events) Audit(_ context.Context, truth *account.Truth) error {
 	for seq := range truth.Span() {
 		if n := e.effects.count(seq); n > 0 {
 			truth.Effects(seq, int64(n), 0)

@@ -19,6 +19,7 @@ import (
 	"spillway/internal/run/lifecycle"
 	"spillway/internal/testutil/must"
 	"spillway/internal/validate"
+	"spillway/internal/validate/account"
 )
 
 // exchange is where a test's service publishes its events.
@@ -95,13 +96,13 @@ func (x *exchange) publish(t *testing.T, all ...testEvent) {
 }
 
 // end drains the queue, and returns the account and the finding codes.
-func (x *exchange) end(t *testing.T) (seqs []int64, a ledger.Account, codes []string) {
+func (x *exchange) end(t *testing.T) (seqs []int64, a account.Account, codes []string) {
 	t.Helper()
 	rows := must.Get(x.events.Poll(t.Context(), true))(t)
 	for _, r := range rows {
 		seqs = append(seqs, r.Seq)
 	}
-	truth := ledger.NewTruth(x.ledger.Span())
+	truth := account.NewTruth(x.ledger.Span())
 	must.Do(t, x.events.Audit(t.Context(), truth))
 	a = x.ledger.Account(truth)
 	var f validate.Findings

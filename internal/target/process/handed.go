@@ -4,10 +4,10 @@ import (
 	"context"
 	"time"
 
-	"spillway/internal/observe/ledger"
 	"spillway/internal/result"
 	"spillway/internal/run/lifecycle"
 	"spillway/internal/validate"
+	"spillway/internal/validate/account"
 )
 
 // Handed implements Done for a run that follows a request only until its event is at the broker. It is
@@ -21,7 +21,7 @@ func (h Handed) Poll(context.Context, bool) (rows []Row, err error) {
 }
 
 // Audit implements Done.
-func (Handed) Audit(context.Context, *ledger.Truth) error { return nil }
+func (Handed) Audit(context.Context, *account.Truth) error { return nil }
 
 // Report implements Done.
 func (Handed) Report(*lifecycle.Outcome, *result.Result, *validate.Findings) {}

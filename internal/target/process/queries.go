@@ -9,11 +9,11 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"spillway/internal/envelope"
-	"spillway/internal/observe/ledger"
 	"spillway/internal/result"
 	"spillway/internal/run/lifecycle"
 	"spillway/internal/sys/sparse"
 	"spillway/internal/validate"
+	"spillway/internal/validate/account"
 )
 
 // Queries implements Done by running the profile's queries on the service's database, in read-only
@@ -156,7 +156,7 @@ func (q *Queries) checkTimes(rows []Row, now time.Time) {
 }
 
 // Audit implements Done.
-func (q *Queries) Audit(ctx context.Context, truth *ledger.Truth) error {
+func (q *Queries) Audit(ctx context.Context, truth *account.Truth) error {
 	err := q.AwaitTransactions(ctx)
 	anyOfRun, others := false, false
 	if err == nil {

@@ -19,6 +19,7 @@ import (
 	"spillway/internal/result"
 	"spillway/internal/run/lifecycle"
 	"spillway/internal/validate"
+	"spillway/internal/validate/account"
 )
 
 // Queues is the part of a run that polls the queues of the user's service. It reports how many
@@ -99,7 +100,7 @@ func (q *Queues) Finish(ctx context.Context) {
 
 // Audit implements part.Part. If the service was already running and its dead-letter queue is
 // unknown, a missing message cannot be declared lost.
-func (q *Queues) Audit(_ context.Context, truth *ledger.Truth) error {
+func (q *Queues) Audit(_ context.Context, truth *account.Truth) error {
 	if why := q.cfg.Plan.ParkingUnknown; why != "" && q.cfg.Vhost == nil {
 		truth.Inconclusive("missing messages may have been dead-lettered, since " + why + "; name their queue in service.parking")
 	}
@@ -167,9 +168,9 @@ func (q *Queues) countVhostQueues(ctx context.Context) (depths ledger.QueueDepth
 	for _, c := range snapshot {
 		switch {
 		case c.Stream:
-		case c.Role == ledger.InWork:
+		case c.Role == account.InWork:
 			depths.Ready, depths.Held = depths.Ready+c.Ready, depths.Held+c.Unacked
-		case c.Role == ledger.InTier:
+		case c.Role == account.InTier:
 			depths.Tiers[cmp.Or(tierOf[c.Name], c.Name)] += c.Ready + c.Unacked
 		case c.Name == q.cfg.Plan.Parking && c.Unreadable == "" && !c.AutoDelete:
 			q.parking.queue = c.Name

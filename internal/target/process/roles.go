@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"spillway/internal/broker/admin"
-	"spillway/internal/observe/ledger"
+	"spillway/internal/validate/account"
 )
 
 // Route is an exchange and a routing key that the load publishes to.
@@ -14,7 +14,7 @@ type Route struct{ Exchange, Key string }
 type Queue struct {
 	admin.Queue
 
-	Role ledger.Place
+	Role account.Place
 	// OnPath means that the queue is on the path of the load's messages, so that a message in it
 	// with the id of a load message is that message. Such a queue is named in the profile, is an
 	// input (the load publishes to it), sends retries back to an input, or receives an input's dead
@@ -30,9 +30,9 @@ type Queue struct {
 // evidence is the input from which the roles of queues are inferred.
 type evidence struct {
 	layout     admin.Layout
-	namedRoles map[string]ledger.Place // roles given by the profile or the plan
-	consumed   map[string]bool         // queues that had a consumer at some time
-	workQueue  string                  // the queue that the profile names
+	namedRoles map[string]account.Place // roles given by the profile or the plan
+	consumed   map[string]bool          // queues that had a consumer at some time
+	workQueue  string                   // the queue that the profile names
 	loadRoutes []Route
 }
 
@@ -46,9 +46,9 @@ func (e *evidence) inferRoles() []Queue {
 		switch {
 		case named:
 		case e.consumed[listed.Name], listed.Exclusive:
-			role = ledger.InWork
+			role = account.InWork
 		default:
-			role = ledger.InParking
+			role = account.InParking
 		}
 		if listed.DeadLettersByKey {
 			listed.DeadLettersTo = []string{e.workQueue}
@@ -61,7 +61,7 @@ func (e *evidence) inferRoles() []Queue {
 		changed = e.followDeadLetters(queues, byName)
 	}
 	for i := range queues {
-		queues[i].OtherSubscriber = queues[i].OtherSubscriber && !queues[i].OnPath && queues[i].Role == ledger.InParking
+		queues[i].OtherSubscriber = queues[i].OtherSubscriber && !queues[i].OnPath && queues[i].Role == account.InParking
 	}
 	return queues
 }
@@ -71,11 +71,11 @@ func (e *evidence) inferRoles() []Queue {
 func (e *evidence) markInputs(byName map[string]*Queue) {
 	for _, route := range e.loadRoutes {
 		reached := e.layout.Route(route.Exchange, route.Key)
-		consumed := slices.ContainsFunc(reached, func(name string) bool { return byName[name] != nil && byName[name].Role == ledger.InWork })
+		consumed := slices.ContainsFunc(reached, func(name string) bool { return byName[name] != nil && byName[name].Role == account.InWork })
 		for _, name := range reached {
 			switch q := byName[name]; {
 			case q == nil:
-			case consumed && q.Role == ledger.InParking:
+			case consumed && q.Role == account.InParking:
 				q.OtherSubscriber = true
 			case !slices.Contains(reached, e.workQueue):
 				q.OnPath = true
@@ -95,8 +95,8 @@ func (e *evidence) followDeadLetters(queues []Queue, byName map[string]*Queue) (
 			if to == nil || to == from {
 				continue
 			}
-			if !named && from.Role == ledger.InParking && to.Role != ledger.InParking {
-				from.Role, changed = ledger.InTier, true
+			if !named && from.Role == account.InParking && to.Role != account.InParking {
+				from.Role, changed = account.InTier, true
 			}
 			if joinPath(from, to) {
 				changed = true
@@ -111,9 +111,9 @@ func (e *evidence) followDeadLetters(queues []Queue, byName map[string]*Queue) (
 // target of the dead letters of such a queue.
 func joinPath(from, to *Queue) (changed bool) {
 	switch {
-	case !from.OnPath && to.OnPath && from.Role == ledger.InTier && to.Role != ledger.InParking:
+	case !from.OnPath && to.OnPath && from.Role == account.InTier && to.Role != account.InParking:
 		from.OnPath = true
-	case from.OnPath && !to.OnPath && to.Role == ledger.InParking && len(from.DeadLettersTo) == 1:
+	case from.OnPath && !to.OnPath && to.Role == account.InParking && len(from.DeadLettersTo) == 1:
 		to.OnPath = true
 	default:
 		return false

@@ -4,13 +4,13 @@ import (
 	"testing"
 
 	"spillway/internal/broker/admin"
-	"spillway/internal/observe/ledger"
+	"spillway/internal/validate/account"
 )
 
 func TestQueueRoles(t *testing.T) {
 	t.Parallel()
 	type want struct {
-		role               ledger.Place
+		role               account.Place
 		onPath, subscriber bool
 	}
 	to := func(names ...string) admin.Queue { return admin.Queue{DeadLettersTo: names} }
@@ -18,25 +18,25 @@ func TestQueueRoles(t *testing.T) {
 		admin.Queue
 		want
 	}{
-		"work":             {to("dead"), want{role: ledger.InWork, onPath: true}},
-		"second input":     {to(), want{role: ledger.InWork, onPath: true}},
-		"dead":             {to("expired"), want{role: ledger.InParking, onPath: true}},
-		"expired":          {to(), want{role: ledger.InParking, onPath: true}},
-		"errors":           {to("dead"), want{role: ledger.InParking}},
-		"long delay":       {to("short delay"), want{role: ledger.InTier, onPath: true}},
-		"short delay":      {to("work"), want{role: ledger.InTier, onPath: true}},
-		"by key":           {admin.Queue{DeadLettersByKey: true}, want{role: ledger.InTier, onPath: true}},
-		"named parking":    {to("work"), want{role: ledger.InParking, onPath: true}},
-		"downstream":       {to(), want{role: ledger.InWork}},
-		"downstream delay": {to("downstream"), want{role: ledger.InTier}},
-		"archive":          {to(), want{role: ledger.InParking, subscriber: true}},
-		"another service":  {to(), want{role: ledger.InWork}},
-		"loop":             {to("loop"), want{role: ledger.InParking}},
+		"work":             {to("dead"), want{role: account.InWork, onPath: true}},
+		"second input":     {to(), want{role: account.InWork, onPath: true}},
+		"dead":             {to("expired"), want{role: account.InParking, onPath: true}},
+		"expired":          {to(), want{role: account.InParking, onPath: true}},
+		"errors":           {to("dead"), want{role: account.InParking}},
+		"long delay":       {to("short delay"), want{role: account.InTier, onPath: true}},
+		"short delay":      {to("work"), want{role: account.InTier, onPath: true}},
+		"by key":           {admin.Queue{DeadLettersByKey: true}, want{role: account.InTier, onPath: true}},
+		"named parking":    {to("work"), want{role: account.InParking, onPath: true}},
+		"downstream":       {to(), want{role: account.InWork}},
+		"downstream delay": {to("downstream"), want{role: account.InTier}},
+		"archive":          {to(), want{role: account.InParking, subscriber: true}},
+		"another service":  {to(), want{role: account.InWork}},
+		"loop":             {to("loop"), want{role: account.InParking}},
 	}
 	routes := map[string][]string{"a": {"work", "archive", "another service"}, "b": {"second input", "missing"}}
 	e := evidence{
 		layout: admin.Layout{Route: func(_, key string) []string { return routes[key] }}, workQueue: "work", loadRoutes: []Route{{Key: "a"}, {Key: "b"}},
-		namedRoles: map[string]ledger.Place{"work": ledger.InWork, "named parking": ledger.InParking},
+		namedRoles: map[string]account.Place{"work": account.InWork, "named parking": account.InParking},
 		consumed:   map[string]bool{"second input": true, "downstream": true, "another service": true, "named parking": true},
 	}
 	for name, q := range queues {

@@ -8,6 +8,7 @@ import (
 	"spillway/internal/result"
 	"spillway/internal/run/lifecycle"
 	"spillway/internal/validate"
+	"spillway/internal/validate/account"
 )
 
 // Unchecked implements Done for a profile without service.done, as long as no commit, call or mail names a message. The
@@ -67,7 +68,7 @@ func (u *Unchecked) SetDepths(at time.Duration, depths ledger.QueueDepths) {
 func (*Unchecked) Poll(context.Context, bool) ([]Row, error) { return nil, nil }
 
 // Audit implements Done.
-func (*Unchecked) Audit(_ context.Context, truth *ledger.Truth) error {
+func (*Unchecked) Audit(_ context.Context, truth *account.Truth) error {
 	truth.Unchecked()
 	return nil
 }

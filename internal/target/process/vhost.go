@@ -11,8 +11,8 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
-	"spillway/internal/observe/ledger"
 	"spillway/internal/observe/wiretap"
+	"spillway/internal/validate/account"
 )
 
 // Vhost watches every queue of a virtual host that the run owns. It is safe for concurrent use.
@@ -41,12 +41,12 @@ type Vhost struct {
 type VhostConfig struct {
 	Run        string
 	Admin      VhostAdmin
-	WorkQueue  string                  // the queue that the profile names
-	Transient  bool                    // see topology.Plan.Transient
-	NamedRoles map[string]ledger.Place // queues with a fixed role; they need not exist
-	Ignored    []string                // spillway's own queues, which are ignored
-	LoadRoutes func() []Route          // returns the load's routes; not called before the first poll
-	Unacked    func() map[string]int   // returns exact unacked counts by queue, or nil if only the broker's statistics have them
+	WorkQueue  string                   // the queue that the profile names
+	Transient  bool                     // see topology.Plan.Transient
+	NamedRoles map[string]account.Place // queues with a fixed role; they need not exist
+	Ignored    []string                 // spillway's own queues, which are ignored
+	LoadRoutes func() []Route           // returns the load's routes; not called before the first poll
+	Unacked    func() map[string]int    // returns exact unacked counts by queue, or nil if only the broker's statistics have them
 }
 
 // VhostAdmin is the part of admin.Namespace that a Vhost uses.
@@ -246,7 +246,7 @@ func (v *Vhost) Pending(ctx context.Context) (onPath, others int, err error) {
 func (s Snapshot) pending() (onPath, others int) {
 	for _, q := range s {
 		switch {
-		case q.Role == ledger.InParking, q.Stream:
+		case q.Role == account.InParking, q.Stream:
 		case q.OnPath:
 			onPath, others = onPath+q.Ready, others+q.Unacked
 		default:
@@ -264,7 +264,7 @@ func (v *Vhost) Parked(ctx context.Context) map[int64]struct{} {
 	defer v.mu.Unlock()
 	parked := map[int64]struct{}{}
 	for _, q := range v.last {
-		if q.Role != ledger.InParking || q.OtherSubscriber || q.AutoDelete || q.Unreadable != "" || q.Ready == 0 {
+		if q.Role != account.InParking || q.OtherSubscriber || q.AutoDelete || q.Unreadable != "" || q.Ready == 0 {
 			continue
 		}
 		if v.peeked[q.Name].depth != q.Ready {

@@ -14,6 +14,7 @@ import (
 	"spillway/internal/result"
 	"spillway/internal/run/lifecycle"
 	"spillway/internal/validate"
+	"spillway/internal/validate/account"
 )
 
 // Watcher is the part of a run that reports the service's work as the events that spillway's own
@@ -212,12 +213,12 @@ func (w *Watcher) LastHandled() time.Duration {
 }
 
 // Audit implements part.Part.
-func (w *Watcher) Audit(ctx context.Context, truth *ledger.Truth) error {
+func (w *Watcher) Audit(ctx context.Context, truth *account.Truth) error {
 	return w.done().Audit(ctx, truth)
 }
 
 // Reconcile adds the effects outside PostgreSQL to truth, once that has the queues and the commits.
-func (w *Watcher) Reconcile(truth *ledger.Truth) {
+func (w *Watcher) Reconcile(truth *account.Truth) {
 	_, leading := w.done().(fromEffects)
 	w.cfg.Effects.reconcile(truth, leading)
 }
@@ -244,11 +245,11 @@ func (w *Watcher) History(o *lifecycle.Outcome) *ledger.History {
 
 // resolve adds a message without a result to the history, as of when it was last seen. One that
 // vanished without being seen gets the end time 0, so it has no age.
-func (w *Watcher) resolve(m *message, problems ledger.Problem, o *lifecycle.Outcome) {
+func (w *Watcher) resolve(m *message, problems account.Problem, o *lifecycle.Outcome) {
 	end := cmp.Or(m.settled, m.parked)
-	gone := problems&ledger.Parked != 0 || problems&ledger.Lost != 0 && o.Account.Lost > 0
+	gone := problems&account.Parked != 0 || problems&account.Lost != 0 && o.Account.Lost > 0
 	switch {
-	case problems&(ledger.Stuck|ledger.EventPending) != 0, end == 0 && !gone && !o.Drained:
+	case problems&(account.Stuck|account.EventPending) != 0, end == 0 && !gone && !o.Drained:
 		w.history.Open(m.due)
 	case w.isUnchecked() && end > 0 && m.parked == 0 && !gone:
 		w.history.Done(m.due, end)

@@ -14,6 +14,7 @@ import (
 	"spillway/internal/observe/ledger"
 	"spillway/internal/observe/wiretap"
 	"spillway/internal/run/lifecycle"
+	"spillway/internal/validate/account"
 )
 
 // scenario plays what a service does with message 0 to a watcher and a real ledger. Each step takes
@@ -84,8 +85,8 @@ func (s *scenario) step(t *testing.T, step string) {
 	s.Observe(&e)
 }
 
-func (s *scenario) history(problems ledger.Problem) *ledger.History {
-	return s.History(&lifecycle.Outcome{Drained: true, Exceptions: slices.Values([]ledger.Exception{{Problems: problems}})})
+func (s *scenario) history(problems account.Problem) *ledger.History {
+	return s.History(&lifecycle.Outcome{Drained: true, Exceptions: slices.Values([]account.Exception{{Problems: problems}})})
 }
 
 func TestWatcher_wireCounts(t *testing.T) {
@@ -131,7 +132,7 @@ func TestWatcher_messageAges(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
 		mode, steps string
-		problems    ledger.Problem
+		problems    account.Problem
 		seconds     float64
 		done        int64
 	}{
@@ -140,11 +141,11 @@ func TestWatcher_messageAges(t *testing.T) {
 		"row after an automatic ack": {"wire", "auto poll row wait", 0, 3, 1},
 		"undated row":                {"wire", "get undated ack wait", 0, 3, 1},
 		"undated row, early ack":     {"wire", "auto wait poll undated", 0, 3, 1},
-		"discarded":                  {"wire", "get ack wait wait", ledger.Lost, 2, 0},
-		"parked by a copy":           {"wire", "get copy:error ack wait", ledger.Parked, 3, 0},
-		"stuck in a retry queue":     {"wire", "get copy:later ack wait", ledger.Stuck, 60, 0},
+		"discarded":                  {"wire", "get ack wait wait", account.Lost, 2, 0},
+		"parked by a copy":           {"wire", "get copy:error ack wait", account.Parked, 3, 0},
+		"stuck in a retry queue":     {"wire", "get copy:later ack wait", account.Stuck, 60, 0},
 		"slow poll":                  {"outside", "wait row wait wait", 0, 2, 1},
-		"lost unseen":                {"outside", "wait wait", ledger.Lost, 0, 0},
+		"lost unseen":                {"outside", "wait wait", account.Lost, 0, 0},
 		"settled":                    {"unchecked", "get requeue get ack wait", 0, 4, 1},
 		"settled long ago":           {"unchecked", "get ack" + strings.Repeat(" poll", 40) + " get ack", 0, 2, 1},
 	} {

@@ -5,11 +5,11 @@ import (
 	"strings"
 	"time"
 
-	"spillway/internal/observe/ledger"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/run/lifecycle"
 	"spillway/internal/validate"
+	"spillway/internal/validate/account"
 	"spillway/internal/validate/diagnosis"
 )
 
@@ -72,13 +72,13 @@ func (d *diagnoser) lastHealedAt(faults []result.Fault) time.Time {
 }
 
 // exceededProblems returns the problems whose counts exceed what the profile allows.
-func exceededProblems(e *profile.Expect, o *lifecycle.Outcome) (problems ledger.Problem) {
+func exceededProblems(e *profile.Expect, o *lifecycle.Outcome) (problems account.Problem) {
 	a := &o.Account
-	for problem, exceeded := range map[ledger.Problem]bool{
-		ledger.Lost:          a.Lost > e.Lost,
-		ledger.Duplicated:    a.DuplicateEffects > e.DuplicateEffects,
-		ledger.Stuck:         e.Queued != nil && a.Queued > *e.Queued && !o.Drain.TooShort(),
-		ledger.WithoutEffect: e.WithoutEffect != nil && a.WithoutEffect > *e.WithoutEffect,
+	for problem, exceeded := range map[account.Problem]bool{
+		account.Lost:          a.Lost > e.Lost,
+		account.Duplicated:    a.DuplicateEffects > e.DuplicateEffects,
+		account.Stuck:         e.Queued != nil && a.Queued > *e.Queued && !o.Drain.TooShort(),
+		account.WithoutEffect: e.WithoutEffect != nil && a.WithoutEffect > *e.WithoutEffect,
 	} {
 		if exceeded {
 			problems |= problem

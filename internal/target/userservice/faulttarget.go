@@ -6,8 +6,8 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
-	"spillway/internal/observe/ledger"
 	"spillway/internal/target/process"
+	"spillway/internal/validate/account"
 )
 
 // faultTarget implements injector.Service: the service's processes, and what a kill needs to know to hit
@@ -64,7 +64,7 @@ func (u *System) undelivered(ctx context.Context) (int, error) {
 		snapshot, err := u.vhost.Poll(ctx, time.Minute)
 		ready := 0
 		for _, q := range snapshot {
-			if q.Role == ledger.InWork {
+			if q.Role == account.InWork {
 				ready += q.Ready
 			}
 		}

@@ -12,12 +12,12 @@ import (
 	"spillway/internal/broker/admin"
 	"spillway/internal/broker/topology"
 	"spillway/internal/envelope"
-	"spillway/internal/observe/ledger"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/run/lifecycle"
 	"spillway/internal/target"
 	"spillway/internal/validate"
+	"spillway/internal/validate/account"
 )
 
 // planInUse finds the queues of a service that is already running, and records their initial
@@ -113,7 +113,7 @@ func (u *System) peekFunc() func(ctx context.Context, queue string) ([]admin.Sto
 
 // readInUse audits the queues of a running service. It peeks only into the parking queue, and
 // compares depths for the others.
-func (u *System) readInUse(ctx context.Context, o *lifecycle.Outcome, truth *ledger.Truth) {
+func (u *System) readInUse(ctx context.Context, o *lifecycle.Outcome, truth *account.Truth) {
 	parked, err := u.readParking(ctx, truth)
 	if err != nil {
 		truth.Unaudited(fmt.Sprintf("read the parking queue: %v", err))
@@ -124,7 +124,7 @@ func (u *System) readInUse(ctx context.Context, o *lifecycle.Outcome, truth *led
 
 // readParking records the run's messages in the parking queue, and returns how many more the queue
 // may hold whose ids were not read.
-func (u *System) readParking(ctx context.Context, truth *ledger.Truth) (unread int64, err error) {
+func (u *System) readParking(ctx context.Context, truth *account.Truth) (unread int64, err error) {
 	queue := u.Plan.Parking
 	if queue == "" {
 		return 0, nil
@@ -144,7 +144,7 @@ func (u *System) readParking(ctx context.Context, truth *ledger.Truth) (unread i
 	}
 	for _, m := range found {
 		if seq := m.Sequence(u.RunID); seq != envelope.NoSeq {
-			truth.StoredIn(queue, seq, ledger.InParking)
+			truth.StoredIn(queue, seq, account.InParking)
 			added--
 		}
 	}
@@ -176,7 +176,7 @@ func (u *System) inProgress(ctx context.Context, drained bool) (n int64) {
 
 // warnInUse warns of messages that the run left, or could not read, in the queues of a running
 // service.
-func (u *System) warnInUse(a *ledger.Account, f *validate.Findings) {
+func (u *System) warnInUse(a *account.Account, f *validate.Findings) {
 	if a.UnreadParked > 0 {
 		f.Warn(result.CodeNotRead, "%d messages count as parked because queue %q grew by that many during the run", a.UnreadParked, u.Plan.Parking).
 			WithDetail("their ids were not read, because peeking counts as a failed delivery before RabbitMQ 4.3, and is slow with more than %d messages in the queue", maxPeekDepth)

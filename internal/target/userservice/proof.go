@@ -4,15 +4,15 @@ import (
 	"context"
 	"fmt"
 	"strings"
-	"time"
 
 	"spillway/internal/broker/admin"
-	"spillway/internal/observe/ledger"
 	"spillway/internal/result"
 	"spillway/internal/run/lifecycle"
+	"spillway/internal/validate"
+	"spillway/internal/validate/account"
 )
 
-// This file has what keeps a run from accusing a service without proof.
+// This file has what keeps a run from reporting a failure without proof.
 
 // missing implements system.Consumers.Missing.
 func (u *System) missing(ctx context.Context) int {
@@ -71,25 +71,14 @@ func (u *System) brokerTimer(ctx context.Context) (p admin.Progress, err error) 
 	return p, nil
 }
 
-// stillFinishing is how recently a service must have finished a message to count as working on
-// those that it has stored for later.
-const stillFinishing = time.Second
-
 // doubtLosses records why messages that the audit has not found need not be lost.
-func (u *System) doubtLosses(o *lifecycle.Outcome, truth *ledger.Truth) {
+func (u *System) doubtLosses(o *lifecycle.Outcome, truth *account.Truth) {
 	p := u.Profile
 	if u.unchecked() || u.Unobserved || p.EndsAtQueue() {
 		return
 	}
-	if d := o.Drain; d != nil && !d.Completed && d.IdleSeconds < stillFinishing.Seconds() {
-		truth.Inconclusive("the service was still applying messages when the drain ended, so it may yet apply the missing ones; raise drain.timeout")
-	}
-	invalid := 0.0
-	for _, bad := range p.Load.Bad {
-		invalid += bad.Share
-	}
-	c := u.wiring.Messages.Counts()
-	if truth.HandledCount() > 0 || len(p.Faults) > 0 || invalid >= 1 || c.Confirmed == 0 || o.Interrupted || u.effects.Load().Failing() {
+	validate.DoubtUnfinished(o.Drain, truth)
+	if o.Interrupted || u.effects.Load().Failing() || !validate.SetupIsSuspect(p, u.wiring.Messages.Counts().Confirmed, truth) {
 		return
 	}
 	u.suspicion = result.Finding{

@@ -24,6 +24,7 @@ import (
 	"spillway/internal/target/process"
 	"spillway/internal/traffic"
 	"spillway/internal/traffic/requests"
+	"spillway/internal/validate/account"
 	"spillway/loadgen/publish"
 )
 
@@ -152,7 +153,7 @@ func (u *System) addProducer() {
 }
 
 // readEvents is the audit of a run that ends at the queue: an event there has arrived.
-func (u *System) readEvents(ctx context.Context, truth *ledger.Truth) {
+func (u *System) readEvents(ctx context.Context, truth *account.Truth) {
 	contents, err := u.Namespace.Read(ctx, u.Plan.QueueNames(), func(map[string][]admin.Stored) bool { return false })
 	if err != nil && !errors.Is(err, admin.ErrNotFound) { // a queue that is not durable goes with a restart
 		truth.Unaudited(fmt.Sprintf("read the queues: %v", err))

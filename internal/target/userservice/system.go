@@ -26,6 +26,7 @@ import (
 	"spillway/internal/target/cleanup"
 	"spillway/internal/target/process"
 	"spillway/internal/target/workergroup"
+	"spillway/internal/validate/account"
 	"spillway/internal/validate/diagnosis"
 )
 
@@ -293,14 +294,14 @@ func (u *System) Stopping(ctx context.Context, o *lifecycle.Outcome) {
 
 // ReadDatabase implements system.System. It only waits until the database responds. The profile's
 // queries are run afterwards, by the Audit method of service.Watcher.
-func (u *System) ReadDatabase(ctx context.Context, _ *lifecycle.Outcome, truth *ledger.Truth) {
+func (u *System) ReadDatabase(ctx context.Context, _ *lifecycle.Outcome, truth *account.Truth) {
 	if err := u.AwaitDatabase(ctx); err != nil && !errors.Is(err, target.ErrNoDatabase) {
 		truth.UnreadDatabase(err.Error())
 	}
 }
 
 // ReadQueues implements system.System.
-func (u *System) ReadQueues(ctx context.Context, o *lifecycle.Outcome, truth *ledger.Truth) {
+func (u *System) ReadQueues(ctx context.Context, o *lifecycle.Outcome, truth *account.Truth) {
 	switch {
 	case u.Plan.InUse:
 		u.readInUse(ctx, o, truth)

@@ -12,8 +12,8 @@ import (
 	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
 	"spillway/internal/envelope"
-	"spillway/internal/observe/ledger"
 	"spillway/internal/target/process"
+	"spillway/internal/validate/account"
 )
 
 // newVhostWatcher returns the watcher of all queues of a started service, or nil if the broker cannot list
@@ -32,16 +32,16 @@ func (u *System) newVhostWatcher() *process.Vhost {
 
 // namedQueues returns the queue roles that the profile specifies. It omits roles that the plan
 // inferred, so that evidence from the run can override them.
-func (u *System) namedQueues() map[string]ledger.Place {
+func (u *System) namedQueues() map[string]account.Place {
 	p := &u.Profile.Service
-	named := map[string]ledger.Place{u.Plan.Work + process.DramatiqRetrySuffix: ledger.InTier} // Dramatiq's delay queue is a retry queue, although the service consumes it
+	named := map[string]account.Place{u.Plan.Work + process.DramatiqRetrySuffix: account.InTier} // Dramatiq's delay queue is a retry queue, although the service consumes it
 	for _, name := range p.Retry {
-		named[name] = ledger.InTier
+		named[name] = account.InTier
 	}
 	if p.Parking != "" {
-		named[p.Parking] = ledger.InParking
+		named[p.Parking] = account.InParking
 	}
-	named[u.Plan.Work] = ledger.InWork
+	named[u.Plan.Work] = account.InWork
 	return named
 }
 
@@ -74,7 +74,7 @@ func (u *System) exactUnacked() map[string]int {
 }
 
 // readVhost reads the ids in every queue of the run's virtual host.
-func (u *System) readVhost(ctx context.Context, vhost *process.Vhost, truth *ledger.Truth) {
+func (u *System) readVhost(ctx context.Context, vhost *process.Vhost, truth *account.Truth) {
 	snapshot, err := pollForAudit(ctx, vhost)
 	if err != nil {
 		truth.Unaudited(fmt.Sprintf("read the queues: %v", err))
@@ -112,7 +112,7 @@ func (u *System) readVhost(ctx context.Context, vhost *process.Vhost, truth *led
 
 // doubtWorkQueue records that the load began too early if the service has declared the profile's queue
 // after all (see serverNamedWait).
-func (u *System) doubtWorkQueue(snapshot process.Snapshot, truth *ledger.Truth) {
+func (u *System) doubtWorkQueue(snapshot process.Snapshot, truth *account.Truth) {
 	named := u.Profile.Service.Queue
 	if named != u.Plan.Work && slices.ContainsFunc(snapshot, func(q process.Count) bool { return q.Name == named }) {
 		truth.Inconclusive(fmt.Sprintf("the service declared queue %q only after the load had begun; declare it before the queue that the broker names", named))
@@ -140,7 +140,7 @@ const maxListedQueues = 5
 // taken for such an event.
 type vhostAudit struct {
 	*System
-	truth         *ledger.Truth
+	truth         *account.Truth
 	queues        map[string]process.Queue
 	recorded      map[string]int  // number of messages already recorded, by queue
 	mayHoldEvents map[string]bool // parking queues that may hold output events
@@ -149,7 +149,7 @@ type vhostAudit struct {
 func (a *vhostAudit) record(found map[string][]admin.Stored) {
 	for name, messages := range found {
 		q := a.queues[name]
-		if a.recorded[name] == 0 && len(messages) > 0 && q.Role == ledger.InParking && !q.OnPath {
+		if a.recorded[name] == 0 && len(messages) > 0 && q.Role == account.InParking && !q.OnPath {
 			a.classify(name, a.overlap(messages))
 		}
 		for _, m := range messages[a.recorded[name]:] {
@@ -197,7 +197,7 @@ func (a *vhostAudit) readOtherVhost(ctx context.Context, scope string) error {
 	contents, err := namespace.Read(ctx, names, func(map[string][]admin.Stored) bool { return false })
 	for name, messages := range contents.Found {
 		name += " in " + scope
-		a.queues[name] = process.Queue{Queue: admin.Queue{Name: name}, Role: ledger.InParking}
+		a.queues[name] = process.Queue{Queue: admin.Queue{Name: name}, Role: account.InParking}
 		a.record(map[string][]admin.Stored{name: messages})
 	}
 	return err

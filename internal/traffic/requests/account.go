@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"spillway/internal/event"
-	"spillway/internal/observe/ledger"
 	"spillway/internal/result"
 	"spillway/internal/run/lifecycle"
 	"spillway/internal/sys/sparse"
+	"spillway/internal/validate/account"
 )
 
 // tally is the account of all requests.
@@ -24,14 +24,14 @@ type tally struct {
 }
 
 // Audit implements part.Part. The service has exited.
-func (t *Tracker) Audit(ctx context.Context, _ *ledger.Truth) (err error) {
+func (t *Tracker) Audit(ctx context.Context, _ *account.Truth) (err error) {
 	t.audited, err = t.readOrders(ctx)
 	return err
 }
 
 // Reconcile gives each request its final state, once truth has the queues. sawAll means that the proxy has
 // missed no traffic.
-func (t *Tracker) Reconcile(o *lifecycle.Outcome, truth *ledger.Truth, sawAll bool) {
+func (t *Tracker) Reconcile(o *lifecycle.Outcome, truth *account.Truth, sawAll bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	a := &t.tally
@@ -46,10 +46,10 @@ func (t *Tracker) Reconcile(o *lifecycle.Outcome, truth *ledger.Truth, sawAll bo
 		hasEvent := r.deliveredAt > 0 || truth.Found(seq)
 		t.settleLedger(r, seq, hasEvent, truth)
 		problem := a.classify(r, t.audited.committed.At(seq), hasEvent, t.audited.pending.At(seq))
-		if problem == ledger.OrderWithoutEvent {
+		if problem == account.OrderWithoutEvent {
 			a.causes[t.causeOf(r, overtaken.At(seq))]++
 		}
-		if problem&(ledger.OrderWithoutEvent|ledger.EventPending) == 0 && !hasEvent {
+		if problem&(account.OrderWithoutEvent|account.EventPending) == 0 && !hasEvent {
 			t.wiring.Forget(seq)
 		}
 		if truth.Flag(seq, problem|a.compareIDs(r, most)); hasEvent && problem == 0 {
@@ -62,7 +62,7 @@ func (t *Tracker) Reconcile(o *lifecycle.Outcome, truth *ledger.Truth, sawAll bo
 }
 
 // settleLedger makes the ledger's account agree with what has reached the queue.
-func (t *Tracker) settleLedger(r *request, seq int64, hasEvent bool, truth *ledger.Truth) {
+func (t *Tracker) settleLedger(r *request, seq int64, hasEvent bool, truth *account.Truth) {
 	if r.class == unsent {
 		return
 	}
@@ -76,37 +76,37 @@ func (t *Tracker) settleLedger(r *request, seq int64, hasEvent bool, truth *ledg
 }
 
 // classify counts a request under its response and its final state, and returns its problem.
-func (a *tally) classify(r *request, hasOrder, hasEvent, pending bool) ledger.Problem {
+func (a *tally) classify(r *request, hasOrder, hasEvent, pending bool) account.Problem {
 	*[...]*int64{inFlight: &a.Unknown, accepted: &a.Accepted, rejected: &a.Rejected, unknown: &a.Unknown, unsent: &a.Unsent}[r.class]++
 	if hasOrder = hasOrder || hasEvent && a.OrdersFrom == result.OrdersFromResponses; hasOrder {
 		a.orders++
 	}
-	count, problem := &a.NotTaken, ledger.Problem(0)
+	count, problem := &a.NotTaken, account.Problem(0)
 	switch {
 	case a.OrdersFrom == "":
-		count, problem = &a.NotAudited, ledger.NotAudited
+		count, problem = &a.NotAudited, account.NotAudited
 	case hasOrder && hasEvent:
 		count = &a.Published
 	case hasOrder:
 		count, problem = a.lacksEvent(pending)
 	case hasEvent:
-		count, problem = &a.withoutOrder, ledger.EventWithoutOrder
+		count, problem = &a.withoutOrder, account.EventWithoutOrder
 	case r.class == accepted:
-		count, problem = &a.acceptedWithoutOrder, ledger.AcceptedWithoutOrder
+		count, problem = &a.acceptedWithoutOrder, account.AcceptedWithoutOrder
 	}
 	*count++
 	return problem
 }
 
 // lacksEvent returns the final state of an order whose event was not found.
-func (a *tally) lacksEvent(pending bool) (count *int64, problem ledger.Problem) {
+func (a *tally) lacksEvent(pending bool) (count *int64, problem account.Problem) {
 	switch {
 	case !pending && !a.complete:
-		return &a.NotAudited, ledger.NotAudited
+		return &a.NotAudited, account.NotAudited
 	case pending || a.cut:
-		return &a.Pending, ledger.EventPending
+		return &a.Pending, account.EventPending
 	default:
-		return &a.withoutEvent, ledger.OrderWithoutEvent
+		return &a.withoutEvent, account.OrderWithoutEvent
 	}
 }
 
@@ -129,7 +129,7 @@ func (t *Tracker) usualEvents() (fewest, most int) {
 }
 
 // compareIDs counts a request that has more publishes than usual, and returns its problem.
-func (a *tally) compareIDs(r *request, usual int) ledger.Problem {
+func (a *tally) compareIDs(r *request, usual int) account.Problem {
 	if len(r.ids) <= usual {
 		return 0
 	}
@@ -137,5 +137,5 @@ func (a *tally) compareIDs(r *request, usual int) ledger.Problem {
 		return 0
 	}
 	a.changedIDs++
-	return ledger.ChangedEventID
+	return account.ChangedEventID
 }

@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"spillway/internal/observe/ledger"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/validate/account"
 )
 
 const ms = time.Millisecond
@@ -22,18 +22,18 @@ func TestClassify(t *testing.T) {
 		tally
 		class
 		facts
-		want ledger.Problem
+		want account.Problem
 	}{
 		"published":                   {read, accepted, facts{true, true, false}, 0},
 		"published in spite of a 500": {read, unknown, facts{true, true, false}, 0},
-		"lost after a 500":            {read, unknown, facts{true, false, false}, ledger.OrderWithoutEvent},
-		"in the outbox":               {read, accepted, facts{true, false, true}, ledger.EventPending},
-		"still publishing":            {cut, accepted, facts{true, false, false}, ledger.EventPending},
-		"a queue was not read":        {unread, accepted, facts{true, false, false}, ledger.NotAudited},
-		"the database was not read":   {tally{}, accepted, facts{false, true, false}, ledger.NotAudited},
-		"phantom":                     {read, unknown, facts{false, true, false}, ledger.EventWithoutOrder},
+		"lost after a 500":            {read, unknown, facts{true, false, false}, account.OrderWithoutEvent},
+		"in the outbox":               {read, accepted, facts{true, false, true}, account.EventPending},
+		"still publishing":            {cut, accepted, facts{true, false, false}, account.EventPending},
+		"a queue was not read":        {unread, accepted, facts{true, false, false}, account.NotAudited},
+		"the database was not read":   {tally{}, accepted, facts{false, true, false}, account.NotAudited},
+		"phantom":                     {read, unknown, facts{false, true, false}, account.EventWithoutOrder},
 		"no phantom without orders":   {guessed, unknown, facts{false, true, false}, 0},
-		"false 2xx":                   {read, accepted, facts{}, ledger.AcceptedWithoutOrder},
+		"false 2xx":                   {read, accepted, facts{}, account.AcceptedWithoutOrder},
 		"not taken":                   {read, rejected, facts{}, 0},
 	} {
 		if got := row.classify(&request{class: row.class}, row.order, row.event, row.pending); got != row.want {
@@ -86,10 +86,10 @@ func TestCompareIDs(t *testing.T) {
 		refused  string
 		usual    int
 		repeated int64
-		want     ledger.Problem
+		want     account.Problem
 	}{
 		{[]string{"a", "a"}, "", 1, 1, 0},
-		{[]string{"a", "b"}, "", 1, 1, ledger.ChangedEventID},
+		{[]string{"a", "b"}, "", 1, 1, account.ChangedEventID},
 		{[]string{"a", "b"}, "a", 1, 0, 0},
 		{[]string{"a", "b"}, "", 2, 0, 0},
 		{[]string{"a", "b", "a"}, "", 2, 1, 0},

@@ -1,8 +1,8 @@
 package diagnosis
 
 import (
-	"spillway/internal/observe/ledger"
 	"spillway/internal/result"
+	"spillway/internal/validate/account"
 )
 
 // cause is one way in which a service loses, duplicates or stalls messages, or risks doing so.
@@ -53,35 +53,35 @@ const (
 )
 
 // kinds has the finding code of each cause, and the problem that it explains. A cause that is only
-// a risk has no ledger.Problem.
+// a risk has no account.Problem.
 var kinds = [numCauses]struct {
 	code    string
-	problem ledger.Problem
+	problem account.Problem
 }{
-	lostWithQueue:           {result.CodeTransientQueue, ledger.Lost},
-	lostByAutoAck:           {result.CodeAutoAck, ledger.Lost},
-	lostByAck:               {result.CodeAckedWithoutEffect, ledger.Lost},
-	lostByReject:            {result.CodeRejectedWithoutDeadLetter, ledger.Lost},
-	lostAsDeadLetter:        {result.CodeRejectedWithoutDeadLetter, ledger.Lost},
-	lostAfterRequeue:        {result.CodeRejectedWithoutDeadLetter, ledger.Lost},
-	lostInRequeueLoop:       {result.CodeRequeueLoop, ledger.Lost},
-	lostInCrashLoop:         {result.CodeCrashLoop, ledger.Lost},
-	copyWasReturned:         {result.CodeRetryUnroutable, ledger.Lost},
-	copyWasNacked:           {result.CodeRetryUnroutable, ledger.Lost},
-	copyClosedChannel:       {result.CodeRetryUnroutable, ledger.Lost},
-	copyWasDropped:          {result.CodeRetryUnroutable, ledger.Lost},
-	copyVanished:            {result.CodeRetryUnroutable, ledger.Lost},
-	duplicatedByPublish:     {result.CodeNotIdempotent, ledger.Duplicated},
-	duplicatedByRedelivery:  {result.CodeNotIdempotent, ledger.Duplicated},
-	duplicatedByRetry:       {result.CodeNotIdempotent, ledger.Duplicated},
-	duplicatedInOneDelivery: {result.CodeNotIdempotent, ledger.Duplicated},
-	duplicated:              {result.CodeNotIdempotent, ledger.Duplicated},
-	stuckInCrashLoop:        {result.CodeCrashLoop, ledger.Stuck},
-	stuckInRequeueLoop:      {result.CodeRequeueLoop, ledger.Stuck},
-	stuckAfterTimeout:       {result.CodeConsumerTimeout, ledger.Stuck},
-	heldUnsettled:           {result.CodePrefetchStalled, ledger.Stuck},
-	withoutConsumer:         {result.CodeNoReconnect, ledger.Stuck},
-	withoutEffect:           {result.CodeClaimedWithoutEffect, ledger.WithoutEffect},
+	lostWithQueue:           {result.CodeTransientQueue, account.Lost},
+	lostByAutoAck:           {result.CodeAutoAck, account.Lost},
+	lostByAck:               {result.CodeAckedWithoutEffect, account.Lost},
+	lostByReject:            {result.CodeRejectedWithoutDeadLetter, account.Lost},
+	lostAsDeadLetter:        {result.CodeRejectedWithoutDeadLetter, account.Lost},
+	lostAfterRequeue:        {result.CodeRejectedWithoutDeadLetter, account.Lost},
+	lostInRequeueLoop:       {result.CodeRequeueLoop, account.Lost},
+	lostInCrashLoop:         {result.CodeCrashLoop, account.Lost},
+	copyWasReturned:         {result.CodeRetryUnroutable, account.Lost},
+	copyWasNacked:           {result.CodeRetryUnroutable, account.Lost},
+	copyClosedChannel:       {result.CodeRetryUnroutable, account.Lost},
+	copyWasDropped:          {result.CodeRetryUnroutable, account.Lost},
+	copyVanished:            {result.CodeRetryUnroutable, account.Lost},
+	duplicatedByPublish:     {result.CodeNotIdempotent, account.Duplicated},
+	duplicatedByRedelivery:  {result.CodeNotIdempotent, account.Duplicated},
+	duplicatedByRetry:       {result.CodeNotIdempotent, account.Duplicated},
+	duplicatedInOneDelivery: {result.CodeNotIdempotent, account.Duplicated},
+	duplicated:              {result.CodeNotIdempotent, account.Duplicated},
+	stuckInCrashLoop:        {result.CodeCrashLoop, account.Stuck},
+	stuckInRequeueLoop:      {result.CodeRequeueLoop, account.Stuck},
+	stuckAfterTimeout:       {result.CodeConsumerTimeout, account.Stuck},
+	heldUnsettled:           {result.CodePrefetchStalled, account.Stuck},
+	withoutConsumer:         {result.CodeNoReconnect, account.Stuck},
+	withoutEffect:           {result.CodeClaimedWithoutEffect, account.WithoutEffect},
 	withoutEffectAfterRetry: {code: result.CodeClaimedWithoutEffect},
 	parkedAfterCrashLoop:    {code: result.CodeCrashLoop},
 	heldUntilTimeout:        {code: result.CodeConsumerTimeout},

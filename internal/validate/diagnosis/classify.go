@@ -1,29 +1,27 @@
 package diagnosis
 
-import (
-	"spillway/internal/observe/ledger"
-)
+import "spillway/internal/validate/account"
 
 // This file finds the cause of each message that has a problem.
 
-func (j *join) add(e ledger.Exception) {
+func (j *join) add(e account.Exception) {
 	t := j.trails.At(e.Seq)
-	if e.Problems&ledger.Duplicated != 0 {
+	if e.Problems&account.Duplicated != 0 {
 		j.addToGroup(j.whyDuplicated(e.Seq, &t), e.Seq, &t)
 	}
-	if e.Problems&ledger.WithoutEffect != 0 && !j.audit.Bad(e.Seq) {
+	if e.Problems&account.WithoutEffect != 0 && !j.audit.Bad(e.Seq) {
 		j.addWithoutEffect(e.Seq, &t)
 	}
 	switch {
-	case e.Problems&ledger.Lost != 0 && j.audit.QueueDeleted && !t.has(acked|autoAcked|rejected):
+	case e.Problems&account.Lost != 0 && j.audit.QueueDeleted && !t.has(acked|autoAcked|rejected):
 		j.groups[lostWithQueue].messages++
 		j.groups[lostWithQueue].queue = &queue{} // its name changes
 	case !j.sawAllTraffic():
-	case e.Problems&ledger.Lost != 0:
+	case e.Problems&account.Lost != 0:
 		j.addLooping(j.whyLost(e.Seq, &t), e.Seq, &t)
-	case e.Problems&(ledger.Stuck|ledger.Unacked) != 0:
+	case e.Problems&(account.Stuck|account.Unacked) != 0:
 		j.addStuck(e, &t)
-	case e.Problems&ledger.Parked != 0:
+	case e.Problems&account.Parked != 0:
 		j.addParked(e.Seq, &t)
 	}
 }
@@ -111,8 +109,8 @@ func (j *join) addLooping(c cause, seq int64, t *trail) {
 
 // addStuck classifies a message that is still in a queue. One that was already handled can block
 // its queue too.
-func (j *join) addStuck(e ledger.Exception, t *trail) {
-	handled := e.Problems&ledger.Unacked != 0
+func (j *join) addStuck(e account.Exception, t *trail) {
+	handled := e.Problems&account.Unacked != 0
 	switch {
 	case j.heldIdle(t):
 		if g := j.addToGroup(heldUnsettled, e.Seq, t); handled {
@@ -139,7 +137,7 @@ func (j *join) byTimeout(t *trail) bool {
 
 // addWaiting records a stuck message that shows no cause of its own. Its queue may have lost its
 // consumer.
-func (j *join) addWaiting(e ledger.Exception) {
+func (j *join) addWaiting(e account.Exception) {
 	for _, name := range e.Queues {
 		if j.queues.byName[name] != nil {
 			j.waiting[name]++

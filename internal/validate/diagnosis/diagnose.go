@@ -5,15 +5,15 @@ import (
 	"slices"
 	"time"
 
-	"spillway/internal/observe/ledger"
 	"spillway/internal/result"
+	"spillway/internal/validate/account"
 )
 
 // Audit is what the run knows about its messages after the audit.
 type Audit struct {
-	Exceptions       iter.Seq[ledger.Exception]
+	Exceptions       iter.Seq[account.Exception]
 	Bad              func(seq int64) bool // whether load.bad made the message invalid on purpose
-	Failing          ledger.Problem       // problems that exceed the profile's expect, and so fail the run
+	Failing          account.Problem      // problems that exceed the profile's expect, and so fail the run
 	MaxWithoutEffect *int64               // expect.without_effect: how many valid messages may have no effect; nil if not set
 	// Disruptions is the number of times that a fault may have closed the service's connections.
 	Disruptions int
@@ -47,14 +47,14 @@ func (r *Recorder) Diagnose(a Audit) []result.Finding {
 
 // NeverAcked counts the handled messages that the service held without an ack until it was stopped,
 // while idle for longer than any delivery had taken. It is 0 if the wire observation is incomplete.
-func (r *Recorder) NeverAcked(exceptions iter.Seq[ledger.Exception]) (n int64) {
+func (r *Recorder) NeverAcked(exceptions iter.Seq[account.Exception]) (n int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if !r.sawAllTraffic() {
 		return 0
 	}
 	for e := range exceptions {
-		if t := r.trails.At(e.Seq); e.Problems&ledger.Unacked != 0 && r.heldIdle(&t) {
+		if t := r.trails.At(e.Seq); e.Problems&account.Unacked != 0 && r.heldIdle(&t) {
 			n++
 		}
 	}
@@ -63,11 +63,11 @@ func (r *Recorder) NeverAcked(exceptions iter.Seq[ledger.Exception]) (n int64) {
 
 // TimedOut counts the handled messages that are still in a queue after the broker stopped their
 // consumer. The broker ignores a late ack, so they do not show that an ack is missing.
-func (r *Recorder) TimedOut(exceptions iter.Seq[ledger.Exception]) (n int64) {
+func (r *Recorder) TimedOut(exceptions iter.Seq[account.Exception]) (n int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for e := range exceptions {
-		if t := r.trails.At(e.Seq); e.Problems&ledger.Unacked != 0 && t.has(revoked|takenBack) && !r.heldIdle(&t) {
+		if t := r.trails.At(e.Seq); e.Problems&account.Unacked != 0 && t.has(revoked|takenBack) && !r.heldIdle(&t) {
 			n++
 		}
 	}

@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"spillway/internal/event"
-	"spillway/internal/observe/ledger"
 	"spillway/internal/observe/wiretap"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
+	"spillway/internal/validate/account"
 )
 
 // steps are the words of a script. Each is an event about message 0, on the queue "orders" or the
@@ -78,14 +78,14 @@ func play(t *testing.T, onWire bool, script string) *Recorder {
 }
 
 // audit gives messages 0, 1, ... a problem each. All problems fail the run.
-func audit(problems ...ledger.Problem) Audit {
-	var all []ledger.Exception
+func audit(problems ...account.Problem) Audit {
+	var all []account.Exception
 	for seq, p := range problems {
 		if p != 0 {
-			all = append(all, ledger.Exception{Seq: int64(seq), Problems: p, Queues: []string{"orders"}})
+			all = append(all, account.Exception{Seq: int64(seq), Problems: p, Queues: []string{"orders"}})
 		}
 	}
-	return Audit{Exceptions: slices.Values(all), Bad: func(int64) bool { return false }, Failing: ^ledger.Problem(0)}
+	return Audit{Exceptions: slices.Values(all), Bad: func(int64) bool { return false }, Failing: ^account.Problem(0)}
 }
 
 func lines(all []result.Finding) (out []string) {
@@ -97,7 +97,7 @@ func lines(all []result.Finding) (out []string) {
 
 func TestDiagnose(t *testing.T) {
 	t.Parallel()
-	const lost, stuck, twice, idle, parked = ledger.Lost, ledger.Stuck, ledger.Duplicated, ledger.WithoutEffect, ledger.Parked
+	const lost, stuck, twice, idle, parked = account.Lost, account.Stuck, account.Duplicated, account.WithoutEffect, account.Parked
 	loop := "consume deliver requeue " + strings.Repeat("redeliver requeue ", 11)
 	crashes := "consume deliver release cancel consume redeliver release cancel wait stop"
 	bad := func(a *Audit) { a.Bad = func(int64) bool { return true } }
@@ -105,7 +105,7 @@ func TestDiagnose(t *testing.T) {
 	refusals := func(n int64) func(*Audit) { return func(a *Audit) { a.MaxWithoutEffect = &n } }
 	for name, row := range map[string]struct {
 		script        string
-		problem, next ledger.Problem // of message 0, and of one that was never delivered
+		problem, next account.Problem // of message 0, and of one that was never delivered
 		change        func(*Audit)
 		outside       bool
 		want          string // the start of the only diagnosis; "" for none
@@ -121,7 +121,7 @@ func TestDiagnose(t *testing.T) {
 		"a bad message":   {script: "consume deliver ack", problem: lost, change: bad, want: "error acked-without-effect: 1 message that load.bad broke on purpose was acked"},
 		"another message": {script: "consume deliver ack", next: lost},
 		"lost by broker":  {script: "consume deliver release", problem: lost},
-		"not audited":     {script: "consume deliver ack", problem: ledger.NotAudited},
+		"not audited":     {script: "consume deliver ack", problem: account.NotAudited},
 
 		"rejected": {script: "consume deliver reject", problem: lost, want: "error rejected-without-dead-letter: 1 message was rejected"},
 		"dead letter dropped": {
@@ -138,7 +138,7 @@ func TestDiagnose(t *testing.T) {
 		"no exchange":   {script: "consume deliver publish ack channel-error", problem: lost, want: `error retry-unroutable: .*closed the channel \(no exchange\)`},
 
 		"requeue loop":            {script: loop + "stop", problem: stuck, next: stuck, want: "error requeue-loop: 1 message was requeued 12 times to orders and never acked, with 1 more waiting:"},
-		"a handled message loops": {script: loop + "stop", problem: ledger.Unacked, next: stuck, want: "error requeue-loop: .* with 1 more waiting:"},
+		"a handled message loops": {script: loop + "stop", problem: account.Unacked, next: stuck, want: "error requeue-loop: .* with 1 more waiting:"},
 		"loop to the limit":       {script: loop, problem: lost, want: "error requeue-loop: 1 message was requeued 12 times and lost"},
 		"hot loop that ended":     {script: loop + "redeliver ack", want: "warning requeue-loop: 1 message was requeued 12 times to orders without a backoff"},
 		"backlog after an outage": {script: loop + "stop", problem: stuck, change: func(a *Audit) { a.HealedAt = epoch.Add(time.Second) }, want: "warning requeue-loop"},
@@ -146,8 +146,8 @@ func TestDiagnose(t *testing.T) {
 
 		"full prefetch":      {script: "consume-1 deliver wait stop release", problem: stuck, next: stuck, want: "error prefetch-stalled: 1 message was held from orders for 5.00 s without an ack or reject, with 1 more waiting: the prefetch of 1 is full"},
 		"unsettled":          {script: "consume deliver wait stop release", problem: stuck, want: "error prefetch-stalled: .*leaves some deliveries unsettled"},
-		"applied, not acked": {script: "consume-1 deliver wait stop release", problem: ledger.Unacked, next: stuck, want: "error prefetch-stalled"},
-		"nothing waits":      {script: "consume-1 deliver wait stop release", problem: ledger.Unacked},
+		"applied, not acked": {script: "consume-1 deliver wait stop release", problem: account.Unacked, next: stuck, want: "error prefetch-stalled"},
+		"nothing waits":      {script: "consume-1 deliver wait stop release", problem: account.Unacked},
 		"slow consumer":      {script: "consume-1 deliver wait requeue redeliver wait stop release", problem: stuck, next: stuck},
 		"a delayed retry":    {script: "consume-1 deliver publish-safe confirm ack deliver wait stop release", problem: stuck},
 
@@ -164,7 +164,7 @@ func TestDiagnose(t *testing.T) {
 			script: "consume deliver wait revoke cancel ack consume redeliver ack",
 			want:   "warning consumer-timeout: 1 message was taken back to orders .* for 5.00 s; lower the prefetch",
 		},
-		"timed out and applied": {script: "consume deliver revoke cancel wait stop release", problem: ledger.Unacked, want: "warning consumer-timeout: 1 message"},
+		"timed out and applied": {script: "consume deliver revoke cancel wait stop release", problem: account.Unacked, want: "warning consumer-timeout: 1 message"},
 		"timed out and stuck":   {script: "consume deliver revoke cancel wait stop release", problem: stuck, want: "error consumer-timeout: 1 message was left"},
 		"timeouts are no crashes": {
 			script: "consume " + strings.Repeat("redeliver time-out release ", 4) + "stop", problem: stuck, change: faulted, want: "error consumer-timeout",
@@ -228,8 +228,8 @@ func TestDiagnose_outputEventIsNotRetryCopy(t *testing.T) {
 		}
 	}
 	for want, a := range map[string]Audit{
-		result.CodeAckedWithoutEffect: audit(ledger.Lost),
-		result.CodeRetryUnroutable:    audit(slices.Repeat([]ledger.Problem{ledger.Lost}, outputThreshold)...),
+		result.CodeAckedWithoutEffect: audit(account.Lost),
+		result.CodeRetryUnroutable:    audit(slices.Repeat([]account.Problem{account.Lost}, outputThreshold)...),
 	} {
 		if got := r.Diagnose(a); len(got) != 1 || got[0].Code != want {
 			t.Errorf("got %q, want %s", lines(got), want)
@@ -268,7 +268,7 @@ func TestNeverAcked(t *testing.T) {
 		"consume deliver release cancel wait stop":       0,
 		"consume deliver blind wait stop release cancel": 0,
 	} {
-		if got := play(t, true, script).NeverAcked(audit(ledger.Unacked).Exceptions); got != want {
+		if got := play(t, true, script).NeverAcked(audit(account.Unacked).Exceptions); got != want {
 			t.Errorf("%s: %d, want %d", script, got, want)
 		}
 	}
@@ -282,7 +282,7 @@ func TestTimedOut(t *testing.T) {
 		"consume deliver time-out release redeliver stop release":      {1, 0},
 		"consume deliver time-out release redeliver wait stop release": {0, 1},
 	} {
-		r, unacked := play(t, true, script), audit(ledger.Unacked).Exceptions
+		r, unacked := play(t, true, script), audit(account.Unacked).Exceptions
 		if got := [2]int64{r.TimedOut(unacked), r.NeverAcked(unacked)}; got != want {
 			t.Errorf("%s: timed out and never acked %v, want %v", script, got, want)
 		}

@@ -3,9 +3,9 @@ package diagnosis
 import (
 	"fmt"
 
-	"spillway/internal/observe/ledger"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/validate/account"
 )
 
 // Hosted is what the run knows of a service on a broker without a wire observer.
@@ -43,31 +43,31 @@ func (h *Hosted) Diagnose(a *Audit) (all []result.Finding) {
 	blockedByBad := false
 	for e := range a.Exceptions {
 		switch {
-		case e.Problems&ledger.Lost != 0:
+		case e.Problems&account.Lost != 0:
 			lost.count(a.Bad(e.Seq))
-		case e.Problems&ledger.Stuck != 0:
+		case e.Problems&account.Stuck != 0:
 			blockedByBad = blockedByBad || stuck.messages == 0 && a.Bad(e.Seq)
 			stuck.count(a.Bad(e.Seq))
 		}
-		if e.Problems&(ledger.Stuck|ledger.Unacked) != 0 {
+		if e.Problems&(account.Stuck|account.Unacked) != 0 {
 			queued++
 		}
 	}
 	texts := hostedTexts[h.Broker]
-	add := func(code string, problem ledger.Problem, what, why, fix string) {
+	add := func(code string, problem account.Problem, what, why, fix string) {
 		all = append(all, result.Finding{Severity: result.ErrorIf(a.Failing&problem != 0), Code: code, What: what, Why: why, Fix: fix})
 	}
 	if lost.messages > 0 && !h.BrokerFault {
 		what := lost.subject(true) + " lost from " + h.Queue
-		add(result.CodeAckedWithoutEffect, ledger.Lost, what, texts.removed+" before the effect, or after an error", texts.keep)
+		add(result.CodeAckedWithoutEffect, account.Lost, what, texts.removed+" before the effect, or after an error", texts.keep)
 	}
 	switch {
 	case stuck.messages > 0 && h.IdleRepeats >= MaxPoisonDeliveries*queued:
 		what := fmt.Sprintf("%s delivered about %s times each from %s and never finished", stuck.subject(true), number(1+h.IdleRepeats/queued), h.Queue)
-		add(result.CodeRequeueLoop, ledger.Stuck, what, "the service does not give up on a failing message", texts.limit)
+		add(result.CodeRequeueLoop, account.Stuck, what, "the service does not give up on a failing message", texts.limit)
 	case blockedByBad && h.Stalled && h.Broker == profile.BrokerKafka: // the first unfinished record heads its partition
 		what := stuck.subject(true) + " left in " + h.Queue
-		add(result.CodeRequeueLoop, ledger.Stuck, what, "the service does not get past an invalid record, which blocks its partition", texts.limit)
+		add(result.CodeRequeueLoop, account.Stuck, what, "the service does not get past an invalid record, which blocks its partition", texts.limit)
 	}
 	return all
 }

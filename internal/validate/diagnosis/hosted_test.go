@@ -5,26 +5,26 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/observe/ledger"
 	"spillway/internal/profile"
+	"spillway/internal/validate/account"
 )
 
 func TestHosted_diagnosesFromCounts(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
 		Hosted
-		problem ledger.Problem
+		problem account.Problem
 		want    string
 	}{
-		"lost":                     {Hosted{Broker: profile.BrokerKafka}, ledger.Lost, "acked-without-effect: the group committed past them"},
-		"lost in a broker's fault": {Hosted{Broker: profile.BrokerKafka, BrokerFault: true}, ledger.Lost, ""},
-		"retried for ever":         {Hosted{Broker: profile.BrokerSQS, IdleRepeats: 20}, ledger.Stuck, "requeue-loop: about 11 times each"},
-		"retried with a backoff":   {Hosted{Broker: profile.BrokerSQS, IdleRepeats: 19, Stalled: true}, ledger.Stuck, ""},
-		"a blocked partition":      {Hosted{Broker: profile.BrokerKafka, Stalled: true}, ledger.Stuck, "requeue-loop: blocks its partition"},
-		"a slow partition":         {Hosted{Broker: profile.BrokerKafka}, ledger.Stuck, ""},
+		"lost":                     {Hosted{Broker: profile.BrokerKafka}, account.Lost, "acked-without-effect: the group committed past them"},
+		"lost in a broker's fault": {Hosted{Broker: profile.BrokerKafka, BrokerFault: true}, account.Lost, ""},
+		"retried for ever":         {Hosted{Broker: profile.BrokerSQS, IdleRepeats: 20}, account.Stuck, "requeue-loop: about 11 times each"},
+		"retried with a backoff":   {Hosted{Broker: profile.BrokerSQS, IdleRepeats: 19, Stalled: true}, account.Stuck, ""},
+		"a blocked partition":      {Hosted{Broker: profile.BrokerKafka, Stalled: true}, account.Stuck, "requeue-loop: blocks its partition"},
+		"a slow partition":         {Hosted{Broker: profile.BrokerKafka}, account.Stuck, ""},
 	} {
 		found := row.Diagnose(&Audit{
-			Exceptions: slices.Values([]ledger.Exception{{Seq: 1, Problems: row.problem}, {Seq: 2, Problems: row.problem}}), Bad: func(seq int64) bool { return seq == 1 },
+			Exceptions: slices.Values([]account.Exception{{Seq: 1, Problems: row.problem}, {Seq: 2, Problems: row.problem}}), Bad: func(seq int64) bool { return seq == 1 },
 		})
 		code, text, _ := strings.Cut(row.want, ": ")
 		if (len(found) == 0) != (code == "") || len(found) > 0 && (found[0].Code != code || !strings.Contains(found[0].Message(), text)) {

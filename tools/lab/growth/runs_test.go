@@ -10,6 +10,7 @@ import (
 	"spillway/internal/observe/ledger"
 	"spillway/internal/observe/storm"
 	"spillway/internal/report/live"
+	"spillway/internal/validate/account"
 )
 
 // ofRuns are inputs of a run in progress.
@@ -61,8 +62,8 @@ func run(parked int64) func(*testing.T, int) func() any {
 }
 
 // truthOf returns what an audit would find for these messages.
-func truthOf(n, parked, span int64) *ledger.Truth {
-	truth := ledger.NewTruth(span)
+func truthOf(n, parked, span int64) *account.Truth {
+	truth := account.NewTruth(span)
 	for seq := int64(1); seq < n; seq++ {
 		if parked == 0 || seq%parked != 0 {
 			truth.Claimed(seq)
@@ -70,7 +71,7 @@ func truthOf(n, parked, span int64) *ledger.Truth {
 	}
 	for seq := int64(1); seq < n; seq++ {
 		if parked > 0 && seq%parked == 0 {
-			truth.Stored(seq, ledger.InParking)
+			truth.Stored(seq, account.InParking)
 		} else {
 			truth.Effects(seq, 1, 0)
 		}

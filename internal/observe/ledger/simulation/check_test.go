@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"spillway/internal/observe/ledger"
+	"spillway/internal/validate/account"
 )
 
 // checkView compares the ledger's ages and counts with the truth.
@@ -110,8 +111,8 @@ func (w *world) checkDrainStatus(v ledger.View) error {
 	return nil
 }
 
-// account holds the totals on which the world and the ledger must agree.
-type account struct {
+// totals are the counts on which the world and the ledger must agree.
+type totals struct {
 	offered, shed, confirmed, returned, nacked, unknown, unanswered int64
 	applied, refused, ignored                                       int64
 	parked, queued, expired, lost, neverSent                        int64
@@ -130,7 +131,7 @@ func (w *world) audit() error {
 	for worker := range w.workers {
 		w.kill(byte(worker), 1)
 	}
-	truth := ledger.NewTruth(int64(len(w.messages)))
+	truth := account.NewTruth(int64(len(w.messages)))
 	if w.visibility == byCount {
 		truth.Unchecked()
 	}
@@ -143,13 +144,13 @@ func (w *world) audit() error {
 			truth.Effects(int64(i), number(m.applied), number(m.refused))
 			truth.Ignored(int64(i), number(m.ignored))
 		}
-		if got := ledger.ExternalStatusOf(m.intent.had, m.intent.written && !m.intent.marked); m.applied && got == ledger.EffectMissing {
+		if got := account.ExternalStatusOf(m.intent.had, m.intent.written && !m.intent.marked); m.applied && got == account.EffectMissing {
 			return fmt.Errorf("the effect of message %d is missing, and its row is %+v", i, m.intent)
 		}
 	}
 	w.ledger.Expired(w.now, truth.Expirable)
 	a := w.ledger.Account(truth)
-	got := account{
+	got := totals{
 		a.Offered, a.Shed, a.Confirmed, a.Returned, a.Nacked, a.Unknown, a.NoOutcome,
 		a.Applied, a.Refused, a.Ignored, a.Parked, a.Queued, a.Expired, a.Lost + a.Settled, a.NeverSent,
 	}
@@ -173,16 +174,16 @@ func (w *world) audit() error {
 }
 
 // readQueues records every readable copy in truth, and returns their number.
-func (w *world) readQueues(truth *ledger.Truth) (n int) {
+func (w *world) readQueues(truth *account.Truth) (n int) {
 	for i := range w.copies {
 		c := &w.copies[i]
 		switch c.where {
 		case work:
-			truth.Stored(int64(c.seq), ledger.InWork)
+			truth.Stored(int64(c.seq), account.InWork)
 		case tier:
-			truth.Stored(int64(c.seq), ledger.InTier)
+			truth.Stored(int64(c.seq), account.InTier)
 		case inParking:
-			truth.Stored(int64(c.seq), ledger.InParking)
+			truth.Stored(int64(c.seq), account.InParking)
 		default:
 			continue
 		}
@@ -193,7 +194,7 @@ func (w *world) readQueues(truth *ledger.Truth) (n int) {
 
 // truth returns the correct account. hidden counts unreadable copies of messages that are also
 // found elsewhere. tangled is set if a message that expired in the parking queue had another copy.
-func (w *world) truth() (a account, hidden int, tangled bool) {
+func (w *world) truth() (a totals, hidden int, tangled bool) {
 	for i := range w.messages {
 		m := &w.messages[i]
 		a.offered++

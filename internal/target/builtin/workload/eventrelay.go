@@ -10,12 +10,12 @@ import (
 	"spillway/internal/broker"
 	"spillway/internal/envelope"
 	"spillway/internal/event"
-	"spillway/internal/observe/ledger"
 	"spillway/internal/postgres"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/run/lifecycle"
 	"spillway/internal/validate"
+	"spillway/internal/validate/account"
 	"spillway/loadgen/outbox"
 	"spillway/workers/inbox"
 )
@@ -32,7 +32,7 @@ type EventRelay struct {
 	relays  *outbox.Relays
 	working lifecycle.Background
 
-	found     ledger.Events  // events that the audit found
+	found     account.Events // events that the audit found
 	result    *result.Events // nil until the rows were read
 	queueRead bool           // the audit has also read the event queue
 }
@@ -101,7 +101,7 @@ func (r *EventRelay) Finish(ctx context.Context) {
 
 // Audit implements part.Part. It reads the refusals and their outbox rows, and runs before the
 // queues are read.
-func (r *EventRelay) Audit(ctx context.Context, _ *ledger.Truth) error {
+func (r *EventRelay) Audit(ctx context.Context, _ *account.Truth) error {
 	db := r.cfg.DB
 	refused, err := db.Refused(ctx)
 	r.found.Refused(refused)
@@ -130,9 +130,9 @@ func (r *EventRelay) recordRow(row postgres.RefusalRow) error {
 
 // Stored records an event that the audit found in the event queue. An event with an invalid id
 // counts as one that matches no outbox row.
-func (r *EventRelay) Stored(run, messageID string, truth *ledger.Truth) {
+func (r *EventRelay) Stored(run, messageID string, truth *account.Truth) {
 	if run != r.cfg.Run {
-		truth.Stored(envelope.NoSeq, ledger.InWork) // counts as another run's message, whichever queue is named
+		truth.Stored(envelope.NoSeq, account.InWork) // counts as another run's message, whichever queue is named
 		return
 	}
 	var id pgtype.UUID
@@ -149,13 +149,11 @@ func (r *EventRelay) Report(_ *lifecycle.Outcome, res *result.Result, f *validat
 	if r.result == nil || !r.queueRead {
 		return
 	}
-	account, out := r.found.Account(), r.result
-	out.Refused, out.Rows, out.Unsent, out.Distinct, out.Duplicates = account.Refused, account.Rows, account.Unsent, account.Distinct, account.Duplicates
+	events, out := r.found.Account(), r.result
+	out.Refused, out.Rows, out.Unsent, out.Distinct, out.Duplicates = events.Refused, events.Rows, events.Unsent, events.Distinct, events.Duplicates
 	res.Inbox.Events = out
-	if err := account.Check(); err != nil {
-		f.Broken(result.CodeEventsMismatch, "%v", err)
-	}
-	lifecycle.ReportSkippedRows(out.Relay, f)
+	f.RefusalEvents(&events)
+	f.Relay(out.Relay)
 }
 
 // Close implements part.Part.

@@ -7,13 +7,13 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/envelope"
-	"spillway/internal/observe/ledger"
 	"spillway/internal/postgres"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/run/lifecycle"
 	"spillway/internal/sys/sparse"
 	"spillway/internal/validate"
+	"spillway/internal/validate/account"
 	"spillway/workers/effect"
 )
 
@@ -150,7 +150,7 @@ func (ec *ExternalCalls) Effect(e postgres.EffectRow) {
 }
 
 // Audit implements part.Part. It reads the effects that are still pending in the relay.
-func (ec *ExternalCalls) Audit(ctx context.Context, truth *ledger.Truth) error {
+func (ec *ExternalCalls) Audit(ctx context.Context, truth *account.Truth) error {
 	if ec.relay == nil {
 		return nil
 	}
@@ -162,7 +162,7 @@ func (ec *ExternalCalls) Audit(ctx context.Context, truth *ledger.Truth) error {
 }
 
 // Report implements part.Part. It compares the simulated service's record with the applied
-// messages, under the same limits that the profile sets for database effects.
+// messages.
 func (ec *ExternalCalls) Report(_ *lifecycle.Outcome, res *result.Result, f *validate.Findings) {
 	e, allowed := &ec.cfg.Profile.Effect, &ec.cfg.Profile.Expect
 	res.Effect = &result.Effect{Kind: e.Kind}
@@ -175,15 +175,8 @@ func (ec *ExternalCalls) Report(_ *lifecycle.Outcome, res *result.Result, f *val
 		}
 		return
 	}
-	s := ec.compare()
-	res.Effect.Service = s
-	if s.Duplicates > allowed.DuplicateEffects {
-		f.Broken(result.CodeRemoteDuplicates, "the service had %d duplicate effects, allowed %d: repeated calls "+
-			"were not deduplicated by an idempotency key", s.Duplicates, allowed.DuplicateEffects)
-	}
-	if s.Missing > allowed.MissingEffects {
-		f.Broken(result.CodeRemoteMissing, "%d messages were applied without their effect at the service, allowed %d", s.Missing, allowed.MissingEffects)
-	}
+	res.Effect.Service = ec.compare()
+	f.RemoteEffects(res.Effect.Service, allowed)
 }
 
 func (ec *ExternalCalls) reportCommand(out *result.Effect, f *validate.Findings) {
@@ -238,10 +231,10 @@ func (ec *ExternalCalls) compare() *result.Service {
 		if m&wasApplied == 0 {
 			continue
 		}
-		switch ledger.ExternalStatusOf(m&wasPerformed != 0, m&isPending != 0) {
-		case ledger.EffectPending:
+		switch account.ExternalStatusOf(m&wasPerformed != 0, m&isPending != 0) {
+		case account.EffectPending:
 			out.Pending++
-		case ledger.EffectMissing:
+		case account.EffectMissing:
 			out.Missing++
 		default:
 		}

@@ -6,12 +6,12 @@ import (
 	"time"
 
 	"spillway/internal/event"
-	"spillway/internal/observe/ledger"
 	"spillway/internal/postgres"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/run/lifecycle"
 	"spillway/internal/validate"
+	"spillway/internal/validate/account"
 )
 
 // Order is the part that checks whether the events of each customer order were applied in sequence,
@@ -25,7 +25,7 @@ type Order struct {
 	policy   string
 	limit    *int64 // expect.order_violations; if nil, the policy decides what is allowed
 	breaches Breaches
-	found    ledger.Order // order violations that the audit found
+	found    account.Order // order violations that the audit found
 
 	mu          sync.Mutex              // guards all below
 	waitStarts  map[int64]time.Duration // when each deferred event began to wait, by sequence number
@@ -116,33 +116,19 @@ func (o *Order) Effect(e postgres.EffectRow) {
 }
 
 // Audit implements part.Part. It counts the state changes that went backwards or skipped a version.
-func (o *Order) Audit(ctx context.Context, _ *ledger.Truth) error {
+func (o *Order) Audit(ctx context.Context, _ *account.Truth) error {
 	return o.breaches(ctx, func(b postgres.OrderBreach) error {
 		o.found.Changed(b.Seq, b.Backwards())
 		return nil
 	})
 }
 
-// Report implements part.Part. It checks the violations against what order.policy guarantees. With
-// the policy none, they cause only a warning, unless the profile sets a limit.
+// Report implements part.Part.
 func (o *Order) Report(_ *lifecycle.Outcome, res *result.Result, f *validate.Findings) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	out := o.cost
 	out.Policy, out.WentBack, out.Skipped, out.Overtaken = o.policy, o.found.Backwards, o.found.Skipped, o.found.Overtaken
 	res.Order, res.Messages.OrderViolations = &out, new(o.found.Violations())
-	limit := int64(0)
-	switch {
-	case o.limit != nil:
-		limit = *o.limit
-	case o.policy == profile.OrderNone:
-		if n := o.found.Backwards; n > 0 {
-			f.Warn(result.CodeOrder, "an order returned to an earlier state %d times", n).
-				WithDetail("order.policy none does not prevent that")
-		}
-		return
-	}
-	if err := o.found.Check(limit); err != nil {
-		f.Broken(result.CodeOrderViolations, "%v", err)
-	}
+	f.Order(&o.found, o.policy, o.limit)
 }

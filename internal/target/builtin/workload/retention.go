@@ -7,12 +7,12 @@ import (
 	"context"
 	"sync"
 
-	"spillway/internal/observe/ledger"
 	"spillway/internal/postgres"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/run/lifecycle"
 	"spillway/internal/validate"
+	"spillway/internal/validate/account"
 	"spillway/workers/inbox"
 )
 
@@ -63,7 +63,7 @@ func (r *Retention) Start(hardStopCtx context.Context) error {
 func (r *Retention) Finish(context.Context) { r.purge.Stop() }
 
 // Audit implements part.Part. It adds the purged claims to truth.
-func (r *Retention) Audit(_ context.Context, truth *ledger.Truth) error {
+func (r *Retention) Audit(_ context.Context, truth *account.Truth) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.purged.each(truth.Claimed)

@@ -1,13 +1,10 @@
-package ledger
+package account
 
 import (
-	"errors"
 	"fmt"
-)
 
-// ErrEvents is returned when the refused messages, their outbox rows and the distinct refusal
-// events at the broker do not match.
-var ErrEvents = errors.New("refused messages, their outbox rows and their events at the broker do not match")
+	"spillway/internal/result"
+)
 
 // Events collects, by id, the refusal events that the audit finds on the servers. A worker that
 // refuses a message writes such an event to its outbox, and a relay publishes it; they are
@@ -94,15 +91,18 @@ func (e *Events) Account() EventsAccount {
 }
 
 // Check returns nil if every refused message has its event in the outbox and at the broker, and
-// there are no other events. Otherwise it returns an error that wraps ErrEvents and lists the
+// there are no other events. Otherwise it returns a finding that lists the
 // counts. An unpublished row also fails the check: its event is not lost, but no subscriber has
 // received the refusal.
-func (a *EventsAccount) Check() error {
+func (a *EventsAccount) Check() []result.Finding {
 	equal := a.Refused == a.Rows && a.Rows == a.Distinct
 	if equal && a.RefusedWithoutRow+a.RowsWithoutRefusal+a.SentWithoutEvent+a.EventsWithoutRow == 0 {
 		return nil
 	}
-	return fmt.Errorf("%w: %d refused, %d rows, %d distinct events; %d refused without a row, %d rows of messages not refused, "+
-		"%d rows marked sent without an event, %d rows unsent, %d events without a row", ErrEvents, a.Refused, a.Rows, a.Distinct,
-		a.RefusedWithoutRow, a.RowsWithoutRefusal, a.SentWithoutEvent, a.Unsent, a.EventsWithoutRow)
+	return []result.Finding{{
+		Severity: result.Error, Code: result.CodeEventsMismatch,
+		What: fmt.Sprintf("refused messages, their outbox rows and their events at the broker do not match: %d refused, %d rows, %d distinct events", a.Refused, a.Rows, a.Distinct),
+		Fix: fmt.Sprintf("%d refused without a row, %d rows of messages not refused, %d rows marked sent without an event, %d rows unsent, %d events without a row",
+			a.RefusedWithoutRow, a.RowsWithoutRefusal, a.SentWithoutEvent, a.Unsent, a.EventsWithoutRow),
+	}}
 }

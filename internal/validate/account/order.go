@@ -1,6 +1,10 @@
-package ledger
+package account
 
-import "fmt"
+import (
+	"fmt"
+
+	"spillway/internal/result"
+)
 
 // Order counts the messages that the audit found applied out of sequence. Each message carries a
 // version of the entity that it changes, and the versions should be applied in ascending order.
@@ -49,13 +53,13 @@ func (o *Order) Violations() int64 {
 	return n
 }
 
-// Check returns an error if there are more violations than allowed. It wraps ErrOrder and lists
-// sample sequence numbers.
-func (o *Order) Check(allowed int64) error {
+// Check returns a finding if there are more violations than allowed.
+func (o *Order) Check(allowed int64) []result.Finding {
 	n := o.Violations()
 	if n <= allowed {
 		return nil
 	}
-	return fmt.Errorf("%w: %d (%d went back, %d skipped versions, %d overtaken in their shard), allowed %d; x-seq %v",
-		ErrOrder, n, o.Backwards, o.Skipped, o.Overtaken, allowed, o.samples)
+	what := fmt.Sprintf("events were applied to their order out of sequence: order violations: %d (%d went back, %d skipped versions, %d overtaken in their shard), allowed %d",
+		n, o.Backwards, o.Skipped, o.Overtaken, allowed)
+	return []result.Finding{violation(result.CodeOrderViolations, what, o.samples)}
 }

@@ -1,4 +1,4 @@
-package ledger
+package account
 
 // This file has what a comparison of a service's writes with those of a calm run adds to a Truth, and a
 // count of its effects elsewhere.
@@ -33,3 +33,6 @@ func (t *Truth) Held(seq int64) bool { return t.marks.At(seq)&(markParked|markWo
 
 // HadEffect withdraws NoEffect, since the message had an effect elsewhere.
 func (t *Truth) HadEffect(seq int64) { t.marks.Set(seq, t.marks.At(seq)&^markNoEffect) }
+
+// Flag records the problems that the account of requests has found with one.
+func (t *Truth) Flag(seq int64, p Problem) { t.ofRequests.Set(seq, p) }

@@ -1,4 +1,4 @@
-package ledger
+package account
 
 import (
 	"maps"
@@ -69,19 +69,4 @@ func (t *Truth) HandledCount() (n int64) {
 		}
 	}
 	return n
-}
-
-// Unresolved reports whether a message was offered, and no event has reported it as handled or parked.
-func (l *Ledger) Unresolved(seq int64) bool {
-	s := l.stateOf(seq)
-	return s&stateOffered != 0 && s.reportedResult() != reportedDone && s.reportedResult() != reportedParked
-}
-
-// stateOf returns the state of any sequence number, or 0 if it had no event.
-func (l *Ledger) stateOf(seq int64) state {
-	pages := l.table()
-	if seq < 0 || seq>>pageBits >= int64(len(pages)) {
-		return 0
-	}
-	return pages[seq>>pageBits].state(int(seq & (pageSize - 1)))
 }

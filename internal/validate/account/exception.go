@@ -1,4 +1,4 @@
-package ledger
+package account
 
 import (
 	"iter"
@@ -51,7 +51,7 @@ type Exception struct {
 // Exceptions returns the messages with a problem, in sequence order. The account must be the one
 // built from t. If it knows how many absent messages are lost, but not which, they are all
 // NotAudited.
-func (l *Ledger) Exceptions(t *Truth, a Account) iter.Seq[Exception] {
+func (l Log) Exceptions(t *Truth, a Account) iter.Seq[Exception] {
 	names := slices.Sorted(maps.Keys(t.queues))
 	return func(yield func(Exception) bool) {
 		for seq := range t.span {
@@ -71,17 +71,17 @@ func (l *Ledger) Exceptions(t *Truth, a Account) iter.Seq[Exception] {
 	}
 }
 
-func (l *Ledger) problems(seq int64, t *Truth, a *Account) Problem {
+func (l Log) problems(seq int64, t *Truth, a *Account) Problem {
 	m := t.marks.At(seq)
 	p := m.problems() | t.ofRequests.At(seq)
 	if t.databaseUnread { // without the database, it is unknown whether an effect is missing
 		p &^= WithoutEffect
 	}
-	if p == 0 && m&markHandled != 0 { // fast path: avoids locking the page
+	if p == 0 && m&markHandled != 0 { // fast path: the log need not be read
 		return 0
 	}
-	switch s := l.stateOf(seq); {
-	case s&stateOffered == 0:
+	switch s := l.Entry(seq); {
+	case !s.Offered:
 		return 0
 	case s.absent(m):
 		return p | a.absence(s, t)
@@ -114,18 +114,18 @@ func (m mark) problems() (p Problem) {
 }
 
 // absent reports whether a confirmed message was not found and has not expired.
-func (s state) absent(m mark) bool {
-	expired := m&markExpirable != 0 && s.reportedResult() == reportedParked
-	return s.outcome() == broker.Confirmed && m&(markHandled|markParked|markWork|markTier) == 0 && !expired
+func (s Entry) absent(m mark) bool {
+	expired := m&markExpirable != 0 && s.Parked
+	return s.Outcome == broker.Confirmed && m&(markHandled|markParked|markWork|markTier) == 0 && !expired
 }
 
 // absence returns how the account classified an absent message.
-func (a *Account) absence(s state, t *Truth) Problem {
+func (a *Account) absence(s Entry, t *Truth) Problem {
 	queued := a.Unreadable + a.UnreadQueued
 	switch {
 	case a.Settled > 0:
 		return 0
-	case a.NotAudited+queued+a.UnreadParked == 0, len(a.LostSamples) > 0 && t.unreadable > 0 && !s.waits():
+	case a.NotAudited+queued+a.UnreadParked == 0, len(a.LostSamples) > 0 && t.unreadable > 0 && !s.Waiting:
 		return Lost
 	case a.Lost+a.NotAudited+a.UnreadParked == 0:
 		return Stuck

@@ -1,4 +1,4 @@
-package ledger
+package account
 
 import "spillway/internal/sys/sparse"
 
@@ -182,7 +182,7 @@ func (t *Truth) TookEffect(seq int64) bool {
 }
 
 // Settled reports whether a message left the queues in a run that does not check effects. It is
-// valid after Ledger.Account.
+// valid after Log.Account.
 func (t *Truth) Settled(seq int64) bool {
 	return t.unchecked && t.marks.At(seq)&markConfirmed != 0 && !t.Found(seq)
 }

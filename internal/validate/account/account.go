@@ -1,4 +1,4 @@
-package ledger
+package account
 
 import (
 	"fmt"
@@ -51,26 +51,20 @@ type Account struct {
 	LostSamples, DuplicateSamples, MissingSamples []int64
 }
 
-// Account joins the producer's outcomes with what the audit found on the servers. Call it after the
-// last event.
-func (l *Ledger) Account(t *Truth) Account {
-	c := l.Counts()
+// Account joins the producer's outcomes with what the audit found on the servers.
+func (l Log) Account(t *Truth) Account {
 	a := Account{
-		Offered: c.Offered, Publishes: c.Publishes, Republished: c.Republished,
+		Offered: l.Offered, Publishes: l.Publishes, Republished: l.Republished,
 		DuplicateEffects: max(t.duplicateEffects, t.unattributedRepeats), Foreign: t.foreign, Unaudited: t.unaudited, Queues: t.queueCounts(), Hidden: t.unreadable,
 	}
-	pages := l.table()
 	var waiting absentWaiting
 	for seq := range t.span {
-		s, m := state(0), t.marks.At(seq)
-		if i := int(seq >> pageBits); i < len(pages) {
-			s = pages[i].state(int(seq & (pageSize - 1)))
-		}
-		if s&stateOffered == 0 { // the audit found a sequence number that was never offered
+		s, m := l.Entry(seq), t.marks.At(seq)
+		if !s.Offered { // the audit found a sequence number that was never offered
 			a.Foreign += int64(bits.OnesCount16(uint16(m &^ markEffectRows)))
 			continue
 		}
-		if t.unchecked && s.outcome() == broker.Confirmed {
+		if t.unchecked && s.Outcome == broker.Confirmed {
 			t.add(seq, markConfirmed)
 		}
 		a.countOutcome(s, m)
@@ -170,15 +164,15 @@ func (a *Account) withdrawAbsences(t *Truth) {
 	}
 }
 
-func (a *Account) countOutcome(s state, m mark) {
-	if s&stateShed != 0 {
+func (a *Account) countOutcome(s Entry, m mark) {
+	if s.Shed {
 		a.Shed++
 		return
 	}
-	if s.outcome() == 0 && m&markUnsent != 0 {
+	if s.Outcome == 0 && m&markUnsent != 0 {
 		a.OutboxPending++
 	}
-	*a.outcomeCount(s.outcome())++
+	*a.outcomeCount(s.Outcome)++
 }
 
 func (a *Account) outcomeCount(o broker.Outcome) *int64 {
@@ -199,7 +193,7 @@ func (a *Account) outcomeCount(o broker.Outcome) *int64 {
 // classify counts a message under its final state, by precedence: applied | refused | ignored >
 // parked > queued > expired > lost. Only a confirmed id can be lost; the broker never took
 // responsibility for the others. A redriven message can no longer expire in the parking queue.
-func (a *Account) classify(seq int64, s state, m mark, t *Truth, waiting *absentWaiting) {
+func (a *Account) classify(seq int64, s Entry, m mark, t *Truth, waiting *absentWaiting) {
 	switch {
 	case m&markApplied != 0:
 		a.Applied++
@@ -211,13 +205,13 @@ func (a *Account) classify(seq int64, s state, m mark, t *Truth, waiting *absent
 		a.Parked++
 	case m&(markWork|markTier) != 0:
 		a.Queued++
-	case m&markExpirable != 0 && s.reportedResult() == reportedParked:
+	case m&markExpirable != 0 && s.Parked:
 		a.Expired++
-	case s.outcome() == broker.Confirmed:
+	case s.Outcome == broker.Confirmed:
 		a.countLost(seq, s, waiting)
 	default:
 		a.NeverSent++
-		if s.waits() {
+		if s.Waiting {
 			waiting.unconfirmed++
 		}
 	}
@@ -225,9 +219,9 @@ func (a *Account) classify(seq int64, s state, m mark, t *Truth, waiting *absent
 	a.checkOrderEvent(s, m, t)
 }
 
-func (a *Account) countLost(seq int64, s state, waiting *absentWaiting) {
+func (a *Account) countLost(seq int64, s Entry, waiting *absentWaiting) {
 	a.Lost++
-	if s.waits() {
+	if s.Waiting {
 		waiting.confirmed++
 		waiting.samples = appendSample(waiting.samples, seq)
 		return
@@ -237,8 +231,8 @@ func (a *Account) countLost(seq int64, s state, waiting *absentWaiting) {
 
 // checkOrderEvent counts orders without an event, and events without an order. An event pending in
 // the outbox is not missing: a relay will publish it.
-func (a *Account) checkOrderEvent(s state, m mark, t *Truth) {
-	confirmed := s.outcome() == broker.Confirmed
+func (a *Account) checkOrderEvent(s Entry, m mark, t *Truth) {
+	confirmed := s.Outcome == broker.Confirmed
 	switch {
 	case m&markOrdered != 0:
 		a.Orders++

@@ -1,4 +1,4 @@
-package run
+package validate
 
 import (
 	"fmt"
@@ -8,18 +8,11 @@ import (
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
-	"spillway/internal/validate"
 )
-
-func profileWith(t *testing.T, keys string) *profile.Profile {
-	t.Helper()
-	return must.Get(profile.Parse(profile.Source{Data: []byte("name: a\n" + keys)}, nil))(t)
-}
-
-const plainLoad = "load: {rate: 10, duration: 10s}\n"
 
 func TestUnexplainedParked(t *testing.T) {
 	t.Parallel()
+	const plainLoad = "load: {rate: 10, duration: 10s}\n"
 	for name, row := range map[string]struct {
 		keys          string
 		invalid, shed int64
@@ -38,9 +31,9 @@ func TestUnexplainedParked(t *testing.T) {
 		"a gap by shed messages": {keys: plainLoad, shed: 1, want: 8},
 	} {
 		m := &result.Messages{Offered: 100, Confirmed: 100 - row.shed, Parked: 9, Expired: 1, ParkedByReason: map[string]int64{"unknown-schema": 3, "version-missing": 2}}
-		p := profileWith(t, row.keys)
-		countValidParked(p, m, row.invalid)
-		c := validate.CheckRun(&result.Result{Messages: *m}, p).Named(result.CheckParking)
+		p := must.Get(profile.Parse(profile.Source{Data: []byte("name: a\n" + row.keys)}, nil))(t)
+		CountValidParked(p, m, row.invalid)
+		c := CheckRun(&result.Result{Messages: *m}, p).Named(result.CheckParking)
 		if failed := c.Status == result.CheckFail; failed != (row.want > 0) || failed && !strings.HasPrefix(c.Evidence, fmt.Sprint(row.want, " valid")) {
 			t.Errorf("%s: %+v, want %d unexplained", name, c, row.want)
 		}

@@ -1,0 +1,77 @@
+package validate
+
+import (
+	"time"
+
+	"spillway/internal/profile"
+	"spillway/internal/result"
+	"spillway/internal/validate/account"
+)
+
+// stillFinishing is how recently a service must have finished a message to count as working on
+// those that it has stored for later.
+const stillFinishing = time.Second
+
+// DoubtUnfinished records that the missing messages need not be lost, if a user's service was still at work
+// when the drain ended. d may be nil.
+func DoubtUnfinished(d *result.Drain, truth *account.Truth) {
+	if d != nil && !d.Completed && d.IdleSeconds < stillFinishing.Seconds() {
+		truth.Inconclusive("the service was still applying messages when the drain ended, so it may yet apply the missing ones; raise drain.timeout")
+	}
+}
+
+// SetupIsSuspect reports whether no confirmed message took effect, although nothing was broken on purpose.
+// Such a run says nothing about the service.
+func SetupIsSuspect(p *profile.Profile, confirmed int64, truth *account.Truth) bool {
+	invalid := 0.0
+	for _, bad := range p.Load.Bad {
+		invalid += bad.Share
+	}
+	return confirmed > 0 && truth.HandledCount() == 0 && len(p.Faults) == 0 && invalid < 1
+}
+
+// Acks is the evidence about the applied messages that the broker requeued when the run stopped a service.
+type Acks struct {
+	Account  *account.Account
+	Drain    *result.Drain
+	HeldIdle *int64 // those that the proxy saw the idle service holding; nil without a proxy
+	TimedOut int64  // those whose consumer the broker had stopped
+}
+
+// Count sets m.Unacked and m.NeverAcked, as far as they are known.
+func (e Acks) Count(p *profile.Profile, m *result.Messages) {
+	a := e.Account
+	mayBeHidden := a.Unacked == 0 && a.Hidden > a.Unreadable
+	if len(a.Unaudited) > 0 || mayBeHidden {
+		return
+	}
+	m.Unacked = &a.Unacked
+	never := neverAcked(p, a.Unacked-e.TimedOut, m.Applied, e.Drain, e.HeldIdle)
+	if e.TimedOut == 0 || result.OrZero(never) > 0 { // a service that never acks runs into the timeout too, so that is no pass
+		m.NeverAcked = never
+	}
+}
+
+// neverAcked returns how many of the applied messages that are back in the work queue the service
+// failed to ack, or nil if that is unknown.
+//
+// After a drain timeout, a fault or a replay, they may be duplicates that the service had not reached
+// yet. The proof is then heldIdle, the number that the proxy saw the idle service holding, which is nil
+// without a proxy; or that all of them are back; or that the service stopped making progress.
+func neverAcked(p *profile.Profile, back, applied int64, d *result.Drain, heldIdle *int64) *int64 {
+	faults := len(p.Faults) > 0
+	switch {
+	case back == 0:
+		return &back
+	case d == nil, faults && d.TooShort(): // a process that was killed may still hold them
+		return nil
+	case d.Completed && !faults && p.Publish.Replay.Share == 0, back >= applied:
+		return &back
+	case heldIdle != nil:
+		return heldIdle
+	case !d.Completed && d.Waiting == 0 && d.IdleSeconds >= result.StallTime.Seconds():
+		return &back
+	default:
+		return nil
+	}
+}

@@ -1,0 +1,49 @@
+package validate
+
+import (
+	"strings"
+	"testing"
+
+	"spillway/internal/profile"
+	"spillway/internal/result"
+	"spillway/internal/testutil/must"
+	"spillway/internal/validate/account"
+)
+
+func TestNeverAcked(t *testing.T) {
+	t.Parallel()
+	const replay, outage = "publish: {replay: {share: 0.5, after: 1s}}", "faults: [{kind: postgres.stop, from: 1s, for: 1s}]"
+	drained, busy, idle := &result.Drain{Completed: true}, &result.Drain{Waiting: 9}, &result.Drain{IdleSeconds: 30}
+	cut := &result.Drain{IdleSeconds: 30, Timer: "the ack wait", NeededSeconds: new(47.0)}
+	for name, row := range map[string]struct {
+		keys    string
+		unacked int64
+		drain   *result.Drain
+		held    *int64 // nil without the wire observer
+		want    result.CheckStatus
+		count   string
+	}{
+		"all acked":                        {unacked: 0, drain: drained, want: result.CheckPass},
+		"one is not":                       {unacked: 1, drain: drained, want: result.CheckFail, count: "1"},
+		"a duplicate in a backlog":         {unacked: 1, drain: busy, held: new(int64(0)), want: result.CheckPass},
+		"the same from outside":            {unacked: 1, drain: busy, want: result.CheckUnknown},
+		"a consumer stalled":               {unacked: 16, drain: busy, want: result.CheckFail, count: "16"},
+		"a replay in the prefetch":         {keys: replay, unacked: 5, drain: drained, held: new(int64(0)), want: result.CheckPass},
+		"a redelivery after a fault":       {keys: outage, unacked: 5, drain: drained, held: new(int64(0)), want: result.CheckPass},
+		"held after a fault":               {keys: outage, unacked: 5, drain: drained, held: new(int64(3)), want: result.CheckFail, count: "3"},
+		"none is acked in a replay":        {keys: replay, unacked: 16, drain: drained, want: result.CheckFail, count: "16"},
+		"duplicates are never acked":       {keys: replay, unacked: 5, drain: idle, want: result.CheckFail, count: "5"},
+		"a dead process still holds them":  {keys: outage, unacked: 16, drain: cut, want: result.CheckUnknown},
+		"no process died, so no one holds": {unacked: 16, drain: cut, want: result.CheckFail, count: "16"},
+		"expect.queued allows it":          {keys: "expect: {queued: 5}", unacked: 5, drain: drained, want: result.CheckNotApplicable},
+		"expect.queued is not tested":      {keys: "expect: {queued: any}", unacked: 16, drain: drained, want: result.CheckNotApplicable},
+	} {
+		p := *must.Get(profile.Parse(profile.Source{Data: []byte("name: a\nload: {rate: 10, duration: 10s}\n" + row.keys)}, nil))(t)
+		p.Service = profile.UserService{Queue: "work", Command: []string{"service"}}
+		res := &result.Result{Drain: row.drain, Messages: result.Messages{Applied: 16}}
+		Acks{Account: &account.Account{Unacked: row.unacked}, Drain: row.drain, HeldIdle: row.held}.Count(&p, &res.Messages)
+		if c := CheckRun(res, &p).Named(result.CheckAcks); c.Status != row.want || row.count != "" && !strings.HasPrefix(c.Evidence, row.count+" applied") {
+			t.Errorf("%s: %+v, want %s %s", name, c, row.want, row.count)
+		}
+	}
+}

@@ -19,6 +19,7 @@ import (
 	"spillway/internal/input/textfile"
 	"spillway/internal/profile"
 	"spillway/internal/report"
+	"spillway/internal/report/terminal"
 	"spillway/internal/result"
 )
 
@@ -31,6 +32,11 @@ type answerText struct {
 	full   func(w io.Writer) error         // without links
 	next   []series.Next
 	page   string // path of report.html, beside answer.json; "" if the answer was not saved
+}
+
+// bind returns a function that renders one value.
+func bind[T any](render func(io.Writer, T) error, value T) func(io.Writer) error {
+	return func(w io.Writer) error { return render(w, value) }
 }
 
 // finishAnswer saves an answer in dir, unless that is "", and prints it.
@@ -107,11 +113,11 @@ func savedText(answer *report.Answer) (t answerText, err error) {
 	case "gate":
 		var g gate.Answer
 		err = textfile.JSON(answer.JSON, &g)
-		t = answerText{full: g.Text, next: []series.Next{{Why: g.NextWhy, Command: g.Next}}}
+		t = answerText{full: bind(terminal.Gate, &g), next: []series.Next{{Why: g.NextWhy, Command: g.Next}}}
 	case "compare":
 		var c compare.Answer
 		err = textfile.JSON(answer.JSON, &c)
-		t = answerText{full: c.Text, next: []series.Next{{Why: c.NextWhy, Command: c.Next}}}
+		t = answerText{full: bind(terminal.Comparisons, &c), next: []series.Next{{Why: c.NextWhy, Command: c.Next}}}
 	case "plan":
 		var p plan.Plan
 		err = textfile.JSON(answer.JSON, &p)
@@ -125,9 +131,11 @@ func savedText(answer *report.Answer) (t answerText, err error) {
 		var rates search.RateReport
 		var outages search.OutageReport
 		err = errors.Join(textfile.JSON(answer.JSON, &rates), textfile.JSON(answer.JSON, &outages))
-		if t = (answerText{full: rates.Text, next: rates.Summary.Next}); rates.For == search.ForOutages {
-			t.full = outages.Text
+		found := search.Report(rates)
+		if rates.For == search.ForOutages {
+			found = outages
 		}
+		t = answerText{full: bind(terminal.Search, found), next: rates.Summary.Next}
 	default:
 		err = fmt.Errorf("unknown command %q", answer.Command)
 	}

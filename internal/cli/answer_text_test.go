@@ -21,6 +21,7 @@ import (
 	"spillway/internal/analysis/sweep"
 	"spillway/internal/input/secret"
 	"spillway/internal/profile"
+	"spillway/internal/report/terminal"
 	"spillway/internal/result"
 	"spillway/internal/result/resulttest"
 	"spillway/internal/testutil/must"
@@ -70,7 +71,7 @@ func worstGates(t *testing.T) map[string]answerText {
 		g := gate.Gate{Policy: gate.Default(), Metrics: must.Get(compare.Parse(paths))(t)}
 		r := must.Get(g.Judge(compare.Side{Runs: troubledRuns(10, 40, 1)}, compare.Side{Runs: runs}, true))(t)
 		r.Caveat = longText
-		texts[name] = answerText{screen: r.Screen}
+		texts[name] = answerText{screen: func(columns int) result.Screen { return terminal.GateScreen(r, columns) }}
 	}
 	return texts
 }
@@ -98,7 +99,7 @@ func worstSearch(t *testing.T, loads int) answerText {
 	if err := s.Go(t.Context()); !s.TooBusy() {
 		t.Fatalf("the search ended with %v", err)
 	}
-	return answerText{screen: s.Screen}
+	return answerText{screen: func(columns int) result.Screen { return terminal.SearchScreen(s, columns) }}
 }
 
 // sweepOf runs a sweep over axes of two values each. change modifies the runs of a cell.
@@ -195,7 +196,7 @@ func TestBusyMachine_answerHasCauseAndRemedy(t *testing.T) {
 		}
 	}
 	answers["markdown"] = strings.ReplaceAll(string(must.Get(os.ReadFile(markdown))(t)), `\`, "")
-	answers["sweep"] = sweepOf(t, 1, "2", func(_ int, r *result.Result) { steal(r) }).Screen(0).Text(0)
+	answers["sweep"] = terminal.SweepScreen(sweepOf(t, 1, "2", func(_ int, r *result.Result) { steal(r) }), 0).Text(0)
 	answers["search"], answers["plan --verify"] = worstSearch(t, 1).screen(0).Text(0), worstPlan().screen(0).Text(0)
 	for name, answer := range answers {
 		words := strings.Join(strings.Fields(answer), " ")

@@ -13,6 +13,7 @@ import (
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/series"
 	"spillway/internal/profile"
+	"spillway/internal/report/terminal"
 	"spillway/internal/result"
 )
 
@@ -132,7 +133,7 @@ func (a *app) printComparisons(ctx context.Context, comparisons []*compare.Compa
 	for _, c := range comparisons {
 		answer.Comparisons = append(answer.Comparisons, c.Summary(f.out))
 	}
-	return a.finishAnswer(ctx, f.out, answer, answerText{full: answer.Text, next: []series.Next{next}}, f.json, true)
+	return a.finishAnswer(ctx, f.out, answer, answerText{full: bind(terminal.Comparisons, answer), next: []series.Next{next}}, f.json, true)
 }
 
 // compareExit attaches the exit code to the error of a comparison. A broken guarantee takes

@@ -15,6 +15,8 @@ import (
 	"spillway/internal/analysis/gate"
 	"spillway/internal/analysis/series"
 	"spillway/internal/input/secret"
+	"spillway/internal/report"
+	"spillway/internal/report/terminal"
 	"spillway/internal/result"
 )
 
@@ -302,8 +304,8 @@ func gatedMetrics(paths []string, userService bool) ([]compare.Metric, error) {
 func (a *app) printGate(ctx context.Context, r *gate.Report, next series.Next, f *gateFlags) error {
 	answer := r.Answer(f.pairs.out)
 	answer.Next, answer.NextWhy = next.Command, next.Why
-	text := answerText{screen: r.Screen, full: answer.Text, next: []series.Next{next}}
-	err := errors.Join(a.finishAnswer(ctx, f.pairs.out, answer, text, f.pairs.json, f.verbose), writeFile(f.markdown, r.Markdown), writeFile(f.junit, r.JUnit), writeFile(f.bench, r.Benchmarks))
+	text := answerText{screen: func(columns int) result.Screen { return terminal.GateScreen(r, columns) }, full: bind(terminal.Gate, answer), next: []series.Next{next}}
+	err := errors.Join(a.finishAnswer(ctx, f.pairs.out, answer, text, f.pairs.json, f.verbose), writeFile(f.markdown, bind(report.GateMarkdown, r)), writeFile(f.junit, bind(report.GateJUnit, r)), writeFile(f.bench, bind(report.GateBenchmarks, r)))
 	if f.csv != "" {
 		switch csvErr := r.AppendHistory(f.csv); {
 		case errors.Is(csvErr, gate.ErrMissingData) && r.Comparison.OmitsTimes(): // the verdict stands

@@ -16,6 +16,7 @@ import (
 	"spillway/internal/analysis/plan"
 	"spillway/internal/profile"
 	"spillway/internal/report"
+	"spillway/internal/report/terminal"
 	"spillway/internal/result"
 )
 
@@ -234,8 +235,8 @@ func (a *app) printPlan(ctx context.Context, f *planFlags, pl *planning) error {
 // planText returns the forms of a plan. See plan.Plan.Screen for run.
 func planText(p *plan.Plan, run *result.Result) answerText {
 	return answerText{
-		screen: func(columns int) result.Screen { return p.Screen(run, columns) },
-		full:   func(w io.Writer) error { return plan.Write(w, p) },
+		screen: func(columns int) result.Screen { return terminal.PlanScreen(p, run, columns) },
+		full:   func(w io.Writer) error { return terminal.Plan(w, p) },
 		next:   p.Next,
 	}
 }

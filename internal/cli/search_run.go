@@ -10,6 +10,7 @@ import (
 	"spillway/internal/analysis/search"
 	"spillway/internal/analysis/series"
 	"spillway/internal/profile"
+	"spillway/internal/report/terminal"
 	"spillway/internal/result"
 	"spillway/internal/run"
 )
@@ -103,7 +104,7 @@ func probeSettings(s *search.Search, p *profile.Profile, tried float64) string {
 // runs.
 func (a *app) printSearch(ctx context.Context, s *search.Series, next []series.Next, f *searchFlags) error {
 	answer, dir := s.Report(next), ""
-	text := answerText{screen: s.Screen, full: answer.Text}
+	text := answerText{screen: func(columns int) result.Screen { return terminal.SearchScreen(s, columns) }, full: bind(terminal.Search, answer)}
 	if len(s.Searches[0].Probes) > 0 {
 		dir = s.Dir
 	}

@@ -18,6 +18,7 @@ import (
 	"spillway/internal/analysis/sweep"
 	"spillway/internal/profile"
 	"spillway/internal/report"
+	"spillway/internal/report/terminal"
 	"spillway/internal/result"
 )
 
@@ -233,7 +234,7 @@ func (a *app) printSweep(r *sweep.Report, dir string, f *sweepFlags) error {
 	writeErr := errors.Join(
 		writeFile(filepath.Join(dir, report.FileAnswer), r.JSON),
 		writeFile(filepath.Join(dir, fileSweep), r.JSON),
-		writeFile(filepath.Join(dir, fileCells), r.CSV),
+		writeFile(filepath.Join(dir, fileCells), bind(report.SweepCSV, r)),
 		writeFile(filepath.Join(dir, result.FileReport), func(w io.Writer) error { return report.Sweep(w, r) }))
 	if f.json {
 		return errors.Join(r.JSON(a.stdout), writeErr)
@@ -244,7 +245,7 @@ func (a *app) printSweep(r *sweep.Report, dir string, f *sweepFlags) error {
 }
 
 func sweepText(r *sweep.Report) answerText {
-	return answerText{screen: r.Screen, full: r.Text, next: r.Next}
+	return answerText{screen: func(columns int) result.Screen { return terminal.SweepScreen(r, columns) }, full: bind(terminal.Sweep, r), next: r.Next}
 }
 
 func sweepExit(r *sweep.Report) error {

@@ -5,12 +5,13 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"maps"
 	"slices"
 	"strings"
 
-	"spillway/internal/input/textfile"
+	"spillway/internal/analysis/format"
+	"spillway/internal/analysis/gate"
 	"spillway/internal/profile"
+	"spillway/internal/report/table"
 	"spillway/internal/result"
 )
 
@@ -62,29 +63,6 @@ func padDifferenceColumns(rows []row) []row {
 	return rows
 }
 
-// CSV writes every number of the runs, with a row per path in result.json and a column per run. A
-// value that was not measured is an empty cell.
-func CSV(w io.Writer, runs ...*Run) error {
-	head, byPath := []string{"path"}, map[string][]string{}
-	for i, r := range runs {
-		head = append(head, result.Plain(r.Result.Run.ID))
-		err := eachNumber(r.Result, func(path, number string) {
-			if byPath[path] == nil {
-				byPath[path] = append([]string{result.Plain(path)}, make([]string, len(runs))...)
-			}
-			byPath[path][1+i] = number
-		})
-		if err != nil {
-			return err
-		}
-	}
-	lines := [][]string{head}
-	for _, path := range slices.Sorted(maps.Keys(byPath)) {
-		lines = append(lines, byPath[path])
-	}
-	return textfile.NewTableWriter(w).WriteAll(lines)
-}
-
 // settingsOf returns the effective profile as --set paths and values. Durations are in seconds.
 func settingsOf(r *result.Result) map[string]string {
 	out := map[string]string{}
@@ -102,19 +80,6 @@ func addDefaults(settings map[string]string, r *result.Result) {
 			settings[path] = result.Plain(fmt.Sprint(value))
 		}
 	})
-}
-
-// eachNumber calls visit for every number in result.json, except those of the profile.
-func eachNumber(r *result.Result, visit func(path, number string)) error {
-	bare := *r
-	bare.Profile = nil
-	text, err := json.Marshal(&bare)
-	flatten(text, func(path string, value any) {
-		if n, ok := value.(json.Number); ok {
-			visit(path, n.String())
-		}
-	})
-	return err
 }
 
 // flatten calls visit for each non-null value in a JSON text, with its dotted path. Invalid JSON
@@ -142,4 +107,32 @@ func walk(path string, v any, visit func(path string, value any)) {
 	default:
 		visit(path, v)
 	}
+}
+
+// GateMarkdown writes the report for a CI job summary or a pull request comment.
+func GateMarkdown(w io.Writer, r *gate.Report) error {
+	var b strings.Builder
+	a := r.Answer("")
+	fmt.Fprintf(&b, "**%s**\n", result.EscapeMarkdown(format.Names(a.Headline)))
+	if a.Certainty != "" {
+		fmt.Fprintf(&b, "\n%s\n", result.EscapeMarkdown(format.Names(a.Certainty)))
+	}
+	for i, row := range table.Gate(a) {
+		for k := range row {
+			row[k] = result.EscapeMarkdown(row[k])
+		}
+		if i == 0 {
+			fmt.Fprintf(&b, "\n| %s |\n|---|%s\n", strings.Join(row, " | "), strings.Repeat("---:|", len(row)-1))
+		} else {
+			fmt.Fprintf(&b, "| %s |\n", strings.Join(row, " | "))
+		}
+	}
+	if len(a.Notes) > 0 {
+		fmt.Fprintln(&b)
+	}
+	for _, note := range a.Notes {
+		fmt.Fprintf(&b, "- %s\n", result.EscapeMarkdown(format.Names(note)))
+	}
+	_, err := io.WriteString(w, b.String())
+	return err
 }

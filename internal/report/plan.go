@@ -9,6 +9,7 @@ import (
 
 	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/plan"
+	"spillway/internal/report/table"
 	"spillway/internal/result"
 )
 
@@ -24,7 +25,7 @@ func planPage(a *plan.Plan, links linker) *answerPage {
 		verificationSection(a.Verification, links),
 		instancesSection(a.Instances),
 		drainSection(a),
-		section{Title: "What to expect", Table: gridOf(a.Expected()), List: prefixed("Two estimates disagree: ", a.Differences)},
+		section{Title: "What to expect", Table: gridOf(table.Expected(a)), List: prefixed("Two estimates disagree: ", a.Differences)},
 		section{Title: "What breaks first", List: planLimits(a)},
 		daySection(a.Day),
 		section{Title: "Based on", List: planBasis(&a.Certainty)},

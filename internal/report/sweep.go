@@ -8,6 +8,7 @@ import (
 
 	"spillway/internal/analysis/series"
 	"spillway/internal/analysis/sweep"
+	"spillway/internal/report/table"
 	"spillway/internal/report/web"
 )
 
@@ -54,16 +55,16 @@ func Sweep(w io.Writer, r *sweep.Report) error {
 }
 
 func newSweepView(r *sweep.Report) *sweepView {
-	heat, table := r.Heat(), r.Table()
+	heat, rows := heatLayoutOf(r), table.Sweep(r)
 	v := &sweepView{
 		Style:   template.CSS(web.Report().Style), //nolint:gosec // our own
 		Reasons: append(r.FinalLines(), r.Reasons()...), Across: heat.Across, Down: heat.Down,
-		Fixed: heat.Fixed, Columns: heat.Columns, Head: table[0], Legend: r.Legend(), Notes: r.Notes(),
+		Fixed: heat.Fixed, Columns: heat.Columns, Head: rows[0], Legend: table.SweepLegend(r), Notes: r.Notes(),
 	}
 	v.Verdict, v.Title = r.Verdict(), inWords(r.Conclusion())
 	outcome, _ := r.Outcome()
 	v.Class = map[sweep.Outcome]string{sweep.Recommended: "good", sweep.Undecided: "warn", sweep.None: "bad"}[outcome]
-	for i, cells := range table[1:] {
+	for i, cells := range rows[1:] {
 		v.Table = append(v.Table, sweepRow{cells, cellRuns(r, i)})
 	}
 	v.Next = r.Next
@@ -107,7 +108,7 @@ func heatCellOf(r *sweep.Report, cell, objective int) heatCell {
 	if x := r.Rows[cell].Medians[objective]; x != nil {
 		out.Text = r.Objectives[objective].Text(*x)
 	}
-	if shade := r.Shade(cell, objective); shade != sweep.NoShade {
+	if shade := shadeOf(r, cell, objective); shade != noShade {
 		out.Class = fmt.Sprintf("h%d", shade)
 	}
 	if r.IsRecommended(cell) {

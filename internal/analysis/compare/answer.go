@@ -29,7 +29,7 @@ type Summary struct {
 	Settings  []string     `json:"settings"` // differing settings, as text
 	Warnings  []string     `json:"warnings"`
 
-	absent []string // see Comparison.Absent
+	Absent []string `json:"-"` // see Comparison.Absent
 }
 
 // SideSummary lists the runs used for one side.
@@ -63,7 +63,7 @@ func (c *Comparison) Summary(dir string) Summary {
 		Headline: c.headline(), Certainty: c.certainty(), Paired: c.Paired, Broken: len(c.Broken) > 0,
 		A: c.A.summary(dir), B: c.B.summary(dir), Interval: c.IntervalLabel(),
 		Rows: make([]RowSummary, len(c.Rows)), Settings: differenceTexts(c.Settings), Warnings: append([]string{}, c.Warnings...),
-		absent: c.Absent,
+		Absent: c.Absent,
 	}
 	for i := range c.Rows {
 		s.Rows[i] = c.Rows[i].Summary()
@@ -89,8 +89,8 @@ func relative(dir string, r *result.Result) string {
 	return filepath.ToSlash(path)
 }
 
-// outcomeUndecided is Undecided in a RowSummary.
-const outcomeUndecided = "undecided"
+// OutcomeUndecided is Undecided in a RowSummary.
+const OutcomeUndecided = "undecided"
 
 // Summary returns the JSON form of the row.
 func (r Row) Summary() RowSummary {
@@ -100,7 +100,7 @@ func (r Row) Summary() RowSummary {
 	}
 	s.A, s.B, s.Noise, s.P = Finite(r.A), Finite(r.B), Finite(r.Noise), Finite(r.P)
 	s.Change, s.Low, s.High = Finite(r.Ratio.Mid-1), Finite(r.Ratio.Low-1), Finite(r.Ratio.High-1)
-	s.Outcome, s.ValuesA, s.ValuesB = cmp.Or(string(r.Change()), outcomeUndecided), r.ValuesA, r.ValuesB
+	s.Outcome, s.ValuesA, s.ValuesB = cmp.Or(string(r.Change()), OutcomeUndecided), r.ValuesA, r.ValuesB
 	return s
 }
 

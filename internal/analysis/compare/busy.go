@@ -59,8 +59,8 @@ func (b Busy) Text() string {
 	}
 }
 
-// remedy returns what to do about the noise, or "" if there was none.
-func (b Busy) remedy() string {
+// Remedy returns what to do about the noise, or "" if there was none.
+func (b Busy) Remedy() string {
 	switch {
 	case b.Invalid > 0:
 		return "rerun when the machine is less busy; to accept noisy timings, make new runs with --set " + SetBusyMachine
@@ -76,22 +76,10 @@ func (b Busy) Notes() []string {
 	if b.Noisy == 0 {
 		return nil
 	}
-	return []string{busyNote + b.Text() + "; " + b.remedy()}
+	return []string{busyNote + b.Text() + "; " + b.Remedy()}
 }
 
 const busyNote = "busy machine, timings are "
-
-// Fields returns the cause for a screen, and the remedy if the answer is undecided.
-func (b Busy) Fields(undecided bool) []result.Field {
-	if b.Noisy == 0 {
-		return nil
-	}
-	rows := []result.Field{{Label: "Machine", Text: "timings are " + b.Text(), Lines: 4}}
-	if undecided {
-		rows = append(rows, result.Field{Label: "Fix", Text: b.remedy(), Lines: 4})
-	}
-	return rows
-}
 
 // Explain adds cause and remedy to an error if the machine invalidated a run. It returns nil for
 // nil.

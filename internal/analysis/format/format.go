@@ -75,3 +75,15 @@ func Clauses(texts ...string) string {
 	texts = slices.DeleteFunc(slices.Clone(texts), func(text string) bool { return text == "" })
 	return strings.ReplaceAll(strings.Join(texts, "; "), ".; ", "; ")
 }
+
+// maxListed is the number of run ids that the text lists. A sweep has dozens, and the JSON has them
+// all.
+const maxListed = 4
+
+// TruncatedList joins the first few ids, and counts the others.
+func TruncatedList(ids []string) string {
+	if len(ids) <= maxListed {
+		return strings.Join(ids, ", ")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(ids[:maxListed], ", "), len(ids)-maxListed)
+}

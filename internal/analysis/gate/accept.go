@@ -68,8 +68,8 @@ func (r *Report) accepted() string {
 	return fmt.Sprintf("%s (and %d more)", first, len(all)-1)
 }
 
-// howToAccept returns "" unless a trailer would make the gate pass.
-func (r *Report) howToAccept() string {
+// HowToAccept returns "" unless a trailer would make the gate pass.
+func (r *Report) HowToAccept() string {
 	if r.Base == "" || !r.canAccept() {
 		return ""
 	}
@@ -79,7 +79,7 @@ func (r *Report) howToAccept() string {
 // changeNotes returns the notes about the revisions that were compared.
 func (r *Report) changeNotes() (out []string) {
 	for _, note := range []struct{ label, text string }{
-		{"accepted", format.Clauses(r.AcceptedFor...)}, {"to accept", r.howToAccept()}, {"base", format.Clauses(r.Base)},
+		{"accepted", format.Clauses(r.AcceptedFor...)}, {"to accept", r.HowToAccept()}, {"base", format.Clauses(r.Base)},
 	} {
 		if note.text != "" {
 			out = append(out, note.label+": "+note.text)

@@ -61,7 +61,7 @@ func (r *Report) Answer(dir string) *Answer {
 		}
 		m := MetricAnswer{RowSummary: check.Row.Summary(), Limit: check.limit()}
 		m.Outcome, m.Reason = string(check.Status), check.Reason
-		m.WorseBy, m.Allowed = check.margins()
+		m.WorseBy, m.Allowed = check.Margins()
 		if check.scale > 0 {
 			m.Judged = compare.Finite(check.Row.A + check.Worse*check.scale)
 		}

@@ -41,13 +41,13 @@ func (p Policy) check(row *compare.Row, metricCount int) Check {
 	case row.Noise > maxNoise:
 		c.Status, c.Reason = noisy, fmt.Sprintf("run-to-run noise is %s, above the %s of --max-noise", format.Magnitude(row.Noise), format.Magnitude(maxNoise))
 	case tooMuch:
-		c.Status, c.Reason = unproven, fmt.Sprintf("worse by %s, which is not significant", c.formatShare(c.Worse))
+		c.Status, c.Reason = unproven, fmt.Sprintf("worse by %s, which is not significant", c.FormatShare(c.Worse))
 	case row.ModesB != nil && row.ModesA == nil && high > c.Allowed:
 		c.Status, c.Reason = noisy, "in the candidate, "+compare.BimodalText(*row.ModesB)
 	case high < c.Allowed:
 		c.Conclusive = true
 	case pairs > 0 && pairs < minRankPairs:
-		c.Status, c.Reason = unproven, fmt.Sprintf("%d pairs cannot show whether it is worse by more than %s", pairs, c.formatShare(c.Allowed))
+		c.Status, c.Reason = unproven, fmt.Sprintf("%d pairs cannot show whether it is worse by more than %s", pairs, c.FormatShare(c.Allowed))
 	}
 	return c
 }
@@ -64,7 +64,7 @@ func withoutData(row *compare.Row) Check {
 // regressionText describes a regression beyond the limit. For a throughput it adds both values,
 // because half the throughput counts as worse by 100 %.
 func (c *Check) regressionText() string {
-	text := fmt.Sprintf("worse by %s (limit %s)", c.formatShare(c.Worse), c.formatShare(c.Allowed))
+	text := fmt.Sprintf("worse by %s (limit %s)", c.FormatShare(c.Worse), c.FormatShare(c.Allowed))
 	if c.Row.Metric.HigherIsBetter() {
 		text += fmt.Sprintf(", down from %s to %s", result.ValueText(c.Name, c.Row.A), result.ValueText(c.Name, c.Row.B))
 	}
@@ -93,9 +93,9 @@ func (p Policy) waitAllowance(row *compare.Row) float64 {
 	return p.MinWaitEffect.Seconds() / row.A
 }
 
-// formatShare formats a fraction of the baseline's value: in the metric's unit if the limit is
+// FormatShare formats a fraction of the baseline's value: in the metric's unit if the limit is
 // absolute, and otherwise as a percentage.
-func (c *Check) formatShare(share float64) string {
+func (c *Check) FormatShare(share float64) string {
 	switch {
 	case c.scale > 0:
 		return result.ValueText(c.Name, share*c.scale)

@@ -66,7 +66,7 @@ func (p Policy) checkCost(c *compare.Comparison, k *cost) Check {
 	check.Significant, check.Conclusive = check.Status == Fail, check.Status != Unknown || check.Worse <= share
 	switch {
 	case check.Status == Fail:
-		check.Reason = fmt.Sprintf("%s, up from %s (limit +%s)", result.ValueText(k.path, row.B), result.ValueText(k.path, row.A), check.formatShare(share))
+		check.Reason = fmt.Sprintf("%s, up from %s (limit +%s)", result.ValueText(k.path, row.B), result.ValueText(k.path, row.A), check.FormatShare(share))
 		k.explain(&check, runs, limit)
 	case check.Status == Unknown && len(runs.a) < k.pairs:
 		check.Reason = tooFewPairs

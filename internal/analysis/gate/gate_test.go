@@ -1,12 +1,10 @@
-package gate
+package gate_test
 
 import (
 	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -14,65 +12,21 @@ import (
 	"testing"
 	"time"
 
-	"github.com/joshdk/go-junit"
-	"golang.org/x/perf/benchfmt"
-
 	"spillway/internal/analysis/compare"
+	"spillway/internal/analysis/gate"
+	"spillway/internal/analysis/gate/gatetest"
 	"spillway/internal/input/textfile"
+	"spillway/internal/report/terminal"
 	"spillway/internal/result"
 	"spillway/internal/result/resulttest"
 	"spillway/internal/testutil/golden"
 	"spillway/internal/testutil/must"
 )
 
-var noon = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
-
-func judged(t *testing.T, was, now []*result.Result, paired bool) *Report {
-	t.Helper()
-	return judgedBy(t, Default(), was, now, paired)
-}
-
-func judgedBy(t *testing.T, p Policy, was, now []*result.Result, paired bool) *Report {
-	t.Helper()
-	c, err := compare.Of(compare.Side{Name: "the baseline", Runs: was}, compare.Side{Name: "the candidate", Runs: now},
-		compare.Options{Metrics: GatedMetrics(IsUserService(now)), OmitAbsent: true, Paired: paired})
-	if err != nil && !errors.Is(err, compare.ErrNoUsableRuns) {
-		t.Fatal(err)
-	}
-	return Judge(now[0].Run.Name, c, p, noon)
-}
-
-// loses marks a run as having violated a guarantee.
-func loses(r *result.Result) {
-	r.Verdict, r.Run.ExitCode = result.Fail, 4
-	r.Findings = []result.Finding{{Severity: result.Warning, What: "busy"}, {Severity: result.Error, Code: "lost", What: "2 messages lost"}}
-}
-
 // surprise marks a run as having an account that its profile does not expect.
 func surprise(r *result.Result) {
 	r.Verdict, r.Run.ExitCode = result.Fail, 3
 	r.Checks = append(r.Checks, result.Check{Name: "expect.parked", Status: result.CheckFail, Evidence: "parked is 900, expected exactly 0"})
-}
-
-func TestASlowedHandlerFailsInEveryFormat(t *testing.T) {
-	t.Parallel()
-	r := judged(t, resulttest.Runs(10, 40, 1), resulttest.Runs(10, 44, 2), true)
-	if r.Status != Fail {
-		t.Errorf("status %s, want %s", r.Status, Fail)
-	}
-	golden.Equal(t, "slowed.txt", golden.Written(t, r.Text))
-	golden.Equal(t, "slowed.screen.txt", r.Screen(0).Text(0))
-	golden.Equal(t, "slowed.narrow.txt", r.Screen(44).Text(44))
-	golden.Equal(t, "slowed.md", golden.Written(t, r.Markdown))
-	xml := golden.Written(t, r.JUnit)
-	golden.Equal(t, "slowed.xml", xml)
-	suites, err := junit.Ingest([]byte(xml))
-	if err != nil || len(suites) != 1 {
-		t.Fatalf("%d suites, %v", len(suites), err)
-	}
-	if got, want := suites[0].Totals, (junit.Totals{Tests: len(r.Checks), Passed: len(r.Checks) - 6, Failed: 2, Skipped: 4}); got != want {
-		t.Errorf("a JUnit reader sees %+v, want %+v", got, want)
-	}
 }
 
 func TestAGateOfAServiceThatTellsNothingSaysWhatToSet(t *testing.T) {
@@ -83,48 +37,9 @@ func TestAGateOfAServiceThatTellsNothingSaysWhatToSet(t *testing.T) {
 		r.Observed = result.SeeAll &^ result.SeeEffects
 		r.OmitUnobserved()
 	}
-	if r := judged(t, both[0], both[1], true); r.Status != Invalid || !strings.Contains(r.Headline(), "set service.done.sql, event or command") {
+	if r := gatetest.Judged(t, both[0], both[1], true); r.Status != gate.Invalid || !strings.Contains(r.Headline(), "set service.done.sql, event or command") {
 		t.Errorf("%s: %s", r.Status, r.Headline())
 	}
-}
-
-// TestBenchstatReadsEveryRun parses the file with benchfmt, the package that benchstat uses.
-func TestBenchstatReadsEveryRun(t *testing.T) {
-	t.Parallel()
-	was, now := resulttest.Runs(10, 40, 1), resulttest.Runs(10, 44, 2)
-	text := golden.Written(t, judged(t, was, now, true).Benchmarks)
-	golden.Equal(t, "slowed.bench", text)
-	file := benchfmt.NewReader(strings.NewReader(text), "slowed.bench")
-	seen := map[string][]float64{}
-	for file.Scan() {
-		switch record := file.Result().(type) {
-		case *benchfmt.Result:
-			value, ok := record.Value("latency_seconds.service.p50")
-			if !ok || string(record.Name) != "Busy" || record.Iters != 5400 {
-				t.Errorf("%s, %d iterations, handler time there: %v", record.Name, record.Iters, ok)
-			}
-			seen[record.GetConfig("side")] = append(seen[record.GetConfig("side")], value)
-		case *benchfmt.SyntaxError:
-			t.Error(record)
-		}
-	}
-	for side, runs := range map[string][]*result.Result{"baseline": was, "candidate": now} {
-		want := make([]float64, len(runs))
-		for i, r := range runs {
-			want[i] = r.Latency.Service.P50
-		}
-		if !slices.Equal(seen[side], want) {
-			t.Errorf("%s: %v, want %v", side, seen[side], want)
-		}
-	}
-	if better := file.Units().GetBetter("rates.applied_per_second"); file.Err() != nil || better != 1 {
-		t.Errorf("more goodput is better: %d, %v", better, file.Err())
-	}
-}
-
-func TestTheSameAgainPasses(t *testing.T) {
-	t.Parallel()
-	golden.Equal(t, "same.txt", golden.Written(t, judged(t, resulttest.Runs(10, 40, 1), resulttest.Runs(10, 40, 2), true).Text))
 }
 
 // slower multiplies a run's service time by a factor, as extra work or a noisy neighbour would.
@@ -138,163 +53,163 @@ func TestWhatTheGateSays(t *testing.T) {
 	for name, row := range map[string]struct {
 		change func(was, now *result.Result, i int) // applied to each of ten pairs
 		apart  bool                                 // recorded runs, unpaired
-		want   Status
+		want   gate.Status
 		says   string
 	}{
-		"faster is a pass": {func(_, now *result.Result, i int) { *now = *resulttest.Runs(10, 30, 2)[i] }, false, Pass, "no worse"},
+		"faster is a pass": {func(_, now *result.Result, i int) { *now = *resulttest.Runs(10, 30, 2)[i] }, false, gate.Pass, "no worse"},
 		"a lost message outweighs everything": {func(_, now *result.Result, i int) {
 			switch i {
 			case 3:
-				loses(now)
+				gatetest.Loses(now)
 			case 4:
 				now.Latency.Service = nil
 			}
-		}, false, Broken, "2 messages lost"},
+		}, false, gate.Broken, "2 messages lost"},
 		"a lost message counts when the other run of its pair is invalid": {func(was, now *result.Result, i int) {
 			if i == 3 {
-				loses(now)
+				gatetest.Loses(now)
 				was.Verdict = result.Invalid
 			}
-		}, false, Broken, "broken guarantee; 2 messages lost (run run-2-4)"},
+		}, false, gate.Broken, "broken guarantee; 2 messages lost (run run-2-4)"},
 		"a lost message counts when nothing else was measured": {func(was, now *result.Result, i int) {
 			was.Verdict = result.Invalid
 			if i == 0 || i == 7 {
-				loses(now)
+				gatetest.Loses(now)
 			}
-		}, false, Broken, "2 messages lost (run run-2-1, and 1 more)"},
+		}, false, gate.Broken, "2 messages lost (run run-2-1, and 1 more)"},
 		"nothing measured is no pass": {func(was, _ *result.Result, _ int) {
 			was.Verdict = result.Invalid
-		}, false, Invalid, "the baseline has no valid run"},
+		}, false, gate.Invalid, "the baseline has no valid run"},
 		"noise beyond the bound is undecided": {func(was, now *result.Result, i int) {
 			[]*result.Result{was, now}[i%4/2].Latency.Service.P50 *= 1.3
-		}, false, Undecided, "above the 4.0 %"},
+		}, false, gate.Undecided, "above the 4.0 %"},
 		"noise that both runs of a pair share keeps nobody from seeing that they are alike": {func(was, now *result.Result, i int) {
 			x := 1 + 0.3*float64(i%4/2)
 			was.Latency.Service.P50, now.Latency.Service.P50 = was.Latency.Service.P50*x, now.Latency.Service.P50*x
-		}, false, Pass, "no worse"},
+		}, false, gate.Pass, "no worse"},
 		"a noisy count decides nothing": {func(was, now *result.Result, i int) {
 			if i%4 < 2 {
 				was.Inbox.WALBytesPerMessage, now.Inbox.WALBytesPerMessage = result.Number(1100), result.Number(1100)
 			}
-		}, false, Pass, "no worse"},
+		}, false, gate.Pass, "no worse"},
 		"a count that is too noisy to judge is not reported as judged": {func(was, now *result.Result, i int) {
 			was.Inbox.WALBytesPerMessage, now.Inbox.WALBytesPerMessage = result.Number(700), result.Number(700)
 			[]*result.Result{was, now}[i%4/2].Inbox.WALBytesPerMessage = result.Number(900)
-		}, false, Pass, "no worse than its baseline in 4 metrics"},
+		}, false, gate.Pass, "no worse than its baseline in 4 metrics"},
 		"a noisy count that doubles does": {func(was, now *result.Result, i int) {
 			x := 700 * (1 + 0.3*float64(i%4/2))
 			was.Inbox.WALBytesPerMessage, now.Inbox.WALBytesPerMessage = result.Number(x), result.Number(2.5*x)
-		}, false, Fail, "inbox.wal_bytes_per_message: worse by 150.0 %"},
+		}, false, gate.Fail, "inbox.wal_bytes_per_message: worse by 150.0 %"},
 		"a metric that some runs lack is no pass": {func(_, now *result.Result, i int) {
 			if i == 0 {
 				now.Latency.Service = nil
 			}
-		}, false, Invalid, "no samples in 1 of 10 runs of the candidate"},
+		}, false, gate.Invalid, "no samples in 1 of 10 runs of the candidate"},
 		"too few pairs are no pass": {func(_, now *result.Result, i int) {
 			if i < 7 {
 				now.Verdict = result.Invalid
 			}
-		}, false, Invalid, "3 pairs are too few: at least 4 valid pairs are needed, and 10 to find a small change"},
+		}, false, gate.Invalid, "3 pairs are too few: at least 4 valid pairs are needed, and 10 to find a small change"},
 		"a neighbour of one baseline run hides no slowdown": {func(was, now *result.Result, i int) {
 			*now = *resulttest.Runs(10, 44, 2)[i]
 			if i == 3 {
 				slower(was, 1.3)
 			}
-		}, false, Fail, "latency_seconds.service.p50: worse by 10.0 %"},
+		}, false, gate.Fail, "latency_seconds.service.p50: worse by 10.0 %"},
 		"what is four times slower fails however noisy": {func(was, now *result.Result, i int) {
 			slower(was, 1+0.2*float64(i%4/2))
 			slower(now, 4+0.8*float64(i%4/2))
-		}, false, Fail, "worse by 3"},
+		}, false, gate.Fail, "worse by 3"},
 		"a count from nothing to thousands fails": {func(was, now *result.Result, i int) {
 			was.Inbox.WALBytesPerMessage, now.Inbox.WALBytesPerMessage = result.Number(float64(i%2)), result.Number(5005)
-		}, false, Fail, "inbox.wal_bytes_per_message: worse by"},
+		}, false, gate.Fail, "inbox.wal_bytes_per_message: worse by"},
 		"what only the baseline broke is what the change may repair": {func(was, _ *result.Result, i int) {
 			if i < 6 {
-				loses(was)
+				gatetest.Loses(was)
 			}
-		}, false, Pass, "OK to merge"},
+		}, false, gate.Pass, "OK to merge"},
 		"worse, and allowed": {func(_, now *result.Result, _ int) {
 			slower(now, 1.042)
-		}, false, Pass, "latency_seconds.service.p50 is worse by 4.2 %, within the 5.0 % allowed"},
+		}, false, gate.Pass, "latency_seconds.service.p50 is worse by 4.2 %, within the 5.0 % allowed"},
 		"four of ten runs are three times slower": {func(_, now *result.Result, i int) {
 			if i < 4 {
 				slower(now, 3)
 			}
-		}, false, Undecided, "4 of 10 are 3.0 times as high as the rest"},
+		}, false, gate.Undecided, "4 of 10 are 3.0 times as high as the rest"},
 		"worse by more than runs differ, though not in nearly all pairs": {func(_, now *result.Result, i int) {
 			if slower(now, 1.042); i%4 == 1 {
 				slower(now, 0.93)
 			}
-		}, false, Pass, "is worse by"},
+		}, false, gate.Pass, "is worse by"},
 		"a threshold that the candidate misses now and then": {func(_, now *result.Result, i int) {
 			now.Thresholds[0].OK = i >= 4
-		}, false, Pass, "merge; messages.retries_scheduled==0: missed in 4 of 10 runs, and in 0 of 10 of the baseline, which is not significant"},
+		}, false, gate.Pass, "merge; messages.retries_scheduled==0: missed in 4 of 10 runs, and in 0 of 10 of the baseline, which is not significant"},
 		"another load cannot be compared": {func(was, _ *result.Result, _ int) {
 			was.Profile = json.RawMessage(`{"load":{"rate":400}}`)
-		}, false, Invalid, "has different settings (load.rate: 400 vs 900 messages/s): accept a new one, or run with --set load.rate=400"},
+		}, false, gate.Invalid, "has different settings (load.rate: 400 vs 900 messages/s): accept a new one, or run with --set load.rate=400"},
 		"a key that the baseline's version did not have, and one that only that of the candidate has": {func(_, now *result.Result, _ int) {
 			now.Profile = json.RawMessage(`{"name":"busy","load":{"rate":900,"arrivals":"constant","later":5},"workers":{"service":{"mean":0.04}},"faults":[]}`)
-		}, true, Pass, "no worse"},
+		}, true, gate.Pass, "no worse"},
 		"recorded on another machine": {func(was, _ *result.Result, _ int) {
 			was.Environment.Host.CPUs = 8
-		}, true, Invalid, "recorded on another machine (host.cpus: 8 vs 2"},
+		}, true, gate.Invalid, "recorded on another machine (host.cpus: 8 vs 2"},
 		"recorded with other processors to use": {func(was, now *result.Result, _ int) {
 			was.Process.GOMAXPROCS, now.Process.GOMAXPROCS = 2, 1
-		}, true, Invalid, "recorded on another machine (process.gomaxprocs: 2 vs 1"},
+		}, true, gate.Invalid, "recorded on another machine (process.gomaxprocs: 2 vs 1"},
 		"recorded on the same machine before an update": {func(was, now *result.Result, _ int) {
 			was.Environment.Host.Kernel, now.Environment.Host.Kernel = "6.1.0-13", "6.1.0-15"
 			was.Environment.Host.MemoryBytes, now.Environment.Host.MemoryBytes = 8200<<20, 8190<<20
 			now.Process.GOMAXPROCS = 2 // the older version did not record it
-		}, true, Pass, "no worse"},
+		}, true, gate.Pass, "no worse"},
 		"recorded on a machine with half the memory": {func(was, now *result.Result, _ int) {
 			was.Environment.Host.MemoryBytes, now.Environment.Host.MemoryBytes = 4<<30, 8<<30
-		}, true, Invalid, "recorded on another machine (host.memory_bytes"},
+		}, true, gate.Invalid, "recorded on another machine (host.memory_bytes"},
 		"recorded with the servers elsewhere": {func(was, _ *result.Result, _ int) {
 			was.Environment.Colocated = true
-		}, true, Invalid, "recorded on another machine (colocated: true vs false"},
+		}, true, gate.Invalid, "recorded on another machine (colocated: true vs false"},
 		"recorded on another broker": {func(was, now *result.Result, _ int) {
 			was.Environment.Broker, now.Environment.Broker = result.Broker{Product: "RabbitMQ", Version: "4.3.6"}, result.Broker{Product: "NATS", Version: "2.15.0"}
-		}, true, Invalid, "recorded on another broker (broker.product: RabbitMQ 4.3.6 vs NATS 2.15.0"},
+		}, true, gate.Invalid, "recorded on another broker (broker.product: RabbitMQ 4.3.6 vs NATS 2.15.0"},
 		"the same by its profile alone": {func(was, now *result.Result, _ int) {
 			was.Profile = json.RawMessage(strings.Replace(string(now.Profile), "{", `{"broker":"kafka",`, 1))
-		}, true, Invalid, "recorded on another broker (broker: kafka vs rabbitmq"},
+		}, true, gate.Invalid, "recorded on another broker (broker: kafka vs rabbitmq"},
 		"recorded by a version that named no broker": {func(was, now *result.Result, _ int) {
 			was.Environment.Broker, now.Environment.Broker = result.Broker{}, result.Broker{Product: "RabbitMQ", Version: "4.3.6"}
 			now.Profile = json.RawMessage(strings.Replace(string(now.Profile), "{", `{"broker":"rabbitmq",`, 1))
-		}, true, Pass, "no worse"},
-		"recorded on a like machine": {func(_, _ *result.Result, _ int) {}, true, Pass, "no worse"},
+		}, true, gate.Pass, "no worse"},
+		"recorded on a like machine": {func(_, _ *result.Result, _ int) {}, true, gate.Pass, "no worse"},
 		"a threshold without samples is no pass": {func(_, now *result.Result, i int) {
 			if i == 2 {
 				now.Thresholds[0].Observed = nil
 			}
-		}, false, Invalid, "no samples in 1 of 10 runs"},
+		}, false, gate.Invalid, "no samples in 1 of 10 runs"},
 		"a threshold that only the candidate misses": {func(_, now *result.Result, i int) {
 			now.Thresholds[0].OK = i >= 6
-		}, false, Fail, "missed in 6 of 10 runs, and in 0 of 10 of the baseline"},
+		}, false, gate.Fail, "missed in 6 of 10 runs, and in 0 of 10 of the baseline"},
 		"a threshold that the baseline missed nearly as often": {func(was, now *result.Result, i int) {
 			was.Thresholds[0].OK, now.Thresholds[0].OK = i == 0 || i >= 6, i >= 6
-		}, false, Undecided, "missed in 6 of 10 runs, and in 5 of 10 of the baseline, which is not significant"},
+		}, false, gate.Undecided, "missed in 6 of 10 runs, and in 5 of 10 of the baseline, which is not significant"},
 		"a threshold that the baseline's profile lacks is held against its runs": {func(was, now *result.Result, _ int) {
 			was.Thresholds, was.Messages.RetriesScheduled = nil, 3
 			now.Thresholds[0].OK = false
-		}, false, Pass, "no worse"},
+		}, false, gate.Pass, "no worse"},
 		"a threshold that cannot be held against the baseline": {func(was, now *result.Result, _ int) {
 			was.Thresholds = nil
 			now.Thresholds[0] = result.ThresholdOutcome{Expression: "latency_seconds.relay_lag.p99<1s", Observed: result.Number(2)}
-		}, false, Invalid, "10 of 10 runs of the baseline have no samples"},
+		}, false, gate.Invalid, "10 of 10 runs of the baseline have no samples"},
 		"an account that only the candidate's profile did not expect": {func(_, now *result.Result, _ int) {
 			surprise(now)
-		}, false, Fail, "expect.parked: missed in 10 of 10 runs, and in 0 of 10 of the baseline: parked is 900, expected exactly 0"},
+		}, false, gate.Fail, "expect.parked: missed in 10 of 10 runs, and in 0 of 10 of the baseline: parked is 900, expected exactly 0"},
 		"an account that neither profile expected": {func(was, now *result.Result, _ int) {
 			surprise(was)
 			surprise(now)
-		}, false, Pass, "no worse"},
+		}, false, gate.Pass, "no worse"},
 		"no handler time in any run": {func(was, now *result.Result, _ int) {
 			was.Latency.Service, now.Latency.Service = nil, nil
-		}, false, Invalid, "latency_seconds.service.p50: no run of either side has it"},
+		}, false, gate.Invalid, "latency_seconds.service.p50: no run of either side has it"},
 		"a threshold that both miss": {func(was, now *result.Result, _ int) {
 			was.Thresholds[0].OK, now.Thresholds[0].OK = false, false
-		}, false, Pass, "no worse"},
+		}, false, gate.Pass, "no worse"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -302,7 +217,7 @@ func TestWhatTheGateSays(t *testing.T) {
 			for i := range was {
 				row.change(was[i], now[i], i)
 			}
-			if r := judged(t, was, now, !row.apart); r.Status != row.want || !strings.Contains(r.Headline(), row.says) {
+			if r := gatetest.Judged(t, was, now, !row.apart); r.Status != row.want || !strings.Contains(r.Headline(), row.says) {
 				t.Errorf("%s: %s\nwant %s: ...%s", r.Status, r.Headline(), row.want, row.says)
 			}
 		})
@@ -316,7 +231,7 @@ func TestWhatNeitherSideMeetsIsSaidToDecideNothing(t *testing.T) {
 		was[i].Thresholds[0].OK, now[i].Thresholds[0].OK = false, false
 	}
 	const want = "missed in 10 of 10 runs, and in 10 of 10 of the baseline, so it cannot detect a regression: set a threshold that the baseline meets"
-	if said := golden.Written(t, judged(t, was, now, true).Text); !strings.Contains(said, want) {
+	if said := golden.Rendered(t, terminal.Gate, gatetest.Judged(t, was, now, true).Answer("")); !strings.Contains(said, want) {
 		t.Errorf("no %q in\n%s", want, said)
 	}
 }
@@ -341,25 +256,25 @@ func TestAWaitIsWorseByAShareAndByATime(t *testing.T) {
 	for name, row := range map[string]struct {
 		least          time.Duration
 		was, now, runs float64
-		want           Status
+		want           gate.Status
 		says           string
 	}{
-		"the same":                        {500 * time.Microsecond, 1.6, 1.6, apart, Pass, "no worse than its baseline in 5 metrics (latency_seconds.sojourn.p50 may increase by 500 µs)"},
-		"the same, by shares alone":       {0, 1.6, 1.6, apart, Undecided, "run-to-run noise is 9.2 %, above the 4.0 %"},
-		"0.4 ms longer":                   {500 * time.Microsecond, 1.6, 2, calm, Pass, "latency_seconds.sojourn.p50 is worse by 400 µs, within the 500 µs allowed"},
-		"0.4 ms longer, and as far apart": {500 * time.Microsecond, 1.6, 2, apart, Pass, "is worse by 400 µs, within the 500 µs allowed"},
-		"0.4 ms longer, by shares alone":  {0, 1.6, 2, calm, Fail, "worse by 25.0 % (limit 5.0 %)"},
-		"1 ms longer":                     {500 * time.Microsecond, 1.6, 2.6, apart, Fail, "worse by 1.00 ms (limit 500 µs)"},
-		"a long wait, a tenth longer":     {500 * time.Microsecond, 20, 22, calm, Fail, "worse by 10.0 % (limit 5.0 %)"},
-		"a wait that was none":            {500 * time.Microsecond, 0, 2, calm, Fail, "worse by"},
-		"a long wait, 0.8 ms longer":      {500 * time.Microsecond, 20, 20.8, calm, Pass, "is worse by 4.0 %, within the 5.0 % allowed"},
+		"the same":                        {500 * time.Microsecond, 1.6, 1.6, apart, gate.Pass, "no worse than its baseline in 5 metrics (latency_seconds.sojourn.p50 may increase by 500 µs)"},
+		"the same, by shares alone":       {0, 1.6, 1.6, apart, gate.Undecided, "run-to-run noise is 9.2 %, above the 4.0 %"},
+		"0.4 ms longer":                   {500 * time.Microsecond, 1.6, 2, calm, gate.Pass, "latency_seconds.sojourn.p50 is worse by 400 µs, within the 500 µs allowed"},
+		"0.4 ms longer, and as far apart": {500 * time.Microsecond, 1.6, 2, apart, gate.Pass, "is worse by 400 µs, within the 500 µs allowed"},
+		"0.4 ms longer, by shares alone":  {0, 1.6, 2, calm, gate.Fail, "worse by 25.0 % (limit 5.0 %)"},
+		"1 ms longer":                     {500 * time.Microsecond, 1.6, 2.6, apart, gate.Fail, "worse by 1.00 ms (limit 500 µs)"},
+		"a long wait, a tenth longer":     {500 * time.Microsecond, 20, 22, calm, gate.Fail, "worse by 10.0 % (limit 5.0 %)"},
+		"a wait that was none":            {500 * time.Microsecond, 0, 2, calm, gate.Fail, "worse by"},
+		"a long wait, 0.8 ms longer":      {500 * time.Microsecond, 20, 20.8, calm, gate.Pass, "is worse by 4.0 %, within the 5.0 % allowed"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			policy := Default()
+			policy := gate.Default()
 			policy.MinWaitEffect = row.least
 			was, now := ownService(resulttest.Runs(10, 40, 1), row.was, row.runs, "+-+-+-+-+-"), ownService(resulttest.Runs(10, 40, 2), row.now, row.runs, "-++--++--+")
-			if r := judgedBy(t, policy, was, now, true); r.Status != row.want || !strings.Contains(r.Headline(), row.says) {
+			if r := gatetest.JudgedBy(t, policy, was, now, true); r.Status != row.want || !strings.Contains(r.Headline(), row.says) {
 				t.Errorf("%s: %s\nwant %s: ...%s", r.Status, r.Headline(), row.want, row.says)
 			}
 		})
@@ -376,20 +291,20 @@ func TestWhatSpillwayItselfTakesDecidesNothingAboutAService(t *testing.T) {
 			now[i].Process.CPUMicrosecondsPerMessage = result.Number(300 * (1 + 0.5*float64((i+1)%4/2)) * change)
 			was[i].Inbox.WALBytesPerMessage, now[i].Inbox.WALBytesPerMessage = result.Number(700), result.Number(700)
 		}
-		r := judged(t, was, now, true)
-		if r.Status != Pass || !r.CanStop() {
-			t.Errorf("%s: %s, settled %v after %d pairs: %s\n%s", name, r.Status, r.CanStop(), pairs, r.Headline(), strings.Join(r.notes(), "\n"))
+		r := gatetest.Judged(t, was, now, true)
+		if r.Status != gate.Pass || !r.CanStop() {
+			t.Errorf("%s: %s, settled %v after %d pairs: %s\n%s", name, r.Status, r.CanStop(), pairs, r.Headline(), strings.Join(r.Answer("").Notes, "\n"))
 		}
-		policy := Default()
+		policy := gate.Default()
 		policy.MetricsChosen = true
-		if r := judgedBy(t, policy, was, now, true); r.CanStop() && r.Status == Pass {
+		if r := gatetest.JudgedBy(t, policy, was, now, true); r.CanStop() && r.Status == gate.Pass {
 			t.Errorf("%s: it decides nothing though somebody asked for it", name)
 		}
 	}
 }
 
 // finished sets when, and with which build, the candidate's runs were made.
-func finished(r *Report, at time.Time, revision string) {
+func finished(r *gate.Report, at time.Time, revision string) {
 	for _, run := range r.Comparison.B.Runs {
 		run.Run.FinishedAt, run.Run.Revision = at, revision
 	}
@@ -398,9 +313,9 @@ func finished(r *Report, at time.Time, revision string) {
 func TestHistoryGrowsByARowAndKeepsItsColumns(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "history.csv")
-	r := judged(t, resulttest.Runs(10, 40, 1), resulttest.Runs(10, 44, 2), true)
+	r := gatetest.Judged(t, resulttest.Runs(10, 40, 1), resulttest.Runs(10, 44, 2), true)
 	for i, revision := range []string{"aaa", "=b"} {
-		finished(r, noon.Add(time.Duration(i)*time.Hour), revision)
+		finished(r, gatetest.Noon.Add(time.Duration(i)*time.Hour), revision)
 		must.Do(t, errors.Join(r.AppendHistory(path), r.AppendHistory(path)))
 	}
 	data := must.Get(os.ReadFile(path))(t)
@@ -410,12 +325,12 @@ func TestHistoryGrowsByARowAndKeepsItsColumns(t *testing.T) {
 		for _, run := range now {
 			spoil(run)
 		}
-		if err := judged(t, resulttest.Runs(10, 40, 1), now, true).AppendHistory(path); !errors.Is(err, ErrMissingData) {
+		if err := gatetest.Judged(t, resulttest.Runs(10, 40, 1), now, true).AppendHistory(path); !errors.Is(err, gate.ErrMissingData) {
 			t.Errorf("a gate without data: %v", err)
 		}
 	}
 	r.Checks = r.Checks[:4]
-	if err := r.AppendHistory(path); !errors.Is(err, ErrOtherColumns) {
+	if err := r.AppendHistory(path); !errors.Is(err, gate.ErrOtherColumns) {
 		t.Errorf("other metrics in the same file: %v", err)
 	}
 	if after, err := os.ReadFile(path); err != nil || !bytes.Equal(after, data) {
@@ -427,10 +342,10 @@ func TestHistoryGrowsByARowAndKeepsItsColumns(t *testing.T) {
 // save them.
 func TestAHistoryThatWasSavedElsewhereGrows(t *testing.T) {
 	t.Parallel()
-	r := judged(t, resulttest.Runs(10, 40, 1), resulttest.Runs(10, 44, 2), true)
-	r.Checks = slices.DeleteFunc(r.Checks, func(c Check) bool { return c.Name != "latency_seconds.service.p50" })
+	r := gatetest.Judged(t, resulttest.Runs(10, 40, 1), resulttest.Runs(10, 44, 2), true)
+	r.Checks = slices.DeleteFunc(r.Checks, func(c gate.Check) bool { return c.Name != "latency_seconds.service.p50" })
 	r.Checks[0].Row.B, r.Checks[0].Row.Ratio.Mid = 0.044, 1.1
-	finished(r, noon, "bbb")
+	finished(r, gatetest.Noon, "bbb")
 	const name = "latency_seconds.service.p50"
 	for variant, c := range map[string]struct{ there, want string }{
 		"the same runs, judged by an earlier release": {"time;revision;status;" + name + ";" + name + ".ratio\n2026-03-01T12:00:02Z;old;fail;4,4E-02;1,10\n",
@@ -448,7 +363,7 @@ func TestAHistoryThatWasSavedElsewhereGrows(t *testing.T) {
 	} {
 		path := filepath.Join(t.TempDir(), "history.csv")
 		must.Do(t, os.WriteFile(path, []byte(c.there), 0o600))
-		if err := errors.Join(CheckHistory(path, []compare.Metric{{Path: name}}, true), r.AppendHistory(path)); err != nil {
+		if err := errors.Join(gate.CheckHistory(path, []compare.Metric{{Path: name}}, true), r.AppendHistory(path)); err != nil {
 			t.Errorf("%s: %v", variant, err)
 		}
 		data, err := os.ReadFile(path)
@@ -466,8 +381,8 @@ func TestCheckHistoryRejects(t *testing.T) {
 		size int64 // the file is extended to this size; 0 leaves it unchanged
 		want error
 	}{
-		"no header":                      {text: "a title\n1,2,3\n", want: ErrOtherColumns},
-		"another metric in another case": {text: "time,revision,status," + name + "," + name + ".ratio,Messages.Lost\n", want: ErrOtherColumns},
+		"no header":                      {text: "a title\n1,2,3\n", want: gate.ErrOtherColumns},
+		"another metric in another case": {text: "time,revision,status," + name + "," + name + ".ratio,Messages.Lost\n", want: gate.ErrOtherColumns},
 		"too large":                      {text: "time,revision,status\n", size: 3 << 30, want: textfile.ErrTooLarge},
 	} {
 		path := filepath.Join(t.TempDir(), "history.csv")
@@ -475,7 +390,7 @@ func TestCheckHistoryRejects(t *testing.T) {
 		if c.size > 0 {
 			must.Do(t, os.Truncate(path, c.size))
 		}
-		if err := CheckHistory(path, []compare.Metric{{Path: name}}, true); !errors.Is(err, c.want) {
+		if err := gate.CheckHistory(path, []compare.Metric{{Path: name}}, true); !errors.Is(err, c.want) {
 			t.Errorf("%s: %v, want %v", variant, err, c.want)
 		}
 	}
@@ -484,16 +399,16 @@ func TestCheckHistoryRejects(t *testing.T) {
 func TestABaselineIsAcceptedWithAReasonExpiresAndRemembers(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "ci")
-	if _, err := Open(dir); !errors.Is(err, ErrNoBaseline) {
+	if _, err := gate.Open(dir); !errors.Is(err, gate.ErrNoBaseline) {
 		t.Errorf("nothing there: %v", err)
 	}
-	if err := Accept(dir, nil, nil, Acceptance{}); !errors.Is(err, ErrNoReason) {
+	if err := gate.Accept(dir, nil, nil, gate.Acceptance{}); !errors.Is(err, gate.ErrNoReason) {
 		t.Errorf("without a reason: %v", err)
 	}
-	first := Acceptance{At: noon, Until: noon.AddDate(0, 0, 90), Reason: "first", Name: "busy"}
-	second := Acceptance{At: noon.AddDate(0, 1, 0), Until: noon.AddDate(0, 4, 0), Reason: "safer, and slower", Name: "busy"}
-	must.Do(t, errors.Join(Accept(dir, []byte("name: busy\n"), resulttest.Runs(10, 40, 1), first), Accept(dir, []byte("name: busy\n"), resulttest.Runs(3, 44, 1), second)))
-	b := must.Get(Open(dir))(t)
+	first := gate.Acceptance{At: gatetest.Noon, Until: gatetest.Noon.AddDate(0, 0, 90), Reason: "first", Name: "busy"}
+	second := gate.Acceptance{At: gatetest.Noon.AddDate(0, 1, 0), Until: gatetest.Noon.AddDate(0, 4, 0), Reason: "safer, and slower", Name: "busy"}
+	must.Do(t, errors.Join(gate.Accept(dir, []byte("name: busy\n"), resulttest.Runs(10, 40, 1), first), gate.Accept(dir, []byte("name: busy\n"), resulttest.Runs(3, 44, 1), second)))
+	b := must.Get(gate.Open(dir))(t)
 	if b.Accepted.Reason != "safer, and slower" || b.Accepted.Runs != 3 || len(b.History) != 1 || b.History[0].Reason != "first" || b.History[0].Runs != 10 {
 		t.Errorf("%+v", b)
 	}
@@ -503,12 +418,12 @@ func TestABaselineIsAcceptedWithAReasonExpiresAndRemembers(t *testing.T) {
 	if b.Accepted.Medians["latency_seconds.service.p50"] <= b.History[0].Medians["latency_seconds.service.p50"] {
 		t.Errorf("medians %v, before %v", b.Accepted.Medians, b.History[0].Medians)
 	}
-	must.Do(t, b.Check(noon))
-	if err := b.Check(noon.AddDate(1, 0, 0)); !errors.Is(err, ErrExpired) {
+	must.Do(t, b.Check(gatetest.Noon))
+	if err := b.Check(gatetest.Noon.AddDate(1, 0, 0)); !errors.Is(err, gate.ErrExpired) {
 		t.Errorf("a year later: %v", err)
 	}
-	must.Do(t, os.WriteFile(filepath.Join(dir, fileBaseline), []byte(`{"schema":"spillway.baseline/7"}`), 0o600))
-	if _, err := Open(dir); !errors.Is(err, ErrSchema) {
+	must.Do(t, os.WriteFile(filepath.Join(dir, gate.FileBaseline), []byte(`{"schema":"spillway.baseline/7"}`), 0o600))
+	if _, err := gate.Open(dir); !errors.Is(err, gate.ErrSchema) {
 		t.Errorf("another version: %v", err)
 	}
 }
@@ -516,34 +431,10 @@ func TestABaselineIsAcceptedWithAReasonExpiresAndRemembers(t *testing.T) {
 func TestAProfileAloneHasNoRuns(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	must.Do(t, Accept(dir, []byte("name: busy\n"), nil, Acceptance{At: noon, Until: noon, Reason: "a reference"}))
-	b := must.Get(Open(dir))(t)
+	must.Do(t, gate.Accept(dir, []byte("name: busy\n"), nil, gate.Acceptance{At: gatetest.Noon, Until: gatetest.Noon, Reason: "a reference"}))
+	b := must.Get(gate.Open(dir))(t)
 	if _, err := b.Runs(); !errors.Is(err, compare.ErrNoRuns) {
 		t.Errorf("got %v", err)
-	}
-}
-
-func TestNamesFromOutsideCannotDrawInAReport(t *testing.T) {
-	t.Parallel()
-	now := resulttest.Runs(10, 40, 2)
-	now[0].Run.Name = "a|b\x1b[2J<img src=x>\n# c @octocat :tada: $x$ #1"
-	r := judged(t, resulttest.Runs(10, 40, 1), now, true)
-	for _, write := range []func(io.Writer) error{r.Text, r.Markdown, r.JUnit, r.Benchmarks} {
-		text := golden.Written(t, write)
-		for _, evil := range []string{"\x1b", "\n# c", "a|b\x1b"} {
-			if strings.Contains(text, evil) {
-				t.Errorf("%q came through", evil)
-			}
-		}
-	}
-	markdown := golden.Written(t, r.Markdown)
-	for _, alive := range []string{"<", "@octocat", ":tada:", "$x$", " #1"} {
-		if strings.Contains(strings.ReplaceAll(markdown, `\$`, ""), alive) {
-			t.Errorf("%s came through:\n%s", alive, markdown)
-		}
-	}
-	if name := benchmarkName(""); name != "Run" || benchmarkName("slow-ed x") != "Slow_ed_x" {
-		t.Error(fmt.Sprint("benchmark names: ", name))
 	}
 }
 
@@ -555,14 +446,14 @@ func TestAGateEndsWhenMorePairsWouldHardlyChangeIt(t *testing.T) {
 		handler float64
 		change  func(now []*result.Result)
 		settled bool
-		want    Status
+		want    gate.Status
 	}{
-		"nothing is settled before the fourth pair":     {3, 60, nil, false, Invalid},
-		"a handler half as slow again":                  {4, 60, nil, true, Fail},
-		"no change, after seven":                        {7, 40, nil, true, Pass},
-		"a broken guarantee, at once":                   {1, 40, func(now []*result.Result) { loses(now[0]) }, true, Broken},
-		"a neighbour in one of four":                    {4, 40, func(now []*result.Result) { slower(now[1], 1.3) }, false, Undecided},
-		"a threshold that the candidate misses at last": {7, 40, func(now []*result.Result) { now[6].Thresholds[0].OK = false }, false, Pass},
+		"nothing is settled before the fourth pair":     {3, 60, nil, false, gate.Invalid},
+		"a handler half as slow again":                  {4, 60, nil, true, gate.Fail},
+		"no change, after seven":                        {7, 40, nil, true, gate.Pass},
+		"a broken guarantee, at once":                   {1, 40, func(now []*result.Result) { gatetest.Loses(now[0]) }, true, gate.Broken},
+		"a neighbour in one of four":                    {4, 40, func(now []*result.Result) { slower(now[1], 1.3) }, false, gate.Undecided},
+		"a threshold that the candidate misses at last": {7, 40, func(now []*result.Result) { now[6].Thresholds[0].OK = false }, false, gate.Pass},
 	} {
 		was, now := resulttest.Runs(row.pairs, 40, 3), resulttest.Runs(row.pairs, row.handler, 5)
 		for i, r := range slices.Concat(was, now) { // counts vary less than timings
@@ -571,11 +462,11 @@ func TestAGateEndsWhenMorePairsWouldHardlyChangeIt(t *testing.T) {
 		if row.change != nil {
 			row.change(now)
 		}
-		r := judged(t, was, now, true)
+		r := gatetest.Judged(t, was, now, true)
 		if r.CanStop() != row.settled || r.Status != row.want {
 			t.Errorf("%s: settled %v, %s\n%s", name, r.CanStop(), r.Status, r.Headline())
 		}
-		if notes := strings.Join(r.notes(), "\n"); r.CanStop() && r.Status != Broken && strings.Contains(notes, "too few") {
+		if notes := strings.Join(r.Answer("").Notes, "\n"); r.CanStop() && r.Status != gate.Broken && strings.Contains(notes, "too few") {
 			t.Errorf("%s: settled, and too few: %s", name, notes)
 		}
 	}
@@ -591,18 +482,18 @@ func TestValidity_countsInvalidRunsOfBothSides(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		was, now string // an x for each invalid run
-		want     Status
+		want     gate.Status
 		stops    bool
 		says     string
 	}{
-		{"...............", ".xx.xx.xx.xx.xx", Undecided, false, "the candidate is invalid in 10 of 15 runs, and in 0 of 15 of the baseline: the broker died"},
-		{"...............", ".........xxxxxx", Undecided, false, "too many runs of the candidate are invalid; the candidate is invalid in 6 of 15"},
-		{".........xxxxxx", ".......xxxxxxxx", Undecided, false, "invalid in 8 of 15 runs, and in 6 of 15"},
-		{"........", ".......x", Pass, false, "OK to merge; the candidate is invalid in 1 of 8"},
-		{".......x", ".......x", Pass, true, "no worse"},
-		{".......xxxxxxxx", "...............", Pass, true, "no worse"},
-		{"....", "xxxx", Invalid, false, "the candidate has no valid run: the broker died"},
-		{"xx..", "..xx", Invalid, false, "the baseline has no valid run in a pair with a valid run of the candidate"},
+		{"...............", ".xx.xx.xx.xx.xx", gate.Undecided, false, "the candidate is invalid in 10 of 15 runs, and in 0 of 15 of the baseline: the broker died"},
+		{"...............", ".........xxxxxx", gate.Undecided, false, "too many runs of the candidate are invalid; the candidate is invalid in 6 of 15"},
+		{".........xxxxxx", ".......xxxxxxxx", gate.Undecided, false, "invalid in 8 of 15 runs, and in 6 of 15"},
+		{"........", ".......x", gate.Pass, false, "OK to merge; the candidate is invalid in 1 of 8"},
+		{".......x", ".......x", gate.Pass, true, "no worse"},
+		{".......xxxxxxxx", "...............", gate.Pass, true, "no worse"},
+		{"....", "xxxx", gate.Invalid, false, "the candidate has no valid run: the broker died"},
+		{"xx..", "..xx", gate.Invalid, false, "the baseline has no valid run in a pair with a valid run of the candidate"},
 	} {
 		was, now := resulttest.Runs(len(c.was), 40, 3), resulttest.Runs(len(c.now), 40, 5)
 		for i, r := range slices.Concat(was, now) {
@@ -610,8 +501,8 @@ func TestValidity_countsInvalidRunsOfBothSides(t *testing.T) {
 				invalid(r)
 			}
 		}
-		r := judged(t, was, now, true)
-		if r.Status != c.want || r.CanStop() != c.stops || r.LacksData() != (c.want == Undecided) || !strings.Contains(r.Headline(), c.says) {
+		r := gatetest.Judged(t, was, now, true)
+		if r.Status != c.want || r.CanStop() != c.stops || r.LacksData() != (c.want == gate.Undecided) || !strings.Contains(r.Headline(), c.says) {
 			t.Errorf("%s against %s: stops %t, %s\nwant %s: ...%s", c.now, c.was, r.CanStop(), r.Headline(), c.want, c.says)
 		}
 	}
@@ -625,11 +516,11 @@ func TestCheck_dividesFailRiskAmongMetrics(t *testing.T) {
 	for i, ratio := range []float64{1.12, 1.16, 1.24, 1.28} {
 		was[i].Latency.Service.P50, now[i].Latency.Service.P50 = 0.04, 0.04*ratio
 	}
-	one := Gate{Policy: Default(), Metrics: []compare.Metric{{Path: "latency_seconds.service.p50"}}}
-	if r := must.Get(one.Judge(compare.Side{Runs: was}, compare.Side{Runs: now}, true))(t); r.Status != Fail {
+	one := gate.Gate{Policy: gate.Default(), Metrics: []compare.Metric{{Path: "latency_seconds.service.p50"}}}
+	if r := must.Get(one.Judge(compare.Side{Runs: was}, compare.Side{Runs: now}, true))(t); r.Status != gate.Fail {
 		t.Errorf("as the only metric: %s", r.Headline())
 	}
-	if r := judged(t, was, now, true); r.Status != Undecided {
+	if r := gatetest.Judged(t, was, now, true); r.Status != gate.Undecided {
 		t.Errorf("among five: %s", r.Headline())
 	}
 }
@@ -639,20 +530,20 @@ func TestChecks_areJudgedOneByOne(t *testing.T) {
 	statuses := map[byte]result.CheckStatus{'.': result.CheckPass, 'x': result.CheckFail, '?': result.CheckUnknown, '-': result.CheckNotApplicable}
 	for _, c := range []struct {
 		was, now string // the check's status in each run
-		want     Status
+		want     gate.Status
 		ends     string
 	}{
-		{"..........", "xxxxxxxxxx", Fail, "regression; parking: missed in 10 of 10 runs, and in 0 of 10 of the baseline: why"},
-		{"----------", "xxxxxxxxxx", Fail, "parking: missed in 10 of 10 runs, and in 0 of 10 of the baseline: why"},
-		{"xxxxxxxxxx", "..........", Pass, "in 5 metrics"},
-		{"..........", "??????????", Invalid, "parking: not checked in 10 of 10 runs, and checked in 10 of 10 of the baseline: why"},
-		{"..........", ".........?", Invalid, "parking: not checked in 1 of 10 runs, and checked in 10 of 10 of the baseline: why"},
-		{"?.........", "??????....", Invalid, "parking: not checked in 6 of 10 runs, and checked in 9 of 10 of the baseline: why"},
-		{"?.........", ".........?", Pass, "in 5 metrics; parking not checked"},
-		{"??????????", "??????????", Pass, "in 5 metrics; parking not checked"},
-		{"----------", "??????????", Pass, "in 5 metrics; parking not checked"},
-		{"??????????", "..........", Pass, "in 5 metrics"},
-		{"??????????", "xxxxxxxxxx", Invalid, "10 of 10 runs of the baseline have no samples to compare with"},
+		{"..........", "xxxxxxxxxx", gate.Fail, "regression; parking: missed in 10 of 10 runs, and in 0 of 10 of the baseline: why"},
+		{"----------", "xxxxxxxxxx", gate.Fail, "parking: missed in 10 of 10 runs, and in 0 of 10 of the baseline: why"},
+		{"xxxxxxxxxx", "..........", gate.Pass, "in 5 metrics"},
+		{"..........", "??????????", gate.Invalid, "parking: not checked in 10 of 10 runs, and checked in 10 of 10 of the baseline: why"},
+		{"..........", ".........?", gate.Invalid, "parking: not checked in 1 of 10 runs, and checked in 10 of 10 of the baseline: why"},
+		{"?.........", "??????....", gate.Invalid, "parking: not checked in 6 of 10 runs, and checked in 9 of 10 of the baseline: why"},
+		{"?.........", ".........?", gate.Pass, "in 5 metrics; parking not checked"},
+		{"??????????", "??????????", gate.Pass, "in 5 metrics; parking not checked"},
+		{"----------", "??????????", gate.Pass, "in 5 metrics; parking not checked"},
+		{"??????????", "..........", gate.Pass, "in 5 metrics"},
+		{"??????????", "xxxxxxxxxx", gate.Invalid, "10 of 10 runs of the baseline have no samples to compare with"},
 	} {
 		was, now := resulttest.Runs(10, 40, 1), resulttest.Runs(10, 40, 2)
 		for i, r := range slices.Concat(was, now) {
@@ -661,7 +552,7 @@ func TestChecks_areJudgedOneByOne(t *testing.T) {
 				{Name: result.CheckParking, Status: statuses[(c.was + c.now)[i]], Evidence: "why"},
 			}
 		}
-		if r := judged(t, was, now, true); r.Status != c.want || !strings.HasSuffix(r.Headline(), c.ends) {
+		if r := gatetest.Judged(t, was, now, true); r.Status != c.want || !strings.HasSuffix(r.Headline(), c.ends) {
 			t.Errorf("%s against %s: %s\nwant %s: ...%s", c.now, c.was, r.Headline(), c.want, c.ends)
 		}
 	}
@@ -670,28 +561,19 @@ func TestChecks_areJudgedOneByOne(t *testing.T) {
 func TestTooFewPairsAreNotNoise(t *testing.T) {
 	t.Parallel()
 	was, now := resulttest.Runs(3, 40, 1), resulttest.Runs(3, 40, 2)
-	r := judged(t, was, now, true)
-	i := slices.IndexFunc(r.Checks, func(c Check) bool { return c.Name == "retry_storm.amplification" })
-	if c := r.Checks[i]; c.Row.Noise != 0 || c.Status != Unknown {
-		t.Errorf("noise %v, status %s; want 0 and %s", c.Row.Noise, c.Status, Unknown)
+	r := gatetest.Judged(t, was, now, true)
+	i := slices.IndexFunc(r.Checks, func(c gate.Check) bool { return c.Name == "retry_storm.amplification" })
+	if c := r.Checks[i]; c.Row.Noise != 0 || c.Status != gate.Unknown {
+		t.Errorf("noise %v, status %s; want 0 and %s", c.Row.Noise, c.Status, gate.Unknown)
 	}
 	if want := "INVALID  busy: cannot be judged; 3 pairs are too few: "; !strings.HasPrefix(r.Headline(), want) || !r.LacksPairs() || r.TooBusy() {
 		t.Errorf("%s\nwant %s", r.Headline(), want)
 	}
 }
 
-// One pair has no noise estimate, so no metric may be shown as passed.
-func TestScreen_brokenGuaranteeInFirstPair(t *testing.T) {
-	t.Parallel()
-	was, now := resulttest.Runs(1, 40, 1), resulttest.Runs(1, 40, 2)
-	loses(now[0])
-	now[0].Messages.Lost = 2
-	golden.Equal(t, "broken.screen.txt", judged(t, was, now, true).Screen(0).Text(0))
-}
-
 func TestRun_stopsAtABaselineThatStaysInvalid(t *testing.T) {
 	t.Parallel()
-	for code, want := range map[string]int{"too-few-samples": minPairsToJudge, "stolen-cpu": 9} {
+	for code, want := range map[string]int{"too-few-samples": gate.MinPairsToJudge, "stolen-cpu": 9} {
 		runs := resulttest.Runs(18, 40, 1)
 		made := 0
 		run := func(context.Context, compare.Step) (*result.Result, error) {
@@ -700,8 +582,8 @@ func TestRun_stopsAtABaselineThatStaysInvalid(t *testing.T) {
 			made++
 			return r, nil
 		}
-		r := must.Get(Gate{Policy: Default(), StopEarly: true}.Run(t.Context(), compare.Loop{Pairs: 9, Run: run}))(t)
-		if r.Status != Invalid || made != 2*want {
+		r := must.Get(gate.Gate{Policy: gate.Default(), StopEarly: true}.Run(t.Context(), compare.Loop{Pairs: 9, Run: run}))(t)
+		if r.Status != gate.Invalid || made != 2*want {
 			t.Errorf("%s: %s after %d runs, want invalid after %d pairs", code, r.Status, made, want)
 		}
 	}

@@ -1,4 +1,4 @@
-package gate
+package gate_test
 
 import (
 	"encoding/json"
@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"spillway/internal/analysis/compare"
+	"spillway/internal/analysis/gate"
+	"spillway/internal/analysis/gate/gatetest"
 	"spillway/internal/result"
 	"spillway/internal/result/resulttest"
 	"spillway/internal/testutil/must"
@@ -28,19 +30,19 @@ func serviceRuns(seed uint64, end, walLevel string, factor float64) []*result.Re
 func TestAnotherWayOfMeasuringIsNoRegression(t *testing.T) {
 	t.Parallel()
 	was, now := serviceRuns(1, result.EndRow, "replica", 1), serviceRuns(2, result.EndCommit, "logical", 3)
-	r := judged(t, was, now, false)
-	if r.Status != Pass || !strings.Contains(r.Headline(), "; latency and ") {
+	r := gatetest.Judged(t, was, now, false)
+	if r.Status != gate.Pass || !strings.Contains(r.Headline(), "; latency and ") {
 		t.Errorf("against recorded runs: %s", r.Headline())
 	}
 	for _, c := range r.Checks {
-		if (strings.Contains(c.Name, "sojourn") || strings.Contains(c.Name, "wal_bytes")) && c.Status != Unknown {
+		if (strings.Contains(c.Name, "sojourn") || strings.Contains(c.Name, "wal_bytes")) && c.Status != gate.Unknown {
 			t.Errorf("%s is %s", c.Name, c.Status)
 		}
 	}
-	if r := judged(t, was, now, true); r.Status != Invalid || !strings.Contains(r.Headline(), "at the row's time in the baseline, and at the commit in the candidate") {
+	if r := gatetest.Judged(t, was, now, true); r.Status != gate.Invalid || !strings.Contains(r.Headline(), "at the row's time in the baseline, and at the commit in the candidate") {
 		t.Errorf("in pairs: %s", r.Headline())
 	}
-	if r := judged(t, serviceRuns(1, result.EndCommit, "logical", 1), now, false); r.Status != Fail {
+	if r := gatetest.Judged(t, serviceRuns(1, result.EndCommit, "logical", 1), now, false); r.Status != gate.Fail {
 		t.Errorf("measured in the same way: %s", r.Headline())
 	}
 }
@@ -48,16 +50,16 @@ func TestAnotherWayOfMeasuringIsNoRegression(t *testing.T) {
 func TestAGateStopsOnceCommitsNameNoMessage(t *testing.T) {
 	t.Parallel()
 	a, b := compare.Side{Runs: resulttest.Runs(1, 40, 1)}, compare.Side{Runs: resulttest.Runs(1, 40, 2)}
-	g := Gate{Policy: Default()}
-	if g.canStop(a, b) {
+	g := gate.Gate{Policy: gate.Default()}
+	if gate.CanStop(g, a, b) {
 		t.Error("one sound pair stops the gate")
 	}
 	b.Runs[0].Observed = result.SeeAll &^ result.SeeEffects
 	b.Runs[0].OmitUnobserved()
-	if !g.canStop(a, b) || !g.isBlind(must.Get(g.Judge(a, b, true))(t)) {
+	if !gate.CanStop(g, a, b) || !gate.IsBlind(g, must.Get(g.Judge(a, b, true))(t)) {
 		t.Error("the gate goes on without knowing what was applied")
 	}
-	if g.Metrics = []compare.Metric{{Path: "latency_seconds.sojourn.p50"}}; g.canStop(a, b) {
+	if g.Metrics = []compare.Metric{{Path: "latency_seconds.sojourn.p50"}}; gate.CanStop(g, a, b) {
 		t.Error("the gate stops although the chosen metric is there")
 	}
 }

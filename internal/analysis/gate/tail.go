@@ -87,7 +87,7 @@ func (p Policy) checkTail(c *compare.Comparison, t tailMetric) Check {
 	values := fmt.Sprintf("%s, up from %s", result.ValueText(t.path, row.B), result.ValueText(t.path, row.A))
 	if check.Significant {
 		check.Status, check.Conclusive = Fail, true
-		check.Reason = fmt.Sprintf("%s (limit +%s)", values, check.formatShare(check.Allowed))
+		check.Reason = fmt.Sprintf("%s (limit +%s)", values, check.FormatShare(check.Allowed))
 	} else {
 		check.Status, check.Reason = Undecided, values+", which is not significant"
 	}

@@ -1,61 +1,41 @@
-package gate
+package gate_test
 
 import (
 	"encoding/json"
-	"math"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
 
 	"spillway/internal/analysis/compare"
+	"spillway/internal/analysis/gate"
+	"spillway/internal/analysis/gate/gatetest"
+	"spillway/internal/report/terminal"
 	"spillway/internal/result"
 	"spillway/internal/result/resulttest"
 	"spillway/internal/testutil/golden"
 	"spillway/internal/testutil/must"
 )
 
-// storm is the tail metrics of a run with one fault. A negative recovery means no recovery.
-type storm struct{ p99, age, size, recovery float64 }
-
-var calmStorm = storm{p99: 1.1, age: 1.2, size: 50, recovery: 0.9}
-
-// stormRuns returns runs whose tail metrics have log-normal noise with the given sigma.
-func stormRuns(n int, s storm, sigma float64, seed uint64) []*result.Result {
-	source := rand.New(rand.NewPCG(seed, 7))
-	runs := resulttest.Runs(n, 40, seed)
-	for _, r := range runs {
-		noisy := func(x float64) float64 { return x * math.Exp(sigma*source.NormFloat64()) }
-		r.Latency.Sojourn.P99, r.OldestAge.Unsettled = noisy(s.p99), &result.Age{Max: noisy(s.age)}
-		r.RetryStorm.SizePerSecond, r.RetryStorm.Outcome = result.Number(noisy(s.size)), "metastable"
-		if s.recovery >= 0 {
-			r.RetryStorm.RecoverySeconds, r.RetryStorm.Outcome = result.Number(noisy(s.recovery)), "recovered"
-		}
-		r.Faults, r.Phases = []result.Fault{{EndSeconds: 1}}, []result.Phase{{Name: "drain", EndSeconds: 8}}
-	}
-	return runs
-}
-
 func TestTails(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
-		was, now storm
-		want     Status
+		was, now gatetest.Storm
+		want     gate.Status
 		says     string
 	}{
-		"unchanged":                   {calmStorm, calmStorm, Pass, "no worse than its baseline in 8 metrics"},
-		"fivefold p99":                {calmStorm, storm{5.6, 1.2, 50, 0.9}, Fail, "latency_seconds.sojourn.p99: 5.60 s, up from 1.10 s (limit +380 ms)"},
-		"fivefold age":                {calmStorm, storm{1.1, 6, 50, 0.9}, Fail, "oldest_age_seconds.unsettled.max: 6.00 s"},
-		"twice the storm":             {calmStorm, storm{1.1, 1.2, 100, 0.9}, Fail, "retry_storm.size_per_second: 100"},
-		"slow recovery":               {calmStorm, storm{1.1, 1.2, 50, 5.4}, Fail, "retry_storm.recovery_seconds: 5.40 s"},
-		"no recovery":                 {calmStorm, storm{1.1, 1.2, 50, -1}, Fail, "7.00 s, up from 900 ms"},
-		"recovery where none was":     {storm{1.1, 1.2, 50, -1}, calmStorm, Pass, "no worse"},
-		"a storm where none was":      {storm{1.1, 1.2, 0, 0.9}, calmStorm, Fail, "up from 0 (limit +10)"},
-		"below the relative floor":    {storm{10, 10, 500, 10}, storm{12.5, 12.5, 625, 12.5}, Pass, "within the"},
-		"below the absolute floors":   {storm{0.005, 0.01, 0, 0}, storm{0.04, 0.2, 8, 0.9}, Pass, "within the"},
-		"better in each of the tails": {calmStorm, storm{0.1, 0.1, 0, 0}, Pass, "no worse"},
+		"unchanged":                   {gatetest.CalmStorm, gatetest.CalmStorm, gate.Pass, "no worse than its baseline in 8 metrics"},
+		"fivefold p99":                {gatetest.CalmStorm, gatetest.Storm{P99: 5.6, Age: 1.2, Size: 50, Recovery: 0.9}, gate.Fail, "latency_seconds.sojourn.p99: 5.60 s, up from 1.10 s (limit +380 ms)"},
+		"fivefold age":                {gatetest.CalmStorm, gatetest.Storm{P99: 1.1, Age: 6, Size: 50, Recovery: 0.9}, gate.Fail, "oldest_age_seconds.unsettled.max: 6.00 s"},
+		"twice the storm":             {gatetest.CalmStorm, gatetest.Storm{P99: 1.1, Age: 1.2, Size: 100, Recovery: 0.9}, gate.Fail, "retry_storm.size_per_second: 100"},
+		"slow recovery":               {gatetest.CalmStorm, gatetest.Storm{P99: 1.1, Age: 1.2, Size: 50, Recovery: 5.4}, gate.Fail, "retry_storm.recovery_seconds: 5.40 s"},
+		"no recovery":                 {gatetest.CalmStorm, gatetest.Storm{P99: 1.1, Age: 1.2, Size: 50, Recovery: -1}, gate.Fail, "7.00 s, up from 900 ms"},
+		"recovery where none was":     {gatetest.Storm{P99: 1.1, Age: 1.2, Size: 50, Recovery: -1}, gatetest.CalmStorm, gate.Pass, "no worse"},
+		"a storm where none was":      {gatetest.Storm{P99: 1.1, Age: 1.2, Size: 0, Recovery: 0.9}, gatetest.CalmStorm, gate.Fail, "up from 0 (limit +10)"},
+		"below the relative floor":    {gatetest.Storm{P99: 10, Age: 10, Size: 500, Recovery: 10}, gatetest.Storm{P99: 12.5, Age: 12.5, Size: 625, Recovery: 12.5}, gate.Pass, "within the"},
+		"below the absolute floors":   {gatetest.Storm{P99: 0.005, Age: 0.01, Size: 0, Recovery: 0}, gatetest.Storm{P99: 0.04, Age: 0.2, Size: 8, Recovery: 0.9}, gate.Pass, "within the"},
+		"better in each of the tails": {gatetest.CalmStorm, gatetest.Storm{P99: 0.1, Age: 0.1, Size: 0, Recovery: 0}, gate.Pass, "no worse"},
 	} {
-		r := judged(t, stormRuns(10, c.was, 0, 1), stormRuns(10, c.now, 0, 2), true)
+		r := gatetest.Judged(t, gatetest.StormRuns(10, c.was, 0, 1), gatetest.StormRuns(10, c.now, 0, 2), true)
 		if r.Status != c.want || !strings.Contains(r.Headline(), c.says) {
 			t.Errorf("%s: %s\nwant %s: ...%s", name, r.Headline(), c.want, c.says)
 		}
@@ -63,20 +43,11 @@ func TestTails(t *testing.T) {
 	}
 }
 
-func TestTails_text(t *testing.T) {
-	t.Parallel()
-	r := judged(t, stormRuns(4, calmStorm, 0.02, 1), stormRuns(4, storm{5.6, 5.7, 50, 5.4}, 0.02, 2), true)
-	if !r.CanStop() {
-		t.Errorf("not settled after 4 pairs: %s", r.Headline())
-	}
-	golden.Equal(t, "tails.txt", golden.Written(t, r.Text))
-}
-
 func TestTails_millisecondNoiseIsAPass(t *testing.T) {
 	t.Parallel()
-	quick := storm{p99: 0.004, age: 0.01}
+	quick := gatetest.Storm{P99: 0.004, Age: 0.01}
 	for seed := range uint64(20) {
-		if r := judged(t, stormRuns(10, quick, 0.7, 2*seed), stormRuns(10, quick, 0.7, 2*seed+1), true); r.Status != Pass {
+		if r := gatetest.Judged(t, gatetest.StormRuns(10, quick, 0.7, 2*seed), gatetest.StormRuns(10, quick, 0.7, 2*seed+1), true); r.Status != gate.Pass {
 			t.Errorf("seed %d: %s", seed, r.Headline())
 		}
 	}
@@ -85,12 +56,12 @@ func TestTails_millisecondNoiseIsAPass(t *testing.T) {
 func TestTails_wideBoundsPreventEarlyPass(t *testing.T) {
 	t.Parallel()
 	for worst, stops := range map[float64]bool{1.15: true, 3: false} {
-		was, now := stormRuns(7, calmStorm, 0.01, 3), stormRuns(7, calmStorm, 0.01, 5)
+		was, now := gatetest.StormRuns(7, gatetest.CalmStorm, 0.01, 3), gatetest.StormRuns(7, gatetest.CalmStorm, 0.01, 5)
 		for _, r := range slices.Concat(was, now) {
 			r.Inbox.WALBytesPerMessage = result.Number(700)
 		}
 		now[0].Latency.Sojourn.P99 = worst
-		if r := judged(t, was, now, true); r.Status != Pass || r.CanStop() != stops {
+		if r := gatetest.Judged(t, was, now, true); r.Status != gate.Pass || r.CanStop() != stops {
 			t.Errorf("one p99 of %v s: stops %t, %s", worst, r.CanStop(), r.Headline())
 		}
 	}
@@ -99,26 +70,26 @@ func TestTails_wideBoundsPreventEarlyPass(t *testing.T) {
 func TestTails_missingValues(t *testing.T) {
 	t.Parallel()
 	const path = "retry_storm.size_per_second"
-	released, current := stormRuns(10, calmStorm, 0, 1), stormRuns(10, calmStorm, 0, 2)
+	released, current := gatetest.StormRuns(10, gatetest.CalmStorm, 0, 1), gatetest.StormRuns(10, gatetest.CalmStorm, 0, 2)
 	for _, r := range released {
 		r.RetryStorm.SizePerSecond = nil
 	}
-	r := judged(t, released, current, false)
-	if want := "Retry storm size (unknown): not measured in 10 of 10 runs of the baseline"; r.Status != Pass || !strings.Contains(golden.Written(t, r.Text), want) {
-		t.Errorf("a baseline of an earlier release: want a pass and %q in\n%s", want, golden.Written(t, r.Text))
+	r := gatetest.Judged(t, released, current, false)
+	if want := "Retry storm size (unknown): not measured in 10 of 10 runs of the baseline"; r.Status != gate.Pass || !strings.Contains(golden.Rendered(t, terminal.Gate, r.Answer("")), want) {
+		t.Errorf("a baseline of an earlier release: want a pass and %q in\n%s", want, golden.Rendered(t, terminal.Gate, r.Answer("")))
 	}
-	if r := judged(t, current, released, false); r.Status != Invalid || !strings.Contains(r.Headline(), path) {
+	if r := gatetest.Judged(t, current, released, false); r.Status != gate.Invalid || !strings.Contains(r.Headline(), path) {
 		t.Errorf("a candidate without it: %s", r.Headline())
 	}
 }
 
 func TestTails_decideNothingBesideChosenMetrics(t *testing.T) {
 	t.Parallel()
-	g := Gate{Policy: Default(), Metrics: []compare.Metric{{Path: "rates.applied_per_second"}}}
-	was, now := compare.Side{Runs: stormRuns(10, calmStorm, 0, 1)}, compare.Side{Runs: stormRuns(10, storm{5.6, 5.7, 50, 5.4}, 0, 2)}
+	g := gate.Gate{Policy: gate.Default(), Metrics: []compare.Metric{{Path: "rates.applied_per_second"}}}
+	was, now := compare.Side{Runs: gatetest.StormRuns(10, gatetest.CalmStorm, 0, 1)}, compare.Side{Runs: gatetest.StormRuns(10, gatetest.Storm{P99: 5.6, Age: 5.7, Size: 50, Recovery: 5.4}, 0, 2)}
 	r := must.Get(g.Judge(was, now, true))(t)
-	if want := "End-to-end latency p99 (info): 5.60 s, up from"; r.Status != Pass || !strings.Contains(golden.Written(t, r.Text), want) {
-		t.Errorf("want a pass and %q in\n%s", want, golden.Written(t, r.Text))
+	if want := "End-to-end latency p99 (info): 5.60 s, up from"; r.Status != gate.Pass || !strings.Contains(golden.Rendered(t, terminal.Gate, r.Answer("")), want) {
+		t.Errorf("want a pass and %q in\n%s", want, golden.Rendered(t, terminal.Gate, r.Answer("")))
 	}
 }
 
@@ -128,10 +99,10 @@ func TestOwnCost_decidesOnlyIfAskedFor(t *testing.T) {
 	for _, r := range now {
 		*r.Process.CPUMicrosecondsPerMessage *= 1.34
 	}
-	for own, want := range map[bool]Status{false: Pass, true: Fail} {
-		policy := Default()
+	for own, want := range map[bool]gate.Status{false: gate.Pass, true: gate.Fail} {
+		policy := gate.Default()
 		policy.OwnCost = own
-		if r := judgedBy(t, policy, was, now, true); r.Status != want {
+		if r := gatetest.JudgedBy(t, policy, was, now, true); r.Status != want {
 			t.Errorf("own cost %v: %s", own, r.Headline())
 		}
 	}
@@ -142,7 +113,7 @@ func TestOwnCost_decidesOnlyIfAskedFor(t *testing.T) {
 func TestThresholds_correctedForTheirNumber(t *testing.T) {
 	t.Parallel()
 	all := []string{"messages.retries_scheduled==0", "messages.parked==0", "messages.shed==0", "messages.nacked==0"}
-	for n, want := range map[int]Status{1: Fail, len(all): Pass} {
+	for n, want := range map[int]gate.Status{1: gate.Fail, len(all): gate.Pass} {
 		was, now := resulttest.Runs(10, 40, 1), resulttest.Runs(10, 40, 2)
 		for i, r := range slices.Concat(was, now) {
 			r.Thresholds = nil
@@ -150,7 +121,7 @@ func TestThresholds_correctedForTheirNumber(t *testing.T) {
 				r.Thresholds = append(r.Thresholds, result.ThresholdOutcome{Expression: expression, Observed: result.Number(0), OK: i < 15})
 			}
 		}
-		if r := judged(t, was, now, true); r.Status != want {
+		if r := gatetest.Judged(t, was, now, true); r.Status != want {
 			t.Errorf("%d thresholds: %s, want %s", n, r.Headline(), want)
 		}
 	}
@@ -158,10 +129,10 @@ func TestThresholds_correctedForTheirNumber(t *testing.T) {
 
 func TestTails_onePairIsNoPass(t *testing.T) {
 	t.Parallel()
-	c := must.Get(compare.Of(compare.Side{Runs: stormRuns(1, calmStorm, 0, 1)}, compare.Side{Runs: stormRuns(1, storm{5.6, 6, 100, 5}, 0, 2)}, compare.Options{Paired: true}))(t)
-	for _, tail := range tailMetrics {
-		if got := (Policy{}).checkTail(c, tail); got.Status != Unknown {
-			t.Errorf("%s is %s, want unknown", tail.path, got.Status)
+	c := must.Get(compare.Of(compare.Side{Runs: gatetest.StormRuns(1, gatetest.CalmStorm, 0, 1)}, compare.Side{Runs: gatetest.StormRuns(1, gatetest.Storm{P99: 5.6, Age: 6, Size: 100, Recovery: 5}, 0, 2)}, compare.Options{Paired: true}))(t)
+	for _, got := range gate.CheckTails(gate.Policy{}, c) {
+		if got.Status != gate.Unknown {
+			t.Errorf("%s is %s, want unknown", got.Name, got.Status)
 		}
 	}
 }

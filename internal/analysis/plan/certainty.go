@@ -200,3 +200,15 @@ func (f *Forecast) borderline(slos []profile.Threshold) (objectives []string) {
 	}
 	return objectives
 }
+
+// Caveats returns the reasons for the level of confidence, the decisive one first. It leaves out
+// Plan.Undecided.
+func (p *Plan) Caveats() []string {
+	reasons := slices.DeleteFunc(slices.Clone(p.Certainty.Reasons), func(reason string) bool { return reason == p.Undecided })
+	if len(p.Certainty.Ignored) > 0 { // it comes last, but decides the level
+		slices.SortStableFunc(reasons, func(a, b string) int {
+			return strings.Count(b, ignoresPrefix) - strings.Count(a, ignoresPrefix)
+		})
+	}
+	return reasons
+}

@@ -169,9 +169,9 @@ func (p *Plan) differences() []string {
 		if simulated == nil || formula == nil {
 			continue
 		}
-		from, to := reportedRange(*simulated, row.value(&p.Least), row.value(&p.Greatest))
+		from, to := ReportedRange(*simulated, row.value(&p.Least), row.value(&p.Greatest))
 		if *formula > disagreementFactor*to || from > disagreementFactor**formula {
-			out = append(out, fmt.Sprintf("%s is %s in the simulation and %s by queueing formulas", row.what, rangeText(from, to, row.show), row.show(*formula)))
+			out = append(out, fmt.Sprintf("%s is %s in the simulation and %s by queueing formulas", row.what, RangeText(from, to, row.show), row.show(*formula)))
 		}
 	}
 	return out

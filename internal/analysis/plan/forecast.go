@@ -235,12 +235,12 @@ type Measure struct {
 
 // Range returns the range to report. Both ends equal Value unless the runs vary by more than 15 %.
 // The upper end is infinite for an event that may never happen.
-func (m Measure) Range() (from, to float64) { return reportedRange(m.Value, m.Least, m.Greatest) }
+func (m Measure) Range() (from, to float64) { return ReportedRange(m.Value, m.Least, m.Greatest) }
 
 // Text formats the range with its unit.
 func (m Measure) Text() string {
 	from, to := m.Range()
-	return rangeText(from, to, func(x float64) string { return result.ValueText(m.Path, x) })
+	return RangeText(from, to, func(x float64) string { return result.ValueText(m.Path, x) })
 }
 
 // Measures returns the predicted metrics that have a value, in the order of result.json.

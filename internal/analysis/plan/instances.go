@@ -67,7 +67,7 @@ func (ip *instancePlanner) selectRuns(runs []Run) error {
 		ip.addRow(InstanceRow{r.Profile.Service.Count, t.rate, t.saturated(), r.Result.Run.ID})
 	}
 	if len(ip.runs) == 0 {
-		return fmt.Errorf("%w: %s", ErrNoRun, truncatedList(c.Excluded))
+		return fmt.Errorf("%w: %s", ErrNoRun, format.TruncatedList(c.Excluded))
 	}
 	slices.SortFunc(ip.plan.Instances, func(a, b InstanceRow) int { return a.Count - b.Count })
 	c.Hardware, c.Bottlenecks = hardwareOf(ip.runs[0].Result), bottlenecks(ip.runs)
@@ -93,7 +93,7 @@ func (ip *instancePlanner) exclusionReason(t throughput) string {
 		return fmt.Sprintf("it ran on other hardware or servers (%s)", hardwareOf(t.Result))
 	}
 	if keys := differing(t.Profile, ip.runs[0].Profile, loadKeys...); len(keys) > 0 {
-		return "it differs from the first run in " + truncatedList(keys)
+		return "it differs from the first run in " + format.TruncatedList(keys)
 	}
 	return ""
 }

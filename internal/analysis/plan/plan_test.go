@@ -18,6 +18,7 @@ import (
 
 	"spillway/internal/analysis/plan"
 	"spillway/internal/profile"
+	"spillway/internal/report/terminal"
 	"spillway/internal/result"
 	"spillway/internal/testutil/golden"
 	"spillway/internal/testutil/must"
@@ -73,7 +74,7 @@ func planned(t *testing.T, req plan.Request, p *profile.Profile, c *plan.Calibra
 
 func text(t *testing.T, p *plan.Plan) string {
 	t.Helper()
-	return golden.Written(t, func(w io.Writer) error { return plan.Write(w, p) })
+	return golden.Written(t, func(w io.Writer) error { return terminal.Plan(w, p) })
 }
 
 func slo(t *testing.T, text string) []profile.Threshold {
@@ -89,7 +90,7 @@ func near(t *testing.T, what string, got, want, share float64) {
 	}
 }
 
-// This is the plan that the documentation shows. Its text and JSON are golden files.
+// This is the plan that the documentation shows. Package terminal renders its golden file.
 func TestAPlanForAnOutage(t *testing.T) {
 	t.Parallel()
 	p := settings(t, "workers.concurrency=8", "workers.prefetch=50", "workers.ack_batch=16")
@@ -99,8 +100,6 @@ func TestAPlanForAnOutage(t *testing.T) {
 		Rate: 8000, Size: 2000, Outage: 10 * time.Minute, SLOs: slo(t, "oldest_age_seconds.unsettled.max<15m"), Disk: 50e9,
 	}, p, c)
 	if runtime.GOARCH == "amd64" { // the same seed gives the same result on one architecture
-		golden.Equal(t, "outage.txt", text(t, made))
-		golden.Equal(t, "outage.screen.txt", made.Screen(nil, 80).Text(80))
 		golden.Equal(t, "outage.json", golden.Written(t, func(w io.Writer) error {
 			e := json.NewEncoder(w)
 			e.SetEscapeHTML(false)
@@ -112,11 +111,6 @@ func TestAPlanForAnOutage(t *testing.T) {
 	if !made.Met || *made.Simulated.OldestAgeMaxSeconds >= 900 {
 		t.Errorf("met %v with an age of %v s; want both", made.Met, *made.Simulated.OldestAgeMaxSeconds)
 	}
-}
-
-func TestDocsShowARecordedAnswer(t *testing.T) {
-	t.Parallel()
-	golden.Shown(t, "../../../docs/reference/plan.md", "outage.screen.txt")
 }
 
 func TestABreakerNeedsNoTiers(t *testing.T) {

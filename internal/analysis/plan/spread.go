@@ -93,10 +93,10 @@ func sortKey(value any) float64 {
 // than a range.
 const predictionTolerance = 0.15
 
-// reportedRange returns the range to report for a metric. Both ends are the median if the variation
+// ReportedRange returns the range to report for a metric. Both ends are the median if the variation
 // is small or unknown. The upper end is infinite for an event that may never happen, such as
 // recovery from a storm.
-func reportedRange(median float64, low, high *float64) (from, to float64) {
+func ReportedRange(median float64, low, high *float64) (from, to float64) {
 	switch {
 	case low == nil:
 		return median, median
@@ -120,8 +120,8 @@ func numberAt(r *result.Result, path string) *float64 {
 	return nil
 }
 
-// rangeText formats a range from reportedRange.
-func rangeText(from, to float64, show func(float64) string) string {
+// RangeText formats a range from reportedRange.
+func RangeText(from, to float64, show func(float64) string) string {
 	low := show(from)
 	if math.IsInf(to, 1) {
 		return low + " or more"

@@ -2,7 +2,6 @@ package search
 
 import (
 	"fmt"
-	"io"
 	"math"
 	"slices"
 	"strings"
@@ -12,12 +11,11 @@ import (
 	"spillway/internal/result"
 )
 
-// Text writes the whole result as text; see Report.
-func (s *Series) Text(w io.Writer) error { return s.Report(nil).Text(w) }
+// NoRun is the headline of a series without a finished run.
+const NoRun = "No result: no run was completed."
 
-const noRun = "No result: no run was completed."
-
-func (s *Series) started() []*Search {
+// Started returns the searches that have a run.
+func (s *Series) Started() []*Search {
 	return slices.DeleteFunc(slices.Clone(s.Searches), func(search *Search) bool { return len(search.Probes) == 0 })
 }
 
@@ -25,12 +23,12 @@ func (s *Series) started() []*Search {
 // loads go into the details.
 func (s *Series) summary(next []series.Next) Summary {
 	first := s.Searches[0]
-	out := Summary{Name: first.ProfileFor(first.First).Name, Dir: s.Dir, Headline: noRun, Details: []string{}, Notes: s.notes(), Next: append([]series.Next{}, next...)}
-	for i, search := range s.started() {
+	out := Summary{Name: first.ProfileFor(first.First).Name, Dir: s.Dir, Headline: NoRun, Details: []string{}, Notes: s.notes(), Next: append([]series.Next{}, next...)}
+	for i, search := range s.Started() {
 		if i == 0 {
-			out.Headline = search.headline()
+			out.Headline = search.Headline()
 		} else {
-			out.Details = append(out.Details, search.headline())
+			out.Details = append(out.Details, search.Headline())
 		}
 		out.Details = append(out.Details, search.details()...)
 	}
@@ -38,27 +36,30 @@ func (s *Series) summary(next []series.Next) Summary {
 }
 
 func (s *Series) notes() []string {
-	notes := append([]string{}, s.lengthNotes()...)
+	notes := append([]string{}, s.LengthNotes()...)
 	if s.TooBusy() {
 		notes = append(notes, s.Busy().Notes()...)
 	}
 	return notes
 }
 
-func (s *Series) lengthNotes() []string {
+// LengthNotes says which runs of a rate search were lengthened or ended early.
+func (s *Series) LengthNotes() []string {
 	first := s.Searches[0]
 	if goal, ok := first.Goal.(Rate); ok && len(first.Probes) > 0 {
-		return append(goal.lengthNotes(first.values()), compare.ShortenedNotes(s.results)...)
+		return append(goal.lengthNotes(first.Values()), compare.ShortenedNotes(s.Results)...)
 	}
 	return nil
 }
 
-func (s *Search) isRate() bool {
+// IsRate reports whether the search is for a rate, and not for an outage.
+func (s *Search) IsRate() bool {
 	_, ok := s.Goal.(Rate)
 	return ok
 }
 
-func (s *Search) headline() string {
+// Headline states the limit that was found.
+func (s *Search) Headline() string {
 	low, high := s.Answer()
 	return s.AnswerText(low, high, s.HitOwnLimit(high))
 }
@@ -66,16 +67,16 @@ func (s *Search) headline() string {
 // details returns the lines below the headline.
 func (s *Search) details() []string {
 	low, high := s.Answer()
-	lines := []string{"Based on " + s.support(low, high) + "."}
+	lines := []string{"Based on " + s.Support(low, high) + "."}
 	if low == 0 && !s.HitOwnLimit(high) {
-		lines = append(lines, fmt.Sprintf("At %s: %s.", s.ValueText(high), s.failureReason(high)))
+		lines = append(lines, fmt.Sprintf("At %s: %s.", s.ValueText(high), s.FailureReason(high)))
 	}
-	lines = append(lines, s.doubts()...)
-	if !s.isRate() {
+	lines = append(lines, s.Doubts()...)
+	if !s.IsRate() {
 		return lines
 	}
-	if knee := s.knee(); knee != nil && *knee < low {
-		lines = append(lines, fmt.Sprintf("Knee: %s. Above it, the sojourn p99 is more than twice that at %s.", s.ValueText(*knee), s.ValueText(s.values()[0])))
+	if knee := s.Knee(); knee != nil && *knee < low {
+		lines = append(lines, fmt.Sprintf("Knee: %s. Above it, the sojourn p99 is more than twice that at %s.", s.ValueText(*knee), s.ValueText(s.Values()[0])))
 	}
 	if b, at := s.Bottleneck(); b != nil {
 		lines = append(lines, strings.Replace(b.String(), ":", " at "+s.ValueText(at)+":", 1))
@@ -83,8 +84,8 @@ func (s *Search) details() []string {
 	return lines
 }
 
-// doubts returns sentences on why the system's limit may differ from the result.
-func (s *Search) doubts() (lines []string) {
+// Doubts returns sentences on why the system's limit may differ from the result.
+func (s *Search) Doubts() (lines []string) {
 	_, high := s.Answer()
 	if i := slices.IndexFunc(s.Probes, func(p Probe) bool { return p.Value == high && !p.Holds && !p.OwnLimit && p.CPUShortage != "" }); i >= 0 {
 		lines = append(lines, fmt.Sprintf("spillway was short of CPU at %s (%s), so the system's limit may be higher.", s.ValueText(high), s.Probes[i].CPUShortage))
@@ -95,15 +96,15 @@ func (s *Search) doubts() (lines []string) {
 	return lines
 }
 
-// support describes how many runs support each end of the result.
-func (s *Search) support(low, high float64) string {
+// Support describes how many runs support each end of the result.
+func (s *Search) Support(low, high float64) string {
 	var ends []string
 	if low > 0 {
-		passed, failed := s.votes(low)
+		passed, failed := s.Votes(low)
 		ends = append(ends, fmt.Sprintf("%s passed %s", s.ValueText(low), timesText(passed, passed+failed)))
 	}
 	if !math.IsInf(high, 1) {
-		passed, failed := s.votes(high)
+		passed, failed := s.Votes(high)
 		ends = append(ends, fmt.Sprintf("%s failed %s", s.ValueText(high), timesText(failed, passed+failed)))
 	}
 	return fmt.Sprintf("%s: %s", result.RunsText(len(s.Probes)), strings.Join(ends, ", "))

@@ -2,7 +2,6 @@ package search
 
 import (
 	"cmp"
-	"io"
 	"math"
 	"slices"
 
@@ -100,10 +99,7 @@ type OutageProbe struct {
 }
 
 // Report is a RateReport or an OutageReport.
-type Report interface {
-	// Text writes the whole result as text, without the next commands.
-	Text(w io.Writer) error
-}
+type Report any
 
 // Report returns the result: a RateReport, or an OutageReport with every load.
 func (s *Series) Report(next []series.Next) Report {
@@ -114,7 +110,7 @@ func (s *Series) Report(next []series.Next) Report {
 	low, high := first.Answer()
 	out := RateReport{
 		Command: Command, For: ForRates, Sustained: low, Missed: result.Number(high), OwnLimit: first.HitOwnLimit(high),
-		Knee: first.knee(), Summary: s.summary(next), Rates: first.points(), Probes: make([]RateProbe, len(first.Probes)),
+		Knee: first.Knee(), Summary: s.summary(next), Rates: first.Points(), Probes: make([]RateProbe, len(first.Probes)),
 	}
 	if b, at := first.Bottleneck(); b != nil {
 		out.Bottleneck, out.BottleneckRate = b, &at
@@ -128,12 +124,13 @@ func (s *Series) Report(next []series.Next) Report {
 func (s *Series) loads() []LoadReport {
 	loads := make([]LoadReport, len(s.Searches))
 	for i, search := range s.Searches {
-		loads[i] = search.load()
+		loads[i] = search.Load()
 	}
 	return loads
 }
 
-func (s *Search) load() LoadReport {
+// Load returns the result of an outage search at its load.
+func (s *Search) Load() LoadReport {
 	low, high := s.Answer()
 	load := LoadReport{s.ProfileFor(s.First).Load.Rate, low, result.Number(high), make([]OutageProbe, len(s.Probes))}
 	for k, p := range s.Probes {
@@ -142,8 +139,8 @@ func (s *Search) load() LoadReport {
 	return load
 }
 
-// values returns the tested values in ascending order.
-func (s *Search) values() []float64 {
+// Values returns the tested values in ascending order.
+func (s *Search) Values() []float64 {
 	values := make([]float64, len(s.Probes))
 	for i, p := range s.Probes {
 		values[i] = p.Value
@@ -152,12 +149,12 @@ func (s *Search) values() []float64 {
 	return slices.Compact(values)
 }
 
-// points returns the tested rates in ascending order.
-func (s *Search) points() []RatePoint {
+// Points returns the tested rates in ascending order.
+func (s *Search) Points() []RatePoint {
 	points := []RatePoint{}
-	for _, value := range s.values() {
+	for _, value := range s.Values() {
 		probes := s.probesAt(value)
-		passed, failed := s.votes(value)
+		passed, failed := s.Votes(value)
 		point := RatePoint{
 			Rate: value, Holds: passed > failed,
 			Goodput: median(probes, func(p Probe) *float64 { return p.Goodput }),
@@ -166,7 +163,7 @@ func (s *Search) points() []RatePoint {
 			P99:     median(probes, func(p Probe) *float64 { return p.P99 }),
 		}
 		if !point.Holds {
-			point.OwnLimit, point.Because = s.HitOwnLimit(value), s.failureReason(value)
+			point.OwnLimit, point.Because = s.HitOwnLimit(value), s.FailureReason(value)
 		}
 		for _, p := range probes {
 			point.Dirs = append(point.Dirs, p.Dir)
@@ -205,10 +202,10 @@ func median(probes []Probe, value func(Probe) *float64) *float64 {
 // tested rate.
 const kneeFactor = 2
 
-// knee returns RateReport.Knee.
-func (s *Search) knee() *float64 {
+// Knee returns RateReport.Knee.
+func (s *Search) Knee() *float64 {
 	low, _ := s.Answer()
-	points := slices.DeleteFunc(s.points(), func(p RatePoint) bool { return p.Rate > low || p.P99 == nil })
+	points := slices.DeleteFunc(s.Points(), func(p RatePoint) bool { return p.Rate > low || p.P99 == nil })
 	if len(points) < 2 {
 		return nil
 	}
@@ -231,7 +228,7 @@ func (s *Search) Bottleneck() (b *result.Bottleneck, value float64) {
 	if math.IsInf(high, 1) || s.HitOwnLimit(high) {
 		return nil, 0
 	}
-	for _, p := range s.points() {
+	for _, p := range s.Points() {
 		switch {
 		case p.Holds || p.Bottleneck == nil:
 		case p.Bottleneck.Identified():

@@ -130,7 +130,7 @@ const futileAfter = 3
 // futile reports whether the next lower value would need a long run and still fail, because load is
 // not the cause of the failures. An example is a latency objective below the service time.
 func (s *Search) futile(high float64) bool {
-	return high/stepFactor < s.SlowBelow && len(slices.DeleteFunc(s.values(), s.fellBehind)) >= futileAfter
+	return high/stepFactor < s.SlowBelow && len(slices.DeleteFunc(s.Values(), s.fellBehind)) >= futileAfter
 }
 
 // fellBehind reports whether the backlog grew in a run of the value.
@@ -168,7 +168,7 @@ func (s *Search) isDecisive(value float64) bool {
 func (s *Search) Answer() (low, high float64) {
 	high = math.Inf(1)
 	for _, p := range s.Probes {
-		if passed, failed := s.votes(p.Value); passed <= failed {
+		if passed, failed := s.Votes(p.Value); passed <= failed {
 			high = min(high, p.Value)
 		}
 	}
@@ -193,15 +193,15 @@ func (s *Search) HitOwnLimit(value float64) (hit bool) {
 	return hit
 }
 
-// failureReason returns the reason of the last failed run at a value. It says so if other runs
+// FailureReason returns the reason of the last failed run at a value. It says so if other runs
 // passed, since the medians of all runs may then look sound.
-func (s *Search) failureReason(value float64) (why string) {
+func (s *Search) FailureReason(value float64) (why string) {
 	for _, p := range s.Probes {
 		if p.Value == value && !p.Holds {
 			why = p.Because
 		}
 	}
-	if passed, failed := s.votes(value); passed > 0 && failed > 0 {
+	if passed, failed := s.Votes(value); passed > 0 && failed > 0 {
 		return fmt.Sprintf("in %d of %d runs, %s", failed, passed+failed, why)
 	}
 	return why
@@ -209,17 +209,18 @@ func (s *Search) failureReason(value float64) (why string) {
 
 // RunsAt returns the number of runs at a value.
 func (s *Search) RunsAt(value float64) int {
-	passed, failed := s.votes(value)
+	passed, failed := s.Votes(value)
 	return passed + failed
 }
 
 // Tied reports whether equally many runs of a value passed and failed.
 func (s *Search) Tied(value float64) bool {
-	passed, failed := s.votes(value)
+	passed, failed := s.Votes(value)
 	return passed > 0 && passed == failed
 }
 
-func (s *Search) votes(value float64) (passed, failed int) {
+// Votes counts the runs of a value that passed, and those that failed.
+func (s *Search) Votes(value float64) (passed, failed int) {
 	for _, p := range s.Probes {
 		switch {
 		case p.Value != value:

@@ -1,20 +1,13 @@
 package search_test
 
 import (
-	"encoding/json"
 	"math"
 	"math/rand/v2"
 	"slices"
-	"strings"
 	"testing"
-	"time"
 
 	"spillway/internal/analysis/search"
-	"spillway/internal/analysis/series"
-	"spillway/internal/profile"
-	"spillway/internal/result"
-	"spillway/internal/testutil/golden"
-	"spillway/internal/testutil/must"
+	"spillway/internal/analysis/search/searchtest"
 )
 
 // play runs a search with a judge, and returns its answer.
@@ -150,73 +143,9 @@ func TestASearchAgreesWithAFineSweep(t *testing.T) {
 	}
 }
 
-// rates is a finished rate search.
-func rates() []*search.Search {
-	s := search.ForRate(&profile.Profile{Name: "mine", Load: profile.Load{Rate: 1200, Duration: 10 * time.Second}}, search.Fixed{})
-	probe := func(at, goodput, p99 float64, dir, bottleneck string) search.Probe {
-		p := search.Probe{
-			Value: at, Holds: goodput == at, Run: "run-" + dir, Dir: dir, Goodput: &goodput, P50: result.Number(p99 / 4), P95: result.Number(p99 / 2), P99: &p99,
-			Bottleneck: &result.Bottleneck{Name: bottleneck},
-		}
-		if !p.Holds {
-			p.Because, p.Growth = "consumers fall behind: queue wait grows by 0.31 s per second", 0.31
-		}
-		return p
-	}
-	s.Probes = []search.Probe{
-		probe(1200, 1200, 0.04, "1200/01", "none"), probe(2400, 1750, 4, "2400/01", "concurrency"), probe(1700, 1700, 0.2, "1700/01", "none"),
-		probe(1780, 1750, 0.8, "1780/01", "unclear"), probe(1700, 1700, 0.4, "1700/02", "none"),
-	}
-	s.Probes[1].Bottleneck.Evidence = "All handlers are busy."
-	return []*search.Search{s}
-}
-
-// outages are searches at three loads. The second was interrupted before its second run, and the
-// last has no runs.
-func outages() []*search.Search {
-	all := make([]*search.Search, 3)
-	for i, rate := range []float64{500, 1000, 2000} {
-		p := &profile.Profile{Load: profile.Load{Rate: rate}}
-		all[i] = search.ForOutage(search.Outage{Profile: p, Fault: profile.Fault{Kind: profile.FaultPostgresStop}}, 30*time.Second)
-	}
-	all[0].Probes = []search.Probe{{Value: 5, Holds: true, RecoverySeconds: result.Number(7.25), Run: "a"}, {Value: 10, Because: "312 messages were parked", RecoverySeconds: result.Number(9), Run: "b"}}
-	all[1].Probes = []search.Probe{{Value: 5, Because: "312 messages were parked", Run: "c"}}
-	return all
-}
-
-func TestAnswerGoldens(t *testing.T) {
-	t.Parallel()
-	own := rates()
-	own[0].Probes = own[0].Probes[:3]
-	own[0].Probes[1] = search.Probe{Value: 2400, OwnLimit: true, Because: "spillway's own limit: the generator lagged"}
-	for name, searches := range map[string][]*search.Search{"rates": rates(), "own-limit": own, "outages": outages(), "nothing": outages()[2:]} {
-		s := search.Series{Searches: searches, Dir: "results/search"}
-		golden.Equal(t, name+".txt", golden.Written(t, s.Text))
-		golden.Equal(t, name+".screen.txt", s.Screen(0).Text(0))
-		data := must.Get(json.MarshalIndent(s.Report([]series.Next{{Why: "why", Command: "spillway plan"}}), "", "  "))(t)
-		golden.Equal(t, name+".json", string(data)+"\n")
-	}
-}
-
-// TestAnswerWithoutASustainedRate covers an objective that no rate meets, and a machine that cannot
-// offer any rate.
-func TestAnswerWithoutASustainedRate(t *testing.T) {
-	t.Parallel()
-	for want, probe := range map[string]search.Probe{
-		"At 20 msg/s: latency_seconds.sojourn.p99<1ms does not hold.\n":                    {Value: 20, Because: "latency_seconds.sojourn.p99<1ms does not hold"},
-		"Maximum sustained rate: unknown (spillway cannot offer 20 msg/s on this machine;": {Value: 20, Because: "the generator lagged", OwnLimit: true},
-	} {
-		s := search.Series{Searches: rates()}
-		s.Searches[0].Probes = []search.Probe{probe}
-		if got := golden.Written(t, s.Text); !strings.Contains(got, want) {
-			t.Errorf("%s\nwant %s", got, want)
-		}
-	}
-}
-
 func TestOnlyAValueThatHoldsIsFound(t *testing.T) {
 	t.Parallel()
-	all, rest := search.Series{Searches: outages()}, search.Series{Searches: outages()[1:]}
+	all, rest := search.Series{Searches: searchtest.Outages()}, search.Series{Searches: searchtest.Outages()[1:]}
 	if !all.Found() || rest.Found() {
 		t.Error("want the first load's outage found, and none at the others")
 	}

@@ -30,8 +30,8 @@ type Series struct {
 
 	BrokenDir string // directory of the run that broke a guarantee; set by Series.Go
 
-	results   []*result.Result // of all runs so far
-	stopped   string           // why Go ended early, or ""
+	Results   []*result.Result // of all runs so far
+	Stopped   string           // why Go ended early, or ""
 	overheads series.Overheads // of the runs that broke no guarantee
 }
 
@@ -54,7 +54,7 @@ func (s *Series) Go(ctx context.Context) error {
 		for value, more := search.Next(); more; value, more = search.Next() {
 			s.announce(s.Searches[i:], value)
 			if err := s.probe(ctx, search, value); err != nil {
-				s.stopped = "stopped at " + search.ValueText(value) + stopReason(err)
+				s.Stopped = "stopped at " + search.ValueText(value) + stopReason(err)
 				return err
 			}
 		}
@@ -74,12 +74,12 @@ func stopReason(err error) string {
 }
 
 // Busy returns what the runs show of a busy machine.
-func (s *Series) Busy() compare.Busy { return compare.BusyOf(s.results...) }
+func (s *Series) Busy() compare.Busy { return compare.BusyOf(s.Results...) }
 
 // TooBusy reports whether the search ended on a run that the machine invalidated, before it was
 // complete or had found a value that holds.
 func (s *Series) TooBusy() bool {
-	return len(s.results) > 0 && s.results[len(s.results)-1].InvalidOnlyByHost() && (s.stopped != "" || !s.Found())
+	return len(s.Results) > 0 && s.Results[len(s.Results)-1].InvalidOnlyByHost() && (s.Stopped != "" || !s.Found())
 }
 
 // Found reports whether any search found a value that holds.
@@ -127,7 +127,7 @@ func (s *Series) probe(ctx context.Context, search *Search, value float64) error
 	if err != nil {
 		return err
 	}
-	if s.results = append(s.results, r); r.BrokeGuarantee() {
+	if s.Results = append(s.Results, r); r.BrokeGuarantee() {
 		s.BrokenDir = filepath.Join(s.Dir, dir)
 		return fmt.Errorf("at %s %w: see %s", search.ValueText(value), ErrBroken, s.BrokenDir)
 	}
@@ -147,7 +147,7 @@ func (s *Series) probe(ctx context.Context, search *Search, value float64) error
 }
 
 func (s *Series) objective(search *Search) string {
-	if !s.StopEarly || !search.isRate() {
+	if !s.StopEarly || !search.IsRate() {
 		return ""
 	}
 	text := "sustain the rate"

@@ -10,7 +10,9 @@ import (
 	"time"
 
 	"spillway/internal/analysis/search"
+	"spillway/internal/analysis/search/searchtest"
 	"spillway/internal/profile"
+	"spillway/internal/report/terminal"
 	"spillway/internal/result"
 	"spillway/internal/testutil/golden"
 	"spillway/internal/testutil/must"
@@ -36,7 +38,7 @@ func (y *system) search(t *testing.T, p *profile.Profile, fixed search.Fixed, sl
 	t.Helper()
 	s := search.Series{Searches: []*search.Search{search.ForRate(p, fixed)}, SLOs: slos, Run: y.run}
 	must.Do(t, s.Go(t.Context()))
-	return s.Searches[0], golden.Written(t, s.Text)
+	return s.Searches[0], golden.Rendered(t, terminal.Search, s.Report(nil))
 }
 
 func consumers(rate float64, duration, handler time.Duration) *profile.Profile {
@@ -119,17 +121,12 @@ func TestImpossibleObjectiveGetsNoLongRuns(t *testing.T) {
 
 func TestBrokenGuaranteeEndsASearch(t *testing.T) {
 	t.Parallel()
-	s := search.Series{Searches: rates(), Run: func(context.Context, search.Job) (*result.Result, *result.Series, error) {
+	s := search.Series{Searches: searchtest.Rates(), Run: func(context.Context, search.Job) (*result.Result, *result.Series, error) {
 		return &result.Result{Verdict: result.Fail, Run: result.Run{ExitCode: result.ExitBroken}}, nil, nil
 	}}
 	if err := s.Go(t.Context()); !errors.Is(err, search.ErrBroken) || !s.Found() || s.BrokenDir != "1780/02" {
 		t.Errorf("Go = %v in %q, found %t; want ErrBroken, and the earlier probes kept", err, s.BrokenDir, s.Found())
 	}
-}
-
-func TestDocsShowRecordedAnswer(t *testing.T) {
-	t.Parallel()
-	golden.Shown(t, "../../../docs/reference/search.md", "rates.screen.txt")
 }
 
 // TestBusyMachineIsNotTheSystemsLimit uses runs that are valid although spillway lagged, as with
@@ -149,7 +146,7 @@ func TestBusyMachineIsNotTheSystemsLimit(t *testing.T) {
 			return &result.Result{Verdict: result.Pass, Findings: []result.Finding{{Severity: result.Warning, Code: "generator-lagged"}}}, behind, nil
 		}
 		must.Do(t, s.Go(t.Context()))
-		if got := golden.Written(t, s.Text); !strings.Contains(got, want) {
+		if got := golden.Rendered(t, terminal.Search, s.Report(nil)); !strings.Contains(got, want) {
 			t.Errorf("%s\nwant %q", got, want)
 		}
 	}
@@ -165,7 +162,7 @@ func TestAnswerShowsTheValueThatWasJudged(t *testing.T) {
 		one.Probes = append(one.Probes, must.Get(one.Judge(r, backlogSeries(0), slos, 20))(t))
 	}
 	const why = "in 1 of 2 runs, latency_seconds.sojourn.p99<1s does not hold (observed 1.02 s)"
-	for want, text := range map[string]string{"890 ms 2 - " + why: golden.Written(t, s.Text), "890 ms failed 1 of 2 Failed at 20 msg/s: " + why: s.Screen(0).Text(0)} {
+	for want, text := range map[string]string{"890 ms 2 - " + why: golden.Rendered(t, terminal.Search, s.Report(nil)), "890 ms failed 1 of 2 Failed at 20 msg/s: " + why: terminal.SearchScreen(&s, 0).Text(0)} {
 		if !strings.Contains(strings.Join(strings.Fields(text), " "), want) {
 			t.Errorf("no %q in\n%s", want, text)
 		}

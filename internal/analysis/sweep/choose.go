@@ -49,7 +49,7 @@ func (r *Report) groupRows(selected func(profile.Axis) bool) (groups [][]int) {
 // cells.
 func (r *Report) computeRegrets(group []int) {
 	for _, i := range group {
-		r.Rows[i].regrets, r.Rows[i].ParetoOptimal = nil, false
+		r.Rows[i].Regrets, r.Rows[i].ParetoOptimal = nil, false
 	}
 	group = slices.DeleteFunc(slices.Clone(group), func(i int) bool { return !r.Rows[i].Eligible })
 	if len(group) == 0 {
@@ -62,12 +62,12 @@ func (r *Report) computeRegrets(group []int) {
 		}
 		best := o.best(values)
 		for n, i := range group {
-			r.Rows[i].regrets = append(r.Rows[i].regrets, o.regret(values[n], best))
+			r.Rows[i].Regrets = append(r.Rows[i].Regrets, o.regret(values[n], best))
 		}
 	}
 	for _, i := range group {
 		row := &r.Rows[i]
-		row.ParetoOptimal = r.matchesBest(row) || !slices.ContainsFunc(group, func(other int) bool { return r.dominates(r.Rows[other].regrets, row.regrets) })
+		row.ParetoOptimal = r.matchesBest(row) || !slices.ContainsFunc(group, func(other int) bool { return r.dominates(r.Rows[other].Regrets, row.Regrets) })
 	}
 }
 
@@ -75,7 +75,7 @@ func (r *Report) computeRegrets(group []int) {
 // none can dominate it.
 func (r *Report) matchesBest(row *Row) bool {
 	for k, o := range r.Objectives {
-		if !o.withinTolerance(row.regrets[k]) {
+		if !o.WithinTolerance(row.Regrets[k]) {
 			return false
 		}
 	}
@@ -119,7 +119,7 @@ func (r *Report) choose() {
 // Contested returns the objectives that can decide the final: the one that separates the finalists
 // most, and all others in which they differ by more than the tolerance.
 func (r *Report) Contested() []Objective {
-	by, best, second := r.Choice.By, r.Rows[r.Choice.Best].regrets, r.Rows[*r.Choice.RunnerUp].regrets
+	by, best, second := r.Choice.By, r.Rows[r.Choice.Best].Regrets, r.Rows[*r.Choice.RunnerUp].Regrets
 	out := []Objective{r.Objectives[by]}
 	for k, o := range r.Objectives {
 		if k != by && math.Abs(o.inTolerances(second[k]/best[k])) >= 1 {
@@ -136,10 +136,10 @@ func (r *Report) options() (all []option) {
 		if len(rows) < conditions || slices.ContainsFunc(rows, func(i int) bool { return !r.Rows[i].Eligible }) {
 			continue
 		}
-		o := option{rows: rows, regrets: slices.Clone(r.Rows[rows[0]].regrets)}
+		o := option{rows: rows, regrets: slices.Clone(r.Rows[rows[0]].Regrets)}
 		for _, i := range rows[1:] {
 			for k := range o.regrets {
-				o.regrets[k] = max(o.regrets[k], r.Rows[i].regrets[k])
+				o.regrets[k] = max(o.regrets[k], r.Rows[i].Regrets[k])
 			}
 		}
 		for k, objective := range r.Objectives {
@@ -175,7 +175,7 @@ func (r *Report) decisiveObjective(a, b option) int {
 // in an objective.
 func (r *Report) widestGap(a, b option, objective int) int {
 	behind := func(k int) float64 {
-		return r.Rows[b.rows[k]].regrets[objective] / r.Rows[a.rows[k]].regrets[objective]
+		return r.Rows[b.rows[k]].Regrets[objective] / r.Rows[a.rows[k]].Regrets[objective]
 	}
 	conditions := make([]int, len(a.rows))
 	for k := range conditions {

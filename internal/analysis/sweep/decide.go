@@ -125,7 +125,7 @@ func (r *Report) equivalent(c *compare.Comparison) bool {
 	return !slices.ContainsFunc(c.Rows, func(row compare.Row) bool {
 		o := r.Objectives[r.objectiveIndex(row.Metric)]
 		low, high := row.MeanBounds(earlyRisk, earlyRisk)
-		return !o.withinTolerance(high) || !o.withinTolerance(1/low)
+		return !o.WithinTolerance(high) || !o.WithinTolerance(1/low)
 	})
 }
 

@@ -113,8 +113,8 @@ func (r *Report) mostGivenUp() []int64 {
 // maxCellsNamed limits the cells in givingUpText. The table marks all of them.
 const maxCellsNamed = 4
 
-// givingUpText names the cells that gave up, or returns "" if there are none.
-func (r *Report) givingUpText() string {
+// GivingUpText names the cells that gave up, or returns "" if there are none.
+func (r *Report) GivingUpText() string {
 	var cells []string
 	var most int64
 	for i := range r.Rows {

@@ -22,7 +22,7 @@ type Objective struct {
 	Weight float64 `json:"weight"`
 
 	cost   bool   // a resource cost, which can break a tie
-	column string // its header on the screen; "" if only the full table has it
+	Column string `json:"-"` // its header on the screen; "" if only the full table has it
 }
 
 // Paths of the objectives that depend on what is under test.
@@ -37,13 +37,13 @@ const (
 // the latency.
 func Objectives() []Objective {
 	return []Objective{
-		{Name: "goodput/s", Path: goodput, Tolerance: 0.03, Weight: 1, column: "goodput/s"},
-		{Name: "sojourn p99", Path: "latency_seconds.sojourn.p99", Tolerance: 0.15, Weight: 1. / 8, column: "end-to-end p99"},
+		{Name: "goodput/s", Path: goodput, Tolerance: 0.03, Weight: 1, Column: "goodput/s"},
+		{Name: "sojourn p99", Path: "latency_seconds.sojourn.p99", Tolerance: 0.15, Weight: 1. / 8, Column: "end-to-end p99"},
 		{Name: "deliveries/message", Path: "retry_storm.amplification", Tolerance: 0.05, Weight: 1. / 16, cost: true},
 		{Name: "commits/message", Path: "inbox.commits_per_message", Tolerance: 0.05, Weight: 1. / 32, cost: true},
 		{Name: "memory", Path: ownMemory, Tolerance: 0.15, Weight: 1. / 64, cost: true},
-		{Name: "service memory", Path: "service.memory_peak_bytes", Tolerance: 0.15, Weight: 1. / 64, cost: true, column: "peak memory"},
-		{Name: "service CPU/message", Path: "service.cpu_seconds_per_message", Tolerance: 0.25, Weight: 1. / 64, cost: true, column: "CPU/msg"},
+		{Name: "service memory", Path: "service.memory_peak_bytes", Tolerance: 0.15, Weight: 1. / 64, cost: true, Column: "peak memory"},
+		{Name: "service CPU/message", Path: "service.cpu_seconds_per_message", Tolerance: 0.25, Weight: 1. / 64, cost: true, Column: "CPU/msg"},
 	}
 }
 
@@ -53,7 +53,7 @@ func objectivesOf(runs [][]*result.Result) (out []Objective) {
 	for _, o := range Objectives() {
 		switch {
 		case o.Path == goodput && appliedOmitsMessages(all):
-			o.Name, o.Path, o.column = "settled/s", settled, "settled/s"
+			o.Name, o.Path, o.Column = "settled/s", settled, "settled/s"
 		case o.Path == ownMemory && slices.ContainsFunc(all, func(r *result.Result) bool { return r.Service != nil }):
 			o.Weight = 0 // it says nothing about the service
 		case strings.HasPrefix(o.Path, "service.") && slices.ContainsFunc(runs, o.missingIn):
@@ -131,8 +131,8 @@ func (o Objective) inTolerances(ratio float64) float64 {
 	return math.Log(ratio) / math.Log1p(o.Tolerance)
 }
 
-// withinTolerance reports whether a regret is within the run-to-run variation.
-func (o Objective) withinTolerance(regret float64) bool { return regret < 1+o.Tolerance }
+// WithinTolerance reports whether a regret is within the run-to-run variation.
+func (o Objective) WithinTolerance(regret float64) bool { return regret < 1+o.Tolerance }
 
 // best returns the best of the values.
 func (o Objective) best(values []float64) float64 {

@@ -30,7 +30,7 @@ type Report struct {
 	RealTime   string         `json:"real_time"`     // the retry delays in production, as a sentence; "" unless the profile scales time
 	Next       []series.Next  `json:"next"`
 
-	results   []*result.Result // of all runs, the final's too; nil in a report that was read
+	Results   []*result.Result `json:"-"` // of all runs, the final's too; nil in a report that was read
 	uncounted bool             // it is from a release without Row.GivenUp
 }
 
@@ -55,13 +55,13 @@ type Row struct {
 	failed      bool      // a run failed the profile's checks or broke a guarantee
 	lossUnknown bool      // a run could not check for loss
 	tooBusy     bool      // the machine invalidated all its runs
-	regrets     []float64 // per objective, the factor by which the cell is worse than the best of the same condition
+	Regrets     []float64 `json:"-"` // per objective, the factor by which the cell is worse than the best of the same condition
 }
 
 // NewReport builds a report from the runs of each cell. A cell without runs counts as skipped. behind
 // marks the cells that were deliberately not repeated (see Report.Behind), and may be nil.
 func NewReport(name string, axes []profile.Axis, repeat int, cells []Cell, runs [][]*result.Result, behind []bool) *Report {
-	r := &Report{Schema: Schema, Command: "sweep", Next: []series.Next{}, Name: name, Axes: profile.RedactedAxes(axes), Repeat: repeat, results: slices.Concat(runs...)}
+	r := &Report{Schema: Schema, Command: "sweep", Next: []series.Next{}, Name: name, Axes: profile.RedactedAxes(axes), Repeat: repeat, Results: slices.Concat(runs...)}
 	r.Objectives = objectivesOf(runs)
 	retries := aboutRetries(axes, slices.Concat(runs...))
 	for i, cell := range cells {
@@ -175,4 +175,13 @@ func median(o Objective, runs []*result.Result) *float64 {
 		}
 	}
 	return medianOf(values)
+}
+
+// Values returns a cell's value on each axis.
+func (r *Report) Values(c Cell) []string {
+	out := make([]string, len(c))
+	for axis, v := range c {
+		out[axis] = r.Axes[axis].Values[v]
+	}
+	return out
 }

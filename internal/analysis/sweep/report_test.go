@@ -1,50 +1,19 @@
-package sweep
+package sweep_test
 
 import (
-	"errors"
 	"slices"
 	"strings"
 	"testing"
 
 	"spillway/internal/analysis/compare"
+	"spillway/internal/analysis/sweep"
+	"spillway/internal/analysis/sweep/sweeptest"
 	"spillway/internal/profile"
+	"spillway/internal/report/table"
 	"spillway/internal/result"
-	"spillway/internal/testutil/golden"
 )
 
-// measured returns a passed run with the given goodput, sojourn in milliseconds and commits per
-// message.
-func measured(goodput, sojourn, commits float64) *result.Result {
-	return &result.Result{
-		Verdict: result.Pass,
-		Rates:   result.Rates{Applied: &goodput},
-		Latency: result.Latencies{Sojourn: &result.Latency{Count: 1000, P99: sojourn / 1000}},
-		Inbox:   result.Inbox{CommitsPerMessage: &commits},
-		Process: result.Process{MaxRSSBytes: 90 << 20},
-	}
-}
-
-// fails returns a run with the given verdict and its cause.
-func fails(verdict result.Verdict, exit int, message string) *result.Result {
-	r := measured(500, 20, 1)
-	r.Verdict, r.Run.ExitCode = verdict, exit
-	r.Findings = []result.Finding{{Severity: result.Warning, What: "a remark"}, {Severity: result.Error, What: message}}
-	return r
-}
-
 var prefetch = profile.Axis{Key: "workers.prefetch", Values: []string{"1", "16", "256"}}
-
-// read returns a report with one run per cell.
-func read(axes []profile.Axis, runs ...*result.Result) *Report {
-	each := make([][]*result.Result, len(runs))
-	for i, r := range runs {
-		if r != nil {
-			each[i] = []*result.Result{r}
-		}
-	}
-	cells, _ := Cells(axes, 0, 1) // too few cells to fail
-	return NewReport("mine", axes, 1, cells, each, nil)
-}
 
 func TestTheBestHasTheGoodputAndThenTheSojourn(t *testing.T) {
 	t.Parallel()
@@ -53,14 +22,14 @@ func TestTheBestHasTheGoodputAndThenTheSojourn(t *testing.T) {
 		best, runnerUp int
 		by             string
 	}{
-		"more gets done":                             {[]*result.Result{measured(200, 5, 1), measured(500, 90, 1), measured(450, 20, 1)}, 1, 2, "goodput/s"},
-		"as much, and sooner":                        {[]*result.Result{measured(200, 5, 1), measured(500, 90, 1), measured(495, 20, 1)}, 2, 1, "sojourn p99"},
-		"the same, and less commits":                 {[]*result.Result{measured(500, 20, 1), measured(500, 21, 1), measured(500, 22, 0.5)}, 2, 0, "commits/message"},
-		"next to nothing less, and 200 times sooner": {[]*result.Result{measured(500, 5000, 1), measured(486, 4000, 1), measured(485, 20, 1)}, 2, 0, "sojourn p99"},
-		"the same where a line might lie":            {[]*result.Result{measured(500, 5000, 1), measured(471, 4000, 1), measured(470, 20, 1)}, 2, 0, "sojourn p99"},
-		"all alike, the first":                       {[]*result.Result{measured(500, 20, 1), measured(500, 20, 1), measured(500, 22, 1)}, 0, 1, "goodput/s"},
+		"more gets done":                             {[]*result.Result{sweeptest.Measured(200, 5, 1), sweeptest.Measured(500, 90, 1), sweeptest.Measured(450, 20, 1)}, 1, 2, "goodput/s"},
+		"as much, and sooner":                        {[]*result.Result{sweeptest.Measured(200, 5, 1), sweeptest.Measured(500, 90, 1), sweeptest.Measured(495, 20, 1)}, 2, 1, "sojourn p99"},
+		"the same, and less commits":                 {[]*result.Result{sweeptest.Measured(500, 20, 1), sweeptest.Measured(500, 21, 1), sweeptest.Measured(500, 22, 0.5)}, 2, 0, "commits/message"},
+		"next to nothing less, and 200 times sooner": {[]*result.Result{sweeptest.Measured(500, 5000, 1), sweeptest.Measured(486, 4000, 1), sweeptest.Measured(485, 20, 1)}, 2, 0, "sojourn p99"},
+		"the same where a line might lie":            {[]*result.Result{sweeptest.Measured(500, 5000, 1), sweeptest.Measured(471, 4000, 1), sweeptest.Measured(470, 20, 1)}, 2, 0, "sojourn p99"},
+		"all alike, the first":                       {[]*result.Result{sweeptest.Measured(500, 20, 1), sweeptest.Measured(500, 20, 1), sweeptest.Measured(500, 22, 1)}, 0, 1, "goodput/s"},
 	} {
-		r := read([]profile.Axis{prefetch}, row.runs...)
+		r := sweeptest.Report([]profile.Axis{prefetch}, row.runs...)
 		if c := r.Choice; c == nil || c.Best != row.best || *c.RunnerUp != row.runnerUp || r.Objectives[c.By].Name != row.by {
 			t.Errorf("%s: %+v", name, c)
 		}
@@ -69,28 +38,28 @@ func TestTheBestHasTheGoodputAndThenTheSojourn(t *testing.T) {
 
 func TestWhatMayNotBeTakenIsNeverRecommendedAndAlwaysSaid(t *testing.T) {
 	t.Parallel()
-	good := measured(400, 30, 1)
+	good := sweeptest.Measured(400, 30, 1)
 	for name, row := range map[string]struct {
 		bad  *result.Result
 		note string
 	}{
-		"a broken guarantee":    {fails(result.Fail, 4, "3 messages were lost"), "cell 1: fail: 3 messages were lost"},
-		"a missed threshold":    {fails(result.Fail, 3, "messages.parked==0 does not hold"), "cell 1: fail: messages.parked==0 does not hold"},
-		"an invalid run":        {fails(result.Invalid, 5, "the generator lagged"), "cell 1: invalid: the generator lagged"},
+		"a broken guarantee":    {sweeptest.Fails(result.Fail, 4, "3 messages were lost"), "cell 1: fail: 3 messages were lost"},
+		"a missed threshold":    {sweeptest.Fails(result.Fail, 3, "messages.parked==0 does not hold"), "cell 1: fail: messages.parked==0 does not hold"},
+		"an invalid run":        {sweeptest.Fails(result.Invalid, 5, "the generator lagged"), "cell 1: invalid: the generator lagged"},
 		"a cell without a run":  {nil, "cell 1: 1 of 1 runs were skipped"},
-		"a run without samples": {&result.Result{Verdict: result.Pass, Rates: measured(900, 1, 1).Rates}, "cell 1: no samples of End-to-end latency p99"},
+		"a run without samples": {&result.Result{Verdict: result.Pass, Rates: sweeptest.Measured(900, 1, 1).Rates}, "cell 1: no samples of End-to-end latency p99"},
 	} {
-		r := read([]profile.Axis{prefetch}, row.bad, good, measured(300, 30, 1))
-		if r.Choice.Best != 1 || *r.Choice.RunnerUp != 2 || r.Rows[0].ParetoOptimal || r.Table()[1][len(r.Table()[0])-1] != "!" {
+		r := sweeptest.Report([]profile.Axis{prefetch}, row.bad, good, sweeptest.Measured(300, 30, 1))
+		if r.Choice.Best != 1 || *r.Choice.RunnerUp != 2 || r.Rows[0].ParetoOptimal || table.Sweep(r)[1][len(table.Sweep(r)[0])-1] != "!" {
 			t.Errorf("%s: chosen %+v of %+v", name, r.Choice, r.Rows)
 		}
 		if notes := strings.Join(r.Notes(), "\n"); !strings.Contains(notes, row.note) {
 			t.Errorf("%s: notes %q", name, notes)
 		}
 	}
-	if r := read([]profile.Axis{prefetch}, fails(result.Invalid, 5, ""), good, nil); r.Choice.RunnerUp != nil {
+	if r := sweeptest.Report([]profile.Axis{prefetch}, sweeptest.Fails(result.Invalid, 5, ""), good, nil); r.Choice.RunnerUp != nil {
 		t.Errorf("a runner-up that was not measured: %+v", r.Choice)
-	} else if outcome, _ := r.Outcome(); outcome != Undecided {
+	} else if outcome, _ := r.Outcome(); outcome != sweep.Undecided {
 		t.Errorf("with one cell of three measured the outcome is %q", outcome)
 	}
 }
@@ -100,10 +69,10 @@ func TestWhatMayNotBeTakenIsNeverRecommendedAndAlwaysSaid(t *testing.T) {
 func TestWhatIsRecommendedIsGoodUnderEveryCircumstance(t *testing.T) {
 	t.Parallel()
 	delay := profile.Axis{Key: "network.broker_delay", Values: []string{"0s", "10ms"}}
-	r := read([]profile.Axis{prefetch, delay},
-		measured(500, 10, 1), measured(80, 9000, 1),
-		measured(500, 14, 1), measured(500, 30, 1),
-		measured(500, 40, 1), measured(500, 45, 1))
+	r := sweeptest.Report([]profile.Axis{prefetch, delay},
+		sweeptest.Measured(500, 10, 1), sweeptest.Measured(80, 9000, 1),
+		sweeptest.Measured(500, 14, 1), sweeptest.Measured(500, 30, 1),
+		sweeptest.Measured(500, 40, 1), sweeptest.Measured(500, 45, 1))
 	if c := r.Choice; c.Best != 2 || *c.RunnerUp != 4 || r.Objectives[c.By].Name != "sojourn p99" {
 		t.Errorf("%+v, want cell 3 against cell 5 by the sojourn", c)
 	}
@@ -112,54 +81,28 @@ func TestWhatIsRecommendedIsGoodUnderEveryCircumstance(t *testing.T) {
 			t.Errorf("cell %d: unbeaten %v", i+1, r.Rows[i].ParetoOptimal)
 		}
 	}
-	if r := read([]profile.Axis{delay}, measured(500, 10, 1), measured(500, 20, 1)); r.Headline() != "MEASURED  mine: only conditions were varied, so there is no setting to recommend" {
+	if r := sweeptest.Report([]profile.Axis{delay}, sweeptest.Measured(500, 10, 1), sweeptest.Measured(500, 20, 1)); r.Headline() != "MEASURED  mine: only conditions were varied, so there is no setting to recommend" {
 		t.Error(r.Headline())
 	}
 }
 
-// final decides a report from six pairs, in which the runner-up's sojourn is the best's multiplied
-// by the given factors.
-func final(t *testing.T, r *Report, times ...float64) {
-	t.Helper()
-	var a, b compare.Side
-	for i, by := range times {
-		best := 20 + float64(i%3)
-		a.Runs, b.Runs = append(a.Runs, measured(500, best, 1)), append(b.Runs, measured(500, best*by, 1))
-	}
-	decide(t, r, a, b, r.Objectives[r.Choice.By])
-}
-
-// decide compares the runs of the final by the given objectives, and has the report decide.
-func decide(t *testing.T, r *Report, a, b compare.Side, by ...Objective) {
-	t.Helper()
-	metrics := make([]compare.Metric, len(by))
-	for i, o := range by {
-		metrics[i] = o.Metric()
-	}
-	c, err := compare.Of(a, b, compare.Options{Metrics: metrics, Paired: true})
-	if err != nil && !errors.Is(err, compare.ErrNoUsableRuns) {
-		t.Fatal(err)
-	}
-	r.Decide(c)
-}
-
 // closeRace returns a report whose second cell is the best, with the third close behind.
-func closeRace() *Report {
-	return read([]profile.Axis{prefetch}, measured(200, 900, 1), measured(500, 20, 1), measured(500, 30, 1))
+func closeRace() *sweep.Report {
+	return sweeptest.Report([]profile.Axis{prefetch}, sweeptest.Measured(200, 900, 1), sweeptest.Measured(500, 20, 1), sweeptest.Measured(500, 30, 1))
 }
 
 func TestAFinalWhoseRunBrokeAGuaranteeRecommendsNothing(t *testing.T) {
 	t.Parallel()
 	for name, usable := range map[string]int{"beside usable pairs": 6, "alone": 0} {
 		r := closeRace()
-		broken, invalid := measured(500, 20, 1), measured(500, 30, 1)
+		broken, invalid := sweeptest.Measured(500, 20, 1), sweeptest.Measured(500, 30, 1)
 		broken.Verdict, broken.Run.ExitCode, invalid.Verdict = result.Fail, 4, result.Invalid
 		a, b := compare.Side{Name: "a", Runs: []*result.Result{broken}}, compare.Side{Name: "b", Runs: []*result.Result{invalid}}
 		for range usable {
-			a.Runs, b.Runs = append(a.Runs, measured(500, 20, 1)), append(b.Runs, measured(500, 30, 1))
+			a.Runs, b.Runs = append(a.Runs, sweeptest.Measured(500, 20, 1)), append(b.Runs, sweeptest.Measured(500, 30, 1))
 		}
-		decide(t, r, a, b, r.Objectives[r.Choice.By])
-		if outcome, _ := r.Outcome(); !r.Broken() || outcome != Undecided || r.Choice.Final.Pairs != usable {
+		sweeptest.Decide(t, r, a, b, r.Objectives[r.Choice.By])
+		if outcome, _ := r.Outcome(); !r.Broken() || outcome != sweep.Undecided || r.Choice.Final.Pairs != usable {
 			t.Errorf("%s: broken %v, %q after %d pairs", name, r.Broken(), outcome, r.Choice.Final.Pairs)
 		}
 		if said := strings.Join(r.FinalLines(), "\n"); !strings.Contains(said, "broke a guarantee") {
@@ -172,18 +115,18 @@ func TestAFinalistThatMissesWhatIsAskedForIsNotTaken(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
 		missed int // index of the side that misses
-		want   Outcome
+		want   sweep.Outcome
 	}{
-		"the best misses it": {0, Undecided}, "the other one does": {1, Recommended},
+		"the best misses it": {0, sweep.Undecided}, "the other one does": {1, sweep.Recommended},
 	} {
 		r := closeRace()
 		sides := [2]compare.Side{{Name: "a"}, {Name: "b"}}
 		for range 6 {
-			sides[0].Runs, sides[1].Runs = append(sides[0].Runs, measured(500, 20, 1)), append(sides[1].Runs, measured(500, 30, 1))
+			sides[0].Runs, sides[1].Runs = append(sides[0].Runs, sweeptest.Measured(500, 20, 1)), append(sides[1].Runs, sweeptest.Measured(500, 30, 1))
 		}
 		run := sides[row.missed].Runs[2]
 		run.Verdict, run.Run.ExitCode = result.Fail, 3
-		decide(t, r, sides[0], sides[1], r.Objectives[r.Choice.By])
+		sweeptest.Decide(t, r, sides[0], sides[1], r.Objectives[r.Choice.By])
 		if outcome, cell := r.Outcome(); outcome != row.want || cell != 1 {
 			t.Errorf("%s: %q, cell %d", name, outcome, cell+1)
 		}
@@ -197,22 +140,22 @@ func TestTheFinalDecides(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
 		times []float64
-		want  Outcome
+		want  sweep.Outcome
 		cell  int
 	}{
-		"the best stays it":                      {[]float64{1.4, 1.5, 1.3, 1.6, 1.4, 1.5}, Recommended, 1},
-		"the sweep had it the wrong way":         {[]float64{0.7, 0.6, 0.8, 0.7, 0.9, 0.7}, Recommended, 2},
-		"a tie":                                  {[]float64{1.1, 0.9, 1.2, 0.8, 1.1, 1}, Recommended, 1},
-		"noise that may hide a large difference": {[]float64{0.3, 1.6, 0.4, 0.5, 1.5, 0.4}, Undecided, 1},
-		"so few pairs that chance may be all":    {[]float64{1.5, 1.5}, Undecided, 1},
+		"the best stays it":                      {[]float64{1.4, 1.5, 1.3, 1.6, 1.4, 1.5}, sweep.Recommended, 1},
+		"the sweep had it the wrong way":         {[]float64{0.7, 0.6, 0.8, 0.7, 0.9, 0.7}, sweep.Recommended, 2},
+		"a tie":                                  {[]float64{1.1, 0.9, 1.2, 0.8, 1.1, 1}, sweep.Recommended, 1},
+		"noise that may hide a large difference": {[]float64{0.3, 1.6, 0.4, 0.5, 1.5, 0.4}, sweep.Undecided, 1},
+		"so few pairs that chance may be all":    {[]float64{1.5, 1.5}, sweep.Undecided, 1},
 	} {
 		r := closeRace()
-		final(t, r, row.times...)
+		sweeptest.Final(t, r, row.times...)
 		if outcome, cell := r.Outcome(); outcome != row.want || cell != row.cell {
 			t.Errorf("%s: %q, cell %d", name, outcome, cell+1)
 		}
 	}
-	if outcome, _ := closeRace().Outcome(); outcome != Undecided {
+	if outcome, _ := closeRace().Outcome(); outcome != sweep.Undecided {
 		t.Errorf("without a final: %q", outcome)
 	}
 }
@@ -221,16 +164,16 @@ func TestTheFinalDecides(t *testing.T) {
 // both have the same goodput, and the other has the lower latency.
 func TestTheNextMeasureDecidesWhereTheFirstDoesNot(t *testing.T) {
 	t.Parallel()
-	r := read([]profile.Axis{prefetch}, measured(200, 900, 1), measured(500, 30, 1), measured(470, 20, 1))
+	r := sweeptest.Report([]profile.Axis{prefetch}, sweeptest.Measured(200, 900, 1), sweeptest.Measured(500, 30, 1), sweeptest.Measured(470, 20, 1))
 	if r.Choice.Best != 1 || r.Contested()[0].Name != "goodput/s" {
 		t.Fatalf("cell %d is first by %s, want the second by goodput", r.Choice.Best+1, r.Contested()[0].Name)
 	}
 	var a, b compare.Side
 	for i := range 6 {
-		a.Runs, b.Runs = append(a.Runs, measured(500+float64(i%3), 30+float64(i%2), 1)), append(b.Runs, measured(501-float64(i%2), 20, 1))
+		a.Runs, b.Runs = append(a.Runs, sweeptest.Measured(500+float64(i%3), 30+float64(i%2), 1)), append(b.Runs, sweeptest.Measured(501-float64(i%2), 20, 1))
 	}
-	decide(t, r, a, b, r.Contested()...)
-	if outcome, cell := r.Outcome(); outcome != Recommended || cell != 2 || r.Objectives[r.Choice.By].Name != "sojourn p99" {
+	sweeptest.Decide(t, r, a, b, r.Contested()...)
+	if outcome, cell := r.Outcome(); outcome != sweep.Recommended || cell != 2 || r.Objectives[r.Choice.By].Name != "sojourn p99" {
 		t.Errorf("%s cell %d, by %+v", outcome, cell+1, r.Choice)
 	}
 }
@@ -247,7 +190,7 @@ func TestPairsThatDecidedWereNotTooFew(t *testing.T) {
 		"one pair is none": {[]float64{1.5}, true},
 	} {
 		r := closeRace()
-		final(t, r, row.times...)
+		sweeptest.Final(t, r, row.times...)
 		if said := strings.Contains(strings.Join(r.FinalLines(), "\n"), "Too few"); said != row.few {
 			t.Errorf("%s: %q", name, r.FinalLines())
 		}
@@ -256,15 +199,15 @@ func TestPairsThatDecidedWereNotTooFew(t *testing.T) {
 
 func TestWhatIsFarBehindIsNotRunAgain(t *testing.T) {
 	t.Parallel()
-	r := read([]profile.Axis{prefetch}, measured(200, 20, 1), measured(500, 20, 1), measured(485, 20, 1))
+	r := sweeptest.Report([]profile.Axis{prefetch}, sweeptest.Measured(200, 20, 1), sweeptest.Measured(500, 20, 1), sweeptest.Measured(485, 20, 1))
 	if got := r.Behind(); !slices.Equal(got, []bool{true, false, false}) {
 		t.Errorf("behind: %v, want the first alone", got)
 	}
-	r = read([]profile.Axis{prefetch}, fails(result.Fail, 3, "late"), fails(result.Invalid, 5, "a busy machine"), measured(485, 20, 1))
+	r = sweeptest.Report([]profile.Axis{prefetch}, sweeptest.Fails(result.Fail, 3, "late"), sweeptest.Fails(result.Invalid, 5, "a busy machine"), sweeptest.Measured(485, 20, 1))
 	if got := r.Behind(); !slices.Equal(got, []bool{true, false, false}) {
 		t.Errorf("behind: %v, want the one that failed alone", got)
 	}
-	again := NewReport("mine", r.Axes, 2, []Cell{{0}, {1}}, [][]*result.Result{{measured(200, 20, 1)}, {measured(500, 20, 1), measured(500, 20, 1)}}, []bool{true, false})
+	again := sweep.NewReport("mine", r.Axes, 2, []sweep.Cell{{0}, {1}}, [][]*result.Result{{sweeptest.Measured(200, 20, 1)}, {sweeptest.Measured(500, 20, 1), sweeptest.Measured(500, 20, 1)}}, []bool{true, false})
 	if notes := strings.Join(again.Notes(), "\n"); again.LeftOut != 0 || !strings.Contains(notes, "cell 1: not repeated: under some condition, its setting failed or was far behind") {
 		t.Errorf("%d left out, notes %q", again.LeftOut, notes)
 	}
@@ -273,13 +216,15 @@ func TestWhatIsFarBehindIsNotRunAgain(t *testing.T) {
 // TestWhatIsLeftToDoIsSaid covers reports that recommend no setting.
 func TestWhatIsLeftToDoIsSaid(t *testing.T) {
 	t.Parallel()
-	late := func() *result.Result { return fails(result.Fail, 3, "latency_seconds.sojourn.p99<1ms does not hold") }
+	late := func() *result.Result {
+		return sweeptest.Fails(result.Fail, 3, "latency_seconds.sojourn.p99<1ms does not hold")
+	}
 	for want, runs := range map[string][]*result.Result{
 		"NONE  mine: with every setting latency_seconds.sojourn.p99<1ms does not hold; relax the requirement, or vary another key": {late(), late(), late()},
-		"NONE  mine: no setting passed under every tested condition; see the notes":                                                {late(), late(), fails(result.Fail, 4, "2 messages were lost")},
-		"NONE  mine: no run is valid; see the notes":                                                                               {fails(result.Invalid, 5, ""), nil, nil},
+		"NONE  mine: no setting passed under every tested condition; see the notes":                                                {late(), late(), sweeptest.Fails(result.Fail, 4, "2 messages were lost")},
+		"NONE  mine: no run is valid; see the notes":                                                                               {sweeptest.Fails(result.Invalid, 5, ""), nil, nil},
 	} {
-		if got := read([]profile.Axis{prefetch}, runs...).Headline(); got != want {
+		if got := sweeptest.Report([]profile.Axis{prefetch}, runs...).Headline(); got != want {
 			t.Errorf("%s\nwant %s", got, want)
 		}
 	}
@@ -290,34 +235,12 @@ func TestWhatIsLeftToDoIsSaid(t *testing.T) {
 		r := closeRace()
 		var a, b compare.Side
 		for i := range 6 {
-			a.Runs, b.Runs = append(a.Runs, measured(500, 20+float64(i%3)/10, 1)), append(b.Runs, measured(500, 20+float64(i%2)/10, 1))
+			a.Runs, b.Runs = append(a.Runs, sweeptest.Measured(500, 20+float64(i%3)/10, 1)), append(b.Runs, sweeptest.Measured(500, 20+float64(i%2)/10, 1))
 		}
 		change(a.Runs[0], b.Runs[0])
-		decide(t, r, a, b, r.Objectives[r.Choice.By])
+		sweeptest.Decide(t, r, a, b, r.Objectives[r.Choice.By])
 		if got := r.Headline(); got != "UNDECIDED  mine: workers.prefetch=16 or workers.prefetch=256"+want {
 			t.Errorf("%s\nwant ...%s", got, want)
 		}
 	}
-}
-
-func TestReportsForPeopleAndPrograms(t *testing.T) {
-	t.Parallel()
-	prefetch := profile.Axis{Key: "workers.prefetch", Values: []string{"16", "64", "256"}}
-	concurrency := profile.Axis{Key: "workers.concurrency", Values: []string{"1", "8"}}
-	r := read([]profile.Axis{prefetch, concurrency},
-		measured(90, 4000, 1), fails(result.Fail, 4, "2 messages were lost"), measured(480, 700, 1), measured(500, 21, 1), fails(result.Invalid, 5, "the \x1b[2Jgenerator lagged"), measured(500, 30, 1))
-	final(t, r, 1.4, 1.5, 1.3, 1.6, 1.4, 1.5)
-	golden.Equal(t, "recommended.txt", golden.Written(t, r.Text))
-	golden.Equal(t, "recommended.json", golden.Written(t, r.JSON))
-	golden.Equal(t, "recommended.csv", golden.Written(t, r.CSV))
-	final(t, r, 1.1, 0.9, 1.2, 0.8, 1.1, 1)
-	golden.Equal(t, "tie.txt", golden.Written(t, r.Text))
-	final(t, r, 1.1, 0.9)
-	golden.Equal(t, "undecided.txt", golden.Written(t, r.Text))
-	golden.Equal(t, "undecided.screen.txt", r.Screen(0).Text(0))
-	// docs/reference/sweep.md shows this with its command, so a profile must accept every combination.
-	r = read([]profile.Axis{prefetch, concurrency}, measured(90, 4000, 1), measured(440, 900, 1), measured(480, 700, 1), measured(500, 21, 1), measured(480, 750, 1), measured(500, 30, 1))
-	final(t, r, 1.4, 1.5, 1.3, 1.6, 1.4, 1.5)
-	golden.Equal(t, "recommended.screen.txt", r.Screen(0).Text(0))
-	golden.Equal(t, "none.txt", golden.Written(t, read([]profile.Axis{prefetch}, fails(result.Fail, 3, "messages.parked==0 does not hold"), nil, fails(result.Invalid, 5, "the generator lagged")).Text))
 }

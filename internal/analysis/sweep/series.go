@@ -74,7 +74,7 @@ func CellDir(cell int) string { return fmt.Sprintf("cells/%02d", cell+1) }
 func (s *Series) Go(ctx context.Context) (*Report, error) {
 	s.pace, s.start = NewPace(s.Profiles), time.Now()
 	report, err := s.contest(ctx)
-	if err == nil && s.leader != nil && !report.Rows[*s.leader].Eligible && compare.ShortenedNotes(report.results) != nil {
+	if err == nil && s.leader != nil && !report.Rows[*s.leader].Eligible && compare.ShortenedNotes(report.Results) != nil {
 		s.Logf("the setting that kept up is ruled out; repeating the shortened runs in full")
 		s.full = true
 		return s.contest(ctx)
@@ -131,7 +131,7 @@ func keptUp(r *result.Result) bool {
 	n, known := givenUp(r)
 	rates := &r.Rates
 	return r.Verdict == result.Pass && n == 0 && known && rates.Offered != nil && rates.Applied != nil &&
-		Objectives()[0].withinTolerance(*rates.Offered / *rates.Applied)
+		Objectives()[0].WithinTolerance(*rates.Offered / *rates.Applied)
 }
 
 // objective returns what a run of the cell must reach to matter, or "". Under several conditions, a setting that
@@ -187,7 +187,7 @@ func (s *Series) final(ctx context.Context, report *Report) error {
 		if err != nil {
 			return err
 		}
-		report.results = append(report.results, runs[compare.A], runs[compare.B])
+		report.Results = append(report.Results, runs[compare.A], runs[compare.B])
 		a.Runs, b.Runs = setRun(a.Runs, pair, runs[compare.A]), setRun(b.Runs, pair, runs[compare.B])
 		comparison, err := compare.Of(a, b, compare.Options{Metrics: metrics, Paired: true})
 		if err != nil && !errors.Is(err, compare.ErrNoUsableRuns) { // not an error of the sweep: the final is then undecided

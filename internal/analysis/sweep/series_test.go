@@ -1,48 +1,32 @@
-package sweep
+package sweep_test
 
 import (
-	"context"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
+	"spillway/internal/analysis/sweep"
+	"spillway/internal/analysis/sweep/sweeptest"
 	"spillway/internal/profile"
+	"spillway/internal/report/terminal"
 	"spillway/internal/result"
-	"spillway/internal/testutil/golden"
 	"spillway/internal/testutil/must"
 )
-
-// seriesOf returns a sweep of one axis, and the directories of the runs that it requested.
-func seriesOf(t *testing.T, axis profile.Axis, run func(Job) *result.Result) (*Series, *[]string) {
-	t.Helper()
-	s := &Series{Name: "mine", Axes: []profile.Axis{axis}, Repeat: 2, Pairs: 8, StopEarly: true}
-	s.Cells = must.Get(Cells(s.Axes, 0, 1))(t)
-	for range s.Cells {
-		s.Profiles = append(s.Profiles, &profile.Profile{})
-	}
-	var dirs []string
-	s.Run = func(_ context.Context, job Job) (*result.Result, error) {
-		dirs = append(dirs, filepath.ToSlash(job.Dir))
-		return run(job), nil
-	}
-	return s, &dirs
-}
 
 // TestTieTakesTheCheapestLevelSetting covers a cheapest setting that starves, and a second cheapest
 // that is only third best.
 func TestTieTakesTheCheapestLevelSetting(t *testing.T) {
 	t.Parallel()
 	axis := profile.Axis{Key: "workers.prefetch", Values: []string{"256", "64", "8", "1"}}
-	s, dirs := seriesOf(t, axis, func(job Job) *result.Result {
+	s, dirs := sweeptest.SeriesOf(t, axis, func(job sweep.Job) *result.Result {
 		switch {
 		case job.Cell == 3:
-			return measured(200, 900, 1)
+			return sweeptest.Measured(200, 900, 1)
 		case strings.Contains(job.Dir, "final"):
-			return measured(500, 20, 1)
+			return sweeptest.Measured(500, 20, 1)
 		default:
-			return measured(500, 20+float64(job.Cell), 1)
+			return sweeptest.Measured(500, 20+float64(job.Cell), 1)
 		}
 	})
 	r := must.Get(s.Go(t.Context()))(t)
@@ -68,13 +52,13 @@ func TestCheaper(t *testing.T) {
 		"by number, not by text": {"workers.count", "10", "9", 1, 1, "fewer workers"},
 		"a key before a cost":    {"workers.count", "2", "4", 0.5, 0, "fewer workers"},
 		"a measured cost":        {"inbox.strategy", "statement", "batch", 0.5, 1, "lower in commits/message"},
-		"fewer tiers":            {keyTiers, "[1s, 5s]", "[5s]", 1, 1, "fewer retry tiers"},
-		"no tiers":               {keyTiers, "[1s]", "[]", 1, 1, "fewer retry tiers"},
+		"fewer tiers":            {sweep.KeyTiers, "[1s, 5s]", "[5s]", 1, 1, "fewer retry tiers"},
+		"no tiers":               {sweep.KeyTiers, "[1s]", "[]", 1, 1, "fewer retry tiers"},
 		"a pool of 0 is no size": {"workers.pool_size", "4", "0", 1, 0, ""},
 		"neither":                {"inbox.strategy", "statement", "batch", 0.99, 0, ""},
 	} {
-		r := read([]profile.Axis{{Key: tt.key, Values: []string{tt.a, tt.b}}}, measured(500, 20, 1), measured(500, 20, tt.commitsB))
-		if got := r.cheaper(1, 0); got.Cheaper != tt.want || !strings.Contains(got.Because, tt.because) || (got.Because == "") != (tt.because == "") {
+		r := sweeptest.Report([]profile.Axis{{Key: tt.key, Values: []string{tt.a, tt.b}}}, sweeptest.Measured(500, 20, 1), sweeptest.Measured(500, 20, tt.commitsB))
+		if got := sweep.Cheaper(r, 1, 0); got.Cheaper != tt.want || !strings.Contains(got.Because, tt.because) || (got.Because == "") != (tt.because == "") {
 			t.Errorf("%s: %+v, want cell %d for %q", name, got, tt.want, tt.because)
 		}
 	}
@@ -83,12 +67,12 @@ func TestCheaper(t *testing.T) {
 func TestFinalRepeatsInvalidPairs(t *testing.T) {
 	t.Parallel()
 	spoilt := false
-	s, dirs := seriesOf(t, prefetch, func(job Job) *result.Result {
+	s, dirs := sweeptest.SeriesOf(t, prefetch, func(job sweep.Job) *result.Result {
 		if !spoilt && strings.HasSuffix(filepath.ToSlash(job.Dir), "b/02") {
 			spoilt = true
-			return fails(result.Invalid, 5, "a busy machine")
+			return sweeptest.Fails(result.Invalid, 5, "a busy machine")
 		}
-		return measured(500, 20, 1)
+		return sweeptest.Measured(500, 20, 1)
 	})
 	s.Repeat, s.Pairs = 1, 4
 	r := must.Get(s.Go(t.Context()))(t)
@@ -97,40 +81,18 @@ func TestFinalRepeatsInvalidPairs(t *testing.T) {
 	}
 }
 
-func TestRetryTiers(t *testing.T) {
-	t.Parallel()
-	s, _ := seriesOf(t, profile.Axis{Key: keyTiers, Values: []string{"[1s]", "[5s, 30s]"}}, func(job Job) *result.Result {
-		r := measured(500, 900, 1)
-		r.RetryStorm = result.Storm{Outcome: result.StormMetastable, PeakReturnsPerSecond: result.Number(4000)}
-		r.Messages.Parked, r.Bottleneck = 12, &result.Bottleneck{Name: result.BottleneckRetries}
-		if job.Cell == 1 {
-			r = measured(500, 300, 1)
-			r.RetryStorm = result.Storm{Outcome: result.StormRecovered, RecoverySeconds: result.Number(2.5), PeakReturnsPerSecond: result.Number(600)}
-		}
-		return r
-	})
-	s.Profiles[1].Topology = profile.Topology{Tiers: []time.Duration{5 * time.Second, 30 * time.Second}, TimeScale: 0.1}
-	s.Profiles[1].Faults = []profile.Fault{{For: 3 * time.Second}}
-	golden.Equal(t, "tiers.txt", golden.Written(t, must.Get(s.Go(t.Context()))(t).Text))
-}
-
-func TestDocsShowRecordedAnswer(t *testing.T) {
-	t.Parallel()
-	golden.Shown(t, "../../../docs/reference/sweep.md", "recommended.screen.txt")
-}
-
 // The cell that runs first keeps up. The other is shortened, and counts in full only if the first is ruled out later.
 func TestRunsAreShortenedOnlyBehindAnEligibleSetting(t *testing.T) {
 	t.Parallel()
 	for _, failsLater := range []bool{false, true} {
-		first, shortened := Order(2, 2, 0)[0].Cell, 0
-		s, _ := seriesOf(t, profile.Axis{Key: "workers.prefetch", Values: []string{"8", "64"}}, func(job Job) *result.Result {
-			r := measured(500, 20, 1)
+		first, shortened := sweep.Order(2, 2, 0)[0].Cell, 0
+		s, _ := sweeptest.SeriesOf(t, profile.Axis{Key: "workers.prefetch", Values: []string{"8", "64"}}, func(job sweep.Job) *result.Result {
+			r := sweeptest.Measured(500, 20, 1)
 			switch {
 			case job.Cell != first:
-				r = measured(200, 900, 1)
+				r = sweeptest.Measured(200, 900, 1)
 			case failsLater && filepath.Base(job.Dir) == "02":
-				return fails(result.Fail, 3, "a threshold")
+				return sweeptest.Fails(result.Fail, 3, "a threshold")
 			}
 			if r.Rates.Offered = new(500.0); job.Objective != "" {
 				r.Run.Shortened = &result.Shortened{Objective: job.Objective, Reason: "it falls behind"}
@@ -140,9 +102,9 @@ func TestRunsAreShortenedOnlyBehindAnEligibleSetting(t *testing.T) {
 		})
 		r := must.Get(s.Go(t.Context()))(t)
 		outcome, cell := r.Outcome()
-		noted := strings.Contains(r.Screen(0).Text(0), "1 run ended early")
-		if outcome != Recommended || (cell == first) == failsLater || shortened != 1 || noted == failsLater {
-			t.Errorf("the first cell fails later: %t; %s cell %d after %d shortened runs:\n%s", failsLater, outcome, cell, shortened, r.Screen(0).Text(0))
+		noted := strings.Contains(terminal.SweepScreen(r, 0).Text(0), "1 run ended early")
+		if outcome != sweep.Recommended || (cell == first) == failsLater || shortened != 1 || noted == failsLater {
+			t.Errorf("the first cell fails later: %t; %s cell %d after %d shortened runs:\n%s", failsLater, outcome, cell, shortened, terminal.SweepScreen(r, 0).Text(0))
 		}
 	}
 }

@@ -177,11 +177,11 @@ const maxSwaps = 100_000
 func makeDistinct(cells []Cell, axisIndices []int, source *rand.Rand) {
 	counts := cellCounts{}
 	for _, c := range cells {
-		counts[c.key()]++
+		counts[c.Key()]++
 	}
 	for swaps := 0; len(counts) < len(cells) && swaps < maxSwaps; {
 		a, b, axis := cells[source.IntN(len(cells))], cells[source.IntN(len(cells))], axisIndices[source.IntN(len(axisIndices))]
-		if counts[a.key()] == 1 {
+		if counts[a.Key()] == 1 {
 			continue
 		}
 		swaps++
@@ -193,9 +193,9 @@ func makeDistinct(cells []Cell, axisIndices []int, source *rand.Rand) {
 	}
 }
 
-// key returns a map key for the cell. A byte per axis suffices, since a list in a profile has at
+// Key returns a map key for the cell. A byte per axis suffices, since a list in a profile has at
 // most 100 items.
-func (c Cell) key() string {
+func (c Cell) Key() string {
 	key := make([]byte, len(c))
 	for i, v := range c {
 		key[i] = byte(v)
@@ -208,11 +208,11 @@ type cellCounts map[string]int
 
 func (c cellCounts) swap(a, b Cell, axis int) {
 	for _, cell := range []Cell{a, b} {
-		if c[cell.key()]--; c[cell.key()] == 0 {
-			delete(c, cell.key())
+		if c[cell.Key()]--; c[cell.Key()] == 0 {
+			delete(c, cell.Key())
 		}
 	}
 	a[axis], b[axis] = b[axis], a[axis]
-	c[a.key()]++
-	c[b.key()]++
+	c[a.Key()]++
+	c[b.Key()]++
 }

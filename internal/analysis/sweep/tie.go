@@ -68,7 +68,7 @@ func (r *Report) byResource(a, b *Row) (order int, why string) {
 
 func (r *Report) byMeasuredCost(a, b *Row) (order int, why string) {
 	for k, o := range r.Objectives {
-		if x, y := a.regrets[k], b.regrets[k]; o.cost && !o.withinTolerance(max(x, y)/min(x, y)) {
+		if x, y := a.Regrets[k], b.Regrets[k]; o.cost && !o.WithinTolerance(max(x, y)/min(x, y)) {
 			return cmp.Compare(x, y), "it measured lower in " + o.Name
 		}
 	}
@@ -109,7 +109,7 @@ func (r *Report) challenger(options []option) option {
 // isTied reports whether o is within tolerance of best in every objective.
 func (r *Report) isTied(best, o option) bool {
 	for k, objective := range r.Objectives {
-		if !objective.withinTolerance(o.regrets[k] / best.regrets[k]) {
+		if !objective.WithinTolerance(o.regrets[k] / best.regrets[k]) {
 			return false
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"spillway/internal/analysis/sweep"
 	"spillway/internal/profile"
 	"spillway/internal/report"
+	"spillway/internal/report/terminal"
 	"spillway/internal/result"
 	"spillway/internal/result/resulttest"
 	"spillway/internal/testutil/must"
@@ -49,7 +50,7 @@ func comparison(t *testing.T, n int) func() any {
 		a := must.Get(compare.Load(before))(t)
 		b := must.Get(compare.Load(after))(t)
 		c, judged := judgedOf(t, a, b)
-		check(t, c.Text(io.Discard), judged.Benchmarks(io.Discard))
+		check(t, terminal.Comparison(io.Discard, c.Summary("")), report.GateBenchmarks(io.Discard, judged))
 		return judged
 	}
 }
@@ -126,7 +127,7 @@ func sweeping(t *testing.T, n int) func() any {
 		pace.Left(sweep.Order(len(cells), 1, 1), 1)
 		r := sweep.NewReport("busy", axes, 1, cells, runs, nil)
 		r.Behind()
-		check(t, r.Text(io.Discard), report.Sweep(io.Discard, r))
+		check(t, terminal.Sweep(io.Discard, r), report.Sweep(io.Discard, r))
 		return r
 	}
 }

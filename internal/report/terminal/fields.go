@@ -1,10 +1,12 @@
-package format
+package terminal
 
 import (
 	"cmp"
 	"slices"
 	"unicode/utf8"
 
+	"spillway/internal/analysis/compare"
+	"spillway/internal/analysis/format"
 	"spillway/internal/result"
 )
 
@@ -12,14 +14,14 @@ import (
 const (
 	tableColumns = 80  // a table is no wider, so that it fits the usual terminal
 	minCell      = 8   // a cell is cut no shorter
-	MaxClause    = 200 // of a headline, which a screen never cuts: three lines
+	maxClause    = 200 // of a headline, which a screen never cuts: three lines
 )
 
-// Table returns the fields of a screen for a table whose first row is its header, followed by a blank
+// tableFields returns the fields of a screen for a table whose first row is its header, followed by a blank
 // line. It returns nil if there is only the header. The screen keeps up to minRows of the table if
 // it is full. If the table is too wide for the terminal's columns (0 for a pipe), the optional
 // columns are dropped in the given order, and then the longest cells are cut.
-func Table(rows [][]string, minRows, columns int, optional ...int) []result.Field {
+func tableFields(rows [][]string, minRows, columns int, optional ...int) []result.Field {
 	if len(rows) < 2 {
 		return nil
 	}
@@ -54,7 +56,19 @@ func longest(lines []string) (n int) {
 	return n
 }
 
-// List returns a field that joins the non-empty items. It is left out of a screen without any.
-func List(label string, lines int, items ...string) result.Field {
-	return result.Field{Label: label, Text: Clauses(items...), Lines: lines}
+// listField returns a field that joins the non-empty items. It is left out of a screen without any.
+func listField(label string, lines int, items ...string) result.Field {
+	return result.Field{Label: label, Text: format.Clauses(items...), Lines: lines}
+}
+
+// busyFields returns the cause for a screen, and the remedy if the answer is undecided.
+func busyFields(b compare.Busy, undecided bool) []result.Field {
+	if b.Noisy == 0 {
+		return nil
+	}
+	rows := []result.Field{{Label: "Machine", Text: "timings are " + b.Text(), Lines: 4}}
+	if undecided {
+		rows = append(rows, result.Field{Label: "Fix", Text: b.Remedy(), Lines: 4})
+	}
+	return rows
 }

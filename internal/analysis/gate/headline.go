@@ -1,9 +1,7 @@
 package gate
 
 import (
-	"cmp"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 
@@ -13,17 +11,17 @@ import (
 
 // Headline summarises the verdict and the next step in one line. It names metrics by their paths.
 func (r *Report) Headline() string {
-	word, outcome := r.verdict()
+	word, outcome := r.Verdict()
 	if outcome == "" {
 		return word + "  " + r.Name
 	}
-	return fmt.Sprintf("%s  %s: %s; %s%s", word, r.Name, outcome, r.reason(), r.limits())
+	return fmt.Sprintf("%s  %s: %s; %s%s", word, r.Name, outcome, r.Reason(), r.Limits())
 }
 
 const noVerdict = "NO VERDICT"
 
-// verdict returns the first word of an answer, and what it means. That is "" for an unset status.
-func (r *Report) verdict() (word, outcome string) {
+// Verdict returns the first word of an answer, and what it means. That is "" for an unset status.
+func (r *Report) Verdict() (word, outcome string) {
 	switch {
 	case r.LacksData():
 		return "UNDECIDED", "too many runs of the candidate are invalid"
@@ -44,10 +42,10 @@ func (r *Report) verdict() (word, outcome string) {
 	}
 }
 
-// limits returns the end of the headline: what the verdict does not cover. It may be "".
-func (r *Report) limits() (text string) {
+// Limits returns the end of the headline: what the verdict does not cover. It may be "".
+func (r *Report) Limits() (text string) {
 	if r.Status == Pass || r.Status == Undecided { // the two that may let a change in
-		text = result.NotChecked(slices.Concat(r.unchecked(), r.undecidedMetrics()))
+		text = result.NotChecked(slices.Concat(r.Unchecked(), r.undecidedMetrics()))
 	}
 	if r.Caveat != "" {
 		text += "; " + r.Caveat
@@ -55,8 +53,8 @@ func (r *Report) limits() (text string) {
 	return text
 }
 
-// unchecked returns the names of the checks that runs of the candidate could not make.
-func (r *Report) unchecked() (names []string) {
+// Unchecked returns the names of the checks that runs of the candidate could not make.
+func (r *Report) Unchecked() (names []string) {
 	for _, c := range r.Checks {
 		if c.Status == Unknown && c.Row == nil {
 			names = append(names, c.Name)
@@ -76,8 +74,8 @@ func (r *Report) undecidedMetrics() (names []string) {
 	return names
 }
 
-// reason describes the checks that determined the status.
-func (r *Report) reason() string {
+// Reason describes the checks that determined the status.
+func (r *Report) Reason() string {
 	if r.Status == Pass && len(r.AcceptedFor) > 0 {
 		return r.accepted()
 	}
@@ -85,14 +83,14 @@ func (r *Report) reason() string {
 		if c := r.worstMetric(func(c *Check) bool {
 			return c.Status == Pass && c.Worse >= minMentionedRegression && (c.Significant || c.scale == 0 && c.Worse > c.Row.Noise)
 		}); c != nil {
-			return fmt.Sprintf("%s is worse by %s, within the %s allowed", c.Name, c.formatShare(c.Worse), c.formatShare(c.Allowed))
+			return fmt.Sprintf("%s is worse by %s, within the %s allowed", c.Name, c.FormatShare(c.Worse), c.FormatShare(c.Allowed))
 		}
 		if i := slices.IndexFunc(r.Checks, func(c Check) bool { return c.Row == nil && !c.Conclusive }); i >= 0 {
 			return r.Checks[i].text()
 		}
 		text := fmt.Sprintf("no worse than its baseline in %d metrics", r.judgedCount())
 		if c := r.worstMetric(func(c *Check) bool { return c.LimitIsMinWait && c.Status == Pass }); c != nil {
-			text += fmt.Sprintf(" (%s may increase by %s)", c.Name, c.formatShare(c.Allowed))
+			text += fmt.Sprintf(" (%s may increase by %s)", c.Name, c.FormatShare(c.Allowed))
 		}
 		return text
 	}
@@ -188,39 +186,27 @@ func (r *Report) judgedCount() (n int) {
 	return n
 }
 
-// cells returns the table of metrics, or nil if there are none.
-func (a *Answer) cells() [][]string {
-	if len(a.Metrics) == 0 {
-		return nil
-	}
-	rows := [][]string{{"metric", "baseline", "candidate", "change", a.Interval, "noise", "worse by", "allowed", "outcome"}}
-	for _, m := range a.Metrics {
-		rows = append(rows, append(m.Cells(), m.WorseBy, m.Allowed, m.Outcome))
-	}
-	return rows
-}
-
-// margins formats a metric's regression and its limit.
-func (c *Check) margins() (worseBy, allowed string) {
+// Margins formats a metric's regression and its limit.
+func (c *Check) Margins() (worseBy, allowed string) {
 	switch {
 	case c.Row.NoData != "":
 		return "-", "-"
 	case c.Status == Info:
-		return c.change(), "-"
+		return c.Change(), "-"
 	default:
-		return c.change(), c.formatShare(c.Allowed)
+		return c.Change(), c.FormatShare(c.Allowed)
 	}
 }
 
-// change formats a metric's regression with its sign.
-func (c *Check) change() string {
+// Change formats a metric's regression with its sign.
+func (c *Check) Change() string {
 	switch {
 	case !c.LimitIsMinWait && c.scale == 0:
 		return format.Change(c.Worse)
 	case c.Worse > 0:
-		return "+" + c.formatShare(c.Worse)
+		return "+" + c.FormatShare(c.Worse)
 	default:
-		return c.formatShare(c.Worse)
+		return c.FormatShare(c.Worse)
 	}
 }
 
@@ -248,70 +234,4 @@ func (r *Report) notes() (out []string) {
 func (r *Report) warnings() []string {
 	tooFew := r.Comparison.TooFewRunsText() // a warning about the rank-based test only; if it affects the verdict, a check reports it
 	return slices.DeleteFunc(slices.Clone(r.Comparison.Warnings), func(w string) bool { return w == tooFew })
-}
-
-// Text writes the whole report as text.
-func (r *Report) Text(w io.Writer) error { return r.Answer("").Text(w) }
-
-// Text writes the whole answer as text, without the next command.
-func (a *Answer) Text(w io.Writer) error {
-	var b strings.Builder
-	fmt.Fprintf(&b, "%s\n", result.Plain(format.Names(a.Headline)))
-	if a.Certainty != "" {
-		fmt.Fprintf(&b, "%s\n", result.Plain(format.Names(a.Certainty)))
-	}
-	if rows := a.cells(); rows != nil {
-		fmt.Fprintf(&b, "\n%s\n", strings.Join(result.AlignTable(rows), "\n"))
-	}
-	result.WriteList(&b, "Notes", format.AllNames(a.Notes))
-	_, err := io.WriteString(w, b.String())
-	return err
-}
-
-// Markdown writes the report for a CI job summary or a pull request comment.
-func (r *Report) Markdown(w io.Writer) error {
-	var b strings.Builder
-	a := r.Answer("")
-	fmt.Fprintf(&b, "**%s**\n", result.EscapeMarkdown(format.Names(a.Headline)))
-	if a.Certainty != "" {
-		fmt.Fprintf(&b, "\n%s\n", result.EscapeMarkdown(format.Names(a.Certainty)))
-	}
-	for i, row := range a.cells() {
-		for k := range row {
-			row[k] = result.EscapeMarkdown(row[k])
-		}
-		if i == 0 {
-			fmt.Fprintf(&b, "\n| %s |\n|---|%s\n", strings.Join(row, " | "), strings.Repeat("---:|", len(row)-1))
-		} else {
-			fmt.Fprintf(&b, "| %s |\n", strings.Join(row, " | "))
-		}
-	}
-	if len(a.Notes) > 0 {
-		fmt.Fprintln(&b)
-	}
-	for _, note := range a.Notes {
-		fmt.Fprintf(&b, "- %s\n", result.EscapeMarkdown(format.Names(note)))
-	}
-	_, err := io.WriteString(w, b.String())
-	return err
-}
-
-// JUnit writes a test case for each check. Undecided checks are failures.
-func (r *Report) JUnit(w io.Writer) error {
-	s := result.Suite{Name: "spillway gate " + result.Plain(r.Name)}
-	for _, c := range r.Checks {
-		testCase := result.Case{Name: result.Plain(c.Name), Class: "spillway.gate"}
-		switch why := result.Plain(fmt.Sprintf("%s: %s", c.Status, cmp.Or(c.Reason, "not judged"))); c.Status {
-		case Pass:
-		case Noisy, Unknown, Info, Accepted:
-			testCase.Skipped = &result.Reason{Message: why}
-		default:
-			testCase.Failure = &result.Reason{Message: why}
-		}
-		if c.Row != nil && c.Row.NoData == "" {
-			testCase.Output = fmt.Sprintf("baseline %g, candidate %g, worse by %s, allowed %s", c.Row.A, c.Row.B, c.change(), c.formatShare(c.Allowed))
-		}
-		s.Cases = append(s.Cases, testCase)
-	}
-	return result.WriteJUnit(w, s)
 }

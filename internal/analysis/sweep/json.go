@@ -2,7 +2,9 @@ package sweep
 
 import (
 	"bytes"
+	"encoding/json"
 	"errors"
+	"io"
 	"slices"
 
 	"spillway/internal/input/textfile"
@@ -56,4 +58,28 @@ func (r *Report) choiceFits() bool {
 	default:
 		return r.optionOf(*c.RunnerUp) != nil && c.By >= 0 && c.By < len(r.Objectives)
 	}
+}
+
+// answer is the JSON form of a report, with its outcome.
+type answer struct {
+	*Report
+	Outcome     Outcome           `json:"outcome"`
+	Recommended map[string]string `json:"recommended"` // settings; null when there is nothing to recommend
+}
+
+// JSON writes the report as JSON.
+func (r *Report) JSON(w io.Writer) error {
+	a := answer{Report: r}
+	var cell int
+	if a.Outcome, cell = r.Outcome(); a.Outcome == Recommended {
+		a.Recommended = map[string]string{}
+		for i, v := range r.Rows[cell].Cell {
+			if !IsCondition(r.Axes[i]) {
+				a.Recommended[r.Axes[i].Key] = r.Axes[i].Values[v]
+			}
+		}
+	}
+	e := json.NewEncoder(w)
+	e.SetIndent("", "  ")
+	return e.Encode(a)
 }

@@ -2,16 +2,12 @@ package sweep
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
-	"io"
 	"slices"
-	"strconv"
 	"strings"
 
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/format"
-	"spillway/internal/input/textfile"
 	"spillway/internal/result"
 )
 
@@ -86,39 +82,9 @@ func (r *Report) commonFailure() string {
 	return ""
 }
 
-// Text writes the report as text.
-func (r *Report) Text(w io.Writer) error {
-	var b strings.Builder
-	fmt.Fprintf(&b, "%s\n", result.Plain(r.Headline()))
-	for _, line := range append(r.FinalLines(), r.Reasons()...) {
-		fmt.Fprintf(&b, "  %s\n", result.Plain(line))
-	}
-	if len(r.Objectives) > 0 { // otherwise no run is valid
-		fmt.Fprintf(&b, "\n%s\n\n  %s\n", strings.Join(result.AlignTable(r.Table()), "\n"), strings.Join(r.Legend(), "\n  "))
-	}
-	result.WriteList(&b, "Notes", r.Notes())
-	_, err := io.WriteString(w, b.String())
-	return err
-}
-
-// Legend explains the table and the marks that occur in it.
-func (r *Report) Legend() []string {
-	lines := []string{"Each value is from one run."}
-	if r.Repeat > 1 {
-		lines[0] = fmt.Sprintf("Each value is the median of up to %d runs.", r.Repeat)
-	}
-	if slices.ContainsFunc(r.Rows, func(row Row) bool { return row.mark() == "*" }) {
-		lines = append(lines, "* Pareto-optimal: under the same conditions, no other cell is better in one metric without being worse in another.")
-	}
-	if r.Ineligible() > 0 {
-		lines = append(lines, "! Not eligible: the cell failed, lost or parked valid messages, or has no valid run. See the notes.")
-	}
-	return lines
-}
-
 // Reasons returns sentences on the cells that gave up, and on the chosen setting.
 func (r *Report) Reasons() (lines []string) {
-	if text := r.givingUpText(); text != "" {
+	if text := r.GivingUpText(); text != "" {
 		lines = append(lines, result.Capitalised(text)+".")
 	}
 	return append(lines, r.comparisons()...)
@@ -138,7 +104,7 @@ func (r *Report) comparisons() []string {
 	}
 	var matching, lines []string
 	for k, o := range r.Scored() {
-		if o.withinTolerance(chosen.regrets[k]) {
+		if o.WithinTolerance(chosen.regrets[k]) {
 			matching = append(matching, fmt.Sprintf("%s (within %s)", o.Title(), format.Percent(o.Tolerance)))
 		} else {
 			lines = append(lines, fmt.Sprintf("In the table, %s is %.3g times worse than the best setting in %s%s.", name, chosen.regrets[k], o.Title(), worst))
@@ -169,13 +135,13 @@ func (r *Report) FinalLines() []string {
 	if f.Pairs == 0 {
 		return append([]string{"The final between " + both + " had no valid pair of runs, so their order may be chance."}, format.AllNames(f.Warnings)...)
 	}
-	text := r.finalText(r.settingsText(first), r.settingsText(second), r.conditionsText(first))
+	text := r.FinalText(r.settingsText(first), r.settingsText(second), r.conditionsText(first))
 	return slices.Concat(r.tieLines(), []string{"Final, " + text + "."}, format.AllNames(f.Warnings))
 }
 
-// finalText describes a final that has pairs, given names for the best setting and the runner-up.
+// FinalText describes a final that has pairs, given names for the best setting and the runner-up.
 // conditions may be "".
-func (r *Report) finalText(first, second, conditions string) string {
+func (r *Report) FinalText(first, second, conditions string) string {
 	f := r.Choice.Final
 	pairs := fmt.Sprintf("%d pairs", f.Pairs)
 	if f.Pairs == 1 {
@@ -205,138 +171,11 @@ func (r *Report) tieLines() []string {
 	}
 }
 
-// Table returns the cells as text, with a header row.
-func (r *Report) Table() [][]string {
-	head := []string{"cell"}
-	for _, a := range r.Axes {
-		head = append(head, a.Key)
-	}
-	for _, o := range r.Scored() {
-		head = append(head, o.Title())
-	}
-	if r.Rows[0].Retries != nil {
-		head = append(head, "recovery", "peak retries/s", "parked")
-	}
-	bottlenecks := slices.ContainsFunc(r.Rows, func(row Row) bool { return row.Bottleneck != nil })
-	if bottlenecks {
-		head = append(head, "bottleneck")
-	}
-	rows := [][]string{append(head, "mark")}
-	for i, row := range r.Rows {
-		cells := append([]string{strconv.Itoa(i + 1)}, r.values(row.Cell)...)
-		for k, o := range r.Scored() {
-			cells = append(cells, orDash(row.Medians[k], o.Text))
-		}
-		if x := row.Retries; x != nil {
-			cells = append(cells, orDash(x.Recovery, result.DurationText), orDash(x.PeakReturns, result.NumberText), orDash(x.Parked, result.NumberText))
-		}
-		if bottlenecks {
-			cells = append(cells, cmp.Or(row.Bottleneck, &result.Bottleneck{Name: "-"}).Label())
-		}
-		rows = append(rows, append(cells, row.mark()))
-	}
-	return rows
-}
-
-func orDash(x *float64, text func(float64) string) string {
-	if x == nil {
-		return "-"
-	}
-	return text(*x)
-}
-
-// bottleneck returns the name of the row's bottleneck, or "".
-func (r *Row) bottleneck() string {
-	if r.Bottleneck == nil {
-		return ""
-	}
-	return r.Bottleneck.Name
-}
-
-// mark returns "*" for a Pareto-optimal cell and "!" for an ineligible one.
-func (r *Row) mark() string {
-	switch {
-	case !r.Eligible:
-		return "!"
-	case r.ParetoOptimal:
-		return "*"
-	default:
-		return ""
-	}
-}
-
 // Notes returns the notes of all cells.
 func (r *Report) Notes() (out []string) {
 	for i, row := range r.Rows {
 		for _, note := range row.Notes {
 			out = append(out, fmt.Sprintf("cell %d: %s", i+1, format.Names(note)))
-		}
-	}
-	return out
-}
-
-// answer is the JSON form of a report, with its outcome.
-type answer struct {
-	*Report
-	Outcome     Outcome           `json:"outcome"`
-	Recommended map[string]string `json:"recommended"` // settings; null when there is nothing to recommend
-}
-
-// JSON writes the report as JSON.
-func (r *Report) JSON(w io.Writer) error {
-	a := answer{Report: r}
-	var cell int
-	if a.Outcome, cell = r.Outcome(); a.Outcome == Recommended {
-		a.Recommended = map[string]string{}
-		for i, v := range r.Rows[cell].Cell {
-			if !IsCondition(r.Axes[i]) {
-				a.Recommended[r.Axes[i].Key] = r.Axes[i].Values[v]
-			}
-		}
-	}
-	e := json.NewEncoder(w)
-	e.SetIndent("", "  ")
-	return e.Encode(a)
-}
-
-// CSV writes one line per cell: its settings, its medians in the units of result.json, the number
-// of runs, whether it is eligible and Pareto-optimal, its retry metrics, its bottleneck and the
-// messages that it gave up on. Values without samples are empty.
-func (r *Report) CSV(w io.Writer) error {
-	var head []string
-	for _, a := range r.Axes {
-		head = append(head, a.Key)
-	}
-	for _, o := range r.Objectives {
-		head = append(head, o.Path)
-	}
-	lines := [][]string{append(head, "runs", "eligible", "unbeaten", "retry_storm.recovery_seconds", "retry_storm.peak_returns_per_second", "messages.parked", "bottleneck", "given_up")}
-	for _, row := range r.Rows {
-		line := slices.Concat(r.values(row.Cell), texts(row.Medians))
-		line = append(line, strconv.Itoa(row.Runs), strconv.FormatBool(row.Eligible), strconv.FormatBool(row.ParetoOptimal))
-		x, givenUp := cmp.Or(row.Retries, &Retries{}), ""
-		if row.GivenUp != nil {
-			givenUp = strconv.FormatInt(*row.GivenUp, 10)
-		}
-		lines = append(lines, slices.Concat(line, texts([]*float64{x.Recovery, x.PeakReturns, x.Parked}), []string{row.bottleneck(), givenUp}))
-	}
-	return textfile.NewTableWriter(w).WriteAll(lines)
-}
-
-// values returns a cell's value on each axis.
-func (r *Report) values(c Cell) []string {
-	out := make([]string, len(c))
-	for axis, v := range c {
-		out[axis] = r.Axes[axis].Values[v]
-	}
-	return out
-}
-
-func texts(numbers []*float64) []string {
-	out := make([]string, len(numbers))
-	for i, x := range numbers {
-		if x != nil {
-			out[i] = strconv.FormatFloat(*x, 'g', -1, 64)
 		}
 	}
 	return out

@@ -1,10 +1,7 @@
 package compare
 
 import (
-	"cmp"
-	"errors"
 	"fmt"
-	"io"
 	"math"
 	"slices"
 	"strings"
@@ -13,39 +10,6 @@ import (
 	"spillway/internal/analysis/stats"
 	"spillway/internal/result"
 )
-
-// Text writes the comparison as text.
-func (c *Comparison) Text(w io.Writer) error { return c.Summary("").Text(w) }
-
-// Text writes the comparisons as text, without the next command.
-func (a *Answer) Text(w io.Writer) (err error) {
-	for _, s := range a.Comparisons {
-		err = errors.Join(err, s.Text(w))
-	}
-	return err
-}
-
-// Text writes the comparison as text.
-func (s Summary) Text(w io.Writer) error {
-	var b strings.Builder
-	fmt.Fprintf(&b, "%s\nConfidence: %s\n\n", result.Plain(format.Names(s.Headline)), result.Plain(s.Certainty))
-	test := "rank-sum test"
-	if s.Paired {
-		test = "paired sign test"
-	}
-	fmt.Fprintf(&b, "A  %s, %s\nB  %s, %s\n", result.Plain(s.A.Name), result.RunsText(len(s.A.Dirs)), result.Plain(s.B.Name), result.RunsText(len(s.B.Dirs)))
-	if len(s.Rows) > 0 {
-		fmt.Fprintf(&b, "\n%s\n", strings.Join(result.AlignTable(s.cells()), "\n"))
-		fmt.Fprintf(&b, "\n  Values are medians, and the change is shown with its %s. p is from the %s, Holm-adjusted. ~ means not significant.\n", result.Plain(s.Interval), test)
-	}
-	result.WriteList(&b, "Settings that differ", s.Settings)
-	result.WriteList(&b, "Warnings", format.AllNames(s.Warnings))
-	if len(s.absent) > 0 {
-		fmt.Fprintf(&b, "\nNo run has %s.\n", strings.Join(format.AllNames(s.absent), ", "))
-	}
-	_, err := io.WriteString(w, b.String())
-	return err
-}
 
 // headline summarises the result in one line.
 func (c *Comparison) headline() string {
@@ -100,33 +64,6 @@ func (c *Comparison) certainty() string {
 		}
 	}
 	return fmt.Sprintf("%s; the false-positive rate is below 1 in %.0f", runs, 1/stats.Alpha)
-}
-
-func (s Summary) cells() [][]string {
-	rows := [][]string{{"metric", "A", "B", "change", s.Interval, "noise", "p", ""}}
-	for _, r := range s.Rows {
-		p, verdict := "-", r.Reason
-		if r.P != nil {
-			p, verdict = fmt.Sprintf("%.3f", *r.P), strings.Replace(r.Outcome, outcomeUndecided, "~", 1)
-		}
-		rows = append(rows, append(r.Cells(), p, verdict))
-	}
-	return rows
-}
-
-// Cells returns the table cells of a row: the metric's name, both medians, the change, its
-// interval, and the noise.
-func (r RowSummary) Cells() []string {
-	name := result.NameOf(r.Metric)
-	if r.A == nil || r.B == nil {
-		return []string{name, "-", "-", "-", "-", "-"}
-	}
-	orInfinite := func(x *float64) float64 { return *cmp.Or(x, new(math.Inf(1))) }
-	bounds := "-"
-	if r.Low != nil {
-		bounds = BoundsText(stats.Interval{Low: 1 + *r.Low, High: 1 + orInfinite(r.High)})
-	}
-	return []string{name, result.ValueText(r.Metric, *r.A), result.ValueText(r.Metric, *r.B), format.Change(orInfinite(r.Change)), bounds, format.Magnitude(orInfinite(r.Noise))}
 }
 
 // IntervalLabel returns the label of the confidence intervals, such as "98 % interval".

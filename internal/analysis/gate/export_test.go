@@ -1,0 +1,22 @@
+package gate
+
+import "spillway/internal/analysis/compare"
+
+const (
+	FileBaseline    = fileBaseline
+	MinPairsToJudge = minPairsToJudge
+	PathLowLatency  = pathLowLatency
+)
+
+var (
+	CanStop = Gate.canStop
+	IsBlind = Gate.isBlind
+)
+
+// CheckTails returns the check of each tail metric.
+func CheckTails(p Policy, c *compare.Comparison) (checks []Check) {
+	for _, tail := range tailMetrics {
+		checks = append(checks, p.checkTail(c, tail))
+	}
+	return checks
+}

@@ -1,0 +1,96 @@
+package gate
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"spillway/internal/analysis/compare"
+	"spillway/internal/analysis/format"
+	"spillway/internal/result"
+)
+
+// Comparable reports whether the outcomes of the metrics mean anything.
+func (r *Report) Comparable() bool {
+	return !slices.ContainsFunc(r.Checks, func(c Check) bool { return c.Name == checkComparable && c.Status != Pass })
+}
+
+// Reasons returns why the gate did not pass, most severe first. After the first reason, metrics that
+// regressed are only counted.
+func (r *Report) Reasons() (texts []string, regressions int) {
+	for _, c := range WorstFirst(r.Checks) {
+		switch {
+		case slices.Index(statusOrder, c.Status) <= 0: // it passed, or does not count
+		case c.Row != nil && !r.Comparable():
+		case r.TooBusy() && (c.Name == checkComparable || c.Name == checkValidity):
+			texts = append(texts, "the machine was too busy")
+		case c.Status == Fail && c.Row != nil && len(texts) > 0:
+			regressions++
+		default:
+			texts = append(texts, format.Names(c.text()))
+		}
+	}
+	return slices.Compact(texts), regressions
+}
+
+// WorstFirst returns the checks by decreasing severity.
+func WorstFirst(checks []Check) []Check {
+	order := slices.Insert(slices.Clone(statusOrder), 1, Accepted) // after Pass
+	return slices.SortedStableFunc(slices.Values(checks), func(a, b Check) int {
+		return cmp.Compare(slices.Index(order, b.Status), slices.Index(order, a.Status))
+	})
+}
+
+// NotJudged returns what the verdict does not cover, apart from the checks that the headline names.
+func (r *Report) NotJudged() (out []string) {
+	if r.Status != Pass && r.Status != Undecided {
+		out = r.Unchecked()
+	}
+	var unmeasured []string
+	var open []Check
+	for _, c := range r.Checks {
+		switch {
+		case c.Row == nil || c.Status != Unknown && c.Status != Noisy || c.Reason == noFault || c.Reason == compare.NoCommonEnd:
+		case c.Reason == notMeasured:
+			unmeasured = append(unmeasured, c.Name)
+		default:
+			open = append(open, c)
+		}
+	}
+	out = append(out, byReason(open)...)
+	unmeasured = slices.DeleteFunc(append(unmeasured, r.Comparison.Absent...), func(path string) bool { return strings.HasPrefix(path, compare.OwnCostPrefix) })
+	if len(unmeasured) > 0 {
+		out = append(out, strings.Join(format.AllNames(unmeasured), ", ")+" ("+result.NotMeasured+")")
+	}
+	return out
+}
+
+// byReason names the checks, and gives each reason once.
+func byReason(checks []Check) (out []string) {
+	var reasons []string
+	names := map[string][]string{}
+	for _, c := range checks {
+		if names[c.Reason] = append(names[c.Reason], result.NameOf(c.Name)); len(names[c.Reason]) == 1 {
+			reasons = append(reasons, c.Reason)
+		}
+	}
+	for _, reason := range reasons {
+		text := strings.Join(names[reason], ", ")
+		if n := len(names[reason]); reason == tooFewPairs && n > 1 {
+			text = result.Plural(n, "metric")
+		}
+		out = append(out, text+" ("+reason+")")
+	}
+	return out
+}
+
+// Reservations returns the reservations about checks that passed, and the warnings that no other field
+// covers.
+func (r *Report) Reservations() (out []string) {
+	for _, c := range r.Checks {
+		if c.Status == Pass && c.Reason != "" && (r.Status != Pass || c.text() != r.Reason()) {
+			out = append(out, c.text())
+		}
+	}
+	return format.AllNames(append(out, compare.MainWarnings(r.warnings())...))
+}

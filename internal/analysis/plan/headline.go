@@ -1,0 +1,87 @@
+package plan
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"spillway/internal/analysis/compare"
+	"spillway/internal/analysis/format"
+	"spillway/internal/result"
+)
+
+// Headline summarises the request and the recommendation in one line.
+func (p *Plan) Headline() string {
+	a := &p.Asked
+	question := format.Rate(a.RatePerSecond)
+	if a.SizeBytes > 0 {
+		question += " of " + format.Count(a.SizeBytes) + " bytes"
+	}
+	switch {
+	case a.Backlog > 0 && a.RatePerSecond == 0:
+		question = fmt.Sprintf("a backlog of %s messages, and no new ones", format.Count(a.Backlog))
+	case a.Backlog > 0:
+		question = fmt.Sprintf("a backlog of %s messages, while %s arrive", format.Count(a.Backlog), format.Rate(a.RatePerSecond))
+	case a.Arrivals == "constant":
+		question += ", evenly spaced"
+	default:
+		question += ", arriving at random"
+	}
+	if a.OutageSeconds > 0 {
+		question += ", with a database outage of " + result.DurationText(a.OutageSeconds)
+	}
+	return question + ": " + p.advice()
+}
+
+func (p *Plan) advice() string {
+	var advice string
+	for _, s := range p.Settings {
+		if s.Path == "workers.count" || s.Path == "service.count" {
+			advice = s.Path + "=" + s.Value
+		}
+	}
+	if drain := p.Simulated.DrainSeconds; p.Asked.Backlog > 0 && drain != nil {
+		advice = "drained in " + result.DurationText(*drain) + " with " + advice
+	}
+	switch {
+	case p.Met && p.Asked.Backlog > 0:
+		return advice
+	case p.Met && len(p.Settings) == 1:
+		return "use " + advice
+	case p.Met:
+		return "use " + advice + " and the other settings below"
+	case len(p.MissingRunSets) > 0:
+		return "another run is needed; see the command below"
+	case p.Undecided != "":
+		return advice + " (predicted; only a run can confirm it)"
+	case p.Verification != nil:
+		return "the verification run failed"
+	default:
+		return "no settings were found that meet every objective"
+	}
+}
+
+// OtherMisses returns the misses that the objectives do not show.
+func (p *Plan) OtherMisses() []string {
+	return slices.DeleteFunc(slices.Clone(p.Misses), func(miss string) bool {
+		return p.Verification == nil && slices.ContainsFunc(p.Objectives, func(o result.ThresholdOutcome) bool { return strings.HasPrefix(miss, o.Expression) })
+	})
+}
+
+// NoteUnusable adds a note that the run which was to verify the plan is invalid or broke a
+// guarantee, and why.
+func (p *Plan) NoteUnusable(r *result.Result) {
+	why := r.FirstError()
+	if r.InvalidOnlyByHost() {
+		why = compare.BusyOf(r).Notes()[0]
+	}
+	p.Notes = append(p.Notes, NotVerified(r)+": "+why)
+}
+
+// NotVerified says why a run could not verify the plan.
+func NotVerified(r *result.Result) string {
+	if r.BrokeGuarantee() {
+		return "NOT VERIFIED, the run broke a guarantee"
+	}
+	return "NOT VERIFIED, the run is invalid"
+}

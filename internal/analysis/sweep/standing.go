@@ -1,0 +1,115 @@
+package sweep
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"spillway/internal/analysis/compare"
+	"spillway/internal/analysis/format"
+	"spillway/internal/result"
+)
+
+// Busy returns what the runs show of a busy machine.
+func (r *Report) Busy() compare.Busy { return compare.BusyOf(r.Results...) }
+
+// TooBusy reports whether runs that the machine invalidated may be why nothing is recommended.
+func (r *Report) TooBusy() bool {
+	outcome, _ := r.Outcome()
+	return r.Busy().Invalid > 0 && outcome != Recommended && !r.Broken()
+}
+
+// Ranked returns the indices of the cells: the finalists, the other eligible settings by score, the
+// rest, and last the settings that gave up, by how many messages. A cell that broke another
+// guarantee comes first, so that a full screen shows it.
+func (r *Report) Ranked() (order []int) {
+	options := r.options()
+	slices.SortStableFunc(options, func(a, b option) int { return cmp.Compare(a.loss, b.loss) })
+	for _, o := range options {
+		order = append(order, o.rows...)
+	}
+	for i := range r.Rows {
+		if !slices.Contains(order, i) {
+			order = append(order, i)
+		}
+	}
+	places := make([]int, len(r.Rows))
+	for i := range places {
+		places[i] = slices.Index([]string{finalist, recommended, brokeGuarantee}, r.Standing(i))
+	}
+	givenUp := r.mostGivenUp()
+	slices.SortStableFunc(order, func(a, b int) int {
+		return cmp.Or(cmp.Compare(givenUp[a], givenUp[b]), cmp.Compare(places[b], places[a]))
+	})
+	return order
+}
+
+// Standings that move a cell to the top of the table.
+const (
+	brokeGuarantee = "broken"
+	recommended    = "recommended"
+	finalist       = "finalist"
+)
+
+// Standing describes what became of a cell, or returns "" for one that merely lost.
+func (r *Report) Standing(cell int) string {
+	row, c := &r.Rows[cell], r.Choice
+	switch {
+	case row.Broken:
+		return brokeGuarantee
+	case row.gaveUp():
+		return "gave up"
+	case row.failed:
+		return "failed"
+	case row.Runs == 0:
+		return "no valid run"
+	case slices.Contains(row.Medians, nil):
+		return "no samples"
+	case !row.Eligible:
+		return "loss unknown"
+	case c == nil:
+		return ""
+	case r.IsRecommended(cell):
+		return recommended
+	case c.RunnerUp != nil && (cell == c.Best || cell == *c.RunnerUp):
+		return finalist
+	default:
+		return ""
+	}
+}
+
+// TradeOffs returns the objectives in which the recommended setting is behind the best.
+func (r *Report) TradeOffs() (out []string) {
+	if outcome, cell := r.Outcome(); outcome == Recommended {
+		for k, regret := range r.optionOf(cell).regrets {
+			if o := r.Objectives[k]; !o.WithinTolerance(regret) {
+				out = append(out, fmt.Sprintf("%s, by a factor of %.3g", o.Title(), regret))
+			}
+		}
+	}
+	return out
+}
+
+// MainNotes returns the warnings of the final, and why cells are not eligible. A reason is given
+// once, with the first cell that has it.
+func (r *Report) MainNotes() (out []string) {
+	if c := r.Choice; c != nil && c.Final != nil {
+		out = compare.MainWarnings(c.Final.Warnings)
+	}
+	seen := map[string]bool{string(result.Fail) + ": " + r.commonFailure(): true} // it is in the headline
+	order := r.Ranked()
+	broken := slices.DeleteFunc(slices.Clone(order), func(i int) bool { return !r.Rows[i].Broken }) // their rows may be cut off
+	for _, i := range slices.Concat(broken, order) {
+		if row := &r.Rows[i]; !row.Eligible && !row.tooBusy && (row.failed || !row.gaveUp()) && len(row.Notes) > 0 && !seen[row.Notes[0]] {
+			seen[row.Notes[0]] = true
+			out = append(out, fmt.Sprintf("cell %d: %s", i+1, row.Notes[0]))
+		}
+	}
+	return format.AllNames(out)
+}
+
+// IsRecommended reports whether a cell has the recommended settings.
+func (r *Report) IsRecommended(cell int) bool {
+	outcome, best := r.Outcome()
+	return outcome == Recommended && r.settingsText(r.Rows[cell].Cell) == r.settingsText(r.Rows[best].Cell)
+}

@@ -1,0 +1,39 @@
+package table
+
+import (
+	"cmp"
+	"math"
+
+	"spillway/internal/analysis/compare"
+	"spillway/internal/analysis/format"
+	"spillway/internal/analysis/gate"
+	"spillway/internal/analysis/stats"
+	"spillway/internal/result"
+)
+
+// MetricCells returns the table cells of a row: the metric's name, both medians, the change, its
+// interval, and the noise.
+func MetricCells(r compare.RowSummary) []string {
+	name := result.NameOf(r.Metric)
+	if r.A == nil || r.B == nil {
+		return []string{name, "-", "-", "-", "-", "-"}
+	}
+	orInfinite := func(x *float64) float64 { return *cmp.Or(x, new(math.Inf(1))) }
+	bounds := "-"
+	if r.Low != nil {
+		bounds = compare.BoundsText(stats.Interval{Low: 1 + *r.Low, High: 1 + orInfinite(r.High)})
+	}
+	return []string{name, result.ValueText(r.Metric, *r.A), result.ValueText(r.Metric, *r.B), format.Change(orInfinite(r.Change)), bounds, format.Magnitude(orInfinite(r.Noise))}
+}
+
+// Gate returns the table of metrics, or nil if there are none.
+func Gate(a *gate.Answer) [][]string {
+	if len(a.Metrics) == 0 {
+		return nil
+	}
+	rows := [][]string{{"metric", "baseline", "candidate", "change", a.Interval, "noise", "worse by", "allowed", "outcome"}}
+	for _, m := range a.Metrics {
+		rows = append(rows, append(MetricCells(m.RowSummary), m.WorseBy, m.Allowed, m.Outcome))
+	}
+	return rows
+}

@@ -1,0 +1,62 @@
+package table
+
+import (
+	"slices"
+
+	"spillway/internal/analysis/format"
+	"spillway/internal/analysis/plan"
+	"spillway/internal/result"
+)
+
+// Expected returns the table of predictions with its header row, or nil if there are none.
+func Expected(p *plan.Plan) [][]string {
+	rows := [][]string{{"Expected", "simulated", "analytical", "if " + format.Percent(p.Certainty.Margin) + " slower"}}
+	row := func(name string, show func(float64) string, value func(*plan.Figures) *float64) {
+		cells := []string{name, "-", "-", "-"}
+		for i, f := range []*plan.Figures{&p.Simulated, &p.Formulas, &p.Pessimistic} {
+			if x := value(f); x != nil {
+				cells[1+i] = show(*x)
+			}
+		}
+		if middle := value(&p.Simulated); middle != nil {
+			from, to := plan.ReportedRange(*middle, value(&p.Least), value(&p.Greatest))
+			cells[1] = plan.RangeText(from, to, show)
+		}
+		if !slices.Equal(cells[1:], []string{"-", "-", "-"}) {
+			rows = append(rows, cells)
+		}
+	}
+	if p.Asked.RatePerSecond > 0 {
+		row("utilization", format.Percent, func(f *plan.Figures) *float64 { return f.Utilisation })
+	}
+	row("end-to-end latency p99", result.DurationText, func(f *plan.Figures) *float64 { return f.SojournP99Seconds })
+	row("oldest-message age", result.DurationText, func(f *plan.Figures) *float64 { return f.OldestAgeMaxSeconds })
+	if p.Asked.OutageSeconds > 0 {
+		row("backlog after the outage", format.Count[float64], func(f *plan.Figures) *float64 { return f.BacklogMessages })
+	}
+	row("backlog on disk", format.Bytes, func(f *plan.Figures) *float64 { return f.DiskBytes })
+	row("peak retries/s", format.Count[float64], func(f *plan.Figures) *float64 { return f.PeakReturnsPerSecond })
+	row("drain time", result.DurationText, func(f *plan.Figures) *float64 { return f.DrainSeconds })
+	row("parked", format.Count[float64], func(f *plan.Figures) *float64 { return f.Parked })
+	if len(rows) == 1 {
+		return nil
+	}
+	if len(p.Instances) > 0 { // a user's service is not simulated and has no analytical column
+		rows[0][1] = "from the runs"
+		for i := range rows {
+			rows[i] = slices.Delete(rows[i], 2, 3)
+		}
+	}
+	return rows
+}
+
+// Alarms says which outages trigger the broker's alarms.
+func Alarms(a plan.Alarms) (out []string) {
+	if s := a.DiskSeconds; s != nil {
+		out = append(out, "an outage of "+result.DurationText(*s)+" triggers the broker's disk alarm")
+	}
+	if s := a.MemorySeconds; s != nil {
+		out = append(out, "an outage of "+result.DurationText(*s)+" triggers the broker's memory alarm")
+	}
+	return out
+}

@@ -1,0 +1,55 @@
+package terminal
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"spillway/internal/analysis/compare"
+	"spillway/internal/analysis/format"
+	"spillway/internal/report/table"
+	"spillway/internal/result"
+)
+
+// Comparisons writes the comparisons as text, without the next command.
+func Comparisons(w io.Writer, a *compare.Answer) (err error) {
+	for _, s := range a.Comparisons {
+		err = errors.Join(err, Comparison(w, s))
+	}
+	return err
+}
+
+// Comparison writes the comparison as text.
+func Comparison(w io.Writer, s compare.Summary) error {
+	var b strings.Builder
+	fmt.Fprintf(&b, "%s\nConfidence: %s\n\n", result.Plain(format.Names(s.Headline)), result.Plain(s.Certainty))
+	test := "rank-sum test"
+	if s.Paired {
+		test = "paired sign test"
+	}
+	fmt.Fprintf(&b, "A  %s, %s\nB  %s, %s\n", result.Plain(s.A.Name), result.RunsText(len(s.A.Dirs)), result.Plain(s.B.Name), result.RunsText(len(s.B.Dirs)))
+	if len(s.Rows) > 0 {
+		fmt.Fprintf(&b, "\n%s\n", strings.Join(result.AlignTable(comparisonTable(s)), "\n"))
+		fmt.Fprintf(&b, "\n  Values are medians, and the change is shown with its %s. p is from the %s, Holm-adjusted. ~ means not significant.\n", result.Plain(s.Interval), test)
+	}
+	result.WriteList(&b, "Settings that differ", s.Settings)
+	result.WriteList(&b, "Warnings", format.AllNames(s.Warnings))
+	if len(s.Absent) > 0 {
+		fmt.Fprintf(&b, "\nNo run has %s.\n", strings.Join(format.AllNames(s.Absent), ", "))
+	}
+	_, err := io.WriteString(w, b.String())
+	return err
+}
+
+func comparisonTable(s compare.Summary) [][]string {
+	rows := [][]string{{"metric", "A", "B", "change", s.Interval, "noise", "p", ""}}
+	for _, r := range s.Rows {
+		p, verdict := "-", r.Reason
+		if r.P != nil {
+			p, verdict = fmt.Sprintf("%.3f", *r.P), strings.Replace(r.Outcome, compare.OutcomeUndecided, "~", 1)
+		}
+		rows = append(rows, append(table.MetricCells(r), p, verdict))
+	}
+	return rows
+}

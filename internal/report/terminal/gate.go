@@ -1,0 +1,112 @@
+package terminal
+
+import (
+	"fmt"
+	"io"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"spillway/internal/analysis/format"
+	"spillway/internal/analysis/gate"
+	"spillway/internal/report/table"
+	"spillway/internal/result"
+)
+
+// maxName limits the profile's name in the headline of a screen.
+const maxName = 40
+
+// minMetricsShown is the number of metrics that a full screen keeps: as many as a gate has tails.
+const minMetricsShown = 4
+
+// longChecksum matches the checksum that stands for a file in a setting. A screen shows its start.
+var longChecksum = regexp.MustCompile(`(sha256:[0-9a-f]{8})[0-9a-f]{56}`)
+
+// GateScreen returns the answer that fits a screen, without its links. columns is the width of the
+// terminal, or 0.
+func GateScreen(r *gate.Report, columns int) result.Screen {
+	verdict, outcome := r.Verdict()
+	reason, fields := gateProblem(r)
+	if reason == "" {
+		reason, fields = gateReasons(r)
+	}
+	if reason != "" {
+		outcome += "; " + reason
+	}
+	s := result.Screen{Verdict: verdict, Headline: result.Clip(r.Name, maxName) + ": " + outcome + result.Clip(r.Limits(), maxClause)}
+	unjudged := r.NotJudged()
+	switch {
+	case r.Comparable():
+		s.Fields = tableFields(gateTable(r), minMetricsShown, columns, 4, 1, 2, 3)
+	case r.Status == gate.Broken:
+		unjudged = append(r.Unchecked(), "performance")
+	default:
+		unjudged = nil // the verdict says that nothing was judged
+	}
+	revisions := []result.Field{listField("Accepted", 2, r.AcceptedFor...), listField("To accept", 2, r.HowToAccept()), listField("Base", 2, r.Base)}
+	s.Fields = slices.Concat(s.Fields, fields, revisions, busyFields(r.Comparison.Busy(), r.Status == gate.Undecided || r.TooBusy()), []result.Field{
+		listField("Confidence", 2, format.Names(r.Certainty())),
+		listField("Not checked", 2, unjudged...),
+		listField("Changed", 1, longChecksum.ReplaceAllString(strings.Join(r.Comparison.Summary("").Settings, "; "), "$1")),
+		listField("Notes", 1, r.Reservations()...),
+	})
+	return s
+}
+
+// gateProblem returns what broke a guarantee in the candidate, and fields with cause and fix. what
+// is "" if nothing did, or if the run does not tell.
+func gateProblem(r *gate.Report) (what string, fields []result.Field) {
+	for _, b := range r.Comparison.Broken {
+		if problems := b.Run.Problems(); b.Side == r.Comparison.B.Name && len(problems) > 0 {
+			p := problems[0]
+			return result.Clip(p.What, maxClause), []result.Field{listField("Why", 3, p.Why), listField("Fix", 3, p.Fix)}
+		}
+	}
+	return "", nil
+}
+
+// gateReasons returns the reason for the headline, and the others that the table does not show.
+func gateReasons(r *gate.Report) (first string, fields []result.Field) {
+	if r.Status == gate.Pass {
+		return result.Clip(format.Names(r.Reason()), maxClause), nil
+	}
+	reasons, regressions := r.Reasons()
+	if len(reasons) == 0 || utf8.RuneCountInString(result.Plain(reasons[0])) > maxClause {
+		return "", []result.Field{listField("Why", 3, reasons...)}
+	}
+	if first = reasons[0]; regressions > 0 && r.Status == gate.Fail {
+		first += fmt.Sprintf(" (and %d more)", regressions)
+	}
+	return first, []result.Field{listField("Also", 3, reasons[1:]...)}
+}
+
+// gateTable returns the judged metrics and the tails, worst first. It leaves out those that are 0
+// on both sides, and spillway's own cost unless that is judged or would have failed.
+func gateTable(r *gate.Report) [][]string {
+	checks := slices.DeleteFunc(gate.WorstFirst(r.Checks), func(c gate.Check) bool {
+		return c.Row == nil || c.Row.NoData != "" || c.Status == gate.Noisy || c.Status == gate.Unknown ||
+			(c.Status == gate.Pass || c.Status == gate.Info) && c.Row.A == 0 && c.Row.B == 0 || c.Status == gate.Info && !c.IsTailMetric && c.Reason == ""
+	})
+	rows := [][]string{{"metric", "baseline", "candidate", "worse by", "allowed", "outcome"}}
+	for _, c := range checks {
+		by, allowed := c.Margins()
+		rows = append(rows, append(table.MetricCells(c.Row.Summary())[:3], by, allowed, string(c.Status)))
+	}
+	return rows
+}
+
+// Gate writes the whole answer as text, without the next command.
+func Gate(w io.Writer, a *gate.Answer) error {
+	var b strings.Builder
+	fmt.Fprintf(&b, "%s\n", result.Plain(format.Names(a.Headline)))
+	if a.Certainty != "" {
+		fmt.Fprintf(&b, "%s\n", result.Plain(format.Names(a.Certainty)))
+	}
+	if rows := table.Gate(a); rows != nil {
+		fmt.Fprintf(&b, "\n%s\n", strings.Join(result.AlignTable(rows), "\n"))
+	}
+	result.WriteList(&b, "Notes", format.AllNames(a.Notes))
+	_, err := io.WriteString(w, b.String())
+	return err
+}

@@ -1,0 +1,238 @@
+package terminal
+
+import (
+	"fmt"
+	"io"
+	"strings"
+	"unicode/utf8"
+
+	"spillway/internal/analysis/format"
+	"spillway/internal/analysis/plan"
+	"spillway/internal/profile"
+	"spillway/internal/report/table"
+	"spillway/internal/result"
+)
+
+// Plan writes a plan as text: the verdict and the confidence, followed by settings, predictions,
+// limits and the runs it is based on.
+func Plan(w io.Writer, p *plan.Plan) error {
+	t := &planWriter{}
+	t.answer(p)
+	t.verification(p.Verification)
+	t.settings(p)
+	t.instances(p)
+	t.drain(p)
+	t.expected(p)
+	t.limits(p)
+	t.day(p)
+	t.basis(p)
+	_, err := io.WriteString(w, t.String())
+	return err
+}
+
+type planWriter struct{ strings.Builder }
+
+// line writes a line. Its arguments are escaped, since a saved plan is untrusted.
+func (w *planWriter) line(format string, args ...any) {
+	for i, arg := range args {
+		if text, ok := arg.(string); ok {
+			args[i] = result.Plain(text)
+		}
+	}
+	fmt.Fprintf(w, format+"\n", args...)
+}
+
+// table writes rows with the first column aligned left and the others right.
+func (w *planWriter) table(rows [][]string) {
+	widths := make([]int, len(rows[0]))
+	for _, row := range rows {
+		for i, cell := range row {
+			widths[i] = max(widths[i], utf8.RuneCountInString(cell))
+		}
+	}
+	w.line("")
+	for n, row := range rows {
+		text := fmt.Sprintf("  %-*s", widths[0], row[0])
+		if n == 0 {
+			text = text[2:] + "  "
+		}
+		for i, cell := range row[1:] {
+			text += fmt.Sprintf("%*s", widths[i+1]+3, cell)
+		}
+		w.line("%s", strings.TrimRight(text, " "))
+	}
+}
+
+func (w *planWriter) answer(p *plan.Plan) {
+	w.line("%s  %s", p.Verdict(), p.Headline())
+	for _, miss := range p.OtherMisses() {
+		w.line("  because %s", miss)
+	}
+	for _, o := range p.Objectives {
+		status, text := objectiveText(p, o)
+		w.line("  %-7s %s", status, text)
+	}
+	if p.Met && len(p.Objectives) == 0 && p.Asked.Backlog == 0 {
+		w.line("  The objective is to keep up with the load; add a latency objective with --slo.")
+	}
+	w.line("Confidence: %s", p.Certainty.Level)
+	for _, reason := range p.Certainty.Reasons {
+		w.line("  - %s", format.Names(reason))
+	}
+	if p.Verification == nil && p.Verifiable() {
+		w.line("Not verified: these settings have not been run.")
+	}
+}
+
+func verificationWord(v *plan.Verification) string {
+	if v.Met {
+		return "Verified"
+	}
+	return "Refuted"
+}
+
+func (w *planWriter) verification(v *plan.Verification) {
+	if v == nil {
+		return
+	}
+	w.line("%s by a run: %s.", verificationWord(v), v.Run)
+	rows := [][]string{{"Verification", "predicted", "measured", "error"}}
+	for _, row := range v.Rows {
+		rows = append(rows, row.Cells())
+	}
+	w.table(rows)
+	w.line("  %s", v.Bottleneck)
+}
+
+func (w *planWriter) settings(p *plan.Plan) {
+	if len(p.Settings) == 0 {
+		return
+	}
+	w.line("\nSettings")
+	for _, s := range p.Settings {
+		name := s.Value
+		if s.Path != "" {
+			name = "--set " + profile.ShellWord(s.Path+"="+s.Value)
+		}
+		w.line("  %-33s  %s", name, s.Reason)
+	}
+	if p.Connections != nil {
+		w.line("  database connections: %s", format.Count(*p.Connections))
+	}
+	for _, note := range p.Notes {
+		w.line("  %s", note)
+	}
+}
+
+func (w *planWriter) instances(p *plan.Plan) {
+	if len(p.Instances) == 0 {
+		return
+	}
+	rows := [][]string{{"Instances", "measured msg/s", ""}}
+	for _, row := range p.Instances {
+		state := "not saturated"
+		if row.Saturated {
+			state = "saturated"
+		}
+		rows = append(rows, []string{format.Count(row.Count), result.NumberText(row.RatePerSecond), state})
+	}
+	w.table(rows)
+}
+
+func (w *planWriter) drain(p *plan.Plan) {
+	if len(p.Drain) > 0 {
+		w.table(drainTable(p))
+	}
+}
+
+func drainTable(p *plan.Plan) [][]string {
+	rows := [][]string{{"Workers", "drain time", "msg/s", "limited by", ""}}
+	if len(p.Instances) > 0 {
+		rows[0][0], rows[0][3] = "Instances", ""
+	}
+	for _, row := range p.Drain {
+		drain, note := "never", "untested rate"
+		if row.Seconds != nil {
+			drain = result.DurationText(*row.Seconds)
+		}
+		if row.Measured {
+			note = ""
+		}
+		rows = append(rows, []string{format.Count(row.Workers), drain, result.NumberText(row.RatePerSecond), row.LimitedBy, note})
+	}
+	return rows
+}
+
+// objectiveText returns whether an objective is met, missed or open, and the objective with its
+// predicted value.
+func objectiveText(p *plan.Plan, o result.ThresholdOutcome) (status, text string) {
+	status, observed := "missed", "no value"
+	switch {
+	case o.OK:
+		status = "met"
+	case p.Undecided != "":
+		status = "open"
+	}
+	switch {
+	case o.Observed == nil && len(p.Instances) > 0:
+		return status, o.Expression
+	case o.Text() != "":
+		observed = o.Text()
+	case strings.HasPrefix(o.Expression, "retry_storm."):
+		observed = "no retry storm"
+	}
+	return status, o.Expression + ", expected " + observed
+}
+
+func (w *planWriter) expected(p *plan.Plan) {
+	if rows := table.Expected(p); rows != nil {
+		w.table(rows)
+	}
+	for _, d := range p.Differences {
+		w.line("  two estimates disagree: %s", d)
+	}
+}
+
+func (w *planWriter) limits(p *plan.Plan) {
+	if len(p.Limits) == 0 {
+		return
+	}
+	w.line("\nWhat breaks first")
+	for _, l := range p.Limits {
+		w.line("  above %15s  %s", format.Rate(l.RatePerSecond), l.What)
+	}
+	for _, alarm := range table.Alarms(p.Alarms) {
+		w.line("  %s", alarm)
+	}
+	for _, v := range p.Variants {
+		drained := ""
+		if s := v.Figures.DrainSeconds; s != nil && v.Figures.Utilisation != nil && *v.Figures.Utilisation < 1 { // otherwise the backlog drained only after the load had ended
+			drained = " (drain time " + result.DurationText(*s) + ")"
+		}
+		w.line("  %s: %s%s", v.Name, v.Outcome, drained)
+	}
+}
+
+func (w *planWriter) day(p *plan.Plan) {
+	if len(p.Day) == 0 {
+		return
+	}
+	w.line("\n%-10s%14s%14s%10s%18s", "From", "msg/s", "utilization", "workers", "oldest message")
+	for _, h := range p.Day {
+		minutes := int(h.FromSeconds) / 60
+		w.line("  %02d:%02d   %14s%14s%10d%18s", minutes/60, minutes%60, result.NumberText(h.RatePerSecond), format.Percent(h.Utilisation), h.Workers, result.DurationText(h.OldestSeconds))
+	}
+}
+
+func (w *planWriter) basis(p *plan.Plan) {
+	c := &p.Certainty
+	w.line("\nBased on")
+	w.line("  %s", c.Hardware)
+	w.line("  runs %s", format.TruncatedList(c.Calibration))
+	for _, b := range c.Bottlenecks {
+		w.line("  %s", b)
+	}
+	for _, excluded := range c.Excluded {
+		w.line("  excluded: %s", excluded)
+	}
+}

@@ -1,0 +1,113 @@
+package terminal
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"spillway/internal/analysis/compare"
+	"spillway/internal/analysis/format"
+	"spillway/internal/analysis/search"
+	"spillway/internal/report/table"
+	"spillway/internal/result"
+)
+
+// valuesBeside is the number of tested values that a screen shows on each side of the limit.
+const valuesBeside = 3
+
+// SearchScreen returns the answer that fits a screen, without its links. columns is the width of the
+// terminal, or 0.
+func SearchScreen(s *search.Series, columns int) result.Screen {
+	screen, started := result.Screen{Headline: search.NoRun}, s.Started()
+	switch len(started) {
+	case 0:
+	case 1:
+		screen.Headline, screen.Fields = started[0].Headline(), searchFields(started[0], columns, s.TooBusy())
+	default:
+		screen.Headline, screen.Fields = started[0].Headline(), loadFields(started, columns)
+	}
+	screen.Fields = append(screen.Fields, listField("Incomplete", 2, s.Stopped))
+	screen.Fields = append(screen.Fields, busyFields(s.Busy(), s.TooBusy())...)
+	if len(started) > 0 {
+		unchecked := compare.Unchecked(s.Results...)
+		if len(s.SLOs) == 0 {
+			unchecked = append(unchecked, "latency, since there is no --slo")
+		}
+		screen.Fields = append(screen.Fields, listField("Not checked", 2, unchecked...), listField("Notes", 0, s.LengthNotes()...))
+	}
+	return screen
+}
+
+// searchFields describes one search. If the machine was too busy, other fields explain spillway's own limit.
+func searchFields(s *search.Search, columns int, tooBusy bool) []result.Field {
+	low, high := s.Answer()
+	rows := tableFields(searchTable(s), valuesBeside+1, columns, 2, 1)
+	if !math.IsInf(high, 1) && (!tooBusy || !s.HitOwnLimit(high)) {
+		rows = append(rows, result.Field{Label: "Failed", Text: "at " + s.ValueText(high) + ": " + s.FailureReason(high), Lines: 3})
+	}
+	if b, at := s.Bottleneck(); b.Identified() || b != nil && b.Label() == result.BottleneckUnclear {
+		rows = append(rows, result.Field{Label: "Limit", Text: fmt.Sprintf("%s, at %s. %s", b.Name, s.ValueText(at), limitText(b)), Lines: 3})
+	}
+	rows = append(rows, listField("Confidence", 2, append([]string{s.Support(low, high)}, s.Doubts()...)...))
+	if knee := s.Knee(); knee != nil && *knee < low && s.IsRate() {
+		rows = append(rows, result.Field{Label: "Knee", Text: fmt.Sprintf("above %s, the p99 is more than twice that at %s", s.ValueText(*knee), s.ValueText(s.Values()[0]))})
+	}
+	return rows
+}
+
+// limitText returns the advice. If that changes no setting, the evidence must say which lock or
+// statement it means.
+func limitText(b *result.Bottleneck) string {
+	if b.Advice == "" || b.Identified() && len(b.Set) == 0 {
+		return strings.TrimSpace(b.Advice + " " + b.Evidence)
+	}
+	return b.Advice
+}
+
+// searchTable returns the tested values that are nearest to the limit.
+func searchTable(s *search.Search) [][]string {
+	rows := [][]string{{"outage", "goodput/s", "recovery", "end-to-end p99", "outcome"}}
+	if s.IsRate() {
+		rows[0][0], rows[0][2] = "offered/s", "end-to-end p50"
+	}
+	_, high := s.Answer()
+	points := s.Points()
+	limit, _ := slices.BinarySearch(s.Values(), high)
+	for _, p := range points[max(0, limit-valuesBeside):min(len(points), limit+valuesBeside)] {
+		value, middle := result.NumberText(p.Rate), p.P50
+		if !s.IsRate() {
+			value, middle = s.ValueText(p.Rate), s.RecoveryAt(p.Rate)
+		}
+		rows = append(rows, []string{value, table.OrDash(p.Goodput, result.NumberText), table.OrDash(middle, result.DurationText), table.OrDash(p.P99, result.DurationText), valueOutcome(s, p.Rate)})
+	}
+	return rows
+}
+
+// valueOutcome describes the runs of a value in a few words. A row shows their medians, so it says if
+// they disagree.
+func valueOutcome(s *search.Search, value float64) string {
+	switch passed, failed := s.Votes(value); {
+	case passed > 0 && failed > 0:
+		return fmt.Sprintf("failed %d of %d", failed, passed+failed)
+	case s.HitOwnLimit(value):
+		return "spillway's limit"
+	case failed > 0:
+		return "failed"
+	default:
+		return s.VerdictText(search.Probe{Holds: true})
+	}
+}
+
+// loadFields returns the result at each load, and why each found no longer outage.
+func loadFields(searches []*search.Search, columns int) []result.Field {
+	rows, reasons := [][]string{loadHeader}, []string{}
+	for _, s := range searches {
+		load := s.Load()
+		rows = append(rows, loadCells(load))
+		if _, high := s.Answer(); !math.IsInf(high, 1) {
+			reasons = append(reasons, fmt.Sprintf("%s at %s: %s", s.ValueText(high), format.Rate(load.Rate), s.FailureReason(high)))
+		}
+	}
+	return append(tableFields(rows, 2*valuesBeside, columns, 3), listField("Failed", 3, reasons...))
+}

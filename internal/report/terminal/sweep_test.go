@@ -1,0 +1,83 @@
+package terminal_test
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+	"time"
+
+	"spillway/internal/analysis/sweep"
+	"spillway/internal/analysis/sweep/sweeptest"
+	"spillway/internal/profile"
+	"spillway/internal/report"
+	"spillway/internal/report/terminal"
+	"spillway/internal/result"
+	"spillway/internal/testutil/golden"
+	"spillway/internal/testutil/must"
+)
+
+func TestReportsForPeopleAndPrograms(t *testing.T) {
+	t.Parallel()
+	prefetch := profile.Axis{Key: "workers.prefetch", Values: []string{"16", "64", "256"}}
+	concurrency := profile.Axis{Key: "workers.concurrency", Values: []string{"1", "8"}}
+	r := sweeptest.Report([]profile.Axis{prefetch, concurrency},
+		sweeptest.Measured(90, 4000, 1), sweeptest.Fails(result.Fail, 4, "2 messages were lost"), sweeptest.Measured(480, 700, 1), sweeptest.Measured(500, 21, 1), sweeptest.Fails(result.Invalid, 5, "the \x1b[2Jgenerator lagged"), sweeptest.Measured(500, 30, 1))
+	sweeptest.Final(t, r, 1.4, 1.5, 1.3, 1.6, 1.4, 1.5)
+	golden.Equal(t, "sweep/recommended.txt", golden.Rendered(t, terminal.Sweep, r))
+	golden.Equal(t, "sweep/recommended.json", golden.Written(t, r.JSON))
+	golden.Equal(t, "sweep/recommended.csv", golden.Rendered(t, report.SweepCSV, r))
+	sweeptest.Final(t, r, 1.1, 0.9, 1.2, 0.8, 1.1, 1)
+	golden.Equal(t, "sweep/tie.txt", golden.Rendered(t, terminal.Sweep, r))
+	sweeptest.Final(t, r, 1.1, 0.9)
+	golden.Equal(t, "sweep/undecided.txt", golden.Rendered(t, terminal.Sweep, r))
+	golden.Equal(t, "sweep/undecided.screen.txt", terminal.SweepScreen(r, 0).Text(0))
+	// docs/reference/sweep.md shows this with its command, so a profile must accept every combination.
+	r = sweeptest.Report([]profile.Axis{prefetch, concurrency}, sweeptest.Measured(90, 4000, 1), sweeptest.Measured(440, 900, 1), sweeptest.Measured(480, 700, 1), sweeptest.Measured(500, 21, 1), sweeptest.Measured(480, 750, 1), sweeptest.Measured(500, 30, 1))
+	sweeptest.Final(t, r, 1.4, 1.5, 1.3, 1.6, 1.4, 1.5)
+	golden.Equal(t, "sweep/recommended.screen.txt", terminal.SweepScreen(r, 0).Text(0))
+	golden.Equal(t, "sweep/none.txt", golden.Rendered(t, terminal.Sweep, sweeptest.Report([]profile.Axis{prefetch}, sweeptest.Fails(result.Fail, 3, "messages.parked==0 does not hold"), nil, sweeptest.Fails(result.Invalid, 5, "the generator lagged"))))
+}
+
+func TestGivingUp_underOneCondition(t *testing.T) {
+	t.Parallel()
+	outage := profile.Axis{Key: "faults.0.for", Values: []string{"1s", "5s"}}
+	r := sweeptest.Report([]profile.Axis{sweeptest.Delay, outage}, sweeptest.Parks(0), sweeptest.Parks(7), sweeptest.Parks(0), sweeptest.Parks(2), sweeptest.Measured(400, 9000, 1), sweeptest.Measured(400, 9000, 1))
+	golden.Equal(t, "sweep/gave-up.screen.txt", terminal.SweepScreen(r, 0).Text(0))
+	var saved bytes.Buffer
+	must.Do(t, r.JSON(&saved))
+	if got, want := golden.Rendered(t, terminal.Sweep, must.Get(sweep.Read(saved.Bytes()))(t)), golden.Rendered(t, terminal.Sweep, r); got != want || !strings.Contains(got, "Cells 2, 4 lost or parked valid messages, up to 7") {
+		t.Errorf("the saved report is\n%s\nwant\n%s", got, want)
+	}
+}
+
+func TestGivingUp_inReportOfEarlierRelease(t *testing.T) {
+	t.Parallel()
+	r := must.Get(sweep.Read([]byte(`{"name": "mine", "axes": [{"key": "retry.attempts", "values": ["1", "9"]}], "choice": {"best": 0},
+		"objectives": [{"path": "rates.applied_per_second", "alike": 0.03, "weight": 1}],
+		"cells": [{"values": [0], "runs": 2, "medians": [40], "eligible": true, "retries": {"parked": 1.5}}]}`)))(t)
+	if text := golden.Rendered(t, terminal.Sweep, r); !strings.HasPrefix(text, "RECOMMENDED") || !strings.Contains(text, "retry.attempts=1 parked messages, and the release") {
+		t.Errorf("want the stored answer with a warning:\n%s", text)
+	}
+}
+
+func TestRetryTiers(t *testing.T) {
+	t.Parallel()
+	s, _ := sweeptest.SeriesOf(t, profile.Axis{Key: "topology.tiers", Values: []string{"[1s]", "[5s, 30s]"}}, func(job sweep.Job) *result.Result {
+		r := sweeptest.Measured(500, 900, 1)
+		r.RetryStorm = result.Storm{Outcome: result.StormMetastable, PeakReturnsPerSecond: result.Number(4000)}
+		r.Messages.Parked, r.Bottleneck = 12, &result.Bottleneck{Name: result.BottleneckRetries}
+		if job.Cell == 1 {
+			r = sweeptest.Measured(500, 300, 1)
+			r.RetryStorm = result.Storm{Outcome: result.StormRecovered, RecoverySeconds: result.Number(2.5), PeakReturnsPerSecond: result.Number(600)}
+		}
+		return r
+	})
+	s.Profiles[1].Topology = profile.Topology{Tiers: []time.Duration{5 * time.Second, 30 * time.Second}, TimeScale: 0.1}
+	s.Profiles[1].Faults = []profile.Fault{{For: 3 * time.Second}}
+	golden.Equal(t, "sweep/tiers.txt", golden.Rendered(t, terminal.Sweep, must.Get(s.Go(t.Context()))(t)))
+}
+
+func TestDocsShowRecordedSweep(t *testing.T) {
+	t.Parallel()
+	golden.Shown(t, "../../../docs/reference/sweep.md", "sweep/recommended.screen.txt")
+}

@@ -11,9 +11,9 @@ import (
 
 	"spillway/internal/analysis/series"
 	"spillway/internal/fault"
+	"spillway/internal/observe/commits"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/validate/writes"
 )
 
 // Job is a drill to run.
@@ -23,7 +23,7 @@ type Job struct {
 	Unsupported error  // why the broker cannot run the drill; nil if it can
 	Trial       *Trial // nil for a built-in drill
 	// Pairing is nil unless the run's writes are compared with those of others.
-	Pairing *writes.Pairing
+	Pairing *commits.Pairing
 	// Nested marks a calm run that a drill has asked for. That drill is still in its audit, and has the servers.
 	Nested bool
 }

@@ -25,7 +25,7 @@ type Suite struct {
 	results     map[string]*result.Result // by drill name
 	startup     time.Duration             // time that the steady-load drill spent outside its phases; estimates the service's start-up time
 	failedStart *Outcome                  // the steady-load drill, if it makes the others pointless
-	calm        *calmRuns
+	references  *referenceRuns
 	seed        uint64 // of all drills, if their writes are compared
 }
 

@@ -16,6 +16,7 @@ import (
 
 	"spillway/internal/broker/drivers"
 	"spillway/internal/event"
+	"spillway/internal/observe/commits"
 	"spillway/internal/observe/monitor"
 	"spillway/internal/observe/trace"
 	"spillway/internal/profile"
@@ -26,7 +27,6 @@ import (
 	"spillway/internal/target"
 	"spillway/internal/target/process"
 	"spillway/internal/traffic"
-	"spillway/internal/validate/writes"
 )
 
 // ErrEnvironment is wrapped by the errors that prevent a run with a valid profile from starting.
@@ -95,7 +95,7 @@ type Options struct {
 	Page    *live.Page // live view in the browser; nil for none
 	// Pairing has the writes of a service compared between runs. Its Twins may run further experiments on the
 	// same servers, during the audit. It is nil outside drills.
-	Pairing *writes.Pairing
+	Pairing *commits.Pairing
 
 	// Hooks for an independent audit; both may be nil. Publishes is an additional observer of the
 	// load. Judged is called after the verdict, before the result is saved or anything is removed.

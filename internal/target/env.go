@@ -12,12 +12,12 @@ import (
 	"spillway/internal/broker/drivers"
 	"spillway/internal/broker/topology"
 	"spillway/internal/fault"
+	"spillway/internal/observe/commits"
 	"spillway/internal/postgres"
 	"spillway/internal/profile"
 	"spillway/internal/profile/settings"
 	"spillway/internal/target/process"
 	"spillway/internal/traffic"
-	"spillway/internal/validate/writes"
 )
 
 // Env is what a run provides to its system: the settings and the servers. The run fills in the
@@ -35,10 +35,10 @@ type Env struct {
 
 	BrokerAddress drivers.Address // as the user gave it
 	PostgresURI   string
-	OwnDatabase   bool            // spillway has started that server
-	Temporary     bool            // every server was started for this command
-	Pairing       *writes.Pairing // see run.Options
-	Counts        bool            // the same
+	OwnDatabase   bool             // spillway has started that server
+	Temporary     bool             // every server was started for this command
+	Pairing       *commits.Pairing // see run.Options
+	Counts        bool             // the same
 
 	BrokerLink, DatabaseLink *fault.Link // proxies that inject network faults; nil unless a fault or network delay needs them
 

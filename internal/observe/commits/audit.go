@@ -1,30 +1,15 @@
 package commits
 
 import (
-	"math"
-	"slices"
-	"strings"
-	"sync/atomic"
 	"time"
 
 	"spillway/internal/profile"
+	"spillway/internal/result"
 	"spillway/internal/run/lifecycle"
+	"spillway/internal/validate"
 	"spillway/internal/validate/account"
 	"spillway/internal/validate/writes"
 )
-
-// judgement is what the audit concludes. The reader has stopped by then.
-type judgement struct {
-	differences  []writes.Difference
-	compared     atomic.Bool // with a twin, completely; a scrape reads it
-	notCompared  string      // otherwise why not; "" if there is no twin
-	twinFailed   bool
-	knowsEffects bool    // the messages without an effect are marked
-	silent       []int64 // the messages that left the queues without a commit, if loss is unknown
-}
-
-// isDone reports whether the commits stand in for service.done.
-func (o *Observer) isDone() bool { return o.cfg.Profile.Unchecked() && o.Names() }
 
 // MarkHandled adds the messages that wrote all that most do to truth. For the others, that depends on the
 // queues; see Reconcile.
@@ -36,125 +21,65 @@ func (o *Observer) MarkHandled(truth *account.Truth) {
 	}
 }
 
-// Reconcile completes truth once the queues are read. In a drill it has the calm runs made that it needs.
+// Reconcile has the commits judged, once truth has the queues. It makes the reference runs that the
+// judgement needs. The reader has stopped by then.
 func (o *Observer) Reconcile(outcome *lifecycle.Outcome, truth *account.Truth) {
 	if o.gap.Load() != nil {
 		return
 	}
-	if o.isDone() {
-		o.markPartial(truth)
-	}
-	sum := o.wiring.Messages.Account(truth)
-	var absent []int64
-	unfinished := map[int64]bool{}
-	for e := range o.wiring.Messages.Exceptions(truth, sum) {
-		if o.isDone() && e.Problems&(account.Lost|account.NotAudited) != 0 {
-			absent = append(absent, e.Seq)
-		} else if o.tally != nil && e.Problems&(account.Lost|account.NotAudited|account.Stuck|account.Parked) != 0 {
-			unfinished[e.Seq] = true
+	e, pairing := o.evidence(outcome), o.cfg.Pairing
+	o.judgement = writes.Judge(e, truth)
+	for o.judgement.Needs != writes.NeedsNothing {
+		if runs := e.References; o.judgement.Needs == writes.NeedsReference {
+			runs.Forward, runs.Err = pairing.References.Reference(e.Tally.Messages)
+		} else {
+			runs.Reversed, runs.Err = pairing.References.Reversed(runs.Forward)
 		}
+		o.judgement = writes.Judge(e, truth)
 	}
-	lossKnown := false
-	if o.tally != nil && sum.Confirmed == sum.Offered && !outcome.Interrupted {
-		o.tally.End(sum.Offered, func(seq int64) bool { return unfinished[seq] || o.wiring.IsBad(seq) })
-		lossKnown = o.pair(absent, truth)
-	}
-	if !lossKnown && len(absent) > 0 {
-		o.judgeSilent(absent, truth)
+	o.compared.Store(o.judgement.Compared)
+	if o.judgement.IsReference && pairing.Record != nil {
+		pairing.Record(e.Tally)
 	}
 }
 
-// markPartial adds the named messages that no queue holds to truth, and marks those without an effect.
-func (o *Observer) markPartial(truth *account.Truth) {
-	o.knowsEffects = o.log.KnowsEffects()
-	for p := range o.log.Named() {
-		if p.Partial && !truth.Found(p.Seq) {
-			truth.Effects(p.Seq, 1, 0)
-		}
-		if o.knowsEffects && !p.HasEffect && truth.Handled(p.Seq) {
-			truth.NoEffect(p.Seq)
-		}
+func (o *Observer) evidence(outcome *lifecycle.Outcome) writes.Evidence {
+	e := writes.Evidence{
+		Profile: o.cfg.Profile, Rules: &o.rules, Messages: o.wiring.Messages, IsBad: o.wiring.IsBad,
+		LastExposed: o.lastExposed.Load(), Unlogged: o.unlogged, Interrupted: outcome.Interrupted,
 	}
+	if o.cfg.Profile.Unchecked() && o.Names() {
+		e.Named, e.KnowsEffects = o.log.Named(), o.log.KnowsEffects()
+	}
+	if o.tally != nil {
+		e.Tally = o.tally.Tally
+	}
+	if o.cfg.Pairing != nil && o.cfg.Pairing.References != nil {
+		e.References = &writes.References{}
+	}
+	return e
 }
 
-// pair records the tally of a calm run, or compares that of a drill. It reports whether the absent messages
-// that it leaves unmarked are lost.
-func (o *Observer) pair(absent []int64, truth *account.Truth) (lossKnown bool) {
-	pairing := o.cfg.Pairing
-	if pairing.Twins == nil {
-		if pairing.Record != nil && truth.Complete() {
-			pairing.Record(o.tally)
+// Report implements part.Part. res.Service must be set.
+func (o *Observer) Report(outcome *lifecycle.Outcome, res *result.Result, f *validate.Findings) {
+	if err := o.gap.Load(); err != nil {
+		report := f.Info
+		if o.cfg.Profile.ComparesWrites() {
+			report = f.Warn
 		}
-		return false
+		report(result.CodeCommitsUnread, "not all commits of the service were read, so none counts as evidence: %v", *err)
+		return
 	}
-	v, err := writes.Compare(o.tally, absent, pairing.Twins)
-	if err != nil {
-		o.notCompared, o.twinFailed = err.Error(), true
-		return false
-	}
-	o.notCompared = v.Unknown
-	if unseen := slices.DeleteFunc(slices.Clone(o.unlogged), o.rules.IgnoresTable); len(unseen) > 0 {
-		o.notCompared = "the commits do not show the writes to unlogged tables; list " + strings.Join(unseen, ", ") + " in service.writes.ignore if no effect is there"
-	}
-	for _, seq := range v.Ignored {
-		truth.Ignored(seq, 1)
-	}
-	for _, d := range v.Differences {
-		if !d.More && !truth.Complete() {
-			o.notCompared = "fewer writes than in a calm run prove nothing, since the broker may still hold messages"
-			continue
-		}
-		o.differences = append(o.differences, d)
-		mark(&d, truth)
-	}
-	o.compared.Store(o.notCompared == "" && !slices.ContainsFunc(o.differences, isDoubt))
-	return v.LossKnown
+	res.Service.Commits = &result.Commits{Count: o.log.Commits(), Tables: append([]string{}, o.log.Tables()...)}
+	o.judgement.Report(&outcome.Account, res, f)
 }
 
-func isDoubt(d writes.Difference) bool {
-	return d.Outcome == writes.Unlisted || d.Outcome == writes.Unstable
-}
-
-func mark(d *writes.Difference, truth *account.Truth) {
-	record := map[writes.Outcome]func(int64){writes.Duplicate: truth.Repeated, writes.Missing: truth.Incomplete}[d.Outcome]
-	if record == nil {
-		record = truth.Differs
+// Diagnoses describes the repeated and the missing effects. The observer may be nil.
+func (o *Observer) Diagnoses(outcome *lifecycle.Outcome) []result.Finding {
+	if o == nil {
+		return nil
 	}
-	for _, seq := range d.Seqs {
-		record(seq)
-	}
-	if n := max(1, d.Writes-d.CalmWrites, d.CalmWrites-d.Writes); d.Seqs == nil && d.Outcome == writes.Duplicate {
-		truth.Unattributed(n, 0)
-	} else if d.Seqs == nil && d.Outcome == writes.Missing {
-		truth.Unattributed(0, n)
-	}
-}
-
-// judgeSilent decides about messages that left the queues without a commit, when no twin does. A service
-// may well ignore some messages, so they are lost only with further evidence. Otherwise loss is unknown.
-func (o *Observer) judgeSilent(absent []int64, truth *account.Truth) {
-	valid := slices.DeleteFunc(slices.Clone(absent), o.wiring.IsBad)
-	switch allowed := o.cfg.Profile.Expect.WithoutEffect; {
-	case allowed != nil && int64(len(absent)) <= *allowed:
-		for _, seq := range absent {
-			truth.Effects(seq, 1, 0)
-			truth.NoEffect(seq)
-		}
-	case allowed != nil, len(valid) == 0:
-	case o.tally == nil && valid[len(valid)-1] <= o.lastExposed.Load() && isBurst(valid, truth.Span()):
-	default:
-		o.silent = absent
-		truth.Unchecked()
-	}
-}
-
-// isBurst reports whether some of n messages are too close together for a service that ignores messages at
-// a steady rate. At their rate, the gaps before and after them would each be all but impossible.
-func isBurst(seqs []int64, n int64) bool {
-	const chance = 1e-6
-	first, last := seqs[0], seqs[len(seqs)-1]
-	rate := float64(len(seqs)-1) / float64(last-first+1)
-	return math.Pow(1-rate, float64(min(first, n-1-last))) < chance
+	return o.judgement.Diagnoses(&outcome.Account)
 }
 
 // exposedUntil returns the due time of the last message that a fault may reach, or -1 without faults.
@@ -173,4 +98,20 @@ func exposedUntil(p *profile.Profile) time.Duration {
 func (o *Observer) Compared() bool { return o != nil && o.compared.Load() }
 
 // KnowsEffects reports whether the audit has marked the messages without an effect. The observer may be nil.
-func (o *Observer) KnowsEffects() bool { return o != nil && o.knowsEffects }
+func (o *Observer) KnowsEffects() bool { return o != nil && o.judgement.KnowsEffects }
+
+// References provides the calm runs that a drill is compared with.
+type References interface {
+	// Reference returns the tally of a calm run of the first n messages, or of more if it is AllOwned.
+	Reference(n int64) (*writes.Tally, error)
+	// Reversed returns the tally of the twin's messages in reverse order.
+	Reversed(reference *writes.Tally) (*writes.Tally, error)
+}
+
+// Pairing connects a run to the others of its drills.
+type Pairing struct {
+	References References          // nil for a calm run
+	Record     func(*writes.Tally) // receives the tally of a calm run if all its commits were read; may be nil
+	Reversed   int64               // see writes.Content
+	Refuses    bool                // under steady load, the service left some messages without an effect
+}

@@ -7,32 +7,32 @@ import (
 	"spillway/internal/postgres/decoding"
 )
 
-// trap waits for a commit of one shape.
-type trap struct {
-	shape    string
-	patience int                  // commits of other shapes that may still pass; belongs to the reader's goroutine
-	caught   chan decoding.Commit // closed if the patience ran out
-	released chan struct{}
+// holdRequest waits for a commit of one shape.
+type holdRequest struct {
+	shape     string
+	skipsLeft int                  // commits of other shapes that may still pass; belongs to the reader's goroutine
+	matched   chan decoding.Commit // closed if too many were skipped
+	released  chan struct{}
 }
 
-// trapPatience is the number of commits after which a shape is given up. A regular one has a share of at
+// maxSkipped is the number of commits after which a shape is given up. A regular one has a share of at
 // least a tenth of the most frequent.
-const trapPatience = 200
+const maxSkipped = 200
 
-// spring passes a commit to the trap that waits for it, and returns when that has released it.
-func (h handler) spring(shape string, c decoding.Commit) {
-	t := h.trap.Load()
+// holdIfRequested passes a commit to the request that waits for it, and returns when that has released it.
+func (h handler) holdIfRequested(shape string, c decoding.Commit) {
+	t := h.hold.Load()
 	if t == nil || shape == "" {
 		return
 	}
-	if t.patience--; shape != t.shape && t.patience > 0 || !h.trap.CompareAndSwap(t, nil) {
+	if t.skipsLeft--; shape != t.shape && t.skipsLeft > 0 || !h.hold.CompareAndSwap(t, nil) {
 		return
 	}
 	if shape != t.shape {
-		close(t.caught)
+		close(t.matched)
 		return
 	}
-	t.caught <- c
+	t.matched <- c
 	select {
 	case <-t.released:
 	case <-h.stopped:
@@ -54,13 +54,13 @@ const gapPoll = 100 * time.Millisecond
 // function that ends that session. The reader must be the synchronous standby. seen is false if no such
 // commit came.
 func (o *Observer) Hold(ctx context.Context, shape string, act func(terminate func() bool)) (seen bool, err error) {
-	t := &trap{shape: shape, patience: trapPatience, caught: make(chan decoding.Commit, 1), released: make(chan struct{})}
-	o.trap.Store(t)
+	t := &holdRequest{shape: shape, skipsLeft: maxSkipped, matched: make(chan decoding.Commit, 1), released: make(chan struct{})}
+	o.hold.Store(t)
 	defer close(t.released)
-	defer o.trap.CompareAndSwap(t, nil)
+	defer o.hold.CompareAndSwap(t, nil)
 	for tick := time.Tick(gapPoll); o.gap.Load() == nil; {
 		select {
-		case c, caught := <-t.caught:
+		case c, caught := <-t.matched:
 			if !caught {
 				return false, nil
 			}

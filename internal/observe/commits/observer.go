@@ -1,6 +1,6 @@
 // Package commits is the part of a run that reads the commits of a user's service. It tells when each
-// message took effect, and without service.done which ones did. In a drill it compares the writes with
-// those of a calm run. It also holds a commit for the faults that strike there.
+// message took effect, and without service.done which ones did. Package writes judges
+// them. It also holds a commit for the faults that strike there.
 //
 // Invariant: if a commit may have been missed, none is evidence.
 package commits
@@ -8,13 +8,13 @@ package commits
 import (
 	"context"
 	"fmt"
-	"iter"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"spillway/internal/envelope"
 	"spillway/internal/event"
+	"spillway/internal/observe/attribution"
 	"spillway/internal/postgres/decoding"
 	"spillway/internal/profile"
 	"spillway/internal/run/lifecycle"
@@ -28,7 +28,7 @@ type Config struct {
 	Profile           *profile.Profile
 	Reader            decoding.Config
 	Keys              []envelope.Key
-	Pairing           *writes.Pairing                 // nil unless the run's writes are compared with another's
+	Pairing           *Pairing                        // nil unless the run's writes are compared with another's
 	AwaitTransactions func(ctx context.Context) error // waits for the open transactions that have written
 }
 
@@ -45,8 +45,7 @@ type Wiring struct {
 // Messages is the part of the ledger that an Observer reads.
 type Messages interface {
 	Span() int64
-	Account(t *account.Truth) account.Account
-	Exceptions(t *account.Truth, a account.Account) iter.Seq[account.Exception]
+	account.Messages
 }
 
 // Observer reads the commits. Call Open, then Wire.
@@ -58,9 +57,9 @@ type Observer struct {
 	wiring  Wiring
 	reader  *decoding.Reader
 	reading lifecycle.Background
-	names   *writes.Names
-	tx      *writes.Transaction // belongs to the reader's goroutine
-	trap    atomic.Pointer[trap]
+	names   *attribution.Names
+	tx      *attribution.Transaction // belongs to the reader's goroutine
+	hold    atomic.Pointer[holdRequest]
 
 	named, abandoned, finished, withoutUUIDs atomic.Bool
 	gap                                      atomic.Pointer[error] // why commits may have been missed
@@ -70,11 +69,12 @@ type Observer struct {
 
 	mu    sync.Mutex // guards log and tally
 	rules writes.Rules
-	log   *writes.Log
-	tally *writes.Tally // nil without a pairing
+	log   *attribution.Log
+	tally *attribution.Tally // nil without a pairing
 
-	unlogged []string
-	judgement
+	unlogged  []string
+	judgement writes.Judgement // set by Reconcile
+	compared  atomic.Bool      // judgement.Compared, which a scrape reads
 }
 
 // Open starts to keep the commits of a service that is ready. The error says why they cannot be read.
@@ -98,9 +98,9 @@ func (o *Observer) Wire(w Wiring) {
 	if o.cfg.Pairing != nil {
 		reversed = o.cfg.Pairing.Reversed
 	}
-	o.wiring, o.names, o.log = w, writes.NewNames(o.cfg.Run, o.cfg.Keys, w.Messages.Span, reversed), writes.NewLog(&o.rules)
-	if o.tx = writes.NewTransaction(o.names, o.cfg.Pairing != nil); o.cfg.Pairing != nil {
-		o.tally = writes.NewTally(&o.rules, o.names)
+	o.wiring, o.names, o.log = w, attribution.NewNames(o.cfg.Run, o.cfg.Keys, w.Messages.Span, reversed), attribution.NewLog(&o.rules)
+	if o.tx = attribution.NewTransaction(o.names, o.cfg.Pairing != nil); o.cfg.Pairing != nil {
+		o.tally = attribution.NewTally(&o.rules, o.names)
 	}
 }
 
@@ -145,7 +145,7 @@ func (h handler) Commit(c decoding.Commit) {
 	for _, seq := range h.tx.Messages() {
 		h.wiring.Committed(seq, h.wiring.Clock.Offset(c.At), shape)
 	}
-	h.spring(shape, c)
+	h.holdIfRequested(shape, c)
 }
 
 // Names reports whether the commits tell which messages were handled: some have named a message, and
@@ -186,10 +186,10 @@ func (o *Observer) Open() []writes.Progress {
 	return o.log.Open()
 }
 
-// Times returns the times of a message's commits; see writes.Log.Times. The observer may be nil.
-func (o *Observer) Times(seq int64, from, ack time.Time) writes.Times {
+// Times returns the times of a message's commits; see attribution.Log.Times. The observer may be nil.
+func (o *Observer) Times(seq int64, from, ack time.Time) attribution.Times {
 	if !o.MayName() {
-		return writes.Times{}
+		return attribution.Times{}
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -17,14 +17,14 @@ import (
 	"github.com/emersion/go-smtp"
 
 	"spillway/internal/envelope"
+	"spillway/internal/observe/attribution"
 	"spillway/internal/testutil/must"
-	"spillway/internal/validate/writes"
 )
 
 func watch(t *testing.T, tally *Tally) {
 	t.Helper()
 	key := must.Get(envelope.ParseKey("order-{{seq}}"))(t)
-	tally.Watch(writes.NewNames("run", []envelope.Key{key}, func() int64 { return 100 }, 0).Find)
+	tally.Watch(attribution.NewNames("run", []envelope.Key{key}, func() int64 { return 100 }, 0).Find)
 }
 
 func dependency(t *testing.T, cfg DependencyConfig) *Dependency {

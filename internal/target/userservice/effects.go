@@ -5,12 +5,12 @@ import (
 
 	"spillway/internal/event"
 	"spillway/internal/fault/injector"
+	"spillway/internal/observe/attribution"
 	"spillway/internal/observe/standin"
 	"spillway/internal/profile"
 	"spillway/internal/run/lifecycle"
 	"spillway/internal/target"
 	"spillway/internal/target/process"
-	"spillway/internal/validate/writes"
 )
 
 // sources has what counts the service's effects outside PostgreSQL. Each field is nil if the run has no use for it.
@@ -98,7 +98,7 @@ func (u *System) teachNames(counters map[string]process.Counter) {
 	if u.Pairing != nil {
 		reversed = u.Pairing.Reversed
 	}
-	names := writes.NewNames(u.RunID, u.Files.BusinessKeys(u.Profile), u.wiring.Messages.Span, reversed)
+	names := attribution.NewNames(u.RunID, u.Files.BusinessKeys(u.Profile), u.wiring.Messages.Span, reversed)
 	for _, c := range counters {
 		if standIn, ok := c.(process.StandIn); ok {
 			standIn.Watch(names.Find)
@@ -119,7 +119,7 @@ func (u *System) teachNames(counters map[string]process.Counter) {
 type uuidLearner struct {
 	lifecycle.None
 	event.NopLoad
-	names  *writes.Names
+	names  *attribution.Names
 	wiring *target.Wiring
 }
 

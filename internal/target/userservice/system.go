@@ -141,7 +141,7 @@ func (u *System) addWatchers() {
 		u.effects.Store(u.newEffects())
 	}
 	c := process.WatcherConfig{Service: u.service, Done: u.doneSource(), Effects: u.effects.Load(), Commits: u.commits, Base: w.Clock, Observer: w.Observer(), Plan: u.Plan, SetDepths: w.Messages.SetDepths}
-	if p := u.Pairing; p != nil && p.Twins != nil && !p.Refuses && len(u.Profile.Faults) > 0 { // a missing write would fail the drill
+	if p := u.Pairing; p != nil && p.References != nil && !p.Refuses && len(u.Profile.Faults) > 0 { // a missing write would fail the drill
 		c.AwaitsRest = func(seq int64) bool { return !w.Load().IsBad(seq) }
 	}
 	if u.producer != nil { // the producer's commits name a request too

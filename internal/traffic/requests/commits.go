@@ -11,7 +11,7 @@ import (
 // This file tells the commit of an order from the others that name its request: those of a relay, of a
 // consumer, or of a log of requests.
 
-// shapes numbers the shapes of the transactions that insert; see writes.Transaction.Shape.
+// shapes numbers the shapes of the transactions that insert; see attribution.Transaction.Shape.
 type shapes struct{ shapeNames []string }
 
 // commit is a transaction that has named a request.

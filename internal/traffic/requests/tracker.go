@@ -17,11 +17,11 @@ import (
 
 	"spillway/internal/envelope"
 	"spillway/internal/event"
+	"spillway/internal/observe/attribution"
 	"spillway/internal/observe/latency"
 	"spillway/internal/observe/wiretap"
 	"spillway/internal/profile"
 	"spillway/internal/run/lifecycle"
-	"spillway/internal/validate/writes"
 )
 
 // Config configures a Tracker.
@@ -62,7 +62,7 @@ type Tracker struct {
 	cfg    Config
 	wiring Wiring
 	client *client
-	names  *writes.Names
+	names  *attribution.Names
 	idAt   envelope.IDPlace
 	keyAt  *envelope.IDPlace // nil if events name their requests
 
@@ -96,7 +96,7 @@ type request struct {
 // New returns a Tracker.
 func New(c Config) *Tracker {
 	t := &Tracker{
-		cfg: c, client: newClient(&c.Profile.Request), byStatus: map[string]int64{}, names: writes.NewNames(c.Run, c.Keys, func() int64 { return firstProbe + 1 }, 0),
+		cfg: c, client: newClient(&c.Profile.Request), byStatus: map[string]int64{}, names: attribution.NewNames(c.Run, c.Keys, func() int64 { return firstProbe + 1 }, 0),
 		wire: wire{reaches: map[Route]bool{}, producers: map[int]bool{}, closedAt: map[int]time.Duration{}, byEventID: map[string]int64{}},
 		keys: keys{known: map[string]int64{}, waiting: map[string][]wiretap.Event{}, stored: map[string]bool{}},
 	}

@@ -7,28 +7,12 @@ import (
 	"strings"
 )
 
-// Twins provides the calm runs that a drill is compared with.
-type Twins interface {
-	// Twin returns the tally of a calm run of the first n messages, or of more if it is AllOwned.
-	Twin(n int64) (*Tally, error)
-	// Control returns the tally of the twin's messages in reverse order.
-	Control(twin *Tally) (*Tally, error)
-}
+// Meaning is what a difference means.
+type Meaning uint8
 
-// Pairing connects a run to the others of its drills.
-type Pairing struct {
-	Twins    Twins        // nil for a calm run
-	Record   func(*Tally) // receives the tally of a calm run if all its commits were read; may be nil
-	Reversed int64        // see NewNames
-	Refuses  bool         // under steady load, the service left some messages without an effect
-}
-
-// Outcome is what a difference means.
-type Outcome uint8
-
-// The outcomes. Only the first two are proof of a defect.
+// The meanings. Only the first two are proof of a defect.
 const (
-	Duplicate Outcome = iota // an effect was repeated
+	Duplicate Meaning = iota // an effect was repeated
 	Missing                  // an effect is missing
 	Unlisted                 // the user has not said whether the kind is an effect
 	Unstable                 // the kind also differs between calm runs, or the service was still writing it
@@ -37,12 +21,12 @@ const (
 // Difference is a kind that a drill wrote differently from its twin.
 type Difference struct {
 	Kind    Kind
-	Outcome Outcome
+	Meaning Meaning
 	More    bool    // the drill wrote more
 	Seqs    []int64 // the messages concerned; nil if only the totals differ
 	// Writes and CalmWrites count the written rows in the drill and in its twin: those of the first
 	// message, or all.
-	Writes, CalmWrites int64
+	Writes, ReferenceWrites int64
 }
 
 // Verdict is the result of a comparison.
@@ -59,75 +43,63 @@ type Verdict struct {
 // comparison is the state of Compare.
 type comparison struct {
 	Verdict
-	drill, twin, control *Tally
-	twins                Twins
-	absent               map[int64]bool
+	drill, reference, reversed *Tally
+	absent                     map[int64]bool
 }
 
 // Compare judges the tally of a drill. absent are the messages that neither a commit names nor a queue
-// holds. The control runs only if something differs.
-func Compare(drill *Tally, absent []int64, twins Twins) (Verdict, error) {
-	twin, err := twins.Twin(drill.Messages)
-	if err != nil {
-		return Verdict{}, fmt.Errorf("the calm run failed: %w", err)
+// holds. reversed may be nil. It is needed only if something differs, and without it decided is then false.
+func Compare(drill, reference, reversed *Tally, absent []int64) (v Verdict, decided bool) {
+	c := &comparison{drill: drill, reference: reference, reversed: reversed, absent: map[int64]bool{}}
+	if !c.run(absent) {
+		return Verdict{}, false
 	}
-	c := &comparison{drill: drill, twin: twin, twins: twins, absent: map[int64]bool{}}
-	if err := c.run(absent); err != nil {
-		return Verdict{}, fmt.Errorf("the calm run in reverse order failed: %w", err)
-	}
-	return c.Verdict, nil
+	return c.Verdict, true
 }
 
-func (c *comparison) run(absent []int64) error {
+func (c *comparison) run(absent []int64) (decided bool) {
 	for _, seq := range absent {
-		if c.twin.named[seq] == nil && !c.twin.unfinished[seq] {
+		if c.reference.Named[seq] == nil && !c.reference.unfinished[seq] {
 			c.Ignored = append(c.Ignored, seq)
 		} else {
 			c.absent[seq] = true
 		}
 	}
 	if c.LossKnown = len(c.absent) == 0; !c.LossKnown {
-		if err := c.needControl(); err != nil {
-			return err
+		if c.reversed == nil {
+			return false
 		}
-		c.LossKnown = c.namesAlike() && c.waitedLongEnough() && !slices.ContainsFunc(absent, func(seq int64) bool { return c.twin.unfinished[seq] })
+		c.LossKnown = c.namesAlike() && c.waitedLongEnough() && !slices.ContainsFunc(absent, func(seq int64) bool { return c.reference.unfinished[seq] })
 	}
-	if c.Unknown = c.blindSpot(); c.drill.overflow || c.twin.overflow {
-		return nil
+	if c.Unknown = c.blindSpot(); c.drill.Overflow || c.reference.Overflow {
+		return true
 	}
-	for _, k := range kindsOf(c.drill, c.twin) {
-		if err := c.judge(k); err != nil {
-			return err
+	for _, k := range kindsOf(c.drill, c.reference) {
+		if !c.judge(k) {
+			return false
 		}
 	}
-	return nil
-}
-
-func (c *comparison) needControl() (err error) {
-	if c.control == nil {
-		c.control, err = c.twins.Control(c.twin)
-	}
-	return err
+	return true
 }
 
 // namesAlike reports whether the order of the messages has no bearing on which of them write.
 func (c *comparison) namesAlike() bool {
-	return maps.EqualFunc(c.twin.named, c.control.named, func(_, _ *span) bool { return true })
+	return maps.EqualFunc(c.reference.Named, c.reversed.Named, func(_, _ *Span) bool { return true })
 }
 
 // waitedLongEnough reports whether the drill gave the service the time that its later commits take in a
 // calm run.
 func (c *comparison) waitedLongEnough() bool {
-	return c.twin.patience() == minQuiet || len(c.drill.busy) > 0 || c.drill.quiet >= c.twin.patience()/2
+	return c.reference.QuietTime() == minQuiet || len(c.drill.Busy) > 0 || c.drill.Quiet >= c.reference.QuietTime()/2
 }
 
 // blindSpot returns why equal amounts would not show that the effects are equal, or "".
 func (c *comparison) blindSpot() string {
-	rules, kinds := c.drill.rules, kindsOf(c.twin)
-	blind := slices.DeleteFunc(slices.Concat(slices.Sorted(maps.Keys(c.drill.blind)), slices.Sorted(maps.Keys(c.twin.blind))), rules.IgnoresTable)
+	rules, kinds := c.drill.Rules, kindsOf(c.reference)
+	blind := slices.DeleteFunc(slices.Concat(slices.Sorted(maps.Keys(c.drill.Blind)), slices.Sorted(maps.Keys(c.reference.Blind))), rules.IgnoresTable)
 	switch {
-	case c.drill.overflow || c.twin.overflow:
-		return fmt.Sprintf("the service wrote more than %d tables or %d columns", maxTables, maxKinds)
+	case c.drill.Overflow || c.reference.Overflow:
+		return fmt.Sprintf("the service wrote more than %d tables or %d columns", MaxTables, MaxKinds)
 	case len(blind) > 0:
 		return "the updates of " + blind[0] + " do not show what they changed; create the table before the service is ready, or with replica identity full, or list it in service.writes.ignore"
 	case len(kinds) == 0:
@@ -151,39 +123,39 @@ func namesOf(kinds []Kind) string {
 }
 
 // judge records how a kind differs.
-func (c *comparison) judge(k Kind) error {
-	if c.drill.blind[k.Table] || c.twin.blind[k.Table] {
-		return nil
+func (c *comparison) judge(k Kind) (decided bool) {
+	if c.drill.Blind[k.Table] || c.reference.Blind[k.Table] {
+		return true
 	}
-	p := pair{got: c.drill, want: c.twin, kind: k, absent: c.absent}
-	found := p.differences(amount.equals)
+	p := pair{got: c.drill, want: c.reference, kind: k, absent: c.absent}
+	found := p.differences(Amount.Equals)
 	if len(found) == 0 {
-		return nil
+		return true
 	}
 	if found[0].Seqs == nil && !p.hasSameMessages() {
 		if c.Unknown == "" {
 			c.Unknown = "the commits that write " + k.Name() + " do not each name one message, and some messages were not applied, so the totals say nothing"
 		}
-		return nil
+		return true
 	}
-	if err := c.needControl(); err != nil {
-		return err
+	if c.reversed == nil {
+		return false
 	}
-	calm := pair{got: c.control, want: c.twin, kind: k}
-	stable := len(calm.differences(amount.equals)) == 0
-	if !stable && p.alikeApartFromOrder(c.control) {
-		return nil
+	references := pair{got: c.reversed, want: c.reference, kind: k}
+	stable := len(references.differences(Amount.Equals)) == 0
+	if !stable && p.alikeApartFromOrder(c.reversed) {
+		return true
 	}
 	for _, d := range found {
-		d.Outcome = c.outcome(&d, stable)
+		d.Meaning = c.meaning(&d, stable)
 		c.Differences = append(c.Differences, d)
 	}
-	return nil
+	return true
 }
 
-// outcome returns what a difference means. stable is set if the control wrote its kind as the twin did.
-func (c *comparison) outcome(d *Difference, stable bool) Outcome {
-	switch busy := slices.Contains(slices.Concat(c.drill.busy, c.twin.busy, c.control.busy), d.Kind); {
+// meaning returns what a difference means. stable is set if the reversed run wrote its kind as the twin did.
+func (c *comparison) meaning(d *Difference, stable bool) Meaning {
+	switch busy := slices.Contains(slices.Concat(c.drill.Busy, c.reference.Busy, c.reversed.Busy), d.Kind); {
 	case !stable || busy || !d.More && !c.waitedLongEnough():
 		return Unstable
 	case !c.isEffect(d.Kind):
@@ -198,7 +170,7 @@ func (c *comparison) outcome(d *Difference, stable bool) Outcome {
 // isEffect reports whether the user has listed a kind. A table stands for its rows, and for its columns only
 // if a calm run adds no row and removes none: next to rows, a column may well count revisions.
 func (c *comparison) isEffect(k Kind) bool {
-	effects := c.drill.rules.Effects
-	hasRows := len(c.twin.amounts[Kind{Table: k.Table}])+len(c.twin.amounts[Kind{Table: k.Table, Deletes: true}]) > 0
+	effects := c.drill.Rules.Effects
+	hasRows := len(c.reference.Amounts[Kind{Table: k.Table}])+len(c.reference.Amounts[Kind{Table: k.Table, Deletes: true}]) > 0
 	return listed(effects, k.Name()) || listed(effects, k.Table) && !hasRows
 }

@@ -1,13 +1,11 @@
-// Package writes learns from a service's commits what it did with each message, and compares that
-// between runs.
+// Package writes judges a user's service by its commits: which messages it handled, and in a drill whether
+// it repeated or missed an effect.
 //
-// A Log attributes each commit to the messages that its rows name. In a drill it also fills a Tally,
-// which reduces the commits to amounts by kind of write. Compare judges a tally against that of a calm
-// twin: a run of the same messages without faults.
+// [Judge] compares the [Tally] of a drill with that of a reference run, which sends the same messages without
+// faults. A reversed reference run sends them in reverse order, to show which writes depend on the order.
 //
-// Invariants: the memory for a transaction does not grow with its rows; no text that leaves the package
-// has the value of a row; what the evidence does not decide is unknown. Only Names is safe for concurrent
-// use.
+// Invariants: no text that leaves the package has the value of a row, and what the evidence does not decide
+// is unknown.
 package writes
 
 import (
@@ -63,11 +61,11 @@ func (r *Rules) ignores(k Kind) bool {
 
 // IgnoresTable reports whether all writes to a table are bookkeeping.
 func (r *Rules) IgnoresTable(table string) bool {
-	return listed(r.Ignore, table) && !r.hasEffectIn(table)
+	return listed(r.Ignore, table) && !r.HasEffectIn(table)
 }
 
-// hasEffectIn reports whether a table or one of its columns is an effect.
-func (r *Rules) hasEffectIn(table string) bool {
+// HasEffectIn reports whether a table or one of its columns is an effect.
+func (r *Rules) HasEffectIn(table string) bool {
 	return listed(r.Effects, table) || slices.ContainsFunc(r.Effects, func(entry string) bool {
 		dot := strings.LastIndex(entry, ".")
 		return dot > 0 && listed([]string{entry[:dot]}, table)

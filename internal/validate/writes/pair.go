@@ -19,14 +19,14 @@ func (p *pair) hasSameMessages() bool {
 			return false
 		}
 	}
-	return p.got.Messages == p.want.Messages || p.want.amounts[p.kind][unowned].writes == 0
+	return p.got.Messages == p.want.Messages || p.want.Amounts[p.kind][Unowned].Writes == 0
 }
 
-func (p *pair) total(t *Tally) amount {
-	sum := t.amounts[p.kind][unowned]
+func (p *pair) total(t *Tally) Amount {
+	sum := t.Amounts[p.kind][Unowned]
 	for seq := range p.got.Messages {
 		if p.counts(seq) {
-			sum = sum.plus(t.amounts[p.kind][seq])
+			sum = sum.Plus(t.Amounts[p.kind][seq])
 		}
 	}
 	return sum
@@ -34,9 +34,9 @@ func (p *pair) total(t *Tally) amount {
 
 // differences compares message by message, or the totals if some writes have no owner. It returns at most one
 // difference in each direction.
-func (p *pair) differences(equal func(a, b amount) bool) (found []Difference) {
-	got, want := p.got.amounts[p.kind], p.want.amounts[p.kind]
-	if got[unowned].writes+want[unowned].writes > 0 {
+func (p *pair) differences(equal func(a, b Amount) bool) (found []Difference) {
+	got, want := p.got.Amounts[p.kind], p.want.Amounts[p.kind]
+	if got[Unowned].Writes+want[Unowned].Writes > 0 {
 		if a, b := p.total(p.got), p.total(p.want); !equal(a, b) {
 			found = append(found, p.difference(a, b))
 		}
@@ -57,9 +57,9 @@ func (p *pair) differences(equal func(a, b amount) bool) (found []Difference) {
 }
 
 // difference returns the difference of two amounts. Hashes have no size, so their writes decide.
-func (p *pair) difference(got, want amount) Difference {
-	d := Difference{Kind: p.kind, Writes: got.writes, CalmWrites: want.writes, More: got.writes > want.writes}
-	if p.got.columns[p.kind].numeric || p.want.columns[p.kind].numeric {
+func (p *pair) difference(got, want Amount) Difference {
+	d := Difference{Kind: p.kind, Writes: got.Writes, ReferenceWrites: want.Writes, More: got.Writes > want.Writes}
+	if p.got.Columns[p.kind].Numeric || p.want.Columns[p.kind].Numeric {
 		d.More = got.size() > want.size()
 	}
 	return d
@@ -69,17 +69,17 @@ func (p *pair) difference(got, want amount) Difference {
 // That is so if each message wrote it as often as in the twin, as with a random value. It is also so if the
 // totals are equal and no message wrote more often than any in a calm run, as when the first one to
 // come creates a shared row.
-func (p *pair) alikeApartFromOrder(control *Tally) bool {
-	if len(p.differences(func(a, b amount) bool { return a.writes == b.writes })) == 0 {
+func (p *pair) alikeApartFromOrder(reversed *Tally) bool {
+	if len(p.differences(func(a, b Amount) bool { return a.Writes == b.Writes })) == 0 {
 		return true
 	}
-	return p.total(p.got).equals(p.total(p.want)) && p.mostWrites(p.got) <= max(p.mostWrites(p.want), p.mostWrites(control))
+	return p.total(p.got).Equals(p.total(p.want)) && p.mostWrites(p.got) <= max(p.mostWrites(p.want), p.mostWrites(reversed))
 }
 
 func (p *pair) mostWrites(t *Tally) (most int64) {
-	for seq, a := range t.amounts[p.kind] {
-		if seq != unowned {
-			most = max(most, a.writes)
+	for seq, a := range t.Amounts[p.kind] {
+		if seq != Unowned {
+			most = max(most, a.Writes)
 		}
 	}
 	return most

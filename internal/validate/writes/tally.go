@@ -1,29 +1,25 @@
 package writes
 
 import (
-	"maps"
+	"math"
 	"slices"
 	"time"
 )
 
 // Tally has the amounts that a run wrote, by kind and message. It numbers the messages by their content
-// (see NewNames), so a control compares directly. Its memory grows with the messages, so it is for drills.
+// (see Content), so a reversed run compares directly. Its memory grows with the messages, so it is for drills.
 type Tally struct {
-	rules *Rules
-	names *Names
+	Rules    *Rules
+	reversed int64 // see Content
 
-	amounts  map[Kind]map[int64]amount // by message, or unowned
-	columns  map[Kind]column
-	blind    map[string]bool
-	overflow bool
-	named    map[int64]*span
-	// written has the time at which each kind was last seen written, and lastNamed that of a commit that
-	// named a message.
-	written   map[Kind]time.Time
-	lastNamed time.Time
+	Amounts  map[Kind]map[int64]Amount // by message, or unowned
+	Columns  map[Kind]Column
+	Blind    map[string]bool // tables that were updated without their old rows
+	Overflow bool            // it exceeded MaxTables or MaxKinds
+	Named    map[int64]*Span // the messages that a commit names
 
-	quiet time.Duration // how long the service had written nothing when it was stopped
-	busy  []Kind        // the kinds that it was still writing
+	Quiet time.Duration // how long the service had written nothing when it was stopped
+	Busy  []Kind        // the kinds that it was still writing
 
 	// Messages is the number of messages of the run. Unfinished are those whose writes say nothing: the
 	// invalid ones, and those that are still in a queue. Both are set by End.
@@ -31,107 +27,39 @@ type Tally struct {
 	unfinished map[int64]bool
 }
 
-// span is the time from the first commit of a message to its last.
-type span struct{ first, last time.Time }
+// Span is the time from the first commit of a message to its last.
+type Span struct{ First, Last time.Time }
 
-// maxKinds bounds a tally, for a service that creates tables without end.
-const maxKinds = 20 * maxTables
+// MaxKinds bounds a tally, for a service that creates tables without end.
+const MaxKinds = 20 * MaxTables
 
 // NewTally returns an empty tally.
-func NewTally(rules *Rules, names *Names) *Tally {
+func NewTally(rules *Rules, reversed int64) *Tally {
 	return &Tally{
-		rules: rules, names: names, amounts: map[Kind]map[int64]amount{}, columns: map[Kind]column{}, blind: map[string]bool{},
-		named: map[int64]*span{}, written: map[Kind]time.Time{}, unfinished: map[int64]bool{},
+		Rules: rules, reversed: reversed, Amounts: map[Kind]map[int64]Amount{}, Columns: map[Kind]Column{}, Blind: map[string]bool{},
+		Named: map[int64]*Span{}, unfinished: map[int64]bool{},
 	}
 }
 
-// Add adds a commit. counts is the result of Log.Add.
-func (t *Tally) Add(tx *Transaction, at time.Time, counts bool) {
-	if t.overflow = t.overflow || tx.overflow || len(t.amounts) > maxKinds; t.overflow {
-		return
-	}
-	named, owner := tx.named(), int64(unowned)
-	for seq := range named {
-		if len(named) == 1 {
-			owner = seq
-		}
-		if seq = t.names.content(seq); counts {
-			if t.named[seq] == nil {
-				t.named[seq] = &span{first: at}
-			}
-			t.named[seq].last, t.lastNamed = at, time.Now()
-		}
-	}
-	net := map[share]amount{} // so that a delete cancels an insert of the same transaction
-	for s, a := range tx.amounts {
-		if !named[s.owner] {
-			s.owner = owner
-		}
-		net[s] = net[s].plus(a)
-	}
-	for k, c := range tx.columns {
-		t.columns[k] = column{c.numeric, c.updated || t.columns[k].updated}
-	}
-	for s, a := range net {
-		t.add(s, a)
-	}
-	maps.Copy(t.blind, tx.blind)
-}
-
-func (t *Tally) add(s share, a amount) {
-	if a.equals(amount{}) {
-		return
-	}
-	if s.Column == "" {
-		s.Deletes, a.whole = a.whole < 0, max(a.whole, -a.whole)
-		a.writes = a.whole
-	}
-	if t.amounts[s.Kind] == nil {
-		t.amounts[s.Kind] = map[int64]amount{}
-	}
-	owner := t.names.content(s.owner)
-	t.amounts[s.Kind][owner] = t.amounts[s.Kind][owner].plus(a)
-	if t.matters(s.Kind) {
-		t.written[s.Kind] = time.Now()
-	}
-}
-
-// matters reports whether a kind is compared. A column that is never updated follows its rows, and may well
+// Matters reports whether a kind is compared. A column that is never updated follows its rows, and may well
 // have a serial number.
-func (t *Tally) matters(k Kind) bool {
-	return (k.Column == "" || t.columns[k].updated || listed(t.rules.Effects, k.Name())) && !t.rules.ignores(k)
+func (t *Tally) Matters(k Kind) bool {
+	return (k.Column == "" || t.Columns[k].Updated || listed(t.Rules.Effects, k.Name())) && !t.Rules.ignores(k)
 }
 
-const (
-	// minQuiet is how long a service must have written nothing to count as finished. It exceeds the delay
-	// of a commit with synchronous_commit off, which is three times wal_writer_delay.
-	minQuiet = time.Second
-	// maxUnnamed is how long writes that name no message are waited out. They may never end.
-	maxUnnamed = 3 * time.Second
-)
+// minQuiet is how long a service must have written nothing to count as finished. It exceeds the delay
+// of a commit with synchronous_commit off, which is three times wal_writer_delay.
+const minQuiet = time.Second
 
-// patience returns how long the service must have written nothing to count as finished. That is longer
+// QuietTime returns how long the service must have written nothing to count as finished. That is longer
 // if most messages have a later commit, as from a job that polls a table.
-func (t *Tally) patience() time.Duration {
+func (t *Tally) QuietTime() time.Duration {
 	lags := []time.Duration{0}
-	for _, s := range t.named {
-		lags = append(lags, s.last.Sub(s.first))
+	for _, s := range t.Named {
+		lags = append(lags, s.Last.Sub(s.First))
 	}
 	slices.Sort(lags)
 	return max(minQuiet, 4*lags[len(lags)/2])
-}
-
-// Settled reports whether there is no point in waiting for more writes of a service whose queues have
-// been empty since the given time. The last call must come just before the service is stopped.
-func (t *Tally) Settled(drained time.Time) bool {
-	now, patience := time.Now(), t.patience()
-	t.busy, t.quiet = nil, time.Hour
-	for k, at := range t.written {
-		if t.quiet = min(t.quiet, now.Sub(at)); now.Sub(at) < patience {
-			t.busy = append(t.busy, k)
-		}
-	}
-	return len(t.busy) == 0 || now.Sub(t.lastNamed) >= patience+maxUnnamed && now.Sub(drained) >= maxUnnamed
 }
 
 // End completes the tally of a run with the given number of messages.
@@ -139,7 +67,7 @@ func (t *Tally) End(messages int64, unfinished func(seq int64) bool) {
 	t.Messages = messages
 	for seq := range messages {
 		if unfinished(seq) {
-			t.unfinished[t.names.content(seq)] = true
+			t.unfinished[Content(seq, t.reversed)] = true
 		}
 	}
 }
@@ -147,18 +75,57 @@ func (t *Tally) End(messages int64, unfinished func(seq int64) bool) {
 // AllOwned reports whether every write that matters belongs to one message. The tally can then be the twin
 // of a run with fewer messages.
 func (t *Tally) AllOwned() bool {
-	return !slices.ContainsFunc(kindsOf(t), func(k Kind) bool { return t.amounts[k][unowned].writes > 0 })
+	return !slices.ContainsFunc(kindsOf(t), func(k Kind) bool { return t.Amounts[k][Unowned].Writes > 0 })
 }
 
 // kindsOf returns the kinds that matter in any of the tallies.
 func kindsOf(tallies ...*Tally) (kinds []Kind) {
 	for _, t := range tallies {
-		for k := range t.amounts {
-			if t.matters(k) {
+		for k := range t.Amounts {
+			if t.Matters(k) {
 				kinds = append(kinds, k)
 			}
 		}
 	}
 	slices.SortFunc(kinds, compareKinds)
 	return slices.Compact(kinds)
+}
+
+// Amount is the size of some writes of one kind. A row counts 1. For a column it is the change of the
+// column's sum, with anything but a number hashed, so intermediate states cancel.
+type Amount struct {
+	Whole    int64 // it may overflow
+	Fraction float64
+	Writes   int64 // rows that were inserted, deleted or changed
+}
+
+// Plus returns the sum.
+func (a Amount) Plus(b Amount) Amount {
+	return Amount{a.Whole + b.Whole, a.Fraction + b.Fraction, a.Writes + b.Writes}
+}
+
+// Equals allows for the rounding of floating-point columns.
+func (a Amount) Equals(b Amount) bool {
+	const tolerance = 1e-6
+	return a.Whole == b.Whole && math.Abs(a.Fraction-b.Fraction) <= tolerance*max(math.Abs(a.Fraction), math.Abs(b.Fraction))
+}
+
+func (a Amount) size() float64 { return math.Abs(float64(a.Whole) + a.Fraction) }
+
+// Unowned is the owner of a write that belongs to no message, or to several.
+const Unowned = -1
+
+// MaxTables is the number of tables that are told apart, in a transaction and in a run.
+const MaxTables = 1000
+
+// Column is what is known about a kind that is a column.
+type Column struct{ Numeric, Updated bool }
+
+// Content returns the sequence number that a message has when the order is not reversed, and the other way
+// round. reversed is the number of messages of a reversed reference run, and 0 for any other run.
+func Content(seq, reversed int64) int64 {
+	if seq >= 0 && seq < reversed {
+		return reversed - 1 - seq
+	}
+	return seq
 }

@@ -1,4 +1,4 @@
-package writes
+package attribution
 
 import (
 	"encoding/hex"
@@ -10,6 +10,7 @@ import (
 
 	"spillway/internal/envelope"
 	"spillway/internal/postgres/decoding"
+	"spillway/internal/validate/writes"
 )
 
 // Names finds the messages that a value names: by their id, by a business key, or by a UUID that only
@@ -34,7 +35,7 @@ const (
 )
 
 // NewNames returns the names of a run's messages. span returns a bound above every sequence number that
-// was due. reversed is the number of messages of a control, which sends their contents in reverse order;
+// was due. reversed is the number of messages of a run that sends their contents in reverse order;
 // otherwise it is 0.
 func NewNames(run string, keys []envelope.Key, span func() int64, reversed int64) *Names {
 	id := envelope.Identity{Run: run}.UUID(time.Time{})
@@ -47,14 +48,7 @@ func NewNames(run string, keys []envelope.Key, span func() int64, reversed int64
 	return n
 }
 
-// content returns the sequence number that a message has when the order is not reversed, and the other
-// way round.
-func (n *Names) content(seq int64) int64 {
-	if seq >= 0 && seq < n.reversed {
-		return n.reversed - 1 - seq
-	}
-	return seq
-}
+func (n *Names) content(seq int64) int64 { return writes.Content(seq, n.reversed) }
 
 // Learn remembers the values of {{uuid}} in the text of a message, and reports whether it has any.
 func (n *Names) Learn(seq int64, text string) (found bool) {

@@ -1,4 +1,4 @@
-package writes
+package attribution
 
 import (
 	"maps"
@@ -7,13 +7,8 @@ import (
 	"time"
 
 	"spillway/internal/postgres/decoding"
+	"spillway/internal/validate/writes"
 )
-
-// unowned is the owner of a write that belongs to no message, or to several.
-const unowned = -1
-
-// maxTables is the number of tables that are told apart, in a transaction and in a run.
-const maxTables = 1000
 
 // write is what a transaction does to a table.
 type write struct {
@@ -23,7 +18,7 @@ type write struct {
 
 // share identifies the writes of one kind whose rows name the same message.
 type share struct {
-	Kind
+	writes.Kind
 	owner int64
 }
 
@@ -36,14 +31,11 @@ type Transaction struct {
 	writes map[write]bool
 	// fresh are the messages whose names were written, and kept those whose rows were changed.
 	fresh, kept map[int64]bool
-	amounts     map[share]amount
-	columns     map[Kind]column
+	amounts     map[share]writes.Amount
+	columns     map[writes.Kind]writes.Column
 	blind       map[string]bool // tables that were updated without their old rows
 	overflow    bool            // it wrote more than maxTables
 }
-
-// column is what is known about a kind that is a column.
-type column struct{ numeric, updated bool }
 
 // NewTransaction returns an empty transaction. tallied is set if it is for a Tally too.
 func NewTransaction(names *Names, tallied bool) *Transaction {
@@ -56,14 +48,14 @@ func NewTransaction(names *Names, tallied bool) *Transaction {
 func (t *Transaction) Reset() {
 	t.writes, t.fresh, t.kept, t.overflow = map[write]bool{}, map[int64]bool{}, map[int64]bool{}, false
 	if t.tallied {
-		t.amounts, t.columns, t.blind = map[share]amount{}, map[Kind]column{}, map[string]bool{}
+		t.amounts, t.columns, t.blind = map[share]writes.Amount{}, map[writes.Kind]writes.Column{}, map[string]bool{}
 	}
 }
 
 // Add adds a change.
 func (t *Transaction) Add(c *decoding.Change) {
 	w := write{c.Table, c.Op}
-	if !t.writes[w] && len(t.writes) >= maxTables {
+	if !t.writes[w] && len(t.writes) >= writes.MaxTables {
 		t.overflow = true
 		return
 	}
@@ -111,18 +103,18 @@ func changed(from, to *decoding.Column) bool {
 // addAmounts adds the amounts of a row. The columns of an inserted or deleted row count too, so that an
 // upsert adds the same whether or not it comes first.
 func (t *Transaction) addAmounts(c *decoding.Change, named []int64) {
-	owner, v := int64(unowned), valuer{t.names, t.started, len(named) > 0}
+	owner, v := int64(writes.Unowned), valuer{t.names, t.started, len(named) > 0}
 	if len(named) == 1 {
 		owner = named[0]
 	}
-	add := func(k Kind, a amount) { t.amounts[share{k, owner}] = t.amounts[share{k, owner}].plus(a) }
+	add := func(k writes.Kind, a writes.Amount) { t.amounts[share{k, owner}] = t.amounts[share{k, owner}].Plus(a) }
 	addColumn := func(of, from, to *decoding.Column) {
-		if a := v.step(from, to); !a.equals(amount{}) {
-			k := Kind{Table: c.Table, Column: of.Name}
+		if a := v.step(from, to); !a.Equals(writes.Amount{}) {
+			k := writes.Kind{Table: c.Table, Column: of.Name}
 			if _, known := t.columns[k]; !known {
 				k.Column = strings.Clone(k.Column) // not to keep the whole row
 			}
-			t.columns[k] = column{isNumber(of.Type), t.columns[k].updated || c.Op == decoding.Update}
+			t.columns[k] = writes.Column{Numeric: isNumber(of.Type), Updated: t.columns[k].Updated || c.Op == decoding.Update}
 			add(k, a)
 		}
 	}
@@ -131,9 +123,9 @@ func (t *Transaction) addAmounts(c *decoding.Change, named []int64) {
 		t.blind[c.Table] = true
 		return
 	case c.Op == decoding.Insert:
-		add(Kind{Table: c.Table}, amount{whole: 1})
+		add(writes.Kind{Table: c.Table}, writes.Amount{Whole: 1})
 	case c.Op != decoding.Update:
-		add(Kind{Table: c.Table}, amount{whole: -1})
+		add(writes.Kind{Table: c.Table}, writes.Amount{Whole: -1})
 	}
 	for i := range c.New {
 		if from, to := valueIn(c.Old, i, c.New[i].Name), &c.New[i]; changed(from, to) {

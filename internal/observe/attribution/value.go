@@ -1,35 +1,15 @@
-package writes
+package attribution
 
 import (
 	"hash/fnv"
-	"math"
 	"math/big"
 	"strconv"
 	"strings"
 	"time"
 
 	"spillway/internal/postgres/decoding"
+	"spillway/internal/validate/writes"
 )
-
-// amount is the size of some writes of one kind. A row counts 1. For a column it is the change of the
-// column's sum, with anything but a number hashed, so intermediate states cancel.
-type amount struct {
-	whole    int64 // it may overflow
-	fraction float64
-	writes   int64 // rows that were inserted, deleted or changed
-}
-
-func (a amount) plus(b amount) amount {
-	return amount{a.whole + b.whole, a.fraction + b.fraction, a.writes + b.writes}
-}
-
-// equals allows for the rounding of floating-point columns.
-func (a amount) equals(b amount) bool {
-	const tolerance = 1e-6
-	return a.whole == b.whole && math.Abs(a.fraction-b.fraction) <= tolerance*max(math.Abs(a.fraction), math.Abs(b.fraction))
-}
-
-func (a amount) size() float64 { return math.Abs(float64(a.whole) + a.fraction) }
 
 func isInteger(typ string) bool { return typ == "integer" || typ == "bigint" || typ == "smallint" }
 
@@ -47,11 +27,11 @@ type valuer struct {
 }
 
 // step returns the amount of a change from one value to another. Either may be nil.
-func (v *valuer) step(from, to *decoding.Column) amount {
+func (v *valuer) step(from, to *decoding.Column) writes.Amount {
 	oldWhole, oldFraction := v.number(from)
 	whole, fraction := v.number(to)
-	a := amount{whole: whole - oldWhole, writes: 1}
-	a.fraction, _ = fraction.Sub(fraction, oldFraction).Float64()
+	a := writes.Amount{Whole: whole - oldWhole, Writes: 1}
+	a.Fraction, _ = fraction.Sub(fraction, oldFraction).Float64()
 	return a
 }
 

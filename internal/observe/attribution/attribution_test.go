@@ -1,4 +1,4 @@
-package writes
+package attribution
 
 import (
 	"encoding/hex"
@@ -12,7 +12,7 @@ import (
 
 	"spillway/internal/envelope"
 	"spillway/internal/postgres/decoding"
-	"spillway/internal/testutil/must"
+	"spillway/internal/validate/writes"
 )
 
 const messageCount = 6
@@ -78,7 +78,7 @@ func (r *run) commit() *run {
 }
 
 // play handles each message, and message 2 with odd, if that is not nil.
-func play(rules *Rules, reversed int64, handle, odd func(*run), unfinished int64) *Tally {
+func play(rules *writes.Rules, reversed int64, handle, odd func(*run), unfinished int64) *writes.Tally {
 	names := namesOfRun(reversed)
 	r := &run{log: NewLog(rules), tally: NewTally(rules, names), tx: NewTransaction(names, true)}
 	for r.seq = range int64(messageCount) {
@@ -89,17 +89,7 @@ func play(rules *Rules, reversed int64, handle, odd func(*run), unfinished int64
 		}
 	}
 	r.tally.End(messageCount, func(seq int64) bool { return seq == unfinished })
-	return r.tally
-}
-
-type calm struct {
-	rules  *Rules
-	handle func(*run)
-}
-
-func (c calm) Twin(int64) (*Tally, error) { return play(c.rules, 0, c.handle, nil, -1), nil }
-func (c calm) Control(*Tally) (*Tally, error) {
-	return play(c.rules, messageCount, c.handle, nil, -1), nil
+	return r.tally.Tally
 }
 
 func TestCompare(t *testing.T) {
@@ -109,9 +99,9 @@ func TestCompare(t *testing.T) {
 	audited := func(r *run) { r.insert("audit").commit().insert("inbox").add().commit() }
 	overwrites := func(r *run) { r.insert("inbox").set(r.content*r.content + 1).commit() }
 	nothing := func(*run) {}
-	counter := Rules{Effects: []string{"stock.reserved"}}
+	counter := writes.Rules{Effects: []string{"stock.reserved"}}
 	for name, c := range map[string]struct {
-		rules       Rules
+		rules       writes.Rules
 		handle, odd func(*run)
 		parked      bool
 		want        string
@@ -119,21 +109,21 @@ func TestCompare(t *testing.T) {
 		"sound":                    {counter, sound, sound, false, ""},
 		"added twice":              {counter, sound, func(r *run) { sound(r); r.add().commit() }, false, "stock.reserved duplicate []"},
 		"added twice, with an id":  {counter, sound, func(r *run) { r.insert("inbox").add().add().commit() }, false, "stock.reserved duplicate [2]"},
-		"added twice, by table":    {Rules{Effects: []string{"stock"}}, sound, func(r *run) { sound(r); r.add().commit() }, false, "stock.reserved duplicate []"},
-		"added twice, unlisted":    {Rules{}, sound, func(r *run) { sound(r); r.add().commit() }, false, "stock.reserved unlisted []"},
+		"added twice, by table":    {writes.Rules{Effects: []string{"stock"}}, sound, func(r *run) { sound(r); r.add().commit() }, false, "stock.reserved duplicate []"},
+		"added twice, unlisted":    {writes.Rules{}, sound, func(r *run) { sound(r); r.add().commit() }, false, "stock.reserved unlisted []"},
 		"claimed only":             {counter, twoCommits, func(r *run) { r.insert("inbox").commit() }, false, "stock.reserved missing []"},
 		"claimed only, and parked": {counter, twoCommits, func(r *run) { r.insert("inbox").commit() }, true, "unknown"},
 		"audited twice":            {counter, audited, func(r *run) { r.insert("audit").commit(); audited(r) }, false, "audit unlisted [2]"},
-		"audited twice, ignored":   {Rules{Ignore: []string{"audit"}}, audited, func(r *run) { r.insert("audit").commit(); audited(r) }, false, ""},
+		"audited twice, ignored":   {writes.Rules{Ignore: []string{"audit"}}, audited, func(r *run) { r.insert("audit").commit(); audited(r) }, false, ""},
 		"depends on the order":     {counter, overwrites, func(r *run) { r.insert("inbox").set(50).set(60).commit() }, false, "stock.reserved unstable [2 3]"},
-		"writes nothing":           {Rules{}, nothing, nothing, false, "unknown"},
-		"misspelt effect":          {Rules{Effects: []string{"stocks"}}, sound, sound, false, "unknown"},
+		"writes nothing":           {writes.Rules{}, nothing, nothing, false, "unknown"},
+		"misspelt effect":          {writes.Rules{Effects: []string{"stocks"}}, sound, sound, false, "unknown"},
 	} {
 		unfinished := map[bool]int64{true: 2, false: -1}[c.parked]
-		v := must.Get(Compare(play(&c.rules, 0, c.handle, c.odd, unfinished), nil, calm{&c.rules, c.handle}))(t)
+		v := compare(t, play(&c.rules, 0, c.handle, c.odd, unfinished), nil, c.handle)
 		var got []string
 		for _, d := range v.Differences {
-			got = append(got, fmt.Sprint(d.Kind.Name(), " ", []string{"duplicate", "missing", "unlisted", "unstable"}[d.Outcome], " ", d.Seqs))
+			got = append(got, fmt.Sprint(d.Kind.Name(), " ", []string{"duplicate", "missing", "unlisted", "unstable"}[d.Meaning], " ", d.Seqs))
 		}
 		if v.Unknown != "" {
 			got = append(got, "unknown")
@@ -144,7 +134,7 @@ func TestCompare(t *testing.T) {
 	}
 }
 
-func TestCompare_losesOnlyWhatBothCalmRunsName(t *testing.T) {
+func TestCompare_losesOnlyWhatBothReferenceRunsName(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		writes  func(*run) bool
@@ -160,7 +150,7 @@ func TestCompare_losesOnlyWhatBothCalmRunsName(t *testing.T) {
 				r.insert("inbox").commit()
 			}
 		}
-		v := must.Get(Compare(play(&Rules{}, 0, handle, func(*run) {}, -1), []int64{2}, calm{&Rules{}, handle}))(t)
+		v := compare(t, play(&writes.Rules{}, 0, handle, func(*run) {}, -1), []int64{2}, handle)
 		if v.LossKnown != c.known || !slices.Equal(v.Ignored, c.ignored) {
 			t.Errorf("%s: %+v", name, v)
 		}
@@ -170,7 +160,7 @@ func TestCompare_losesOnlyWhatBothCalmRunsName(t *testing.T) {
 func TestLog_timesOfSeveralCommits(t *testing.T) {
 	t.Parallel()
 	at := func(s int64) time.Time { return time.Unix(s, 0) }
-	r := &run{log: NewLog(&Rules{}), tx: NewTransaction(namesOfRun(0), false)}
+	r := &run{log: NewLog(&writes.Rules{}), tx: NewTransaction(namesOfRun(0), false)}
 	for i, table := range []string{"inbox", "stock", "stock", "inbox"} {
 		r.log.Add(r.insert(table).tx, at(int64(1+i)))
 		r.tx.Reset()
@@ -197,4 +187,14 @@ func TestTransaction_memoryDoesNotGrowWithRows(t *testing.T) { //nolint:parallel
 	if after := heap(); after > before+200_000 || tx.Shape() != "lines (insert)" {
 		t.Errorf("the heap grew from %d to %d bytes for %q", before, after, tx.Shape())
 	}
+}
+
+// compare judges a drill by the reference runs of a service.
+func compare(t *testing.T, drill *writes.Tally, absent []int64, handle func(*run)) writes.Verdict {
+	t.Helper()
+	v, decided := writes.Compare(drill, play(drill.Rules, 0, handle, nil, -1), play(drill.Rules, messageCount, handle, nil, -1), absent)
+	if !decided {
+		t.Fatal("both reference runs do not decide the comparison")
+	}
+	return v
 }

@@ -1,4 +1,4 @@
-package writes
+package attribution
 
 import (
 	"cmp"
@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"spillway/internal/sys/sparse"
+	"spillway/internal/validate/writes"
 )
 
 // footprint is the set of tables that the commits of a message wrote, as bits.
@@ -21,7 +22,7 @@ const (
 
 // Log follows the commits of a run. It takes almost no memory for messages that were handled alike.
 type Log struct {
-	rules *Rules
+	rules *writes.Rules
 
 	commits    int64
 	tables     map[string]footprint // without the ignored ones
@@ -44,7 +45,7 @@ type history struct {
 const maxHistory = 16
 
 // NewLog returns an empty log.
-func NewLog(rules *Rules) *Log {
+func NewLog(rules *writes.Rules) *Log {
 	return &Log{rules: rules, tables: map[string]footprint{}, shapes: map[string]int64{}, messages: map[footprint]int64{}, open: map[int64]*history{}}
 }
 
@@ -60,7 +61,7 @@ func (l *Log) Add(t *Transaction, at time.Time) bool {
 	if wrote == 0 {
 		return false
 	}
-	if shape := t.Shape(); l.shapes[shape] > 0 || len(l.shapes) < maxTables {
+	if shape := t.Shape(); l.shapes[shape] > 0 || len(l.shapes) < writes.MaxTables {
 		l.shapes[shape]++
 	}
 	l.sharedEffects = l.sharedEffects || wrote&hasEffect != 0 && len(t.named()) != 1
@@ -101,10 +102,10 @@ func (l *Log) footprintOf(table string) footprint {
 	if f = 1 << len(l.tables); f == 0 || f > otherTables {
 		f = otherTables
 	}
-	if l.rules.hasEffectIn(table) {
+	if l.rules.HasEffectIn(table) {
 		f |= hasEffect
 	}
-	if len(l.tables) < maxTables {
+	if len(l.tables) < writes.MaxTables {
 		l.tables[table] = f
 	}
 	return f
@@ -139,24 +140,14 @@ func (l *Log) usual() (usual footprint) {
 	return usual
 }
 
-// Progress is how far the service is with a message that its commits name.
-type Progress struct {
-	Seq int64
-	// Partial means that the message lacks a table that most messages wrote. The service may have
-	// refused it, or only have noted its arrival.
-	Partial   bool
-	HasEffect bool      // it wrote a table with a listed effect
-	Last      time.Time // its newest commit; set only by Open
-}
-
-func (l *Log) progress(seq int64, usual footprint) Progress {
+func (l *Log) progress(seq int64, usual footprint) writes.Progress {
 	f := l.footprints.At(seq)
-	return Progress{Seq: seq, Partial: f&usual != usual, HasEffect: f&hasEffect != 0}
+	return writes.Progress{Seq: seq, Partial: f&usual != usual, HasEffect: f&hasEffect != 0}
 }
 
 // Named yields every message that a commit has named, in sequence order.
-func (l *Log) Named() iter.Seq[Progress] {
-	return func(yield func(Progress) bool) {
+func (l *Log) Named() iter.Seq[writes.Progress] {
+	return func(yield func(writes.Progress) bool) {
 		usual := l.usual()
 		for seq := range l.footprints.All() {
 			if !yield(l.progress(seq, usual)) {
@@ -169,11 +160,11 @@ func (l *Log) Named() iter.Seq[Progress] {
 // KnowsEffects reports whether Progress.HasEffect is evidence: effects are listed, were written, and
 // always with the name of one message.
 func (l *Log) KnowsEffects() bool {
-	return !l.sharedEffects && slices.ContainsFunc(l.Tables(), l.rules.hasEffectIn)
+	return !l.sharedEffects && slices.ContainsFunc(l.Tables(), l.rules.HasEffectIn)
 }
 
 // Open returns the named messages that were not closed.
-func (l *Log) Open() (all []Progress) {
+func (l *Log) Open() (all []writes.Progress) {
 	usual := l.usual()
 	for seq, h := range l.open {
 		p := l.progress(seq, usual)

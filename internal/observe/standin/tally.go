@@ -12,6 +12,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"spillway/internal/validate/effects"
 )
 
 // MaxBytes is how much of a request body or a mail is read. The rest is discarded.
@@ -31,13 +33,6 @@ type Tally struct {
 	totals   Totals
 }
 
-// Count is what a message has caused.
-type Count struct {
-	Effects int
-	Repeats int  // effects that were identical to an earlier one
-	Keyed   bool // the first repeat, or else the last effect, had an idempotency key
-}
-
 // Arrival is one effect of a message.
 type Arrival struct {
 	Seq int64
@@ -53,7 +48,7 @@ type Totals struct {
 }
 
 type record struct {
-	Count
+	effects.Count
 	effects []effect
 }
 
@@ -122,13 +117,13 @@ func (r *record) add(e effect) bool {
 }
 
 // Count returns the effects of a message.
-func (t *Tally) Count(seq int64) Count {
+func (t *Tally) Count(seq int64) effects.Count {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if r := t.messages[seq]; r != nil {
 		return r.Count
 	}
-	return Count{}
+	return effects.Count{}
 }
 
 // Take returns the effects since the last call.

@@ -16,13 +16,13 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/envelope"
-	"spillway/internal/observe/standin"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/run/lifecycle"
 	"spillway/internal/sys/child"
 	"spillway/internal/sys/sparse"
 	"spillway/internal/validate"
+	"spillway/internal/validate/effects"
 )
 
 // Command implements Counter by service.done.command, which prints a line for each effect. Call Check, and
@@ -253,9 +253,9 @@ func lastLine(text []byte) string {
 }
 
 // Count implements Counter. The lines of a message cannot differ, so each further one is a repeat.
-func (c *Command) Count(seq int64) standin.Count {
+func (c *Command) Count(seq int64) effects.Count {
 	n := int(c.last.effects.At(seq))
-	return standin.Count{Effects: n, Repeats: max(0, n-1)}
+	return effects.Count{Effects: n, Repeats: max(0, n-1)}
 }
 
 // Doubt implements Counter.

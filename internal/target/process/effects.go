@@ -10,14 +10,13 @@ import (
 	"time"
 
 	"spillway/internal/broker"
-	"spillway/internal/observe/commits"
-	"spillway/internal/observe/standin"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/run/lifecycle"
 	"spillway/internal/sys/sparse"
 	"spillway/internal/validate"
 	"spillway/internal/validate/account"
+	"spillway/internal/validate/effects"
 )
 
 // Counter counts the effects of each message in one place outside PostgreSQL. It is not safe for
@@ -26,15 +25,15 @@ type Counter interface {
 	// Poll returns a row for each new effect. The last poll comes after the service has exited.
 	Poll(ctx context.Context, last bool) ([]Row, error)
 	// Count returns the effects of a message, as of the last poll or later.
-	Count(seq int64) standin.Count
+	Count(seq int64) effects.Count
 	// Doubt returns why an effect may have been missed, or the zero value.
 	Doubt() result.Finding
 	Report(o *lifecycle.Outcome, res *result.Result, f *validate.Findings)
 	Close()
 }
 
-// Effects combines the counters of a run. Each is judged by itself: a message must not repeat an effect in
-// any, and a handled one must have its effects in all. Which messages were handled is up to the Done. If a
+// Effects combines the counters of a run. Package effects judges what they have counted.
+// Which messages were handled is up to the Done. If a
 // run has no other, Effects.Done is it. The methods that a run always calls accept a nil receiver.
 type Effects struct {
 	cfg      EffectsConfig
@@ -48,14 +47,14 @@ type Effects struct {
 	took      time.Duration // by the last poll
 	handled   sparse.Table[bool]
 	stoppedAt time.Time
-	explained map[int64]account.Problem // by the diagnoses of the sources
+	judgement effects.Judgement // set by reconcile
 }
 
 // EffectsConfig configures Effects.
 type EffectsConfig struct {
 	Profile  *profile.Profile
 	Counters map[string]Counter // by the names in profile.Sources
-	Messages commits.Messages
+	Messages account.Messages
 	IsBad    func(seq int64) bool // whether load.bad made a message invalid
 	// RowsCount reports whether the audit has marked the messages whose rows show no effect.
 	RowsCount func() bool
@@ -64,14 +63,9 @@ type EffectsConfig struct {
 // source is a counter, and what the run knows of it.
 type source struct {
 	Counter
-	result.Effects
-
-	perMessage int
-	leads      bool  // in Effects.Done, an effect here means that its message was handled
-	err        error // of the last poll
-	failures   int   // consecutive failed polls
-	changedAt  time.Time
-	verdicts
+	evidence  effects.Source
+	failures  int // consecutive failed polls
+	changedAt time.Time
 }
 
 // NewEffects returns nil if there is no counter.
@@ -79,11 +73,11 @@ func NewEffects(cfg EffectsConfig) *Effects {
 	if len(cfg.Counters) == 0 {
 		return nil
 	}
-	e, done := &Effects{cfg: cfg, explained: map[int64]account.Problem{}}, &cfg.Profile.Service.Done
+	e, done := &Effects{cfg: cfg}, &cfg.Profile.Service.Done
 	for _, name := range profile.Sources {
 		if c := cfg.Counters[name]; c != nil {
 			leads := name == profile.SourceCommand || !done.Configured()
-			e.sources = append(e.sources, &source{Counter: c, Effects: result.Effects{Source: name}, perMessage: done.PerMessage.Of(name), leads: leads})
+			e.sources = append(e.sources, &source{Counter: c, evidence: effects.Source{Name: name, Count: c.Count, PerMessage: done.PerMessage.Of(name), Leads: leads}})
 		}
 	}
 	return e
@@ -111,14 +105,14 @@ func (e *Effects) poll(ctx context.Context, last bool) {
 	defer func(start time.Time) { e.took = time.Since(start) }(time.Now())
 	for _, s := range e.sources {
 		var rows []Row
-		if rows, s.err = s.Poll(ctx, last); len(rows) > 0 {
+		if rows, s.evidence.Err = s.Poll(ctx, last); len(rows) > 0 {
 			s.changedAt = time.Now()
 			e.counted.Store(true)
 		}
-		if s.failures++; s.err == nil {
+		if s.failures++; s.evidence.Err == nil {
 			s.failures = 0
 		}
-		if s.leads {
+		if s.evidence.Leads {
 			e.rows = append(e.rows, rows...)
 			e.failing.Store(s.failing())
 		}
@@ -134,7 +128,7 @@ func (e *Effects) pause() time.Duration {
 	return 4 * e.took
 }
 
-func (s *source) failing() bool { return s.failures >= maxFailures || isPermanent(s.err) }
+func (s *source) failing() bool { return s.failures >= maxFailures || isPermanent(s.evidence.Err) }
 
 // Failing reports whether the polls of Effects.Done keep failing.
 func (e *Effects) Failing() bool { return e != nil && e.failing.Load() }
@@ -171,12 +165,12 @@ func (e *Effects) awaits(start time.Time) bool {
 	return slices.ContainsFunc(e.sources, func(s *source) bool {
 		fewest, most := math.MaxInt, 1
 		for seq := range e.handled.All() {
-			n := s.number(s.Count(seq))
+			n := s.evidence.Number(s.Count(seq))
 			fewest, most = min(fewest, n), max(most, n)
 		}
-		due := s.perMessage > 0 && e.cfg.Profile.Expect.WithoutEffect == nil
+		due := s.evidence.PerMessage > 0 && e.cfg.Profile.Expect.WithoutEffect == nil
 		stalled := min(time.Since(start), time.Since(s.changedAt)) >= result.StallTime
-		return !s.failing() && fewest < cmp.Or(s.perMessage, most) && (due || !stalled)
+		return !s.failing() && fewest < cmp.Or(s.evidence.PerMessage, most) && (due || !stalled)
 	})
 }
 
@@ -186,17 +180,41 @@ func (e *Effects) Counted() bool { return e != nil && e.counted.Load() }
 // Doubtful reports whether the audit has found that a second effect may hide in some source.
 func (e *Effects) Doubtful() bool { return e != nil && e.doubtful.Load() }
 
+// reconcile has the effects judged, after the last poll. leading means that Effects.Done has supplied the
+// handled messages.
+func (e *Effects) reconcile(truth *account.Truth, leading bool) {
+	if e == nil {
+		return
+	}
+	evidence := effects.Evidence{Profile: e.cfg.Profile, Messages: e.cfg.Messages, IsBad: e.cfg.IsBad, Leading: leading, RowsCount: e.cfg.RowsCount()}
+	for _, s := range e.sources {
+		s.evidence.Doubt, s.evidence.Quiet = s.Doubt().Message(), e.stoppedAt.Sub(s.changedAt)
+		evidence.Sources = append(evidence.Sources, s.evidence)
+	}
+	e.judgement = effects.Judge(evidence, truth)
+	e.doubtful.Store(e.judgement.Doubtful)
+}
+
+// Judgement returns what the audit has concluded.
+func (e *Effects) Judgement() *effects.Judgement {
+	if e == nil {
+		return &effects.Judgement{}
+	}
+	return &e.judgement
+}
+
 // report adds the counts and the findings of the sources. res.Service must be set.
 func (e *Effects) report(o *lifecycle.Outcome, res *result.Result, f *validate.Findings) {
 	if e == nil {
 		return
 	}
-	for _, s := range e.sources {
+	for i, s := range e.sources {
 		s.Report(o, res, f)
+		totals := e.judgement.Totals(i)
 		if standIn, ok := s.Counter.(StandIn); ok {
-			s.Unnamed, s.Absorbed = standIn.Totals().Unnamed, standIn.Totals().Absorbed
+			totals.Unnamed, totals.Absorbed = standIn.Totals().Unnamed, standIn.Totals().Absorbed
 		}
-		if res.Service.Effects = append(res.Service.Effects, s.Effects); s.Total > 0 && s.err == nil {
+		if res.Service.Effects = append(res.Service.Effects, totals); totals.Total > 0 && s.evidence.Err == nil {
 			res.Messages.WithoutEffect = &o.Account.WithoutEffect
 		}
 	}
@@ -221,8 +239,8 @@ type fromEffects struct{ *Effects }
 
 func (e fromEffects) Poll(context.Context, bool) (rows []Row, err error) {
 	for _, s := range e.sources {
-		if s.leads {
-			err = cmp.Or(err, s.err)
+		if s.evidence.Leads {
+			err = cmp.Or(err, s.evidence.Err)
 		}
 	}
 	return e.rows, err
@@ -230,13 +248,13 @@ func (e fromEffects) Poll(context.Context, bool) (rows []Row, err error) {
 
 func (e fromEffects) Audit(_ context.Context, truth *account.Truth) error {
 	for seq := range truth.Span() {
-		if slices.ContainsFunc(e.sources, func(s *source) bool { return s.leads && s.Count(seq).Effects > 0 }) {
+		if slices.ContainsFunc(e.sources, func(s *source) bool { return s.evidence.Leads && s.Count(seq).Effects > 0 }) {
 			truth.Effects(seq, 1, 0)
 		}
 	}
 	for _, s := range e.sources {
-		if s.leads && s.err != nil {
-			return s.err
+		if s.evidence.Leads && s.evidence.Err != nil {
+			return s.evidence.Err
 		}
 	}
 	return nil

@@ -12,11 +12,10 @@ import (
 	"spillway/internal/broker"
 	"spillway/internal/event"
 	"spillway/internal/observe/ledger"
-	"spillway/internal/observe/standin"
 	"spillway/internal/profile"
 	"spillway/internal/result"
-	"spillway/internal/run/lifecycle"
 	"spillway/internal/validate/account"
+	"spillway/internal/validate/effects"
 )
 
 // letters is a Counter with a word for each message, and in it a letter for each effect, or "-" for none.
@@ -30,7 +29,7 @@ type letters struct {
 func (l *letters) Poll(context.Context, bool) ([]Row, error) { return nil, l.err }
 func (l *letters) Doubt() result.Finding                     { return result.Finding{What: l.doubt} }
 
-func (l *letters) Count(seq int64) (c standin.Count) {
+func (l *letters) Count(seq int64) (c effects.Count) {
 	word := strings.Trim(l.words[seq], "-")
 	for i := range word {
 		if c.Effects++; strings.Contains(word[:i], word[i:i+1]) {
@@ -92,7 +91,7 @@ func (r *effectsRun) audit(ctx context.Context) string {
 			facts = append(facts, fmt.Sprint(n, " ", []string{"lost", "doubled", "missing", "without", "unaudited"}[i]))
 		}
 	}
-	for _, d := range e.Diagnoses(&lifecycle.Outcome{Account: a}) {
+	for _, d := range e.Judgement().Diagnoses(&a) {
 		facts = append(facts, d.Code)
 	}
 	if e.Doubtful() {

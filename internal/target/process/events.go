@@ -11,12 +11,12 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/envelope"
-	"spillway/internal/observe/standin"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/run/lifecycle"
 	"spillway/internal/validate"
 	"spillway/internal/validate/account"
+	"spillway/internal/validate/effects"
 )
 
 // Events implements Done and Counter by consuming the events that the service publishes about its work. They
@@ -207,9 +207,9 @@ func (e *Events) Audit(_ context.Context, truth *account.Truth) error {
 }
 
 // Count implements Counter. Each further event is a repeat.
-func (e *Events) Count(seq int64) standin.Count {
+func (e *Events) Count(seq int64) effects.Count {
 	n := e.effects.count(seq)
-	return standin.Count{Effects: n, Repeats: max(0, n-1)}
+	return effects.Count{Effects: n, Repeats: max(0, n-1)}
 }
 
 // Doubt implements Counter. The last poll fails if it leaves events unread.

@@ -27,7 +27,7 @@ func (d *diagnoser) Report(o *lifecycle.Outcome, res *result.Result, f *validate
 	d.Missed(u.wireIncomplete())
 	res.Service = d.Summary()
 	audit := diagnosis.Audit{
-		Exceptions: u.effects.Load().Unexplained(o.Exceptions), Bad: u.wiring.Load().IsBad, Failing: exceededProblems(&u.Profile.Expect, o), MaxWithoutEffect: u.Profile.Expect.WithoutEffect,
+		Exceptions: u.effects.Load().Judgement().Unexplained(o.Exceptions), Bad: u.wiring.Load().IsBad, Failing: exceededProblems(&u.Profile.Expect, o), MaxWithoutEffect: u.Profile.Expect.WithoutEffect,
 		Disruptions: disruptions(u.Profile.Faults), HealedAt: d.lastHealedAt(res.Faults), Exits: len(u.service.Exits()), DeadLettering: u.vhost.DeadLettering(),
 	}
 	audit.QueueDeleted = u.Plan.Transient && (audit.Disruptions+audit.Exits > 0 || u.vhost.DroppedWorkQueue())
@@ -35,7 +35,7 @@ func (d *diagnoser) Report(o *lifecycle.Outcome, res *result.Result, f *validate
 	others := slices.DeleteFunc(d.Diagnose(audit), func(other result.Finding) bool {
 		return slices.ContainsFunc(compared, func(c result.Finding) bool { return c.Code == other.Code })
 	})
-	f.Diagnosed(slices.Concat(compared, u.effects.Load().Diagnoses(o), u.diagnoseHosted(o, &audit), others))
+	f.Diagnosed(slices.Concat(compared, u.effects.Load().Judgement().Diagnoses(&o.Account), u.diagnoseHosted(o, &audit), others))
 	if u.Plan.InUse {
 		u.warnInUse(&o.Account, f)
 	} else {

@@ -1,0 +1,278 @@
+// Package effects judges what a user's service did outside PostgreSQL: its HTTP calls, mails and events, and
+// what service.done.command lists. Each source is judged by itself: a message must not repeat an effect in
+// any, and a handled one must have its effects in all.
+package effects
+
+import (
+	"fmt"
+	"iter"
+	"math"
+	"slices"
+	"time"
+
+	"spillway/internal/profile"
+	"spillway/internal/result"
+	"spillway/internal/validate/account"
+)
+
+// Evidence is what the sources have counted, after the service has exited.
+type Evidence struct {
+	Profile  *profile.Profile
+	Sources  []Source
+	Messages account.Messages
+	IsBad    func(seq int64) bool // whether load.bad made a message invalid
+	// Leading means that the messages that were handled are known only from the sources that lead.
+	Leading bool
+	// RowsCount means that the audit has marked the messages whose rows show no effect.
+	RowsCount bool
+}
+
+// Source is one place in which effects were counted.
+type Source struct {
+	Name       string // one of profile.Sources
+	Count      func(seq int64) Count
+	PerMessage int           // the effects that each message must have; 0 if the profile has no number
+	Leads      bool          // an effect here means that its message was handled
+	Err        error         // of the last poll
+	Doubt      string        // why an effect may have been missed, or ""
+	Quiet      time.Duration // how long it had shown no new effect when the service was stopped
+}
+
+// Count is what a message has caused in a source.
+type Count struct {
+	Effects int
+	Repeats int  // effects that were identical to an earlier one
+	Keyed   bool // the first repeat, or else the last effect, had an idempotency key
+}
+
+// Judgement is what the sources show, besides what Judge adds to the truth. The zero value has no sources.
+type Judgement struct {
+	Doubtful bool // a second effect may hide in some source
+
+	evidence  Evidence
+	sources   []*source
+	explained map[int64]account.Problem // by Diagnoses
+}
+
+// source is what the judgement concludes of a Source.
+type source struct {
+	Source
+	totals result.Effects
+
+	usualRepeats    int     // identical effects that every message has by design
+	repeated, keyed []int64 // messages with a second effect; keyed has those whose repeat had a new idempotency key
+	missing         []int64
+}
+
+// Judge completes truth, which must have the handled messages and the queues.
+func Judge(e Evidence, truth *account.Truth) Judgement {
+	j := Judgement{evidence: e, explained: map[int64]account.Problem{}}
+	var counted []*source
+	for _, from := range e.Sources {
+		s := &source{Source: from, totals: result.Effects{Source: from.Name}}
+		j.sources = append(j.sources, s)
+		s.measure(truth, e.IsBad)
+		switch {
+		case s.Err != nil && !(e.Leading && s.Leads): // the audit has reported the others
+			truth.Unaudited(s.Err.Error())
+		case s.Err == nil && s.totals.Total > 0:
+			counted = append(counted, s)
+		}
+		if s.Err != nil || s.totals.Uneven(s.PerMessage) {
+			j.Doubtful = true
+		}
+	}
+	if len(counted) == 0 {
+		return j
+	}
+	for seq := range truth.Span() {
+		j.judge(seq, counted, truth)
+	}
+	for _, s := range counted {
+		j.markMissing(s, truth)
+	}
+	if e.Leading {
+		j.judgeAbsent(truth)
+	}
+	return j
+}
+
+// Totals returns the counts of the i-th source.
+func (j *Judgement) Totals(i int) result.Effects { return j.sources[i].totals }
+
+// Number returns how many effects a message has. Identical ones count once, unless the profile has a number.
+func (s *Source) Number(c Count) int {
+	if s.PerMessage > 0 {
+		return c.Effects
+	}
+	return c.Effects - c.Repeats
+}
+
+// isFinished reports whether a message should have all its effects. One that a queue holds may get them yet.
+func isFinished(truth *account.Truth, seq int64) bool {
+	return truth.TookEffect(seq) && !truth.Held(seq)
+}
+
+// measure counts the effects of all messages, and their range for valid ones.
+func (s *source) measure(truth *account.Truth, isBad func(int64) bool) {
+	fewest, repeats := math.MaxInt, math.MaxInt
+	for seq := range truth.Span() {
+		c := s.Count(seq)
+		if s.totals.Total += int64(c.Effects); isBad(seq) {
+			continue
+		}
+		if s.totals.Most = max(s.totals.Most, s.Number(c)); isFinished(truth, seq) {
+			fewest = min(fewest, s.Number(c))
+		}
+		if c.Effects >= s.PerMessage {
+			repeats = min(repeats, c.Repeats)
+		}
+	}
+	if s.totals.Fewest = min(fewest, s.totals.Most); s.PerMessage > 0 {
+		s.usualRepeats = min(repeats, s.PerMessage-1)
+	}
+}
+
+// judge marks a message that has a second effect, or none in some source. An invalid message is without an
+// effect only if it has none anywhere.
+func (j *Judgement) judge(seq int64, counted []*source, truth *account.Truth) {
+	bad, finished, none := j.evidence.IsBad(seq), isFinished(truth, seq), 0
+	for _, s := range counted {
+		c := s.Count(seq)
+		if s.hasSecond(c) {
+			j.markRepeated(s, seq, c, truth)
+		}
+		if c.Effects == 0 {
+			none++
+		}
+		if finished && !bad && s.lacks(c, &j.evidence.Profile.Expect) {
+			s.missing = append(s.missing, seq)
+		}
+	}
+	switch {
+	case bad && none < len(counted):
+		truth.HadEffect(seq)
+	case bad && truth.TookEffect(seq) && !j.evidence.RowsCount, !bad && finished && none > 0:
+		truth.NoEffect(seq)
+	}
+}
+
+func (s *source) hasSecond(c Count) bool {
+	return c.Repeats > s.usualRepeats || s.PerMessage > 0 && c.Effects > s.PerMessage
+}
+
+// lacks reports whether an effect is missing. A message without any is left to expect.without_effect, if
+// that is set.
+func (s *source) lacks(c Count, expect *profile.Expect) bool {
+	return c.Effects < s.PerMessage && (c.Effects > 0 || expect.WithoutEffect == nil)
+}
+
+func (j *Judgement) markRepeated(s *source, seq int64, c Count, truth *account.Truth) {
+	truth.Repeated(seq)
+	j.explained[seq] |= account.Duplicated
+	if c.Keyed && s.Name == profile.SourceHTTP {
+		s.keyed = append(s.keyed, seq)
+	} else {
+		s.repeated = append(s.repeated, seq)
+	}
+}
+
+// markMissing marks the messages that lack an effect, if that is proof.
+func (j *Judgement) markMissing(s *source, truth *account.Truth) {
+	if doubt := s.whyUnproven(); doubt != "" && len(s.missing) > 0 {
+		truth.Unaudited(doubt)
+	}
+	if !truth.Complete() {
+		s.missing = nil
+	}
+	for _, seq := range s.missing {
+		truth.Incomplete(seq)
+		j.explained[seq] |= account.WithoutEffect
+	}
+}
+
+// whyUnproven returns why the absence of an effect proves nothing, or "".
+func (s *Source) whyUnproven() string {
+	if s.Doubt != "" || s.Quiet > time.Second {
+		return s.Doubt
+	}
+	return "effects still appeared in " + result.SourceText(s.Name) + " when the service was stopped; raise drain.timeout, or make the service flush its output"
+}
+
+// judgeAbsent decides about the messages that left the queues without any effect. Nobody has said that
+// each message has a mail or a call, so the service may mean to ignore them.
+func (j *Judgement) judgeAbsent(truth *account.Truth) {
+	var absent []int64
+	for x := range j.evidence.Messages.Exceptions(truth, j.evidence.Messages.Account(truth)) {
+		if x.Problems&account.Lost != 0 {
+			absent = append(absent, x.Seq)
+		}
+	}
+	p := j.evidence.Profile
+	if allowed := p.Expect.WithoutEffect; allowed != nil && int64(len(absent)) <= *allowed {
+		for _, seq := range absent {
+			truth.Effects(seq, 1, 0)
+			truth.NoEffect(seq)
+		}
+		return
+	}
+	for _, s := range j.sources {
+		if doubt := s.whyUnproven(); doubt != "" && s.Leads && len(absent) > 0 {
+			truth.Inconclusive(doubt)
+		}
+	}
+	if valid := slices.DeleteFunc(absent, j.evidence.IsBad); len(valid) > 0 && p.Expect.WithoutEffect == nil && p.Service.MayIgnore() {
+		truth.Inconclusive(fmt.Sprintf("%s left the queues without an effect, which the service may intend; if each must have one, set service.done.per_message.%s, "+
+			"or else allow a number in expect.without_effect", result.MessagesText(len(valid)), j.sources[0].Name))
+	}
+}
+
+// Unexplained removes from the exceptions the problems that Diagnoses explains.
+func (j *Judgement) Unexplained(all iter.Seq[account.Exception]) iter.Seq[account.Exception] {
+	if len(j.sources) == 0 {
+		return all
+	}
+	return func(yield func(account.Exception) bool) {
+		for x := range all {
+			if x.Problems &^= j.explained[x.Seq]; !yield(x) {
+				return
+			}
+		}
+	}
+}
+
+// remedies has the fix for a repeated effect, by source.
+var remedies = map[string]string{
+	profile.SourceEvent:   "derive the event's message_id from the id of its message",
+	profile.SourceCommand: "store the message id under a unique key together with the effect, and skip the effect if it is there",
+	profile.SourceHTTP:    "derive the idempotency key from the message id, and send it with every attempt where service.dependency.key says",
+	profile.SourceMail:    "skip a message that was handled before, and derive the Message-ID of the mail from the message id",
+}
+
+// Diagnoses describes the repeated and the missing effects.
+func (j *Judgement) Diagnoses(a *account.Account) (all []result.Finding) {
+	if len(j.sources) == 0 {
+		return nil
+	}
+	expect := &j.evidence.Profile.Expect
+	add := func(seqs []int64, code string, severity result.Severity, what, why, fix string) {
+		if len(seqs) > 0 {
+			all = append(all, result.Finding{Severity: severity, Code: code, What: result.MessagesText(len(seqs)) + " " + what, Why: why, Fix: fix})
+		}
+	}
+	ofRepeated := result.ErrorIf(a.DuplicateEffects > expect.DuplicateEffects)
+	ofMissing := result.ErrorIf(a.MissingEffects > expect.MissingEffects)
+	for _, s := range j.sources {
+		repeated := "had a second effect in " + result.SourceText(s.Name)
+		if s.Name == profile.SourceHTTP {
+			add(s.repeated, result.CodeNoIdempotencyKey, ofRepeated, repeated, "the repeated call has no idempotency key", remedies[s.Name])
+		} else {
+			add(s.repeated, result.CodeNotIdempotent, ofRepeated, repeated, "the service is not idempotent", remedies[s.Name])
+		}
+		add(s.keyed, result.CodeKeyChangesOnRetry, ofRepeated, repeated, "the repeated call has a new idempotency key", remedies[s.Name])
+		add(s.missing, result.CodeClaimedWithoutEffect, ofMissing, "lacked an effect in "+result.SourceText(s.Name),
+			fmt.Sprintf("the service finished without it, and each should have %d", s.PerMessage),
+			"ack and record a message only after its effects, or commit them to an outbox")
+	}
+	return all
+}

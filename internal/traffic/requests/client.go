@@ -13,22 +13,8 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/profile"
+	"spillway/internal/validate/orders"
 )
-
-// class is what a response says about a request.
-type class uint8
-
-const (
-	inFlight class = iota
-	accepted       // 2xx
-	rejected       // 4xx
-	unknown        // the service may have taken it
-	unsent         // the service has not seen it
-)
-
-func (c class) String() string {
-	return [...]string{"in flight", "accepted", "rejected", "unknown", "unsent"}[c]
-}
 
 // What stands in for the status of a request without a response.
 const (
@@ -40,7 +26,7 @@ const (
 
 // response is the outcome of a request.
 type response struct {
-	class  class
+	class  orders.Class
 	status string
 	detail string // the start of the body of an error, or why there was no response
 }
@@ -76,21 +62,21 @@ func (c *client) do(ctx context.Context, m *broker.Message) response {
 	defer cancel()
 	request, err := c.request(ctx, m)
 	if err != nil {
-		return response{unsent, statusRefused, err.Error()}
+		return response{orders.Unsent, statusRefused, err.Error()}
 	}
 	r, err := c.transport.RoundTrip(request)
 	if err != nil {
 		return failure(ctx, err)
 	}
 	defer func() { _ = r.Body.Close() }() // the status is known
-	out := response{class: unknown, status: strconv.Itoa(r.StatusCode)}
+	out := response{class: orders.Unknown, status: strconv.Itoa(r.StatusCode)}
 	switch r.StatusCode / 100 {
 	case 2:
-		out.class = accepted
+		out.class = orders.Accepted
 	case 4:
-		out.class = rejected
+		out.class = orders.Rejected
 	}
-	if out.class != accepted {
+	if out.class != orders.Accepted {
 		start, _ := io.ReadAll(io.LimitReader(r.Body, maxDetail)) // a part will do
 		out.detail = string(start)
 	}
@@ -127,10 +113,10 @@ func (c *client) request(ctx context.Context, m *broker.Message) (*http.Request,
 func failure(ctx context.Context, err error) response {
 	switch op, ok := errors.AsType[*net.OpError](err); {
 	case ok && op.Op == "dial":
-		return response{unsent, statusRefused, err.Error()}
+		return response{orders.Unsent, statusRefused, err.Error()}
 	case ctx.Err() != nil:
-		return response{unknown, statusTimeout, "see request.timeout"}
+		return response{orders.Unknown, statusTimeout, "see request.timeout"}
 	default:
-		return response{unknown, statusBroken, err.Error()}
+		return response{orders.Unknown, statusBroken, err.Error()}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"spillway/internal/broker"
 	"spillway/internal/profile"
 	"spillway/internal/testutil/must"
+	"spillway/internal/validate/orders"
 )
 
 func send(t *testing.T, c *client, url, body string, headers ...broker.Header) response {
@@ -33,7 +34,7 @@ func TestClient_classes(t *testing.T) {
 		w.Header().Set("Location", "/201")
 		w.WriteHeader(must.Get(strconv.Atoi(r.URL.Path[1:]))(t))
 	})
-	want := map[string]class{"201": accepted, "302": unknown, "404": rejected, "503": unknown}
+	want := map[string]orders.Class{"201": orders.Accepted, "302": orders.Unknown, "404": orders.Rejected, "503": orders.Unknown}
 	for status, class := range want {
 		if got := send(t, c, server.URL+"/"+status, "{}"); got.class != class || got.status != status {
 			t.Errorf("%s is %+v, want %v", status, got, class)
@@ -43,7 +44,7 @@ func TestClient_classes(t *testing.T) {
 		t.Errorf("the server got %d requests: a redirect was followed", calls.Load())
 	}
 	c.transport.CloseIdleConnections()
-	if got := send(t, c, "http://127.0.0.1:0/", "{}"); got.class != unsent || got.status != statusRefused {
+	if got := send(t, c, "http://127.0.0.1:0/", "{}"); got.class != orders.Unsent || got.status != statusRefused {
 		t.Errorf("a closed port gives %+v", got)
 	}
 }
@@ -60,7 +61,7 @@ func TestClient_repeatsNothing(t *testing.T) {
 			}
 		})
 		first, second := send(t, c, server.URL, row.body, key), send(t, c, server.URL, row.body, key)
-		if first.class != accepted || second.class != unknown || second.status != statusBroken || calls.Load() != 2 {
+		if first.class != orders.Accepted || second.class != orders.Unknown || second.status != statusBroken || calls.Load() != 2 {
 			t.Errorf("%+v: %+v and %+v after %d calls", row, first, second, calls.Load())
 		}
 	}
@@ -73,7 +74,7 @@ func TestClient_endlessAndSilentResponses(t *testing.T) {
 			_, err = w.Write(make([]byte, 1<<16))
 		}
 	})
-	if got := send(t, c, server.URL, "{}"); got.class != accepted {
+	if got := send(t, c, server.URL, "{}"); got.class != orders.Accepted {
 		t.Errorf("an endless body gives %+v", got)
 	}
 	released := make(chan struct{})

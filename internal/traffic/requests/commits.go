@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"spillway/internal/validate/orders"
 )
 
 // This file tells the commit of an order from the others that name its request: those of a relay, of a
@@ -63,7 +65,7 @@ func (t *Tracker) orderShapes() (set uint64) {
 	var beforeResponse, beforeDelivery [maxShapes]int
 	for i := range t.requests {
 		r := &t.requests[i]
-		if r.class != accepted || len(r.commits) == 0 {
+		if r.class != orders.Accepted || len(r.commits) == 0 {
 			continue
 		}
 		total++

@@ -7,6 +7,7 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/result"
+	"spillway/internal/validate/orders"
 )
 
 // This file tells the run when the producer has finished.
@@ -51,8 +52,8 @@ func (t *Tracker) Outstanding(ctx context.Context) (n int) {
 // isHanded reports whether the producer has no reason to publish a request's event again.
 func (t *Tracker) isHanded(r *request) bool {
 	closedAt, closed := t.closedAt[int(r.connection)]
-	doubtful := closed && closedAt-r.publishedAt < closingWindow && len(t.cfg.Profile.Faults) > 0
-	return r.fate == confirmed || r.deliveredAt > 0 || r.fate == withoutConfirms && !doubtful
+	doubtful := closed && closedAt-r.PublishedAt < closingWindow && len(t.cfg.Profile.Faults) > 0
+	return r.State == orders.Confirmed || r.deliveredAt > 0 || r.State == orders.WithoutConfirms && !doubtful
 }
 
 // InHand returns the number of requests that the service may have taken, and not handed to the broker.
@@ -60,7 +61,7 @@ func (t *Tracker) InHand() (n int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for i := range t.requests {
-		if r := &t.requests[i]; (r.class == inFlight || r.class == accepted || len(r.commits) > 0) && !t.isHanded(r) {
+		if r := &t.requests[i]; (r.class == orders.InFlight || r.class == orders.Accepted || len(r.commits) > 0) && !t.isHanded(r) {
 			n++
 		}
 	}
@@ -74,7 +75,7 @@ func (t *Tracker) AwaitRecovery(ctx context.Context) {
 	t.mu.Unlock()
 	for recovered := false; !recovered && broker.Wait(ctx, probePoll); {
 		t.mu.Lock()
-		recovered = slices.ContainsFunc(t.requests[first:], func(r request) bool { return r.class == accepted && t.isHanded(&r) })
+		recovered = slices.ContainsFunc(t.requests[first:], func(r request) bool { return r.class == orders.Accepted && t.isHanded(&r) })
 		t.mu.Unlock()
 	}
 }

@@ -13,22 +13,23 @@ import (
 
 	"spillway/internal/result"
 	"spillway/internal/sys/sparse"
+	"spillway/internal/validate/orders"
 )
 
-// orders is what the database says about the requests at one moment.
-type orders struct {
+// storedOrders is what the database says about the requests at one moment.
+type storedOrders struct {
 	from               string // see result.Requests.OrdersFrom; "" if the database was not read
 	committed, pending sparse.Table[bool]
 }
 
 // readOrders reads the orders, and then the pending events. An event that is published in between is
 // thus pending, or on the wire.
-func (t *Tracker) readOrders(ctx context.Context) (o orders, err error) {
+func (t *Tracker) readOrders(ctx context.Context) (o storedOrders, err error) {
 	s := &t.cfg.Profile.Service
 	if o.from = result.OrdersFromQuery; s.Committed == "" {
 		o.from, o.committed = t.inferOrders(ctx)
 	} else if o.committed, err = t.queryCommitted(ctx); err != nil {
-		return orders{}, err
+		return storedOrders{}, err
 	}
 	err = t.eachRow(ctx, "service.pending", s.Pending, func(first, _ string) {
 		t.mu.Lock()
@@ -44,7 +45,7 @@ func (t *Tracker) readOrders(ctx context.Context) (o orders, err error) {
 		}
 	})
 	if err != nil {
-		return orders{}, err
+		return storedOrders{}, err
 	}
 	return o, nil
 }
@@ -108,7 +109,7 @@ func (t *Tracker) inferOrders(ctx context.Context) (from string, committed spars
 		from = result.OrdersFromResponses
 	}
 	for seq := range t.requests {
-		if r := &t.requests[seq]; needed == 0 && r.class == accepted || needed != 0 && r.shapes(math.MaxInt64)&needed == needed {
+		if r := &t.requests[seq]; needed == 0 && r.class == orders.Accepted || needed != 0 && r.shapes(math.MaxInt64)&needed == needed {
 			committed.Set(int64(seq), true)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
 	"spillway/internal/observe/wiretap"
+	"spillway/internal/validate/orders"
 	"spillway/loadgen/publish"
 )
 
@@ -26,21 +27,21 @@ const (
 	// startingFor is how long a service whose port is open may fail requests, while it connects.
 	startingFor = 5 * time.Second
 	// eventTimeout is how long the first event may take. A relay may start after the API.
-	eventTimeout = 30 * time.Second
-	probePoll    = 50 * time.Millisecond
-	maxSightings = 1000
+	eventTimeout    = 30 * time.Second
+	probePoll       = 50 * time.Millisecond
+	maxObservations = 1000
 )
 
 // probes is the state before the load.
 type probes struct {
 	sent         int64
 	failingSince time.Time
-	sightings    []sighting
-	usual        trail // of the accepted probe
+	observations []observation
+	usual        publishHistory // of the accepted probe
 }
 
-// sighting is a publish before the load.
-type sighting struct {
+// observation is a publish before the load.
+type observation struct {
 	Route
 	wiretap.Origin
 	seq int64
@@ -53,7 +54,7 @@ var ErrRejected = errors.New("the service did not accept the first request")
 func (t *Tracker) Probe(ctx context.Context, messages publish.Messages) error {
 	t.sent++
 	r := t.client.do(ctx, t.render(messages, t.probe(), 0))
-	if r.class == accepted {
+	if r.class == orders.Accepted {
 		return nil
 	}
 	t.failingSince = cmp.Or(t.failingSince, time.Now()) // so a request that times out on a cold service is repeated
@@ -61,7 +62,7 @@ func (t *Tracker) Probe(ctx context.Context, messages publish.Messages) error {
 	switch {
 	case r.status == "401" || r.status == "403":
 		return fmt.Errorf("%w: %s; put a login into request.headers, as in Authorization: 'Bearer {{env \"TOKEN\"}}'", ErrRejected, text)
-	case r.class == rejected:
+	case r.class == orders.Rejected:
 		return fmt.Errorf("%w: %s; check request.url, request.method and request.body", ErrRejected, text)
 	case r.status[0] == '3':
 		return fmt.Errorf("%w: %s; no redirect is followed, so set request.url to its target", ErrRejected, text)
@@ -98,7 +99,7 @@ func (t *Tracker) AwaitEvent(ctx context.Context, queues admin.Lister) error {
 func (t *Tracker) hopeless(deadline time.Time) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return len(t.sightings) > 0 && time.Until(deadline) < eventTimeout-2*startingFor
+	return len(t.observations) > 0 && time.Until(deadline) < eventTimeout-2*startingFor
 }
 
 // probeOrder checks the queries, and returns the probe's key.
@@ -147,16 +148,16 @@ func (t *Tracker) probeEvent(ctx context.Context, key string, queues admin.Liste
 }
 
 // probePublishes returns the publishes that name the probe, or says why there is none.
-func (t *Tracker) probePublishes(key string) ([]sighting, error) {
+func (t *Tracker) probePublishes(key string) ([]observation, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	own := slices.DeleteFunc(slices.Clone(t.sightings), func(s sighting) bool { return s.seq != t.probe() && (s.Key == "" || s.Key != key) })
+	own := slices.DeleteFunc(slices.Clone(t.observations), func(s observation) bool { return s.seq != t.probe() && (s.Key == "" || s.Key != key) })
 	switch {
 	case len(own) > 0:
 		return own, nil
-	case len(t.sightings) > 0 && t.keyAt != nil:
-		return nil, fmt.Errorf("no event has the first request's key %q at message.request_key; the first event has %.100q there", key, t.sightings[0].Key)
-	case len(t.sightings) > 0:
+	case len(t.observations) > 0 && t.keyAt != nil:
+		return nil, fmt.Errorf("no event has the first request's key %q at message.request_key; the first event has %.100q there", key, t.observations[0].Key)
+	case len(t.observations) > 0:
 		return nil, errors.New("the service has published, but no event contains the first request's {{id}}; put {{id}} into a field of the request that the event repeats, " +
 			"or if the event has only a key that the service assigns, set message.request_key")
 	default:

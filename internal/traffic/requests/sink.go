@@ -8,6 +8,7 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/event"
+	"spillway/internal/validate/orders"
 	"spillway/loadgen"
 	"spillway/loadgen/publish"
 )
@@ -49,7 +50,7 @@ func (s *sink) Offer(a publish.Arrival) {
 	default:
 	}
 	if s.started == maxInFlight {
-		s.responded(a, s.wiring.Clock.Now(), response{class: unsent, status: statusShed})
+		s.responded(a, s.wiring.Clock.Now(), response{class: orders.Unsent, status: statusShed})
 		return
 	}
 	s.started++
@@ -84,7 +85,7 @@ func (t *Tracker) render(messages publish.Messages, seq int64, due time.Duration
 func (t *Tracker) responded(a publish.Arrival, sent time.Duration, r response) {
 	w := &t.wiring
 	now := w.Clock.Now()
-	if !a.Warmup && r.class != unsent { // a timeout counts too, or an overload would look faster
+	if !a.Warmup && r.class != orders.Unsent { // a timeout counts too, or an overload would look faster
 		w.Latencies.Response.Record(now - a.Scheduled)
 	}
 	w.Responded(r.class.String())
@@ -96,9 +97,9 @@ func (t *Tracker) responded(a publish.Arrival, sent time.Duration, r response) {
 	q.class, q.responded = r.class, now
 	t.byStatus[r.status]++
 	switch {
-	case r.class == unsent:
+	case r.class == orders.Unsent:
 		t.observer.Shed(a.Seq, now)
-	case r.class != accepted && q.publishes == 0: // so that it does not age; an event revives it
+	case r.class != orders.Accepted && q.publishes == 0: // so that it does not age; an event revives it
 		w.Enqueued(a.Seq, false)
 	}
 }

@@ -2,10 +2,8 @@
 // is what the service commits for it, and its event what the service publishes.
 //
 // A [Tracker] sends the requests (sink.go), finds their events on the wire (wire.go) and their orders in the
-// database (orders.go), and after the run accounts for each (account.go). It reports the service's publishes
+// database (orders.go), and after the run has them judged (audit.go). It reports the service's publishes
 // as the events of a load, so the rest of the run follows them like messages of its own.
-//
-// Invariant: a confirm is no proof. An event exists only if it was delivered, or found in a queue.
 package requests
 
 import (
@@ -22,6 +20,7 @@ import (
 	"spillway/internal/observe/wiretap"
 	"spillway/internal/profile"
 	"spillway/internal/run/lifecycle"
+	"spillway/internal/validate/orders"
 )
 
 // Config configures a Tracker.
@@ -66,10 +65,10 @@ type Tracker struct {
 	idAt   envelope.IDPlace
 	keyAt  *envelope.IDPlace // nil if events name their requests
 
-	observer event.LoadObserver // set by Sink
-	polling  lifecycle.Background
-	audited  orders // set by Audit
-	tally    tally  // set by Reconcile
+	observer  event.LoadObserver // set by Sink
+	polling   lifecycle.Background
+	audited   storedOrders      // set by Audit
+	judgement *orders.Judgement // set by Reconcile
 
 	outstanding int // the last result of Outstanding, whose caller owns it and readAt
 	readAt      time.Time
@@ -88,8 +87,8 @@ type Tracker struct {
 type request struct {
 	due, responded time.Duration
 	commits        []commit
-	trail
-	class  class
+	publishHistory
+	class  orders.Class
 	warmup bool
 }
 

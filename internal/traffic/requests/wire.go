@@ -11,6 +11,7 @@ import (
 	"spillway/internal/envelope"
 	"spillway/internal/event"
 	"spillway/internal/observe/wiretap"
+	"spillway/internal/validate/orders"
 )
 
 // Route is where a service publishes.
@@ -25,33 +26,17 @@ type wire struct {
 	byEventID map[string]int64                    // the request of the first id that was delivered for it
 	fresh     []int64                             // see Handed
 
-	published, delivered   int64         // publishes; requests
-	progressAt             time.Duration // the latest first publish or commit
-	unsafe, lax, forgetful bool          // some publish was without confirms, not mandatory, or transient
-	anonymous              bool          // some had no id
+	published, delivered int64         // publishes; requests
+	progressAt           time.Duration // the latest first publish or commit
+	orders.Risks
 }
 
-// fate is what became of a publish.
-type fate uint8
-
-const (
-	unpublished fate = iota
-	unconfirmed
-	withoutConfirms
-	nacked
-	returned
-	confirmed
-)
-
-// trail is what the wire has shown of a request's events.
-type trail struct {
-	publishedAt, deliveredAt time.Duration // the last publish; the first delivery
-	handedAt                 time.Duration // the first confirm, or publish without confirms
-	ids                      []uint64      // hashes of the publishes' ids, without those that the broker refused
-	publishes, held          int32
-	connection               int32 // of the last publish
-	fate                     fate  // of the last publish, unless one was confirmed
-	transient                bool
+// publishHistory is what the wire has shown of a request's events.
+type publishHistory struct {
+	orders.Publishes
+	deliveredAt     time.Duration // the first delivery
+	publishes, held int32
+	connection      int32 // of the last publish
 }
 
 // maxIDs bounds the ids of a request, for a service that publishes in a loop.
@@ -59,19 +44,17 @@ const maxIDs = 64
 
 var idSeed = maphash.MakeSeed()
 
-func (r *trail) addPublish(id string) {
-	if r.publishes++; len(r.ids) < maxIDs {
-		r.ids = append(r.ids, maphash.String(idSeed, id))
+func (r *publishHistory) addPublish(id string) {
+	if r.publishes++; len(r.IDs) < maxIDs {
+		r.IDs = append(r.IDs, maphash.String(idSeed, id))
 	}
 }
 
-func (r *trail) refuse(id string) {
-	if i := slices.Index(r.ids, maphash.String(idSeed, id)); i >= 0 {
-		r.ids = slices.Delete(r.ids, i, i+1)
+func (r *publishHistory) refuse(id string) {
+	if i := slices.Index(r.IDs, maphash.String(idSeed, id)); i >= 0 {
+		r.IDs = slices.Delete(r.IDs, i, i+1)
 	}
 }
-
-func (r *trail) distinctIDs() int { return len(slices.Compact(slices.Sorted(slices.Values(r.ids)))) }
 
 // Identify implements wiretap.Config.Identify.
 func (t *Tracker) Identify(c *envelope.Content) (seq int64, o wiretap.Origin) {
@@ -83,8 +66,8 @@ func (t *Tracker) Identify(c *envelope.Content) (seq int64, o wiretap.Origin) {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if c.Published && t.began.IsZero() && len(t.sightings) < maxSightings {
-		t.sightings = append(t.sightings, sighting{Route{c.Exchange, c.RoutingKey}, o, seq})
+	if c.Published && t.began.IsZero() && len(t.observations) < maxObservations {
+		t.observations = append(t.observations, observation{Route{c.Exchange, c.RoutingKey}, o, seq})
 	}
 	if t.at(seq) == nil {
 		seq = envelope.NoSeq
@@ -160,7 +143,7 @@ func (t *Tracker) observe(e *wiretap.Event) (own bool) {
 		}
 	case wiretap.Published:
 		// A relay that has missed a confirm publishes again on a new connection, perhaps after the delivery.
-		own = t.leadsToQueue(Route{e.Exchange, e.RoutingKey}) && (r.deliveredAt == 0 || r.fate == unconfirmed || t.producers[e.Connection] && r.held == 0)
+		own = t.leadsToQueue(Route{e.Exchange, e.RoutingKey}) && (r.deliveredAt == 0 || r.State == orders.Unconfirmed || t.producers[e.Connection] && r.held == 0)
 		if own {
 			t.publish(r, e, at)
 		}
@@ -199,51 +182,51 @@ func (t *Tracker) publish(r *request, e *wiretap.Event, at time.Duration) {
 		t.progressAt = max(t.progressAt, at)
 	}
 	r.addPublish(e.EventID)
-	r.publishedAt, r.connection, r.transient = at, int32(e.Connection), !e.Persistent
+	r.PublishedAt, r.connection, r.Transient = at, int32(e.Connection), !e.Persistent
 	t.producers[e.Connection] = true
 	t.published++
-	t.unsafe, t.lax, t.forgetful = t.unsafe || !e.Confirming && !e.Transacted, t.lax || !e.Mandatory, t.forgetful || !e.Persistent
-	t.anonymous = t.anonymous || e.EventID == ""
+	t.NoConfirms, t.NotMandatory, t.NotPersistent = t.NoConfirms || !e.Confirming && !e.Transacted, t.NotMandatory || !e.Mandatory, t.NotPersistent || !e.Persistent
+	t.NoID = t.NoID || e.EventID == ""
 	switch {
-	case r.fate == confirmed:
+	case r.State == orders.Confirmed:
 	case e.Confirming:
-		r.fate = unconfirmed
+		r.State = orders.Unconfirmed
 	default:
-		r.fate = withoutConfirms
+		r.State = orders.WithoutConfirms
 		t.hand(r, e.Seq, at)
 	}
 }
 
 func (t *Tracker) settle(r *request, e *wiretap.Event, at time.Duration) {
-	s := event.Settled{Seq: e.Seq, Scheduled: r.due, Sent: r.publishedAt, At: at, Warmup: r.warmup, Replay: r.fate == confirmed, Outcome: broker.Confirmed}
+	s := event.Settled{Seq: e.Seq, Scheduled: r.due, Sent: r.PublishedAt, At: at, Warmup: r.warmup, Replay: r.State == orders.Confirmed, Outcome: broker.Confirmed}
 	if !e.PublishedAt.IsZero() {
 		s.Sent = t.wiring.Clock.Offset(e.PublishedAt)
 	}
-	next := confirmed
+	next := orders.Confirmed
 	switch e.Kind {
 	case wiretap.Confirmed:
 		s.Final = true
 		t.hand(r, e.Seq, at)
 	case wiretap.Nacked:
-		next, s.Outcome = nacked, broker.Nacked
+		next, s.Outcome = orders.Nacked, broker.Nacked
 	default:
-		next, s.Outcome = returned, broker.Returned
+		next, s.Outcome = orders.Returned, broker.Returned
 	}
-	if next != confirmed {
+	if next != orders.Confirmed {
 		r.refuse(e.EventID)
 	}
-	if r.fate != confirmed {
-		r.fate = next
+	if r.State != orders.Confirmed {
+		r.State = next
 	}
 	t.observer.Settled(s)
 }
 
 // hand records that the producer has done its part, as far as it can know.
 func (t *Tracker) hand(r *request, seq int64, at time.Duration) {
-	if r.handedAt == 0 && t.cfg.Profile.EndsAtQueue() {
+	if r.HandedAt == 0 && t.cfg.Profile.EndsAtQueue() {
 		t.fresh = append(t.fresh, seq)
 	}
-	r.handedAt = cmp.Or(r.handedAt, at)
+	r.HandedAt = cmp.Or(r.HandedAt, at)
 }
 
 // Handed calls each for the requests whose events were handed to the broker since the last call.
@@ -251,7 +234,7 @@ func (t *Tracker) Handed(each func(seq int64, at time.Time)) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, seq := range t.fresh {
-		each(seq, t.wiring.Clock.Wall(t.at(seq).handedAt))
+		each(seq, t.wiring.Clock.Wall(t.at(seq).HandedAt))
 	}
 	t.fresh = nil
 }

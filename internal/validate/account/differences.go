@@ -36,3 +36,6 @@ func (t *Truth) HadEffect(seq int64) { t.marks.Set(seq, t.marks.At(seq)&^markNoE
 
 // Flag records the problems that the account of requests has found with one.
 func (t *Truth) Flag(seq int64, p Problem) { t.ofRequests.Set(seq, p) }
+
+// Flags returns what Flag has recorded.
+func (t *Truth) Flags(seq int64) Problem { return t.ofRequests.At(seq) }

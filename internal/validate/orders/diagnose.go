@@ -1,4 +1,4 @@
-package requests
+package orders
 
 import (
 	"slices"
@@ -10,45 +10,45 @@ import (
 )
 
 // causeOf returns the code of the diagnosis of an order without an event, or "" if there is no evidence.
-func (t *Tracker) causeOf(r *request, overtaken bool) string {
+func (e *Evidence) causeOf(r *Request) string {
 	switch {
-	case r.fate != unpublished:
-		return t.causeAfterPublish(r)
-	case t.disturbsPublishing():
+	case r.State != Unpublished:
+		return e.causeAfterPublish(r)
+	case e.disturbsPublishing():
 		return result.CodeEventOnlyInMemory
-	case overtaken:
+	case r.Overtaken:
 		return result.CodeLateCommitSkipped
 	default:
 		return ""
 	}
 }
 
-func (t *Tracker) causeAfterPublish(r *request) string {
+func (e *Evidence) causeAfterPublish(r *Request) string {
 	switch {
-	case r.fate == nacked:
+	case r.State == Nacked:
 		return result.CodeNackIgnored
-	case r.fate == returned:
+	case r.State == Returned:
 		return result.CodeReturnIgnored
-	case r.fate == unconfirmed:
+	case r.State == Unconfirmed:
 		return result.CodeUnconfirmedNotRepeated
-	case r.transient && t.hadFault(profile.FaultBrokerRestart, profile.FaultBrokerKill):
+	case r.Transient && e.hadFault(profile.FaultBrokerRestart, profile.FaultBrokerKill):
 		return result.CodeTransient
-	case t.lax && t.hadFault(profile.FaultBindingRemoved):
+	case e.NotMandatory && e.hadFault(profile.FaultBindingRemoved):
 		return result.CodeNotMandatory
-	case r.fate == withoutConfirms && t.unsafe:
+	case r.State == WithoutConfirms && e.NoConfirms:
 		return result.CodeNoConfirms
 	default:
 		return ""
 	}
 }
 
-func (t *Tracker) hadFault(kinds ...string) bool {
-	return slices.ContainsFunc(t.cfg.Profile.Faults, func(f profile.Fault) bool { return slices.Contains(kinds, f.Kind) })
+func (e *Evidence) hadFault(kinds ...string) bool {
+	return slices.ContainsFunc(e.Profile.Faults, func(f profile.Fault) bool { return slices.Contains(kinds, f.Kind) })
 }
 
 // disturbsPublishing reports whether a fault may have come between a commit and its publish.
-func (t *Tracker) disturbsPublishing() bool {
-	return slices.ContainsFunc(t.cfg.Profile.Faults, func(f profile.Fault) bool {
+func (e *Evidence) disturbsPublishing() bool {
+	return slices.ContainsFunc(e.Profile.Faults, func(f profile.Fault) bool {
 		return !strings.HasPrefix(f.Kind, "postgres.") && f.Target != profile.TargetDatabase
 	})
 }
@@ -71,32 +71,31 @@ var losses = []struct{ code, why, fix string }{
 }
 
 // diagnose records the cause of each violation, and warns of the settings that risk one.
-func (t *Tracker) diagnose(f *validate.Findings) {
-	a := &t.tally
+func (j *Judgement) diagnose(f *validate.Findings) {
+	e := &j.evidence
 	cause := func(n int64, code, noun, what, why, fix string) {
 		if n > 0 {
 			f.Cause(code, "%s %s", count(n, noun), what).WithWhy("%s", why).WithFix("%s", fix)
 		}
 	}
-	cause(a.withoutOrder, result.CodePublishedBeforeCommit, "event", "had no order", "the service publishes before its commit", useOutbox)
+	cause(j.withoutOrder, result.CodePublishedBeforeCommit, "event", "had no order", "the service publishes before its commit", useOutbox)
 	for _, loss := range losses {
-		cause(a.causes[loss.code], loss.code, "order", "had no event", loss.why, loss.fix)
+		cause(j.causes[loss.code], loss.code, "order", "had no event", loss.why, loss.fix)
 	}
-	cause(a.acceptedWithoutOrder, result.CodeAcceptedWithoutCommit, "request",
+	cause(j.acceptedWithoutOrder, result.CodeAcceptedWithoutCommit, "request",
 		"had a 2xx response and no order", "the service responds before its commit, or hides the error", "respond with 2xx only after the commit")
-	cause(a.changedIDs, result.CodeIDChangesOnRetry, "event",
+	cause(j.changedIDs, result.CodeIDChangesOnRetry, "event",
 		"came again under a new id", "an inbox cannot recognise the copy", "choose the id once, and store it with the event")
 
 	warn := func(applies bool, code, what, why, fix string) {
-		if applies && a.causes[code] == 0 {
+		if applies && j.causes[code] == 0 {
 			f.WarnOf(code, result.Finding{What: what, Why: why, Fix: fix})
 		}
 	}
-	warn(t.unsafe, result.CodeNoConfirms, "the service publishes without confirms", "it cannot notice a lost event", useConfirms)
-	warn(t.forgetful, result.CodeTransient, "the service publishes transient messages", "a restart of the broker can lose them", "use delivery mode 2")
-	warn(t.anonymous, result.CodeNoEventID, "events have no id at message.id", "an inbox cannot recognise a copy", "give each a stable id, or set message.id to where it is")
-	warn(t.lax, result.CodeNotMandatory, "the service publishes without mandatory", "the broker drops an unroutable event silently", "set it if the event must have a subscriber")
-	timeouts := t.byStatus[statusTimeout]
-	warn(timeouts > 0 && t.hadFault(profile.FaultMemoryAlarm, profile.FaultDiskAlarm), result.CodeRequestsBlocked,
-		count(timeouts, "request")+" timed out while the broker blocked publishers", "the service publishes before it responds", useOutbox)
+	warn(e.NoConfirms, result.CodeNoConfirms, "the service publishes without confirms", "it cannot notice a lost event", useConfirms)
+	warn(e.NotPersistent, result.CodeTransient, "the service publishes transient messages", "a restart of the broker can lose them", "use delivery mode 2")
+	warn(e.NoID, result.CodeNoEventID, "events have no id at message.id", "an inbox cannot recognise a copy", "give each a stable id, or set message.id to where it is")
+	warn(e.NotMandatory, result.CodeNotMandatory, "the service publishes without mandatory", "the broker drops an unroutable event silently", "set it if the event must have a subscriber")
+	warn(e.Timeouts > 0 && e.hadFault(profile.FaultMemoryAlarm, profile.FaultDiskAlarm), result.CodeRequestsBlocked,
+		count(e.Timeouts, "request")+" timed out while the broker blocked publishers", "the service publishes before it responds", useOutbox)
 }
